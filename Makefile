@@ -2,12 +2,12 @@
 # Most targets need only Go. "integration" also needs Java and Maven for a real Apache Kafka, and "proto" needs protoc.
 
 GO       ?= go
-SEEDS    ?= 200
+TIME     ?= 10m
 FUZZTIME ?= 30s
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 .DEFAULT_GOAL := help
-.PHONY: help build packages test race cover fuzz sim scenario integration mutants lint fmt golden vuln tidy-check check proto
+.PHONY: help build packages test race cover fuzz soak sim scenario integration mutants lint fmt golden vuln tidy-check check proto
 
 #? help: list the targets
 help:
@@ -40,9 +40,13 @@ cover:
 fuzz:
 	bash .ci/fuzz $(FUZZTIME)
 
-#? sim: run the simulator with SEEDS seeds (default 200), each with different faults
-sim:
-	$(GO) test ./gateway/internal/simtest -count=1 -timeout 4h -run TestSim -seeds $(SEEDS)
+#? soak: simulate new seeds for TIME (default 10m), or SEEDS seeds, and print the plan of each one that fails
+soak:
+	$(GO) test ./gateway/internal/simtest -count=1 -timeout 0 -cpu 1 -v -run TestSim $(if $(SEEDS),-seeds $(SEEDS),-soak $(TIME))
+
+#? sim: the same with 200 seeds
+sim: SEEDS ?= 200
+sim: soak
 
 #? scenario: run the testnet's integration tests, which start and kill real processes
 scenario:

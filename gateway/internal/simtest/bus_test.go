@@ -15,6 +15,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
+	"gongji/federation/membus"
 )
 
 // The broker's host and address on the simulated network. The embedded broker tells its clients this address.
@@ -23,9 +24,10 @@ const (
 	brokerAddr = "127.0.0.1:9092"
 )
 
-// broker is the embedded Kafka broker. A restart loses all topics.
+// broker is the embedded Kafka broker, or a bus in memory. A restart loses all topics.
 type broker struct {
-	w *world
+	w      *world
+	memory *membus.Bus
 
 	mu      sync.Mutex
 	cluster *kfake.Cluster
@@ -35,7 +37,7 @@ type broker struct {
 func (b *broker) start() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.cluster != nil {
+	if b.cluster != nil || !b.w.plan.kafka {
 		return nil
 	}
 	end := newEndpoint(brokerHost)
@@ -54,7 +56,7 @@ func (b *broker) start() error {
 func (b *broker) stop() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.cluster != nil {
+	if b.memory.Forget(); b.cluster != nil {
 		b.cluster.Close()
 		b.w.net.killEndpoint(b.end)
 		b.cluster = nil
@@ -90,11 +92,11 @@ func (f *busFaults) drawFaults(rng *rand.Rand) (lose, repeat, late, spoil bool, 
 	return lose, repeat, late, spoil, by
 }
 
-// faultyBus is the Kafka bus of one node, from its start to its crash, with the faults of busFaults.
+// faultyBus is the bus of one node, from its start to its crash, with the faults of busFaults.
 type faultyBus struct {
 	w     *world
 	from  federation.Region
-	inner *kafkabus.Bus
+	inner federation.Bus
 
 	mu  sync.Mutex
 	rng *rand.Rand
@@ -103,15 +105,50 @@ type faultyBus struct {
 var _ federation.Bus = (*faultyBus)(nil)
 
 func (w *world) newBus(end *endpoint, from string, logger *slog.Logger, seed uint64) (*faultyBus, error) {
-	inner, err := kafkabus.New(kafkabus.Options{
+	bus := &faultyBus{w: w, from: federation.Region(from), rng: rand.New(rand.NewPCG(seed, 0x627573))}
+	if !w.plan.kafka {
+		bus.inner = memoryLink{w, end}
+		return bus, nil
+	}
+	var err error
+	bus.inner, err = kafkabus.New(kafkabus.Options{
 		Brokers: []string{brokerAddr}, CreateTopics: true, ClientID: end.host, Logger: logger, FetchWait: time.Second,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return w.net.dial(ctx, end, address) },
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &faultyBus{w: w, from: federation.Region(from), inner: inner, rng: rand.New(rand.NewPCG(seed, 0x627573))}, nil
+	return bus, err
 }
+
+// memoryLink connects a machine to the bus in memory, while it has power and a route to the broker.
+type memoryLink struct {
+	w   *world
+	end *endpoint
+}
+
+func (m memoryLink) checkRoute() error {
+	if isOpen, _ := m.w.net.routeState(m.end.host, brokerHost); !isOpen || m.end.isDown() {
+		return federation.ErrBus
+	}
+	return nil
+}
+
+func (m memoryLink) Publish(ctx context.Context, l federation.Lane, value []byte) error {
+	time.Sleep(m.w.net.latency(m.end.host, brokerHost))
+	if err := m.checkRoute(); err != nil {
+		return err
+	}
+	return m.w.broker.memory.Publish(ctx, l, value)
+}
+
+func (m memoryLink) Fetch(ctx context.Context, l federation.Lane, offset int64) ([]federation.Record, int64, error) {
+	records, next, err := m.w.broker.memory.Fetch(ctx, l, offset)
+	if cut := m.checkRoute(); cut != nil {
+		return nil, 0, cut
+	}
+	return records, next, err
+}
+
+func (m memoryLink) Ready(context.Context, []federation.Lane) error { return m.checkRoute() }
+func (memoryLink) Close() error                                     { return nil }
 
 // Publish publishes a message, or applies the faults that are drawn for it.
 func (b *faultyBus) Publish(ctx context.Context, l federation.Lane, value []byte) error {

@@ -1,10 +1,35 @@
-// Package simtest simulates a whole federation in virtual time, and injects faults that a seed selects.
+// Package simtest simulates a whole federation in virtual time. A seed selects what happens.
+//
+// # Plans
+//
+// TestSim uses swarm testing. Each seed switches off about half of the actions in listActions, and chooses how often
+// the others occur. This produces combinations that an even mix would rarely reach. A seed's plan has three parts:
+//
+//   - Settings: the first day, the routes, Kafka or a bus in memory, and the default or a tiny tuning. Each of the three
+//     regions has one node or three, its own rules, and the embedded account store or one of three kinds of core system.
+//   - A drill, for one seed in twenty. It opens the run with many concurrent payments and faults.
+//   - Steps: the actions of citizens, platforms, the agency, the calendar and operators, and faults. Many have a second
+//     half that follows some steps later, and so maybe months later. For example, the agency enters an event late.
+//
+// A seed reproduces the plan, but not the order in which goroutines run. Use -count if a failure does not recur, and
+// -without to find the actions that it needs. CI runs fixedSeeds, and each drill alone with its first seeds. It fails if
+// an action had no effect in any of them. "make soak" runs new seeds.
+//
+// # Promises
+//
+// These conditions are checked every few steps, while no short fault lasts. The product gets some minutes to meet them.
+//
+//   - No wallet has paid or offers more than its payer has put in, and no bill is paid twice.
+//   - A grant has ended if it must, and only for a true reason.
+//   - A quote gets what the summary offers, unless the region is paused or has lost its core system.
+//   - "gateway status" fails if a healthy payer cannot pay, or if money has been stuck for three days.
+//
+// On the day after the last step, nothing may be under way, and package testnet/check verifies the invariants.
 //
 // # Simulated system
 //
-// The simulation runs three regions of three nodes each, assembled as in gateway/node. It uses the real ledger,
-// exchange, links, raft-wal, Pebble and hashicorp/raft, and kafka-go with an embedded broker. Two regions keep their
-// accounts in the embedded account store, and the third uses a simulated core system.
+// The nodes are assembled by gateway/node. They use the real ledger, exchange, links, raft-wal, Pebble and
+// hashicorp/raft. With Kafka, they use kafka-go and an embedded broker.
 //
 // Only the environment is simulated. In a crash, a node's file system loses data that was not synced. Connections
 // between machines have a delay and can be cut. Each node has its own clock. The API is called directly instead of
@@ -12,7 +37,7 @@
 //
 // # Routes
 //
-// The seed selects the topics that the regions use, in TestSim and in the drills:
+// The seed selects the topics that the regions use:
 //
 //   - inboxes: Every member has an inbox from the start. Most seeds use this plan.
 //   - isolated: Every member has an inbox, and two regions keep their pair topics with kafka.pair_topics.
@@ -22,9 +47,12 @@
 //
 // At the end of a run, every link must use the topics that the newest directory and the configuration specify.
 //
-// # Workload and faults
+// # The storm
 //
-// Before a run starts, the seed generates a payment plan and a fault plan. The payment plan specifies who pays, how
+// The storm is the largest drill. It runs three clusters of three nodes for ten minutes. As in all drills, the nodes
+// use Kafka and the tiny tuning, and only the third region has a core system.
+//
+// Before it starts, the seed generates a payment plan and a fault plan. The payment plan specifies who pays, how
 // much, in which region, when, and what the platform does with the hold. Platforms follow the API's rules: if there is
 // no response or the outcome is unknown, they retry the same request on any node. These faults occur meanwhile:
 //
@@ -39,12 +67,7 @@
 //   - A fourth member floods each inbox with junk, with parcels that it has forged in honest names, and with damaged,
 //     misdirected and replayed records. No region may audit one of them as a rejected parcel of an honest peer.
 //
-// A seed reproduces the plans, but not the order in which goroutines run. So far, that has been enough to reproduce
-// failures.
-//
-// # Checks
-//
-// These conditions are checked every 20 seconds during a run:
+// These conditions are checked every 20 seconds during a storm:
 //
 //   - A finished payment has no open leg.
 //   - No final state or decision ever changes.
@@ -54,11 +77,11 @@
 //
 // After the faults end, every payment and every link must reach a stable state automatically. The invariants I-1 to I-7
 // are then computed across all regions from the nodes' audits, without using the testnet's checker. Each response that
-// a platform received is compared with the account balances. Package testnet/check checks I-8 to I-10.
+// a platform received is compared with the account balances. Package testnet/check checks I-8 to I-11.
 //
 // # Families
 //
-// In TestSim and in the backup and recovery drills, each region also has a family of two payers and two patients. The
+// In the storm, backup and recovery drills, each region also has a family of two payers and two patients. The
 // payers bind empty wallets, and some grants have a monthly limit. Top-ups compete with payments, refunds and each
 // other, and some are sent twice at once. Meanwhile one payer and one patient move or die, and the other patient gets a
 // new identity number. With the embedded account store, the other payer gets one too. A supervisor follows each
@@ -74,7 +97,9 @@
 //
 // # Months
 //
-// TestMonths runs four regions from October to March. Two have external core systems, and each has one node with an
+// TestMonths tests clearing. It is separate from TestSim, because its dishonest member needs access to its own log.
+//
+// It runs four regions from October to March. Two have external core systems, and each has one node with an
 // in-memory log. The clock jumps between 25 working days. On each of them, the leaders' own loops close days, clear
 // months and raise alarm events. Platforms pay, cancel and refund, including from virtual limits and across midnight.
 // Mandates and tax offices compete for the same premiums. Core systems lose and duplicate calls, and sometimes capture
@@ -85,10 +110,10 @@
 // it then drops, notifies only one party that a round has taken effect, and submits dropped rounds later. Before every
 // working day, package testnet/check verifies all invariants except I-6 for the honest regions.
 //
-// # Drills
+// # Other drills
 //
-// TestDrills consists of short runs in which an operator maintains one region of three nodes during payments and some
-// faults. The other regions have one node each. All checks above apply, and each drill adds its own:
+// In the other drills, an operator maintains one region of three nodes during payments and some
+// faults. The other regions have one node each. The storm's checks apply, and each drill adds its own:
 //
 //   - upgrade: The nodes are upgraded one by one. A node with upgrade.hold represents the older program. While any
 //     member has that setting, whether it is running or not, it receives no newer command and the effects version is
@@ -127,7 +152,8 @@
 //
 //   - "seeds" lists the seeds to try first. The test prints the seed that found the bug.
 //   - "flags" selects a different mix of faults.
-//   - "drill" names a drill that runs instead of TestSim.
+//   - "drill" names a drill that runs instead of the storm.
+//   - "steps" runs whole plans, and gives a text that the failure must contain.
 //   - "families" names the requirement that a family must report. Other planted bugs run without the families.
 //   - "months" runs TestMonths, and names the invariant that must report the bug.
 //
@@ -142,18 +168,21 @@
 // time, so a flood cannot show the effect of a busy processor. "testnet bench" measures that. The nodes of a region
 // share one key ring. Archives and backups exist only in drills, in a real folder that loses nothing in a crash. The
 // recovery drill copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real
-// continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families. Only the
-// reference model tests top-ups across the turn of a year.
+// continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families and no steps.
+//
+// The nodes are stopped while days pass, so the steps do not wait for clearing or archives. TestMonths does. Operators
+// need no login and no second person. No webhook is called, and no request uses the national envelope. The gateway
+// cannot merge two records of one person, so a run ends early, and says so, if new_number is rejected for that reason.
 //
 // # Test flags
 //
-//   - -seeds N runs seeds 1 to N.
 //   - -seed S runs only seed S.
+//   - -seeds N and -soak DURATION run consecutive seeds, from -seed or from a random one.
+//   - -drill NAME runs only that drill for each seed.
+//   - -without A,B leaves out these actions.
 //   - -routes P uses the plan P for every seed.
 //   - -story prints all events, even if the run passes.
 //   - -families=false leaves out the families.
 //   - -mutants runs the planted bugs.
-//   - -first starts no further seeds after a failure.
-//   - -drillseeds N runs each drill with seeds 1 to N.
 //   - -monthseeds N runs TestMonths with seeds 1 to N.
 package simtest

@@ -3,7 +3,6 @@ package simtest_test
 // This file lets evidence leave a region's state, and checks that the region can still prove what it once could.
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -74,7 +73,7 @@ func (d *drill) noteEvidence(m *machine) error {
 		count += len(d.evidence[id])
 	}
 	if count == 0 {
-		return errors.New("the payments have left no evidence, so the drill would show nothing")
+		return d.plan.reportGap("the payments have left no evidence, so the drill would show nothing")
 	}
 	return nil
 }

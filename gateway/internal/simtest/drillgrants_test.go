@@ -93,7 +93,7 @@ func (c *grantChanges) dropUnheard(d *drill) error {
 // checkGrants checks that revoked grants stay revoked, and that both homes agree about the new ones.
 func (c *grantChanges) checkGrants(d *drill) error {
 	if len(c.made)+len(c.revoked) == 0 {
-		return errors.New("no grant was changed, so the drill would show nothing about grants")
+		return d.plan.reportGap("no grant was changed, so the drill would show nothing about grants")
 	}
 	var err error
 	for _, g := range slices.Concat(c.revoked, c.made) {

@@ -281,7 +281,7 @@ func (l *liar) checkLies(d *drill) error {
 		return errDown
 	}
 	if lies == 0 {
-		return errors.New("the peer had nothing to lie about, so the drill would show nothing")
+		return d.plan.reportGap("the peer had nothing to lie about, so the drill would show nothing")
 	}
 	ids := slices.Concat(slices.Collect(maps.Keys(victim.holds)), slices.Collect(maps.Keys(victim.payments)))
 	if slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, inventedMark) }) {

@@ -159,7 +159,9 @@ func (d *drill) playLoss() error {
 	}
 	var load sync.WaitGroup
 	defer func() {
-		d.shutDown() // or the nodes would run until the last platform gives up
+		if d.shouldStop() || d.loss.lie != lieNone { // no steps follow a lie, because the books may disagree
+			d.shutDown() // or the nodes would run until the last platform gives up
+		}
 		for _, c := range lost {
 			for _, m := range c.old {
 				m.stop()
@@ -334,7 +336,7 @@ func (d *drill) restoreRegion(c *lostCluster) error {
 			_, err = node.RestoreWith(m.nodeConfig(), transitFolder,
 				node.RestoreOptions{FS: m.disk, Entries: entries, OutsideCore: r.core != nil})
 		}
-		if err = errors.Join(err, m.start()); err != nil {
+		if err = errors.Join(err, m.disk.RemoveAll(transitFolder), m.start()); err != nil {
 			return fmt.Errorf("restore of %s: %w", m.id, err)
 		}
 	}

@@ -4,7 +4,6 @@ package simtest_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +46,7 @@ func (d *drill) playHandovers() error {
 		d.net.restoreAllRoutes()
 	}
 	if unnoticed == 0 {
-		return errors.New("no read came to a leader that was replaced without knowing it")
+		return d.plan.reportGap("no read came to a leader that was replaced without knowing it")
 	}
 	return nil
 }

@@ -229,7 +229,7 @@ func (d *drill) awaitRecoveredRest() error {
 	return errReported
 }
 
-// checkRecoveredRest checks I-1 to I-10. Of the two checkers only that of the testnet knows what a recovery may lose.
+// checkRecoveredRest checks I-1 to I-11. Of the two checkers only that of the testnet knows what a recovery may lose.
 func (d *drill) checkRecoveredRest() error {
 	if err := d.awaitRecoveredRest(); err != nil {
 		return err

@@ -3,24 +3,18 @@ package simtest_test
 // This file has what all drills share: short runs in which an operator works on one region while payments go on.
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"gongji/gateway/client"
 )
-
-var drillSeedsFlag = flag.Uint64("drillseeds", 0, "so many seeds of each drill, from 1 on; 0: the usual few")
 
 const (
 	roundLength   = 20 * time.Second // in which the payments and faults of a round begin
@@ -48,64 +42,31 @@ type drill struct {
 	lostPayments map[string]*client.AuditPayment // the same, by request id
 }
 
-// TestDrills upgrades a region, replaces a member, restores a backup, hands leadership over, floods an inbox, and
-// recovers lost regions.
-func TestDrills(t *testing.T) {
-	t.Parallel()
-	for _, x := range []struct {
-		name          string
-		seeds         uint64
-		prepare, play func(*drill) error
-	}{
-		{"upgrade", 1, (*drill).installOlderProgram, (*drill).playUpgrade},
-		{"members", memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
-		{"backup", 1, (*drill).makeArchiveFolder, (*drill).playRestore},
-		{"reads", 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
-		{"flood", 1, (*drill).keepOneMachine, (*drill).playFlood},
-		{"recovery", uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
-	} {
-		for seed := cmp.Or(*seedFlag, 1); seed <= cmp.Or(*seedFlag, *drillSeedsFlag, x.seeds); seed++ {
-			t.Run(fmt.Sprintf("%s/seed=%d", x.name, seed), func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { runDrill(t, x.name, seed, x.prepare, x.play) })
-			})
-		}
+// playDrill shapes the world for the plan's drill, starts it, and plays the drill.
+func (d *drill) playDrill() error {
+	if !d.plan.hasDrill("storm") {
+		d.chooseSubject()
 	}
+	if err := d.plan.drill.prepare(d); err != nil {
+		return err
+	}
+	if err := errors.Join(d.start(), d.makeGrants()); err != nil {
+		return fmt.Errorf("start: %w", err)
+	}
+	return d.plan.drill.play(d)
 }
 
-func runDrill(t *testing.T, name string, seed uint64, prepare, play func(*drill) error) {
-	t.Helper()
-	dir := t.TempDir()
-	routes := chooseRoutes(seed)
-	if name == "upgrade" { // its first seed has a changeover, because the older program has no inbox
-		routes = chooseRoutes(seed + 1)
+// chooseSubject draws the region that the operator works on, and leaves the others one node each.
+func (d *drill) chooseSubject() {
+	d.patience, d.subject = drillPatience, pickOne(d.rng, d.regions)
+	if d.plan.hasDrill("upgrade") || d.plan.hasDrill("flood") && d.routes == routesIsolated {
+		d.subject = d.oddRegion
 	}
-	w, err := newWorld(seed, worldOptions{
-		dir: dir, nodes: nodesEach, routes: routes, upgrades: name == "upgrade",
-		allPresent: name == "recovery", families: name == "recovery" || name == "backup",
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.patience = drillPatience
-	w.shouldStop = func() bool { return len(w.events.listFailures()) > 0 }
-	d := &drill{world: w, dir: dir, subject: w.regions[w.rng.IntN(len(w.regions))]}
-	if name == "upgrade" || name == "flood" && routes == routesIsolated {
-		d.subject = w.oddRegion
-	}
-	for _, r := range w.regions {
+	for _, r := range d.regions {
 		if r != d.subject {
 			r.machines = r.machines[:1]
 		}
 	}
-	if err := prepare(d); err != nil {
-		t.Fatal(err)
-	}
-	w.runAndReport(t, "TestDrills/"+name, func() {
-		if err := play(d); err != nil && !errors.Is(err, errReported) {
-			w.events.reportFailure("%v", err)
-		}
-	})
 }
 
 // playRound runs work beside payments and faults of some kinds in the subject, and waits for the end of all three.

@@ -238,6 +238,7 @@ func (f *family) sendTopUp(g *familyGrant, t *topUp, rng *rand.Rand) {
 	response := topUpResponse{at: time.Now()}
 	f.w.outside.expectNoError(json.Unmarshal([]byte(got.body), &response.TopUp))
 	f.w.events.addEvent("platform", g.id, "%s is %+v", t.form.RequestID, response.TopUp)
+	f.w.outside.expectNoError(f.w.outside.journal.AddTopUp(f.home.code, &response.TopUp))
 	t.responses = append(t.responses, response)
 }
 

@@ -213,7 +213,7 @@ func (f *family) checkCoverage(books *regionAudit) error {
 	}
 	for _, what := range []string{"grant_monthly_limit", "suspense item", "repeated top-up", "rejected top-up"} {
 		if !seen[what] {
-			return fmt.Errorf("the run has no %s", what)
+			return f.w.plan.reportGap("the run has no " + what)
 		}
 	}
 	return nil

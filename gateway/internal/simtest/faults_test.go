@@ -372,7 +372,7 @@ func (w *world) injectClockFault(f *fault) {
 // injectCoreFault makes the core system slow and faulty, or unreachable, for a while.
 func (w *world) injectCoreFault(f *fault) {
 	for _, r := range w.regions {
-		if r.core == nil {
+		if r.core == nil || f.region.core != nil && r != f.region {
 			continue
 		}
 		faults := adaptertest.Some(20 + f.rng.IntN(110))

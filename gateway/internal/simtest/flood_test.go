@@ -207,7 +207,7 @@ func (d *drill) playFlood() error {
 	after, err := m.readCounters()
 	for _, result := range []string{"forged", "malformed", "replayed"} {
 		if name := "gongji_inbox_records_total " + result; after[name] == before[name] {
-			err = errors.Join(err, fmt.Errorf("no record was counted as %s, so the drill would show nothing", result))
+			err = errors.Join(err, d.plan.reportGap("no record was counted as "+result+", so the drill would show nothing"))
 		}
 	}
 	for name, count := range after {

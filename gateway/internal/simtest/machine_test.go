@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
@@ -49,6 +50,7 @@ type nodeRun struct {
 	m            *machine
 	number       int
 	node         *node.Node
+	admin        http.Handler
 	bus          *faultyBus
 	end          *endpoint
 	cancel       context.CancelFunc
@@ -94,7 +96,7 @@ func (m *machine) nodeConfig() config.Config {
 	c.Kafka.PairTopics = m.w.listIsolated(m.region.code)
 	c.Directory.Roots, c.Directory.Threshold = []config.Root{m.w.root}, 1
 	c.Directory.RequireCertificates = false
-	c.Adapter.PeopleFile = m.region.peopleFile
+	c.Adapter.PeopleFile, c.RulesFile = m.region.peopleFile, m.region.rulesFile
 	c.Unsigned, c.Operators.None = true, true
 	c.Upgrade.Hold = m.older.Load()
 	if dir := m.region.archives; dir != "" {
@@ -130,7 +132,10 @@ func (m *machine) start() error {
 			return m.w.net.dial(ctx, l.end, address)
 		},
 		Bus: bus, Ring: m.region.ring, Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
-		Settle: exchangeTiming(), Silent: true,
+		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now,
+	}
+	if m.w.plan.defaultTuning {
+		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil
 	}
 	if m.older.Load() {
 		deps.WatchCommand = m.checkOlderCommand
@@ -145,7 +150,7 @@ func (m *machine) start() error {
 		return errors.Join(err, bus.Close())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	l.cancel = cancel
+	l.cancel, l.admin = cancel, l.node.Admin()
 	m.current = l
 	m.w.work.Go(func() { l.runNode(ctx) })
 	return nil
@@ -241,8 +246,11 @@ func (m *machine) callNode(ctx context.Context, admin bool, method, path, body s
 	r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body))
 	h := l.node.Handler()
 	if admin {
-		h = l.node.Admin()
+		h = l.admin
 		r.Header.Set("Content-Type", "application/json")
+		if r.Header.Set("Gongji-Reason", "simulated"); path == "/admin/v1/rules" {
+			r.Header.Set("Content-Type", "application/yaml")
+		}
 	}
 	rec := httptest.NewRecorder()
 	done := make(chan struct{})
@@ -292,7 +300,7 @@ type coreLink struct {
 func (c *coreLink) isDown() bool { return c.run.end.isDown() || c.run.m.isCutOff.Load() }
 
 func (c *coreLink) Refund(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if c.isDown() {
+	if c.isDown() || c.table().isFailing(hold) {
 		return adapters.ErrUnavailable
 	}
 	return c.Core.Refund(ctx, call, hold, amount)
@@ -305,11 +313,18 @@ func (c *coreLink) Void(ctx context.Context, call adapters.Call, ref string) err
 	return c.Core.Void(ctx, call, ref)
 }
 
+func (c *coreLink) Status(ctx context.Context, hold string) (adapters.Hold, error) {
+	if c.isDown() {
+		return adapters.Hold{}, adapters.ErrUnavailable
+	}
+	return c.Core.Status(ctx, hold)
+}
+
 func (c *coreLink) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
 	if c.isDown() {
 		return adapters.Account{}, adapters.ErrUnavailable
 	}
-	return c.Core.Person(ctx, p)
+	return c.Core.Person(ctx, c.table().translate(p))
 }
 
 func (c *coreLink) Hold(ctx context.Context, call adapters.Call, p adapters.Person, amount, floor int64) (int64,
@@ -318,12 +333,15 @@ func (c *coreLink) Hold(ctx context.Context, call adapters.Call, p adapters.Pers
 	if c.isDown() {
 		return 0, adapters.ErrUnavailable
 	}
+	if p = c.table().translateCall(call.Ref, p); c.table().isFailing(call.Ref) {
+		return 0, adapters.ErrUnknown
+	}
 	held, err := c.Core.Hold(ctx, call, p, amount, floor)
 	return held, c.finishCall("hold", call.Ref, fmt.Sprintf("%d fen", amount), err)
 }
 
 func (c *coreLink) Capture(ctx context.Context, call adapters.Call, hold string, amount int64) error {
-	if c.isDown() {
+	if c.isDown() || c.table().isFailing(hold) {
 		return adapters.ErrUnavailable
 	}
 	err := c.Core.Capture(ctx, call, hold, amount)
@@ -331,7 +349,7 @@ func (c *coreLink) Capture(ctx context.Context, call adapters.Call, hold string,
 }
 
 func (c *coreLink) Release(ctx context.Context, call adapters.Call, hold string) error {
-	if c.isDown() {
+	if c.isDown() || c.table().isFailing(hold) {
 		return adapters.ErrUnavailable
 	}
 	err := c.Core.Release(ctx, call, hold)
@@ -378,6 +396,20 @@ func (c recoveryCoreLink) RaiseGeneration(ctx context.Context, g adapters.Genera
 		return adapters.ErrUnavailable
 	}
 	return c.run.m.region.core.RaiseGeneration(ctx, g)
+}
+
+func (c recoveryCoreLink) Note(ctx context.Context, kind adapters.Kind, ref string) (adapters.Note, error) {
+	if c.isDown() {
+		return adapters.Note{}, adapters.ErrUnavailable
+	}
+	return c.run.m.region.core.Note(ctx, kind, ref)
+}
+
+func (c recoveryCoreLink) IsHoldOf(ctx context.Context, hold string, p adapters.Person) (bool, error) {
+	if c.isDown() {
+		return false, adapters.ErrUnavailable
+	}
+	return c.run.m.region.core.IsHoldOf(ctx, hold, c.table().translate(p))
 }
 
 // paymentOf is the payment that a hold belongs to.

@@ -86,7 +86,7 @@ func TestMonths(t *testing.T) {
 				m := newMonths(t, seed)
 				m.play()
 				if failed := len(m.events.listFailures()) > 0; failed || *storyFlag {
-					t.Log("\n" + m.events.formatReport("TestMonths", seed, *storyFlag))
+					t.Log("\n" + m.events.formatReport(fmt.Sprint("-run TestMonths -seed ", seed), *storyFlag))
 				}
 				if t.Log(m.seen); len(m.events.listFailures()) > 0 {
 					t.Fail()

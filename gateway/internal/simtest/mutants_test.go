@@ -1,6 +1,7 @@
 package simtest_test
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -33,7 +34,8 @@ type sourceEdit struct{ file, before, after string }
 type mutant struct {
 	name, about string
 	test        string // the package and tests that must fail; empty: the simulation must
-	drill       string // the drill that must fail; empty: TestSim must
+	drill       string // the drill that must fail; empty: the storm must
+	steps       string // the text that the steps of a seed must report; empty: the patch is for a drill
 	invariant   string // that TestMonths must report; empty: the patch is for another test
 	requirement string // that the families must report; empty: the run has no families
 	path        string
@@ -45,8 +47,8 @@ type mutant struct {
 var errMutant = errors.New("not a mutant")
 
 // readMutant reads a patch: a sentence about it, the lines "test PACKAGE TESTS", "drill NAME", "months INVARIANT",
-// "families REQUIREMENT", "seeds N…" and "flags …" if it has them, then "file PATH" and changes between <<<<<<<,
-// ======= and >>>>>>>.
+// "steps TEXT", "families REQUIREMENT", "seeds N…" and "flags …" if it has them, then "file PATH" and changes between
+// <<<<<<<, ======= and >>>>>>>.
 func readMutant(path string) (mutant, error) {
 	raw, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {
@@ -71,6 +73,8 @@ func readMutant(path string) (mutant, error) {
 			m.test = strings.TrimPrefix(word, "test ")
 		case strings.HasPrefix(word, "drill "):
 			m.drill = strings.TrimPrefix(word, "drill ")
+		case strings.HasPrefix(word, "steps "):
+			m.steps = strings.TrimPrefix(word, "steps ")
 		case strings.HasPrefix(word, "months "):
 			m.invariant = strings.TrimPrefix(word, "months ")
 		case strings.HasPrefix(word, "families "):
@@ -139,12 +143,13 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 		marks = []string{": " + m.requirement + " "}
 	}
 	families := "-families=" + strconv.FormatBool(m.requirement != "")
-	if m.drill != "" {
-		run = "^TestDrills$/^" + m.drill + "$"
+	drill := cmp.Or(m.drill, "storm")
+	if m.steps != "" {
+		drill, marks = "", []string{m.steps}
 	}
 	for i, seed := range seeds {
 		// One simulation runs for each processor. With more threads each would spend a fifth of its time waking them.
-		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed, families}, m.flags...)
+		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed, "-drill", drill, families}, m.flags...)
 		if wrong := tests.findFailure(t, marks, args...); wrong != "" {
 			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}
@@ -188,7 +193,7 @@ func (m mutant) runSearch(t *testing.T, shared *overlay) {
 			t.Fatalf("not found in %d seeds", *mutantSeedsFlag)
 		}
 		t.Logf("%s: %s", m.name, wrong)
-		// TestSim and TestDrills show that the usual runs find nothing without a bug. For other flags it is shown here.
+		// TestSim shows that the usual runs find nothing without a bug. For other flags it is shown here.
 		if len(m.flags) == 0 {
 			return
 		}

@@ -65,19 +65,30 @@ func readCoreBook(core *adaptertest.SimCore) (*check.CoreBook, error) {
 	return book, err
 }
 
+// addGrant records a grant. owner is the identity under which the core system has its payer's account.
+func (o *outsideCheck) addGrant(g *client.Grant, owner client.Person, form client.GrantRequest) error {
+	if form.Payer = owner; form.Funding == client.FundingVirtualLimit {
+		if parseFen(g.Limit) < parseFen(form.Limit) { // the first amount is not held yet
+			form.Limit = ""
+		}
+		return o.journal.AddWallet(owner.Region, g.GrantID, form)
+	}
+	return o.journal.AddGrant(owner.Region, g.GrantID, owner)
+}
+
 func (o *outsideCheck) expectNoError(err error) {
 	if err != nil {
 		o.events.reportFailure("%v", err)
 	}
 }
 
-// checkFrom reports the failures of the invariants from first to I-10, except I-6: the source has no digests.
+// checkFrom reports the failures of the invariants from first to I-11, except I-6: the source has no digests.
 func (o *outsideCheck) checkFrom(first check.Invariant) {
 	report, err := check.Once(context.Background(), o.federation)
 	if o.expectNoError(err); err != nil {
 		return
 	}
-	for i := first; i <= check.Clearing; i++ {
+	for i := first; i <= check.Wallets; i++ {
 		if text := report.TextOf(i); text != "ok" && i != check.Replicas {
 			o.events.reportFailure("%s %s", i, text)
 		}

@@ -46,7 +46,7 @@ func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, p
 	}
 	var out platformReply
 	began := time.Now()
-	for time.Since(began) < requestTimeout {
+	for time.Since(began) < w.requestTimeout {
 		m := r.pickMachine(rng)
 		status, text, err := w.requestOnce(m, method, path, string(raw))
 		out.status, out.body, out.problem = status, text, client.Problem{}
@@ -157,7 +157,7 @@ func (w *world) requestGrant(
 	if err := w.askPlatformAPI(rng, home, http.MethodPost, "/v1/grants", form, &made); err != nil {
 		return "", err
 	}
-	return made.GrantID, w.outside.journal.AddGrant(home.code, made.GrantID, g.payer.Person)
+	return made.GrantID, w.outside.addGrant(&made, g.payer.Person, form)
 }
 
 // decisionPlan is what a platform plans to do with a payment once it is held.

@@ -44,13 +44,13 @@ func chooseRoutes(seed uint64) routePlan {
 
 // planRoutes draws the region that differs from the others, and gives each member its protocol and its pair entries.
 // The fourth member is only the peer of lostRegionPayerHome unless it has an inbox, and with allPresent it has no peer.
-func (w *world) planRoutes(data *federation.DirectoryData, s worldOptions) error {
+func (w *world) planRoutes(data *federation.DirectoryData) error {
 	if !slices.Contains([]routePlan{routesInboxes, routesIsolated, routesChangeover, routesPairs}, w.routes) {
 		return fmt.Errorf("-routes has the unknown value %q", w.routes)
 	}
-	allPresent := s.allPresent
+	allPresent := w.plan.hasDrill("", "recovery") // the fourth member never responds to a region in recovery
 	w.oddRegion = pickOne(w.newStream("routes"), slices.DeleteFunc(slices.Clone(w.regions), func(r *region) bool {
-		return s.upgrades && r.core != nil
+		return w.plan.hasDrill("upgrade") && r.core != nil // the older program cannot set up such a region
 	}))
 	for i := range data.Members {
 		m := &data.Members[i]

@@ -1,224 +1,160 @@
 package simtest_test
 
+// This file chooses the seeds, and runs their plans.
+
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gongji/gateway/client"
-	"gongji/testnet/check"
 )
 
 var (
-	seedsFlag    = flag.Int("seeds", 4, "so many seeds, from 1 on")
-	seedFlag     = flag.Uint64("seed", 0, "this seed alone")
-	storyFlag    = flag.Bool("story", false, "tell what happened in any case")
-	firstFlag    = flag.Bool("first", false, "begin no further seed after one that failed")
-	paymentsFlag = flag.Int("payments", 200, "payments of a run")
-	faultsFlag   = flag.Int("faults", 34, "faults of a run")
-	onlyFlag     = flag.String("only", "", "kinds of faults, with commas; all if empty")
-	nodesFlag    = flag.Int("nodes", nodesEach, "nodes of a region")
+	seedFlag    = flag.Uint64("seed", 0, "run this seed, or start -seeds or -soak with it")
+	seedsFlag   = flag.Uint64("seeds", 0, "run this many new seeds")
+	soakFlag    = flag.Duration("soak", 0, "run new seeds for this long")
+	drillFlag   = flag.String("drill", "", "run only this drill")
+	withoutFlag = flag.String("without", "", "leave out these actions, separated by commas")
+	storyFlag   = flag.Bool("story", false, "print all events, even if the run passes")
 )
 
-// runLength is the virtual time in which payments begin and faults are injected.
-const runLength = 10 * time.Minute
+// fixedSeeds run in CI. Together they have every action and every setting.
+var fixedSeeds = []uint64{1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14, 15}
 
-// familyPayments is how many payments and top-ups each family makes in that time.
-const familyPayments = 12
-
-// TestSim runs the simulation for some seeds.
+// TestSim runs the fixed seeds, or those that the flags ask for.
 func TestSim(t *testing.T) {
 	t.Parallel()
-	first, last := uint64(1), uint64(*seedsFlag)
-	if *seedFlag != 0 {
-		first, last = *seedFlag, *seedFlag
+	for _, name := range splitList(*withoutFlag) {
+		if !isAction(name) {
+			t.Fatalf("-without: %q is not in listActions", name)
+		}
 	}
-	var failed atomic.Bool
-	for seed := first; seed <= last; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+	if *seedFlag != 0 || *seedsFlag != 0 || *soakFlag != 0 || *drillFlag != "" {
+		runNewSeeds(t)
+		return
+	}
+	var plans []plan
+	for _, d := range listDrills() {
+		for seed := range d.fixedSeeds {
+			plans = append(plans, planDrill(seed+1, d))
+		}
+	}
+	for _, seed := range fixedSeeds {
+		plans = append(plans, drawPlan(seed))
+	}
+	seen := &coverage{effects: map[string]int{}}
+	t.Cleanup(func() {
+		if missing := seen.listMissing(); seen.runs == len(plans) && !t.Failed() && len(missing) > 0 {
+			t.Errorf("%v had no effect in any run. Add a seed to fixedSeeds.", missing)
+		}
+	})
+	for _, p := range plans {
+		t.Run(p.testName(), func(t *testing.T) {
 			t.Parallel()
-			if *firstFlag && failed.Load() {
-				return
-			}
-			dir := t.TempDir()
-			enough := func() bool { return *firstFlag && failed.Load() }
-			defer func() { // a failed bubble ends this goroutine, so nothing behind it would run
-				if t.Failed() {
-					failed.Store(true)
-				}
-			}()
-			synctest.Test(t, func(t *testing.T) { runSeed(t, seed, dir, enough) })
+			synctest.Test(t, func(t *testing.T) { runPlan(t, p, seen) })
 		})
 	}
 }
 
-// runSeed runs one seed. It ends early when something is wrong, or when enough reports that another seed has failed.
-func runSeed(t *testing.T, seed uint64, dir string, enough func() bool) {
-	w, err := newWorld(seed, worldOptions{dir: dir, nodes: *nodesFlag, routes: chooseRoutes(seed), families: true})
+// runNewSeeds runs consecutive seeds until their number or their time is used up.
+func runNewSeeds(t *testing.T) {
+	t.Helper()
+	draw := drawPlan
+	if *drillFlag != "" {
+		i := slices.IndexFunc(listDrills(), func(d drillKind) bool { return d.name == *drillFlag })
+		if i < 0 {
+			t.Fatalf("-drill: %q is not in listDrills", *drillFlag)
+		}
+		draw = func(seed uint64) plan { return planDrill(seed, listDrills()[i]) }
+	}
+	first, began, seen := cmp.Or(*seedFlag, 1+rand.Uint64N(1e9)), time.Now(), &coverage{effects: map[string]int{}}
+	for n := uint64(0); n < max(*seedsFlag, 1) || time.Since(began) < *soakFlag; n++ {
+		p := draw(first + n)
+		t.Run(p.testName(), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { runPlan(t, p, seen) }) })
+	}
+	t.Logf("%d seeds from %d. Steps with an effect: %v", seen.runs, first, seen.effects)
+}
+
+func (p plan) testName() string {
+	return fmt.Sprintf("%s/seed=%d", cmp.Or(p.drill.name, "steps"), p.seed)
+}
+
+// formatArguments returns the arguments of go test that repeat the plan.
+func (p plan) formatArguments() string {
+	text := fmt.Sprintf("-run TestSim -seed %d", p.seed)
+	if len(p.steps) == 0 {
+		text += " -drill " + p.drill.name
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if slices.Contains([]string{"without", "routes", "families", "only", "payments", "faults"}, f.Name) {
+			text += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
+		}
+	})
+	return text
+}
+
+// runPlan builds the world of a plan, and plays its drill and its steps.
+func runPlan(t *testing.T, p plan, seen *coverage) {
+	t.Helper()
+	time.Sleep(time.Until(p.start))
+	dir := t.TempDir()
+	w, err := newWorld(p, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.shouldStop = func() bool { return enough() || len(w.events.listFailures()) > 0 }
-	w.runAndReport(t, "TestSim", w.runSimulation)
-}
-
-// runAndReport starts the world, plays a run, and stops the world. test is what -run needs to repeat it.
-func (w *world) runAndReport(t *testing.T, test string, play func()) {
-	t.Helper()
-	if err := errors.Join(w.start(), w.makeGrants()); err != nil {
-		w.events.reportFailure("start: %v", err)
+	d := &drill{world: w, dir: dir}
+	if p.drill.name == "" {
+		err = w.start()
 	} else {
-		play()
+		err = d.playDrill()
 	}
-	if wrong := w.events.listFailures(); len(wrong) > 0 {
-		t.Errorf("%d things are wrong\n%s", len(wrong), w.events.formatReport(test, w.seed, *storyFlag))
+	s := newSwarm(w)
+	if err == nil && len(p.steps) > 0 && !w.shouldStop() && !w.stopped.Load() {
+		err = s.playSteps()
+	}
+	if errors.Is(err, errKnownTwice) {
+		t.Logf("the run ends early: %v", err)
+	} else if err != nil && !errors.Is(err, errReported) {
+		w.events.reportFailure("%v", err)
+	}
+	if seen.addRun(s.effects); w.shouldStop() {
+		t.Errorf("%s%s", p, w.events.formatReport(p.formatArguments(), *storyFlag))
 	} else if *storyFlag {
-		t.Log(w.events.formatReport(test, w.seed, true))
+		t.Logf("%s%s", p, w.events.formatReport(p.formatArguments(), true))
 	}
 	w.stop()
 	w.outside.journal.Close()
 }
 
-// runSimulation plays a whole run: payments and faults side by side, then the rest, then the comparison with the
-// platforms' answers.
-func (w *world) runSimulation() {
-	visits := w.planVisits(*paymentsFlag, runLength)
-	var only []faultKind
-	for k := range strings.SplitSeq(*onlyFlag, ",") {
-		if k != "" {
-			only = append(only, faultKind(k))
-		}
-	}
-	var living, breaking sync.WaitGroup
-	// After shutDown nothing answers and nothing starts, so everybody who still waits ends soon.
-	defer func() {
-		w.shutDown()
-		living.Wait()
-		breaking.Wait()
-	}()
-	for _, v := range visits {
-		living.Go(v.playVisit)
-	}
-	living.Go(func() { w.playFamilies(familyPayments, runLength) })
-	for _, f := range w.planFaults(*faultsFlag, runLength, only) {
-		breaking.Go(func() { w.injectFault(f) })
-	}
-	breaking.Go(func() { w.playChangeover(runLength) })
-	if len(only) == 0 || slices.Contains(only, kindFlood) {
-		breaking.Go(func() { w.playFloods(runLength) })
-	}
-	for end := time.Now().Add(runLength); time.Now().Before(end); {
-		time.Sleep(20 * time.Second)
-		if w.books.checkRunning(); w.shouldStop() {
-			return
-		}
-	}
-	breaking.Wait()
-	w.endFaults()
-	w.books.expectsLostHold = true
-	living.Go(w.playLostRegion)
-	living.Wait()
-	if w.finishFamilies(); w.shouldStop() || !w.awaitRest() {
-		return
-	}
-	w.checkFamilies()
-	for _, v := range visits {
-		v.verifyAnswers()
+// coverage counts the steps that had an effect, by action. An action that is always rejected would prove nothing.
+type coverage struct {
+	mu      sync.Mutex
+	runs    int
+	effects map[string]int
+}
+
+func (c *coverage) addRun(effects []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.runs++
+	for _, name := range effects {
+		c.effects[name]++
 	}
 }
 
-// restWaitMax is how long everything may take to come to rest. It is longer than the longest pause between two repeats
-// that can have grown in runLength.
-const restWaitMax = 15 * time.Minute
-
-// awaitRest waits until nothing is under way, and then checks every invariant. It reports whether that happened.
-func (w *world) awaitRest() bool {
-	began := time.Now()
-	for {
-		time.Sleep(15 * time.Second)
-		w.books.checkRunning()
-		why := w.books.openWork()
-		if why == "" {
-			break
-		}
-		if w.shouldStop() {
-			return false
-		}
-		if time.Since(began) > restWaitMax {
-			w.events.reportFailure("I-5 nothing is broken any more, and after %v there is no rest: %s", restWaitMax, why)
-			return false
+// listMissing leaves out the short faults, which the storm has too.
+func (c *coverage) listMissing() []string {
+	var missing []string
+	for _, a := range listActions() {
+		if c.effects[a.name] == 0 && kindWeights()[faultKind(a.name)] == 0 {
+			missing = append(missing, a.name)
 		}
 	}
-	w.events.addEvent("world", "", "at rest %v after the faults", time.Since(began).Round(time.Second))
-	w.books.checkInvariants()
-	w.outside.checkFrom(check.Responses)
-	return true
-}
-
-// verifyAnswers compares the answers that a platform got with the payment in the books.
-func (v *visit) verifyAnswers() {
-	w, id := v.w, v.form.RequestID
-	got, err := w.requestUntilAnswered(v.rng, v.region, id, http.MethodPost, "/v1/payments/search",
-		client.PaymentSearch{RequestID: id})
-	if err != nil || got.status != http.StatusOK {
-		w.events.reportFailure("%s cannot be searched: %v %s", id, err, got.body)
-		return
-	}
-	var list client.PaymentList
-	if err := json.Unmarshal([]byte(got.body), &list); err != nil || len(list.Payments) > 1 {
-		w.events.reportFailure("%s has %d payments: %v", id, len(list.Payments), err)
-		return
-	}
-	if len(list.Payments) == 0 {
-		if v.answered {
-			w.events.reportFailure("payment %s was answered to %s and is not there", v.id, id)
-		}
-		return
-	}
-	p := list.Payments[0]
-	if v.answered {
-		raw, err := json.Marshal(p)
-		if err != nil || !v.recordAnswer(string(raw)) {
-			w.events.reportFailure("payment %s of %s: %v", p.PaymentID, id, err)
-			return
-		}
-	} else if v.refusalCode != "gave_up" && v.unansweredAttempts == 0 {
-		w.events.reportFailure("payment %s exists, and %s was refused as %s", p.PaymentID, id, v.refusalCode)
-	}
-	v.verifyEnd(p)
-	v.verifyRefunds(p)
-}
-
-// verifyEnd checks that the payment ended as the platform decided, and that the cash due follows from that.
-func (v *visit) verifyEnd(p client.Payment) {
-	w := v.w
-	switch {
-	case v.decisionCode == "done" && v.answeredDecision == cancelPayment && p.Status != client.PaymentReleased:
-		w.events.reportFailure("payment %s was cancelled, and is %s", p.PaymentID, p.Status)
-	case v.confirmed > 0 && (p.Status != client.PaymentCaptured || parseFen(p.Captured) != v.confirmed):
-		w.events.reportFailure("payment %s was confirmed with %d fen, and is %s with %s", p.PaymentID, v.confirmed, p.Status,
-			p.Captured)
-	case v.decisionCode == "expired" && p.Status != client.PaymentExpired:
-		w.events.reportFailure("payment %s was answered expired, and is %s", p.PaymentID, p.Status)
-	case v.decisionCode == "" && v.decision == letExpire && v.answered && p.Status == client.PaymentCaptured:
-		w.events.reportFailure("payment %s was never confirmed, and is captured", p.PaymentID)
-	}
-	want := parseFen(p.Amount)
-	if p.Status == client.PaymentCaptured {
-		want -= parseFen(p.Captured)
-	}
-	if parseFen(p.CashDue) != want || p.Shortfall != "" {
-		w.events.reportFailure("payment %s of %s is %s with %s captured: %s cash due, %s short", p.PaymentID, p.Amount,
-			p.Status,
-			p.Captured, p.CashDue, p.Shortfall)
-	}
+	return missing
 }

@@ -29,7 +29,7 @@ type eventLine struct {
 
 const (
 	linesMax        = 60_000 // lines that are kept in memory
-	recentLinesMax  = 160    // lines that are printed of the time before the end
+	recentLinesMax  = 400    // lines that are printed of the time before the end
 	relatedLinesMax = 120    // lines that are printed about the payments that failed
 	failuresMax     = 25
 )
@@ -79,7 +79,7 @@ func (s *eventLog) listFailures() []string {
 }
 
 // formatReport returns the failures, the events about the payments that they name, and the last events.
-func (s *eventLog) formatReport(test string, seed uint64, all bool) string {
+func (s *eventLog) formatReport(arguments string, all bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var b strings.Builder
@@ -95,22 +95,21 @@ func (s *eventLog) formatReport(test string, seed uint64, all bool) string {
 		}
 	}
 	if !all {
-		b.WriteString("\nthe faults and the last events:\n")
+		b.WriteString("\nthe steps, the faults and the last events:\n")
 		kept := slices.DeleteFunc(slices.Clone(s.lines), func(l eventLine) bool {
-			return l.who != "FAULT" &&
-				l.who != "CHECK"
+			return l.who != "FAULT" && l.who != "STEP" && l.who != "CHECK"
 		})
 		for _, l := range kept[max(0, len(kept)-recentLinesMax):] {
 			fmt.Fprintf(&b, "%s\n", l)
 		}
-		for _, l := range s.lines[max(0, len(s.lines)-recentLinesMax/4):] {
+		for _, l := range s.lines[max(0, len(s.lines)-recentLinesMax/10):] {
 			fmt.Fprintf(&b, "%s\n", l)
 		}
 	}
 	if s.dropped > 0 {
 		fmt.Fprintf(&b, "(%d more lines were not kept)\n", s.dropped)
 	}
-	fmt.Fprintf(&b, "\nseed %d; again: go test ./gateway/internal/simtest -run %s -seed %d\n", seed, test, seed)
+	fmt.Fprintf(&b, "\nTo repeat this run: go test ./gateway/internal/simtest %s\n", arguments)
 	return b.String()
 }
 

@@ -25,12 +25,15 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/federation/membus"
 	"gongji/gateway/client"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/domain/policy"
 )
 
 // world is the simulated federation of one seed.
 type world struct {
+	plan             plan
 	seed             uint64
 	rng              *rand.Rand // draws the plans before anything runs; the goroutines have their own
 	events           *eventLog
@@ -53,13 +56,17 @@ type world struct {
 	work             sync.WaitGroup // every goroutine of the simulation
 	books            *bookChecker
 	outside          *outsideCheck
-	shouldStop       func() bool  // the run may end early
-	stopped          atomic.Bool  // the simulation shuts down: no machine starts any more
-	patience         int          // seconds within which a platform decides, and asks for a refund
-	visitCount       int          // payments that have been planned
-	grants           []grantFacts // that makeGrant has made
+	requestTimeout   time.Duration // how long a platform retries one request
+	stopped          atomic.Bool   // the simulation shuts down: no machine starts any more
+	patience         int           // seconds within which a platform decides, and asks for a refund
+	visitCount       int           // payments that have been planned
+	grants           []grantFacts  // that makeGrant has made
 	families         []*family
+	citizens         []*citizen
 }
+
+// shouldStop reports whether a check has failed, so that the run may end early.
+func (w *world) shouldStop() bool { return len(w.events.listFailures()) > 0 }
 
 // region is one region: its machines, keys, people, and its core system if it has one.
 type region struct {
@@ -67,6 +74,9 @@ type region struct {
 	machines   []*machine
 	ring       *keyfile.Ring
 	peopleFile string
+	rulesFile  string
+	rules      policy.Rules // the first version
+	table      personTable
 	archives   string // folder on the real disk for the archives of its machines; empty: they have none
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
@@ -98,7 +108,14 @@ type syntheticPerson struct {
 	balance int64 // fen
 }
 
-// regionCodes are the three regions; the last one keeps its accounts in a core system.
+func (p *syntheticPerson) coreScheme() int {
+	if p.scheme == "390" {
+		return adapters.SchemeResident
+	}
+	return adapters.SchemeEmployee
+}
+
+// regionCodes are the three regions. In a drill, the last one keeps its accounts in a core system.
 func regionCodes() []string { return []string{"110000", "310000", "350100"} }
 
 const (
@@ -113,43 +130,40 @@ const (
 	nodesEach         = 3
 )
 
-// worldOptions says where a world's files are written, and how many nodes each region has.
-type worldOptions struct {
-	dir    string
-	nodes  int
-	routes routePlan
-	// allPresent leaves out the pair with the fourth member, which never responds to a region in recovery.
-	allPresent bool
-	families   bool // adds the families that use wallets
-	// upgrades means that the odd region starts with the older program, which cannot set up a region with a core system.
-	upgrades bool
-}
-
-func newWorld(seed uint64, s worldOptions) (*world, error) {
+// newWorld builds the world of a plan. Its files are written to dir.
+func newWorld(p plan, dir string) (*world, error) {
+	seed := p.seed
 	w := &world{
 		seed: seed, rng: rand.New(rand.NewPCG(seed, 0x706c616e)), events: newEventLog(), net: newNetwork(seed),
-		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90, routes: s.routes,
+		busFaults: &busFaults{}, cache: pebble.NewCache(8 << 20), patience: 90, routes: p.routes, plan: p,
+		requestTimeout: requestTimeout,
 	}
-	w.broker = &broker{w: w}
+	w.broker = &broker{w: w, memory: membus.New(seed)}
 	w.books = newBookChecker(w)
-	for _, code := range regionCodes() {
-		r := &region{code: code, peopleFile: filepath.Join(s.dir, code+".json")}
-		for n := range s.nodes {
+	for i, code := range regionCodes() {
+		r := &region{code: code, peopleFile: filepath.Join(dir, code+".json"), rulesFile: filepath.Join(dir, code+".yaml")}
+		if err := r.writeFirstRules(p.regions[i]); err != nil {
+			return nil, err
+		}
+		for n := range p.regions[i].nodes {
 			r.machines = append(r.machines, w.newMachine(r, n+1))
 		}
 		w.regions = append(w.regions, r)
 	}
 	var relatives []*syntheticPerson
-	if s.families && *familiesFlag {
+	if p.hasDrill("storm", "backup", "recovery") && *familiesFlag {
 		relatives = w.planFamilies()
+	}
+	if len(p.steps) > 0 {
+		relatives = append(relatives, w.planCitizens()...)
 	}
 	if err := w.makePeople(relatives); err != nil {
 		return nil, err
 	}
-	if err := w.prepareOutsideCheck(s.dir); err != nil {
+	if err := w.prepareOutsideCheck(dir); err != nil {
 		return nil, err
 	}
-	return w, w.makeDirectory(s)
+	return w, w.makeDirectory()
 }
 
 // newMachine makes a region's n-th machine, with an empty disk.
@@ -166,9 +180,14 @@ func (w *world) newMachine(r *region, n int) *machine {
 func (w *world) makePeople(relatives []*syntheticPerson) error {
 	for i, r := range w.regions {
 		var file config.People
-		if r.code == coreRegion {
-			r.core = adaptertest.NewCore(w.seed, time.Now, normalCore())
-			r.peopleFile = ""
+		if kind := w.plan.regions[i].core; kind != coreEmbedded {
+			claims := adapters.Capabilities{
+				NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: kind != corePlain,
+			}
+			r.core = adaptertest.NewCoreWith(adaptertest.SimOptions{
+				Seed: w.seed, Clock: time.Now, Faults: normalCore(), Claims: claims, Notes: kind == coreNoting,
+			})
+			r.peopleFile, r.plainCore = "", kind == corePlain
 		}
 		each := payersEach + beneficiariesEach
 		if r.code == lostRegionPayerHome {
@@ -220,7 +239,7 @@ func (r *region) openAccount(file *config.People, p *syntheticPerson, family int
 	})
 	if r.core != nil {
 		r.core.AddPerson(adapters.Person{IDType: p.IDType, Number: p.IDNumber, Name: p.Name}, adapters.Account{
-			Scheme: adapters.SchemeEmployee, Status: adapters.StatusNormal, Balance: p.balance,
+			Scheme: p.coreScheme(), Status: adapters.StatusNormal, Balance: p.balance,
 			Year: adapters.BusinessYear(time.Now()), Opening: p.balance,
 		})
 	}
@@ -240,7 +259,7 @@ func identityNumber(code string, region, k int) string {
 func formatYuan(fen int64) string { return fmt.Sprintf("%d.%02d", fen/100, fen%100) }
 
 // makeDirectory makes every region's keys, and the directory that lists them.
-func (w *world) makeDirectory(s worldOptions) error {
+func (w *world) makeDirectory() error {
 	now := time.Now()
 	root, err := emm.New().Generate()
 	if err != nil {
@@ -261,7 +280,7 @@ func (w *world) makeDirectory(s worldOptions) error {
 		return err
 	}
 	data.Members = append(data.Members, directoryMember(lostRegionCode, keys))
-	if err = w.planRoutes(&data, s); err != nil {
+	if err = w.planRoutes(&data); err != nil {
 		return err
 	}
 	w.root = config.Root{ID: "root", Public: base64.StdEncoding.EncodeToString(root.Public())}

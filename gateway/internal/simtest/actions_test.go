@@ -1,0 +1,120 @@
+package simtest_test
+
+// This file lists everything that can happen in a run.
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// action is one thing that can happen. To add one, add an entry to listActions. The other steps of each seed stay.
+type action struct {
+	name string // a platform's call has the name of its operation in openapi.json
+	// A plan has the action at least `least` times. Half of the seeds add 1 to `more` times.
+	least, more int
+	// play returns errNoEffect if there was nothing to do or the product rejected it. Any other error fails the run.
+	play func(*swarm) error
+}
+
+func listActions() []action {
+	return append([]action{
+		// Citizens and platforms.
+		{"createGrant", 2, 4, (*swarm).createGrant},
+		{"patchGrant", 0, 3, (*swarm).patchGrant},
+		{"revokeGrant", 0, 2, (*swarm).revokeGrant},
+		{"renounceGrant", 0, 1, (*swarm).renounceGrant},
+		{"suspendGrant", 0, 2, (*swarm).suspendGrant},
+		{"resumeGrant", 0, 2, (*swarm).resumeGrant},
+		{"acceptGrant", 0, 3, (*swarm).acceptGrant},
+		{"setOrder", 0, 2, (*swarm).setOrder},
+		{"createTopUp", 2, 8, (*swarm).createTopUp},
+		{"createMandate", 0, 3, (*swarm).createMandate},
+		{"deleteMandates", 0, 1, (*swarm).deleteMandates},
+		{"createPayment", 6, 12, (*swarm).createPayment},
+		{"confirmPayment", 0, 6, (*swarm).confirmPayment},
+		{"cancelPayment", 0, 4, (*swarm).cancelPayment},
+		{"completePayment", 0, 1, (*swarm).completePayment},
+		{"createRefund", 1, 10, (*swarm).createRefund},
+		{"setNoticeKinds", 0, 1, (*swarm).setNoticeKinds},
+		{"setNoticeAddresses", 0, 1, (*swarm).clearNoticeAddresses},
+		{"payPremium", 0, 2, (*swarm).payPremium},
+		{"enterBillAgain", 0, 4, (*swarm).enterBillAgain},
+		{"retryRequest", 0, 4, (*swarm).retryRequest},
+
+		// The agency.
+		{"creditAccount", 0, 3, (*swarm).creditAccount},
+		{"suspendPerson", 0, 4, (*swarm).suspendPerson},
+		{"renamePerson", 0, 2, (*swarm).renamePerson},
+		{"renumberPerson", 0, 2, (*swarm).renumberPerson},
+		{"closeAccount", 0, 1, (*swarm).closeAccount},
+		{"losePerson", 0, 2, (*swarm).losePerson},
+		{"reloadTable", 0, 2, (*swarm).reloadTable},
+
+		// The calendar.
+		{"midnight", 0, 3, (*swarm).passMidnight},
+		{"monthEnd", 0, 1, (*swarm).passMonthEnd},
+		{"newYear", 0, 1, (*swarm).passNewYear},
+		{"benefitYear", 0, 1, (*swarm).passBenefitYear},
+		{"premiumSeason", 0, 1, (*swarm).passSeasonStart},
+
+		// Operators.
+		{"rotateKey", 0, 2, (*swarm).rotateKey},
+		{"rotateSigningKey", 0, 1, (*swarm).rotateSigningKey},
+		{"changeRules", 0, 2, (*swarm).changeRules},
+		{"pauseRegion", 0, 1, (*swarm).pauseRegion},
+		{"restoreRegion", 0, 2, (*swarm).backUpAndLose},
+
+		// Faults that last for some steps, and so maybe for days. The short faults follow.
+		{"coreOutage", 0, 1, (*swarm).disconnectCore},
+		{"failingAccount", 0, 1, (*swarm).breakAccount},
+	}, listFaultActions()...)
+}
+
+// drillKind is an action in which many things happen at once. It needs a world of its own shape, so it opens a run.
+type drillKind struct {
+	name          string
+	perThousand   int    // of all seeds
+	fixedSeeds    uint64 // CI runs it alone with the seeds from 1 to this one
+	prepare, play func(*drill) error
+}
+
+func listDrills() []drillKind {
+	return []drillKind{
+		{"storm", 6, 2, func(*drill) error { return nil }, (*drill).playStorm},
+		{"upgrade", 4, 1, (*drill).installOlderProgram, (*drill).playUpgrade},
+		{"members", 4, memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
+		{"backup", 4, 1, (*drill).makeArchiveFolder, (*drill).playRestore},
+		{"reads", 4, 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
+		{"flood", 4, 1, (*drill).keepOneMachine, (*drill).playFlood},
+		{"recovery", 24, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
+	}
+}
+
+func isAction(name string) bool {
+	return slices.ContainsFunc(listActions(), func(a action) bool { return a.name == name })
+}
+
+// TestEveryWriteIsAnAction fails if the platforms' API gets a call that the simulation does not make.
+func TestEveryWriteIsAnAction(t *testing.T) {
+	t.Parallel()
+	exempt := []string{
+		"searchGrants", "summarizeGrants", "quote", "searchPayments", "quotas", "statements", // these only read
+		"national", // an envelope around the other calls
+	}
+	var api struct {
+		Paths map[string]map[string]struct{ OperationID string }
+	}
+	text := readSource(t, filepath.Join("..", "serving", "api", "openapi.json"))
+	if err := json.Unmarshal([]byte(text), &api); err != nil || len(api.Paths) == 0 {
+		t.Fatalf("the API has %d paths: %v", len(api.Paths), err)
+	}
+	for path, methods := range api.Paths {
+		for method, op := range methods {
+			if method != "get" && !slices.Contains(exempt, op.OperationID) && !isAction(op.OperationID) {
+				t.Errorf("%s %s has no action. Add %q to listActions.", method, path, op.OperationID)
+			}
+		}
+	}
+}

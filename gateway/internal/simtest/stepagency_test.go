@@ -1,0 +1,195 @@
+package simtest_test
+
+// This file plays the agency, which changes people's records in its core system and in the gateway.
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"gongji/adapters"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/ops/bookentry"
+)
+
+// errKnownTwice ends a run at a limit of the product: it cannot merge two records of one person.
+var errKnownTwice = errors.New("known limit: a grant under a new number came before the event")
+
+func (s *swarm) withCitizen(fits func(*citizen) bool, play func(*citizen) error) error {
+	return withOne(s, s.citizens, fits, func(c *citizen) error {
+		s.tell("%s", c)
+		return play(c)
+	})
+}
+
+// enterRow sends one book entry or life event, which has to be accepted.
+func (s *swarm) enterRow(c *citizen, path string, body any) error {
+	r := c.home
+	return s.enter(r, func() error {
+		var got struct {
+			Results []struct{ State, Code string }
+		}
+		if err := r.askAnyAdmin(http.MethodPost, path, s.encode(body), &got); err != nil {
+			return err
+		}
+		for _, result := range got.Results {
+			// With a core system, the gateway knows only people with grants. checkOffer notices if it forgets one of those.
+			if result.State == "done" || result.State == "repeated" || result.Code == "unknown_person" && r.core != nil {
+				return nil
+			}
+			if result.Code == "number_taken" && c.isBoundAnew {
+				return errKnownTwice
+			}
+		}
+		return fmt.Errorf("R-32 %s responds to %+v with %+v", r.code, body, got.Results)
+	})
+}
+
+func (s *swarm) postEntry(c *citizen, e bookentry.Entry) error {
+	e.Number, e.IDNumber, e.Name = s.newID("entry"), c.identity().IDNumber, c.identity().Name
+	return s.enterRow(c, "/book/entries", bookentry.Calls{Entries: []bookentry.Entry{e}})
+}
+
+// enterLifeEvent enters an event as soon as the core system can confirm it, and then calls done.
+func (s *swarm) enterLifeEvent(c *citizen, who client.Person, e admin.LifeEvent, done func() error) error {
+	if c.home.isCoreCutOff() || c.isMissing.Load() {
+		s.later("enterEvent", func() error { return s.enterLifeEvent(c, who, e, done) })
+		return nil
+	}
+	e.Number, e.IDNumber, e.Name = s.newID("event"), who.IDNumber, who.Name
+	s.tell("%s of %s", e.Kind, c)
+	if err := s.enterRow(c, "/life-events", admin.LifeEvents{Events: []admin.LifeEvent{e}}); err != nil {
+		return err
+	}
+	return done()
+}
+
+func (s *swarm) setStatus(c *citizen, status int) error {
+	if s.tell("%s gets the status %d", c, status); c.home.core != nil {
+		c.home.core.AddPerson(corePerson(c.Person), adapters.Account{Scheme: c.coreScheme(), Status: status})
+		return nil
+	}
+	body := s.encode(admin.Standing{
+		IDNumber: c.identity().IDNumber, Name: c.identity().Name, Scheme: c.scheme, Status: strconv.Itoa(status),
+		Operator: "agency",
+	})
+	return s.enter(c.home, func() error { return c.home.askAnyAdmin(http.MethodPost, "/standing", body, nil) })
+}
+
+func (s *swarm) creditAccount() error {
+	return s.withCitizen(func(c *citizen) bool { return c.isPayer() && c.isHealthy() }, func(c *citizen) error {
+		if c.home.core == nil {
+			return s.postEntry(c, bookentry.Entry{Kind: "credit", Amount: formatYuan(s.drawAmount())})
+		}
+		c.home.core.Credit(corePerson(c.Person), s.newID("credit"), s.drawAmount())
+		return nil
+	})
+}
+
+func (s *swarm) suspendPerson() error {
+	return s.withCitizen((*citizen).isHealthy, func(c *citizen) error {
+		c.isSuspended = true
+		s.later("endSuspension", func() error {
+			c.isSuspended = false
+			return s.setStatus(c, adapters.StatusNormal)
+		})
+		return cmp.Or(s.setStatus(c, adapters.StatusSuspended), s.stir(s.createRefund, s.createRefund))
+	})
+}
+
+func (s *swarm) renamePerson() error {
+	return s.withCitizen((*citizen).isHealthy, func(c *citizen) error {
+		next := c.identity()
+		next.Name += "新"
+		return s.changeIdentity(c, next, admin.LifeEvent{Kind: "new_name", NewName: next.Name})
+	})
+}
+
+func (s *swarm) renumberPerson() error {
+	return s.withCitizen((*citizen).isHealthy, func(c *citizen) error {
+		next := c.identity()
+		next.IDNumber = identityNumber(c.Region, 5, s.number)
+		return s.changeIdentity(c, next, admin.LifeEvent{Kind: "new_number", NewIDNumber: next.IDNumber})
+	})
+}
+
+// changeIdentity gives a person new documents. The core system and the platforms use them before the event is entered.
+func (s *swarm) changeIdentity(c *citizen, next client.Person, e admin.LifeEvent) error {
+	old := *c.current.Swap(&next)
+	c.isChanging = true
+	return s.nowOrLater("enterEvent", func() error {
+		return s.enterLifeEvent(c, old, e, func() error { c.isChanging = false; return nil })
+	})
+}
+
+// closeAccount lets a person move or die. The account is closed before or after the event, and may be reopened.
+func (s *swarm) closeAccount() error {
+	return s.withCitizen((*citizen).isHealthy, func(c *citizen) error {
+		kinds := pickOne(s.dice, [][2]string{{"moved_out", "moved_back"}, {"died", "death_withdrawn"}})
+		c.hasLeft = true
+		s.noteDepartures()
+		terminate := func() error { return s.setStatus(c, adapters.StatusTerminated) }
+		comeBack := func() error {
+			return s.enterLifeEvent(c, c.identity(), admin.LifeEvent{Kind: kinds[1]}, func() error {
+				c.hasLeft = false
+				return s.setStatus(c, adapters.StatusNormal)
+			})
+		}
+		leave := func() error {
+			return s.enterLifeEvent(c, c.identity(), admin.LifeEvent{Kind: kinds[0]}, func() error {
+				for _, b := range s.bindings {
+					b.mustEnd = b.mustEnd || b.payer == c || b.patient == c
+				}
+				return s.nowOrLater("terminateAccount", func() error {
+					if !s.oneIn(3) {
+						s.later("comeBack", comeBack)
+					}
+					if c.home.core == nil { // the event has done it
+						return nil
+					}
+					return terminate()
+				})
+			})
+		}
+		if s.oneIn(2) {
+			return leave()
+		}
+		return cmp.Or(terminate(), s.nowOrLater("enterEvent", leave))
+	})
+}
+
+// noteDepartures records that the grants of the people who have left may end.
+func (s *swarm) noteDepartures() {
+	for _, b := range s.bindings {
+		b.reasons[client.EndPayerInsurance] = b.reasons[client.EndPayerInsurance] || b.payer.hasLeft
+		b.reasons[client.EndBeneficiaryInsurance] = b.reasons[client.EndBeneficiaryInsurance] || b.patient.hasLeft
+	}
+}
+
+func (s *swarm) losePerson() error {
+	return s.withCitizen(func(c *citizen) bool { return c.home.core != nil }, func(c *citizen) error {
+		return s.loseRows(c)
+	})
+}
+
+// reloadTable empties a core system's table of persons for some steps.
+func (s *swarm) reloadTable() error {
+	return s.withCitizen(func(c *citizen) bool { return c.home.core != nil }, func(c *citizen) error {
+		return s.loseRows(c.home.table.rows...)
+	})
+}
+
+// loseRows hides people from their core system. No plan has enough midnights for that to end a grant.
+func (s *swarm) loseRows(rows ...*citizen) error {
+	setMissing := func(isMissing bool) error {
+		for _, c := range rows {
+			c.isMissing.Store(isMissing)
+		}
+		return nil
+	}
+	s.later("findRows", func() error { return setMissing(false) })
+	return setMissing(true)
+}

@@ -1,0 +1,124 @@
+package simtest_test
+
+// This file sends the platforms' requests, and keeps them for retries.
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"gongji/gateway/client"
+)
+
+// request is a platform's write.
+type request struct {
+	at           *region
+	method, path string
+	body         any
+	record       func(response string) error
+
+	lastSent  time.Time
+	isOpen    bool // it has no final response, and will be sent again
+	mayBeDone bool // an attempt succeeded, or its outcome is unknown
+	mayBeLost bool // it was sent in an interval that a restore has lost
+}
+
+func newRequest[T any](at *region, method, path string, body any, record func(*T)) *request {
+	return &request{at: at, method: method, path: path, body: body, record: func(text string) error {
+		var response T
+		err := json.Unmarshal([]byte(text), &response)
+		if err == nil {
+			record(&response)
+		}
+		return err
+	}}
+}
+
+func (s *swarm) write(at *region, method, path string, body any) error {
+	return s.send(newRequest(at, method, path, body, func(*struct{}) {}))
+}
+
+func (s *swarm) send(r *request) error {
+	s.requests = append(s.requests, r)
+	return s.resend(r)
+}
+
+// newDice returns random numbers for work whose timing decides how many it draws.
+func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
+
+func (s *swarm) resend(r *request) error {
+	got, err := s.requestUntilAnswered(s.newDice(), r.at, "", r.method, r.path, r.body)
+	s.tell("%s %s at %s: %d %s", r.method, r.path, r.at.code, got.status, got.problem.Code)
+	r.lastSent, r.mayBeDone = time.Now(), r.mayBeDone || got.unknowns > 0
+	switch r.isOpen = errors.Is(err, errGaveUp) && r.mayBeDone; {
+	case got.status == http.StatusInternalServerError:
+		return fmt.Errorf("%s %s at %s: %s", r.method, r.path, r.at.code, got.body)
+	case errors.Is(err, errGaveUp), got.problem.Code != "":
+		return errNoEffect
+	case err != nil:
+		return err
+	}
+	r.mayBeDone = true
+	return r.record(got.body)
+}
+
+// retryOpen sends the requests without a final response again, in their order.
+func (s *swarm) retryOpen() error {
+	for _, r := range s.requests {
+		if !r.isOpen {
+			continue
+		}
+		if err := s.resend(r); err != nil && !errors.Is(err, errNoEffect) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *swarm) retryRequest() error {
+	return withOne(s, s.requests, func(r *request) bool { return r.mayBeDone }, s.resend)
+}
+
+// rejectionError is the code with which a query was rejected.
+type rejectionError string
+
+func (e rejectionError) Error() string { return string(e) }
+
+// read sends a query once. It uses GET if there is no body. A rejection is a rejectionError.
+func (s *swarm) read(at *region, path string, body, out any) error {
+	method, raw := http.MethodGet, ""
+	if body != nil {
+		method, raw = http.MethodPost, s.encode(body)
+	}
+	status, text, err := s.requestOnce((&fault{region: at}).leaderMachine(), method, path, raw)
+	if err != nil {
+		return err
+	}
+	if status != http.StatusOK {
+		var problem client.Problem
+		err = json.Unmarshal([]byte(text), &problem)
+		return errors.Join(err, rejectionError(problem.Code))
+	}
+	return json.Unmarshal([]byte(text), out)
+}
+
+func (s *swarm) encode(body any) string {
+	raw, err := json.Marshal(body)
+	s.outside.expectNoError(err)
+	return string(raw)
+}
+
+func (s *swarm) setNoticeKinds() error {
+	kinds := []string{"top_up", "capture", "capture_refund", "wallet_return"}
+	return s.write(pickOne(s.dice, s.regions), http.MethodPut, "/v1/notices/kinds",
+		client.NoticeKindsRequest{RequestID: s.newID("kinds"), Kinds: kinds[s.dice.IntN(len(kinds)):]})
+}
+
+// clearNoticeAddresses sets no address, because a node would call it outside the simulated network.
+func (s *swarm) clearNoticeAddresses() error {
+	return s.write(pickOne(s.dice, s.regions), http.MethodPut, "/v1/notices/addresses",
+		client.AddressRequest{RequestID: s.newID("addresses"), Addresses: []string{}})
+}
