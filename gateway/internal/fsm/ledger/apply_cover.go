@@ -149,6 +149,9 @@ func (x *tx) replaceHolds(c *Cover, left money.Amount) {
 		x.keepCover(c, hold.CallRelease, hold.CallWait)
 		return
 	}
+	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
+		c.Floor = rules.RetainedFloor // the rest is briefly held twice, which must not touch the minimum balance
+	}
 	c.Number++
 	c.Holds = append(c.Holds, CoverHold{c.Number, rest})
 	x.keepCover(c, hold.CallHold, hold.CallWait)
@@ -216,7 +219,7 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 	if asked.Number != r.Number {
 		return state.Outcome{}
 	}
-	c.Holds, c.Asked = c.Holds[:len(c.Holds)-1], 0
+	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
 	if r.Call == hold.CallRelease {
 		c.Drawn, c.Replaced = c.Drawn.Less(asked.Amount), max(c.Replaced-1, 0)
 	} else if r.Held > 0 {

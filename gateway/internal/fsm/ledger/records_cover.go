@@ -21,7 +21,7 @@ type Cover struct {
 	Due     time.Time     // the deadline that stands in the state
 	// TopUps are the requested top-ups, oldest first. Their amounts are not part of what is left of the limit.
 	TopUps []TopUp `record:"rare"`
-	// ForTopUp is set while the call under way holds the oldest top-up. Floor is the minimum balance of that call.
+	// ForTopUp is set while the call under way holds the oldest top-up. Floor is the minimum balance of any call.
 	ForTopUp bool         `record:"rare"`
 	Floor    money.Amount `record:"rare"`
 	// Replaced is how many of the last holds are to be released. A CallHold under way holds their rest first.
