@@ -12,7 +12,7 @@ import (
 
 const clockPage = "operations/clocks.md"
 
-// TestWrongClocksAtTheStart: PostgreSQL and a peer hold back a region whose clocks are a year ahead. An
+// TestWrongClocksAtTheStart: PostgreSQL and a peer hold back a region whose clocks are months ahead. An
 // operator confirms the wrong time anyway. The status then fails, and the manual's repair loses no payment.
 func TestWrongClocksAtTheStart(t *testing.T) {
 	f := newFederation(t)
@@ -36,7 +36,7 @@ func TestWrongClocksAtTheStart(t *testing.T) {
 	}
 
 	f.killRegion(bj)
-	stop := f.startWithWrongClocks(bj, 365*24*time.Hour)
+	stop := f.startWithWrongClocks(bj, 100*24*time.Hour)
 	awaitFailure("its clock is ahead.*310000.*core")
 	f.run("", fill(t, readSection(t, clockPage, "Confirm a clock").blocks(1)[0],
 		"URL", first.admin, "cat session", "cat "+f.sessionFile(operator, first)))
