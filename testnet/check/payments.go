@@ -157,8 +157,10 @@ func (p *checkRun) checkLegs(id string, items []legItem) error {
 	case len(legs) == 0:
 		p.checkOrphanHold(holds[0])
 	case len(holds) == 0:
-		// A request that the home refused at once leaves no hold.
-		if legs[0].Leg.State != declined {
+		// A request that the home refused at once leaves no hold. A released hold is rebuilt from the origin's evidence,
+		// which a restored origin lacks.
+		l := legs[0].Leg
+		if l.State != declined && (l.State != released || !p.wasRestored(l.Region) || !p.wasRestored(legs[0].Region)) {
 			p.report.addFailure(LegsAndHolds, "leg %s is %s and has no hold in %s", id, legs[0].Leg.State, legs[0].Leg.Region)
 		}
 	default:
@@ -204,8 +206,9 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 		p.report.addFailure(LegsAndHolds, "leg %s uses grant %q, but its hold uses grant %q",
 			l.HoldID, l.GrantID, h.GrantID)
 	}
-	// A capture that operators have accepted from the home's list does not say how much was held.
-	isClaimed := isUnnamed(l.GrantID, leg.Region) && l.Amount == l.Captured && l.Amount < h.Amount
+	// A capture that operators have accepted from the other region's list does not say how much was held.
+	isClaimed := isUnnamed(l.GrantID, leg.Region) && l.Amount == l.Captured && l.Amount < h.Amount ||
+		p.wasRestored(hold.Region) && h.Purpose == "" && h.Amount == h.Captured && h.Amount < l.Amount
 	if l.Captured != h.Captured || (l.Amount != h.Amount && !unheard && !isClaimed) {
 		p.report.addFailure(LegsAndHolds,
 			"leg %s has %d fen held and %d captured, but its hold has %d held and %d captured", l.HoldID,

@@ -54,6 +54,7 @@ func (f *federation) loseBeijing() lostWork {
 	w.localBill, w.inboundBill = f.bill(bj, bj.child, "70.00", "auto"), f.bill(bj, sh.child, "40.00", "auto")
 	w.remote = f.pay(sh, f.bill(sh, bj.child, "300.00", "auto"), "captured")
 	w.local = f.pay(bj, w.localBill, "captured")
+	f.dropNote(w.local)
 	w.inbound = f.pay(bj, w.inboundBill, "captured")
 	w.unconfirmed = f.pay(bj, f.bill(bj, bj.child, "25.00", "manual"), "held")
 	var g client.Grant
@@ -109,17 +110,21 @@ func (f *federation) restoreBeijing() {
 	f.logIn(f.beijing, operator, secondOperator, auditor)
 }
 
-// recoverBeijing runs the recovery, and attributes a leg that only the core system knew. The peers' operators do
+// recoverBeijing runs the recovery, and attributes the legs whose holds have no note. The peers' operators do
 // nothing.
-func (f *federation) recoverBeijing(local client.Leg) {
+func (f *federation) recoverBeijing(legs ...client.Leg) {
 	f.t.Helper()
 	blocks := readSection(f.t, "operations/recovery.md", "Recover a region").blocks(5)
 	f.withApproval(f.beijing, operator, secondOperator, blocks[0], blocks[1])
-	f.run("", f.as(operator, f.beijing.nodes[0], blocks[2]), "hold_unattributed "+local.HoldID)
+	f.run("", f.as(operator, f.beijing.nodes[0], blocks[2]), "hold_unattributed "+legs[0].HoldID)
 	f.withApproval(f.beijing, operator, secondOperator, blocks[3], blocks[4])
 	attribute := readSection(f.t, "operations/recovery.md", "Alarms").command("gateway recovery attribute")
+	var pairs []string
+	for _, l := range legs {
+		pairs = append(pairs, l.HoldID, l.GrantID)
+	}
 	f.withApproval(f.beijing, operator, secondOperator,
-		fill(f.t, attribute, "HOLD", local.HoldID, "GRANT", local.GrantID)+" --admin URL", blocks[4])
+		fill(f.t, attribute, "HOLD GRANT", strings.Join(pairs, " "))+" --admin URL", blocks[4])
 }
 
 // queryCore returns the number that a query of Beijing's core system selects.
@@ -150,14 +155,14 @@ func (f *federation) judgeRecovery(w lostWork) {
 	f.refund(f.beijing, w.local)
 	f.refund(f.beijing, w.inbound)
 
-	hold := w.unconfirmed.Legs[0].HoldID
+	var canceled client.Payment
+	must(f.t, f.call(f.beijing, http.MethodPost, "/v1/payments/"+w.unconfirmed.PaymentID+"/cancel",
+		fmt.Sprintf(`{"request_id":%q}`, f.newRequestID()), &canceled))
 	await(f.t, "the unconfirmed hold", func() error {
-		work := f.retry("", f.as(operator, f.beijing.nodes[0], "gateway payment stuck --admin URL || test $? = 3"))
-		released := f.queryCore("SELECT count(*) FROM flow WHERE kind = 'back release' AND amt = 25")
-		if released == 1 || strings.Contains(work, hold) {
-			return nil
+		if f.queryCore("SELECT count(*) FROM flow WHERE kind = 'back release' AND amt = 25") != 1 {
+			return fmt.Errorf("%s is not released", w.unconfirmed.Legs[0].HoldID)
 		}
-		return fmt.Errorf("%s is neither released nor open work:\n%s", hold, work)
+		return nil
 	})
 
 	var g client.Grant

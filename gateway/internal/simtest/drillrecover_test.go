@@ -350,6 +350,11 @@ func (d *drill) clearDays(r *region) error {
 	var got admin.Clearing
 	err := r.askAnyAdmin(http.MethodPost, "/clearing/run", "", &got)
 	if err != nil || len(got.Uncleared)+len(got.DoNotPay) > 0 {
+		for _, u := range got.Uncleared { // a peer that has lost a round must run the clearing itself, as the response says
+			if d.isLost(u.Peer) {
+				err = errors.Join(err, d.findRegion(u.Peer).askAnyAdmin(http.MethodPost, "/clearing/run", "", nil))
+			}
+		}
 		time.Sleep(10 * time.Second)
 		return errors.Join(err, fmt.Errorf("uncleared: %+v; not payable: %+v", got.Uncleared, got.DoNotPay))
 	}

@@ -236,7 +236,8 @@ func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
 
 func (x *tx) attributeHold(_ time.Time, c *AttributeHold) state.Outcome {
 	h := x.holds.Get(c.HoldID)
-	if h == nil {
+	claimed := h == nil
+	if claimed {
 		h = x.adoptClaimedHold(c.HoldID)
 	}
 	switch {
@@ -268,6 +269,9 @@ func (x *tx) attributeHold(_ time.Time, c *AttributeHold) state.Outcome {
 	}
 	if x.Format >= FormatRoutine {
 		x.Set(unprovenKey(h.ID), nil)
+	}
+	if claimed {
+		x.acceptReturnClaims(h)
 	}
 	return state.Outcome{ID: h.ID}
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
@@ -79,7 +78,7 @@ func (x *tx) drawFromCover(h *HoldRecord, amount money.Amount) {
 	if g == nil {
 		return
 	}
-	if g.EffectiveStatus(date.Of(x.Now)).Final() {
+	if x.isWalletClosed(x.Now, g) {
 		if h.Placed.IsZero() { // it will have no release, with which publishHoldEnd would report the money
 			x.publishWalletReturn(g, h.ID, -amount)
 		}

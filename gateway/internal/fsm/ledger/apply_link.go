@@ -75,6 +75,9 @@ func (x *tx) deliverParcels(now time.Time, c *Deliver) state.Outcome {
 		if x.rejectUntrusted(c.Peer, p) {
 			continue // an ack under a stolen key would make this region forget what the peer does not have
 		}
+		if x.overtakeOldNodes(now, c.Peer, link, p) {
+			continue
+		}
 		if x.History.IsPending(c.Peer) { // the peer repeats what is still needed, once the lost messages are rebuilt
 			x.recordNewEpoch(link, p.Epoch)
 			continue

@@ -168,7 +168,7 @@ func (x *tx) holdInBook(now time.Time, h *HoldRecord) []hold.Action {
 // refillReserve puts what a leg has released back into the reserve. It stays in the account when the grant is over.
 func (x *tx) refillReserve(now time.Time, h *HoldRecord, amount money.Amount) {
 	g := x.grants.Get(h.GrantID)
-	if amount <= 0 || g == nil || !g.hasReserve() || g.EffectiveStatus(date.Of(now)).Final() || x.Err != nil {
+	if amount <= 0 || g == nil || !g.hasReserve() || x.isWalletClosed(now, g) || x.Err != nil {
 		return
 	}
 	account, ok := x.bookAccount(h.Account)

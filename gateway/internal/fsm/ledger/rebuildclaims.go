@@ -1,7 +1,7 @@
 package ledger
 
 // This file records what a peer claims without proof, once two operators have accepted the differences with it.
-// No claim changes an account, or decides anything about another region's leg.
+// No claim debits an account, or decides anything about another region's leg.
 
 import (
 	"gongji/federation"
@@ -29,8 +29,32 @@ func (x *tx) acceptClaims(peer federation.Region) {
 		case d.Here != "" && d.Here != wordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == wordCaptured && x.cfg.Book != nil && isIDOf("h", d.ID, peer):
 			x.raiseMoneyAlarm(AlarmUnattributed, d.ID, peer, d.AmountThere)
+		case x.acceptReturnClaim(peer, d):
 		case d.There == wordCaptured || d.There == refund.Done.String():
 			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, d.ID, peer, d.AmountThere)
+		}
+	}
+}
+
+// acceptReturnClaim makes a refund that the origin has as done and that this region has lost. The origin could request
+// it at any time, so it needs no proof. The result is false if the refund was not made.
+func (x *tx) acceptReturnClaim(origin federation.Region, d *Difference) bool {
+	refundID, holdID := splitRefundLegID(d.ID)
+	return x.Format >= FormatRoutine && d.Kind == ObligationReturn && d.Here == "" && d.There == refund.Done.String() &&
+		x.rebuildReturn(origin, &RefundFacts{
+			RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: x.History.Began,
+		})
+}
+
+// acceptReturnClaims makes the claimed refunds of a hold that was itself only a claim until now, unless operators have
+// resolved their alarms in another way.
+func (x *tx) acceptReturnClaims(h *HoldRecord) {
+	for n := 1; n <= refund.Max; n++ {
+		id := refundLegID(refund.ID(h.PaymentID, n), h.ID)
+		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, id))
+		if a != nil && a.IsOpen() && x.acceptReturnClaim(a.Peer,
+			&Difference{Kind: ObligationReturn, ID: id, There: refund.Done.String(), AmountThere: a.Amount}) {
+			x.resolveAlarm(x.Now, &ResolveAlarm{What: a.What, ID: id, Reason: "refunded", By: byGateway})
 		}
 	}
 }

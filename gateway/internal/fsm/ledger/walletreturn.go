@@ -6,6 +6,7 @@ package ledger
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -41,4 +42,13 @@ func (x *tx) reportLateReturn(g *GrantRecord, amount money.Amount) {
 	g.Reserve.ReportWaits, g.Reserve.Unreported = true, g.Reserve.Unreported+amount
 	x.SetDeadline(state.DueGrant, g.ID, &g.Reserve.Due, x.Now.Add(returnWait))
 	x.grants.Put(g.ID, g)
+}
+
+// isWalletClosed reports whether a wallet takes and gives no more money. One whose last day has passed stays open during
+// a recovery, because it has not returned its money yet and must first account for the rebuilt payments.
+func (x *tx) isWalletClosed(now time.Time, g *GrantRecord) bool {
+	if x.Format >= FormatRoutine && x.History.InRecovery() {
+		return g.Status.Final()
+	}
+	return g.EffectiveStatus(date.Of(now)).Final()
 }

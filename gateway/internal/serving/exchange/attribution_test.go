@@ -276,3 +276,44 @@ func TestRetryReturnsRecoveredRefund(t *testing.T) {
 		w.wantAlarms()
 	}, inPlainCore, inCoreWithNotes)
 }
+
+// TestWalletExpiresBeforeTheRestore: the region is lost on the wallet's last day, and restored on the next.
+func TestWalletExpiresBeforeTheRestore(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.makeWallet("1.00")
+		kin, bind := w.prepareGrant(func(g *client.GrantRequest) {
+			withLimit("1000.00")(g)
+			g.ValidUntil = date.Of(time.Now()).String()
+		})
+		bind()
+		w.takeBackup()
+		w.wantRefunded(shanghai, w.pay(shanghai, kin, "lost", "300.00"), "back", 20_00)
+		w.restore()
+		(&walletFamily{Federation: w.Federation}).skipDays(1)
+		w.begin()
+		w.finish()
+		passTime(15 * time.Second)
+		w.wantSpent(beijing, 280_00, 1_00)
+		if got := w.sumNotices(ledger.NoticeWalletReturn); got != 720_00 {
+			w.t.Errorf("the wallet has returned %s", got)
+		}
+	}, inBook, inPlainCore, inCoreWithNotes)
+}
+
+// TestRefundClaimedByTheOriginReachesTheBook: the hospital's region has two refunds as done, and cannot
+// prove them. The second belongs to a capture that it cannot prove either.
+func TestRefundClaimedByTheOriginReachesTheBook(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		known := w.pay(shanghai, w.child, "known", "30.00")
+		w.takeBackup()
+		lost := w.pay(shanghai, w.child, "lost", "70.00")
+		w.wantRefunded(shanghai, known, "first", 3_00)
+		w.wantRefunded(shanghai, lost, "second", 5_00)
+		w.recoverWithOldPeer(shanghai)
+		w.acceptBoth()
+		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(lost), GrantID: w.toChild})
+		w.wantSpent(beijing, 92_00, 0)
+		w.wantAlarms()
+		w.wantDayAgrees()
+	}, inBook)
+}

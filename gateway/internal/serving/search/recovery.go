@@ -242,6 +242,14 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 				"Ask two operators of each of these peers to run gateway links resume %s.", r.Region),
 		})
 	}
+	if peers := byState[admin.SourceComparing]; len(peers) > 0 {
+		tasks = append(tasks, admin.RecoveryTask{
+			Code: admin.SourceComparing, Regions: peers, What: say(
+				"如果比对迟迟不结束，请联系这些统筹区。其链路如显示 new_epoch，请对方两名操作员执行 gateway links resume %s。",
+				"If the comparison does not end, call these peers. If their link shows new_epoch, two of their operators "+
+					"run gateway links resume %s.", r.Region),
+		})
+	}
 	if peers := byState[admin.SourceUnreachable]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway links list"}, What: say(

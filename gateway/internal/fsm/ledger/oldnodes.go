@@ -1,0 +1,42 @@
+package ledger
+
+// This file lets two regions that are restored together agree on their epochs.
+//
+// Until a region's old nodes learn that they are replaced, they follow the peer's recovery with a new epoch. It can be
+// higher than that of the restored nodes. The peer takes it, and would reject the restored nodes permanently.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/federation"
+)
+
+// overtakeEvery limits how often a peer can make this region restart their link. It also gives old nodes time to stop.
+const overtakeEvery = 10 * time.Second
+
+// overtakeOldNodes restarts a link of this region's own recovery if a parcel shows that old nodes have used it. It
+// reports whether the parcel must be skipped.
+func (x *tx) overtakeOldNodes(now time.Time, peer federation.Region, link *LinkRecord, p *Parcel) bool {
+	if x.Format < FormatRoutine || !link.IsRecovering() || !slices.Contains(x.History.Unsettled, peer) {
+		return false
+	}
+	epoch := func(at time.Time) uint64 { return uint64(max(at.UnixMicro(), 0)) } //nolint:gosec // not negative
+	// The peer has an epoch of this region's old nodes. An epoch is a time, so an honest one is not far ahead.
+	byOwn := p.AckEpoch > link.Out.Epoch && p.AckEpoch < epoch(now.Add(federation.ClockSkewMax))
+	// The peer's restored nodes lack messages that its old nodes have acknowledged.
+	byPeers := p.Epoch > link.In.Epoch && link.Out.Acked > 0 &&
+		(p.AckEpoch < link.Out.Epoch || p.AckEpoch == link.Out.Epoch && p.AckNumber < link.Out.Acked)
+	if !byOwn && !byPeers {
+		return false
+	}
+	if now.Sub(link.Recovery.Since) >= overtakeEvery {
+		x.restartLink(now, peer, link, max(epoch(now), p.AckEpoch+1, link.Out.Epoch+1))
+		x.recordNewEpoch(link, p.Epoch)
+		if link.Recovery.OldOutAcked > 0 && !x.History.IsPending(peer) { // old nodes may have taken the request with them
+			x.links.Put(string(peer), link)
+			x.requestIndexPage(&RebuildRecord{Peer: peer, Began: now})
+		}
+	}
+	return true
+}

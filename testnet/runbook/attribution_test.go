@@ -1,0 +1,161 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file restores Beijing after payments that only its database knows, and then lets that database lose a payment.
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gongji/gateway/client"
+	"gongji/testnet/cores"
+)
+
+// TestLocalPaymentsAfterRestore (R-25, R-29, R-33) judges by the payer's balance in PostgreSQL and in MariaDB.
+func TestLocalPaymentsAfterRestore(t *testing.T) {
+	for name, connect := range map[string]func(*federation){
+		"postgres": func(f *federation) { f.connectPostgres(f.startPostgres()) },
+		"mariadb": func(f *federation) {
+			f.followMySQLGuide()
+			f.setAdapter(readFile(f.t, f.path("guide", "core.yaml")), readFile(f.t, f.path("guide", "core.connection")))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFederation(t)
+			f.startTrialBroker()
+			f.stopAtEnd()
+			f.setUp(func() {
+				connect(f)
+				f.configureBackup()
+			})
+			f.enrollStaff()
+			f.addStaff(f.beijing)
+			f.addStaff(f.shanghai)
+			f.addFamily(f.shanghai)
+			f.recoverLocalPayments()
+			f.verify("recovering local payments")
+			f.acceptLostCommit()
+		})
+	}
+}
+
+// changeCoreRows runs a statement in Beijing's database, which must change a row.
+func (f *federation) changeCoreRows(format string, args ...any) {
+	f.t.Helper()
+	db, err := cores.OpenDatabase(f.database)
+	must(f.t, err)
+	defer func() { _ = db.Close() }()
+	result, err := db.ExecContext(f.t.Context(), fmt.Sprintf(format, args...))
+	must(f.t, err)
+	if n, _ := result.RowsAffected(); n == 0 {
+		f.t.Fatalf("%s has changed nothing", format)
+	}
+}
+
+// dropNote makes a payment's hold look like one that release 0.3.0 has placed.
+func (f *federation) dropNote(p client.Payment) {
+	f.t.Helper()
+	f.changeCoreRows("DELETE FROM gongji.act WHERE kind = 'hold_note' AND ref = '%s'", p.Legs[0].HoldID)
+}
+
+// openWallet gives a relative a wallet of 100.00 from an account in Beijing.
+func (f *federation) openWallet(payer, beneficiary person) string {
+	f.t.Helper()
+	var text client.Commitment
+	must(f.t, f.call(f.beijing, http.MethodGet, "/v1/commitment", "", &text))
+	form := client.GrantRequest{RequestID: f.newRequestID(), Payer: client.Person{IDNumber: payer.number}, Limit: "100.00"}
+	body := fmt.Sprintf(`{"request_id":%q,"relation":"parent","channel":"portal","proofs":[],"valid_from":%q,"payer":%s,
+		"beneficiary":%s,"consent":{"version":"2026-01","signature":"c2lnbmVk","digest":%q},"funding":"virtual_limit",
+		"limit":%q}`, form.RequestID, f.today(), payer.json(), beneficiary.json(), text.Digest, form.Limit)
+	var g client.Grant
+	await(f.t, "a wallet", func() error { return f.call(f.beijing, http.MethodPost, "/v1/grants", body, &g) })
+	must(f.t, f.journal.AddWallet(f.beijing.code, g.GrantID, form))
+	return g.GrantID
+}
+
+func (f *federation) awaitPayerBalance(fen int64) {
+	f.t.Helper()
+	await(f.t, "the payer's balance", func() error {
+		if got := f.readPayerBalance(); got != fen {
+			return fmt.Errorf("it is %d fen, want %d", got, fen)
+		}
+		return nil
+	})
+}
+
+func (f *federation) recoverLocalPayments() {
+	f.t.Helper()
+	bj, before := f.beijing, f.readPayerBalance()
+	parent, stranger := person{"310101195001010030", "林老", f.shanghai.code}, person{"110101199003070011", "安娜", bj.code}
+	f.importPeople(f.shanghai, parent.name+","+parent.number+",390,1,\n")
+	f.changeCoreRows("INSERT INTO insured VALUES (3, '%s', '%s', '310', '1', 5000, 5000, 5000)",
+		stranger.number, stranger.name)
+	f.openWallet(bj.payer, parent)
+	wrong := f.openWallet(stranger, f.shanghai.payer)
+	f.backUp()
+
+	bill := f.bill(bj, parent, "90.00", "auto")
+	paid := f.pay(bj, bill, "captured")
+	refunds, refund := "/v1/payments/"+paid.PaymentID+"/refunds", `{"request_id":"back","amount":"5.00","reason":"x"}`
+	var first, again client.Refund
+	must(f.t, f.call(bj, http.MethodPost, refunds, refund, &first))
+	var older []client.Leg
+	for range 2 {
+		p := f.pay(bj, f.bill(bj, bj.child, "33.00", "auto"), "captured")
+		f.dropNote(p)
+		older = append(older, p.Legs[0])
+	}
+	f.awaitPayerBalance(before - 166_00)
+	f.killRegion(bj)
+	f.run("", "rm -r 110000/*/data 110000/bj3/keys backup; mv older-backup backup")
+	f.restoreBeijing()
+
+	out, err := f.try("", f.as(operator, bj.nodes[0], "gateway recovery show --admin URL"))
+	if err != nil || !strings.Contains(out, "Call the platforms") {
+		f.t.Errorf("%v\n%s", err, out)
+	}
+	f.recoverBeijing(older...)
+	out, _ = f.try("", f.as(operator, bj.nodes[0], "gateway recovery attribute "+older[0].HoldID+" "+wrong+" --admin URL"))
+	if !strings.Contains(out, "not on the account") {
+		f.t.Errorf("a stranger's grant is not rejected:\n%s", out)
+	}
+	_, err = f.send(bj, strings.Replace(bill, `"request_id":"`, `"request_id":"again-`, 1))
+	if err == nil || !strings.Contains(err.Error(), "amount_exceeds_self_borne") {
+		f.t.Errorf("the same bill with a new request ID: %v", err)
+	}
+	if must(f.t, f.call(bj, http.MethodPost, refunds, refund, &again)); again.RefundID != first.RefundID {
+		f.t.Errorf("the retry of %s has made %s", first.RefundID, again.RefundID)
+	}
+	f.awaitLinks(bj) // no alarm is open, although the wallet's payment was neither retried nor attributed
+	if rest := f.pay(bj, f.bill(bj, parent, "20.00", "auto"), "captured"); rest.Captured != "15.00" {
+		f.t.Errorf("the wallet had 15.00 left, and has paid %s", rest.Captured)
+	}
+	f.awaitPayerBalance(before - 166_00)
+}
+
+// acceptLostCommit removes the newest hold from the running database, as a failover can.
+func (f *federation) acceptLostCommit() {
+	f.t.Helper()
+	bj, page := f.beijing, readSection(f.t, "operations/generations.md", "Accept a core system that has lost data")
+	held := f.pay(bj, f.bill(bj, bj.child, "1.00", "manual"), "held")
+	f.changeCoreRows("DELETE FROM gongji.hold WHERE ref = '%s'", held.Legs[0].HoldID)
+	status := f.as(operator, bj.nodes[0], "{ "+page.command("gateway status")+" || true; } | grep -E ")
+	f.retry("", status+"'FAIL +core .*outdated copy'")
+
+	f.killRegion(bj)
+	for _, n := range bj.nodes {
+		file := filepath.Join(n.folder, "gateway.yaml")
+		f.write(file, readFile(f.t, f.path(file))+fill(f.t, page.command("new_core:"), "2026-12-01", f.today())+"\n")
+	}
+	f.startBeijing()
+	f.awaitReady(bj)
+	f.logIn(bj, operator)
+	f.retry("", status+"'ok +core'")
+	f.changeLeader(bj)
+	f.awaitLinks(bj)
+	f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "0.01", "auto"), "captured")
+}
