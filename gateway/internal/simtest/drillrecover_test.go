@@ -70,6 +70,9 @@ func (d *drill) workOnSources(r *region) error {
 	if err := r.askAnyAdmin(http.MethodGet, "/recovery", "", &report); err != nil {
 		return err
 	}
+	if report.State.Stage == admin.RecoveryRestored {
+		return errors.New("a restarted node does not know yet that the recovery has begun")
+	}
 	var open error
 	for _, s := range report.Peers {
 		peer := d.findRegion(s.Region)

@@ -43,7 +43,7 @@ func (v View) BillTag(h *History, institution, bill string) string {
 	if h.ID == "" || bill == "" {
 		return ""
 	}
-	return tagPart(v.hash, billLetters, h.ID, institution, bill)
+	return tagPart(v.hash, billLetters, h.ID, institution, strings.TrimSpace(bill))
 }
 
 func lostBillKey(parts ...string) []byte {
@@ -120,7 +120,7 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	return x.checkSimilarRefunds(c, p, similar)
 }
 
-// checkSimilarRefunds decides about recovered refunds that no tag links to a request. The request gets one of them if it
+// checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it
 // cannot be a further refund, or if it was rejected and operators have looked at it since.
 func (x *tx) checkSimilarRefunds(c *CreateRefund, p *PaymentRecord, similar []*RefundRecord) (state.Outcome, bool) {
 	_, rejected := x.Get(refusedKey(&c.Request))

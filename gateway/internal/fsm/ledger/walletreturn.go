@@ -44,7 +44,7 @@ func (x *tx) reportLateReturn(g *GrantRecord, amount money.Amount) {
 	x.grants.Put(g.ID, g)
 }
 
-// isWalletClosed reports whether a wallet takes and gives no more money. One whose last day has passed stays open during
+// isWalletClosed reports whether a wallet moves no more money. One whose last day has passed stays open during
 // a recovery, because it has not returned its money yet and must first account for the rebuilt payments.
 func (x *tx) isWalletClosed(now time.Time, g *GrantRecord) bool {
 	if x.Format >= FormatRoutine && x.History.InRecovery() {

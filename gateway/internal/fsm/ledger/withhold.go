@@ -60,7 +60,7 @@ func (x *tx) doubtCover(c *Cover, f *CoverFacts) {
 	x.Store(state.KeyRecovery, walletDoubtKey(f.GrantID), d)
 }
 
-// provenLeft is the least that the wallet had at the end. Its newest backing hold may have been about to replace others.
+// provenLeft is the least that the wallet had at the end. Its newest hold may have been about to replace others.
 func (f *CoverFacts) provenLeft() money.Amount {
 	if len(f.Open) == 0 {
 		return 0

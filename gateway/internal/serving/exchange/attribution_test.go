@@ -39,7 +39,7 @@ func (w *lostRegion) addFamily(change ...func(*client.GrantRequest)) (regiontest
 	return kin, id
 }
 
-// prepareGrant returns a new relative of the father, and a function that sends the same request for her grant each time.
+// prepareGrant returns a new relative of the father, and a function that sends the request for her grant.
 func (w *lostRegion) prepareGrant(change func(*client.GrantRequest)) (regiontest.Person, func() string) {
 	ctx, kin := w.t.Context(), regiontest.NewResident(string(fuzhou), "李秀英", 40)
 	w.must(w.Regions[fuzhou].OpenAccounts(ctx, kin))
@@ -172,7 +172,8 @@ func TestLocalBillIsNotPaidTwiceAfterRestore(t *testing.T) {
 		w.takeBackup()
 		w.pay(beijing, w.son, "lost", "100.00")
 		w.recoverFully()
-		_, err := w.Regions[beijing].MakePayment(w.t.Context(), w.son, "visit-lost", "100.00")
+		_, err := w.Regions[beijing].MakePayment(w.t.Context(), w.son, "visit-lost", "100.00",
+			func(f *client.PaymentRequest) { f.Bill.ID += " " })
 		if kind == inPlainCore {
 			w.wantCode(err, code.PossibleDuplicate)
 			w.pay(beijing, w.son, "lost", "100.00")
@@ -277,7 +278,7 @@ func TestRetryReturnsRecoveredRefund(t *testing.T) {
 	}, inPlainCore, inCoreWithNotes)
 }
 
-// TestWalletExpiresBeforeTheRestore: the region is lost on the wallet's last day, and restored on the next.
+// TestWalletExpiresBeforeTheRestore: the region is lost on the wallet's last day, and recovers later.
 func TestWalletExpiresBeforeTheRestore(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		w.makeWallet("1.00")
