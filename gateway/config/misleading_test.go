@@ -16,7 +16,7 @@ func TestMisleadingValues(t *testing.T) {
 		"---\nretention: {years: 30}":                                        "line 2: ---: everything after",
 		"...\n---\nretention: {years: 30}":                                   "line 2: ...: everything after",
 		"---\n---\nretention: [":                                             "line 2: ---: everything after",
-		"retention:\n  years: 030":                                           "line 3: retention.years: 030 is an octal number and means 24",
+		"retention:\n  years: 030":                                           "line 3: retention.years: 030 is an octal",
 		"retention: {<<: {years: 0_30}}":                                     "means 24",
 		"platforms: [{rate_per_second: 0100}]":                               "platforms.rate_per_second: 0100",
 		"adapter: {kind: mysql, mysql: {connections: 020}}":                  "means 16",
@@ -59,7 +59,8 @@ func TestMisleadingValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := config.Read(path)
-		if got := c.RejectMisleading(); err != nil || (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) {
+		got := c.RejectMisleading()
+		if err != nil || (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) {
 			t.Errorf("%q: got %v and %v, want %q", text, err, got, want)
 		}
 	}

@@ -22,7 +22,8 @@ func (x *tx) admitPremiumHold(h *HoldRecord, g *GrantRecord, year int) bool {
 		year = InsuredYear(x.Rules, h.Purpose, x.Now)
 	}
 	premium := premiumKey(h.Purpose, year, string(g.Beneficiary))
-	if g.BeneficiaryRegion != string(x.Self) && x.isPremiumTaken(premium) || x.hasMandatePaidElsewhere(g, h.Purpose, year) {
+	if g.BeneficiaryRegion != string(x.Self) && x.isPremiumTaken(premium) ||
+		x.hasMandatePaidElsewhere(g, h.Purpose, year) {
 		return false
 	}
 	for _, key := range state.Keys(x.Txn, registerKey(keyPremiumHold, premium), "", PageMax) {
