@@ -161,8 +161,8 @@ func (f *Facts) Standing() policy.Standing {
 }
 
 // endIfPayerUninsured ends a grant when its payer's insurance has ended. A suspension does not end it, since the
-// payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only the
-// daily check ends the grants of an unknown person.
+// payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only
+// the daily check ends the grants of an unknown person.
 func (x *tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Standing) {
 	if !payer.PayerInsuranceEnded() || x.Format >= FormatRoutine && !payer.Known || x.areEndsWithheld() {
 		return

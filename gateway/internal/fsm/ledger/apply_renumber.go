@@ -3,7 +3,7 @@ package ledger
 // This file gives a person a new identity number.
 //
 // The person's home changes the identity of the person record, so everything that refers to the person number
-// continues. A payer's home changes no person's number. It moves single grants to the new identity, and only those whose
+// continues. A payer's home changes no one's number. It moves single grants to the new identity, and only those whose
 // beneficiary the sender insures. A dishonest region therefore cannot rename the people of another region.
 
 import (
@@ -45,6 +45,28 @@ func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 			x.sendNewNumber(x.indexRecord(id))
 		}
 	}
+	if e.Replaced {
+		x.mergeGrants(former, no)
+	}
+}
+
+// mergeGrants gives a person the grants that were made to their new number before its event.
+func (x *tx) mergeGrants(from, to string) {
+	for _, letter := range []byte{state.KeyIndex, state.KeyEndedIndex} {
+		for _, id := range x.grantIDsOf(letter, from, lifeGrantsMax) {
+			rec := *x.indexRecord(id)
+			x.index.Put(state.JoinKey(from, id), nil)
+			x.endedIndex.Put(state.JoinKey(from, id), nil)
+			rec.Beneficiary = to
+			x.Set(state.Key(state.KeyIndexID, id), []byte(to))
+			x.keepIndexRecord(&rec)
+			if g := x.grants.Get(id); g != nil {
+				x.moveGrant(g, to)
+				x.grants.Put(id, g)
+			}
+		}
+	}
+	x.Delete(state.Key(state.KeyOrder, from))
 }
 
 // pointTokens makes an identity lead to a person. During a rotation it removes the identity from the old index, so
@@ -109,27 +131,33 @@ func (x *tx) handleNewNumber(now time.Time, peer federation.Region, m *wirepb.Ne
 		x.reportViolation(peer, ViolationGrant, m.GetGrantId())
 		return
 	}
-	payer, old, no := string(g.Payer), string(g.Beneficiary), x.findOrAddPerson(in.Person)
+	old, no := string(g.Beneficiary), x.findOrAddPerson(in.Person)
 	if renamed := x.renameVisitor(in.Person); no == old && !renamed {
 		x.countPeerCost(peer)
 		return
 	}
-	if p := x.pairs.Get(state.JoinKey(payer, old)); p != nil && p.GrantID == g.ID {
-		x.pairs.Put(state.JoinKey(payer, old), nil)
-	}
-	if pair := state.JoinKey(payer, no); !x.hasBlockingGrant(pair, date.Of(now)) {
-		x.pairs.Put(pair, &pairRecord{GrantID: g.ID})
-	}
-	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
-	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
-	x.touchPerson(old)
-	g.Beneficiary = grant.PersonRef(no)
+	x.moveGrant(g, no)
 	g.Persons = PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}
 	x.grants.Put(g.ID, g)
 	if !g.Status.Final() {
 		x.announceGrant(now, g.ID)
 	}
 	x.auditNewNumber(now, peer, g.ID, no)
+}
+
+// moveGrant gives a grant of this region another beneficiary record. The caller stores the grant.
+func (x *tx) moveGrant(g *GrantRecord, no string) {
+	payer, old := string(g.Payer), string(g.Beneficiary)
+	if p := x.pairs.Get(state.JoinKey(payer, old)); p != nil && p.GrantID == g.ID {
+		x.pairs.Put(state.JoinKey(payer, old), nil)
+	}
+	if pair := state.JoinKey(payer, no); !x.hasBlockingGrant(pair, date.Of(x.Now)) {
+		x.pairs.Put(pair, &pairRecord{GrantID: g.ID})
+	}
+	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
+	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
+	x.touchPerson(old)
+	g.Beneficiary = grant.PersonRef(no)
 }
 
 // wasRenumberedSince reports whether a person's identity number has changed at or after a time.

@@ -46,6 +46,8 @@ type LifeEvent struct {
 	New       *Person      // the new identity, for LifeNewNumber and LifeNewName only
 	Persons   PersonBundle // the new identity, for other regions
 	Confirmed bool         // the core system confirms New
+	// Replaced is set from FormatRoutine on, if the core system confirms New and no longer knows the old number.
+	Replaced bool `record:"rare"`
 }
 
 // EnterLifeEvents applies events one by one. A rejected event does not affect the others.

@@ -8,6 +8,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -147,7 +148,7 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 		// A recovery can rebuild a move or a death before an earlier change of number is entered again.
 		case marked != "" && marked != e.Kind && e.New == nil:
 			return LifeDeparted
-		case next.No != "" && next.owner() != who.No:
+		case next.No != "" && next.owner() != who.No && (!e.Replaced || !j.canMerge(next)):
 			return LifeNumberTaken
 		case e.New != nil && !j.hasBook && !e.Confirmed:
 			return LifeNotConfirmed
@@ -156,6 +157,22 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 		return LifeInvalid
 	}
 	return ""
+}
+
+// canMerge reports whether a person is only the beneficiary of grants, as after a binding under a new number whose
+// event was not entered yet. A payer's quota and an active mandate cannot be moved to another record.
+func (j lifeJudge) canMerge(p lifeSubject) bool {
+	count := func(letter byte) int {
+		return len(state.Keys(j.state, state.Key(letter, state.JoinKey(p.No)), "", lifeGrantsMax))
+	}
+	ok := p.mark == nil && count(state.KeyByPayer) == 0 && count(state.KeyIndex)+count(state.KeyEndedIndex) < lifeGrantsMax
+	for _, purpose := range policy.PremiumPurposes() {
+		mandates := state.Key(state.KeyMandateNotice, state.JoinKey(string(purpose), p.No))
+		if state.Each(j.state, mandates, func(m *MandateNoticeRecord) bool { ok = ok && !m.Active; return ok }) != nil {
+			return false
+		}
+	}
+	return ok
 }
 
 // JudgeLifeEvent returns what would become of an event now. An empty Part means that it would be applied.

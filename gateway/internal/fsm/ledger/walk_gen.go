@@ -531,6 +531,9 @@ func (r *LifeEvent) Walk(c *record.Coder) {
 	record.Opt(c, &r.New)
 	c.Sub(&r.Persons)
 	c.Bool(&r.Confirmed)
+	if r.Replaced || c.IsReading() {
+		c.Bool(&r.Replaced)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -33,6 +33,12 @@ func (s *Exchange) PrepareLifeEvent(
 		// Two insured people with different numbers and different names are not the same person.
 		other := e.InCore && known.Facts.Status != adapters.StatusTerminated && !next.Name.Equal(who.Name)
 		e.Confirmed = f.Known && (!other || kind == ledger.LifeNewName)
+		_, reason, failed := s.coreFacts(ctx, who)
+		if failed != nil {
+			return e, failed
+		}
+		e.Replaced = e.Confirmed && reason == adapters.ReasonUnknownPerson &&
+			s.Ledger.InForce().Format >= ledger.FormatRoutine
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {

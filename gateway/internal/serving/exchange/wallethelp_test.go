@@ -68,7 +68,9 @@ func (c *agencyCore) Person(ctx context.Context, p adapters.Person) (adapters.Ac
 	return c.SimCore.Person(ctx, p)
 }
 
-func (c *agencyCore) Hold(ctx context.Context, call adapters.Call, p adapters.Person, amount, floor int64) (int64, error) {
+func (c *agencyCore) Hold(
+	ctx context.Context, call adapters.Call, p adapters.Person, amount, floor int64,
+) (int64, error) {
 	p, err := c.find(p)
 	if err == nil {
 		err = c.runBefore("hold", call.Ref)
@@ -109,7 +111,9 @@ func withWalletFamily(t *testing.T, cores []federation.Region, act func(w *walle
 		config, claims := regiontest.Config{Cores: map[federation.Region]adapters.Core{}}, both
 		claims.Premiums = true
 		for _, code := range cores {
-			w.cores[code] = &agencyCore{SimCore: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: claims})}
+			w.cores[code] = &agencyCore{
+				SimCore: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: claims}),
+			}
 			config.Cores[code] = w.cores[code]
 		}
 		var err error
@@ -181,7 +185,8 @@ func (w *walletFamily) spend(who regiontest.Person, amount string) client.Paymen
 
 func (w *walletFamily) giveBack(p client.Payment, amount money.Amount) {
 	w.t.Helper()
-	r, _, err := w.Regions[shanghai].Service.CreateRefund(w.t.Context(), w.key(), p.PaymentID, client.RefundRequest{}, amount)
+	r, _, err := w.Regions[shanghai].Service.CreateRefund(w.t.Context(), w.key(), p.PaymentID,
+		client.RefundRequest{}, amount)
 	if err != nil || r.Status != "done" {
 		w.t.Fatalf("%+v, %v", r, err)
 	}

@@ -186,7 +186,7 @@ func TestWalletStaysHeldDuringAPayment(t *testing.T) {
 	})
 }
 
-// TestSummaryOffersOnlyWhatTheAccountHas: a refund cannot be held during a reload, and the owner spends it.
+// TestSummaryOffersOnlyWhatTheAccountHas: the owner spends a refund that was not held during a reload.
 func TestSummaryOffersOnlyWhatTheAccountHas(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {

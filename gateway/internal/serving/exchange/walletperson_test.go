@@ -153,3 +153,29 @@ func TestGrantSearchChecksTheName(t *testing.T) {
 		}
 	})
 }
+
+// TestBindingBeforeTheNewNumberIsEntered: relatives in both regions bind the new number before its event.
+func TestBindingBeforeTheNewNumberIsEntered(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{fuzhou}, func(w *walletFamily) {
+		ctx, home, core, next := w.t.Context(), w.Regions[fuzhou], w.cores[fuzhou], w.mother
+		w.bind(w.mother, withLimit("100.00"))
+		w.bind(w.father)
+		if home.EnterLifeEvent(ctx, "0", ledger.LifeNewNumber, w.mother, &w.father) == nil {
+			w.t.Fatal("two insured people were merged")
+		}
+		next.IDNumber = regiontest.IdentityNumber(next.Region, 77)
+		core.change(func() { core.old, core.now = corePersonOf(w.mother), corePersonOf(next) })
+		w.bind(next, withLimit("20.00"))
+		daughter := regiontest.NewEmployee(string(fuzhou), "王小红", 9, 5000_00)
+		w.insure(daughter)
+		_, err := home.MakeGrant(ctx, daughter, next, withLimit("4.00"))
+		w.must(err)
+		w.wantPaid(next, "1.00")
+		w.must(home.EnterLifeEvent(ctx, "1", ledger.LifeNewNumber, w.mother, &next))
+		w.skipDays(1)
+		w.wantFound(fuzhou, next, client.RoleBeneficiary, 3)
+		w.wantPaid(next, "123.00")
+		w.wantWork(fuzhou, "")
+	})
+}
