@@ -1,0 +1,76 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file runs the section "The daily check" of docs/operations/life-events.md in Beijing.
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gongji/adapters/postgres/pgtest"
+	"gongji/gateway/client"
+)
+
+// TestDailyCheckWaitsForOperators (R-30, R-32, R-37): a batch job terminates everybody in PostgreSQL. Only one payer
+// has really left, and the money of his wallet becomes a suspense item.
+func TestDailyCheckWaitsForOperators(t *testing.T) {
+	f := newFederation(t)
+	bj := f.beijing
+	f.startTrialBroker()
+	server := f.startPostgres()
+	f.stopAtEnd()
+	f.setUp(func() { f.connectPostgres(server) })
+	f.enrollStaff()
+	f.addStaff(bj)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
+	var wallet string
+	for i, number := range []string{
+		"110101198001019015", "110101198001019023", "110101198001019031", "11010119800101904X", "110101198001019058",
+	} {
+		wallet = f.addWalletPayer(10+i, person{number, "测试员", bj.code})
+	}
+	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '4'"))
+	f.passMidnight(f.today())
+
+	page := readSection(t, "operations/life-events.md", "The daily check")
+	as := func(command string) string { return f.as(operator, bj.nodes[0], command) }
+	listed := f.retry("", "("+as(page.command("alarms list"))+" || true) | grep grants_ending")
+	if out, err := f.try("", as("gateway status --admin URL")); err == nil || !strings.Contains(out, "grants_ending") {
+		t.Fatalf("the status does not fail: %v\n%s", err, out)
+	}
+	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> 14"))
+	id := regexp.MustCompile(`\d{4}-\d\d-\d\d/\d+`).FindString(listed)
+	f.run("", as(fill(t, page.command("alarms resolve"), "DAY/COUNT", id)))
+
+	payout := readSection(t, "operations/suspense.md", "Pay out a suspense item").blocks(4)
+	items := f.retry("", "("+as(payout[0])+"\n) | grep -E 'suspense .*open .*1,?000.00'")
+	if strings.Count(items, "\n") != 1 {
+		t.Fatalf("exactly one wallet must have ended:\n%s", items)
+	}
+	f.logIn(bj, secondOperator)
+	f.withApproval(bj, operator, secondOperator, fill(t, payout[2], "ITEM", wallet+"/v1/r"), payout[3])
+	f.retry("", as("gateway status --admin URL"))
+	f.verify("continuing the daily check")
+}
+
+// addWalletPayer insures a payer in Beijing, and returns a wallet of 1000.00 for Shanghai's payer.
+func (f *federation) addWalletPayer(account int, payer person) string {
+	f.t.Helper()
+	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, fmt.Sprintf(
+		"INSERT INTO insured VALUES (%d, '%s', '%s', '310', '1', 5000, 5000, 5000)", account, payer.number, payer.name)))
+	var commitment client.Commitment
+	must(f.t, f.call(f.beijing, http.MethodGet, "/v1/commitment", "", &commitment))
+	body := fmt.Sprintf(`{"request_id":%q,"relation":"sibling","channel":"portal","proofs":[],"valid_from":%q,"payer":%s,
+		"beneficiary":%s,"consent":{"version":%q,"signature":"c2lnbmVk","digest":%q},"funding":"virtual_limit",
+		"limit":"1000.00"}`,
+		f.newRequestID(), f.today(), payer.json(), f.shanghai.payer.json(), commitment.Version, commitment.Digest)
+	var g client.Grant
+	await(f.t, "a wallet", func() error { return f.call(f.beijing, http.MethodPost, "/v1/grants", body, &g) })
+	must(f.t, f.journal.AddGrant(f.beijing.code, g.GrantID, client.Person{IDNumber: payer.number}))
+	return g.GrantID
+}
