@@ -56,7 +56,8 @@ func askStatuses(ctx context.Context, c *client, clock func() time.Time, peers [
 	start, wall := time.Now(), clock()
 	heard := askPeers(ctx, c, peers, callStatus, nil, func(id string, answer []byte) (peerStatus, error) {
 		s, err := decodeStatus(answer)
-		s.id, s.roundTrip = id, time.Since(start)
+		// A call during which the clock was moved forward counts as slow, because it says nothing about the offset.
+		s.id, s.roundTrip = id, max(time.Since(start), clock().Sub(wall))
 		s.offset = time.Duration(s.clock-wall.UnixMicro())*time.Microsecond - s.roundTrip/2
 		return s, err
 	})

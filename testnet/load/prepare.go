@@ -65,7 +65,7 @@ func (d *driver) makeGrant(ctx context.Context, pair topology.Pair, text client.
 		Proofs:    []client.Proof{{Kind: "household_register", Digest: digest}},
 		ValidFrom: validFrom,
 	})
-	if problem, ok := errors.AsType[*client.ProblemError](err); ok && problem.Problem.Code == "conflict" {
+	if problem, ok := errors.AsType[*client.ProblemError](err); ok && problem.Problem.Code == "duplicate_grant" {
 		return "", nil // the grant exists, and the region has forgotten its request after 400 days
 	}
 	return g.GrantID, err
