@@ -269,6 +269,16 @@ func TestDirectoryExpiresWithoutUpkeep(t *testing.T) {
 	a.interruptTestnet(t)
 }
 
+func TestSandboxCanBeAdvanced(t *testing.T) {
+	a := startAging(t, filepath.Join(t.TempDir(), "net"), "--sandbox", "--load-accounts", "3", "--base-port",
+		strconv.Itoa(freeport.Base(t)))
+	date := a.today().AddDate(0, 0, 2).Format(time.DateOnly)
+	if a.run("advance", "--to", date); a.s.Today < date {
+		t.Errorf("today is %s", a.s.Today)
+	}
+	a.interruptTestnet(t)
+}
+
 // TestNextMonthInBrowser pays on the demo page, sees the closed day and the statement, and pays again.
 func TestNextMonthInBrowser(t *testing.T) {
 	start := noonNextYear(time.January, 30)

@@ -28,7 +28,9 @@ var errNoTestnet = usage.Errorf("no testnet is ready in this folder; start one w
 
 // advanceCommand is the command that moves the clock.
 type advanceCommand struct {
-	dataFolder
+	// Unlike dataFolder, this flag accepts a sandbox.
+	Data string `help:"Data folder of the running federation." type:"path" default:".testnet" placeholder:"DIR"`
+
 	Days     *int   `help:"Number of days to move forward." placeholder:"N"`
 	To       string `help:"Date to move to, in Beijing time." placeholder:"YYYY-MM-DD"`
 	NoUpkeep bool   `help:"Do not renew the directory and certificates, and do not pay clearing transfers."`
