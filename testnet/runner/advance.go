@@ -65,6 +65,10 @@ func (f *Federation) Advance(ctx context.Context, days int, upkeep bool) error {
 	for _, n := range f.plan.Nodes() {
 		f.StopNode(n.ID, 0)
 	}
+	if f.sandbox != nil {
+		f.sandbox.SetAdvancing(true)
+		defer f.sandbox.SetAdvancing(false)
+	}
 	return f.stepUntil(ctx, end, upkeep)
 }
 

@@ -141,3 +141,7 @@ func (s *Sandbox) firstAttempt(hold string) time.Time {
 	}
 	return s.lateCalls[hold]
 }
+
+// SetAdvancing makes the core system of a prepared sandbox respond for everyone while the clock advances. Otherwise the
+// daily check of the grants would never finish.
+func (s *Sandbox) SetAdvancing(advancing bool) { s.prepared.Store(!advancing) }

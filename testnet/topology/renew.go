@@ -77,7 +77,7 @@ func (a *certifier) renewKeys(dir string, m federation.Member) error {
 	if err != nil {
 		return err
 	}
-	ids := map[federation.KeyUse]string{}
+	ids := make(map[federation.KeyUse]string)
 	for _, k := range m.Keys {
 		ids[k.Use] = k.ID
 	}
