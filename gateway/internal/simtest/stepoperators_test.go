@@ -198,7 +198,13 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 
 // recoverRegion follows docs/operations/recovery.md.
 func (s *swarm) recoverRegion(r *region) error {
-	time.Sleep(time.Duration(s.dice.IntN(5000)) * time.Millisecond)
+	const idleEntriesMax = 300 // far more than heartbeats and old parcels cause
+	log := r.machines[0].currentRun().node.Log()
+	before := log.Status().LastIndex
+	time.Sleep(time.Duration(s.dice.IntN(20_000)) * time.Millisecond)
+	if written := log.Status().LastIndex - before; written > idleEntriesMax {
+		return fmt.Errorf("R-33 %s has written %d log entries while it waited for its operators", r.code, written)
+	}
 	err := s.order(r, "/recovery/begin")
 	if err == nil {
 		err = s.eventually(func() error { return s.followReport(r) })

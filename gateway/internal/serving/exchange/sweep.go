@@ -57,7 +57,9 @@ func (t *term) finishPass(ctx context.Context, told *date.Date) (ledger.SweepRec
 		if err != nil || ctx.Err() != nil {
 			return at, err
 		}
-		*told = t.reportLateSweep(at, *told)
+		if *told = t.reportLateSweep(at, *told); t.s.Ledger.InForce().History.InRecovery() {
+			return at, nil // the log would reject the same page again and again
+		}
 		now := t.s.Now()
 		today := date.Of(now)
 		early := at.Approved == 0 && now.Before(today.Start().Add(t.s.Timing.SweepFrom))
