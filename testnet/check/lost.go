@@ -29,6 +29,13 @@ func (p *checkRun) wasRestored(region string) bool {
 	return p.regions[region] != nil && len(p.regions[region].lost) > 0
 }
 
+// isRemadeGrant reports whether two grant IDs have the tag of the same request. A grant that is created again after a
+// restore takes over the holds of the lost one, and the visit region keeps the old ID.
+func isRemadeGrant(lost, remade string) bool {
+	const from, to = len("g-110000-") + 8, len("g-110000-") + 20
+	return min(len(lost), len(remade)) > to && lost[from:to] == remade[from:to]
+}
+
 // isBookLost reports whether the payer's account itself may lack what a response says about a leg.
 func (p *checkRun) isBookLost(l toldLeg, at time.Time) bool {
 	return p.f.Cores[l.Region] == nil && p.hasLost(l.Region, at)

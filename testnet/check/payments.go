@@ -202,7 +202,8 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 	}
 	// A restored region may know a hold only from its release, or from a source that does not name grants.
 	isUnnamed := func(grant, region string) bool { return grant == "" && p.wasRestored(region) }
-	if l.GrantID != h.GrantID && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
+	isSame := l.GrantID == h.GrantID || p.wasRestored(hold.Region) && isRemadeGrant(l.GrantID, h.GrantID)
+	if !isSame && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
 		p.report.addFailure(LegsAndHolds, "leg %s uses grant %q, but its hold uses grant %q",
 			l.HoldID, l.GrantID, h.GrantID)
 	}
