@@ -92,6 +92,8 @@ type Deps struct {
 	// ConfirmedClock is a time that the caller vouches for, as a testnet does. While Clock agrees with it, a leader needs
 	// no witness and no operator to confirm its clock.
 	ConfirmedClock func() time.Time
+	// SelfTested skips the self tests of the crypto engines. A simulation sets it if they have passed in its process.
+	SelfTested bool
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
 	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it. See also Node.CatchUp.
@@ -211,6 +213,9 @@ func (n *Node) openCrypto() error {
 		chosen, other = other, chosen
 	}
 	for _, s := range []crypto.Suite{chosen, other} {
+		if n.deps.SelfTested {
+			break
+		}
 		if err := s.SelfTest(); err != nil {
 			return fmt.Errorf("node: engine %s: %w", s.Name(), err)
 		}

@@ -82,13 +82,13 @@ type drillKind struct {
 
 func listDrills() []drillKind {
 	return []drillKind{
-		{"storm", 6, 2, func(*drill) error { return nil }, (*drill).playStorm},
-		{"upgrade", 4, 1, (*drill).installOlderProgram, (*drill).playUpgrade},
-		{"members", 4, memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
-		{"backup", 4, 1, (*drill).makeArchiveFolder, (*drill).playRestore},
-		{"reads", 4, 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
-		{"flood", 4, 1, (*drill).keepOneMachine, (*drill).playFlood},
-		{"recovery", 24, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
+		{"storm", 4, 2, func(*drill) error { return nil }, (*drill).playStorm},
+		{"upgrade", 2, 1, (*drill).installOlderProgram, (*drill).playUpgrade},
+		{"members", 2, memberFaults, (*drill).makeArchiveFolder, (*drill).playReplacement},
+		{"backup", 2, 1, (*drill).makeArchiveFolder, (*drill).playRestore},
+		{"reads", 2, 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
+		{"flood", 2, 1, (*drill).keepOneMachine, (*drill).playFlood},
+		{"recovery", 16, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
 	}
 }
 

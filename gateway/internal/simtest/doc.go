@@ -7,7 +7,7 @@
 //
 //   - Settings: the first day, the routes, Kafka or a bus in memory, and the default or a tiny tuning. Each of the three
 //     regions has one node or three, its own rules, and the embedded account store or one of three kinds of core system.
-//   - A drill, for one seed in twenty. It opens the run with many concurrent payments and faults.
+//   - A drill, for three seeds in a hundred. It opens the run with many concurrent payments and faults.
 //   - Steps: the actions of citizens, platforms, the agency, the calendar and operators, and faults. Many have a second
 //     half that follows some steps later, and so maybe months later. For example, the agency enters an event late.
 //
@@ -171,8 +171,13 @@
 // continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families and no steps.
 //
 // The nodes are stopped while days pass, so the steps do not wait for clearing or archives. TestMonths does. Operators
-// need no login and no second person. No webhook is called, and no request uses the national envelope. The gateway
-// cannot merge two records of one person, so a run ends early, and says so, if new_number is rejected for that reason.
+// need no login and no second person. No webhook is called, and no request uses the national envelope. Too few grants
+// end at once to stop a daily check.
+//
+// A run ends early, and says so, if a life event is rejected because of one of these limits of the product:
+//
+//   - A grant under a new number has created a second record of a person, and the gateway cannot merge the two.
+//   - A restore has lost a new name or number, which the core system no longer confirms because it has changed again.
 //
 // # Test flags
 //

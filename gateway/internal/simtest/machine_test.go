@@ -132,7 +132,7 @@ func (m *machine) start() error {
 			return m.w.net.dial(ctx, l.end, address)
 		},
 		Bus: bus, Ring: m.region.ring, Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
-		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now,
+		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
 	}
 	if m.w.plan.defaultTuning {
 		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil

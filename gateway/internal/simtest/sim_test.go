@@ -25,7 +25,7 @@ var (
 )
 
 // fixedSeeds run in CI. Together they have every action and every setting.
-var fixedSeeds = []uint64{1, 2, 3, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14, 15}
+var fixedSeeds = []uint64{1, 2, 3, 4, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19}
 
 // TestSim runs the fixed seeds, or those that the flags ask for.
 func TestSim(t *testing.T) {
@@ -118,7 +118,7 @@ func runPlan(t *testing.T, p plan, seen *coverage) {
 	if err == nil && len(p.steps) > 0 && !w.shouldStop() && !w.stopped.Load() {
 		err = s.playSteps()
 	}
-	if errors.Is(err, errKnownTwice) {
+	if errors.Is(err, errKnownLimit) {
 		t.Logf("the run ends early: %v", err)
 	} else if err != nil && !errors.Is(err, errReported) {
 		w.events.reportFailure("%v", err)

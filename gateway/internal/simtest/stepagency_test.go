@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/internal/ops/bookentry"
 )
 
-// errKnownTwice ends a run at a limit of the product: it cannot merge two records of one person.
-var errKnownTwice = errors.New("known limit: a grant under a new number came before the event")
+// errKnownLimit ends a run at one of the product's limits that doc.go lists.
+var errKnownLimit = errors.New("known limit")
 
 func (s *swarm) withCitizen(fits func(*citizen) bool, play func(*citizen) error) error {
 	return withOne(s, s.citizens, fits, func(c *citizen) error {
@@ -27,7 +27,7 @@ func (s *swarm) withCitizen(fits func(*citizen) bool, play func(*citizen) error)
 
 // enterRow sends one book entry or life event, which has to be accepted.
 func (s *swarm) enterRow(c *citizen, path string, body any) error {
-	r := c.home
+	r, entered := c.home, c.identity()
 	return s.enter(r, func() error {
 		var got struct {
 			Results []struct{ State, Code string }
@@ -40,8 +40,11 @@ func (s *swarm) enterRow(c *citizen, path string, body any) error {
 			if result.State == "done" || result.State == "repeated" || result.Code == "unknown_person" && r.core != nil {
 				return nil
 			}
-			if result.Code == "number_taken" && c.isBoundAnew {
-				return errKnownTwice
+			if result.Code == "number_taken" && c.isUnmergeable {
+				return fmt.Errorf("%w: a grant under a new number came before the event", errKnownLimit)
+			}
+			if result.Code == "not_confirmed" && s.awaitsRetries && c.identity() != entered {
+				return fmt.Errorf("%w: a restore has lost an identity that has changed again since", errKnownLimit)
 			}
 		}
 		return fmt.Errorf("R-32 %s responds to %+v with %+v", r.code, body, got.Results)

@@ -80,8 +80,8 @@ func (s *swarm) bindPatient(patient *citizen) error {
 		})
 		b.funding, s.bindings = map[*request]int64{b.created: first}, append(s.bindings, b)
 		s.noteDepartures()
-		for _, c := range []*citizen{payer, patient} {
-			c.isBoundAnew = c.isBoundAnew || c.identity().IDNumber != c.IDNumber
+		if payer.markUnmergeable(); patient.home.core == nil {
+			patient.markUnmergeable()
 		}
 		err := s.send(b.created)
 		if b.status == client.GrantPendingBeneficiary {
@@ -183,6 +183,7 @@ func (s *swarm) createMandate() error {
 }
 
 func (s *swarm) sendMandate(b *binding) error {
+	b.patient.markUnmergeable()
 	return s.write(b.payer.home, http.MethodPost, "/v1/grants/"+b.id()+"/mandates",
 		client.MandateRequest{RequestID: s.newID("mandate"), Purpose: "resident_premium"})
 }

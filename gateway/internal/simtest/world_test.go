@@ -46,6 +46,7 @@ type world struct {
 	routes           routePlan
 	oddRegion        *region // it changes over, or it is not part of the isolated pair
 	changeoverBegan  atomic.Bool
+	selfTested       atomic.Bool
 	firstDirectory   *federation.Directory
 	directory        atomic.Pointer[federation.Directory] // the newest
 	tap              wiretap
