@@ -50,8 +50,9 @@ const stopWait = 10 * time.Second
 // writes its process id to a file, and ends it when this process has ended, so that a killed testnet leaves no process
 // on the port.
 const superviseScript = `pid=$0
-(while :; do "$@" <&- & echo $! >"$pid"; wait $!; sleep 1; done) &
 trap 'kill -9 $! $(cat "$pid") 2>/dev/null' EXIT
+trap exit INT TERM HUP
+(while :; do "$@" <&- & echo $! >"$pid"; wait $!; sleep 1; done) &
 cat >/dev/null`
 
 // startServer starts the reference server.
