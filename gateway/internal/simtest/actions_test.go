@@ -104,16 +104,18 @@ func TestEveryWriteIsAnAction(t *testing.T) {
 		"national", // an envelope around the other calls
 	}
 	var api struct {
-		Paths map[string]map[string]struct{ OperationID string }
+		Paths map[string]map[string]any
 	}
 	text := readSource(t, filepath.Join("..", "serving", "api", "openapi.json"))
 	if err := json.Unmarshal([]byte(text), &api); err != nil || len(api.Paths) == 0 {
 		t.Fatalf("the API has %d paths: %v", len(api.Paths), err)
 	}
 	for path, methods := range api.Paths {
-		for method, op := range methods {
-			if method != "get" && !slices.Contains(exempt, op.OperationID) && !isAction(op.OperationID) {
-				t.Errorf("%s %s has no action. Add %q to listActions.", method, path, op.OperationID)
+		for method, value := range methods {
+			operation, isOperation := value.(map[string]any) // a path also has a list of parameters
+			id, _ := operation["operationId"].(string)
+			if isOperation && method != "get" && !slices.Contains(exempt, id) && !isAction(id) {
+				t.Errorf("%s %s has no action. Add %q to listActions.", method, path, id)
 			}
 		}
 	}
