@@ -45,6 +45,7 @@ type coreReading struct {
 	found   *facts
 	refs    map[string]*holdTimes // the references to look at
 	entries []adapters.Movement
+	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
 }
 
 type holdTimes struct{ placed, ended time.Time }
@@ -61,7 +62,7 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		return err
 	}
 	leader.Pause(ctx, wait)
-	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}}
+	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}, placed: map[string][]ledger.CoverHold{}}
 	since := history.LostFrom.Add(-coreClockSlack)
 	for day := date.Of(since); day <= date.Of(r.Now().Add(coreClockSlack)); day++ {
 		err = c.readEntries(ctx, day, since)
@@ -201,12 +202,25 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 	return failed
 }
 
-func (c *coreReading) readStatus(ctx context.Context, ref string) error {
+// keepUnreturned makes a call, and opens a suspense item for what a closed account has not taken back from the hold.
+func (c *coreReading) keepUnreturned(ctx context.Context, ref string, call func(context.Context) error) error {
 	asking, unreturned := adapters.WithUnreturned(ctx)
-	status, err := c.Core.Status(asking, ref)
-	if fen := unreturned.Load(); err == nil && fen > 0 && c.Ledger.InForce().Format >= ledger.FormatRoutine {
-		err = c.propose(ctx, &ledger.KeepUnreturned{Ref: ref, Amount: money.Amount(fen)})
+	if c.Ledger.InForce().Format < ledger.FormatRoutine {
+		asking = ctx // the ledger could not keep the money
 	}
+	if err := call(asking); err != nil || unreturned.Load() == 0 {
+		return err
+	}
+	return c.propose(ctx, &ledger.KeepUnreturned{Ref: ref, Amount: money.Amount(unreturned.Load())})
+}
+
+func (c *coreReading) readStatus(ctx context.Context, ref string) error {
+	var status adapters.Hold
+	err := c.keepUnreturned(ctx, ref, func(ctx context.Context) error {
+		var failed error
+		status, failed = c.Core.Status(ctx, ref)
+		return failed
+	})
 	if err != nil {
 		return err
 	}
@@ -244,9 +258,13 @@ func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number i
 		return err
 	}
 	if ref := ledger.FormatReserveRef(grantID, number); cover == nil && status.State == adapters.HoldOpen {
-		if err = c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref); err != nil {
+		release := func(ctx context.Context) error { return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref) }
+		if err = c.keepUnreturned(ctx, ref, release); err != nil {
 			return err
 		}
+	}
+	if status.Held > 0 && (cover == nil || number > cover.Number) && len(c.placed[grantID]) < ledger.TopUpsMax {
+		c.placed[grantID] = append(c.placed[grantID], ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
 	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {

@@ -40,6 +40,7 @@ type facts struct {
 	years   ordered[ledger.PremiumYearFacts]
 	grants  ordered[string] // the last notice of each grant and mandate
 
+	walletNotes []ledger.WalletNote
 	holdNotes   []ledger.HoldNote
 	refundNotes []ledger.RefundNote
 

@@ -17,6 +17,9 @@ import (
 // balancesMax limits the balances of one hold. There are several only if accounts have had identical entries.
 const balancesMax = 8
 
+// walletNotesMax limits the wallets in one command. Each can list many holds.
+const walletNotesMax = 16
+
 func (c *coreReading) readNotes(ctx context.Context) error {
 	balances := findLastBalances(c.entries)
 	for _, h := range c.found.holds.list {
@@ -34,7 +37,14 @@ func (c *coreReading) readNotes(ctx context.Context) error {
 		}
 		c.found.addRefundTag(r.RefundID, n.Digest)
 	}
-	return nil
+	settled := findSettledWallets(c.entries)
+	for _, f := range c.found.covers.list {
+		if id := f.GrantID; settled[id] || len(c.placed[id]) > 0 {
+			c.found.walletNotes = append(c.found.walletNotes,
+				ledger.WalletNote{GrantID: id, Settled: settled[id], Placed: c.placed[id]})
+		}
+	}
+	return c.findAccounts(ctx)
 }
 
 func (c *coreReading) readNote(ctx context.Context, kind adapters.Kind, ref string) (adapters.Note, error) {
@@ -53,13 +63,40 @@ func (c *coreReading) readNote(ctx context.Context, kind adapters.Kind, ref stri
 	return n, err
 }
 
+// position is the state of an account between two entries.
+type position struct {
+	seq           uint64
+	balance, held int64
+}
+
+// findSettledWallets finds the wallets whose last replacement of backing holds was complete. The proof is the account's
+// next entry, in which a payment holds exactly the money that was freed.
+func findSettledWallets(entries []adapters.Movement) map[string]bool {
+	type replacement struct {
+		grantID string
+		freed   int64
+	}
+	settled, open := map[string]bool{}, map[position]replacement{}
+	for _, e := range entries {
+		balance, held := e.Change()
+		before := position{e.Seq - 1, e.Balance - balance, e.Held - held}
+		r, follows := open[before]
+		delete(open, before)
+		if grantID, _, isCover := ledger.ParseReserveRef(e.Ref); isCover {
+			if r.grantID != grantID || e.Kind == adapters.KindHold {
+				r.freed = 0
+			}
+			settled[grantID], open[position{e.Seq, e.Balance, e.Held}] = false, replacement{grantID, r.freed - held}
+		} else if follows && e.Kind == adapters.KindHold && held == r.freed {
+			settled[r.grantID] = true
+		}
+	}
+	return settled
+}
+
 // findLastBalances follows each reference's account to its last entry. An entry continues the one that has the
 // preceding number and the amounts from which it starts.
 func findLastBalances(entries []adapters.Movement) map[string][]ledger.LastBalance {
-	type position struct {
-		seq           uint64
-		balance, held int64
-	}
 	ends, byRef := map[position][]ledger.LastBalance{}, map[string][]ledger.LastBalance{}
 	for _, e := range slices.Backward(entries) {
 		own := []ledger.LastBalance{{Amount: money.Amount(e.Balance)}}
@@ -98,6 +135,11 @@ func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *
 	}
 	for some := range slices.Chunk(found.holdNotes, pageMax) {
 		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Holds: some}); err != nil {
+			return err
+		}
+	}
+	for some := range slices.Chunk(found.walletNotes, walletNotesMax) {
+		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Wallets: some}); err != nil {
 			return err
 		}
 	}

@@ -54,6 +54,8 @@ type Rebuilder struct {
 	Core   adapters.Core // nil with a Book
 	// CheckCore returns an error if Core is not the system that has the region's holds.
 	CheckCore func(ctx context.Context) error
+	// FindAccount looks up a stored identity in Core.
+	FindAccount func(ctx context.Context, sealed []byte) (ledger.Facts, error)
 	// Archives has the messages that have left the state.
 	Archives archive.Folder
 	// Ask brings a query to the peer's Answer, and returns the response.

@@ -97,6 +97,9 @@ func isConverted(v ledger.View) (bool, error) {
 	if done, err = v.HasPremiumRegister(); !done || err != nil {
 		return false, err
 	}
+	if done, err = v.HasRoutineRecords(); !done || err != nil {
+		return false, err
+	}
 	return v.HasNewKeys()
 }
 

@@ -46,6 +46,7 @@ const (
 	AlarmPremiumOwed      = "premium_owed"      // a premium's registration and its payment disagree
 	AlarmPremiumTwice     = "premium_twice"     // a payment took a premium that another payment has also taken
 	AlarmPremiumPartial   = "premium_partial"   // a mandate is held back by a payment that took part of the premium
+	AlarmPremiumClaimed   = "premium_claimed"   // a region says that it has paid a premium at an earlier home
 	AlarmPremiumLost      = "premium_lost"      // a restored region has lost a payment that counts as a premium
 	AlarmPremiumRefunded  = "premium_refunded"  // a premium is refunded and still registered in the core system
 

@@ -34,8 +34,14 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 			x.holds.Put(h.ID, h)
 		}
 		if !x.attributeAndStore(h, h.GrantID) {
-			x.trackDoubt(h, func(d *holdDoubt) { d.Balances = n.Balances })
+			x.trackDoubt(h, func(d *holdDoubt) {
+				d.Balances = n.Balances
+				d.addAccounts(n.Accounts...)
+			})
 		}
+	}
+	for i := range c.Wallets {
+		x.noteWallet(&c.Wallets[i])
 	}
 	for _, n := range c.Refunds {
 		if r := x.refunds.Get(n.ID); r != nil && r.Request.ID == "" {

@@ -169,6 +169,14 @@ func (c *Cover) keepReplacement(asked money.Amount) {
 	c.Holds = slices.Insert(c.Holds[:last], kept, placed)
 }
 
+// abandonMerge keeps holds that were to be released only to make room, if the core system would not hold their money
+// again.
+func (c *Cover) abandonMerge(r *CoverResult) {
+	if c.Drawn == 0 && (r.Unknown || r.Uninsured) {
+		c.Replaced = 0
+	}
+}
+
 // markCovered is called when the core system holds exactly what is left.
 func (x *tx) markCovered(c *Cover) {
 	if c.Short && x.Format >= FormatRoutine {
@@ -229,6 +237,7 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 			c.keepReplacement(asked.Amount)
 		}
 	}
+	c.abandonMerge(r)
 	switch {
 	case c.ForTopUp:
 		x.applyTopUpResult(c, g, asked.Amount, r)

@@ -345,6 +345,9 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		if !x.mayDecline(errCode) && !x.isPaidElsewhere(p, errCode) {
 			errCode = code.CoreUnavailable
 		}
+		if x.isPaidElsewhere(p, errCode) {
+			x.heedPaidElsewhere(p, p.Leg(m.GetHoldId()))
+		}
 		x.actOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy())))
 		return
 	}

@@ -290,7 +290,8 @@ func (x *tx) followPremiumPayment(p *PaymentRecord) {
 	switch {
 	case rec.State == StateHolding && p.State == payment.Held:
 		x.registerPremium(x.Now, rec, p)
-	case rec.State == StateHolding && over && x.isPaidElsewhere(p, paymentDeclineCode(p)):
+	case rec.State == StateHolding && over && x.isDeclinedAsPaid(p):
+		x.raisePremiumClaimed(rec)
 		x.endPremium(x.Now, rec, StateSkipped, code.PremiumPaid) // with a code, it is tried daily: a refund may follow
 	case rec.State == StateHolding && over:
 		x.failPremiumAttempt(x.Now, rec, paymentDeclineCode(p))

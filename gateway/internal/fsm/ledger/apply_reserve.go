@@ -26,6 +26,7 @@ func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.Fundin
 func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *policy.Rules, field string) error {
 	var account adapters.Account
 	var known bool
+	used := x.amountUsed
 	switch {
 	case x.cfg.Book != nil:
 		account, known = x.bookAccount(payer)
@@ -34,6 +35,7 @@ func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *
 	case told != nil:
 		account, known = told.account(), told.Known
 		account.Held = max(account.Held, x.amountUsed(openUseKey(payer)).Fen())
+		used = x.usesWithDoubts(&HoldRecord{Account: payer}, told)
 	}
 	if !known {
 		return code.Refuse(code.IdentityMismatch, "/payer")
@@ -43,7 +45,7 @@ func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *
 		Amount: limit, Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
 		Opening:  money.Amount(account.InYear(year).Opening),
 		Credited: money.Amount(account.InYear(year).Credited),
-		UsedYear: x.amountUsed(yearUseKey(payer, year)), Terms: rules.Terms(""),
+		UsedYear: used(yearUseKey(payer, year)), Terms: rules.Terms(""),
 	})
 	switch {
 	case d.Given >= limit:

@@ -156,6 +156,7 @@ func (x *tx) holdTopUp(g *GrantRecord, t *TopUp) {
 	c, amount := x.covers.Get(g.ID), t.amountToHold()
 	if c == nil || amount == 0 {
 		x.growReserve(g, []YearAmount{{t.Year, amount}})
+		x.withholdFromTopUp(g, t)
 		x.finishTopUp(g, t)
 		return
 	}
@@ -225,7 +226,7 @@ func (x *tx) applyTopUpResult(c *Cover, g *GrantRecord, asked money.Amount, r *C
 		x.countRequested(g, &t, -asked)
 		x.growReserve(g, []YearAmount{{t.Year, asked}})
 		x.settleOverdraft(g)
-		x.withholdFromTopUp(g)
+		x.withholdFromTopUp(g, &t)
 		x.finishTopUp(g, &t)
 		x.grants.Put(g.ID, g)
 	}

@@ -79,7 +79,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: x.registerOldPremiums() && x.convertKeys()}
+		return state.Outcome{Replay: x.convertForRoutine() && x.registerOldPremiums() && x.convertKeys()}
 	}
 	if f.Format < FormatInbox && c.Format >= FormatInbox {
 		x.indexOpenDays()
@@ -101,7 +101,7 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 		f.Done = len(keys) < PageMax && x.countOldMovements()
 	}
 	x.Store(state.KeyMeta, metaFormat, &f)
-	return state.Outcome{Replay: x.registerOldPremiums() && f.Done && x.convertKeys()}
+	return state.Outcome{Replay: x.convertForRoutine() && x.registerOldPremiums() && f.Done && x.convertKeys()}
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

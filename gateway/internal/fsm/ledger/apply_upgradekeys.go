@@ -21,19 +21,20 @@ type oldKeys struct {
 	convert func(x *tx, key string)
 }
 
+func keysUnder(letter byte, part string, convert func(*tx, string)) oldKeys {
+	prefix := state.Key(letter, part)
+	return oldKeys{string(prefix), string(state.PrefixEnd(prefix)), convert}
+}
+
 // listOldKeys lists the ranges in ascending order.
 func listOldKeys() []oldKeys {
-	under := func(letter byte, part string, convert func(*tx, string)) oldKeys {
-		prefix := state.Key(letter, part)
-		return oldKeys{string(prefix), string(state.PrefixEnd(prefix)), convert}
-	}
 	return []oldKeys{
-		under(state.KeyPairMovement, "", (*tx).convertMovement),
-		under(state.KeyPairDay, partSum, (*tx).foldSum),
-		under(state.KeyDayList, string(ListPayments), (*tx).convertDayEntry),
+		keysUnder(state.KeyPairMovement, "", (*tx).convertMovement),
+		keysUnder(state.KeyPairDay, partSum, (*tx).foldSum),
+		keysUnder(state.KeyDayList, string(ListPayments), (*tx).convertDayEntry),
 		{string(state.KeyBill), string(state.KeyBill) + billMark, (*tx).convertBill},
 		{string(state.KeyDeadline), state.OpenDeadlines, (*tx).ConvertDeadline},
-		under(state.KeyByBill, "", (*tx).convertBillIndex),
+		keysUnder(state.KeyByBill, "", (*tx).convertBillIndex),
 	}
 }
 
@@ -65,24 +66,30 @@ func (x *tx) convertKeys() bool {
 	x.Fail(err)
 	left := PageMax
 	for _, old := range listOldKeys() {
-		var keys []string
-		if lo := max(old.lo, f.After+"\x00"); lo < old.hi && left > 0 {
-			x.Scan([]byte(lo), []byte(old.hi), func(key, _ []byte) bool {
-				keys = append(keys, string(key))
-				return len(keys) < left
-			})
-		}
-		for _, key := range keys {
-			old.convert(x, key[1:])
-			f.After = key
-		}
-		left -= len(keys)
+		old.lo = max(old.lo, f.After+"\x00")
+		left -= x.convertRange(old, left, &f)
 	}
 	if f.Done = left > 0; f.Done {
 		x.Layout, f.After = state.LayoutNew, ""
 	}
 	x.Store(state.KeyMeta, metaKeys, &f)
 	return f.Done
+}
+
+// convertRange converts up to limit keys, moves the cursor past them, and returns their number.
+func (x *tx) convertRange(old oldKeys, limit int, f *FormatRecord) int {
+	var keys []string
+	if old.lo < old.hi && limit > 0 {
+		x.Scan([]byte(old.lo), []byte(old.hi), func(key, _ []byte) bool {
+			keys = append(keys, string(key))
+			return len(keys) < limit
+		})
+	}
+	for _, key := range keys {
+		old.convert(x, key[1:])
+		f.After = key
+	}
+	return len(keys)
 }
 
 // convertMovement deletes a key only if the movement is really found without it.

@@ -63,3 +63,11 @@ func (f InForce) trimVisit(h *HoldRecord, used func(key string) money.Amount) {
 		h.VisitID = trimmed
 	}
 }
+
+// trimID returns an ID as the format in force compares it.
+func (f InForce) trimID(id string) string {
+	if f.Format < FormatRoutine {
+		return id
+	}
+	return strings.TrimSpace(id)
+}

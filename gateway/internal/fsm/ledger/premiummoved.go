@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -67,6 +69,45 @@ func (x *tx) hasPaidFor(paymentID string) bool {
 // isPaidElsewhere reports whether a payer's region has declined a premium because it has paid it at an earlier home.
 func (x *tx) isPaidElsewhere(p *PaymentRecord, declined code.Code) bool {
 	return x.Format >= FormatRoutine && p.Purpose.Premium() && declined == code.PremiumPaid
+}
+
+func (x *tx) isDeclinedAsPaid(p *PaymentRecord) bool {
+	return slices.ContainsFunc(p.Declines, func(d payment.Decline) bool { return x.isPaidElsewhere(p, d.Code) })
+}
+
+// heedPaidElsewhere makes such a decline end the whole payment, so that no other payer pays the year again.
+func (x *tx) heedPaidElsewhere(p *PaymentRecord, l *payment.Leg) {
+	if p.State != payment.Requested || l.State != payment.LegRequested {
+		return
+	}
+	p.Candidates, p.AllowPartial = nil, false
+	if rec := x.premiums.Get(p.Premium); rec != nil && rec.Claim == nil {
+		rec.Claim = &PremiumClaim{l.Region, p.ID}
+		x.premiums.Put(rec.Key(), rec)
+	}
+}
+
+// askOnlyClaimant leaves a premium to the region that claims to have paid it. Only that region knows of a refund.
+func (x *tx) askOnlyClaimant(p *PaymentRecord) {
+	rec := x.premiums.Get(x.localPremium(p, x.Now))
+	if rec == nil || rec.Claim == nil || len(p.Candidates) == 0 {
+		return
+	}
+	first := p.Candidates[0]
+	p.Candidates = slices.DeleteFunc(p.Candidates, func(c payment.Candidate) bool { return c.Region != rec.Claim.Region })
+	if len(p.Candidates) == 0 {
+		p.Declines = append(p.Declines, payment.Decline{GrantID: first.GrantID, Region: first.Region, Code: code.PremiumPaid})
+	}
+}
+
+// raisePremiumClaimed has operators check a claim that keeps another region's payer from paying. It may be false, or
+// the premium may have been refunded since.
+func (x *tx) raisePremiumClaimed(rec *PremiumRecord) {
+	isOther := func(d *MandateNoticeRecord) bool { return d.Region != rec.Claim.Region }
+	if rec.Claim != nil && slices.ContainsFunc(x.usableMandates(x.Now, rec.Purpose, rec.Person), isOther) {
+		x.raiseFoundAlarm(x.Now,
+			&RaiseAlarm{What: AlarmPremiumClaimed, ID: rec.Claim.PaymentID, Peer: federation.Region(rec.Claim.Region)})
+	}
 }
 
 func (c *cutter) expirePremiumHold(r Row) {

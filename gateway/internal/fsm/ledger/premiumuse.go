@@ -60,6 +60,7 @@ func (x *tx) admitPremium(now time.Time, c *CreatePayment, p *PaymentRecord) cod
 		} else if code := x.premiumRefusal(x.localPremium(p, now)); code != "" {
 			return code
 		}
+		x.askOnlyClaimant(p)
 	}
 	if c.Premium != "" {
 		return x.bindPremiumPayment(c)

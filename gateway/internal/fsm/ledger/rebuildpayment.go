@@ -72,7 +72,7 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 	}
 	if isNew {
 		x.keepTag(p.ID)
-		x.Set(lostKey(p), nil)
+		x.Set(x.lostKey(p), nil)
 	}
 	at, l := x.markUnsettled(p, f.At), p.Leg(f.ID)
 	if p.Recovery.Lost {
@@ -107,9 +107,9 @@ func (x *tx) describeLostPayment(p *PaymentRecord, v *Visit) {
 	if p.Purpose != "" || v.Purpose == "" {
 		return
 	}
-	x.Delete(lostKey(p))
+	x.Delete(x.lostKey(p))
 	p.Purpose, p.Institution, p.VisitID, p.DecideBy = policy.Purpose(v.Purpose), v.Institution, v.VisitID, v.DecideBy
-	x.Set(lostKey(p), nil)
+	x.Set(x.lostKey(p), nil)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, idWithTime(p.Created, p.ID))), nil)
 	if rec := x.indexRecord(v.GrantID); rec != nil {
 		x.nameBeneficiary(p, rec)
@@ -163,9 +163,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed)
 	p.Recovery.Unsettled = false
-	if x.Format >= FormatRoutine && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
-		x.Set(state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownWithAmount(p.Amount), p.ID)), nil)
-	}
+	x.listByAmount(p)
 	for _, e := range effects {
 		x.sendLegMessage(p, e)
 	}

@@ -47,7 +47,7 @@ type CoverResult struct {
 	Call    hold.Action
 	Held    money.Amount // of CallHold; 0: refused, and the reference is dead
 	Stale   bool         // refused since the reference had been used, in a history that a restore has lost
-	// Uninsured is set if the core has refused because of the payer's insurance. It only names why a top-up has failed.
+	// Uninsured is set if the core has refused because of the payer's insurance. Only top-ups and merges use it.
 	Uninsured bool `record:"rare"`
 	Unknown   bool `record:"rare"` // likewise, if it has not found the payer under the stored number and name
 }

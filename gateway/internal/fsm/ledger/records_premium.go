@@ -114,8 +114,12 @@ type PremiumRecord struct {
 	PaidBefore bool   // the core has it as paid by somebody else
 	TakeBy     time.Time
 	Wait       time.Duration
-	Due        time.Time // the deadline that stands in the state
+	Due        time.Time     // the deadline that stands in the state
+	Claim      *PremiumClaim `record:"rare"`
 }
+
+// PremiumClaim is a payment that a payer's region has declined because it had paid the premium at an earlier home.
+type PremiumClaim struct{ Region, PaymentID string }
 
 // Key names the record.
 func (p *PremiumRecord) Key() string { return premiumKey(p.Purpose, p.Year, p.Person) }

@@ -15,6 +15,14 @@ type RebuildNotes struct {
 	Generation uint64
 	Holds      []HoldNote
 	Refunds    []RefundNote
+	Wallets    []WalletNote
+}
+
+// WalletNote is what a core system shows about a wallet's backing holds in the lost interval.
+type WalletNote struct {
+	GrantID string
+	Settled bool        // no backing hold was about to replace others
+	Placed  []CoverHold // since the backup; each may have been a top-up
 }
 
 // HoldNote is what a core system shows about the payer and the bill of a hold.
@@ -24,6 +32,7 @@ type HoldNote struct {
 	Bill    string // the tag of the bill, for a payment of this region
 	// Balances are the balances that the hold's account may have now, according to the core system's entries.
 	Balances []LastBalance
+	Accounts []string // the payers who have one of those balances
 }
 
 // LastBalance is the balance of an account after its last entry.
@@ -65,4 +74,6 @@ type walletDoubt struct {
 	Gap      money.Amount
 	Withheld money.Amount // taken out of the wallet
 	Years    []YearAmount // of Withheld, as in HoldRecord.DrawnYears
+	Settled  bool         // as in WalletNote
+	Placed   []CoverHold  // as in WalletNote, without those that a top-up has repeated
 }

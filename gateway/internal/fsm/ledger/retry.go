@@ -80,12 +80,18 @@ const (
 // unknownWithAmount lists the payments of which neither the visit nor the bill is known.
 func unknownWithAmount(amount money.Amount) string { return unknownTagged + amount.String() }
 
+func (x *tx) listByAmount(p *PaymentRecord) {
+	if x.Format >= FormatRoutine && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
+		x.Set(state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownWithAmount(p.Amount), p.ID)), nil)
+	}
+}
+
 func refusedKey(r *Request) []byte {
 	return state.Key(state.KeyRecovery, partRefused+state.JoinKey(r.Platform, r.ID))
 }
 
-func lostKey(p *PaymentRecord) []byte {
-	visit := p.VisitID
+func (x *tx) lostKey(p *PaymentRecord) []byte {
+	visit := x.trimID(p.VisitID)
 	if visit == "" && !p.Recovery.Untagged {
 		visit = unknownTagged
 	}
@@ -142,14 +148,15 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	if x.mayBePaid(c.PaymentID, c.Offers) {
 		return state.Refuse(code.RegionRecovering), true
 	}
-	visits := []string{c.VisitID, unknownUntagged, unknownWithAmount(c.Amount)}
+	visits := appendOnce([]string{c.VisitID, unknownUntagged, unknownWithAmount(c.Amount)}, x.trimID(c.VisitID))
 	if c.Purpose.Premium() {
 		visits = append(visits, unknownTagged)
 	}
 	for _, o := range c.Offers {
 		visits = append(visits, unknownTagged+o.GrantID)
 	}
-	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) {
+	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) ||
+		slices.ContainsFunc(c.Offers, func(o Offer) bool { return x.isBlockedByPayer(c, o) }) {
 		return state.Refuse(code.PossibleDuplicate), true
 	}
 	return state.Outcome{}, false
@@ -178,7 +185,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
 		return state.Refuse(code.RegionRecovering)
 	}
-	x.Delete(lostKey(p))
+	x.Delete(x.lostKey(p))
 	if p.Request.Platform != c.Request.Platform {
 		p.Listing = nil
 	}
@@ -223,13 +230,51 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 	}
 }
 
+// isBlockedByPayer looks at the recovered payments of an offered payer that may have covered only a part of a bill. The
+// core system shows what was held, and not what was requested.
+func (x *tx) isBlockedByPayer(c *CreatePayment, o Offer) bool {
+	if !x.tracksDoubts() || c.Purpose.Premium() {
+		return false
+	}
+	g := x.grants.Get(o.GrantID)
+	if g == nil {
+		return false
+	}
+	var ids []string
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownTagged+g.ID)), "",
+		PageMax) {
+		ids = append(ids, lastPart(key[len(partLost):]))
+	}
+	for _, h := range x.listHoldsByClue(clueAccount, string(g.Payer)) {
+		if x.countDoubt(h).Open > 0 && (!g.hasReserve() || x.findWalletDoubt(g.ID) != nil) {
+			ids = append(ids, h.PaymentID)
+		}
+	}
+	return slices.ContainsFunc(ids, func(id string) bool {
+		p := x.payments.Get(id)
+		return p != nil && x.mayBePartOf(c, p) && x.blockDuplicate(c.Request, p.ID, p.UsedAmount())
+	})
+}
+
+func (x *tx) mayBePartOf(c *CreatePayment, p *PaymentRecord) bool {
+	if r := p.Recovery; r == nil || !r.Lost || r.BillKnown || p.Purpose != "" || p.UsedAmount() == 0 {
+		return false
+	}
+	return p.Confirmed > 0 && p.Amount < c.Amount && (c.AllowPartial || len(c.Offers) > 1) || x.isConfirmedPart(c, p)
+}
+
+// isConfirmedPart reports whether a request is for the amount that was confirmed of a recovered payment.
+func (x *tx) isConfirmedPart(c *CreatePayment, p *PaymentRecord) bool {
+	return x.Format >= FormatRoutine && p.Confirmed == c.Amount
+}
+
 // resembles reports whether a request can be for the same bill as a recovered payment.
 func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
 	if p.UsedAmount() == 0 || !p.Recovery.Lost || p.Recovery.BillKnown && !c.Purpose.Premium() {
 		return false
 	}
 	if p.Purpose != "" {
-		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged)
+		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged || x.isConfirmedPart(c, p))
 	}
 	mayBePart := p.Recovery.Untagged && !c.Purpose.Premium() && (c.AllowPartial || len(c.Offers) > 1)
 	if c.Purpose.Premium() && InsuredYear(x.Rules, c.Purpose, p.Created) != InsuredYear(x.Rules, c.Purpose, x.Now) {

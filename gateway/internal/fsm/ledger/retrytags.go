@@ -121,13 +121,17 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it
-// cannot be a further refund, or if it was rejected and operators have looked at it since.
+// cannot be a further refund, or if it was rejected and operators have confirmed that it is the same.
 func (x *tx) checkSimilarRefunds(c *CreateRefund, p *PaymentRecord, similar []*RefundRecord) (state.Outcome, bool) {
 	_, rejected := x.Get(refusedKey(&c.Request))
 	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), x.Format >= FormatRoutine
 	for _, r := range similar {
 		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, r.ID))
-		if adopts && r.Amount == c.Amount && (exceeds || rejected && a != nil && !a.IsOpen()) {
+		same := exceeds
+		if rejected && a != nil && !a.IsOpen() {
+			same = saysSame(a.Reason)
+		}
+		if adopts && r.Amount == c.Amount && same {
 			return x.adoptRefund(c, r), true
 		}
 		if !exceeds && x.blockDuplicate(c.Request, r.ID, r.Amount) {
@@ -135,6 +139,12 @@ func (x *tx) checkSimilarRefunds(c *CreateRefund, p *PaymentRecord, similar []*R
 		}
 	}
 	return state.Refuse(code.PossibleDuplicate), adopts && rejected // another request has got the recovered refund
+}
+
+// saysSame reports whether the reason of a resolution is the word "same", which a colon and a comment may follow.
+func saysSame(reason string) bool {
+	word, _, _ := strings.Cut(strings.ReplaceAll(reason, "：", ":"), ":")
+	return strings.EqualFold(strings.TrimSpace(word), "same")
 }
 
 // adoptRefund gives a recovered refund the request that has been retried.

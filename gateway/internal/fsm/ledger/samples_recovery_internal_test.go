@@ -12,7 +12,12 @@ func sampleRecoveryCommands() []state.Command {
 		&AttributeHold{"h-1", "g-1"}, &FollowRecovery{"310000", 4, sampleTime(1), 5},
 		&IgnorePeer{3, "310000"}, &AttributeHolds{[]AttributeHold{{"h-1", "g-1"}}},
 		&MarkCore{true, &CoreMark{"h-2", "h-1", 4, 3, true, true}},
-		&RebuildNotes{3, []HoldNote{{"h-1", "g-1", "bill", []LastBalance{{4}}}}, []RefundNote{{"r-1", "tag"}}},
+		&RebuildNotes{
+			3,
+			[]HoldNote{{"h-1", "g-1", "bill", []LastBalance{{4}}, []string{"n-2"}}},
+			[]RefundNote{{"r-1", "tag"}},
+			[]WalletNote{{"g-1", true, []CoverHold{{2, 3}}}},
+		},
 		&UpdateInbox{77, []PeerSecret{{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}}},
 		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
 		&Rebuild{
@@ -36,7 +41,9 @@ func sampleRecoveryRecords() []sample {
 		}),
 		of("hold doubt", holdDoubt{doubtSum{2, 1}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}}),
 		of("doubt total", doubtTotal{doubtSum{2, 1}, 3}),
-		of("wallet doubt", walletDoubt{CoverFacts{"g-1", []CoverHold{{2, 3}}, 4}, 5, true, -6, 7, []YearAmount{{2027, 7}}}),
+		of("wallet doubt", walletDoubt{
+			CoverFacts{"g-1", []CoverHold{{2, 3}}, 4}, 5, true, -6, 7, []YearAmount{{2027, 7}}, true, []CoverHold{{2, 3}},
+		}),
 		of("core mark", CoreMark{"h-2", "h-1", 4, 3, true, true}),
 		of("inbox", InboxRecord{77}),
 		of("peer secret", PeerSecret{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}),

@@ -15,8 +15,8 @@ import (
 // The clues by which unattributed holds are indexed.
 const clueGrant, cluePatient, clueBalance, clueAccount = "g", "p", "b", "a"
 
-// doubtAccountsMax limits the accounts that are remembered for one hold. Further ones match only by their balance.
-const doubtAccountsMax = 16
+// DoubtAccountsMax limits the accounts that are remembered for one hold. Further ones match only by their balance.
+const DoubtAccountsMax = 16
 
 func clueKey(parts ...string) []byte {
 	return state.Key(state.KeyRecovery, partClue+state.JoinKey(parts...))
@@ -38,6 +38,26 @@ func (d *holdDoubt) listKeys(holdID string) [][]byte {
 		add(clueAccount, account)
 	}
 	return keys
+}
+
+func (d *holdDoubt) addAccounts(accounts ...string) {
+	for _, account := range accounts {
+		if len(d.Accounts) < DoubtAccountsMax {
+			d.Accounts = appendOnce(d.Accounts, account)
+		}
+	}
+}
+
+// NextPayer returns the next person number that has given a grant, or "" after the last one.
+func (v View) NextPayer(after string) string {
+	if after != "" {
+		after = state.JoinKey(after) + "\xff" // behind the length of any id
+	}
+	keys := state.Keys(v.State, []byte{state.KeyByPayer}, after, 1)
+	if len(keys) == 0 {
+		return ""
+	}
+	return state.SplitKey([]byte(keys[0]))[0]
 }
 
 // listByClue lists the unattributed holds that have a clue, oldest first for each region.
@@ -119,11 +139,7 @@ func (x *tx) rememberBalance(account string, f *Facts) {
 	}
 	for _, id := range x.view().listByClue(clueBalance, f.Balance.String()) {
 		if h := x.holds.Get(id); h != nil {
-			x.trackDoubt(h, func(d *holdDoubt) {
-				if len(d.Accounts) < doubtAccountsMax {
-					d.Accounts = appendOnce(d.Accounts, account)
-				}
-			})
+			x.trackDoubt(h, func(d *holdDoubt) { d.addAccounts(account) })
 		}
 	}
 }

@@ -1746,6 +1746,15 @@ func (r *PremiumRecord) Walk(c *record.Coder) {
 	c.Time(&r.TakeBy)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
+	if r.Claim != nil || c.IsReading() {
+		record.Opt(c, &r.Claim)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PremiumClaim) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	record.Str(c, &r.PaymentID)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2197,6 +2206,14 @@ func (r *RebuildNotes) Walk(c *record.Coder) {
 	c.U64(&r.Generation)
 	record.List(c, &r.Holds)
 	record.List(c, &r.Refunds)
+	record.List(c, &r.Wallets)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *WalletNote) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	c.Bool(&r.Settled)
+	record.List(c, &r.Placed)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2205,6 +2222,7 @@ func (r *HoldNote) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Bill)
 	record.List(c, &r.Balances)
+	record.Strs(c, &r.Accounts)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2248,6 +2266,8 @@ func (r *walletDoubt) Walk(c *record.Coder) {
 	record.Int(c, &r.Gap)
 	record.Int(c, &r.Withheld)
 	record.List(c, &r.Years)
+	c.Bool(&r.Settled)
+	record.List(c, &r.Placed)
 }
 
 // Walk encodes and decodes the fields in their order.

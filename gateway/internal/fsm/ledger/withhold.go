@@ -48,25 +48,43 @@ func (x *tx) doubtCover(c *Cover, f *CoverFacts) {
 	switch {
 	case c == nil && x.findNamedGrant(f.GrantID) != nil: // it was made again before this backup
 		return
+	case c == nil && d != nil && x.grants.Get(d.Cover.GrantID) != nil: // likewise
+		return
 	case c != nil && c.Call == 0 && !c.Short && f.Number <= c.Number && slices.Equal(c.Holds, f.Open):
 		return
 	case d == nil:
 		d = &walletDoubt{Gap: -money.Max}
 	}
-	if c != nil && !d.Fresh {
+	if c != nil && (!d.Fresh || d.Cover.GrantID != f.GrantID) {
 		d.Drawn = c.Drawn
 	}
-	d.Cover, d.Fresh = *f, true
+	d.Cover, d.Fresh, d.Settled = *f, true, false
 	x.Store(state.KeyRecovery, walletDoubtKey(f.GrantID), d)
 }
 
-// provenLeft is the least that the wallet had at the end. Its newest hold may have been about to replace others.
-func (f *CoverFacts) provenLeft() money.Amount {
-	if len(f.Open) == 0 {
-		return 0
+func (x *tx) noteWallet(n *WalletNote) {
+	d := x.findWalletDoubt(n.GrantID)
+	if d == nil || !d.Fresh {
+		return
 	}
-	newest := f.Open[len(f.Open)-1].Amount
-	return max(newest, (&Cover{Holds: f.Open}).sumHolds()-newest)
+	if d.Cover.GrantID == n.GrantID {
+		d.Settled = n.Settled
+	}
+	for _, h := range n.Placed {
+		d.Placed = appendOnce(d.Placed, h)
+	}
+	x.Store(state.KeyRecovery, walletDoubtKey(n.GrantID), d)
+}
+
+// provenLeft is the least that the wallet had at the end. Its newest hold may have been about to replace others.
+func (d *walletDoubt) provenLeft() money.Amount {
+	open := d.Cover.Open
+	sum := (&Cover{Holds: open}).sumHolds()
+	if len(open) == 0 || d.Settled {
+		return sum
+	}
+	newest := open[len(open)-1].Amount
+	return max(newest, sum-newest)
 }
 
 // measureGaps runs when the core system has been read. No call has been made since the restore, so each wallet's calls
@@ -96,11 +114,11 @@ func (x *tx) measureGaps() {
 func (x *tx) measureGap(d *walletDoubt) {
 	c, g := x.covers.Get(d.Cover.GrantID), x.grants.Get(d.Cover.GrantID)
 	if d.Fresh = false; c == nil || g == nil {
-		d.Gap = -d.Cover.provenLeft()
+		d.Gap = -d.provenLeft()
 		x.keepWalletDoubt(d)
 		return
 	}
-	gap := g.Reserve.Left + d.Withheld - g.Reserve.Overdrawn - d.Cover.provenLeft()
+	gap := g.Reserve.Left + d.Withheld - g.Reserve.Overdrawn - d.provenLeft()
 	for _, t := range c.TopUps { // they may have been done and spent
 		gap += t.Amount
 	}
@@ -138,10 +156,17 @@ func (x *tx) adjustWallets() {
 }
 
 // withholdFromTopUp is called when money has entered a wallet that may have had too little to withhold its gap.
-func (x *tx) withholdFromTopUp(g *GrantRecord) {
-	if d := x.findWalletDoubt(g.ID); d != nil {
-		x.withhold(g, d)
+// A top-up with the amount of a lost backing hold may repeat a lost top-up, so it widens the gap.
+func (x *tx) withholdFromTopUp(g *GrantRecord, t *TopUp) {
+	d := x.findWalletDoubt(g.ID)
+	if d == nil {
+		return
 	}
+	i := slices.IndexFunc(d.Placed, func(h CoverHold) bool { return h.Amount == t.Amount })
+	if i >= 0 && t.Created.After(x.History.Began) { // measureGap has counted the earlier ones
+		d.Gap, d.Placed = d.Gap+t.Amount, slices.Delete(d.Placed, i, i+1)
+	}
+	x.withhold(g, d)
 }
 
 // withhold takes out of a wallet what unattributed holds may have spent, and gives back what they cannot have spent.

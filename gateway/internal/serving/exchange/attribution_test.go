@@ -318,3 +318,46 @@ func TestRefundClaimedByTheOriginReachesTheBook(t *testing.T) {
 		w.wantDayAgrees()
 	}, inBook)
 }
+
+// wantTakenAtMost judges by the captures and refunds in Beijing's core system.
+func (w *lostRegion) wantTakenAtMost(most int64) {
+	w.t.Helper()
+	passTime(5 * time.Second)
+	var taken int64
+	for _, m := range w.sim.Movements(corePersonOf(w.father).Number) {
+		taken += map[adapters.Kind]int64{adapters.KindCapture: m.Amount, adapters.KindRefund: -m.Amount}[m.Kind]
+	}
+	if taken > most || taken == 0 {
+		w.t.Errorf("the core system has taken %d fen, want at most %d; alarms %q", taken, most, w.openAlarms())
+	}
+}
+
+// TestUnattributedHoldCountsAfterAContribution: the month's contribution changes the payer's balance.
+func TestUnattributedHoldCountsAfterAContribution(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(func(g *client.GrantRequest) { g.AnnualLimit = "1000.00" })
+		bind()
+		w.takeBackup()
+		w.pay(beijing, kin, "lost", "900.00")
+		w.recoverFully()
+		w.sim.Credit(corePersonOf(w.father), "january", 200_00)
+		_, _ = w.request(shanghai, kin, "next", "1000.00")
+		w.wantTakenAtMost(1000_00)
+	}, inPlainCore, inCoreWithNotes)
+}
+
+// TestUnattributedHoldLimitsTopUps: the lost payment has used a part of the payer's quota.
+func TestUnattributedHoldLimitsTopUps(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id := w.makeWallet("100.00")
+		w.takeBackup()
+		w.pay(beijing, w.son, "lost", "900.00")
+		w.recoverFully()
+		rest, at := money.Amount(openingBalance)*6/10-1000_00, w.Regions[beijing].Service
+		if _, _, err := at.CreateTopUp(w.t.Context(), regiontest.RequestKey("beyond"), id, rest+1); err == nil {
+			w.t.Fatal("the quota was used twice")
+		}
+		_, _, err := at.CreateTopUp(w.t.Context(), regiontest.RequestKey("within"), id, rest)
+		w.must(err)
+	}, inPlainCore)
+}

@@ -191,7 +191,11 @@ func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Per
 		result.Amount, result.Unsecured = money.Amount(held), !t.s.Core.Capabilities().NativeHolds
 		return nil
 	}
-	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals {
+	// An earlier attempt may have placed the hold under the name or number that the payer had then.
+	reason := adapters.ReasonOf(err)
+	mayBeHeld := reason == adapters.ReasonConflict || reason == adapters.ReasonIdentity ||
+		reason == adapters.ReasonUnknownPerson
+	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals && !mayBeHeld {
 		return err
 	}
 	if t.s.Core.Release(ctx, adapters.Call{Ref: h.ID + "/r", NotAfter: repeatUntil(h)}, h.ID) != nil {

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/cluster/recovery"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // recoveryMark begins a ledger.RecoveryAsk and its response. No ledger.DayAsk begins so: its day would be negative.
@@ -34,8 +35,18 @@ func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
 	return &recovery.Rebuilder{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askRecovery, Now: s.Now,
 		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger, Leftovers: s.listLeftovers,
-		Archives: s.Archives, CheckCore: s.CheckCore,
+		Archives: s.Archives, CheckCore: s.CheckCore, FindAccount: s.findAccount,
 	}
+}
+
+// findAccount implements recovery.Rebuilder.FindAccount.
+func (s *Exchange) findAccount(ctx context.Context, sealed []byte) (ledger.Facts, error) {
+	who, err := s.Vault.Open(sealed)
+	if err != nil {
+		return ledger.Facts{}, nil //nolint:nilerr // no hold can be placed for this payer either
+	}
+	f, _, err := s.coreFacts(ctx, who)
+	return f, err
 }
 
 // askRecovery implements recovery.Rebuilder.Ask.

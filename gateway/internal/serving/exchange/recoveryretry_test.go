@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -198,4 +199,50 @@ func TestUnattributedHoldOfTheBookCanBeRefunded(t *testing.T) {
 		w.wantSpent(beijing, 0, 0)
 		w.wantDayAgrees()
 	})
+}
+
+func confirmAtOnce(f *client.PaymentRequest) { f.Confirm = client.ConfirmAuto }
+
+// TestPartlyPaidLostBillIsNotOverpaid: the cashier enters the whole bill again, with a new request ID.
+func TestPartlyPaidLostBillIsNotOverpaid(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(func(g *client.GrantRequest) { g.PerPaymentLimit = "80.00" })
+		bind()
+		w.takeBackup()
+		_, err := w.request(beijing, kin, "lost", "100.00")
+		w.must(err)
+		w.recoverFully()
+		_, _ = w.Regions[beijing].MakePayment(w.t.Context(), kin, "visit-lost", "100.00", confirmAtOnce)
+		w.wantTakenAtMost(100_00)
+	}, inPlainCore, inCoreWithNotes)
+}
+
+// TestLostBillIsRecognizedWithPadding: another region's payer has paid the lost bill.
+func TestLostBillIsRecognizedWithPadding(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.takeBackup()
+		w.pay(beijing, w.niece, "lost", "100.00")
+		w.recoverFully()
+		_, err := w.Regions[beijing].MakePayment(w.t.Context(), w.niece, "visit-lost", "100.00", confirmAtOnce)
+		w.wantCode(err, code.PossibleDuplicate)
+		_, _ = w.Regions[beijing].MakePayment(w.t.Context(), w.niece, "visit-lost  ", "100.00", confirmAtOnce)
+		w.wantSpent(shanghai, 100_00, 0)
+	}, inCoreWithNotes)
+}
+
+// TestSecondRefundIsNotAnsweredWithTheLostOne: operators find that a rejected refund is a new one, and the
+// platform's automatic retry follows.
+func TestSecondRefundIsNotAnsweredWithTheLostOne(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		paid := w.pay(beijing, w.son, "paid", "100.00")
+		w.takeBackup()
+		first := w.wantRefunded(beijing, paid, "first", 30_00)
+		w.recoverFully()
+		_, err := w.refund(beijing, paid, "second", 30_00)
+		w.wantCode(err, code.PossibleDuplicate)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: first, Reason: "another one", By: "li"})
+		if r, err := w.refund(beijing, paid, "second", 30_00); err == nil && r.Status == "done" {
+			w.wantTakenAtMost(40_00)
+		}
+	}, inPlainCore)
 }

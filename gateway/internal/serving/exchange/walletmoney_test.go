@@ -253,3 +253,29 @@ func TestWalletOfAClosedAccountGoesIntoSuspense(t *testing.T) {
 		}
 	})
 }
+
+// TestRejectedMergeKeepsTheBackingHolds: the table of persons is reloaded just when a top-up needs room.
+func TestRejectedMergeKeepsTheBackingHolds(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		id, core := w.bind(w.mother, withLimit("10.00")), w.cores[beijing]
+		for range ledger.CoverHoldsMax - 1 {
+			_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), w.key(), id, 10_00)
+			w.must(err)
+		}
+		core.change(func() {
+			core.before = func(kind, _ string) error {
+				if kind == "hold" {
+					return &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson}
+				}
+				return nil
+			}
+		})
+		_, _, _ = w.Regions[beijing].Service.CreateTopUp(w.t.Context(), w.key(), id, 10_00)
+		passTime(90 * time.Second)
+		if held := core.Accounts()[0].Account.Held; held != ledger.CoverHoldsMax*10_00 {
+			w.t.Errorf("the core system holds %d fen", held)
+		}
+		w.wantWork(beijing, "")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/policy"
@@ -177,5 +178,30 @@ func TestBindingBeforeTheNewNumberIsEntered(t *testing.T) {
 		w.wantFound(fuzhou, next, client.RoleBeneficiary, 3)
 		w.wantPaid(next, "123.00")
 		w.wantWork(fuzhou, "")
+	})
+}
+
+// TestRenameStrandsNoHold: the response to a hold is lost, and the retry is rejected for the payer's name.
+func TestRenameStrandsNoHold(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		w.bind(w.mother)
+		core := w.cores[beijing]
+		core.change(func() {
+			core.before = func(kind, ref string) error {
+				if kind != "hold" {
+					return nil
+				}
+				if _, err := core.SimCore.Hold(w.t.Context(), adapters.Call{Ref: ref}, corePersonOf(w.son), 50_00, 0); err != nil {
+					w.t.Error("the first attempt has failed:", err)
+				}
+				return &adapters.RefusedError{Reason: adapters.ReasonIdentity}
+			}
+		})
+		w.spend(w.mother, "50.00")
+		passTime(15 * time.Second)
+		if a := core.Accounts()[0].Account; a.Held != 0 || a.Balance != 5000_00 {
+			w.t.Errorf("%+v", a)
+		}
 	})
 }

@@ -2,6 +2,7 @@ package exchange_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -112,4 +113,68 @@ func TestWalletEndIsRebuiltBeforeItsPayment(t *testing.T) {
 			w.t.Errorf("the wallet has returned %s", got)
 		}
 	})
+}
+
+// TestUnrelatedWalletWithATopUpKeepsItsMoney: its only lost payment is proven by Shanghai.
+func TestUnrelatedWalletWithATopUpKeepsItsMoney(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		stranger, id := w.addFamily(withLimit("500.00"))
+		_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("more"), id, 500_00)
+		w.must(err)
+		w.takeBackup()
+		w.pay(beijing, w.son, "lost", "900.00")
+		w.pay(shanghai, stranger, "other account", "10.00")
+		w.recoverFully()
+		w.wantLeft(id, "990.00")
+	}, inPlainCore)
+}
+
+// TestLostTopUpStaysSpentAfterTheAlarmIsResolved: operators cannot name the grant of the hold.
+func TestLostTopUpStaysSpentAfterTheAlarmIsResolved(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id := w.makeWallet("100.00")
+		topUp := func() {
+			_, _, _ = w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("more"), id, 900_00)
+		}
+		w.takeBackup()
+		topUp()
+		paid := w.pay(beijing, w.niece, "lost", "900.00")
+		w.recoverFully()
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "seen", By: "li"})
+		topUp()
+		_, err := w.request(shanghai, w.niece, "next", "1000.00")
+		w.must(err)
+		w.wantTakenAtMost(1000_00)
+	}, inPlainCore)
+}
+
+// TestRemadeWalletSurvivesASecondRestore: the result must not depend on the order of the random IDs.
+func TestRemadeWalletSurvivesASecondRestore(t *testing.T) {
+	t.Parallel()
+	for i := range 5 {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
+				kin := regiontest.NewResident(string(beijing), "李秀英", 40)
+				w.sim.AddPerson(corePersonOf(kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
+				form, err := w.Regions[beijing].GrantRequest(w.t.Context(), w.father, kin)
+				w.must(err)
+				withLimit("1000.00")(&form)
+				bind := func() {
+					_, _, failed := w.Regions[beijing].Service.CreateGrant(w.t.Context(), regiontest.RequestKey("bind"), form)
+					w.must(failed)
+				}
+				w.takeBackup()
+				bind()
+				w.recoverFully()
+				bind()
+				w.takeBackup()
+				w.pay(beijing, kin, "lost", "900.00")
+				w.restore()
+				w.begin()
+				w.finish() // peers follow a second recovery only later
+				_, _ = w.request(beijing, kin, "next", "800.00")
+				w.wantTakenAtMost(1000_00)
+			})
+		})
+	}
 }

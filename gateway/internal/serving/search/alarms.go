@@ -92,6 +92,14 @@ var alarmTexts = map[string]alarmText{
 			"payment in full so that the mandate pays the premium.",
 		showPayment,
 	},
+	ledger.AlarmPremiumClaimed: {
+		"某共济人的参保地称已在使用人的原参保地缴纳该年度保费，因此不再向其他统筹区的共济人扣款。",
+		"A payer's region says that it has paid this year's premium at the person's earlier home, so payers in other " +
+			"regions are not charged.",
+		"向原参保地核实。如未缴纳或已退费，请通知参保人直接向税务部门缴纳。",
+		"Ask the earlier home. If the premium is unpaid or refunded, tell the person to pay the tax office directly.",
+		showPayment,
+	},
 	ledger.AlarmPremiumLost: {
 		"对方统筹区从备份恢复后丢失了该笔保费支付，该保费仍被其占用。",
 		"The other region lost this payment in a restore, and it still blocks the person's premium.",
@@ -199,8 +207,9 @@ var alarmTexts = map[string]alarmText{
 	ledger.AlarmPossibleDuplicate: {
 		"有请求与这笔重建的支付或退费相似，已被拒绝。",
 		"Requests are rejected because they resemble this recovered payment or refund.",
-		"向医院核实是否为同一笔业务。如是，请其采用重建的记录；如否，请关闭告警，再由其使用新的请求号办理。",
-		"Ask the hospital whether it is the same bill or refund. If so, the hospital should use the recovered one. If " +
+		"向医院核实是否为同一笔业务。如是，请其采用重建的记录，退费还须以 same 为原因关闭告警；如否，请关闭告警，再由其使用新的请求号办理。",
+		"Ask the hospital whether it is the same bill or refund. If so, the hospital should use the recovered one, and " +
+			"for a refund you resolve this alarm with the reason \"same\". If " +
 			"not, resolve this alarm and ask the hospital to send the request with a new request ID.",
 		showPayment,
 	},

@@ -162,6 +162,7 @@ const terms = new Map(
     premium_twice: "保费重复扣缴",
     premium_partial: "保费未缴足",
     hold_forgotten: "核心系统遗留冻结",
+    premium_claimed: "保费据称已在原参保地缴纳",
     premium_lost: "保费支付记录丢失",
     premium_refunded: "已退保费仍有登记",
     clearing_late: "清算逾期",
