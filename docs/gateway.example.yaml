@@ -64,6 +64,7 @@ keys:
 #   role:  An alternative to roles. platform means all, and reader means read.
 #   for:   The other platforms whose payments and grants the key can access (all, or a list of platform names).
 #          If empty, the key can access only those of its own platform.
+#   rate_per_second: The limit of requests for the key. 0 means that the key has no limit of its own.
 platforms:
   - {key_id: bj-hospitals, platform: bj, region: "110000", public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA=", role: platform, roles: [], for: [], rate_per_second: 500, revoked: false, certificate_digest: "", certificate_subject: ""}
 

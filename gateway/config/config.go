@@ -424,7 +424,7 @@ func explainDecoding(err error) string {
 		}
 	}
 	if len(problems) > 0 {
-		problems[len(problems)-1] += " (put codes in quotes, and give durations a unit)"
+		problems[len(problems)-1] += " (put codes in quotes, write switches as true or false, and durations in s, m or h)"
 	}
 	if len(keys) > 0 {
 		problems = append([]string{"unknown key / 未知配置项: " + strings.Join(keys, ", ")}, problems...)

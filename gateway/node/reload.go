@@ -31,7 +31,7 @@ func (n *Node) watchFiles() {
 func (n *Node) watchAuthorities(setting, path string) (*textfile.Cache[*x509.CertPool], error) {
 	return textfile.NewCache(&n.files, setting, func() (*x509.CertPool, error) {
 		if path == "" {
-			return nil, nil //nolint:nilnil // the system's
+			return nil, nil // the system's
 		}
 		return textfile.ReadCertPool(path)
 	}, path)

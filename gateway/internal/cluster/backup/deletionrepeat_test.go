@@ -16,6 +16,7 @@ import (
 // is then restored from a still older backup, and signs the order again without that archive. The first backup must
 // still verify.
 func TestOlderBackupSurvivesRepeatedOrder(t *testing.T) {
+	t.Parallel()
 	for _, orders := range [][]uint64{{1}, {1, 0}} {
 		t.Run(fmt.Sprint("orders=", len(orders)), func(t *testing.T) {
 			withSite(t, func(s *site) {

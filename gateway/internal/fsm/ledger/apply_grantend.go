@@ -108,6 +108,9 @@ func (x *tx) endInsurance(now time.Time, c *EndInsurance) state.Outcome {
 		x.Fail(err)
 		return state.Outcome{}
 	}
+	if !x.admitEnds(c.Person, len(list)) {
+		return state.Refuse(code.WrongState)
+	}
 	for _, id := range list {
 		x.sendInsuranceEnd(now, id)
 	}
@@ -167,7 +170,9 @@ func (x *tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Sta
 	if !payer.PayerInsuranceEnded() || x.Format >= FormatRoutine && !payer.Known || x.areEndsWithheld() {
 		return
 	}
-	x.endForPayer(now, grantID)
+	if g := x.grants.Get(grantID); g == nil || g.Status.Final() || x.admitEnds(string(g.Payer), 1) {
+		x.endForPayer(now, grantID)
+	}
 }
 
 func (x *tx) endForPayer(now time.Time, grantID string) {

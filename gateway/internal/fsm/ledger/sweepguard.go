@@ -9,11 +9,15 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/state"
 )
 
-// partMissing is the prefix of MissingPerson records under state.KeySweep.
-const partMissing = "m"
+// The further keys under state.KeySweep.
+const (
+	partMissing     = "m" // person → MissingPerson
+	partPaymentEnds = "p" // a SweepRecord that counts the grants that payments have ended on its day
+)
 
 // What counts as usual. Person numbers are random, so the grants that a pass has seen are a fair sample.
 const (
@@ -126,6 +130,24 @@ func (x *tx) approveWithheldEnds() {
 func (x *tx) areEndsWithheld() bool {
 	s := state.Load[SweepRecord](x.Tx, state.KeySweep, "")
 	return s != nil && s.Withheld+s.Reported > 0
+}
+
+// admitEnds counts grants that a payment is about to end, and reports whether it may. Beyond a few a day, they are left
+// to the daily check, which sees how many there are in all.
+func (x *tx) admitEnds(person string, grants int) bool {
+	if x.Format < FormatRoutine || grants == 0 || x.departure(person) != nil {
+		return true
+	}
+	s := state.Load[SweepRecord](x.Tx, state.KeySweep, partPaymentEnds)
+	if today := date.Of(x.Now); s == nil || s.Day != today {
+		s = &SweepRecord{Day: today}
+	}
+	if s.Ended >= usualEndsMin {
+		return false
+	}
+	s.Ended += int64(grants)
+	x.Store(state.KeySweep, partPaymentEnds, s)
+	return true
 }
 
 // MissingPersons reads up to limit records that follow a person number.

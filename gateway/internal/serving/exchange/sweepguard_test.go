@@ -16,6 +16,7 @@ func forEachHome(t *testing.T, act func(w *walletFamily, home federation.Region)
 	t.Helper()
 	for name, home := range map[string]federation.Region{"payers": beijing, "beneficiaries": fuzhou} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			withWalletFamily(t, []federation.Region{home}, func(w *walletFamily) { act(w, home) })
 		})
 	}
@@ -158,5 +159,21 @@ func TestNewNumberInNextMorningsFile(t *testing.T) {
 		w.wantGrants("active", id)
 		w.wantWork(fuzhou, "")
 		w.wantPaid(next, "50.00")
+	})
+}
+
+// TestPaymentsEndFewGrants: a wrong table is loaded by day, and every family tries to pay.
+func TestPaymentsEndFewGrants(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		ids, people := w.bindFamilies(11, home)
+		for i, p := range people {
+			w.setStatus(p, policy.StatusTerminated)
+			w.wantUnpaid(regiontest.NewResident(string(fuzhou), "李秀英", 100+i))
+			passTime(time.Second)
+		}
+		w.skipDays(1)
+		w.wantGrants("active", ids[5:]...)
+		w.wantWork(home, "grants_ending")
 	})
 }

@@ -23,7 +23,10 @@ import (
 func forEachStore(t *testing.T, act func(w *walletFamily)) {
 	t.Helper()
 	for name, cores := range map[string][]federation.Region{"book": nil, "core": {beijing}} {
-		t.Run(name, func(t *testing.T) { withWalletFamily(t, cores, act) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withWalletFamily(t, cores, act)
+		})
 	}
 }
 
@@ -103,7 +106,7 @@ func (w *walletFamily) wantOverdue(at federation.Region, state string) {
 
 // listMoved returns the amounts of one kind of movement in the payers' supervision feed.
 func (w *walletFamily) listMoved(kind string) []string {
-	list, err := w.Regions[beijing].Service.Service.Movements(w.t.Context(), "test", "", 100)
+	list, err := w.Regions[beijing].Service.Movements(w.t.Context(), "test", "", 100)
 	w.must(err)
 	var amounts []string
 	for i := range list.Movements {

@@ -119,6 +119,11 @@ func TestPremiumOutlastsANightlyReload(t *testing.T) {
 		w.cores[home].setEmpty(true)
 		w.skipDays(1)
 		passTime(time.Minute)
+		list, err := w.Regions[beijing].Service.Mandates(w.t.Context(), id)
+		w.must(err)
+		if result := list.Mandates[0].Results[0]; result.Status != client.PremiumWaiting {
+			w.t.Errorf("during the reload, the result is %+v", result)
+		}
 		w.cores[home].setEmpty(false)
 		w.skip(8*time.Hour - 2*time.Minute)
 		if passTime(10 * time.Second); !w.isPremiumPaid(id) {

@@ -166,10 +166,12 @@ func (t *term) registerPaid(ctx context.Context, o *service.PremiumOrder) (*ledg
 	return &ledger.PremiumReport{Finding: ledger.PremiumDenied, Code: codeOf(refusal.Reason)}, nil
 }
 
-// codeOf is the code that the payers' homes get for a core's refusal: the person is not insured, or the core failed.
+// codeOf is the code that the payers' homes get for a core's rejection.
 func codeOf(r adapters.Reason) code.Code {
 	switch r {
-	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity, adapters.ReasonStatus, adapters.ReasonScheme:
+	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity: // The premium waits, because this may not last.
+		return code.IdentityMismatch
+	case adapters.ReasonStatus, adapters.ReasonScheme:
 		return code.BeneficiaryNotInsured
 	case adapters.ReasonBalance, adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured,
 		adapters.ReasonNotHeld, adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict,
