@@ -41,9 +41,14 @@ func (c *coreReading) findAccounts(ctx context.Context) error {
 		for _, n := range wanted[balance] {
 			n.Accounts = append(n.Accounts, payer)
 			slices.Sort(n.Accounts)
-			n.Accounts = n.Accounts[:min(len(n.Accounts), ledger.DoubtAccountsMax)]
+			n.Accounts = n.Accounts[:min(len(n.Accounts), ledger.DoubtAccountsMax+1)]
 		}
 	})
+	for i, n := range c.found.holdNotes {
+		if len(n.Accounts) > ledger.DoubtAccountsMax { // A common balance would leave no room for the real payer.
+			c.found.holdNotes[i].Accounts = nil
+		}
+	}
 	if err != nil && ctx.Err() == nil {
 		c.Logger.WarnContext(ctx, "the recovery could not look up all payers; attribute the unattributed holds soon")
 	}

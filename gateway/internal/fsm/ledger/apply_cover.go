@@ -246,7 +246,9 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 	case r.Stale:
 		x.keepCover(c, 0, hold.CallWait)
 	default:
-		x.markShort(c)
+		if x.Format < FormatRoutine || c.sumHolds() < g.Reserve.Left { // An abandoned merge leaves everything held.
+			x.markShort(c)
+		}
 		x.failTopUps(c, g, len(c.TopUps), topUpRefusalCode(r))
 		x.keepCover(c, 0, cmp.Or(c.Retry, coverRetry))
 	}

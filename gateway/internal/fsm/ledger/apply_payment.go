@@ -355,6 +355,7 @@ func (x *tx) handleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		x.reportViolation(peer, ViolationImpossible, m.GetHoldId())
 		return
 	}
+	x.dropDisprovedClaim(p, peer)
 	l := p.Leg(m.GetHoldId())
 	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.maskNewFlag(m.GetUnsecured())
 	limitedBy := code.Code(m.GetLimitedBy())

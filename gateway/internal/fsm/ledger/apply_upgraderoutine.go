@@ -67,15 +67,15 @@ func (x *tx) doubtOldHold(id string) {
 }
 
 // doubtOldWallet doubts all that is left, because an older format has not kept what the core system held. A wallet that
-// has needed no new backing hold since the recovery had no gap.
+// has needed no new backing hold since its first recovery had no gap.
 func (x *tx) doubtOldWallet(id string) {
 	c, g := x.covers.Get(id), x.grants.Get(id)
 	if c == nil || g == nil || g.Status.Final() || !g.CreatedAt.Before(x.History.Began) || x.findWalletDoubt(id) != nil {
 		return
 	}
-	isNew := func(h CoverHold) bool { return h.Number > c.Number-coverNumberSkip }
+	isNew := func(h CoverHold) bool { return h.Number > coverNumberSkip }
 	switch d := (&walletDoubt{Cover: CoverFacts{GrantID: id}, Gap: g.Reserve.Left}); {
-	case !c.Short && (c.Number < coverNumberSkip || !slices.ContainsFunc(c.Holds, isNew)):
+	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):
 	case x.readDoubtTotal().Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
 	case x.History.IsPending(x.Self): // measureGaps withholds the money
 		x.keepWalletDoubt(d)

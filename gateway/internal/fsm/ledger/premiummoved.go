@@ -87,6 +87,18 @@ func (x *tx) heedPaidElsewhere(p *PaymentRecord, l *payment.Leg) {
 	}
 }
 
+// dropDisprovedClaim lets other regions pay again once the claimant has placed a hold for the same premium.
+func (x *tx) dropDisprovedClaim(p *PaymentRecord, peer federation.Region) {
+	if p.Premium == "" {
+		return
+	}
+	rec := x.premiums.Get(p.Premium)
+	if rec != nil && rec.Claim != nil && rec.Claim.Region == string(peer) && rec.Claim.PaymentID != p.ID {
+		rec.Claim = nil
+		x.premiums.Put(rec.Key(), rec)
+	}
+}
+
 // askOnlyClaimant leaves a premium to the region that claims to have paid it. Only that region knows of a refund.
 func (x *tx) askOnlyClaimant(p *PaymentRecord) {
 	rec := x.premiums.Get(x.localPremium(p, x.Now))

@@ -119,3 +119,17 @@ func TestLostWalletOfAClosedAccountGoesIntoSuspense(t *testing.T) {
 		}
 	})
 }
+
+// TestHoldOfAnEarlierRecoveryStaysSpent: the region is restored twice in data format 9.
+func TestHoldOfAnEarlierRecoveryStaysSpent(t *testing.T) {
+	withOlderRegion(t, func(w *lostRegion, _ *terminatingCore, upgrade func()) {
+		id := w.makeWallet("1000.00")
+		w.takeBackup()
+		w.pay(beijing, w.niece, "lost", "900.00")
+		w.recoverFully()
+		w.takeBackup()
+		w.recoverFully()
+		upgrade()
+		w.wantLeft(id, "100.00")
+	})
+}
