@@ -186,8 +186,8 @@ type AuditGrant struct {
 	// Uncovered is what the wallet has left in addition to Reserve, without a backing hold. It includes money that is
 	// withheld because unattributed holds may have spent it.
 	Uncovered int64 `json:"uncovered,omitempty"`
-	// Returned is the sum of the wallet's returns in the payer's statement, and of one that waits for a recovery. It is nil
-	// if the wallet ended before statements had such rows, and in the audit of release 0.3.0 or older.
+	// Returned is the sum of the wallet's returns in the payer's statement, and of one that waits for a recovery. It is
+	// nil if the wallet ended before statements had such rows, and in the audit of release 0.3.0 or older.
 	Returned *int64    `json:"returned,omitempty"`
 	EndedAt  time.Time `json:"ended_at,omitzero"` // of the wallet; later refunds go directly to the account
 }

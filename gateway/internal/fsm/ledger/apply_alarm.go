@@ -60,8 +60,8 @@ func (x *tx) raiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 	}
 }
 
-// raiseReportedAlarm raises an alarm about a payment that this region cannot verify. Beyond reportedAlarmsMax, one alarm
-// with the peer's code as its id stands for the rest, so that a peer cannot bury other alarms.
+// raiseReportedAlarm raises an alarm about a payment that this region cannot verify. Beyond reportedAlarmsMax, one
+// alarm with the peer's code as its id stands for the rest, so that a peer cannot bury other alarms.
 func (x *tx) raiseReportedAlarm(what, paymentID string) {
 	peer := regionOfID(paymentID)
 	if x.Format < FormatRoutine || peer == x.Self {
