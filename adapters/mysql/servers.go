@@ -67,7 +67,7 @@ func usesSystemRoots(cfg *mysqldriver.Config) bool { return cfg.TLSConfig == "tr
 func readRoots() (*x509.CertPool, error) {
 	const fileMax = 4 << 20 // bytes
 	roots, err := x509.SystemCertPool()
-	path := os.Getenv("SSL_CERT_FILE")
+	path := os.Getenv("SSL_CERT_FILE") //nolint:forbidigo // a setting of crypto/x509, not of the gateway
 	if err != nil || path == "" {
 		return roots, err
 	}

@@ -45,7 +45,7 @@ type peopleEvents struct {
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 
 	//nolint:lll // a struct tag cannot be wrapped
-	Kind string `enum:",moved_out,died,new_number,new_name,moved_back" default:"" help:"Kind of all rows if the file has none."` //nolint:lll // a tag cannot be wrapped
+	Kind string `enum:",moved_out,died,new_number,new_name,moved_back" default:"" help:"Kind of all rows if the file has none."`
 }
 
 func (e *peopleEvents) isOffline() bool { return e.DryRun }

@@ -63,7 +63,7 @@ func TestOpenREST(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if strings.Join(keys, " ") != "one/v1/status two/v1/status two/v1/status" {
+	if strings.Join(keys, ",") != "one/v1/status,two/v1/status,two/v1/status" {
 		t.Errorf("called with %q", keys)
 	}
 	if metrics, err := registry.Gather(); err != nil || len(metrics) != 1 ||

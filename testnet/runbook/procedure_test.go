@@ -62,9 +62,9 @@ func (f *federation) page(page, heading string) section {
 }
 
 // do runs a command in Beijing with a person's session.
-func (f *federation) do(who, command string, patterns ...string) string {
+func (f *federation) do(who, command string, patterns ...string) {
 	f.t.Helper()
-	return f.run("", f.as(who, f.beijing.nodes[0], command), patterns...)
+	f.run("", f.as(who, f.beijing.nodes[0], command), patterns...)
 }
 
 // awaitOutput repeats a command in Beijing until its output matches a pattern, and returns the last group.
@@ -94,9 +94,9 @@ func (f *federation) byOperators(r *region, command string) {
 }
 
 // curlAs runs a curl command of the manual against a node, with a person's session.
-func (f *federation) curlAs(who string, n node, command string) string {
+func (f *federation) curlAs(who string, n node, command string) {
 	f.t.Helper()
-	return f.retry("", fill(f.t, command, "curl", "curl --fail-with-body", "http://127.0.0.1:18001", n.admin,
+	f.retry("", fill(f.t, command, "curl", "curl --fail-with-body", "http://127.0.0.1:18001", n.admin,
 		"cat session", "cat "+f.sessionFile(who, n)))
 }
 

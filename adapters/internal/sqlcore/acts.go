@@ -144,7 +144,7 @@ func (t *tx) carryOutOnHold(ctx context.Context, h *holdRow, a *act) (*act, erro
 		err = t.release(ctx, h, a)
 	case actRefund:
 		err = t.refund(ctx, h, a)
-	case actVoid, actUnreturned, actGeneration:
+	case actVoid, actUnreturned, actGeneration, actPremium, actTakeover:
 	}
 	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {
 		err = t.writeHold(ctx, h)

@@ -187,12 +187,15 @@ func (s *swarm) reloadTable() error {
 
 // loseRows hides people from their core system. No plan has enough midnights for that to end a grant.
 func (s *swarm) loseRows(rows ...*citizen) error {
-	setMissing := func(isMissing bool) error {
+	setMissing := func(isMissing bool) {
 		for _, c := range rows {
 			c.isMissing.Store(isMissing)
 		}
-		return nil
 	}
-	s.later("findRows", func() error { return setMissing(false) })
-	return setMissing(true)
+	s.later("findRows", func() error {
+		setMissing(false)
+		return nil
+	})
+	setMissing(true)
+	return nil
 }

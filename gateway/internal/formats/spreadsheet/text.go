@@ -140,29 +140,29 @@ func newLines(r io.Reader) *lines {
 	s.Buffer(make([]byte, 0, 4096), lineMax)
 	l := &lines{scan: s, budget: lineMax}
 	s.Split(func(data []byte, atEOF bool) (int, []byte, error) {
-		length, line, err := splitLine(data, atEOF)
+		length, line := splitLine(data, atEOF)
 		l.unended = length > 0 && length == len(line)
-		return length, line, err
+		return length, line, nil
 	})
 	return l
 }
 
 // splitLine takes \n, \r\n, and the \r alone that old programs write.
-func splitLine(data []byte, atEOF bool) (int, []byte, error) {
+func splitLine(data []byte, atEOF bool) (int, []byte) {
 	for i, b := range data {
 		switch {
 		case b == '\n':
-			return i + 1, data[:i], nil
+			return i + 1, data[:i]
 		case b == '\r' && i+1 < len(data) && data[i+1] == '\n':
-			return i + 2, data[:i], nil
+			return i + 2, data[:i]
 		case b == '\r' && (i+1 < len(data) || atEOF):
-			return i + 1, data[:i], nil
+			return i + 1, data[:i]
 		}
 	}
 	if atEOF && len(data) > 0 {
-		return len(data), data, nil
+		return len(data), data
 	}
-	return 0, nil, nil
+	return 0, nil
 }
 
 // forcedCell is a cell ="0123", by which programs keep a spreadsheet from taking it for a number; package csv would

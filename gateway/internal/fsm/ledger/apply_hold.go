@@ -407,6 +407,16 @@ func (x *tx) expireHold(now time.Time, item state.Deadline) bool {
 	return true
 }
 
+func (x *tx) applyPersonResult(now time.Time, h *HoldRecord, c *CoreResult) []hold.Action {
+	if c.Refused == "" {
+		return x.checkHold(now, h, &c.Facts)
+	}
+	if x.Format < FormatRoutine && adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
+		x.endForPayer(now, h.GrantID)
+	}
+	return h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))
+}
+
 // applyCoreResult applies the answer of a core outside, if the hold still waits for that call.
 func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	h := x.holds.Get(c.HoldID)
@@ -416,14 +426,7 @@ func (x *tx) applyCoreResult(now time.Time, c *CoreResult) state.Outcome {
 	var next []hold.Action
 	switch c.Call {
 	case hold.CallPerson:
-		if c.Refused != "" {
-			if x.Format < FormatRoutine && adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
-				x.endForPayer(now, h.GrantID)
-			}
-			next = h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))
-		} else {
-			next = x.checkHold(now, h, &c.Facts)
-		}
+		next = x.applyPersonResult(now, h, c)
 	case hold.CallHold:
 		if c.Refused != "" {
 			next = h.OnCoreRefusedHold(now, holdRefusalCode(adapters.Reason(c.Refused)))

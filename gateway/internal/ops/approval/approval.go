@@ -98,6 +98,13 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeAttributions(c)
 	case *ledger.Reopen:
 		return r.summarizeReopening(c), nil
+	}
+	return r.summarizeSecurity(command)
+}
+
+// summarizeSecurity handles the commands of security officers.
+func (r Reader) summarizeSecurity(command state.Command) (*admin.ActSummary, error) {
+	switch c := command.(type) {
 	case *ledger.SetDirectory:
 		return r.summarizeDirectory(c)
 	case *ledger.AllowAddress:
