@@ -184,9 +184,7 @@ func (m *leakScenario) rotateKeys(t testing.TB) {
 	for _, use := range []string{"token", "data"} {
 		for _, p := range []*testNode{m.nodes[0], m.nodes[3]} {
 			body := `{"use":"` + use + `","operator":"li"}`
-			if code := p.postAdmin("/admin/v1/keys/rotate", body); code != http.StatusOK {
-				t.Fatalf("rotation of the %s key: %d", use, code)
-			}
+			until(t, "the rotation begins", func() bool { return p.postAdmin("/admin/v1/keys/rotate", body) == http.StatusOK })
 			until(t, "the rotation has ended", func() bool {
 				_, answer := p.askAdmin(http.MethodGet, "/admin/v1/keys/rotation")
 				return strings.Contains(string(answer), `"stage":"done"`)

@@ -23,7 +23,7 @@ const (
 )
 
 func (c *coreReading) findAccounts(ctx context.Context) error {
-	wanted := map[money.Amount][]*ledger.HoldNote{}
+	wanted := make(map[money.Amount][]*ledger.HoldNote)
 	for i, n := range c.found.holdNotes {
 		for _, b := range n.Balances {
 			if n.GrantID == "" {

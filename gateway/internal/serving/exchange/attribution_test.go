@@ -353,7 +353,7 @@ func TestUnattributedHoldLimitsTopUps(t *testing.T) {
 		w.takeBackup()
 		w.pay(beijing, w.son, "lost", "900.00")
 		w.recoverFully()
-		rest, at := money.Amount(openingBalance)*6/10-1000_00, w.Regions[beijing].Service
+		rest, at := openingBalance*6/10-1000_00, w.Regions[beijing].Service
 		if _, _, err := at.CreateTopUp(w.t.Context(), regiontest.RequestKey("beyond"), id, rest+1); err == nil {
 			w.t.Fatal("the quota was used twice")
 		}

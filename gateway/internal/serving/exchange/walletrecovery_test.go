@@ -153,6 +153,7 @@ func TestRemadeWalletSurvivesASecondRestore(t *testing.T) {
 	t.Parallel()
 	for i := range 5 {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
 			runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
 				kin := regiontest.NewResident(string(beijing), "李秀英", 40)
 				w.sim.AddPerson(corePersonOf(kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
