@@ -65,9 +65,9 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
 		f.changeOver()
 		f.replaceRegions(f.session.Regions[2:], newer, "")
-	default:
+	default: // Release 0.3.0 signs no empty days, and this federation has no past day with a payment.
 		f.replaceRegions(f.session.Regions[:1], newer, "")
-		f.closeDaysAcrossVersions(f.session.Regions[0], f.session.Regions[1])
+		f.awaitPage(f.session.Regions[0].Nodes[0].Admin+"/metrics", newestEffects)
 		for _, homes := range [][2]string{{upgradedRegion, "350100"}, {"350100", upgradedRegion}} {
 			useWallet(t, f.session, topology.Pair{
 				Payer: f.relative(homes[0], topology.Employee), Beneficiary: f.relative(homes[1], topology.Resident),
