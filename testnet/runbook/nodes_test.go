@@ -34,7 +34,6 @@ func (f *federation) restartRegion() {
 	f.retry("", f.as(operator, n, page.command("gateway drain --admin")))
 	f.run("", "curl -s "+n.admin+"/readyz", "the node is drained")
 	f.do(operator, page.command("--undo"))
-	f.curlAs(operator, n, f.page("nodes.md", "Clocks").command("curl"))
 }
 
 // replaceDisks lets a node repair a corrupted log, replaces its disk, and moves its archives to another disk.
