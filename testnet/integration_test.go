@@ -238,7 +238,7 @@ func TestOnce(t *testing.T) {
 		if err == nil {
 			err = json.Unmarshal(raw, &told)
 		}
-		if err != nil || !told.OK || len(told.Invariants) != 10 {
+		if err != nil || !told.OK || len(told.Invariants) != 11 {
 			t.Errorf("the report: %v\n%s", err, raw)
 		}
 	}
@@ -429,7 +429,7 @@ func TestChaosHostile(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(raw, &report)
 	}
-	if err != nil || !report.OK || len(report.Changed) != 0 || len(report.Invariants) != 10 {
+	if err != nil || !report.OK || len(report.Changed) != 0 || len(report.Invariants) != 11 {
 		t.Fatalf("the report: %v\n%s", err, raw)
 	}
 	kinds := map[string]bool{}

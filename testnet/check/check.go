@@ -311,8 +311,19 @@ func (p *checkRun) readRegion(ctx context.Context, region Region) error {
 }
 
 // checkReplicas checks I-6: nodes have the same digest at the same index. A node that is down is left out, but a
-// majority must answer.
+// majority must answer. Reading the audit adds a log entry, which followers apply a moment after the leader.
 func (p *checkRun) checkReplicas(ctx context.Context, region Region) {
+	const attempts = 10
+	for range attempts {
+		if p.compareReplicas(ctx, region) || !poll.Pause(ctx, pause) {
+			return
+		}
+	}
+	p.report.addFailure(Replicas, "region %s: its nodes have no index in common", region.Code)
+}
+
+// compareReplicas returns false if the nodes have no index in common.
+func (p *checkRun) compareReplicas(ctx context.Context, region Region) bool {
 	answered := 0
 	first := map[uint64]string{}
 	seen := map[uint64]int{}
@@ -332,14 +343,14 @@ func (p *checkRun) checkReplicas(ctx context.Context, region Region) {
 	}
 	if answered <= len(region.Nodes)/2 {
 		p.report.addFailure(Replicas, "region %s: only %d of %d nodes respond", region.Code, answered, len(region.Nodes))
-		return
+		return true
 	}
 	for _, n := range seen {
 		if n == answered {
-			return
+			return true
 		}
 	}
-	p.report.addFailure(Replicas, "region %s: its nodes have no index in common", region.Code)
+	return false
 }
 
 // rulesAt returns the rules in force at a time. Before the first rules it returns empty ones, which allow nothing.

@@ -150,6 +150,29 @@ func (p parts) federation(t *testing.T) check.Federation {
 	}
 }
 
+// lateFollower has a node that is one entry behind at the first request.
+type lateFollower struct {
+	check.Source
+
+	asked bool
+}
+
+func (l *lateFollower) Digests(ctx context.Context, node string) (map[uint64]string, error) {
+	if node == "310000-3" && !l.asked {
+		l.asked = true
+		return map[uint64]string{8: "x"}, nil
+	}
+	return l.Source.Digests(ctx, node)
+}
+
+func TestLateFollowerIsAwaited(t *testing.T) {
+	f := goodParts().federation(t)
+	f.Source = &lateFollower{Source: f.Source}
+	if r, err := check.Once(t.Context(), f); err != nil || !r.OK() {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
 func TestGoodBooks(t *testing.T) {
 	r, err := check.Once(t.Context(), goodParts().federation(t))
 	if err != nil {
