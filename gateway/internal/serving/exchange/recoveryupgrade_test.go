@@ -128,7 +128,9 @@ func TestHoldOfAnEarlierRecoveryStaysSpent(t *testing.T) {
 		w.pay(beijing, w.niece, "lost", "900.00")
 		w.recoverFully()
 		w.takeBackup()
-		w.recoverFully()
+		w.restore()
+		w.begin()
+		w.finish() // Peers follow a second recovery only later.
 		upgrade()
 		w.wantLeft(id, "100.00")
 	})
