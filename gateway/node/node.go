@@ -100,6 +100,8 @@ type Deps struct {
 	ClockJumps bool
 	// Host is the process, if it runs nodes of other regions too.
 	Host Host
+	// NoticeTransport calls the platforms' webhooks. It replaces the checks of certificates and of resolved addresses.
+	NoticeTransport http.RoundTripper
 	// WatchCommand shows a simulation each command before this node applies it. It must not keep or change the bytes.
 	WatchCommand func(command []byte)
 }

@@ -3,6 +3,7 @@ package node
 // This file connects what posts notices to platforms.
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -21,8 +22,8 @@ func (n *Node) openNotices() error {
 	transport := &noticeTransport{roots: roots, web: notice.NewTransport(roots.Get(), n.cfg.Notices.AllowLocal)}
 	n.closers = append(n.closers, transport)
 	n.notices, err = notice.NewSender(notice.Deps{
-		Log: n.log, Ledger: n.ledger, Sealer: n.sealer, Transport: transport, Now: n.deps.Clock, Logger: n.deps.Logger,
-		Registerer: n.registry,
+		Log: n.log, Ledger: n.ledger, Sealer: n.sealer, Now: n.deps.Clock, Logger: n.deps.Logger, Registerer: n.registry,
+		Transport: cmp.Or[http.RoundTripper](n.deps.NoticeTransport, transport),
 	})
 	return err
 }

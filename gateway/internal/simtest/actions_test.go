@@ -38,7 +38,8 @@ func listActions() []action {
 		{"completePayment", 0, 1, (*swarm).completePayment},
 		{"createRefund", 1, 10, (*swarm).createRefund},
 		{"setNoticeKinds", 0, 1, (*swarm).setNoticeKinds},
-		{"setNoticeAddresses", 0, 1, (*swarm).clearNoticeAddresses},
+		{"setNoticeAddresses", 0, 1, (*swarm).setNoticeAddresses},
+		{"national", 0, 1, (*swarm).useNationalApp},
 		{"payPremium", 0, 2, (*swarm).payPremium},
 		{"enterBillAgain", 0, 4, (*swarm).enterBillAgain},
 		{"retryRequest", 0, 4, (*swarm).retryRequest},
@@ -51,6 +52,7 @@ func listActions() []action {
 		{"closeAccount", 0, 1, (*swarm).closeAccount},
 		{"losePerson", 0, 2, (*swarm).losePerson},
 		{"reloadTable", 0, 2, (*swarm).reloadTable},
+		{"terminateMany", 0, 1, (*swarm).terminateMany},
 
 		// The calendar.
 		{"midnight", 0, 3, (*swarm).passMidnight},
@@ -89,6 +91,7 @@ func listDrills() []drillKind {
 		{"reads", 2, 1, (*drill).makeArchiveFolder, (*drill).playHandovers},
 		{"flood", 2, 1, (*drill).keepOneMachine, (*drill).playFlood},
 		{"recovery", 16, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
+		{"months", 4, 2, nil, nil}, // playMonths builds its world
 	}
 }
 
@@ -101,7 +104,6 @@ func TestEveryWriteIsAnAction(t *testing.T) {
 	t.Parallel()
 	exempt := []string{
 		"searchGrants", "summarizeGrants", "quote", "searchPayments", "quotas", "statements", // these only read
-		"national", // an envelope around the other calls
 	}
 	var api struct {
 		Paths map[string]map[string]any

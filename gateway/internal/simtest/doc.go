@@ -20,11 +20,12 @@
 // These conditions are checked every few steps, while no short fault lasts. The product gets some minutes to meet them.
 //
 //   - No wallet has paid or offers more than its payer has put in, and no bill is paid twice.
-//   - A grant has ended if it must, and only for a true reason.
+//   - A grant has ended if it must, and only for a true reason. After a mass termination, operators decide first.
 //   - A quote gets what the summary offers, unless the region is paused or has lost its core system.
 //   - "gateway status" fails if a healthy payer cannot pay, or if money has been stuck for three days.
 //
-// On the day after the last step, nothing may be under way, and package testnet/check verifies the invariants.
+// On the day after the last step, nothing may be under way, no daily check may wait for operators, and each webhook
+// must have its notices. Package testnet/check then verifies the invariants.
 //
 // # Simulated system
 //
@@ -49,7 +50,7 @@
 //
 // # The storm
 //
-// The storm is the largest drill. It runs three clusters of three nodes for ten minutes. As in all drills, the nodes
+// The storm is the largest drill. It runs three clusters of three nodes for ten minutes. As in most drills, the nodes
 // use Kafka and the tiny tuning, and only the third region has a core system.
 //
 // Before it starts, the seed generates a payment plan and a fault plan. The payment plan specifies who pays, how
@@ -97,7 +98,8 @@
 //
 // # Months
 //
-// TestMonths tests clearing. It is separate from TestSim, because its dishonest member needs access to its own log.
+// The months drill tests clearing. Its dishonest member needs access to its own log, so package regiontest assembles
+// its regions, and no steps follow it.
 //
 // It runs four regions from October to March. Two have external core systems, and each has one node with an
 // in-memory log. The clock jumps between 25 working days. On each of them, the leaders' own loops close days, clear
@@ -155,7 +157,7 @@
 //   - "drill" names a drill that runs instead of the storm.
 //   - "steps" runs whole plans, and gives a text that the failure must contain.
 //   - "families" names the requirement that a family must report. Other planted bugs run without the families.
-//   - "months" runs TestMonths, and names the invariant that must report the bug.
+//   - "months" runs the months drill, and names the invariant that must report the bug.
 //
 // The protocol later repairs the effects of some bugs, because decisions are resent until they get a response. Only the
 // checks during a run find those bugs. One bug requires a region that has lost its history, which never happens with
@@ -170,9 +172,9 @@
 // recovery drill copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real
 // continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families and no steps.
 //
-// The nodes are stopped while days pass, so the steps do not wait for clearing or archives. TestMonths does. Operators
-// need no login and no second person. No webhook is called, and no request uses the national envelope. Too few grants
-// end at once to stop a daily check.
+// The nodes are stopped while days pass, so the steps do not wait for clearing or archives. The months drill does.
+// Operators need no login and no second person. The signatures of webhook calls and of national envelopes from the
+// gateway are not verified.
 //
 // A run ends early, and says so, if a life event is rejected because of one of these limits of the product:
 //
@@ -189,5 +191,4 @@
 //   - -story prints all events, even if the run passes.
 //   - -families=false leaves out the families.
 //   - -mutants runs the planted bugs.
-//   - -monthseeds N runs TestMonths with seeds 1 to N.
 package simtest

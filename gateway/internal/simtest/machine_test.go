@@ -98,6 +98,7 @@ func (m *machine) nodeConfig() config.Config {
 	c.Directory.RequireCertificates = false
 	c.Adapter.PeopleFile, c.RulesFile = m.region.peopleFile, m.region.rulesFile
 	c.Unsigned, c.Operators.None = true, true
+	c.National.SecretsFile = m.w.secretsFile
 	c.Upgrade.Hold = m.older.Load()
 	if dir := m.region.archives; dir != "" {
 		c.Evidence = config.Evidence{ArchiveDir: filepath.Join(dir, m.id, "evidence"), KeepDays: 1, ArchiveMessages: 30}
@@ -133,6 +134,7 @@ func (m *machine) start() error {
 		},
 		Bus: bus, Ring: m.region.ring, Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
 		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
+		NoticeTransport: m.w.webhooks,
 	}
 	if m.w.plan.defaultTuning {
 		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil

@@ -6,15 +6,12 @@ package simtest_test
 import (
 	"context"
 	"errors"
-	"flag"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -35,8 +32,6 @@ import (
 	"gongji/testnet/check"
 )
 
-var monthSeedsFlag = flag.Uint64("monthseeds", 2, "so many seeds of TestMonths, from 1 on")
-
 const (
 	guangzhou federation.Region = "440100"
 
@@ -48,7 +43,7 @@ const (
 	monthsPaymentAge = 45 * 24 * time.Hour
 )
 
-// months is one run of TestMonths. One goroutine plays platforms, operators and the dishonest member in turn.
+// months is one run of the drill. One goroutine plays platforms, operators and the dishonest member in turn.
 type months struct {
 	*regiontest.Federation
 
@@ -72,28 +67,15 @@ type months struct {
 	postponed map[federation.Region]string // by peer: the capture that it never wants to pay
 }
 
-// TestMonths checks the money from outside after every working day of five months.
-func TestMonths(t *testing.T) {
-	t.Parallel()
-	first, last := uint64(1), *monthSeedsFlag
-	if *seedFlag != 0 {
-		first, last = *seedFlag, *seedFlag
+// playMonths checks the money from outside after every working day of five months.
+func playMonths(t *testing.T, p plan) *eventLog {
+	t.Helper()
+	m := newMonths(t, p.seed)
+	if m.play(); len(m.events.listFailures()) == 0 {
+		m.checkCoverage(p)
 	}
-	for seed := first; seed <= last; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				m := newMonths(t, seed)
-				m.play()
-				if failed := len(m.events.listFailures()) > 0; failed || *storyFlag {
-					t.Log("\n" + m.events.formatReport(fmt.Sprint("-run TestMonths -seed ", seed), *storyFlag))
-				}
-				if t.Log(m.seen); len(m.events.listFailures()) > 0 {
-					t.Fail()
-				}
-			})
-		})
-	}
+	t.Log(m.seen)
+	return m.events
 }
 
 func (m *months) now() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
@@ -231,11 +213,10 @@ func (m *months) play() {
 		m.playLiar()
 		time.Sleep(30 * time.Second) // calls to the core systems are repeated until they succeed
 	}
-	m.checkCoverage()
 }
 
 // checkCoverage fails a run in which too little has happened for the invariants to mean much.
-func (m *months) checkCoverage() {
+func (m *months) checkCoverage(p plan) {
 	for _, code := range slices.DeleteFunc(slices.Clone(m.codes), func(c federation.Region) bool { return c == m.liar }) {
 		m.must(m.readAudit(m.t.Context(), string(code), func(l client.AuditLine) error {
 			switch {
@@ -258,7 +239,7 @@ func (m *months) checkCoverage() {
 	}
 	for _, kind := range kinds {
 		if m.seen[kind] == 0 {
-			m.events.reportFailure("the run has no %q", kind)
+			m.outside.expectNoError(p.reportGap("the run has no " + kind))
 		}
 	}
 }

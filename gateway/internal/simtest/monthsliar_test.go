@@ -1,6 +1,6 @@
 package simtest_test
 
-// This file plays the dishonest member of TestMonths. It uses only its own log, its own key and ordinary queries.
+// This file plays the dishonest member of the months drill. It uses only its own log, its key and ordinary queries.
 
 import (
 	"context"

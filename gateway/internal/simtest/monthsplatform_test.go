@@ -1,6 +1,6 @@
 package simtest_test
 
-// This file plays the families, hospitals, tax offices and core systems of TestMonths.
+// This file plays the families, hospitals, tax offices and core systems of the months drill.
 
 import (
 	"errors"

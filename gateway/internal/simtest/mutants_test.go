@@ -36,7 +36,7 @@ type mutant struct {
 	test        string // the package and tests that must fail; empty: the simulation must
 	drill       string // the drill that must fail; empty: the storm must
 	steps       string // the text that the steps of a seed must report; empty: the patch is for a drill
-	invariant   string // that TestMonths must report; empty: the patch is for another test
+	invariant   string // that the months drill must report; empty: the patch is for another test
 	requirement string // that the families must report; empty: the run has no families
 	path        string
 	seeds       []string // known to find the bug, and so tried first
@@ -135,21 +135,20 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 	for i := range last {
 		seeds = append(seeds, strconv.Itoa(i+1))
 	}
-	run, marks := "^TestSim$", []string{"wrong: ", "panic: "}
+	drill, marks := cmp.Or(m.drill, "storm"), []string{"wrong: ", "panic: "}
 	if m.invariant != "" {
-		run, marks = "^TestMonths$", []string{"wrong: " + m.invariant + " "}
+		drill, marks = "months", []string{"wrong: " + m.invariant + " "}
 	}
 	if m.requirement != "" {
 		marks = []string{": " + m.requirement + " "}
 	}
 	families := "-families=" + strconv.FormatBool(m.requirement != "")
-	drill := cmp.Or(m.drill, "storm")
 	if m.steps != "" {
 		drill, marks = "", []string{m.steps}
 	}
 	for i, seed := range seeds {
 		// One simulation runs for each processor. With more threads each would spend a fifth of its time waking them.
-		args := append([]string{"-test.run=" + run, "-test.cpu=1", "-seed", seed, "-drill", drill, families}, m.flags...)
+		args := append([]string{"-test.run=^TestSim$", "-test.cpu=1", "-seed", seed, "-drill", drill, families}, m.flags...)
 		if wrong := tests.findFailure(t, marks, args...); wrong != "" {
 			return fmt.Sprintf("run %d, seed %s: %s", i+1, seed, wrong)
 		}

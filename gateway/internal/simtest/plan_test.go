@@ -67,6 +67,9 @@ func drawPlan(seed uint64) plan {
 			break
 		}
 	}
+	if p.hasDrill("months") { // its regions have no nodes for the steps to work on
+		return p
+	}
 	hasFaults := newNamedStream(seed, "faults").IntN(2) == 0
 	for _, a := range listActions() {
 		if !hasFaults && kindWeights()[faultKind(a.name)] > 0 || slices.Contains(splitList(*withoutFlag), a.name) {
@@ -122,6 +125,9 @@ func (p plan) reportGap(what string) error {
 }
 
 func (p plan) String() string {
+	if p.hasDrill("months") {
+		return fmt.Sprintf("the plan of seed %d:\n  drill: months\n", p.seed)
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "the plan of seed %d:\n  routes: %s, Kafka: %t, default tuning: %t\n", p.seed, p.routes, p.kafka,
 		p.defaultTuning)

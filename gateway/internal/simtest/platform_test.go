@@ -37,6 +37,15 @@ type platformReply struct {
 func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, path string, body any) (platformReply,
 	error,
 ) {
+	return w.repeatRequest(w.requestOnce, rng, r, about, method, path, body)
+}
+
+// requestFunc sends a request once, and returns the status and the body of the response.
+type requestFunc func(m *machine, method, path, body string) (int, string, error)
+
+func (w *world) repeatRequest(
+	once requestFunc, rng *rand.Rand, r *region, about, method, path string, body any,
+) (platformReply, error) {
 	var raw []byte
 	if body != nil {
 		var err error
@@ -48,7 +57,7 @@ func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, p
 	began := time.Now()
 	for time.Since(began) < w.requestTimeout {
 		m := r.pickMachine(rng)
-		status, text, err := w.requestOnce(m, method, path, string(raw))
+		status, text, err := once(m, method, path, string(raw))
 		out.status, out.body, out.problem = status, text, client.Problem{}
 		switch {
 		case err != nil:

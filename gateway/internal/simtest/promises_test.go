@@ -31,12 +31,7 @@ func (s *swarm) checkPromises() error {
 		if len(pages) < len(s.regions) {
 			return errors.New("a region does not respond")
 		}
-		var err error
-		for _, b := range s.bindings {
-			if len(b.ids) > 0 {
-				err = cmp.Or(err, s.checkEndOfGrant(b))
-			}
-		}
+		err := s.checkEndsOfGrants(slices.Concat(s.bindings, s.batch))
 		for _, c := range s.citizens {
 			if c.isPatient() && err == nil {
 				err = s.checkSummary(c, pages)
@@ -60,7 +55,11 @@ func (s *swarm) checkEnd() error {
 		if why := s.books.openWork(); why != "" {
 			return errors.New("I-5 there is no rest: " + why)
 		}
-		return nil
+		var err error
+		for _, r := range s.regions {
+			err = cmp.Or(err, r.checkNotStopped(), s.checkWebhooks(r))
+		}
+		return err
 	}); err != nil {
 		return err
 	}
@@ -75,6 +74,16 @@ func (s *swarm) checkEnd() error {
 		}
 	}
 	return nil
+}
+
+func (s *swarm) checkEndsOfGrants(bindings []*binding) error {
+	var err error
+	for _, b := range bindings {
+		if len(b.ids) > 0 {
+			err = cmp.Or(err, s.checkEndOfGrant(b))
+		}
+	}
+	return err
 }
 
 // checkEndOfGrant checks that a grant is over if it must be, and only for a true reason.

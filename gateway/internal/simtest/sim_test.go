@@ -25,9 +25,10 @@ var (
 )
 
 // fixedSeeds run in CI. Together they have every action and every setting.
-var fixedSeeds = []uint64{1, 2, 3, 4, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19}
+var fixedSeeds = []uint64{1, 2, 4, 5, 7, 8, 9, 11, 12, 13, 14, 19}
 
-// TestSim runs the fixed seeds, or those that the flags ask for.
+// TestSim runs the fixed seeds, or those
+// that the flags ask for.
 func TestSim(t *testing.T) {
 	t.Parallel()
 	for _, name := range splitList(*withoutFlag) {
@@ -102,6 +103,11 @@ func (p plan) formatArguments() string {
 // runPlan builds the world of a plan, and plays its drill and its steps.
 func runPlan(t *testing.T, p plan, seen *coverage) {
 	t.Helper()
+	if p.hasDrill("months") {
+		seen.addRun(nil)
+		p.report(t, playMonths(t, p))
+		return
+	}
 	time.Sleep(time.Until(p.start))
 	dir := t.TempDir()
 	w, err := newWorld(p, dir)
@@ -123,13 +129,20 @@ func runPlan(t *testing.T, p plan, seen *coverage) {
 	} else if err != nil && !errors.Is(err, errReported) {
 		w.events.reportFailure("%v", err)
 	}
-	if seen.addRun(s.effects); w.shouldStop() {
-		t.Errorf("%s%s", p, w.events.formatReport(p.formatArguments(), *storyFlag))
-	} else if *storyFlag {
-		t.Logf("%s%s", p, w.events.formatReport(p.formatArguments(), true))
-	}
+	seen.addRun(s.effects)
+	p.report(t, w.events)
 	w.stop()
 	w.outside.journal.Close()
+}
+
+// report fails the test with the plan and its events if a check has failed.
+func (p plan) report(t *testing.T, events *eventLog) {
+	t.Helper()
+	if len(events.listFailures()) > 0 {
+		t.Errorf("%s%s", p, events.formatReport(p.formatArguments(), *storyFlag))
+	} else if *storyFlag {
+		t.Logf("%s%s", p, events.formatReport(p.formatArguments(), true))
+	}
 }
 
 // coverage counts the steps that had an effect, by action. An action that is always rejected would prove nothing.

@@ -54,41 +54,50 @@ func (s *swarm) bindPatient(patient *citizen) error {
 		})
 	}
 	return withOne(s, s.citizens, isFree, func(payer *citizen) error {
-		var text client.Commitment
-		if s.read(payer.home, "/v1/commitment", nil, &text) != nil {
-			return errNoEffect
-		}
 		b := &binding{payer: payer, patient: patient, isWallet: !s.oneIn(4), reasons: map[string]bool{}}
-		form := client.GrantRequest{
-			RequestID: s.newID("grant"), Payer: payer.identity(), Beneficiary: patient.identity(), Relation: "parent",
-			Channel: "national_app", Proofs: []client.Proof{}, ValidFrom: currentDay().String(),
-			Consent: client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2ltdWxhdGVk"},
-		}
 		var first int64
-		if b.isWallet {
-			if form.Funding = client.FundingVirtualLimit; !s.oneIn(4) {
-				first = 200_00 + s.drawAmount()
-				form.Limit = formatYuan(first)
-			}
+		if b.isWallet && !s.oneIn(4) {
+			first = 200_00 + s.drawAmount()
 		}
-		b.created = newRequest(payer.home, http.MethodPost, "/v1/grants", form, func(g *client.Grant) {
-			if b.status = g.Status; !slices.Contains(b.ids, g.GrantID) {
-				b.ids, b.mustEnd = append(b.ids, g.GrantID), false
-				s.tell("%s from %s to %s, wallet: %t %s", g.GrantID, payer, patient, b.isWallet, g.Limit)
-				s.outside.expectNoError(s.outside.addGrant(g, payer.Person, form))
-			}
-		})
-		b.funding, s.bindings = map[*request]int64{b.created: first}, append(s.bindings, b)
+		s.bindings = append(s.bindings, b)
 		s.noteDepartures()
 		if payer.markUnmergeable(); patient.home.core == nil {
 			patient.markUnmergeable()
 		}
-		err := s.send(b.created)
-		if b.status == client.GrantPendingBeneficiary {
-			s.later("acceptGrant", func() error { return s.actOnGrant(b, patient, "/accept") })
-		}
-		return err
+		return s.sendGrant(b, first)
 	})
+}
+
+// sendGrant requests the grant of a binding. A wallet begins with the amount first.
+func (s *swarm) sendGrant(b *binding, first int64) error {
+	payer, patient := b.payer, b.patient
+	var text client.Commitment
+	if s.read(payer.home, "/v1/commitment", nil, &text) != nil {
+		return errNoEffect
+	}
+	form := client.GrantRequest{
+		RequestID: s.newID("grant"), Payer: payer.identity(), Beneficiary: patient.identity(), Relation: "parent",
+		Channel: "national_app", Proofs: []client.Proof{}, ValidFrom: currentDay().String(),
+		Consent: client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2ltdWxhdGVk"},
+	}
+	if b.isWallet {
+		if form.Funding = client.FundingVirtualLimit; first > 0 {
+			form.Limit = formatYuan(first)
+		}
+	}
+	b.created = newRequest(payer.home, http.MethodPost, "/v1/grants", form, func(g *client.Grant) {
+		if b.status = g.Status; !slices.Contains(b.ids, g.GrantID) {
+			b.ids, b.mustEnd = append(b.ids, g.GrantID), false
+			s.tell("%s from %s to %s, wallet: %t %s", g.GrantID, payer, patient, b.isWallet, g.Limit)
+			s.outside.expectNoError(s.outside.addGrant(g, payer.Person, form))
+		}
+	})
+	b.funding = map[*request]int64{b.created: first}
+	err := s.send(b.created)
+	if b.status == client.GrantPendingBeneficiary {
+		s.later("acceptGrant", func() error { return s.actOnGrant(b, patient, "/accept") })
+	}
+	return err
 }
 
 // changeGrant sends a request about a grant to the home of one of its people.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	"gongji/gateway/client"
@@ -19,6 +20,7 @@ type request struct {
 	method, path string
 	body         any
 	record       func(response string) error
+	once         requestFunc // a retry comes from the same platform
 
 	lastSent  time.Time
 	isOpen    bool // it has no final response, and will be sent again
@@ -42,6 +44,9 @@ func (s *swarm) write(at *region, method, path string, body any) error {
 }
 
 func (s *swarm) send(r *request) error {
+	if r.once = s.requestOnce; s.app != nil && !strings.HasPrefix(r.path, "/v1/notices") {
+		r.once = s.app.requestInEnvelope
+	}
 	s.requests = append(s.requests, r)
 	return s.resend(r)
 }
@@ -50,7 +55,7 @@ func (s *swarm) send(r *request) error {
 func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
 
 func (s *swarm) resend(r *request) error {
-	got, err := s.requestUntilAnswered(s.newDice(), r.at, "", r.method, r.path, r.body)
+	got, err := s.repeatRequest(r.once, s.newDice(), r.at, "", r.method, r.path, r.body)
 	s.tell("%s %s at %s: %d %s", r.method, r.path, r.at.code, got.status, got.problem.Code)
 	r.lastSent, r.mayBeDone = time.Now(), r.mayBeDone || got.unknowns > 0
 	switch r.isOpen = errors.Is(err, errGaveUp) && r.mayBeDone; {
@@ -109,16 +114,4 @@ func (s *swarm) encode(body any) string {
 	raw, err := json.Marshal(body)
 	s.outside.expectNoError(err)
 	return string(raw)
-}
-
-func (s *swarm) setNoticeKinds() error {
-	kinds := []string{"top_up", "capture", "capture_refund", "wallet_return"}
-	return s.write(pickOne(s.dice, s.regions), http.MethodPut, "/v1/notices/kinds",
-		client.NoticeKindsRequest{RequestID: s.newID("kinds"), Kinds: kinds[s.dice.IntN(len(kinds)):]})
-}
-
-// clearNoticeAddresses sets no address, because a node would call it outside the simulated network.
-func (s *swarm) clearNoticeAddresses() error {
-	return s.write(pickOne(s.dice, s.regions), http.MethodPut, "/v1/notices/addresses",
-		client.AddressRequest{RequestID: s.newID("addresses"), Addresses: []string{}})
 }

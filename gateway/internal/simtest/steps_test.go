@@ -35,6 +35,8 @@ type swarm struct {
 	awaitsRetries bool
 
 	bindings   []*binding
+	batch      []*binding   // of terminateMany; no other action uses them
+	app        *nationalApp // while it sends the new requests
 	bills      []*bill
 	requests   []*request
 	toldGrants map[string]string // by hold: its grant, as a hospital was told

@@ -64,6 +64,8 @@ type world struct {
 	grants           []grantFacts  // that makeGrant has made
 	families         []*family
 	citizens         []*citizen
+	webhooks         *webhooks
+	secretsFile      string // of the national convention
 }
 
 // shouldStop reports whether a check has failed, so that the run may end early.
@@ -141,6 +143,7 @@ func newWorld(p plan, dir string) (*world, error) {
 	}
 	w.broker = &broker{w: w, memory: membus.New(seed)}
 	w.books = newBookChecker(w)
+	w.webhooks = &webhooks{events: w.events, owedAfter: map[string]uint64{}}
 	for i, code := range regionCodes() {
 		r := &region{code: code, peopleFile: filepath.Join(dir, code+".json"), rulesFile: filepath.Join(dir, code+".yaml")}
 		if err := r.writeFirstRules(p.regions[i]); err != nil {
@@ -157,6 +160,12 @@ func newWorld(p plan, dir string) (*world, error) {
 	}
 	if len(p.steps) > 0 {
 		relatives = append(relatives, w.planCitizens()...)
+	}
+	if slices.ContainsFunc(p.steps, func(s step) bool { return s.name == "national" }) {
+		w.secretsFile = filepath.Join(dir, "secrets")
+		if err := os.WriteFile(w.secretsFile, []byte(appID+" "+appSecret), 0o600); err != nil {
+			return nil, err
+		}
 	}
 	if err := w.makePeople(relatives); err != nil {
 		return nil, err
