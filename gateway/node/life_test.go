@@ -7,7 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -79,12 +82,9 @@ func TestLifeEventsNeedTwoOperators(t *testing.T) {
 	}
 }
 
-// TestNewNumberWithAnOlderRegion (R-32): a new number is rejected while a region that keeps one of the person's grants
-// has an older protocol. A death is not.
-func TestNewNumberWithAnOlderRegion(t *testing.T) {
-	t.Parallel()
-	p := newTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
-	startAll(t, p)
+// deliverGrant brings a grant to the region's only person from a peer with the given protocol.
+func deliverGrant(t *testing.T, p *testNode, protocol uint16) {
+	t.Helper()
 	hash := emm.New().Sum
 	v, err := vault.New(p.deps.Ring, hash, func(b []byte) { _, _ = rand.Read(b) })
 	if err != nil {
@@ -103,7 +103,7 @@ func TestNewNumberWithAnOlderRegion(t *testing.T) {
 		Person: who, Facts: ledger.Facts{Known: true, Scheme: 310, Status: 1},
 	}}}
 	deliver := &ledger.Deliver{Peer: beijing, Parcels: []ledger.Parcel{{
-		Epoch: 1, Protocol: federation.ProtocolPremiums,
+		Epoch: 1, Protocol: protocol,
 		Messages: []ledger.InMessage{{Number: 1, Chain: out.Chain, Body: notice, Person: &who}},
 	}}}
 	until(t, "the grant has arrived", func() bool {
@@ -111,11 +111,47 @@ func TestNewNumberWithAnOlderRegion(t *testing.T) {
 		o, lost := v.Propose(t.Context(), p.node.Log(), deliver)
 		return failed == nil && lost == nil && o.Code == ""
 	})
+}
+
+// TestNewNumberWithAnOlderRegion (R-32): a new number is rejected while a region that keeps one of the person's grants
+// has an older protocol. A death is not.
+func TestNewNumberWithAnOlderRegion(t *testing.T) {
+	t.Parallel()
+	p := newTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
+	startAll(t, p)
+	deliverGrant(t, p, federation.ProtocolPremiums)
 	r := p.postLifeEvents(nil, newNumberBody(2)).Results[0]
 	if r.Code != "not_supported" || !strings.Contains(r.Reason.EN, "region 110000") {
 		t.Errorf("a new number: %+v", r)
 	}
 	if died := p.postLifeEvents(nil, lifeBody(`"number":"e-2","kind":"died"`)); died.Done != 1 {
 		t.Errorf("a death: %+v", died)
+	}
+}
+
+// TestLaterEventConfirmsAnEarlierOne (R-32): the core system knows only the result of two changes.
+func TestLaterEventConfirmsAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	p := newTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
+	core := adaptertest.NewCore(1, time.Now, adaptertest.Faults{})
+	p.deps.Core, p.cfg.Adapter.PeopleFile = core, ""
+	number := func(n int) string { return regiontest.IdentityNumber(string(shanghai), n) }
+	core.AddPerson(adapters.Person{IDType: "01", Number: number(3), Name: "郑一"}, adapters.Account{Scheme: 310, Status: 1})
+	startAll(t, p)
+	deliverGrant(t, p, federation.ProtocolWallet)
+	first := newNumberBody(2)
+	if got := p.postLifeEvents(nil, first); got.Results[0].Code != ledger.LifeNotConfirmed {
+		t.Fatalf("the first event alone: %+v", got)
+	}
+	withSecond := func(n int) string {
+		return strings.TrimSuffix(first, "]}") + fmt.Sprintf(
+			`,{"number":"e-2","kind":"new_number","name":"郑一","id_number":%q,"new_id_number":%q}]}`, number(2), number(n))
+	}
+	if got := p.postLifeEvents(nil, withSecond(4)); got.Done != 0 {
+		t.Fatalf("with an unconfirmed second event: %+v", got)
+	}
+	p.postLifeEvents(nil, withSecond(3))
+	if got := p.postLifeEvents(nil, withSecond(3)); got.Repeated != 1 || got.Done != 1 {
+		t.Errorf("both events, sent twice: %+v", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 )
 
 const citizenFirst = 40 // the number of the first citizen in identityNumber
@@ -22,10 +23,10 @@ type citizen struct {
 	isMissing atomic.Bool // from the core system's table
 	isFailing atomic.Bool // the core system cannot move its money
 
-	isSuspended   bool
-	isChanging    bool // the core system has a new name or number, and the gateway has not been told
-	isUnmergeable bool // see markUnmergeable
-	hasLeft       bool
+	isSuspended bool
+	isChanging  bool              // the core system has a new name or number, and the gateway has not been told
+	changes     []admin.LifeEvent // of the name and the number
+	hasLeft     bool
 }
 
 func (c *citizen) identity() client.Person { return *c.current.Load() }
@@ -36,9 +37,6 @@ func (c *citizen) isPatient() bool         { return c.balance == 0 }
 func (c *citizen) isHealthy() bool {
 	return !c.isSuspended && !c.isChanging && !c.hasLeft && !c.isMissing.Load() && !c.isFailing.Load()
 }
-
-// markUnmergeable notes a request that may give a person with a new number a second record, which no event can merge.
-func (c *citizen) markUnmergeable() { c.isUnmergeable = c.identity().IDNumber != c.IDNumber }
 
 // planCitizens draws payers and then patients. They are few, so that the steps meet the same accounts.
 func (w *world) planCitizens() []*syntheticPerson {

@@ -176,11 +176,6 @@
 // Operators need no login and no second person. The signatures of webhook calls and of national envelopes from the
 // gateway are not verified.
 //
-// A run ends early, and says so, if a life event is rejected because of one of these limits of the product:
-//
-//   - A grant under a new number has created a second record of a person, and the gateway cannot merge the two.
-//   - A restore has lost a new name or number, which the core system no longer confirms because it has changed again.
-//
 // # Test flags
 //
 //   - -seed S runs only seed S.

@@ -124,9 +124,7 @@ func runPlan(t *testing.T, p plan, seen *coverage) {
 	if err == nil && len(p.steps) > 0 && !w.shouldStop() && !w.stopped.Load() {
 		err = s.playSteps()
 	}
-	if errors.Is(err, errKnownLimit) {
-		t.Logf("the run ends early: %v", err)
-	} else if err != nil && !errors.Is(err, errReported) {
+	if err != nil && !errors.Is(err, errReported) {
 		w.events.reportFailure("%v", err)
 	}
 	seen.addRun(s.effects)

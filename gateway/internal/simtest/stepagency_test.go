@@ -4,19 +4,17 @@ package simtest_test
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
 	"gongji/adapters"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/ops/bookentry"
 )
-
-// errKnownLimit ends a run at one of the product's limits that doc.go lists.
-var errKnownLimit = errors.New("known limit")
 
 func (s *swarm) withCitizen(fits func(*citizen) bool, play func(*citizen) error) error {
 	return withOne(s, s.citizens, fits, func(c *citizen) error {
@@ -25,35 +23,38 @@ func (s *swarm) withCitizen(fits func(*citizen) bool, play func(*citizen) error)
 	})
 }
 
-// enterRow sends one book entry or life event, which has to be accepted.
-func (s *swarm) enterRow(c *citizen, path string, body any) error {
-	r, entered := c.home, c.identity()
-	return s.enter(r, func() error {
-		var got struct {
-			Results []struct{ State, Code string }
+// sendRows sends book entries or life events. The one with the given number has to be accepted.
+func (s *swarm) sendRows(r *region, path, number string, body any) error {
+	var got struct {
+		Results []struct{ Number, State, Code string }
+	}
+	if err := r.askAnyAdmin(http.MethodPost, path, s.encode(body), &got); err != nil {
+		return err
+	}
+	for _, result := range got.Results {
+		// With a core system, the gateway knows only people with grants. checkOffer notices if it forgets one of those.
+		if result.Number == number &&
+			(result.State == "done" || result.State == "repeated" || result.Code == "unknown_person" && r.core != nil) {
+			return nil
 		}
-		if err := r.askAnyAdmin(http.MethodPost, path, s.encode(body), &got); err != nil {
-			return err
-		}
-		for _, result := range got.Results {
-			// With a core system, the gateway knows only people with grants. checkOffer notices if it forgets one of those.
-			if result.State == "done" || result.State == "repeated" || result.Code == "unknown_person" && r.core != nil {
-				return nil
-			}
-			if result.Code == "number_taken" && c.isUnmergeable {
-				return fmt.Errorf("%w: a grant under a new number came before the event", errKnownLimit)
-			}
-			if result.Code == "not_confirmed" && s.awaitsRetries && c.identity() != entered {
-				return fmt.Errorf("%w: a restore has lost an identity that has changed again since", errKnownLimit)
-			}
-		}
-		return fmt.Errorf("R-32 %s responds to %+v with %+v", r.code, body, got.Results)
-	})
+	}
+	return fmt.Errorf("R-32 %s responds to %+v with %+v", r.code, body, got.Results)
 }
 
 func (s *swarm) postEntry(c *citizen, e bookentry.Entry) error {
 	e.Number, e.IDNumber, e.Name = s.newID("entry"), c.identity().IDNumber, c.identity().Name
-	return s.enterRow(c, "/book/entries", bookentry.Calls{Entries: []bookentry.Entry{e}})
+	return s.enter(c.home, func() error {
+		return s.sendRows(c.home, "/book/entries", e.Number, bookentry.Calls{Entries: []bookentry.Entry{e}})
+	})
+}
+
+// sendLifeEvent follows docs/operations/life-events.md: a rejected change is sent again with the person's later ones.
+func (s *swarm) sendLifeEvent(c *citizen, e admin.LifeEvent) error {
+	err := s.sendRows(c.home, "/life-events", e.Number, admin.LifeEvents{Events: []admin.LifeEvent{e}})
+	if at := slices.Index(c.changes, e); err != nil && at >= 0 && strings.Contains(err.Error(), "number_taken") {
+		return s.sendRows(c.home, "/life-events", e.Number, admin.LifeEvents{Events: c.changes[at:]})
+	}
+	return err
 }
 
 // enterLifeEvent enters an event as soon as the core system can confirm it, and then calls done.
@@ -62,9 +63,9 @@ func (s *swarm) enterLifeEvent(c *citizen, who client.Person, e admin.LifeEvent,
 		s.later("enterEvent", func() error { return s.enterLifeEvent(c, who, e, done) })
 		return nil
 	}
-	e.Number, e.IDNumber, e.Name = s.newID("event"), who.IDNumber, who.Name
+	e.Number, e.IDNumber, e.Name = cmp.Or(e.Number, s.newID("event")), who.IDNumber, who.Name
 	s.tell("%s of %s", e.Kind, c)
-	if err := s.enterRow(c, "/life-events", admin.LifeEvents{Events: []admin.LifeEvent{e}}); err != nil {
+	if err := s.enter(c.home, func() error { return s.sendLifeEvent(c, e) }); err != nil {
 		return err
 	}
 	return done()
@@ -122,7 +123,8 @@ func (s *swarm) renumberPerson() error {
 // changeIdentity gives a person new documents. The core system and the platforms use them before the event is entered.
 func (s *swarm) changeIdentity(c *citizen, next client.Person, e admin.LifeEvent) error {
 	old := *c.current.Swap(&next)
-	c.isChanging = true
+	e.Number, e.IDNumber, e.Name = s.newID("event"), old.IDNumber, old.Name
+	c.isChanging, c.changes = true, append(c.changes, e)
 	return s.nowOrLater("enterEvent", func() error {
 		return s.enterLifeEvent(c, old, e, func() error { c.isChanging = false; return nil })
 	})

@@ -61,9 +61,6 @@ func (s *swarm) bindPatient(patient *citizen) error {
 		}
 		s.bindings = append(s.bindings, b)
 		s.noteDepartures()
-		if payer.markUnmergeable(); patient.home.core == nil {
-			patient.markUnmergeable()
-		}
 		return s.sendGrant(b, first)
 	})
 }
@@ -192,7 +189,6 @@ func (s *swarm) createMandate() error {
 }
 
 func (s *swarm) sendMandate(b *binding) error {
-	b.patient.markUnmergeable()
 	return s.write(b.payer.home, http.MethodPost, "/v1/grants/"+b.id()+"/mandates",
 		client.MandateRequest{RequestID: s.newID("mandate"), Purpose: "resident_premium"})
 }

@@ -160,7 +160,7 @@ func withOne[T any](s *swarm, items []T, fits func(T) bool, play func(T) error) 
 // eventually tries something until it succeeds, because the product needs time to catch up after a fault.
 func (s *swarm) eventually(try func() error) error {
 	for began := time.Now(); !s.shouldStop(); time.Sleep(time.Second + time.Since(began)/2) {
-		if err := try(); err == nil || errors.Is(err, errKnownLimit) || time.Since(began) > restWaitMax/3 {
+		if err := try(); err == nil || time.Since(began) > restWaitMax/3 {
 			return err
 		}
 	}

@@ -150,6 +150,9 @@ func describeMessage(body *wirepb.Body) bilingual.Text {
 		}
 	case *wirepb.Body_EnquiryAnswer:
 		m := k.EnquiryAnswer
+		if m.GetMoved() != nil {
+			return bilingual.Text{ZH: "告知有已缴保费的人员转出", EN: "announces the move of a person with a paid premium"}
+		}
 		if m.GetUnknown() {
 			return bilingual.Text{ZH: "不知道冻结 " + m.GetHoldId(), EN: "has no record of hold " + m.GetHoldId()}
 		}

@@ -128,6 +128,7 @@ func (x *tx) sendInsuranceEnd(now time.Time, grantID string) {
 	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) {
 		return
 	}
+	x.announcePremiums(rec.Beneficiary, x.Self, x.departureEvent(rec.Beneficiary))
 	rec.EndSent = now
 	x.keepIndexRecord(rec)
 	x.sendTo(federation.Region(rec.PayerRegion), &wirepb.Body{Kind: &wirepb.Body_InsuranceEnded{

@@ -144,6 +144,7 @@ func (x *tx) openGrantsOfPayer(no string) []string {
 }
 
 func (x *tx) endGrantsOfDeparted(now time.Time, no string) {
+	x.announcePremiums(no, x.Self, x.departureEvent(no))
 	for _, id := range x.openGrantsOfPayer(no) {
 		x.endForPayer(now, id)
 	}

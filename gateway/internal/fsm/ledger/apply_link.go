@@ -275,6 +275,7 @@ func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb
 		x.endForBeneficiary(now, peer, k.GrantRenounced.GetGrantId(), grant.Grant.Renounce)
 	case *wirepb.Body_InsuranceEnded:
 		x.endForBeneficiary(now, peer, k.InsuranceEnded.GetGrantId(), func(g grant.Grant, at time.Time) (grant.Grant, error) {
+			x.announcePremiums(string(g.Beneficiary), peer, grant.Event(k.InsuranceEnded.GetEvent()))
 			return g.End(at, x.causeWithEvent(grant.CauseBeneficiaryInsurance, k.InsuranceEnded.GetEvent()))
 		})
 	case *wirepb.Body_NewNumber:
@@ -282,6 +283,7 @@ func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:
 		// An answer that decides nothing. The hold stays in doubt and asks again; a decision that the peer could not
 		// understand is sent again when the payment wakes. Both are in the evidence and in the counters.
+		x.handleHint(peer, body.GetEnquiryAnswer().GetMoved())
 	}
 }
 

@@ -63,6 +63,9 @@ func (x *tx) makeMandate(now time.Time, c *MakeMandate) state.Outcome {
 	x.forgetMandates(rec)
 	x.publishMandate(g, &m)
 	x.Set(mandateKey(m.ID), []byte(g.ID))
+	if c.Unchecked && x.Format >= FormatRoutine {
+		x.queuePeerCheck(g.BeneficiaryRegion, m.ID)
+	}
 	x.sendMandateNotice(g, rec, &rec.List[len(rec.List)-1])
 	x.mandates.Put(grantMandatesKey(g.ID), rec)
 	x.rememberRequest(now, c.Request, RequestResultMandate, m.ID)

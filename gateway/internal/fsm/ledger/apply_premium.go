@@ -249,9 +249,12 @@ func (x *tx) applyPremiumReport(now time.Time, c *PremiumReport) state.Outcome {
 	case rec.State == StateAsking && c.Finding == PremiumPaidBefore:
 		x.skipPaidPremium(now, rec)
 	case rec.State == StateAsking && c.Finding == PremiumBlocked && c.Code == code.PremiumPaid:
-		if x.isPremiumTaken(rec.Key()) {
+		switch {
+		case x.isPremiumTaken(rec.Key()):
 			x.skipPaidPremium(now, rec)
-		} else { // the other payment has ended since the leader saw it
+		case x.hasHint(rec.Key()): // paid at a former home, and tried daily because a refund may follow
+			x.endPremium(now, rec, StateSkipped, code.PremiumPaid)
+		default: // the other payment has ended since the leader saw it
 			x.failPremiumAttempt(now, rec, "")
 		}
 	case rec.State == StateAsking && c.Finding == PremiumBlocked:

@@ -214,6 +214,7 @@ func (x *tx) restoreBundle(p *BundleProof) {
 	}
 	x.countBundle(&p.Bundle, 1)
 	x.outdate(&p.Bundle, p.Archive)
+	x.followMerge(p.Bundle.Rows[0].Key)
 }
 
 // handleWaiting handles what has waited for a record. If no archive has the record, the peer gets the response for an

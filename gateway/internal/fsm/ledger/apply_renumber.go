@@ -22,6 +22,7 @@ const renumberGrace = time.Hour
 
 func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 	former := x.personNumber(e.New) // a return to an earlier number reuses its record
+	left := x.departureEvent(former)
 	x.pointTokens(e.New, no)
 	rec := x.persons.Get(no)
 	rec.Name, rec.Sealed, rec.Region = e.New.Tokens().forKey(x.Keys.Token).Name, e.New.Sealed, e.New.Region
@@ -46,27 +47,12 @@ func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 		}
 	}
 	if e.Replaced {
-		x.mergeGrants(former, no)
+		x.mergePerson(former, no)
 	}
-}
-
-// mergeGrants gives a person the grants that were made to their new number before its event.
-func (x *tx) mergeGrants(from, to string) {
-	for _, letter := range []byte{state.KeyIndex, state.KeyEndedIndex} {
-		for _, id := range x.grantIDsOf(letter, from, lifeGrantsMax) {
-			rec := *x.indexRecord(id)
-			x.index.Put(state.JoinKey(from, id), nil)
-			x.endedIndex.Put(state.JoinKey(from, id), nil)
-			rec.Beneficiary = to
-			x.Set(state.Key(state.KeyIndexID, id), []byte(to))
-			x.keepIndexRecord(&rec)
-			if g := x.grants.Get(id); g != nil {
-				x.moveGrant(g, to)
-				x.grants.Put(id, g)
-			}
-		}
+	if left != "" { // it was entered under the new number
+		x.markDeparture(now, no, LifeKind(left))
+		x.endGrantsOfDeparted(now, no)
 	}
-	x.Delete(state.Key(state.KeyOrder, from))
 }
 
 // pointTokens makes an identity lead to a person. During a rotation it removes the identity from the old index, so
@@ -84,7 +70,7 @@ func (x *tx) pointTokens(p *Person, no string) {
 // currentPerson returns the person who had a replaced identity. It returns any other person number unchanged.
 func (x *tx) currentPerson(no string) string {
 	if d := x.departure(no); d.IsReplaced() {
-		return d.Successor
+		return x.currentPerson(d.Successor) // the successor may have been merged since
 	}
 	return no
 }
@@ -157,6 +143,7 @@ func (x *tx) moveGrant(g *GrantRecord, no string) {
 	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
 	x.touchPerson(old)
+	x.copyPremiumHolds(old, no)
 	g.Beneficiary = grant.PersonRef(no)
 }
 

@@ -50,7 +50,9 @@ func (c *cutter) cutSources() []cutSource {
 		uses(useYear), uses(useSpend), uses(useGrant), uses(useMonth),
 	}
 	if c.Format >= FormatRoutine {
-		sources = append(sources, cutSource{registerKey(keyPremiumHold), c.expirePremiumHold})
+		for _, kind := range []string{keyPremiumHold, keyHintSent, keyHintSender, keyHintPerson} {
+			sources = append(sources, cutSource{registerKey(kind), c.expirePremiumRow})
+		}
 	}
 	return sources
 }

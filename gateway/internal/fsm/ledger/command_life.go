@@ -45,9 +45,12 @@ type LifeEvent struct {
 	InCore    bool         // the core system knows Person
 	New       *Person      // the new identity, for LifeNewNumber and LifeNewName only
 	Persons   PersonBundle // the new identity, for other regions
-	Confirmed bool         // the core system confirms New
-	// Replaced is set from FormatRoutine on, if the core system confirms New and no longer knows the old number.
+	Confirmed bool         // the core system confirms New, or what later events make of it
+	// Replaced is set from FormatRoutine on, if no core system knows the old number, and New looks like the same person.
 	Replaced bool `record:"rare"`
+	// MayBeLost is set from FormatRoutine on, while lost events are entered again, if the core system no longer knows
+	// Person. New may have changed again, so it needs no confirmation.
+	MayBeLost bool `record:"rare"`
 }
 
 // EnterLifeEvents applies events one by one. A rejected event does not affect the others.

@@ -16,6 +16,14 @@ type MakeMandate struct {
 	GrantID   string
 	Purpose   policy.Purpose
 	MaxAmount money.Amount // 0: whatever the premium is
+	// Unchecked is set from FormatRoutine on, if the beneficiary's home did not say whether it can register premiums.
+	Unchecked bool `record:"rare"`
+}
+
+// EndPeerCheck brings the response to a PeerCheck to the log.
+type EndPeerCheck struct {
+	Key   string
+	Found bool // the region has also collected the premium, or cannot serve the mandate
 }
 
 // EndMandates ends one mandate of a grant, or all of them.

@@ -38,7 +38,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		return h.InRecovery() || x.isGrantPending(c.GrantID) || g != nil && x.mayHaveSpent(string(g.Payer))
 	case *EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
 		return h.Stage == StageRestored || h.InRecovery() && len(h.Pending) > 0
-	case *EndMandates:
+	case *EndMandates, *EndPeerCheck:
 		return h.InRecovery()
 	case *ReportDay:
 		return h.InRecovery() || h.IsUnsettled(c.Peer)

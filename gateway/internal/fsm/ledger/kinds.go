@@ -37,6 +37,7 @@ var commands = state.Registry[*tx]{
 	state.On(27, (*tx).rebuildIndex),
 	state.On(29, (*tx).makeMandate),
 	state.On(30, (*tx).endMandates),
+	state.On(224, (*tx).endPeerCheck).Since(FormatRoutine),
 	state.On(31, (*tx).collectPremiums),
 	state.On(32, (*tx).applyPremiumReport),
 	state.On(33, (*tx).reportPremiums).Since(FormatAlarms),

@@ -9,12 +9,13 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// After a restore, both regions repeat what they have told each other, in three passes. A pass is stored under
+// After a restore, both regions repeat what they have told each other, in four passes. A pass is stored under
 // keyUnreported in place of a payment id, and its value is the last key that it has visited.
 const (
 	passFreed    = "1" // the origin's payments that no longer count, first so that they cause no premium_twice
 	passCounted  = "2" // the origin's payments that count
 	passAdmitted = "3" // the peer's payments in this region's register
+	passHints    = "4" // the hints that this region has announced
 )
 
 // doubtPremiumUse marks a payment with the alarm that a mandate raises instead of being skipped for it. It reports
@@ -74,18 +75,28 @@ func (x *tx) queuePremiumPasses(peer federation.Region) {
 			x.Set(registerKey(keyUnreported, string(peer), pass), nil)
 		}
 	}
+	if x.hasKey(registerKey(keyHintSent)) {
+		x.Set(registerKey(keyUnreported, string(peer), passHints), nil)
+	}
 }
 
 // continuePremiumPass handles the next page of a pass, and reports whether it was the last one.
 func (x *tx) continuePremiumPass(peer federation.Region, pass string) bool {
 	cursor, kind := registerKey(keyUnreported, string(peer), pass), keyPremiumStage
-	if pass == passAdmitted {
+	switch pass {
+	case passAdmitted:
 		kind = keyPremiumOf
+	case passHints:
+		kind = keyHintSent
 	}
 	after, _ := x.Get(cursor)
 	keys := state.Keys(x.Txn, registerKey(kind), string(after), PageMax)
 	for _, key := range keys {
-		x.repeatPremiumMessage(peer, pass, lastPart(key))
+		if pass == passHints {
+			x.sendHint(peer, lastPart(key))
+		} else {
+			x.repeatPremiumMessage(peer, pass, lastPart(key))
+		}
 	}
 	if len(keys) < PageMax {
 		x.Delete(cursor)

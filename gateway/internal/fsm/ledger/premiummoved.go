@@ -1,7 +1,7 @@
 package ledger
 
 // This file keeps a payer's region from paying an insured year again after the beneficiary has moved. The
-// register of the new home is empty, and only the payer's region has seen both payments.
+// payer's region sees both payments, even if no hint has reached the new home (premiumhint.go).
 
 import (
 	"slices"
@@ -39,6 +39,7 @@ func (x *tx) admitPremiumHold(h *HoldRecord, g *GrantRecord, year int) bool {
 		}
 	}
 	x.Set(registerKey(keyPremiumHold, premium, h.ID), []byte(g.BeneficiaryRegion))
+	x.indexPremium(premium)
 	return true
 }
 
@@ -122,7 +123,7 @@ func (x *tx) raisePremiumClaimed(rec *PremiumRecord) {
 	}
 }
 
-func (c *cutter) expirePremiumHold(r Row) {
+func (c *cutter) expirePremiumRow(r Row) {
 	if isPremiumBefore(state.SplitKey(r.Key[1:])[1], c.cut.Before) {
 		c.Delete(r.Key)
 	}

@@ -27,6 +27,10 @@ const (
 	keyPremiumHold  = "h" // premium, hold id → the beneficiary's home at that time, at the payer's home
 	keyPremiumStage = "o" // payment id → premiumStage, at the origin
 	keyUnreported   = "u" // home, payment id → nothing: that home kept no register yet, at the origin; see also passFreed
+	keyHintSent     = "a" // hint → nothing: this region has announced it
+	keyHintSender   = "m" // hint, region → nothing: that region has announced it
+	keyHintPerson   = "i" // hint, person number → nothing
+	keyPeerCheck    = "q" // region, premium or mandate id → nothing
 )
 
 // States of a wirepb.PremiumUse.
@@ -130,6 +134,7 @@ func (x *tx) addPremiumUse(premium, paymentID string) {
 	}
 	x.Set(registerKey(keyPremiumUse, premium, paymentID), nil)
 	x.Set(registerKey(keyPremiumOf, paymentID), []byte(premium))
+	x.compareWithHints(premium)
 }
 
 // removePremiumUse takes a payment out of the register. If it was the last one, mandates collect the premium again:

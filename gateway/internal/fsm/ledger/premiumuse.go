@@ -48,7 +48,11 @@ func (x *tx) localPremium(p *PaymentRecord, created time.Time) string {
 	if p.Premium != "" {
 		return p.Premium
 	}
-	return premiumKey(p.Purpose, cmp.Or(p.InsuredYear, InsuredYear(x.Rules, p.Purpose, created)), p.Beneficiary.Number)
+	no := p.Beneficiary.Number
+	if x.Format >= FormatRoutine {
+		no = x.currentPerson(no)
+	}
+	return premiumKey(p.Purpose, cmp.Or(p.InsuredYear, InsuredYear(x.Rules, p.Purpose, created)), no)
 }
 
 // admitPremium refuses a new payment for a premium of this region that is already taken, and binds the payment of a

@@ -2,7 +2,9 @@ package ledger
 
 func sampleLifeEvents() *EnterLifeEvents {
 	return &EnterLifeEvents{
-		[]LifeEvent{{"2026-12-0001", LifeNewNumber, samplePerson(), true, new(samplePerson()), sampleBundle(), true, true}},
+		[]LifeEvent{{
+			"2026-12-0001", LifeNewNumber, samplePerson(), true, new(samplePerson()), sampleBundle(), true, true, true,
+		}},
 		"li", "wang",
 	}
 }

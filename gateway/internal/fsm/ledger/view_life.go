@@ -3,12 +3,13 @@ package ledger
 // This file decides whether a life event can be entered, and reads what earlier events have changed.
 
 import (
+	"errors"
 	"slices"
+	"time"
 
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -53,12 +54,12 @@ type lifeSubject struct {
 	mark *Departure
 }
 
-// owner is the person who has or had the identity.
-func (s lifeSubject) owner() string {
-	if s.mark.IsReplaced() {
-		return s.mark.Successor
+// owner is the person who has or had the identity of a record. findSubject reports a mark that cannot be read.
+func (j lifeJudge) owner(no string) string {
+	if mark, _ := state.Read[Departure](j.state, state.KeyLife, partDeparture+no); mark.IsReplaced() {
+		return j.owner(mark.Successor)
 	}
-	return s.No
+	return no
 }
 
 func (j lifeJudge) findSubject(p *Person) (lifeSubject, error) {
@@ -96,7 +97,8 @@ func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
 	switch {
 	case err != nil:
 		return state.Part{}, err
-	case done != nil && done.Kind == e.Kind && done.Person == who.owner() && (e.New == nil || next.owner() == done.Person):
+	case done != nil && done.Kind == e.Kind && j.owner(done.Person) == j.owner(who.No) &&
+		(e.New == nil || j.owner(next.No) == j.owner(who.No)):
 		return state.Part{Replay: true}, nil
 	case done != nil:
 		return state.Part{Refused: LifeConflict}, nil
@@ -148,9 +150,9 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 		// A recovery can rebuild a move or a death before an earlier change of number is entered again.
 		case marked != "" && marked != e.Kind && e.New == nil:
 			return LifeDeparted
-		case next.No != "" && next.owner() != who.No && (!e.Replaced || !j.canMerge(next)):
+		case next.No != "" && j.owner(next.No) != who.No && !j.canMerge(e, who, next):
 			return LifeNumberTaken
-		case e.New != nil && !j.hasBook && !e.Confirmed:
+		case e.New != nil && !j.hasBook && !e.Confirmed && !e.MayBeLost:
 			return LifeNotConfirmed
 		}
 	default:
@@ -159,20 +161,34 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 	return ""
 }
 
-// canMerge reports whether a person is only the beneficiary of grants, as after a binding under a new number whose
-// event was not entered yet. A payer's quota and an active mandate cannot be moved to another record.
-func (j lifeJudge) canMerge(p lifeSubject) bool {
-	count := func(letter byte) int {
-		return len(state.Keys(j.state, state.Key(letter, state.JoinKey(p.No)), "", lifeGrantsMax))
+// canMerge reports whether the record of a new number can be a second record of the same person. It is somebody else's
+// if it has its own account in the Book, or had a grant while the old number could still be bound.
+func (j lifeJudge) canMerge(e *LifeEvent, who, next lifeSubject) bool {
+	if !e.Replaced || !e.Confirmed && !next.NameMatches || next.mark.IsReplaced() || next.Person == nil ||
+		j.hasBook && (next.Person.InBook || !j.isKnownResident(next)) {
+		return false
 	}
-	ok := p.mark == nil && count(state.KeyByPayer) == 0 && count(state.KeyIndex)+count(state.KeyEndedIndex) < lifeGrantsMax
-	for _, purpose := range policy.PremiumPurposes() {
-		mandates := state.Key(state.KeyMandateNotice, state.JoinKey(string(purpose), p.No))
-		if state.Each(j.state, mandates, func(m *MandateNoticeRecord) bool { ok = ok && !m.Active; return ok }) != nil {
-			return false
-		}
+	before, err := j.listGrantTimes(who.No)
+	since, unread := j.listGrantTimes(next.No)
+	return err == nil && unread == nil && len(since) < lifeGrantsMax &&
+		(len(before) == 0 || len(since) == 0 || !since[0].Before(before[len(before)-1]))
+}
+
+// listGrantTimes returns when a person's grants were created, in either role, oldest first.
+func (j lifeJudge) listGrantTimes(no string) ([]time.Time, error) {
+	var v View
+	v.State = j.state
+	given, err := v.GrantsOfPayer(no, lifeGrantsMax)
+	received, unread := v.Index(no)
+	times := make([]time.Time, 0, len(given)+len(received))
+	for _, g := range given {
+		times = append(times, g.CreatedAt)
 	}
-	return ok
+	for i := range received {
+		times = append(times, received[i].Entry.CreatedAt)
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times, errors.Join(err, unread)
 }
 
 // JudgeLifeEvent returns what would become of an event now. An empty Part means that it would be applied.

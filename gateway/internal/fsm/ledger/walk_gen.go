@@ -531,8 +531,11 @@ func (r *LifeEvent) Walk(c *record.Coder) {
 	record.Opt(c, &r.New)
 	c.Sub(&r.Persons)
 	c.Bool(&r.Confirmed)
-	if r.Replaced || c.IsReading() {
+	if r.Replaced || r.MayBeLost || c.IsReading() {
 		c.Bool(&r.Replaced)
+	}
+	if r.MayBeLost || c.IsReading() {
+		c.Bool(&r.MayBeLost)
 	}
 }
 
@@ -672,6 +675,15 @@ func (r *MakeMandate) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Purpose)
 	record.Int(c, &r.MaxAmount)
+	if r.Unchecked || c.IsReading() {
+		c.Bool(&r.Unchecked)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *EndPeerCheck) Walk(c *record.Coder) {
+	record.Str(c, &r.Key)
+	c.Bool(&r.Found)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -118,7 +118,20 @@ func (s *Server) prepareLifeEvents(ctx context.Context, list []admin.LifeEvent) 
 	if errors.Is(err, adapters.ErrUnavailable) || errors.Is(err, adapters.ErrUnknown) {
 		return nil, refuse(code.CoreUnavailable)
 	}
+	s.confirmByLaterEvents(events)
 	return events, err
+}
+
+// confirmByLaterEvents confirms an identity that a later event changes into a confirmed one. A core system knows only
+// the last of them.
+func (s *Server) confirmByLaterEvents(events []ledger.LifeEvent) {
+	changed := map[[32]byte]bool{} // by the token of number and name
+	for i := range slices.Backward(events) {
+		if e := &events[i]; e.New != nil {
+			e.Confirmed = e.Confirmed || !e.InCore && changed[e.New.Name]
+			changed[e.Person.Name] = e.Confirmed || s.Exchange.Core == nil
+		}
+	}
 }
 
 // previewLifeEvents returns the command of the events that can be applied, and the results of the others.

@@ -145,12 +145,13 @@ var reasons = map[string]bilingual.Text{
 		ZH: "没有可解除的登记：转回须先有转出登记，撤销死亡登记须先有死亡登记",
 	},
 	ledger.LifeNumberTaken: {
-		EN: "the new identity number belongs to another known person: check it, because two records cannot be merged",
-		ZH: "新证件号码属于另一已登记人员：请核对；两份人员记录不能合并",
+		EN: "the new identity number belongs to another known person: check the new number and name",
+		ZH: "新证件号码属于另一已登记人员：请核对新证件号码和姓名",
 	},
 	ledger.LifeNotConfirmed: {
-		EN: "the core system does not confirm the new number and name for this person: change them there first",
-		ZH: "核心系统未确认该人员的新证件号码和姓名：请先在核心系统办理变更",
+		EN: "the core system does not confirm the new number and name for this person: change them there first, " +
+			"or add the person's later changes to the same file",
+		ZH: "核心系统未确认该人员的新证件号码和姓名：请先在核心系统办理变更，或把此人之后的变更加入同一文件",
 	},
 }
 

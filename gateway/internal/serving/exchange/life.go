@@ -4,12 +4,16 @@ package exchange
 
 import (
 	"context"
+	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
+
+// lostEventsWindow is how long after a recovery operators may still be entering lost events again.
+const lostEventsWindow = 24 * time.Hour
 
 // PrepareLifeEvent seals the persons of an event. next is the new identity for a new number or name, and otherwise nil.
 // It returns adapters.ErrUnavailable or adapters.ErrUnknown if the core system does not respond.
@@ -25,6 +29,10 @@ func (s *Exchange) PrepareLifeEvent(
 	if e.Person, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber()); err != nil || next == nil {
 		return e, err
 	}
+	in := s.Ledger.InForce()
+	isRoutine := in.Format >= ledger.FormatRoutine
+	// A newborn often gets a name together with the first identity card.
+	e.Replaced = isRoutine && (next.Name.Equal(who.Name) || who.IDType != person.IDTypeResident)
 	if s.Core != nil {
 		f, _, failed := s.coreFacts(ctx, *next)
 		if failed != nil {
@@ -37,8 +45,9 @@ func (s *Exchange) PrepareLifeEvent(
 		if failed != nil {
 			return e, failed
 		}
-		e.Replaced = e.Confirmed && reason == adapters.ReasonUnknownPerson &&
-			s.Ledger.InForce().Format >= ledger.FormatRoutine
+		e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
+		e.MayBeLost = isRoutine && reason != "" &&
+			(in.History.InRecovery() || s.Now().Before(in.History.Finished.Add(lostEventsWindow)))
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {

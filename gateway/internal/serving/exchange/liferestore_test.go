@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -58,5 +60,53 @@ func TestLostNewNumberBeforeALostDeath(t *testing.T) {
 		w.finish()
 		w.wantRefunded(shanghai, paid, "back", 40_00)
 		w.wantSuspense("suspense_restored")
+	})
+}
+
+// TestLostNumberThatHasChangedAgain: the core system confirms only the second of two lost events.
+func TestLostNumberThatHasChangedAgain(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		lost := &lostRegion{threeRegions: &threeRegions{Federation: w.Federation, t: w.t}}
+		w.bind(w.mother)
+		lost.takeBackup()
+		first := w.renumber(&w.son, 77)
+		first()
+		second := w.renumber(&w.son, 78)
+		second()
+		lost.restore()
+		lost.begin()
+		first()
+		second()
+		lost.finish()
+		w.wantPaid(w.mother, "1.00")
+
+		w.skipDays(2)
+		old, mistyped := w.son, w.son
+		mistyped.IDNumber = regiontest.IdentityNumber(old.Region, 80)
+		w.renumber(&w.son, 79)
+		if w.Regions[beijing].EnterLifeEvent(w.t.Context(), "3", ledger.LifeNewNumber, old, &mistyped) == nil {
+			w.t.Error("an unconfirmed number is accepted long after the recovery")
+		}
+	})
+}
+
+// TestLostNewNumberWithARecoveredGrant: a peer's grant brings the new number back before its event.
+func TestLostNewNumberWithARecoveredGrant(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		w.takeBackup()
+		next := w.son
+		next.IDNumber = regiontest.IdentityNumber(next.Region, 101)
+		w.enterEvent("1", ledger.LifeNewNumber, w.son, &next)
+		id, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, next)
+		w.must(err)
+		w.recoverFully()
+		w.enterEvent("1", ledger.LifeNewNumber, w.son, &next)
+		_, err = w.Regions[beijing].MakePayment(w.t.Context(), next, "bill", "5.00", func(f *client.PaymentRequest) {
+			f.Confirm, f.Grants = client.ConfirmAuto, []string{id}
+		})
+		w.must(err)
+		w.wantSpent(shanghai, 5_00, 0)
 	})
 }

@@ -297,8 +297,11 @@ func (s *Exchange) PayerFacts(ctx context.Context, grantID string) (*ledger.Fact
 
 // checkPerson says whether a person is known here and insured, for a grant made elsewhere.
 func (t *term) checkPerson(
-	ctx context.Context, q *wirepb.CheckPerson, who person.Person,
+	ctx context.Context, from federation.Region, q *wirepb.CheckPerson, who person.Person,
 ) (*wirepb.CheckPersonAnswer, error) {
+	if q.GetMoved() != nil {
+		return t.answerHint(ctx, from, q.GetMoved())
+	}
 	a := &wirepb.CheckPersonAnswer{}
 	if q.GetForMandate() {
 		a.NoPremiums = t.s.Core != nil && !t.s.Core.Capabilities().Premiums

@@ -51,9 +51,12 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 	case status.PaymentID != "":
 		ticket.Code = string(code.PremiumPaid)
 	case !status.RegistrationRefunded:
-		return t.checkPremiumAtCore(ctx, purpose, year, i, ticket)
+		err = t.checkPremiumAtCore(ctx, purpose, year, i, ticket)
 	}
-	return nil
+	if err != nil || ticket.GetCode() != "" {
+		return err
+	}
+	return t.checkFormerHomes(ctx, purpose, year, i, ticket)
 }
 
 // checkPremiumTerms writes the insured year into the ticket, and refuses more than the premium of the rules. A lower

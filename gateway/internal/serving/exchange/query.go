@@ -202,7 +202,7 @@ func (t *term) answerPeer(
 		return &wirepb.Body{Kind: &wirepb.Body_LinkTell{LinkTell: tell}}, nil, failed
 	}
 	var who person.Person
-	if body.GetTraceAsk() == nil { // a trace names none either
+	if body.GetTraceAsk() == nil && body.GetCheckPerson().GetMoved() == nil { // these name none either
 		var err error
 		if who, err = vault.DecodeClear(m.Persons); err != nil {
 			return nil, nil, err
@@ -223,7 +223,7 @@ func (t *term) answerQuery(
 		q, err := t.quoteHold(ctx, from, k.Quote, who)
 		return &wirepb.Body{Kind: &wirepb.Body_QuoteAnswer{QuoteAnswer: q}}, nil, err
 	case *wirepb.Body_CheckPerson:
-		a, err := t.checkPerson(ctx, k.CheckPerson, who)
+		a, err := t.checkPerson(ctx, from, k.CheckPerson, who)
 		return &wirepb.Body{Kind: &wirepb.Body_CheckPersonAnswer{CheckPersonAnswer: a}}, nil, err
 	case *wirepb.Body_StatementAsk:
 		a, err := t.answerStatement(ctx, from, k.StatementAsk, who)

@@ -125,3 +125,42 @@ func checkMove(t *testing.T, first string) {
 	o.wantResults(renewed, "2001 paid 400.00 ;")
 	o.wantTaken(400_00)
 }
+
+// TestMoveFromAnOlderHome: the former home announces nothing, so the first payer's region does.
+func TestMoveFromAnOlderHome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const next federation.Region = "350100"
+		upgrade := ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatNewest})
+		w := newTestFederation(t, regiontest.Config{
+			Codes: []federation.Region{payers, home, next},
+			Log: func(region federation.Region, log consensus.Log) consensus.Log {
+				return filteredLog{log, func(command []byte) []byte {
+					if region == home && bytes.Equal(command, upgrade) {
+						return ledger.EncodeCommand(&ledger.Upgrade{Format: ledger.FormatRoutine - 1})
+					}
+					return command
+				}}
+			},
+		})
+		w.passUntil("2000-11-05", "10:00:00", time.Second)
+		son := regiontest.NewEmployee(string(payers), "张建国", 1, 3000_00)
+		mother := regiontest.NewResident(string(home), "王秀英", 2)
+		daughter := regiontest.NewEmployee(string(next), "张建华", 3, 3000_00)
+		w.openAccounts(payers, son)
+		w.openAccounts(home, mother)
+		w.makeMandate(w.makeGrant(son, mother))
+		time.Sleep(10 * time.Second)
+		err := w.Regions[home].EnterLifeEvent(t.Context(), "1", ledger.LifeMovedOut, mother, nil)
+		time.Sleep(10 * time.Second)
+		mother.Region = string(next)
+		w.openAccounts(next, mother, daughter)
+		_, failed := w.Regions[next].MakeGrant(t.Context(), daughter, mother)
+		if err = errors.Join(err, failed); err != nil {
+			t.Fatal(err)
+		}
+		o := &taxOffices{registry: &registry{testFederation: w, mother: mother}, at: next}
+		o.want(client.ConfirmAuto, "premium_paid")
+		o.wantTaken(400_00)
+	})
+}

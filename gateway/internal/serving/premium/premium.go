@@ -32,6 +32,7 @@ import (
 // Times and bounds of the leader's part.
 const (
 	lookInterval = time.Second      // how often the seasons are looked at
+	peerInterval = 5 * time.Second  // how often queued questions are put to other regions
 	stepsMost    = 16               // commands for one purpose at one look: with ledger's bounds some hundred persons
 	coreCall     = 10 * time.Second // one call to a core outside
 	workers      = 8                // premiums worked on at the same time
@@ -42,6 +43,7 @@ const (
 type Starter interface {
 	BeginPremium(ctx context.Context, o service.PremiumOrder) (code.Code, error)
 	KeepsPremiums(home federation.Region) bool
+	CheckPeer(ctx context.Context, c ledger.PeerCheck) (bool, error)
 }
 
 var _ Starter = (*service.Service)(nil)
@@ -105,6 +107,7 @@ func (c *Collector) workAsLeader(ctx context.Context) error {
 	defer c.term.Store(nil)
 	g.Go(t.queueOpenPremiums)
 	g.Go(func() error { return t.collectSeasons(work) })
+	g.Go(func() error { return t.checkPeers(work) })
 	for range workers {
 		g.Go(func() error { return t.workQueue(work) })
 	}
@@ -190,6 +193,30 @@ func (t *term) collectSeasons(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// checkPeers works through the queued questions, one page at a time, until ctx ends.
+func (t *term) checkPeers(ctx context.Context) error {
+	for after := ""; ctx.Err() == nil; leader.Pause(ctx, peerInterval) {
+		checks, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) ([]ledger.PeerCheck, error) {
+			return v.PeerChecks(after)
+		})
+		if err != nil {
+			return err
+		}
+		after = ""
+		var silent federation.Region // the page is sorted by region
+		for _, c := range checks {
+			if after = c.Key; c.Region == silent || t.c.Ledger.InForce().History.InRecovery() {
+				continue
+			}
+			found, failed := t.c.Service.CheckPeer(ctx, c)
+			if failed != nil || !t.propose(ctx, ledger.EncodeCommand(&ledger.EndPeerCheck{Key: c.Key, Found: found})) {
+				silent = c.Region
+			}
+		}
+	}
+	return nil
 }
 
 // reportPremiums reports premiums that were paid here to the persons' homes, once those keep a register.

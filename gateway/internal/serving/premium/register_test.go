@@ -339,3 +339,34 @@ func TestRegisterGone(t *testing.T) {
 		}
 	})
 }
+
+// TestMandateForAnUnreachableHomeIsCheckedLater: it ends if that home cannot register premiums, also outside
+// the season.
+func TestMandateForAnUnreachableHomeIsCheckedLater(t *testing.T) {
+	t.Parallel()
+	for registers, want := range map[bool]string{true: client.MandateActive, false: client.MandateEnded} {
+		synctest.Test(t, func(t *testing.T) {
+			claims := adaptertest.NewCore(7, time.Now, adaptertest.Faults{}).Capabilities()
+			claims.Premiums = registers
+			core := adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: claims})
+			w := newTestFederation(t, regiontest.Config{
+				Codes: []federation.Region{payers, home}, Cores: map[federation.Region]adapters.Core{home: core},
+			})
+			w.passUntil("2000-05-05", "10:00:00", time.Second)
+			son := regiontest.NewEmployee(string(payers), "张建国", 1, 5000_00)
+			mother := regiontest.NewResident(string(home), "王秀英", 2)
+			w.openAccounts(payers, son)
+			core.AddPerson(corePerson(mother), adapters.Account{Scheme: adapters.SchemeResident, Status: adapters.StatusNormal})
+			id := w.makeGrant(son, mother)
+			w.Regions[home].Group.SetLeader(-1)
+			w.makeMandate(id)
+			time.Sleep(20 * time.Second)
+			w.Regions[home].Group.SetLeader(0)
+			time.Sleep(30 * time.Second)
+			list, err := w.leaderOf(payers).Service.Mandates(t.Context(), id)
+			if err != nil || list.Mandates[0].Status != want {
+				t.Errorf("%+v, %v, want %s", list, err, want)
+			}
+		})
+	}
+}

@@ -4,6 +4,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"gongji/federation"
@@ -25,11 +26,20 @@ func (s *Service) CreateMandate(
 	if err := s.checkGrantHome(grantID); err != nil {
 		return client.Mandate{}, false, err
 	}
-	if err := s.checkHomeCollects(ctx, grantID); err != nil {
+	lacks, err := s.lacksPremiums(ctx, grantID)
+	unchecked := errors.Is(err, errHomeSilent)
+	if err != nil && !unchecked {
 		return client.Mandate{}, false, err
+	}
+	if lacks {
+		return client.Mandate{}, false, code.RefuseWith(code.PurposeNotOpen, "/purpose",
+			"The core system of the beneficiary's region cannot register premiums, so a mandate would never pay. Pay the "+
+				"premium through that region's tax office.",
+			"使用人参保地的核心系统不能登记保费，代缴委托无法扣款。请通过当地税务部门缴费。")
 	}
 	o, err := s.propose(ctx, &ledger.MakeMandate{
 		Request: key, MandateID: s.Vault.ID("m-" + string(s.Self)), GrantID: grantID, Purpose: purpose, MaxAmount: most,
+		Unchecked: unchecked && s.Ledger.InForce().Format >= ledger.FormatRoutine,
 	})
 	if err != nil {
 		return client.Mandate{}, false, err
@@ -41,9 +51,11 @@ func (s *Service) CreateMandate(
 	return m, o.Replay, err
 }
 
-// checkHomeCollects rejects a mandate if the beneficiary's home says that it cannot register premiums. A home that is
-// unreachable or runs an earlier release does not say so, and reports it later as the mandate's result.
-func (s *Service) checkHomeCollects(ctx context.Context, grantID string) error {
+var errHomeSilent = errors.New("service: the beneficiary's home did not respond")
+
+// lacksPremiums reports whether the beneficiary's home says that it cannot register premiums. A home that runs an
+// earlier release does not say so, and reports it later as the mandate's result.
+func (s *Service) lacksPremiums(ctx context.Context, grantID string) (bool, error) {
 	var home string
 	beneficiary, err := read(ctx, s, func(v ledger.View) (*ledger.PersonRecord, error) {
 		g, failed := v.Grant(grantID)
@@ -54,22 +66,19 @@ func (s *Service) checkHomeCollects(ctx context.Context, grantID string) error {
 		return v.Person(string(g.Beneficiary))
 	})
 	if err != nil || beneficiary == nil {
-		return err
+		return false, err
 	}
 	who, err := s.Vault.Open(beneficiary.Sealed)
 	if err != nil {
-		return err
+		return false, err
 	}
 	who.Region = home // the record of a person who has moved names their earlier region
 	question := &wirepb.Body{Kind: &wirepb.Body_CheckPerson{CheckPerson: &wirepb.CheckPerson{ForMandate: true}}}
 	got, err := s.Exchange.Ask(ctx, federation.Region(home), question, who)
-	if err == nil && got.Body.GetCheckPersonAnswer().GetNoPremiums() {
-		return code.RefuseWith(code.PurposeNotOpen, "/purpose",
-			"The core system of the beneficiary's region cannot register premiums, so a mandate would never pay. Pay the "+
-				"premium through that region's tax office.",
-			"使用人参保地的核心系统不能登记保费，代缴委托无法扣款。请通过当地税务部门缴费。")
+	if err != nil {
+		return false, errHomeSilent
 	}
-	return nil
+	return got.Body.GetCheckPersonAnswer().GetNoPremiums(), nil
 }
 
 // awaitMandateNotice waits a short while until the beneficiary's home has confirmed a change of mandates.

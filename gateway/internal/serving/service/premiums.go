@@ -86,6 +86,22 @@ func (s *Service) KeepsPremiums(home federation.Region) bool {
 	return s.Exchange.PeerProtocol(home) >= federation.ProtocolPremiums
 }
 
+// CheckPeer puts a queued question to its region, and returns the value for ledger.EndPeerCheck.Found.
+func (s *Service) CheckPeer(ctx context.Context, c ledger.PeerCheck) (bool, error) {
+	switch {
+	case c.Region != s.Self && !s.Ledger.InForce().IsActivePeer(c.Region), c.GrantID == "" && c.Hint == nil:
+		return false, nil
+	case c.GrantID != "":
+		return s.lacksPremiums(ctx, c.GrantID)
+	}
+	who, err := s.Vault.Open(c.Sealed)
+	if err != nil {
+		return false, err
+	}
+	id, err := s.Exchange.FindPaidPremium(ctx, c.Region, c.Hint, who)
+	return id != "", err
+}
+
 // premiumRefusal returns the code of a refusal, which counts until the next attempt. Other errors are returned and
 // tried again.
 func premiumRefusal(err error) (code.Code, error) {

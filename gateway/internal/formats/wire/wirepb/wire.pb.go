@@ -1132,10 +1132,13 @@ func (x *Enquiry) GetPaymentId() string {
 
 // EnquiryAnswer: undecided (ask again) or unknown (the origin has lost its history; two persons decide).
 type EnquiryAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	HoldId        string                 `protobuf:"bytes,1,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	Undecided     bool                   `protobuf:"varint,2,opt,name=undecided,proto3" json:"undecided,omitempty"`
-	Unknown       bool                   `protobuf:"varint,3,opt,name=unknown,proto3" json:"unknown,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	HoldId    string                 `protobuf:"bytes,1,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
+	Undecided bool                   `protobuf:"varint,2,opt,name=undecided,proto3" json:"undecided,omitempty"`
+	Unknown   bool                   `protobuf:"varint,3,opt,name=unknown,proto3" json:"unknown,omitempty"`
+	// Without a hold: the person of a paid premium has left their home. It travels here because earlier releases ignore
+	// this message, and would report a new one as a violation.
+	Moved         *PremiumHint `protobuf:"bytes,150,opt,name=moved,proto3" json:"moved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1191,6 +1194,127 @@ func (x *EnquiryAnswer) GetUnknown() bool {
 	return false
 }
 
+func (x *EnquiryAnswer) GetMoved() *PremiumHint {
+	if x != nil {
+		return x.Moved
+	}
+	return nil
+}
+
+// PremiumHint names a premium without identifying its person.
+type PremiumHint struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Purpose       string                 `protobuf:"bytes,1,opt,name=purpose,proto3" json:"purpose,omitempty"`
+	InsuredYear   int32                  `protobuf:"varint,2,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"`
+	Masks         string                 `protobuf:"bytes,3,opt,name=masks,proto3" json:"masks,omitempty"` // 8 hexadecimal digits of the digest of the masked number and the masked name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PremiumHint) Reset() {
+	*x = PremiumHint{}
+	mi := &file_wire_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PremiumHint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PremiumHint) ProtoMessage() {}
+
+func (x *PremiumHint) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PremiumHint.ProtoReflect.Descriptor instead.
+func (*PremiumHint) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *PremiumHint) GetPurpose() string {
+	if x != nil {
+		return x.Purpose
+	}
+	return ""
+}
+
+func (x *PremiumHint) GetInsuredYear() int32 {
+	if x != nil {
+		return x.InsuredYear
+	}
+	return 0
+}
+
+func (x *PremiumHint) GetMasks() string {
+	if x != nil {
+		return x.Masks
+	}
+	return ""
+}
+
+// PaidPremium is a payment that counts for a PremiumHint.
+type PaidPremium struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId     string                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	Check         []byte                 `protobuf:"bytes,2,opt,name=check,proto3" json:"check,omitempty"` // 2 bytes of the digest of the person's number and name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PaidPremium) Reset() {
+	*x = PaidPremium{}
+	mi := &file_wire_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PaidPremium) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PaidPremium) ProtoMessage() {}
+
+func (x *PaidPremium) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PaidPremium.ProtoReflect.Descriptor instead.
+func (*PaidPremium) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *PaidPremium) GetPaymentId() string {
+	if x != nil {
+		return x.PaymentId
+	}
+	return ""
+}
+
+func (x *PaidPremium) GetCheck() []byte {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
 // GrantNotice tells the beneficiary's home of a grant as it now is. Persons: the beneficiary.
 type GrantNotice struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -1218,7 +1342,7 @@ type GrantNotice struct {
 
 func (x *GrantNotice) Reset() {
 	*x = GrantNotice{}
-	mi := &file_wire_proto_msgTypes[8]
+	mi := &file_wire_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1354,7 @@ func (x *GrantNotice) String() string {
 func (*GrantNotice) ProtoMessage() {}
 
 func (x *GrantNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[8]
+	mi := &file_wire_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1367,7 @@ func (x *GrantNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantNotice.ProtoReflect.Descriptor instead.
 func (*GrantNotice) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{8}
+	return file_wire_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GrantNotice) GetGrantId() string {
@@ -1382,7 +1506,7 @@ type GrantConsent struct {
 
 func (x *GrantConsent) Reset() {
 	*x = GrantConsent{}
-	mi := &file_wire_proto_msgTypes[9]
+	mi := &file_wire_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1518,7 @@ func (x *GrantConsent) String() string {
 func (*GrantConsent) ProtoMessage() {}
 
 func (x *GrantConsent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[9]
+	mi := &file_wire_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1531,7 @@ func (x *GrantConsent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantConsent.ProtoReflect.Descriptor instead.
 func (*GrantConsent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{9}
+	return file_wire_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GrantConsent) GetGrantId() string {
@@ -1428,7 +1552,7 @@ type Rejected struct {
 
 func (x *Rejected) Reset() {
 	*x = Rejected{}
-	mi := &file_wire_proto_msgTypes[10]
+	mi := &file_wire_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1440,7 +1564,7 @@ func (x *Rejected) String() string {
 func (*Rejected) ProtoMessage() {}
 
 func (x *Rejected) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[10]
+	mi := &file_wire_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1453,7 +1577,7 @@ func (x *Rejected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejected.ProtoReflect.Descriptor instead.
 func (*Rejected) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{10}
+	return file_wire_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Rejected) GetNumber() uint64 {
@@ -1490,7 +1614,7 @@ type LookUp struct {
 
 func (x *LookUp) Reset() {
 	*x = LookUp{}
-	mi := &file_wire_proto_msgTypes[11]
+	mi := &file_wire_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1626,7 @@ func (x *LookUp) String() string {
 func (*LookUp) ProtoMessage() {}
 
 func (x *LookUp) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[11]
+	mi := &file_wire_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1639,7 @@ func (x *LookUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUp.ProtoReflect.Descriptor instead.
 func (*LookUp) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{11}
+	return file_wire_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LookUp) GetPaymentId() string {
@@ -1617,7 +1741,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_wire_proto_msgTypes[12]
+	mi := &file_wire_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1753,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[12]
+	mi := &file_wire_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1766,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{12}
+	return file_wire_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Ticket) GetPaymentId() string {
@@ -1733,7 +1857,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_wire_proto_msgTypes[13]
+	mi := &file_wire_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1869,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[13]
+	mi := &file_wire_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1882,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{13}
+	return file_wire_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Offer) GetGrantId() string {
@@ -1794,7 +1918,7 @@ type GrantDecline struct {
 
 func (x *GrantDecline) Reset() {
 	*x = GrantDecline{}
-	mi := &file_wire_proto_msgTypes[14]
+	mi := &file_wire_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +1930,7 @@ func (x *GrantDecline) String() string {
 func (*GrantDecline) ProtoMessage() {}
 
 func (x *GrantDecline) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[14]
+	mi := &file_wire_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +1943,7 @@ func (x *GrantDecline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantDecline.ProtoReflect.Descriptor instead.
 func (*GrantDecline) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{14}
+	return file_wire_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GrantDecline) GetGrantId() string {
@@ -1864,7 +1988,7 @@ type Quote struct {
 
 func (x *Quote) Reset() {
 	*x = Quote{}
-	mi := &file_wire_proto_msgTypes[15]
+	mi := &file_wire_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +2000,7 @@ func (x *Quote) String() string {
 func (*Quote) ProtoMessage() {}
 
 func (x *Quote) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[15]
+	mi := &file_wire_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +2013,7 @@ func (x *Quote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quote.ProtoReflect.Descriptor instead.
 func (*Quote) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{15}
+	return file_wire_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Quote) GetGrantId() string {
@@ -1940,7 +2064,7 @@ type QuoteAnswer struct {
 
 func (x *QuoteAnswer) Reset() {
 	*x = QuoteAnswer{}
-	mi := &file_wire_proto_msgTypes[16]
+	mi := &file_wire_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1952,7 +2076,7 @@ func (x *QuoteAnswer) String() string {
 func (*QuoteAnswer) ProtoMessage() {}
 
 func (x *QuoteAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[16]
+	mi := &file_wire_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1965,7 +2089,7 @@ func (x *QuoteAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuoteAnswer.ProtoReflect.Descriptor instead.
 func (*QuoteAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{16}
+	return file_wire_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *QuoteAnswer) GetAmount() int64 {
@@ -2007,13 +2131,14 @@ func (x *QuoteAnswer) GetPayerName() string {
 type CheckPerson struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ForMandate    bool                   `protobuf:"varint,140,opt,name=for_mandate,json=forMandate,proto3" json:"for_mandate,omitempty"` // only no_premiums is needed, so the core system is not called
+	Moved         *PremiumHint           `protobuf:"bytes,151,opt,name=moved,proto3" json:"moved,omitempty"`                              // only paid is needed, and the query needs no person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckPerson) Reset() {
 	*x = CheckPerson{}
-	mi := &file_wire_proto_msgTypes[17]
+	mi := &file_wire_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2150,7 @@ func (x *CheckPerson) String() string {
 func (*CheckPerson) ProtoMessage() {}
 
 func (x *CheckPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[17]
+	mi := &file_wire_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2163,7 @@ func (x *CheckPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPerson.ProtoReflect.Descriptor instead.
 func (*CheckPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{17}
+	return file_wire_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckPerson) GetForMandate() bool {
@@ -2048,19 +2173,27 @@ func (x *CheckPerson) GetForMandate() bool {
 	return false
 }
 
+func (x *CheckPerson) GetMoved() *PremiumHint {
+	if x != nil {
+		return x.Moved
+	}
+	return nil
+}
+
 type CheckPersonAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"`                               // under this name
 	Scheme        int32                  `protobuf:"varint,2,opt,name=scheme,proto3" json:"scheme,omitempty"`                             // insutype: 310 or 390
 	Status        int32                  `protobuf:"varint,3,opt,name=status,proto3" json:"status,omitempty"`                             // psn_insu_stas: 1, 2 or 4
 	NoPremiums    bool                   `protobuf:"varint,140,opt,name=no_premiums,json=noPremiums,proto3" json:"no_premiums,omitempty"` // with for_mandate: the home's core system cannot register premiums
+	Paid          []*PaidPremium         `protobuf:"bytes,152,rep,name=paid,proto3" json:"paid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckPersonAnswer) Reset() {
 	*x = CheckPersonAnswer{}
-	mi := &file_wire_proto_msgTypes[18]
+	mi := &file_wire_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2205,7 @@ func (x *CheckPersonAnswer) String() string {
 func (*CheckPersonAnswer) ProtoMessage() {}
 
 func (x *CheckPersonAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[18]
+	mi := &file_wire_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2218,7 @@ func (x *CheckPersonAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPersonAnswer.ProtoReflect.Descriptor instead.
 func (*CheckPersonAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{18}
+	return file_wire_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckPersonAnswer) GetKnown() bool {
@@ -2116,6 +2249,13 @@ func (x *CheckPersonAnswer) GetNoPremiums() bool {
 	return false
 }
 
+func (x *CheckPersonAnswer) GetPaid() []*PaidPremium {
+	if x != nil {
+		return x.Paid
+	}
+	return nil
+}
+
 // Refund asks a payer's home to give back what a hold took; refund_id and hold_id together name the act.
 type Refund struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2130,7 +2270,7 @@ type Refund struct {
 
 func (x *Refund) Reset() {
 	*x = Refund{}
-	mi := &file_wire_proto_msgTypes[19]
+	mi := &file_wire_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2282,7 @@ func (x *Refund) String() string {
 func (*Refund) ProtoMessage() {}
 
 func (x *Refund) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[19]
+	mi := &file_wire_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2295,7 @@ func (x *Refund) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refund.ProtoReflect.Descriptor instead.
 func (*Refund) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{19}
+	return file_wire_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Refund) GetRefundId() string {
@@ -2206,7 +2346,7 @@ type RefundAnswer struct {
 
 func (x *RefundAnswer) Reset() {
 	*x = RefundAnswer{}
-	mi := &file_wire_proto_msgTypes[20]
+	mi := &file_wire_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2358,7 @@ func (x *RefundAnswer) String() string {
 func (*RefundAnswer) ProtoMessage() {}
 
 func (x *RefundAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[20]
+	mi := &file_wire_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2371,7 @@ func (x *RefundAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundAnswer.ProtoReflect.Descriptor instead.
 func (*RefundAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{20}
+	return file_wire_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RefundAnswer) GetRefundId() string {
@@ -2273,7 +2413,7 @@ type InsuranceEnded struct {
 
 func (x *InsuranceEnded) Reset() {
 	*x = InsuranceEnded{}
-	mi := &file_wire_proto_msgTypes[21]
+	mi := &file_wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2425,7 @@ func (x *InsuranceEnded) String() string {
 func (*InsuranceEnded) ProtoMessage() {}
 
 func (x *InsuranceEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[21]
+	mi := &file_wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2438,7 @@ func (x *InsuranceEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InsuranceEnded.ProtoReflect.Descriptor instead.
 func (*InsuranceEnded) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{21}
+	return file_wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *InsuranceEnded) GetGrantId() string {
@@ -2325,7 +2465,7 @@ type NewNumber struct {
 
 func (x *NewNumber) Reset() {
 	*x = NewNumber{}
-	mi := &file_wire_proto_msgTypes[22]
+	mi := &file_wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2477,7 @@ func (x *NewNumber) String() string {
 func (*NewNumber) ProtoMessage() {}
 
 func (x *NewNumber) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[22]
+	mi := &file_wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2490,7 @@ func (x *NewNumber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNumber.ProtoReflect.Descriptor instead.
 func (*NewNumber) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{22}
+	return file_wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NewNumber) GetGrantId() string {
@@ -2370,7 +2510,7 @@ type GrantRenounced struct {
 
 func (x *GrantRenounced) Reset() {
 	*x = GrantRenounced{}
-	mi := &file_wire_proto_msgTypes[23]
+	mi := &file_wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2522,7 @@ func (x *GrantRenounced) String() string {
 func (*GrantRenounced) ProtoMessage() {}
 
 func (x *GrantRenounced) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[23]
+	mi := &file_wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2535,7 @@ func (x *GrantRenounced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantRenounced.ProtoReflect.Descriptor instead.
 func (*GrantRenounced) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{23}
+	return file_wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GrantRenounced) GetGrantId() string {
@@ -2415,7 +2555,7 @@ type IndexWanted struct {
 
 func (x *IndexWanted) Reset() {
 	*x = IndexWanted{}
-	mi := &file_wire_proto_msgTypes[24]
+	mi := &file_wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2567,7 @@ func (x *IndexWanted) String() string {
 func (*IndexWanted) ProtoMessage() {}
 
 func (x *IndexWanted) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[24]
+	mi := &file_wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2580,7 @@ func (x *IndexWanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexWanted.ProtoReflect.Descriptor instead.
 func (*IndexWanted) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{24}
+	return file_wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *IndexWanted) GetAfter() string {
@@ -2461,7 +2601,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_wire_proto_msgTypes[25]
+	mi := &file_wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2473,7 +2613,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[25]
+	mi := &file_wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2486,7 +2626,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{25}
+	return file_wire_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *IndexPage) GetNext() string {
@@ -2517,7 +2657,7 @@ type MandateNotice struct {
 
 func (x *MandateNotice) Reset() {
 	*x = MandateNotice{}
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2669,7 @@ func (x *MandateNotice) String() string {
 func (*MandateNotice) ProtoMessage() {}
 
 func (x *MandateNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[26]
+	mi := &file_wire_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2682,7 @@ func (x *MandateNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MandateNotice.ProtoReflect.Descriptor instead.
 func (*MandateNotice) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{26}
+	return file_wire_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MandateNotice) GetMandateId() string {
@@ -2595,7 +2735,7 @@ type PremiumUse struct {
 
 func (x *PremiumUse) Reset() {
 	*x = PremiumUse{}
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +2747,7 @@ func (x *PremiumUse) String() string {
 func (*PremiumUse) ProtoMessage() {}
 
 func (x *PremiumUse) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[27]
+	mi := &file_wire_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +2760,7 @@ func (x *PremiumUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PremiumUse.ProtoReflect.Descriptor instead.
 func (*PremiumUse) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{27}
+	return file_wire_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PremiumUse) GetPaymentId() string {
@@ -2676,7 +2816,7 @@ type PremiumAnswer struct {
 
 func (x *PremiumAnswer) Reset() {
 	*x = PremiumAnswer{}
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +2828,7 @@ func (x *PremiumAnswer) String() string {
 func (*PremiumAnswer) ProtoMessage() {}
 
 func (x *PremiumAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[28]
+	mi := &file_wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +2841,7 @@ func (x *PremiumAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PremiumAnswer.ProtoReflect.Descriptor instead.
 func (*PremiumAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{28}
+	return file_wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PremiumAnswer) GetPaymentId() string {
@@ -2734,7 +2874,7 @@ type MandateResult struct {
 
 func (x *MandateResult) Reset() {
 	*x = MandateResult{}
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2886,7 @@ func (x *MandateResult) String() string {
 func (*MandateResult) ProtoMessage() {}
 
 func (x *MandateResult) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[29]
+	mi := &file_wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2899,7 @@ func (x *MandateResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MandateResult.ProtoReflect.Descriptor instead.
 func (*MandateResult) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{29}
+	return file_wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *MandateResult) GetMandateId() string {
@@ -2827,7 +2967,7 @@ type StatementAsk struct {
 
 func (x *StatementAsk) Reset() {
 	*x = StatementAsk{}
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2979,7 @@ func (x *StatementAsk) String() string {
 func (*StatementAsk) ProtoMessage() {}
 
 func (x *StatementAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[30]
+	mi := &file_wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2992,7 @@ func (x *StatementAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAsk.ProtoReflect.Descriptor instead.
 func (*StatementAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{30}
+	return file_wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StatementAsk) GetGrants() []string {
@@ -2916,7 +3056,7 @@ type StatementAnswer struct {
 
 func (x *StatementAnswer) Reset() {
 	*x = StatementAnswer{}
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2928,7 +3068,7 @@ func (x *StatementAnswer) String() string {
 func (*StatementAnswer) ProtoMessage() {}
 
 func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[31]
+	mi := &file_wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2941,7 +3081,7 @@ func (x *StatementAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementAnswer.ProtoReflect.Descriptor instead.
 func (*StatementAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{31}
+	return file_wire_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StatementAnswer) GetEntries() []*StatementEntry {
@@ -2977,7 +3117,7 @@ type StatementRows struct {
 
 func (x *StatementRows) Reset() {
 	*x = StatementRows{}
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3129,7 @@ func (x *StatementRows) String() string {
 func (*StatementRows) ProtoMessage() {}
 
 func (x *StatementRows) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[32]
+	mi := &file_wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3142,7 @@ func (x *StatementRows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRows.ProtoReflect.Descriptor instead.
 func (*StatementRows) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{32}
+	return file_wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StatementRows) GetRows() []*StatementRow {
@@ -3043,7 +3183,7 @@ type StatementRow struct {
 
 func (x *StatementRow) Reset() {
 	*x = StatementRow{}
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3195,7 @@ func (x *StatementRow) String() string {
 func (*StatementRow) ProtoMessage() {}
 
 func (x *StatementRow) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[33]
+	mi := &file_wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3208,7 @@ func (x *StatementRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRow.ProtoReflect.Descriptor instead.
 func (*StatementRow) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{33}
+	return file_wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StatementRow) GetKey() string {
@@ -3143,7 +3283,7 @@ type StatementShare struct {
 
 func (x *StatementShare) Reset() {
 	*x = StatementShare{}
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3295,7 @@ func (x *StatementShare) String() string {
 func (*StatementShare) ProtoMessage() {}
 
 func (x *StatementShare) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[34]
+	mi := &file_wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3308,7 @@ func (x *StatementShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementShare.ProtoReflect.Descriptor instead.
 func (*StatementShare) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{34}
+	return file_wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StatementShare) GetGrantId() string {
@@ -3232,7 +3372,7 @@ type StatementRefund struct {
 
 func (x *StatementRefund) Reset() {
 	*x = StatementRefund{}
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3384,7 @@ func (x *StatementRefund) String() string {
 func (*StatementRefund) ProtoMessage() {}
 
 func (x *StatementRefund) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[35]
+	mi := &file_wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3397,7 @@ func (x *StatementRefund) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementRefund.ProtoReflect.Descriptor instead.
 func (*StatementRefund) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{35}
+	return file_wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StatementRefund) GetRefundId() string {
@@ -3308,7 +3448,7 @@ type StatementEntry struct {
 
 func (x *StatementEntry) Reset() {
 	*x = StatementEntry{}
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3460,7 @@ func (x *StatementEntry) String() string {
 func (*StatementEntry) ProtoMessage() {}
 
 func (x *StatementEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[36]
+	mi := &file_wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +3473,7 @@ func (x *StatementEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementEntry.ProtoReflect.Descriptor instead.
 func (*StatementEntry) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{36}
+	return file_wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StatementEntry) GetTime() int64 {
@@ -3430,7 +3570,7 @@ type SummaryAsk struct {
 
 func (x *SummaryAsk) Reset() {
 	*x = SummaryAsk{}
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3442,7 +3582,7 @@ func (x *SummaryAsk) String() string {
 func (*SummaryAsk) ProtoMessage() {}
 
 func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[37]
+	mi := &file_wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3455,7 +3595,7 @@ func (x *SummaryAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAsk.ProtoReflect.Descriptor instead.
 func (*SummaryAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{37}
+	return file_wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SummaryAsk) GetGrants() []string {
@@ -3476,7 +3616,7 @@ type SummaryAnswer struct {
 
 func (x *SummaryAnswer) Reset() {
 	*x = SummaryAnswer{}
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3488,7 +3628,7 @@ func (x *SummaryAnswer) String() string {
 func (*SummaryAnswer) ProtoMessage() {}
 
 func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[38]
+	mi := &file_wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3501,7 +3641,7 @@ func (x *SummaryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SummaryAnswer.ProtoReflect.Descriptor instead.
 func (*SummaryAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{38}
+	return file_wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SummaryAnswer) GetGrants() []*GrantState {
@@ -3526,7 +3666,7 @@ type GrantState struct {
 
 func (x *GrantState) Reset() {
 	*x = GrantState{}
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3678,7 @@ func (x *GrantState) String() string {
 func (*GrantState) ProtoMessage() {}
 
 func (x *GrantState) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[39]
+	mi := &file_wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3691,7 @@ func (x *GrantState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantState.ProtoReflect.Descriptor instead.
 func (*GrantState) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{39}
+	return file_wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GrantState) GetGrantId() string {
@@ -3608,7 +3748,7 @@ type TraceAsk struct {
 
 func (x *TraceAsk) Reset() {
 	*x = TraceAsk{}
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +3760,7 @@ func (x *TraceAsk) String() string {
 func (*TraceAsk) ProtoMessage() {}
 
 func (x *TraceAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[40]
+	mi := &file_wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +3773,7 @@ func (x *TraceAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAsk.ProtoReflect.Descriptor instead.
 func (*TraceAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{40}
+	return file_wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TraceAsk) GetPaymentId() string {
@@ -3662,7 +3802,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3674,7 +3814,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[41]
+	mi := &file_wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3687,7 +3827,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{41}
+	return file_wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TraceAnswer) GetEvents() []*TraceEvent {
@@ -3727,7 +3867,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3739,7 +3879,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[42]
+	mi := &file_wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3752,7 +3892,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{42}
+	return file_wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TraceEvent) GetTime() int64 {
@@ -3829,7 +3969,7 @@ type LinkNumbers struct {
 
 func (x *LinkNumbers) Reset() {
 	*x = LinkNumbers{}
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3841,7 +3981,7 @@ func (x *LinkNumbers) String() string {
 func (*LinkNumbers) ProtoMessage() {}
 
 func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[43]
+	mi := &file_wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3854,7 +3994,7 @@ func (x *LinkNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkNumbers.ProtoReflect.Descriptor instead.
 func (*LinkNumbers) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{43}
+	return file_wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LinkNumbers) GetOutEpoch() uint64 {
@@ -3935,7 +4075,7 @@ type LinkAsk struct {
 
 func (x *LinkAsk) Reset() {
 	*x = LinkAsk{}
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4087,7 @@ func (x *LinkAsk) String() string {
 func (*LinkAsk) ProtoMessage() {}
 
 func (x *LinkAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[44]
+	mi := &file_wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4100,7 @@ func (x *LinkAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkAsk.ProtoReflect.Descriptor instead.
 func (*LinkAsk) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{44}
+	return file_wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LinkAsk) GetNumbers() *LinkNumbers {
@@ -4011,7 +4151,7 @@ type LinkTell struct {
 
 func (x *LinkTell) Reset() {
 	*x = LinkTell{}
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4023,7 +4163,7 @@ func (x *LinkTell) String() string {
 func (*LinkTell) ProtoMessage() {}
 
 func (x *LinkTell) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[45]
+	mi := &file_wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4036,7 +4176,7 @@ func (x *LinkTell) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkTell.ProtoReflect.Descriptor instead.
 func (*LinkTell) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{45}
+	return file_wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LinkTell) GetNumbers() *LinkNumbers {
@@ -4080,7 +4220,7 @@ type LinkThing struct {
 
 func (x *LinkThing) Reset() {
 	*x = LinkThing{}
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4092,7 +4232,7 @@ func (x *LinkThing) String() string {
 func (*LinkThing) ProtoMessage() {}
 
 func (x *LinkThing) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[46]
+	mi := &file_wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4105,7 +4245,7 @@ func (x *LinkThing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkThing.ProtoReflect.Descriptor instead.
 func (*LinkThing) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{46}
+	return file_wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LinkThing) GetKind() string {
@@ -4151,7 +4291,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4303,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[47]
+	mi := &file_wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4316,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{47}
+	return file_wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Search) GetWord() string {
@@ -4235,7 +4375,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_wire_proto_msgTypes[48]
+	mi := &file_wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4387,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[48]
+	mi := &file_wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4400,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{48}
+	return file_wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Found) GetPayments() []*PaymentFacts {
@@ -4309,7 +4449,7 @@ type MaskedPerson struct {
 
 func (x *MaskedPerson) Reset() {
 	*x = MaskedPerson{}
-	mi := &file_wire_proto_msgTypes[49]
+	mi := &file_wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4321,7 +4461,7 @@ func (x *MaskedPerson) String() string {
 func (*MaskedPerson) ProtoMessage() {}
 
 func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[49]
+	mi := &file_wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4334,7 +4474,7 @@ func (x *MaskedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MaskedPerson.ProtoReflect.Descriptor instead.
 func (*MaskedPerson) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{49}
+	return file_wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *MaskedPerson) GetNumber() string {
@@ -4384,7 +4524,7 @@ type PaymentFacts struct {
 
 func (x *PaymentFacts) Reset() {
 	*x = PaymentFacts{}
-	mi := &file_wire_proto_msgTypes[50]
+	mi := &file_wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4396,7 +4536,7 @@ func (x *PaymentFacts) String() string {
 func (*PaymentFacts) ProtoMessage() {}
 
 func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[50]
+	mi := &file_wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4409,7 +4549,7 @@ func (x *PaymentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PaymentFacts.ProtoReflect.Descriptor instead.
 func (*PaymentFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{50}
+	return file_wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PaymentFacts) GetId() string {
@@ -4559,7 +4699,7 @@ type HoldFacts struct {
 
 func (x *HoldFacts) Reset() {
 	*x = HoldFacts{}
-	mi := &file_wire_proto_msgTypes[51]
+	mi := &file_wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4711,7 @@ func (x *HoldFacts) String() string {
 func (*HoldFacts) ProtoMessage() {}
 
 func (x *HoldFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[51]
+	mi := &file_wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4724,7 @@ func (x *HoldFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldFacts.ProtoReflect.Descriptor instead.
 func (*HoldFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{51}
+	return file_wire_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HoldFacts) GetId() string {
@@ -4733,7 +4873,7 @@ type RefundFacts struct {
 
 func (x *RefundFacts) Reset() {
 	*x = RefundFacts{}
-	mi := &file_wire_proto_msgTypes[52]
+	mi := &file_wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +4885,7 @@ func (x *RefundFacts) String() string {
 func (*RefundFacts) ProtoMessage() {}
 
 func (x *RefundFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[52]
+	mi := &file_wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +4898,7 @@ func (x *RefundFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefundFacts.ProtoReflect.Descriptor instead.
 func (*RefundFacts) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{52}
+	return file_wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RefundFacts) GetId() string {
@@ -4891,11 +5031,20 @@ const file_wire_proto_rawDesc = "" +
 	"\aEnquiry\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1d\n" +
 	"\n" +
-	"payment_id\x18\x02 \x01(\tR\tpaymentId\"`\n" +
+	"payment_id\x18\x02 \x01(\tR\tpaymentId\"\x94\x01\n" +
 	"\rEnquiryAnswer\x12\x17\n" +
 	"\ahold_id\x18\x01 \x01(\tR\x06holdId\x12\x1c\n" +
 	"\tundecided\x18\x02 \x01(\bR\tundecided\x12\x18\n" +
-	"\aunknown\x18\x03 \x01(\bR\aunknown\"\x99\x04\n" +
+	"\aunknown\x18\x03 \x01(\bR\aunknown\x122\n" +
+	"\x05moved\x18\x96\x01 \x01(\v2\x1b.gongji.wire.v1.PremiumHintR\x05moved\"`\n" +
+	"\vPremiumHint\x12\x18\n" +
+	"\apurpose\x18\x01 \x01(\tR\apurpose\x12!\n" +
+	"\finsured_year\x18\x02 \x01(\x05R\vinsuredYear\x12\x14\n" +
+	"\x05masks\x18\x03 \x01(\tR\x05masks\"B\n" +
+	"\vPaidPremium\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12\x14\n" +
+	"\x05check\x18\x02 \x01(\fR\x05check\"\x99\x04\n" +
 	"\vGrantNotice\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
@@ -4977,16 +5126,18 @@ const file_wire_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\tR\x05payer\x12\x1d\n" +
 	"\n" +
-	"payer_name\x18\x05 \x01(\tR\tpayerName\"/\n" +
+	"payer_name\x18\x05 \x01(\tR\tpayerName\"c\n" +
 	"\vCheckPerson\x12 \n" +
 	"\vfor_mandate\x18\x8c\x01 \x01(\bR\n" +
-	"forMandate\"{\n" +
+	"forMandate\x122\n" +
+	"\x05moved\x18\x97\x01 \x01(\v2\x1b.gongji.wire.v1.PremiumHintR\x05moved\"\xad\x01\n" +
 	"\x11CheckPersonAnswer\x12\x14\n" +
 	"\x05known\x18\x01 \x01(\bR\x05known\x12\x16\n" +
 	"\x06scheme\x18\x02 \x01(\x05R\x06scheme\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\x05R\x06status\x12 \n" +
 	"\vno_premiums\x18\x8c\x01 \x01(\bR\n" +
-	"noPremiums\"\x96\x01\n" +
+	"noPremiums\x120\n" +
+	"\x04paid\x18\x98\x01 \x03(\v2\x1b.gongji.wire.v1.PaidPremiumR\x04paid\"\x96\x01\n" +
 	"\x06Refund\x12\x1b\n" +
 	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x17\n" +
 	"\ahold_id\x18\x02 \x01(\tR\x06holdId\x12\x1d\n" +
@@ -5236,7 +5387,7 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_wire_proto_goTypes = []any{
 	(*Body)(nil),              // 0: gongji.wire.v1.Body
 	(*HoldRequest)(nil),       // 1: gongji.wire.v1.HoldRequest
@@ -5246,51 +5397,53 @@ var file_wire_proto_goTypes = []any{
 	(*Outcome)(nil),           // 5: gongji.wire.v1.Outcome
 	(*Enquiry)(nil),           // 6: gongji.wire.v1.Enquiry
 	(*EnquiryAnswer)(nil),     // 7: gongji.wire.v1.EnquiryAnswer
-	(*GrantNotice)(nil),       // 8: gongji.wire.v1.GrantNotice
-	(*GrantConsent)(nil),      // 9: gongji.wire.v1.GrantConsent
-	(*Rejected)(nil),          // 10: gongji.wire.v1.Rejected
-	(*LookUp)(nil),            // 11: gongji.wire.v1.LookUp
-	(*Ticket)(nil),            // 12: gongji.wire.v1.Ticket
-	(*Offer)(nil),             // 13: gongji.wire.v1.Offer
-	(*GrantDecline)(nil),      // 14: gongji.wire.v1.GrantDecline
-	(*Quote)(nil),             // 15: gongji.wire.v1.Quote
-	(*QuoteAnswer)(nil),       // 16: gongji.wire.v1.QuoteAnswer
-	(*CheckPerson)(nil),       // 17: gongji.wire.v1.CheckPerson
-	(*CheckPersonAnswer)(nil), // 18: gongji.wire.v1.CheckPersonAnswer
-	(*Refund)(nil),            // 19: gongji.wire.v1.Refund
-	(*RefundAnswer)(nil),      // 20: gongji.wire.v1.RefundAnswer
-	(*InsuranceEnded)(nil),    // 21: gongji.wire.v1.InsuranceEnded
-	(*NewNumber)(nil),         // 22: gongji.wire.v1.NewNumber
-	(*GrantRenounced)(nil),    // 23: gongji.wire.v1.GrantRenounced
-	(*IndexWanted)(nil),       // 24: gongji.wire.v1.IndexWanted
-	(*IndexPage)(nil),         // 25: gongji.wire.v1.IndexPage
-	(*MandateNotice)(nil),     // 26: gongji.wire.v1.MandateNotice
-	(*PremiumUse)(nil),        // 27: gongji.wire.v1.PremiumUse
-	(*PremiumAnswer)(nil),     // 28: gongji.wire.v1.PremiumAnswer
-	(*MandateResult)(nil),     // 29: gongji.wire.v1.MandateResult
-	(*StatementAsk)(nil),      // 30: gongji.wire.v1.StatementAsk
-	(*StatementAnswer)(nil),   // 31: gongji.wire.v1.StatementAnswer
-	(*StatementRows)(nil),     // 32: gongji.wire.v1.StatementRows
-	(*StatementRow)(nil),      // 33: gongji.wire.v1.StatementRow
-	(*StatementShare)(nil),    // 34: gongji.wire.v1.StatementShare
-	(*StatementRefund)(nil),   // 35: gongji.wire.v1.StatementRefund
-	(*StatementEntry)(nil),    // 36: gongji.wire.v1.StatementEntry
-	(*SummaryAsk)(nil),        // 37: gongji.wire.v1.SummaryAsk
-	(*SummaryAnswer)(nil),     // 38: gongji.wire.v1.SummaryAnswer
-	(*GrantState)(nil),        // 39: gongji.wire.v1.GrantState
-	(*TraceAsk)(nil),          // 40: gongji.wire.v1.TraceAsk
-	(*TraceAnswer)(nil),       // 41: gongji.wire.v1.TraceAnswer
-	(*TraceEvent)(nil),        // 42: gongji.wire.v1.TraceEvent
-	(*LinkNumbers)(nil),       // 43: gongji.wire.v1.LinkNumbers
-	(*LinkAsk)(nil),           // 44: gongji.wire.v1.LinkAsk
-	(*LinkTell)(nil),          // 45: gongji.wire.v1.LinkTell
-	(*LinkThing)(nil),         // 46: gongji.wire.v1.LinkThing
-	(*Search)(nil),            // 47: gongji.wire.v1.Search
-	(*Found)(nil),             // 48: gongji.wire.v1.Found
-	(*MaskedPerson)(nil),      // 49: gongji.wire.v1.MaskedPerson
-	(*PaymentFacts)(nil),      // 50: gongji.wire.v1.PaymentFacts
-	(*HoldFacts)(nil),         // 51: gongji.wire.v1.HoldFacts
-	(*RefundFacts)(nil),       // 52: gongji.wire.v1.RefundFacts
+	(*PremiumHint)(nil),       // 8: gongji.wire.v1.PremiumHint
+	(*PaidPremium)(nil),       // 9: gongji.wire.v1.PaidPremium
+	(*GrantNotice)(nil),       // 10: gongji.wire.v1.GrantNotice
+	(*GrantConsent)(nil),      // 11: gongji.wire.v1.GrantConsent
+	(*Rejected)(nil),          // 12: gongji.wire.v1.Rejected
+	(*LookUp)(nil),            // 13: gongji.wire.v1.LookUp
+	(*Ticket)(nil),            // 14: gongji.wire.v1.Ticket
+	(*Offer)(nil),             // 15: gongji.wire.v1.Offer
+	(*GrantDecline)(nil),      // 16: gongji.wire.v1.GrantDecline
+	(*Quote)(nil),             // 17: gongji.wire.v1.Quote
+	(*QuoteAnswer)(nil),       // 18: gongji.wire.v1.QuoteAnswer
+	(*CheckPerson)(nil),       // 19: gongji.wire.v1.CheckPerson
+	(*CheckPersonAnswer)(nil), // 20: gongji.wire.v1.CheckPersonAnswer
+	(*Refund)(nil),            // 21: gongji.wire.v1.Refund
+	(*RefundAnswer)(nil),      // 22: gongji.wire.v1.RefundAnswer
+	(*InsuranceEnded)(nil),    // 23: gongji.wire.v1.InsuranceEnded
+	(*NewNumber)(nil),         // 24: gongji.wire.v1.NewNumber
+	(*GrantRenounced)(nil),    // 25: gongji.wire.v1.GrantRenounced
+	(*IndexWanted)(nil),       // 26: gongji.wire.v1.IndexWanted
+	(*IndexPage)(nil),         // 27: gongji.wire.v1.IndexPage
+	(*MandateNotice)(nil),     // 28: gongji.wire.v1.MandateNotice
+	(*PremiumUse)(nil),        // 29: gongji.wire.v1.PremiumUse
+	(*PremiumAnswer)(nil),     // 30: gongji.wire.v1.PremiumAnswer
+	(*MandateResult)(nil),     // 31: gongji.wire.v1.MandateResult
+	(*StatementAsk)(nil),      // 32: gongji.wire.v1.StatementAsk
+	(*StatementAnswer)(nil),   // 33: gongji.wire.v1.StatementAnswer
+	(*StatementRows)(nil),     // 34: gongji.wire.v1.StatementRows
+	(*StatementRow)(nil),      // 35: gongji.wire.v1.StatementRow
+	(*StatementShare)(nil),    // 36: gongji.wire.v1.StatementShare
+	(*StatementRefund)(nil),   // 37: gongji.wire.v1.StatementRefund
+	(*StatementEntry)(nil),    // 38: gongji.wire.v1.StatementEntry
+	(*SummaryAsk)(nil),        // 39: gongji.wire.v1.SummaryAsk
+	(*SummaryAnswer)(nil),     // 40: gongji.wire.v1.SummaryAnswer
+	(*GrantState)(nil),        // 41: gongji.wire.v1.GrantState
+	(*TraceAsk)(nil),          // 42: gongji.wire.v1.TraceAsk
+	(*TraceAnswer)(nil),       // 43: gongji.wire.v1.TraceAnswer
+	(*TraceEvent)(nil),        // 44: gongji.wire.v1.TraceEvent
+	(*LinkNumbers)(nil),       // 45: gongji.wire.v1.LinkNumbers
+	(*LinkAsk)(nil),           // 46: gongji.wire.v1.LinkAsk
+	(*LinkTell)(nil),          // 47: gongji.wire.v1.LinkTell
+	(*LinkThing)(nil),         // 48: gongji.wire.v1.LinkThing
+	(*Search)(nil),            // 49: gongji.wire.v1.Search
+	(*Found)(nil),             // 50: gongji.wire.v1.Found
+	(*MaskedPerson)(nil),      // 51: gongji.wire.v1.MaskedPerson
+	(*PaymentFacts)(nil),      // 52: gongji.wire.v1.PaymentFacts
+	(*HoldFacts)(nil),         // 53: gongji.wire.v1.HoldFacts
+	(*RefundFacts)(nil),       // 54: gongji.wire.v1.RefundFacts
 }
 var file_wire_proto_depIdxs = []int32{
 	1,  // 0: gongji.wire.v1.Body.hold_request:type_name -> gongji.wire.v1.HoldRequest
@@ -5300,65 +5453,68 @@ var file_wire_proto_depIdxs = []int32{
 	5,  // 4: gongji.wire.v1.Body.outcome:type_name -> gongji.wire.v1.Outcome
 	6,  // 5: gongji.wire.v1.Body.enquiry:type_name -> gongji.wire.v1.Enquiry
 	7,  // 6: gongji.wire.v1.Body.enquiry_answer:type_name -> gongji.wire.v1.EnquiryAnswer
-	8,  // 7: gongji.wire.v1.Body.grant_notice:type_name -> gongji.wire.v1.GrantNotice
-	9,  // 8: gongji.wire.v1.Body.grant_consent:type_name -> gongji.wire.v1.GrantConsent
-	10, // 9: gongji.wire.v1.Body.rejected:type_name -> gongji.wire.v1.Rejected
-	19, // 10: gongji.wire.v1.Body.refund:type_name -> gongji.wire.v1.Refund
-	20, // 11: gongji.wire.v1.Body.refund_answer:type_name -> gongji.wire.v1.RefundAnswer
-	21, // 12: gongji.wire.v1.Body.insurance_ended:type_name -> gongji.wire.v1.InsuranceEnded
-	24, // 13: gongji.wire.v1.Body.index_wanted:type_name -> gongji.wire.v1.IndexWanted
-	25, // 14: gongji.wire.v1.Body.index_page:type_name -> gongji.wire.v1.IndexPage
-	26, // 15: gongji.wire.v1.Body.mandate_notice:type_name -> gongji.wire.v1.MandateNotice
-	29, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
-	23, // 17: gongji.wire.v1.Body.grant_renounced:type_name -> gongji.wire.v1.GrantRenounced
-	27, // 18: gongji.wire.v1.Body.premium_use:type_name -> gongji.wire.v1.PremiumUse
-	28, // 19: gongji.wire.v1.Body.premium_answer:type_name -> gongji.wire.v1.PremiumAnswer
-	11, // 20: gongji.wire.v1.Body.look_up:type_name -> gongji.wire.v1.LookUp
-	12, // 21: gongji.wire.v1.Body.ticket:type_name -> gongji.wire.v1.Ticket
-	15, // 22: gongji.wire.v1.Body.quote:type_name -> gongji.wire.v1.Quote
-	16, // 23: gongji.wire.v1.Body.quote_answer:type_name -> gongji.wire.v1.QuoteAnswer
-	17, // 24: gongji.wire.v1.Body.check_person:type_name -> gongji.wire.v1.CheckPerson
-	18, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
-	30, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
-	31, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
-	40, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
-	41, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
-	44, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
-	45, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
-	37, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
-	38, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
-	22, // 34: gongji.wire.v1.Body.new_number:type_name -> gongji.wire.v1.NewNumber
-	13, // 35: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
-	14, // 36: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
-	36, // 37: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
-	32, // 38: gongji.wire.v1.StatementAnswer.rows:type_name -> gongji.wire.v1.StatementRows
-	33, // 39: gongji.wire.v1.StatementRows.rows:type_name -> gongji.wire.v1.StatementRow
-	34, // 40: gongji.wire.v1.StatementRow.shares:type_name -> gongji.wire.v1.StatementShare
-	35, // 41: gongji.wire.v1.StatementShare.refunds:type_name -> gongji.wire.v1.StatementRefund
-	39, // 42: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
-	47, // 43: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
-	42, // 44: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
-	48, // 45: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
-	43, // 46: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	46, // 47: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
-	43, // 48: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
-	46, // 49: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
-	49, // 50: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
-	50, // 51: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
-	51, // 52: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
-	49, // 53: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	51, // 54: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
-	52, // 55: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	42, // 56: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	49, // 57: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
-	49, // 58: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
-	52, // 59: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
-	42, // 60: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
-	61, // [61:61] is the sub-list for method output_type
-	61, // [61:61] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	10, // 7: gongji.wire.v1.Body.grant_notice:type_name -> gongji.wire.v1.GrantNotice
+	11, // 8: gongji.wire.v1.Body.grant_consent:type_name -> gongji.wire.v1.GrantConsent
+	12, // 9: gongji.wire.v1.Body.rejected:type_name -> gongji.wire.v1.Rejected
+	21, // 10: gongji.wire.v1.Body.refund:type_name -> gongji.wire.v1.Refund
+	22, // 11: gongji.wire.v1.Body.refund_answer:type_name -> gongji.wire.v1.RefundAnswer
+	23, // 12: gongji.wire.v1.Body.insurance_ended:type_name -> gongji.wire.v1.InsuranceEnded
+	26, // 13: gongji.wire.v1.Body.index_wanted:type_name -> gongji.wire.v1.IndexWanted
+	27, // 14: gongji.wire.v1.Body.index_page:type_name -> gongji.wire.v1.IndexPage
+	28, // 15: gongji.wire.v1.Body.mandate_notice:type_name -> gongji.wire.v1.MandateNotice
+	31, // 16: gongji.wire.v1.Body.mandate_result:type_name -> gongji.wire.v1.MandateResult
+	25, // 17: gongji.wire.v1.Body.grant_renounced:type_name -> gongji.wire.v1.GrantRenounced
+	29, // 18: gongji.wire.v1.Body.premium_use:type_name -> gongji.wire.v1.PremiumUse
+	30, // 19: gongji.wire.v1.Body.premium_answer:type_name -> gongji.wire.v1.PremiumAnswer
+	13, // 20: gongji.wire.v1.Body.look_up:type_name -> gongji.wire.v1.LookUp
+	14, // 21: gongji.wire.v1.Body.ticket:type_name -> gongji.wire.v1.Ticket
+	17, // 22: gongji.wire.v1.Body.quote:type_name -> gongji.wire.v1.Quote
+	18, // 23: gongji.wire.v1.Body.quote_answer:type_name -> gongji.wire.v1.QuoteAnswer
+	19, // 24: gongji.wire.v1.Body.check_person:type_name -> gongji.wire.v1.CheckPerson
+	20, // 25: gongji.wire.v1.Body.check_person_answer:type_name -> gongji.wire.v1.CheckPersonAnswer
+	32, // 26: gongji.wire.v1.Body.statement_ask:type_name -> gongji.wire.v1.StatementAsk
+	33, // 27: gongji.wire.v1.Body.statement_answer:type_name -> gongji.wire.v1.StatementAnswer
+	42, // 28: gongji.wire.v1.Body.trace_ask:type_name -> gongji.wire.v1.TraceAsk
+	43, // 29: gongji.wire.v1.Body.trace_answer:type_name -> gongji.wire.v1.TraceAnswer
+	46, // 30: gongji.wire.v1.Body.link_ask:type_name -> gongji.wire.v1.LinkAsk
+	47, // 31: gongji.wire.v1.Body.link_tell:type_name -> gongji.wire.v1.LinkTell
+	39, // 32: gongji.wire.v1.Body.summary_ask:type_name -> gongji.wire.v1.SummaryAsk
+	40, // 33: gongji.wire.v1.Body.summary_answer:type_name -> gongji.wire.v1.SummaryAnswer
+	24, // 34: gongji.wire.v1.Body.new_number:type_name -> gongji.wire.v1.NewNumber
+	8,  // 35: gongji.wire.v1.EnquiryAnswer.moved:type_name -> gongji.wire.v1.PremiumHint
+	15, // 36: gongji.wire.v1.Ticket.offers:type_name -> gongji.wire.v1.Offer
+	16, // 37: gongji.wire.v1.Ticket.declines:type_name -> gongji.wire.v1.GrantDecline
+	8,  // 38: gongji.wire.v1.CheckPerson.moved:type_name -> gongji.wire.v1.PremiumHint
+	9,  // 39: gongji.wire.v1.CheckPersonAnswer.paid:type_name -> gongji.wire.v1.PaidPremium
+	38, // 40: gongji.wire.v1.StatementAnswer.entries:type_name -> gongji.wire.v1.StatementEntry
+	34, // 41: gongji.wire.v1.StatementAnswer.rows:type_name -> gongji.wire.v1.StatementRows
+	35, // 42: gongji.wire.v1.StatementRows.rows:type_name -> gongji.wire.v1.StatementRow
+	36, // 43: gongji.wire.v1.StatementRow.shares:type_name -> gongji.wire.v1.StatementShare
+	37, // 44: gongji.wire.v1.StatementShare.refunds:type_name -> gongji.wire.v1.StatementRefund
+	41, // 45: gongji.wire.v1.SummaryAnswer.grants:type_name -> gongji.wire.v1.GrantState
+	49, // 46: gongji.wire.v1.TraceAsk.search:type_name -> gongji.wire.v1.Search
+	44, // 47: gongji.wire.v1.TraceAnswer.events:type_name -> gongji.wire.v1.TraceEvent
+	50, // 48: gongji.wire.v1.TraceAnswer.found:type_name -> gongji.wire.v1.Found
+	45, // 49: gongji.wire.v1.LinkAsk.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	48, // 50: gongji.wire.v1.LinkAsk.named:type_name -> gongji.wire.v1.LinkThing
+	45, // 51: gongji.wire.v1.LinkTell.numbers:type_name -> gongji.wire.v1.LinkNumbers
+	48, // 52: gongji.wire.v1.LinkTell.things:type_name -> gongji.wire.v1.LinkThing
+	51, // 53: gongji.wire.v1.Search.patient:type_name -> gongji.wire.v1.MaskedPerson
+	52, // 54: gongji.wire.v1.Found.payments:type_name -> gongji.wire.v1.PaymentFacts
+	53, // 55: gongji.wire.v1.Found.holds:type_name -> gongji.wire.v1.HoldFacts
+	51, // 56: gongji.wire.v1.PaymentFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	53, // 57: gongji.wire.v1.PaymentFacts.legs:type_name -> gongji.wire.v1.HoldFacts
+	54, // 58: gongji.wire.v1.PaymentFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	44, // 59: gongji.wire.v1.PaymentFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	51, // 60: gongji.wire.v1.HoldFacts.payer:type_name -> gongji.wire.v1.MaskedPerson
+	51, // 61: gongji.wire.v1.HoldFacts.patient:type_name -> gongji.wire.v1.MaskedPerson
+	54, // 62: gongji.wire.v1.HoldFacts.refund:type_name -> gongji.wire.v1.RefundFacts
+	44, // 63: gongji.wire.v1.HoldFacts.changes:type_name -> gongji.wire.v1.TraceEvent
+	64, // [64:64] is the sub-list for method output_type
+	64, // [64:64] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -5409,7 +5565,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   53,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
