@@ -366,11 +366,11 @@ func Read(path string) (Config, error) {
 	if err == nil {
 		err = k.Load(fileText(text), yaml.Parser())
 	}
-	if err == nil {
-		err = rejectFractions("", k.Raw())
-	}
 	if err != nil {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
+	}
+	if err = rejectFractions("", k.Raw()); err != nil {
+		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, addLines(text, err.Error()))
 	}
 	c := Default()
 	err = k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
@@ -382,7 +382,7 @@ func Read(path string) (Config, error) {
 		},
 	})
 	if err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, explainDecoding(err))
+		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, addLines(text, explainDecoding(err)))
 	}
 	c.misleading = findMisleading(text, c)
 	return c, nil
@@ -401,8 +401,8 @@ func rejectFractions(key string, value any) error {
 			err = errors.Join(err, rejectFractions(key+"."+name, item))
 		}
 	case []any:
-		for _, item := range v {
-			err = errors.Join(err, rejectFractions(key, item))
+		for i, item := range v {
+			err = errors.Join(err, rejectFractions(fmt.Sprintf("%s[%d]", key, i), item))
 		}
 	}
 	return err
@@ -424,7 +424,8 @@ func explainDecoding(err error) string {
 		}
 	}
 	if len(problems) > 0 {
-		problems[len(problems)-1] += " (put codes in quotes, write switches as true or false, and durations in s, m or h)"
+		problems[len(problems)-1] += " (put codes in quotes, write switches as true or false, and durations in s, m or h" +
+			" / 代码请加引号，开关请写 true 或 false，时长请用 s、m 或 h)"
 	}
 	if len(keys) > 0 {
 		problems = append([]string{"unknown key / 未知配置项: " + strings.Join(keys, ", ")}, problems...)

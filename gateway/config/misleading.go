@@ -181,8 +181,12 @@ var (
 	zeroIsDefault = regexp.MustCompile(`\.(snapshot_every|disk_reserve_mib|linger)$`)
 )
 
+// memoryLimitMin is less than any node needs, and more than any number that was meant as MiB.
+const memoryLimitMin = 16 << 20
+
 func explainNumber(key string, n *yaml.Node, usual string, isZero bool) (string, string) {
 	duration, _ := time.ParseDuration(usual) // 0 for every other kind of key
+	var size int64
 	switch {
 	case isZero && zeroIsDefault.MatchString(key):
 		return fmt.Sprintf("0 means the default %v: write the value that you want", usual),
@@ -190,6 +194,9 @@ func explainNumber(key string, n *yaml.Node, usual string, isZero bool) (string,
 	case !isZero && duration > 0:
 		return "a number without a unit means nanoseconds: add a unit, such as ms, s or h",
 			"不带单位的数字表示纳秒：请加上 ms、s 或 h 等单位"
+	case !isZero && key == "tuning.memory_limit_bytes" && n.Decode(&size) == nil && size < memoryLimitMin:
+		return "the unit is bytes, so this is less than 16 MiB: write 1073741824 for 1 GiB",
+			"单位是字节，此值不足 16 MiB：1 GiB 应写作 1073741824"
 	case octalForm.MatchString(n.Value):
 		value, _ := strconv.ParseInt(strings.ReplaceAll(n.Value, "_", ""), 8, 64) // the pattern has matched octal digits
 		return fmt.Sprintf("%s is an octal number and means %d: remove the leading zero", n.Value, value),

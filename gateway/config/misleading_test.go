@@ -20,6 +20,7 @@ func TestMisleadingValues(t *testing.T) {
 		"retention: {<<: {years: 0_30}}":                                     "means 24",
 		"platforms: [{rate_per_second: 0100}]":                               "platforms.rate_per_second: 0100",
 		"adapter: {kind: mysql, mysql: {connections: 020}}":                  "means 16",
+		"tuning: {memory_limit_bytes: 2048}":                                 "the unit is bytes",
 		"timing: {drain: 30}":                                                "nanoseconds",
 		"sweep: {from_hour: &n 5}\ntiming: {drain: *n}":                      "timing.drain: a number without",
 		"tuning: {linger: 0s}":                                               "0 means the default 2ms",
@@ -66,5 +67,21 @@ func TestMisleadingValues(t *testing.T) {
 	}
 	if c, err := config.Load(sample); err != nil || c.RejectMisleading() != nil {
 		t.Errorf("the sample: %v, %v", err, c.RejectMisleading())
+	}
+}
+
+// TestUnreadableValuesNameTheirLine covers the values that cannot be decoded.
+func TestUnreadableValuesNameTheirLine(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "gateway.yaml")
+	for _, text := range []string{
+		"upgrade:\n  hold: yes", "timing:\n  drain: 1d", "retention:\n  years: 3.9", "peers:\n- id: 7",
+		"platforms:\n- rate_per_second: 0.5", "other: 1\nregion: 110000",
+	} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := config.Read(path); !strings.Contains(fmt.Sprint(err), "line 2: ") {
+			t.Errorf("%q: %v", text, err)
+		}
 	}
 }

@@ -1,0 +1,51 @@
+package config
+
+// This file adds line numbers to the errors of a file. The decoder only knows the keys.
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// keyLines has the line of each key, named as in errors: timing.drain, or peers[0].id.
+type keyLines map[string]int
+
+func (l keyLines) collect(key string, n *yaml.Node) {
+	if n.Kind != yaml.MappingNode {
+		for i, item := range n.Content {
+			name := fmt.Sprintf("%s[%d]", key, i)
+			l[name] = item.Line
+			l.collect(name, item)
+		}
+		return
+	}
+	for pair := range slices.Chunk(n.Content, 2) {
+		name := strings.TrimPrefix(key+"."+pair[0].Value, ".")
+		l[name] = pair[0].Line
+		l.collect(name, pair[1])
+	}
+}
+
+// leadingKey matches the key with which a problem begins.
+var leadingKey = regexp.MustCompile(`(?m)(^|; )'?([\w.\[\]]+)(?:' | is )`)
+
+// addLines puts "line N: " before each problem whose key is in the file.
+func addLines(file []byte, problems string) string {
+	var document yaml.Node
+	if yaml.Unmarshal(file, &document) != nil || len(document.Content) == 0 {
+		return problems
+	}
+	lines := keyLines{}
+	lines.collect("", document.Content[0])
+	return leadingKey.ReplaceAllStringFunc(problems, func(start string) string {
+		m := leadingKey.FindStringSubmatch(start)
+		if lines[m[2]] == 0 {
+			return start
+		}
+		return fmt.Sprintf("%sline %d: %s", m[1], lines[m[2]], start[len(m[1]):])
+	})
+}
