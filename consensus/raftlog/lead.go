@@ -15,7 +15,7 @@ import (
 
 // Reasons for which a node refuses to lead, as Status shows them.
 const (
-	refusedClockOff  = "clock_off"     // its clock does not agree with a majority's; ends by itself
+	refusedClockOff  = "clock_off"     // its clock does not agree with a majority's; clears automatically
 	refusedClockJump = "clock_jump"    // its clock jumped; ends by AcknowledgeClock
 	RefusedDiskSlow  = "disk_slow"     // a write of the log takes too long; ends with the write
 	RefusedHistory   = "other_history" // half of the voters or more belong to another history

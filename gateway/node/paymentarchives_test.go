@@ -43,6 +43,7 @@ func TestPaymentArchivesOnThreeNodes(t *testing.T) {
 	d.must(err)
 	restart := func(age time.Duration, prepare func(folder string)) {
 		for _, p := range nodes {
+			d.must(p.node.Log().Snapshot()) // otherwise a node may write the file again while it replays its log
 			p.stop()
 			p.deps.PaymentAge, p.deps.ArchiveEvery = age, 20*time.Millisecond
 			prepare(filepath.Join(p.cfg.DataDir, archive.KindPayments))

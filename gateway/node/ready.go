@@ -12,7 +12,7 @@ const (
 	readyWithin = time.Second           // the state answers within that, or counts as not ready
 )
 
-// watchReadiness closes ready as soon as everything is there, the bus too, and then goes on checking the bus.
+// watchReadiness closes ready as soon as everything is there, the bus too, and then keeps checking the bus.
 func (n *Node) watchReadiness(ctx context.Context) error {
 	ticker := time.NewTicker(readyEvery)
 	defer ticker.Stop()
