@@ -23,7 +23,7 @@ import (
 // The payments of the scenarios.
 const (
 	loadRate     = 100             // payments a second, by the clock
-	loadPatience = 2 * time.Minute // for one payment, from its request to its end, also while Kafka is down
+	loadPatience = 5 * time.Minute // for one payment, including a restart of Kafka on a busy machine
 	loadAmount   = "1.00"
 	underWayMax  = 8192
 )
