@@ -41,6 +41,8 @@ type SweepGrants struct {
 	Misnamed []string `record:"rare"`
 	// UnknownMax is the number of consecutive passes after which the grants of an unknown person end.
 	UnknownMax int `record:"rare"`
+	// Failing are the grants whose person cannot be looked up, although other people can.
+	Failing []string `record:"rare"`
 }
 
 // MissingPerson is a person with an open grant whom the daily check has not found in the core system.
@@ -48,6 +50,7 @@ type MissingPerson struct {
 	Person   string    // number
 	GrantID  string    // one of the person's grants, by which operators can find them
 	Misnamed bool      // the identity number is known under another name, which never ends a grant
+	Failing  bool      // every lookup fails, which never ends a grant either
 	Checks   int       // consecutive passes with this result
 	Day      date.Date // of the last of them
 	Since    time.Time

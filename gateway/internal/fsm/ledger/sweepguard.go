@@ -44,11 +44,14 @@ func (x *tx) personOfSweep(side SweepSide, grantID string) string {
 // countMissing records the missing persons of a page. It returns the grants of those who were unknown long enough.
 func (x *tx) countMissing(s *SweepRecord, c *SweepGrants) []string {
 	for _, id := range c.Misnamed[:min(len(c.Misnamed), PageMax)] {
-		x.noteMissing(s, id, true)
+		x.noteMissing(s, id, MissingPerson{Misnamed: true})
+	}
+	for _, id := range c.Failing[:min(len(c.Failing), PageMax)] {
+		x.noteMissing(s, id, MissingPerson{Failing: true})
 	}
 	var ends []string
 	for _, id := range c.Unknown[:min(len(c.Unknown), PageMax)] {
-		if checks := x.noteMissing(s, id, false); c.UnknownMax > 0 && checks >= c.UnknownMax {
+		if checks := x.noteMissing(s, id, MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
 			ends = append(ends, id)
 		}
 	}
@@ -56,14 +59,15 @@ func (x *tx) countMissing(s *SweepRecord, c *SweepGrants) []string {
 }
 
 // noteMissing returns the number of consecutive passes with the same result. Each day counts once.
-func (x *tx) noteMissing(s *SweepRecord, grantID string, misnamed bool) int {
+func (x *tx) noteMissing(s *SweepRecord, grantID string, result MissingPerson) int {
 	no := x.personOfSweep(s.Side, grantID)
 	if no == "" {
 		return 0
 	}
 	m := state.Load[MissingPerson](x.Tx, state.KeySweep, partMissing+no)
-	if m == nil || m.Day < s.Finished || m.Misnamed != misnamed {
-		m = &MissingPerson{Person: no, Misnamed: misnamed, Since: x.Now}
+	if m == nil || m.Day < s.Finished || m.Misnamed != result.Misnamed || m.Failing != result.Failing {
+		m = &result
+		m.Person, m.Since = no, x.Now
 	}
 	if m.Day != s.Day {
 		m.GrantID, m.Day, m.Checks = grantID, s.Day, m.Checks+1

@@ -384,14 +384,17 @@ func (r *SweepGrants) Walk(c *record.Coder) {
 	record.Int(c, &r.Seen)
 	record.Strs(c, &r.Ends)
 	record.Strs(c, &r.Over)
-	if len(r.Unknown) > 0 || len(r.Misnamed) > 0 || r.UnknownMax != 0 || c.IsReading() {
+	if len(r.Unknown) > 0 || len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
 		record.Strs(c, &r.Unknown)
 	}
-	if len(r.Misnamed) > 0 || r.UnknownMax != 0 || c.IsReading() {
+	if len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
 		record.Strs(c, &r.Misnamed)
 	}
-	if r.UnknownMax != 0 || c.IsReading() {
+	if r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
 		record.Int(c, &r.UnknownMax)
+	}
+	if len(r.Failing) > 0 || c.IsReading() {
+		record.Strs(c, &r.Failing)
 	}
 }
 
@@ -400,6 +403,7 @@ func (r *MissingPerson) Walk(c *record.Coder) {
 	record.Str(c, &r.Person)
 	record.Str(c, &r.GrantID)
 	c.Bool(&r.Misnamed)
+	c.Bool(&r.Failing)
 	record.Int(c, &r.Checks)
 	record.Int(c, &r.Day)
 	c.Time(&r.Since)

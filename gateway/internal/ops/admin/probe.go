@@ -51,7 +51,12 @@ func (s *Server) describeCore(q *http.Request) admin.Core {
 	case s.Exchange.Core == nil:
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
 	case isThorough(q):
-		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, s.Exchange.CheckCore)
+		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, func(ctx context.Context) error {
+			if err := s.Exchange.CheckCore(ctx); err != nil {
+				return err
+			}
+			return s.Exchange.CheckPeople(ctx)
+		})
 	}
 	return admin.Core{Kind: s.Config.Adapter.Kind}
 }

@@ -5,12 +5,8 @@ package exchange
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
@@ -22,9 +18,6 @@ import (
 // Waits and bounds of the daily sweep.
 const (
 	sweepCheckEvery = 10 * time.Second // how often the leader looks whether a pass is due
-	sweepRetryMin   = time.Second      // first wait before a page that lacks answers is tried again; it doubles
-	sweepRetryMax   = time.Minute      // the longest such wait
-	sweepCallsMax   = 8                // calls to a core at the same time
 	pagePauseMin    = time.Millisecond // the least pause behind a page
 	recheckWaitMax  = 2 * time.Hour    // the longest wait before missing persons are looked up again
 )
@@ -100,7 +93,7 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 			persons = append(persons, i.Person)
 		}
 	}
-	found, err := t.awaitFindings(ctx, slices.Compact(persons))
+	found, err := t.awaitFindings(ctx, slices.Compact(persons), at.Seen > 0)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -122,12 +115,6 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 func (t *term) keepSweepRate(ctx context.Context, began time.Time, checked int) {
 	rate := time.Duration(max(t.s.Timing.SweepRate, 1))
 	leader.Pause(ctx, max(time.Duration(checked)*time.Second/rate-t.s.Now().Sub(began), pagePauseMin))
-}
-
-// personFinding is what the check has learned about a person. The zero value changes nothing.
-type personFinding struct {
-	standing policy.Standing
-	reason   adapters.Reason // why the standing is not known
 }
 
 func (t *term) describePage(
@@ -152,6 +139,8 @@ func (t *term) describePage(
 			c.Unknown, c.UnknownMax = append(c.Unknown, i.GrantID), t.s.Timing.UnknownMax
 		case f.reason == adapters.ReasonIdentity:
 			c.Misnamed = append(c.Misnamed, i.GrantID)
+		case f.failing:
+			c.Failing = append(c.Failing, i.GrantID)
 		}
 	}
 	return c
@@ -173,7 +162,7 @@ func (t *term) recheckMissing(ctx context.Context, finished date.Date) error {
 			persons[i], after = m.Person, m.Person
 		}
 		found, err := t.findPersons(ctx, persons)
-		if err != nil || len(found) == 0 { // the core system is unavailable
+		if err != nil || len(found) == 0 && len(page) > failingMax { // the core system is unavailable
 			return err
 		}
 		c := new(ledger.ForgetMissing)
@@ -189,81 +178,4 @@ func (t *term) recheckMissing(ctx context.Context, finished date.Date) error {
 		t.keepSweepRate(ctx, began, len(page))
 	}
 	return nil
-}
-
-// awaitFindings retries until the core system has responded for everybody.
-func (t *term) awaitFindings(ctx context.Context, persons []string) (map[string]personFinding, error) {
-	all := map[string]personFinding{}
-	for wait := sweepRetryMin; ; wait = min(2*wait, sweepRetryMax) {
-		found, err := t.findPersons(ctx, persons)
-		maps.Copy(all, found)
-		persons = slices.DeleteFunc(persons, func(no string) bool { _, ok := found[no]; return ok })
-		if err != nil || len(persons) == 0 || ctx.Err() != nil {
-			return all, err
-		}
-		t.s.Metrics.undecidedCalls.Inc()
-		leader.Pause(ctx, wait)
-	}
-}
-
-// findPersons looks persons up once. It leaves out those for whom an external core system does not respond.
-func (t *term) findPersons(ctx context.Context, persons []string) (map[string]personFinding, error) {
-	found, sealed := map[string]personFinding{}, map[string][]byte{}
-	err := t.s.readOwnState(func(v ledger.View) error {
-		for _, no := range persons {
-			f, ask, err := t.findInState(v, no)
-			switch {
-			case err != nil:
-				return err
-			case ask != nil:
-				sealed[no] = ask.Sealed
-			default:
-				found[no] = f
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	var mu sync.Mutex
-	var g errgroup.Group
-	g.SetLimit(sweepCallsMax)
-	for no, s := range sealed {
-		g.Go(func() error {
-			if f, failed := t.findInCore(ctx, s); failed == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				found[no] = f
-			}
-			return nil
-		})
-	}
-	return found, g.Wait()
-}
-
-// findInState returns what life events and the Book say, or else the record with which the core system is queried.
-func (t *term) findInState(v ledger.View, no string) (personFinding, *ledger.PersonRecord, error) {
-	if left, err := v.Departure(no); err != nil || left != nil {
-		return personFinding{standing: policy.Standing{Known: true, Status: policy.StatusTerminated}}, nil, err
-	}
-	if t.s.Core != nil {
-		p, err := v.Person(no)
-		return personFinding{}, p, err
-	}
-	f, _, err := v.Account(no)
-	if !f.Known {
-		return personFinding{reason: adapters.ReasonUnknownPerson}, nil, err
-	}
-	return personFinding{standing: f.Standing()}, nil, err
-}
-
-func (t *term) findInCore(ctx context.Context, sealed []byte) (personFinding, error) {
-	who, opening := t.s.Vault.Open(sealed)
-	if opening != nil {
-		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
-		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on
-	}
-	f, reason, err := t.s.coreFacts(ctx, who)
-	return personFinding{f.Standing(), reason}, err
 }

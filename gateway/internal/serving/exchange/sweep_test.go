@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,6 +24,7 @@ type personRegister struct {
 	mu    sync.Mutex
 	says  map[string]func() (adapters.Account, error) // by number
 	asked int
+	down  atomic.Bool
 }
 
 func (r *personRegister) Capabilities() adapters.Capabilities { return both }
@@ -31,6 +33,9 @@ func (r *personRegister) Person(_ context.Context, p adapters.Person) (adapters.
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked++
+	if r.down.Load() {
+		return adapters.Account{}, adapters.ErrUnknown
+	}
 	if says := r.says[p.Number]; says != nil {
 		return says()
 	}
@@ -46,7 +51,7 @@ func (r *personRegister) setPerson(p regiontest.Person, status int, err error) {
 }
 
 // TestSweepAsksTheCore: a termination ends grants. An unknown person, another name and a missing response end
-// none. The pass waits for a response, longer than a day if need be, with an alarm.
+// none. The pass waits for an unavailable core system, longer than a day if need be, with an alarm.
 func TestSweepAsksTheCore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -92,10 +97,11 @@ func TestSweepAsksTheCore(t *testing.T) {
 				t.Fatalf("got %s, want %s", got, words)
 			}
 		}
+		core.down.Store(true)
 		passTime(time.Minute)
-		want("active", "active", "active", "active", "active") // one of the page has not been answered for
-		passTime(16 * time.Hour)                               // the day is over
-		core.setPerson(payers[4], adapters.StatusNormal, nil)
+		want("active", "active", "active", "active", "active")
+		passTime(16 * time.Hour) // the day is over
+		core.down.Store(false)   // the last payer still fails, which must not hold up the others
 		passTime(2 * time.Minute)
 		want("ended", "active", "active", "active", "active")
 		if list := strings.Join(fz.Audits.List(), "\n"); !strings.Contains(list, "sweep_late") {

@@ -177,3 +177,34 @@ func TestPaymentsEndFewGrants(t *testing.T) {
 		w.wantWork(home, "grants_ending")
 	})
 }
+
+// TestEmptyTableIsReportedAtOnce: the status does not wait for the daily check.
+func TestEmptyTableIsReportedAtOnce(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		w.bindFamilies(2, home)
+		for _, empty := range []bool{false, true, false} {
+			w.cores[home].setEmpty(empty)
+			if err := w.Regions[home].Exchange.CheckPeople(w.t.Context()); (err != nil) != empty {
+				w.t.Errorf("empty is %v, and the check returns %v", empty, err)
+			}
+		}
+	})
+}
+
+// TestFailingAccountIsOpenWork: it stays listed until the core system responds for it again.
+func TestFailingAccountIsOpenWork(t *testing.T) {
+	t.Parallel()
+	forEachHome(t, func(w *walletFamily, home federation.Region) {
+		ids, people := w.bindFamilies(2, home)
+		core := w.cores[home]
+		core.change(func() { core.failsFor = people[0].IDNumber })
+		w.skipDays(1)
+		passTime(2 * time.Minute)
+		w.wantWork(home, "lookup_fails "+ids[0])
+		core.change(func() { core.failsFor = "" })
+		passTime(2 * time.Minute)
+		w.wantWork(home, "")
+		w.wantGrants("active", ids...)
+	})
+}

@@ -27,6 +27,7 @@ type agencyCore struct {
 	mu       sync.Mutex
 	old, now adapters.Person              // the account of old is found only as now
 	isEmpty  bool                         // the table of persons has no rows
+	failsFor string                       // the identity number of a broken row
 	before   func(kind, ref string) error // runs before a hold or a release, and may answer in its place
 }
 
@@ -42,6 +43,8 @@ func (c *agencyCore) find(p adapters.Person) (adapters.Person, error) {
 	switch {
 	case c.isEmpty, p.Number == c.old.Number && p.Number != c.now.Number:
 		return p, &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson}
+	case p.Number == c.failsFor:
+		return p, adapters.ErrUnknown
 	case p == c.now:
 		return c.old, nil
 	case p == c.old:

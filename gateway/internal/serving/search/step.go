@@ -97,6 +97,11 @@ var causes = map[string]cause{
 		admin.OwnerOperators, "该共济关系一方的姓名与核心系统不符。", "The core system has another name for a person of this grant.",
 		"请用 gateway people event new_name 登记新姓名。", "Enter the new name with gateway people event new_name.",
 	},
+	causeLookupFails: {
+		admin.OwnerOperators, "核心系统查询该共济关系的一方时持续出错，支付将被拒绝。",
+		"The core system keeps failing for a person of this grant, so payments are declined.",
+		"请核心系统运维方修复该人员的记录。", "Ask the core system's administrators to repair the person's record.",
+	},
 	causeSuspense: {
 		admin.OwnerOperators, "共济人账户已注销，应退回的款项已挂账。",
 		"The payer's account is closed, so the money that was to return to it is kept as a suspense item.",

@@ -14,6 +14,7 @@ import (
 const (
 	causeUnknownPerson = "unknown_person"
 	causeOtherName     = "other_name"
+	causeLookupFails   = "lookup_fails"
 )
 
 const (
@@ -59,6 +60,8 @@ func (w *workList) addMissingPersons() error {
 		item := admin.WorkItem{Kind: "grant", ID: m.GrantID, State: causeUnknownPerson, Since: m.Since}
 		if m.Misnamed {
 			item.State = causeOtherName
+		} else if m.Failing {
+			item.State = causeLookupFails
 		}
 		w.addItem(item, w.newStep(item.State, w.Self, m.Since.Add(within)))
 	}

@@ -1,0 +1,158 @@
+package exchange
+
+// This file looks up the people behind grants, for the daily check and for the status.
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	sweepRetryMin = time.Second // first wait before a page that lacks answers is tried again; it doubles
+	sweepRetryMax = time.Minute // the longest such wait
+	sweepCallsMax = 8           // calls to a core at the same time
+	failingMax    = 8           // if more lookups of a page fail, the fault is not in single accounts
+	sampleMax     = 8           // people whom CheckPeople looks up
+)
+
+// personFinding is what the check has learned about a person. The zero value changes nothing.
+type personFinding struct {
+	standing policy.Standing
+	reason   adapters.Reason // why the standing is not known
+	failing  bool            // the core system responds for other people only
+}
+
+// awaitFindings retries until the core system has responded for everybody. If it has responded for others in this
+// page or an earlier one, a few people are given up, so that a broken account does not block the check.
+func (t *term) awaitFindings(ctx context.Context, persons []string, begun bool) (map[string]personFinding, error) {
+	all := map[string]personFinding{}
+	for wait := sweepRetryMin; ; wait = min(2*wait, sweepRetryMax) {
+		found, err := t.findPersons(ctx, persons)
+		maps.Copy(all, found)
+		persons = slices.DeleteFunc(persons, func(no string) bool { _, ok := found[no]; return ok })
+		if err != nil || len(persons) == 0 || ctx.Err() != nil {
+			return all, err
+		}
+		if wait == sweepRetryMax && len(persons) <= failingMax && (begun || len(all) > 0) &&
+			t.s.Ledger.InForce().Format >= ledger.FormatRoutine {
+			for _, no := range persons {
+				all[no] = personFinding{failing: true}
+			}
+			return all, nil
+		}
+		t.s.Metrics.undecidedCalls.Inc()
+		leader.Pause(ctx, wait)
+	}
+}
+
+// findPersons looks persons up once. It leaves out those for whom an external core system does not respond.
+func (t *term) findPersons(ctx context.Context, persons []string) (map[string]personFinding, error) {
+	found, sealed := map[string]personFinding{}, map[string][]byte{}
+	err := t.s.readOwnState(func(v ledger.View) error {
+		for _, no := range persons {
+			f, ask, err := t.s.findInState(v, no)
+			switch {
+			case err != nil:
+				return err
+			case ask != nil:
+				sealed[no] = ask.Sealed
+			default:
+				found[no] = f
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	var g errgroup.Group
+	g.SetLimit(sweepCallsMax)
+	for no, s := range sealed {
+		g.Go(func() error {
+			if f, failed := t.s.findInCore(ctx, s); failed == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				found[no] = f
+			}
+			return nil
+		})
+	}
+	return found, g.Wait()
+}
+
+// findInState returns what life events and the Book say, or else the record with which the core system is queried.
+func (s *Exchange) findInState(v ledger.View, no string) (personFinding, *ledger.PersonRecord, error) {
+	if left, err := v.Departure(no); err != nil || left != nil {
+		return personFinding{standing: policy.Standing{Known: true, Status: policy.StatusTerminated}}, nil, err
+	}
+	if s.Core != nil {
+		p, err := v.Person(no)
+		return personFinding{}, p, err
+	}
+	f, _, err := v.Account(no)
+	if !f.Known {
+		return personFinding{reason: adapters.ReasonUnknownPerson}, nil, err
+	}
+	return personFinding{standing: f.Standing()}, nil, err
+}
+
+func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding, error) {
+	who, opening := s.Vault.Open(sealed)
+	if opening != nil {
+		s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
+		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on
+	}
+	f, reason, err := s.coreFacts(ctx, who)
+	return personFinding{standing: f.Standing(), reason: reason}, err
+}
+
+var errNobodyKnown = errors.New("the core system knows nobody in a sample of people with open grants: load its " +
+	"account table, or enter their life events / 抽查的持有授权的人员在核心系统中均不存在：请装载账户表，或登记其变动")
+
+// CheckPeople finds an empty account table without waiting for the daily check. It normally needs one lookup.
+func (s *Exchange) CheckPeople(ctx context.Context) error {
+	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
+	if err != nil || len(sample) == 0 {
+		return nil //nolint:nilerr // an unreadable state is not the core system's fault, and is reported separately
+	}
+	for _, sealed := range sample {
+		if f, _ := s.findInCore(ctx, sealed); f.reason != adapters.ReasonUnknownPerson {
+			return nil
+		}
+	}
+	return errNobodyKnown
+}
+
+// samplePeople returns the encrypted identities of some people with open grants, by person number.
+func (s *Exchange) samplePeople(v ledger.View) (map[string][]byte, error) {
+	sample := map[string][]byte{}
+	for _, side := range []ledger.SweepSide{ledger.SweepPayers, ledger.SweepBeneficiaries} {
+		page, err := v.SweepPage(ledger.SweepRecord{Side: side}, s.Now())
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range page.Items {
+			_, p, err := s.findInState(v, i.Person)
+			if err != nil || len(sample) == sampleMax {
+				return sample, err
+			}
+			if p != nil && !i.Over {
+				sample[i.Person] = p.Sealed
+			}
+		}
+	}
+	return sample, nil
+}
