@@ -22,7 +22,7 @@ const (
 	accountSearchMax = 2 * time.Minute
 )
 
-func (c *coreReading) findAccounts(ctx context.Context) error {
+func (c *coreReading) findAccounts(ctx context.Context, balances map[string][]ledger.LastBalance) error {
 	wanted := make(map[money.Amount][]*ledger.HoldNote)
 	for i, n := range c.found.holdNotes {
 		for _, b := range n.Balances {
@@ -44,15 +44,30 @@ func (c *coreReading) findAccounts(ctx context.Context) error {
 			n.Accounts = n.Accounts[:min(len(n.Accounts), ledger.DoubtAccountsMax+1)]
 		}
 	})
-	for i, n := range c.found.holdNotes {
-		if len(n.Accounts) > ledger.DoubtAccountsMax { // A common balance would leave no room for the real payer.
-			c.found.holdNotes[i].Accounts = nil
-		}
-	}
+	c.markUnknownPayers(balances)
 	if err != nil && ctx.Err() == nil {
 		c.Logger.WarnContext(ctx, "the recovery could not look up all payers; attribute the unattributed holds soon")
 	}
 	return ctx.Err()
+}
+
+// markUnknownPayers handles the holds whose balances fit too many payers, or only the payer of a lost wallet.
+func (c *coreReading) markUnknownPayers(balances map[string][]ledger.LastBalance) {
+	ofLostWallet := map[ledger.LastBalance]bool{}
+	for _, ref := range c.orphans {
+		for _, b := range balances[ref] {
+			ofLostWallet[b] = true
+		}
+	}
+	for i, n := range c.found.holdNotes {
+		switch {
+		case len(n.Accounts) > ledger.DoubtAccountsMax:
+			c.found.holdNotes[i].Accounts = []string{ledger.AnyPayer}
+		case len(n.Accounts) == 0 &&
+			slices.ContainsFunc(n.Balances, func(b ledger.LastBalance) bool { return ofLostWallet[b] }):
+			c.found.holdNotes[i].Accounts = []string{ledger.LaterPayer}
+		}
+	}
 }
 
 // visitBalances calls visit concurrently. A payer whose look-up fails does not stop the others.

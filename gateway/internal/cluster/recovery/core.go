@@ -46,6 +46,7 @@ type coreReading struct {
 	refs    map[string]*holdTimes // the references to look at
 	entries []adapters.Movement
 	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
+	orphans []string                      // the references of the backing holds of lost wallets
 }
 
 type holdTimes struct{ placed, ended time.Time }
@@ -257,7 +258,11 @@ func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number i
 	if err != nil {
 		return err
 	}
-	if ref := ledger.FormatReserveRef(grantID, number); cover == nil && status.State == adapters.HoldOpen {
+	ref := ledger.FormatReserveRef(grantID, number)
+	if cover == nil {
+		c.orphans = append(c.orphans, ref)
+	}
+	if cover == nil && status.State == adapters.HoldOpen {
 		release := func(ctx context.Context) error { return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref) }
 		if err = c.keepUnreturned(ctx, ref, release); err != nil {
 			return err

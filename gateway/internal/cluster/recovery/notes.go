@@ -44,7 +44,7 @@ func (c *coreReading) readNotes(ctx context.Context) error {
 				ledger.WalletNote{GrantID: id, Settled: settled[id], Placed: c.placed[id]})
 		}
 	}
-	return c.findAccounts(ctx)
+	return c.findAccounts(ctx, balances)
 }
 
 func (c *coreReading) readNote(ctx context.Context, kind adapters.Kind, ref string) (adapters.Note, error) {

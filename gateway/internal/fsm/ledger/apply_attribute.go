@@ -128,6 +128,7 @@ func (x *tx) continueLostGrant(g *GrantRecord) {
 		x.withhold(g, d)
 	}
 	x.bookNamedHolds(g)
+	x.doubtLaterWallet(g)
 	x.inferGrants(string(g.Beneficiary))
 	if c := x.covers.Get(g.ID); c != nil && g.Reserve.Left < g.Terms.Limit {
 		c.Drawn = 0

@@ -35,6 +35,8 @@ const (
 	partDoubtTotal = "d" // doubtTotal
 	partWallet     = "w" // tag of a grant → walletDoubt
 	partUnproven   = "n" // id of a hold whose grant was inferred or named by operators → nothing
+
+	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
 )
 
 // followEvery is how often a peer's recovery is followed without operators.
@@ -209,6 +211,7 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	case c.Removed:
 		x.settlePeer(c.Source)
 	case c.Source != x.Self:
+		x.doubtRemadeWallets()
 		x.requestIndexPage(&RebuildRecord{Peer: c.Source, Began: now})
 	default:
 		x.measureGaps()

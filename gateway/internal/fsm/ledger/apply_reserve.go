@@ -60,6 +60,7 @@ func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *
 
 // checkFirstAmount checks the limit of a new grant like a top-up. A wallet may also start empty.
 func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) error {
+	x.rememberBalance(payer, c.PayerFacts)
 	switch {
 	case x.Format < FormatWallet && (c.Terms.IsEmptyWallet() || c.Terms.MonthlyLimit != 0):
 		return code.Refuse(code.InvalidRequest, "/limit")
@@ -69,7 +70,7 @@ func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) e
 	if err := x.checkTopUpRules(payer, c.Terms.Limit, rules.TopUps, "/limit"); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit.Less(x.spentBeforeRestore(c)), rules, "/limit")
+	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)), rules, "/limit")
 }
 
 // createReserve holds a new grant's virtual limit from the payer.
@@ -92,9 +93,10 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord, rules *policy.Rules) {
 	}
 }
 
-// repeatsLostWallet reports whether the grant's request had already made a wallet, which a restore has lost.
+// repeatsLostWallet reports whether the grant's request may have already made a wallet, which a restore has lost.
 func (x *tx) repeatsLostWallet(g *GrantRecord) bool {
-	return x.findWalletDoubt(g.ID) != nil || x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
+	return x.findWalletDoubt(g.ID) != nil || x.sumUntaggedUse(string(g.Payer), g.CreatedAt) > 0 ||
+		x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
 }
 
 // reserveWait is how long the reserve of a grant that is over waits until it is released again, if the region has no

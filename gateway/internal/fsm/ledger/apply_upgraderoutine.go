@@ -24,6 +24,7 @@ func (x *tx) listRoutineSteps(after string) []oldKeys {
 	steps := []oldKeys{
 		keysUnder(state.KeyHold, "", (*tx).doubtOldHold),
 		keysUnder(state.KeyCover, "", (*tx).doubtOldWallet),
+		keysUnder(state.KeyGrant, "", (*tx).continueOldGrant),
 		keysUnder(state.KeyRecovery, partLost, (*tx).relistLostPayment),
 		keysUnder(state.KeyBill, billMark, (*tx).listOldPadding), // convertBill lists those with older keys
 	}
@@ -82,6 +83,19 @@ func (x *tx) doubtOldWallet(id string) {
 	default:
 		x.withhold(g, d)
 	}
+}
+
+// continueOldGrant handles a grant that may repeat a lost one, and that was created before the upgrade.
+func (x *tx) continueOldGrant(id string) {
+	g := x.grants.Get(id)
+	if g == nil {
+		return
+	}
+	if len(x.History.Unsettled) > 0 && g.CreatedAt.After(x.History.LostFrom) {
+		x.Set(remadeKey(id), []byte(id))
+	}
+	x.bookNamedHolds(g)
+	x.doubtLaterWallet(g)
 }
 
 func (x *tx) relistLostPayment(key string) {

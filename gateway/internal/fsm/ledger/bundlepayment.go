@@ -223,9 +223,13 @@ func (v View) MayBeArchivedBill(institution, bill string) bool {
 // ArchivedBillShares lists what old payments have taken of a bill. It needs a view that includes the archives.
 // Old payments in the state are listed too, because they can leave before the command is applied.
 func (v View) ArchivedBillShares(f InForce, institution, bill string) ([]BillShare, error) {
-	ids, err := v.listPaymentIDs(state.KeyByBill, bill, "", historyMax)
-	if err != nil {
-		return nil, err
+	var ids []string
+	for _, padded := range v.listArchivedPaddings(institution, bill) {
+		some, err := v.listPaymentIDs(state.KeyByBill, padded, "", historyMax)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, some...)
 	}
 	var shares []BillShare
 	for _, id := range ids {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // paddingsMax limits the paddings of one bill. With a further one, the bill counts as fully paid.
@@ -53,6 +54,29 @@ func (x *tx) listPaddedBill(institution, bill string, used bool) {
 		plain = nil
 	}
 	x.keepBill(institution, trimmed, plain)
+}
+
+// bothSidesMax limits the spaces of an archived bill ID that is padded on both sides. Each ID costs an index lookup.
+const bothSidesMax = 4
+
+// listArchivedPaddings lists the IDs under which an archive may have a bill. Archives are sealed, and index an ID as it
+// was sent. No archived ID is longer than the highest one.
+func (v View) listArchivedPaddings(institution, bill string) []string {
+	stored, _ := v.State.Get(state.Key(state.KeyPaymentArchive, partBill+institution))
+	highest, trimmed := string(stored), strings.TrimSpace(bill)
+	ids, room := appendOnce([]string{bill}, trimmed), len(highest)-len(trimmed)
+	if bill > highest && bill == strings.Replace(highest, strings.TrimSpace(highest), trimmed, 1) &&
+		len(bill) == len(highest) {
+		room = 0 // An institution that always pads in the same way has sent a new number.
+	}
+	for spaces := 1; spaces <= room; spaces++ {
+		for left := range spaces + 1 {
+			if left == 0 || left == spaces || spaces <= bothSidesMax {
+				ids = appendOnce(ids, strings.Repeat(" ", left)+trimmed+strings.Repeat(" ", spaces-left))
+			}
+		}
+	}
+	return slices.DeleteFunc(ids, func(id string) bool { return !v.MayBeArchivedBill(institution, id) })
 }
 
 // trimVisit sets the ID under which a new hold counts toward the limit of its visit. A visit that began in an earlier

@@ -29,3 +29,26 @@ func TestPaddedBillIsOneBill(t *testing.T) {
 		f.wantAccount(f.son, "9900.00", "0.00")
 	}
 }
+
+// TestArchivedBillIsFoundWithAnotherPadding: the bill comes again with a new visit date.
+func TestArchivedBillIsFoundWithAnotherPadding(t *testing.T) {
+	t.Parallel()
+	for _, ids := range [][2]string{{"7", "7 "}, {"7        ", "7"}, {"       7", "7 "}, {" 7 ", "7  "}, {"7 ", "7   "}} {
+		f := newAgingFed(t)
+		first := f.newOrder(f.mother, "100.00")
+		first.Bill.ID = ids[0]
+		p := f.pay(first)
+		f.pass(oneDay)
+		f.clearDays()
+		f.pass(440 * oneDay)
+		no := f.cutPayments(shanghai)
+		again := f.newOrder(f.mother, "100.00")
+		shares, err := f.view(shanghai).ArchivedBillShares(f.regions[shanghai].nodes[0].l.InForce(), p.Institution, ids[1])
+		noError(t, err)
+		again.Bill.ID, again.ArchivedShares = ids[1], shares
+		f.dropPayments(shanghai, no)
+		if out := f.apply(shanghai, again); out.Code != code.AmountExceedsSelfBorne {
+			t.Errorf("%q: the second payment got %q", ids, out.Code)
+		}
+	}
+}

@@ -32,7 +32,7 @@ type HoldNote struct {
 	Bill    string // the tag of the bill, for a payment of this region
 	// Balances are the balances that the hold's account may have now, according to the core system's entries.
 	Balances []LastBalance
-	Accounts []string // the payers who have one of those balances
+	Accounts []string // the payers who have one of those balances, or AnyPayer or LaterPayer
 }
 
 // LastBalance is the balance of an account after its last entry.
@@ -51,7 +51,7 @@ type holdDoubt struct {
 	Accounts []string // that were seen with one of the Balances
 }
 
-// doubtSum is what the holds of a core system use for which no source has named a grant.
+// doubtSum is what those holds use whose grant is not known, or is lost and has no tag.
 type doubtSum struct {
 	Used money.Amount
 	Open money.Amount // the part whose alarms operators have not resolved

@@ -156,7 +156,7 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 		visits = append(visits, unknownTagged+o.GrantID)
 	}
 	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) ||
-		slices.ContainsFunc(c.Offers, func(o Offer) bool { return x.isBlockedByPayer(c, o) }) {
+		x.isBlockedByPatient(c) {
 		return state.Refuse(code.PossibleDuplicate), true
 	}
 	return state.Outcome{}, false
@@ -219,7 +219,7 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 		keys := state.Keys(x.Txn, prefix, after, PageMax)
 		for _, key := range keys {
 			p := x.payments.Get(state.SplitKey([]byte(key[len(partLost):]))[1])
-			if p != nil && x.resembles(c, p) && x.blockDuplicate(c.Request, p.ID, p.UsedAmount()) {
+			if p != nil && x.resembles(c, p) && x.blockPayment(c, p) {
 				return true
 			}
 			after = key
@@ -230,42 +230,57 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 	}
 }
 
-// isBlockedByPayer looks at the recovered payments of an offered payer that may have covered only a part of a bill. The
-// core system shows what was held, and not what was requested.
-func (x *tx) isBlockedByPayer(c *CreatePayment, o Offer) bool {
+// isBlockedByPatient looks at the recovered payments with an unknown bill that a grant of the patient may have paid.
+// Neither the amount nor the offers rule one out, because a bill can come again in parts and for another payer.
+func (x *tx) isBlockedByPatient(c *CreatePayment) bool {
 	if !x.tracksDoubts() || c.Purpose.Premium() {
 		return false
 	}
-	g := x.grants.Get(o.GrantID)
-	if g == nil {
-		return false
+	patient, _ := x.findPerson(&c.Beneficiary)
+	blocked := false
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "", historyMax) {
+		g := x.grants.Get(lastPart(key))
+		blocked = blocked || g != nil && slices.ContainsFunc(x.listPossiblePayments(g), func(p *PaymentRecord) bool {
+			r := p.Recovery
+			return r != nil && r.Lost && !r.BillKnown && p.Purpose == "" && p.UsedAmount() > 0 && x.blockPayment(c, p)
+		})
 	}
-	var ids []string
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownTagged+g.ID)), "",
-		PageMax) {
-		ids = append(ids, lastPart(key[len(partLost):]))
-	}
-	for _, h := range x.listHoldsByClue(clueAccount, string(g.Payer)) {
-		if x.countDoubt(h).Open > 0 && (!g.hasReserve() || x.findWalletDoubt(g.ID) != nil) {
-			ids = append(ids, h.PaymentID)
+	return blocked
+}
+
+// listPossiblePayments lists the recovered payments that are attributed to a grant, or that still can be.
+func (x *tx) listPossiblePayments(g *GrantRecord) []*PaymentRecord {
+	var list []*PaymentRecord
+	attributed := state.Key(state.KeyRecovery, partLost+state.JoinKey(unknownTagged+g.ID))
+	for _, key := range state.Keys(x.Txn, attributed, "", historyMax) {
+		p := x.payments.Get(lastPart(key[len(partLost):]))
+		if p != nil && slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return l.GrantID == g.ID }) {
+			list = append(list, p)
 		}
 	}
-	return slices.ContainsFunc(ids, func(id string) bool {
-		p := x.payments.Get(id)
-		return p != nil && x.mayBePartOf(c, p) && x.blockDuplicate(c.Request, p.ID, p.UsedAmount())
-	})
-}
-
-func (x *tx) mayBePartOf(c *CreatePayment, p *PaymentRecord) bool {
-	if r := p.Recovery; r == nil || !r.Lost || r.BillKnown || p.Purpose != "" || p.UsedAmount() == 0 {
-		return false
+	holds, err := x.view().listDoubtfulHolds(string(g.Payer), g.CreatedAt)
+	x.Fail(err)
+	for _, h := range holds {
+		p := x.payments.Get(h.PaymentID)
+		if p != nil && x.countDoubt(h).Open > 0 && (g.CreatedAt.After(h.Placed) || x.mayHavePaid(g, p)) {
+			list = append(list, p)
+		}
 	}
-	return p.Confirmed > 0 && p.Amount < c.Amount && (c.AllowPartial || len(c.Offers) > 1) || x.isConfirmedPart(c, p)
+	return list
 }
 
-// isConfirmedPart reports whether a request is for the amount that was confirmed of a recovered payment.
-func (x *tx) isConfirmedPart(c *CreatePayment, p *PaymentRecord) bool {
-	return x.Format >= FormatRoutine && p.Confirmed == c.Amount
+// blockPayment is blockDuplicate for a payment. Operators have checked only the amounts that were rejected, so a
+// request for another amount opens a resolved alarm again.
+func (x *tx) blockPayment(c *CreatePayment, p *PaymentRecord) bool {
+	key := state.Key(state.KeyRecovery, partRefusedAmount+state.JoinKey(p.ID, c.Amount.String()))
+	if _, seen := x.Get(key); !seen && x.Format >= FormatRoutine {
+		x.Set(key, nil)
+		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, p.ID))
+		if a != nil && !a.IsOpen() {
+			x.openAlarm(&AlarmRecord{What: a.What, ID: p.ID, Amount: p.UsedAmount()})
+		}
+	}
+	return x.blockDuplicate(c.Request, p.ID, p.UsedAmount())
 }
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
@@ -274,15 +289,16 @@ func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
 		return false
 	}
 	if p.Purpose != "" {
-		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged || x.isConfirmedPart(c, p))
+		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged || x.Format >= FormatRoutine)
 	}
 	mayBePart := p.Recovery.Untagged && !c.Purpose.Premium() && (c.AllowPartial || len(c.Offers) > 1)
 	if c.Purpose.Premium() && InsuredYear(x.Rules, c.Purpose, p.Created) != InsuredYear(x.Rules, c.Purpose, x.Now) {
 		return false
 	}
+	anyPayer := p.Recovery.Untagged || x.Format >= FormatRoutine && !c.Purpose.Premium() // Its grant may be lost.
 	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
 		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
-			return x.mayBeOffered(&l, c.Offers, p.Recovery.Untagged && p.Amount == c.Amount)
+			return x.mayBeOffered(&l, c.Offers, anyPayer && p.Amount == c.Amount)
 		})
 }
 

@@ -20,13 +20,21 @@ const (
 	refundLetters = 12 // each for the request's ID and for its content
 )
 
+// grantTagMark is the last letter before a grant's tag. It is not one of IDLetters, so no random id has it.
+const grantTagMark = "u"
+
+func hasGrantTag(id string) bool {
+	return strings.HasPrefix(id[min(len(id), idPrefix+grantRandom-1):], grantTagMark)
+}
+
 // TagGrantID replaces the end of a new grant's random id by the tag of its request.
 func (l *Ledger) TagGrantID(id string, r Request) string {
 	key := l.InForce().History.ID
 	if key == "" {
 		return id
 	}
-	return id[:idPrefix+grantRandom] + tagPart(l.x.cfg.Hash, grantLetters, key, r.Platform, r.ID, string(r.Digest[:]))
+	return id[:idPrefix+grantRandom-1] + grantTagMark +
+		tagPart(l.x.cfg.Hash, grantLetters, key, r.Platform, r.ID, string(r.Digest[:]))
 }
 
 // grantTagOf returns random letters for a grant that has no tag, which then equal those of no other grant.

@@ -39,6 +39,9 @@ func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
 		if g := x.grants.Get(id); g != nil {
 			x.Set(append(suspectAccountKey(string(g.Payer)), peer...), nil)
 		} else if x.Format >= FormatRoutine && isIDOf("g", id, x.Self) {
+			if !hasGrantTag(id) && x.cfg.Book != nil { // A core system would have shown its holds.
+				id = LaterPayer
+			}
 			x.Set(append(suspectGrantKey(id), peer...), nil)
 		}
 	}
@@ -53,7 +56,8 @@ func suspectGrantKey(id string) []byte {
 func (x *tx) catchUpGrant(g *GrantRecord) bool {
 	h := &x.History
 	if h.InRecovery() || len(h.Unsettled) > 0 &&
-		(x.mayHaveSpent(string(g.Payer)) || x.view().hasUnsettledSuspect(h, suspectGrantKey(g.ID))) {
+		(x.mayHaveSpent(string(g.Payer)) || x.view().hasUnsettledSuspect(h, suspectGrantKey(g.ID)) ||
+			g.CreatedAt.After(h.LostFrom) && x.view().hasUnsettledSuspect(h, suspectGrantKey(LaterPayer))) {
 		return false
 	}
 	return x.cfg.Book == nil || x.bookNamedHolds(g)

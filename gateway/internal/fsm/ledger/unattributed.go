@@ -5,8 +5,10 @@ package ledger
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
@@ -17,6 +19,13 @@ const clueGrant, cluePatient, clueBalance, clueAccount = "g", "p", "b", "a"
 
 // DoubtAccountsMax limits the accounts that are remembered for one hold. Further ones match only by their balance.
 const DoubtAccountsMax = 16
+
+// These names stand for the possible accounts of a hold whose balance has not identified a payer. They apply only while
+// the hold's alarm is open.
+const (
+	AnyPayer   = "*"
+	LaterPayer = "+" // The hold's grant is lost, so only a grant that was created after the hold can continue it.
+)
 
 func clueKey(parts ...string) []byte {
 	return state.Key(state.KeyRecovery, partClue+state.JoinKey(parts...))
@@ -34,14 +43,26 @@ func (d *holdDoubt) listKeys(holdID string) [][]byte {
 	for _, b := range d.Balances {
 		add(clueBalance, b.Amount.String())
 	}
-	for _, account := range d.Accounts {
-		add(clueAccount, account)
+	accounts := d.Accounts
+	switch {
+	case d.GrantID != "" && (len(accounts) == 0 || accounts[0] == AnyPayer):
+		accounts = append([]string{LaterPayer}, accounts[min(len(accounts), 1):]...)
+	case len(accounts) == 0:
+		accounts = []string{AnyPayer}
+	}
+	for _, account := range accounts {
+		if d.Counted.Open > 0 || account != AnyPayer && account != LaterPayer {
+			add(clueAccount, account)
+		}
 	}
 	return keys
 }
 
 func (d *holdDoubt) addAccounts(accounts ...string) {
 	for _, account := range accounts {
+		if slices.Equal(d.Accounts, []string{LaterPayer}) {
+			d.Accounts = nil // The payer has appeared.
+		}
 		if len(d.Accounts) < DoubtAccountsMax {
 			d.Accounts = appendOnce(d.Accounts, account)
 		}
@@ -109,13 +130,17 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 }
 
 func (x *tx) countDoubt(h *HoldRecord) doubtSum {
-	if !h.IsUnattributed() || !h.InCore || h.GrantID != "" {
+	unnamed := h.InCore && h.GrantID == ""
+	if !h.IsUnattributed() || !unnamed && !x.isLostWithoutTag(h.GrantID) {
 		return doubtSum{}
 	}
-	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); a != nil && !a.IsOpen() {
+	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); {
+	case a == nil || a.IsOpen():
+		return doubtSum{h.UsedAmount(), h.UsedAmount()}
+	case unnamed:
 		return doubtSum{Used: h.UsedAmount()}
 	}
-	return doubtSum{h.UsedAmount(), h.UsedAmount()}
+	return doubtSum{} // Operators have found that its grant was not created again.
 }
 
 func (x *tx) readDoubtTotal() *doubtTotal {
@@ -134,7 +159,7 @@ func (x *tx) noteResolved(a *AlarmRecord) {
 
 // rememberBalance notes which unattributed holds fit an account's balance, before a new payment changes it.
 func (x *tx) rememberBalance(account string, f *Facts) {
-	if !x.tracksDoubts() {
+	if !x.tracksDoubts() || f == nil {
 		return
 	}
 	for _, id := range x.view().listByClue(clueBalance, f.Balance.String()) {
@@ -142,6 +167,29 @@ func (x *tx) rememberBalance(account string, f *Facts) {
 			x.trackDoubt(h, func(d *holdDoubt) { d.addAccounts(account) })
 		}
 	}
+}
+
+// listDoubtfulHolds lists the unattributed holds that may be those of a payer, for a grant that was created at a time.
+// The result includes the holds of ids.
+func (v View) listDoubtfulHolds(payer string, created time.Time, ids ...string) ([]*HoldRecord, error) {
+	onlyEarlier := map[string]bool{}
+	for _, id := range v.listByClue(clueAccount, LaterPayer) {
+		onlyEarlier[id] = true
+	}
+	for _, id := range slices.Concat(ids, v.listByClue(clueAccount, payer), v.listByClue(clueAccount, AnyPayer)) {
+		onlyEarlier[id] = false
+	}
+	var list []*HoldRecord
+	for _, id := range slices.Sorted(maps.Keys(onlyEarlier)) {
+		h, err := v.Hold(id)
+		if err != nil {
+			return nil, err
+		}
+		if h != nil && (!onlyEarlier[id] || created.After(h.Placed)) {
+			list = append(list, h)
+		}
+	}
+	return list, nil
 }
 
 // addDoubtfulUse extends used by the unattributed holds that may be on the account of a new hold. A core system's
@@ -152,16 +200,17 @@ func (v View) addDoubtfulUse(
 	if !in.tracksDoubts() {
 		return used
 	}
-	ids := append(v.listByClue(clueBalance, f.Balance.String()), v.listByClue(clueAccount, h.Account)...)
-	slices.Sort(ids)
+	var created time.Time
+	g, unread := v.Grant(h.GrantID)
+	if g != nil {
+		created = g.CreatedAt
+	}
+	holds, err := v.listDoubtfulHolds(h.Account, created, v.listByClue(clueBalance, f.Balance.String())...)
+	*failed = cmp.Or(*failed, unread, err)
 	more := map[string]money.Amount{}
-	for _, id := range slices.Compact(ids) {
-		lost, err := v.Hold(id)
-		if *failed = cmp.Or(*failed, err); lost == nil {
-			continue
-		}
+	for _, lost := range holds {
 		more[yearUseKey(h.Account, lost.Year)] += lost.UsedAmount()
-		if lost.GrantID == "" {
+		if lost.GrantID == "" || !hasGrantTag(lost.GrantID) && created.After(lost.Placed) {
 			more[grantUseKey(h.GrantID, lost.CalendarYear())] += lost.UsedAmount()
 			more[monthUseKey(h.GrantID, lost.Month)] += lost.UsedAmount()
 		}

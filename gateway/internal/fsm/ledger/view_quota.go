@@ -64,7 +64,7 @@ func (v View) Quota(
 			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, InCore: v.book == nil,
 		}
 		in.setPeriod(h, now)
-		return gatherLimitFacts(h, g, &facts, out.Rules, in.Format, used)
+		return gatherLimitFacts(h, g, &facts, out.Rules, in.Format, v.addDoubtfulUse(in, h, &facts, used, &failed))
 	}
 	out.LimitFacts = asks(quotaPurpose, &GrantRecord{})
 	out.Decision = policy.Decide(out.LimitFacts)

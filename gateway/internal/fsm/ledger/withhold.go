@@ -238,7 +238,7 @@ func (x *tx) mayHaveSpentTopUp(g *GrantRecord) bool {
 
 // spentBeforeRestore is the part of a new wallet that the core system need not hold, because the wallet repeats a lost
 // one. The Book has lost those payments too, so it needs the whole amount.
-func (x *tx) spentBeforeRestore(c *MakeGrant) money.Amount {
+func (x *tx) spentBeforeRestore(payer string, c *MakeGrant) money.Amount {
 	if !x.tracksDoubts() || x.cfg.Book != nil {
 		return 0
 	}
@@ -247,5 +247,5 @@ func (x *tx) spentBeforeRestore(c *MakeGrant) money.Amount {
 		spent += h.UsedAmount()
 	}
 	d := cmp.Or(x.findWalletDoubt(c.GrantID), &walletDoubt{Gap: -money.Max})
-	return spent + max(0, min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
+	return spent + max(x.sumUntaggedUse(payer, x.Now), min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
 }

@@ -328,6 +328,9 @@ func TestRecoveryFromTheCoreAlone(t *testing.T) {
 		if again := w.pay(beijing, w.son, "lost", "70.00"); again != paid {
 			w.t.Errorf("the retry made %s, and the original is %s", again, paid)
 		}
+		_, err := w.request(beijing, w.son, "unchecked", "70.00")
+		w.wantCode(err, code.PossibleDuplicate) // The open hold may be a part of this bill.
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: open, Reason: "another", By: "li"})
 		w.pay(beijing, w.son, "other", "70.00")
 		w.wantRefunded(beijing, paid, "back", 20_00)
 		w.wantSpent(beijing, 120_00, 10_00)

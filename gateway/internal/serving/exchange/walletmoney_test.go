@@ -275,6 +275,8 @@ func TestRejectedMergeKeepsTheBackingHolds(t *testing.T) {
 			}
 		})
 		_, _, _ = w.Regions[beijing].Service.CreateTopUp(w.t.Context(), w.key(), id, 10_00)
+		passTime(5 * time.Second)
+		w.wantWork(beijing, "") // All of the wallet is still held, so limit_uncovered would be a false alarm.
 		passTime(90 * time.Second)
 		if held := core.Accounts()[0].Account.Held; held != ledger.CoverHoldsMax*10_00 {
 			w.t.Errorf("the core system holds %d fen", held)

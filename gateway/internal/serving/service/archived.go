@@ -28,21 +28,13 @@ func (s *Service) recallPayment(ctx context.Context, id string) error {
 // findArchivedShares lists what archived payments have taken of a bill. An unavailable archive must not stop new
 // payments. The log then still rejects the bill with its true visit date, which is too old.
 func (s *Service) findArchivedShares(institution, bill string) []ledger.BillShare {
-	shares := s.readArchivedShares(institution, bill)
-	if trimmed := strings.TrimSpace(bill); trimmed != bill {
-		shares = append(shares, s.readArchivedShares(institution, trimmed)...)
-	}
-	return shares
-}
-
-func (s *Service) readArchivedShares(institution, bill string) []ledger.BillShare {
 	in := s.Ledger.InForce()
 	if in.ArchivedBefore.IsZero() {
 		return nil
 	}
 	var shares []ledger.BillShare
 	err := s.Log.ReadStale(func(r consensus.Reader) error {
-		if !s.Ledger.View(r).MayBeArchivedBill(institution, bill) {
+		if !s.Ledger.View(r).MayBeArchivedBill(institution, strings.TrimSpace(bill)) {
 			return nil
 		}
 		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error {
