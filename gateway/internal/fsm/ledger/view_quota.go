@@ -59,23 +59,24 @@ func (v View) Quota(
 	}
 	var failed error
 	used := v.readUses(&failed)
-	asks := func(p policy.Purpose, g *GrantRecord) policy.LimitFacts {
+	asks := func(p policy.Purpose, g *GrantRecord, used func(string) money.Amount) policy.LimitFacts {
 		h := &HoldRecord{
 			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, InCore: v.book == nil,
 		}
 		in.setPeriod(h, now)
-		return gatherLimitFacts(h, g, &facts, out.Rules, in.Format, v.addDoubtfulUse(in, h, &facts, used, &failed))
+		return gatherLimitFacts(h, g, &facts, out.Rules, in.Format, used)
 	}
-	out.LimitFacts = asks(quotaPurpose, &GrantRecord{})
+	out.LimitFacts = asks(quotaPurpose, &GrantRecord{}, used)
 	out.Decision = policy.Decide(out.LimitFacts)
 	for _, p := range out.Rules.Purposes {
-		if a := asks(p, &GrantRecord{}); a.Terms != out.LimitFacts.Terms {
+		if a := asks(p, &GrantRecord{}, used); a.Terms != out.LimitFacts.Terms {
 			out.Purposes = append(out.Purposes, PurposeQuota{p, a, policy.Decide(a)})
 		}
 	}
 	for _, g := range grants {
-		a := asks(quotaPurpose, g)
-		d := policy.Decide(a)
+		// What unattributed holds may have used is not reported as used, but it is not available either.
+		a, h := asks(quotaPurpose, g, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}
+		d := policy.Decide(asks(quotaPurpose, g, v.addDoubtfulUse(in, h, &facts, used, &failed)))
 		q := GrantQuota{Grant: g, Used: a.UsedGrant, Available: d.Given, LimitedBy: d.LimitedBy}
 		switch {
 		case !g.Usable(date.Of(now)):

@@ -233,7 +233,7 @@ func TestHoldRecoveredBeforeTheUpgradeCountsInLimits(t *testing.T) {
 		w.recoverFully()
 		upgrade()
 		q, err := w.Regions[beijing].Service.Quota(w.t.Context(), client.QuotaRequest{Person: w.father.Person, Limit: 10})
-		if err != nil || q.Used != "900.00" {
+		if err != nil || !slices.ContainsFunc(q.Grants, func(g client.GrantQuota) bool { return g.Available == "100.00" }) {
 			w.t.Errorf("%+v, %v", q, err)
 		}
 		w.wantCode(w.enterAgain(kin, "900.00", "50.00"), code.PossibleDuplicate)
