@@ -36,6 +36,9 @@ func (x *tx) completePayment(now time.Time, c *Complete) state.Outcome {
 	if p.Created.Before(x.History.Began) && x.mayBePaid(p.ID, c.Offers) {
 		return state.Refuse(code.RegionRecovering)
 	}
+	if x.mayCompleteLostBill(c, p) {
+		return state.Refuse(code.PossibleDuplicate)
+	}
 	if len(c.Ticket) > ticketMax || x.isTicketUntrusted(c.Ticket) {
 		return state.Refuse(code.RegionUnreachable)
 	}

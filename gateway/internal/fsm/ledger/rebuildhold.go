@@ -204,6 +204,8 @@ func (x *tx) bookHold(h *HoldRecord) bool {
 func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 	closeAgain := x.reopenDeparted(h.Account)
 	defer closeAgain()
+	restore := x.allowBackingHold(h.Account) // The payer was insured when the hold was placed.
+	defer restore()
 	account, known := x.bookAccount(h.Account)
 	free := money.Amount(account.Balance - account.Held)
 	g := x.grants.Get(h.GrantID)

@@ -6,6 +6,7 @@ package ledger
 // with the id of the region's history. Peers and core systems keep the id, so they keep the tag.
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -148,6 +149,22 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	if x.mayBePaid(c.PaymentID, c.Offers) {
 		return state.Refuse(code.RegionRecovering), true
 	}
+	if x.isPossibleDuplicate(c) {
+		return state.Refuse(code.PossibleDuplicate), true
+	}
+	return state.Outcome{}, false
+}
+
+// mayCompleteLostBill is isPossibleDuplicate for the completion of an emergency payment.
+func (x *tx) mayCompleteLostBill(c *Complete, p *PaymentRecord) bool {
+	return x.tracksDoubts() && x.History.MayBeRetry(p.VisitDate) && x.isPossibleDuplicate(&CreatePayment{
+		Request: c.Request, Offers: c.Offers, Beneficiary: *cmp.Or(c.Beneficiary, &p.Beneficiary), Amount: p.Amount,
+		AllowPartial: p.AllowPartial, Institution: p.Institution, Purpose: p.Purpose, VisitID: p.VisitID,
+	})
+}
+
+// isPossibleDuplicate reports whether a request is rejected because a recovered payment may have paid its bill.
+func (x *tx) isPossibleDuplicate(c *CreatePayment) bool {
 	visits := appendOnce([]string{c.VisitID, unknownUntagged, unknownWithAmount(c.Amount)}, x.trimID(c.VisitID))
 	if c.Purpose.Premium() {
 		visits = append(visits, unknownTagged)
@@ -155,11 +172,8 @@ func (x *tx) checkRetry(now time.Time, c *CreatePayment) (state.Outcome, bool) {
 	for _, o := range c.Offers {
 		visits = append(visits, unknownTagged+o.GrantID)
 	}
-	if slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) ||
-		x.isBlockedByPatient(c) {
-		return state.Refuse(code.PossibleDuplicate), true
-	}
-	return state.Outcome{}, false
+	return slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) ||
+		x.isBlockedByPatient(c)
 }
 
 // keepTag remembers a payment's request, so that a second payment with the same one raises an alarm.
@@ -236,7 +250,10 @@ func (x *tx) isBlockedByPatient(c *CreatePayment) bool {
 	if !x.tracksDoubts() || c.Purpose.Premium() {
 		return false
 	}
-	patient, _ := x.findPerson(&c.Beneficiary)
+	patient := c.Beneficiary.Number // A stored person has no tokens.
+	if c.Beneficiary.Tokens() != nil {
+		patient, _ = x.findPerson(&c.Beneficiary)
+	}
 	blocked := false
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "", historyMax) {
 		g := x.grants.Get(lastPart(key))

@@ -119,3 +119,21 @@ func TestLostFirstWalletStopsNoOtherPayer(t *testing.T) {
 		w.wantCode(w.enterAgain(kin, "100.00", "100.00"), code.PossibleDuplicate)
 	}, inPlainCore)
 }
+
+// TestCompletionDoesNotPayALostBill: an emergency payment is declined before the backup, and another
+// payment of its bill is lost.
+func TestCompletionDoesNotPayALostBill(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		ctx, at := w.t.Context(), w.Regions[beijing]
+		kin, bind := w.prepareGrant(limitYear)
+		declined, err := at.MakePayment(ctx, kin, "visit-lost", "100.00", confirmAtOnce,
+			func(f *client.PaymentRequest) { f.Purpose = "emergency" })
+		w.must(err)
+		bind()
+		w.takeBackup()
+		w.pay(beijing, kin, "lost", "60.00")
+		w.recoverFully()
+		_, _, err = at.Service.Complete(ctx, regiontest.RequestKey("complete"), declined.PaymentID, client.Completion{})
+		w.wantCode(err, code.PossibleDuplicate)
+	}, inPlainCore)
+}

@@ -179,3 +179,34 @@ func TestRemadeWalletSurvivesASecondRestore(t *testing.T) {
 		})
 	}
 }
+
+// TestSummaryCountsUnattributedHolds: the summary offers only what the monthly limit still allows.
+func TestSummaryCountsUnattributedHolds(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, _ := w.addFamily(withLimit("1000.00"), func(g *client.GrantRequest) { g.MonthlyLimit = "300.00" })
+		w.takeBackup()
+		w.pay(beijing, kin, "lost", "200.00")
+		w.recoverFully()
+		s, err := w.Regions[fuzhou].Service.Summary(w.t.Context(), kin.Identity())
+		if err != nil || len(s.Grants) != 1 || s.Grants[0].Available != "100.00" {
+			w.t.Errorf("%+v, %v", s, err)
+		}
+	}, inPlainCore)
+}
+
+// TestPayerSuspendedInTheBackupIsDebited: the suspension has ended in the lost interval.
+func TestPayerSuspendedInTheBackupIsDebited(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id, suspended := w.makeWallet("1000.00"), w.father
+		suspended.Facts.Status = adapters.StatusSuspended
+		w.must(w.Regions[beijing].OpenAccounts(w.t.Context(), suspended))
+		w.takeBackup()
+		w.must(w.Regions[beijing].OpenAccounts(w.t.Context(), w.father))
+		w.wantRefunded(shanghai, w.pay(shanghai, w.niece, "lost", "900.00"), "back", 20_00)
+		w.recoverFully()
+		w.wantLeft(id, "120.00")
+		w.pay(shanghai, w.niece, "next", "50.00") // The aunt pays, because the father is still suspended.
+		w.wantSpent(beijing, 880_00, 120_00)
+		w.wantAlarms()
+	}, inBook)
+}

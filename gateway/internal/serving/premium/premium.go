@@ -245,7 +245,7 @@ func (t *term) collectSeason(ctx context.Context, p policy.Purpose) error {
 		premium, step := ledger.NextSeasonStep(t.c.Ledger.InForce().Rules, p, s, now)
 		t.c.Metrics.showSeason(p, s, premium, date.Of(now))
 		full := step == ledger.SeasonCollect && s != nil && s.Open >= ledger.PremiumsOpenMax
-		if step == ledger.SeasonIdle || full {
+		if step == ledger.SeasonIdle || full || t.c.Ledger.InForce().History.InRecovery() {
 			return nil
 		}
 		if !t.propose(ctx, data) {

@@ -1,13 +1,16 @@
 package premium_test
 
 import (
+	"bytes"
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/consensus"
 	"gongji/consensus/consensustest"
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
@@ -135,4 +138,42 @@ func TestRecoveredPremiumIsNotCollectedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+// collectionLog counts the proposals that collect resident premiums.
+type collectionLog struct {
+	consensus.Log
+
+	proposed *atomic.Int64
+}
+
+func (l collectionLog) Propose(ctx context.Context, command []byte) ([]byte, error) {
+	if bytes.Equal(command, ledger.EncodeCommand(&ledger.CollectPremiums{Purpose: "resident_premium"})) {
+		l.proposed.Add(1)
+	}
+	return l.Log.Propose(ctx, command)
+}
+
+// TestCollectionWaitsForTheRecovery: the log would reject every proposal, and grow meanwhile.
+func TestCollectionWaitsForTheRecovery(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var proposed atomic.Int64
+		w := newTestFederation(t, regiontest.Config{
+			Codes: []federation.Region{payers, home},
+			Log:   func(_ federation.Region, l consensus.Log) consensus.Log { return collectionLog{l, &proposed} },
+		})
+		w.passUntil("2000-08-31", "09:00:00", time.Second)
+		backup := w.Regions[home].Group.Backup()
+		w.passUntil("2000-09-01", "09:00:00", 10*time.Second)
+		before := proposed.Load()
+		w.recoverHome(backup, func() {
+			if time.Sleep(10 * time.Second); proposed.Load() != before {
+				t.Errorf("%d proposals during the recovery", proposed.Load()-before)
+			}
+		})
+		if time.Sleep(10 * time.Second); proposed.Load() == before {
+			t.Error("the collection has not resumed")
+		}
+	})
 }
