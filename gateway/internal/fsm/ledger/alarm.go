@@ -29,6 +29,8 @@ const (
 	// AlarmGrantsEnding means that the daily check would end unusually many grants. ID is day/number of grants. An
 	// operator who resolves it approves that number.
 	AlarmGrantsEnding = "grants_ending"
+	// AlarmQuotaExceeded means that a payer's two merged records have used more than one annual quota. ID is a grant.
+	AlarmQuotaExceeded = "quota_exceeded"
 
 	// AlarmReceiptForked: a peer has acknowledged other content than was sent to it. ID is the peer.
 	AlarmReceiptForked = "receipt_forked"

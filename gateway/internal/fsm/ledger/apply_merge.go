@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -25,6 +26,21 @@ func (x *tx) mergePerson(from, to string) {
 		x.mergeRegister(premium, withPerson(premium, to))
 	}
 	x.markFound(from)
+}
+
+// raiseQuotaExceeded reports what two records have used beyond one quota. A core system names no account, so nothing
+// showed before the event that they share one.
+func (x *tx) raiseQuotaExceeded(from, to string, f *Facts) {
+	year, grants := x.BenefitYear(x.Now), x.grantIDsOf(state.KeyByPayer, from, 1)
+	first, second := x.amountUsed(yearUseKey(to, year)), x.amountUsed(yearUseKey(from, year))
+	rules, err := x.Rules.At(date.Of(x.Now))
+	if err != nil || f == nil || len(grants) == 0 {
+		return
+	}
+	quota := rules.Terms("").Share.Of(money.Amount(f.account().InYear(year).Opening))
+	if excess := min(first, second, first+second-quota); excess > 0 {
+		x.raiseMoneyAlarm(AlarmQuotaExceeded, grants[0], "", excess)
+	}
 }
 
 // moveRows gives the rows under one prefix another, and returns the rest of their keys. They belong to no table.

@@ -47,6 +47,7 @@ func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 		}
 	}
 	if e.Replaced {
+		x.raiseQuotaExceeded(former, no, e.Facts)
 		x.mergePerson(former, no)
 	}
 	if left != "" { // it was entered under the new number

@@ -51,6 +51,8 @@ type LifeEvent struct {
 	// MayBeLost is set from FormatRoutine on, while lost events are entered again, if the core system no longer knows
 	// Person. New may have changed again, so it needs no confirmation.
 	MayBeLost bool `record:"rare"`
+	// Facts is the account that the core system has confirmed, from FormatRoutine on.
+	Facts *Facts `record:"rare"`
 }
 
 // EnterLifeEvents applies events one by one. A rejected event does not affect the others.

@@ -4,6 +4,7 @@ func sampleLifeEvents() *EnterLifeEvents {
 	return &EnterLifeEvents{
 		[]LifeEvent{{
 			"2026-12-0001", LifeNewNumber, samplePerson(), true, new(samplePerson()), sampleBundle(), true, true, true,
+			new(sampleFacts()),
 		}},
 		"li", "wang",
 	}

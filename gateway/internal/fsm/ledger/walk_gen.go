@@ -535,11 +535,14 @@ func (r *LifeEvent) Walk(c *record.Coder) {
 	record.Opt(c, &r.New)
 	c.Sub(&r.Persons)
 	c.Bool(&r.Confirmed)
-	if r.Replaced || r.MayBeLost || c.IsReading() {
+	if r.Replaced || r.MayBeLost || r.Facts != nil || c.IsReading() {
 		c.Bool(&r.Replaced)
 	}
-	if r.MayBeLost || c.IsReading() {
+	if r.MayBeLost || r.Facts != nil || c.IsReading() {
 		c.Bool(&r.MayBeLost)
+	}
+	if r.Facts != nil || c.IsReading() {
+		record.Opt(c, &r.Facts)
 	}
 }
 

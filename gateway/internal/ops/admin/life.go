@@ -125,11 +125,17 @@ func (s *Server) prepareLifeEvents(ctx context.Context, list []admin.LifeEvent) 
 // confirmByLaterEvents confirms an identity that a later event changes into a confirmed one. A core system knows only
 // the last of them.
 func (s *Server) confirmByLaterEvents(events []ledger.LifeEvent) {
-	changed := map[[32]byte]bool{} // by the token of number and name
+	confirmed := map[[32]byte]*ledger.LifeEvent{} // by the token of the old number and name
 	for i := range slices.Backward(events) {
-		if e := &events[i]; e.New != nil {
-			e.Confirmed = e.Confirmed || !e.InCore && changed[e.New.Name]
-			changed[e.Person.Name] = e.Confirmed || s.Exchange.Core == nil
+		e := &events[i]
+		if e.New == nil {
+			continue
+		}
+		if later := confirmed[e.New.Name]; later != nil && !e.InCore {
+			e.Confirmed, e.Facts = true, later.Facts
+		}
+		if e.Confirmed || s.Exchange.Core == nil {
+			confirmed[e.Person.Name] = e
 		}
 	}
 }

@@ -41,6 +41,9 @@ func (s *Exchange) PrepareLifeEvent(
 		// Two insured people with different numbers and different names are not the same person.
 		other := e.InCore && known.Facts.Status != adapters.StatusTerminated && !next.Name.Equal(who.Name)
 		e.Confirmed = f.Known && (!other || kind == ledger.LifeNewName)
+		if isRoutine && e.Confirmed {
+			e.Facts = &f
+		}
 		_, reason, failed := s.coreFacts(ctx, who)
 		if failed != nil {
 			return e, failed

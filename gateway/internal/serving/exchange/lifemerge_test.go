@@ -118,3 +118,20 @@ func TestNewNumberOfAnotherPersonIsRejected(t *testing.T) {
 		}
 	})
 }
+
+// TestQuotaUsedUnderTwoNumbersRaisesAnAlarm: the quota is 3,000.00, and the event shows the excess.
+func TestQuotaUsedUnderTwoNumbersRaisesAnAlarm(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		w.bind(w.mother, withLimit("2900.00"))
+		passTime(time.Second)
+		enter := w.renumber(&w.son, 77)
+		id := w.bind(w.father)
+		w.wantPaid(w.father, "150.00")
+		enter()
+		w.wantWork(beijing, ledger.AlarmQuotaExceeded)
+		if p := w.spend(w.father, "1.00"); p.Status != client.PaymentDeclined {
+			w.t.Errorf("%s still pays: %+v", id, p)
+		}
+	})
+}

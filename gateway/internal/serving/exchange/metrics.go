@@ -149,7 +149,7 @@ var (
 		ledger.AlarmNodeDiverged,
 		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected, ledger.AlarmArchiveNeeded,
 		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
-		ledger.AlarmPremiumClaimed,
+		ledger.AlarmPremiumClaimed, ledger.AlarmQuotaExceeded,
 		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
 		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
 		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,

@@ -92,9 +92,16 @@ var alarmTexts = map[string]alarmText{
 			"payment in full so that the mandate pays the premium.",
 		showPayment,
 	},
+	ledger.AlarmQuotaExceeded: {
+		"登记证件号码变更之前，该共济人在新旧两个号码下合计使用的金额超出了年度额度。",
+		"Before a new identity number was entered, this grant's payer used more than the annual quota under both numbers.",
+		"请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。",
+		"Ask the payer to revoke an unspent wallet, have a payment refunded, or accept the excess.",
+		"",
+	},
 	ledger.AlarmPremiumClaimed: {
-		"某共济人的参保地称已在使用人的原参保地缴纳该年度保费，因此不再向其他统筹区的共济人扣款。",
-		"A payer's region says that it has paid this year's premium at the person's earlier home, so payers in other " +
+		"某统筹区称该年度保费已在使用人的原参保地缴纳，因此不再向其他统筹区的共济人扣款。",
+		"A region says that this year's premium was paid at the person's earlier home, so payers in other " +
 			"regions are not charged.",
 		"向原参保地核实。如未缴纳或已退费，请通知参保人直接向税务部门缴纳。",
 		"Ask the earlier home. If the premium is unpaid or refunded, tell the person to pay the tax office directly.",

@@ -148,6 +148,7 @@ const terms = new Map(
     core_won: "取消后仍被扣款",
     claim: "应收款待结清",
     grants_ending: "待终止的共济关系异常多",
+    quota_exceeded: "超出年度共济额度",
     limit_uncovered: "虚拟额度冻结不足",
     premium_undecided: "保费登记未确认",
     premium_owed: "保费账款不符",
