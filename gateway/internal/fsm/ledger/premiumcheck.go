@@ -29,8 +29,8 @@ func (x *tx) queuePeerCheck(region, subject string) {
 func (v View) PeerChecks(after string) ([]PeerCheck, error) {
 	var checks []PeerCheck
 	for _, key := range state.Keys(v.State, registerKey(keyPeerCheck), after, PageMax) {
-		subject := lastPart(key)
-		c := PeerCheck{Key: key, Region: federation.Region(state.SplitKey([]byte(key))[1]), GrantID: v.GrantOfMandate(subject)}
+		region, subject := federation.Region(state.SplitKey([]byte(key))[1]), lastPart(key)
+		c := PeerCheck{Key: key, Region: region, GrantID: v.GrantOfMandate(subject)}
 		if findPremiumPayment(v.State, subject) != "" {
 			p, err := v.Person(lastPart(subject))
 			if err != nil {

@@ -1,7 +1,7 @@
 package ledger
 
 // This file lets a person's new home find a premium that was paid before a move. Neither home knows the
-// other, so the former one sends every member a hint, which identifies nobody. A region that has a premium with the same
+// other, so the former one sends every member a hint, which names nobody. A region that has a premium with the same
 // hint queries the sender. Nothing but the hint is stored, so a refund needs no further message.
 
 import (

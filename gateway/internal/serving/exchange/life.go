@@ -29,8 +29,7 @@ func (s *Exchange) PrepareLifeEvent(
 	if e.Person, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber()); err != nil || next == nil {
 		return e, err
 	}
-	in := s.Ledger.InForce()
-	isRoutine := in.Format >= ledger.FormatRoutine
+	isRoutine := s.Ledger.InForce().Format >= ledger.FormatRoutine
 	// A newborn often gets a name together with the first identity card.
 	e.Replaced = isRoutine && (next.Name.Equal(who.Name) || who.IDType != person.IDTypeResident)
 	if s.Core != nil {
@@ -49,8 +48,7 @@ func (s *Exchange) PrepareLifeEvent(
 			return e, failed
 		}
 		e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
-		e.MayBeLost = isRoutine && reason != "" &&
-			(in.History.InRecovery() || s.Now().Before(in.History.Finished.Add(lostEventsWindow)))
+		e.MayBeLost = isRoutine && reason != "" && s.awaitsLostEvents()
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {
@@ -59,6 +57,11 @@ func (s *Exchange) PrepareLifeEvent(
 	e.New = &renumbered
 	e.Persons, err = s.Vault.SealBundle(*next)
 	return e, err
+}
+
+func (s *Exchange) awaitsLostEvents() bool {
+	h := s.Ledger.InForce().History
+	return h.InRecovery() || s.Now().Before(h.Finished.Add(lostEventsWindow))
 }
 
 // confirmName replaces the stored name by one that the core system has just confirmed. If that fails, the person's next

@@ -2,7 +2,7 @@ package exchange_test
 
 import (
 	"cmp"
-	"reflect"
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +30,7 @@ func (w *walletFamily) renumber(p *regiontest.Person, n int) func() {
 // after a refund, the end of an open hold and the return of a wallet.
 func TestPayerBindsBeforeTheNewNumberIsEntered(t *testing.T) {
 	t.Parallel()
-	quotas := map[bool][]client.Quota{}
+	quotas := map[bool]string{}
 	for _, isLate := range []bool{false, true} {
 		withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
 			ctx := w.t.Context()
@@ -39,7 +39,9 @@ func TestPayerBindsBeforeTheNewNumberIsEntered(t *testing.T) {
 				q, err := w.Regions[beijing].Service.Quota(ctx, client.QuotaRequest{Person: w.son.Person, Limit: 10})
 				w.must(err)
 				q.Grants = nil
-				quotas[isLate] = append(quotas[isLate], q)
+				text, err := json.Marshal(q)
+				w.must(err)
+				quotas[isLate] += string(text)
 			}
 			w.bind(w.mother)
 			w.wantPaid(w.mother, "300.00")
@@ -66,7 +68,7 @@ func TestPayerBindsBeforeTheNewNumberIsEntered(t *testing.T) {
 			w.wantWork(beijing, "")
 		})
 	}
-	if !reflect.DeepEqual(quotas[true], quotas[false]) {
+	if quotas[true] != quotas[false] {
 		t.Errorf("the quotas are %+v, want %+v", quotas[true], quotas[false])
 	}
 }
