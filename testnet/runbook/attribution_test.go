@@ -17,6 +17,7 @@ import (
 
 // TestLocalPaymentsAfterRestore judges by the payer's balance in PostgreSQL and in MariaDB.
 func TestLocalPaymentsAfterRestore(t *testing.T) {
+	t.Parallel()
 	for name, connect := range map[string]func(*federation){
 		"postgres": func(f *federation) { f.connectPostgres(f.startPostgres()) },
 		"mariadb": func(f *federation) {
@@ -32,10 +33,7 @@ func TestLocalPaymentsAfterRestore(t *testing.T) {
 				connect(f)
 				f.configureBackup()
 			})
-			f.enrollStaff()
-			f.addStaff(f.beijing)
-			f.addStaff(f.shanghai)
-			f.addFamily(f.shanghai)
+			f.addPeople()
 			f.recoverLocalPayments()
 			f.verify("recovering local payments")
 			f.acceptLostCommit()

@@ -3,11 +3,11 @@
 package runbook_test
 
 import (
-	"fmt"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
+
+	"gongji/testnet/runner"
 )
 
 const clockPage = "operations/clocks.md"
@@ -24,10 +24,7 @@ func TestWrongClocksAtTheStart(t *testing.T) {
 		f.configureBackup()
 	})
 	bj, first := f.beijing, f.beijing.nodes[0]
-	f.enrollStaff()
-	f.addStaff(bj)
-	f.addStaff(f.shanghai)
-	f.addFamily(f.shanghai)
+	f.addPeople()
 	paid := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "30.00", "auto"), "captured")
 	f.backUp()
 	awaitFailure := func(text string) {
@@ -72,16 +69,8 @@ func (f *federation) startWithWrongClocks(r *region, ahead time.Duration) func()
 			_, _ = process.Process.Kill(), process.Wait()
 		}
 	}
-	f.t.Cleanup(stop)
 	for _, n := range r.nodes {
-		process := exec.CommandContext(f.t.Context(), filepath.Join(programs, "testnet"), "node", "--hooks",
-			"--config", f.path(n.folder, "gateway.yaml"))
-		input, err := process.StdinPipe()
-		must(f.t, err)
-		_, err = fmt.Fprintf(input, `{"clock_ahead":%d}`, ahead)
-		must(f.t, err)
-		must(f.t, process.Start())
-		running = append(running, process)
+		running = append(running, f.startDisturbed(n, runner.Disturbance{ClockAhead: ahead}))
 	}
 	return stop
 }

@@ -1,6 +1,7 @@
 package runbook_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,20 +15,17 @@ var coveredElsewhere = map[string]string{
 	"clearing.md":   "TestClearingRunbook",
 	"bring-up.md":   "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
 	"inboxes.md":    "TestTwoVersions",
-	"upgrade.md":    "TestTwoVersions and TestEffectsVersion",
 	"console.md":    "the browser tests of package testnet",
 	"install.md":    ".ci/packages",
 	"kubernetes.md": ".ci/packages, without a cluster",
 
 	"Set up Prometheus and Grafana":          ".ci/monitoring",
+	"Upgrade":                                "TestTwoVersions",
+	"Upgrading from 0.3.0":                   "TestTwoVersions",
 	"Verify a folder":                        "TestPaymentArchivesOnThreeNodes",
 	"Root keys":                              "the same commands as in bring-up.md",
 	"Low-level commands":                     "TestDirectoryStory",
-	"Find a request":                         "TestTraceAndLog",
 	"The national mobile-payment convention": "TestNationalCalls",
-	"Resolve a difference manually":          "TestReconcileCommands, because it needs a region with a wrong record",
-	"Differences":                            "the same commands as in Restart a single link",
-	"Another region was restored":            "the same commands as in Restart a single link",
 
 	"Performance":                  "a measurement",
 	"Search among many peers":      "a description",
@@ -43,7 +41,9 @@ func TestEveryProcedureHasATest(t *testing.T) {
 	for _, text := range readFiles(t, "*_test.go") {
 		tests.WriteString(text)
 	}
-	for page, text := range readFiles(t, "../../docs/operations/*.md") {
+	pages := readFiles(t, "../../docs/operations/*.md")
+	maps.Copy(pages, readFiles(t, "../../docs/damaged-disk.md"))
+	for page, text := range pages {
 		if strings.Contains(page, "zh-CN") || coveredElsewhere[page] != "" {
 			continue
 		}

@@ -24,10 +24,7 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	server := f.startPostgres()
 	f.stopAtEnd()
 	f.setUp(func() { f.connectPostgres(server) })
-	f.enrollStaff()
-	f.addStaff(bj)
-	f.addStaff(f.shanghai)
-	f.addFamily(f.shanghai)
+	f.addPeople()
 	var wallet string
 	for i, number := range []string{
 		"110101198001019015", "110101198001019023", "110101198001019031", "11010119800101904X", "110101198001019058",

@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file runs the procedures of docs/operations/directory.md that change pairs and protocols.
+// This file runs the procedures that change pairs and protocols.
 
 const directoryPage = "operations/directory.md"
 
@@ -41,4 +41,19 @@ func (f *federation) awaitVersion() {
 			f.retry(n.folder, "cmp data/directory-in-force.json ../../office/directory.json")
 		}
 	}
+}
+
+// isolatePair (R-35) restarts the nodes of Beijing and Shanghai with pair topics between them.
+func (f *federation) isolatePair() {
+	page := f.page("inboxes.md", "Keep pair topics for isolation")
+	for r, peer := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
+		f.configure(`^kafka:\n`, fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
+		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml --make $kafka_admin")
+		for _, n := range r.nodes {
+			f.stopNodes(n)
+			f.startNodes(n)
+			f.awaitReady(r)
+		}
+	}
+	f.awaitOutput(operator, page.command("links list")+" --admin URL", "310000.*pair_topics")
 }

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -50,8 +51,25 @@ type federation struct {
 	ahead                     time.Duration // of the nodes' clocks
 }
 
+// places limits the federations that run at the same time. They mostly wait for the timers of the default tuning.
+var places = make(chan struct{}, 2)
+
+// takePlace makes a test parallel. The longest test gets the first place, so that it does not run alone at the end.
+func takePlace(t *testing.T) {
+	t.Helper()
+	if t.Name() == "TestRunbooks" {
+		places <- struct{}{}
+		t.Parallel()
+	} else {
+		t.Parallel()
+		places <- struct{}{}
+	}
+	t.Cleanup(func() { <-places })
+}
+
 func newFederation(t *testing.T) *federation {
 	t.Helper()
+	takePlace(t)
 	f := &federation{shell: &shell{t: t, dir: t.TempDir(), base: freeport.Base(t)}}
 	f.beijing = f.newRegion("110000", "bj", 100, "350102198506140014 林晓峰 350102201509010025 林小雨")
 	f.shanghai = f.newRegion("310000", "sh", 200, "310101198001010018 沈一 310101201501010027 沈小一")
@@ -189,16 +207,23 @@ func (f *federation) withApproval(r *region, first, second, command, approve str
 // The staff of every region, in addition to the security officers chen and lin of docs/operations/bring-up.md.
 const operator, secondOperator, auditor = "gao", "he", "shen"
 
+// enrolling happens once for all federations, because deriving keys from passphrases takes seconds.
+var enrolling sync.Once
+
 // enrollStaff gives each person a folder with the files that docs/operations/operators.md names.
 func (f *federation) enrollStaff() {
 	f.t.Helper()
 	enroll := readSection(f.t, "operations/operators.md", "Enroll the first two security officers").
 		command("gateway operators enroll")
-	for _, who := range []string{operator, secondOperator, auditor} {
-		f.write(filepath.Join("staff", who, "wrap.txt"), "the key's passphrase of "+who)
-		f.write(filepath.Join("staff", who, "word.txt"), "the login passphrase of "+who)
-		f.run(filepath.Join("staff", who), fill(f.t, enroll, "chen.jing", who))
-	}
+	enrolling.Do(func() {
+		shared := shell{t: f.t, dir: filepath.Join(programs, "staff")}
+		for _, who := range []string{operator, secondOperator, auditor} {
+			shared.write(filepath.Join(who, "wrap.txt"), "the key's passphrase of "+who)
+			shared.write(filepath.Join(who, "word.txt"), "the login passphrase of "+who)
+			shared.run(who, fill(f.t, enroll, "chen.jing", who))
+		}
+	})
+	f.run("", "cp -a "+filepath.Join(programs, "staff")+" .")
 	f.run("", `for who in chen lin; do
 		mkdir staff/$who; cp -a $who staff/$who/key; cp -a $who.wrap staff/$who/wrap.txt; cp -a $who.word staff/$who/word.txt
 	done`)

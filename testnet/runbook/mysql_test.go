@@ -25,10 +25,7 @@ func TestMySQLGuide(t *testing.T) {
 	f.setUp(func() {
 		f.setAdapter(readFile(t, f.path("guide", "core.yaml")), readFile(t, f.path("guide", "core.connection")))
 	})
-	f.enrollStaff()
-	f.addStaff(f.beijing)
-	f.addStaff(f.shanghai)
-	f.addFamily(f.shanghai)
+	f.addPeople()
 	f.verify("connecting MariaDB")
 	f.changePassword()
 	f.verify("changing the database password")

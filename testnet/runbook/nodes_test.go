@@ -4,7 +4,10 @@ package runbook_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,6 +20,7 @@ func TestNodeProcedures(t *testing.T) {
 	runProcedures(t, []procedure{
 		{"restart", (*federation).restartRegion},
 		{"disks", (*federation).replaceDisks},
+		{"divergence", (*federation).investigateDivergence},
 		{"move", (*federation).moveNodes},
 		{"sites", (*federation).growAndLoseSite},
 		{"practice restore", (*federation).practiceRestore},
@@ -24,16 +28,26 @@ func TestNodeProcedures(t *testing.T) {
 	})
 }
 
+// restartRegion restarts Beijing's nodes one at a time, to enable tracing.
 func (f *federation) restartRegion() {
+	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
+		_ = os.WriteFile(f.path("traced"), []byte(q.URL.Path), 0o600) // A missing file fails the test.
+	}))
+	f.t.Cleanup(collector.Close)
+	f.configure(`\z`, fill(f.t, f.page("traces.md", "Enable tracing").blocks(1)[0],
+		"http://127.0.0.1:4318", collector.URL, "percent: 10 ", "percent: 100 "), f.beijing.nodes...)
 	for _, n := range f.beijing.nodes {
 		f.awaitOutput(operator, f.page("restart.md", "Restart a region").command("members list"),
 			`(?s)(.*?(leads|follows)){3}`)
 		f.whileStopped(n, "")
 	}
+	f.pay(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto"), "captured")
 	page, n := f.page("restart.md", "Hand over and drain"), f.beijing.nodes[0]
 	f.retry("", f.as(operator, n, page.command("gateway drain --admin")))
 	f.run("", "curl -s "+n.admin+"/readyz", "the node is drained")
 	f.do(operator, page.command("--undo"))
+	f.retry("", "grep /v1/traces traced")
+	f.configure(`^traces:\n(  .*\n)+`, "", f.beijing.nodes...)
 }
 
 // replaceDisks lets a node repair a corrupted log, replaces its disk, and moves its archives to another disk.

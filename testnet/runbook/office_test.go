@@ -23,7 +23,13 @@ func TestOfficeProcedures(t *testing.T) {
 		{"pause and link", (*federation).pauseAndRestartLink},
 		{"hold in doubt", (*federation).releaseHoldInDoubt},
 	})
+	day := f.today()
+	f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "2.00", "auto"), "captured")
 	f.startFromScratch()
+	f.payWithNextLeader()
+	f.removeForeignFolder()
+	f.resolveDifferences(day)
+	f.payWithNextLeader()
 }
 
 func (f *federation) manageAccess() {
@@ -68,6 +74,8 @@ func (f *federation) changeRulesAndAccounts() {
 
 func (f *federation) investigatePayment() {
 	id := f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "3.00", "auto"), "captured").PaymentID
+	f.retry("", fill(f.t, f.page("logs.md", "Find a request").command("journalctl"),
+		"journalctl -u gongji-gateway -o cat", "cat 310000/*/gateway.log", "PAYMENT_ID", id)+` | grep '"msg":"request"'`)
 	find := f.page("payments.md", "Find a payment")
 	f.do(operator, fill(f.t, find.command("find WORD"), "WORD", f.beijing.child.number), id)
 	f.do(operator, fill(f.t, find.command("payment show"), "PAYMENT", id), f.beijing.payer.name)
@@ -98,7 +106,8 @@ func (f *federation) restartLink() {
 	page := f.page("recovery.md", "Restart a single link")
 	f.byOperators(f.beijing, page.command("links begin")+" --admin URL")
 	f.retry("", f.as(operator, f.shanghai.nodes[0], "{ gateway status --admin URL || true; } | grep 'FAIL *link'"))
-	f.byOperators(f.shanghai, page.command("links resume")+" --admin URL")
+	resume := f.page("recovery.md", "Another region was restored").command(page.command("links resume"))
+	f.byOperators(f.shanghai, resume)
 }
 
 func (f *federation) releaseHoldInDoubt() {
@@ -136,23 +145,45 @@ func (f *federation) resolveAlarms() {
 func (f *federation) startFromScratch() {
 	r := f.beijing
 	f.stopNodes(r.nodes...)
-	f.run("", "rm -r 110000/*/data")
+	f.run("", "mv 110000/bj3/{data,earlier}; rm -r 110000/*/data")
 	setting := f.page("generations.md", "Start a region from scratch").command("fresh_start")
 	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.today())+"\n", r.nodes...)
 	f.startNodes(r.nodes...)
 	f.regions = []*region{f.shanghai}
 	f.addStaff(r)
 	f.restartLink()
-	page := f.page("recovery.md", "Restart a single link")
+	page := f.page("recovery.md", "Differences")
 	for _, pair := range [][2]*region{{r, f.shanghai}, {f.shanghai, r}} {
-		peer := pair[1].code + " --admin URL"
-		f.retry("", f.as(operator, pair[0].nodes[0], fill(f.t, page.command("links differences"), "PEER", peer))+" | grep h-")
-		f.byOperators(pair[0], fill(f.t, page.command("links accept"), "PEER", peer))
+		peer := pair[1].code
+		list := fill(f.t, page.command("links differences"), "310000", peer)
+		f.retry("", f.as(operator, pair[0].nodes[0], list)+" | grep h-")
+		f.byOperators(pair[0], fill(f.t, page.command("links accept"), "310000", peer))
 	}
 	f.grant(r, "child", r.child)
+}
+
+func (f *federation) payWithNextLeader() {
+	r := f.beijing
 	f.changeLeader(r)
 	f.awaitOutput(operator, "gateway status --admin URL", `ok +link`)
 	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
+}
+
+// resolveDifferences closes a day whose first payments Beijing has discarded, by accepting Shanghai's records.
+func (f *federation) resolveDifferences(day string) {
+	f.passMidnight(f.today())
+	f.logIn(f.beijing, secondOperator)
+	page := f.page("reconcile.md", "Resolve a difference manually")
+	closeDay := page.command("reconcile close") + " --day " + day + " --admin URL"
+	listed := f.awaitOutput(operator, closeDay, `(?s)differing.*`)
+	var ids []string
+	for _, m := range regexp.MustCompile(`"(h-.*?)": here`).FindAllStringSubmatch(listed, -1) {
+		ids = append(ids, m[1])
+	}
+	f.do(operator, fill(f.t, page.command("reconcile explain"), "ID", ids[0]), `there \d+\.00 on `+day)
+	f.byOperators(f.beijing, fill(f.t, page.command("reconcile accept"), "ID…", strings.Join(ids, " ")))
+	f.awaitOutput(operator, closeDay, `310000  closed .* 0 differences`)
+	f.run("", f.as(operator, f.shanghai.nodes[0], closeDay), `110000  closed .* 0 differences`)
 }
 
 func (f *federation) reconcileWithCore(day string) {

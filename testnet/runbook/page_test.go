@@ -6,6 +6,7 @@ package runbook_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,6 +32,9 @@ func TestMain(m *testing.M) {
 	if programs, err = os.MkdirTemp("", "gongji-runbook-"); err != nil {
 		panic(err)
 	}
+	if err = flag.Set("test.parallel", "64"); err != nil { // takePlace sets the limit
+		panic(err)
+	}
 	code := 1
 	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", programs, "../../gateway", "..")
 	if build.Stderr = os.Stderr; build.Run() == nil {
@@ -54,13 +58,14 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// await retries a step until it succeeds.
+// await retries a step until it succeeds. The pauses grow, because most steps start a program.
 func await(t *testing.T, what string, step func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+	began := time.Now()
 	for err := step(); err != nil; err = step() {
-		if !poll.Pause(ctx, 200*time.Millisecond) {
+		if !poll.Pause(ctx, min(100*time.Millisecond+time.Since(began)/10, time.Second)) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}

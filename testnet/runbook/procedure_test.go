@@ -31,10 +31,7 @@ func runProcedures(t *testing.T, procedures []procedure) *federation {
 	})
 	f.stopAtEnd()
 	f.setUp(func() {})
-	f.enrollStaff()
-	f.addStaff(f.beijing)
-	f.addStaff(f.shanghai)
-	f.addFamily(f.shanghai)
+	f.addPeople()
 	for _, p := range procedures {
 		t.Run(p.name, func(t *testing.T) {
 			f.t = t

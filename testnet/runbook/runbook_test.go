@@ -3,6 +3,7 @@
 package runbook_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"gongji/adapters/postgres/pgtest"
+	"gongji/testnet/runner"
 	"gongji/testnet/topology"
 )
 
@@ -33,10 +35,7 @@ func TestRunbooks(t *testing.T) {
 		f.configureBackup()
 		f.configureRetention()
 	})
-	f.enrollStaff()
-	f.addStaff(f.beijing)
-	f.addStaff(f.shanghai)
-	f.addFamily(f.shanghai)
+	f.addPeople()
 	f.verify("set-up")
 
 	f.enterLifeEvents()
@@ -88,19 +87,26 @@ func (f *federation) startTrialBroker() {
 // setUp runs the 15 steps of docs/operations/bring-up.md. configure runs before the nodes are checked and started.
 func (f *federation) setUp(configure func()) {
 	f.t.Helper()
-	block := func(heading string) string { return readSection(f.t, bringUp, heading).blocks(1)[0] }
-	f.run("", block("Create the federation authority")+block("Request membership")+block("Admit the regions"),
-		"2 of 2 signatures", "version 1 is published")
-	join, start, _ := strings.Cut(block("Start the regions"), "# 11.")
-	f.run("", join)
+	start := f.createRegions()
 	configure()
 	f.run("", "#"+start, `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
-	pay, look, _ := strings.Cut(block("The first payment"), "# 15.")
+	pay, look, _ := strings.Cut(readSection(f.t, bringUp, "The first payment").blocks(1)[0], "# 15.")
 	f.run("", pay, `"status":"captur(ed|ing)".*"held":"200.00"`)
 	out := f.retry("", "#"+look)
 	if !regexp.MustCompile(`(?s)leader .*: bj\d.*link .*: 310000.*ok +core`).MatchString(out) {
 		f.t.Fatalf("the status of Beijing:\n%s", out)
 	}
+}
+
+// createRegions runs the first ten steps, and returns the two that start the nodes.
+func (f *federation) createRegions() string {
+	f.t.Helper()
+	block := func(heading string) string { return readSection(f.t, bringUp, heading).blocks(1)[0] }
+	f.run("", block("Create the federation authority")+block("Request membership")+block("Admit the regions"),
+		"2 of 2 signatures", "version 1 is published")
+	join, start, _ := strings.Cut(block("Start the regions"), "# 11.")
+	f.run("", join)
+	return start
 }
 
 // connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-postgres.md says.
@@ -127,6 +133,15 @@ func (f *federation) setAdapter(section, connection string) {
 			ReplaceAllLiteralString(readFile(f.t, f.path(file)), section))
 		f.write(filepath.Join(n.folder, "core.connection"), connection)
 	}
+}
+
+// addPeople adds the staff of both regions, and Shanghai's family.
+func (f *federation) addPeople() {
+	f.t.Helper()
+	f.enrollStaff()
+	f.addStaff(f.beijing)
+	f.addStaff(f.shanghai)
+	f.addFamily(f.shanghai)
 }
 
 // addFamily imports a region's payer and child into its embedded account store, and creates their grant.
@@ -209,7 +224,7 @@ func (f *federation) passMidnight(day string) {
 	}
 	for _, r := range f.regions {
 		for _, n := range r.nodes {
-			f.startAhead(n)
+			f.startDisturbed(n, runner.Disturbance{ClockAhead: f.ahead})
 		}
 	}
 	for _, r := range f.regions {
@@ -218,7 +233,8 @@ func (f *federation) passMidnight(day string) {
 	}
 }
 
-func (f *federation) startAhead(n node) {
+// startDisturbed runs a node in the testnet's program.
+func (f *federation) startDisturbed(n node, d runner.Disturbance) *exec.Cmd {
 	f.t.Helper()
 	log, err := os.OpenFile(f.path(n.folder, "gateway.log"), os.O_APPEND|os.O_WRONLY, 0o600)
 	must(f.t, err)
@@ -229,8 +245,8 @@ func (f *federation) startAhead(n node) {
 	var input io.Writer
 	input, err = process.StdinPipe()
 	must(f.t, err)
-	_, err = fmt.Fprintf(input, `{"clock_ahead":%d}`, f.ahead)
-	must(f.t, err)
+	must(f.t, json.NewEncoder(input).Encode(d))
 	must(f.t, process.Start())
 	f.t.Cleanup(func() { _ = process.Wait() }) // the end of the test's context kills it
+	return process
 }

@@ -1,9 +1,10 @@
 package runner
 
-// This file lets package chaos keep a node's process down, and disturb its clock and its disk. The hooks are in the
-// testnet's node process alone: the gateway's program has none.
+// This file lets package chaos keep a node's process down, and disturb its clock, disk and memory. The hooks are in
+// the testnet's node process alone: the gateway's program has none.
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,6 +27,8 @@ type Disturbance struct {
 	// CityDelay is the round trip between the two sites in one city, and RemoteDelay that to topology.RemoteSite.
 	CityDelay   time.Duration `json:"city_delay"`
 	RemoteDelay time.Duration `json:"remote_delay"`
+	// FlipWord is faulty memory: in each command that the node applies, the first letter of this word has a flipped bit.
+	FlipWord string `json:"flip_word,omitempty"`
 }
 
 // DelayedSync stands in a node's log for each sync that was delayed.
@@ -108,10 +111,17 @@ func (h *hooks) installFor(peer string, now func() time.Time) (node.Deps, error)
 	}
 	vfs.Default = h // with Deps.FS a node takes itself for a simulation, and keeps no archives
 	deps := node.Deps{Clock: func() time.Time { return now().Add(h.present.Load().ClockAhead) }}
+	deps.WatchCommand = h.flipBits
 	if runtime.GOOS == "linux" { // elsewhere loopback may have one address only
 		deps.Dial = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: source}}).DialContext
 	}
 	return deps, nil
+}
+
+func (h *hooks) flipBits(command []byte) {
+	if word := []byte(h.present.Load().FlipWord); len(word) > 0 && bytes.Contains(command, word) {
+		copy(command, bytes.ReplaceAll(command, word, append([]byte{word[0] ^ 1}, word[1:]...)))
+	}
 }
 
 // Create makes a file whose syncs can be delayed.
