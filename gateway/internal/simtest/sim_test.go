@@ -25,7 +25,7 @@ var (
 )
 
 // fixedSeeds run in CI. Together they have every action and every setting.
-var fixedSeeds = []uint64{1, 2, 4, 5, 7, 8, 9, 11, 12, 13, 14, 19}
+var fixedSeeds = []uint64{1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29}
 
 // TestSim runs the fixed seeds, or those
 // that the flags ask for.
