@@ -16,7 +16,7 @@ import (
 )
 
 // TestLocalPaymentsAfterRestore judges by the payer's balance in PostgreSQL and in MariaDB.
-func TestLocalPaymentsAfterRestore(t *testing.T) {
+func TestLocalPaymentsAfterRestore(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
 	t.Parallel()
 	for name, connect := range map[string]func(*federation){
 		"postgres": func(f *federation) { f.connectPostgres(f.startPostgres()) },

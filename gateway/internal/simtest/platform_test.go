@@ -37,15 +37,14 @@ type platformReply struct {
 func (w *world) requestUntilAnswered(rng *rand.Rand, r *region, about, method, path string, body any) (platformReply,
 	error,
 ) {
-	return w.repeatRequest(w.requestOnce, rng, r, about, method, path, body)
+	return w.repeatRequest(rng, about, &request{at: r, method: method, path: path, body: body, once: w.requestOnce})
 }
 
 // requestFunc sends a request once, and returns the status and the body of the response.
 type requestFunc func(m *machine, method, path, body string) (int, string, error)
 
-func (w *world) repeatRequest(
-	once requestFunc, rng *rand.Rand, r *region, about, method, path string, body any,
-) (platformReply, error) {
+func (w *world) repeatRequest(rng *rand.Rand, about string, q *request) (platformReply, error) {
+	r, method, path, body := q.at, q.method, q.path, q.body
 	var raw []byte
 	if body != nil {
 		var err error
@@ -57,7 +56,7 @@ func (w *world) repeatRequest(
 	began := time.Now()
 	for time.Since(began) < w.requestTimeout {
 		m := r.pickMachine(rng)
-		status, text, err := once(m, method, path, string(raw))
+		status, text, err := q.once(m, method, path, string(raw))
 		out.status, out.body, out.problem = status, text, client.Problem{}
 		switch {
 		case err != nil:

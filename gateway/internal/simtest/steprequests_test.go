@@ -55,7 +55,7 @@ func (s *swarm) send(r *request) error {
 func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
 
 func (s *swarm) resend(r *request) error {
-	got, err := s.repeatRequest(r.once, s.newDice(), r.at, "", r.method, r.path, r.body)
+	got, err := s.repeatRequest(s.newDice(), "", r)
 	s.tell("%s %s at %s: %d %s", r.method, r.path, r.at.code, got.status, got.problem.Code)
 	r.lastSent, r.mayBeDone = time.Now(), r.mayBeDone || got.unknowns > 0
 	switch r.isOpen = errors.Is(err, errGaveUp) && r.mayBeDone; {
