@@ -1,7 +1,7 @@
 package wire
 
-// This file keeps fields that release 0.2.0 does not know from changing a body that it understands. Otherwise a peer
-// could craft one that old and new nodes of a region apply differently.
+// This file keeps fields that an earlier release does not know from changing a body that it understands. Otherwise a
+// peer could craft one that old and new nodes of a region apply differently.
 
 import (
 	"google.golang.org/protobuf/encoding/protowire"
@@ -11,17 +11,20 @@ import (
 	"gongji/gateway/internal/formats/wire/wirepb"
 )
 
-// firstNewNumber is the lowest number for a kind or a field that is added to an existing message from now on.
-const firstNewNumber = 60
+// The lowest numbers of the kinds and fields that were added to existing messages after a release.
+const (
+	firstAfter02 protowire.Number = 60
+	firstAfter03 protowire.Number = 120
+)
 
-// isNew reports whether a field of a message was added after release 0.2.0.
-func isNew(message protoreflect.MessageDescriptor, number protowire.Number) bool {
+// isNew reports whether a field of a message was added after the release that first belongs to.
+func isNew(message protoreflect.MessageDescriptor, number, first protowire.Number) bool {
 	switch name := message.Name(); {
 	case name == "Body" && (number == 28 || number == 29), name == "LookUp" && number == 10,
 		name == "Ticket" && (number == 8 || number == 9):
-		return true // the kinds and fields for premiums
+		return first == firstAfter02 // the kinds and fields for premiums
 	default:
-		return number >= firstNewNumber
+		return number >= first
 	}
 }
 
@@ -29,14 +32,17 @@ func isNew(message protoreflect.MessageDescriptor, number protowire.Number) bool
 func unmarshalBody(data []byte) (*wirepb.Body, error) {
 	old := new(wirepb.Body)
 	body := old.ProtoReflect().Descriptor()
-	known := removeNew(body, data, true)
+	known := removeNew(body, data, firstAfter02, true)
 	if err := proto.Unmarshal(known, old); err != nil || len(known) == len(data) {
 		return old, err
 	}
 	if old.GetKind() != nil {
-		data = removeNew(body, data, false)
+		data = removeNew(body, data, firstAfter02, false)
 	}
 	if b := new(wirepb.Body); proto.Unmarshal(data, b) == nil {
+		return b, nil
+	}
+	if b := new(wirepb.Body); proto.Unmarshal(removeNew(body, data, firstAfter03, true), b) == nil {
 		return b, nil
 	}
 	return old, nil
@@ -44,7 +50,7 @@ func unmarshalBody(data []byte) (*wirepb.Body, error) {
 
 // removeNew returns an encoded message without its new fields. If deep is set, it also removes them from the nested
 // messages. Malformed bytes are kept for the decoder to reject.
-func removeNew(message protoreflect.MessageDescriptor, data []byte, deep bool) []byte {
+func removeNew(message protoreflect.MessageDescriptor, data []byte, first protowire.Number, deep bool) []byte {
 	out := make([]byte, 0, len(data))
 	for len(data) > 0 {
 		number, form, n := protowire.ConsumeField(data)
@@ -52,11 +58,11 @@ func removeNew(message protoreflect.MessageDescriptor, data []byte, deep bool) [
 			break
 		}
 		switch field := message.Fields().ByNumber(number); {
-		case isNew(message, number):
+		case isNew(message, number, first):
 		case deep && form == protowire.BytesType && field != nil && field.Message() != nil:
 			_, _, tag := protowire.ConsumeTag(data)
 			nested, _ := protowire.ConsumeBytes(data[tag:])
-			out = protowire.AppendBytes(append(out, data[:tag]...), removeNew(field.Message(), nested, true))
+			out = protowire.AppendBytes(append(out, data[:tag]...), removeNew(field.Message(), nested, first, true))
 		default:
 			out = append(out, data[:n]...)
 		}

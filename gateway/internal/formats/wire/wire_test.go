@@ -162,6 +162,21 @@ func TestNewFields(t *testing.T) {
 	}
 }
 
+// TestInvalidNewFieldKeepsThoseOfTheLastRelease: release 0.3.0 skips the invalid field, and reads the insured year.
+func TestInvalidNewFieldKeepsThoseOfTheLastRelease(t *testing.T) {
+	t.Parallel()
+	hold := wire.Encode(&wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{InsuredYear: 2027}}})
+	for _, first := range []*wirepb.Body{
+		{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{RequestTag: "??"}}},
+		{Kind: &wirepb.Body_EnquiryAnswer{EnquiryAnswer: &wirepb.EnquiryAnswer{Moved: &wirepb.PremiumHint{Masks: "??"}}}},
+	} {
+		data := append(bytes.ReplaceAll(wire.Encode(first), []byte("??"), []byte{0xff, 0xff}), hold...)
+		if b, err := wire.Decode(data); err != nil || b.GetHoldRequest().GetInsuredYear() != 2027 {
+			t.Errorf("%v, %v", b, err)
+		}
+	}
+}
+
 // FuzzDecode reads bodies that a peer sent.
 func FuzzDecode(f *testing.F) {
 	for _, b := range sampleBodies() {
