@@ -102,8 +102,9 @@ func (f *federation) recoverLocalPayments() {
 	var first, again client.Refund
 	must(f.t, f.call(bj, http.MethodPost, refunds, refund, &first))
 	var older []client.Leg
-	for range 2 {
-		p := f.pay(bj, f.bill(bj, bj.child, "33.00", "auto"), "captured")
+	olderBills := []string{f.bill(bj, bj.child, "33.00", "auto"), f.bill(bj, bj.child, "33.00", "auto")}
+	for _, request := range olderBills {
+		p := f.pay(bj, request, "captured")
 		f.dropNote(p)
 		older = append(older, p.Legs[0])
 	}
@@ -131,6 +132,11 @@ func (f *federation) recoverLocalPayments() {
 	f.awaitLinks(bj) // no alarm is open, although the wallet's payment was neither retried nor attributed
 	if rest := f.pay(bj, f.bill(bj, parent, "20.00", "auto"), "captured"); rest.Captured != "15.00" {
 		f.t.Errorf("the wallet had 15.00 left, and has paid %s", rest.Captured)
+	}
+	for i, request := range olderBills { // Their patient cannot pay in Beijing until the platform has retried them.
+		if p := f.pay(bj, request, "captured"); p.Legs[0].HoldID != older[i].HoldID {
+			f.t.Errorf("the retry of %s has placed %s", older[i].HoldID, p.Legs[0].HoldID)
+		}
 	}
 	f.awaitPayerBalance(before - 166_00)
 }
