@@ -80,7 +80,8 @@ const (
 	AlarmRecoveryIncomplete = "recovery_incomplete"
 	// AlarmPossibleDuplicate means that requests are refused because they resemble a recovered payment or refund.
 	AlarmPossibleDuplicate = "possible_duplicate"
-	// AlarmPaidTwice means that a recovered payment has the same request as a later one. ID is the recovered one.
+	// AlarmPaidTwice means that a recovered payment has the same request as a later one, or that both together
+	// exceed their bill. ID is the recovered one.
 	AlarmPaidTwice = "paid_twice"
 	// AlarmEvidenceRejected means that a peer returned forged or incomplete messages. ID is peer/generation.
 	AlarmEvidenceRejected = "evidence_rejected"

@@ -113,12 +113,12 @@ func (d *archiveDrop) addRecord(peer federation.Region, key, value []byte) {
 		return
 	}
 	item.visitSubjects(func(subject string, p MessagePlace, at time.Time) {
-		group := subjectGroup(subject)
-		if group == "" || d.groupedFrom == 0 || at.UnixMicro() <= d.groupedFrom {
+		grouped := d.isGrouped(subject)
+		if !grouped || d.groupedFrom == 0 || at.UnixMicro() <= d.groupedFrom {
 			d.keys = append(d.keys, p.key(subject))
 		}
-		if group != "" && d.Format >= FormatHistory {
-			d.groups[string(p.groupKey(group, item.Number))] = item.Number
+		if grouped {
+			d.groups[string(p.groupKey(subjectGroup(subject), item.Number))] = item.Number
 		}
 	})
 	if !d.keepSalts || item.Received == nil {

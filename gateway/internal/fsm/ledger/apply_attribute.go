@@ -25,7 +25,7 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 		if h == nil {
 			continue
 		}
-		x.noteLostBill(h.PaymentID, n.Bill)
+		x.noteLostBill(x.payments.Get(h.PaymentID), n.Bill)
 		if h.Account != "" {
 			continue
 		}

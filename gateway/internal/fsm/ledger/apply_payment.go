@@ -89,6 +89,7 @@ func (x *tx) createPayment(now time.Time, c *CreatePayment) state.Outcome {
 	}
 	if len(x.History.Unsettled) > 0 && x.History.MayBeRetry(c.VisitDate) {
 		x.keepTag(c.PaymentID)
+		x.noteLaterPayment(c.PaymentID)
 	}
 	x.rememberRequest(now, c.Request, RequestResultPayment, c.PaymentID)
 	x.indexPayment(p, now)

@@ -84,6 +84,9 @@ func (x *tx) upgradeFormat(_ time.Time, c *Upgrade) state.Outcome {
 	if f.Format < FormatInbox && c.Format >= FormatInbox {
 		x.indexOpenDays()
 	}
+	if f.Format < FormatRoutine && c.Format >= FormatRoutine {
+		x.restartGrouping()
+	}
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.inForceChanged = f.Format, true
 	if x.Format >= FormatHistory {

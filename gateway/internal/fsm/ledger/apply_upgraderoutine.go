@@ -101,6 +101,7 @@ func (x *tx) continueOldGrant(id string) {
 func (x *tx) relistLostPayment(key string) {
 	if p := x.payments.Get(lastPart(key[len(partLost):])); p != nil && p.Recovery != nil && p.Recovery.Lost {
 		x.Set(x.lostKey(p), nil)
+		x.noteLostBill(p, billTagOf(p.ID))
 		x.listByAmount(p)
 	}
 }

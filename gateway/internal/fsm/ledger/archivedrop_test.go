@@ -14,12 +14,21 @@ import (
 // formats.
 func TestEvidenceIndexAcrossFormats(t *testing.T) {
 	t.Parallel()
-	f := family(t)
+	t.Run("short IDs", func(t *testing.T) { checkEvidenceIndex(t, family(t), "", ledger.FormatHistory) })
+	t.Run("IDs with a bill's tag", func(t *testing.T) {
+		f := family(t)
+		f.upgradeTo(ledger.FormatHistory)
+		checkEvidenceIndex(t, f, "000000", ledger.FormatRoutine)
+	})
+}
+
+func checkEvidenceIndex(t *testing.T, f *fed, billTag string, grouping int) {
+	t.Helper()
 	const group = "p-310000-1m83ryx"
 	var ids []string
 	pay := func() {
 		c := f.bill(shanghai, f.mother, "1.00")
-		c.PaymentID = fmt.Sprintf("%s00%013d", group, len(ids))
+		c.PaymentID = fmt.Sprintf("%s00%s%013d", group, billTag, len(ids))
 		ids = append(ids, f.must(shanghai, c).ID)
 		f.flow()
 		f.now = f.now.Add(time.Second)
@@ -38,16 +47,19 @@ func TestEvidenceIndexAcrossFormats(t *testing.T) {
 		f.now = f.now.Add(time.Second)
 	}
 	pay()
-	f.upgradeTo(ledger.FormatHistory)
-	pay()
 	cut(1)
 	pay()
+	f.upgradeTo(grouping)
+	pay()
 	cut(2)
-	wantMessages(2, 2, 2)
+	pay()
+	cut(3)
+	wantMessages(2, 2, 2, 2)
 	f.must(shanghai, &ledger.DropArchive{No: 1})
-	wantMessages(0, 1, 2) // the last message that was sent stays
 	f.must(shanghai, &ledger.DropArchive{No: 2})
-	wantMessages(0, 0, 1)
+	wantMessages(0, 0, 1, 2) // the last message that was sent stays
+	f.must(shanghai, &ledger.DropArchive{No: 3})
+	wantMessages(0, 0, 0, 1)
 	entries := 0
 	for _, length := range []int{len(group), len(ids[0])} {
 		entries += len(state.Keys(f.stored(shanghai), []byte{state.KeySubject, 0, byte(length), 'p'}, "", 100))

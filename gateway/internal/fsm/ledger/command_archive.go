@@ -92,7 +92,7 @@ type cutRecord struct {
 	No    uint64
 	Cut   time.Time
 	Spans []Span // To is where the next one begins
-	// GroupedFrom is the time of the first cut in FormatHistory, in Unix microseconds. Later messages about payments are
-	// indexed only in groups.
+	// GroupedFrom is the time of the first cut in FormatHistory, and then in FormatRoutine, in Unix microseconds. Later
+	// messages about payments are indexed only in groups.
 	GroupedFrom int64 `record:"rare"`
 }

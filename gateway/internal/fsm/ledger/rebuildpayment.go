@@ -73,6 +73,7 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 	if isNew {
 		x.keepTag(p.ID)
 		x.Set(x.lostKey(p), nil)
+		x.noteLostBill(p, billTagOf(p.ID))
 	}
 	at, l := x.markUnsettled(p, f.At), p.Leg(f.ID)
 	if p.Recovery.Lost {
@@ -189,6 +190,7 @@ func (x *tx) raiseDoubts(p *PaymentRecord, released money.Amount) {
 			x.raiseMoneyAlarm(AlarmPaidTwice, p.ID, "", min(p.UsedAmount(), other.UsedAmount()))
 		}
 	}
+	x.checkLaterPayment(p)
 }
 
 // mayLackRefundLeg reports whether a recovered refund may have had a part that never reached its home. A refund takes

@@ -197,7 +197,7 @@ type PaymentRecovery struct {
 	Untagged  bool      // its id may be older than tags, so that a retry cannot be recognized
 	At        time.Time // of the last fact
 	Claimed   bool      // a peer's claim has changed a leg, so the legs prove nothing about each other
-	// BillKnown is set if a core system has stored the tag of its bill.
+	// BillKnown is set if its ID or the note of a core system has the tag of its bill.
 	BillKnown bool `record:"rare"`
 }
 

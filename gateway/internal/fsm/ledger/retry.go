@@ -3,7 +3,8 @@ package ledger
 // This file recognizes the retry of a request that a restore has lost, so that no money moves twice.
 //
 // The last 13 characters of a payment's id are a tag: digests of the platform, the request id and the content, keyed
-// with the id of the region's history. Peers and core systems keep the id, so they keep the tag.
+// with the id of the region's history. Peers and core systems keep the id, so they keep the tag. lostbills.go has the
+// letters that precede the tag.
 
 import (
 	"cmp"
@@ -48,13 +49,18 @@ func tagPart(hash federation.Hash, n int, parts ...string) string {
 	return string(sum[:n])
 }
 
-// TagID replaces the random end of a new payment's id by the tag of its request. A history without an id has no tags.
-func (l *Ledger) TagID(id string, r Request) string {
-	key, hash := l.InForce().History.ID, l.x.cfg.Hash
+// TagID replaces the random end of a new payment's id by the tags of its bill and its request. A history without an id
+// has no tags.
+func (l *Ledger) TagID(id string, r Request, institution, bill string) string {
+	in, hash := l.InForce(), l.x.cfg.Hash
+	key, head := in.History.ID, id[:len(id)-tagLetters]
 	if key == "" {
 		return id
 	}
-	return id[:len(id)-tagLetters] + tagPart(hash, tagPlatform, key, r.Platform) +
+	if in.Format >= FormatRoutine {
+		head += shortenBillTag(tagBill(hash, key, institution, bill))
+	}
+	return head + tagPart(hash, tagPlatform, key, r.Platform) +
 		tagPart(hash, tagRequest, key, r.Platform, r.ID) +
 		tagPart(hash, tagContent, key, r.Platform, r.ID, string(r.Digest[:]))
 }
@@ -191,7 +197,9 @@ func (x *tx) mayBePaid(paymentID string, offers []Offer) bool {
 
 // adoptPayment gives a recovered payment the request that has been retried.
 func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) state.Outcome {
-	if tagOf(p.ID) != tagOf(c.PaymentID) || c.Amount < p.Confirmed ||
+	otherBill := x.Format >= FormatRoutine && !strings.HasPrefix(
+		x.view().BillTag(&x.History, c.Institution, c.Bill.ID), billTagOf(p.ID))
+	if tagOf(p.ID) != tagOf(c.PaymentID) || otherBill || c.Amount < p.Confirmed ||
 		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
 		return state.Refuse(code.Conflict)
@@ -220,6 +228,7 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	x.attributeByRetry(p)
 	x.resolveDuplicate(p.ID)
 	x.actOnPayment(p, p.ApplyTerms(now))
+	x.reportOverpaidBill(p, p)
 	if x.cfg.Book != nil && p.Confirmed > 0 && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
@@ -302,11 +311,13 @@ func (x *tx) blockPayment(c *CreatePayment, p *PaymentRecord) bool {
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
 func (x *tx) resembles(c *CreatePayment, p *PaymentRecord) bool {
-	if p.UsedAmount() == 0 || !p.Recovery.Lost || p.Recovery.BillKnown && !c.Purpose.Premium() {
+	switch {
+	case p.UsedAmount() == 0 || !p.Recovery.Lost:
 		return false
-	}
-	if p.Purpose != "" {
+	case p.Purpose != "":
 		return p.Institution == c.Institution && (p.Amount == c.Amount || p.Recovery.Untagged || x.Format >= FormatRoutine)
+	case p.Recovery.BillKnown && !c.Purpose.Premium():
+		return false
 	}
 	mayBePart := p.Recovery.Untagged && !c.Purpose.Premium() && (c.AllowPartial || len(c.Offers) > 1)
 	if c.Purpose.Premium() && InsuredYear(x.Rules, c.Purpose, p.Created) != InsuredYear(x.Rules, c.Purpose, x.Now) {

@@ -1,13 +1,12 @@
 package ledger
 
-// This file has the tags by which grants, bills and refunds are recognized after a restore. They are keyed like
-// the tags of payments in retry.go.
+// This file has the tags by which grants and refunds are recognized after a restore. They are keyed like the
+// tags of payments in retry.go.
 
 import (
 	"strings"
 
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -16,7 +15,6 @@ import (
 const (
 	grantRandom   = 8 // the letters of a grant's id before its tag
 	grantLetters  = 12
-	billLetters   = 26
 	refundLetters = 12 // each for the request's ID and for its content
 )
 
@@ -44,40 +42,6 @@ func grantTagOf(id string) string {
 		return id
 	}
 	return id[from : from+grantLetters]
-}
-
-// BillTag returns the digest of a bill that a core system stores with a hold. It is empty in a history without an id.
-func (v View) BillTag(h *History, institution, bill string) string {
-	if h.ID == "" || bill == "" {
-		return ""
-	}
-	return tagPart(v.hash, billLetters, h.ID, institution, strings.TrimSpace(bill))
-}
-
-func lostBillKey(parts ...string) []byte {
-	return state.Key(state.KeyRecovery, partLostBill+state.JoinKey(parts...))
-}
-
-func (x *tx) noteLostBill(paymentID, tag string) {
-	if p := x.payments.Get(paymentID); tag != "" && p != nil && p.Recovery != nil && p.Recovery.Lost {
-		p.Recovery.BillKnown = true
-		x.payments.Put(p.ID, p)
-		x.Set(lostBillKey(tag, p.ID), nil)
-	}
-}
-
-// sumLostShares is what recovered payments take of a bill, as long as their requests have not been retried.
-func (x *tx) sumLostShares(institution, bill string) money.Amount {
-	if !x.tracksDoubts() {
-		return 0
-	}
-	var sum money.Amount
-	for _, key := range state.Keys(x.Txn, lostBillKey(x.view().BillTag(&x.History, institution, bill)), "", PageMax) {
-		if p := x.payments.Get(state.SplitKey([]byte(key[len(partLostBill):]))[1]); p != nil && p.Recovery.Lost {
-			sum += p.UsedAmount()
-		}
-	}
-	return sum
 }
 
 // RefundTag returns the digest of a refund's request that peers and core systems store. It may be empty.

@@ -23,10 +23,25 @@ const (
 
 // subjectGroup returns the group of a payment whose ID contains its time, and "" for any other subject.
 func subjectGroup(subject string) string {
-	if len(subject) != idPrefix+TimeLetters+randomLetters || subject[0] != 'p' {
+	if len(subject) != idPrefix+TimeLetters+randomLetters && billTagOf(subject) == "" || subject[0] != 'p' {
 		return ""
 	}
 	return subject[:groupLetters]
+}
+
+// isGrouped reports whether the format in force puts a subject's messages into the entries of a group.
+func (f InForce) isGrouped(subject string) bool {
+	return subjectGroup(subject) != "" &&
+		(f.Format >= FormatRoutine || f.Format >= FormatHistory && billTagOf(subject) == "")
+}
+
+// restartGrouping notes that messages before the next cut may have entries of their own. Formats before FormatRoutine
+// do not group the IDs that contain a bill's tag.
+func (x *tx) restartGrouping() {
+	if last := state.Load[cutRecord](x.Tx, state.KeyArchive, archiveCutKey); last != nil {
+		last.GroupedFrom = 0
+		x.Store(state.KeyArchive, archiveCutKey, last)
+	}
 }
 
 // letter is that of the record which contains the message.
@@ -54,15 +69,14 @@ func (p MessagePlace) groupKey(group string, record uint64) []byte {
 
 // indexSubject adds a message or request to the index. first is the number of its parcel, if it was received.
 func (x *tx) indexSubject(subject string, p MessagePlace, first uint64) {
-	group := subjectGroup(subject)
-	if group == "" || x.Format < FormatHistory {
+	if !x.isGrouped(subject) {
 		x.Set(p.key(subject), binary.BigEndian.AppendUint64(nil, first))
 		return
 	}
 	if p.Sent {
 		first = p.Number
 	}
-	x.Set(p.groupKey(group, first), binary.BigEndian.AppendUint64(nil, first))
+	x.Set(p.groupKey(subjectGroup(subject), first), binary.BigEndian.AppendUint64(nil, first))
 }
 
 // visitSubjects visits the messages of a record that are about a payment, grant or mandate, with the record's time.

@@ -29,6 +29,10 @@ func suspectKey(paymentID string) []byte {
 	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey(requestTagOf(paymentID)))
 }
 
+func suspectBillKey(paymentID string) []byte {
+	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("bill "+billTagOf(paymentID)))
+}
+
 func suspectAccountKey(account string) []byte {
 	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("account "+account))
 }
@@ -84,6 +88,9 @@ func (x *tx) keepSuspects(peer federation.Region, holdIDs []string) {
 		}
 		recognizable = recognizable && (p != nil || !x.History.Untagged)
 		x.Set(append(suspectKey(id), peer...), nil)
+		if x.Format >= FormatRoutine && billTagOf(id) != "" {
+			x.Set(append(suspectBillKey(id), peer...), nil)
+		}
 	}
 	if recognizable {
 		x.History.Opaque = without(x.History.Opaque, peer)
@@ -115,9 +122,10 @@ func (x *tx) settlePeer(peer federation.Region) {
 }
 
 // IsSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
-// payment or of another one with the same request.
+// payment or of another one with the same request or bill.
 func (v View) IsSuspect(h *History, paymentID string) bool {
-	return len(h.Opaque) > 0 || len(h.Unsettled) > 0 && v.hasUnsettledSuspect(h, suspectKey(paymentID))
+	return len(h.Opaque) > 0 || len(h.Unsettled) > 0 &&
+		(v.hasUnsettledSuspect(h, suspectKey(paymentID)) || v.hasUnsettledSuspect(h, suspectBillKey(paymentID)))
 }
 
 func (v View) hasUnsettledSuspect(h *History, prefix []byte) bool {

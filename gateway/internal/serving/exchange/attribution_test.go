@@ -174,11 +174,9 @@ func TestLocalBillIsNotPaidTwiceAfterRestore(t *testing.T) {
 		w.recoverFully()
 		_, err := w.Regions[beijing].MakePayment(w.t.Context(), w.son, "visit-lost", "100.00",
 			func(f *client.PaymentRequest) { f.Bill.ID += " " })
+		w.wantCode(err, code.AmountExceedsSelfBorne)
 		if kind == inPlainCore {
-			w.wantCode(err, code.PossibleDuplicate)
 			w.pay(beijing, w.son, "lost", "100.00")
-		} else {
-			w.wantCode(err, code.AmountExceedsSelfBorne)
 		}
 		w.pay(beijing, w.son, "another bill", "100.00")
 		w.wantSpent(beijing, 200_00, 0)

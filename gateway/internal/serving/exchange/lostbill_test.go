@@ -12,6 +12,15 @@ import (
 
 func limitYear(g *client.GrantRequest) { g.AnnualLimit = "1000.00" }
 
+// withOlderPayments runs in data format 9 until the restore, so no lost payment has its bill's tag in its ID.
+func withOlderPayments(t *testing.T, act func(w *lostRegion)) {
+	t.Helper()
+	withOlderRegion(t, func(w *lostRegion, _ *terminatingCore, upgrade func()) {
+		w.upgrade = upgrade
+		act(w)
+	})
+}
+
 // enterAgain requests an amount of the lost bill with a new request ID.
 func (w *lostRegion) enterAgain(who regiontest.Person, bill, amount string) error {
 	_, err := w.Regions[beijing].MakePayment(w.t.Context(), who, "visit-lost", bill, confirmAtOnce,
@@ -24,7 +33,7 @@ func TestLostBillIsNotPaidWithAnotherAmount(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"captured", "held", "remote"} {
 		t.Run(name, func(t *testing.T) {
-			withLostAccounts(t, func(w *lostRegion, _ string) {
+			withOlderPayments(t, func(w *lostRegion) {
 				stranger, _ := w.addFamily()
 				who, confirm := w.son, confirmAtOnce
 				switch name {
@@ -41,7 +50,7 @@ func TestLostBillIsNotPaidWithAnotherAmount(t *testing.T) {
 					w.wantCode(w.enterAgain(who, amount, amount), code.PossibleDuplicate)
 				}
 				w.pay(beijing, stranger, "unrelated", "150.00")
-			}, inPlainCore)
+			})
 		})
 	}
 }
@@ -49,7 +58,7 @@ func TestLostBillIsNotPaidWithAnotherAmount(t *testing.T) {
 // TestLostBillStaysPaidAfterTheAttribution: only the patient still waits, even with another payer. An
 // alarm that operators have resolved for another bill does not unblock the lost one.
 func TestLostBillStaysPaidAfterTheAttribution(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, _ string) {
+	withOlderPayments(t, func(w *lostRegion) {
 		w.takeBackup()
 		paid := w.pay(beijing, w.son, "lost", "100.00")
 		w.recoverFully()
@@ -70,7 +79,7 @@ func TestLostBillStaysPaidAfterTheAttribution(t *testing.T) {
 		w.wantSpent(beijing, 260_00, 0)
 		w.wantSpent(shanghai, 67_00, 0)
 		w.wantAlarms()
-	}, inPlainCore)
+	})
 }
 
 // TestHoldCountsIfNoBalanceShowsItsPayer: a contribution arrives before the recovery, or many payers have
@@ -79,7 +88,7 @@ func TestHoldCountsIfNoBalanceShowsItsPayer(t *testing.T) {
 	t.Parallel()
 	for name, others := range map[string]int{"changed": 0, "common": 4 * ledger.DoubtAccountsMax} {
 		t.Run(name, func(t *testing.T) {
-			withLostAccounts(t, func(w *lostRegion, _ string) {
+			withOlderPayments(t, func(w *lostRegion) {
 				for i := range others {
 					payer := regiontest.NewEmployee(string(beijing), "赵国强", 100+i, 0)
 					relative := regiontest.NewResident(string(beijing), "赵小兰", 200+i)
@@ -101,7 +110,7 @@ func TestHoldCountsIfNoBalanceShowsItsPayer(t *testing.T) {
 				w.pay(shanghai, kin, "within", "100.00")
 				_, _ = w.request(shanghai, kin, "beyond", "50.00")
 				w.wantTakenAtMost(1000_00)
-			}, inPlainCore)
+			})
 		})
 	}
 }
@@ -109,7 +118,7 @@ func TestHoldCountsIfNoBalanceShowsItsPayer(t *testing.T) {
 // TestLostFirstWalletStopsNoOtherPayer: the backup does not know the wallet's payer. The patient also has a
 // payer in another region.
 func TestLostFirstWalletStopsNoOtherPayer(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, _ string) {
+	withOlderPayments(t, func(w *lostRegion) {
 		w.takeBackup()
 		kin, _ := w.addFamily(withLimit("500.00"))
 		w.pay(beijing, kin, "lost", "100.00")
@@ -117,13 +126,13 @@ func TestLostFirstWalletStopsNoOtherPayer(t *testing.T) {
 		w.pay(beijing, w.son, "unrelated", "150.00")
 		w.createGrant(shanghai, w.aunt, kin)
 		w.wantCode(w.enterAgain(kin, "100.00", "100.00"), code.PossibleDuplicate)
-	}, inPlainCore)
+	})
 }
 
 // TestCompletionDoesNotPayALostBill: an emergency payment is declined before the backup, and another
 // payment of its bill is lost.
 func TestCompletionDoesNotPayALostBill(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, _ string) {
+	withOlderPayments(t, func(w *lostRegion) {
 		ctx, at := w.t.Context(), w.Regions[beijing]
 		kin, bind := w.prepareGrant(limitYear)
 		declined, err := at.MakePayment(ctx, kin, "visit-lost", "100.00", confirmAtOnce,
@@ -135,5 +144,5 @@ func TestCompletionDoesNotPayALostBill(t *testing.T) {
 		w.recoverFully()
 		_, _, err = at.Service.Complete(ctx, regiontest.RequestKey("complete"), declined.PaymentID, client.Completion{})
 		w.wantCode(err, code.PossibleDuplicate)
-	}, inPlainCore)
+	})
 }

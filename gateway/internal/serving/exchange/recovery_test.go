@@ -34,6 +34,8 @@ type lostRegion struct {
 	toSon    string
 	backup   consensustest.Backup
 	restores uint64
+	upgrade  func() // follows each restore, if it is set
+	holdBack func() // keeps a region of withOlderRegion from upgrading again
 }
 
 func withLostRegion(t *testing.T, core, tags bool, act func(w *lostRegion)) {
@@ -121,6 +123,9 @@ func (w *lostRegion) restore() {
 	passTime(2 * time.Second)
 	w.must(w.Restore(w.t.Context(), beijing, w.backup.Then(ledger.EncodeCommand(&ledger.Restored{}))))
 	passTime(joining)
+	if w.upgrade != nil {
+		w.upgrade()
+	}
 }
 
 func (w *lostRegion) begin() {
@@ -319,8 +324,7 @@ func TestRetryAfterRecoveryTakesNothing(t *testing.T) {
 // TestRecoveryFromTheCoreAlone: only the core system knows of local payments. Their retries take nothing, and
 // their holds are open work until they end or operators name the grant.
 func TestRecoveryFromTheCoreAlone(t *testing.T) {
-	t.Parallel()
-	withLostRegion(t, true, true, func(w *lostRegion) {
+	withOlderPayments(t, func(w *lostRegion) {
 		w.takeBackup()
 		paid, open := w.pay(beijing, w.son, "lost", "70.00"), w.payAndHold(beijing, w.son)
 		w.recoverFully()

@@ -311,8 +311,7 @@ func TestBookRebuildsRefundBeforeLaterHold(t *testing.T) {
 
 // TestAttributedPaymentBlocksTheSameAmount: a request with a new id may be for the bill of a recovered payment.
 func TestAttributedPaymentBlocksTheSameAmount(t *testing.T) {
-	t.Parallel()
-	withLostRegion(t, true, true, func(w *lostRegion) {
+	withOlderPayments(t, func(w *lostRegion) {
 		w.takeBackup()
 		paid := w.pay(beijing, w.son, "lost", "70.00")
 		again := func() (client.Payment, error) {

@@ -91,6 +91,7 @@ func runOlderRegion(t *testing.T, kind string, act func(w *lostRegion, core *ter
 		passTime(joining)
 		w.addPeople()
 		w.put(beijing, &ledger.NameHistory{ID: "history"})
+		w.holdBack = func() { upgraded.Store(false) }
 		act(w, core, func() {
 			upgraded.Store(true)
 			w.put(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})

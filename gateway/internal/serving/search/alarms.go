@@ -229,8 +229,9 @@ var alarmTexts = map[string]alarmText{
 			"that they received. Do not wipe any node. See docs/damaged-disk.md.", "",
 	},
 	ledger.AlarmPaidTwice: {
-		"这笔重建的支付与之后的另一笔支付来自同一请求。", "This recovered payment has the same request as a later payment.",
-		"请医院平台对其中一笔全额退费。", "Ask the hospital's platform to refund one of the two payments in full.", showPayment,
+		"这笔重建的支付与之后的另一笔支付来自同一请求，或两笔合计超过了账单的个人负担金额。",
+		"This recovered payment has the same request as a later payment, or the two together exceed their bill.",
+		"请医院平台对其中一笔退回多付的金额。", "Ask the hospital's platform to refund the excess of one of them.", showPayment,
 	},
 	ledger.AlarmEvidenceRejected: {
 		"恢复处理中，对方返回的消息无效或不完整，这些消息未被采用。",

@@ -194,7 +194,7 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 func (s *Service) paymentCommand(
 	ctx context.Context, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
-	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key)
+	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key, o.Institution, o.Bill.ID)
 	switch lost, err := s.isLostRequest(ctx, key, id, o); {
 	case err != nil:
 		return nil, err
