@@ -22,6 +22,7 @@
 //   - No wallet has paid or offers more than its payer has put in, and no bill is paid twice.
 //   - A grant has ended if it must, and only for a true reason. After a mass termination, operators decide first.
 //   - A quote gets what the summary offers, unless the region is paused or has lost its core system.
+//   - After a restore, lost_from is not later than the true time of the backup.
 //   - "gateway status" fails if a healthy payer cannot pay, or if money has been stuck for three days.
 //
 // On the day after the last step, nothing may be under way, no daily check may wait for operators, and each webhook

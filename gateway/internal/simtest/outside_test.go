@@ -132,10 +132,22 @@ func (w *world) readAudit(ctx context.Context, region string, visit func(client.
 			if err = lines.Decode(&l); errors.Is(err, io.EOF) {
 				return nil
 			} else if err == nil {
+				w.findRegion(region).correctLostInterval(l.Recovery)
 				err = visit(l)
 			}
 		}
 		return err
 	}
 	return errDown
+}
+
+// correctLostInterval converts the start of a lost interval, which may be nil, from the log's time to the journal's.
+// Package testnet/check assumes that they are the same.
+func (r *region) correctLostInterval(lost *client.AuditRecovery) {
+	if lost == nil {
+		return
+	}
+	if found, ok := r.earlyBackups.Load(lost.LostFrom.UnixMicro()); ok {
+		lost.LostFrom, _ = found.(time.Time)
+	}
 }

@@ -128,6 +128,23 @@ func (s *swarm) checkSummary(c *citizen, pages map[string]*regionAudit) error {
 	return nil
 }
 
+// checkLostFrom checks that platforms are asked to resend everything that a restore has lost, whatever the log's time.
+func (s *swarm) checkLostFrom(r *region) error {
+	var info client.Info
+	var report admin.Recovery
+	err := cmp.Or(s.read(r, "/v1/info", nil, &info), r.askAnyAdmin(http.MethodGet, "/recovery", "", &report))
+	if err != nil {
+		return err
+	}
+	if from, invalid := time.Parse(time.RFC3339, info.LostFrom); invalid != nil || from.After(r.backupEnd) {
+		return fmt.Errorf("R-33 the backup of %s ends at %v, but lost_from is %q", r.code, r.backupEnd, info.LostFrom)
+	}
+	if logTime := report.State.LostFrom; logTime.After(r.backupEnd) {
+		r.earlyBackups.Store(logTime.UnixMicro(), r.backupEnd)
+	}
+	return nil
+}
+
 // checkRestoredWallets checks what wallets offer right after a recovery, before any retry or attribution.
 func (s *swarm) checkRestoredWallets() error {
 	books := s.books.readRegion(s.backedUp)

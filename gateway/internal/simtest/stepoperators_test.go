@@ -3,6 +3,7 @@ package simtest_test
 // This file plays operators. They know only their own entries, what the admin API shows, and what hospitals were told.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -179,7 +180,7 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 	if err := s.recoverRegion(r); err != nil {
 		return err
 	}
-	if err := s.eventually(s.checkRestoredWallets); err != nil {
+	if err := s.eventually(func() error { return cmp.Or(s.checkLostFrom(r), s.checkRestoredWallets()) }); err != nil {
 		return err
 	}
 	lost := slices.DeleteFunc(slices.Clone(s.requests), func(sent *request) bool {

@@ -87,6 +87,8 @@ type region struct {
 	liar       atomic.Pointer[liar] // changes the parcels that it publishes
 	// backupEnd and restoredAt enclose the interval that a restore has lost. They are zero if there is none.
 	backupEnd, restoredAt time.Time
+	// earlyBackups has the true end of each backup whose log time was ahead, by that log time in microseconds.
+	earlyBackups sync.Map
 
 	mu sync.Mutex // held to replace machines while platforms use them
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -13,6 +14,17 @@ const metaHistory = "history"
 
 // InRecovery reports whether the region was restored and its recovery is not finished.
 func (h History) InRecovery() bool { return h.Stage != StageOpen }
+
+// EarliestLoss returns the time on a platform's clock from which its changes may be lost, or zero without a restore.
+//
+// LostFrom is a log time, which may have been ahead. Nothing in a backup says by how much. However, a signed request is
+// accepted only if its time is within access.NonceWindow of the log's.
+func (h History) EarliestLoss(format int) time.Time {
+	if h.LostFrom.IsZero() || format < FormatRoutine {
+		return h.LostFrom
+	}
+	return h.LostFrom.Add(-access.NonceWindow)
+}
 
 // History returns which cluster of the region this state belongs to.
 func (v View) History() (History, error) {

@@ -121,7 +121,7 @@ func (x *tx) beginRecovery(now time.Time, c *BeginRecovery) state.Outcome {
 	for _, platform := range x.listPlatforms() {
 		x.notifyPlatform(platform, PlatformNotice{
 			Kind: NoticeRecovery, ID: strconv.FormatUint(h.Generation, 10), Status: "restored",
-			Lost: &LostInterval{h.LostFrom, now},
+			Lost: &LostInterval{h.EarliestLoss(x.Format), now},
 		})
 	}
 	return state.Outcome{}

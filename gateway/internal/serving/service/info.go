@@ -28,7 +28,7 @@ func (s *Service) Info(ctx context.Context) (client.Info, error) {
 	h, err := read(ctx, s, ledger.View.History)
 	out := client.Info{
 		Region: string(s.Self), Recovering: h.InRecovery(), Incomplete: isIncomplete(h) && !h.Practice,
-		LostFrom: client.FormatTime(h.LostFrom),
+		LostFrom: client.FormatTime(h.EarliestLoss(s.Ledger.InForce().Format)),
 	}
 	if h.Stage != ledger.StageRestored {
 		out.LostUntil = client.FormatTime(h.Began)
