@@ -125,7 +125,7 @@ func (r *IndexRecord) NeedsEndNotice(now time.Time, day date.Date) bool {
 
 func (x *tx) sendInsuranceEnd(now time.Time, grantID string) {
 	rec := x.indexRecord(grantID)
-	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) {
+	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) || x.delaysBeneficiaryEnd(rec) {
 		return
 	}
 	x.announcePremiums(rec.Beneficiary, x.Self, x.departureEvent(rec.Beneficiary))
@@ -177,6 +177,9 @@ func (x *tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Sta
 }
 
 func (x *tx) endForPayer(now time.Time, grantID string) {
+	if x.awaitsLostEvents() && x.delaysPayerEnd(x.grants.Get(grantID)) {
+		return
+	}
 	x.transitionGrant(now, Request{}, grantID, func(g grant.Grant) (grant.Grant, error) {
 		return g.End(now, grant.CausePayerInsurance.WithEvent(x.departureEvent(string(g.Payer))))
 	})

@@ -35,6 +35,7 @@ const (
 	partDoubtTotal = "d" // doubtTotal
 	partWallet     = "w" // tag of a grant → walletDoubt
 	partUnproven   = "n" // id of a hold whose grant was inferred or named by operators → nothing
+	partDelayedEnd = "e" // person number → nothing: the end of a grant waits for lost life events
 
 	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
 )
@@ -217,6 +218,7 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 		x.measureGaps()
 	}
 	x.thaw()
+	x.endDelayedGrants(now)
 	return state.Outcome{}
 }
 
@@ -234,6 +236,7 @@ func (x *tx) finishRecovery(now time.Time, c *FinishRecovery) state.Outcome {
 	}
 	h.Stage, h.Finished = StageOpen, now
 	x.thaw()
+	x.endDelayedGrants(now)
 	return state.Outcome{}
 }
 

@@ -102,7 +102,7 @@ func (x *tx) endGrantOfSweep(now time.Time, side SweepSide, id string) bool {
 	if side == SweepPayers {
 		g := x.grants.Get(id)
 		if g == nil || g.EffectiveStatus(day).Final() ||
-			x.isStillInsured(string(g.Payer), policy.Standing.PayerInsuranceEnded) {
+			x.isStillInsured(string(g.Payer), policy.Standing.PayerInsuranceEnded) || x.delaysPayerEnd(g) {
 			return false
 		}
 		x.endForPayer(now, id)
@@ -110,7 +110,7 @@ func (x *tx) endGrantOfSweep(now time.Time, side SweepSide, id string) bool {
 	}
 	rec := x.indexRecord(id)
 	if rec == nil || !rec.NeedsEndNotice(now, day) || x.isStillInsured(rec.Beneficiary,
-		policy.Standing.BeneficiaryInsuranceEnded) {
+		policy.Standing.BeneficiaryInsuranceEnded) || x.delaysBeneficiaryEnd(rec) {
 		return false
 	}
 	x.sendInsuranceEnd(now, id)

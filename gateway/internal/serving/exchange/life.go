@@ -4,16 +4,12 @@ package exchange
 
 import (
 	"context"
-	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
-
-// lostEventsWindow is how long after a recovery operators may still be entering lost events again.
-const lostEventsWindow = 24 * time.Hour
 
 // PrepareLifeEvent seals the persons of an event. next is the new identity for a new number or name, and otherwise nil.
 // It returns adapters.ErrUnavailable or adapters.ErrUnknown if the core system does not respond.
@@ -61,7 +57,7 @@ func (s *Exchange) PrepareLifeEvent(
 
 func (s *Exchange) awaitsLostEvents() bool {
 	h := s.Ledger.InForce().History
-	return h.InRecovery() || s.Now().Before(h.Finished.Add(lostEventsWindow))
+	return h.InRecovery() || s.Now().Before(h.Finished.Add(ledger.LostEventsWindow))
 }
 
 // confirmName replaces the stored name by one that the core system has just confirmed. If that fails, the person's next

@@ -110,3 +110,103 @@ func TestLostNewNumberWithARecoveredGrant(t *testing.T) {
 		w.wantSpent(shanghai, 5_00, 0)
 	})
 }
+
+func (w *lostRegion) wantGrantStatus(home federation.Region, id, status string) {
+	w.t.Helper()
+	if g, err := w.Regions[home].Service.Grant(w.t.Context(), id); err != nil || g.Status != status {
+		w.t.Errorf("grant %s is %q and not %q: %s, %v", id, g.Status, status, g.EndCause, err)
+	}
+}
+
+// bindSon creates a grant from Shanghai to the son.
+func (w *lostRegion) bindSon() string {
+	w.t.Helper()
+	id, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.son)
+	w.must(err)
+	passTime(2 * time.Second)
+	return id
+}
+
+// TestGrantAfterALostWithdrawalOfADeath: a death that was withdrawn does not end a later grant,
+// whether the backup has the death or it is entered again. It ends the earlier grant.
+func TestGrantAfterALostWithdrawalOfADeath(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ hasDeath, lacksPeer bool }{
+		"both lost": {}, "withdrawal lost": {hasDeath: true}, "both lost without a peer": {lacksPeer: true},
+		"withdrawal lost without a peer": {true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withLostRegion(t, false, true, func(w *lostRegion) {
+				enterBoth := func() {
+					_ = w.Regions[beijing].EnterLifeEvent(w.t.Context(), "1", ledger.LifeDied, w.son, nil) // it may be known
+					w.enterEvent("2", ledger.LifeDeathWithdrawn, w.son, nil)
+				}
+				if c.hasDeath {
+					w.enterEvent("1", ledger.LifeDied, w.son, nil)
+				}
+				w.takeBackup()
+				enterBoth()
+				later := w.bindSon()
+				if c.lacksPeer {
+					w.changeLanes(fuzhou, w.Bus.Cut)
+					w.restore()
+					w.begin()
+					w.finish()
+					enterBoth()
+					w.changeLanes(fuzhou, w.Bus.Mend)
+					passTime(30 * time.Second)
+				} else {
+					w.restore()
+					w.begin()
+					enterBoth()
+					w.finish()
+				}
+				w.wantGrantStatus(shanghai, later, client.GrantActive)
+				w.wantGrantStatus(beijing, w.toSon, client.GrantEnded)
+				w.pay(beijing, w.son, "after", "5.00")
+				w.wantSpent(shanghai, 5_00, 0)
+			})
+		})
+	}
+}
+
+// TestDeathDuringARecoveryEndsALostGrant: the end only waits until the recovery is finished.
+func TestDeathDuringARecoveryEndsALostGrant(t *testing.T) {
+	withBothLostRegions(t, func(w *lostRegion) {
+		w.takeBackup()
+		id := w.bindSon()
+		w.restore()
+		w.begin()
+		w.enterEvent("1", ledger.LifeDied, w.son, nil)
+		w.wantGrantStatus(beijing, w.toSon, client.GrantEnded)
+		w.finish()
+		w.wantGrantStatus(shanghai, id, client.GrantEnded)
+	})
+}
+
+// TestPayersGrantBeforeALostEventIsEnteredAgain: while a peer is unreachable, a platform can create
+// a lost grant again before the operators have entered its payer's move and return.
+func TestPayersGrantBeforeALostEventIsEnteredAgain(t *testing.T) {
+	t.Parallel()
+	for back, status := range map[bool]string{true: client.GrantActive, false: client.GrantEnded} {
+		withLostRegion(t, false, true, func(w *lostRegion) {
+			relative := regiontest.NewResident(string(beijing), "王小兰", 6)
+			w.must(w.Regions[beijing].OpenAccounts(w.t.Context(), relative))
+			w.takeBackup()
+			w.changeLanes(shanghai, w.Bus.Cut)
+			w.restore()
+			w.begin()
+			w.finish()
+			id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, relative)
+			w.must(err)
+			if w.enterEvent("1", ledger.LifeMovedOut, w.father, nil); back {
+				w.enterEvent("2", ledger.LifeMovedBack, w.father, nil)
+			}
+			w.changeLanes(shanghai, w.Bus.Mend)
+			passTime(30 * time.Second)
+			w.wantGrantStatus(beijing, w.toSon, client.GrantEnded)
+			w.wantGrantStatus(beijing, id, status)
+		})
+	}
+}
