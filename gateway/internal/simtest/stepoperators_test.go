@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -122,11 +123,12 @@ func (s *swarm) setPaused(r *region, isPaused bool) error {
 		path += "/reopen"
 	}
 	return s.enter(r, func() error {
-		var shown admin.Pauses
-		if err := r.askAnyAdmin(http.MethodGet, "/pauses", "", &shown); err != nil || len(shown.Pauses) > 0 == isPaused {
-			return err
+		// The list of pauses cannot tell whether this is needed, because a node without a leader shows its own older state.
+		err := r.askAnyAdmin(http.MethodPost, path, "", nil)
+		if err != nil && !isPaused && strings.Contains(err.Error(), "wrong_state") { // an earlier attempt has reopened it
+			return nil
 		}
-		return r.askAnyAdmin(http.MethodPost, path, "", nil)
+		return err
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // request is a platform's write.
@@ -22,6 +24,7 @@ type request struct {
 	record       func(response string) error
 	once         requestFunc // a retry comes from the same platform
 
+	firstSent time.Time
 	lastSent  time.Time
 	isOpen    bool // it has no final response, and will be sent again
 	mayBeDone bool // an attempt succeeded, or its outcome is unknown
@@ -47,14 +50,19 @@ func (s *swarm) send(r *request) error {
 	if r.once = s.requestOnce; s.app != nil && !strings.HasPrefix(r.path, "/v1/notices") {
 		r.once = s.app.requestInEnvelope
 	}
-	s.requests = append(s.requests, r)
+	s.requests, r.firstSent = append(s.requests, r), time.Now()
 	return s.resend(r)
 }
 
 // newDice returns random numbers for work whose timing decides how many it draws.
 func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
 
+// resend sends nothing once the region may have forgotten the request ID, as the API's rules require of a platform.
 func (s *swarm) resend(r *request) error {
+	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) {
+		r.isOpen = false
+		return errNoEffect
+	}
 	got, err := s.repeatRequest(s.newDice(), "", r)
 	s.tell("%s %s at %s: %d %s", r.method, r.path, r.at.code, got.status, got.problem.Code)
 	r.lastSent, r.mayBeDone = time.Now(), r.mayBeDone || got.unknowns > 0
