@@ -224,7 +224,10 @@ func (x *tx) placeInBook(h *HoldRecord) money.Amount {
 		return 0
 	}
 	if drawn && amount > g.Reserve.Left {
-		g.Reserve.Overdrawn += amount - g.Reserve.Left
+		// A wallet that has ended is empty because it has returned its money, and correctWalletReturn lowers that amount.
+		if x.Format < FormatRoutine || !g.Status.Final() {
+			g.Reserve.Overdrawn += amount - g.Reserve.Left
+		}
 		x.resizeReserve(x.Now, g, amount)
 	}
 	fresh := &HoldRecord{
