@@ -44,7 +44,8 @@ func (x *tx) setStanding(now time.Time, c *SetStanding) state.Outcome {
 	if !named || !rec.InBook {
 		return state.Refuse(code.IdentityMismatch)
 	}
-	if x.departure(no) != nil {
+	mark := x.departure(no)
+	if mark != nil && !x.isDepartureRebuilt(no) {
 		return state.Outcome{
 			Code:     code.WrongState,
 			Detail:   "A move or a death is on record for this person. Enter moved_back or death_withdrawn first.",
@@ -54,6 +55,10 @@ func (x *tx) setStanding(now time.Time, c *SetStanding) state.Outcome {
 	account := adapters.Account{Scheme: int(c.Scheme), Status: int(c.Status), Provisional: true}
 	if x.bookRefusal(book.Open(x, now, no, account)) != "" {
 		return state.Refuse(code.InvalidRequest)
+	}
+	if mark != nil {
+		mark.Status = account.Status
+		x.Store(state.KeyLife, partDeparture+no, mark)
 	}
 	return state.Outcome{ID: no}
 }

@@ -9,18 +9,23 @@ import (
 	"math"
 	"time"
 
+	"gongji/adapters"
 	"gongji/gateway/internal/fsm/state"
 )
 
-// LostEventsWindow is how long after a recovery operators may still be entering lost events again.
-const LostEventsWindow = 24 * time.Hour
+// lostEventsWindow is how long after a recovery operators may still be entering lost events again.
+const lostEventsWindow = 24 * time.Hour
 
-// awaitsLostEvents is also true after the recovery while a peer has not been read, because the events are rejected
+// MayLackEvents reports whether operators may still be entering the life events that a restore has lost.
+func (h History) MayLackEvents(now time.Time) bool {
+	return h.InRecovery() || now.Before(h.Finished.Add(lostEventsWindow))
+}
+
+// awaitsLostEvents is true after the recovery only while a peer has not been read, because the events are rejected
 // until such a recovery is finished. If that peer does not return, the daily check ends the grants.
 func (x *tx) awaitsLostEvents() bool {
 	h := &x.History
-	return x.Format >= FormatRoutine &&
-		(h.InRecovery() || len(h.Pending) > 0 && x.Now.Before(h.Finished.Add(LostEventsWindow)))
+	return x.Format >= FormatRoutine && (h.InRecovery() || len(h.Pending) > 0) && h.MayLackEvents(x.Now)
 }
 
 // delaysEnd reports whether the end of a person's grant has to wait, and notes the person for endDelayedGrants.
@@ -56,4 +61,14 @@ func (x *tx) endDelayedGrants(now time.Time) {
 			x.deliverLocal(now) // the queue stays short
 		}
 	}
+}
+
+// isDepartureRebuilt reports whether a recovery has marked a person of the Book whose move or death has not been
+// entered again yet. The changes of status that came before that event can then still be entered again.
+func (x *tx) isDepartureRebuilt(no string) bool {
+	if x.Format < FormatRoutine || !x.History.MayLackEvents(x.Now) || x.departureEvent(no) == "" {
+		return false
+	}
+	account, known := x.bookAccount(no)
+	return known && account.Status != adapters.StatusTerminated
 }

@@ -44,7 +44,7 @@ func (s *Exchange) PrepareLifeEvent(
 			return e, failed
 		}
 		e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
-		e.MayBeLost = isRoutine && reason != "" && s.awaitsLostEvents()
+		e.MayBeLost = isRoutine && reason != "" && s.Ledger.InForce().History.MayLackEvents(s.Now())
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {
@@ -53,11 +53,6 @@ func (s *Exchange) PrepareLifeEvent(
 	e.New = &renumbered
 	e.Persons, err = s.Vault.SealBundle(*next)
 	return e, err
-}
-
-func (s *Exchange) awaitsLostEvents() bool {
-	h := s.Ledger.InForce().History
-	return h.InRecovery() || s.Now().Before(h.Finished.Add(ledger.LostEventsWindow))
 }
 
 // confirmName replaces the stored name by one that the core system has just confirmed. If that fails, the person's next

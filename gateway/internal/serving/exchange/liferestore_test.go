@@ -6,6 +6,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -209,4 +211,58 @@ func TestPayersGrantBeforeALostEventIsEnteredAgain(t *testing.T) {
 			w.wantGrantStatus(beijing, id, status)
 		})
 	}
+}
+
+// TestLostStatusBeforeALostDeath: the recovery has rebuilt the death from a grant. An earlier suspension
+// can still be entered again, and it applies after the death is withdrawn.
+func TestLostStatusBeforeALostDeath(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		enterAll := func() {
+			w.setFatherStatus(policy.StatusSuspended, 0)
+			w.enterEvent("1", ledger.LifeDied, w.father, nil)
+			w.enterEvent("2", ledger.LifeDeathWithdrawn, w.father, nil)
+		}
+		w.takeBackup()
+		enterAll()
+		w.restore()
+		w.begin()
+		enterAll()
+		w.finish()
+		if _, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece); code.Of(err) != code.PayerNotInsured {
+			t.Errorf("a suspended payer gets %v", err)
+		}
+		w.setFatherStatus(policy.StatusNormal, 0)
+		w.createGrant(beijing, w.father, w.niece)
+	})
+}
+
+// TestEndedWalletIsNotOverdrawnByALostPayment: one peer returns the end of a wallet before another
+// returns its payment. An overdraft would keep the payer's personal information forever.
+func TestEndedWalletIsNotOverdrawnByALostPayment(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		id := w.makeWallet("200.00")
+		w.takeBackup()
+		w.pay(shanghai, w.niece, "lost", "80.00")
+		w.enterEvent("1", ledger.LifeDied, w.father, nil)
+		w.changeLanes(shanghai, w.Bus.Cut)
+		w.restore()
+		w.begin()
+		w.changeLanes(shanghai, w.Bus.Mend)
+		passTime(30 * time.Second)
+		w.finish()
+		passTime(30 * time.Second)
+		w.wantSpent(beijing, 80_00, 0)
+		w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+			g, err := v.Grant(id)
+			if err == nil && g.Reserve.Overdrawn != 0 {
+				t.Errorf("the wallet is overdrawn by %s", g.Reserve.Overdrawn)
+			}
+			return err
+		}))
+		if returned := w.sumNotices(ledger.NoticeWalletReturn); returned != 120_00 {
+			t.Errorf("the wallet has returned %s", returned)
+		}
+	})
 }
