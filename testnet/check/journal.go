@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -50,6 +51,8 @@ type toldLeg struct {
 	Amount   int64  `json:"amount,omitempty"`
 	Captured int64  `json:"captured,omitempty"`
 	Refunded int64  `json:"refunded,omitempty"`
+	// Uncredited is set if the refund is known not to have reached the account.
+	Uncredited bool `json:"uncredited,omitempty"`
 }
 
 // digestNumber keeps identity numbers out of the journal. The numbers are synthetic, so the digest needs no key.
@@ -107,21 +110,28 @@ func (j *Journal) AddPayment(region string, p *client.Payment) error {
 		Captured: parseFen(p.Captured), Refunded: parseFen(p.Refunded), Completable: p.CompletableUntil != "",
 	}
 	for _, l := range p.Legs {
-		told.Legs = append(told.Legs,
-			toldLeg{l.HoldID, l.GrantID, l.Region, parseFen(l.Amount), parseFen(l.Captured), parseFen(l.Refunded)})
+		told.Legs = append(told.Legs, toldLeg{
+			HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region,
+			Amount: parseFen(l.Amount), Captured: parseFen(l.Captured), Refunded: parseFen(l.Refunded),
+		})
 	}
 	return j.add(told)
 }
 
 // AddRefund records a refund as a region showed it.
-func (j *Journal) AddRefund(region string, r *client.Refund) error {
+//
+// uncredited lists the holds whose core system is known to have no record of the refund. Their money is a suspense
+// item, which a restore can lose.
+func (j *Journal) AddRefund(region string, r *client.Refund, uncredited ...string) error {
 	told := &response{
 		Region: region, RequestID: r.RequestID, PaymentID: r.PaymentID, RefundID: r.RefundID, Status: r.Status,
 		Amount: parseFen(r.Amount),
 	}
 	for _, l := range r.Legs {
 		if l.Status == refundDone {
-			told.Legs = append(told.Legs, toldLeg{HoldID: l.HoldID, Region: l.Region, Refunded: parseFen(l.Amount)})
+			told.Legs = append(told.Legs, toldLeg{
+				HoldID: l.HoldID, Region: l.Region, Refunded: parseFen(l.Amount), Uncredited: slices.Contains(uncredited, l.HoldID),
+			})
 		}
 	}
 	return j.add(told)

@@ -36,9 +36,10 @@ func isRemadeGrant(lost, remade string) bool {
 	return min(len(lost), len(remade)) > to && lost[from:to] == remade[from:to]
 }
 
-// isBookLost reports whether the payer's account itself may lack what a response says about a leg.
+// isBookLost reports whether the payer's account itself may lack what a response says about a leg. A core system does
+// not know of a suspense item.
 func (p *checkRun) isBookLost(l toldLeg, at time.Time) bool {
-	return p.f.Cores[l.Region] == nil && p.hasLost(l.Region, at)
+	return (p.f.Cores[l.Region] == nil || l.Uncredited) && p.hasLost(l.Region, at)
 }
 
 // addUnattributedHold adds a hold that has no grant. An outside core system still knows its account. The embedded

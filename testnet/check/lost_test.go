@@ -24,6 +24,16 @@ func (c *cleared) tellCaptured(request, region string) {
 	}))
 }
 
+// loseRefund shows a refund as done, and loses both regions.
+func (c *cleared) loseRefund(uncredited ...string) {
+	c.lose(origin, 0)
+	c.lose(home, 0)
+	c.must(c.journal.AddRefund(origin, &client.Refund{
+		RefundID: "r1-1", PaymentID: "p1", Status: "done", Amount: "3.00",
+		Legs: []client.RefundLeg{{HoldID: "h1-1", Region: home, Status: "done", Amount: "3.00"}},
+	}, uncredited...))
+}
+
 // TestOnlyUnknownResponsesAreLost (R-33, I-8): a recovery excuses a response only if it is from the lost interval and
 // no survivor knew it.
 func TestOnlyUnknownResponsesAreLost(t *testing.T) {
@@ -61,6 +71,8 @@ func TestOnlyUnknownResponsesAreLost(t *testing.T) {
 				Legs: []client.RefundLeg{{HoldID: "h1-1", Region: home, Status: "done", Amount: "3.00"}},
 			}))
 		}},
+		{"a refund that the lost peer's core system has made", "accounts got", func(c *cleared) { c.loseRefund() }},
+		{"a refund that was only a suspense item of the lost peer", "", func(c *cleared) { c.loseRefund("h1-1") }},
 		{"the retry of a lost payment pays", "", func(c *cleared) {
 			c.lose(origin, 0)
 			c.tellCaptured("first", origin)

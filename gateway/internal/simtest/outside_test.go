@@ -9,12 +9,15 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/refund"
 	"gongji/testnet/check"
 )
 
@@ -23,10 +26,11 @@ type outsideCheck struct {
 	federation check.Federation
 	journal    *check.Journal
 	events     *eventLog
+	cores      map[string]*adaptertest.SimCore
 }
 
 func newOutsideCheck(dir string, source check.Source, now func() time.Time, events *eventLog) (*outsideCheck, error) {
-	o := &outsideCheck{events: events, federation: check.Federation{
+	o := &outsideCheck{events: events, cores: map[string]*adaptertest.SimCore{}, federation: check.Federation{
 		Source: source, TempDir: dir, Now: now, Journal: filepath.Join(dir, "responses.jsonl"),
 		Cores: map[string]func(context.Context) (*check.CoreBook, error){},
 	}}
@@ -39,6 +43,7 @@ func newOutsideCheck(dir string, source check.Source, now func() time.Time, even
 func (o *outsideCheck) addRegion(r check.Region, core *adaptertest.SimCore) {
 	o.federation.Regions = append(o.federation.Regions, r)
 	if core != nil {
+		o.cores[r.Code] = core
 		o.federation.Cores[r.Code] = func(context.Context) (*check.CoreBook, error) { return readCoreBook(core) }
 	}
 }
@@ -74,6 +79,27 @@ func (o *outsideCheck) addGrant(g *client.Grant, owner client.Person, form clien
 		return o.journal.AddWallet(owner.Region, g.GrantID, form)
 	}
 	return o.journal.AddGrant(owner.Region, g.GrantID, owner)
+}
+
+// addRefund records a refund, and which of its legs no core system has credited because their account is closed.
+func (o *outsideCheck) addRefund(region string, r *client.Refund) error {
+	var uncredited []string
+	_, number, _ := refund.OfID(r.RefundID)
+	for _, l := range r.Legs {
+		if core := o.cores[l.Region]; core != nil && !hasMovement(core, l.HoldID+"/"+strconv.Itoa(number)) {
+			uncredited = append(uncredited, l.HoldID)
+		}
+	}
+	return o.journal.AddRefund(region, r, uncredited...)
+}
+
+func hasMovement(core *adaptertest.SimCore, ref string) bool {
+	for _, a := range core.Accounts() {
+		if slices.ContainsFunc(core.Movements(a.Person.Number), func(m adapters.Movement) bool { return m.Ref == ref }) {
+			return true
+		}
+	}
+	return false
 }
 
 func (o *outsideCheck) expectNoError(err error) {

@@ -66,7 +66,7 @@ func (v *visit) sendRefund(form client.RefundRequest) {
 	}
 	v.w.events.addEvent("platform", v.id, "%s is refund %s: %s of %s %s", form.RequestID, r.RefundID, r.Amount, r.Status,
 		r.Code)
-	v.w.outside.expectNoError(v.w.outside.journal.AddRefund(v.region.code, &r))
+	v.w.outside.expectNoError(v.w.outside.addRefund(v.region.code, &r))
 	v.refunds = append(v.refunds, r)
 }
 

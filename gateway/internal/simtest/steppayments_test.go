@@ -158,7 +158,7 @@ func (s *swarm) createRefund() error {
 		return s.send(newRequest(b.at, http.MethodPost, "/v1/payments/"+b.last.PaymentID+"/refunds", form,
 			func(r *client.Refund) {
 				s.tell("%s of %s is %s %s", r.RefundID, r.Amount, r.Status, r.Code)
-				s.outside.expectNoError(s.outside.journal.AddRefund(b.at.code, r))
+				s.outside.expectNoError(s.outside.addRefund(b.at.code, r))
 			}))
 	})
 }
