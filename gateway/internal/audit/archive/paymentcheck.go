@@ -167,13 +167,14 @@ func (s *paymentSeries) updateIndex(
 	return blocking, nil
 }
 
-// compareIndex returns the archives that an index lacks, and whether it covers others that it should not.
+// compareIndex returns the archives that an index lacks, and whether it must be written again without them. That is so
+// if it covers other archives, or if it lacks the trimmed bill IDs.
 func (s *paymentSeries) compareIndex(name string, month []*ledger.PaymentArchive) ([]*ledger.PaymentArchive, bool) {
 	files := s.folder.newOpener()
 	defer files.closeAll()
 	index, _ := files.openIndex(name) // an unreadable index covers nothing
 	uncovered := slices.DeleteFunc(slices.Clone(month), index.covers)
-	return uncovered, index.countCovered() > len(month)-len(uncovered)
+	return uncovered, index.countCovered() > len(month)-len(uncovered) || index.lacksTrimmedBills()
 }
 
 func (s *paymentSeries) fetchOffloaded(a *ledger.PaymentArchive) error {

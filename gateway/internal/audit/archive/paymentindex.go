@@ -3,6 +3,8 @@ package archive
 // This file maintains the index of one month of payment archives. The index is a table. Its keys are the terms of
 // ledger.ArchiveTerm, and each value lists the pages that have keys with that term. Its header lists the archives that
 // it covers. Each node derives its indexes from its own files, so they are not signed, copied or backed up.
+//
+// A page with a padded bill ID is also listed under the term of the trimmed ID.
 
 import (
 	"bytes"
@@ -20,6 +22,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 const (
@@ -28,6 +31,10 @@ const (
 	coverSize         = 8 + federation.HashSize
 	runEntriesDefault = 200_000 // terms that are sorted in memory, which takes about 20 MB
 )
+
+// trimmedBillsMark ends the header of an index that lists trimmed bill IDs. It is shorter than a cover, so release
+// 0.3.0 ignores it, and leaves it out when it writes the index again.
+const trimmedBillsMark = "bills\n"
 
 // monthIndexName names the index of an archive by the month of its newest records.
 func monthIndexName(a *ledger.PaymentArchive) string {
@@ -54,6 +61,11 @@ func (x monthIndex) covers(a *ledger.PaymentArchive) bool {
 		}
 	}
 	return false
+}
+
+// lacksTrimmedBills reports whether an earlier release has written the index.
+func (x monthIndex) lacksTrimmedBills() bool {
+	return x.table != nil && (len(x.header)-len(indexFormat))%coverSize != len(trimmedBillsMark)
 }
 
 func (x monthIndex) countCovered() int {
@@ -157,14 +169,40 @@ const spillName = "sort" + partSuffix
 
 func (s *termSorter) addPage(place pagePlace, p *ledger.BundlePage) error {
 	value, seen := place.appendTo(nil), map[string]bool{}
-	for i := range p.Bundles {
-		for _, r := range p.Bundles[i].Rows {
-			if term := ledger.ArchiveTerm(r.Key); !seen[string(term)] {
-				seen[string(term)] = true
-				s.pending = append(s.pending, row{bytes.Clone(term), value})
-			}
+	add := func(term []byte) {
+		if term != nil && !seen[string(term)] {
+			seen[string(term)] = true
+			s.pending = append(s.pending, row{bytes.Clone(term), value})
 		}
 	}
+	for i := range p.Bundles {
+		for _, r := range p.Bundles[i].Rows {
+			add(ledger.ArchiveTerm(r.Key))
+			add(ledger.TrimBillTerm(r.Key))
+		}
+	}
+	return s.spillIfFull()
+}
+
+// addTrimmedBills lists the pages of an old index's padded bills under their trimmed IDs. It reads no archive, because
+// an archive may be offloaded or unavailable.
+func (s *termSorter) addTrimmedBills(
+	ctx context.Context, old monthIndex, keep map[uint64]*ledger.PaymentArchive,
+) error {
+	bills := []byte{state.KeyByBill}
+	for r, err := range keepArchives(old.scan(bills, state.PrefixEnd(bills)), keep) {
+		if term := ledger.TrimBillTerm(r.key); err == nil && term != nil && !bytes.Equal(term, r.key) {
+			s.pending = append(s.pending, row{term, bytes.Clone(r.value)})
+			err = cmp.Or(ctx.Err(), s.spillIfFull())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *termSorter) spillIfFull() error {
 	if len(s.pending) < s.limit {
 		return nil
 	}
@@ -233,7 +271,10 @@ func (s *paymentSeries) rewriteIndex(
 	}
 	sorter := &termSorter{root: root, decoder: files.decoder, limit: s.runEntries}
 	var err error
-	if add != nil {
+	if old.lacksTrimmedBills() {
+		err = sorter.addTrimmedBills(ctx, old, keep)
+	}
+	if add != nil && err == nil {
 		header, err = append(header, coverOf(add)...), s.sortTerms(ctx, files, sorter, add)
 	}
 	sources := append(sorter.runs, sorter.sortPending()) //nolint:gocritic // the sorter adds no more runs
@@ -246,11 +287,11 @@ func (s *paymentSeries) rewriteIndex(
 		err = root.Remove(name)
 	default:
 		err = writeFile(root, name, paymentsMode, func(out io.Writer) error {
-			return writeTable(out, joinRows(mergeRows(sources)), header)
+			return writeTable(out, joinRows(mergeRows(sources)), append(header, trimmedBillsMark...))
 		})
-		if errors.Is(err, errCorrupted) { // the old index was corrupted, so the next attempt starts without it
-			err = errors.Join(err, root.Remove(name))
-		}
+	}
+	if errors.Is(err, errCorrupted) && !errors.Is(err, errArchiveUnread) {
+		err = errors.Join(err, root.Remove(name)) // the old index was corrupted, so the next attempt starts without it
 	}
 	return errors.Join(err, sorter.close())
 }

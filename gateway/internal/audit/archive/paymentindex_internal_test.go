@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -46,4 +47,27 @@ func TestTermsAreSortedInBoundedMemory(t *testing.T) {
 	if err = s.close(); err != nil || len(want) > 0 {
 		t.Errorf("%d terms are missing: %v", len(want), err)
 	}
+}
+
+// WriteOldIndex replaces an index with the one that release 0.3.0 writes for archives with these bills.
+func WriteOldIndex(folder *PaymentFolder, name string, bills []string) error {
+	files := folder.newOpener()
+	defer files.closeAll()
+	index, err := files.openIndex(name)
+	if err != nil {
+		return err
+	}
+	old := func(yield func(row, error) bool) {
+		for r, err := range index.scan(nil, nil) {
+			isNew := err == nil && r.key[0] == state.KeyByBill && !slices.Contains(bills, state.SplitKey(r.key[1:])[0])
+			if !isNew && !yield(r, err) {
+				return
+			}
+		}
+	}
+	var file bytes.Buffer
+	if err = writeTable(&file, old, index.header[:len(indexFormat)+index.countCovered()*coverSize]); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(folder.Dir, name), file.Bytes(), paymentsMode)
 }

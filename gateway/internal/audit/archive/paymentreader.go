@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"cmp"
 	"io/fs"
+	"path"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // pagesKept is how many decoded pages a query keeps. The records of one payment are in one page or two.
@@ -287,6 +289,52 @@ func (m *mergedState) readTerm(r ledger.ArchiveRange, term []byte, pages []archi
 func isInTerm(key, term []byte, r ledger.ArchiveRange) bool {
 	return bytes.HasPrefix(key, term) && bytes.Compare(key, r.Lo) >= 0 && (r.Hi == nil || bytes.Compare(key, r.Hi) < 0) &&
 		len(ledger.ArchiveTerm(key)) == len(term)
+}
+
+// ListBillKeys implements ledger.MergedState. While an index lacks the trimmed bill IDs, it lists what it can find
+// under the given ID and the trimmed one, and the read is incomplete.
+func (m *mergedState) ListBillKeys(term []byte, limit int) [][]byte {
+	trimmed := ledger.TrimBillTerm(term)
+	keys := m.listKeysUnder(trimmed, trimmed, limit)
+	for name, index := range m.indexes {
+		if index.lacksTrimmedBills() {
+			m.err = cmp.Or(m.err, explainFault(m.folder.Region, m.folder.Node, path.Join(KindPayments, name), nil))
+			return append(keys, m.listKeysUnder(term, trimmed, limit-len(keys))...)
+		}
+	}
+	return keys
+}
+
+// listKeysUnder lists the keys of a trimmed bill in the pages that the indexes have for a term.
+func (m *mergedState) listKeysUnder(term, trimmed []byte, limit int) [][]byte {
+	r, ok := m.findRange(term, state.PrefixEnd(term))
+	if !ok {
+		return nil
+	}
+	var keys [][]byte
+	err := m.visitTerms(r, func(_ []byte, pages []archivePage) (bool, error) {
+		for i := 0; i < len(pages) && len(keys) < limit; i++ {
+			p, err := m.readPage(pages[i])
+			if err != nil {
+				return false, err
+			}
+			keys = appendBillKeys(keys, p, trimmed)
+		}
+		return true, nil
+	})
+	m.err = cmp.Or(m.err, err)
+	return keys[:min(len(keys), limit)]
+}
+
+func appendBillKeys(keys [][]byte, p *ledger.BundlePage, trimmed []byte) [][]byte {
+	for i := range p.Bundles {
+		for _, r := range p.Bundles[i].Rows {
+			if bytes.Equal(ledger.TrimBillTerm(r.Key), trimmed) {
+				keys = append(keys, bytes.Clone(r.Key))
+			}
+		}
+	}
+	return keys
 }
 
 func (m *mergedState) readPage(at archivePage) (*ledger.BundlePage, error) {

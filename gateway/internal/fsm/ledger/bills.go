@@ -75,15 +75,21 @@ func (x *tx) nameInBill(p *PaymentRecord, entry string) bool {
 func (v View) BillUsed(institution, bill string) (money.Amount, error) {
 	var err error
 	used := sumPaddings(bill, func(id string) *billRecord {
-		b, failed := state.Read[billRecord](v.State, state.KeyBill, billKey(institution, id))
-		if err = cmp.Or(err, failed); b != nil {
-			return b
-		}
-		old, failed := state.Value[billRecord](v.State, state.KeyBill, oldBillKey(institution, id))
+		b, failed := v.readBill(institution, id)
 		err = cmp.Or(err, failed)
-		return &old
+		return b
 	})
 	return used, err
+}
+
+// readBill returns an empty record for an unknown bill.
+func (v View) readBill(institution, bill string) (*billRecord, error) {
+	b, err := state.Read[billRecord](v.State, state.KeyBill, billKey(institution, bill))
+	if b != nil {
+		return b, err
+	}
+	old, failed := state.Value[billRecord](v.State, state.KeyBill, oldBillKey(institution, bill))
+	return &old, cmp.Or(err, failed)
 }
 
 // Bills visits what each bill is used for. It includes unused bills, so that a check finds one that is wrongly zero.

@@ -34,7 +34,7 @@ const (
 	partPage     = "p" // number, page → BundlePage
 	partRecalled = "r" // key of an anchor → recalledRecord
 	partWaiting  = "w" // key of a payment or hold → waitingRecord
-	partBill     = "b" // institution → its highest archived bill number
+	partBill     = "b" // institution → its highest archived bill number; see isAboveArchivedBills
 	partMonth    = "m" // peer, month → archivedMonth
 	partEntries  = "e" // person → marks of the account's archived office entries
 )

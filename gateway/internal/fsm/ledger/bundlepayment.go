@@ -82,8 +82,8 @@ func (c *cutter) bundlePayment(r Row) (Bundle, time.Time) {
 		s.takeRefund(refund.ID(p.ID, n))
 	}
 	b, changed := s.finish(p.ID)
-	if b.ID != "" && p.Counted > 0 && !c.view().MayBeArchivedBill(p.Institution, p.Bill.ID) {
-		c.Set(state.Key(state.KeyPaymentArchive, partBill+p.Institution), []byte(p.Bill.ID))
+	if bill := c.trimID(p.Bill.ID); b.ID != "" && p.Counted > 0 && c.view().isAboveArchivedBills(p.Institution, bill) {
+		c.Set(state.Key(state.KeyPaymentArchive, partBill+p.Institution), []byte(bill))
 	}
 	return b, changed
 }
@@ -216,21 +216,37 @@ func (x *tx) countBundle(b *Bundle, sign money.Amount) {
 // MayBeArchivedBill reports whether an archived payment can have paid a bill. Most institutions number their bills in
 // ascending order, so their new payments read no archive.
 func (v View) MayBeArchivedBill(institution, bill string) bool {
-	highest, _ := v.State.Get(state.Key(state.KeyPaymentArchive, partBill+institution))
-	return len(bill) < len(highest) || len(bill) == len(highest) && bill <= string(highest)
+	return !v.isAboveArchivedBills(institution, strings.TrimSpace(bill))
 }
 
-// ArchivedBillShares lists what old payments have taken of a bill. It needs a view that includes the archives.
-// Old payments in the state are listed too, because they can leave before the command is applied.
+// isAboveArchivedBills compares IDs by their length first. Before FormatRoutine, the highest ID keeps its spaces. They
+// only make it longer, so in every format no archived ID is above it when it is trimmed.
+func (v View) isAboveArchivedBills(institution, bill string) bool {
+	highest, _ := v.State.Get(state.Key(state.KeyPaymentArchive, partBill+institution))
+	return len(bill) > len(highest) || len(bill) == len(highest) && bill > string(highest)
+}
+
+// ArchivedBillShares lists what old payments have taken of a bill, with any spaces around its ID. It needs a view that
+// includes the archives. Old payments in the state are listed too, because they can leave before the command is
+// applied.
 func (v View) ArchivedBillShares(f InForce, institution, bill string) ([]BillShare, error) {
-	var ids []string
-	for _, padded := range v.listArchivedPaddings(institution, bill) {
-		some, err := v.listPaymentIDs(state.KeyByBill, padded, "", historyMax)
-		if err != nil {
-			return nil, err
-		}
-		ids = append(ids, some...)
+	ids, err := v.listBillPayments(institution, bill)
+	if err != nil {
+		return nil, err
 	}
+	return v.listShares(f, institution, ids)
+}
+
+// ArchivedSharesOfID is ArchivedBillShares for the payments that have exactly this bill ID.
+func (v View) ArchivedSharesOfID(f InForce, institution, bill string) ([]BillShare, error) {
+	ids, err := v.listPaymentIDs(state.KeyByBill, bill, "", historyMax)
+	if err != nil {
+		return nil, err
+	}
+	return v.listShares(f, institution, ids)
+}
+
+func (v View) listShares(f InForce, institution string, ids []string) ([]BillShare, error) {
 	var shares []BillShare
 	for _, id := range ids {
 		if !f.MayBeArchived(id) {

@@ -56,27 +56,43 @@ func (x *tx) listPaddedBill(institution, bill string, used bool) {
 	x.keepBill(institution, trimmed, plain)
 }
 
-// bothSidesMax limits the spaces of an archived bill ID that is padded on both sides. Each ID costs an index lookup.
-const bothSidesMax = 4
-
-// listArchivedPaddings lists the IDs under which an archive may have a bill. Archives are sealed, and index an ID as it
-// was sent. No archived ID is longer than the highest one.
-func (v View) listArchivedPaddings(institution, bill string) []string {
-	stored, _ := v.State.Get(state.Key(state.KeyPaymentArchive, partBill+institution))
-	highest, trimmed := string(stored), strings.TrimSpace(bill)
-	ids, room := appendOnce([]string{bill}, trimmed), len(highest)-len(trimmed)
-	if bill > highest && bill == strings.Replace(highest, strings.TrimSpace(highest), trimmed, 1) &&
-		len(bill) == len(highest) {
-		room = 0 // An institution that always pads in the same way has sent a new number.
+// TrimBillTerm returns the term of a bill's trimmed ID, given a key or a term of the index by bill. It returns nil for
+// any other key. The index of payment archives lists a page under both terms, so one lookup finds every padding.
+func TrimBillTerm(key []byte) []byte {
+	if len(key) == 0 || key[0] != state.KeyByBill {
+		return nil
 	}
-	for spaces := 1; spaces <= room; spaces++ {
-		for left := range spaces + 1 {
-			if left == 0 || left == spaces || spaces <= bothSidesMax {
-				ids = appendOnce(ids, strings.Repeat(" ", left)+trimmed+strings.Repeat(" ", spaces-left))
+	parts := state.SplitKey(key[1:])
+	if len(parts) == 0 {
+		return nil
+	}
+	return state.Key(state.KeyByBill, state.JoinKey(strings.TrimSpace(parts[0])))
+}
+
+// listBillPayments lists the payments of a bill in the state and in the archives, with any spaces around its ID.
+func (v View) listBillPayments(institution, bill string) ([]string, error) {
+	trimmed := strings.TrimSpace(bill)
+	plain, err := v.Live().readBill(institution, trimmed)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, padded := range appendOnce(append([]string{trimmed}, plain.Padded...), bill) {
+		some, err := v.Live().listPaymentIDs(state.KeyByBill, padded, "", historyMax)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, some...)
+	}
+	if merged, ok := v.State.(MergedState); ok {
+		for _, key := range merged.ListBillKeys(state.Key(state.KeyByBill, state.JoinKey(bill)), historyMax) {
+			if parts := state.SplitKey(key[1:]); len(parts) == 2 && len(parts[1]) > dateBytes {
+				ids = append(ids, parts[1][dateBytes:])
 			}
 		}
 	}
-	return slices.DeleteFunc(ids, func(id string) bool { return !v.MayBeArchivedBill(institution, id) })
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
 }
 
 // trimVisit sets the ID under which a new hold counts toward the limit of its visit. A visit that began in an earlier

@@ -3,6 +3,7 @@ package ledger_test
 import (
 	"testing"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -51,4 +52,32 @@ func TestArchivedBillIsFoundWithAnotherPadding(t *testing.T) {
 			t.Errorf("%q: the second payment got %q", ids, out.Code)
 		}
 	}
+}
+
+// TestHighestBillOfEarlierFormat: format 9 keeps the spaces of the highest archived ID. It still covers
+// all archived bills after later archives, whose IDs are trimmed.
+func TestHighestBillOfEarlierFormat(t *testing.T) {
+	t.Parallel()
+	f := &agingFed{federationOf(t, beijing, shanghai), map[federation.Region][][]ledger.Bundle{}}
+	f.upgradeTo(ledger.FormatHistory)
+	f.son = f.live("Son", beijing, employee(1_000_000, 1_000_000))
+	f.mother = f.live("Mother", shanghai, resident())
+	f.grants(f.son, f.mother)
+	archive := func(bills []string, want map[string]bool) {
+		var c *ledger.CreatePayment
+		for _, id := range bills {
+			c = f.newOrder(f.mother, "1.00")
+			c.Bill.ID = id
+			f.pay(c)
+		}
+		f.age(440)
+		for id, may := range want {
+			if f.view(shanghai).MayBeArchivedBill(c.Institution, id) != may {
+				t.Errorf("after %q, bill %q may be archived: %t", bills, id, !may)
+			}
+		}
+	}
+	archive([]string{"99", "7  "}, map[string]bool{"99   ": true, "700": false, "699": true})
+	f.upgrade()
+	archive([]string{"8     "}, map[string]bool{" 99 ": true, "8": true, "700   ": false})
 }

@@ -24,6 +24,8 @@ type MergedState interface {
 
 	Live() consensus.Reader
 	FindBundle(key []byte) (*BundleProof, error)
+	// ListBillKeys lists at most limit archived keys of the index by bill that have the same TrimBillTerm as a term.
+	ListBillKeys(term []byte, limit int) [][]byte
 	// TakeError returns why a read since the last call was incomplete.
 	TakeError() error
 	// Close releases the files, and returns why a read was incomplete.

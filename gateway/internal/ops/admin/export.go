@@ -307,7 +307,7 @@ func (a *StateExport) writeBills(v ledger.View) error {
 	err := v.Bills(func(institution, bill string, used money.Amount) bool {
 		var shares []ledger.BillShare
 		if v.MayBeArchivedBill(institution, bill) {
-			shares, failed = v.ArchivedBillShares(a.c.Ledger.InForce(), institution, bill)
+			shares, failed = v.ArchivedSharesOfID(a.c.Ledger.InForce(), institution, bill)
 		}
 		for _, s := range shares {
 			if _, counted := v.Live().State.Get(ledger.PaymentKey(s.PaymentID)); !counted {

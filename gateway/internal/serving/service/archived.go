@@ -5,7 +5,6 @@ package service
 import (
 	"context"
 	"log/slog"
-	"strings"
 
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
@@ -34,7 +33,7 @@ func (s *Service) findArchivedShares(institution, bill string) []ledger.BillShar
 	}
 	var shares []ledger.BillShare
 	err := s.Log.ReadStale(func(r consensus.Reader) error {
-		if !s.Ledger.View(r).MayBeArchivedBill(institution, strings.TrimSpace(bill)) {
+		if !s.Ledger.View(r).MayBeArchivedBill(institution, bill) {
 			return nil
 		}
 		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error {
