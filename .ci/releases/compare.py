@@ -20,6 +20,12 @@ def to_millisecond(value: Any) -> Any:
     return (moment[1], (moment[2] or "").ljust(3, "0")[:3], moment[3]) if moment else value
 
 
+def may_have_changed(old: Any, new: Any, at: str) -> bool:
+    if at.endswith("/day_over"):  # The responses were recorded on the day that they list.
+        return old is False and new is True
+    return at.endswith("/cash_due") or (isinstance(old, str) and new in MOVED_ON.get(old, ()))
+
+
 def find_losses(old: Any, new: Any, at: str) -> Iterator[str]:
     if isinstance(old, dict):
         for key, value in old.items():
@@ -33,9 +39,8 @@ def find_losses(old: Any, new: Any, at: str) -> Iterator[str]:
             return
         for i, value in enumerate(old):
             yield from find_losses(value, new[i], f"{at}/{i}")
-    elif to_millisecond(old) != to_millisecond(new) and not at.endswith("/cash_due"):
-        if not (isinstance(old, str) and new in MOVED_ON.get(old, ())):
-            yield f"{at}: {old!r} is now {new!r}"
+    elif to_millisecond(old) != to_millisecond(new) and not may_have_changed(old, new, at):
+        yield f"{at}: {old!r} is now {new!r}"
 
 
 def main() -> int:
