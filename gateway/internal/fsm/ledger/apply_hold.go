@@ -25,10 +25,18 @@ func isIDOf(letter, id string, region federation.Region) bool {
 	return strings.HasPrefix(id, letter+"-"+string(region)+"-")
 }
 
+// isUsableHoldID reports whether the references of a hold's release and refunds can be made from its ID. They append a
+// slash and a suffix, and must neither be too long for a core system nor equal the ID of another hold.
+func isUsableHoldID(id string) bool {
+	const longestSuffix = len("/256/v")
+	return len(id)+longestSuffix <= adapters.RefMax && strings.Trim(id, "0123456789abcdefghijklmnopqrstuvwxyz-") == ""
+}
+
 // handleHoldRequest begins a hold or refuses it; the peer gets an answer in any case.
 func (x *tx) handleHoldRequest(now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *InMessage) {
 	latest := now.Add(hold.DecideMax).UnixMicro()
 	if !isIDOf("h", m.GetHoldId(), peer) || !isIDOf("p", m.GetPaymentId(), peer) ||
+		x.Format >= FormatRoutine && !isUsableHoldID(m.GetHoldId()) ||
 		m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() || m.GetDecideBy() > latest {
 		x.reportViolation(peer, holdViolation(m, peer), m.GetHoldId())
 		x.sendTo(peer, newHoldAnswer(m.GetHoldId(), 0, "", code.NotFound, nil), nil, nil)
