@@ -75,7 +75,14 @@ func (x *tx) raiseReportedAlarm(what, paymentID string) {
 	if len(state.Keys(x.Txn, reportedAlarmKey(string(peer), what), "", reportedAlarmsMax)) < reportedAlarmsMax {
 		x.Set(reportedAlarmKey(string(peer), what, paymentID), nil)
 		x.openAlarm(&AlarmRecord{What: what, ID: paymentID, Peer: peer})
-	} else if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, string(peer))); a == nil || !a.IsOpen() {
+	} else {
+		x.raiseAlarmForRest(what, peer)
+	}
+}
+
+// raiseAlarmForRest opens the alarm that stands for a peer's reports beyond a limit.
+func (x *tx) raiseAlarmForRest(what string, peer federation.Region) {
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, string(peer))); a == nil || !a.IsOpen() {
 		x.openAlarm(&AlarmRecord{What: what, ID: string(peer), Peer: peer})
 	}
 }

@@ -50,7 +50,7 @@ func (c *cutter) cutSources() []cutSource {
 		uses(useYear), uses(useSpend), uses(useGrant), uses(useMonth),
 	}
 	if c.Format >= FormatRoutine {
-		for _, kind := range []string{keyPremiumHold, keyHintSent, keyHintSender, keyHintPerson} {
+		for _, kind := range []string{keyPremiumHold, keyHintSent, keyHintSender, keyHintPerson, keyHintCount} {
 			sources = append(sources, cutSource{registerKey(kind), c.expirePremiumRow})
 		}
 	}

@@ -21,6 +21,8 @@ const (
 	hintBytes = 4
 	// HintPersonsMax is how many people with the same hint are compared. Even two are rare.
 	HintPersonsMax = 8
+	// PeerHintsMax is how many hints of one peer are stored for a purpose and an insured year.
+	PeerHintsMax = 20_000
 )
 
 // listRecentPremiums names the premiums of a person that can still be requested.
@@ -133,9 +135,25 @@ func (x *tx) handleHint(peer federation.Region, m *wirepb.PremiumHint) {
 	case m == nil || x.Format < FormatRoutine:
 	case hint == "" || x.acceptYear(year) == 0:
 		x.reportViolation(peer, ViolationImpossible, strconv.Itoa(year))
-	default:
+	case year < date.YearOf(x.Now)-1: // that premium cannot be requested anymore
+		x.countPeerCost(peer)
+	case x.hasKey(registerKey(keyHintSender, hint, string(peer))) || x.countHint(peer, hint):
 		x.keepHint(peer, hint)
 	}
+}
+
+// countHint reports whether a peer's new hint is within PeerHintsMax. If it is not, an alarm names the peer.
+func (x *tx) countHint(peer federation.Region, hint string) bool {
+	row := registerKey(keyHintCount, withPerson(hint, ""), string(peer))
+	stored, _ := x.Get(row)
+	count, _ := strconv.Atoi(string(stored)) // no row is zero
+	if count >= PeerHintsMax {
+		x.countPeerCost(peer)
+		x.raiseAlarmForRest(AlarmPremiumClaimed, peer)
+		return false
+	}
+	x.Set(row, []byte(strconv.Itoa(count+1)))
+	return true
 }
 
 func (x *tx) keepHint(sender federation.Region, hint string) {

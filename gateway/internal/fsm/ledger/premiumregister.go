@@ -30,6 +30,7 @@ const (
 	keyHintSent     = "a" // hint → nothing: this region has announced it
 	keyHintSender   = "m" // hint, region → nothing: that region has announced it
 	keyHintPerson   = "i" // hint, person number → nothing
+	keyHintCount    = "n" // premium without a person, region → how many hints that region has sent
 	keyPeerCheck    = "q" // region, premium or mandate id → nothing
 )
 
