@@ -48,9 +48,10 @@ func lostBillKey(parts ...string) []byte {
 }
 
 // noteLostBill lists a recovered payment under the tag of its bill, unless it is listed already. p may be nil.
+// If the history's ID is lost too, no bill can match the tag, so the bill remains unknown.
 func (x *tx) noteLostBill(p *PaymentRecord, tag string) {
 	if x.Format < FormatRoutine || tag == "" || p == nil || p.Recovery == nil || !p.Recovery.Lost ||
-		p.Recovery.BillKnown {
+		p.Recovery.BillKnown || p.Recovery.Untagged {
 		return
 	}
 	p.Recovery.BillKnown = true

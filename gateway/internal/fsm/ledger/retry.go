@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -255,6 +256,8 @@ func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 
 // isBlockedByPatient looks at the recovered payments with an unknown bill that a grant of the patient may have paid.
 // Neither the amount nor the offers rule one out, because a bill can come again in parts and for another payer.
+//
+// A known bill does not tell the visit. Under a limit for each visit, every payment with an unknown visit counts.
 func (x *tx) isBlockedByPatient(c *CreatePayment) bool {
 	if !x.tracksDoubts() || c.Purpose.Premium() {
 		return false
@@ -263,15 +266,21 @@ func (x *tx) isBlockedByPatient(c *CreatePayment) bool {
 	if c.Beneficiary.Tokens() != nil {
 		patient, _ = x.findPerson(&c.Beneficiary)
 	}
-	blocked := false
+	blocked, limited := false, x.hasVisitLimit(c.Purpose)
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "", historyMax) {
 		g := x.grants.Get(lastPart(key))
 		blocked = blocked || g != nil && slices.ContainsFunc(x.listPossiblePayments(g), func(p *PaymentRecord) bool {
 			r := p.Recovery
-			return r != nil && r.Lost && !r.BillKnown && p.Purpose == "" && p.UsedAmount() > 0 && x.blockPayment(c, p)
+			return r != nil && r.Lost && (limited || !r.BillKnown) && p.Purpose == "" && p.UsedAmount() > 0 &&
+				x.blockPayment(c, p)
 		})
 	}
 	return blocked
+}
+
+func (x *tx) hasVisitLimit(p policy.Purpose) bool {
+	rules, _ := x.Rules.At(date.Of(x.Now)) // Without rules, nothing is paid.
+	return rules.Terms(p).VisitLimit > 0
 }
 
 // listPossiblePayments lists the recovered payments that are attributed to a grant, or that still can be.

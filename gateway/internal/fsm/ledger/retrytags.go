@@ -21,8 +21,9 @@ const (
 // grantTagMark is the last letter before a grant's tag. It is not one of IDLetters, so no random id has it.
 const grantTagMark = "u"
 
-func hasGrantTag(id string) bool {
-	return strings.HasPrefix(id[min(len(id), idPrefix+grantRandom-1):], grantTagMark)
+// hasGrantTag reports whether the request of a lost grant would create one with the same tag.
+func (h History) hasGrantTag(id string) bool {
+	return !h.Untagged && strings.HasPrefix(id[min(len(id), idPrefix+grantRandom-1):], grantTagMark)
 }
 
 // TagGrantID replaces the end of a new grant's random id by the tag of its request.

@@ -43,7 +43,7 @@ func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
 		if g := x.grants.Get(id); g != nil {
 			x.Set(append(suspectAccountKey(string(g.Payer)), peer...), nil)
 		} else if x.Format >= FormatRoutine && isIDOf("g", id, x.Self) {
-			if !hasGrantTag(id) && x.cfg.Book != nil { // A core system would have shown its holds.
+			if !x.History.hasGrantTag(id) && x.cfg.Book != nil { // A core system would have shown its holds.
 				id = LaterPayer
 			}
 			x.Set(append(suspectGrantKey(id), peer...), nil)

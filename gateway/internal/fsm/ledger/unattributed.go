@@ -210,7 +210,7 @@ func (v View) addDoubtfulUse(
 	more := map[string]money.Amount{}
 	for _, lost := range holds {
 		more[yearUseKey(h.Account, lost.Year)] += lost.UsedAmount()
-		if lost.GrantID == "" || !hasGrantTag(lost.GrantID) && created.After(lost.Placed) {
+		if lost.GrantID == "" || !in.History.hasGrantTag(lost.GrantID) && created.After(lost.Placed) {
 			more[grantUseKey(h.GrantID, lost.CalendarYear())] += lost.UsedAmount()
 			more[monthUseKey(h.GrantID, lost.Month)] += lost.UsedAmount()
 		}

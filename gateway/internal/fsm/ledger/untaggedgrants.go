@@ -14,7 +14,7 @@ import (
 )
 
 func (x *tx) isLostWithoutTag(grantID string) bool {
-	return grantID != "" && !hasGrantTag(grantID) && x.grants.Get(grantID) == nil
+	return grantID != "" && !x.History.hasGrantTag(grantID) && x.grants.Get(grantID) == nil
 }
 
 // sumUntaggedUse returns what unattributed holds may have taken from a lost wallet that a later one repeats.
