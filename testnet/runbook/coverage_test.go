@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,19 +15,15 @@ import (
 var coveredElsewhere = map[string]string{
 	"clearing.md":   "TestClearingRunbook",
 	"bring-up.md":   "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
-	"inboxes.md":    "TestTwoVersions",
 	"console.md":    "the browser tests of package testnet",
 	"install.md":    ".ci/packages",
 	"kubernetes.md": ".ci/packages, without a cluster",
+	"alarms.md":     "an index of symptoms that leads to the other pages; .ci/monitoring sets up Prometheus and Grafana",
 
-	"Set up Prometheus and Grafana":          ".ci/monitoring",
-	"Upgrade":                                "TestTwoVersions",
-	"Upgrading from 0.3.0":                   "TestTwoVersions",
-	"Verify a folder":                        "TestPaymentArchivesOnThreeNodes",
-	"Root keys":                              "the same commands as in bring-up.md",
-	"Low-level commands":                     "TestDirectoryStory",
-	"The national mobile-payment convention": "TestNationalCalls",
+	"hosts.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
 
+	"After a start":                "a description, which TestWrongClocksAtTheStart checks",
+	"A lost or stolen key":         "a table of other procedures",
 	"Performance":                  "a measurement",
 	"Search among many peers":      "a description",
 	"What is signed":               "a description",
@@ -34,8 +31,8 @@ var coveredElsewhere = map[string]string{
 	"What SIGTERM does":            "a description",
 }
 
-// TestEveryProcedureHasATest (R-37): a test reads each section of the operations manual that has numbered steps or a
-// block of commands.
+// TestEveryProcedureHasATest (R-37): a test reads each section of the operations manual that has numbered steps, a
+// block of commands or settings, or a sentence that says to run a command or how to fix something.
 func TestEveryProcedureHasATest(t *testing.T) {
 	var tests strings.Builder
 	for _, text := range readFiles(t, "*_test.go") {
@@ -43,21 +40,34 @@ func TestEveryProcedureHasATest(t *testing.T) {
 	}
 	pages := readFiles(t, "../../docs/operations/*.md")
 	maps.Copy(pages, readFiles(t, "../../docs/damaged-disk.md"))
+	pagesOf := map[string][]string{}
 	for page, text := range pages {
-		if strings.Contains(page, "zh-CN") || coveredElsewhere[page] != "" {
-			continue
-		}
 		for _, heading := range listProcedures(text) {
-			if !strings.Contains(tests.String(), strconv.Quote(heading)) {
+			if !strings.Contains(page, "zh-CN") {
+				pagesOf[heading] = append(pagesOf[heading], page)
+			}
+		}
+	}
+	for heading, all := range pagesOf {
+		for _, page := range all {
+			want := strconv.Quote(heading)
+			if len(all) > 1 { // A test of one page must not count for another.
+				want = page + `", ` + want
+			}
+			if coveredElsewhere[page]+coveredElsewhere[page+", "+heading] == "" && !strings.Contains(tests.String(), want) {
 				t.Errorf("no test runs %q of %s", heading, page)
 			}
 		}
 	}
 }
 
+// proseSteps matches a command to run, a fix, and an indented block of settings.
+var proseSteps = regexp.MustCompile("\\b[Rr]uns?\\s+`gateway\\s|To\\s+fix\\s+this|\n\n    \\w+: ")
+
 func listProcedures(page string) []string {
 	var found []string
 	heading, fenced := "", false
+	page = proseSteps.ReplaceAllString(page, "\n1. ")
 	for line := range strings.Lines(page) {
 		fenced = fenced != strings.HasPrefix(strings.TrimSpace(line), "```")
 		if !fenced && strings.HasPrefix(line, "#") {

@@ -2,9 +2,89 @@
 
 package runbook_test
 
-// This file runs the procedures that change pairs and protocols.
+// This file runs the procedures that change pairs, protocols and members.
+
+import (
+	"strings"
+	"testing"
+)
 
 const directoryPage = "operations/directory.md"
+
+// TestMemberProcedures (R-25, R-35, R-37) runs the procedures for routes, root keys, external CAs and apps.
+func TestMemberProcedures(t *testing.T) {
+	runProcedures(t, []procedure{
+		{"pair topics", (*federation).goBackToPairTopics},
+		{"inboxes", (*federation).changeOverToInboxes},
+		{"root keys", (*federation).repairThreshold},
+		{"national convention", (*federation).acceptNationalApp},
+		{"low-level commands", (*federation).addRegionByFiles},
+	})
+}
+
+// inRegions runs a script in the first node's folder of each region, until it succeeds.
+func (f *federation) inRegions(script string) {
+	f.t.Helper()
+	for _, r := range f.regions {
+		f.retry(r.nodes[0].folder, script)
+	}
+}
+
+func (f *federation) goBackToPairTopics() {
+	blocks := f.page("inboxes.md", "Go back to pair topics").blocks(2)
+	f.inRegions(blocks[0])
+	f.run("", blocks[1])
+	f.awaitVersion()
+	f.awaitOutput(operator, "gateway links list --admin URL", "310000.*pair_topics")
+}
+
+// changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
+func (f *federation) changeOverToInboxes() {
+	block := func(heading string) string { return f.page("inboxes.md", heading).blocks(1)[0] }
+	f.run("", fill(f.t, block("1. Upgrade all nodes"), "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
+	f.inRegions(block("2. Create the inbox"))
+	f.run("", fill(f.t, block("3. Raise the protocol"), "110000 310000", "310000"), "protocol changes from 1 to 5")
+	f.awaitVersion()
+	for _, r := range f.regions {
+		routes := strings.TrimSpace(block("4. Check the routes")) + " | grep -w inbox"
+		f.retry(r.nodes[0].folder, f.as(operator, r.nodes[0], routes))
+	}
+	f.run("", block("5. Remove the pair entries"), `no longer need an entry \(1\)`)
+	f.awaitVersion()
+	f.run(f.beijing.nodes[0].folder, block("6. Delete the pair topics"), "--delete")
+	f.inRegions(f.page("inboxes.md", "6. Delete the pair topics").command("kafka check"))
+}
+
+// repairThreshold creates another authority as the page does. It then gives a node the threshold that it lacks.
+func (f *federation) repairThreshold() {
+	page, n := f.page("directory.md", "Root keys"), f.beijing.nodes[0]
+	f.run("", "mkdir other; cd other\nfor who in wang li zhao; do "+
+		fill(f.t, page.command("office key"), "wang", "$who")+" --kek-file $who.kek; done\n"+
+		page.command("office init")+" --kek-file authority.kek\ncat office/roots.yaml", "threshold: 2")
+	f.configure(`^  threshold:.*\n`, "", n)
+	f.whileStopped(n, page.command("gateway check")+" | grep 'warn .*roots'")
+	f.awaitOutput(operator, page.command("gateway status")+" --admin URL", "warn +roots")
+	threshold := f.run("", "grep ^threshold: office/roots.yaml")
+	f.configure(`^directory:\n`, "directory:\n  "+threshold, n)
+	f.whileStopped(n, page.command("gateway check")+" | grep 'ok .*roots'")
+}
+
+// addRegionByFiles lists Fuzhou in the directory without the commands of gateway office. Fuzhou starts no node.
+func (f *federation) addRegionByFiles() {
+	page := f.page("directory.md", "Low-level commands")
+	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $(kafka 350100) --host 127.0.0.1 --port 19300
+		cp office/directory.json live.json; cp office/roots.yaml .; cp -a 350100/fz1/{keys,kek} .`)
+	certificates := f.page("keys.md", "Certificates")
+	f.run("", certificates.command("cert csr")+"\n"+fill(f.t, certificates.command("cert issue"), "--ca ", "--ca office/"))
+	prepare, _, _ := strings.Cut(page.blocks(1)[0], "gateway directory sign")
+	f.run("", page.command("root.kek)")+"\n"+prepare)
+	sign := page.command("directory sign")
+	f.run("", fill(f.t, sign, "root --kek-file root", "wang --kek-file wang")+"\n"+
+		fill(f.t, sign, "next.json", "signed.json", "root --kek-file root", "li --kek-file li"))
+	f.run("", fill(f.t, page.command("directory publish"), "--brokers kafka-1.example:9093", "$(kafka office)")+
+		"\ncp live.json office/directory.json")
+	f.awaitVersion()
+}
 
 // closeAndReopenPair (R-35) closes a pair that has no entry, and reopens it.
 func (f *federation) closeAndReopenPair() {

@@ -41,6 +41,10 @@ func (f *federation) newRequestID() string {
 
 // call is gateway platforms call. It runs in this process, so that it signs by the nodes' clock.
 func (f *federation) call(r *region, method, path, body string, response any) error {
+	return f.callWithin(f.t.Context(), r, method, path, body, response)
+}
+
+func (f *federation) callWithin(ctx context.Context, r *region, method, path, body string, response any) error {
 	args := []string{"platform", "call", "--key", f.path("hospital.pem"), method, path}
 	if body != "" {
 		f.write("body.json", body)
@@ -51,10 +55,29 @@ func (f *federation) call(r *region, method, path, body string, response any) er
 	}
 	var out bytes.Buffer
 	program := command.Program{Stdout: &out, Stderr: &out, Now: f.now}
-	if err := program.Run(f.t.Context(), args); err != nil {
+	if err := program.Run(ctx, args); err != nil {
 		return fmt.Errorf("%s %s in %s: %w", method, path, r.code, err)
 	}
 	return json.Unmarshal(out.Bytes(), response)
+}
+
+// awaitError sends a request until its error has a text. The request must not succeed. Each attempt is short, because
+// the command would retry a temporary error for half a minute.
+func (f *federation) awaitError(r *region, method, path, body, text string) {
+	f.t.Helper()
+	await(f.t, "the error "+text, func() error {
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
+		defer cancel()
+		var response json.RawMessage
+		err := f.callWithin(ctx, r, method, path, body, &response)
+		if err == nil {
+			f.t.Fatalf("want the error %s: %s", text, response)
+		}
+		if strings.Contains(err.Error(), text) {
+			return nil
+		}
+		return err
+	})
 }
 
 // grant lets a relative use the account of a region's payer.

@@ -41,9 +41,7 @@ func (f *federation) manageAccess() {
 	f.logIn(f.beijing, auditor)
 
 	keys := f.page("platforms.md", "Register, list and revoke keys")
-	f.byOfficers(`openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:SM2 -out office-1.pem
-		PUBLIC=$(openssl pkey -in office-1.pem -pubout -outform DER | tail -c 65 | base64 -w0)
-		` + keys.command("register office-1"))
+	f.byOfficers(newPlatformKey("office-1") + keys.command("register office-1"))
 	f.do("lin", keys.command("platforms list"), "office-1")
 	call := "gateway platforms call --key office-1.pem --url " + f.beijing.nodes[0].api + " GET /v1/info"
 	f.retry("", call)

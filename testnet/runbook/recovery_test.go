@@ -72,6 +72,13 @@ func (f *federation) backUp() {
 	first := f.beijing.nodes[0]
 	f.write(filepath.Join(first.folder, "phrase"), "the passphrase of the key backup")
 	f.run(first.folder, readSection(f.t, backupPage, "Back up the keys").blocks(1)[0])
+	f.awaitBackup()
+	f.retry("", "rm -rf older-backup; cp -a backup older-backup")
+}
+
+// awaitBackup waits until the target has all that Beijing has applied, and verifies it.
+func (f *federation) awaitBackup() {
+	f.t.Helper()
 	var applied uint64
 	for _, n := range f.beijing.nodes {
 		applied = max(applied, f.status(n).Log.AppliedIndex)
@@ -84,8 +91,7 @@ func (f *federation) backUp() {
 		}
 		return fmt.Errorf("entry %d is not shipped", applied)
 	})
-	f.run(first.folder, readSection(f.t, backupPage, "Verify").blocks(1)[0])
-	f.retry("", "rm -rf older-backup; cp -a backup older-backup")
+	f.run(f.beijing.nodes[0].folder, readSection(f.t, backupPage, "Verify").blocks(1)[0])
 }
 
 func (f *federation) startBeijing() {

@@ -77,9 +77,14 @@ func TestTrialOnOneMachine(t *testing.T) {
 
 func (f *federation) startTrialBroker() {
 	f.t.Helper()
-	trial := readSection(f.t, bringUp, "Try it on one machine")
-	f.definitions = trial.blocks(2)[1]
+	f.definitions = readSection(f.t, bringUp, "Try it on one machine").blocks(2)[1]
 	f.t.Cleanup(func() { f.kill("broker.pid") })
+	f.runTrialBroker()
+}
+
+func (f *federation) runTrialBroker() {
+	f.t.Helper()
+	trial := readSection(f.t, bringUp, "Try it on one machine")
 	f.run("", "exec > broker.log 2>&1\n"+trial.command("testnet broker")+" echo $! > broker.pid")
 	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
 }
@@ -236,11 +241,16 @@ func (f *federation) passMidnight(day string) {
 // startDisturbed runs a node in the testnet's program.
 func (f *federation) startDisturbed(n node, d runner.Disturbance) *exec.Cmd {
 	f.t.Helper()
-	log, err := os.OpenFile(f.path(n.folder, "gateway.log"), os.O_APPEND|os.O_WRONLY, 0o600)
+	return f.startProgram(filepath.Join(programs, "testnet"), n, d)
+}
+
+// startProgram is startDisturbed with the testnet's program of any release.
+func (f *federation) startProgram(program string, n node, d runner.Disturbance) *exec.Cmd {
+	f.t.Helper()
+	log, err := os.OpenFile(f.path(n.folder, "gateway.log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	must(f.t, err)
 	defer func() { _ = log.Close() }()
-	process := exec.CommandContext(f.t.Context(), filepath.Join(programs, "testnet"), "node", "--hooks",
-		"--config", f.path(n.folder, "gateway.yaml"))
+	process := exec.CommandContext(f.t.Context(), program, "node", "--hooks", "--config", f.path(n.folder, "gateway.yaml"))
 	process.Stderr = log
 	var input io.Writer
 	input, err = process.StdinPipe()

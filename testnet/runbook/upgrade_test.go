@@ -22,24 +22,20 @@ func TestUpgradeProcedures(t *testing.T) {
 		f.retry("", "curl -s "+r.nodes[2].admin+"/metrics | grep '^consensus_commands_total [1-9]'")
 		f.retry("", "curl -s "+r.nodes[0].admin+"/readyz | grep 'start "+r.nodes[2].id+" with'")
 	}
-	awaitVersion := func(r *region, comparison string) {
-		f.retry("", "curl -s "+r.nodes[0].admin+`/metrics | awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
-			exit !(known && v["gongji_effects_version"] `+comparison+` known)}'`)
-	}
 	f.kill(filepath.Join(bj.nodes[2].folder, "gateway.pid"))
 	bj.nodes = bj.nodes[:2]
 
-	awaitVersion(sh, "<")
+	f.awaitEffects(sh, "<")
 	f.configure(`^upgrade:.*\n`, "", sh.nodes[2])
 	f.stopNodes(sh.nodes[2])
 	f.startNodes(sh.nodes[2])
-	awaitVersion(sh, "==")
+	f.awaitEffects(sh, "==")
 
-	awaitVersion(bj, "<")
+	f.awaitEffects(bj, "<")
 	f.configure(`\z`, f.page("upgrade.md", "A member is lost").command("without")+"\n", bj.nodes...)
 	f.stopNodes(bj.nodes...)
 	f.startNodes(bj.nodes...)
-	awaitVersion(bj, "==")
+	f.awaitEffects(bj, "==")
 	f.awaitReady(bj)
 	f.awaitReady(sh)
 	f.addPeople()
@@ -56,4 +52,11 @@ func TestUpgradeProcedures(t *testing.T) {
 	f.isolatePair()
 	f.skipRejectedNotice()
 	f.verify("isolating a pair and repairing a webhook")
+}
+
+// awaitEffects waits until a comparison of a region's effects version with the newest known one is true.
+func (f *federation) awaitEffects(r *region, comparison string) {
+	f.t.Helper()
+	f.retry("", "curl -s "+r.nodes[0].admin+`/metrics | awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
+		exit !(known && v["gongji_effects_version"] `+comparison+` known)}'`)
 }

@@ -93,7 +93,8 @@ func (r *billingRegion) hasUncheckedBill() bool {
 	return slices.ContainsFunc(r.Audits.List(), func(e string) bool { return strings.Contains(e, "bill_unchecked") })
 }
 
-// Each of the bills 1 to 7 is archived with one padding, and is sent again with another.
+// Each of the bills 1 to 7 is archived with one padding, and is sent again with another. The service trims every kind
+// of space, although the API accepts only the ASCII space.
 var (
 	archivedBills = []string{"1", "2 ", "   3    ", "4\t", "\u30005", "6\u00a0", "7       ", "55 "}
 	repeatedBills = []string{" 1 ", "2       ", "3", "4", "5 ", "6", " 7", "7       "}

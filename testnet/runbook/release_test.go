@@ -1,0 +1,134 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file lets release 0.3.0 archive a payment, upgrades the nodes, and runs the procedures that need an old region.
+
+import (
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/testnet/runner"
+)
+
+// firstPayments is the first payment archive in a node's folder.
+const firstPayments = "data/payments/payments-00000001.gpa"
+
+// TestUpgradeOfAnOldRegion (R-11, R-24, R-36, R-37): regions of release 0.3.0 are 402 days old. They are upgraded,
+// renew the expired directory, and verify and repair a payment archive. The archived bill is not paid again with other
+// spaces around its ID.
+func TestUpgradeOfAnOldRegion(t *testing.T) {
+	f := newFederation(t)
+	build := exec.CommandContext(t.Context(), "bash", "../../.ci/releases/build", "3f32f0cd", f.path("release"))
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	f.startTrialBroker()
+	f.stopAtEnd()
+	f.createRegions()
+	bj, running := f.beijing, map[node]*exec.Cmd{}
+	all := slices.Concat(bj.nodes, f.shanghai.nodes)
+	restart := func(program string, nodes ...node) {
+		for _, n := range nodes {
+			if process := running[n]; process != nil {
+				_, _ = process.Process.Kill(), process.Wait()
+			}
+		}
+		for _, n := range nodes {
+			running[n] = f.startProgram(program, n, runner.Disturbance{ClockAhead: f.ahead})
+		}
+		f.awaitReady(bj)
+		f.awaitReady(f.shanghai)
+	}
+	restart(f.path("release"), all...)
+	f.addPeople()
+	f.grant(bj, "child", bj.child)
+	billWithID := func(id string) string {
+		bill := f.bill(bj, bj.child, "30.00", "auto")
+		return fill(t, bill, fmt.Sprintf(`"id":"request-%d"`, f.requests), fmt.Sprintf(`"id":%q`, id))
+	}
+	paid := f.pay(bj, billWithID("   77    "), "captured")
+
+	f.ahead = 402 * 24 * time.Hour
+	restart(f.path("release"), all...)
+	for _, n := range bj.nodes {
+		f.retry(n.folder, "ls "+firstPayments+" data/payments/index-*")
+	}
+
+	f.page("upgrade.md", "Upgrade").blocks(0)
+	for _, n := range all {
+		f.run(n.folder, f.page("upgrade.md", "Upgrading from 0.3.0").command("gateway check"))
+	}
+	for _, n := range all {
+		restart(filepath.Join(programs, "testnet"), n)
+	}
+	for _, r := range f.regions {
+		f.awaitEffects(r, "==")
+	}
+	f.ahead += 2 * time.Hour // An archive stays in the state for an hour.
+	restart(filepath.Join(programs, "testnet"), all...)
+	f.renewExpiredDirectory()
+	f.verify("upgrading and renewing an expired directory")
+
+	f.repairPaymentArchive(paid)
+	f.awaitError(bj, http.MethodPost, "/v1/payments", billWithID("77 "), "amount_exceeds_self_borne")
+	f.refund(bj, paid)
+	f.verify("repairing a payment archive")
+}
+
+// renewExpiredDirectory gives Beijing the next version as a file, and Shanghai through the topic.
+func (f *federation) renewExpiredDirectory() {
+	f.t.Helper()
+	for _, r := range f.regions {
+		f.logIn(r, operator, auditor)
+	}
+	bj := f.beijing
+	f.awaitError(bj, http.MethodPost, "/v1/payments", f.bill(bj, bj.child, "1.00", "auto"), "directory")
+	publish := f.page("directory.md", "Publish a new version")
+	f.run("", fill(f.t, f.page("directory.md", "Age and expiry").command("renew --days"), " N", " 600")+
+		" --draft office/draft.json --previous office/directory.json")
+	for _, who := range []string{"wang", "zhao"} {
+		f.run("", fill(f.t, publish.command("office sign"), "wang", who+" --kek-file "+who+".kek"))
+	}
+	f.run("", "gateway office publish")
+	for _, n := range bj.nodes {
+		f.run(n.folder, "cp ../../office/directory.json next; mv next directory.json")
+	}
+	f.retry(bj.nodes[0].folder, "cmp data/directory-in-force.json directory.json")
+	f.run("", fill(f.t, publish.command("office publish"), "--brokers kafka-1.example:9093", "$(kafka office)"))
+	f.awaitVersion()
+}
+
+// repairPaymentArchive corrupts the archive on every node of Beijing, and puts one intact copy back.
+func (f *federation) repairPaymentArchive(paid client.Payment) {
+	f.t.Helper()
+	bj, page := f.beijing, f.page("archives.md", "Repair a missing or corrupted file")
+	verify := f.withTrust(fill(f.t, f.page("archives.md", "Verify a folder").command("verify-archive"),
+		"data/110000-1", "data"))
+	f.run(bj.nodes[0].folder, verify+"\ncp -p "+firstPayments+" ../saved")
+	for _, n := range bj.nodes {
+		f.run(n.folder, "truncate -s 99 "+firstPayments+"\nif "+verify+"; then exit 1; fi")
+	}
+	path := "/v1/payments/" + paid.PaymentID
+	f.awaitError(bj, http.MethodGet, path, "", filepath.Base(firstPayments))
+	f.pay(bj, f.bill(bj, bj.child, "1.00", "auto"), "captured")
+
+	// A node finds corruption when a request fails, so each of the other two becomes the leader in turn.
+	leader, metric := f.status(bj.nodes[0]).Leader, page.command("gongji_payment_archives_unavailable")
+	f.run(filepath.Join(bj.code, leader), "cp -p ../saved data/payments/copy; mv data/payments/copy "+firstPayments)
+	for i := range bj.nodes {
+		if i > 0 {
+			f.changeLeader(bj)
+		}
+		await(f.t, "the archived payment", func() error { return f.call(bj, http.MethodGet, path, "", &paid) })
+	}
+	for _, n := range bj.nodes {
+		f.retry(n.folder, "cmp ../saved "+firstPayments+"\ncurl -s "+n.admin+"/metrics | grep '^"+metric+" 0'\n"+verify)
+	}
+}
