@@ -19,6 +19,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/gateway/config"
+	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -197,6 +198,12 @@ const backupTimeout = 30 * time.Second
 
 func (c *nodeChecker) checkBackup(ctx context.Context, address, s3File string) {
 	if address == "" {
+		return
+	}
+	if s3File == "" && backups.IsInside(address, c.conf.DataDir) {
+		c.report("backup", finding.Fail("备份目录位于 data_dir 内，会随之一同丢失",
+			"the backup folder is inside data_dir, and would be lost with it").Show(address).
+			Fix("请把 backup.target 设为其他存储上的目录。", "Set backup.target to a folder on other storage."))
 		return
 	}
 	if s3File == "" && isMissing(address) { // the test would create it

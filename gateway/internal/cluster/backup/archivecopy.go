@@ -70,7 +70,7 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 // CheckSeparate returns an error if two targets are one bucket, or if one folder is or contains the other. Unlike the
 // check of the configuration, it follows links and compares endpoints. The folders must exist.
 func (t *Target) CheckSeparate(o *Target) error {
-	shared := t.dir != "" && o.dir != "" && (isInside(t.dir, o.dir) || isInside(o.dir, t.dir))
+	shared := t.dir != "" && o.dir != "" && (IsInside(t.dir, o.dir) || IsInside(o.dir, t.dir))
 	if first, ok := t.store.(*bucket); ok {
 		second, both := o.store.(*bucket)
 		shared = both && first.name == second.name &&

@@ -17,6 +17,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/consensus"
@@ -68,17 +69,19 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 		return nil, 0, err
 	}
 	j.applyOwnDeletion(ctx)
-	if t.dir != "" && isInside(t.dir, c.DataDir) {
+	if t.dir != "" && IsInside(t.dir, c.DataDir) {
 		m.warn(inDataDir)
 	}
 	return m, len(j.fresh), m.checkComplete()
 }
 
-// isInside reports whether a folder, which need not exist, is another one or below it. It follows symbolic links.
-func isInside(dir, outer string) bool {
-	want, err := os.Stat(outer)
-	if err == nil {
-		dir, err = filepath.Abs(dir)
+// IsInside reports whether a folder is another one or below it. Neither needs to exist. It follows symbolic links.
+func IsInside(dir, outer string) bool {
+	dir, err := filepath.Abs(dir)
+	want, missing := os.Stat(outer)
+	if missing != nil {
+		outer, _ = filepath.Abs(outer) // it fails only together with the call above
+		return err == nil && strings.HasPrefix(dir+string(filepath.Separator), outer+string(filepath.Separator))
 	}
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if resolved, failed := filepath.EvalSymlinks(dir); failed == nil {
