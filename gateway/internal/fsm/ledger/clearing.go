@@ -256,6 +256,26 @@ func (x *tx) markTransfers(_ time.Time, c *MarkTransfers) state.Outcome {
 	x.Store(state.KeyClearing, partMarks+c.ID, all)
 	if len(all.Marks) > before {
 		x.reopenRejected(c.ID)
+		x.resolveLateTransfers(all)
 	}
 	return state.Outcome{ID: c.ID}
+}
+
+// IsConfirmedFor reports whether a region has nothing more to confirm about a transfer of a round.
+func (r *Round) IsConfirmedFor(region federation.Region, transfer int, marks []TransferMark) bool {
+	return FindMark(marks, transfer, true) != nil || FindMark(marks, transfer, r.Transfers[transfer].To == region) != nil
+}
+
+func (x *tx) resolveLateTransfers(all *MarkTransfers) {
+	r := state.Load[Round](x.Tx, state.KeyClearing, partRound+all.ID)
+	if x.Format < FormatRoutine || r == nil {
+		return
+	}
+	for i, t := range r.Transfers {
+		if peer := (&ClearingLine{A: t.From, B: t.To}).FindPeer(x.Self); peer != "" && r.IsConfirmedFor(x.Self, i, all.Marks) {
+			x.resolveAlarm(x.Now, &ResolveAlarm{
+				What: AlarmTransferLate, ID: r.ID + "/" + string(peer), Reason: "confirmed", By: byGateway,
+			})
+		}
+	}
 }

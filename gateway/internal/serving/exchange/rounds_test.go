@@ -353,6 +353,8 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 				if w.wantOpenAlarms(shanghai, "transfer", "transfer_late "+s.Rounds[0].ID+"/350100"); s.Uncleared != nil {
 					t.Errorf("%+v", s.Uncleared)
 				}
+				w.confirmTransfer(shanghai, fuzhou, s.Rounds[0].ID)
+				w.wantOpenAlarms(shanghai, "transfer")
 			})
 		})
 	}

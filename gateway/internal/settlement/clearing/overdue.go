@@ -117,7 +117,7 @@ func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
 	var alarms []ledger.RaiseAlarm
 	for i, t := range r.Transfers {
 		peer := (&ledger.ClearingLine{A: t.From, B: t.To}).FindPeer(c.Self)
-		if peer != "" && ledger.FindMark(r.marks, i, true) == nil && ledger.FindMark(r.marks, i, t.To == c.Self) == nil {
+		if peer != "" && !r.IsConfirmedFor(c.Self, i, r.marks) {
 			alarms = append(alarms, ledger.RaiseAlarm{
 				What: ledger.AlarmTransferLate, ID: r.ID + "/" + string(peer), Peer: peer, Amount: t.Amount,
 			})
