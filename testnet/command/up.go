@@ -95,15 +95,19 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 func (u *upCommand) playAndServe(
 	ctx context.Context, s outputStreams, federation *runner.Federation, dir string, report *upReport,
 ) error {
-	if err := u.playAndReport(ctx, s, dir, report); err != nil {
-		return err
+	// A restored region takes no payments, and its records differ until its operators have recovered them.
+	recovering := federation.StartedInRecovery() && !u.Once
+	if !recovering {
+		if err := u.playAndReport(ctx, s, dir, report); err != nil {
+			return err
+		}
 	}
 	announce := func() error {
 		session, err := topology.ReadSession(dir)
 		if err == nil {
 			_, err = fmt.Fprintf(s.out, "\nsession: %s\n", topology.Layout{Dir: dir}.Session())
 		}
-		if err != nil || u.Once || u.Quiet {
+		if err != nil || u.Once || u.Quiet || recovering {
 			return err
 		}
 		return u.printClosingBlock(s.out, session, report.Story)

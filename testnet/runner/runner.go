@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/gateway/client/admin"
 	"gongji/gateway/usage"
 	"gongji/testnet/broker"
 	"gongji/testnet/cores"
@@ -68,6 +69,8 @@ type Federation struct {
 	sandbox *sandbox.Sandbox // nil without one
 	ready   chan struct{}
 
+	recovering bool // set before ready is closed
+
 	mu     sync.Mutex
 	pids   map[string]int
 	down   map[string]bool      // see KeepDown
@@ -97,6 +100,9 @@ func New(o Options) *Federation {
 
 // Ready is closed when every node is ready and session.json is written.
 func (f *Federation) Ready() <-chan struct{} { return f.ready }
+
+// StartedInRecovery reports whether a region's recovery was unfinished when the federation became ready.
+func (f *Federation) StartedInRecovery() bool { return f.recovering }
 
 // Run prepares the folder, and runs the federation until ctx ends; then it stops everything and returns nil. It is
 // called once. Errors: ErrRunning, ErrNotReady, those of topology, and in a shared process those of a node.
@@ -314,12 +320,7 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, r := range topology.Regions() {
-		if err := f.awaitPeers(ctx, r.Code); err != nil {
-			return err
-		}
-	}
-	if err := f.printProgress("All regions are connected to each other."); err != nil {
+	if err := f.awaitConnections(ctx); err != nil {
 		return err
 	}
 	if err := errors.Join(f.importPeople(ctx), f.prepareSandbox(ctx)); err != nil {
@@ -330,6 +331,25 @@ func (f *Federation) awaitReady(ctx context.Context) error {
 	}
 	close(f.ready)
 	return nil
+}
+
+// awaitConnections does not wait if a region is restored, because only its operators can connect it again.
+func (f *Federation) awaitConnections(ctx context.Context) error {
+	for _, r := range topology.Regions() {
+		var status admin.Status
+		if f.callAdmin(ctx, r.Code, "/admin/v1/status", nil, &status) == nil && status.Recovery != nil &&
+			status.Recovery.Stage != admin.RecoveryFinished {
+			f.recovering = true
+			return f.printProgress("Region %s was restored. Finish its recovery: gateway recovery show --admin %s",
+				r.Code, f.nodesOf(r.Code)[0].AdminURL())
+		}
+	}
+	for _, r := range topology.Regions() {
+		if err := f.awaitPeers(ctx, r.Code); err != nil {
+			return err
+		}
+	}
+	return f.printProgress("All regions are connected to each other.")
 }
 
 // awaitPeers waits until the region's leader has heard from every other region. Before that, a payment that needs
