@@ -314,7 +314,7 @@ func Load(path string) (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	return c, c.Validate()
+	return c, locate(path, c.Validate())
 }
 
 // LoadAdapter is Load for callers that need only the section adapter: the rest of the file may be missing, so that a
@@ -326,7 +326,7 @@ func LoadAdapter(path string) (Config, error) {
 	}
 	var p problems
 	c.Adapter.validate(&p)
-	return c, p.err()
+	return c, locate(path, p.err())
 }
 
 // fileText gives koanf a file that was already read.
@@ -355,14 +355,20 @@ func loadFile(path string) (Config, error) {
 	return c, nil
 }
 
+// readText reads a file in the encoding in which an editor has saved it.
+func readText(path string) ([]byte, error) {
+	text, err := textfile.Read(path, FileMax)
+	if err != nil {
+		return nil, err
+	}
+	return textfile.DecodeText(text)
+}
+
 // Read reads the file over the defaults and does no more: relative paths stay, nothing is
 // validated. Load is what a node uses.
 func Read(path string) (Config, error) {
 	k := koanf.New("\x00") // no delimiter: names with dots are not paths
-	text, err := textfile.Read(path, FileMax)
-	if err == nil {
-		text, err = textfile.DecodeText(text) // it is in the encoding in which an editor has saved it
-	}
+	text, err := readText(path)
 	if err == nil {
 		err = k.Load(fileText(text), yaml.Parser())
 	}

@@ -31,7 +31,7 @@ func (l keyLines) collect(key string, n *yaml.Node) {
 }
 
 // leadingKey matches the key with which a problem begins.
-var leadingKey = regexp.MustCompile(`(?m)(^|; )'?([\w.\[\]]+)(?:' | is )`)
+var leadingKey = regexp.MustCompile(`(?m)(^ *|; )'?([\w.\[\]]+)(?:' | is |: )`)
 
 // addLines puts "line N: " before each problem whose key is in the file.
 func addLines(file []byte, problems string) string {
@@ -48,4 +48,13 @@ func addLines(file []byte, problems string) string {
 		}
 		return fmt.Sprintf("%sline %d: %s", m[1], lines[m[2]], start[len(m[1]):])
 	})
+}
+
+// locate adds the lines of a file to an error of Validate.
+func locate(path string, invalid error) error {
+	text, err := readText(path)
+	if invalid == nil || err != nil {
+		return invalid
+	}
+	return fmt.Errorf("%w%s", ErrInvalid, addLines(text, strings.TrimPrefix(invalid.Error(), ErrInvalid.Error())))
 }

@@ -70,17 +70,17 @@ func TestMisleadingValues(t *testing.T) {
 	}
 }
 
-// TestUnreadableValuesNameTheirLine covers the values that cannot be decoded.
+// TestUnreadableValuesNameTheirLine covers the values that cannot be decoded, and those that are out of range.
 func TestUnreadableValuesNameTheirLine(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "gateway.yaml")
 	for _, text := range []string{
 		"upgrade:\n  hold: yes", "timing:\n  drain: 1d", "retention:\n  years: 3.9", "peers:\n- id: 7",
-		"platforms:\n- rate_per_second: 0.5", "other: 1\nregion: 110000",
+		"platforms:\n- rate_per_second: 0.5", "other: 1\nregion: 110000", "sweep:\n  from_hour: 24",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := config.Read(path); !strings.Contains(fmt.Sprint(err), "line 2: ") {
+		if _, err := config.Load(path); !strings.Contains(fmt.Sprint(err), "line 2: ") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
