@@ -14,8 +14,12 @@ import (
 // formats.
 func TestEvidenceIndexAcrossFormats(t *testing.T) {
 	t.Parallel()
-	t.Run("short IDs", func(t *testing.T) { checkEvidenceIndex(t, family(t), "", ledger.FormatHistory) })
+	t.Run("short IDs", func(t *testing.T) {
+		t.Parallel()
+		checkEvidenceIndex(t, family(t), "", ledger.FormatHistory)
+	})
 	t.Run("IDs with a bill's tag", func(t *testing.T) {
+		t.Parallel()
 		f := family(t)
 		f.upgradeTo(ledger.FormatHistory)
 		checkEvidenceIndex(t, f, "000000", ledger.FormatRoutine)

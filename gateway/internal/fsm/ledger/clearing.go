@@ -272,7 +272,8 @@ func (x *tx) resolveLateTransfers(all *MarkTransfers) {
 		return
 	}
 	for i, t := range r.Transfers {
-		if peer := (&ClearingLine{A: t.From, B: t.To}).FindPeer(x.Self); peer != "" && r.IsConfirmedFor(x.Self, i, all.Marks) {
+		peer := (&ClearingLine{A: t.From, B: t.To}).FindPeer(x.Self)
+		if peer != "" && r.IsConfirmedFor(x.Self, i, all.Marks) {
 			x.resolveAlarm(x.Now, &ResolveAlarm{
 				What: AlarmTransferLate, ID: r.ID + "/" + string(peer), Reason: "confirmed", By: byGateway,
 			})

@@ -119,6 +119,7 @@ func TestHoldNamedLikeARefundHidesNoRefund(t *testing.T) {
 
 // TestHoldWithTheLongestIDCanBeReleased: the reference of a release is longer than that of its hold.
 func TestHoldWithTheLongestIDCanBeReleased(t *testing.T) {
+	t.Parallel()
 	for name, length := range map[string]int{"62": adapters.RefMax - 2, "64": adapters.RefMax} {
 		t.Run(name, func(t *testing.T) {
 			withOddOrigin(t, func(w *oddOrigin) {

@@ -30,7 +30,6 @@ func (w *lostRegion) enterAgain(who regiontest.Person, bill, amount string) erro
 
 // TestLostBillIsNotPaidWithAnotherAmount: the lost payment is captured, held, or paid by another region.
 func TestLostBillIsNotPaidWithAnotherAmount(t *testing.T) {
-	t.Parallel()
 	for _, name := range []string{"captured", "held", "remote"} {
 		t.Run(name, func(t *testing.T) {
 			withOlderPayments(t, func(w *lostRegion) {
@@ -85,7 +84,6 @@ func TestLostBillStaysPaidAfterTheAttribution(t *testing.T) {
 // TestHoldCountsIfNoBalanceShowsItsPayer: a contribution arrives before the recovery, or many payers have
 // the same balance.
 func TestHoldCountsIfNoBalanceShowsItsPayer(t *testing.T) {
-	t.Parallel()
 	for name, others := range map[string]int{"changed": 0, "common": 4 * ledger.DoubtAccountsMax} {
 		t.Run(name, func(t *testing.T) {
 			withOlderPayments(t, func(w *lostRegion) {
