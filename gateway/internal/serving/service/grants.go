@@ -249,15 +249,15 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	for _, p := range t.Proofs {
 		out.Proofs = append(out.Proofs, client.Proof(p))
 	}
-	return withEndCause(out, g.Cause), nil
+	return withEndCause(out, g.Status, g.Cause), nil
 }
 
-// withEndCause adds why a grant is over. A grant that ends by its date has no stored cause, but gets the message.
-func withEndCause(g client.Grant, cause grant.Cause) client.Grant {
-	g.EndCause, g.EndEvent = string(cause.General()), string(cause.Event())
-	if cause == "" && g.Status == string(grant.StatusEnded) && g.ValidUntil != "" {
+// withEndCause adds why a grant is over. The end of its validity may not have been stored yet.
+func withEndCause(g client.Grant, stored grant.Status, cause grant.Cause) client.Grant {
+	if !stored.Final() && g.Status == string(grant.StatusEnded) {
 		cause = grant.CauseValidity
 	}
+	g.EndCause, g.EndEvent = string(cause.General()), string(cause.Event())
 	g.EndMessage, g.EndMessageZH = cause.Explain()
 	return g
 }

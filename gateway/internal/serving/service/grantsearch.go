@@ -134,5 +134,5 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 		ValidFrom: x.Entry.ValidFrom.String(), ValidUntil: x.Entry.ValidUntil.String(),
 		PerPaymentLimit: limitText(x.PerPayment), AnnualLimit: limitText(x.Annual), Funding: x.Funding,
 		Limit: walletText(x.Funding, x.Limit), MonthlyLimit: limitText(x.Monthly),
-	}, x.Cause), nil
+	}, x.Entry.Status, x.Cause), nil
 }

@@ -86,6 +86,24 @@ func TestSweep(t *testing.T) {
 	})
 }
 
+// TestLastDayIsGivenAsCause: both homes say why a grant has ended, even before the sweep has stored its end.
+func TestLastDayIsGivenAsCause(t *testing.T) {
+	t.Parallel()
+	config := sweepConfig()
+	config.Clock = func() time.Time { return time.Now().Add(16*time.Hour - time.Minute) } // just before midnight
+	runFederation(t, config, func(t *testing.T, w *testFederation) {
+		grandson, payers := w.newFamily()
+		id, today := w.makeGrant(payers[1], grandson), date.Of(config.Clock())
+		patch := client.GrantPatch{ValidUntil: client.Set(today.String())}
+		if _, _, err := w.sh.Service.PatchGrant(t.Context(), w.nextKey(), id, patch); err != nil {
+			t.Fatal(err)
+		}
+		w.wantGrant(w.sh, id, "active", "", grandson)
+		letPass(time.Minute)
+		w.wantGrant(w.sh, id, "ended", client.EndValidityOver, grandson)
+	})
+}
+
 // TestLookUpEnds: a beneficiary whose insurance has ended is refused, and the look-up that found it has
 // the grants end; a wrong name ends nothing.
 func TestLookUpEnds(t *testing.T) {
