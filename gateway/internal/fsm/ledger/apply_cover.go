@@ -130,6 +130,9 @@ func (x *tx) planCoverCall(c *Cover, left money.Amount) {
 		x.markCovered(c)
 		x.keepCover(c, 0, 0)
 	default:
+		if x.Format >= FormatRoutine && x.History.InRecovery() {
+			x.protectFloor(c) // The core system may still hold this money for a lost top-up of another wallet.
+		}
 		c.Number++
 		c.Holds = append(c.Holds, CoverHold{c.Number, left - held})
 		x.keepCover(c, hold.CallHold, hold.CallWait)
@@ -149,12 +152,17 @@ func (x *tx) replaceHolds(c *Cover, left money.Amount) {
 		x.keepCover(c, hold.CallRelease, hold.CallWait)
 		return
 	}
-	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
-		c.Floor = rules.RetainedFloor // the rest is briefly held twice, which must not touch the minimum balance
-	}
+	x.protectFloor(c) // The rest is briefly held twice.
 	c.Number++
 	c.Holds = append(c.Holds, CoverHold{c.Number, rest})
 	x.keepCover(c, hold.CallHold, hold.CallWait)
+}
+
+// protectFloor keeps a cover's next hold from taking the account's minimum balance.
+func (x *tx) protectFloor(c *Cover) {
+	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
+		c.Floor = rules.RetainedFloor
+	}
 }
 
 // keepReplacement moves the hold that was just placed before those that it replaces. A partial one needs a second

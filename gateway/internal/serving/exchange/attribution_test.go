@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -163,6 +164,34 @@ func TestLostTopUpIsNotTakenTwice(t *testing.T) {
 		w.must(topUp())
 		w.wantLeft(id, "50.00")
 		w.wantSpent(beijing, 250_00, 50_00)
+	}, inPlainCore, inCoreWithNotes)
+}
+
+// TestRestoredWalletLeavesTheMinimumBalance: in the lost interval, a wallet ends and its money is held
+// for something else. The restored wallet asks for that money before the recovery has rebuilt its end.
+func TestRestoredWalletLeavesTheMinimumBalance(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		const shared = 1000_00
+		ctx, home := w.t.Context(), w.Regions[beijing]
+		current, err := home.Ledger.InForce().Rules.At(date.Of(time.Now()))
+		w.must(err)
+		rules := *current
+		rules.EffectiveFrom, rules.RetainedFloor = date.Of(time.Now()), openingBalance-shared
+		data, err := policy.EncodeRules(rules)
+		w.must(err)
+		w.put(beijing, &ledger.SetRules{Rules: data})
+		id := w.makeWallet("900.00")
+		w.takeBackup()
+		_, _, err = home.Service.RevokeGrant(ctx, regiontest.RequestKey("end"), id)
+		w.must(err)
+		passTime(time.Second)
+		_, err = w.sim.Hold(ctx, adapters.Call{Ref: "own"}, corePersonOf(w.father), 900_00, 0)
+		w.must(err)
+		lost := time.Now()
+		w.recoverFully()
+		w.wantHeldAtMost(lost, shared)
+		w.wantSpent(beijing, 0, 900_00)
+		w.wantAlarms()
 	}, inPlainCore, inCoreWithNotes)
 }
 
