@@ -39,6 +39,10 @@ type account struct {
 	reserves  []*client.AuditGrant
 }
 
+func (a *account) isWallet(grantID string) bool {
+	return slices.ContainsFunc(a.reserves, func(g *client.AuditGrant) bool { return g.ID == grantID })
+}
+
 // checkAccount runs all checks of one account.
 func (b *regionBooks) checkAccount(id string, items []accountItem) error {
 	var a account
@@ -219,7 +223,7 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 			continue
 		}
 		rules := rulesAt(b.rules, e.at)
-		if quota, ok := quotaOf(rules.AnnualShare, a.YearOpening); h.Year == a.Year && (!ok || years[h.Year] > quota) {
+		if quota, ok := b.quotaFor(a, h); h.Year == a.Year && (!ok || years[h.Year] > quota) {
 			b.report.addFailure(Limits, "hold %s: account %s paid %d fen in year %d, but its quota is %d", h.ID, a.Account,
 				years[h.Year], h.Year, quota)
 		}
@@ -230,8 +234,8 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 	}
 	for _, m := range a.movements {
 		if floor := rulesAt(b.rules, m.At).Floor; m.Kind == kindHold && m.Held > max(0, m.Balance-floor) {
-			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen",
-				m.Seq, a.Account, floor)
+			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen with hold %s",
+				m.Seq, a.Account, floor, m.Ref)
 		}
 	}
 	for _, h := range a.holds {
@@ -239,6 +243,22 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 			b.report.addFailure(Limits, "hold %s was placed, but its limits were never checked", h.ID)
 		}
 	}
+}
+
+// quotaFor returns the quota that a hold must respect. A wallet's money is checked when it is topped up, so it keeps a
+// higher share that was in force in the twelve months before.
+func (b *regionBooks) quotaFor(a *account, h *client.AuditHold) (int64, bool) {
+	quota, ok := quotaOf(rulesAt(b.rules, h.CheckedAt).AnnualShare, a.YearOpening)
+	if !a.isWallet(h.GrantID) {
+		return quota, ok
+	}
+	for _, r := range b.rules {
+		if r.From.After(h.CheckedAt.AddDate(-1, 0, 0)) && !r.From.After(h.CheckedAt) {
+			earlier, _ := quotaOf(rulesAt(b.rules, r.From.Add(-time.Nanosecond)).AnnualShare, a.YearOpening)
+			quota = max(quota, earlier)
+		}
+	}
+	return quota, ok
 }
 
 // quotaOf is ⌊share × opening⌋ in fen, computed with whole numbers; false if share is no decimal number.

@@ -124,3 +124,27 @@ func TestEarlierTopUpsUseNoQuota(t *testing.T) {
 		}
 	}
 }
+
+// TestWalletKeepsTheShareOfItsTopUp (R-29, I-7) spends 150.00 after the quota has been lowered to 90.00.
+func TestWalletKeepsTheShareOfItsTopUp(t *testing.T) {
+	for _, tc := range []struct {
+		name, share string
+		lowered     time.Time
+		wallet, ok  bool
+	}{
+		{"within the earlier quota", "0.60", afterNoon(0), true, true},
+		{"above the earlier quota", "0.16", afterNoon(0), true, false},
+		{"lowered in an earlier year", "0.60", noon.AddDate(-1, 0, 0), true, false},
+		{"without a wallet", "0.60", afterNoon(0), false, false},
+	} {
+		p := goodParts()
+		if p.rules.AnnualShare = tc.share; tc.wallet {
+			p.grant.Account, p.grant.Wallet, p.grant.ToppedUp = "a1", true, 15000
+		}
+		lower := client.AuditLine{Rules: &client.AuditRules{AnnualShare: "0.10", From: tc.lowered}}
+		p.world.lines[home] = slices.Insert(p.world.lines[home], 1, lower)
+		if r, err := check.Once(t.Context(), p.federation(t)); err != nil || r.OK() != tc.ok {
+			t.Errorf("%s: %+v, %v", tc.name, r, err)
+		}
+	}
+}
