@@ -71,8 +71,8 @@ func (b *regionBooks) checkWallet(g *client.AuditGrant, holds, strays []*client.
 func (b *regionBooks) checkWalletLimit(g *client.AuditGrant, holds []*client.AuditHold) {
 	var given int64
 	for _, e := range limitEvents(holds) {
-		if b.isCheckLost(e.hold) && (g.Status == client.GrantRevoked || g.Status == client.GrantEnded) {
-			return // a restore may have lost the top-up that paid for this hold
+		if isLost(b.clearing.lost, e.hold.CheckedAt) && (g.Status == client.GrantRevoked || g.Status == client.GrantEnded) {
+			continue // A lost top-up may have paid for this hold, and a wallet that has ended records no overdraft.
 		}
 		given += e.gain
 	}
