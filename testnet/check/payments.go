@@ -207,8 +207,10 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 		p.report.addFailure(LegsAndHolds, "leg %s uses grant %q, but its hold uses grant %q",
 			l.HoldID, l.GrantID, h.GrantID)
 	}
-	// A capture that operators have accepted from the other region's list does not say how much was held.
-	isClaimed := isUnnamed(l.GrantID, leg.Region) && l.Amount == l.Captured && l.Amount < h.Amount ||
+	// A capture that operators have accepted from the other region's list does not say how much was held. The leg may
+	// still have its grant from the backup, if both regions have lost the response to the hold request.
+	isAnswerLost := p.hasLost(leg.Region, h.EndedAt) && p.hasLost(hold.Region, h.PlacedAt)
+	isClaimed := (isUnnamed(l.GrantID, leg.Region) || isAnswerLost) && l.Amount == l.Captured && l.Amount < h.Amount ||
 		p.wasRestored(hold.Region) && h.Purpose == "" && h.Amount == h.Captured && h.Amount < l.Amount
 	if l.Captured != h.Captured || (l.Amount != h.Amount && !unheard && !isClaimed) {
 		p.report.addFailure(LegsAndHolds,
