@@ -134,11 +134,30 @@ func (f *family) checkReturns(returned map[string]int64, done []client.TopUp, bo
 		var least, most int64
 		if captured, refunded := sumSpent(g.id, books); g.isWallet && g != f.lasting {
 			least = sumTopUps(slices.DeleteFunc(slices.Clone(done), func(t client.TopUp) bool { return t.GrantID != g.id }))
-			least, most = least-captured, max(0, least-captured+refunded)
+			least, most = least-captured, max(0, least-captured+refunded+f.sumLostReleases(g, done, books))
 		}
 		if got := returned[g.id]; got < least || got > most {
 			return fmt.Errorf("in the feed, grant %s returns %d fen instead of %d to %d", g.id, got, least, most)
 		}
 	}
 	return nil
+}
+
+// sumLostReleases returns the most that recovered holds can have released of top-ups that a restore has lost. That
+// money does return to the account, although the wallet no longer lists its top-up.
+func (f *family) sumLostReleases(g *familyGrant, done []client.TopUp, books *regionAudit) int64 {
+	var lost, released int64
+	for _, t := range g.topUps {
+		isListed := slices.ContainsFunc(done, func(d client.TopUp) bool { return d.RequestID == t.form.RequestID })
+		wasLost := slices.ContainsFunc(t.responses, func(r topUpResponse) bool { return f.home.mayHaveLost(r.at) })
+		if !isListed && (wasLost || t.isUnknown) {
+			lost += parseFen(t.form.Amount)
+		}
+	}
+	for _, h := range books.holds {
+		if h.GrantID == g.id && f.home.mayHaveLost(h.PlacedAt) {
+			released += h.Amount - h.Captured
+		}
+	}
+	return min(lost, released)
 }
