@@ -198,7 +198,7 @@ func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Per
 	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals && !mayBeHeld {
 		return err
 	}
-	if t.s.Core.Release(ctx, adapters.Call{Ref: h.ID + "/r", NotAfter: repeatUntil(h)}, h.ID) != nil {
+	if t.s.Core.Release(ctx, makeReleaseCall(h), h.ID) != nil {
 		return adapters.ErrUnknown
 	}
 	return err
@@ -214,7 +214,7 @@ func (t *term) askRelease(ctx context.Context, h *ledger.HoldRecord, who person.
 			return err
 		}
 	}
-	return t.s.Core.Release(ctx, adapters.Call{Ref: h.ID + "/r", NotAfter: repeatUntil(h)}, h.ID)
+	return t.s.Core.Release(ctx, makeReleaseCall(h), h.ID)
 }
 
 func isRefusal(err error) bool {
@@ -222,5 +222,9 @@ func isRefusal(err error) bool {
 	return ok
 }
 
-// repeatUntil is until when a decision may be carried out: it is repeated until the core answers, for a year.
+// makeReleaseCall sets no deadline. The core system would remember a rejection as late, and nothing else can end the
+// hold.
+func makeReleaseCall(h *ledger.HoldRecord) adapters.Call { return adapters.Call{Ref: h.ID + "/r"} }
+
+// repeatUntil is until when a capture may be carried out: it is repeated until the core answers, for a year.
 func repeatUntil(h *ledger.HoldRecord) time.Time { return h.DecideBy.AddDate(1, 0, 0) }

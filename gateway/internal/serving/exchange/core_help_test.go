@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,6 +89,8 @@ type coreRegion struct {
 	payer regiontest.Person
 	kin   regiontest.Person
 	next  int
+
+	coreAhead atomic.Int64 // how far the core system's clock is ahead, in nanoseconds
 }
 
 var (
@@ -99,7 +102,9 @@ var (
 func withCore(t *testing.T, claims adapters.Capabilities, nodes int, act func(t *testing.T, c *coreRegion)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 7, Clock: time.Now, Claims: claims})
+		c := new(coreRegion)
+		clock := func() time.Time { return time.Now().Add(time.Duration(c.coreAhead.Load())) }
+		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 7, Clock: clock, Claims: claims})
 		rec := &recorder{Core: sim}
 		f, err := regiontest.New(regiontest.Config{
 			Codes: []federation.Region{fuzhou}, Nodes: nodes, Cores: map[federation.Region]adapters.Core{fuzhou: rec},
@@ -111,7 +116,7 @@ func withCore(t *testing.T, claims adapters.Capabilities, nodes int, act func(t 
 		synctest.Wait()
 		f.Regions[fuzhou].Group.SetLeader(0) // the node that the test speaks to
 		synctest.Wait()
-		c := &coreRegion{fz: f.Regions[fuzhou], sim: sim, rec: rec}
+		c.fz, c.sim, c.rec = f.Regions[fuzhou], sim, rec
 		payer := regiontest.NewEmployee(string(fuzhou), "陈国强", 1, 500_000)
 		c.payer, c.kin = payer, regiontest.NewResident(string(fuzhou), "陈小妹", 2)
 		for _, p := range []regiontest.Person{payer, c.kin} {

@@ -194,6 +194,23 @@ func TestAbandoned(t *testing.T) {
 	}
 }
 
+// TestReleaseAfterMoreThanAYear: the core system cannot move an account's money for 400 days. The hold is
+// released afterward.
+func TestReleaseAfterMoreThanAYear(t *testing.T) {
+	t.Parallel()
+	withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
+		p := c.payBill(t)
+		c.rec.answerWith(func(string, string) error { return adapters.ErrUnavailable })
+		c.decidePayment(t, p, "")
+		c.coreAhead.Store(int64(400 * 24 * time.Hour))
+		c.rec.answerWith(nil)
+		passTime(time.Minute)
+		if got := c.holdState(t, p.Legs[0].HoldID); got != "released" {
+			t.Errorf("the hold is %s", got)
+		}
+	})
+}
+
 // TestRefusedCapture: it fails only after a release was confirmed; a release refused as captured is a capture.
 func TestRefusedCapture(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,7 @@ func (t *term) callForReturn(ctx context.Context, r *ledger.ReturnRecord) (*ledg
 	var err error
 	switch result.Call {
 	case refund.CallRefund:
-		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)} // repeated for a year, as decisions are
+		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)} // repeated for a year, as captures are
 		err = t.s.Core.Refund(t.awaitAccount(ctx, r.Asked), call, r.HoldID, r.Amount.Fen())
 	case refund.CallVoid:
 		err = t.s.Core.Void(ctx, adapters.Call{Ref: r.VoidRef()}, r.Ref())
