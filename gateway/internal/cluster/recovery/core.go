@@ -47,6 +47,8 @@ type coreReading struct {
 	entries []adapters.Movement
 	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
 	orphans []string                      // the references of the backing holds of lost wallets
+	// unreleased has the open backing holds of lost wallets, by grant.
+	unreleased map[string][]ledger.CoverHold
 }
 
 type holdTimes struct{ placed, ended time.Time }
@@ -63,7 +65,10 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		return err
 	}
 	leader.Pause(ctx, wait)
-	c := &coreReading{Rebuilder: r, found: found, refs: map[string]*holdTimes{}, placed: map[string][]ledger.CoverHold{}}
+	c := &coreReading{
+		Rebuilder: r, found: found, refs: map[string]*holdTimes{}, placed: map[string][]ledger.CoverHold{},
+		unreleased: map[string][]ledger.CoverHold{},
+	}
 	since := history.LostFrom.Add(-coreClockSlack)
 	for day := date.Of(since); day <= date.Of(r.Now().Add(coreClockSlack)); day++ {
 		err = c.readEntries(ctx, day, since)
@@ -89,6 +94,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		if err = c.callCore(ctx, func(ctx context.Context) error { return c.readStatus(ctx, ref) }); err != nil {
 			return fmt.Errorf("recovery: %s: %w", ref, err)
 		}
+	}
+	if err = c.releaseOrphans(ctx); err != nil {
+		return err
 	}
 	return c.readNotes(ctx)
 }
@@ -226,7 +234,7 @@ func (c *coreReading) readStatus(ctx context.Context, ref string) error {
 		return err
 	}
 	if grantID, number, isCover := ledger.ParseReserveRef(ref); isCover {
-		return c.addCoverHold(ctx, grantID, number, status)
+		return c.addCoverHold(grantID, number, status)
 	}
 	if status.State == adapters.HoldNone || status.State == adapters.HoldRefused {
 		return nil // a call that was under way is repeated
@@ -250,31 +258,53 @@ func (c *coreReading) readStatus(ctx context.Context, ref string) error {
 	return nil
 }
 
-// addCoverHold notes a hold of a virtual limit. If its grant is lost, no payment can draw from it, so it is released.
-func (c *coreReading) addCoverHold(ctx context.Context, grantID string, number int, status adapters.Hold) error {
+// addCoverHold notes a hold of a virtual limit. If its grant is lost, the hold is an orphan.
+func (c *coreReading) addCoverHold(grantID string, number int, status adapters.Hold) error {
 	cover, err := leader.ReadOwnState(c.Log, c.Ledger, func(v ledger.View) (*ledger.Cover, error) {
+		if g, failed := v.Grant(grantID); g == nil { // an earlier recovery may have left a cover without a grant
+			return nil, failed
+		}
 		return v.Cover(grantID)
 	})
 	if err != nil {
 		return err
 	}
-	ref := ledger.FormatReserveRef(grantID, number)
+	h := ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)}
 	if cover == nil {
-		c.orphans = append(c.orphans, ref)
+		c.orphans = append(c.orphans, ledger.FormatReserveRef(grantID, number))
 	}
 	if cover == nil && status.State == adapters.HoldOpen {
-		release := func(ctx context.Context) error { return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref) }
-		if err = c.keepUnreturned(ctx, ref, release); err != nil {
-			return err
-		}
+		c.unreleased[grantID] = append(c.unreleased[grantID], h)
 	}
 	if status.Held > 0 && (cover == nil || number > cover.Number) && len(c.placed[grantID]) < ledger.TopUpsMax {
-		c.placed[grantID] = append(c.placed[grantID], ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
+		c.placed[grantID] = append(c.placed[grantID], h)
 	}
 	f := c.found.covers.find(grantID, ledger.CoverFacts{GrantID: grantID})
 	if f.Number = max(f.Number, number); status.State == adapters.HoldOpen {
-		f.Open = append(f.Open, ledger.CoverHold{Number: number, Amount: money.Amount(status.Held)})
+		f.Open = append(f.Open, h)
 		slices.SortFunc(f.Open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
+	}
+	return nil
+}
+
+// releaseOrphans releases the backing holds of lost wallets, because no payment can draw from them. The ledger repeats
+// the releases that fail, so that one failing account does not keep the whole region in recovery.
+func (c *coreReading) releaseOrphans(ctx context.Context) error {
+	for _, grantID := range slices.Sorted(maps.Keys(c.unreleased)) {
+		var left []ledger.CoverHold
+		for _, h := range c.unreleased[grantID] {
+			ref := ledger.FormatReserveRef(grantID, h.Number)
+			release := func(ctx context.Context) error { return c.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref) }
+			err := c.callCore(ctx, func(ctx context.Context) error { return c.keepUnreturned(ctx, ref, release) })
+			if err == nil {
+				continue
+			}
+			if ctx.Err() != nil || c.Ledger.InForce().Format < ledger.FormatRoutine {
+				return fmt.Errorf("recovery: %s: %w", ref, err)
+			}
+			left = append(left, h)
+		}
+		c.unreleased[grantID] = left
 	}
 	return nil
 }

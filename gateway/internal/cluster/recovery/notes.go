@@ -39,9 +39,9 @@ func (c *coreReading) readNotes(ctx context.Context) error {
 	}
 	settled := findSettledWallets(c.entries)
 	for _, f := range c.found.covers.list {
-		if id := f.GrantID; settled[id] || len(c.placed[id]) > 0 {
+		if id := f.GrantID; settled[id] || len(c.placed[id])+len(c.unreleased[id]) > 0 {
 			c.found.walletNotes = append(c.found.walletNotes,
-				ledger.WalletNote{GrantID: id, Settled: settled[id], Placed: c.placed[id]})
+				ledger.WalletNote{GrantID: id, Settled: settled[id], Placed: c.placed[id], Unreleased: c.unreleased[id]})
 		}
 	}
 	return c.findAccounts(ctx, balances)

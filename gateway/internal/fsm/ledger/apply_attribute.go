@@ -42,6 +42,7 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 	}
 	for i := range c.Wallets {
 		x.noteWallet(&c.Wallets[i])
+		x.adoptLostCover(&c.Wallets[i])
 	}
 	for _, n := range c.Refunds {
 		if r := x.refunds.Get(n.ID); r != nil && r.Request.ID == "" {

@@ -228,7 +228,7 @@ func (x *tx) keepCover(c *Cover, call hold.Action, wait time.Duration) {
 // hold in full stays granted: its payments get what the account has.
 func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 	c, g := x.covers.Get(r.GrantID), x.grants.Get(r.GrantID)
-	if c == nil || g == nil || c.Call == 0 || c.Call != r.Call {
+	if c == nil || g == nil && !x.isLostCover(c, g) || c.Call == 0 || c.Call != r.Call {
 		return state.Outcome{}
 	}
 	asked, _ := c.FindCalledHold()
@@ -236,6 +236,10 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 		return state.Outcome{}
 	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
+	if g == nil {
+		x.releaseLostCover(c)
+		return state.Outcome{}
+	}
 	if r.Call == hold.CallRelease {
 		c.Drawn, c.Replaced = c.Drawn.Less(asked.Amount), max(c.Replaced-1, 0)
 	} else if r.Held > 0 {
@@ -267,7 +271,7 @@ func (x *tx) applyCoverResult(_ time.Time, r *CoverResult) state.Outcome {
 func (x *tx) expireCover(_ time.Time, item state.Deadline) bool {
 	c, g := x.covers.Get(item.ID), x.grants.Get(item.ID)
 	switch {
-	case c == nil || g == nil || !c.Due.Equal(item.At):
+	case c == nil || g == nil && !x.isLostCover(c, g) || !c.Due.Equal(item.At):
 		return false
 	case c.Call == 0:
 		x.planCoverCall(c, g.Reserve.Left)

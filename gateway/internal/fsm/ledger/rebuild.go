@@ -3,12 +3,14 @@ package ledger
 // This file applies the facts that a recovery has collected, and rebuilds grants and virtual limits from them.
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -121,6 +123,9 @@ func (x *tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) boo
 // rebuildCover makes a cover name the holds that the core system has now.
 func (x *tx) rebuildCover(f *CoverFacts) {
 	c, g := x.covers.Get(f.GrantID), x.grants.Get(f.GrantID)
+	if x.isLostCover(c, g) {
+		c = nil
+	}
 	if x.doubtCover(c, f); c != nil && g != nil {
 		x.resetCover(c, g, f)
 	}
@@ -131,6 +136,33 @@ func (x *tx) resetCover(c *Cover, g *GrantRecord, f *CoverFacts) {
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Replaced, c.Drawn = 0, max(c.Drawn, c.sumHolds().Less(g.Reserve.Left))
 	x.planCoverCall(c, g.Reserve.Left)
+}
+
+// adoptLostCover keeps the unreleased backing holds of a lost wallet in a cover without a grant. Their release is then
+// repeated, and listed as open work.
+func (x *tx) adoptLostCover(n *WalletNote) {
+	if len(n.Unreleased) == 0 || x.grants.Get(n.GrantID) != nil {
+		return
+	}
+	c := cmp.Or(x.covers.Get(n.GrantID), &Cover{GrantID: n.GrantID})
+	for _, h := range n.Unreleased {
+		c.Holds = appendOnce(c.Holds, h)
+	}
+	x.releaseLostCover(c)
+}
+
+func (x *tx) isLostCover(c *Cover, g *GrantRecord) bool {
+	return c != nil && g == nil && x.Format >= FormatRoutine
+}
+
+// releaseLostCover releases the next hold of a lost wallet, or deletes the cover if none is left.
+func (x *tx) releaseLostCover(c *Cover) {
+	if len(c.Holds) > 0 {
+		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		return
+	}
+	x.keepCover(c, 0, 0)
+	x.covers.Put(c.GrantID, nil)
 }
 
 // RegionOfID returns the region that has made an id, or "".

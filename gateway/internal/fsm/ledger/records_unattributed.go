@@ -23,6 +23,8 @@ type WalletNote struct {
 	GrantID string
 	Settled bool        // no backing hold was about to replace others
 	Placed  []CoverHold // since the backup; each may have been a top-up
+	// Unreleased has the holds of a lost wallet that the core system has failed to release.
+	Unreleased []CoverHold
 }
 
 // HoldNote is what a core system shows about the payer and the bill of a hold.

@@ -2233,6 +2233,7 @@ func (r *WalletNote) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	c.Bool(&r.Settled)
 	record.List(c, &r.Placed)
+	record.List(c, &r.Unreleased)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -24,11 +24,15 @@ import (
 
 const openingBalance money.Amount = 900_000_00
 
+// inRecordedCore is a core system without optional calls, for which a test can respond.
+const inRecordedCore = "recorded core"
+
 // lostRegion is a federation in which Beijing is restored. Beijing has a Book, or a simulated core system.
 type lostRegion struct {
 	*threeRegions
 
 	sim      *adaptertest.SimCore // nil with a Book
+	rec      *recorder            // in front of sim, only with inRecordedCore
 	son      regiontest.Person    // at home in Beijing, where the father pays
 	toChild  string               // the father's grants
 	toSon    string
@@ -54,6 +58,10 @@ func runLostRegion(t *testing.T, kind string, tags bool, act func(w *lostRegion)
 				Clock: time.Now, Claims: both, Notes: kind == inCoreWithNotes,
 			})
 			config.Cores = map[federation.Region]adapters.Core{beijing: w.sim}
+		}
+		if kind == inRecordedCore {
+			w.rec = &recorder{Core: w.sim}
+			config.Cores[beijing] = w.rec
 		}
 		f, err := regiontest.New(config)
 		w.threeRegions = &threeRegions{

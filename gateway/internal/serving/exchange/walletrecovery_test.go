@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -90,6 +91,45 @@ func TestFailedTopUpSettlesOverdraft(t *testing.T) {
 		passTime(time.Minute)
 		w.wantLeft(id, "20.00")
 		w.wantSpent(beijing, openingBalance-70_00, 20_00)
+	})
+}
+
+// TestFailingAccountDoesNotBlockRecovery: the core system cannot release the backing holds of a lost
+// wallet. The region reopens, also after a second restore, and releases them when the account works again.
+func TestFailingAccountDoesNotBlockRecovery(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		w.takeBackup()
+		id := w.makeWallet("1000.00")
+		_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("more"), id, 200_00)
+		w.must(err)
+		w.rec.answerWith(func(_, ref string) error {
+			if strings.HasPrefix(ref, id) {
+				return adapters.ErrUnavailable
+			}
+			return nil
+		})
+		wantOpenWork := func(want int) {
+			open := 0
+			w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+				return v.VisitOpen(ledger.OpenVisitors{Covers: func(*ledger.Cover) bool { open++; return true }})
+			}))
+			if open != want {
+				w.t.Errorf("%d wallets are open work, want %d", open, want)
+			}
+		}
+		w.recoverFully()
+		w.pay(shanghai, w.child, "after", "10.00")
+		wantOpenWork(1)
+		w.takeBackup()
+		w.restore()
+		w.begin()
+		w.finish()
+		w.wantSpent(beijing, 10_00, 1200_00)
+		w.rec.answerWith(nil)
+		passTime(3 * time.Minute)
+		w.wantSpent(beijing, 10_00, 0)
+		wantOpenWork(0)
 	})
 }
 
