@@ -152,6 +152,39 @@ func (p *Payment) InferAmount() {
 	}
 }
 
+// GiveUpReplacedLegs finds the legs that were given up in the lost interval although their holds were placed. Each leg
+// asked only for what the earlier ones had left, so a leg was given up if a later one asked for its money too. If the
+// facts fit several open legs, it picks the later ones, and returns their amount.
+func (p *Payment) GiveUpReplacedLegs() money.Amount {
+	var shared, placed, doubt money.Amount
+	for i := range p.Legs {
+		l := &p.Legs[i]
+		isReplaced := func(covered money.Amount) bool {
+			return slices.ContainsFunc(p.Legs[i+1:], func(later Leg) bool { return covered+l.Amount+later.Asked > p.Amount })
+		}
+		switch {
+		case l.Earlier || l.Amount == 0:
+		case l.Share > 0 || l.Captured > 0:
+			shared += l.Amount
+		case isReplaced(shared):
+			l.markGivenUp()
+		case l.State != LegPlaced:
+		case isReplaced(shared + placed):
+			doubt += l.Amount
+			l.markGivenUp()
+		default:
+			placed += l.Amount
+		}
+	}
+	return doubt
+}
+
+func (l *Leg) markGivenUp() {
+	if l.GivenUp, l.Amount = true, 0; l.State == LegPlaced {
+		l.State = LegReleasing
+	}
+}
+
 // Settle derives the payment's state from its legs, and repeats every open decision. It asks no further payer. at is
 // the time of the last fact. A captured leg has others captured only if proven is set. The amount that it returns is
 // released although the platform may have confirmed it.

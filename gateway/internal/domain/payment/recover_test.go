@@ -74,3 +74,28 @@ func TestAbandonedLegDoesNotRaiseRebuiltAmount(t *testing.T) {
 		}
 	})
 }
+
+// TestAmbiguousAbandonedLeg: the last leg asked for 60 of 100, so one of the two earlier holds was given up. The
+// payment never takes more than its amount, and reports a guess.
+func TestAmbiguousAbandonedLeg(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 12, 1, 2, 0, 0, 0, time.UTC)
+	const id, own = "p-110000-a", "110000"
+	for _, c := range []struct {
+		firstReleased    bool
+		confirmed, doubt money.Amount
+	}{{true, 100, 0}, {false, 90, 40}} {
+		p := &payment.Payment{ID: id, State: payment.Requested, Amount: 100, DecideBy: now.Add(time.Hour)}
+		for _, f := range []payment.LostLeg{
+			{Leg: payment.Leg{HoldID: payment.HoldID(id, 1), Region: own, Asked: 30, Amount: 30}, Release: c.firstReleased},
+			{Leg: payment.Leg{HoldID: payment.HoldID(id, 2), Region: own, Asked: 40, Amount: 40}},
+			{Leg: payment.Leg{HoldID: payment.HoldID(id, 3), Region: "310000", Asked: 60, Amount: 60, Share: 60}},
+		} {
+			p.MergeLeg(&f, own)
+		}
+		doubt := p.GiveUpReplacedLegs()
+		if p.Settle(now, now, true); p.Confirmed != c.confirmed || doubt != c.doubt {
+			t.Errorf("%+v: %s is confirmed, with a doubt of %s", c, p.Confirmed, doubt)
+		}
+	}
+}

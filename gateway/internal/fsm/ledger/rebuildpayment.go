@@ -162,7 +162,14 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if last := lastChange(p.StateChanges, p.Created); last.After(at) {
 		at = last
 	}
+	var guessed money.Amount
+	if x.Format >= FormatRoutine {
+		guessed = p.GiveUpReplacedLegs()
+	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed)
+	if x.Format >= FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up
+		effects = append(effects, p.ApplyTerms(now)...)
+	}
 	p.Recovery.Unsettled = false
 	x.listByAmount(p)
 	for _, e := range effects {
@@ -170,7 +177,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	}
 	x.atTime(at, func() { x.actOnPayment(p, nil) })
 	x.raiseShortfall(before, p)
-	x.raiseDoubts(p, doubt)
+	x.raiseDoubts(p, doubt+guessed)
 }
 
 // raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.

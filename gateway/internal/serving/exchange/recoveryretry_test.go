@@ -1,11 +1,14 @@
 package exchange_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -245,4 +248,68 @@ func TestSecondRefundIsNotAnsweredWithTheLostOne(t *testing.T) {
 			w.wantTakenAtMost(40_00)
 		}
 	}, inPlainCore)
+}
+
+// TestAbandonedLegOfBackedUpPayment: the backup has the payment's request. Its first hold was placed but given
+// up, and another payer held the whole amount. Only that payer pays, although no source shows what was given up.
+func TestAbandonedLegOfBackedUpPayment(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		release        error
+		confirmedFirst bool
+	}{
+		"released": {nil, false}, "still open": {adapters.ErrUnavailable, false},
+		"released and confirmed": {nil, true}, "still open and confirmed": {adapters.ErrUnavailable, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+				id := w.backUpDuringAbandonedLeg(c.release)
+				confirm := func() {
+					_, _, err := w.Regions[beijing].Service.Confirm(w.t.Context(), regiontest.RequestKey("c"), id, nil, time.Second)
+					w.must(err)
+				}
+				if c.confirmedFirst {
+					confirm()
+				}
+				w.recoverFully()
+				if w.rec.answerWith(nil); !c.confirmedFirst {
+					confirm()
+				}
+				passTime(3 * time.Minute)
+				p, err := w.Regions[beijing].Service.Payment(w.t.Context(), id)
+				if err != nil || p.Held != "100.00" || p.Captured != "100.00" {
+					w.t.Errorf("held %s, captured %s, %v", p.Held, p.Captured, err)
+				}
+				w.wantSpent(beijing, 0, 0)
+				w.wantSpent(shanghai, 100_00, 0)
+			})
+		})
+	}
+}
+
+// backUpDuringAbandonedLeg returns a payment that the aunt holds, because the response to the father's hold was lost.
+// The core system's other calls fail with others, unless that is nil.
+func (w *lostRegion) backUpDuringAbandonedLeg(others error) string {
+	ctx, id := w.t.Context(), ""
+	first, err := w.Regions[beijing].MakeGrant(ctx, w.father, w.niece)
+	_, _, ordered := w.Regions[fuzhou].Service.SetOrder(ctx, regiontest.RequestKey("order"),
+		client.OrderRequest{Beneficiary: w.niece.Person, Grants: []string{first}})
+	w.must(errors.Join(err, ordered))
+	w.rec.answerWith(func(kind, ref string) error {
+		if kind != "hold" {
+			return others
+		}
+		_, _ = w.sim.Hold(ctx, adapters.Call{Ref: ref}, corePersonOf(w.father), 100_00, 0)
+		return adapters.ErrUnknown
+	})
+	var paying sync.WaitGroup
+	paying.Go(func() {
+		p, _ := w.Regions[beijing].MakePayment(ctx, w.niece, "visit", "100.00")
+		id = p.PaymentID
+	})
+	w.takeBackup()
+	paying.Wait()
+	w.wantStatus(id, client.PaymentHeld)
+	return id
 }
