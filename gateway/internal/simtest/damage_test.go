@@ -4,6 +4,7 @@ package simtest_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -31,6 +32,7 @@ func (w *world) damageDisk(f *fault) {
 		if err != nil { // removed meanwhile
 			continue
 		}
+		m.wasDamaged.Store(true)
 		w.events.addEvent("FAULT", "", "%s: a bit of %s is flipped at %d", m.id, path, at)
 	}
 	if off {
@@ -86,4 +88,18 @@ func flipBitOf(f vfs.File, draw int64) (int64, error) {
 		return 0, err
 	}
 	return at, f.Sync()
+}
+
+// checkRepaired reads the audit of each node whose disk was damaged. By default, nodes search their files for damage
+// only once an hour, so this read may be the first to find it. The node must then repair itself.
+func (b *bookChecker) checkRepaired() error {
+	for _, m := range b.w.allMachines() {
+		if !m.wasDamaged.Load() {
+			continue
+		}
+		if _, err := b.readNode(m); err != nil {
+			return fmt.Errorf("I-6 %s has not repaired its files: %w", m.id, err)
+		}
+	}
+	return nil
 }

@@ -38,6 +38,8 @@ type machine struct {
 	isLost atomic.Bool
 	// isCutOff is set while it cannot reach its core system.
 	isCutOff atomic.Bool
+	// wasDamaged is set when a bit on its disk has been flipped.
+	wasDamaged atomic.Bool
 
 	mu      sync.Mutex
 	disk    *vfs.MemFS

@@ -55,7 +55,7 @@ func (s *swarm) checkEnd() error {
 		if why := s.books.openWork(); why != "" {
 			return errors.New("I-5 there is no rest: " + why)
 		}
-		var err error
+		err := s.books.checkRepaired()
 		for _, r := range s.regions {
 			err = cmp.Or(err, r.checkNotStopped(), s.checkWebhooks(r))
 		}
