@@ -152,6 +152,34 @@ func (p *Payment) InferAmount() {
 	}
 }
 
+// MayHaveReplacedLeg reports whether the legs of a payment whose request is lost cover more than any of them proves
+// that it has requested. An open leg may then have been given up, and a later one has replaced it.
+func (p *Payment) MayHaveReplacedLeg() bool {
+	var shared, covered, proven money.Amount
+	for _, l := range p.Legs {
+		if l.Earlier {
+			continue
+		}
+		proven = max(proven, shared+l.Asked)
+		if l.Share > 0 {
+			shared += l.Amount
+		}
+		if l.Share > 0 || l.State == LegPlaced {
+			covered += l.Amount
+		}
+	}
+	return covered > proven
+}
+
+// SharedSum is what the legs are known to capture.
+func (p *Payment) SharedSum() money.Amount {
+	var sum money.Amount
+	for i := range p.Legs {
+		sum += p.Legs[i].Share
+	}
+	return sum
+}
+
 // GiveUpReplacedLegs finds the legs that were given up in the lost interval although their holds were placed. Each leg
 // asked only for what the earlier ones had left, so a leg was given up if a later one asked for its money too. If the
 // facts fit several open legs, it picks the later ones, and returns their amount.

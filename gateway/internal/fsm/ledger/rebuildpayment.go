@@ -158,6 +158,12 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if p.Recovery == nil {
 		p.Recovery = &PaymentRecovery{At: now}
 	}
+	if until := x.awaitRetryUntil(p); until.After(now) {
+		x.listByAmount(p)
+		x.SetDeadline(state.DuePayment, p.ID, &p.Due, until)
+		x.payments.Put(p.ID, p)
+		return
+	}
 	before, at := p.State, p.Recovery.At
 	if last := lastChange(p.StateChanges, p.Created); last.After(at) {
 		at = last
@@ -166,7 +172,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if x.Format >= FormatRoutine {
 		guessed = p.GiveUpReplacedLegs()
 	}
-	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed)
+	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !x.needsRetry(p))
 	if x.Format >= FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up
 		effects = append(effects, p.ApplyTerms(now)...)
 	}
@@ -178,6 +184,24 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	x.atTime(at, func() { x.actOnPayment(p, nil) })
 	x.raiseShortfall(before, p)
 	x.raiseDoubts(p, doubt+guessed)
+}
+
+// needsRetry reports whether only the amount in a payment's lost request can tell which of its legs count.
+func (x *tx) needsRetry(p *PaymentRecord) bool {
+	return x.Format >= FormatRoutine && p.Recovery.Lost && p.Recovery.Unsettled && p.MayHaveReplacedLeg()
+}
+
+// awaitRetryUntil returns how long a payment stays unsettled without its retry. A held payment waits until it expires.
+// A confirmed one waits as long as operators may re-enter lost changes. Its open legs are then released with an alarm.
+func (x *tx) awaitRetryUntil(p *PaymentRecord) time.Time {
+	switch {
+	case !x.needsRetry(p):
+	case p.SharedSum() == 0:
+		return p.DecideBy
+	case x.History.MayLackEvents(x.Now):
+		return x.Now.Add(time.Hour)
+	}
+	return time.Time{}
 }
 
 // raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.

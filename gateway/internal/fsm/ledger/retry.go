@@ -201,11 +201,13 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	otherBill := x.Format >= FormatRoutine && !strings.HasPrefix(
 		x.view().BillTag(&x.History, c.Institution, c.Bill.ID), billTagOf(p.ID))
 	if tagOf(p.ID) != tagOf(c.PaymentID) || otherBill || c.Amount < p.Confirmed ||
+		x.needsRetry(p) && c.Amount < p.SharedSum() ||
 		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
 		return state.Refuse(code.Conflict)
 	}
-	if x.awaitsRecovery(p) || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
+	settles := x.needsRetry(p) && !x.isFrozen(p) && !x.view().mayLackLegs(&x.History, p)
+	if x.awaitsRecovery(p) && !settles || p.CoveredSum() < c.Amount && x.view().IsSuspect(&x.History, p.ID) {
 		return state.Refuse(code.RegionRecovering)
 	}
 	x.Delete(x.lostKey(p))
@@ -221,6 +223,9 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
 	x.indexPayment(p, p.Created)
+	if settles {
+		x.settlePayment(now, p)
+	}
 	billed := dayListKey(ListBill, p.Request.Platform, lastChange(p.StateChanges, p.Created), p.ID)
 	if row := state.Load[DayEntry](x.Tx, state.KeyDayList, billed); row != nil {
 		row.Amount = p.Amount

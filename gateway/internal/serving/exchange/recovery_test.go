@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,6 +41,8 @@ type lostRegion struct {
 	restores uint64
 	upgrade  func() // follows each restore, if it is set
 	holdBack func() // keeps a region of withOlderRegion from upgrading again
+
+	skipped atomic.Int64 // how far the clocks of runLostRegion have jumped, in nanoseconds
 }
 
 func withLostRegion(t *testing.T, core, tags bool, act func(w *lostRegion)) {
@@ -53,9 +56,10 @@ func runLostRegion(t *testing.T, kind string, tags bool, act func(w *lostRegion)
 	synctest.Test(t, func(t *testing.T) {
 		w := &lostRegion{son: regiontest.NewResident(string(beijing), "王小刚", 5)}
 		config := regiontest.Config{Inboxes: !core} // so that most stories run on both routes
+		config.Clock = func() time.Time { return time.Now().Add(time.Duration(w.skipped.Load())) }
 		if core {
 			w.sim = adaptertest.NewCoreWith(adaptertest.SimOptions{
-				Clock: time.Now, Claims: both, Notes: kind == inCoreWithNotes,
+				Clock: config.Clock, Claims: both, Notes: kind == inCoreWithNotes,
 			})
 			config.Cores = map[federation.Region]adapters.Core{beijing: w.sim}
 		}
