@@ -4,6 +4,7 @@ package ledger
 // tags of payments in retry.go.
 
 import (
+	"slices"
 	"strings"
 
 	"gongji/gateway/internal/domain/code"
@@ -74,7 +75,7 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 		return state.Outcome{}, false
 	}
 	own := x.tagRefund(&c.Request)
-	var similar []*RefundRecord
+	var similar, equal []*RefundRecord
 	for n := 1; n <= p.Refunds; n++ {
 		r := x.refunds.Get(refund.ID(p.ID, n))
 		if r == nil || r.Request.ID != "" {
@@ -82,6 +83,9 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 		}
 		switch tag, tagged := x.Get(refundTagKey(r.ID)); {
 		case tagged && !strings.HasPrefix(own, string(tag[:len(tag)/2])): // another request made it
+			if r.Amount == c.Amount && r.failedSum() < r.Amount {
+				equal = append(equal, r)
+			}
 		case tagged && own != string(tag):
 			return state.Refuse(code.Conflict), true
 		case tagged && r.Amount == c.Amount:
@@ -90,7 +94,20 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 			similar = append(similar, r)
 		}
 	}
-	return x.checkSimilarRefunds(c, p, similar)
+	if out, done := x.checkSimilarRefunds(c, p, similar); done {
+		return out, true
+	}
+	return state.Refuse(code.PossibleDuplicate), slices.ContainsFunc(equal, x.blocksEqualRefund)
+}
+
+// blocksEqualRefund raises the alarm of a recovered refund whose amount a request with another ID has. It reports
+// whether that request waits for the original one, or for operators to find that it is another refund.
+func (x *tx) blocksEqualRefund(r *RefundRecord) bool {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, r.ID))
+	if a == nil {
+		x.raiseMoneyAlarm(AlarmPossibleDuplicate, r.ID, "", r.Amount)
+	}
+	return a == nil || a.IsOpen() || saysSame(a.Reason)
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it

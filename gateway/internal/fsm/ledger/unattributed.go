@@ -131,7 +131,8 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 
 func (x *tx) countDoubt(h *HoldRecord) doubtSum {
 	unnamed := h.InCore && h.GrantID == ""
-	if !h.IsUnattributed() || !unnamed && !x.isLostWithoutTag(h.GrantID) {
+	lost := x.isLostWithoutTag(h.GrantID) || h.InCore && x.isLostWallet(h.GrantID)
+	if !h.IsUnattributed() || !unnamed && !lost {
 		return doubtSum{}
 	}
 	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); {

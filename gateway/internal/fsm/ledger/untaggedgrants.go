@@ -1,7 +1,8 @@
 package ledger
 
-// This file handles lost grants of release 0.3.0 or earlier. Their IDs have no tag, so any later grant of
-// a possible payer may be the one that their request has created again.
+// This file handles lost grants that no tag links to a later one. IDs of release 0.3.0 or earlier have no
+// tag, so any later grant of a possible payer may be the one that their request has created again. A payer can also
+// replace a lost wallet with a new request, which has another tag.
 
 import (
 	"cmp"
@@ -17,8 +18,15 @@ func (x *tx) isLostWithoutTag(grantID string) bool {
 	return grantID != "" && !x.History.hasGrantTag(grantID) && x.grants.Get(grantID) == nil
 }
 
-// sumUntaggedUse returns what unattributed holds may have taken from a lost wallet that a later one repeats.
-func (x *tx) sumUntaggedUse(payer string, created time.Time) money.Amount {
+// isLostWallet reports whether the core system has shown a wallet that has not been created again.
+func (x *tx) isLostWallet(grantID string) bool {
+	d := x.findWalletDoubt(grantID)
+	return d != nil && x.grants.Get(d.Cover.GrantID) == nil
+}
+
+// sumRepeatedUse returns what unattributed holds may have taken from a lost wallet that a later one repeats. A lost
+// wallet with a tag counts only for a payer whose balance fits, and not if the later wallet continues one by its tag.
+func (x *tx) sumRepeatedUse(grantID, payer string, created time.Time) money.Amount {
 	if !x.tracksDoubts() {
 		return 0
 	}
@@ -26,14 +34,22 @@ func (x *tx) sumUntaggedUse(payer string, created time.Time) money.Amount {
 	if x.Fail(err); len(holds) == 0 {
 		return 0
 	}
-	walletLost := slices.ContainsFunc(x.listWalletDoubts(), func(d *walletDoubt) bool {
-		return x.isLostWithoutTag(d.Cover.GrantID)
-	})
+	var anyLost, untaggedLost bool
+	for _, d := range x.listWalletDoubts() {
+		anyLost = anyLost || x.isLostWallet(d.Cover.GrantID)
+		untaggedLost = untaggedLost || x.isLostWithoutTag(d.Cover.GrantID)
+	}
+	isNew := x.findWalletDoubt(grantID) == nil
 	var sum money.Amount
 	for _, h := range holds {
-		// A hold has no balances if an older format has recovered it. That format has not recorded lost wallets.
 		d := state.Load[holdDoubt](x.Tx, state.KeyRecovery, partDoubt+h.ID)
-		if d != nil && created.After(h.Placed) && (walletLost || len(d.Balances) == 0) {
+		if d == nil || !created.After(h.Placed) {
+			continue
+		}
+		unnamed := h.GrantID == ""
+		// A hold has no balances if an older format has recovered it. That format has not recorded lost wallets.
+		if (unnamed || x.isLostWithoutTag(h.GrantID)) && (untaggedLost || len(d.Balances) == 0) ||
+			isNew && slices.Contains(d.Accounts, payer) && (unnamed && anyLost || x.isLostWallet(h.GrantID)) {
 			sum += d.Counted.Used
 		}
 	}
@@ -45,7 +61,7 @@ func (x *tx) doubtLaterWallet(g *GrantRecord) {
 	if g == nil || !g.hasReserve() || g.Status.Final() {
 		return
 	}
-	used := x.sumUntaggedUse(string(g.Payer), g.CreatedAt)
+	used := x.sumRepeatedUse(g.ID, string(g.Payer), g.CreatedAt)
 	if used == 0 {
 		return
 	}

@@ -247,5 +247,6 @@ func (x *tx) spentBeforeRestore(payer string, c *MakeGrant) money.Amount {
 		spent += h.UsedAmount()
 	}
 	d := cmp.Or(x.findWalletDoubt(c.GrantID), &walletDoubt{Gap: -money.Max})
-	return spent + max(x.sumUntaggedUse(payer, x.Now), min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
+	repeated := x.sumRepeatedUse(c.GrantID, payer, x.Now)
+	return spent + max(repeated, min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
 }

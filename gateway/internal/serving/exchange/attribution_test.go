@@ -295,6 +295,8 @@ func TestRetryReturnsRecoveredRefund(t *testing.T) {
 			_, err := w.refund(beijing, partly, "part", 3_00)
 			w.wantCode(err, code.PossibleDuplicate)
 			w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: part, Reason: "same", By: "li"})
+		} else {
+			w.wantRefunded(beijing, partly, "part", 3_00)
 		}
 		w.wantRefunded(beijing, partly, "new", 3_00)
 		if w.wantRefunded(beijing, partly, "part", 3_00) != part || w.wantRefunded(beijing, fully, "all", 20_00) != all {
