@@ -274,7 +274,7 @@ func (x *tx) followRecovery(now time.Time, c *FollowRecovery) state.Outcome {
 	}
 	automatic := link.NewEpoch != 0
 	if r := link.Recovery; automatic || r.Restored && (link.Out.Acked > 0 || r.Listed || r.After != "") {
-		x.restartLink(now, c.Peer, link, max(c.OwnEpoch, link.Out.Epoch+1))
+		x.restartLink(now, c.Peer, link, x.chooseFollowingEpoch(link, c))
 	}
 	link.Recovery.reachBack(c.LostFrom)
 	link.Recovery.Auto.Followed = c.Began

@@ -2,8 +2,8 @@ package ledger
 
 // This file lets two regions that are restored together agree on their epochs.
 //
-// Until a region's old nodes learn that they are replaced, they follow the peer's recovery with a new epoch. It can be
-// higher than that of the restored nodes. The peer takes it, and would reject the restored nodes permanently.
+// Until a region's old nodes learn that they are replaced, they follow the peer's recovery with a new epoch. If that
+// is higher than the epoch of the restored nodes, the peer stops the link or rejects the restored nodes permanently.
 
 import (
 	"slices"
@@ -15,6 +15,15 @@ import (
 // overtakeEvery limits how often a peer can make this region restart their link. It also gives old nodes time to stop.
 const overtakeEvery = 10 * time.Second
 
+// chooseFollowingEpoch returns this side's epoch when it follows a peer's recovery. These nodes may have been replaced
+// without knowing it. Their successors began with the time as their epoch, so the next number stays below that.
+func (x *tx) chooseFollowingEpoch(link *LinkRecord, c *FollowRecovery) uint64 {
+	if x.Format < FormatRoutine {
+		return max(c.OwnEpoch, link.Out.Epoch+1)
+	}
+	return link.Out.Epoch + 1
+}
+
 // overtakeOldNodes restarts a link of this region's own recovery if a parcel shows that old nodes have used it. It
 // reports whether the parcel must be skipped.
 func (x *tx) overtakeOldNodes(now time.Time, peer federation.Region, link *LinkRecord, p *Parcel) bool {
@@ -22,7 +31,7 @@ func (x *tx) overtakeOldNodes(now time.Time, peer federation.Region, link *LinkR
 		return false
 	}
 	epoch := func(at time.Time) uint64 { return uint64(max(at.UnixMicro(), 0)) } //nolint:gosec // not negative
-	// The peer has an epoch of this region's old nodes. An epoch is a time, so an honest one is not far ahead.
+	// The peer has an epoch of this region's old nodes. An honest epoch is never far ahead of the time.
 	byOwn := p.AckEpoch > link.Out.Epoch && p.AckEpoch < epoch(now.Add(federation.ClockSkewMax))
 	// The peer's restored nodes lack messages that its old nodes have acknowledged.
 	byPeers := p.Epoch > link.In.Epoch && link.Out.Acked > 0 &&

@@ -148,7 +148,7 @@ type FollowRecovery struct {
 	Peer     federation.Region
 	Began    uint64 // the epoch with which the peer began
 	LostFrom time.Time
-	OwnEpoch uint64
+	OwnEpoch uint64 // ignored from FormatRoutine on
 }
 
 // AutoRecovery is the part of a link's recovery that needs no operators.

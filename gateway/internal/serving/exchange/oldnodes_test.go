@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -45,4 +46,40 @@ func TestRestoredRegionsOvertakeOldNodes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestLateOldNodesDoNotStopALink: Beijing's old nodes follow Shanghai's recovery by a clock that is later than
+// the start of Beijing's own. Shanghai gets their parcel only after both recoveries have finished.
+func TestLateOldNodesDoNotStopALink(t *testing.T) {
+	withBothLostRegions(t, func(w *lostRegion) {
+		w.takeBackup()
+		w.pay(shanghai, w.child, "lost", "30.00")
+		passTime(2 * time.Second)
+		w.Bus.Cut(federation.Inbox(shanghai))
+		w.changeLanes(shanghai, w.Bus.Cut)
+		began := w.Regions[shanghai].Exchange.NewEpoch()
+		w.put(beijing, &ledger.Deliver{Peer: shanghai, Parcels: []ledger.Parcel{{Epoch: began}}})
+		w.put(beijing, &ledger.FollowRecovery{
+			Peer: shanghai, Began: began, OwnEpoch: began + uint64(time.Minute.Microseconds()),
+		})
+		late := ledger.Parcel{Epoch: w.linkRecord(beijing, shanghai).Out.Epoch, AckEpoch: began}
+
+		w.restore()
+		w.put(shanghai, &ledger.Restored{})
+		w.put(shanghai, &ledger.BeginRecovery{Generation: 1, Epoch: began})
+		w.Bus.Mend(federation.Inbox(shanghai))
+		w.changeLanes(shanghai, w.Bus.Mend)
+		w.begin()
+		w.finish()
+		w.put(shanghai, &ledger.FinishRecovery{Generation: 1})
+		w.wantSettled()
+
+		passTime(time.Minute)
+		w.put(shanghai, &ledger.Deliver{Peer: beijing, Parcels: []ledger.Parcel{late}})
+		passTime(time.Minute)
+		w.wantSettled()
+		w.pay(shanghai, w.child, "new", "1.00")
+		w.wantSpent(beijing, 31_00, 0)
+		w.wantAlarms()
+	})
 }
