@@ -37,12 +37,13 @@ func (x *tx) acceptClaims(peer federation.Region) {
 }
 
 // acceptReturnClaim makes a refund that the origin has as done and that this region has lost. The origin could request
-// it at any time, so it needs no proof. The result is false if the refund was not made.
+// it at any time, so it needs no proof. The result is false if the refund was not made. A claim has no date, so the
+// refund gets that of its payment, as in acceptRefundClaim.
 func (x *tx) acceptReturnClaim(origin federation.Region, d *Difference) bool {
 	refundID, holdID := splitRefundLegID(d.ID)
 	return x.Format >= FormatRoutine && d.Kind == ObligationReturn && d.Here == "" && d.There == refund.Done.String() &&
 		x.rebuildReturn(origin, &RefundFacts{
-			RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: x.History.Began,
+			RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: idTime(holdID),
 		})
 }
 
