@@ -70,6 +70,7 @@ func (b *regionBooks) addLine(l client.AuditLine) error {
 		b.counts.Movements++
 		return b.accounts.addItem(l.Movement.Account, accountItem{Movement: l.Movement})
 	case l.Grant != nil:
+		b.clearing.grants[l.Grant.ID] = true
 		err := b.grants.addItem(l.Grant.ID, grantItem{Grant: l.Grant})
 		if l.Grant.Account != "" {
 			err = errors.Join(err, b.accounts.addItem(l.Grant.Account, accountItem{Reserve: l.Grant}))

@@ -52,11 +52,13 @@ type regionClearing struct {
 
 	lost      []client.AuditRecovery
 	recovered map[string]bool // the payments and holds that a recovery has handed to operators with an alarm
+	grants    map[string]bool // the IDs of its grants, to tell which ones a restore has lost
 }
 
 func newRegionClearing(r Region) *regionClearing {
 	return &regionClearing{
-		Region: r, days: map[pairDay]*dayBooks{}, uncleared: map[string]client.AuditUncleared{},
+		Region: r, grants: map[string]bool{},
+		days: map[pairDay]*dayBooks{}, uncleared: map[string]client.AuditUncleared{},
 		alarmed: map[string]bool{}, warned: map[string]bool{}, recovered: map[string]bool{},
 	}
 }

@@ -108,3 +108,19 @@ func TestHoldWithoutPayerNeedsAlarm(t *testing.T) {
 		}},
 	})
 }
+
+// TestRecoveredHoldKeepsAGrantThatWasNotLost (R-33, I-3): the leg's grant still exists, so no other grant replaces it.
+func TestRecoveredHoldKeepsAGrantThatWasNotLost(t *testing.T) {
+	runTamperings(t, check.LegsAndHolds, []tampering{{"another grant", "uses grant", func(c *cleared) {
+		for _, l := range c.world.lines[home] {
+			if h := l.Hold; h != nil && h.ID == "h1-1" {
+				h.GrantID = "g2"
+			}
+		}
+		c.add(home, client.AuditLine{Grant: &client.AuditGrant{ID: "g2", Status: "active"}})
+		c.add(home, client.AuditLine{Alarm: &client.AuditAlarm{What: "hold_unattributed", ID: "h1-1"}})
+		c.add(home, client.AuditLine{
+			Recovery: &client.AuditRecovery{LostFrom: noon, LostUntil: noon.Add(time.Minute)},
+		})
+	}}})
+}
