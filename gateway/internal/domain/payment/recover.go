@@ -152,23 +152,45 @@ func (p *Payment) InferAmount() {
 	}
 }
 
-// MayHaveReplacedLeg reports whether the legs of a payment whose request is lost cover more than any of them proves
-// that it has requested. An open leg may then have been given up, and a later one has replaced it.
+// MayHaveReplacedLeg reports whether a payment whose request is lost may have given up a leg, and asked a later one for
+// the same money. That is so if a leg with no decision to capture it would raise the amount that the others prove.
 func (p *Payment) MayHaveReplacedLeg() bool {
-	var shared, covered, proven money.Amount
+	var shared, open, ended, proven, most money.Amount
 	for _, l := range p.Legs {
 		if l.Earlier {
 			continue
 		}
-		proven = max(proven, shared+l.Asked)
-		if l.Share > 0 {
+		proven, most = max(proven, shared+l.Asked), max(most, shared+open+l.Asked)
+		switch {
+		case l.Share > 0:
 			shared += l.Amount
-		}
-		if l.Share > 0 || l.State == LegPlaced {
-			covered += l.Amount
+		case l.State != LegPlaced:
+			ended += l.Amount
+		case ended > 0: // The release was either that of an abandoned leg, or the start of a cancellation.
+			return true
+		default:
+			open += l.Amount
 		}
 	}
-	return covered > proven
+	return most > proven
+}
+
+// SumUnprovenLegs is what open legs hold before a leg of the region self, in a payment that is not fully covered. A core
+// system does not show what that leg asked for, so nothing tells whether the open ones were given up.
+func (p *Payment) SumUnprovenLegs(self string) money.Amount {
+	var open, unproven money.Amount
+	for _, l := range p.Legs {
+		if l.Region == self && l.Amount > 0 && !l.Earlier {
+			unproven = open
+		}
+		if l.State == LegPlaced {
+			open += l.Amount
+		}
+	}
+	if p.CoveredSum() >= p.Amount {
+		return 0
+	}
+	return unproven
 }
 
 // SharedSum is what the legs are known to capture.

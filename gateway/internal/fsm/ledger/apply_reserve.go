@@ -95,7 +95,7 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord, rules *policy.Rules) {
 
 // repeatsLostWallet reports whether the grant's request may have already made a wallet, which a restore has lost.
 func (x *tx) repeatsLostWallet(g *GrantRecord) bool {
-	return x.findWalletDoubt(g.ID) != nil || x.sumRepeatedUse(g.ID, string(g.Payer), g.CreatedAt) > 0 ||
+	return x.findWalletDoubt(g.ID) != nil || x.sumRepeatedUse(g) > 0 ||
 		x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
 }
 

@@ -171,6 +171,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	var guessed money.Amount
 	if x.Format >= FormatRoutine {
 		guessed = p.GiveUpReplacedLegs()
+		guessed += p.SumUnprovenLegs(string(x.Self))
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !x.needsRetry(p))
 	if x.Format >= FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up

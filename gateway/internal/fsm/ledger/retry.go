@@ -224,7 +224,9 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	x.rememberRequest(now, c.Request, RequestResultPayment, p.ID)
 	x.indexPayment(p, p.Created)
 	if settles {
+		p.AutoConfirm = c.AutoConfirm && p.SharedSum() > 0 // Otherwise it is held first, and ApplyTerms confirms it.
 		x.settlePayment(now, p)
+		p.AutoConfirm = c.AutoConfirm
 	}
 	billed := dayListKey(ListBill, p.Request.Platform, lastChange(p.StateChanges, p.Created), p.ID)
 	if row := state.Load[DayEntry](x.Tx, state.KeyDayList, billed); row != nil {

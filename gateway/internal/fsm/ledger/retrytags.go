@@ -83,7 +83,7 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 		}
 		switch tag, tagged := x.Get(refundTagKey(r.ID)); {
 		case tagged && !strings.HasPrefix(own, string(tag[:len(tag)/2])): // another request made it
-			if r.Amount == c.Amount && r.failedSum() < r.Amount {
+			if r.Amount == c.Amount && r.failedSum() < r.Amount && c.Amount <= p.CapturedSum()-p.RefundedSum() {
 				equal = append(equal, r)
 			}
 		case tagged && own != string(tag):
@@ -97,17 +97,10 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	if out, done := x.checkSimilarRefunds(c, p, similar); done {
 		return out, true
 	}
-	return state.Refuse(code.PossibleDuplicate), slices.ContainsFunc(equal, x.blocksEqualRefund)
-}
-
-// blocksEqualRefund raises the alarm of a recovered refund whose amount a request with another ID has. It reports
-// whether that request waits for the original one, or for operators to find that it is another refund.
-func (x *tx) blocksEqualRefund(r *RefundRecord) bool {
-	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmPossibleDuplicate, r.ID))
-	if a == nil {
-		x.raiseMoneyAlarm(AlarmPossibleDuplicate, r.ID, "", r.Amount)
-	}
-	return a == nil || a.IsOpen() || saysSame(a.Reason)
+	// The original request may still come, so no other one may take over its refund.
+	return state.Refuse(code.PossibleDuplicate), slices.ContainsFunc(equal, func(r *RefundRecord) bool {
+		return x.blockDuplicate(c.Request, r.ID, r.Amount)
+	})
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it

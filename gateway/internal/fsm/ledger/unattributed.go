@@ -131,8 +131,13 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 
 func (x *tx) countDoubt(h *HoldRecord) doubtSum {
 	unnamed := h.InCore && h.GrantID == ""
-	lost := x.isLostWithoutTag(h.GrantID) || h.InCore && x.isLostWallet(h.GrantID)
-	if !h.IsUnattributed() || !unnamed && !lost {
+	switch {
+	case !h.IsUnattributed():
+		return doubtSum{}
+	case unnamed || x.isLostWithoutTag(h.GrantID):
+	case h.InCore && x.isLostWallet(h.GrantID): // It concerns only a wallet that replaces that one.
+		return doubtSum{Used: h.UsedAmount()}
+	default:
 		return doubtSum{}
 	}
 	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); {

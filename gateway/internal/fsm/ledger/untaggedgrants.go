@@ -24,9 +24,14 @@ func (x *tx) isLostWallet(grantID string) bool {
 	return d != nil && x.grants.Get(d.Cover.GrantID) == nil
 }
 
-// sumRepeatedUse returns what unattributed holds may have taken from a lost wallet that a later one repeats. A lost
-// wallet with a tag counts only for a payer whose balance fits, and not if the later wallet continues one by its tag.
-func (x *tx) sumRepeatedUse(grantID, payer string, created time.Time) money.Amount {
+// sumRepeatedUse returns what unattributed holds may have taken from a lost wallet that a later one repeats. A wallet
+// that continues a lost one by its tag replaces no other wallet with a tag.
+func (x *tx) sumRepeatedUse(g *GrantRecord) money.Amount {
+	return x.sumLostWalletUse(string(g.Payer), g.CreatedAt, x.findWalletDoubt(g.ID) == nil)
+}
+
+// sumLostWalletUse counts the lost wallets without a tag. With tagged, it adds those that fit the payer's balance.
+func (x *tx) sumLostWalletUse(payer string, created time.Time, tagged bool) money.Amount {
 	if !x.tracksDoubts() {
 		return 0
 	}
@@ -39,7 +44,6 @@ func (x *tx) sumRepeatedUse(grantID, payer string, created time.Time) money.Amou
 		anyLost = anyLost || x.isLostWallet(d.Cover.GrantID)
 		untaggedLost = untaggedLost || x.isLostWithoutTag(d.Cover.GrantID)
 	}
-	isNew := x.findWalletDoubt(grantID) == nil
 	var sum money.Amount
 	for _, h := range holds {
 		d := state.Load[holdDoubt](x.Tx, state.KeyRecovery, partDoubt+h.ID)
@@ -49,7 +53,7 @@ func (x *tx) sumRepeatedUse(grantID, payer string, created time.Time) money.Amou
 		unnamed := h.GrantID == ""
 		// A hold has no balances if an older format has recovered it. That format has not recorded lost wallets.
 		if (unnamed || x.isLostWithoutTag(h.GrantID)) && (untaggedLost || len(d.Balances) == 0) ||
-			isNew && slices.Contains(d.Accounts, payer) && (unnamed && anyLost || x.isLostWallet(h.GrantID)) {
+			tagged && slices.Contains(d.Accounts, payer) && (unnamed && anyLost || x.isLostWallet(h.GrantID)) {
 			sum += d.Counted.Used
 		}
 	}
@@ -61,7 +65,7 @@ func (x *tx) doubtLaterWallet(g *GrantRecord) {
 	if g == nil || !g.hasReserve() || g.Status.Final() {
 		return
 	}
-	used := x.sumRepeatedUse(g.ID, string(g.Payer), g.CreatedAt)
+	used := x.sumRepeatedUse(g)
 	if used == 0 {
 		return
 	}

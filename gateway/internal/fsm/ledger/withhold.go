@@ -247,6 +247,6 @@ func (x *tx) spentBeforeRestore(payer string, c *MakeGrant) money.Amount {
 		spent += h.UsedAmount()
 	}
 	d := cmp.Or(x.findWalletDoubt(c.GrantID), &walletDoubt{Gap: -money.Max})
-	repeated := x.sumRepeatedUse(c.GrantID, payer, x.Now)
+	repeated := x.sumLostWalletUse(payer, x.Now, false) // A wallet with a tag may still be sent again.
 	return spent + max(repeated, min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
 }

@@ -97,3 +97,113 @@ func TestOpenLegOfLostPaymentIsReleasedWithoutARetry(t *testing.T) {
 		w.wantStatus(id, client.PaymentCaptured)
 	})
 }
+
+func withPaymentLimit(limit string) func(*client.GrantRequest) {
+	return func(g *client.GrantRequest) { g.PerPaymentLimit = limit }
+}
+
+func (w *lostRegion) putFirst(who regiontest.Person, grants ...string) {
+	_, _, err := w.Regions[fuzhou].Service.SetOrder(w.t.Context(), regiontest.RequestKey("order"),
+		client.OrderRequest{Beneficiary: who.Person, Grants: grants})
+	w.must(err)
+}
+
+// TestAbandonedLegBesideAPartialPayment: the father's hold of 30.00 was given up. The aunt pays 60.00 of 100.00,
+// and the patient pays the rest in cash.
+func TestAbandonedLegBesideAPartialPayment(t *testing.T) {
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		ctx, home := w.t.Context(), w.Regions[beijing]
+		_, _, err := home.Service.RevokeGrant(ctx, regiontest.RequestKey("revoke"), w.toChild)
+		w.must(err)
+		first, err := home.MakeGrant(ctx, w.father, w.child, withPaymentLimit("30.00"))
+		_, second := w.Regions[shanghai].MakeGrant(ctx, w.aunt, w.child, withPaymentLimit("60.00"))
+		w.must(errors.Join(err, second))
+		w.putFirst(w.child, first)
+		w.takeBackup()
+		w.rec.answerWith(func(kind, ref string) error {
+			if kind != "hold" {
+				return adapters.ErrUnavailable
+			}
+			_, _ = w.sim.Hold(ctx, adapters.Call{Ref: ref}, corePersonOf(w.father), 30_00, 0)
+			return adapters.ErrUnknown
+		})
+		f := home.PaymentRequest(w.child, "visit-lost", "100.00")
+		f.Confirm, f.AllowPartial = client.ConfirmAuto, new(true)
+		request := func() client.Payment {
+			p, _, failed := w.Regions[beijing].Service.CreatePayment(ctx, regiontest.RequestKey("lost"), f)
+			w.must(failed)
+			return p
+		}
+		if p := request(); p.Captured != "60.00" {
+			w.t.Fatalf("setup: %+v", p)
+		}
+		w.recoverFully()
+		w.rec.answerWith(nil)
+		passTime(time.Minute)
+		request()
+		passTime(3 * time.Minute)
+		if p := request(); p.Captured != "60.00" {
+			w.t.Errorf("the platform was told 60.00, but %s is captured; alarms %q", p.Captured, w.openAlarms())
+		}
+		w.wantSpent(beijing, 0, 0)
+	})
+}
+
+// TestRetryCapturesTwoOpenLegs: the platform was told that the payment is being captured, which is final.
+func TestRetryCapturesTwoOpenLegs(t *testing.T) {
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		ctx := w.t.Context()
+		kin, first := w.addFamily(withPaymentLimit("40.00"))
+		w.createGrant(beijing, w.father, kin)
+		w.putFirst(kin, first)
+		w.takeBackup()
+		w.rec.answerWith(func(kind, _ string) error {
+			if kind != "hold" {
+				return adapters.ErrUnavailable
+			}
+			return nil
+		})
+		p, err := w.request(beijing, kin, "lost", "100.00")
+		if err != nil || p.Status != client.PaymentCapturing || len(p.Legs) != 2 {
+			w.t.Fatalf("setup: %+v, %v", p, err)
+		}
+		w.recoverFully()
+		w.rec.answerWith(nil)
+		_, err = w.request(beijing, kin, "lost", "100.00")
+		w.must(err)
+		passTime(time.Minute)
+		if p, err = w.Regions[beijing].Service.Payment(ctx, p.PaymentID); err != nil || p.Captured != "100.00" {
+			w.t.Errorf("%s, %s captured, %v; alarms %q", p.Status, p.Captured, err, w.openAlarms())
+		}
+	})
+}
+
+// TestReleasedAbandonedLegDoesNotCancel: the abandoned hold was released, and the aunt holds the whole amount.
+func TestReleasedAbandonedLegDoesNotCancel(t *testing.T) {
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		ctx := w.t.Context()
+		first, err := w.Regions[beijing].MakeGrant(ctx, w.father, w.niece)
+		w.must(err)
+		w.putFirst(w.niece, first)
+		w.takeBackup()
+		w.rec.answerWith(func(kind, ref string) error {
+			if kind != "hold" {
+				return nil
+			}
+			_, _ = w.sim.Hold(ctx, adapters.Call{Ref: ref}, corePersonOf(w.father), 100_00, 0)
+			return adapters.ErrUnknown
+		})
+		f := w.Regions[beijing].PaymentRequest(w.niece, "visit-lost", "100.00")
+		p, _, err := w.Regions[beijing].Service.CreatePayment(ctx, regiontest.RequestKey("lost"), f)
+		w.must(err)
+		w.rec.answerWith(nil)
+		passTime(20 * time.Second)
+		w.wantStatus(p.PaymentID, client.PaymentHeld)
+		w.wantSpent(beijing, 0, 0)
+		w.recoverFully()
+		p, _, err = w.Regions[beijing].Service.CreatePayment(ctx, regiontest.RequestKey("lost"), f)
+		if err != nil || p.Status != client.PaymentHeld {
+			w.t.Errorf("nobody has cancelled, but it is %s, %v; alarms %q", p.Status, err, w.openAlarms())
+		}
+	})
+}

@@ -266,3 +266,22 @@ func TestEndedWalletIsNotOverdrawnByALostPayment(t *testing.T) {
 		}
 	})
 }
+
+// TestDelayedEndComesWithoutThePeer: the daily check ends the grant if the peer never returns.
+func TestDelayedEndComesWithoutThePeer(t *testing.T) {
+	withBothLostRegions(t, func(w *lostRegion) {
+		w.takeBackup()
+		w.changeLanes(shanghai, w.Bus.Cut)
+		w.restore()
+		w.begin()
+		w.finish()
+		id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece)
+		w.must(err)
+		w.enterEvent("1", ledger.LifeDied, w.father, nil)
+		for range 3 {
+			w.skipped.Add(int64(25 * time.Hour))
+			passTime(2 * time.Minute)
+		}
+		w.wantGrantStatus(beijing, id, client.GrantEnded)
+	})
+}

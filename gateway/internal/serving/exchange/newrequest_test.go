@@ -1,10 +1,14 @@
 package exchange_test
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -49,7 +53,7 @@ func TestLostWalletOfAnUnknownPayerIsNotFundedTwice(t *testing.T) {
 	}, inPlainCore, inCoreWithNotes)
 }
 
-// TestLostRefundIsNotRepeatedByANewRequest: the new request waits until the original one is retried.
+// TestLostRefundIsNotRepeatedByANewRequest: an equal refund is rejected until the original one is retried.
 func TestLostRefundIsNotRepeatedByANewRequest(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		paid := w.pay(beijing, w.son, "paid", "100.00")
@@ -61,8 +65,85 @@ func TestLostRefundIsNotRepeatedByANewRequest(t *testing.T) {
 		w.wantAlarms("possible_duplicate " + first)
 		w.wantRefunded(beijing, paid, "first", 30_00)
 		w.wantSpent(beijing, 70_00, 0)
-		w.wantRefunded(beijing, paid, "second", 30_00)
+		w.wantRefunded(beijing, paid, "third", 30_00)
 		w.wantSpent(beijing, 40_00, 0)
 		w.wantAlarms()
 	}, inCoreWithNotes)
+}
+
+// TestOtherWalletAfterALostOneKeepsTheMinimumBalance: the father may share 1000.00, and a lost
+// wallet has spent 900.00. He creates a wallet for another relative before the platform sends the lost one again.
+func TestOtherWalletAfterALostOneKeepsTheMinimumBalance(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		ctx := w.t.Context()
+		current, err := w.Regions[beijing].Ledger.InForce().Rules.At(date.Of(time.Now()))
+		w.must(err)
+		rules := *current
+		rules.EffectiveFrom, rules.RetainedFloor = date.Of(time.Now()), openingBalance-1000_00
+		data, err := policy.EncodeRules(rules)
+		w.must(err)
+		w.put(beijing, &ledger.SetRules{Rules: data})
+		kin, bind := w.prepareGrant(withLimit("900.00"))
+		w.takeBackup()
+		bind()
+		w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverFully()
+		_, err = w.Regions[beijing].MakeGrant(ctx, w.father, w.niece, withLimit("1000.00"))
+		w.wantCode(err, code.RetainedFloor)
+	}, inPlainCore, inCoreWithNotes)
+}
+
+// TestLostWalletDoesNotBlockAnotherPayersTopUp: the core system names the grant of every hold.
+func TestLostWalletDoesNotBlockAnotherPayersTopUp(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id := w.makeWallet("1000.00")
+		w.takeBackup()
+		w.pay(shanghai, w.niece, "own", "50.00")
+		kin, _ := w.addFamily(withLimit("500.00"))
+		w.pay(shanghai, kin, "lost", "400.00")
+		w.recoverFully()
+		w.wantLeft(id, "950.00")
+		_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("more"), id, 200_00)
+		w.must(err)
+	}, inCoreWithNotes)
+}
+
+// TestResolvedAlarmKeepsALostWalletsMoneyWithheld: the manual says that the money stays withheld.
+func TestResolvedAlarmKeepsALostWalletsMoneyWithheld(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(withLimit("1000.00"))
+		w.takeBackup()
+		bind()
+		paid := w.pay(beijing, kin, "lost", "900.00")
+		w.recoverFully()
+		id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"))
+		w.must(err)
+		w.wantLeft(id, "100.00")
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "seen", By: "li"})
+		w.wantLeft(id, "100.00")
+	}, inPlainCore, inCoreWithNotes)
+}
+
+// TestResolvedEqualRefundFollowsTheManual: the rejected request stays rejected, because it is known not to
+// be the original one. The original returns the recovered refund, and a new refund moves money.
+func TestResolvedEqualRefundFollowsTheManual(t *testing.T) {
+	for _, reason := range []string{"duplicate, confirmed by the hospital", "same"} {
+		t.Run(strings.Split(reason, ",")[0], func(t *testing.T) {
+			runLostRegion(t, inCoreWithNotes, true, func(w *lostRegion) {
+				paid := w.pay(beijing, w.son, "paid", "100.00")
+				w.takeBackup()
+				first := w.wantRefunded(beijing, paid, "first", 30_00)
+				w.recoverFully()
+				_, err := w.refund(beijing, paid, "again", 30_00)
+				w.wantCode(err, code.PossibleDuplicate)
+				w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: first, Reason: reason, By: "li"})
+				_, err = w.refund(beijing, paid, "again", 30_00)
+				w.wantCode(err, code.PossibleDuplicate)
+				w.wantRefunded(beijing, paid, "first", 30_00)
+				w.wantSpent(beijing, 70_00, 0)
+				w.wantRefunded(beijing, paid, "new", 30_00)
+				w.wantSpent(beijing, 40_00, 0)
+			})
+		})
+	}
 }
