@@ -6,6 +6,7 @@ package ledger
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"time"
 
 	"gongji/federation"
@@ -77,6 +78,7 @@ func (x *tx) makeGrant(now time.Time, c *MakeGrant) state.Outcome {
 	x.Set(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)), nil)
 	x.rememberRequest(now, c.Request, RequestResultGrant, g.ID)
 	x.sendGrantNotice(rec, &c.Beneficiary)
+	x.keepGrantTag(g.ID)
 	x.continueLostGrant(rec)
 	return state.Outcome{ID: g.ID}
 }
@@ -294,19 +296,25 @@ func (x *tx) setOrder(now time.Time, c *SetOrder) state.Outcome {
 		return state.Outcome{Code: code.IdentityMismatch, Field: "/beneficiary"}
 	}
 	var own []grant.Entry
-	for _, id := range c.Grants[:min(len(c.Grants), grant.OrderMax)] {
-		if rec := x.indexRecord(id); rec != nil && rec.Beneficiary == no {
+	ids := slices.Clone(c.Grants)
+	for i, id := range ids[:min(len(ids), grant.OrderMax)] {
+		if x.tracksDoubts() {
+			current, err := x.view().CurrentGrantID(id)
+			x.Fail(err)
+			ids[i] = current
+		}
+		if rec := x.indexRecord(ids[i]); rec != nil && rec.Beneficiary == no {
 			own = append(own, rec.Entry)
 		}
 	}
-	if err := grant.CheckOrder(c.Grants, own, date.Of(now)); err != nil {
+	if err := grant.CheckOrder(ids, own, date.Of(now)); err != nil {
 		return refusalOf(err)
 	}
 	key := state.Key(state.KeyOrder, no)
 	if len(c.Grants) == 0 {
 		x.Delete(key)
 	} else {
-		x.Set(key, record.Encode(&orderRecord{Grants: c.Grants}))
+		x.Set(key, record.Encode(&orderRecord{Grants: ids}))
 	}
 	x.rememberRequest(now, c.Request, RequestResultOrder, no)
 	return state.Outcome{ID: no}

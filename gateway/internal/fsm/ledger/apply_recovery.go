@@ -38,6 +38,7 @@ const (
 	partDelayedEnd = "e" // person number → nothing: the end of a grant waits for lost life events
 
 	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
+	partGrantByTag    = "m" // region and tag of a grant that was made after a recovery → its id
 )
 
 // followEvery is how often a peer's recovery is followed without operators.

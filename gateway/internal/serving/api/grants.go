@@ -25,7 +25,30 @@ func getInfo(ctx context.Context, s *Server, c *call) (answer, error) {
 }
 
 func getGrant(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerRead(ctx, c, s.service.Grant)
+	return answerGrantRead(ctx, s, c, s.service.Grant)
+}
+
+// findGrantID returns the current ID of the grant in the path. The request's digest keeps the ID that was sent.
+func (s *Server) findGrantID(ctx context.Context, c *call) (string, error) {
+	id, err := c.pathID()
+	if err != nil {
+		return "", err
+	}
+	return s.service.CurrentGrantID(ctx, id)
+}
+
+// answerGrantRead is answerRead for a path that names a grant.
+func answerGrantRead[T any](
+	ctx context.Context, s *Server, c *call, read func(context.Context, string) (T, error),
+) (answer, error) {
+	return answerRead(ctx, c, func(ctx context.Context, _ string) (T, error) {
+		id, err := s.findGrantID(ctx, c)
+		if err != nil {
+			var none T
+			return none, err
+		}
+		return read(ctx, id)
+	})
 }
 
 func createGrant(ctx context.Context, s *Server, c *call) (answer, error) {
@@ -40,7 +63,7 @@ func createGrant(ctx context.Context, s *Server, c *call) (answer, error) {
 // checkGrant returns the grant in the path, if the caller may change it: the platform that made a grant speaks for the
 // payer.
 func (s *Server) checkGrant(ctx context.Context, c *call) (string, error) {
-	id, err := c.pathID()
+	id, err := s.findGrantID(ctx, c)
 	if err == nil {
 		err = s.checkGrantMaker(ctx, c, id)
 	}
@@ -91,7 +114,7 @@ func answerBeneficiary(
 ) (answer, error) {
 	return s.answerWrite(ctx, c, writeSteps{
 		answersReplay: true,
-		check:         func(_ context.Context, c *call) (string, error) { return c.pathID() },
+		check:         s.findGrantID,
 		run:           func(key ledger.Request, id string) (any, bool, error) { return act(ctx, key, id) },
 	})
 }

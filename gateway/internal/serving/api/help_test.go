@@ -344,6 +344,8 @@ func (d *fakeService) Grant(ctx context.Context, id string) (client.Grant, error
 	return aGrant(id), d.recordCall(ctx, "Grant", id)
 }
 
+func (d *fakeService) CurrentGrantID(_ context.Context, id string) (string, error) { return id, nil }
+
 // IsGrantMaker knows the maker by what the grant's id begins with: hospital.g1.
 func (d *fakeService) IsGrantMaker(_ context.Context, id string, platforms []string) (bool, error) {
 	maker, _, named := strings.Cut(id, ".")

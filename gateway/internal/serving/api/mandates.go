@@ -29,7 +29,7 @@ func createMandate(ctx context.Context, s *Server, c *call) (answer, error) {
 }
 
 func listMandates(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerRead(ctx, c, s.service.Mandates)
+	return answerGrantRead(ctx, s, c, s.service.Mandates)
 }
 
 func deleteMandates(ctx context.Context, s *Server, c *call) (answer, error) {

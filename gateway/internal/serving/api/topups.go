@@ -32,5 +32,5 @@ func createTopUp(ctx context.Context, s *Server, c *call) (answer, error) {
 }
 
 func listTopUps(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerRead(ctx, c, s.service.TopUps)
+	return answerGrantRead(ctx, s, c, s.service.TopUps)
 }

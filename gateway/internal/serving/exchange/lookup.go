@@ -6,6 +6,7 @@ package exchange
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"gongji/adapters"
 	"gongji/federation"
@@ -227,7 +228,15 @@ func offerRefusal(x *ledger.IndexRecord, day date.Date, ownAccountFirst bool) co
 func namedGrants(v ledger.View, no string, ids []string) ([]ledger.IndexRecord, error) {
 	out := make([]ledger.IndexRecord, len(ids))
 	for i, id := range ids {
-		rec, err := v.IndexRecord(id)
+		current, err := v.CurrentGrantID(id)
+		if err != nil {
+			return nil, err
+		}
+		isOffered := func(x ledger.IndexRecord) bool { return x.Entry.ID == current }
+		if slices.Contains(ids, current) || slices.ContainsFunc(out, isOffered) { // a grant is offered only once
+			current = id
+		}
+		rec, err := v.IndexRecord(current)
 		if err != nil {
 			return nil, err
 		}

@@ -1,0 +1,101 @@
+package exchange_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// callAPI sends a request to Beijing's HTTP API, checks the status, and returns the response's grant ID and body.
+func (w *lostRegion) callAPI(status int, method, target string, body any) (string, string) {
+	w.t.Helper()
+	r, registry := w.Regions[beijing], prometheus.NewRegistry()
+	server, err := api.New(api.Deps{
+		Region: string(beijing), Service: r.Service.Service, Log: r.Log, Hasher: emm.New(), UnsignedAllowed: true,
+		Clock: time.Now, Logger: r.Logger(), Metrics: registry, Gatherer: registry,
+	})
+	w.must(err)
+	var raw []byte
+	if body != nil {
+		raw, err = json.Marshal(body)
+		w.must(err)
+	}
+	request, response := httptest.NewRequestWithContext(w.t.Context(), method, target, bytes.NewReader(raw)),
+		httptest.NewRecorder()
+	request.Header.Set("Content-Type", "application/json")
+	if server.ServeHTTP(response, request); response.Code != status {
+		w.t.Fatalf("%s %s: %d %s", method, target, response.Code, response.Body)
+	}
+	var g struct {
+		ID string `json:"grant_id"`
+	}
+	w.must(json.Unmarshal(response.Body.Bytes(), &g))
+	return g.ID, response.Body.String()
+}
+
+// TestLostGrantIDNamesTheRemadeGrant (R-33): a wallet is created, used and revoked in the lost interval. The platform
+// sends its requests again, with the ID that it knows.
+func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		ctx, home := w.t.Context(), w.Regions[beijing]
+		w.callAPI(http.StatusOK, http.MethodDelete, "/v1/grants/"+w.toSon+"?request_id=make-room", nil)
+		form, err := home.GrantRequest(ctx, w.father, w.son)
+		w.must(err)
+		withLimit("1000.00")(&form)
+		form.RequestID, form.Proofs = "bind", append([]client.Proof{}, form.Proofs...)
+		w.takeBackup()
+		lost, _ := w.callAPI(http.StatusCreated, http.MethodPost, "/v1/grants", form)
+		path, topUp := "/v1/grants/"+lost, client.TopUpRequest{RequestID: "more", Amount: "50.00"}
+		revoke := path + "?request_id=revoke"
+		pay := func(id string) client.Payment {
+			f := home.PaymentRequest(w.son, "visit-"+id, "300.00")
+			f.Confirm, f.Grants = client.ConfirmAuto, []string{lost}
+			p, _, failed := home.Service.CreatePayment(ctx, regiontest.RequestKey(id), f)
+			w.must(failed)
+			return p
+		}
+		pay("lost")
+		w.callAPI(http.StatusOK, http.MethodDelete, revoke, nil)
+		w.recoverFully()
+
+		if _, body := w.callAPI(http.StatusNotFound, http.MethodDelete, revoke, nil); !strings.Contains(body, "restore") {
+			w.t.Errorf("no advice: %s", body)
+		}
+		again, _ := w.callAPI(http.StatusCreated, http.MethodPost, "/v1/grants", form)
+		if id, _ := w.callAPI(http.StatusOK, http.MethodGet, path, nil); id != again {
+			w.t.Errorf("read %s, want %s", id, again)
+		}
+		if p := pay("lost"); p.Status != client.PaymentCaptured || p.Legs[0].GrantID != again {
+			w.t.Errorf("%+v", p)
+		}
+		w.callAPI(http.StatusCreated, http.MethodPost, path+"/top-ups", topUp)
+		w.callAPI(http.StatusOK, http.MethodPost, path+"/top-ups", topUp)
+		w.wantLeft(again, "750.00")
+		w.callAPI(http.StatusOK, http.MethodGet, path+"/top-ups", nil)
+		w.callAPI(http.StatusOK, http.MethodGet, path+"/mandates", nil)
+		order, _, err := home.Service.Service.SetOrder(ctx, regiontest.RequestKey("order"), w.son.Identity(), []string{lost})
+		if err != nil || !slices.Equal(order.Grants, []string{again}) {
+			w.t.Errorf("%+v, %v", order, err)
+		}
+
+		w.callAPI(http.StatusOK, http.MethodDelete, revoke, nil)
+		w.callAPI(http.StatusOK, http.MethodDelete, revoke, nil)
+		if p := pay("next"); p.Status != client.PaymentDeclined {
+			w.t.Errorf("a revoked wallet has paid: %+v", p)
+		}
+		passTime(5 * time.Second)
+		w.wantSpent(beijing, 300_00, 0)
+	}, inBook, inPlainCore, inCoreWithNotes)
+}
