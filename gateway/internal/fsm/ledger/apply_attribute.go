@@ -242,7 +242,9 @@ func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
 	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary)
 }
 
-func (x *tx) attributeHold(_ time.Time, c *AttributeHold) state.Outcome {
+func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {
+	c := *named
+	c.GrantID = x.currentGrantID(c.GrantID)
 	h := x.holds.Get(c.HoldID)
 	claimed := h == nil
 	if claimed {

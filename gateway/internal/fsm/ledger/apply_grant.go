@@ -298,11 +298,7 @@ func (x *tx) setOrder(now time.Time, c *SetOrder) state.Outcome {
 	var own []grant.Entry
 	ids := slices.Clone(c.Grants)
 	for i, id := range ids[:min(len(ids), grant.OrderMax)] {
-		if x.tracksDoubts() {
-			current, err := x.view().CurrentGrantID(id)
-			x.Fail(err)
-			ids[i] = current
-		}
+		ids[i] = x.currentGrantID(id)
 		if rec := x.indexRecord(ids[i]); rec != nil && rec.Beneficiary == no {
 			own = append(own, rec.Entry)
 		}

@@ -39,3 +39,12 @@ func (v View) CurrentGrantID(id string) (string, error) {
 	}
 	return string(again), nil
 }
+
+func (x *tx) currentGrantID(id string) string {
+	if !x.tracksDoubts() {
+		return id
+	}
+	current, err := x.view().CurrentGrantID(id)
+	x.Fail(err)
+	return current
+}

@@ -14,6 +14,7 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -48,7 +49,7 @@ func (w *lostRegion) callAPI(status int, method, target string, body any) (strin
 // TestLostGrantIDNamesTheRemadeGrant: a wallet is created, used and revoked in the lost interval. The platform
 // sends its requests again, with the ID that it knows.
 func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, _ string) {
+	withLostAccounts(t, func(w *lostRegion, kind string) {
 		ctx, home := w.t.Context(), w.Regions[beijing]
 		w.callAPI(http.StatusOK, http.MethodDelete, "/v1/grants/"+w.toSon+"?request_id=make-room", nil)
 		form, err := home.GrantRequest(ctx, w.father, w.son)
@@ -66,7 +67,7 @@ func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
 			w.must(failed)
 			return p
 		}
-		pay("lost")
+		paid := pay("lost")
 		w.callAPI(http.StatusOK, http.MethodDelete, revoke, nil)
 		w.recoverFully()
 
@@ -76,6 +77,9 @@ func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
 		again, _ := w.callAPI(http.StatusCreated, http.MethodPost, "/v1/grants", form)
 		if id, _ := w.callAPI(http.StatusOK, http.MethodGet, path, nil); id != again {
 			w.t.Errorf("read %s, want %s", id, again)
+		}
+		if kind != inBook { // which has lost the hold too
+			w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid.PaymentID), GrantID: lost})
 		}
 		if p := pay("lost"); p.Status != client.PaymentCaptured || p.Legs[0].GrantID != again {
 			w.t.Errorf("%+v", p)
