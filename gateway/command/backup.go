@@ -82,6 +82,10 @@ func (b *backupTake) Run(ctx context.Context, p *Program) error {
 		}
 		return nil
 	})
+	if errors.Is(err, backups.ErrRestored) && !b.Now {
+		return errorf("%w\nIf the recovery has begun, the newest snapshot is from before it. Run gateway backup --now"+
+			" / 如果恢复处理已经开始，则最新的快照早于恢复处理，请执行 gateway backup --now", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -301,6 +301,9 @@ func TestBackupDrill(t *testing.T) {
 	_, bundle := p.askAdmin(http.MethodGet, "/admin/v1/evidence?payment="+payment)
 	d.wantText(string(bundle), `"/v1/payments`)
 	d.take(backup.ErrRestored, "--now")
+	program := command.Program{Stdout: io.Discard, Stderr: io.Discard, Backup: node.Backup}
+	failed := program.Run(t.Context(), []string{"backup", "--config", d.saveConfig(), "--out", t.TempDir()})
+	d.wantText(fmt.Sprint(failed), "Run gateway backup --now")
 	p.stop()
 	putBack()
 
