@@ -103,7 +103,10 @@ func (x *tx) raiseFoundAlarm(_ time.Time, c *RaiseAlarm) state.Outcome {
 	if c.What == "" || c.ID == "" || len(c.What) > idMax || len(c.ID) > textMax {
 		return state.Refuse(code.InvalidRequest)
 	}
-	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(c.What, c.ID)); a != nil && a.Amount >= c.Amount {
+	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(c.What, c.ID)); {
+	case a != nil && x.Format >= FormatRoutine && a.WasCleared():
+		x.Delete(state.Key(state.KeyAlarm, alarmKey(c.What, c.ID))) // so that it opens with any amount
+	case a != nil && a.Amount >= c.Amount:
 		return state.Outcome{ID: c.ID, Replay: true}
 	}
 	x.raiseMoneyAlarm(c.What, c.ID, c.Peer, c.Amount)

@@ -266,6 +266,19 @@ func (r *Round) IsConfirmedFor(region federation.Region, transfer int, marks []T
 	return FindMark(marks, transfer, true) != nil || FindMark(marks, transfer, r.Transfers[transfer].To == region) != nil
 }
 
+const reasonCleared = "cleared"
+
+// NewResolveCleared returns the command by which the gateway resolves the AlarmClearingLate of a cleared month.
+func NewResolveCleared(id string) *ResolveAlarm {
+	return &ResolveAlarm{What: AlarmClearingLate, ID: id, Reason: reasonCleared, By: byGateway}
+}
+
+// WasCleared reports whether NewResolveCleared has resolved the alarm. It opens again if the month is late again, for
+// example because its round is disputed.
+func (a *AlarmRecord) WasCleared() bool {
+	return a.What == AlarmClearingLate && a.By == byGateway && a.Reason == reasonCleared
+}
+
 func (x *tx) resolveLateTransfers(all *MarkTransfers) {
 	r := state.Load[Round](x.Tx, state.KeyClearing, partRound+all.ID)
 	if x.Format < FormatRoutine || r == nil {

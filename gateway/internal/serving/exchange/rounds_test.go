@@ -350,11 +350,16 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 				s := w.wantTransfers("35>31 10.00 due", fuzhou, shanghai)
 				w.jumpHours(31 * 24)
 				w.must(w.clearAt(shanghai).RaiseAlarms(ctx))
-				if w.wantOpenAlarms(shanghai, "transfer", "transfer_late "+s.Rounds[0].ID+"/350100"); s.Uncleared != nil {
+				if w.wantOpenAlarms(shanghai, "", "transfer_late "+s.Rounds[0].ID+"/350100"); s.Uncleared != nil {
 					t.Errorf("%+v", s.Uncleared)
 				}
 				w.confirmTransfer(shanghai, fuzhou, s.Rounds[0].ID)
-				w.wantOpenAlarms(shanghai, "transfer")
+				w.wantOpenAlarms(shanghai, "")
+
+				_, err := w.Regions[shanghai].Put(ctx, // as if the month were late again
+					&ledger.RaiseAlarm{What: ledger.AlarmClearingLate, ID: "350100/1999-12", Peer: fuzhou, Amount: 10_00})
+				w.must(err)
+				w.wantOpenAlarms(shanghai, "", "clearing_late 350100/1999-12")
 			})
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/federation"
@@ -92,10 +93,28 @@ func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 	return late
 }
 
-// findLateMonths also sets the gauge, which stays above zero after an operator has resolved the alarm.
-func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, error) {
+// resolveCleared returns the commands that resolve a peer's open alarms about months of which nothing is left.
+func (r *rest) resolveCleared(v ledger.View, peer federation.Region) []state.Command {
+	var commands []state.Command
+	left := slices.Concat(r.due, r.open, r.held)
+	v.VisitOpenAlarms(func(a ledger.Alarm) bool {
+		month, ofPeer := strings.CutPrefix(a.ID, string(peer)+"/")
+		if a.What == ledger.AlarmClearingLate && ofPeer &&
+			!slices.ContainsFunc(left, func(l ledger.ClearingLine) bool { return formatMonth(l.Month) == month }) {
+			commands = append(commands, ledger.NewResolveCleared(a.ID))
+		}
+		return true
+	})
+	return commands
+}
+
+// findLateMonths returns the alarms of late months, and the commands that resolve those of cleared months. It also sets
+// the gauge, which stays above zero after an operator has resolved the alarm.
+func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Command, error) {
 	var alarms []ledger.RaiseAlarm
+	var cleared []state.Command
 	err := c.visitRests(v, func(peer federation.Region, r *rest) {
+		cleared = append(cleared, r.resolveCleared(v, peer)...)
 		late := r.sumLate(c.Now())
 		if c.Overdue != nil {
 			c.Overdue.WithLabelValues(string(peer)).Set(float64(len(late)))
@@ -106,7 +125,10 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, error) {
 			})
 		}
 	})
-	return alarms, err
+	if err != nil || c.Ledger.InForce().Format < ledger.FormatRoutine { // an unread round may hold up a month
+		cleared = nil
+	}
+	return alarms, cleared, err
 }
 
 // findLateTransfers finds this region's transfers that it has not confirmed in time.
@@ -126,10 +148,10 @@ func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
 	return alarms
 }
 
-// findProblems returns the commands for alarms that are new or have grown, and for rounds that release 0.2.0 stored
-// although they overlap.
+// findProblems returns the commands for alarms that are new, have grown or are over, and for rounds that release 0.2.0
+// stored although they overlap.
 func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
-	alarms, err := c.findLateMonths(v)
+	alarms, commands, err := c.findLateMonths(v)
 	var rounds []*storedRound
 	err = errors.Join(err, c.visitRounds(v, func(r *storedRound) {
 		alarms = append(alarms, c.findLateTransfers(r)...)
@@ -142,10 +164,9 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 			rounds = append(rounds, r)
 		}
 	}))
-	var commands []state.Command
 	for _, a := range alarms {
 		stored, failed := v.Alarm(a.What, a.ID)
-		if err = errors.Join(err, failed); stored == nil || stored.Amount < a.Amount {
+		if err = errors.Join(err, failed); stored == nil || stored.Amount < a.Amount || stored.WasCleared() {
 			commands = append(commands, &a)
 		}
 	}
