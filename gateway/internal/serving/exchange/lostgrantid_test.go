@@ -14,6 +14,7 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -102,4 +103,42 @@ func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
 		passTime(5 * time.Second)
 		w.wantSpent(beijing, 300_00, 0)
 	}, inBook, inPlainCore, inCoreWithNotes)
+}
+
+// TestRequestWithALostGrantIDIsValidEvidence: the platform has signed a URL with the lost ID. Bundles and
+// archives store that request under the new ID, and one rejected request makes the whole file invalid.
+func TestRequestWithALostGrantIDIsValidEvidence(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		ctx := w.t.Context()
+		platform, err := w.Regions[beijing].RegisterPlatform(ctx, "app")
+		w.must(err)
+		_, bind := w.prepareGrant(withLimit("1000.00"))
+		w.takeBackup()
+		lost := bind()
+		w.recoverFully()
+		again, home := bind(), w.Regions[beijing]
+		key, err := platform.SignRequest(http.MethodDelete, "/v1/grants/"+lost+"?request_id=app-1", nil)
+		w.must(err)
+		current, err := home.Service.CurrentGrantID(ctx, lost)
+		w.must(err)
+		_, _, err = home.Service.RevokeGrant(ctx, key, current)
+		w.must(err)
+
+		var kept []*ledger.SignedRequestRecord
+		w.must(home.ReadState(func(v ledger.View) error {
+			kept, err = v.SignedRequests(again)
+			return err
+		}))
+		if len(kept) != 1 || again == lost {
+			w.t.Fatalf("setup: %s, %s, %+v", lost, again, kept)
+		}
+		request := evidence.RequestOf(kept[0])
+		w.must(request.CheckSignature(home.Sealer))
+		for _, other := range []string{w.toSon, "g-310000" + again[8:], "p" + again[1:]} {
+			if request.Subject = other; request.CheckSignature(home.Sealer) == nil {
+				w.t.Errorf("the request for %s passes as one for %s", lost, other)
+			}
+		}
+	})
 }
