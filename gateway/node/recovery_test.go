@@ -195,3 +195,51 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 	r.confirmPayment(beijing, r.placeHoldSoon(shanghai), client.PaymentCaptured)
 	r.wantText(r.staff.auditor.must(nil, r.staff.adminArgs("audit", "export")...), "recovery_begun", "recovery_finished")
 }
+
+// TestAttributionAcceptsALostGrantID: the manual tells operators to use the ID of the original response.
+func TestAttributionAcceptsALostGrantID(t *testing.T) { //nolint:paralleltest // sessions use the environment
+	r, ctx := newLostRegion(t), t.Context()
+	saved := filepath.Join(r.f.dir, "backup")
+	r.saveBackup(saved)
+	text, err := r.clients[beijing].Commitment(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at, bill := r.newBill(beijing)
+	bill.Beneficiary = r.childs[shanghai]
+	bill.Credential.HolderIDNumber = bill.Beneficiary.IDNumber
+	form := client.GrantRequest{
+		RequestID: "bind", Payer: r.payers[beijing], Beneficiary: bill.Beneficiary, Relation: "child", Channel: "portal",
+		Consent: client.Consent{Version: text.Version, Digest: text.Digest, Signature: "c2lnbmF0dXJl"},
+		Proofs:  []client.Proof{}, ValidFrom: bill.VisitDate,
+	}
+	bind := func() string {
+		g, failed := r.clients[beijing].CreateGrant(ctx, form)
+		if failed != nil {
+			t.Fatal(failed)
+		}
+		return g.GrantID
+	}
+	lost := bind()
+	var paid client.Payment
+	until(t, "the grant pays", func() bool {
+		bill.RequestID, bill.Grants = client.NewRequestID(), []string{lost}
+		paid, err = r.clients[at].CreatePayment(ctx, bill)
+		return err == nil && paid.Status == client.PaymentHeld
+	})
+	r.confirmPayment(at, paid.PaymentID, client.PaymentCaptured)
+	r.loseAll(saved)
+	startAll(t, r.bj...)
+	r.clients[beijing] = dial(t, r.bj...)
+	r.staff.logIn(r.staff.operators...)
+	r.staff.proposeAndApprove(r.staff.operators, "recovery", "begin")
+	r.operate(nil, "recovery show --wait 2m")
+	r.staff.proposeAndApprove(r.staff.operators, "recovery", "finish")
+
+	attribute := "recovery attribute " + paid.Legs[0].HoldID + " " + lost
+	r.operate(command.ErrRefused, attribute, "must create it again")
+	again := bind()
+	act := approvalPattern.FindStringSubmatch(r.operate(command.ErrWaits, attribute))
+	r.operate(nil, "acts show "+act[1], again)
+	r.staff.operators[1].must(nil, r.staff.adminArgs("acts", "approve", act[1], "--digest", act[2])...)
+}
