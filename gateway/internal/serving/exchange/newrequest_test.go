@@ -147,3 +147,25 @@ func TestResolvedEqualRefundFollowsTheManual(t *testing.T) {
 		})
 	}
 }
+
+// TestLostWalletTakesNothingFromAnotherPayersTopUp: every hold names its grant, so none can have spent the
+// father's lost top-up. The other payer's wallet is never sent again.
+func TestLostWalletTakesNothingFromAnotherPayersTopUp(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id := w.makeWallet("1000.00")
+		topUp := func() {
+			_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), regiontest.RequestKey("more"), id, 200_00)
+			w.must(err)
+		}
+		w.takeBackup()
+		w.pay(shanghai, w.niece, "own", "50.00")
+		topUp()
+		kin, _ := w.addFamily(withLimit("500.00"))
+		paid := w.pay(shanghai, kin, "lost", "400.00")
+		w.recoverFully()
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "seen", By: "li"})
+		topUp()
+		passTime(5 * time.Second)
+		w.wantLeft(id, "1150.00")
+	}, inPlainCore, inCoreWithNotes)
+}
