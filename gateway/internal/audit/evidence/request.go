@@ -82,7 +82,8 @@ func (r *Request) CheckSignature(s federation.Sealer) error {
 			r.At.Format(time.RFC3339))
 	case r.Registered.After(r.At):
 		return fmt.Errorf("%w: key %s of platform %s was registered after its request", ErrBundle, r.KeyID, r.Platform)
-	case r.pathSubject() != "" && r.pathSubject() != r.Subject:
+	case r.pathSubject() != "" && r.pathSubject() != r.Subject &&
+		!ledger.HaveSameGrantTag(r.pathSubject(), r.Subject): // the path has the ID that a restore has lost
 		return fmt.Errorf("%w: the request from platform %s refers to another subject, %s",
 			ErrBundle, r.Platform, r.pathSubject())
 	case s.Verify(r.Public, r.signedBytes(), r.Signature) != nil:

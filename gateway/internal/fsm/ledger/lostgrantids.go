@@ -16,6 +16,12 @@ func (f InForce) MayHaveLostGrant(now time.Time, self federation.Region, id stri
 		now.Sub(f.History.Began) < RequestDays*24*time.Hour
 }
 
+// HaveSameGrantTag reports whether two IDs of one region's grants were made from the same request.
+func HaveSameGrantTag(a, b string) bool {
+	isTagged := func(id string) bool { return isIDOf("g", id, regionOfID(a)) && History{}.hasGrantTag(id) }
+	return isTagged(a) && isTagged(b) && grantTagOf(a) == grantTagOf(b)
+}
+
 func grantByTagKey(id string) []byte {
 	return state.Key(state.KeyRecovery, partGrantByTag+string(regionOfID(id))+grantTagOf(id))
 }
