@@ -55,14 +55,20 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 		if err = s.checkAttribution(q.Context(), &one); err != nil {
 			return nil, err
 		}
-		seen[h.HoldID], c.List, pairs = true, append(c.List, one), append(pairs, h.HoldID+" "+h.GrantID)
+		seen[h.HoldID], c.List, pairs = true, append(c.List, one), append(pairs, h.HoldID+" "+one.GrantID)
 	}
 	return &change{eventHoldAttributed, strings.Join(pairs, ", "), c, in}, nil
 }
 
-// checkAttribution rejects the grant of another account, if the core system can tell.
+// checkAttribution rejects the grant of another account, if the core system can tell. It replaces a lost grant ID, so
+// that the second operator approves the grant that gets the hold.
 func (s *Server) checkAttribution(ctx context.Context, c *ledger.AttributeHold) error {
 	payer, err := leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.PersonRecord, error) {
+		current, failed := v.CurrentGrantID(c.GrantID)
+		if failed != nil {
+			return nil, failed
+		}
+		c.GrantID = current
 		return findNamedPayer(v, c)
 	})
 	keeper, ok := s.Exchange.Core.(adapters.NoteKeeper)
