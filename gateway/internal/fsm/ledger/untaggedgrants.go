@@ -60,6 +60,20 @@ func (x *tx) sumLostWalletUse(payer string, created time.Time, tagged bool) mone
 	return sum
 }
 
+// sumNamedLostWalletUse is the part of the doubts' total that is known to come from lost wallets with a tag. It cannot
+// have spent another wallet's top-up.
+func (x *tx) sumNamedLostWalletUse() money.Amount {
+	var sum money.Amount
+	for _, w := range x.listWalletDoubts() {
+		if id := w.Cover.GrantID; x.isLostWallet(id) && !x.isLostWithoutTag(id) {
+			for _, holdID := range x.view().listByClue(clueGrant, grantTagOf(id)) {
+				sum += cmp.Or(state.Load[holdDoubt](x.Tx, state.KeyRecovery, partDoubt+holdID), new(holdDoubt)).Counted.Used
+			}
+		}
+	}
+	return sum
+}
+
 // doubtLaterWallet withholds what a wallet may have spent under a lost ID.
 func (x *tx) doubtLaterWallet(g *GrantRecord) {
 	if g == nil || !g.hasReserve() || g.Status.Final() {

@@ -163,7 +163,8 @@ func (x *tx) withholdFromTopUp(g *GrantRecord, t *TopUp) {
 		return
 	}
 	i := slices.IndexFunc(d.Placed, func(h CoverHold) bool { return h.Amount == t.Amount })
-	if i >= 0 && t.Created.After(x.History.Began) { // measureGap has counted the earlier ones
+	if i >= 0 && t.Created.After(x.History.Began) && // measureGap has counted the earlier ones
+		x.readDoubtTotal().Sum.Used > x.sumNamedLostWalletUse() {
 		d.Gap, d.Placed = d.Gap+t.Amount, slices.Delete(d.Placed, i, i+1)
 	}
 	x.withhold(g, d)
