@@ -36,6 +36,14 @@ func isRemadeGrant(lost, remade string) bool {
 	return min(len(lost), len(remade)) > to && lost[from:to] == remade[from:to]
 }
 
+// isSameGrant reports whether a hold has the grant of its leg, or one that has replaced it after a restore. Operators
+// can attribute a hold from the lost interval to a new grant.
+func (p *checkRun) isSameGrant(legGrant string, hold legItem) bool {
+	h, home := hold.Hold, p.regions[hold.Region]
+	return legGrant == h.GrantID || p.wasRestored(hold.Region) && isRemadeGrant(legGrant, h.GrantID) ||
+		p.hasLost(hold.Region, h.PlacedAt) && home.recovered[h.ID] && !home.grants[legGrant]
+}
+
 // isBookLost reports whether the payer's account itself may lack what a response says about a leg. A core system does
 // not know of a suspense item.
 func (p *checkRun) isBookLost(l toldLeg, at time.Time) bool {

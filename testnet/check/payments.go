@@ -202,11 +202,7 @@ func (p *checkRun) checkLegHold(leg, hold legItem) {
 	}
 	// A restored region may know a hold only from its release, or from a source that does not name grants.
 	isUnnamed := func(grant, region string) bool { return grant == "" && p.wasRestored(region) }
-	// Operators can attribute a hold from the lost interval to the grant that has replaced its lost one.
-	isSame := l.GrantID == h.GrantID || p.wasRestored(hold.Region) && isRemadeGrant(l.GrantID, h.GrantID) ||
-		p.hasLost(hold.Region, h.PlacedAt) && p.regions[hold.Region].recovered[h.ID] &&
-			!p.regions[hold.Region].grants[l.GrantID]
-	if !isSame && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
+	if !p.isSameGrant(l.GrantID, hold) && !isUnnamed(l.GrantID, leg.Region) && !isUnnamed(h.GrantID, hold.Region) {
 		p.report.addFailure(LegsAndHolds, "leg %s uses grant %q, but its hold uses grant %q",
 			l.HoldID, l.GrantID, h.GrantID)
 	}

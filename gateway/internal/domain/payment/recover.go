@@ -175,8 +175,8 @@ func (p *Payment) MayHaveReplacedLeg() bool {
 	return most > proven
 }
 
-// SumUnprovenLegs is what open legs hold before a leg of the region self, in a payment that is not fully covered. A core
-// system does not show what that leg asked for, so nothing tells whether the open ones were given up.
+// SumUnprovenLegs is what open legs hold before a leg of the region self, in a payment that is not fully covered. A
+// core system does not show what that leg asked for, so nothing tells whether the open ones were given up.
 func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	var open, unproven money.Amount
 	for _, l := range p.Legs {

@@ -54,6 +54,8 @@ type Service interface {
 type GrantParts interface {
 	Mandates
 	TopUps
+	// CurrentGrantID returns the new ID of a grant that was lost in a restore and created again, or else id.
+	CurrentGrantID(ctx context.Context, id string) (string, error)
 }
 
 // Reports are the calls that tell what has happened.
@@ -159,8 +161,6 @@ type Refunds interface {
 type Grants interface {
 	CreateGrant(ctx context.Context, key ledger.Request, r grant.Request) (client.Grant, bool, error)
 	Grant(ctx context.Context, id string) (client.Grant, error)
-	// CurrentGrantID returns the new ID of a grant that was lost in a restore and created again, or else id.
-	CurrentGrantID(ctx context.Context, id string) (string, error)
 	// SearchGrants returns one page of a payer's grants, or of those to a beneficiary (client.RolePayer,
 	// client.RoleBeneficiary), and where the next begins ("" at the end).
 	SearchGrants(
