@@ -120,6 +120,9 @@ func (s *swarm) verifyStatuses(people []*citizen) error {
 func (r *region) findStoppedCheck() (string, error) {
 	var alarms admin.Work
 	err := r.askAnyAdmin(http.MethodGet, "/alarms", "", &alarms)
+	if alarms.Stale {
+		return "", fmt.Errorf("R-30 %s has no leader that can list its alarms", r.code)
+	}
 	for _, a := range alarms.Items {
 		if a.State == ledger.AlarmGrantsEnding {
 			return strings.TrimPrefix(a.Next.Offers[0].Path, "/admin/v1"), nil
