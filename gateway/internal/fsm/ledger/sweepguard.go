@@ -90,11 +90,12 @@ func (x *tx) markFound(no string) {
 	}
 }
 
-// withholdUnusualEnds returns the grants of a page that may end now.
+// withholdUnusualEnds returns the grants of a page that may end now. While the alarm is open, even a few wait, because
+// the agency may be in the middle of correcting the statuses.
 func (x *tx) withholdUnusualEnds(s *SweepRecord, ends []string) []string {
 	decided := slices.DeleteFunc(slices.Clone(ends), func(id string) bool { return !x.isEndDecided(s.Side, id) })
 	n := int64(len(ends) - len(decided))
-	if s.Withheld == 0 && s.Ended+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
+	if s.Withheld+s.Reported == 0 && s.Ended+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
 		return ends
 	}
 	s.Withheld += n
