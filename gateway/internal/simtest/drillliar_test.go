@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gongji/crypto/sm/emm"
@@ -58,6 +59,8 @@ type liar struct {
 	lies     int
 	secret   []byte               // that the victim has given the peer for its inbox
 	lastPage []ledger.KeptMessage // the last true one
+
+	hasForged atomic.Bool // it has invented messages of the victim
 }
 
 // startLying makes one of the region's peers a liar. It returns nil if the plan has none.
@@ -176,6 +179,9 @@ func (l *liar) inventPage(last []ledger.KeptMessage) []ledger.KeptMessage {
 	const copiesMax = 12
 	var told []ledger.KeptMessage
 	place := last[len(last)-1]
+	if _, err := federation.DecodeProof(place.Data); err == nil { // What the peer says of its own messages has no proof.
+		l.hasForged.Store(true)
+	}
 	for range copiesMax {
 		m := pickOne(l.rng, last)
 		for _, change := range []func(ledger.KeptMessage) ledger.KeptMessage{l.alterMessage, l.forgeMessage, nil} {
@@ -287,7 +293,7 @@ func (l *liar) checkLies(d *drill) error {
 	if slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, inventedMark) }) {
 		return fmt.Errorf("%s has recorded what %s has invented", l.victim.code, l.peer.code)
 	}
-	if l.kind == lieInvents &&
+	if l.kind == lieInvents && l.hasForged.Load() &&
 		!slices.ContainsFunc(victim.alarms, func(a client.AuditAlarm) bool { return a.What == "evidence_rejected" }) {
 		return fmt.Errorf("%s has raised no alarm about %d lies", l.victim.code, lies)
 	}
