@@ -117,6 +117,7 @@ func (f *family) checkFeed(done []client.TopUp, books *regionAudit) error {
 		}
 		missing[key] -= parseFen(m.Amount)
 	}
+	f.cancelAbandonedLegs(missing, books)
 	for key, amount := range missing {
 		if amount != 0 {
 			err = errors.Join(err, fmt.Errorf("the feed lacks %d fen of %s", amount, key))
@@ -160,4 +161,16 @@ func (f *family) sumLostReleases(g *familyGrant, done []client.TopUp, books *reg
 		}
 	}
 	return min(lost, released)
+}
+
+// cancelAbandonedLegs accepts a hold with an equal release for a leg that a recovery has found, and then given up.
+func (f *family) cancelAbandonedLegs(missing map[string]int64, books *regionAudit) {
+	for _, p := range books.payments {
+		for _, l := range p.Legs {
+			hold, release := movementKey("hold", l.HoldID), movementKey("release", l.HoldID)
+			if l.Region != books.region && l.Amount == 0 && f.home.wasRestored() && missing[hold] == missing[release] {
+				missing[hold], missing[release] = 0, 0
+			}
+		}
+	}
 }

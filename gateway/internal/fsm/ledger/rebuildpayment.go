@@ -170,7 +170,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	}
 	var guessed money.Amount
 	if x.Format >= FormatRoutine {
-		guessed = p.GiveUpReplacedLegs()
+		guessed = x.giveUpReplacedLegs(p, at)
 		guessed += p.SumUnprovenLegs(string(x.Self))
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !x.needsRetry(p))
@@ -185,6 +185,19 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	x.atTime(at, func() { x.actOnPayment(p, nil) })
 	x.raiseShortfall(before, p)
 	x.raiseDoubts(p, doubt+guessed)
+}
+
+// giveUpReplacedLegs also ends those legs in the feed, because their releases will have no amount.
+func (x *tx) giveUpReplacedLegs(p *PaymentRecord, at time.Time) money.Amount {
+	before := slices.Clone(p.Legs)
+	guessed := p.GiveUpReplacedLegs()
+	for i, l := range before {
+		if l.Amount > p.Legs[i].Amount {
+			l.State = payment.LegReleased
+			x.feedLeg(&before[i], &l, at)
+		}
+	}
+	return guessed
 }
 
 // needsRetry reports whether only the amount in a payment's lost request can tell which of its legs count.
