@@ -43,6 +43,7 @@ type facts struct {
 	walletNotes []ledger.WalletNote
 	holdNotes   []ledger.HoldNote
 	refundNotes []ledger.RefundNote
+	endNotes    []ledger.GrantEndNote
 
 	ambiguous map[string]bool // ids that the peer has used for different requests
 }

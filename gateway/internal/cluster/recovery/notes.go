@@ -143,6 +143,11 @@ func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *
 			return err
 		}
 	}
+	for some := range slices.Chunk(found.endNotes, pageMax) {
+		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Ends: some}); err != nil {
+			return err
+		}
+	}
 	for some := range slices.Chunk(found.refundNotes, pageMax) {
 		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Refunds: some}); err != nil {
 			return err

@@ -6,6 +6,7 @@ package recovery
 // the peer's messages, which proves which of those it had applied.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -201,6 +202,7 @@ func (p *peerReading) readPeerMessages(ctx context.Context) error {
 		chain = federation.Chain(hash, chain, m.Number, federation.ContentDigest(hash, m.Data, m.PersonsDigest))
 		if body, err := wire.Decode(m.Data); err == nil && ledger.IsWellFormed(body) {
 			p.found.addResponse(body, m.At)
+			p.noteGrantEnd(body)
 			if request := body.GetHoldRequest(); request != nil {
 				request.Ticket = nil
 			}
@@ -213,4 +215,12 @@ func (p *peerReading) readPeerMessages(ctx context.Context) error {
 			unproven = nil
 		}
 	})
+}
+
+func (p *peerReading) noteGrantEnd(body *wirepb.Body) {
+	ended, renounced := body.GetInsuranceEnded(), body.GetGrantRenounced()
+	if id := cmp.Or(ended.GetGrantId(), renounced.GetGrantId()); id != "" {
+		p.found.endNotes = append(p.found.endNotes,
+			ledger.GrantEndNote{Peer: p.source.Region, GrantID: id, Renounced: renounced != nil, Event: ended.GetEvent()})
+	}
 }

@@ -44,6 +44,9 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 		x.noteWallet(&c.Wallets[i])
 		x.adoptLostCover(&c.Wallets[i])
 	}
+	for i := range c.Ends {
+		x.rebuildGrantEnd(&c.Ends[i])
+	}
 	for _, n := range c.Refunds {
 		if r := x.refunds.Get(n.ID); r != nil && r.Request.ID == "" {
 			x.Set(refundTagKey(r.ID), []byte(n.Tag))

@@ -206,3 +206,21 @@ func (x *tx) keepIndexRecord(rec *IndexRecord) {
 	}
 	x.index.Put(key, rec)
 }
+
+func (x *tx) handleInsuranceEnded(now time.Time, peer federation.Region, id, event string) {
+	x.endForBeneficiary(now, peer, id, func(g grant.Grant, at time.Time) (grant.Grant, error) {
+		x.announcePremiums(string(g.Beneficiary), peer, grant.Event(event))
+		return g.End(at, x.causeWithEvent(grant.CauseBeneficiaryInsurance, event))
+	})
+}
+
+// rebuildGrantEnd ends a grant again whose end this region had acknowledged, but not announced before its loss.
+func (x *tx) rebuildGrantEnd(n *GrantEndNote) {
+	switch g := x.grants.Get(n.GrantID); {
+	case g == nil || g.Status.Final():
+	case n.Renounced:
+		x.endForBeneficiary(x.Now, n.Peer, n.GrantID, grant.Grant.Renounce)
+	default:
+		x.handleInsuranceEnded(x.Now, n.Peer, n.GrantID, n.Event)
+	}
+}

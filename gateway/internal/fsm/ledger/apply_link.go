@@ -274,10 +274,7 @@ func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb
 	case *wirepb.Body_GrantRenounced:
 		x.endForBeneficiary(now, peer, k.GrantRenounced.GetGrantId(), grant.Grant.Renounce)
 	case *wirepb.Body_InsuranceEnded:
-		x.endForBeneficiary(now, peer, k.InsuranceEnded.GetGrantId(), func(g grant.Grant, at time.Time) (grant.Grant, error) {
-			x.announcePremiums(string(g.Beneficiary), peer, grant.Event(k.InsuranceEnded.GetEvent()))
-			return g.End(at, x.causeWithEvent(grant.CauseBeneficiaryInsurance, k.InsuranceEnded.GetEvent()))
-		})
+		x.handleInsuranceEnded(now, peer, k.InsuranceEnded.GetGrantId(), k.InsuranceEnded.GetEvent())
 	case *wirepb.Body_NewNumber:
 		x.handleNewNumber(now, peer, k.NewNumber, m)
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:

@@ -2,7 +2,10 @@ package ledger
 
 // This file has the commands and records that concern recovered holds whose grant is not known.
 
-import "gongji/gateway/internal/domain/money"
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
+)
 
 // AttributionsMax is how many holds one approval can attribute. The approver sees all of them.
 const AttributionsMax = 200
@@ -16,6 +19,16 @@ type RebuildNotes struct {
 	Holds      []HoldNote
 	Refunds    []RefundNote
 	Wallets    []WalletNote
+	Ends       []GrantEndNote
+}
+
+// GrantEndNote is a request of a beneficiary's home to end a grant. That home may send it at any time, so it needs no
+// proof.
+type GrantEndNote struct {
+	Peer      federation.Region
+	GrantID   string
+	Renounced bool
+	Event     string // if the beneficiary's insurance has ended
 }
 
 // WalletNote is what a core system shows about a wallet's backing holds in the lost interval.

@@ -17,6 +17,7 @@ func sampleRecoveryCommands() []state.Command {
 			[]HoldNote{{"h-1", "g-1", "bill", []LastBalance{{4}}, []string{"n-2"}}},
 			[]RefundNote{{"r-1", "tag"}},
 			[]WalletNote{{"g-1", true, []CoverHold{{2, 3}}, []CoverHold{{4, 5}}}},
+			[]GrantEndNote{{"310000", "g-1", true, "died"}},
 		},
 		&UpdateInbox{77, []PeerSecret{{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}}},
 		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},

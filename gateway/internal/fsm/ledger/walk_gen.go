@@ -2226,6 +2226,15 @@ func (r *RebuildNotes) Walk(c *record.Coder) {
 	record.List(c, &r.Holds)
 	record.List(c, &r.Refunds)
 	record.List(c, &r.Wallets)
+	record.List(c, &r.Ends)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *GrantEndNote) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Str(c, &r.GrantID)
+	c.Bool(&r.Renounced)
+	record.Str(c, &r.Event)
 }
 
 // Walk encodes and decodes the fields in their order.
