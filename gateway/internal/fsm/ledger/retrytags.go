@@ -90,7 +90,7 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 			return state.Refuse(code.Conflict), true
 		case tagged && r.Amount == c.Amount:
 			return x.adoptRefund(c, r), true
-		case r.failedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && len(r.Legs) < len(p.Legs)):
+		case r.failedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && (tagged || x.mayLackLeg(p, r))):
 			similar = append(similar, r)
 		}
 	}
@@ -101,6 +101,12 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	return state.Refuse(code.PossibleDuplicate), slices.ContainsFunc(equal, func(r *RefundRecord) bool {
 		return x.blockDuplicate(c.Request, r.ID, r.Amount)
 	})
+}
+
+// mayLackLeg reports whether a recovered refund may have had a further leg. The Book can have lost that leg of the
+// payment too.
+func (x *tx) mayLackLeg(p *PaymentRecord, r *RefundRecord) bool {
+	return len(r.Legs) < len(p.Legs) || x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it

@@ -169,3 +169,21 @@ func TestLostWalletTakesNothingFromAnotherPayersTopUp(t *testing.T) {
 		w.wantLeft(id, "1150.00")
 	}, inPlainCore, inCoreWithNotes)
 }
+
+// TestPartlyLostRefundIsNotRepeated: the Book has lost its leg of a payment and of the refund, so the
+// recovered refund is smaller than its request.
+func TestPartlyLostRefundIsNotRepeated(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child, withPaymentLimit("150.00"))
+		w.must(err)
+		w.putFirst(w.child, first)
+		w.takeBackup()
+		paid := w.pay(beijing, w.child, "lost", "180.00")
+		w.wantRefunded(beijing, paid, "back", 80_00)
+		w.wantSpent(shanghai, 100_00, 0)
+		w.recoverFully()
+		_, err = w.refund(beijing, paid, "back", 80_00)
+		w.wantCode(err, code.PossibleDuplicate)
+		w.wantSpent(shanghai, 100_00, 0)
+	}, inBook)
+}
