@@ -217,9 +217,12 @@ func (p *peerReading) readPeerMessages(ctx context.Context) error {
 	})
 }
 
+// eventMax limits the name of a life event, so that a page of notes fits into a command.
+const eventMax = 64
+
 func (p *peerReading) noteGrantEnd(body *wirepb.Body) {
 	ended, renounced := body.GetInsuranceEnded(), body.GetGrantRenounced()
-	if id := cmp.Or(ended.GetGrantId(), renounced.GetGrantId()); id != "" {
+	if id := cmp.Or(ended.GetGrantId(), renounced.GetGrantId()); id != "" && len(ended.GetEvent()) <= eventMax {
 		p.found.endNotes = append(p.found.endNotes,
 			ledger.GrantEndNote{Peer: p.source.Region, GrantID: id, Renounced: renounced != nil, Event: ended.GetEvent()})
 	}

@@ -91,6 +91,9 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 		case tagged && r.Amount == c.Amount:
 			return x.adoptRefund(c, r), true
 		case r.failedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && (tagged || x.mayLackLeg(p, r))):
+			if tagged && c.Amount <= p.CapturedSum()-p.RefundedSum() { // It is the original, even if the alarm is resolved.
+				x.Set(refusedKey(&c.Request), nil)
+			}
 			similar = append(similar, r)
 		}
 	}

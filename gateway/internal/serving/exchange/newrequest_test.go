@@ -171,7 +171,7 @@ func TestLostWalletTakesNothingFromAnotherPayersTopUp(t *testing.T) {
 }
 
 // TestPartlyLostRefundIsNotRepeated: the Book has lost its leg of a payment and of the refund, so the
-// recovered refund is smaller than its request.
+// recovered refund is smaller than its request. Operators have already resolved its alarm for another request.
 func TestPartlyLostRefundIsNotRepeated(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child, withPaymentLimit("150.00"))
@@ -179,9 +179,12 @@ func TestPartlyLostRefundIsNotRepeated(t *testing.T) {
 		w.putFirst(w.child, first)
 		w.takeBackup()
 		paid := w.pay(beijing, w.child, "lost", "180.00")
-		w.wantRefunded(beijing, paid, "back", 80_00)
+		id := w.wantRefunded(beijing, paid, "back", 80_00)
 		w.wantSpent(shanghai, 100_00, 0)
 		w.recoverFully()
+		_, err = w.refund(beijing, paid, "other", 50_00)
+		w.wantCode(err, code.PossibleDuplicate)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmPossibleDuplicate, ID: id, Reason: "another", By: "li"})
 		_, err = w.refund(beijing, paid, "back", 80_00)
 		w.wantCode(err, code.PossibleDuplicate)
 		w.wantSpent(shanghai, 100_00, 0)
