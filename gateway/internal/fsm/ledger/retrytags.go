@@ -74,13 +74,25 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	if p.Recovery == nil {
 		return state.Outcome{}, false
 	}
+	return x.compareRecoveredRefunds(c, p)
+}
+
+// listRecoveredRefunds lists the refunds of a payment whose requests are not known.
+func (x *tx) listRecoveredRefunds(p *PaymentRecord) []*RefundRecord {
+	var list []*RefundRecord
+	for n := 1; n <= p.Refunds; n++ {
+		if r := x.refunds.Get(refund.ID(p.ID, n)); r != nil && r.Request.ID == "" {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// compareRecoveredRefunds is checkRefundRetry for a payment that a recovery has changed.
+func (x *tx) compareRecoveredRefunds(c *CreateRefund, p *PaymentRecord) (state.Outcome, bool) {
 	own := x.tagRefund(&c.Request)
 	var similar, equal []*RefundRecord
-	for n := 1; n <= p.Refunds; n++ {
-		r := x.refunds.Get(refund.ID(p.ID, n))
-		if r == nil || r.Request.ID != "" {
-			continue
-		}
+	for _, r := range x.listRecoveredRefunds(p) {
 		switch tag, tagged := x.Get(refundTagKey(r.ID)); {
 		case tagged && !strings.HasPrefix(own, string(tag[:len(tag)/2])): // another request made it
 			if r.Amount == c.Amount && r.failedSum() < r.Amount && c.Amount <= p.CapturedSum()-p.RefundedSum() {
