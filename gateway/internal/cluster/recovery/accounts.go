@@ -1,6 +1,7 @@
 package recovery
 
-// This file finds the payers whose balances fit the holds without a note, before a contribution changes a balance.
+// This file finds the payers whose balances fit the holds without a note or of a lost wallet, before a contribution
+// changes a balance.
 
 import (
 	"context"
@@ -23,10 +24,15 @@ const (
 )
 
 func (c *coreReading) findAccounts(ctx context.Context, balances map[string][]ledger.LastBalance) error {
+	lost := map[string]bool{}
+	for _, ref := range c.orphans {
+		grantID, _, _ := ledger.ParseReserveRef(ref)
+		lost[grantID] = true
+	}
 	wanted := make(map[money.Amount][]*ledger.HoldNote)
 	for i, n := range c.found.holdNotes {
 		for _, b := range n.Balances {
-			if n.GrantID == "" {
+			if n.GrantID == "" || lost[n.GrantID] {
 				wanted[b.Amount] = append(wanted[b.Amount], &c.found.holdNotes[i])
 			}
 		}

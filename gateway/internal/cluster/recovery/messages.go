@@ -61,6 +61,9 @@ func (f *facts) addOwnAnswer(m *wirepb.HoldAnswer, at time.Time) {
 	case h.Placed > 0:
 	case m.GetCode() == "":
 		h.Placed, h.PlacedAt, h.End = money.Amount(m.GetAmount()), at, ""
+		if m.GetPayer() != "" {
+			f.holdNotes = append(f.holdNotes, ledger.HoldNote{ID: h.ID, Payer: m.GetPayer(), PayerName: m.GetPayerName()})
+		}
 	case h.End == "":
 		h.End, h.EndedAt = hold.Declined.String(), at
 	}

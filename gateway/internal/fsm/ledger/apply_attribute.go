@@ -34,10 +34,7 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 			x.holds.Put(h.ID, h)
 		}
 		if !x.attributeAndStore(h, h.GrantID) {
-			x.trackDoubt(h, func(d *holdDoubt) {
-				d.Balances = n.Balances
-				d.addAccounts(n.Accounts...)
-			})
+			x.trackDoubt(h, func(d *holdDoubt) { x.addNote(d, &n) })
 		}
 	}
 	for i := range c.Wallets {
@@ -53,6 +50,15 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 		}
 	}
 	return state.Outcome{}
+}
+
+func (x *tx) addNote(d *holdDoubt, n *HoldNote) {
+	if n.Payer != "" {
+		d.Masks = x.view().digestMasks(&PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName}, payerMasksBytes)
+		return
+	}
+	d.Balances = n.Balances
+	d.addAccounts(n.Accounts...)
 }
 
 // findNamedGrant returns a grant, or the one that its request has made again after a restore, or nil.

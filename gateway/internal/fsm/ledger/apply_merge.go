@@ -79,6 +79,7 @@ func (x *tx) mergePayer(from, to string) {
 	}
 	x.moveRows(state.Key(state.KeyFeed, partWalletRow+old), state.Key(state.KeyFeed, partWalletRow+next))
 	x.moveRows(suspectAccountKey(from), suspectAccountKey(to))
+	x.rememberMasks(from)
 	for _, h := range x.listHoldsByClue(clueAccount, from) {
 		x.trackDoubt(h, func(d *holdDoubt) { d.addAccounts(to) })
 	}

@@ -28,6 +28,7 @@ func (x *tx) renamePerson(no string, rec *PersonRecord, found *PersonToken, rena
 			old.Put(oldKey, nil)
 		}
 	}
+	x.rememberMasks(no)
 	rec.Name, rec.Sealed, rec.MaskedName = now.Name, renamed.Sealed, renamed.MaskedName
 	x.persons.Put(no, rec)
 	return true

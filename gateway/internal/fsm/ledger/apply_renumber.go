@@ -24,6 +24,7 @@ func (x *tx) renumberPerson(now time.Time, no string, e *LifeEvent) {
 	former := x.personNumber(e.New) // a return to an earlier number reuses its record
 	left := x.departureEvent(former)
 	x.pointTokens(e.New, no)
+	x.rememberMasks(no)
 	rec := x.persons.Get(no)
 	rec.Name, rec.Sealed, rec.Region = e.New.Tokens().forKey(x.Keys.Token).Name, e.New.Sealed, e.New.Region
 	rec.MaskedNumber, rec.MaskedName = e.New.MaskedNumber, e.New.MaskedName

@@ -23,13 +23,18 @@ func (g *GrantRecord) hasReserve() bool { return g.Terms.Funding == grant.Fundin
 
 // checkReserve checks whether a virtual limit can be held from a payer in full. What the account may still give in this
 // year is checked as for a payment without a purpose. The refusal names the limit that stands against it.
-func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *policy.Rules, field string) error {
+// newGrant is the grant's ID if the limit is its first amount, and empty for a top-up.
+func (x *tx) checkReserve(payer string, told *Facts, limit money.Amount, rules *policy.Rules, newGrant string) error {
 	var account adapters.Account
 	var known bool
-	used := x.amountUsed
+	used, field := x.amountUsed, topUpField
+	if newGrant != "" {
+		field = "/limit"
+	}
 	switch {
 	case x.cfg.Book != nil:
 		account, known = x.bookAccount(payer)
+		used = x.reserveDebts(&account, payer, newGrant)
 	case x.Format < FormatCovers:
 		return code.Refuse(code.NotSupported, "/funding")
 	case told != nil:
@@ -70,7 +75,7 @@ func (x *tx) checkFirstAmount(payer string, c *MakeGrant, rules *policy.Rules) e
 	if err := x.checkTopUpRules(payer, c.Terms.Limit, rules.TopUps, "/limit"); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)), rules, "/limit")
+	return x.checkReserve(payer, c.PayerFacts, c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)), rules, c.GrantID)
 }
 
 // createReserve holds a new grant's virtual limit from the payer.
@@ -95,7 +100,8 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord, rules *policy.Rules) {
 
 // repeatsLostWallet reports whether the grant's request may have already made a wallet, which a restore has lost.
 func (x *tx) repeatsLostWallet(g *GrantRecord) bool {
-	return x.findWalletDoubt(g.ID) != nil || x.sumRepeatedUse(g) > 0 ||
+	used, named := x.findRepeatedUse(g)
+	return x.findWalletDoubt(g.ID) != nil || used > 0 || len(named) > 0 ||
 		x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
 }
 

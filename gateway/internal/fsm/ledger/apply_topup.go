@@ -113,7 +113,7 @@ func (x *tx) checkTopUp(g *GrantRecord, t *TopUp, told *Facts, rules *policy.Rul
 	if err := x.checkTopUpRules(payer, t.Amount, rules.TopUps, topUpField); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, told, t.amountToHold(), rules, topUpField)
+	return x.checkReserve(payer, told, t.amountToHold(), rules, "")
 }
 
 // checkTopUpRules applies the rule top_ups. field is where the request has the amount.

@@ -78,10 +78,8 @@ func (x *tx) doubtOldWallet(id string) {
 	switch d := (&walletDoubt{Cover: CoverFacts{GrantID: id}, Gap: g.Reserve.Left}); {
 	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):
 	case x.readDoubtTotal().Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
-	case x.History.IsPending(x.Self): // measureGaps withholds the money
-		x.keepWalletDoubt(d)
 	default:
-		x.withhold(g, d)
+		x.withholdWhenMeasured(g, d)
 	}
 }
 

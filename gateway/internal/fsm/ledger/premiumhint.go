@@ -5,7 +5,6 @@ package ledger
 // hint queries the sender. Nothing but the hint is stored, so a refund needs no further message.
 
 import (
-	"encoding/hex"
 	"errors"
 	"strconv"
 
@@ -51,11 +50,7 @@ func (v View) listUnder(kind, key string, limit int) []string {
 
 // hintOf is the key of a premium with a digest of the person's masks in place of the person number.
 func (v View) hintOf(premium string, p *PersonRecord) string {
-	if p == nil {
-		return withPerson(premium, "")
-	}
-	sum := v.hash([]byte(state.JoinKey(p.MaskedNumber, p.MaskedName)))
-	return withPerson(premium, hex.EncodeToString(sum[:hintBytes]))
+	return withPerson(premium, v.digestMasks(p, hintBytes))
 }
 
 func (x *tx) hintOf(premium string) string {

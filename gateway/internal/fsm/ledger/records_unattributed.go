@@ -40,7 +40,7 @@ type WalletNote struct {
 	Unreleased []CoverHold
 }
 
-// HoldNote is what a core system shows about the payer and the bill of a hold.
+// HoldNote is what a core system, or this region's response to a peer, shows about the payer and the bill of a hold.
 type HoldNote struct {
 	ID      string
 	GrantID string // empty unless the core system stores notes
@@ -48,6 +48,8 @@ type HoldNote struct {
 	// Balances are the balances that the hold's account may have now, according to the core system's entries.
 	Balances []LastBalance
 	Accounts []string // the payers who have one of those balances, or AnyPayer or LaterPayer
+	// Payer and PayerName are the masks that this region has sent to the hold's origin.
+	Payer, PayerName string
 }
 
 // LastBalance is the balance of an account after its last entry.
@@ -63,13 +65,16 @@ type holdDoubt struct {
 	Patient  string       // the person number that a retry has shown
 	Taken    money.Amount // from the account so far; Balances follow it
 	Balances []LastBalance
-	Accounts []string // that were seen with one of the Balances
+	Accounts []string // that were seen with one of the Balances, or with the Masks
+	Masks    string   // a digest of the payer's masks, if a peer has returned them
 }
 
-// doubtSum is what those holds use whose grant is not known, or is lost and has no tag.
+// doubtSum is what unattributed holds use.
 type doubtSum struct {
-	Used money.Amount
-	Open money.Amount // the part whose alarms operators have not resolved
+	Used money.Amount // by those whose grant is not known, or is lost and has no tag
+	Open money.Amount // the part of Used whose alarms operators have not resolved
+	// Named is used by those whose grant is lost and has a tag. It concerns only a wallet that replaces that grant.
+	Named money.Amount
 }
 
 // doubtTotal adds up all holdDoubts.
@@ -91,4 +96,7 @@ type walletDoubt struct {
 	Years    []YearAmount // of Withheld, as in HoldRecord.DrawnYears
 	Settled  bool         // as in WalletNote
 	Placed   []CoverHold  // as in WalletNote, without those that a top-up has repeated
+	// Replaces is set for a wallet that was created after the restore, and that continues no lost one by its tag.
+	Replaces bool
+	Named    money.Amount // the part of Gap that holds of lost grants with a tag have caused
 }

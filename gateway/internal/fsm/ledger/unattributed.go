@@ -15,7 +15,7 @@ import (
 )
 
 // The clues by which unattributed holds are indexed.
-const clueGrant, cluePatient, clueBalance, clueAccount = "g", "p", "b", "a"
+const clueGrant, cluePatient, clueBalance, clueAccount, clueMasks = "g", "p", "b", "a", "m"
 
 // DoubtAccountsMax limits the accounts that are remembered for one hold. Further ones match only by their balance.
 const DoubtAccountsMax = 16
@@ -40,6 +40,7 @@ func (d *holdDoubt) listKeys(holdID string) [][]byte {
 	}
 	add(clueGrant, grantTagOf(d.GrantID))
 	add(cluePatient, d.Patient)
+	add(clueMasks, d.Masks)
 	for _, b := range d.Balances {
 		add(clueBalance, b.Amount.String())
 	}
@@ -93,12 +94,17 @@ func (v View) listByClue(clue, value string) []string {
 // tracksDoubts reports whether the state can have records of unattributed holds.
 func (f InForce) tracksDoubts() bool { return f.Format >= FormatRoutine && !f.History.Began.IsZero() }
 
+// findHoldDoubt returns an empty record for a hold that is not in doubt.
+func (x *tx) findHoldDoubt(holdID string) *holdDoubt {
+	return cmp.Or(state.Load[holdDoubt](x.Tx, state.KeyRecovery, partDoubt+holdID), new(holdDoubt))
+}
+
 // trackDoubt updates the record of a hold that is or was unattributed. addClue may be nil.
 func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 	if !x.tracksDoubts() || !h.Checked {
 		return
 	}
-	d := cmp.Or(state.Load[holdDoubt](x.Tx, state.KeyRecovery, partDoubt+h.ID), new(holdDoubt))
+	d := x.findHoldDoubt(h.ID)
 	for _, key := range d.listKeys(h.ID) {
 		x.Delete(key)
 	}
@@ -117,14 +123,20 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 	} else {
 		x.Delete(state.Key(state.KeyRecovery, partDoubt+h.ID))
 	}
-	if d.Counted == before {
-		return
+	if now := d.Counted; now != before {
+		x.addToDoubts(h, doubtSum{now.Used - before.Used, now.Open - before.Open, now.Named - before.Named})
 	}
+}
+
+// addToDoubts follows a change in what a hold counts.
+func (x *tx) addToDoubts(h *HoldRecord, by doubtSum) {
 	total := x.readDoubtTotal()
-	by := d.Counted.Used - before.Used
-	total.Sum = doubtSum{total.Sum.Used + by, total.Sum.Open + d.Counted.Open - before.Open}
+	total.Sum = doubtSum{total.Sum.Used + by.Used, total.Sum.Open + by.Open, total.Sum.Named + by.Named}
 	x.Store(state.KeyRecovery, partDoubtTotal, total)
-	if min(total.Sum.Used, total.Sum.Used-by) <= total.GapMax {
+	if by.Named != 0 {
+		x.adjustReplacements(h, by.Named)
+	}
+	if total.Sum == (doubtSum{}) || by.Used != 0 && min(total.Sum.Used, total.Sum.Used-by.Used) <= total.GapMax {
 		x.adjustWallets()
 	}
 }
@@ -135,14 +147,15 @@ func (x *tx) countDoubt(h *HoldRecord) doubtSum {
 	case !h.IsUnattributed():
 		return doubtSum{}
 	case unnamed || x.isLostWithoutTag(h.GrantID):
-	case h.InCore && x.isLostWallet(h.GrantID): // It concerns only a wallet that replaces that one.
-		return doubtSum{Used: h.UsedAmount()}
+	case h.InCore && x.isLostWallet(h.GrantID),
+		!h.InCore && h.GrantID != "" && x.findNamedGrant(h.GrantID) == nil: // The Book cannot show whether it was a wallet.
+		return doubtSum{Named: h.UsedAmount()}
 	default:
 		return doubtSum{}
 	}
 	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); {
 	case a == nil || a.IsOpen():
-		return doubtSum{h.UsedAmount(), h.UsedAmount()}
+		return doubtSum{Used: h.UsedAmount(), Open: h.UsedAmount()}
 	case unnamed:
 		return doubtSum{Used: h.UsedAmount()}
 	}
@@ -182,14 +195,18 @@ func (v View) listDoubtfulHolds(payer string, created time.Time, ids ...string) 
 	for _, id := range v.listByClue(clueAccount, LaterPayer) {
 		onlyEarlier[id] = true
 	}
-	for _, id := range slices.Concat(ids, v.listByClue(clueAccount, payer), v.listByClue(clueAccount, AnyPayer)) {
+	own, err := v.listPayersHolds(payer)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.Concat(ids, own, v.listByClue(clueAccount, AnyPayer)) {
 		onlyEarlier[id] = false
 	}
 	var list []*HoldRecord
 	for _, id := range slices.Sorted(maps.Keys(onlyEarlier)) {
-		h, err := v.Hold(id)
-		if err != nil {
-			return nil, err
+		h, unread := v.Hold(id)
+		if unread != nil {
+			return nil, unread
 		}
 		if h != nil && (!onlyEarlier[id] || created.After(h.Placed)) {
 			list = append(list, h)

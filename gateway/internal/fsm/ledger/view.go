@@ -3,6 +3,7 @@ package ledger
 // This file reads the state for answers, without changing it.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -265,6 +266,8 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 	mandates, failed := v.Mandates(g.ID)
 	g = limitGrant(mandates, g, w.Purpose)
 	in.trimVisit(h, v.readUses(&failed))
+	facts = new(*facts)
+	failed = cmp.Or(failed, v.addDebts(in, h.Account, facts))
 	verdict, code := judgeHold(now, h, g, facts, in, v.addDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
 	if code != "" {
 		return QuoteResult{Code: code}, failed

@@ -3,6 +3,7 @@ package ledger
 // This file reads what an account can still give this year.
 
 import (
+	"cmp"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -73,6 +74,7 @@ func (v View) Quota(
 			out.Purposes = append(out.Purposes, PurposeQuota{p, a, policy.Decide(a)})
 		}
 	}
+	failed = cmp.Or(failed, v.addDebts(in, account, &facts))
 	for _, g := range grants {
 		// What unattributed holds may have used is not reported as used, but it is not available either.
 		a, h := asks(quotaPurpose, g, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}

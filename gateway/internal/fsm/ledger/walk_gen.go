@@ -2252,6 +2252,8 @@ func (r *HoldNote) Walk(c *record.Coder) {
 	record.Str(c, &r.Bill)
 	record.List(c, &r.Balances)
 	record.Strs(c, &r.Accounts)
+	record.Str(c, &r.Payer)
+	record.Str(c, &r.PayerName)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2273,12 +2275,14 @@ func (r *holdDoubt) Walk(c *record.Coder) {
 	record.Int(c, &r.Taken)
 	record.List(c, &r.Balances)
 	record.Strs(c, &r.Accounts)
+	record.Str(c, &r.Masks)
 }
 
 // Walk encodes and decodes the fields in their order.
 func (r *doubtSum) Walk(c *record.Coder) {
 	record.Int(c, &r.Used)
 	record.Int(c, &r.Open)
+	record.Int(c, &r.Named)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2297,6 +2301,8 @@ func (r *walletDoubt) Walk(c *record.Coder) {
 	record.List(c, &r.Years)
 	c.Bool(&r.Settled)
 	record.List(c, &r.Placed)
+	c.Bool(&r.Replaces)
+	record.Int(c, &r.Named)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -141,7 +141,7 @@ func (x *tx) adjustWallets() {
 	if x.History.IsPending(x.Self) {
 		return
 	}
-	over := x.readDoubtTotal().Sum.Used == 0
+	over := x.readDoubtTotal().Sum == doubtSum{}
 	for _, d := range x.listWalletDoubts() {
 		if g := x.grants.Get(d.Cover.GrantID); g != nil {
 			x.withhold(g, d)
@@ -163,8 +163,8 @@ func (x *tx) withholdFromTopUp(g *GrantRecord, t *TopUp) {
 		return
 	}
 	i := slices.IndexFunc(d.Placed, func(h CoverHold) bool { return h.Amount == t.Amount })
-	if i >= 0 && t.Created.After(x.History.Began) && // measureGap has counted the earlier ones
-		x.readDoubtTotal().Sum.Used > x.sumNamedLostWalletUse() {
+	isLater := t.Created.After(x.History.Began) // measureGap has counted the earlier ones
+	if i >= 0 && isLater && x.readDoubtTotal().Sum.Used > 0 {
 		d.Gap, d.Placed = d.Gap+t.Amount, slices.Delete(d.Placed, i, i+1)
 	}
 	x.withhold(g, d)
@@ -172,7 +172,7 @@ func (x *tx) withholdFromTopUp(g *GrantRecord, t *TopUp) {
 
 // withhold takes out of a wallet what unattributed holds may have spent, and gives back what they cannot have spent.
 func (x *tx) withhold(g *GrantRecord, d *walletDoubt) {
-	x.setWithheld(g, d, max(0, min(d.Gap, x.readDoubtTotal().Sum.Used, g.Reserve.Left+d.Withheld)))
+	x.setWithheld(g, d, max(0, min(d.Gap, x.readDoubtTotal().Sum.Used+d.Named, g.Reserve.Left+d.Withheld)))
 	x.keepWalletDoubt(d)
 }
 
@@ -205,6 +205,7 @@ func (x *tx) countAttributed(g *GrantRecord, h *HoldRecord) {
 		x.setWithheld(g, d, d.Withheld.Less(max(used, 0)))
 		x.updateHoldUse(h)
 		d.Gap -= used
+		x.dropReplacedHold(d, h.ID)
 		x.withhold(g, d)
 		x.trackDoubt(h, nil)
 	})
@@ -234,7 +235,7 @@ func (x *tx) mayHaveSpentTopUp(g *GrantRecord) bool {
 		return false
 	}
 	sum := x.readDoubtTotal().Sum
-	return sum.Open > 0 && sum.Used > d.Withheld
+	return sum.Open > 0 && sum.Used+d.Named > d.Withheld
 }
 
 // spentBeforeRestore is the part of a new wallet that the core system need not hold, because the wallet repeats a lost
@@ -248,6 +249,6 @@ func (x *tx) spentBeforeRestore(payer string, c *MakeGrant) money.Amount {
 		spent += h.UsedAmount()
 	}
 	d := cmp.Or(x.findWalletDoubt(c.GrantID), &walletDoubt{Gap: -money.Max})
-	repeated := x.sumLostWalletUse(payer, x.Now, false) // A wallet with a tag may still be sent again.
+	repeated, _ := x.findLostWalletUse(payer, x.Now, false) // A wallet with a tag may still be sent again.
 	return spent + max(repeated, min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
 }

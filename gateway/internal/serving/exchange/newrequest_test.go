@@ -7,8 +7,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -75,22 +73,15 @@ func TestLostRefundIsNotRepeatedByANewRequest(t *testing.T) {
 // wallet has spent 900.00. He creates a wallet for another relative before the platform sends the lost one again.
 func TestOtherWalletAfterALostOneKeepsTheMinimumBalance(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
-		ctx := w.t.Context()
-		current, err := w.Regions[beijing].Ledger.InForce().Rules.At(date.Of(time.Now()))
-		w.must(err)
-		rules := *current
-		rules.EffectiveFrom, rules.RetainedFloor = date.Of(time.Now()), openingBalance-1000_00
-		data, err := policy.EncodeRules(rules)
-		w.must(err)
-		w.put(beijing, &ledger.SetRules{Rules: data})
+		w.letFatherShare(1000_00)
 		kin, bind := w.prepareGrant(withLimit("900.00"))
 		w.takeBackup()
 		bind()
 		w.pay(shanghai, kin, "lost", "900.00")
 		w.recoverFully()
-		_, err = w.Regions[beijing].MakeGrant(ctx, w.father, w.niece, withLimit("1000.00"))
+		_, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece, withLimit("1000.00"))
 		w.wantCode(err, code.RetainedFloor)
-	}, inPlainCore, inCoreWithNotes)
+	}, inBook, inPlainCore, inCoreWithNotes)
 }
 
 // TestLostWalletDoesNotBlockAnotherPayersTopUp: the core system names the grant of every hold.
