@@ -42,6 +42,7 @@ type facts struct {
 
 	walletNotes []ledger.WalletNote
 	holdNotes   []ledger.HoldNote
+	payerNotes  ordered[ledger.HoldNote] // from this region's responses to a peer
 	refundNotes []ledger.RefundNote
 	endNotes    []ledger.GrantEndNote
 

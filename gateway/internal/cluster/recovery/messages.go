@@ -4,8 +4,11 @@ package recovery
 // messages can only add to them.
 
 import (
+	"errors"
+	"slices"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
@@ -62,7 +65,7 @@ func (f *facts) addOwnAnswer(m *wirepb.HoldAnswer, at time.Time) {
 	case m.GetCode() == "":
 		h.Placed, h.PlacedAt, h.End = money.Amount(m.GetAmount()), at, ""
 		if m.GetPayer() != "" {
-			f.holdNotes = append(f.holdNotes, ledger.HoldNote{ID: h.ID, Payer: m.GetPayer(), PayerName: m.GetPayerName()})
+			f.payerNotes.find(h.ID, ledger.HoldNote{ID: h.ID, Payer: m.GetPayer(), PayerName: m.GetPayerName()})
 		}
 	case h.End == "":
 		h.End, h.EndedAt = hold.Declined.String(), at
@@ -90,13 +93,40 @@ func (f *facts) addResponse(body *wirepb.Body, at time.Time) {
 	}
 }
 
+// peerRequest is a peer's message that waits for its proof.
+type peerRequest struct {
+	body       *wirepb.Body
+	walletHome string // as in ledger.HoldNote
+}
+
+// newPeerRequest keeps only what is needed of a hold request's ticket, which is most of its size. The ticket needs no
+// verification, because it counts only for a hold that this region has placed.
+func newPeerRequest(body *wirepb.Body) peerRequest {
+	r, request := peerRequest{body: body}, body.GetHoldRequest()
+	if request == nil {
+		return r
+	}
+	proof, err := federation.DecodeProof(request.GetTicket())
+	request.Ticket = nil
+	header, malformed := federation.DecodeHeader(proof.Header)
+	ticket, unknown := wire.Decode(proof.Body)
+	isWallet := func(o *wirepb.Offer) bool { return o.GetGrantId() == request.GetGrantId() && o.GetWallet() }
+	if errors.Join(err, malformed, unknown) == nil && slices.ContainsFunc(ticket.GetTicket().GetOffers(), isWallet) {
+		r.walletHome = string(header.From)
+	}
+	return r
+}
+
 // addProvenRequest adds what the peer has asked of this region's accounts. A dishonest peer may have sent several
 // requests with one id, of which only one was carried out. None of them counts then.
-func (f *facts) addProvenRequest(body *wirepb.Body) {
-	switch k := body.GetKind().(type) {
+func (f *facts) addProvenRequest(request peerRequest) {
+	switch k := request.body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
 		if h := f.holds.byID[k.HoldRequest.GetHoldId()]; h != nil {
 			h.Visit = agree(f, h.ID, h.Visit, visitOf(k.HoldRequest))
+		}
+		if n := f.payerNotes.byID[k.HoldRequest.GetHoldId()]; n != nil && n.WalletHome == "" {
+			n.WalletHome = request.walletHome
 		}
 	case *wirepb.Body_Capture:
 		if h := f.holds.byID[k.Capture.GetHoldId()]; h != nil && h.Take == 0 {

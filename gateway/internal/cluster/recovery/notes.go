@@ -133,7 +133,11 @@ func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *
 	if r.Ledger.InForce().Format < ledger.FormatRoutine {
 		return nil
 	}
-	for some := range slices.Chunk(found.holdNotes, pageMax) {
+	holdNotes := slices.Clone(found.holdNotes)
+	for _, n := range found.payerNotes.list {
+		holdNotes = append(holdNotes, *n)
+	}
+	for some := range slices.Chunk(holdNotes, pageMax) {
 		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Holds: some}); err != nil {
 			return err
 		}

@@ -190,7 +190,7 @@ func (p *peerReading) findDirectory(keyID string) *federation.Directory {
 }
 
 func (p *peerReading) readPeerMessages(ctx context.Context) error {
-	var unproven []*wirepb.Body
+	var unproven []peerRequest
 	chain, hash := p.source.In.Chain, p.Sealer.Hash
 	return p.fetch(ctx, false, p.source.In.Epoch, p.source.In.Applied, func(m *ledger.KeptMessage, next bool) {
 		if m.Number == 1 {
@@ -203,10 +203,7 @@ func (p *peerReading) readPeerMessages(ctx context.Context) error {
 		if body, err := wire.Decode(m.Data); err == nil && ledger.IsWellFormed(body) {
 			p.found.addResponse(body, m.At)
 			p.noteGrantEnd(body)
-			if request := body.GetHoldRequest(); request != nil {
-				request.Ticket = nil
-			}
-			unproven = append(unproven, body)
+			unproven = append(unproven, newPeerRequest(body))
 		}
 		if p.acks[federation.Ack{Epoch: m.Epoch, Number: m.Number, Chain: chain}] {
 			for _, proven := range unproven {

@@ -4,6 +4,7 @@ package ledger
 // the retry of the payment, the retry of the grant's own request, or two operators.
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,8 +30,8 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 		if h.Account != "" {
 			continue
 		}
-		if h.GrantID == "" {
-			h.GrantID = n.GrantID
+		if h.GrantID == "" || n.Payer != "" {
+			h.GrantID, h.Payer, h.PayerName = cmp.Or(h.GrantID, n.GrantID), n.Payer, n.PayerName
 			x.holds.Put(h.ID, h)
 		}
 		if !x.attributeAndStore(h, h.GrantID) {
@@ -55,6 +56,7 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 func (x *tx) addNote(d *holdDoubt, n *HoldNote) {
 	if n.Payer != "" {
 		d.Masks = x.view().digestMasks(&PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName}, payerMasksBytes)
+		d.WalletHome = n.WalletHome
 		return
 	}
 	d.Balances = n.Balances
@@ -274,6 +276,11 @@ func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {
 		return state.Outcome{
 			Code: code.IdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
 			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
+		}
+	case x.isOfAnotherPayer(h, x.grants.Get(c.GrantID)):
+		return state.Outcome{
+			Code: code.IdentityMismatch, Detail: "That grant's payer did not pay this hold. See gateway payment show.",
+			DetailZH: "该授权的共济人不是这笔冻结的共济人，请用 gateway payment show 核对。",
 		}
 	case h.Account != "":
 		x.detach(h)

@@ -104,6 +104,9 @@ func (p *entryPoster) postEntry(e *Entry) state.Part {
 	case !p.twoPersons && (e.Kind.NeedsTwo(e.Amount) || p.yearAmount(e.Kind, no)+e.Amount > OneOperatorYearMax):
 		return state.Part{Refused: string(ReasonTwoNeeded)}
 	}
+	if reason := p.refuseForDebts(e, no); reason != "" {
+		return state.Part{Refused: string(reason)}
+	}
 	return p.makeEntry(e, no, rec, found)
 }
 

@@ -262,7 +262,9 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 		return h.Check(now, 0, "", code.NotFound)
 	}
 	g, f = x.limitByMandate(g, h.Purpose), new(x.departure(h.Account).Correct(*f))
-	x.Fail(x.view().addDebts(x.InForce, h.Account, f))
+	var failed error
+	g, f = x.view().deductLostUse(x.InForce, g, f, &failed)
+	x.Fail(failed)
 	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.usesWithDoubts(h, f))
 	h.Verdict = verdict
 	x.endIfPayerUninsured(now, h.GrantID, f.Standing())

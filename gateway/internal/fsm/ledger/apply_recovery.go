@@ -194,10 +194,7 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	}
 	if c.Scanned && !s.Scanned {
 		s.Scanned = true
-		x.keepSuspects(c.Source, c.Suspects)
-		if c.Waits != "" || c.Unproven || c.Rejected > 0 {
-			x.keepSuspectAccounts(c.Source, c.Suspects)
-		}
+		x.keepSuspects(c)
 	}
 	if s.Waits = c.Waits; s.Waits != "" {
 		x.storeSource(s)

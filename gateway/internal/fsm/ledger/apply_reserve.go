@@ -100,8 +100,7 @@ func (x *tx) createReserve(now time.Time, g *GrantRecord, rules *policy.Rules) {
 
 // repeatsLostWallet reports whether the grant's request may have already made a wallet, which a restore has lost.
 func (x *tx) repeatsLostWallet(g *GrantRecord) bool {
-	used, named := x.findRepeatedUse(g)
-	return x.findWalletDoubt(g.ID) != nil || used > 0 || len(named) > 0 ||
+	return x.findWalletDoubt(g.ID) != nil || x.sumLostWalletUse(string(g.Payer), g.CreatedAt) > 0 ||
 		x.tracksDoubts() && len(x.listHoldsByClue(clueGrant, grantTagOf(g.ID))) > 0
 }
 

@@ -61,8 +61,9 @@ func (x *tx) doubtOldHold(id string) {
 	if h == nil || !h.IsUnattributed() {
 		return
 	}
-	if sum := x.countDoubt(h); sum.Used > sum.Open {
-		x.openAlarm(&AlarmRecord{What: AlarmUnattributed, ID: id, Peer: regionOfID(id), Amount: sum.Used})
+	var d holdDoubt
+	if x.countDoubt(h, &d); d.Counted.Used > d.Counted.Open {
+		x.openAlarm(&AlarmRecord{What: AlarmUnattributed, ID: id, Peer: regionOfID(id), Amount: d.Counted.Used})
 	}
 	x.trackDoubt(h, nil)
 }
@@ -78,8 +79,10 @@ func (x *tx) doubtOldWallet(id string) {
 	switch d := (&walletDoubt{Cover: CoverFacts{GrantID: id}, Gap: g.Reserve.Left}); {
 	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):
 	case x.readDoubtTotal().Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
+	case x.History.IsPending(x.Self): // measureGaps withholds the money
+		x.keepWalletDoubt(d)
 	default:
-		x.withholdWhenMeasured(g, d)
+		x.withhold(g, d)
 	}
 }
 

@@ -3,6 +3,8 @@ package ledger
 // This file has the commands and records that concern recovered holds whose grant is not known.
 
 import (
+	"time"
+
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
 )
@@ -50,6 +52,7 @@ type HoldNote struct {
 	Accounts []string // the payers who have one of those balances, or AnyPayer or LaterPayer
 	// Payer and PayerName are the masks that this region has sent to the hold's origin.
 	Payer, PayerName string
+	WalletHome       string // the beneficiary's home, if its ticket has offered the grant as a wallet
 }
 
 // LastBalance is the balance of an account after its last entry.
@@ -67,13 +70,16 @@ type holdDoubt struct {
 	Balances []LastBalance
 	Accounts []string // that were seen with one of the Balances, or with the Masks
 	Masks    string   // a digest of the payer's masks, if a peer has returned them
+	// WalletHome is as in HoldNote.
+	WalletHome string
+	Resolved   time.Time // when operators resolved the hold's alarm; zero while it is open
 }
 
 // doubtSum is what unattributed holds use.
 type doubtSum struct {
 	Used money.Amount // by those whose grant is not known, or is lost and has no tag
 	Open money.Amount // the part of Used whose alarms operators have not resolved
-	// Named is used by those whose grant is lost and has a tag. It concerns only a wallet that replaces that grant.
+	// Named is used by those whose wallet is lost and has a tag. It concerns only a wallet that replaces that one.
 	Named money.Amount
 }
 
@@ -96,7 +102,4 @@ type walletDoubt struct {
 	Years    []YearAmount // of Withheld, as in HoldRecord.DrawnYears
 	Settled  bool         // as in WalletNote
 	Placed   []CoverHold  // as in WalletNote, without those that a top-up has repeated
-	// Replaces is set for a wallet that was created after the restore, and that continues no lost one by its tag.
-	Replaces bool
-	Named    money.Amount // the part of Gap that holds of lost grants with a tag have caused
 }

@@ -304,7 +304,7 @@ func (x *tx) listPossiblePayments(g *GrantRecord) []*PaymentRecord {
 	x.Fail(err)
 	for _, h := range holds {
 		p := x.payments.Get(h.PaymentID)
-		if p != nil && x.countDoubt(h).Open > 0 && (g.CreatedAt.After(h.Placed) || x.mayHavePaid(g, p)) {
+		if p != nil && x.findHoldDoubt(h.ID).Counted.Open > 0 && (g.CreatedAt.After(h.Placed) || x.mayHavePaid(g, p)) {
 			list = append(list, p)
 		}
 	}

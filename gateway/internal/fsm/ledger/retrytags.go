@@ -74,7 +74,20 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	if p.Recovery == nil {
 		return state.Outcome{}, false
 	}
-	return x.compareRecoveredRefunds(c, p)
+	if out, done := x.compareRecoveredRefunds(c, p); done || !x.mayLackBookLeg(p) {
+		return out, done
+	}
+	// The request may repeat a refund of the lost leg, which must not be taken from another payer's leg.
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID)); a == nil || !a.IsOpen() {
+		return state.Outcome{}, false
+	}
+	x.Set(refusedKey(&c.Request), nil)
+	return state.Refuse(code.PossibleDuplicate), true
+}
+
+// mayLackBookLeg reports whether the Book can have lost a leg of a recovered payment.
+func (x *tx) mayLackBookLeg(p *PaymentRecord) bool {
+	return x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount
 }
 
 // listRecoveredRefunds lists the refunds of a payment whose requests are not known.
@@ -118,10 +131,9 @@ func (x *tx) compareRecoveredRefunds(c *CreateRefund, p *PaymentRecord) (state.O
 	})
 }
 
-// mayLackLeg reports whether a recovered refund may have had a further leg. The Book can have lost that leg of the
-// payment too.
+// mayLackLeg reports whether a recovered refund may have had a further leg.
 func (x *tx) mayLackLeg(p *PaymentRecord, r *RefundRecord) bool {
-	return len(r.Legs) < len(p.Legs) || x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount
+	return len(r.Legs) < len(p.Legs) || x.mayLackBookLeg(p)
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it

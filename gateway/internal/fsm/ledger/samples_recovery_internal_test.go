@@ -14,7 +14,7 @@ func sampleRecoveryCommands() []state.Command {
 		&MarkCore{true, &CoreMark{"h-2", "h-1", 4, 3, true, true}},
 		&RebuildNotes{
 			3,
-			[]HoldNote{{"h-1", "g-1", "bill", []LastBalance{{4}}, []string{"n-2"}, "110***0011", "张*"}},
+			[]HoldNote{{"h-1", "g-1", "bill", []LastBalance{{4}}, []string{"n-2"}, "110***0011", "张*", "350100"}},
 			[]RefundNote{{"r-1", "tag"}},
 			[]WalletNote{{"g-1", true, []CoverHold{{2, 3}}, []CoverHold{{4, 5}}}},
 			[]GrantEndNote{{"310000", "g-1", true, "died"}},
@@ -40,11 +40,12 @@ func sampleRecoveryRecords() []sample {
 			"history", 3, StageComparing, true, sampleTime(1), &Supersede{4, "core", 5}, sampleTime(2), sampleTime(3), 4, true,
 			peers, peers, peers,
 		}),
-		of("hold doubt", holdDoubt{doubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab"}),
+		of("hold doubt", holdDoubt{
+			doubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1),
+		}),
 		of("doubt total", doubtTotal{doubtSum{2, 1, 5}, 3}),
 		of("wallet doubt", walletDoubt{
 			CoverFacts{"g-1", []CoverHold{{2, 3}}, 4}, 5, true, -6, 7, []YearAmount{{2027, 7}}, true, []CoverHold{{2, 3}},
-			true, 8,
 		}),
 		of("core mark", CoreMark{"h-2", "h-1", 4, 3, true, true}),
 		of("inbox", InboxRecord{77}),

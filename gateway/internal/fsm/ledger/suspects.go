@@ -37,8 +37,10 @@ func suspectAccountKey(account string) []byte {
 	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("account "+account))
 }
 
-// keepSuspectAccounts stores the payers of the grants that a peer's lane names.
-func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
+// keepSuspectAccounts stores the payers of the grants that a peer's lane names. It reports whether one of them is lost,
+// and can therefore have spent the money of any account in the Book.
+func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) bool {
+	var mayOverdraw bool
 	for _, id := range grantIDs {
 		if g := x.grants.Get(id); g != nil {
 			x.Set(append(suspectAccountKey(string(g.Payer)), peer...), nil)
@@ -47,8 +49,10 @@ func (x *tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) {
 				id = LaterPayer
 			}
 			x.Set(append(suspectGrantKey(id), peer...), nil)
+			mayOverdraw = x.cfg.Book != nil
 		}
 	}
+	return mayOverdraw
 }
 
 // suspectGrantKey also finds the grant that the request of a lost one makes again.
@@ -74,10 +78,12 @@ func (x *tx) mayHaveSpent(account string) bool {
 	return len(h.Opaque) > 0 && x.cfg.Book != nil || x.view().hasUnsettledSuspect(h, suspectAccountKey(account))
 }
 
-// keepSuspects stores the holds that a peer's lane shows, except those whose end is known.
-func (x *tx) keepSuspects(peer federation.Region, holdIDs []string) {
-	recognizable := true
-	for _, holdID := range holdIDs {
+// keepSuspects stores the holds that a peer's lane shows, except those whose end is known. Unless the peer has returned
+// all of its evidence, it also stores the accounts.
+func (x *tx) keepSuspects(c *ReportSource) {
+	peer, isRead := c.Source, c.Waits == "" && !c.Unproven && c.Rejected == 0
+	recognizable := isRead || !x.keepSuspectAccounts(peer, c.Suspects)
+	for _, holdID := range c.Suspects {
 		id, isHold := payment.OfHold(holdID)
 		if !isHold {
 			continue

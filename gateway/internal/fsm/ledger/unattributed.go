@@ -25,7 +25,10 @@ const DoubtAccountsMax = 16
 const (
 	AnyPayer   = "*"
 	LaterPayer = "+" // The hold's grant is lost, so only a grant that was created after the hold can continue it.
+	newWallets = "w" // The hold's wallet is lost and has a tag, so it concerns only a wallet that replaces it.
 )
+
+func isPayer(account string) bool { return account != AnyPayer && account != LaterPayer }
 
 func clueKey(parts ...string) []byte {
 	return state.Key(state.KeyRecovery, partClue+state.JoinKey(parts...))
@@ -41,6 +44,9 @@ func (d *holdDoubt) listKeys(holdID string) [][]byte {
 	add(clueGrant, grantTagOf(d.GrantID))
 	add(cluePatient, d.Patient)
 	add(clueMasks, d.Masks)
+	if d.Counted.Named > 0 && d.Masks == "" && d.Resolved.IsZero() && !slices.ContainsFunc(d.Accounts, isPayer) {
+		add(clueAccount, newWallets)
+	}
 	for _, b := range d.Balances {
 		add(clueBalance, b.Amount.String())
 	}
@@ -52,7 +58,7 @@ func (d *holdDoubt) listKeys(holdID string) [][]byte {
 		accounts = []string{AnyPayer}
 	}
 	for _, account := range accounts {
-		if d.Counted.Open > 0 || account != AnyPayer && account != LaterPayer {
+		if d.Counted.Open > 0 || isPayer(account) {
 			add(clueAccount, account)
 		}
 	}
@@ -112,9 +118,10 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 	for i := range d.Balances {
 		d.Balances[i].Amount -= taken - d.Taken
 	}
-	if d.Counted, d.GrantID, d.Taken = x.countDoubt(h), h.GrantID, taken; addClue != nil {
+	if d.GrantID, d.Taken = h.GrantID, taken; addClue != nil {
 		addClue(d)
 	}
+	x.countDoubt(h, d)
 	if h.IsUnattributed() {
 		x.Store(state.KeyRecovery, partDoubt+h.ID, d)
 		for _, key := range d.listKeys(h.ID) {
@@ -124,42 +131,36 @@ func (x *tx) trackDoubt(h *HoldRecord, addClue func(*holdDoubt)) {
 		x.Delete(state.Key(state.KeyRecovery, partDoubt+h.ID))
 	}
 	if now := d.Counted; now != before {
-		x.addToDoubts(h, doubtSum{now.Used - before.Used, now.Open - before.Open, now.Named - before.Named})
+		x.addToDoubts(doubtSum{now.Used - before.Used, now.Open - before.Open, now.Named - before.Named})
 	}
 }
 
 // addToDoubts follows a change in what a hold counts.
-func (x *tx) addToDoubts(h *HoldRecord, by doubtSum) {
+func (x *tx) addToDoubts(by doubtSum) {
 	total := x.readDoubtTotal()
 	total.Sum = doubtSum{total.Sum.Used + by.Used, total.Sum.Open + by.Open, total.Sum.Named + by.Named}
 	x.Store(state.KeyRecovery, partDoubtTotal, total)
-	if by.Named != 0 {
-		x.adjustReplacements(h, by.Named)
-	}
 	if total.Sum == (doubtSum{}) || by.Used != 0 && min(total.Sum.Used, total.Sum.Used-by.Used) <= total.GapMax {
 		x.adjustWallets()
 	}
 }
 
-func (x *tx) countDoubt(h *HoldRecord) doubtSum {
-	unnamed := h.InCore && h.GrantID == ""
-	switch {
-	case !h.IsUnattributed():
-		return doubtSum{}
-	case unnamed || x.isLostWithoutTag(h.GrantID):
-	case h.InCore && x.isLostWallet(h.GrantID),
-		!h.InCore && h.GrantID != "" && x.findNamedGrant(h.GrantID) == nil: // The Book cannot show whether it was a wallet.
-		return doubtSum{Named: h.UsedAmount()}
-	default:
-		return doubtSum{}
+// countDoubt sets what a hold counts now.
+func (x *tx) countDoubt(h *HoldRecord, d *holdDoubt) {
+	if d.Counted = (doubtSum{}); !h.IsUnattributed() {
+		return
 	}
-	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)); {
-	case a == nil || a.IsOpen():
-		return doubtSum{Used: h.UsedAmount(), Open: h.UsedAmount()}
+	alarm := cmp.Or(state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)), new(AlarmRecord))
+	d.Resolved = alarm.Resolved
+	switch unnamed := h.InCore && h.GrantID == ""; {
+	case (unnamed || x.isLostWithoutTag(h.GrantID)) && alarm.IsOpen():
+		d.Counted = doubtSum{Used: h.UsedAmount(), Open: h.UsedAmount()}
 	case unnamed:
-		return doubtSum{Used: h.UsedAmount()}
+		d.Counted.Used = h.UsedAmount()
+	case x.isLostWithoutTag(h.GrantID): // Operators have found that its grant was not created again.
+	case x.isLostWallet(h.GrantID), d.WalletHome != "" && h.GrantID != "" && x.findNamedGrant(h.GrantID) == nil:
+		d.Counted.Named = h.UsedAmount()
 	}
-	return doubtSum{} // Operators have found that its grant was not created again.
 }
 
 func (x *tx) readDoubtTotal() *doubtTotal {

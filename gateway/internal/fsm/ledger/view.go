@@ -3,7 +3,6 @@ package ledger
 // This file reads the state for answers, without changing it.
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
 	"strings"
@@ -264,10 +263,8 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		return QuoteResult{Code: code.NotFound, LimitedBy: code.IdentityMismatch}, nil
 	}
 	mandates, failed := v.Mandates(g.ID)
-	g = limitGrant(mandates, g, w.Purpose)
+	g, facts = v.deductLostUse(in, limitGrant(mandates, g, w.Purpose), facts, &failed)
 	in.trimVisit(h, v.readUses(&failed))
-	facts = new(*facts)
-	failed = cmp.Or(failed, v.addDebts(in, h.Account, facts))
 	verdict, code := judgeHold(now, h, g, facts, in, v.addDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
 	if code != "" {
 		return QuoteResult{Code: code}, failed

@@ -3,7 +3,6 @@ package ledger
 // This file reads what an account can still give this year.
 
 import (
-	"cmp"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -60,25 +59,25 @@ func (v View) Quota(
 	}
 	var failed error
 	used := v.readUses(&failed)
-	asks := func(p policy.Purpose, g *GrantRecord, used func(string) money.Amount) policy.LimitFacts {
+	asks := func(p policy.Purpose, g *GrantRecord, f *Facts, used func(string) money.Amount) policy.LimitFacts {
 		h := &HoldRecord{
 			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, InCore: v.book == nil,
 		}
 		in.setPeriod(h, now)
-		return gatherLimitFacts(h, g, &facts, out.Rules, in.Format, used)
+		return gatherLimitFacts(h, g, f, out.Rules, in.Format, used)
 	}
-	out.LimitFacts = asks(quotaPurpose, &GrantRecord{}, used)
+	out.LimitFacts = asks(quotaPurpose, &GrantRecord{}, &facts, used)
 	out.Decision = policy.Decide(out.LimitFacts)
 	for _, p := range out.Rules.Purposes {
-		if a := asks(p, &GrantRecord{}, used); a.Terms != out.LimitFacts.Terms {
+		if a := asks(p, &GrantRecord{}, &facts, used); a.Terms != out.LimitFacts.Terms {
 			out.Purposes = append(out.Purposes, PurposeQuota{p, a, policy.Decide(a)})
 		}
 	}
-	failed = cmp.Or(failed, v.addDebts(in, account, &facts))
 	for _, g := range grants {
 		// What unattributed holds may have used is not reported as used, but it is not available either.
-		a, h := asks(quotaPurpose, g, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}
-		d := policy.Decide(asks(quotaPurpose, g, v.addDoubtfulUse(in, h, &facts, used, &failed)))
+		a, h := asks(quotaPurpose, g, &facts, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}
+		rest, free := v.deductLostUse(in, g, &facts, &failed)
+		d := policy.Decide(asks(quotaPurpose, rest, free, v.addDoubtfulUse(in, h, &facts, used, &failed)))
 		q := GrantQuota{Grant: g, Used: a.UsedGrant, Available: d.Given, LimitedBy: d.LimitedBy}
 		switch {
 		case !g.Usable(date.Of(now)):

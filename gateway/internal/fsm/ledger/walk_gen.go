@@ -2254,6 +2254,7 @@ func (r *HoldNote) Walk(c *record.Coder) {
 	record.Strs(c, &r.Accounts)
 	record.Str(c, &r.Payer)
 	record.Str(c, &r.PayerName)
+	record.Str(c, &r.WalletHome)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2276,6 +2277,8 @@ func (r *holdDoubt) Walk(c *record.Coder) {
 	record.List(c, &r.Balances)
 	record.Strs(c, &r.Accounts)
 	record.Str(c, &r.Masks)
+	record.Str(c, &r.WalletHome)
+	c.Time(&r.Resolved)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2301,8 +2304,6 @@ func (r *walletDoubt) Walk(c *record.Coder) {
 	record.List(c, &r.Years)
 	c.Bool(&r.Settled)
 	record.List(c, &r.Placed)
-	c.Bool(&r.Replaces)
-	record.Int(c, &r.Named)
 }
 
 // Walk encodes and decodes the fields in their order.

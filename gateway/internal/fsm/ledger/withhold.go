@@ -172,7 +172,7 @@ func (x *tx) withholdFromTopUp(g *GrantRecord, t *TopUp) {
 
 // withhold takes out of a wallet what unattributed holds may have spent, and gives back what they cannot have spent.
 func (x *tx) withhold(g *GrantRecord, d *walletDoubt) {
-	x.setWithheld(g, d, max(0, min(d.Gap, x.readDoubtTotal().Sum.Used+d.Named, g.Reserve.Left+d.Withheld)))
+	x.setWithheld(g, d, max(0, min(d.Gap, x.readDoubtTotal().Sum.Used, g.Reserve.Left+d.Withheld)))
 	x.keepWalletDoubt(d)
 }
 
@@ -205,7 +205,6 @@ func (x *tx) countAttributed(g *GrantRecord, h *HoldRecord) {
 		x.setWithheld(g, d, d.Withheld.Less(max(used, 0)))
 		x.updateHoldUse(h)
 		d.Gap -= used
-		x.dropReplacedHold(d, h.ID)
 		x.withhold(g, d)
 		x.trackDoubt(h, nil)
 	})
@@ -235,7 +234,7 @@ func (x *tx) mayHaveSpentTopUp(g *GrantRecord) bool {
 		return false
 	}
 	sum := x.readDoubtTotal().Sum
-	return sum.Open > 0 && sum.Used+d.Named > d.Withheld
+	return sum.Open > 0 && sum.Used > d.Withheld
 }
 
 // spentBeforeRestore is the part of a new wallet that the core system need not hold, because the wallet repeats a lost
@@ -249,6 +248,6 @@ func (x *tx) spentBeforeRestore(payer string, c *MakeGrant) money.Amount {
 		spent += h.UsedAmount()
 	}
 	d := cmp.Or(x.findWalletDoubt(c.GrantID), &walletDoubt{Gap: -money.Max})
-	repeated, _ := x.findLostWalletUse(payer, x.Now, false) // A wallet with a tag may still be sent again.
+	repeated := x.sumLostWalletUse(payer, x.Now)
 	return spent + max(repeated, min(d.Gap+c.Terms.Limit-spent, x.readDoubtTotal().Sum.Used))
 }

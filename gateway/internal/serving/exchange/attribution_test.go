@@ -33,7 +33,7 @@ func withLostAccounts(t *testing.T, act func(w *lostRegion, kind string), kinds 
 func (w *lostRegion) addFamily(change ...func(*client.GrantRequest)) (regiontest.Person, string) {
 	payer := regiontest.NewEmployee(string(beijing), "赵国强", 41, 5000_00)
 	kin := regiontest.NewResident(string(fuzhou), "赵小兰", 42)
-	if w.sim != nil { // The Book needs the account before the backup.
+	if w.sim != nil { // The caller opens the account in a Book.
 		w.sim.AddPerson(corePersonOf(payer), adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
 	}
 	w.must(w.Regions[fuzhou].OpenAccounts(w.t.Context(), kin))

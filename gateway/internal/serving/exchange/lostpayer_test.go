@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gongji/federation"
+	"gongji/adapters"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
@@ -34,50 +34,6 @@ func (w *lostRegion) loseGrant(terms func(*client.GrantRequest)) (regiontest.Per
 	paid := w.pay(shanghai, kin, "lost", "900.00")
 	w.recoverFully()
 	return kin, holdOf(paid), bind
-}
-
-// TestBookWalletIsNotFundedTwiceByANewRequest: only the masks in a peer's evidence show the payer.
-func TestBookWalletIsNotFundedTwiceByANewRequest(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, _ string) {
-		ctx, other := w.t.Context(), regiontest.NewEmployee(string(beijing), "赵国强", 41, 5000_00)
-		kin, held, _ := w.loseGrant(withLimit("1000.00"))
-		id, err := w.Regions[beijing].MakeGrant(ctx, w.father, kin, withLimit("1000.00"))
-		w.must(err)
-		w.wantLeft(id, "100.00")
-		w.must(w.Regions[beijing].OpenAccounts(ctx, other))
-		unrelated, err := w.Regions[beijing].MakeGrant(ctx, other, kin, withLimit("1000.00"))
-		w.must(err)
-		w.wantLeft(unrelated, "1000.00")
-		w.put(beijing, &ledger.AttributeHold{HoldID: held, GrantID: id})
-		w.wantLeft(id, "100.00")
-		w.wantAlarms()
-	}, inBook)
-}
-
-// TestLostWalletIsRecognizedAfterAContribution: the payer's balance no longer fits the lost hold.
-func TestLostWalletIsRecognizedAfterAContribution(t *testing.T) {
-	t.Parallel()
-	for _, at := range []federation.Region{beijing, shanghai} {
-		t.Run(string(at), func(t *testing.T) {
-			withLostAccounts(t, func(w *lostRegion, _ string) {
-				contribute := func(ref string) { w.sim.Credit(corePersonOf(w.father), ref, 123_00) }
-				kin, bind := w.prepareGrant(withLimit("1000.00"))
-				w.takeBackup()
-				bind()
-				w.pay(at, kin, "lost", "900.00")
-				if at == shanghai { // Only the masks in its evidence show the payer.
-					contribute("before")
-				}
-				w.recoverFully()
-				contribute("after")
-				id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"))
-				w.must(err)
-				w.wantLeft(id, "100.00")
-				_, other := w.addFamily(withLimit("1000.00"))
-				w.wantLeft(other, "1000.00")
-			}, inPlainCore, inCoreWithNotes)
-		})
-	}
 }
 
 // TestBookDoesNotSpendADebtAgain: the father may share 1000.00. A lost grant has spent 900.00, which the
@@ -125,26 +81,73 @@ func TestResolvedAlarmEndsADebt(t *testing.T) {
 	}, inBook)
 }
 
-// TestOtherWalletGetsItsMoneyBack: the payer's new wallet withholds money only until the lost grant is
-// sent again, although another payer's hold stays unattributed.
-func TestOtherWalletGetsItsMoneyBack(t *testing.T) {
-	withLostAccounts(t, func(w *lostRegion, kind string) {
-		kin, bind := w.prepareGrant(withLimit("1000.00"))
-		if kind == inBook {
-			w.must(w.Regions[beijing].OpenAccounts(w.t.Context(), regiontest.NewEmployee(string(beijing), "赵国强", 41, 5000_00)))
-		}
+// TestPendingPeerDoesNotLetTheBookSpendTwice: the father may share 1000.00. A lost grant has spent
+// 900.00 in Shanghai, which is pending.
+func TestPendingPeerDoesNotLetTheBookSpendTwice(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.letFatherShare(1000_00)
+		kin, bind := w.prepareGrant(limitYear)
 		w.takeBackup()
 		bind()
-		paid := w.pay(shanghai, kin, "lost", "900.00")
-		stranger, _ := w.addFamily(withLimit("1000.00"))
-		left := w.pay(shanghai, stranger, "other", "950.00")
-		w.recoverFully()
-		id := w.makeWallet("1000.00")
-		w.wantLeft(id, "100.00")
-		w.wantRefunded(shanghai, paid, "back", 50_00)
-		w.wantLeft(id, "150.00")
-		w.wantLeft(bind(), "150.00")
-		w.wantLeft(id, "1000.00")
-		w.wantAlarms("hold_unattributed " + holdOf(left))
-	}, inBook, inPlainCore, inCoreWithNotes)
+		w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverWithout(shanghai)
+		_, _ = w.request(beijing, w.son, "next", "1000.00")
+		w.changeLanes(shanghai, w.Bus.Mend)
+		passTime(time.Minute)
+		bind()
+		w.wantSpent(beijing, 900_00, 0)
+		_, _ = w.request(beijing, w.son, "later", "1000.00")
+		w.wantSpent(beijing, 1000_00, 0)
+	}, inBook)
+}
+
+// TestOfficeCannotTakeADebt: neither the owner's own spending nor a closure takes what a lost grant has spent.
+func TestOfficeCannotTakeADebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		_, held, _ := w.loseGrant(limitYear)
+		for _, c := range []struct {
+			kind    ledger.EntryKind
+			amount  money.Amount
+			refused adapters.Reason
+		}{
+			{ledger.EntryClose, 0, adapters.ReasonOpenHolds},
+			{ledger.EntrySpend, openingBalance - 899_99, adapters.ReasonBalance},
+			{ledger.EntrySpend, openingBalance - 900_00, ""},
+		} {
+			if got := w.postEntry(c.kind, c.amount); got != string(c.refused) {
+				w.t.Errorf("%s of %s: %q, want %q", c.kind, c.amount, got, c.refused)
+			}
+		}
+		w.put(beijing, &ledger.AttributeHold{HoldID: held, GrantID: w.toChild})
+		w.wantSpent(beijing, openingBalance, 0)
+	}, inBook)
+}
+
+// TestBookRejectsAStrangersGrant: an operator mixes up two rows. The Book could not undo that attribution.
+func TestBookRejectsAStrangersGrant(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		_, held, _ := w.loseGrant(limitYear)
+		w.addResident(regiontest.NewEmployee(string(beijing), "赵国强", 41, 5000_00))
+		_, other := w.addFamily()
+		out, err := w.Regions[beijing].Put(w.t.Context(), &ledger.AttributeHold{HoldID: held, GrantID: other})
+		if out.Code != code.IdentityMismatch {
+			w.t.Errorf("the attribution gives %+v, %v; want identity_mismatch", out, err)
+		}
+		w.wantAlarms("hold_unattributed " + held)
+	}, inBook)
+}
+
+// postEntry makes an entry of the office in the father's account, and returns why it was rejected.
+func (w *lostRegion) postEntry(kind ledger.EntryKind, amount money.Amount) string {
+	e := ledger.Entry{Number: string(kind), Kind: kind, Amount: amount}
+	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		g, err := v.Grant(w.toChild)
+		if err == nil {
+			e.Person.Number = string(g.Payer)
+		}
+		return err
+	}))
+	out, err := w.Regions[beijing].Put(w.t.Context(), &ledger.PostEntries{Entries: []ledger.Entry{e}})
+	w.must(err)
+	return out.Parts[0].Refused
 }

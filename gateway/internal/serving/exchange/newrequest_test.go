@@ -5,37 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
-
-// TestLostWalletIsNotFundedTwiceByANewRequest: a payer finds the wallet gone, and binds again. Another
-// payer's new wallet is not affected.
-func TestLostWalletIsNotFundedTwiceByANewRequest(t *testing.T) {
-	t.Parallel()
-	for _, at := range []federation.Region{beijing, shanghai} {
-		t.Run(string(at), func(t *testing.T) {
-			withLostAccounts(t, func(w *lostRegion, _ string) {
-				kin, bind := w.prepareGrant(withLimit("1000.00"))
-				w.takeBackup()
-				bind()
-				paid := w.pay(at, kin, "lost", "900.00")
-				w.recoverFully()
-				id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"))
-				w.must(err)
-				w.wantLeft(id, "100.00")
-				w.wantSpent(beijing, 900_00, 100_00)
-				_, other := w.addFamily(withLimit("500.00"))
-				w.wantLeft(other, "500.00")
-				w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: id})
-				w.wantLeft(id, "100.00")
-				w.wantAlarms()
-			}, inPlainCore, inCoreWithNotes)
-		})
-	}
-}
 
 // TestLostWalletOfAnUnknownPayerIsNotFundedTwice: the backup does not know the payer at all.
 func TestLostWalletOfAnUnknownPayerIsNotFundedTwice(t *testing.T) {
@@ -47,7 +20,7 @@ func TestLostWalletOfAnUnknownPayerIsNotFundedTwice(t *testing.T) {
 		payer := regiontest.NewEmployee(string(beijing), "赵国强", 41, 0)
 		id, err := w.Regions[beijing].MakeGrant(w.t.Context(), payer, kin, withLimit("500.00"))
 		w.must(err)
-		w.wantLeft(id, "100.00")
+		w.wantOffered(kin, id, "100.00")
 	}, inPlainCore, inCoreWithNotes)
 }
 
@@ -99,8 +72,8 @@ func TestLostWalletDoesNotBlockAnotherPayersTopUp(t *testing.T) {
 	}, inCoreWithNotes)
 }
 
-// TestResolvedAlarmKeepsALostWalletsMoneyWithheld: the manual says that the money stays withheld.
-func TestResolvedAlarmKeepsALostWalletsMoneyWithheld(t *testing.T) {
+// TestResolvedAlarmKeepsAReplacementLimited: only an attribution shows whose money it was.
+func TestResolvedAlarmKeepsAReplacementLimited(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		kin, bind := w.prepareGrant(withLimit("1000.00"))
 		w.takeBackup()
@@ -109,9 +82,9 @@ func TestResolvedAlarmKeepsALostWalletsMoneyWithheld(t *testing.T) {
 		w.recoverFully()
 		id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"))
 		w.must(err)
-		w.wantLeft(id, "100.00")
+		w.wantOffered(kin, id, "100.00")
 		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "seen", By: "li"})
-		w.wantLeft(id, "100.00")
+		w.wantOffered(kin, id, "100.00")
 	}, inPlainCore, inCoreWithNotes)
 }
 
@@ -179,5 +152,29 @@ func TestPartlyLostRefundIsNotRepeated(t *testing.T) {
 		_, err = w.refund(beijing, paid, "back", 80_00)
 		w.wantCode(err, code.PossibleDuplicate)
 		w.wantSpent(shanghai, 100_00, 0)
+	}, inBook)
+}
+
+// TestRefundOfALostLegIsNotTakenFromAnother: the Book has lost its leg of a payment, and a refund
+// that came only from that leg. The platform sends both again.
+func TestRefundOfALostLegIsNotTakenFromAnother(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child, withPaymentLimit("150.00"))
+		w.must(err)
+		w.putFirst(w.child, first)
+		w.takeBackup()
+		paid := w.pay(beijing, w.child, "lost", "180.00")
+		w.wantRefunded(beijing, paid, "back", 30_00)
+		w.wantSpent(shanghai, 150_00, 0)
+		w.recoverFully()
+		_, err = w.request(beijing, w.child, "lost", "180.00")
+		w.must(err)
+		_, err = w.refund(beijing, paid, "back", 30_00)
+		w.wantCode(err, code.PossibleDuplicate)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmRecoveryIncomplete, ID: paid, Reason: "checked", By: "li"})
+		_, err = w.refund(beijing, paid, "back", 30_00)
+		w.wantCode(err, code.PossibleDuplicate)
+		w.wantSpent(shanghai, 150_00, 0)
+		w.wantRefunded(beijing, paid, "new", 20_00)
 	}, inBook)
 }

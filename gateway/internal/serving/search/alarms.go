@@ -198,9 +198,10 @@ var alarmTexts = map[string]alarmText{
 		"该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细。它可能已用掉的钱包资金暂不可用。",
 		"This hold was recovered, but its payer is unknown or has an insufficient balance. It is in no statement, and " +
 			"wallet money that it may have spent is withheld.",
-		"请平台重新发送丢失时段内的授权和支付请求。如告警仍在，请向平台索取原响应中的 grant_id，再由两名操作员执行 gateway recovery attribute。",
+		"请平台重新发送丢失时段内的授权和支付请求。如告警仍在，请向平台索取原响应中的 grant_id（或共济人为替代它而建立的授权编号），再由两名操作员执行 gateway recovery attribute。",
 		"Ask the platforms to send the grants and payments of the lost interval again. If the alarm remains, ask for the " +
-			"grant_id in the payment's original response. Then two operators run gateway recovery attribute.",
+			"grant_id in the payment's original response, or for the grant that the payer has created in its place. Then " +
+			"two operators run gateway recovery attribute.",
 		showPayment,
 	},
 	ledger.AlarmRecoveryIncomplete: {
