@@ -78,7 +78,8 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 		return out, done
 	}
 	// The request may repeat a refund of the lost leg, which must not be taken from another payer's leg.
-	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID)); a == nil || !a.IsOpen() {
+	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID))
+	if a == nil || !a.IsOpen() {
 		return state.Outcome{}, false
 	}
 	x.Set(refusedKey(&c.Request), nil)

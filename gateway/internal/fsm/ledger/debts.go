@@ -1,0 +1,62 @@
+package ledger
+
+// This file keeps the money of an unattributed hold in the Book from being spent again. The Book has lost such a
+// hold, so the account still contains its money. That money is a debt.
+
+import (
+	"cmp"
+	"slices"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/money"
+)
+
+// listDebts lists the holds that an account in the Book still has to pay. Operators end a debt by attributing the hold,
+// or by resolving its alarm.
+func (v View) listDebts(in InForce, account string) ([]doubtfulHold, error) {
+	if v.book == nil || !in.tracksDoubts() {
+		return nil, nil
+	}
+	ids, err := v.listPayersHolds(account)
+	holds, unread := v.readDoubtfulHolds(ids)
+	isOver := func(h doubtfulHold) bool { return h.InCore || !h.doubt.Resolved.IsZero() }
+	return slices.DeleteFunc(holds, isOver), cmp.Or(err, unread)
+}
+
+// reserveDebts counts an account's debts as held before money is added to a wallet. It also counts them in the quota,
+// whose use it returns.
+//
+// A new wallet is not limited by the debts that it may continue. That is any debt of a grant without a tag. If its own
+// tag has debts, it was checked before the restore, and possibly before the other debts were made.
+func (x *tx) reserveDebts(a *adapters.Account, payer, newGrant string) func(string) money.Amount {
+	debts, err := x.view().listDebts(x.InForce, payer)
+	x.Fail(err)
+	if len(debts) == 0 || newGrant != "" && len(x.view().listByClue(clueGrant, grantTagOf(newGrant))) > 0 {
+		return x.amountUsed
+	}
+	more := map[string]money.Amount{}
+	for _, h := range debts {
+		if newGrant == "" || !x.isLostWithoutTag(h.GrantID) {
+			a.Held += h.UsedAmount().Fen()
+			more[yearUseKey(payer, h.Year)] += h.UsedAmount()
+		}
+	}
+	return func(key string) money.Amount { return x.amountUsed(key) + more[key] }
+}
+
+// refuseForDebts treats an account's debts as held money, which no entry of the region's office can take.
+func (x *tx) refuseForDebts(e *Entry, account string) adapters.Reason {
+	debts, err := x.view().listDebts(x.InForce, account)
+	x.Fail(err)
+	owed := sumUsed(debts)
+	switch {
+	case owed == 0:
+	case e.Kind == EntryClose:
+		return adapters.ReasonOpenHolds
+	case e.Kind == EntrySpend || e.Kind == EntryCorrectDown:
+		if a, _ := x.bookAccount(account); money.Amount(a.Balance-a.Held)-owed < e.Amount {
+			return adapters.ReasonBalance
+		}
+	}
+	return ""
+}
