@@ -369,6 +369,9 @@ func payOnce(ctx context.Context, s topology.Session, pair topology.Pair) (strin
 	if err != nil {
 		return "", err
 	}
+	if p.Status == client.PaymentDeclined {
+		return p.PaymentID, fmt.Errorf("the payment was declined: %+v", p.Declines)
+	}
 	p, err = c.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 5*time.Second)
 	if err == nil && p.Status != client.PaymentCaptured {
 		err = errors.New(p.Status)
