@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
@@ -55,8 +56,7 @@ func (x *tx) rebuildNotes(_ time.Time, c *RebuildNotes) state.Outcome {
 
 func (x *tx) addNote(d *holdDoubt, n *HoldNote) {
 	if n.Payer != "" {
-		d.Masks = x.view().digestMasks(&PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName}, payerMasksBytes)
-		d.WalletHome = n.WalletHome
+		x.addMasks(d, n)
 		return
 	}
 	d.Balances = n.Balances
@@ -122,7 +122,12 @@ func (x *tx) bookNamedHolds(g *GrantRecord) bool {
 	}
 	all := true
 	for _, h := range x.listHoldsByClue(clueGrant, grantTagOf(g.ID)) {
-		all = (x.attributeAndStore(h, g.ID) || h.UsedAmount() == 0) && all
+		isResolved := !h.InCore && !x.findHoldDoubt(h.ID).Resolved.IsZero()
+		isBooked := x.attributeAndStore(h, g.ID)
+		if isBooked && isResolved && h.UsedAmount() > 0 { // Operators may have debited the payer with an entry.
+			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), h.UsedAmount())
+		}
+		all = (isBooked || h.UsedAmount() == 0) && all
 	}
 	return all
 }

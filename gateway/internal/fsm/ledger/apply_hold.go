@@ -10,7 +10,6 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
@@ -178,6 +177,9 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 	case hold.CallHold:
 		return x.holdInBook(now, h)
 	case hold.CallCapture:
+		if x.Format >= FormatRoutine && h.IsUnattributed() { // The Book has lost it. The attribution debits the payer.
+			return h.OnCoreCaptured(now, h.Take)
+		}
 		err := book.Capture(x, now, h.ID, h.Take.Fen())
 		if reason := x.bookRefusal(err); reason != "" {
 			return h.OnCoreRefusedCapture(now)
@@ -247,94 +249,6 @@ func (f *Facts) account() adapters.Account {
 		Scheme: f.Scheme, Status: f.Status, Balance: f.Balance.Fen(), Held: f.Held.Fen(),
 		Year: f.Year, Opening: f.Opening.Fen(), Provisional: f.Provisional, Credited: f.Credited.Fen(),
 	}
-}
-
-// checkHold checks a hold against the rules: who may pay, and how much.
-func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
-	if h.State != hold.Requested || h.Checked {
-		return nil
-	}
-	h.CheckedAt = now
-	x.setPeriod(h, now)
-	g := x.grants.Get(h.GrantID)
-	if g == nil || !f.Known {
-		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
-		return h.Check(now, 0, "", code.NotFound)
-	}
-	g, f = x.limitByMandate(g, h.Purpose), new(x.departure(h.Account).Correct(*f))
-	var failed error
-	g, f = x.view().deductLostUse(x.InForce, g, f, &failed)
-	x.Fail(failed)
-	verdict, refused := judgeHold(now, h, g, f, x.InForce, x.usesWithDoubts(h, f))
-	h.Verdict = verdict
-	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
-	if refused != "" {
-		return h.Check(now, 0, "", refused)
-	}
-	return h.Check(now, verdict.Given, verdict.LimitedBy, "")
-}
-
-// judgeHold is the rules' verdict on a hold (nil without rules), and the code of the refusal if nothing is given.
-func judgeHold(
-	now time.Time, h *HoldRecord, g *GrantRecord, f *Facts, in InForce, used func(key string) money.Amount,
-) (*Verdict, code.Code) {
-	day := date.Of(now)
-	rules, err := in.Rules.At(day)
-	if err != nil {
-		return nil, code.PurposeNotOpen
-	}
-	v := &Verdict{
-		Rules: rules.EffectiveFrom, Scheme: f.Scheme, Status: f.Status, Provisional: f.account().InYear(h.Year).Provisional,
-		GrantUsable: g.Usable(day), PairOpen: in.PairOpen(now, federation.Region(h.Origin)),
-	}
-	err = policy.CheckEligible(policy.Use{
-		GrantUsable: v.GrantUsable, Scheme: policy.Scheme(f.Scheme), Status: policy.InsuredStatus(f.Status),
-		Relation: g.Terms.Relation, PairOpen: v.PairOpen, Scope: policy.ScopeOf(string(in.Self), h.Origin),
-		Purpose: h.Purpose, Funding: string(g.Terms.Funding), Rules: rules,
-	})
-	if err != nil {
-		return v, code.Of(err)
-	}
-	v.setDecision(gatherLimitFacts(h, g, f, rules, in.Format, used))
-	if v.Given <= 0 {
-		return v, v.LimitedBy
-	}
-	return v, ""
-}
-
-// gatherLimitFacts gathers what the limits depend on; used reads a record of use.
-func gatherLimitFacts(
-	h *HoldRecord, g *GrantRecord, f *Facts, rules *policy.Rules, format int, used func(key string) money.Amount,
-) policy.LimitFacts {
-	open := f.Held
-	if h.InCore {
-		open = max(used(openUseKey(h.Account)), f.Held)
-	}
-	account := f.account().InYear(h.Year)
-	in := policy.LimitFacts{
-		Amount: h.Asked, Balance: f.Balance, OpenHolds: open,
-		Opening:          money.Amount(account.Opening),
-		Credited:         money.Amount(account.Credited),
-		UsedYear:         used(yearUseKey(h.Account, h.Year)),
-		UsedVisit:        used(visitUseKey(h.Account, h.Origin, h.VisitID)),
-		UsedGrant:        used(grantUseKey(h.GrantID, h.CalendarYear())),
-		PaymentLimit:     g.Terms.PerPaymentLimit,
-		GrantAnnualLimit: g.Terms.AnnualLimit,
-		Terms:            rules.Terms(h.Purpose),
-	}
-	if g.Terms.MonthlyLimit > 0 {
-		in.GrantMonthlyLimit, in.UsedMonth = g.Terms.MonthlyLimit, used(monthUseKey(h.GrantID, h.Month))
-	}
-	if g.hasReserve() { // the account was checked when the money was added
-		in.Balance, in.OpenHolds = g.Reserve.Left, 0
-		counted := g.Reserve.CountedIn(h.Year)
-		allOfThisYear := counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)
-		in.Reserved, in.QuotaCounted = true, format >= FormatRoutine || allOfThisYear
-		if !in.QuotaCounted {
-			in.CountedPart = counted
-		}
-	}
-	return in
 }
 
 func newHoldAnswer(holdID string, amount money.Amount, limitedBy, code code.Code, h *HoldRecord) *wirepb.Body {

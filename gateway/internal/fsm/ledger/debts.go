@@ -6,8 +6,10 @@ package ledger
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 )
 
@@ -21,6 +23,20 @@ func (v View) listDebts(in InForce, account string) ([]doubtfulHold, error) {
 	holds, unread := v.readDoubtfulHolds(ids)
 	isOver := func(h doubtfulHold) bool { return h.InCore || !h.doubt.Resolved.IsZero() }
 	return slices.DeleteFunc(holds, isOver), cmp.Or(err, unread)
+}
+
+// findUncoveredDebt returns the part of an account's debts that only its wallets can cover. A wallet may have taken that
+// money before the debt was known, or the restore may have lost the wallet's end.
+func (v View) findUncoveredDebt(now time.Time, in InForce, account string, owed money.Amount) (money.Amount, error) {
+	if owed == 0 {
+		return 0, nil
+	}
+	f, _, err := v.Account(account)
+	free := f.Balance.Less(f.Held)
+	if rules, missing := in.Rules.At(date.Of(now)); missing == nil {
+		free = free.Less(rules.RetainedFloor)
+	}
+	return owed.Less(free), err
 }
 
 // reserveDebts counts an account's debts as held before money is added to a wallet. It also counts them in the quota,
@@ -44,16 +60,17 @@ func (x *tx) reserveDebts(a *adapters.Account, payer, newGrant string) func(stri
 	return func(key string) money.Amount { return x.amountUsed(key) + more[key] }
 }
 
-// refuseForDebts treats an account's debts as held money, which no entry of the region's office can take.
+// refuseForDebts treats an account's debts as held money, which no entry of the region's office can take. While a
+// pending peer may have further debts, such entries wait too. Only lost entries are entered again during the recovery.
 func (x *tx) refuseForDebts(e *Entry, account string) adapters.Reason {
 	debts, err := x.view().listDebts(x.InForce, account)
 	x.Fail(err)
-	owed := sumUsed(debts)
+	owed, isUnknown := sumUsed(debts), x.tracksDoubts() && len(x.History.Unsettled) > 0 && x.mayHaveSpent(account)
 	switch {
-	case owed == 0:
-	case e.Kind == EntryClose:
+	case e.Kind != EntryClose && e.Kind != EntrySpend && e.Kind != EntryCorrectDown:
+	case e.Kind == EntryClose && (owed > 0 || isUnknown), isUnknown && !x.History.InRecovery():
 		return adapters.ReasonOpenHolds
-	case e.Kind == EntrySpend || e.Kind == EntryCorrectDown:
+	case owed > 0:
 		if a, _ := x.bookAccount(account); money.Amount(a.Balance-a.Held)-owed < e.Amount {
 			return adapters.ReasonBalance
 		}

@@ -21,8 +21,8 @@
 //   - Framework: ledger.go, kinds.go (the list of all commands), tx.go, keys.go (keys of records), keyhints.go,
 //     command.go, records.go, records_times.go, view.go.
 //   - Payments (visit region): apply_payment.go, apply_complete.go, apply_resume.go, command_resume.go.
-//   - Holds and limits (payer's region): apply_hold.go, verdict.go, apply_use.go, view_quota.go, apply_room.go,
-//     command_room.go.
+//   - Holds and limits (payer's region): apply_hold.go, holdcheck.go, verdict.go, apply_use.go, view_quota.go,
+//     apply_room.go, command_room.go.
 //   - Virtual limits: apply_reserve.go, apply_cover.go, records_cover.go, reserveyears.go, walletreturn.go.
 //   - Top-ups: apply_topup.go, records_topup.go, view_topup.go.
 //   - Benefit year, months and newer decline codes: periods.go, peercodes.go.

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
+	"time"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
@@ -77,35 +78,54 @@ func (v View) listPayersHolds(payer string) ([]string, error) {
 	return ids, cmp.Or(err, failed)
 }
 
+// formerMasksKey is followed by the people who have had some masks. It is deleted when all peers have been compared.
+func formerMasksKey(masks string) []byte {
+	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("masks "+masks))
+}
+
 // rememberMasks is called before a person's name or number changes.
 func (x *tx) rememberMasks(no string) {
-	if !x.tracksDoubts() {
+	if x.Format < FormatRoutine || !x.tracksDoubts() && !x.History.InRecovery() {
 		return
 	}
-	for _, h := range x.listHoldsByClue(clueMasks, x.view().digestMasks(x.persons.Get(no), payerMasksBytes)) {
+	masks := x.view().digestMasks(x.persons.Get(no), payerMasksBytes)
+	if x.History.InRecovery() || len(x.History.Unsettled) > 0 {
+		x.Set(append(formerMasksKey(masks), state.JoinKey(no)...), nil)
+	}
+	for _, h := range x.listHoldsByClue(clueMasks, masks) {
 		x.trackDoubt(h, func(d *holdDoubt) { d.addAccounts(no) })
 	}
 }
 
+// addMasks adds what a peer has returned about the payer of a hold.
+func (x *tx) addMasks(d *holdDoubt, n *HoldNote) {
+	d.Masks = x.view().digestMasks(&PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName}, payerMasksBytes)
+	d.WalletHome = n.WalletHome
+	for _, key := range state.Keys(x.Txn, formerMasksKey(d.Masks), "", DoubtAccountsMax) {
+		d.addAccounts(x.currentPerson(lastPart(key[len(partSuspect):])))
+	}
+}
+
 // deductLostUse returns a grant and its payer's facts without the money that unattributed holds may have spent.
-func (v View) deductLostUse(in InForce, g *GrantRecord, f *Facts, failed *error) (*GrantRecord, *Facts) {
+func (v View) deductLostUse(now time.Time, in InForce, g *GrantRecord, f *Facts, failed *error) (*GrantRecord, *Facts) {
 	if !in.tracksDoubts() {
 		return g, f
 	}
-	rest, free := *g, *f
-	if g.hasReserve() {
-		used, err := v.sumReplacedUse(g)
-		rest.Reserve.Left, *failed = g.Reserve.Left.Less(used), cmp.Or(*failed, err)
-		return &rest, f
-	}
 	debts, err := v.listDebts(in, string(g.Payer))
 	*failed = cmp.Or(*failed, err)
-	free.Held += sumUsed(debts)
-	return g, &free
+	rest, free := *g, *f
+	if !g.hasReserve() {
+		free.Held += sumUsed(debts)
+		return g, &free
+	}
+	used, err := v.sumReplacedUse(g)
+	uncovered, unread := v.findUncoveredDebt(now, in, string(g.Payer), sumUsed(debts))
+	rest.Reserve.Left, *failed = g.Reserve.Left.Less(max(used, uncovered)), cmp.Or(*failed, err, unread)
+	return &rest, f
 }
 
 // isOfAnotherPayer reports whether the masks show that a hold in the Book is not on the account of a grant's payer. The
-// Book cannot undo a wrong attribution. A name may have changed before the masks were recovered.
+// Book cannot undo a wrong attribution. Only the number is compared, because a lost name may not be entered again.
 func (x *tx) isOfAnotherPayer(h *HoldRecord, g *GrantRecord) bool {
 	if x.Format < FormatRoutine || h.InCore || h.Payer == "" {
 		return false

@@ -102,4 +102,5 @@ type walletDoubt struct {
 	Years    []YearAmount // of Withheld, as in HoldRecord.DrawnYears
 	Settled  bool         // as in WalletNote
 	Placed   []CoverHold  // as in WalletNote, without those that a top-up has repeated
+	Since    time.Time    // the start of the first lost interval that Gap covers
 }

@@ -5,6 +5,7 @@ package ledger
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"gongji/gateway/internal/domain/money"
@@ -14,29 +15,33 @@ import (
 // sumReplacedUse returns what was spent from the lost wallets that a wallet may replace. That money stays in the
 // wallet, so an attribution to any grant ends the restriction.
 //
-// A wallet with its own walletDoubt withholds money for the holds that name no grant. Its request was also made before
-// the restore, so it does not replace the wallet of an unknown payer.
+// A wallet with its own walletDoubt existed in a lost interval. It withholds money for that interval's holds that name
+// no grant, and it does not replace a wallet that an unknown payer has lost in that interval.
 func (v View) sumReplacedUse(g *GrantRecord) (money.Amount, error) {
-	ids, err := v.listPayersHolds(string(g.Payer))
-	_, withholds := v.State.Get(state.Key(state.KeyRecovery, walletDoubtKey(g.ID)))
-	if !withholds {
-		ids = slices.Concat(ids, v.listByClue(clueAccount, LaterPayer), v.listByClue(clueAccount, newWallets))
-		slices.Sort(ids)
+	own, err := v.listPayersHolds(string(g.Payer))
+	ids := slices.Concat(own, v.listByClue(clueAccount, LaterPayer), v.listByClue(clueAccount, newWallets))
+	if len(ids) == 0 {
+		return 0, err
 	}
+	slices.Sort(ids)
 	holds, unread := v.readDoubtfulHolds(slices.Compact(ids))
+	wallet, failed := state.Read[walletDoubt](v.State, state.KeyRecovery, walletDoubtKey(g.ID))
+	if err = errors.Join(err, unread, failed); err != nil {
+		return 0, err
+	}
 	var named, unnamed money.Amount
 	for _, h := range holds {
-		switch d := &h.doubt; {
-		case !g.CreatedAt.After(h.Placed), !d.Resolved.IsZero() && g.CreatedAt.After(d.Resolved):
-		case d.WalletHome != "" && d.WalletHome != g.BeneficiaryRegion:
-		case h.GrantID != "":
-			named += d.Counted.Named
-		case !withholds:
-			unnamed += d.Counted.Used
+		isEarlier := wallet == nil || h.Placed.Before(wallet.Since)
+		switch {
+		case !h.mayBeReplacedBy(g):
+		case h.GrantID != "" && (isEarlier || slices.Contains(own, h.ID)):
+			named += h.doubt.Counted.Named
+		case h.GrantID == "" && isEarlier:
+			unnamed += h.doubt.Counted.Used
 		}
 	}
-	if unnamed == 0 || err != nil || unread != nil {
-		return named, cmp.Or(err, unread)
+	if unnamed == 0 {
+		return named, nil
 	}
 	lost, err := v.hasLostWallet()
 	if !lost {
@@ -56,4 +61,19 @@ func (v View) hasLostWallet() (bool, error) {
 		return !lost
 	})
 	return lost, cmp.Or(err, unread)
+}
+
+// mayBeReplacedBy reports whether a wallet's time and beneficiary fit a replacement of the wallet that paid the hold.
+func (h doubtfulHold) mayBeReplacedBy(g *GrantRecord) bool {
+	d := &h.doubt
+	return g.CreatedAt.After(h.Placed) && (d.Resolved.IsZero() || !g.CreatedAt.After(d.Resolved)) &&
+		(d.WalletHome == "" || d.WalletHome == g.BeneficiaryRegion)
+}
+
+// reportShortRetry is called when unattributed holds limit a wallet's hold. The Book has lost its own region's payments,
+// so the hold may repeat one that had received more.
+func (x *tx) reportShortRetry(h *HoldRecord, missing money.Amount) {
+	if p := x.payments.Get(h.PaymentID); p != nil && !h.InCore && x.History.MayBeRetry(p.VisitDate) {
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", missing)
+	}
 }

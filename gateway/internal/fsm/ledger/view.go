@@ -263,7 +263,7 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		return QuoteResult{Code: code.NotFound, LimitedBy: code.IdentityMismatch}, nil
 	}
 	mandates, failed := v.Mandates(g.ID)
-	g, facts = v.deductLostUse(in, limitGrant(mandates, g, w.Purpose), facts, &failed)
+	g, facts = v.deductLostUse(now, in, limitGrant(mandates, g, w.Purpose), facts, &failed)
 	in.trimVisit(h, v.readUses(&failed))
 	verdict, code := judgeHold(now, h, g, facts, in, v.addDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
 	if code != "" {

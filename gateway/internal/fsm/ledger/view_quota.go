@@ -76,7 +76,7 @@ func (v View) Quota(
 	for _, g := range grants {
 		// What unattributed holds may have used is not reported as used, but it is not available either.
 		a, h := asks(quotaPurpose, g, &facts, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}
-		rest, free := v.deductLostUse(in, g, &facts, &failed)
+		rest, free := v.deductLostUse(now, in, g, &facts, &failed)
 		d := policy.Decide(asks(quotaPurpose, rest, free, v.addDoubtfulUse(in, h, &facts, used, &failed)))
 		q := GrantQuota{Grant: g, Used: a.UsedGrant, Available: d.Given, LimitedBy: d.LimitedBy}
 		switch {

@@ -127,7 +127,7 @@ func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules, 
 		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), CheckedAt: now,
 	}
 	f.setPeriod(h, now)
-	g, _ = v.deductLostUse(f, g, new(Facts), &failed)
+	g, _ = v.deductLostUse(now, f, g, new(Facts), &failed)
 	facts := &Facts{Balance: money.Max}
 	in := gatherLimitFacts(h, g, facts, rules, f.Format, v.addDoubtfulUse(f, h, facts, v.readUses(&failed), &failed))
 	in.Terms, in.Reserved, in.QuotaCounted = policy.Terms{}, true, true

@@ -2304,6 +2304,7 @@ func (r *walletDoubt) Walk(c *record.Coder) {
 	record.List(c, &r.Years)
 	c.Bool(&r.Settled)
 	record.List(c, &r.Placed)
+	c.Time(&r.Since)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -53,7 +53,7 @@ func (x *tx) doubtCover(c *Cover, f *CoverFacts) {
 	case c != nil && c.Call == 0 && !c.Short && f.Number <= c.Number && slices.Equal(c.Holds, f.Open):
 		return
 	case d == nil:
-		d = &walletDoubt{Gap: -money.Max}
+		d = &walletDoubt{Gap: -money.Max, Since: x.History.LostFrom}
 	}
 	if c != nil && (!d.Fresh || d.Cover.GrantID != f.GrantID) {
 		d.Drawn = c.Drawn

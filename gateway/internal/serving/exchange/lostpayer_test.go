@@ -151,3 +151,148 @@ func (w *lostRegion) postEntry(kind ledger.EntryKind, amount money.Amount) strin
 	w.must(err)
 	return out.Parts[0].Refused
 }
+
+// wantSpentAtMost checks what has left the father's account in the Book.
+func (w *lostRegion) wantSpentAtMost(most money.Amount) {
+	w.t.Helper()
+	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		return v.Accounts(func(_ string, a adapters.Account, opening money.Amount) error {
+			if spent := opening - money.Amount(a.Balance); opening > 0 && spent > most {
+				w.t.Errorf("the account has paid %s, want at most %s", spent, most)
+			}
+			return nil
+		})
+	}))
+}
+
+// loseGrantOfChangedPayer loses a grant that has paid 900.00 in Shanghai. The agency enters the father's new name or
+// number while Shanghai is pending. It returns the hold.
+func (w *lostRegion) loseGrantOfChangedPayer(event ledger.LifeKind) string {
+	kin, bind := w.prepareGrant(limitYear)
+	w.takeBackup()
+	bind()
+	paid := w.pay(shanghai, kin, "lost", "900.00")
+	w.recoverWithout(shanghai)
+	next := w.father
+	if next.Name = "李建军"; event == ledger.LifeNewNumber {
+		next.Name, next.IDNumber = w.father.Name, regiontest.IdentityNumber(next.Region, 101)
+	}
+	w.enterEvent("1", event, w.father, &next)
+	w.changeLanes(shanghai, w.Bus.Mend)
+	passTime(time.Minute)
+	w.wantSettled()
+	return holdOf(paid)
+}
+
+// TestRenumberedPayerCanBeDebited: operators name a grant of the right payer.
+func TestRenumberedPayerCanBeDebited(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		held := w.loseGrantOfChangedPayer(ledger.LifeNewNumber)
+		w.put(beijing, &ledger.AttributeHold{HoldID: held, GrantID: w.toChild})
+		w.wantSpent(beijing, 900_00, 0)
+	}, inBook)
+}
+
+// TestRenamedPayerKeepsTheDebt: the father may share 1000.00.
+func TestRenamedPayerKeepsTheDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.letFatherShare(1000_00)
+		held := w.loseGrantOfChangedPayer(ledger.LifeNewName)
+		_, _ = w.request(shanghai, w.child, "next", "1000.00")
+		w.put(beijing, &ledger.AttributeHold{HoldID: held, GrantID: w.toChild})
+		w.wantSpentAtMost(1000_00)
+	}, inBook)
+}
+
+// TestWalletMadeWhileAPeerIsPendingLeavesTheDebt: the father may share 1000.00. A lost grant has
+// spent 900.00 in Shanghai, and he creates a wallet before Shanghai is back.
+func TestWalletMadeWhileAPeerIsPendingLeavesTheDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.letFatherShare(1000_00)
+		kin, bind := w.prepareGrant(limitYear)
+		mother := regiontest.NewResident(string(beijing), "张桂兰", 43)
+		w.addResident(mother)
+		wallet := w.prepareWallet("wallet", mother, "1000.00")
+		w.takeBackup()
+		bind()
+		w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverWithout(shanghai)
+		_, _ = wallet()
+		w.changeLanes(shanghai, w.Bus.Mend)
+		passTime(time.Minute)
+		_, _ = w.request(beijing, mother, "next", "1000.00")
+		bind()
+		w.wantSpentAtMost(1000_00)
+	}, inBook)
+}
+
+// TestOfficeWaitsForAPendingPeer: the account is paid out before Shanghai has shown the debt.
+func TestOfficeWaitsForAPendingPeer(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(limitYear)
+		w.takeBackup()
+		bind()
+		w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverWithout(shanghai)
+		w.postEntry(ledger.EntrySpend, openingBalance)
+		w.wantSpentAtMost(openingBalance - 900_00)
+	}, inBook)
+}
+
+// TestRevivedWalletLeavesTheDebt: the father may share 1000.00. In the lost interval, he revoked a
+// wallet, and another grant spent that money. The wallet pays before the platform has sent the revocation again.
+func TestRevivedWalletLeavesTheDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.letFatherShare(1000_00)
+		mother := regiontest.NewResident(string(beijing), "张桂兰", 43)
+		w.addResident(mother)
+		g, err := w.prepareWallet("wallet", mother, "1000.00")()
+		w.must(err)
+		kin, bind := w.prepareGrant(limitYear)
+		w.takeBackup()
+		_, _, err = w.Regions[beijing].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("end"), g.GrantID)
+		w.must(err)
+		bind()
+		w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverFully()
+		_, _ = w.request(beijing, mother, "next", "1000.00")
+		bind()
+		w.wantSpentAtMost(1000_00)
+	}, inBook)
+}
+
+// TestSecondDebitOfAPostedDebtRaisesAnAlarm: operators have resolved the alarm and posted the amount. The platform
+// then sends the lost grant again.
+func TestSecondDebitOfAPostedDebtRaisesAnAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		_, held, bind := w.loseGrant(limitYear)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: held, Reason: "posted", By: "li"})
+		if refused := w.postEntry(ledger.EntrySpend, 900_00); refused != "" {
+			w.t.Fatalf("the entry is rejected: %s", refused)
+		}
+		bind()
+		w.wantAlarms("recovery_incomplete " + held)
+	}, inBook)
+}
+
+// TestOpenHoldOfALostWalletIsCaptured: the hospital confirms before the platform has sent the
+// wallet again.
+func TestOpenHoldOfALostWalletIsCaptured(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		ctx, at := w.t.Context(), w.Regions[shanghai]
+		kin, bind := w.prepareGrant(withLimit("1000.00"))
+		w.takeBackup()
+		bind()
+		p, _, err := at.Service.CreatePayment(ctx, regiontest.RequestKey("lost"), at.PaymentRequest(kin, "visit", "900.00"))
+		w.must(err)
+		w.recoverFully()
+		_, _, err = at.Service.Confirm(ctx, regiontest.RequestKey("confirm"), p.PaymentID, nil, time.Second)
+		w.must(err)
+		passTime(5 * time.Second)
+		w.wantRefunded(shanghai, p.PaymentID, "back", 20_00)
+		bind()
+		passTime(time.Minute)
+		w.wantAlarms()
+		w.wantSpent(beijing, 880_00, 120_00)
+	}, inBook, inPlainCore, inCoreWithNotes)
+}

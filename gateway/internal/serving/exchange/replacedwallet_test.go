@@ -342,3 +342,65 @@ func TestOtherWalletGetsItsMoneyBack(t *testing.T) {
 		w.wantAlarms("hold_unattributed " + holdOf(left))
 	}, inBook, inPlainCore, inCoreWithNotes)
 }
+
+// TestReplacementStaysLimitedAfterASecondRestore: a lost wallet has paid 900.00 in this region. Its
+// replacement pays 50.00 in the interval that a second restore loses, or is lost itself and sent again.
+func TestReplacementStaysLimitedAfterASecondRestore(t *testing.T) {
+	t.Parallel()
+	for how, want := range map[string]string{"paid": "50.00", "resent": "100.00"} {
+		t.Run(how, func(t *testing.T) {
+			withLostAccounts(t, func(w *lostRegion, _ string) {
+				kin, bind := w.prepareGrant(withLimit("1000.00"))
+				w.takeBackup()
+				bind()
+				w.pay(beijing, kin, "lost", "900.00")
+				w.recoverFully()
+				w.skipped.Add(int64(25 * time.Hour))
+				passTime(30 * time.Second)
+				replace := w.prepareWallet("replace", kin, "1000.00")
+				if how == "resent" {
+					w.takeBackup()
+				}
+				g, err := replace()
+				w.must(err)
+				w.wantOffered(kin, g.GrantID, "100.00")
+				if how == "paid" {
+					w.takeBackup()
+					w.pay(shanghai, kin, "small", "50.00")
+				}
+				w.recoverFully()
+				g, err = replace()
+				w.must(err)
+				passTime(5 * time.Second)
+				if p, _ := w.request(shanghai, kin, "next", "1000.00"); p.Captured != want {
+					w.t.Errorf("the wallet has paid another %s, want %s", p.Captured, want)
+				}
+			}, inPlainCore, inCoreWithNotes)
+		})
+	}
+}
+
+// TestShortRetryRaisesAnAlarm: the father has lost two wallets for relatives with
+// the same home. The platform sends everything again in its original order. The first wallet looks like a
+// replacement of the second one.
+func TestShortRetryRaisesAnAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		mother := regiontest.NewResident(string(fuzhou), "张桂兰", 43)
+		w.must(w.Regions[fuzhou].OpenAccounts(w.t.Context(), mother))
+		first := w.prepareWallet("first", mother, "1000.00")
+		kin, second := w.prepareGrant(withLimit("1000.00"))
+		w.takeBackup()
+		_, err := first()
+		w.must(err)
+		w.pay(beijing, mother, "local", "800.00")
+		second()
+		w.pay(shanghai, kin, "remote", "900.00")
+		w.recoverFully()
+		_, err = first()
+		w.must(err)
+		p, err := w.request(beijing, mother, "local", "800.00")
+		w.must(err)
+		second()
+		w.wantAlarms("recovery_incomplete " + p.PaymentID)
+	}, inBook)
+}
