@@ -25,8 +25,8 @@ func (v View) listDebts(in InForce, account string) ([]doubtfulHold, error) {
 	return slices.DeleteFunc(holds, isOver), cmp.Or(err, unread)
 }
 
-// findUncoveredDebt returns the part of an account's debts that only its wallets can cover. A wallet may have taken that
-// money before the debt was known, or the restore may have lost the wallet's end.
+// findUncoveredDebt returns the part of an account's debts that only its wallets can cover. A wallet may have taken
+// that money before the debt was known, or the restore may have lost the wallet's end.
 func (v View) findUncoveredDebt(now time.Time, in InForce, account string, owed money.Amount) (money.Amount, error) {
 	if owed == 0 {
 		return 0, nil

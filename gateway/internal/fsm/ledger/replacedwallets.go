@@ -70,8 +70,8 @@ func (h doubtfulHold) mayBeReplacedBy(g *GrantRecord) bool {
 		(d.WalletHome == "" || d.WalletHome == g.BeneficiaryRegion)
 }
 
-// reportShortRetry is called when unattributed holds limit a wallet's hold. The Book has lost its own region's payments,
-// so the hold may repeat one that had received more.
+// reportShortRetry is called when unattributed holds limit a wallet's hold. The Book has lost its own region's
+// payments, so the hold may repeat one that had received more.
 func (x *tx) reportShortRetry(h *HoldRecord, missing money.Amount) {
 	if p := x.payments.Get(h.PaymentID); p != nil && !h.InCore && x.History.MayBeRetry(p.VisitDate) {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", missing)

@@ -45,7 +45,11 @@ func sampleRecoveryRecords() []sample {
 		}),
 		of("doubt total", doubtTotal{doubtSum{2, 1, 5}, 3}),
 		of("wallet doubt", walletDoubt{
-			CoverFacts{"g-1", []CoverHold{{2, 3}}, 4}, 5, true, -6, 7, []YearAmount{{2027, 7}}, true, []CoverHold{{2, 3}},
+			CoverFacts{"g-1", []CoverHold{{2, 3}}, 4},
+			5, true, -6, 7,
+			[]YearAmount{{2027, 7}},
+			true,
+			[]CoverHold{{2, 3}},
 			sampleTime(1),
 		}),
 		of("core mark", CoreMark{"h-2", "h-1", 4, 3, true, true}),

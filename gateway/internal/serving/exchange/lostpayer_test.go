@@ -212,7 +212,7 @@ func TestWalletMadeWhileAPeerIsPendingLeavesTheDebt(t *testing.T) {
 		kin, bind := w.prepareGrant(limitYear)
 		mother := regiontest.NewResident(string(beijing), "张桂兰", 43)
 		w.addResident(mother)
-		wallet := w.prepareWallet("wallet", mother, "1000.00")
+		wallet := w.prepareWallet("wallet", mother)
 		w.takeBackup()
 		bind()
 		w.pay(shanghai, kin, "lost", "900.00")
@@ -246,7 +246,7 @@ func TestRevivedWalletLeavesTheDebt(t *testing.T) {
 		w.letFatherShare(1000_00)
 		mother := regiontest.NewResident(string(beijing), "张桂兰", 43)
 		w.addResident(mother)
-		g, err := w.prepareWallet("wallet", mother, "1000.00")()
+		g, err := w.prepareWallet("wallet", mother)()
 		w.must(err)
 		kin, bind := w.prepareGrant(limitYear)
 		w.takeBackup()
@@ -261,8 +261,8 @@ func TestRevivedWalletLeavesTheDebt(t *testing.T) {
 	}, inBook)
 }
 
-// TestSecondDebitOfAPostedDebtRaisesAnAlarm: operators have resolved the alarm and posted the amount. The platform
-// then sends the lost grant again.
+// TestSecondDebitOfAPostedDebtRaisesAnAlarm: operators have resolved the alarm and posted the amount. The
+// platform then sends the lost grant again.
 func TestSecondDebitOfAPostedDebtRaisesAnAlarm(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		_, held, bind := w.loseGrant(limitYear)

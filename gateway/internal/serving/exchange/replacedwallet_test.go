@@ -26,11 +26,11 @@ func (w *lostRegion) wantOffered(who regiontest.Person, id, available string) {
 	w.t.Fatalf("the summary has %+v; want %s available from %s", s.Grants, available, id)
 }
 
-// prepareWallet returns a function that sends the request for a wallet of the father.
-func (w *lostRegion) prepareWallet(request string, kin regiontest.Person, limit string) func() (client.Grant, error) {
+// prepareWallet returns a function that sends the request for a wallet of 1000.00 from the father.
+func (w *lostRegion) prepareWallet(request string, kin regiontest.Person) func() (client.Grant, error) {
 	form, err := w.Regions[beijing].GrantRequest(w.t.Context(), w.father, kin)
 	w.must(err)
-	withLimit(limit)(&form)
+	withLimit("1000.00")(&form)
 	return func() (client.Grant, error) {
 		g, _, failed := w.Regions[beijing].Service.CreateGrant(w.t.Context(), regiontest.RequestKey(request), form)
 		return g, failed
@@ -174,7 +174,7 @@ func TestResentWalletPaysItsLostBill(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		mother := regiontest.NewResident(string(beijing), "张桂兰", 43)
 		w.addResident(mother)
-		first := w.prepareWallet("first", mother, "1000.00")
+		first := w.prepareWallet("first", mother)
 		kin, second := w.prepareGrant(limitYear)
 		w.takeBackup()
 		_, err := first()
@@ -213,7 +213,7 @@ func TestResolvedDebtLeavesLaterWalletsAlone(t *testing.T) {
 func TestReplacementSurvivesASecondRestore(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		kin, _, _ := w.loseGrant(withLimit("1000.00"))
-		replace := w.prepareWallet("replace", kin, "1000.00")
+		replace := w.prepareWallet("replace", kin)
 		w.skipped.Add(int64(25 * time.Hour))
 		passTime(30 * time.Second)
 		w.takeBackup()
@@ -357,7 +357,7 @@ func TestReplacementStaysLimitedAfterASecondRestore(t *testing.T) {
 				w.recoverFully()
 				w.skipped.Add(int64(25 * time.Hour))
 				passTime(30 * time.Second)
-				replace := w.prepareWallet("replace", kin, "1000.00")
+				replace := w.prepareWallet("replace", kin)
 				if how == "resent" {
 					w.takeBackup()
 				}
@@ -369,7 +369,7 @@ func TestReplacementStaysLimitedAfterASecondRestore(t *testing.T) {
 					w.pay(shanghai, kin, "small", "50.00")
 				}
 				w.recoverFully()
-				g, err = replace()
+				_, err = replace()
 				w.must(err)
 				passTime(5 * time.Second)
 				if p, _ := w.request(shanghai, kin, "next", "1000.00"); p.Captured != want {
@@ -387,7 +387,7 @@ func TestShortRetryRaisesAnAlarm(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		mother := regiontest.NewResident(string(fuzhou), "张桂兰", 43)
 		w.must(w.Regions[fuzhou].OpenAccounts(w.t.Context(), mother))
-		first := w.prepareWallet("first", mother, "1000.00")
+		first := w.prepareWallet("first", mother)
 		kin, second := w.prepareGrant(withLimit("1000.00"))
 		w.takeBackup()
 		_, err := first()
