@@ -97,6 +97,28 @@ func (s *swarm) sendGrant(b *binding, first int64) error {
 	return err
 }
 
+// replaceLostWallets lets the payers of some seeds create their lost wallets with new requests, before any platform has
+// sent one again. The binding keeps both IDs, so both wallets together may pay its amount only once.
+func (s *swarm) replaceLostWallets(r *region) error {
+	if newNamedStream(s.seed, "replaceLostWallets").IntN(3) > 0 {
+		return nil
+	}
+	for _, b := range s.bindings {
+		if !b.isWallet || !b.isLive() || b.payer.home != r || len(b.funding) > 1 ||
+			!errors.Is(s.read(r, "/v1/grants/"+b.id(), nil, new(client.Grant)), rejectionError("not_found")) {
+			continue
+		}
+		lost := b.id()
+		b.created.mayBeDone, b.created.isOpen = false, false // The platform never sends it again.
+		err := s.sendGrant(b, b.funding[b.created])
+		b.created.mayBeLost, s.replacements[lost] = true, b.id()
+		if err != nil && !errors.Is(err, errNoEffect) {
+			return err
+		}
+	}
+	return s.eventually(s.checkRestoredWallets)
+}
+
 // changeGrant sends a request about a grant to the home of one of its people.
 func (s *swarm) changeGrant(b *binding, who *citizen, method, path string, body any) error {
 	return s.send(newRequest(who.home, method, "/v1/grants/"+b.id()+path, body, func(g *client.Grant) {

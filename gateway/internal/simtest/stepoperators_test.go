@@ -185,6 +185,9 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 	if err := s.eventually(func() error { return cmp.Or(s.checkLostFrom(r), s.checkRestoredWallets()) }); err != nil {
 		return err
 	}
+	if err := s.replaceLostWallets(r); err != nil {
+		return err
+	}
 	lost := slices.DeleteFunc(slices.Clone(s.requests), func(sent *request) bool {
 		return sent.at != r || !sent.mayBeDone || sent.lastSent.Before(c.backupEnd)
 	})
@@ -252,6 +255,7 @@ func (s *swarm) attributeToldHolds(r *region) error {
 	err := s.eventually(func() error { return r.askAnyAdmin(http.MethodGet, "/alarms", "", &alarms) })
 	for _, a := range alarms.Items {
 		if grant := s.toldGrants[a.ID]; a.State == "hold_unattributed" && grant != "" {
+			grant = cmp.Or(s.replacements[grant], grant)
 			s.tell("%s belongs to %s: %v", a.ID, grant,
 				r.askAnyAdmin(http.MethodPost, "/holds/"+a.ID+"/attribute", s.encode(admin.Attribution{GrantID: grant}), nil))
 		}

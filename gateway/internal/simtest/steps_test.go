@@ -40,10 +40,12 @@ type swarm struct {
 	bills      []*bill
 	requests   []*request
 	toldGrants map[string]string // by hold: its grant, as a hospital was told
-	entries    []operatorEntry
-	backedUp   *region // it is about to be lost
-	paused     map[*region]bool
-	stuckSince map[string]time.Time
+
+	replacements map[string]string // by lost wallet: the one that its payer has created with a new request
+	entries      []operatorEntry
+	backedUp     *region // it is about to be lost
+	paused       map[*region]bool
+	stuckSince   map[string]time.Time
 }
 
 // followUp is the second half of an action, such as the end of a suspension.
@@ -56,6 +58,7 @@ type followUp struct {
 func newSwarm(w *world) *swarm {
 	return &swarm{
 		world: w, dice: newNamedStream(w.seed, "first grants"), toldGrants: map[string]string{}, paused: map[*region]bool{},
+		replacements: map[string]string{},
 	}
 }
 
