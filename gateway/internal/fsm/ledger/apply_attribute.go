@@ -122,10 +122,10 @@ func (x *tx) bookNamedHolds(g *GrantRecord) bool {
 	}
 	all := true
 	for _, h := range x.listHoldsByClue(clueGrant, grantTagOf(g.ID)) {
-		isResolved := !h.InCore && !x.findHoldDoubt(h.ID).Resolved.IsZero()
+		isResolved := x.isResolvedDebt(h)
 		isBooked := x.attributeAndStore(h, g.ID)
-		if isBooked && isResolved && h.UsedAmount() > 0 { // Operators may have debited the payer with an entry.
-			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), h.UsedAmount())
+		if isBooked && isResolved && h.UsedAmount() > 0 { // as in reportResolvedDebt, whose record is gone by now
+			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), h.Amount)
 		}
 		all = (isBooked || h.UsedAmount() == 0) && all
 	}

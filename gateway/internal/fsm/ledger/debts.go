@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 )
@@ -60,20 +61,30 @@ func (x *tx) reserveDebts(a *adapters.Account, payer, newGrant string) func(stri
 	return func(key string) money.Amount { return x.amountUsed(key) + more[key] }
 }
 
-// refuseForDebts treats an account's debts as held money, which no entry of the region's office can take. While a
-// pending peer may have further debts, such entries wait too. Only lost entries are entered again during the recovery.
+// refuseForDebts treats an account's debts as held money, which no entry of the region's office can take. A closure
+// also waits for the debts that a pending peer may show. Other entries do not, because they record money that is gone.
 func (x *tx) refuseForDebts(e *Entry, account string) adapters.Reason {
 	debts, err := x.view().listDebts(x.InForce, account)
 	x.Fail(err)
-	owed, isUnknown := sumUsed(debts), x.tracksDoubts() && len(x.History.Unsettled) > 0 && x.mayHaveSpent(account)
-	switch {
-	case e.Kind != EntryClose && e.Kind != EntrySpend && e.Kind != EntryCorrectDown:
-	case e.Kind == EntryClose && (owed > 0 || isUnknown), isUnknown && !x.History.InRecovery():
+	switch owed := sumUsed(debts); {
+	case e.Kind == EntryClose && (owed > 0 || x.tracksDoubts() && x.mayHaveSpent(account)):
 		return adapters.ReasonOpenHolds
-	case owed > 0:
+	case (e.Kind == EntrySpend || e.Kind == EntryCorrectDown) && owed > 0:
 		if a, _ := x.bookAccount(account); money.Amount(a.Balance-a.Held)-owed < e.Amount {
 			return adapters.ReasonBalance
 		}
 	}
 	return ""
+}
+
+// reportResolvedDebt is called when the money of an unattributed hold moves. If operators have resolved its alarm, they
+// may have debited the payer with an entry, which they must now correct. The alarm opens again for a higher amount.
+func (x *tx) reportResolvedDebt(h *HoldRecord, amount money.Amount) {
+	if x.isResolvedDebt(h) {
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), amount)
+	}
+}
+
+func (x *tx) isResolvedDebt(h *HoldRecord) bool {
+	return x.tracksDoubts() && !h.InCore && !x.findHoldDoubt(h.ID).Resolved.IsZero()
 }

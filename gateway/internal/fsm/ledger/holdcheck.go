@@ -29,10 +29,12 @@ func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
 	var failed error
 	rest, f := x.view().deductLostUse(now, x.InForce, g, f, &failed)
 	x.Fail(failed)
-	verdict, refused := judgeHold(now, h, rest, f, x.InForce, x.usesWithDoubts(h, f))
-	h.Verdict = verdict
-	if left := rest.Reserve.Left; left < min(g.Reserve.Left, h.Asked) {
-		x.reportShortRetry(h, h.Asked-left)
+	used := x.usesWithDoubts(h, f)
+	verdict, refused := judgeHold(now, h, rest, f, x.InForce, used)
+	if h.Verdict = verdict; verdict != nil && rest.Reserve.Left < g.Reserve.Left {
+		if full, _ := judgeHold(now, h, g, f, x.InForce, used); full.Given > verdict.Given {
+			x.reportShortRetry(h, full.Given-verdict.Given)
+		}
 	}
 	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
 	if refused != "" {

@@ -305,6 +305,7 @@ func (x *tx) noteUnattributedEnd(h *HoldRecord) {
 		x.resolveAlarm(x.Now, &ResolveAlarm{What: a.What, ID: a.ID, Reason: "released", By: byGateway})
 	case !a.IsOpen():
 		x.openAlarm(&AlarmRecord{What: a.What, ID: a.ID, Peer: a.Peer, Amount: h.Captured})
+		x.trackDoubt(h, nil)
 	}
 }
 

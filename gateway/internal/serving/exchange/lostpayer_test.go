@@ -234,8 +234,8 @@ func TestOfficeWaitsForAPendingPeer(t *testing.T) {
 		bind()
 		w.pay(shanghai, kin, "lost", "900.00")
 		w.recoverWithout(shanghai)
-		w.postEntry(ledger.EntrySpend, openingBalance)
-		w.wantSpentAtMost(openingBalance - 900_00)
+		w.postEntry(ledger.EntryClose, 0)
+		w.wantSpent(beijing, 0, 0)
 	}, inBook)
 }
 
@@ -295,4 +295,63 @@ func TestOpenHoldOfALostWalletIsCaptured(t *testing.T) {
 		w.wantAlarms()
 		w.wantSpent(beijing, 880_00, 120_00)
 	}, inBook, inPlainCore, inCoreWithNotes)
+}
+
+// TestRefundOfAPostedDebtRaisesAnAlarm: operators follow step 3 of "Holds of a lost grant". The
+// hospital then refunds the payment.
+func TestRefundOfAPostedDebtRaisesAnAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(limitYear)
+		w.takeBackup()
+		bind()
+		paid := w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverFully()
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "posted", By: "li"})
+		if refused := w.postEntry(ledger.EntrySpend, 900_00); refused != "" {
+			w.t.Fatalf("the entry is rejected: %s", refused)
+		}
+		w.wantRefunded(shanghai, paid, "back", 900_00)
+		passTime(time.Minute)
+		w.wantAlarms("recovery_incomplete " + holdOf(paid))
+	}, inBook)
+}
+
+// TestReopenedAlarmProtectsItsDebt: operators resolve the alarm of an open hold. The capture opens it again.
+func TestReopenedAlarmProtectsItsDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		ctx, at := w.t.Context(), w.Regions[shanghai]
+		kin, bind := w.prepareGrant(limitYear)
+		w.takeBackup()
+		bind()
+		p, _, err := at.Service.CreatePayment(ctx, regiontest.RequestKey("lost"), at.PaymentRequest(kin, "visit", "900.00"))
+		w.must(err)
+		w.recoverFully()
+		held := holdOf(p.PaymentID)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: held, Reason: "only held", By: "li"})
+		_, _, err = at.Service.Confirm(ctx, regiontest.RequestKey("confirm"), p.PaymentID, nil, time.Second)
+		w.must(err)
+		passTime(5 * time.Second)
+		w.wantAlarms("hold_unattributed " + held)
+		w.postEntry(ledger.EntrySpend, openingBalance)
+		w.wantSpentAtMost(openingBalance - 900_00)
+	}, inBook)
+}
+
+// TestOwnSpendingIsNotSharedAfterAPendingPeer: Shanghai has used only another payer's lost grant.
+// The father spends his balance while Shanghai is pending, and the office posts that.
+func TestOwnSpendingIsNotSharedAfterAPendingPeer(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		w.addResident(regiontest.NewEmployee(string(beijing), "赵国强", 41, 5000_00))
+		w.takeBackup()
+		stranger, _ := w.addFamily()
+		w.pay(shanghai, stranger, "lost", "100.00")
+		w.recoverWithout(shanghai)
+		refused := w.postEntry(ledger.EntrySpend, openingBalance)
+		w.changeLanes(shanghai, w.Bus.Mend)
+		passTime(time.Minute)
+		if p, _ := w.request(shanghai, w.child, "next", "900.00"); p.Status == client.PaymentCaptured {
+			w.t.Errorf("the entry got %q, and the child has received %s of that money; the entry now gets %q",
+				refused, p.Captured, w.postEntry(ledger.EntrySpend, openingBalance))
+		}
+	}, inBook)
 }

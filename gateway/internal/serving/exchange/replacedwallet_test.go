@@ -404,3 +404,18 @@ func TestShortRetryRaisesAnAlarm(t *testing.T) {
 		w.wantAlarms("recovery_incomplete " + p.PaymentID)
 	}, inBook)
 }
+
+// TestPaymentLimitRaisesNoAlarm: a replacing wallet may still pay 100.00, and pays at most 50.00 for
+// a bill. The lost wallet therefore takes nothing from this payment.
+func TestPaymentLimitRaisesNoAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, held, _ := w.loseGrant(withLimit("1000.00"))
+		_, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"), withPaymentLimit("50.00"))
+		w.must(err)
+		passTime(5 * time.Second)
+		if p, failed := w.request(beijing, kin, "next", "200.00"); p.Captured != "50.00" {
+			w.t.Fatalf("%+v, %v; want 50.00 captured", p, failed)
+		}
+		w.wantAlarms("hold_unattributed " + held)
+	}, inBook)
+}
