@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
@@ -122,10 +121,10 @@ func (x *tx) bookNamedHolds(g *GrantRecord) bool {
 	}
 	all := true
 	for _, h := range x.listHoldsByClue(clueGrant, grantTagOf(g.ID)) {
-		isResolved := x.isResolvedDebt(h)
+		mayBePosted := x.mayBePosted(h)
 		isBooked := x.attributeAndStore(h, g.ID)
-		if isBooked && isResolved && h.UsedAmount() > 0 { // as in reportResolvedDebt, whose record is gone by now
-			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), h.Amount)
+		if isBooked && mayBePosted && h.UsedAmount() > 0 {
+			x.reportPostedDebt(h, h.UsedAmount())
 		}
 		all = (isBooked || h.UsedAmount() == 0) && all
 	}

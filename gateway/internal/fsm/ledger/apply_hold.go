@@ -187,8 +187,8 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 		x.refillReserve(now, h, h.Amount-h.Take)
 		return h.OnCoreCaptured(now, h.Take)
 	case hold.CallRelease:
-		if h.IsUnattributed() {
-			x.reportResolvedDebt(h, h.Amount)
+		if h.IsUnattributed() && x.mayBePosted(h) {
+			x.reportPostedDebt(h, h.Amount)
 		}
 		err := book.Release(x, now, h.ID)
 		if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok && refusal.Reason == adapters.ReasonCaptured {

@@ -12,6 +12,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // listDebts lists the holds that an account in the Book still has to pay. Operators end a debt by attributing the hold,
@@ -77,14 +78,18 @@ func (x *tx) refuseForDebts(e *Entry, account string) adapters.Reason {
 	return ""
 }
 
-// reportResolvedDebt is called when the money of an unattributed hold moves. If operators have resolved its alarm, they
-// may have debited the payer with an entry, which they must now correct. The alarm opens again for a higher amount.
-func (x *tx) reportResolvedDebt(h *HoldRecord, amount money.Amount) {
-	if x.isResolvedDebt(h) {
-		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), amount)
-	}
+// mayBePosted reports whether operators may have debited the payer of an unattributed hold with an entry.
+func (x *tx) mayBePosted(h *HoldRecord) bool {
+	return x.tracksDoubts() && !h.InCore && x.findHoldDoubt(h.ID).WasResolved
 }
 
-func (x *tx) isResolvedDebt(h *HoldRecord) bool {
-	return x.tracksDoubts() && !h.InCore && !x.findHoldDoubt(h.ID).Resolved.IsZero()
+// reportPostedDebt asks operators to correct such an entry by an amount. It adds to an alarm that is still open.
+func (x *tx) reportPostedDebt(h *HoldRecord, amount money.Amount) {
+	key := alarmKey(AlarmRecoveryIncomplete, h.ID)
+	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, key); a != nil && a.IsOpen() {
+		amount += a.Amount
+	} else {
+		x.Delete(state.Key(state.KeyAlarm, key)) // so that it opens with any amount
+	}
+	x.raiseMoneyAlarm(AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), amount)
 }

@@ -73,6 +73,8 @@ type holdDoubt struct {
 	// WalletHome is as in HoldNote.
 	WalletHome string
 	Resolved   time.Time // when operators resolved the hold's alarm; zero while it is open
+	// WasResolved stays set if a capture opens the alarm again.
+	WasResolved bool
 }
 
 // doubtSum is what unattributed holds use.

@@ -41,7 +41,7 @@ func sampleRecoveryRecords() []sample {
 			peers, peers, peers,
 		}),
 		of("hold doubt", holdDoubt{
-			doubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1),
+			doubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1), true,
 		}),
 		of("doubt total", doubtTotal{doubtSum{2, 1, 5}, 3}),
 		of("wallet doubt", walletDoubt{

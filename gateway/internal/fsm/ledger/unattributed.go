@@ -151,7 +151,7 @@ func (x *tx) countDoubt(h *HoldRecord, d *holdDoubt) {
 		return
 	}
 	alarm := cmp.Or(state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmUnattributed, h.ID)), new(AlarmRecord))
-	d.Resolved = alarm.Resolved
+	d.Resolved, d.WasResolved = alarm.Resolved, d.WasResolved || !alarm.IsOpen()
 	switch unnamed := h.InCore && h.GrantID == ""; {
 	case (unnamed || x.isLostWithoutTag(h.GrantID)) && alarm.IsOpen():
 		d.Counted = doubtSum{Used: h.UsedAmount(), Open: h.UsedAmount()}

@@ -2279,6 +2279,7 @@ func (r *holdDoubt) Walk(c *record.Coder) {
 	record.Str(c, &r.Masks)
 	record.Str(c, &r.WalletHome)
 	c.Time(&r.Resolved)
+	c.Bool(&r.WasResolved)
 }
 
 // Walk encodes and decodes the fields in their order.

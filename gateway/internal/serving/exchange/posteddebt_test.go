@@ -1,0 +1,78 @@
+package exchange_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// postOpenDebt loses a grant with an open hold of 900.00. Operators resolve its alarm and post the amount. It returns
+// the payment, and a function that sends the grant's request again.
+func (w *lostRegion) postOpenDebt() (string, func() string) {
+	at := w.Regions[shanghai]
+	kin, bind := w.prepareGrant(limitYear)
+	w.takeBackup()
+	bind()
+	form := at.PaymentRequest(kin, "visit", "900.00")
+	p, _, err := at.Service.CreatePayment(w.t.Context(), regiontest.RequestKey("lost"), form)
+	w.must(err)
+	w.recoverFully()
+	held := holdOf(p.PaymentID)
+	w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: held, Reason: "posted", By: "li"})
+	if refused := w.postEntry(ledger.EntrySpend, 900_00); refused != "" {
+		w.t.Fatalf("the entry is rejected: %s", refused)
+	}
+	return p.PaymentID, bind
+}
+
+// TestSecondDebitAfterAReopenedAlarm: the hospital confirms a posted hold, and the platform then sends the
+// lost grant again.
+func TestSecondDebitAfterAReopenedAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id, bind := w.postOpenDebt()
+		key := regiontest.RequestKey("confirm")
+		_, _, err := w.Regions[shanghai].Service.Confirm(w.t.Context(), key, id, nil, time.Second)
+		w.must(err)
+		passTime(5 * time.Second)
+		bind()
+		passTime(time.Minute)
+		w.wantSpent(beijing, 1800_00, 0)
+		w.wantAlarms("recovery_incomplete " + holdOf(id))
+	}, inBook)
+}
+
+// TestReleaseOfAPostedDebtRaisesAnAlarm: the hospital never confirms a posted hold.
+func TestReleaseOfAPostedDebtRaisesAnAlarm(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id, _ := w.postOpenDebt()
+		_, _, err := w.Regions[shanghai].Service.Cancel(w.t.Context(), regiontest.RequestKey("cancel"), id)
+		w.must(err)
+		passTime(time.Minute)
+		w.wantAlarms("recovery_incomplete " + holdOf(id))
+	}, inBook)
+}
+
+// TestAlarmShowsTheSecondDebit: 800.00 of 900.00 were refunded before operators posted the remaining 100.00.
+func TestAlarmShowsTheSecondDebit(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		kin, bind := w.prepareGrant(limitYear)
+		w.takeBackup()
+		bind()
+		paid := w.pay(shanghai, kin, "lost", "900.00")
+		w.recoverFully()
+		w.wantRefunded(shanghai, paid, "back", 800_00)
+		w.put(beijing, &ledger.ResolveAlarm{What: ledger.AlarmUnattributed, ID: holdOf(paid), Reason: "posted", By: "li"})
+		w.postEntry(ledger.EntrySpend, 100_00)
+		bind()
+		w.wantSpent(beijing, 200_00, 0)
+		w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+			a, err := v.Alarm(ledger.AlarmRecoveryIncomplete, holdOf(paid))
+			if err == nil && a.Amount != 100_00 {
+				w.t.Errorf("the alarm shows %s, want 100.00", a.Amount)
+			}
+			return err
+		}))
+	}, inBook)
+}
