@@ -274,12 +274,17 @@ func (d *drill) checkQuotas(r *region) error {
 	return nil
 }
 
-// refundRecovered refunds one fen of each payment that was captured before the loss. All of them have to succeed.
+// refundRecovered refunds one fen of each payment that was captured before the loss. All of them have to succeed,
+// once operators have checked the payments that may lack a leg.
 func (d *drill) refundRecovered(c *lostCluster) error {
 	var err error
-	for id, p := range d.books.readRegion(c.region).payments {
+	books := d.books.readRegion(c.region)
+	for id, p := range books.payments {
 		if c.truth.payments[id] == nil || p.State != client.PaymentCaptured || p.Captured == p.Refunded {
 			continue
+		}
+		if slices.Contains(books.alarms, client.AuditAlarm{What: "recovery_incomplete", ID: id, Open: true}) {
+			err = errors.Join(err, c.region.askAnyAdmin(http.MethodPost, "/alarms/recovery_incomplete/"+id+"/resolve", "", nil))
 		}
 		var refund client.Refund
 		form := client.RefundRequest{RequestID: id + ".after", Amount: "0.01", Reason: "simulated"}
