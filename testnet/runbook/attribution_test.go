@@ -89,7 +89,8 @@ func (f *federation) recoverLocalPayments() {
 	f.t.Helper()
 	bj, before := f.beijing, f.readPayerBalance()
 	parent, stranger := person{"310101195001010030", "林老", f.shanghai.code}, person{"110101199003070011", "安娜", bj.code}
-	f.importPeople(f.shanghai, parent.name+","+parent.number+",390,1,\n")
+	aunt := person{"31010119400101001X", "安老", f.shanghai.code}
+	f.importPeople(f.shanghai, parent.name+","+parent.number+",390,1,\n"+aunt.name+","+aunt.number+",390,1,\n")
 	f.changeCoreRows("INSERT INTO insured VALUES (3, '%s', '%s', '310', '1', 5000, 5000, 5000)",
 		stranger.number, stranger.name)
 	f.openWallet(bj.payer, parent)
@@ -108,6 +109,8 @@ func (f *federation) recoverLocalPayments() {
 		f.dropNote(p)
 		older = append(older, p.Legs[0])
 	}
+	f.openWallet(stranger, aunt)
+	lost := f.pay(f.shanghai, f.bill(f.shanghai, aunt, "90.00", "auto"), "captured")
 	f.awaitPayerBalance(before - 166_00)
 	f.killRegion(bj)
 	f.run("", "rm -r 110000/*/data 110000/bj3/keys backup; mv older-backup backup")
@@ -118,6 +121,7 @@ func (f *federation) recoverLocalPayments() {
 		f.t.Errorf("%v\n%s", err, out)
 	}
 	f.recoverBeijing(older...)
+	f.replaceLostWallet(stranger, aunt, lost.Legs[0].HoldID)
 	out, _ = f.try("", f.as(operator, bj.nodes[0], "gateway recovery attribute "+older[0].HoldID+" "+wrong+" --admin URL"))
 	if !strings.Contains(out, "not on the account") {
 		f.t.Errorf("a stranger's grant is not rejected:\n%s", out)
@@ -139,6 +143,19 @@ func (f *federation) recoverLocalPayments() {
 		}
 	}
 	f.awaitPayerBalance(before - 166_00)
+}
+
+// replaceLostWallet creates a wallet with a new request, after the lost one has paid 90.00 of its 100.00.
+func (f *federation) replaceLostWallet(payer, beneficiary person, hold string) {
+	f.t.Helper()
+	bj, page := f.beijing, readSection(f.t, "operations/recovery.md", "Holds of a lost grant")
+	wallet := f.openWallet(payer, beneficiary)
+	if rest := f.pay(f.shanghai, f.bill(f.shanghai, beneficiary, "50.00", "auto"), "captured"); rest.Captured != "10.00" {
+		f.t.Errorf("the lost wallet had 10.00 left, and its replacement has paid %s", rest.Captured)
+	}
+	f.run("", f.as(operator, bj.nodes[0], fill(f.t, page.command("payment show"), "HOLD", hold)+" --admin URL"),
+		payer.number[len(payer.number)-4:])
+	f.byOperators(bj, fill(f.t, page.command("recovery attribute"), "HOLD GRANT", hold+" "+wallet)+" --admin URL")
 }
 
 // acceptLostCommit removes the newest hold from the running database, as a failover can.
