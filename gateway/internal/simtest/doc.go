@@ -142,9 +142,10 @@
 // recovery has finished. The requests that it has paid are then retried, and must not be paid again.
 //
 // Operators use only the three recovery steps, and identify the payers of unattributed holds. Platforms then retry
-// every payment and refund with its request ID. Package testnet/check verifies all invariants. The drill also checks
-// grants, notices, quotas, refunds of recovered payments, new payments, and that every day is closed and cleared. If
-// the peer withholds messages, the run checks only that every missing capture is listed as a difference.
+// every payment and refund with its request ID, except for bills that were paid in cash after a decline. Package
+// testnet/check verifies all invariants. The drill also checks grants, notices, quotas, refunds of recovered payments,
+// new payments, and that every day is closed and cleared. If the peer withholds messages, the run checks only that every
+// missing capture is listed as a difference.
 //
 // # Planted bugs
 //

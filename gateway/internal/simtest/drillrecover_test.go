@@ -5,6 +5,7 @@ package simtest_test
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -191,7 +192,7 @@ func (d *drill) checkGuarantees(lost []*lostCluster, changes *grantChanges) erro
 	return d.checkRecoveredRest()
 }
 
-// retryRequests sends each request to a lost region again, with its request id.
+// retryRequests sends each request to a lost region again, with its request id, unless its bill was paid in cash.
 func (d *drill) retryRequests() {
 	var retries sync.WaitGroup
 	defer retries.Wait()
@@ -207,6 +208,10 @@ func (d *drill) retryRequests() {
 }
 
 func (v *visit) retryVisit() {
+	if v.decision != cancelPayment && v.decision != letExpire && isUnpaid(&v.last) &&
+		v.w.mayHavePayment(v.rng, v.region, v.id) {
+		return
+	}
 	for _, form := range v.refundForms {
 		v.sendRefund(form)
 	}
@@ -216,6 +221,20 @@ func (v *visit) retryVisit() {
 	if v.requestPayment(); v.refusalCode == "gave_up" {
 		v.w.events.reportFailure("the retry of %s gets no final response", v.form.RequestID)
 	}
+}
+
+// isUnpaid reports whether a response lets the hospital collect the whole bill in cash.
+func isUnpaid(p *client.Payment) bool {
+	ends := []string{client.PaymentDeclined, client.PaymentReleasing, client.PaymentReleased, client.PaymentExpired}
+	return slices.Contains(ends, p.Status) && p.CompletableUntil == ""
+}
+
+// mayHavePayment decides whether the patient of an unpaid bill has paid cash, so that the API forbids a retry. They
+// have if the payment has survived the restore. It may be held again, and I-8 checks that it is never captured.
+// Otherwise the bill is still open, and its retry is a new payment.
+func (w *world) mayHavePayment(rng *rand.Rand, r *region, id string) bool {
+	got, _ := w.requestUntilAnswered(rng, r, id, http.MethodGet, "/v1/payments/"+id, nil) // no response means "maybe"
+	return got.problem.Code != "not_found"
 }
 
 // awaitRecoveredRest waits until nothing is under way.

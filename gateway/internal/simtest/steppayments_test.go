@@ -46,8 +46,11 @@ func (s *swarm) drawBill() *bill {
 }
 
 func (s *swarm) sendForBill(b *bill, path string, body any) error {
-	return s.send(newRequest(b.at, http.MethodPost, "/v1/payments"+path, body, func(p *client.Payment) {
-		b.last = *p
+	var r *request
+	r = newRequest(b.at, http.MethodPost, "/v1/payments"+path, body, func(p *client.Payment) {
+		if b.last, r.declinedAs = *p, ""; b.form.Confirm == client.ConfirmAuto && isUnpaid(p) {
+			r.declinedAs = p.PaymentID
+		}
 		s.tell("%s of %s for %s is %s: %s%s", b.form.Bill.ID, p.Amount, b.patient, p.PaymentID, p.Status, legsText(*p))
 		s.outside.expectNoError(s.outside.journal.AddPayment(b.at.code, p))
 		for _, l := range p.Legs {
@@ -55,7 +58,8 @@ func (s *swarm) sendForBill(b *bill, path string, body any) error {
 				s.toldGrants[l.HoldID] = l.GrantID
 			}
 		}
-	}))
+	})
+	return s.send(r)
 }
 
 func (s *swarm) createPayment() error {

@@ -29,6 +29,8 @@ type request struct {
 	isOpen    bool // it has no final response, and will be sent again
 	mayBeDone bool // an attempt succeeded, or its outcome is unknown
 	mayBeLost bool // it was sent in an interval that a restore has lost
+
+	declinedAs string // the ID of the declined payment that it has created, if a retry could capture that payment
 }
 
 func newRequest[T any](at *region, method, path string, body any, record func(*T)) *request {
@@ -57,9 +59,14 @@ func (s *swarm) send(r *request) error {
 // newDice returns random numbers for work whose timing decides how many it draws.
 func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
 
-// resend sends nothing once the region may have forgotten the request ID, as the API's rules require of a platform.
+// resend follows the API's rules for a platform. It sends nothing once the region may have forgotten the request ID,
+// or if the bill was paid in cash before a restore.
 func (s *swarm) resend(r *request) error {
 	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) {
+		r.isOpen = false
+		return errNoEffect
+	}
+	if r.declinedAs != "" && r.lastSent.Before(r.at.restoredAt) && s.mayHavePayment(s.newDice(), r.at, r.declinedAs) {
 		r.isOpen = false
 		return errNoEffect
 	}
