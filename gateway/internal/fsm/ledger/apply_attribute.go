@@ -87,10 +87,14 @@ func (x *tx) listHoldsByClue(clue, value string) []*HoldRecord {
 
 // attributeAndStore also names the grant in the hold's payment. It reports whether the attribution was possible.
 func (x *tx) attributeAndStore(h *HoldRecord, grantID string) bool {
+	mayBePosted := x.mayBePosted(h)
 	if !x.attribute(h, grantID) {
 		return false
 	}
 	x.runHoldActions(x.Now, h, nil)
+	if mayBePosted && h.UsedAmount() > 0 {
+		x.reportPostedDebt(h, h.UsedAmount())
+	}
 	if p := x.payments.Get(h.PaymentID); p != nil && p.Leg(h.ID) != nil {
 		l := p.Leg(h.ID)
 		l.GrantID, l.Payer, l.PayerName = h.GrantID, h.Payer, h.PayerName
@@ -121,12 +125,7 @@ func (x *tx) bookNamedHolds(g *GrantRecord) bool {
 	}
 	all := true
 	for _, h := range x.listHoldsByClue(clueGrant, grantTagOf(g.ID)) {
-		mayBePosted := x.mayBePosted(h)
-		isBooked := x.attributeAndStore(h, g.ID)
-		if isBooked && mayBePosted && h.UsedAmount() > 0 {
-			x.reportPostedDebt(h, h.UsedAmount())
-		}
-		all = (isBooked || h.UsedAmount() == 0) && all
+		all = (x.attributeAndStore(h, g.ID) || h.UsedAmount() == 0) && all
 	}
 	return all
 }

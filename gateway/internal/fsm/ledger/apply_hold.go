@@ -178,6 +178,9 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 		return x.holdInBook(now, h)
 	case hold.CallCapture:
 		if x.Format >= FormatRoutine && h.IsUnattributed() { // The Book has lost it. The attribution debits the payer.
+			if h.Take < h.Amount && x.mayBePosted(h) {
+				x.reportPostedDebt(h, h.Amount-h.Take)
+			}
 			return h.OnCoreCaptured(now, h.Take)
 		}
 		err := book.Capture(x, now, h.ID, h.Take.Fen())

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -27,15 +29,54 @@ func (w *lostRegion) postOpenDebt() (string, func() string) {
 	return p.PaymentID, bind
 }
 
+func (w *lostRegion) confirmAmount(at federation.Region, id string, amount *money.Amount) {
+	_, _, err := w.Regions[at].Service.Confirm(w.t.Context(), regiontest.RequestKey("confirm"), id, amount, time.Second)
+	w.must(err)
+	passTime(5 * time.Second)
+}
+
+// wantCorrection checks the amount by which operators are asked to correct their entry for a payment's hold.
+func (w *lostRegion) wantCorrection(payment string, amount money.Amount) {
+	w.t.Helper()
+	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		a, err := v.Alarm(ledger.AlarmRecoveryIncomplete, holdOf(payment))
+		if a == nil || !a.IsOpen() || a.Amount != amount {
+			w.t.Errorf("the alarm is %+v; want it open with %s", a, amount)
+		}
+		return err
+	}))
+}
+
+// TestPartialCaptureOfAPostedDebt: the hospital confirms 300.00 of the posted 900.00.
+func TestPartialCaptureOfAPostedDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id, bind := w.postOpenDebt()
+		w.confirmAmount(shanghai, id, new(money.Amount(300_00)))
+		w.wantCorrection(id, 600_00)
+		bind()
+		passTime(time.Minute)
+		w.wantSpent(beijing, 1200_00, 0)
+		w.wantCorrection(id, 900_00)
+	}, inBook)
+}
+
+// TestAttributionOfAPostedDebt: the capture opens hold_unattributed again, and operators name a grant.
+func TestAttributionOfAPostedDebt(t *testing.T) {
+	withLostAccounts(t, func(w *lostRegion, _ string) {
+		id, _ := w.postOpenDebt()
+		w.confirmAmount(shanghai, id, nil)
+		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(id), GrantID: w.toChild})
+		w.wantSpent(beijing, 1800_00, 0)
+		w.wantCorrection(id, 900_00)
+	}, inBook)
+}
+
 // TestSecondDebitAfterAReopenedAlarm: the hospital confirms a posted hold, and the platform then sends the
 // lost grant again.
 func TestSecondDebitAfterAReopenedAlarm(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		id, bind := w.postOpenDebt()
-		key := regiontest.RequestKey("confirm")
-		_, _, err := w.Regions[shanghai].Service.Confirm(w.t.Context(), key, id, nil, time.Second)
-		w.must(err)
-		passTime(5 * time.Second)
+		w.confirmAmount(shanghai, id, nil)
 		bind()
 		passTime(time.Minute)
 		w.wantSpent(beijing, 1800_00, 0)
@@ -67,12 +108,6 @@ func TestAlarmShowsTheSecondDebit(t *testing.T) {
 		w.postEntry(ledger.EntrySpend, 100_00)
 		bind()
 		w.wantSpent(beijing, 200_00, 0)
-		w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-			a, err := v.Alarm(ledger.AlarmRecoveryIncomplete, holdOf(paid))
-			if err == nil && a.Amount != 100_00 {
-				w.t.Errorf("the alarm shows %s, want 100.00", a.Amount)
-			}
-			return err
-		}))
+		w.wantCorrection(paid, 100_00)
 	}, inBook)
 }
