@@ -110,7 +110,9 @@ func newPeerRequest(body *wirepb.Body) peerRequest {
 	request.Ticket = nil
 	header, malformed := federation.DecodeHeader(proof.Header)
 	ticket, unknown := wire.Decode(proof.Body)
-	isWallet := func(o *wirepb.Offer) bool { return o.GetGrantId() == request.GetGrantId() && o.GetWallet() }
+	isWallet := func(o *wirepb.Offer) bool { // An older home has wallets too, but does not mark their offers.
+		return o.GetGrantId() == request.GetGrantId() && (o.GetWallet() || header.Protocol < federation.ProtocolWallet)
+	}
 	if errors.Join(err, malformed, unknown) == nil && slices.ContainsFunc(ticket.GetTicket().GetOffers(), isWallet) {
 		r.walletHome = string(header.From)
 	}

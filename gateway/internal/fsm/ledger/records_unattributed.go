@@ -52,7 +52,7 @@ type HoldNote struct {
 	Accounts []string // the payers who have one of those balances, or AnyPayer or LaterPayer
 	// Payer and PayerName are the masks that this region has sent to the hold's origin.
 	Payer, PayerName string
-	WalletHome       string // the beneficiary's home, if its ticket has offered the grant as a wallet
+	WalletHome       string // the beneficiary's home, if its ticket shows that the grant may be a wallet
 }
 
 // LastBalance is the balance of an account after its last entry.

@@ -19,7 +19,10 @@ import (
 // no grant, and it does not replace a wallet that an unknown payer has lost in that interval.
 func (v View) sumReplacedUse(g *GrantRecord) (money.Amount, error) {
 	own, err := v.listPayersHolds(string(g.Payer))
-	ids := slices.Concat(own, v.listByClue(clueAccount, LaterPayer), v.listByClue(clueAccount, newWallets))
+	ids := slices.Clone(own)
+	for _, anybody := range []string{AnyPayer, LaterPayer, newWallets} {
+		ids = append(ids, v.listByClue(clueAccount, anybody)...)
+	}
 	if len(ids) == 0 {
 		return 0, err
 	}

@@ -419,3 +419,27 @@ func TestPaymentLimitRaisesNoAlarm(t *testing.T) {
 		w.wantAlarms("hold_unattributed " + held)
 	}, inBook)
 }
+
+// TestReplacementAmongManyEqualBalances: too many payers have the hold's balance, and a contribution then
+// changes the true payer's.
+func TestReplacementAmongManyEqualBalances(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
+		for i := range ledger.DoubtAccountsMax {
+			other := regiontest.NewEmployee(string(beijing), "赵国强", 50+i, openingBalance-900_00)
+			w.addResident(other)
+			w.createGrant(beijing, other, w.niece)
+		}
+		kin, bind := w.prepareGrant(withLimit("1000.00"))
+		w.takeBackup()
+		bind()
+		w.pay(beijing, kin, "lost", "900.00")
+		w.recoverFully()
+		w.sim.Credit(corePersonOf(w.father), "month", 123_00)
+		id, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, kin, withLimit("1000.00"))
+		w.must(err)
+		w.wantOffered(kin, id, "100.00")
+		_, _ = w.request(shanghai, kin, "next", "1000.00")
+		w.wantTakenAtMost(1000_00)
+	})
+}
