@@ -193,6 +193,38 @@ func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	return unproven
 }
 
+// SumLaterOpenLegs is what open legs hold after the first one that has held money, if a part of the amount is enough.
+// Such a leg may have been given up, in which case the patient has paid its amount in cash.
+func (p *Payment) SumLaterOpenLegs() money.Amount {
+	var before, sum money.Amount
+	for _, l := range p.Legs {
+		if l.State == LegPlaced && before > 0 && p.AllowPartial {
+			sum += l.Amount
+		}
+		if !l.Earlier {
+			before += l.Amount
+		}
+	}
+	return sum
+}
+
+// GiveUpLaterOpenLegs keeps an automatic confirmation from capturing such legs after the last one that is known to be
+// captured. It returns their amount.
+func (p *Payment) GiveUpLaterOpenLegs() money.Amount {
+	var doubt money.Amount
+	last := p.lastShared()
+	if last < 0 || !p.AutoConfirm || !p.AllowPartial {
+		return 0
+	}
+	for i := last + 1; i < len(p.Legs); i++ {
+		if l := &p.Legs[i]; l.State == LegPlaced {
+			doubt += l.Amount
+			l.markGivenUp()
+		}
+	}
+	return doubt
+}
+
 // SharedSum is what the legs are known to capture.
 func (p *Payment) SharedSum() money.Amount {
 	var sum money.Amount

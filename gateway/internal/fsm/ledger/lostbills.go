@@ -61,6 +61,10 @@ func (x *tx) noteLostBill(p *PaymentRecord, tag string) {
 
 // sumLostShares is what recovered payments take of a bill, as long as their requests have not been retried.
 func (x *tx) sumLostShares(institution, bill string) money.Amount {
+	return x.sumLostSharesIf(institution, bill, func(*PaymentRecord) bool { return true })
+}
+
+func (x *tx) sumLostSharesIf(institution, bill string, counts func(*PaymentRecord) bool) money.Amount {
 	if !x.tracksDoubts() {
 		return 0
 	}
@@ -68,7 +72,7 @@ func (x *tx) sumLostShares(institution, bill string) money.Amount {
 	whole := x.view().BillTag(&x.History, institution, bill)
 	for _, tag := range appendOnce([]string{whole}, shortenBillTag(whole)) {
 		for _, key := range state.Keys(x.Txn, lostBillKey(tag), "", PageMax) {
-			if p := x.payments.Get(lastPart(key[len(partLostBill):])); p != nil && p.Recovery.Lost {
+			if p := x.payments.Get(lastPart(key[len(partLostBill):])); p != nil && p.Recovery.Lost && counts(p) {
 				sum += p.UsedAmount()
 			}
 		}
@@ -95,12 +99,14 @@ func (x *tx) checkLaterPayment(lost *PaymentRecord) {
 	}
 }
 
-// reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may.
+// reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may. Other
+// lost payments count only if they were confirmed, because the others may have been declined before this one was made.
 func (x *tx) reportOverpaidBill(lost, p *PaymentRecord) {
 	if x.Format < FormatRoutine || lost.UsedAmount() == 0 {
 		return
 	}
-	used := x.sumBill(p.Institution, p.Bill.ID) + x.sumLostShares(p.Institution, p.Bill.ID)
+	counts := func(other *PaymentRecord) bool { return other.ID == lost.ID || other.SharedSum() > 0 }
+	used := x.sumBill(p.Institution, p.Bill.ID) + x.sumLostSharesIf(p.Institution, p.Bill.ID, counts)
 	if excess := used - (p.Bill.SelfBorne - p.Bill.OwnPaid); excess > 0 {
 		x.raiseMoneyAlarm(AlarmPaidTwice, lost.ID, "", min(excess, lost.UsedAmount()))
 	}

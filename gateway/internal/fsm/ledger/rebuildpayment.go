@@ -177,6 +177,9 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if x.Format >= FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up
 		effects = append(effects, p.ApplyTerms(now)...)
 	}
+	if x.Format >= FormatRoutine && p.State == payment.Held && (before == payment.Requested || p.Recovery.Lost) {
+		guessed = max(guessed, p.SumLaterOpenLegs())
+	}
 	p.Recovery.Unsettled = false
 	x.listByAmount(p)
 	for _, e := range effects {
@@ -191,6 +194,7 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 func (x *tx) giveUpReplacedLegs(p *PaymentRecord, at time.Time) money.Amount {
 	before := slices.Clone(p.Legs)
 	guessed := p.GiveUpReplacedLegs()
+	guessed += p.GiveUpLaterOpenLegs()
 	for i, l := range before {
 		if l.Amount > p.Legs[i].Amount {
 			l.State = payment.LegReleased
