@@ -89,8 +89,10 @@ func (b *regionBooks) isCheckLost(h *client.AuditHold) bool {
 
 // isLostPaymentTrue reports whether a payment still has everything that a survivor knew.
 func (p *checkRun) isLostPaymentTrue(told *response, now *paymentFacts) bool {
+	var held int64
 	for _, l := range told.Legs {
 		got := now.taken[l.HoldID]
+		held += l.Amount
 		isProven := l.Amount > 0 && !p.hasLost(l.Region, told.At) ||
 			l.Captured > 0 && l.Region == told.Region && !p.isBookLost(l, told.At)
 		switch {
@@ -102,6 +104,9 @@ func (p *checkRun) isLostPaymentTrue(told *response, now *paymentFacts) bool {
 		case got.Refunded < l.Refunded && !p.isBookLost(l, told.At):
 			return false
 		}
+	}
+	if told.Status == capturing || told.Status == captured { // The patient has paid the rest in cash.
+		return now.captured <= max(held, told.Captured) || p.regions[told.Region].recovered[told.PaymentID]
 	}
 	isUnpaid := slices.Contains([]string{releasing, released, expired, declined}, told.Status) && !told.Completable
 	return !isUnpaid || now.captured == now.refunded || now.alarmed

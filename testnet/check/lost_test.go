@@ -64,6 +64,15 @@ func TestOnlyUnknownResponsesAreLost(t *testing.T) {
 			c.raise("recovery_incomplete", "p1", true)
 			c.tell("p1", "first", "released", "200.00", "0.00")
 		}},
+		{"a leg that was given up is captured", "before a restore", func(c *cleared) {
+			c.lose(origin, 0)
+			c.tell("p1", "first", "capturing", "200.00", "0.00")
+		}},
+		{"the same with an alarm", "", func(c *cleared) {
+			c.lose(origin, 0)
+			c.raise("recovery_incomplete", "p1", true)
+			c.tell("p1", "first", "capturing", "200.00", "0.00")
+		}},
 		{"a refund that a peer has made", "before a restore", func(c *cleared) {
 			c.lose(origin, 0)
 			c.must(c.journal.AddRefund(origin, &client.Refund{
