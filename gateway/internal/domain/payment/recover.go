@@ -225,6 +225,16 @@ func (p *Payment) GiveUpLaterOpenLegs() money.Amount {
 	return doubt
 }
 
+// SumUnconfirmedLegs is what Settle releases of a request whose automatic confirmation may have been lost.
+func (p *Payment) SumUnconfirmedLegs() money.Amount {
+	placed := p.PlacedSum()
+	if p.State != Requested || !p.AutoConfirm || p.lastShared() >= 0 || p.wasReleased() ||
+		!p.AllowPartial && placed < p.Amount {
+		return 0
+	}
+	return placed
+}
+
 // SharedSum is what the legs are known to capture.
 func (p *Payment) SharedSum() money.Amount {
 	var sum money.Amount

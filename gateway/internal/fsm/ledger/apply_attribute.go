@@ -87,14 +87,10 @@ func (x *tx) listHoldsByClue(clue, value string) []*HoldRecord {
 
 // attributeAndStore also names the grant in the hold's payment. It reports whether the attribution was possible.
 func (x *tx) attributeAndStore(h *HoldRecord, grantID string) bool {
-	mayBePosted := x.mayBePosted(h)
 	if !x.attribute(h, grantID) {
 		return false
 	}
 	x.runHoldActions(x.Now, h, nil)
-	if mayBePosted && h.UsedAmount() > 0 {
-		x.reportPostedDebt(h, h.UsedAmount())
-	}
 	if p := x.payments.Get(h.PaymentID); p != nil && p.Leg(h.ID) != nil {
 		l := p.Leg(h.ID)
 		l.GrantID, l.Payer, l.PayerName = h.GrantID, h.Payer, h.PayerName

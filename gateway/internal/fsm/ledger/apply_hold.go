@@ -178,9 +178,7 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 		return x.holdInBook(now, h)
 	case hold.CallCapture:
 		if x.Format >= FormatRoutine && h.IsUnattributed() { // The Book has lost it. The attribution debits the payer.
-			if h.Take < h.Amount && x.mayBePosted(h) {
-				x.reportPostedDebt(h, h.Amount-h.Take)
-			}
+			x.reportPostedDebt(h, h.Amount-h.Take)
 			return h.OnCoreCaptured(now, h.Take)
 		}
 		err := book.Capture(x, now, h.ID, h.Take.Fen())
@@ -190,7 +188,7 @@ func (x *tx) callBook(now time.Time, h *HoldRecord, a hold.Action) []hold.Action
 		x.refillReserve(now, h, h.Amount-h.Take)
 		return h.OnCoreCaptured(now, h.Take)
 	case hold.CallRelease:
-		if h.IsUnattributed() && x.mayBePosted(h) {
+		if h.IsUnattributed() {
 			x.reportPostedDebt(h, h.Amount)
 		}
 		err := book.Release(x, now, h.ID)

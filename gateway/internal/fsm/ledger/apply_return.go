@@ -105,9 +105,7 @@ func (x *tx) refundInBook(now time.Time, h *HoldRecord, r *ReturnRecord) []refun
 		return nil
 	}
 	if h.Account == "" { // a recovered hold that no account was debited for
-		if x.mayBePosted(h) {
-			x.reportPostedDebt(h, r.Amount)
-		}
+		x.reportPostedDebt(h, r.Amount)
 		return r.OnCoreRefunded(now)
 	}
 	err := x.cfg.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())

@@ -78,13 +78,12 @@ func (x *tx) refuseForDebts(e *Entry, account string) adapters.Reason {
 	return ""
 }
 
-// mayBePosted reports whether operators may have debited the payer of an unattributed hold with an entry.
-func (x *tx) mayBePosted(h *HoldRecord) bool {
-	return x.tracksDoubts() && !h.InCore && x.findHoldDoubt(h.ID).WasResolved
-}
-
-// reportPostedDebt asks operators to correct such an entry by an amount. It adds to an alarm that is still open.
+// reportPostedDebt asks operators to correct their entry by an amount, if they may have debited the payer of an
+// unattributed hold. It adds to an alarm that is still open.
 func (x *tx) reportPostedDebt(h *HoldRecord, amount money.Amount) {
+	if amount <= 0 || !x.tracksDoubts() || h.InCore || !x.findHoldDoubt(h.ID).WasResolved {
+		return
+	}
 	key := alarmKey(AlarmRecoveryIncomplete, h.ID)
 	if a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, key); a != nil && a.IsOpen() {
 		amount += a.Amount

@@ -118,6 +118,7 @@ func (x *tx) endRecoveredHold(source federation.Region, h *HoldRecord, f *HoldFa
 	case h.State.Final():
 	case !h.InCore || source == x.Self:
 		h.RecoverEnd(x.lostTime(f.EndedAt), end, f.Take, f.Captured)
+		x.reportPostedDebt(h, h.Amount-h.Captured)
 	case end == hold.Captured:
 		return h.Capture(x.Now, h.Act, f.Captured)
 	default:
@@ -141,6 +142,7 @@ func (x *tx) attribute(h *HoldRecord, grantID string) bool {
 		named.Payer, named.PayerName = p.MaskedNumber, p.MaskedName
 	}
 	*h = named
+	x.reportPostedDebt(h, h.UsedAmount())
 	x.markDrawn(h)
 	returns, err := x.view().ReturnsOf(h.ID)
 	x.Fail(err)
@@ -279,6 +281,9 @@ func (x *tx) rebuildReturn(source federation.Region, f *RefundFacts) bool {
 		return true
 	default:
 		r.RecoverEnd(at, said, code.Code(f.Code))
+	}
+	if r.State == refund.ReturnDone {
+		x.reportPostedDebt(h, r.Amount)
 	}
 	x.bookReturn(h, r)
 	x.runReturnActions(x.Now, h, r, nil)

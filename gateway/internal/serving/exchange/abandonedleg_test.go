@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -205,5 +206,43 @@ func TestReleasedAbandonedLegDoesNotCancel(t *testing.T) {
 		if err != nil || p.Status != client.PaymentHeld {
 			w.t.Errorf("nobody has cancelled, but it is %s, %v; alarms %q", p.Status, err, w.openAlarms())
 		}
+	})
+}
+
+// TestLostAutomaticConfirmationRaisesAnAlarm: the backup has the request, and the platform was told that it is
+// being captured. No source shows that, so the holds are released.
+func TestLostAutomaticConfirmationRaisesAnAlarm(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		backUp := sync.OnceFunc(func() { w.backup = w.Regions[beijing].Group.Backup() })
+		w.rec.answerWith(func(kind, _ string) error {
+			if kind != "hold" {
+				return adapters.ErrUnavailable
+			}
+			backUp()
+			return nil
+		})
+		told, err := w.request(beijing, w.child, "lost", "100.00")
+		if err != nil || told.Status != client.PaymentCapturing {
+			w.t.Fatalf("setup: %+v, %v", told, err)
+		}
+		w.recoverWithHealthyCore()
+		w.wantStatus(told.PaymentID, client.PaymentDeclined)
+		w.wantIncomplete(told.PaymentID)
+	})
+}
+
+// TestHeldPaymentWithoutItsBookLegRaisesAnAlarm: the father's hold of 60.00 is lost, and the aunt's is left.
+func TestHeldPaymentWithoutItsBookLegRaisesAnAlarm(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inBook, true, func(w *lostRegion) {
+		first, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece, withPaymentLimit("60.00"))
+		w.must(err)
+		w.putFirst(w.niece, first)
+		w.takeBackup()
+		told := w.sendPayment("lost", w.Regions[beijing].PaymentRequest(w.niece, "visit", "100.00"))
+		w.recoverFully()
+		w.wantStatus(told.PaymentID, client.PaymentHeld)
+		w.wantIncomplete(told.PaymentID)
 	})
 }

@@ -111,3 +111,34 @@ func TestAlarmShowsTheSecondDebit(t *testing.T) {
 		w.wantCorrection(paid, 100_00)
 	}, inBook)
 }
+
+// TestPostedDebtAfterASecondRestore: the backup has the operators' entry, but not what makes it wrong.
+func TestPostedDebtAfterASecondRestore(t *testing.T) {
+	t.Parallel()
+	for how, excess := range map[string]money.Amount{"cancel": 900_00, "part": 600_00, "refund": 200_00} {
+		t.Run(how, func(t *testing.T) {
+			t.Parallel()
+			runLostRegion(t, inBook, true, func(w *lostRegion) {
+				id, _ := w.postOpenDebt()
+				w.takeBackup()
+				switch how {
+				case "part":
+					w.confirmAmount(shanghai, id, new(900_00-excess))
+				case "refund":
+					w.confirmAmount(shanghai, id, nil)
+					w.wantRefunded(shanghai, id, "back", excess)
+				default:
+					_, _, err := w.Regions[shanghai].Service.Cancel(w.t.Context(), regiontest.RequestKey("cancel"), id)
+					w.must(err)
+					passTime(5 * time.Second)
+				}
+				w.skipped.Add(int64(25 * time.Hour)) // Peers follow only one recovery a day automatically.
+				passTime(30 * time.Second)
+				w.recoverFully()
+				passTime(time.Minute)
+				w.wantSpent(beijing, 900_00, 0)
+				w.wantCorrection(id, excess)
+			})
+		})
+	}
+}
