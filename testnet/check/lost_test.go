@@ -133,3 +133,22 @@ func TestRecoveredHoldKeepsAGrantThatWasNotLost(t *testing.T) {
 		})
 	}}})
 }
+
+// TestOnlyAnEmptyLegLosesItsHold (R-33, I-3): a restored home does not rebuild a hold that it had declined.
+func TestOnlyAnEmptyLegLosesItsHold(t *testing.T) {
+	addLeg := func(c *cleared, amount int64) {
+		c.payment.Legs = append(c.payment.Legs,
+			client.AuditLeg{HoldID: "h1-9", GrantID: "g1", Region: home, State: "released", Asked: 500, Amount: amount})
+	}
+	runTamperings(t, check.LegsAndHolds, []tampering{
+		{"a leg that held nothing", "", func(c *cleared) {
+			c.lose(home, 0)
+			addLeg(c, 0)
+		}},
+		{"the same without a restore", "has no hold", func(c *cleared) { addLeg(c, 0) }},
+		{"a leg that held money", "has no hold", func(c *cleared) {
+			c.lose(home, 0)
+			addLeg(c, 500)
+		}},
+	})
+}

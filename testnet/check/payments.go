@@ -158,9 +158,10 @@ func (p *checkRun) checkLegs(id string, items []legItem) error {
 		p.checkOrphanHold(holds[0])
 	case len(holds) == 0:
 		// A request that the home refused at once leaves no hold. A released hold is rebuilt from the origin's evidence,
-		// which a restored origin lacks.
+		// which a restored origin lacks. A declined hold is not rebuilt, and its leg is released if it had been given up.
 		l := legs[0].Leg
-		if l.State != declined && (l.State != released || !p.wasRestored(l.Region) || !p.wasRestored(legs[0].Region)) {
+		mayBeLost := l.State == released && p.wasRestored(l.Region) && (l.Amount == 0 || p.wasRestored(legs[0].Region))
+		if l.State != declined && !mayBeLost {
 			p.report.addFailure(LegsAndHolds, "leg %s is %s and has no hold in %s", id, legs[0].Leg.State, legs[0].Leg.Region)
 		}
 	default:
