@@ -93,6 +93,9 @@ func (d *drill) planLoss() error {
 	}
 	for _, r := range d.regions {
 		r.machines, r.plainCore = r.machines[:1], d.loss.plainCore
+		if d.isLost(r.code) { // The manual requires that the old nodes' calls have ended, and this restore takes seconds.
+			r.coreLateMax = 2 * time.Second
+		}
 		for n := 2; n <= d.loss.nodes && d.isLost(r.code); n++ {
 			r.machines = append(r.machines, d.newMachine(r, n))
 		}

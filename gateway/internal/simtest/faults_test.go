@@ -3,6 +3,7 @@ package simtest_test
 // This file plans the faults of a run, and injects them.
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -376,13 +377,16 @@ func (w *world) injectCoreFault(f *fault) {
 			continue
 		}
 		faults := adaptertest.Some(20 + f.rng.IntN(110))
-		faults.LateMax, faults.SlowMax = time.Minute, 6*time.Second
+		faults.LateMax, faults.SlowMax = cmp.Or(r.coreLateMax, coreLateMax), 6*time.Second
 		faults.Down = f.kind == kindCoreDown
 		r.core.SetFaults(faults)
 		time.Sleep(f.length)
 		r.core.SetFaults(normalCore())
 	}
 }
+
+// coreLateMax is how late a faulty core system executes a call.
+const coreLateMax = time.Minute
 
 // normalCore is the core system without faults. It takes up to 600 ms for a call, so that other holds come in between.
 func normalCore() adaptertest.Faults {

@@ -172,6 +172,9 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 			return err
 		}
 	}
+	if r.core != nil {
+		time.Sleep(coreLateMax) // The manual requires that the old nodes' calls have ended.
+	}
 	r.backupEnd, r.restoredAt, s.awaitsRetries = c.backupEnd, time.Now(), true
 	if err := s.start(); err != nil {
 		return err

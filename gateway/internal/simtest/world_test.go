@@ -84,7 +84,9 @@ type region struct {
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
 	plainCore  bool                 // its core system has neither a list of open holds nor a fence
-	liar       atomic.Pointer[liar] // changes the parcels that it publishes
+	// coreLateMax replaces the constant if it is set.
+	coreLateMax time.Duration
+	liar        atomic.Pointer[liar] // changes the parcels that it publishes
 	// backupEnd and restoredAt enclose the interval that a restore has lost. They are zero if there is none.
 	backupEnd, restoredAt time.Time
 	// earlyBackups has the true end of each backup whose log time was ahead, by that log time in microseconds.
