@@ -171,6 +171,9 @@ func (d *drill) playLoss() error {
 			}
 		}
 		load.Wait()
+		for _, c := range lost {
+			c.region.coreLateMax = 0
+		}
 	}()
 	if err := d.playLostInterval(lost, &load); err != nil && !errors.Is(err, errReported) {
 		d.events.reportFailure("%v", err) // before the shutdown ends the reports
