@@ -228,8 +228,7 @@ func (p *Payment) GiveUpLaterOpenLegs() money.Amount {
 // SumUnconfirmedLegs is what Settle releases of a request whose automatic confirmation may have been lost.
 func (p *Payment) SumUnconfirmedLegs() money.Amount {
 	placed := p.PlacedSum()
-	if p.State != Requested || !p.AutoConfirm || p.lastShared() >= 0 || p.wasReleased() ||
-		!p.AllowPartial && placed < p.Amount {
+	if p.State != Requested || !p.AutoConfirm || p.lastShared() >= 0 || !p.AllowPartial && placed < p.Amount {
 		return 0
 	}
 	return placed

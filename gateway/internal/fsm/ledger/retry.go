@@ -237,7 +237,8 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	x.resolveDuplicate(p.ID)
 	x.actOnPayment(p, p.ApplyTerms(now))
 	x.reportOverpaidBill(p, p)
-	if x.cfg.Book != nil && p.Confirmed > 0 && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
+	mayPay := p.Confirmed > 0 || x.Format >= FormatRoutine && p.State == payment.Held
+	if x.cfg.Book != nil && mayPay && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
 	return state.Outcome{ID: p.ID, Replay: true}

@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -232,17 +233,71 @@ func TestLostAutomaticConfirmationRaisesAnAlarm(t *testing.T) {
 	})
 }
 
-// TestHeldPaymentWithoutItsBookLegRaisesAnAlarm: the father's hold of 60.00 is lost, and the aunt's is left.
-func TestHeldPaymentWithoutItsBookLegRaisesAnAlarm(t *testing.T) {
+// TestLostConfirmationBesideAReleasedLeg: the last leg was given up and released, which is no cancellation.
+func TestLostConfirmationBesideAReleasedLeg(t *testing.T) {
 	t.Parallel()
-	runLostRegion(t, inBook, true, func(w *lostRegion) {
-		first, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece, withPaymentLimit("60.00"))
-		w.must(err)
-		w.putFirst(w.niece, first)
-		w.takeBackup()
-		told := w.sendPayment("lost", w.Regions[beijing].PaymentRequest(w.niece, "visit", "100.00"))
-		w.recoverFully()
-		w.wantStatus(told.PaymentID, client.PaymentHeld)
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		kin, first := w.addFamily(withPaymentLimit("60.00"))
+		w.createGrant(beijing, w.father, kin)
+		w.putFirst(kin, first)
+		backUp := sync.OnceFunc(func() { w.backup = w.Regions[beijing].Group.Backup() })
+		w.rec.answerWith(func(kind, ref string) error {
+			switch {
+			case kind == "capture":
+				return adapters.ErrUnavailable
+			case kind == "hold" && strings.HasSuffix(ref, "-2"):
+				backUp()
+				_, _ = w.sim.Hold(w.t.Context(), adapters.Call{Ref: ref}, corePersonOf(w.father), 40_00, 0)
+				return adapters.ErrUnknown
+			}
+			return nil
+		})
+		told, err := w.request(beijing, kin, "lost", "100.00")
+		if err != nil || told.Status != client.PaymentCapturing || told.CashDue != "40.00" {
+			w.t.Fatalf("setup: %+v, %v", told, err)
+		}
+		passTime(20 * time.Second)
+		w.recoverWithHealthyCore()
 		w.wantIncomplete(told.PaymentID)
 	})
+}
+
+// TestHeldPaymentWithoutItsBookLeg: only the aunt's hold is recovered. If it is for less than the request, the
+// father's may be lost. The payment had no refund then, so a later one is not blocked.
+func TestHeldPaymentWithoutItsBookLeg(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		fatherFirst          bool
+		share                money.Amount // what the father can still give
+		auntsLimit, wantHeld string
+	}{
+		"first leg": {true, 60_00, "100.00", "40.00"}, "last leg": {false, 100_00, "60.00", "60.00"},
+		"declined leg": {true, 0, "100.00", "100.00"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runLostRegion(t, inBook, true, func(w *lostRegion) {
+				w.letFatherShare(c.share + 100_00)
+				w.pay(beijing, w.son, "earlier", "100.00")
+				first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child, withPaymentLimit(c.auntsLimit))
+				if w.must(err); c.fatherFirst {
+					first = w.toChild
+				}
+				w.putFirst(w.child, first)
+				w.takeBackup()
+				f := w.Regions[beijing].PaymentRequest(w.child, "visit", "100.00")
+				told := w.sendPayment("lost", f)
+				w.recoverFully()
+				if p := w.sendPayment("lost", f); told.Held != "100.00" || p.Held != c.wantHeld {
+					w.t.Fatalf("%s was held, and then %s", told.Held, p.Held)
+				}
+				w.confirmAmount(beijing, told.PaymentID, nil)
+				if w.wantRefunded(beijing, told.PaymentID, "back", 10_00); c.wantHeld == told.Held {
+					w.wantAlarms()
+				} else {
+					w.wantIncomplete(told.PaymentID)
+				}
+			})
+		})
+	}
 }
