@@ -237,11 +237,16 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	x.resolveDuplicate(p.ID)
 	x.actOnPayment(p, p.ApplyTerms(now))
 	x.reportOverpaidBill(p, p)
+	x.reportUncoveredRest(p)
+	return state.Outcome{ID: p.ID, Replay: true}
+}
+
+// reportUncoveredRest raises an alarm if a lost leg of the Book may have covered the rest of a retried payment.
+func (x *tx) reportUncoveredRest(p *PaymentRecord) {
 	mayPay := p.Confirmed > 0 || x.Format >= FormatRoutine && p.State == payment.Held
-	if x.cfg.Book != nil && mayPay && p.CoveredSum() < p.Amount { // a leg of the Book may have paid the rest
+	if x.cfg.Book != nil && mayPay && p.CoveredSum() < p.Amount {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
-	return state.Outcome{ID: p.ID, Replay: true}
 }
 
 // isBlockedAsDuplicate looks at the recovered payments of a visit.
