@@ -187,6 +187,9 @@ type Federation struct {
 	Journal string
 	// Started is when the nodes were started. I-10 gives them CatchUpTime to clear what became due while they were down.
 	Started time.Time
+	// OldNodesUntil is set if a lost region's old nodes may have placed holds after its recovery began. It is when that
+	// recovery finished.
+	OldNodesUntil time.Time
 }
 
 // Region names a region and its nodes.

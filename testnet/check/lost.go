@@ -84,7 +84,9 @@ func (b *regionBooks) checkRebuilt() {
 // isCheckLost reports whether the limits of a hold were checked against entries of an embedded book that are lost. A
 // lost release or refund may have left room for it.
 func (b *regionBooks) isCheckLost(h *client.AuditHold) bool {
-	return b.f.Cores[b.region] == nil && isLost(b.clearing.lost, h.CheckedAt)
+	byOldNode := len(b.clearing.lost) > 0 && h.CheckedAt.After(b.clearing.lost[0].LostUntil) &&
+		h.CheckedAt.Before(b.f.OldNodesUntil)
+	return b.f.Cores[b.region] == nil && (byOldNode || isLost(b.clearing.lost, h.CheckedAt))
 }
 
 // isLostPaymentTrue reports whether a payment still has everything that a survivor knew.

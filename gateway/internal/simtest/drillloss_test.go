@@ -242,6 +242,9 @@ func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) erro
 	} else {
 		err = d.recoverRegions(regions...)
 	}
+	if d.loss.old == oldConnected && !d.loss.silent {
+		d.outside.federation.OldNodesUntil = time.Now()
+	}
 	if err != nil {
 		return err
 	}

@@ -359,7 +359,7 @@ func (v *visit) sendDecision() {
 // readPayment reads the payment.
 func (v *visit) readPayment() bool {
 	got, err := v.w.requestUntilAnswered(v.rng, v.region, v.id, http.MethodGet, "/v1/payments/"+v.id, nil)
-	if v.atRisk && got.problem.Code == "not_found" {
+	if v.atRisk && (got.problem.Code == "not_found" || got.problem.Code == "region_recovering") { // until its retry
 		return false
 	}
 	if err != nil || got.problem.Code != "" {
