@@ -13,6 +13,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -21,6 +22,8 @@ const (
 	linesUnknown = 1
 	// restoresMax is how often one run tries to take back the same round, because each try may ask all its parties.
 	restoresMax = 3
+	// daySetsMax is how many sets of empty days one try tests as the days of a lost line.
+	daySetsMax = 1024
 )
 
 // makeNetHead describes a net round to another party. A sum stands for each set of marks, which is too large for bits.
@@ -226,8 +229,12 @@ func (c *Clearer) recoverLines(ctx context.Context, r *ledger.Round) ([]ledger.C
 	if c.matchesPosition(r, ours) {
 		return ours, nil
 	}
-	c.correctOneLine(r, theirs)
-	return theirs[:min(len(theirs), offerPages*linesMax)], nil
+	if c.correctOneLine(r, theirs); !c.matchesPosition(r, theirs) {
+		var empty []ledger.ClearingLine
+		empty, err = c.listEmptyDays(ctx, r, told)
+		theirs = c.addEmptyDays(r, theirs, empty)
+	}
+	return theirs[:min(len(theirs), offerPages*linesMax)], err
 }
 
 // collectSharedLines asks each other party for its lines with this region.
@@ -251,20 +258,80 @@ func (c *Clearer) collectSharedLines(ctx context.Context, r *ledger.Round) map[f
 // correctOneLine changes the amounts of one line if that makes the lines match this region's position. This finds a
 // line that both its regions have lost, and whose days they have since closed with other totals.
 func (c *Clearer) correctOneLine(r *ledger.Round, lines []ledger.ClearingLine) {
-	listed, sum := r.FindPosition(c.Self), ledger.SumPosition(c.Self, lines)
-	payable, receivable := listed.Payable-sum.Payable, listed.Receivable-sum.Receivable
+	payable, receivable := c.sumMissing(r, lines)
 	for i := 0; i < min(len(lines), linesMax) && (payable != 0 || receivable != 0); i++ {
 		old := lines[i]
-		if l := &lines[i]; l.A == c.Self {
-			l.AToB, l.BToA = l.AToB+payable, l.BToA+receivable
-		} else {
-			l.AToB, l.BToA = l.AToB+receivable, l.BToA+payable
-		}
-		if c.matchesPosition(r, lines) {
+		if c.addToLine(&lines[i], payable, receivable); c.matchesPosition(r, lines) {
 			return
 		}
 		lines[i] = old
 	}
+}
+
+// sumMissing returns the payable and the receivable amount by which lines fall short of this region's position.
+func (c *Clearer) sumMissing(r *ledger.Round, lines []ledger.ClearingLine) (money.Amount, money.Amount) {
+	listed, sum := r.FindPosition(c.Self), ledger.SumPosition(c.Self, lines)
+	return listed.Payable - sum.Payable, listed.Receivable - sum.Receivable
+}
+
+func (c *Clearer) addToLine(l *ledger.ClearingLine, payable, receivable money.Amount) {
+	if l.A != c.Self {
+		payable, receivable = receivable, payable
+	}
+	l.AToB, l.BToA = l.AToB+payable, l.BToA+receivable
+}
+
+// listEmptyDays returns the days of a round's month that were closed without movements, as one line for each party
+// that has not told its lines.
+func (c *Clearer) listEmptyDays(
+	ctx context.Context, r *ledger.Round, told map[federation.Region][]ledger.ClearingLine,
+) ([]ledger.ClearingLine, error) {
+	return readState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
+		var lines []ledger.ClearingLine
+		for _, party := range r.ListParties() {
+			if _, responded := told[party]; responded || party == c.Self {
+				continue
+			}
+			days, err := v.Live().PairDays(party, r.Month, ledger.FindMonthEnd(r.Month))
+			if err != nil {
+				return nil, err
+			}
+			l := ledger.ClearingLine{A: min(c.Self, party), B: max(c.Self, party), Month: r.Month}
+			for i := range days {
+				if d := days[i].Closed; d != nil && d.Sum.AToB.Count+d.Sum.BToA.Count == 0 {
+					l.Days |= 1 << (d.Day - r.Month)
+				}
+			}
+			if l.Days != 0 {
+				lines = append(lines, l)
+			}
+		}
+		return lines, nil
+	})
+}
+
+// addEmptyDays adds empty days and the missing amounts to one line if that makes the lines match this region's
+// position. This finds days of which both regions have lost every movement, and which are therefore in no due line.
+func (c *Clearer) addEmptyDays(r *ledger.Round, lines, empty []ledger.ClearingLine) []ledger.ClearingLine {
+	payable, receivable := c.sumMissing(r, lines)
+	for _, e := range empty {
+		tried := slices.Clone(lines)
+		at := slices.IndexFunc(tried, func(l ledger.ClearingLine) bool {
+			return l.A == e.A && l.B == e.B && l.Month == e.Month
+		})
+		if at < 0 {
+			at, _ = slices.BinarySearchFunc(tried, e, compareLines)
+			tried = slices.Insert(tried, at, ledger.ClearingLine{A: e.A, B: e.B, Month: e.Month})
+		}
+		c.addToLine(&tried[at], payable, receivable)
+		known, set := tried[at].Days, e.Days
+		for left := daySetsMax / len(empty); left > 0 && set != 0; left, set = left-1, (set-1)&e.Days { // its subsets
+			if tried[at].Days = known | set; c.matchesPosition(r, tried) {
+				return tried
+			}
+		}
+	}
+	return lines
 }
 
 func (c *Clearer) shareLines(ctx context.Context, party federation.Region, id string) ([]ledger.ClearingLine, error) {
