@@ -77,6 +77,9 @@ func (d *drill) workOnSources(r *region) error {
 	var open error
 	for _, s := range report.Peers {
 		peer := d.findRegion(s.Region)
+		if err := d.acceptRepeatedCalls(r, peer); err != nil {
+			return err
+		}
 		switch {
 		case peer == nil, s.State == admin.SourceDone: // the fourth member does not run in drills
 		case peer == d.silentPeer:
@@ -94,6 +97,27 @@ func (d *drill) workOnSources(r *region) error {
 		return fmt.Errorf("the core system is %+v", report.Core)
 	}
 	return open
+}
+
+// acceptRepeatedCalls accepts the differences that old nodes cause if they keep running, contrary to the manual, and
+// their core system has no fence. They can capture or refund after the recovery has read the core system. The restored
+// region then repeats the call, and the comparison may find it under way. The invariants show that it has ended well.
+func (d *drill) acceptRepeatedCalls(r, peer *region) error {
+	if d.loss.old != oldConnected || r.core == nil || !r.plainCore || peer == nil || peer == d.silentPeer {
+		return nil
+	}
+	acceptOnly := func(at, other *region, shapes ...string) error {
+		var found admin.Differences
+		err := at.askAnyAdmin(http.MethodGet, "/links/"+other.code+"/differences", "", &found)
+		if err != nil || !found.Compared || slices.ContainsFunc(found.Differences, func(x admin.Difference) bool {
+			return x.AmountHere != x.AmountThere || !slices.Contains(shapes, x.Kind+" "+x.Here+" "+x.There)
+		}) {
+			return err
+		}
+		return at.acceptDifferences(other)
+	}
+	return errors.Join(acceptOnly(r, peer, "return requested done", "hold capturing captured"),
+		acceptOnly(peer, r, "refund done requested", "leg captured capturing"))
 }
 
 func (d *drill) isLost(code string) bool { return slices.Contains(d.loss.regions, code) }
