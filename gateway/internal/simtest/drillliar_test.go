@@ -300,7 +300,41 @@ func (l *liar) checkLies(d *drill) error {
 	if l.kind == lieInvents { // all invariants are checked afterwards
 		return nil
 	}
-	return errors.Join(l.compareLegs(peer, victim), l.compareLegs(victim, peer), d.checkRetries(l.victim, peer))
+	return errors.Join(l.checkCaptures(d), d.checkRetries(l.victim, peer))
+}
+
+// checkCaptures compares the legs in both directions. A capture that is still under way is no difference, so it has to
+// end instead.
+func (l *liar) checkCaptures(d *drill) error {
+	var wrong error
+	open := d.repeatStep("the captures under way have ended", func() error {
+		victim, peer := d.books.readRegion(l.victim), d.books.readRegion(l.peer)
+		if victim == nil || peer == nil {
+			return errDown
+		}
+		var underWay error
+		for origin, home := range map[*regionAudit]*regionAudit{peer: victim, victim: peer} {
+			for id, err := range l.compareLegs(origin, home) {
+				if !isCaptureUnderWay(origin, home.holds[id]) {
+					wrong = err
+					return nil
+				}
+				underWay = errors.Join(underWay, err)
+			}
+		}
+		return underWay
+	})
+	return errors.Join(wrong, open)
+}
+
+// isCaptureUnderWay reports whether the origin still requests the capture of a hold that is open at its home.
+func isCaptureUnderWay(origin *regionAudit, h *client.AuditHold) bool {
+	if h == nil || h.State != "placed" && h.State != "capturing" || origin.payments[h.PaymentID] == nil {
+		return false
+	}
+	return slices.ContainsFunc(origin.payments[h.PaymentID].Legs, func(leg client.AuditLeg) bool {
+		return leg.HoldID == h.ID && leg.State == "capturing"
+	})
 }
 
 // checkRetries checks that no request which the peer has paid gets a second payment while the differences are open.
@@ -325,8 +359,8 @@ func (d *drill) checkRetries(r *region, peer *regionAudit) error {
 }
 
 // compareLegs checks that the victim never has more captured than the peer's honest books, and that it lists every
-// capture that it lacks as a difference.
-func (l *liar) compareLegs(origin, home *regionAudit) error {
+// capture that it lacks as a difference. It returns the failures by hold.
+func (l *liar) compareLegs(origin, home *regionAudit) map[string]error {
 	amounts := map[string]map[string]int64{origin.region: {}, home.region: {}}
 	for _, p := range origin.payments {
 		for _, leg := range p.Legs {
@@ -342,17 +376,17 @@ func (l *liar) compareLegs(origin, home *regionAudit) error {
 			amounts[home.region][id] = h.Captured
 		}
 	}
-	var err error
+	failures := map[string]error{}
 	differences := l.victim.listDifferences(l.peer)
 	for _, side := range amounts {
 		for id := range side {
 			got, want := amounts[l.victim.code][id], amounts[l.peer.code][id]
 			isListed := slices.ContainsFunc(differences, func(x admin.Difference) bool { return x.ID == id })
 			if got > want && want > 0 || got != want && !isListed {
-				err = errors.Join(err, fmt.Errorf("%s has %d fen of %s, and %s has %d; listed as a difference: %t",
-					l.victim.code, got, id, l.peer.code, want, isListed))
+				failures[id] = fmt.Errorf("%s has %d fen of %s, and %s has %d; listed as a difference: %t",
+					l.victim.code, got, id, l.peer.code, want, isListed)
 			}
 		}
 	}
-	return err
+	return failures
 }
