@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -236,6 +235,7 @@ func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) erro
 	if err = errors.Join(err, changes.dropUnheard(d)); err != nil {
 		return err
 	}
+	d.markReplaced(lost)
 	lie := d.startLying(lost[0])
 	if d.loss.silent {
 		err = d.recoverWithoutPeer(lost[0].region)
@@ -253,6 +253,9 @@ func (d *drill) playLostInterval(lost []*lostCluster, load *sync.WaitGroup) erro
 		return err
 	}
 	load.Wait()
+	if err = d.repeatStep("late backing holds are released", func() error { return releaseLateHolds(lost) }); err != nil {
+		return err
+	}
 	return d.checkGuarantees(lost, changes)
 }
 
@@ -356,45 +359,6 @@ func (d *drill) restoreRegion(c *lostCluster) error {
 		return d.noteTruth(c)
 	}
 	return nil
-}
-
-// checkOldNodesStop reconnects the old nodes, which have to find out that they were replaced.
-func (d *drill) checkOldNodesStop(lost []*lostCluster) error {
-	var runs []*nodeRun
-	for _, c := range lost {
-		if d.isBeyondReach(c) {
-			for _, m := range c.old {
-				d.cutPower(m) // the manual tells operators to shut them down
-			}
-			continue
-		}
-		for _, m := range c.old {
-			if d.loss.old == oldReturning {
-				d.events.addEvent("FAULT", "", "%s is back", m.id)
-				d.setCutOff(m, false)
-			}
-			if l := m.currentRun(); l != nil {
-				runs = append(runs, l)
-			}
-		}
-	}
-	return d.repeatStep("the old nodes have stopped", func() error {
-		if i := slices.IndexFunc(runs, func(l *nodeRun) bool { return !l.superseded.Load() }); i >= 0 {
-			return fmt.Errorf("%s still runs", runs[i].m.id)
-		}
-		return nil
-	})
-}
-
-// isBeyondReach reports whether nothing can tell a region's old nodes about the recovery. They have no fence, and lack
-// the directory that has given the region its inbox, so they read only pair topics that the peers have left.
-func (d *drill) isBeyondReach(c *lostCluster) bool {
-	r := c.region
-	if d.loss.old == oldDestroyed || r.core != nil && !r.plainCore || d.routes != routesChangeover || r != d.oddRegion {
-		return false
-	}
-	hasInbox := func(m *machine) bool { return m.askAdmin(http.MethodGet, "/admin/v1/directory/2", "", nil) == nil }
-	return slices.ContainsFunc(r.machines, hasInbox) && !slices.ContainsFunc(c.old, hasInbox)
 }
 
 // askAnyAdmin calls the operators' API at the first of the region's nodes that accepts the call.

@@ -38,6 +38,10 @@ type machine struct {
 	isLost atomic.Bool
 	// isCutOff is set while it cannot reach its core system.
 	isCutOff atomic.Bool
+	// isReplaced is set on a lost machine that is still running when the recovery begins.
+	isReplaced atomic.Bool
+	// lateHolds has the references of the holds that it has asked for since then.
+	lateHolds sync.Map
 	// wasDamaged is set when a bit on its disk has been flipped.
 	wasDamaged atomic.Bool
 
@@ -339,6 +343,9 @@ func (c *coreLink) Hold(ctx context.Context, call adapters.Call, p adapters.Pers
 	}
 	if p = c.table().translateCall(call.Ref, p); c.table().isFailing(call.Ref) {
 		return 0, adapters.ErrUnknown
+	}
+	if c.run.m.isReplaced.Load() {
+		c.run.m.lateHolds.Store(call.Ref, true)
 	}
 	held, err := c.Core.Hold(ctx, call, p, amount, floor)
 	return held, c.finishCall("hold", call.Ref, fmt.Sprintf("%d fen", amount), err)
