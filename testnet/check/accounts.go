@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"math/big"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/gateway/client"
@@ -208,6 +209,31 @@ func limitEvents(holds []*client.AuditHold) []limitEvent {
 	return out
 }
 
+// sumHeldTwice returns what other wallets hold twice when a backing hold is placed. A wallet holds its rest again
+// before it releases the holds that this replaces.
+func sumHeldTwice(movements []*client.AuditMovement, at int) int64 {
+	own, _, isBacking := strings.Cut(movements[at].Ref, "/v")
+	if !isBacking {
+		return 0
+	}
+	newest := map[string]*client.AuditMovement{} // by wallet
+	var sum int64
+	for i, m := range movements {
+		wallet, _, ok := strings.Cut(m.Ref, "/v")
+		switch last := newest[wallet]; {
+		case !ok || wallet == own:
+		case i < at && m.Kind == kindHold:
+			newest[wallet] = m
+		case i > at && last != nil:
+			if m.Kind == kindRelease && m.Ref != last.Ref {
+				sum += last.Amount
+			}
+			delete(newest, wallet)
+		}
+	}
+	return sum
+}
+
 // checkAccountLimits checks I-7 for the limits of an account: annual quota, visit limit and retained floor, at every
 // moment.
 func (b *regionBooks) checkAccountLimits(a *account) {
@@ -232,10 +258,11 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 				visits[visit], limit)
 		}
 	}
-	for _, m := range a.movements {
-		if floor := rulesAt(b.rules, m.At).Floor; m.Kind == kindHold && m.Held > max(0, m.Balance-floor) {
+	for i, m := range a.movements {
+		most := max(0, m.Balance-rulesAt(b.rules, m.At).Floor)
+		if m.Kind == kindHold && m.Held > most && m.Held-sumHeldTwice(a.movements, i) > most {
 			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen with hold %s",
-				m.Seq, a.Account, floor, m.Ref)
+				m.Seq, a.Account, rulesAt(b.rules, m.At).Floor, m.Ref)
 		}
 	}
 	for _, h := range a.holds {
