@@ -19,6 +19,7 @@ func TestLostDayClosedEmptyIsAdjusted(t *testing.T) {
 		"whole line":       {closed: []date.Date{0}},
 		"part of a line":   {closed: []date.Date{0}, keepsADay: true},
 		"other empty days": {closed: []date.Date{-2, 0, 3}},
+		"many empty days":  {closed: []date.Date{-4, -3, -2, -1, 0, 2, 3, 4, 5, 6, 7, 8, 9}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

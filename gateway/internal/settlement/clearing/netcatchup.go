@@ -324,14 +324,26 @@ func (c *Clearer) addEmptyDays(r *ledger.Round, lines, empty []ledger.ClearingLi
 			tried = slices.Insert(tried, at, ledger.ClearingLine{A: e.A, B: e.B, Month: e.Month})
 		}
 		c.addToLine(&tried[at], payable, receivable)
-		known, set := tried[at].Days, e.Days
-		for left := daySetsMax / len(empty); left > 0 && set != 0; left, set = left-1, (set-1)&e.Days { // its subsets
+		known := tried[at].Days
+		for _, set := range listDaySets(e.Days, daySetsMax/len(empty)) {
 			if tried[at].Days = known | set; c.matchesPosition(r, tried) {
 				return tried
 			}
 		}
 	}
 	return lines
+}
+
+// listDaySets returns at most limit subsets of some days: each day alone, and then the others from the largest down.
+func listDaySets(days uint64, limit int) []uint64 {
+	var sets []uint64
+	for rest := days; rest != 0; rest &= rest - 1 {
+		sets = append(sets, rest&-rest)
+	}
+	for set := days; set != 0 && len(sets) < limit; set = (set - 1) & days {
+		sets = append(sets, set)
+	}
+	return sets[:min(len(sets), limit)]
 }
 
 func (c *Clearer) shareLines(ctx context.Context, party federation.Region, id string) ([]ledger.ClearingLine, error) {
