@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -87,19 +86,10 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	return state.Refuse(code.PossibleDuplicate), true
 }
 
-// mayLackBookLeg reports whether the Book can have lost a leg of a recovered payment.
+// mayLackBookLeg reports whether the Book can have lost a leg of a recovered payment. Even one that was
+// recovered as held may have had a refund, if its other payer's region was restored too.
 func (x *tx) mayLackBookLeg(p *PaymentRecord) bool {
-	return x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount && !x.isDecidedAfterRecovery(p)
-}
-
-// isDecidedAfterRecovery reports whether a payment was recovered as held, so that it cannot have had a refund before.
-func (x *tx) isDecidedAfterRecovery(p *PaymentRecord) bool {
-	held := slices.IndexFunc(p.StateChanges, func(c StateChange) bool { return payment.State(c.State) == payment.Held })
-	if held < 0 || held == len(p.StateChanges)-1 || p.Recovery.Claimed {
-		return false
-	}
-	decided := p.StateChanges[held+1].At
-	return decided.After(x.History.Began) && decided.After(p.Recovery.At)
+	return x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount
 }
 
 // listRecoveredRefunds lists the refunds of a payment whose requests are not known.

@@ -10,7 +10,9 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -263,7 +265,7 @@ func TestLostConfirmationBesideAReleasedLeg(t *testing.T) {
 }
 
 // TestHeldPaymentWithoutItsBookLeg: only the aunt's hold is recovered. If it is for less than the request, the
-// father's may be lost. The payment had no refund then, so a later one is not blocked.
+// father's may be lost. A refund may then repeat one of his leg, so it waits for the operators.
 func TestHeldPaymentWithoutItsBookLeg(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -292,11 +294,14 @@ func TestHeldPaymentWithoutItsBookLeg(t *testing.T) {
 					w.t.Fatalf("%s was held, and then %s", told.Held, p.Held)
 				}
 				w.confirmAmount(beijing, told.PaymentID, nil)
-				if w.wantRefunded(beijing, told.PaymentID, "back", 10_00); c.wantHeld == told.Held {
-					w.wantAlarms()
-				} else {
-					w.wantIncomplete(told.PaymentID)
+				if c.wantHeld != told.Held {
+					_, err = w.refund(beijing, told.PaymentID, "early", 10_00)
+					w.wantCode(err, code.PossibleDuplicate)
+					w.put(beijing,
+						&ledger.ResolveAlarm{What: ledger.AlarmRecoveryIncomplete, ID: told.PaymentID, Reason: "checked", By: "li"})
 				}
+				w.wantRefunded(beijing, told.PaymentID, "back", 10_00)
+				w.wantAlarms()
 			})
 		})
 	}
