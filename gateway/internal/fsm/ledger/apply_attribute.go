@@ -249,7 +249,17 @@ func (x *tx) detach(h *HoldRecord) {
 // isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
 func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
 	p := x.payments.Get(h.PaymentID)
-	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary)
+	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary) &&
+		!x.mayBeRenumbered(p, g)
+}
+
+// mayBeRenumbered reports whether a payment's patient may since have become a grant's beneficiary under a new identity
+// number. Only a person's own home links the two numbers.
+func (x *tx) mayBeRenumbered(p *PaymentRecord, g *GrantRecord) bool {
+	who := x.persons.Get(string(g.Beneficiary))
+	return x.Format >= FormatRoutine && who != nil && g.ChangedAt.After(p.Created) &&
+		g.BeneficiaryRegion != string(x.Self) && g.BeneficiaryRegion == p.Beneficiary.Region &&
+		who.MaskedName == p.Beneficiary.MaskedName
 }
 
 func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {

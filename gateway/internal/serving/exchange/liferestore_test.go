@@ -285,3 +285,25 @@ func TestDelayedEndComesWithoutThePeer(t *testing.T) {
 		w.wantGrantStatus(beijing, id, client.GrantEnded)
 	})
 }
+
+// TestAttributionAfterANewNumber: two grants can have paid a lost payment. Its patient, who lives in
+// another region, gets a new identity number before operators name the grant.
+func TestAttributionAfterANewNumber(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
+		uncle := regiontest.NewEmployee(string(beijing), "赵国强", 50, openingBalance)
+		w.addResident(uncle)
+		w.createGrant(beijing, uncle, w.child)
+		w.takeBackup()
+		paid := w.pay(beijing, w.child, "lost", "100.00")
+		w.recoverFully()
+		w.pay(beijing, w.child, "lost", "100.00")
+		w.wantAlarms("hold_unattributed " + holdOf(paid))
+		next := w.child
+		next.IDNumber = regiontest.IdentityNumber(next.Region, 101)
+		w.must(w.Regions[fuzhou].EnterLifeEvent(w.t.Context(), "1", ledger.LifeNewNumber, w.child, &next))
+		passTime(5 * time.Second)
+		w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid), GrantID: w.toChild})
+		w.wantAlarms()
+	})
+}
