@@ -150,6 +150,7 @@ func (f *federation) replaceLostWallet(payer, beneficiary person, hold string) {
 	f.t.Helper()
 	bj, page := f.beijing, readSection(f.t, "operations/recovery.md", "Holds of a lost grant")
 	wallet := f.openWallet(payer, beneficiary)
+	f.awaitLinks(f.shanghai) // Each side compares the link by itself, and declines payments until it has finished.
 	if rest := f.pay(f.shanghai, f.bill(f.shanghai, beneficiary, "50.00", "auto"), "captured"); rest.Captured != "10.00" {
 		f.t.Errorf("the lost wallet had 10.00 left, and its replacement has paid %s", rest.Captured)
 	}
