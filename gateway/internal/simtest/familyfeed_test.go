@@ -136,38 +136,13 @@ func (f *family) checkReturns(returned map[string]int64, done []client.TopUp, bo
 		if captured, refunded := sumSpent(g.id, books); g.isWallet && g != f.lasting {
 			own := slices.DeleteFunc(slices.Clone(done), func(t client.TopUp) bool { return t.GrantID != g.id })
 			least = sumTopUps(own) - captured
-			most = max(0, least+refunded+f.sumOverdraft(g, own, books))
+			most = max(0, least+refunded)
 		}
 		if got := returned[g.id]; got < least || got > most {
 			return fmt.Errorf("in the feed, grant %s returns %d fen instead of %d to %d", g.id, got, least, most)
 		}
 	}
 	return nil
-}
-
-// sumOverdraft returns the most that recovered holds can have drawn from top-ups that a restore has lost. An ended
-// wallet settles no overdraft, so releases and refunds return that money although the wallet does not list its top-up.
-func (f *family) sumOverdraft(g *familyGrant, done []client.TopUp, books *regionAudit) int64 {
-	var lost, recovered, drawn int64
-	for _, t := range g.topUps {
-		isListed := slices.ContainsFunc(done, func(d client.TopUp) bool { return d.RequestID == t.form.RequestID })
-		wasLost := slices.ContainsFunc(t.responses, func(r topUpResponse) bool { return f.home.mayHaveLost(r.at) })
-		if !isListed && (wasLost || t.isUnknown) {
-			lost += parseFen(t.form.Amount)
-		}
-	}
-	for _, h := range books.holds {
-		switch {
-		case h.GrantID != g.id:
-		case f.home.mayHaveLost(h.PlacedAt):
-			recovered, drawn = recovered+h.Amount, drawn+h.Amount
-		case h.PlacedAt.Before(f.home.backupEnd) && h.EndedAt.After(f.home.backupEnd): // it was open in the backup
-			drawn += h.Amount
-		default:
-			drawn += h.Captured
-		}
-	}
-	return min(lost, recovered, max(0, drawn-sumTopUps(done)))
 }
 
 // cancelAbandonedLegs accepts a hold with an equal release for a leg that a recovery has found, and then given up.

@@ -66,6 +66,7 @@ func (x *tx) publishTopUp(g *GrantRecord, n PlatformNotice) {
 // publishWalletReturn reports money that goes back to the account because its wallet has ended. The source is the
 // grant itself, or a hold that was still open at that time. The report waits until the backing holds are released.
 func (x *tx) publishWalletReturn(g *GrantRecord, source string, amount money.Amount) {
+	amount = x.deductOverdraft(g, amount)
 	if x.Format < FormatWallet || amount <= 0 || g.Reserve.ReportWaits { // a waiting report will include it
 		return
 	}

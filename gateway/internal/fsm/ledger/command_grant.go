@@ -206,6 +206,7 @@ type Reserve struct {
 	// them. The next money that enters the wallet settles it, so a top-up that is retried cannot be spent twice.
 	Overdrawn money.Amount `record:"rare"`
 	// ReportWaits is set if the wallet has ended during a recovery. Unreported is then what it has returned so far.
+	// After the report, a negative Unreported is an overdraft that later returns settle.
 	ReportWaits bool         `record:"rare"`
 	Unreported  money.Amount `record:"rare"`
 }

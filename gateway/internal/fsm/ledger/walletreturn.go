@@ -17,13 +17,30 @@ const returnWait = 10 * time.Second
 // reportWalletEnd reports what a wallet has returned at its end. It returns false if the report has to wait.
 func (x *tx) reportWalletEnd(g *GrantRecord, amount money.Amount) bool {
 	r := &g.Reserve
+	if x.Format >= FormatRoutine { // No top-up will settle the overdraft now.
+		amount, r.Overdrawn = amount-r.Overdrawn, 0
+	}
 	if x.Format >= FormatWallet && (x.History.InRecovery() || len(x.History.Pending) > 0) {
 		r.ReportWaits, r.Unreported = true, r.Unreported+amount
 		return false
 	}
 	amount, r.ReportWaits, r.Unreported = amount+r.Unreported, false, 0
+	if x.Format >= FormatRoutine {
+		r.Unreported = min(amount, 0)
+	}
 	x.publishWalletReturn(g, g.ID, amount)
 	return true
+}
+
+// deductOverdraft returns what is left of a return after the money that its ended wallet has spent too much.
+func (x *tx) deductOverdraft(g *GrantRecord, amount money.Amount) money.Amount {
+	settled := min(amount, -g.Reserve.Unreported)
+	if settled <= 0 || g.Reserve.ReportWaits {
+		return amount
+	}
+	g.Reserve.Unreported += settled
+	x.grants.Put(g.ID, g)
+	return amount - settled
 }
 
 // correctWalletReturn lowers a waiting report by what a hold has used of the wallet. A negative amount raises it.

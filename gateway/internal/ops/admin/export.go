@@ -191,7 +191,10 @@ func (a *StateExport) describeReturns(v ledger.View, g *ledger.GrantRecord, line
 		return err
 	}
 	returned, err := v.SumWalletReturns(g)
-	line.Returned = new((returned + g.Reserve.Unreported).Fen())
+	if g.Reserve.ReportWaits {
+		returned += g.Reserve.Unreported
+	}
+	line.Returned = new(returned.Fen())
 	return err
 }
 

@@ -250,3 +250,30 @@ func TestPayerSuspendedInTheBackupIsDebited(t *testing.T) {
 		w.wantAlarms()
 	}, inBook)
 }
+
+// TestOverdrawnWalletReturnsOnlyItsRest: a lost payment has spent what a lost cancellation had freed. The
+// wallet ends while that hold is open again. Its return must not include the money that was spent.
+func TestOverdrawnWalletReturnsOnlyItsRest(t *testing.T) {
+	t.Parallel()
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		id := w.makeWallet("200.00")
+		held := w.sendPayment("held", w.Regions[beijing].PaymentRequest(w.niece, "visit", "150.00")).PaymentID
+		w.takeBackup()
+		w.must(w.cancelPayment(held))
+		w.pay(shanghai, w.niece, "lost", "170.00")
+		w.recoverFully()
+		_, _, err := w.Regions[beijing].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("revoke"), id)
+		w.must(errors.Join(err, w.cancelPayment(held)))
+		w.wantSpent(beijing, 170_00, 0)
+		if returned := w.sumNotices(ledger.NoticeWalletReturn); returned != 30_00 {
+			t.Errorf("the wallet has returned %s", returned)
+		}
+		w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+			g, err := v.Grant(id)
+			if err == nil && g.Reserve.Overdrawn != 0 { // It would keep the payer's personal information forever.
+				t.Errorf("the wallet is overdrawn by %s", g.Reserve.Overdrawn)
+			}
+			return err
+		}))
+	})
+}
