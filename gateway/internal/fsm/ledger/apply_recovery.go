@@ -39,6 +39,7 @@ const (
 
 	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
 	partGrantByTag    = "m" // region and tag of a grant that was made after a recovery → its id
+	partSharedLoss    = "l" // LostInterval of the last recovery during which a peer recovered too
 )
 
 // followEvery is how often a peer's recovery is followed without operators.
@@ -270,6 +271,7 @@ func (x *tx) followRecovery(now time.Time, c *FollowRecovery) state.Outcome {
 	if link.CheckFollow(now, c.Began) != "" {
 		return state.Refuse(code.WrongState)
 	}
+	x.noteSharedLoss(c.Peer)
 	automatic := link.NewEpoch != 0
 	if r := link.Recovery; automatic || r.Restored && (link.Out.Acked > 0 || r.Listed || r.After != "") {
 		x.restartLink(now, c.Peer, link, x.chooseFollowingEpoch(link, c))

@@ -224,8 +224,8 @@ func (x *tx) awaitRetryUntil(p *PaymentRecord) time.Time {
 
 // raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.
 func (x *tx) raiseDoubts(p *PaymentRecord, released money.Amount) {
-	// A missing leg of the region's own Book may have been captured. A core system would have shown it.
-	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.cfg.Book != nil || x.mayLackRefundLeg(p) {
+	// A missing leg in a Book may have been captured. A core system would have shown it.
+	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.canLoseLegs(p) || x.mayLackRefundLeg(p) {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", released)
 	}
 	// The collection registers a premium in the core system while its money is held. Nobody will capture this one.

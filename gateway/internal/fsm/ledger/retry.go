@@ -241,14 +241,6 @@ func (x *tx) adoptPayment(now time.Time, c *CreatePayment, p *PaymentRecord) sta
 	return state.Outcome{ID: p.ID, Replay: true}
 }
 
-// reportUncoveredRest raises an alarm if a lost leg of the Book may have covered the rest of a retried payment.
-func (x *tx) reportUncoveredRest(p *PaymentRecord) {
-	mayPay := p.Confirmed > 0 || x.Format >= FormatRoutine && p.State == payment.Held
-	if x.cfg.Book != nil && mayPay && p.CoveredSum() < p.Amount {
-		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
-	}
-}
-
 // isBlockedAsDuplicate looks at the recovered payments of a visit.
 func (x *tx) isBlockedAsDuplicate(c *CreatePayment, visit string) bool {
 	prefix := state.Key(state.KeyRecovery, partLost+state.JoinKey(visit))

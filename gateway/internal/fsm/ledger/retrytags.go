@@ -74,22 +74,10 @@ func (x *tx) checkRefundRetry(c *CreateRefund, p *PaymentRecord) (state.Outcome,
 	if p.Recovery == nil {
 		return state.Outcome{}, false
 	}
-	if out, done := x.compareRecoveredRefunds(c, p); done || !x.mayLackBookLeg(p) {
-		return out, done
+	if out, done := x.compareRecoveredRefunds(c, p); done {
+		return out, true
 	}
-	// The request may repeat a refund of the lost leg, which must not be taken from another payer's leg.
-	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID))
-	if a == nil || !a.IsOpen() {
-		return state.Outcome{}, false
-	}
-	x.Set(refusedKey(&c.Request), nil)
-	return state.Refuse(code.PossibleDuplicate), true
-}
-
-// mayLackBookLeg reports whether the Book can have lost a leg of a recovered payment. Even one that was
-// recovered as held may have had a refund, if its other payer's region was restored too.
-func (x *tx) mayLackBookLeg(p *PaymentRecord) bool {
-	return x.Format >= FormatRoutine && x.cfg.Book != nil && p.CoveredSum() < p.Amount
+	return x.checkRefundOfLostLeg(c, p)
 }
 
 // listRecoveredRefunds lists the refunds of a payment whose requests are not known.
@@ -135,7 +123,7 @@ func (x *tx) compareRecoveredRefunds(c *CreateRefund, p *PaymentRecord) (state.O
 
 // mayLackLeg reports whether a recovered refund may have had a further leg.
 func (x *tx) mayLackLeg(p *PaymentRecord, r *RefundRecord) bool {
-	return len(r.Legs) < len(p.Legs) || x.mayLackBookLeg(p)
+	return len(r.Legs) < len(p.Legs) || x.mayHaveLostLeg(p)
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it

@@ -1,0 +1,64 @@
+package ledger
+
+// This file handles payments that may have lost a whole leg. No source has a leg whose payer is in the Book of
+// this region, or in the Book of a peer that was restored at the same time.
+
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// noteSharedLoss records that a peer was restored before this region's own recovery could compare their records.
+func (x *tx) noteSharedLoss(peer federation.Region) {
+	if x.Format >= FormatRoutine && x.History.IsUnsettled(peer) {
+		x.Store(state.KeyRecovery, partSharedLoss, &LostInterval{x.History.LostFrom, x.Now})
+	}
+}
+
+// isInSharedLoss reports whether a peer may have lost its part of a recovered payment too.
+func (x *tx) isInSharedLoss(p *PaymentRecord) bool {
+	shared := state.Load[LostInterval](x.Tx, state.KeyRecovery, partSharedLoss)
+	return shared != nil && p.Created.Before(shared.Until)
+}
+
+// canLoseLegs reports whether a recovered payment can have had a leg that no source knows.
+func (x *tx) canLoseLegs(p *PaymentRecord) bool { return x.cfg.Book != nil || x.isInSharedLoss(p) }
+
+// mayHaveLostLeg reports whether a recovered payment has room for a lost leg. A core system does not tell the amount of
+// the request. Even a payment that was recovered as held may have had a refund, if its payer's region was restored too.
+func (x *tx) mayHaveLostLeg(p *PaymentRecord) bool {
+	return x.Format >= FormatRoutine && x.canLoseLegs(p) &&
+		(p.CoveredSum() < p.Amount || p.Recovery.Lost && p.Purpose == "")
+}
+
+// reportUncoveredRest raises an alarm if a lost leg may have covered the rest of a retried payment.
+func (x *tx) reportUncoveredRest(p *PaymentRecord) {
+	mayPay := p.Confirmed > 0 || x.Format >= FormatRoutine && p.State == payment.Held
+	if x.canLoseLegs(p) && mayPay && p.CoveredSum() < p.Amount {
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
+	}
+}
+
+// checkRefundOfLostLeg rejects a request that may repeat the refund of a lost leg, until operators have checked the
+// payment. Another payer would otherwise receive that money. true means that the Outcome is the response.
+func (x *tx) checkRefundOfLostLeg(c *CreateRefund, p *PaymentRecord) (state.Outcome, bool) {
+	if !x.mayHaveLostLeg(p) || p.CapturedSum() == 0 {
+		return state.Outcome{}, false
+	}
+	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID)); {
+	case a == nil && x.wasRequestingLegs(p):
+		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount.Less(p.CoveredSum()))
+	case a == nil || !a.IsOpen():
+		return state.Outcome{}, false
+	}
+	x.Set(refusedKey(&c.Request), nil)
+	return state.Refuse(code.PossibleDuplicate), true
+}
+
+// wasRequestingLegs reports whether a payment was still requesting holds when the lost interval began, or later.
+func (x *tx) wasRequestingLegs(p *PaymentRecord) bool {
+	return p.Recovery.Lost || len(p.StateChanges) > 1 && payment.State(p.StateChanges[0].State) == payment.Requested &&
+		!p.StateChanges[1].At.Before(x.History.LostFrom)
+}
