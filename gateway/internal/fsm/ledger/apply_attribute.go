@@ -254,12 +254,12 @@ func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
 }
 
 // mayBeRenumbered reports whether a payment's patient may since have become a grant's beneficiary under a new identity
-// number. Only a person's own home links the two numbers.
+// number. Only a person's own home links the two numbers, and it moves all of that person's grants.
 func (x *tx) mayBeRenumbered(p *PaymentRecord, g *GrantRecord) bool {
 	who := x.persons.Get(string(g.Beneficiary))
 	return x.Format >= FormatRoutine && who != nil && g.ChangedAt.After(p.Created) &&
 		g.BeneficiaryRegion != string(x.Self) && g.BeneficiaryRegion == p.Beneficiary.Region &&
-		who.MaskedName == p.Beneficiary.MaskedName
+		who.MaskedName == p.Beneficiary.MaskedName && len(x.grantIDsOf(state.KeyByBeneficiary, p.Beneficiary.Number, 1)) == 0
 }
 
 func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {
