@@ -341,7 +341,9 @@ func listDaySets(days uint64, limit int) []uint64 {
 		sets = append(sets, rest&-rest)
 	}
 	for set := days; set != 0 && len(sets) < limit; set = (set - 1) & days {
-		sets = append(sets, set)
+		if set&(set-1) != 0 {
+			sets = append(sets, set)
+		}
 	}
 	return sets[:min(len(sets), limit)]
 }
