@@ -47,6 +47,7 @@ type facts struct {
 	endNotes    []ledger.GrantEndNote
 
 	ambiguous map[string]bool // ids that the peer has used for different requests
+	restarted bool            // this region has signed a message in an epoch that it began after the backup
 }
 
 func (f *facts) hold(id string) *ledger.HoldFacts { return f.holds.find(id, ledger.HoldFacts{ID: id}) }

@@ -151,6 +151,7 @@ func (p *peerReading) readOwnMessages(ctx context.Context) error {
 		if body != nil {
 			p.acks[header.Ack] = true
 			p.found.addOwnMessage(body, header.Time)
+			p.found.restarted = p.found.restarted || m.Epoch > p.source.Out.Epoch+1 // Following a peer adds only one.
 		}
 	})
 }

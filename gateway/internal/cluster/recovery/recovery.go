@@ -121,6 +121,7 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.readCore(ctx, history, found)
 	default:
 		report.Rejected, err = r.readPeer(ctx, history, &source, found, slot)
+		report.Restarted = found.restarted && r.Ledger.InForce().Format >= ledger.FormatRoutine
 	}
 	if err == nil {
 		err = r.proposeFacts(ctx, report, found)

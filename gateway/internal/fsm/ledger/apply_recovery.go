@@ -39,7 +39,7 @@ const (
 
 	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
 	partGrantByTag    = "m" // region and tag of a grant that was made after a recovery → its id
-	partSharedLoss    = "l" // LostInterval of the last recovery during which a peer recovered too
+	partSharedLoss    = "l" // timeRecord: earlier payments may have legs that a peer has lost too
 )
 
 // followEvery is how often a peer's recovery is followed without operators.
@@ -204,6 +204,9 @@ func (x *tx) reportSource(now time.Time, c *ReportSource) state.Outcome {
 	s.Rebuilt, s.Unproven, s.Rejected = now, c.Unproven || c.Removed, c.Rejected
 	x.storeSource(s)
 	x.History.Pending = without(x.History.Pending, c.Source)
+	if c.Restarted { // What that recovery had noted is lost.
+		x.noteSharedLoss(c.Source)
+	}
 	if c.Rejected > 0 || c.Removed {
 		x.raiseMoneyAlarm(AlarmEvidenceRejected, string(c.Source)+"/"+strconv.FormatUint(c.Generation, 10), c.Source, 0)
 	}

@@ -10,27 +10,32 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// noteSharedLoss records that a peer was restored before this region's own recovery could compare their records.
+// noteSharedLoss records that a peer may have been restored before this region's recovery could compare their records.
 func (x *tx) noteSharedLoss(peer federation.Region) {
 	if x.Format >= FormatRoutine && x.History.IsUnsettled(peer) {
-		x.Store(state.KeyRecovery, partSharedLoss, &LostInterval{x.History.LostFrom, x.Now})
+		x.Store(state.KeyRecovery, partSharedLoss, &timeRecord{x.Now})
 	}
 }
 
 // isInSharedLoss reports whether a peer may have lost its part of a recovered payment too.
 func (x *tx) isInSharedLoss(p *PaymentRecord) bool {
-	shared := state.Load[LostInterval](x.Tx, state.KeyRecovery, partSharedLoss)
-	return shared != nil && p.Created.Before(shared.Until)
+	shared := state.Load[timeRecord](x.Tx, state.KeyRecovery, partSharedLoss)
+	return shared != nil && p.Created.Before(shared.At)
 }
 
 // canLoseLegs reports whether a recovered payment can have had a leg that no source knows.
 func (x *tx) canLoseLegs(p *PaymentRecord) bool { return x.cfg.Book != nil || x.isInSharedLoss(p) }
 
-// mayHaveLostLeg reports whether a recovered payment has room for a lost leg. A core system does not tell the amount of
-// the request. Even a payment that was recovered as held may have had a refund, if its payer's region was restored too.
+// hasRoomForLeg reports whether the known legs of a recovered payment may cover less than its request. Until the retry,
+// only a peer's first leg shows the requested amount.
+func (p *PaymentRecord) hasRoomForLeg() bool {
+	return p.CoveredSum() < p.Amount || p.Recovery.Lost && (p.Purpose == "" || p.HasGap())
+}
+
+// mayHaveLostLeg reports whether a recovered payment may lack a leg permanently. Even one that was recovered as held may
+// have had a refund, if its other payer's region was restored too.
 func (x *tx) mayHaveLostLeg(p *PaymentRecord) bool {
-	return x.Format >= FormatRoutine && x.canLoseLegs(p) &&
-		(p.CoveredSum() < p.Amount || p.Recovery.Lost && p.Purpose == "")
+	return x.Format >= FormatRoutine && x.canLoseLegs(p) && p.hasRoomForLeg()
 }
 
 // reportUncoveredRest raises an alarm if a lost leg may have covered the rest of a retried payment.
@@ -48,17 +53,11 @@ func (x *tx) checkRefundOfLostLeg(c *CreateRefund, p *PaymentRecord) (state.Outc
 		return state.Outcome{}, false
 	}
 	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID)); {
-	case a == nil && x.wasRequestingLegs(p):
+	case a == nil && (p.Recovery.Lost || p.Recovery.Requesting):
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount.Less(p.CoveredSum()))
 	case a == nil || !a.IsOpen():
 		return state.Outcome{}, false
 	}
 	x.Set(refusedKey(&c.Request), nil)
 	return state.Refuse(code.PossibleDuplicate), true
-}
-
-// wasRequestingLegs reports whether a payment was still requesting holds when the lost interval began, or later.
-func (x *tx) wasRequestingLegs(p *PaymentRecord) bool {
-	return p.Recovery.Lost || len(p.StateChanges) > 1 && payment.State(p.StateChanges[0].State) == payment.Requested &&
-		!p.StateChanges[1].At.Before(x.History.LostFrom)
 }

@@ -76,6 +76,9 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 		x.noteLostBill(p, billTagOf(p.ID))
 	}
 	at, l := x.markUnsettled(p, f.At), p.Leg(f.ID)
+	if x.Format >= FormatRoutine && p.State == payment.Requested {
+		p.Recovery.Requesting = true
+	}
 	if p.Recovery.Lost {
 		p.InferAmount()
 		x.describeLostPayment(p, &f.Visit)
@@ -227,6 +230,9 @@ func (x *tx) raiseDoubts(p *PaymentRecord, released money.Amount) {
 	// A missing leg in a Book may have been captured. A core system would have shown it.
 	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.canLoseLegs(p) || x.mayLackRefundLeg(p) {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", released)
+	}
+	if p.Recovery.Requesting && !p.Recovery.Lost { // No retry will do this.
+		x.reportUncoveredRest(p)
 	}
 	// The collection registers a premium in the core system while its money is held. Nobody will capture this one.
 	collected := x.fitsPlatform(p.ID, PremiumPlatform) && (p.Purpose == "" || p.Purpose.Premium()) ||

@@ -82,6 +82,8 @@ type ReportSource struct {
 	// it names.
 	Scanned  bool
 	Suspects []string
+	// Restarted is set if this region had restarted the link in the lost interval, as an earlier recovery does.
+	Restarted bool `record:"rare"`
 }
 
 // Visit is what a hold request says about its payment.
@@ -199,6 +201,8 @@ type PaymentRecovery struct {
 	Claimed   bool      // a peer's claim has changed a leg, so the legs prove nothing about each other
 	// BillKnown is set if its ID or the note of a core system has the tag of its bill.
 	BillKnown bool `record:"rare"`
+	// Requesting is set if it has requested holds in a lost interval, so that the backup does not list all of its legs.
+	Requesting bool `record:"rare"`
 }
 
 // PremiumYearFacts is the insured year that this region had named in a hold request.

@@ -284,7 +284,7 @@ func sampleRecords() []sample {
 			time.Minute,
 			[]StateChange{{sampleTime(1), 2}},
 			&Listing{140, []string{"g-1", "g-2"}, []string{"g-2"}},
-			&PaymentRecovery{true, true, true, sampleTime(2), true, true},
+			&PaymentRecovery{true, true, true, sampleTime(2), true, true, true},
 			2027,
 		}),
 		of("hold", HoldRecord{

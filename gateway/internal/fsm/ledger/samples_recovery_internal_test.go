@@ -20,7 +20,7 @@ func sampleRecoveryCommands() []state.Command {
 			[]GrantEndNote{{"310000", "g-1", true, "died"}},
 		},
 		&UpdateInbox{77, []PeerSecret{{"310000", Envelope{"d-1", []byte("sealed")}, sampleTime(1)}}},
-		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}},
+		&ReportSource{3, "310000", WaitsOperators, true, 2, true, true, []string{"h-1"}, true},
 		&Rebuild{
 			3, "310000",
 			[]HoldFacts{{"h-1", visit, 180, sampleTime(2), 150, true, "captured", 140, true, "act", sampleTime(3)}},

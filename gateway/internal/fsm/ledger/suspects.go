@@ -142,8 +142,7 @@ func (v View) hasUnsettledSuspect(h *History, prefix []byte) bool {
 
 // mayLackLegs reports whether a recovered payment may have further legs at peers that have not been compared.
 func (v View) mayLackLegs(h *History, p *PaymentRecord) bool {
-	return p.Recovery != nil && p.Recovery.Lost && (p.Purpose == "" || p.HasGap() || p.CoveredSum() < p.Amount) &&
-		v.IsSuspect(h, p.ID)
+	return p.Recovery != nil && (p.Recovery.Lost || p.Recovery.Requesting) && p.hasRoomForLeg() && v.IsSuspect(h, p.ID)
 }
 
 // IsIncomplete reports whether the recovery may still add facts to a payment. p is nil if the payment is not known.

@@ -1863,6 +1863,9 @@ func (r *ReportSource) Walk(c *record.Coder) {
 	c.Bool(&r.Removed)
 	c.Bool(&r.Scanned)
 	record.Strs(c, &r.Suspects)
+	if r.Restarted || c.IsReading() {
+		c.Bool(&r.Restarted)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1977,8 +1980,11 @@ func (r *PaymentRecovery) Walk(c *record.Coder) {
 	c.Bool(&r.Untagged)
 	c.Time(&r.At)
 	c.Bool(&r.Claimed)
-	if r.BillKnown || c.IsReading() {
+	if r.BillKnown || r.Requesting || c.IsReading() {
 		c.Bool(&r.BillKnown)
+	}
+	if r.Requesting || c.IsReading() {
+		c.Bool(&r.Requesting)
 	}
 }
 
