@@ -249,25 +249,28 @@ func (x *tx) detach(h *HoldRecord) {
 // isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
 func (x *tx) isForAnotherPerson(h *HoldRecord, g *GrantRecord) bool {
 	p := x.payments.Get(h.PaymentID)
-	return p != nil && p.Beneficiary.Number != "" && p.Beneficiary.Number != string(g.Beneficiary) &&
-		!x.mayBeRenumbered(p, g)
+	if p == nil {
+		return false
+	}
+	return !x.mayBePatient(p, string(g.Beneficiary)) &&
+		(g.FormerBeneficiary == "" || !x.mayBePatient(p, g.FormerBeneficiary))
 }
 
-// mayBeRenumbered reports whether a payment's patient may since have become a grant's beneficiary under a new identity
-// number. Only a person's own home links the two numbers, and it moves all of that person's grants.
-func (x *tx) mayBeRenumbered(p *PaymentRecord, g *GrantRecord) bool {
-	who := x.persons.Get(string(g.Beneficiary))
-	return x.Format >= FormatRoutine && who != nil && g.ChangedAt.After(p.Created) &&
-		g.BeneficiaryRegion != string(x.Self) && g.BeneficiaryRegion == p.Beneficiary.Region &&
-		who.MaskedName == p.Beneficiary.MaskedName && len(x.grantIDsOf(state.KeyByBeneficiary, p.Beneficiary.Number, 1)) == 0
+// mayBePatient compares masked numbers if the patient had no record at the retry, because all grants were lost.
+func (x *tx) mayBePatient(p *PaymentRecord, no string) bool {
+	if p.Beneficiary.Number != "" {
+		return p.Beneficiary.Number == no
+	}
+	who := x.persons.Get(no)
+	return x.Format < FormatRoutine || who == nil || p.Beneficiary.MaskedNumber == "" ||
+		who.MaskedNumber == p.Beneficiary.MaskedNumber
 }
 
 func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {
 	c := *named
 	c.GrantID = x.currentGrantID(c.GrantID)
 	h := x.holds.Get(c.HoldID)
-	claimed := h == nil
-	if claimed {
+	if h == nil {
 		h = x.adoptClaimedHold(c.HoldID)
 	}
 	switch {

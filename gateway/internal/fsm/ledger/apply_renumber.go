@@ -124,7 +124,9 @@ func (x *tx) handleNewNumber(now time.Time, peer federation.Region, m *wirepb.Ne
 		x.countPeerCost(peer)
 		return
 	}
-	x.moveGrant(g, no)
+	if x.moveGrant(g, no); x.Format >= FormatRoutine && no != old {
+		g.FormerBeneficiary = old
+	}
 	g.Persons = PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}
 	x.grants.Put(g.ID, g)
 	if !g.Status.Final() {

@@ -136,6 +136,9 @@ type GrantRecord struct {
 	Request  string       // id of the request that made it
 	Reserve  Reserve      // of a virtual limit
 	Platform string       // that made it, and gets its notices; empty where that is not known
+
+	// FormerBeneficiary is the person number that a beneficiary of another region had before a new identity number.
+	FormerBeneficiary string
 }
 
 // Walk implements record.Record.
@@ -154,12 +157,16 @@ func (g *GrantRecord) Walk(c *record.Coder) {
 	record.Str(c, &g.Request)
 	record.Str(c, &g.Cause)
 	c.Sub(&g.Reserve)
-	hasMonthly := g.Terms.MonthlyLimit != 0 || c.IsReading()
+	hasFormer := g.FormerBeneficiary != "" || c.IsReading()
+	hasMonthly := g.Terms.MonthlyLimit != 0 || hasFormer
 	if g.Platform != "" || hasMonthly {
 		record.Str(c, &g.Platform)
 	}
 	if hasMonthly {
 		record.Int(c, &g.Terms.MonthlyLimit)
+	}
+	if hasFormer {
+		record.Str(c, &g.FormerBeneficiary)
 	}
 }
 

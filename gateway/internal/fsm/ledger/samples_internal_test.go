@@ -342,7 +342,7 @@ func sampleRecords() []sample {
 			},
 			sampleBundle(), "request",
 			Reserve{70, 3, 2026, sampleTime(3), 2, []YearAmount{{2027, 5}}, 6, true, 7},
-			"app",
+			"app", "n-3",
 		}),
 		of("index", IndexRecord{
 			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
