@@ -308,9 +308,6 @@ func (x *tx) attributeHold(_ time.Time, named *AttributeHold) state.Outcome {
 	if x.Format >= FormatRoutine {
 		x.Set(unprovenKey(h.ID), nil)
 	}
-	if claimed {
-		x.acceptReturnClaims(h)
-	}
 	return state.Outcome{ID: h.ID}
 }
 

@@ -151,6 +151,9 @@ func (x *tx) runHoldActions(now time.Time, h *HoldRecord, actions []hold.Action)
 	}
 	x.SetDeadline(state.DueHold, h.ID, &h.Due, h.WakeAt)
 	x.holds.Put(h.ID, h)
+	if wasOpen && h.State == hold.Captured && h.Placed.Before(x.History.Began) {
+		x.acceptReturnClaims(h)
+	}
 }
 
 // keepCall records whether a call to a core outside is under way, so that this leader or the next one makes it.

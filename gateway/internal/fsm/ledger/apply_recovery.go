@@ -40,6 +40,7 @@ const (
 	partRefusedAmount = "a" // id of a recovered payment, amount of a possible duplicate → nothing
 	partGrantByTag    = "m" // region and tag of a grant that was made after a recovery → its id
 	partSharedLoss    = "l" // timeRecord: earlier payments may have legs that a peer has lost too
+	partRequesting    = "q" // payment id → nothing: checkRequestedLegs waits for a peer
 )
 
 // followEvery is how often a peer's recovery is followed without operators.

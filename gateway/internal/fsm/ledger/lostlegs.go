@@ -4,6 +4,8 @@ package ledger
 // this region, or in the Book of a peer that was restored at the same time.
 
 import (
+	"math"
+
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
@@ -46,16 +48,44 @@ func (x *tx) reportUncoveredRest(p *PaymentRecord) {
 	}
 }
 
-// checkRefundOfLostLeg rejects a request that may repeat the refund of a lost leg, until operators have checked the
-// payment. Another payer would otherwise receive that money. true means that the Outcome is the response.
+// checkRequestedLegs is reportUncoveredRest for a payment that the backup has without all of its legs, and that no retry
+// will therefore reach. It waits for the peers that may know another leg.
+func (x *tx) checkRequestedLegs(p *PaymentRecord) {
+	if !p.Recovery.Requesting {
+		return
+	}
+	key := state.Key(state.KeyRecovery, partRequesting+p.ID)
+	if x.view().IsSuspect(&x.History, p.ID) {
+		x.Set(key, nil)
+		return
+	}
+	x.Delete(key)
+	p.Recovery.Requesting = false
+	x.payments.Put(p.ID, p)
+	x.reportUncoveredRest(p)
+}
+
+// checkWaitingPayments repeats checkRequestedLegs after a peer has been compared. Unsettled payments get there later.
+func (x *tx) checkWaitingPayments() {
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partRequesting), "", math.MaxInt) {
+		if p := x.payments.Get(key[len(partRequesting):]); p == nil {
+			x.Delete(state.Key(state.KeyRecovery, key))
+		} else if !p.Recovery.Unsettled {
+			x.checkRequestedLegs(p)
+		}
+	}
+}
+
+// checkRefundOfLostLeg rejects a request that may repeat the refund of a lost leg or a lost capture, until operators
+// have checked the payment. Another payer would otherwise receive that money. true means that the Outcome is the response.
 func (x *tx) checkRefundOfLostLeg(c *CreateRefund, p *PaymentRecord) (state.Outcome, bool) {
-	if !x.mayHaveLostLeg(p) || p.CapturedSum() == 0 {
+	if x.Format < FormatRoutine || !x.canLoseLegs(p) || p.CapturedSum() == 0 {
 		return state.Outcome{}, false
 	}
 	switch a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, p.ID)); {
-	case a == nil && (p.Recovery.Lost || p.Recovery.Requesting):
+	case a == nil && p.Recovery.Lost && p.hasRoomForLeg():
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", p.Amount.Less(p.CoveredSum()))
-	case a == nil || !a.IsOpen():
+	case a == nil || !a.IsOpen() || !p.hasRoomForLeg() && p.Confirmed == p.CoveredSum():
 		return state.Outcome{}, false
 	}
 	x.Set(refusedKey(&c.Request), nil)

@@ -41,15 +41,21 @@ func (x *tx) acceptClaims(peer federation.Region) {
 // refund gets that of its payment, as in acceptRefundClaim.
 func (x *tx) acceptReturnClaim(origin federation.Region, d *Difference) bool {
 	refundID, holdID := splitRefundLegID(d.ID)
-	return x.Format >= FormatRoutine && d.Kind == ObligationReturn && d.Here == "" && d.There == refund.Done.String() &&
-		x.rebuildReturn(origin, &RefundFacts{
-			RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: idTime(holdID),
-		})
+	if x.Format < FormatRoutine || d.Kind != ObligationReturn || d.Here != "" || d.There != refund.Done.String() {
+		return false
+	}
+	h := x.holds.Get(holdID) // An open one is captured first, when the origin repeats its decision.
+	return h != nil && h.State.Final() && x.rebuildReturn(origin, &RefundFacts{
+		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: idTime(holdID),
+	})
 }
 
-// acceptReturnClaims makes the claimed refunds of a hold that was itself only a claim until now, unless operators have
-// resolved their alarms in another way.
+// acceptReturnClaims makes the claimed refunds of a hold whose capture was not recorded until now, unless operators
+// have resolved their alarms in another way.
 func (x *tx) acceptReturnClaims(h *HoldRecord) {
+	if x.History.IsPending(federation.Region(h.Origin)) { // It has claimed nothing yet.
+		return
+	}
 	for n := 1; n <= refund.Max; n++ {
 		id := refundLegID(refund.ID(h.PaymentID, n), h.ID)
 		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, id))

@@ -76,7 +76,7 @@ func (x *tx) rebuildLeg(home federation.Region, f *LegFacts) bool {
 		x.noteLostBill(p, billTagOf(p.ID))
 	}
 	at, l := x.markUnsettled(p, f.At), p.Leg(f.ID)
-	if x.Format >= FormatRoutine && p.State == payment.Requested {
+	if x.Format >= FormatRoutine && p.State == payment.Requested && !p.Recovery.Lost {
 		p.Recovery.Requesting = true
 	}
 	if p.Recovery.Lost {
@@ -231,9 +231,7 @@ func (x *tx) raiseDoubts(p *PaymentRecord, released money.Amount) {
 	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.canLoseLegs(p) || x.mayLackRefundLeg(p) {
 		x.raiseMoneyAlarm(AlarmRecoveryIncomplete, p.ID, "", released)
 	}
-	if p.Recovery.Requesting && !p.Recovery.Lost { // No retry will do this.
-		x.reportUncoveredRest(p)
-	}
+	x.checkRequestedLegs(p)
 	// The collection registers a premium in the core system while its money is held. Nobody will capture this one.
 	collected := x.fitsPlatform(p.ID, PremiumPlatform) && (p.Purpose == "" || p.Purpose.Premium()) ||
 		p.Recovery.Untagged && p.Purpose.Premium()

@@ -119,6 +119,7 @@ func (x *tx) ignorePeer(_ time.Time, c *IgnorePeer) state.Outcome {
 func (x *tx) settlePeer(peer federation.Region) {
 	h := &x.History
 	h.Unsettled, h.Opaque = without(h.Unsettled, peer), without(h.Opaque, peer)
+	x.checkWaitingPayments()
 	if len(h.Unsettled) == 0 {
 		for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partSuspect), "", math.MaxInt) {
 			x.Delete(state.Key(state.KeyRecovery, key))
