@@ -55,17 +55,19 @@ func (x *tx) checkRequestedLegs(p *PaymentRecord) {
 		return
 	}
 	key := state.Key(state.KeyRecovery, partRequesting+p.ID)
-	if x.view().IsSuspect(&x.History, p.ID) {
+	if !x.view().IsSuspect(&x.History, p.ID) {
+		x.reportUncoveredRest(p)
+	}
+	if len(x.History.Unsettled) > 0 { // One of them may turn out to have been restored too.
 		x.Set(key, nil)
 		return
 	}
 	x.Delete(key)
 	p.Recovery.Requesting = false
 	x.payments.Put(p.ID, p)
-	x.reportUncoveredRest(p)
 }
 
-// checkWaitingPayments repeats checkRequestedLegs after a peer has been compared. Unsettled payments get there later.
+// checkWaitingPayments repeats checkRequestedLegs when more is known about a peer. Unsettled payments get there later.
 func (x *tx) checkWaitingPayments() {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, partRequesting), "", math.MaxInt) {
 		if p := x.payments.Get(key[len(partRequesting):]); p == nil {

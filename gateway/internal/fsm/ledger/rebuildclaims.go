@@ -29,11 +29,18 @@ func (x *tx) acceptClaims(peer federation.Region) {
 		case d.Here != "" && d.Here != wordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == wordCaptured && x.cfg.Book != nil && isIDOf("h", d.ID, peer):
 			x.raiseMoneyAlarm(AlarmUnattributed, d.ID, peer, d.AmountThere)
+		case x.isReturnOfThirdRegion(peer, d): // Its alarm must not change the amount that the origin has claimed.
+			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, string(peer)+"/"+d.ID, peer, d.AmountThere)
 		case x.acceptReturnClaim(peer, d):
 		case d.There == wordCaptured || d.There == refund.Done.String():
 			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, d.ID, peer, d.AmountThere)
 		}
 	}
+}
+
+func (x *tx) isReturnOfThirdRegion(peer federation.Region, d *Difference) bool {
+	_, holdID := splitRefundLegID(d.ID)
+	return x.Format >= FormatRoutine && d.Kind == ObligationReturn && !isIDOf("h", holdID, peer)
 }
 
 // acceptReturnClaim makes a refund that the origin has as done and that this region has lost. The origin could request
@@ -45,23 +52,27 @@ func (x *tx) acceptReturnClaim(origin federation.Region, d *Difference) bool {
 		return false
 	}
 	h := x.holds.Get(holdID) // An open one is captured first, when the origin repeats its decision.
-	return h != nil && h.State.Final() && x.rebuildReturn(origin, &RefundFacts{
+	made := h != nil && h.State.Final() && x.rebuildReturn(origin, &RefundFacts{
 		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: idTime(holdID),
 	})
+	if made {
+		x.resolveAlarm(x.Now, &ResolveAlarm{What: AlarmRecoveryIncomplete, ID: d.ID, Reason: "refunded", By: byGateway})
+	}
+	return made
 }
 
 // acceptReturnClaims makes the claimed refunds of a hold whose capture was not recorded until now, unless operators
 // have resolved their alarms in another way.
 func (x *tx) acceptReturnClaims(h *HoldRecord) {
-	if x.History.IsPending(federation.Region(h.Origin)) { // It has claimed nothing yet.
+	if x.History.IsPending(federation.Region(h.Origin)) { // Its comparison will bring the claims.
 		return
 	}
 	for n := 1; n <= refund.Max; n++ {
 		id := refundLegID(refund.ID(h.PaymentID, n), h.ID)
 		a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(AlarmRecoveryIncomplete, id))
-		if a != nil && a.IsOpen() && x.acceptReturnClaim(a.Peer,
-			&Difference{Kind: ObligationReturn, ID: id, There: refund.Done.String(), AmountThere: a.Amount}) {
-			x.resolveAlarm(x.Now, &ResolveAlarm{What: a.What, ID: id, Reason: "refunded", By: byGateway})
+		if a != nil && a.IsOpen() {
+			x.acceptReturnClaim(a.Peer,
+				&Difference{Kind: ObligationReturn, ID: id, There: refund.Done.String(), AmountThere: a.Amount})
 		}
 	}
 }

@@ -201,7 +201,7 @@ type PaymentRecovery struct {
 	Claimed   bool      // a peer's claim has changed a leg, so the legs prove nothing about each other
 	// BillKnown is set if its ID or the note of a core system has the tag of its bill.
 	BillKnown bool `record:"rare"`
-	// Requesting is set if the backup has it, but not all of its legs. It is cleared when no peer can know another one.
+	// Requesting is set if the backup has it, but not all of its legs. It is cleared when all peers are compared.
 	Requesting bool `record:"rare"`
 }
 

@@ -100,6 +100,7 @@ func (x *tx) keepSuspects(c *ReportSource) {
 	}
 	if recognizable {
 		x.History.Opaque = without(x.History.Opaque, peer)
+		x.checkWaitingPayments()
 		x.thaw()
 	}
 }
@@ -111,6 +112,7 @@ func (x *tx) ignorePeer(_ time.Time, c *IgnorePeer) state.Outcome {
 			"该统筹区并未导致全部请求暂缓办理，请查看 gateway recovery show。")
 	}
 	h.Opaque = without(h.Opaque, c.Peer)
+	x.checkWaitingPayments()
 	x.thaw()
 	return state.Outcome{ID: string(c.Peer)}
 }
