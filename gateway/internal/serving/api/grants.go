@@ -4,7 +4,9 @@ package api
 // beneficiary's.
 
 import (
+	"bytes"
 	"context"
+	"strings"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/grant"
@@ -35,6 +37,23 @@ func (s *Server) findGrantID(ctx context.Context, c *call) (string, error) {
 		return "", err
 	}
 	return s.service.CurrentGrantID(ctx, id)
+}
+
+// keepGrantID makes a response name its grant as the path does, if that has a lost ID. The client libraries of all
+// releases take a response with another ID for that of another request.
+func (s *Server) keepGrantID(ctx context.Context, op *operation, c *call, a answer) answer {
+	if !strings.Contains(op.Path, "{grant_id}") {
+		return a
+	}
+	sent, _ := c.pathID() // The operation has checked it.
+	field := func(id string) []byte { return []byte(`"grant_id":"` + id + `"`) }
+	if bytes.Contains(a.body, field(sent)) {
+		return a
+	}
+	if current, err := s.service.CurrentGrantID(ctx, sent); err == nil {
+		a.body = bytes.ReplaceAll(a.body, field(current), field(sent))
+	}
+	return a
 }
 
 // answerGrantRead is answerRead for a path that names a grant.

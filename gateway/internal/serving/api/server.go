@@ -311,7 +311,7 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 		}
 	}
 	if err == nil {
-		return a
+		return s.keepGrantID(ctx, op, c, a)
 	}
 	refused := apiError(err, op.Write)
 	if refused.Code == code.NotFound && strings.Contains(op.Path, "{payment_id}") {

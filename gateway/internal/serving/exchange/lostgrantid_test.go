@@ -44,6 +44,9 @@ func (w *lostRegion) callAPI(status int, method, target string, body any) (strin
 		ID string `json:"grant_id"`
 	}
 	w.must(json.Unmarshal(response.Body.Bytes(), &g))
+	if id, ok := strings.CutPrefix(request.URL.Path, "/v1/grants/"); ok && !strings.HasPrefix(id, g.ID) {
+		w.t.Errorf("%s %s returns %s, which the client libraries reject", method, target, g.ID)
+	}
 	return g.ID, response.Body.String()
 }
 
@@ -76,9 +79,7 @@ func TestLostGrantIDNamesTheRemadeGrant(t *testing.T) {
 			w.t.Errorf("no advice: %s", body)
 		}
 		again, _ := w.callAPI(http.StatusCreated, http.MethodPost, "/v1/grants", form)
-		if id, _ := w.callAPI(http.StatusOK, http.MethodGet, path, nil); id != again {
-			w.t.Errorf("read %s, want %s", id, again)
-		}
+		w.callAPI(http.StatusOK, http.MethodGet, path, nil)
 		if kind != inBook { // which has lost the hold too
 			w.put(beijing, &ledger.AttributeHold{HoldID: holdOf(paid.PaymentID), GrantID: lost})
 		}
