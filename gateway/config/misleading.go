@@ -47,12 +47,14 @@ const misleadingMax = 20
 // reviewer compares a file with the configuration that was decoded from it. The decoder has already rejected cycles
 // and excessive aliases.
 type reviewer struct {
+	lines  []string
 	unused []unusedKeys
 	found  []Misleading
 }
 
 func findMisleading(text []byte, c Config) []Misleading {
-	r, decoder := reviewer{unused: c.listUnused()}, yaml.NewDecoder(bytes.NewReader(text))
+	r := reviewer{lines: strings.Split(string(text), "\n"), unused: c.listUnused()}
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	var first yaml.Node
 	if decoder.Decode(&first) != nil || len(first.Content) == 0 {
 		return nil
@@ -119,10 +121,19 @@ func (r *reviewer) visit(key string, n *yaml.Node, usual any) {
 		for _, item := range n.Content {
 			r.visit(key, item, usual)
 		}
+	case r.isContinued(key, n):
+		r.add(n.Line, key, "the next line is read as a part of this value: correct its indentation, or add its colon",
+			"下一行被当作此取值的一部分：请更正其缩进，或补上冒号")
 	default:
 		en, zh := r.explainScalar(key, n, formatScalar(usual))
 		r.add(n.Line, key, en, zh)
 	}
+}
+
+// isContinued reports whether a value without quotes has several lines. Only SQL statements are written in that way.
+func (r *reviewer) isContinued(key string, n *yaml.Node) bool {
+	return n.Style == 0 && strings.Contains(n.Value, " ") && !statementKeys.MatchString(key) &&
+		n.Line <= len(r.lines) && !strings.Contains(r.lines[n.Line-1], n.Value)
 }
 
 // formatScalar writes equal values in the same way. It returns "" for a section or a list.

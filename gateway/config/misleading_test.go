@@ -47,6 +47,7 @@ func TestMisleadingValues(t *testing.T) {
 		"this machine": {"s3:/b/bj", "s3:b", "s3//b", "s3：//b", "nas:/backup", `\\nas\b`, `D:\b`},
 		"name of":      {"off", "None", "/a,/b", "/a# comment"},
 		"invisible":    {`"/b "`, "“/b”", "/b\u200b"},
+		"next line":    {"/b\n    keep_days 3"},
 		"has no value": {"~", ""},
 		"":             {"s3://b/bj", "/mnt/备份 一/bj", "../backup", `""`, "/mnt/a:b", "/mnt/share$/bj"},
 	} {
