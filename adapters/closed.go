@@ -1,6 +1,6 @@
 package adapters
 
-// This file lets a caller say how a Core should treat an account that is closed or missing. A Core may ignore it.
+// This file lets a caller say how a Core should treat an account that is closed, missing or moved. A Core may ignore it.
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 type (
 	unreturnedKey struct{}
 	expectedKey   struct{}
+	ownerKey      struct{}
 )
 
 // WithUnreturned is for a Core that takes held money out of the account. With the returned context, Release and Capture
@@ -34,3 +35,15 @@ func WithAccountExpected(ctx context.Context) context.Context {
 
 // IsAccountExpected reports whether the context comes from WithAccountExpected.
 func IsAccountExpected(ctx context.Context) bool { return ctx.Value(expectedKey{}) != nil }
+
+// WithOwner names the person whose hold a Capture, Release or Refund concerns. A Core that has stored the key of the
+// account can then move the money on that person's present account, if a reloaded table has changed the keys.
+func WithOwner(ctx context.Context, p Person) context.Context {
+	return context.WithValue(ctx, ownerKey{}, p)
+}
+
+// OwnerOf returns the value of WithOwner, and whether there is one.
+func OwnerOf(ctx context.Context) (Person, bool) {
+	p, ok := ctx.Value(ownerKey{}).(Person)
+	return p, ok
+}

@@ -78,3 +78,26 @@ func TestOpeningIncludesHeldMoney(t *testing.T) {
 		}
 	})
 }
+
+// TestMoneyFollowsItsOwner: a reload of the table swaps the keys of two people while one of them has holds.
+func TestMoneyFollowsItsOwner(t *testing.T) {
+	t.Parallel()
+	for _, atCapture := range []bool{false, true} {
+		onEachServer(t, func(t *testing.T, r *region) {
+			s := testStatements()
+			s.AtCapture = atCapture
+			core, ctx := r.openCore(t, s), adapters.WithOwner(t.Context(), anna)
+			must(t, holdFen(ctx, core, "wallet", 1000))
+			must(t, holdFen(ctx, core, "bill", 300))
+			r.execSQL(t, "delete from flow; update insured set psn_no = 99 where psn_no = 1; "+
+				"update insured set psn_no = 1 where psn_no = 2; update insured set psn_no = 2 where psn_no = 99")
+			must(t, core.Release(ctx, adapters.Call{Ref: "r"}, "wallet"))
+			must(t, core.Capture(ctx, adapters.Call{Ref: "c"}, "bill", 100))
+			must(t, core.Refund(ctx, adapters.Call{Ref: "f"}, "bill", 30))
+			const balance = "select floor(balc * 100) from insured where psn_no = "
+			if owner, other := r.queryNumber(t, balance+"2"), r.queryNumber(t, balance+"1"); owner != 4930 || other != 5000 {
+				t.Errorf("the owner has %d fen, and the other person %d", owner, other)
+			}
+		})
+	}
+}

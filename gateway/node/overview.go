@@ -3,6 +3,7 @@ package node
 // This file tells the overview what only the node knows.
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -72,5 +73,7 @@ func (n *Node) tryCore(ctx context.Context) wire.Core {
 	if n.deps.Core == nil {
 		return wire.Core{Kind: n.cfg.Adapter.Kind, State: wire.CoreAnswers}
 	}
-	return admin.ProbeCore(ctx, n.cfg.Adapter, n.deps.Core, n.generations.CheckCore)
+	return admin.ProbeCore(ctx, n.cfg.Adapter, n.deps.Core, func(ctx context.Context) error {
+		return cmp.Or(n.generations.CheckCore(ctx), n.exchange.CheckHolds())
+	})
 }

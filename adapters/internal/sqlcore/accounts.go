@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"strconv"
 	"strings"
@@ -108,3 +109,21 @@ func (r Row) toAccount() (coreAccount, error) {
 }
 
 func clampInt(n int64) int { return int(max(min(n, math.MaxInt32), math.MinInt32)) }
+
+// findPresentAccount returns the key under which the owner of a hold has an account now. A table with a serial key may
+// have given the stored one to another person. If the owner is not found, the stored key is all that is known.
+func (t *tx) findPresentAccount(ctx context.Context, h *holdRow) (string, error) {
+	owner, known := adapters.OwnerOf(ctx)
+	if !known {
+		return h.account, nil
+	}
+	f, err := t.findPerson(ctx, owner)
+	if _, wrong := errors.AsType[*StatementError](err); wrong || adapters.ReasonOf(err) != "" {
+		return h.account, nil
+	}
+	if err == nil && f.name != h.account {
+		t.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "the key of an account has changed since its hold; using the new one",
+			slog.String("hold", h.ref))
+	}
+	return f.name, err
+}

@@ -177,24 +177,33 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 		a.state, h.capture = actUnderWay, a.ref
 	case h.taken:
 		if rest := h.Held - a.amount; rest > 0 {
-			if err := t.giveBack(ctx, h, transfer{h.account, rest, a.ref, adapters.KindCapture}); err != nil {
+			if err := t.giveBack(ctx, h, rest, a.ref, adapters.KindCapture); err != nil {
 				return err
 			}
 		}
 		return t.enterCapture(ctx, h, a)
 	default:
-		m := transfer{h.account, a.amount, a.ref, adapters.KindCapture}
-		err := t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
-		if errors.Is(err, errNone) {
-			a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
-			return t.checkAccountExists(ctx, m)
-		}
-		if err != nil {
-			return err
-		}
-		return t.enterCapture(ctx, h, a)
+		return t.takeCaptured(ctx, h, a)
 	}
 	return nil
+}
+
+// takeCaptured captures a hold whose money has stayed in the account.
+func (t *tx) takeCaptured(ctx context.Context, h *holdRow, a *act) error {
+	account, err := t.findPresentAccount(ctx, h)
+	if err != nil {
+		return err
+	}
+	m := transfer{account, a.amount, a.ref, adapters.KindCapture}
+	err = t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
+	if errors.Is(err, errNone) {
+		a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
+		return t.checkAccountExists(ctx, m)
+	}
+	if err != nil {
+		return err
+	}
+	return t.enterCapture(ctx, h, a)
 }
 
 // enterCapture writes a capture whose money has been taken.
@@ -220,7 +229,7 @@ func (t *tx) release(ctx context.Context, h *holdRow, a *act) error {
 		a.captured = h.Captured
 	case adapters.HoldOpen:
 		if h.taken {
-			if err := t.giveBack(ctx, h, transfer{h.account, h.Held, a.ref, adapters.KindRelease}); err != nil {
+			if err := t.giveBack(ctx, h, h.Held, a.ref, adapters.KindRelease); err != nil {
 				return err
 			}
 		}
@@ -247,7 +256,10 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		a.state = actUnderWay
 		h.Refunded += a.amount // counts at once, so that two refunds never give back more than was captured
 	default:
-		err := t.giveUnlessClosed(ctx, transfer{h.account, a.amount, a.ref, adapters.KindRefund})
+		account, err := t.findPresentAccount(ctx, h)
+		if err == nil {
+			err = t.giveUnlessClosed(ctx, transfer{account, a.amount, a.ref, adapters.KindRefund})
+		}
 		if isMissing(err) && adapters.IsAccountExpected(ctx) {
 			return missingAccount(a.ref)
 		}

@@ -39,8 +39,12 @@ func (t *tx) giveUnlessClosed(ctx context.Context, m transfer) error {
 
 // giveBack returns what was held, or leaves it to a caller that keeps the money of closed accounts. If the account is
 // missing, the call fails at each retry until somebody corrects the table.
-func (t *tx) giveBack(ctx context.Context, h *holdRow, m transfer) error {
-	var err error
+func (t *tx) giveBack(ctx context.Context, h *holdRow, amount int64, ref string, kind adapters.Kind) error {
+	account, err := t.findPresentAccount(ctx, h)
+	if err != nil {
+		return err
+	}
+	m := transfer{account, amount, ref, kind}
 	if adapters.UnreturnedOf(ctx) != nil {
 		err = t.giveUnlessClosed(ctx, m)
 	} else {

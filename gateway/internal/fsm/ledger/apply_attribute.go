@@ -212,10 +212,15 @@ func (x *tx) mayHavePaid(g *GrantRecord, p *PaymentRecord) bool {
 
 func unprovenKey(holdID string) []byte { return state.Key(state.KeyRecovery, partUnproven+holdID) }
 
+// IsPayerUnproven reports whether the grant of a recovered hold was inferred, or named by operators.
+func (v View) IsPayerUnproven(holdID string) bool {
+	_, unproven := v.State.Get(unprovenKey(holdID))
+	return unproven
+}
+
 // mayCorrect reports whether a hold's grant was inferred or named by operators, and no money has moved because of that.
 func (x *tx) mayCorrect(h *HoldRecord) bool {
-	_, unproven := x.Get(unprovenKey(h.ID))
-	return unproven && h.InCore
+	return x.view().IsPayerUnproven(h.ID) && h.InCore
 }
 
 // detach takes a wrongly attributed hold out of its payer's statement, limits and wallet.

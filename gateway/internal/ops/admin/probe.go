@@ -3,6 +3,7 @@ package admin
 // This file tries the core system and the operators' file, for the status and for a check before a node's start.
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -52,7 +53,7 @@ func (s *Server) describeCore(q *http.Request) admin.Core {
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
 	case isThorough(q):
 		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, func(ctx context.Context) error {
-			if err := s.Exchange.CheckCore(ctx); err != nil {
+			if err := cmp.Or(s.Exchange.CheckCore(ctx), s.Exchange.CheckHolds()); err != nil {
 				return err
 			}
 			return s.Exchange.CheckPeople(ctx)

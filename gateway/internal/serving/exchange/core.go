@@ -50,15 +50,17 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	var h *ledger.HoldRecord
 	var back *ledger.ReturnRecord
 	var payer *ledger.PersonRecord
+	var guessed bool
 	err := t.s.readOwnState(func(v ledger.View) error {
-		var err error
-		if back, err = v.Return(id); err != nil || back != nil {
-			return err
+		var ofReturn, ofHold, ofPayer error
+		if back, ofReturn = v.Return(id); back != nil {
+			guessed = v.IsPayerUnproven(back.HoldID)
+		} else {
+			h, ofHold = v.Hold(id)
+			guessed = v.IsPayerUnproven(id)
 		}
-		if h, err = v.Hold(id); err == nil {
-			payer, err = v.Person(account)
-		}
-		return err
+		payer, ofPayer = v.Person(account)
+		return errors.Join(ofReturn, ofHold, ofPayer)
 	})
 	if err != nil {
 		return false, err
@@ -66,16 +68,16 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if ctx, err = t.withNote(ctx, h, back); err != nil {
 		return false, err
 	}
+	who, opened := t.openPayer(ctx, id, payer)
+	if who.IDType != "" && !guessed {
+		ctx = adapters.WithOwner(ctx, ledger.CorePerson(who))
+	}
 	if back != nil {
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
 		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
 	}
-	who := person.Person{}
-	if payer != nil && payer.Sealed != nil {
-		if who, err = t.s.Vault.Open(payer.Sealed); err != nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id))
-			return false, nil //nolint:nilerr // said above; the other calls go on
-		}
+	if !opened {
+		return false, nil
 	}
 	if h != nil {
 		return t.makeHoldCall(ctx, h, who)
@@ -86,6 +88,18 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		return !free, failed
 	}
 	return c != nil && t.makeCoverCall(ctx, c, who), err
+}
+
+// openPayer returns no person if the state has none. It returns false if the identity cannot be decrypted.
+func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRecord) (person.Person, bool) {
+	if payer == nil || payer.Sealed == nil {
+		return person.Person{}, true
+	}
+	who, err := t.s.Vault.Open(payer.Sealed)
+	if err != nil {
+		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id))
+	}
+	return who, err == nil
 }
 
 func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
@@ -185,8 +199,7 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 // askHold places a hold. A core that does not remember its refusals could still carry out an earlier attempt with the
 // same reference. Its refusal counts only after it has confirmed a release: then no hold can come any more.
 func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Person, result *ledger.CoreResult) error {
-	held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, ledger.CorePerson(who), h.Amount.Fen(),
-		h.Floor().Fen())
+	held, err := t.s.holdInCore(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, who, h.Amount, h.Floor())
 	if err == nil {
 		result.Amount, result.Unsecured = money.Amount(held), !t.s.Core.Capabilities().NativeHolds
 		return nil

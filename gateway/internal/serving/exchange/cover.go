@@ -46,7 +46,7 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 	return t.callAndPropose(ctx, t.keepUnreturned(ref, func(ctx context.Context) (state.Command, error) {
 		result := &ledger.CoverResult{GrantID: c.GrantID, Number: h.Number, Call: c.Call}
 		if c.Call == hold.CallHold {
-			held, err := t.s.Core.Hold(ctx, adapters.Call{Ref: ref}, ledger.CorePerson(who), h.Amount.Fen(), c.Floor.Fen())
+			held, err := t.s.holdInCore(ctx, adapters.Call{Ref: ref}, who, h.Amount, c.Floor)
 			reason := adapters.ReasonOf(err)
 			if reason == "" {
 				result.Held = money.Amount(held)

@@ -103,6 +103,8 @@ type Exchange struct {
 	waiters waitList
 	chains  reconcile.Chains
 
+	failedHolds failedHolds
+
 	term atomic.Pointer[term] // nil on a node that does not lead
 }
 

@@ -119,17 +119,20 @@ func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding
 	return personFinding{standing: f.Standing(), reason: reason}, err
 }
 
-var errNobodyKnown = errors.New("the core system knows nobody in a sample of people with open grants: load its " +
-	"account table, or enter their life events / 抽查的持有授权的人员在核心系统中均不存在：请装载账户表，或登记其变动")
+var errNobodyKnown = errors.New("the core system knows nobody in a sample of people with open grants, or only by " +
+	"other names: load its account table, or enter their life events / " +
+	"抽查的持有授权的人员在核心系统中均不存在或姓名不符：请装载账户表，或登记其变动")
 
-// CheckPeople finds an empty account table without waiting for the daily check. It normally needs one lookup.
+// CheckPeople finds an empty or garbled account table before the daily check does. It normally needs one lookup.
 func (s *Exchange) CheckPeople(ctx context.Context) error {
 	sample, err := leader.ReadOwnState(s.Log, s.Ledger, s.samplePeople)
 	if err != nil || len(sample) == 0 {
 		return nil //nolint:nilerr // an unreadable state is not the core system's fault, and is reported separately
 	}
 	for _, sealed := range sample {
-		if f, _ := s.findInCore(ctx, sealed); f.reason != adapters.ReasonUnknownPerson {
+		f, _ := s.findInCore(ctx, sealed)
+		renamed := f.reason == adapters.ReasonIdentity && len(sample) == sampleMax // A few people can change their names.
+		if f.reason != adapters.ReasonUnknownPerson && !renamed {
 			return nil
 		}
 	}

@@ -1,0 +1,64 @@
+package exchange
+
+// This file notices a core system that responds to probes and lookups, but places no hold.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	failedHoldsMax = 3               // different holds in a row, so that one account's retries do not count
+	failedHoldsFor = 5 * time.Minute // how long the last failure counts if no hold is requested
+)
+
+// failedHolds remembers the holds that have failed since the last one was placed.
+type failedHolds struct {
+	mu    sync.Mutex
+	refs  []string
+	at    time.Time
+	cause error
+}
+
+// holdInCore requests a hold. A rejection says nothing about the core system's ability to place one.
+func (s *Exchange) holdInCore(
+	ctx context.Context, call adapters.Call, who person.Person, amount, floor money.Amount,
+) (int64, error) {
+	held, err := s.Core.Hold(ctx, call, ledger.CorePerson(who), amount.Fen(), floor.Fen())
+	if !isRefusal(err) && !errors.Is(ctx.Err(), context.Canceled) {
+		s.failedHolds.note(s.Now(), call.Ref, err)
+	}
+	return held, err
+}
+
+func (f *failedHolds) note(now time.Time, ref string, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil || now.Sub(f.at) > failedHoldsFor {
+		f.refs = nil
+	}
+	if f.at, f.cause = now, err; err != nil && len(f.refs) < failedHoldsMax && !slices.Contains(f.refs, ref) {
+		f.refs = append(f.refs, ref)
+	}
+}
+
+// CheckHolds returns an error if the last holds that this node has requested from the core system have all failed.
+func (s *Exchange) CheckHolds() error {
+	f := &s.failedHolds
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.refs) < failedHoldsMax || s.Now().Sub(f.at) > failedHoldsFor {
+		return nil
+	}
+	return fmt.Errorf("the core system has failed to place the last holds: check its triggers, constraints and locks, "+
+		"and then make a payment / 核心系统未能完成最近的冻结：请检查其触发器、约束和锁，然后办理一笔支付: %w", f.cause)
+}
