@@ -1,6 +1,7 @@
 package adapters
 
-// This file lets a caller say how a Core should treat an account that is closed, missing or moved. A Core may ignore it.
+// This file lets a caller say how a Core should treat an account that is closed, missing or moved. A Core may ignore
+// it.
 
 import (
 	"context"

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -318,7 +319,7 @@ func (d *drill) checkQuotas(r *region) error {
 }
 
 // refundRecovered refunds one fen of each payment that was captured before the loss. All of them have to succeed,
-// once operators have checked the payments that may lack a leg.
+// once operators have checked the payments that may lack a leg, and the refunds that a request has resembled.
 func (d *drill) refundRecovered(c *lostCluster) error {
 	var err error
 	books := d.books.readRegion(c.region)
@@ -326,8 +327,11 @@ func (d *drill) refundRecovered(c *lostCluster) error {
 		if c.truth.payments[id] == nil || p.State != client.PaymentCaptured || p.Captured == p.Refunded {
 			continue
 		}
-		if slices.Contains(books.alarms, client.AuditAlarm{What: "recovery_incomplete", ID: id, Open: true}) {
-			err = errors.Join(err, c.region.askAnyAdmin(http.MethodPost, "/alarms/recovery_incomplete/"+id+"/resolve", "", nil))
+		for _, a := range books.alarms {
+			ofRefund := a.What == "possible_duplicate" && strings.HasPrefix(a.ID, "r"+id[1:])
+			if a.Open && (ofRefund || a.What == "recovery_incomplete" && a.ID == id) {
+				err = errors.Join(err, c.region.askAnyAdmin(http.MethodPost, "/alarms/"+a.What+"/"+a.ID+"/resolve", "", nil))
+			}
 		}
 		var refund client.Refund
 		form := client.RefundRequest{RequestID: id + ".after", Amount: "0.01", Reason: "simulated"}

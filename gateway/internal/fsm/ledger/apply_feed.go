@@ -102,6 +102,9 @@ func (x *tx) feedLeg(before, l *payment.Leg, at time.Time) {
 	add(MovedHold, l.Amount-before.Amount)
 	add(MovedCapture, l.Captured-before.Captured)
 	add(MovedRelease, released(l)-released(before))
+	if x.Format >= FormatRoutine && !before.State.Final() { // A recovery has given it up, so its end will have no amount.
+		add(MovedRelease, before.Amount-l.Amount)
+	}
 }
 
 // forgetFeed deletes a page of old movements, and reports whether the deadline was still the feed's own.

@@ -34,8 +34,8 @@ func (p *PaymentRecord) hasRoomForLeg() bool {
 	return p.CoveredSum() < p.Amount || p.Recovery.Lost && (p.Purpose == "" || p.HasGap())
 }
 
-// mayHaveLostLeg reports whether a recovered payment may lack a leg permanently. Even one that was recovered as held may
-// have had a refund, if its other payer's region was restored too.
+// mayHaveLostLeg reports whether a recovered payment may lack a leg permanently. Even one that was recovered as held
+// may have had a refund, if its other payer's region was restored too.
 func (x *tx) mayHaveLostLeg(p *PaymentRecord) bool {
 	return x.Format >= FormatRoutine && x.canLoseLegs(p) && p.hasRoomForLeg()
 }
@@ -48,8 +48,8 @@ func (x *tx) reportUncoveredRest(p *PaymentRecord) {
 	}
 }
 
-// checkRequestedLegs is reportUncoveredRest for a payment that the backup has without all of its legs, and that no retry
-// will therefore reach. It waits for the peers that may know another leg.
+// checkRequestedLegs is reportUncoveredRest for a payment that the backup has without all of its legs, and that no
+// retry will therefore reach. It waits for the peers that may know another leg.
 func (x *tx) checkRequestedLegs(p *PaymentRecord) {
 	if !p.Recovery.Requesting {
 		return
@@ -79,7 +79,8 @@ func (x *tx) checkWaitingPayments() {
 }
 
 // checkRefundOfLostLeg rejects a request that may repeat the refund of a lost leg or a lost capture, until operators
-// have checked the payment. Another payer would otherwise receive that money. true means that the Outcome is the response.
+// have checked the payment. Another payer would otherwise receive that money. true means that the Outcome is the
+// response.
 func (x *tx) checkRefundOfLostLeg(c *CreateRefund, p *PaymentRecord) (state.Outcome, bool) {
 	if x.Format < FormatRoutine || !x.canLoseLegs(p) || p.CapturedSum() == 0 {
 		return state.Outcome{}, false

@@ -167,13 +167,14 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 		x.payments.Put(p.ID, p)
 		return
 	}
-	before, at := p.State, p.Recovery.At
+	before, legs, at := p.State, slices.Clone(p.Legs), p.Recovery.At
 	if last := lastChange(p.StateChanges, p.Created); last.After(at) {
 		at = last
 	}
 	var guessed money.Amount
 	if x.Format >= FormatRoutine {
-		guessed = x.giveUpReplacedLegs(p, at)
+		guessed = p.GiveUpReplacedLegs()
+		guessed += p.GiveUpLaterOpenLegs()
 		guessed += max(p.SumUnprovenLegs(string(x.Self)), p.SumUnconfirmedLegs())
 	}
 	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !x.needsRetry(p))
@@ -183,6 +184,9 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	if x.Format >= FormatRoutine && p.State == payment.Held && (before == payment.Requested || p.Recovery.Lost) {
 		guessed = max(guessed, p.SumLaterOpenLegs())
 	}
+	for i := range legs {
+		x.feedLeg(&legs[i], &p.Legs[i], at)
+	}
 	p.Recovery.Unsettled = false
 	x.listByAmount(p)
 	for _, e := range effects {
@@ -191,20 +195,6 @@ func (x *tx) settlePayment(now time.Time, p *PaymentRecord) {
 	x.atTime(at, func() { x.actOnPayment(p, nil) })
 	x.raiseShortfall(before, p)
 	x.raiseDoubts(p, doubt+guessed)
-}
-
-// giveUpReplacedLegs also ends those legs in the feed, because their releases will have no amount.
-func (x *tx) giveUpReplacedLegs(p *PaymentRecord, at time.Time) money.Amount {
-	before := slices.Clone(p.Legs)
-	guessed := p.GiveUpReplacedLegs()
-	guessed += p.GiveUpLaterOpenLegs()
-	for i, l := range before {
-		if l.Amount > p.Legs[i].Amount {
-			l.State = payment.LegReleased
-			x.feedLeg(&before[i], &l, at)
-		}
-	}
-	return guessed
 }
 
 // needsRetry reports whether only the amount in a payment's lost request can tell which of its legs count.

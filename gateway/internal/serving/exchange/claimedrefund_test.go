@@ -7,8 +7,8 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// TestClaimedRefundIsMadeWhileItsOriginIsPendingAgain: operators have accepted Shanghai's claims of a capture and
-// its refund. They attribute the hold after a second restore, while Shanghai is unreachable.
+// TestClaimedRefundIsMadeWhileItsOriginIsPendingAgain: operators have accepted Shanghai's claims of a capture
+// and its refund. They attribute the hold after a second restore, while Shanghai is unreachable.
 func TestClaimedRefundIsMadeWhileItsOriginIsPendingAgain(t *testing.T) {
 	t.Parallel()
 	runLostRegion(t, inBook, true, func(w *lostRegion) {

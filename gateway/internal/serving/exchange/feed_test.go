@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"gongji/gateway/client"
@@ -46,6 +47,33 @@ func TestFeedAfterRecovery(t *testing.T) {
 		if refusal, ok := code.AsRefusal(err); !ok || refusal.Code != code.WrongState ||
 			!strings.Contains(refusal.Detail, kept.NextCursor) {
 			w.t.Errorf("a lost cursor gets %v", err)
+		}
+	})
+}
+
+// TestFeedReleasesALegOfALostDecline: the backup has the aunt's hold. The payment is declined afterward,
+// because the father's core system does not respond.
+func TestFeedReleasesALegOfALostDecline(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inRecordedCore, true, func(w *lostRegion) {
+		first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child, withPaymentLimit("60.00"))
+		w.must(err)
+		w.putFirst(w.child, first)
+		w.abandonHold("-2", 40_00, sync.OnceFunc(func() { w.backup = w.Regions[beijing].Group.Backup() }))
+		f := w.Regions[beijing].PaymentRequest(w.child, "visit", "100.00")
+		f.AllowPartial = new(false)
+		id := w.sendPayment("lost", f).PaymentID
+		w.recoverWithHealthyCore()
+		list, err := w.Regions[beijing].Service.Movements(w.t.Context(), "office", "", 100)
+		w.must(err)
+		var got []string
+		for _, m := range list.Movements {
+			if m.HoldID == holdOf(id) {
+				got = append(got, m.Kind+" "+m.Amount)
+			}
+		}
+		if !slices.Equal(got, []string{"hold 60.00", "release 60.00"}) {
+			w.t.Errorf("%q", got)
 		}
 	})
 }

@@ -9,13 +9,14 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// TestLostLegIsReportedAfterAPeerIsIgnored: a completion takes 60.00 from the aunt and 40.00 from the father's
-// Book, which loses that leg and its refund. The inbox no longer reaches back to the backup, and Fuzhou is unreachable.
-// It has paid nothing, and operators ignore it.
+// TestLostLegIsReportedAfterAPeerIsIgnored: a completion takes 60.00 from the aunt and 40.00 from the
+// father's Book, which loses that leg and its refund. The inbox no longer reaches back to the backup, and Fuzhou is
+// unreachable. It has paid nothing, and operators ignore it.
 func TestLostLegIsReportedAfterAPeerIsIgnored(t *testing.T) {
 	t.Parallel()
 	for name, early := range map[string]bool{"before the finish": true, "after the finish": false} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			runLostRegion(t, inBook, true, func(w *lostRegion) {
 				id, kin := w.declineEmergency()
 				first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, kin, withPaymentLimit("60.00"))
@@ -49,8 +50,9 @@ func TestLostLegIsReportedAfterAPeerIsIgnored(t *testing.T) {
 	}
 }
 
-// TestSharedLossIsReportedAfterItsPeerWasIgnored: a completion takes 60.00 from the father and 40.00 from the
-// aunt. Both regions lose her leg and its refund. Beijing ignores Shanghai, which recovers before the refund is repeated.
+// TestSharedLossIsReportedAfterItsPeerWasIgnored: a completion takes 60.00 from the father and 40.00 from
+// the aunt. Both regions lose her leg and its refund. Beijing ignores Shanghai, which recovers before the refund is
+// repeated.
 func TestSharedLossIsReportedAfterItsPeerWasIgnored(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		id, kin := w.declineEmergency()

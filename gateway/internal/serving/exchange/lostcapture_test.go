@@ -33,8 +33,8 @@ func TestRefundOfALegWhoseCaptureIsLost(t *testing.T) {
 	})
 }
 
-// TestRefundOfALegWhoseCaptureBothRegionsLost: both backups have a held payment, 60.00 of the father and 40.00 of
-// the aunt. Her capture and her refund are lost.
+// TestRefundOfALegWhoseCaptureBothRegionsLost: both backups have a held payment, 60.00 of the father and 40.00
+// of the aunt. Her capture and her refund are lost.
 func TestRefundOfALegWhoseCaptureBothRegionsLost(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		w.shareWithAunt(new(string))

@@ -10,8 +10,8 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// TestOverdraftIsDeductedOnce: a wallet of 200.00 has an open hold of 150.00, and a lost top-up has paid for
-// a part of a payment of 170.00. It returns 30.00, whenever and however it ends.
+// TestOverdraftIsDeductedOnce: a wallet of 200.00 has an open hold of 150.00, and a lost top-up has paid
+// for a part of a payment of 170.00. It returns 30.00, whenever and however it ends.
 func TestOverdraftIsDeductedOnce(t *testing.T) {
 	t.Parallel()
 	for _, story := range []string{"revoked", "revoked in the interval", "restored again", "end lost", "expired"} {

@@ -15,6 +15,7 @@ func TestLostGrantsHoldKeepsItsAlarmAfterANewNumber(t *testing.T) {
 	t.Parallel()
 	for name, hasUncle := range map[string]bool{"only grant": false, "another payer": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			runLostRegion(t, inCoreWithNotes, true, func(w *lostRegion) {
 				ctx, patient := w.t.Context(), regiontest.NewResident(string(fuzhou), "王小芳", 60)
 				w.must(w.Regions[fuzhou].OpenAccounts(ctx, patient))

@@ -9,8 +9,8 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// TestAttributionToASiblingIsRejected: nobody has a new identity number. The sister's name has the patient's mask,
-// and her wallet was topped up after the lost payment.
+// TestAttributionToASiblingIsRejected: nobody has a new identity number. The sister's name has the patient's
+// mask, and her wallet was topped up after the lost payment.
 func TestAttributionToASiblingIsRejected(t *testing.T) {
 	t.Parallel()
 	runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
@@ -40,11 +40,13 @@ func TestAttributionToASiblingIsRejected(t *testing.T) {
 	})
 }
 
-// TestLostGrantsHoldIsNotAttributedToASibling: the patient's only grant is lost. Nobody has a new identity number.
+// TestLostGrantsHoldIsNotAttributedToASibling: the patient's only grant is lost. Nobody has a new identity
+// number.
 func TestLostGrantsHoldIsNotAttributedToASibling(t *testing.T) {
 	withLostAccounts(t, func(w *lostRegion, _ string) {
 		ctx := w.t.Context()
-		patient, sister := regiontest.NewResident(string(fuzhou), "王小芳", 60), regiontest.NewResident(string(fuzhou), "王丽华", 51)
+		patient := regiontest.NewResident(string(fuzhou), "王小芳", 60)
+		sister := regiontest.NewResident(string(fuzhou), "王丽华", 51)
 		w.must(w.Regions[fuzhou].OpenAccounts(ctx, patient, sister))
 		w.takeBackup()
 		w.createGrant(beijing, w.father, patient)
@@ -67,6 +69,7 @@ func TestAttributionAfterALostNewNumber(t *testing.T) {
 	t.Parallel()
 	for name, hasEnded := range map[string]bool{"only open grants": false, "an ended grant": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
 				ctx := w.t.Context()
 				uncle := regiontest.NewEmployee(string(beijing), "赵国强", 50, openingBalance)
