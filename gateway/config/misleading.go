@@ -130,9 +130,9 @@ func (r *reviewer) visit(key string, n *yaml.Node, usual any) {
 	}
 }
 
-// isContinued reports whether a value without quotes has several lines. Only SQL statements are written in that way.
+// isContinued reports whether a path without quotes has several lines.
 func (r *reviewer) isContinued(key string, n *yaml.Node) bool {
-	return n.Style == 0 && strings.Contains(n.Value, " ") && !statementKeys.MatchString(key) &&
+	return n.Style == 0 && strings.Contains(n.Value, " ") && pathKeys.MatchString(key) &&
 		n.Line <= len(r.lines) && !strings.Contains(r.lines[n.Line-1], n.Value)
 }
 
