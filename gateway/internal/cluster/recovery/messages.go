@@ -60,7 +60,11 @@ func (f *facts) addOwnMessage(body *wirepb.Body, at time.Time) {
 
 // addOwnAnswer ignores a decline after a placed hold: it refuses a malformed repeat of the request.
 func (f *facts) addOwnAnswer(m *wirepb.HoldAnswer, at time.Time) {
-	switch h := f.hold(m.GetHoldId()); {
+	h := f.hold(m.GetHoldId())
+	if declined := m.GetCode() != ""; declined && h.Placed > 0 || !declined && h.End == hold.Declined.String() {
+		f.ambiguous[h.ID] = true // The peer could return only the request that was rejected.
+	}
+	switch {
 	case h.Placed > 0:
 	case m.GetCode() == "":
 		h.Placed, h.PlacedAt, h.End = money.Amount(m.GetAmount()), at, ""

@@ -20,6 +20,8 @@ func (x *tx) acceptClaims(peer federation.Region) {
 	for _, d := range list { // in the order of their keys, legs come before refunds
 		switch {
 		case d.AmountThere <= 0:
+		case x.isRefundOfThirdRegion(peer, d.ID): // Its alarm must not change the amount that the origin has claimed.
+			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, string(peer)+"/"+d.ID, peer, d.AmountThere)
 		case d.Kind == ObligationLeg:
 			x.acceptLegClaim(peer, d)
 		case d.Kind == ObligationRefundLeg:
@@ -29,8 +31,6 @@ func (x *tx) acceptClaims(peer federation.Region) {
 		case d.Here != "" && d.Here != wordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == wordCaptured && x.cfg.Book != nil && isIDOf("h", d.ID, peer):
 			x.raiseMoneyAlarm(AlarmUnattributed, d.ID, peer, d.AmountThere)
-		case x.isReturnOfThirdRegion(peer, d): // Its alarm must not change the amount that the origin has claimed.
-			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, string(peer)+"/"+d.ID, peer, d.AmountThere)
 		case x.acceptReturnClaim(peer, d):
 		case d.There == wordCaptured || d.There == refund.Done.String():
 			x.raiseMoneyAlarm(AlarmRecoveryIncomplete, d.ID, peer, d.AmountThere)
@@ -38,9 +38,9 @@ func (x *tx) acceptClaims(peer federation.Region) {
 	}
 }
 
-func (x *tx) isReturnOfThirdRegion(peer federation.Region, d *Difference) bool {
-	_, holdID := splitRefundLegID(d.ID)
-	return x.Format >= FormatRoutine && d.Kind == ObligationReturn && !isIDOf("h", holdID, peer)
+func (x *tx) isRefundOfThirdRegion(peer federation.Region, id string) bool {
+	_, holdID := splitRefundLegID(id)
+	return x.Format >= FormatRoutine && holdID != "" && !isIDOf("h", holdID, peer) && !isIDOf("h", holdID, x.Self)
 }
 
 // acceptReturnClaim makes a refund that the origin has as done and that this region has lost. The origin could request
