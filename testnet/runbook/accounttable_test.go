@@ -22,9 +22,11 @@ func TestChangedAccountTable(t *testing.T) {
 	f.setUp(func() { f.connectPostgres(server) })
 	f.addPeople()
 	change := func(sql string) { must(t, pgtest.Exec(t.Context(), f.database.Postgres, sql)) }
+	sibling := person{"310101195001010030", "林老", f.shanghai.code}
+	f.importPeople(f.shanghai, sibling.name+","+sibling.number+",390,1,\n")
 	var wallet string
 	for i, end := range []string{"015", "023", "031", "04X", "058", "066", "074"} {
-		wallet = f.addWalletPayer(10+i, person{"110101198001019" + end, "测试员", f.beijing.code})
+		wallet = f.addWalletPayer(10+i, person{"110101198001019" + end, "测试员", f.beijing.code}, sibling)
 	}
 	f.awaitBalance(16, 4000)
 
@@ -42,13 +44,14 @@ func TestChangedAccountTable(t *testing.T) {
 	f.awaitLinks(f.beijing)
 
 	change("ALTER TABLE insured ADD CONSTRAINT frozen CHECK (balc < 0) NOT VALID")
-	for range 3 {
-		_, _ = f.send(f.shanghai, f.bill(f.shanghai, f.beijing.child, "10.00", "auto")) // The status tells what happened.
+	for _, patient := range []person{f.beijing.child, sibling} {
+		if p, err := f.send(f.shanghai, f.bill(f.shanghai, patient, "10.00", "auto")); err != nil || p.Captured != "0.00" {
+			t.Fatalf("%+v, %v", p, err)
+		}
 	}
 	f.awaitCoreFailure("failed to place the last holds")
 	change("ALTER TABLE insured DROP CONSTRAINT frozen")
 	f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "10.00", "auto"), "captured")
-	f.awaitLinks(f.beijing)
 	f.verify("repairing the account table")
 }
 

@@ -29,7 +29,7 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	for i, number := range []string{
 		"110101198001019015", "110101198001019023", "110101198001019031", "11010119800101904X", "110101198001019058",
 	} {
-		wallet = f.addWalletPayer(10+i, person{number, "测试员", bj.code})
+		wallet = f.addWalletPayer(10+i, person{number, "测试员", bj.code}, f.shanghai.payer)
 	}
 	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '4'"))
 	f.passMidnight(f.today())
@@ -55,8 +55,8 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	f.verify("continuing the daily check")
 }
 
-// addWalletPayer insures a payer in Beijing, and returns a wallet of 1000.00 for Shanghai's payer.
-func (f *federation) addWalletPayer(account int, payer person) string {
+// addWalletPayer insures a payer in Beijing, and returns a wallet of 1000.00 for a beneficiary.
+func (f *federation) addWalletPayer(account int, payer, beneficiary person) string {
 	f.t.Helper()
 	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, fmt.Sprintf(
 		"INSERT INTO insured VALUES (%d, '%s', '%s', '310', '1', 5000, 5000, 5000)", account, payer.number, payer.name)))
@@ -65,7 +65,7 @@ func (f *federation) addWalletPayer(account int, payer person) string {
 	body := fmt.Sprintf(`{"request_id":%q,"relation":"sibling","channel":"portal","proofs":[],"valid_from":%q,"payer":%s,
 		"beneficiary":%s,"consent":{"version":%q,"signature":"c2lnbmVk","digest":%q},"funding":"virtual_limit",
 		"limit":"1000.00"}`,
-		f.newRequestID(), f.today(), payer.json(), f.shanghai.payer.json(), commitment.Version, commitment.Digest)
+		f.newRequestID(), f.today(), payer.json(), beneficiary.json(), commitment.Version, commitment.Digest)
 	var g client.Grant
 	await(f.t, "a wallet", func() error { return f.call(f.beijing, http.MethodPost, "/v1/grants", body, &g) })
 	must(f.t, f.journal.AddGrant(f.beijing.code, g.GrantID, client.Person{IDNumber: payer.number}))

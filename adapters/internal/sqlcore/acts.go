@@ -190,12 +190,11 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 
 // takeCaptured captures a hold whose money has stayed in the account.
 func (t *tx) takeCaptured(ctx context.Context, h *holdRow, a *act) error {
-	account, err := t.findPresentAccount(ctx, h)
-	if err != nil {
-		return err
-	}
-	m := transfer{account, a.amount, a.ref, adapters.KindCapture}
-	err = t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
+	var m transfer
+	err := t.onPresentAccount(ctx, h, func(account string) error {
+		m = transfer{account, a.amount, a.ref, adapters.KindCapture}
+		return t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
+	})
 	if errors.Is(err, errNone) {
 		a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
 		return t.checkAccountExists(ctx, m)
@@ -256,10 +255,9 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		a.state = actUnderWay
 		h.Refunded += a.amount // counts at once, so that two refunds never give back more than was captured
 	default:
-		account, err := t.findPresentAccount(ctx, h)
-		if err == nil {
-			err = t.giveUnlessClosed(ctx, transfer{account, a.amount, a.ref, adapters.KindRefund})
-		}
+		err := t.onPresentAccount(ctx, h, func(account string) error {
+			return t.giveUnlessClosed(ctx, transfer{account, a.amount, a.ref, adapters.KindRefund})
+		})
 		if isMissing(err) && adapters.IsAccountExpected(ctx) {
 			return missingAccount(a.ref)
 		}

@@ -40,25 +40,22 @@ func (t *tx) giveUnlessClosed(ctx context.Context, m transfer) error {
 // giveBack returns what was held, or leaves it to a caller that keeps the money of closed accounts. If the account is
 // missing, the call fails at each retry until somebody corrects the table.
 func (t *tx) giveBack(ctx context.Context, h *holdRow, amount int64, ref string, kind adapters.Kind) error {
-	account, err := t.findPresentAccount(ctx, h)
-	if err != nil {
-		return err
-	}
-	m := transfer{account, amount, ref, kind}
-	if adapters.UnreturnedOf(ctx) != nil {
-		err = t.giveUnlessClosed(ctx, m)
-	} else {
-		err = t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
+	err := t.onPresentAccount(ctx, h, func(account string) error {
+		m := transfer{account, amount, ref, kind}
+		if adapters.UnreturnedOf(ctx) != nil {
+			return t.giveUnlessClosed(ctx, m)
+		}
+		return t.moveVerified(ctx, FieldGive, m, func() (int64, error) {
 			_, balance, failed := t.moveMoney(ctx, FieldGive, m)
 			return balance, failed
 		})
-	}
+	})
 	switch {
 	case errors.Is(err, errClosed):
-		setUnreturned(ctx, m.amount)
-		return t.writeAct(ctx, &act{kind: actUnreturned, ref: h.ref, subject: h.ref, amount: m.amount, state: actDone})
+		setUnreturned(ctx, amount)
+		return t.writeAct(ctx, &act{kind: actUnreturned, ref: h.ref, subject: h.ref, amount: amount, state: actDone})
 	case errors.Is(err, errNone):
-		return missingAccount(m.ref)
+		return missingAccount(ref)
 	}
 	return err
 }

@@ -212,15 +212,15 @@ func (x *tx) mayHavePaid(g *GrantRecord, p *PaymentRecord) bool {
 
 func unprovenKey(holdID string) []byte { return state.Key(state.KeyRecovery, partUnproven+holdID) }
 
-// IsPayerUnproven reports whether the grant of a recovered hold was inferred, or named by operators.
-func (v View) IsPayerUnproven(holdID string) bool {
-	_, unproven := v.State.Get(unprovenKey(holdID))
-	return unproven
+// WasCheckedHere reports whether the log has the check of a hold's payer. A recovery only infers the payer, or is told.
+func (h *HoldRecord) WasCheckedHere() bool {
+	return h.Verdict != nil && h.Verdict.LimitFacts.Amount > 0
 }
 
 // mayCorrect reports whether a hold's grant was inferred or named by operators, and no money has moved because of that.
 func (x *tx) mayCorrect(h *HoldRecord) bool {
-	return x.view().IsPayerUnproven(h.ID) && h.InCore
+	_, unproven := x.Get(unprovenKey(h.ID))
+	return unproven && h.InCore
 }
 
 // detach takes a wrongly attributed hold out of its payer's statement, limits and wallet.

@@ -50,15 +50,13 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	var h *ledger.HoldRecord
 	var back *ledger.ReturnRecord
 	var payer *ledger.PersonRecord
-	var guessed bool
 	err := t.s.readOwnState(func(v ledger.View) error {
 		var ofReturn, ofHold, ofPayer error
+		holdID := id
 		if back, ofReturn = v.Return(id); back != nil {
-			guessed = v.IsPayerUnproven(back.HoldID)
-		} else {
-			h, ofHold = v.Hold(id)
-			guessed = v.IsPayerUnproven(id)
+			holdID = back.HoldID
 		}
+		h, ofHold = v.Hold(holdID)
 		payer, ofPayer = v.Person(account)
 		return errors.Join(ofReturn, ofHold, ofPayer)
 	})
@@ -69,7 +67,7 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		return false, err
 	}
 	who, opened := t.openPayer(ctx, id, payer)
-	if who.IDType != "" && !guessed {
+	if who.IDType != "" && (h == nil || h.WasCheckedHere()) {
 		ctx = adapters.WithOwner(ctx, ledger.CorePerson(who))
 	}
 	if back != nil {

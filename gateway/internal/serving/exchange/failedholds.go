@@ -17,37 +17,41 @@ import (
 )
 
 const (
-	failedHoldsMax = 3               // different holds in a row, so that one account's retries do not count
-	failedHoldsFor = 5 * time.Minute // how long the last failure counts if no hold is requested
+	failedPayersMax = 2               // in a row, so that one broken account does not count
+	failedHoldsFor  = 5 * time.Minute // how long the last failure counts if no hold is requested
 )
 
-// failedHolds remembers the holds that have failed since the last one was placed.
+// failedHolds remembers whose holds have failed since the last one was placed.
 type failedHolds struct {
-	mu    sync.Mutex
-	refs  []string
-	at    time.Time
-	cause error
+	mu     sync.Mutex
+	payers []person.Person
+	at     time.Time
+	cause  error
 }
 
-// holdInCore requests a hold. A rejection says nothing about the core system's ability to place one.
+// holdInCore requests a hold, and notes the result.
 func (s *Exchange) holdInCore(
 	ctx context.Context, call adapters.Call, who person.Person, amount, floor money.Amount,
 ) (int64, error) {
 	held, err := s.Core.Hold(ctx, call, ledger.CorePerson(who), amount.Fen(), floor.Fen())
-	if !isRefusal(err) && !errors.Is(ctx.Err(), context.Canceled) {
-		s.failedHolds.note(s.Now(), call.Ref, err)
-	}
+	s.noteHoldCall(ctx, who, err)
 	return held, err
 }
 
-func (f *failedHolds) note(now time.Time, ref string, err error) {
+// noteHoldCall ignores a rejection, which says nothing about the core system's ability to move money.
+func (s *Exchange) noteHoldCall(ctx context.Context, who person.Person, err error) {
+	if isRefusal(err) || errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	f, now := &s.failedHolds, s.Now()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err == nil || now.Sub(f.at) > failedHoldsFor {
-		f.refs = nil
+		f.payers = nil
 	}
-	if f.at, f.cause = now, err; err != nil && len(f.refs) < failedHoldsMax && !slices.Contains(f.refs, ref) {
-		f.refs = append(f.refs, ref)
+	f.at, f.cause = now, err
+	if err != nil && len(f.payers) < failedPayersMax && !slices.ContainsFunc(f.payers, who.Equal) {
+		f.payers = append(f.payers, who)
 	}
 }
 
@@ -56,7 +60,7 @@ func (s *Exchange) CheckHolds() error {
 	f := &s.failedHolds
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.refs) < failedHoldsMax || s.Now().Sub(f.at) > failedHoldsFor {
+	if len(f.payers) < failedPayersMax || s.Now().Sub(f.at) > failedHoldsFor {
 		return nil
 	}
 	return fmt.Errorf("the core system has failed to place the last holds: check its triggers, constraints and locks, "+
