@@ -84,7 +84,7 @@ func TestMoneyFollowsItsOwner(t *testing.T) {
 	t.Parallel()
 	for _, atCapture := range []bool{false, true} {
 		onEachServer(t, func(t *testing.T, r *region) {
-			s := testStatements()
+			s := namedStatements()
 			s.AtCapture = atCapture
 			core, ctx := r.openCore(t, s), adapters.WithOwner(t.Context(), anna)
 			must(t, holdFen(ctx, core, "wallet", 1000))

@@ -119,6 +119,15 @@ func testStatements() mysql.Statements {
 	}
 }
 
+// namedStatements also return the optional column name.
+func namedStatements() mysql.Statements {
+	s := testStatements()
+	for _, list := range [][]string{s.Take, s.Give} {
+		list[2] = strings.Replace(list[2], "SELECT", "SELECT psn_name AS name,", 1)
+	}
+	return s
+}
+
 var databases atomic.Int64
 
 // region is a database with accounts, and another one with the adapter's tables.

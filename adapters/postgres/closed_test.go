@@ -81,7 +81,7 @@ func TestMoneyFollowsItsOwner(t *testing.T) {
 	t.Parallel()
 	for _, atCapture := range []bool{false, true} {
 		r := newRegion(t)
-		s := testStatements()
+		s := namedStatements()
 		s.AtCapture = atCapture
 		core, ctx := r.openCore(t, s), adapters.WithOwner(t.Context(), anna)
 		must(t, holdFen(ctx, core, "wallet", 1000))

@@ -12,7 +12,7 @@ import (
 // resident's row with a balance. Her employee's account keeps its key and its money.
 func changeScheme(t *testing.T, atCapture bool) (*region, adapters.Core, func(balance string)) {
 	t.Helper()
-	r, s := newRegion(t), testStatements()
+	r, s := newRegion(t), namedStatements()
 	execSQL(t, r.conn, "alter table insured drop constraint insured_certno_key, alter balc drop not null")
 	s.AtCapture = atCapture
 	s.Account += " ORDER BY psn_no DESC LIMIT 1" // the current row, as docs/core-postgres.md advises
@@ -64,7 +64,7 @@ func TestCaptureAfterAChangeOfScheme(t *testing.T) {
 func TestReleaseDuringAReloadFollowsItsOwner(t *testing.T) {
 	t.Parallel()
 	r := newRegion(t)
-	core, ctx := r.openCore(t, testStatements()), adapters.WithOwner(t.Context(), anna)
+	core, ctx := r.openCore(t, namedStatements()), adapters.WithOwner(t.Context(), anna)
 	ctx, _ = adapters.WithUnreturned(ctx)
 	must(t, holdFen(ctx, core, "wallet", 1000))
 	loader := connect(t, r.options.Connection)

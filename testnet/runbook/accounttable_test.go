@@ -26,7 +26,8 @@ func TestChangedAccountTable(t *testing.T) {
 	f.importPeople(f.shanghai, sibling.name+","+sibling.number+",390,1,\n")
 	var wallet string
 	for i, end := range []string{"015", "023", "031", "04X", "058", "066", "074"} {
-		wallet = f.addWalletPayer(10+i, person{"110101198001019" + end, "测试员", f.beijing.code}, sibling)
+		name := "测试" + string([]rune("甲乙丙丁戊己庚")[i])
+		wallet = f.addWalletPayer(10+i, person{"110101198001019" + end, name, f.beijing.code}, sibling)
 	}
 	f.awaitBalance(16, 4000)
 

@@ -3,11 +3,9 @@ package sqlcore
 // This file runs the region's own SQL statements over its accounts, whose tables this adapter does not know.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"strconv"
 	"strings"
@@ -110,43 +108,3 @@ func (r Row) toAccount() (coreAccount, error) {
 }
 
 func clampInt(n int64) int { return int(max(min(n, math.MaxInt32), math.MinInt32)) }
-
-// onPresentAccount calls move with the key under which the owner of a hold has an account now. A table with a serial
-// key may have given the stored one to another person. If the owner is not found, the stored key is all that is known.
-func (t *tx) onPresentAccount(ctx context.Context, h *holdRow, move func(account string) error) error {
-	before, err := t.findOwnersKey(ctx)
-	if err != nil {
-		return err
-	}
-	account := cmp.Or(before, h.account)
-	moved := move(account)
-	if moved != nil && !errors.Is(moved, errNone) {
-		return moved
-	}
-	after, err := t.findOwnersKey(ctx)
-	switch {
-	case err != nil:
-		return err
-	case after != "" && after != account: // The movement has waited for the end of a reload.
-		return ErrRetry
-	case account != h.account:
-		t.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "the key of an account has changed since its hold; using the new one",
-			slog.String("hold", h.ref))
-	}
-	return moved
-}
-
-// findOwnersKey returns "" unless the call names an owner who has exactly one account, as an employee. A resident's row
-// can be a second one, beside the account that has paid.
-func (t *tx) findOwnersKey(ctx context.Context) (string, error) {
-	owner, known := adapters.OwnerOf(ctx)
-	if !known {
-		return "", nil
-	}
-	f, err := t.findPerson(ctx, owner)
-	_, wrong := errors.AsType[*StatementError](err)
-	if wrong || adapters.ReasonOf(err) != "" || err == nil && f.Scheme != adapters.SchemeEmployee {
-		return "", nil
-	}
-	return f.name, err
-}

@@ -191,7 +191,7 @@ func (t *tx) capture(ctx context.Context, h *holdRow, a *act) error {
 // takeCaptured captures a hold whose money has stayed in the account.
 func (t *tx) takeCaptured(ctx context.Context, h *holdRow, a *act) error {
 	var m transfer
-	err := t.onPresentAccount(ctx, h, func(account string) error {
+	err := t.onOwnersAccount(ctx, h, func(account string) error {
 		m = transfer{account, a.amount, a.ref, adapters.KindCapture}
 		return t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
 	})
@@ -255,7 +255,7 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 		a.state = actUnderWay
 		h.Refunded += a.amount // counts at once, so that two refunds never give back more than was captured
 	default:
-		err := t.onPresentAccount(ctx, h, func(account string) error {
+		err := t.onOwnersAccount(ctx, h, func(account string) error {
 			return t.giveUnlessClosed(ctx, transfer{account, a.amount, a.ref, adapters.KindRefund})
 		})
 		if isMissing(err) && adapters.IsAccountExpected(ctx) {

@@ -40,7 +40,7 @@ func (t *tx) giveUnlessClosed(ctx context.Context, m transfer) error {
 // giveBack returns what was held, or leaves it to a caller that keeps the money of closed accounts. If the account is
 // missing, the call fails at each retry until somebody corrects the table.
 func (t *tx) giveBack(ctx context.Context, h *holdRow, amount int64, ref string, kind adapters.Kind) error {
-	err := t.onPresentAccount(ctx, h, func(account string) error {
+	err := t.onOwnersAccount(ctx, h, func(account string) error {
 		m := transfer{account, amount, ref, kind}
 		if adapters.UnreturnedOf(ctx) != nil {
 			return t.giveUnlessClosed(ctx, m)

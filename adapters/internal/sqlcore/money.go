@@ -39,6 +39,9 @@ func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (Row, int6
 	case len(rows) > 1:
 		return nil, 0, &StatementError{field, ChangedSeveralRows}
 	}
+	if err = t.checkOwnerName(rows[0]); err != nil {
+		return nil, 0, err
+	}
 	balance, err := rows[0].number(field, "balance", true)
 	return rows[0], balance, err
 }

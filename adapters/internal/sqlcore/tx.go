@@ -32,6 +32,7 @@ type tx struct {
 	savepoints int
 	expected   expectedRow
 	account    *accountRow // the one that it has locked
+	ownerName  string      // that the rows of movements must have; see onOwnersAccount
 }
 
 // pending returns the result of a queued query.

@@ -103,6 +103,7 @@ func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRec
 func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
 	if h.PendingCall() == hold.CallHold && h.IsDrawn() {
 		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free {
+			t.s.noteHoldCall(ctx, who, errWalletNotFreed)
 			return true, err
 		}
 	}

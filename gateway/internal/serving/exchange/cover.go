@@ -58,10 +58,6 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 				(reason == adapters.ReasonUnknownPerson || reason == adapters.ReasonIdentity)
 			result.Stale = reason == adapters.ReasonConflict || reason == adapters.ReasonReleased
 		}
-		err := t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
-		if c.Call == hold.CallRelease { // A wallet's payment cannot be held before this.
-			t.s.noteHoldCall(ctx, who, err)
-		}
-		return result, err
+		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
 	}))
 }

@@ -21,6 +21,8 @@ const (
 	failedHoldsFor  = 5 * time.Minute // how long the last failure counts if no hold is requested
 )
 
+var errWalletNotFreed = errors.New("the backing hold of a wallet could not be replaced")
+
 // failedHolds remembers whose holds have failed since the last one was placed.
 type failedHolds struct {
 	mu     sync.Mutex
