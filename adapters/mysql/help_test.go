@@ -119,11 +119,11 @@ func testStatements() mysql.Statements {
 	}
 }
 
-// namedStatements also return the optional column name.
+// namedStatements also return the optional column owner_name.
 func namedStatements() mysql.Statements {
 	s := testStatements()
 	for _, list := range [][]string{s.Take, s.Give} {
-		list[2] = strings.Replace(list[2], "SELECT", "SELECT psn_name AS name,", 1)
+		list[2] = strings.Replace(list[2], "SELECT", "SELECT psn_name AS owner_name,", 1)
 	}
 	return s
 }

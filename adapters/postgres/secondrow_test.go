@@ -27,7 +27,8 @@ func TestCaptureAfterANewEmployer(t *testing.T) {
 	r, core := withSecondEmployer(t, true, " ORDER BY psn_no DESC LIMIT 1")
 	ctx := adapters.WithAccountExpected(adapters.WithOwner(t.Context(), anna))
 	must(t, holdFen(ctx, core, "bill", 300))
-	execSQL(t, r.conn, secondEmployersRow+"0 from insured where psn_no = 1; update insured set stas = '2' where psn_no = 1")
+	execSQL(t, r.conn, secondEmployersRow+"0 from insured where psn_no = 1; "+
+		"update insured set stas = '2' where psn_no = 1")
 	if err := core.Capture(ctx, adapters.Call{Ref: "c"}, "bill", 300); err != nil {
 		t.Error(err)
 	}
@@ -112,4 +113,24 @@ func TestMoneyReturnsToARenamedPayer(t *testing.T) {
 	execSQL(t, r.conn, "update insured set psn_name = '安妮' where psn_no = 1")
 	must(t, core.Release(ctx, adapters.Call{Ref: "r"}, "wallet"))
 	r.wantBalance(t, 5000)
+}
+
+// TestMoneyReturnsToARenamedPayerWithTwoRows (R-32): the lookup fails, and both rows have the new name.
+func TestMoneyReturnsToARenamedPayerWithTwoRows(t *testing.T) {
+	t.Parallel()
+	r, core := withSecondEmployer(t, false, "")
+	returnAfter(t, r, core, "update insured set psn_name = '安妮' where psn_no = 1; "+
+		secondEmployersRow+"0 from insured where psn_no = 1")
+}
+
+// TestMoneyReturnsIfNameIsNotThePersons (R-32): a statement from before the upgrade returns an unrelated column name.
+func TestMoneyReturnsIfNameIsNotThePersons(t *testing.T) {
+	t.Parallel()
+	r, s := newRegion(t), testStatements()
+	execSQL(t, r.conn, "alter table insured drop constraint insured_certno_key, add name text default 'personal account'")
+	s.Account = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
+		(balc * 100)::bigint AS balance FROM insured WHERE certno = $1 ORDER BY psn_no DESC LIMIT 1`
+	s.Give = `UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1
+		RETURNING *, (balc * 100)::bigint AS balance`
+	returnAfter(t, r, r.openCore(t, s), secondEmployersRow+"0 from insured where psn_no = 1")
 }

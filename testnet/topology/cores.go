@@ -165,9 +165,9 @@ const (
   (balc * 100)::bigint AS balance, (year_balc * 100)::bigint AS opening, balc_year AS year
 FROM insured WHERE certno = $1`
 	sqlTake = `UPDATE insured SET balc = balc - $2::bigint / 100.0 WHERE psn_no = $1 AND balc >= $2::bigint / 100.0
-RETURNING (balc * 100)::bigint AS balance, psn_name AS name`
+RETURNING (balc * 100)::bigint AS balance, psn_name AS owner_name`
 	sqlGive = `UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1
-RETURNING (balc * 100)::bigint AS balance, psn_name AS name, stas AS status`
+RETURNING (balc * 100)::bigint AS balance, psn_name AS owner_name, stas AS status`
 	sqlPremiumPaid = "SELECT 1 FROM premium WHERE psn_no = $1 AND insu_year = $2 AND purpose = $3"
 	sqlPayPremium  = "INSERT INTO premium VALUES ($1, $2, $3, $4::bigint / 100.0, $5)"
 )
@@ -180,7 +180,8 @@ FROM insured WHERE certno = $1`
 	mysqlTake    = "UPDATE insured SET balc = balc - $2 / 100 WHERE psn_no = $1 AND balc >= $2 / 100"
 	mysqlGive    = "UPDATE insured SET balc = balc + $2 / 100 WHERE psn_no = $1"
 	mysqlPremium = "INSERT INTO premium VALUES ($1, $2, $3, $4 / 100, $5)"
-	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, psn_name AS name, stas AS status FROM insured WHERE psn_no = $1"
+	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, psn_name AS owner_name, stas AS status " +
+		"FROM insured WHERE psn_no = $1"
 )
 
 // UseYearColumn updates the configurations of an earlier release, which took the year from the database's clock.

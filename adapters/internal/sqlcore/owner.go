@@ -1,7 +1,7 @@
 package sqlcore
 
 // This file keeps a hold's money with its owner if a reloaded table has given the account's key to another person. The
-// statements show that by returning the optional column name.
+// statements show that by returning the optional column owner_name.
 
 import (
 	"context"
@@ -30,8 +30,9 @@ func (t *tx) onOwnersAccount(ctx context.Context, h *holdRow, move func(account 
 		return err
 	}
 	f, err := t.findPerson(ctx, owner)
+	_, wrong := errors.AsType[*StatementError](err)
 	switch {
-	case adapters.ReasonOf(err) != "": // The owner may have been renamed.
+	case wrong || adapters.ReasonOf(err) != "": // The owner may have been renamed.
 		return move(h.account)
 	case err != nil:
 		return err
@@ -48,10 +49,10 @@ func (t *tx) onOwnersAccount(ctx context.Context, h *holdRow, move func(account 
 
 // checkOwnerName checks the row that a statement has returned for onOwnersAccount.
 func (t *tx) checkOwnerName(row Row) error {
-	if t.ownerName == "" || row["name"] == "" {
+	if t.ownerName == "" || row["owner_name"] == "" {
 		return nil
 	}
-	err := t.compareName(row["name"], t.ownerName)
+	err := t.compareName(row["owner_name"], t.ownerName)
 	if adapters.ReasonOf(err) != "" {
 		return errOtherName
 	}

@@ -21,7 +21,7 @@ const (
 	failedHoldsFor  = 5 * time.Minute // how long the last failure counts if no hold is requested
 )
 
-var errWalletNotFreed = errors.New("the backing hold of a wallet could not be replaced")
+var errWalletNotFreed = errors.New("the backing hold of a wallet could not be replaced; see the leader's log")
 
 // failedHolds remembers whose holds have failed since the last one was placed.
 type failedHolds struct {
