@@ -125,6 +125,7 @@ func (x *tx) keepDifference(peer federation.Region, r *LinkRecovery, d *Differen
 	}
 	if twice && x.Format >= FormatRecovery || !twice && r.DifferenceCount <= DifferencesMax {
 		x.Set(key, record.Encode(d))
+		x.suspectClaimedLeg(peer, d)
 	}
 }
 

@@ -93,15 +93,28 @@ func (x *tx) keepSuspects(c *ReportSource) {
 			continue // the payment waits for that peer by its own legs
 		}
 		recognizable = recognizable && (p != nil || !x.History.Untagged)
-		x.Set(append(suspectKey(id), peer...), nil)
-		if x.Format >= FormatRoutine && billTagOf(id) != "" {
-			x.Set(append(suspectBillKey(id), peer...), nil)
-		}
+		x.keepSuspect(peer, id)
 	}
 	if recognizable {
 		x.History.Opaque = without(x.History.Opaque, peer)
 		x.checkWaitingPayments()
 		x.thaw()
+	}
+}
+
+func (x *tx) keepSuspect(peer federation.Region, paymentID string) {
+	x.Set(append(suspectKey(paymentID), peer...), nil)
+	if x.Format >= FormatRoutine && billTagOf(paymentID) != "" {
+		x.Set(append(suspectBillKey(paymentID), peer...), nil)
+	}
+}
+
+// suspectClaimedLeg holds back the retry of a payment that a peer claims, even if Kafka has lost its trace.
+func (x *tx) suspectClaimedLeg(peer federation.Region, d *Difference) {
+	id, isHold := payment.OfHold(d.ID)
+	if x.Format >= FormatRoutine && x.History.IsUnsettled(peer) && d.Kind == ObligationLeg && d.Here == "" &&
+		d.AmountThere > 0 && isHold && isIDOf("p", id, x.Self) {
+		x.keepSuspect(peer, id)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // TestLostLegIsReportedAfterAPeerIsIgnored: a completion takes 60.00 from the aunt and 40.00 from the
@@ -84,4 +85,29 @@ func TestSharedLossIsReportedAfterItsPeerWasIgnored(t *testing.T) {
 		w.wantSpent(beijing, 60_00, 0)
 		w.wantCode(err, code.PossibleDuplicate)
 	}, inCoreWithNotes)
+}
+
+// TestRetryWaitsForAClaimedLeg: Kafka no longer shows what Shanghai has paid, but its comparison does. The
+// aunt's grant has ended since, so the retry would take the father's money.
+func TestRetryWaitsForAClaimedLeg(t *testing.T) {
+	t.Parallel()
+	runLostRegion(t, inPlainCore, true, func(w *lostRegion) {
+		first, err := w.Regions[shanghai].MakeGrant(w.t.Context(), w.aunt, w.child)
+		w.must(err)
+		w.putFirst(w.child, first)
+		w.takeBackup()
+		id := w.pay(beijing, w.child, "lost", "70.00")
+		_, _, err = w.Regions[shanghai].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("revoke"), first)
+		w.must(err)
+		w.Bus.Trim(federation.Lane{From: shanghai, To: beijing}, 1<<20)
+		w.recoverWithOldPeer(shanghai)
+		w.put(beijing, &ledger.IgnorePeer{Generation: 1, Peer: shanghai})
+		_, err = w.request(beijing, w.child, "lost", "70.00")
+		w.wantCode(err, code.RegionRecovering)
+		w.acceptBoth()
+		if again := w.pay(beijing, w.child, "lost", "70.00"); again != id {
+			w.t.Errorf("%s and %s", again, id)
+		}
+		w.wantSpent(beijing, 0, 0)
+	})
 }
