@@ -104,18 +104,13 @@ func enterNamespaces(ctx context.Context, outside string) error {
 	return err
 }
 
-// describeHardware names processor and load where the system tells them.
+// describeHardware names the platform, and the processor if the system reports it.
 func describeHardware() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s/%s, %s, %d shared cores", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
-	for _, fact := range [][3]string{
-		{"/proc/cpuinfo", `model name\s*: (.*)`, " of "},
-		{"/proc/loadavg", `^\S+ (\S+)`, ", load average of the last five minutes "},
-	} {
-		raw, _ := os.ReadFile(fact[0]) // only Linux has them
-		if found := regexp.MustCompile(fact[1]).FindSubmatch(raw); found != nil {
-			text.WriteString(fact[2] + string(found[1]))
-		}
+	raw, _ := os.ReadFile("/proc/cpuinfo") // Only Linux has it.
+	if found := regexp.MustCompile(`model name\s*: (.*)`).FindSubmatch(raw); found != nil {
+		text.WriteString(" of " + string(found[1]))
 	}
 	return text.String()
 }
