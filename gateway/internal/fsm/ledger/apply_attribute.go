@@ -212,7 +212,8 @@ func (x *tx) mayHavePaid(g *GrantRecord, p *PaymentRecord) bool {
 
 func unprovenKey(holdID string) []byte { return state.Key(state.KeyRecovery, partUnproven+holdID) }
 
-// WasCheckedHere reports whether the log has the check of a hold's payer. A recovery only infers the payer, or is told.
+// WasCheckedHere reports whether this region's log has the check of a hold's payer. A recovered hold has none, so its
+// payer may be wrong.
 func (h *HoldRecord) WasCheckedHere() bool {
 	return h.Verdict != nil && h.Verdict.LimitFacts.Amount > 0
 }
