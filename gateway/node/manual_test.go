@@ -25,7 +25,6 @@ func TestManual(t *testing.T) {
 
 	metrics := metricNames(p.node.Metrics())
 	alarms := readText(t, manual+"alarms.md")
-	checkWords(t, "alarms.md", alarms, sourceWords(t, `\bAlarm\w+\s+= "([a-z_]+)"`, "../internal/fsm/ledger/alarm.go"), 13)
 	checkWords(t, "alarms.md or health.md", alarms+readText(t, manual+"health.md"), metrics, 60)
 
 	checkWords(t, "operators-api.md", readText(t, manual+"operators-api.md"), p.node.AdminCalls(), 50)

@@ -24,6 +24,7 @@ type Office struct {
 	decode func(command []byte) (state.Command, error)
 	apply  func(now time.Time, c state.Command) state.Outcome
 
+	uncounted []string // see TakeUncounted
 	nonces    nonceIndex
 	audit     *state.Table[AuditHead]
 	operators *state.Table[OperatorRecord]
@@ -48,6 +49,7 @@ func New(
 
 // Reset reads what is kept in memory from another state.
 func (x *Office) Reset(r consensus.Reader) error {
+	x.uncounted = nil
 	err := x.Tx.Reset(r)
 	if err != nil {
 		return err

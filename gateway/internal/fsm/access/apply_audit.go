@@ -6,6 +6,7 @@ package access
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -20,6 +21,9 @@ const (
 	auditLineKey       = "l" // and the number
 	auditCheckpointKey = "c" // and the number
 )
+
+// DirectSuffix follows the node's name in a WriteAudit that does not come from the node's audit writer.
+const DirectSuffix = "/operators"
 
 // auditBatchesMax bounds the nodes whose newest batch is stored: more than a region ever has, replaced ones included.
 const auditBatchesMax = 64
@@ -46,6 +50,21 @@ func (x *Office) auditHead() *AuditHead {
 // WriteAudit appends lines to the audit log. Each command calls it for its own lines, so that a change and its line are
 // in one entry.
 func (x *Office) WriteAudit(now time.Time, lines ...auditlog.Line) {
+	for i := range lines {
+		x.uncounted = append(x.uncounted, lines[i].Event)
+	}
+	x.chainLines(now, lines)
+}
+
+// TakeUncounted returns the event of each line that was written since the last call, for the metrics. It leaves out the
+// batches of a node's audit writer, because that node counted their events when it saw them.
+func (x *Office) TakeUncounted() []string {
+	events := x.uncounted
+	x.uncounted = nil
+	return events
+}
+
+func (x *Office) chainLines(now time.Time, lines []auditlog.Line) {
 	if len(lines) == 0 {
 		return
 	}
@@ -75,7 +94,11 @@ func (x *Office) WriteAuditBatch(now time.Time, c *WriteAudit) state.Outcome {
 	}
 	h.Batches = append(h.Batches, AuditBatch{c.Node, c.Batch})
 	x.audit.Put(auditHeadKey, h)
-	x.WriteAudit(now, c.Lines...)
+	if strings.HasSuffix(c.Node, DirectSuffix) {
+		x.WriteAudit(now, c.Lines...)
+	} else {
+		x.chainLines(now, c.Lines)
+	}
 	return state.Outcome{}
 }
 

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -31,23 +32,13 @@ func (a *AlarmRecord) openKey() []byte {
 	return state.Key(state.KeyAlarm, alarmsOpen+state.JoinKey(string(raised), a.What, a.ID))
 }
 
-// IsMoneyAlarm reports whether alarms of a kind stay open until an operator resolves them. The exceptions describe the
-// state of a link, a member or the index of persons. A new kind is a money alarm unless it is listed here.
-func IsMoneyAlarm(what string) bool {
-	switch what {
-	case AlarmReceiptForked, AlarmHistoryLost, AlarmLinkAnew, AlarmDifferences, AlarmMemberRevoked, AlarmPersonTwice:
-		return false
-	}
-	return true
-}
-
 func (x *tx) raiseAlarm(what, id string) { x.raiseMoneyAlarm(what, id, "", 0) }
 
 // raiseMoneyAlarm raises an alarm about an amount, which is the total for that what and id so far. A resolved alarm
 // opens again only for a new event: the amount has grown, or a limit that was covered again is uncovered once more.
 func (x *tx) raiseMoneyAlarm(what, id string, peer federation.Region, amount money.Amount) {
 	x.effects.Alarms = appendOnce(x.effects.Alarms, Alarm{what, id})
-	if x.Format < FormatAlarms || !IsMoneyAlarm(what) {
+	if x.Format < FormatAlarms || !alarmkind.Find(what).Money {
 		return
 	}
 	a := state.Load[AlarmRecord](x.Tx, state.KeyAlarm, alarmKey(what, id))

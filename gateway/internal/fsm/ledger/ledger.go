@@ -64,6 +64,7 @@ type Effects struct {
 	Subscribed bool                // addresses for notices have changed, or are to be tried again
 	Recalls    bool                // a payment or hold waits to be recalled
 	Alarms     []Alarm
+	Audited    []string          // events of the audit lines that no node has counted yet
 	Untrusted  []UntrustedParcel // parcels that were signed with a key that is not valid any more
 	// Violations are messages of peers that were refused.
 	Violations []Violation
@@ -228,7 +229,7 @@ func (l *Ledger) Applied(index uint64) {
 		l.publishInForce()
 	}
 	e := l.x.effects
-	e.Index = index
+	e.Index, e.Audited = index, l.x.TakeUncounted()
 	l.x.effects = Effects{}
 	l.x.cfg.Notify(e)
 }

@@ -248,7 +248,7 @@ func (s *Server) auditIntent(q *http.Request) error {
 func (s *Server) writeLine(ctx context.Context, l auditlog.Line) error {
 	// The log recognises a repeated batch by comparing it with the node's last one. A node name of its own keeps this
 	// batch from taking the place of the auditor's.
-	c := &access.WriteAudit{Node: s.Config.NodeID + "/operators", Lines: []auditlog.Line{l}}
+	c := &access.WriteAudit{Node: s.Config.NodeID + access.DirectSuffix, Lines: []auditlog.Line{l}}
 	s.Random(c.Batch[:])
 	_, err := s.proposeCommand(ctx, c)
 	return err

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -111,8 +112,8 @@ func (t *term) countOpenAlarms(counts map[string]int) error {
 	if t.s.Ledger.InForce().Format < ledger.FormatAlarms {
 		return nil
 	}
-	for _, what := range slices.AppendSeq(slices.Clone(alarmKinds), maps.Keys(counts)) {
-		if ledger.IsMoneyAlarm(what) {
+	for _, what := range slices.AppendSeq(alarmkind.Names(), maps.Keys(counts)) {
+		if alarmkind.Find(what).Money {
 			counts[what] = 0
 		}
 	}

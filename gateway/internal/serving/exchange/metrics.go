@@ -12,6 +12,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 )
@@ -133,7 +134,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	stages := []string{"bus", "core", "crypto", "log"}
 	telemetry.Declare(m.stages, stages)
 	telemetry.Declare(m.stageSeconds, stages)
-	telemetry.Declare(m.alarms, alarmKinds)
+	telemetry.Declare(m.alarms, alarmkind.Names())
 	telemetry.Declare(m.sweeps, []string{"seen", "ended"})
 	telemetry.Declare(m.coreCalls, []string{"answered", "failed"})
 	return m, set.Err()
@@ -141,21 +142,6 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 
 // The values of labels. TestSeriesFromTheStart in gateway/node finds one that is missing.
 var (
-	alarmKinds = []string{
-		ledger.AlarmShortfall, ledger.AlarmCoreWon, ledger.AlarmCaptureFailed, ledger.AlarmReceiptForked,
-		ledger.AlarmHistoryLost, ledger.AlarmLinkAnew, ledger.AlarmDifferences, ledger.AlarmMemberRevoked,
-		ledger.AlarmGrantsEnding,
-		ledger.AlarmLimitUncovered, ledger.AlarmHoldForgotten, ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete,
-		ledger.AlarmNodeDiverged,
-		ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice, ledger.AlarmEvidenceRejected, ledger.AlarmArchiveNeeded,
-		ledger.AlarmPremiumTwice, ledger.AlarmPremiumPartial, ledger.AlarmPremiumLost, ledger.AlarmPremiumRefunded,
-		ledger.AlarmPremiumClaimed, ledger.AlarmQuotaExceeded,
-		ledger.AlarmPremiumUndecided, ledger.AlarmPremiumOwed, ledger.AlarmRefundWaits, ledger.AlarmPersonTwice,
-		ledger.AlarmRefundFailed, ledger.AlarmRoundDropped, ledger.AlarmRoundOverlaps, ledger.AlarmRoundUnverified,
-		ledger.AlarmClearingLate, ledger.AlarmDayDisputed, ledger.AlarmClaim, ledger.AlarmRoundDisputed,
-		ledger.AlarmRoundStalled,
-		ledger.AlarmTransferLate, ledger.AlarmSettlementDiffers,
-	}
 	parcelRefusals = []federation.Refusal{
 		federation.RefusedMalformed, federation.RefusedVersion, federation.RefusedAlgorithm,
 		federation.RefusedSenderUnknown, federation.RefusedReflected, federation.RefusedLane, federation.RefusedDowngrade,

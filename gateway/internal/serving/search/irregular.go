@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -39,12 +40,12 @@ func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, 
 
 func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
 	s := j.newStep(admin.KindIrregular, j.Self, i.Day.AddDays(settleWithinDays+1).Start())
-	text := alarmTexts[ledger.AlarmCoreWon]
+	kind := alarmkind.Find(ledger.AlarmCoreWon)
 	if isClaim(i) {
-		text, s.Settle = alarmTexts[i.Kind], formatSettle(i) // these kinds are also kinds of alarms
+		kind, s.Settle = alarmkind.Find(i.Kind), formatSettle(i) // these kinds are also kinds of alarms
 	}
-	s.Cause = joinWords(admin.Words{ZH: text.whyZH, EN: text.whyEN}, s.Cause)
-	s.What = admin.Words{ZH: text.whatZH, EN: text.whatEN}
+	s.Cause = joinWords(toWords(kind.Cause), s.Cause)
+	s.What = toWords(kind.Action)
 	return s
 }
 

@@ -4,13 +4,13 @@ package search
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // say fills in both languages.
@@ -19,8 +19,10 @@ func say(zh, en string, texts ...string) admin.Words {
 	for i, t := range texts {
 		args[i] = t
 	}
-	return admin.Words{ZH: fmt.Sprintf(zh, args...), EN: fmt.Sprintf(en, args...)}
+	return toWords(bilingual.Format(en, zh, args...))
 }
+
+func toWords(t bilingual.Text) admin.Words { return admin.Words{ZH: t.ZH, EN: t.EN} }
 
 func joinWords(a, b admin.Words) admin.Words {
 	return admin.Words{ZH: a.ZH + b.ZH, EN: strings.TrimSpace(a.EN + " " + b.EN)}

@@ -1,8 +1,32 @@
-// Package bilingual provides the type for a text that users read in English and in Chinese.
+// Package bilingual provides the type for a text that users read in English and in Chinese, and its formatter.
 package bilingual
+
+import "fmt"
 
 // Text is the same text in both languages.
 type Text struct {
 	EN string `json:"en"`
 	ZH string `json:"zh"`
+}
+
+// Format fills in an English and a Chinese format, as fmt.Sprintf does. An argument of the type Text is inserted in the
+// language of the format. A format can use %[2]s to take the arguments in another order.
+func Format(en, zh string, args ...any) Text {
+	english, chinese := make([]any, len(args)), make([]any, len(args))
+	for i, arg := range args {
+		english[i], chinese[i] = arg, arg
+		if t, ok := arg.(Text); ok {
+			english[i], chinese[i] = t.EN, t.ZH
+		}
+	}
+	return Text{EN: fmt.Sprintf(en, english...), ZH: fmt.Sprintf(zh, chinese...)}
+}
+
+// Concat returns the texts one after another, with nothing between them.
+func Concat(texts ...Text) Text {
+	var all Text
+	for _, t := range texts {
+		all.EN, all.ZH = all.EN+t.EN, all.ZH+t.ZH
+	}
+	return all
 }

@@ -1,0 +1,121 @@
+package alarmkind_test
+
+import (
+	"flag"
+	"fmt"
+	"go/format"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gongji/gateway/internal/fsm/alarmkind"
+	"gongji/gateway/internal/simtest/gentest"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the ledger's constants and the manual's lists of alarms")
+
+// TestRowsAreComplete (R-27): each alarm has a unique name, and its texts in both languages.
+func TestRowsAreComplete(t *testing.T) {
+	t.Parallel()
+	seen := map[string]bool{}
+	for _, k := range alarmkind.All() {
+		if seen[k.Name] || !regexp.MustCompile(`^[a-z]+(_[a-z]+)*$`).MatchString(k.Name) {
+			t.Errorf("%q is not a unique name of lowercase words and underscores", k.Name)
+		}
+		seen[k.Name] = true
+		for field, s := range map[string]bilingual.Text{"Label": k.Label, "ID": k.ID, "Cause": k.Cause, "Action": k.Action} {
+			if s.EN == "" || !regexp.MustCompile(`\p{Han}`).MatchString(s.ZH) {
+				t.Errorf("%s needs its %s in English and in Chinese", k.Name, field)
+			}
+		}
+		if (k.Notes.EN == "") != (k.Notes.ZH == "") {
+			t.Errorf("%s has its Notes in only one language", k.Name)
+		}
+	}
+}
+
+// TestReleasedKindsKeepTheirEffects (R-36): Money decides what Apply stores, so it must not change for a released kind.
+func TestReleasedKindsKeepTheirEffects(t *testing.T) {
+	t.Parallel()
+	for _, name := range strings.Fields("receipt_forked history_lost link_anew differences member_revoked person_twice") {
+		if alarmkind.Find(name).Money {
+			t.Errorf("%s was released as an alarm that is not stored", name)
+		}
+	}
+	if k := alarmkind.Find("from_the_future"); !k.Money || !strings.Contains(k.Cause.ZH, k.Name) {
+		t.Errorf("an unknown kind must be a money alarm that is shown by its name: %+v", k)
+	}
+}
+
+// TestGeneratedFilesAreCurrent (R-27): the ledger has a constant for each alarm, and the manual describes each.
+func TestGeneratedFilesAreCurrent(t *testing.T) {
+	t.Parallel()
+	g := gentest.Generator{Package: "gateway/internal/fsm/alarmkind", Rewrite: *rewrite}
+	source, err := format.Source([]byte(declareConstants()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.CheckFile(t, "gateway/internal/fsm/ledger/alarms_gen.go", string(source))
+	g.CheckBlock(t, "docs/operations/alarms.md", "money alarms", describeGroups("####", true))
+	g.CheckBlock(t, "docs/operations/alarms.md", "other alarms", describeGroups("###", false))
+}
+
+func declareConstants() string {
+	var b strings.Builder
+	b.WriteString("// Code generated from package alarmkind; DO NOT EDIT.\n\npackage ledger\n\n")
+	b.WriteString("// The kinds of alarms. To add one, see package alarmkind.\nconst (\n")
+	for _, k := range alarmkind.All() {
+		name := "Alarm"
+		for word := range strings.SplitSeq(k.Name, "_") {
+			name += strings.ToUpper(word[:1]) + word[1:]
+		}
+		if k.Name == "hold_unattributed" {
+			name = "AlarmUnattributed" // It is named after the ledger's other declarations about such holds.
+		}
+		fmt.Fprintf(&b, "%s = %q // ID: %s\n", name, k.Name, k.ID.EN)
+	}
+	return b.String() + ")\n"
+}
+
+// describeGroups lists either the money alarms or the others, under headings of one level.
+func describeGroups(heading string, money bool) bilingual.Text {
+	var parts []bilingual.Text
+	for _, g := range alarmkind.Groups {
+		kinds := slices.DeleteFunc(slices.Clone(g.Kinds), func(k alarmkind.Kind) bool { return k.Money != money })
+		if len(kinds) == 0 {
+			continue
+		}
+		parts = append(parts, bilingual.Format("\n%s %s\n\n", "\n%s %s\n\n", heading, g.Title))
+		if g.Intro.EN != "" {
+			parts = append(parts, bilingual.Format("%s\n\n", "%s\n\n", g.Intro))
+		}
+		for _, k := range kinds {
+			parts = append(parts, describeKind(k))
+		}
+	}
+	return bilingual.Concat(parts...)
+}
+
+// command finds a command in Chinese text, where it is clear at which word it ends.
+var command = regexp.MustCompile(`gateway( [a-z-]+)+`)
+
+func describeKind(k alarmkind.Kind) bilingual.Text {
+	action := k.Action
+	if k.Money { // The action is plain text.
+		for _, c := range slices.Compact(slices.Sorted(slices.Values(command.FindAllString(action.ZH, -1)))) {
+			action.EN, action.ZH = strings.ReplaceAll(action.EN, c, "`"+c+"`"), strings.ReplaceAll(action.ZH, c, "`"+c+"`")
+		}
+	}
+	item := bilingual.Format("- **`%s`** (ID: %[3]s). %[4]s\n  %[5]s\n", "- **`%s`**（%s；编号：%s）。%s\n  %s\n",
+		k.Name, k.Label, k.ID, k.Cause, action)
+	if k.Command != "" {
+		show := strings.NewReplacer("{id}", "ID", "{period}", "PERIOD").Replace(k.Command)
+		item = bilingual.Format("%s  For details, run `%s`.\n", "%s  详情可用 `%s` 查看。\n", item, show)
+	}
+	if k.Notes.EN != "" {
+		item = bilingual.Format("%s  %s\n", "%s  %s\n", item, k.Notes)
+	}
+	return item
+}

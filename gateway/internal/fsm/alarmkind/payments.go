@@ -1,0 +1,209 @@
+package alarmkind
+
+// This file has the alarms about payments, holds and refunds.
+// Read the package comment before you add one.
+
+var paymentKinds = []Kind{
+	{
+		Name: "shortfall", Money: true, Command: showPayment,
+		Label: text{EN: "shortfall", ZH: "短款"},
+		ID:    text{EN: "payment", ZH: "支付"},
+		Cause: text{
+			EN: "The captured amount is less than the amount that the hospital confirmed.",
+			ZH: "短款：实际扣款少于医院确认的金额。",
+		},
+		Action: text{
+			EN: "Agree with the payer's region who bears the difference, then record that with gateway clearing settle.",
+			ZH: "与共济人参保地商定差额由谁承担，再用 gateway clearing settle 登记。",
+		},
+		Notes: text{EN: "The money of one leg (one payer's share) is missing.", ZH: "某个支付分项（一位共济人承担的部分）的资金没有到位。"},
+	},
+	{
+		Name: "capture_failed", Money: true, Command: showPayment,
+		Label: text{EN: "capture failed", ZH: "扣款失败"},
+		ID:    text{EN: "hold", ZH: "冻结"},
+		Cause: text{
+			EN: "Money that was promised to the visit region could not be debited from the payer's account.",
+			ZH: "已向就医地承诺的款项未能从共济人账户扣除。",
+		},
+		Action: text{
+			EN: "Find out why the core system rejected the capture. Agree with the visit region who bears the " +
+				"difference, then record that with gateway clearing settle.",
+			ZH: "查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。",
+		},
+		Notes: text{
+			EN: "Either the core system does not support holds, or the account was closed. If you pay that region's " +
+				"claim, collect the money from the payer. See [when the money leaves the " +
+				"account](../core-postgres.md#3-when-the-money-leaves-the-account).",
+			ZH: "原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。" +
+				"参见[资金何时离开账户](../core-postgres.zh-CN.md#3-资金何时离开账户)。",
+		},
+	},
+	{
+		Name: "claim", Money: true, Command: showPayment,
+		Label: text{EN: "claim", ZH: "应收款待结清"},
+		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},
+		Cause: text{
+			EN: "One region has a claim against another after a shortfall or a forced release.",
+			ZH: "因短款或强制解冻，一方统筹区对另一方有应收款。",
+		},
+		Action: text{
+			EN: "Agree with the other region whether the claim is paid or waived, then record that with gateway clearing " +
+				"settle.",
+			ZH: "与对方商定支付或放弃该款项，再用 gateway clearing settle 登记。",
+		},
+	},
+	{
+		Name: "core_won", Money: true, Command: showPayment,
+		Label: text{EN: "captured after cancellation", ZH: "取消后仍被扣款"},
+		ID:    text{EN: "hold, or payment in the visit region", ZH: "冻结；在就医地则为支付"},
+		Cause: text{
+			EN: "The core system debited the account although the payment was canceled or had expired.",
+			ZH: "支付已取消或已过期，但核心系统已扣款。",
+		},
+		Action: text{
+			EN: "Ask the hospital's platform in the visit region to refund the payment. If the money is settled in " +
+				"another way, record that with gateway clearing settle.",
+			ZH: "由就医地的医院平台对该笔支付发起退费；如以其他方式结清，请用 gateway clearing settle 登记。",
+		},
+	},
+	{
+		Name: "hold_forgotten", Money: true,
+		Label: text{EN: "hold forgotten", ZH: "核心系统遗留冻结"},
+		ID:    text{EN: "hold", ZH: "冻结"},
+		Cause: text{
+			EN: "This hold is still open in the core system, but the gateway has no record of it or has already closed " +
+				"it.",
+			ZH: "核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。",
+		},
+		Action: text{
+			EN: "Ask the visit region whether the payment was confirmed, then capture or release the hold in the core " +
+				"system.",
+			ZH: "向就医地核实该笔支付是否已确认，再在核心系统中扣款或解冻。",
+		},
+		Notes: text{
+			EN: "Two operators can also release it with `gateway holds force-release`. A reference that begins with `g-` " +
+				"is a wallet's backing hold. Release it in the core system, and never capture it.",
+			ZH: "也可以由两名操作员执行 `gateway holds force-release` 解冻。以 `g-` 开头的流水号是钱包的额度冻结，" +
+				"请在核心系统中解除，绝不要扣款。",
+		},
+	},
+	{
+		Name: "limit_uncovered", Money: true,
+		Label: text{EN: "limit uncovered", ZH: "虚拟额度冻结不足"},
+		ID:    text{EN: "grant", ZH: "授权"},
+		Cause: text{
+			EN: "The core system holds less than the remaining virtual limit of this grant.",
+			ZH: "核心系统冻结的金额少于该授权剩余的虚拟额度。",
+		},
+		Action: text{
+			EN: "Notify the payer that this grant may not cover payments in full. The gateway retries the hold at least " +
+				"hourly.",
+			ZH: "告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。",
+		},
+		Notes: text{
+			EN: "The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is suspended. " +
+				"No money is lost. The alarm closes when all of the money is held again.",
+			ZH: "原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或已暂停参保。资金不会丢失。" +
+				"全额冻结后告警自动关闭。",
+		},
+	},
+	{
+		Name: "grants_ending", Money: true,
+		Label: text{EN: "grants ending", ZH: "待终止的共济关系异常多"},
+		ID:    text{EN: "day and number of grants", ZH: "日期和授权数量"},
+		Cause: text{
+			EN: "The daily check would end unusually many grants, so it has stopped ending them. The alarm's ID shows " +
+				"the day and their number.",
+			ZH: "每日核查将终止的共济关系异常多，已停止终止。告警编号为日期和数量。",
+		},
+		Action: text{
+			EN: "First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, " +
+				"the check runs again and permanently ends the grants of those who are still not insured.",
+			ZH: "请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止仍未参保人员的共济关系。",
+		},
+		Notes: text{
+			EN: "See [the daily check](life-events.md#the-daily-check).",
+			ZH: "参见[每日巡检](life-events.zh-CN.md#每日巡检)。",
+		},
+	},
+	{
+		Name: "quota_exceeded", Money: true,
+		Label: text{EN: "quota exceeded", ZH: "超出年度共济额度"},
+		ID:    text{EN: "grant", ZH: "授权"},
+		Cause: text{
+			EN: "Before a new identity number was entered, this grant's payer used more than the annual quota under both " +
+				"numbers.",
+			ZH: "登记证件号码变更之前，该共济人在新旧两个号码下合计使用的金额超出了年度额度。",
+		},
+		Action: text{
+			EN: "Ask the payer to revoke an unspent wallet, have a payment refunded, or accept the excess.",
+			ZH: "请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。",
+		},
+		Notes: text{
+			EN: "See [after a new identity number](life-events.md#after-a-new-identity-number).",
+			ZH: "参见[证件号码变更之后](life-events.zh-CN.md#证件号码变更之后)。",
+		},
+	},
+}
+
+var refundKinds = []Kind{
+	{
+		Name: "refund_waits", Money: true, Command: showPayment,
+		Label: text{EN: "refund delayed", ZH: "退费等待过久"},
+		ID:    text{EN: "refund", ZH: "退费"},
+		Cause: text{EN: "A refund was delayed by more than 15 minutes.", ZH: "一笔退费曾等待超过 15 分钟。"},
+		Action: text{
+			EN: "Restore the gateway or core system of the payer's region, then check that the refund is complete. The " +
+				"gateway retries it automatically.",
+			ZH: "恢复共济人参保地的网关或核心系统，再核实退费已完成。网关会自动重试。",
+		},
+		Notes: text{
+			EN: "The alarm is raised only once for each refund, in the visit region and in the home region that cannot " +
+				"pay. The refund shows `region_unreachable` if the payer's home region is unreachable, or " +
+				"`core_unavailable` if its core system does not respond. If the fault is in the payer's region, notify its " +
+				"operators. No money is lost, and each retry has the same reference.",
+			ZH: "每笔退费只在就医地和无法退费的参保地各产生一次该告警。共济人的参保地不可达时，退费显示 " +
+				"`region_unreachable`；其核心系统没有响应时，显示 `core_unavailable`。如果故障在共济人的参保地，" +
+				"请通知其操作员。资金不会丢失，每次重试都使用同一个流水号。",
+		},
+	},
+	{
+		Name: "archive_needed", Money: true, Command: showPayment,
+		Label: text{EN: "archive needed", ZH: "等待支付归档"},
+		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},
+		Cause: text{
+			EN: "A refund or another message waits for a payment archive that cannot be read.",
+			ZH: "一笔退费或其他消息正在等待无法读取的支付归档。",
+		},
+		Action: text{
+			EN: "Restore the payment archive from another node or a backup. The gateway then continues and resolves this " +
+				"alarm.",
+			ZH: "请从其他节点或备份恢复该支付归档。网关会自动继续处理并解除本告警。",
+		},
+		Notes: text{
+			EN: "The payment has [left the state](../adr/0026-payment-archives.md), and the leader tries to read its " +
+				"archive every 10 seconds. Other payments are not affected, and no money is lost.",
+			ZH: "该支付已[移出状态](../adr/0026-payment-archives.md)，主节点每 10 秒尝试读取一次其归档。" +
+				"其他支付不受影响，资金也不会丢失。",
+		},
+	},
+	{
+		Name: "refund_failed", Money: true, Command: showPayment,
+		Label: text{EN: "refund failed", ZH: "退费失败"},
+		ID:    text{EN: "refund", ZH: "退费"},
+		Cause: text{
+			EN: "A refund failed, so the money was not returned to the payer's account.",
+			ZH: "退费失败，款项未退回共济人账户。",
+		},
+		Action: text{
+			EN: "Ask the payer's region to fix the cause, then ask the hospital's platform to request the refund again.",
+			ZH: "请共济人参保地排除原因，再由医院平台重新发起退费。",
+		},
+		Notes: text{
+			EN: "The refund's `code` gives the reason: the identity, the insurance status, a closed account or the core " +
+				"system. The new request is only for the part that failed.",
+			ZH: "退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。",
+		},
+	},
+}

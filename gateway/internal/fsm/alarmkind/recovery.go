@@ -1,0 +1,98 @@
+package alarmkind
+
+// This file has the alarms about recovery after a restore.
+// Read the package comment before you add one.
+
+var recoveryKinds = []Kind{
+	{
+		Name: "node_diverged", Money: true,
+		Label: text{EN: "node diverged", ZH: "节点状态不一致"},
+		ID:    text{EN: "node and interval", ZH: "节点和时段"},
+		Cause: text{
+			EN: "A node's state differed from the majority's. The alarm's ID names the node and an interval (UTC). " +
+				"Responses about payments, refunds and grants in that interval may be wrong.",
+			ZH: "某节点的状态与多数节点不一致。告警编号给出该节点和一个时段（UTC），" +
+				"该时段内对支付、退费和授权的响应可能有误。",
+		},
+		Action: text{
+			EN: "Ask the platforms to query their requests of that interval again, and to compare the results with the " +
+				"responses that they received. Do not wipe any node. See docs/damaged-disk.md.",
+			ZH: "请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/damaged-disk.zh-CN.md。",
+		},
+		Notes: text{
+			EN: "The ID has the form `NODE/FROM/UNTIL`. See [disk corruption](../damaged-disk.md).",
+			ZH: "编号形如 `NODE/FROM/UNTIL`。参见[磁盘数据损坏](../damaged-disk.zh-CN.md)。",
+		},
+	},
+	{
+		Name: "hold_unattributed", Money: true, Command: showPayment,
+		Label: text{EN: "hold unattributed", ZH: "共济人不明"},
+		ID:    text{EN: "hold", ZH: "冻结"},
+		Cause: text{
+			EN: "This hold was recovered, but its payer is unknown or has an insufficient balance. It is in no " +
+				"statement, and wallet money that it may have spent is withheld.",
+			ZH: "该笔冻结已重建，但共济人不明或其账户余额不足，因此未计入任何明细。它可能已用掉的钱包资金暂不可用。",
+		},
+		Action: text{
+			EN: "Ask the platforms to send the grants and payments of the lost interval again. If the alarm remains, ask " +
+				"for the grant_id in the payment's original response, or for the grant that the payer has created in its " +
+				"place. Then two operators run gateway recovery attribute.",
+			ZH: "请平台重新发送丢失时段内的授权和支付请求。如告警仍在，请向平台索取原响应中的 " +
+				"grant_id（或共济人为替代它而建立的授权编号），再由两名操作员执行 gateway recovery attribute。",
+		},
+	},
+	{
+		Name: "recovery_incomplete", Money: true, Command: showPayment,
+		Label: text{EN: "recovery incomplete", ZH: "重建不完整"},
+		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},
+		Cause: text{
+			EN: "This recovered payment or hold may differ from the response that the platform received.",
+			ZH: "重建的支付或冻结可能与平台当时得到的结果不一致。",
+		},
+		Action: text{
+			EN: "Compare it with the hospital's record. Ask the platform to refund any excess, and agree with the other " +
+				"region how to settle any missing amount.",
+			ZH: "与医院的记录核对。多扣的款项由医院平台发起退费，不足部分与对方统筹区商定。",
+		},
+	},
+	{
+		Name: "possible_duplicate", Money: true, Command: showPayment,
+		Label: text{EN: "possible duplicate", ZH: "疑似重复"},
+		ID:    text{EN: "payment or refund", ZH: "支付或退费"},
+		Cause: text{
+			EN: "Requests are rejected because they resemble this recovered payment or refund.",
+			ZH: "有请求与这笔重建的支付或退费相似，已被拒绝。",
+		},
+		Action: text{
+			EN: "Ask the hospital whether it is the same bill or refund. If so, the hospital should use the recovered " +
+				"one, and for a refund you resolve this alarm with the reason \"same\". If not, resolve this alarm and ask " +
+				"the hospital to send the request with a new request ID.",
+			ZH: "向医院核实是否为同一笔业务。如是，请其采用重建的记录，退费还须以 same 为原因关闭告警；如否，请关闭告警，" +
+				"再由其使用新的请求号办理。",
+		},
+	},
+	{
+		Name: "paid_twice", Money: true, Command: showPayment,
+		Label: text{EN: "paid twice", ZH: "重复支付"},
+		ID:    text{EN: "recovered payment", ZH: "找回的支付"},
+		Cause: text{
+			EN: "This recovered payment has the same request as a later payment, or the two together exceed their bill.",
+			ZH: "这笔重建的支付与之后的另一笔支付来自同一请求，或两笔合计超过了账单的个人负担金额。",
+		},
+		Action: text{EN: "Ask the hospital's platform to refund the excess of one of them.", ZH: "请医院平台对其中一笔退回多付的金额。"},
+	},
+	{
+		Name: "evidence_rejected", Money: true, Command: "gateway recovery show",
+		Label: text{EN: "evidence rejected", ZH: "证据无效"},
+		ID:    text{EN: "peer and generation", ZH: "对端和代次"},
+		Cause: text{
+			EN: "During the recovery, a peer returned invalid or incomplete messages. They were not used.",
+			ZH: "恢复处理中，对方返回的消息无效或不完整，这些消息未被采用。",
+		},
+		Action: text{
+			EN: "Check that peer's differences against the hospitals' records before you accept them, and report the " +
+				"problem to the federation authority.",
+			ZH: "确认与对方的差异之前，请先与医院的记录核对，并报告联盟办公室。",
+		},
+	},
+}

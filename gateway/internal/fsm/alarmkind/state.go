@@ -1,0 +1,79 @@
+package alarmkind
+
+// This file has the alarms about the state of a link, a member or the index of persons.
+// Read the package comment before you add one.
+
+var stateKinds = []Kind{
+	{
+		Name: "receipt_forked", Money: false,
+		Label: text{EN: "receipt forked", ZH: "回执内容不一致"},
+		ID:    text{EN: "peer", ZH: "对端"},
+		Cause: text{
+			EN: "A peer signed a receipt for content that differs from what was sent, so the link has stopped.",
+			ZH: "对端签署的回执所对应的内容与本区发出的不同，链路因此停止。",
+		},
+		Action: text{
+			EN: "Contact the peer region, and keep the [evidence](evidence.md).",
+			ZH: "联系对端统筹区，并保留[证据](evidence.zh-CN.md)。",
+		},
+	},
+	{
+		Name: "history_lost", Money: false,
+		Label: text{EN: "history lost", ZH: "历史记录丢失"},
+		ID:    text{EN: "peer", ZH: "对端"},
+		Cause: text{
+			EN: "A peer acknowledged messages that this region has no record of sending, so this region was restored " +
+				"without knowing it.",
+			ZH: "对端确认了本区没有发送记录的报文，说明本统筹区曾被还原而自己并不知道。",
+		},
+		Action: text{
+			EN: "[Restart the link](recovery.md#restart-a-single-link).",
+			ZH: "[重启链路](recovery.zh-CN.md#重启单条链路)。",
+		},
+	},
+	{
+		Name: "link_anew", Money: false,
+		Label: text{EN: "link restarted", ZH: "链路已重启"},
+		ID:    text{EN: "peer", ZH: "对端"},
+		Cause: text{
+			EN: "A link was restarted, and new holds are blocked until both regions have compared their records.",
+			ZH: "链路已重启，双方比对完记录之前不能办理新的冻结。",
+		},
+		Action: text{
+			EN: "Complete the [link restart](recovery.md#restart-a-single-link).",
+			ZH: "完成[链路重启](recovery.zh-CN.md#重启单条链路)。",
+		},
+	},
+	{
+		Name: "differences", Money: false,
+		Label: text{EN: "differences", ZH: "链路记录不一致"},
+		ID:    text{EN: "peer", ZH: "对端"},
+		Cause: text{EN: "The two regions' records of the link differ.", ZH: "两个统筹区对该链路的记录不一致。"},
+		Action: text{
+			EN: "Run `gateway links differences PEER`, then complete the [link " +
+				"restart](recovery.md#restart-a-single-link).",
+			ZH: "执行 `gateway links differences PEER`，然后完成[链路重启](recovery.zh-CN.md#重启单条链路)。",
+		},
+	},
+	{
+		Name: "member_revoked", Money: false,
+		Label: text{EN: "member revoked", ZH: "成员密钥已吊销"},
+		ID:    text{EN: "member", ZH: "成员"},
+		Cause: text{
+			EN: "All signing keys of a member are revoked, so it cannot decide its payments and its placed holds are in " +
+				"doubt.",
+			ZH: "某个成员的签名密钥已全部吊销，它无法再对自己的支付作出决定，其已生效的冻结因此存疑。",
+		},
+		Action: text{
+			EN: "Resolve the [holds in doubt](money.md#holds-in-doubt).",
+			ZH: "处理[存疑冻结](money.zh-CN.md#存疑冻结)。",
+		},
+	},
+	{
+		Name: "person_twice", Money: false,
+		Label:  text{EN: "person indexed twice", ZH: "人员索引重复"},
+		ID:     text{EN: "internal number of the person", ZH: "人员的内部编号"},
+		Cause:  text{EN: "A key rotation found a person twice in the index.", ZH: "密钥轮换时发现同一人员在索引中出现两次。"},
+		Action: text{EN: "Keep the logs, and report it to the developers.", ZH: "请保留运行日志，并报告给开发人员。"},
+	},
+}

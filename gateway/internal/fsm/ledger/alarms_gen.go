@@ -1,0 +1,46 @@
+// Code generated from package alarmkind; DO NOT EDIT.
+
+package ledger
+
+// The kinds of alarms. To add one, see package alarmkind.
+const (
+	AlarmShortfall          = "shortfall"           // ID: payment
+	AlarmCaptureFailed      = "capture_failed"      // ID: hold
+	AlarmClaim              = "claim"               // ID: hold or payment
+	AlarmCoreWon            = "core_won"            // ID: hold, or payment in the visit region
+	AlarmHoldForgotten      = "hold_forgotten"      // ID: hold
+	AlarmLimitUncovered     = "limit_uncovered"     // ID: grant
+	AlarmGrantsEnding       = "grants_ending"       // ID: day and number of grants
+	AlarmQuotaExceeded      = "quota_exceeded"      // ID: grant
+	AlarmRefundWaits        = "refund_waits"        // ID: refund
+	AlarmArchiveNeeded      = "archive_needed"      // ID: hold or payment
+	AlarmRefundFailed       = "refund_failed"       // ID: refund
+	AlarmNodeDiverged       = "node_diverged"       // ID: node and interval
+	AlarmUnattributed       = "hold_unattributed"   // ID: hold
+	AlarmRecoveryIncomplete = "recovery_incomplete" // ID: hold or payment
+	AlarmPossibleDuplicate  = "possible_duplicate"  // ID: payment or refund
+	AlarmPaidTwice          = "paid_twice"          // ID: recovered payment
+	AlarmEvidenceRejected   = "evidence_rejected"   // ID: peer and generation
+	AlarmDayDisputed        = "day_disputed"        // ID: peer and day
+	AlarmClearingLate       = "clearing_late"       // ID: peer and month
+	AlarmTransferLate       = "transfer_late"       // ID: round and peer
+	AlarmSettlementDiffers  = "settlement_differs"  // ID: hold
+	AlarmRoundDropped       = "round_dropped"       // ID: round
+	AlarmRoundOverlaps      = "round_overlaps"      // ID: round
+	AlarmRoundDisputed      = "round_disputed"      // ID: round
+	AlarmRoundUnverified    = "round_unverified"    // ID: round
+	AlarmRoundStalled       = "round_stalled"       // ID: round, or round and organizer
+	AlarmPremiumUndecided   = "premium_undecided"   // ID: payment
+	AlarmPremiumTwice       = "premium_twice"       // ID: payment
+	AlarmPremiumPartial     = "premium_partial"     // ID: payment
+	AlarmPremiumClaimed     = "premium_claimed"     // ID: payment
+	AlarmPremiumLost        = "premium_lost"        // ID: payment
+	AlarmPremiumRefunded    = "premium_refunded"    // ID: payment
+	AlarmPremiumOwed        = "premium_owed"        // ID: payment
+	AlarmReceiptForked      = "receipt_forked"      // ID: peer
+	AlarmHistoryLost        = "history_lost"        // ID: peer
+	AlarmLinkAnew           = "link_anew"           // ID: peer
+	AlarmDifferences        = "differences"         // ID: peer
+	AlarmMemberRevoked      = "member_revoked"      // ID: member
+	AlarmPersonTwice        = "person_twice"        // ID: internal number of the person
+)
