@@ -23,6 +23,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Errors of MoveOffline.
@@ -97,7 +98,7 @@ func writePeers(fs vfs.FS, path string, peers []Peer) error {
 // readPeers reads a file of peers in the node's folder. One that is missing or damaged has none: log and Config remain.
 func (n *Node) readPeers(name string) []Peer {
 	data, err := readLimited(n.cfg.FS, n.cfg.FS.PathJoin(n.cfg.Dir, name), peerFileMax)
-	if isNotExist(err) {
+	if fault.IsNotExist(err) {
 		return nil
 	}
 	var f peerFile
@@ -187,7 +188,7 @@ func (n *Node) settleMoves(ctx context.Context, p *nodeParts) error {
 	// raft shows members before their entry is committed, and another leader may take that back.
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	if err := p.store.waitApplied(ctx, p.raft.LastIndex()); err != nil || !slices.Equal(logged, p.loggedMembers()) {
+	if err := p.store.WaitApplied(ctx, p.raft.LastIndex()); err != nil || !slices.Equal(logged, p.loggedMembers()) {
 		return err
 	}
 	if err := writePeers(n.cfg.FS, n.cfg.FS.PathJoin(n.cfg.Dir, movedName), open); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Saved says what a backup holds.
@@ -67,7 +68,7 @@ func Backup(fs vfs.FS, dir, to string) (Saved, error) {
 		if err = removeTree(fs, to+tmpSuffix); err != nil {
 			return Saved{}, errors.Join(failed, err)
 		}
-		if !isNotExist(failed) { // not because the node has removed it
+		if !fault.IsNotExist(failed) { // not because the node has removed it
 			break
 		}
 	}

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // TestViewReceivedSnapshot: the state is read also from a snapshot that came from another node, as a tar.
@@ -24,13 +24,13 @@ func TestViewReceivedSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	state, snapshots, logger := t.TempDir(), t.TempDir(), slog.New(slog.DiscardHandler)
-	db, err := pebble.Open(state, &pebble.Options{
-		DisableWAL: true, FormatMajorVersion: stateFormat, Logger: pebbleLogger{logger},
-	})
-	must(err)
-	must(db.Set(markKey(), mark{index: 7, stamp: 9}.encode(), pebble.NoSync),
-		db.Set(dataKey([]byte("k")), []byte("v"), pebble.NoSync), db.Flush(), db.Close())
+	state, snapshots, logger := filepath.Join(t.TempDir(), "cut"), t.TempDir(), slog.New(slog.DiscardHandler)
+	s := kv.New(kv.Config{FS: vfs.Default, Dir: t.TempDir(), MemTableSize: 256 << 10, Logger: logger})
+	must(s.OpenLive())
+	entry := s.NewTxn(s.CurrentMark().Digest, 7, 9)
+	entry.Set([]byte("k"), []byte("v"))
+	_, err := entry.Commit(7, 9)
+	must(err, s.StartCheckpoint(state).AwaitEnd(), s.Close())
 	stream, _, err := newTarStream(vfs.Default, state)
 	must(err)
 	sink, err := newSnapshotStore(vfs.Default, snapshots, logger).

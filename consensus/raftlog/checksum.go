@@ -6,6 +6,8 @@ import (
 	"hash/crc64"
 
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Each log entry has a checksum. The node that makes the entry computes it when the entry has
@@ -38,13 +40,13 @@ func addChecksum(l *raft.Log) {
 	}
 }
 
-// verifyChecksum returns errDamaged if an entry does not match its checksum. One without a checksum passes.
+// verifyChecksum returns fault.ErrDamaged if an entry does not match its checksum. One without a checksum passes.
 func verifyChecksum(l *raft.Log) error {
 	if len(l.Extensions) == 0 {
 		return nil
 	}
 	if string(l.Extensions) != string(entryChecksum(l)) {
-		return fmt.Errorf("%w: entry %d has a wrong checksum", errDamaged, l.Index)
+		return fmt.Errorf("%w: entry %d has a wrong checksum", fault.ErrDamaged, l.Index)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // client makes calls to other members: one stream for each, many calls on it at once.
@@ -116,7 +117,7 @@ func (c *client) peerStream(ctx context.Context, addr string) (*peerConn, error)
 	c.mu.Lock()
 	if c.ended {
 		c.mu.Unlock()
-		return nil, errClosed
+		return nil, fault.ErrClosed
 	}
 	p := c.peers[addr]
 	if p == nil {

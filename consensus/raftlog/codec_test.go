@@ -71,12 +71,6 @@ func FuzzMeta(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, data []byte) { _, _ = raftlog.DecodeMeta(data) })
 }
 
-func FuzzMark(f *testing.F) {
-	f.Add(make([]byte, 49))
-	f.Add(append([]byte{1}, make([]byte, 48)...))
-	f.Fuzz(func(t *testing.T, data []byte) { roundTrip(t, data, raftlog.DecodeMark) })
-}
-
 func FuzzUntar(f *testing.F) {
 	f.Add(tarOf(f, "MANIFEST-000001", "x"))
 	f.Add(tarOf(f, "../escape", "x"))

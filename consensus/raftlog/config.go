@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // Peer is one member of a group.
@@ -268,7 +269,7 @@ func (t Tuning) validate(bad func(wrong bool, format string, args ...any)) {
 	bad(t.SegmentSize < segmentMin || t.SegmentSize > 1<<30, "segment size %d", t.SegmentSize)
 	bad(t.MemTableSize < 64<<10 || t.MemTableSize > 1<<30, "memtable size %d", t.MemTableSize)
 	bad(t.CacheSize < 0, "cache size %d", t.CacheSize)
-	bad(t.ResidentSize != 0 && (t.ResidentSize < residentBytesMin || int64(t.ResidentSize) > residentBytesMax),
+	bad(t.ResidentSize != 0 && (t.ResidentSize < kv.ResidentBytesMin || int64(t.ResidentSize) > kv.ResidentBytesMax),
 		"resident size %d", t.ResidentSize)
 	bad(t.Linger > lingerMax, "linger %v, at most %v", t.Linger, lingerMax)
 	bad(t.EntriesInFlight < 1 || t.EntriesInFlight > inFlightMax, "entries in flight %d", t.EntriesInFlight)

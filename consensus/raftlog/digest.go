@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // digestsKept bounds the digests that a node remembers: the last 64 multiples of
@@ -36,9 +37,9 @@ type digestHistory struct {
 // recordDigest records the digest when the state goes from one mark to the next over a multiple of
 // DigestInterval. The marks may be more than one index apart, since raft keeps some entries to
 // itself; at the multiple the state still had the first mark's digest.
-func (d *digestHistory) recordDigest(from, to mark) {
-	at := (to.index - 1) / consensus.DigestInterval * consensus.DigestInterval
-	if at < from.index || at == 0 {
+func (d *digestHistory) recordDigest(from, to kv.Mark) {
+	at := (to.Index - 1) / consensus.DigestInterval * consensus.DigestInterval
+	if at < from.Index || at == 0 {
 		return
 	}
 	d.mu.Lock()
@@ -50,8 +51,8 @@ func (d *digestHistory) recordDigest(from, to mark) {
 		d.ring = append(d.ring[:0], d.ring[1:]...)
 		copy(d.times[:], d.times[1:])
 	}
-	d.times[len(d.ring)] = from.stampTime()
-	d.ring = append(d.ring, digestAt{index: at, digest: from.digest})
+	d.times[len(d.ring)] = from.StampTime()
+	d.ring = append(d.ring, digestAt{index: at, digest: from.Digest})
 }
 
 // forgetAfter drops the digests above index, at which the state was just restored.
@@ -109,8 +110,8 @@ func (n *Node) Digests() map[uint64]string {
 	if err != nil {
 		return out
 	}
-	m := p.store.currentMark()
-	for _, d := range append(p.digests.all(), digestAt{m.index, m.digest}) {
+	m := p.store.CurrentMark()
+	for _, d := range append(p.digests.all(), digestAt{m.Index, m.Digest}) {
 		out[d.index] = hex.EncodeToString(d.digest[:])
 	}
 	return out

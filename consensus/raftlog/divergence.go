@@ -25,11 +25,11 @@ func (n *Node) answerBarrier(ctx context.Context, payload []byte) ([]byte, error
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	index := binary.BigEndian.Uint64(payload)
-	if err = p.store.waitApplied(ctx, index); err != nil {
+	if err = p.store.WaitApplied(ctx, index); err != nil {
 		return nil, err
 	}
-	if m := p.fsm.barrier.Load(); m != nil && m.index == index {
-		return m.digest[:], nil
+	if m := p.fsm.barrier.Load(); m != nil && m.Index == index {
+		return m.Digest[:], nil
 	}
 	return nil, nil
 }
@@ -41,17 +41,17 @@ func (n *Node) differsAtBarrier(ctx context.Context, p *nodeParts) bool {
 	var mu sync.Mutex
 	var others []peerStatus
 	anyPeer(ctx, n.otherMembers(p), func(ctx context.Context, peer Peer) bool {
-		f, err := p.client.sendCall(ctx, peer.Addr, callBarrier, binary.BigEndian.AppendUint64(nil, own.index))
+		f, err := p.client.sendCall(ctx, peer.Addr, callBarrier, binary.BigEndian.AppendUint64(nil, own.Index))
 		if err != nil || f.kind != codeOK || len(f.payload) != sha256.Size {
 			return false
 		}
-		at := digestAt{own.index, [sha256.Size]byte(f.payload)}
+		at := digestAt{own.Index, [sha256.Size]byte(f.payload)}
 		mu.Lock()
 		defer mu.Unlock()
 		others = append(others, peerStatus{id: peer.ID, digests: []digestAt{at}})
-		return at.digest == own.digest
+		return at.digest == own.Digest
 	})
-	return n.compareDigests(p, &digestHistory{ring: []digestAt{{own.index, own.digest}}}, others)
+	return n.compareDigests(p, &digestHistory{ring: []digestAt{{own.Index, own.Digest}}}, others)
 }
 
 // compareDigests reports whether a majority contradicts this node, which then refuses to lead.

@@ -10,7 +10,7 @@
 //     timestamps them, and keeps a few entries in flight.
 //   - Each entry is applied in one Pebble batch, which contains its writes, its index and the chained digest. The batch
 //     is not synced, because the raft log is the durable copy. A snapshot syncs the state before raft may truncate the
-//     log (store.go, snapshots.go).
+//     log (package kv, snapshots.go).
 //   - A leader steps down if a log write takes too long. Raft alone would keep it as the leader, because heartbeats do
 //     not need the disk (logstore.go).
 //   - A new leader serves no requests until its clock agrees with a majority and it has applied all entries that were

@@ -10,6 +10,8 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Kinds of answers to a member that asks for an entry. Numbers are on the wire.
@@ -120,7 +122,7 @@ func (n *Node) findEntryInLog(p *nodeParts, index uint64, leads bool) entryAnswe
 		return a
 	}
 	var l raft.Log
-	if err = p.log.readEntry(index, &l); errors.Is(err, errDamaged) {
+	if err = p.log.readEntry(index, &l); errors.Is(err, fault.ErrDamaged) {
 		p.log.onFailure(err)
 	}
 	if err == nil {

@@ -3,6 +3,8 @@ package raftlog
 import (
 	"errors"
 	"fmt"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Reasons for which Run ends. Each needs an operator, or at least a restart; the
@@ -28,9 +30,9 @@ var (
 	// skipped: the node stops before it, with the state of the entry before.
 	ErrUndecodable = errors.New("raftlog: committed entry cannot be applied")
 	// ErrDisk: a write of the log failed, or one was still under way when the node had to stop.
-	ErrDisk = errors.New("raftlog: the disk that stores the log failed")
+	ErrDisk = fault.ErrDisk
 	// ErrSnapshot: a snapshot does not hold what its name says, or could not be unpacked.
-	ErrSnapshot = errors.New("raftlog: snapshot is not usable")
+	ErrSnapshot = fault.ErrSnapshot
 	// ErrConfig: a Config that Validate refuses.
 	ErrConfig = errors.New("raftlog: invalid configuration")
 )
@@ -40,7 +42,6 @@ var (
 	errDiskSlow  = errors.New("raftlog: a log write is taking too long")
 	errRejoining = errors.New("raftlog: this node does not vote until it has caught up")
 	errNewerTerm = errors.New("raftlog: a heartbeat cannot raise the term")
-	errClosed    = errors.New("raftlog: closed")
 	errNoMember  = errors.New("raftlog: the caller is not a member")
 	errFrame     = errors.New("raftlog: malformed frame")
 	errOtherEra  = errors.New("raftlog: only one of the two nodes was restored: stop the old one and move its data " +
@@ -48,12 +49,8 @@ var (
 	errOtherHistory = errors.New("raftlog: the data directories of the two nodes belong to different histories: stop " +
 		"the node with the wrong one and move it away / 两个节点的数据目录属于不同的历史：请停止目录有误的节点并移走该目录")
 	errNoLineage = errors.New("raftlog: the node closed the stream without naming its history")
-	// errDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
-	errDamaged = errors.New("raftlog: data on the disk is corrupted")
 	// errDisagrees: raft remembers another end of the log than the disk has. The node starts raft again, which reads it.
 	errDisagrees = errors.New("raftlog: the log on disk differs from raft's view of it")
-	errNoRoom    = fmt.Errorf("%w: the disk is full: free disk space and restart the node, no data was lost "+
-		"/ 磁盘已满：请腾出空间后重新启动，数据未丢失", ErrDisk)
 	// errNoOtherMember: there is no other member to repair from.
 	errNoOtherMember = fmt.Errorf("%w: no other member has the corrupted data; restore the backup on a new disk", ErrDisk)
 	// errForgotten: both copies of the log's metadata are damaged, and with them raft's term and vote.
@@ -65,13 +62,5 @@ var (
 
 // callsForRestart says whether a node that ends raft for this reason starts it again by itself.
 func callsForRestart(err error) bool {
-	return (errors.Is(err, errDamaged) || errors.Is(err, errDisagrees)) && !errors.Is(err, ErrDisk)
-}
-
-// recoverAs is deferred around a library that panics on damaged input. It sets *err to the error of the format, with
-// the panic's value behind it.
-func recoverAs(err *error, format string, args ...any) {
-	if v := recover(); v != nil { //nolint:revive // this function is itself deferred
-		*err = fmt.Errorf("%w: %v", fmt.Errorf(format, args...), v)
-	}
+	return (errors.Is(err, fault.ErrDamaged) || errors.Is(err, errDisagrees)) && !errors.Is(err, ErrDisk)
 }

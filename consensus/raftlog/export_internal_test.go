@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // This file gives the tests of package raftlog_test access to what the package does not export.
@@ -132,12 +134,6 @@ func EncodeMeta() ([]byte, error) {
 	return encodeMeta(metaBody{Version: walMetaVersion, Stable: map[string]stableValue{"k": []byte("v")}})
 }
 
-// DecodeMark reads the mark of a state and writes it again.
-func DecodeMark(data []byte) ([]byte, error) {
-	m, err := decodeMark(data)
-	return m.encode(), err
-}
-
 // CompareClocks judges a clock by offsets of others, of a group with so many voters: 1 agrees, 2 off,
 // 0 unknown.
 func CompareClocks(offsets []time.Duration, voters int) (int, time.Duration) {
@@ -165,11 +161,11 @@ func SnapshotInReplay(fs vfs.FS, sm consensus.StateMachine) error {
 	logger := slog.New(slog.DiscardHandler)
 	cache := pebble.NewCache(1 << 20)
 	defer cache.Unref()
-	s := &store{fs: fs, dirs: d, cache: cache, memTableSize: 256 << 10, logger: logger, onFailure: func(error) {}}
-	if err := s.openLive(); err != nil {
+	s := newStore(d, kv.Config{FS: fs, Cache: cache, MemTableSize: 256 << 10, Logger: logger, OnFailure: func(error) {}})
+	if err := s.OpenLive(); err != nil {
 		return err
 	}
-	defer func() { _ = s.close() }()
+	defer func() { _ = s.Close() }()
 	f := &fsm{
 		ctx: context.Background(), store: s, sm: sm, digests: &digestHistory{}, metrics: m, logger: logger,
 		onFailure: func(error) {}, nextCheckpointDir: func() string { return fs.PathJoin(d.checkpoints, "cut-1") },
@@ -288,7 +284,7 @@ func KeepsLog(first, term, snapshotTerm uint64) (bool, error) {
 	defer done()
 	log, ok := opened.(*logStore)
 	if !ok {
-		return false, errClosed
+		return false, fault.ErrClosed
 	}
 	for i := range uint64(10) {
 		if err = log.StoreLog(&raft.Log{Index: first + i, Term: term}); err != nil {
@@ -352,7 +348,7 @@ func AnswersAsLeader(n *Node) bool {
 // LeadsAfterRestart says whether a node that led when damage was found still leads when it starts again.
 func LeadsAfterRestart() bool {
 	n := &Node{cfg: Config{Logger: slog.New(slog.DiscardHandler)}, leads: true}
-	return !n.prepareRestart(context.Background(), errDamaged) || n.leads
+	return !n.prepareRestart(context.Background(), fault.ErrDamaged) || n.leads
 }
 
 // RebuildLogOn writes a log again from these entries alone.

@@ -11,7 +11,7 @@ func (n *Node) applyFirstCommand(p *nodeParts) error {
 	if err != nil {
 		return err
 	}
-	now = max(now, p.store.currentMark().stamp+1)
+	now = max(now, p.store.CurrentMark().Stamp+1)
 	command := n.cfg.FirstCommand(time.UnixMicro(now).UTC())
 	if command == nil {
 		return nil

@@ -5,12 +5,7 @@ package raftlog
 
 import (
 	"context"
-	"errors"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2"
-
-	"gongji/consensus"
 )
 
 // HandOver gives leadership to another node, if this one leads. The application calls it when it cannot do a leader's
@@ -35,7 +30,7 @@ func (n *Node) Forget(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // The store closes only after the compaction has ended.
-	if err = p.awaitCall(func() error { return p.store.compact(ctx) }); err != nil {
+	if err = p.awaitCall(func() error { return p.store.Compact(ctx) }); err != nil {
 		return err
 	}
 	config := p.raft.ReloadableConfig()
@@ -53,30 +48,4 @@ func (n *Node) Forget(ctx context.Context) error {
 		err = fmt.Errorf("raftlog: truncate the log: %w", failed)
 	}
 	return err
-}
-
-// compact rewrites the state without what was deleted. It counts as a reader, so that the database stays open, but
-// takes no snapshot of the state, since Pebble would keep deleted records for that.
-func (s *store) compact(ctx context.Context) error {
-	db := s.addReader()
-	if db == nil {
-		return consensus.ErrNoLeader // being replaced: the caller asks again
-	}
-	defer s.removeReader()
-	if err := db.startStore(nil).awaitEnd(); err != nil {
-		return err
-	}
-	// Pebble moves a table that overlaps no other to the next level without rewriting it. So two keys that no record has,
-	// the lowest and the highest, are deleted before each of two rounds: in the second round these deletions overlap
-	// every table, and all are rewritten.
-	lowest, highest := []byte{0}, []byte{0xfe}
-	for range 2 {
-		if err := errors.Join(db.Delete(lowest, pebble.NoSync), db.Delete(highest, pebble.NoSync)); err != nil {
-			return fmt.Errorf("raftlog: compact the state: %w", err)
-		}
-		if err := db.Compact(ctx, lowest, []byte{0xff}, false); err != nil {
-			return fmt.Errorf("raftlog: compact the state: %w", err)
-		}
-	}
-	return nil
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // fsm is raft's state machine. All calls come from one goroutine at a time: Run's until raft
@@ -47,7 +49,7 @@ type fsm struct {
 	// logBytes is the size of the entries that raft has handed over since the last snapshot began.
 	logBytes atomic.Int64
 	// barrier is the mark after the last barrier of a leader.
-	barrier atomic.Pointer[mark]
+	barrier atomic.Pointer[kv.Mark]
 }
 
 var (
@@ -70,11 +72,11 @@ func (f *fsm) Apply(l *raft.Log) any {
 // ApplyBatch applies committed entries in order, and then tells the state machine once.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))
-	before := f.store.currentMark().index
+	before := f.store.CurrentMark().Index
 	for i, l := range logs {
 		answers[i] = f.applyEntry(l)
 	}
-	if now := f.store.currentMark().index; now > before {
+	if now := f.store.CurrentMark().Index; now > before {
 		f.sm.Applied(now)
 		f.noteApplied()
 	}
@@ -83,7 +85,7 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 
 func (f *fsm) noteApplied() {
 	if f.onApplied != nil && f.err == nil {
-		f.onApplied(f.store.currentMark().index)
+		f.onApplied(f.store.CurrentMark().Index)
 	}
 }
 
@@ -93,8 +95,8 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 	if f.err != nil {
 		return entryResult{err: f.err}
 	}
-	m := f.store.currentMark()
-	if l.Index <= m.index {
+	m := f.store.CurrentMark()
+	if l.Index <= m.Index {
 		return entryResult{} // replayed after a restart: the state has it already
 	}
 	if l.Type == raft.LogConfiguration {
@@ -119,7 +121,7 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 	}
 	f.commands.Add(uint64(len(p.commands)))
 	f.entries.Add(1)
-	f.store.publishMark(next)
+	f.store.PublishMark(next)
 	f.metrics.entries.Inc()
 	f.metrics.apply.Observe(time.Since(start).Seconds())
 	if n := float64(len(p.commands)); n > 0 {
@@ -130,7 +132,7 @@ func (f *fsm) applyEntry(l *raft.Log) entryResult {
 }
 
 func (f *fsm) failEntry(index uint64, cause error) entryResult {
-	if errors.Is(cause, errDamaged) { // the state could not be read; the entry may be good
+	if errors.Is(cause, fault.ErrDamaged) { // the state could not be read; the entry may be good
 		f.err = cause
 		f.store.onDamage(cause)
 	} else {
@@ -141,25 +143,25 @@ func (f *fsm) failEntry(index uint64, cause error) entryResult {
 }
 
 // applyPack applies the commands of one entry, all or none.
-func (f *fsm) applyPack(m mark, index uint64, p pack) ([][]byte, mark, error) {
+func (f *fsm) applyPack(m kv.Mark, index uint64, p pack) ([][]byte, kv.Mark, error) {
 	// An entry of a former leader may be committed late and have stamps below the last one
 	// applied. Every node raises them by the same rule, so stamps still grow.
-	first := max(p.stamp, m.stamp+1)
-	last := m.stamp
+	first := max(p.stamp, m.Stamp+1)
+	last := m.Stamp
 	if len(p.commands) > 0 {
 		last = first + int64(len(p.commands)) - 1
 	}
-	t := newTxn(f.store.liveDB(), m.digest, index, last)
+	t := f.store.NewTxn(m.Digest, index, last)
 	results := make([][]byte, 0, len(p.commands))
 	p.stamp = first
 	for i, data := range p.commands {
 		result, err := f.applyCommand(t, consensus.Command{Index: index, Stamp: p.stampOf(i), Data: data})
-		if err = errors.Join(err, t.err); err != nil {
-			return nil, mark{}, t.abort(fmt.Errorf("command %d: %w", i, err))
+		if err = errors.Join(err, t.Err()); err != nil {
+			return nil, kv.Mark{}, t.Abort(fmt.Errorf("command %d: %w", i, err))
 		}
 		results = append(results, result)
 	}
-	next, err := t.commit(index, last)
+	next, err := t.Commit(index, last)
 	return results, next, err
 }
 
@@ -167,7 +169,7 @@ func (f *fsm) applyPack(m mark, index uint64, p pack) ([][]byte, mark, error) {
 // every start and on every member, and would end the nodes of other regions in this process.
 //
 //nolint:nonamedreturns // the deferred function sets them
-func (f *fsm) applyCommand(t *txn, c consensus.Command) (result []byte, err error) {
+func (f *fsm) applyCommand(t *kv.Txn, c consensus.Command) (result []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			f.logger.Error("state machine panicked", slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
@@ -184,13 +186,13 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	// raft gives the snapshot the index that it handed over last. While it replays entries
 	// that the state has already, the state is ahead of that index.
-	if now := f.store.currentMark().index; f.raftIndex != now {
+	if now := f.store.CurrentMark().Index; f.raftIndex != now {
 		return nil, fmt.Errorf("cannot take a snapshot while entries are replayed: replay is at %d, state is at %d",
 			f.raftIndex, now)
 	}
 	f.logBytes.Store(0)
 	dir := f.nextCheckpointDir()
-	return &fsmSnapshot{fsm: f, dir: dir, index: f.raftIndex, began: time.Now(), job: f.store.startCheckpoint(dir)}, nil
+	return &fsmSnapshot{fsm: f, dir: dir, index: f.raftIndex, began: time.Now(), job: f.store.StartCheckpoint(dir)}, nil
 }
 
 // Restore replaces the state by a snapshot that the leader sent.
@@ -215,25 +217,25 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 		}
 		return err
 	}
-	m := f.store.currentMark()
-	f.raftIndex = m.index
-	f.digests.forgetAfter(m.index)
+	m := f.store.CurrentMark()
+	f.raftIndex = m.Index
+	f.digests.forgetAfter(m.Index)
 	f.onMembers(nil)
 	f.installs.Add(1)
 	f.metrics.installs.Inc()
-	if f.lastSnap == m.index {
+	if f.lastSnap == m.Index {
 		f.metrics.reinstalls.Inc()
 		f.onRepeat()
 		f.logger.Error("received the same snapshot again; if this continues after a restart, wipe this node and rejoin",
-			slog.Uint64("index", m.index))
+			slog.Uint64("index", m.Index))
 	}
-	f.lastSnap = m.index
+	f.lastSnap = m.Index
 	return nil
 }
 
 // resetMachine hands the state as it is to the state machine.
 func (f *fsm) resetMachine() error {
-	err := f.store.viewState(f.ctx, f.sm.Reset)
+	err := f.store.ViewState(f.ctx, f.sm.Reset)
 	if err != nil {
 		return fmt.Errorf("the state machine cannot load the state: %w", err)
 	}
@@ -247,7 +249,7 @@ type fsmSnapshot struct {
 	dir   string
 	index uint64
 	began time.Time
-	job   *storeJob // that writes it
+	job   *kv.Job // that writes it
 }
 
 // Persist moves the checkpoint into the snapshot. raft closes the sink.
@@ -256,7 +258,7 @@ func (c *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	if !ok {
 		return fmt.Errorf("%w: unexpected type of snapshot sink", ErrSnapshot)
 	}
-	if err := c.job.awaitEnd(); err != nil {
+	if err := c.job.AwaitEnd(); err != nil {
 		return err
 	}
 	c.fsm.metrics.checkpoint.Observe(time.Since(c.began).Seconds())
@@ -265,7 +267,7 @@ func (c *fsmSnapshot) Persist(to raft.SnapshotSink) error {
 
 // Release removes the checkpoint if it did not become a snapshot.
 func (c *fsmSnapshot) Release() {
-	<-c.job.done
+	<-c.job.Done()
 	there, err := pathExists(c.fsm.store.fs, c.dir)
 	if err == nil && there {
 		err = removeTree(c.fsm.store.fs, c.dir)

@@ -7,19 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
-	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // writeCategory labels writes for Pebble's statistics by category, which are not used here.
 const writeCategory = vfs.WriteCategoryUnspecified
-
-func isNotExist(err error) bool {
-	return errors.Is(err, os.ErrNotExist) || oserror.IsNotExist(err)
-}
 
 // syncDir makes the entries of dir durable.
 func syncDir(fs vfs.FS, dir string) error {
@@ -57,7 +53,7 @@ func pathExists(fs vfs.FS, path string) (bool, error) {
 	if err == nil {
 		return true, nil
 	}
-	if isNotExist(err) {
+	if fault.IsNotExist(err) {
 		return false, nil
 	}
 	return false, fmt.Errorf("stat %s: %w", path, err)

@@ -150,7 +150,7 @@ func (n *Node) startServing(ctx context.Context, epoch uint64) {
 	if !n.mayServeLocked(p, epoch) {
 		return
 	}
-	p.batcher.acceptCommands(p.store.currentMark().stamp)
+	p.batcher.acceptCommands(p.store.CurrentMark().Stamp)
 	n.leads, n.leadTerm = true, term
 	n.metrics.leader.Set(1)
 	n.publishLeadershipLocked()

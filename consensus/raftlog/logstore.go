@@ -16,6 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // logStore is raft's log and stable store on raft-wal, with a time limit for each write.
@@ -220,7 +222,7 @@ func (s *logStore) submitWrite(w *logWrite) error {
 	select {
 	case s.writes <- w:
 	case <-s.done:
-		return errClosed
+		return fault.ErrClosed
 	case <-timer.C:
 		return errDiskSlow
 	}
@@ -323,7 +325,7 @@ func (s *logStore) indexRange() (uint64, uint64, error) {
 // the node ends raft instead, and repairs the log.
 func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	err := s.readEntry(index, l)
-	if !errors.Is(err, errDamaged) {
+	if !errors.Is(err, fault.ErrDamaged) {
 		return err
 	}
 	s.onFailure(err)
@@ -335,9 +337,10 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	return err
 }
 
-// readEntry reads an entry and checks it. If the log has it but cannot read it, that is errDamaged.
-func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) { //nolint:nonamedreturns // recoverAs sets it
-	defer recoverAs(&err, "%w: entry %d", errDamaged, index) // raft-wal's decoder, on lengths that make no sense
+// readEntry reads an entry and checks it. If the log has it but cannot read it, that is fault.ErrDamaged.
+func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) { //nolint:nonamedreturns // fault.RecoverAs sets it
+	// raft-wal's decoder panics on lengths that make no sense.
+	defer fault.RecoverAs(&err, "%w: entry %d", fault.ErrDamaged, index)
 	err = s.wal.GetLog(index, l)
 	switch {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, wal.ErrClosed):
@@ -346,9 +349,9 @@ func (s *logStore) readEntry(index uint64, l *raft.Log) (err error) { //nolint:n
 		if first, failed := s.wal.FirstIndex(); failed == nil && index < first {
 			return raft.ErrLogNotFound // raft-wal has closed its file, since the entry was removed meanwhile
 		}
-		return fmt.Errorf("%w: entry %d: %w", errDamaged, index, err)
+		return fmt.Errorf("%w: entry %d: %w", fault.ErrDamaged, index, err)
 	case l.Index != index:
-		return fmt.Errorf("%w: found entry %d where entry %d was expected", errDamaged, l.Index, index)
+		return fmt.Errorf("%w: found entry %d where entry %d was expected", fault.ErrDamaged, l.Index, index)
 	}
 	return verifyChecksum(l)
 }

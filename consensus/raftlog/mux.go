@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // Kinds of streams. The first byte of a stream, inside TLS, is its kind.
@@ -103,7 +105,7 @@ func (m *mux) addConn(conn net.Conn) (*muxConn, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed || len(m.conns) >= streamsMax {
-		return nil, errors.Join(errClosed, conn.Close())
+		return nil, errors.Join(fault.ErrClosed, conn.Close())
 	}
 	c := &muxConn{Conn: conn, mux: m}
 	m.conns[c] = struct{}{}

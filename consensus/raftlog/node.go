@@ -202,10 +202,10 @@ func (n *Node) Read(ctx context.Context, view func(consensus.Reader) error) erro
 	if err != nil {
 		return err
 	}
-	if err := p.store.waitApplied(ctx, index); err != nil {
+	if err := p.store.WaitApplied(ctx, index); err != nil {
 		return err
 	}
-	return p.store.viewState(ctx, view)
+	return p.store.ViewState(ctx, view)
 }
 
 // ReadStale calls view with the state as it is on this node.
@@ -214,7 +214,7 @@ func (n *Node) ReadStale(view func(consensus.Reader) error) error {
 	if err != nil {
 		return err
 	}
-	return p.store.viewState(p.ctx, view)
+	return p.store.ViewState(p.ctx, view)
 }
 
 // readIndexFromLeader gets the result of readIndexAsLeader from the leader.

@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // ReadCommitted returns this node's applied entries from an index on. It stops after the entry that reaches bytesMax,
@@ -29,12 +31,12 @@ func (n *Node) ReadCommitted(from uint64, bytesMax int) ([]consensus.Entry, erro
 		return nil, err
 	}
 	var entries []consensus.Entry
-	for index, last := from, p.store.currentMark().index; index <= last && bytesMax > 0; index++ {
+	for index, last := from, p.store.CurrentMark().Index; index <= last && bytesMax > 0; index++ {
 		var l raft.Log
 		if err = p.log.readEntry(index, &l); index < first || errors.Is(err, raft.ErrLogNotFound) {
 			return nil, fmt.Errorf("%w: entry %d", consensus.ErrCompacted, index)
 		}
-		if errors.Is(err, errDamaged) {
+		if errors.Is(err, fault.ErrDamaged) {
 			p.log.onFailure(err)
 		}
 		if err != nil {
@@ -112,7 +114,7 @@ func CheckRestorable(fs vfs.FS, dir string) error {
 		fs = vfs.Default
 	}
 	names, err := listDir(fs, dir)
-	if isNotExist(err) {
+	if fault.IsNotExist(err) {
 		return nil
 	}
 	if err != nil {
@@ -167,7 +169,7 @@ func (r Replay) fillLocked() (Saved, error) {
 	}
 	saved := Saved{
 		ID: meta.ID, Index: meta.Index, Term: meta.Term, Bytes: meta.Size, Peers: sortPeers(r.Peers),
-		Stamp: reached.stampTime(),
+		Stamp: reached.StampTime(),
 	}
 	return saved, removeTree(fs, marker)
 }
@@ -180,7 +182,7 @@ func setAside(fs vfs.FS, dir string) error {
 		return err
 	}
 	earlier, err := listDir(fs, fs.PathJoin(dir, replacedName))
-	if err != nil && !isNotExist(err) {
+	if err != nil && !fault.IsNotExist(err) {
 		return err
 	}
 	aside := fs.PathJoin(dir, replacedName, fmt.Sprintf("%03d", len(earlier)+1))
@@ -196,11 +198,11 @@ func setAside(fs vfs.FS, dir string) error {
 }
 
 // buildSnapshot opens a copy of the backup in the folder work, applies the entries, and writes a snapshot there.
-func (r Replay) buildSnapshot(work string) (snapMeta, mark, error) {
+func (r Replay) buildSnapshot(work string) (snapMeta, kv.Mark, error) {
 	fs, quiet := r.FS, slog.New(slog.DiscardHandler)
 	base, err := readSnapMeta(fs, r.From)
 	if err != nil {
-		return snapMeta{}, mark{}, err
+		return snapMeta{}, kv.Mark{}, err
 	}
 	failures := make(chan error, 1)
 	fail := func(err error) {
@@ -209,28 +211,27 @@ func (r Replay) buildSnapshot(work string) (snapMeta, mark, error) {
 		default:
 		}
 	}
-	s := &store{
-		fs: fs, dirs: dirs{live: fs.PathJoin(work, "live")}, memTableSize: Tuning{}.withDefaults().MemTableSize,
-		logger: quiet, onFailure: fail, onDamage: fail,
-	}
+	s := newStore(dirs{live: fs.PathJoin(work, "live")}, kv.Config{
+		FS: fs, MemTableSize: Tuning{}.withDefaults().MemTableSize, Logger: quiet, OnFailure: fail, OnDamage: fail,
+	})
 	if err = unpackSnapshot(fs, r.From, s.dirs.live, base.Tar); err != nil {
-		return snapMeta{}, mark{}, err
+		return snapMeta{}, kv.Mark{}, err
 	}
-	if err = s.openLive(); err != nil {
-		return snapMeta{}, mark{}, err
+	if err = s.OpenLive(); err != nil {
+		return snapMeta{}, kv.Mark{}, err
 	}
 	checkpoint := fs.PathJoin(work, checkpointPrefix)
 	last, err := r.applyEntries(&fsm{ctx: context.Background(), store: s, sm: r.Machine, logger: quiet}, base)
 	if err == nil {
-		job := s.startCheckpoint(checkpoint)
+		job := s.StartCheckpoint(checkpoint)
 		select {
-		case <-job.done:
-			err = job.err
+		case <-job.Done():
+			err = job.AwaitEnd()
 		case err = <-failures: // Pebble would retry for ever
 		}
 	}
-	if err = errors.Join(err, s.close()); err != nil {
-		return snapMeta{}, mark{}, err
+	if err = errors.Join(err, s.Close()); err != nil {
+		return snapMeta{}, kv.Mark{}, err
 	}
 	snapshots := newSnapshotStore(fs, work, quiet)
 	sink := &snapshotSink{store: snapshots, meta: snapMeta{
@@ -239,12 +240,12 @@ func (r Replay) buildSnapshot(work string) (snapMeta, mark, error) {
 		ConfigurationIndex: last.Index,
 	}, dir: fs.PathJoin(work, "snapshot"+tmpSuffix)}
 	if err = makeDir(fs, sink.dir); err != nil {
-		return snapMeta{}, mark{}, err
+		return snapMeta{}, kv.Mark{}, err
 	}
 	if err = sink.adoptCheckpoint(checkpoint, last.Index); err != nil {
-		return snapMeta{}, mark{}, err
+		return snapMeta{}, kv.Mark{}, err
 	}
-	return sink.meta, s.currentMark(), sink.Close()
+	return sink.meta, s.CurrentMark(), sink.Close()
 }
 
 // unpackSnapshot copies the database of the snapshot in a folder into a new folder.
@@ -262,7 +263,7 @@ func unpackSnapshot(fs vfs.FS, from, to string, tar bool) error {
 // applyEntries applies the entries and the last command, and returns the entry of that command.
 func (r Replay) applyEntries(f *fsm, base snapMeta) (consensus.Entry, error) {
 	last := consensus.Entry{Index: base.Index, Term: base.Term}
-	if at := f.store.currentMark().index; at != base.Index {
+	if at := f.store.CurrentMark().Index; at != base.Index {
 		return last, fmt.Errorf("%w: state at %d in a snapshot at %d", ErrSnapshot, at, base.Index)
 	}
 	if err := f.resetMachine(); err != nil {
@@ -296,14 +297,14 @@ func (f *fsm) replayEntry(e consensus.Entry) error {
 		return nil
 	}
 	p, err := decodePack(e.Data)
-	var next mark
+	var next kv.Mark
 	if err == nil {
-		_, next, err = f.applyPack(f.store.currentMark(), e.Index, p)
+		_, next, err = f.applyPack(f.store.CurrentMark(), e.Index, p)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: entry %d: %w", ErrUndecodable, e.Index, err)
 	}
-	f.store.publishMark(next)
+	f.store.PublishMark(next)
 	f.sm.Applied(e.Index)
 	return nil
 }

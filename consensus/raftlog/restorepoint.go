@@ -13,6 +13,9 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"gongji/consensus/raftlog/internal/fault"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // ErrRestoreDiffers means that no majority of the members was restored to the same state as this node.
@@ -35,16 +38,16 @@ const termsPerEra = 1 << 32
 func isOtherEra(own, caller uint64) bool { return own > 1 && own/termsPerEra != caller/termsPerEra }
 
 // writeRestorePoint records the last entry that was restored, and a digest of state and members.
-func writeRestorePoint(fs vfs.FS, dir string, m mark, members []byte) error {
-	digest := sha256.Sum256(slices.Concat(m.digest[:], members))
-	point := fmt.Appendf(nil, restorePointFormat, m.index-1, digest[:16])
+func writeRestorePoint(fs vfs.FS, dir string, m kv.Mark, members []byte) error {
+	digest := sha256.Sum256(slices.Concat(m.Digest[:], members))
+	point := fmt.Appendf(nil, restorePointFormat, m.Index-1, digest[:16])
 	return replaceFile(fs, fs.PathJoin(dir, restorePointName), point)
 }
 
 // readRestorePoint returns nothing for a node that was never restored.
 func (n *Node) readRestorePoint() ([]byte, error) {
 	point, err := readLimited(n.cfg.FS, n.cfg.FS.PathJoin(n.cfg.Dir, restorePointName), restorePointMax)
-	if isNotExist(err) {
+	if fault.IsNotExist(err) {
 		return nil, nil
 	}
 	return point, err

@@ -16,6 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // nodeParts are what a node consists of while it runs.
@@ -125,7 +127,7 @@ func (n *Node) superviseRuns(ctx context.Context) error {
 			}
 		}
 	}
-	return errNoRoom
+	return fault.ErrNoRoom
 }
 
 // awaitLateEnd is called when a part did not end in time, since the disk hangs. A node that is to start again waits on,
@@ -149,7 +151,7 @@ const repairPause = time.Second
 // prepareRestart waits a moment after raft had to end and resets the node; the next start
 // repairs the files before raft runs. False if ctx ended meanwhile.
 func (n *Node) prepareRestart(ctx context.Context, why error) bool {
-	if errors.Is(why, errDamaged) {
+	if errors.Is(why, fault.ErrDamaged) {
 		n.cfg.Logger.Error("this node's files are corrupted; the node stops voting and repairs them",
 			slog.Any("error", why))
 	} else {
@@ -239,7 +241,7 @@ func (n *Node) recordBootStatus(p *nodeParts) error {
 	index, lastTerm := p.lastEntry()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.bootStatus = peerStatus{term: term, lastTerm: lastTerm, lastIndex: index, applied: p.store.currentMark().index}
+	n.bootStatus = peerStatus{term: term, lastTerm: lastTerm, lastIndex: index, applied: p.store.CurrentMark().Index}
 	return nil
 }
 
@@ -264,20 +266,20 @@ func (n *Node) openDisk(p *nodeParts) error {
 	} else {
 		p.cache.Ref()
 	}
-	p.store = &store{
-		fs: fs, dirs: d, cache: p.cache, memTableSize: t.MemTableSize, nodeID: n.cfg.NodeID, logger: n.cfg.Logger,
-		newKeys: n.cfg.NewKeys, filterSize: t.CacheSize / filterShare, seriesEnd: n.cfg.SeriesEnd,
-		standingKeys: n.cfg.StandingKeys, residentKeys: n.cfg.ResidentKeys, residentSize: t.ResidentSize,
-		orderedKeys: n.cfg.OrderedKeys,
-		onFailure: func(err error) {
-			if isDamageError(err) && !errors.Is(err, errFlush) {
+	p.store = newStore(d, kv.Config{
+		FS: fs, Cache: p.cache, MemTableSize: t.MemTableSize, NodeID: n.cfg.NodeID, Logger: n.cfg.Logger,
+		NewKeys: n.cfg.NewKeys, FilterSize: t.CacheSize / filterShare, SeriesEnd: n.cfg.SeriesEnd,
+		StandingKeys: n.cfg.StandingKeys, ResidentKeys: n.cfg.ResidentKeys, ResidentSize: t.ResidentSize,
+		OrderedKeys: n.cfg.OrderedKeys,
+		OnFailure: func(err error) {
+			if kv.IsDamageError(err) {
 				n.reportStateDamage(p, err)
 				return
 			}
 			n.endRun(fmt.Errorf("%w: state: %w", ErrDisk, err))
 		},
-		onDamage: func(err error) { n.reportStateDamage(p, err) },
-	}
+		OnDamage: func(err error) { n.reportStateDamage(p, err) },
+	})
 	p.digests = &digestHistory{}
 	p.snapshots = newSnapshotStore(fs, d.checkpoints, n.cfg.Logger)
 	p.snapshots.onDamage = func(err error) { n.reportStateDamage(p, err) }
@@ -321,7 +323,7 @@ func (n *Node) openLog(ctx context.Context, p *nodeParts) error {
 func (n *Node) closeDisk(p *nodeParts) error {
 	var errs []error
 	if p.store != nil {
-		errs = append(errs, p.store.close())
+		errs = append(errs, p.store.Close())
 	}
 	if p.cache != nil {
 		p.cache.Unref()
@@ -336,7 +338,7 @@ func (n *Node) closeDisk(p *nodeParts) error {
 // not. raft begins to apply after the newest snapshot, so the state must have at least the
 // snapshot's index and at most the log's last.
 func (n *Node) reconcileState(ctx context.Context, p *nodeParts) error {
-	if err := p.store.openLive(); err != nil {
+	if err := p.store.OpenLive(); err != nil {
 		return err
 	}
 	newest, err := p.snapshots.newestMeta()
@@ -346,9 +348,9 @@ func (n *Node) reconcileState(ctx context.Context, p *nodeParts) error {
 	if err = n.emptyStaleLog(p, newest); err != nil {
 		return err
 	}
-	if p.store.currentMark().index < newest.Index {
+	if p.store.CurrentMark().Index < newest.Index {
 		n.cfg.Logger.Warn("the state is behind the newest snapshot; restoring from the snapshot",
-			slog.Uint64("state", p.store.currentMark().index), slog.Uint64("snapshot", newest.Index))
+			slog.Uint64("state", p.store.CurrentMark().Index), slog.Uint64("snapshot", newest.Index))
 		if err = restoreSnapshot(ctx, p, newest); err != nil {
 			return err
 		}
@@ -370,7 +372,7 @@ func (p *nodeParts) checkLogFits(newest snapMeta) error {
 	if err != nil {
 		return err
 	}
-	applied := p.store.currentMark().index
+	applied := p.store.CurrentMark().Index
 	if applied > 0 && last == 0 && newest.Index == 0 && (term > 0 || p.rejoin.isActive()) {
 		// Only a snapshot empties a log that has been in use.
 		return fmt.Errorf("%w: applied %d, but the log is empty and its snapshot is missing", ErrStateBehind, applied)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // scrubDisk checks log, state and snapshots every ScrubInterval until ctx ends.
@@ -20,17 +22,17 @@ func (n *Node) scrubDisk(ctx context.Context, p *nodeParts) {
 }
 
 func (n *Node) scrubOnce(ctx context.Context, p *nodeParts) {
-	if err := n.scrubLog(ctx, p); errors.Is(err, errDamaged) {
+	if err := n.scrubLog(ctx, p); errors.Is(err, fault.ErrDamaged) {
 		p.log.onFailure(err)
 		return
 	}
 	pace := func(size int64) error { return n.limitScrubRate(ctx, size) }
-	if err := p.store.checkLiveTables(pace); errors.Is(err, errDamaged) {
+	if err := p.store.checkLiveTables(pace); errors.Is(err, fault.ErrDamaged) {
 		n.reportStateDamage(p, err)
 		return
 	}
 	if bad, err := p.snapshots.findDamaged(pace); err == nil && len(bad) > 0 {
-		n.reportStateDamage(p, fmt.Errorf("%w: snapshots %v", errDamaged, bad))
+		n.reportStateDamage(p, fmt.Errorf("%w: snapshots %v", fault.ErrDamaged, bad))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/kv"
 )
 
 // ViewSnapshot checks this node's newest snapshot and calls view with it. The snapshot is not removed meanwhile, but
@@ -37,7 +38,7 @@ func (n *Node) ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) e
 	if err != nil {
 		return err
 	}
-	return viewCheckpoint(s.fs, s.fs.PathJoin(dir, dbName), func(shown consensus.Snapshot) error {
+	return kv.ViewCheckpoint(s.fs, s.fs.PathJoin(dir, dbName), func(shown consensus.Snapshot) error {
 		shown.Files = files
 		return view(shown)
 	})

@@ -18,6 +18,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // snapshotsKept is how many snapshots stay on disk: the newest, and the one before it, which
@@ -188,7 +190,7 @@ func snapMetaSum(text []byte) uint32 {
 }
 
 func decodeSnapMeta(data []byte) (meta snapMeta, err error) { //nolint:nonamedreturns // the deferred function sets it
-	defer recoverAs(&err, "%w", ErrSnapshot) // raft's decoder panics on bad members
+	defer fault.RecoverAs(&err, "%w", ErrSnapshot) // raft's decoder panics on bad members
 	if err = json.Unmarshal(data, &meta); err != nil {
 		return snapMeta{}, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
@@ -334,7 +336,7 @@ func (k *snapshotSink) ID() string { return k.meta.ID }
 // Write takes the next bytes of a received tar.
 func (k *snapshotSink) Write(p []byte) (int, error) {
 	if k.ended || k.adopted {
-		return 0, errClosed
+		return 0, fault.ErrClosed
 	}
 	if k.file == nil {
 		f, err := k.store.fs.Create(k.store.fs.PathJoin(k.dir, tarName), writeCategory)
@@ -357,7 +359,7 @@ func (k *snapshotSink) adoptCheckpoint(checkpoint string, index uint64) error {
 		return fmt.Errorf("%w: checkpoint at %d for a snapshot at %d", ErrSnapshot, index, k.meta.Index)
 	}
 	if k.ended || k.file != nil {
-		return errClosed
+		return fault.ErrClosed
 	}
 	fs := k.store.fs
 	db := fs.PathJoin(k.dir, dbName)

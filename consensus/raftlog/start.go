@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // startRaft builds raft on the parts; it forms the group if there is none.
@@ -80,7 +81,7 @@ func (n *Node) raftConfig(elections chan<- bool) *raft.Config {
 //
 //nolint:nonamedreturns // the deferred function sets them
 func newRaft(cfg *raft.Config, p *nodeParts, logs raft.LogStore) (r *raft.Raft, err error) {
-	defer recoverAs(&err, "%w", ErrDisk)
+	defer fault.RecoverAs(&err, "%w", ErrDisk)
 	return raft.NewRaft(cfg, p.fsm, logs, p.log, p.snapshots, p.transport)
 }
 
@@ -162,7 +163,7 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	callers.Go(func() { n.watchGroup(callCtx, p) })
 	callers.Go(func() { n.keepAddresses(callCtx, p) })
 	callers.Go(func() { n.scrubDisk(callCtx, p) })
-	callers.Go(func() { p.store.preloadStates(callCtx, n.metrics.resident) })
+	callers.Go(func() { p.store.PreloadStates(callCtx, n.metrics.resident.Set) })
 	var failure error
 	select {
 	case <-ctx.Done():
@@ -170,8 +171,8 @@ func (n *Node) serveRaft(ctx context.Context, p *nodeParts) error {
 	case failure = <-n.fatal:
 	}
 	n.closeForShutdown(p, failure)
-	if db := p.store.liveDB(); db != nil && ctx.Err() == nil {
-		db.beginClose() // Raft may be waiting for a snapshot whose flush keeps failing.
+	if ctx.Err() == nil {
+		p.store.BeginClose() // Raft may be waiting for a snapshot whose flush keeps failing.
 	}
 	stopCallers()
 	err := n.endRaft(p, &callers, failure)
@@ -198,7 +199,7 @@ func (n *Node) closeForShutdown(p *nodeParts, why error) {
 	term := p.raft.CurrentTerm()
 	n.bootStatus = peerStatus{
 		term: term, lastTerm: term, lastIndex: p.raft.LastIndex(),
-		applied: p.store.currentMark().index,
+		applied: p.store.CurrentMark().Index,
 	}
 	n.parts = nil
 	p.batcher.refuseCommands(consensus.ErrNoLeader)

@@ -24,7 +24,7 @@ func StampOf(e consensus.Entry) time.Time {
 // check for jumps is enough.
 func (n *Node) trustsClock(p *nodeParts) bool {
 	if now, err := n.readStampClock(); err == nil &&
-		time.UnixMicro(now).Sub(p.store.currentMark().stampTime()).Abs() <= consensus.ClockJumpMax {
+		time.UnixMicro(now).Sub(p.store.CurrentMark().StampTime()).Abs() <= consensus.ClockJumpMax {
 		n.clockTrusted.Store(true)
 	}
 	return n.cfg.CheckClock == nil || n.clockTrusted.Load()
@@ -33,25 +33,25 @@ func (n *Node) trustsClock(p *nodeParts) bool {
 // watchLogTime measures how far the log is ahead, and lets a follower learn that its clock is right.
 func (n *Node) watchLogTime(p *nodeParts) {
 	n.trustsClock(p)
-	n.metrics.logAhead.Set(max(0, p.store.currentMark().stampTime().Sub(n.cfg.Clock()).Seconds()))
+	n.metrics.logAhead.Set(max(0, p.store.CurrentMark().StampTime().Sub(n.cfg.Clock()).Seconds()))
 }
 
 // awaitClockCheck reports whether an elected node may stamp its own time. It returns false when the election is over.
 func (n *Node) awaitClockCheck(ctx context.Context, p *nodeParts, epoch uint64) bool {
-	last := p.store.currentMark()
-	if last.stamp == 0 { // a new log has no time to compare with
+	last := p.store.CurrentMark()
+	if last.Stamp == 0 { // a new log has no time to compare with
 		n.ConfirmClock()
 	}
-	if n.trustsClock(p) || n.cfg.Clock().Before(last.stampTime()) {
+	if n.trustsClock(p) || n.cfg.Clock().Before(last.StampTime()) {
 		return true // a clock that is behind moves nothing
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	verdict := make(chan bool, 1)
 	go func() {
 		defer close(verdict)
-		verdict <- n.cfg.CheckClock(ctx, last.stampTime())
+		verdict <- n.cfg.CheckClock(ctx, last.StampTime())
 	}()
-	p.batcher.acceptTimeless(last.stamp, n.cfg.Timeless)
+	p.batcher.acceptTimeless(last.Stamp, n.cfg.Timeless)
 	defer func() {
 		p.batcher.refuseCommands(consensus.ErrNoLeader)
 		cancel()

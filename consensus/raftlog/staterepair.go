@@ -13,14 +13,16 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // reportStateDamage is called when a reader finds damage in the state. It ends raft and leaves a file
 // in the node's folder, so that the next start checks the whole state even after a crash.
 func (n *Node) reportStateDamage(p *nodeParts, why error) {
 	p.damageOnce.Do(func() {
-		if !errors.Is(why, errDamaged) {
-			why = fmt.Errorf("%w: state: %w", errDamaged, why)
+		if !errors.Is(why, fault.ErrDamaged) {
+			why = fmt.Errorf("%w: state: %w", fault.ErrDamaged, why)
 		}
 		n.setRefusal(RefusedState, true)
 		n.metrics.damage.WithLabelValues(damagedState).Inc()
@@ -56,7 +58,7 @@ func (n *Node) recoverState(ctx context.Context, p *nodeParts) error {
 
 // isRepairable says whether an error can be repaired by replacing the state.
 func isRepairable(err error) bool {
-	return errors.Is(err, errDamaged) || errors.Is(err, ErrStateBehind)
+	return errors.Is(err, fault.ErrDamaged) || errors.Is(err, ErrStateBehind)
 }
 
 // rebuildState removes damaged files and builds the state from the rest; if that is not enough, from
@@ -94,7 +96,7 @@ func (n *Node) rebuildState(ctx context.Context, p *nodeParts, others []Peer) er
 // takePeerState fetches the state of another member, since that of this node is unusable for the reason why. It tries
 // until one sends it.
 func (n *Node) takePeerState(ctx context.Context, p *nodeParts, others []Peer, why error) error {
-	if errors.Is(why, errDamaged) { // then the snapshot that it was restored from is damaged too
+	if errors.Is(why, fault.ErrDamaged) { // then the snapshot that it was restored from is damaged too
 		if err := errors.Join(p.snapshots.removeNewest(), p.store.removeLive()); err != nil {
 			return err
 		}
@@ -106,7 +108,7 @@ func (n *Node) takePeerState(ctx context.Context, p *nodeParts, others []Peer, w
 	if reach > 0 {
 		reach-- // the log goes on from there
 	} else {
-		reach = p.store.currentMark().index
+		reach = p.store.CurrentMark().Index
 	}
 	for {
 		err = n.withPeerClient(ctx, func(_ *mux, c *client) error { return n.fetchState(ctx, p, c, others, reach) })
@@ -123,11 +125,11 @@ func (n *Node) takePeerState(ctx context.Context, p *nodeParts, others []Peer, w
 // removeDamaged checks state and snapshots and removes what is damaged. In a group of one it removes
 // only snapshots that it has replaced, since an operator may still recover a part of the rest.
 func (n *Node) removeDamaged(p *nodeParts, others bool) error {
-	damage := p.store.openLive()
+	damage := p.store.OpenLive()
 	if damage == nil {
 		damage = p.store.checkLiveTables(noPause)
 	}
-	if damage != nil && !errors.Is(damage, errDamaged) {
+	if damage != nil && !errors.Is(damage, fault.ErrDamaged) {
 		return damage
 	}
 	if damage != nil {
@@ -175,7 +177,7 @@ func (n *Node) snapshotLive(p *nodeParts) error {
 // describeLive returns index, term and members for a snapshot of the live state: from the newest
 // snapshot whose metadata is undamaged, which only a checksum shows, and the log behind it.
 func (p *nodeParts) describeLive() (snapMeta, error) {
-	index := p.store.currentMark().index
+	index := p.store.CurrentMark().Index
 	metas, err := p.snapshots.allMetas()
 	if err != nil {
 		return snapMeta{}, err
@@ -221,32 +223,6 @@ func (p *nodeParts) storeLive(meta snapMeta) error {
 
 // noPause is the pace of a check without pauses, for when the node waits for it.
 func noPause(int64) error { return nil }
-
-// checkLiveTables reads every table of the live state. Before each it calls pace with the table's
-// size, which may wait.
-func (s *store) checkLiveTables(pace func(size int64) error) error {
-	paths, err := s.liveTables()
-	if err != nil {
-		return err
-	}
-	for _, path := range paths {
-		if err = paceFile(s.fs, path, pace); err != nil {
-			return err
-		}
-		damage := checkTable(s.fs, path)
-		if damage == nil {
-			continue
-		}
-		paths, err := s.liveTables() // Pebble may have merged it into another one meanwhile
-		if err != nil {
-			return err
-		}
-		if slices.Contains(paths, path) {
-			return fmt.Errorf("%w: %w", errDamaged, damage)
-		}
-	}
-	return nil
-}
 
 // removeNewest removes the newest snapshot.
 func (s *snapshotStore) removeNewest() error {

@@ -18,6 +18,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // logSurvey says which entries the files of a log have, and which are lost.
@@ -122,7 +124,7 @@ func (s *logSurvey) readEntry(p entryPlace) (*raft.Log, error) {
 	}
 	r, ok := parseRecord(b)
 	if !ok || r.log.Index != p.index || verifyChecksum(&r.log) != nil {
-		return nil, fmt.Errorf("%w: entry %d", errDamaged, p.index)
+		return nil, fmt.Errorf("%w: entry %d", fault.ErrDamaged, p.index)
 	}
 	return &r.log, nil
 }
@@ -138,7 +140,7 @@ func (s *logSurvey) wipePartialWrite() error {
 // readPastErrors reads a whole file. Sectors that the disk cannot read become 0xff.
 func readPastErrors(fs walFS, dir, name string) ([]byte, error) {
 	info, err := fs.fs.Stat(fs.fs.PathJoin(dir, name))
-	if isNotExist(err) {
+	if fault.IsNotExist(err) {
 		return nil, nil
 	}
 	if err != nil {

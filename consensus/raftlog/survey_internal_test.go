@@ -9,6 +9,13 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 )
 
+func failOn(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // TestDamageWithoutMetadata: the index block of a full file, whose place only the metadata knew, is not taken for the
 // remains of the next file's first entry. That entry would stand twice in the repaired log.
 func TestDamageWithoutMetadata(t *testing.T) {

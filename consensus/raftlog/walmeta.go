@@ -15,6 +15,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // walMeta is raft-wal's types.MetaStore in one small file that is replaced as a whole. There
@@ -70,9 +72,9 @@ func openWALMeta(fs vfs.FS, dir string) (*walMeta, error) {
 			m.term.Store(body.currentTerm())
 			return m, nil
 		}
-		if !isNotExist(err) {
+		if !fault.IsNotExist(err) {
 			failed = errors.Join(failed, fmt.Errorf("%w: %s: %w", ErrDisk, path, err))
-			forgotten = forgotten && (errors.Is(err, errDamaged) || errors.Is(err, syscall.EIO))
+			forgotten = forgotten && (errors.Is(err, fault.ErrDamaged) || errors.Is(err, syscall.EIO))
 		}
 	}
 	if failed != nil && forgotten {
@@ -91,10 +93,10 @@ func readMetaFile(fs vfs.FS, path string) (metaBody, error) {
 
 func decodeMeta(data []byte) (metaBody, error) {
 	if len(data) < crc32.Size {
-		return metaBody{}, fmt.Errorf("%w: metadata is truncated", errDamaged)
+		return metaBody{}, fmt.Errorf("%w: metadata is truncated", fault.ErrDamaged)
 	}
 	if binary.BigEndian.Uint32(data) != crc32.Checksum(data[crc32.Size:], crc32.MakeTable(crc32.Castagnoli)) {
-		return metaBody{}, fmt.Errorf("%w: metadata has a wrong checksum", errDamaged)
+		return metaBody{}, fmt.Errorf("%w: metadata has a wrong checksum", fault.ErrDamaged)
 	}
 	var body metaBody
 	if err := json.Unmarshal(data[crc32.Size:], &body); err != nil {

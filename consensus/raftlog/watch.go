@@ -39,7 +39,7 @@ func (n *Node) peerStatus() peerStatus {
 	}
 	s.term = p.raft.CurrentTerm()
 	s.lastIndex, s.lastTerm = p.lastEntry()
-	s.applied = p.store.currentMark().index
+	s.applied = p.store.CurrentMark().Index
 	s.votes, s.delaysVotes = !p.rejoin.isActive(), p.transport.proof.voteDelay > 0
 	s.digests = p.digests.all()
 	return s
@@ -218,8 +218,8 @@ func (n *Node) Status() consensus.Status {
 	}
 	s.Term = p.raft.CurrentTerm()
 	s.LastIndex, s.CommitIndex = p.raft.LastIndex(), p.raft.CommitIndex()
-	m := p.store.currentMark()
-	s.AppliedIndex, s.LastStamp, s.Digest = m.index, m.stampTime(), hex.EncodeToString(m.digest[:])
+	m := p.store.CurrentMark()
+	s.AppliedIndex, s.LastStamp, s.Digest = m.Index, m.StampTime(), hex.EncodeToString(m.Digest[:])
 	s.Commands, s.Entries, s.Snapshots = p.fsm.commands.Load(), p.fsm.entries.Load(), p.fsm.installs.Load()
 	if newest, err := p.snapshots.newestMeta(); err == nil {
 		s.Snapshot = newest.Index

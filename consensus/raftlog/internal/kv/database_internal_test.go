@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 import (
 	"errors"
@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 func failOn(t *testing.T, err error) {
@@ -29,45 +30,45 @@ func failOn(t *testing.T, err error) {
 
 // withStore runs a test on an empty state whose filter has the keys that begin with a, bb or, as ordered
 // keys, d. Those that begin with b or c are resident, as far as there is room.
-func withStore(t *testing.T, test func(t *testing.T, s *store)) {
+func withStore(t *testing.T, test func(t *testing.T, s *Store)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		fs, cache := vfs.NewMem(), pebble.NewCache(1<<20)
 		defer cache.Unref()
-		s := &store{
-			fs: fs, dirs: newDirs(fs, "node"), cache: cache, memTableSize: seriesMemTableMin,
-			logger: slog.New(slog.DiscardHandler), newKeys: []string{"a", "bb"}, filterSize: 1 << 20,
-			seriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} }, standingKeys: "c",
-			residentKeys: []string{"b", "c"}, residentSize: 4 * residentBytesMin, orderedKeys: []string{"d"},
-		}
-		failOn(t, errors.Join(s.dirs.prepareFolders(fs), s.openLive()))
+		s := New(Config{
+			FS: fs, Dir: "live", Cache: cache, MemTableSize: seriesMemTableMin,
+			Logger: slog.New(slog.DiscardHandler), NewKeys: []string{"a", "bb"}, FilterSize: 1 << 20,
+			SeriesEnd: func(key []byte) []byte { return []byte{key[0] + 1} }, StandingKeys: "c",
+			ResidentKeys: []string{"b", "c"}, ResidentSize: 4 * ResidentBytesMin, OrderedKeys: []string{"d"},
+		})
+		failOn(t, s.OpenLive())
 		test(t, s)
-		failOn(t, s.close())
+		failOn(t, s.Close())
 	})
 }
 
 // flush makes everything applied so far durable.
-func (s *store) flush() error { return s.liveDB().startStore(s.liveDB().flushStored).awaitEnd() }
+func (s *Store) flush() error { return s.liveDB().startStore(s.liveDB().flushStored).AwaitEnd() }
 
-func applyWrites(t *testing.T, s *store, write func(x *txn)) {
+func applyWrites(t *testing.T, s *Store, write func(x *Txn)) {
 	t.Helper()
-	m := s.currentMark()
-	x := newTxn(s.liveDB(), m.digest, m.index+1, 0)
+	m := s.CurrentMark()
+	x := s.NewTxn(m.Digest, m.Index+1, 0)
 	write(x)
-	m, err := x.commit(m.index+1, 0)
+	m, err := x.Commit(m.Index+1, 0)
 	failOn(t, err)
-	s.publishMark(m)
+	s.PublishMark(m)
 }
 
 // shrinkMemory makes the buffers so small that a test's few keys go through them again and again.
 func shrinkMemory(d *database) { d.bufferMax = 2 << 10 }
 
 // shrinkFilter opens the state again with a filter that a test's few keys fill, and with many series.
-func shrinkFilter(t *testing.T, s *store) {
+func shrinkFilter(t *testing.T, s *Store) {
 	t.Helper()
-	s.filterSize = 64
-	s.seriesEnd = func(key []byte) []byte { return findPrefixEnd(string(key[:min(2, len(key))])) }
-	failOn(t, s.openLive())
+	s.cfg.FilterSize = 64
+	s.cfg.SeriesEnd = func(key []byte) []byte { return findPrefixEnd(string(key[:min(2, len(key))])) }
+	failOn(t, s.OpenLive())
 }
 
 // stateModel is a map that gets the same writes as a state.
@@ -88,7 +89,7 @@ func (m stateModel) drawKey() string {
 	return string(key)
 }
 
-func (m stateModel) writeKey(x *txn) {
+func (m stateModel) writeKey(x *Txn) {
 	key := m.drawKey()
 	if m.IntN(3) == 0 {
 		x.Delete([]byte(key))
@@ -124,12 +125,12 @@ func (m stateModel) compareReads(t *testing.T, r consensus.Reader) {
 // TestStateIsAMap: whatever stands in the buffers, the resident table and the filter, entries and views read what
 // was written.
 func TestStateIsAMap(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		m := stateModel{rand.New(rand.NewPCG(1, 2)), map[string]string{}}
 		shrinkFilter(t, s)
 		for range 3000 {
 			shrinkMemory(s.liveDB())
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				for range m.IntN(6) {
 					m.writeKey(x)
 				}
@@ -137,11 +138,11 @@ func TestStateIsAMap(t *testing.T) {
 			})
 			switch n := m.IntN(100); {
 			case n == 0:
-				failOn(t, errors.Join(s.flush(), s.openLive()))
+				failOn(t, errors.Join(s.flush(), s.OpenLive()))
 			case n < 5:
 				failOn(t, s.preloadState(t.Context(), s.liveDB()))
 			case n < 10:
-				failOn(t, s.viewState(t.Context(), func(r consensus.Reader) error {
+				failOn(t, s.ViewState(t.Context(), func(r consensus.Reader) error {
 					m.compareReads(t, r)
 					return nil
 				}))
@@ -153,19 +154,19 @@ func TestStateIsAMap(t *testing.T) {
 // TestViewsKeepTheirState: a view sees no entry that ends after it began, nor a part of one, also when the buffer is
 // stored and used again meanwhile.
 func TestViewsKeepTheirState(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		m := stateModel{rand.New(rand.NewPCG(3, 4)), map[string]string{}}
 		var views sync.WaitGroup
 		shrinkFilter(t, s)
 		shrinkMemory(s.liveDB())
 		for range 400 {
 			before := stateModel{rand.New(rand.NewPCG(m.Uint64(), 0)), maps.Clone(m.values)}
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				for range 20 {
 					m.writeKey(x)
 				}
 				views.Go(func() {
-					failOn(t, s.viewState(t.Context(), func(r consensus.Reader) error {
+					failOn(t, s.ViewState(t.Context(), func(r consensus.Reader) error {
 						for range before.IntN(12) {
 							before.compareReads(t, r)
 							<-time.After(time.Second)
@@ -176,9 +177,9 @@ func TestViewsKeepTheirState(t *testing.T) {
 				<-time.After(time.Second)
 			})
 			if m.IntN(2) == 0 {
-				failOn(t, s.liveDB().startStore(nil).awaitEnd())
+				failOn(t, s.liveDB().startStore(nil).AwaitEnd())
 				failOn(t, s.loadFilter(t.Context(), s.liveDB()))
-				applyWrites(t, s, func(x *txn) {
+				applyWrites(t, s, func(x *Txn) {
 					for range 100 { // fills the resident table
 						m.compareReads(t, x)
 					}
@@ -191,15 +192,15 @@ func TestViewsKeepTheirState(t *testing.T) {
 
 // TestValuesOutliveTheirBuffer: a result that a state machine has read from the state is answered after its entry.
 func TestValuesOutliveTheirBuffer(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		var values [][]byte
 		for i := range byte(8) {
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				x.Set([]byte("c"), []byte{i})
 				value, _ := x.Get([]byte("c"))
 				values = append(values, value)
 			})
-			failOn(t, s.liveDB().startStore(nil).awaitEnd())
+			failOn(t, s.liveDB().startStore(nil).AwaitEnd())
 		}
 		if got := slices.Concat(values...); !slices.Equal(got, []byte{0, 1, 2, 3, 4, 5, 6, 7}) {
 			t.Errorf("the values have become %v", got)
@@ -209,16 +210,16 @@ func TestValuesOutliveTheirBuffer(t *testing.T) {
 
 // TestFilterOfManyPages: after a start the filter has every key, and denies nearly all others.
 func TestFilterOfManyPages(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		const keys = 2*preloadPage + 1
-		applyWrites(t, s, func(x *txn) {
+		applyWrites(t, s, func(x *Txn) {
 			for i := range keys {
 				x.Set(fmt.Append(nil, "a", i), nil)
 			}
 		})
 		old := s.liveDB()
-		failOn(t, errors.Join(s.flush(), s.openLive(), s.preloadState(t.Context(), s.liveDB())))
-		if err := s.preloadState(t.Context(), old); !errors.Is(err, errClosed) {
+		failOn(t, errors.Join(s.flush(), s.OpenLive(), s.preloadState(t.Context(), s.liveDB())))
+		if err := s.preloadState(t.Context(), old); !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("a database that was replaced is read: %v", err)
 		}
 		filter, denied := s.liveDB().filter, 0
@@ -238,14 +239,14 @@ func TestFilterOfManyPages(t *testing.T) {
 
 // TestHalfAnEntryIsNeverStored: not even together with the whole entries that wait in the buffer before it.
 func TestHalfAnEntryIsNeverStored(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		for range 2 {
-			applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), []byte("whole")) })
+			applyWrites(t, s, func(x *Txn) { x.Set([]byte("a"), []byte("whole")) })
 		}
-		x := newTxn(s.liveDB(), s.currentMark().digest, 3, 0)
+		x := s.NewTxn(s.CurrentMark().Digest, 3, 0)
 		x.Set([]byte("a"), []byte("half"))
-		why := x.abort(ErrUndecodable)
-		err := s.viewState(t.Context(), func(consensus.Reader) error { return nil })
+		why := x.Abort(errors.New("the entry cannot be applied"))
+		err := s.ViewState(t.Context(), func(consensus.Reader) error { return nil })
 		if !errors.Is(err, consensus.ErrNoLeader) || !errors.Is(s.flush(), why) {
 			t.Errorf("it is read or flushed: %v", err)
 		}
@@ -253,7 +254,7 @@ func TestHalfAnEntryIsNeverStored(t *testing.T) {
 }
 
 func TestFilesEndWithBandsAndSeries(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		listFiles := func() string {
 			levels, err := s.liveDB().SSTables()
 			failOn(t, err)
@@ -264,7 +265,7 @@ func TestFilesEndWithBandsAndSeries(t *testing.T) {
 			return strings.Join(slices.Compact(slices.Sorted(slices.Values(firsts))), " ")
 		}
 		for range 2 { // one flush alone would be moved down as it is
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				for _, key := range []string{"a1", "a2", "b", "c", "d1", "e"} {
 					x.Set([]byte(key), nil)
 				}
@@ -284,9 +285,9 @@ func TestFilesEndWithBandsAndSeries(t *testing.T) {
 // TestGrowingSeriesIsMerged: each flush of such a series overlaps only the one before it, by the records that were
 // under way. Its files must not pile up on top, where every read asks them.
 func TestGrowingSeriesIsMerged(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		for i := range 3 * l0Compact {
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				x.Set(fmt.Appendf(nil, "c%04d", i), []byte("done"))
 				x.Set(fmt.Appendf(nil, "c%04d", i+1), []byte("open"))
 			})
@@ -301,8 +302,8 @@ func TestGrowingSeriesIsMerged(t *testing.T) {
 
 // TestEntriesGoOnDuringCheckpoint: they do not wait for it, and it has none of them.
 func TestEntriesGoOnDuringCheckpoint(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
-		write := func(value string) { applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), []byte(value)) }) }
+	withStore(t, func(t *testing.T, s *Store) {
+		write := func(value string) { applyWrites(t, s, func(x *Txn) { x.Set([]byte("a"), []byte(value)) }) }
 		write("before")
 		disk := make(chan struct{})
 		s.liveDB().startStore(func() error {
@@ -310,16 +311,16 @@ func TestEntriesGoOnDuringCheckpoint(t *testing.T) {
 			return nil
 		})
 		write("in it")
-		want := s.currentMark()
+		want := s.CurrentMark()
 		close(disk)
-		job := s.startCheckpoint("cut")
+		job := s.StartCheckpoint("cut")
 		write("after")
-		failOn(t, errors.Join(s.flush(), job.awaitEnd()))
+		failOn(t, errors.Join(s.flush(), job.AwaitEnd()))
 		cut, m, err := s.openDB("cut")
 		failOn(t, err)
 		value, _, err := (&source{cut, cut.top, 0, cut.DB}).getValue([]byte("a"))
 		if failOn(t, errors.Join(err, cut.Close())); m != want || string(value) != "in it" {
-			t.Errorf("the checkpoint has %q at %d", value, m.index)
+			t.Errorf("the checkpoint has %q at %d", value, m.Index)
 		}
 	})
 }
@@ -328,7 +329,7 @@ func TestEntriesGoOnDuringCheckpoint(t *testing.T) {
 type tablelessFS struct{ vfs.FS }
 
 func (f tablelessFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if strings.HasSuffix(name, tableSuffix) {
+	if strings.HasSuffix(name, TableSuffix) {
 		return nil, syscall.EROFS
 	}
 	return f.FS.Create(name, c)
@@ -336,15 +337,16 @@ func (f tablelessFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 
 // TestCloseEndsAFailingCheckpoint: a node whose disk refuses every flush must be able to stop.
 func TestCloseEndsAFailingCheckpoint(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
-		failed := make(chan struct{}, 1)
-		s.fs, s.onFailure = tablelessFS{s.fs}, func(error) { notify(failed) }
-		failOn(t, s.openLive())
-		applyWrites(t, s, func(x *txn) { x.Set([]byte("a"), nil) })
-		job := s.startCheckpoint("cut")
+	withStore(t, func(t *testing.T, s *Store) {
+		failed := make(chan struct{})
+		noteFailure := sync.OnceFunc(func() { close(failed) })
+		s.cfg.FS, s.cfg.OnFailure = tablelessFS{s.cfg.FS}, func(error) { noteFailure() }
+		failOn(t, s.OpenLive())
+		applyWrites(t, s, func(x *Txn) { x.Set([]byte("a"), nil) })
+		job := s.StartCheckpoint("cut")
 		<-failed
-		failOn(t, s.close())
-		if err := job.awaitEnd(); !errors.Is(err, errClosed) {
+		failOn(t, s.Close())
+		if err := job.AwaitEnd(); !errors.Is(err, fault.ErrClosed) {
 			t.Errorf("the checkpoint has ended with %v", err)
 		}
 	})

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file keeps all records of some kinds in memory, such as persons and accounts. In a large state few of them are
 // read twice in an hour, so no cache would have them, and reading them from Pebble would be half of a command's work.
@@ -83,11 +83,15 @@ type residentTable struct {
 	used     int    // bytes of it; all, once a record has found no room
 }
 
+// The limits of Config.ResidentSize, unless that is 0.
+const (
+	ResidentBytesMin = 4 << 10
+	ResidentBytesMax = residentUnit << 32
+)
+
 const (
 	// A link is the place of a record in units; 0 is none.
 	linkBytes, residentUnit = 4, 8
-	residentBytesMin        = 4 << 10
-	residentBytesMax        = residentUnit << 32
 	bucketShare             = 256 // bytes of the table for each bucket: one or two records
 
 	// Where the hash, the two lengths and the key stand in a record. The value follows the key.

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file decides when Pebble gets the writes of applied entries: before a checkpoint, and when many have gathered.
 // They are not durable in Pebble either until it flushes; the log has them. Entries go on meanwhile, into a new buffer.
@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // database is an open state with what is kept in memory about it. A snapshot that is restored replaces all of it.
@@ -27,8 +29,8 @@ type database struct {
 	closeOnce sync.Once
 
 	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
-	applied mark          // of the last whole entry in the buffer
-	storing *storeJob     // the newest
+	applied Mark          // of the last whole entry in the buffer
+	storing *Job          // the newest
 
 	mu    sync.Mutex     // guards the rest and the layers. The holder of lock, who alone sets top, may read that
 	top   *layer         // what entries write to, and new views read
@@ -56,13 +58,17 @@ type sharedBuffer struct {
 	layers int
 }
 
-// storeJob is the storing of one buffer, by a goroutine of its own.
-type storeJob struct {
+// Job is the storing of one buffer, by a goroutine of its own.
+type Job struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
 
-func (j *storeJob) awaitEnd() error {
+// Done returns a channel that is closed when the job has ended.
+func (j *Job) Done() <-chan struct{} { return j.done }
+
+// AwaitEnd waits until the job has ended, and returns its error.
+func (j *Job) AwaitEnd() error {
 	<-j.done
 	return j.err
 }
@@ -75,14 +81,14 @@ const (
 	sparesMax      = 2 // a leader's views often still read the one that has just been let go
 )
 
-func (s *store) newDatabase(db *pebble.DB, m mark) *database {
-	size := s.staggerSize(min(s.memTableSize/bufferShare, bufferBytesMax))
+func (s *Store) newDatabase(db *pebble.DB, m Mark) *database {
+	size := s.staggerSize(min(s.cfg.MemTableSize/bufferShare, bufferBytesMax))
 	d := &database{
-		DB: db, nextFilter: newKeyFilter(slices.Concat(s.newKeys, s.orderedKeys), s.filterSize),
-		resident: residentRecords{table: residentTable{prefixes: s.residentKeys, size: s.residentSize}},
+		DB: db, nextFilter: newKeyFilter(slices.Concat(s.cfg.NewKeys, s.cfg.OrderedKeys), s.cfg.FilterSize),
+		resident: residentRecords{table: residentTable{prefixes: s.cfg.ResidentKeys, size: s.cfg.ResidentSize}},
 		seed:     maphash.MakeSeed(), bufferMax: size, lock: make(chan struct{}, 1),
 		batch: db.NewBatch(pebble.WithMaxRetainedSizeBytes(2 * size)), applied: m,
-		storing: &storeJob{done: make(chan struct{})}, closing: make(chan struct{}),
+		storing: &Job{done: make(chan struct{})}, closing: make(chan struct{}),
 	}
 	if s.keepsSeriesApart() {
 		d.padding = bandPadding{db: db, bandEnd: s.findBandEnd, unused: map[string]bool{}}
@@ -118,7 +124,7 @@ func (d *database) flushStored() error {
 	case <-flushed:
 		return nil
 	case <-d.closing:
-		return errClosed
+		return fault.ErrClosed
 	}
 }
 
@@ -175,7 +181,7 @@ func (d *database) beginEntry() source {
 }
 
 // endEntry ends the entry with the mark m, or with the error by which it broke off.
-func (d *database) endEntry(m mark, err error) error {
+func (d *database) endEntry(m Mark, err error) error {
 	defer func() { <-d.lock }()
 	d.mu.Lock()
 	if d.err = errors.Join(d.err, err); d.err == nil {
@@ -191,15 +197,15 @@ func (d *database) endEntry(m mark, err error) error {
 
 // startStore has Pebble get all entries that have ended. Then the job calls then, unless that is nil; Pebble gets no
 // later entry before it has returned.
-func (d *database) startStore(then func() error) *storeJob {
+func (d *database) startStore(then func() error) *Job {
 	d.lock <- struct{}{}
 	defer func() { <-d.lock }()
 	return d.startStoreLocked(then)
 }
 
-func (d *database) startStoreLocked(then func() error) *storeJob {
+func (d *database) startStoreLocked(then func() error) *Job {
 	<-d.storing.done // so entries wait if they come faster than the disk takes them
-	job, full, m := &storeJob{done: make(chan struct{})}, d.top.buffer, d.applied
+	job, full, m := &Job{done: make(chan struct{})}, d.top.buffer, d.applied
 	d.storing = job
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -222,7 +228,7 @@ func (d *database) startStoreLocked(then func() error) *storeJob {
 }
 
 // commitBuffer gives a buffer and its mark to Pebble in one batch.
-func (d *database) commitBuffer(b *writeBuffer, m mark) error {
+func (d *database) commitBuffer(b *writeBuffer, m Mark) error {
 	batch := d.batch
 	defer batch.Reset()
 	err := batch.Set(markKey(), m.encode(), nil)
@@ -248,6 +254,6 @@ func (d *database) commitBuffer(b *writeBuffer, m mark) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.err = errors.Join(d.err, fmt.Errorf("store entry %d: %w", m.index, err))
+	d.err = errors.Join(d.err, fmt.Errorf("store entry %d: %w", m.Index, err))
 	return d.err
 }

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 import (
 	"errors"
@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // TestDamagedTableIsNotReadWithoutPause: Pebble repeats a failed merge, and the reading of a table's statistics, at
@@ -13,28 +15,28 @@ import (
 // it.
 func TestDamagedTableIsNotReadWithoutPause(t *testing.T) {
 	for _, fromEnd := range []int64{6, 400, 1 << 30} { // footer, properties, data
-		withStore(t, func(t *testing.T, s *store) {
+		withStore(t, func(t *testing.T, s *Store) {
 			var failures atomic.Int64
 			enough := make(chan struct{})
-			s.onDamage, s.onFailure = func(error) {}, func(error) {
+			s.cfg.OnDamage, s.cfg.OnFailure = func(error) {}, func(error) {
 				if failures.Add(1) == 1000 {
 					close(enough)
 				}
 			}
 			writeTable := func() {
-				applyWrites(t, s, func(x *txn) { x.Set([]byte("c"), fmt.Append(nil, s.currentMark().index)) })
+				applyWrites(t, s, func(x *Txn) { x.Set([]byte("c"), fmt.Append(nil, s.CurrentMark().Index)) })
 				failOn(t, s.flush())
 			}
 			writeTable()
-			names, err := s.liveTables()
+			names, err := s.LiveTables()
 			failOn(t, err)
-			s.closeLive()
-			f, err := s.fs.OpenReadWrite(names[len(names)-1], writeCategory)
+			s.CloseLive()
+			f, err := s.cfg.FS.OpenReadWrite(names[len(names)-1], vfs.WriteCategoryUnspecified)
 			failOn(t, err)
 			info, err := f.Stat()
 			failOn(t, err)
 			_, err = f.WriteAt([]byte("damage"), max(info.Size()-fromEnd, 0))
-			failOn(t, errors.Join(err, f.Close(), s.openLive()))
+			failOn(t, errors.Join(err, f.Close(), s.OpenLive()))
 			for range l0Compact {
 				writeTable()
 			}

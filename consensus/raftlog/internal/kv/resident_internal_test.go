@@ -1,6 +1,6 @@
 //go:build unix
 
-package raftlog
+package kv
 
 import (
 	"bytes"
@@ -45,8 +45,8 @@ func TestResidentTableIsAMap(t *testing.T) {
 
 // TestRecordsAreWrittenInPlace: an account that pays for years takes its room once.
 func TestRecordsAreWrittenInPlace(t *testing.T) {
-	table := residentTable{prefixes: []string{"a"}, size: residentBytesMin}
-	for i := range residentBytesMin {
+	table := residentTable{prefixes: []string{"a"}, size: ResidentBytesMin}
+	for i := range ResidentBytesMin {
 		if !table.putRecord(keyWrite{hashedKey{[]byte("a"), 1}, fmt.Append(nil, i), false}) {
 			t.Fatalf("no room for write %d", i)
 		}
@@ -61,7 +61,7 @@ var errRead = errors.New("the disk was asked")
 
 func (unreadable) Get([]byte) ([]byte, io.Closer, error) { return nil, nil, errRead }
 
-func readFromMemory(s *store, key []byte) (string, error) {
+func readFromMemory(s *Store, key []byte) (string, error) {
 	db := s.liveDB()
 	value, _, err := (&source{db, db.top, allWrites, unreadable{}}).getValue(key)
 	return string(value), err
@@ -69,10 +69,10 @@ func readFromMemory(s *store, key []byte) (string, error) {
 
 // TestResidentRecordsNeedNoRead: neither those that were there at the start, nor those that were written since.
 func TestResidentRecordsNeedNoRead(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		const keys = preloadPage + 1
 		write := func(prefix string) {
-			applyWrites(t, s, func(x *txn) {
+			applyWrites(t, s, func(x *Txn) {
 				for i := range keys {
 					x.Set(fmt.Append(nil, prefix, i), fmt.Append(nil, i))
 				}
@@ -80,8 +80,8 @@ func TestResidentRecordsNeedNoRead(t *testing.T) {
 			failOn(t, errors.Join(s.flush(), s.flush())) // no buffer has them any more
 		}
 		write("b")
-		s.residentSize = 2 << 20
-		failOn(t, errors.Join(s.openLive(), s.preloadState(t.Context(), s.liveDB())))
+		s.cfg.ResidentSize = 2 << 20
+		failOn(t, errors.Join(s.OpenLive(), s.preloadState(t.Context(), s.liveDB())))
 		write("c")
 		write("d")
 		for i := range 2 * keys {
@@ -102,14 +102,14 @@ func TestResidentRecordsNeedNoRead(t *testing.T) {
 // TestPreloadBringsNoOldValueBack: a page is read from a snapshot, and entries go on meanwhile.
 func TestPreloadBringsNoOldValueBack(t *testing.T) {
 	for _, storedBefore := range []bool{false, true} {
-		withStore(t, func(t *testing.T, s *store) {
+		withStore(t, func(t *testing.T, s *Store) {
 			db := s.liveDB()
 			write := func(value string) {
-				applyWrites(t, s, func(x *txn) { x.Set([]byte("b"), []byte(value)) })
-				failOn(t, db.startStore(nil).awaitEnd())
+				applyWrites(t, s, func(x *Txn) { x.Set([]byte("b"), []byte(value)) })
+				failOn(t, db.startStore(nil).AwaitEnd())
 			}
 			write("old")
-			failOn(t, db.startStore(nil).awaitEnd())
+			failOn(t, db.startStore(nil).AwaitEnd())
 			r, err := db.beginView()
 			failOn(t, err)
 			write("new")

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file answers "no such key" from memory. A state machine that refuses repeats asks mostly for keys that are new,
 // and for each of them Pebble would search all its levels.
@@ -27,9 +27,7 @@ type keyFilter struct {
 type keySpan struct{ first, last []byte }
 
 const (
-	// filterShare is the part of the block cache's size that the filter takes besides.
-	filterShare = 8
-	filterBits  = 4 // of one key, all in one word, so that a key costs one access to memory
+	filterBits = 4 // of one key, all in one word, so that a key costs one access to memory
 	// Loading stops at wordKeysLoaded keys for each word, where about one missing key in ten is looked up in Pebble. The
 	// filter is full after wordKeysAdded more than it was loaded with.
 	wordKeysLoaded, wordKeysAdded = 12, 4

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file gathers the writes of applied entries before Pebble gets them. Most records are written and read several
 // times within a second; Pebble gets only the last value, and the keys in order.

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file reads into memory what the filter of keys and the resident table are to have, after a start or a restore.
 // It works beside the node, which does not wait for it.
@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 // preloadPage is how many keys are read at a time; a restore waits for no more than that.
 const preloadPage = 16384
 
-// preloadStates preloads each database that becomes the live one, and each of its new filters, until ctx ends.
-func (s *store) preloadStates(ctx context.Context, residentUsed prometheus.Gauge) {
+// PreloadStates preloads each database that becomes the live one, and each of its new filters, until ctx ends. It
+// reports the used part of the resident table, 0 to 1.
+func (s *Store) PreloadStates(ctx context.Context, reportUse func(float64)) {
 	var done *database
 	for {
 		if db := s.liveDB(); db != nil {
@@ -25,35 +27,37 @@ func (s *store) preloadStates(ctx context.Context, residentUsed prometheus.Gauge
 			if db != done {
 				load, done = s.preloadState, db
 			}
-			if err := load(ctx, db); errors.Is(err, errDamaged) {
-				s.onDamage(err)
+			if err := load(ctx, db); errors.Is(err, fault.ErrDamaged) {
+				s.cfg.OnDamage(err)
 				return
 			}
-			residentUsed.Set(db.resident.measureUse())
+			reportUse(db.resident.measureUse())
 		}
-		if sleep(ctx, time.Second) != nil {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// preloadState reads the resident records of a database, and then the keys of its filter. errClosed: it is not the
-// live one any more.
-func (s *store) preloadState(ctx context.Context, db *database) error {
-	if err := s.readPages(ctx, db, s.residentKeys, db.fillResidentPage); err != nil {
+// preloadState reads the resident records of a database, and then the keys of its filter. fault.ErrClosed: it is not
+// the live one any more.
+func (s *Store) preloadState(ctx context.Context, db *database) error {
+	if err := s.readPages(ctx, db, s.cfg.ResidentKeys, db.fillResidentPage); err != nil {
 		return err
 	}
 	return s.loadFilter(ctx, db)
 }
 
 // loadFilter completes a database's new filter, if it has one. The size of the filter limits how many keys it reads.
-func (s *store) loadFilter(ctx context.Context, db *database) error {
+func (s *Store) loadFilter(ctx context.Context, db *database) error {
 	f := db.findUnloadedFilter()
 	if f == nil {
 		return nil
 	}
 	skipSeries := func(prefix string, from []byte) ([]byte, error) { return s.addSpan(db, f, prefix, from) }
-	err := s.readPages(ctx, db, s.newKeys, func(prefix string, from []byte) ([]byte, error) {
+	err := s.readPages(ctx, db, s.cfg.NewKeys, func(prefix string, from []byte) ([]byte, error) {
 		if !f.canLoadMore() {
 			return skipSeries(prefix, from)
 		}
@@ -63,7 +67,7 @@ func (s *store) loadFilter(ctx context.Context, db *database) error {
 		})
 	})
 	if err == nil {
-		err = s.readPages(ctx, db, s.orderedKeys, skipSeries)
+		err = s.readPages(ctx, db, s.cfg.OrderedKeys, skipSeries)
 	}
 	if err == nil {
 		db.useLoadedFilter()
@@ -72,7 +76,7 @@ func (s *store) loadFilter(ctx context.Context, db *database) error {
 }
 
 // addSpan is a pageReader that reads only the first and the last key of the next series, and makes them a span.
-func (s *store) addSpan(db *database, f *keyFilter, prefix string, from []byte) ([]byte, error) {
+func (s *Store) addSpan(db *database, f *keyFilter, prefix string, from []byte) ([]byte, error) {
 	it, err := newIterator(db, from, findPrefixEnd(prefix))
 	if err != nil {
 		return nil, err
@@ -82,8 +86,8 @@ func (s *store) addSpan(db *database, f *keyFilter, prefix string, from []byte) 
 	}
 	first := bytes.Clone(it.Key()[1:])
 	var next []byte
-	if s.seriesEnd != nil && len(f.spans) < spansMax {
-		next = s.seriesEnd(first)
+	if s.cfg.SeriesEnd != nil && len(f.spans) < spansMax {
+		next = s.cfg.SeriesEnd(first)
 	}
 	if hasPrefix(next, prefix) && bytes.Compare(first, next) < 0 {
 		it.SeekLT(dataKey(next))
@@ -100,14 +104,14 @@ func (s *store) addSpan(db *database, f *keyFilter, prefix string, from []byte) 
 // pageReader reads keys with a prefix, and returns the key at which the next page begins; nil after the last.
 type pageReader func(prefix string, from []byte) ([]byte, error)
 
-func (s *store) readPages(ctx context.Context, db *database, prefixes []string, read pageReader) error {
+func (s *Store) readPages(ctx context.Context, db *database, prefixes []string, read pageReader) error {
 	readPage := func(prefix string, from []byte) ([]byte, error) {
 		live := s.addReader()
 		if live != nil {
 			defer s.removeReader()
 		}
 		if live != db {
-			return nil, errClosed
+			return nil, fault.ErrClosed
 		}
 		return read(prefix, from)
 	}

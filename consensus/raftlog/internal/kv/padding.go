@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file makes all new files of a band (layout.go) overlap, by deleting a key at its end that no record has. Pebble
 // merges where most files overlap. Without this it would never merge a band that only grows: hundreds of its files

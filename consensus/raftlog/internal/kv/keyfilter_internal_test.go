@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 import (
 	"errors"
@@ -9,15 +9,15 @@ import (
 )
 
 // storeWrites gives Pebble the writes of one entry, and loads a new filter if one is due.
-func storeWrites(t *testing.T, s *store, write func(x *txn)) {
+func storeWrites(t *testing.T, s *Store, write func(x *Txn)) {
 	t.Helper()
 	applyWrites(t, s, write)
 	db := s.liveDB()
-	failOn(t, errors.Join(db.startStore(nil).awaitEnd(), s.loadFilter(t.Context(), db), db.startStore(nil).awaitEnd()))
+	failOn(t, errors.Join(db.startStore(nil).AwaitEnd(), s.loadFilter(t.Context(), db), db.startStore(nil).AwaitEnd()))
 }
 
 // countDenied returns how many of the keys with the numbers from first up to end the filter denies.
-func countDenied(s *store, format string, first, end int) int {
+func countDenied(s *Store, format string, first, end int) int {
 	denied := 0
 	for i := first; i < end; i++ {
 		if s.liveDB().top.filter.deniesKey(fmt.Appendf(nil, format, i)) {
@@ -30,14 +30,14 @@ func countDenied(s *store, format string, first, end int) int {
 // TestFilterOutlastsItsSize: keys that were deleted and ordered keys, many times more than the filter has room
 // for, do not stop it from answering.
 func TestFilterOutlastsItsSize(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		const step, steps = 100, 60
-		s.filterSize = 1 << 10
-		s.seriesEnd = func(key []byte) []byte { return findPrefixEnd(string(key[:min(2, len(key))])) }
-		failOn(t, s.openLive())
+		s.cfg.FilterSize = 1 << 10
+		s.cfg.SeriesEnd = func(key []byte) []byte { return findPrefixEnd(string(key[:min(2, len(key))])) }
+		failOn(t, s.OpenLive())
 		denied := map[string]int{"a%d": 0, "d1%06d": 0, "d2%06d": 0}
 		for end := step; end <= step*steps; end += step {
-			storeWrites(t, s, func(x *txn) {
+			storeWrites(t, s, func(x *Txn) {
 				for i := end - step; i < end; i++ {
 					for format := range denied {
 						x.Set(fmt.Appendf(nil, format, i), nil)
@@ -63,17 +63,17 @@ func TestFilterOutlastsItsSize(t *testing.T) {
 // TestFilterLoadsOnlyWhatFits: a start reads no more keys than the filter has room for, and the filter denies
 // none of the others.
 func TestFilterLoadsOnlyWhatFits(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		const keys = 5000
-		storeWrites(t, s, func(x *txn) {
+		storeWrites(t, s, func(x *Txn) {
 			for i := range keys {
 				x.Set(fmt.Appendf(nil, "a%d", i), nil)
 				x.Set(fmt.Appendf(nil, "bb%d", i), nil)
 			}
 		})
-		s.filterSize = 1 << 10
-		failOn(t, errors.Join(s.flush(), s.openLive()))
-		storeWrites(t, s, func(*txn) {})
+		s.cfg.FilterSize = 1 << 10
+		failOn(t, errors.Join(s.flush(), s.OpenLive()))
+		storeWrites(t, s, func(*Txn) {})
 		if f := s.liveDB().filter; f.keys.Load() > keys/2 || len(f.spans) != 2 {
 			t.Errorf("the filter has %d keys and %d spans", f.keys.Load(), len(f.spans))
 		}
@@ -85,12 +85,12 @@ func TestFilterLoadsOnlyWhatFits(t *testing.T) {
 
 // TestViewKeepsItsFilter: a view still finds a key that was deleted before a newer filter was loaded.
 func TestViewKeepsItsFilter(t *testing.T) {
-	withStore(t, func(t *testing.T, s *store) {
+	withStore(t, func(t *testing.T, s *Store) {
 		key := []byte("a")
-		applyWrites(t, s, func(x *txn) { x.Set(key, nil) })
-		failOn(t, errors.Join(s.flush(), s.openLive()))
-		failOn(t, s.viewState(t.Context(), func(r consensus.Reader) error {
-			storeWrites(t, s, func(x *txn) { x.Delete(key) })
+		applyWrites(t, s, func(x *Txn) { x.Set(key, nil) })
+		failOn(t, errors.Join(s.flush(), s.OpenLive()))
+		failOn(t, s.ViewState(t.Context(), func(r consensus.Reader) error {
+			storeWrites(t, s, func(x *Txn) { x.Delete(key) })
 			if _, found := r.Get(key); !found || !s.liveDB().top.filter.deniesKey(key) {
 				t.Errorf("the view finds the key: %v", found)
 			}

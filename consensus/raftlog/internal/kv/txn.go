@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file reads and writes the state for the state machine: a reader for views, and the
 // transaction of one log entry.
@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"gongji/consensus"
+	"gongji/consensus/raftlog/internal/fault"
 )
 
 func dataKey(key []byte) []byte {
@@ -51,7 +52,7 @@ func (s *source) getValue(key []byte) ([]byte, bool, error) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("%w: read the state: %w", errDamaged, err)
+		return nil, false, fmt.Errorf("%w: read the state: %w", fault.ErrDamaged, err)
 	}
 	value = bytes.Clone(value)
 	s.db.resident.keepRecord(s.layer, keyWrite{hashed, value, false})
@@ -106,7 +107,7 @@ func isEmptyRange(lo, hi []byte) bool { return hi != nil && bytes.Compare(lo, hi
 
 // stateReader is the consensus.Reader of a view. Get and Scan return no error, and a key that
 // cannot be read must not look like a missing one. So an error of the disk ends the view by
-// a panic, which store.viewState recovers.
+// a panic, which Store.ViewState recovers.
 type stateReader struct {
 	source
 
@@ -138,11 +139,11 @@ func wrapScanError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: scan the state: %w", errDamaged, err)
+	return fmt.Errorf("%w: scan the state: %w", fault.ErrDamaged, err)
 }
 
-// txn is the consensus.Txn of one entry. It writes to the database's buffer, and makes the digest of all writes.
-type txn struct {
+// Txn is the consensus.Txn of one entry. It writes to the database's buffer, and makes the digest of all writes.
+type Txn struct {
 	source
 
 	digest hash.Hash
@@ -150,12 +151,12 @@ type txn struct {
 	err    error
 }
 
-var _ consensus.Txn = (*txn)(nil)
+var _ consensus.Txn = (*Txn)(nil)
 
-// newTxn begins the entry at index, whose last stamp is stamp, on the state with
-// the digest prev. It ends with commit or abort.
-func newTxn(db *database, prev [sha256.Size]byte, index uint64, stamp int64) *txn {
-	t := &txn{source: db.beginEntry(), digest: sha256.New()}
+// NewTxn begins the entry at index, whose last stamp is stamp, on the state with
+// the digest prev. It ends with Commit or Abort.
+func (s *Store) NewTxn(prev [sha256.Size]byte, index uint64, stamp int64) *Txn {
+	t := &Txn{source: s.liveDB().beginEntry(), digest: sha256.New()}
 	var head [16]byte
 	binary.BigEndian.PutUint64(head[:8], index)
 	binary.BigEndian.PutUint64(head[8:], uint64(stamp))
@@ -164,22 +165,28 @@ func newTxn(db *database, prev [sha256.Size]byte, index uint64, stamp int64) *tx
 	return t
 }
 
-func (t *txn) Get(key []byte) ([]byte, bool) {
+// Get returns a copy of a value. An error of the disk is kept for Err.
+func (t *Txn) Get(key []byte) ([]byte, bool) {
 	value, ok, err := t.getValue(key)
 	t.recordError(err)
 	return value, ok
 }
 
-// recordError keeps the first error.
-func (t *txn) recordError(err error) { t.err = cmp.Or(t.err, err) }
+// Err returns the first error of a read or a write.
+func (t *Txn) Err() error { return t.err }
 
-func (t *txn) Set(key, value []byte) {
+// recordError keeps the first error.
+func (t *Txn) recordError(err error) { t.err = cmp.Or(t.err, err) }
+
+// Set writes a value.
+func (t *Txn) Set(key, value []byte) {
 	if t.hashWrite(opSet, key, value) {
 		t.layer.buffer.addWrite(keyWrite{t.db.hashKey(key), value, false})
 	}
 }
 
-func (t *txn) Delete(key []byte) {
+// Delete removes a key.
+func (t *Txn) Delete(key []byte) {
 	if t.hashWrite(opDelete, key, nil) {
 		t.layer.buffer.addWrite(keyWrite{t.db.hashKey(key), nil, true})
 	}
@@ -192,7 +199,7 @@ const (
 
 // hashWrite adds a write to the digest: kind, lengths and bytes, so that different writes never
 // give the same input. False if the key has a wrong length.
-func (t *txn) hashWrite(kind byte, key, value []byte) bool {
+func (t *Txn) hashWrite(kind byte, key, value []byte) bool {
 	if len(key) == 0 || len(key) > consensus.KeyMax {
 		t.recordError(fmt.Errorf("key of %d bytes", len(key)))
 		return false
@@ -207,16 +214,17 @@ func (t *txn) hashWrite(kind byte, key, value []byte) bool {
 	return true
 }
 
-func (t *txn) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
+// Scan visits the keys in [lo, hi) in order. An error of the disk is kept for Err.
+func (t *Txn) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
 	t.recordError(t.scanValues(lo, hi, visit))
 }
 
-// commit ends the entry and returns its mark.
-func (t *txn) commit(index uint64, stamp int64) (mark, error) {
-	m := mark{index: index, stamp: stamp}
-	t.digest.Sum(m.digest[:0])
+// Commit ends the entry and returns its mark.
+func (t *Txn) Commit(index uint64, stamp int64) (Mark, error) {
+	m := Mark{Index: index, Stamp: stamp}
+	t.digest.Sum(m.Digest[:0])
 	return m, t.db.endEntry(m, t.err)
 }
 
-// abort ends an entry that cannot be applied, and returns why. Nobody ever reads what it wrote.
-func (t *txn) abort(why error) error { return t.db.endEntry(mark{}, why) }
+// Abort ends an entry that cannot be applied, and returns why. Nobody ever reads what it wrote.
+func (t *Txn) Abort(why error) error { return t.db.endEntry(Mark{}, why) }

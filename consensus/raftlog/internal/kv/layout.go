@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file tells Pebble how to cut the state into files, and when to merge them. It changes what the state costs,
 // never what it answers.
@@ -29,22 +29,22 @@ const (
 
 // staggerSize takes up to a quarter off a size, by the node's id. Members get the same writes, so with the same sizes
 // all of them would flush and merge at the same moment, and no majority would be quick.
-func (s *store) staggerSize(size int) int {
+func (s *Store) staggerSize(size int) int {
 	const steps = 256
-	return size - size/4/steps*int(sha256.Sum256([]byte(s.nodeID))[0])
+	return size - size/4/steps*int(sha256.Sum256([]byte(s.cfg.NodeID))[0])
 }
 
-func (s *store) pebbleOptions() *pebble.Options {
+func (s *Store) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
-		FS: s.fs, Cache: s.cache, DisableWAL: true, FormatMajorVersion: stateFormat,
-		MemTableSize: uint64(s.staggerSize(s.memTableSize)), Logger: pebbleLogger{s.logger},
+		FS: s.cfg.FS, Cache: s.cfg.Cache, DisableWAL: true, FormatMajorVersion: stateFormat,
+		MemTableSize: uint64(s.staggerSize(s.cfg.MemTableSize)), Logger: pebbleLogger{s.cfg.Logger},
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 		L0CompactionThreshold:      l0Compact, L0StopWritesThreshold: l0Stop, L0CompactionFileThreshold: l0Files,
 		// The level below the new files. Keys that begin with an account are spread over all of it, and each merge writes
 		// those again: so it has to be small.
-		LBaseMaxBytes: int64(s.memTableSize),
+		LBaseMaxBytes: int64(s.cfg.MemTableSize),
 		EventListener: &pebble.EventListener{
-			BackgroundError: s.onFailure,
+			BackgroundError: s.cfg.OnFailure,
 			FlushEnd:        s.reportFlush,
 			DataCorruption:  s.reportCorruption,
 		},
@@ -59,21 +59,21 @@ func (s *store) pebbleOptions() *pebble.Options {
 	return o
 }
 
-func (s *store) keepsSeriesApart() bool {
-	return s.seriesEnd != nil && s.memTableSize >= seriesMemTableMin
+func (s *Store) keepsSeriesApart() bool {
+	return s.cfg.SeriesEnd != nil && s.cfg.MemTableSize >= seriesMemTableMin
 }
 
 // cutTables has a merge end each file with the series of its first key. The new keys of a series that only grows then
 // overlap few older ones, and later merges do not write those again. A flush only ends its files with their band:
 // dozens of small files would cost more than their content.
-func (s *store) cutTables(o *pebble.Options) {
+func (s *Store) cutTables(o *pebble.Options) {
 	var merges atomic.Int32 // under way. Pebble does not say who asks, so a flush beside a merge is cut like that
 	o.EventListener.CompactionBegin = func(pebble.CompactionInfo) { merges.Add(1) }
 	o.EventListener.CompactionEnd = func(pebble.CompactionInfo) { merges.Add(-1) }
 	o.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
 		findEnd := s.findBandEnd
 		if merges.Load() > 0 {
-			findEnd = s.seriesEnd
+			findEnd = s.cfg.SeriesEnd
 		}
 		return pebble.SpanPolicy{}, findTableEnd(first, findEnd), nil
 	}
@@ -95,7 +95,7 @@ func findTableEnd(first []byte, findEnd func(key []byte) []byte) []byte {
 
 // findBandEnd returns the first key behind a key's band; nil if there is none. Each kind of Config.StandingKeys is a
 // band, and so is what lies between two of them.
-func (s *store) findBandEnd(key []byte) []byte {
+func (s *Store) findBandEnd(key []byte) []byte {
 	if key[0] == math.MaxUint8 {
 		return nil
 	}
@@ -106,4 +106,4 @@ func (s *store) findBandEnd(key []byte) []byte {
 	return []byte{end}
 }
 
-func (s *store) isStanding(kind byte) bool { return strings.IndexByte(s.standingKeys, kind) >= 0 }
+func (s *Store) isStanding(kind byte) bool { return strings.IndexByte(s.cfg.StandingKeys, kind) >= 0 }

@@ -1,4 +1,4 @@
-package raftlog
+package kv
 
 // This file has the hash table in which the write buffer keeps records. It holds no pointers: in
 // Go's maps the same records would be most of the garbage collector's work.

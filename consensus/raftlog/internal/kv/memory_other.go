@@ -1,6 +1,6 @@
 //go:build !unix
 
-package raftlog
+package kv
 
 // mapMemory refuses here: in Go's heap the garbage collector would ask for several times the size.
 func mapMemory(int) []byte { return nil }
