@@ -14,7 +14,7 @@
 // is in audit.go, auditfile.go and auditverify.go.
 //
 // Old payments are a third series. payments.go seals and writes them, in the format of paymentfile.go and
-// table.go. paymentindex.go builds the index of each month, and paymentcheck.go finds missing and corrupted files.
+// package table. paymentindex.go builds the index of each month, and paymentcheck.go finds missing and corrupted files.
 // paymentreader.go merges the files with the state for queries, and paymentverify.go verifies a folder.
 package archive
 

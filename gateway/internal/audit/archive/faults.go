@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/domain/code"
 )
 
@@ -61,7 +62,7 @@ func explainFault(region federation.Region, node, name string, cause error) erro
 	switch {
 	case errors.Is(cause, fs.ErrNotExist):
 		en, zh = "is missing", "缺失"
-	case errors.Is(cause, errCorrupted), errors.Is(cause, ErrArchive):
+	case errors.Is(cause, table.ErrCorrupted), errors.Is(cause, ErrArchive):
 		en, zh = "is corrupted", "已损坏"
 	}
 	fix := "The node copies it from another node. If none has it, the region's operators must copy it from a backup"

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -92,7 +93,7 @@ func (s *paymentSeries) examineFile(root *os.Root, name string, retained []*ledg
 	files := s.folder.newOpener()
 	t, err := files.openTable(name)
 	if err == nil {
-		for _, err = range t.scan(nil, nil) { // reading the rows checks their blocks
+		for _, err = range t.Scan(nil, nil) { // reading the rows checks their blocks
 		}
 	}
 	i := slices.IndexFunc(retained, func(a *ledger.PaymentArchive) bool { return PaymentsName(a.No) == name })
@@ -106,7 +107,7 @@ func (s *paymentSeries) examineFile(root *os.Root, name string, retained []*ledg
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
-	case !errors.Is(err, errCorrupted):
+	case !errors.Is(err, table.ErrCorrupted):
 		return err
 	case i < 0:
 		return root.Remove(name)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/record"
 )
@@ -67,15 +68,15 @@ func pageKey(kind byte, page int) []byte {
 
 // paymentFile reads one payment archive.
 type paymentFile struct {
-	*table
+	*table.Reader
 
 	seal paymentSeal
 }
 
-func openPaymentFile(t *table) (*paymentFile, error) {
-	f := &paymentFile{table: t}
-	if !parseRow(t.header, &f.seal) || f.seal.Format != paymentsFormat {
-		return nil, errCorrupted
+func openPaymentFile(t *table.Reader) (*paymentFile, error) {
+	f := &paymentFile{Reader: t}
+	if !parseRow(t.Header(), &f.seal) || f.seal.Format != paymentsFormat {
+		return nil, table.ErrCorrupted
 	}
 	return f, nil
 }
@@ -83,8 +84,8 @@ func openPaymentFile(t *table) (*paymentFile, error) {
 // checkSeal compares the file's seal with the one in the state. A restored region can use a number again.
 func (f *paymentFile) checkSeal(region federation.Region, a *ledger.PaymentArchive) error {
 	want, err := json.Marshal(newPaymentSeal(region, a))
-	if err == nil && !bytes.Equal(want, f.header) {
-		err = fmt.Errorf("%w: it is not the archive that the region signed", errCorrupted)
+	if err == nil && !bytes.Equal(want, f.Header()) {
+		err = fmt.Errorf("%w: it is not the archive that the region signed", table.ErrCorrupted)
 	}
 	return err
 }
@@ -93,36 +94,36 @@ func (f *paymentFile) checkSeal(region federation.Region, a *ledger.PaymentArchi
 func decodePage(data []byte) (*ledger.BundlePage, error) {
 	page := new(ledger.BundlePage)
 	if record.Borrow(data, page) != nil {
-		return nil, errCorrupted
+		return nil, table.ErrCorrupted
 	}
 	return page, nil
 }
 
 func (f *paymentFile) readPage(page int) (*ledger.BundlePage, error) {
 	key := pageKey(rowPage, page)
-	for r, err := range f.scan(key, pageKey(rowPage, page+1)) {
+	for r, err := range f.Scan(key, pageKey(rowPage, page+1)) {
 		if err != nil {
 			return nil, err
 		}
-		return decodePage(r.value)
+		return decodePage(r.Value)
 	}
-	return nil, errCorrupted
+	return nil, table.ErrCorrupted
 }
 
 // readRoots returns the roots of the pages, after checking them against the seal.
 func (f *paymentFile) readRoots(h federation.Hash) ([]digest, error) {
 	var roots []digest
-	for r, err := range f.scan([]byte{rowRoot}, nil) {
+	for r, err := range f.Scan([]byte{rowRoot}, nil) {
 		if err != nil {
 			return nil, err
 		}
-		if len(r.value) != federation.HashSize || !bytes.Equal(r.key, pageKey(rowRoot, len(roots))) {
-			return nil, errCorrupted
+		if len(r.Value) != federation.HashSize || !bytes.Equal(r.Key, pageKey(rowRoot, len(roots))) {
+			return nil, table.ErrCorrupted
 		}
-		roots = append(roots, digest(r.value))
+		roots = append(roots, digest(r.Value))
 	}
 	if root := federation.Root(h, roots); len(roots) != f.seal.Pages || hex.EncodeToString(root[:]) != f.seal.Digest {
-		return nil, errCorrupted
+		return nil, table.ErrCorrupted
 	}
 	return roots, nil
 }
@@ -134,16 +135,16 @@ func (f *paymentFile) visitPages(h federation.Hash, visit func(page int, p *ledg
 		return err
 	}
 	page, bundles := 0, uint64(0)
-	for r, err := range f.scan(nil, []byte{rowRoot}) {
+	for r, err := range f.Scan(nil, []byte{rowRoot}) {
 		var p *ledger.BundlePage
 		if err == nil {
-			p, err = decodePage(r.value)
+			p, err = decodePage(r.Value)
 		}
 		if err != nil {
 			return err
 		}
-		if page >= len(roots) || !bytes.Equal(r.key, pageKey(rowPage, page)) || p.Root(h) != roots[page] {
-			return fmt.Errorf("%w: page %d does not match the seal", errCorrupted, page)
+		if page >= len(roots) || !bytes.Equal(r.Key, pageKey(rowPage, page)) || p.Root(h) != roots[page] {
+			return fmt.Errorf("%w: page %d does not match the seal", table.ErrCorrupted, page)
 		}
 		if err = visit(page, p); err != nil {
 			return err
@@ -151,7 +152,7 @@ func (f *paymentFile) visitPages(h federation.Hash, visit func(page int, p *ledg
 		page, bundles = page+1, bundles+uint64(len(p.Bundles))
 	}
 	if page != len(roots) || bundles != f.seal.Entries {
-		return errCorrupted
+		return table.ErrCorrupted
 	}
 	return nil
 }

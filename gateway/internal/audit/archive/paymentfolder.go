@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -50,10 +51,10 @@ type opener struct {
 
 func (d *PaymentFolder) newOpener() *opener { return &opener{folder: d} }
 
-func (o *opener) openTable(name string) (*table, error) {
+func (o *opener) openTable(name string) (*table.Reader, error) {
 	var err error
 	if o.decoder == nil {
-		if o.decoder, err = newDecoder(); err != nil {
+		if o.decoder, err = table.NewDecoder(); err != nil {
 			return nil, err
 		}
 	}
@@ -62,7 +63,7 @@ func (o *opener) openTable(name string) (*table, error) {
 		return nil, err
 	}
 	o.open = append(o.open, f)
-	t, err := openTableFile(f, o.decoder)
+	t, err := table.OpenFile(f, o.decoder)
 	if err != nil {
 		return nil, err
 	}

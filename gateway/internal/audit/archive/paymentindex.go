@@ -20,6 +20,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -46,14 +47,14 @@ func coverOf(a *ledger.PaymentArchive) []byte {
 }
 
 // monthIndex reads an index.
-type monthIndex struct{ *table }
+type monthIndex struct{ *table.Reader }
 
 // covers reports whether the index lists the pages of an archive. A nil table covers nothing.
 func (x monthIndex) covers(a *ledger.PaymentArchive) bool {
-	if x.table == nil {
+	if x.Reader == nil {
 		return false
 	}
-	list, ok := bytes.CutPrefix(x.header, []byte(indexFormat))
+	list, ok := bytes.CutPrefix(x.Header(), []byte(indexFormat))
 	want := coverOf(a)
 	for cover := range slices.Chunk(list, coverSize) {
 		if ok && bytes.Equal(cover, want) {
@@ -65,14 +66,14 @@ func (x monthIndex) covers(a *ledger.PaymentArchive) bool {
 
 // lacksTrimmedBills reports whether an earlier release has written the index.
 func (x monthIndex) lacksTrimmedBills() bool {
-	return x.table != nil && (len(x.header)-len(indexFormat))%coverSize != len(trimmedBillsMark)
+	return x.Reader != nil && (len(x.Header())-len(indexFormat))%coverSize != len(trimmedBillsMark)
 }
 
 func (x monthIndex) countCovered() int {
-	if x.table == nil {
+	if x.Reader == nil {
 		return 0
 	}
-	return (len(x.header) - len(indexFormat)) / coverSize
+	return (len(x.Header()) - len(indexFormat)) / coverSize
 }
 
 // pagePlace identifies a page.
@@ -90,7 +91,7 @@ func appendPlaces(places []pagePlace, value []byte) ([]pagePlace, error) {
 		archive, n := binary.Uvarint(value)
 		page, m := binary.Uvarint(value[max(n, 0):])
 		if n <= 0 || m <= 0 {
-			return nil, errCorrupted
+			return nil, table.ErrCorrupted
 		}
 		places, value = append(places, pagePlace{archive, int(page)}), value[n+m:] //nolint:gosec // checked when read
 	}
@@ -98,36 +99,36 @@ func appendPlaces(places []pagePlace, value []byte) ([]pagePlace, error) {
 }
 
 // joinRows joins the values of adjacent rows that have the same key.
-func joinRows(sorted rows) rows {
-	return func(yield func(row, error) bool) {
-		var joined row
+func joinRows(sorted table.Rows) table.Rows {
+	return func(yield func(table.Row, error) bool) {
+		var joined table.Row
 		for r, err := range sorted {
 			if err != nil {
-				yield(row{}, err)
+				yield(table.Row{}, err)
 				return
 			}
-			if len(joined.key) > 0 && !bytes.Equal(joined.key, r.key) {
+			if len(joined.Key) > 0 && !bytes.Equal(joined.Key, r.Key) {
 				if !yield(joined, nil) {
 					return
 				}
-				joined.value = joined.value[:0]
+				joined.Value = joined.Value[:0]
 			}
-			joined.key, joined.value = append(joined.key[:0], r.key...), append(joined.value, r.value...)
+			joined.Key, joined.Value = append(joined.Key[:0], r.Key...), append(joined.Value, r.Value...)
 		}
-		if len(joined.key) > 0 {
+		if len(joined.Key) > 0 {
 			yield(joined, nil)
 		}
 	}
 }
 
 // keepArchives removes the pages of other archives from the rows of an index.
-func keepArchives(all rows, keep map[uint64]*ledger.PaymentArchive) rows {
-	return func(yield func(row, error) bool) {
+func keepArchives(all table.Rows, keep map[uint64]*ledger.PaymentArchive) table.Rows {
+	return func(yield func(table.Row, error) bool) {
 		var places []pagePlace
 		var value []byte
 		for r, err := range all {
 			if err == nil {
-				places, err = appendPlaces(places[:0], r.value)
+				places, err = appendPlaces(places[:0], r.Value)
 			}
 			value = value[:0]
 			for _, p := range places {
@@ -135,22 +136,11 @@ func keepArchives(all rows, keep map[uint64]*ledger.PaymentArchive) rows {
 					value = p.appendTo(value)
 				}
 			}
-			if (err != nil || len(value) > 0) && !yield(row{r.key, value}, err) || err != nil {
+			if (err != nil || len(value) > 0) && !yield(table.Row{Key: r.Key, Value: value}, err) || err != nil {
 				return
 			}
 		}
 	}
-}
-
-func writeTable(out io.Writer, sorted rows, header []byte) error {
-	w := newTableWriter(out)
-	for r, err := range sorted {
-		if err != nil {
-			return err
-		}
-		w.addRow(r.key, r.value)
-	}
-	return w.finish(header)
 }
 
 // termSorter sorts the terms of an archive in bounded memory. It writes sorted runs into one temporary file.
@@ -159,10 +149,10 @@ type termSorter struct {
 	decoder *zstd.Decoder
 	limit   int
 
-	pending []row
+	pending []table.Row
 	spill   *os.File
 	end     int64
-	runs    []rows
+	runs    []table.Rows
 }
 
 const spillName = "sort" + partSuffix
@@ -172,7 +162,7 @@ func (s *termSorter) addPage(place pagePlace, p *ledger.BundlePage) error {
 	add := func(term []byte) {
 		if term != nil && !seen[string(term)] {
 			seen[string(term)] = true
-			s.pending = append(s.pending, row{bytes.Clone(term), value})
+			s.pending = append(s.pending, table.Row{Key: bytes.Clone(term), Value: value})
 		}
 	}
 	for i := range p.Bundles {
@@ -190,9 +180,9 @@ func (s *termSorter) addTrimmedBills(
 	ctx context.Context, old monthIndex, keep map[uint64]*ledger.PaymentArchive,
 ) error {
 	bills := []byte{state.KeyByBill}
-	for r, err := range keepArchives(old.scan(bills, state.PrefixEnd(bills)), keep) {
-		if term := ledger.TrimBillTerm(r.key); err == nil && term != nil && !bytes.Equal(term, r.key) {
-			s.pending = append(s.pending, row{term, bytes.Clone(r.value)})
+	for r, err := range keepArchives(old.Scan(bills, state.PrefixEnd(bills)), keep) {
+		if term := ledger.TrimBillTerm(r.Key); err == nil && term != nil && !bytes.Equal(term, r.Key) {
+			s.pending = append(s.pending, table.Row{Key: term, Value: bytes.Clone(r.Value)})
 			err = cmp.Or(ctx.Err(), s.spillIfFull())
 		}
 		if err != nil {
@@ -209,12 +199,12 @@ func (s *termSorter) spillIfFull() error {
 	return s.writeRun()
 }
 
-func (s *termSorter) sortPending() rows {
-	slices.SortFunc(s.pending, func(a, b row) int {
-		return cmp.Or(bytes.Compare(a.key, b.key), bytes.Compare(a.value,
-			b.value))
+func (s *termSorter) sortPending() table.Rows {
+	slices.SortFunc(s.pending, func(a, b table.Row) int {
+		return cmp.Or(bytes.Compare(a.Key, b.Key), bytes.Compare(a.Value,
+			b.Value))
 	})
-	return func(yield func(row, error) bool) {
+	return func(yield func(table.Row, error) bool) {
 		for _, r := range s.pending {
 			if !yield(r, nil) {
 				return
@@ -231,16 +221,16 @@ func (s *termSorter) writeRun() error {
 		}
 	}
 	var run bytes.Buffer
-	if err = writeTable(&run, joinRows(s.sortPending()), nil); err != nil {
+	if err = table.Write(&run, joinRows(s.sortPending()), nil); err != nil {
 		return err
 	}
 	size, err := run.WriteTo(s.spill)
 	if err != nil {
 		return err
 	}
-	t, err := openTable(io.NewSectionReader(s.spill, s.end, size), size, s.decoder)
+	t, err := table.Open(io.NewSectionReader(s.spill, s.end, size), size, s.decoder)
 	if err == nil {
-		s.runs, s.end, s.pending = append(s.runs, t.scan(nil, nil)), s.end+size, s.pending[:0]
+		s.runs, s.end, s.pending = append(s.runs, t.Scan(nil, nil)), s.end+size, s.pending[:0]
 	}
 	return err
 }
@@ -279,7 +269,7 @@ func (s *paymentSeries) rewriteIndex(
 	}
 	sources := append(sorter.runs, sorter.sortPending()) //nolint:gocritic // the sorter adds no more runs
 	if len(keep) > 0 {
-		sources = append(sources, keepArchives(old.scan(nil, nil), keep))
+		sources = append(sources, keepArchives(old.Scan(nil, nil), keep))
 	}
 	switch {
 	case err != nil:
@@ -287,10 +277,10 @@ func (s *paymentSeries) rewriteIndex(
 		err = root.Remove(name)
 	default:
 		err = writeFile(root, name, paymentsMode, func(out io.Writer) error {
-			return writeTable(out, joinRows(mergeRows(sources)), append(header, trimmedBillsMark...))
+			return table.Write(out, joinRows(table.MergeRows(sources)), append(header, trimmedBillsMark...))
 		})
 	}
-	if errors.Is(err, errCorrupted) && !errors.Is(err, errArchiveUnread) {
+	if errors.Is(err, table.ErrCorrupted) && !errors.Is(err, errArchiveUnread) {
 		err = errors.Join(err, root.Remove(name)) // the old index was corrupted, so the next attempt starts without it
 	}
 	return errors.Join(err, sorter.close())

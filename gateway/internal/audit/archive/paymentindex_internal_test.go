@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -16,7 +17,7 @@ import (
 func TestTermsAreSortedInBoundedMemory(t *testing.T) {
 	t.Parallel()
 	root, err := os.OpenRoot(t.TempDir())
-	decoder, failed := newDecoder()
+	decoder, failed := table.NewDecoder()
 	if err != nil || failed != nil {
 		t.Fatal(err, failed)
 	}
@@ -36,13 +37,13 @@ func TestTermsAreSortedInBoundedMemory(t *testing.T) {
 		}
 	}
 	var last []byte
-	for r, err := range joinRows(mergeRows(append(s.runs, s.sortPending()))) {
-		got, _ := appendPlaces(nil, r.value)
-		if err != nil || bytes.Compare(r.key, last) <= 0 || !slices.Equal(got, want[string(r.key)]) {
-			t.Fatalf("%q has the pages %v: %v", r.key, got, err)
+	for r, err := range joinRows(table.MergeRows(append(s.runs, s.sortPending()))) {
+		got, _ := appendPlaces(nil, r.Value)
+		if err != nil || bytes.Compare(r.Key, last) <= 0 || !slices.Equal(got, want[string(r.Key)]) {
+			t.Fatalf("%q has the pages %v: %v", r.Key, got, err)
 		}
-		last = bytes.Clone(r.key)
-		delete(want, string(r.key))
+		last = bytes.Clone(r.Key)
+		delete(want, string(r.Key))
 	}
 	if err = s.close(); err != nil || len(want) > 0 {
 		t.Errorf("%d terms are missing: %v", len(want), err)
@@ -57,16 +58,16 @@ func WriteOldIndex(folder *PaymentFolder, name string, bills []string) error {
 	if err != nil {
 		return err
 	}
-	old := func(yield func(row, error) bool) {
-		for r, err := range index.scan(nil, nil) {
-			isNew := err == nil && r.key[0] == state.KeyByBill && !slices.Contains(bills, state.SplitKey(r.key[1:])[0])
+	old := func(yield func(table.Row, error) bool) {
+		for r, err := range index.Scan(nil, nil) {
+			isNew := err == nil && r.Key[0] == state.KeyByBill && !slices.Contains(bills, state.SplitKey(r.Key[1:])[0])
 			if !isNew && !yield(r, err) {
 				return
 			}
 		}
 	}
 	var file bytes.Buffer
-	if err = writeTable(&file, old, index.header[:len(indexFormat)+index.countCovered()*coverSize]); err != nil {
+	if err = table.Write(&file, old, index.Header()[:len(indexFormat)+index.countCovered()*coverSize]); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(folder.Dir, name), file.Bytes(), paymentsMode)

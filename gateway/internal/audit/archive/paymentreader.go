@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
@@ -100,7 +101,7 @@ func (m *mergedState) Get(key []byte) ([]byte, bool) {
 	if !found {
 		if r, ok := m.findRange(key, append(slices.Clip(key), 0)); ok {
 			for archived, err := range m.scanArchives(r) {
-				value, found, m.err = archived.value, err == nil, cmp.Or(m.err, err)
+				value, found, m.err = archived.Value, err == nil, cmp.Or(m.err, err)
 			}
 			m.missedDeleted = m.missedDeleted || !found && ledger.IsKeyByID(key) && m.isDeleted(r)
 		}
@@ -119,20 +120,20 @@ func (m *mergedState) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
 		m.err = cmp.Or(m.err, m.refuseDeleted())
 		return
 	}
-	live := func(yield func(row, error) bool) {
-		m.live.State.Scan(lo, hi, func(key, value []byte) bool { return yield(row{key, value}, nil) })
+	live := func(yield func(table.Row, error) bool) {
+		m.live.State.Scan(lo, hi, func(key, value []byte) bool { return yield(table.Row{Key: key, Value: value}, nil) })
 	}
 	var last []byte
-	for next, err := range mergeTwo(live, m.scanArchives(r)) {
+	for next, err := range table.MergeRows([]table.Rows{live, m.scanArchives(r)}) {
 		if err != nil {
 			m.err = cmp.Or(m.err, err)
 			return
 		}
-		if bytes.Equal(next.key, last) {
+		if bytes.Equal(next.Key, last) {
 			continue // the state has a newer version
 		}
-		last, m.foundByID = append(last[:0], next.key...), m.foundByID || ledger.IsKeyByID(next.key)
-		if !visit(next.key, next.value) {
+		last, m.foundByID = append(last[:0], next.Key...), m.foundByID || ledger.IsKeyByID(next.Key)
+		if !visit(next.Key, next.Value) {
 			return
 		}
 	}
@@ -163,9 +164,9 @@ func (m *mergedState) findRange(lo, hi []byte) (ledger.ArchiveRange, bool) {
 }
 
 // scanIndexes returns the terms of a range with their pages, and the archives of these pages.
-func (m *mergedState) scanIndexes(r ledger.ArchiveRange) (rows, map[uint64]*ledger.PaymentArchive, error) {
+func (m *mergedState) scanIndexes(r ledger.ArchiveRange) (table.Rows, map[uint64]*ledger.PaymentArchive, error) {
 	wanted, months := map[uint64]*ledger.PaymentArchive{}, map[string]map[uint64]*ledger.PaymentArchive{}
-	var sources []rows
+	var sources []table.Rows
 	for _, a := range m.catalog.retained {
 		if !hasLeftState(a) || !r.CanBeIn(a) {
 			continue
@@ -177,11 +178,11 @@ func (m *mergedState) scanIndexes(r ledger.ArchiveRange) (rows, map[uint64]*ledg
 		}
 		if months[name] == nil {
 			months[name] = map[uint64]*ledger.PaymentArchive{}
-			sources = append(sources, m.blameFile(name, keepArchives(index.scan(ledger.ArchiveTerm(r.Lo), r.Hi), months[name])))
+			sources = append(sources, m.blameFile(name, keepArchives(index.Scan(ledger.ArchiveTerm(r.Lo), r.Hi), months[name])))
 		}
 		wanted[a.No], months[name][a.No] = a, a
 	}
-	return joinRows(mergeRows(sources)), wanted, nil
+	return joinRows(table.MergeRows(sources)), wanted, nil
 }
 
 // findIndex returns the index that covers an archive. Without one, the error names the archive if that is the cause.
@@ -201,8 +202,8 @@ func (m *mergedState) findIndex(name string, a *ledger.PaymentArchive) (monthInd
 	return index, m.folder.refuseFile(name, cmp.Or(err, fs.ErrNotExist))
 }
 
-func (m *mergedState) blameFile(name string, all rows) rows {
-	return func(yield func(row, error) bool) {
+func (m *mergedState) blameFile(name string, all table.Rows) table.Rows {
+	return func(yield func(table.Row, error) bool) {
 		for r, err := range all {
 			if err != nil {
 				err = m.folder.refuseFile(name, err)
@@ -225,7 +226,7 @@ func (m *mergedState) visitTerms(
 	for term, err := range terms {
 		var places []pagePlace
 		if err == nil {
-			places, err = appendPlaces(nil, term.value)
+			places, err = appendPlaces(nil, term.Value)
 		}
 		if err != nil {
 			return err
@@ -235,7 +236,7 @@ func (m *mergedState) visitTerms(
 			pages[i] = archivePage{wanted[p.archive], p.page}
 		}
 		slices.SortFunc(pages, func(a, b archivePage) int { return cmp.Or(cmp.Compare(b.No, a.No), a.page-b.page) })
-		if more, err := visit(term.key, pages); err != nil || !more {
+		if more, err := visit(term.Key, pages); err != nil || !more {
 			return err
 		}
 	}
@@ -250,8 +251,8 @@ type archivePage struct {
 
 // scanArchives returns the newest archived version of each row of a range. It has the rows of one term in memory. The
 // largest term is one day of movements with one peer.
-func (m *mergedState) scanArchives(r ledger.ArchiveRange) rows {
-	return func(yield func(row, error) bool) {
+func (m *mergedState) scanArchives(r ledger.ArchiveRange) table.Rows {
+	return func(yield func(table.Row, error) bool) {
 		err := m.visitTerms(r, func(term []byte, pages []archivePage) (bool, error) {
 			found, err := m.readTerm(r, term, pages)
 			for _, next := range found {
@@ -262,13 +263,13 @@ func (m *mergedState) scanArchives(r ledger.ArchiveRange) rows {
 			return true, err
 		})
 		if err != nil {
-			yield(row{}, err)
+			yield(table.Row{}, err)
 		}
 	}
 }
 
-func (m *mergedState) readTerm(r ledger.ArchiveRange, term []byte, pages []archivePage) ([]row, error) {
-	var found []row
+func (m *mergedState) readTerm(r ledger.ArchiveRange, term []byte, pages []archivePage) ([]table.Row, error) {
+	var found []table.Row
 	for _, place := range pages {
 		p, err := m.readPage(place)
 		if err != nil {
@@ -277,13 +278,13 @@ func (m *mergedState) readTerm(r ledger.ArchiveRange, term []byte, pages []archi
 		for i := range p.Bundles {
 			for _, next := range p.Bundles[i].Rows {
 				if isInTerm(next.Key, term, r) {
-					found = append(found, row{bytes.Clone(next.Key), bytes.Clone(next.Value)})
+					found = append(found, table.Row{Key: bytes.Clone(next.Key), Value: bytes.Clone(next.Value)})
 				}
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b row) int { return bytes.Compare(a.key, b.key) })
-	return slices.CompactFunc(found, func(a, b row) bool { return bytes.Equal(a.key, b.key) }), nil
+	slices.SortStableFunc(found, func(a, b table.Row) int { return bytes.Compare(a.Key, b.Key) })
+	return slices.CompactFunc(found, func(a, b table.Row) bool { return bytes.Equal(a.Key, b.Key) }), nil
 }
 
 func isInTerm(key, term []byte, r ledger.ArchiveRange) bool {
@@ -351,7 +352,7 @@ func (m *mergedState) readPage(at archivePage) (*ledger.BundlePage, error) {
 	if err == nil {
 		m.archives[at.No] = f
 		p, err = f.readPage(at.page)
-		clear(f.path) // a query can open hundreds of archives
+		f.DropBlocks() // a query can open hundreds of archives
 	}
 	if err != nil {
 		return nil, m.folder.refuseFile(PaymentsName(at.No), err)
@@ -396,7 +397,7 @@ func (m *mergedState) proveBundle(at archivePage, key []byte) (*ledger.BundlePro
 	hash := m.folder.Hash
 	roots, err := m.archives[at.No].readRoots(hash)
 	if err != nil || at.page >= len(roots) || p.Root(hash) != roots[at.page] {
-		return nil, m.folder.refuseFile(PaymentsName(at.No), cmp.Or(err, errCorrupted))
+		return nil, m.folder.refuseFile(PaymentsName(at.No), cmp.Or(err, table.ErrCorrupted))
 	}
 	return p.Prove(hash, at.No, roots, at.page, i), nil
 }

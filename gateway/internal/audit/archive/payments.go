@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -112,27 +113,27 @@ func (s *paymentSeries) visitFiles(v ledger.View, behind uint64, visit func(*fil
 
 // writePages writes the file of an archive. It reads each page from a view of its own, because pages never change.
 func (s *paymentSeries) writePages(ctx context.Context, out io.Writer, a *ledger.PaymentArchive) error {
-	w, roots := newTableWriter(out), make([]digest, a.Pages)
+	w, roots := table.NewWriter(out), make([]digest, a.Pages)
 	var data []byte
 	for page := range a.Pages {
 		p, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.BundlePage, error) {
 			return v.BundlePage(a.No, page)
 		})
-		if err = cmp.Or(err, ctx.Err(), w.err); err != nil || p == nil {
+		if err = cmp.Or(err, ctx.Err(), w.Err()); err != nil || p == nil {
 			return cmp.Or(err, errDropped)
 		}
 		roots[page], data = p.Root(s.Sealer.Hash), record.Append(data[:0], p)
-		w.addRow(pageKey(rowPage, page), data)
+		w.AddRow(pageKey(rowPage, page), data)
 	}
 	if federation.Root(s.Sealer.Hash, roots) != a.Root {
 		s.Audit("archive_differs", slog.Uint64("archive", a.No), slog.String("reason", "digest"))
 		return fmt.Errorf("archive: this node's state does not match the seal of %s", PaymentsName(a.No))
 	}
 	for page := range roots {
-		w.addRow(pageKey(rowRoot, page), roots[page][:])
+		w.AddRow(pageKey(rowRoot, page), roots[page][:])
 	}
 	header, err := json.Marshal(newPaymentSeal(s.Region, a))
-	return errors.Join(err, w.finish(header))
+	return errors.Join(err, w.Finish(header))
 }
 
 // verifyFile checks all of a file against the seal in the state.

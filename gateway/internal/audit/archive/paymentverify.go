@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -23,17 +24,17 @@ const paymentFileMax = 1 << 30
 
 // readPaymentFile checks all pages of a file against the file's own seal, but not the signature.
 func readPaymentFile(in io.Reader, h federation.Hash) (*paymentFile, error) {
-	decoder, err := newDecoder()
+	decoder, err := table.NewDecoder()
 	if err != nil {
 		return nil, err
 	}
-	var t *table
+	var t *table.Reader
 	if onDisk, ok := in.(*os.File); ok {
-		t, err = openTableFile(onDisk, decoder)
+		t, err = table.OpenFile(onDisk, decoder)
 	} else {
 		var data []byte
 		if data, err = io.ReadAll(io.LimitReader(in, paymentFileMax)); err == nil {
-			t, err = openTable(bytes.NewReader(data), int64(len(data)), decoder)
+			t, err = table.Open(bytes.NewReader(data), int64(len(data)), decoder)
 		}
 	}
 	var f *paymentFile
@@ -43,7 +44,7 @@ func readPaymentFile(in io.Reader, h federation.Hash) (*paymentFile, error) {
 	if err == nil {
 		err = f.verify(h)
 	}
-	if errors.Is(err, errCorrupted) {
+	if errors.Is(err, table.ErrCorrupted) {
 		err = fmt.Errorf("%w: %w", ErrArchive, err)
 	}
 	return f, err

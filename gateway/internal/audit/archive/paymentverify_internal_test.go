@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/audit/archive/table"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/record"
 )
@@ -26,11 +27,11 @@ func TestBackupDistinguishesSeals(t *testing.T) {
 			Time: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC),
 		}
 		var file bytes.Buffer
-		w := newTableWriter(&file)
-		w.addRow(pageKey(rowPage, 0), record.Encode(page))
-		w.addRow(pageKey(rowRoot, 0), root[:])
+		w := table.NewWriter(&file)
+		w.AddRow(pageKey(rowPage, 0), record.Encode(page))
+		w.AddRow(pageKey(rowRoot, 0), root[:])
 		header, err := json.Marshal(newPaymentSeal("110000", a))
-		err = errors.Join(err, w.finish(header))
+		err = errors.Join(err, w.Finish(header))
 		found, wrong := Identify(KindPayments+"/"+PaymentsName(1), &file, hash)
 		if err != nil || wrong != nil {
 			t.Fatal(err, wrong)

@@ -1,4 +1,4 @@
-package archive
+package table
 
 import (
 	"bytes"
@@ -11,11 +11,11 @@ import (
 func makeTable(t *testing.T, count, keySize int) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	w := newTableWriter(&out)
+	w := NewWriter(&out)
 	for i := range count {
-		w.addRow(numberKey(2*i, keySize), fmt.Append(nil, 2*i))
+		w.AddRow(numberKey(2*i, keySize), fmt.Append(nil, 2*i))
 	}
-	if err := w.finish([]byte("header")); err != nil {
+	if err := w.Finish([]byte("header")); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()
@@ -24,20 +24,20 @@ func makeTable(t *testing.T, count, keySize int) []byte {
 func numberKey(n, size int) []byte { return fmt.Appendf(nil, "%06d%*s", n, size, "") }
 
 func readRange(data, lo, hi []byte) (string, error) {
-	decoder, err := newDecoder()
+	decoder, err := NewDecoder()
 	if err != nil {
 		return "", err
 	}
-	table, err := openTable(bytes.NewReader(data), int64(len(data)), decoder)
+	table, err := Open(bytes.NewReader(data), int64(len(data)), decoder)
 	if err != nil {
 		return "", err
 	}
-	text := bytes.Clone(table.header)
-	for r, err := range table.scan(lo, hi) {
+	text := bytes.Clone(table.Header())
+	for r, err := range table.Scan(lo, hi) {
 		if err != nil {
 			return "", err
 		}
-		text = fmt.Appendf(text, " %s", r.value)
+		text = fmt.Appendf(text, " %s", r.Value)
 	}
 	return string(text), nil
 }
@@ -69,7 +69,7 @@ func TestTableCorruption(t *testing.T) {
 		changed := bytes.Clone(data)
 		changed[i] ^= 1 << (i % 8)
 		for _, bad := range [][]byte{changed, data[:i]} {
-			if got, err := readRange(bad, nil, nil); got != want && !errors.Is(err, errCorrupted) {
+			if got, err := readRange(bad, nil, nil); got != want && !errors.Is(err, ErrCorrupted) {
 				t.Fatalf("at byte %d: %q, %v", i, got, err)
 			}
 		}
