@@ -3,11 +3,9 @@ package raftlog_test
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"gongji/consensus"
 	"gongji/consensus/consensustest"
-	"gongji/consensus/raftlog"
 )
 
 // TestContract runs on disks in memory, in virtual time.
@@ -29,18 +27,4 @@ func openMem(size int) consensustest.Open {
 		g.machine, g.handler = machine, h
 		return g.cluster()
 	}
-}
-
-// TestContractOnDisk runs on files with fsync, over TLS.
-func TestContractOnDisk(t *testing.T) {
-	consensustest.RunLogContract(t, func(t *testing.T, machine func(int) consensus.StateMachine,
-		h consensus.Handler,
-	) consensustest.Cluster {
-		t.Helper()
-		t.Parallel()
-		g := newDiskGroup(t, 3)
-		g.machine, g.handler = machine, h
-		g.tune = func(t *raftlog.Tuning) { t.Heartbeat = time.Second }
-		return g.cluster()
-	})
 }

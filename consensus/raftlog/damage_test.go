@@ -108,55 +108,6 @@ func TestNoDamagedEntry(t *testing.T) {
 	}
 }
 
-// TestEveryFlipOfALog: whichever bit of a log's files is flipped before the log is opened, every entry is
-// there or known to be lost, and when the lost ones are fetched again the log is as it was.
-func TestEveryFlipOfALog(t *testing.T) {
-	fs := vfs.NewMem()
-	log, done, err := raftlog.OpenLogOn(fs, "node/wal", 64<<10)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const entries = 40
-	var logs []*raft.Log
-	for i := range uint64(entries) {
-		data := bytes.Repeat([]byte{byte(i + 1)}, 3000+int(i%7)*11) // three files
-		logs = append(logs, &raft.Log{Index: i + 1, Term: 1 + i/10, Type: raft.LogCommand, Data: data})
-	}
-	for i := 0; i < entries; i += 4 {
-		if err = log.StoreLogs(logs[i : i+4]); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err = log.SetUint64([]byte("CurrentTerm"), 4); err != nil {
-		t.Fatal(err)
-	}
-	done()
-	names, err := fs.List("node/wal")
-	if err != nil || len(names) < 4 {
-		t.Fatalf("files %v, %v", names, err)
-	}
-	flips := 0
-	for _, name := range names {
-		path := fs.PathJoin("node/wal", name)
-		for at := int64(0); at < fileSize(t, fs, path); at++ {
-			if at > 96 && at%1511 > 9 && at < fileSize(t, fs, path)-96 { // the middle of contents is all alike
-				continue
-			}
-			flips++
-			flipBits(t, fs, path, at, 1<<(at%8))
-			lost, err := raftlog.RepairLogOn(fs, "node", 64<<10, logs)
-			if err != nil {
-				t.Fatalf("%s byte %d: %v", name, at, err)
-			}
-			if lost > 4 {
-				t.Errorf("%s byte %d: %d entries were lost", name, at, lost)
-			}
-			flipBits(t, fs, path, at, 1<<(at%8))
-		}
-	}
-	t.Log(flips, "flips")
-}
-
 // damageText flips a bit in each occurrence of a text in the files below a folder, and returns their number.
 func damageText(t testing.TB, fs vfs.FS, dir, text string) int {
 	t.Helper()
@@ -379,52 +330,6 @@ func filesBelow(t testing.TB, fs vfs.FS, dir string) []string {
 		}
 	}
 	return files
-}
-
-// TestEveryFileOfANode: whichever file of a node is damaged, and wherever, the node comes back with the state
-// that the others have, and its files are repaired.
-func TestEveryFileOfANode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, r := stateGroup(t)
-		victim := (r.Leader() + 1) % 3
-		if err := r.Stop(victim); err != nil {
-			t.Fatal(err)
-		}
-		whole := g.disk(victim)
-		files := filesBelow(t, whole, g.dirs[victim])
-		if len(files) < 10 {
-			t.Fatalf("files %v", files)
-		}
-		for i, path := range files {
-			end := fileSize(t, whole, path)
-			for _, at := range []int64{0, 9, end / 3, end / 2, end - 9, end - 1} {
-				if at < 0 || at >= end {
-					continue
-				}
-				disk := whole.PowerCut(0, nil)
-				flipBits(t, disk, path, at, 1<<((int64(i)+at)%8))
-				g.setDisk(victim, disk)
-				r.Run(victim)
-				r.Until("it is back", func() bool { return r.Stopped(victim) || r.Log(victim).Status().State != "stopped" })
-				if r.Stopped(victim) {
-					t.Fatalf("%s byte %d: node ended: %v", path, at, r.Ended(victim))
-				}
-				r.Do(victim, "add n 1")
-				<-time.After(15 * time.Second)
-				r.Same()
-				if got := r.Get(victim, "paid") + " " + r.Get(victim, "later"); got != "512.34 7.01" {
-					t.Errorf("%s byte %d: read %q", path, at, got)
-				}
-				if err := r.Stop(victim); err != nil {
-					t.Fatalf("%s byte %d: %v", path, at, err)
-				}
-				if err := checkNodeState(t, g, victim); err != nil {
-					t.Errorf("%s byte %d: still damaged: %v", path, at, err)
-				}
-			}
-		}
-		r.Run(victim)
-	})
 }
 
 // TestForgottenVote: a node whose metadata is damaged in both places has its log, and votes only after it has

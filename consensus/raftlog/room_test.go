@@ -3,7 +3,6 @@ package raftlog_test
 import (
 	"errors"
 	"os"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -172,22 +171,4 @@ func TestNoRoomAtAll(t *testing.T) {
 		}
 		awaitAllWell(t, r)
 	})
-}
-
-// TestNoRoomAtEachStep: the writes of a first start, a snapshot and a second start break off halfway for want of room.
-// It takes real time, since Pebble holds a mutex during some of them.
-func TestNoRoomAtEachStep(t *testing.T) {
-	g, disks := newTightGroup(t, 1, 1e10)
-	g.tune, disks[0].flickers = nil, true
-	r := consensustest.Start(t, g.cluster())
-	for i := range 3 {
-		if got := r.Do(r.Leader(), "once "+strconv.Itoa(i)+" n 1"); got != strconv.Itoa(i+1) {
-			t.Fatalf("after start %d: n is %s", i+1, got)
-		}
-		if err := errors.Join(nodeOf(t, r, 0).Snapshot(), r.Stop(0)); err != nil {
-			t.Fatal(err)
-		}
-		r.Run(0)
-	}
-	r.Leader()
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/domain/money"
@@ -39,7 +40,9 @@ func withArchives(t *testing.T, act func(r *archivingRegion)) {
 	t.Helper()
 	folder := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		f, err := regiontest.New(regiontest.Config{Nodes: 3})
+		f, err := regiontest.New(regiontest.Config{
+			Codes: []federation.Region{regiontest.Beijing, regiontest.Shanghai}, Nodes: 3,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
