@@ -1,0 +1,86 @@
+// Command surface checks that the tree still has the admin API and the configuration keys of earlier releases.
+//
+//	surface EXCUSED TREE RELEASE...
+//	surface TREE
+//
+// TREE and each RELEASE are folders with source code. The first form prints what the tree has lost, except for the
+// findings that are lines of the file EXCUSED. The second form prints the facts of one folder.
+//
+// All facts come from the type-checked source (source.go). routes.go finds the routes and their documents, fields.go
+// lists the fields of a document or of the configuration, and compare.go compares two sets of facts.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if err := run(os.Args[1:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string, out io.Writer) error {
+	switch len(args) {
+	case 1:
+		return printFacts(args[0], out)
+	case 0, 2:
+		return errors.New("usage: surface EXCUSED TREE RELEASE..., or surface TREE")
+	}
+	excused, err := os.ReadFile(args[0])
+	if err != nil {
+		return err
+	}
+	tree, err := readFacts(args[1])
+	if err != nil {
+		return err
+	}
+	var broken []error
+	for _, dir := range args[2:] {
+		release, err := readFacts(dir)
+		if err != nil {
+			return err
+		}
+		for _, loss := range findLosses(release, tree, strings.Split(string(excused), "\n")) {
+			broken = append(broken, fmt.Errorf("release %s: %s", filepath.Base(dir), loss))
+		}
+	}
+	return errors.Join(broken...)
+}
+
+func printFacts(dir string, out io.Writer) error {
+	all, err := readFacts(dir)
+	if err != nil {
+		return err
+	}
+	var lines []string
+	for f, kinds := range all {
+		lines = append(lines, fmt.Sprintln(f.owner, f.part, f.path, strings.Join(kinds, " ")))
+	}
+	slices.Sort(lines)
+	_, err = io.WriteString(out, strings.Join(lines, ""))
+	return err
+}
+
+// readFacts returns the facts of the source in a folder. It fails if it finds none of a kind, because an empty release
+// would let every tree pass.
+func readFacts(dir string) (facts, error) {
+	s, err := loadSource(dir)
+	if err != nil {
+		return nil, fmt.Errorf("failed to load %s: %w", dir, err)
+	}
+	all := s.findFacts()
+	for _, part := range []string{partRoute, partRequest, partResponse, partKey} {
+		if !all.hasPart(part) {
+			return nil, fmt.Errorf("found no %s in %s: adapt .ci/releases/surface to the code", part, dir)
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// smallGateway has one example of each way in which the releases declare routes, documents and keys.
+var smallGateway = map[string]string{
+	"go.mod": "module gongji\n\ngo 1.26\n",
+	"gateway/config/config.go": `package config
+import "time"
+type Peer struct{ ID string 'yaml:"id"' }
+type Config struct {
+	Peers []Peer 'yaml:"peers"'
+	Drain time.Duration 'yaml:"drain,omitempty"'
+}`,
+	"gateway/node/node.go": `package node
+import ("encoding/json"; "net/http"; _ "gongji/gateway/config")
+type route struct { pattern, summary string; handler func(http.ResponseWriter, *http.Request) (any, error) }
+type Link struct { Peer string 'json:"peer"'; Next *Link 'json:"next"' }
+type Status struct { Link; Applied uint64 'json:"applied"' }
+type Order struct { Reason string 'json:"reason"' }
+type Lock struct{}
+const path = "/admin/v1/"
+func routes() []route {
+	return []route{
+		{pattern: "GET " + path + "status", handler: showStatus},
+		{pattern: "POST /admin/v1/operators/{name}/lock", handler: lock},
+	}
+}
+func showStatus(http.ResponseWriter, *http.Request) (any, error) { return Status{}, nil }
+func readBody(w http.ResponseWriter, q *http.Request, to any) error { return json.NewDecoder(q.Body).Decode(to) }
+func lock(w http.ResponseWriter, q *http.Request) (any, error) {
+	var in Order
+	return any(Lock{}), readBody(w, q, &in)
+}
+func answerTo(command any) (done any) {
+	switch command.(type) {
+	case Lock:
+		done = map[string]any{"unchanged": true}
+	}
+	return done
+}
+func Handler() http.Handler { answerTo(routes()); return http.NewServeMux() }`,
+}
+
+// readChanged returns the facts of smallGateway after a replacement.
+func readChanged(t *testing.T, before, after string) (facts, error) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range smallGateway {
+		text = strings.ReplaceAll(strings.ReplaceAll(text, before, after), "'", "`")
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return readFacts(dir)
+}
+
+func TestLossesAreNamed(t *testing.T) {
+	t.Parallel()
+	release, err := readChanged(t, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const status, lock = "GET /admin/v1/status: the ", "POST /admin/v1/operators/{}/lock: the "
+	for _, c := range []struct{ name, before, after, want string }{
+		{"renamed type", "Status", "Report", ""},
+		{"renamed wildcard", "{name}", "{who}", ""},
+		{"longer route", "handler: lock", `summary: "Locks an operator.", handler: lock`, ""},
+		{"new field", "Link; ", `Link; Term int 'json:"term"'; `, ""},
+		{"other path", `"status"`, `"state"`, status + "route was removed"},
+		{"other method", `"GET "`, `"PUT "`, status + "route was removed"},
+		{"request field", `"reason"`, `"why"`, lock + "request field reason was removed"},
+		{"embedded field", `"peer"`, `"-"`, status + "response field peer was removed"},
+		{"field of a command", `"unchanged"`, `"same"`, lock + "response field unchanged was removed"},
+		{"field type", `"applied"`, `"applied,string"`, status + "response field applied changed from integer to string"},
+		{"key", `"id"`, `"name"`, "configuration: the key peers[].id was removed"},
+		{"key type", "time.Duration", "time.Month", "configuration: the key drain changed from duration to integer"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			tree, err := readChanged(t, c.before, c.after)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := strings.Join(findLosses(release, tree, nil), "\n"); got != c.want {
+				t.Errorf("found %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestOnlyExcusedLossesPass(t *testing.T) {
+	t.Parallel()
+	release := facts{{configuration, partKey, "a"}: {"string"}, {configuration, partKey, "b"}: {"string"}}
+	got := findLosses(release, facts{}, []string{"", "configuration", "configuration: the key a was removed"})
+	if !slices.Equal(got, []string{"configuration: the key b was removed"}) {
+		t.Errorf("found %q", got)
+	}
+}
+
+func TestSourceWithoutRoutesIsAnError(t *testing.T) {
+	t.Parallel()
+	if _, err := readChanged(t, "/admin/", "/other/"); err == nil || !strings.Contains(err.Error(), "found no route") {
+		t.Errorf("the error is %v", err)
+	}
+}
