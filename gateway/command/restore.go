@@ -20,6 +20,7 @@ import (
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/textfile"
@@ -140,12 +141,12 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 	if c.Adapter.Kind == config.AdapterEmbedded {
 		cfg.Book = embedded.New(state.KeyBook)
 	}
-	machine, err := ledger.New(cfg)
+	m, err := machine.New(cfg)
 	if err != nil {
 		return time.Time{}, err
 	}
 	replay := raftlog.Replay{
-		From: dir, Dir: c.DataDir, Machine: machine, Entries: entries,
+		From: dir, Dir: c.DataDir, Machine: m, Entries: entries,
 		Last: ledger.EncodeCommand(&ledger.Restored{Practice: r.Practice}),
 	}
 	if r.Practice {

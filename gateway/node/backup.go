@@ -22,6 +22,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -65,7 +66,7 @@ func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved,
 	if !o.OutsideCore && c.Adapter.Kind == config.AdapterEmbedded {
 		cfg.Book = embedded.New(state.KeyBook)
 	}
-	machine, err := ledger.New(cfg)
+	m, err := machine.New(cfg)
 	if err != nil {
 		return raftlog.Saved{}, err
 	}
@@ -74,7 +75,7 @@ func RestoreWith(c config.Config, from string, o RestoreOptions) (raftlog.Saved,
 		markers = []string{generation.PracticeFile}
 	}
 	saved, err := raftlog.RestoreWith(raftlog.Replay{
-		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: machine, Entries: o.Entries,
+		FS: o.FS, From: from, Dir: c.DataDir, Peers: listPeers(c), Machine: m, Entries: o.Entries,
 		Last: ledger.EncodeCommand(&ledger.Restored{Practice: o.Practice}), Markers: markers,
 	})
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -105,7 +106,7 @@ func TestHoldOpen(t *testing.T) {
 		code = shanghai
 	}
 	suite := emm.New()
-	l, err := ledger.New(ledger.Config{Self: code, Hash: suite.Sum, Book: embedded.New(state.KeyBook)})
+	l, err := machine.New(ledger.Config{Self: code, Hash: suite.Sum, Book: embedded.New(state.KeyBook)})
 	if err != nil {
 		t.Fatal(err)
 	}

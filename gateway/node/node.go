@@ -48,6 +48,7 @@ import (
 	"gongji/gateway/internal/cluster/retention"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/cluster/upgrade"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
@@ -116,7 +117,8 @@ type Node struct {
 	generations      *generation.Keeper
 	clockGuard       *clockcheck.Guard
 	practice         bool // a practice restore, which contacts no other system
-	ledger           *ledger.Ledger
+	machine          *machine.Machine
+	ledger           *ledger.Ledger // the read handle of machine
 	exchange         *exchange.Exchange
 	auditor          *auditwriter.Writer
 	backupTarget     *backup.Target // nil without backup.target
@@ -276,7 +278,7 @@ func (n *Node) openLog() error {
 		book = embedded.New(state.KeyBook)
 	}
 	var err error
-	n.ledger, err = ledger.New(ledger.Config{
+	n.machine, err = machine.New(ledger.Config{
 		Self: n.self, Hash: n.sealer.Hash, Book: book, Archives: n.openPaymentFolder(),
 		Notify: func(e ledger.Effects) {
 			n.exchange.Notify(e)
@@ -288,6 +290,7 @@ func (n *Node) openLog() error {
 	if err != nil {
 		return err
 	}
+	n.ledger = n.machine.Ledger
 	n.vault.SetKeySource(func() ledger.KeysRecord { return n.ledger.InForce().Keys })
 	server, client, err := n.peerTLS()
 	if err != nil {

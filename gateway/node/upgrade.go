@@ -8,6 +8,7 @@ import (
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/gateway/internal/cluster/upgrade"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 )
@@ -31,7 +32,7 @@ func (l versionedLog) Propose(ctx context.Context, command []byte) ([]byte, erro
 
 // watchedLedger lets a simulation see whether an older program would have known each command.
 type watchedLedger struct {
-	*ledger.Ledger
+	*machine.Machine
 
 	watch func(command []byte)
 }
@@ -39,14 +40,14 @@ type watchedLedger struct {
 // Apply shows the command, and applies it.
 func (l watchedLedger) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
 	l.watch(c.Data)
-	return l.Ledger.Apply(txn, c)
+	return l.Machine.Apply(txn, c)
 }
 
 func (n *Node) chooseStateMachine() consensus.StateMachine {
 	if n.deps.WatchCommand == nil {
-		return n.ledger
+		return n.machine
 	}
-	return watchedLedger{n.ledger, n.deps.WatchCommand}
+	return watchedLedger{n.machine, n.deps.WatchCommand}
 }
 
 func (n *Node) openUpgrade() error {

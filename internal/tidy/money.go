@@ -22,7 +22,7 @@ var moneyWords = regexp.MustCompile(
 func checkFloats(t *Tree) []Finding {
 	strict := []string{
 		"adapters", "gateway/internal/domain", "gateway/internal/fsm/ledger", "gateway/internal/fsm/access",
-		"gateway/internal/fsm/state", "gateway/internal/formats/wire",
+		"gateway/internal/fsm/apply", "gateway/internal/fsm/state", "gateway/internal/formats/wire",
 	}
 	var found []Finding
 	for _, f := range t.GoFiles() {

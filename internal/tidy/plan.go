@@ -27,6 +27,17 @@ func layers() []string {
 	return []string{"simtest", "ops", "serving", "settlement", "cluster", "audit", "fsm", "formats", "domain", "support"}
 }
 
+// writers is the folder of the packages that apply commands.
+const writers = "gateway/internal/fsm/apply"
+
+// writerPlan says on which package each one in writers builds. It may import that package and those below it. machine
+// may import all of them.
+func writerPlan() map[string]string {
+	return map[string]string{
+		"payer": "journal", "people": "payer", "visit": "payer", "closing": "visit", "aging": "visit", "rebuild": "visit",
+	}
+}
+
 // Two packages that tests of all folders may import. fences says which.
 const (
 	freeport = "internal/freeport"
@@ -167,7 +178,7 @@ func checkImports(t *Tree) []Finding {
 		for _, spec := range f.Syntax.Imports {
 			imported := importPath(spec)
 			for _, why := range slices.Concat(checkFolderImport(f, imported, allowed), checkRestricted(f, imported),
-				checkForbidden(f, imported), checkLayers(f, imported)) {
+				checkForbidden(f, imported), checkLayers(f, imported), checkWriters(f, imported)) {
 				found = append(found, t.newFinding(f, spec.Pos(), "imports %s: %s", imported, why))
 			}
 		}
@@ -207,6 +218,27 @@ func checkLayers(f *File, imported string) []string {
 		return []string{"a group may import only the groups after it: " + strings.Join(order, ", ")}
 	}
 	return nil
+}
+
+func checkWriters(f *File, imported string) []string {
+	target, ours := strings.CutPrefix(imported, Module+"/"+writers+"/")
+	if !ours {
+		return nil
+	}
+	from, inside := strings.CutPrefix(f.Dir(), writers+"/")
+	if target == "machine" && (f.IsTest() || f.IsIn("gateway/node", "gateway/command", simulator)) || from == "machine" {
+		return nil
+	}
+	if !inside {
+		return []string{"only machine.New leads to the code that writes, and only a node, a command or a test may call it"}
+	}
+	plan := writerPlan()
+	for below := from; below != ""; below = plan[below] {
+		if below == target {
+			return nil
+		}
+	}
+	return []string{from + " may import only the packages that it builds on: see package machine"}
 }
 
 func checkRestricted(f *File, imported string) []string {
@@ -290,7 +322,10 @@ func allowLists() []allowList {
 			why:   "the domain is pure: no I/O, no goroutine, no clock, no randomness",
 		},
 		{
-			in: []string{"gateway/internal/fsm/ledger", "gateway/internal/fsm/access", "gateway/internal/fsm/state"},
+			in: []string{
+				"gateway/internal/fsm/ledger", writers, "gateway/internal/fsm/access", "gateway/internal/fsm/state",
+				"gateway/internal/fsm/alarmkind",
+			},
 			exact: []string{
 				"bytes", "cmp", "container/heap", "errors", "fmt", "io", "iter", "maps", "math", "math/bits", "slices",
 				"strconv", "strings", "sync/atomic", "time", "unicode/utf8",

@@ -116,6 +116,7 @@ type faultCase struct {
 
 func importFaults() []faultCase {
 	const raft, kafka = "github.com/hashicorp/raft-wal", "github.com/segmentio/kafka-go/protocol"
+	const writers = "gongji/gateway/internal/fsm/apply/"
 	plan := []faultCase{
 		{file: "consensus/x.go", text: fileWithImport("consensus", "gongji/federation")},
 		{file: "consensus/x_test.go", text: fileWithImport("consensus", "gongji/crypto")},
@@ -145,6 +146,13 @@ func importFaults() []faultCase {
 		{file: "consensus/raftlog/x_test.go", text: fileWithImport("raftlog", "gongji/internal/tidy")},
 		{file: "gateway/internal/serving/exchange/x.go", text: fileWithImport("exchange", "gongji/federation/kafkabus")},
 		{file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "gongji/adapters/embedded")},
+		{file: "gateway/internal/fsm/apply/payer/x.go", text: fileWithImport("payer", writers+"closing")},
+		{file: "gateway/internal/fsm/apply/people/x.go", text: fileWithImport("people", writers+"visit")},
+		{file: "gateway/internal/fsm/apply/aging/x.go", text: fileWithImport("aging", writers+"rebuild")},
+		{file: "gateway/internal/fsm/apply/visit/x.go", text: fileWithImport("visit", writers+"machine")},
+		{file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", writers+"journal")},
+		{file: "gateway/internal/ops/admin/x.go", text: fileWithImport("admin", writers+"machine")},
+		{file: "gateway/node/x.go", text: fileWithImport("node", writers+"payer")},
 		{file: "gateway/internal/serving/api/y.go", text: fileWithImport("api", "gongji/gateway/internal/serving/exchange")},
 		{file: "gateway/internal/serving/api/y_test.go", text: fileWithImport("api", "gongji/gateway/internal/formats/wire")},
 	}
@@ -164,6 +172,7 @@ func importFaults() []faultCase {
 				"gongji/federation"),
 		},
 		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "net/http")},
+		{rule: "allow-lists", file: "gateway/internal/fsm/apply/payer/x.go", text: fileWithImport("payer", "os")},
 		{rule: "allow-lists", file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", "gongji/crypto")},
 		{rule: "secrets-in-constant-time", file: "crypto/x.go", text: fileWithImport("crypto", "bytes") +
 			"\nfunc f(mac, want []byte) bool { return bytes.Equal(mac, want) }\n"},

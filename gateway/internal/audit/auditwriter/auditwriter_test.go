@@ -17,6 +17,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -29,7 +30,7 @@ type group struct {
 	consensus.Log
 
 	mu     sync.Mutex
-	ledger *ledger.Ledger
+	ledger *machine.Machine
 	txn    *adaptertest.Txn
 	index  uint64
 	lead   bool
@@ -104,7 +105,7 @@ func startAuditor(t *testing.T, g *group) (*auditwriter.Writer, func()) {
 	suite := emm.New()
 	g.now, g.change, g.txn = time.Now, make(chan struct{}), adaptertest.NewTxn()
 	var err error
-	if g.ledger, err = ledger.New(ledger.Config{Self: "110000", Hash: suite.Sum}); err != nil {
+	if g.ledger, err = machine.New(ledger.Config{Self: "110000", Hash: suite.Sum}); err != nil {
 		t.Fatal(err)
 	}
 	if err = g.ledger.Reset(g.txn); err != nil {
@@ -112,7 +113,7 @@ func startAuditor(t *testing.T, g *group) (*auditwriter.Writer, func()) {
 	}
 	batch := byte(0)
 	a, err := auditwriter.New(auditwriter.Deps{
-		Region: "110000", Node: "n1", Log: g, Ledger: g.ledger, Now: time.Now,
+		Region: "110000", Node: "n1", Log: g, Ledger: g.ledger.Ledger, Now: time.Now,
 		Random: func(b []byte) { batch++; b[0] = batch },
 		Sign:   func([]byte) (string, []byte, error) { return "sign-1", []byte("signature"), nil },
 		Logger: slog.New(slog.DiscardHandler),

@@ -1,15 +1,12 @@
 package ledger
 
-// This file raises alarms for what the gateway cannot resolve by itself, and visits open records so that old ones are
-// noticed.
+// This file reads the stored alarms, and visits open records so that old ones are noticed.
 
 import (
 	"cmp"
-	"slices"
+	"encoding/binary"
+	"strings"
 
-	"gongji/federation"
-	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -18,23 +15,6 @@ import (
 type Alarm struct {
 	What string // a name from package alarmkind
 	ID   string // of the payment or hold
-}
-
-// raiseShortfall raises the alarm of a payment that has just become captured with less money than was confirmed.
-func (x *tx) raiseShortfall(before payment.State, p *PaymentRecord) {
-	if before == payment.Captured || p.State != payment.Captured {
-		return
-	}
-	if at := slices.IndexFunc(p.Legs, func(l payment.Leg) bool { return l.Shortfall() > 0 }); at >= 0 {
-		x.raiseMoneyAlarm(AlarmShortfall, p.ID, federation.Region(p.Legs[at].Region), p.Shortfall())
-	}
-}
-
-// raiseCoreWon raises the alarm of a hold that was to be released and turns out to be captured at the core system.
-func (x *tx) raiseCoreWon(h *HoldRecord, captured money.Amount) {
-	if h.State == hold.Releasing || h.State == hold.Abandoning {
-		x.raiseMoneyAlarm(AlarmCoreWon, h.ID, federation.Region(h.Origin), captured)
-	}
 }
 
 // OpenVisitors has one visitor for each kind of open record. A kind with a nil visitor is skipped; a visitor that
@@ -78,3 +58,76 @@ func visitRecord[T any](visit func(*T) bool, find func(id string) (*T, error), i
 	t, err := find(id)
 	return t == nil || visit(t), err
 }
+
+// The keys under state.KeyAlarm.
+const (
+	alarmRecords = "a" // what, id → AlarmRecord
+	alarmsOpen   = "o" // time when it was raised, what, id → nothing
+)
+
+// AlarmKey is the key of an AlarmRecord under state.KeyAlarm.
+func AlarmKey(what, id string) string { return alarmRecords + state.JoinKey(what, id) }
+
+// OpenKey is the key that lists an open alarm by the time at which it was raised.
+func (a *AlarmRecord) OpenKey() []byte {
+	raised := binary.BigEndian.AppendUint64(nil, uint64(a.Raised.UnixMicro())) //nolint:gosec // stamps are after 1970
+	return state.Key(state.KeyAlarm, alarmsOpen+state.JoinKey(string(raised), a.What, a.ID))
+}
+
+// Alarm finds a money alarm, open or resolved.
+func (v View) Alarm(what, id string) (*AlarmRecord, error) {
+	return state.Read[AlarmRecord](v.State, state.KeyAlarm, AlarmKey(what, id))
+}
+
+// VisitAlarms visits all money alarms, open or resolved, until visit returns false.
+func (v View) VisitAlarms(visit func(*AlarmRecord) bool) error {
+	return state.Each(v.State, state.Key(state.KeyAlarm, alarmRecords), visit)
+}
+
+// VisitOpenAlarms visits the names of the open alarms, oldest first, until visit returns false. It reads no record.
+func (v View) VisitOpenAlarms(visit func(Alarm) bool) {
+	prefix := state.Key(state.KeyAlarm, alarmsOpen)
+	v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, _ []byte) bool {
+		parts := state.SplitKey(key[len(prefix):])
+		return visit(Alarm{What: parts[1], ID: parts[2]})
+	})
+}
+
+// FindOpenIrregular returns the first open irregular item of a hold or a payment that match accepts, or nil.
+func (v View) FindOpenIrregular(id string, match func(*Irregular) bool) (*Irregular, error) {
+	prefix := id
+	if strings.HasPrefix(id, "p-") {
+		prefix = strings.TrimSuffix(payment.HoldID(id, 0), "0")
+	}
+	var found *Irregular
+	err := state.Each(v.State, state.Key(state.KeyClearing, PartUnsettled+prefix), func(i *Irregular) bool {
+		if of, _ := payment.OfHold(i.ID); (i.ID == id || of == id) && match(i) {
+			found = i
+		}
+		return found == nil
+	})
+	return found, err
+}
+
+// OpenAlarms lists at most limit open alarms, oldest first.
+func (v View) OpenAlarms(limit int) ([]*AlarmRecord, error) {
+	var names []Alarm
+	v.VisitOpenAlarms(func(a Alarm) bool {
+		names = append(names, a)
+		return len(names) < limit
+	})
+	list := make([]*AlarmRecord, 0, len(names))
+	for _, name := range names {
+		a, err := v.Alarm(name.What, name.ID)
+		if err != nil {
+			return nil, err
+		}
+		if a != nil {
+			list = append(list, a)
+		}
+	}
+	return list, nil
+}
+
+// ByGateway stands for the operator in an alarm that was resolved automatically.
+const ByGateway = "gateway"

@@ -27,7 +27,7 @@ type keyFamily struct {
 
 const (
 	wholeTail = -1
-	idTail    = idPrefix + 6 // 33 seconds
+	idTail    = IDPrefix + 6 // 33 seconds
 	stampTail = 7            // hexadecimal digits: 19 hours
 	microTail = 5            // bytes: 17 seconds
 	dayTail   = 4
@@ -43,13 +43,13 @@ var keyFamilies = []keyFamily{
 	{prefix: string(state.KeyByBill), parts: 1},
 	{prefix: string(state.KeyByVisit), parts: 1},
 	{prefix: string(state.KeyStatement), parts: 1, tail: stampTail, timeOf: timeOfStamp, isList: true},
-	{prefix: string(state.KeyFeed) + partWalletRow, parts: 1, tail: stampTail, timeOf: timeOfStamp, isList: true},
+	{prefix: string(state.KeyFeed) + PartWalletRow, parts: 1, tail: stampTail, timeOf: timeOfStamp, isList: true},
 	{prefix: string(state.KeyDayList), fixed: 1, parts: 1, tail: microTail, timeOf: timeOfMicros, isList: true},
-	{prefix: string(state.KeyPairDay) + partMovement, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay, isList: true},
-	{prefix: string(state.KeyPairDay) + partDay, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
-	{prefix: string(state.KeyPairDay) + partRevision, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
-	{prefix: string(state.KeyPairDay) + partSum, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
-	{prefix: string(state.KeyPairDay) + partReport, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeyPairDay) + PartMovement, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay, isList: true},
+	{prefix: string(state.KeyPairDay) + PartDay, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeyPairDay) + PartRevision, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeyPairDay) + PartSum, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeyPairDay) + PartReport, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
 	{prefix: string(state.KeyTopUp) + "t", tail: wholeTail},
 	{prefix: string(state.KeyTopUp) + "g", parts: 1},
 	{prefix: string(state.KeyPremium) + state.JoinKey("r"), parts: 1, tail: wholeTail, timeOf: timeOfYear},
@@ -61,32 +61,32 @@ var keyFamilies = []keyFamily{
 }
 
 func timeOfID(tail []byte) time.Time {
-	if len(tail) < idPrefix+TimeLetters {
+	if len(tail) < IDPrefix+TimeLetters {
 		return time.Time{}
 	}
-	return idTime(string(tail))
+	return IDTime(string(tail))
 }
 
 func timeOfStamp(tail []byte) time.Time {
-	micros, err := strconv.ParseInt(string(tail[:min(len(tail), stampDigits)]), 16, 64)
-	if err != nil || len(tail) < stampDigits {
+	micros, err := strconv.ParseInt(string(tail[:min(len(tail), StampDigits)]), 16, 64)
+	if err != nil || len(tail) < StampDigits {
 		return time.Time{}
 	}
 	return time.UnixMicro(micros)
 }
 
 func timeOfMicros(tail []byte) time.Time {
-	if len(tail) < dateBytes {
+	if len(tail) < DateBytes {
 		return time.Time{}
 	}
-	return time.UnixMicro(int64(binary.BigEndian.Uint64(tail))) //nolint:gosec // as idWithTime wrote it
+	return time.UnixMicro(int64(binary.BigEndian.Uint64(tail))) //nolint:gosec // as IDWithTime wrote it
 }
 
 func timeOfDay(tail []byte) time.Time {
 	if len(tail) < dayTail {
 		return time.Time{}
 	}
-	return date.Date(binary.BigEndian.Uint32(tail)).Start() //nolint:gosec // as pairDayKey wrote it
+	return date.Date(binary.BigEndian.Uint32(tail)).Start() //nolint:gosec // as PairDayKey wrote it
 }
 
 // timeOfYear returns the start of a premium's year. A premium leaves the state only after its year.
@@ -153,7 +153,7 @@ func (r ArchiveRange) CanBeIn(a *PaymentArchive) bool {
 	case r.Lo[0] == state.KeyPairDay || r.Lo[0] == state.KeyPairMovement: // a correction can count on a later day
 		return !r.Since.After(a.Cut)
 	}
-	return !r.Since.After(latest(a.Before, a.Last))
+	return !r.Since.After(Latest(a.Before, a.Last))
 }
 
 // FindArchiveRange reports whether payment archives can have keys of a range. A scan of all keys of one kind does not
@@ -166,7 +166,7 @@ func FindArchiveRange(lo, hi []byte) (ArchiveRange, bool) {
 	tail := f.findTail(lo)
 	same := tail
 	if f.tail == idTail {
-		same += idPrefix // the IDs of each region are sorted by time
+		same += IDPrefix // the IDs of each region are sorted by time
 	}
 	if f.timeOf != nil && same <= len(lo) && hi != nil && bytes.Compare(hi, state.PrefixEnd(lo[:same])) <= 0 {
 		r.Since = f.timeOf(lo[tail:])

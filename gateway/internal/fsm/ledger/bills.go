@@ -1,80 +1,32 @@
 package ledger
 
-// This file keeps what each bill is used for, and the indexes of payments by bill and by visit.
+// This file reads what each bill is used for, and the indexes of payments by bill and by visit.
 
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
 
-// billMark separates the keys of FormatHistory from the older ones, which begin with a small length.
-const billMark = "\xff"
+// BillDays is how far back a bill's visit may lie: as long as request ids are kept.
+const BillDays = RequestDays
 
-// billKey begins with the bill, so that a search by bill needs no institution.
-func billKey(institution, bill string) string { return billMark + state.JoinKey(bill, institution) }
+// BillMark separates the keys of FormatHistory from the older ones, which begin with a small length.
+const BillMark = "\xff"
 
-// oldBillKey is the key before FormatHistory.
-func oldBillKey(institution, bill string) string { return state.JoinKey(institution, bill) }
+// BillKey begins with the bill, so that a search by bill needs no institution.
+func BillKey(institution, bill string) string { return BillMark + state.JoinKey(bill, institution) }
 
-// findBill returns an empty record for an unknown bill.
-func (x *tx) findBill(institution, bill string) *billRecord {
-	var b *billRecord
-	if x.Layout != state.LayoutOld {
-		b = x.bills.Get(billKey(institution, bill))
-	}
-	if b == nil && x.Layout != state.LayoutNew {
-		b = x.bills.Get(oldBillKey(institution, bill))
-	}
-	if b == nil {
-		return new(billRecord)
-	}
-	return b
-}
-
-func (x *tx) keepBill(institution, bill string, b *billRecord) {
-	x.listPaddedBill(institution, bill, b != nil && b.Used > 0)
-	switch x.Layout {
-	case state.LayoutOld:
-		x.bills.Put(oldBillKey(institution, bill), b)
-	case state.LayoutMixed:
-		x.bills.Put(oldBillKey(institution, bill), nil)
-		x.bills.Put(billKey(institution, bill), b)
-	case state.LayoutNew:
-		x.bills.Put(billKey(institution, bill), b)
-	}
-}
-
-// indexPayment makes a payment findable by its visit and its bill. The key by visit cannot be derived, because no other
-// key of the origin names the visit.
-func (x *tx) indexPayment(p *PaymentRecord, created time.Time) {
-	entry := idWithTime(created, p.ID)
-	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, entry)), nil)
-	if x.Format < FormatHistory || !x.nameInBill(p, entry) {
-		x.Set(state.Key(state.KeyByBill, state.JoinKey(p.Bill.ID, entry)), nil)
-	}
-}
-
-// nameInBill stores a payment in the record of its bill, and reports whether there was room. Nearly all bills have one
-// payment. Further ones get their own keys, so that the record stays small however often a platform tries.
-func (x *tx) nameInBill(p *PaymentRecord, entry string) bool {
-	b := x.findBill(p.Institution, p.Bill.ID)
-	if b.First != "" {
-		return b.First == entry
-	}
-	b.First = entry
-	x.keepBill(p.Institution, p.Bill.ID, b)
-	return true
-}
+// OldBillKey is the key before FormatHistory.
+func OldBillKey(institution, bill string) string { return state.JoinKey(institution, bill) }
 
 // BillUsed is what payments hold or have captured of a bill, with or without spaces around its ID.
 func (v View) BillUsed(institution, bill string) (money.Amount, error) {
 	var err error
-	used := sumPaddings(bill, func(id string) *billRecord {
+	used := SumPaddings(bill, func(id string) *BillRecord {
 		b, failed := v.readBill(institution, id)
 		err = cmp.Or(err, failed)
 		return b
@@ -83,12 +35,12 @@ func (v View) BillUsed(institution, bill string) (money.Amount, error) {
 }
 
 // readBill returns an empty record for an unknown bill.
-func (v View) readBill(institution, bill string) (*billRecord, error) {
-	b, err := state.Read[billRecord](v.State, state.KeyBill, billKey(institution, bill))
+func (v View) readBill(institution, bill string) (*BillRecord, error) {
+	b, err := state.Read[BillRecord](v.State, state.KeyBill, BillKey(institution, bill))
 	if b != nil {
 		return b, err
 	}
-	old, failed := state.Value[billRecord](v.State, state.KeyBill, oldBillKey(institution, bill))
+	old, failed := state.Value[BillRecord](v.State, state.KeyBill, OldBillKey(institution, bill))
 	return &old, cmp.Or(err, failed)
 }
 
@@ -97,12 +49,12 @@ func (v View) Bills(visit func(institution, bill string, used money.Amount) bool
 	var failed error
 	lo := []byte{state.KeyBill}
 	v.State.Scan(lo, state.PrefixEnd(lo), func(key, value []byte) bool {
-		var b billRecord
+		var b BillRecord
 		if failed = record.Decode(value, &b); failed != nil {
 			return false
 		}
 		parts := state.SplitKey(key[1:])
-		if len(key) > 1 && key[1] == billMark[0] {
+		if len(key) > 1 && key[1] == BillMark[0] {
 			parts = state.SplitKey(key[2:])
 			slices.Reverse(parts)
 		}
@@ -122,7 +74,7 @@ func (v View) listPaymentIDs(letter byte, id, from string, limit int) ([]string,
 	})
 	var err error
 	if letter == state.KeyByBill { // there is one record for each institution that has used this bill id
-		err = state.Each(v.State, state.Key(state.KeyBill, billMark+state.JoinKey(id)), func(b *billRecord) bool {
+		err = state.Each(v.State, state.Key(state.KeyBill, BillMark+state.JoinKey(id)), func(b *BillRecord) bool {
 			if position := state.JoinKey(b.First); b.First != "" && position >= from {
 				positions = append(positions, position)
 			}
@@ -133,8 +85,8 @@ func (v View) listPaymentIDs(letter byte, id, from string, limit int) ([]string,
 	}
 	var ids []string
 	for _, position := range positions[:min(len(positions), max(limit, 1))] {
-		if parts := state.SplitKey([]byte(position)); len(parts) == 1 && len(parts[0]) > dateBytes {
-			ids = append(ids, parts[0][dateBytes:])
+		if parts := state.SplitKey([]byte(position)); len(parts) == 1 && len(parts[0]) > DateBytes {
+			ids = append(ids, parts[0][DateBytes:])
 		}
 	}
 	return ids, err

@@ -17,7 +17,7 @@ import (
 	"gongji/gateway/internal/support/record"
 )
 
-var update = flag.Bool("update", false, "write testdata anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files of testdata again")
 
 func text(t rapid.TB, v any) string {
 	b, err := json.Marshal(v)
@@ -92,7 +92,7 @@ func TestEncodings(t *testing.T) {
 		fmt.Fprintf(&b, "%s %s\n", s.name, hex.EncodeToString(record.Encode(s.full)))
 	}
 	const path = "testdata/encodings.txt"
-	if *update {
+	if *rewrite {
 		if err := os.WriteFile(path, []byte(b.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func TestEncodings(t *testing.T) {
 	got, old := strings.Split(b.String(), "\n"), strings.Split(string(want), "\n")
 	for i := range max(len(got), len(old)) {
 		if i >= len(got) || i >= len(old) || got[i] != old[i] {
-			t.Fatalf("%s:%d is another encoding; a new field goes to the end, and -update writes the file", path, i+1)
+			t.Fatalf("%s:%d is another encoding; a new field goes to the end, and -rewrite writes the file", path, i+1)
 		}
 	}
 }

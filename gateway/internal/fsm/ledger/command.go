@@ -162,3 +162,17 @@ type ForceRelease struct {
 
 // SetSecond names the second operator.
 func (c *ForceRelease) SetSecond(name string) { c.Second = name }
+
+// ResumePayments is a new leader's first command: see payment.Payment.Resume. It is the only command before which no
+// deadline passes; it decides nothing, and the next one makes up for it.
+type ResumePayments struct{}
+
+// ChooseFirstCommand returns what a new leader has to put into the log before anything else; nil if no leg can be
+// waiting, or not every node may know the command. Safe to call from anywhere.
+func (l *Ledger) ChooseFirstCommand(now time.Time) []byte {
+	due := l.NextDue()
+	if due.IsZero() || due.After(now.Add(payment.LegWait)) || l.InForce().Format < FormatNotices {
+		return nil
+	}
+	return EncodeCommand(&ResumePayments{})
+}

@@ -50,8 +50,8 @@ type Span struct {
 	FromPlatform        bool // of the requests of platforms; Peer is the region itself
 }
 
-// empty reports whether nothing lies in the span.
-func (s *Span) empty() bool { return s.FromEpoch == s.ToEpoch && s.FromLast >= s.ToLast }
+// Empty reports whether nothing lies in the span.
+func (s *Span) Empty() bool { return s.FromEpoch == s.ToEpoch && s.FromLast >= s.ToLast }
 
 // ArchiveRecord is one archive of evidence.
 type ArchiveRecord struct {
@@ -87,8 +87,8 @@ func (a *ArchiveRecord) CountMessages() uint64 {
 	return n
 }
 
-// cutRecord is where the next archive begins: the newest number, the time of its cut, and the place on each link.
-type cutRecord struct {
+// CutRecord is where the next archive begins: the newest number, the time of its cut, and the place on each link.
+type CutRecord struct {
 	No    uint64
 	Cut   time.Time
 	Spans []Span // To is where the next one begins

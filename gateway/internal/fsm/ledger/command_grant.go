@@ -193,8 +193,8 @@ type IndexRecord struct {
 	Monthly     money.Amount `record:"rare"`
 }
 
-// orderRecord is the order of use that a beneficiary has set.
-type orderRecord struct{ Grants []string }
+// OrderRecord is the order of use that a beneficiary has set.
+type OrderRecord struct{ Grants []string }
 
 // Reserve is what is left of a virtual limit, held from the payer in the region's Book. A payment under the grant draws
 // from it: in one entry the Book's hold is released and placed again smaller, and the leg's own hold takes what became

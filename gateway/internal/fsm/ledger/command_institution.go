@@ -27,5 +27,5 @@ type InstitutionRecord struct {
 	Until    date.Date
 }
 
-// institutionCount is the number of entries in the table.
-type institutionCount struct{ Entries int }
+// InstitutionCount is the number of entries in the table.
+type InstitutionCount struct{ Entries int }

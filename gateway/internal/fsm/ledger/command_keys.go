@@ -1,6 +1,6 @@
 package ledger
 
-// This file has the commands of a rotation of keys, in the order in which they come.
+// This file has the commands that rotate and destroy keys, in the order in which they come.
 
 // NameKeys says which keys are in force where the state does not say it yet. A use that has a key keeps it.
 type NameKeys struct{ Token, Data, Evidence string }
@@ -65,4 +65,24 @@ type PersonToken struct {
 type Envelope struct {
 	Key    string
 	Sealed []byte
+}
+
+// DestroyKey orders every node to destroy a key of the region. Two security officers have to approve it. Each node
+// carries it out when it applies the command, and reports the result with a DestructionReport.
+type DestroyKey struct {
+	ID       string
+	Use      string // as crypto.Use names it
+	Operator string
+	Second   string
+	Reason   string
+}
+
+// SetSecond names the second officer.
+func (c *DestroyKey) SetSecond(name string) { c.Second = name }
+
+// DestructionReport is a node's report of what became of an ordered destruction there.
+type DestructionReport struct {
+	ID     string
+	Node   string
+	Result DestructionResult
 }

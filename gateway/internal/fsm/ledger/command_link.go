@@ -34,8 +34,8 @@ type Parcel struct {
 	SignKey   string // the peer's key that signed it, judged again when it is applied; empty in evidence, as AckChain
 }
 
-// ack is what the parcel says of this region's messages.
-func (p *Parcel) ack() federation.Ack {
+// Ack is what the parcel says of this region's messages.
+func (p *Parcel) Ack() federation.Ack {
 	a := federation.Ack{Epoch: p.AckEpoch, Number: p.AckNumber}
 	copy(a.Chain[:], p.AckChain)
 	return a
@@ -67,4 +67,10 @@ func (c *Deliver) EstimateSize() int {
 		}
 	}
 	return size
+}
+
+// DeliverWithoutHolds is a Deliver whose requests for new holds are declined, since no node has room on its disk. The
+// leader's finding travels with each command and is not stored: nothing has to be taken back when there is room again.
+type DeliverWithoutHolds struct {
+	Deliver Deliver
 }

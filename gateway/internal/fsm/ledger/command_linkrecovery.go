@@ -36,7 +36,8 @@ type LinkRecovery struct {
 // IsRecovering reports whether the link is recovering: no new hold may be asked of the peer, or taken from it.
 func (l *LinkRecord) IsRecovering() bool { return l.Recovery != nil && l.Recovery.Ended.IsZero() }
 
-func (r *LinkRecovery) hasOpenDifferences() bool { return r.DifferenceCount > 0 && !r.Accepted }
+// HasOpenDifferences reports whether the comparison found differences that operators have not accepted.
+func (r *LinkRecovery) HasOpenDifferences() bool { return r.DifferenceCount > 0 && !r.Accepted }
 
 // DifferencesMax is how many differences with one peer are kept; beyond it they are only counted.
 const DifferencesMax = 20_000
@@ -103,11 +104,11 @@ func (d *Difference) IsExplained() bool {
 	}
 	switch origin {
 	case wordRequested, wordReleasing:
-		return home != wordCapturing && home != wordCaptured
-	case wordCapturing:
-		return home == wordPlaced || (home == wordCapturing || home == wordCaptured) && d.AmountHere == d.AmountThere
-	case "", wordReleased:
-		return home == "" || home == wordReleased || home == wordReleasing
+		return home != WordCapturing && home != WordCaptured
+	case WordCapturing:
+		return home == WordPlaced || (home == WordCapturing || home == WordCaptured) && d.AmountHere == d.AmountThere
+	case "", WordReleased:
+		return home == "" || home == WordReleased || home == wordReleasing
 	}
 	return false
 }
@@ -115,11 +116,11 @@ func (d *Difference) IsExplained() bool {
 // Words for the states of both sides of a hold.
 const (
 	wordRequested = "requested"
-	wordPlaced    = "placed"
-	wordCapturing = "capturing"
+	WordPlaced    = "placed"
+	WordCapturing = "capturing"
 	wordReleasing = "releasing"
-	wordReleased  = "released"
-	wordCaptured  = "captured"
+	WordReleased  = "released"
+	WordCaptured  = "captured"
 )
 
 // legObligation describes a leg in common words. One that could not be captured counts as released: nothing is held or
@@ -130,15 +131,15 @@ func legObligation(l *payment.Leg) Obligation {
 	case payment.LegRequested:
 		t.State = wordRequested
 	case payment.LegPlaced:
-		t.State, t.Amount = wordPlaced, l.Amount
+		t.State, t.Amount = WordPlaced, l.Amount
 	case payment.LegCapturing:
-		t.State, t.Amount = wordCapturing, l.Share
+		t.State, t.Amount = WordCapturing, l.Share
 	case payment.LegReleasing:
 		t.State = wordReleasing
 	case payment.LegCaptured:
-		t.State, t.Amount = wordCaptured, l.Captured
+		t.State, t.Amount = WordCaptured, l.Captured
 	case payment.LegDeclined, payment.LegReleased, payment.LegCaptureFailed:
-		t.State = wordReleased
+		t.State = WordReleased
 	}
 	return t
 }
@@ -150,36 +151,38 @@ func holdObligation(h *HoldRecord) Obligation {
 	case hold.Requested:
 		t.State = wordRequested
 	case hold.Placed, hold.InDoubt:
-		t.State, t.Amount = wordPlaced, h.Amount
+		t.State, t.Amount = WordPlaced, h.Amount
 	case hold.Capturing, hold.Undoing:
-		t.State, t.Amount = wordCapturing, h.Take
+		t.State, t.Amount = WordCapturing, h.Take
 	case hold.Releasing, hold.Abandoning:
 		t.State = wordReleasing
 	case hold.Captured:
-		t.State, t.Amount = wordCaptured, h.Captured
+		t.State, t.Amount = WordCaptured, h.Captured
 	case hold.Declined, hold.Released, hold.CaptureFailed:
-		t.State = wordReleased
+		t.State = WordReleased
 	}
 	return t
 }
 
-func refundLegID(refundID, holdID string) string { return refundID + "/" + holdID }
+// RefundLegID names the part of a refund that returns to one hold.
+func RefundLegID(refundID, holdID string) string { return refundID + "/" + holdID }
 
-func splitRefundLegID(id string) (string, string) {
+// SplitRefundLegID returns the refund and the hold of a RefundLegID.
+func SplitRefundLegID(id string) (string, string) {
 	refundID, holdID, _ := strings.Cut(id, "/")
 	return refundID, holdID
 }
 
 func refundObligation(r *RefundRecord, l *refund.Leg) Obligation {
 	return Obligation{
-		Kind: ObligationRefundLeg, ID: refundLegID(r.ID, l.HoldID), State: l.State.String(),
+		Kind: ObligationRefundLeg, ID: RefundLegID(r.ID, l.HoldID), State: l.State.String(),
 		Amount: l.Amount,
 	}
 }
 
 func returnObligation(r *ReturnRecord) Obligation {
 	return Obligation{
-		Kind: ObligationReturn, ID: refundLegID(r.RefundID, r.HoldID), State: r.State.ReportedState().String(),
+		Kind: ObligationReturn, ID: RefundLegID(r.RefundID, r.HoldID), State: r.State.ReportedState().String(),
 		Amount: r.Amount,
 	}
 }

@@ -35,7 +35,7 @@ type DayChain struct {
 // DayRevision reads how often a movement was taken out of a day. Adding a movement changes the day's count, so the sum
 // and the revision together identify the day's contents without relying on the sum of hashes.
 func (v View) DayRevision(peer federation.Region, day date.Date) (DayRevision, error) {
-	return state.Value[DayRevision](v.State, state.KeyPairDay, pairDayKey(partRevision, peer, day))
+	return state.Value[DayRevision](v.State, state.KeyPairDay, PairDayKey(PartRevision, peer, day))
 }
 
 // ExtendChain adds at most limit movements to a chain. It restarts the chain if the day has changed since the last
@@ -51,7 +51,7 @@ func (v View) ExtendChain(
 	if sum != c.Sum || revision != c.Revision {
 		c = DayChain{Sum: sum, Revision: revision}
 	}
-	prefix := state.Key(state.KeyPairDay, pairDayKey(partMovement, peer, day))
+	prefix := state.Key(state.KeyPairDay, PairDayKey(PartMovement, peer, day))
 	var m PairMovement
 	v.State.Scan([]byte(string(prefix)+c.after+"\x00"), state.PrefixEnd(prefix), func(key, value []byte) bool {
 		err = record.Decode(value, &m)
@@ -67,6 +67,6 @@ func (v View) ExtendChain(
 
 // SignsChains reports whether a peer has closed a day with a hash chain. Such a peer cannot go back to the older text.
 func (v View) SignsChains(peer federation.Region) bool {
-	_, has := v.State.Get(state.Key(state.KeyPairDay, partChains+string(peer)))
+	_, has := v.State.Get(state.Key(state.KeyPairDay, PartChains+string(peer)))
 	return has
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"strings"
@@ -21,8 +22,10 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/simtest/ledgertest"
 )
 
 // writeList lists the writes of a command in their order, which is what replicas compare.
@@ -77,7 +80,7 @@ func repeatCommands(t *testing.T, path string) map[byte]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var r replica
+	var r ledgertest.Replica
 	var sum federation.Hash
 	var last time.Time
 	released := map[byte]bool{}
@@ -91,10 +94,10 @@ func repeatCommands(t *testing.T, path string) map[byte]bool {
 				released[byte(kind)] = true
 			}
 		case "region":
-			if r.l != nil {
+			if r.Machine != nil {
 				convertReplica(t, r, sum, last)
 			}
-			if sum = hash; fmt.Sprintf("%.4x", hash()) != words[3] {
+			if sum = ledgertest.Hash; fmt.Sprintf("%.4x", ledgertest.Hash()) != words[3] {
 				sum = emm.New().Sum
 			}
 			r = newEmptyReplica(t, federation.Region(words[1]), words[2] == "true", sum)
@@ -112,13 +115,13 @@ func repeatCommands(t *testing.T, path string) map[byte]bool {
 }
 
 // repeatCommand applies the command of one line, and returns its kind.
-func repeatCommand(t *testing.T, r replica, number uint64, words []string) byte {
+func repeatCommand(t *testing.T, r ledgertest.Replica, number uint64, words []string) byte {
 	t.Helper()
 	stamp, stampErr := strconv.ParseInt(words[0], 10, 64)
 	data, dataErr := hex.DecodeString(words[1])
-	txn := &writeList{Txn: r.txn}
-	_, err := r.l.Apply(txn, consensus.Command{Index: number, Stamp: time.UnixMicro(stamp).UTC(), Data: data})
-	r.l.Applied(number)
+	txn := &writeList{Txn: r.Txn}
+	_, err := r.Machine.Apply(txn, consensus.Command{Index: number, Stamp: time.UnixMicro(stamp).UTC(), Data: data})
+	r.Machine.Applied(number)
 	if err = errors.Join(err, stampErr, dataErr); err != nil ||
 		fmt.Sprintf("%.4x", sha256.Sum256(txn.written)) != words[2] {
 		t.Fatalf("line %d: a command of kind %d writes what the release did not (%v):\n%s", number, data[1], err,
@@ -127,18 +130,18 @@ func repeatCommand(t *testing.T, r replica, number uint64, words []string) byte 
 	return data[1]
 }
 
-func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, sum federation.Hash) replica {
+func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, sum federation.Hash) ledgertest.Replica {
 	t.Helper()
 	cfg := ledger.Config{Self: self, Hash: sum}
 	if hasBook {
 		cfg.Book = embedded.New(state.KeyBook)
 	}
-	l, err := ledger.New(cfg)
+	l, err := machine.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := replica{l, adaptertest.NewTxn()}
-	if err := l.Reset(r.txn); err != nil {
+	r := ledgertest.Replica{Machine: l, Txn: adaptertest.NewTxn()}
+	if err := l.Reset(r.Txn); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -148,19 +151,43 @@ func newEmptyReplica(t *testing.T, self federation.Region, hasBook bool, sum fed
 // or a newer leader sends it before.
 func TestNewFieldWaits(t *testing.T) {
 	t.Parallel()
-	f := withCore(t)
+	f := ledgertest.WithCore(t)
 	for upgraded := range 3 { // none, the payer's home, all
-		p, l := f.asks("10.00")
-		f.answers(l, hold.CallPerson, facts(20000, 0))
-		f.answers(l, hold.CallHold, func(r *ledger.CoreResult) { r.Amount, r.Unsecured = 1000, true })
-		home, origin := f.hold(l).Unsecured, f.payment(p.ID).Legs[0].Unsecured
+		p, l := f.Asks("10.00")
+		f.Answers(l, hold.CallPerson, ledgertest.Facts(20000, 0))
+		f.Answers(l, hold.CallHold, func(r *ledger.CoreResult) { r.Amount, r.Unsecured = 1000, true })
+		home, origin := f.Hold(l).Unsecured, f.Payment(p.ID).Legs[0].Unsecured
 		if home != (upgraded > 0) || origin != (upgraded > 1) {
 			t.Errorf("step %d: home %t, origin %t", upgraded, home, origin)
 		}
-		for _, code := range f.order {
+		for _, code := range f.Order {
 			if code == beijing || upgraded > 0 {
-				f.must(code, &ledger.Upgrade{Format: ledger.FormatNewest})
+				f.Must(code, &ledger.Upgrade{Format: ledger.FormatNewest})
 			}
 		}
 	}
+}
+
+// convertReplica upgrades the state that a release has left at a time, and requires the same answers after each page.
+func convertReplica(t *testing.T, r ledgertest.Replica, sum federation.Hash, at time.Time) {
+	t.Helper()
+	c := consensus.Command{Index: math.MaxUint32, Stamp: at}
+	upgrade := func(format int, afterPage func()) {
+		c.Data = ledger.EncodeCommand(&ledger.Upgrade{Format: format})
+		for done := false; !done; afterPage() {
+			result, err := r.Machine.Apply(r.Txn, c)
+			out, unread := state.DecodeOutcome(result)
+			if err = errors.Join(err, unread, r.Machine.Reset(r.Txn)); err != nil {
+				t.Fatal(err)
+			}
+			done = out.Replay
+		}
+	}
+	defer upgrade(ledger.FormatNewest, func() {})
+	if r.Machine.InForce().Format >= ledger.FormatHistory {
+		return
+	}
+	upgrade(ledger.FormatInbox, func() {})
+	upgrade(ledger.FormatInbox, func() {}) // the deadlines that the first one has set may pass
+	upgrade(ledger.FormatHistory, ledgertest.OldLayout{T: t, Old: r.Txn.Clone(), V: r.Machine.View(r.Txn), Sum: sum}.Check)
 }

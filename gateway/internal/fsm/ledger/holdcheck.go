@@ -8,43 +8,12 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 )
 
-// checkHold checks a hold against the rules: who may pay, and how much.
-func (x *tx) checkHold(now time.Time, h *HoldRecord, f *Facts) []hold.Action {
-	if h.State != hold.Requested || h.Checked {
-		return nil
-	}
-	h.CheckedAt = now
-	x.setPeriod(h, now)
-	g := x.grants.Get(h.GrantID)
-	if g == nil || !f.Known {
-		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
-		return h.Check(now, 0, "", code.NotFound)
-	}
-	g, f = x.limitByMandate(g, h.Purpose), new(x.departure(h.Account).Correct(*f))
-	var failed error
-	rest, f := x.view().deductLostUse(now, x.InForce, g, f, &failed)
-	x.Fail(failed)
-	used := x.usesWithDoubts(h, f)
-	verdict, refused := judgeHold(now, h, rest, f, x.InForce, used)
-	if h.Verdict = verdict; verdict != nil && rest.Reserve.Left < g.Reserve.Left {
-		if full, _ := judgeHold(now, h, g, f, x.InForce, used); full.Given > verdict.Given {
-			x.reportShortRetry(h, full.Given-verdict.Given)
-		}
-	}
-	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
-	if refused != "" {
-		return h.Check(now, 0, "", refused)
-	}
-	return h.Check(now, verdict.Given, verdict.LimitedBy, "")
-}
-
-// judgeHold is the rules' verdict on a hold (nil without rules), and the code of the refusal if nothing is given.
-func judgeHold(
+// JudgeHold is the rules' verdict on a hold (nil without rules), and the code of the refusal if nothing is given.
+func JudgeHold(
 	now time.Time, h *HoldRecord, g *GrantRecord, f *Facts, in InForce, used func(key string) money.Amount,
 ) (*Verdict, code.Code) {
 	day := date.Of(now)
@@ -53,7 +22,7 @@ func judgeHold(
 		return nil, code.PurposeNotOpen
 	}
 	v := &Verdict{
-		Rules: rules.EffectiveFrom, Scheme: f.Scheme, Status: f.Status, Provisional: f.account().InYear(h.Year).Provisional,
+		Rules: rules.EffectiveFrom, Scheme: f.Scheme, Status: f.Status, Provisional: f.Account().InYear(h.Year).Provisional,
 		GrantUsable: g.Usable(day), PairOpen: in.PairOpen(now, federation.Region(h.Origin)),
 	}
 	err = policy.CheckEligible(policy.Use{
@@ -77,24 +46,24 @@ func gatherLimitFacts(
 ) policy.LimitFacts {
 	open := f.Held
 	if h.InCore {
-		open = max(used(openUseKey(h.Account)), f.Held)
+		open = max(used(OpenUseKey(h.Account)), f.Held)
 	}
-	account := f.account().InYear(h.Year)
+	account := f.Account().InYear(h.Year)
 	in := policy.LimitFacts{
 		Amount: h.Asked, Balance: f.Balance, OpenHolds: open,
 		Opening:          money.Amount(account.Opening),
 		Credited:         money.Amount(account.Credited),
-		UsedYear:         used(yearUseKey(h.Account, h.Year)),
-		UsedVisit:        used(visitUseKey(h.Account, h.Origin, h.VisitID)),
-		UsedGrant:        used(grantUseKey(h.GrantID, h.CalendarYear())),
+		UsedYear:         used(YearUseKey(h.Account, h.Year)),
+		UsedVisit:        used(VisitUseKey(h.Account, h.Origin, h.VisitID)),
+		UsedGrant:        used(GrantUseKey(h.GrantID, h.CalendarYear())),
 		PaymentLimit:     g.Terms.PerPaymentLimit,
 		GrantAnnualLimit: g.Terms.AnnualLimit,
 		Terms:            rules.Terms(h.Purpose),
 	}
 	if g.Terms.MonthlyLimit > 0 {
-		in.GrantMonthlyLimit, in.UsedMonth = g.Terms.MonthlyLimit, used(monthUseKey(h.GrantID, h.Month))
+		in.GrantMonthlyLimit, in.UsedMonth = g.Terms.MonthlyLimit, used(MonthUseKey(h.GrantID, h.Month))
 	}
-	if g.hasReserve() { // the account was checked when the money was added
+	if g.HasReserve() { // the account was checked when the money was added
 		in.Balance, in.OpenHolds = g.Reserve.Left, 0
 		counted := g.Reserve.CountedIn(h.Year)
 		allOfThisYear := counted == g.Reserve.Left && (counted > 0 || g.Reserve.Year == h.Year)

@@ -15,11 +15,11 @@ const bookHold, bookAccounts = "h", "a"
 func NewKeys() []string {
 	return []string{
 		string(state.KeyKeysRecord), string(state.KeyDeadline), string(state.KeyOrder), string(state.KeyCover),
-		string(state.KeyLink), string(state.KeySubscription), string(state.KeyInstitution) + partInstitution,
-		string(state.KeyLife) + partDeparture, string(state.KeyPairDay) + partSum,
+		string(state.KeyLink), string(state.KeySubscription), string(state.KeyInstitution) + PartInstitution,
+		string(state.KeyLife) + PartDeparture, string(state.KeyPairDay) + PartSum,
 		string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyPairMovement), string(state.KeyLimitUse), string(state.KeyBill), string(state.KeyRequest),
-		string(state.KeyPairDay) + partMovement,
+		string(state.KeyPairDay) + PartMovement,
 	}
 }
 
@@ -37,8 +37,8 @@ const StandingKeys = string(state.KeyToken) + string(state.KeyTokens) + string(s
 func ResidentKeys() []string {
 	useOf := func(kind string) string { return string(state.KeyLimitUse) + state.JoinKey(kind) }
 	return []string{
-		string(state.KeyKeysRecord), string(state.KeySubscription), string(state.KeyInstitution) + partInstitution,
-		useOf(useOpen), useOf(useYear), useOf(useGrant), string(state.KeyToken), string(state.KeyTokens),
+		string(state.KeyKeysRecord), string(state.KeySubscription), string(state.KeyInstitution) + PartInstitution,
+		useOf(UseOpen), useOf(UseYear), useOf(UseGrant), string(state.KeyToken), string(state.KeyTokens),
 		string(state.KeyBook) + bookAccounts, string(state.KeyPerson), string(state.KeyGrant),
 	}
 }

@@ -1,6 +1,6 @@
 package ledger
 
-// This file keeps old versions of the directory, so that a key still verifies what it signed while it was valid.
+// This file reads old versions of the directory, so that a key still verifies what it signed while it was valid.
 
 import (
 	"strconv"
@@ -10,71 +10,27 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// directoriesMax is how many old versions of the directory are kept.
-const directoriesMax = 1024
+// DirectoriesMax is how many old versions of the directory are kept.
+const DirectoriesMax = 1024
 
-func directoryKey(version uint64) []byte {
+// DirectoryKey is the key of one version of the directory.
+func DirectoryKey(version uint64) []byte {
 	return state.Key(state.KeyDirectory, "v"+strconv.FormatUint(version, 10))
 }
 
-func historyKey(region federation.Region, id string) string { return "k" + string(region) + id }
-
-// keepDirectory stores the version that next replaces, and notes each signing key that ends with it.
-func (x *tx) keepDirectory(old, next *federation.Directory) {
-	if old == nil || x.Format < FormatAlarms {
-		return
-	}
-	x.Set(directoryKey(old.Version()), old.Signed())
-	if old.Version() > directoriesMax {
-		x.Delete(directoryKey(old.Version() - directoriesMax))
-	}
-	for _, d := range []*federation.Directory{old, next} {
-		for _, m := range d.Members() {
-			for _, k := range m.Keys {
-				if k.Use == federation.UseSign {
-					x.noteKey(old, next, m.Code, k.ID)
-				}
-			}
-		}
-	}
-}
-
-func (x *tx) noteKey(old, next *federation.Directory, region federation.Region, id string) {
-	before, was := old.Key(region, id)
-	after, is := next.Key(region, id)
-	if is && !after.Revoked {
-		return
-	}
-	h := state.Load[keyHistory](x.Tx, state.KeyDirectory, historyKey(region, id))
-	if h == nil {
-		h = new(keyHistory)
-	}
-	if was && (!before.Revoked || h.Version == 0) {
-		h.Version = old.Version()
-	}
-	if was && !before.Revoked && x.Format >= FormatInbox {
-		h.Public, h.NotBefore, h.NotAfter = before.Public, before.NotBefore.Unix(), before.NotAfter.Unix()
-	}
-	switch {
-	case !h.Revoked.IsZero():
-	case before.Revoked: // before any version was kept
-		h.Revoked = old.Issued()
-	case after.Revoked || before.NotAfter.After(next.Issued()): // removing a key that is still valid revokes it
-		h.Revoked = next.Issued()
-	}
-	x.Store(state.KeyDirectory, historyKey(region, id), h)
-}
+// HistoryKey is the key of a KeyHistory under state.KeyDirectory.
+func HistoryKey(region federation.Region, id string) string { return "k" + string(region) + id }
 
 // Directory reads a version of the directory that was in force in this region. It returns nil for any other.
 func (l *Ledger) Directory(v View, version uint64) (*federation.Directory, error) {
 	if d := l.InForce().Directory; d != nil && d.Version() == version {
 		return d, nil
 	}
-	signed, has := v.State.Get(directoryKey(version))
+	signed, has := v.State.Get(DirectoryKey(version))
 	if !has {
 		return nil, nil //nolint:nilnil // like other records that do not exist
 	}
-	return federation.LoadDirectory(l.x.cfg.Hash, append([]byte(nil), signed...))
+	return federation.LoadDirectory(l.cfg.Hash, append([]byte(nil), signed...))
 }
 
 // KnownKey is a signing key of the present or the past.
@@ -95,7 +51,7 @@ func (l *Ledger) FindKey(v View, region federation.Region, id string) (KnownKey,
 			found.Revoked = d.Issued()
 		}
 	}
-	h, err := state.Read[keyHistory](v.State, state.KeyDirectory, historyKey(region, id))
+	h, err := state.Read[KeyHistory](v.State, state.KeyDirectory, HistoryKey(region, id))
 	if h == nil {
 		return found, err
 	}

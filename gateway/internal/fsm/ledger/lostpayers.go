@@ -1,7 +1,6 @@
 package ledger
 
-// This file recognizes the payer of an unattributed hold by the masked number and name that this region had sent to the
-// hold's origin. debts.go and replacedwallets.go keep that payer from spending the hold's money again.
+// This file counts what unattributed holds may have taken from an account or a wallet.
 
 import (
 	"cmp"
@@ -10,14 +9,16 @@ import (
 	"slices"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
 )
 
-const payerMasksBytes = 8
+// PayerMasksBytes is the length of the digest of a payer's masked number and name.
+const PayerMasksBytes = 8
 
-// digestMasks returns "" for an unknown person.
-func (v View) digestMasks(p *PersonRecord, size int) string {
+// DigestMasks returns "" for an unknown person.
+func (v View) DigestMasks(p *PersonRecord, size int) string {
 	if p == nil {
 		return ""
 	}
@@ -25,14 +26,15 @@ func (v View) digestMasks(p *PersonRecord, size int) string {
 	return hex.EncodeToString(sum[:size])
 }
 
-// doubtfulHold is an unattributed hold with what is known about it.
-type doubtfulHold struct {
+// DoubtfulHold is an unattributed hold with what is known about it.
+type DoubtfulHold struct {
 	*HoldRecord
 
-	doubt holdDoubt
+	doubt HoldDoubt
 }
 
-func sumUsed(holds []doubtfulHold) money.Amount {
+// SumUsed adds up what the holds have held or captured.
+func SumUsed(holds []DoubtfulHold) money.Amount {
 	var sum money.Amount
 	for _, h := range holds {
 		sum += h.UsedAmount()
@@ -40,98 +42,165 @@ func sumUsed(holds []doubtfulHold) money.Amount {
 	return sum
 }
 
-func (v View) readDoubtfulHolds(ids []string) ([]doubtfulHold, error) {
-	var list []doubtfulHold
+func (v View) readDoubtfulHolds(ids []string) ([]DoubtfulHold, error) {
+	var list []DoubtfulHold
 	for _, id := range ids {
 		h, err := v.Hold(id)
-		d, unread := state.Value[holdDoubt](v.State, state.KeyRecovery, partDoubt+id)
+		d, unread := state.Value[HoldDoubt](v.State, state.KeyRecovery, PartDoubt+id)
 		if err = errors.Join(err, unread); err != nil {
 			return nil, err
 		}
 		if h != nil {
-			list = append(list, doubtfulHold{h, d})
+			list = append(list, DoubtfulHold{h, d})
 		}
 	}
 	return list, nil
 }
 
-// listPayersHolds lists the unattributed holds that have fitted a payer's balance, or that fit the payer's masks.
+// ListPayersHolds lists the unattributed holds that have fitted a payer's balance, or that fit the payer's masks.
 // Masks are not unique, so they do not count if another payer has both the masks and the balance.
-func (v View) listPayersHolds(payer string) ([]string, error) {
-	ids := v.listByClue(clueAccount, payer)
-	if len(state.Keys(v.State, clueKey(clueMasks), "", 1)) == 0 {
+func (v View) ListPayersHolds(payer string) ([]string, error) {
+	ids := v.ListByClue(ClueAccount, payer)
+	if len(state.Keys(v.State, clueKey(ClueMasks), "", 1)) == 0 {
 		return ids, nil
 	}
 	var failed error
 	masksOf := func(account string) string {
 		p, err := v.Person(account)
 		failed = cmp.Or(failed, err)
-		return v.digestMasks(p, payerMasksBytes)
+		return v.DigestMasks(p, PayerMasksBytes)
 	}
-	holds, err := v.readDoubtfulHolds(v.listByClue(clueMasks, masksOf(payer)))
+	holds, err := v.readDoubtfulHolds(v.ListByClue(ClueMasks, masksOf(payer)))
 	for _, h := range holds {
 		fits := func(account string) bool { return masksOf(account) == h.doubt.Masks }
 		if !h.InCore || !slices.ContainsFunc(h.doubt.Accounts, fits) {
-			ids = appendOnce(ids, h.ID)
+			ids = AppendOnce(ids, h.ID)
 		}
 	}
 	return ids, cmp.Or(err, failed)
 }
 
-// formerMasksKey is followed by the people who have had some masks. It is deleted when all peers have been compared.
-func formerMasksKey(masks string) []byte {
-	return state.Key(state.KeyRecovery, partSuspect+state.JoinKey("masks "+masks))
-}
-
-// rememberMasks is called before a person's name or number changes.
-func (x *tx) rememberMasks(no string) {
-	if x.Format < FormatRoutine || !x.tracksDoubts() && !x.History.InRecovery() {
-		return
-	}
-	masks := x.view().digestMasks(x.persons.Get(no), payerMasksBytes)
-	if x.History.InRecovery() || len(x.History.Unsettled) > 0 {
-		x.Set(append(formerMasksKey(masks), state.JoinKey(no)...), nil)
-	}
-	for _, h := range x.listHoldsByClue(clueMasks, masks) {
-		x.trackDoubt(h, func(d *holdDoubt) { d.addAccounts(no) })
-	}
-}
-
-// addMasks adds what a peer has returned about the payer of a hold.
-func (x *tx) addMasks(d *holdDoubt, n *HoldNote) {
-	d.Masks = x.view().digestMasks(&PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName}, payerMasksBytes)
-	d.WalletHome = n.WalletHome
-	for _, key := range state.Keys(x.Txn, formerMasksKey(d.Masks), "", DoubtAccountsMax) {
-		d.addAccounts(x.currentPerson(lastPart(key[len(partSuspect):])))
-	}
-}
-
-// deductLostUse returns a grant and its payer's facts without the money that unattributed holds may have spent.
-func (v View) deductLostUse(now time.Time, in InForce, g *GrantRecord, f *Facts, failed *error) (*GrantRecord, *Facts) {
-	if !in.tracksDoubts() {
+// DeductLostUse returns a grant and its payer's facts without the money that unattributed holds may have spent.
+func (v View) DeductLostUse(now time.Time, in InForce, g *GrantRecord, f *Facts, failed *error) (*GrantRecord, *Facts) {
+	if !in.TracksDoubts() {
 		return g, f
 	}
-	debts, err := v.listDebts(in, string(g.Payer))
+	debts, err := v.ListDebts(in, string(g.Payer))
 	*failed = cmp.Or(*failed, err)
 	rest, free := *g, *f
-	if !g.hasReserve() {
-		free.Held += sumUsed(debts)
+	if !g.HasReserve() {
+		free.Held += SumUsed(debts)
 		return g, &free
 	}
 	used, err := v.sumReplacedUse(g)
-	uncovered, unread := v.findUncoveredDebt(now, in, string(g.Payer), sumUsed(debts))
+	uncovered, unread := v.findUncoveredDebt(now, in, string(g.Payer), SumUsed(debts))
 	rest.Reserve.Left, *failed = g.Reserve.Left.Less(max(used, uncovered)), cmp.Or(*failed, err, unread)
 	return &rest, f
 }
 
-// isOfAnotherPayer reports whether the masks show that a hold in the Book is not on the account of a grant's payer. The
-// Book cannot undo a wrong attribution. Only the number is compared, because a lost name may not be entered again.
-func (x *tx) isOfAnotherPayer(h *HoldRecord, g *GrantRecord) bool {
-	if x.Format < FormatRoutine || h.InCore || h.Payer == "" {
-		return false
+// ListDebts lists the holds that an account in the Book still has to pay. Operators end a debt by attributing the hold,
+// or by resolving its alarm.
+func (v View) ListDebts(in InForce, account string) ([]DoubtfulHold, error) {
+	if v.book == nil || !in.TracksDoubts() {
+		return nil, nil
 	}
-	ids, err := x.view().listPayersHolds(string(g.Payer))
-	x.Fail(err)
-	p := x.persons.Get(string(g.Payer))
-	return p != nil && p.MaskedNumber != h.Payer && !slices.Contains(ids, h.ID)
+	ids, err := v.ListPayersHolds(account)
+	holds, unread := v.readDoubtfulHolds(ids)
+	isOver := func(h DoubtfulHold) bool { return h.InCore || !h.doubt.Resolved.IsZero() }
+	return slices.DeleteFunc(holds, isOver), cmp.Or(err, unread)
+}
+
+// findUncoveredDebt returns the part of an account's debts that only its wallets can cover. A wallet may have taken
+// that money before the debt was known, or the restore may have lost the wallet's end.
+func (v View) findUncoveredDebt(now time.Time, in InForce, account string, owed money.Amount) (money.Amount, error) {
+	if owed == 0 {
+		return 0, nil
+	}
+	f, _, err := v.Account(account)
+	free := f.Balance.Less(f.Held)
+	if rules, missing := in.Rules.At(date.Of(now)); missing == nil {
+		free = free.Less(rules.RetainedFloor)
+	}
+	return owed.Less(free), err
+}
+
+// sumReplacedUse returns what was spent from the lost wallets that a wallet may replace. That money stays in the
+// wallet, so an attribution to any grant ends the restriction.
+//
+// A wallet with its own WalletDoubt existed in a lost interval. It withholds money for that interval's holds that name
+// no grant, and it does not replace a wallet that an unknown payer has lost in that interval.
+func (v View) sumReplacedUse(g *GrantRecord) (money.Amount, error) {
+	own, err := v.ListPayersHolds(string(g.Payer))
+	ids := slices.Clone(own)
+	for _, anybody := range []string{AnyPayer, LaterPayer, newWallets} {
+		ids = append(ids, v.ListByClue(ClueAccount, anybody)...)
+	}
+	if len(ids) == 0 {
+		return 0, err
+	}
+	slices.Sort(ids)
+	holds, unread := v.readDoubtfulHolds(slices.Compact(ids))
+	wallet, failed := state.Read[WalletDoubt](v.State, state.KeyRecovery, WalletDoubtKey(g.ID))
+	if err = errors.Join(err, unread, failed); err != nil {
+		return 0, err
+	}
+	var named, unnamed money.Amount
+	for _, h := range holds {
+		isEarlier := wallet == nil || h.Placed.Before(wallet.Since)
+		switch {
+		case !h.mayBeReplacedBy(g):
+		case h.GrantID != "" && (isEarlier || slices.Contains(own, h.ID)):
+			named += h.doubt.Counted.Named
+		case h.GrantID == "" && isEarlier:
+			unnamed += h.doubt.Counted.Used
+		}
+	}
+	if unnamed == 0 {
+		return named, nil
+	}
+	lost, err := v.hasLostWallet()
+	if !lost {
+		unnamed = 0
+	}
+	return named + unnamed, err
+}
+
+// hasLostWallet reports whether the core system has shown any wallet that has not been created again.
+func (v View) hasLostWallet() (bool, error) {
+	var lost bool
+	var unread error
+	err := state.Each(v.State, state.Key(state.KeyRecovery, PartWallet), func(d *WalletDoubt) bool {
+		var g *GrantRecord
+		g, unread = v.Grant(d.Cover.GrantID)
+		lost = g == nil
+		return !lost
+	})
+	return lost, cmp.Or(err, unread)
+}
+
+// mayBeReplacedBy reports whether a wallet's time and beneficiary fit a replacement of the wallet that paid the hold.
+func (h DoubtfulHold) mayBeReplacedBy(g *GrantRecord) bool {
+	d := &h.doubt
+	return g.CreatedAt.After(h.Placed) && (d.Resolved.IsZero() || !g.CreatedAt.After(d.Resolved)) &&
+		(d.WalletHome == "" || d.WalletHome == g.BeneficiaryRegion)
+}
+
+// WalletDoubtKey is the same for a lost wallet and the one that its request makes again.
+func WalletDoubtKey(grantID string) string { return PartWallet + GrantTagOf(grantID) }
+
+// Withheld returns what a wallet cannot spend because unattributed holds may have spent it.
+func (v View) Withheld(grantID string) (money.Amount, error) {
+	d, err := state.Value[WalletDoubt](v.State, state.KeyRecovery, WalletDoubtKey(grantID))
+	return d.Withheld, err
+}
+
+// ProvenLeft is the least that the wallet had at the end. Its newest hold may have been about to replace others.
+func (d *WalletDoubt) ProvenLeft() money.Amount {
+	open := d.Cover.Open
+	sum := (&Cover{Holds: open}).SumHolds()
+	if len(open) == 0 || d.Settled {
+		return sum
+	}
+	newest := open[len(open)-1].Amount
+	return max(newest, sum-newest)
 }

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,9 +16,11 @@ import (
 func TestOutcomeTextsAreUnchanged(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../*/*.go")
-	if err != nil {
+	writers, failed := filepath.Glob("../apply/*/*.go")
+	if err = errors.Join(err, failed); err != nil {
 		t.Fatal(err)
 	}
+	files = append(files, writers...)
 	var source strings.Builder
 	for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		text, failed := os.ReadFile(file)

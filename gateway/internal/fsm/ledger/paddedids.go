@@ -14,8 +14,8 @@ import (
 // paddingsMax limits the paddings of one bill. With a further one, the bill counts as fully paid.
 const paddingsMax = 16
 
-// sumPaddings adds up what is used of a bill under all its IDs.
-func sumPaddings(bill string, find func(id string) *billRecord) money.Amount {
+// SumPaddings adds up what is used of a bill under all its IDs.
+func SumPaddings(bill string, find func(id string) *BillRecord) money.Amount {
 	trimmed := strings.TrimSpace(bill)
 	plain := find(trimmed)
 	used := plain.Used
@@ -29,31 +29,6 @@ func sumPaddings(bill string, find func(id string) *billRecord) money.Amount {
 		return money.Max
 	}
 	return used + find(bill).Used // An earlier format may have stored it without listing it.
-}
-
-// sumBill returns what the payments in the state hold or have captured of a bill.
-func (x *tx) sumBill(institution, bill string) money.Amount {
-	if x.Format < FormatRoutine {
-		return x.findBill(institution, bill).Used
-	}
-	return sumPaddings(bill, func(id string) *billRecord { return x.findBill(institution, id) })
-}
-
-// listPaddedBill keeps a padded ID in the record of the trimmed one while it is used.
-func (x *tx) listPaddedBill(institution, bill string, used bool) {
-	trimmed := strings.TrimSpace(bill)
-	if x.Format < FormatRoutine || bill == trimmed {
-		return
-	}
-	plain := x.findBill(institution, trimmed)
-	plain.Padded = slices.DeleteFunc(slices.Clone(plain.Padded), func(id string) bool { return id == bill })
-	if used {
-		plain.Padded = append(plain.Padded, bill)
-	}
-	if plain.isEmpty() {
-		plain = nil
-	}
-	x.keepBill(institution, trimmed, plain)
 }
 
 // TrimBillTerm returns the term of a bill's trimmed ID, given a key or a term of the index by bill. It returns nil for
@@ -77,17 +52,17 @@ func (v View) listBillPayments(institution, bill string) ([]string, error) {
 		return nil, err
 	}
 	var ids []string
-	for _, padded := range appendOnce(append([]string{trimmed}, plain.Padded...), bill) {
-		some, err := v.Live().listPaymentIDs(state.KeyByBill, padded, "", historyMax)
+	for _, padded := range AppendOnce(append([]string{trimmed}, plain.Padded...), bill) {
+		some, err := v.Live().listPaymentIDs(state.KeyByBill, padded, "", HistoryMax)
 		if err != nil {
 			return nil, err
 		}
 		ids = append(ids, some...)
 	}
 	if merged, ok := v.State.(MergedState); ok {
-		for _, key := range merged.ListBillKeys(state.Key(state.KeyByBill, state.JoinKey(bill)), historyMax) {
-			if parts := state.SplitKey(key[1:]); len(parts) == 2 && len(parts[1]) > dateBytes {
-				ids = append(ids, parts[1][dateBytes:])
+		for _, key := range merged.ListBillKeys(state.Key(state.KeyByBill, state.JoinKey(bill)), HistoryMax) {
+			if parts := state.SplitKey(key[1:]); len(parts) == 2 && len(parts[1]) > DateBytes {
+				ids = append(ids, parts[1][DateBytes:])
 			}
 		}
 	}
@@ -95,17 +70,17 @@ func (v View) listBillPayments(institution, bill string) ([]string, error) {
 	return slices.Compact(ids), nil
 }
 
-// trimVisit sets the ID under which a new hold counts toward the limit of its visit. A visit that began in an earlier
+// TrimVisit sets the ID under which a new hold counts toward the limit of its visit. A visit that began in an earlier
 // format continues under its padded ID.
-func (f InForce) trimVisit(h *HoldRecord, used func(key string) money.Amount) {
+func (f InForce) TrimVisit(h *HoldRecord, used func(key string) money.Amount) {
 	trimmed := strings.TrimSpace(h.VisitID)
-	if f.Format >= FormatRoutine && trimmed != h.VisitID && used(visitUseKey(h.Account, h.Origin, h.VisitID)) == 0 {
+	if f.Format >= FormatRoutine && trimmed != h.VisitID && used(VisitUseKey(h.Account, h.Origin, h.VisitID)) == 0 {
 		h.VisitID = trimmed
 	}
 }
 
-// trimID returns an ID as the format in force compares it.
-func (f InForce) trimID(id string) string {
+// TrimID returns an ID as the format in force compares it.
+func (f InForce) TrimID(id string) string {
 	if f.Format < FormatRoutine {
 		return id
 	}

@@ -29,16 +29,17 @@ const (
 
 // The parts of state.KeyPairDay. Each is followed by the peer and the day.
 const (
-	partDay      = "d" // → PairDay
-	partOpen     = "o" // → a copy of the PairDay while it is open, from FormatInbox on
-	partSum      = "s" // range → DaySum
-	partMovement = "m" // place, id → PairMovement without its id
-	partReport   = "r" // → ReportDay
-	partRevision = "v" // → DayRevision
-	partChains   = "c" // followed by the peer alone → nothing: the peer signs hash chains
+	PartDay      = "d" // → PairDay
+	PartOpen     = "o" // → a copy of the PairDay while it is open, from FormatInbox on
+	PartSum      = "s" // range → DaySum
+	PartMovement = "m" // place, id → PairMovement without its id
+	PartReport   = "r" // → ReportDay
+	PartRevision = "v" // → DayRevision
+	PartChains   = "c" // followed by the peer alone → nothing: the peer signs hash chains
 )
 
-func pairDayKey(part string, peer federation.Region, day date.Date) string {
+// PairDayKey is the key of one part of the day with a peer under state.KeyPairDay.
+func PairDayKey(part string, peer federation.Region, day date.Date) string {
 	return part + string(binary.BigEndian.AppendUint32([]byte(peer), uint32(day)))
 }
 
@@ -55,7 +56,7 @@ func (m *PairMovement) PaymentID() string {
 }
 
 // Origin is the region in which the bill was paid; the other one of the pair is the payer's home.
-func (m *PairMovement) Origin() federation.Region { return regionOfID(m.ID) }
+func (m *PairMovement) Origin() federation.Region { return RegionOfID(m.ID) }
 
 // IsRefund reports whether money went back to the payer.
 func (m *PairMovement) IsRefund() bool { return strings.Contains(m.ID, "/") }
@@ -70,7 +71,7 @@ func (m *PairMovement) Owed() money.Amount {
 
 // IsValid reports whether it has the form of a movement between two regions, or of the lack of one.
 func (m *PairMovement) IsValid(a, b federation.Region) bool {
-	return len(m.ID) <= idMax+len("/256") && (isIDOf("h", m.ID, a) || isIDOf("h", m.ID, b)) &&
+	return len(m.ID) <= IDMax+len("/256") && (IsIDOf("h", m.ID, a) || IsIDOf("h", m.ID, b)) &&
 		(m.Amount == 0 || m.Amount > 0 && m.Amount <= money.Max && m.Day.Valid() && m.Of.Valid() && m.Of <= m.Day)
 }
 
@@ -92,12 +93,12 @@ func (m *PairMovement) Digest(hash federation.Hash) RangeDigest {
 
 // Add adds other movements.
 func (r *RangeDigest) Add(other RangeDigest) {
-	addDigest(&r.Digest, other.Digest, 1)
+	AddDigest(&r.Digest, other.Digest, 1)
 	r.Count += other.Count
 }
 
-// addDigest adds modulo 2^256, or subtracts with a negative sign.
-func addDigest(sum *[32]byte, other [32]byte, sign int) {
+// AddDigest adds modulo 2^256, or subtracts with a negative sign.
+func AddDigest(sum *[32]byte, other [32]byte, sign int) {
 	var flip, carry, word uint64
 	if sign < 0 {
 		flip, carry = ^flip, 1
@@ -185,7 +186,7 @@ func (d *PairDay) State() string {
 
 // PairDay reads one day with a peer. One of which nothing is known is open.
 func (v View) PairDay(peer federation.Region, day date.Date) (PairDay, error) {
-	d, err := state.Value[PairDay](v.State, state.KeyPairDay, pairDayKey(partDay, peer, day))
+	d, err := state.Value[PairDay](v.State, state.KeyPairDay, PairDayKey(PartDay, peer, day))
 	d.Peer, d.Day = peer, day
 	return d, err
 }
@@ -193,8 +194,8 @@ func (v View) PairDay(peer federation.Region, day date.Date) (PairDay, error) {
 // PairDays lists the days with a peer from first to last, without those that had neither movement nor comparison.
 func (v View) PairDays(peer federation.Region, first, last date.Date) ([]PairDay, error) {
 	var days []PairDay
-	err := state.EachBetween(v.State, state.Key(state.KeyPairDay, pairDayKey(partDay, peer, first)),
-		state.Key(state.KeyPairDay, pairDayKey(partDay, peer, max(first, last+1))), func(d *PairDay) bool {
+	err := state.EachBetween(v.State, state.Key(state.KeyPairDay, PairDayKey(PartDay, peer, first)),
+		state.Key(state.KeyPairDay, PairDayKey(PartDay, peer, max(first, last+1))), func(d *PairDay) bool {
 			days = append(days, *d)
 			return true
 		})
@@ -205,14 +206,14 @@ func (v View) PairDays(peer federation.Region, first, last date.Date) ([]PairDay
 // pair.
 func (v View) ListPastPeers(self federation.Region) []federation.Region {
 	var peers []federation.Region
-	prefix := state.Key(state.KeyPairDay, partDay)
+	prefix := state.Key(state.KeyPairDay, PartDay)
 	for after := ""; ; {
 		keys := state.Keys(v.State, prefix, after, 1)
 		if len(keys) == 0 {
 			return peers
 		}
-		peer := keys[0][len(partDay) : len(keys[0])-4] // the day takes four bytes
-		if after = partDay + peer + "\xff"; peer != string(self) {
+		peer := keys[0][len(PartDay) : len(keys[0])-4] // the day takes four bytes
+		if after = PartDay + peer + "\xff"; peer != string(self) {
 			peers = append(peers, federation.Region(peer))
 		}
 	}
@@ -220,7 +221,7 @@ func (v View) ListPastPeers(self federation.Region) []federation.Region {
 
 // DayReport reads the last comparison of a day.
 func (v View) DayReport(peer federation.Region, day date.Date) (ReportDay, error) {
-	return state.Value[ReportDay](v.State, state.KeyPairDay, pairDayKey(partReport, peer, day))
+	return state.Value[ReportDay](v.State, state.KeyPairDay, PairDayKey(PartReport, peer, day))
 }
 
 // FindSide returns what this region knows of a movement as a peer has it, in whichever day. What it does not share
@@ -243,7 +244,7 @@ func (v View) FindSide(peer federation.Region, there PairMovement) (MovementSide
 func (v View) FindObligation(peer federation.Region, m PairMovement) (*Obligation, error) {
 	kind, id := ObligationHold, m.ID
 	if m.IsRefund() {
-		kind, id = ObligationReturn, m.refundID()+"/"+m.HoldID()
+		kind, id = ObligationReturn, m.RefundID()+"/"+m.HoldID()
 	}
 	if m.Origin() != peer {
 		kind = counterpartKind(kind)
@@ -261,7 +262,7 @@ type MovementTimes struct {
 func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, error) {
 	switch home := m.Origin() == peer; {
 	case home && m.IsRefund():
-		r, err := v.Return(returnKey(m.HoldID(), m.refundID()))
+		r, err := v.Return(ReturnKey(m.HoldID(), m.RefundID()))
 		if r == nil {
 			return MovementTimes{}, err
 		}
@@ -273,17 +274,17 @@ func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, 
 		}
 		return MovementTimes{From: cmp.Or(h.Placed, h.Ended), Ended: h.Ended}, nil
 	case m.IsRefund():
-		r, err := v.Refund(m.refundID())
+		r, err := v.Refund(m.RefundID())
 		if r == nil {
 			return MovementTimes{}, err
 		}
-		return MovementTimes{From: r.Created, Ended: lastChange(r.StateChanges, r.Created)}, nil
+		return MovementTimes{From: r.Created, Ended: LastChange(r.StateChanges, r.Created)}, nil
 	}
 	p, err := v.Payment(m.PaymentID())
 	if p == nil || p.Leg(m.ID) == nil {
 		return MovementTimes{}, err
 	}
-	times := MovementTimes{From: cmp.Or(p.Decided(), p.Created), Ended: lastChange(p.StateChanges, p.Created)}
+	times := MovementTimes{From: cmp.Or(p.Decided(), p.Created), Ended: LastChange(p.StateChanges, p.Created)}
 	link, err := v.Link(peer)
 	if r := link.Recovery; r != nil && r.Since.After(times.Ended) && (r.Auto == nil || r.Accepted) { // by two operators
 		times.Repeated = p.Leg(m.ID).Resend
@@ -291,7 +292,8 @@ func (v View) FindTimes(peer federation.Region, m PairMovement) (MovementTimes, 
 	return times, err
 }
 
-func (m *PairMovement) refundID() string {
+// RefundID returns the refund that has made the movement.
+func (m *PairMovement) RefundID() string {
 	_, number, _ := strings.Cut(m.ID, "/")
 	return "r" + strings.TrimPrefix(m.PaymentID(), "p") + "-" + number
 }

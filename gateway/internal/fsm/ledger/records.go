@@ -136,22 +136,23 @@ func walkHold(c *record.Coder, h *hold.Hold) {
 	c.Time(&h.WakeAt)
 }
 
-// useRecord is what is used of one limit: open holds of an account, an account's or grant's year, an account's visit.
-type useRecord struct{ Used money.Amount }
+// UseRecord is what is used of one limit: open holds of an account, an account's or grant's year, an account's visit.
+type UseRecord struct{ Used money.Amount }
 
-// billRecord is what the payments of one bill take of it.
-type billRecord struct {
+// BillRecord is what the payments of one bill take of it.
+type BillRecord struct {
 	Used money.Amount
-	// First is the idWithTime of one of its payments, which has no key under state.KeyByBill.
+	// First is the IDWithTime of one of its payments, which has no key under state.KeyByBill.
 	First string
 	// Padded lists the used bills whose IDs are this one with spaces around it, from FormatRoutine on.
 	Padded []string
 }
 
-func (b *billRecord) isEmpty() bool { return b.Used == 0 && b.First == "" && len(b.Padded) == 0 }
+// IsEmpty reports whether the record has nothing that must be stored.
+func (b *BillRecord) IsEmpty() bool { return b.Used == 0 && b.First == "" && len(b.Padded) == 0 }
 
 // Walk implements record.Record. A record without First keeps the bytes that it had before FormatHistory.
-func (b *billRecord) Walk(c *record.Coder) {
+func (b *BillRecord) Walk(c *record.Coder) {
 	record.Int(c, &b.Used)
 	if b.First != "" || len(b.Padded) > 0 || c.IsReading() {
 		record.Str(c, &b.First)
@@ -195,11 +196,11 @@ type PersonRecord struct {
 	Renumbered   *Renumbering `record:"rare"`
 }
 
-// tokenRecord names the person of a token.
-type tokenRecord struct{ Person string }
+// TokenRecord names the person of a token.
+type TokenRecord struct{ Person string }
 
-// pairRecord names the grant between two persons that is neither revoked nor ended.
-type pairRecord struct{ GrantID string }
+// PairRecord names the grant between two persons that is neither revoked nor ended.
+type PairRecord struct{ GrantID string }
 
 // LinkRecord is the state of the link with one peer: both directions, and the offset to read from next.
 type LinkRecord struct {
@@ -242,4 +243,14 @@ type Receipt struct {
 type Evidence struct {
 	At     time.Time
 	Parcel Parcel
+}
+
+// HasForeignLeg reports whether a payer of another region was asked.
+func (p *PaymentRecord) HasForeignLeg() bool {
+	for i := range p.Legs {
+		if p.Legs[i].Region != string(RegionOfID(p.ID)) {
+			return true
+		}
+	}
+	return false
 }

@@ -86,8 +86,8 @@ type Recall struct {
 	Proof *BundleProof // nil if no archive has that row
 }
 
-// paymentCut says how far the present pass over the state has come. One pass can fill several archives.
-type paymentCut struct {
+// PaymentCut says how far the present pass over the state has come. One pass can fill several archives.
+type PaymentCut struct {
 	Last       uint64    // the newest complete archive
 	Horizon    time.Time // see InForce.ArchivedBefore
 	Before     time.Time // the pass takes what was made before this time
@@ -101,22 +101,22 @@ type paymentCut struct {
 	EntryDrops uint64 // see PostEntries.Drops
 }
 
-// recalledRecord says that the versions of a bundle in all archives up to a number are outdated.
-type recalledRecord struct{ Through uint64 }
+// RecalledRecord says that the versions of a bundle in all archives up to a number are outdated.
+type RecalledRecord struct{ Through uint64 }
 
-// waitingRecord is what waits until one payment or hold is recalled, in the order of its arrival.
-type waitingRecord struct{ Items []waitingItem }
+// WaitingRecord is what waits until one payment or hold is recalled, in the order of its arrival.
+type WaitingRecord struct{ Items []WaitingItem }
 
-// waitingItem is a message, the facts that a recovery has found about a refund, or a peer's accepted claim of one.
-type waitingItem struct {
+// WaitingItem is a message, the facts that a recovery has found about a refund, or a peer's accepted claim of one.
+type WaitingItem struct {
 	Peer   federation.Region
 	Body   []byte
 	Refund *RefundFacts
 	Claim  *Difference
 }
 
-// archivedMonth carries the totals of a month with a peer forward, when its closed days leave the state.
-type archivedMonth struct{ Closed ClearingLine }
+// ArchivedMonth carries the totals of a month with a peer forward, when its closed days leave the state.
+type ArchivedMonth struct{ Closed ClearingLine }
 
 // BillShare is what an archived payment has taken of its bill.
 type BillShare struct {

@@ -61,8 +61,8 @@ type KeepRound struct {
 	Decides bool // this is the organizer's decision, which fails if it has dropped the round
 }
 
-// waitRecord says how long an organizer has kept this region waiting for rounds that it then dropped.
-type waitRecord struct {
+// WaitRecord says how long an organizer has kept this region waiting for rounds that it then dropped.
+type WaitRecord struct {
 	Month   date.Date // of the calendar, in which Waited has accrued
 	Waited  time.Duration
 	Pledged time.Time // when this region last signed a round of the organizer

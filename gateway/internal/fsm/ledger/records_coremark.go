@@ -4,15 +4,12 @@ package ledger
 // from an outdated copy of it.
 
 import (
-	"cmp"
-	"time"
-
-	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
 )
 
-const metaCoreMark = "core"
+// MetaCoreMark is the key of the CoreMark under state.KeyMeta.
+const MetaCoreMark = "core"
 
 // CoreMark is what the region's core system must have.
 type CoreMark struct {
@@ -33,40 +30,5 @@ type MarkCore struct {
 
 // CoreMark returns the zero value before FormatRoutine.
 func (v View) CoreMark() (CoreMark, error) {
-	return state.Value[CoreMark](v.State, state.KeyMeta, metaCoreMark)
-}
-
-func (x *tx) changeCoreMark(change func(*CoreMark)) {
-	if x.Format >= FormatRoutine {
-		m := cmp.Or(state.Load[CoreMark](x.Tx, state.KeyMeta, metaCoreMark), new(CoreMark))
-		change(m)
-		x.Store(state.KeyMeta, metaCoreMark, m)
-	}
-}
-
-func (x *tx) markPlaced(ref string) { x.changeCoreMark(func(m *CoreMark) { m.Placed = ref }) }
-
-func (x *tx) markEnded(h *HoldRecord, refunded money.Amount) {
-	x.changeCoreMark(func(m *CoreMark) { m.Ended, m.Captured, m.Refunded = h.ID, h.Captured, refunded })
-}
-
-// markCoreResult is called after a response was applied to its hold.
-func (x *tx) markCoreResult(h *HoldRecord, c *CoreResult) {
-	switch {
-	case c.Refused != "" || h.Placed.IsZero():
-	case c.Call == hold.CallHold:
-		x.markPlaced(h.ID)
-	case h.State == hold.Captured || h.State == hold.Released:
-		x.markEnded(h, 0)
-	}
-}
-
-func (x *tx) markCore(_ time.Time, c *MarkCore) state.Outcome {
-	x.changeCoreMark(func(m *CoreMark) {
-		if c.Forget != nil && *c.Forget == *m {
-			*m = CoreMark{Reset: true}
-		}
-		m.Fenced = m.Fenced || c.Fenced
-	})
-	return state.Outcome{}
+	return state.Value[CoreMark](v.State, state.KeyMeta, MetaCoreMark)
 }

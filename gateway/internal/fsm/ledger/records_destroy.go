@@ -9,10 +9,10 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// destructionsMax bounds the keys whose destruction is remembered: some hundred years of monthly keys. They are never
+// DestructionsMax bounds the keys whose destruction is remembered: some hundred years of monthly keys. They are never
 // forgotten, so that a key which comes back with an old backup of a node's folder is destroyed again. Past it nothing
 // more is ordered.
-const destructionsMax = 4096
+const DestructionsMax = 4096
 
 // DestructionResult says what became of a key at one node.
 type DestructionResult string
@@ -26,8 +26,8 @@ const (
 	DestructionFailed    DestructionResult = "failed"   // the key could not be destroyed; the node tries again
 )
 
-// isValid reports whether it is one of them.
-func (e DestructionResult) isValid() bool {
+// IsValid reports whether it is one of them.
+func (e DestructionResult) IsValid() bool {
 	return slices.Contains([]DestructionResult{
 		DestructionDone, DestructionKeyAbsent, DestructionNoRight,
 		DestructionFailed,

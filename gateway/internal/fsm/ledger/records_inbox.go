@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
-// Names under state.KeyMeta. metaSecret is followed by a region.
+// Names under state.KeyMeta. MetaSecret is followed by a region.
 const (
-	metaInbox  = "inbox"
-	metaSecret = "secret/"
+	MetaInbox  = "inbox"
+	MetaSecret = "secret/"
 )
 
 // UpdateInbox stores the inbox's offset, and the secrets that have changed.
@@ -32,50 +31,12 @@ type PeerSecret struct {
 	Since  time.Time // when the peer's first secret was stored; the ledger sets it
 }
 
-func (x *tx) updateInbox(now time.Time, c *UpdateInbox) state.Outcome {
-	if c.NextOffset < 0 || len(c.Secrets) > federation.MembersMax {
-		return state.Refuse(code.InvalidRequest)
-	}
-	x.Store(state.KeyMeta, metaInbox, &InboxRecord{c.NextOffset})
-	for _, s := range c.Secrets {
-		s.Since = now
-		if old := state.Load[PeerSecret](x.Tx, state.KeyMeta, metaSecret+string(s.Peer)); old != nil {
-			s.Since = old.Since
-		}
-		x.Store(state.KeyMeta, metaSecret+string(s.Peer), &s)
-	}
-	return state.Outcome{}
-}
-
-// forgetSecrets deletes the secrets of the peers with which a changeover begins. A pair that went back has one from its
-// earlier changeover, whose date would make the new one count as finished.
-func (x *tx) forgetSecrets(old, next *federation.Directory) {
-	if old == nil || x.Format < FormatInbox {
-		return
-	}
-	for _, peer := range next.Peers(x.Self) {
-		name := metaSecret + string(peer)
-		if next.ByInbox(x.Self, peer) && !old.ByInbox(x.Self, peer) &&
-			state.Load[PeerSecret](x.Tx, state.KeyMeta, name) != nil {
-			x.Delete(state.Key(state.KeyMeta, name))
-		}
-	}
-}
-
-// inboxOffset is 0 before FormatInbox.
-func (x *tx) inboxOffset() int64 {
-	if r := state.Load[InboxRecord](x.Tx, state.KeyMeta, metaInbox); r != nil {
-		return r.NextOffset
-	}
-	return 0
-}
-
 // Inbox returns the inbox's record.
 func (v View) Inbox() (InboxRecord, error) {
-	return state.Value[InboxRecord](v.State, state.KeyMeta, metaInbox)
+	return state.Value[InboxRecord](v.State, state.KeyMeta, MetaInbox)
 }
 
 // PeerSecret returns the secret for a peer's inbox, or the zero value.
 func (v View) PeerSecret(peer federation.Region) (PeerSecret, error) {
-	return state.Value[PeerSecret](v.State, state.KeyMeta, metaSecret+string(peer))
+	return state.Value[PeerSecret](v.State, state.KeyMeta, MetaSecret+string(peer))
 }

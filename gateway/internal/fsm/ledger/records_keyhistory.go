@@ -2,8 +2,8 @@ package ledger
 
 import "time"
 
-// keyHistory describes a signing key that the directory has revoked or no longer lists.
-type keyHistory struct {
+// KeyHistory describes a signing key that the directory has revoked or no longer lists.
+type KeyHistory struct {
 	Version uint64    // of the newest directory that trusted it
 	Revoked time.Time // zero if it had expired when it left the directory
 	// The key as that version lists it, from FormatInbox on. It outlasts the stored version.

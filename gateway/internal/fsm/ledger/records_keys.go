@@ -109,10 +109,10 @@ type KeysRecord struct {
 }
 
 // InForce is the key in force for a use; empty when none is decided yet.
-func (k *KeysRecord) InForce(use KeyUse) string { return *k.idOf(use) }
+func (k *KeysRecord) InForce(use KeyUse) string { return *k.IDOf(use) }
 
-// idOf is where the id of the key in force for a use stands.
-func (k *KeysRecord) idOf(use KeyUse) *string {
+// IDOf is where the id of the key in force for a use stands.
+func (k *KeysRecord) IDOf(use KeyUse) *string {
 	switch use {
 	case KeyToken:
 		return &k.Token
@@ -144,8 +144,8 @@ func (k *KeysRecord) OtherToken() (string, bool) {
 	return r.New, false
 }
 
-// clone is a copy that later changes do not reach.
-func (k *KeysRecord) clone() KeysRecord {
+// Clone is a copy that later changes do not reach.
+func (k *KeysRecord) Clone() KeysRecord {
 	c := *k
 	c.Rotation.Confirmed = slices.Clone(c.Rotation.Confirmed)
 	return c

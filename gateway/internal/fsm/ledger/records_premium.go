@@ -122,11 +122,11 @@ type PremiumRecord struct {
 type PremiumClaim struct{ Region, PaymentID string }
 
 // Key names the record.
-func (p *PremiumRecord) Key() string { return premiumKey(p.Purpose, p.Year, p.Person) }
+func (p *PremiumRecord) Key() string { return PremiumKey(p.Purpose, p.Year, p.Person) }
 
-// canRetry reports whether a day of the season begins another attempt: the person may be insured by now, or have found
+// CanRetry reports whether a day of the season begins another attempt: the person may be insured by now, or have found
 // a payer, and the rules may have reopened a season that had failed. Only a paid premium is final.
-func (p *PremiumRecord) canRetry() bool {
+func (p *PremiumRecord) CanRetry() bool {
 	switch p.State {
 	case StateWaiting, StateFailed:
 		return true
@@ -149,8 +149,8 @@ type SeasonRecord struct {
 	Open, Waiting, Paid, Skipped, Failed int
 }
 
-// counterOf is where premiums of a state are counted; nil for a premium that has just begun.
-func (s *SeasonRecord) counterOf(state PremiumState) *int {
+// CounterOf is where premiums of a state are counted; nil for a premium that has just begun.
+func (s *SeasonRecord) CounterOf(state PremiumState) *int {
 	switch {
 	case state.IsOpen():
 		return &s.Open

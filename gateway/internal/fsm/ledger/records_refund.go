@@ -27,7 +27,19 @@ type ReturnRecord struct {
 	StateChanges []StateChange
 }
 
-// key is the return's place in the state, and its name among the calls to a core: no hold's id begins as it does.
-func (r *ReturnRecord) key() string { return returnKey(r.HoldID, r.RefundID) }
+// Key is the return's place in the state, and its name among the calls to a core: no hold's id begins as it does.
+func (r *ReturnRecord) Key() string { return ReturnKey(r.HoldID, r.RefundID) }
 
-func returnKey(holdID, refundID string) string { return state.JoinKey(holdID, refundID) }
+// ReturnKey is the key of a ReturnRecord under state.KeyReturn.
+func ReturnKey(holdID, refundID string) string { return state.JoinKey(holdID, refundID) }
+
+// FailedSum is the part of a refund that did not come back.
+func (r *RefundRecord) FailedSum() money.Amount {
+	var sum money.Amount
+	for i := range r.Legs {
+		if r.Legs[i].State == refund.Failed {
+			sum += r.Legs[i].Amount
+		}
+	}
+	return sum
+}

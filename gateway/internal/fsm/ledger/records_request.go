@@ -28,9 +28,9 @@ type Request struct {
 // ResolvedDigest is the value of Request.Resolved.
 type ResolvedDigest struct{ Digest [32]byte }
 
-// withoutAuth is the request as the state keeps it, without what was signed: that is checked once, when the command is
+// WithoutAuth is the request as the state keeps it, without what was signed: that is checked once, when the command is
 // applied.
-func (r *Request) withoutAuth() Request {
+func (r *Request) WithoutAuth() Request {
 	return Request{Platform: r.Platform, ID: r.ID, Digest: r.Digest}
 }
 
@@ -46,64 +46,29 @@ type SignedRequestRecord struct {
 	Request    access.SignedRequest
 }
 
-// requestCounter counts the requests that were kept.
-type requestCounter struct{ Last uint64 }
+// RequestCounter counts the requests that were kept.
+type RequestCounter struct{ Last uint64 }
 
-const requestCounterKey = "h"
+// RequestCounterKey is the key of the RequestCounter.
+const RequestCounterKey = "h"
 
 // directionRequest marks a request in the index of subjects, as 'i' marks received and 'o' sent messages.
 const directionRequest = 'r'
 
-// requestPlace is the place of a kept request. It looks like that of a message from this region to itself in epoch 1,
-// so that archives and the index treat both alike.
-func (x *tx) requestPlace(no uint64) MessagePlace {
-	return MessagePlace{FromPlatform: true, Peer: x.Self, Epoch: 1, Number: no}
-}
-
-// requestSubject is the payment, grant or mandate that a request made or changed; empty for an order of use.
-func requestSubject(result, id string) string {
+// RequestSubject is the payment, grant or mandate that a request made or changed; empty for an order of use.
+func RequestSubject(result, id string) string {
 	switch result {
 	case RequestResultPayment, RequestResultGrant, RequestResultMandate, RequestResultMandates:
 		return id
 	case RequestResultRefund:
-		return paymentOfRefund(id)
+		return PaymentOfRefund(id)
 	}
 	return ""
 }
 
-// keepSignedRequest stores the signed request of a command that was carried out.
-func (x *tx) keepSignedRequest(now time.Time, r *Request, result, id string) {
-	s := r.Auth
-	if s == nil || s.Request == nil || !s.Request.IsWithinBounds() {
-		return
-	}
-	subject, key := requestSubject(result, id), x.Office.Platforms[s.Key]
-	if t := x.findTopUp(result, id); t != nil {
-		subject = t.GrantID
-	}
-	if subject == "" || len(subject) > idMax || key == nil {
-		return
-	}
-	head := state.Load[requestCounter](x.Tx, state.KeySignedRequest, requestCounterKey)
-	if x.Err != nil {
-		return
-	}
-	if head == nil {
-		head = new(requestCounter)
-	}
-	head.Last++
-	place := x.requestPlace(head.Last)
-	x.Store(state.KeySignedRequest, requestCounterKey, head)
-	x.Store(state.KeySignedRequest, peerKey(place.Peer, place.Epoch, place.Number), &SignedRequestRecord{
-		At: now, Subject: subject, Platform: key.Platform, Key: key.ID, Public: key.Public, Registered: key.Registered,
-		Request: *s.Request,
-	})
-	x.indexSubject(subject, place, place.Number)
-}
-
-// lastSignedRequest is the number of the newest request that was kept.
-func lastSignedRequest(r consensus.Reader) (uint64, error) {
-	head, err := state.Value[requestCounter](r, state.KeySignedRequest, requestCounterKey)
+// LastSignedRequest is the number of the newest request that was kept.
+func LastSignedRequest(r consensus.Reader) (uint64, error) {
+	head, err := state.Value[RequestCounter](r, state.KeySignedRequest, RequestCounterKey)
 	return head.Last, err
 }
 
@@ -115,7 +80,7 @@ func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
 		keys[i] = keys[i][len(lo)-1:]
 	}
 	err := v.findGrouped(subject, true, func(p MessagePlace, _ uint64) {
-		if key := peerKey(p.Peer, p.Epoch, p.Number); len(keys) < PlacesMax && !slices.Contains(keys, key) {
+		if key := PeerKey(p.Peer, p.Epoch, p.Number); len(keys) < PlacesMax && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	})
@@ -135,7 +100,7 @@ func (v View) SignedRequests(subject string) ([]*SignedRequestRecord, error) {
 	return out, nil
 }
 
-// signedRequestSpan is the span of all kept requests, written like a link of the region to itself.
-func signedRequestSpan(self federation.Region, last uint64) Span {
+// SignedRequestSpan is the span of all kept requests, written like a link of the region to itself.
+func SignedRequestSpan(self federation.Region, last uint64) Span {
 	return Span{Peer: self, FromPlatform: true, ToEpoch: 1, ToLast: last}
 }

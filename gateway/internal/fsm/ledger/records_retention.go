@@ -95,8 +95,8 @@ type Deletion struct {
 	Offloaded uint64 // the payment archives up to this number need not be on the nodes
 }
 
-// deletionReports has the newest report of each place.
-type deletionReports struct{ List []DeletionReport }
+// DeletionReports has the newest report of each place.
+type DeletionReports struct{ List []DeletionReport }
 
-// timeRecord is a time that is stored alone.
-type timeRecord struct{ At time.Time }
+// TimeRecord is a time that is stored alone.
+type TimeRecord struct{ At time.Time }

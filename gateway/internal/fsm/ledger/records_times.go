@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // Bounds of what is kept for a trace.
 const (
 	stateChangesMax = 32   // state changes of one record; the first ones and the newest stay
-	leadersMax      = 1024 // changes of leader
+	LeadersMax      = 1024 // changes of leader
 )
 
 // StateChange is one state change: from when on a record was in a state. State is a number of the record's own type of
@@ -26,8 +25,8 @@ type StateChange struct {
 	State uint8
 }
 
-// addStateChange appends a record's present state, if it differs from the last one.
-func addStateChange(list []StateChange, now time.Time, state uint8) []StateChange {
+// AddStateChange appends a record's present state, if it differs from the last one.
+func AddStateChange(list []StateChange, now time.Time, state uint8) []StateChange {
 	n := len(list)
 	if state == 0 || n > 0 && list[n-1].State == state {
 		return list
@@ -43,20 +42,9 @@ func addStateChange(list []StateChange, now time.Time, state uint8) []StateChang
 // LeaderNote is the first command of a new leader: this node led from its stamp until the next such command.
 type LeaderNote struct{ Node string }
 
-func leaderKey(at time.Time) []byte {
+// LeaderKey is the key that names the node that began to lead at a time.
+func LeaderKey(at time.Time) []byte {
 	return binary.BigEndian.AppendUint64([]byte{state.KeyArchive, 'l'}, uint64(at.UnixMicro()))
-}
-
-// recordLeader records who leads, and deletes the oldest such record beyond leadersMax.
-func (x *tx) recordLeader(now time.Time, c *LeaderNote) state.Outcome {
-	if c.Node == "" || len(c.Node) > textMax {
-		return state.Refuse(code.InvalidRequest)
-	}
-	if known := state.Keys(x.Txn, []byte{state.KeyArchive, 'l'}, "", leadersMax); len(known) == leadersMax {
-		x.Delete(state.Key(state.KeyArchive, known[0]))
-	}
-	x.Set(leaderKey(now), []byte(c.Node))
-	return state.Outcome{}
 }
 
 // Leaders are the nodes that led, and from when on, oldest first.
@@ -79,15 +67,15 @@ func (l Leaders) LeaderAt(t time.Time) string {
 func (v View) Leaders() Leaders {
 	var out Leaders
 	v.State.Scan([]byte{state.KeyArchive, 'l'}, []byte{state.KeyArchive, 'l' + 1}, func(key, value []byte) bool {
-		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[2:]))).UTC() //nolint:gosec // written by leaderKey
+		at := time.UnixMicro(int64(binary.BigEndian.Uint64(key[2:]))).UTC() //nolint:gosec // written by LeaderKey
 		out = append(out, Leaders{{at, string(value)}}...)
 		return true
 	})
 	return out
 }
 
-// regionOfID is the region that made an id: letter, region, rest.
-func regionOfID(id string) federation.Region {
+// RegionOfID returns the region that made an id (letter, region, rest), or "".
+func RegionOfID(id string) federation.Region {
 	if len(id) < 9 || id[1] != '-' || id[8] != '-' {
 		return ""
 	}

@@ -51,8 +51,8 @@ type YearAmount struct {
 	Amount money.Amount
 }
 
-// topUpDay counts the top-ups of a payer on the last day that had any.
-type topUpDay struct {
+// TopUpDay counts the top-ups of a payer on the last day that had any.
+type TopUpDay struct {
 	Day   date.Date
 	Count int
 }

@@ -61,9 +61,9 @@ type LastBalance struct{ Amount money.Amount }
 // RefundNote is the tag of the request that made a refund of this region.
 type RefundNote struct{ ID, Tag string }
 
-// holdDoubt is what is known about an unattributed hold.
-type holdDoubt struct {
-	Counted  doubtSum
+// HoldDoubt is what is known about an unattributed hold.
+type HoldDoubt struct {
+	Counted  DoubtSum
 	GrantID  string       // that a source has named
 	Patient  string       // the person number that a retry has shown
 	Taken    money.Amount // from the account so far; Balances follow it
@@ -77,23 +77,23 @@ type holdDoubt struct {
 	WasResolved bool
 }
 
-// doubtSum is what unattributed holds use.
-type doubtSum struct {
+// DoubtSum is what unattributed holds use.
+type DoubtSum struct {
 	Used money.Amount // by those whose grant is not known, or is lost and has no tag
 	Open money.Amount // the part of Used whose alarms operators have not resolved
 	// Named is used by those whose wallet is lost and has a tag. It concerns only a wallet that replaces that one.
 	Named money.Amount
 }
 
-// doubtTotal adds up all holdDoubts.
-type doubtTotal struct {
-	Sum doubtSum
+// DoubtTotal adds up all holdDoubts.
+type DoubtTotal struct {
+	Sum DoubtSum
 	// GapMax is the largest gap of a wallet. Above it, a change of the sum affects no wallet.
 	GapMax money.Amount
 }
 
-// walletDoubt describes a wallet whose backing holds changed in the lost interval.
-type walletDoubt struct {
+// WalletDoubt describes a wallet whose backing holds changed in the lost interval.
+type WalletDoubt struct {
 	Cover CoverFacts // as the core system has shown it
 	Drawn money.Amount
 	Fresh bool // Gap does not reflect Cover yet

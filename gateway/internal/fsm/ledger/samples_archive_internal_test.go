@@ -16,9 +16,9 @@ func sampleArchives() []sample {
 			9, sampleHash(4), sampleTime(3), "k1", []byte("signature"), true,
 			true, 1, []byte("o"),
 		}),
-		of("asked", sampleSignedRequest()), of("asked head", requestCounter{7}),
+		of("asked", sampleSignedRequest()), of("asked head", RequestCounter{7}),
 		of("held", access.FileConfirmation{Through: 7}),
-		of("cut", cutRecord{3, sampleTime(2), []Span{span}, 1_764_000_000_000_000}),
+		of("cut", CutRecord{3, sampleTime(2), []Span{span}, 1_764_000_000_000_000}),
 	}...)
 }
 

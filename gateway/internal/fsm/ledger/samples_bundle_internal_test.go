@@ -18,12 +18,12 @@ func bundleRecords() []sample {
 	return []sample{
 		of("payment archive", a),
 		of("bundle page", BundlePage{[]Bundle{sampleRows()}}),
-		of("payment cut", paymentCut{
+		of("payment cut", PaymentCut{
 			2, sampleTime(1), sampleTime(2), sampleTime(3), true, 4, []byte("next"), a, []byte("roots"), 5, 6,
 		}),
-		of("recalled", recalledRecord{3}),
-		of("waiting", waitingRecord{[]waitingItem{{"310000", []byte("body"), facts, new(sampleDifference())}}}),
-		of("archived month", archivedMonth{ClearingLine{"110000", "310000", 20_000, 3, 4, 5}}),
+		of("recalled", RecalledRecord{3}),
+		of("waiting", WaitingRecord{[]WaitingItem{{"310000", []byte("body"), facts, new(sampleDifference())}}}),
+		of("archived month", ArchivedMonth{ClearingLine{"110000", "310000", 20_000, 3, 4, 5}}),
 	}
 }
 

@@ -19,8 +19,6 @@ import (
 	"gongji/gateway/internal/support/record"
 )
 
-// The samples have something in every field, so that a field which a walk forgets is found.
-
 func sampleTime(n int64) time.Time { return time.UnixMicro(1_764_000_000_000_000 + n).UTC() }
 
 func sampleHash(b byte) [32]byte { return [32]byte(bytesOf(b, 32)) }
@@ -301,8 +299,8 @@ func sampleRecords() []sample {
 		of("day ask", DayAsk{
 			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true, true, true,
 		}),
-		of("wait", waitRecord{2, time.Minute, sampleTime(1)}),
-		of("key history", keyHistory{2, sampleTime(1), []byte("public"), 3, 4}),
+		of("wait", WaitRecord{2, time.Minute, sampleTime(1)}),
+		of("key history", KeyHistory{2, sampleTime(1), []byte("public"), 3, 4}),
 		of("day tell", sampleDayTell()),
 		of("clearing ask", ClearingAsk{
 			1, sampleRound(), "d", sampleRound(), "f", sampleMarks(),
@@ -311,16 +309,16 @@ func sampleRecords() []sample {
 			[]byte{1},
 		}),
 		of("clearing tell", sampleClearingTell()),
-		of("use", useRecord{money.Amount(5)}),
-		of("bill", billRecord{money.Amount(6), "first", []string{"b-1 "}}),
+		of("use", UseRecord{money.Amount(5)}),
+		of("bill", BillRecord{money.Amount(6), "first", []string{"b-1 "}}),
 		of("institution", sampleInstitution()),
-		of("institution count", institutionCount{7}),
+		of("institution count", InstitutionCount{7}),
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), &ResolvedDigest{sampleHash(2)}}),
 		of("person", PersonRecord{
 			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), sampleBundle()},
 		}),
-		of("token", tokenRecord{"n-1"}),
-		of("pair", pairRecord{"g-1"}),
+		of("token", TokenRecord{"n-1"}),
+		of("pair", PairRecord{"g-1"}),
 		of("link", LinkRecord{
 			federation.Out{Epoch: 1, Last: 9, Acked: 8, Chain: sampleHash(1)},
 			federation.In{Epoch: 2, Applied: 7, Chain: sampleHash(2), Forked: true},
@@ -364,7 +362,7 @@ func sampleRecords() []sample {
 		of("missing person", MissingPerson{"n-1", "g-1", true, true, 2, 20_000, sampleTime(1)}),
 		of("platform", samplePlatform()),
 		of("nonce", access.NonceRecord{Key: "k-1", Attempt: 9}),
-		of("order", orderRecord{[]string{"g-1", "g-2"}}),
+		of("order", OrderRecord{[]string{"g-1", "g-2"}}),
 		of("outcome", state.Outcome{
 			Code: code.Conflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",
 			DetailZH: "说明", Parts: []state.Part{{Refused: "balance", Replay: true, Moved: 7}},
@@ -401,7 +399,7 @@ func samplePremiums() []sample {
 }
 
 func sampleDifference() Difference {
-	return Difference{ObligationLeg, "h-1", wordPlaced, wordCaptured, 5, 6}
+	return Difference{ObligationLeg, "h-1", WordPlaced, WordCaptured, 5, 6}
 }
 
 func sampleNotices() []sample {
@@ -421,7 +419,7 @@ func sampleNotices() []sample {
 			true, 4,
 			1, 5, 6, time.Minute,
 		}),
-		of("pauses", pausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
+		of("pauses", PausesRecord{[]Pause{{"310000", "li", "why", sampleTime(1)}}}),
 		of("alarm", AlarmRecord{AlarmShortfall, "p-1", "310000", 5, sampleTime(1), sampleTime(2), "li", "why"}),
 		of("feed", NoticeFeed{1, 2, sampleTime(1), []SkippedNumbers{{3, 4}}}),
 		of("feed entry", FeedEntry{7, time.UnixMicro(1).UTC(), MovedRefund, "h-1", 100, true, "r-1"}),

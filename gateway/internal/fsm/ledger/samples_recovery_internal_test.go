@@ -40,11 +40,11 @@ func sampleRecoveryRecords() []sample {
 			"history", 3, StageComparing, true, sampleTime(1), &Supersede{4, "core", 5}, sampleTime(2), sampleTime(3), 4, true,
 			peers, peers, peers,
 		}),
-		of("hold doubt", holdDoubt{
-			doubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1), true,
+		of("hold doubt", HoldDoubt{
+			DoubtSum{2, 1, 5}, "g-1", "n-1", 3, []LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1), true,
 		}),
-		of("doubt total", doubtTotal{doubtSum{2, 1, 5}, 3}),
-		of("wallet doubt", walletDoubt{
+		of("doubt total", DoubtTotal{DoubtSum{2, 1, 5}, 3}),
+		of("wallet doubt", WalletDoubt{
 			CoverFacts{"g-1", []CoverHold{{2, 3}}, 4},
 			5, true, -6, 7,
 			[]YearAmount{{2027, 7}},

@@ -15,8 +15,8 @@ func sampleRetention() []sample {
 			sampleHash(1), sampleHash(2), sampleHash(3), sampleTime(3), "k1", []byte("signature"), 1, []byte("after"), 7, 8,
 			sampleTime(4), 9,
 		}),
-		of("deletion reports", deletionReports{[]DeletionReport{*sampleDeletionReport()}}),
-		of("time", timeRecord{sampleTime(1)}),
+		of("deletion reports", DeletionReports{[]DeletionReport{*sampleDeletionReport()}}),
+		of("time", TimeRecord{sampleTime(1)}),
 	}
 }
 

@@ -5,5 +5,5 @@ func sampleTopUp() TopUp {
 }
 
 func sampleWalletRecords() []sample {
-	return []sample{of("top-up", sampleTopUp()), of("top-ups of a day", topUpDay{20_000, 2})}
+	return []sample{of("top-up", sampleTopUp()), of("top-ups of a day", TopUpDay{20_000, 2})}
 }

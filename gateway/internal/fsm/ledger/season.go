@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"time"
 
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 )
@@ -68,26 +67,8 @@ func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 	return day.Year() + 1
 }
 
-// checkSeasons rejects a version that introduces an early season. It is usually meant to extend the last season, but it
-// would take the next premium of every mandate. A region that has always collected that early may continue.
-func (x *tx) checkSeasons(next *policy.Rules) error {
-	before, none := x.Rules.At(min(next.EffectiveFrom, date.Of(x.Now)))
-	if x.Format < FormatRoutine || none != nil {
-		return nil //nolint:nilerr // a region's first rules extend nothing
-	}
-	for _, p := range next.Premiums {
-		if old, ok := before.Premium(p.Purpose); p.IsEarly() && (!ok || !old.IsEarly()) {
-			return code.RefuseWith(code.InvalidRequest, "/premiums/"+string(p.Purpose)+"/season_from",
-				"A season collects for the year after its start, so this one would charge next year's premium early. To "+
-					"extend a season past New Year, keep its season_from and change only season_to.",
-				"缴费期征收的是其开始日次年的保费，该缴费期会提前扣缴下一年度的保费。如需跨年延长缴费期，请保留原 season_from，只修改 season_to。")
-		}
-	}
-	return nil
-}
-
-// beginPass prepares the season for going through the persons on a day.
-func (s *SeasonRecord) beginPass(premium policy.Premium, day date.Date) {
+// BeginPass prepares the season for going through the persons on a day.
+func (s *SeasonRecord) BeginPass(premium policy.Premium, day date.Date) {
 	if year := premium.CollectsFor(day); s.Year != year {
 		*s = SeasonRecord{Year: year}
 	}
@@ -97,15 +78,15 @@ func (s *SeasonRecord) beginPass(premium policy.Premium, day date.Date) {
 	}
 }
 
-// beginClosing prepares the season for going through the persons a last time.
-func (s *SeasonRecord) beginClosing() {
+// BeginClosing prepares the season for going through the persons a last time.
+func (s *SeasonRecord) BeginClosing() {
 	if !s.Closing {
 		s.Closing, s.After = true, ""
 	}
 }
 
-// advancePass records how far the persons were gone through.
-func (s *SeasonRecord) advancePass(after string, end bool) {
+// AdvancePass records how far the persons were gone through.
+func (s *SeasonRecord) AdvancePass(after string, end bool) {
 	s.After = after
 	if !end {
 		return
@@ -117,3 +98,18 @@ func (s *SeasonRecord) advancePass(after string, end bool) {
 	}
 	s.Done = true
 }
+
+// YearsAhead is how far an insured year can be after the present one. The API allows one year, and the clocks of two
+// regions can be on different sides of New Year.
+const YearsAhead = 2
+
+// firstInsuredYear is before every payment. Old payments are reported again after a restore, however old they are.
+const firstInsuredYear = 1990
+
+// IsInsuredYear reports whether a premium can have been paid for a year by a given day.
+func IsInsuredYear(year int, day date.Date) bool {
+	return year >= firstInsuredYear && year <= day.Year()+YearsAhead
+}
+
+// WireYear converts an insured year for a message.
+func WireYear(year int) int32 { return int32(year) } //nolint:gosec // an insured year has four digits

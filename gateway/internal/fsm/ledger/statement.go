@@ -20,43 +20,40 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// stampDigits is how many hexadecimal digits of microseconds a movement's key begins with.
-const stampDigits = 16
-
-// movementKey is the key of a movement; n is the number of a refund, 0 for what a hold did itself.
-func movementKey(at time.Time, holdID string, kind hold.MoveKind, n int) string {
-	return fmt.Sprintf("%0*x.%s.%d.%d", stampDigits, at.UnixMicro(), holdID, kind, n)
-}
+// StampDigits is how many hexadecimal digits of microseconds a movement's key begins with.
+const StampDigits = 16
 
 // ValidMovementKey reports whether a text has the form of a movement's key.
 func ValidMovementKey(key string) bool {
-	_, ok := parseMovementKey(key)
+	_, ok := ParseMovementKey(key)
 	return ok
 }
 
-type movementRef struct {
+// MovementRef is what the key of a statement's movement contains.
+type MovementRef struct {
 	at     time.Time
-	holdID string
+	HoldID string
 	kind   hold.MoveKind
 	n      int
 }
 
-func parseMovementKey(key string) (movementRef, bool) {
-	if len(key) < stampDigits+1 || key[stampDigits] != '.' {
-		return movementRef{}, false
+// ParseMovementKey reads the key of a statement's movement, and reports whether it is well formed.
+func ParseMovementKey(key string) (MovementRef, bool) {
+	if len(key) < StampDigits+1 || key[StampDigits] != '.' {
+		return MovementRef{}, false
 	}
-	us, err := strconv.ParseInt(key[:stampDigits], 16, 64)
-	rest, number, ok := splitAtLastDot(key[stampDigits+1:])
+	us, err := strconv.ParseInt(key[:StampDigits], 16, 64)
+	rest, number, ok := splitAtLastDot(key[StampDigits+1:])
 	holdID, kind, ok2 := splitAtLastDot(rest)
 	if err != nil || !ok || !ok2 || holdID == "" {
-		return movementRef{}, false
+		return MovementRef{}, false
 	}
 	k, err := strconv.ParseUint(kind, 10, 8)
 	if err != nil || hold.MoveKind(k).String() == "" {
-		return movementRef{}, false
+		return MovementRef{}, false
 	}
 	n, err := strconv.Atoi(number)
-	return movementRef{time.UnixMicro(us).UTC(), holdID, hold.MoveKind(k), n}, err == nil && n >= 0
+	return MovementRef{time.UnixMicro(us).UTC(), holdID, hold.MoveKind(k), n}, err == nil && n >= 0
 }
 
 func splitAtLastDot(s string) (string, string, bool) {
@@ -65,39 +62,6 @@ func splitAtLastDot(s string) (string, string, bool) {
 		return "", "", false
 	}
 	return s[:i], s[i+1:], true
-}
-
-// postMovements brings the index in line with the movements of a hold. A hold of a payment that came to nothing stands
-// in no statement, unless its money was taken all the same. That is known only when the release arrives, so its
-// movements are taken out of the index then.
-func (x *tx) postMovements(h *HoldRecord) {
-	if h.Account == "" {
-		return
-	}
-	hidden := h.Void && h.Captured == 0
-	for _, m := range h.Movements() {
-		bit := uint64(1) << m.Kind
-		if posted := h.Posted&bit != 0; posted == !hidden {
-			continue
-		}
-		key := state.Key(state.KeyStatement, state.JoinKey(h.Account)+movementKey(m.At, h.ID, m.Kind, 0))
-		if hidden {
-			x.Delete(key)
-		} else {
-			x.Set(key, []byte(h.GrantID))
-		}
-		h.Posted ^= bit
-	}
-}
-
-// postReturn adds money that came back to the index.
-func (x *tx) postReturn(h *HoldRecord, r *ReturnRecord) {
-	_, n, ok := refund.OfID(r.RefundID)
-	if !ok || h.Account == "" || r.State != refund.ReturnDone {
-		return
-	}
-	x.Set(state.Key(state.KeyStatement, state.JoinKey(h.Account)+movementKey(r.Ended, h.ID, hold.MoveRefund, n)),
-		[]byte(h.GrantID))
 }
 
 // scanMax is how many movements one page looks at: those of an account under other grants are passed over.
@@ -126,14 +90,14 @@ type StatementLine struct {
 // empty, before the end.
 func (v View) Statement(q StatementQuery) ([]StatementLine, string, error) {
 	prefix := state.Key(state.KeyStatement, state.JoinKey(q.Account))
-	lo := append(bytes.Clone(prefix), fmt.Sprintf("%0*x", stampDigits, q.From.Start().UnixMicro())...)
+	lo := append(bytes.Clone(prefix), fmt.Sprintf("%0*x", StampDigits, q.From.Start().UnixMicro())...)
 	if q.After != "" {
 		behind := append(append(bytes.Clone(prefix), q.After...), 0)
 		if bytes.Compare(behind, lo) > 0 {
 			lo = behind
 		}
 	}
-	hi := append(bytes.Clone(prefix), fmt.Sprintf("%0*x", stampDigits, q.To.AddDays(1).Start().UnixMicro())...)
+	hi := append(bytes.Clone(prefix), fmt.Sprintf("%0*x", StampDigits, q.To.AddDays(1).Start().UnixMicro())...)
 	var keys []string
 	next, last, scanned := "", "", 0
 	v.State.Scan(lo, hi, func(key, grant []byte) bool {
@@ -160,18 +124,18 @@ func (v View) Statement(q StatementQuery) ([]StatementLine, string, error) {
 }
 
 func (v View) readMovement(key string) (StatementLine, error) {
-	ref, ok := parseMovementKey(key)
+	ref, ok := ParseMovementKey(key)
 	if !ok {
 		return StatementLine{}, fmt.Errorf("ledger: a movement key has an invalid length (%d bytes)", len(key))
 	}
 	line := StatementLine{Key: key, At: ref.at, Kind: ref.kind}
-	h, err := v.Hold(ref.holdID)
+	h, err := v.Hold(ref.HoldID)
 	if err != nil || h == nil {
 		return line, movementError(err, "its hold")
 	}
 	line.Hold = h
 	if ref.kind == hold.MoveRefund {
-		r, err := state.Read[ReturnRecord](v.State, state.KeyReturn, returnKey(h.ID, refund.ID(h.PaymentID, ref.n)))
+		r, err := state.Read[ReturnRecord](v.State, state.KeyReturn, ReturnKey(h.ID, refund.ID(h.PaymentID, ref.n)))
 		if err != nil || r == nil {
 			return line, movementError(err, "its return")
 		}

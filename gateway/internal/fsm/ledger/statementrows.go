@@ -31,16 +31,17 @@ const (
 // ErrTooManyRows means that the requested days have more movements than one page may read.
 var ErrTooManyRows = errors.New("ledger: the statement has too many movements")
 
-func rowKey(at time.Time, id string) string {
-	return fmt.Sprintf("%0*x.%s", stampDigits, at.UnixMicro(), id)
+// RowKey orders the rows of a statement by time, and then by ID.
+func RowKey(at time.Time, id string) string {
+	return fmt.Sprintf("%0*x.%s", StampDigits, at.UnixMicro(), id)
 }
 
 // ParseRowKey returns the time of a row, and reports whether the text has the form of a row's key.
 func ParseRowKey(key string) (time.Time, bool) {
-	if len(key) <= stampDigits+1 || len(key) > stampDigits+1+2*idMax || key[stampDigits] != '.' {
+	if len(key) <= StampDigits+1 || len(key) > StampDigits+1+2*IDMax || key[StampDigits] != '.' {
 		return time.Time{}, false
 	}
-	us, err := strconv.ParseInt(key[:stampDigits], 16, 64)
+	us, err := strconv.ParseInt(key[:StampDigits], 16, 64)
 	return time.UnixMicro(us).UTC(), err == nil && us >= 0
 }
 
@@ -89,28 +90,28 @@ func (v View) StatementRows(grants map[string]map[string]bool, q StatementQuery)
 }
 
 func dayBound(prefix []byte, day date.Date) []byte {
-	return fmt.Appendf(slices.Clip(prefix), "%0*x", stampDigits, max(day.Start().UnixMicro(), 0))
+	return fmt.Appendf(slices.Clip(prefix), "%0*x", StampDigits, max(day.Start().UnixMicro(), 0))
 }
 
 // addPayments adds the holds that were placed on the days of the query, and the captures that never had a hold.
 func (s *rowScan) addPayments(account string, grants map[string]bool) error {
 	prefix := state.Key(state.KeyStatement, state.JoinKey(account))
 	placed := map[string]bool{}
-	var others []movementRef
+	var others []MovementRef
 	s.State.Scan(dayBound(prefix, s.q.From), dayBound(prefix, s.q.To.AddDays(1)), func(key, grant []byte) bool {
-		switch ref, ok := parseMovementKey(string(key[len(prefix):])); {
+		switch ref, ok := ParseMovementKey(string(key[len(prefix):])); {
 		case !ok || grants != nil && !grants[string(grant)]:
 		case ref.kind == hold.MoveHold:
-			placed[ref.holdID] = true
+			placed[ref.HoldID] = true
 			s.addHold(ref)
-		case ref.kind == hold.MoveCapture && !placed[ref.holdID]:
+		case ref.kind == hold.MoveCapture && !placed[ref.HoldID]:
 			others = append(others, ref)
 		}
 		s.scanned++
 		return s.scanned <= rowScanMax
 	})
 	for _, ref := range others {
-		h, err := s.Hold(ref.holdID)
+		h, err := s.Hold(ref.HoldID)
 		if err != nil || h == nil {
 			return movementError(err, "its hold")
 		}
@@ -121,51 +122,27 @@ func (s *rowScan) addPayments(account string, grants map[string]bool) error {
 	return nil
 }
 
-func (s *rowScan) addHold(ref movementRef) {
-	id := paymentOfHold(ref.holdID)
-	at := idTime(id)
+func (s *rowScan) addHold(ref MovementRef) {
+	id := PaymentOfHold(ref.HoldID)
+	at := IDTime(id)
 	if age := ref.at.Sub(at); age > rowLateMax || age < -rowEarlyMax {
 		at = ref.at
 	}
-	key := rowKey(at, cmp.Or(id, ref.holdID))
+	key := RowKey(at, cmp.Or(id, ref.HoldID))
 	if s.rows[key] == nil {
 		s.rows[key] = &StatementRow{Key: key}
 	}
-	s.rows[key].Holds = append(s.rows[key].Holds, ref.holdID)
+	s.rows[key].Holds = append(s.rows[key].Holds, ref.HoldID)
 }
 
 func (s *rowScan) addWallets(account string, grants map[string]bool) error {
-	prefix := state.Key(state.KeyFeed, partWalletRow+state.JoinKey(account))
+	prefix := state.Key(state.KeyFeed, PartWalletRow+state.JoinKey(account))
 	return state.EachBetween(s.State, dayBound(prefix, s.q.From), dayBound(prefix, s.q.To.AddDays(1)),
 		func(e *FeedEntry) bool {
-			if key := rowKey(e.At, e.Part); grants == nil || grants[e.ID] {
+			if key := RowKey(e.At, e.Part); grants == nil || grants[e.ID] {
 				s.rows[key] = &StatementRow{Key: key, Wallet: e}
 			}
 			s.scanned++
 			return s.scanned <= rowScanMax
 		})
 }
-
-// institutionName is the name that this region gives the payers' homes. It is empty for an unknown institution.
-func (x *tx) institutionName(institution string) string {
-	if x.Format < FormatWallet {
-		return ""
-	}
-	rules, _ := x.Rules.At(date.Of(x.Now)) // without rules, only the table is read
-	found, err := x.view().Institution(rules, institution)
-	if x.Fail(err); found == nil {
-		return ""
-	}
-	return found.Name
-}
-
-// acceptName returns a name that a peer has sent, or nothing if it cannot be stored or shown.
-func (x *tx) acceptName(name string) string {
-	if x.Format < FormatWallet || len(name) > textMax || slices.ContainsFunc([]rune(name), isUnprintable) {
-		return ""
-	}
-	return name
-}
-
-// isUnprintable uses fixed ranges, because the Unicode tables differ between Go releases.
-func isUnprintable(r rune) bool { return r < ' ' || r >= 0x7f && r < 0xa0 }

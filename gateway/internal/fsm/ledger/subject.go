@@ -30,7 +30,8 @@ type MessagePlace struct {
 	Number       uint64
 }
 
-func (p MessagePlace) key(subject string) []byte {
+// Key is the key of the message in the index of a subject.
+func (p MessagePlace) Key(subject string) []byte {
 	way := byte('i')
 	switch {
 	case p.FromPlatform:
@@ -39,14 +40,7 @@ func (p MessagePlace) key(subject string) []byte {
 		way = 'o'
 	}
 	b := state.AppendPart(append(make([]byte, 0, 64), state.KeySubject), subject)
-	return appendPeerKey(append(b, way), p.Peer, p.Epoch, p.Number)
-}
-
-// indexMessage adds a message to the index; first is the number under which its Evidence stands.
-func (x *tx) indexMessage(body *wirepb.Body, p MessagePlace, first uint64) {
-	if subject := MessageSubject(body); subject != "" && len(subject) <= idMax {
-		x.indexSubject(subject, p, first)
-	}
+	return AppendPeerKey(append(b, way), p.Peer, p.Epoch, p.Number)
 }
 
 // MessageSubject is the id of what a message is about: a payment's, a grant's or a mandate's; empty for messages about
@@ -54,23 +48,23 @@ func (x *tx) indexMessage(body *wirepb.Body, p MessagePlace, first uint64) {
 func MessageSubject(body *wirepb.Body) string {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
-		return paymentOfHold(k.HoldRequest.GetHoldId())
+		return PaymentOfHold(k.HoldRequest.GetHoldId())
 	case *wirepb.Body_HoldAnswer:
-		return paymentOfHold(k.HoldAnswer.GetHoldId())
+		return PaymentOfHold(k.HoldAnswer.GetHoldId())
 	case *wirepb.Body_Capture:
-		return paymentOfHold(k.Capture.GetHoldId())
+		return PaymentOfHold(k.Capture.GetHoldId())
 	case *wirepb.Body_Release:
-		return paymentOfHold(k.Release.GetHoldId())
+		return PaymentOfHold(k.Release.GetHoldId())
 	case *wirepb.Body_Outcome:
-		return paymentOfHold(k.Outcome.GetHoldId())
+		return PaymentOfHold(k.Outcome.GetHoldId())
 	case *wirepb.Body_Enquiry:
-		return paymentOfHold(k.Enquiry.GetHoldId())
+		return PaymentOfHold(k.Enquiry.GetHoldId())
 	case *wirepb.Body_EnquiryAnswer:
-		return paymentOfHold(k.EnquiryAnswer.GetHoldId())
+		return PaymentOfHold(k.EnquiryAnswer.GetHoldId())
 	case *wirepb.Body_Refund:
-		return paymentOfRefund(k.Refund.GetRefundId())
+		return PaymentOfRefund(k.Refund.GetRefundId())
 	case *wirepb.Body_RefundAnswer:
-		return paymentOfRefund(k.RefundAnswer.GetRefundId())
+		return PaymentOfRefund(k.RefundAnswer.GetRefundId())
 	case *wirepb.Body_PremiumUse:
 		return k.PremiumUse.GetPaymentId()
 	case *wirepb.Body_PremiumAnswer:
@@ -102,12 +96,14 @@ func grantSubject(body *wirepb.Body) string {
 	return ""
 }
 
-func paymentOfHold(id string) string {
+// PaymentOfHold returns the payment that a hold's ID names, or "".
+func PaymentOfHold(id string) string {
 	p, _ := payment.OfHold(id)
 	return p
 }
 
-func paymentOfRefund(id string) string {
+// PaymentOfRefund returns the payment that a refund's ID names, or "".
+func PaymentOfRefund(id string) string {
 	p, _, _ := refund.OfID(id)
 	return p
 }
@@ -161,7 +157,7 @@ func (v View) Messages(subject string, peer federation.Region) ([]MessageEvidenc
 }
 
 // ComparePlaces orders messages by direction, peer, epoch and number. Received messages come first.
-func ComparePlaces(a, b MessagePlace) int { return bytes.Compare(a.key(""), b.key("")) }
+func ComparePlaces(a, b MessagePlace) int { return bytes.Compare(a.Key(""), b.Key("")) }
 
 // readMessage reads one message; nil when it has left the state.
 func (v View) readMessage(p MessagePlace, first uint64) (*MessageEvidence, error) {
@@ -190,7 +186,7 @@ func (v View) readMessage(p MessagePlace, first uint64) (*MessageEvidence, error
 
 // EvidenceAt finds a parcel by the first number that was applied from it.
 func (v View) EvidenceAt(peer federation.Region, epoch, first uint64) (*Evidence, error) {
-	return state.Read[Evidence](v.State, state.KeyEvidence, peerKey(peer, epoch, first))
+	return state.Read[Evidence](v.State, state.KeyEvidence, PeerKey(peer, epoch, first))
 }
 
 // KnowsSubject reports whether this region has anything to do with a payment, grant or mandate: as the origin, a

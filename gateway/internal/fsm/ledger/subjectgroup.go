@@ -18,30 +18,21 @@ const (
 	groupBlock    = 64 // numbers on a link that one entry covers
 	randomLetters = 13 // at the end of a payment's ID
 	// groupLetters is the length of a payment's ID without the random letters and the last ten bits of its time.
-	groupLetters = idPrefix + TimeLetters - 2
+	groupLetters = IDPrefix + TimeLetters - 2
 )
 
-// subjectGroup returns the group of a payment whose ID contains its time, and "" for any other subject.
-func subjectGroup(subject string) string {
-	if len(subject) != idPrefix+TimeLetters+randomLetters && billTagOf(subject) == "" || subject[0] != 'p' {
+// SubjectGroup returns the group of a payment whose ID contains its time, and "" for any other subject.
+func SubjectGroup(subject string) string {
+	if len(subject) != IDPrefix+TimeLetters+randomLetters && BillTagOf(subject) == "" || subject[0] != 'p' {
 		return ""
 	}
 	return subject[:groupLetters]
 }
 
-// isGrouped reports whether the format in force puts a subject's messages into the entries of a group.
-func (f InForce) isGrouped(subject string) bool {
-	return subjectGroup(subject) != "" &&
-		(f.Format >= FormatRoutine || f.Format >= FormatHistory && billTagOf(subject) == "")
-}
-
-// restartGrouping notes that messages before the next cut may have entries of their own. Formats before FormatRoutine
-// do not group the IDs that contain a bill's tag.
-func (x *tx) restartGrouping() {
-	if last := state.Load[cutRecord](x.Tx, state.KeyArchive, archiveCutKey); last != nil {
-		last.GroupedFrom = 0
-		x.Store(state.KeyArchive, archiveCutKey, last)
-	}
+// IsGrouped reports whether the format in force puts a subject's messages into the entries of a group.
+func (f InForce) IsGrouped(subject string) bool {
+	return SubjectGroup(subject) != "" &&
+		(f.Format >= FormatRoutine || f.Format >= FormatHistory && BillTagOf(subject) == "")
 }
 
 // letter is that of the record which contains the message.
@@ -62,25 +53,13 @@ func groupPrefix(group string) []byte {
 	return append(state.AppendPart(append(make([]byte, 0, 48), state.KeySubject), group), groupMark)
 }
 
-// groupKey is the entry for a message in the record with a number. Its value is the number of its last record.
-func (p MessagePlace) groupKey(group string, record uint64) []byte {
-	return appendPeerKey(append(groupPrefix(group), p.letter()), p.Peer, p.Epoch, record/groupBlock)
+// GroupKey is the entry for a message in the record with a number. Its value is the number of its last record.
+func (p MessagePlace) GroupKey(group string, record uint64) []byte {
+	return AppendPeerKey(append(groupPrefix(group), p.letter()), p.Peer, p.Epoch, record/groupBlock)
 }
 
-// indexSubject adds a message or request to the index. first is the number of its parcel, if it was received.
-func (x *tx) indexSubject(subject string, p MessagePlace, first uint64) {
-	if !x.isGrouped(subject) {
-		x.Set(p.key(subject), binary.BigEndian.AppendUint64(nil, first))
-		return
-	}
-	if p.Sent {
-		first = p.Number
-	}
-	x.Set(p.groupKey(subjectGroup(subject), first), binary.BigEndian.AppendUint64(nil, first))
-}
-
-// visitSubjects visits the messages of a record that are about a payment, grant or mandate, with the record's time.
-func (a *ArchiveItem) visitSubjects(visit func(subject string, p MessagePlace, at time.Time)) {
+// VisitSubjects visits the messages of a record that are about a payment, grant or mandate, with the record's time.
+func (a *ArchiveItem) VisitSubjects(visit func(subject string, p MessagePlace, at time.Time)) {
 	p := MessagePlace{Sent: a.Sent != nil, Peer: a.Peer, Epoch: a.Epoch, Number: a.Number}
 	about := func(body []byte, at time.Time) {
 		if b, err := wire.Decode(body); err == nil {
@@ -106,7 +85,7 @@ func (a *ArchiveItem) visitSubjects(visit func(subject string, p MessagePlace, a
 // findGrouped visits the places of the requests, or else of the messages, that the entries of a payment's group lead
 // to. first is the number of the record.
 func (v View) findGrouped(subject string, requests bool, visit func(p MessagePlace, first uint64)) error {
-	group := subjectGroup(subject)
+	group := SubjectGroup(subject)
 	if group == "" {
 		return nil
 	}
@@ -138,9 +117,9 @@ func (v View) findGrouped(subject string, requests bool, visit func(p MessagePla
 }
 
 func visitMentions(subject string, key, value []byte, visit func(p MessagePlace, first uint64)) error {
-	item, err := decodeArchiveItem(federation.Region(key[1:7]), key, value)
+	item, err := DecodeArchiveItem(federation.Region(key[1:7]), key, value)
 	if err == nil {
-		item.visitSubjects(func(about string, p MessagePlace, _ time.Time) {
+		item.VisitSubjects(func(about string, p MessagePlace, _ time.Time) {
 			if about == subject {
 				visit(p, item.Number)
 			}

@@ -23,8 +23,8 @@ var ErrStaleKeys = errors.New("ledger: the tokens were created with keys that ar
 // Tokens are what a person is found by: under the key in force and, while tokens are being rotated, under the other.
 type Tokens []PersonToken
 
-// forKey finds the tokens of a key. While the state names no key there is only one, so that any tokens are right.
-func (ts Tokens) forKey(key string) *PersonToken {
+// ForKey finds the tokens of a key. While the state names no key there is only one, so that any tokens are right.
+func (ts Tokens) ForKey(key string) *PersonToken {
 	for i := range ts {
 		if ts[i].Key == key || key == "" {
 			return &ts[i]
@@ -33,14 +33,14 @@ func (ts Tokens) forKey(key string) *PersonToken {
 	return nil
 }
 
-// areComplete reports whether these tokens are enough to find a person at the present stage of a rotation. If one of
+// AreComplete reports whether these tokens are enough to find a person at the present stage of a rotation. If one of
 // two keys were missing, a known person could be taken for a new one and get a second number.
-func (ts Tokens) areComplete(k *KeysRecord) bool {
-	if ts.forKey(k.Token) == nil {
+func (ts Tokens) AreComplete(k *KeysRecord) bool {
+	if ts.ForKey(k.Token) == nil {
 		return false
 	}
 	leaving, needed := k.OtherToken()
-	return !needed || ts.forKey(leaving) != nil
+	return !needed || ts.ForKey(leaving) != nil
 }
 
 // Tokens are those of a person as a command carries them; nil for a person who is named by number.
@@ -67,9 +67,9 @@ func (p *Person) SetTokens(ts Tokens) {
 	}
 }
 
-// withoutTokens is a person as records keep them. Tokens stand only in the index, so that a rotation of the key finds
+// WithoutTokens is a person as records keep them. Tokens stand only in the index, so that a rotation of the key finds
 // all of them. number is the person's; empty for one whom the region does not know.
-func (p *Person) withoutTokens(number string) Person {
+func (p *Person) WithoutTokens(number string) Person {
 	kept := *p
 	kept.SetTokens(nil)
 	kept.Number = number
@@ -145,67 +145,19 @@ func (d *Deliver) persons() []*Person {
 	return persons
 }
 
-// hasStaleKeys reports whether a command was made with keys that are not in force. It must not be applied: it would
-// bring back an old token or key, or add a known person as a new one.
-func (x *tx) hasStaleKeys(cmd state.Command) bool {
-	k := &x.Keys
-	if k.Token == "" && k.Data == "" {
-		return false
-	}
-	persons, bundles := PersonsOf(cmd)
-	for _, p := range persons {
-		if k.Token != "" && !p.Tokens().areComplete(k) || x.hasStaleSeal(p.Sealed) {
-			return true
-		}
-	}
-	for _, b := range bundles {
-		if x.hasStaleSeal(b.Sealed) {
-			return true
-		}
-	}
-	return false
-}
-
-func (x *tx) hasStaleSeal(sealed []byte) bool {
-	return x.Keys.Data != "" && len(sealed) > 0 && EnvelopeKey(sealed) != x.Keys.Data
-}
-
-// tokenIndexPrefix is where the index of tokens of one generation stands in the state: the first one has its own
+// TokenIndexPrefix is where the index of tokens of one generation stands in the state: the first one has its own
 // letter.
-func tokenIndexPrefix(n uint64) (byte, string) {
+func TokenIndexPrefix(n uint64) (byte, string) {
 	if n == 0 {
 		return state.KeyToken, ""
 	}
 	return state.KeyTokens, string(binary.BigEndian.AppendUint64(nil, n))
 }
 
-// tokenIndex is the index of a generation, and where in it a token stands.
-func (x *tx) tokenIndex(n uint64, token [32]byte) (*state.Table[tokenRecord], string) {
-	_, in := tokenIndexPrefix(n)
-	if n == 0 {
-		return x.tokens, string(token[:])
-	}
-	return x.laterTokens, in + string(token[:])
-}
-
-func (x *tx) personOfToken(n uint64, token [32]byte) string {
-	table, key := x.tokenIndex(n, token)
-	if t := table.Get(key); t != nil {
-		return t.Person
-	}
-	return ""
-}
-
-// findPerson finds a person: their number (empty when the region does not know them) and the tokens by which they were
-// found.
-func (x *tx) findPerson(p *Person) (string, *PersonToken) {
-	return p.Tokens().lookUp(&x.Keys, x.personOfToken)
-}
-
-// lookUp searches the index of tokens for a person. During a rotation the new index is searched first, then the old
+// LookUp searches the index of tokens for a person. During a rotation the new index is searched first, then the old
 // one. find returns the person of a token in the index of a generation.
-func (ts Tokens) lookUp(k *KeysRecord, find func(n uint64, token [32]byte) string) (string, *PersonToken) {
-	now := ts.forKey(k.Token)
+func (ts Tokens) LookUp(k *KeysRecord, find func(n uint64, token [32]byte) string) (string, *PersonToken) {
+	now := ts.ForKey(k.Token)
 	if now == nil {
 		return "", nil
 	}
@@ -213,7 +165,7 @@ func (ts Tokens) lookUp(k *KeysRecord, find func(n uint64, token [32]byte) strin
 		return no, now
 	}
 	if leaving, moving := k.OtherToken(); moving {
-		if old := ts.forKey(leaving); old != nil {
+		if old := ts.ForKey(leaving); old != nil {
 			if no := find(k.Generation-1, old.Token); no != "" {
 				return no, old
 			}

@@ -29,8 +29,13 @@ type View struct {
 	hash federation.Hash
 }
 
+// View makes a View of a state for a ledger with this configuration.
+func (c *Config) View(r consensus.Reader) View {
+	return View{View: access.View{State: r}, book: c.Book, self: c.Self, hash: c.Hash}
+}
+
 // View makes a View of a state.
-func (l *Ledger) View(r consensus.Reader) View { return l.x.viewOf(r) }
+func (l *Ledger) View(r consensus.Reader) View { return l.cfg.View(r) }
 
 // Request finds what a platform's request id was used for.
 func (v View) Request(platform, id string) (*RequestRecord, error) {
@@ -124,13 +129,13 @@ func (v View) IndexRecord(grantID string) (*IndexRecord, error) {
 
 // Order is the order of use that a beneficiary has set; empty is the default.
 func (v View) Order(no string) ([]string, error) {
-	o, err := state.Value[orderRecord](v.State, state.KeyOrder, no)
+	o, err := state.Value[OrderRecord](v.State, state.KeyOrder, no)
 	return o.Grants, err
 }
 
 // IsImported reports whether an import of accounts has ended.
 func (v View) IsImported(name string) bool {
-	_, ok := v.State.Get(state.Key(state.KeyMeta, metaImport+name))
+	_, ok := v.State.Get(state.Key(state.KeyMeta, MetaImport+name))
 	return ok
 }
 
@@ -181,8 +186,8 @@ func (v View) Receipt(peer federation.Region, epoch, number uint64) (uint64, *Re
 	var at uint64
 	var found *Receipt
 	var failed error
-	lo := state.Key(state.KeyReceipt, peerKey(peer, epoch, number))
-	v.State.Scan(lo, state.PrefixEnd(state.Key(state.KeyReceipt, peerKey(peer, epoch))), func(key, value []byte) bool {
+	lo := state.Key(state.KeyReceipt, PeerKey(peer, epoch, number))
+	v.State.Scan(lo, state.PrefixEnd(state.Key(state.KeyReceipt, PeerKey(peer, epoch))), func(key, value []byte) bool {
 		r := new(Receipt)
 		if failed = record.Decode(value, r); failed != nil {
 			return false
@@ -198,7 +203,7 @@ func (v View) Receipt(peer federation.Region, epoch, number uint64) (uint64, *Re
 
 // SentMessage finds a message that this region has sent, waiting or acked.
 func (v View) SentMessage(peer federation.Region, epoch, number uint64) (*OutMessage, error) {
-	return state.Read[OutMessage](v.State, state.KeyOut, peerKey(peer, epoch, number))
+	return state.Read[OutMessage](v.State, state.KeyOut, PeerKey(peer, epoch, number))
 }
 
 // Evidence visits what a peer has signed, oldest first.
@@ -251,7 +256,7 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		Account: string(g.Payer), Purpose: w.Purpose, Institution: w.Institution, VisitID: w.VisitID,
 		InCore: v.book == nil,
 	}
-	in.setPeriod(h, now)
+	in.SetPeriod(h, now)
 	if facts == nil {
 		f, _, err := v.Account(h.Account)
 		if err != nil {
@@ -263,9 +268,9 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 		return QuoteResult{Code: code.NotFound, LimitedBy: code.IdentityMismatch}, nil
 	}
 	mandates, failed := v.Mandates(g.ID)
-	g, facts = v.deductLostUse(now, in, limitGrant(mandates, g, w.Purpose), facts, &failed)
-	in.trimVisit(h, v.readUses(&failed))
-	verdict, code := judgeHold(now, h, g, facts, in, v.addDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
+	g, facts = v.DeductLostUse(now, in, LimitGrant(mandates, g, w.Purpose), facts, &failed)
+	in.TrimVisit(h, v.readUses(&failed))
+	verdict, code := JudgeHold(now, h, g, facts, in, v.AddDoubtfulUse(in, h, facts, v.readUses(&failed), &failed))
 	if code != "" {
 		return QuoteResult{Code: code}, failed
 	}
@@ -274,10 +279,10 @@ func (v View) Quote(now time.Time, w QuoteRequest, facts *Facts, in InForce) (Qu
 	}, failed
 }
 
-// readUses returns how judgeHold reads what is used of a limit. failed gets the error of a damaged record.
+// readUses returns how JudgeHold reads what is used of a limit. failed gets the error of a damaged record.
 func (v View) readUses(failed *error) func(key string) money.Amount {
 	return func(key string) money.Amount {
-		u, err := state.Value[useRecord](v.State, state.KeyLimitUse, key)
+		u, err := state.Value[UseRecord](v.State, state.KeyLimitUse, key)
 		if err != nil {
 			*failed = err
 		}
@@ -286,7 +291,7 @@ func (v View) readUses(failed *error) func(key string) money.Amount {
 }
 
 // Book is the region's own account book; nil when a core system outside keeps the money.
-func (l *Ledger) Book() adapters.Book { return l.x.cfg.Book }
+func (l *Ledger) Book() adapters.Book { return l.cfg.Book }
 
 // Accounts visits the accounts of the Book in the order they were opened, with the balance each was opened with.
 func (v View) Accounts(visit func(no string, a adapters.Account, opening money.Amount) error) error {

@@ -5,7 +5,9 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"strings"
 
+	"gongji/adapters"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -14,10 +16,10 @@ import (
 var ErrOtherAccounts = errors.New("the configuration does not match where the region's accounts are stored " +
 	"/ 本统筹区账户的存放位置与配置不符")
 
-// checkAccounts returns ErrOtherAccounts, with what an operator has to do, if the accounts are not where this node has
+// CheckAccounts returns ErrOtherAccounts, with what an operator has to do, if the accounts are not where this node has
 // them. The first grant tells: with a Book its payer has an account there. That nothing is held does not help, since a
 // node that starts applies the last entries of the log again, also those about holds that are over.
-func (v View) checkAccounts() error {
+func (v View) CheckAccounts() error {
 	var first *GrantRecord
 	err := state.Each(v.State, []byte{state.KeyGrant}, func(g *GrantRecord) bool {
 		first = g
@@ -36,4 +38,28 @@ func (v View) checkAccounts() error {
 	}
 	return fmt.Errorf("%w: they are in an external core system, so restore the previous value of adapter.kind on all "+
 		"nodes / 账户在外部核心系统中，请将所有节点的 adapter.kind 改回原值", ErrOtherAccounts)
+}
+
+// PaddedEntry precedes an entry's number without its leading zeros, in the key of a copy of the entry.
+const PaddedEntry = "\x00"
+
+// TrimZeros returns a number of digits without its leading zeros, as a spreadsheet changes it, and else nothing.
+func TrimZeros(number string) string {
+	if strings.Trim(number, "0123456789") != "" {
+		return ""
+	}
+	return strings.TrimLeft(number, "0")
+}
+
+// RepeatResult is the answer to an entry whose number is already in the book.
+func (r *EntryRecord) RepeatResult(e *Entry, person string) state.Part {
+	if r.Kind != e.Kind || r.Person != person || r.Amount != e.Amount || r.Corrects != e.Corrects {
+		return state.Part{Refused: string(adapters.ReasonConflict)}
+	}
+	return state.Part{Replay: true, Moved: r.Moved.Fen()}
+}
+
+// Entry finds what the office has entered under a number.
+func (v View) Entry(number string) (*EntryRecord, error) {
+	return state.Read[EntryRecord](v.State, state.KeyEntry, number)
 }

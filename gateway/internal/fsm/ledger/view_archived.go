@@ -46,10 +46,10 @@ func (l *Ledger) ReadAllWithArchives(r consensus.Reader, read func(View) error) 
 
 func (l *Ledger) readMerged(r consensus.Reader, all bool, read func(View) error) error {
 	v := l.View(r)
-	if l.x.cfg.Archives == nil {
+	if l.cfg.Archives == nil {
 		return read(v)
 	}
-	merged := l.x.cfg.Archives.Merge(v, all)
+	merged := l.cfg.Archives.Merge(v, all)
 	v.State = merged
 	err := read(v)
 	return cmp.Or(merged.Close(), err)
@@ -58,10 +58,10 @@ func (l *Ledger) readMerged(r consensus.Reader, all bool, read func(View) error)
 // FindArchivedBundle returns the newest archived bundle that has a key among its RecallKeys. It returns nil without an
 // error only if no retained archive has such a bundle.
 func (l *Ledger) FindArchivedBundle(r consensus.Reader, key []byte) (*BundleProof, error) {
-	if l.x.cfg.Archives == nil {
+	if l.cfg.Archives == nil {
 		return nil, nil //nolint:nilnil // see View
 	}
-	merged := l.x.cfg.Archives.Merge(l.View(r), false)
+	merged := l.cfg.Archives.Merge(l.View(r), false)
 	proof, err := merged.FindBundle(key)
 	return proof, cmp.Or(err, merged.Close())
 }
@@ -92,7 +92,7 @@ func (p *BundlePage) Prove(
 		leaves[i] = p.Bundles[i].Leaf(hash)
 	}
 	proof := ProveBundle(hash, no, leaves, index, p.Bundles[index])
-	proof.Position += uint32(page * pageBundles) //nolint:gosec // at most archiveBundlesMax
+	proof.Position += uint32(page * PageBundles) //nolint:gosec // at most archiveBundlesMax
 	for _, node := range federation.Path(hash, roots, page) {
 		proof.Path = append(proof.Path, node[:]...)
 	}

@@ -34,9 +34,9 @@ func paymentIDFrom(self federation.Region, at time.Time) string {
 	return "p-" + string(self) + "-" + string(letters[:])
 }
 
-// isListedByID reports whether the list of a day finds a payment without an entry.
-func isListedByID(self federation.Region, id string, created time.Time) bool {
-	at := idTime(id)
+// IsListedByID reports whether the list of a day finds a payment without an entry.
+func IsListedByID(self federation.Region, id string, created time.Time) bool {
+	at := IDTime(id)
 	return created.Sub(at).Abs() <= idSkewMax && strings.HasPrefix(id, paymentIDFrom(self, at))
 }
 
@@ -87,7 +87,7 @@ func (v View) DayEntries(q DayQuery, visit func(e *DayEntry) bool) error {
 }
 
 func (s *dayScan) position(at time.Time, id string) string {
-	return dayListKey(s.q.List, s.q.Platform, at, id)
+	return DayListKey(s.q.List, s.q.Platform, at, id)
 }
 
 // readPayments adds a page of payments to those found. It returns the id at which the next page begins, empty at the
@@ -98,7 +98,7 @@ func (s *dayScan) readPayments(first, last string) (string, string, error) {
 	seen, platform := 0, []byte(s.q.Platform)
 	s.State.Scan(state.Key(state.KeyPayment, first), state.Key(state.KeyPayment, last), func(key, value []byte) bool {
 		if seen++; seen > listScanPage {
-			if id := string(key[1:]); isListedByID(s.self, id, idTime(id)) { // a page ends at an id that has a time
+			if id := string(key[1:]); IsListedByID(s.self, id, IDTime(id)) { // a page ends at an id that has a time
 				next = id
 				return false
 			}
@@ -112,7 +112,7 @@ func (s *dayScan) readPayments(first, last string) (string, string, error) {
 	if next == "" {
 		return "", s.hi, err
 	}
-	return next, min(s.hi, s.position(idTime(next).Add(-idSkewMax), "")), err
+	return next, min(s.hi, s.position(IDTime(next).Add(-idSkewMax), "")), err
 }
 
 func (s *dayScan) addPayment(value []byte) error {
@@ -120,11 +120,11 @@ func (s *dayScan) addPayment(value []byte) error {
 	if err := record.Decode(value, &p); err != nil {
 		return err
 	}
-	if p.Request.Platform != s.q.Platform || p.Listing == nil || !isListedByID(s.self, p.ID, p.Created) {
+	if p.Request.Platform != s.q.Platform || p.Listing == nil || !IsListedByID(s.self, p.ID, p.Created) {
 		return nil
 	}
 	if at := s.position(p.Created, p.ID); at >= s.lo && at < s.hi {
-		s.found = append(s.found, new(p.dayEntry()))
+		s.found = append(s.found, new(p.DayEntry()))
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (s *dayScan) visitUntil(until string) error {
 	var failed error
 	err := state.EachBetween(s.State, state.Key(state.KeyDayList, s.lo), state.Key(state.KeyDayList, until),
 		func(e *DayEntry) bool {
-			if s.q.List == ListPayments && isListedByID(s.self, e.ID, e.At) {
+			if s.q.List == ListPayments && IsListedByID(s.self, e.ID, e.At) {
 				return true // the upgrade has not deleted this entry yet
 			}
 			if e.Status == "" {
@@ -142,7 +142,7 @@ func (s *dayScan) visitUntil(until string) error {
 				if p, failed = s.Payment(e.ID); p == nil {
 					return failed == nil
 				}
-				*e = p.dayEntry()
+				*e = p.DayEntry()
 			}
 			s.visitFound(s.position(e.At, e.ID))
 			s.visitEntry(e)

@@ -16,7 +16,8 @@ func (d *PairDay) IsDone(self federation.Region) bool {
 	return d.Closed != nil || d.Peer == self && d.Differences == 0 && date.Of(d.Compared) > d.Day
 }
 
-func (d *PairDay) isOpen(self federation.Region) bool {
+// IsOpen reports whether the day has movements or differences and is not done.
+func (d *PairDay) IsOpen(self federation.Region) bool {
 	return !d.IsDone(self) && (d.Moved || d.Differences > 0)
 }
 
@@ -24,13 +25,13 @@ func (d *PairDay) isOpen(self federation.Region) bool {
 // The peer self stands for the core system. From FormatInbox on, it reads no other days.
 func (v View) ListOpenDays(self federation.Region, last date.Date) ([]PairDay, error) {
 	format, err := v.Format()
-	part := partDay
+	part := PartDay
 	if format >= FormatInbox {
-		part = partOpen
+		part = PartOpen
 	}
 	var days []PairDay
 	unread := state.Each(v.State, state.Key(state.KeyPairDay, part), func(d *PairDay) bool {
-		if d.Day <= last && d.isOpen(self) {
+		if d.Day <= last && d.IsOpen(self) {
 			days = append(days, *d)
 		}
 		return true

@@ -16,7 +16,7 @@ import (
 // searchArchives returns the number of the first archive that is reached, or the number after the newest. All later
 // archives must be reached too.
 func (v View) searchArchives(reached func(*ArchiveRecord) bool) (uint64, error) {
-	last, err := state.Value[cutRecord](v.State, state.KeyArchive, archiveCutKey)
+	last, err := state.Value[CutRecord](v.State, state.KeyArchive, ArchiveCutKey)
 	lo, hi := uint64(1), last.No+1
 	for lo < hi && err == nil {
 		var a *ArchiveRecord
@@ -49,7 +49,7 @@ func (v View) HasDroppedAfter(after MessagePlace) (bool, error) {
 		return false, err
 	}
 	isLink := func(s Span) bool { return s.Peer == after.Peer && s.Sent == after.Sent && !s.FromPlatform }
-	last, err := state.Value[cutRecord](v.State, state.KeyArchive, archiveCutKey)
+	last, err := state.Value[CutRecord](v.State, state.KeyArchive, ArchiveCutKey)
 	i := slices.IndexFunc(last.Spans, isLink)
 	if err != nil || i < 0 {
 		return false, err
@@ -71,9 +71,9 @@ func (v View) HasDroppedAfter(after MessagePlace) (bool, error) {
 // PersonsSalt returns the salt of a received message that is in an archive. It is zero if the salt is no longer kept.
 func (v View) PersonsSalt(archive uint64, p MessagePlace) [federation.SaltSize]byte {
 	var salt [federation.SaltSize]byte
-	link, place := append(saltsPrefix(archive), p.Peer...), appendPeerKey(nil, "", p.Epoch, p.Number)
+	link, place := append(SaltsPrefix(archive), p.Peer...), AppendPeerKey(nil, "", p.Epoch, p.Number)
 	v.State.Scan(slices.Concat(link, place), state.PrefixEnd(link), func(_, value []byte) bool {
-		for entry := range slices.Chunk(value, saltEntry) {
+		for entry := range slices.Chunk(value, SaltEntry) {
 			if bytes.HasPrefix(entry, place) {
 				copy(salt[:], entry[len(place):])
 			}
@@ -86,7 +86,7 @@ func (v View) PersonsSalt(archive uint64, p MessagePlace) [federation.SaltSize]b
 // OldestSalts returns the first archive from a number on whose salts are kept, or nil.
 func (v View) OldestSalts(from uint64) (*ArchiveRecord, error) {
 	var no uint64
-	v.State.Scan(saltsPrefix(from), []byte{state.KeyArchive, 's' + 1}, func(key, _ []byte) bool {
+	v.State.Scan(SaltsPrefix(from), []byte{state.KeyArchive, 's' + 1}, func(key, _ []byte) bool {
 		no = binary.BigEndian.Uint64(key[2:])
 		return false
 	})

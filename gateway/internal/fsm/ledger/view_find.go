@@ -11,7 +11,7 @@ import (
 // VisitPaymentIDs visits the payments of a bill, then those of a visit with that id, until visit returns false.
 func (v View) VisitPaymentIDs(id string, visit func(paymentID string) bool) error {
 	for _, letter := range []byte{state.KeyByBill, state.KeyByVisit} {
-		ids, err := v.listPaymentIDs(letter, id, "", historyMax)
+		ids, err := v.listPaymentIDs(letter, id, "", HistoryMax)
 		if err != nil {
 			return err
 		}
@@ -30,12 +30,12 @@ func (v View) VisitPaymentIDsOfPerson(no string, visit func(paymentID string) bo
 	scan := func(account, grantID string) {
 		prefix := state.Key(state.KeyStatement, state.JoinKey(account))
 		v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, under []byte) bool {
-			ref, ok := parseMovementKey(string(key[len(prefix):]))
-			return !ok || grantID != "" && grantID != string(under) || visit(paymentOfHold(ref.holdID))
+			ref, ok := ParseMovementKey(string(key[len(prefix):]))
+			return !ok || grantID != "" && grantID != string(under) || visit(PaymentOfHold(ref.HoldID))
 		})
 	}
 	scan(no, "")
-	grants, err := v.GrantsOfBeneficiary(no, historyMax)
+	grants, err := v.GrantsOfBeneficiary(no, HistoryMax)
 	for _, g := range grants {
 		scan(string(g.Payer), g.ID)
 	}
@@ -44,7 +44,7 @@ func (v View) VisitPaymentIDsOfPerson(no string, visit func(paymentID string) bo
 
 // FindNotice is the number of the notice that told a payment's present status; 0 if there is none any more.
 func (v View) FindNotice(p *PaymentRecord) (uint64, error) {
-	at := lastChange(p.StateChanges, p.Created)
+	at := LastChange(p.StateChanges, p.Created)
 	if p.Held == 0 && p.State.Final() { // declined is told while its holds are still being released
 		if n, err := v.findNoticeAt(p, p.Decided()); n != 0 || err != nil {
 			return n, err

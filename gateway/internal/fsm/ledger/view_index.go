@@ -13,8 +13,8 @@ import (
 
 // Bounds of what is read of one beneficiary's grants.
 const (
-	grantsMax  = 4 * grant.OrderMax // in the order of use: the first ones, however many there are
-	historyMax = 10_000             // of all, those that are over last
+	GrantsMax  = 4 * grant.OrderMax // in the order of use: the first ones, however many there are
+	HistoryMax = 10_000             // of all, those that are over last
 )
 
 // Index lists the grants of a beneficiary whose home this region is: those that are not over, then the others.
@@ -23,16 +23,16 @@ func (v View) Index(no string) ([]IndexRecord, error) {
 	for _, prefix := range []byte{state.KeyIndex, state.KeyEndedIndex} {
 		err := state.Each(v.State, state.Key(prefix, state.JoinKey(no)), func(rec *IndexRecord) bool {
 			out = append(out, *rec)
-			return len(out) < historyMax
+			return len(out) < HistoryMax
 		})
-		if err != nil || len(out) >= historyMax {
+		if err != nil || len(out) >= HistoryMax {
 			return out, err
 		}
 	}
 	return out, nil
 }
 
-// UsableGrants lists the first grantsMax grants that a payment on a Beijing day looks at, in the order of use. Grants
+// UsableGrants lists the first GrantsMax grants that a payment on a Beijing day looks at, in the order of use. Grants
 // that are to be ignored do not count, so that they never crowd out those that can be used.
 func (v View) UsableGrants(no string, day date.Date) ([]IndexRecord, error) {
 	listed, err := v.Order(no)
@@ -44,7 +44,7 @@ func (v View) UsableGrants(no string, day date.Date) ([]IndexRecord, error) {
 		if rec.Entry.Disposition(day) != grant.PassOver {
 			out = append(out, *rec)
 		}
-		if len(out) >= 2*grantsMax {
+		if len(out) >= 2*GrantsMax {
 			out = arrangeGrants(listed, out)
 		}
 		return true
@@ -52,7 +52,7 @@ func (v View) UsableGrants(no string, day date.Date) ([]IndexRecord, error) {
 	return arrangeGrants(listed, out), err
 }
 
-// arrangeGrants are the first grantsMax in the order of use.
+// arrangeGrants are the first GrantsMax in the order of use.
 func arrangeGrants(listed []string, recs []IndexRecord) []IndexRecord {
 	at := make(map[string]int, len(recs))
 	entries := make([]grant.Entry, 0, len(recs))
@@ -61,7 +61,7 @@ func arrangeGrants(listed []string, recs []IndexRecord) []IndexRecord {
 		entries = append(entries, recs[i].Entry)
 	}
 	ordered := grant.Arrange(listed, entries)
-	ordered = ordered[:min(len(ordered), grantsMax)]
+	ordered = ordered[:min(len(ordered), GrantsMax)]
 	out := make([]IndexRecord, 0, len(ordered))
 	for _, e := range ordered {
 		out = append(out, recs[at[e.ID]])
@@ -83,6 +83,27 @@ func (v View) HasGrantsToEnd(no string, now time.Time) (bool, error) {
 // UsedYear is what counts in the year's quota of an account of this region: holds, captures, and what is left of
 // virtual limits.
 func (v View) UsedYear(no string, year int) (money.Amount, error) {
-	u, err := state.Value[useRecord](v.State, state.KeyLimitUse, yearUseKey(no, year))
+	u, err := state.Value[UseRecord](v.State, state.KeyLimitUse, YearUseKey(no, year))
 	return u.Used, err
+}
+
+// MetaIndex and a region are the name of a rebuild's record under state.KeyMeta.
+const MetaIndex = "index/"
+
+// Rebuilds are the rebuilds of the index, by region, those that have ended included.
+func (v View) Rebuilds() ([]RebuildRecord, error) {
+	var out []RebuildRecord
+	err := state.Each(v.State, state.Key(state.KeyMeta, MetaIndex), func(r *RebuildRecord) bool {
+		out = append(out, *r)
+		return true
+	})
+	return out, err
+}
+
+const endResendAfter = 24 * time.Hour // after which it is sent again if the grant has not ended
+
+// NeedsEndNotice reports whether the payer's home is to be sent that the beneficiary's insurance has ended: the grant
+// is not over, and it was not sent within the last day.
+func (r *IndexRecord) NeedsEndNotice(now time.Time, day date.Date) bool {
+	return !r.Entry.EffectiveStatus(day).Final() && (r.EndSent.IsZero() || now.Sub(r.EndSent) >= endResendAfter)
 }

@@ -15,7 +15,7 @@ func eachKept[T any, P state.Pointer[T]](
 	v View, letter byte, from MessagePlace, visit func(epoch, number uint64, kept *T) bool,
 ) error {
 	var failed error
-	lo := state.Key(letter, peerKey(from.Peer, from.Epoch, from.Number))
+	lo := state.Key(letter, PeerKey(from.Peer, from.Epoch, from.Number))
 	v.State.Scan(lo, state.PrefixEnd(state.Key(letter, string(from.Peer))), func(key, value []byte) bool {
 		kept, numbers := new(T), key[len(key)-16:]
 		failed = record.Decode(value, P(kept))

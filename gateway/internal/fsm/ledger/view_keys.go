@@ -5,7 +5,9 @@ package ledger
 import (
 	"bytes"
 	"cmp"
+	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -24,12 +26,12 @@ func (v View) FindPerson(ts Tokens) (PersonMatch, error) {
 	if err != nil {
 		return PersonMatch{}, err
 	}
-	if !ts.areComplete(&k) {
+	if !ts.AreComplete(&k) {
 		return PersonMatch{}, ErrStaleKeys
 	}
-	no, by := ts.lookUp(&k, func(n uint64, token [32]byte) string {
-		letter, in := tokenIndexPrefix(n)
-		t, failed := state.Value[tokenRecord](v.State, letter, in+string(token[:]))
+	no, by := ts.LookUp(&k, func(n uint64, token [32]byte) string {
+		letter, in := TokenIndexPrefix(n)
+		t, failed := state.Value[TokenRecord](v.State, letter, in+string(token[:]))
 		err = cmp.Or(err, failed)
 		return t.Person
 	})
@@ -76,7 +78,7 @@ func (v View) WalkPage(k *KeysRecord, limit int) (WalkPage, error) {
 	r := &k.Rotation
 	letter, in := r.Step.prefix(), ""
 	if r.Step == StepTokens {
-		letter, in = tokenIndexPrefix(k.Generation - 1)
+		letter, in = TokenIndexPrefix(k.Generation - 1)
 	}
 	prefix := state.Key(letter, in)
 	lo := bytes.Clone(prefix)
@@ -117,7 +119,7 @@ func (v View) WalkPage(k *KeysRecord, limit int) (WalkPage, error) {
 }
 
 func (p *WalkPage) addToken(key, value []byte) error {
-	var t tokenRecord
+	var t TokenRecord
 	if err := record.Decode(value, &t); err != nil {
 		return err
 	}
@@ -139,7 +141,7 @@ func (p *WalkPage) addSealed(r *RotationRecord, key, value []byte) error {
 
 // findSealed are the sealed persons of a record.
 func findSealed(step WalkStep, value []byte) ([]*[]byte, error) {
-	var r sealedRecord
+	var r SealedRecord
 	switch step {
 	case StepPersons:
 		r = new(PersonRecord)
@@ -153,5 +155,70 @@ func findSealed(step WalkStep, value []byte) ([]*[]byte, error) {
 		return nil, nil
 	}
 	err := record.Decode(value, r)
-	return r.envelopes(), err
+	return r.Envelopes(), err
+}
+
+// NodesMax bounds the nodes that confirm a key: more than a group ever has.
+const NodesMax = 64
+
+// SealedRecord is a record that has sealed persons. Their order never changes: commands name them by position.
+type SealedRecord interface {
+	record.Record
+	Envelopes() []*[]byte
+}
+
+// Envelopes returns the encrypted fields, so that a rotation can replace them.
+func (p *PersonRecord) Envelopes() []*[]byte {
+	if p.Renumbered != nil {
+		return []*[]byte{&p.Sealed, &p.Renumbered.Persons.Sealed}
+	}
+	return []*[]byte{&p.Sealed}
+}
+
+// Envelopes returns the encrypted fields, so that a rotation can replace them.
+func (p *PaymentRecord) Envelopes() []*[]byte {
+	return []*[]byte{&p.Beneficiary.Sealed, &p.Persons.Sealed}
+}
+
+// Envelopes returns the encrypted fields, so that a rotation can replace them.
+func (g *GrantRecord) Envelopes() []*[]byte { return []*[]byte{&g.Persons.Sealed} }
+
+// Envelopes returns the encrypted fields, so that a rotation can replace them.
+func (m *OutMessage) Envelopes() []*[]byte {
+	if m.Persons == nil {
+		return nil
+	}
+	return []*[]byte{&m.Persons.Sealed}
+}
+
+// CodeKeyNeeded answers a DestroyKey for a key that something needs; Outcome.Field says what for.
+const CodeKeyNeeded code.Code = "key_needed"
+
+// What a key is needed for, by the region's state.
+const (
+	NeededInForce  = "in_force"
+	NeededRotation = "rotation" // the old or the new key of the rotation under way
+	NeededPersons  = "persons"  // persons may be sealed under it until a rotation of the data key has ended
+	NeededListed   = "listed"   // in the directory, valid and not revoked
+)
+
+// KeyNeededFor returns what the region still needs one of its keys for; empty: nothing in its state. Persons in old
+// evidence do not count: making them unreadable is the purpose of destroying an old data key.
+func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
+	under, on := f.Keys.ActiveRotation()
+	switch {
+	case KeyUse(use).IsValid() && f.Keys.InForce(KeyUse(use)) == id:
+		return NeededInForce
+	case on && (under.Old == id || under.New == id):
+		return NeededRotation
+	case KeyUse(use) == KeyData && !f.Keys.Resealed:
+		return NeededPersons
+	}
+	if f.Directory == nil {
+		return ""
+	}
+	if k, ok := f.Directory.Key(f.Self, id); ok && !k.Revoked && now.Before(k.NotAfter) {
+		return NeededListed
+	}
+	return ""
 }

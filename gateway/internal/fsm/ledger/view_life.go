@@ -13,16 +13,20 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+// LifeGrantsMax is how many grants one event handles in each role, which keeps its messages below localMax. Further
+// grants are unusable after a move or a death, and the daily sweep ends them.
+const LifeGrantsMax = 512
+
 // Kinds of keys under state.KeyLife.
 const (
-	partDeparture  = "d" // person number → Departure
-	partLifeNumber = "e" // the agency's number → LifeEventRecord
-	partUnreturned = "u" // reference of a hold → nothing: KeepUnreturned has opened its item
+	PartDeparture  = "d" // person number → Departure
+	PartLifeNumber = "e" // the agency's number → LifeEventRecord
+	PartUnreturned = "u" // reference of a hold → nothing: KeepUnreturned has opened its item
 )
 
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.
 func (v View) Departure(no string) (*Departure, error) {
-	return state.Read[Departure](v.State, state.KeyLife, partDeparture+no)
+	return state.Read[Departure](v.State, state.KeyLife, PartDeparture+no)
 }
 
 // IsReplaced reports whether the mark is that of an old identity number. The receiver may be nil.
@@ -40,38 +44,38 @@ func (d *Departure) Correct(f Facts) Facts {
 	return f
 }
 
-// lifeJudge checks events in the same way before the approval and in the log.
-type lifeJudge struct {
-	state   consensus.Reader
-	self    federation.Region
-	hasBook bool
-	find    func(*Person) (PersonMatch, error)
+// LifeJudge checks events in the same way before the approval and in the log.
+type LifeJudge struct {
+	State   consensus.Reader
+	Self    federation.Region
+	HasBook bool
+	Find    func(*Person) (PersonMatch, error)
 }
 
-// lifeSubject is a person whom an event names.
-type lifeSubject struct {
+// LifeSubject is a person whom an event names.
+type LifeSubject struct {
 	PersonMatch
 	mark *Departure
 }
 
 // owner is the person who has or had the identity of a record. findSubject reports a mark that cannot be read.
-func (j lifeJudge) owner(no string) string {
-	if mark, _ := state.Read[Departure](j.state, state.KeyLife, partDeparture+no); mark.IsReplaced() {
+func (j LifeJudge) owner(no string) string {
+	if mark, _ := state.Read[Departure](j.State, state.KeyLife, PartDeparture+no); mark.IsReplaced() {
 		return j.owner(mark.Successor)
 	}
 	return no
 }
 
-func (j lifeJudge) findSubject(p *Person) (lifeSubject, error) {
+func (j LifeJudge) findSubject(p *Person) (LifeSubject, error) {
 	if p == nil {
-		return lifeSubject{}, nil
+		return LifeSubject{}, nil
 	}
-	found, err := j.find(p)
+	found, err := j.Find(p)
 	if err != nil || found.No == "" {
-		return lifeSubject{}, err
+		return LifeSubject{}, err
 	}
-	mark, err := state.Read[Departure](j.state, state.KeyLife, partDeparture+found.No)
-	return lifeSubject{found, mark}, err
+	mark, err := state.Read[Departure](j.State, state.KeyLife, PartDeparture+found.No)
+	return LifeSubject{found, mark}, err
 }
 
 func (e *LifeEvent) isWellFormed() bool {
@@ -80,8 +84,8 @@ func (e *LifeEvent) isWellFormed() bool {
 		(e.New == nil || (e.New.Token == e.Person.Token) == renames)
 }
 
-// judge returns an empty Part for an event that can be applied.
-func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
+// Judge returns an empty Part for an event that can be applied.
+func (j LifeJudge) Judge(e *LifeEvent) (state.Part, error) {
 	if !e.isWellFormed() {
 		return state.Part{Refused: LifeInvalid}, nil
 	}
@@ -93,7 +97,7 @@ func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
 	if err != nil {
 		return state.Part{}, err
 	}
-	done, err := state.Read[LifeEventRecord](j.state, state.KeyLife, partLifeNumber+e.Number)
+	done, err := state.Read[LifeEventRecord](j.State, state.KeyLife, PartLifeNumber+e.Number)
 	switch {
 	case err != nil:
 		return state.Part{}, err
@@ -113,13 +117,13 @@ func (j lifeJudge) judge(e *LifeEvent) (state.Part, error) {
 }
 
 // checkResident accepts a person whom an external core has already removed or renumbered, if the state knows them.
-func (j lifeJudge) checkResident(e *LifeEvent, who lifeSubject) string {
+func (j LifeJudge) checkResident(e *LifeEvent, who LifeSubject) string {
 	switch {
 	case who.mark.IsReplaced():
 		return LifeReplaced
-	case !j.hasBook && e.InCore:
+	case !j.HasBook && e.InCore:
 		return ""
-	case who.Person == nil, j.hasBook && !who.Person.InBook, !j.hasBook && !j.isKnownResident(who):
+	case who.Person == nil, j.HasBook && !who.Person.InBook, !j.HasBook && !j.IsKnownResident(who):
 		return LifeUnknown
 	case !who.NameMatches:
 		return LifeOtherName
@@ -127,15 +131,15 @@ func (j lifeJudge) checkResident(e *LifeEvent, who lifeSubject) string {
 	return ""
 }
 
-// isKnownResident also looks at grants, because the record of a person who moved here names their earlier region.
-func (j lifeJudge) isKnownResident(who lifeSubject) bool {
-	return who.Person.Region == string(j.self) ||
+// IsKnownResident also looks at grants, because the record of a person who moved here names their earlier region.
+func (j LifeJudge) IsKnownResident(who LifeSubject) bool {
+	return who.Person.Region == string(j.Self) ||
 		slices.ContainsFunc([]byte{state.KeyByPayer, state.KeyIndex, state.KeyEndedIndex}, func(letter byte) bool {
-			return len(state.Keys(j.state, state.Key(letter, state.JoinKey(who.No)), "", 1)) > 0
+			return len(state.Keys(j.State, state.Key(letter, state.JoinKey(who.No)), "", 1)) > 0
 		})
 }
 
-func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
+func (j LifeJudge) checkKind(e *LifeEvent, who, next LifeSubject) string {
 	var marked LifeKind
 	if who.mark != nil {
 		marked = who.mark.Kind
@@ -152,7 +156,7 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 			return LifeDeparted
 		case next.No != "" && j.owner(next.No) != who.No && !j.canMerge(e, who, next):
 			return LifeNumberTaken
-		case e.New != nil && !j.hasBook && !e.Confirmed && !e.MayBeLost:
+		case e.New != nil && !j.HasBook && !e.Confirmed && !e.MayBeLost:
 			return LifeNotConfirmed
 		}
 	default:
@@ -163,22 +167,22 @@ func (j lifeJudge) checkKind(e *LifeEvent, who, next lifeSubject) string {
 
 // canMerge reports whether the record of a new number can be a second record of the same person. It is somebody else's
 // if it has its own account in the Book, or had a grant while the old number could still be bound.
-func (j lifeJudge) canMerge(e *LifeEvent, who, next lifeSubject) bool {
+func (j LifeJudge) canMerge(e *LifeEvent, who, next LifeSubject) bool {
 	if !e.Replaced || !e.Confirmed && !next.NameMatches || next.mark.IsReplaced() || next.Person == nil ||
-		j.hasBook && (next.Person.InBook || !j.isKnownResident(next)) {
+		j.HasBook && (next.Person.InBook || !j.IsKnownResident(next)) {
 		return false
 	}
 	before, err := j.listGrantTimes(who.No)
 	since, unread := j.listGrantTimes(next.No)
-	return err == nil && unread == nil && len(since) < lifeGrantsMax &&
+	return err == nil && unread == nil && len(since) < LifeGrantsMax &&
 		(len(before) == 0 || len(since) == 0 || !since[0].Before(before[len(before)-1]))
 }
 
 // listGrantTimes returns when a person's grants were created, in either role, oldest first.
-func (j lifeJudge) listGrantTimes(no string) ([]time.Time, error) {
+func (j LifeJudge) listGrantTimes(no string) ([]time.Time, error) {
 	var v View
-	v.State = j.state
-	given, err := v.GrantsOfPayer(no, lifeGrantsMax)
+	v.State = j.State
+	given, err := v.GrantsOfPayer(no, LifeGrantsMax)
 	received, unread := v.Index(no)
 	times := make([]time.Time, 0, len(given)+len(received))
 	for _, g := range given {
@@ -194,7 +198,7 @@ func (j lifeJudge) listGrantTimes(no string) ([]time.Time, error) {
 // JudgeLifeEvent returns what would become of an event now. An empty Part means that it would be applied.
 func (v View) JudgeLifeEvent(self federation.Region, e *LifeEvent) (state.Part, error) {
 	find := func(p *Person) (PersonMatch, error) { return v.FindPerson(p.Tokens()) }
-	return lifeJudge{v.State, self, v.book != nil, find}.judge(e)
+	return LifeJudge{v.State, self, v.book != nil, find}.Judge(e)
 }
 
 // PayerRegions lists the regions that keep grants to a beneficiary, including grants that are over.

@@ -10,8 +10,8 @@ import (
 	"gongji/gateway/internal/support/record"
 )
 
-// isFoundByID reports whether a movement needs no key under state.KeyPairMovement.
-func (m *PairMovement) isFoundByID() bool { return m.Amount > 0 && m.Day == date.Of(idTime(m.ID)) }
+// IsFoundByID reports whether a movement needs no key under state.KeyPairMovement.
+func (m *PairMovement) IsFoundByID() bool { return m.Amount > 0 && m.Day == date.Of(IDTime(m.ID)) }
 
 // PairMovements visits the movements of a range by their places until visit returns false; the empty range is the
 // whole day.
@@ -24,7 +24,7 @@ func (v View) PairMovements(
 func (v View) scanMovements(
 	peer federation.Region, day date.Date, within string, visit func(place string, m PairMovement) bool,
 ) error {
-	prefix := state.Key(state.KeyPairDay, pairDayKey(partMovement, peer, day)+within)
+	prefix := state.Key(state.KeyPairDay, PairDayKey(PartMovement, peer, day)+within)
 	var err error
 	var m PairMovement
 	v.State.Scan(prefix, state.PrefixEnd(prefix), func(key, value []byte) bool {
@@ -38,18 +38,18 @@ func (v View) scanMovements(
 
 // PairMovement finds a movement in whichever day; without an amount if there is none.
 func (v View) PairMovement(peer federation.Region, id string) (PairMovement, error) {
-	m, err := v.findMovement(peer, id)
+	m, err := v.FindMovement(peer, id)
 	if m == nil {
 		return PairMovement{ID: id}, err
 	}
 	return *m, nil
 }
 
-// findMovement returns nil for an unknown movement, and one without an amount if operators have struck it out.
-func (v View) findMovement(peer federation.Region, id string) (*PairMovement, error) {
+// FindMovement returns nil for an unknown movement, and one without an amount if operators have struck it out.
+func (v View) FindMovement(peer federation.Region, id string) (*PairMovement, error) {
 	m, err := state.Read[PairMovement](v.State, state.KeyPairMovement, id+string(peer))
 	if m == nil && err == nil {
-		m, err = state.Read[PairMovement](v.State, state.KeyPairDay, v.keyInDay(peer, date.Of(idTime(id)), id))
+		m, err = state.Read[PairMovement](v.State, state.KeyPairDay, v.KeyInDay(peer, date.Of(IDTime(id)), id))
 	}
 	if m != nil {
 		m.ID = id
@@ -57,12 +57,7 @@ func (v View) findMovement(peer federation.Region, id string) (*PairMovement, er
 	return m, err
 }
 
-func (v View) keyInDay(peer federation.Region, day date.Date, id string) string {
-	return pairDayKey(partMovement, peer, day) + (&PairMovement{ID: id}).Place(v.hash) + id
-}
-
-func (x *tx) findMovement(peer federation.Region, id string) *PairMovement {
-	m, err := x.view().findMovement(peer, id)
-	x.Fail(err)
-	return m
+// KeyInDay is the key of a movement in the day with a peer.
+func (v View) KeyInDay(peer federation.Region, day date.Date, id string) string {
+	return PairDayKey(PartMovement, peer, day) + (&PairMovement{ID: id}).Place(v.hash) + id
 }

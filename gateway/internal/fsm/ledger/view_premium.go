@@ -3,6 +3,8 @@ package ledger
 // This file reads mandates and premiums for answers, and for the leader's collection.
 
 import (
+	"fmt"
+	"strconv"
 	"time"
 
 	"gongji/gateway/internal/domain/date"
@@ -11,20 +13,47 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+// PremiumsOpenMax is how many attempts of one purpose may be under way: it bounds what piles up while a core does not
+// answer.
+const PremiumsOpenMax = 256
+
+// PremiumPlatform stands for the platform in requests that the collection makes. No platform can have this name.
+const PremiumPlatform = "gongji/premium"
+
+// PremiumRequest names the payment of a premium's present attempt. It is the same for every leader, so that one attempt
+// makes one payment.
+func PremiumRequest(p *PremiumRecord) Request {
+	return Request{
+		Platform: PremiumPlatform, ID: fmt.Sprintf("%s-%d-%s-%d", p.Purpose, p.Year, p.Person, p.Attempt),
+	}
+}
+
+// PremiumKey is the key of a person's PremiumRecord for a year under state.KeyPremium.
+func PremiumKey(p policy.Purpose, year int, no string) string {
+	return premiumPrefix(p, year) + state.JoinKey(no)
+}
+
+func premiumPrefix(p policy.Purpose, year int) string {
+	return state.JoinKey("r", string(p), strconv.Itoa(year))
+}
+
+// SeasonKey is the key of a SeasonRecord under state.KeyPremium.
+func SeasonKey(p policy.Purpose) string { return state.JoinKey("s", string(p)) }
+
 // Mandates reads the mandates of a grant that this region keeps; nil when it never had one.
 func (v View) Mandates(grantID string) (*MandatesRecord, error) {
-	return state.Read[MandatesRecord](v.State, state.KeyMandate, grantMandatesKey(grantID))
+	return state.Read[MandatesRecord](v.State, state.KeyMandate, GrantMandatesKey(grantID))
 }
 
 // GrantOfMandate is the grant that a mandate of this region belongs to; empty for none.
 func (v View) GrantOfMandate(mandateID string) string {
-	id, _ := v.State.Get(mandateKey(mandateID))
+	id, _ := v.State.Get(MandateKey(mandateID))
 	return string(id)
 }
 
 // Season reads how far the collection of a purpose has come.
 func (v View) Season(p policy.Purpose) (*SeasonRecord, error) {
-	return state.Read[SeasonRecord](v.State, state.KeyPremium, seasonKey(p))
+	return state.Read[SeasonRecord](v.State, state.KeyPremium, SeasonKey(p))
 }
 
 // Premium reads a premium by its key.
@@ -50,7 +79,7 @@ func (v View) PremiumGrants(p policy.Purpose, no string, now time.Time) ([]strin
 	entries := make([]grant.Entry, 0, len(index))
 	for i := range index {
 		e := index[i].Entry
-		d, err := state.Read[MandateNoticeRecord](v.State, state.KeyMandateNotice, mandateNoticeKey(p, no, e.ID))
+		d, err := state.Read[MandateNoticeRecord](v.State, state.KeyMandateNotice, MandateNoticeKey(p, no, e.ID))
 		if err != nil {
 			return nil, err
 		}
@@ -75,4 +104,9 @@ func (v View) DuePremiums() []string {
 		return len(keys) < PremiumsOpenMax*len(policy.PremiumPurposes())
 	})
 	return keys
+}
+
+// HasMoney reports whether the premium is paid by a mandate, or its payment is under way. The receiver may be nil.
+func (p *PremiumRecord) HasMoney() bool {
+	return p != nil && (p.State == StatePaid || p.State.IsOpen() && p.State != StateAsking)
 }

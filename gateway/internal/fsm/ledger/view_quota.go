@@ -3,6 +3,7 @@ package ledger
 // This file reads what an account can still give this year.
 
 import (
+	"strconv"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -10,7 +11,41 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
 )
+
+// The kinds of UseRecords.
+const (
+	UseOpen  = "o"
+	UseYear  = "y"
+	UseSpend = "s"
+	UseVisit = "v"
+	UseGrant = "g"
+	UseMonth = "m"
+)
+
+// OpenUseKey is the key of what an account's open holds and wallets take. Each limit has such a UseRecord.
+func OpenUseKey(account string) string { return state.JoinKey(UseOpen, account) }
+
+// YearUseKey is the key of what an account has used of a year's quota.
+func YearUseKey(account string, year int) string {
+	return state.JoinKey(UseYear, account, strconv.Itoa(year))
+}
+
+// VisitUseKey is the key of what an account has paid for one visit.
+func VisitUseKey(account, origin, visit string) string {
+	return state.JoinKey(UseVisit, account, origin, visit)
+}
+
+// GrantUseKey is the key of what a grant has paid in a year.
+func GrantUseKey(grantID string, year int) string {
+	return state.JoinKey(UseGrant, grantID, strconv.Itoa(year))
+}
+
+// MonthUseKey is the key of what a grant has paid in a month.
+func MonthUseKey(grantID string, month int) string {
+	return state.JoinKey(UseMonth, grantID, strconv.Itoa(month))
+}
 
 // AccountQuota is what an account can still give this year, and why not more, calculated as for a hold.
 type AccountQuota struct {
@@ -49,7 +84,7 @@ func (v View) Quota(
 	now time.Time, account string, facts Facts, in InForce, grants []*GrantRecord,
 ) (AccountQuota, error) {
 	out := AccountQuota{Year: in.BenefitYear(now), Facts: facts}
-	out.Facts.Provisional = facts.account().InYear(out.Year).Provisional // a core may still speak of last year
+	out.Facts.Provisional = facts.Account().InYear(out.Year).Provisional // a core may still speak of last year
 	var err error
 	if out.Rules, err = in.Rules.At(date.Of(now)); err != nil {
 		return out, err
@@ -63,7 +98,7 @@ func (v View) Quota(
 		h := &HoldRecord{
 			Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: account, Purpose: p, InCore: v.book == nil,
 		}
-		in.setPeriod(h, now)
+		in.SetPeriod(h, now)
 		return gatherLimitFacts(h, g, f, out.Rules, in.Format, used)
 	}
 	out.LimitFacts = asks(quotaPurpose, &GrantRecord{}, &facts, used)
@@ -76,8 +111,8 @@ func (v View) Quota(
 	for _, g := range grants {
 		// What unattributed holds may have used is not reported as used, but it is not available either.
 		a, h := asks(quotaPurpose, g, &facts, used), &HoldRecord{Hold: hold.Hold{GrantID: g.ID}, Account: account}
-		rest, free := v.deductLostUse(now, in, g, &facts, &failed)
-		d := policy.Decide(asks(quotaPurpose, rest, free, v.addDoubtfulUse(in, h, &facts, used, &failed)))
+		rest, free := v.DeductLostUse(now, in, g, &facts, &failed)
+		d := policy.Decide(asks(quotaPurpose, rest, free, v.AddDoubtfulUse(in, h, &facts, used, &failed)))
 		q := GrantQuota{Grant: g, Used: a.UsedGrant, Available: d.Given, LimitedBy: d.LimitedBy}
 		switch {
 		case !g.Usable(date.Of(now)):

@@ -55,14 +55,14 @@ func (v View) cursorPosition(after string) (string, error) {
 	if strings.HasPrefix(after, "at-") {
 		var micros int64
 		var length int
-		if n, err := fmt.Sscanf(after, cursorFormat, &micros, &length); err != nil || n != 2 || length < 0 || length > idMax {
+		if n, err := fmt.Sscanf(after, cursorFormat, &micros, &length); err != nil || n != 2 || length < 0 || length > IDMax {
 			return "", nil //nolint:nilerr // a cursor that nobody was given finds nothing, as an unknown id does
 		}
-		return state.JoinKey(idWithTime(time.UnixMicro(micros+1), strings.Repeat("\x00", length))), nil
+		return state.JoinKey(IDWithTime(time.UnixMicro(micros+1), strings.Repeat("\x00", length))), nil
 	}
 	last, err := v.Payment(after)
 	if err != nil || last == nil {
 		return "", err
 	}
-	return state.JoinKey(idWithTime(last.Created, after)) + "\x00", nil
+	return state.JoinKey(IDWithTime(last.Created, after)) + "\x00", nil
 }

@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// CurrentGrants lists the first grantsMax grants of a beneficiary that have not ended, in the order of use.
+// CurrentGrants lists the first GrantsMax grants of a beneficiary that have not ended, in the order of use.
 func (v View) CurrentGrants(no string, day date.Date) ([]IndexRecord, error) {
 	listed, err := v.Order(no)
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *GrantState) CheckPayer(f *Facts) {
 	if s.cover == nil {
 		return
 	}
-	held := s.cover.sumHolds()
+	held := s.cover.SumHolds()
 	switch payable := (f.Balance + held).Less(f.Held); {
 	case payable >= s.Available:
 	case payable >= held && held > 0:
@@ -95,7 +95,7 @@ func (v View) grantState(now time.Time, g *GrantRecord, rules *policy.Rules, in 
 	switch {
 	case err != nil:
 		return s, err
-	case g.hasReserve():
+	case g.HasReserve():
 		s.Left, s.Available, s.LimitedBy = g.Reserve.Left, d.Given, d.LimitedBy
 		if s.cover, err = v.Cover(g.ID); err != nil {
 			return s, err
@@ -126,10 +126,10 @@ func (v View) decideByGrant(now time.Time, g *GrantRecord, rules *policy.Rules, 
 	h := &HoldRecord{
 		Hold: hold.Hold{GrantID: g.ID, Asked: money.Max}, Account: string(g.Payer), CheckedAt: now,
 	}
-	f.setPeriod(h, now)
-	g, _ = v.deductLostUse(now, f, g, new(Facts), &failed)
+	f.SetPeriod(h, now)
+	g, _ = v.DeductLostUse(now, f, g, new(Facts), &failed)
 	facts := &Facts{Balance: money.Max}
-	in := gatherLimitFacts(h, g, facts, rules, f.Format, v.addDoubtfulUse(f, h, facts, v.readUses(&failed), &failed))
+	in := gatherLimitFacts(h, g, facts, rules, f.Format, v.AddDoubtfulUse(f, h, facts, v.readUses(&failed), &failed))
 	in.Terms, in.Reserved, in.QuotaCounted = policy.Terms{}, true, true
 	return policy.Decide(in), failed
 }

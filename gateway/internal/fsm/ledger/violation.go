@@ -1,12 +1,8 @@
 package ledger
 
-// This file refuses messages that a peer has no right to send, and counts what they cost.
+// This file names the ways in which a peer's messages are rejected or have no effect.
 
-import (
-	"gongji/federation"
-	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/formats/wire/wirepb"
-)
+import "gongji/federation"
 
 // Reasons for refusing a peer's message. They are labels of metrics and stand in the audit log, so they never change.
 const (
@@ -32,18 +28,6 @@ type Violation struct {
 	ID     string
 }
 
-// violationsMax bounds how many refused messages of one log entry are reported. The first ones are enough to show what
-// the peer does.
-const violationsMax = 1024
-
-func (x *tx) reportViolation(peer federation.Region, reason, id string) {
-	x.countPeerCost(peer)
-	if peer == x.Self || len(x.effects.Violations) >= violationsMax {
-		return
-	}
-	x.effects.Violations = append(x.effects.Violations, Violation{peer, reason, id})
-}
-
 // PeerCost is how many messages of a peer had no effect in one log entry: refused ones, repeats under new numbers, and
 // messages about holds that are over or were never asked for. Honest peers rarely send them. A peer with valid keys
 // could send them without end, and each costs a part of a log entry and an answer.
@@ -52,35 +36,9 @@ type PeerCost struct {
 	Messages int
 }
 
-func (x *tx) countPeerCost(peer federation.Region) {
-	if peer == x.Self {
-		return
-	}
-	for i := range x.effects.PeerCosts { // as many as there are peers
-		if w := &x.effects.PeerCosts[i]; w.Peer == peer {
-			w.Messages++
-			return
-		}
-	}
-	x.effects.PeerCosts = append(x.effects.PeerCosts, PeerCost{peer, 1})
-}
-
-// answerAgain repeats the present answer to a peer that asks for the same hold under a new number.
-func (x *tx) answerAgain(peer federation.Region, h *HoldRecord) {
-	x.countPeerCost(peer)
-	switch {
-	case h.State == hold.Requested:
-	case h.State == hold.Placed, h.State == hold.InDoubt, h.State == hold.Declined:
-		x.sendHoldAnswer(h)
-	case h.State.Final():
-		x.sendOutcome(h, false)
-	}
-}
-
-// holdViolation is the reason for refusing an impossible hold request.
-func holdViolation(m *wirepb.HoldRequest, peer federation.Region) string {
-	if !isIDOf("h", m.GetHoldId(), peer) || !isIDOf("p", m.GetPaymentId(), peer) {
-		return ViolationHold
-	}
-	return ViolationImpossible
+// UntrustedParcel is a parcel whose signing key was valid when it was received, and revoked or removed when its entry
+// was applied. It is ignored as if it had never arrived.
+type UntrustedParcel struct {
+	Peer federation.Region
+	Why  federation.Refusal
 }

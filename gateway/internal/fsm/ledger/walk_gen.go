@@ -160,6 +160,10 @@ func (r *ForceRelease) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ResumePayments) Walk(c *record.Coder) {
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *CutArchive) Walk(c *record.Coder) {
 	c.U64(&r.No)
 }
@@ -225,29 +229,13 @@ func (r *ArchiveRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *cutRecord) Walk(c *record.Coder) {
+func (r *CutRecord) Walk(c *record.Coder) {
 	c.U64(&r.No)
 	c.Time(&r.Cut)
 	record.List(c, &r.Spans)
 	if r.GroupedFrom != 0 || c.IsReading() {
 		record.Int(c, &r.GroupedFrom)
 	}
-}
-
-// Walk encodes and decodes the fields in their order.
-func (r *DestroyKey) Walk(c *record.Coder) {
-	record.Str(c, &r.ID)
-	record.Str(c, &r.Use)
-	record.Str(c, &r.Operator)
-	record.Str(c, &r.Second)
-	record.Str(c, &r.Reason)
-}
-
-// Walk encodes and decodes the fields in their order.
-func (r *DestructionReport) Walk(c *record.Coder) {
-	record.Str(c, &r.ID)
-	record.Str(c, &r.Node)
-	record.Str(c, &r.Result)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -329,7 +317,7 @@ func (r *IndexRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *orderRecord) Walk(c *record.Coder) {
+func (r *OrderRecord) Walk(c *record.Coder) {
 	record.Strs(c, &r.Grants)
 }
 
@@ -454,7 +442,7 @@ func (r *InstitutionRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *institutionCount) Walk(c *record.Coder) {
+func (r *InstitutionCount) Walk(c *record.Coder) {
 	record.Int(c, &r.Entries)
 }
 
@@ -524,6 +512,22 @@ func (r *PersonToken) Walk(c *record.Coder) {
 func (r *Envelope) Walk(c *record.Coder) {
 	record.Str(c, &r.Key)
 	c.Bytes(&r.Sealed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DestroyKey) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Use)
+	record.Str(c, &r.Operator)
+	record.Str(c, &r.Second)
+	record.Str(c, &r.Reason)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DestructionReport) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Node)
+	record.Str(c, &r.Result)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -618,6 +622,11 @@ func (r *ResumeLink) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	c.U64(&r.Epoch)
 	c.U64(&r.OwnEpoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DeliverWithoutHolds) Walk(c *record.Coder) {
+	c.Sub(&r.Deliver)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -736,15 +745,6 @@ func (r *ReturnResult) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *ResumePayments) Walk(c *record.Coder) {
-}
-
-// Walk encodes and decodes the fields in their order.
-func (r *DeliverWithoutHolds) Walk(c *record.Coder) {
-	c.Sub(&r.Deliver)
-}
-
-// Walk encodes and decodes the fields in their order.
 func (r *SetRules) Walk(c *record.Coder) {
 	c.Bytes(&r.Rules)
 }
@@ -786,7 +786,7 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *useRecord) Walk(c *record.Coder) {
+func (r *UseRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Used)
 }
 
@@ -815,12 +815,12 @@ func (r *PersonRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *tokenRecord) Walk(c *record.Coder) {
+func (r *TokenRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Person)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *pairRecord) Walk(c *record.Coder) {
+func (r *PairRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 }
 
@@ -966,7 +966,7 @@ func (r *Recall) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *paymentCut) Walk(c *record.Coder) {
+func (r *PaymentCut) Walk(c *record.Coder) {
 	c.U64(&r.Last)
 	c.Time(&r.Horizon)
 	c.Time(&r.Before)
@@ -981,17 +981,17 @@ func (r *paymentCut) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *recalledRecord) Walk(c *record.Coder) {
+func (r *RecalledRecord) Walk(c *record.Coder) {
 	c.U64(&r.Through)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *waitingRecord) Walk(c *record.Coder) {
+func (r *WaitingRecord) Walk(c *record.Coder) {
 	record.List(c, &r.Items)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *waitingItem) Walk(c *record.Coder) {
+func (r *WaitingItem) Walk(c *record.Coder) {
 	record.Str(c, &r.Peer)
 	c.Bytes(&r.Body)
 	record.Opt(c, &r.Refund)
@@ -999,7 +999,7 @@ func (r *waitingItem) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *archivedMonth) Walk(c *record.Coder) {
+func (r *ArchivedMonth) Walk(c *record.Coder) {
 	c.Sub(&r.Closed)
 }
 
@@ -1067,7 +1067,7 @@ func (r *KeepRound) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *waitRecord) Walk(c *record.Coder) {
+func (r *WaitRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Month)
 	record.Int(c, &r.Waited)
 	c.Time(&r.Pledged)
@@ -1345,7 +1345,7 @@ func (r *SettleIrregular) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *keyHistory) Walk(c *record.Coder) {
+func (r *KeyHistory) Walk(c *record.Coder) {
 	c.U64(&r.Version)
 	c.Time(&r.Revoked)
 	if len(r.Public) > 0 || r.NotBefore != 0 || r.NotAfter != 0 || c.IsReading() {
@@ -1690,7 +1690,7 @@ func (r *Pause) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *pausesRecord) Walk(c *record.Coder) {
+func (r *PausesRecord) Walk(c *record.Coder) {
 	record.List(c, &r.List)
 }
 
@@ -2074,7 +2074,7 @@ func (r *SignedRequestRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *requestCounter) Walk(c *record.Coder) {
+func (r *RequestCounter) Walk(c *record.Coder) {
 	c.U64(&r.Last)
 }
 
@@ -2165,12 +2165,12 @@ func (r *Deletion) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *deletionReports) Walk(c *record.Coder) {
+func (r *DeletionReports) Walk(c *record.Coder) {
 	record.List(c, &r.List)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *timeRecord) Walk(c *record.Coder) {
+func (r *TimeRecord) Walk(c *record.Coder) {
 	c.Time(&r.At)
 }
 
@@ -2216,7 +2216,7 @@ func (r *YearAmount) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *topUpDay) Walk(c *record.Coder) {
+func (r *TopUpDay) Walk(c *record.Coder) {
 	record.Int(c, &r.Day)
 	record.Int(c, &r.Count)
 }
@@ -2275,7 +2275,7 @@ func (r *RefundNote) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *holdDoubt) Walk(c *record.Coder) {
+func (r *HoldDoubt) Walk(c *record.Coder) {
 	c.Sub(&r.Counted)
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Patient)
@@ -2289,20 +2289,20 @@ func (r *holdDoubt) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *doubtSum) Walk(c *record.Coder) {
+func (r *DoubtSum) Walk(c *record.Coder) {
 	record.Int(c, &r.Used)
 	record.Int(c, &r.Open)
 	record.Int(c, &r.Named)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *doubtTotal) Walk(c *record.Coder) {
+func (r *DoubtTotal) Walk(c *record.Coder) {
 	c.Sub(&r.Sum)
 	record.Int(c, &r.GapMax)
 }
 
 // Walk encodes and decodes the fields in their order.
-func (r *walletDoubt) Walk(c *record.Coder) {
+func (r *WalletDoubt) Walk(c *record.Coder) {
 	c.Sub(&r.Cover)
 	record.Int(c, &r.Drawn)
 	c.Bool(&r.Fresh)

@@ -17,18 +17,18 @@ const (
 	KeyArchive       = 'E'
 	KeyEvidence      = 'e' // region, epoch, number of the first message → evidence
 	KeyPayment       = 'p' // payment id → PaymentRecord
-	KeyBill          = 'b' // 0xff, bill id, institution → billRecord; see ledger/bills.go
-	KeyByBill        = 'i' // bill id, time and payment id → nothing, unless the billRecord names the payment
+	KeyBill          = 'b' // 0xff, bill id, institution → BillRecord; see ledger/bills.go
+	KeyByBill        = 'i' // bill id, time and payment id → nothing, unless the BillRecord names the payment
 	KeyByVisit       = 'v' // visit id, time and payment id → nothing
 	KeyRequest       = 'r' // platform, request id → RequestRecord
 	KeyHold          = 'h' // hold id → HoldRecord
-	KeyLimitUse      = 'u' // what is used of a limit → useRecord
+	KeyLimitUse      = 'u' // what is used of a limit → UseRecord
 	KeyCall          = 'c' // hold or grant id, or key of a return → nothing: a call to the core is under way
 	KeyDeadline      = 'd' // time, kind, id → nothing; see also OpenDeadlines
 	KeyToken         = 't' // token of a person → person number, before the first rotation (KeyTokens)
 	KeyPerson        = 'n' // person number → PersonRecord
 	KeyGrant         = 'g' // grant id → GrantRecord (at the payer's home)
-	KeyTopUp         = '^' // t, id → TopUp; g, grant id, number → id; d, payer → topUpDay
+	KeyTopUp         = '^' // t, id → TopUp; g, grant id, number → id; d, payer → TopUpDay
 	KeyCover         = '#' // grant id → Cover
 	KeyByPayer       = 'y' // payer, grant id → nothing
 	KeyByBeneficiary = 'w' // beneficiary, grant id → nothing (at the payer's home)
@@ -38,7 +38,7 @@ const (
 	KeySweep         = 'a' // → SweepRecord; m, person number → MissingPerson
 	KeyEndedIndex    = 'A' // beneficiary, grant id → IndexRecord of a grant that is over
 	KeyIndexID       = 'j' // grant id → beneficiary (at the beneficiary's home)
-	KeyOrder         = 'k' // beneficiary → orderRecord
+	KeyOrder         = 'k' // beneficiary → OrderRecord
 	KeyRejected      = 'z' // region, epoch, number → a message that could not be understood
 	KeyMandate       = 'M' // g, grant id → MandatesRecord; i, mandate id → grant id (at the payer's home)
 	KeyMandateNotice = 'P' // purpose, beneficiary, grant id → MandateNoticeRecord (at the beneficiary's home)
@@ -68,15 +68,15 @@ const (
 	KeyPairDay      = '='
 	KeyPairMovement = '+' // id of a movement, peer → PairMovement, unless it counts on the day in its id
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
-	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/apply_alarm.go
+	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/alarm.go
 	KeyDirectory    = '%' // old versions of the directory, and keys that have ended; see ledger/keyhistory.go
-	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/apply_recovery.go
+	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/recovery.go
 	// KeyNotice: f, platform → NoticeFeed; n, platform, number → PlatformNotice.
 	KeyNotice       = 'X'
 	KeySubscription = 'Z' // platform → Subscription
-	// KeyInstitution: the table of designated institutions; see ledger/apply_institution.go.
+	// KeyInstitution: the table of designated institutions; see ledger/view_institution.go.
 	KeyInstitution = '@'
-	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/apply_feed.go
+	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/view_feed.go
 	KeyLife        = '~' // departures and life events; see ledger/view_life.go
 	// KeyPaymentArchive: payment archives, and what waits for one; see ledger/bundle.go.
 	KeyPaymentArchive = '<'

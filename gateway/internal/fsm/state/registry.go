@@ -17,42 +17,39 @@ var ErrCommand = errors.New("state: not a command")
 // tokens, so that all nodes apply it alike.
 type Command = record.Record
 
-// Registry is every kind of command that a machine applies.
-type Registry[M any] []Kind[M]
+// Kinds is every kind of command that a log can contain.
+type Kinds []Kind
 
-// Kind is one kind of command: its number in the log, how to make an empty one, and how a machine applies it.
-type Kind[M any] struct {
+// Kind is one kind of command: its number in the log, and how to make an empty one.
+type Kind struct {
 	Number byte
 	Format int // the state must have it before the command may be proposed; 0: any
 	Empty  func() Command
 	has    func(c Command) bool
-	apply  func(m M, now time.Time, c Command) Outcome
 }
 
-// On says which command has a number, and how it is applied.
-func On[M any, P Pointer[C], C any](number byte, apply func(m M, now time.Time, c P) Outcome) Kind[M] {
-	return Kind[M]{
+// Number gives a type of command its number in the log.
+func Number[C any, P Pointer[C]](number byte) Kind {
+	return Kind{
 		Number: number,
 		Empty:  func() Command { return P(new(C)) },
-		has: func(c Command) bool {
-			_, is := c.(P)
-			return is
-		},
-		apply: func(m M, now time.Time, c Command) Outcome {
-			own, _ := c.(P)
-			return apply(m, now, own)
-		},
+		has:    is[P],
 	}
 }
 
+func is[P Command](c Command) bool {
+	_, ok := c.(P)
+	return ok
+}
+
 // Since says that programs before a data format do not know the kind.
-func (k Kind[M]) Since(format int) Kind[M] {
+func (k Kind) Since(format int) Kind {
 	k.Format = format
 	return k
 }
 
 // Find returns the kind of a command.
-func (r Registry[M]) Find(c Command) *Kind[M] {
+func (r Kinds) Find(c Command) *Kind {
 	for i := range r {
 		if r[i].has(c) {
 			return &r[i]
@@ -61,11 +58,8 @@ func (r Registry[M]) Find(c Command) *Kind[M] {
 	panic(fmt.Sprintf("state: internal error: %T is not a registered command", c))
 }
 
-// Apply carries out a command.
-func (r Registry[M]) Apply(m M, now time.Time, c Command) Outcome { return r.Find(c).apply(m, now, c) }
-
 // Encode writes a command as it stands in the log: a version, the number of its kind, and its fields.
-func (r Registry[M]) Encode(c Command) []byte {
+func (r Kinds) Encode(c Command) []byte {
 	size := commandSize
 	if large, ok := c.(interface{ EstimateSize() int }); ok {
 		size += large.EstimateSize()
@@ -78,7 +72,7 @@ func (r Registry[M]) Encode(c Command) []byte {
 const commandSize = 1536
 
 // Decode reads a command, or returns ErrCommand or record.ErrDamaged.
-func (r Registry[M]) Decode(data []byte) (Command, error) {
+func (r Kinds) Decode(data []byte) (Command, error) {
 	kind, err := r.ReadKind(data)
 	if err != nil {
 		return nil, err
@@ -91,7 +85,7 @@ func (r Registry[M]) Decode(data []byte) (Command, error) {
 }
 
 // ReadKind returns the kind of an encoded command, or ErrCommand.
-func (r Registry[M]) ReadKind(data []byte) (*Kind[M], error) {
+func (r Kinds) ReadKind(data []byte) (*Kind, error) {
 	if len(data) < 2 || data[0] != 1 {
 		return nil, fmt.Errorf("%w: version", ErrCommand)
 	}
@@ -101,4 +95,34 @@ func (r Registry[M]) ReadKind(data []byte) (*Kind[M], error) {
 		}
 	}
 	return nil, fmt.Errorf("%w: kind %d", ErrCommand, data[1])
+}
+
+// Handlers says how a machine applies each type of command.
+type Handlers[M any] []Handler[M]
+
+// Handler applies one type of command.
+type Handler[M any] struct {
+	Handles func(c Command) bool
+	apply   func(m M, now time.Time, c Command) Outcome
+}
+
+// On makes a function the handler of the command that it takes.
+func On[M any, P Command](apply func(m M, now time.Time, c P) Outcome) Handler[M] {
+	return Handler[M]{
+		Handles: is[P],
+		apply: func(m M, now time.Time, c Command) Outcome {
+			own, _ := c.(P)
+			return apply(m, now, own)
+		},
+	}
+}
+
+// Apply carries out a command.
+func (h Handlers[M]) Apply(m M, now time.Time, c Command) Outcome {
+	for i := range h {
+		if h[i].Handles(c) {
+			return h[i].apply(m, now, c)
+		}
+	}
+	panic(fmt.Sprintf("state: internal error: %T has no handler", c))
 }

@@ -11,6 +11,7 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/exchange"
@@ -28,7 +29,7 @@ func TestRecoveryWaitsForTheInbox(t *testing.T) {
 		})
 	}
 	signed, err := federation.SignDirectory(data, func([]byte) (string, []byte, error) { return "root", []byte("s"), nil })
-	l, failed := ledger.New(ledger.Config{Self: "110000", Hash: func(parts ...[]byte) [federation.HashSize]byte {
+	l, failed := machine.New(ledger.Config{Self: "110000", Hash: func(parts ...[]byte) [federation.HashSize]byte {
 		return sha256.Sum256(slices.Concat(parts...))
 	}})
 	txn := adaptertest.NewTxn()
@@ -36,7 +37,7 @@ func TestRecoveryWaitsForTheInbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := new(Server)
-	s.Ledger, s.Now, s.Exchange = l, time.Now, &exchange.Exchange{Deps: exchange.Deps{Now: time.Now}}
+	s.Ledger, s.Now, s.Exchange = l.Ledger, time.Now, &exchange.Exchange{Deps: exchange.Deps{Now: time.Now}}
 	s.HighestGeneration = func(context.Context) (uint64, error) { return 0, nil }
 	beginAfter := func(commands ...state.Command) error {
 		for _, c := range commands {

@@ -40,7 +40,7 @@ func withColdReplica(t *testing.T, core bool, act func(w *coldReplica)) {
 		}
 		config.Watch = func(r federation.Region, v ledger.View) {
 			if r == beijing && w.cold.Load() {
-				_ = w.Regions[beijing].Nodes[0].Ledger.Reset(v.State)
+				_ = w.Regions[beijing].Nodes[0].Machine.Reset(v.State)
 			}
 		}
 		f, err := regiontest.New(config)

@@ -7,6 +7,7 @@ import (
 
 	"gongji/adapters/adaptertest"
 	"gongji/consensus"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
@@ -14,7 +15,7 @@ import (
 // TestManyAlarmsOfOneKindHideNoOther: the list is cut for each kind, and all alarms are counted.
 func TestManyAlarmsOfOneKindHideNoOther(t *testing.T) {
 	t.Parallel()
-	l, err := ledger.New(ledger.Config{Self: "110000", Hash: func(...[]byte) [32]byte { return [32]byte{} }})
+	l, err := machine.New(ledger.Config{Self: "110000", Hash: func(...[]byte) [32]byte { return [32]byte{} }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/search"
@@ -58,7 +59,7 @@ func TestMilestonesShowNoReleaseWhilePayerRegionReportsMoney(t *testing.T) {
 // TestUnconfirmedReleaseHidesNoAlarm: a payment with an open money alarm never says that no action is needed.
 func TestUnconfirmedReleaseHidesNoAlarm(t *testing.T) {
 	t.Parallel()
-	l, err := ledger.New(ledger.Config{Self: "310000", Hash: func(...[]byte) [32]byte { return [32]byte{} }})
+	l, err := machine.New(ledger.Config{Self: "310000", Hash: func(...[]byte) [32]byte { return [32]byte{} }})
 	if err != nil {
 		t.Fatal(err)
 	}

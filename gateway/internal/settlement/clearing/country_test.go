@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/clearing"
@@ -158,19 +159,19 @@ func (w *country) start(code federation.Region, from consensustest.Backup) {
 	if old := w.regions[code]; old != nil {
 		old.stop()
 	}
-	books, err := ledger.New(ledger.Config{Self: code, Hash: federationtest.Hash})
+	books, err := machine.New(ledger.Config{Self: code, Hash: federationtest.Hash})
 	w.must(err)
 	r := &region{group: consensustest.NewGroup(1, func(int) consensus.StateMachine { return books }, nil)}
 	r.group.Restore(from)
 	log, quiet, audit := r.group.Node(0), slog.New(slog.DiscardHandler), func(string, ...slog.Attr) {}
 	r.Clearer = &clearing.Clearer{
-		Self: code, Log: log, Ledger: books, Sealer: w.sealers[code], Now: time.Now, Audit: audit, Logger: quiet,
+		Self: code, Log: log, Ledger: books.Ledger, Sealer: w.sealers[code], Now: time.Now, Audit: audit, Logger: quiet,
 		Ask: func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error) {
 			return w.deliver(ctx, code, peer, query)
 		},
 	}
 	r.days = &reconcile.Reconciler{
-		Self: code, Log: log, Ledger: books, Sealer: w.sealers[code], Now: time.Now, Audit: audit, Logger: quiet,
+		Self: code, Log: log, Ledger: books.Ledger, Sealer: w.sealers[code], Now: time.Now, Audit: audit, Logger: quiet,
 		Chains: new(reconcile.Chains),
 		Ask: func(ctx context.Context, peer federation.Region, query []byte) ([]byte, []byte, error) {
 			answer, failed := w.regions[peer].days.Answer(ctx, code, query)

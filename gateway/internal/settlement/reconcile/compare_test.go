@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/reconcile"
@@ -78,7 +79,7 @@ func (s *store) mergeRows(bulk []string) {
 // writeMovements has the real Apply write n movements.
 func writeMovements(t testing.TB, s *store, n int, next func(i int) ledger.PairMovement) ledger.View {
 	t.Helper()
-	l, err := ledger.New(ledger.Config{Self: home, Hash: hash})
+	l, err := machine.New(ledger.Config{Self: home, Hash: hash})
 	if err != nil || l.Reset(s) != nil {
 		t.Fatal(err)
 	}

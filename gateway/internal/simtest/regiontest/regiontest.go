@@ -30,6 +30,7 @@ import (
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
@@ -132,7 +133,8 @@ type Node struct {
 	Payments        *archive.PaymentFolder
 	PaymentArchives *archive.Archivist
 
-	mem *consensustest.Mem
+	Machine *machine.Machine
+	mem     *consensustest.Mem
 }
 
 // Output collects log output, and can be read while it is written.
@@ -331,7 +333,7 @@ func (f *Federation) makeRegion(r *Region) error {
 			book = embedded.New(state.KeyBook)
 		}
 		var err error
-		n.Ledger, err = ledger.New(ledger.Config{
+		n.Machine, err = machine.New(ledger.Config{
 			Self: r.Code, Hash: r.Sealer.Hash, Book: book, Archives: f.makePaymentFolder(r, n), Notify: func(e ledger.Effects) {
 				n.Exchange.Notify(e)
 				n.Premiums.Notify(e)
@@ -340,6 +342,7 @@ func (f *Federation) makeRegion(r *Region) error {
 		if err != nil {
 			return err
 		}
+		n.Ledger = n.Machine.Ledger
 	}
 	r.Group = consensustest.NewGroup(nodes, func(i int) consensus.StateMachine { return f.stateMachine(r, i) }, nil)
 	r.Group.SetClock(r.clock)

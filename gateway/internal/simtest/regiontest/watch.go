@@ -3,12 +3,13 @@ package regiontest
 import (
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // ledgerWithWatch is a ledger that shows its state after every command, before the next one is applied.
 type ledgerWithWatch struct {
-	*ledger.Ledger
+	*machine.Machine
 
 	code federation.Region
 	see  func(federation.Region, ledger.View)
@@ -16,7 +17,7 @@ type ledgerWithWatch struct {
 
 // Apply applies a command and shows the new state.
 func (w ledgerWithWatch) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) {
-	out, err := w.Ledger.Apply(txn, c)
+	out, err := w.Machine.Apply(txn, c)
 	if err == nil {
 		w.see(w.code, w.View(txn))
 	}
@@ -26,7 +27,7 @@ func (w ledgerWithWatch) Apply(txn consensus.Txn, c consensus.Command) ([]byte, 
 // stateMachine is the state machine of a region's n-th node. Config.Watch sees the first one.
 func (f *Federation) stateMachine(r *Region, n int) consensus.StateMachine {
 	if f.config.Watch == nil || n > 0 {
-		return r.Nodes[n].Ledger
+		return r.Nodes[n].Machine
 	}
-	return ledgerWithWatch{r.Nodes[n].Ledger, r.Code, f.config.Watch}
+	return ledgerWithWatch{r.Nodes[n].Machine, r.Code, f.config.Watch}
 }

@@ -1,0 +1,209 @@
+package aging
+
+// This file lists everything that grows with payments or days, and decides when the rows that belong to no single
+// payment leave the state. ADR 26 explains what stays.
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"time"
+
+	"gongji/adapters"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// entryBundle precedes the office's number in the id of an entry's bundle.
+const entryBundle = "e-"
+
+// cutSource is a range of keys that a pass reads. take archives a row, deletes it, skips ahead, or leaves it.
+type cutSource struct {
+	prefix []byte // empty if the region has no such rows
+	take   func(ledger.Row)
+}
+
+// cutSources lists the sources in the order of a pass. The state stores a position in this list, so any change to it
+// needs a new data format.
+func (c *cutter) cutSources() []cutSource {
+	var movements []byte
+	if book, ok := c.Config.Book.(archivableBook); ok {
+		movements = book.MovementPrefix()
+	}
+	uses := func(kind string) cutSource {
+		return cutSource{state.Key(state.KeyLimitUse, state.JoinKey(kind)), c.expireUse}
+	}
+	sources := []cutSource{
+		{[]byte{state.KeyPayment}, c.takeByID(c.bundlePayment)},
+		{[]byte{state.KeyHold}, c.takeByID(c.bundleHold)},
+		{[]byte{state.KeyDayList}, c.takeDayEntry},
+		{movements, c.takeBookMovement},
+		{state.Key(state.KeyFeed, ledger.PartWalletRow), c.takeWalletRow},
+		{state.Key(state.KeyTopUp, "g"), c.takeTopUp},
+		{state.Key(state.KeyPairDay, ledger.PartDay), c.takePairDay},
+		{ledger.RegisterKey("r"), c.takePremium},
+		{ledger.RegisterKey(ledger.KeyPremiumOf), c.expirePremiumUse},
+		uses(ledger.UseYear), uses(ledger.UseSpend), uses(ledger.UseGrant), uses(ledger.UseMonth),
+	}
+	if c.Format >= ledger.FormatRoutine {
+		for _, kind := range []string{
+			ledger.KeyPremiumHold, ledger.KeyHintSent, ledger.KeyHintSender, ledger.KeyHintPerson, ledger.KeyHintCount,
+		} {
+			sources = append(sources, cutSource{ledger.RegisterKey(kind), c.expirePremiumRow})
+		}
+	}
+	return sources
+}
+
+// takeIfOld archives rows that were made before the horizon. Otherwise it skips the group, whose later rows are newer.
+func (c *cutter) takeIfOld(at time.Time, group []byte, rows ...ledger.Row) {
+	if at.Before(c.cut.Before) {
+		c.add(ledger.Bundle{Rows: rows}, at, at)
+	} else {
+		c.skip(group)
+	}
+}
+
+// groupOf returns a key up to the end of its first part, which follows two letters.
+func groupOf(key []byte) []byte { return key[:2+len(state.JoinKey(state.SplitKey(key[2:])[0]))] }
+
+func (c *cutter) takeDayEntry(r ledger.Row) {
+	var e ledger.DayEntry
+	c.Fail(record.Decode(r.Value, &e))
+	c.takeIfOld(e.At, groupOf(r.Key), r)
+}
+
+func (c *cutter) takeWalletRow(r ledger.Row) {
+	var e ledger.FeedEntry
+	c.Fail(record.Decode(r.Value, &e))
+	c.takeIfOld(e.At, groupOf(r.Key), r)
+}
+
+func (c *cutter) takeTopUp(r ledger.Row) {
+	key := ledger.TopUpKey(string(r.Value))
+	if t := state.Load[ledger.TopUp](c.State, state.KeyTopUp, key); t != nil && t.Status != ledger.TopUpRequested {
+		c.takeIfOld(t.Ended, groupOf(r.Key), append(c.findRows(state.Key(state.KeyTopUp, key)), r)...)
+	}
+}
+
+// takeBookMovement leaves each account its first movement, which has the balance that it was opened with.
+func (c *cutter) takeBookMovement(r ledger.Row) {
+	book, _ := c.Config.Book.(archivableBook)
+	m, err := book.DecodeMovement(r.Key, r.Value)
+	if c.Fail(err); err != nil || m.Seq == 1 {
+		return
+	}
+	rows := []ledger.Row{r}
+	if m.Kind.Posting() && m.At.Before(c.cut.Before) {
+		if entry := c.findEntryRows(m.Ref); len(entry) > 0 {
+			c.add(ledger.Bundle{ID: entryBundle + m.Ref, Rows: slices.Concat(entry, c.findRows(book.PostingKey(m.Ref)), rows)},
+				m.At, m.At)
+			return
+		}
+	}
+	if _, _, reserve := ledger.ParseReserveRef(m.Ref); reserve && m.Kind == adapters.KindRelease {
+		rows = append(rows, c.findRows(book.HoldKey(m.Ref))...) // a wallet never uses a number again
+	}
+	c.takeIfOld(m.At, r.Key[:len(r.Key)-8], rows...)
+}
+
+// findEntryRows returns the record of an office entry, and its copy under the number without leading zeros.
+func (c *cutter) findEntryRows(number string) []ledger.Row {
+	rows := c.findRows(state.Key(state.KeyEntry, number))
+	if trimmed := ledger.TrimZeros(number); len(rows) > 0 && trimmed != "" && trimmed != number {
+		if padded := c.findRows(state.Key(state.KeyEntry, ledger.PaddedEntry+trimmed)); len(padded) > 0 &&
+			bytes.Equal(padded[0].Value, rows[0].Value) {
+			rows = append(rows, padded...)
+		}
+	}
+	return rows
+}
+
+// takePairDay archives the days of a month that has ended before the horizon, and is closed and cleared.
+func (c *cutter) takePairDay(r ledger.Row) {
+	var d ledger.PairDay
+	c.Fail(record.Decode(r.Value, &d))
+	month := ledger.FindMonth(d.Day)
+	if ledger.FindMonthEnd(month) >= date.Of(c.cut.Before) {
+		c.skip(state.Key(state.KeyPairDay, ledger.PartDay+string(d.Peer)))
+		return
+	}
+	if !c.IsMonthArchived(d.Peer, month) && !c.freezeMonth(d.Peer, month) {
+		return
+	}
+	key := func(part string) []byte { return state.Key(state.KeyPairDay, ledger.PairDayKey(part, d.Peer, d.Day)) }
+	sums := c.scanRows(key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
+	rows := slices.Concat([]ledger.Row{r}, sums, c.findRows(key(ledger.PartRevision), key(ledger.PartReport)))
+	c.add(ledger.Bundle{Rows: rows}, d.Day.Start().UTC(), d.Compared)
+}
+
+// freezeMonth carries the totals of a month forward if nothing in it is open or due, and reports whether it has.
+func (c *cutter) freezeMonth(peer federation.Region, month date.Date) bool {
+	days, err := c.View().PairDays(peer, month, ledger.FindMonthEnd(month))
+	due, failed := c.View().ListDue(c.Self, peer, month, month)
+	c.Fail(errors.Join(err, failed))
+	line := ledger.ClearingLine{A: min(c.Self, peer), B: max(c.Self, peer), Month: month}
+	for _, d := range days {
+		if d.IsOpen(c.Self) || len(due) > 0 {
+			return false
+		}
+		if d.Closed != nil {
+			line.AddDay(d.Closed)
+		}
+	}
+	c.Store(state.KeyPaymentArchive, ledger.PairDayKey(ledger.PartMonth, peer, month), &ledger.ArchivedMonth{Closed: line})
+	return true
+}
+
+// isDayCleared reports whether a day is closed and cleared. A day with the core system only has to be compared.
+func (x *Tx) isDayCleared(peer federation.Region, day date.Date) bool {
+	if x.IsMonthArchived(peer, day) {
+		return true
+	}
+	if done := x.FindPairDay(peer, day).IsDone(x.Self); !done || peer == x.Self {
+		return done
+	}
+	cleared := state.Load[ledger.ClearingLine](x.State, state.KeyClearing,
+		ledger.PairDayKey(ledger.PartCleared, peer, ledger.FindMonth(day)))
+	return cleared != nil && cleared.Days>>(day-ledger.FindMonth(day))&1 == 1
+}
+
+func (c *cutter) takePremium(r ledger.Row) {
+	var rec ledger.PremiumRecord
+	c.Fail(record.Decode(r.Value, &rec))
+	switch {
+	case !visit.IsPremiumBefore(rec.Key(), c.cut.Before):
+		c.skip(ledger.RegisterKey("r", string(rec.Purpose)))
+	case !rec.State.IsOpen() && rec.Due.IsZero():
+		end := time.Date(rec.Year, time.December, 31, 0, 0, 0, 0, time.UTC)
+		c.add(ledger.Bundle{Rows: []ledger.Row{r}}, end, end)
+	}
+}
+
+// expirePremiumUse deletes the register of an insured year for which no payment is admitted any more.
+func (c *cutter) expirePremiumUse(r ledger.Row) {
+	if visit.IsPremiumBefore(string(r.Value), c.cut.Before) {
+		c.raiseHorizon()
+		c.Delete(r.Key)
+		c.Delete(ledger.RegisterKey(ledger.KeyPremiumUse, string(r.Value), ledger.LastPart(string(r.Key[1:]))))
+	}
+}
+
+// expireUse deletes what was used of a limit in a past year or month. No rule reads it, and the holds repeat it.
+func (c *cutter) expireUse(r ledger.Row) {
+	if payer.IsUseBefore(string(r.Key[1:]), c.cut.Before, c.BenefitYear(c.cut.Before)) {
+		c.raiseHorizon()
+		c.Delete(r.Key)
+	}
+}
+
+func (c *cutter) expirePremiumRow(r ledger.Row) {
+	if visit.IsPremiumBefore(state.SplitKey(r.Key[1:])[1], c.cut.Before) {
+		c.Delete(r.Key)
+	}
+}

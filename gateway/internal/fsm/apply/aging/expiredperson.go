@@ -1,0 +1,105 @@
+package aging
+
+// This file deletes the identities that retention no longer allows, together with their ended grants. The leader
+// walks through the index of tokens and looks into the payment archives. Every replica then checks the state again.
+
+import (
+	"bytes"
+	"strconv"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// DeletePersons deletes the expired persons of one page, and advances the cursor of the deletion.
+func (x *Tx) DeletePersons(now time.Time, c *ledger.DeletePersons) state.Outcome {
+	d := x.Deletion()
+	if d.Generation != x.Keys.Generation {
+		d.Generation, d.After = x.Keys.Generation, nil
+	}
+	if d.KeyID == "" || !d.Ordered.Equal(c.Ordered) || !d.Finished.IsZero() || !x.MayDeletePersons() ||
+		c.Generation != d.Generation || !bytes.Equal(c.After, d.After) || len(c.Tokens) > ledger.PersonsDeletedMax {
+		return state.Refuse(code.WrongState)
+	}
+	e := &ledger.Expiry{View: x.View(), Before: d.Before}
+	for _, token := range c.Tokens {
+		table, key := x.TokenIndex(d.Generation, token.Token)
+		if t := table.Get(key); t != nil && e.IsExpired(t.Person) {
+			d.Grants += x.deletePerson(e, t.Person)
+			d.Persons++
+			table.Put(key, nil)
+		}
+	}
+	x.Fail(e.Err)
+	if d.After = c.Next; c.Last {
+		d.After, d.Finished = nil, now
+		x.auditDeletion(&d, "identities_deleted", auditlog.ResultDone, access.Attr("persons", strconv.Itoa(d.Persons)),
+			access.Attr("grants", strconv.Itoa(d.Grants)))
+	}
+	x.keepDeletion(&d)
+	return state.Outcome{}
+}
+
+// deletePerson returns how many grants it has deleted. Records that have only the random person number stay.
+func (x *Tx) deletePerson(e *ledger.Expiry, no string) int {
+	n := 0
+	for _, letter := range []byte{state.KeyByPayer, state.KeyByBeneficiary, state.KeyEndedIndex} {
+		for _, id := range e.ListGrants(letter, no) {
+			g, rec := x.Grants.Get(id), x.IndexRecord(id)
+			if g != nil {
+				x.deleteGrant(g)
+			}
+			if rec != nil {
+				x.deleteIndexRecord(rec)
+			}
+			if g != nil || rec != nil {
+				n++
+			}
+		}
+	}
+	x.Persons.Put(no, nil)
+	x.Delete(state.Key(state.KeyOrder, no))
+	x.Delete(state.Key(state.KeyLife, ledger.PartDeparture+no))
+	x.Delete(state.Key(state.KeyLife, ledger.PartLastUsed+no))
+	x.Delete(state.Key(state.KeyTopUp, payer.TopUpDayKey(no)))
+	return n
+}
+
+func (x *Tx) deleteGrant(g *ledger.GrantRecord) {
+	payer, beneficiary := string(g.Payer), string(g.Beneficiary)
+	if p := x.Pairs.Get(state.JoinKey(payer, beneficiary)); p != nil && p.GrantID == g.ID {
+		x.Pairs.Put(state.JoinKey(payer, beneficiary), nil)
+	}
+	if m := x.Mandates.Get(ledger.GrantMandatesKey(g.ID)); m != nil {
+		for i := range m.List {
+			x.Delete(ledger.MandateKey(m.List[i].ID))
+		}
+		x.Mandates.Put(ledger.GrantMandatesKey(g.ID), nil)
+	}
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyTopUp, ledger.TopUpListKey(g.ID)), "", ledger.TopUpsMax) {
+		id, _ := x.Get(state.Key(state.KeyTopUp, key))
+		x.Delete(state.Key(state.KeyTopUp, ledger.TopUpKey(string(id))))
+		x.Delete(state.Key(state.KeyTopUp, key))
+	}
+	x.Delete(state.Key(state.KeyByPayer, state.JoinKey(payer, g.ID)))
+	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID)))
+	x.Delete(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)))
+	x.Covers.Put(g.ID, nil)
+	x.Grants.Put(g.ID, nil)
+}
+
+func (x *Tx) deleteIndexRecord(rec *ledger.IndexRecord) {
+	id := rec.Entry.ID
+	for _, purpose := range policy.PremiumPurposes() {
+		x.MandateNotices.Put(ledger.MandateNoticeKey(purpose, rec.Beneficiary, id), nil)
+	}
+	x.Index.Put(state.JoinKey(rec.Beneficiary, id), nil)
+	x.EndedIndex.Put(state.JoinKey(rec.Beneficiary, id), nil)
+	x.Delete(state.Key(state.KeyIndexID, id))
+}

@@ -1,0 +1,47 @@
+package closing
+
+// This file records how operators have ended an irregular item.
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// SettleIrregular ends an irregular item, unless it has changed since the operators saw it.
+func (x *Tx) SettleIrregular(now time.Time, c *ledger.SettleIrregular) state.Outcome {
+	i := state.Load[ledger.Irregular](x.State, state.KeyClearing, ledger.PartIrregular+c.Item.Day.String()+c.Item.ID)
+	if i == nil || *i != c.Item || c.End == "" {
+		return state.Outcome{
+			Code: code.WrongState, Detail: "The item has ended or changed. See gateway clearing show.",
+			DetailZH: "该异常项已了结或已有变动，请查看 gateway clearing show。",
+		}
+	}
+	if i.Kind == ledger.IrregularSuspense {
+		return x.SettleSuspense(now, i, c)
+	}
+	i.End, i.Ended, i.Reference = c.End, now, c.Reference
+	x.StoreIrregular(i)
+	ids := []string{i.ID}
+	legs := state.Key(state.KeyClearing, ledger.PartUnsettled+i.ID[:strings.LastIndexByte(i.ID, '-')+1])
+	open := state.Keys(x.Txn, legs, "", math.MaxInt) // at most one for each leg and for each of its refunds
+	isLeg := func(key string) bool { return !(&ledger.PairMovement{ID: key}).IsRefund() }
+	if id, ok := payment.OfHold(i.ID); ok && !slices.ContainsFunc(open, isLeg) {
+		ids = append(ids, id)
+	}
+	for _, id := range ids {
+		for _, what := range []string{
+			ledger.AlarmShortfall, ledger.AlarmCaptureFailed, ledger.AlarmClaim, ledger.AlarmCoreWon,
+			ledger.AlarmSettlementDiffers,
+		} {
+			x.ResolveAlarm(now, &ledger.ResolveAlarm{What: what, ID: id, Reason: c.End + ": " + c.Reference, By: c.Operator})
+		}
+	}
+	return state.Outcome{ID: i.ID}
+}

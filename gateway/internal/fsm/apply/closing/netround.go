@@ -1,0 +1,98 @@
+package closing
+
+// This file confirms net rounds, and makes them payable when the last confirmation arrives.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// isAcceptable reports whether operators may make a round payable. A net round needs all confirmations, and lines that
+// add up to this region's position, because those lines then count as cleared.
+func (x *Tx) isAcceptable(r *ledger.Round) bool {
+	p, sum := r.FindPosition(x.Self), ledger.SumPosition(x.Self, r.Lines)
+	return p == nil || len(r.ListMissing()) == 0 && p.Payable == sum.Payable && p.Receivable == sum.Receivable
+}
+
+// ConfirmRound records that this region confirms a net round.
+func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
+	r := &c.Round
+	if r.FindPosition(x.Self) == nil || len(r.Signatures) != len(r.Net.Positions) || len(r.ListMissing()) == 0 {
+		return state.Refuse(code.InvalidRequest)
+	}
+	// Any party can hand in an unverified copy, so that copy must not keep this region from confirming the round.
+	old := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+r.ID)
+	replaces := old != nil && old.Why == ledger.RoundUnverified
+	if !replaces && state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+r.ID) != nil {
+		if old != nil && !old.Clears() {
+			return state.Refuse(code.WrongState)
+		}
+		return state.Outcome{Replay: true}
+	}
+	// A party may have lost its pledge, or been released from it. An organizer without one has given the round up.
+	pledge := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge)
+	if pledge != nil && (pledge.ID != r.ID || !slices.Equal(pledge.Lines, r.Lines)) || x.findObjection(r) != "" ||
+		pledge == nil && (r.Organizer == x.Self || !x.areDue(r.Lines) || !x.beginWait(now, r.Organizer)) {
+		return state.Refuse(code.WrongState)
+	}
+	if replaces {
+		x.Delete(state.Key(state.KeyClearing, ledger.PartMarks+r.ID)) // an unconfirmed round has none
+		x.ResolveAlarm(now, &ledger.ResolveAlarm{
+			What: ledger.AlarmRoundUnverified, ID: r.ID, Reason: "the genuine round has arrived",
+		})
+	}
+	x.endPledge(r.ID, r.Organizer)
+	x.addWait(now, r.Organizer, waitMax/confirmedMax)
+	for _, l := range r.Lines {
+		x.addCleared(l)
+	}
+	x.Store(state.KeyClearing, ledger.PartRound+r.ID, r)
+	x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, &ledger.RoundVerdict{
+		Why: ledger.RoundUnconfirmed, By: r.Organizer,
+	})
+	return state.Outcome{}
+}
+
+// AddConfirmations returns the round's id in the outcome if the round has just become payable.
+func (x *Tx) AddConfirmations(now time.Time, c *ledger.AddConfirmations) state.Outcome {
+	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+c.ID)
+	if r == nil || r.Net == nil || c.First < 0 || c.First > len(r.Signatures)-len(c.Signatures) {
+		return state.Refuse(code.InvalidRequest)
+	}
+	verdict := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+r.ID)
+	if verdict == nil || len(r.ListMissing()) == 0 {
+		return state.Outcome{Replay: true}
+	}
+	for i, s := range c.Signatures {
+		if len(r.Signatures[c.First+i].Value) == 0 {
+			r.Signatures[c.First+i] = s
+		}
+	}
+	x.Store(state.KeyClearing, ledger.PartRound+r.ID, r)
+	if len(r.ListMissing()) > 0 {
+		return state.Outcome{}
+	}
+	if verdict.Why != ledger.RoundUnconfirmed { // operators have rejected it, and other parties may be about to pay it
+		return state.Outcome{Detail: x.stopRound(r, ledger.RoundVerdict{Why: ledger.RoundDropped, By: r.Organizer}).Detail}
+	}
+	x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
+	x.resolveStall(now, r, "all parties have now confirmed it", "")
+	return state.Outcome{ID: r.ID}
+}
+
+// endStall follows the rejection of an unconfirmed round. Two of them use up the organizer's time for the month.
+func (x *Tx) endStall(now time.Time, r *ledger.Round, operator string) {
+	x.addWait(now, r.Organizer, waitMax/2)
+	x.resolveStall(now, r, ledger.RoundRejected, operator)
+}
+
+// resolveStall resolves the alarm that names a missing party, and the one that names the organizer.
+func (x *Tx) resolveStall(now time.Time, r *ledger.Round, reason, operator string) {
+	for _, id := range []string{r.ID, r.ID + "/" + string(r.Organizer)} {
+		x.ResolveAlarm(now, &ledger.ResolveAlarm{What: ledger.AlarmRoundStalled, ID: id, Reason: reason, By: operator})
+	}
+}

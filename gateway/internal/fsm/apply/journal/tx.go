@@ -1,0 +1,119 @@
+package journal
+
+// This file has the state that one command works on: the tables in memory.
+
+import (
+	"bytes"
+	"math"
+	"time"
+
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// Tx is the ledger with the command that is being applied to it.
+type Tx struct {
+	*access.Office
+
+	State          *state.Tx // the one that Office embeds, for the functions of package state
+	Config         ledger.Config
+	Payments       *state.Table[ledger.PaymentRecord]
+	Bills          *state.Table[ledger.BillRecord]
+	Requests       *state.Table[ledger.RequestRecord]
+	Holds          *state.Table[ledger.HoldRecord]
+	Refunds        *state.Table[ledger.RefundRecord]
+	Returns        *state.Table[ledger.ReturnRecord]
+	Uses           *state.Table[ledger.UseRecord]
+	Persons        *state.Table[ledger.PersonRecord]
+	Tokens         *state.Table[ledger.TokenRecord] // of generation 0
+	LaterTokens    *state.Table[ledger.TokenRecord] // of every other generation
+	Grants         *state.Table[ledger.GrantRecord]
+	Covers         *state.Table[ledger.Cover]
+	Pairs          *state.Table[ledger.PairRecord]
+	Index          *state.Table[ledger.IndexRecord] // of grants that are not over
+	EndedIndex     *state.Table[ledger.IndexRecord] // of grants that are
+	Links          *state.Table[ledger.LinkRecord]
+	Mandates       *state.Table[ledger.MandatesRecord]
+	MandateNotices *state.Table[ledger.MandateNoticeRecord]
+	PairDays       *state.Table[ledger.PairDay]
+	DaySums        *state.Table[ledger.DaySum]
+	Premiums       *state.Table[ledger.PremiumRecord]
+	Seasons        *state.Table[ledger.SeasonRecord]
+	Feeds          *state.Table[ledger.NoticeFeed]
+	FeedHeads      *state.Table[ledger.FeedHead]
+
+	ledger.InForce
+	InForceChanged bool // since it was published
+
+	Local   []localMessage // messages of this region to itself
+	Effects ledger.Effects
+	NoRoom  bool // inside a DeliverWithoutHolds
+
+	// DeliverLocal applies the messages in Local. Package machine sets it.
+	DeliverLocal func(now time.Time)
+}
+
+// New makes the transaction of a region. apply carries out any command, and is used for those that an operator's
+// command contains.
+func New(cfg ledger.Config, apply func(now time.Time, c state.Command) state.Outcome) *Tx {
+	x := new(state.Tx)
+	t := &Tx{
+		State: x, Config: cfg, InForce: ledger.InForce{Self: cfg.Self},
+		Payments:       state.NewTable[ledger.PaymentRecord](x, state.KeyPayment),
+		Bills:          state.NewTable[ledger.BillRecord](x, state.KeyBill),
+		Requests:       state.NewTable[ledger.RequestRecord](x, state.KeyRequest),
+		Holds:          state.NewTable[ledger.HoldRecord](x, state.KeyHold),
+		Refunds:        state.NewTable[ledger.RefundRecord](x, state.KeyRefund),
+		Returns:        state.NewTable[ledger.ReturnRecord](x, state.KeyReturn),
+		Uses:           state.NewTable[ledger.UseRecord](x, state.KeyLimitUse),
+		Persons:        state.NewTable[ledger.PersonRecord](x, state.KeyPerson),
+		Tokens:         state.NewTable[ledger.TokenRecord](x, state.KeyToken),
+		LaterTokens:    state.NewTable[ledger.TokenRecord](x, state.KeyTokens),
+		Grants:         state.NewTable[ledger.GrantRecord](x, state.KeyGrant),
+		Covers:         state.NewTable[ledger.Cover](x, state.KeyCover),
+		Pairs:          state.NewTable[ledger.PairRecord](x, state.KeyGrantPair),
+		Index:          state.NewTable[ledger.IndexRecord](x, state.KeyIndex),
+		EndedIndex:     state.NewTable[ledger.IndexRecord](x, state.KeyEndedIndex),
+		Links:          state.NewTable[ledger.LinkRecord](x, state.KeyLink),
+		Mandates:       state.NewTable[ledger.MandatesRecord](x, state.KeyMandate),
+		MandateNotices: state.NewTable[ledger.MandateNoticeRecord](x, state.KeyMandateNotice),
+		PairDays:       state.NewTable[ledger.PairDay](x, state.KeyPairDay),
+		DaySums:        state.NewTable[ledger.DaySum](x, state.KeyPairDay),
+		Premiums:       state.NewTable[ledger.PremiumRecord](x, state.KeyPremium),
+		Seasons:        state.NewTable[ledger.SeasonRecord](x, state.KeyPremium),
+		Feeds:          state.NewTable[ledger.NoticeFeed](x, state.KeyNotice),
+		FeedHeads:      state.NewTable[ledger.FeedHead](x, state.KeyFeed),
+	}
+	t.Office = access.New(x, string(cfg.Self), cfg.Hash, ledger.DecodeCommand, apply)
+	return t
+}
+
+// View reads the state inside a command. It does not see what the command has changed in tables.
+func (x *Tx) View() ledger.View { return x.Config.View(x.Txn) }
+
+// Deletion returns the newest order to delete archives, and its progress.
+func (x *Tx) Deletion() ledger.Deletion {
+	d, err := x.View().Deletion()
+	x.Fail(err)
+	return d
+}
+
+// MaskNewFlag ignores a field that nodes of the first format do not see, as long as there may be one.
+func (x *Tx) MaskNewFlag(set bool) bool { return set && x.Format >= ledger.FormatNotices }
+
+// HasKey reports whether a stored key begins with a prefix. It does not see the changes in tables.
+func (x *Tx) HasKey(prefix []byte) bool { return len(state.Keys(x.Txn, prefix, "", 1)) > 0 }
+
+// MoveRows gives the rows under one prefix another, and returns the rest of their keys. They belong to no table.
+func (x *Tx) MoveRows(from, to []byte) []string {
+	keys := state.Keys(x.Txn, from, "", math.MaxInt)
+	for i, key := range keys {
+		old := state.Key(from[0], key)
+		value, _ := x.Get(old)
+		keys[i] = key[len(from)-1:]
+		x.Set(append(bytes.Clone(to), keys[i]...), bytes.Clone(value))
+		x.Delete(old)
+	}
+	return keys
+}

@@ -1,0 +1,80 @@
+package machine
+
+// This file brings a state to the newest data format, page by page, while payments go on.
+
+import (
+	"errors"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.Outcome {
+	c.KeepsFor = x.MaskNewFlag(c.KeepsFor)
+	if d := c.Platform.National; d != nil && x.Format < ledger.FormatWallet {
+		d.Switches = nil // An older node does not see them.
+	}
+	return x.RegisterPlatform(now, c)
+}
+
+// upgradeFormat goes through the requests, since only they say which platform has made a grant.
+func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
+	f, err := ledger.ReadFormat(x.Txn)
+	if err = errors.Join(err, ledger.CheckFormat(c.Format)); err != nil {
+		x.Fail(err)
+		return state.Outcome{}
+	}
+	if c.Format < ledger.FormatNotices {
+		return state.Refuse(code.InvalidRequest)
+	}
+	if f.Done && f.Format >= c.Format {
+		return state.Outcome{Replay: x.convertForRoutine() && x.RegisterOldPremiums() && x.convertKeys()}
+	}
+	if f.Format < ledger.FormatInbox && c.Format >= ledger.FormatInbox {
+		x.IndexOpenDays()
+	}
+	if f.Format < ledger.FormatRoutine && c.Format >= ledger.FormatRoutine {
+		x.RestartGrouping()
+	}
+	f.Format = max(f.Format, c.Format)
+	x.Format, x.InForceChanged = f.Format, true
+	if x.Format >= ledger.FormatHistory {
+		x.Layout = max(x.Layout, state.LayoutMixed)
+	}
+	x.BeginFeed()
+	if !f.Done {
+		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, ledger.PageMax)
+		for _, key := range keys {
+			if r := x.Requests.Get(key); r != nil {
+				x.convertResult(state.SplitKey([]byte(key))[0], r)
+			}
+			f.After = key
+		}
+		f.Done = len(keys) < ledger.PageMax && x.CountOldMovements()
+	}
+	x.Store(state.KeyMeta, ledger.MetaFormat, &f)
+	return state.Outcome{Replay: x.convertForRoutine() && x.RegisterOldPremiums() && f.Done && x.convertKeys()}
+}
+
+// convertResult converts what a request has made or changed. A second time it changes nothing.
+func (x *tx) convertResult(platform string, r *ledger.RequestRecord) {
+	switch r.Result {
+	case ledger.RequestResultPayment:
+		if p := x.Payments.Get(r.ID); p != nil && p.Listing == nil {
+			x.ListPayment(p)
+			x.Payments.Put(p.ID, p)
+		}
+	case ledger.RequestResultRefund:
+		if made, p := x.Refunds.Get(r.ID), x.Payments.Get(ledger.PaymentOfRefund(r.ID)); made != nil && p != nil {
+			x.ListRefund(p, made)
+		}
+	case ledger.RequestResultGrant:
+		if g := x.Grants.Get(r.ID); g != nil && g.CreatedAt.Equal(r.At) {
+			g.Platform = platform
+			x.Grants.Put(g.ID, g)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package machine
+
+// This file converts the keys of the formats before FormatHistory. One cursor passes through the old keys in their
+// order. Every reader accepts both layouts, and every writer already uses the new one, so the state is complete after
+// each page.
+
+import (
+	"gongji/federation"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// oldKeys is a range of keys, and the conversion of one of them. The key is handed over without its letter.
+type oldKeys struct {
+	lo, hi  string
+	convert func(x *tx, key string)
+}
+
+func keysUnder(letter byte, part string, convert func(*tx, string)) oldKeys {
+	prefix := state.Key(letter, part)
+	return oldKeys{string(prefix), string(state.PrefixEnd(prefix)), convert}
+}
+
+// listOldKeys lists the ranges in ascending order.
+func listOldKeys() []oldKeys {
+	return []oldKeys{
+		keysUnder(state.KeyPairMovement, "", (*tx).convertMovement),
+		keysUnder(state.KeyPairDay, ledger.PartSum, (*tx).FoldSum),
+		keysUnder(state.KeyDayList, string(ledger.ListPayments), (*tx).convertDayEntry),
+		{string(state.KeyBill), string(state.KeyBill) + ledger.BillMark, (*tx).convertBill},
+		{string(state.KeyDeadline), state.OpenDeadlines, (*tx).ConvertDeadline},
+		keysUnder(state.KeyByBill, "", (*tx).convertBillIndex),
+	}
+}
+
+// convertKeys looks at no more than PageMax keys, and reports whether none is left.
+func (x *tx) convertKeys() bool {
+	if x.Layout != state.LayoutMixed {
+		return true
+	}
+	x.Fail(x.End()) // the scans must see what this command has changed, perhaps still in the old layout
+	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaKeys)
+	x.Fail(err)
+	left := ledger.PageMax
+	for _, old := range listOldKeys() {
+		old.lo = max(old.lo, f.After+"\x00")
+		left -= x.convertRange(old, left, &f)
+	}
+	if f.Done = left > 0; f.Done {
+		x.Layout, f.After = state.LayoutNew, ""
+	}
+	x.Store(state.KeyMeta, ledger.MetaKeys, &f)
+	return f.Done
+}
+
+// convertRange converts up to limit keys, moves the cursor past them, and returns their number.
+func (x *tx) convertRange(old oldKeys, limit int, f *ledger.FormatRecord) int {
+	var keys []string
+	if old.lo < old.hi && limit > 0 {
+		x.Scan([]byte(old.lo), []byte(old.hi), func(key, _ []byte) bool {
+			keys = append(keys, string(key))
+			return len(keys) < limit
+		})
+	}
+	for _, key := range keys {
+		old.convert(x, key[1:])
+		f.After = key
+	}
+	return len(keys)
+}
+
+// convertMovement deletes a key only if the movement is really found without it.
+func (x *tx) convertMovement(key string) {
+	m := state.Load[ledger.PairMovement](x.State, state.KeyPairMovement, key)
+	cut := len(key) - len(x.Self)
+	if m == nil || cut < 0 {
+		return
+	}
+	if m.ID = key[:cut]; !m.IsFoundByID() {
+		return
+	}
+	if _, has := x.Get(state.Key(state.KeyPairDay, x.View().KeyInDay(federation.Region(key[cut:]), m.Day, m.ID))); has {
+		x.Delete(state.Key(state.KeyPairMovement, key))
+	}
+}
+
+func (x *tx) convertDayEntry(key string) {
+	if e := state.Load[ledger.DayEntry](x.State, state.KeyDayList, key); e != nil &&
+		ledger.IsListedByID(x.Self, e.ID, e.At) {
+		x.Delete(state.Key(state.KeyDayList, key))
+	}
+}
+
+func (x *tx) convertBill(key string) {
+	if parts := state.SplitKey([]byte(key)); len(parts) == 2 {
+		x.KeepBill(parts[0], parts[1], x.FindBill(parts[0], parts[1]))
+	}
+}
+
+func (x *tx) convertBillIndex(key string) {
+	parts := state.SplitKey([]byte(key))
+	if len(parts) != 2 || len(parts[1]) <= ledger.DateBytes {
+		return
+	}
+	if p := x.Payments.Get(parts[1][ledger.DateBytes:]); p != nil && p.Bill.ID == parts[0] && x.NameInBill(p, parts[1]) {
+		x.Delete(state.Key(state.KeyByBill, key))
+	}
+}

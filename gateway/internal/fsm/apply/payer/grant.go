@@ -1,0 +1,352 @@
+package payer
+
+// This file carries out commands and messages about grants. The payer's home keeps the grant; the beneficiary's home
+// keeps an index of grants, which notices from the payers' homes keep up to date.
+
+import (
+	"encoding/hex"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
+)
+
+// MakeGrant makes a grant. The first check that fails gives the answer, in the order of grant.New.
+func (x *Tx) MakeGrant(now time.Time, c *ledger.MakeGrant) state.Outcome {
+	if out, done := x.CheckRequest(c.Request); done {
+		return out
+	}
+	rules, err := x.Rules.At(date.Of(now))
+	if err != nil {
+		return state.Refuse(code.RelationNotAllowed)
+	}
+	payer := x.PersonStanding(&c.Payer, c.PayerFacts)
+	beneficiary := c.Standing
+	home := federation.Region(c.Beneficiary.Region)
+	if home == x.Self && x.Config.Book != nil {
+		beneficiary = x.PersonStanding(&c.Beneficiary, nil)
+	}
+	payerNo, beneficiaryNo := x.PersonNumber(&c.Payer), x.PersonNumber(&c.Beneficiary)
+	if payer = x.standingAfterEvents(payerNo, payer); home == x.Self {
+		beneficiary = x.standingAfterEvents(beneficiaryNo, beneficiary)
+	}
+	if c.Payer.Token == c.Beneficiary.Token {
+		beneficiaryNo = payerNo
+	}
+	digest := x.Config.Hash([]byte(rules.Commitment.TextZH))
+	pair := state.JoinKey(payerNo, beneficiaryNo)
+	day := date.Of(now)
+	g, err := grant.New(c.Terms, grant.Facts{
+		ID: c.GrantID, Payer: grant.PersonRef(payerNo), Beneficiary: grant.PersonRef(beneficiaryNo),
+		PayerRegion: string(x.Self), BeneficiaryRegion: c.Beneficiary.Region,
+		PayerStanding: payer, BeneficiaryStanding: beneficiary, Rules: rules,
+		CommitmentDigest: hex.EncodeToString(digest[:]), PairOpen: x.PairForGrant(now, home, c.Terms),
+		Duplicate: x.HasBlockingGrant(pair, day), At: now,
+		BothConsents: rules.Consent.Both(policy.ScopeOf(string(x.Self), c.Beneficiary.Region)),
+	})
+	if err == nil {
+		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+	}
+	if err != nil {
+		return journal.RefusalOf(err)
+	}
+	if err = x.checkFirstAmount(payerNo, c, rules); err != nil {
+		return journal.RefusalOf(err)
+	}
+	x.FindOrAddPerson(&c.Payer) // only now: a refused grant registers nobody
+	x.FindOrAddPerson(&c.Beneficiary)
+	x.RenameVisitor(&c.Beneficiary)
+	rec := &ledger.GrantRecord{Grant: g, Persons: c.Persons, Request: c.Request.ID}
+	if x.Format >= ledger.FormatNotices {
+		rec.Platform = c.Request.Platform
+	}
+	x.PublishGrant(rec)
+	x.createReserve(now, rec, rules)
+	x.keepGrant(now, rec)
+	x.Pairs.Put(pair, &ledger.PairRecord{GrantID: g.ID})
+	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payerNo, g.ID)), nil)
+	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiaryNo, g.ID)), nil)
+	x.Set(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)), nil)
+	x.RememberRequest(now, c.Request, ledger.RequestResultGrant, g.ID)
+	x.sendGrantNotice(rec, &c.Beneficiary)
+	x.keepGrantTag(g.ID)
+	x.continueLostGrant(rec)
+	return state.Outcome{ID: g.ID}
+}
+
+// HasBlockingGrant reports whether the two persons have a grant that excludes another one.
+func (x *Tx) HasBlockingGrant(pair string, day date.Date) bool {
+	p := x.Pairs.Get(pair)
+	if p == nil {
+		return false
+	}
+	g := x.Grants.Get(p.GrantID)
+	return g != nil && g.Blocks(day)
+}
+
+// sendGrantNotice sends the beneficiary's home the present state of a grant; who may be nil for a beneficiary on
+// record.
+func (x *Tx) sendGrantNotice(g *ledger.GrantRecord, who *ledger.Person) {
+	p := x.Persons.Get(string(g.Payer))
+	if p == nil {
+		x.Fail(fmt.Errorf("ledger: the payer of a grant is missing from the state"))
+		return
+	}
+	if who == nil {
+		b := x.Persons.Get(string(g.Beneficiary))
+		if b == nil {
+			x.Fail(fmt.Errorf("ledger: the beneficiary of a grant is missing from the state"))
+			return
+		}
+		who = &ledger.Person{
+			Number: string(g.Beneficiary), MaskedNumber: b.MaskedNumber, MaskedName: b.MaskedName, Region: b.Region,
+		}
+	}
+	n := &wirepb.GrantNotice{
+		GrantId: g.ID, Revision: g.Version, Relation: string(g.Terms.Relation), Status: string(g.Status),
+		ValidFrom: g.Terms.ValidFrom.String(), Created: g.CreatedAt.UnixMicro(),
+		Payer: p.MaskedNumber, PayerName: p.MaskedName, Channel: string(g.Terms.Channel), Funding: string(g.Terms.Funding),
+		EndCause: string(g.Cause.General()), EndEvent: string(g.Cause.Event()),
+	}
+	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
+		n.Hotline = rules.Hotline
+	}
+	if g.Terms.ValidUntil != 0 {
+		n.ValidUntil = g.Terms.ValidUntil.String()
+	}
+	if g.Terms.PerPaymentLimit > 0 {
+		n.PerPaymentLimit = g.Terms.PerPaymentLimit.String()
+	}
+	if g.Terms.AnnualLimit > 0 {
+		n.AnnualLimit = g.Terms.AnnualLimit.String()
+	}
+	if g.Terms.MonthlyLimit > 0 {
+		n.MonthlyLimit = g.Terms.MonthlyLimit.String()
+	}
+	if g.Terms.Limit > 0 {
+		n.Limit = g.Terms.Limit.String()
+	}
+	x.SendTo(federation.Region(g.BeneficiaryRegion),
+		&wirepb.Body{Kind: &wirepb.Body_GrantNotice{GrantNotice: n}}, &g.Persons, who)
+	if g.Status.Final() {
+		x.EndMandatesOf(x.Now, g, "")
+	} else {
+		x.sendMandateNotices(g)
+	}
+}
+
+// TransitionGrant applies a transition to a grant and sends the beneficiary's home the new state.
+func (x *Tx) TransitionGrant(
+	now time.Time, r ledger.Request, id string, by func(grant.Grant) (grant.Grant, error),
+) state.Outcome {
+	if r.ID != "" {
+		if out, done := x.CheckRequest(r); done {
+			return out
+		}
+	}
+	g := x.Grants.Get(id)
+	if g == nil {
+		return state.Refuse(code.NotFound)
+	}
+	next, err := by(g.Grant)
+	if err != nil {
+		return journal.RefusalOf(err)
+	}
+	changed := next.Version != g.Version
+	g.Grant = next
+	x.keepGrant(now, g)
+	if r.ID != "" {
+		x.RememberRequest(now, r, ledger.RequestResultGrant, id)
+	}
+	if changed {
+		x.PublishGrant(g)
+		x.sendGrantNotice(g, nil)
+	}
+	return state.Outcome{ID: id}
+}
+
+// ChangeGrant applies the payer's change to a grant.
+func (x *Tx) ChangeGrant(now time.Time, c *ledger.ChangeGrant) state.Outcome {
+	return x.TransitionGrant(now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) {
+		return g.Change(c.Patch, now)
+	})
+}
+
+// RevokeGrant ends a grant at the payer's request.
+func (x *Tx) RevokeGrant(now time.Time, c *ledger.RevokeGrant) state.Outcome {
+	return x.TransitionGrant(now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) { return g.Revoke(now) })
+}
+
+// AcceptGrant records the beneficiary's consent, and sends it to the payer's home.
+func (x *Tx) AcceptGrant(now time.Time, c *ledger.AcceptGrant) state.Outcome {
+	message := &wirepb.Body{Kind: &wirepb.Body_GrantConsent{GrantConsent: &wirepb.GrantConsent{GrantId: c.GrantID}}}
+	return x.decideForBeneficiary(now, c.Request, c.GrantID, message, func(rec *ledger.IndexRecord) bool {
+		first := rec.Accepted == ""
+		rec.Accepted = c.Request.ID
+		return first && rec.Entry.EffectiveStatus(date.Of(now)) == grant.StatusPending
+	})
+}
+
+// HandleGrantConsent applies the beneficiary's consent at the payer's home. Only the beneficiary's home can send it.
+func (x *Tx) HandleGrantConsent(now time.Time, peer federation.Region, m *wirepb.GrantConsent) {
+	g := x.Grants.Get(m.GetGrantId())
+	if g == nil || g.BeneficiaryRegion != string(peer) {
+		x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
+		return
+	}
+	x.TransitionGrant(now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return g.Accept(now) })
+}
+
+// IndexRecord finds a grant in the index, also one that is over.
+func (x *Tx) IndexRecord(grantID string) *ledger.IndexRecord {
+	no, ok := x.Get(state.Key(state.KeyIndexID, grantID))
+	if !ok {
+		return nil
+	}
+	key := state.JoinKey(string(no), grantID)
+	if rec := x.Index.Get(key); rec != nil {
+		return rec
+	}
+	return x.EndedIndex.Get(key)
+}
+
+// HandleGrantNotice adds a grant to the beneficiary's index, or updates it. Only the payer's home can send it: the id
+// names that region.
+func (x *Tx) HandleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in *ledger.InMessage) {
+	// A home that has lost a grant cannot name its beneficiary any more, and still has to end it.
+	lost := x.Format >= ledger.FormatRecovery && grant.Status(m.GetStatus()).Final() &&
+		x.IndexRecord(m.GetGrantId()) != nil
+	if !ledger.IsIDOf("g", m.GetGrantId(), peer) || in.Person == nil && !lost {
+		x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
+		return
+	}
+	from, err := date.Parse(m.GetValidFrom())
+	if err != nil {
+		return
+	}
+	var until date.Date
+	if m.GetValidUntil() != "" {
+		if until, err = date.Parse(m.GetValidUntil()); err != nil {
+			return
+		}
+	}
+	rec := x.IndexRecord(m.GetGrantId())
+	if rec == nil {
+		no := in.Person.Number
+		if in.Person.Tokens() != nil { // a message of this region to itself names the person by number
+			no = x.CurrentPerson(x.FindOrAddPerson(in.Person))
+		}
+		rec = &ledger.IndexRecord{Beneficiary: no, PayerRegion: string(peer)}
+		x.Set(state.Key(state.KeyIndexID, m.GetGrantId()), []byte(no))
+	}
+	defer x.followLifeEvents(rec, in.Person) // also after a revision that is already known
+	if m.GetRevision() <= rec.Revision ||
+		x.Format >= ledger.FormatRecovery && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
+		return
+	}
+	x.updateIndexRecord(rec, m, from, until)
+}
+
+func (x *Tx) updateIndexRecord(rec *ledger.IndexRecord, m *wirepb.GrantNotice, from, until date.Date) {
+	rec.Entry = grant.Entry{
+		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
+		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
+	}
+	rec.Revision = m.GetRevision()
+	rec.Payer, rec.PayerName = m.GetPayer(), m.GetPayerName()
+	rec.Relation, rec.Channel, rec.Funding = m.GetRelation(), m.GetChannel(), m.GetFunding()
+	rec.Hotline = m.GetHotline()
+	rec.PerPayment, rec.Annual = ParseLimit(m.GetPerPaymentLimit()), ParseLimit(m.GetAnnualLimit())
+	if x.Format >= ledger.FormatWallet {
+		rec.Monthly = ParseLimit(m.GetMonthlyLimit())
+	}
+	rec.Limit, rec.Cause = ParseLimit(m.GetLimit()), ""
+	if cause := grant.Cause(m.GetEndCause()); cause.Valid() {
+		rec.Cause = x.CauseWithEvent(cause, m.GetEndEvent())
+	}
+	x.KeepIndexRecord(rec)
+	if !x.History.Began.IsZero() {
+		x.RegisterLostPremiums(rec)
+	}
+	x.Effects.Grants = ledger.AppendOnce(x.Effects.Grants, rec.Entry.ID)
+}
+
+// ParseLimit reads a limit in a grant's notice. Text that is no amount counts as 0.
+func ParseLimit(s string) money.Amount {
+	a, err := money.Parse(s)
+	if err != nil {
+		return 0
+	}
+	return a
+}
+
+// SetOrder sets the order of use.
+func (x *Tx) SetOrder(now time.Time, c *ledger.SetOrder) state.Outcome {
+	if out, done := x.CheckRequest(c.Request); done {
+		return out
+	}
+	no, _, named := x.FindPersonRecord(&c.Beneficiary)
+	if x.Config.Book == nil && c.Facts != nil {
+		named = c.Facts.Known
+	}
+	if !named {
+		return state.Outcome{Code: code.IdentityMismatch, Field: "/beneficiary"}
+	}
+	var own []grant.Entry
+	ids := slices.Clone(c.Grants)
+	for i, id := range ids[:min(len(ids), grant.OrderMax)] {
+		ids[i] = x.CurrentGrantID(id)
+		if rec := x.IndexRecord(ids[i]); rec != nil && rec.Beneficiary == no {
+			own = append(own, rec.Entry)
+		}
+	}
+	if err := grant.CheckOrder(ids, own, date.Of(now)); err != nil {
+		return journal.RefusalOf(err)
+	}
+	key := state.Key(state.KeyOrder, no)
+	if len(c.Grants) == 0 {
+		x.Delete(key)
+	} else {
+		x.Set(key, record.Encode(&ledger.OrderRecord{Grants: ids}))
+	}
+	x.RememberRequest(now, c.Request, ledger.RequestResultOrder, no)
+	return state.Outcome{ID: no}
+}
+
+// checkBinding needs no format check, because rules with these keys cannot be set before FormatWallet.
+func (x *Tx) checkBinding(g *grant.Grant, implausibleAges bool, rules *policy.Rules) error {
+	err := rules.CheckFunding(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), string(g.Terms.Funding))
+	if err != nil {
+		return err
+	}
+	checks := rules.BindingChecks
+	b := policy.Binding{Relation: g.Terms.Relation, ImplausibleAges: implausibleAges}
+	if checks.BeneficiariesMax > 0 || checks.OneSpouse && b.Relation == policy.RelationSpouse {
+		b.Existing = x.boundRelations(string(g.Payer), date.Of(g.CreatedAt))
+	}
+	return checks.Check(b)
+}
+
+// boundRelations returns the relation of each of a payer's grants that is neither revoked nor ended. It must read all
+// of the payer's grants, because the oldest may still be in force.
+func (x *Tx) boundRelations(payer string, day date.Date) []policy.Relation {
+	var relations []policy.Relation
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByPayer, state.JoinKey(payer)), "", math.MaxInt) {
+		if g := x.Grants.Get(state.SplitKey([]byte(key))[1]); g != nil && g.Blocks(day) {
+			relations = append(relations, g.Terms.Relation)
+		}
+	}
+	return relations
+}

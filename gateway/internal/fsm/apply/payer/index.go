@@ -1,0 +1,98 @@
+package payer
+
+// This file rebuilds the index of grants at a beneficiary's home, after a restore or when a notice may be missing. Each
+// payer's home sends its grants to persons of the asking region again, page by page in the order of their ids. A notice
+// counts by its revision, so what is known already changes nothing.
+
+import (
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// rebuildTimeout is how long an unfinished rebuild prevents another one from the same peer: a page of one would be
+// taken for a page of the other.
+const rebuildTimeout = time.Hour
+
+// RebuildIndex requests the grants of a payer's home again, or sends one page of this region's own.
+func (x *Tx) RebuildIndex(now time.Time, c *ledger.RebuildIndex) state.Outcome {
+	if c.Peer == x.Self {
+		next, _ := x.sendGrantPage(c.Peer, c.After)
+		return state.Outcome{ID: next}
+	}
+	if x.Directory == nil {
+		return state.Refuse(code.InvalidRegion)
+	}
+	if _, ok := x.Directory.Member(c.Peer); !ok {
+		return state.Refuse(code.InvalidRegion)
+	}
+	r := x.rebuildRecord(c.Peer)
+	if r != nil && r.Ended.IsZero() && now.Sub(r.Began) < rebuildTimeout {
+		return state.Refuse(code.WrongState)
+	}
+	x.RequestIndexPage(&ledger.RebuildRecord{Peer: c.Peer, Began: now})
+	return state.Outcome{}
+}
+
+func (x *Tx) rebuildRecord(peer federation.Region) *ledger.RebuildRecord {
+	return state.Load[ledger.RebuildRecord](x.State, state.KeyMeta, ledger.MetaIndex+string(peer))
+}
+
+// RequestIndexPage asks for the page behind the last grant received.
+func (x *Tx) RequestIndexPage(r *ledger.RebuildRecord) {
+	x.Store(state.KeyMeta, ledger.MetaIndex+string(r.Peer), r)
+	x.SendTo(r.Peer, &wirepb.Body{Kind: &wirepb.Body_IndexWanted{
+		IndexWanted: &wirepb.IndexWanted{After: r.After},
+	}}, nil, nil)
+}
+
+// HandleIndexWanted sends a beneficiary's home one page of the grants to its own persons.
+func (x *Tx) HandleIndexWanted(peer federation.Region, m *wirepb.IndexWanted) {
+	next, n := x.sendGrantPage(peer, m.GetAfter())
+	x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_IndexPage{
+		IndexPage: &wirepb.IndexPage{Next: next, Count: n},
+	}}, nil, nil)
+}
+
+// sendGrantPage sends the notices of a page. It returns where the next page begins ("" at the end) and how many notices
+// there were.
+func (x *Tx) sendGrantPage(home federation.Region, after string) (string, uint32) {
+	prefix := state.Key(state.KeyByHome, state.JoinKey(string(home)))
+	next, n := "", uint32(0)
+	for i, key := range state.Keys(x.Txn, prefix, state.JoinKey(string(home), after), ledger.PageMax+1) {
+		if i == ledger.PageMax {
+			return next, n
+		}
+		next = state.SplitKey([]byte(key))[1]
+		if g := x.Grants.Get(next); g != nil {
+			x.sendGrantNotice(g, nil)
+			n++
+		}
+	}
+	return "", n
+}
+
+// HandleIndexPage records the end of a page and asks for the next one. Pages that nobody asked for, or that lead back,
+// are ignored.
+func (x *Tx) HandleIndexPage(now time.Time, peer federation.Region, m *wirepb.IndexPage) {
+	r := x.rebuildRecord(peer)
+	if r == nil || !r.Ended.IsZero() {
+		return
+	}
+	next := m.GetNext()
+	if next != "" && (next <= r.After || !ledger.IsIDOf("g", next, peer)) {
+		return
+	}
+	r.Count += uint64(m.GetCount())
+	if next == "" {
+		r.Ended = now
+		x.Store(state.KeyMeta, ledger.MetaIndex+string(r.Peer), r)
+		return
+	}
+	r.After = next
+	x.RequestIndexPage(r)
+}

@@ -1,0 +1,126 @@
+package payer
+
+// This file keeps track of the benefit years in whose quotas a wallet's money counts.
+//
+// Money counts only in the year of its top-up, even after a payment has drawn it. Before FormatRoutine, drawn money
+// counted in the year of the payment. A payment draws the newest money first. What it releases or refunds returns to
+// the years that it came from, oldest first.
+
+import (
+	"slices"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// countReserve counts a change of Reserve.Left that has just been made. A rise counts in the wallet's first year.
+func (x *Tx) countReserve(g *ledger.GrantRecord, by money.Amount) {
+	x.takeLaterYears(g, ledger.SumYears(g.Reserve.Later)-g.Reserve.Left)
+	x.AddUse(ledger.YearUseKey(string(g.Payer), g.Reserve.Year), by)
+}
+
+// moveQuota makes an amount of a wallet count in another year.
+func (x *Tx) moveQuota(g *ledger.GrantRecord, from, to int, amount money.Amount) {
+	x.AddUse(ledger.YearUseKey(string(g.Payer), from), -amount)
+	x.AddUse(ledger.YearUseKey(string(g.Payer), to), amount)
+}
+
+// takeLaterYears moves up to amount of the newest money to the wallet's first year. It returns the parts that it has
+// moved, newest first.
+func (x *Tx) takeLaterYears(g *ledger.GrantRecord, amount money.Amount) []ledger.YearAmount {
+	var taken []ledger.YearAmount
+	r := &g.Reserve
+	r.Later, taken = cutYears(r.Later, amount)
+	for _, p := range taken {
+		x.moveQuota(g, p.Year, r.Year, p.Amount)
+	}
+	return taken
+}
+
+// cutYears removes up to amount from the end of a list. It returns the rest, and the removed parts in reverse order.
+func cutYears(parts []ledger.YearAmount, amount money.Amount) ([]ledger.YearAmount, []ledger.YearAmount) {
+	var cut []ledger.YearAmount
+	for amount > 0 && len(parts) > 0 {
+		last := &parts[len(parts)-1]
+		part := min(amount, last.Amount)
+		cut, amount = append(cut, ledger.YearAmount{Year: last.Year, Amount: part}), amount-part
+		if last.Amount -= part; last.Amount == 0 {
+			parts = parts[:len(parts)-1]
+		}
+	}
+	return parts, cut
+}
+
+// drawReserve takes an amount for a hold out of a wallet, which must have that much.
+func (x *Tx) drawReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
+	taken := x.takeLaterYears(g, amount)
+	hasLater := len(taken) > 0
+	if rest := amount - ledger.SumYears(taken); rest > 0 {
+		taken = append(taken, ledger.YearAmount{Year: g.Reserve.Year, Amount: rest})
+	}
+	if hasLater {
+		h.DrawnYears = append(h.DrawnYears, taken...)
+	}
+	x.addQuotaYears(h, taken)
+	x.resizeReserve(x.Now, g, g.Reserve.Left-amount)
+}
+
+// addQuotaYears makes what a hold has drawn count in the years of its top-ups.
+func (x *Tx) addQuotaYears(h *ledger.HoldRecord, drawn []ledger.YearAmount) {
+	if x.Format < ledger.FormatRoutine ||
+		!slices.ContainsFunc(drawn, func(p ledger.YearAmount) bool { return p.Year != h.Year }) {
+		return
+	}
+	x.countInQuota(h, h.Counted, 0)
+	h.QuotaYears = append(h.QuotaYears, drawn...)
+	x.countInQuota(h, 0, h.Counted)
+}
+
+// countInQuota updates the payer's quotas when the amount that a hold uses changes.
+func (x *Tx) countInQuota(h *ledger.HoldRecord, before, after money.Amount) {
+	for _, p := range h.QuotaYears {
+		if by := min(after, p.Amount) - min(before, p.Amount); by != 0 {
+			x.AddUse(ledger.YearUseKey(h.Account, p.Year), by)
+		}
+		before, after = before.Less(p.Amount), after.Less(p.Amount)
+	}
+	if after != before {
+		x.AddUse(ledger.YearUseKey(h.Account, h.Year), after-before)
+	}
+}
+
+// returnToReserve puts an amount that a hold no longer needs back into its wallet. An overdraft is settled first.
+func (x *Tx) returnToReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
+	settled := min(amount, g.Reserve.Overdrawn)
+	g.Reserve.Overdrawn -= settled
+	amount -= settled
+	var parts []ledger.YearAmount
+	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
+	x.growReserve(g, append(parts, ledger.YearAmount{Year: g.Reserve.Year, Amount: amount - ledger.SumYears(parts)}))
+}
+
+// growReserve adds money to a wallet. Each part counts in its own year.
+func (x *Tx) growReserve(g *ledger.GrantRecord, parts []ledger.YearAmount) {
+	r := &g.Reserve
+	x.resizeReserve(x.Now, g, r.Left+ledger.SumYears(parts))
+	for _, p := range parts {
+		amount := min(p.Amount, r.CountedIn(r.Year)) // less only if the Book has not held everything
+		if p.Year == r.Year || amount <= 0 {
+			continue
+		}
+		i, found := slices.BinarySearchFunc(r.Later, p.Year, func(e ledger.YearAmount, year int) int { return e.Year - year })
+		if !found {
+			r.Later = slices.Insert(r.Later, i, ledger.YearAmount{Year: p.Year})
+		}
+		r.Later[i].Amount += amount
+		x.moveQuota(g, r.Year, p.Year, amount)
+	}
+}
+
+// settleOverdraft takes out of a wallet what recovered payments have already spent.
+func (x *Tx) settleOverdraft(g *ledger.GrantRecord) {
+	if amount := min(g.Reserve.Overdrawn, g.Reserve.Left); amount > 0 {
+		g.Reserve.Overdrawn -= amount
+		x.drawReserve(g, new(ledger.HoldRecord), amount)
+	}
+}

@@ -1,0 +1,91 @@
+package payer
+
+// This file carries out the daily sweep, which asks about the insurance of everybody behind a grant that is not over
+// . The leader asks, page by page. Each page ends with a SweepGrants, which ends the grants of those who are not
+// insured any more, and records how far the pass has come. So a new leader continues it, a page that is reported twice
+// counts once, and a day is swept once.
+
+import (
+	"bytes"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// SweepGrants applies one page. A page that does not begin where the pass stands is refused.
+func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
+	s, err := state.Value[ledger.SweepRecord](x.Txn, state.KeySweep, "")
+	if err != nil {
+		x.Fail(err)
+		return state.Outcome{}
+	}
+	if s.Side == 0 && !s.IsDue(c.Day) {
+		return state.Refuse(code.WrongState)
+	}
+	s = s.PassOf(c.Day)
+	goesOn := c.Last || bytes.Compare(c.Next, c.After) > 0
+	if c.Day != s.Day || c.Side != s.Side || !bytes.Equal(c.After, s.After) || !goesOn {
+		return state.Refuse(code.WrongState)
+	}
+	s.Seen += c.Seen
+	ends := c.Ends[:min(len(c.Ends), ledger.PageMax)]
+	if x.Format >= ledger.FormatRoutine {
+		ends = x.withholdUnusualEnds(&s, append(x.countMissing(&s, c), ends...))
+	}
+	for _, id := range ends {
+		if x.endGrantOfSweep(now, c.Side, id) {
+			s.Ended++
+		}
+	}
+	for _, id := range c.Over[:min(len(c.Over), ledger.PageMax)] {
+		x.markGrantOver(now, c.Side, id)
+	}
+	s.After = c.Next
+	if c.Last {
+		s.After = nil
+		s.Side++
+	}
+	if s.Side > ledger.SweepBeneficiaries {
+		s.Side, s.Finished, s.FinishedAt = 0, s.Day, now
+		x.reportWithheldEnds(&s)
+	}
+	x.Store(state.KeySweep, "", &s)
+	return state.Outcome{}
+}
+
+// markGrantOver records that a grant's last day has passed. At the payer's home that tells its platform.
+func (x *Tx) markGrantOver(now time.Time, side ledger.SweepSide, id string) {
+	if side == ledger.SweepPayers {
+		x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
+	} else if rec := x.IndexRecord(id); rec != nil && rec.Entry.EffectiveStatus(date.Of(now)).Final() {
+		rec.Over = true
+		x.KeepIndexRecord(rec)
+	}
+}
+
+// endGrantOfSweep ends one grant, and reports whether there was something to end. With a Book the insurance is checked
+// once more here.
+func (x *Tx) endGrantOfSweep(now time.Time, side ledger.SweepSide, id string) bool {
+	day := date.Of(now)
+	if side == ledger.SweepPayers {
+		g := x.Grants.Get(id)
+		if g == nil || g.EffectiveStatus(day).Final() ||
+			x.isStillInsured(string(g.Payer), policy.Standing.PayerInsuranceEnded) || x.delaysPayerEnd(g) {
+			return false
+		}
+		x.endForPayer(now, id)
+		return true
+	}
+	rec := x.IndexRecord(id)
+	if rec == nil || !rec.NeedsEndNotice(now, day) || x.isStillInsured(rec.Beneficiary,
+		policy.Standing.BeneficiaryInsuranceEnded) || x.delaysBeneficiaryEnd(rec) {
+		return false
+	}
+	x.sendInsuranceEnd(now, id)
+	return true
+}

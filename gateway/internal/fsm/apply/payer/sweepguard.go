@@ -1,0 +1,141 @@
+package payer
+
+// This file keeps a fault in the agency's data from ending grants, which cannot be undone. An unknown
+// person must stay unknown for many passes of the daily check. A pass that would end unusually many grants only counts
+// them, and an operator decides.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const usualPageEnds = ledger.PageMax / 4 // catches a fault that begins late in a long pass
+
+// personOfSweep returns the person whom one side of the check concerns, or "" for an unknown grant.
+func (x *Tx) personOfSweep(side ledger.SweepSide, grantID string) string {
+	if side == ledger.SweepPayers {
+		if g := x.Grants.Get(grantID); g != nil {
+			return string(g.Payer)
+		}
+	} else if rec := x.IndexRecord(grantID); rec != nil {
+		return rec.Beneficiary
+	}
+	return ""
+}
+
+// countMissing records the missing persons of a page. It returns the grants of those who were unknown long enough.
+func (x *Tx) countMissing(s *ledger.SweepRecord, c *ledger.SweepGrants) []string {
+	for _, id := range c.Misnamed[:min(len(c.Misnamed), ledger.PageMax)] {
+		x.noteMissing(s, id, ledger.MissingPerson{Misnamed: true})
+	}
+	for _, id := range c.Failing[:min(len(c.Failing), ledger.PageMax)] {
+		x.noteMissing(s, id, ledger.MissingPerson{Failing: true})
+	}
+	var ends []string
+	for _, id := range c.Unknown[:min(len(c.Unknown), ledger.PageMax)] {
+		if checks := x.noteMissing(s, id, ledger.MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
+			ends = append(ends, id)
+		}
+	}
+	return ends
+}
+
+// noteMissing returns the number of consecutive passes with the same result. Each day counts once.
+func (x *Tx) noteMissing(s *ledger.SweepRecord, grantID string, result ledger.MissingPerson) int {
+	no := x.personOfSweep(s.Side, grantID)
+	if no == "" {
+		return 0
+	}
+	m := state.Load[ledger.MissingPerson](x.State, state.KeySweep, ledger.PartMissing+no)
+	if m == nil || m.Day < s.Finished || m.Misnamed != result.Misnamed || m.Failing != result.Failing {
+		m = &result
+		m.Person, m.Since = no, x.Now
+	}
+	if m.Day != s.Day {
+		m.GrantID, m.Day, m.Checks = grantID, s.Day, m.Checks+1
+		x.Store(state.KeySweep, ledger.PartMissing+no, m)
+	}
+	return m.Checks
+}
+
+// ForgetMissing forgets that the core system did not know some persons.
+func (x *Tx) ForgetMissing(_ time.Time, c *ledger.ForgetMissing) state.Outcome {
+	for _, no := range c.Persons[:min(len(c.Persons), ledger.PageMax)] {
+		x.MarkFound(no)
+	}
+	return state.Outcome{}
+}
+
+// MarkFound deletes a person's MissingPerson record, if there is one.
+func (x *Tx) MarkFound(no string) {
+	if x.Format >= ledger.FormatRoutine {
+		x.Delete(state.Key(state.KeySweep, ledger.PartMissing+no))
+	}
+}
+
+// withholdUnusualEnds returns the grants of a page that may end now. While the alarm is open, even a few wait, because
+// the agency may be in the middle of correcting the statuses.
+func (x *Tx) withholdUnusualEnds(s *ledger.SweepRecord, ends []string) []string {
+	decided := slices.DeleteFunc(slices.Clone(ends), func(id string) bool { return !x.isEndDecided(s.Side, id) })
+	n := int64(len(ends) - len(decided))
+	if s.Withheld+s.Reported == 0 && s.Ended+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
+		return ends
+	}
+	s.Withheld += n
+	return decided
+}
+
+// isEndDecided reports whether operators have entered the reason, or the payer's home has already been notified.
+func (x *Tx) isEndDecided(side ledger.SweepSide, grantID string) bool {
+	if rec := x.IndexRecord(grantID); side == ledger.SweepBeneficiaries && rec != nil && !rec.EndSent.IsZero() {
+		return true
+	}
+	return x.Departure(x.personOfSweep(side, grantID)) != nil
+}
+
+// reportWithheldEnds makes the alarm agree with a pass that has just finished.
+func (x *Tx) reportWithheldEnds(s *ledger.SweepRecord) {
+	if s.Approved = 0; s.Withheld == s.Reported {
+		return
+	}
+	x.closeAlarm(ledger.AlarmGrantsEnding, s.AlarmID(), "a later check has another result")
+	if s.ReportedOn, s.Reported = s.Day, s.Withheld; s.Withheld > 0 {
+		x.RaiseAlarm(ledger.AlarmGrantsEnding, s.AlarmID())
+	}
+}
+
+// approveWithheldEnds starts the check again. It queries the core system again, so corrected data ends nothing.
+func (x *Tx) approveWithheldEnds() {
+	if s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ""); s != nil {
+		s.Approved, s.Reported, s.Side, s.After = s.Reported, 0, 0, nil
+		x.Store(state.KeySweep, "", s)
+	}
+}
+
+// areEndsWithheld reports whether the daily check doubts the agency's data. A payment then ends no grant either.
+func (x *Tx) areEndsWithheld() bool {
+	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, "")
+	return s != nil && s.Withheld+s.Reported > 0
+}
+
+// admitEnds counts grants that a payment is about to end, and reports whether it may. Beyond a few a day, they are left
+// to the daily check, which sees how many there are in all.
+func (x *Tx) admitEnds(person string, grants int) bool {
+	if x.Format < ledger.FormatRoutine || grants == 0 || x.Departure(person) != nil {
+		return true
+	}
+	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ledger.PartPaymentEnds)
+	if today := date.Of(x.Now); s == nil || s.Day != today {
+		s = &ledger.SweepRecord{Day: today}
+	}
+	if s.Ended >= ledger.UsualEndsMin {
+		return false
+	}
+	s.Ended += int64(grants)
+	x.Store(state.KeySweep, ledger.PartPaymentEnds, s)
+	return true
+}

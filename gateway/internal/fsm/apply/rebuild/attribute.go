@@ -1,0 +1,198 @@
+package rebuild
+
+// This file gives recovered holds the grants that a note in the core system or two operators name.
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// RebuildNotes applies the notes that a core system has kept for holds, wallets, ended grants and refunds.
+func (x *Tx) RebuildNotes(_ time.Time, c *ledger.RebuildNotes) state.Outcome {
+	if h := &x.History; h.Stage == ledger.StageRestored || h.Generation != c.Generation {
+		return state.Outcome{Replay: true}
+	}
+	for _, n := range c.Holds {
+		h := x.Holds.Get(n.ID)
+		if h == nil {
+			continue
+		}
+		x.NoteLostBill(x.Payments.Get(h.PaymentID), n.Bill)
+		if h.Account != "" {
+			continue
+		}
+		if h.GrantID == "" || n.Payer != "" {
+			h.GrantID, h.Payer, h.PayerName = cmp.Or(h.GrantID, n.GrantID), n.Payer, n.PayerName
+			x.Holds.Put(h.ID, h)
+		}
+		if !x.AttributeAndStore(h, h.GrantID) {
+			x.TrackDoubt(h, func(d *ledger.HoldDoubt) { x.addNote(d, &n) })
+		}
+	}
+	for i := range c.Wallets {
+		x.noteWallet(&c.Wallets[i])
+		x.adoptLostCover(&c.Wallets[i])
+	}
+	for i := range c.Ends {
+		x.rebuildGrantEnd(&c.Ends[i])
+	}
+	for _, n := range c.Refunds {
+		if r := x.Refunds.Get(n.ID); r != nil && r.Request.ID == "" {
+			x.Set(visit.RefundTagKey(r.ID), []byte(n.Tag))
+		}
+	}
+	return state.Outcome{}
+}
+
+func (x *Tx) addNote(d *ledger.HoldDoubt, n *ledger.HoldNote) {
+	if n.Payer != "" {
+		x.addMasks(d, n)
+		return
+	}
+	d.Balances = n.Balances
+	d.AddAccounts(n.Accounts...)
+}
+
+// mayCorrect reports whether a hold's grant was inferred or named by operators, and no money has moved because of that.
+func (x *Tx) mayCorrect(h *ledger.HoldRecord) bool {
+	_, unproven := x.Get(payer.UnprovenKey(h.ID))
+	return unproven && h.InCore
+}
+
+// detach takes a wrongly attributed hold out of its payer's statement, limits and wallet.
+func (x *Tx) detach(h *ledger.HoldRecord) {
+	unused := *h
+	unused.State = hold.Released
+	if g := x.Grants.Get(h.GrantID); g != nil {
+		if g.HasReserve() && g.Status.Final() {
+			x.ReportLateReturn(g, 0) // correctWalletReturn adds the amount
+		}
+		x.CountAttributed(g, &unused)
+	}
+	statement := state.JoinKey(h.Account)
+	for _, m := range h.Movements() {
+		x.Delete(state.Key(state.KeyStatement, statement+journal.MovementKey(m.At, h.ID, m.Kind, 0)))
+		h.Posted &^= 1 << m.Kind
+	}
+	returns, err := x.View().ReturnsOf(h.ID)
+	x.Fail(err)
+	for _, r := range returns {
+		_, n, _ := refund.OfID(r.RefundID)
+		x.Delete(state.Key(state.KeyStatement, statement+journal.MovementKey(r.Ended, h.ID, hold.MoveRefund, n)))
+	}
+	if h.Captured > 0 {
+		h.Posted |= journal.NoticesOwed
+	}
+	h.GrantID, h.Account, h.Counted, h.Open, h.Verdict = "", "", 0, 0, nil
+	h.DrawnYears, h.QuotaYears = nil, nil
+}
+
+// isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
+func (x *Tx) isForAnotherPerson(h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
+	p := x.Payments.Get(h.PaymentID)
+	if p == nil {
+		return false
+	}
+	return !x.mayBePatient(p, string(g.Beneficiary)) &&
+		(g.FormerBeneficiary == "" || !x.mayBePatient(p, g.FormerBeneficiary))
+}
+
+// mayBePatient compares masked numbers if the patient had no record at the retry, because all grants were lost.
+func (x *Tx) mayBePatient(p *ledger.PaymentRecord, no string) bool {
+	if p.Beneficiary.Number != "" {
+		return p.Beneficiary.Number == no
+	}
+	who := x.Persons.Get(no)
+	return x.Format < ledger.FormatRoutine || who == nil || p.Beneficiary.MaskedNumber == "" ||
+		who.MaskedNumber == p.Beneficiary.MaskedNumber
+}
+
+// AttributeHold gives a recovered hold the grant that two operators name.
+func (x *Tx) AttributeHold(_ time.Time, named *ledger.AttributeHold) state.Outcome {
+	c := *named
+	c.GrantID = x.CurrentGrantID(c.GrantID)
+	h := x.Holds.Get(c.HoldID)
+	if h == nil {
+		h = x.adoptClaimedHold(c.HoldID)
+	}
+	switch {
+	case h == nil || x.Grants.Get(c.GrantID) == nil:
+		return state.Outcome{
+			Code: code.NotFound, Detail: "This region has no such hold or no such grant. Check both ids.",
+			DetailZH: "本统筹区没有该笔冻结或该共济关系，请核对两个编号。",
+		}
+	case !h.IsUnattributed() && h.GrantID == c.GrantID:
+		return state.Outcome{ID: h.ID, Replay: true}
+	case !h.IsUnattributed() && !x.mayCorrect(h):
+		return journal.RefuseState("The hold needs no attribution. See gateway alarms list.",
+			"该笔冻结无需指定归属，请查看 gateway alarms list。")
+	case x.isForAnotherPerson(h, x.Grants.Get(c.GrantID)):
+		return state.Outcome{
+			Code: code.IdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
+			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
+		}
+	case x.isOfAnotherPayer(h, x.Grants.Get(c.GrantID)):
+		return state.Outcome{
+			Code: code.IdentityMismatch, Detail: "That grant's payer did not pay this hold. See gateway payment show.",
+			DetailZH: "该授权的共济人不是这笔冻结的共济人，请用 gateway payment show 核对。",
+		}
+	case h.Account != "":
+		x.detach(h)
+	}
+	if !x.AttributeAndStore(h, c.GrantID) {
+		return state.Outcome{
+			Code: code.BalanceInsufficient,
+			Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
+				"Otherwise have the payment refunded, or collect the money from the payer.",
+			DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",
+		}
+	}
+	if x.Format >= ledger.FormatRoutine {
+		x.Set(payer.UnprovenKey(h.ID), nil)
+	}
+	return state.Outcome{ID: h.ID}
+}
+
+// AttributeHolds stops at the first hold that is rejected. Those before it stay attributed, and can be named again.
+func (x *Tx) AttributeHolds(now time.Time, c *ledger.AttributeHolds) state.Outcome {
+	for i := range c.List {
+		if out := x.AttributeHold(now, &c.List[i]); out.Code != "" {
+			out.Detail = c.List[i].HoldID + ": " + out.Detail + " Only the holds before it were attributed."
+			out.DetailZH = c.List[i].HoldID + "：" + out.DetailZH + "仅排在其前面的冻结已归入授权。"
+			return out
+		}
+	}
+	return state.Outcome{}
+}
+
+// addMasks adds what a peer has returned about the payer of a hold.
+func (x *Tx) addMasks(d *ledger.HoldDoubt, n *ledger.HoldNote) {
+	d.Masks = x.View().DigestMasks(&ledger.PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName},
+		ledger.PayerMasksBytes)
+	d.WalletHome = n.WalletHome
+	for _, key := range state.Keys(x.Txn, payer.FormerMasksKey(d.Masks), "", ledger.DoubtAccountsMax) {
+		d.AddAccounts(x.CurrentPerson(ledger.LastPart(key[len(ledger.PartSuspect):])))
+	}
+}
+
+// isOfAnotherPayer reports whether the masks show that a hold in the Book is not on the account of a grant's payer. The
+// Book cannot undo a wrong attribution. Only the number is compared, because a lost name may not be entered again.
+func (x *Tx) isOfAnotherPayer(h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
+	if x.Format < ledger.FormatRoutine || h.InCore || h.Payer == "" {
+		return false
+	}
+	ids, err := x.View().ListPayersHolds(string(g.Payer))
+	x.Fail(err)
+	p := x.Persons.Get(string(g.Payer))
+	return p != nil && p.MaskedNumber != h.Payer && !slices.Contains(ids, h.ID)
+}

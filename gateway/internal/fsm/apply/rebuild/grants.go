@@ -1,0 +1,165 @@
+package rebuild
+
+// This file applies the facts that a recovery has collected, and rebuilds grants and virtual limits from them.
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/formats/wire"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func count(n *int, changed bool) {
+	if changed {
+		*n++
+	}
+}
+
+// Rebuild applies one batch of the facts from a source.
+func (x *Tx) Rebuild(_ time.Time, c *ledger.Rebuild) state.Outcome {
+	s := x.findPendingSource(c.Generation, c.Source)
+	if s == nil {
+		return state.Outcome{Replay: true}
+	}
+	for i := range c.Covers {
+		x.rebuildCover(&c.Covers[i])
+	}
+	for i := range c.Holds {
+		count(&s.Counts.Holds, x.rebuildHold(c.Source, &c.Holds[i]))
+		for j := range c.Refunds { // the next hold may need the money that came back
+			if c.Refunds[j].HoldID == c.Holds[i].ID {
+				count(&s.Counts.Refunds, x.RebuildReturn(c.Source, &c.Refunds[j]))
+			}
+		}
+	}
+	for i := range c.Legs {
+		count(&s.Counts.Legs, x.RebuildLeg(c.Source, &c.Legs[i]))
+	}
+	x.RebuildInsuredYears(c.Years)
+	for i := range c.Refunds {
+		x.deferRefundFacts(c.Source, &c.Refunds[i])
+		returned, asked := x.RebuildReturn(c.Source, &c.Refunds[i]), x.RebuildRefund(c.Source, &c.Refunds[i])
+		count(&s.Counts.Refunds, returned || asked)
+	}
+	for _, data := range c.Grants {
+		body, _ := wire.Decode([]byte(data)) // the leader has decoded it, and a nil body has no notice
+		count(&s.Counts.Grants,
+			x.rebuildGrant(c.Source, body.GetGrantNotice()) || x.rebuildMandate(c.Source, body.GetMandateNotice()))
+	}
+	x.storeSource(s)
+	return state.Outcome{}
+}
+
+// rebuildGrant applies the last notice that this region had sent about a grant. A grant that was made in the lost
+// interval cannot be rebuilt, because no notice names its payer. It is ended at the beneficiary's home.
+func (x *Tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
+	if !ledger.IsIDOf("g", n.GetGrantId(), x.Self) {
+		return false
+	}
+	g, status := x.Grants.Get(n.GetGrantId()), grant.Status(n.GetStatus())
+	if g == nil && !status.Final() {
+		n.Revision, n.Status = n.GetRevision()+1, string(grant.StatusEnded)
+		x.SendTo(home, &wirepb.Body{Kind: &wirepb.Body_GrantNotice{GrantNotice: n}}, nil, nil)
+		return true
+	}
+	if g == nil || g.BeneficiaryRegion != string(home) || n.GetRevision() < g.Version ||
+		n.GetRevision() == g.Version && g.ChangedAt.Before(x.History.Began) {
+		return false
+	}
+	x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) {
+		if g.Version = n.GetRevision() + 1; g.Status.Final() {
+			return g, nil
+		}
+		g.Status, g.Cause, g.ChangedAt = status, x.CauseWithEvent(grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
+		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = payer.ParseLimit(n.GetPerPaymentLimit()),
+			payer.ParseLimit(n.GetAnnualLimit())
+		if x.Format >= ledger.FormatWallet {
+			g.Terms.MonthlyLimit = payer.ParseLimit(n.GetMonthlyLimit())
+		}
+		g.Terms.ValidUntil, _ = date.Parse(n.GetValidUntil()) // an empty date means that the grant has no end
+		var err error
+		g.Terms.ValidFrom, err = date.Parse(n.GetValidFrom())
+		return g, err
+	})
+	x.RebuildDeparture(x.Grants.Get(g.ID))
+	return true
+}
+
+// rebuildMandate ends a mandate that was ended or made in the lost interval, and moves the revisions past the lost
+// ones.
+func (x *Tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) bool {
+	g := x.Grants.Get(n.GetGrantId())
+	if g == nil || g.BeneficiaryRegion != string(home) {
+		return false
+	}
+	rec := x.Mandates.Get(ledger.GrantMandatesKey(g.ID))
+	if rec == nil {
+		rec = new(ledger.MandatesRecord)
+	}
+	rec.Revision = max(rec.Revision, n.GetRevision())
+	x.Mandates.Put(ledger.GrantMandatesKey(g.ID), rec)
+	i := slices.IndexFunc(rec.List, func(m ledger.Mandate) bool { return m.ID == n.GetMandateId() })
+	switch active := n.GetStatus() == ledger.MandateActive; {
+	case active && (i < 0 || rec.List[i].Status != ledger.MandateActive):
+		x.SendMandateNotice(g, rec,
+			&ledger.Mandate{ID: n.GetMandateId(), Purpose: policy.Purpose(n.GetPurpose()), Status: ledger.MandateEnded})
+	case !active && i >= 0 && rec.List[i].Status == ledger.MandateActive:
+		x.EndMandatesOf(x.Now, g, n.GetMandateId())
+	default:
+		return false
+	}
+	return true
+}
+
+// rebuildCover makes a cover name the holds that the core system has now.
+func (x *Tx) rebuildCover(f *ledger.CoverFacts) {
+	c, g := x.Covers.Get(f.GrantID), x.Grants.Get(f.GrantID)
+	if x.IsLostCover(c, g) {
+		c = nil
+	}
+	if x.doubtCover(c, f); c != nil && g != nil {
+		x.ResetCover(c, g, f)
+	}
+}
+
+// adoptLostCover keeps the unreleased backing holds of a lost wallet in a cover without a grant. Their release is then
+// repeated, and listed as open work.
+func (x *Tx) adoptLostCover(n *ledger.WalletNote) {
+	if len(n.Unreleased) == 0 || x.Grants.Get(n.GrantID) != nil {
+		return
+	}
+	c := cmp.Or(x.Covers.Get(n.GrantID), &ledger.Cover{GrantID: n.GrantID})
+	for _, h := range n.Unreleased {
+		c.Holds = ledger.AppendOnce(c.Holds, h)
+	}
+	x.ReleaseLostCover(c)
+}
+
+// rebuildGrantEnd ends a grant again whose end this region had acknowledged, but not announced before its loss.
+func (x *Tx) rebuildGrantEnd(n *ledger.GrantEndNote) {
+	switch g := x.Grants.Get(n.GrantID); {
+	case g == nil || g.Status.Final():
+	case n.Renounced:
+		x.EndForBeneficiary(x.Now, n.Peer, n.GrantID, grant.Grant.Renounce)
+	default:
+		x.HandleInsuranceEnded(x.Now, n.Peer, n.GrantID, n.Event)
+	}
+}
+
+// doubtRemadeWallets applies a peer's holds to the wallets that were created before that peer was read.
+func (x *Tx) doubtRemadeWallets() {
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartRemade), "", math.MaxInt) {
+		id, _ := x.Get(state.Key(state.KeyRecovery, key))
+		x.DoubtLaterWallet(x.Grants.Get(string(id)))
+	}
+}

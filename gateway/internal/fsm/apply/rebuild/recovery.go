@@ -1,0 +1,208 @@
+package rebuild
+
+// This file begins and finishes a region's recovery after a restore, and follows the recovery of a peer. ADR 23
+// has the reasons.
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func (x *Tx) storeSource(s *ledger.Source) {
+	x.Store(state.KeyRecovery, ledger.PartSource+string(s.Region), s)
+}
+
+// findPendingSource returns nil if a command belongs to another recovery, or if its source has been read.
+func (x *Tx) findPendingSource(generation uint64, region federation.Region) *ledger.Source {
+	if h := &x.History; h.Stage == ledger.StageRestored || h.Generation != generation || !h.IsPending(region) {
+		return nil
+	}
+	return state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(region))
+}
+
+// BeginRecovery begins a new generation of a restored region, and lists the sources that must be read.
+func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome {
+	h := &x.History
+	switch {
+	case h.Practice:
+		return journal.RefuseState(
+			"This is a practice restore, which contacts nobody. Restore without --practice to recover.",
+			"这是演练恢复，不与任何外部系统通信。如需正式恢复，请不带 --practice 重新还原。")
+	case h.Stage == ledger.StageComparing:
+		return state.Outcome{Replay: true}
+	case h.Stage == ledger.StageOpen || c.Generation <= h.Generation:
+		return journal.RefuseState("The region is not waiting for a recovery. See gateway recovery show.",
+			"本统筹区当前无需开始恢复，请查看 gateway recovery show。")
+	}
+	peers, epoch := x.Peers(), c.Epoch
+	for _, peer := range peers {
+		epoch = max(epoch, x.PeerLink(peer).Out.Epoch+1)
+	}
+	x.resetSources(peers)
+	for _, peer := range peers {
+		x.beginLink(now, peer, epoch)
+	}
+	h.Stage, h.Generation, h.Epoch, h.Began, h.Finished = ledger.StageComparing, c.Generation, epoch, now, time.Time{}
+	h.Pending, h.Unsettled, h.Opaque = append([]federation.Region{x.Self}, peers...), peers, peers
+	x.StoreHistory()
+	x.Store(state.KeyRecovery, ledger.PartPeriod+ledger.IDWithTime(now, ""),
+		&ledger.LostInterval{From: h.LostFrom, Until: now})
+	for _, platform := range x.ListPlatforms() {
+		x.NotifyPlatform(platform, ledger.PlatformNotice{
+			Kind: ledger.NoticeRecovery, ID: strconv.FormatUint(h.Generation, 10), Status: "restored",
+			Lost: &ledger.LostInterval{From: h.EarliestLoss(x.Format), Until: now},
+		})
+	}
+	return state.Outcome{}
+}
+
+// resetSources notes where each link stood. A source that an earlier recovery has not finished keeps its older place.
+func (x *Tx) resetSources(peers []federation.Region) {
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartSource), "", math.MaxInt) {
+		if r := federation.Region(key[len(ledger.PartSource):]); !slices.Contains(x.History.Unsettled, r) ||
+			!slices.Contains(peers, r) {
+			x.Delete(state.Key(state.KeyRecovery, key))
+		}
+	}
+	x.storeSource(&ledger.Source{Region: x.Self})
+	for _, peer := range peers {
+		link := x.PeerLink(peer)
+		s := &ledger.Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset, InboxOffset: x.inboxOffset()}
+		if old := state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(peer)); old != nil {
+			if s.Offset, s.InboxOffset = old.Offset, old.InboxOffset; old.Rebuilt.IsZero() {
+				s.Out, s.In = old.Out, old.In
+			}
+		}
+		x.storeSource(s)
+	}
+}
+
+// beginLink restarts a link for a recovery. If the link had forked, operators still have to accept that.
+func (x *Tx) beginLink(now time.Time, peer federation.Region, epoch uint64) {
+	forked := x.PeerLink(peer).In.Forked || x.PeerLink(peer).Differs()
+	x.BeginEpoch(now, &ledger.BeginEpoch{Peer: peer, Epoch: epoch})
+	link := x.PeerLink(peer)
+	link.Recovery.ReachBack(x.History.LostFrom)
+	if forked {
+		x.keepDifference(peer, link.Recovery, &ledger.Difference{Kind: "link", ID: string(peer), Here: "forked"})
+	}
+	x.Links.Put(string(peer), link)
+}
+
+// ReportSource records the result of reading one source.
+func (x *Tx) ReportSource(now time.Time, c *ledger.ReportSource) state.Outcome {
+	s := x.findPendingSource(c.Generation, c.Source)
+	if s == nil && c.Removed && slices.Contains(x.History.Unsettled, c.Source) && c.Generation == x.History.Generation {
+		s = state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(c.Source))
+	}
+	if s == nil {
+		return state.Outcome{Replay: true}
+	}
+	if c.Scanned && !s.Scanned {
+		s.Scanned = true
+		x.KeepSuspects(c)
+	}
+	if s.Waits = c.Waits; s.Waits != "" {
+		x.storeSource(s)
+		return state.Outcome{}
+	}
+	s.Rebuilt, s.Unproven, s.Rejected = now, c.Unproven || c.Removed, c.Rejected
+	x.storeSource(s)
+	x.History.Pending = visit.Without(x.History.Pending, c.Source)
+	if c.Restarted { // What that recovery had noted is lost.
+		x.noteSharedLoss(c.Source)
+	}
+	if c.Rejected > 0 || c.Removed {
+		x.RaiseMoneyAlarm(ledger.AlarmEvidenceRejected, string(c.Source)+"/"+strconv.FormatUint(c.Generation, 10), c.Source,
+			0)
+	}
+	switch {
+	case c.Removed:
+		x.SettlePeer(c.Source)
+	case c.Source != x.Self:
+		x.doubtRemadeWallets()
+		x.RequestIndexPage(&ledger.RebuildRecord{Peer: c.Source, Began: now})
+	default:
+		x.measureGaps()
+	}
+	x.Thaw()
+	x.endDelayedGrants(now)
+	return state.Outcome{}
+}
+
+// FinishRecovery opens a recovered region for new business.
+func (x *Tx) FinishRecovery(now time.Time, c *ledger.FinishRecovery) state.Outcome {
+	h := &x.History
+	switch {
+	case h.Stage == ledger.StageOpen && !h.Finished.IsZero() && c.Generation == h.Generation:
+		return state.Outcome{Replay: true}
+	case h.Stage != ledger.StageComparing || c.Generation != h.Generation:
+		return journal.RefuseState("No such recovery has begun. See gateway recovery show.",
+			"该次恢复尚未开始，请查看 gateway recovery show。")
+	case h.IsPending(x.Self):
+		return journal.RefuseState("The core system has not been compared yet. Wait, and see gateway recovery show.",
+			"尚未与核心系统核对完毕，请稍候并查看 gateway recovery show。")
+	}
+	h.Stage, h.Finished = ledger.StageOpen, now
+	x.Thaw()
+	x.endDelayedGrants(now)
+	return state.Outcome{}
+}
+
+// FollowRecovery accepts the new epoch of a restored peer. This side's numbers restart too, because the peer has lost
+// what it had acknowledged.
+func (x *Tx) FollowRecovery(now time.Time, c *ledger.FollowRecovery) state.Outcome {
+	link := x.PeerLink(c.Peer)
+	if link.HasFollowed(c.Began) {
+		return state.Outcome{Replay: true}
+	}
+	if link.CheckFollow(now, c.Began) != "" {
+		return state.Refuse(code.WrongState)
+	}
+	x.noteSharedLoss(c.Peer)
+	automatic := link.NewEpoch != 0
+	if r := link.Recovery; automatic || r.Restored && (link.Out.Acked > 0 || r.Listed || r.After != "") {
+		x.RestartLink(now, c.Peer, link, x.chooseFollowingEpoch(link, c))
+	}
+	link.Recovery.ReachBack(c.LostFrom)
+	link.Recovery.Auto.Followed = c.Began
+	if automatic {
+		link.In, link.NewEpoch, link.Recovery.Auto.Resumed = federation.In{Epoch: link.NewEpoch}, 0, now
+		x.WriteAudit(now, auditlog.Line{Event: "link_followed", Object: string(c.Peer), Attrs: []auditlog.Attr{
+			{Name: "lost_from", Value: c.LostFrom.UTC().Format(time.RFC3339)},
+		}})
+	}
+	x.Links.Put(string(c.Peer), link)
+	return state.Outcome{}
+}
+
+// endDelayedGrants ends the grants of the people who are still marked when no more lost events are expected.
+func (x *Tx) endDelayedGrants(now time.Time) {
+	if x.Format < ledger.FormatRoutine || x.AwaitsLostEvents() {
+		return
+	}
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartDelayedEnd), "", math.MaxInt) {
+		x.Delete(state.Key(state.KeyRecovery, key))
+		if no := key[len(ledger.PartDelayedEnd):]; x.DepartureEvent(no) != "" {
+			x.EndGrantsOfDeparted(now, no)
+			x.DeliverLocal(now) // the queue stays short
+		}
+	}
+}
+
+// noteSharedLoss records that a peer may have been restored before this region's recovery could compare their records.
+func (x *Tx) noteSharedLoss(peer federation.Region) {
+	if x.Format >= ledger.FormatRoutine && x.History.IsUnsettled(peer) {
+		x.Store(state.KeyRecovery, ledger.PartSharedLoss, &ledger.TimeRecord{At: x.Now})
+	}
+}

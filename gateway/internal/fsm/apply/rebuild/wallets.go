@@ -1,0 +1,90 @@
+package rebuild
+
+// This file measures the gap between a wallet's records and what the core system held for it. Package
+// payer withholds that gap.
+
+import (
+	"slices"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// doubtCover notes a wallet that may have paid in the lost interval. c is nil if the wallet itself is lost.
+func (x *Tx) doubtCover(c *ledger.Cover, f *ledger.CoverFacts) {
+	if x.Format < ledger.FormatRoutine {
+		return
+	}
+	d := x.FindWalletDoubt(f.GrantID)
+	switch {
+	case c == nil && x.FindNamedGrant(f.GrantID) != nil: // it was made again before this backup
+		return
+	case c == nil && d != nil && x.Grants.Get(d.Cover.GrantID) != nil: // likewise
+		return
+	case c != nil && c.Call == 0 && !c.Short && f.Number <= c.Number && slices.Equal(c.Holds, f.Open):
+		return
+	case d == nil:
+		d = &ledger.WalletDoubt{Gap: -money.Max, Since: x.History.LostFrom}
+	}
+	if c != nil && (!d.Fresh || d.Cover.GrantID != f.GrantID) {
+		d.Drawn = c.Drawn
+	}
+	d.Cover, d.Fresh, d.Settled = *f, true, false
+	x.Store(state.KeyRecovery, ledger.WalletDoubtKey(f.GrantID), d)
+}
+
+func (x *Tx) noteWallet(n *ledger.WalletNote) {
+	d := x.FindWalletDoubt(n.GrantID)
+	if d == nil || !d.Fresh {
+		return
+	}
+	if d.Cover.GrantID == n.GrantID {
+		d.Settled = n.Settled
+	}
+	for _, h := range n.Placed {
+		d.Placed = ledger.AppendOnce(d.Placed, h)
+	}
+	x.Store(state.KeyRecovery, ledger.WalletDoubtKey(n.GrantID), d)
+}
+
+// measureGaps runs when the core system has been read. No call has been made since the restore, so each wallet's calls
+// are planned again, and the core system is never asked to hold money that was spent.
+func (x *Tx) measureGaps() {
+	if x.Format < ledger.FormatRoutine {
+		return
+	}
+	var unbacked []*ledger.Cover // the core system shows nothing of their payments
+	x.Fail(x.View().Covers(func(c *ledger.Cover) bool {
+		if c.Short && len(c.Holds) == 0 {
+			unbacked = append(unbacked, c)
+		}
+		return true
+	}))
+	for _, c := range unbacked {
+		x.doubtCover(c, &ledger.CoverFacts{GrantID: c.GrantID})
+	}
+	for _, d := range x.ListWalletDoubts() {
+		if d.Fresh {
+			x.measureGap(d)
+		}
+	}
+	x.AdjustWallets()
+}
+
+func (x *Tx) measureGap(d *ledger.WalletDoubt) {
+	c, g := x.Covers.Get(d.Cover.GrantID), x.Grants.Get(d.Cover.GrantID)
+	if d.Fresh = false; c == nil || g == nil {
+		d.Gap = -d.ProvenLeft()
+		x.KeepWalletDoubt(d)
+		return
+	}
+	gap := g.Reserve.Left + d.Withheld - g.Reserve.Overdrawn - d.ProvenLeft()
+	for _, t := range c.TopUps { // they may have been done and spent
+		gap += t.Amount
+	}
+	d.Gap = max(d.Gap, gap)
+	x.Withhold(g, d)
+	c.Drawn = d.Drawn
+	x.ResetCover(c, g, &d.Cover)
+}

@@ -1,0 +1,79 @@
+package visit
+
+// This file keeps a bill from being paid again under a new request ID after a restore. It finds such a
+// bill by its tag.
+
+import (
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func lostBillKey(parts ...string) []byte {
+	return state.Key(state.KeyRecovery, ledger.PartLostBill+state.JoinKey(parts...))
+}
+
+// NoteLostBill lists a recovered payment under the tag of its bill, unless it is listed already. p may be nil.
+// If the history's ID is lost too, no bill can match the tag, so the bill remains unknown.
+func (x *Tx) NoteLostBill(p *ledger.PaymentRecord, tag string) {
+	if x.Format < ledger.FormatRoutine || tag == "" || p == nil || p.Recovery == nil || !p.Recovery.Lost ||
+		p.Recovery.BillKnown || p.Recovery.Untagged {
+		return
+	}
+	p.Recovery.BillKnown = true
+	x.Payments.Put(p.ID, p)
+	x.Set(lostBillKey(tag, p.ID), nil)
+}
+
+// sumLostShares is what recovered payments take of a bill, as long as their requests have not been retried.
+func (x *Tx) sumLostShares(institution, bill string) money.Amount {
+	return x.sumLostSharesIf(institution, bill, func(*ledger.PaymentRecord) bool { return true })
+}
+
+func (x *Tx) sumLostSharesIf(institution, bill string, counts func(*ledger.PaymentRecord) bool) money.Amount {
+	if !x.TracksDoubts() {
+		return 0
+	}
+	var sum money.Amount
+	whole := x.View().BillTag(&x.History, institution, bill)
+	for _, tag := range ledger.AppendOnce([]string{whole}, ledger.ShortenBillTag(whole)) {
+		for _, key := range state.Keys(x.Txn, lostBillKey(tag), "", ledger.PageMax) {
+			if p := x.Payments.Get(ledger.LastPart(key[len(ledger.PartLostBill):])); p != nil && p.Recovery.Lost && counts(p) {
+				sum += p.UsedAmount()
+			}
+		}
+	}
+	return sum
+}
+
+// laterPaymentKey has the newest payment of a bill that was made while a peer had not been compared.
+func laterPaymentKey(paymentID string) []byte {
+	return state.Key(state.KeyRecovery, ledger.PartTag+state.JoinKey("bill "+ledger.BillTagOf(paymentID)))
+}
+
+func (x *Tx) noteLaterPayment(paymentID string) {
+	if x.Format >= ledger.FormatRoutine && ledger.BillTagOf(paymentID) != "" {
+		x.Set(laterPaymentKey(paymentID), []byte(paymentID))
+	}
+}
+
+// checkLaterPayment compares a recovered payment with one that was made before the recovery had found it.
+func (x *Tx) checkLaterPayment(lost *ledger.PaymentRecord) {
+	id, _ := x.Get(laterPaymentKey(lost.ID))
+	if later := x.Payments.Get(string(id)); later != nil && lost.Recovery.Lost {
+		x.reportOverpaidBill(lost, later)
+	}
+}
+
+// reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may. Other
+// lost payments count only if they were confirmed, because the others may have been declined before this one was made.
+func (x *Tx) reportOverpaidBill(lost, p *ledger.PaymentRecord) {
+	if x.Format < ledger.FormatRoutine || lost.UsedAmount() == 0 {
+		return
+	}
+	counts := func(other *ledger.PaymentRecord) bool { return other.ID == lost.ID || other.SharedSum() > 0 }
+	used := x.sumBill(p.Institution, p.Bill.ID) + x.sumLostSharesIf(p.Institution, p.Bill.ID, counts)
+	if excess := used - (p.Bill.SelfBorne - p.Bill.OwnPaid); excess > 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, lost.ID, "", min(excess, lost.UsedAmount()))
+	}
+}

@@ -1,0 +1,203 @@
+package visit
+
+// This file finds the premiums that a person's former home has paid, and merges the premiums of a person's two records
+//
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func (x *Tx) hasHint(premium string) bool {
+	return x.Format >= ledger.FormatRoutine && x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, x.HintOf(premium)))
+}
+
+// compareWithHints follows a payment that has entered the register. A hint may have arrived since its look-up, or its
+// own person may have left.
+func (x *Tx) compareWithHints(premium string) {
+	if x.Format < ledger.FormatRoutine {
+		return
+	}
+	for _, sender := range x.View().ListUnder(ledger.KeyHintSender, x.IndexPremium(premium), federation.MembersMax) {
+		x.QueuePeerCheck(sender, premium)
+	}
+	if no := ledger.LastPart(premium); x.DepartureEvent(no) == grant.EventMovedOut {
+		x.AnnouncePremiums(no, x.Self, grant.EventMovedOut)
+	}
+}
+
+// HandleHint stores a peer's hint about a premium that was paid before a move.
+func (x *Tx) HandleHint(peer federation.Region, m *wirepb.PremiumHint) {
+	switch hint, year := ledger.DecodeHint(m), int(m.GetInsuredYear()); {
+	case m == nil || x.Format < ledger.FormatRoutine:
+	case hint == "" || x.AcceptYear(year) == 0:
+		x.ReportViolation(peer, ledger.ViolationImpossible, strconv.Itoa(year))
+	case year < date.YearOf(x.Now)-1: // that premium cannot be requested anymore
+		x.CountPeerCost(peer)
+	case x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, hint, string(peer))) || x.countHint(peer, hint):
+		x.KeepHint(peer, hint)
+	}
+}
+
+// countHint reports whether a peer's new hint is within PeerHintsMax. If it is not, an alarm names the peer.
+func (x *Tx) countHint(peer federation.Region, hint string) bool {
+	row := ledger.RegisterKey(ledger.KeyHintCount, ledger.WithPerson(hint, ""), string(peer))
+	stored, _ := x.Get(row)
+	count, _ := strconv.Atoi(string(stored)) // no row is zero
+	if count >= ledger.PeerHintsMax {
+		x.CountPeerCost(peer)
+		x.raiseAlarmForRest(ledger.AlarmPremiumClaimed, peer)
+		return false
+	}
+	x.Set(row, []byte(strconv.Itoa(count+1)))
+	return true
+}
+
+// EndPeerCheck applies another region's response to a queued query about a premium.
+func (x *Tx) EndPeerCheck(now time.Time, c *ledger.EndPeerCheck) state.Outcome {
+	row := state.Key(state.KeyPremium, c.Key)
+	if _, queued := x.Get(row); !queued || !bytes.HasPrefix(row, ledger.RegisterKey(ledger.KeyPeerCheck)) {
+		return state.Outcome{Replay: true}
+	}
+	if x.Delete(row); !c.Found {
+		return state.Outcome{}
+	}
+	parts := state.SplitKey([]byte(c.Key))
+	region, subject := federation.Region(parts[1]), parts[2]
+	if g := x.Grants.Get(x.View().GrantOfMandate(subject)); g != nil {
+		x.EndMandatesOf(now, g, subject)
+	} else if id := ledger.FindPremiumPayment(x.Txn, subject); id != "" {
+		x.RaiseFoundAlarm(now, &ledger.RaiseAlarm{What: ledger.AlarmPremiumTwice, ID: id, Peer: region})
+	}
+	return state.Outcome{}
+}
+
+// isPaidElsewhere reports whether a payer's region has declined a premium because it has paid it at an earlier home.
+func (x *Tx) isPaidElsewhere(p *ledger.PaymentRecord, declined code.Code) bool {
+	return x.Format >= ledger.FormatRoutine && p.Purpose.Premium() && declined == code.PremiumPaid
+}
+
+func (x *Tx) isDeclinedAsPaid(p *ledger.PaymentRecord) bool {
+	return slices.ContainsFunc(p.Declines, func(d payment.Decline) bool { return x.isPaidElsewhere(p, d.Code) })
+}
+
+// heedPaidElsewhere makes such a decline end the whole payment, so that no other payer pays the year again.
+func (x *Tx) heedPaidElsewhere(p *ledger.PaymentRecord, l *payment.Leg) {
+	if p.State != payment.Requested || l.State != payment.LegRequested {
+		return
+	}
+	p.Candidates, p.AllowPartial = nil, false
+	if rec := x.Premiums.Get(p.Premium); rec != nil && rec.Claim == nil {
+		rec.Claim = &ledger.PremiumClaim{Region: l.Region, PaymentID: p.ID}
+		x.Premiums.Put(rec.Key(), rec)
+	}
+}
+
+// dropDisprovedClaim lets other regions pay again once the claimant has placed a hold for the same premium.
+func (x *Tx) dropDisprovedClaim(p *ledger.PaymentRecord, peer federation.Region) {
+	if p.Premium == "" {
+		return
+	}
+	rec := x.Premiums.Get(p.Premium)
+	if rec != nil && rec.Claim != nil && rec.Claim.Region == string(peer) && rec.Claim.PaymentID != p.ID {
+		rec.Claim = nil
+		x.Premiums.Put(rec.Key(), rec)
+	}
+}
+
+// askOnlyClaimant leaves a premium to the region that claims to have paid it. Only that region knows of a refund.
+func (x *Tx) askOnlyClaimant(p *ledger.PaymentRecord) {
+	rec := x.Premiums.Get(x.LocalPremium(p, x.Now))
+	if rec == nil || rec.Claim == nil || len(p.Candidates) == 0 {
+		return
+	}
+	first := p.Candidates[0]
+	p.Candidates = slices.DeleteFunc(p.Candidates, func(c payment.Candidate) bool { return c.Region != rec.Claim.Region })
+	if len(p.Candidates) == 0 {
+		p.Declines = append(p.Declines, payment.Decline{GrantID: first.GrantID, Region: first.Region, Code: code.PremiumPaid})
+	}
+}
+
+// raisePremiumClaimed has operators check a claim that keeps another region's payer from paying. It may be false, or
+// the premium may have been refunded since.
+func (x *Tx) raisePremiumClaimed(rec *ledger.PremiumRecord) {
+	isOther := func(d *ledger.MandateNoticeRecord) bool { return d.Region != rec.Claim.Region }
+	if rec.Claim != nil && slices.ContainsFunc(x.usableMandates(x.Now, rec.Purpose, rec.Person), isOther) {
+		x.RaiseFoundAlarm(x.Now,
+			&ledger.RaiseAlarm{
+				What: ledger.AlarmPremiumClaimed, ID: rec.Claim.PaymentID, Peer: federation.Region(rec.Claim.Region),
+			})
+	}
+}
+
+// MergePremiums gives a person the recent premiums of their second record.
+func (x *Tx) MergePremiums(from, to string) {
+	for _, premium := range x.ListRecentPremiums(from) {
+		x.mergeAttempts(premium, to)
+		x.mergeRegister(premium, ledger.WithPerson(premium, to))
+	}
+}
+
+// mergeRegister raises premium_twice if both records have a payment.
+func (x *Tx) mergeRegister(from, to string) {
+	for _, id := range x.View().ListUnder(ledger.KeyPremiumUse, from, ledger.PageMax) {
+		x.Delete(ledger.RegisterKey(ledger.KeyPremiumOf, id))
+		x.addPremiumUse(to, id)
+	}
+	for _, kind := range []string{ledger.KeyPremiumUse, ledger.KeyRefundedCore} { // the first has the doubts as its values
+		x.MoveRows(ledger.RegisterKey(kind, from), ledger.RegisterKey(kind, to))
+	}
+}
+
+// mergeAttempts gives a person the premium of their second record, unless their own has money. The other one stays
+// under the replaced number, where it finishes its payment and begins no more.
+func (x *Tx) mergeAttempts(premium, to string) {
+	second, first := x.Premiums.Get(premium), x.Premiums.Get(ledger.WithPerson(premium, to))
+	if second == nil {
+		return
+	}
+	if !first.HasMoney() {
+		x.Premiums.Put(premium, nil)
+		x.setPremiumPerson(first, second.Person)
+		if first != nil {
+			second.Attempt += first.Attempt // no request id is used again
+		}
+		x.setPremiumPerson(second, to)
+		first, second = second, first
+	}
+	for _, rec := range []*ledger.PremiumRecord{first, second} {
+		switch {
+		case rec == nil:
+		case rec == second && !rec.HasMoney():
+			x.endPremium(x.Now, rec, ledger.StateSkipped, code.GrantNotActive)
+		case rec.State == ledger.StateAsking, rec.State == ledger.StatePaying:
+			x.askLeader(x.Now, rec)
+		case !rec.State.IsOpen():
+			x.sendPremiumResults(x.Now, rec)
+		}
+	}
+}
+
+func (x *Tx) setPremiumPerson(rec *ledger.PremiumRecord, no string) {
+	if rec == nil {
+		return
+	}
+	x.SetDeadline(state.DuePremium, rec.Key(), &rec.Due, time.Time{})
+	rec.Person = no
+	x.Premiums.Put(rec.Key(), rec)
+	if p := x.Payments.Get(rec.PaymentID); p != nil {
+		p.Premium = rec.Key()
+		x.Payments.Put(p.ID, p)
+	}
+}

@@ -1,0 +1,120 @@
+package ledger
+
+// This file says what is in force in a region, and with which peers it may do business.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
+)
+
+// InForce is what is in force in a region: its rules, the federation's directory and its keys, as the newest applied
+// entry left them.
+type InForce struct {
+	Rules        policy.RuleBook
+	Directory    *federation.Directory // nil before the first
+	Self         federation.Region
+	Platforms    map[string]*access.PlatformKey // by key id
+	Format       int                            // of the state, since the newest Upgrade; 0 before the first
+	Keys         KeysRecord
+	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
+	Pauses       []Pause
+	History      History
+	// ArchivedBefore is zero until records begin to leave the state. No record that was made after it has left.
+	ArchivedBefore time.Time
+}
+
+// DirectoryExpired reports whether the directory has expired. Then no new hold begins, also within the region, since it
+// is not known any more whose keys are valid. Nothing else stops.
+func (f InForce) DirectoryExpired(now time.Time) bool {
+	return f.Directory != nil && f.Directory.Expired(now)
+}
+
+// PairOpen reports whether new holds may begin between this region and a peer: by the directory, which must not have
+// expired, and by the pairs that this region's rules list, if they do. Within the region no pair is asked for.
+// A pause of the operators closes it too.
+func (f InForce) PairOpen(now time.Time, peer federation.Region) bool {
+	return f.PairListed(now, peer) && !f.DirectoryExpired(now) && !f.IsPaused(peer)
+}
+
+// PairListed is PairOpen for what an expired directory does not stop: grants that hold no money, statements, and
+// questions between two regions about a person's insurance.
+func (f InForce) PairListed(now time.Time, peer federation.Region) bool {
+	if peer == f.Self {
+		return true
+	}
+	day := date.Of(now)
+	if rules, err := f.Rules.At(day); err == nil && !rules.PairOpen(string(peer), day) {
+		return false
+	}
+	if !f.IsPeer(peer) || !f.Directory.PairOpen(f.Self, peer, now) {
+		return false
+	}
+	return acceptsHolds(f.Directory, f.Self) && acceptsHolds(f.Directory, peer)
+}
+
+// ByInbox reports whether this region and a peer write to each other's inboxes.
+func (f InForce) ByInbox(peer federation.Region) bool {
+	return f.Directory != nil && f.Format >= FormatInbox && f.Directory.ByInbox(f.Self, peer)
+}
+
+// AwaitsInbox reports whether the directory gives this region an inbox that its effects version cannot read yet.
+func (f InForce) AwaitsInbox() bool {
+	return f.Directory != nil && f.Format < FormatInbox && f.Directory.HasInbox(f.Self)
+}
+
+// IsPeer reports whether this region exchanges messages with another. Before FormatInbox that requires a pair entry,
+// because older nodes know no other pairs.
+func (f InForce) IsPeer(peer federation.Region) bool {
+	return f.ByInbox(peer) || f.Directory != nil && f.Directory.HasPair(f.Self, peer)
+}
+
+// Peers lists the regions for which IsPeer is true, sorted by code.
+func (f InForce) Peers() []federation.Region {
+	if f.Directory == nil {
+		return nil
+	}
+	return slices.DeleteFunc(f.Directory.Peers(f.Self), func(r federation.Region) bool {
+		return f.Format < FormatInbox && !f.IsPeer(r)
+	})
+}
+
+// PairForGrant reports whether a grant may be made for a person of a peer. One that holds a limit at once is a new
+// hold.
+func (f InForce) PairForGrant(now time.Time, peer federation.Region, terms grant.Terms) bool {
+	if terms.Limit > 0 {
+		return f.PairOpen(now, peer)
+	}
+	return f.PairListed(now, peer)
+}
+
+// acceptsHolds reports whether new holds may begin with a member. One that is paused or closed only finishes what has
+// begun.
+func acceptsHolds(d *federation.Directory, r federation.Region) bool {
+	m, ok := d.Member(r)
+	return ok && m.State != federation.MemberClosed && m.State != federation.MemberPaused
+}
+
+// IsActivePeer reports whether a region is another member that has not left the federation.
+func (f InForce) IsActivePeer(region federation.Region) bool {
+	if region == f.Self || f.Directory == nil {
+		return false
+	}
+	m, ok := f.Directory.Member(region)
+	return ok && m.State != federation.MemberClosed
+}
+
+// DeclineOfAnswer reads the code of a declined hold or quote. A payer whom the core system does not find is sent as
+// not_found, limited by identity_mismatch, because earlier releases know only the first of these decline codes.
+func (f InForce) DeclineOfAnswer(declined code.Code, limitedBy string) code.Code {
+	if f.Format >= FormatRoutine && declined == code.NotFound && limitedBy == string(code.IdentityMismatch) {
+		return code.IdentityMismatch
+	}
+	return declined
+}

@@ -1,0 +1,8 @@
+package ledger_test
+
+import "gongji/gateway/internal/simtest/ledgertest"
+
+// Short names for the regions of the tests.
+const (
+	beijing = ledgertest.Beijing
+)
