@@ -88,8 +88,18 @@ const namesShown = 8
 
 // Error is cause and cure, in English and in Chinese, and what the other side said.
 func (t *Trouble) Error() string {
+	english, chinese := t.Describe()
+	out := english + " / " + chinese
+	if t.Cause != nil {
+		out += " (" + t.Cause.Error() + ")"
+	}
+	return out
+}
+
+// Describe returns the problem and its suggested fix in each language, without the Cause.
+func (t *Trouble) Describe() (english, chinese string) {
 	names := strings.Join(t.Names[:min(len(t.Names), namesShown)], ", ")
-	english, chinese := names, names
+	english, chinese = names, names
 	if more := len(t.Names) - namesShown; more > 0 {
 		english, chinese = fmt.Sprintf("%s and %d more", names, more), fmt.Sprintf("%s 等 %d 个", names, len(t.Names))
 	}
@@ -98,11 +108,7 @@ func (t *Trouble) Error() string {
 		text.english += ". For an inbox, the region that reads it runs this command"
 		text.chinese += "；收件箱由读取它的统筹区执行该命令创建"
 	}
-	out := fmt.Sprintf(text.english, english) + " / " + fmt.Sprintf(text.chinese, chinese)
-	if t.Cause != nil {
-		out += " (" + t.Cause.Error() + ")"
-	}
-	return out
+	return fmt.Sprintf(text.english, english), fmt.Sprintf(text.chinese, chinese)
 }
 
 func isInboxTopic(name string) bool { return strings.HasPrefix(name, federation.InboxPrefix) }

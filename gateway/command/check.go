@@ -303,7 +303,7 @@ func (c *nodeChecker) checkKafka(ctx context.Context) {
 		c.report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
 	}
 	for _, t := range troubles {
-		en, zh, _ := strings.Cut((&kafkabus.Trouble{Kind: t.Kind, Names: t.Names}).Error(), " / ")
+		en, zh := t.Describe()
 		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Fix(zh, en)
 		if t.Cause != nil {
 			f.Seen += ": " + t.Cause.Error()

@@ -109,7 +109,7 @@ func (k *Keeper) watchFence(ctx context.Context, f *fence) {
 }
 
 func (k *Keeper) logFailure(ctx context.Context, p Place, err error) {
-	k.Logger.WarnContext(ctx, "failed to compare the region's generation; retrying", slog.String("with", p.name()),
+	k.Logger.WarnContext(ctx, "failed to compare the region's generation; retrying", slog.String("with", p.name().EN),
 		slog.String("error", err.Error()))
 }
 
@@ -163,13 +163,13 @@ func (k *Keeper) judgeFences(ctx context.Context, h ledger.History) (verdict, er
 	}
 	for _, f := range k.fences {
 		if g := f.seen.Load(); g != nil && g.History == h.ID && g.Number > h.Generation {
-			c := &ledger.Supersede{Generation: g.Number, Source: f.name()}
+			c := &ledger.Supersede{Generation: g.Number, Source: f.name().EN}
 			err := k.markSuperseded(ctx, c)
 			k.tellCluster(ctx, c)
 			return verdict{}, err
 		}
 		if !f.looked.Load() && !k.hasServed && time.Now().Before(k.lookUntil) {
-			v = verdict{reason: starting}
+			v = verdict{reason: starting()}
 		}
 	}
 	return v, nil
@@ -178,7 +178,7 @@ func (k *Keeper) judgeFences(ctx context.Context, h ledger.History) (verdict, er
 // markSuperseded stops all work, keeps the node from starting again, and returns the error with which it ends.
 func (k *Keeper) markSuperseded(ctx context.Context, c *ledger.Supersede) error {
 	err := fmt.Errorf("%w (generation %d, %s)", ErrSuperseded, c.Generation, c.Source)
-	k.publish(ctx, verdict{reason: err.Error(), alarm: true})
+	k.publish(ctx, objectTo(err))
 	k.setMarker(ctx, supersededFile, err.Error())
 	return err
 }
@@ -225,7 +225,7 @@ func (k *Keeper) callAll(call func(i int, f *fence) error) (int, error) {
 			if err := call(i, f); err == nil {
 				successes.Add(1)
 			} else if !errors.Is(err, adapters.ErrUnsupported) {
-				errs[i] = fmt.Errorf("%s: %w", f.name(), err)
+				errs[i] = fmt.Errorf("%s: %w", f.name().EN, err)
 			}
 		})
 	}

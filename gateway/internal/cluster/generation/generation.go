@@ -9,9 +9,7 @@ package generation
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +17,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 const (
@@ -51,10 +50,12 @@ type Deps struct {
 
 // verdict says what the node may do.
 type verdict struct {
-	works  bool   // it may contact the core system, peers and platforms
-	reason string // why it does not serve; empty if it does
-	alarm  bool   // the reason needs operators
+	works  bool           // it may contact the core system, peers and platforms
+	reason bilingual.Text // why it does not serve; empty if it does
+	alarm  bool           // the reason needs operators
 }
+
+func (v verdict) serves() bool { return v.reason.EN == "" }
 
 // Keeper is one node's part in this. Safe for concurrent use.
 type Keeper struct {
@@ -85,7 +86,7 @@ type inForce struct {
 
 // New makes a Keeper and starts nothing.
 func New(d Deps) *Keeper {
-	k := &Keeper{Deps: d, wake: make(chan struct{}, 1), changed: make(chan struct{}), verdict: verdict{reason: starting}}
+	k := &Keeper{Deps: d, wake: make(chan struct{}, 1), changed: make(chan struct{}), verdict: verdict{reason: starting()}}
 	for _, p := range d.Places {
 		k.fences = append(k.fences, &fence{Place: p, wake: make(chan struct{}, 1)})
 	}
@@ -127,7 +128,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		_, changed := k.Log.Leadership()
 		v, err := k.judge(ctx)
 		if err != nil {
-			k.publish(ctx, verdict{reason: err.Error(), alarm: true})
+			k.publish(ctx, objectTo(err))
 			cancel()
 			if k.isLeader() || k.Ledger.InForce().History.Superseded != nil {
 				leader.Pause(context.WithoutCancel(ctx), linger)
@@ -136,7 +137,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		k.publish(ctx, v)
 		pause := lookEvery
-		if v.reason == starting || v.reason == listening {
+		if v.reason == starting() || v.reason == listening() {
 			pause = startEvery
 		}
 		select {
@@ -154,7 +155,7 @@ func (k *Keeper) judge(ctx context.Context) (verdict, error) {
 	s, unread := leader.ReadOwnState(k.Log, k.Ledger, k.readFacts)
 	switch {
 	case unread != nil:
-		return verdict{reason: starting}, nil //nolint:nilerr // the log reports its own faults
+		return verdict{reason: starting()}, nil //nolint:nilerr // the log reports its own faults
 	case s.Superseded != nil:
 		return verdict{}, k.markSuperseded(ctx, s.Superseded)
 	case s.Practice && !k.Practice:
@@ -165,7 +166,7 @@ func (k *Keeper) judge(ctx context.Context) (verdict, error) {
 	case k.Practice:
 		return verdict{works: true}, nil
 	}
-	if v := k.judgeBlank(ctx, s); v.reason != "" {
+	if v := k.judgeBlank(ctx, s); !v.serves() {
 		return v, nil
 	}
 	if s.ID == "" && !s.blank {
@@ -181,11 +182,11 @@ func (k *Keeper) publish(ctx context.Context, v verdict) {
 	if v == k.verdict {
 		return
 	}
-	k.verdict, k.hasServed = v, k.hasServed || v.reason == ""
+	k.verdict, k.hasServed = v, k.hasServed || v.serves()
 	close(k.changed)
 	k.changed = make(chan struct{})
 	if v.alarm {
-		k.Logger.ErrorContext(ctx, "this node is not accepting payments", slog.String("reason", v.reason))
+		k.Logger.ErrorContext(ctx, "this node is not accepting payments", slog.String("reason", v.reason.Join()))
 	}
 }
 
@@ -198,7 +199,7 @@ func (k *Keeper) current() (verdict, <-chan struct{}) {
 // Serves reports whether the node may serve platforms.
 func (k *Keeper) Serves() bool {
 	v, _ := k.current()
-	return v.reason == ""
+	return v.serves()
 }
 
 // Objection returns why the node does not serve, in English and Chinese, if that needs operators.
@@ -207,8 +208,7 @@ func (k *Keeper) Objection() (string, string) {
 	if !v.alarm {
 		return "", ""
 	}
-	en, zh, _ := strings.Cut(v.reason, " / ")
-	return en, zh
+	return v.reason.EN, v.reason.ZH
 }
 
 // MayWrite reports whether the node may write to the backup target, and delete from it. A restored node may not
@@ -219,8 +219,8 @@ func (k *Keeper) MayWrite() bool {
 
 // ListReasons returns why the node is not ready.
 func (k *Keeper) ListReasons() []string {
-	if v, _ := k.current(); v.reason != "" {
-		return []string{v.reason}
+	if v, _ := k.current(); !v.serves() {
+		return []string{v.reason.Join()}
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func (k *Keeper) ListWarnings() []string {
 	own := k.Ledger.InForce().History.ID
 	for _, f := range k.fences {
 		if seen := f.seen.Load(); seen != nil && seen.History != "" && seen.History != own {
-			warnings = append(warnings, fmt.Sprintf(otherHistory, f.name(), f.nameZH()))
+			warnings = append(warnings, f.describeOtherHistory().Join())
 		}
 	}
 	return warnings

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 const (
@@ -76,21 +76,21 @@ func (k *Keeper) isStillTrue(ctx context.Context, s facts) bool {
 // judgeBlank is the guard. Its verdict has no reason if the node may continue.
 func (k *Keeper) judgeBlank(ctx context.Context, s facts) verdict {
 	unnamed := s.blank && s.ID == ""
-	if v := k.findObjection(ctx, s); v.reason != "" {
+	if v := k.findObjection(ctx, s); !v.serves() {
 		if v.alarm {
 			k.guard.clean = false
-			k.setMarker(ctx, awaitingFile, v.reason)
+			k.setMarker(ctx, awaitingFile, v.reason.Join())
 		}
 		return v
 	}
 	if !k.guard.clean {
 		if err := k.Markers.remove(awaitingFile); err != nil {
-			return verdict{reason: err.Error(), alarm: true}
+			return objectTo(err)
 		}
 		k.guard.clean = true
 	}
 	if unnamed && k.isListening() {
-		return verdict{works: true, reason: listening}
+		return verdict{works: true, reason: listening()}
 	}
 	if unnamed && k.mayName() {
 		k.proposeName(ctx, k.guard.name)
@@ -104,18 +104,19 @@ func (k *Keeper) findObjection(ctx context.Context, s facts) verdict {
 		return verdict{}
 	}
 	if !k.isStillTrue(ctx, s) {
-		return verdict{reason: starting}
+		return verdict{reason: starting()}
 	}
 	if knownByPeer {
-		return verdict{reason: fmt.Sprintf(earlierHistory, "the peer "+s.knownBy, "统筹区 "+s.knownBy+" "), alarm: true}
+		peer := bilingual.Format("the peer %s", "统筹区 %s ", s.knownBy)
+		return verdict{reason: describeEarlierHistory(peer), alarm: true}
 	}
 	name, objection := k.survey(ctx)
 	switch {
-	case objection == "":
+	case objection.EN == "":
 		k.guard.passed, k.guard.name = true, name
 		return verdict{}
 	case !k.isStillTrue(ctx, s): // the traces may be those of this cluster's leader
-		return verdict{reason: starting}
+		return verdict{reason: starting()}
 	}
 	return verdict{reason: objection, alarm: true}
 }
@@ -124,12 +125,12 @@ func (k *Keeper) findObjection(ctx context.Context, s facts) verdict {
 //
 // A fresh start continues the core system's history with a higher generation, which stops the old nodes. It never
 // overrides the backup target, because new backups would displace the only copies of the old state.
-func (k *Keeper) survey(ctx context.Context) (*ledger.NameHistory, string) {
+func (k *Keeper) survey(ctx context.Context) (*ledger.NameHistory, bilingual.Text) {
 	name, fresh := &ledger.NameHistory{ID: k.newID()}, k.FreshStart()
 	if fresh {
 		name.Generation = 1
 	}
-	objection, failing := "", false
+	objection, failing := bilingual.Text{}, false
 	for _, p := range k.Places {
 		g, used, err := p.findTraces(ctx)
 		switch {
@@ -137,9 +138,9 @@ func (k *Keeper) survey(ctx context.Context) (*ledger.NameHistory, string) {
 			if failing = true; !k.guard.failing && ctx.Err() == nil {
 				k.logFailure(ctx, p, err)
 			}
-			objection = fmt.Sprintf(unchecked, p.name(), p.nameZH())
+			objection = p.describeUnchecked()
 		case used && (p.IsTarget || !fresh):
-			return nil, fmt.Sprintf(earlierHistory, p.name(), p.nameZH())
+			return nil, describeEarlierHistory(p.name())
 		case g.History != "":
 			name = &ledger.NameHistory{ID: g.History, Generation: g.Number + 1}
 		}

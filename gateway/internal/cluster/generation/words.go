@@ -2,35 +2,79 @@ package generation
 
 // This file has the messages. Platforms can read /readyz, so none names an address.
 
-import "errors"
+import (
+	"errors"
+	"strings"
+
+	"gongji/gateway/internal/support/bilingual"
+)
 
 // ErrSuperseded means that the region was restored on other nodes.
-var ErrSuperseded = errors.New("this node is superseded: the region was restored on other nodes. Do not start it " +
-	"again, and keep its data_dir for the investigation. See docs/operations/generations.md " +
-	"/ 本节点已被取代：本统筹区已在其他节点上恢复。请勿再启动本节点，并保留其 data_dir 以备核查")
+var ErrSuperseded error = &stopError{
+	EN: "this node is superseded: the region was restored on other nodes. Do not start it again, and keep its " +
+		"data_dir for the investigation. See docs/operations/generations.md",
+	ZH: "本节点已被取代：本统筹区已在其他节点上恢复。请勿再启动本节点，并保留其 data_dir 以备核查",
+}
 
 var (
 	errOtherCore      = errors.New("the core system lacks this region's earlier holds")
-	errJoinedPractice = errors.New("this node has joined a practice restore: start it again, and it will run without " +
-		"Kafka and the core system / 本节点加入了恢复演练：请重新启动，此后不再连接 Kafka 和核心系统")
-	errNoPractice = errors.New("data_dir contains a file named practice, but its state is not a practice restore: " +
-		"delete that file / data_dir 中有 practice 文件，但其状态并非恢复演练：请删除该文件")
+	errJoinedPractice = &stopError{
+		EN: "this node has joined a practice restore: start it again, and it will run without Kafka and the core system",
+		ZH: "本节点加入了恢复演练：请重新启动，此后不再连接 Kafka 和核心系统",
+	}
+	errNoPractice = &stopError{
+		EN: "data_dir contains a file named practice, but its state is not a practice restore: delete that file",
+		ZH: "data_dir 中有 practice 文件，但其状态并非恢复演练：请删除该文件",
+	}
 )
+
+// stopError says why the node stops.
+type stopError bilingual.Text
+
+func (e *stopError) Error() string { return bilingual.Text(*e).Join() }
+
+// objectTo returns the verdict for an error. Details that were appended to a stopError follow its Chinese text. Other
+// errors have no translation.
+func objectTo(err error) verdict {
+	reason := bilingual.Text{EN: err.Error()}
+	if stop := (*stopError)(nil); errors.As(err, &stop) {
+		reason = bilingual.Text{EN: stop.EN, ZH: stop.ZH + strings.TrimPrefix(err.Error(), stop.Error())}
+	}
+	return verdict{reason: reason, alarm: true}
+}
 
 // PracticeNotice is what a node of a practice restore says about itself.
 const PracticeNotice = "this is a practice restore: it serves reads only, and does not contact peers, the core " +
 	"system, platforms or the backup target / 这是恢复演练：仅提供查询，不连接其他统筹区、核心系统、平台和备份目标"
 
+func starting() bilingual.Text {
+	return bilingual.Text{EN: "the node is checking the region's history", ZH: "节点正在核对本统筹区的历史"}
+}
+
+func listening() bilingual.Text {
+	return bilingual.Text{
+		EN: "the new region is checking whether its peers know an earlier history", ZH: "新统筹区正在向其他统筹区确认是否已有历史",
+	}
+}
+
+func describeEarlierHistory(witness bilingual.Text) bilingual.Text {
+	return bilingual.Format("the nodes started with empty folders, but %s shows an earlier history of this region: "+
+		"stop them and run gateway restore on each (see docs/operations/generations.md)",
+		"节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore", witness)
+}
+
+func (p Place) describeUnchecked() bilingual.Text {
+	return bilingual.Format("the nodes started with empty folders, and %s cannot be checked for an earlier history: "+
+		"make it available (the node's log gives the cause)",
+		"节点以空目录启动，且无法通过%s核对是否已有历史：请恢复其连接，原因见节点日志", p.name())
+}
+
+func (p Place) describeOtherHistory() bilingual.Text {
+	return bilingual.Format("%s belongs to another history of this region: check the configuration (see "+
+		"docs/operations/generations.md)", "%s属于本统筹区的另一段历史：请检查配置", p.name())
+}
+
 const (
-	starting       = "the node is checking the region's history / 节点正在核对本统筹区的历史"
-	listening      = "the new region is checking whether its peers know an earlier history / 新统筹区正在向其他统筹区确认是否已有历史"
-	earlierHistory = "the nodes started with empty folders, but %s shows an earlier history of this region: stop them " +
-		"and run gateway restore on each (see docs/operations/generations.md) " +
-		"/ 节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore"
-	unchecked = "the nodes started with empty folders, and %s cannot be checked for an earlier history: make it " +
-		"available (the node's log gives the cause) / 节点以空目录启动，且无法通过%s核对是否已有历史：请恢复其连接，原因见节点日志"
-	otherHistory = "%s belongs to another history of this region: check the configuration (see " +
-		"docs/operations/generations.md) / %s属于本统筹区的另一段历史：请检查配置"
 	unfinishedInCore = "%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at the " +
 		"earlier core system, or restore its tables (see docs/operations/generations.md) / " +
 		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退款、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
@@ -45,16 +89,9 @@ const (
 		"指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
 )
 
-func (p Place) name() string {
+func (p Place) name() bilingual.Text {
 	if p.IsTarget {
-		return "the backup target"
+		return bilingual.Text{EN: "the backup target", ZH: "备份目标"}
 	}
-	return "the core system"
-}
-
-func (p Place) nameZH() string {
-	if p.IsTarget {
-		return "备份目标"
-	}
-	return "核心系统"
+	return bilingual.Text{EN: "the core system", ZH: "核心系统"}
 }

@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // How many items a short summary lists, and a full one.
@@ -137,13 +138,14 @@ func Shorten(s *admin.ActSummary) *admin.ActSummary {
 
 // say fills in both languages. An argument of type admin.Words is taken in the language of each.
 func say(zh, en string, args ...any) admin.Words {
-	inZH, inEN := slices.Clone(args), slices.Clone(args)
+	args = slices.Clone(args)
 	for i, arg := range args {
 		if w, ok := arg.(admin.Words); ok {
-			inZH[i], inEN[i] = w.ZH, w.EN
+			args[i] = bilingual.Text{EN: w.EN, ZH: w.ZH}
 		}
 	}
-	return admin.Words{ZH: fmt.Sprintf(zh, inZH...), EN: fmt.Sprintf(en, inEN...)}
+	t := bilingual.Format(en, zh, args...)
+	return admin.Words{ZH: t.ZH, EN: t.EN}
 }
 
 // newSummary takes a title that continues the words "wants to".

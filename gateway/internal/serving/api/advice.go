@@ -18,7 +18,7 @@ import (
 )
 
 func advisef(en, zh string, args ...any) bilingual.Text {
-	return bilingual.Text{EN: fmt.Sprintf(en, args...), ZH: fmt.Sprintf(zh, args...)}
+	return bilingual.Format(en, zh, args...)
 }
 
 func adviseWords(words ...string) bilingual.Text {

@@ -22,6 +22,15 @@ func Format(en, zh string, args ...any) Text {
 	return Text{EN: fmt.Sprintf(en, english...), ZH: fmt.Sprintf(zh, chinese...)}
 }
 
+// Join returns "English / Chinese", for a place that has room for only one string, such as an error. Keep the Text for
+// readers that need one language, because a joined string cannot be split reliably.
+func (t Text) Join() string {
+	if t.ZH == "" {
+		return t.EN
+	}
+	return t.EN + " / " + t.ZH
+}
+
 // Concat returns the texts one after another, with nothing between them.
 func Concat(texts ...Text) Text {
 	var all Text
