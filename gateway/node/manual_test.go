@@ -28,7 +28,6 @@ func TestManual(t *testing.T) {
 	checkWords(t, "alarms.md or health.md", alarms+readText(t, manual+"health.md"), metrics, 60)
 
 	checkWords(t, "operators-api.md", readText(t, manual+"operators-api.md"), p.node.AdminCalls(), 50)
-	checkWords(t, "operators.md", readText(t, manual+"operators.md"), auditEvents(t), 60)
 
 	pages, err := filepath.Glob(manual + "*.md")
 	if err != nil || len(pages) < 10 {
@@ -95,25 +94,4 @@ func sourceWords(t *testing.T, pattern string, files ...string) []string {
 		}
 	}
 	return words
-}
-
-// auditEvents returns the events that the program writes into the audit log. It finds them in the source, as constants
-// with certain names and as the first text in calls of certain functions. Whoever renames those functions changes the
-// pattern, too.
-func auditEvents(t *testing.T) []string {
-	t.Helper()
-	files, err := filepath.Glob("../internal/*/*/*.go")
-	own, failed := filepath.Glob("*.go")
-	if err != nil || failed != nil {
-		t.Fatal(err, failed)
-	}
-	var sources []string
-	for _, file := range append(files, own...) {
-		if !strings.HasSuffix(file, "_test.go") {
-			sources = append(sources, file)
-		}
-	}
-	return sourceWords(t, `(?:\b[eE]vent[A-Z]\w*\s+= |\b\w+Event = |\bEvent: |`+
-		`\b(?:[aA]udit|auditRefusal|writeAudit|queueAudit|propose\w*)\((?:\w+, |\w+\.Context\(\), )*)"([a-z_]+)"`,
-		sources...)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gongji/gateway/config"
+	"gongji/gateway/internal/audit/auditevent"
 )
 
 // TestSeriesFromTheStart (R-27): each event and reason that the source names has its series before it happens, and the
@@ -29,7 +30,7 @@ func TestSeriesFromTheStart(t *testing.T) {
 		metric, list string
 		words        []string
 	}{
-		{"audit_events_total", "auditor", auditEvents(t)},
+		{"audit_events_total", "auditwriter", auditevent.Names()},
 		{"alarms_total", "exchange", find("../internal/fsm/ledger", `\bAlarm\w+ += "(\w+)"`)},
 		{"messages_refused_total", "exchange", find("../internal/fsm/ledger", `\bViolation\w+ += "(\w+)"`)},
 		{"messages_refused_total", "exchange", find("../internal/serving/exchange", `\brefused\w+ += "(\w+)"`)},

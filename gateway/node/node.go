@@ -285,6 +285,7 @@ func (n *Node) openLog() error {
 			n.premiums.Notify(e)
 			n.notices.Notify(e)
 			n.generations.Notify(e)
+			n.auditor.Notify(e)
 		},
 	})
 	if err != nil {

@@ -6,6 +6,9 @@
 // event is still counted. The node that saw the events proposes the batch as one command, and retries with the same ID
 // until it is committed. Each line therefore enters the hash chain exactly once, even if the leader changes. The node
 // also writes each line to its ordinary log immediately. A crash loses at most the batch that was being collected.
+//
+// The counter of events has two sources, so that its sum over the nodes counts each event once. A node counts what it
+// queues, even while the region has no leader. The leader counts all other lines when it applies them (Notify).
 package auditwriter
 
 import (
@@ -18,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/audit/auditevent"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
@@ -79,7 +83,7 @@ func New(d Deps) (*Writer, error) {
 		waits: set.Gauge("gongji_audit_waits",
 			"1 while a batch of audit events cannot be written to the region's Raft log."),
 	}
-	telemetry.Declare(a.lines, knownEvents)
+	telemetry.Declare(a.lines, auditevent.Names())
 	return a, set.Err()
 }
 
@@ -89,6 +93,20 @@ func (a *Writer) QueueEvent(ctx context.Context, event string, attrs ...slog.Att
 	a.lines.WithLabelValues(event).Inc()
 	if a.events.addEvent(a.deps.Now(), event, attrs) {
 		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", append(attrs, slog.String("event", event))...)
+	}
+}
+
+// Notify counts the events that applied entries have written, if this node is the leader. The ledger calls it on every
+// node. A node is the leader only after it has applied all earlier entries, so it never counts what it replays after a
+// restart. An entry that is applied while the leader changes may be counted by no node.
+func (a *Writer) Notify(e ledger.Effects) {
+	if len(e.Audited) == 0 {
+		return
+	}
+	if lead, _ := a.deps.Log.Leadership(); lead.Leader {
+		for _, event := range e.Audited {
+			a.lines.WithLabelValues(event).Inc()
+		}
 	}
 }
 
@@ -110,6 +128,9 @@ func (a *Writer) Run(ctx context.Context) error {
 func (a *Writer) takeBatch() *access.WriteAudit {
 	c := &access.WriteAudit{Node: a.deps.Node, Lines: a.events.takeLines()}
 	a.deps.Random(c.Batch[:])
+	if n := len(c.Lines); n > 0 && c.Lines[n-1].Event == overflowEvent { // the only line that was not queued
+		a.lines.WithLabelValues(overflowEvent).Add(float64(c.Lines[n-1].Count))
+	}
 	return c
 }
 

@@ -5,8 +5,8 @@
 //
 //	go generate ./gateway/internal/fsm/alarmkind
 //
-// This updates the manual and writes the alarm's constant, such as ledger.AlarmRoundStalled for round_stalled. Then
-// raise the alarm with that constant.
+// This updates the console and the manual, and writes the alarm's constant, such as ledger.AlarmRoundStalled for
+// round_stalled. Then raise the alarm with that constant.
 //
 // A new money alarm needs a new effects version. Apply stores money alarms, so all nodes must raise them for the same
 // entries. Raise it only when that version is in force (docs/adr/0009-record-codec.md). The same is true of a leader

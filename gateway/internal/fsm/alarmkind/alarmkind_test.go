@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/internal/support/bilingual"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the ledger's constants and the manual's lists of alarms")
+var rewrite = flag.Bool("rewrite", false, "write the ledger's constants, the console's labels and the manual's lists")
 
 // TestRowsAreComplete: each alarm has a unique name, and its texts in both languages.
 func TestRowsAreComplete(t *testing.T) {
@@ -49,7 +49,7 @@ func TestReleasedKindsKeepTheirEffects(t *testing.T) {
 	}
 }
 
-// TestGeneratedFilesAreCurrent: the ledger has a constant for each alarm, and the manual describes each.
+// TestGeneratedFilesAreCurrent: the ledger, the console and the manual have each alarm.
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	t.Parallel()
 	g := gentest.Generator{Package: "gateway/internal/fsm/alarmkind", Rewrite: *rewrite}
@@ -58,6 +58,11 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.CheckFile(t, "gateway/internal/fsm/ledger/alarms_gen.go", string(source))
+	labels := gentest.Labels{Constant: "alarmLabels"}
+	for _, k := range alarmkind.All() {
+		labels.Add(k.Name, k.Label)
+	}
+	g.CheckLabels(t, "alarms_gen.js", labels)
 	g.CheckBlock(t, "docs/operations/alarms.md", "money alarms", describeGroups("####", true))
 	g.CheckBlock(t, "docs/operations/alarms.md", "other alarms", describeGroups("###", false))
 }

@@ -5,7 +5,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/audit/auditevent"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -41,7 +41,7 @@ func maskWord(word string) string {
 // lineFilter selects lines; what is empty in it selects all.
 type lineFilter struct {
 	from, until time.Time
-	kind        string
+	events      []string
 	payments    []string
 	operators   []string
 	text        string          // in lower case
@@ -50,10 +50,8 @@ type lineFilter struct {
 }
 
 func (f *lineFilter) matchesLine(l *auditlog.Line) bool {
-	if f.kind != "" && f.kind != l.Event {
-		if _, ok := auditSentences[f.kind][l.Event]; !ok {
-			return false
-		}
+	if f.events != nil && !slices.Contains(f.events, l.Event) {
+		return false
 	}
 	texts := []string{l.Operator, l.Object}
 	for _, a := range l.Attrs {
@@ -96,17 +94,17 @@ func (s *Server) searchAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 }
 
 func parseLineFilter(in *admin.AuditSearch) (*lineFilter, error) {
-	f := &lineFilter{from: in.Since, until: in.Until, kind: in.Kind}
+	f := &lineFilter{from: in.Since, until: in.Until, events: auditevent.Select(in.Kind)}
 	day, err := parseDay(in.Day)
-	switch group, _ := findSentence(in.Kind); {
+	switch {
 	case err != nil:
 		return nil, err
 	case in.Day != "" && (!in.Since.IsZero() || !in.Until.IsZero()):
 		return nil, refuseWith(code.InvalidRequest, "Specify either a day or a range of time.", "日期和时间范围只能指定其一。")
 	case !in.Until.IsZero() && !in.Until.After(in.Since):
 		return nil, refuseWith(code.InvalidRequest, "The end time must be after the start time.", "结束时间须晚于开始时间。")
-	case in.Kind != "" && group == "" && auditSentences[in.Kind] == nil:
-		groups := strings.Join(slices.Sorted(maps.Keys(auditSentences)), ", ")
+	case in.Kind != "" && f.events == nil:
+		groups := strings.Join(auditevent.GroupNames(), ", ")
 		return nil, refuseWith(code.InvalidRequest, "The kind must be the name of an event, or one of: "+groups+".",
 			"类别须为事件名称，或以下之一："+groups+"。")
 	case in.Day != "":

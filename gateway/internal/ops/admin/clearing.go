@@ -28,9 +28,15 @@ func (s *Server) listClearingRoutes() []route {
 		{pattern: "GET " + path + "/movements", needs: dutyAudit, handler: s.exportClearing},
 		{pattern: "POST " + path + "/run", needs: dutyOperate, handler: s.runClearing},
 		{pattern: "POST " + path + "/confirm", needs: dutyOperate, change: s.confirmTransfer},
-		{pattern: "POST " + path + "/accept", needs: dutyOperate, change: s.judgeRound(ledger.RoundAccepted)},
-		{pattern: "POST " + path + "/reject", needs: dutyOperate, change: s.judgeRound(ledger.RoundRejected)},
-		{pattern: "POST " + path + "/close-out", needs: dutyOperate, change: s.judgeRound(ledger.RoundAlone)},
+		{
+			pattern: "POST " + path + "/accept", needs: dutyOperate,
+			change: s.judgeRound("round_accepted", ledger.RoundAccepted),
+		},
+		{
+			pattern: "POST " + path + "/reject", needs: dutyOperate,
+			change: s.judgeRound("round_rejected", ledger.RoundRejected),
+		},
+		{pattern: "POST " + path + "/close-out", needs: dutyOperate, change: s.judgeRound("round_alone", ledger.RoundAlone)},
 		{pattern: "POST " + path + "/settle", needs: dutyOperate, change: s.settleIrregular},
 	}
 }
@@ -135,7 +141,7 @@ func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*chang
 }
 
 // judgeRound is the call by which two operators give a round a verdict.
-func (s *Server) judgeRound(why string) func(http.ResponseWriter, *http.Request) (*change, error) {
+func (s *Server) judgeRound(event, why string) func(http.ResponseWriter, *http.Request) (*change, error) {
 	return func(w http.ResponseWriter, q *http.Request) (*change, error) {
 		var in admin.ClearingChoice
 		var c *ledger.JudgeRound
@@ -151,7 +157,7 @@ func (s *Server) judgeRound(why string) func(http.ResponseWriter, *http.Request)
 			return nil, refuseClearing(err)
 		}
 		c.Operator = callerOf(q.Context()).name
-		return &change{event: "round_" + why, object: c.Round.ID, command: c, request: in}, nil
+		return &change{event: event, object: c.Round.ID, command: c, request: in}, nil
 	}
 }
 
@@ -169,5 +175,9 @@ func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*chang
 		return nil, refuseClearing(err)
 	}
 	c.Operator = callerOf(q.Context()).name
-	return &change{event: "irregular_" + in.As, object: in.ID, command: c, request: in}, nil
+	event := "irregular_paid"
+	if in.As == ledger.EndWrittenOff {
+		event = "irregular_written_off"
+	}
+	return &change{event: event, object: in.ID, command: c, request: in}, nil
 }

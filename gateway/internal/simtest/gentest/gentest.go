@@ -3,6 +3,7 @@
 package gentest
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -46,6 +47,24 @@ func (g Generator) CheckBlock(t *testing.T, page, block string, want bilingual.T
 		}
 		g.CheckFile(t, name, before+begin+"\n"+strings.TrimSpace(text)+"\n\n"+end+after)
 	}
+}
+
+// Labels is a JavaScript constant that maps words of the API to their labels in the console.
+type Labels struct {
+	Constant string
+	rows     string
+}
+
+// Add appends a label. The word must be valid as a name in JavaScript.
+func (l *Labels) Add(word string, label bilingual.Text) {
+	l.rows += fmt.Sprintf("  %s: { zh: %q, en: %q },\n", word, label.ZH, label.EN)
+}
+
+// CheckLabels is CheckFile for a module of the console that exports the labels.
+func (g Generator) CheckLabels(t *testing.T, module string, l Labels) {
+	t.Helper()
+	g.CheckFile(t, "gateway/internal/ops/console/web/"+module, fmt.Sprintf(
+		"// Code generated from %s; DO NOT EDIT.\n\nexport const %s = {\n%s};\n", g.Package, l.Constant, l.rows))
 }
 
 // locate returns the path of a file of the repository.

@@ -1,5 +1,6 @@
 // Languages, times and amounts. All times are Beijing's, as the business day is.
 
+import { alarmLabels } from "./alarms_gen.js";
 import { state } from "./state.js";
 
 /** @type {(zh: string, en: string) => string} */
@@ -82,7 +83,6 @@ const terms = new Map(
     in_doubt: "存疑",
     abandoning: "放弃中",
     undoing: "撤销中",
-    capture_failed: "扣款失败",
     refunded: "已退费",
     partially_refunded: "部分退费",
     returned: "已退回",
@@ -109,66 +109,9 @@ const terms = new Map(
     auditor: "审计员",
     patient: "使用人",
     payer: "共济人",
-    login: "登录",
-    logout: "退出",
-    login_refused: "登录被拒",
-    console_opened: "打开控制台",
-    operator_act: "操作",
-    operator_read: "查阅",
-    operator_refused: "访问被拒",
-    operator_put: "登记操作员",
-    act_proposed: "提请复核",
-    act_approved: "复核通过",
-    act_rejected: "复核驳回",
-    act_ended: "双人操作结束",
-    force_release: "强制解冻",
-    leadership_began: "主节点就任",
-    directory_in_force: "目录生效",
-    paused: "暂停",
-    reopened: "恢复",
-    payments_read: "查找支付",
-    persons_opened: "查看完整身份",
-    recovery_begun: "开始恢复处理",
-    recovery_finished: "结束恢复处理",
-    peer_ignored: "不再等待统筹区",
-    hold_attributed: "冻结归入授权",
-    hold_unattributed: "共济人不明",
-    recovery_incomplete: "重建不完整",
-    possible_duplicate: "疑似重复",
-    node_diverged: "节点状态不一致",
-    paid_twice: "重复支付",
-    evidence_rejected: "证据无效",
-    hold_asked_again: "再次询问",
-    refund_retried: "重试退费",
     alarm: "告警",
-    alarm_resolved: "关闭告警",
     irregular: "异常项",
     cancelled_capture: "已取消支付的扣款",
-    shortfall: "短款",
-    core_won: "取消后仍被扣款",
-    claim: "应收款待结清",
-    grants_ending: "待终止的共济关系异常多",
-    quota_exceeded: "超出年度共济额度",
-    limit_uncovered: "虚拟额度冻结不足",
-    premium_undecided: "保费登记未确认",
-    premium_owed: "保费账款不符",
-    refund_waits: "退费等待过久",
-    refund_failed: "退费失败",
-    archive_needed: "等待支付归档",
-    round_dropped: "清算批次已放弃",
-    round_overlaps: "清算批次重复",
-    round_unverified: "清算签名无法验证",
-    round_stalled: "清算批次确认停滞",
-    round_disputed: "清算批次有争议",
-    transfer_late: "清算转账逾期",
-    premium_twice: "保费重复扣缴",
-    premium_partial: "保费未缴足",
-    hold_forgotten: "核心系统遗留冻结",
-    premium_claimed: "保费据称已在原参保地缴纳",
-    premium_lost: "保费支付记录丢失",
-    premium_refunded: "已退保费仍有登记",
-    clearing_late: "清算逾期",
-    day_disputed: "对账差异",
   }),
 );
 
@@ -181,11 +124,13 @@ const englishTerms = new Map(
     enquiry: "inquiry",
     enquiry_answer: "inquiry response",
     refund_answer: "refund response",
-    core_won: "captured after cancellation",
-    refund_waits: "refund delayed",
-    premium_twice: "premium paid twice",
   }),
 );
+
+for (const [name, label] of Object.entries(alarmLabels)) {
+  terms.set(name, label.zh);
+  englishTerms.set(name, label.en);
+}
 
 /** The label for a word of the API. An unknown word is shown as it is. @param {string} word */
 export const nameTerm = (word) => t(terms.get(word) ?? word, englishTerms.get(word) ?? word.replaceAll("_", " "));

@@ -1,6 +1,7 @@
 // Audit: who did what, and why, newest first.
 
 import { Answer, callNode } from "../api.js";
+import { auditGroups } from "../auditgroups_gen.js";
 import { h } from "../dom.js";
 import {
   drawField,
@@ -52,18 +53,8 @@ function load() {
 }
 
 function drawKinds() {
-  const kinds = new Map([
-    ["", t("全部", "All")],
-    ["access", t("登录与操作员", "Logins and operators")],
-    ["reads", t("查阅个人数据", "Reads of personal data")],
-    ["approvals", t("复核", "Approvals")],
-    ["payments", t("支付与账户", "Payments and accounts")],
-    ["clearing", t("对账与清算", "Reconciliation and clearing")],
-    ["settings", t("规则与设置", "Rules and settings")],
-    ["security", t("密钥与被拒请求", "Keys and rejected requests")],
-    ["federation", t("对端与成员目录", "Peers and the directory")],
-    ["system", t("节点、恢复与归档", "Nodes, recovery and archives")],
-  ]);
+  const kinds = new Map([["", t("全部", "All")]]);
+  for (const [name, title] of Object.entries(auditGroups)) kinds.set(name, say(title));
   if (asked.kind && !kinds.has(asked.kind)) kinds.set(asked.kind, asked.kind);
   return h(
     "label",
