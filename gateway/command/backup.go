@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
 )
 
 // backup has the commands about backups.
@@ -173,13 +174,10 @@ func (b *backupList) Run(ctx context.Context, p *Program) error {
 	return errors.Join(err, p.print("%d backups\n", len(names)))
 }
 
-// backupLagMax is the lag of continuous backup above which the status warns. The alert has the same limit.
-const backupLagMax = 30 * time.Second
-
 func (v voice) judgeContinuousBackup(c *admin.ContinuousBackup) finding.Finding {
 	lag := time.Duration(c.LagMS) * time.Millisecond
 	seen := v.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
-	if c.Problem == "" && lag <= backupLagMax {
+	if c.Problem == "" && lag <= threshold.BackupLag {
 		return finding.Pass("持续备份", "continuous backup").Show(seen)
 	}
 	return finding.Warn("持续备份滞后或失败", "continuous backup is behind or failing").

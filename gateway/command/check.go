@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
 )
 
 // findingPrinter prints findings as they come.
@@ -51,16 +52,13 @@ func (r *findingPrinter) outcome() error {
 	return r.err
 }
 
-// endsSoon is how long before its end something is warned of.
-const endsSoon = federation.ExpiryWarning
-
 // judgeEnd judges something that expires; zh and en say how it is renewed.
 func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {
 	seen := end.UTC().Format(time.DateOnly) + ", " + what
 	switch left := end.Sub(r.p.now()); {
 	case left <= 0:
 		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
-	case left < endsSoon:
+	case left < threshold.Expiry:
 		return finding.Warn("即将到期", "expires soon").Show(seen).Fix(zh, en)
 	}
 	return finding.Pass("有效期至", "valid until").Show(seen)

@@ -16,6 +16,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
 	trusted "gongji/gateway/trust"
 )
 
@@ -31,8 +32,6 @@ type regionStatus struct {
 const (
 	statusPath    = "/admin/v1/status?core=ask"
 	memberTimeout = 10 * time.Second // longer than a node waits for its core system
-	lagMuch       = 1024             // entries: seconds of a busy region
-	backupOld     = 25 * time.Hour   // a daily backup was left out
 
 	seePauses   = "See gateway pause list."
 	seePausesZH = "请执行 gateway pause list。"
@@ -291,7 +290,7 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
 	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
 		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
-	case lag > lagMuch:
+	case lag > threshold.FollowerLag:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
 	case !m.Voter:
 		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
@@ -352,7 +351,7 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 	}
 	seen := s.p.out.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
-	if s.p.now().Sub(last.At) > backupOld {
+	if s.p.now().Sub(last.StateAt) > threshold.BackupAge {
 		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)
 	}
 	return finding.Pass("最近的备份", "last backup").Show(seen)

@@ -12,10 +12,9 @@ import (
 	"time"
 
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/internal/support/threshold"
 	"gongji/gateway/trust"
 )
-
-const certificateWarningDays = 60
 
 // peerCertificates is what the files of the configuration's tls held at one time.
 type peerCertificates struct {
@@ -127,7 +126,7 @@ func (n *Node) listCertificateWarnings() []string {
 	var warnings []string
 	c, now := n.peerCerts.Get(), n.deps.Clock()
 	for _, e := range c.expiries {
-		if e.DaysLeft(now) <= certificateWarningDays {
+		if e.At.Sub(now) <= threshold.Expiry {
 			warnings = append(warnings, fmt.Sprintf("the certificate of %[1]s %[2]s is valid until %[3]s: replace its file "+
 				"(no restart is needed) / 节点间证书 %[2]s 有效期至 %[3]s：请更换文件，无需重启",
 				e.Kind, e.Name, e.At.Format(time.RFC3339)))

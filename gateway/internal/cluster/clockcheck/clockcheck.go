@@ -19,13 +19,12 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/threshold"
 )
 
 const (
 	// Tolerance is how far two clocks may differ and still confirm each other.
 	Tolerance = consensus.ClockJumpMax
-	// LogAheadMax is how far the log's time may be ahead of a clock. Healthy nodes differ by less than a second.
-	LogAheadMax = 5 * time.Second
 
 	gapMax     = 3 * 24 * time.Hour // without a witness, a longer gap in the log needs an operator
 	listenBase = 3 * time.Second    // covers a connection to Kafka; three heartbeats are added
@@ -206,5 +205,5 @@ func (g *Guard) ListFindings() []admin.Finding {
 
 // IsLogAhead reports whether the log's time is ahead of the cluster's clocks, and not only of this node's.
 func IsLogAhead(s consensus.Status, now time.Time) bool {
-	return s.LastStamp.Sub(now.Add(-s.ClockOffset)) > LogAheadMax
+	return s.LastStamp.Sub(now.Add(-s.ClockOffset)) > threshold.LogAhead
 }

@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/threshold"
 )
 
 // How a member is.
@@ -25,9 +26,6 @@ const (
 	stateAway    = "away"
 	stateOlder   = "older"
 )
-
-// lagMax is how many entries a member that works may be behind: about a second of a busy region.
-const lagMax = 512
 
 // ObstacleError is what stands against a change, with its cure.
 type ObstacleError struct {
@@ -70,7 +68,7 @@ func (k *Keeper) probeMembers(ctx context.Context, all []consensus.Member) map[s
 				states[m.ID] = stateOlder
 			case err != nil || there.ID != m.ID:
 				states[m.ID] = stateAway
-			case !there.Votes || there.Applied+lagMax < applied:
+			case !there.Votes || there.Applied+threshold.FollowerLag < applied:
 				states[m.ID] = stateBehind
 			default:
 				states[m.ID] = stateFollows

@@ -8,17 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/support/threshold"
 	"gongji/gateway/trust"
 )
 
 const (
 	endsMax     = 200
 	peerEndsMax = 2 * admin.FewPeersMax // the keys of peers must not displace this region's own items
-	warnFrom    = federation.ExpiryWarning
 )
 
 var expiryWords = map[trust.Kind]admin.End{
@@ -84,7 +83,7 @@ func (j *judge) rateEnd(at time.Time) admin.Level {
 	switch left := at.Sub(j.Now); {
 	case left <= 0:
 		return admin.LevelDown
-	case left < warnFrom:
+	case left < threshold.Expiry:
 		return admin.LevelWarn
 	}
 	return admin.LevelGood

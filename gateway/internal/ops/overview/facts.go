@@ -19,6 +19,8 @@ type Facts struct {
 	InForce ledger.InForce
 	Members []Member
 	Counts  Counts
+
+	BackupEvery time.Duration // backup.snapshot_every; 0 for the default
 }
 
 // Member is a node with its answer.

@@ -8,13 +8,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-)
-
-const (
-	lagMax      = 512 // entries: about a second of a busy region
-	driftMaxMS  = 100
-	diskDaysMin = 14
-	backupOld   = 25 * time.Hour // a daily backup was left out
+	"gongji/gateway/internal/support/threshold"
 )
 
 func (j *judge) addNodes() {
@@ -24,7 +18,7 @@ func (j *judge) addNodes() {
 		n.Site = m.Site
 		if r := m.Report; r != nil {
 			n.Facts = &r.Facts
-			backedUp = backedUp || r.Backup != nil && j.Now.Sub(r.Backup.StateAt) < backupOld
+			backedUp = backedUp || r.Backup != nil && j.Now.Sub(r.Backup.StateAt) <= threshold.BackupAgeFor(j.BackupEvery)
 			j.reportMachine(r)
 		}
 		j.out.Nodes = append(j.out.Nodes, n)
@@ -35,7 +29,7 @@ func (j *judge) addNodes() {
 }
 
 func (j *judge) reportMachine(r *Report) {
-	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < diskDaysMin {
+	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < threshold.DiskDays {
 		j.report("disk", r.Log.ID, "", time.Time{})
 	}
 	if len(r.LostArchives) > 0 {
@@ -44,7 +38,7 @@ func (j *judge) reportMachine(r *Report) {
 	if ids := r.MissingKeys.Upcoming; len(ids) > 0 {
 		j.report("key_upcoming", r.Log.ID, strings.Join(ids, " "), time.Time{})
 	}
-	if ms := r.Facts.ClockOffsetMS; max(ms, -ms) > driftMaxMS {
+	if ms := r.Facts.ClockOffsetMS; max(ms, -ms) > threshold.ClockOffset.Milliseconds() {
 		j.report("clock", r.Log.ID, strconv.FormatInt(ms, 10)+" ms", time.Time{})
 	}
 }
@@ -76,7 +70,7 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 		return j.report("leader_not_ready", m.ID, strings.Join(r.NotReady, "; "), time.Time{})
 	case len(r.NotReady) > 0:
 		return j.report("node_not_ready", m.ID, strings.Join(r.NotReady, "; "), time.Time{})
-	case !m.Voter || j.findLag(m) > lagMax:
+	case !m.Voter || j.findLag(m) > threshold.FollowerLag:
 		return j.report("node_behind", m.ID, "", time.Time{})
 	case r.Leads:
 		return rate(admin.LevelGood, "主节点", "Leader")
@@ -89,9 +83,9 @@ func (j *judge) isFit(m Member) bool {
 	r := m.Report
 	_, heard := j.best.Log.Lag[m.ID]
 	if r == nil {
-		return m.Older && (heard || m.ID == j.out.Leader) && j.findLag(m) <= lagMax
+		return m.Older && (heard || m.ID == j.out.Leader) && j.findLag(m) <= threshold.FollowerLag
 	}
-	return len(r.NotReady) == 0 && r.Log.Refused == "" && !r.Facts.Draining && j.findLag(m) <= lagMax
+	return len(r.NotReady) == 0 && r.Log.Refused == "" && !r.Facts.Draining && j.findLag(m) <= threshold.FollowerLag
 }
 
 func (j *judge) judgeRestart(m Member) admin.Judgement {

@@ -98,6 +98,7 @@ func (w *Watch) DescribeRegion(ctx context.Context) admin.Overview {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), answerWithin)
 	defer cancel()
 	f := Facts{Node: w.Config.NodeID, Now: w.Now(), InForce: w.Ledger.InForce()}
+	f.BackupEvery = w.Config.Backup.SnapshotEvery
 	f.InForce.Self = federation.Region(w.Config.Region)
 	f.Members = w.askMembers(ctx)
 	if began := time.Now(); began.After(w.countAt) {

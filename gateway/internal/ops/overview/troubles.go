@@ -361,7 +361,7 @@ var troubles = []admin.Trouble{
 	{
 		Code: "backup", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
 		Manual: "alerts/backup-old.md",
-		Title:  say("近一天内没有已知的备份", "No backup was recorded in the last 24 hours"),
+		Title:  say("没有近期的备份", "There is no recent backup"),
 		Means: say("若所有节点同时损毁，上次备份之后的数据将丢失。",
 			"If all nodes were lost, all changes since the last backup would be lost too."),
 		Do:      say("立即备份，并检查定时任务。", "Create a backup now, and check the backup schedule."),
