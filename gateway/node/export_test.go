@@ -13,8 +13,5 @@ func (n *Node) Service() *service.Service { return n.service }
 // Metrics describes everything that the node measures, also what has no value yet.
 func (n *Node) Metrics() prometheus.Collector { return n.registry }
 
-// AdminCalls are the calls of the operators' listener, as method and path.
-func (n *Node) AdminCalls() []string { return n.admin.Calls() }
-
 // Generations returns the keeper of the node's history.
 func (n *Node) Generations() *generation.Keeper { return n.generations }

@@ -21,26 +21,6 @@ import (
 	"gongji/gateway/internal/settlement/clearing"
 )
 
-func (s *Server) listClearingRoutes() []route {
-	const path = "/admin/v1/clearing"
-	return []route{
-		{pattern: "GET " + path, needs: dutyObserve, handler: s.showClearing},
-		{pattern: "GET " + path + "/movements", needs: dutyAudit, handler: s.exportClearing},
-		{pattern: "POST " + path + "/run", needs: dutyOperate, handler: s.runClearing},
-		{pattern: "POST " + path + "/confirm", needs: dutyOperate, change: s.confirmTransfer},
-		{
-			pattern: "POST " + path + "/accept", needs: dutyOperate,
-			change: s.judgeRound("round_accepted", ledger.RoundAccepted),
-		},
-		{
-			pattern: "POST " + path + "/reject", needs: dutyOperate,
-			change: s.judgeRound("round_rejected", ledger.RoundRejected),
-		},
-		{pattern: "POST " + path + "/close-out", needs: dutyOperate, change: s.judgeRound("round_alone", ledger.RoundAlone)},
-		{pattern: "POST " + path + "/settle", needs: dutyOperate, change: s.settleIrregular},
-	}
-}
-
 func refuseClearing(err error) error {
 	why, ok := errors.AsType[clearing.Error](err)
 	if !ok {

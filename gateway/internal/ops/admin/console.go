@@ -17,12 +17,10 @@ import (
 	"sync"
 	"time"
 
-	"gongji/docs"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/ops/console"
 )
 
 const (
@@ -53,20 +51,6 @@ func newBrowsers() *browsers {
 	b := &browsers{streams: make(chan struct{}, streamsMax), closing: make(chan struct{}), codes: map[[32]byte]handOff{}}
 	b.endStreams = sync.OnceFunc(func() { close(b.closing) })
 	return b
-}
-
-func (s *Server) listConsoleRoutes() []route {
-	return []route{
-		{pattern: "GET /{$}", noSession: true, handler: plainHandler(console.Redirect)},
-		{pattern: "GET /console", noSession: true, handler: plainHandler(console.Redirect)},
-		{pattern: "GET " + console.ManualPath, noSession: true, handler: plainHandler(console.NewManual(docs.Files))},
-		{pattern: "GET " + console.Path, noSession: true, handler: plainHandler(console.ServeFile)},
-		{pattern: "POST /admin/v1/console/codes", needs: dutyObserve, leaderless: true, handler: s.issueCode},
-		{pattern: "POST /admin/v1/console/sessions", noSession: true, handler: s.redeemCode},
-		{pattern: "GET /admin/v1/overview", needs: dutyObserve, leaderless: true, handler: s.showOverview},
-		{pattern: "GET /admin/v1/overview/events", noSession: true, handler: s.streamOverview}, // see checkViewer
-		{pattern: "GET /admin/v1/traffic", noSession: true, handler: s.showTraffic},            // see checkViewer
-	}
 }
 
 func (s *Server) issueCode(_ http.ResponseWriter, q *http.Request) (any, error) {

@@ -16,20 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-const (
-	institutionsPath    = "/admin/v1/institutions"
-	institutionsPageMax = 5000
-)
-
-// listInstitutionRoutes gives an import the same authorization as a change of the rules.
-func (s *Server) listInstitutionRoutes() []route {
-	return []route{
-		{pattern: "GET " + institutionsPath, needs: dutyObserve, handler: s.listInstitutions},
-		{pattern: "GET " + institutionsPath + "/{code}", needs: dutyObserve, handler: s.showInstitution},
-		{pattern: "POST " + institutionsPath, needs: dutyOperate, handler: s.importInstitutions},
-		{pattern: "POST " + institutionsPath + "/check", needs: dutyOperate, reads: true, handler: s.checkInstitutions},
-	}
-}
+const institutionsPageMax = 5000
 
 // rulesToday returns empty rules if none are in force.
 func (s *Server) rulesToday() *policy.Rules {

@@ -23,17 +23,6 @@ const (
 	eventMembersCancelled = "members_cancelled"
 )
 
-func (s *Server) listMemberRoutes() []route {
-	return []route{
-		{pattern: "GET /admin/v1/members", needs: dutyObserve, leaderless: true, handler: s.listMembers},
-		{pattern: "POST /admin/v1/members", needs: dutySecure, change: s.addMember},
-		{pattern: "POST /admin/v1/members/{id}/replace", needs: dutySecure, change: s.addMember},
-		{pattern: "POST /admin/v1/members/{id}/move", needs: dutySecure, change: s.moveMember},
-		{pattern: "POST /admin/v1/members/{id}/remove", needs: dutySecure, change: s.removeMember},
-		{pattern: "POST /admin/v1/members/cancel", needs: dutySecure, handler: s.cancelMembers},
-	}
-}
-
 func (s *Server) listMembers(_ http.ResponseWriter, q *http.Request) (any, error) {
 	return s.Members.DescribeMembers(q.Context())
 }

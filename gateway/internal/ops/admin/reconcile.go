@@ -22,22 +22,9 @@ import (
 )
 
 const (
-	daysPath      = "/admin/v1/reconcile"
 	daysListedMax = 31
 	coreFileMax   = 256 << 20 // bytes: the two million rows that a table may have
 )
-
-func (s *Server) listDayRoutes() []route {
-	const day = daysPath + "/{peer}/{day}"
-	return []route{
-		{pattern: "GET " + daysPath, needs: dutyObserve, handler: s.listPairDays},
-		{pattern: "GET " + day, needs: dutyObserve, handler: s.workOnDay(nil)},
-		{pattern: "POST " + day + "/run", needs: dutyOperate, handler: s.workOnDay(s.compareDay), bodyMax: coreFileMax},
-		{pattern: "POST " + day + "/close", needs: dutyOperate, handler: s.workOnDay(s.closeDay)},
-		{pattern: "GET " + daysPath + "/{peer}/explain", needs: dutyObserve, handler: s.explainMovement},
-		{pattern: "POST " + daysPath + "/{peer}/accept", needs: dutyOperate, change: s.acceptMovements},
-	}
-}
 
 func refuseDay(err error) error {
 	why, ok := errors.AsType[reconcile.Error](err)

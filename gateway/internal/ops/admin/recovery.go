@@ -23,20 +23,6 @@ const (
 	eventHoldAttributed   = "hold_attributed"
 )
 
-func (s *Server) listRecoveryRoutes() []route {
-	return []route{
-		{pattern: "GET /admin/v1/recovery", needs: dutyObserve, leaderless: true, handler: s.showRecovery},
-		{pattern: "POST /admin/v1/recovery/begin", needs: dutyOperate, change: s.beginRecovery},
-		{pattern: "POST /admin/v1/recovery/finish", needs: dutyOperate, change: s.finishRecovery},
-		{
-			pattern: "POST /admin/v1/links/{peer}/ignore", needs: dutyOperate,
-			change: s.linkChange(eventPeerIgnored, s.ignorePeer),
-		},
-		{pattern: "POST /admin/v1/holds/{id}/attribute", needs: dutyOperate, change: s.attributeHold},
-		{pattern: "POST /admin/v1/recovery/attribute", needs: dutyOperate, change: s.attributeHolds},
-	}
-}
-
 func (s *Server) showRecovery(_ http.ResponseWriter, q *http.Request) (any, error) {
 	var out admin.Recovery
 	at, stale, err := s.Service.ReadAnyState(q.Context(), func(v ledger.View) error {

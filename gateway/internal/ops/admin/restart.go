@@ -26,15 +26,6 @@ type Relief interface {
 	IsDraining() bool
 }
 
-func (s *Server) listRestartRoutes() []route {
-	return []route{
-		{pattern: "POST /admin/v1/leadership/hand-over", needs: dutyOperate, reason: true, handler: s.handOver},
-		{pattern: "GET /admin/v1/drain", needs: dutyObserve, leaderless: true, handler: s.showDrain},
-		{pattern: "POST /admin/v1/drain", needs: dutyOperate, reason: true, leaderless: true, handler: s.setDrain},
-		{pattern: "DELETE /admin/v1/drain", needs: dutyOperate, reason: true, leaderless: true, handler: s.setDrain},
-	}
-}
-
 func (s *Server) handOver(w http.ResponseWriter, q *http.Request) (any, error) {
 	var in admin.HandOver
 	if q.ContentLength != 0 {

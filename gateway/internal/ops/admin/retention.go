@@ -17,14 +17,6 @@ import (
 	"gongji/gateway/internal/ops/approval"
 )
 
-func (s *Server) listRetentionRoutes() []route {
-	return []route{
-		{pattern: "GET " + admin.RetentionPath, needs: dutyObserve, handler: s.showRetention},
-		{pattern: "GET " + admin.RetentionPath + "/plan", needs: dutySecure, handler: s.showDeletionPlan},
-		{pattern: "POST " + admin.RetentionPath + "/delete", needs: dutySecure, reason: true, change: s.orderDeletion},
-	}
-}
-
 func (s *Server) planDeletion(q *http.Request) (*ledger.OrderDeletion, error) {
 	switch in := s.Ledger.InForce(); {
 	case s.Config.Retention.Years == 0:

@@ -1,7 +1,7 @@
 // Package admin implements a node's admin API. It also imports the initial data that the configuration specifies into
 // the region's state.
 //
-// Server.routes lists the endpoints. guard.go authenticates and authorizes callers, and acts.go implements approval
+// routes.go lists the endpoints. guard.go authenticates and authorizes callers, and acts.go implements approval
 // requests (dual control). The JSON types are in gateway/client/admin.
 package admin
 
@@ -10,7 +10,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/http/pprof"
 	"slices"
 	"strconv"
 	"time"
@@ -174,20 +173,6 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 	})
 }
 
-// route is one call of the operators' API: who may make it, and whether a second person must agree first.
-type route struct {
-	pattern    string
-	needs      duty
-	decides    bool  // a decision on an act, whose command writes its own line of the audit log
-	reason     bool  // is refused without a reason
-	reads      bool  // changes nothing, and is a POST only because no person may stand in an address
-	noSession  bool  // needs no session: the calls of the login
-	leaderless bool  // must work without a leader: the session is then read from this node's own state
-	bodyMax    int64 // of a call that streams a larger body than others may have
-	handler    handler
-	change     changer // instead of handler, if the call takes effect only when a second person has approved it
-}
-
 // changer checks a call of two persons, and makes its change.
 type changer func(w http.ResponseWriter, q *http.Request) (*change, error)
 
@@ -202,79 +187,6 @@ const (
 	dutyAudit   = operator.Audit   // reads records of persons, decisions and the audit log
 	dutyInquire = operator.Inquire // finds payments and opens their persons
 )
-
-// routes are all calls of the operators' API.
-func (s *Server) routes() []route {
-	resume := s.linkChange("link_resumed", s.resumeLink)
-	accept := s.linkChange("differences_accepted", acceptDifferences)
-	return slices.Concat([]route{
-		{pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus},
-		{pattern: "GET /admin/v1/books", needs: dutyAudit, handler: s.listAccounts},
-		{pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState},
-		{pattern: "GET /admin/v1/digest", needs: dutyObserve, leaderless: true, handler: s.showDigest},
-		{pattern: "GET /admin/v1/index", needs: dutyObserve, handler: s.showIndex},
-		{pattern: "POST /admin/v1/index/rebuild", needs: dutyOperate, handler: s.rebuildIndex},
-		{pattern: "POST /admin/v1/standing", needs: dutyOperate, handler: s.setStanding},
-		{pattern: "POST /admin/v1/people", needs: dutyOperate, handler: s.receivePeople},
-		{pattern: "POST " + admin.LifeEventsPath, needs: dutyOperate, handler: s.enterLifeEvents},
-		{pattern: "POST /admin/v1/people/check", needs: dutyOperate, handler: s.checkPeople},
-		{pattern: "POST /admin/v1/clock/acknowledge", needs: dutyOperate, leaderless: true, handler: s.acknowledgeClock},
-		{pattern: "/debug/pprof/", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Index)},
-		{pattern: "/debug/pprof/profile", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Profile)},
-		{pattern: "/debug/pprof/trace", needs: dutyOperate, leaderless: true, handler: plainHandler(pprof.Trace)},
-		{pattern: "POST /admin/v1/challenges", noSession: true, handler: s.sendChallenge},
-		{pattern: "POST /admin/v1/sessions", noSession: true, handler: s.logIn},
-		{pattern: "DELETE /admin/v1/sessions", needs: dutyObserve, handler: s.logOut},
-		{pattern: "GET /admin/v1/whoami", needs: dutyObserve, handler: s.showCaller},
-		{pattern: "GET /admin/v1/operators", needs: dutyObserve, handler: s.listOperators},
-		{pattern: "POST /admin/v1/operators", needs: dutySecure, change: s.putOperator},
-		{pattern: "POST /admin/v1/operators/{name}/lock", needs: dutySecure, handler: s.takeRights(access.OperatorLocked)},
-		{pattern: "POST /admin/v1/operators/{name}/remove", needs: dutySecure, handler: s.takeRights(access.OperatorRemoved)},
-		{pattern: "POST /admin/v1/operators/{name}/unlock", needs: dutySecure, change: s.unlockOperator},
-		{pattern: "GET /admin/v1/acts", needs: dutyObserve, handler: s.listActs},
-		{pattern: "GET /admin/v1/acts/{id}", needs: dutyObserve, handler: s.showAct},
-		{pattern: "POST /admin/v1/acts/{id}/approve", needs: dutyObserve, decides: true, handler: s.approveAct},
-		{pattern: "POST /admin/v1/acts/{id}/reject", needs: dutyObserve, decides: true, handler: s.rejectAct},
-		{pattern: "GET /admin/v1/audit/log", needs: dutyAudit, handler: s.exportAuditLog},
-		{pattern: "GET /admin/v1/audit/checkpoint", needs: dutyObserve, handler: s.showCheckpoint},
-		{pattern: "GET /admin/v1/rules", needs: dutyObserve, handler: s.listRules},
-		{pattern: "GET /admin/v1/rules/{from}", needs: dutyObserve, handler: s.showRules},
-		{pattern: "POST /admin/v1/rules", needs: dutyOperate, handler: s.setRules},
-		{pattern: "DELETE /admin/v1/rules/{from}", needs: dutyOperate, handler: s.withdrawRules},
-		{pattern: "GET /admin/v1/decisions", needs: dutyAudit, handler: s.listDecisions},
-		{pattern: "GET /admin/v1/holds/in-doubt", needs: dutyOperate, handler: s.listInDoubt},
-		{pattern: "POST /admin/v1/holds/{id}/force-release", needs: dutyOperate, change: s.forceRelease},
-		{pattern: "GET /admin/v1/directory/{version}", needs: dutyObserve, handler: s.showDirectory},
-		{pattern: "POST /admin/v1/directory", needs: dutySecure, change: s.setDirectory},
-		{pattern: "GET /admin/v1/platforms", needs: dutyObserve, handler: s.listPlatforms},
-		{pattern: "POST /admin/v1/platforms", needs: dutySecure, change: s.registerPlatform},
-		{pattern: "POST /admin/v1/platforms/{key}/revoke", needs: dutySecure, handler: s.revokePlatform},
-		{pattern: "GET /admin/v1/notices", needs: dutyObserve, handler: s.listNoticeAddresses},
-		{pattern: "POST /admin/v1/notices/allow", needs: dutySecure, change: s.allowAddress},
-		{pattern: "POST /admin/v1/notices/withdraw", needs: dutySecure, handler: s.withdrawAddress},
-		{pattern: "POST /admin/v1/notices/retry", needs: dutyOperate, handler: s.retryNotices},
-		{pattern: "GET /admin/v1/keys/rotation", needs: dutyObserve, handler: s.showRotation},
-		{pattern: "POST /admin/v1/keys/rotate", needs: dutySecure, handler: s.startRotation},
-		{pattern: "POST /admin/v1/keys/rotation/cancel", needs: dutySecure, handler: s.cancelRotation},
-		{pattern: "GET /admin/v1/keyring", needs: dutySecure, leaderless: true, handler: s.listKeys},
-		{pattern: "GET /admin/v1/keyring/nodes", needs: dutySecure, handler: s.listNodeKeys},
-		{pattern: "POST /admin/v1/keyring/{id}/destroy", needs: dutySecure, change: s.destroyKey},
-		{pattern: "GET /admin/v1/keyring/destroyed", needs: dutySecure, handler: s.listDestructions},
-		{pattern: "GET /admin/v1/links", needs: dutyObserve, handler: s.listLinks},
-		{pattern: "GET /admin/v1/links/{peer}/differences", needs: dutyObserve, handler: s.listDifferences},
-		{pattern: "POST /admin/v1/links/{peer}/epoch", needs: dutyOperate, change: s.beginLinkOrRecovery},
-		{pattern: "POST /admin/v1/links/{peer}/resume", needs: dutyOperate, change: resume},
-		{pattern: "POST /admin/v1/links/{peer}/accept", needs: dutyOperate, change: accept},
-		{pattern: "GET /admin/v1/evidence", needs: dutyAudit, handler: s.sendEvidence},
-		{pattern: "GET /admin/v1/trace", needs: dutyObserve, handler: s.showTrace},
-		{pattern: "GET /admin/v1/archives", needs: dutyObserve, handler: s.listArchives},
-		{pattern: "POST " + entriesPath, needs: dutyOperate, handler: s.enterEntries},
-		{pattern: "POST " + reviewPath, needs: dutyOperate, change: s.enterReviewed},
-		{pattern: "GET " + bookPath + "balances", needs: dutyAudit, handler: s.exportBalances},
-		{pattern: "GET " + bookPath + "movements", needs: dutyAudit, handler: s.exportMovements},
-	}, s.listMemberRoutes(), s.listWorkRoutes(), s.listRestartRoutes(), s.listConsoleRoutes(), s.listDayRoutes(),
-		s.listInstitutionRoutes(), s.listClearingRoutes(), s.listRecoveryRoutes(), s.listRetentionRoutes())
-}
 
 // plainHandler is the handler for one of package http.
 func plainHandler(h http.HandlerFunc) handler {
@@ -294,15 +206,6 @@ func (s *Server) Handler() http.Handler {
 		mux.Handle("GET "+path, s.API)
 	}
 	return mux
-}
-
-// Calls are the patterns of all calls, for checking that the manual has them.
-func (s *Server) Calls() []string {
-	var out []string
-	for _, r := range s.routes() {
-		out = append(out, r.pattern)
-	}
-	return out
 }
 
 func (s *Server) acknowledgeClock(_ http.ResponseWriter, q *http.Request) (any, error) {

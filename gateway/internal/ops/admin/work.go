@@ -20,28 +20,6 @@ const (
 	eventReopened = "reopened"
 )
 
-func (s *Server) listWorkRoutes() []route {
-	return []route{
-		{
-			pattern: "POST /admin/v1/payments/search", needs: dutyInquire, reason: true, reads: true, leaderless: true,
-			handler: s.searchPayments,
-		},
-		{pattern: "GET /admin/v1/payments/{id}", needs: dutyInquire, reason: true, leaderless: true, handler: s.showPayment},
-		{pattern: "GET /admin/v1/payments/{id}/persons", needs: dutyInquire, reason: true, handler: s.openPersons},
-		{pattern: "POST /admin/v1/citizens/search", needs: dutyInquire, reason: true, reads: true, handler: s.showCitizen},
-		{pattern: "POST /admin/v1/audit/search", needs: dutyAudit, reads: true, handler: s.searchAuditLog},
-		{pattern: "GET /admin/v1/work", needs: dutyObserve, leaderless: true, handler: s.listWork},
-		{pattern: "GET /admin/v1/alarms", needs: dutyObserve, leaderless: true, handler: s.listAlarms},
-		{pattern: "GET /admin/v1/alarms/{what}/{id}", needs: dutyObserve, leaderless: true, handler: s.showAlarm},
-		{pattern: "POST /admin/v1/alarms/{what}/{id}/resolve", needs: dutyOperate, reason: true, handler: s.resolveAlarm},
-		{pattern: "GET /admin/v1/pauses", needs: dutyObserve, leaderless: true, handler: s.listPauses},
-		{pattern: "POST /admin/v1/pauses/{region}", needs: dutyOperate, reason: true, handler: s.pauseRegion},
-		{pattern: "POST /admin/v1/pauses/{region}/reopen", needs: dutyOperate, reason: true, change: s.reopenRegion},
-		{pattern: "POST /admin/v1/holds/{id}/ask-again", needs: dutyOperate, reason: true, handler: s.askAgain},
-		{pattern: "POST /admin/v1/refunds/{id}/retry", needs: dutyOperate, reason: true, handler: s.retryRefund},
-	}
-}
-
 func (s *Server) newJudge() search.Judge { return search.Judge{Self: s.Config.Region, Now: s.Now()} }
 
 func (s *Server) listWork(_ http.ResponseWriter, q *http.Request) (any, error) {

@@ -1,0 +1,60 @@
+package admin
+
+// This file has the table of the admin API's calls, which also generates their reference. To add a call, add a route to
+// the list of its section and run go generate ./gateway/internal/ops/admin.
+
+//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
+
+import "gongji/gateway/internal/support/bilingual"
+
+type words = bilingual.Text
+
+// route is one call of the operators' API: who may make it, and whether a second person must agree first.
+type route struct {
+	pattern    string
+	summary    words // Markdown for the reference
+	needs      duty
+	decides    bool  // a decision on an act, whose command writes its own line of the audit log
+	reason     bool  // is refused without a reason
+	reads      bool  // changes nothing, and is a POST only because no person may stand in an address
+	noSession  bool  // the guard asks for no session; if needs is set, the handler calls checkViewer
+	leaderless bool  // must work without a leader: the session is then read from this node's own state
+	bodyMax    int64 // of a call that streams a larger body than others may have
+	handler    handler
+	change     changer // instead of handler, if the call takes effect only when a second person has approved it
+}
+
+// section is a part of the reference.
+type section struct {
+	title  words
+	routes []route
+}
+
+func (s *Server) listSections() []section {
+	return []section{
+		{words{EN: "Status and diagnostics", ZH: "状态与诊断"}, s.listStatusRoutes()},
+		{words{EN: "Sessions and the console", ZH: "会话与控制台"}, s.listSessionRoutes()},
+		{words{EN: "Nodes", ZH: "节点"}, s.listNodeRoutes()},
+		{words{EN: "Operators and approval requests", ZH: "操作员与双人操作"}, s.listOperatorRoutes()},
+		{words{EN: "Audit and evidence", ZH: "审计与证据"}, s.listAuditRoutes()},
+		{words{EN: "Platforms and notices", ZH: "平台与通知"}, s.listPlatformRoutes()},
+		{words{EN: "Rules", ZH: "规则"}, s.listRuleRoutes()},
+		{words{EN: "Payments and holds", ZH: "支付与冻结"}, s.listPaymentRoutes()},
+		{words{EN: "Open work, pauses and alarms", ZH: "未结事项、暂停与告警"}, s.listWorkRoutes()},
+		{words{EN: "Reconciliation", ZH: "对账"}, s.listDayRoutes()},
+		{words{EN: "Clearing", ZH: "清算"}, s.listClearingRoutes()},
+		{words{EN: "Recovery", ZH: "恢复处理"}, s.listRecoveryRoutes()},
+		{words{EN: "Links", ZH: "链路"}, s.listLinkRoutes()},
+		{words{EN: "Directory and keys", ZH: "成员目录与密钥"}, s.listKeyRoutes()},
+		{words{EN: "Embedded account store", ZH: "内置账本"}, s.listBookRoutes()},
+	}
+}
+
+// routes returns all calls of the admin API.
+func (s *Server) routes() []route {
+	var all []route
+	for _, section := range s.listSections() {
+		all = append(all, section.routes...)
+	}
+	return all
+}

@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"flag"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gongji/gateway/internal/simtest/gentest"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the reference of the admin API")
+
+// TestReferenceIsCurrent (R-27): the manual describes each call in both languages, with the checks of its route.
+func TestReferenceIsCurrent(t *testing.T) {
+	t.Parallel()
+	var parts []words
+	for _, section := range new(Server).listSections() {
+		parts = append(parts, bilingual.Format(
+			"\n## %s\n\n| Call | Purpose | Requires | Without a leader |\n| --- | --- | --- | --- |\n",
+			"\n## %s\n\n| 调用 | 用途 | 要求 | 无主节点时 |\n| --- | --- | --- | --- |\n", section.title))
+		for _, r := range section.routes {
+			if r.summary.EN == "" || !regexp.MustCompile(`\p{Han}`).MatchString(r.summary.ZH) {
+				t.Errorf("%s needs a summary in English and in Chinese", r.pattern)
+			}
+			var leaderless words
+			if r.leaderless {
+				leaderless = words{EN: "Works ", ZH: "可用 "}
+			}
+			const row = "| `%s` | %s | %s | %s|\n"
+			parts = append(parts, bilingual.Format(row, row, r.pattern, r.summary, describeChecks(&r), leaderless))
+		}
+	}
+	g := gentest.Generator{Package: "gateway/internal/ops/admin", Rewrite: *rewrite}
+	g.CheckBlock(t, "docs/operations/operators-api.md", "admin calls", bilingual.Concat(parts...))
+}
+
+var roleNames = map[string]string{"operator": "操作员", "security_officer": "安全管理员", "auditor": "审计员"}
+
+func describeChecks(r *route) words {
+	var checks words
+	switch {
+	case r.noSession && r.needs == "":
+		checks = words{EN: "No session", ZH: "无需会话"}
+	case r.decides:
+		checks = words{EN: "The role that the requested action needs", ZH: "所提请操作要求的角色"}
+	case r.needs == dutyObserve:
+		checks = words{EN: "Any role", ZH: "任意角色"}
+	default:
+		roles := listRoles(r.needs)
+		en := strings.ReplaceAll(strings.Join(roles, " or "), "_", " ")
+		for i, role := range roles {
+			roles[i] = roleNames[role]
+		}
+		checks = words{EN: strings.ToUpper(en[:1]) + en[1:], ZH: strings.Join(roles, "或")}
+	}
+	if r.reason {
+		checks = bilingual.Format("%s, reason", "%s、理由", checks)
+	}
+	if r.change != nil {
+		checks = bilingual.Format("%s, dual control", "%s、双人复核", checks)
+	}
+	return checks
+}
