@@ -25,13 +25,19 @@ type browser struct {
 	pictures string
 }
 
-// startBrowser keeps its pictures in the folder CONSOLE_PICTURES, if that is set.
+// startBrowser starts a Chinese browser.
 func startBrowser(t *testing.T) *browser {
+	t.Helper()
+	return startBrowserIn(t, "zh-CN")
+}
+
+// startBrowserIn keeps its pictures in the folder CONSOLE_PICTURES, if that is set.
+func startBrowserIn(t *testing.T, language string) *browser {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU, chromedp.StartTimeout(browserPatience),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
-		chromedp.Flag("no-sandbox", os.Geteuid() == 0))
+		chromedp.Flag("no-sandbox", os.Geteuid() == 0), chromedp.Flag("accept-lang", language))
 	ctx, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)
 	tab, closeTab := chromedp.NewContext(ctx)

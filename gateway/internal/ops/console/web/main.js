@@ -16,7 +16,7 @@ import { traffic } from "./pages/traffic.js";
 import { work } from "./pages/work.js";
 import { drawCommand, drawMark, drawNote, drawTrouble, linkNode, linkRunbook } from "./parts.js";
 import { saveSheet } from "./sheet.js";
-import { hasRole, isOld, readAddress, state, stored } from "./state.js";
+import { hasRole, isOld, prefersEnglish, readAddress, state, stored } from "./state.js";
 import { formatSpan, formatTime, nameTerm, say, t } from "./words.js";
 
 /** @type {import("./state.js").Page[]} */
@@ -61,7 +61,7 @@ function drawSide(o) {
   /** @type {(name: string, value: string) => () => void} */
   const choose = (name, value) => () => {
     localStorage.setItem(name, value);
-    state.english = localStorage.getItem("language") === "en";
+    state.english = prefersEnglish();
     state.notice = "";
     if (name === "language" && findPage() === manual) manual.translate();
     drawApp();

@@ -26,8 +26,11 @@ export const stored = {
   remove: (name) => sessionStorage.removeItem(`${name} ${nodeAddress}`),
 };
 
+/** A saved choice wins. Without one, the console is in Chinese only if the browser is. */
+export const prefersEnglish = () => !(localStorage.getItem("language") ?? navigator.language).startsWith("zh");
+
 export const state = {
-  english: localStorage.getItem("language") === "en",
+  english: prefersEnglish(),
   /** @type {api.Overview | undefined} */
   overview: undefined,
   /** @type {api.Caller | undefined} */
