@@ -13,6 +13,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -55,7 +56,7 @@ func newCountingWriter(t *testing.T, g *group, registry *prometheus.Registry) *a
 	t.Helper()
 	var a *auditwriter.Writer
 	var err error
-	g.ledger, err = ledger.New(ledger.Config{
+	g.ledger, err = machine.New(ledger.Config{
 		Self: "110000", Hash: emm.New().Sum, Notify: func(e ledger.Effects) { a.Notify(e) },
 	})
 	if err == nil {
@@ -63,7 +64,7 @@ func newCountingWriter(t *testing.T, g *group, registry *prometheus.Registry) *a
 	}
 	if err == nil {
 		a, err = auditwriter.New(auditwriter.Deps{
-			Region: "110000", Node: "n1", Log: g, Ledger: g.ledger, Now: time.Now, Random: func([]byte) {},
+			Region: "110000", Node: "n1", Log: g, Ledger: g.ledger.Ledger, Now: time.Now, Random: func([]byte) {},
 			Sign:   func([]byte) (string, []byte, error) { return "", nil, nil },
 			Logger: slog.New(slog.DiscardHandler), Registerer: registry,
 		})

@@ -115,12 +115,12 @@ func describeKind(k alarmkind.Kind) bilingual.Text {
 	}
 	item := bilingual.Format("- **`%s`** (ID: %[3]s). %[4]s\n  %[5]s\n", "- **`%s`**（%s；编号：%s）。%s\n  %s\n",
 		k.Name, k.Label, k.ID, k.Cause, action)
+	if k.Notes.EN != "" {
+		item = bilingual.Format("%s  %s\n", "%s  %s\n", item, k.Notes)
+	}
 	if k.Command != "" {
 		show := strings.NewReplacer("{id}", "ID", "{period}", "PERIOD").Replace(k.Command)
 		item = bilingual.Format("%s  For details, run `%s`.\n", "%s  详情可用 `%s` 查看。\n", item, show)
-	}
-	if k.Notes.EN != "" {
-		item = bilingual.Format("%s  %s\n", "%s  %s\n", item, k.Notes)
 	}
 	return item
 }
