@@ -52,6 +52,7 @@ func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
 	for release, format := range map[string]int{
 		"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers, "3f32f0cd": ledger.FormatHistory,
+		"3f32f0cd-recovery": ledger.FormatHistory,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -180,8 +181,14 @@ func convertReplica(t *testing.T, r ledgertest.Replica, sum federation.Hash, at 
 			if err = errors.Join(err, unread, r.Machine.Reset(r.Txn)); err != nil {
 				t.Fatal(err)
 			}
+			if out.Code != "" {
+				t.Fatalf("the upgrade to format %d is rejected with %s", format, out.Code)
+			}
 			done = out.Replay
 		}
+	}
+	if r.Machine.InForce().History.Superseded != nil { // Nodes that were replaced accept no more commands.
+		return
 	}
 	defer upgrade(ledger.FormatNewest, func() {})
 	if r.Machine.InForce().Format >= ledger.FormatHistory {
