@@ -5,7 +5,7 @@ import sys
 import zlib
 
 PACKED_MAX = 950_000  # bytes; a file of the repository has at most 1 MiB
-RUN_MAX = 600_000  # characters at the start of a run that are looked at
+RUN_MAX = 1_000_000  # characters at the start of a run that are looked at
 
 
 def read_run(path: pathlib.Path) -> list[tuple[str, str]]:

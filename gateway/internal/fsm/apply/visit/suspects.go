@@ -44,7 +44,14 @@ func (x *Tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) bool
 // all of its evidence, it also stores the accounts.
 func (x *Tx) KeepSuspects(c *ledger.ReportSource) {
 	peer, isRead := c.Source, c.Waits == "" && !c.Unproven && c.Rejected == 0
-	recognizable := isRead || !x.keepSuspectAccounts(peer, c.Suspects)
+	recognizable := true
+	switch {
+	case isRead:
+	case x.Format < ledger.FormatRoutine: // Release 0.3.0 writes the accounts last, and replicas compare the order.
+		defer x.keepSuspectAccounts(peer, c.Suspects)
+	default:
+		recognizable = !x.keepSuspectAccounts(peer, c.Suspects)
+	}
 	for _, holdID := range c.Suspects {
 		id, isHold := payment.OfHold(holdID)
 		if !isHold {
