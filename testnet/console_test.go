@@ -281,10 +281,8 @@ func (n *night) awaitReady(node topology.SessionNode) {
 
 func (n *night) startNode(id string) {
 	n.t.Helper()
-	path, err := program()
-	must(n.t, err)
-	cmd := exec.Command(path, "node", "--config", n.layout.Config(id))
-	_, err = cmd.StdinPipe() // the node ends with it, even if the test is killed
+	cmd := exec.Command(programs.Testnet(n.t), "node", "--config", n.layout.Config(id))
+	_, err := cmd.StdinPipe() // the node ends with it, even if the test is killed
 	must(n.t, errors.Join(err, cmd.Start()))
 	n.kill[id] = sync.OnceFunc(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
 	n.t.Cleanup(n.kill[id])

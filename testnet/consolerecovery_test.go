@@ -19,7 +19,7 @@ func TestRecoveryInBrowser(t *testing.T) {
 	n := startNight(t)
 	n.admitStaff()
 	saved := filepath.Join(t.TempDir(), "backup")
-	backup := exec.CommandContext(t.Context(), "go", "run", "../gateway", // only the program can read a node's folder
+	backup := exec.CommandContext(t.Context(), programs.Gateway(t), // Only the program can read a node's folder.
 		"backup", "--now", "--config", n.layout.Config(n.desk.ID), "--out", saved)
 	if out, err := backup.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

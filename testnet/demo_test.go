@@ -182,7 +182,7 @@ func TestDemoRestartsNodeProcesses(t *testing.T) {
 	if err := runner.CheckNotRunning(t.Context(), dir); !errors.Is(err, runner.ErrRunning) {
 		t.Errorf("a second start could empty the folder: %v", err)
 	}
-	path, _ := program()
+	path := programs.Testnet(t)
 	var out strings.Builder
 	check := exec.CommandContext(t.Context(), path, "check", "--data", dir)
 	check.Stdout = &out
@@ -199,8 +199,7 @@ func TestDemoRestartsNodeProcesses(t *testing.T) {
 // startNarrating starts a testnet in Chinese, and returns its output up to the end of the closing block.
 func startNarrating(t *testing.T, dir string) string {
 	t.Helper()
-	path, err := program()
-	must(t, err)
+	path := programs.Testnet(t)
 	cmd := exec.Command(path, "--lang", "zh", "--data", dir, "--base-port", strconv.Itoa(freeport.Base(t)),
 		"--load-accounts", "30")
 	cmd.Stderr = t.Output()
@@ -224,7 +223,7 @@ func startNarrating(t *testing.T, dir string) string {
 func tryClosingBlock(b *browser, output string) string {
 	t := b.t
 	_, block, _ := strings.Cut(output, "session: ")
-	path, _ := program()
+	path := programs.Testnet(t)
 	commands := regexp.MustCompile(`(?m)^  ((?:curl|go run) .*)`).FindAllStringSubmatch(block, -1)
 	results := []string{`"hotline"`, `"status":"captured"`, "I-10", "笔支付"}
 	addresses := regexp.MustCompile(`(?m)^  \p{Han}\S* +(http\S+)`).FindAllStringSubmatch(block, -1)

@@ -16,9 +16,7 @@ import (
 // TestDrill: faults of a process, a site, a region, the network, a disk and the broker take effect, and no money is
 // lost. It needs root. Declines depend on how busy the machine is: of them it only asks that the exit status tells.
 func TestDrill(t *testing.T) {
-	if _, err := program(); err != nil { // it outlives this test's folder
-		t.Fatal(err)
-	}
+	programs.Testnet(t) // It is built before TMPDIR changes, because it outlives this test's folder.
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	path := filepath.Join(dir, "report.json")

@@ -25,44 +25,27 @@ import (
 	"gongji/gateway/client"
 	"gongji/internal/freeport"
 	"gongji/testnet/bench"
+	"gongji/testnet/programtest"
 	"gongji/testnet/topology"
 )
 
 const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI-9 ok\nI-10 ok\nI-11 ok\n"
 
-// program builds the testnet once for all tests of this package.
-var program = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "gongji-testnet-")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "testnet")
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, ".").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return path, nil
-})
+// programs has the real programs for all tests of this package.
+var programs programtest.Folder
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if path, err := program(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(path))
-	}
-	os.Exit(code)
+	defer programs.Remove()
+	m.Run()
 }
 
 // runTestnet runs a command of the testnet until it ends.
 func runTestnet(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	path, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var out, diagnosis bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), path, args...)
+	cmd := exec.CommandContext(t.Context(), programs.Testnet(t), args...)
 	cmd.Stdout, cmd.Stderr = &out, &diagnosis
-	err = cmd.Run()
+	err := cmd.Run()
 	if err != nil {
 		t.Logf("%v: %v\n%s", args, err, &diagnosis)
 	}
@@ -79,11 +62,7 @@ type testnetProcess struct {
 // startTestnet starts a testnet and waits until its session.json is written.
 func startTestnet(t *testing.T, dir string, args ...string) *testnetProcess {
 	t.Helper()
-	path, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return startProgram(t, path, dir, args...)
+	return startProgram(t, programs.Testnet(t), dir, args...)
 }
 
 func startProgram(t *testing.T, path, dir string, args ...string) *testnetProcess {

@@ -53,12 +53,11 @@ func firstPaymentScript(t *testing.T, base int) string {
 		t.Fatal(err)
 	}
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(string(raw), -1)
-	root, err := filepath.Abs("..")
-	if err != nil || len(blocks) != 3 {
-		t.Fatalf("%d blocks, %v", len(blocks), err)
+	if len(blocks) != 3 {
+		t.Fatalf("%d blocks", len(blocks))
 	}
 	typed := withBasePort(t, blocks[1][1]+"\n"+blocks[2][1], base)
-	return strings.Replace(typed, "go run ./gateway", "go run -C '"+root+"' ./gateway", 1)
+	return strings.Replace(typed, "go run ./gateway", "'"+programs.Gateway(t)+"'", 1)
 }
 
 // TestREADME runs the commands of the README, which are the same in both languages, and those of docs/platforms.md: an
@@ -72,6 +71,7 @@ func TestREADME(t *testing.T) {
 	if n := strings.Count(block, "\n") + 1; n != 10 {
 		t.Errorf("the ten lines are %d", n)
 	}
+	firstPayment := firstPaymentScript(t, base)
 	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), "--base-port", strconv.Itoa(base), "--load-accounts", "3")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -81,7 +81,7 @@ func TestREADME(t *testing.T) {
 		strings.Contains(text, `"origin"`) {
 		t.Errorf("%v\n%s", err, text)
 	}
-	cmd := exec.CommandContext(ctx, "bash", "-euc", firstPaymentScript(t, base))
+	cmd := exec.CommandContext(ctx, "bash", "-euc", firstPayment)
 	cmd.Dir = t.TempDir() // the commands write the key there
 	out, err = cmd.CombinedOutput()
 	text = string(out)

@@ -20,13 +20,12 @@ import (
 // at the start.
 func TestTestnetStaysUpForARecovery(t *testing.T) {
 	a := startAging(t, makeFolder(t, topology.Plan{}, time.Now()))
-	program, saved := filepath.Join(t.TempDir(), "gateway"), filepath.Join(t.TempDir(), "backup")
+	program, saved := programs.Gateway(t), filepath.Join(t.TempDir(), "backup")
 	run := func(name string, args ...string) {
 		if out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput(); err != nil {
 			t.Fatalf("%q: %v: %s", args, err, out)
 		}
 	}
-	run("go", "build", "-o", program, "../gateway")
 	pair, layout := a.pairs[0], topology.Layout{Dir: a.dir}
 	home, _ := a.s.Region(pair.Payer.Region)
 	makeGrant(t, a.s, pair)

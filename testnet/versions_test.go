@@ -43,10 +43,7 @@ const newestEffects = "\ngongji_effects_version 10\n"
 // upgradeRelease upgrades a release that has an effects version.
 func upgradeRelease(t *testing.T, release string, effects int) {
 	t.Helper()
-	newer, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
+	newer := programs.Testnet(t)
 	f, older := startRelease(t, release)
 	stop := f.startPayments()
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
@@ -109,13 +106,12 @@ type mixedFederation struct {
 func startRelease(t *testing.T, release string) (*mixedFederation, string) {
 	t.Helper()
 	dir := t.TempDir()
-	older, self := filepath.Join(dir, "older"), filepath.Join(dir, "testnet")
-	if out, err := exec.CommandContext(t.Context(), "bash", "../.ci/releases/build", release, older).
-		CombinedOutput(); err != nil {
+	older, self := programs.Release(t, release), filepath.Join(dir, "testnet")
+	// A hard link would fail if the programs are on another file system.
+	if out, err := exec.CommandContext(t.Context(), "cp", older, self).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	f := &mixedFederation{t: t}
-	f.must(os.Link(older, self))
 	f.testnetProcess = startProgram(t, self, filepath.Join(dir, "net"), "--processes", "--load-accounts", "12",
 		"--base-port", strconv.Itoa(freeport.Base(t)))
 	f.session = f.readSession(t)

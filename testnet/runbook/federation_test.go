@@ -70,6 +70,7 @@ func takePlace(t *testing.T) {
 func newFederation(t *testing.T) *federation {
 	t.Helper()
 	takePlace(t)
+	searchPath(t) // It builds the programs before the patience of any command begins.
 	f := &federation{shell: &shell{t: t, dir: t.TempDir(), base: freeport.Base(t)}}
 	f.beijing = f.newRegion("110000", "bj", 100, "350102198506140014 林晓峰 350102201509010025 林小雨")
 	f.shanghai = f.newRegion("310000", "sh", 200, "310101198001010018 沈一 310101201501010027 沈小一")
@@ -216,14 +217,14 @@ func (f *federation) enrollStaff() {
 	enroll := readSection(f.t, "operations/operators.md", "Enroll the first two security officers").
 		command("gateway operators enroll")
 	enrolling.Do(func() {
-		shared := shell{t: f.t, dir: filepath.Join(programs, "staff")}
+		shared := shell{t: f.t, dir: filepath.Join(scratch, "staff")}
 		for _, who := range []string{operator, secondOperator, auditor} {
 			shared.write(filepath.Join(who, "wrap.txt"), "the key's passphrase of "+who)
 			shared.write(filepath.Join(who, "word.txt"), "the login passphrase of "+who)
 			shared.run(who, fill(f.t, enroll, "chen.jing", who))
 		}
 	})
-	f.run("", "cp -a "+filepath.Join(programs, "staff")+" .")
+	f.run("", "cp -a "+filepath.Join(scratch, "staff")+" .")
 	f.run("", `for who in chen lin; do
 		mkdir staff/$who; cp -a $who staff/$who/key; cp -a $who.wrap staff/$who/wrap.txt; cp -a $who.word staff/$who/word.txt
 	done`)

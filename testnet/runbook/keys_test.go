@@ -97,7 +97,7 @@ func (f *federation) revokeSigningKey() {
 func (f *federation) runKeyModule() {
 	page := f.page("keys.md", "Run a key module")
 	for _, n := range f.beijing.nodes {
-		socket := filepath.Join(programs, n.id) // A socket needs a short name.
+		socket := filepath.Join(scratch, n.id) // A socket needs a short name.
 		f.run(n.folder, "umask 077; openssl rand -hex 32 > pin; openssl rand -hex 32 > officer-pin\n"+
 			page.command("--role user")+" --pin-file pin\n"+page.command("--role officer")+" --pin-file officer-pin\n"+
 			fill(f.t, page.command("keys serve"), "/run/gongji/keys", socket, "-u gongji", "-u")+

@@ -19,29 +19,36 @@ import (
 	"time"
 
 	"gongji/testnet/poll"
+	"gongji/testnet/programtest"
 )
 
 // patience limits each command and each wait. It is generous, because it only ends a test that has failed.
 const patience = 2 * time.Minute
 
-// programs is the folder with the programs gateway and testnet.
-var programs string
+// programs has the real programs for all tests of this package.
+var programs programtest.Folder
+
+// scratch is a folder with a short path that outlives each test.
+var scratch string
 
 func TestMain(m *testing.M) {
 	var err error
-	if programs, err = os.MkdirTemp("", "gongji-runbook-"); err != nil {
+	if scratch, err = os.MkdirTemp("", "gongji-runbook-"); err != nil {
 		panic(err)
 	}
+	defer func() { _ = os.RemoveAll(scratch) }()
+	defer programs.Remove()
 	if err = flag.Set("test.parallel", "64"); err != nil { // takePlace sets the limit
 		panic(err)
 	}
-	code := 1
-	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", programs, "../../gateway", "..")
-	if build.Stderr = os.Stderr; build.Run() == nil {
-		code = m.Run()
-	}
-	_ = os.RemoveAll(programs)
-	os.Exit(code)
+	m.Run()
+}
+
+// searchPath returns a value for PATH in which the shell finds the programs gateway and testnet.
+func searchPath(t *testing.T) string {
+	t.Helper()
+	programs.Testnet(t)
+	return filepath.Dir(programs.Gateway(t)) + ":" + os.Getenv("PATH")
 }
 
 func must(t *testing.T, err error) {
@@ -172,7 +179,7 @@ func (s *shell) try(folder, script string) (string, error) {
 	defer cancel()
 	bash := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
 	bash.Dir, bash.WaitDelay = s.path(folder), time.Second
-	bash.Env = append(os.Environ(), "gongji="+repository, "PATH="+programs+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+s.dir)
+	bash.Env = append(os.Environ(), "gongji="+repository, "PATH="+searchPath(s.t), "XDG_CONFIG_HOME="+s.dir)
 	out, err := bash.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("in ./%s:\n%s\n%w:\n%s", folder, script, err, out)

@@ -25,10 +25,7 @@ const firstPayments = "data/payments/payments-00000001.gpa"
 // spaces around its ID.
 func TestUpgradeOfAnOldRegion(t *testing.T) {
 	f := newFederation(t)
-	build := exec.CommandContext(t.Context(), "bash", "../../.ci/releases/build", "3f32f0cd", f.path("release"))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	release := programs.Release(t, "3f32f0cd")
 	f.startTrialBroker()
 	f.stopAtEnd()
 	f.createRegions()
@@ -46,7 +43,7 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 		f.awaitReady(bj)
 		f.awaitReady(f.shanghai)
 	}
-	restart(f.path("release"), all...)
+	restart(release, all...)
 	f.addPeople()
 	f.grant(bj, "child", bj.child)
 	billWithID := func(id string) string {
@@ -56,7 +53,7 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 	paid := f.pay(bj, billWithID("   77    "), "captured")
 
 	f.ahead = 402 * 24 * time.Hour
-	restart(f.path("release"), all...)
+	restart(release, all...)
 	for _, n := range bj.nodes {
 		f.retry(n.folder, "ls "+firstPayments+" data/payments/index-*")
 	}
@@ -66,13 +63,13 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 		f.run(n.folder, f.page("upgrade.md", "Upgrading from 0.3.0").command("gateway check"))
 	}
 	for _, n := range all {
-		restart(filepath.Join(programs, "testnet"), n)
+		restart(programs.Testnet(t), n)
 	}
 	for _, r := range f.regions {
 		f.awaitEffects(r, "==")
 	}
 	f.ahead += 2 * time.Hour // An archive stays in the state for an hour.
-	restart(filepath.Join(programs, "testnet"), all...)
+	restart(programs.Testnet(t), all...)
 	f.renewExpiredDirectory()
 	f.verify("upgrading and renewing an expired directory")
 

@@ -241,7 +241,7 @@ func (f *federation) passMidnight(day string) {
 // startDisturbed runs a node in the testnet's program.
 func (f *federation) startDisturbed(n node, d runner.Disturbance) *exec.Cmd {
 	f.t.Helper()
-	return f.startProgram(filepath.Join(programs, "testnet"), n, d)
+	return f.startProgram(programs.Testnet(f.t), n, d)
 }
 
 // startProgram is startDisturbed with the testnet's program of any release.

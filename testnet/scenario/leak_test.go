@@ -69,7 +69,8 @@ func prepareGateways(t *testing.T, kafka string) *gatewayProcesses {
 }
 
 // startPrograms builds the gateway and starts nine processes. With GODEBUG=clobberfree the garbage collector
-// overwrites freed memory, so a dump shows only what the program still holds.
+// overwrites freed memory, so a dump shows only what the program still holds. The shared gateway does not serve here,
+// because gdb needs the runtime's debug information.
 func startPrograms(t *testing.T, brokers string) *gatewayProcesses {
 	t.Helper()
 	bin := filepath.Join(t.TempDir(), "gateway")

@@ -12,13 +12,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"gongji/testnet/programtest"
 	"gongji/testnet/topology"
 )
 
@@ -31,41 +31,24 @@ const (
 	endMax     = 30 * time.Second
 )
 
-// program builds the testnet once for all tests of this package.
-var program = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "gongji-scenario-")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "testnet")
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "gongji/testnet").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return path, nil
-})
+// programs has the real programs for all tests of this package.
+var programs programtest.Folder
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if path, err := program(); err == nil {
-		_ = os.RemoveAll(filepath.Dir(path))
-	}
-	os.Exit(code)
+	defer programs.Remove()
+	m.Run()
 }
 
 // runTestnet runs a command of the testnet until it ends.
 func runTestnet(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	path, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), programMax)
 	defer cancel()
 	var out, diagnosis bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, args...)
+	cmd := exec.CommandContext(ctx, programs.Testnet(t), args...)
 	cmd.Stdout, cmd.Stderr = &out, &diagnosis
-	if err = cmd.Run(); err != nil {
+	err := cmd.Run()
+	if err != nil {
 		t.Logf("%v: %v\n%s", args, err, &diagnosis)
 	}
 	return out.String(), err
@@ -104,12 +87,8 @@ func (l *outputTail) String() string {
 // startTestnet starts a testnet and waits until its session.json is written.
 func startTestnet(t *testing.T, dir string, args ...string) *testnetProcess {
 	t.Helper()
-	path, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
 	r := &testnetProcess{
-		cmd:   exec.Command(path, append([]string{"--quiet", "--data", dir}, args...)...),
+		cmd:   exec.Command(programs.Testnet(t), append([]string{"--quiet", "--data", dir}, args...)...),
 		ended: make(chan struct{}), output: &outputTail{},
 	}
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

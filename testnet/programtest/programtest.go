@@ -1,0 +1,98 @@
+// Package programtest provides the real programs to the tests that start them. Linking one takes seconds, so CI builds
+// them once for all packages and names their folder in the environment variable GONGJI_PROGRAMS. Without the variable,
+// each test binary builds a program when a test first needs it.
+package programtest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Env is the environment variable that names a folder with the built programs. The path must be absolute.
+const Env = "GONGJI_PROGRAMS"
+
+// releasePrefix precedes the commit in the file name of a release.
+const releasePrefix = "gateway-"
+
+// Folder holds the programs of one test binary. The zero value is ready, and it is safe for concurrent use.
+type Folder struct {
+	mu    sync.Mutex
+	built string // It is the temporary folder, or empty until the first build.
+}
+
+// Gateway returns the path of the gateway. The program has no debug information.
+func (f *Folder) Gateway(t testing.TB) string {
+	t.Helper()
+	return f.provide(t, "gateway")
+}
+
+// Testnet returns the path of the testnet. It is in the same folder as the gateway.
+func (f *Folder) Testnet(t testing.TB) string {
+	t.Helper()
+	return f.provide(t, "testnet")
+}
+
+// Release returns the path of the program that .ci/releases/build makes of a commit. That program is the release's
+// testnet, whose command "node" runs a gateway node.
+func (f *Folder) Release(t testing.TB, commit string) string {
+	t.Helper()
+	return f.provide(t, releasePrefix+commit)
+}
+
+// Remove deletes the programs that were built, but not those of Env. TestMain calls it after the tests.
+func (f *Folder) Remove() {
+	if f.built != "" {
+		_ = os.RemoveAll(f.built)
+	}
+}
+
+func (f *Folder) provide(t testing.TB, name string) string {
+	t.Helper()
+	if dir := os.Getenv(Env); dir != "" {
+		path := filepath.Join(dir, name)
+		if _, err := exec.LookPath(path); err != nil || !filepath.IsAbs(dir) {
+			t.Fatalf("%s must be the absolute path of a folder with the program %s, but it is %q", Env, name, dir)
+		}
+		return path
+	}
+	path, err := f.buildOnce(t.Context(), name)
+	if err != nil {
+		t.Fatalf("failed to build %s: %v", name, err)
+	}
+	return path
+}
+
+func (f *Folder) buildOnce(ctx context.Context, name string) (string, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.built == "" {
+		dir, err := os.MkdirTemp("", "gongji-programs-")
+		if err != nil {
+			return "", err
+		}
+		f.built = dir
+	}
+	path := filepath.Join(f.built, name)
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	args := []string{"go", "build", "-ldflags=-s -w", "-o", path, "gongji/" + name}
+	if commit, ok := strings.CutPrefix(name, releasePrefix); ok {
+		root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
+		if err != nil {
+			return "", fmt.Errorf("failed to find the module's folder: %w", err)
+		}
+		args = []string{"bash", filepath.Join(strings.TrimSpace(string(root)), ".ci", "releases", "build"), commit, path}
+	}
+	//nolint:gosec // A test names the program.
+	if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w: %s", err, out)
+	}
+	return path, nil
+}
