@@ -23,7 +23,7 @@ import (
 	"gongji/gateway/command"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var rewrite = flag.Bool("rewrite", false, "write the golden files anew")
 
 // testOffice is the federation's office with three holders of root keys, and two regions, each with its own folder. It
 // records all commands and their output.
@@ -228,7 +228,7 @@ func TestDirectoryStory(t *testing.T) {
 
 	got := sortKeys(strings.NewReplacer(o.names...).Replace(o.story.String()))
 	path := filepath.Join("testdata", "directory.txt")
-	if *update {
+	if *rewrite {
 		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -13,8 +13,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 )
 
-// The table in testdata is the whole truth of the home's side. It is written by -update and read in review.
-var update = flag.Bool("update", false, "write the table in testdata anew")
+// The table in testdata is the whole truth of the home's side. It is written by -rewrite and read in review.
+var rewrite = flag.Bool("rewrite", false, "write the table in testdata anew")
 
 var (
 	start    = time.Date(2026, 11, 20, 2, 0, 0, 0, time.UTC)
@@ -178,7 +178,7 @@ func TestTransitions(t *testing.T) {
 
 func compareTable(t *testing.T, path, got string) {
 	t.Helper()
-	if *update {
+	if *rewrite {
 		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -14,8 +14,8 @@ import (
 )
 
 // The tables in testdata are the whole truth of the origin's side: every state and every event, with what comes of it.
-// They are written by -update and read in review.
-var update = flag.Bool("update", false, "write the tables in testdata anew")
+// They are written by -rewrite and read in review.
+var rewrite = flag.Bool("rewrite", false, "write the tables in testdata anew")
 
 var start = time.Date(2026, 11, 20, 2, 0, 0, 0, time.UTC)
 
@@ -250,7 +250,7 @@ func eventRow(p *payment.Payment, e event) string {
 func compareTable(t *testing.T, file, got string) {
 	t.Helper()
 	path := "testdata/" + file
-	if *update {
+	if *rewrite {
 		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
 			t.Fatal(err)
 		}
