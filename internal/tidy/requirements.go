@@ -95,8 +95,10 @@ func findProofs(t *Tree) map[string]string {
 	}
 	for _, f := range t.GoFiles() {
 		group := strings.TrimPrefix(f.Dir(), "gateway/internal/")
-		if strings.HasPrefix(string(f.Data), "//go:build integration") {
-			group += " (integration)"
+		for _, tag := range []string{"integration", "soak"} {
+			if strings.HasPrefix(string(f.Data), "//go:build "+tag) {
+				group += " (" + tag + ")"
+			}
 		}
 		for name, ids := range testsOf(f) {
 			for _, id := range ids {

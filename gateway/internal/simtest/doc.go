@@ -150,7 +150,8 @@
 // # Planted bugs
 //
 // A simulation that finds no bugs might be unable to find any. To rule that out, testdata/mutants contains planted
-// bugs, one in each file. TestMutants (with -mutants) runs the simulation with each bug and expects it to fail.
+// bugs, one in each file. TestMutants runs the simulation with each bug and expects it to fail. It needs the build tag
+// "soak", as does TestChecksRemoved. The flag -run selects a bug by its name, as in -run TestMutants/leader-a-year.
 // Production code has no switches for these bugs, because go test -overlay compiles each one into a separate build.
 // These lines in a patch control its run:
 //
@@ -187,5 +188,4 @@
 //   - -routes P uses the plan P for every seed.
 //   - -story prints all events, even if the run passes.
 //   - -families=false leaves out the families.
-//   - -mutants runs the planted bugs.
 package simtest

@@ -1,3 +1,5 @@
+//go:build soak
+
 package simtest_test
 
 // This file builds tests with the patches of testdata. A build for each patch would take longer than the tests, so one
@@ -142,7 +144,8 @@ func sharedOverlay(t *testing.T) *overlay {
 	return newOverlay(t, mergePatches(t, slices.DeleteFunc(all, func(m mutant) bool { return !m.changesOnlyBodies(t) })))
 }
 
-// buildTests compiles the tests of a package, once, and returns the program's path.
+// buildTests compiles the tests of a package, once, and returns the program's path. It includes the integration tests,
+// because a patch may name one.
 func (o *overlay) buildTests(t *testing.T, pkg string) string {
 	t.Helper()
 	o.mu.Lock()
@@ -152,7 +155,7 @@ func (o *overlay) buildTests(t *testing.T, pkg string) string {
 	}
 	program := filepath.Join(o.dir, fmt.Sprintf("%d.test", len(o.programs)))
 	c := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", //nolint:gosec // a patch of this folder
-		"-ldflags=-s -w", "-o", program, "-overlay", filepath.Join(o.dir, "overlay.json"), pkg)
+		"-tags=integration", "-ldflags=-s -w", "-o", program, "-overlay", filepath.Join(o.dir, "overlay.json"), pkg)
 	c.Dir = moduleRoot(t)
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("the patched sources do not compile: %v\n%s", err, out)
