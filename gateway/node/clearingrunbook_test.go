@@ -86,7 +86,7 @@ func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
 // shortfall and a removed pair. Then the leader changes, and a payment crosses the regions.
 func TestClearingRunbook(t *testing.T) {
 	t.Parallel()
-	f := newTestbed(t, beijing, shanghai)
+	f := newPairTestbed(t, beijing, shanghai)
 	payer, child := newInsured(beijing, 1, "郑一", "5000.00"), newInsured(shanghai, 2, "郑二", "0.00")
 	child.Scheme = "390"
 	homes, sh := f.newNodes(beijing, 3), f.newNodes(shanghai, 1, child)[0]

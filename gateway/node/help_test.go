@@ -85,9 +85,22 @@ type testbed struct {
 	log  *output
 }
 
+// newTestbed makes a federation whose members have inboxes.
 func newTestbed(t testing.TB, codes ...federation.Region) *testbed {
 	t.Helper()
-	keys, err := regiontest.New(regiontest.Config{Absent: codes})
+	return newTestbedWith(t, regiontest.Config{Absent: codes})
+}
+
+// newPairTestbed makes a federation whose members use pair topics.
+func newPairTestbed(t testing.TB, codes ...federation.Region) *testbed {
+	t.Helper()
+	return newTestbedWith(t, regiontest.Config{Absent: codes, NoInboxes: true})
+}
+
+// newTestbedWith makes a federation of the regions in c.Absent.
+func newTestbedWith(t testing.TB, c regiontest.Config) *testbed {
+	t.Helper()
+	keys, err := regiontest.New(c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,7 +119,7 @@ func TestNoClearIdentity(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, lane := range []federation.Lane{{From: shanghai, To: beijing}, {From: beijing, To: shanghai}} {
+	for _, lane := range []federation.Lane{federation.Inbox(beijing), federation.Inbox(shanghai)} {
 		for _, r := range m.f.bus.Records(lane) {
 			m.hunt.Search("bus", lane.Topic(), r.Value)
 		}

@@ -19,12 +19,7 @@ import (
 func TestSeriesOfLargeFederation(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, beijing)
-	c := regiontest.Config{Absent: []federation.Region{beijing}, Directory: func(d *federation.DirectoryData) {
-		d.Pairs = []federation.Pair{}
-		for i := range d.Members {
-			d.Members[i].Protocol = federation.ProtocolInbox
-		}
-	}}
+	c := regiontest.Config{Absent: []federation.Region{beijing}}
 	for i := range 399 {
 		c.Absent = append(c.Absent, federation.Region(fmt.Sprintf("%d%02d00", 31+i/21, i%21+1)))
 	}

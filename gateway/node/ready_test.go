@@ -98,7 +98,7 @@ func TestReadyWithoutKafka(t *testing.T) {
 func TestReadyWithOneMissingTopic(t *testing.T) {
 	t.Parallel()
 	const fuzhou federation.Region = "350100"
-	f := newTestbed(t, beijing, shanghai, fuzhou)
+	f := newPairTestbed(t, beijing, shanghai, fuzhou)
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(0))
 	if err != nil {
 		t.Fatal(err)

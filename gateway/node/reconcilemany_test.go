@@ -25,7 +25,7 @@ func TestReconcileCommandsSkipIdlePeers(t *testing.T) {
 	}
 	f := newTestbed(t, beijing)
 	var err error
-	if f.keys, err = regiontest.New(regiontest.Config{Absent: codes, Inboxes: true}); err != nil {
+	if f.keys, err = regiontest.New(regiontest.Config{Absent: codes}); err != nil {
 		t.Fatal(err)
 	}
 	bj := f.newNodes(beijing, 1)[0]

@@ -247,7 +247,7 @@ func (k *crossPayers) loseAll(from string) {
 	for _, p := range k.bj {
 		p.stop()
 	}
-	lane := federation.Lane{From: shanghai, To: beijing}
+	lane := federation.Inbox(beijing)
 	k.f.bus.Trim(lane, len(k.f.bus.Records(lane)))
 	for _, p := range k.bj {
 		if out, err := p.runOnMachine("restore", "--from", from); err == nil {

@@ -106,7 +106,8 @@ func newMonths(t *testing.T, seed uint64) *months {
 	m.liar = m.codes[seed%uint64(len(m.codes))]
 	m.ahead.Store(int64(time.Until(time.Date(2000, time.October, 15, 9, 0, 0, 0, date.Beijing()))))
 	config := regiontest.Config{
-		Codes: m.codes, Clock: m.now, Timing: exchange.DefaultTiming(), Cores: map[federation.Region]adapters.Core{},
+		NoInboxes: true,
+		Codes:     m.codes, Clock: m.now, Timing: exchange.DefaultTiming(), Cores: map[federation.Region]adapters.Core{},
 		Like: map[federation.Region]federation.Region{guangzhou: regiontest.Beijing},
 	}
 	config.Directory = func(d *federation.DirectoryData) {

@@ -71,7 +71,7 @@ func (rejectingSealer) Verify(_, _, _ []byte) error { return federation.ErrConte
 
 func (s start) run(t *testing.T, inboxes bool) string {
 	t.Helper()
-	f, err := regiontest.New(regiontest.Config{Inboxes: inboxes})
+	f, err := regiontest.New(regiontest.Config{NoInboxes: !inboxes})
 	if err != nil {
 		t.Fatal(err)
 	}

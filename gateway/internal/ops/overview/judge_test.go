@@ -34,7 +34,9 @@ func makeFacts(d *federation.Directory) *overview.Facts {
 // TestJudge: each fault is named, laid at the right door, and stands before its effects.
 func TestJudge(t *testing.T) {
 	t.Parallel()
-	keys, err := regiontest.New(regiontest.Config{Absent: []federation.Region{"110000", "310000", "350100"}})
+	keys, err := regiontest.New(regiontest.Config{
+		Absent: []federation.Region{"110000", "310000", "350100"}, NoInboxes: true,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

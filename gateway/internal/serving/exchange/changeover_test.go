@@ -36,7 +36,7 @@ func (w *threeRegions) keepPaying(seconds int) {
 // TestChangeoverWaitsForBothSides: a region that learns of the inboxes first keeps using the pair topic until
 // its peer has learned of them too. A member with a lower protocol keeps its pair topics. No payment is delayed.
 func TestChangeoverWaitsForBothSides(t *testing.T) {
-	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{NoInboxes: true}, func(w *threeRegions) {
 		w.keepPaying(2)
 		for i := range w.Data.Members {
 			if w.Data.Members[i].Code != shanghai {
@@ -77,7 +77,7 @@ func TestChangeoverWaitsForBothSides(t *testing.T) {
 // TestIsolatedPairKeepsItsTopics: two regions that list each other use their pair topics, even while their
 // inboxes are unavailable. If only one lists the other, they use the inboxes.
 func TestIsolatedPairKeepsItsTopics(t *testing.T) {
-	c := regiontest.Config{Inboxes: true, PairTopics: map[federation.Region][]string{
+	c := regiontest.Config{PairTopics: map[federation.Region][]string{
 		beijing: {string(fuzhou)}, fuzhou: {string(beijing), string(shanghai)},
 	}}
 	withInboxes(t, c, func(w *threeRegions) {

@@ -40,7 +40,8 @@ func withDays(t *testing.T, act func(t *testing.T, w *days)) {
 		timing := exchange.DefaultTiming()
 		timing.Heartbeat, timing.Unreachable = 20*time.Second, time.Minute
 		f, err := regiontest.New(regiontest.Config{
-			Timing: timing, Clock: func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
+			NoInboxes: true,
+			Timing:    timing, Clock: func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -30,7 +30,7 @@ const (
 	shanghai = regiontest.Shanghai
 )
 
-// fakePeer is a federation of Shanghai, which runs, and Beijing, which the test plays.
+// fakePeer is a federation of Shanghai, which runs, and Beijing, which the test plays on their pair topics.
 type fakePeer struct {
 	*regiontest.Federation
 
@@ -47,6 +47,7 @@ func withFakePeer(t *testing.T, c regiontest.Config, act func(t *testing.T, p *f
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c.Codes, c.Absent = []federation.Region{shanghai}, []federation.Region{beijing}
+		c.NoInboxes = true
 		f, err := regiontest.New(c)
 		if err != nil {
 			t.Fatal(err)

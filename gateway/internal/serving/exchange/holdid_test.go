@@ -32,7 +32,8 @@ func withOddOrigin(t *testing.T, act func(w *oddOrigin)) {
 			sim: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both}),
 		}
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
+			NoInboxes: true,
+			Codes:     []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
 			Cores: map[federation.Region]adapters.Core{beijing: w.sim},
 		})
 		w.threeRegions = &threeRegions{

@@ -112,7 +112,7 @@ func (w *threeRegions) wantNoBlame(at, peer federation.Region) {
 
 // TestIdleInboxesAreQuiet: idle peers exchange one probe and one response in ten minutes, and use no pair topic.
 func TestIdleInboxesAreQuiet(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
 		w.payWithoutDelay()
 		passTime(10 * time.Minute) // the payment expires
 		count := func() int {
@@ -135,7 +135,7 @@ func TestIdleInboxesAreQuiet(t *testing.T) {
 // TestDeadPeerIsFoundOnDemand: a peer is unreachable 3 s after an unanswered message, or after the idle probe.
 // One response makes it reachable again.
 func TestDeadPeerIsFoundOnDemand(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
 		reachable := func(at federation.Region) bool { return w.Regions[at].Exchange.IsReachable(beijing) }
 		w.Regions[beijing].Group.SetLeader(-1)
 		passTime(time.Minute)
@@ -164,7 +164,7 @@ func TestDeadPeerIsFoundOnDemand(t *testing.T) {
 
 // TestUnansweredQueryIsNotADeadPeer: a peer that drops a query responds to the probe, and stays reachable.
 func TestUnansweredQueryIsNotADeadPeer(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
 		x := w.Regions[fuzhou].Exchange
 		if _, err := x.Ask(w.t.Context(), beijing, &wirepb.Body{}, w.father.Identity()); err == nil {
 			t.Fatal("an empty query got a response")
@@ -178,7 +178,7 @@ func TestUnansweredQueryIsNotADeadPeer(t *testing.T) {
 // TestForgedRecordsDelayNobody: records in an honest peer's name, without its tag, get 5% of a processor and are
 // never reported under that name. The same holds for replays of the peer's own records.
 func TestForgedRecordsDelayNobody(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
 		sent := recordsFrom(w.Federation, fuzhou, beijing)
 		last := sent[len(sent)-1].Value
 		r, err := federation.ReadInboxRecord(last)
@@ -211,7 +211,7 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 // TestTaggedFloodCostsOnlyItsSender: a member's own flood is charged to it and dropped. It does not hold back
 // the stored offset, so a new leader does not read it again.
 func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
 		secret := secretFor(t, w.Federation, tianjin)
 		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
 		w.must(err)
@@ -246,7 +246,7 @@ func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
 // TestTagDoesNotAuthenticate: a member's valid tag does not make another's parcel count, and a stolen secret
 // does not make a wrong signature count.
 func TestTagDoesNotAuthenticate(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
 		secret := secretFor(t, w.Federation, tianjin)
 		hash, body := w.Root.Hash, []byte("message")
 		chain := federation.Out{}.Next(hash, federation.ContentDigest(hash, body, [federation.HashSize]byte{})).Chain
@@ -277,7 +277,7 @@ func TestTagDoesNotAuthenticate(t *testing.T) {
 // TestNewLeaderSkipsTheBacklog: a new leader has the stored secrets, and verifies only a few of the records that
 // piled up. A peer whose clock is far behind still gets a message through.
 func TestNewLeaderSkipsTheBacklog(t *testing.T) {
-	c := regiontest.Config{Inboxes: true, Nodes: 2, Absent: []federation.Region{tianjin}}
+	c := regiontest.Config{Nodes: 2, Absent: []federation.Region{tianjin}}
 	withInboxes(t, c, func(w *threeRegions) {
 		secret, bj := secretFor(t, w.Federation, tianjin), w.Regions[beijing]
 		untagged := inboxCount(t, w.Regions[fuzhou], "untagged")
@@ -313,7 +313,7 @@ func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 // TestSecretsFollowKeyRotations: after the evidence key and the data key are rotated, no record lacks a
 // valid tag, and the state has the secrets only under the new data key.
 func TestSecretsFollowKeyRotations(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true, Nodes: 2, OwnRings: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Nodes: 2, OwnRings: true}, func(w *threeRegions) {
 		bj, fz := w.Regions[beijing], w.Regions[fuzhou]
 		untagged := func() int { return inboxCount(t, bj, "untagged") + inboxCount(t, fz, "untagged") }
 		before := untagged()
@@ -351,7 +351,7 @@ func TestIdlePeersHaveNoGoroutines(t *testing.T) { //nolint:paralleltest // see 
 	count := func(peers int) int {
 		goroutines := 0
 		synctest.Test(t, func(t *testing.T) {
-			c := regiontest.Config{Inboxes: true, Codes: []federation.Region{beijing}}
+			c := regiontest.Config{Codes: []federation.Region{beijing}}
 			for i := range peers {
 				c.Absent = append(c.Absent, federation.Region(fmt.Sprint(400000+i)))
 			}
@@ -384,7 +384,7 @@ func TestIdlePeersHaveNoGoroutines(t *testing.T) { //nolint:paralleltest // see 
 func TestFirstProbesMakeNoSeries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := regiontest.Config{Inboxes: true, Codes: []federation.Region{beijing}}
+		c := regiontest.Config{Codes: []federation.Region{beijing}}
 		for i := range 100 {
 			c.Absent = append(c.Absent, federation.Region(fmt.Sprint(400000+i)))
 		}

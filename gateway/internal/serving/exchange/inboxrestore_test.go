@@ -151,7 +151,7 @@ func TestIgnoredPeerEndsTheScans(t *testing.T) {
 // TestFloodInAScanDelaysNobody: a member has flooded the inbox under its own tag since the backup. The
 // reader does not wait for its queue, so the other peers are heard and compared.
 func TestFloodInAScanDelaysNobody(t *testing.T) {
-	withInboxes(t, regiontest.Config{Inboxes: true, Absent: []federation.Region{tianjin}}, func(three *threeRegions) {
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(three *threeRegions) {
 		w := &lostRegion{threeRegions: three}
 		w.takeBackup()
 		secret := secretFor(three.t, w.Federation, tianjin)

@@ -32,7 +32,7 @@ func withThreeRegions(t *testing.T, act func(t *testing.T, w *threeRegions)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f, err := regiontest.New(regiontest.Config{})
+		f, err := regiontest.New(regiontest.Config{NoInboxes: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,8 +19,8 @@ func TestRestoreWithManyIdlePeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const idle, down = 6, admin.FewPeersMax
 		config := regiontest.Config{
-			Inboxes: true, Codes: []federation.Region{beijing, shanghai, fuzhou},
-			Like: map[federation.Region]federation.Region{},
+			Codes: []federation.Region{beijing, shanghai, fuzhou},
+			Like:  map[federation.Region]federation.Region{},
 		}
 		for i := range down {
 			config.Absent = append(config.Absent, federation.Region(strconv.Itoa(130001+i)))

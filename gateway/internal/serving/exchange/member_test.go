@@ -244,7 +244,8 @@ func TestHostileMember(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
+			NoInboxes: true,
+			Codes:     []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -259,7 +259,8 @@ func TestOffsetIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bus := &offsetBus{Bus: membus.New(1)}
 		f, err := regiontest.New(regiontest.Config{
-			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, Bus: bus, Nodes: 2,
+			NoInboxes: true,
+			Codes:     []federation.Region{shanghai}, Absent: []federation.Region{beijing}, Bus: bus, Nodes: 2,
 		})
 		if err != nil {
 			t.Fatal(err)

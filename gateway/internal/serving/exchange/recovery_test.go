@@ -55,7 +55,7 @@ func runLostRegion(t *testing.T, kind string, tags bool, act func(w *lostRegion)
 	core := kind != inBook
 	synctest.Test(t, func(t *testing.T) {
 		w := &lostRegion{son: regiontest.NewResident(string(beijing), "王小刚", 5)}
-		config := regiontest.Config{Inboxes: !core} // so that most stories run on both routes
+		config := regiontest.Config{NoInboxes: core} // so that most stories run on both routes
 		config.Clock = func() time.Time { return time.Now().Add(time.Duration(w.skipped.Load())) }
 		if core {
 			w.sim = adaptertest.NewCoreWith(adaptertest.SimOptions{

@@ -74,7 +74,8 @@ func runOlderRegion(t *testing.T, kind string, act func(w *lostRegion, core *ter
 		var upgraded atomic.Bool
 		core := &terminatingCore{SimCore: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both})}
 		config := regiontest.Config{
-			Log: func(_ federation.Region, l consensus.Log) consensus.Log { return heldBackLog{l, &upgraded} },
+			NoInboxes: true,
+			Log:       func(_ federation.Region, l consensus.Log) consensus.Log { return heldBackLog{l, &upgraded} },
 		}
 		w := &lostRegion{son: regiontest.NewResident(string(beijing), "王小刚", 5)}
 		if kind != inBook {

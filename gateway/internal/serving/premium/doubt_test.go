@@ -43,7 +43,7 @@ func (o *taxOffices) loseHistory(restored, peer federation.Region, act func()) {
 	backup := o.Regions[restored].Group.Backup()
 	act()
 	time.Sleep(5 * time.Second)
-	lane := federation.Lane{From: peer, To: restored}
+	lane := federation.Inbox(restored)
 	o.Bus.Trim(lane, len(o.Bus.Records(lane)))
 	o.must(o.Restore(o.t.Context(), restored, backup))
 	time.Sleep(5 * time.Second)

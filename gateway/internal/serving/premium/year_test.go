@@ -127,6 +127,7 @@ func TestInsuredYearWaitsForBothUpgrades(t *testing.T) {
 		var upgraded atomic.Bool
 		upgrade := &ledger.Upgrade{Format: ledger.FormatNewest}
 		o := newTaxOffices(t, payers, false, regiontest.Config{
+			NoInboxes: true, // The older effects version knows only listed pairs.
 			Log: func(_ federation.Region, log consensus.Log) consensus.Log {
 				return filteredLog{log, func(command []byte) []byte {
 					if !upgraded.Load() && bytes.Equal(command, ledger.EncodeCommand(upgrade)) {

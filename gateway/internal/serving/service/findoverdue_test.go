@@ -40,7 +40,7 @@ func TestFinishedPaymentIsNotOverdueWhileVisitRegionIsDown(t *testing.T) {
 // until that region confirms the release, but it has no deadline.
 func TestFinishedPaymentIsNotOverdueWhilePayerRegionIsDown(t *testing.T) {
 	t.Parallel()
-	runFederation(t, regiontest.Config{}, func(_ *testing.T, w *testFederation) {
+	runFederation(t, regiontest.Config{NoInboxes: true}, func(_ *testing.T, w *testFederation) {
 		child, payers := w.newFamily()
 		w.makeGrant(payers[0], child)
 		w.makeGrant(payers[2], child, func(g *client.GrantRequest) { g.PerPaymentLimit = "50.00" })

@@ -73,7 +73,8 @@ func newWorld(t *testing.T, nodes int) *world {
 	w := &world{t: t, core: adaptertest.NewCore(1, time.Now, adaptertest.Faults{})}
 	w.series = map[string][]string{}
 	w.fed = must(regiontest.New(regiontest.Config{
-		Absent: []federation.Region{beijing, shanghai}, Directory: func(d *federation.DirectoryData) {
+		NoInboxes: true,
+		Absent:    []federation.Region{beijing, shanghai}, Directory: func(d *federation.DirectoryData) {
 			d.Expires = d.Issued.Add(208 * day)
 			for _, m := range d.Members {
 				for i := range m.Keys {

@@ -136,6 +136,7 @@ func (w *world) startFederation() error {
 	}
 	w.clockAhead.Add(-int64(joinWait)) // the situation begins when all leaders have joined their peers
 	w.config.Clock = w.now
+	w.config.NoInboxes = true // Scenarios close a pair by removing its entry from the directory.
 	w.config.Cores = map[federation.Region]adapters.Core{}
 	for code, core := range w.cores {
 		w.config.Cores[code] = core

@@ -46,7 +46,7 @@ const (
 	Fuzhou   federation.Region = "350100"
 )
 
-// Config says what a Federation has. The zero value: the three pilot regions with Books.
+// Config says what a Federation has. The zero value: the three pilot regions with Books and inboxes.
 type Config struct {
 	Codes  []federation.Region // the regions that run
 	Absent []federation.Region // regions without nodes, which the test plays itself
@@ -66,8 +66,10 @@ type Config struct {
 	Like map[federation.Region]federation.Region
 	// Directory changes the first directory; nil: all pairs of regions are open.
 	Directory func(*federation.DirectoryData)
-	// Inboxes gives every member an inbox, and lists no pairs in the first directory.
-	Inboxes bool
+	// NoInboxes lists all pairs in the first directory, so that the members use pair topics. Otherwise every member has
+	// an inbox, as in a new federation. Faults of a pair's lane apply on both routes, but a test that reads, writes or
+	// removes the records of such a lane needs NoInboxes.
+	NoInboxes bool
 	// PairTopics lists, for a region, the peers with which it keeps pair topics.
 	PairTopics map[federation.Region][]string
 	// Clock is every node's wall clock; nil: time.Now. It may run ahead of the bubble's time and jump.
@@ -98,6 +100,8 @@ type Federation struct {
 	config Config
 	bus    federation.Bus
 	signed []byte
+
+	signatures signatures
 }
 
 // Region is one region. The embedded Node is its first one.
@@ -220,9 +224,10 @@ func New(c Config) (*Federation, error) {
 	return f, nil
 }
 
-func newSealer(clock func() time.Time, uses ...crypto.Use) (*Sealer, error) {
+func (f *Federation) newSealer(uses ...crypto.Use) (*Sealer, error) {
 	suite := emm.New()
-	s := &Sealer{suite: suite, ring: keyfile.NewMemory(suite, keyfile.WithClock(clock)), random: fillRandom}
+	ring := keyfile.NewMemory(suite, keyfile.WithClock(f.config.Clock))
+	s := &Sealer{suite: suite, ring: ring, random: fillRandom, signed: &f.signatures}
 	for _, use := range uses {
 		if _, err := s.ring.Generate(use); err != nil {
 			return nil, fmt.Errorf("regiontest: key: %w", err)
@@ -232,17 +237,15 @@ func newSealer(clock func() time.Time, uses ...crypto.Use) (*Sealer, error) {
 }
 
 func (f *Federation) makeDirectory() error {
-	clock := f.config.Clock
-	now := clock().UTC().Truncate(time.Second)
-	root, err := newSealer(clock, crypto.UseSign)
+	now := f.config.Clock().UTC().Truncate(time.Second)
+	root, err := f.newSealer(crypto.UseSign)
 	if err != nil {
 		return err
 	}
 	f.Root = root
 	f.Data = federation.DirectoryData{Version: 1, Issued: now.AddDate(0, 0, -1), Expires: now.AddDate(2, 0, 0)}
 	for code, r := range f.Regions {
-		r.Sealer, err = newSealer(
-			clock, crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseData, crypto.UseEvidence)
+		r.Sealer, err = f.newSealer(crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseData, crypto.UseEvidence)
 		if err != nil {
 			return err
 		}
@@ -258,12 +261,12 @@ func (f *Federation) makeDirectory() error {
 			}
 			m.Keys = append(m.Keys, k)
 		}
-		if f.config.Inboxes {
+		if !f.config.NoInboxes {
 			m.Protocol = federation.ProtocolInbox
 		}
 		f.Data.Members = append(f.Data.Members, m)
 		for other := range f.Regions {
-			if code < other && !f.config.Inboxes {
+			if code < other && f.config.NoInboxes {
 				f.Data.Pairs = append(f.Data.Pairs, federation.Pair{A: code, B: other, From: "1999-01-01"})
 			}
 		}

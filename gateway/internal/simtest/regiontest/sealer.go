@@ -18,6 +18,7 @@ type Sealer struct {
 	suite  crypto.Suite
 	ring   *keyfile.Ring
 	random func([]byte)
+	signed *signatures // All sealers of a federation share them.
 }
 
 var _ federation.Sealer = (*Sealer)(nil)
@@ -31,12 +32,22 @@ func (s *Sealer) Sign(message []byte) (string, []byte, error) {
 	if err != nil {
 		return "", nil, errSealer
 	}
+	public, err := s.ring.Public(id)
+	if err != nil {
+		return "", nil, errSealer
+	}
 	signature, err := s.ring.Sign(id, message)
+	if err == nil {
+		s.signed.add(public, message, signature)
+	}
 	return id, signature, err
 }
 
-// Verify checks an SM2 signature.
+// Verify checks an SM2 signature, unless a sealer of the federation has recently made exactly this one.
 func (s *Sealer) Verify(public, message, signature []byte) error {
+	if s.signed.has(public, message, signature) {
+		return nil
+	}
 	v, err := s.suite.Verifier(public)
 	if err != nil {
 		return errSealer
