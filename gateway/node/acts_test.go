@@ -31,7 +31,7 @@ func (p *testNode) awaitQuiet() uint64 {
 // about the call of the second person.
 func TestActCostsThreeEntries(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang")
 	// Ticks and checkpoints of the audit log come between, more often on a slow machine; one try with at most one will do.
 	var counts []uint64
 	for range 10 {
@@ -53,7 +53,7 @@ func TestActOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
 	nodes := f.newNodes(shanghai, 3, newInsured(shanghai, 1, "郑一", "100.00"))
-	people := f.startWithStaff(nodes...)
+	people := f.startWithStaff(nodes, "li", "wang")
 	one, two := people["officer.one"], people["officer.two"]
 	lock := func(p *testNode, name string) {
 		p.want(one, http.MethodPost, "/admin/v1/operators/"+name+"/lock", "", http.StatusNoContent)
@@ -117,7 +117,7 @@ func TestActOutlivesItsNode(t *testing.T) {
 // bodies and queries that nobody reads, cannot show something else (R-28).
 func TestActShowsWhatItDoes(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "olga")
 	key := newCaller(t, "k-office")
 	platform := `{"key_id":"k-office","platform":"office","public":"` + key.public() + `","roles":["read"]`
 	for _, c := range []struct{ by, path, sent, target, shown string }{

@@ -48,7 +48,7 @@ func (p *testNode) entriesBody(entriesBody ...string) string {
 // repeated call changes nothing (R-28). Acts that wait contain no identity.
 func TestBookEntries(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "audrey", "olga")
 	li, wang := people["li"], people["wang"]
 	month := []string{
 		`"number":"2026-11-1","kind":"credit","amount":"412.30"`,
@@ -94,7 +94,7 @@ func TestBookEntries(t *testing.T) {
 // TestWrongEntries: the answer names everything that is wrong, none of the entries is made, and no person is quoted.
 func TestWrongEntries(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "audrey")
 	body := p.entriesBody(`"number":"1","kind":"credit","amount":"412.30"`, `"number":"2","kind":"credit","amount":"0.00"`,
 		`"number":"3","kind":"correct_up","amount":"1.00"`, `"number":"4","kind":"paid","amount":"1.00"`)
 	answer := string(p.want(people["li"], http.MethodPost, "/admin/v1/book/entries", body, http.StatusUnprocessableEntity))
@@ -145,7 +145,7 @@ func TestEntriesOfOldNames(t *testing.T) {
 // names another person than its account's is refused, and becomes no act (R-28).
 func TestReviewedEntryShowsItsPerson(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li")
 	li := people["li"]
 	path := "/admin/v1/book/reviewed-entries"
 	first := p.postEntries(li, `"number":"1","kind":"correct_up","amount":"1.00","corrects":"opening","reason":"x"`)

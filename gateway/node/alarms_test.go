@@ -37,7 +37,7 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
 	nodes := f.newNodes(shanghai, 3)
-	n := &nightShift{t: t, people: f.startWithStaff(nodes...)}
+	n := &nightShift{t: t, people: f.startWithStaff(nodes, "li", "wang", "audrey", "olga")}
 	const month = "110000/2026-11"
 	raiseAlarm(t, nodes, &ledger.RaiseAlarm{What: "a_later_kind", ID: "x'; y"})
 	late := &ledger.RaiseAlarm{What: ledger.AlarmClearingLate, ID: month, Peer: beijing, Amount: 600_00}
@@ -84,7 +84,7 @@ func TestFirstWatchKnowsTheCoreSystem(t *testing.T) {
 	f := newTestbed(t, shanghai)
 	p := f.newNodes(shanghai, 1)[0]
 	p.deps.Silent, p.cfg.Listen.API, p.cfg.Listen.Admin = false, freeport.Addr(t), freeport.Addr(t)
-	people := f.startWithStaff(p)
+	people := f.startWithStaff([]*testNode{p}, "olga")
 	seen := string(p.want(people["olga"], http.MethodGet, "/admin/v1/overview", "", http.StatusOK))
 	if !strings.Contains(seen, `"core":{"level":"good"`) {
 		t.Error(seen)
@@ -95,7 +95,7 @@ func TestFirstWatchKnowsTheCoreSystem(t *testing.T) {
 // request. Open work names no person, and an entry that fails at the approval is reported.
 func TestSecondApproverReadsASummaryOfManyEntries(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "audrey", "olga")
 	server := httptest.NewServer(p.node.Admin())
 	defer server.Close()
 	n := &nightShift{t: t, people: people, url: server.URL}

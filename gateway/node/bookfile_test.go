@@ -105,7 +105,7 @@ func checkExports(t *testing.T, admin, number string) {
 // that the first one was shown.
 func TestBookFileOfTwo(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "audrey")
 	listener := httptest.NewServer(p.node.Admin())
 	t.Cleanup(listener.Close)
 	dir, them := t.TempDir(), newInsured(shanghai, 1, "郑一", "100.00")

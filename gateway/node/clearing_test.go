@@ -19,7 +19,7 @@ import (
 // TestClearingCommands follows docs/operations/clearing.md.
 func TestClearingCommands(t *testing.T) {
 	t.Parallel()
-	f := newTestbed(t, beijing, shanghai)
+	f := newPairTestbed(t, beijing, shanghai)
 	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
 	startAll(t, home, origin)
 	bj, sh := httptest.NewServer(home.node.Admin()), httptest.NewServer(origin.node.Admin())
@@ -79,7 +79,7 @@ func TestMoneyActsNeedTwo(t *testing.T) {
 	f := newTestbed(t, beijing, shanghai)
 	home, origin := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
 	startAll(t, origin)
-	staff := f.startWithStaff(home)
+	staff := f.startWithStaff([]*testNode{home}, "li", "wang", "audrey", "olga")
 	await := func(method, path, want string) string {
 		var found string
 		until(t, want, func() bool {

@@ -19,7 +19,7 @@ func TestStartWithClocksAhead(t *testing.T) {
 	for _, p := range nodes {
 		p.deps.Clock = clock.now
 	}
-	people := f.startWithStaff(nodes...)
+	people := f.startWithStaff(nodes, "li", "olga")
 	li := people["li"]
 	restart := func(by time.Duration) {
 		for _, p := range nodes {

@@ -209,7 +209,7 @@ func TestOperatorsListener(t *testing.T) {
 	f := newTestbed(t, shanghai)
 	p := f.newNodes(shanghai, 1, newInsured(shanghai, 1, "郑一", "100.00"))[0]
 	f.serveOverTLS(p)
-	people := f.startWithStaff(p)
+	people := f.startWithStaff([]*testNode{p}, "olga")
 	good := p.web.Transport.(*http.Transport).TLSClientConfig
 	p.want(people["olga"], http.MethodGet, "/admin/v1/status", "", http.StatusOK)
 	p.want(nil, http.MethodGet, "/admin/v1/status", "", http.StatusUnauthorized)

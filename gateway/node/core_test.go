@@ -32,6 +32,10 @@ const holderDir = "GONGJI_TEST_HOLDER_DIR"
 // gdb's gcore dumps its memory. The dump has no clear identity in it. It has masked ones, which proves that the search
 // works.
 func TestCoreDump(t *testing.T) {
+	if dir := os.Getenv(holderDir); dir != "" {
+		holdOpen(t, dir)
+		return
+	}
 	t.Parallel()
 	m := newLeakScenario(t)
 	if err := m.PlayAll(t.Context()); err != nil {
@@ -54,7 +58,7 @@ func TestCoreDump(t *testing.T) {
 // searchCoreDump starts a process that opens a stopped node's log and state, and searches its memory dump.
 func (m *leakScenario) searchCoreDump(t testing.TB, c config.Config) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHoldOpen$", "-test.v")
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCoreDump$", "-test.v")
 	cmd.Env = append(os.Environ(), holderDir+"="+c.DataDir)
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -94,13 +98,10 @@ func (m *leakScenario) searchCoreDump(t testing.TB, c config.Config) {
 	}
 }
 
-// TestHoldOpen is the child process of TestCoreDump and tests nothing itself: it opens log and state without any key,
-// reads everything, and waits for its end.
-func TestHoldOpen(t *testing.T) {
-	dir := os.Getenv(holderDir)
-	if dir == "" {
-		return
-	}
+// holdOpen is the child process of TestCoreDump. It opens log and state without any key, reads everything, and waits
+// for its end.
+func holdOpen(t *testing.T, dir string) {
+	t.Helper()
 	code, id := beijing, filepath.Base(dir)
 	if id[:6] == string(shanghai) {
 		code = shanghai

@@ -203,7 +203,7 @@ func TestKeyDestroyedEverywhere(t *testing.T) {
 		p.ownKeys()
 	}
 	f.serveOverTLS(places...)
-	people := f.startWithStaff(places...)
+	people := f.startWithStaff(places, "li", "audrey", "olga")
 	one, two, away := people["officer.one"], people["officer.two"], places[2]
 	backup := filepath.Join(f.dir, "backup")
 	if err := os.CopyFS(backup, os.DirFS(away.cfg.Keys.Dir)); err != nil {

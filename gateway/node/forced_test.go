@@ -45,7 +45,7 @@ func newOrphanPayment(t testing.TB) *orphanPayment {
 	}
 	f.serveOverTLS(c.sh)
 	startAll(t, c.bj)
-	c.people = f.startWithStaff(c.sh)
+	c.people = f.startWithStaff([]*testNode{c.sh}, "li", "wang", "audrey", "olga")
 	c.createGrant(t, dial(t, c.sh), c.payer)
 	at := dial(t, c.bj)
 	bill := c.newBill("visit-1")

@@ -45,7 +45,7 @@ func (p *testNode) postLifeEvents(who *member, body string) entriesAnswer {
 // call changes nothing, and invalid fields are named.
 func TestLifeEventsNeedTwoOperators(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "audrey", "olga")
 	li, wang, body := people["li"], people["wang"], newNumberBody(2)
 	p.want(people["audrey"], http.MethodPost, admin.LifeEventsPath, body, http.StatusForbidden)
 	wrong := string(p.want(li, http.MethodPost, admin.LifeEventsPath,
@@ -117,7 +117,7 @@ func deliverGrant(t *testing.T, p *testNode, protocol uint16) {
 // has an older protocol. A death is not.
 func TestNewNumberWithAnOlderRegion(t *testing.T) {
 	t.Parallel()
-	p := newTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
+	p := newPairTestbed(t, shanghai, beijing).newNodes(shanghai, 1)[0]
 	startAll(t, p)
 	deliverGrant(t, p, federation.ProtocolPremiums)
 	r := p.postLifeEvents(nil, newNumberBody(2)).Results[0]

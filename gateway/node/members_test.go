@@ -183,7 +183,7 @@ func TestMembersNeedTwoOfficers(t *testing.T) {
 	all := f.newNodes(shanghai, 2)
 	p, fresh := all[0], all[1]
 	p.cfg.Peers = p.cfg.Peers[:1]
-	people := f.startWithStaff(p)
+	people := f.startWithStaff([]*testNode{p}, "li", "audrey", "olga")
 	fresh.start()
 	const path = "/admin/v1/members"
 	body := fmt.Sprintf(`{"id":%q,"peer":%q}`, fresh.cfg.NodeID, fresh.cfg.Listen.Peer)

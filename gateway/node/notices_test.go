@@ -198,7 +198,7 @@ func TestNoticesOverHTTPS(t *testing.T) {
 // TestAddressByTwoOfficers (R-28): no operator allows an address, and no officer alone or on the node's own machine.
 func TestAddressByTwoOfficers(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li")
 	one, two := people["officer.one"], people["officer.two"]
 	id, digest := p.propose(one, "/admin/v1/platforms",
 		`{"key_id":"k","platform":"h","public":"`+newCaller(t, "k").public()+`","roles":["all"]}`)

@@ -52,7 +52,7 @@ func TestOnCall(t *testing.T) {
 	home := &household{payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	sh, bj := f.newNodes(shanghai, 3, payer, child), f.newNodes(beijing, 1)[0]
 	startAll(t, bj)
-	n := &nightShift{t: t, people: f.startWithStaff(sh...)}
+	n := &nightShift{t: t, people: f.startWithStaff(sh, "li", "wang", "audrey", "olga")}
 	li := n.people["li"]
 	if bytes.Contains(sh[0].want(li, http.MethodGet, "/admin/v1/status", "", 200), []byte(`"leader":"310000-1"`)) {
 		sh[0], sh[1] = sh[1], sh[0]

@@ -136,43 +136,43 @@ func (p *testNode) want(who *member, method, path, body string, status int) []by
 	return answer
 }
 
-// newStaffedNode returns a running node that requires sessions, and its operators.
-func newStaffedNode(t testing.TB) (*testNode, map[string]*member) {
+// staffRoles has the roles of the staff whom the two security officers can admit.
+var staffRoles = map[string]string{"li": "operator", "wang": "operator", "audrey": "auditor", "olga": "observer"}
+
+// newStaffedNode returns a running node that requires sessions, with its officers and the named staff.
+func newStaffedNode(t testing.TB, staff ...string) (*testNode, map[string]*member) {
 	t.Helper()
 	f := newTestbed(t, shanghai)
-	p := f.newNodes(shanghai, 1, newInsured(shanghai, 1, "郑一", "100.00"))[0]
-	return p, f.startWithStaff(p)
+	places := f.newNodes(shanghai, 1, newInsured(shanghai, 1, "郑一", "100.00"))
+	return places[0], f.startWithStaff(places, staff...)
 }
 
-// startWithStaff starts the nodes of a region with two officers, two operators, an auditor and an observer, all logged
-// in.
-func (f *testbed) startWithStaff(places ...*testNode) map[string]*member {
+// startWithStaff starts the nodes of a region with two officers and the named staff, who are all logged in at the
+// first node. A login hashes the passphrase, so a test names only the staff whom it needs.
+func (f *testbed) startWithStaff(places []*testNode, staff ...string) map[string]*member {
 	f.t.Helper()
-	people := map[string]*member{}
-	for _, name := range []string{"officer.one", "officer.two", "li", "wang", "audrey", "olga"} {
-		people[name] = newMember(f.t, name)
-	}
+	one, two := newMember(f.t, "officer.one"), newMember(f.t, "officer.two")
+	people := map[string]*member{one.name: one, two.name: two}
 	file := filepath.Join(f.dir, places[0].cfg.Region+"-operators.json")
 	f.writeJSON(file, map[string]any{"officers": []any{
-		map[string]any{"registration": people["officer.one"].card, "role": "security_officer"},
-		map[string]any{"registration": people["officer.two"].card, "role": "security_officer"},
+		map[string]any{"registration": one.card, "role": "security_officer"},
+		map[string]any{"registration": two.card, "role": "security_officer"},
 	}})
 	for _, p := range places {
 		p.cfg.Operators.None, p.cfg.Operators.File = false, file
 	}
 	startAll(f.t, places...)
 	p := places[0]
-	p.logIn(people["officer.one"])
-	p.logIn(people["officer.two"])
-	for name, role := range map[string]string{
-		"li": "operator", "wang": "operator", "audrey": "auditor", "olga": "observer",
-	} {
-		card, err := json.Marshal(map[string]any{"registration": people[name].card, "role": role})
+	p.logIn(one)
+	p.logIn(two)
+	for _, name := range staff {
+		people[name] = newMember(f.t, name)
+		card, err := json.Marshal(map[string]any{"registration": people[name].card, "role": staffRoles[name]})
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		id, digest := p.propose(people["officer.one"], "/admin/v1/operators", string(card))
-		p.approve(people["officer.two"], id, digest)
+		id, digest := p.propose(one, "/admin/v1/operators", string(card))
+		p.approve(two, id, digest)
 		p.logIn(people[name])
 	}
 	return people
@@ -211,7 +211,7 @@ func (p *testNode) propose(who *member, path, body string) (string, string) {
 // 22239).
 func TestDuties(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "audrey", "olga")
 	for _, c := range []struct {
 		method, path string
 		may          string // names, and nobody else
@@ -248,7 +248,7 @@ func TestDuties(t *testing.T) {
 // the passphrase, and the passphrase without the key. A token is useless after the logout.
 func TestLogin(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang")
 	li, wang := people["li"], people["wang"]
 	c := p.newChallenge()
 	if status, _ := p.answerChallenge(li, c, li.passphrase); status != http.StatusOK {
@@ -291,7 +291,7 @@ func TestLogin(t *testing.T) {
 // call of two persons needs the second one.
 func TestActsOfTwo(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "wang", "olga")
 	li, wang := people["li"], people["wang"]
 	path := "/admin/v1/holds/h-310000-1-1/force-release"
 	id, digest := p.propose(li, path, `{"reason":"the origin lost its log"}`)
@@ -337,7 +337,7 @@ func TestActsOfTwo(t *testing.T) {
 // intention before its act (R-28).
 func TestAuditOfOperators(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t)
+	p, people := newStaffedNode(t, "li", "audrey")
 	p.want(people["li"], http.MethodPost, "/admin/v1/clock/acknowledge", "", http.StatusNoContent)
 	p.want(people["li"], http.MethodGet, "/admin/v1/books", "", http.StatusForbidden)
 	var file []byte

@@ -29,7 +29,7 @@ func TestWayIntoConsole(t *testing.T) {
 	p.deps.Clock, p.deps.Silent = clock.now, false
 	p.cfg.Listen.API, p.cfg.Listen.Admin = freeport.Addr(t), freeport.Addr(t)
 	p.cfg.Timing.Shutdown = time.Hour // a stop that waited for the events would hang
-	people := f.startWithStaff(p)
+	people := f.startWithStaff([]*testNode{p}, "li", "wang", "olga")
 	li, olga, wang := people["li"], people["olga"], people["wang"]
 	for _, path := range []string{events, "/admin/v1/overview", "/admin/v1/traffic"} {
 		p.want(nil, http.MethodGet, path, "", http.StatusUnauthorized)

@@ -81,6 +81,7 @@ func (c *caller) call(p *testNode, method, target, body string) (int, string) {
 // a restart, by the command line; a revoked key is refused by every node from then on and never comes back, whatever
 // the configuration says.
 func TestPlatformsByOperators(t *testing.T) {
+	t.Parallel()
 	f := newTestbed(t, beijing)
 	places := f.newNodes(beijing, 3)
 	first, second := newCaller(t, "k-first"), newCaller(t, "k-second")
@@ -180,7 +181,7 @@ func TestPlatformByTwoOfficers(t *testing.T) {
 	p := f.newNodes(shanghai, 1, newInsured(shanghai, 1, "郑一", "100.00"))[0]
 	p.cfg.Unsigned = false
 	f.serveOverTLS(p)
-	people := f.startWithStaff(p)
+	people := f.startWithStaff([]*testNode{p}, "li", "audrey", "olga")
 	one, two, hospital := people["officer.one"], people["officer.two"], newCaller(t, "k-hospital")
 	asks := func(want int) {
 		t.Helper()

@@ -65,7 +65,7 @@ func TestActsBesideRelease(t *testing.T) {
 	p.cfg.Upgrade.Hold = true
 	key := newCaller(t, "key-1")
 	p.cfg.Platforms = []config.Platform{{KeyID: key.id, Platform: "hospital", Public: key.public(), Role: "platform"}}
-	people := f.startWithStaff(p) // each is admitted by an act
+	people := f.startWithStaff([]*testNode{p}, "li") // each is admitted by an act
 	one, two := people["officer.one"], people["officer.two"]
 	p.want(one, http.MethodPost, "/admin/v1/operators/li/lock", "", http.StatusNoContent)
 	id, digest := p.propose(one, "/admin/v1/operators/li/unlock", "")
