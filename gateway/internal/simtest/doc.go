@@ -12,8 +12,9 @@
 //     half that follows some steps later, and so maybe months later. For example, the agency enters an event late.
 //
 // A seed reproduces the plan, but not the order in which goroutines run. Use -count if a failure does not recur, and
-// -without to find the actions that it needs. CI runs fixedSeeds, and each drill alone with its first seeds. It fails if
-// an action had no effect in any of them. "make soak" runs new seeds.
+// -without to find the actions that it needs. TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in
+// any of them. TestDrills runs each drill alone with its first seed, and an integration test adds the next ones.
+// "make soak" runs new seeds.
 //
 // # Promises
 //

@@ -24,11 +24,8 @@ var (
 	storyFlag   = flag.Bool("story", false, "print all events, even if the run passes")
 )
 
-// fixedSeeds run in CI. Together they have every action and every setting.
-var fixedSeeds = []uint64{1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29}
-
-// TestSim runs the fixed seeds, or those
-// that the flags ask for.
+// TestSim runs the seeds that the flags ask
+// for. Without flags, it runs one seed and the upgrade drill, which are short enough for the race detector.
 func TestSim(t *testing.T) {
 	t.Parallel()
 	for _, name := range splitList(*withoutFlag) {
@@ -40,27 +37,29 @@ func TestSim(t *testing.T) {
 		runNewSeeds(t)
 		return
 	}
-	var plans []plan
-	for _, d := range listDrills() {
-		for seed := range d.fixedSeeds {
-			plans = append(plans, planDrill(seed+1, d))
-		}
+	runPlans(t, []plan{drawPlan(1), planDrill(1, findDrill(t, "upgrade"))})
+}
+
+func findDrill(t *testing.T, name string) drillKind {
+	t.Helper()
+	i := slices.IndexFunc(listDrills(), func(d drillKind) bool { return d.name == name })
+	if i < 0 {
+		t.Fatalf("the drill %q is not in listDrills", name)
 	}
-	for _, seed := range fixedSeeds {
-		plans = append(plans, drawPlan(seed))
-	}
+	return listDrills()[i]
+}
+
+// runPlans runs plans as parallel subtests. The result is complete when the test's cleanup begins.
+func runPlans(t *testing.T, plans []plan) *coverage {
+	t.Helper()
 	seen := &coverage{effects: map[string]int{}}
-	t.Cleanup(func() {
-		if missing := seen.listMissing(); seen.runs == len(plans) && !t.Failed() && len(missing) > 0 {
-			t.Errorf("%v had no effect in any run. Add a seed to fixedSeeds.", missing)
-		}
-	})
 	for _, p := range plans {
 		t.Run(p.testName(), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { runPlan(t, p, seen) })
 		})
 	}
+	return seen
 }
 
 // runNewSeeds runs consecutive seeds until their number or their time is used up.
@@ -68,11 +67,8 @@ func runNewSeeds(t *testing.T) {
 	t.Helper()
 	draw := drawPlan
 	if *drillFlag != "" {
-		i := slices.IndexFunc(listDrills(), func(d drillKind) bool { return d.name == *drillFlag })
-		if i < 0 {
-			t.Fatalf("-drill: %q is not in listDrills", *drillFlag)
-		}
-		draw = func(seed uint64) plan { return planDrill(seed, listDrills()[i]) }
+		d := findDrill(t, *drillFlag)
+		draw = func(seed uint64) plan { return planDrill(seed, d) }
 	}
 	first, began, seen := cmp.Or(*seedFlag, 1+rand.Uint64N(1e9)), time.Now(), &coverage{effects: map[string]int{}}
 	for n := uint64(0); n < max(*seedsFlag, 1) || time.Since(began) < *soakFlag; n++ {
@@ -157,15 +153,4 @@ func (c *coverage) addRun(effects []string) {
 	for _, name := range effects {
 		c.effects[name]++
 	}
-}
-
-// listMissing leaves out the short faults, which the storm has too.
-func (c *coverage) listMissing() []string {
-	var missing []string
-	for _, a := range listActions() {
-		if c.effects[a.name] == 0 && kindWeights()[faultKind(a.name)] == 0 {
-			missing = append(missing, a.name)
-		}
-	}
-	return missing
 }

@@ -1,0 +1,48 @@
+//go:build !race
+
+package simtest_test
+
+// This file has the seeds that every run of the tests repeats. They would take too long with the race detector.
+
+import "testing"
+
+// fixedSeeds together have every action and every setting.
+var fixedSeeds = []uint64{1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29}
+
+// TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in any of them.
+func TestFixedSeeds(t *testing.T) {
+	t.Parallel()
+	plans := make([]plan, 0, len(fixedSeeds))
+	for _, seed := range fixedSeeds {
+		plans = append(plans, drawPlan(seed))
+	}
+	seen := runPlans(t, plans)
+	t.Cleanup(func() {
+		if missing := seen.listMissing(); seen.runs == len(plans) && !t.Failed() && len(missing) > 0 {
+			t.Errorf("%v had no effect in any run. Add a seed to fixedSeeds.", missing)
+		}
+	})
+}
+
+// TestDrills runs each drill alone with its first seed.
+func TestDrills(t *testing.T) {
+	t.Parallel()
+	var plans []plan
+	for _, d := range listDrills() {
+		if d.name != "upgrade" { // TestSim runs it.
+			plans = append(plans, planDrill(1, d))
+		}
+	}
+	runPlans(t, plans)
+}
+
+// listMissing leaves out the short faults, which the storm has too.
+func (c *coverage) listMissing() []string {
+	var missing []string
+	for _, a := range listActions() {
+		if c.effects[a.name] == 0 && kindWeights()[faultKind(a.name)] == 0 {
+			missing = append(missing, a.name)
+		}
+	}
+	return missing
+}
