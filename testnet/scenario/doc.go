@@ -3,7 +3,7 @@
 // disk. The tests use only external interfaces: the API, the admin API, metrics, log files, the Kafka topics, and the
 // keys in the testnet's data directory.
 //
-// Most tests have the build tag "integration", because they start processes and need Java and Maven for Kafka. They
-// assert values (amounts, final states of payments, counters). Durations are measured and printed, and have generous
-// limits.
+// The tests have the build tag "integration". They run in real time, and most start processes and need Java and Maven
+// for Kafka. They assert values (amounts, final states of payments, counters). Durations are measured and printed, and
+// have generous limits.
 package scenario

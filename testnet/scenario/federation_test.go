@@ -1,3 +1,5 @@
+//go:build integration
+
 package scenario_test
 
 // This file reads and uses a running federation from outside, for all scenarios.

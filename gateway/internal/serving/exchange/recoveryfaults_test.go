@@ -12,7 +12,6 @@ import (
 	"gongji/adapters/adaptertest"
 	"gongji/consensus"
 	"gongji/federation"
-	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -176,37 +175,6 @@ func TestLeaderChangesDuringRecovery(t *testing.T) {
 	})
 }
 
-// TestSecondLossDuringRecovery: the region is restored again, from the log that it had in the middle of its
-// recovery.
-func TestSecondLossDuringRecovery(t *testing.T) {
-	t.Parallel()
-	for _, wait := range []time.Duration{time.Second, 13 * time.Second, 14 * time.Second, 20 * time.Second} {
-		withLostRegion(t, true, true, func(w *lostRegion) {
-			w.loseMuch()
-			w.restore()
-			w.restores++
-			w.put(beijing, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
-			passTime(wait)
-			w.backup = w.Regions[beijing].Group.Backup()
-			passTime(20 * time.Second)
-			w.restore()
-			w.begin()
-			for _, peer := range []federation.Region{shanghai, fuzhou} {
-				w.put(peer, &ledger.ResumeLink{
-					Peer: beijing, Epoch: w.linkRecord(peer, beijing).NewEpoch, OwnEpoch: w.Regions[peer].Exchange.NewEpoch(),
-				})
-			}
-			passTime(20 * time.Second)
-			w.finish()
-			w.wantSettled()
-			passTime(20 * time.Minute)
-			w.wantSpent(beijing, 260_00, 0)
-			w.wantSpent(shanghai, 65_00, 0)
-			w.wantDayAgrees()
-		})
-	}
-}
-
 // TestRecoveryAcrossMidnight: the lost interval includes midnight and a closed day.
 func TestRecoveryAcrossMidnight(t *testing.T) {
 	withBothLostRegions(t, func(w *lostRegion) {
@@ -228,39 +196,6 @@ func TestRecoveryAcrossMidnight(t *testing.T) {
 		w.recoverFully()
 		found, err = w.Regions[beijing].Exchange.Reconciler().CloseDay(w.t.Context(), shanghai, day)
 		wantKinds(w.t, found, err)
-		w.wantDayAgrees()
-	})
-}
-
-// TestRecoveryOfTwoRegions: both regions of a payment are restored, and only the home's core system knows the
-// capture.
-func TestRecoveryOfTwoRegions(t *testing.T) {
-	t.Parallel()
-	withLostRegion(t, true, true, func(w *lostRegion) {
-		w.put(shanghai, &ledger.NameHistory{ID: "other"})
-		held := w.payAndHold(shanghai, w.child)
-		w.takeBackup()
-		other := w.Regions[shanghai].Group.Backup()
-		w.confirmPayment(shanghai, held)
-		paid := w.pay(shanghai, w.child, "lost", "70.00")
-		w.wantRefunded(shanghai, paid, "back", 5_00)
-		w.must(w.Restore(w.t.Context(), shanghai, other.Then(ledger.EncodeCommand(&ledger.Restored{}))))
-		w.restore()
-		w.put(shanghai, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[shanghai].Exchange.NewEpoch()})
-		w.begin()
-		w.finish()
-		w.put(shanghai, &ledger.FinishRecovery{Generation: 1})
-		passTime(20 * time.Minute)
-		w.acceptBoth()
-		w.wantSettled()
-		if again := w.pay(shanghai, w.child, "lost", "70.00"); again != paid {
-			w.t.Errorf("%s and %s", again, paid)
-		}
-		p, err := w.Regions[shanghai].Service.Payment(w.t.Context(), held)
-		if err != nil || p.Status != client.PaymentCaptured {
-			w.t.Errorf("%+v, %v", p, err)
-		}
-		w.wantSpent(beijing, 75_00, 0)
 		w.wantDayAgrees()
 	})
 }

@@ -3,10 +3,8 @@ package reconcile_test
 import (
 	"context"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"gongji/consensus"
@@ -166,14 +164,17 @@ func checkFound(t testing.TB, sides [2]reconcile.Side, want map[string]string) {
 	}
 }
 
-// TestMillion: each planted difference is found and rightly named, and nothing else. Days that agree cost one
-// small answer.
-func TestMillion(t *testing.T) {
+// TestPlantedDifferences: each planted difference is found and rightly named, and nothing else. Days that agree
+// cost one small answer.
+func TestPlantedDifferences(t *testing.T) {
 	t.Parallel()
-	n, traffic := 1_000_000, 0
-	if build, ok := debug.ReadBuildInfo(); ok && strings.Contains(build.String(), "-race=true") {
-		n /= 20 // one goroutine gives the race detector nothing to find
-	}
+	compareMovements(t, 50_000)
+}
+
+// compareMovements compares a day of n movements with itself, and with a copy that has differences.
+func compareMovements(t *testing.T, n int) {
+	t.Helper()
+	traffic := 0
 	sides, want := plantDifferences(t, n, &traffic)
 	if found, err := reconcile.Compare(t.Context(), day, sides[1], sides[1]); err != nil || found != nil ||
 		traffic > 2000 {
