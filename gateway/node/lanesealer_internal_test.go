@@ -66,8 +66,14 @@ func TestLaneSecretIsSharedForAWhile(t *testing.T) {
 		if !bytes.Equal(first, second) || l.ring.unwraps != 1 || bytes.Equal(one[laneSaltSize:], other[laneSaltSize:]) {
 			t.Errorf("two parcels took %d unwraps, and are %x and %x", l.ring.unwraps, one, other)
 		}
-		kept := [][]byte{sender.sent.secret, receiver.received.secret}
+		var kept [][]byte
+		for _, lane := range []*laneSecret{&sender.sent, &receiver.received} {
+			lane.mu.Lock()
+			kept = append(kept, lane.secret)
+			lane.mu.Unlock()
+		}
 		time.Sleep(laneSecretLife + time.Millisecond)
+		synctest.Wait() // The timers have overwritten the secrets.
 		for _, secret := range kept {
 			if !bytes.Equal(secret, make([]byte, laneSecretSize)) {
 				t.Error("an old secret is still in memory")
