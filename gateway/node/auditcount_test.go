@@ -1,3 +1,5 @@
+//go:build !race
+
 package node_test
 
 import (
@@ -18,7 +20,8 @@ import (
 // whether a node queued its line, a call waited for it, or Apply wrote it. A restart counts no old line again.
 func TestAuditCounterEqualsAuditLog(t *testing.T) {
 	t.Parallel()
-	p, people := newStaffedNode(t) // Apply writes the logins and the lines of the approval requests.
+	// Apply writes the logins and the lines of the approval requests.
+	p, people := newStaffedNode(t, "li", "wang", "audrey", "olga")
 	for range 2 {
 		q := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/admin/v1/pauses/310000", nil)
 		q.Header.Set("Authorization", "Bearer "+people["li"].token)

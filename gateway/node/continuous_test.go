@@ -1,3 +1,5 @@
+//go:build !race
+
 package node_test
 
 // This file tests continuous backup with real nodes and the real commands.

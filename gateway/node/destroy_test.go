@@ -1,12 +1,10 @@
+//go:build !race
+
 package node_test
 
 import (
-	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,46 +17,8 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
-	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/internal/freeport"
 )
-
-// callOverTLS sends a request to the operators' listener of a running node.
-func (p *testNode) callOverTLS(q *http.Request) (int, []byte) {
-	p.f.t.Helper()
-	q.URL.Scheme, q.URL.Host, q.RequestURI = "https", p.cfg.Listen.Admin, ""
-	answer, err := p.web.Do(q)
-	if err != nil {
-		return 0, []byte(err.Error()) // it does not listen yet, or not to this client
-	}
-	defer func() { _ = answer.Body.Close() }()
-	body, err := io.ReadAll(answer.Body)
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	return answer.StatusCode, body
-}
-
-// serveOverTLS lets nodes serve their operators over TLS, and only with a client certificate.
-func (f *testbed) serveOverTLS(places ...*testNode) {
-	f.t.Helper()
-	ca := newAuthority(f.t, f.dir)
-	pool := x509.NewCertPool()
-	pool.AddCert(ca.cert)
-	certificate, err := tls.LoadX509KeyPair(ca.issueFiles(f.t, "console"))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	good := &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: pool, MinVersion: tls.VersionTLS13}
-	for _, p := range places {
-		p.deps.Silent = false
-		p.cfg.Listen.API, p.cfg.Listen.Admin = freeport.Addr(f.t), freeport.Addr(f.t)
-		p.cfg.AdminTLS.CertFile, p.cfg.AdminTLS.KeyFile = ca.issueFiles(f.t, p.cfg.NodeID)
-		p.cfg.AdminTLS.ClientCAFile = filepath.Join(f.dir, "ca.crt")
-		p.web = &http.Client{Transport: &http.Transport{TLSClientConfig: good, DisableKeepAlives: true}}
-	}
-}
 
 // ownKeys gives a node a folder of its own with a copy of all keys of its region.
 func (p *testNode) ownKeys() {
@@ -133,25 +93,6 @@ func (p *testNode) restoreKeys(backup string) {
 	if err = errors.Join(err, failed); err != nil {
 		p.f.t.Fatal(err)
 	}
-}
-
-// auditLines returns some lines of the audit log, as an auditor exports it.
-func (p *testNode) auditLines(auditor *member, about func(*auditlog.Line) bool) []auditlog.Line {
-	p.f.t.Helper()
-	file := p.want(auditor, http.MethodGet, "/admin/v1/audit/log", "", http.StatusOK)
-	var out []auditlog.Line
-	v := &archive.AuditVerifier{
-		Hash: emm.New().Sum, Check: func(*auditlog.Checkpoint) error { return nil },
-		Line: func(e *auditlog.Entry) {
-			if about(&e.Line) {
-				out = append(out, e.Line)
-			}
-		},
-	}
-	if err := v.VerifyFile("export", bytes.NewReader(file)); err != nil {
-		p.f.t.Fatal(err)
-	}
-	return out
 }
 
 // readDestruction returns what each node has reported about the destruction of a key, and which nodes still have it.

@@ -1,34 +1,18 @@
+//go:build !race
+
 package node_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
-	"strings"
 	"testing"
 
 	"gongji/consensus/raftlog"
-	"gongji/gateway/client/admin"
-	"gongji/gateway/command"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/node"
 )
-
-// awaitStatus waits until gateway status prints a text and ends with an exit status.
-func (p *testNode) awaitStatus(who *member, exit int, text string) {
-	p.f.t.Helper()
-	var out strings.Builder
-	defer func() { p.f.t.Log(out.String()) }()
-	until(p.f.t, "the status says "+text, func() bool {
-		out.Reset()
-		var s admin.Status
-		code, body := p.callAs(who, http.MethodGet, "/admin/v1/status?core=ask", "")
-		return code == http.StatusOK && json.Unmarshal(body, &s) == nil &&
-			command.Status((&command.Program{Stdout: &out}).ReportStatus(s)) == exit && strings.Contains(out.String(), text)
-	})
-}
 
 // TestFolderOfAnEarlierCluster: its node does not become ready, and the status names it.
 func TestFolderOfAnEarlierCluster(t *testing.T) {

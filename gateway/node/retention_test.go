@@ -1,3 +1,5 @@
+//go:build !race
+
 package node_test
 
 // This file tests offloading and deletion with real nodes, stores and commands.

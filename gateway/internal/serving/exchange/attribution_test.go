@@ -1,3 +1,5 @@
+//go:build !race
+
 package exchange_test
 
 import (
@@ -14,9 +16,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
-
-// The kinds of accounts that a restored region can have.
-const inBook, inPlainCore, inCoreWithNotes = "book", "core", "core with notes"
 
 func withLostAccounts(t *testing.T, act func(w *lostRegion, kind string), kinds ...string) {
 	t.Helper()

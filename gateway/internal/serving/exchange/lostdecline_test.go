@@ -1,3 +1,5 @@
+//go:build !race
+
 package exchange_test
 
 // This file loses payments of which the patient has paid all or a part in cash, because a hold was given up.

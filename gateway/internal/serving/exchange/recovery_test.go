@@ -25,6 +25,9 @@ import (
 
 const openingBalance money.Amount = 900_000_00
 
+// The kinds of accounts that a restored region can have.
+const inBook, inPlainCore, inCoreWithNotes = "book", "core", "core with notes"
+
 // inRecordedCore is a core system without optional calls, for which a test can respond.
 const inRecordedCore = "recorded core"
 
@@ -520,4 +523,16 @@ func (w *lostRegion) hasAuditLine(at federation.Region, event string) bool {
 		return nil
 	}))
 	return found
+}
+
+func (w *lostRegion) openAlarms() []string {
+	var got []string
+	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		v.VisitOpenAlarms(func(a ledger.Alarm) bool {
+			got = append(got, a.What+" "+a.ID)
+			return true
+		})
+		return nil
+	}))
+	return got
 }

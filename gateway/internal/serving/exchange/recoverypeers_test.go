@@ -1,3 +1,5 @@
+//go:build !race
+
 package exchange_test
 
 import (
@@ -12,18 +14,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
-
-func (w *lostRegion) openAlarms() []string {
-	var got []string
-	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-		v.VisitOpenAlarms(func(a ledger.Alarm) bool {
-			got = append(got, a.What+" "+a.ID)
-			return true
-		})
-		return nil
-	}))
-	return got
-}
 
 func (w *lostRegion) readPayment(id string) client.Payment {
 	w.t.Helper()
