@@ -24,8 +24,8 @@ var (
 	storyFlag   = flag.Bool("story", false, "print all events, even if the run passes")
 )
 
-// TestSim runs the seeds that the flags ask
-// for. Without flags, it runs one seed and the upgrade drill, which are short enough for the race detector.
+// TestSim runs the seeds that the flags
+// ask for. Without flags, it runs one seed and the upgrade drill, which are short enough for the race detector.
 func TestSim(t *testing.T) {
 	t.Parallel()
 	for _, name := range splitList(*withoutFlag) {
