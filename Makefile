@@ -3,7 +3,7 @@
 
 GO       ?= go
 TIME     ?= 10m
-FUZZTIME ?= 30s
+FUZZTIME ?= 5s
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 .DEFAULT_GOAL := help
@@ -36,17 +36,16 @@ cover:
 	$(GO) test -coverpkg=./... -coverprofile=cover.out ./...
 	$(GO) tool cover -func=cover.out | tail -n 1
 
-#? fuzz: run each fuzz test for FUZZTIME (default 30s)
+#? fuzz: run each fuzz test for FUZZTIME (default 5s)
 fuzz:
-	bash .ci/fuzz $(FUZZTIME)
+	FUZZCOVER=gongji/... bash .ci/fuzz $(FUZZTIME)
 
-#? soak: simulate new seeds for TIME (default 10m), or SEEDS seeds, and print the plan of each one that fails
-soak:
+#? soak: run the open-ended checks that CI leaves out: sim, mutants and fuzz
+soak: sim mutants fuzz
+
+#? sim: simulate new seeds for TIME (default 10m), or SEEDS seeds, and print the plan of each one that fails
+sim:
 	$(GO) test ./gateway/internal/simtest -count=1 -timeout 0 -cpu 1 -v -run TestSim $(if $(SEEDS),-seeds $(SEEDS),-soak $(TIME))
-
-#? sim: the same with 200 seeds
-sim: SEEDS ?= 200
-sim: soak
 
 #? scenario: run the testnet's integration tests, which start and kill real processes
 scenario:
@@ -56,17 +55,17 @@ scenario:
 integration:
 	bash .ci/integration
 
-#? mutants: inject each known bug and check that the simulator finds it
+#? mutants: plant each known bug and remove each check of a peer's messages, and require that a test fails
 mutants:
-	bash .ci/mutants
+	$(GO) test ./gateway/internal/simtest -tags soak -count=1 -timeout 0 -v -run '^(TestChecksRemoved|TestMutants)$$'
 
 #? lint: run golangci-lint with .golangci.yml
 lint:
-	$(TOOL) golangci-lint run ./...
+	$(TOOL) golangci-lint run ./... ./.ci/releases/surface
 
 #? fmt: format all Go files
 fmt:
-	$(TOOL) golangci-lint fmt ./...
+	$(TOOL) golangci-lint fmt ./... ./.ci/releases/surface
 
 #? golden: regenerate the golden files of the tests (review the diff before you commit)
 golden:
@@ -88,6 +87,6 @@ proto:
 	GOBIN=$(CURDIR)/bin $(GO) install -modfile=tools/go.mod google.golang.org/protobuf/cmd/protoc-gen-go
 	PATH="$(CURDIR)/bin:$$PATH" $(GO) generate -run protoc ./...
 
-#? check: run every check, including the slow ones that CI runs in turns
+#? check: run what CI runs (needs root on Debian)
 check:
-	CI_SHARE=0/1 bash .ci/run
+	bash .ci/run

@@ -21,7 +21,9 @@ const Span = 399
 
 const (
 	lowest = 20_000
-	blocks = 31 // of Span ports and the one that reserves them: up to 32,399; Linux assigns 32,768 and above
+	// A block has Span ports and the one that reserves them, so the last port is 30,799. The stored federations of the
+	// releases listen from 31,000, and Linux assigns 32,768 and above.
+	blocks = 27
 )
 
 // ErrNone: every block is in use, by other processes or by programs of the machine.
