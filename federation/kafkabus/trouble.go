@@ -96,10 +96,10 @@ func (t *Trouble) Error() string {
 	return out
 }
 
-// Describe returns the problem and its suggested fix in each language, without the Cause.
-func (t *Trouble) Describe() (english, chinese string) {
+// Describe returns the problem and its suggested fix in English and in Chinese, without the Cause.
+func (t *Trouble) Describe() (string, string) {
 	names := strings.Join(t.Names[:min(len(t.Names), namesShown)], ", ")
-	english, chinese = names, names
+	english, chinese := names, names
 	if more := len(t.Names) - namesShown; more > 0 {
 		english, chinese = fmt.Sprintf("%s and %d more", names, more), fmt.Sprintf("%s 等 %d 个", names, len(t.Names))
 	}

@@ -81,6 +81,17 @@ func Requirements(t *Tree) []byte {
 	return []byte(strings.Join(lines, "\n"))
 }
 
+// nameGroup returns a file's package, and the build tag that its tests need.
+func nameGroup(f *File) string {
+	group := strings.TrimPrefix(f.Dir(), "gateway/internal/")
+	for _, tag := range []string{"integration", "soak"} {
+		if strings.HasPrefix(string(f.Data), "//go:build "+tag) {
+			return group + " (" + tag + ")"
+		}
+	}
+	return group
+}
+
 // findProofs returns, for each requirement, the cell of the tests and scenarios that name it: by package, scenarios
 // last.
 func findProofs(t *Tree) map[string]string {
@@ -94,12 +105,7 @@ func findProofs(t *Tree) map[string]string {
 		}
 	}
 	for _, f := range t.GoFiles() {
-		group := strings.TrimPrefix(f.Dir(), "gateway/internal/")
-		for _, tag := range []string{"integration", "soak"} {
-			if strings.HasPrefix(string(f.Data), "//go:build "+tag) {
-				group += " (" + tag + ")"
-			}
-		}
+		group := nameGroup(f)
 		for name, ids := range testsOf(f) {
 			for _, id := range ids {
 				add(id, group, name)

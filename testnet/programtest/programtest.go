@@ -54,7 +54,7 @@ func (f *Folder) Remove() {
 
 func (f *Folder) provide(t testing.TB, name string) string {
 	t.Helper()
-	if dir := os.Getenv(Env); dir != "" {
+	if dir := os.Getenv(Env); dir != "" { //nolint:forbidigo // tests have no configuration
 		path := filepath.Join(dir, name)
 		if _, err := exec.LookPath(path); err != nil || !filepath.IsAbs(dir) {
 			t.Fatalf("%s must be the absolute path of a folder with the program %s, but it is %q", Env, name, dir)

@@ -34,7 +34,7 @@ func run(args []string, out io.Writer) error {
 	case 0, 2:
 		return errors.New("usage: surface EXCUSED TREE RELEASE..., or surface TREE")
 	}
-	excused, err := os.ReadFile(args[0])
+	excused, err := os.ReadFile(args[0]) //nolint:gosec // the file that .ci/released names
 	if err != nil {
 		return err
 	}

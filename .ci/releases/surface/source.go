@@ -29,6 +29,7 @@ type source struct {
 
 // listPackages returns the words that "go list" prints for each package.
 func listPackages(dir string, args ...string) ([][]string, error) {
+	//nolint:gosec // the folders that .ci/released names
 	list := exec.Command("go", append([]string{"list", "-C", dir, "-buildvcs=false"}, args...)...)
 	list.Stderr = os.Stderr
 	out, err := list.Output()

@@ -61,7 +61,7 @@ func (w *walk) visitCode(code ast.Node, in scope) {
 		case *ast.Ident:
 			w.visitName(n, in)
 		case *ast.CallExpr:
-			w.visitCall(n, in)
+			w.visitCall(n)
 		case *ast.CompositeLit:
 			w.visitRefusal(n)
 		case ast.Stmt:
@@ -132,7 +132,7 @@ func (w *walk) visitBytes(code ast.Node, followed map[types.Object]bool) {
 
 // visitCall takes the arguments of the type any for documents, if the function is a JSON codec or is given a stream.
 // An argument &x is decoded into, and any other is encoded.
-func (w *walk) visitCall(call *ast.CallExpr, in scope) {
+func (w *walk) visitCall(call *ast.CallExpr) {
 	f := w.findFunction(call.Fun)
 	if f == nil {
 		return

@@ -166,8 +166,9 @@ func isContext(e ast.Expr) bool {
 	return lastName(e) == "ctx" || ok && lastName(call.Fun) == "Context"
 }
 
-// evaluate returns the name that an expression stands for. The name is empty if the expression only passes on an event.
-func (s *source) evaluate(file *ast.File, e ast.Expr) (name string, readable bool) {
+// evaluate returns the name that an expression stands for, and whether it can be read. The name is empty if the
+// expression only passes on an event.
+func (s *source) evaluate(file *ast.File, e ast.Expr) (string, bool) {
 	if strings.EqualFold(lastName(e), "event") {
 		return "", true
 	}

@@ -16,8 +16,8 @@ import (
 	"gongji/consensus"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/audit/auditwriter"
-	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/apply/machine"
+	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )

@@ -39,7 +39,7 @@ func TestRowsAreComplete(t *testing.T) {
 // TestReleasedKindsKeepTheirEffects: Money decides what Apply stores, so it must not change for a released kind.
 func TestReleasedKindsKeepTheirEffects(t *testing.T) {
 	t.Parallel()
-	for _, name := range strings.Fields("receipt_forked history_lost link_anew differences member_revoked person_twice") {
+	for name := range strings.FieldsSeq("receipt_forked history_lost link_anew differences member_revoked person_twice") {
 		if alarmkind.Find(name).Money {
 			t.Errorf("%s was released as an alarm that is not stored", name)
 		}
