@@ -156,6 +156,7 @@ func (a *agingTestnet) wantOpenings() {
 // TestFederationStillPaysAfter400Days passes New Year, a premium season, thirteen months of
 // clearing and a renewal of the directory, with real core systems. It continues until payments are archived.
 func TestFederationStillPaysAfter400Days(t *testing.T) {
+	t.Parallel()
 	a := startAging(t, playWithCores(t).Dir, "--cores")
 	a.pairs = a.pairs[:3]
 	wallets := a.makeWallets()
@@ -216,6 +217,7 @@ func noonNextYear(month time.Month, day int) time.Time {
 // TestAdvanceMovesProcessesAndMySQL starts on New Year's Day. Expiry, closing and clearing are done when the command
 // returns, the clock does not go backward, and the date survives a restart.
 func TestAdvanceMovesProcessesAndMySQL(t *testing.T) {
+	t.Parallel()
 	dir := makeFolder(t, topology.Plan{Cores: true, Database: topology.DatabaseMySQL}, noonNextYear(time.January, 1))
 	if out, err := runTestnet(t, "--once", "--cores", "--data", dir); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -256,6 +258,7 @@ func TestAdvanceMovesProcessesAndMySQL(t *testing.T) {
 
 // TestDirectoryExpiresWithoutUpkeep starts shortly before the end of the directory. The next upkeep repairs it.
 func TestDirectoryExpiresWithoutUpkeep(t *testing.T) {
+	t.Parallel()
 	a := startAging(t, makeFolder(t, topology.Plan{}, time.Now().AddDate(0, 0, 728)))
 	makeGrant(t, a.s, a.pairs[0])
 	a.pay(a.pairs[0])
@@ -270,6 +273,7 @@ func TestDirectoryExpiresWithoutUpkeep(t *testing.T) {
 }
 
 func TestSandboxCanBeAdvanced(t *testing.T) {
+	t.Parallel()
 	a := startAging(t, filepath.Join(t.TempDir(), "net"), "--sandbox", "--load-accounts", "3", "--base-port",
 		strconv.Itoa(freeport.Base(t)))
 	date := a.today().AddDate(0, 0, 2).Format(time.DateOnly)
@@ -281,6 +285,7 @@ func TestSandboxCanBeAdvanced(t *testing.T) {
 
 // TestNextMonthInBrowser pays on the demo page, sees the closed day and the statement, and pays again.
 func TestNextMonthInBrowser(t *testing.T) {
+	t.Parallel()
 	start := noonNextYear(time.January, 30)
 	a := startAging(t, makeFolder(t, topology.Plan{}, start))
 	b, year := startBrowser(t), strconv.Itoa(start.Year())

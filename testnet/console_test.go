@@ -31,6 +31,7 @@ import (
 // TestConsoleInBrowser (R-27, R-28): a night at Beijing's console. Shanghai dies with a payment open; the 35 s until
 // its hold is in doubt are used for all else.
 func TestConsoleInBrowser(t *testing.T) {
+	t.Parallel()
 	const markup = `=1+1<img src="x">`
 	n := startNight(t)
 	family := topology.People()
@@ -169,6 +170,7 @@ func TestConsoleInBrowser(t *testing.T) {
 // TestShortfallInBrowser (R-27): after the sandbox's shortfall, neither region's first page is green until its alarms
 // are resolved with a reason.
 func TestShortfallInBrowser(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	startTestnet(t, dir, "--sandbox", "--load-accounts=3", "--base-port", strconv.Itoa(freeport.Base(t)))
 	session, err := topology.ReadSession(dir)

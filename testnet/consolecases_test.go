@@ -13,6 +13,7 @@ import (
 // TestComplaintInBrowser (R-27, R-28): an operator follows a complaint from a citizen to a refunded payment and back,
 // also while the visit region is down. An auditor then finds each step. Markup in reasons stays text.
 func TestComplaintInBrowser(t *testing.T) {
+	t.Parallel()
 	const markup = `<img src="x">&lt;`
 	n := startNight(t)
 	family := topology.People()

@@ -44,6 +44,7 @@ func startProxy(t *testing.T, session topology.Session) string {
 // TestRunbooksBehindProxyInBrowser: an operator who reads Chinese follows three problems to their runbooks,
 // through a reverse proxy with a path prefix.
 func TestRunbooksBehindProxyInBrowser(t *testing.T) {
+	t.Parallel()
 	n := startNight(t)
 	proxy := startProxy(t, n.session)
 	n.desk.Admin = proxy + "/admin/" + n.desk.ID

@@ -72,6 +72,7 @@ func serveLargeConsole(t *testing.T) string {
 
 // TestManyPeersInBrowser: with 399 peers, the pages show problems first, and a peer can be found.
 func TestManyPeersInBrowser(t *testing.T) {
+	t.Parallel()
 	address := serveLargeConsole(t)
 	b := startBrowser(t)
 	b.open(address)

@@ -16,6 +16,7 @@ import (
 // TestRecoveryInBrowser: two operators take a restored region back to payments in the console, while one peer
 // is down.
 func TestRecoveryInBrowser(t *testing.T) {
+	t.Parallel()
 	n := startNight(t)
 	n.admitStaff()
 	saved := filepath.Join(t.TempDir(), "backup")

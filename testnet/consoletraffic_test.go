@@ -17,6 +17,7 @@ import (
 // TestTrafficInBrowser: the Traffic page follows a load without being reloaded, shows what the hospitals were
 // told, and shows the loss of the payer's region and of the quorum.
 func TestTrafficInBrowser(t *testing.T) {
+	t.Parallel()
 	n := startNight(t)
 	family := topology.People()
 	pair := topology.Pair{Payer: family[1], Beneficiary: family[3], Visit: "110000"}

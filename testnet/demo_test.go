@@ -26,6 +26,7 @@ import (
 // TestDemoInBrowser follows a newcomer: the closing block, then the demo page from binding to refund, with a lost
 // response, a stopped node and a stopped region, and finally the invariant check.
 func TestDemoInBrowser(t *testing.T) {
+	t.Parallel()
 	const markup = `<img src="x"><b>&amp;`
 	dir := filepath.Join(t.TempDir(), "net")
 	output := startNarrating(t, dir)
@@ -158,6 +159,7 @@ func TestDemoInBrowser(t *testing.T) {
 // TestDemoRestartsNodeProcesses stops every node of a resumed testnet through the demo server. The data folder stays
 // protected meanwhile, and a check waits for the nodes.
 func TestDemoRestartsNodeProcesses(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	args := []string{"--processes", "--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", "3"}
 	startTestnet(t, dir, args...).interruptTestnet(t)

@@ -34,6 +34,8 @@ const allOK = "I-1 ok\nI-2 ok\nI-3 ok\nI-4 ok\nI-5 ok\nI-6 ok\nI-7 ok\nI-8 ok\nI
 // programs has the real programs for all tests of this package.
 var programs programtest.Folder
 
+// TestMain runs the tests. Those that mostly wait for timers are parallel. Those that put a federation under load run
+// alone, because their payments would time out beside another federation.
 func TestMain(m *testing.M) {
 	defer programs.Remove()
 	m.Run()
@@ -201,6 +203,7 @@ func paymentRequest(pair topology.Pair) client.PaymentRequest {
 }
 
 func TestOnce(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	report := filepath.Join(dir, "report.json")
 	base := strconv.Itoa(freeport.Base(t))
@@ -225,6 +228,7 @@ func TestOnce(t *testing.T) {
 
 // TestLeaderKilledBetweenHoldAndConfirm: the next leader takes the confirmation, and the money is captured.
 func TestLeaderKilledBetweenHoldAndConfirm(t *testing.T) {
+	t.Parallel()
 	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), "--processes", "--base-port", strconv.Itoa(freeport.Base(t)),
 		"--load-accounts", "3")
 	s := r.readSession(t)

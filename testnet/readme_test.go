@@ -63,6 +63,7 @@ func firstPaymentScript(t *testing.T, base int) string {
 // TestREADME runs the commands of the README, which are the same in both languages, and those of docs/platforms.md: an
 // integrator makes a key, and a first payment with signed requests.
 func TestREADME(t *testing.T) {
+	t.Parallel()
 	base := freeport.Base(t)
 	block := readCurlBlock(t, filepath.Join("..", "README.md"), base)
 	if other := readCurlBlock(t, filepath.Join("..", "README.zh-CN.md"), base); other != block {

@@ -19,6 +19,7 @@ import (
 // TestTestnetStaysUpForARecovery: a region is restored from a backup that lacks a payment, so the books differ
 // at the start.
 func TestTestnetStaysUpForARecovery(t *testing.T) {
+	t.Parallel()
 	a := startAging(t, makeFolder(t, topology.Plan{}, time.Now()))
 	program, saved := programs.Gateway(t), filepath.Join(t.TempDir(), "backup")
 	run := func(name string, args ...string) {
