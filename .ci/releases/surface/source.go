@@ -3,6 +3,7 @@ package main
 // This file type-checks the source of a gateway. Only the libraries are compiled, and the build cache has them already.
 
 import (
+	"context"
 	"fmt"
 	"go/ast"
 	"go/importer"
@@ -30,7 +31,8 @@ type source struct {
 // listPackages returns the words that "go list" prints for each package.
 func listPackages(dir string, args ...string) ([][]string, error) {
 	//nolint:gosec // the folders that .ci/released names
-	list := exec.Command("go", append([]string{"list", "-C", dir, "-buildvcs=false"}, args...)...)
+	list := exec.CommandContext(context.Background(), "go",
+		append([]string{"list", "-C", dir, "-buildvcs=false"}, args...)...)
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	var lines [][]string
