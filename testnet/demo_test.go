@@ -277,9 +277,11 @@ func (b *browser) awaitPayment(status string) {
 	b.await(`$("#receipt[data-status=%s]") && $("#cashier fieldset:enabled")`, status)
 }
 
+// awaitMessages waits until messages of a kind are shown for so many pairs of regions. A message may be repeated.
 func (b *browser) awaitMessages(selector string, count int) {
 	b.t.Helper()
-	b.await(`document.querySelectorAll(".message%s").length == %d`, selector, count)
+	b.await(`new Set([...document.querySelectorAll(".message%s b .unseen")].map((e) => e.textContent)).size == %d`,
+		selector, count)
 }
 
 // takeDemoPictures saves the page in both languages at both widths.
