@@ -11,6 +11,7 @@ import (
 // The parts of the surface, as findings name them.
 const (
 	partRoute    = "route"
+	partQuery    = "query parameter"
 	partRequest  = "request field"
 	partResponse = "response field"
 	partKey      = "key"

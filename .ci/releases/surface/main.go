@@ -77,7 +77,7 @@ func readFacts(dir string) (facts, error) {
 		return nil, fmt.Errorf("failed to load %s: %w", dir, err)
 	}
 	all := s.findFacts()
-	for _, part := range []string{partRoute, partRequest, partResponse, partKey} {
+	for _, part := range []string{partRoute, partQuery, partRequest, partResponse, partKey} {
 		if !all.hasPart(part) {
 			return nil, fmt.Errorf("found no %s in %s: adapt .ci/releases/surface to the code", part, dir)
 		}

@@ -36,7 +36,7 @@ func routes() []route {
 func showStatus(http.ResponseWriter, *http.Request) (any, error) { return Status{}, nil }
 func readBody(w http.ResponseWriter, q *http.Request, to any) error { return json.NewDecoder(q.Body).Decode(to) }
 func lock(w http.ResponseWriter, q *http.Request) (any, error) {
-	var in Order
+	in := Order{Reason: q.URL.Query().Get("because")}
 	return any(Lock{}), readBody(w, q, &in)
 }
 func answerTo(command any) (done any) {
@@ -77,6 +77,7 @@ func TestLossesAreNamed(t *testing.T) {
 		{"new field", "Link; ", `Link; Term int 'json:"term"'; `, ""},
 		{"other path", `"status"`, `"state"`, status + "route was removed"},
 		{"other method", `"GET "`, `"PUT "`, status + "route was removed"},
+		{"query parameter", `"because"`, `"why"`, lock + "query parameter because was removed"},
 		{"request field", `"reason"`, `"why"`, lock + "request field reason was removed"},
 		{"embedded field", `"peer"`, `"-"`, status + "response field peer was removed"},
 		{"field of a command", `"unchanged"`, `"same"`, lock + "response field unchanged was removed"},

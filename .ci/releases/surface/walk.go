@@ -1,6 +1,7 @@
 package main
 
-// This file follows the handlers of a route to the values that they encode or decode as JSON.
+// This file follows the handlers of a route to their query parameters, and to the values that they encode or decode as
+// JSON.
 
 import (
 	"go/ast"
@@ -137,8 +138,11 @@ func (w *walk) visitCall(call *ast.CallExpr) {
 	if f == nil {
 		return
 	}
-	if f.FullName() == "(net/http.ResponseWriter).Write" {
+	switch f.FullName() {
+	case "(net/http.ResponseWriter).Write":
 		w.visitBytes(call.Args[0], map[types.Object]bool{})
+	case "(net/url.Values).Get", "(net/url.Values).Has":
+		w.all.add(fact{owner: w.owner, part: partQuery, path: w.readConstant(call.Args[0])}, "string")
 	}
 	streams := slices.ContainsFunc(call.Args, func(e ast.Expr) bool { return isStream(w.TypeOf(e)) })
 	if streams {
