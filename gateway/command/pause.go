@@ -54,7 +54,7 @@ type pauseBegin struct{ pauseTarget }
 func (b *pauseBegin) Run(ctx context.Context, p *Program) error {
 	return b.postAct(ctx, p, pausesPath+"/"+url.PathEscape(b.Region), nil,
 		p.out.Text("已暂停，恢复须两人执行 / paused. To reopen, two operators must run: gateway pause reopen ")+
-			b.Region+" "+b.nodeFlag())
+			b.Region+" --reason TEXT "+b.nodeFlag())
 }
 
 type pauseReopen struct{ pauseTarget }
