@@ -1,5 +1,5 @@
 # Development tasks. "make help" prints the lines that begin with "#?".
-# Most targets need only Go. "integration" also needs Java and Maven for a real Apache Kafka, and "proto" needs protoc.
+# Most targets need only Go. "integration" and "check" install what they need as root on Debian, and "proto" needs protoc.
 
 GO       ?= go
 TIME     ?= 10m
@@ -51,7 +51,7 @@ sim:
 scenario:
 	$(GO) test -count=1 -timeout 30m -tags integration ./testnet/...
 
-#? integration: run all integration tests, including those with a real Apache Kafka
+#? integration: run the integration tests, except those of the alerts (bash .ci/monitoring)
 integration:
 	bash .ci/integration
 

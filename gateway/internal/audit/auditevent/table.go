@@ -16,7 +16,9 @@ var Groups = []Group{
 				"{operator} 因多次登录失败被锁定。").watch(),
 			row("operator_refused", "{operator} was not allowed to call {object}.", "{operator} 的请求 {object} 被拒绝。"),
 			row("operator_act", "{operator} called {object}.", "{operator} 调用了 {object}。").
-				note("A call that changes something is recorded before and after it runs.", "会改变数据的调用在执行前后各记录一次。"),
+				note("A call that changes something is recorded before it runs, if its caller has logged in. It is also "+
+					"recorded afterward, unless it only requests an approval.",
+					"会改变数据的调用，如调用者已登录，在执行前记录一次；除仅提请复核的调用外，执行后也记录一次。"),
 			row("operator_put", "{operator} enrolled {object} with the role {role}.", "{operator} 将 {object} 登记为 {role} 角色。"),
 			row("operator_state", "{operator} set the status of operator {object} to {state}.",
 				"{operator} 将操作员 {object} 的状态改为 {state}。").

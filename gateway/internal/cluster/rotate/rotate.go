@@ -1,7 +1,7 @@
 // Package rotate rotates the keys that protect a running region's data at rest. The token key derives the tokens
 // by which people are looked up. The data key encrypts identities. The evidence key derives the salts of Merkle leaves.
 //
-// The replicated state records the active keys and the progress of a rotation (see apply_keys.go in package ledger).
+// The replicated state records the active keys and the progress of a rotation (see keys.go in package people).
 // Every node first confirms that it has the new key. The leader then activates it and scans all records that depend on
 // the old key. It decrypts each identity, recomputes the token or re-encrypts the identity, and proposes the results
 // page by page. Any step can safely run twice, even on two leaders, because a page is applied only if it continues the

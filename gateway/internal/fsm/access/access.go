@@ -1,7 +1,7 @@
 // Package access implements the part of a region's replicated state that is independent of payments: operators,
 // approval requests (dual control), platform keys, membership changes and the hash-chained audit log.
 //
-// Package ledger registers and applies these commands together with its own.
+// Package ledger numbers these commands together with its own, and package machine dispatches them.
 package access
 
 import (

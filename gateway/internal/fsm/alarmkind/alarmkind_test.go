@@ -113,7 +113,7 @@ func describeKind(k alarmkind.Kind) bilingual.Text {
 			action.EN, action.ZH = strings.ReplaceAll(action.EN, c, "`"+c+"`"), strings.ReplaceAll(action.ZH, c, "`"+c+"`")
 		}
 	}
-	item := bilingual.Format("- **`%s`** (ID: %[3]s). %[4]s\n  %[5]s\n", "- **`%s`**（%s；编号：%s）。%s\n  %s\n",
+	item := bilingual.Format("- **`%s`** (%s; ID: %s). %s\n  %s\n", "- **`%s`**（%s；编号：%s）。%s\n  %s\n",
 		k.Name, k.Label, k.ID, k.Cause, action)
 	if k.Notes.EN != "" {
 		item = bilingual.Format("%s  %s\n", "%s  %s\n", item, k.Notes)

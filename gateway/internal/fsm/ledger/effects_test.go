@@ -125,8 +125,9 @@ func repeatCommand(t *testing.T, r ledgertest.Replica, number uint64, words []st
 	r.Machine.Applied(number)
 	if err = errors.Join(err, stampErr, dataErr); err != nil ||
 		fmt.Sprintf("%.4x", sha256.Sum256(txn.written)) != words[2] {
-		t.Fatalf("line %d: a command of kind %d writes what the release did not (%v):\n%s", number, data[1], err,
-			txn.written)
+		c, _ := ledger.DecodeCommand(data)
+		t.Fatalf("line %d: %T writes other bytes than the release, or in another order (error: %v). Make the change only "+
+			"if x.Format is at least a format that no release has. It wrote:\n%s", number, c, err, txn.written)
 	}
 	return data[1]
 }

@@ -13,7 +13,7 @@ type words = bilingual.Text
 type route struct {
 	pattern    string
 	summary    words // Markdown for the reference
-	needs      duty
+	needs      duty  // which the caller's role must have
 	decides    bool  // a decision on an act, whose command writes its own line of the audit log
 	reason     bool  // is refused without a reason
 	reads      bool  // changes nothing, and is a POST only because no person may stand in an address

@@ -24,12 +24,16 @@ func TestReferenceIsCurrent(t *testing.T) {
 			if r.summary.EN == "" || !regexp.MustCompile(`\p{Han}`).MatchString(r.summary.ZH) {
 				t.Errorf("%s needs a summary in English and in Chinese", r.pattern)
 			}
+			if !r.noSession && !r.decides && len(listRoles(r.needs)) == 0 {
+				t.Fatalf("%s must set needs to the duty of its callers, or set noSession", r.pattern)
+			}
 			var leaderless words
 			if r.leaderless {
 				leaderless = words{EN: "Works ", ZH: "可用 "}
 			}
+			call := strings.TrimSuffix(r.pattern, "{$}")
 			const row = "| `%s` | %s | %s | %s|\n"
-			parts = append(parts, bilingual.Format(row, row, r.pattern, r.summary, describeChecks(&r), leaderless))
+			parts = append(parts, bilingual.Format(row, row, call, r.summary, describeChecks(&r), leaderless))
 		}
 	}
 	g := gentest.Generator{Package: "gateway/internal/ops/admin", Rewrite: *rewrite}

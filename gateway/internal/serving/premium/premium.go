@@ -1,7 +1,7 @@
 // Package premium collects the annual premiums of a region's insured people from their relatives' accounts. It
 // runs on the leader.
 //
-// Package ledger stores the state of every premium. There is one premium for each person, purpose and year. This
+// Package visit stores the state of every premium. There is one premium for each person, purpose and year. This
 // package does the work that needs a clock or an external call. It proposes the next step of the collection season,
 // checks with an external core system whether a premium is paid, registers paid premiums there, and starts the
 // payments. Any leader can safely retry any step, because each attempt has one request ID and one reference.

@@ -28,5 +28,6 @@ const (
 	Expiry = federation.ExpiryWarning
 )
 
-// BackupAgeFor returns BackupAge, or twice the configured interval between backups if that is longer.
+// BackupAgeFor returns BackupAge, or twice the configured interval between backups if that is longer. Only a node
+// knows that interval, so gateway status and the alert use BackupAge.
 func BackupAgeFor(interval time.Duration) time.Duration { return max(BackupAge, 2*interval) }
