@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"gongji/federation"
@@ -174,6 +175,27 @@ func TestInvalidNewFieldKeepsThoseOfTheLastRelease(t *testing.T) {
 		if b, err := wire.Decode(data); err != nil || b.GetHoldRequest().GetInsuredYear() != 2027 {
 			t.Errorf("%v, %v", b, err)
 		}
+	}
+}
+
+// TestInvalidFieldNumberIsReadAsByTheLastRelease: release 0.3.0 keeps only the fields of 0.2.0 if a body has a
+// field number that Protocol Buffers forbids. A node that kept more would write other bytes for the same message.
+func TestInvalidFieldNumberIsReadAsByTheLastRelease(t *testing.T) {
+	t.Parallel()
+	tooHigh := protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber+1, protowire.VarintType), 0)
+	request := &wirepb.HoldRequest{HoldId: "h", InstitutionName: "a hospital"}
+	request.ProtoReflect().SetUnknown(tooHigh)
+	data, err := proto.Marshal(&wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := wire.Decode(data)
+	if got := b.GetHoldRequest(); err != nil || got.GetHoldId() != "h" || got.GetInstitutionName() != "" {
+		t.Errorf("the hold request is read as %v, %v", got, err)
+	}
+	data = append(wire.Encode(&wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{}}}), tooHigh...)
+	if b, err = wire.Decode(data); err == nil {
+		t.Errorf("%x is understood as %T", data, b.GetKind())
 	}
 }
 
