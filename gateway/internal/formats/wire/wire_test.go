@@ -185,7 +185,7 @@ func TestInvalidFieldNumberIsReadAsByTheLastRelease(t *testing.T) {
 	tooHigh := protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNumber+1, protowire.VarintType), 0)
 	request := &wirepb.HoldRequest{HoldId: "h", InstitutionName: "a hospital"}
 	request.ProtoReflect().SetUnknown(tooHigh)
-	data, err := proto.Marshal(&wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}})
+	data, err := proto.Marshal(&wirepb.Body{Version: 1, Kind: &wirepb.Body_HoldRequest{HoldRequest: request}})
 	if err != nil {
 		t.Fatal(err)
 	}
