@@ -170,7 +170,7 @@ func TestSuggestedCommandsUseTheSameProfile(t *testing.T) {
 	node := serveJSON(t, `{"items":[{"next":{"command":"gateway links list"}}]}`)
 	h.write("profiles.yaml", "default: a\nprofiles: {a: {admin: '"+node+"'}}", 0o600)
 	h.expect("payment stuck", `0 .*gateway links list --profile a\n`)
-	h.expect("pause begin 350100 --reason x", `0 .*gateway pause reopen 350100 --profile a`)
+	h.expect("pause begin 350100 --reason x", `0 .*gateway pause reopen 350100 --reason TEXT --profile a`)
 	h.expect("payment stuck --admin "+node, `0 .*gateway links list --admin `+node)
 }
 
