@@ -38,7 +38,7 @@ func (f *facts) addOwnMessage(body *wirepb.Body, at time.Time) {
 		l := f.leg(k.Release.GetHoldId())
 		l.Release, l.Hidden, l.At = true, k.Release.GetDeclined(), at
 	case *wirepb.Body_Refund:
-		f.addRefundTag(k.Refund.GetRefundId(), k.Refund.GetRequestTag())
+		f.addRefundTag(k.Refund.GetRefundId(), wire.ReadRefundTag(k.Refund))
 		if r := f.refund(k.Refund.GetRefundId(), k.Refund.GetHoldId()); r.Amount == 0 {
 			r.Amount, r.At = money.Amount(k.Refund.GetAmount()), at
 		}

@@ -23,8 +23,8 @@ func isNew(message protoreflect.MessageDescriptor, number, first protowire.Numbe
 	case name == "Body" && (number == 28 || number == 29), name == "LookUp" && number == 10,
 		name == "Ticket" && (number == 8 || number == 9):
 		return first == firstAfter02 // the kinds and fields for premiums
-	case number > protowire.MaxValidNumber:
-		return first == firstAfter02 // Release 0.3.0 rejects such a number, and then keeps only the fields of 0.2.0.
+	case first == firstAfter03 && message.Fields().ByNumber(number) == nil:
+		return false // This version and release 0.3.0 keep or reject an unknown field alike.
 	default:
 		return number >= first
 	}

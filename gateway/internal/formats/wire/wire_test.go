@@ -2,6 +2,8 @@ package wire_test
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/hex"
 	"errors"
 	"testing"
 
@@ -168,7 +170,7 @@ func TestInvalidNewFieldKeepsThoseOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	hold := wire.Encode(&wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{InsuredYear: 2027}}})
 	for _, first := range []*wirepb.Body{
-		{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{RequestTag: "??"}}},
+		{Kind: &wirepb.Body_CheckPerson{CheckPerson: &wirepb.CheckPerson{Moved: &wirepb.PremiumHint{Purpose: "??"}}}},
 		{Kind: &wirepb.Body_EnquiryAnswer{EnquiryAnswer: &wirepb.EnquiryAnswer{Moved: &wirepb.PremiumHint{Masks: "??"}}}},
 	} {
 		data := append(bytes.ReplaceAll(wire.Encode(first), []byte("??"), []byte{0xff, 0xff}), hold...)
@@ -196,6 +198,54 @@ func TestInvalidFieldNumberIsReadAsByTheLastRelease(t *testing.T) {
 	data = append(wire.Encode(&wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{}}}), tooHigh...)
 	if b, err = wire.Decode(data); err == nil {
 		t.Errorf("%x is understood as %T", data, b.GetKind())
+	}
+}
+
+// TestWaitingMessagesAreStoredAsByTheLastRelease: a message that waits for an archive is stored encoded again.
+// Each result is what release 0.3.0 stores for the input.
+func TestWaitingMessagesAreStoredAsByTheLastRelease(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ input, stored string }{
+		"a refund's tag":             {input: "0801a20107120168c2070161"},
+		"an empty tag":               {input: "0801a20106120168c20700"},
+		"a tag that is not UTF-8":    {input: "0801a20107120168c20701ff"},
+		"two tags":                   {input: "0801a2010b120168c2070161c2070162"},
+		"an unknown field and a tag": {input: "0801a201091201684801c2070161"},
+		"a tag with a padded length": {input: "0801a20108120168c207810061"},
+		"a capture after a bad hint": {input: "0801820104b20901ff62060a0168c00c01", stored: "080162060a0168c00c01"},
+	} {
+		data, _ := hex.DecodeString(c.input)
+		b, err := wire.Decode(data)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if got := hex.EncodeToString(wire.Encode(b)); got != cmp.Or(c.stored, c.input) {
+			t.Errorf("%s is stored as %s", name, got)
+		}
+	}
+	for _, m := range []proto.Message{
+		&wirepb.Capture{}, &wirepb.Release{}, &wirepb.Refund{}, &wirepb.HoldAnswer{}, &wirepb.Outcome{},
+		&wirepb.Enquiry{}, &wirepb.RefundAnswer{},
+	} {
+		fields := m.ProtoReflect().Descriptor().Fields()
+		for i := range fields.Len() {
+			if f := fields.Get(i); f.Number() >= 120 {
+				t.Errorf("%s is unknown to release 0.3.0, which would store other bytes: see refundtag.go", f.FullName())
+			}
+		}
+	}
+}
+
+func TestRefundTag(t *testing.T) {
+	t.Parallel()
+	for tag, want := range map[string]string{"": "0801a20103120168", "a": "0801a20107120168c2070161"} {
+		m := &wirepb.Refund{HoldId: "h"}
+		wire.SetRefundTag(m, tag)
+		data := wire.Encode(&wirepb.Body{Kind: &wirepb.Body_Refund{Refund: m}})
+		b, err := wire.Decode(data)
+		if err != nil || hex.EncodeToString(data) != want || wire.ReadRefundTag(b.GetRefund()) != tag {
+			t.Errorf("the tag %q is written as %x and read as %v, %v", tag, data, b, err)
+		}
 	}
 }
 

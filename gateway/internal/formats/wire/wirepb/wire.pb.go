@@ -2262,8 +2262,7 @@ type Refund struct {
 	RefundId      string                 `protobuf:"bytes,1,opt,name=refund_id,json=refundId,proto3" json:"refund_id,omitempty"`
 	HoldId        string                 `protobuf:"bytes,2,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	PaymentId     string                 `protobuf:"bytes,3,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
-	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"`                            // fen
-	RequestTag    string                 `protobuf:"bytes,120,opt,name=request_tag,json=requestTag,proto3" json:"request_tag,omitempty"` // a keyed digest of the platform's request, which only the sender reads, after a restore
+	Amount        int64                  `protobuf:"varint,4,opt,name=amount,proto3" json:"amount,omitempty"` // fen
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2324,13 +2323,6 @@ func (x *Refund) GetAmount() int64 {
 		return x.Amount
 	}
 	return 0
-}
-
-func (x *Refund) GetRequestTag() string {
-	if x != nil {
-		return x.RequestTag
-	}
-	return ""
 }
 
 // RefundAnswer says where it stands.
@@ -5137,15 +5129,13 @@ const file_wire_proto_rawDesc = "" +
 	"\x06status\x18\x03 \x01(\x05R\x06status\x12 \n" +
 	"\vno_premiums\x18\x8c\x01 \x01(\bR\n" +
 	"noPremiums\x120\n" +
-	"\x04paid\x18\x98\x01 \x03(\v2\x1b.gongji.wire.v1.PaidPremiumR\x04paid\"\x96\x01\n" +
+	"\x04paid\x18\x98\x01 \x03(\v2\x1b.gongji.wire.v1.PaidPremiumR\x04paid\"{\n" +
 	"\x06Refund\x12\x1b\n" +
 	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x17\n" +
 	"\ahold_id\x18\x02 \x01(\tR\x06holdId\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x03 \x01(\tR\tpaymentId\x12\x16\n" +
-	"\x06amount\x18\x04 \x01(\x03R\x06amount\x12\x1f\n" +
-	"\vrequest_tag\x18x \x01(\tR\n" +
-	"requestTag\"n\n" +
+	"\x06amount\x18\x04 \x01(\x03R\x06amountJ\x04\bx\x10y\"n\n" +
 	"\fRefundAnswer\x12\x1b\n" +
 	"\trefund_id\x18\x01 \x01(\tR\brefundId\x12\x17\n" +
 	"\ahold_id\x18\x02 \x01(\tR\x06holdId\x12\x14\n" +

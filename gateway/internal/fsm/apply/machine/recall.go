@@ -39,7 +39,8 @@ func (x *tx) findNeededRecord(peer federation.Region, body *wirepb.Body) (byte, 
 	return 0, ""
 }
 
-// deferMessage makes a message wait if its record may be archived, and reports whether it has.
+// deferMessage makes a message wait if its record may be archived, and reports whether it has. It stores the message
+// encoded again, so a new field in one of these kinds would change what older nodes store: see wire.SetRefundTag.
 func (x *tx) deferMessage(peer federation.Region, body *wirepb.Body) bool {
 	if x.ArchivedBefore.IsZero() {
 		return false

@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
@@ -63,10 +64,9 @@ func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
 func (x *Tx) ActOnRefund(r *ledger.RefundRecord, tell []int) {
 	for _, i := range tell {
 		l := &r.Legs[i]
-		x.SendTo(federation.Region(l.Region), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{
-			RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen(),
-			RequestTag: x.tagRefund(&r.Request),
-		}}}, nil, nil)
+		m := &wirepb.Refund{RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen()}
+		wire.SetRefundTag(m, x.tagRefund(&r.Request))
+		x.SendTo(federation.Region(l.Region), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: m}}, nil, nil)
 	}
 	wake := r.NextDeadline()
 	x.SetDeadline(state.DueRefund, r.ID, &r.Due, wake)
