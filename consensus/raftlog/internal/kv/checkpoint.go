@@ -35,7 +35,7 @@ func ViewCheckpoint(fs vfs.FS, dir string, view func(consensus.Snapshot) error) 
 	defer fault.RecoverAs(&err, "%w", fault.ErrSnapshot) // Pebble and stateReader, on files that make no sense
 	db, err := pebble.Open(dir, &pebble.Options{
 		FS: locklessFS{fs}, ReadOnly: true, Logger: pebbleLogger{slog.New(slog.DiscardHandler)},
-		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the reader is told
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the read fails
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", fault.ErrSnapshot, err)

@@ -19,7 +19,7 @@ func (x *Tx) StoreDayEntry(list ledger.DayList, p *ledger.PaymentRecord, e ledge
 	x.Store(state.KeyDayList, ledger.DayListKey(list, p.Request.Platform, e.At, e.ID), &e)
 }
 
-// ListPayment brings a payment's entries up to date, and reports whether more of it stands in the bill now.
+// ListPayment brings a payment's entries up to date, and reports whether the bill now contains more of it.
 func (x *Tx) ListPayment(p *ledger.PaymentRecord) bool {
 	first, ended, e := p.Listing == nil, x.Now, p.DayEntry()
 	if first { // it may be one of an older format that has ended long ago

@@ -122,7 +122,7 @@ func (x *Tx) ForgetNotices(now time.Time, item state.Deadline) bool {
 	x.Fail(err)
 	var due time.Time
 	if len(page) == ledger.PageMax {
-		due = now.Add(time.Microsecond) // the next command goes on
+		due = now.Add(time.Microsecond) // the next command continues
 	}
 	for _, n := range page {
 		if end := n.At.Add(ledger.NoticeLife); end.After(now) {

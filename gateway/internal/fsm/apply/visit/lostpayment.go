@@ -190,7 +190,7 @@ func (x *Tx) raiseDoubts(p *ledger.PaymentRecord, released money.Amount) {
 }
 
 // mayLackRefundLeg reports whether a recovered refund may have had a part that never reached its home. A refund takes
-// from the last leg first, and goes on to the one before when that is used up.
+// from the last leg first, and continues with the one before when that is used up.
 func (x *Tx) mayLackRefundLeg(p *ledger.PaymentRecord) bool {
 	for n := 1; n <= p.Refunds; n++ {
 		r := x.Refunds.Get(refund.ID(p.ID, n))
