@@ -85,6 +85,7 @@ func runMetered(t *testing.T, inboxes int, test func(t *testing.T, m *meteredBro
 
 func (m *meteredBroker) wantAtMost(t *testing.T, dials, lookups, topics int64) {
 	t.Helper()
+	synctest.Wait() // lookups run in the background
 	d, l, n := m.dials.Swap(0), m.lookups.Swap(0), m.lookedUp.Swap(0)
 	if d > dials || l > lookups || n > topics {
 		t.Errorf("%d connections and %d metadata requests for %d topics, want at most %d, %d and %d",
@@ -92,10 +93,11 @@ func (m *meteredBroker) wantAtMost(t *testing.T, dials, lookups, topics int64) {
 	}
 }
 
-// readFor reads the lanes for a while, and returns the number of records.
+// readFor reads the lanes for a while, and returns the number of records. It ends by cancellation, because a deadline
+// that passes during a request makes the bus doubt the broker and ask for metadata.
 func (m *meteredBroker) readFor(ctx context.Context, d time.Duration, lanes ...federation.Lane) int64 {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
+	ctx, cancel := context.WithCancel(ctx)
+	defer time.AfterFunc(d, cancel).Stop()
 	var readers sync.WaitGroup
 	var total atomic.Int64
 	for _, l := range lanes {
