@@ -19,6 +19,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,6 +49,9 @@ const (
 	beijing  = regiontest.Beijing
 	shanghai = regiontest.Shanghai
 )
+
+// selfTested is set once a node has run the self tests of the crypto engines, which take longer than its start.
+var selfTested atomic.Bool
 
 // patience is how long a test waits for a condition.
 const patience = time.Minute
@@ -210,8 +214,10 @@ func (p *testNode) start() {
 	}
 	p.listener = nil
 	p.deps.Listen = func(string, string) (net.Listener, error) { return l, nil }
+	deps := p.deps
+	deps.SelfTested = selfTested.Swap(true)
 	var err error
-	if p.node, err = node.New(p.cfg, p.deps); err != nil {
+	if p.node, err = node.New(p.cfg, deps); err != nil {
 		p.f.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -4,6 +4,7 @@ package node_test
 
 import (
 	"bytes"
+	"crypto/pbkdf2"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -48,10 +49,11 @@ func newMember(t testing.TB, name string) *member {
 		t.Fatal(err)
 	}
 	p := &member{name: name, key: key, passphrase: "passphrase of " + name}
+	// Each login repeats the hash, so the registration has the fewest iterations that a node accepts.
 	salt := bytes.Repeat([]byte{1}, operator.SaltSize)
-	if p.card, err = operator.Enroll(suite, name, key.Public(), []byte(p.passphrase), salt, key.Sign); err != nil {
-		t.Fatal(err)
-	}
+	p.card = operator.Registration{Name: name, Public: key.Public(), Salt: salt, Iterations: operator.IterationsMin}
+	p.card.Hash = must(pbkdf2.Key(suite.Hash, p.passphrase, salt, p.card.Iterations, crypto.HashSize))
+	p.card.Signature = must(key.Sign(p.card.Message()))
 	enrolled.Store(name, *p)
 	return p
 }

@@ -134,6 +134,9 @@ func checkMachinePaths(t *Tree) []Finding {
 			continue
 		}
 		for i, line := range bytes.Split(f.Data, []byte("\n")) {
+			if !bytes.ContainsAny(line, `/\`) { // the expression is slow, and most lines have no path
+				continue
+			}
 			if m := machinePath.Find(line); m != nil {
 				found = append(found, Finding{f.Path, i + 1, "names a path of one machine: " + strings.TrimSpace(string(m))})
 			}

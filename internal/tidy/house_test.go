@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"gongji/internal/tidy"
@@ -20,6 +21,7 @@ func TestHouse(t *testing.T) {
 		if err := os.WriteFile("../../docs/requirements.md", tidy.Requirements(tree), 0o644); err != nil {
 			t.Fatal(err)
 		}
+		readHouse = sync.OnceValues(readTree)
 		tree = loadHouse(t)
 	}
 	if len(tree.GoFiles()) < 10 {
@@ -82,9 +84,14 @@ func TestContributingSaysLimits(t *testing.T) {
 	}
 }
 
+// readHouse reads the repository once for all tests.
+var readHouse = sync.OnceValues(readTree)
+
+func readTree() (*tidy.Tree, error) { return tidy.Load(os.DirFS("../..")) }
+
 func loadHouse(t *testing.T) *tidy.Tree {
 	t.Helper()
-	tree, err := tidy.Load(os.DirFS("../.."))
+	tree, err := readHouse()
 	if err != nil {
 		t.Fatal(err)
 	}
