@@ -1,8 +1,8 @@
-//go:build !race
+//go:build integration
 
 package raftlog_test
 
-// This file has the tests that do one thing after the other, and that the race detector would make too slow.
+// This file has the tests that put one fault at every possible place, one place after the other.
 
 import (
 	"bytes"

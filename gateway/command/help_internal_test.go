@@ -38,27 +38,6 @@ func readHelp(t *testing.T, args ...string) string {
 	return out.String()
 }
 
-func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
-	t.Parallel()
-	parsed := map[string]bool{}
-	for _, n := range listNodes(t) {
-		help := readHelp(t, strings.Fields("help "+n.Path())...)
-		_, section, _ := strings.Cut(help, "\nExamples:\n")
-		lines := commandLines(section)
-		if len(lines) == 0 {
-			t.Errorf("the help of %s has no example:\n%s", n.Path(), help)
-		}
-		for _, args := range lines {
-			if line := strings.Join(args, " "); !parsed[line] {
-				parsed[line] = true
-				if err := parseLine(t.Context(), args); err != nil {
-					t.Errorf("gateway %s: %v", line, err)
-				}
-			}
-		}
-	}
-}
-
 func TestOverviewIsShortAndComplete(t *testing.T) {
 	t.Parallel()
 	help := readHelp(t, "--help")

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration && !race
 
 package node_test
 
@@ -16,16 +16,6 @@ import (
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/simtest/regiontest"
 )
-
-// entriesAnswer is the answer to a call with entries.
-type entriesAnswer struct {
-	Done, Repeated, Refused, Waiting int
-	Act                              struct{ ID, Digest string }
-	Results                          []struct {
-		Number, State, Moved, Code string
-		Reason                     struct{ EN, ZH string }
-	}
-}
 
 // postEntries posts entries for the only person of the region.
 func (p *testNode) postEntries(who *member, entries ...string) entriesAnswer {

@@ -1,4 +1,4 @@
-//go:build !race
+//go:build integration && !race
 
 package node_test
 
@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -79,8 +78,6 @@ func writeOfficers(f *testbed, officers ...*console) string {
 	f.writeJSON(path, map[string]any{"officers": list})
 	return path
 }
-
-var approvalPattern = regexp.MustCompile(`approve (\S+) --digest (\S+)`)
 
 // TestCommandLine: two officers and an auditor work with the command line. They enroll, log in, carry out an act of two
 // persons, export the audit log, and verify it without the gateway (R-28).

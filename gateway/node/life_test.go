@@ -157,3 +157,13 @@ func TestLaterEventConfirmsAnEarlierOne(t *testing.T) {
 		t.Errorf("both events, sent twice: %+v", got)
 	}
 }
+
+// entriesAnswer is the answer to a call with entries.
+type entriesAnswer struct {
+	Done, Repeated, Refused, Waiting int
+	Act                              struct{ ID, Digest string }
+	Results                          []struct {
+		Number, State, Moved, Code string
+		Reason                     struct{ EN, ZH string }
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -144,3 +145,5 @@ func TestOnCall(t *testing.T) {
 		t.Error("the payment is not found without a leader")
 	}
 }
+
+var approvalPattern = regexp.MustCompile(`approve (\S+) --digest (\S+)`)

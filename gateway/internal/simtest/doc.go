@@ -13,8 +13,8 @@
 //
 // A seed reproduces the plan, but not the order in which goroutines run. Use -count if a failure does not recur, and
 // -without to find the actions that it needs. TestFixedSeeds runs fixedSeeds, and fails if an action had no effect in
-// any of them. TestDrills runs each drill alone with its first seed, and an integration test adds the next ones.
-// "make sim" runs new seeds.
+// any of them. TestDrills runs each short drill alone with its first seed. An integration test adds the next seeds,
+// and the long drills. "make sim" runs new seeds.
 //
 // # Promises
 //

@@ -4,7 +4,10 @@ package simtest_test
 
 // This file has the seeds that every run of the tests repeats. They would take too long with the race detector.
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // fixedSeeds together have every action and every setting.
 var fixedSeeds = []uint64{1, 2, 5, 7, 8, 9, 11, 12, 13, 14, 15, 19, 29}
@@ -24,12 +27,15 @@ func TestFixedSeeds(t *testing.T) {
 	})
 }
 
-// TestDrills runs each drill alone with its first seed.
+// longDrills take longer than all other fixed seeds together, so only the integration tests run them.
+var longDrills = []string{"storm", "months"}
+
+// TestDrills runs each short drill alone with its first seed.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	var plans []plan
 	for _, d := range listDrills() {
-		if d.name != "upgrade" { // TestSim runs it.
+		if d.name != "upgrade" && !slices.Contains(longDrills, d.name) { // TestSim runs the upgrade.
 			plans = append(plans, planDrill(1, d))
 		}
 	}

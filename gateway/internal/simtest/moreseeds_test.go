@@ -1,16 +1,21 @@
-//go:build integration
+//go:build integration && !race
 
 package simtest_test
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
-// TestDrillsWithMoreSeeds runs each drill alone with the fixed seeds that follow its first one.
+// TestDrillsWithMoreSeeds runs each drill alone with the fixed seeds that TestDrills leaves out.
 func TestDrillsWithMoreSeeds(t *testing.T) {
 	t.Parallel()
 	var plans []plan
 	for _, d := range listDrills() {
-		for seed := uint64(2); seed <= d.fixedSeeds; seed++ {
-			plans = append(plans, planDrill(seed, d))
+		for seed := uint64(1); seed <= d.fixedSeeds; seed++ {
+			if seed > 1 || slices.Contains(longDrills, d.name) {
+				plans = append(plans, planDrill(seed, d))
+			}
 		}
 	}
 	runPlans(t, plans)

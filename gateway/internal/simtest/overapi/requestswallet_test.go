@@ -1,3 +1,5 @@
+//go:build integration
+
 package overapi_test
 
 // This file adds bindings, top-ups and premiums to the random requests of TestRequests.

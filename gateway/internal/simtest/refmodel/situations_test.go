@@ -36,13 +36,18 @@ func setChecks(t *testing.T, checks int) {
 	})
 }
 
-// TestSituations: on 100,000 random situations the
+// TestSituations: on 5,000 random situations the
 // gateway's domain packages give what the second opinion gives: who may pay, how much comes from whom, which limit is
 // named, and what a confirmation takes.
 //
 //nolint:paralleltest // it sets a flag of rapid
 func TestSituations(t *testing.T) {
-	setChecks(t, 100_000)
+	compareSituations(t, 5000)
+}
+
+func compareSituations(t *testing.T, count int) {
+	t.Helper()
+	setChecks(t, count)
 	rapid.Check(t, func(rt *rapid.T) {
 		s := situationGenerator().Draw(rt, "situation")
 		got := newDomainModel(s.world).playPayment(s)

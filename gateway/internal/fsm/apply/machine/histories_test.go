@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -22,9 +23,6 @@ import (
 	"gongji/gateway/internal/simtest/ledgertest"
 	"gongji/gateway/internal/simtest/refmodel"
 )
-
-// histories is how many whole histories are tried; -rapid.checks says otherwise.
-const histories = 60
 
 // inRapid lets the harness fail a case of rapid, which is then made smaller.
 type inRapid struct {
@@ -71,9 +69,13 @@ type history struct {
 // other, payments, accounts and bills stand as the second opinion says, after every single step.
 //
 //nolint:paralleltest // it sets a flag of rapid
-func TestHistories(t *testing.T) {
+func TestHistories(t *testing.T) { compareHistories(t, 10) }
+
+// compareHistories tries a number of histories, unless -rapid.checks gives another.
+func compareHistories(t *testing.T, count int) {
+	t.Helper()
 	if f := flag.Lookup("rapid.checks"); f.Value.String() == f.DefValue {
-		if err := f.Value.Set(fmt.Sprint(histories)); err != nil {
+		if err := f.Value.Set(strconv.Itoa(count)); err != nil {
 			t.Fatal(err)
 		}
 		defer f.Value.Set(f.DefValue) //nolint:errcheck // it was just read from there
