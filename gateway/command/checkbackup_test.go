@@ -1,3 +1,5 @@
+//go:build integration || race
+
 package command_test
 
 import "testing"

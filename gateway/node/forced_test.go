@@ -1,3 +1,5 @@
+//go:build integration || race
+
 package node_test
 
 import (
@@ -7,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,11 +16,6 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/auditlog"
 )
-
-// movableClock is a clock that a test can put forward.
-type movableClock struct{ by atomic.Int64 }
-
-func (l *movableClock) now() time.Time { return time.Now().Add(time.Duration(l.by.Load())).Round(0) }
 
 // orphanPayment is a payment whose origin confirmed it and stopped before the payer's home region heard of that.
 type orphanPayment struct {

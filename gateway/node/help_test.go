@@ -310,3 +310,8 @@ func newInsured(code federation.Region, n int, name, balance string) config.Pers
 		Balance: balance, YearOpening: balance,
 	}
 }
+
+// movableClock is a clock that a test can put forward.
+type movableClock struct{ by atomic.Int64 }
+
+func (l *movableClock) now() time.Time { return time.Now().Add(time.Duration(l.by.Load())).Round(0) }

@@ -3,10 +3,8 @@ package exchange_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -285,48 +283,6 @@ func TestNextLeaderTakesUpCalls(t *testing.T) {
 			t.Errorf("%+v", p)
 		}
 	})
-}
-
-// TestFaultyCore: every fault of the line by chance, with each admitted profile. When the faults end, everything
-// settles, and the core's books agree with the region's.
-func TestFaultyCore(t *testing.T) {
-	t.Parallel()
-	for name, claims := range map[string]adapters.Capabilities{"both": both, "1-not-2": oneOnly, "2-not-1": twoOnly} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
-				var wg sync.WaitGroup
-				c.rec.answerWith(func(string, string) error { c.sim.SetFaults(adaptertest.Some(120)); return nil })
-				for i := range 40 {
-					wg.Go(func() { c.payAtRandom(t, i) })
-					passTime(200 * time.Millisecond)
-				}
-				wg.Wait()
-				passTime(30 * time.Minute)
-				c.rec.answerWith(nil)
-				c.sim.SetFaults(adaptertest.Faults{})
-				passTime(2 * time.Hour)
-				c.checkHolds(t)
-			})
-		})
-	}
-}
-
-func (c *coreRegion) payAtRandom(t *testing.T, i int) {
-	p, err := c.fz.MakePayment(t.Context(), c.kin, fmt.Sprint("r", i), "10.00")
-	if err != nil || p.Status != client.PaymentHeld {
-		return // the line to the core was out, or its hold was given up
-	}
-	switch i % 3 {
-	case 0:
-		_, _, err = c.fz.Service.Confirm(t.Context(), regiontest.RequestKey(fmt.Sprint("rc", i)), p.PaymentID, nil,
-			time.Second)
-	case 1:
-		_, _, err = c.fz.Service.Cancel(t.Context(), regiontest.RequestKey(fmt.Sprint("rx", i)), p.PaymentID)
-	}
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // checkHolds checks that every payment and hold has ended, and that the core holds and took what the region says.

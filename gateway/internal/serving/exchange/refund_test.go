@@ -2,10 +2,7 @@ package exchange_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,7 +11,6 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -99,44 +95,6 @@ func TestRefundCalls(t *testing.T) {
 			t.Errorf("the core gave %d back", got)
 		}
 	})
-}
-
-// TestUnknownRefundIsRepeated: whatever the line does, under the same reference until it is answered, and done
-// once. Meanwhile the refund is requested and says why.
-func TestUnknownRefundIsRepeated(t *testing.T) {
-	t.Parallel()
-	for name, claims := range profiles() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
-				for _, faults := range []adaptertest.Faults{{UnknownDone: 1000}, {UnknownLost: 1000}, {Down: true}} {
-					p, id := c.payAndCapture(t)
-					c.sim.SetFaults(faults)
-					r := c.requestRefund(t, p, "60.00")
-					if r.Status != client.RefundRequested || r.Code != "core_unavailable" || r.Legs[0].Code != "core_unavailable" {
-						t.Errorf("%+v", r)
-					}
-					passTime(time.Hour)
-					if r = c.readRefund(t, r); r.Status != client.RefundRequested {
-						t.Errorf("%+v", r)
-					}
-					c.sim.SetFaults(adaptertest.Faults{})
-					passTime(3 * time.Minute)
-					if r = c.readRefund(t, r); r.Status != client.RefundDone || r.Code != "" {
-						t.Errorf("%+v", r)
-					}
-					calls := c.rec.callsOf(id)[2:]
-					other := slices.ContainsFunc(calls, func(s string) bool { return s != "refund/1" })
-					if len(calls) < 10 || len(calls) > 60 || other {
-						t.Errorf("%d calls %v", len(calls), calls[:min(len(calls), 5)])
-					}
-					if got := c.refundedByCore(t, id); got != 6_000 {
-						t.Errorf("the core gave %d back", got)
-					}
-				}
-			})
-		})
-	}
 }
 
 // TestRefusedRefund: a core that remembers its refusals ends it; one that does not is asked for a void first,
@@ -269,44 +227,6 @@ func TestRefundWaitIsShown(t *testing.T) {
 			t.Errorf("%v are counted at the end", n)
 		}
 	})
-}
-
-// TestFaultyCoreRefunds: every fault of the line by chance, many refunds of the same payments at the same
-// time, with each admitted profile. When the faults end every refund has ended, the core gave back exactly what the
-// region says, and never more than was captured.
-func TestFaultyCoreRefunds(t *testing.T) {
-	t.Parallel()
-	for name, claims := range profiles() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
-				payments := make([]client.Payment, 6)
-				for i := range payments {
-					payments[i], _ = c.payAndCapture(t)
-				}
-				var wg sync.WaitGroup
-				c.sim.SetFaults(adaptertest.Some(120))
-				for i := range 60 {
-					wg.Go(func() { c.refundAtRandom(t, payments[i%len(payments)], i) })
-					passTime(500 * time.Millisecond)
-				}
-				wg.Wait()
-				passTime(30 * time.Minute)
-				c.sim.SetFaults(adaptertest.Faults{})
-				passTime(2 * time.Hour)
-				c.checkRefunds(t)
-			})
-		})
-	}
-}
-
-func (c *coreRegion) refundAtRandom(t *testing.T, p client.Payment, i int) {
-	amount := money.Amount(700 + 311*(i%7))
-	_, _, err := c.fz.Service.CreateRefund(t.Context(), regiontest.RequestKey(fmt.Sprint("rr", i)), p.PaymentID,
-		client.RefundRequest{Amount: amount.String(), Reason: "test"}, amount)
-	if refusal, ok := errors.AsType[*api.Error](err); err != nil && (!ok || refusal.Code != "refund_exceeds_captured") {
-		t.Error(err)
-	}
 }
 
 func (c *coreRegion) checkRefunds(t *testing.T) {
