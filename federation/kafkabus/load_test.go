@@ -147,6 +147,19 @@ func TestDeadBroker(t *testing.T) {
 	})
 }
 
+// TestMissingTopicsShareBackoff: many readers of missing topics do not ask for metadata in a loop.
+func TestMissingTopicsShareBackoff(t *testing.T) {
+	t.Parallel()
+	runMetered(t, 1, func(t *testing.T, m *meteredBroker) {
+		var missing []federation.Lane
+		for i := range 30 {
+			missing = append(missing, federation.Inbox(federation.Region(fmt.Sprint(500000+i))))
+		}
+		m.readFor(t.Context(), time.Minute, missing...)
+		m.wantAtMost(t, 5, 200, 2500)
+	})
+}
+
 // TestOneTimeout: one request that times out costs no other connection, and delays no other topic.
 func TestOneTimeout(t *testing.T) {
 	t.Parallel()
