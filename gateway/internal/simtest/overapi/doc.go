@@ -2,6 +2,6 @@
 // every request it compares the first failing check, the amount held from each payer, the reported limit and the cash
 // due. It also sends malformed and very large amounts, and every example in the manual.
 //
-// The package contains only tests. To send more random requests, use go test ./gateway/internal/simtest/overapi
-// -requests 3000.
+// The package contains only tests. To send more random requests, use
+// go test -tags integration ./gateway/internal/simtest/overapi -requests 3000.
 package overapi
