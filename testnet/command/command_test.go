@@ -1,3 +1,5 @@
+//go:build integration
+
 package command_test
 
 import (

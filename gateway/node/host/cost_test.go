@@ -1,3 +1,5 @@
+//go:build integration || race
+
 package host_test
 
 // This file measures what idle regions cost their hosts and the broker, for BenchmarkRegions.

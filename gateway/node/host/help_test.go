@@ -1,3 +1,5 @@
+//go:build integration || race
+
 package host_test
 
 // This file has a province on this machine, made by the commands of the manual: real files, sockets and TLS.
