@@ -12,11 +12,11 @@ listen:
   api: 127.0.0.1:18000      # Platform API. A non-loopback address requires api_tls with client_ca_file,
                             # or listen_anywhere.
   admin: 127.0.0.1:18001    # Admin API. A non-loopback address requires admin_tls or listen_anywhere.
-  api_front: ""             # For trusted proxies that terminate TLCP (docs/tlcp.md). Requires the section front.
+  api_front: ""             # For trusted proxies that terminate TLCP (docs/national.md). Requires the section front.
   peer: 10.0.0.1:18002      # For the region's other nodes. Uses TLS 1.3 with certificates from the cluster's CA.
 
 peers:                      # All nodes of the region, including this one. Three nodes tolerate the loss of one.
-                            # Each entry can name its data center, as in site: east (docs/operations/sites.md).
+                            # Each entry can name its data center, as in site: east (docs/capacity.md).
   - {id: "110000-1", addr: "10.0.0.1:18002", api: "http://10.0.0.1:18000"}
   - {id: "110000-2", addr: "10.0.0.2:18002", api: "http://10.0.0.2:18000"}
   - {id: "110000-3", addr: "10.0.0.3:18002", api: "http://10.0.0.3:18000"}
@@ -73,7 +73,7 @@ tls:                        # Mutual TLS between the region's nodes.
   key_file: node.key
   ca_file: ca.crt
   shared_ca: false          # Set to true if the CA also serves other regions. Certificates must then name their
-                            # region (docs/operations/hosts.md).
+                            # region (docs/capacity.md).
 
 # defaults
 
@@ -82,9 +82,9 @@ listen_anywhere: false      # If true, the platform API and the admin API may us
                             # the required TLS. Something else must then protect them.
 core_dumps: false           # If true, the system may write this process's memory to disk. For developers only.
 fresh_start: ""             # A date, such as "2026-12-01", on which empty nodes may discard the region's history
-                            # (docs/operations/generations.md).
+                            # (docs/operations/recovery.md).
 new_core: ""                # A date on which the nodes may accept a core system without the region's earlier holds
-                            # (docs/operations/generations.md).
+                            # (docs/operations/recovery.md).
 rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
                             # If empty, invented sample rules for a pilot region are used.
 
@@ -97,7 +97,7 @@ adapter:
   kind: embedded            # embedded keeps the accounts in the region's own replicated state.
                             # rest, postgres and mysql connect to the region's core system.
   people_file: ""           # For embedded only. People and opening balances, which are imported once.
-  rest:                     # A core system that implements the published HTTP contract (docs/core-api.md).
+  rest:                     # A core system that implements the published HTTP contract (docs/connect.md).
                             # All files in this section are reloaded when they change.
     url: ""                 # For example, https://core.example/gongji/v1.
     ca_file: ""             # CA certificates of the core system. If empty, the system's CAs are used.
@@ -127,7 +127,7 @@ adapter:
     give: ""                # The region's SQL statement that returns money to an account.
     premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
     pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
-  mysql:                    # Accounts in MySQL or MariaDB (docs/core-mysql.md). The keys are those of postgres.
+  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md). The keys are those of postgres.
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
     connections: 16
@@ -157,7 +157,7 @@ national:                   # The national mobile-payment convention.
 log:
   level: info               # debug, info, warn or error.
 
-traces:                     # OpenTelemetry tracing (docs/operations/traces.md).
+traces:                     # OpenTelemetry tracing (docs/operations/README.md).
   endpoint: ""              # OTLP over HTTP, such as http://127.0.0.1:4318. If empty, tracing is off.
   ca_file: ""               # CA certificates of an https endpoint. If empty, the system's CAs are used.
   percent: 100              # Percentage of payments that are traced.
@@ -231,13 +231,13 @@ backup:                     # Continuous backup by the leader (docs/operations/b
   second_s3_file: ""        # Like s3_file, for second_target.
   offload_after_days: 0     # Payment archives of this age are kept only in the two stores. If 0, the nodes keep them.
 
-retention:                  # When old data expires (docs/operations/retention.md). Use the same value on all nodes.
+retention:                  # When old data expires (docs/operations/evidence.md). Use the same value on all nodes.
   years: 0                  # From 3 to 100, or 0 for never. Two security officers must order each deletion.
 
 upgrade:                    # When the region activates a newer effects version (docs/operations/upgrade.md).
   hold: false               # If true, activation is postponed, so that all nodes can still be rolled back.
   without: []               # Members that are permanently lost. The upgrade does not wait for them.
 
-notices:                    # Webhook calls to platforms (docs/operations/notices.md).
+notices:                    # Webhook calls to platforms (docs/operations/operators.md).
   ca_file: ""               # CA certificates of the platforms, in PEM. If empty, the system's CAs are used.
   allow_local: false        # If true, loopback and link-local addresses are allowed, and loopback may use plain HTTP.

@@ -2,7 +2,7 @@
 
 package main_test
 
-// This file runs docs/operations/inboxes.md for Beijing and Shanghai, while Fuzhou runs release 0.2.0.
+// This file runs docs/operations/upgrade.md for Beijing and Shanghai, while Fuzhou runs release 0.2.0.
 
 import (
 	"encoding/json"

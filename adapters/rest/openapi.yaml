@@ -7,11 +7,11 @@ info:
     The API that a region's core system provides to its gateway. The gateway uses it to pay from personal accounts. /
     统筹区核心系统向网关提供的接口，网关据此从个人账户支付。
   description: >-
-    The gateway sends the requests, and the core system responds. docs/core-api.md (English) and docs/core-api.zh-CN.md
+    The gateway sends the requests, and the core system responds. docs/connect.md (English) and docs/connect.zh-CN.md
     (中文) explain the five rules that an implementation must follow. examples/core has two working implementations. Every
     call is a POST of a JSON document in UTF-8. Ignore fields that you do not know. Amounts are strings with two decimal
     places ("12.30"). Times are RFC 3339 with milliseconds and +08:00. Dates are YYYY-MM-DD in Beijing time. Personal
-    data appears only in bodies. / 网关调用，核心系统响应； 五条规则见 docs/core-api.zh-CN.md。所有调用均为 POST，UTF-8 编码的
+    data appears only in bodies. / 网关调用，核心系统响应； 五条规则见 docs/connect.zh-CN.md。所有调用均为 POST，UTF-8 编码的
     JSON；未知字段忽略；金额为两位小数的文本。
   license: {name: Apache-2.0, identifier: Apache-2.0}
 servers:

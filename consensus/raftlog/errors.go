@@ -25,7 +25,7 @@ var (
 	// ErrDiverged: a majority agrees on another digest of the state at an index that
 	// this node has applied too. The majority need not be right: compare all members before one is wiped.
 	ErrDiverged = errors.New("raftlog: this node's state differs from the state of the majority, which may itself be " +
-		"corrupted; do not wipe any node until you have compared all of them, see docs/damaged-disk.md")
+		"corrupted; do not wipe any node until you have compared all of them, see docs/operations/nodes.md")
 	// ErrUndecodable: a committed entry could not be decoded or applied. It is never
 	// skipped: the node stops before it, with the state of the entry before.
 	ErrUndecodable = errors.New("raftlog: committed entry cannot be applied")

@@ -1,5 +1,5 @@
 // Package command is the command line of the gateway. It runs a node, and provides the commands for a region's
-// operators and for the federation authority. docs/commands.md is the reference, and gateway help lists the commands.
+// operators and for the federation authority. docs/reference/commands.md is the reference, and gateway help lists the commands.
 package command
 
 import (
@@ -64,7 +64,7 @@ var groups = []kong.Group{
 	{Key: "accounts", Title: "Manage accounts and audits"},
 	{
 		Key: "connection", Title: "Connection flags:",
-		Description: "Set these once in the environment or in a profile (docs/commands.md). " +
+		Description: "Set these once in the environment or in a profile (docs/reference/commands.md). " +
 			"Examples without --admin assume that they are set.",
 	},
 }

@@ -86,11 +86,11 @@ func TestOldFormsParseLikeDocumentedForms(t *testing.T) {
 	}
 }
 
-// TestReferencePageMatchesTheProgram checks docs/commands.md. TestTypedCommands parses its command lines, and
+// TestReferencePageMatchesTheProgram checks docs/reference/commands.md. TestTypedCommands parses its command lines, and
 // TestDocumentedProfileFileIsValid reads its profile file.
 func TestReferencePageMatchesTheProgram(t *testing.T) {
 	t.Parallel()
-	data, err := os.ReadFile("../../docs/commands.md")
+	data, err := os.ReadFile("../../docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestReferencePageMatchesTheProgram(t *testing.T) {
 	}
 	for _, part := range want {
 		if !strings.Contains(string(data), part) {
-			t.Errorf("docs/commands.md lacks %q", part)
+			t.Errorf("docs/reference/commands.md lacks %q", part)
 		}
 	}
 }

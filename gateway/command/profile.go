@@ -1,6 +1,6 @@
 package command
 
-// This file fills in the connection flags from the environment or from a profile. docs/commands.md has the rules.
+// This file fills in the connection flags from the environment or from a profile. docs/reference/commands.md has the rules.
 
 import (
 	"bytes"
@@ -98,7 +98,7 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 	}
 	if !given["admin"] {
 		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
-			return usageErrorf("no node is specified: use --admin URL, %s or a profile (docs/commands.md) / "+
+			return usageErrorf("no node is specified: use --admin URL, %s or a profile (docs/reference/commands.md) / "+
 				"未指定节点：请使用 --admin URL、%[1]s 或连接配置", envAdmin)
 		}
 	}
@@ -251,7 +251,7 @@ func readProfileText(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, usageErrorf("the profile file %q does not exist: create it (docs/commands.md), or set %s / "+
+		return nil, usageErrorf("the profile file %q does not exist: create it (docs/reference/commands.md), or set %s / "+
 			"连接配置文件不存在：请创建该文件，或设置 %[2]s", path, envProfileFile)
 	case err == nil && info.Mode().Perm()&0o022 != 0:
 		return nil, usageErrorf("other users can modify the profile file: run chmod 600 %s / "+

@@ -156,7 +156,7 @@ func TestInvalidProfileFileStopsOnlyCommandsThatNeedIt(t *testing.T) {
 }
 
 func TestDocumentedProfileFileIsValid(t *testing.T) {
-	page, err := os.ReadFile("../../docs/commands.md")
+	page, err := os.ReadFile("../../docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

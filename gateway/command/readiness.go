@@ -8,7 +8,7 @@ import (
 	"gongji/gateway/client/admin"
 )
 
-// readinessReasons has the beginning of each reason with its translation from docs/operations/health.zh-CN.md.
+// readinessReasons has the beginning of each reason with its translation from docs/operations/README.zh-CN.md.
 var readinessReasons = []admin.Words{
 	{EN: "no leader", ZH: "没有主节点"},
 	{EN: "the node cannot read the latest state", ZH: "节点读不到最新状态"},

@@ -10,7 +10,7 @@ import (
 
 func TestReadinessReasonsAreTranslatedAsInTheManual(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/operations/health.zh-CN.md")
+	page, err := os.ReadFile("../../docs/operations/README.zh-CN.md")
 	rows := regexp.MustCompile(`(?m)^\| ([a-z][^|（]*)（([^）]*)） \|`).FindAllStringSubmatch(string(page), -1)
 	if err != nil || len(rows) != len(readinessReasons) {
 		t.Fatalf("the manual has %d reasons: %v", len(rows), err)

@@ -170,7 +170,7 @@ func (c *regionStatus) fetchReadiness(ctx context.Context) *admin.Readiness {
 
 // reportReadiness fails if the named node or the leader is not ready. It reports each warning once.
 func (s *statusPrinter) reportReadiness() {
-	const zh, en = "请查阅 docs/operations/health.md。", "See docs/operations/health.md."
+	const zh, en = "请查阅 docs/operations/README.md。", "See docs/operations/README.md."
 	own := cmp.Or(s.first.Readiness, &admin.Readiness{})
 	if own.Ready {
 		s.report("ready", finding.Pass("已就绪", "ready").Show(s.address))

@@ -65,7 +65,7 @@ func (r *retentionStatus) Run(ctx context.Context, p *Program) error {
 		err = p.print("%s", p.out.describeRetention(status))
 	}
 	if err == nil && status.Deletion != nil && !status.Deletion.Done {
-		return doubtErrorf("删除尚未完成 / the deletion is not finished: see docs/operations/retention.md")
+		return doubtErrorf("删除尚未完成 / the deletion is not finished: see docs/operations/evidence.md")
 	}
 	return err
 }

@@ -36,8 +36,8 @@ func (r *findingPrinter) reportSites(members []admin.Member) {
 	case len(risk.Critical) > 0:
 		r.report("sites", finding.Warn("单个机房故障将使本统筹区停止服务", "losing one site would stop the region").
 			Show(strings.Join(risk.Critical, ", ")+" ("+risk.Layout+")").
-			Fix("请将节点分布到三个机房，使每个机房的节点都少于半数，见 docs/operations/sites.md。",
-				"Spread the nodes over three sites, each with fewer than half of the nodes. See docs/operations/sites.md."))
+			Fix("请将节点分布到三个机房，使每个机房的节点都少于半数，见 docs/capacity.md。",
+				"Spread the nodes over three sites, each with fewer than half of the nodes. See docs/capacity.md."))
 	case len(risk.Unplaced) > 0:
 		r.report("sites", finding.Warn("部分节点未设置机房", "some nodes have no site").Show(strings.Join(risk.Unplaced, ", ")).
 			Fix("请在 peers 中为每个节点设置 site。", "Set site for every entry of peers."))

@@ -63,7 +63,7 @@ type Postgres struct {
 	PayPremium  string `yaml:"pay_premium,omitempty"`
 }
 
-// MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-mysql.md.
+// MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-postgres.md.
 type MySQL struct {
 	// ConnectionFile has one line for each server, such as user:password@tcp(host:3306)/database.
 	ConnectionFile string        `yaml:"connection_file"`
@@ -165,7 +165,7 @@ func (s Postgres) validateTables(p *problems, section string) {
 func (s Postgres) validateStatements(p *problems, section string) {
 	key, page := "adapter."+section+".", "docs/core-postgres.md"
 	if section == AdapterMySQL {
-		page = "docs/core-mysql.md"
+		page = "docs/core-postgres.md"
 	}
 	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), key+"take_at", "must be hold or capture")
 	type statement struct{ field, text string }

@@ -1,6 +1,6 @@
 package node
 
-// This file changes the leader so that no request is refused: docs/operations/restart.md.
+// This file changes the leader so that no request is refused: docs/operations/nodes.md.
 
 import (
 	"bytes"

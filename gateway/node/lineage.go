@@ -56,7 +56,7 @@ func (n *Node) listForeignMembers() []admin.Finding {
 		Step: "node", Failed: true, Seen: strings.Join(ids, ", "),
 		What: admin.Words{ZH: "数据目录属于另一段历史", EN: "the data folder belongs to another history"},
 		Fix: admin.Words{
-			ZH: "请停止该节点，见 docs/operations/generations.zh-CN.md。", EN: "Stop that node. See docs/operations/generations.md.",
+			ZH: "请停止该节点，见 docs/operations/recovery.zh-CN.md。", EN: "Stop that node. See docs/operations/recovery.md.",
 		},
 	}}
 }

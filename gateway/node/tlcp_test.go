@@ -111,7 +111,7 @@ func clientOf(r *http.Request) *gmx509.Certificate {
 	return conn.ConnectionState().PeerCertificates[0]
 }
 
-// tlcpFront is the proxy that docs/tlcp.md describes. It terminates TLCP with double certificates, also the client's,
+// tlcpFront is the proxy that docs/national.md describes. It terminates TLCP with double certificates, also the client's,
 // and forwards requests over mutual TLS 1.3. It adds the subject and the digest of the client's certificate, which the
 // client cannot set itself.
 func tlcpFront(t testing.TB, a *tlcpAuthority, gateway string, to *tls.Config) string {

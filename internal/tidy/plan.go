@@ -1,6 +1,6 @@
 package tidy
 
-// This file has the import plan: which folder may import what. docs/onboarding.md has the picture.
+// This file has the import plan: which folder may import what. CONTRIBUTING.md has the picture.
 
 import (
 	"maps"

@@ -1,6 +1,6 @@
 package chaos
 
-// This file gives each payment of a drill to its fault, judges the whole, and writes docs/reliability.md.
+// This file gives each payment of a drill to its fault, judges the whole, and writes docs/performance.md.
 
 import (
 	_ "embed"

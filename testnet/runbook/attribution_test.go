@@ -162,7 +162,7 @@ func (f *federation) replaceLostWallet(payer, beneficiary person, hold string) {
 // acceptLostCommit removes the newest hold from the running database, as a failover can.
 func (f *federation) acceptLostCommit() {
 	f.t.Helper()
-	bj, page := f.beijing, readSection(f.t, "operations/generations.md", "Accept a core system that has lost data")
+	bj, page := f.beijing, readSection(f.t, "operations/recovery.md", "Accept a core system that has lost data")
 	held := f.pay(bj, f.bill(bj, bj.child, "1.00", "manual"), "held")
 	f.changeCoreRows("DELETE FROM gongji.hold WHERE ref = '%s'", held.Legs[0].HoldID)
 	status := f.as(operator, bj.nodes[0], "{ "+page.command("gateway status")+" || true; } | grep -E ")

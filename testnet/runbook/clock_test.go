@@ -10,7 +10,7 @@ import (
 	"gongji/testnet/runner"
 )
 
-const clockPage = "operations/clocks.md"
+const clockPage = "operations/nodes.md"
 
 // TestWrongClocksAtTheStart: PostgreSQL and a peer hold back a region whose clocks are months ahead. An
 // operator confirms the wrong time anyway. The status then fails, and the manual's repair loses no payment.

@@ -39,7 +39,7 @@ func TestEveryProcedureHasATest(t *testing.T) {
 		tests.WriteString(text)
 	}
 	pages := readFiles(t, "../../docs/operations/*.md")
-	maps.Copy(pages, readFiles(t, "../../docs/damaged-disk.md"))
+	maps.Copy(pages, readFiles(t, "../../docs/operations/nodes.md"))
 	pagesOf := map[string][]string{}
 	for page, text := range pages {
 		for _, heading := range listProcedures(text) {

@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file runs the section "The daily check" of docs/operations/life-events.md in Beijing.
+// This file runs the section "The daily check" of docs/rules.md in Beijing.
 
 import (
 	"fmt"
@@ -34,7 +34,7 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '4'"))
 	f.passMidnight(f.today())
 
-	page := readSection(t, "operations/life-events.md", "The daily check")
+	page := readSection(t, "rules.md", "The daily check")
 	as := func(command string) string { return f.as(operator, bj.nodes[0], command) }
 	listed := f.retry("", "("+as(page.command("alarms list"))+" || true) | grep grants_ending")
 	if out, err := f.try("", as("gateway status --admin URL")); err == nil || !strings.Contains(out, "grants_ending") {
@@ -44,7 +44,7 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	id := regexp.MustCompile(`\d{4}-\d\d-\d\d/\d+`).FindString(listed)
 	f.run("", as(fill(t, page.command("alarms resolve"), "DAY/COUNT", id)))
 
-	payout := readSection(t, "operations/suspense.md", "Pay out a suspense item").blocks(4)
+	payout := readSection(t, "operations/payments.md", "Pay out a suspense item").blocks(4)
 	items := f.retry("", "("+as(payout[0])+"\n) | grep -E 'suspense .*open .*1,?000.00'")
 	if strings.Count(items, "\n") != 1 {
 		t.Fatalf("exactly one wallet must have ended:\n%s", items)

@@ -31,7 +31,7 @@ func (f *federation) inRegions(script string) {
 }
 
 func (f *federation) goBackToPairTopics() {
-	blocks := f.page("inboxes.md", "Go back to pair topics").blocks(2)
+	blocks := f.page("upgrade.md", "Go back to pair topics").blocks(2)
 	f.inRegions(blocks[0])
 	f.run("", blocks[1])
 	f.awaitVersion()
@@ -40,7 +40,7 @@ func (f *federation) goBackToPairTopics() {
 
 // changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
 func (f *federation) changeOverToInboxes() {
-	block := func(heading string) string { return f.page("inboxes.md", heading).blocks(1)[0] }
+	block := func(heading string) string { return f.page("upgrade.md", heading).blocks(1)[0] }
 	f.run("", fill(f.t, block("1. Upgrade all nodes"), "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
 	f.inRegions(block("2. Create the inbox"))
 	f.run("", fill(f.t, block("3. Raise the protocol"), "110000 310000", "310000"), "protocol changes from 1 to 5")
@@ -52,7 +52,7 @@ func (f *federation) changeOverToInboxes() {
 	f.run("", block("5. Remove the pair entries"), `no longer need an entry \(1\)`)
 	f.awaitVersion()
 	f.run(f.beijing.nodes[0].folder, block("6. Delete the pair topics"), "--delete")
-	f.inRegions(f.page("inboxes.md", "6. Delete the pair topics").command("kafka check"))
+	f.inRegions(f.page("upgrade.md", "6. Delete the pair topics").command("kafka check"))
 }
 
 // repairThreshold creates another authority as the page does. It then gives a node the threshold that it lacks.
@@ -125,7 +125,7 @@ func (f *federation) awaitVersion() {
 
 // isolatePair (R-35) restarts the nodes of Beijing and Shanghai with pair topics between them.
 func (f *federation) isolatePair() {
-	page := f.page("inboxes.md", "Keep pair topics for isolation")
+	page := f.page("upgrade.md", "Keep pair topics for isolation")
 	for r, peer := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
 		f.configure(`^kafka:\n`, fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
 		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml --make $kafka_admin")

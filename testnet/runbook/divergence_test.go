@@ -13,7 +13,7 @@ import (
 
 // investigateDivergence finds the payment that a stopped node has recorded wrongly, and replaces that node.
 func (f *federation) investigateDivergence() {
-	page := readSection(f.t, "damaged-disk.md", "A node stopped: its state differs from the majority's")
+	page := readSection(f.t, "operations/nodes.md", "A node stopped: its state differs from the majority's")
 	r, odd := f.beijing, f.beijing.nodes[2]
 	f.stopNodes(odd)
 	f.awaitOutput(operator, "gateway status --admin URL", `ok +link`)
@@ -68,7 +68,7 @@ func (f *federation) investigateDivergence() {
 
 // removeForeignFolder starts a node with the folder "earlier", which is from before the region's fresh start.
 func (f *federation) removeForeignFolder() {
-	page, n := f.page("generations.md", "A node has another cluster's folder"), f.beijing.nodes[2]
+	page, n := f.page("recovery.md", "A node has another cluster's folder"), f.beijing.nodes[2]
 	f.stopNodes(n)
 	f.run(n.folder, "rm -r data; mv earlier data")
 	f.startNodes(n)

@@ -268,7 +268,7 @@ func (f *federation) status(n node) admin.Status {
 // changeLeader hands a region's leadership to its next node.
 func (f *federation) changeLeader(r *region) {
 	f.t.Helper()
-	handOver := readSection(f.t, "operations/restart.md", "Hand over and drain").command("hand-over")
+	handOver := readSection(f.t, "operations/nodes.md", "Hand over and drain").command("hand-over")
 	await(f.t, "the leader of "+r.code+" does not change", func() error {
 		leader := f.status(r.nodes[0]).Leader
 		for i, n := range r.nodes {

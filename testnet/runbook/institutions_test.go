@@ -10,7 +10,7 @@ import (
 // hospital is paid from Beijing.
 func (f *federation) importInstitutions() {
 	f.t.Helper()
-	const page = "operations/institutions.md"
+	const page = "rules.md"
 	sh := f.shanghai
 	f.write("institutions.csv", readSection(f.t, page, "The file").blocks(1)[0])
 	f.run("", f.as(operator, sh.nodes[0], readSection(f.t, page, "Import the complete list").blocks(1)[0]),

@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file runs docs/operations/life-events.md in Shanghai.
+// This file runs docs/rules.md in Shanghai.
 
 import (
 	"fmt"
@@ -16,7 +16,7 @@ import (
 // number from here on.
 func (f *federation) enterLifeEvents() {
 	f.t.Helper()
-	const page = "operations/life-events.md"
+	const page = "rules.md"
 	r, one := f.shanghai, readSection(f.t, page, "Enter one event")
 	daily := readSection(f.t, page, "Enter a daily file").blocks(2)
 	death, approve := one.command("people event died"), one.command("acts approve")

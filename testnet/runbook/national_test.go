@@ -21,7 +21,7 @@ const appID, appSecret = "SYNTHETIC-APP-0001", "synthetic-secret-0001"
 
 // acceptNationalApp enables the convention in Beijing, adds an app without a restart, and reads a payment as that app.
 func (f *federation) acceptNationalApp() {
-	bj, page := f.beijing, f.page("platforms.md", "The national mobile-payment convention")
+	bj, page := f.beijing, f.page("operators.md", "The national mobile-payment convention")
 	section, key, _ := strings.Cut(page.command("secrets_file"), ".")
 	f.configure(`\z`, section+": {"+key+": app-secrets}\n", bj.nodes...)
 	for _, n := range bj.nodes {

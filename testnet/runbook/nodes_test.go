@@ -34,15 +34,15 @@ func (f *federation) restartRegion() {
 		_ = os.WriteFile(f.path("traced"), []byte(q.URL.Path), 0o600) // A missing file fails the test.
 	}))
 	f.t.Cleanup(collector.Close)
-	f.configure(`\z`, fill(f.t, f.page("traces.md", "Enable tracing").blocks(1)[0],
+	f.configure(`\z`, fill(f.t, f.page("README.md", "Enable tracing").blocks(1)[0],
 		"http://127.0.0.1:4318", collector.URL, "percent: 10 ", "percent: 100 "), f.beijing.nodes...)
 	for _, n := range f.beijing.nodes {
-		f.awaitOutput(operator, f.page("restart.md", "Restart a region").command("members list"),
+		f.awaitOutput(operator, f.page("nodes.md", "Restart a region").command("members list"),
 			`(?s)(.*?(leads|follows)){3}`)
 		f.whileStopped(n, "")
 	}
 	f.pay(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto"), "captured")
-	page, n := f.page("restart.md", "Hand over and drain"), f.beijing.nodes[0]
+	page, n := f.page("nodes.md", "Hand over and drain"), f.beijing.nodes[0]
 	f.retry("", f.as(operator, n, page.command("gateway drain --admin")))
 	f.run("", "curl -s "+n.admin+"/readyz", "the node is drained")
 	f.do(operator, page.command("--undo"))
@@ -53,11 +53,11 @@ func (f *federation) restartRegion() {
 // replaceDisks lets a node repair a corrupted log, replaces its disk, and moves its archives to another disk.
 func (f *federation) replaceDisks() {
 	n := f.beijing.nodes[1]
-	readSection(f.t, "damaged-disk.md", "What to do").blocks(0)
+	readSection(f.t, "operations/nodes.md", "What to do").blocks(0)
 	f.whileStopped(n, "printf corrupted | dd of=$(ls data/wal/*.wal) bs=1 seek=4000 conv=notrunc")
 	f.retry(n.folder, "grep 'repaired the log' gateway.log")
 	f.whileStopped(n, "rm -r data; mkdir data; cp -a ../bj1/data/{evidence,audit} data")
-	f.page("disks.md", "Free disk space").command("archive_dir")
+	f.page("nodes.md", "Free disk space").command("archive_dir")
 	for _, kind := range []string{"evidence", "audit", "payments"} {
 		f.configure(`\z`, kind+": {archive_dir: large/"+kind+"}\n", n)
 	}
@@ -133,7 +133,7 @@ func (f *federation) moveNodes() {
 // growAndLoseSite grows Beijing to five nodes and loses a site. It replaces one lost node, and shrinks to three again.
 func (f *federation) growAndLoseSite() {
 	r := f.beijing
-	f.page("sites.md", "Five nodes in three sites (两地三中心)").command("site: east")
+	f.page("../capacity.md", "Five nodes in three sites (两地三中心)").command("site: east")
 	for i, id := range []string{"bj4", "bj5"} {
 		n := f.prepareNode(id, 130+10*i)
 		r.nodes = append(r.nodes, n)
@@ -148,7 +148,7 @@ func (f *federation) growAndLoseSite() {
 		f.kill(filepath.Join(n.folder, "gateway.pid"))
 	}
 	r.nodes = slices.Delete(r.nodes, 2, 4)
-	f.awaitOutput(operator, f.page("sites.md", "When a site is lost").command("gateway status")+" --admin URL",
+	f.awaitOutput(operator, f.page("../capacity.md", "When a site is lost").command("gateway status")+" --admin URL",
 		`ok +leader .*: bj[125]`)
 	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
 
@@ -181,11 +181,11 @@ func (f *federation) practiceRestore() {
 func (f *federation) hostNode() {
 	n := f.beijing.nodes[1]
 	f.run("", "mkdir -p machine/host/regions; cd machine/host\n"+
-		fill(f.t, f.page("hosts.md", "Set up a host").command("gateway host"), "/var/lib/gongji/", "")+
+		fill(f.t, f.page("../capacity.md", "Set up a host").command("gateway host"), "/var/lib/gongji/", "")+
 		" --listen 127.0.0.1:19170,127.0.0.1:19171,127.0.0.1:19172 --monitor 127.0.0.1:19173 >log 2>&1 & echo $! >host.pid")
 	f.stopNodes(n)
 	const hosted = "machine/host/regions/110000"
-	stop := hosted + "/" + f.page("hosts.md", "Stop, reconfigure or remove a node").command("stop")
+	stop := hosted + "/" + f.page("../capacity.md", "Stop, reconfigure or remove a node").command("stop")
 	for _, step := range [][2]string{
 		{"mv " + n.folder + " " + hosted, "running"}, {"touch " + stop, "stopped"}, {"rm " + stop, "running"},
 	} {

@@ -25,11 +25,11 @@ func (f *federation) skipRejectedNotice() {
 		body := fmt.Sprintf(`{"request_id":%q,"addresses":%q}`, f.newRequestID(), addresses)
 		await(f.t, "the address", func() error { return f.call(bj, http.MethodPut, "/v1/notices/addresses", body, new(any)) })
 	}
-	allow := f.page("notices.md", "Allow an address").command("notices allow")
+	allow := f.page("operators.md", "Allow an address").command("notices allow")
 	f.byOfficers(fill(f.t, allow, "https://his.example", server.URL))
 	register(server.URL + "/gongji")
 	rejected := f.pay(bj, f.bill(bj, bj.child, "6.66", "auto"), "captured")
-	page := f.page("notices.md", "Troubleshoot failed deliveries")
+	page := f.page("operators.md", "Troubleshoot failed deliveries")
 	f.awaitOutput(operator, page.command("notices list"), `\b400\b`)
 	f.do(operator, page.command("notices retry"))
 
@@ -44,6 +44,6 @@ func (f *federation) skipRejectedNotice() {
 		}
 		return err
 	})
-	fetch := f.page("notices.md", "A platform rejects one notice").command("GET")
+	fetch := f.page("operators.md", "A platform rejects one notice").command("GET")
 	f.run("", "gateway platforms call --key hospital.pem --url "+bj.nodes[0].api+" "+fetch, rejected.PaymentID)
 }

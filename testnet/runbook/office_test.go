@@ -40,7 +40,7 @@ func (f *federation) manageAccess() {
 	f.do("lin", f.page("operators.md", "Dual control").command("gateway acts list")+" --admin URL")
 	f.logIn(f.beijing, auditor)
 
-	keys := f.page("platforms.md", "Register, list and revoke keys")
+	keys := f.page("operators.md", "Register, list and revoke keys")
 	f.byOfficers(newPlatformKey("office-1") + keys.command("register office-1"))
 	f.do("lin", keys.command("platforms list"), "office-1")
 	call := "gateway platforms call --key office-1.pem --url " + f.beijing.nodes[0].api + " GET /v1/info"
@@ -49,9 +49,9 @@ func (f *federation) manageAccess() {
 	f.retry("", "! "+call)
 
 	// The platform does not register the address, so nothing calls it.
-	allow := f.page("notices.md", "Allow an address")
+	allow := f.page("operators.md", "Allow an address")
 	f.byOfficers(allow.command("notices allow"))
-	f.do(operator, f.page("notices.md", "Troubleshoot failed deliveries").command("notices list"), "his.example")
+	f.do(operator, f.page("operators.md", "Troubleshoot failed deliveries").command("notices list"), "his.example")
 	f.do("lin", allow.command("notices withdraw"))
 }
 
@@ -72,7 +72,7 @@ func (f *federation) changeRulesAndAccounts() {
 
 func (f *federation) investigatePayment() {
 	id := f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "3.00", "auto"), "captured").PaymentID
-	f.retry("", fill(f.t, f.page("logs.md", "Find a request").command("journalctl"),
+	f.retry("", fill(f.t, f.page("README.md", "Find a request").command("journalctl"),
 		"journalctl -u gongji-gateway -o cat", "cat 310000/*/gateway.log", "PAYMENT_ID", id)+` | grep '"msg":"request"'`)
 	find := f.page("payments.md", "Find a payment")
 	f.do(operator, fill(f.t, find.command("find WORD"), "WORD", f.beijing.child.number), id)
@@ -112,7 +112,7 @@ func (f *federation) releaseHoldInDoubt() {
 	bill := strings.Replace(f.bill(f.shanghai, f.beijing.child, "7.00", "manual"), "{", `{"decide_within_seconds":10,`, 1)
 	p := f.pay(f.shanghai, bill, "held")
 	f.killRegion(f.shanghai)
-	page, hold := f.page("money.md", "Holds in doubt"), p.Legs[0].HoldID
+	page, hold := f.page("payments.md", "Holds in doubt"), p.Legs[0].HoldID
 	f.awaitOutput(operator, page.command("holds in-doubt"), hold)
 	f.awaitOutput(operator, f.page("payments.md", "Open work").command("payment stuck"), hold)
 	f.do(operator, fill(f.t, f.page("payments.md", "Retry, release or pause").command("ask-again"), "HOLD", hold))
@@ -129,7 +129,7 @@ func (f *federation) releaseHoldInDoubt() {
 }
 
 func (f *federation) resolveAlarms() {
-	page := f.page("money.md", "Money alarms")
+	page := f.page("payments.md", "Money alarms")
 	for _, r := range f.regions {
 		list := f.retry("", f.as(operator, r.nodes[0], page.command("alarms list")+" || test $? = 3"))
 		for _, m := range regexp.MustCompile(`alarms resolve (\S+ \S+)`).FindAllStringSubmatch(list, -1) {
@@ -144,7 +144,7 @@ func (f *federation) startFromScratch() {
 	r := f.beijing
 	f.stopNodes(r.nodes...)
 	f.run("", "mv 110000/bj3/{data,earlier}; rm -r 110000/*/data")
-	setting := f.page("generations.md", "Start a region from scratch").command("fresh_start")
+	setting := f.page("recovery.md", "Start a region from scratch").command("fresh_start")
 	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.today())+"\n", r.nodes...)
 	f.startNodes(r.nodes...)
 	f.regions = []*region{f.shanghai}
@@ -195,7 +195,7 @@ func (f *federation) repairArchive() {
 	for _, n := range f.shanghai.nodes {
 		f.retry(n.folder, "test -f "+file+".seal")
 	}
-	f.page("archives.md", "Repair a missing or corrupted file").blocks(0)
+	f.page("evidence.md", "Repair a missing or corrupted file").blocks(0)
 	f.run("310000", fmt.Sprintf(`cp sh1/%[1]s.seal newest.seal; cp -p sh1/%[1]s.archive saved; rm sh?/%[1]s.archive
 		mv saved sh2/%[1]s.archive`, file))
 	verify := f.page("evidence.md", "Verify an archive folder").command("verify-archive")

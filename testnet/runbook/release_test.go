@@ -105,8 +105,8 @@ func (f *federation) renewExpiredDirectory() {
 // repairPaymentArchive corrupts the archive on every node of Beijing, and puts one intact copy back.
 func (f *federation) repairPaymentArchive(paid client.Payment) {
 	f.t.Helper()
-	bj, page := f.beijing, f.page("archives.md", "Repair a missing or corrupted file")
-	verify := f.withTrust(fill(f.t, f.page("archives.md", "Verify a folder").command("verify-archive"),
+	bj, page := f.beijing, f.page("evidence.md", "Repair a missing or corrupted file")
+	verify := f.withTrust(fill(f.t, f.page("evidence.md", "Verify a folder").command("verify-archive"),
 		"data/110000-1", "data"))
 	f.run(bj.nodes[0].folder, verify+"\ncp -p "+firstPayments+" ../saved")
 	for _, n := range bj.nodes {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-const retentionPage = "operations/retention.md"
+const retentionPage = "operations/evidence.md"
 
 // configureRetention sets Beijing's retention period, and gives it a second store.
 func (f *federation) configureRetention() {

@@ -160,7 +160,7 @@ func (f *federation) addFamily(r *region) {
 func (f *federation) importPeople(r *region, rows string) {
 	f.t.Helper()
 	f.write("people.csv", "name,id_number,scheme,status,balance\n"+rows)
-	page := readSection(f.t, "people.md", "Import people")
+	page := readSection(f.t, "book.md", "Import people")
 	f.run("", f.as(operator, r.nodes[0], page.blocks(2)[0]))
 }
 

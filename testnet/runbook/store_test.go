@@ -94,7 +94,7 @@ func (f *federation) restoreFromStore() {
 // older than a payment in Shanghai, and than the revocation of a platform's key. It needs restoreFromStore.
 func (f *federation) recoverWithoutPeer() {
 	bj, manual := f.beijing, f.storeTarget("manual")+" --s3-file s3.yaml"
-	keys := f.page("platforms.md", "Register, list and revoke keys")
+	keys := f.page("operators.md", "Register, list and revoke keys")
 	f.byOfficers(newPlatformKey("office-1") + keys.command("register office-1"))
 	f.run(bj.nodes[0].folder, fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0],
 		"/backup/110000", manual))

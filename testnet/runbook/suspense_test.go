@@ -20,7 +20,7 @@ func (f *federation) paySuspenseItem() {
 	f.refund(f.shanghai, p)
 	setStatus("1")
 
-	blocks := readSection(f.t, "operations/suspense.md", "Pay out a suspense item").blocks(4)
+	blocks := readSection(f.t, "operations/payments.md", "Pay out a suspense item").blocks(4)
 	show := f.as(operator, bj.nodes[0], blocks[0])
 	out := f.run("", show, `suspense .*open .*33\.00`)
 	item := regexp.MustCompile(regexp.QuoteMeta(p.Legs[0].HoldID) + `/\d+`).FindString(out)

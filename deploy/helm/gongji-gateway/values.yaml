@@ -1,4 +1,4 @@
-# One Helm release runs one region. See docs/operations/kubernetes.md. The first three values are required.
+# One Helm release runs one region. See docs/operations/install.md. The first three values are required.
 
 image: ""        # The image built from deploy/Containerfile, with a tag or digest.
 filesSecret: ""  # The Secret with kek, directory.json, operators.json, ca.crt, platforms-ca.crt, POD.crt and POD.key.

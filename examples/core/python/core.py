@@ -4,9 +4,9 @@
   python3 core.py serve --accounts accounts.json --data DIR [--listen 127.0.0.1:8480]
   python3 core.py book --data DIR        prints balances and movements as JSON, even while the server runs
 
-Use it as an example and for tests. docs/core-api.md explains the five rules that it follows, and comments with "Rule"
+Use it as an example and for tests. docs/connect.md explains the five rules that it follows, and comments with "Rule"
 mark where they are implemented. Every call is one SQLite transaction, so a call that got a response survives a crash.
-一个用 Python 标准库实现接口契约的小型核心系统，供阅读与对照测试；五条规则见 docs/core-api.zh-CN.md。
+一个用 Python 标准库实现接口契约的小型核心系统，供阅读与对照测试；五条规则见 docs/connect.zh-CN.md。
 """
 import argparse
 import hashlib

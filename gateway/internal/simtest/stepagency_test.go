@@ -48,7 +48,7 @@ func (s *swarm) postEntry(c *citizen, e bookentry.Entry) error {
 	})
 }
 
-// sendLifeEvent follows docs/operations/life-events.md: a rejected change is sent again with the person's later ones.
+// sendLifeEvent follows docs/rules.md: a rejected change is sent again with the person's later ones.
 func (s *swarm) sendLifeEvent(c *citizen, e admin.LifeEvent) error {
 	err := s.sendRows(c.home, "/life-events", e.Number, admin.LifeEvents{Events: []admin.LifeEvent{e}})
 	if at := slices.Index(c.changes, e); err != nil && at >= 0 && strings.Contains(err.Error(), "number_taken") {

@@ -1,4 +1,4 @@
-// Package host runs the nodes of many regions in one process. See docs/operations/hosts.md.
+// Package host runs the nodes of many regions in one process. See docs/capacity.md.
 //
 // Each node is a complete node.Node with its own configuration, keys, files and TLS settings. The host starts and stops
 // the nodes, routes connections by TLS server name, balances leadership, and collects the nodes' metrics. It decrypts

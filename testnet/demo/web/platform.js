@@ -5,7 +5,7 @@
 //   3. After a lost response or an unknown outcome, the same request goes to the next node, with the same ID.
 //   4. Until the outcome is known, no other write can start.
 //
-// A production platform also signs each attempt (docs/signing.md), and keeps its requests in a database.
+// A production platform also signs each attempt (docs/platforms.md), and keeps its requests in a database.
 
 /** A payment request can take 25 s. */
 const attemptTimeout = 35e3;

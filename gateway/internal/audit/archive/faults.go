@@ -72,8 +72,8 @@ func explainFault(region federation.Region, node, name string, cause error) erro
 			"节点具备此索引涵盖的全部归档后会自动重建索引"
 	}
 	return code.RefuseWith(code.ArchiveUnavailable, "",
-		fmt.Sprintf("The file %s on node %s of region %s %s. %s (docs/operations/archives.md). Then retry the same request.",
+		fmt.Sprintf("The file %s on node %s of region %s %s. %s (docs/operations/evidence.md). Then retry the same request.",
 			name, node, region, en, fix),
-		fmt.Sprintf("统筹区 %s 节点 %s 上的文件 %s %s。%s（见 docs/operations/archives.zh-CN.md），之后请用同一请求重试。",
+		fmt.Sprintf("统筹区 %s 节点 %s 上的文件 %s %s。%s（见 docs/operations/evidence.zh-CN.md），之后请用同一请求重试。",
 			region, node, name, zh, fixZH))
 }

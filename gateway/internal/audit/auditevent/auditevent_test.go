@@ -45,8 +45,8 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	var parts []bilingual.Text
 	for _, g := range auditevent.Groups {
 		labels.Add(g.Name, g.Title)
-		parts = append(parts, bilingual.Format("\n#### %s\n\nThe name of this group is `%s`.\n",
-			"\n#### %s\n\n本组的名称是 `%s`。\n", g.Title, g.Name))
+		parts = append(parts, bilingual.Format("\n## %s\n\nThe name of this group is `%s`.\n",
+			"\n## %s\n\n本组的名称是 `%s`。\n", g.Title, g.Name))
 		if g.Intro.EN != "" {
 			parts = append(parts, bilingual.Format("%s\n", "%s\n", g.Intro))
 		}
@@ -57,7 +57,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	}
 	g := gentest.Generator{Package: "gateway/internal/audit/auditevent", Rewrite: *rewrite}
 	g.CheckLabels(t, "auditgroups_gen.js", labels)
-	g.CheckBlock(t, "docs/operations/operators.md", "audit events", bilingual.Concat(parts...))
+	g.CheckBlock(t, "docs/reference/audit-events.md", "audit events", bilingual.Concat(parts...))
 }
 
 func describeEvent(e auditevent.Event) bilingual.Text {

@@ -59,9 +59,9 @@ var Groups = []Group{
 		Name: "payments", Title: text{EN: "Payments and accounts", ZH: "支付与账户"},
 		Intro: text{
 			EN: "See [operator actions on payments](payments.md#retry-release-or-pause), [money " +
-				"alarms](money.md#money-alarms) and [life events](life-events.md). Persons and account entries belong to " +
+				"alarms](payments.md#money-alarms) and [life events](../rules.md#enter-moves-deaths-and-new-identity-numbers). Persons and account entries belong to " +
 				"the embedded account store.",
-			ZH: "参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](money.zh-CN.md#资金告警)和[参保人员变动](life-events.zh-CN.md)。" +
+			ZH: "参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](payments.zh-CN.md#资金告警)和[参保人员变动](../rules.zh-CN.md#登记转出死亡和证件号码变更)。" +
 				"参保人和账务指内置账本中的记录。",
 		},
 		Events: []Event{
@@ -73,7 +73,7 @@ var Groups = []Group{
 			row("force_release", "{operator} forced the release of {object}.", "{operator} 强制解冻了 {object}。").
 				note("Two operators released a hold in doubt.", "即两名操作员解除了一笔存疑冻结。"),
 			row("alarm", "The gateway raised the alarm {what} about {id}.", "网关就 {id} 发出告警 {what}。").watch().
-				note("See the [kinds of alarms](alarms.md#money-alarms).", "参见[告警的类型](alarms.zh-CN.md#资金告警)。"),
+				note("See the [kinds of alarms](../reference/alarms.md#money-alarms).", "参见[告警的类型](../reference/alarms.zh-CN.md#资金告警)。"),
 			row("alarm_resolved", "{operator} resolved the alarm {object}.", "{operator} 关闭了告警 {object}。"),
 			row("notices_retried", "{operator} retried the notices to platform {object}.",
 				"{operator} 重发了平台 {object} 的通知。"),
@@ -126,8 +126,8 @@ var Groups = []Group{
 	{
 		Name: "settings", Title: text{EN: "Rules and settings", ZH: "规则与设置"},
 		Intro: text{
-			EN: "See also the [table of institutions](institutions.md#audit-log).",
-			ZH: "另见[机构表](institutions.zh-CN.md#审计日志)。",
+			EN: "See also the [table of institutions](../rules.md#audit-log).",
+			ZH: "另见[机构表](../rules.zh-CN.md#审计日志)。",
 		},
 		Events: []Event{
 			row("rules_set", "{operator} set the rules that apply from {object}.", "{operator} 设置了自 {object} 起生效的规则。"),

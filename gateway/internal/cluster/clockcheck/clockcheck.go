@@ -166,9 +166,9 @@ func newFinding(failed bool, zh, en string, seen ...string) admin.Finding {
 	return admin.Finding{
 		Step: "clock", Failed: failed, What: admin.Words{ZH: zh, EN: en}, Seen: strings.Join(seen, ", "),
 		Fix: admin.Words{
-			ZH: "请校正各节点的时钟。如时钟无误，请调用 POST /admin/v1/clock/acknowledge。见 docs/operations/clocks.zh-CN.md。",
+			ZH: "请校正各节点的时钟。如时钟无误，请调用 POST /admin/v1/clock/acknowledge。见 docs/operations/nodes.zh-CN.md。",
 			EN: "Correct the nodes' clocks. If they are right, call POST /admin/v1/clock/acknowledge. " +
-				"See docs/operations/clocks.md.",
+				"See docs/operations/nodes.md.",
 		},
 	}
 }
@@ -194,9 +194,9 @@ func (g *Guard) ListFindings() []admin.Finding {
 	if s, now := g.Log.Status(), g.Now(); IsLogAhead(s, now) {
 		f := newFinding(true, "日志时间在未来", "the log's time is in the future", describeTimes(s.LastStamp, now))
 		f.Fix = admin.Words{
-			ZH: "如时钟偏慢，请校正。否则请暂停支付，并按 docs/operations/clocks.zh-CN.md 修复日志。",
+			ZH: "如时钟偏慢，请校正。否则请暂停支付，并按 docs/operations/nodes.zh-CN.md 修复日志。",
 			EN: "If the clocks are behind, correct them. Otherwise pause payments, and repair the log: " +
-				"see docs/operations/clocks.md.",
+				"see docs/operations/nodes.md.",
 		}
 		out = append(out, f)
 	}

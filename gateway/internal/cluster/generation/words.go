@@ -12,7 +12,7 @@ import (
 // ErrSuperseded means that the region was restored on other nodes.
 var ErrSuperseded error = &stopError{
 	EN: "this node is superseded: the region was restored on other nodes. Do not start it again, and keep its " +
-		"data_dir for the investigation. See docs/operations/generations.md",
+		"data_dir for the investigation. See docs/operations/recovery.md",
 	ZH: "本节点已被取代：本统筹区已在其他节点上恢复。请勿再启动本节点，并保留其 data_dir 以备核查",
 }
 
@@ -59,7 +59,7 @@ func listening() bilingual.Text {
 
 func describeEarlierHistory(witness bilingual.Text) bilingual.Text {
 	return bilingual.Format("the nodes started with empty folders, but %s shows an earlier history of this region: "+
-		"stop them and run gateway restore on each (see docs/operations/generations.md)",
+		"stop them and run gateway restore on each (see docs/operations/recovery.md)",
 		"节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore", witness)
 }
 
@@ -71,21 +71,21 @@ func (p Place) describeUnchecked() bilingual.Text {
 
 func (p Place) describeOtherHistory() bilingual.Text {
 	return bilingual.Format("%s belongs to another history of this region: check the configuration (see "+
-		"docs/operations/generations.md)", "%s属于本统筹区的另一段历史：请检查配置", p.name())
+		"docs/operations/recovery.md)", "%s属于本统筹区的另一段历史：请检查配置", p.name())
 }
 
 const (
 	unfinishedInCore = "%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at the " +
-		"earlier core system, or restore its tables (see docs/operations/generations.md) / " +
+		"earlier core system, or restore its tables (see docs/operations/recovery.md) / " +
 		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退款、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
 	outdatedCore = "%w or their newest changes (%s), so it may be an outdated copy: point adapter at the current " +
-		"system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/generations.md) " +
+		"system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/recovery.md) " +
 		"/ 核心系统缺少最新的记录（%[2]s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请将 new_core 设为北京时间的当天日期"
 	historyGone = "%w and its history: point adapter at the earlier core system or, if the change is intended, set " +
-		"new_core to today's date in Beijing (see docs/operations/generations.md) / 核心系统中没有本统筹区的历史：请将 " +
+		"new_core to today's date in Beijing (see docs/operations/recovery.md) / 核心系统中没有本统筹区的历史：请将 " +
 		"adapter 指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
 	undeclaredCore = "%w: point adapter at the earlier core system or, if the change is intended, set new_core to " +
-		"today's date in Beijing (see docs/operations/generations.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter " +
+		"today's date in Beijing (see docs/operations/recovery.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter " +
 		"指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
 )
 

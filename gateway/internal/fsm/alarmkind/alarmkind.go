@@ -107,8 +107,8 @@ func Find(name string) Kind {
 		Name: name, Money: true,
 		Cause: text{EN: "The gateway found a problem with money: " + name + ".", ZH: "网关发现资金异常：" + name + "。"},
 		Action: text{
-			EN: "Look up this kind of alarm in docs/operations/alarms.md, and check the money before you pay anything.",
-			ZH: "请在 docs/operations/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。",
+			EN: "Look up this kind of alarm in docs/reference/alarms.md, and check the money before you pay anything.",
+			ZH: "请在 docs/reference/alarms.zh-CN.md 中查阅该类告警，核实资金后再付款。",
 		},
 	}
 }

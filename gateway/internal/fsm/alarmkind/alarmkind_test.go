@@ -63,8 +63,8 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 		labels.Add(k.Name, k.Label)
 	}
 	g.CheckLabels(t, "alarms_gen.js", labels)
-	g.CheckBlock(t, "docs/operations/alarms.md", "money alarms", describeGroups("####", true))
-	g.CheckBlock(t, "docs/operations/alarms.md", "other alarms", describeGroups("###", false))
+	g.CheckBlock(t, "docs/reference/alarms.md", "money alarms", describeGroups("###", true))
+	g.CheckBlock(t, "docs/reference/alarms.md", "other alarms", describeGroups("###", false))
 }
 
 func declareConstants() string {

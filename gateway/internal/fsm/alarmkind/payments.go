@@ -123,8 +123,8 @@ var paymentKinds = []Kind{
 			ZH: "请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止仍未参保人员的共济关系。",
 		},
 		Notes: text{
-			EN: "See [the daily check](life-events.md#the-daily-check).",
-			ZH: "参见[每日巡检](life-events.zh-CN.md#每日巡检)。",
+			EN: "See [the daily check](../rules.md#the-daily-check).",
+			ZH: "参见[每日巡检](../rules.zh-CN.md#每日巡检)。",
 		},
 	},
 	{
@@ -141,8 +141,8 @@ var paymentKinds = []Kind{
 			ZH: "请共济人撤销尚有余额的医保钱包，或办理退费，或认可超出的金额。",
 		},
 		Notes: text{
-			EN: "See [after a new identity number](life-events.md#after-a-new-identity-number).",
-			ZH: "参见[证件号码变更之后](life-events.zh-CN.md#证件号码变更之后)。",
+			EN: "See [after a new identity number](../rules.md#after-a-new-identity-number).",
+			ZH: "参见[证件号码变更之后](../rules.zh-CN.md#证件号码变更之后)。",
 		},
 	},
 }

@@ -30,9 +30,9 @@ var premiumKinds = []Kind{
 		Cause:  text{EN: "Two payments have paid the same premium.", ZH: "同一保费被扣缴两次。"},
 		Action: text{EN: "Ask the tax office to refund one of them.", ZH: "请联系税务部门退回其中一笔。"},
 		Notes: text{
-			EN: "The alarm names the second payment. After a [move](life-events.md#premiums-after-a-move), the alarm's " +
+			EN: "The alarm names the second payment. After a [move](../rules.md#premiums-after-a-move), the alarm's " +
 				"peer knows the other payment.",
-			ZH: "告警指明的是第二笔支付。如果发生在[转出](life-events.zh-CN.md#转出之后的保费)之后，" +
+			ZH: "告警指明的是第二笔支付。如果发生在[转出](../rules.zh-CN.md#转出之后的保费)之后，" +
 				"可向告警中的对端查询另一笔支付。",
 		},
 	},

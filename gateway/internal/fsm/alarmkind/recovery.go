@@ -16,12 +16,12 @@ var recoveryKinds = []Kind{
 		},
 		Action: text{
 			EN: "Ask the platforms to query their requests of that interval again, and to compare the results with the " +
-				"responses that they received. Do not wipe any node. See docs/damaged-disk.md.",
-			ZH: "请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/damaged-disk.zh-CN.md。",
+				"responses that they received. Do not wipe any node. See docs/operations/nodes.md.",
+			ZH: "请各平台重新查询该时段的请求，并与当时收到的响应核对。不要清空任何节点，见 docs/operations/nodes.zh-CN.md。",
 		},
 		Notes: text{
-			EN: "The ID has the form `NODE/FROM/UNTIL`. See [disk corruption](../damaged-disk.md).",
-			ZH: "编号形如 `NODE/FROM/UNTIL`。参见[磁盘数据损坏](../damaged-disk.zh-CN.md)。",
+			EN: "The ID has the form `NODE/FROM/UNTIL`. See [disk corruption](nodes.md#disk-corruption).",
+			ZH: "编号形如 `NODE/FROM/UNTIL`。参见[磁盘数据损坏](nodes.zh-CN.md#磁盘数据损坏)。",
 		},
 	},
 	{

@@ -65,8 +65,8 @@ var stateKinds = []Kind{
 			ZH: "某个成员的签名密钥已全部吊销，它无法再对自己的支付作出决定，其已生效的冻结因此存疑。",
 		},
 		Action: text{
-			EN: "Resolve the [holds in doubt](money.md#holds-in-doubt).",
-			ZH: "处理[存疑冻结](money.zh-CN.md#存疑冻结)。",
+			EN: "Resolve the [holds in doubt](payments.md#holds-in-doubt).",
+			ZH: "处理[存疑冻结](payments.zh-CN.md#存疑冻结)。",
 		},
 	},
 	{

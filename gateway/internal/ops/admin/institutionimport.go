@@ -92,8 +92,8 @@ func (s *Server) planInstitutions(w http.ResponseWriter, q *http.Request) (insti
 	var in admin.InstitutionImport
 	if err := decodeBody(w, q, institutionsBodyMax, &in); err != nil {
 		return plan, refuseWith(code.InvalidRequest,
-			"The request body is not valid for this endpoint. See docs/operations/institutions.md.",
-			"请求内容与此接口不符，见 docs/operations/institutions.zh-CN.md。")
+			"The request body is not valid for this endpoint. See docs/rules.md.",
+			"请求内容与此接口不符，见 docs/rules.zh-CN.md。")
 	}
 	if s.Ledger.InForce().Format < ledger.FormatWallet {
 		return plan, refuseWith(code.NotSupported, "The table of institutions needs data format 7. Upgrade all nodes of "+
@@ -138,8 +138,8 @@ func parseInstitutions(in *admin.InstitutionImport) (map[string]*policy.Designat
 		case len(problems) == institutionProblems:
 		case invalid != "":
 			problems = append(problems, admin.FieldProblem{
-				Field: at + "." + invalid, Reason: "the value is missing or invalid: see docs/operations/institutions.md",
-				ReasonZH: "缺少该值或取值无效：见 docs/operations/institutions.zh-CN.md",
+				Field: at + "." + invalid, Reason: "the value is missing or invalid: see docs/rules.md",
+				ReasonZH: "缺少该值或取值无效：见 docs/rules.zh-CN.md",
 			})
 		case twice:
 			problems = append(problems, admin.FieldProblem{

@@ -72,8 +72,8 @@ func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 	}
 	if decodeBody(w, r, platformBodyMax, to) != nil {
 		return refuseWith(code.InvalidRequest,
-			"The request body is not valid for this endpoint. See docs/operations/platforms.md.",
-			"请求内容与此接口不符，见 docs/operations/platforms.zh-CN.md。")
+			"The request body is not valid for this endpoint. See docs/operations/operators.md.",
+			"请求内容与此接口不符，见 docs/operations/operators.zh-CN.md。")
 	}
 	return nil
 }

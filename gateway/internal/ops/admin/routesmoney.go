@@ -50,8 +50,8 @@ func (s *Server) listPaymentRoutes() []route {
 		{
 			pattern: "GET /admin/v1/holds/in-doubt", needs: dutyOperate, handler: s.listInDoubt,
 			summary: words{
-				EN: "Lists the [holds in doubt](money.md#holds-in-doubt).",
-				ZH: "列出[存疑冻结](money.zh-CN.md#存疑冻结)。",
+				EN: "Lists the [holds in doubt](payments.md#holds-in-doubt).",
+				ZH: "列出[存疑冻结](payments.zh-CN.md#存疑冻结)。",
 			},
 		},
 		{
@@ -91,8 +91,8 @@ func (s *Server) listWorkRoutes() []route {
 		{
 			pattern: "GET /admin/v1/alarms", needs: dutyObserve, leaderless: true, handler: s.listAlarms,
 			summary: words{
-				EN: "Lists the open [money alarms](money.md#money-alarms).",
-				ZH: "列出未关闭的[资金告警](money.zh-CN.md#资金告警)。",
+				EN: "Lists the open [money alarms](payments.md#money-alarms).",
+				ZH: "列出未关闭的[资金告警](payments.zh-CN.md#资金告警)。",
 			},
 		},
 		{
@@ -193,8 +193,8 @@ func (s *Server) listClearingRoutes() []route {
 			pattern: "POST /admin/v1/clearing/settle", needs: dutyOperate, change: s.settleIrregular,
 			summary: words{
 				EN: "Settles an [irregular item](clearing.md#irregular-items), or records the payout of a [suspense " +
-					"item](suspense.md). The fields are `id`, `as` and `reference`.",
-				ZH: "了结一个[异常项](clearing.zh-CN.md#异常项)，或登记一笔[挂账款项](suspense.zh-CN.md)的支付。字段为 " +
+					"item](payments.md#suspense-items). The fields are `id`, `as` and `reference`.",
+				ZH: "了结一个[异常项](clearing.zh-CN.md#异常项)，或登记一笔[挂账款项](payments.zh-CN.md#挂账款项)的支付。字段为 " +
 					"`id`、`as` 和 `reference`。",
 			},
 		},
@@ -255,9 +255,9 @@ func (s *Server) listBookRoutes() []route {
 		{
 			pattern: "POST " + admin.LifeEventsPath, needs: dutyOperate, handler: s.enterLifeEvents,
 			summary: words{
-				EN: "Submits [moves, deaths and new identity numbers](life-events.md), and creates their approval request. " +
+				EN: "Submits [moves, deaths and new identity numbers](../rules.md#enter-moves-deaths-and-new-identity-numbers), and creates their approval request. " +
 					"They take effect only under dual control.",
-				ZH: "提交[转出、死亡和证件号码变更](life-events.zh-CN.md)，并为其创建双人操作。经双人复核后才会生效。",
+				ZH: "提交[转出、死亡和证件号码变更](../rules.zh-CN.md#登记转出死亡和证件号码变更)，并为其创建双人操作。经双人复核后才会生效。",
 			},
 		},
 	}

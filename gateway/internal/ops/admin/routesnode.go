@@ -15,9 +15,9 @@ func (s *Server) listStatusRoutes() []route {
 		{
 			pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus,
 			summary: words{
-				EN: "Returns [this node's status](health.md#health-endpoints). With `?core=ask`, it also tests the core " +
+				EN: "Returns [this node's status](README.md#health-endpoints). With `?core=ask`, it also tests the core " +
 					"system.",
-				ZH: "返回[本节点的状态](health.zh-CN.md#健康检查端点)。带 `?core=ask` 时还会检测核心系统。",
+				ZH: "返回[本节点的状态](README.zh-CN.md#健康检查端点)。带 `?core=ask` 时还会检测核心系统。",
 			},
 		},
 		{
@@ -46,8 +46,8 @@ func (s *Server) listStatusRoutes() []route {
 		{
 			pattern: "POST /admin/v1/clock/acknowledge", needs: dutyOperate, leaderless: true, handler: s.acknowledgeClock,
 			summary: words{
-				EN: "Confirms that [the clock is correct](clocks.md#confirm-a-clock) after a start or a jump.",
-				ZH: "在启动或时钟跳变之后，确认[时钟正确](clocks.zh-CN.md#确认时钟)。",
+				EN: "Confirms that [the clock is correct](nodes.md#confirm-a-clock) after a start or a jump.",
+				ZH: "在启动或时钟跳变之后，确认[时钟正确](nodes.zh-CN.md#确认时钟)。",
 			},
 		},
 		{
@@ -146,15 +146,15 @@ func (s *Server) listNodeRoutes() []route {
 		{
 			pattern: "POST /admin/v1/leadership/hand-over", needs: dutyOperate, reason: true, handler: s.handOver,
 			summary: words{
-				EN: "[Transfers leadership](restart.md#hand-over-and-drain). The body `{\"to\": ID}` is optional.",
-				ZH: "[移交主节点](restart.zh-CN.md#移交和排空)。请求体 `{\"to\": ID}` 可省略。",
+				EN: "[Transfers leadership](nodes.md#hand-over-and-drain). The body `{\"to\": ID}` is optional.",
+				ZH: "[移交主节点](nodes.zh-CN.md#移交和排空)。请求体 `{\"to\": ID}` 可省略。",
 			},
 		},
 		{
 			pattern: "GET /admin/v1/drain", needs: dutyObserve, leaderless: true, handler: s.showDrain,
 			summary: words{
-				EN: "Returns whether this node is [drained](restart.md#hand-over-and-drain).",
-				ZH: "返回本节点是否已[排空](restart.zh-CN.md#移交和排空)。",
+				EN: "Returns whether this node is [drained](nodes.md#hand-over-and-drain).",
+				ZH: "返回本节点是否已[排空](nodes.zh-CN.md#移交和排空)。",
 			},
 		},
 		{

@@ -27,9 +27,9 @@ func (s *Server) listAuditRoutes() []route {
 		{
 			pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState,
 			summary: words{
-				EN: "Exports all records that are needed to [verify the money](money.md#daily-reconciliation), as JSON " +
+				EN: "Exports all records that are needed to [verify the money](payments.md#daily-reconciliation), as JSON " +
 					"lines without identities.",
-				ZH: "以不含身份信息的 JSON 行导出[核对资金](money.zh-CN.md#每日对账)所需的全部记录。",
+				ZH: "以不含身份信息的 JSON 行导出[核对资金](payments.zh-CN.md#每日对账)所需的全部记录。",
 			},
 		},
 		{
@@ -53,8 +53,8 @@ func (s *Server) listAuditRoutes() []route {
 		{
 			pattern: "GET " + admin.RetentionPath, needs: dutyObserve, handler: s.showRetention,
 			summary: words{
-				EN: "Returns the [retention period](retention.md), and the progress of the last deletion.",
-				ZH: "返回[保存期限](retention.zh-CN.md)和最近一次删除的进度。",
+				EN: "Returns the [retention period](evidence.md#retention-and-deletion), and the progress of the last deletion.",
+				ZH: "返回[保存期限](evidence.zh-CN.md#保存期限与删除)和最近一次删除的进度。",
 			},
 		},
 		{
@@ -142,8 +142,8 @@ func (s *Server) listRuleRoutes() []route {
 		{
 			pattern: "POST /admin/v1/institutions", needs: dutyOperate, handler: s.importInstitutions,
 			summary: words{
-				EN: "[Changes the table of institutions](institutions.md#admin-api).",
-				ZH: "[更改机构表](institutions.zh-CN.md#管理接口)。",
+				EN: "[Changes the table of institutions](../rules.md#admin-api).",
+				ZH: "[更改机构表](../rules.zh-CN.md#管理接口)。",
 			},
 		},
 		{

@@ -56,7 +56,7 @@ var troubles = []admin.Trouble{
 		Command: "systemctl status gongji-gateway",
 	},
 	{
-		Code: "log_ahead", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "clocks.md",
+		Code: "log_ahead", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks-clocks",
 		Title: say("日志时间在未来", "The log's time is in the future"),
 		Means: say("跨区支付失败，冻结不会过期，新支付的日期可能有误。",
 			"Payments with other regions fail, holds do not expire, and new payments may get a wrong date."),
@@ -65,7 +65,7 @@ var troubles = []admin.Trouble{
 		Command: "gateway status --admin URL",
 	},
 	{
-		Code: "clock_unconfirmed", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "clocks.md",
+		Code: "clock_unconfirmed", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks-clocks",
 		Title:   say("主节点 {} 的时钟尚未确认", "The clock of the leader {} is not confirmed"),
 		Means:   say("无法办理任何支付。数据未受影响。", "No payment is possible. No data has changed."),
 		Do:      say("校正各节点的时钟；如时钟无误，请予以确认。", "Correct the nodes' clocks, or confirm them if they are right."),
@@ -101,13 +101,13 @@ var troubles = []admin.Trouble{
 		Do:    say("请联盟办公室签发下一版目录。", "Request the next version of the directory from the federation authority."),
 	},
 	{
-		Code: "no_room", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "disks.md",
+		Code: "no_room", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#full-or-stalled-disks",
 		Title: say("所有节点磁盘已满", "The disks of all nodes are full"),
 		Means: say("不再办理新支付；已开始的照常完成。", "New payments are rejected. Payments in progress are completed."),
 		Do:    say("腾出空间或扩容，节点会自行恢复。", "Free disk space or enlarge the disks. The nodes then resume automatically."),
 	},
 	{
-		Code: "leader_not_ready", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Code: "leader_not_ready", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
 		Title: say("主节点 {} 未就绪", "The leader {} is not ready"),
 		Means: say("支付可能被拒绝。", "Payments may be rejected."),
 		Do: say("排除所示原因；如其他节点正常，可移交主节点。",
@@ -240,7 +240,7 @@ var troubles = []admin.Trouble{
 		Command: "gateway alarms list --admin URL",
 	},
 	{
-		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
 		Title: say("节点 {} 无法读取数据", "Node {} cannot read its state"),
 		Means: say("此处的暂停状态、未结事项和金额不完整。", "The pauses, open work and amounts shown here are incomplete."),
 		Do:    say("请改用其他节点的控制台。", "Use the console of another node."),
@@ -264,7 +264,7 @@ var troubles = []admin.Trouble{
 		Command: "gateway keys cluster nodes --admin URL",
 	},
 	{
-		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
+		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
 		Title: say("节点 {} 未就绪", "Node {} is not ready"),
 		Means: say("它无法接替主节点。", "It cannot take over from the leader."),
 		Do:    say("排除所示原因；重启通常无济于事。", "Fix the cause shown. A restart rarely helps."),
@@ -308,7 +308,7 @@ var troubles = []admin.Trouble{
 			"If only this peer is slow, contact its operators. Otherwise, check Kafka and this region's disks."),
 	},
 	{
-		Code: "disk", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "disks.md",
+		Code: "disk", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "nodes.md#full-or-stalled-disks",
 		Title: say("节点 {} 的磁盘将满", "The disk of node {} is almost full"),
 		Means: say("所有节点都满时不再办理新支付。", "New payments are rejected when the disks of all nodes are full."),
 		Do:    say("腾出空间或扩容。", "Free disk space or enlarge the disk."),
@@ -328,7 +328,7 @@ var troubles = []admin.Trouble{
 		Do:    say("维护结束后恢复服务。", "Return it to service when maintenance is finished."),
 	},
 	{
-		Code: "site_critical", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "sites.md",
+		Code: "site_critical", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "../capacity.md#survive-the-loss-of-a-site",
 		Title: say("机房 {} 故障将使本统筹区停止服务", "Losing site {} would stop the region"),
 		Means: say("其余机房的节点未过半数。", "The nodes in the other sites are not a majority."),
 		Do: say("将节点分布到三个机房，使每个机房的节点都少于半数。",
@@ -336,14 +336,14 @@ var troubles = []admin.Trouble{
 		Command: "gateway status --admin URL",
 	},
 	{
-		Code: "site_unknown", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "sites.md",
+		Code: "site_unknown", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "../capacity.md#survive-the-loss-of-a-site",
 		Title: say("节点 {} 未设置机房", "No site is set for {}"),
 		Means: say("无法判断本统筹区能否承受单个机房故障。", "It is not known whether the region survives the loss of a site."),
 		Do:    say("在配置的 peers 中为每个节点设置 site。", "Set site for every entry of peers in the configuration."),
 	},
 	{
 		Code: "archive_unavailable", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
-		Manual: "archives.md",
+		Manual: "evidence.md#payment-archives",
 		Title:  say("节点 {} 的归档缺失或已损坏", "Node {} has a missing or corrupted archive"),
 		Means: say("该节点无法查询、证明或退还其中的支付，新的支付不受影响。",
 			"This node cannot show, prove or refund the payments in that file. New payments continue."),

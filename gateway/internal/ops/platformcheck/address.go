@@ -190,6 +190,6 @@ func (c *checker) explainFailure(err error) Finding {
 				"The certificate must be currently valid, and issued by a CA that the region trusts.")
 	}
 	return finding.Fail("该端口使用其他协议", "the port uses a different protocol").Fix(
-		"请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/tlcp.md）。",
-		"Check the port, and whether the URL needs http:// or https://. TLCP requires a proxy on your side (docs/tlcp.md).")
+		"请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/national.md）。",
+		"Check the port, and whether the URL needs http:// or https://. TLCP requires a proxy on your side (docs/national.md).")
 }

@@ -1,4 +1,4 @@
-"""SM2 keys, and the texts that are signed: see docs/signing.md."""
+"""SM2 keys, and the texts that are signed: see docs/platforms.md."""
 
 from base64 import b64decode, b64encode
 from datetime import timedelta, timezone

@@ -10,7 +10,7 @@ import org.bouncycastle.crypto.params.ECDomainParameters;
 import org.bouncycastle.crypto.params.ECPublicKeyParameters;
 import org.bouncycastle.crypto.signers.SM2Signer;
 
-/** The texts that are signed: see docs/signing.md. */
+/** The texts that are signed: see docs/platforms.md. */
 final class Signing {
   static final ECDomainParameters CURVE = new ECDomainParameters(CustomNamedCurves.getByName("sm2p256v1"));
 
