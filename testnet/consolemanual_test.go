@@ -117,9 +117,9 @@ func checkManualWithoutSession(b *browser, admin string) {
 	b.await(`$("[name=topic]").value = "[FIRING:1] GongjiPeerUnreachable <b>"`)
 	b.await(`$("[name=topic]").dispatchEvent(new Event("input"))`)
 	b.click(`#results a[href$="peer-unreachable.md"]`)
-	b.click(`.prose a[href*="alarms.md&at="]`)
+	b.click(`.prose a[href*="README.md&at="]`)
 	const atHeading = `$(".prose")?.lang == %q && ` +
-		`Math.abs($("[data-anchor=how-soon-an-unreachable-peer-shows]").getBoundingClientRect().top) < 40`
+		`Math.abs($("[data-anchor=health-endpoints]").getBoundingClientRect().top) < 40`
 	for _, language := range []string{"zh-CN", "en"} {
 		b.await(atHeading, language)
 		b.click("#language")
