@@ -114,7 +114,7 @@ func (t *Tree) findMissingPages(f *File, line int, text string) []Finding {
 	var found []Finding
 	for _, m := range namedPage.FindAllStringSubmatch(text, -1) {
 		if !t.hasPage(f.Dir(), m[1]) {
-			found = append(found, Finding{f.Path, line, "cites " + m[1] + ", which does not exist: say the fact itself"})
+			found = append(found, Finding{f.Path, line, "cites " + m[1] + ", which is missing or has moved: say the fact itself"})
 		}
 	}
 	return found
@@ -123,9 +123,9 @@ func (t *Tree) findMissingPages(f *File, line int, text string) []Finding {
 // hasPage looks for a page from the top of the tree, and in the folder that cites it and the ones above.
 func (t *Tree) hasPage(dir, name string) bool {
 	for ; dir != "."; dir = path.Dir(dir) {
-		if t.Find(path.Join(dir, name)) != nil {
-			return true
+		if f := t.Find(path.Join(dir, name)); f != nil {
+			return !hasMoved(f)
 		}
 	}
-	return t.Find(name) != nil
+	return t.Find(name) != nil && !hasMoved(t.Find(name))
 }

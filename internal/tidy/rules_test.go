@@ -54,6 +54,7 @@ func cleanTree() map[string]string {
 		"crypto/guide.zh-CN.md": chinesePage,
 		"docs/threat-model.md":  "shown by `TestPlain`, see [d](compliance.md)\n",
 		"docs/compliance.md":    "shown by `TestPlain`\n",
+		"docs/old.md":           "# Moved\n\nSee [d](compliance.md).\n",
 		"gateway/main.go": "// Command gateway serves.\npackage main\n\nimport _ " +
 			"\"gongji/gateway/node\"\n",
 		"gateway/node/node.go":               fileWithImport("node", "gongji/consensus/raftlog"),
@@ -80,7 +81,9 @@ func cleanTree() map[string]string {
 		fmt.Fprintf(&rows, "| R-%02d | short | where | scenarios: `a.txt` |\n", i)
 		fmt.Fprintf(&titles, "# R-%02d: a title that speaks of R-30\n", i)
 	}
-	rows.WriteString("| R-30 | short | not yet | |\n")
+	for i := 30; i <= 41; i++ {
+		fmt.Fprintf(&rows, "| R-%02d | short | not yet | |\n", i)
+	}
 	files["docs/requirements.md"] += rows.String()
 	files["gateway/internal/simtest/testdata/a.txt"] = titles.String()
 	return files
@@ -248,6 +251,8 @@ func otherFaults() []faultCase {
 		{rule: "trust-pages-name-tests", file: "docs/compliance.md", gone: true},
 		{rule: "trust-pages-name-tests", file: "docs/compliance.md", text: "nothing is shown\n"},
 		{rule: "trust-pages-name-tests", file: "docs/threat-model.md", text: "shown by `TestPlain`, `TestNowhere`\n"},
+		{rule: "links-lead-somewhere", file: "crypto/x.md", text: "[a](../docs/old.md)\n"},
+		{rule: "cited-pages-exist", file: "crypto/x.yaml", text: "# See docs/old.md.\n"},
 		{rule: "pages-are-reachable", file: "docs/x.md", text: "Only [this page](x.md) links here.\n"},
 		{rule: "cited-pages-exist", file: "gateway/x.go", text: doc + "// As api.md says.\n"},
 		{rule: "cited-pages-exist", file: "gateway/x.go", text: doc + "// The order of checks (design 5).\n"},

@@ -14,7 +14,7 @@ const (
 	chineseSuffix = ".zh-CN.md"
 	indexPage     = "docs/README.md"
 	// lastTranslatedHeading ends the part of the index whose pages must all exist in Chinese.
-	lastTranslatedHeading = "\n## Reference\n"
+	lastTranslatedHeading = "\n## Internals\n"
 )
 
 var (
@@ -60,7 +60,7 @@ func (t *Tree) findUntranslatedPages() []Finding {
 		return nil
 	}
 	forUsers, _, _ := strings.Cut(string(index.Data), lastTranslatedHeading)
-	required := []string{"docs/api.md", "docs/compliance.md"}
+	var required []string
 	for _, m := range pageLink.FindAllStringSubmatch(forUsers, -1) {
 		name, _, _ := strings.Cut(m[1], "#")
 		required = append(required, path.Join(index.Dir(), name))

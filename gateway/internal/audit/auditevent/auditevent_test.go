@@ -57,7 +57,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	}
 	g := gentest.Generator{Package: "gateway/internal/audit/auditevent", Rewrite: *rewrite}
 	g.CheckLabels(t, "auditgroups_gen.js", labels)
-	g.CheckBlock(t, "docs/reference/audit-events.md", "audit events", bilingual.Concat(parts...))
+	g.CheckBlock(t, "docs/reference/audit-events.md", "audit events", gentest.MoveLinks(bilingual.Concat(parts...)))
 }
 
 func describeEvent(e auditevent.Event) bilingual.Text {

@@ -100,7 +100,7 @@ func describeGroups(heading string, money bool) bilingual.Text {
 			parts = append(parts, describeKind(k))
 		}
 	}
-	return bilingual.Concat(parts...)
+	return gentest.MoveLinks(bilingual.Concat(parts...))
 }
 
 // command finds a command in Chinese text, where it is clear at which word it ends.

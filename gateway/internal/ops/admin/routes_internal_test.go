@@ -37,7 +37,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 		}
 	}
 	g := gentest.Generator{Package: "gateway/internal/ops/admin", Rewrite: *rewrite}
-	g.CheckBlock(t, "docs/reference/admin-api.md", "admin calls", bilingual.Concat(parts...))
+	g.CheckBlock(t, "docs/reference/admin-api.md", "admin calls", gentest.MoveLinks(bilingual.Concat(parts...)))
 }
 
 var roleNames = map[string]string{"operator": "操作员", "security_officer": "安全管理员", "auditor": "审计员"}

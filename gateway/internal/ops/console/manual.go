@@ -20,6 +20,8 @@ const ManualPath = Path + "manual/"
 const (
 	chineseSuffix = ".zh-CN.md"
 	pictureSuffix = ".png"
+	// movedTitle is the title of a page that only links to its successor. Released programs print its path.
+	movedTitle = "Moved"
 )
 
 // manualPage is one page in one language.
@@ -29,6 +31,7 @@ type manualPage struct {
 	Summary  string    `json:"summary"`  // the first paragraph
 	Headings []heading `json:"headings"`
 	Body     []any     `json:"body,omitempty"` // omitted in the index
+	At       string    `json:"at,omitempty"`   // the heading that replaces the requested page, if that has moved
 }
 
 // heading has the anchors of all languages, English first, so that a link leads to the same place in each.
@@ -78,8 +81,9 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 			if out[language+"/"+name], err = json.Marshal(page); err != nil {
 				return err
 			}
-			page.Body = nil
-			index[language] = append(index[language], page)
+			if page.Body = nil; page.Page == name {
+				index[language] = append(index[language], page)
+			}
 		}
 		return nil
 	})
@@ -91,13 +95,28 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 	return out, err
 }
 
+// followMove renders a page, or its successor if it has moved.
+func followMove(files fs.FS, name string) (manualPage, error) {
+	page, err := renderPage(files, name)
+	if err != nil || len(page.Headings) == 0 || page.Headings[0].Text != movedTitle {
+		return page, err
+	}
+	link := (&element{Children: page.Body}).findPageLink()
+	if link == nil {
+		return page, nil
+	}
+	page, err = renderPage(files, link.Page)
+	page.At = link.Anchor
+	return page, err
+}
+
 // renderLanguages returns the page that readers of each language get.
 func renderLanguages(files fs.FS, name string) (map[string]manualPage, error) {
-	english, err := renderPage(files, name)
+	english, err := followMove(files, name)
 	if err != nil {
 		return nil, err
 	}
-	translation := strings.TrimSuffix(name, ".md") + chineseSuffix
+	translation := strings.TrimSuffix(english.Page, ".md") + chineseSuffix
 	if !hasFile(files, translation) {
 		return map[string]manualPage{"en": english, "zh": english}, nil
 	}
@@ -105,7 +124,7 @@ func renderLanguages(files fs.FS, name string) (map[string]manualPage, error) {
 	if err != nil {
 		return nil, err
 	}
-	chinese.Language = "zh"
+	chinese.Language, chinese.At = "zh", english.At
 	if len(chinese.Headings) == len(english.Headings) { // A repository check requires this.
 		for i := range english.Headings {
 			both := []string{english.Headings[i].Anchors[0], chinese.Headings[i].Anchors[0]}

@@ -3,6 +3,7 @@ package overview
 import (
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"testing"
 
@@ -18,7 +19,8 @@ func TestEveryProblemHasRunbookInBothLanguages(t *testing.T) {
 		page, anchor, _ := strings.Cut(problem.Manual, "#")
 		for _, language := range []string{"en", "zh"} {
 			w := httptest.NewRecorder()
-			manual(w, httptest.NewRequest(http.MethodGet, console.ManualPath+language+"/operations/"+page, nil))
+			address := console.ManualPath + path.Join(language, "operations", page)
+			manual(w, httptest.NewRequest(http.MethodGet, address, nil))
 			got := w.Body.String()
 			if !strings.Contains(got, `"language":"`+language+`"`) || !strings.Contains(got, `"anchors":["`+anchor) {
 				t.Errorf("%s: %s does not open in %s: %.100s", problem.Code, problem.Manual, language, got)

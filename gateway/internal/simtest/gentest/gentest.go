@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,6 +47,17 @@ func (g Generator) CheckBlock(t *testing.T, page, block string, want bilingual.T
 			t.Fatalf("%s needs these two lines (%v):\n%s%s", name, err, begin, end)
 		}
 		g.CheckFile(t, name, before+begin+"\n"+strings.TrimSpace(text)+"\n\n"+end+after)
+	}
+}
+
+var operationsLink = regexp.MustCompile(`\]\((\w[\w./-]*\.md)`)
+
+// MoveLinks makes links that are relative to docs/operations work on a page in docs/reference. The Go tables link as
+// the console's runbooks do.
+func MoveLinks(text bilingual.Text) bilingual.Text {
+	const moved = "](../operations/$1"
+	return bilingual.Text{
+		EN: operationsLink.ReplaceAllString(text.EN, moved), ZH: operationsLink.ReplaceAllString(text.ZH, moved),
 	}
 }
 

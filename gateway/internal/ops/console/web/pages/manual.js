@@ -8,7 +8,13 @@ import { t } from "../words.js";
 
 /**
  * @typedef {{ text: string, anchors: string[] }} Heading
- * @typedef {{ page: string, language: string, summary: string, headings: Heading[], body?: Part[] }} ManualPage
+ * @typedef {object} ManualPage a page, as in manual.go
+ * @property {string} page
+ * @property {string} language
+ * @property {string} summary
+ * @property {Heading[]} headings
+ * @property {Part[]} [body]
+ * @property {string} [at]
  * @typedef {object} Part an element, as in markdown.go
  * @property {string} tag
  * @property {(Part | string)[]} [children]
@@ -37,6 +43,9 @@ const isRunbook = (page) => page.page.startsWith("operations/alerts/");
 const listHeadings = () => [...document.querySelectorAll(".prose > [data-anchor]")];
 
 /** @param {string | null | undefined} anchor in any language */
+const findHeading = (anchor) => opened.value?.headings.findIndex((item) => item.anchors.includes(anchor ?? "")) ?? -1;
+
+/** @param {string | null | undefined} anchor in any language */
 async function openPage(anchor) {
   const name = readPage().split("/").map(encodeURIComponent).join("/").replaceAll("..", "");
   const path = `/console/manual/${t("zh", "en")}/${name || "index"}`;
@@ -47,7 +56,7 @@ async function openPage(anchor) {
     if (!(await opened.take(callNode("GET", path)))) return;
   }
   redraw();
-  const place = opened.value?.headings.findIndex((heading) => heading.anchors.includes(anchor ?? "")) ?? -1;
+  const place = [anchor, opened.value?.at].map(findHeading).find((found) => found >= 0) ?? -1;
   const target = listHeadings()[place];
   if (place <= 0 || !(target instanceof HTMLElement)) return scrollTo(0, 0);
   target.scrollIntoView();
@@ -181,6 +190,10 @@ function drawIndex(all) {
           drawGroup(
             t("运维指南", "Operations guides"),
             all.filter((page) => /^operations\/[^/]+$/.test(page.page)),
+          ),
+          drawGroup(
+            t("参考", "Reference"),
+            all.filter((page) => page.page.startsWith("reference/")),
           ),
         ],
   ];
