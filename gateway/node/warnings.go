@@ -59,7 +59,7 @@ func (n *Node) listInboxWarnings() []string {
 		return nil
 	}
 	return []string{"the directory gives this region an inbox, which needs effects version 8: start every node of the " +
-		"region with this release / 目录已为本统筹区启用收件箱，需要生效版本 8：请用本版本启动本统筹区的全部节点"}
+		"region with this release / 目录已为本统筹区启用收件箱，需要效果版本 8：请用本版本启动本统筹区的全部节点"}
 }
 
 // listDiskWarnings tells of a disk that fills up. The node stays ready, since captures and releases have to reach it.

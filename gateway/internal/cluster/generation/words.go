@@ -77,7 +77,7 @@ func (p Place) describeOtherHistory() bilingual.Text {
 const (
 	unfinishedInCore = "%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at the " +
 		"earlier core system, or restore its tables (see docs/operations/recovery.md) / " +
-		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退款、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
+		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退费、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
 	outdatedCore = "%w or their newest changes (%s), so it may be an outdated copy: point adapter at the current " +
 		"system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/recovery.md) " +
 		"/ 核心系统缺少最新的记录（%[2]s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请将 new_core 设为北京时间的当天日期"

@@ -42,7 +42,7 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 	}
 	if s.Ledger.InForce().Format < ledger.FormatRoutine {
 		return nil, refuseStep("Several holds in one request need effects version 10. Attribute them one at a time.",
-			"一次指定多笔冻结需要生效版本 10，请逐笔指定。")
+			"一次指定多笔冻结需要效果版本 10，请逐笔指定。")
 	}
 	c, seen := new(ledger.AttributeHolds), map[string]bool{}
 	var pairs []string

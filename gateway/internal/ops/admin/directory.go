@@ -53,7 +53,7 @@ func (s *Server) showDirectory(w http.ResponseWriter, q *http.Request) (any, err
 	if d == nil {
 		return nil, refuseWith(code.NotFound,
 			"This region does not have that version of the directory. Request it from the federation authority.",
-			"本统筹区没有该版本的目录，请向联盟管理机构索取。")
+			"本统筹区没有该版本的目录，请向联盟办公室索取。")
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(d.Signed()) //nolint:gosec // signed JSON, not a page; the caller notices a broken connection

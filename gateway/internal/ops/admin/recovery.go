@@ -83,7 +83,7 @@ func (s *Server) newBeginning(ctx context.Context, h ledger.History) (*change, e
 		if s.Ledger.InForce().AwaitsInbox() { // the recovery would leave out every peer without a pair entry
 			return nil, refuseStep("The directory gives this region an inbox, which needs effects version 8. Start "+
 				"every node of the region with this release, and then begin the recovery.",
-				"目录已为本统筹区启用收件箱，需要生效版本 8。请先用本版本启动本统筹区的全部节点，再开始恢复处理。")
+				"目录已为本统筹区启用收件箱，需要效果版本 8。请先用本版本启动本统筹区的全部节点，再开始恢复处理。")
 		}
 		highest, _ := s.HighestGeneration(ctx)
 		now := uint64(max(s.Now().Unix(), 0)) //nolint:gosec // not negative

@@ -172,7 +172,7 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	}
 	listed, unlisted := next.CountPairs()
 	s := newSummary(say("手工导入第 %d 版成员目录", "manually import version %d of the directory", next.Version), say(
-		"目录无法回退到旧版本，只能由联盟管理机构签发新版本。",
+		"目录无法回退到旧版本，只能由联盟办公室签发新版本。",
 		"An older directory cannot be restored. Only the federation authority can issue a newer one."),
 		say("当前生效的是第 %d 版。", "The current version is %d.", old.Version),
 		say("成员 %d 个，互通关系 %d 对，有效期至 %s", "Members: %d, pairs: %d, valid until %s", len(next.Members),

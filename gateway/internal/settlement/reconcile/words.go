@@ -53,7 +53,7 @@ var errorWords = map[Error][2]string{
 	},
 	ErrRemoved: {
 		"The directory no longer lists this pair. Ask the federation authority to list it again as a closed pair.",
-		"目录中已无此统筹区对，请联盟管理机构将其作为已关闭的统筹区对重新列入。",
+		"目录中已无此统筹区对，请联盟办公室将其作为已关闭的统筹区对重新列入。",
 	},
 	ErrNoCore: {"This region has no external core system. Specify a peer region.", "本统筹区未接外部核心系统，请指定对方统筹区。"},
 	ErrCore: {
