@@ -81,12 +81,12 @@ func TestVector(t *testing.T) {
 func TestVectorOnPages(t *testing.T) {
 	t.Parallel()
 	v := readVector(t)
-	for name, more := range map[string][]string{"api.md": nil, "api.zh-CN.md": nil, "signing.md": {"private_key_hex"}} {
+	for _, name := range []string{"platforms.md", "platforms.zh-CN.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, field := range append(more, "public_key", "body", "text", "signature") {
+		for _, field := range []string{"private_key_hex", "public_key", "body", "text", "signature"} {
 			if !strings.Contains(string(page), v[field]) {
 				t.Errorf("%s does not show the vector's %s", name, field)
 			}
