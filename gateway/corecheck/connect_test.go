@@ -36,7 +36,7 @@ func TestConnect(t *testing.T) {
 	address := freeport.Addr(t)
 	text := strings.Replace(script.String(), "$HOME/gongji-gateway", repository, 1)
 	text = strings.Replace(text, "--data core-data", "--data core-data --listen "+address, 1)
-	text = strings.Replace(text, "127.0.0.1:8480", address, 1)
+	text = strings.ReplaceAll(text, "127.0.0.1:8480", address)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	typed := exec.CommandContext(ctx, "bash", "-c", text) //nolint:gosec // the manual's own words
@@ -44,6 +44,11 @@ func TestConnect(t *testing.T) {
 	out, err := typed.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "\nconforms: it can be connected") {
 		t.Errorf("%s: %v\n%s", name, err, out)
+	}
+	for _, ref := range []string{"h-1", "h-1/c"} {
+		if !regexp.MustCompile(`"result": ?"done", ?"ref": ?"` + ref + `"`).Match(out) {
+			t.Errorf("%s: the call %s was not executed\n%s", name, ref, out)
+		}
 	}
 	report, err := os.ReadFile(filepath.Join(typed.Dir, "core-check.html"))
 	if err != nil || !strings.Contains(string(report), "conforms: it can be connected") {

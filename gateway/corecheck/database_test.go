@@ -30,14 +30,19 @@ func require(t *testing.T, err error) {
 	}
 }
 
-// findBlocks returns the texts between two markers on a page of the manual.
-func findBlocks(t *testing.T, page, begin, end string) string {
+// findBlocks returns the texts between two markers in a section of the guide to the databases.
+func findBlocks(t *testing.T, heading, begin, end string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", page))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "core-postgres.md"))
 	require(t, err)
+	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	var all strings.Builder
-	for _, m := range regexp.MustCompile("(?s)"+begin+"\n(.*?)"+end).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile("(?s)"+begin+"\n(.*?)"+end).FindAllStringSubmatch(section, -1) {
 		all.WriteString(m[1])
+	}
+	if all.Len() == 0 {
+		t.Fatalf("the section %q has no block that begins with %s", heading, begin)
 	}
 	return all.String()
 }
@@ -49,16 +54,16 @@ func prepareDatabase(t *testing.T, name string) config.Config {
 	dir, err := os.MkdirTemp("", "db") //nolint:usetesting // a socket needs a short name
 	require(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	tables := findBlocks(t, "core-mysql.md", "sql <<'END'", "END")
-	files := map[string]string{"core.yaml": findBlocks(t, "core-mysql.md", "core.yaml <<'END'", "END")}
+	tables := findBlocks(t, "Try MariaDB", "sql <<'END'", "END")
+	files := map[string]string{"core.yaml": findBlocks(t, "Try MariaDB", "core.yaml <<'END'", "END")}
 	if name == "postgres" {
 		server, failed := pgtest.Start(t.Context(), dir, "fsync=on")
 		require(t, failed)
 		t.Cleanup(func() { _ = server.Stop() })
 		files["owner"], files["core.connection"] = server.Connection(pgtest.User, name), server.Connection("gateway", name)
-		files["core.yaml"] = findBlocks(t, "core-postgres.md", "```yaml", "```")
+		files["core.yaml"] = findBlocks(t, "Connect PostgreSQL", "```yaml", "```")
 		people := regexp.MustCompile(`INSERT INTO insured[^;]*;`).FindString(tables)
-		require(t, pgtest.Exec(t.Context(), files["owner"], findBlocks(t, "core-postgres.md", "```sql", "```")+people))
+		require(t, pgtest.Exec(t.Context(), files["owner"], findBlocks(t, "Connect PostgreSQL", "```sql", "```")+people))
 	} else {
 		words := strings.Fields(name) // the flavor and its settings
 		server, failed := mysqltest.Start(t.Context(), mysqltest.Flavor(words[0]), dir, words[1:]...)
