@@ -1,6 +1,8 @@
 package api
 
-// This file reads as much of the OpenAPI document as the page /docs shows.
+// This file reads as much of the OpenAPI document as the page /docs and the reference in the manual show.
+
+//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
 import (
 	"bytes"

@@ -2,7 +2,6 @@ package overapi_test
 
 import (
 	"encoding/base64"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -28,11 +27,14 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// The manual of the API for platforms, in both languages, and its description for programs.
+// The manual of the API for platforms, in both languages, its reference, its description for programs, and the signed
+// request of the integration guide.
 const (
 	manualEnglish = "../../../../docs/api.md"
 	manualChinese = "../../../../docs/api.zh-CN.md"
+	referenceDir  = "../../../../docs/reference/"
 	openAPI       = "../../serving/api/openapi.json"
+	signingVector = "../../../client/testdata/signing.json"
 )
 
 // ellipsis marks what an answer in the manual leaves out: the rest of a text, or further fields.
@@ -206,9 +208,7 @@ func TestManual(t *testing.T) {
 		}
 		r := &pageComparer{ids: map[string]string{}}
 		for _, x := range list {
-			if x.request.headers.Get("Gongji-Key") == "" { // TestManualSignature plays the signed one
-				w.tryExample(r, x)
-			}
+			w.tryExample(r, x)
 		}
 	})
 }
@@ -250,21 +250,23 @@ func (w *world) exampleRequest(r *pageComparer, m message) (*api.Server, *http.R
 	return face, request
 }
 
-var publicKey = regexp.MustCompile("`(B[A-Za-z0-9+/]{86}=)`")
-
-// TestManualSignature (R-28): the signature of the signed example is valid under the public key on the page, and for
-// no other body; the page shows the lines that were signed.
+// TestManualSignature (R-28): a region accepts the signed request of the integration guide, and rejects its signature
+// for another body. TestVectorOnPages in package client checks that the guide shows this request and its signed text.
 func TestManualSignature(t *testing.T) {
 	t.Parallel()
-	page := readPage(t, manualEnglish)
-	signed := slices.DeleteFunc(parseExamples(t, page),
-		func(x apiExample) bool { return x.request.headers.Get("Gongji-Key") == "" })
-	found := publicKey.FindStringSubmatch(page)
-	if len(signed) != 1 || found == nil {
-		t.Fatalf("%d signed examples, public key %q", len(signed), found)
+	var v map[string]string
+	if err := json.Unmarshal([]byte(readPage(t, signingVector)), &v); err != nil {
+		t.Fatal(err)
 	}
-	x, suite := signed[0], emm.New()
-	public, err := base64.StdEncoding.DecodeString(found[1])
+	x := apiExample{
+		request: message{first: v["method"] + " http://127.0.0.1:18210" + v["path"], body: v["body"], headers: http.Header{
+			"Gongji-Key": {v["key_id"]}, "Gongji-Time": {v["time"]},
+			"Gongji-Nonce": {v["nonce"]}, "Gongji-Signature": {v["signature"]},
+		}},
+		answer: message{first: "200 OK", body: `{"payments": []}`},
+	}
+	suite := emm.New()
+	public, err := base64.StdEncoding.DecodeString(v["public_key"])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,18 +274,9 @@ func TestManualSignature(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at, err := time.Parse(time.RFC3339, x.request.headers.Get("Gongji-Time"))
+	at, err := time.Parse(time.RFC3339, v["time"])
 	if err != nil {
 		t.Fatal(err)
-	}
-	sum := suite.Sum([]byte(x.request.body))
-	method, address, _ := strings.Cut(x.request.first, " ")
-	lines := strings.Join([]string{
-		"```text", method, address[strings.Index(address, "/v1/"):], x.request.headers.Get("Gongji-Time"),
-		x.request.headers.Get("Gongji-Nonce"), hex.EncodeToString(sum[:]), "```",
-	}, "\n")
-	if !strings.Contains(page, lines) {
-		t.Errorf("the page does not show what is signed:\n%s", lines)
 	}
 	withFederation(t, regiontest.Config{}, func(w *world) {
 		r := w.Regions[shanghai]
@@ -320,8 +313,8 @@ func readPage(t *testing.T, path string) string {
 	return string(raw)
 }
 
-// TestManualIsWhole: the manual has, in both languages, every call and every enum value of openapi.json, every code
-// with its status, and every role. Every call under /v1 has an example.
+// TestManualIsWhole: the reference has, in both languages, every call and every enum value of openapi.json, every code
+// with its status, every decline code, and every role. Every call under /v1 has an example in the manual.
 func TestManualIsWhole(t *testing.T) {
 	t.Parallel()
 	var document struct {
@@ -359,17 +352,29 @@ func TestManualIsWhole(t *testing.T) {
 	if len(words) < 100 {
 		t.Fatalf("only %d words", len(words))
 	}
-	for _, path := range []string{manualEnglish, manualChinese} {
-		page := readPage(t, path)
-		for _, code := range code.All() {
-			if row := fmt.Sprintf("\n| `%s` | %d |", code, code.Status()); !strings.Contains(page, row) {
-				t.Errorf("%s has no row%s", path, row)
-			}
+	checkReference(t, ".md", words)
+	checkReference(t, ".zh-CN.md", words)
+}
+
+// checkReference checks that the reference of one language has the words, and a row for each code.
+func checkReference(t *testing.T, suffix string, words []string) {
+	t.Helper()
+	codes := readPage(t, referenceDir+"errors"+suffix)
+	for _, c := range code.All() {
+		if row := fmt.Sprintf("\n| `%s` | %d |", c, c.Status()); !strings.Contains(codes, row) {
+			t.Errorf("errors%s has no row%s", suffix, row)
 		}
-		for _, word := range words {
-			if !strings.Contains(page, "`"+word+"`") {
-				t.Errorf("%s does not have `%s`", path, word)
-			}
+	}
+	declines := strings.Split(codes, "\n## ")[2] // the section after the error codes
+	for _, c := range code.Declines() {
+		if !strings.Contains(declines, "\n| `"+string(c)+"` |") {
+			t.Errorf("errors%s has no row for the decline code %s", suffix, c)
+		}
+	}
+	pages := codes + readPage(t, referenceDir+"endpoints"+suffix)
+	for _, word := range words {
+		if !strings.Contains(pages, "`"+word+"`") {
+			t.Errorf("endpoints%s and errors%[1]s do not have `%s`", suffix, word)
 		}
 	}
 }
