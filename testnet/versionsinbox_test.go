@@ -77,9 +77,11 @@ func (f *mixedFederation) changeOver() {
 // on the page get that key.
 func (f *mixedFederation) prepareChangeover() *changeover {
 	c := &changeover{mixedFederation: f, folder: f.t.TempDir(), regions: f.session.Regions[:2]}
-	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "inboxes.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "upgrade.md"))
 	f.must(err)
-	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+	_, steps, _ := strings.Cut(string(page), "\n## Change over to inboxes\n")
+	steps, _, _ = strings.Cut(steps, "\n## ")
+	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(steps, -1) {
 		c.blocks = append(c.blocks, m[1])
 	}
 	layout := topology.Layout{Dir: f.dir}

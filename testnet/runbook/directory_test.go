@@ -40,19 +40,19 @@ func (f *federation) goBackToPairTopics() {
 
 // changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
 func (f *federation) changeOverToInboxes() {
-	block := func(heading string) string { return f.page("upgrade.md", heading).blocks(1)[0] }
-	f.run("", fill(f.t, block("1. Upgrade all nodes"), "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
-	f.inRegions(block("2. Create the inbox"))
-	f.run("", fill(f.t, block("3. Raise the protocol"), "110000 310000", "310000"), "protocol changes from 1 to 5")
+	steps := f.page("upgrade.md", "Change over to inboxes").blocks(6)
+	f.run("", fill(f.t, steps[0], "URL", f.beijing.nodes[0].admin), "gongji_effects_version 1")
+	f.inRegions(steps[1])
+	f.run("", fill(f.t, steps[2], "110000 310000", "310000"), "protocol changes from 1 to 5")
 	f.awaitVersion()
 	for _, r := range f.regions {
-		routes := strings.TrimSpace(block("4. Check the routes")) + " | grep -w inbox"
+		routes := strings.TrimSpace(steps[3]) + " | grep -w inbox"
 		f.retry(r.nodes[0].folder, f.as(operator, r.nodes[0], routes))
 	}
-	f.run("", block("5. Remove the pair entries"), `no longer need an entry \(1\)`)
+	f.run("", steps[4], `no longer need an entry \(1\)`)
 	f.awaitVersion()
-	f.run(f.beijing.nodes[0].folder, block("6. Delete the pair topics"), "--delete")
-	f.inRegions(f.page("upgrade.md", "6. Delete the pair topics").command("kafka check"))
+	f.run(f.beijing.nodes[0].folder, steps[5], "--delete")
+	f.inRegions("gateway kafka check")
 }
 
 // repairThreshold creates another authority as the page does. It then gives a node the threshold that it lacks.
@@ -99,17 +99,17 @@ func (f *federation) closeAndReopenPair() {
 // leaveAndRejoinInboxes (R-35) moves Fuzhou to pair topics, pays through them, and changes back to inboxes.
 func (f *federation) leaveAndRejoinInboxes() {
 	f.t.Helper()
-	back := readSection(f.t, directoryPage, "Return to pair topics")
+	back := f.page("upgrade.md", "Go back to pair topics").blocks(2)
 	for _, r := range f.regions {
-		f.run("", back.command("kafka needs")+" $kafka_admin --config "+r.nodes[0].folder+"/gateway.yaml")
+		f.run("", fill(f.t, back[0], "310000", f.fuzhou.code, "gateway.yaml", r.nodes[0].folder+"/gateway.yaml"))
 	}
-	f.run("", back.blocks(1)[0], `pair entries: 2`)
+	f.run("", fill(f.t, back[1], "310000", f.fuzhou.code), `pair entries: 2`)
 	f.awaitVersion()
 	f.verify("returning to pair topics")
-	blocks := readSection(f.t, directoryPage, "Change to inboxes").blocks(2)
-	f.run("", blocks[0], `protocol changes from 1 to 5`)
+	steps := f.page("upgrade.md", "Change over to inboxes").blocks(6)
+	f.run("", fill(f.t, steps[2], "110000 310000", f.fuzhou.code), `protocol changes from 1 to 5`)
 	f.awaitVersion()
-	f.run("", blocks[1], `no longer need an entry \(2\)`)
+	f.run("", steps[4], `no longer need an entry \(2\)`)
 	f.awaitVersion()
 }
 

@@ -58,7 +58,7 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 		f.retry(n.folder, "ls "+firstPayments+" data/payments/index-*")
 	}
 
-	f.page("upgrade.md", "Upgrade").blocks(0)
+	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
 	for _, n := range all {
 		f.run(n.folder, f.page("upgrade.md", "Upgrading from 0.3.0").command("gateway check"))
 	}
@@ -106,7 +106,7 @@ func (f *federation) renewExpiredDirectory() {
 func (f *federation) repairPaymentArchive(paid client.Payment) {
 	f.t.Helper()
 	bj, page := f.beijing, f.page("evidence.md", "Repair a missing or corrupted file")
-	verify := f.withTrust(fill(f.t, f.page("evidence.md", "Verify a folder").command("verify-archive"),
+	verify := f.withTrust(fill(f.t, f.page("evidence.md", "Verify payment archives").command("verify-archive"),
 		"data/110000-1", "data"))
 	f.run(bj.nodes[0].folder, verify+"\ncp -p "+firstPayments+" ../saved")
 	for _, n := range bj.nodes {
