@@ -3,12 +3,13 @@
 # The settings in the first part are required, and their values here are examples. Settings below a "defaults" comment
 # are optional, and show their default values. Relative paths are resolved against the folder of this file.
 # Put region codes in quotes. Variables and ~ are not expanded. Credential files are reloaded when they change.
+# docs/reference/configuration.md is generated from this file, so every key has a comment.
 
-region: "110000"            # The code of this pooling region.
+region: "110000"            # The six-digit code of this pooling region.
 node_id: "110000-1"         # The ID of this node. It must be listed in peers.
 data_dir: data/110000-1     # Raft log, state and snapshots. Each node needs its own folder.
 
-listen:
+listen:                     # This node's addresses, each as host:port.
   api: 127.0.0.1:18000      # Platform API. A non-loopback address requires api_tls with client_ca_file,
                             # or listen_anywhere.
   admin: 127.0.0.1:18001    # Admin API. A non-loopback address requires admin_tls or listen_anywhere.
@@ -16,13 +17,16 @@ listen:
   peer: 10.0.0.1:18002      # For the region's other nodes. Uses TLS 1.3 with certificates from the cluster's CA.
 
 peers:                      # All nodes of the region, including this one. Three nodes tolerate the loss of one.
-                            # Each entry can name its data center, as in site: east (docs/capacity.md).
-  - {id: "110000-1", addr: "10.0.0.1:18002", api: "http://10.0.0.1:18000"}
+  - id: "110000-1"          # The node's node_id.
+    addr: "10.0.0.1:18002"  # The address at which the other nodes reach its listen.peer.
+    api: "http://10.0.0.1:18000" # The base URL of its platform API, which the header Gongji-Leader reports.
+    site: ""                # Optional. Its data center, such as east. It is used only for warnings (docs/capacity.md).
   - {id: "110000-2", addr: "10.0.0.2:18002", api: "http://10.0.0.2:18000"}
   - {id: "110000-3", addr: "10.0.0.3:18002", api: "http://10.0.0.3:18000"}
 
-kafka:
+kafka:                      # The connection to Kafka, which carries all messages between regions.
   brokers: ["10.0.1.1:9092", "10.0.1.2:9092", "10.0.1.3:9092"]
+                            # The addresses of the brokers, each as host:port.
   # defaults
   create_topics: false      # If true, creates the missing topics that this region uses.
   replicas: 1               # Replication factor of the topics that this node creates.
@@ -31,47 +35,57 @@ kafka:
                             # The files are reloaded when they change.
     ca_file: ""             # CA certificates of the brokers. If empty, the system's CAs are used.
     cert_file: ""           # This region's client certificate, for brokers that require one.
-    key_file: ""
+    key_file: ""            # The private key of cert_file.
     server_name: ""         # The name in the brokers' certificates. If empty, each broker's host name is used.
   sasl:                     # SASL authentication. Off if all fields are empty.
     mechanism: ""           # plain, scram-sha-256 or scram-sha-512.
-    user: ""
-    password_file: ""       # Reloaded when it changes.
+    user: ""                # This region's user name in Kafka.
+    password_file: ""       # Contains the user's password. The file is reloaded when it changes.
 
 directory:                  # The federation's signed member list.
   file: directory.json      # The first version. Later versions arrive through Kafka.
   threshold: 2              # Number of root keys that must have signed. Always set it, because the default is 1.
-  roots:                    # Copy threshold and roots from the federation authority's roots.yaml.
-    - {id: root-1, public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="}
+  roots:                    # The root keys. Copy threshold and roots from the federation authority's roots.yaml.
+    - id: root-1            # The ID of the root key.
+      public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="
+                            # Its SM2 public key, in base64.
     - {id: root-2, public: "BPzQSW4Z+CG93OIeOmax+GRavH7qB3vDH120xYY0V2eF/F0+U9oErknVb8oxymX0e19+M2ob9f3NbS2tk2edKGc="}
     - {id: root-3, public: "BI5tPDLd4a0xIzlVHFvH3EY/y2NMreZ+hINLFpE2PRIMn09wpPhtn267d976j+y117V3ifw+zJuNPynY2Hsozzs="}
   # defaults
   require_certificates: true # Rejects a directory whose keys have no certificates.
                              # Set it to false only for a pilot that has no CA.
 
-keys:
-  dir: keys                 # The folder of encrypted keys (see crypto/keyfile).
-  kek_file: kek             # The key-encryption key (KEK). Set either this or passphrase_file.
+keys:                       # The region's secret keys, in a folder or in a key module (docs/operations/keys.md).
+  dir: keys                 # The folder of encrypted keys. Set either this or module.
+  kek_file: kek             # Contains the key-encryption key (KEK) of dir. Set either this or passphrase_file.
   # defaults
-  passphrase_file: ""
+  passphrase_file: ""       # Contains a passphrase from which the KEK is derived.
   module: ""                # unix:///path of a key module (gateway keys serve), used instead of dir.
-  pin_file: ""              # The PIN for using the module's keys.
-  officer_pin_file: ""      # The PIN for destroying the module's keys. If empty, this node cannot destroy them.
+  pin_file: ""              # Contains the PIN for using the module's keys. Required with module.
+  officer_pin_file: ""      # Contains the PIN for destroying the module's keys.
+                            # If empty, this node cannot destroy them.
 
-# The platform keys that may call this region. They are imported into the region's state once. After that, use
-# "gateway platforms" to register and revoke keys.
-#   roles: Any of all, read, payments, grants, refunds and statements.
-#   role:  An alternative to roles. platform means all, and reader means read.
-#   for:   The other platforms whose payments and grants the key can access (all, or a list of platform names).
-#          If empty, the key can access only those of its own platform.
-#   rate_per_second: The limit of requests for the key. 0 means that the key has no limit of its own.
-platforms:
-  - {key_id: bj-hospitals, platform: bj, region: "110000", public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA=", role: platform, roles: [], for: [], rate_per_second: 500, revoked: false, certificate_digest: "", certificate_subject: ""}
+platforms:                  # The platform keys that may call this region. They are imported into the region's state
+                            # once. After that, use "gateway platforms" to register and revoke keys.
+  - key_id: bj-hospitals    # The unique ID of the key, which requests send in the header Gongji-Key.
+    platform: bj            # The name of the platform that owns the key.
+    region: "110000"        # The region that the key acts for. If empty, this region. Another region's key is rejected.
+    public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="
+                            # The SM2 public key, in base64.
+    role: platform          # An alternative to roles. platform means all, and reader means read.
+    roles: []               # Any of all, read, payments, grants, refunds and statements. Set either this or role.
+    for: []                 # The other platforms whose payments and grants the key can access: a list of platform
+                            # names, or [all]. If empty, the key can access only those of its own platform.
+    rate_per_second: 500    # The limit of requests for the key. If omitted or 0, the key has no limit of its own.
+    revoked: false          # If true, the key is rejected.
+    certificate_digest: ""  # If set, binds the key to the client certificate whose SubjectPublicKeyInfo has this
+                            # SHA-256, in lower-case hex.
+    certificate_subject: "" # If set, binds the key to a client certificate with this subject, in RFC 2253 form.
 
 tls:                        # Mutual TLS between the region's nodes.
-  cert_file: node.crt
-  key_file: node.key
-  ca_file: ca.crt
+  cert_file: node.crt       # This node's certificate.
+  key_file: node.key        # The private key of cert_file.
+  ca_file: ca.crt           # CA certificates of the region's nodes.
   shared_ca: false          # Set to true if the CA also serves other regions. Certificates must then name their
                             # region (docs/capacity.md).
 
@@ -88,26 +102,26 @@ new_core: ""                # A date on which the nodes may accept a core system
 rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
                             # If empty, invented sample rules for a pilot region are used.
 
-crypto:
+crypto:                     # The implementation of SM2, SM3 and SM4.
   engine: emm               # emm or gmsm.
   variable_time: false      # If true, allows operations with secret keys that are not constant-time.
                             # Required for gmsm, and for a CPU without AES instructions.
 
-adapter:
+adapter:                    # The system that keeps the accounts (docs/connect.md).
   kind: embedded            # embedded keeps the accounts in the region's own replicated state.
                             # rest, postgres and mysql connect to the region's core system.
   people_file: ""           # For embedded only. People and opening balances, which are imported once.
   rest:                     # A core system that implements the published HTTP contract (docs/connect.md).
                             # All files in this section are reloaded when they change.
-    url: ""                 # For example, https://core.example/gongji/v1.
+    url: ""                 # The base URL of the core system, such as https://core.example/gongji/v1.
     ca_file: ""             # CA certificates of the core system. If empty, the system's CAs are used.
     cert_file: ""           # The gateway's client certificate for mutual TLS.
-    key_file: ""
+    key_file: ""            # The private key of cert_file.
     server_name: ""         # The name in the core system's certificate, if it differs from the host in url.
     sign:                   # Authenticates the gateway, in addition to a client certificate or instead of one.
       dialect: ""           # tif, ca or key.
       id: ""                # For tif and ca. The gateway's caller ID in the core system.
-      secret_file: ""       # Must be readable only by its owner.
+      secret_file: ""       # Contains the shared secret. Must be readable only by its owner.
     timeout: 2s             # Timeout for one attempt.
     attempts: 3             # Attempts for each call. All of them use the same reference.
     connections: 16         # Maximum number of connections from each node.
@@ -127,34 +141,34 @@ adapter:
     give: ""                # The region's SQL statement that returns money to an account.
     premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
     pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
-  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md). The keys are those of postgres.
+  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md).
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
-    connections: 16
-    timeout: 5s
-    take_at: hold
-    account: ""
-    take: []                # A list of at most 8 statements. The last one returns the new balance.
-    give: []
-    premium_paid: ""
-    pay_premium: []
+    connections: 16         # Maximum number of connections from each node.
+    timeout: 5s             # Timeout for one statement.
+    take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
+    account: ""             # The region's SQL statement that finds an account.
+    take: []                # At most 8 SQL statements that debit an account. The last one returns the new balance.
+    give: []                # The region's SQL statements that return money to an account, in the same form as take.
+    premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
+    pay_premium: []         # The region's SQL statements that register a premium. Set them together with premium_paid.
 
 api_tls:                    # TLS 1.3 for the platform API. The files are reloaded when they change.
-  cert_file: ""
-  key_file: ""
-  client_ca_file: ""        # If set, clients must present a certificate.
+  cert_file: ""             # The server's certificate.
+  key_file: ""              # The private key of cert_file.
+  client_ca_file: ""        # CA certificates of the clients. If set, clients must present a certificate.
 
 front:                      # Mutual TLS 1.3 with the proxies that connect to listen.api_front.
-  cert_file: ""
-  key_file: ""
-  client_ca_file: ""
+  cert_file: ""             # The server's certificate.
+  key_file: ""              # The private key of cert_file.
+  client_ca_file: ""        # CA certificates of the proxies.
   pins: []                  # SHA-256 of the SubjectPublicKeyInfo of each proxy's certificate, in lower-case hex.
 
 national:                   # The national mobile-payment convention.
   secrets_file: ""          # Contains lines of "appId secret". Must be readable only by its owner.
                             # If empty, the convention is disabled.
 
-log:
+log:                        # The node's log.
   level: info               # debug, info, warn or error.
 
 traces:                     # OpenTelemetry tracing (docs/operations/README.md).
@@ -187,14 +201,14 @@ timing:                     # This node's timeouts. The protocol fixes the timeo
   drain: 5s                 # After SIGTERM, the node keeps serving while requests arrive, for at most this time.
   shutdown: 5s              # Time allowed for requests in progress to finish.
 
-operators:                  # Access to the admin API. docs/operations/operators.md explains enrollment.
+operators:                  # Access to the admin API, and the enrollment of operators (docs/operations/operators.md).
   none: false               # If true, authentication is disabled. For testnets only, and only on loopback.
   file: operators.json      # The first security officers (at least two), as created by gateway operators enroll.
 
 admin_tls:                  # TLS 1.3 for the admin API. If empty, it uses plain HTTP on loopback.
-  cert_file: ""
-  key_file: ""
-  client_ca_file: ""
+  cert_file: ""             # The server's certificate.
+  key_file: ""              # The private key of cert_file.
+  client_ca_file: ""        # CA certificates of the clients. If set, clients must present a certificate.
 
 audit:                      # The audit log.
   archive_dir: ""           # The folder of archive files. If empty, the folder audit in data_dir is used.
@@ -213,7 +227,8 @@ payments:                   # Payments that are older than 401 days move from th
 sweep:                      # The leader's daily check of the insurance status of everyone who is party to a grant.
   from_hour: 0              # The hour at which the check starts, in Beijing time.
   grants_per_second: 700    # Rate limit. Ten million grants, checked from both sides, take eight hours.
-  unknown_checks: 30        # Grants end after this many consecutive checks in which the core system does not know the person.
+  unknown_checks: 30        # Grants end after this many consecutive checks in which the core system does not know
+                            # the person.
 
 rotation:                   # The leader's scan of records while a key for data at rest is rotated.
   records_per_second: 1000  # Rate limit. Ten million people take three hours.

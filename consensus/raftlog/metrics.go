@@ -40,6 +40,15 @@ const (
 	damagedSnapshot = "snapshot"
 )
 
+const (
+	offsetHelp = "Offset of this node's clock from the median of the cluster. At 0.5 seconds in either direction, the " +
+		"node cannot lead."
+	refusedHelp = "1 while this node cannot lead. The reason is disk_slow (a write to the log hangs), clock_off (its " +
+		"clock is wrong), clock_jump (its clock has jumped), log_damaged or state_damaged (a file is corrupted), " +
+		"other_history (at least half of the voters belong to another history), or diverged (its state differs from the " +
+		"majority's)."
+)
+
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	const ns = "consensus"
 	counter := func(name, help string) prometheus.Counter {
@@ -58,15 +67,15 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		commands: counter("commands_total", "Commands applied."),
 		entries:  counter("entries_total", "Log entries applied."),
-		packSize: histogram("commands_per_entry", "Commands in one entry.", prometheus.ExponentialBuckets(1, 2, 9)),
-		apply:    histogram("apply_seconds", "Time to apply one entry.", seconds),
-		logWrite: histogram("log_write_seconds", "Time to write and sync to the log.", seconds),
+		packSize: histogram("commands_per_entry", "Commands in one log entry.", prometheus.ExponentialBuckets(1, 2, 9)),
+		apply:    histogram("apply_seconds", "Time to apply one log entry.", seconds),
+		logWrite: histogram("log_write_seconds", "Time to write the log and sync it to disk.", seconds),
 		checkpoint: histogram("snapshot_cut_seconds",
 			"Time to take a snapshot. Entries continue to be applied during this time.", seconds),
 		installs: counter("snapshots_installed_total",
 			"Snapshots received from another node. Steady growth means that a follower cannot keep up."),
 		reinstalls: counter("snapshots_repeated_total",
-			"Snapshots received again at the same index. The node makes no progress and must be restarted or wiped."),
+			"Snapshots received again at the same index. The node cannot catch up, or its log conflicts with the leader's."),
 		restarts: counter("restarts_total",
 			"Times that this node restarted itself because of corruption or a mismatch between the log and raft."),
 		diskFree: gauge("disk_free_bytes", "Free bytes on the disk that stores the log and the state."),
@@ -75,19 +84,19 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			"1 while this node's disk is full. The node then leads only if no other node has disk space."),
 		resident: gauge("resident_used_ratio",
 			"Used fraction of the memory for resident records, 0 to 1. At 1, further records are read from disk."),
-		waiting:  gauge("commands_waiting", "Commands that this leader has accepted and not yet responded to."),
+		waiting:  gauge("commands_waiting", "On the leader: commands that it has accepted and not yet responded to."),
 		leader:   gauge("leader", "1 while this node is the leader and serves requests."),
-		offset:   gauge("clock_offset_seconds", "Offset of this node's clock from the median of the cluster."),
+		offset:   gauge("clock_offset_seconds", offsetHelp),
 		logAhead: gauge("log_ahead_seconds", "How far the log's time is ahead of this node's clock."),
 		silent:   gauge("members_unreachable", "Other members of the cluster that do not respond to this node."),
-		lag:      byLabel("follower_lag_entries", "On the leader: entries that a follower is behind.", "peer"),
+		lag:      byLabel("follower_lag_entries", "On the leader: log entries that a follower (peer) is behind.", "peer"),
 		stuck: byLabel("follower_stuck",
-			"On the leader: 1 while a follower responds but is far behind and makes no progress.", "peer"),
+			"On the leader: 1 while a follower (peer) responds but is far behind and makes no progress.", "peer"),
 		damage: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: ns, Name: "damage_total",
-			Help: "Times that this node found corrupted files, by type of content. Replace the disk.",
+			Help: "Times that this node found a corrupted log, state or snapshot. It repairs them from the other nodes.",
 		}, []string{"what"}),
-		refused: byLabel("leadership_refused", "1 while this node refuses to lead, by reason.", "reason"),
+		refused: byLabel("leadership_refused", refusedHelp, "reason"),
 	}
 	m.declareSeries()
 	if reg == nil {

@@ -18,10 +18,10 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 		})
 	}
 	m := &metrics{
-		asked:         counter("second_opinions_total", "Signatures put to the second engine."),
-		skipped:       counter("second_opinions_skipped_total", "Second opinions wanted while no place was free."),
-		disagreements: counter("engine_disagreements_total", "Signatures on which the two engines disagree."),
-		lost:          counter("engine_disagreements_lost_total", "Disagreements whose bytes could not be kept."),
+		asked:         counter("second_opinions_total", "Signatures that the second cryptographic engine also checked."),
+		skipped:       counter("second_opinions_skipped_total", "Second checks that were skipped for lack of capacity."),
+		disagreements: counter("engine_disagreements_total", "Signatures rejected because the two engines disagree."),
+		lost:          counter("engine_disagreements_lost_total", "Disagreements that could not be saved to a file."),
 	}
 	if registerer == nil {
 		return m, nil

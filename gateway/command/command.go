@@ -1,6 +1,8 @@
 // Package command is the command line of the gateway. It runs a node, and provides the commands for a region's
-// operators and for the federation authority. docs/reference/commands.md is the reference, and gateway help lists the commands.
+// operators and for the federation authority. docs/reference/commands.md is generated from the commands' help.
 package command
+
+//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
 import (
 	"context"

@@ -4,15 +4,20 @@ package command
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
-	"os"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
+
+	"gongji/gateway/internal/simtest/gentest"
+	"gongji/gateway/internal/support/bilingual"
+	"gongji/gateway/usage"
 )
 
 // listNodes returns every command of the program, including the old forms.
@@ -86,49 +91,66 @@ func TestOldFormsParseLikeDocumentedForms(t *testing.T) {
 	}
 }
 
-// TestReferencePageMatchesTheProgram checks docs/reference/commands.md. TestTypedCommands parses its command lines, and
-// TestDocumentedProfileFileIsValid reads its profile file.
-func TestReferencePageMatchesTheProgram(t *testing.T) {
+// TestReferenceIsCurrent also rewrites the page, with the flag -rewrite that directory_test.go defines.
+func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	data, err := os.ReadFile("../../docs/reference/commands.md")
-	if err != nil {
+	program := (&Program{}).describe(t.Context())
+	en, errEN := program.FormatReference(&commandLine{}, usage.English)
+	zh, errZH := program.FormatReference(&commandLine{}, usage.Chinese)
+	if err := errors.Join(errEN, errZH); err != nil {
 		t.Fatal(err)
 	}
-	want := []string{fmt.Sprintf("%d KiB", profileFileMax>>10), "`" + envProfile + "`", "`" + envProfileFile + "`"}
-	var keys map[string]string // each key of a profile, with its variable
+	page := bilingual.Concat(describeVariables(t), describeStatuses(), bilingual.Text{EN: en, ZH: zh})
+	g := gentest.Generator{Package: "gateway/command", Rewrite: flag.Lookup("rewrite").Value.String() == "true"}
+	g.CheckBlock(t, "docs/reference/commands.md", "commands", page)
+}
+
+func describeVariables(t *testing.T) bilingual.Text {
+	t.Helper()
+	var variables map[string]string // by the key of a profile
 	text, err := yaml.Marshal(connection{envAdmin, envCA, envTLSCert, envTLSKey, envSession})
-	if err = errors.Join(err, yaml.Unmarshal(text, &keys)); err != nil {
+	if err = errors.Join(err, yaml.Unmarshal(text, &variables)); err != nil {
 		t.Fatal(err)
 	}
-	for key, name := range keys {
-		want = append(want, fmt.Sprintf("| `--%s` | `%s` | `%s` |", strings.ReplaceAll(key, "_", "-"), name, key))
+	rows := ""
+	for _, key := range slices.Sorted(maps.Keys(variables)) {
+		rows += fmt.Sprintf("| `%s` | `--%s` | `%s` |\n", variables[key], strings.ReplaceAll(key, "_", "-"), key)
 	}
-	for _, status := range []int{StatusGood, StatusRefused, StatusUsage, StatusDoubtful, StatusUnjudged} {
-		want = append(want, fmt.Sprintf("\n| %d | ", status))
+	rows += fmt.Sprintf("| `%s` | `--profile` | |\n", envProfile)
+	return bilingual.Format(
+		"## Environment variables\n\n| Variable | Flag | Key in a profile |\n| --- | --- | --- |\n%s\n"+
+			"`%s` replaces the path of the profile file, and `XDG_CONFIG_HOME` replaces `~/.config`.\n"+
+			"The profile file may have at most %d KiB.\n\n"+
+			"An empty `%s` or `%s` is an error unless a flag selects the node.\nAny other empty variable counts as unset.\n",
+		"## 环境变量\n\n| 变量 | 选项 | 连接配置的键 |\n| --- | --- | --- |\n%s\n"+
+			"`%s` 可替换连接配置文件的路径，`XDG_CONFIG_HOME` 可替换 `~/.config`。\n连接配置文件最大为 %d KiB。\n\n"+
+			"`%s` 或 `%s` 为空时会报错，除非已用选项指定节点。\n其他变量为空则视为未设置。\n",
+		rows, envProfileFile, profileFileMax>>10, envAdmin, envProfile)
+}
+
+func describeStatuses() bilingual.Text {
+	table := bilingual.Text{
+		EN: "\n## Exit statuses\n\n| Status | Meaning |\n| --- | --- |\n",
+		ZH: "\n## 退出码\n\n| 退出码 | 含义 |\n| --- | --- |\n",
 	}
-	inGroup := map[string][]string{}
-	for _, n := range listNodes(t) {
-		if n.Group != nil {
-			inGroup[n.Group.Title] = append(inGroup[n.Group.Title], n.Name)
-		}
-		if documented := n.Tag.Get("replacedby"); documented != "" {
-			want = append(want, fmt.Sprintf("| `gateway %s` | `gateway %s` |", n.Name, documented))
-		}
-		for _, f := range n.Flags {
-			for _, alias := range f.Aliases {
-				want = append(want, fmt.Sprintf("| `--%s` | `--%s` |", alias, f.Name))
-			}
-			if f.Hidden {
-				want = append(want, fmt.Sprintf("| `--%s` | `%s` |", f.Name, f.Tag.Get("replacedby")))
-			}
-		}
+	for status, meaning := range []bilingual.Text{
+		StatusGood: {EN: "The command succeeded.", ZH: "命令成功。"},
+		StatusRefused: {
+			EN: "The command failed, a check failed, or the operation is waiting for a second person's approval.",
+			ZH: "命令失败、检查未通过，或操作正在等待第二人复核。",
+		},
+		StatusUsage: {EN: "The command line or the profile is invalid.", ZH: "命令行或连接配置有误。"},
+		StatusDoubtful: {
+			EN: "The command succeeded with a warning, such as overdue work, an open money alarm, or a key that was " +
+				"revoked later.",
+			ZH: "命令成功但有警告，如有逾期事项、未处理的资金告警，或密钥后来被吊销。",
+		},
+		StatusUnjudged: {
+			EN: "Evidence cannot be verified with the signed member lists given in `--directory`.",
+			ZH: "无法用 `--directory` 提供的已签名成员目录验证证据。",
+		},
+	} {
+		table = bilingual.Concat(table, bilingual.Format("| %d | %s |\n", "| %d | %s |\n", status, meaning))
 	}
-	for title, names := range inGroup {
-		want = append(want, fmt.Sprintf("| %s | `%s` |", title, strings.Join(names, "`, `")))
-	}
-	for _, part := range want {
-		if !strings.Contains(string(data), part) {
-			t.Errorf("docs/reference/commands.md lacks %q", part)
-		}
-	}
+	return table
 }

@@ -38,7 +38,7 @@ type institutionsImport struct {
 	Purposes    []string `placeholder:"PURPOSE" help:"Purposes of the rows that have none, such as drug,device."`
 	Action      string   `enum:"put,remove" default:"put" help:"Action of the rows that have none: put or remove."`
 	Replace     bool     `help:"The file is the complete list: remove the institutions that it lacks."`
-	MaxRemovals int      `default:"100" placeholder:"N" help:"Stop if --replace would remove more than N. Default: 100."`
+	MaxRemovals int      `default:"100" placeholder:"N" help:"Stop if --replace would remove more than N."`
 }
 
 func (i *institutionsImport) isOffline() bool { return i.DryRun }

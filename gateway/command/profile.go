@@ -1,6 +1,6 @@
 package command
 
-// This file fills in the connection flags from the environment or from a profile. docs/reference/commands.md has the rules.
+// This file fills in the connection flags from the environment or from a profile. See docs/reference/commands.md.
 
 import (
 	"bytes"

@@ -3,12 +3,14 @@
 //
 // Parsing is strict. Unknown fields, duplicate fields and values of the wrong type are rejected. Validate reports all
 // problems together, each with its field name. An optional field that is omitted gets a working default (see Default).
-// docs/gateway.example.yaml shows every field, and a test compares that file with this package. Relative paths are
-// resolved against the folder of the configuration file.
+// Relative paths are resolved against the folder of the configuration file. docs/gateway.example.yaml describes every
+// field. docs/reference/configuration.md is generated from that file and from its translation in zh.txt.
 //
 // Settings that must be identical on all nodes of a region, such as its rules and the current directory, are stored in
 // the region's replicated state. The file only specifies where the first leader imports them from.
 package config
+
+//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
 import (
 	"encoding/base64"

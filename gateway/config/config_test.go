@@ -1,14 +1,10 @@
 package config_test
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/config"
 )
@@ -46,40 +42,6 @@ func TestSampleShowsDefaults(t *testing.T) {
 	if got != want {
 		t.Errorf("the sample's defaults differ from the program's:\n%s\nwant:\n%s", got, want)
 	}
-}
-
-// TestSampleShowsEveryField compares the names in the sample with those that the program writes.
-func TestSampleShowsEveryField(t *testing.T) {
-	var shown, all map[string]any
-	raw, err := os.ReadFile(sample)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := yaml.Unmarshal(raw, &shown); err != nil {
-		t.Fatal(err)
-	}
-	full := config.Default()
-	full.Evidence.KeepDays = 1 // 0 is not written
-	full.Adapter.Postgres.PremiumPaid, full.Adapter.Postgres.PayPremium = "x", "x"
-	full.Adapter.MySQL.PremiumPaid, full.Adapter.MySQL.PayPremium = "x", config.Statements{"x"}
-	if err := yaml.Unmarshal([]byte(encodeConfig(t, full)), &all); err != nil {
-		t.Fatal(err)
-	}
-	if got, want := fieldNames("", shown), fieldNames("", all); !slices.Equal(got, want) {
-		t.Errorf("fields of the sample:\n%v\nof the program:\n%v", got, want)
-	}
-}
-
-func fieldNames(prefix string, m map[string]any) []string {
-	var out []string
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		if sub, ok := m[k].(map[string]any); ok {
-			out = append(out, fieldNames(prefix+k+".", sub)...)
-			continue
-		}
-		out = append(out, prefix+k)
-	}
-	return out
 }
 
 func encodeConfig(t *testing.T, c config.Config) string {

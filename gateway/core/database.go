@@ -36,7 +36,7 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 	}
 	set := telemetry.NewMetricSet(d.Registerer)
 	losses := set.Counter("gongji_core_lost_commits_total",
-		"Times that a confirmed commit was missing from the database.")
+		"Times that a confirmed commit was missing from the database. Only with PostgreSQL or MySQL.")
 	if err = set.Err(); err != nil {
 		return nil, nil, fmt.Errorf("core: %w", err)
 	}

@@ -65,7 +65,9 @@ func newClient(c config.REST, d Deps) (*rest.Client, error) {
 		o.Sign = newSigner(c.Sign, func() (string, error) { return secret.Latest(), nil }, time.Now)
 	}
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "gongji_core_call_seconds", Help: "Duration of calls to the core system, including retries, by outcome.",
+		Name: "gongji_core_call_seconds",
+		Help: "Duration of calls to the core system, including retries. The outcome is done, refused, unavailable (the " +
+			"call had no effect) or unknown. Only with the HTTP adapter.",
 		Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	}, []string{"call", "outcome"})
 	if err := d.Registerer.Register(seconds); err != nil {

@@ -31,7 +31,9 @@ type busWatch struct {
 func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 	w := &busWatch{troubles: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "gongji_kafka_trouble",
-		Help: "Number of Kafka topics or brokers that currently have a problem, by type of problem. 0 means healthy.",
+		Help: "Kafka topics or brokers that have a problem. The trouble is broker (none responds), password (the login is " +
+			"rejected), certificate (TLS fails), right (an ACL is missing), topic (it is missing) or quota (the brokers " +
+			"throttle this node).",
 	}, []string{"trouble"})}
 	w.setTroubles(nil, nil)
 	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))

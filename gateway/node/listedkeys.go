@@ -60,7 +60,8 @@ type listedKeys struct {
 func (n *Node) registerListedKeys(set *telemetry.MetricSet) {
 	n.listed.gap.Store(&keyGap{})
 	n.listed.missing = set.GaugeVec("gongji_directory_keys_missing",
-		"Current and upcoming keys that the directory lists for this region but that this node does not have.", "kind")
+		"Signing and encryption keys that the directory lists for this region but that this node does not have. The kind "+
+			"is current or upcoming.", "kind")
 	n.showKeyGap(&keyGap{})
 }
 

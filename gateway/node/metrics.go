@@ -2,6 +2,9 @@ package node
 
 // This file has the metrics that follow the bus and the directory.
 
+// docs/reference/metrics.md is generated from the help texts of all metrics, and their translation in metrics.zh.txt.
+//go:generate go test . -count=1 -run ^TestManual$ -rewrite
+
 import (
 	"github.com/prometheus/client_golang/prometheus"
 

@@ -13,8 +13,7 @@ import (
 	"gongji/gateway/internal/audit/auditevent"
 )
 
-// TestSeriesFromTheStart (R-27): each event and reason that the source names has its series before it happens, and the
-// shipped rules and dashboards name only metrics that exist.
+// TestSeriesFromTheStart (R-27): each event and reason that the source names has its series before it happens.
 func TestSeriesFromTheStart(t *testing.T) {
 	t.Parallel()
 	p := newTestbed(t, beijing, shanghai).newNodes(beijing, 1)[0]
@@ -49,14 +48,6 @@ func TestSeriesFromTheStart(t *testing.T) {
 			if !strings.Contains(series, `"`+word+`"`) {
 				t.Errorf("gongji_%s has no series for %q: add it to %s/metrics.go", c.metric, word, c.list)
 			}
-		}
-	}
-	// The first of these belongs to a host, and the second to a node with PostgreSQL.
-	known := append(metricNames(p.node.Metrics()), "gongji_host_region", "gongji_core_lost_commits_total")
-	for _, name := range sourceWords(t, `[^:]((?:gongji|consensus)_\w+?)(?:_bucket|_count)?\b`,
-		must(filepath.Glob("../../deploy/monitoring/*"))...) {
-		if !slices.Contains(known, name) {
-			t.Errorf("deploy/monitoring names the metric %s, which does not exist", name)
 		}
 	}
 }

@@ -33,7 +33,9 @@ func (n *Node) countRejection(why code.Code) { n.overview.CountRejection(why) }
 
 func (n *Node) registerCoreFault() error {
 	set := telemetry.NewMetricSet(n.registry)
-	set.GaugeFunc("gongji_core_fault", "1 while the leader's probe finds that the core system cannot debit accounts.",
+	set.GaugeFunc("gongji_core_fault",
+		"On the leader: 1 while the probe finds that the core system cannot debit accounts. A database may be a standby "+
+			"or read-only, lack its synchronous standby, or have a problem with tables, privileges or SQL statements.",
 		func() float64 {
 			if n.overview.HasCoreFault() {
 				return 1

@@ -11,9 +11,9 @@ import (
 func (n *Node) registerDays() error {
 	set := telemetry.NewMetricSet(n.registry)
 	n.overdueDays = set.PeerGaugeVec(n.exchange.Metrics.Peers, "gongji_reconcile_overdue",
-		"Business days with movements or differences that were not closed by noon of the next day.", "peer")
+		"On the leader: business days with movements or differences that were not closed by noon of the next day.", "peer")
 	n.overdueMonths = set.PeerGaugeVec(n.exchange.Metrics.Peers, "gongji_clearing_overdue",
-		"Months that were not cleared within ten days after they ended.", "peer")
+		"On the leader: months that were not cleared within ten days after they ended.", "peer")
 	return set.Err()
 }
 

@@ -67,10 +67,11 @@ var _ prometheus.Collector = (*Watch)(nil)
 // NewWatch makes a Watch, and registers its metrics.
 func NewWatch(config WatchConfig, registry prometheus.Registerer) (*Watch, error) {
 	w := &Watch{config: config, warningCounts: map[Expiry]int{}, days: prometheus.NewDesc("gongji_certificate_days_left",
-		"Days until the newest key and its certificate, a CA or a revocation list expires. Negative after expiry.",
+		"The same as gongji_certificate_left_seconds, in days. It is kept for existing alert rules.",
 		[]string{"kind", "region", "name", "use"}, nil)}
 	w.left = prometheus.NewDesc("gongji_certificate_left_seconds",
-		"Time until the newest key and its certificate, a CA or a revocation list expires. Negative after expiry.",
+		"Time until expiry, negative afterwards. The kind is key (a member's newest key of each use, with its "+
+			"certificate), authority (a CA), revocation_list, node (this node's certificate) or node_authority (its CA).",
 		[]string{"kind", "member", "name", "use"}, nil)
 	return w, registry.Register(w)
 }

@@ -1,5 +1,6 @@
-// Package usage provides a program's help, examples, suggestions for mistyped commands, version, manual pages and shell
-// completion. All of them are generated from the model that parses the command line, so they cannot disagree with it.
+// Package usage provides a program's help, examples, suggestions for mistyped commands, version, manual pages,
+// reference page and shell completion. All of them are generated from the model that parses the command line, so they
+// cannot disagree with it.
 package usage
 
 import (

@@ -1,6 +1,8 @@
 // Package command is the testnet's command line. It parses the flags and calls the other testnet packages.
 package command
 
+//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
+
 import (
 	"context"
 	_ "embed"

@@ -62,18 +62,24 @@ func (h *host) serveRegions(w http.ResponseWriter, q *http.Request) {
 	}
 }
 
+// NewMetrics registers a host's own metrics: the unrouted connections, and the states of the regions.
+func NewMetrics(set *telemetry.MetricSet) (*prometheus.CounterVec, *prometheus.GaugeVec) {
+	unrouted := set.CounterVec("gongji_host_unrouted_total",
+		"Connections to a shared port that could not be routed to a node.", "port")
+	states := set.GaugeVec("gongji_host_region",
+		"Always 1, for each region on this host. The state is starting, running, stopped or failed.", "region", "state")
+	return unrouted, states
+}
+
 // gatherMetrics begins anew each time, so that a region that has left leaves no series behind.
 func (h *host) gatherMetrics() ([]*dto.MetricFamily, error) {
 	own := prometheus.NewRegistry()
 	own.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	set := telemetry.NewMetricSet(own)
-	unrouted := set.CounterVec("gongji_host_unrouted_total",
-		"Connections to a shared port that could not be routed to a node.", "port")
+	unrouted, states := NewMetrics(set)
 	for number, p := range h.ports {
 		unrouted.WithLabelValues(number).Add(float64(p.unrouted.Load()))
 	}
-	states := set.GaugeVec("gongji_host_region", "Always 1. The labels give the state of each region on this host.",
-		"region", "state")
 	all := prometheus.Gatherers{own}
 	for _, r := range h.listRegions() {
 		s := r.readStatus()

@@ -90,7 +90,9 @@ const (
 func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 	set := telemetry.NewMetricSet(registry)
 	set.GaugeFunc("gongji_backup_lag_seconds",
-		"Seconds of data that a restore from backup.target would lose. 0 on followers and when no target is set.",
+		"On the leader: seconds of data that a restore from backup.target would lose. 0 when no target is set. Until a "+
+			"new leader has caught up, it measures from the newest uploaded snapshot. If it cannot read the target, it "+
+			"measures from its own last upload or its start.",
 		func() float64 {
 			if status := s.Status(); status != nil {
 				return float64(status.LagMS) / 1000
@@ -98,7 +100,8 @@ func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 			return 0
 		})
 	s.gaps = set.Counter("gongji_backup_gaps_total",
-		"Number of times that the log was truncated before it was backed up, or that the target lost its backups.")
+		"Times that the log was truncated before it was backed up or before a new leader could compare it, or that the "+
+			"target lost its backups.")
 	return set.Err()
 }
 

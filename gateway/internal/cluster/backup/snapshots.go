@@ -118,7 +118,7 @@ func (s *Snapshots) RegisterMetrics(registry prometheus.Registerer) error {
 			return s.Now().Sub(began).Seconds()
 		})
 	set.GaugeFunc("gongji_backup_age_seconds",
-		"Age of the state in this node's last complete backup. +Inf if there is none.",
+		"Age of the state in this node's last complete backup. +Inf if there is none. Use the minimum over all nodes.",
 		func() float64 {
 			if last := Last(s.DataDir); last != nil {
 				return s.Now().Sub(last.StateAt).Seconds()

@@ -23,12 +23,13 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
 		stage: set.GaugeVec("gongji_key_rotation",
-			"1 for the key use and stage of the rotation in progress. Absent when there is no rotation.", "use", "stage"),
+			"1 for the key use and stage while a key for data at rest is rotated. Absent when there is no rotation.",
+			"use", "stage"),
 		records: set.CounterVec("gongji_key_rotation_records_total",
-			"Records that key rotations have rewritten. Reported by the leader.", "step"),
+			"Records that key rotations have rewritten while this node was the leader.", "step"),
 		seen: set.Gauge("gongji_key_rotation_seen", "Records that the latest key rotation has scanned so far."),
 		stalled: set.Gauge("gongji_key_rotation_stalled",
-			"1 while a key rotation is making no progress. Reported by the leader."),
+			"On the leader: 1 while a key rotation has made no progress for five minutes."),
 		missingKeys: set.Gauge("gongji_keys_missing", "Active keys that this node does not have."),
 		toDestroy: set.Gauge("gongji_keys_to_destroy",
 			"Keys that two security officers ordered to be destroyed and that this node still has."),

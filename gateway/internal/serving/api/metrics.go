@@ -84,10 +84,11 @@ func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
 	m := &paymentMetrics{
 		peers: peers,
 		outcomes: set.CounterVec("gongji_payments_total",
-			"Payments by the outcome of their first response: ok, declined by the rules, or failed because a region or "+
-				"core system was unavailable.", "outcome"),
+			"Payments by the outcome of their first response: ok (covered in full or in part), declined (by the rules), or "+
+				"failed (an amount was not covered because a region or core system did not respond).", "outcome"),
 		declines: set.PeerEvents(peers, declineSeriesMax, "gongji_declines_total",
-			"Declines in the first responses to payments, by the payer's region and reason.", "home", "reason"),
+			"Declines in the first responses to payments, by the payer's home region and reason. The home is other if the "+
+				"decline names no region, or one that is not a peer.", "home", "reason"),
 	}
 	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
 	telemetry.DeclarePeer(m.declines, labelOther, code.Declines())

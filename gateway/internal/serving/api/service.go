@@ -80,7 +80,7 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	set := telemetry.NewMetricSet(registerer)
 	m := &metrics{
 		requests: set.CounterVec("gongji_api_requests_total",
-			"Requests by operation, HTTP status and error code. The code is ok or declined if there was no error.",
+			"Requests by operation, HTTP status and code. The code is the error code, declined (for a payment) or ok.",
 			"operation", "status", "code"),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "gongji_api_request_seconds", Help: "Duration of requests in seconds, including forwarding to the leader.",

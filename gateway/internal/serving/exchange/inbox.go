@@ -41,7 +41,9 @@ const (
 )
 
 func newInboxCounter(set *telemetry.MetricSet) *prometheus.CounterVec {
-	c := set.CounterVec("gongji_inbox_records_total", "Records that were read from the region's inbox, by result.",
+	c := set.CounterVec("gongji_inbox_records_total",
+		"Records that were read from the region's inbox. The result is accepted, untagged, malformed, replayed, stale, "+
+			"dropped or forged.",
 		"result")
 	telemetry.Declare(c, []string{
 		recordAccepted, recordUntagged, recordMalformed, recordReplayed, recordStale, recordDropped, recordForged,

@@ -1,6 +1,6 @@
 package exchange
 
-// This file has the metrics of the leader's traffic. docs/operations/alarms.md says what operators do about them.
+// This file has the metrics of the leader's traffic. Their help texts become docs/reference/metrics.md.
 
 import (
 	"context"
@@ -68,33 +68,38 @@ func newPeerMetrics(set *telemetry.MetricSet) *Metrics {
 	return &Metrics{
 		Peers: peers, inbox: newInboxCounter(set),
 		parcels: set.PeerTraffic(peers, "gongji_parcels_total",
-			"Parcels by peer and direction.", "peer", "direction"),
+			"Parcels by peer and direction (in or out).", "peer", "direction"),
 		messages: set.PeerTraffic(peers, "gongji_messages_total",
-			"Messages in parcels by peer and direction.", "peer", "direction"),
+			"Messages in parcels by peer and direction (in or out).", "peer", "direction"),
 		refusals: events("gongji_parcels_refused_total", "Rejected parcels, by peer and reason.", "peer", "reason"),
 		messageRefusals: events("gongji_messages_refused_total",
 			"Rejected messages from authentic parcels, by peer and reason.", "peer", "reason"),
 		delays: events("gongji_lane_delays_total",
-			"Times that reading from a lane was paused because the peer had used up its budget for invalid or useless "+
-				"traffic.", "peer"),
+			"Times that reading from a peer was paused because it had used up its budget for useless traffic, such as "+
+				"rejected parcels, rejected messages and duplicates.", "peer"),
 		delaySeconds: events("gongji_lane_delayed_seconds_total",
 			"Total duration of the pauses that gongji_lane_delays_total counts, in seconds.", "peer"),
 		resends: set.PeerEvents(peers, federation.MembersMax, "gongji_messages_resent_total",
 			"Messages that were resent because they were not acknowledged.", "peer"),
-		rewinds: events("gongji_lanes_rewound_total", "Times that Kafka lost the data of a lane.", "peer"),
+		rewinds: events("gongji_lanes_rewound_total",
+			"Times that Kafka lost data, so that a topic ended before the offset that had already been read. For the inbox, "+
+				"the peer is this region.", "peer"),
 		repeats: events("gongji_messages_repeated_total",
 			"Duplicate messages that were acknowledged but not applied again.", "peer"),
 		tickets: events("gongji_tickets_refused_total", "Hold requests without a valid ticket.", "peer"),
 		queries: events("gongji_queries_dropped_total",
 			"Queries and responses that were dropped because a queue was full.", "peer"),
 		stops: gauge("gongji_link_stopped",
-			"1 while messages from a peer are not applied until operators intervene, by reason.", "peer", "reason"),
+			"1 while messages from a peer are not applied. The reason is forked (a message number arrived again with "+
+				"different content), new_epoch (the peer has started a new epoch), receipt_forked (the peer signed a receipt "+
+				"for content that was not sent), or reuniting (both regions are comparing their records).", "peer", "reason"),
 		outbox: gauge("gongji_outbox_messages",
 			"messages that the peer has not yet acknowledged as committed to its log.", "peer"),
 		unreachable: gauge("gongji_peer_unreachable", "1 while a peer does not respond.", "peer"),
 		peerSeconds: set.PeerHistogram(peers, "gongji_peer_duration_seconds",
 			"Seconds until a peer responds to a query (query), a peer acknowledges a message (ack), Kafka accepts a parcel "+
-				"for the peer (publish), or this region's log commits the peer's parcels (deliver).",
+				"for the peer (publish), or this region's log commits the peer's parcels (deliver). For ack, one message is "+
+				"measured at a time.",
 			"peer", "stage"),
 	}
 }
@@ -106,18 +111,21 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		return set.GaugeVec(name, "On the leader: "+help, labels...)
 	}
 	m := newPeerMetrics(set)
-	m.stages = set.CounterVec("gongji_stage_seconds_total", "Seconds spent in each processing stage.", "stage")
+	m.stages = set.CounterVec("gongji_stage_seconds_total",
+		"Seconds that the leader spent in each stage: bus (Kafka), core (the core system), crypto and log.", "stage")
 	m.alarms = set.CounterVec("gongji_alarms_total",
 		"Alarm events, by kind. An example is funds whose final state differs from the recorded decision.", "what")
 	m.openAlarms = gauge("gongji_alarms_open",
 		"alarm events about money that no operator has resolved yet, by kind.", "what")
-	m.opens = gauge("gongji_open", "payments, holds, refunds and returns that are not final, by state.", "thing", "state")
+	m.opens = gauge("gongji_open",
+		"items that are not final, by state. The thing is a payment, a hold, a refund (in the visit region) or a return "+
+			"(a refund in the payer's home region).", "thing", "state")
 	m.overdue = gauge("gongji_open_overdue_seconds",
 		"seconds by which the oldest item of gongji_open is past its decide_by, or for which it has waited if it is a "+
 			"refund or return. 0 if there is none.",
 		"thing", "state")
 	m.expires = set.Gauge("gongji_directory_expires_timestamp_seconds",
-		"Unix time at which the current directory expires. 0 on a node that is not the leader.")
+		"On the leader: Unix time at which the current directory expires.")
 	m.sweeps = set.CounterVec("gongji_sweep_grants_total",
 		"Grants in the daily insurance status check: seen (on the payer's or the beneficiary's side) and ended.", "what")
 	m.sweepEnd = set.Gauge("gongji_sweep_finished_timestamp_seconds",
@@ -125,12 +133,13 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	m.sweepDue = set.Gauge("gongji_sweep_late",
 		"On the leader: 1 while the insurance status check of a past day is unfinished.")
 	m.undecidedCalls = set.Counter("gongji_core_undecided_total",
-		"Calls to the core system that ended without a known outcome.")
+		"Calls to the core system that ended without a known outcome. They are retried with the same reference.")
 	m.coreCalls = set.CounterVec("gongji_core_calls_total",
-		"Calls about persons, holds and refunds to a core system of any kind. A rejection counts as a response.",
+		"Calls about persons, holds and refunds to a core system of any kind. The outcome is answered, which includes "+
+			"rejections, or failed.",
 		"outcome")
 	m.stageSeconds = set.HistogramVec("gongji_stage_duration_seconds",
-		"Duration of one processing step in seconds, by stage.", "stage")
+		"Duration of one step in a stage of gongji_stage_seconds_total.", "stage")
 	stages := []string{"bus", "core", "crypto", "log"}
 	telemetry.Declare(m.stages, stages)
 	telemetry.Declare(m.stageSeconds, stages)

@@ -20,13 +20,14 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	set := telemetry.NewMetricSet(reg)
 	m := &Metrics{
-		premiums: set.GaugeVec("gongji_premiums", "On the leader: premiums of the latest collection season, by state.",
+		premiums: set.GaugeVec("gongji_premiums",
+			"On the leader: premiums of the latest collection season. The state is open, waiting, paid, skipped or failed.",
 			"purpose", "state"),
 		left: set.GaugeVec("gongji_premium_season_left_seconds",
 			"On the leader: whole days until the collection season ends, including today, in seconds. Absent outside the "+
 				"season.", "purpose"),
 		undecided: set.Counter("gongji_premium_undecided_total",
-			"Attempts to process a premium that ended without a known outcome."),
+			"Attempts to process a premium that ended without a known outcome. They are retried."),
 	}
 	return m, set.Err()
 }

@@ -1,0 +1,203 @@
+package usage
+
+// This file formats the reference page of a program, in Markdown.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// FormatReference describes every documented command and flag of grammar, and the old forms. It fails if a help text is
+// missing in either language. A test of the program keeps the result in the manual.
+func (p Program) FormatReference(grammar any, l Language) (string, error) {
+	parser, err := p.NewParser(grammar)
+	if err != nil {
+		return "", err
+	}
+	root := parser.Model.Node
+	r := reference{Translator: Translator{Language: l, Catalog: ParseCatalog(ownTranslations + p.Translations)}}
+	replaceHelp(root, func(text string) string {
+		if _, found := r.Catalog.Find(text); !found {
+			r.err = errors.Join(r.err, fmt.Errorf("usage: %q has no Chinese version", text))
+		}
+		return r.Text(text)
+	})
+	r.writeSharedFlags(root)
+	title := ""
+	for _, n := range listCommands(root)[1:] {
+		group := r.Text("Get help")
+		if g := n.ClosestGroup(); g != nil {
+			group = g.Title
+		}
+		if group != title {
+			title = group
+			r.page.WriteString("\n## " + title + "\n")
+		}
+		r.writeCommand(n)
+	}
+	r.writeOldForms(root)
+	return r.page.String(), r.err
+}
+
+// reference is a page in one language.
+type reference struct {
+	Translator
+
+	page strings.Builder
+	err  error
+}
+
+func (r *reference) write(en, zh string, args ...any) {
+	fmt.Fprintf(&r.page, r.Choose(en, zh, en), args...)
+}
+
+// writeHelp writes the help of the command, argument or flag with the given name.
+func (r *reference) writeHelp(name, help string) {
+	if help == "" {
+		r.err = errors.Join(r.err, fmt.Errorf("usage: %s has no help", name))
+	}
+	r.page.WriteString(strings.NewReplacer("*", `\*`, "<", `\<`).Replace(help))
+}
+
+func formatGroupTitle(g *kong.Group) string { return strings.TrimRight(g.Title, ":：") }
+
+// writeSharedFlags writes the flags of all commands, and each group of flags once.
+func (r *reference) writeSharedFlags(root *kong.Node) {
+	r.write("\n## Flags of all commands\n\n", "\n## 所有命令的选项\n\n")
+	for _, f := range root.Flags {
+		r.writeFlag(f, nil)
+	}
+	first := map[string]*kong.Node{} // by the key of the group
+	for _, n := range listCommands(root) {
+		for _, f := range n.Flags {
+			if f.Group != nil && first[f.Group.Key] == nil {
+				first[f.Group.Key] = n
+				r.page.WriteString("\n## " + formatGroupTitle(f.Group) + "\n\n")
+			}
+			if f.Group != nil && first[f.Group.Key] == n {
+				r.writeFlag(f, n.Flags)
+			}
+		}
+	}
+}
+
+func (r *reference) writeCommand(n *kong.Node) {
+	name := joinPath(n, " ")
+	r.page.WriteString("\n###" + strings.Repeat("#", min(n.Depth(), 1)) + " " + name + "\n\n")
+	r.writeHelp(name, strings.TrimSpace(n.Help+"\n"+n.Detail))
+	if n.Parent.DefaultCmd == n {
+		r.write("\nThis is the default command of `%s`.", "\n这是 `%s` 的默认命令。", joinPath(n.Parent, " "))
+	}
+	r.page.WriteString("\n")
+	if !n.Leaf() {
+		return
+	}
+	r.write("\nUsage: `%s %s`\n", "\n用法：`%s %s`\n", findRoot(n).Name, n.Summary())
+	flags := slices.Concat(n.AllFlags(true)[1:]...) // without those of the root
+	if len(n.Positional)+len(flags) > 0 {
+		r.page.WriteString("\n")
+	}
+	for _, argument := range n.Positional {
+		r.writeValue(argument.Summary(), argument)
+		r.page.WriteString("\n")
+	}
+	var groups []string
+	for _, f := range flags {
+		if f.Group == nil {
+			r.writeFlag(f, flags)
+		} else {
+			groups = append(groups, formatGroupTitle(f.Group))
+		}
+	}
+	for _, title := range slices.Compact(groups) {
+		r.page.WriteString("- [" + title + "](#" + strings.ToLower(strings.ReplaceAll(title, " ", "-")) + ")\n")
+	}
+	if examples := listExamples(n); len(examples) > 0 {
+		r.page.WriteString("\n```sh\n" + strings.Join(examples, "\n") + "\n```\n")
+	}
+}
+
+func (r *reference) writeValue(name string, v *kong.Value) {
+	r.write("- `%s`: ", "- `%s`：", name)
+	r.writeHelp(name, v.Help)
+	if values := slices.DeleteFunc(v.EnumSlice(), func(s string) bool { return s == "" }); len(values) > 0 {
+		r.write(" Values: `%s`.", "取值：`%s`。", strings.Join(values, r.Choose("`, `", "`、`", "")))
+	}
+	if v.Default != "" {
+		r.write(" Default: `%s`.", "默认值：`%s`。", v.Default)
+	}
+}
+
+// writeFlag writes one item of a list. all has the command's flags, which f may exclude or require.
+func (r *reference) writeFlag(f *kong.Flag, all []*kong.Flag) {
+	shown := *f
+	if f.HasDefault && f.PlaceHolder == "" {
+		shown.PlaceHolder = "VALUE" // instead of the default, which follows the help
+	}
+	r.writeValue(strings.Join(append([]string{shown.String()}, listNames(f)[1:]...), ", "), f.Value)
+	overlap := func(a, b []string) bool {
+		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+	}
+	required := f.Required
+	for _, other := range all {
+		switch {
+		case other == f:
+		case overlap(f.Xor, other.Xor) && f.Required:
+			required = false
+			r.write(" Use either this or `--%s`.", "与 `--%s` 二选一。", other.Name)
+		case overlap(f.Xor, other.Xor):
+			r.write(" Cannot be used with `--%s`.", "不能与 `--%s` 同时使用。", other.Name)
+		case overlap(f.And, other.And):
+			r.write(" Requires `--%s`.", "须与 `--%s` 同时使用。", other.Name)
+		}
+	}
+	if required {
+		r.write(" Required.", "必填。")
+	}
+	r.page.WriteString("\n")
+}
+
+// writeOldForms lists the hidden commands and flags that have a replacement, and the aliases of flags.
+func (r *reference) writeOldForms(root *kong.Node) {
+	var forms [][2]string // old and documented
+	commands := map[[2]string][]string{}
+	add := func(old, documented string, n *kong.Node) {
+		form := [2]string{old, documented}
+		if commands[form] == nil {
+			forms = append(forms, form)
+		}
+		commands[form] = append(commands[form], n.Path())
+	}
+	for _, n := range root.Children {
+		if documented := findDocumented(n); documented != n {
+			for _, child := range n.Children {
+				add(joinPath(n, " "), joinPath(documented, " "), findDocumented(child))
+			}
+		}
+	}
+	for _, n := range listCommands(root) {
+		for _, f := range n.Flags {
+			for _, alias := range f.Aliases {
+				add("--"+alias, "--"+f.Name, n)
+			}
+			if documented := f.Tag.Get(replacedByKey); documented != "" {
+				add("--"+f.Name, documented, n)
+			}
+		}
+	}
+	if len(forms) == 0 {
+		return
+	}
+	r.write("\n## Old forms\n\nThe old forms do the same as the documented ones. The help does not list them.\n\n"+
+		"| Old form | Documented form | Applies to |\n| --- | --- | --- |\n",
+		"\n## 旧写法\n\n旧写法的作用与文档中的写法相同。帮助中不列出旧写法。\n\n"+
+			"| 旧写法 | 文档中的写法 | 适用范围 |\n| --- | --- | --- |\n")
+	for _, form := range forms {
+		names := strings.Join(commands[form], r.Choose("`, `", "`、`", ""))
+		fmt.Fprintf(&r.page, "| `%s` | `%s` | `%s` |\n", form[0], form[1], names)
+	}
+}
