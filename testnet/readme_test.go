@@ -24,12 +24,12 @@ func readCurlBlock(t *testing.T, path string, base int) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, found := strings.Cut(string(raw), "```sh\nBJ=")
+	_, rest, found := strings.Cut(string(raw), "```sh\nid=")
 	block, _, closed := strings.Cut(rest, "\n```")
 	if !found || !closed {
 		t.Fatal("the block of curl is not there")
 	}
-	return withBasePort(t, "BJ="+block, base)
+	return withBasePort(t, "id="+block, base)
 }
 
 // withBasePort replaces the ports in the commands of a page by those of another base port.
@@ -53,7 +53,7 @@ func firstPaymentScript(t *testing.T, base int) string {
 		t.Fatal(err)
 	}
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(string(raw), -1)
-	if len(blocks) != 3 {
+	if len(blocks) != 4 {
 		t.Fatalf("%d blocks", len(blocks))
 	}
 	typed := withBasePort(t, blocks[1][1]+"\n"+blocks[2][1], base)
@@ -69,18 +69,17 @@ func TestREADME(t *testing.T) {
 	if other := readCurlBlock(t, filepath.Join("..", "README.zh-CN.md"), base); other != block {
 		t.Error("the two READMEs differ in their curl")
 	}
-	if n := strings.Count(block, "\n") + 1; n != 10 {
-		t.Errorf("the ten lines are %d", n)
-	}
 	firstPayment := firstPaymentScript(t, base)
-	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), "--base-port", strconv.Itoa(base), "--load-accounts", "3")
+	r := startTestnet(t, filepath.Join(t.TempDir(), "net"), "--base-port", strconv.Itoa(base), "--load-accounts", "3",
+		"--quiet=false") // The README's payment uses the grants of the demo scenario.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "bash", "-euc", block).CombinedOutput()
 	text := string(out)
-	if err != nil || strings.Count(text, `"status":"captured"`) < 2 || !strings.Contains(text, `"status":"held"`) ||
-		strings.Contains(text, `"origin"`) {
-		t.Errorf("%v\n%s", err, text)
+	for _, want := range []string{`"status":"captured"`, `"cash_due":"0.00"`, `"region":"110000"`, "retained_floor"} {
+		if err != nil || !strings.Contains(text, want) {
+			t.Errorf("no %s: %v\n%s", want, err, text)
+		}
 	}
 	cmd := exec.CommandContext(ctx, "bash", "-euc", firstPayment)
 	cmd.Dir = t.TempDir() // the commands write the key there

@@ -20,7 +20,7 @@ func TestTypedCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	typed := 0
-	for _, name := range []string{"rules", "kafka", "book", "people", "commands"} {
+	for _, name := range []string{"rules", "kafka", "book", "capacity", "connect", "reference/commands"} {
 		pages = append(pages, "../../docs/"+name+".md")
 	}
 	for _, page := range pages {

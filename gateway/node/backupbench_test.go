@@ -2,7 +2,7 @@
 
 package node_test
 
-// This file measures continuous backup. docs/operations/backup.md has the results.
+// This file measures continuous backup. docs/performance.md has the results.
 
 import (
 	"flag"

@@ -78,7 +78,7 @@ func checkCitedPages(t *Tree) []Finding {
 	var found []Finding
 	for _, f := range t.Files {
 		switch {
-		case inTestdata(f.Path) || f.IsIn("internal/tidy"):
+		case inTestdata(f.Path) || f.IsIn("internal/tidy", ".ci/releases"): // A release's files never change.
 		case f.Syntax != nil:
 			found = slices.Concat(found, t.checkCodeCitations(f))
 		case slices.Contains([]string{".yaml", ".yml", ".json", ".proto"}, path.Ext(f.Path)):

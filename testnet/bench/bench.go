@@ -2,7 +2,7 @@
 //
 // The two sides run in turns, each alone and from the same starting point, so that their ratio is meaningful on a
 // machine whose speed varies. Both get signed requests over mutual TLS from the same load generator.
-// docs/performance.md describes the method.
+// testnet/DESIGN.md describes the method.
 package bench
 
 import (

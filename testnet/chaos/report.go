@@ -1,6 +1,6 @@
 package chaos
 
-// This file gives each payment of a drill to its fault, judges the whole, and writes docs/performance.md.
+// This file gives each payment of a drill to its fault, judges the whole, and writes the report.
 
 import (
 	_ "embed"
@@ -140,7 +140,7 @@ func (r *DrillReport) Judge() error {
 	return errors.Join(all...)
 }
 
-//go:embed reliability.md.tmpl
+//go:embed report.md.tmpl
 var pageText string
 
 // WritePage writes the report as Markdown.

@@ -13,14 +13,20 @@ import (
 
 // coveredElsewhere names the pages and sections whose steps this package does not run, each with its test or reason.
 var coveredElsewhere = map[string]string{
-	"clearing.md":   "TestClearingRunbook",
-	"bring-up.md":   "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
-	"console.md":    "the browser tests of package testnet",
-	"install.md":    ".ci/packages",
-	"kubernetes.md": ".ci/packages, without a cluster",
-	"alarms.md":     "an index of symptoms that leads to the other pages; .ci/monitoring sets up Prometheus and Grafana",
+	"clearing.md": "TestClearingRunbook",
+	"bring-up.md": "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
+	"console.md":  "the browser tests of package testnet",
+	"install.md":  ".ci/packages, and Kubernetes without a cluster",
+	"alarms.md":   ".ci/monitoring, which sets up Prometheus and Grafana",
 
-	"hosts.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
+	"capacity.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
+
+	"connect.md, Try the example core system":              "TestConnect",
+	"connect.md, Check your own system":                    "TestConnect, with the example core system",
+	"connect.md, Connect the production system":            "connectPostgres, before the first payment of TestRunbooks",
+	"connect.md, The five rules":                           "a description",
+	"core-postgres.md, Connect MySQL or MariaDB":           "the same commands as Try MariaDB",
+	"core-postgres.md, After a failover that lost commits": "a list of other procedures",
 
 	"After a start":                "a description, which TestWrongClocksAtTheStart checks",
 	"A lost or stolen key":         "a table of other procedures",
@@ -39,7 +45,9 @@ func TestEveryProcedureHasATest(t *testing.T) {
 		tests.WriteString(text)
 	}
 	pages := readFiles(t, "../../docs/operations/*.md")
-	maps.Copy(pages, readFiles(t, "../../docs/operations/nodes.md"))
+	for _, page := range []string{"book", "capacity", "connect", "core-postgres", "kafka", "rules"} {
+		maps.Copy(pages, readFiles(t, "../../docs/"+page+".md"))
+	}
 	pagesOf := map[string][]string{}
 	for page, text := range pages {
 		for _, heading := range listProcedures(text) {

@@ -12,7 +12,7 @@ func (f *federation) importInstitutions() {
 	f.t.Helper()
 	const page = "rules.md"
 	sh := f.shanghai
-	f.write("institutions.csv", readSection(f.t, page, "The file").blocks(1)[0])
+	f.write("institutions.csv", readSection(f.t, page, "The file of institutions").blocks(1)[0])
 	f.run("", f.as(operator, sh.nodes[0], readSection(f.t, page, "Import the complete list").blocks(1)[0]),
 		"nothing was changed", "the import is complete", "P31011500001 +pharmacy", "2 in the table")
 

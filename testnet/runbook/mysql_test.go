@@ -35,7 +35,7 @@ func TestMySQLGuide(t *testing.T) {
 // followMySQLGuide leaves the guide's server running, and adds Beijing's family to its table.
 func (f *federation) followMySQLGuide() {
 	f.t.Helper()
-	script := strings.Join(readSection(f.t, "core-postgres.md", "1. Try it").blocks(4), "")
+	script := strings.Join(readSection(f.t, "core-postgres.md", "Try MariaDB").blocks(4), "")
 	f.write(filepath.Join("guide", "output"), "")
 	f.t.Cleanup(func() { f.kill(filepath.Join("guide", "db.pid")) })
 	_, err := f.try("guide", "exec > output 2>&1\n"+fill(f.t, script, "gongji=$HOME/gongji-gateway", "",
@@ -57,7 +57,7 @@ func (f *federation) followMySQLGuide() {
 func (f *federation) recreateGatewayTables() {
 	f.t.Helper()
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, "DROP DATABASE gongji"))
-	f.run("guide", readSection(f.t, "core-postgres.md", "1. Try it").command("core migrate"))
+	f.run("guide", readSection(f.t, "core-postgres.md", "Try MariaDB").command("core migrate"))
 }
 
 func (f *federation) readPayerBalance() int64 {
@@ -74,7 +74,7 @@ func (f *federation) readPayerBalance() int64 {
 // new_core is set.
 func (f *federation) changeCore() {
 	f.t.Helper()
-	page, first := readSection(f.t, "operations/recovery.md", "Change the core system"), f.beijing.nodes[0]
+	page, first := readSection(f.t, "connect.md", "Change the core system"), f.beijing.nodes[0]
 	f.retry("", f.as(operator, first, page.command("pause begin")))
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, page.command("SELECT ref")))
 	before := f.readPayerBalance()

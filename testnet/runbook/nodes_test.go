@@ -53,7 +53,7 @@ func (f *federation) restartRegion() {
 // replaceDisks lets a node repair a corrupted log, replaces its disk, and moves its archives to another disk.
 func (f *federation) replaceDisks() {
 	n := f.beijing.nodes[1]
-	readSection(f.t, "operations/nodes.md", "What to do").blocks(0)
+	readSection(f.t, "operations/nodes.md", "Repair a corrupted disk").blocks(0)
 	f.whileStopped(n, "printf corrupted | dd of=$(ls data/wal/*.wal) bs=1 seek=4000 conv=notrunc")
 	f.retry(n.folder, "grep 'repaired the log' gateway.log")
 	f.whileStopped(n, "rm -r data; mkdir data; cp -a ../bj1/data/{evidence,audit} data")

@@ -62,11 +62,11 @@ func (f *federation) changeRulesAndAccounts() {
 		sed -i 's/^effective_from:.*/effective_from: `+day+`/' rules.yaml; `+write.command("rules check"))
 	f.do(operator, fill(f.t, apply.blocks(1)[0], "2027-01-01", day), day+".*to_come")
 
-	entries := fill(f.t, readSection(f.t, "book.md", "1. Try it").blocks(1)[0], "go run ./gateway", "gateway",
+	entries := fill(f.t, readSection(f.t, "book.md", "Post entries").blocks(1)[0], "go run ./gateway", "gateway",
 		"110105199412083943,张国庆", f.beijing.payer.number+","+f.beijing.payer.name)
 	post, _, _ := strings.Cut(entries, "gateway book export")
 	f.byOperators(f.beijing, post)
-	export := readSection(f.t, "book.md", "5. Export balances and movements").command("export balances")
+	export := readSection(f.t, "book.md", "Export balances and movements").command("export balances")
 	f.do(auditor, fill(f.t, export, "go run ./", "")+"; cat balances.csv", f.beijing.payer.number)
 }
 
@@ -84,6 +84,9 @@ func (f *federation) investigatePayment() {
 
 	f.curlAs(auditor, f.beijing.nodes[0],
 		fill(f.t, f.page("evidence.md", "Export a bundle").command("curl"), "p-310000-…", id))
+	explain := readSection(f.t, "rules.md", "Explain a decision")
+	f.curlAs(auditor, f.beijing.nodes[0], fill(f.t, explain.command("curl"), "p-310000-…", id))
+	f.run("", explain.command("rules explain"), `3\.00`)
 	f.run("", f.withTrust(f.page("evidence.md", "Verify a bundle").command("evidence verify")), id)
 	log := f.page("operators.md", "The audit log")
 	f.do(auditor, log.command("audit export")+"; "+log.command("audit show"), "call back")
@@ -198,7 +201,7 @@ func (f *federation) repairArchive() {
 	f.page("evidence.md", "Repair a missing or corrupted file").blocks(0)
 	f.run("310000", fmt.Sprintf(`cp sh1/%[1]s.seal newest.seal; cp -p sh1/%[1]s.archive saved; rm sh?/%[1]s.archive
 		mv saved sh2/%[1]s.archive`, file))
-	verify := f.page("evidence.md", "Verify an archive folder").command("verify-archive")
+	verify := f.page("evidence.md", "Verify evidence archives").command("verify-archive")
 	for _, n := range f.shanghai.nodes {
 		f.retry(n.folder, "test -f "+file+".archive")
 		f.retry("310000", f.withTrust(fill(f.t, verify, "data/110000-1", n.id+"/data")))

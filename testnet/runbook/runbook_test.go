@@ -36,6 +36,7 @@ func TestRunbooks(t *testing.T) {
 		f.configureRetention()
 	})
 	f.addPeople()
+	f.checkKafka()
 	f.verify("set-up")
 
 	f.enterLifeEvents()
@@ -73,6 +74,17 @@ func TestTrialOnOneMachine(t *testing.T) {
 	f.startTrialBroker()
 	f.stopAtEnd()
 	f.setUp(func() {})
+}
+
+// checkKafka repeats the creation of topics and ACLs, which must change nothing, and checks the result.
+func (f *federation) checkKafka() {
+	f.t.Helper()
+	blocks, folder := readSection(f.t, "kafka.md", "Create topics and ACLs").blocks(3), f.beijing.nodes[0].folder
+	f.run("", fill(f.t, blocks[0], "--brokers kafka-1.example:9093 --user gongji-office", "$(kafka office)"),
+		"kafka-acls", "gongji-office")
+	f.run(folder, blocks[1], "kafka-topics", "110000")
+	f.run(folder, fill(f.t, blocks[2], "file admin-password", "file "+f.path("admin.password")))
+	f.retry(folder, readSection(f.t, "kafka.md", "Troubleshoot Kafka").blocks(1)[0])
 }
 
 func (f *federation) startTrialBroker() {
@@ -117,7 +129,7 @@ func (f *federation) createRegions() string {
 // connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-postgres.md says.
 func (f *federation) connectPostgres(server *pgtest.Server) {
 	f.t.Helper()
-	blocks := readSection(f.t, "core-postgres.md", "1. Connect").blocks(4)
+	blocks := readSection(f.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)
 	payer, child := f.beijing.payer, f.beijing.child
 	// The check of the books needs the two opening balances.
 	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, blocks[0]+blocks[1]+fmt.Sprintf(`

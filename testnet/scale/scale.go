@@ -1,6 +1,6 @@
 // Package scale measures what many peers cost one region (R-35), for `testnet bench --peers`. The region has three real
 // nodes, each in its own process. The light peers, the broker and the clients share the calling process, so they are
-// not part of the leader's figures. docs/performance.md describes the phases.
+// not part of the leader's figures. testnet/DESIGN.md describes the phases.
 package scale
 
 import (

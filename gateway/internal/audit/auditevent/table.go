@@ -73,7 +73,8 @@ var Groups = []Group{
 			row("force_release", "{operator} forced the release of {object}.", "{operator} 强制解冻了 {object}。").
 				note("Two operators released a hold in doubt.", "即两名操作员解除了一笔存疑冻结。"),
 			row("alarm", "The gateway raised the alarm {what} about {id}.", "网关就 {id} 发出告警 {what}。").watch().
-				note("See the [kinds of alarms](../reference/alarms.md#money-alarms).", "参见[告警的类型](../reference/alarms.zh-CN.md#资金告警)。"),
+				note("See the [kinds of alarms](../reference/alarms.md#money-alarms).",
+					"参见[告警的类型](../reference/alarms.zh-CN.md#资金告警)。"),
 			row("alarm_resolved", "{operator} resolved the alarm {object}.", "{operator} 关闭了告警 {object}。"),
 			row("notices_retried", "{operator} retried the notices to platform {object}.",
 				"{operator} 重发了平台 {object} 的通知。"),
@@ -126,8 +127,8 @@ var Groups = []Group{
 	{
 		Name: "settings", Title: text{EN: "Rules and settings", ZH: "规则与设置"},
 		Intro: text{
-			EN: "See also the [table of institutions](../rules.md#audit-log).",
-			ZH: "另见[机构表](../rules.zh-CN.md#审计日志)。",
+			EN: "See also the [table of institutions](../rules.md#import-the-complete-list).",
+			ZH: "另见[机构表](../rules.zh-CN.md#导入全量名单)。",
 		},
 		Events: []Event{
 			row("rules_set", "{operator} set the rules that apply from {object}.", "{operator} 设置了自 {object} 起生效的规则。"),
@@ -200,7 +201,9 @@ var Groups = []Group{
 			row("directory_in_force", "Version {version} of the directory took effect.", "成员目录第 {version} 版已生效。"),
 			row("directory_refused", "A directory was rejected.", "一份成员目录被拒绝。"),
 			row("directory_ages", "Version {version} of the directory expires soon or has expired.",
-				"成员目录第 {version} 版即将或已经过期。"),
+				"成员目录第 {version} 版即将或已经过期。").
+				note("The stage is `half` 60 days before the expiry, and `four_fifths` 14 days before it.",
+					"到期前 60 天的阶段为 `half`，到期前 14 天为 `four_fifths`。"),
 			row("directory_certificate", "A certificate in version {version} of the directory has a problem.",
 				"成员目录第 {version} 版中有证书存在问题。"),
 		},

@@ -69,7 +69,7 @@ var premiumKinds = []Kind{
 				"that region has exceeded a [limit](../limits.md) for such reports, and premiums may be paid twice. Call " +
 				"that region, or pause it.",
 			ZH: "关闭告警后也不会向这些共济人扣款。如果告警的编号是某统筹区的代码，" +
-				"说明该统筹区的此类报告超出了[上限](../limits.md)，保费可能重复缴纳。请联系该统筹区，或暂停与其业务。",
+				"说明该统筹区的此类报告超出了[上限](../limits.zh-CN.md)，保费可能重复缴纳。请联系该统筹区，或暂停与其业务。",
 		},
 	},
 	{

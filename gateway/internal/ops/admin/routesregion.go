@@ -27,9 +27,9 @@ func (s *Server) listAuditRoutes() []route {
 		{
 			pattern: "GET /admin/v1/audit", needs: dutyAudit, handler: s.exportState,
 			summary: words{
-				EN: "Exports all records that are needed to [verify the money](payments.md#daily-reconciliation), as JSON " +
+				EN: "Exports all records that are needed to [verify the money](reconcile.md#run-your-own-checks), as JSON " +
 					"lines without identities.",
-				ZH: "以不含身份信息的 JSON 行导出[核对资金](payments.zh-CN.md#每日对账)所需的全部记录。",
+				ZH: "以不含身份信息的 JSON 行导出[核对资金](reconcile.zh-CN.md#自行核对)所需的全部记录。",
 			},
 		},
 		{
@@ -142,8 +142,8 @@ func (s *Server) listRuleRoutes() []route {
 		{
 			pattern: "POST /admin/v1/institutions", needs: dutyOperate, handler: s.importInstitutions,
 			summary: words{
-				EN: "[Changes the table of institutions](../rules.md#admin-api).",
-				ZH: "[更改机构表](../rules.zh-CN.md#管理接口)。",
+				EN: "[Changes the table of institutions](../rules.md#import-through-the-admin-api).",
+				ZH: "[更改机构表](../rules.zh-CN.md#通过管理接口导入)。",
 			},
 		},
 		{

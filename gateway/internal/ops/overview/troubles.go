@@ -56,7 +56,7 @@ var troubles = []admin.Trouble{
 		Command: "systemctl status gongji-gateway",
 	},
 	{
-		Code: "log_ahead", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks-clocks",
+		Code: "log_ahead", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks",
 		Title: say("日志时间在未来", "The log's time is in the future"),
 		Means: say("跨区支付失败，冻结不会过期，新支付的日期可能有误。",
 			"Payments with other regions fail, holds do not expire, and new payments may get a wrong date."),
@@ -65,7 +65,7 @@ var troubles = []admin.Trouble{
 		Command: "gateway status --admin URL",
 	},
 	{
-		Code: "clock_unconfirmed", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks-clocks",
+		Code: "clock_unconfirmed", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#clocks",
 		Title:   say("主节点 {} 的时钟尚未确认", "The clock of the leader {} is not confirmed"),
 		Means:   say("无法办理任何支付。数据未受影响。", "No payment is possible. No data has changed."),
 		Do:      say("校正各节点的时钟；如时钟无误，请予以确认。", "Correct the nodes' clocks, or confirm them if they are right."),
@@ -107,9 +107,10 @@ var troubles = []admin.Trouble{
 		Do:    say("腾出空间或扩容，节点会自行恢复。", "Free disk space or enlarge the disks. The nodes then resume automatically."),
 	},
 	{
-		Code: "leader_not_ready", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
-		Title: say("主节点 {} 未就绪", "The leader {} is not ready"),
-		Means: say("支付可能被拒绝。", "Payments may be rejected."),
+		Code: "leader_not_ready", Level: admin.LevelDown, Who: owners["us"], Page: "cluster",
+		Manual: "README.md#health-endpoints",
+		Title:  say("主节点 {} 未就绪", "The leader {} is not ready"),
+		Means:  say("支付可能被拒绝。", "Payments may be rejected."),
 		Do: say("排除所示原因；如其他节点正常，可移交主节点。",
 			"Fix the cause shown, or hand over leadership to a healthy node."),
 		Command: "gateway status --admin URL",
@@ -240,10 +241,11 @@ var troubles = []admin.Trouble{
 		Command: "gateway alarms list --admin URL",
 	},
 	{
-		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
-		Title: say("节点 {} 无法读取数据", "Node {} cannot read its state"),
-		Means: say("此处的暂停状态、未结事项和金额不完整。", "The pauses, open work and amounts shown here are incomplete."),
-		Do:    say("请改用其他节点的控制台。", "Use the console of another node."),
+		Code: "state_unread", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
+		Manual: "README.md#health-endpoints",
+		Title:  say("节点 {} 无法读取数据", "Node {} cannot read its state"),
+		Means:  say("此处的暂停状态、未结事项和金额不完整。", "The pauses, open work and amounts shown here are incomplete."),
+		Do:     say("请改用其他节点的控制台。", "Use the console of another node."),
 	},
 	{
 		Code: "key_missing", Level: admin.LevelWarn, Who: owners["security"], Page: "cluster",
@@ -264,10 +266,11 @@ var troubles = []admin.Trouble{
 		Command: "gateway keys cluster nodes --admin URL",
 	},
 	{
-		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md#health-checks-and-metrics",
-		Title: say("节点 {} 未就绪", "Node {} is not ready"),
-		Means: say("它无法接替主节点。", "It cannot take over from the leader."),
-		Do:    say("排除所示原因；重启通常无济于事。", "Fix the cause shown. A restart rarely helps."),
+		Code: "node_not_ready", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
+		Manual: "README.md#health-endpoints",
+		Title:  say("节点 {} 未就绪", "Node {} is not ready"),
+		Means:  say("它无法接替主节点。", "It cannot take over from the leader."),
+		Do:     say("排除所示原因；重启通常无济于事。", "Fix the cause shown. A restart rarely helps."),
 	},
 	{
 		Code: "node_behind", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
