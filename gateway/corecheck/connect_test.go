@@ -34,7 +34,7 @@ func TestConnect(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := freeport.Addr(t)
-	text := strings.Replace(script.String(), "$HOME/gongji-gateway", repository, 1)
+	text := strings.Replace(script.String(), "$HOME/gongji", repository, 1)
 	text = strings.Replace(text, "--data core-data", "--data core-data --listen "+address, 1)
 	text = strings.ReplaceAll(text, "127.0.0.1:8480", address)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

@@ -5,7 +5,6 @@ package runbook_test
 import (
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -75,13 +74,14 @@ func (f *federation) replaceNodeCertificates() {
 	f.whileStopped(f.beijing.nodes[0], "gateway check") // The other nodes must have reloaded their files.
 }
 
-// revokeSigningKey revokes Beijing's only signing key, and then replaces it.
+// revokeSigningKey revokes Beijing's only signing key, renews the directory, and then replaces the key.
 func (f *federation) revokeSigningKey() {
 	keys := f.run(f.beijing.nodes[0].folder, f.page("keys.md", "The key ring").command("keys list"))
-	revoke, _, _ := strings.Cut(f.page("directory.md", "Revoke a key").command("directory revoke"), " --from")
+	f.run("", fill(f.t, f.page("directory.md", "Revoke a key").blocks(1)[0],
+		"KEY_ID", regexp.MustCompile(`sign-[\w-]+`).FindString(keys)), `version \d+ is published`)
+	f.awaitVersion()
 	publish := f.page("directory.md", "Publish a new version")
-	f.run("", fill(f.t, revoke, "CODE", "110000", "ID", regexp.MustCompile(`sign-[\w-]+`).FindString(keys))+
-		" --draft office/draft.json --previous office/directory.json\n"+publish.command("directory renew"))
+	f.run("", publish.command("directory renew"))
 	for _, who := range []string{"wang", "zhao"} {
 		f.run("", fill(f.t, publish.command("office sign"), "wang", who+" --kek-file "+who+".kek"))
 	}

@@ -38,7 +38,7 @@ func (f *federation) followMySQLGuide() {
 	script := strings.Join(readSection(f.t, "core-postgres.md", "Try MariaDB").blocks(4), "")
 	f.write(filepath.Join("guide", "output"), "")
 	f.t.Cleanup(func() { f.kill(filepath.Join("guide", "db.pid")) })
-	_, err := f.try("guide", "exec > output 2>&1\n"+fill(f.t, script, "gongji=$HOME/gongji-gateway", "",
+	_, err := f.try("guide", "exec > output 2>&1\n"+fill(f.t, script, "gongji=$HOME/gongji", "",
 		"server=$!", "server=$!; echo $server > db.pid", "kill $server", ""))
 	out := readFile(f.t, f.path("guide", "output"))
 	if err != nil || !regexp.MustCompile(`(?s)\nconforms: it can be connected.*\n50\.00\n$`).MatchString(out) {
