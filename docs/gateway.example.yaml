@@ -13,14 +13,16 @@ listen:                     # This node's addresses, each as host:port.
   api: 127.0.0.1:18000      # Platform API. A non-loopback address requires api_tls with client_ca_file,
                             # or listen_anywhere.
   admin: 127.0.0.1:18001    # Admin API. A non-loopback address requires admin_tls or listen_anywhere.
-  api_front: ""             # For trusted proxies that terminate TLCP (docs/national.md). Requires the section front.
+  api_front: ""             # For trusted proxies that terminate TLCP (docs/national.md#tlcp-in-front-of-the-gateway).
+                            # Requires the section front.
   peer: 10.0.0.1:18002      # For the region's other nodes. Uses TLS 1.3 with certificates from the cluster's CA.
 
 peers:                      # All nodes of the region, including this one. Three nodes tolerate the loss of one.
   - id: "110000-1"          # The node's node_id.
     addr: "10.0.0.1:18002"  # The address at which the other nodes reach its listen.peer.
     api: "http://10.0.0.1:18000" # The base URL of its platform API, which the header Gongji-Leader reports.
-    site: ""                # Optional. Its data center, such as east. It is used only for warnings (docs/capacity.md).
+    site: ""                # Optional. Its data center, such as east. It is used only for warnings
+                            # (docs/capacity.md#survive-the-loss-of-a-site).
   - {id: "110000-2", addr: "10.0.0.2:18002", api: "http://10.0.0.2:18000"}
   - {id: "110000-3", addr: "10.0.0.3:18002", api: "http://10.0.0.3:18000"}
 
@@ -30,15 +32,17 @@ kafka:                      # The connection to Kafka, which carries all message
   # defaults
   create_topics: false      # If true, creates the missing topics that this region uses.
   replicas: 1               # Replication factor of the topics that this node creates.
-  pair_topics: []           # Peers with which this region keeps pair topics instead of inboxes. They must list it too.
-  tls:                      # TLS to the brokers (docs/kafka.md). Off if all fields are empty.
-                            # The files are reloaded when they change.
+  pair_topics: []           # Peers with which this region keeps pair topics instead of inboxes. They must list it too
+                            # (docs/operations/upgrade.md#keep-pair-topics-for-isolation).
+  tls:                      # TLS to the brokers (docs/kafka.md#configure-the-region). Off if all fields are empty. The
+                            # files are reloaded when they change.
     ca_file: ""             # CA certificates of the brokers. If empty, the system's CAs are used.
     cert_file: ""           # This region's client certificate, for brokers that require one.
     key_file: ""            # The private key of cert_file.
     server_name: ""         # The name in the brokers' certificates. If empty, each broker's host name is used.
   sasl:                     # SASL authentication. Off if all fields are empty.
-    mechanism: ""           # plain, scram-sha-256 or scram-sha-512.
+    mechanism: ""           # How the region logs in to the brokers: scram-sha-256, scram-sha-512 or plain. plain sends
+                            # the password itself, so it requires TLS unless the brokers are on loopback.
     user: ""                # This region's user name in Kafka.
     password_file: ""       # Contains the user's password. The file is reloaded when it changes.
 
@@ -73,7 +77,9 @@ platforms:                  # The platform keys that may call this region. They 
     public: "BDLEriwfGYEZX5kERmo5yZSP4wu/8mYL4XFaRYkzTHTHvDc2ovT2d5xZvc7ja2khU9Cph3zGKkdAAt8y5SE58KA="
                             # The SM2 public key, in base64.
     role: platform          # An alternative to roles. platform means all, and reader means read.
-    roles: []               # Any of all, read, payments, grants, refunds and statements. Set either this or role.
+    roles: []               # The kinds of calls that the key may make: any of all, read, payments, grants, refunds,
+                            # statements and supervision (docs/operations/operators.md#key-permissions). Set either this
+                            # or role.
     for: []                 # The other platforms whose payments and grants the key can access: a list of platform
                             # names, or [all]. If empty, the key can access only those of its own platform.
     rate_per_second: 500    # The limit of requests for the key. If omitted or 0, the key has no limit of its own.
@@ -86,8 +92,8 @@ tls:                        # Mutual TLS between the region's nodes.
   cert_file: node.crt       # This node's certificate.
   key_file: node.key        # The private key of cert_file.
   ca_file: ca.crt           # CA certificates of the region's nodes.
-  shared_ca: false          # Set to true if the CA also serves other regions. Certificates must then name their
-                            # region (docs/capacity.md).
+  shared_ca: false          # Set to true if the CA also serves other regions. Certificates must then name their region
+                            # (docs/capacity.md#isolation-between-regions).
 
 # defaults
 
@@ -96,14 +102,15 @@ listen_anywhere: false      # If true, the platform API and the admin API may us
                             # the required TLS. Something else must then protect them.
 core_dumps: false           # If true, the system may write this process's memory to disk. For developers only.
 fresh_start: ""             # A date, such as "2026-12-01", on which empty nodes may discard the region's history
-                            # (docs/operations/recovery.md).
+                            # (docs/operations/recovery.md#start-a-region-from-scratch).
 new_core: ""                # A date on which the nodes may accept a core system without the region's earlier holds
-                            # (docs/operations/recovery.md).
+                            # (docs/operations/recovery.md#the-core-system-lacks-earlier-holds).
 rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
                             # If empty, invented sample rules for a pilot region are used.
 
 crypto:                     # The implementation of SM2, SM3 and SM4.
-  engine: emm               # emm or gmsm.
+  engine: emm               # emm is emmansun/gmsm, which is faster and handles secret keys in constant time. gmsm is
+                            # tjfoc/gmsm, which is unmaintained and requires variable_time.
   variable_time: false      # If true, allows operations with secret keys that are not constant-time.
                             # Required for gmsm, and for a CPU without AES instructions.
 
@@ -111,15 +118,17 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
   kind: embedded            # embedded keeps the accounts in the region's own replicated state.
                             # rest, postgres and mysql connect to the region's core system.
   people_file: ""           # For embedded only. People and opening balances, which are imported once.
-  rest:                     # A core system that implements the published HTTP contract (docs/connect.md).
-                            # All files in this section are reloaded when they change.
+  rest:                     # A core system that implements the published HTTP contract
+                            # (docs/connect.md#connect-your-core-system-over-http). All files in this section are
+                            # reloaded when they change.
     url: ""                 # The base URL of the core system, such as https://core.example/gongji/v1.
     ca_file: ""             # CA certificates of the core system. If empty, the system's CAs are used.
     cert_file: ""           # The gateway's client certificate for mutual TLS.
     key_file: ""            # The private key of cert_file.
     server_name: ""         # The name in the core system's certificate, if it differs from the host in url.
     sign:                   # Authenticates the gateway, in addition to a client certificate or instead of one.
-      dialect: ""           # tif, ca or key.
+      dialect: ""           # The headers that the core system expects. tif sends x-tif-signature (SHA-256), ca sends
+                            # x-ca-signature (HMAC-SM3), and key sends the secret itself. If empty, none are sent.
       id: ""                # For tif and ca. The gateway's caller ID in the core system.
       secret_file: ""       # Contains the shared secret. Must be readable only by its owner.
     timeout: 2s             # Timeout for one attempt.
@@ -141,7 +150,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
     give: ""                # The region's SQL statement that returns money to an account.
     premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
     pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
-  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md).
+  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md#connect-mysql-or-mariadb).
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
     connections: 16         # Maximum number of connections from each node.
@@ -169,9 +178,9 @@ national:                   # The national mobile-payment convention.
                             # If empty, the convention is disabled.
 
 log:                        # The node's log.
-  level: info               # debug, info, warn or error.
+  level: info               # The lowest severity that is logged: debug, info, warn or error.
 
-traces:                     # OpenTelemetry tracing (docs/operations/README.md).
+traces:                     # OpenTelemetry tracing (docs/operations/README.md#traces).
   endpoint: ""              # OTLP over HTTP, such as http://127.0.0.1:4318. If empty, tracing is off.
   ca_file: ""               # CA certificates of an https endpoint. If empty, the system's CAs are used.
   percent: 100              # Percentage of payments that are traced.
@@ -195,13 +204,16 @@ tuning:                     # Sizes and limits. There is no setting that disable
 timing:                     # This node's timeouts. The protocol fixes the timeouts of holds and payments.
   election: 1s              # A follower starts an election after this time without a heartbeat.
   resend_after: 1s          # An unacknowledged message is resent after this time.
-  heartbeat: 1s             # Interval of heartbeats on a pair topic when there is no other traffic.
-  unreachable_after: 5s     # A peer region without an inbox is unreachable after this time without a message.
+  heartbeat: 1s             # Interval of heartbeats on a pair topic when there is no other traffic
+                            # (docs/operations/upgrade.md#pair-topics).
+  unreachable_after: 5s     # A peer region without an inbox is unreachable after this time without a message
+                            # (docs/operations/upgrade.md#pair-topics).
   query_timeout: 3s         # Timeout for a lookup in the beneficiary's home region.
   drain: 5s                 # After SIGTERM, the node keeps serving while requests arrive, for at most this time.
   shutdown: 5s              # Time allowed for requests in progress to finish.
 
-operators:                  # Access to the admin API, and the enrollment of operators (docs/operations/operators.md).
+operators:                  # Access to the admin API, and the enrollment of operators
+                            # (docs/operations/operators.md#enroll-the-first-two-security-officers).
   none: false               # If true, authentication is disabled. For testnets only, and only on loopback.
   file: operators.json      # The first security officers (at least two), as created by gateway operators enroll.
 
@@ -233,8 +245,8 @@ sweep:                      # The leader's daily check of the insurance status o
 rotation:                   # The leader's scan of records while a key for data at rest is rotated.
   records_per_second: 1000  # Rate limit. Ten million people take three hours.
 
-backup:                     # Continuous backup by the leader (docs/operations/backup.md).
-                            # Use the same settings on all nodes.
+backup:                     # Continuous backup by the leader (docs/operations/backup.md#continuous-backup). Use the
+                            # same settings on all nodes.
   target: ""                # A folder that all nodes share, or s3://BUCKET/PREFIX. If empty, it is off.
   s3_file: ""               # For s3:// only. A private file with the endpoint and access keys.
   snapshot_every: 1h        # Interval of incremental snapshots. The log is uploaded twice a second.
@@ -246,13 +258,19 @@ backup:                     # Continuous backup by the leader (docs/operations/b
   second_s3_file: ""        # Like s3_file, for second_target.
   offload_after_days: 0     # Payment archives of this age are kept only in the two stores. If 0, the nodes keep them.
 
-retention:                  # When old data expires (docs/operations/evidence.md). Use the same value on all nodes.
-  years: 0                  # From 3 to 100, or 0 for never. Two security officers must order each deletion.
+retention:                  # When old data expires (docs/operations/evidence.md#retention-and-deletion). Use the same
+                            # value on all nodes.
+  years: 0                  # Archives of payments, evidence and audit lines expire this many years after their last
+                            # change, and an identity this many years after its last grant ended
+                            # (docs/operations/evidence.md#what-expires). From 3 to 100, or 0 for never. Two security
+                            # officers must order each deletion.
 
 upgrade:                    # When the region activates a newer effects version (docs/operations/upgrade.md).
-  hold: false               # If true, activation is postponed, so that all nodes can still be rolled back.
-  without: []               # Members that are permanently lost. The upgrade does not wait for them.
+  hold: false               # If true, activation is postponed, so that all nodes can still be rolled back
+                            # (docs/operations/upgrade.md#keep-the-option-to-roll-back).
+  without: []               # Members that are permanently lost. The upgrade does not wait for them
+                            # (docs/operations/upgrade.md#a-member-is-lost).
 
-notices:                    # Webhook calls to platforms (docs/operations/operators.md).
+notices:                    # Webhook calls to platforms (docs/operations/operators.md#notices-webhooks).
   ca_file: ""               # CA certificates of the platforms, in PEM. If empty, the system's CAs are used.
   allow_local: false        # If true, loopback and link-local addresses are allowed, and loopback may use plain HTTP.

@@ -38,7 +38,7 @@ type dirOffer struct {
 	Name     string   `required:"" help:"Region name."`
 	Alias    []string `help:"Other codes or names of the pooling region."`
 	Days     int      `default:"730" help:"Validity of the keys in days."`
-	Protocol uint16   `default:"1" help:"5: the region reads an inbox. 1: it uses pair topics."`
+	Protocol uint16   `default:"1" help:"The default, 1, gives the region no inbox, only pair topics. 5 gives it one."`
 }
 
 // skew is how long before now the validity of a key begins, for clocks that are a little behind.

@@ -26,7 +26,7 @@ type setting struct{ key, value, comment string }
 var (
 	settingLine  = regexp.MustCompile(`^( *(?:- )?)(\w+): *(.*?)(?: *# (.*))?$`)
 	continuation = regexp.MustCompile(`^ {20,}# (.*)`)
-	citedPage    = regexp.MustCompile(`docs/([\w/-]+)\.md`)
+	citedPage    = regexp.MustCompile(`docs/([\w/.-]+\.md(?:#[\pL\pN-]+)?)`)
 	codeWord     = regexp.MustCompile(`\w+://(?:[\w./:]*\w)?|(?:\w+\.)?\w+_\w+`)
 )
 
@@ -133,9 +133,12 @@ func TestReferenceIsCurrent(t *testing.T) {
 		if !usage.HasChinese(catalog[s.comment].ZH) {
 			t.Errorf("%s needs a comment in the sample, and its Chinese version in zh.txt: %s", s.key, s.comment)
 		}
+		if strings.Count(catalog[s.comment].ZH, ".zh-CN.md") != strings.Count(s.comment, ".md") {
+			t.Errorf("the comment of %s must cite the Chinese version of each page in zh.txt", s.key)
+		}
 		meaning := bilingual.Text{
-			EN: formatComment(s.comment, "see the [guide](../$1.md)"),
-			ZH: formatComment(catalog[s.comment].ZH, "见[指南](../$1.zh-CN.md)"),
+			EN: formatComment(s.comment, "see the [guide](../$1)"),
+			ZH: formatComment(catalog[s.comment].ZH, "见[指南](../$1)"),
 		}
 		value := s.value // the sample writes 1h where the program writes 1h0m0s
 		if shown[s.key] != defaults[s.key] {

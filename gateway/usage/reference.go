@@ -26,6 +26,11 @@ func (p Program) FormatReference(grammar any, l Language) (string, error) {
 		}
 		return r.Text(text)
 	})
+	for _, n := range listCommands(root) {
+		for _, f := range n.Flags {
+			f.PlaceHolder = choosePlaceholder(f)
+		}
+	}
 	r.writeSharedFlags(root)
 	title := ""
 	for _, n := range listCommands(root)[1:] {
@@ -41,6 +46,21 @@ func (p Program) FormatReference(grammar any, l Language) (string, error) {
 	}
 	r.writeOldForms(root)
 	return r.page.String(), r.err
+}
+
+// choosePlaceholder names the value of a flag. kong would show the name of its Go type, or its default.
+func choosePlaceholder(f *kong.Flag) string {
+	switch {
+	case f.PlaceHolder != "" || f.IsMap():
+		return f.PlaceHolder
+	case f.Enum != "" || f.IsSlice():
+		return strings.ToUpper(f.Name)
+	case f.Tag.TypeName == "Duration":
+		return "DURATION"
+	case strings.HasPrefix(strings.TrimPrefix(f.Tag.TypeName, "u"), "int"):
+		return "N"
+	}
+	return "TEXT"
 }
 
 // reference is a page in one language.
@@ -134,11 +154,7 @@ func (r *reference) writeValue(name string, v *kong.Value) {
 
 // writeFlag writes one item of a list. all has the command's flags, which f may exclude or require.
 func (r *reference) writeFlag(f *kong.Flag, all []*kong.Flag) {
-	shown := *f
-	if f.HasDefault && f.PlaceHolder == "" {
-		shown.PlaceHolder = "VALUE" // instead of the default, which follows the help
-	}
-	r.writeValue(strings.Join(append([]string{shown.String()}, listNames(f)[1:]...), ", "), f.Value)
+	r.writeValue(strings.Join(append([]string{f.String()}, listNames(f)[1:]...), ", "), f.Value)
 	overlap := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 	}

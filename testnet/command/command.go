@@ -1,7 +1,7 @@
 // Package command is the testnet's command line. It parses the flags and calls the other testnet packages.
 package command
 
-//go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
+//go:generate go test . -tags integration -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
 import (
 	"context"

@@ -159,9 +159,9 @@ var Groups = []Group{
 		Intro: text{EN: "The rotations are those of the keys at rest.", ZH: "此处的轮换指静态数据密钥的轮换。"},
 		Events: []Event{
 			row("platform_refused", "A request from a platform was rejected.", "一个平台的请求被拒绝。"),
-			row("front_refused", "A connection from a front proxy was rejected.", "一个前置代理的连接被拒绝。"),
+			row("front_refused", "A connection from a front proxy was rejected.", "一个前置机的连接被拒绝。"),
 			row("front_header_refused", "A request with the header of a front proxy was rejected.",
-				"一个冒用前置代理请求头的请求被拒绝。"),
+				"一个冒用前置机请求头的请求被拒绝。"),
 			row("rotation_started", "A rotation of the {use} key started.", "{use} 密钥的轮换已开始。"),
 			row("rotation_key_in_force", "The new {use} key {key} took effect.", "新的 {use} 密钥 {key} 已生效。"),
 			row("rotation_cancelled", "{operator} cancelled a key rotation.", "{operator} 取消了密钥轮换。"),

@@ -103,24 +103,39 @@ func describeGroups(heading string, money bool) bilingual.Text {
 	return gentest.MoveLinks(bilingual.Concat(parts...))
 }
 
-// command finds a command in Chinese text, where it is clear at which word it ends.
-var command = regexp.MustCompile(`gateway( [a-z-]+)+`)
+var (
+	// command finds a command in Chinese text, where it is clear at which word it ends.
+	command   = regexp.MustCompile(`gateway( [a-z-]+)+`)
+	citedPage = regexp.MustCompile(` ?docs/([\w/.-]+\.md)`)
+)
+
+// formatPlain turns the commands of a plain text into code, and the pages that it cites into links.
+func formatPlain(text bilingual.Text) bilingual.Text {
+	for _, c := range slices.Compact(slices.Sorted(slices.Values(command.FindAllString(text.ZH, -1)))) {
+		text.EN, text.ZH = strings.ReplaceAll(text.EN, c, "`"+c+"`"), strings.ReplaceAll(text.ZH, c, "`"+c+"`")
+	}
+	return bilingual.Text{
+		EN: citedPage.ReplaceAllString(text.EN, " the [guide](../$1)"),
+		ZH: citedPage.ReplaceAllString(text.ZH, "[指南](../$1)"),
+	}
+}
 
 func describeKind(k alarmkind.Kind) bilingual.Text {
-	action := k.Action
-	if k.Money { // The action is plain text.
-		for _, c := range slices.Compact(slices.Sorted(slices.Values(command.FindAllString(action.ZH, -1)))) {
-			action.EN, action.ZH = strings.ReplaceAll(action.EN, c, "`"+c+"`"), strings.ReplaceAll(action.ZH, c, "`"+c+"`")
-		}
+	title := bilingual.Format("- **`%s`** (%s)\n", "- **`%s`**（%s）\n", k.Name, k.Label)
+	if k.Label.EN == strings.ReplaceAll(k.Name, "_", " ") {
+		title.EN = "- **`" + k.Name + "`**\n"
 	}
-	item := bilingual.Format("- **`%s`** (%s; ID: %s). %s\n  %s\n", "- **`%s`**（%s；编号：%s）。%s\n  %s\n",
-		k.Name, k.Label, k.ID, k.Cause, action)
-	if k.Notes.EN != "" {
-		item = bilingual.Format("%s  %s\n", "%s  %s\n", item, k.Notes)
+	cause, action := k.Cause, k.Action
+	if k.Money {
+		cause, action = formatPlain(cause), formatPlain(action)
 	}
 	if k.Command != "" {
 		show := strings.NewReplacer("{id}", "ID", "{period}", "PERIOD").Replace(k.Command)
-		item = bilingual.Format("%s  For details, run `%s`.\n", "%s  详情可用 `%s` 查看。\n", item, show)
+		action = bilingual.Format("%s For details, run `%s`.", "%s详情可用 `%s` 查看。", action, show)
 	}
-	return item
+	item := bilingual.Format("%s  - Cause: %s\n  - What to do: %s\n", "%s  - 原因：%s\n  - 处理：%s\n", title, cause, action)
+	if k.Notes.EN != "" {
+		item = bilingual.Format("%s  - Notes: %s\n", "%s  - 说明：%s\n", item, k.Notes)
+	}
+	return bilingual.Format("%s  - ID: %s\n", "%s  - 编号：%s\n", item, k.ID)
 }

@@ -32,7 +32,8 @@ var paymentKinds = []Kind{
 			ZH: "查明核心系统拒绝扣款的原因，与就医地商定差额由谁承担，再用 gateway clearing settle 登记。",
 		},
 		Notes: text{
-			EN: "Either the core system does not support holds, or the account was closed. If you pay that region's " +
+			EN: "This happens if the core system does not support holds, or the account was closed. " +
+				"If you pay that region's " +
 				"claim, collect the money from the payer. See [when the money leaves the " +
 				"account](../core-postgres.md#when-the-money-leaves-the-account).",
 			ZH: "原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。" +

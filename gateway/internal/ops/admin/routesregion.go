@@ -160,7 +160,7 @@ func (s *Server) listRecoveryRoutes() []route {
 			summary: words{
 				EN: "Returns the [recovery](recovery.md) report: the lost interval, the progress with each peer region, " +
 					"and the tasks.",
-				ZH: "返回[恢复处理](recovery.zh-CN.md)报告：丢失的时段、与各对端统筹区的进度，以及待办任务。",
+				ZH: "返回[恢复处理](recovery.zh-CN.md)报告：丢失时段、与各对端统筹区的进度，以及待办任务。",
 			},
 		},
 		{
