@@ -10,6 +10,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -59,6 +60,8 @@ func TestOnlyFailedLegsAreRefundedAgain(t *testing.T) {
 		if p, _ := w.Regions[fuzhou].Service.Payment(ctx, id); p.Refunded != "50.00" {
 			w.t.Errorf("a refund of 50.00 has returned %s", p.Refunded)
 		}
+		w.wantSpent(beijing, 100_00, 0)
+		w.wantSpent(shanghai, 0, 0)
 	})
 }
 
@@ -89,6 +92,7 @@ func resendTopUpAndPayment(w *lostRegion) {
 	_, err = w.request(beijing, w.son, "bill", "150.00")
 	w.must(err)
 	if tooEarly != nil {
+		w.wantCode(tooEarly, code.RegionRecovering)
 		w.must(topUp())
 	}
 	passTime(time.Minute)
@@ -98,4 +102,5 @@ func resendTopUpAndPayment(w *lostRegion) {
 	if err != nil || p.Captured != "150.00" || g.LimitLeft != "60.00" {
 		w.t.Errorf("captured %s of 150.00, and the wallet has %s instead of 60.00: %v", p.Captured, g.LimitLeft, err)
 	}
+	w.wantSpent(beijing, 150_00, 60_00)
 }
