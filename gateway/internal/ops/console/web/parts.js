@@ -35,7 +35,7 @@ export const linkManual = (page, anchor) => `#/manual?page=${page}${anchor ? `&a
 
 /** @param {api.Trouble} trouble */
 export function linkRunbook(trouble) {
-  const [page, anchor] = trouble.manual.split("#");
+  const [page = "", anchor] = trouble.manual.split("#");
   const href = linkManual(page.startsWith("../") ? page.slice(3) : `operations/${page}`, anchor);
   return h("a.button.runbook", { href, "aria-description": say(trouble.title) }, t("处理手册", "Runbook"));
 }
