@@ -111,9 +111,9 @@ func clientOf(r *http.Request) *gmx509.Certificate {
 	return conn.ConnectionState().PeerCertificates[0]
 }
 
-// tlcpFront is the proxy that docs/national.md describes. It terminates TLCP with double certificates, also the client's,
-// and forwards requests over mutual TLS 1.3. It adds the subject and the digest of the client's certificate, which the
-// client cannot set itself.
+// tlcpFront is the proxy that docs/national.md describes. It terminates TLCP with double certificates, also the
+// client's, and forwards requests over mutual TLS 1.3. It adds the subject and the digest of the client's certificate,
+// which the client cannot set itself.
 func tlcpFront(t testing.TB, a *tlcpAuthority, gateway string, to *tls.Config) string {
 	t.Helper()
 	l, err := gmtls.Listen("tcp", "127.0.0.1:0", &gmtls.Config{

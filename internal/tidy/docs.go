@@ -114,7 +114,7 @@ func (t *Tree) findMissingPages(f *File, line int, text string) []Finding {
 	var found []Finding
 	for _, m := range namedPage.FindAllStringSubmatch(text, -1) {
 		if !t.hasPage(f.Dir(), m[1]) {
-			found = append(found, Finding{f.Path, line, "cites " + m[1] + ", which is missing or has moved: say the fact itself"})
+			found = append(found, Finding{f.Path, line, "cites " + m[1] + ", which is missing or has moved: state the fact"})
 		}
 	}
 	return found

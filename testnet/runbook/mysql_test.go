@@ -15,8 +15,9 @@ import (
 	"gongji/testnet/cores"
 )
 
-// TestMySQLGuide runs the commands of docs/core-postgres.md in an empty folder, and gives the result to Beijing's
-// nodes. Then it changes the core system. After each procedure it changes every leader, and pays between the regions.
+// TestMySQLGuide runs the commands of docs/core-postgres.md in an empty folder, and gives the result to
+// Beijing's nodes. Then it changes the core system. After each procedure it changes every leader, and pays between the
+// regions.
 func TestMySQLGuide(t *testing.T) {
 	f := newFederation(t)
 	f.startTrialBroker()

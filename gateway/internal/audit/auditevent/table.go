@@ -59,9 +59,11 @@ var Groups = []Group{
 		Name: "payments", Title: text{EN: "Payments and accounts", ZH: "支付与账户"},
 		Intro: text{
 			EN: "See [operator actions on payments](payments.md#retry-release-or-pause), [money " +
-				"alarms](payments.md#money-alarms) and [life events](../rules.md#enter-moves-deaths-and-new-identity-numbers). Persons and account entries belong to " +
+				"alarms](payments.md#money-alarms) and [life events](../rules.md#enter-moves-deaths-and-new-identity-numbers). " +
+				"Persons and account entries belong to " +
 				"the embedded account store.",
-			ZH: "参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](payments.zh-CN.md#资金告警)和[参保人员变动](../rules.zh-CN.md#登记转出死亡和证件号码变更)。" +
+			ZH: "参见[操作员对支付的操作](payments.zh-CN.md#重试解冻或暂停)、[资金告警](payments.zh-CN.md#资金告警)和" +
+				"[参保人员变动](../rules.zh-CN.md#登记转出死亡和证件号码变更)。" +
 				"参保人和账务指内置账本中的记录。",
 		},
 		Events: []Event{

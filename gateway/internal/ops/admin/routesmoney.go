@@ -255,7 +255,8 @@ func (s *Server) listBookRoutes() []route {
 		{
 			pattern: "POST " + admin.LifeEventsPath, needs: dutyOperate, handler: s.enterLifeEvents,
 			summary: words{
-				EN: "Submits [moves, deaths and new identity numbers](../rules.md#enter-moves-deaths-and-new-identity-numbers), and creates their approval request. " +
+				EN: "Submits [moves, deaths and new identity numbers](../rules.md#enter-moves-deaths-and-new-identity-numbers), " +
+					"and creates their approval request. " +
 					"They take effect only under dual control.",
 				ZH: "提交[转出、死亡和证件号码变更](../rules.zh-CN.md#登记转出死亡和证件号码变更)，并为其创建双人操作。经双人复核后才会生效。",
 			},

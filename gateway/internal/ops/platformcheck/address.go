@@ -191,5 +191,6 @@ func (c *checker) explainFailure(err error) Finding {
 	}
 	return finding.Fail("该端口使用其他协议", "the port uses a different protocol").Fix(
 		"请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/national.md）。",
-		"Check the port, and whether the URL needs http:// or https://. TLCP requires a proxy on your side (docs/national.md).")
+		"Check the port, and whether the URL needs http:// or https://. "+
+			"TLCP requires a proxy on your side (docs/national.md).")
 }

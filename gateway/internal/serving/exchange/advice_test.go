@@ -50,7 +50,7 @@ func TestOnlyFailedLegsAreRefundedAgain(t *testing.T) {
 		w.must(err)
 		legs := map[string]string{}
 		for _, leg := range r.Legs {
-			legs[string(leg.Status)] = leg.Amount
+			legs[leg.Status] = leg.Amount
 		}
 		if r.Status != "failed" || legs["done"] != "30.00" || legs["failed"] != "20.00" {
 			w.t.Fatalf("want a failed refund with one leg that is done: %+v", r)
