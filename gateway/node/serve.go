@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 
 	"golang.org/x/sync/errgroup"
@@ -65,11 +66,20 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 		<-work.Done()
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.cfg.Timing.Shutdown)
 		defer cancel()
-		failed := s.Shutdown(ending)
-		if errors.Is(failed, context.DeadlineExceeded) {
-			return s.Close() // clients that still wait lose the connection and repeat their request
-		}
-		return failed
+		return stopServer(ending, s)
 	})
 	return g.Wait()
+}
+
+// stopServer waits for the open requests until ctx ends. A drain may have closed the listener already, and the server
+// closes it a second time if Serve has not noticed yet. That is not a failure.
+func stopServer(ctx context.Context, s *http.Server) error {
+	err := s.Shutdown(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = s.Close() // clients that still wait lose the connection and repeat their request
+	}
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
 }
