@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -228,5 +229,18 @@ func TestDocsPageIgnoresHostHeaders(t *testing.T) {
 	want := "script-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "';"
 	if got := r.header.Get("Content-Security-Policy"); !strings.Contains(got, want) {
 		t.Errorf("policy %q, want %q", got, want)
+	}
+}
+
+// TestQuoteHasThePaymentsFields: one function reads both bodies, so a generated client must be able to send the same.
+func TestQuoteHasThePaymentsFields(t *testing.T) {
+	t.Parallel()
+	s := readSpec(t)
+	fields := func(schema string) []string {
+		return slices.Sorted(maps.Keys(s.lookUp("components", "schemas", schema, "properties")))
+	}
+	quoted, paid := fields("QuoteRequest"), fields("PaymentRequest")
+	if len(paid) == 0 || !slices.Equal(quoted, paid) {
+		t.Errorf("a quote has the fields %v, but a payment has %v", quoted, paid)
 	}
 }
