@@ -170,7 +170,8 @@ func TestRestoredFromDisks(t *testing.T) { //nolint:paralleltest // sessions use
 		report.Rebuilt.Holds < 3 || report.Rebuilt.Legs != 1 {
 		t.Fatalf("%+v, %v", report, err)
 	}
-	r.operate(nil, "recovery show", "The comparison is complete", "Call the platforms", "$ gateway recovery finish")
+	r.operate(nil, "recovery show", "The comparison is complete", "Call the platforms", "in their original order",
+		"$ gateway recovery finish")
 	r.operate(command.ErrRefused, "recovery attribute h-310000-1-1 g-110000-1", "no such hold")
 	paid, err := r.clients[shanghai].Payment(t.Context(), taken)
 	if err != nil {

@@ -26,6 +26,42 @@ func SuspectBillKey(paymentID string) []byte {
 	return state.Key(state.KeyRecovery, PartSuspect+state.JoinKey("bill "+BillTagOf(paymentID)))
 }
 
+// SuspectAccountKey begins the keys of the peers that may have taken money from an account.
+func SuspectAccountKey(account string) []byte {
+	return state.Key(state.KeyRecovery, PartSuspect+state.JoinKey("account "+account))
+}
+
+// SuspectGrantKey also finds the grant that the request of a lost one makes again.
+func SuspectGrantKey(id string) []byte {
+	return state.Key(state.KeyRecovery, PartSuspect+state.JoinKey("grant "+GrantTagOf(id)))
+}
+
+// MayHaveSpent reports whether a peer that has not been compared may have taken money from an account. A core system
+// protects its balances itself, so an opaque peer stops only the accounts of a Book.
+func (v View) MayHaveSpent(h *History, account string) bool {
+	return len(h.Opaque) > 0 && v.book != nil || v.HasUnsettledSuspect(h, SuspectAccountKey(account))
+}
+
+// AwaitsPeer reports whether a grant of this region takes no new holds until a peer has been compared.
+func (v View) AwaitsPeer(h *History, g *GrantRecord) bool {
+	return len(h.Unsettled) > 0 &&
+		(v.MayHaveSpent(h, string(g.Payer)) || v.HasUnsettledSuspect(h, SuspectGrantKey(g.ID)) ||
+		g.CreatedAt.After(h.LostFrom) && v.HasUnsettledSuspect(h, SuspectGrantKey(LaterPayer)))
+}
+
+// OffersAwaitPeer reports whether a payment could be offered a grant of this region that awaits a peer.
+func (v View) OffersAwaitPeer(h *History, offers []Offer) (bool, error) {
+	for _, o := range offers {
+		if o.Code != "" || o.Region != string(v.self) {
+			continue
+		}
+		if g, err := v.Grant(o.GrantID); err != nil || g != nil && v.AwaitsPeer(h, g) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
 // IsSuspect reports whether a peer that has not been compared may have a leg that this region does not know, of a
 // payment or of another one with the same request or bill.
 func (v View) IsSuspect(h *History, paymentID string) bool {

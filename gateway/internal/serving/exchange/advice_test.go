@@ -5,6 +5,7 @@ package exchange_test
 // This file follows the advice that the manual gives to platforms, and checks the money that results.
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -65,14 +66,19 @@ func TestOnlyFailedLegsAreRefundedAgain(t *testing.T) {
 	})
 }
 
-// TestTopUpIsResentBeforeItsPayment follows "After a restore" in docs/api.md.
+// TestTopUpIsResentBeforeItsPayment follows "After a restore" in docs/api.md, also while a peer that has used
+// the same account is not compared.
 func TestTopUpIsResentBeforeItsPayment(t *testing.T) {
 	for _, kind := range []string{inBook, inPlainCore, inCoreWithNotes} {
-		t.Run(kind, func(t *testing.T) { runLostRegion(t, kind, true, resendTopUpAndPayment) })
+		for _, pending := range []bool{false, true} {
+			t.Run(fmt.Sprint(kind, "/pending=", pending), func(t *testing.T) {
+				runLostRegion(t, kind, true, func(w *lostRegion) { resendTopUpAndPayment(w, pending) })
+			})
+		}
 	}
 }
 
-func resendTopUpAndPayment(w *lostRegion) {
+func resendTopUpAndPayment(w *lostRegion, pending bool) {
 	ctx := w.t.Context()
 	_, _, err := w.Regions[beijing].Service.RevokeGrant(ctx, regiontest.RequestKey("end"), w.toSon)
 	w.must(err)
@@ -85,22 +91,89 @@ func resendTopUpAndPayment(w *lostRegion) {
 		return failed
 	}
 	w.must(topUp())
-	w.pay(beijing, w.son, "bill", "150.00")
-	w.recoverFully()
+	paid := w.pay(beijing, w.son, "bill", "150.00")
+	w.pay(fuzhou, w.child, "far", "20.00")
+	if pending {
+		w.recoverWithout(fuzhou)
+	} else {
+		w.recoverFully()
+	}
 
-	tooEarly := topUp()
-	_, err = w.request(beijing, w.son, "bill", "150.00")
-	w.must(err)
-	if tooEarly != nil {
-		w.wantCode(tooEarly, code.RegionRecovering)
-		w.must(topUp())
+	followAdvice := func() {
+		if tooEarly := topUp(); tooEarly != nil {
+			w.wantCode(tooEarly, code.RegionRecovering)
+			if _, failed := w.Regions[beijing].Service.Payment(ctx, paid); failed == nil {
+				w.pay(beijing, w.son, "bill", "150.00")
+			}
+		}
 	}
+	followAdvice()
+	w.changeLanes(fuzhou, w.Bus.Mend)
+	passTime(3 * time.Minute)
+	followAdvice()
+	w.must(topUp())
+	w.pay(beijing, w.son, "bill", "150.00")
 	passTime(time.Minute)
-	p, err := w.request(beijing, w.son, "bill", "150.00")
-	w.must(err)
-	g, err := w.Regions[beijing].Service.Grant(ctx, id)
-	if err != nil || p.Captured != "150.00" || g.LimitLeft != "60.00" {
-		w.t.Errorf("captured %s of 150.00, and the wallet has %s instead of 60.00: %v", p.Captured, g.LimitLeft, err)
+	if g, failed := w.Regions[beijing].Service.Grant(ctx, id); failed != nil || g.LimitLeft != "60.00" {
+		w.t.Errorf("the wallet has %s instead of 60.00: %v", g.LimitLeft, failed)
 	}
-	w.wantSpent(beijing, 150_00, 60_00)
+	w.wantSpent(beijing, 170_00, 60_00)
+}
+
+// TestRevocationIsResentAfterItsPayment: the recovery report and docs/api.md give this order. If the
+// revocation came first, the retry would be declined.
+func TestRevocationIsResentAfterItsPayment(t *testing.T) {
+	runLostRegion(t, inBook, true, func(w *lostRegion) {
+		payAndRevoke := func() {
+			w.pay(beijing, w.son, "bill", "150.00")
+			_, _, err := w.Regions[beijing].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("end"), w.toSon)
+			w.must(err)
+		}
+		w.takeBackup()
+		payAndRevoke()
+		w.recoverFully()
+		payAndRevoke()
+		w.wantSpent(beijing, 150_00, 0)
+	})
+}
+
+// TestRetryWaitsWhileItsAccountAwaitsPeer: the embedded account store has lost the payment, and its account
+// takes no holds until Fuzhou is compared. A decline would be the request's permanent result.
+func TestRetryWaitsWhileItsAccountAwaitsPeer(t *testing.T) {
+	runLostRegion(t, inBook, true, func(w *lostRegion) {
+		w.takeBackup()
+		w.pay(beijing, w.son, "bill", "150.00")
+		w.pay(fuzhou, w.child, "far", "20.00")
+		w.recoverWithout(fuzhou)
+		_, err := w.request(beijing, w.son, "bill", "150.00")
+		w.wantCode(err, code.RegionRecovering)
+
+		w.changeLanes(fuzhou, w.Bus.Mend)
+		passTime(3 * time.Minute)
+		w.pay(beijing, w.son, "bill", "150.00")
+		w.wantSpent(beijing, 170_00, 0)
+	})
+}
+
+// TestCompletionWaitsWhileItsAccountAwaitsPeer is the same for the completion of an emergency payment.
+func TestCompletionWaitsWhileItsAccountAwaitsPeer(t *testing.T) {
+	runLostRegion(t, inBook, true, func(w *lostRegion) {
+		ctx, at := w.t.Context(), w.Regions[beijing]
+		_, _, err := at.Service.RevokeGrant(ctx, regiontest.RequestKey("end"), w.toSon)
+		w.must(err)
+		declined, err := at.MakePayment(ctx, w.son, "emergency", "100.00",
+			func(f *client.PaymentRequest) { f.Purpose = "emergency" })
+		w.must(err)
+		w.createGrant(beijing, w.father, w.son)
+		w.takeBackup()
+		w.must(w.completeEmergency(declined.PaymentID))
+		w.pay(fuzhou, w.child, "far", "20.00")
+		w.recoverWithout(fuzhou)
+		w.wantCode(w.completeEmergency(declined.PaymentID), code.RegionRecovering)
+
+		w.changeLanes(fuzhou, w.Bus.Mend)
+		passTime(3 * time.Minute)
+		w.must(w.completeEmergency(declined.PaymentID))
+		w.wantSpent(beijing, 120_00, 0)
+	})
 }

@@ -195,9 +195,11 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 		"Operators must enter the rule changes, pauses, account entries, life events and institutions of the lost "+
 			"interval again."),
 		"gateway rules list", "gateway pause list")
-	add("platforms", say("请电话通知各平台：恢复处理结束后，立即重新发送丢失时段内对授权的撤销和其他变更，再重试各笔支付。在此之前，已撤销的本地授权仍可支付。",
-		"Call the platforms. As soon as the recovery is finished, they must send the revocations and other grant changes "+
-			"of the lost interval again, and then retry its payments. Until then, a revoked local grant can pay."),
+	add("platforms", say("请电话通知各平台：恢复处理结束后，立即按原来的顺序重新发送丢失时段内的授权变更、追加额度和支付。"+
+		"撤销请求须在先于它的支付之后发送。在此之前，已撤销的本地授权仍可支付。",
+		"Call the platforms. As soon as the recovery is finished, they must send the grant changes, top-ups and payments "+
+			"of the lost interval again, in their original order. A revocation must follow the payments that preceded it. "+
+			"Until it is sent, a revoked local grant can pay."),
 		"gateway platforms list")
 	if r.State.MayFinish {
 		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",

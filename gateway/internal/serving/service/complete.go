@@ -66,6 +66,9 @@ func (s *Service) completeCommand(
 		Offers: s.ledgerOffers(ticket), Wallets: s.walletsForLog(ticket),
 		ArchivedShares: s.findArchivedShares(p.Institution, p.Bill.ID),
 	}
+	if err = s.checkOwnPayers(ctx, key, p.VisitDate, c.Offers); err != nil {
+		return nil, err
+	}
 	if change.AutoConfirm != nil {
 		c.AutoConfirm = *change.AutoConfirm
 	}

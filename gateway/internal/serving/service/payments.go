@@ -217,6 +217,9 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
+	if err = s.checkOwnPayers(ctx, key, o.VisitDate, c.Offers); err != nil {
+		return nil, err
+	}
 	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o.Institution, o.Bill.ID)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)

@@ -8,6 +8,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -46,6 +47,23 @@ func (s *Service) retryCommand(key ledger.Request, id string, o *payment.Order) 
 func (s *Service) doubtRefusal(o *payment.Order, err error) error {
 	history := s.Ledger.InForce().History
 	if history.MayBeRetry(o.VisitDate) && history.IsUnsettled(federation.Region(o.Beneficiary.Region)) {
+		return s.newRefusal(code.RegionRecovering)
+	}
+	return err
+}
+
+// checkOwnPayers refuses a possible retry while one of its payers in this region's Book waits for a peer. The Book has
+// lost the first attempt, so nothing else recognizes the retry, and a decline would be its permanent result.
+func (s *Service) checkOwnPayers(
+	ctx context.Context, key ledger.Request, visit date.Date, offers []ledger.Offer,
+) error {
+	history := s.Ledger.InForce().History
+	if len(history.Unsettled) == 0 || s.Ledger.Book() == nil || !history.MayBeRetry(visit) ||
+		key.Platform == ledger.PremiumPlatform {
+		return nil
+	}
+	waits, err := read(ctx, s, func(v ledger.View) (bool, error) { return v.OffersAwaitPeer(&history, offers) })
+	if waits {
 		return s.newRefusal(code.RegionRecovering)
 	}
 	return err

@@ -37,7 +37,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		return h.InRecovery() || x.IsGrantPending(c.GrantID)
 	case *ledger.MakeTopUp:
 		g := x.Grants.Get(c.GrantID)
-		return h.InRecovery() || x.IsGrantPending(c.GrantID) || g != nil && x.MayHaveSpent(string(g.Payer))
+		return h.InRecovery() || x.IsGrantPending(c.GrantID) || g != nil && x.View().MayHaveSpent(h, string(g.Payer))
 	case *ledger.EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
 		return h.Stage == ledger.StageRestored || h.InRecovery() && len(h.Pending) > 0
 	case *ledger.EndMandates, *ledger.EndPeerCheck:

@@ -110,30 +110,10 @@ func (x *Tx) LostTime(at time.Time) time.Time {
 	return at
 }
 
-// SuspectAccountKey begins the keys of the peers that may have taken money from an account.
-func SuspectAccountKey(account string) []byte {
-	return state.Key(state.KeyRecovery, ledger.PartSuspect+state.JoinKey("account "+account))
-}
-
-// SuspectGrantKey also finds the grant that the request of a lost one makes again.
-func SuspectGrantKey(id string) []byte {
-	return state.Key(state.KeyRecovery, ledger.PartSuspect+state.JoinKey("grant "+ledger.GrantTagOf(id)))
-}
-
 // catchUpGrant books what a grant is known to have paid before a restore, and reports whether it can take new holds.
 func (x *Tx) catchUpGrant(g *ledger.GrantRecord) bool {
-	h := &x.History
-	if h.InRecovery() || len(h.Unsettled) > 0 &&
-		(x.MayHaveSpent(string(g.Payer)) || x.View().HasUnsettledSuspect(h, SuspectGrantKey(g.ID)) ||
-			g.CreatedAt.After(h.LostFrom) && x.View().HasUnsettledSuspect(h, SuspectGrantKey(ledger.LaterPayer))) {
+	if x.History.InRecovery() || x.View().AwaitsPeer(&x.History, g) {
 		return false
 	}
 	return x.Config.Book == nil || x.BookNamedHolds(g)
-}
-
-// MayHaveSpent reports whether a peer that has not been compared may have taken money from an account. A core system
-// protects its balances itself, so an opaque peer stops only the accounts of a Book.
-func (x *Tx) MayHaveSpent(account string) bool {
-	h := &x.History
-	return len(h.Opaque) > 0 && x.Config.Book != nil || x.View().HasUnsettledSuspect(h, SuspectAccountKey(account))
 }

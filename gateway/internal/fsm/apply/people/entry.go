@@ -236,7 +236,7 @@ func (x *Tx) refuseForDebts(e *ledger.Entry, account string) adapters.Reason {
 	debts, err := x.View().ListDebts(x.InForce, account)
 	x.Fail(err)
 	switch owed := ledger.SumUsed(debts); {
-	case e.Kind == ledger.EntryClose && (owed > 0 || x.TracksDoubts() && x.MayHaveSpent(account)):
+	case e.Kind == ledger.EntryClose && (owed > 0 || x.TracksDoubts() && x.View().MayHaveSpent(&x.History, account)):
 		return adapters.ReasonOpenHolds
 	case (e.Kind == ledger.EntrySpend || e.Kind == ledger.EntryCorrectDown) && owed > 0:
 		if a, _ := x.BookAccount(account); money.Amount(a.Balance-a.Held)-owed < e.Amount {

@@ -62,7 +62,7 @@ func (x *Tx) mergePayer(from, to string) {
 		x.Delete(state.Key(state.KeyTopUp, payer.TopUpDayKey(from)))
 	}
 	x.MoveRows(state.Key(state.KeyFeed, ledger.PartWalletRow+old), state.Key(state.KeyFeed, ledger.PartWalletRow+next))
-	x.MoveRows(payer.SuspectAccountKey(from), payer.SuspectAccountKey(to))
+	x.MoveRows(ledger.SuspectAccountKey(from), ledger.SuspectAccountKey(to))
 	x.RememberMasks(from)
 	for _, h := range x.ListHoldsByClue(ledger.ClueAccount, from) {
 		x.TrackDoubt(h, func(d *ledger.HoldDoubt) { d.AddAccounts(to) })

@@ -17,7 +17,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/apply/journal"
-	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -28,12 +27,12 @@ func (x *Tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) bool
 	var mayOverdraw bool
 	for _, id := range grantIDs {
 		if g := x.Grants.Get(id); g != nil {
-			x.Set(append(payer.SuspectAccountKey(string(g.Payer)), peer...), nil)
+			x.Set(append(ledger.SuspectAccountKey(string(g.Payer)), peer...), nil)
 		} else if x.Format >= ledger.FormatRoutine && ledger.IsIDOf("g", id, x.Self) {
 			if !x.History.HasGrantTag(id) && x.Config.Book != nil { // A core system would have shown its holds.
 				id = ledger.LaterPayer
 			}
-			x.Set(append(payer.SuspectGrantKey(id), peer...), nil)
+			x.Set(append(ledger.SuspectGrantKey(id), peer...), nil)
 			mayOverdraw = x.Config.Book != nil
 		}
 	}
