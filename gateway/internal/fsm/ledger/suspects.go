@@ -46,7 +46,7 @@ func (v View) MayHaveSpent(h *History, account string) bool {
 func (v View) AwaitsPeer(h *History, g *GrantRecord) bool {
 	return len(h.Unsettled) > 0 &&
 		(v.MayHaveSpent(h, string(g.Payer)) || v.HasUnsettledSuspect(h, SuspectGrantKey(g.ID)) ||
-		g.CreatedAt.After(h.LostFrom) && v.HasUnsettledSuspect(h, SuspectGrantKey(LaterPayer)))
+			g.CreatedAt.After(h.LostFrom) && v.HasUnsettledSuspect(h, SuspectGrantKey(LaterPayer)))
 }
 
 // OffersAwaitPeer reports whether a payment could be offered a grant of this region that awaits a peer.

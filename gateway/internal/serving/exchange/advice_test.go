@@ -12,6 +12,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -121,19 +122,26 @@ func resendTopUpAndPayment(w *lostRegion, pending bool) {
 }
 
 // TestRevocationIsResentAfterItsPayment: the recovery report and docs/api.md give this order. If the
-// revocation came first, the retry would be declined.
+// revocation came before the payment's result, the retry would be declined.
 func TestRevocationIsResentAfterItsPayment(t *testing.T) {
 	runLostRegion(t, inBook, true, func(w *lostRegion) {
 		payAndRevoke := func() {
-			w.pay(beijing, w.son, "bill", "150.00")
+			if _, err := w.request(beijing, w.son, "bill", "150.00"); err != nil {
+				w.wantCode(err, code.RegionRecovering)
+				return
+			}
 			_, _, err := w.Regions[beijing].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("end"), w.toSon)
 			w.must(err)
 		}
 		w.takeBackup()
 		payAndRevoke()
-		w.recoverFully()
+		w.pay(fuzhou, w.child, "far", "20.00")
+		w.recoverWithout(fuzhou)
 		payAndRevoke()
-		w.wantSpent(beijing, 150_00, 0)
+		w.changeLanes(fuzhou, w.Bus.Mend)
+		passTime(3 * time.Minute)
+		payAndRevoke()
+		w.wantSpent(beijing, 170_00, 0)
 	})
 }
 
@@ -175,5 +183,44 @@ func TestCompletionWaitsWhileItsAccountAwaitsPeer(t *testing.T) {
 		passTime(3 * time.Minute)
 		w.must(w.completeEmergency(declined.PaymentID))
 		w.wantSpent(beijing, 120_00, 0)
+	})
+}
+
+// TestDeclinedRetryIsSentWithANewID: two regions have lost a payment, and the payer's region declines its retry
+// while it waits for a third. The same bill is then paid once.
+func TestDeclinedRetryIsSentWithANewID(t *testing.T) {
+	runLostRegion(t, inBook, true, func(w *lostRegion) {
+		w.put(shanghai, &ledger.NameHistory{ID: "other"})
+		w.takeBackup()
+		other := w.Regions[shanghai].Group.Backup()
+		bill := w.Regions[shanghai].PaymentRequest(w.son, "visit", "70.00")
+		bill.Confirm = client.ConfirmAuto
+		wantCaptured := func(requestID, amount string) {
+			p, _, err := w.Regions[shanghai].Service.CreatePayment(w.t.Context(), regiontest.RequestKey(requestID), bill)
+			if err != nil || p.Captured != amount {
+				w.t.Fatalf("%s should capture %s: %+v, %v", requestID, amount, p, err)
+			}
+		}
+		wantCaptured("lost", "70.00")
+		w.pay(fuzhou, w.child, "far", "20.00")
+		passTime(2 * time.Second)
+		w.changeLanes(fuzhou, w.Bus.Cut)
+		w.must(w.Restore(w.t.Context(), shanghai, other.Then(ledger.EncodeCommand(&ledger.Restored{}))))
+		w.restore()
+		w.put(shanghai, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[shanghai].Exchange.NewEpoch()})
+		w.begin()
+		w.finish()
+		w.put(shanghai, &ledger.FinishRecovery{Generation: 1})
+		passTime(5 * time.Minute)
+		w.acceptBoth()
+		passTime(time.Minute)
+		wantCaptured("lost", "0.00")
+
+		w.changeLanes(fuzhou, w.Bus.Mend)
+		passTime(5 * time.Minute)
+		wantCaptured("again", "70.00")
+		wantCaptured("lost", "0.00")
+		w.wantSettled()
+		w.wantSpent(beijing, 90_00, 0)
 	})
 }

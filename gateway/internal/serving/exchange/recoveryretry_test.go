@@ -181,7 +181,10 @@ func TestAccountWaitsForThePeerThatHasUsedIt(t *testing.T) {
 		w.restore()
 		w.begin()
 		w.finish()
-		if p := w.payVisit(beijing, w.son); p.Status != "declined" {
+		_, err := w.request(beijing, w.son, "own", "5.00")
+		w.wantCode(err, code.RegionRecovering)
+		p := w.payVisit(fuzhou, w.child)
+		if p.Status != "declined" || len(p.Declines) != 1 || p.Declines[0].Code != string(code.RegionUnreachable) {
 			w.t.Errorf("%+v", p)
 		}
 		w.Bus.Mend(lane)
