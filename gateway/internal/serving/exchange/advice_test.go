@@ -103,7 +103,7 @@ func resendTopUpAndPayment(w *lostRegion, pending bool) {
 	followAdvice := func() {
 		if tooEarly := topUp(); tooEarly != nil {
 			w.wantCode(tooEarly, code.RegionRecovering)
-			if _, failed := w.Regions[beijing].Service.Payment(ctx, paid); failed == nil {
+			if _, failed := w.Regions[beijing].Service.Payment(w.t.Context(), paid); failed == nil {
 				w.pay(beijing, w.son, "bill", "150.00")
 			}
 		}
@@ -218,6 +218,9 @@ func TestDeclinedRetryIsSentWithANewID(t *testing.T) {
 
 		w.changeLanes(fuzhou, w.Bus.Mend)
 		passTime(5 * time.Minute)
+		if info, err := w.Regions[shanghai].Service.Info(w.t.Context()); err != nil || info.Incomplete {
+			w.t.Fatalf("the platform must still wait: %+v, %v", info, err)
+		}
 		wantCaptured("again", "70.00")
 		wantCaptured("lost", "0.00")
 		w.wantSettled()
