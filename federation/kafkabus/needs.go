@@ -116,7 +116,8 @@ func (n Needs) Script(brokers []string) string {
 const findAttempts = 5
 
 // Make creates the topics, ACLs and quota that are missing, and changes none that exist. The bus's user must be allowed
-// to do so. Errors: ErrBus with what was refused, ErrClosed, the context's.
+// to do so. It returns when every broker enforces the ACLs. Errors: ErrBus with what was refused, ErrClosed, the
+// context's.
 func (b *Bus) Make(ctx context.Context, n Needs) error {
 	inner, cancel, err := b.callContext(ctx)
 	if err != nil {
@@ -140,34 +141,8 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 	if err != nil {
 		return b.callError(ctx, b.troubleOf("", err))
 	}
-	return nil
-}
-
-func (b *Bus) createACLs(ctx context.Context, n Needs) error {
-	req := &kafka.CreateACLsRequest{}
-	for i, t := range slices.Concat(n.Write, n.Read) {
-		operation := kafka.ACLOperationTypeRead
-		if i < len(n.Write) {
-			operation = kafka.ACLOperationTypeWrite
-		}
-		req.ACLs = append(req.ACLs, kafka.ACLEntry{
-			ResourceType: kafka.ResourceTypeTopic, ResourceName: t, ResourcePatternType: kafka.PatternTypeLiteral,
-			Principal: n.Principal, Host: "*", Operation: operation, PermissionType: kafka.ACLPermissionTypeAllow,
-		})
-	}
-	if n.WritePrefix != "" {
-		req.ACLs = append(req.ACLs, kafka.ACLEntry{
-			ResourceType: kafka.ResourceTypeTopic, ResourceName: n.WritePrefix, ResourcePatternType: kafka.PatternTypePrefixed,
-			Principal: n.Principal, Host: "*", Operation: kafka.ACLOperationTypeWrite,
-			PermissionType: kafka.ACLPermissionTypeAllow,
-		})
-	}
-	res, err := b.transport.admin().CreateACLs(ctx, req)
-	if err != nil {
-		return fmt.Errorf("create ACLs: %w", err)
-	}
-	if err = errors.Join(res.Errors...); err != nil {
-		return fmt.Errorf("create ACLs: %w", err)
+	if err = b.awaitACLs(inner, n); err != nil {
+		return b.callError(ctx, err)
 	}
 	return nil
 }
