@@ -137,6 +137,7 @@ func (c killingConn) Write(b []byte) (int, error) {
 func (p *process) newClient(o rest.Options) *rest.Client {
 	p.t.Helper()
 	o.URL, o.Dial = cmp.Or(o.URL, "http://127.0.0.1:1/gongji/v1"), p.Dial
+	o.AttemptTimeout = cmp.Or(o.AttemptTimeout, time.Minute) // On a busy machine, Java's first response takes seconds.
 	client, err := rest.NewClient(o)
 	if err != nil {
 		p.t.Fatal(err)
