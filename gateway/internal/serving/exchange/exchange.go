@@ -9,7 +9,7 @@
 // The main files, by feature:
 //
 //   - Peers and their routes: peer.go, worker.go, greeting.go.
-//   - Messages: send.go, pace.go, receive.go, intake.go, protocol.go, budget.go.
+//   - Messages: send.go, resend.go, pace.go, receive.go, intake.go, protocol.go, budget.go.
 //   - The inbox: inbox.go, inboxstate.go.
 //   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.

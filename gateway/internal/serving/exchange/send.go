@@ -27,23 +27,14 @@ const (
 
 // senderState is what a sender remembers between two parcels.
 type senderState struct {
-	progress time.Time // when the acks last moved, or nothing was unacked
-	window   uint64    // after a resend, how many messages may be unacked; 0: any number
-	failure  failureLog
+	resendState
+	failure failureLog
 
 	entry uint64        // term.entries at the last parcel
 	pause time.Duration // see pauseQueries
 
 	traced federation.Ack // the last message that has its span
 }
-
-// resendWindow is how many messages are sent again to a peer whose acks do not move. Once all of them are acked, twice
-// as many may be under way. Without this bound, a peer that never acks would be sent the whole outbox every second,
-// and could make it grow by asking for more answers.
-const (
-	resendWindow = 256
-	windowMax    = 1 << 16 // above it there is no bound: the peer has shown that it keeps up
-)
 
 // sendParcels publishes what waits for a peer, one parcel at a time: what comes meanwhile goes into the next one.
 func (t *term) sendParcels(ctx context.Context, p *peer) error {
@@ -87,10 +78,7 @@ func (t *term) sendDelay(p *peer) time.Duration {
 		dueIn(t.s.Timing.Heartbeat)
 	}
 	if p.lastAcked < p.lastSent {
-		dueIn(t.s.Timing.Resend / 2)
-		if left := t.s.Timing.Resend - now.Sub(p.sending.progress); left > 0 { // other wake-ups must not postpone it
-			dueIn(left)
-		}
+		dueIn(t.resendDelay(p, now))
 	}
 	if p.sending.pause > 0 {
 		dueIn(p.sending.pause)
@@ -211,40 +199,6 @@ func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch
 	}
 	g.more = len(g.messages) > 0 && g.messages[len(g.messages)-1].Number < g.last
 	return g, nil
-}
-
-// nextNumber takes note of the peer's acks and returns the number to send from.
-func (t *term) nextNumber(p *peer, out federation.Out, now time.Time, l *senderState) uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if out.Epoch != p.outEpoch {
-		p.outEpoch, p.lastSent, p.lastAcked = out.Epoch, 0, 0
-	}
-	if out.Acked > p.lastAcked || p.lastSent <= out.Acked {
-		l.progress = now
-	}
-	p.lastAcked = out.Acked
-	p.lastSent = max(p.lastSent, out.Acked)
-	if p.lastSent == out.Acked {
-		l.window = widenWindow(l.window)
-	}
-	resend := t.s.Timing.Resend
-	if t.isSilent(p, now) { // the probes will show when it is back
-		resend *= probeBackoff
-	}
-	if p.lastSent > out.Acked && now.Sub(l.progress) >= resend {
-		t.s.Metrics.countResent(p.region, p.lastSent-out.Acked)
-		p.lastSent, l.progress, l.window = out.Acked, now, resendWindow
-	}
-	return p.lastSent + 1
-}
-
-// widenWindow is the window after a peer has acked all of the one before; 0 for no bound.
-func widenWindow(window uint64) uint64 {
-	if window *= 2; window <= windowMax {
-		return window
-	}
-	return 0
 }
 
 // addPersons completes a message of the outbox for its parcel. The salt is derived from the evidence key and the
