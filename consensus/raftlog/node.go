@@ -17,9 +17,9 @@ import (
 	"gongji/consensus"
 )
 
-// askCallsMax bounds the requests of Ask that a node handles at once; more are refused
-// with ErrBusy.
-const askCallsMax = 1024
+// askCallsMax bounds the requests of Ask that a node handles at once; more are refused with ErrBusy. It is generous,
+// because only the Handler can tell which requests must not be refused.
+const askCallsMax = 8192
 
 // Node is one member of a group: the consensus.Log on hashicorp/raft.
 type Node struct {

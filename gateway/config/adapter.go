@@ -41,6 +41,13 @@ func (a Adapter) UsesMySQL() bool {
 	return a.Kind == AdapterMySQL || a.Kind == AdapterREST && !a.REST.NativeHolds && a.MySQL.ConnectionFile != ""
 }
 
+// CountConnections returns how many connections a node may open to the core system, or 0 if there is none.
+func (a Adapter) CountConnections() int {
+	return map[string]int{
+		AdapterREST: a.REST.Connections, AdapterPostgres: a.Postgres.Connections, AdapterMySQL: a.MySQL.Connections,
+	}[a.Kind]
+}
+
 // Postgres is a database of PostgreSQL 15 or later, with the adapter's own tables and, for kind postgres, the accounts.
 type Postgres struct {
 	// ConnectionFile has the connection string, a URL or key=value words as psql takes them, in a file that its owner

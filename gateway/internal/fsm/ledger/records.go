@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
@@ -39,6 +40,23 @@ type PaymentRecord struct {
 	Listing      *Listing         `record:"rare"` // nil until the payment stands in its platform's lists
 	Recovery     *PaymentRecovery `record:"rare"`
 	InsuredYear  int              `record:"rare"` // of a premium; 0 if the home derives it from Created
+	Causes       []DeclineCause   `record:"rare"` // at most one for each of the Declines
+}
+
+// DeclineCause explains why a grant was declined with region_unreachable.
+type DeclineCause struct {
+	GrantID string
+	Cause   code.Cause
+}
+
+// CauseOf returns the cause of a decline, or "" if none is known.
+func (p *PaymentRecord) CauseOf(d payment.Decline) code.Cause {
+	for _, c := range p.Causes {
+		if c.GrantID == d.GrantID && d.Code == code.RegionUnreachable {
+			return c.Cause
+		}
+	}
+	return ""
 }
 
 // HoldRecord is a hold as the payer's home keeps it.

@@ -27,8 +27,10 @@ const (
 	// FormatRoutine changes how grants, wallets, premiums and recovery handle routine events, such as New Year or a
 	// person whom the core system briefly does not know.
 	FormatRoutine = 10
+	// FormatCauses stores why a payer was unreachable, and retries such premiums on the same day. No older record changes.
+	FormatCauses = 11
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatRoutine
+	FormatNewest = FormatCauses
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -284,6 +284,7 @@ func sampleRecords() []sample {
 			&Listing{140, []string{"g-1", "g-2"}, []string{"g-2"}},
 			&PaymentRecovery{true, true, true, sampleTime(2), true, true, true},
 			2027,
+			[]DeclineCause{{"g-2", code.CauseCore}},
 		}),
 		of("hold", HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,

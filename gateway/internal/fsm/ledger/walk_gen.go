@@ -774,15 +774,24 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunds)
 	record.Int(c, &r.DecideWithin)
 	record.List(c, &r.StateChanges)
-	if r.Listing != nil || r.Recovery != nil || r.InsuredYear != 0 || c.IsReading() {
+	if r.Listing != nil || r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
 		record.Opt(c, &r.Listing)
 	}
-	if r.Recovery != nil || r.InsuredYear != 0 || c.IsReading() {
+	if r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
 		record.Opt(c, &r.Recovery)
 	}
-	if r.InsuredYear != 0 || c.IsReading() {
+	if r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
 		record.Int(c, &r.InsuredYear)
 	}
+	if len(r.Causes) > 0 || c.IsReading() {
+		record.List(c, &r.Causes)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DeclineCause) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.Cause)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -181,7 +181,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	signed := access.RequestAuth{Key: c.key.KeyID, At: c.at, Attempt: a.random(), Request: c.request}
 	sum := a.hash.Sum(append(append([]byte(c.key.KeyID), 0), c.nonce...))
 	copy(signed.Nonce[:], sum[:])
-	if code, reason := a.checkRateAndNonce(c.key, &signed, now); code != "" {
+	if code, reason := a.checkRateAndNonce(c.key, &signed, op, now); code != "" {
 		return wrong(code, reason)
 	}
 	switch {
@@ -198,7 +198,9 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 }
 
 // checkRateAndNonce checks a request with a good signature against the rate and the nonces of its key.
-func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.Time) (code.Code, string) {
+func (a *auth) checkRateAndNonce(
+	key *Platform, s *access.RequestAuth, op Operation, now time.Time,
+) (code.Code, string) {
 	a.mu.Lock()
 	h := a.keyStates[key.KeyID]
 	if h == nil || h.ratePerSecond != key.RatePerSecond {
@@ -210,7 +212,7 @@ func (a *auth) checkRateAndNonce(key *Platform, s *access.RequestAuth, now time.
 		a.keyStates[key.KeyID] = h
 	}
 	a.mu.Unlock()
-	if !h.rate.takeToken(now) {
+	if !h.rate.takeToken(now, op.finishesPayment()) {
 		return code.RateLimited, "rate"
 	}
 	switch h.nonces.add(s.Nonce, s.At, now) {

@@ -13,7 +13,8 @@ type Error struct {
 	Outcome  string // client.OutcomeNone, OutcomeDone, OutcomeUnknown
 	Origin   string // the region that refused
 
-	status int // where it is not the code's own: 413
+	status   int  // where it is not the code's own: 413
+	overload bool // made by NewOverload
 }
 
 // Error names code and field.

@@ -83,7 +83,7 @@ func (s *Server) answerForwarded(ctx context.Context, request []byte) []byte {
 	if !ok {
 		return encodeAnswer(s.unknownPath())
 	}
-	release, ok := s.takeSlot()
+	release, ok := s.takeSlot(op)
 	if !ok {
 		return encodeAnswer(s.refusalAnswerFor(ctx, op, &Error{Code: code.RateLimited}))
 	}

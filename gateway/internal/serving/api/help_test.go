@@ -233,7 +233,7 @@ func (d *fakeService) CreatePayment(
 	return aPayment("p1"), false, nil
 }
 
-func (d *fakeService) Quote(ctx context.Context, o payment.Order) (client.Payment, error) {
+func (d *fakeService) Quote(ctx context.Context, _ string, o payment.Order) (client.Payment, error) {
 	if err := o.Check(0); err != nil {
 		return client.Payment{}, err
 	}

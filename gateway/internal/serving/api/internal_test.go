@@ -422,10 +422,10 @@ func TestBucket(t *testing.T) {
 		b, now := newBucket(rate), startTime()
 		for _, step := range rapid.SliceOfN(rapid.Int64Range(-1e6, 3e9), 1, 200).Draw(t, "steps") {
 			now = now.Add(time.Duration(step))
-			b.takeToken(now)
+			b.takeToken(now, false)
 		}
 		taken := 0
-		for b.takeToken(now) {
+		for b.takeToken(now, false) {
 			if taken++; taken > rate {
 				t.Fatal("a burst without end")
 			}
@@ -435,14 +435,14 @@ func TestBucket(t *testing.T) {
 	taken := 0
 	for range 10_000 { // 10 s, 1000 requests a second
 		now = now.Add(time.Millisecond)
-		if b.takeToken(now) {
+		if b.takeToken(now, false) {
 			taken++
 		}
 	}
 	if taken < 1090 || taken > 1100 {
 		t.Errorf("%d in 10 s at 100 a second", taken)
 	}
-	if free := newBucket(0); !free.takeToken(now) {
+	if free := newBucket(0); !free.takeToken(now, false) {
 		t.Error("no rate is no bound")
 	}
 }

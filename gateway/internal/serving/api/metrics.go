@@ -73,10 +73,11 @@ const declineSeriesMax = 256
 
 // paymentMetrics count on the node that leads.
 type paymentMetrics struct {
-	outcomes *prometheus.CounterVec
-	declines *telemetry.PeerCounter
-	peers    *telemetry.Peers
-	homes    sync.Map // the regions that may stand in a label: a peer's answer must not make series
+	outcomes  *prometheus.CounterVec
+	declines  *telemetry.PeerCounter
+	overloads *telemetry.PeerCounter
+	peers     *telemetry.Peers
+	homes     sync.Map // the regions that may stand in a label: a peer's answer must not make series
 }
 
 func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
@@ -89,6 +90,9 @@ func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
 		declines: set.PeerEvents(peers, declineSeriesMax, "gongji_declines_total",
 			"Declines in the first responses to payments, by the payer's home region and reason. The home is other if the "+
 				"decline names no region, or one that is not a peer.", "home", "reason"),
+		overloads: set.PeerEvents(peers, declineSeriesMax, "gongji_overload_rejections_total",
+			"New payments and quotes that were rejected with rate_limited because of overload, by the region for which too "+
+				"many were waiting. That can be this region.", "slow_region"),
 	}
 	telemetry.Declare(m.outcomes, []string{labelOK, labelDeclined, labelFailed})
 	telemetry.DeclarePeer(m.declines, labelOther, code.Declines())
@@ -103,6 +107,7 @@ func (s *Server) DeclareHomes(self federation.Region, peers []federation.Region)
 	for _, region := range append(slices.Clip(peers), self) {
 		if m.homes.Store(string(region), true); few {
 			telemetry.DeclarePeer(m.declines, string(region), code.Declines())
+			m.overloads.WithLabelValues(string(region))
 		}
 	}
 }

@@ -70,7 +70,7 @@ func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	return answerWith(s.service.Quote(ctx, p))
+	return answerWith(s.service.Quote(ctx, c.caller.Platform, p))
 }
 
 func confirmPayment(ctx context.Context, s *Server, c *call) (answer, error) {

@@ -16,8 +16,9 @@ type bucket struct {
 
 func newBucket(rate int) *bucket { return &bucket{rate: rate, credit: time.Second} }
 
-// takeToken tells whether one more request fits.
-func (b *bucket) takeToken(now time.Time) bool {
+// takeToken tells whether one more request fits. An urgent one may borrow from the next two seconds, which the other
+// requests then lack.
+func (b *bucket) takeToken(now time.Time, urgent bool) bool {
 	if b.rate <= 0 {
 		return true
 	}
@@ -26,11 +27,11 @@ func (b *bucket) takeToken(now time.Time) bool {
 	defer b.mu.Unlock()
 	if passed := now.Sub(b.last); passed > 0 {
 		if !b.last.IsZero() {
-			b.credit = min(b.credit+min(passed, time.Second), time.Second)
+			b.credit = min(b.credit+min(passed, time.Minute), time.Second)
 		}
 		b.last = now
 	}
-	if b.credit < cost {
+	if b.credit < cost && (!urgent || b.credit-cost < -2*time.Second) {
 		return false
 	}
 	b.credit -= cost

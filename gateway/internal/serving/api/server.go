@@ -13,6 +13,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -58,6 +59,8 @@ type Deps struct {
 	// PaymentRejected is called on the node that received a request for a new payment, if the response is an error. It
 	// must be fast, and it may be nil.
 	PaymentRejected func(why code.Code)
+	// RejectsPayments reports whether Service would reject a platform's new payment immediately. It may be nil.
+	RejectsPayments func(platform string) bool
 }
 
 // ConcurrentStandard is far above what keeps a group busy (a thousand requests that wait for their entry), and
@@ -80,7 +83,8 @@ type Server struct {
 	logger     *slog.Logger
 	metrics    *metrics
 	tracer     *telemetry.Tracer
-	slots      chan struct{}
+	slots      atomic.Int64 // requests in progress
+	slotsMax   int64
 	bills      chan struct{} // one for each daily bill that is being written
 	mux        *http.ServeMux
 	byPattern  map[string]*operation
@@ -94,6 +98,8 @@ type Server struct {
 	serves    func() bool
 	objection func() (string, string)
 	rejected  func(why code.Code) // Deps.PaymentRejected
+
+	rejectsPayments func(platform string) bool
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -120,10 +126,10 @@ func New(d Deps) (*Server, error) {
 	f := &Server{
 		region: d.Region, service: d.Service, log: d.Log, addresses: d.Addresses, hash: d.Hasher, auth: newAuth(d),
 		clock: d.Clock, tracer: d.Tracer,
-		logger: d.Logger, metrics: m, writeAudit: d.Audit, slots: make(chan struct{}, d.ConcurrentMax),
+		logger: d.Logger, metrics: m, writeAudit: d.Audit, slotsMax: int64(d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
-		objection: d.Objection, rejected: d.PaymentRejected,
+		objection: d.Objection, rejected: d.PaymentRejected, rejectsPayments: d.RejectsPayments,
 	}
 	f.shapes = sync.OnceValues(func() (map[string]shape, error) { return readShapes(openAPI, Operations()) })
 	f.addRoutes(d.Gatherer)
@@ -186,7 +192,7 @@ func (s *Server) leaderAddress() string {
 func (s *Server) serveOperation(r *http.Request, op *operation) answer {
 	started := s.clock()
 	s.gate.lastCall.Store(started.UnixMicro())
-	release, ok := s.takeSlot()
+	release, ok := s.takeSlot(op)
 	if !ok {
 		a := s.refusalAnswerFor(r.Context(), op, &Error{Code: code.RateLimited})
 		s.observeAnswer(r.Context(), op, a, started)
@@ -198,21 +204,6 @@ func (s *Server) serveOperation(r *http.Request, op *operation) answer {
 	a := s.performOrForward(ctx, r, op)
 	s.observeAnswer(ctx, op, a, started)
 	return a
-}
-
-// takeSlot takes one of the slots for concurrent requests; false if none is free. The function that it returns frees
-// the slot.
-func (s *Server) takeSlot() (func(), bool) {
-	select {
-	case s.slots <- struct{}{}:
-		s.metrics.inFlight.Inc()
-		return func() {
-			s.metrics.inFlight.Dec()
-			<-s.slots
-		}, true
-	default:
-		return nil, false
-	}
 }
 
 // performOrForward performs an operation if this node leads, and forwards it to the leader otherwise.
@@ -285,6 +276,9 @@ func (s *Server) answerRequest(ctx context.Context, op *operation, r *http.Reque
 	if isNational(r) {
 		return s.nationalCall(ctx, op, r, body)
 	}
+	if s.isExcess(op, r, body) {
+		return s.refusalAnswerFor(ctx, op, NewOverload(s.region))
+	}
 	caller, wrong := s.auth.identifyCaller(r, body, op.Operation)
 	if wrong != nil {
 		s.auditClaim(op, wrong)
@@ -344,6 +338,7 @@ var errPanic = errors.New("api: panic")
 
 // refusalAnswerFor is refusalAnswer, with the hotline where making a grant failed.
 func (s *Server) refusalAnswerFor(ctx context.Context, op *operation, e *Error) answer {
+	s.countOverload(e)
 	p := s.completeProblem(e)
 	if op.hotline && p.Status >= http.StatusBadRequest && p.Status < http.StatusInternalServerError {
 		if rules, err := s.service.Rules(ctx); err == nil {

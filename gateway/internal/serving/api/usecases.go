@@ -131,7 +131,7 @@ type Makers interface {
 // Payments are the calls about payments, at the visit region.
 type Payments interface {
 	CreatePayment(ctx context.Context, key ledger.Request, o payment.Order) (client.Payment, bool, error)
-	Quote(ctx context.Context, o payment.Order) (client.Payment, error)
+	Quote(ctx context.Context, platform string, o payment.Order) (client.Payment, error)
 	Payment(ctx context.Context, id string) (client.Payment, error)
 	// SearchPayments returns one page of those whose makers the caller reaches, and where the next begins ("" at the
 	// end). f.Limit is set.

@@ -81,6 +81,40 @@ func (b *budget) delay(now time.Time) time.Duration {
 	return min(max(spent-budgetBurst, 0)*time.Duration(b.divisor), delayMax)
 }
 
+// An honest peer repeats messages and decisions while this region is slow or away, and its answers come late. Delaying
+// it for that would prolong the backlog. So each message that has an effect pays for two repeats, and each query pays
+// for one late answer.
+const (
+	repeatCredit = 2 * costEntry
+	creditMax    = 4 * time.Second // of one processor: the repeats of 10,000 messages
+)
+
+// credit is time that a peer has earned. Safe for concurrent use.
+type credit struct {
+	mu   sync.Mutex
+	left time.Duration
+}
+
+func (c *credit) earn(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left = min(c.left+d, creditMax)
+}
+
+// use takes a cost from the credit, and returns the part that is not covered.
+func (c *credit) use(cost time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	covered := min(cost, c.left)
+	c.left -= covered
+	return cost - covered
+}
+
+// chargeRepeat charges the budget with a cost that an honest peer can cause too, as far as its credit does not cover it.
+func (p *peer) chargeRepeat(now time.Time, cost time.Duration) {
+	p.budget.spend(now, p.repeats.use(cost))
+}
+
 // waitForBudget waits before a record is read, if the peer has used up its budget. It reports false if ctx ends, or if
 // the budget is still used up at the deadline. A zero deadline means none.
 func (t *term) waitForBudget(ctx context.Context, p *peer, deadline time.Time) bool {

@@ -14,9 +14,12 @@ type coreQueue struct {
 	accounts    map[string]*accountQueue // by account
 	ready       []*accountQueue          // with a call waiting and none under way
 	readySilent []*accountQueue          // the same, but the core did not answer their last call
-	waiting     int
-	busy        int
-	busySilent  int // calls under way for accounts whose last call was not answered
+	// callersMax limits the calls in progress. At most half of them are for accounts whose last call the core did not
+	// answer, so that the others find a place.
+	callersMax int
+	waiting    int
+	busy       int
+	busySilent int // calls under way for accounts whose last call was not answered
 }
 
 // accountQueue is one account's calls.
@@ -58,9 +61,9 @@ func (q *coreQueue) enqueueAccount(l *accountQueue) {
 func (q *coreQueue) nextCall() (*accountQueue, string) {
 	var l *accountQueue
 	switch {
-	case q.busy >= callersMax:
+	case q.busy >= q.callersMax:
 		return nil, ""
-	case len(q.readySilent) > 0 && q.busySilent < callersSilentMax:
+	case len(q.readySilent) > 0 && q.busySilent < q.callersMax/2:
 		l, q.readySilent = q.readySilent[0], q.readySilent[1:]
 		q.busySilent++
 	case len(q.ready) > 0:
@@ -99,8 +102,8 @@ type callEnd struct {
 
 // callCore makes the calls that holds and returns wait for, each in a goroutine of its own.
 func (t *term) callCore(ctx context.Context) error {
-	q := coreQueue{accounts: map[string]*accountQueue{}}
-	ended := make(chan callEnd, callersMax)
+	q := coreQueue{accounts: map[string]*accountQueue{}, callersMax: max(t.s.CoreCalls, callersMin)}
+	ended := make(chan callEnd, q.callersMax)
 	for {
 		for l, id := q.nextCall(); l != nil; l, id = q.nextCall() {
 			t.forgetCall(id) // from here on a change of the hold may queue it again

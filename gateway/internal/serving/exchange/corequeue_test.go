@@ -11,6 +11,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/person"
@@ -120,6 +121,10 @@ func (c *coreRegion) payAll(t *testing.T, name string, families []family, bills 
 		for b := range bills {
 			wg.Go(func() {
 				p, err := c.fz.MakePayment(t.Context(), f.kin, fmt.Sprint(name, i, "-", b), "10.00")
+				for name == "slow" && errors.Is(err, consensus.ErrBusy) { // only locked accounts may have to retry
+					time.Sleep(time.Second)
+					p, err = c.fz.MakePayment(t.Context(), f.kin, fmt.Sprint(name, i, "-", b), "10.00")
+				}
 				if err != nil {
 					t.Error(err)
 				}

@@ -79,6 +79,8 @@ type Deps struct {
 	Vault   *vault.Vault
 	Tickets *evidence.Tickets
 	Core    adapters.Core
+	// CoreCalls is how many calls for holds may be in progress. It is raised to 16.
+	CoreCalls int
 	// CheckCore returns an error while Core must not be used. It is optional.
 	CheckCore func(ctx context.Context) error
 	Now       func() time.Time // the wall clock of this node
@@ -135,11 +137,8 @@ const (
 	peerQueueMax = 4096 // queries and answers waiting for one peer; more are dropped, and asked again
 	inboundMax   = 64   // parcels waiting for the log; then no more of the peer's are opened
 	callsMax     = 4096 // holds waiting for a call to the core; more wait until they wake
-	callersMax   = 16   // calls to the core at the same time
-	// At most callersSilentMax of them are for accounts whose last call the core did not answer, so that the others find a
-	// place.
-	callersSilentMax = 8
-	answersMax       = 256 // queries being answered at the same time, of either kind; more are dropped, and asked again
+	callersMin   = 16   // see Deps.CoreCalls
+	answersMax   = 256  // queries being answered at the same time, of either kind; more are dropped, and asked again
 	// answersPeerMax bounds those of one peer, so that it cannot take the answers of the others.
 	answersPeerMax = 64
 	pendingMax     = 8192 // queries without an answer

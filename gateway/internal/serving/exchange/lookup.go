@@ -5,6 +5,7 @@ package exchange
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -123,8 +124,7 @@ func (t *term) lookUp(
 		return ticket, nil
 	}
 	if t.s.Ledger.InForce().History.InRecovery() {
-		ticket.Code = string(code.RegionUnreachable) // older releases know no better code
-		return ticket, nil
+		return rejectForNow(ticket, code.CauseRecovery), nil
 	}
 	if who.Region != string(t.s.Self) {
 		ticket.Code = string(code.IdentityMismatch)
@@ -134,7 +134,10 @@ func (t *term) lookUp(
 		ticket.Code = string(code.RemoteUseRequired)
 		return ticket, nil
 	}
-	i, err := t.s.FindInsured(ctx, who)
+	i, err := t.findInsuredFor(ctx, from, who)
+	if errors.Is(err, errCoreFailed) {
+		return rejectForNow(ticket, code.CauseCore), nil
+	}
 	if err != nil {
 		return nil, err
 	}

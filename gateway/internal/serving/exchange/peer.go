@@ -34,6 +34,7 @@ type peer struct {
 	slots                     answerSlots // bounds the answers to this peer
 
 	budget     budget // for what it costs this region for nothing
+	repeats    credit
 	queryLimit budget
 	staleLimit budget
 	ackTimer   ackTimer

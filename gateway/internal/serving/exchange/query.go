@@ -78,18 +78,30 @@ func (s *Exchange) Ask(
 // awaitAnswer sends a query again and again until its answer comes.
 func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, c <-chan Answer) (Answer, error) {
 	since := t.presence.noteTime(t.s.Now())
-	for {
-		p.queries.push(*m, 0) // if the queue is full, it is tried again below
+	var failed *Answer // says that the peer's core system has failed, which the next attempt may not
+	send := func() <-chan time.Time {
+		p.queries.push(*m, 0) // if the queue is full, it is tried again
+		p.repeats.earn(costMessage)
 		p.sender.wake()
+		return time.After(t.s.Timing.QueryAgain)
+	}
+	for again := send(); ; {
 		select {
 		case a := <-c:
-			return a, nil
-		case <-time.After(t.s.Timing.QueryAgain):
+			if CauseOfTicket(a.Body.GetTicket()) != code.CauseCore {
+				return a, nil
+			}
+			failed = &a
+		case <-again:
+			again = send()
 		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
 			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
 			if t.presence.noteTime(t.s.Now()).After(since) { // it stood still, and is most likely replaced
 				return Answer{}, ErrNotLeading
+			}
+			if failed != nil {
+				return *failed, nil
 			}
 			return Answer{}, fmt.Errorf("%w: %s: %w", ErrUnreachable, p.region, ctx.Err())
 		}
@@ -141,7 +153,7 @@ func (t *term) receiveAnswer(ctx context.Context, p *peer, m *federation.Message
 		t.checkAnnouncement(ctx, p, body)
 		// A query that was asked twice is answered twice, so this is counted and not audited.
 		t.s.Metrics.countRefusedMessage(p.region, refusedUnasked)
-		p.budget.spend(t.s.Now(), costMessage)
+		p.chargeRepeat(t.s.Now(), costMessage)
 	case a.region != p.region:
 		t.refuseMessage(p, refusedOtherRegion, "")
 	default:

@@ -266,8 +266,9 @@ func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, q 
 		return true // a fork, which the log is to see
 	case last.Number <= applied:
 		t.s.Metrics.repeats.WithLabelValues(string(p.region)).Add(float64(n))
-		p.budget.spend(t.s.Now(), costRepeat+time.Duration(n)*costMessage)
+		p.chargeRepeat(t.s.Now(), costRepeat+time.Duration(n)*costMessage)
 	case first.Number <= applied+1:
+		p.repeats.earn(time.Duration(min(last.Number-applied, federation.ParcelMessagesMax)) * repeatCredit)
 		return true
 	}
 	t.scheduleAck(p) // after a duplicate or a gap, the ack tells the peer where to resume

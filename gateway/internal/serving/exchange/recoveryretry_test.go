@@ -184,7 +184,8 @@ func TestAccountWaitsForThePeerThatHasUsedIt(t *testing.T) {
 		_, err := w.request(beijing, w.son, "own", "5.00")
 		w.wantCode(err, code.RegionRecovering)
 		p := w.payVisit(fuzhou, w.child)
-		if p.Status != "declined" || len(p.Declines) != 1 || p.Declines[0].Code != string(code.RegionUnreachable) {
+		if p.Status != "declined" || len(p.Declines) != 1 || p.Declines[0].Code != string(code.RegionUnreachable) ||
+			!strings.Contains(p.DeclineReason.Message, "recovery") {
 			w.t.Errorf("%+v", p)
 		}
 		w.Bus.Mend(lane)

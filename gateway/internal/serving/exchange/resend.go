@@ -12,6 +12,7 @@ import (
 type resendState struct {
 	progress time.Time // when the acks last moved, or nothing was unacked
 	window   uint64    // after a resend, how many messages may be unacked; 0: any number
+	resends  int       // since the acks last moved
 }
 
 // resendWindow is how many messages are sent again to a peer whose acks do not move. Once all of them are acked, twice
@@ -22,10 +23,25 @@ const (
 	windowMax    = 1 << 16 // above it there is no bound: the peer has shown that it keeps up
 )
 
+// quickResends is how often messages are sent again at the full pace. They fit into the time that a payment waits for a
+// hold. A peer that still does not ack is more likely behind than missing them.
+const quickResends = 2
+
+// resendAfter is the time without a new ack after which messages are sent again. p.mu must be held.
+func (t *term) resendAfter(p *peer, now time.Time) time.Duration {
+	switch {
+	case t.isSilent(p, now): // the probes will show when it is back
+		return t.s.Timing.Resend * probeBackoff
+	case p.sending.resends >= quickResends:
+		return t.s.Timing.Resend * 2
+	}
+	return t.s.Timing.Resend
+}
+
 // resendDelay is how long a sender with unacked messages may wait before it looks at them again.
 func (t *term) resendDelay(p *peer, now time.Time) time.Duration {
 	wait := t.s.Timing.Resend / 2
-	if left := t.s.Timing.Resend - now.Sub(p.sending.progress); left > 0 { // other wake-ups must not postpone it
+	if left := t.resendAfter(p, now) - now.Sub(p.sending.progress); left > 0 { // other wake-ups must not postpone it
 		return min(wait, left)
 	}
 	return wait
@@ -39,18 +55,15 @@ func (t *term) nextNumber(p *peer, out federation.Out, now time.Time, l *senderS
 		p.outEpoch, p.lastSent, p.lastAcked = out.Epoch, 0, 0
 	}
 	if out.Acked > p.lastAcked || p.lastSent <= out.Acked {
-		l.progress = now
+		l.progress, l.resends = now, 0
 	}
 	p.lastAcked = out.Acked
 	p.lastSent = max(p.lastSent, out.Acked)
 	if p.lastSent == out.Acked {
 		l.window = widenWindow(l.window)
 	}
-	resend := t.s.Timing.Resend
-	if t.isSilent(p, now) { // the probes will show when it is back
-		resend *= probeBackoff
-	}
-	if p.lastSent > out.Acked && now.Sub(l.progress) >= resend {
+	if p.lastSent > out.Acked && now.Sub(l.progress) >= t.resendAfter(p, now) {
+		l.resends++
 		t.s.Metrics.countResent(p.region, p.lastSent-out.Acked)
 		p.lastSent, l.progress, l.window = out.Acked, now, resendWindow
 	}

@@ -19,6 +19,7 @@ func (t *term) auditViolation(x ledger.Violation) {
 // chargePeerCost charges a peer's budget with the entries that its messages have cost for nothing.
 func (t *term) chargePeerCost(w ledger.PeerCost) {
 	if p := t.peer(w.Peer); p != nil {
-		p.budget.spend(t.s.Now(), time.Duration(w.Messages)*costEntry)
+		p.repeats.use(time.Duration(w.Messages) * repeatCredit) // which these messages have earned on their arrival
+		p.chargeRepeat(t.s.Now(), time.Duration(w.Messages)*costEntry)
 	}
 }

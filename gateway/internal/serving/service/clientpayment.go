@@ -20,7 +20,7 @@ func (s *Service) clientPayment(p *ledger.PaymentRecord) client.Payment {
 		PaymentID: p.ID, Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: p.CapturedSum().String(), Refunded: p.RefundedSum().String(), CashDue: p.CashDue().String(),
 		DecideBy: client.FormatTime(p.DecideBy), Legs: clientLegs(&p.Payment),
-		Declines:         clientDeclines(&p.Payment, order, wallets),
+		Declines:         clientDeclines(p, order, wallets),
 		CompletableUntil: client.FormatTime(p.CompletableUntil()), RequestID: p.Request.ID, VisitID: p.VisitID,
 		BillID: p.Bill.ID, Institution: client.Institution{Code: p.Institution, Kind: p.InstKind},
 		Purpose: string(p.Purpose), Created: client.FormatTime(p.Created), Decided: client.FormatTime(p.Decided()),

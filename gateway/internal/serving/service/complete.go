@@ -22,22 +22,25 @@ func (s *Service) Complete(
 	if err != nil {
 		return client.Payment{}, false, err
 	}
-	c, err := s.completeCommand(ctx, key, p, change)
+	in := s.newPass(key.Platform)
+	defer in.leave()
+	c, err := s.completeCommand(ctx, in, key, p, change)
 	if err != nil {
+		in.leave()
 		return s.replayOrRefuse(ctx, key, err)
 	}
-	made, err := s.propose(ctx, c)
+	made, err := in.propose(ctx, c)
 	if err != nil {
 		return client.Payment{}, false, err
 	}
-	out, err := s.awaitPayment(ctx, id, holdsWait, hasAnswer)
+	out, err := in.awaitHolds(ctx, id)
 	return out, made.Replay, err
 }
 
 // completeCommand makes the command of a completion: it asks the beneficiary's home for the grants of now. Bill,
 // institution and credential, with its remote use, were judged when the payment was made and are not judged again.
 func (s *Service) completeCommand(
-	ctx context.Context, key ledger.Request, p *ledger.PaymentRecord, change payment.OrderChange,
+	ctx context.Context, in *pass, key ledger.Request, p *ledger.PaymentRecord, change payment.OrderChange,
 ) (*ledger.Complete, error) {
 	if code := p.CheckCompletable(s.Now()); code != "" {
 		return nil, s.newRefusal(code)
@@ -57,7 +60,7 @@ func (s *Service) completeCommand(
 	if err = s.checkMayBegin(federation.Region(o.Beneficiary.Region)); err != nil {
 		return nil, err
 	}
-	ticket, proof, err := s.lookUp(ctx, &o, p.ID)
+	ticket, proof, err := s.lookUp(ctx, in, &o, p.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +70,9 @@ func (s *Service) completeCommand(
 		ArchivedShares: s.findArchivedShares(p.Institution, p.Bill.ID),
 	}
 	if err = s.checkOwnPayers(ctx, key, p.VisitDate, c.Offers); err != nil {
+		return nil, err
+	}
+	if err = in.admitPayers(ctx, c.Offers); err != nil {
 		return nil, err
 	}
 	if change.AutoConfirm != nil {

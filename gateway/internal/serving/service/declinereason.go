@@ -44,6 +44,40 @@ var (
 	}
 )
 
+// These messages name the cause of a region_unreachable, in a decline and in the error of a look-up.
+//
+//nolint:gochecknoglobals // texts that nothing changes
+var (
+	payerCauses = map[code.Cause]explanation{
+		code.CauseRecovery: {
+			"Payments from the payer's region are paused during a recovery after a restore. Try again later.",
+			"正在进行灾后恢复，暂不能从共济人参保地扣款，请稍后重试。",
+		},
+		code.CauseCore: {
+			"The payer's region received the request, but its core system did not respond in time. Try again later.",
+			"共济人参保地已收到请求，但其核心业务系统未及时响应，请稍后重试。",
+		},
+		code.CauseDisk: {
+			"The disks of the gateway in the payer's region are full. Try again after its operators have freed space.",
+			"共济人参保地的网关磁盘已满，请在其操作员腾出空间后重试。",
+		},
+		code.CauseDirectory: {
+			"The federation's directory has expired. Try again after a new directory has taken effect.",
+			"成员目录已过期，请在新目录生效后重试。",
+		},
+	}
+	homeCauses = map[code.Cause]explanation{
+		code.CauseRecovery: {
+			"The patient's region is recovering after a restore. Retry the same request later.",
+			"使用人参保地正在进行灾后恢复，请稍后用同一请求重试。",
+		},
+		code.CauseCore: {
+			"The core system of the patient's region is unavailable. Retry the same request later.",
+			"使用人参保地的核心业务系统暂不可用，请稍后用同一请求重试。",
+		},
+	}
+)
+
 func explainCode(c code.Code) explanation { return explanation{c.Message(), c.MessageZH()} }
 
 func (e explanation) reason(c code.Code, hotline string) *client.DeclineReason {
@@ -71,7 +105,10 @@ func (s *Service) walletsForLog(ticket *wirepb.Ticket) []string {
 
 // explainDecline returns the message of a decline. For a wallet, balance_insufficient says nothing about the payer's
 // account.
-func explainDecline(p *payment.Payment, d payment.Decline, wallets []string) explanation {
+func explainDecline(p *ledger.PaymentRecord, d payment.Decline, wallets []string) explanation {
+	if e, known := payerCauses[p.CauseOf(d)]; known {
+		return e
+	}
 	if d.Code == code.IdentityMismatch {
 		return payerNotFound
 	}
@@ -108,7 +145,7 @@ func (s *Service) declineReason(p *payment.Payment, declines []client.Decline) *
 }
 
 // clientDeclines shows the grants that gave nothing, in the order of use.
-func clientDeclines(p *payment.Payment, order, wallets []string) []client.Decline {
+func clientDeclines(p *ledger.PaymentRecord, order, wallets []string) []client.Decline {
 	out := []client.Decline{}
 	for _, x := range p.Declines {
 		e := explainDecline(p, x, wallets)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/evidence"
@@ -23,6 +24,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/serving/exchange"
 )
 
 // checkBill checks a payment's amounts against its bill, as the newest state has it.
@@ -93,8 +95,14 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 }
 
 // lookUp asks the beneficiary's home. paymentID is empty for a quote, and then the ticket is of no use.
-func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string) (*wirepb.Ticket, []byte, error) {
+func (s *Service) lookUp(
+	ctx context.Context, in *pass, o *payment.Order, paymentID string,
+) (*wirepb.Ticket, []byte, error) {
 	home := federation.Region(o.Beneficiary.Region)
+	place, err := in.enter(ctx, home)
+	if err != nil {
+		return nil, nil, err
+	}
 	q := &wirepb.LookUp{
 		PaymentId: paymentID, Amount: o.Amount.Fen(), SelfBorne: o.Bill.SelfBorne.Fen(),
 		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.EffectiveCredential(), RemoteUse: o.RemoteUse,
@@ -105,6 +113,7 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 	}
 	began := s.Now()
 	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
+	endLookUp(ctx, place, got, err)
 	s.Exchange.RecordLookUp(ctx, home, q, began, err)
 	if err != nil {
 		return nil, nil, s.queryError(err, home)
@@ -116,20 +125,28 @@ func (s *Service) lookUp(ctx context.Context, o *payment.Order, paymentID string
 	if err = s.checkPremiumTicket(o, ticket); err != nil {
 		return nil, nil, err
 	}
-	if errCode := code.Code(ticket.GetCode()); errCode != "" {
-		e := s.newRefusal(errCode)
-		e.Origin = string(home)
-		if errCode == code.IdentityMismatch || errCode == code.BeneficiaryNotInsured {
-			e.Field = "/beneficiary"
-		}
-		if errCode == code.BeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
-			e.Detail = "A resident premium requires active insurance in the resident scheme. Check the person's scheme and " +
-				"insurance status."
-			e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
-		}
-		return nil, nil, e
+	if ticket.GetCode() != "" {
+		return nil, nil, s.ticketError(o, ticket)
 	}
 	return ticket, got.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+}
+
+// ticketError is the error for a look-up that the beneficiary's home has rejected.
+func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
+	e := s.newRefusal(code.Code(ticket.GetCode()))
+	e.Origin = o.Beneficiary.Region
+	if e.Code == code.IdentityMismatch || e.Code == code.BeneficiaryNotInsured {
+		e.Field = "/beneficiary"
+	}
+	if e.Code == code.BeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
+		e.Detail = "A resident premium requires active insurance in the resident scheme. Check the person's scheme and " +
+			"insurance status."
+		e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
+	}
+	if why, known := homeCauses[exchange.CauseOfTicket(ticket)]; known {
+		e.Region, e.Detail, e.DetailZH = e.Origin, why.text, why.textZH
+	}
+	return e
 }
 
 // CreatePayment makes a payment and waits for its holds.
@@ -137,11 +154,14 @@ func (s *Service) CreatePayment(
 	ctx context.Context, key ledger.Request, o payment.Order,
 ) (client.Payment, bool, error) {
 	ctx = leader.ShareReads(ctx)
-	c, err := s.paymentCommand(ctx, key, &o)
+	in := s.newPass(key.Platform)
+	defer in.leave()
+	c, err := s.paymentCommand(ctx, in, key, &o)
 	if err != nil {
+		in.leave()
 		return s.replayOrRefuse(ctx, key, err)
 	}
-	made, err := s.propose(ctx, c)
+	made, err := in.propose(ctx, c)
 	if err != nil {
 		return client.Payment{}, false, err
 	}
@@ -149,7 +169,7 @@ func (s *Service) CreatePayment(
 		earlier, failed := s.Payment(ctx, made.ID)
 		return earlier, true, failed
 	}
-	p, err := s.awaitPayment(ctx, c.PaymentID, holdsWait, hasAnswer)
+	p, err := in.awaitHolds(ctx, c.PaymentID)
 	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(code.PremiumPaid) }) {
 		return client.Payment{}, false, s.newRefusal(code.PremiumPaid) // another payment reached the home first
 	}
@@ -178,6 +198,9 @@ func hasAnswer(p *ledger.PaymentRecord) bool {
 // replayOrRefuse answers a request that was refused before the log. If the same request has been carried out meanwhile,
 // that may be the reason (its own amount counts on the bill), and the payment that it made is the answer.
 func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusal error) (client.Payment, bool, error) {
+	if errors.Is(refusal, consensus.ErrBusy) && !s.HasRequest(key) { // an overload saves the round to the followers
+		return client.Payment{}, false, refusal
+	}
 	made, err := s.FindRequest(ctx, key)
 	switch {
 	case made != nil && err != nil:
@@ -192,7 +215,7 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 // paymentCommand checks an order, asks the beneficiary's home who may pay, and makes the command that creates the
 // payment.
 func (s *Service) paymentCommand(
-	ctx context.Context, key ledger.Request, o *payment.Order,
+	ctx context.Context, in *pass, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
 	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key, o.Institution, o.Bill.ID)
 	switch lost, err := s.isLostRequest(ctx, key, id, o); {
@@ -209,15 +232,18 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	c := newPaymentCommand(key, id, o)
-	ticket, proof, err := s.lookUp(ctx, o, c.PaymentID)
+	ticket, proof, err := s.lookUp(ctx, in, o, c.PaymentID)
 	if err != nil {
 		return nil, s.doubtRefusal(o, err)
 	}
-	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
-		return nil, err
-	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
 	if err = s.checkOwnPayers(ctx, key, o.VisitDate, c.Offers); err != nil {
+		return nil, err
+	}
+	if err = in.admitPayers(ctx, c.Offers); err != nil {
+		return nil, s.doubtRefusal(o, err)
+	}
+	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
 		return nil, err
 	}
 	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o.Institution, o.Bill.ID)

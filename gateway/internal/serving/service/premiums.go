@@ -34,7 +34,7 @@ type PremiumOrder struct {
 
 // BeginPremium begins the payment of a premium at this region, the insured person's home. It returns the code why none
 // was begun, which is sent to the payers' homes, or an error if that is not known yet. Once a payment has begun, its
-// progress is in the log.
+// progress is in the log. It returns when the holds are decided, so that a season cannot flood a payer's region.
 func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (code.Code, error) {
 	if len(o.Grants) == 0 {
 		return code.GrantNotActive, nil
@@ -53,12 +53,15 @@ func (s *Service) BeginPremium(ctx context.Context, o PremiumOrder) (code.Code, 
 	if err != nil {
 		return premiumRefusal(err)
 	}
-	c, err := s.paymentCommand(ctx, ledger.PremiumRequest(&o.Premium), &order)
+	in := s.newPass(ledger.PremiumPlatform)
+	defer in.leave()
+	c, err := s.paymentCommand(ctx, in, ledger.PremiumRequest(&o.Premium), &order)
 	if err != nil {
 		return premiumRefusal(err)
 	}
 	c.Premium = o.Premium.Key()
-	if _, err = s.propose(ctx, c); err == nil {
+	if _, err = in.propose(ctx, c); err == nil {
+		_, _ = in.awaitHolds(ctx, c.PaymentID) // only paces the season, because the log follows the payment
 		return "", nil
 	}
 	errCode, err := premiumRefusal(err)

@@ -11,10 +11,11 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // Quote says what a payment would hold now, without any effect.
-func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, error) {
+func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (client.Payment, error) {
 	o.KinCodeAccepted = s.acceptsKinCode()
 	if err := s.checkBill(ctx, &o); err != nil {
 		return client.Payment{}, err
@@ -22,7 +23,9 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	if err := s.checkOrder(ctx, &o); err != nil {
 		return client.Payment{}, err
 	}
-	ticket, _, err := s.lookUp(ctx, &o, "")
+	in := s.newPass(platform)
+	defer in.leave()
+	ticket, _, err := s.lookUp(ctx, in, &o, "")
 	if err != nil {
 		return client.Payment{}, err
 	}
@@ -45,7 +48,7 @@ func (s *Service) Quote(ctx context.Context, o payment.Order) (client.Payment, e
 	out := client.Payment{
 		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
-		Legs: clientLegs(&p), Declines: clientDeclines(&p, order, offeredWallets(ticket)),
+		Legs: clientLegs(&p), Declines: clientDeclines(&ledger.PaymentRecord{Payment: p}, order, offeredWallets(ticket)),
 		VisitID: o.VisitID, BillID: o.Bill.ID,
 		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
 	}

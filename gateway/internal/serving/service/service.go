@@ -27,6 +27,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/admission"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/exchange"
 )
@@ -54,7 +55,11 @@ type Deps struct {
 }
 
 // Service answers the calls of the API (package api) on a node.
-type Service struct{ Deps }
+type Service struct {
+	Deps
+
+	gate admission.Gate
+}
 
 var _ api.Service = (*Service)(nil)
 
@@ -64,7 +69,7 @@ func New(d Deps) (*Service, error) {
 		d.NotReady == nil {
 		return nil, errors.New("service: a required field of Deps is missing")
 	}
-	return &Service{d}, nil
+	return &Service{Deps: d}, nil
 }
 
 // newRefusal makes an error with a code, from this region.

@@ -102,7 +102,7 @@ func (s Service) Quote(ctx context.Context, f client.PaymentRequest) (client.Pay
 	if err != nil {
 		return client.Payment{}, err
 	}
-	return s.Service.Quote(ctx, o)
+	return s.Service.Quote(ctx, "platform", o)
 }
 
 // Complete completes a declined emergency.

@@ -56,8 +56,7 @@ func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 	}
 	if link := x.Links.Get(string(peer)); link != nil && link.IsRecovering() {
 		x.ReportViolation(peer, ledger.ViolationBeforeReconciling, h.ID)
-		h.State = hold.Requested
-		x.RunHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
+		x.declineForNow(now, h, code.CauseRecovery)
 		return
 	}
 	g := x.Grants.Get(m.GetGrantId())
@@ -71,9 +70,12 @@ func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		x.RunHoldActions(now, h, h.Check(now, 0, "", code))
 		return
 	}
-	if x.NoRoom || !x.catchUpGrant(g) {
-		h.State = hold.Requested
-		x.RunHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
+	if x.NoRoom {
+		x.declineForNow(now, h, code.CauseDisk)
+		return
+	}
+	if !x.catchUpGrant(g) {
+		x.declineForNow(now, h, code.CauseRecovery)
 		return
 	}
 	if !x.admitPremiumHold(h, g, int(m.GetInsuredYear())) {
@@ -87,6 +89,17 @@ func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName
 	}
 	x.RunHoldActions(now, h, h.Request(now))
+}
+
+// declineForNow declines a hold with region_unreachable. The response has the cause in limited_by, which older regions
+// ignore in a decline.
+func (x *Tx) declineForNow(now time.Time, h *ledger.HoldRecord, cause code.Cause) {
+	if h.State = hold.Requested; x.Format >= ledger.FormatCauses {
+		h.LimitedBy = code.Code(cause)
+	}
+	x.RunHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
+	h.LimitedBy = "" // no limit has decided
+	x.Holds.Put(h.ID, h)
 }
 
 // holdRefusal returns why a hold is refused before any rule is checked: no such grant, another person's, or no valid

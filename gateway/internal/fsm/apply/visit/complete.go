@@ -60,6 +60,7 @@ func (x *Tx) CompletePayment(now time.Time, c *ledger.Complete) state.Outcome {
 		return state.Refuse(code)
 	}
 	p.Ticket = c.Ticket
+	x.noteUnasked(now, p)
 	if c.Persons != nil {
 		p.Persons = *c.Persons
 	}

@@ -58,6 +58,7 @@ func (x *Tx) CreatePayment(now time.Time, c *ledger.CreatePayment) state.Outcome
 	}
 	p.DecideWithin, p.InsuredYear = c.DecideWithin, x.AcceptYear(c.InsuredYear)
 	p.Candidates, p.Declines = x.sortOffers(now, c.Offers)
+	x.noteUnasked(now, p)
 	if c.Purpose == policy.PurposeEmergency {
 		p.CompleteBy = x.completeBy(c.VisitDate, day)
 	}
@@ -286,7 +287,7 @@ func (x *Tx) ExpirePayment(now time.Time, item state.Deadline) bool {
 	case x.premiumStage(p) == stageAsked:
 		x.declinePremium(now, p, code.RegionUnreachable)
 	default:
-		x.ActOnPayment(p, p.Expire(now))
+		x.ActOnPayment(p, x.expireLegs(now, p))
 	}
 	return true
 }
@@ -323,7 +324,15 @@ func (x *Tx) HandleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.H
 		if x.isPaidElsewhere(p, errCode) {
 			x.heedPaidElsewhere(p, p.Leg(m.GetHoldId()))
 		}
-		x.ActOnPayment(p, p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy())))
+		before := len(p.Declines)
+		effects := p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy()))
+		x.noteCauses(p, before, func(d payment.Decline) code.Cause {
+			if d.GrantID != p.Leg(m.GetHoldId()).GrantID {
+				return ""
+			}
+			return code.Cause(m.GetLimitedBy())
+		})
+		x.ActOnPayment(p, effects)
 		return
 	}
 	if m.GetAmount() <= 0 {

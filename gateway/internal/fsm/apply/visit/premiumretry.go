@@ -1,7 +1,8 @@
 package visit
 
-// This file repeats by day a premium attempt that has not found a person at night. The daily attempts
-// begin at midnight, so a table that is reloaded every night would otherwise fail all of them.
+// This file repeats a premium attempt on the same day, if a payer could not be asked or a person was not found at night
+// . The daily attempts begin at midnight, so a table that is reloaded every night would otherwise
+// fail all of them.
 
 import (
 	"slices"
@@ -9,13 +10,35 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // nightEnds is the time of day by which an agency's batch jobs are over.
 const nightEnds = 8 * time.Hour
 
+// After an outage of a payer's region or core system, the next attempt waits for outageWait. The wait doubles with each
+// attempt, up to about four hours, so that a long outage causes few payments.
+const (
+	outageWait      = 2 * time.Minute
+	outageDoublings = 7
+)
+
+func (x *Tx) metOutage(rec *ledger.PremiumRecord) bool {
+	if x.Format < ledger.FormatCauses || rec.State != ledger.StateWaiting || rec.PaymentID == "" {
+		return false
+	}
+	p := x.Payments.Get(rec.PaymentID)
+	return p != nil && p.Status() == payment.Declined && slices.ContainsFunc(p.Declines, func(d payment.Decline) bool {
+		return d.Code == code.RegionUnreachable || d.Code == code.CoreUnavailable
+	})
+}
+
 func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
+	if x.metOutage(rec) {
+		x.setPremiumDeadline(rec, x.Now.Add(outageWait<<min(max(rec.Attempt-1, 0), outageDoublings)))
+		return
+	}
 	morning := date.Of(x.Now).Start().Add(nightEnds)
 	missing := []code.Code{code.BeneficiaryNotInsured, code.IdentityMismatch, code.NotFound}
 	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {

@@ -1,0 +1,107 @@
+package admission
+
+// This file adapts one limit to the time that its step takes.
+
+import "time"
+
+// tuning has the constants of a step.
+type tuning struct {
+	first, least, most float64       // places
+	usual, longest     time.Duration // the range of the target
+	// lease is how long a place is occupied at most, so that requests that wait for a dead peer do not keep others out.
+	lease time.Duration
+}
+
+// tuningOf leaves a margin to the 3 s after which a look-up or a hold is given up. A hold waits for about five log
+// entries. A limit below one place means a pause between two steps.
+func tuningOf(step Step) tuning {
+	const ms = time.Millisecond
+	switch step {
+	case Log:
+		return tuning{first: 64, least: 16, most: 2048, usual: 150 * ms, longest: 500 * ms, lease: time.Second}
+	case LookUp:
+		return tuning{first: 32, least: 1, most: 2048, usual: 500 * ms, longest: 2200 * ms}
+	case Premium:
+		return tuning{first: 1, least: 0.125, most: 16, usual: 700 * ms, longest: 1500 * ms}
+	case Hold, repeatedHold:
+	}
+	return tuning{first: 24, least: 2, most: 2048, usual: time.Second, longest: 2200 * ms}
+}
+
+const (
+	// gain is the change of a limit for a step that takes no time, or twice its target. A full limit then changes by half
+	// within the time of one step, which is slow enough not to overshoot.
+	gain = 0.5
+	// aloneMax is how many steps may be in progress for one of them to show the time without a queue.
+	aloneMax = 2
+	// idleReset is the time without requests after which a limit starts anew.
+	idleReset = 30 * time.Second
+	// A region is silent after silentCount timeouts in a row, and silentAfter without a response.
+	silentCount = 8
+	silentAfter = 3 * time.Second
+	lockedMax   = 256
+)
+
+// limit is the state of one Key. Gate.mu protects it.
+type limit struct {
+	tuning
+	queues
+
+	places    float64
+	unqueued  time.Duration // what the step takes without a queue
+	pauseEnds time.Time
+	timeouts  int // since the last response
+	responded time.Time
+	locked    map[string]bool // grants whose last hold has timed out
+}
+
+func newLimit(t tuning) *limit {
+	return &limit{tuning: t, places: t.first, locked: map[string]bool{}, queues: queues{shares: map[string]*share{}}}
+}
+
+func (l *limit) forgetIfIdle(now time.Time) {
+	if len(l.shares) == 0 && now.Sub(l.released) > idleReset {
+		l.places, l.unqueued, l.timeouts = l.first, 0, 0
+		clear(l.locked)
+	}
+}
+
+// target is longer for a step that is slow even without a queue, because fewer places would not make it faster.
+func (l *limit) target() time.Duration { return min(max(l.unqueued*4/3, l.usual), l.longest) }
+
+func (l *limit) noteResponse(took time.Duration, alone bool, now time.Time) {
+	if l.timeouts, l.responded = 0, now; alone || took < l.unqueued {
+		l.unqueued = took
+	}
+	l.adapt(took, now)
+}
+
+// noteTimeout counts only the first timeout of a grant. The others say more about its account than about the region.
+func (l *limit) noteTimeout(took time.Duration, grant string, now time.Time) {
+	if l.locked[grant] {
+		return
+	}
+	if len(l.locked) >= lockedMax {
+		clear(l.locked)
+	}
+	if grant != "" {
+		l.locked[grant] = true
+	}
+	l.timeouts++
+	l.adapt(max(took, 2*l.target()), now)
+}
+
+// adapt changes the limit after a step. It grows only while it is used, so that a sudden flood finds no excess.
+func (l *limit) adapt(took time.Duration, now time.Time) {
+	spare := max(1-float64(took)/float64(l.target()), -1)
+	if spare < 0 || float64(l.running) > l.places/2 {
+		l.places = min(max(l.places+gain*spare*min(l.places, 1), l.least), l.most)
+	}
+	if l.pauseEnds = now; l.places < 1 {
+		l.pauseEnds = now.Add(time.Duration(float64(took) * (1/l.places - 1)))
+	}
+}
+
+func (l *limit) isSilent(now time.Time) bool {
+	return l.timeouts >= silentCount && now.Sub(l.responded) >= silentAfter
+}
