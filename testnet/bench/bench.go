@@ -22,17 +22,19 @@ import (
 	"gongji/testnet/topology"
 )
 
-// Release is the git revision of release 0.2.0, for which the targets are defined.
+// Release is the git revision of release 0.2.0, the earliest that the benchmark can compare with.
 const Release = "a184ac6"
 
 // Options says what is measured.
 type Options struct {
-	Against  string // a git revision, or a folder with the gateway's source
+	Against  string // a git revision, or a folder with the gateway's source; "": only the working tree runs
 	BasePort int
 	Accounts int           // of payers
 	Runs     int           // of each side; the table has their medians; 0: no comparison
 	Window   time.Duration // of one load
 	Long     time.Duration // of a full load with production's memory sizes at the end; 0: none
+	Overload bool          // floods each side
+	Profiles string        // the folder for CPU profiles; "": none are taken
 	// ClientsMax limits the clients of each load, for tests on a busy machine. The rows keep their names.
 	ClientsMax int
 	// Connect gives the options of a load on the federation in a folder, and what closes its connections.
@@ -49,8 +51,8 @@ const (
 	archiveMessagesLong = 10_000
 )
 
-// Run builds and measures both sides. It must run inside the repository. A missed target is not an error, but a
-// payment that is declined or lost is. After an error, the report has what was measured before it.
+// Run builds and measures both sides. It must run inside the repository. A lost payment or a broken invariant is
+// an error, and so is a decline in the comparison. After an error, the report has what was measured before it.
 func Run(ctx context.Context, o Options) (Report, error) {
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 	if err != nil {
@@ -85,52 +87,64 @@ func (b *benchmark) say(format string, args ...any) {
 }
 
 func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
-	var base side
-	var err error
-	if b.Runs > 0 {
-		b.say("Building %s.", b.Against)
-		if base, err = b.build(ctx, "base", b.Against); err != nil {
-			return Report{}, err
-		}
-	}
-	b.say("Building the working tree.")
-	tree, err := b.build(ctx, "tree", b.root)
+	sides, err := b.buildSides(ctx)
 	if err != nil {
 		return Report{}, err
 	}
 	report := Report{Machine: describeMachine()}
 	if b.Runs > 0 {
-		report, err = b.compare(ctx, base, tree)
+		report, err = b.compare(ctx, sides)
+	}
+	for _, s := range sides {
+		if err == nil && b.hasScenarios() {
+			report.Sides = append(report.Sides, Side{Name: s.title})
+			err = b.runScenarios(ctx, s, &report.Sides[len(report.Sides)-1])
+		}
 	}
 	if err == nil && b.Long > 0 {
-		err = b.measureLong(ctx, tree, &report)
+		err = b.measureLong(ctx, sides[len(sides)-1], &report)
 	}
 	return report, err
 }
 
-// compare measures both sides in turns. The order changes in each round, and the working tree runs last, so that its
-// last folder remains for the payment archives.
-func (b *benchmark) compare(ctx context.Context, base, tree side) (Report, error) {
-	sides := [2]side{base, tree}
-	var controls [2]Sample
-	var samples [2][]Sample
+// buildSides builds the sides that are needed, and their seed folders. The working tree is the last.
+func (b *benchmark) buildSides(ctx context.Context) ([]side, error) {
+	sides := []side{{name: "tree", title: "working tree", source: b.root}}
+	if b.Against != "" && (b.Runs > 0 || b.hasScenarios()) {
+		sides = []side{{name: "base", title: b.Against, source: b.Against}, sides[0]}
+	}
 	for i := range sides {
-		b.say("Preparing %s: grants, and a run without payments.", sides[i].name)
-		err := b.prepare(ctx, &sides[i])
-		if err == nil {
-			controls[i], err = b.measureRun(ctx, sides[i], false)
+		b.say("Building %s (%s).", sides[i].name, sides[i].title)
+		err := b.build(ctx, &sides[i])
+		if err == nil && (b.Runs > 0 || b.Overload) {
+			err = b.prepare(ctx, &sides[i])
 		}
 		if err != nil {
+			return nil, err
+		}
+	}
+	return sides, nil
+}
+
+// compare measures the sides in turns. The order changes in each round, and the working tree runs last, so that its
+// last folder remains for the payment archives.
+func (b *benchmark) compare(ctx context.Context, sides []side) (Report, error) {
+	count, tree := len(sides), len(sides)-1
+	controls, samples := make([]Sample, count), make([][]Sample, count)
+	for i := range sides {
+		b.say("Running %s without payments.", sides[i].name)
+		var err error
+		if controls[i], err = b.measureRun(ctx, sides[i], false); err != nil {
 			return Report{}, err
 		}
 	}
-	fixed, err := b.movePayments(ctx, sides[1])
+	fixed, err := b.movePayments(ctx, sides[tree])
 	if err != nil {
 		return Report{}, err
 	}
-	for turn := range 2 * b.Runs {
-		i := (turn + b.Runs - 1 - turn/2) % 2
-		b.say("Run %d of %d: %s.", turn/2+1, b.Runs, sides[i].name)
+	for turn := range count * b.Runs {
+		i := (turn + b.Runs - 1 - turn/count) % count
+		b.say("Run %d of %d: %s.", turn/count+1, b.Runs, sides[i].name)
 		s, failed := b.measureRun(ctx, sides[i], true)
 		if failed != nil {
 			return Report{}, failed
@@ -140,11 +154,11 @@ func (b *benchmark) compare(ctx context.Context, base, tree side) (Report, error
 			s.Payments, s.Upkeep.CPU, s.Upkeep.State, s.Upkeep.Evidence)
 		samples[i] = append(samples[i], s)
 	}
-	report := CompareSamples(b.Against, samples[0], samples[1])
+	report := CompareSamples(b.Against, samples[0], samples[tree])
 	b.say("Moving the last run's payments to payment archives.")
-	moved, err := b.movePayments(ctx, sides[1])
+	moved, err := b.movePayments(ctx, sides[tree])
 	if err == nil {
-		report.Units.Moved = moved.perPayment(fixed, samples[1][b.Runs-1].Payments)
+		report.Units.Moved = moved.perPayment(fixed, samples[tree][b.Runs-1].Payments)
 	}
 	return report, err
 }
@@ -164,7 +178,7 @@ func (b *benchmark) makeFolder(ctx context.Context, s side) error {
 	}
 	layout := topology.Layout{Dir: b.dataDir()}
 	return errors.Join(
-		topology.AddPlatform(layout, b.plan(), time.Now()),
+		topology.AddTwoPlatforms(layout, b.plan(), time.Now()),
 		topology.EditConfigs(layout, b.plan(), func(topology.Node) topology.Settings { return settings }),
 		topology.NewSession(b.plan(), func(string) int { return 0 }).Write(layout.Session()),
 	)
@@ -172,6 +186,7 @@ func (b *benchmark) makeFolder(ctx context.Context, s side) error {
 
 // prepare makes a side's seed folder.
 func (b *benchmark) prepare(ctx context.Context, s *side) error {
+	b.say("Creating the grants of %s.", s.name)
 	if err := b.makeFolder(ctx, *s); err != nil {
 		return err
 	}
@@ -183,16 +198,34 @@ func (b *benchmark) prepare(ctx context.Context, s *side) error {
 	return errors.Join(err, os.Rename(b.dataDir(), s.seed))
 }
 
+// useSeed is use on a fresh copy of a side's seed folder.
+func (b *benchmark) useSeed(ctx context.Context, s side, work func(*federation) error) error {
+	if err := errors.Join(os.RemoveAll(b.dataDir()), runCommand(ctx, "cp", "-Rp", s.seed, b.dataDir())); err != nil {
+		return fmt.Errorf("bench: %w", err)
+	}
+	return b.use(ctx, s, 0, work)
+}
+
+// profileFile returns the file for the CPU profile of a load, or "" if no profiles are saved.
+func (b *benchmark) profileFile(s side, name string) string {
+	if b.Profiles == "" {
+		return ""
+	}
+	return filepath.Join(b.Profiles, s.name+"-"+name+".pprof")
+}
+
+// busyLoad is a load of clients that each make one payment after another.
+func (b *benchmark) busyLoad(name string, clients int) load.Load {
+	return load.Load{Name: name, Clients: min(clients, b.ClientsMax), WarmUp: min(warmUp, b.Window), Window: b.Window}
+}
+
 // measureRun runs a side on a copy of its seed. The sample's Upkeep has totals.
 func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, error) {
 	var sample Sample
-	if err := errors.Join(os.RemoveAll(b.dataDir()), runCommand(ctx, "cp", "-Rp", s.seed, b.dataDir())); err != nil {
-		return sample, fmt.Errorf("bench: %w", err)
-	}
-	err := b.use(ctx, s, 0, func(f *federation) error {
+	err := b.useSeed(ctx, s, func(f *federation) error {
 		var err error
 		if pay {
-			sample, err = b.drive(ctx, f)
+			sample, err = b.drive(ctx, s, f)
 		}
 		if err == nil {
 			sample.Upkeep.CPU, err = f.measureCPU(ctx, f.expireEvidence)
@@ -206,14 +239,12 @@ func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, e
 }
 
 // drive measures the three loads, and checks that the regions have recorded every payment.
-func (b *benchmark) drive(ctx context.Context, f *federation) (Sample, error) {
+func (b *benchmark) drive(ctx context.Context, s side, f *federation) (Sample, error) {
 	f.load.GrantsExist = true
-	warm := min(warmUp, b.Window)
-	reports, err := load.RunSeries(ctx, f.load, []load.Load{
-		{Name: "alone", Clients: 1, WarmUp: warm / 2, Window: b.Window / 2},
-		{Name: "usual", Clients: min(clientsSome, b.ClientsMax), WarmUp: warm, Window: b.Window},
-		{Name: "full", Clients: min(clientsFull, b.ClientsMax), WarmUp: warm, Window: b.Window},
-	})
+	some, full := b.busyLoad("usual", clientsSome), b.busyLoad("full", clientsFull)
+	some.Profile, full.Profile = b.profileFile(s, "64-clients"), b.profileFile(s, "512-clients")
+	alone := load.Load{Name: "alone", Clients: 1, WarmUp: some.WarmUp / 2, Window: b.Window / 2}
+	reports, err := load.RunSeries(ctx, f.load, []load.Load{alone, some, full})
 	if err != nil {
 		return Sample{}, err
 	}
@@ -242,8 +273,10 @@ func (b *benchmark) measureLong(ctx context.Context, s side, report *Report) err
 	}
 	began := time.Now()
 	return b.use(ctx, s, 0, func(*federation) error {
-		report.addLimit(fmt.Sprintf("start of nine nodes after %d payments, s", long[0].CountedByClients),
-			time.Since(began).Seconds(), startMax.Seconds())
+		report.addCost(Row{
+			Name:    fmt.Sprintf("start of nine nodes after %d payments, s", long[0].CountedByClients),
+			Gateway: time.Since(began).Seconds(),
+		})
 		return nil
 	})
 }

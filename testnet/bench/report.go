@@ -1,6 +1,6 @@
 package bench
 
-// This file makes the table of a benchmark: medians, ratios and targets.
+// This file makes the table of a benchmark: medians and ratios.
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"gongji/testnet/load"
 )
@@ -23,6 +22,7 @@ type Report struct {
 	Failed    int           `json:"failed"`               // declined or unanswered there
 	PerMinute []load.Minute `json:"per_minute,omitempty"` // of the long load
 	Units     *Units        `json:"units,omitempty"`      // nil without the comparison
+	Sides     []Side        `json:"sides,omitempty"`      // The working tree is the last.
 }
 
 // Row compares one figure of the working tree with another figure.
@@ -32,7 +32,9 @@ type Row struct {
 	Against string  `json:"against"` // what Base is
 	Base    float64 `json:"base"`
 	Ratio   float64 `json:"ratio"` // above 1 the gateway's figure is the worse one; 0: not measured
-	Goal    float64 `json:"goal"`  // the highest ratio that is wanted; 0: there is none
+
+	// No row has a goal. These fields are always zero, and remain for programs that read them.
+	Goal    float64 `json:"goal"`
 	Reached bool    `json:"reached"`
 }
 
@@ -42,16 +44,6 @@ type Sample struct {
 	Payments          int         // of the whole run
 	Upkeep            Upkeep      // for each payment
 }
-
-// The targets.
-const (
-	goalSome  = 0.65
-	goalFull  = 0.8
-	goalDisk  = 0.6
-	goalWear  = 1.2
-	memoryMax = 953 // MiB in a GB
-	startMax  = time.Minute
-)
 
 const (
 	nodeCount = 9
@@ -75,32 +67,33 @@ func describeMachine() string {
 	return fmt.Sprintf("%d cores, %s/%s, %s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
 }
 
-// CompareSamples makes the table of both sides' runs. Each side needs at least one run.
+// CompareSamples makes the table of both sides' runs. Each side needs at least one run. If against is empty, the table
+// has only the working tree's figures.
 func CompareSamples(against string, base, tree []Sample) Report {
 	r := Report{Machine: describeMachine(), Runs: len(tree)}
 	for i := range tree {
 		r.Captured += tree[i].Payments
 	}
-	versus := func(name string, goal float64, f figure) Row {
-		return Row{Name: name, Gateway: medianOf(tree, f), Against: against, Base: medianOf(base, f), Goal: goal}
+	versus := func(name string, f figure) Row {
+		return Row{Name: name, Gateway: medianOf(tree, f), Against: against, Base: medianOf(base, f)}
 	}
-	upkeep := versus("  of which after the load, ms", 0, func(s *Sample) float64 { return s.Upkeep.CPU })
-	state := versus("  of which state, bytes", 0, func(s *Sample) float64 { return s.Upkeep.State })
-	archives := versus("  of which archives, bytes", 0, func(s *Sample) float64 { return s.Upkeep.Evidence })
-	memory := versus("512 clients, memory MiB", 0, func(s *Sample) float64 { return s.Full.PeakRSS })
-	r.addCost(versus("64 clients, CPU ms per payment", goalSome,
+	upkeep := versus("  of which after the load, ms", func(s *Sample) float64 { return s.Upkeep.CPU })
+	state := versus("  of which state, bytes", func(s *Sample) float64 { return s.Upkeep.State })
+	archives := versus("  of which archives, bytes", func(s *Sample) float64 { return s.Upkeep.Evidence })
+	memory := versus("512 clients, memory MiB", func(s *Sample) float64 { return s.Full.PeakRSS })
+	r.addCost(versus("64 clients, CPU ms per payment",
 		func(s *Sample) float64 { return s.Some.CPUPerPayment + s.Upkeep.CPU }))
-	r.addCost(versus("512 clients, CPU ms per payment", goalFull,
+	r.addCost(versus("512 clients, CPU ms per payment",
 		func(s *Sample) float64 { return s.Full.CPUPerPayment + s.Upkeep.CPU }))
 	r.addCost(upkeep)
-	r.addCost(versus("one client, p50 ms", 1, func(s *Sample) float64 { return s.Alone.Latency.P50 }))
-	r.addRate(versus("64 clients, payments/s", 0, func(s *Sample) float64 { return s.Some.PaymentsPerSecond }))
-	r.addRate(versus("512 clients, payments/s", 0, func(s *Sample) float64 { return s.Full.PaymentsPerSecond }))
-	r.addCost(versus("disk kept for a payment, bytes", goalDisk, func(s *Sample) float64 { return s.Upkeep.disk() }))
+	r.addCost(versus("one client, p50 ms", func(s *Sample) float64 { return s.Alone.Latency.P50 }))
+	r.addRate(versus("64 clients, payments/s", func(s *Sample) float64 { return s.Some.PaymentsPerSecond }))
+	r.addRate(versus("512 clients, payments/s", func(s *Sample) float64 { return s.Full.PaymentsPerSecond }))
+	r.addCost(versus("disk kept for a payment, bytes", func(s *Sample) float64 { return s.Upkeep.disk() }))
 	r.addCost(state)
 	r.addCost(archives)
+	r.addCost(versus("64 clients, memory MiB", func(s *Sample) float64 { return s.Some.PeakRSS }))
 	r.addCost(memory)
-	r.addLimit(memory.Name, memory.Gateway, memoryMax)
 	r.Units = &Units{
 		AloneCPU:   medianOf(tree, func(s *Sample) float64 { return s.Alone.CPUPerPayment }),
 		NodeMemory: memory.Gateway/nodeCount + productionExtra,
@@ -116,7 +109,7 @@ func (r *Report) AddWear(long *load.Report) {
 	if n := len(minutes); n > 1 {
 		r.addCost(Row{
 			Name: fmt.Sprintf("minute %d of full load, CPU ms per payment", n), Gateway: minutes[n-1].CPUPerPayment,
-			Against: "first minute", Base: minutes[0].CPUPerPayment, Goal: goalWear,
+			Against: "first minute", Base: minutes[0].CPUPerPayment,
 		})
 	}
 	r.addCost(Row{Name: "long load with production's sizes, memory MiB", Gateway: long.PeakRSS})
@@ -125,23 +118,34 @@ func (r *Report) AddWear(long *load.Report) {
 	}
 }
 
-func (r *Report) addLimit(name string, value, limit float64) {
-	r.addCost(Row{Name: name, Gateway: value, Against: "limit", Base: limit, Goal: 1})
-}
-
 // addRate adds a row in which more is better, addCost one in which less is.
 func (r *Report) addRate(row Row) { r.addRow(row, row.Base/row.Gateway) }
 func (r *Report) addCost(row Row) { r.addRow(row, row.Gateway/row.Base) }
 
 func (r *Report) addRow(row Row, ratio float64) {
+	if row.Against == "" {
+		row.Base = 0
+	}
 	if row.Gateway > 0 && row.Base > 0 {
-		row.Ratio, row.Reached = math.Round(ratio*100)/100, ratio <= row.Goal
+		row.Ratio = math.Round(ratio*100) / 100
 	}
 	r.Rows = append(r.Rows, row)
 }
 
 // Print writes the tables in Markdown.
 func (r *Report) Print(w io.Writer) error {
+	var tables []string
+	if len(r.Rows) > 0 {
+		tables = append(tables, strings.Join(r.costLines(), "\n"))
+	}
+	if len(r.Sides) > 0 {
+		tables = append(tables, strings.Join(r.scenarioLines(), "\n"))
+	}
+	_, err := fmt.Fprintln(w, strings.Join(tables, "\n\n"))
+	return err
+}
+
+func (r *Report) costLines() []string {
 	heading := fmt.Sprintf("Medians of %d runs", r.Runs)
 	if r.Runs == 0 {
 		heading = "One long run"
@@ -149,7 +153,7 @@ func (r *Report) Print(w io.Writer) error {
 	lines := []string{
 		heading + " on " + r.Machine + ". A ratio above 1 means that the working tree's result is worse.",
 		"CPU time is that of nine nodes and the broker, without the clients.\n",
-		"| load | gateway | against | ratio | goal |", "| --- | ---: | --- | ---: | --- |",
+		"| load | gateway | against | ratio |", "| --- | ---: | --- | ---: |",
 	}
 	for _, row := range r.Rows {
 		lines = append(lines, row.format())
@@ -164,24 +168,16 @@ func (r *Report) Print(w io.Writer) error {
 	if r.Units != nil {
 		lines = append(lines, r.Units.lines()...)
 	}
-	lines = append(lines, fmt.Sprintf("\n%d payments were captured, and %d were declined or got no response.",
+	return append(lines, fmt.Sprintf("\n%d payments were captured, and %d were declined or got no response.",
 		r.Captured, r.Failed))
-	_, err := fmt.Fprintln(w, strings.Join(lines, "\n"))
-	return err
 }
 
 func (row Row) format() string {
 	if row.Against == "" {
-		return fmt.Sprintf("| %s | %s | | | |", row.Name, formatFigure(row.Gateway))
+		return fmt.Sprintf("| %s | %s | | |", row.Name, formatFigure(row.Gateway))
 	}
-	goal := ""
-	if row.Reached {
-		goal = fmt.Sprintf("%g, reached", row.Goal)
-	} else if row.Goal > 0 {
-		goal = fmt.Sprintf("%g, missed", row.Goal)
-	}
-	return fmt.Sprintf("| %s | %s | %s: %s | %.2f | %s |",
-		row.Name, formatFigure(row.Gateway), row.Against, formatFigure(row.Base), row.Ratio, goal)
+	return fmt.Sprintf("| %s | %s | %s: %s | %.2f |",
+		row.Name, formatFigure(row.Gateway), row.Against, formatFigure(row.Base), row.Ratio)
 }
 
 func formatFigure(v float64) string {

@@ -38,14 +38,14 @@ func TestTableHasMediansAndRatios(t *testing.T) {
 		[]bench.Sample{makeSample(3, 500, now), makeSample(1, 2, now), makeSample(50, 14, now)})
 	r.AddWear(&load.Report{PerMinute: []load.Minute{{CPUPerPayment: 2}, {CPUPerPayment: 9}, {CPUPerPayment: 2.2}}})
 	wantLines(t, &r,
-		"| 64 clients, CPU ms per payment | 3.5 | release: 5 | 0.70 | 0.65, missed |",
-		"| 512 clients, CPU ms per payment | 3.5 | release: 5 | 0.70 | 0.8, reached |",
-		"| 64 clients, payments/s | 333 | release: 250 | 0.75 |  |",
-		"| one client, p50 ms | 14 | release: 10 | 1.40 | 1, missed |",
-		"| disk kept for a payment, bytes | 5000 | release: 10000 | 0.50 | 0.6, reached |",
-		"| minute 3 of full load, CPU ms per payment | 2.2 | first minute: 2 | 1.10 | 1.2, reached |",
+		"| 64 clients, CPU ms per payment | 3.5 | release: 5 | 0.70 |\n",
+		"| 512 clients, CPU ms per payment | 3.5 | release: 5 | 0.70 |\n",
+		"| 64 clients, payments/s | 333 | release: 250 | 0.75 |\n",
+		"| one client, p50 ms | 14 | release: 10 | 1.40 |\n",
+		"| disk kept for a payment, bytes | 5000 | release: 10000 | 0.50 |\n",
+		"| minute 3 of full load, CPU ms per payment | 2.2 | first minute: 2 | 1.10 |\n",
 		"| 2 | 9.00 | 0 | 0 |",
-		"| 512 clients, memory MiB | 0 | limit: 953 | 0.00 | 1, missed |", // What was not measured reaches no goal.
+		"| 512 clients, memory MiB | 0 | release: 0 | 0.00 |",
 	)
 }
 

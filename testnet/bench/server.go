@@ -32,23 +32,26 @@ const (
 // side is one of the two programs that are compared.
 type side struct {
 	name, program string
+	title         string // in the report
+	source        string // a folder with the gateway's source, or a git revision
 	seed          string // a folder with the grants and no payments, from which each run starts
 	production    bool   // The nodes have production's memory sizes.
 }
 
-// build compiles the program of a side. source is a folder with the gateway's source, or a git revision.
-func (b *benchmark) build(ctx context.Context, name, source string) (side, error) {
-	s := side{name: name, program: filepath.Join(b.dir, name)}
+// build compiles the program of a side.
+func (b *benchmark) build(ctx context.Context, s *side) error {
+	source := s.source
+	s.program = filepath.Join(b.dir, s.name)
 	main := filepath.Join(b.root, "testnet", "bench", "testdata", "federation", "main.go")
 	args := []string{"bash", filepath.Join(b.root, ".ci", "releases", "build"), source, s.program, main}
 	if _, err := os.Stat(filepath.Join(source, "go.mod")); err == nil {
 		args = []string{"go", "build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", s.program, main}
 	}
 	if err := runCommand(ctx, args...); err != nil {
-		return s, fmt.Errorf("bench: failed to build %s; --against needs a source folder or a revision in the git "+
+		return fmt.Errorf("bench: failed to build %s; --against needs a source folder or a revision in the git "+
 			"history, so try git fetch --unshallow (构建失败：--against 应为源码目录或 git 历史中的版本): %w", source, err)
 	}
-	return s, nil
+	return nil
 }
 
 func runCommand(ctx context.Context, args ...string) error {

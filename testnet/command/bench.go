@@ -20,26 +20,28 @@ import (
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against string `help:"Git revision or source folder to compare with." default:"a184ac6" placeholder:"REV|DIR"`
+	Against string `help:"Git revision or source folder to compare with. Empty: none." default:"3f32f0cd" placeholder:"REV|DIR"`
 
-	Runs         int           `help:"Number of runs of each side, alternating. 0: only --long." default:"3"`
+	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
 	Long         time.Duration `help:"Duration of a last full load with production's memory sizes. 0: none." default:"0"`
 	BasePort     int           `help:"First port." default:"19000"`
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 
+	Overload bool   `help:"Offer each side two and five times its capacity."`
+	Profiles string `help:"Save CPU profiles here. With --peers: those of the idle leader." type:"path" placeholder:"DIR"`
+
 	ClientsMax int `hidden:"" help:"Limit the clients of each load, for tests on a busy machine." default:"512"`
 
 	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
 	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
-	Profiles   string        `help:"With --peers: save profiles of the idle leader here." type:"path" placeholder:"DIR"`
 }
 
 // Run prints the table and its JSON, also what there is of them after a failure.
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
-	if b.Runs < 0 || b.Runs == 0 && b.Long == 0 || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
+	if b.Runs < 0 || b.Runs == 0 && b.Long == 0 && !b.Overload || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
 		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) {
 		return usage.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long), --window 1s to 1m, "+
 			"--long 0 or 2m to 1h", ErrUsage)
@@ -51,7 +53,12 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
-	if b.Peers != 0 || b.PairTopics || b.Profiles != "" {
+	if b.Profiles != "" {
+		if err = os.MkdirAll(b.Profiles, 0o700); err != nil {
+			return err
+		}
+	}
+	if b.Peers != 0 || b.PairTopics {
 		return b.runWithPeers(ctx, s, self)
 	}
 	if filepath.Base(b.Against) == "skeleton" { // Release 0.2.0 compared with this folder, which no longer exists.
@@ -59,10 +66,10 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	}
 	report, err := bench.Run(ctx, bench.Options{
 		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
-		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err,
+		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err, Overload: b.Overload, Profiles: b.Profiles,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})
-	if len(report.Rows) == 0 {
+	if len(report.Rows)+len(report.Sides) == 0 {
 		return err
 	}
 	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
@@ -71,11 +78,6 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self string) error {
 	if b.Peers < 1 || b.Peers > topology.WidePeersMax || b.Phase < time.Second || b.Phase > 5*time.Minute {
 		return usage.Errorf("%w: out of range (超出范围): --peers 1 to %d, --phase 1s to 5m", ErrUsage, topology.WidePeersMax)
-	}
-	if b.Profiles != "" {
-		if err := os.MkdirAll(b.Profiles, 0o700); err != nil {
-			return err
-		}
 	}
 	report, err := scale.Run(ctx, scale.Options{
 		Self: self, BasePort: b.BasePort, Peers: b.Peers, PairTopics: b.PairTopics, Phase: b.Phase, Profiles: b.Profiles,

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"strconv"
 	"time"
 
+	"gongji/gateway/client"
 	"gongji/gateway/usage"
 	"gongji/testnet/books"
 	"gongji/testnet/chaos"
@@ -160,7 +162,6 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 	if err != nil {
 		return load.Options{}, nil, err
 	}
-	platform.Clock = clock.Now
 	journal, err := check.OpenJournalWithClock(topology.Layout{Dir: dir}.Journal(), clock.Now)
 	if err != nil {
 		return load.Options{}, nil, err
@@ -172,20 +173,33 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 		}
 	}
 	p, from := probe.New(nodes), auditSource(session)
-	apis := map[string]load.API{}
-	for code, c := range regionClientsWith(session, platform) {
-		apis[code] = journal.Record(code, c)
+	connect := func(o client.Options) map[string]load.API {
+		if o.Clock = clock.Now; o.HTTP != nil {
+			o.HTTP = &http.Client{Transport: load.Witness{RoundTripper: o.HTTP.Transport}}
+		}
+		apis := map[string]load.API{}
+		for code, c := range regionClientsWith(session, o) {
+			apis[code] = journal.Record(code, c)
+		}
+		return apis
+	}
+	var second map[string]load.API
+	quiet, err := topology.QuietPlatformOptions(topology.Layout{Dir: dir})
+	if err == nil { // Only the benchmark's federations have that platform.
+		second = connect(quiet)
 	}
 	done := func() {
 		p.Close()
 		from.Close()
 		journal.Close()
-		if platform.HTTP != nil {
-			platform.HTTP.CloseIdleConnections()
+		for _, web := range []*http.Client{platform.HTTP, quiet.HTTP} {
+			if web != nil {
+				web.CloseIdleConnections()
+			}
 		}
 	}
 	return load.Options{
-		Regions: apis, Pairs: pairs, Clients: load.ClientsStandard, Probe: p,
+		Regions: connect(platform), Quiet: second, Pairs: pairs, Clients: load.ClientsStandard, Probe: p,
 		Books: checkFederation(dir, session, from), Progress: s.err,
 	}, done, nil
 }

@@ -3,6 +3,7 @@ package load
 // This file makes the payments: by a number of busy clients, or by the clock.
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -28,10 +29,12 @@ type driver struct {
 	o           Options
 	run         string // a random part of every id of this run
 	today       string
-	undisturbed bool         // no profile is taken
-	next        atomic.Int64 // the number of the last payment
+	pause       time.Duration // between two queries for a payment in progress
+	undisturbed bool          // no profile is taken
+	next        atomic.Int64  // the number of the last payment
 	captured    atomic.Int64
 	failures    atomic.Int64
+	unconfirmed atomic.Int64 // confirmations whose capture the client has not seen
 
 	mu         sync.Mutex
 	errorTexts []string
@@ -49,8 +52,9 @@ func newDriver(o Options) (*driver, error) {
 	if o.Books.Now != nil {
 		now = o.Books.Now
 	}
+	o.Amount = cmp.Or(o.Amount, amountStandard)
 	return &driver{
-		o: o, run: strings.ToLower(rand.Text()[:10]),
+		o: o, pause: askPause, run: strings.ToLower(rand.Text()[:10]),
 		today: now().In(topology.Beijing()).Format(time.DateOnly),
 	}, nil
 }
@@ -98,23 +102,33 @@ func PaymentRequest(pair topology.Pair, id, day, amount string) client.PaymentRe
 // with the error.
 func (d *driver) makePayment(ctx context.Context, pair topology.Pair, id string) ([]client.Decline, error) {
 	region := d.o.Regions[pair.Visit]
-	p, err := region.CreatePayment(ctx, PaymentRequest(pair, id, d.today, amount))
-	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, askPause) { // a repeat is answered at once
-		p, err = region.Payment(ctx, p.PaymentID)
+	p, err := region.CreatePayment(ctx, PaymentRequest(pair, id, d.today, d.o.Amount))
+	if err == nil {
+		p, err = d.awaitHold(ctx, region, p)
 	}
 	if err != nil {
-		return nil, err
-	}
-	if p.Status != client.PaymentHeld || p.Held != amount {
-		return p.Declines, fmt.Errorf("%w: %s with %s held, %v", errOther, p.Status, p.Held, p.Declines)
+		return p.Declines, err
 	}
 	return nil, d.capturePayment(ctx, region, p.PaymentID, id)
 }
 
+// awaitHold follows a new payment until it is decided. It returns errOther unless the whole amount is held.
+func (d *driver) awaitHold(ctx context.Context, region API, p client.Payment) (client.Payment, error) {
+	var err error
+	for err == nil && p.Status == client.PaymentRequested && poll.Pause(ctx, d.pause) { // A retry does not wait.
+		p, err = region.Payment(ctx, p.PaymentID)
+	}
+	if err == nil && (p.Status != client.PaymentHeld || p.Held != d.o.Amount) {
+		err = fmt.Errorf("%w: %s with %s held, %v", errOther, p.Status, p.Held, p.Declines)
+	}
+	return p, err
+}
+
 func (d *driver) capturePayment(ctx context.Context, region API, paymentID, id string) error {
+	d.unconfirmed.Add(1)
 	p, err := region.Confirm(ctx, paymentID, client.Confirmation{RequestID: "c" + id}, confirmWait)
 	for err == nil && p.Status == client.PaymentCapturing {
-		if !poll.Pause(ctx, askPause) {
+		if !poll.Pause(ctx, d.pause) {
 			return ctx.Err()
 		}
 		p, err = region.Payment(ctx, p.PaymentID)
@@ -122,10 +136,11 @@ func (d *driver) capturePayment(ctx context.Context, region API, paymentID, id s
 	if err != nil {
 		return err
 	}
-	if p.Status != client.PaymentCaptured || p.Captured != amount {
+	if p.Status != client.PaymentCaptured || p.Captured != d.o.Amount {
 		return fmt.Errorf("%w: %s with %s captured", errOther, p.Status, p.Captured)
 	}
 	d.captured.Add(1)
+	d.unconfirmed.Add(-1)
 	return nil
 }
 
@@ -142,6 +157,7 @@ type stepPlan struct {
 	warmUp  time.Duration
 	window  time.Duration
 	pairs   []topology.Pair
+	profile string // the file for a CPU profile of the window
 }
 
 // window counts payments during the measured part of a step.
@@ -229,24 +245,31 @@ func (d *driver) driveClients(ctx context.Context, stop <-chan struct{}, s stepP
 func (d *driver) driveByClock(ctx context.Context, stop <-chan struct{}, s stepPlan, w *window) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(pacedInFlight)
+	tick(ctx, stop, s.rate, func(n int, due time.Time) {
+		group.Go(func() error {
+			d.payWhenDue(ctx, s.pairs[n%len(s.pairs)], due, w)
+			return nil
+		})
+	})
+	return errors.Join(ctx.Err(), group.Wait())
+}
+
+// tick calls begin rate times a second until stop. It catches up after a delay.
+func tick(ctx context.Context, stop <-chan struct{}, rate int, begin func(n int, due time.Time)) {
 	start := time.Now()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for n := 0; ; n++ {
-		due := start.Add(time.Duration(float64(n) / float64(s.rate) * float64(time.Second)))
+		due := start.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
 		timer.Reset(time.Until(due))
 		select {
 		case <-stop:
-			return group.Wait()
+			return
 		case <-ctx.Done():
-			return errors.Join(ctx.Err(), group.Wait())
+			return
 		case <-timer.C:
 		}
-		pair := s.pairs[n%len(s.pairs)]
-		group.Go(func() error {
-			d.payWhenDue(ctx, pair, due, w)
-			return nil
-		})
+		begin(n, due)
 	}
 }
 

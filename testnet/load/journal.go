@@ -28,7 +28,7 @@ type Outcome struct {
 	Unreachable  bool // a try was answered with the problem region_unreachable; see Witness
 }
 
-// Witness is the transport of a journal's clients. It sees the refusals that their repeats would hide.
+// Witness is the transport for the clients of a Journal or a flood. It sees the errors that their retries would hide.
 type Witness struct{ http.RoundTripper }
 
 type unreachableKey struct{}
@@ -38,6 +38,9 @@ const problemMax = 64 << 10
 // RoundTrip sends a request, and notes the problem region_unreachable for its payment.
 func (w Witness) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := w.RoundTripper.RoundTrip(r)
+	if c, ok := r.Context().Value(callKey{}).(*call); ok {
+		return c.observe(answer, err)
+	}
 	seen, ok := r.Context().Value(unreachableKey{}).(*bool)
 	if err != nil || !ok || answer.StatusCode != http.StatusBadGateway {
 		return answer, err

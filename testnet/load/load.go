@@ -33,7 +33,7 @@ const (
 	sweepRate       = 100 // payments a second, by the clock
 	settleWait      = 30 * time.Second
 	pacedInFlight   = 4096 // payments under way at most; with more the rate is not reached, and the report shows it
-	amount          = "1.00"
+	amountStandard  = "1.00"
 )
 
 // Errors of a load.
@@ -59,6 +59,8 @@ var _ API = (*client.Client)(nil)
 // Options says which payments are made.
 type Options struct {
 	Regions      map[string]API  // by code
+	Quiet        map[string]API  // the clients of a second platform, for RunFlood
+	Amount       string          // of each payment; "": 1.00
 	Pairs        []topology.Pair // who pays for whom
 	Rate         int             // payments a second; 0: as many as possible
 	Clients      int             // number of clients, with Rate 0

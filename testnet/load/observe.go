@@ -50,7 +50,7 @@ func (d *driver) observeWindow(ctx context.Context, s stepPlan, w *window) (*res
 	}
 	began := time.Now()
 	w.setOpen(true)
-	profiled := d.takeProfile(ctx, s.window)
+	profiled := d.takeProfile(ctx, s.window, s.profile)
 	err = d.sampleNodes(ctx, r, w, before, s.window)
 	if err != nil {
 		return nil, err
@@ -123,10 +123,13 @@ type profileResult struct {
 	err      error
 }
 
-// takeProfile takes a CPU profile beside the window; the channel gets exactly one value.
-func (d *driver) takeProfile(ctx context.Context, window time.Duration) <-chan profileResult {
+// takeProfile takes a CPU profile beside the window; the channel gets exactly one value. An undisturbed driver
+// takes one only if it has a file to save it in.
+func (d *driver) takeProfile(ctx context.Context, window time.Duration, file string) <-chan profileResult {
 	out := make(chan profileResult, 1)
-	if d.o.Probe == nil || d.undisturbed {
+	if saver, ok := d.o.Probe.(interface{ SaveNextProfile(path string) }); ok && file != "" {
+		saver.SaveNextProfile(file)
+	} else if d.o.Probe == nil || d.undisturbed {
 		out <- profileResult{}
 		return out
 	}

@@ -5,6 +5,8 @@ package load
 import (
 	"context"
 	"time"
+
+	"gongji/testnet/topology"
 )
 
 // Load is one of a series.
@@ -15,10 +17,21 @@ type Load struct {
 	Hot     bool // all payments are from one account
 	WarmUp  time.Duration
 	Window  time.Duration
+	Profile string // the file for a CPU profile of the window, if the probe can save one; "": none
 }
 
-// RunSeries makes the grants, measures each load, and checks the books. It takes no profile and few samples, since
-// both slow the nodes. CountedByClients in each report includes the loads before it. Errors: as Run.
+func (l Load) plan(pairs []topology.Pair) stepPlan {
+	if l.Hot {
+		pairs = pairs[:2]
+	}
+	return stepPlan{
+		name: l.Name, rate: l.Rate, clients: l.Clients, warmUp: l.WarmUp, window: l.Window, pairs: pairs,
+		profile: l.Profile,
+	}
+}
+
+// RunSeries makes the grants, measures each load, and checks the books. It takes few samples, and a profile only on
+// request, since both slow the nodes. CountedByClients in each report includes the loads before it. Errors: as Run.
 func RunSeries(ctx context.Context, o Options, loads []Load) ([]Report, error) {
 	if len(o.Pairs) < 2 {
 		return nil, ErrOptions
@@ -35,11 +48,7 @@ func RunSeries(ctx context.Context, o Options, loads []Load) ([]Report, error) {
 	}
 	reports := make([]Report, len(loads))
 	for i, l := range loads {
-		s := stepPlan{name: l.Name, rate: l.Rate, clients: l.Clients, warmUp: l.WarmUp, window: l.Window, pairs: o.Pairs}
-		if l.Hot {
-			s.pairs = o.Pairs[:2]
-		}
-		r, err := d.measureStep(ctx, s)
+		r, err := d.measureStep(ctx, l.plan(o.Pairs))
 		if err != nil {
 			return nil, err
 		}

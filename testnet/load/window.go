@@ -7,7 +7,7 @@ import "context"
 // Measure drives one load through the visit regions of o.Pairs, and takes no profile. A failed payment is not an error.
 // Errors and CountedByClients in the report include the warm-up.
 func Measure(ctx context.Context, o Options, l Load) (Report, error) {
-	s := stepPlan{name: l.Name, rate: l.Rate, clients: l.Clients, warmUp: l.WarmUp, window: l.Window, pairs: o.Pairs}
+	s := l.plan(o.Pairs)
 	o.Pairs = nil // the other regions of a pair need no client
 	d, err := newDriver(o)
 	if err != nil {

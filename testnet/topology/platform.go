@@ -31,16 +31,29 @@ import (
 
 const (
 	platformName     = "testnet-load" // of the platform and of its key
+	quietName        = "testnet-quiet"
 	platformFolder   = "platform"
-	signingKeyName   = "signing.key"
 	securePortOffset = 3 // from the port of a node's API
 	idlePerNode      = 1024
 	connectMax       = 30 * time.Second // Hundreds of clients may do their handshakes together.
 )
 
+// signingKeyNames has the file of each platform's signing key.
+var signingKeyNames = map[string]string{platformName: "signing.key", quietName: "quiet.key"}
+
 // AddPlatform creates the platform's keys and certificates, and adds them to the configuration of each node. It must
 // run before the nodes first start. The folder may have been made by release 0.2.0.
 func AddPlatform(l Layout, plan Plan, now time.Time) error {
+	return addPlatforms(l, plan, now, platformName)
+}
+
+// AddTwoPlatforms is AddPlatform with a second, quiet platform. It has its own name and signing key, and shares the
+// certificate of the first.
+func AddTwoPlatforms(l Layout, plan Plan, now time.Time) error {
+	return addPlatforms(l, plan, now, platformName, quietName)
+}
+
+func addPlatforms(l Layout, plan Plan, now time.Time, names ...string) error {
 	dir := filepath.Join(l.Dir, platformFolder)
 	server := filepath.Join(dir, "server")
 	if err := os.MkdirAll(server, 0o700); err != nil {
@@ -50,18 +63,27 @@ func AddPlatform(l Layout, plan Plan, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	key, err := emm.New().Generate()
-	if err != nil {
-		return err
-	}
-	err = errors.Join(ca.issueCertificate(dir, platformName), ca.issueCertificate(server, "gateway"),
-		WriteFile(filepath.Join(dir, signingKeyName), key.Bytes()))
+	err = errors.Join(ca.issueCertificate(dir, platformName), ca.issueCertificate(server, "gateway"))
 	if err != nil {
 		return err
 	}
 	_, digest, err := readPlatformCertificate(dir)
 	if err != nil {
 		return err
+	}
+	var platforms []Settings
+	for _, name := range names {
+		key, failed := emm.New().Generate()
+		if failed != nil {
+			return failed
+		}
+		if err = WriteFile(filepath.Join(dir, signingKeyNames[name]), key.Bytes()); err != nil {
+			return err
+		}
+		platforms = append(platforms, Settings{
+			"key_id": name, "platform": name, "role": config.RolePlatform, "for": []string{client.ForAll},
+			"public": base64.StdEncoding.EncodeToString(key.Public()), "certificate_digest": digest,
+		})
 	}
 	relative := filepath.Join("..", "..", platformFolder)
 	return EditConfigs(l, plan, func(n Node) Settings {
@@ -71,10 +93,7 @@ func AddPlatform(l Layout, plan Plan, now time.Time) error {
 				CertFile: filepath.Join(relative, "server", certName), KeyFile: filepath.Join(relative, "server", keyName),
 				ClientCAFile: filepath.Join(relative, caName), Pins: []string{digest},
 			},
-			"platforms": []Settings{{
-				"key_id": platformName, "platform": platformName, "role": config.RolePlatform, "for": []string{client.ForAll},
-				"public": base64.StdEncoding.EncodeToString(key.Public()), "certificate_digest": digest,
-			}},
+			"platforms": platforms,
 		}
 	})
 }
@@ -130,9 +149,14 @@ func readPlatformCertificate(dir string) (tls.Certificate, string, error) {
 // PlatformOptions returns the options, without Nodes, of a client that signs each request and uses mutual TLS. The
 // client takes the plain addresses of the session, because the nodes name their leader by that address. The error
 // matches fs.ErrNotExist if the folder has no platform.
-func PlatformOptions(l Layout) (client.Options, error) {
+func PlatformOptions(l Layout) (client.Options, error) { return platformOptions(l, platformName) }
+
+// QuietPlatformOptions is PlatformOptions for the second platform of AddTwoPlatforms.
+func QuietPlatformOptions(l Layout) (client.Options, error) { return platformOptions(l, quietName) }
+
+func platformOptions(l Layout, name string) (client.Options, error) {
 	dir, suite := filepath.Join(l.Dir, platformFolder), emm.New()
-	secret, err := os.ReadFile(filepath.Join(dir, signingKeyName))
+	secret, err := os.ReadFile(filepath.Join(dir, signingKeyNames[name]))
 	if err != nil {
 		return client.Options{}, fmt.Errorf("topology: %w", err)
 	}
@@ -166,7 +190,7 @@ func PlatformOptions(l Layout) (client.Options, error) {
 		Hash: func(data []byte) [32]byte { return suite.Sum(data) },
 		Sign: func(message []byte) (string, []byte, error) {
 			signature, failed := key.Sign(message)
-			return platformName, signature, failed
+			return name, signature, failed
 		},
 	}, nil
 }

@@ -1,0 +1,65 @@
+package bench
+
+// This file runs the scenarios, in which a side may fail to pay. Each starts its own federation, so that a collapse in
+// one does not affect the next.
+
+import (
+	"context"
+	"strconv"
+
+	"gongji/testnet/load"
+	"gongji/testnet/probe"
+)
+
+// Side has the results of one side's scenarios. A scenario that did not run is missing.
+type Side struct {
+	Name   string             `json:"name"`
+	Floods []load.FloodReport `json:"floods,omitempty"`
+}
+
+// The durations of a flood, in windows. The default window gives 12 s and 96 s.
+const (
+	floodHalfWindows = 3
+	recoveryWindows  = 12
+)
+
+// floodFactors are the offered rates, as multiples of the capacity.
+var floodFactors = []int{2, 5}
+
+func (o *Options) hasScenarios() bool { return o.Overload }
+
+func (b *benchmark) runScenarios(ctx context.Context, s side, result *Side) error {
+	if b.Overload {
+		if err := b.measureFloods(ctx, s, result); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) error {
+	for _, factor := range floodFactors {
+		b.say("Offering %s %d times its capacity.", s.name, factor)
+		flood := load.Flood{
+			Capacity: b.busyLoad("capacity", clientsFull), Factor: float64(factor),
+			Window: b.Window * floodHalfWindows / 2, RecoveryMax: b.Window * recoveryWindows,
+			Profile: b.profileFile(s, "flood-"+strconv.Itoa(factor)),
+		}
+		flood.Capacity.Window = b.Window * 3 / 4
+		err := b.useSeed(ctx, s, func(f *federation) error {
+			// One node reports the memory of the whole process, at a ninth of the cost.
+			one := probe.New([]probe.Node{{API: f.nodes[0].APIURL(), Admin: f.nodes[0].AdminURL()}})
+			defer one.Close()
+			f.load.Probe = one
+			report, err := load.RunFlood(ctx, f.load, flood)
+			if report.Flood.Sent > 0 {
+				result.Floods = append(result.Floods, report)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
