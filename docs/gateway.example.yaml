@@ -133,7 +133,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
       secret_file: ""       # Contains the shared secret. Must be readable only by its owner.
     timeout: 2s             # Timeout for one attempt.
     attempts: 3             # Attempts for each call. All of them use the same reference.
-    connections: 16         # Maximum number of connections from each node.
+    connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
     native_holds: true      # Set to false if the core system has no holds. The adapter then stores them in the
                             # database that the section postgres or mysql specifies.
     remembers_refusals: true # The core system rejects a retry of a rejected call again (contract rule 1).
@@ -142,7 +142,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
   postgres:                 # Accounts in a PostgreSQL database (docs/core-postgres.md).
     connection_file: ""     # Contains the connection string. Must be readable only by its owner.
     schema: gongji          # The schema of the adapter's own tables.
-    connections: 16         # Maximum number of connections from each node.
+    connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
     timeout: 5s             # Timeout for one statement.
     take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
     account: ""             # The region's SQL statement that finds an account.
@@ -153,7 +153,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
   mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md#connect-mysql-or-mariadb).
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
-    connections: 16         # Maximum number of connections from each node.
+    connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
     timeout: 5s             # Timeout for one statement.
     take_at: hold           # When the account is debited: hold, or capture (a weaker guarantee).
     account: ""             # The region's SQL statement that finds an account.

@@ -27,10 +27,15 @@ groups:
         expr: histogram_quantile(0.9, sum by (region, le) (rate(gongji_api_request_seconds_bucket{operation="createPayment"}[5m]))) > 2
         for: 5m
         labels: {severity: warning, cause: latency}
-        annotations:
+        annotations: &payments-slow
           summary: "{{ $labels.region }} 支付缓慢 / payments are slow"
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-slow.md
           runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-slow.zh-CN.md
+      - alert: GongjiPaymentsSlow
+        expr: sum by (region, slow_region) (increase(gongji_overload_rejections_total[2m])) > 0
+        for: 3m
+        labels: {severity: warning, cause: overload}
+        annotations: *payments-slow
 
       - alert: GongjiNoLeader
         expr: |

@@ -24,7 +24,7 @@ type Problem struct {
 	Retryable bool   `json:"retryable"`
 	Outcome   string `json:"outcome"`
 	Field     string `json:"field,omitempty"`   // JSON pointer into the request
-	Region    string `json:"region,omitempty"`  // the right one, with 421
+	Region    string `json:"region,omitempty"`  // with 421 the right one, otherwise the one that is busy or silent
 	Hotline   string `json:"hotline,omitempty"` // of the payer's region, where making a grant failed (R-09)
 }
 

@@ -99,3 +99,27 @@ func TestBehind(t *testing.T) {
 		}
 	})
 }
+
+// TestBacklogIsNotThrottled: messages that have an effect pay for their repeats, which an honest peer sends while
+// it waits for the ack. Repeats beyond that credit still make the lane wait.
+func TestBacklogIsNotThrottled(t *testing.T) {
+	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
+		var backlog []federation.Message
+		for range federation.ParcelMessagesMax {
+			backlog = append(backlog, p.message())
+		}
+		repeat := func(times int) float64 {
+			for range times {
+				p.sendParcel(federation.Content{Messages: backlog})
+				passTime(time.Millisecond)
+			}
+			return p.metric("gongji_lane_delays_total")
+		}
+		if repeat(60) > 0 { // 630 ms at the price of a repeat, of which 500 ms are free for anybody
+			t.Error("the lane waited for repeats that its messages had paid for")
+		}
+		if repeat(15) == 0 {
+			t.Error("the lane never waited")
+		}
+	})
+}

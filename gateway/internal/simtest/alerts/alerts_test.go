@@ -3,6 +3,7 @@
 package alerts_test
 
 import (
+	"sync"
 	"context"
 	"encoding/json"
 	"errors"
@@ -342,6 +343,30 @@ func (s *slowCore) Hold(ctx context.Context, c adapters.Call, p adapters.Person,
 		time.Sleep(2200 * time.Millisecond)
 	}
 	return s.Core.Hold(ctx, c, p, amount, floor)
+}
+
+// TestOverload: a slow core system gets more payments than it can serve.
+func TestOverload(t *testing.T) {
+	t.Parallel()
+	play(t, 1, func(w *world) {
+		core := &slowCore{Core: w.core}
+		w.sh.deps.Core = core
+		w.start()
+		core.slow.Store(true)
+		var bursts sync.WaitGroup
+		for minute := range 5 {
+			for range 35 {
+				bursts.Go(func() {
+					time.Sleep(time.Duration(minute)*time.Minute + 10*time.Second)
+					ctx, cancel := context.WithTimeout(w.t.Context(), time.Second) // too short for a retry
+					defer cancel()
+					_, _ = w.bj.newClient().CreatePayment(ctx, makeBill(""))
+				})
+			}
+		}
+		w.expectAfter(5, "bj PaymentsSlow overload", "bj PaymentsFail faults")
+		bursts.Wait()
+	})
 }
 
 func TestCoreFails(t *testing.T) {
