@@ -28,14 +28,15 @@ const (
 
 // sessionSQL sets everything that could change the result of a statement. READ COMMITTED takes no gap locks, and it
 // lets a statement see what was committed while the transaction waited for a lock. A strict mode turns a truncated
-// value into an error.
+// value into an error. OceanBase rejects a sql_select_limit above 2⁶³−1.
 const sessionSQL = `set names utf8mb4; set session transaction isolation level read committed;
 	set session sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1,
-	completion_type = 0, div_precision_increment = 4, sql_safe_updates = 0, sql_select_limit = 18446744073709551615,
+	completion_type = 0, div_precision_increment = 4, sql_safe_updates = 0, sql_select_limit = 9223372036854775807,
 	wait_timeout = %d, innodb_lock_wait_timeout = %[2]d, lock_wait_timeout = %[2]d`
 
 const variablesSQL = `show global variables where variable_name in
-	('read_only', 'max_statement_time', 'rpl_semi_sync_source_enabled', 'rpl_semi_sync_master_enabled')`
+	('read_only', 'max_statement_time', 'ob_query_timeout', 'rpl_semi_sync_source_enabled',
+	'rpl_semi_sync_master_enabled')`
 
 // connector implements driver.Connector for a list of servers.
 type connector struct {
@@ -125,6 +126,7 @@ type session struct {
 	socket    net.Conn // closing it interrupts a statement
 	timeLimit string   // an assignment that limits the time of a statement, with %d for the milliseconds
 	semiSync  string   // the prefix of the semi-synchronous variables; empty if the server has none
+	oceanBase bool
 }
 
 func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*session, error) {
@@ -154,18 +156,27 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 		return nil, errors.Join(errors.New("the MySQL driver lacks a method"), conn.Close())
 	}
 	s.driverConn = complete
-	_, err = s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(c.timeout)), nil)
-	if err == nil {
-		err = s.readVariables(ctx, c.watching)
-	}
-	if err == nil {
-		_, err = s.ExecContext(ctx, s.limitStatements(c.timeout), nil)
-	}
-	if err != nil {
+	if err = s.configure(ctx, c.timeout, c.watching); err != nil {
 		_ = s.Close() // err says more
 		return nil, err
 	}
 	return s, nil
+}
+
+// configure applies the settings that all servers share, and then the time limits of this kind of server.
+func (s *session) configure(ctx context.Context, timeout time.Duration, watching bool) error {
+	if _, err := s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(timeout)), nil); err != nil {
+		return err
+	}
+	if err := s.readVariables(ctx, watching); err != nil {
+		return err
+	}
+	limits := s.limitStatements(timeout)
+	if s.oceanBase { // it ignores innodb_lock_wait_timeout, and ends a lock wait only at this limit
+		limits += fmt.Sprintf(", ob_query_timeout = %d", timeout.Microseconds())
+	}
+	_, err := s.ExecContext(ctx, limits, nil)
+	return err
 }
 
 // limitStatements returns the statement that limits how long each later statement may run. 0 removes the limit.
@@ -193,6 +204,8 @@ func (s *session) readVariables(ctx context.Context, watching bool) error {
 			}
 		case "max_statement_time": // MariaDB
 			s.timeLimit = name + " = %d / 1000"
+		case "ob_query_timeout":
+			s.oceanBase = true
 		default:
 			s.semiSync = strings.TrimSuffix(name, "_enabled")
 		}

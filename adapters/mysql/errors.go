@@ -14,7 +14,7 @@ import (
 	"gongji/adapters/internal/sqlcore"
 )
 
-// Error numbers. Those with a remark exist in only one of the two servers.
+// Error numbers. Those with a remark exist in only one kind of server.
 const (
 	numberDatabaseDenied     = 1044
 	numberLoginDenied        = 1045
@@ -40,6 +40,7 @@ const (
 	numberQueryTimeout       = 3024 // MySQL
 	numberConflict           = 3101 // MySQL, in a replication group
 	numberCheck              = 3819 // MySQL
+	numberOceanBaseTimeout   = 4012 // OceanBase; the others use the number for errors in statements
 	numberConstraint         = 4025 // MariaDB
 	numberIdle               = 4031 // MySQL
 )
@@ -64,7 +65,7 @@ func (*database) Explain(err error) sqlcore.Fault {
 		fault.Class = sqlcore.ClassLostRace
 	case e.Number == numberDuplicate:
 		fault.Class = sqlcore.ClassUnique
-	case isOneOf(err, numberCheck, numberConstraint):
+	case e.Number == numberCheck, e.Number == numberConstraint && isState(err, "23"): // OceanBase has a 4025 too
 		fault.Class = sqlcore.ClassCheck
 	case isState(err, "23"), e.Number == numberSignal:
 		fault.Class = sqlcore.ClassRejected
@@ -82,7 +83,7 @@ func describeError(err error) string {
 	}
 	text := fmt.Sprintf("error %d, SQLSTATE %s", e.Number, e.SQLState[:])
 	switch {
-	case isOneOf(err, numberLockTimeout, numberStatementTimeout, numberQueryTimeout):
+	case isTimeout(err):
 		text += ", " + sqlcore.TimedOut
 	case isOneOf(err, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode):
 		text += ", " + sqlcore.ErrReadOnly.Error()
@@ -121,8 +122,15 @@ func isClosing(err error) bool {
 	return isState(err, "08") || isOneOf(err, numberShutdown, numberKilled, numberIdle)
 }
 
+// isTimeout reports whether the server has ended a statement at one of the session's time limits.
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[*mysqldriver.MySQLError](err)
+	return ok && e.Number == numberOceanBaseTimeout && strings.HasPrefix(e.Message, "Timeout") ||
+		isOneOf(err, numberLockTimeout, numberStatementTimeout, numberQueryTimeout)
+}
+
 // isTransient reports whether an error says nothing about the setup.
 func isTransient(err error) bool {
-	return numberOf(err) == 0 || isClosing(err) || isOneOf(err, numberLockTimeout, numberDeadlock, numberInterrupted,
-		numberStatementTimeout, numberQueryTimeout, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode)
+	return numberOf(err) == 0 || isClosing(err) || isTimeout(err) ||
+		isOneOf(err, numberDeadlock, numberInterrupted, numberReadOnlyOption, numberReadOnlyTx, numberReadOnlyMode)
 }

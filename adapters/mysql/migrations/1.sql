@@ -60,7 +60,11 @@ create table if not exists {schema}.movement (
 -- make a transaction wait for the replica.
 create table if not exists {schema}.row_lock (id integer primary key, writes bigint not null default 0) engine = InnoDB;
 
+-- MySQL 5.7 has no WITH, so the digits are repeated.
 insert ignore into {schema}.row_lock (id)
-with d (n) as (select 0 union select 1 union select 2 union select 3 union select 4 union select 5 union select 6
-  union select 7)
-select a.n * 512 + b.n * 64 + c.n * 8 + e.n from d a, d b, d c, d e union all select -1 union all select -2;
+select a.n * 512 + b.n * 64 + c.n * 8 + d.n from
+(select 0 n union select 1 union select 2 union select 3 union select 4 union select 5 union select 6 union select 7) a,
+(select 0 n union select 1 union select 2 union select 3 union select 4 union select 5 union select 6 union select 7) b,
+(select 0 n union select 1 union select 2 union select 3 union select 4 union select 5 union select 6 union select 7) c,
+(select 0 n union select 1 union select 2 union select 3 union select 4 union select 5 union select 6 union select 7) d
+union all select -1 union all select -2;
