@@ -44,7 +44,7 @@ topologyKey: kubernetes.io/hostname
 clusterDomain: cluster.local
 serviceType: ClusterIP  # The Service type of the platform API.
 storage:
-  size: 100Gi
+  size: 100Gi    # See docs/capacity.md. helm upgrade alone cannot change it: see docs/operations/install.md.
   className: ""  # If empty, the cluster's default class is used. The storage must make writes durable on fsync.
 resources:
   requests: {cpu: "1", memory: 2Gi}

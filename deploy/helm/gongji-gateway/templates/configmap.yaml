@@ -17,13 +17,15 @@
 {{- end }}
 {{- $replicas := int .Values.replicas }}
 {{- if or (lt $replicas 3) (gt $replicas 9) }}{{ fail "replicas: 应为 3 至 9 / must be 3 to 9" }}{{ end }}
-{{- $target := dig "backup" "target" "" $given }}
-{{- $mounted := or (not $target) (contains "://" $target) }}
-{{- range .Values.extraVolumeMounts }}
-  {{- $mounted = or $mounted (hasPrefix (print (clean .mountPath) "/") (print (clean $target) "/")) }}
-{{- end }}
-{{- if not $mounted }}
-  {{- fail "config.backup.target: 目录须位于 extraVolumeMounts 的共享卷上 / a folder must be on a shared volume of extraVolumeMounts" }}
+{{- range $key := list "target" "second_target" }}
+  {{- $target := dig "backup" $key "" $given }}
+  {{- $mounted := or (not $target) (contains "://" $target) }}
+  {{- range $.Values.extraVolumeMounts }}
+    {{- $mounted = or $mounted (hasPrefix (print (clean .mountPath) "/") (print (clean $target) "/")) }}
+  {{- end }}
+  {{- if not $mounted }}
+    {{- fail (printf "config.backup.%s: 目录须位于 extraVolumeMounts 的共享卷上 / a folder must be on a shared volume of extraVolumeMounts" $key) }}
+  {{- end }}
 {{- end }}
 {{- $peers := list }}
 {{- $wanted := list }}
