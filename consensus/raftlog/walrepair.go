@@ -1,6 +1,6 @@
 package raftlog
 
-// This file works around faults of raft-wal v0.4.0, the only published version. Its log is a row of
+// This file works around faults of raft-wal v0.4.0 (ADR 2 says why we use it). Its log is a row of
 // segment files. A full segment is sealed: it gets an index block, and a new one follows (rotation).
 // Three faults make a node unable to start or to write after a crash at the wrong moment:
 //
