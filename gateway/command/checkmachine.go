@@ -219,15 +219,20 @@ func (c *nodeChecker) checkBackup(ctx context.Context, address, s3File string) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	target, err := backupStore{s3File}.openTarget(c.p, address)
+	versions := false
 	if err == nil {
-		err = target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
+		versions, err = target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
 	}
 	if err != nil {
 		c.report("backup", finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).
 			Fix("请按 docs/operations/backup.md 核对 backup 配置。", "Check the backup section. See docs/operations/backup.md."))
 		return
 	}
-	c.report("backup", finding.Pass("可以写入和读取", "can be written and read").Show(address))
+	f := finding.Pass("可以写入和读取", "can be written and read")
+	if versions {
+		f = finding.Pass("可以写入和读取，已删除的文件会保留为历史版本", "can be written and read, and keeps deleted files as versions")
+	}
+	c.report("backup", f.Show(address))
 }
 
 // syncSlow is when a disk is too slow: a payment waits for several writes in a row.

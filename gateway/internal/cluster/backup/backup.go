@@ -13,8 +13,8 @@
 //	deletions/TIME.json        the signed orders by which archives were deleted (never deleted)
 //
 // With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
-// take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go and
-// snapshots.go run inside the node.
+// take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go,
+// health.go and snapshots.go run inside the node.
 package backup
 
 import (
@@ -67,6 +67,7 @@ const (
 	manifestMax     = 256 << 20 // bytes: about a million files
 	filesMax        = 1 << 22   // in a target: their names are held in memory
 	missingShown    = 10        // names in an error
+	nameTime        = "20060102T150405.000Z"
 	stateFolder     = "state"
 	archivesFolder  = "archives"
 
@@ -85,7 +86,7 @@ var namePattern = regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-([0-9a-f]{11})[A-Z2-7
 
 // newName names a backup for people. The order of backups does not depend on it: see compareBackups.
 func newName(stateAt, at time.Time) string {
-	return fmt.Sprintf("%s-%011x%s", stateAt.UTC().Format("20060102T150405.000Z"), at.UnixMilli(), rand.Text()[:4])
+	return fmt.Sprintf("%s-%011x%s", stateAt.UTC().Format(nameTime), at.UnixMilli(), rand.Text()[:4])
 }
 
 // Manifest says what a backup holds.
@@ -201,9 +202,13 @@ type store interface {
 	listFiles(ctx context.Context, from, until string) (map[string]int64, error)
 	// putFile stores a file durably, whole or not at all.
 	putFile(ctx context.Context, key string, in io.Reader, size int64) error
-	// getFile writes at most limit bytes of a file. Error: fs.ErrNotExist, among others.
+	// getFile writes at most limit bytes of a file. Errors: fs.ErrNotExist and ErrCold, among others.
 	getFile(ctx context.Context, key string, out io.Writer, limit int64) error
 	removeFile(ctx context.Context, key string) error
+	// keepsVersions reports whether removeFile only hides a file. The file at key must exist.
+	keepsVersions(ctx context.Context, key string) (bool, error)
+	// listVersions is listFiles, but includes hidden files. It may need a permission that the other methods do not.
+	listVersions(ctx context.Context, from, until string) (map[string]int64, error)
 }
 
 func isOurs(key string) bool {
@@ -271,18 +276,21 @@ func Open(address, s3File string, d Deps) (*Target, error) {
 	return t, nil
 }
 
-// List returns the names of the backups, the newest first, and then those whose manifest is damaged.
+// List returns the names of the backups, the newest first, and then those whose manifest cannot be read.
 func (t *Target) List(ctx context.Context) ([]string, error) {
 	sizes, err := t.listBackupFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, damaged, err := t.readManifests(ctx, sizes)
+	all, unread, err := t.readManifests(ctx, sizes)
 	names := make([]string, 0, len(all))
 	for _, m := range all {
 		names = append(names, m.Name)
 	}
-	return append(names, damaged...), err
+	for _, u := range unread {
+		names = append(names, u.Name)
+	}
+	return names, err
 }
 
 // backupNames returns the names of backups in descending order. Those of shipped snapshots come first.
@@ -300,27 +308,48 @@ func backupNames(sizes map[string]int64) []string {
 	return names
 }
 
-// readManifests returns the backups among some files, the newest first, and the names of those that are damaged.
-func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*Manifest, []string, error) {
+// unreadable is a backup whose manifest is corrupted or in cold storage. Its Manifest has only what the name says.
+type unreadable struct {
+	*Manifest
+
+	cause error
+}
+
+// isUnreadable reports whether an error is a lasting fault of one file, and not of the store.
+func isUnreadable(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrCold) }
+
+// parseName returns as much of a manifest as a name from backupNames says.
+func parseName(name string) *Manifest {
+	if m := parseShippedName(name); m != nil {
+		m.StateAt = m.At
+		return m
+	}
+	stamp, _, _ := strings.Cut(name, "-")
+	stateAt, _ := time.Parse(nameTime, stamp) // an impossible date counts as the oldest
+	return &Manifest{Version: manifestVersion, Name: name, StateAt: stateAt}
+}
+
+// readManifests returns the backups among some files, the newest first, and those that cannot be read.
+func (t *Target) readManifests(ctx context.Context, sizes map[string]int64) ([]*Manifest, []unreadable, error) {
 	var (
-		all     []*Manifest
-		damaged []string
+		all    []*Manifest
+		unread []unreadable
 	)
 	for _, name := range backupNames(sizes) {
 		switch m, err := t.ReadManifest(ctx, name); {
 		case err == nil:
 			all = append(all, m)
-		case errors.Is(err, ErrDamaged):
-			damaged = append(damaged, name)
+		case isUnreadable(err):
+			unread = append(unread, unreadable{parseName(name), err})
 		case !errors.Is(err, fs.ErrNotExist): // another node may be thinning
 			return nil, nil, err
 		}
 	}
 	slices.SortFunc(all, func(a, b *Manifest) int { return compareBackups(b, a) })
-	return all, damaged, nil
+	return all, unread, nil
 }
 
-// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, the store's.
+// ReadManifest reads the manifest of a backup that List has named. Errors: ErrDamaged, ErrCold, the store's.
 func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, error) {
 	key := manifestKey(name)
 	var text bytes.Buffer

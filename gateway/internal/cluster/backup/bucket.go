@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -42,6 +43,12 @@ const (
 // ErrSettings: the address of a store or its file of settings cannot be used.
 var ErrSettings = errors.New("S3 settings / S3 设置")
 
+// ErrCold means that the store has moved a file to a storage class from which it cannot be read directly.
+var ErrCold = errors.New("the file is in an archive storage class: move it back to a standard class, and remove the " +
+	"bucket's transition rule / 文件处于归档存储类型：请将其转回标准存储，并删除存储桶的转换规则")
+
+var errListRepeats = errors.New("the store repeats the first page of a list / 存储重复返回列表的第一页")
+
 type bucketSettings struct {
 	Endpoint    string `yaml:"endpoint"`
 	Region      string `yaml:"region"`
@@ -55,6 +62,8 @@ type bucket struct {
 	client *textfile.Cache[*minio.Client]
 	name   string
 	prefix string // empty, or ends with a slash
+
+	listsV1 atomic.Bool // the store has only the first version of the listing
 }
 
 func openBucket(address, file string, files *textfile.Watch) (*bucket, error) {
@@ -157,41 +166,83 @@ func (b *bucket) explainError(key string, err error) error {
 	if _, local := errors.AsType[*fs.PathError](err); err == nil || local {
 		return err
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	fix := "check --s3-file (endpoint, keys, virtual_host), the bucket, its permissions and the clock " +
+		"/ 请检查 --s3-file（endpoint、密钥、virtual_host）、存储桶及其权限和时钟"
+	switch response := minio.ToErrorResponse(err); {
+	case response.Code == minio.NoSuchKey:
 		err = fs.ErrNotExist
+	case response.Code == "InvalidObjectState":
+		return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, key, ErrCold)
+	case strings.Contains(strings.ToLower(response.Code+response.Message), "virtual"): // each vendor has its own code
+		fix = "the store requires the bucket in the host name: set virtual_host: true in the S3 settings file " +
+			"/ 该存储要求在主机名中指定存储桶：请在 S3 设置文件中设置 virtual_host: true"
 	}
-	return fmt.Errorf("s3://%s/%s%s: %w: check --s3-file, the bucket, its permissions and the clock "+
-		"/ 请检查 --s3-file、存储桶及其权限和时钟", b.name, b.prefix, key, err)
+	return fmt.Errorf("s3://%s/%s%s: %w: %s", b.name, b.prefix, key, err, fix)
 }
 
+// listFiles falls back to the first version of the listing. A store that has only that version may ignore the request
+// for the second, which then fails only when a list needs another page.
 func (b *bucket) listFiles(ctx context.Context, from, until string) (map[string]int64, error) {
+	v1 := b.listsV1.Load()
+	sizes, err := b.listRange(ctx, from, until, minio.ListObjectsOptions{UseV1: v1})
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	if !v1 && (response.Code == minio.NotImplemented || errors.Is(err, errListRepeats)) {
+		sizes, err = b.listRange(ctx, from, until, minio.ListObjectsOptions{UseV1: true})
+		b.listsV1.Store(err == nil)
+	}
+	return sizes, err
+}
+
+// listRange is listFiles for one kind of listing. With versions, it returns each key that has any stored version.
+func (b *bucket) listRange(
+	ctx context.Context, from, until string, options minio.ListObjectsOptions,
+) (map[string]int64, error) {
 	ctx, cancel := limitCall(ctx, 0)
 	defer cancel()
-	sizes := map[string]int64{}
+	sizes, first := map[string]int64{}, ""
 	shared := 0
 	for shared < min(len(from), len(until)) && from[shared] == until[shared] {
 		shared++
 	}
-	options := minio.ListObjectsOptions{Prefix: b.prefix + from[:shared], Recursive: true}
+	options.Prefix, options.Recursive = b.prefix+from[:shared], true
 	if len(from) > shared+1 { // no key equals from, which is only the beginning of one
 		options.StartAfter = b.prefix + from
 	}
 	for o := range b.client.Get().ListObjectsIter(ctx, b.name, options) {
-		if o.Err != nil {
+		switch {
+		case o.Err != nil:
 			return nil, b.explainError("", o.Err)
-		}
-		if len(sizes) == filesMax {
+		case o.Key == first && !options.WithVersions:
+			return nil, b.explainError("", errListRepeats)
+		case len(sizes) == filesMax:
 			return nil, errTooMany
 		}
+		first = cmp.Or(first, o.Key)
 		key, ok := strings.CutPrefix(o.Key, b.prefix)
-		if ok && key >= until { // S3 lists keys in ascending order
+		if ok && key >= until && !o.IsDeleteMarker { // keys ascend, but a page may list its markers separately
 			break
 		}
-		if ok && key >= from && isOurs(key) {
+		if ok && key >= from && isOurs(key) && !o.IsDeleteMarker {
 			sizes[key] = o.Size
 		}
 	}
 	return sizes, b.explainError("", ctx.Err()) // a list that was broken off must not pass for a whole one
+}
+
+// keepsVersions needs no permission beyond reading objects. If it may not read the bucket's setting, it looks at the
+// file at key, which was written recently.
+func (b *bucket) keepsVersions(ctx context.Context, key string) (bool, error) {
+	ctx, cancel := limitCall(ctx, 0)
+	defer cancel()
+	if setting, err := b.client.Get().GetBucketVersioning(ctx, b.name); err == nil {
+		return setting.Enabled() || setting.Suspended(), nil // a suspended bucket keeps the versions that it has
+	}
+	info, err := b.client.Get().StatObject(ctx, b.name, b.prefix+key, minio.StatObjectOptions{})
+	return info.VersionID != "" && info.VersionID != "null", b.explainError(key, err)
+}
+
+func (b *bucket) listVersions(ctx context.Context, from, until string) (map[string]int64, error) {
+	return b.listRange(ctx, from, until, minio.ListObjectsOptions{WithVersions: true})
 }
 
 func (b *bucket) putFile(ctx context.Context, key string, in io.Reader, size int64) error {
@@ -203,15 +254,61 @@ func (b *bucket) putFile(ctx context.Context, key string, in io.Reader, size int
 	return b.explainError(key, err)
 }
 
+// getFile continues a download that breaks off. minio-go retries a request only until its headers have arrived.
 func (b *bucket) getFile(ctx context.Context, key string, out io.Writer, limit int64) error {
 	ctx, cancel := limitCall(ctx, limit)
 	defer cancel()
-	in, _, _, err := minio.Core{Client: b.client.Get()}.GetObject(ctx, b.name, b.prefix+key, minio.GetObjectOptions{})
-	if err != nil {
-		return b.explainError(key, err)
+	in := &download{open: func(options minio.GetObjectOptions) (io.ReadCloser, http.Header, error) {
+		body, _, header, err := minio.Core{Client: b.client.Get()}.GetObject(ctx, b.name, b.prefix+key, options)
+		return body, header, err
+	}}
+	err := in.request()
+	if err == nil {
+		_, err = io.Copy(out, io.LimitReader(in, limit))
+		_ = in.body.Close() // the result does not depend on it
 	}
-	_, err = io.Copy(out, io.LimitReader(in, limit))
-	return b.explainError(key, errors.Join(err, in.Close()))
+	return b.explainError(key, err)
+}
+
+// download reads one object with at most callAttempts requests.
+type download struct {
+	open func(minio.GetObjectOptions) (io.ReadCloser, http.Header, error)
+
+	body     io.ReadCloser
+	etag     string // of the first response
+	done     int64  // bytes
+	requests int
+}
+
+// request asks for the rest of the object.
+func (d *download) request() error {
+	var options minio.GetObjectOptions
+	if d.done > 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-", d.done))
+	}
+	body, header, err := d.open(options)
+	if d.requests++; err != nil {
+		return err
+	}
+	if d.body = body; d.done > 0 && header.Get("ETag") != d.etag {
+		return errors.New("the file was replaced during its download: try again / 文件在下载期间被替换：请重试")
+	}
+	if d.etag = header.Get("ETag"); header.Get("Content-Range") == "" { // the store sends the whole object
+		_, err = io.CopyN(io.Discard, body, d.done)
+	}
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	n, err := d.body.Read(p)
+	if d.done += int64(n); err == nil || errors.Is(err, io.EOF) || d.requests >= callAttempts {
+		return n, err
+	}
+	_ = d.body.Close() // it is broken
+	return n, d.request()
 }
 
 func (b *bucket) removeFile(ctx context.Context, key string) error {

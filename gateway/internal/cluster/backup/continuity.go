@@ -104,7 +104,7 @@ func (t *Target) sumShippedEntry(ctx context.Context, s span, newest *Manifest, 
 		if err == nil {
 			return sumEntry(f.entries[len(f.entries)-1]), nil
 		}
-		if !errors.Is(err, ErrDamaged) {
+		if !isUnreadable(err) {
 			return "", err
 		}
 	}

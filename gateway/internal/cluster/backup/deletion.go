@@ -5,6 +5,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,14 @@ import (
 const (
 	deletionsFolder = "deletions"
 	deletionsRead   = 16 // older orders are only needed after a restore, or if the newest cannot be verified
+)
+
+var (
+	errVersionsLeft = errors.New("the bucket keeps deleted files as earlier versions: delete those versions, or wait " +
+		"until its lifecycle rule does / 存储桶把已删除的文件保留为历史版本：请删除这些版本，或等待生命周期规则将其删除")
+
+	errVersionsUnknown = errors.New("the bucket keeps deleted files as earlier versions, which could not be listed: " +
+		"grant the access key s3:ListBucketVersions / 存储桶把已删除的文件保留为历史版本，但无法列出：请授予访问密钥该权限")
 )
 
 // Address returns the folder or the s3:// address of the target.
@@ -133,9 +142,11 @@ func (t *Target) ApplyDeletion(
 		left, err := t.deleteArchives(ctx, o)
 		r := ledger.DeletionReport{Left: len(left), Files: left[:min(len(left), ledger.ReportedFilesMax)]}
 		sizes, unlisted := t.listBackupFiles(ctx)
-		all, damaged, unread := t.readManifests(ctx, sizes)
-		r.Backups = len(damaged) + len(slices.DeleteFunc(all, func(m *Manifest) bool { return m.StateAt.After(finished) }))
-		return r, errors.Join(err, unlisted, unread)
+		all, unread, failed := t.readManifests(ctx, sizes)
+		hidden, unknown := t.listHiddenBackups(ctx, o, sizes)
+		all = slices.DeleteFunc(append(all, hidden...), func(m *Manifest) bool { return m.StateAt.After(finished) })
+		r.Backups = len(unread) + len(all)
+		return r, errors.Join(cmp.Or(err, unknown), unlisted, failed)
 	})
 	if r.Ordered, r.Place, r.IsStore = o.Ordered, t.address, true; err != nil {
 		r.Problem = err.Error()
@@ -149,9 +160,7 @@ func (t *Target) deleteArchives(ctx context.Context, o *archive.DeletionOrder) (
 	if err != nil {
 		return nil, err
 	}
-	expired := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool {
-		return !archive.IsDeleted(strings.TrimPrefix(key, archivesFolder+"/"), o.Marks())
-	})
+	expired := selectExpired(sizes, o)
 	if err = t.storeDeletion(ctx, o); err != nil {
 		return expired, err
 	}
@@ -162,11 +171,60 @@ func (t *Target) deleteArchives(ctx context.Context, o *archive.DeletionOrder) (
 		}
 		return failed == nil
 	})
-	return left, err
+	versions, unknown := t.listKeptVersions(ctx, o, archivesFolder+"/", archivesFolder+pastSlash)
+	if kept := selectExpired(versions, o); len(kept) > 0 { // they include the files that could not be deleted
+		return kept, cmp.Or(err, errVersionsLeft)
+	}
+	return left, cmp.Or(err, unknown)
+}
+
+func selectExpired(sizes map[string]int64, o *archive.DeletionOrder) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(key string) bool {
+		return !archive.IsDeleted(strings.TrimPrefix(key, archivesFolder+"/"), o.Marks())
+	})
+}
+
+// listKeptVersions lists a range with its hidden files, or nothing if the store hides none. The order must be stored.
+// The gateway never deletes a version, because versions protect the backups against a stolen access key.
+func (t *Target) listKeptVersions(
+	ctx context.Context, o *archive.DeletionOrder, from, until string,
+) (map[string]int64, error) {
+	if keeps, err := t.store.keepsVersions(ctx, deletionKey(o)); err != nil || !keeps {
+		return nil, err
+	}
+	sizes, err := t.store.listVersions(ctx, from, until)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errVersionsUnknown, err)
+	}
+	return sizes, nil
+}
+
+// listHiddenBackups returns what the names say of the removed backups that a store keeps as earlier versions.
+func (t *Target) listHiddenBackups(
+	ctx context.Context, o *archive.DeletionOrder, visible map[string]int64,
+) ([]*Manifest, error) {
+	var hidden []*Manifest
+	// The names of manual backups begin with a digit, so they sort before the archives.
+	for _, keys := range [][2]string{{"", archivesFolder}, {snapshotsFolder + "/", snapshotsFolder + pastSlash}} {
+		versions, err := t.listKeptVersions(ctx, o, keys[0], keys[1])
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range backupNames(versions) {
+			if _, found := visible[manifestKey(name)]; !found {
+				hidden = append(hidden, parseName(name))
+			}
+		}
+	}
+	return hidden, nil
+}
+
+func deletionKey(o *archive.DeletionOrder) string {
+	return fmt.Sprintf("%s/%020d-%020d.json", deletionsFolder, o.Ordered.UnixMicro(), o.Signed.UnixMicro())
 }
 
 func (t *Target) storeDeletion(ctx context.Context, o *archive.DeletionOrder) error {
-	key := fmt.Sprintf("%s/%020d-%020d.json", deletionsFolder, o.Ordered.UnixMicro(), o.Signed.UnixMicro())
+	key := deletionKey(o)
 	text := o.Encode()
 	var there bytes.Buffer
 	if t.store.getFile(ctx, key, &there, textfile.SmallMax) == nil && bytes.Equal(there.Bytes(), text) {

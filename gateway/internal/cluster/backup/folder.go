@@ -71,6 +71,12 @@ func (d folder) removeFile(ctx context.Context, key string) error {
 	return nil
 }
 
+func (folder) keepsVersions(context.Context, string) (bool, error) { return false, nil }
+
+func (d folder) listVersions(ctx context.Context, from, until string) (map[string]int64, error) {
+	return d.listFiles(ctx, from, until)
+}
+
 func ignoreMissing(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,7 +52,8 @@ type site struct {
 	dir string
 	fed *regiontest.Federation
 
-	incomplete bool // the flag of a restore
+	incomplete bool         // the flag of a restore
+	ahead      atomic.Int64 // nanoseconds that the target's clock is ahead
 }
 
 // withSite runs a test in virtual time.
@@ -59,22 +61,31 @@ func withSite(t *testing.T, test func(s *site)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		fed, err := regiontest.New(regiontest.Config{Absent: []federation.Region{region}})
-		must(t, err)
-		s := &site{t: t, dir: t.TempDir(), fed: fed}
-		s.Target, err = backup.Open(s.dir, "", backup.Deps{
-			Now: time.Now, Trust: &backup.Trust{Region: string(region), Roots: fed.Roots, Checker: fed.Root},
-			View: func(dir string, view func(consensus.Reader, uint64, time.Time) error) error {
-				var state fakeState
-				text, failed := os.ReadFile(dir + "/meta.json")
-				must(t, failed, json.Unmarshal(text, &state))
-				return view(state, state.Index, state.Stamp)
-			},
-		})
-		must(t, err)
+		dir := t.TempDir()
+		s := newSite(t, dir, "")
+		s.dir = dir
 		test(s)
-		must(t, fed.Bus.Close())
 	})
+}
+
+func newSite(t *testing.T, address, s3File string) *site {
+	t.Helper()
+	fed, err := regiontest.New(regiontest.Config{Absent: []federation.Region{region}})
+	must(t, err)
+	t.Cleanup(func() { must(t, fed.Bus.Close()) })
+	s := &site{t: t, fed: fed}
+	s.Target, err = backup.Open(address, s3File, backup.Deps{
+		Now:   func() time.Time { return time.Now().Add(time.Duration(s.ahead.Load())) },
+		Trust: &backup.Trust{Region: string(region), Roots: fed.Roots, Checker: fed.Root},
+		View: func(dir string, view func(consensus.Reader, uint64, time.Time) error) error {
+			var state fakeState
+			text, failed := os.ReadFile(dir + "/meta.json")
+			must(t, failed, json.Unmarshal(text, &state))
+			return view(state, state.Index, state.Stamp)
+		},
+	})
+	must(t, err)
+	return s
 }
 
 // fakeNode always leads. Its entry N has the data "TAG N".
@@ -111,7 +122,10 @@ func (s *site) newNode(tag string, index uint64, h ledger.History) *fakeNode {
 }
 
 // start ships until stop is called or the test ends.
-func (n *fakeNode) start() *fakeNode {
+func (n *fakeNode) start() *fakeNode { return n.launch().advance(0) }
+
+// launch is start without the wait, so it also works in real time.
+func (n *fakeNode) launch() *fakeNode {
 	ctx, cancel := context.WithCancel(n.site.t.Context())
 	done := make(chan error, 1)
 	go func() { done <- n.shipper.Run(ctx) }()
@@ -120,7 +134,7 @@ func (n *fakeNode) start() *fakeNode {
 		must(n.site.t, <-done)
 	})
 	n.site.t.Cleanup(n.stop)
-	return n.advance(0)
+	return n
 }
 
 // advance applies entries, and lets two seconds pass.

@@ -11,28 +11,29 @@ import (
 )
 
 // Probe checks that a target has no other region's backups, and that a file can be written, read and deleted. If
-// keepAll is set, the store may forbid the deletion, and the small file then stays.
-func (t *Target) Probe(ctx context.Context, region string, keepAll bool) error {
-	_, err := callDetached(ctx, t, func() (struct{}, error) {
+// keepAll is set, the store may forbid the deletion, and the small file then stays. It also reports whether the store
+// keeps deleted files as earlier versions.
+func (t *Target) Probe(ctx context.Context, region string, keepAll bool) (bool, error) {
+	return callDetached(ctx, t, func() (bool, error) {
 		sizes, err := t.listBackupFiles(ctx)
 		if err != nil {
-			return struct{}{}, err
+			return false, err
 		}
 		if names := backupNames(sizes); len(names) > 0 {
 			if m, unread := t.ReadManifest(ctx, names[0]); unread == nil && m.Region != region {
-				return struct{}{}, ErrOtherRegion
+				return false, ErrOtherRegion
 			}
 		}
-		return struct{}{}, t.tryFile(ctx, keepAll)
+		return t.tryFile(ctx, keepAll)
 	})
-	return err
 }
 
-func (t *Target) tryFile(ctx context.Context, keepAll bool) error {
+func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {
 	key := "check-" + rand.Text()
 	if err := t.store.putFile(ctx, key, strings.NewReader(key), int64(len(key))); err != nil {
-		return err
+		return false, err
 	}
+	versions, _ := t.store.keepsVersions(ctx, key) // backups work without this answer
 	var read bytes.Buffer
 	err := t.store.getFile(ctx, key, &read, int64(len(key))+1)
 	if err == nil && read.String() != key {
@@ -41,5 +42,5 @@ func (t *Target) tryFile(ctx context.Context, keepAll bool) error {
 	if kept := t.store.removeFile(ctx, key); !keepAll {
 		err = errors.Join(err, kept)
 	}
-	return err
+	return versions, err
 }

@@ -3,6 +3,7 @@ package backup
 // This file verifies a backup, and restores a node from it.
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -33,13 +34,13 @@ func (t *Target) isBareSnapshot() bool {
 }
 
 // Find returns the backup of a name, or without one the newest. A bare snapshot has a manifest of version 0, without
-// region and files. Errors: ErrNone, ErrDamaged, the store's.
+// region and files. Errors: ErrNone, ErrDamaged, ErrCold, the store's.
 func (t *Target) Find(ctx context.Context, name string) (*Manifest, error) {
 	return t.FindBefore(ctx, name, 0)
 }
 
 // FindBefore is Find among the backups of the newest generation that do not go beyond an index; 0 is no limit. It does
-// not silently fall back to an older backup if the one that seems to be the newest is damaged.
+// not silently fall back to an older backup if the one that seems to be the newest cannot be read.
 func (t *Target) FindBefore(ctx context.Context, name string, index uint64) (*Manifest, error) {
 	if name == "" && t.isBareSnapshot() {
 		return &Manifest{Name: t.dir}, nil
@@ -55,15 +56,16 @@ func (t *Target) FindBefore(ctx context.Context, name string, index uint64) (*Ma
 			names, sizes = []string{name}, map[string]int64{manifestKey(name): 0}
 		}
 	}
-	all, damaged, err := t.readManifests(ctx, sizes)
+	all, unread, err := t.readManifests(ctx, sizes)
 	if err != nil {
 		return nil, err
 	}
-	if len(damaged) > 0 && damaged[0] == names[0] {
-		return nil, fmt.Errorf("%s: %w", manifestKey(damaged[0]), ErrDamaged)
+	if i := slices.IndexFunc(unread, func(u unreadable) bool { return u.mayBeNewest(names, all) }); i >= 0 {
+		return nil, unread[i].cause
 	}
 	for _, m := range all {
 		if m.Generation == all[0].Generation && m.History == all[0].History && (index == 0 || m.Index <= index) {
+			m.warnUnreadable(unread)
 			return m, t.checkHistory(ctx, m)
 		}
 	}
@@ -71,6 +73,25 @@ func (t *Target) FindBefore(ctx context.Context, name string, index uint64) (*Ma
 		name = fmt.Sprintf("%s (--index %d)", name, index)
 	}
 	return nil, fmt.Errorf("%s/%s: %w", t.address, name, ErrNone)
+}
+
+// mayBeNewest compares a backup with the readable ones, which are sorted with the newest first.
+func (u unreadable) mayBeNewest(names []string, all []*Manifest) bool {
+	switch {
+	case len(all) == 0:
+		return true
+	case errors.Is(u.cause, ErrDamaged):
+		return u.Name == names[0]
+	case u.Version == shippedVersion:
+		return cmp.Or(cmp.Compare(u.Generation, all[0].Generation), cmp.Compare(u.Index, all[0].Index)) > 0
+	}
+	return u.StateAt.After(all[0].StateAt)
+}
+
+func (m *Manifest) warnUnreadable(unread []unreadable) {
+	if len(unread) > 0 {
+		m.warn(fmt.Sprintf("%[1]d other backups cannot be read / 另有 %[1]d 个备份无法读取: %[2]v", len(unread), unread[0].cause))
+	}
 }
 
 // checkHistory refuses a backup that was copied in from another history, and warns of one of an earlier generation.

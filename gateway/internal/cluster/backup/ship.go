@@ -39,8 +39,9 @@ var (
 	errNoHistory = errors.New("the region has no history ID yet: finish upgrading all nodes, or check why they are not " +
 		"ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
 
-	errTargetLost = errors.New("backups have disappeared from the target, which is being filled again: check that it " +
-		"is still mounted / 备份位置中的备份已消失，正在重新写入：请检查该位置是否仍已挂载")
+	errTargetLost = errors.New("backups have disappeared from the target or were corrupted, and are being uploaded " +
+		"again: check that it is still mounted, and that nothing else changes its files " +
+		"/ 备份位置中的备份已消失或损坏，正在重新写入：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be scanned again")
@@ -75,7 +76,7 @@ type Shipper struct {
 	safeAt   time.Time // a restore would have all that the region did before this time
 	proven   bool      // otherwise safeAt is only the start of this node
 	index    uint64    // a restore would reach this entry
-	troubles [2]error  // of the log and of the snapshots
+	troubles [3]error  // of the log, of the snapshots and of the last check
 	loggedAt time.Time
 	lostAt   time.Time // when the target was last found to have lost backups
 }
@@ -84,6 +85,7 @@ type Shipper struct {
 const (
 	ofLog = iota
 	ofSnapshots
+	ofRestore
 )
 
 // RegisterMetrics registers the lag and the count of gaps. It must be called before Run.
@@ -92,7 +94,7 @@ func (s *Shipper) RegisterMetrics(registry prometheus.Registerer) error {
 	set.GaugeFunc("gongji_backup_lag_seconds",
 		"On the leader: seconds of data that a restore from backup.target would lose. 0 when no target is set. Until a "+
 			"new leader has caught up, it measures from the newest uploaded snapshot. If it cannot read the target, it "+
-			"measures from its own last upload or its start.",
+			"measures from its own last upload or its start. It also grows while the leader finds that a restore would fail.",
 		func() float64 {
 			if status := s.Status(); status != nil {
 				return float64(status.LagMS) / 1000
@@ -122,7 +124,7 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	out := &admin.ContinuousBackup{
 		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
 	}
-	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofSnapshots]); err != nil {
+	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofRestore], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()
 	} else if now.Sub(s.lostAt) < lossShown {
 		out.Problem = errTargetLost.Error()
@@ -155,6 +157,7 @@ func (s *Shipper) lead(ctx context.Context) error {
 	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
 		err := s.runSession(ctx)
 		if errors.Is(err, ErrRestored) { // there is nothing to lose yet
+			s.report(ctx, ofRestore, nil)
 			s.markSafe(s.Target.Now(), 0)
 		}
 		if !errors.Is(err, errBeginAgain) {
@@ -167,13 +170,15 @@ func (s *Shipper) lead(ctx context.Context) error {
 func (s *Shipper) setLeading(leads bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [2]error{}
+	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [3]error{}
 }
 
 func (s *Shipper) markSafe(at time.Time, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.safeAt, s.index, s.proven = at, index, true
+	if s.troubles[ofRestore] == nil { // otherwise the lag grows, which raises the alert
+		s.safeAt, s.index, s.proven = at, index, true
+	}
 }
 
 // inheritLag takes the time of the target's newest snapshot, unless this node knows of a later safe time.
@@ -230,6 +235,9 @@ type session struct {
 
 	// A restore needs a snapshot at or after this index, because the target has none yet or the log has a gap.
 	needed, stored atomic.Uint64
+
+	shipped atomic.Uint64 // a restore must reach this entry, unless a snapshot is needed
+	health  health
 }
 
 // runSession ships until ctx ends, or until the target must be surveyed again.
@@ -239,6 +247,7 @@ func (s *Shipper) runSession(ctx context.Context) error {
 	if err := x.surveyTarget(ctx); err != nil {
 		return err
 	}
+	x.shipped.Store(x.next - 1)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return x.runLog(ctx) })
 	g.Go(func() error { return x.runSnapshots(ctx) })
@@ -301,6 +310,7 @@ func (x *session) surveyTarget(ctx context.Context) error {
 	if newest.Index == 0 && x.hasLostAllBackups(ctx) {
 		x.reportLoss(ctx)
 	}
+	x.report(ctx, ofSnapshots, newest.checkComplete())
 	x.inheritLag(newest.At)
 	x.newest.Store(newest)
 	segments, err := x.Target.listSegments(ctx, x.place.Generation, newest.Index+1)
@@ -378,6 +388,7 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	x.next += uint64(len(entries))
+	x.shipped.Store(x.next - 1)
 	size := 0
 	for _, e := range entries {
 		size += entryHead + len(e.Data)

@@ -47,22 +47,26 @@ func parseShippedName(name string) *Manifest {
 // findShippedSnapshot returns what the name of a generation's newest shipped snapshot says, or an empty manifest.
 func (t *Target) findShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
 	sizes, err := t.listFolder(ctx, snapshotsFolder)
-	for _, name := range backupNames(sizes) {
-		if m := parseShippedName(name); m != nil && m.Generation == generation {
-			return m, err
-		}
-	}
-	return new(Manifest), err
+	return selectShippedSnapshot(sizes, generation), err
 }
 
-// readShippedSnapshot also reads the manifest. If that is damaged, the result has no time, so a snapshot is due.
+func selectShippedSnapshot(sizes map[string]int64, generation uint64) *Manifest {
+	for _, name := range backupNames(sizes) {
+		if m := parseShippedName(name); m != nil && m.Generation == generation {
+			return m
+		}
+	}
+	return new(Manifest)
+}
+
+// readShippedSnapshot also reads the manifest. If it cannot, the result has no time, so a snapshot is due.
 func (t *Target) readShippedSnapshot(ctx context.Context, generation uint64) (*Manifest, error) {
 	named, err := t.findShippedSnapshot(ctx, generation)
 	if err != nil || named.Name == "" {
 		return named, err
 	}
 	m, err := t.ReadManifest(ctx, named.Name)
-	if errors.Is(err, ErrDamaged) {
+	if isUnreadable(err) {
 		return &Manifest{Index: named.Index}, nil
 	}
 	return m, err
@@ -105,6 +109,7 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			if len(x.Signer.listRevoked(x.revoked)) > 0 { // a restore would refuse what such a key has signed
 				x.due = now
 			}
+			x.watchHealth(ctx)
 		}
 		// More than the interval means a wrong clock. runLog reports a failed claim.
 		left := x.due.Sub(now)
@@ -121,12 +126,21 @@ func (x *session) runSnapshots(ctx context.Context) error {
 		x.stored.Store(m.Index)
 		x.newest.Store(m)
 		x.due, x.revoked, pause = now.Add(every), m.Revoked, shipEvery
-		if err = m.checkComplete(); err == nil {
-			err = errors.Join(x.Record(m), x.thinTarget(ctx, m))
-		}
-		x.report(ctx, ofSnapshots, err)
+		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
 	}
 	return nil
+}
+
+// acceptSnapshot records a new snapshot and removes older ones, but only if it can be restored.
+func (x *session) acceptSnapshot(ctx context.Context, m *Manifest) error {
+	healthy := x.checkHealth(ctx)
+	if x.health.unaccepted = nil; !healthy {
+		x.health.unaccepted = m
+	}
+	if err := m.checkComplete(); err != nil || !healthy {
+		return err
+	}
+	return errors.Join(x.Record(m), x.thinTarget(ctx, m))
 }
 
 // shipSnapshot takes a snapshot, and stores those of its files and archives that the target lacks.
@@ -217,24 +231,44 @@ func (x *session) thinTarget(ctx context.Context, good *Manifest) error {
 	if err != nil {
 		return err
 	}
-	kept, _, err := t.readManifests(ctx, sizes)
+	kept, unread, err := t.readManifests(ctx, sizes)
 	if err != nil {
 		return err
 	}
-	oldest := good // of those that keep their log
-	for i, m := range kept {
+	oldest := findOldestWithLog(good, kept, unread, backupNames(sizes), c.KeepLast)
+	for _, m := range kept {
 		for _, f := range m.State {
 			delete(unused, m.keyOf(f))
-		}
-		if i < c.KeepLast && compareBackups(m, oldest) < 0 {
-			oldest = m
 		}
 	}
 	if !slices.ContainsFunc(kept, func(m *Manifest) bool { return m.Name == good.Name }) {
 		return fmt.Errorf("%s: %w", good.Name, ErrDamaged)
 	}
+	if len(unread) > 0 { // any table may belong to such a snapshot
+		return errors.Join(fmt.Errorf("%w: %w", errTablesKept, unread[0].cause), t.removeUnused(ctx, nil, oldest))
+	}
 	return t.removeUnused(ctx, slices.Collect(maps.Keys(unused)), oldest)
 }
+
+// findOldestWithLog returns the oldest snapshot that keeps its log. One that cannot be read keeps its log as long as a
+// readable one would, but does not take the place of one. The names are in descending order.
+func findOldestWithLog(good *Manifest, kept []*Manifest, unread []unreadable, names []string, last int) *Manifest {
+	oldest := good
+	for _, m := range kept[:min(last, len(kept))] {
+		if compareBackups(m, oldest) < 0 {
+			oldest = m
+		}
+	}
+	for _, u := range unread {
+		if slices.Index(names, u.Name) < last && u.Name < oldest.Name {
+			oldest = u.Manifest
+		}
+	}
+	return oldest
+}
+
+var errTablesKept = errors.New("no old tables are removed while the manifest of a snapshot cannot be read: repair " +
+	"or delete that manifest / 有快照的清单无法读取，因此不清理旧的数据表文件：请修复或删除该清单")
 
 func (x *session) proveLeadership(ctx context.Context) error {
 	err := x.Log.Read(ctx, func(consensus.Reader) error { return nil })

@@ -69,6 +69,9 @@ func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*M
 		return nil, 0, err
 	}
 	j.applyOwnDeletion(ctx)
+	if _, err = t.sampleFiles(ctx, m.keysOf(m.Archives), ""); err != nil { // the older ones were not read back
+		m.warn(fmt.Sprintf("%v: %v", errNotRestorable, err))
+	}
 	if t.dir != "" && IsInside(t.dir, c.DataDir) {
 		m.warn(inDataDir)
 	}
@@ -105,9 +108,12 @@ func (j *job) readTarget(ctx context.Context) error {
 	if j.sizes, err = j.listBackupFiles(ctx); err != nil {
 		return err
 	}
-	all, _, err := j.readManifests(ctx, j.sizes)
-	if err != nil || len(all) == 0 {
+	all, unread, err := j.readManifests(ctx, j.sizes)
+	if err != nil {
 		return err
+	}
+	if j.m.warnUnreadable(unread); len(all) == 0 {
+		return j.checkOwnerKnown(ctx, unread)
 	}
 	if j.before = all[0]; j.before.Region != j.m.Region {
 		return fmt.Errorf("%s: %s: %w", j.address, j.before.Region, ErrOtherRegion)
@@ -120,6 +126,18 @@ func (j *job) readTarget(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// checkOwnerKnown rejects a target in which only manifests in cold storage can tell whose backups it has.
+func (j *job) checkOwnerKnown(ctx context.Context, unread []unreadable) error {
+	i := slices.IndexFunc(unread, func(u unreadable) bool { return errors.Is(u.cause, ErrCold) })
+	if i < 0 {
+		return nil
+	}
+	if all, err := j.listGenerations(ctx); err != nil || len(all) > 0 {
+		return err
+	}
+	return unread[i].cause
 }
 
 func (j *job) isStored(f File) bool {

@@ -41,8 +41,8 @@ func (s *sieve) keepBackup(stateAt time.Time) bool {
 
 // Thin removes backups that keep does not name, and returns their names. It removes only those older than good, which
 // has just been made: so two nodes that thin at once cannot remove each other's. Shipped snapshots and copied ones are
-// thinned separately. A backup whose manifest is damaged stays. Errors: ErrIncomplete and ErrDamaged, both about good;
-// the store's.
+// thinned separately. A backup whose manifest cannot be read stays. Errors: ErrIncomplete and ErrDamaged, both about
+// good; the store's.
 func (t *Target) Thin(ctx context.Context, good *Manifest, keep Keep) ([]string, error) {
 	sizes, err := t.listBackupFiles(ctx)
 	if err = errors.Join(err, good.checkComplete()); err != nil {

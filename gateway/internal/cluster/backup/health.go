@@ -1,0 +1,146 @@
+package backup
+
+// This file has the leader check that a restore would find what it has shipped. A successful upload does not prove
+// that, because a store can later lose a file, move it to cold storage or fail to list it. The check lists what a
+// restore lists, but reads only a sample. gateway backup verify reads every byte.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	checkEvery   = 5 * time.Minute
+	recheckEvery = 30 * time.Second // after a failed check
+	checkWithin  = 10 * time.Minute // a check that hangs fails
+	sampleSize   = 16               // files of which one check reads the first byte
+)
+
+var errNotRestorable = errors.New("a restore from the target would fail / 从该备份位置还原将会失败")
+
+// health is the state of a session's checks. Only runSnapshots uses it.
+type health struct {
+	checkedAt  time.Time
+	failed     bool
+	repaired   bool      // a snapshot was requested for the present fault
+	cursor     string    // the key at which the next sample begins
+	unaccepted *Manifest // a new snapshot that is recorded when a check passes
+}
+
+// watchHealth runs a check if one is due. runLog reports an unavailable target, and a known gap already stops the lag
+// from falling.
+func (x *session) watchHealth(ctx context.Context) {
+	every := checkEvery
+	if x.health.failed {
+		every = recheckEvery
+	}
+	if x.Target.Now().Sub(x.health.checkedAt).Abs() < every || x.stored.Load() < max(x.needed.Load(), 1) ||
+		x.claim(ctx) != nil {
+		return
+	}
+	if m := x.health.unaccepted; m != nil {
+		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
+		return
+	}
+	x.checkHealth(ctx)
+}
+
+// checkHealth reports the result of a check to the status. If a file is missing or corrupted, it requests a snapshot,
+// which replaces the file. It does so once for each fault, so that a broken store is not filled with snapshots.
+func (x *session) checkHealth(ctx context.Context) bool {
+	limited, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+	h, shipped := &x.health, x.shipped.Load()
+	if x.stored.Load() < x.needed.Load() { // the log has a known gap
+		shipped = 0
+	}
+	var err error
+	h.cursor, err = x.Target.checkRestorable(limited, x.place.Generation, shipped, h.cursor)
+	h.checkedAt, h.failed = x.Target.Now(), err != nil
+	if errors.Is(err, ErrDamaged) && !h.repaired {
+		h.repaired, x.due = true, h.checkedAt
+		x.reportLoss(ctx)
+	}
+	if h.repaired = h.repaired && h.failed; h.failed {
+		err = fmt.Errorf("%w: %w", errNotRestorable, err)
+	}
+	x.report(ctx, ofRestore, err)
+	return !h.failed
+}
+
+// checkRestorable checks a generation's newest shipped snapshot, and that the log after it reaches an index. It reads
+// a sample of files from a cursor on, and returns the next cursor. Errors: ErrDamaged, ErrCold, the store's.
+func (t *Target) checkRestorable(ctx context.Context, generation, index uint64, cursor string) (string, error) {
+	sizes, err := t.listBackupFiles(ctx)
+	if err != nil {
+		return cursor, err
+	}
+	named := selectShippedSnapshot(sizes, generation)
+	if named.Name == "" {
+		return cursor, fmt.Errorf("%s/%s: %w", t.address, snapshotsFolder, ErrDamaged)
+	}
+	m, err := t.ReadManifest(ctx, named.Name)
+	if err == nil {
+		err = t.skipDeleted(ctx, m) // after the list, because an order is stored before its archives are deleted
+	}
+	if err == nil {
+		err = t.checkLogReaches(ctx, m, index)
+	}
+	if err != nil {
+		return cursor, err
+	}
+	files := slices.Concat(m.Archives, m.State)
+	for _, f := range files {
+		if size, ok := sizes[m.keyOf(f)]; !ok || size != f.Size {
+			return cursor, fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+		}
+	}
+	maps.DeleteFunc(sizes, func(key string, _ int64) bool { return !strings.HasPrefix(key, directoriesFolder+"/") })
+	directories := slices.Sorted(maps.Keys(sizes))
+	return t.sampleFiles(ctx, append(m.keysOf(files), directories[max(len(directories)-directoriesKept, 0):]...), cursor)
+}
+
+// checkLogReaches checks that the listed segments continue a snapshot up to an index, and reads the one that has it.
+// Later segments do not count, because they were being written during the list.
+func (t *Target) checkLogReaches(ctx context.Context, m *Manifest, index uint64) error {
+	segments, err := t.listSegments(ctx, m.Generation, m.Index+1)
+	if err != nil {
+		return err
+	}
+	if reach, _ := findReach(m.Index, segments); reach < index {
+		return fmt.Errorf("%s/%s: entry %[3]d / 第 %[3]d 条: %[4]w", t.address, logFolder, reach+1, ErrDamaged)
+	}
+	if i := slices.IndexFunc(segments, func(s segment) bool { return s.last == index }); i >= 0 {
+		_, err = t.readSegment(ctx, m.Generation, segments[i])
+	}
+	return err
+}
+
+func (m *Manifest) keysOf(files []File) []string {
+	keys := make([]string, len(files))
+	for i, f := range files {
+		keys[i] = m.keyOf(f)
+	}
+	return keys
+}
+
+// sampleFiles reads the first byte of some files from a cursor on, and returns the next cursor. The cursor stays at a
+// file that fails, so that another sample cannot clear the fault. A deletion order may remove a file meanwhile.
+func (t *Target) sampleFiles(ctx context.Context, keys []string, cursor string) (string, error) {
+	slices.Sort(keys)
+	first, _ := slices.BinarySearch(keys, cursor)
+	for i := range min(sampleSize, len(keys)) {
+		key := keys[(first+i)%len(keys)]
+		if err := ignoreMissing(t.store.getFile(ctx, key, io.Discard, 1)); err != nil {
+			return key, err
+		}
+		cursor = keys[(first+i+1)%len(keys)]
+	}
+	return cursor, nil
+}
