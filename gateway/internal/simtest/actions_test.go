@@ -43,6 +43,7 @@ func listActions() []action {
 		{"payPremium", 0, 2, (*swarm).payPremium},
 		{"enterBillAgain", 0, 4, (*swarm).enterBillAgain},
 		{"retryRequest", 0, 4, (*swarm).retryRequest},
+		{"busyHour", 0, 1, (*swarm).playBusyHour},
 
 		// The agency.
 		{"creditAccount", 0, 3, (*swarm).creditAccount},

@@ -46,6 +46,10 @@ func (s *swarm) drawBill() *bill {
 }
 
 func (s *swarm) sendForBill(b *bill, path string, body any) error {
+	return s.send(s.newBillRequest(b, path, body))
+}
+
+func (s *swarm) newBillRequest(b *bill, path string, body any) *request {
 	var r *request
 	r = newRequest(b.at, http.MethodPost, "/v1/payments"+path, body, func(p *client.Payment) {
 		if b.last, r.declinedAs = *p, ""; b.form.Confirm == client.ConfirmAuto && isUnpaid(p) {
@@ -59,7 +63,7 @@ func (s *swarm) sendForBill(b *bill, path string, body any) error {
 			}
 		}
 	})
-	return s.send(r)
+	return r
 }
 
 func (s *swarm) createPayment() error {
