@@ -116,6 +116,7 @@ type PremiumRecord struct {
 	Wait       time.Duration
 	Due        time.Time     // the deadline that stands in the state
 	Claim      *PremiumClaim `record:"rare"`
+	Outages    int           `record:"rare"` // attempts in a row in which a payer could not be asked
 }
 
 // PremiumClaim is a payment that a payer's region has declined because it had paid the premium at an earlier home.

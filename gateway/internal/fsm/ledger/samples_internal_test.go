@@ -393,7 +393,7 @@ func samplePremiums() []sample {
 		}),
 		of("premium", PremiumRecord{
 			"resident_premium", 2027, "n-1", 400, StatePaying, "core_unavailable", 2, "p-1", true, true, sampleTime(4),
-			time.Second, sampleTime(5), &PremiumClaim{"310000", "p-1"},
+			time.Second, sampleTime(5), &PremiumClaim{"310000", "p-1"}, 3,
 		}),
 		of("season", SeasonRecord{2027, 20_001, "after", true, true, true, 1, 2, 3, 4, 5}),
 	}

@@ -1774,8 +1774,11 @@ func (r *PremiumRecord) Walk(c *record.Coder) {
 	c.Time(&r.TakeBy)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if r.Claim != nil || c.IsReading() {
+	if r.Claim != nil || r.Outages != 0 || c.IsReading() {
 		record.Opt(c, &r.Claim)
+	}
+	if r.Outages != 0 || c.IsReading() {
+		record.Int(c, &r.Outages)
 	}
 }
 

@@ -26,12 +26,7 @@ const (
 	LookUp              // the query to the beneficiary's region
 	Hold                // the hold in a payer's region
 	Premium             // a hold for a premium, which yields to the holds of patients
-	// repeatedHold replaces Hold for a grant that has grantHoldsMax others. A core system serves one account's calls in
-	// turn, so a busy or locked account must not use the places of the others.
-	repeatedHold
 )
-
-const grantHoldsMax = 4
 
 // Errors of Take.
 var (
@@ -41,107 +36,119 @@ var (
 	ErrSilent = errors.New("admission: the region does not respond")
 )
 
-// Key names one limit. The step Log has no region.
-type Key struct {
-	Step   Step
-	Region federation.Region
+// Request asks for a place.
+type Request struct {
+	Step     Step
+	Region   federation.Region // empty for the step Log
+	Platform string
+	// Subject names the grant or the person, without personal data. It may be empty. A core system serves one account's
+	// calls in turn, so a subject that is busy or locked must not use the places of the others.
+	Subject string
+}
+
+// subjectMax is how many requests of one subject use the ordinary limit. The others share a second one.
+const subjectMax = 4
+
+// key names one limit.
+type key struct {
+	step     Step
+	region   federation.Region
+	repeated bool
 }
 
 // Gate has the limits of one node. The zero value is ready for use. It is safe for concurrent use.
 type Gate struct {
-	mu     sync.Mutex
-	limits map[Key]*limit // at most four for each member of the federation, and one more
-	grants map[string]int // how many holds of each run or wait
+	mu       sync.Mutex
+	limits   map[key]*limit // at most six for each member of the federation, and one more
+	subjects map[string]int // how many requests of each run or wait
 }
 
 // limitOf returns a limit. g.mu must be held.
-func (g *Gate) limitOf(key Key, now time.Time) *limit {
-	l := g.limits[key]
+func (g *Gate) limitOf(k key, now time.Time) *limit {
+	l := g.limits[k]
 	if l == nil {
 		if g.limits == nil {
-			g.limits = map[Key]*limit{}
+			g.limits, g.subjects = map[key]*limit{}, map[string]int{}
 		}
-		l = newLimit(tuningOf(key.Step))
-		g.limits[key] = l
+		l = newLimit(tuningOf(k.step))
+		g.limits[k] = l
 	}
 	l.forgetIfIdle(now)
 	return l
 }
 
+func (g *Gate) keyOf(r Request) key {
+	return key{r.Step, r.Region, r.Step != Premium && g.subjects[r.Subject] >= subjectMax}
+}
+
+// register counts a request for its subject, and returns its limit. g.mu must be held.
+func (g *Gate) register(r Request, now time.Time) *limit {
+	l := g.limitOf(g.keyOf(r), now)
+	if r.Subject != "" {
+		g.subjects[r.Subject]++
+	}
+	return l
+}
+
+func (g *Gate) unregister(r Request) {
+	if g.subjects[r.Subject]--; g.subjects[r.Subject] <= 0 {
+		delete(g.subjects, r.Subject)
+	}
+}
+
 // Take waits for a place until a deadline. The errors are ErrFull, ErrSilent and that of the context.
-func (g *Gate) Take(ctx context.Context, key Key, platform string, by time.Time) (*Place, error) {
+func (g *Gate) Take(ctx context.Context, r Request, by time.Time) (*Place, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.take(ctx, key, platform, by)
+	l := g.register(r, time.Now())
+	if err := g.awaitTurn(ctx, l, r, by); err != nil {
+		g.unregister(r)
+		return nil, err
+	}
+	return g.newPlace(l, r), nil
 }
 
-// TakeForGrant is Take for a hold on a grant.
-func (g *Gate) TakeForGrant(ctx context.Context, key Key, grant, platform string, by time.Time) (*Place, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.countGrant(grant, 1) > grantHoldsMax && key.Step == Hold {
-		key.Step = repeatedHold
-	}
-	place, err := g.take(ctx, key, platform, by)
-	if err == nil {
-		place.grant = grant
-		return place, nil
-	}
-	g.countGrant(grant, -1)
-	return nil, err
-}
-
-// countGrant changes the number of a grant's holds, and returns it. g.mu must be held.
-func (g *Gate) countGrant(grant string, change int) int {
-	if g.grants == nil {
-		g.grants = map[string]int{}
-	}
-	if g.grants[grant] += change; g.grants[grant] == 0 {
-		delete(g.grants, grant)
-	}
-	return g.grants[grant]
-}
-
-// take releases g.mu while it waits.
-func (g *Gate) take(ctx context.Context, key Key, platform string, by time.Time) (*Place, error) {
+// awaitTurn releases g.mu while it waits. A premium does not wait for a silent region, because that would delay the
+// premiums of the others.
+func (g *Gate) awaitTurn(ctx context.Context, l *limit, r Request, by time.Time) error {
 	now := time.Now()
-	l := g.limitOf(key, now)
-	if l.isQueueFull(platform, now) {
-		return nil, l.reject(now)
+	if l.isQueueFull(r.Platform, now) {
+		return l.reject(now)
 	}
-	turn := l.enqueue(platform)
-	defer l.dequeue(platform, turn)
+	turn := l.enqueue(r.Platform)
+	defer l.dequeue(r.Platform, turn)
 	for l.admitWaiting(now); !turn.admitted; l.admitWaiting(now) {
 		if ctx.Err() != nil {
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
-		if !now.Before(by) {
-			return nil, l.reject(now)
+		if !now.Before(by) || r.Step == Premium && l.isSilent(now) {
+			return l.reject(now)
 		}
 		g.mu.Unlock()
 		turn.await(ctx, min(by.Sub(now), pausePoll))
 		g.mu.Lock()
 		now = time.Now()
 	}
-	return g.newPlace(l, platform, now), nil
+	return nil
 }
 
 // Force takes a place even if none is free. It is for a later payer of a payment that is already in the log.
-func (g *Gate) Force(key Key, platform string) *Place {
+func (g *Gate) Force(r Request) *Place {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now := time.Now()
-	l := g.limitOf(key, now)
-	l.occupy(l.shareOf(platform))
-	return g.newPlace(l, platform, now)
+	l := g.register(r, time.Now())
+	l.occupy(l.shareOf(r.Platform), true)
+	p := g.newPlace(l, r)
+	p.forced = true
+	return p
 }
 
-// IsOverdrawn reports whether forced places exceed the limit of a region that still responds.
-func (g *Gate) IsOverdrawn(key Key) bool {
+// IsOverdrawn reports whether a platform must not begin payments that may need Force for this request.
+func (g *Gate) IsOverdrawn(r Request) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	l := g.limits[key]
-	return l != nil && float64(l.running) > l.ceiling()+1 && !l.isSilent(time.Now())
+	l := g.limits[g.keyOf(r)]
+	return l != nil && l.isOverdrawn(r.Platform) && !l.isSilent(time.Now())
 }
 
 // Rejects reports whether Take would reject a platform's request for the step Log without waiting.
@@ -149,7 +156,7 @@ func (g *Gate) Rejects(platform string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	l := g.limitOf(Key{Step: Log}, now)
+	l := g.limitOf(key{step: Log}, now)
 	full := l.isQueueFull(platform, now)
 	if full {
 		l.rejected = now
@@ -160,20 +167,20 @@ func (g *Gate) Rejects(platform string) bool {
 // Place is the permission to perform one step. The first call of Done, TimedOut or Leave frees it, and later calls do
 // nothing. They also do nothing on a nil Place.
 type Place struct {
-	gate     *Gate
-	limit    *limit
-	platform string
-	grant    string // empty unless TakeForGrant has counted it
-	began    time.Time
-	alone    bool        // so few steps were in progress that this one had no queue ahead of it
-	lease    *time.Timer // nil if the step has no lease
-	vacated  bool
-	ended    bool
+	gate    *Gate
+	limit   *limit
+	request Request
+	began   time.Time
+	alone   bool        // so few steps were in progress that this one had no queue ahead of it
+	lease   *time.Timer // nil if the step has no lease
+	forced  bool
+	vacated bool
+	ended   bool
 }
 
 // newPlace returns a place that has been counted. g.mu must be held.
-func (g *Gate) newPlace(l *limit, platform string, now time.Time) *Place {
-	p := &Place{gate: g, limit: l, platform: platform, began: now, alone: l.running <= aloneMax}
+func (g *Gate) newPlace(l *limit, r Request) *Place {
+	p := &Place{gate: g, limit: l, request: r, began: time.Now(), alone: l.running <= aloneMax}
 	if l.lease > 0 {
 		p.lease = time.AfterFunc(l.lease, func() {
 			g.mu.Lock()
@@ -190,14 +197,14 @@ func (p *Place) Restart() { p.began = time.Now() }
 // Done reports that the step has its response.
 func (p *Place) Done() {
 	p.end(func(l *limit, now time.Time) {
-		delete(l.locked, p.grant)
+		delete(l.locked, p.request.Subject)
 		l.noteResponse(now.Sub(p.began), p.alone, now)
 	})
 }
 
 // TimedOut reports that the step has ended without a response.
 func (p *Place) TimedOut() {
-	p.end(func(l *limit, now time.Time) { l.noteTimeout(now.Sub(p.began), p.grant, now) })
+	p.end(func(l *limit, now time.Time) { l.noteTimeout(now.Sub(p.began), p.request.Subject, now) })
 }
 
 // Leave reports that nobody waits for the response anymore. The time counts only if it is too long already, so that
@@ -222,9 +229,7 @@ func (p *Place) end(note func(l *limit, now time.Time)) {
 	if p.ended = true; p.lease != nil {
 		p.lease.Stop()
 	}
-	if p.grant != "" {
-		p.gate.countGrant(p.grant, -1)
-	}
+	p.gate.unregister(p.request)
 	now := time.Now()
 	note(p.limit, now)
 	p.vacate(now)
@@ -234,7 +239,7 @@ func (p *Place) end(note func(l *limit, now time.Time)) {
 func (p *Place) vacate(now time.Time) {
 	if !p.vacated {
 		p.vacated = true
-		p.limit.release(p.platform, now)
+		p.limit.release(p.request.Platform, p.forced, now)
 	}
 	p.limit.admitWaiting(now)
 }

@@ -11,7 +11,7 @@ import (
 	"gongji/gateway/internal/serving/admission"
 )
 
-var hold = admission.Key{Step: admission.Hold, Region: "310000"}
+var hold = admission.Request{Step: admission.Hold, Region: "310000"}
 
 // server is a region that starts a number of steps a second, in the order of their arrival.
 type server struct {
@@ -40,17 +40,18 @@ type tally struct {
 const floodTime = 40 * time.Second
 
 // offer sends requests at a fixed rate for floodTime, whether or not earlier ones have ended.
-func (c *tally) offer(all *sync.WaitGroup, g *admission.Gate, key admission.Key, platform string, rate int, s *server) {
+func (c *tally) offer(all *sync.WaitGroup, g *admission.Gate, r admission.Request, platform string, rate int, s *server) {
 	all.Go(func() {
 		for range rate * int(floodTime.Seconds()) {
 			time.Sleep(time.Second / time.Duration(rate))
-			all.Go(func() { c.ask(g, key, platform, s) })
+			all.Go(func() { c.ask(g, r, platform, s) })
 		}
 	})
 }
 
-func (c *tally) ask(g *admission.Gate, key admission.Key, platform string, s *server) {
-	place, err := g.Take(context.Background(), key, platform, time.Now().Add(time.Second/2))
+func (c *tally) ask(g *admission.Gate, r admission.Request, platform string, s *server) {
+	r.Platform = platform
+	place, err := g.Take(context.Background(), r, time.Now().Add(time.Second/2))
 	began := time.Now()
 	if err == nil {
 		s.serve()
@@ -102,7 +103,7 @@ func TestManyRegionsShareOnePayerRegion(t *testing.T) {
 		var all sync.WaitGroup
 		var premiums, patients tally
 		for range 40 {
-			premiums.offer(&all, new(admission.Gate), admission.Key{Step: admission.Premium, Region: "310000"}, "tax", 8, s)
+			premiums.offer(&all, new(admission.Gate), admission.Request{Step: admission.Premium, Region: "310000"}, "tax", 8, s)
 		}
 		patients.offer(&all, new(admission.Gate), hold, "hospital", 3, s)
 		all.Wait()
@@ -113,11 +114,11 @@ func TestManyRegionsShareOnePayerRegion(t *testing.T) {
 	})
 }
 
-func takeAll(t *testing.T, g *admission.Gate, key admission.Key) ([]*admission.Place, error) {
+func takeAll(t *testing.T, g *admission.Gate, r admission.Request) ([]*admission.Place, error) {
 	t.Helper()
 	var places []*admission.Place
 	for {
-		place, err := g.Take(t.Context(), key, "hospital", time.Now())
+		place, err := g.Take(t.Context(), r, time.Now())
 		if err != nil {
 			return places, err
 		}
@@ -177,11 +178,11 @@ func TestPlacesOfTheLogExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g admission.Gate
 		var all sync.WaitGroup
-		key := admission.Key{Step: admission.Log}
-		stuck, _ := takeAll(t, &g, key)
+		r := admission.Request{Step: admission.Log, Platform: "hospital"}
+		stuck, _ := takeAll(t, &g, r)
 		for range len(stuck) / 2 {
 			all.Go(func() {
-				if _, err := g.Take(t.Context(), key, "hospital", time.Now().Add(2*time.Second)); err != nil {
+				if _, err := g.Take(t.Context(), r, time.Now().Add(2*time.Second)); err != nil {
 					t.Error(err)
 				}
 			})

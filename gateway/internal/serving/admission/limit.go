@@ -20,39 +20,44 @@ func tuningOf(step Step) tuning {
 	case Log:
 		return tuning{first: 64, least: 16, most: 2048, usual: 150 * ms, longest: 500 * ms, lease: time.Second}
 	case LookUp:
-		return tuning{first: 32, least: 1, most: 2048, usual: 500 * ms, longest: 2200 * ms}
+		return tuning{first: 32, least: 1, most: 2048, usual: 500 * ms, longest: delayMax}
 	case Premium:
-		return tuning{first: 1, least: 0.125, most: 16, usual: 700 * ms, longest: 1500 * ms}
-	case Hold, repeatedHold:
+		return tuning{first: 1, least: 0.125, most: 16, usual: 700 * ms, longest: 1200 * ms}
+	case Hold:
 	}
-	return tuning{first: 24, least: 2, most: 2048, usual: time.Second, longest: 2200 * ms}
+	return tuning{first: 24, least: 2, most: 2048, usual: time.Second, longest: delayMax}
 }
 
 const (
+	delayMax = 2 * time.Second // the longest target
 	// gain is the change of a limit for a step that takes no time, or twice its target. A full limit then changes by half
 	// within the time of one step, which is slow enough not to overshoot.
 	gain = 0.5
-	// aloneMax is how many steps may be in progress for one of them to show the time without a queue.
-	aloneMax = 2
+	// aloneMax is how many steps may be in progress for one of them to show the time without a queue. A core
+	// system serves twice as many at once.
+	aloneMax = 8
 	// idleReset is the time without requests after which a limit starts anew.
 	idleReset = 30 * time.Second
-	// A region is silent after silentCount timeouts in a row, and silentAfter without a response.
-	silentCount = 8
-	silentAfter = 3 * time.Second
-	lockedMax   = 256
+	// A region is silent after silentCount timeouts in a row, and silentAfter without a response. The pauses between
+	// premiums would make that take minutes, so they need only silentPaused.
+	silentCount  = 8
+	silentPaused = 3
+	silentAfter  = 3 * time.Second
+	lockedMax    = 256
 )
 
-// limit is the state of one Key. Gate.mu protects it.
+// limit is the state of one key. Gate.mu protects it.
 type limit struct {
 	tuning
 	queues
 
 	places    float64
-	unqueued  time.Duration // what the step takes without a queue
+	unqueued  time.Duration // the average time of a step without a queue
+	average   time.Duration // of all steps
 	pauseEnds time.Time
 	timeouts  int // since the last response
 	responded time.Time
-	locked    map[string]bool // grants whose last hold has timed out
+	locked    map[string]bool // subjects whose last step has timed out
 }
 
 func newLimit(t tuning) *limit {
@@ -61,31 +66,46 @@ func newLimit(t tuning) *limit {
 
 func (l *limit) forgetIfIdle(now time.Time) {
 	if len(l.shares) == 0 && now.Sub(l.released) > idleReset {
-		l.places, l.unqueued, l.timeouts = l.first, 0, 0
+		l.places, l.unqueued, l.average, l.timeouts = l.first, 0, 0, 0
 		clear(l.locked)
 	}
 }
 
-// target is longer for a step that is slow even without a queue, because fewer places would not make it faster.
-func (l *limit) target() time.Duration { return min(max(l.unqueued*4/3, l.usual), l.longest) }
+// target is longer for a step that is slow even without a queue, because fewer places would not make it faster. Only the
+// longest delays lead to pauses.
+func (l *limit) target() time.Duration {
+	if l.least < 1 && l.places <= 1 {
+		return delayMax
+	}
+	return min(max(min(l.unqueued, l.average)*4/3, l.usual), l.longest)
+}
 
 func (l *limit) noteResponse(took time.Duration, alone bool, now time.Time) {
-	if l.timeouts, l.responded = 0, now; alone || took < l.unqueued {
-		l.unqueued = took
+	l.timeouts, l.responded = 0, now
+	if l.average = smooth(l.average, took); alone {
+		l.unqueued = smooth(l.unqueued, took)
 	}
 	l.adapt(took, now)
 }
 
-// noteTimeout counts only the first timeout of a grant. The others say more about its account than about the region.
-func (l *limit) noteTimeout(took time.Duration, grant string, now time.Time) {
-	if l.locked[grant] {
+// smooth returns a moving average of about the last eight samples.
+func smooth(average, sample time.Duration) time.Duration {
+	if average == 0 {
+		return sample
+	}
+	return average + (sample-average)/8
+}
+
+// noteTimeout counts only the first timeout of a subject. The others say more about that subject than about the region.
+func (l *limit) noteTimeout(took time.Duration, subject string, now time.Time) {
+	if l.locked[subject] {
 		return
 	}
 	if len(l.locked) >= lockedMax {
 		clear(l.locked)
 	}
-	if grant != "" {
-		l.locked[grant] = true
+	if subject != "" {
+		l.locked[subject] = true
 	}
 	l.timeouts++
 	l.adapt(max(took, 2*l.target()), now)
@@ -95,7 +115,11 @@ func (l *limit) noteTimeout(took time.Duration, grant string, now time.Time) {
 func (l *limit) adapt(took time.Duration, now time.Time) {
 	spare := max(1-float64(took)/float64(l.target()), -1)
 	if spare < 0 || float64(l.running) > l.places/2 {
-		l.places = min(max(l.places+gain*spare*min(l.places, 1), l.least), l.most)
+		least := l.least
+		if took < delayMax {
+			least = max(least, min(l.places, 1))
+		}
+		l.places = min(max(l.places+gain*spare*min(l.places, 1), least), l.most)
 	}
 	if l.pauseEnds = now; l.places < 1 {
 		l.pauseEnds = now.Add(time.Duration(float64(took) * (1/l.places - 1)))
@@ -103,5 +127,6 @@ func (l *limit) adapt(took time.Duration, now time.Time) {
 }
 
 func (l *limit) isSilent(now time.Time) bool {
-	return l.timeouts >= silentCount && now.Sub(l.responded) >= silentAfter
+	return (l.timeouts >= silentCount || l.timeouts >= silentPaused && l.places < 1) &&
+		now.Sub(l.responded) >= silentAfter
 }

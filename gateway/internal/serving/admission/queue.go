@@ -25,14 +25,15 @@ const (
 type queues struct {
 	shares   map[string]*share // only platforms that have such requests
 	running  int
+	forced   int // of those that run
 	released time.Time
 	rejected time.Time
 }
 
 // share is the requests of one platform.
 type share struct {
-	running int
-	waiting []*turn // the oldest first
+	running, forced int
+	waiting         []*turn // the oldest first
 }
 
 // turn is a waiting request.
@@ -73,14 +74,23 @@ func (q *queues) dequeue(platform string, t *turn) {
 	}
 }
 
-func (q *queues) occupy(s *share) {
+func (q *queues) occupy(s *share, forced bool) {
 	s.running++
 	q.running++
+	if forced {
+		s.forced++
+		q.forced++
+	}
 }
 
-func (q *queues) release(platform string, now time.Time) {
-	q.shares[platform].running--
+func (q *queues) release(platform string, forced bool, now time.Time) {
+	s := q.shares[platform]
+	s.running--
 	q.running--
+	if forced {
+		s.forced--
+		q.forced--
+	}
 	q.released = now
 	q.dropIfEmpty(platform)
 }
@@ -106,19 +116,27 @@ func (l *limit) reject(now time.Time) error {
 	return ErrFull
 }
 
-// ceiling is the limit with its reserve.
-func (l *limit) ceiling() float64 { return l.places*(1+reserve) + 1 }
+// isFullFor reports whether no place is free and a platform has its fair share.
+func (l *limit) isFullFor(s *share) bool {
+	places := max(int(l.places), 1)
+	return l.running >= places && s.running*len(l.shares) >= places
+}
+
+// isOverdrawn reports false while the places are mostly taken by first payers, because those wait for their turn.
+func (l *limit) isOverdrawn(platform string) bool {
+	s := l.shares[platform]
+	return s != nil && s.forced > 0 && float64(l.forced) >= l.places*reserve && l.isFullFor(s)
+}
 
 // admitWaiting gives the free places to the platforms that have the fewest.
 func (l *limit) admitWaiting(now time.Time) {
 	for next := l.findNeediest(); next != nil && !now.Before(l.pauseEnds); next = l.findNeediest() {
-		places := max(int(l.places), 1)
-		if float64(l.running) >= l.ceiling() || l.running >= places && next.running*len(l.shares) >= places {
+		if float64(l.running-l.forced) >= l.places*(1+reserve)+1 || l.isFullFor(next) {
 			return
 		}
 		t := next.waiting[0]
 		next.waiting, t.admitted = next.waiting[1:], true
-		l.occupy(next)
+		l.occupy(next, false)
 		close(t.woken)
 	}
 }

@@ -82,7 +82,7 @@ func TestOutageLateInSeasonIsRetriedWithinMinutes(t *testing.T) {
 		for day := range 7 {
 			w.passUntil(fmt.Sprintf("2000-09-%02d", 1+day), "00:00:00", 5*time.Second)
 		}
-		addEmployee(bank, payer, 1000_00)
+		bank.Credit(corePerson(payer), "contribution", 1000_00)
 		core.Delay.Store(int64(time.Hour))
 		w.passUntil("2000-09-08", "00:00:00", time.Minute)
 		core.Delay.Store(0)

@@ -11,6 +11,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/service"
 )
@@ -39,6 +40,9 @@ func (t *term) handlePremium(ctx context.Context, key string) error {
 		return err
 	}
 	switch report, failed := t.resolvePremium(ctx, o); {
+	case errors.Is(failed, consensus.ErrBusy): // the log would ask again only after minutes
+		leader.Pause(ctx, lookInterval)
+		t.queuePremium(key)
 	case failed != nil:
 		t.c.Metrics.undecided.Inc()
 		t.c.Logger.LogAttrs(ctx, slog.LevelDebug, "failed to process a premium; retrying",

@@ -5,6 +5,8 @@ package service
 import (
 	"context"
 	"errors"
+	"hash/maphash"
+	"strconv"
 	"time"
 
 	"gongji/adapters"
@@ -14,8 +16,10 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/admission"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/serving/exchange"
@@ -34,9 +38,9 @@ type pass struct {
 	platform string
 	arrived  time.Time
 
-	log, hold *admission.Place
-	payer     federation.Region // of the place hold
-	leg       string            // the hold that occupies that place; empty until it is requested
+	log, lookUp, hold *admission.Place
+	payer             federation.Region // of the place hold
+	leg               string            // the hold that occupies that place; empty until it is requested
 }
 
 func (s *Service) newPass(platform string) *pass {
@@ -45,13 +49,14 @@ func (s *Service) newPass(platform string) *pass {
 
 func (p *pass) leave() {
 	p.log.Leave()
+	p.lookUp.Leave()
 	p.hold.Leave()
 }
 
 // RejectsPayments reports whether a new payment of a platform would be rejected without waiting. It reports false
-// on the day of a restore, when the request may be the retry of a payment that was lost.
+// on the day of a restore and the next, when the request may be the retry of a payment that was lost.
 func (s *Service) RejectsPayments(platform string) bool {
-	return s.gate.Rejects(platform) && !s.Ledger.InForce().History.MayBeRetry(date.Of(s.Now()))
+	return s.gate.Rejects(platform) && !s.Ledger.InForce().History.MayBeRetry(date.Of(s.Now()).AddDays(-1))
 }
 
 // deadline returns when the request stops waiting for a place.
@@ -69,31 +74,45 @@ func (s *Service) admissionError(err error, region federation.Region) error {
 	case errors.Is(err, admission.ErrFull):
 		return errors.Join(api.NewOverload(string(region)), consensus.ErrBusy)
 	case errors.Is(err, admission.ErrSilent):
-		return s.queryError(exchange.ErrUnreachable, region)
+		return errors.Join(s.silenceError(region), consensus.ErrBusy)
 	}
 	return err
 }
 
-// enter admits the request to this region and to the look-up at the beneficiary's home. The caller ends the look-up's
-// place.
-func (p *pass) enter(ctx context.Context, home federation.Region) (*admission.Place, error) {
-	var err error
-	by := p.deadline(entryWait)
-	if p.log, err = p.s.gate.Take(ctx, admission.Key{Step: admission.Log}, p.platform, by); err != nil {
-		return nil, p.s.admissionError(err, p.s.Self)
+// silenceError is the error for a region that has stopped responding to look-ups.
+func (s *Service) silenceError(region federation.Region) *api.Error {
+	e := s.newRefusal(code.RegionUnreachable)
+	if e.Region = string(region); region == s.Self {
+		e.Code = code.CoreUnavailable
 	}
-	if !p.s.Exchange.IsReachable(home) {
-		return nil, p.s.queryError(exchange.ErrUnreachable, home)
+	if why := homeCauses[code.CauseCore]; s.explainSilence(region) == code.CoreUnavailable {
+		e.Detail, e.DetailZH = why.text, why.textZH
 	}
-	place, err := p.s.gate.Take(ctx, admission.Key{Step: admission.LookUp, Region: home}, p.platform, by)
-	return place, p.s.admissionError(err, home)
+	return e
 }
 
-func (p *pass) holdKey(region federation.Region) admission.Key {
-	if p.platform == ledger.PremiumPlatform {
-		return admission.Key{Step: admission.Premium, Region: region}
+// enter admits the request to this region and to the look-up at the beneficiary's home.
+func (p *pass) enter(ctx context.Context, who person.Person) error {
+	var err error
+	home, by := federation.Region(who.Region), p.deadline(entryWait)
+	if p.log, err = p.s.gate.Take(ctx, admission.Request{Step: admission.Log, Platform: p.platform}, by); err != nil {
+		return p.s.admissionError(err, p.s.Self)
 	}
-	return admission.Key{Step: admission.Hold, Region: region}
+	if !p.s.Exchange.IsReachable(home) {
+		return p.s.queryError(exchange.ErrUnreachable, home)
+	}
+	subject := strconv.FormatUint(maphash.Bytes(p.s.seed, vault.EncodeClear(who)), 16)
+	p.lookUp, err = p.s.gate.Take(ctx,
+		admission.Request{Step: admission.LookUp, Region: home, Platform: p.platform, Subject: subject}, by)
+	return p.s.admissionError(err, home)
+}
+
+func (p *pass) holdRequest(region federation.Region, grant string) admission.Request {
+	r := admission.Request{Step: admission.Hold, Region: region, Platform: p.platform, Subject: grant}
+	if p.platform == ledger.PremiumPlatform {
+		r.Step = admission.Premium
+	}
+	return r
 }
 
 // admitPayers waits for a place at the first payer. Later payers may not be needed, so they only must not be overdrawn.
@@ -106,13 +125,13 @@ func (p *pass) admitPayers(ctx context.Context, offers []ledger.Offer) error {
 			continue
 		}
 		if p.hold != nil {
-			if region != p.payer && p.s.gate.IsOverdrawn(p.holdKey(region)) {
+			if region != p.payer && p.s.gate.IsOverdrawn(p.holdRequest(region, o.GrantID)) {
 				return p.s.admissionError(admission.ErrFull, region)
 			}
 			continue
 		}
 		var err error
-		p.hold, err = p.s.gate.TakeForGrant(ctx, p.holdKey(region), o.GrantID, p.platform, p.deadline(payerWait))
+		p.hold, err = p.s.gate.Take(ctx, p.holdRequest(region, o.GrantID), p.deadline(payerWait))
 		if p.payer = region; errors.Is(err, admission.ErrSilent) {
 			o.Code = p.s.explainSilence(region)
 		} else if err != nil {
@@ -159,7 +178,7 @@ func (p *pass) followLegs(rec *ledger.PaymentRecord) {
 		case requested:
 			if p.hold == nil || region != p.payer {
 				p.hold.Leave()
-				p.hold, p.payer = p.s.gate.Force(p.holdKey(region), p.platform), region
+				p.hold, p.payer = p.s.gate.Force(p.holdRequest(region, l.GrantID)), region
 			}
 			p.leg = l.HoldID
 		case region == p.payer:
@@ -173,8 +192,8 @@ func (p *pass) followLegs(rec *ledger.PaymentRecord) {
 }
 
 // endLookUp frees the place of a look-up.
-func endLookUp(ctx context.Context, place *admission.Place, got exchange.Answer, err error) {
-	switch {
+func (p *pass) endLookUp(ctx context.Context, got exchange.Answer, err error) {
+	switch place := p.lookUp; {
 	case ctx.Err() != nil:
 		place.Leave()
 	case errors.Is(err, exchange.ErrUnreachable) && errors.Is(err, context.DeadlineExceeded),

@@ -99,8 +99,7 @@ func (s *Service) lookUp(
 	ctx context.Context, in *pass, o *payment.Order, paymentID string,
 ) (*wirepb.Ticket, []byte, error) {
 	home := federation.Region(o.Beneficiary.Region)
-	place, err := in.enter(ctx, home)
-	if err != nil {
+	if err := in.enter(ctx, o.Beneficiary); err != nil {
 		return nil, nil, err
 	}
 	q := &wirepb.LookUp{
@@ -113,7 +112,7 @@ func (s *Service) lookUp(
 	}
 	began := s.Now()
 	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
-	endLookUp(ctx, place, got, err)
+	in.endLookUp(ctx, got, err)
 	s.Exchange.RecordLookUp(ctx, home, q, began, err)
 	if err != nil {
 		return nil, nil, s.queryError(err, home)

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"time"
 
@@ -59,6 +60,7 @@ type Service struct {
 	Deps
 
 	gate admission.Gate
+	seed maphash.Seed // of the digests by which the gate tells persons apart
 }
 
 var _ api.Service = (*Service)(nil)
@@ -69,7 +71,7 @@ func New(d Deps) (*Service, error) {
 		d.NotReady == nil {
 		return nil, errors.New("service: a required field of Deps is missing")
 	}
-	return &Service{Deps: d}, nil
+	return &Service{Deps: d, seed: maphash.MakeSeed()}, nil
 }
 
 // newRefusal makes an error with a code, from this region.

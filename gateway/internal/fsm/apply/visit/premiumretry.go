@@ -18,7 +18,7 @@ import (
 const nightEnds = 8 * time.Hour
 
 // After an outage of a payer's region or core system, the next attempt waits for outageWait. The wait doubles with each
-// attempt, up to about four hours, so that a long outage causes few payments.
+// such attempt, up to about four hours, so that a long outage causes few payments.
 const (
 	outageWait      = 2 * time.Minute
 	outageDoublings = 7
@@ -36,9 +36,12 @@ func (x *Tx) metOutage(rec *ledger.PremiumRecord) bool {
 
 func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
 	if x.metOutage(rec) {
-		x.setPremiumDeadline(rec, x.Now.Add(outageWait<<min(max(rec.Attempt-1, 0), outageDoublings)))
+		wait := outageWait << min(rec.Outages, outageDoublings)
+		rec.Outages++
+		x.setPremiumDeadline(rec, x.Now.Add(wait))
 		return
 	}
+	rec.Outages = 0 // endPremium has stored the record
 	morning := date.Of(x.Now).Start().Add(nightEnds)
 	missing := []code.Code{code.BeneficiaryNotInsured, code.IdentityMismatch, code.NotFound}
 	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
