@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,6 +35,10 @@ type Options struct {
 	Window   time.Duration // of one load
 	Long     time.Duration // of a full load with production's memory sizes at the end; 0: none
 	Overload bool          // floods each side
+	Season   bool          // runs a premium season with a slow core system
+	Delay    time.Duration // of a round trip to Kafka, for counting a payment's round trips; 0: they are not counted
+	Silence  time.Duration // before the last payment with Delay
+	Kafka    string        // the IP address and port of a real broker for Delay; "": the embedded one
 	Profiles string        // the folder for CPU profiles; "": none are taken
 	// ClientsMax limits the clients of each load, for tests on a busy machine. The rows keep their names.
 	ClientsMax int
@@ -163,8 +168,8 @@ func (b *benchmark) compare(ctx context.Context, sides []side) (Report, error) {
 	return report, err
 }
 
-// makeFolder lets a side create its data folder, and adds the platform and the benchmark's settings.
-func (b *benchmark) makeFolder(ctx context.Context, s side) error {
+// makeFolder lets a side create its data folder, and adds the platforms, the benchmark's settings and more.
+func (b *benchmark) makeFolder(ctx context.Context, s side, more topology.Settings) error {
 	err := errors.Join(os.RemoveAll(b.dataDir()),
 		runCommand(ctx, s.program, "make", b.dataDir(), strconv.Itoa(b.BasePort), strconv.Itoa(b.Accounts)))
 	if err != nil {
@@ -176,6 +181,7 @@ func (b *benchmark) makeFolder(ctx context.Context, s side) error {
 			"evidence": topology.Settings{"archive_messages": archiveMessagesLong}, "tuning": config.Default().Tuning,
 		}
 	}
+	maps.Copy(settings, more)
 	layout := topology.Layout{Dir: b.dataDir()}
 	return errors.Join(
 		topology.AddTwoPlatforms(layout, b.plan(), time.Now()),
@@ -187,7 +193,7 @@ func (b *benchmark) makeFolder(ctx context.Context, s side) error {
 // prepare makes a side's seed folder.
 func (b *benchmark) prepare(ctx context.Context, s *side) error {
 	b.say("Creating the grants of %s.", s.name)
-	if err := b.makeFolder(ctx, *s); err != nil {
+	if err := b.makeFolder(ctx, *s, nil); err != nil {
 		return err
 	}
 	s.seed = s.program + "-seed"
@@ -254,7 +260,7 @@ func (b *benchmark) drive(ctx context.Context, s side, f *federation) (Sample, e
 // measureLong drives a long full load with production's memory sizes, and then restarts the federation.
 func (b *benchmark) measureLong(ctx context.Context, s side, report *Report) error {
 	s.production = true
-	if err := b.makeFolder(ctx, s); err != nil {
+	if err := b.makeFolder(ctx, s, nil); err != nil {
 		return err
 	}
 	var long []load.Report

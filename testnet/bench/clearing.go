@@ -4,6 +4,7 @@ package bench
 // would do that automatically, but only after ten minutes.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,17 +33,21 @@ func (f *federation) clearPayments(ctx context.Context) error {
 		}
 	}
 	for _, url := range append(urls, f.nodes[0].AdminURL()+"/admin/v1/clearing/run") {
-		if err := post(ctx, url); err != nil {
+		if err := post(ctx, url, nil); err != nil {
 			return err
 		}
 	}
 	return f.awaitQuiet(ctx)
 }
 
-func post(ctx context.Context, url string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
+// post makes an admin call. rules is its body, or nil.
+func post(ctx context.Context, url string, rules []byte) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(rules))
 	if err != nil {
 		return err
+	}
+	if rules != nil {
+		request.Header.Set("Content-Type", "application/yaml")
 	}
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {

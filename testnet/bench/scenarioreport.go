@@ -46,6 +46,49 @@ func (s *Side) cells() []cell {
 	for i := range s.Floods {
 		cells = append(cells, floodCells(&s.Floods[i])...)
 	}
+	if s.Season != nil {
+		cells = append(cells, s.Season.cells()...)
+	}
+	if s.Distance != nil {
+		cells = append(cells, s.Distance.cells()...)
+	}
+	return cells
+}
+
+func (s *Season) cells() []cell {
+	return addPrefix(fmt.Sprintf("Season with a %g ms core", s.CoreCall), []cell{
+		{"premiums paid on the first day", formatShare(s.Paid, s.Mandates)},
+		{"of those, paid before the clock was advanced", strconv.Itoa(s.PaidSoon)},
+		{"duration of the collection, s", formatFigure(s.Seconds)},
+		{"premiums still open", strconv.Itoa(s.Open)},
+		{"patients declined or failed", formatShare(s.PatientsDeclined, s.Patients)},
+	})
+}
+
+func (d *Distance) cells() []cell {
+	name := "Embedded broker"
+	if d.RealKafka {
+		name = "Real broker"
+	}
+	return addPrefix(fmt.Sprintf("%s %g ms away", name, d.Delay), []cell{
+		{"round trips among other payments", d.Busy.format()},
+		{fmt.Sprintf("round trips after %g s of silence", d.Silence), d.Silent.format()},
+		{"round trips with three payers", d.ThreePayers.format()},
+		{"payments that failed", strconv.Itoa(d.Failed)},
+	})
+}
+
+func (t Trips) format() string {
+	if t.Near == 0 || t.Far == 0 {
+		return "not measured"
+	}
+	return fmt.Sprintf("%.1f (%.0f ms instead of %.0f)", t.RoundTrips, t.Far, t.Near)
+}
+
+func addPrefix(prefix string, cells []cell) []cell {
+	for i := range cells {
+		cells[i].row = prefix + ": " + cells[i].row
+	}
 	return cells
 }
 
@@ -79,10 +122,7 @@ func floodCells(f *load.FloodReport) []cell {
 		{"captures in the regions' records", strconv.FormatInt(f.CapturedInBooks, 10)},
 		{"invariants", formatInvariants(f.Invariants)},
 	}
-	for i := range cells {
-		cells[i].row = fmt.Sprintf("%g× load: %s", f.Factor, cells[i].row)
-	}
-	return cells
+	return addPrefix(fmt.Sprintf("%g× load", f.Factor), cells)
 }
 
 func formatShare(part, whole int) string {

@@ -13,8 +13,10 @@ import (
 
 // Side has the results of one side's scenarios. A scenario that did not run is missing.
 type Side struct {
-	Name   string             `json:"name"`
-	Floods []load.FloodReport `json:"floods,omitempty"`
+	Name     string             `json:"name"`
+	Floods   []load.FloodReport `json:"floods,omitempty"`
+	Season   *Season            `json:"season,omitempty"`
+	Distance *Distance          `json:"distance,omitempty"`
 }
 
 // The durations of a flood, in windows. The default window gives 12 s and 96 s.
@@ -26,15 +28,20 @@ const (
 // floodFactors are the offered rates, as multiples of the capacity.
 var floodFactors = []int{2, 5}
 
-func (o *Options) hasScenarios() bool { return o.Overload }
+func (o *Options) hasScenarios() bool { return o.Overload || o.Season || o.Delay > 0 }
 
 func (b *benchmark) runScenarios(ctx context.Context, s side, result *Side) error {
+	var err error
 	if b.Overload {
-		if err := b.measureFloods(ctx, s, result); err != nil {
-			return err
-		}
+		err = b.measureFloods(ctx, s, result)
 	}
-	return nil
+	if err == nil && b.Season {
+		err = b.measureSeason(ctx, s, result)
+	}
+	if err == nil && b.Delay > 0 {
+		err = b.measureDistance(ctx, s, result)
+	}
+	return err
 }
 
 func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) error {

@@ -35,6 +35,8 @@ type side struct {
 	title         string // in the report
 	source        string // a folder with the gateway's source, or a git revision
 	seed          string // a folder with the grants and no payments, from which each run starts
+	core          string // the region that has a core system outside, or ""
+	kafka         string // the address of a real broker, or ""
 	production    bool   // The nodes have production's memory sizes.
 }
 
@@ -81,7 +83,8 @@ func (b *benchmark) use(ctx context.Context, s side, ahead time.Duration, work f
 	running, kill := context.WithCancel(ctx)
 	defer kill()
 	//nolint:gosec // The benchmark has built this program.
-	cmd := exec.CommandContext(running, s.program, "run", b.dataDir(), ahead.String(), strconv.Itoa(heap))
+	cmd := exec.CommandContext(running, s.program, "run", b.dataDir(), ahead.String(), strconv.Itoa(heap),
+		"-core", s.core, "-kafka", s.kafka)
 	var said strings.Builder
 	cmd.Stderr = &said
 	input, inputErr := cmd.StdinPipe()
@@ -121,7 +124,12 @@ func (f *federation) awaitReady(ctx context.Context) error {
 // advance moves the federation's clock forward, and returns the number of log entries that its nodes have applied.
 func (f *federation) advance(step time.Duration) (int, error) {
 	f.ahead += step
-	if _, err := fmt.Fprintln(f.input, step); err != nil {
+	return f.send(step.String())
+}
+
+// send gives the federation's program a line of input, and returns its response.
+func (f *federation) send(line string) (int, error) {
+	if _, err := fmt.Fprintln(f.input, line); err != nil {
 		return 0, err
 	}
 	if !f.output.Scan() {

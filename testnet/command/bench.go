@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -29,10 +30,16 @@ type benchCommand struct {
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
 
-	Overload bool   `help:"Offer each side two and five times its capacity."`
+	Overload bool          `help:"Offer each side two and five times its capacity."`
+	Season   bool          `help:"Run a premium season with a slow core system on each side."`
+	Delay    time.Duration `help:"Count the round trips to Kafka, by adding this time to each. 0: none." default:"0"`
+	Kafka    string        `help:"With --delay: use the unused Kafka broker at this loopback address." placeholder:"ADDR"`
+
 	Profiles string `help:"Save CPU profiles here. With --peers: those of the idle leader." type:"path" placeholder:"DIR"`
 
 	ClientsMax int `hidden:"" help:"Limit the clients of each load, for tests on a busy machine." default:"512"`
+
+	Silence time.Duration `hidden:"" help:"Duration of the silence with --delay, for tests." default:"35s"`
 
 	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
@@ -41,13 +48,8 @@ type benchCommand struct {
 
 // Run prints the table and its JSON, also what there is of them after a failure.
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
-	if b.Runs < 0 || b.Runs == 0 && b.Long == 0 && !b.Overload || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
-		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) {
-		return usage.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long), --window 1s to 1m, "+
-			"--long 0 or 2m to 1h", ErrUsage)
-	}
-	if err := (topology.Plan{BasePort: b.BasePort, LoadAccounts: b.LoadAccounts}).Validate(); err != nil {
-		return usage.Errorf("%w: %w", ErrUsage, err)
+	if err := b.checkFlags(); err != nil {
+		return err
 	}
 	self, err := os.Executable()
 	if err != nil {
@@ -66,13 +68,31 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	}
 	report, err := bench.Run(ctx, bench.Options{
 		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
-		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err, Overload: b.Overload, Profiles: b.Profiles,
+		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err, Overload: b.Overload, Season: b.Season,
+		Delay: b.Delay, Silence: b.Silence, Kafka: b.Kafka, Profiles: b.Profiles,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})
 	if len(report.Rows)+len(report.Sides) == 0 {
 		return err
 	}
 	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
+}
+
+func (b *benchCommand) checkFlags() error {
+	nothing := b.Runs == 0 && b.Long == 0 && !b.Overload && !b.Season && b.Delay == 0
+	if b.Runs < 0 || nothing || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
+		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) ||
+		b.Delay != 0 && (b.Delay < time.Millisecond || b.Delay > 200*time.Millisecond) {
+		return usage.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long, --overload, --season or "+
+			"--delay), --window 1s to 1m, --long 0 or 2m to 1h, --delay 0 or 1ms to 200ms", ErrUsage)
+	}
+	if broker, _ := netip.ParseAddrPort(b.Kafka); b.Kafka != "" && (b.Delay == 0 || !broker.Addr().IsLoopback()) {
+		return usage.Errorf("%w: --kafka needs --delay, and a loopback address such as 127.0.0.1:9092", ErrUsage)
+	}
+	if err := (topology.Plan{BasePort: b.BasePort, LoadAccounts: b.LoadAccounts}).Validate(); err != nil {
+		return usage.Errorf("%w: %w", ErrUsage, err)
+	}
+	return nil
 }
 
 func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self string) error {

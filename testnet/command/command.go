@@ -43,6 +43,7 @@ testnet check --data .testnet
 testnet books --data .testnet
 testnet load --rate 200 --duration 1m --report load.json
 testnet bench --runs 3 --long 30m
+testnet bench --runs 1 --overload --season --delay 30ms
 testnet bench --peers 399
 testnet chaos --faults all --report faults.json
 testnet sites --rounds 1

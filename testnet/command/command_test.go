@@ -58,6 +58,10 @@ func TestUsage(t *testing.T) {
 		{"chaos", "--hostile", "--kinds", "rain"},
 		{"bench", "--peers", "512"},
 		{"bench", "--pair-topics"},
+		{"bench", "--runs", "0"},
+		{"bench", "--delay", "1s"},
+		{"bench", "--kafka", "127.0.0.1:9"},
+		{"bench", "--delay", "30ms", "--kafka", "no-address"},
 		{"bench", "--peers", "8", "--phase", "0s"},
 	} {
 		if _, err := runCommand(t, args...); !errors.Is(err, command.ErrUsage) {

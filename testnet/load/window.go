@@ -2,7 +2,11 @@ package load
 
 // This file measures one load for a caller that has made the grants and checks the results itself.
 
-import "context"
+import (
+	"context"
+
+	"gongji/testnet/topology"
+)
 
 // Measure drives one load through the visit regions of o.Pairs, and takes no profile. A failed payment is not an error.
 // Errors and CountedByClients in the report include the warm-up.
@@ -23,4 +27,17 @@ func Measure(ctx context.Context, o Options, l Load) (Report, error) {
 	report.Errors, report.ErrorSamples = int(d.failures.Load()), d.copyErrorTexts()
 	report.CountedByClients = d.captured.Load()
 	return report, nil
+}
+
+// Pay makes one payment, and returns when it is captured. The pair's grant must exist.
+func Pay(ctx context.Context, o Options, pair topology.Pair) error {
+	o.Pairs = []topology.Pair{pair}
+	d, err := newDriver(o)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	defer cancel()
+	_, err = d.makePayment(ctx, pair, d.visitID(1))
+	return err
 }

@@ -1,6 +1,6 @@
 package scale
 
-// This file has the result of a run, and prints it next to the targets.
+// This file has the result of a run, and prints it.
 
 import (
 	"fmt"
@@ -39,45 +39,32 @@ type Outcome struct {
 	Failed   int `json:"failed"`
 }
 
-// The targets for 399 peers.
-const (
-	targetIdleCPU     = 3
-	targetIdleRecords = 2
-	targetHeap        = 150
-	targetSeries      = 8000
-	targetCostRatio   = 1.3
-)
-
 // Print writes the table in Markdown.
 func (r *Report) Print(w io.Writer) error {
 	route := "inboxes"
 	if r.PairTopics {
 		route = "pair topics"
 	}
-	lines := []string{fmt.Sprintf("| At %d peers, with %s | Result | Target |", r.Peers, route), "| --- | ---: | --- |"}
-	row := func(name string, decimals int, value, target float64) {
-		verdict := "missed"
-		if value <= target {
-			verdict = "reached"
-		}
-		lines = append(lines, fmt.Sprintf("| %s | %.*f | %g, %s |", name, decimals, value, target, verdict))
+	lines := []string{fmt.Sprintf("| At %d peers, with %s | Result |", r.Peers, route), "| --- | ---: |"}
+	row := func(name string, decimals int, value float64) {
+		lines = append(lines, fmt.Sprintf("| %s | %.*f |", name, decimals, value))
 	}
-	row("Idle CPU of the leader, % of a core", 1, r.IdleCPU, targetIdleCPU)
-	row("Idle Kafka records a second, in and out", 1, r.IdleRecords, targetIdleRecords)
-	row("Live heap when idle, MiB", 0, r.Idle.HeapMiB, targetHeap)
-	row("Live heap after load, MiB", 0, r.Loaded.HeapMiB, targetHeap)
-	row("Metric series when idle", 0, float64(r.Idle.Series), targetSeries)
-	row("Metric series after load", 0, float64(r.Loaded.Series), targetSeries)
+	row("Idle CPU of the leader, % of a core", 1, r.IdleCPU)
+	row("Idle Kafka records a second, in and out", 1, r.IdleRecords)
+	row("Live heap when idle, MiB", 0, r.Idle.HeapMiB)
+	row("Live heap after load, MiB", 0, r.Loaded.HeapMiB)
+	row("Metric series when idle", 0, float64(r.Idle.Series))
+	row("Metric series after load", 0, float64(r.Loaded.Series))
 	row(fmt.Sprintf("CPU for a payment at %d a second, against %d peers", steadyRate, fewPeers), 2,
-		r.PaymentCPU/r.PaymentCPUFew, targetCostRatio)
+		r.PaymentCPU/r.PaymentCPUFew)
 	row(fmt.Sprintf("Payments declined after a leader restart, at %d a second", restartRate), 0,
-		float64(r.Restart.Failed), 0)
+		float64(r.Restart.Failed))
 	if name := fmt.Sprintf("Payments lost to %d forged records a second", forgedRate); r.PairTopics {
-		lines = append(lines, "| "+name+" | not measured | 0 |")
+		lines = append(lines, "| "+name+" | not measured |")
 	} else {
-		row(name, 0, float64(r.Forgery.Failed), 0)
+		row(name, 0, float64(r.Forgery.Failed))
 	}
-	row(fmt.Sprintf("Topics for %d regions", r.Peers+1), 0, float64(r.Topics), float64(r.Peers+2))
+	row(fmt.Sprintf("Topics for %d regions", r.Peers+1), 0, float64(r.Topics))
 	lines = append(lines, "",
 		fmt.Sprintf("A payment took %.2f ms of the leader's CPU time, and %.2f ms with %d peers.",
 			r.PaymentCPU, r.PaymentCPUFew, fewPeers),

@@ -3,25 +3,32 @@
 // API of release 0.2.0.
 //
 //	federation make DIR PORT ACCOUNTS
-//	federation run DIR CLOCK_AHEAD HEAP_LIMIT
+//	federation run DIR CLOCK_AHEAD HEAP_LIMIT [-core REGION] [-kafka ADDR]
 //
-// A running federation reads lines with a duration, and advances its clock by each. It responds with the number of log
-// entries that its nodes have applied. At the end of the input it flushes the states to disk and exits.
+// With -core, a region's accounts are in a core system in memory. With -kafka, a real broker replaces the embedded one.
+//
+// A running federation reads lines with a duration, and advances its clock by each. After "core ", the duration is
+// instead the time that each call to the core system takes. The response to a line is the number of log entries that
+// the nodes have applied. At the end of the input the program flushes the states to disk and exits.
 package main
 
 import (
 	"bufio"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/testnet/broker"
@@ -33,7 +40,7 @@ import (
 const archiveEvery = 500 * time.Millisecond
 
 func main() {
-	if len(os.Args) != 5 {
+	if len(os.Args) < 5 {
 		must(errors.New("this program is run by testnet bench"))
 	}
 	dir := os.Args[2]
@@ -46,19 +53,29 @@ func main() {
 	debug.SetGCPercent(400)
 	debug.SetMemoryLimit(int64(number(os.Args[4])))
 	runtime.GOMAXPROCS(runner.CountThreads())
-	run(topology.Layout{Dir: dir}, ahead)
+	coreRegion, kafka := flag.String("core", "", ""), flag.String("kafka", "", "")
+	must(flag.CommandLine.Parse(os.Args[5:]))
+	run(topology.Layout{Dir: dir}, ahead, *coreRegion, *kafka)
 }
 
-func run(layout topology.Layout, start time.Duration) {
+func run(layout topology.Layout, start time.Duration, coreRegion, kafka string) {
 	plan, _, err := topology.ReadPlan(layout.Dir)
 	must(err)
 	var ahead atomic.Int64
 	ahead.Store(int64(start))
 	clock := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	bus := broker.New(broker.Config{Dir: layout.Broker(), Addr: plan.Brokers()[0], Topics: topology.Topics()})
-	stopBroker := background(bus.Run)
-	defer stopBroker()
-	<-bus.Ready()
+	core := &slowCore{}
+	if coreRegion != "" {
+		core.SimCore = openCore(layout, coreRegion, clock)
+	}
+	if kafka != "" {
+		must(broker.CreateTopics(context.Background(), kafka, topology.Topics()))
+	} else {
+		bus := broker.New(broker.Config{Dir: layout.Broker(), Addr: plan.Brokers()[0], Topics: topology.Topics()})
+		stopBroker := background(bus.Run)
+		defer stopBroker()
+		<-bus.Ready()
+	}
 	var nodes []*node.Node
 	for _, n := range plan.Nodes() {
 		c, err := config.Load(layout.Config(n.ID))
@@ -66,7 +83,11 @@ func run(layout topology.Layout, start time.Duration) {
 		log, err := os.Create(layout.Log(n.ID))
 		must(err)
 		logger := slog.New(slog.NewJSONHandler(log, nil))
-		running, err := node.New(c, node.Deps{Clock: clock, ArchiveEvery: archiveEvery, Logger: logger})
+		deps := node.Deps{Clock: clock, ArchiveEvery: archiveEvery, Logger: logger}
+		if n.Region == coreRegion {
+			deps.Core = core
+		}
+		running, err := node.New(c, deps)
 		must(err)
 		stop := background(running.Run)
 		defer stop()
@@ -76,9 +97,14 @@ func run(layout topology.Layout, start time.Duration) {
 		<-n.Ready()
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		step, err := time.ParseDuration(lines.Text())
+		text, forCore := strings.CutPrefix(lines.Text(), "core ")
+		step, err := time.ParseDuration(text)
 		must(err)
-		ahead.Add(int64(step))
+		if forCore {
+			core.delay.Store(int64(step))
+		} else {
+			ahead.Add(int64(step))
+		}
 		var applied uint64
 		for _, n := range nodes {
 			n.Log().AcknowledgeClock() // A node refuses to lead after a jump of its clock.
@@ -91,6 +117,60 @@ func run(layout topology.Layout, start time.Duration) {
 	for _, n := range nodes {
 		must(n.Log().Snapshot())
 	}
+}
+
+// openCore opens the accounts of a region's people in a core system.
+func openCore(layout topology.Layout, region string, clock func() time.Time) *adaptertest.SimCore {
+	people, err := layout.CorePeople(region)
+	must(err)
+	core := adaptertest.NewCore(0, clock, adaptertest.Faults{})
+	fen := func(yuan string) int64 { return int64(number(strings.Replace(yuan, ".", "", 1))) }
+	for _, p := range people {
+		core.AddPerson(adapters.Person{IDType: "01", Number: p.IDNumber, Name: p.Name}, adapters.Account{
+			Scheme: number(p.Scheme), Status: number(p.Status), Balance: fen(p.Balance),
+			Year: adapters.BusinessYear(clock()), Opening: fen(p.YearOpening),
+		})
+	}
+	return core
+}
+
+// slowCore delays the calls of a payment. It serves any number of them at the same time.
+type slowCore struct {
+	*adaptertest.SimCore
+
+	delay atomic.Int64
+}
+
+func (s *slowCore) wait() { time.Sleep(time.Duration(s.delay.Load())) }
+
+func (s *slowCore) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
+	s.wait()
+	return s.SimCore.Person(ctx, p)
+}
+
+func (s *slowCore) Hold(ctx context.Context, c adapters.Call, p adapters.Person, amount, floor int64) (int64, error) {
+	s.wait()
+	return s.SimCore.Hold(ctx, c, p, amount, floor)
+}
+
+func (s *slowCore) Capture(ctx context.Context, c adapters.Call, hold string, amount int64) error {
+	s.wait()
+	return s.SimCore.Capture(ctx, c, hold, amount)
+}
+
+func (s *slowCore) Release(ctx context.Context, c adapters.Call, hold string) error {
+	s.wait()
+	return s.SimCore.Release(ctx, c, hold)
+}
+
+func (s *slowCore) Void(ctx context.Context, c adapters.Call, ref string) error {
+	s.wait()
+	return s.SimCore.Void(ctx, c, ref)
+}
+
+func (s *slowCore) Status(ctx context.Context, hold string) (adapters.Hold, error) {
+	s.wait()
+	return s.SimCore.Status(ctx, hold)
 }
 
 // background runs a component, and returns the function that stops it and waits for it.
