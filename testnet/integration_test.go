@@ -467,22 +467,55 @@ func TestLoad(t *testing.T) {
 	r.interruptTestnet(t)
 }
 
-// TestBench builds release 0.2.0 and measures both sides, too briefly for the times to mean anything. Both sides must
-// archive and delete their evidence.
-func TestBench(t *testing.T) {
-	out, err := runTestnet(t, "bench", "--runs", "1", "--window", "1s", "--clients-max", "8",
-		"--long", "0", "--load-accounts", "60", "--base-port", strconv.Itoa(freeport.Base(t)))
+// runBench runs the benchmark too briefly for the times to mean anything, and returns its tables and its report.
+func runBench(t *testing.T, flags ...string) (string, bench.Report) {
+	t.Helper()
+	out, err := runTestnet(t, append([]string{
+		"bench", "--window", "1s", "--base-port", strconv.Itoa(freeport.Base(t)),
+	}, flags...)...)
 	table, document, _ := strings.Cut(out, "\n{")
 	var report bench.Report
 	if err = errors.Join(err, json.Unmarshal([]byte("{"+document), &report)); err != nil {
 		t.Fatal(err)
 	}
+	return table, report
+}
+
+// TestBenchScenarios runs each scenario on the working tree. The command checks the invariants. How many payments
+// succeed depends on the machine, so the test checks only that each scenario has reached the gateway.
+func TestBenchScenarios(t *testing.T) {
+	profiles := t.TempDir()
+	table, report := runBench(t, "--against", "", "--runs", "0", "--overload", "--season", "--delay", "20ms",
+		"--silence", "0s", "--clients-max", "1", "--load-accounts", "18", "--profiles", profiles)
+	side := report.Sides[0]
+	for _, f := range side.Floods {
+		if f.Flood.Sent == 0 || f.Quiet.Sent == 0 || f.CapturedInBooks == 0 || f.Invariants["I-1"] != "ok" {
+			t.Errorf("the flood did not run:\n%s", table)
+		}
+		for cause := range f.Quiet.Failures {
+			if strings.HasPrefix(cause, "4") {
+				t.Errorf("the quiet platform's requests are invalid: %s", cause)
+			}
+		}
+	}
+	if s, d := side.Season, side.Distance; len(side.Floods) != 2 || s.Paid == 0 || s.Patients == 0 || d.Silent.Near == 0 {
+		t.Errorf("a scenario had no effect:\n%s", table)
+	}
+	if _, err := os.Stat(filepath.Join(profiles, "tree-flood-5.pprof")); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestBench builds release 0.2.0, the earliest that the benchmark supports, and measures both sides. Both must archive
+// and delete their evidence.
+func TestBench(t *testing.T) {
+	table, report := runBench(t, "--against", bench.Release, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
 	for _, name := range []string{
 		"64 clients, CPU ms per payment", "  of which state, bytes", "  of which archives, bytes",
 	} {
 		i := slices.IndexFunc(report.Rows, func(r bench.Row) bool { return r.Name == name })
 		if i < 0 || report.Rows[i].Ratio <= 0 || !strings.Contains(table, "| "+name+" |") {
-			t.Errorf("no ratio for %q in\n%s", name, out)
+			t.Errorf("no ratio for %q in\n%s", name, table)
 		}
 	}
 	if u := report.Units; u.Moved.PaymentArchives <= 0 || u.Moved.State > u.Kept.State/2 {

@@ -66,3 +66,50 @@ func TestUnknownRevisionNamesTheFlag(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestTableWithoutASecondSide(t *testing.T) {
+	runs := []bench.Sample{makeSample(10, 1, bench.Upkeep{})}
+	r := bench.CompareSamples("", runs, runs)
+	wantLines(t, &r, "| 64 clients, CPU ms per payment | 10 | | |\n")
+}
+
+// The table includes the quiet platform's failures, and has empty cells for a scenario that a side did not reach.
+func TestScenariosHaveAColumnForEachSide(t *testing.T) {
+	collapsed := load.FloodReport{
+		Factor: 2, Capacity: 300, Paid: 51, Recovery: 96, Invariants: map[string]string{"I-1": "ok", "I-3": "differs"},
+		Flood: load.Counts{
+			Sent: 90, Failed: 60, Failures: map[string]int{"no response": 60},
+			Confirmations: load.FollowUps{Calls: 30, Shed: 4},
+		},
+		Quiet: load.Counts{
+			Sent: 10, Succeeded: 2, Failed: 8, Failures: map[string]int{"504 timeout": 7, "no response": 1},
+			Confirmations: load.FollowUps{Calls: 2, Shed: 1},
+		},
+	}
+	healthy := load.FloodReport{
+		Factor: 2, Capacity: 300, Paid: 240, Recovered: true, Recovery: 0.5, Invariants: map[string]string{"I-1": "ok"},
+		Flood: load.Counts{Sent: 90, Rejected: 50, WithoutRetryAfter: 3}, Quiet: load.Counts{Sent: 10, Succeeded: 10},
+	}
+	wantLines(t, &bench.Report{Sides: []bench.Side{
+		{Name: "release", Floods: []load.FloodReport{collapsed}},
+		{
+			Name: "tree", Floods: []load.FloodReport{healthy},
+			Season:   &bench.Season{CoreCall: 200, Mandates: 400, Paid: 399, Patients: 40, PatientsDeclined: 1},
+			Distance: &bench.Distance{Delay: 30, Silence: 35, Busy: bench.Trips{Near: 20, Far: 215, RoundTrips: 6.5}},
+		},
+	}},
+		"| Measure | release | tree |",
+		"| 2× load: paid, as a share of the capacity | 0.17 | 0.80 |",
+		"other than with 429 | 68 of 100 (68.0%) | 0 of 100 (0.0%) |",
+		"causes of those | 504 timeout: 7, no response: 61 | none |",
+		"429 without Retry-After | 0 | 3 |",
+		"payments that succeeded | 2 of 10 (20.0%) | 10 of 10 (100.0%) |",
+		"confirmations that got 429 | 5 of 32 | 0 of 0 |",
+		"latency is normal, s | over 96 | 0.5 |",
+		"invariants | violated: I-3 | all hold |",
+		"| Season with a 200 ms core: premiums paid on the first day |  | 399 of 400 (99.8%) |",
+		"patients declined or failed |  | 1 of 40 (2.5%) |",
+		"| Embedded broker 30 ms away: round trips among other payments |  | 6.5 (215 ms instead of 20) |",
+		"after 35 s of silence |  | not measured |",
+	)
+}
