@@ -52,7 +52,6 @@ func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) err
 			Window: b.Window * floodHalfWindows / 2, RecoveryMax: b.Window * recoveryWindows,
 			Profile: b.profileFile(s, "flood-"+strconv.Itoa(factor)),
 		}
-		flood.Capacity.Window = b.Window * 3 / 4
 		err := b.useSeed(ctx, s, func(f *federation) error {
 			// One node reports the memory of the whole process, at a ninth of the cost.
 			one := probe.New([]probe.Node{{API: f.nodes[0].APIURL(), Admin: f.nodes[0].AdminURL()}})

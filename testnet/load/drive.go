@@ -254,22 +254,21 @@ func (d *driver) driveByClock(ctx context.Context, stop <-chan struct{}, s stepP
 	return errors.Join(ctx.Err(), group.Wait())
 }
 
-// tick calls begin rate times a second until stop. It catches up after a delay.
+// tick calls begin rate times a second until stop. It catches up without sleeping, because on a busy machine each sleep
+// would put it behind all the payments that it has begun.
 func tick(ctx context.Context, stop <-chan struct{}, rate int, begin func(n int, due time.Time)) {
 	start := time.Now()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for n := 0; ; n++ {
+	for n := 0; ctx.Err() == nil; n++ {
 		due := start.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
-		timer.Reset(time.Until(due))
+		if wait := time.Until(due); wait > 0 && !poll.Pause(ctx, wait) {
+			return
+		}
 		select {
 		case <-stop:
 			return
-		case <-ctx.Done():
-			return
-		case <-timer.C:
+		default:
+			begin(n, due)
 		}
-		begin(n, due)
 	}
 }
 

@@ -16,10 +16,15 @@ const (
 	// floodInFlight limits the flood's payments in progress, each of which has a connection. A payment that is due
 	// above the limit is not sent, and the report counts it.
 	floodInFlight = 8192
-	floodPause    = 250 * time.Millisecond // between queries, which must not become a second flood
-	leadInPart    = 6                      // The first sixth of a flood fills the queues, and its captures are not counted.
-	calmPart      = 4                      // Latency is judged over a quarter of the flood's duration.
-	quietRate     = 10                     // payments a second
+	// Before a flood, each platform opens a connection for each payment of one second, but at most connectionsMax.
+	connectionsMax = 3000
+	handshakesMax  = 16                     // at the same time
+	floodPause     = 250 * time.Millisecond // between queries, which must not become a second flood
+	leadInPart     = 6                      // The first sixth of a flood fills the queues, and its captures are not counted.
+	calmPart       = 4                      // Latency is judged over a quarter of the flood's duration.
+	backlogMax     = 2 * time.Minute        // of the wait for consistent records
+	backlogPause   = 10 * time.Second
+	quietRate      = 10 // payments a second
 	// Latency is normal if every payment succeeds, and at most one in slowPart takes longer than twice the median
 	// before the flood plus normalMargin.
 	slowPart     = 10
@@ -31,7 +36,7 @@ type Flood struct {
 	Capacity    Load          // measures the capacity before the flood
 	Factor      float64       // the offered rate, as a multiple of the capacity
 	Window      time.Duration // of the flood
-	RecoveryMax time.Duration // of the wait for normal latency, and of the wait for consistent records
+	RecoveryMax time.Duration // of the wait for normal latency
 	Profile     string        // the file for a CPU profile of the flood; "": none
 }
 
@@ -70,11 +75,14 @@ func RunFlood(ctx context.Context, o Options, f Flood) (FloodReport, error) {
 		return report, err
 	}
 	d.undisturbed = true
+	began := time.Now()
 	capacity, err := d.measureStep(ctx, f.Capacity.plan(o.Pairs))
 	if err != nil {
 		return report, err
 	}
-	report.Capacity, d.pause = capacity.summarize().PaymentsPerSecond, floodPause
+	// Busy clients finish in waves, and a window that misses one would make the flood too easy.
+	overall := round(float64(d.captured.Load()) / time.Since(began).Seconds())
+	report.Capacity, d.pause = max(capacity.summarize().PaymentsPerSecond, overall), floodPause
 	run := &floodRun{driver: d, plan: f, report: &report}
 	if err = run.measure(ctx); err != nil {
 		return report, err
@@ -94,6 +102,9 @@ type floodRun struct {
 
 // measure returns when no payment is in progress.
 func (r *floodRun) measure(ctx context.Context) error {
+	rate := max(int(math.Round(r.plan.Factor*r.report.Capacity)), 1)
+	r.openConnections(ctx, r.o.Regions, min(rate, connectionsMax))
+	r.openConnections(ctx, r.o.Quiet, quietRate)
 	paying, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	// The limit leaves the last confirmations some time even after a late recovery.
@@ -108,7 +119,7 @@ func (r *floodRun) measure(ctx context.Context) error {
 	watching, stopWatching := context.WithCancel(ctx)
 	watcher.Go(func() { r.watchMemory(watching) })
 	profiled := r.takeProfile(ctx, r.plan.Window, r.plan.Profile)
-	flood, quiet := r.flood(paying)
+	flood, quiet := r.flood(paying, rate)
 	r.awaitRecovery(paying, limit)
 	stopWatching()
 	watcher.Wait()
@@ -123,11 +134,35 @@ func (r *floodRun) measure(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// openConnections fills a platform's pool of connections, so that the flood measures payments and not TLS handshakes.
+// Each request keeps its connection until all have one. After an error, the flood opens that connection itself.
+func (r *floodRun) openConnections(ctx context.Context, regions map[string]API, count int) {
+	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	defer cancel()
+	var all sync.WaitGroup
+	connecting, complete := make(chan struct{}, handshakesMax), make(chan struct{})
+	for i := range count {
+		connecting <- struct{}{}
+		all.Go(func() {
+			c := call{keep: sync.OnceFunc(func() {
+				<-connecting
+				<-complete
+			})}
+			_, _ = regions[r.o.Pairs[i%len(r.o.Pairs)].Visit].Commitment(c.attach(ctx))
+			c.keep()
+		})
+	}
+	for range handshakesMax { // waits for the last responses
+		connecting <- struct{}{}
+	}
+	close(complete)
+	all.Wait()
+}
+
 // flood sends the payments of both platforms, and returns at the end of the window.
-func (r *floodRun) flood(ctx context.Context) (*stream, *stream) {
+func (r *floodRun) flood(ctx context.Context, rate int) (*stream, *stream) {
 	flood, quiet := r.newStream(r.o.Regions), r.newStream(r.o.Quiet)
-	rate, window := max(int(math.Round(r.plan.Factor*r.report.Capacity)), 1), r.plan.Window
-	began, own := time.Now(), ownCPU()
+	window, began, own := r.plan.Window, time.Now(), ownCPU()
 	flood.reverses, flood.from, flood.until = true, began.Add(window/leadInPart), began.Add(window)
 	var second sync.WaitGroup
 	second.Go(func() { r.offer(ctx, quiet, quietRate, window) })
@@ -220,9 +255,9 @@ func (r *floodRun) watchMemory(ctx context.Context) {
 func (r *floodRun) checkRecords(ctx context.Context) error {
 	r.o.Tolerant = true
 	var checked Report
-	deadline := time.Now().Add(r.plan.RecoveryMax)
+	deadline := time.Now().Add(backlogMax)
 	err := r.checkBooks(ctx, &checked)
-	for err != nil && time.Now().Before(deadline) && poll.Pause(ctx, sampleEvery) {
+	for err != nil && time.Now().Before(deadline) && poll.Pause(ctx, backlogPause) {
 		err = r.checkBooks(ctx, &checked)
 	}
 	report := r.report

@@ -35,6 +35,10 @@ func (g *mockGateway) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (g *mockGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodGet { // opens a connection
+		writeJSON(w, client.Commitment{Version: "1"})
+		return
+	}
 	var request client.PaymentRequest
 	_ = json.NewDecoder(r.Body).Decode(&request) // Only the fields that all calls share are needed.
 	id, kind, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1/payments/"), "/")

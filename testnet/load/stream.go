@@ -54,6 +54,7 @@ type callKey struct{}
 // call is what a Witness has seen of one call. It belongs to the goroutine that makes the call.
 type call struct {
 	end        context.CancelFunc // ends the call at its first error; nil: the client retries
+	keep       func()             // is called while the response still occupies its connection; may be nil
 	status     int                // of the last error response
 	shed       bool               // a response was 429
 	retryAfter bool               // and had Retry-After
@@ -65,6 +66,9 @@ func (c *call) attach(ctx context.Context) context.Context {
 
 // observe notes the result of one request.
 func (c *call) observe(response *http.Response, err error) (*http.Response, error) {
+	if c.keep != nil {
+		c.keep()
+	}
 	// After 401 the client signs the request again, which a new leader requires. That is not a retry after overload.
 	if err == nil && (response.StatusCode < http.StatusBadRequest || response.StatusCode == http.StatusUnauthorized) {
 		return response, nil
