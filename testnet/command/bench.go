@@ -21,7 +21,7 @@ import (
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
-	Against string `help:"Git revision or source folder to compare with. Empty: none." default:"3f32f0cd" placeholder:"REV|DIR"`
+	Against string `help:"Git revision or folder to compare with. Empty: none." default:"3f32f0cd" placeholder:"REV|DIR"`
 
 	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`

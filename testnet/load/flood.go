@@ -18,17 +18,21 @@ const (
 	floodInFlight = 8192
 	// Before a flood, each platform opens a connection for each payment of one second, but at most connectionsMax.
 	connectionsMax = 3000
-	handshakesMax  = 16                     // at the same time
-	floodPause     = 250 * time.Millisecond // between queries, which must not become a second flood
-	leadInPart     = 6                      // The first sixth of a flood fills the queues, and its captures are not counted.
-	calmPart       = 4                      // Latency is judged over a quarter of the flood's duration.
-	backlogMax     = 2 * time.Minute        // of the wait for consistent records
-	backlogPause   = 10 * time.Second
-	quietRate      = 10 // payments a second
+	handshakesMax  = 16 // at the same time
+
+	floodPause = 250 * time.Millisecond // between queries, which must not become a second flood
+
+	leadInPart = 6  // The first sixth of a flood fills the queues, and its captures are not counted.
+	calmPart   = 4  // Latency is judged over a quarter of the flood's duration.
+	quietRate  = 10 // payments a second
+
 	// Latency is normal if every payment succeeds, and at most one in slowPart takes longer than twice the median
 	// before the flood plus normalMargin.
 	slowPart     = 10
 	normalMargin = 100 * time.Millisecond
+
+	backlogMax   = 2 * time.Minute // of the wait for consistent records
+	backlogPause = 10 * time.Second
 )
 
 // Flood describes an overload.

@@ -69,7 +69,11 @@ func (g *mockGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, response)
 }
 
-func writeJSON(w http.ResponseWriter, v any) { _ = json.NewEncoder(w).Encode(v) } // A recorder does not fail.
+func writeJSON(w http.ResponseWriter, v any) {
+	if err := json.NewEncoder(w).Encode(v); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	}
+}
 
 func writeProblem(w http.ResponseWriter, status int, code, retryAfter string) bool {
 	if retryAfter != "" {
@@ -87,7 +91,9 @@ const (
 )
 
 // runFlood floods a mock that can make 50 payments a second with 100, for 4 s. It must run in virtual time.
-func runFlood(t *testing.T, f *federation, respond func(http.ResponseWriter, string, int) bool) (load.FloodReport, error) {
+func runFlood(
+	t *testing.T, f *federation, respond func(http.ResponseWriter, string, int) bool,
+) (load.FloodReport, error) {
 	t.Helper()
 	g := &mockGateway{federation: f, respond: respond, attempts: map[string]int{}}
 	o := testOptions(t, f)

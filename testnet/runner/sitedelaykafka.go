@@ -63,7 +63,8 @@ func (r *KafkaRelay) relay(ctx context.Context, near net.Conn, ownPort uint16) {
 		_ = near.Close() // The client retries, as with an unavailable broker.
 		return
 	}
-	defer context.AfterFunc(ctx, func() { _, _ = near.Close(), far.Close() })()
+	detach := context.AfterFunc(ctx, func() { _, _ = near.Close(), far.Close() })
+	defer detach()
 	var requests sync.WaitGroup
 	requests.Go(func() { copyDelayed(far, near, r.oneWay) })
 	copyDelayed(near, &brokerConn{Conn: far, broker: r.Broker, relayPort: ownPort}, r.oneWay)
