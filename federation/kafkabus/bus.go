@@ -118,7 +118,7 @@ func (b *Bus) callError(ctx context.Context, err error) error {
 func (b *Bus) handleFault(ctx context.Context, topic string, err error) error {
 	switch code, ok := errors.AsType[kafka.Error](err); {
 	case errors.Is(err, context.Canceled):
-	case !ok: // an error without a Kafka code comes from the connection
+	case !ok, code == kafka.RequestTimedOut: // an error without a Kafka code comes from the connection
 		b.layout.doubt(topic)
 	case isMissingTopic(err):
 		b.layout.forget(topic)

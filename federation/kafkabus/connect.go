@@ -27,14 +27,9 @@ type connection struct {
 	expiry *time.Timer // runs while the connection is idle
 }
 
-// connect opens a connection, starts TLS, negotiates the versions of the requests, and logs in.
-func (b *Bus) connect(ctx context.Context, address string) (*connection, error) {
-	dialing, cancel := context.WithTimeout(ctx, b.o.DialTimeout)
-	defer cancel()
-	raw, err := b.o.Dial(dialing, "tcp", address)
-	if err != nil {
-		return nil, err //nolint:wrapcheck // it names the address
-	}
+// setUp starts TLS on a new connection, negotiates the versions of the requests, and logs in.
+func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string) (*connection, error) {
+	var err error
 	if raw, err = b.conns.addConn(raw); err != nil {
 		return nil, err
 	}

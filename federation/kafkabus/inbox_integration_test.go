@@ -89,7 +89,7 @@ func (s *aclBroker) checkInboxes(ctx context.Context, t *testing.T, admin, one, 
 // checkPoison writes malformed batches as a member. The reader passes those that the broker accepts.
 func (s *aclBroker) checkPoison(ctx context.Context, t *testing.T, from, to *kafkabus.Bus) {
 	t.Helper()
-	client, inbox := s.newClient(t, string(lane.From)), federation.Inbox(lane.To)
+	client := s.newClient(t, string(lane.From))
 	write := func(l federation.Lane, batch []byte) (int64, error) {
 		set := append(binary.BigEndian.AppendUint32(nil, uint32(len(batch))), batch...)
 		res, err := client.RawProduce(ctx, &kafka.RawProduceRequest{

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	// refreshEvery is how often the leaders of the topics in use are requested while nothing fails.
-	refreshEvery = 30 * time.Second
+	// refreshEvery is how often the leaders of the topics in use are requested while nothing fails. The reader of a
+	// broker that has lost its controller sees no error, and learns of the new leader only in this way.
+	refreshEvery = 10 * time.Second
 	// calmAfter is the time without a lookup after which the next one does not wait for the backoff.
 	calmAfter = 5 * time.Second
 )
@@ -42,6 +43,7 @@ type layout struct {
 // placement is what is known about one topic.
 type placement struct {
 	leader string // address, or empty if it must be looked up
+	epoch  int32  // of that leader, or 0 after it has failed
 	err    error  // why the broker named no leader
 	used   bool   // since the last periodic refresh
 	wanted time.Time
@@ -118,7 +120,7 @@ func (l *layout) forget(topic string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.placementOf(topic)
-	p.leader, p.err = "", kafka.LeaderNotAvailable
+	p.leader, p.epoch, p.err = "", 0, kafka.LeaderNotAvailable
 }
 
 // noteCreated exempts the next lookup of a new topic from the backoff.
@@ -141,7 +143,7 @@ func (l *layout) doubt(topic string) {
 	for name, p := range l.topics {
 		if p.leader == leader {
 			l.enqueue(name)
-			p.wanted = time.Now()
+			p.wanted, p.epoch = time.Now(), 0
 		}
 	}
 }
@@ -220,22 +222,47 @@ func (l *layout) fetch(ctx context.Context, request *metadata.Request) (*metadat
 	for _, b := range response.Brokers {
 		addresses[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 	}
+	gone := l.bus.transport.roster.learn(slices.Collect(maps.Values(addresses)))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.controller = addresses[response.ControllerID]
-	for _, t := range response.Topics {
-		p := l.placementOf(t.Name)
-		p.leader, p.err = "", codeError(t.ErrorCode, "")
-		for _, partition := range t.Partitions {
-			if partition.PartitionIndex == 0 && p.err == nil {
-				p.leader = addresses[partition.LeaderID]
+	for i := range response.Topics {
+		l.placementOf(response.Topics[i].Name).update(&response.Topics[i], addresses)
+	}
+	if len(gone) > 0 { // the controller has fenced a broker, so all its topics have new leaders
+		for name, p := range l.topics {
+			if slices.Contains(gone, p.leader) {
+				l.enqueue(name)
 			}
-		}
-		if p.leader == "" && p.err == nil {
-			p.err = kafka.LeaderNotAvailable
 		}
 	}
 	return response, nil
+}
+
+// update takes the leader from a response, unless that is older than the known one. A topic that was created again also
+// has a lower epoch. Its former leader then rejects a request, which resets the known epoch.
+func (p *placement) update(t *metadata.ResponseTopic, addresses map[int32]string) {
+	leader, epoch, err := "", int32(0), codeError(t.ErrorCode, "")
+	if partition := firstPartition(t); partition != nil && err == nil {
+		leader, epoch = addresses[partition.LeaderID], max(partition.LeaderEpoch, 0)
+		if epoch < p.epoch && leader != p.leader {
+			return
+		}
+	}
+	if leader == "" && err == nil {
+		epoch, err = 0, kafka.LeaderNotAvailable
+	}
+	p.leader, p.epoch, p.err = leader, epoch, err
+}
+
+// firstPartition returns partition 0, the only one that the bus uses, or nil.
+func firstPartition(t *metadata.ResponseTopic) *metadata.ResponsePartition {
+	for i := range t.Partitions {
+		if t.Partitions[i].PartitionIndex == 0 {
+			return &t.Partitions[i]
+		}
+	}
+	return nil
 }
 
 func (l *layout) controllerAddress() string {

@@ -133,7 +133,7 @@ func TestSlowBroker(t *testing.T) {
 			t.Errorf("read %d of 8 records", n)
 		}
 		publishers.Wait()
-		m.wantAtMost(t, 30, 20, 100)
+		m.wantAtMost(t, 30, 20, 160)
 	})
 }
 
@@ -184,7 +184,7 @@ func TestManyInboxes(t *testing.T) {
 	t.Parallel()
 	runMetered(t, federation.MembersMax, func(t *testing.T, m *meteredBroker) {
 		m.readFor(t.Context(), 100*time.Second, m.inboxes[0])
-		m.wantAtMost(t, 5, 4, 4)
+		m.wantAtMost(t, 5, 11, 11)
 		hanging := m.inboxes[0]
 		m.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			m.KeepControl()

@@ -95,14 +95,17 @@ func (b *Bus) findTroubles(ctx context.Context, layout *metadata.Response, lanes
 	return out
 }
 
-// operationsUnknown is what a broker says that does not tell which operations are allowed.
-const operationsUnknown = math.MinInt32
+// isAllowed reports whether a topic's allowed operations include the needed ones, or are unknown. Each has one bit for
+// each kafka.ACLOperationType. A broker reports math.MinInt32 if it does not tell. Before Kafka 2.3 the field is
+// missing and reads as 0, which is otherwise impossible, because a topic is listed only if Describe is allowed.
+func isAllowed(operations, needed int32) bool {
+	return operations == math.MinInt32 || operations == 0 || operations&needed == needed
+}
 
 // mayUse reports whether this region may write to a topic that another region reads, or read any other topic.
-// Write access to its own inbox shows that it has the ACL for all inboxes. operations has one bit for each
-// kafka.ACLOperationType.
+// Write access to its own inbox shows that it has the ACL for all inboxes.
 func (b *Bus) mayUse(l federation.Lane, operations int32) bool {
-	if operations == operationsUnknown || b.o.Self == "" {
+	if b.o.Self == "" {
 		return true
 	}
 	const read, write = 1 << kafka.ACLOperationTypeRead, 1 << kafka.ACLOperationTypeWrite
@@ -113,5 +116,5 @@ func (b *Bus) mayUse(l federation.Lane, operations int32) bool {
 	case l.To != "" && l.To != b.o.Self:
 		needs = write
 	}
-	return operations&needs == needs
+	return isAllowed(operations, needs)
 }

@@ -28,7 +28,7 @@ type DialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Options of a Bus. Zero durations and sizes take the defaults, which fit a broker some tens of milliseconds away.
 type Options struct {
-	// Brokers are the addresses (host:port) to start from; the others are learnt from them. At least one.
+	// Brokers are the addresses (host:port) to start from; the others are learned from them. At least one.
 	Brokers []string
 	// Dial replaces TCP, for a virtual network in simulations. Nil: TCP.
 	Dial DialFunc
@@ -50,7 +50,8 @@ type Options struct {
 	// Replication is the replication factor of topics that are made. Default 1.
 	Replication int
 
-	// DialTimeout limits the time to open a connection, without TLS and the login. Default 1 s.
+	// DialTimeout is how long a request waits for a connection to open, without TLS and the login. The attempt continues
+	// for up to 12 s, so that later requests can use it after a slow name lookup. Default 1 s.
 	DialTimeout time.Duration
 	// RequestTimeout limits one attempt of one request. It is extended by up to 10 s while the brokers respond slowly.
 	// Default 2 s.

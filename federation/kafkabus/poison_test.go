@@ -92,7 +92,6 @@ func serveBatches(c *kfake.Cluster, batches *[][]byte) {
 func TestPoisonedInbox(t *testing.T) {
 	t.Parallel()
 	runVirtual(t, 1, func(t *testing.T, c *kfake.Cluster, bus *kafkabus.Bus) {
-		inbox := federation.Inbox(lane.To)
 		if err := bus.Ready(t.Context(), []federation.Lane{inbox}); err != nil {
 			t.Fatal(err)
 		}

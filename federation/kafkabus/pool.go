@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -20,6 +21,9 @@ const (
 	openingMax = 4
 	// reconnectMax is the longest backoff between failed attempts to connect, and between repeated metadata requests.
 	reconnectMax = time.Second
+	// dialMax is the time for a name lookup and a connect. A resolver waits 5 s for each silent name server, and has
+	// at most three.
+	dialMax = 12 * time.Second
 	// idleMax is how long an unused connection stays open.
 	idleMax = 30 * time.Second
 	// A connection whose caller has stopped waiting gets lateWait to receive the response, and is then used again. At
@@ -31,12 +35,16 @@ const (
 // errBroken marks a request whose connection was closed or reset.
 var errBroken = errors.New("the connection was lost")
 
+// errSlowDial marks a connection that was not open after DialTimeout.
+var errSlowDial = errors.New("the name lookup or the connect timed out")
+
 // pool has the connections to one broker for one purpose. A connection carries one request at a time, so a request
 // that waits at the broker delays no other.
 type pool struct {
 	poolKey
 
 	transport *transport
+	patient   atomic.Bool // an attempt to connect may take until dialMax
 
 	mu      sync.Mutex
 	idle    []*connection // the most recently used is last
@@ -224,13 +232,42 @@ func (p *pool) startOpening() {
 	go p.open(time.Until(p.retryAt))
 }
 
-// open does not depend on a caller's deadline, so the work of a slow login is not lost.
+// open does not depend on a caller's deadline, so the work of a slow login is not lost. After DialTimeout the
+// waiting requests fail, so that they can try another broker, but one attempt at a time continues until dialMax.
 func (p *pool) open(pause time.Duration) {
 	bus := p.transport.bus
 	if pause > 0 {
 		sleepContext(bus.life, pause)
 	}
-	conn, err := bus.connect(bus.life, p.address)
+	limit := bus.o.DialTimeout
+	if p.patient.CompareAndSwap(false, true) {
+		defer p.patient.Store(false)
+		limit = max(limit, dialMax)
+	}
+	ctx, cancel := context.WithTimeout(bus.life, limit)
+	defer cancel()
+	slow := fmt.Errorf("%s: %w", p.address, errSlowDial)
+	giveUp := time.AfterFunc(bus.o.DialTimeout, func() { p.endOpening(nil, slow) })
+	raw, err := bus.o.Dial(ctx, "tcp", p.address)
+	inTime := giveUp.Stop()
+	switch {
+	case err == nil && !inTime:
+		p.mu.Lock()
+		p.opening++
+		p.mu.Unlock()
+		fallthrough
+	case err == nil:
+		p.endOpening(bus.setUp(bus.life, raw, p.address))
+	case !inTime:
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		p.endOpening(nil, slow)
+	default:
+		p.endOpening(nil, err)
+	}
+}
+
+// endOpening passes the result of an attempt to connect to the waiting requests.
+func (p *pool) endOpening(conn *connection, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.opening, p.failure = p.opening-1, err

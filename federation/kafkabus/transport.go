@@ -7,10 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/segmentio/kafka-go"
@@ -37,8 +35,8 @@ type poolKey struct {
 
 // transport has the connections to all brokers.
 type transport struct {
-	bus  *Bus
-	seed atomic.Uint32 // selects the address in Options.Brokers that is asked first
+	bus    *Bus
+	roster *roster
 
 	mu        sync.Mutex
 	pools     map[poolKey]*pool
@@ -47,9 +45,7 @@ type transport struct {
 }
 
 func newTransport(b *Bus) *transport {
-	t := &transport{bus: b, pools: map[poolKey]*pool{}}
-	t.seed.Store(rand.Uint32() >> 1) //nolint:gosec // only spreads the load over the brokers
-	return t
+	return &transport{bus: b, roster: newRoster(b), pools: map[poolKey]*pool{}}
 }
 
 func (t *transport) poolOf(address string, use purpose) *pool {
@@ -97,22 +93,6 @@ func (t *transport) timeout() time.Duration {
 		return t.bus.o.RequestTimeout
 	}
 	return t.bus.o.RequestTimeout + t.slack
-}
-
-// askAny sends a request that any broker can answer and that is safe to repeat. It tries each configured address, and
-// starts with the one that responded last.
-func (t *transport) askAny(ctx context.Context, request protocol.Message) (protocol.Message, error) {
-	brokers := t.bus.o.Brokers
-	var err error
-	for range brokers {
-		seed := t.seed.Load()
-		var response protocol.Message
-		if response, err = t.ask(ctx, brokers[int(seed)%len(brokers)], request); err == nil || ctx.Err() != nil {
-			return response, err
-		}
-		t.seed.CompareAndSwap(seed, seed+1)
-	}
-	return nil, err
 }
 
 func (t *transport) ask(ctx context.Context, address string, request protocol.Message) (protocol.Message, error) {
