@@ -157,7 +157,7 @@ groups:
           runbook_url: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.md
           runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/kafka-trouble.zh-CN.md
       - alert: GongjiKafkaTrouble
-        expr: max by (region, trouble) (gongji_kafka_trouble{trouble=~"topic|right|quota"}) > 0
+        expr: max by (region, trouble) (gongji_kafka_trouble{trouble=~"topic|right|setting|quota"}) > 0
         for: 2m
         labels: {severity: warning, cause: setup}
         annotations: *kafka-trouble

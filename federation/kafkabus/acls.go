@@ -34,7 +34,10 @@ func (n Needs) listACLs() []kafka.ACLEntry {
 	}
 	allow(kafka.ACLOperationTypeWrite, kafka.PatternTypeLiteral, n.Write...)
 	allow(kafka.ACLOperationTypeRead, kafka.PatternTypeLiteral, n.Read...)
+	allow(kafka.ACLOperationTypeDescribeConfigs, kafka.PatternTypeLiteral,
+		slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.Write, n.Read))))...)
 	if n.WritePrefix != "" {
+		allow(kafka.ACLOperationTypeDescribeConfigs, kafka.PatternTypePrefixed, n.WritePrefix)
 		allow(kafka.ACLOperationTypeWrite, kafka.PatternTypePrefixed, n.WritePrefix)
 	}
 	return acls

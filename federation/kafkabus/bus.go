@@ -46,6 +46,7 @@ type Bus struct {
 
 	transport *transport
 	layout    *layout
+	settings  settingsCache
 
 	mu    sync.Mutex
 	lanes map[federation.Lane]*lane

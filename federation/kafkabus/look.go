@@ -17,24 +17,24 @@ import (
 // Ready asks a broker for the lanes' topics. With CreateTopics it makes those that are missing. Its error holds
 // Troubles.
 func (b *Bus) Ready(ctx context.Context, lanes []federation.Lane) error {
-	troubles, err := b.checkTopics(ctx, lanes)
+	troubles, err := b.checkTopics(ctx, lanes, false)
 	if err == nil && len(troubles) > 0 {
 		err = fmt.Errorf("%w: %w", federation.ErrBus, troubles)
 	}
 	return err
 }
 
-// Look returns what is wrong with the bus and the lanes' topics: as Ready, and whether a quota holds this program
-// back. Errors: ErrClosed, the context's.
+// Look returns the problems that Ready finds, the topic settings that stop payments, and whether a quota throttles this
+// program. Errors: ErrClosed, the context's.
 func (b *Bus) Look(ctx context.Context, lanes []federation.Lane) (Troubles, error) {
-	troubles, err := b.checkTopics(ctx, lanes)
+	troubles, err := b.checkTopics(ctx, lanes, true)
 	if b.quota.isRecent() {
 		troubles = append(troubles, &Trouble{Kind: TroubleQuota, Names: b.o.Brokers})
 	}
 	return troubles, err
 }
 
-func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane) (Troubles, error) {
+func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane, settings bool) (Troubles, error) {
 	inner, cancel, err := b.callContext(ctx)
 	if err != nil {
 		return nil, err
@@ -46,7 +46,11 @@ func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane) (Trouble
 	}
 	layout, err := b.layout.fetch(inner, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
 	if err == nil {
-		return b.findTroubles(inner, layout, lanes), nil
+		troubles := b.findTroubles(inner, layout, lanes)
+		if settings {
+			troubles = append(troubles, b.checkSettings(inner, layout)...)
+		}
+		return troubles, nil
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()

@@ -16,7 +16,7 @@ import (
 )
 
 // Needs is what a region needs at the brokers: topics, and rights on them. It needs no consumer group, no transaction
-// and no right on the cluster.
+// and no right on the cluster. DescribeConfigs is granted on all its topics, so that Look can check their settings.
 type Needs struct {
 	Principal string   // whom the rights are for, as Kafka writes it: User:name
 	Topics    []string // all topics
@@ -92,13 +92,14 @@ func (n Needs) Script(brokers []string) string {
 		}
 		out.WriteString("\n")
 	}
+	allow := fmt.Sprintf("kafka-acls.sh %s --operation DescribeConfigs --add --allow-principal %s",
+		server, shellQuote(n.Principal))
 	for _, right := range []struct {
 		operation string
 		topics    []string
 	}{{"Write", n.Write}, {"Read", n.Read}} {
 		if len(right.topics) > 0 {
-			fmt.Fprintf(&out, "kafka-acls.sh %s --add --allow-principal %s --operation %s --topic %s\n",
-				server, shellQuote(n.Principal), right.operation, strings.Join(right.topics, " --topic "))
+			fmt.Fprintf(&out, "%s --operation %s --topic %s\n", allow, right.operation, strings.Join(right.topics, " --topic "))
 		}
 	}
 	if n.Quota > 0 {
@@ -106,8 +107,7 @@ func (n Needs) Script(brokers []string) string {
 			server, shellQuote(n.userName()), quotaKey, n.Quota)
 	}
 	if n.WritePrefix != "" {
-		fmt.Fprintf(&out, "kafka-acls.sh %s --add --allow-principal %s --operation Write --topic %s "+
-			"--resource-pattern-type prefixed\n", server, shellQuote(n.Principal), n.WritePrefix)
+		fmt.Fprintf(&out, "%s --operation Write --topic %s --resource-pattern-type prefixed\n", allow, n.WritePrefix)
 	}
 	return out.String()
 }

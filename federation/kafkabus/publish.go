@@ -88,6 +88,7 @@ func (b *Bus) publishOnce(ctx context.Context, topic string, state *lane, key, v
 	case errors.Is(context.Cause(ctx), errLeaderChanged):
 		return errLeaderChanged
 	default:
+		b.settings.noteRejection(topic, err)
 		return b.handleFault(ctx, topic, err)
 	}
 }

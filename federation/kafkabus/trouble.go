@@ -28,12 +28,13 @@ const (
 	TroubleTopic       TroubleKind = "topic"       // there is no such topic
 	TroubleBroker      TroubleKind = "broker"      // no broker answers
 	TroubleQuota       TroubleKind = "quota"       // the brokers hold this program back
+	TroubleSetting     TroubleKind = "setting"     // a setting of a topic stops payments
 )
 
 // TroubleKinds are all kinds, in the order in which an operator comes to them.
 func TroubleKinds() []TroubleKind {
 	return []TroubleKind{
-		TroubleBroker, TroubleCertificate, TroublePassword, TroubleRight, TroubleTopic, TroubleQuota,
+		TroubleBroker, TroubleCertificate, TroublePassword, TroubleRight, TroubleTopic, TroubleSetting, TroubleQuota,
 	}
 }
 
@@ -43,6 +44,10 @@ type Trouble struct { //nolint:errname // the word that operators read, in metri
 	Kind  TroubleKind
 	Names []string // the topics, or the brokers' addresses, that it is about
 	Cause error    // what the broker or the network said; may be nil
+
+	// For TroubleSetting, Setting is the setting's name, followed by "=" and its value if that is known. Wanted is what
+	// would work.
+	Setting, Wanted string
 }
 
 // Troubles are what is wrong at one time, as an error.
@@ -71,6 +76,10 @@ var troubleTexts = map[TroubleKind]troubleText{
 	TroubleTopic: {
 		"Kafka has no topic %s: ask the Kafka administrator to create the topics that `gateway kafka needs` prints",
 		"Kafka 上没有主题 %s：请 Kafka 管理员按 `gateway kafka needs` 的输出创建",
+	},
+	TroubleSetting: {
+		"the Kafka topic %s has a setting that stops payments",
+		"Kafka 主题 %s 的设置会导致支付中断",
 	},
 	TroubleQuota: {
 		"Kafka at %s is throttling this region with a quota: ask the Kafka administrator to raise the quota for this " +
@@ -108,15 +117,26 @@ func (t *Trouble) Describe() (string, string) {
 		text.english += ". For an inbox, the region that reads it runs this command"
 		text.chinese += "；收件箱由读取它的统筹区执行该命令创建"
 	}
-	return fmt.Sprintf(text.english, english), fmt.Sprintf(text.chinese, chinese)
+	english, chinese = fmt.Sprintf(text.english, english), fmt.Sprintf(text.chinese, chinese)
+	switch {
+	case t.Kind != TroubleSetting:
+		return english, chinese
+	case strings.HasPrefix(t.Setting, minInSync):
+		return fmt.Sprintf("%s (%s): ask the Kafka administrator to add or repair replicas, or to lower it, so that %s",
+				english, t.Setting, t.Wanted),
+			fmt.Sprintf("%s（%s）：请 Kafka 管理员增加或修复副本，或调低该值，使 %s", chinese, t.Setting, t.Wanted)
+	default:
+		return fmt.Sprintf("%s (%s): ask the Kafka administrator to set %s", english, t.Setting, t.Wanted),
+			fmt.Sprintf("%s（%s）：请 Kafka 管理员设置 %s", chinese, t.Setting, t.Wanted)
+	}
 }
 
 func isInboxTopic(name string) bool { return strings.HasPrefix(name, federation.InboxPrefix) }
 
-// IsAboutPeers reports whether the only problem is that other regions have not created their inboxes. The region self
-// cannot fix this, and its payments with all remaining regions work.
+// IsAboutPeers reports whether the only problem is that the inboxes of other regions are missing or have a wrong
+// setting. The region self cannot fix this, and its payments with all remaining regions work.
 func (t *Trouble) IsAboutPeers(self federation.Region) bool {
-	return t.Kind == TroubleTopic && !slices.ContainsFunc(t.Names, func(name string) bool {
+	return (t.Kind == TroubleTopic || t.Kind == TroubleSetting) && !slices.ContainsFunc(t.Names, func(name string) bool {
 		return !isInboxTopic(name) || name == federation.Inbox(self).Topic()
 	})
 }
@@ -154,7 +174,7 @@ func (b *Bus) troubleOf(topic string, err error) error {
 		return err
 	case TroubleTopic, TroubleRight:
 		return &Trouble{Kind: kind, Names: []string{topic}, Cause: err}
-	case TroublePassword, TroubleCertificate, TroubleBroker, TroubleQuota:
+	case TroublePassword, TroubleCertificate, TroubleBroker, TroubleQuota, TroubleSetting:
 	}
 	return &Trouble{Kind: kind, Names: b.o.Brokers, Cause: err}
 }

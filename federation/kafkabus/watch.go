@@ -80,13 +80,13 @@ func (w *Watch) Look(ctx context.Context) (Troubles, error) {
 func (w *Watch) summarize(troubles Troubles) string {
 	var parts []string
 	for _, t := range troubles {
-		if t.Kind != TroubleTopic && t.Kind != TroubleRight {
+		if t.Kind != TroubleTopic && t.Kind != TroubleRight && t.Kind != TroubleSetting {
 			parts = append(parts, string(t.Kind))
 			continue
 		}
 		for _, l := range w.sample {
 			if slices.Contains(t.Names, l.Topic()) {
-				parts = append(parts, string(t.Kind), l.Topic())
+				parts = append(parts, string(t.Kind), t.Setting, l.Topic())
 			}
 		}
 	}

@@ -231,9 +231,15 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	defer func() { _ = bus.Close() }()
-	troubles, err := bus.Look(ctx, append(lanes, federation.Lane{})) // the empty lane is the directory topic
+	topics := append(slices.Clip(lanes), federation.Lane{}) // the empty lane is the directory topic
+	troubles, err := bus.Look(ctx, topics)
 	if err != nil {
 		return err
+	}
+	if unchecked := bus.Unchecked(topics); len(unchecked) > 0 {
+		p.warn("the settings of %d topics, such as %s, are unknown: to check them, ask the Kafka administrator for the "+
+			"permission DescribeConfigs, which `gateway kafka needs` prints / 无法读取 %[1]d 个主题（如 %s）的设置：如需检查，"+
+			"请 Kafka 管理员按 `gateway kafka needs` 的输出授予 DescribeConfigs 权限\n", len(unchecked), unchecked[0])
 	}
 	failed := false
 	for _, t := range troubles {
@@ -243,6 +249,9 @@ func (c *kafkaCheck) Run(ctx context.Context, p *Program) error {
 	if failed {
 		return refuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",
 			"Kafka 检查未通过：请排除上述问题")
+	}
+	if slices.ContainsFunc(troubles, func(t *kafkabus.Trouble) bool { return t.Kind == kafkabus.TroubleSetting }) {
+		return p.print("payments with the regions above fail until their inboxes are fixed / 上述统筹区的收件箱修复之前，与其相关的支付会失败\n")
 	}
 	if len(troubles) > 0 {
 		return p.print("Kafka works for this region, but other regions lack their inboxes / 本区的 Kafka 配置正常，但其他统筹区缺少收件箱\n")

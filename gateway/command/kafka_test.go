@@ -9,14 +9,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gongji/gateway/command"
 )
 
 // kafkaRegion returns a region's configuration with a login, a directory with one pair of regions, and brokers that
 // require rights.
-func kafkaRegion(t *testing.T) (*testOffice, []string) {
+func kafkaRegion(t *testing.T) (*testOffice, *kfake.Cluster) {
 	t.Helper()
 	o := newTestOffice(t)
 	o.must("init --draft @d.json", "add-region --draft @d.json --offer @110000.json",
@@ -49,7 +51,7 @@ func kafkaRegion(t *testing.T) (*testOffice, []string) {
 		text = strings.Replace(text, change[0], change[1], 1)
 	}
 	o.writeFile("gateway.yaml", text)
-	return o, cluster.ListenAddrs()
+	return o, cluster
 }
 
 // TestKafkaNeeds: the commands name the topics and rights that a region lacks, print how to make them, and make them
@@ -93,11 +95,29 @@ func TestKafkaNeeds(t *testing.T) {
 	}
 }
 
+// TestKafkaCheckNamesSettings: the check names a topic and its wrong setting. It passes with a note if the user may not
+// read the settings, as with the ACLs of earlier releases.
+func TestKafkaCheckNamesSettings(t *testing.T) {
+	t.Parallel()
+	o, cluster := kafkaRegion(t)
+	r := &trial{t: t, dir: o.dir}
+	if err := cluster.CreateTopic("gongji.in.110000", 1, map[string]string{"compression.type": "lz4"}); err != nil {
+		t.Fatal(err)
+	}
+	const flags = " --inbox --config @gateway.yaml"
+	r.must("kafka needs"+flags, "--operation DescribeConfigs --add .* --topic gongji.in. --resource-pattern-type")
+	r.must("kafka needs --make --replicas 1 --admin-user admin --admin-password-file @admin" + flags)
+	r.mustRefuse("kafka check"+flags, "setting: .*gongji.in.110000 .*compression.type=lz4.*compression.type=producer")
+	cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	r.must("kafka check"+flags, "Kafka is healthy", "settings of 4 topics.* are unknown.*DescribeConfigs")
+}
+
 // TestPublishWithLogin: the office needs a valid login at the brokers to publish a directory.
 func TestPublishWithLogin(t *testing.T) {
 	t.Parallel()
-	o, brokers := kafkaRegion(t)
-	login := "publish @d.signed --roots @roots.yaml --create-topic --mechanism scram-sha-512 --brokers " + brokers[0]
+	o, cluster := kafkaRegion(t)
+	login := "publish @d.signed --roots @roots.yaml --create-topic --mechanism scram-sha-512 --brokers " +
+		cluster.ListenAddrs()[0]
 	o.mustRefuse(login + " --user admin --password-file @password")
 	o.must(login + " --user admin --password-file @admin")
 }
@@ -106,9 +126,9 @@ func TestPublishWithLogin(t *testing.T) {
 // can then publish with its own login.
 func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 	t.Parallel()
-	o, brokers := kafkaRegion(t)
+	o, cluster := kafkaRegion(t)
 	r := &trial{t: t, dir: o.dir}
-	login := " --mechanism scram-sha-512 --user office --brokers " + brokers[0]
+	login := " --mechanism scram-sha-512 --user office --brokers " + cluster.ListenAddrs()[0]
 	publish := "publish @d.signed --roots @roots.yaml --password-file @password" + login
 	o.mustRefuse(publish)
 	r.must("office needs"+login, "--topic gongji.directory --partitions 1 --replication-factor 3",

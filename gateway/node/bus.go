@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -32,8 +33,8 @@ func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 	w := &busWatch{troubles: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "gongji_kafka_trouble",
 		Help: "Kafka topics or brokers that have a problem. The trouble is broker (none responds), password (the login is " +
-			"rejected), certificate (TLS fails), right (an ACL is missing), topic (it is missing) or quota (the brokers " +
-			"throttle this node).",
+			"rejected), certificate (TLS fails), right (an ACL is missing), topic (it is missing), setting (a topic " +
+			"setting stops payments) or quota (the brokers throttle this node).",
 	}, []string{"trouble"})}
 	w.setTroubles(nil, nil)
 	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))
@@ -64,7 +65,8 @@ func (n *Node) lookAtBus(ctx context.Context, lanes []federation.Lane) (kafkabus
 	return nil, n.bus.Ready(ctx, lanes)
 }
 
-// checkBus checks the region's topics and reports whether nothing is wrong.
+// checkBus checks the region's topics and reports whether they can be used. A wrong setting does not count,
+// because it may affect only some records.
 func (n *Node) checkBus(ctx context.Context) bool {
 	dir := n.ledger.InForce().Directory
 	if dir == nil {
@@ -89,5 +91,7 @@ func (n *Node) checkBus(ctx context.Context) bool {
 	}
 	n.busWatch.setTroubles(warnings, standing)
 	n.busWatch.setReachable(standing, err)
-	return len(warnings) == 0
+	return err == nil && !slices.ContainsFunc(troubles, func(t *kafkabus.Trouble) bool {
+		return t.Kind != kafkabus.TroubleSetting
+	})
 }

@@ -94,7 +94,7 @@ func TestReadyWithoutKafka(t *testing.T) {
 }
 
 // TestReadyWithOneMissingTopic: the directory names a pair whose topics the brokers' operators have not made yet. The
-// node is ready, and names the topic until it is there.
+// node is ready, and names the topic until it is there with the right settings.
 func TestReadyWithOneMissingTopic(t *testing.T) {
 	t.Parallel()
 	const fuzhou federation.Region = "350100"
@@ -129,6 +129,20 @@ func TestReadyWithOneMissingTopic(t *testing.T) {
 	if !strings.Contains(string(p.askAPI("/metrics")), `gongji_kafka_trouble{trouble="topic"} 1`) {
 		t.Error("the missing topic is not in the metrics")
 	}
+	if err := c.CreateTopic(missing, 1, map[string]string{"cleanup.policy": "compact"}); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "a warning about the setting", func() bool {
+		r := p.readReadiness()
+		return r.hasWarning(missing) && r.hasWarning("cleanup.policy=compact") && !r.hasWarning("has no topic")
+	})
+	if !strings.Contains(string(p.askAPI("/metrics")), `gongji_kafka_trouble{trouble="setting"} 1`) {
+		t.Error("the wrong setting is not in the metrics")
+	}
+	if err := c.DeleteTopic(missing); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "the topic is missing again", func() bool { return p.readReadiness().hasWarning("has no topic") })
 	create(lanes[0])
 	until(t, "no warning", func() bool { return !p.readReadiness().hasWarning(missing) })
 }
