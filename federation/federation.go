@@ -131,6 +131,17 @@ type Bus interface {
 	Close() error
 }
 
+// Pipeline is implemented by a Bus that can have several records of a lane in flight. It is safe for concurrent use.
+type Pipeline interface {
+	// Send appends value to the lane, behind the records of earlier calls. It returns when the next record may follow,
+	// which can be before the bus has confirmed this one. The Bus decides this, and so limits the rate and the number of
+	// unconfirmed records. If Send returns nil, done is called once with the result that Publish would have had. The
+	// calls for one lane are in order and must not block. They may happen before Send returns. Ending ctx ends the
+	// attempts. After an error of the bus, a record may also be stored a second time, ahead of its predecessor. The errors
+	// are those of Publish.
+	Send(ctx context.Context, lane Lane, value []byte, done func(error)) error
+}
+
 // Board distributes directories to all members. It is one topic that is compacted by key, so the newest record of each
 // key is kept regardless of its age. Each version has its own key (DirectoryKey). Junk under other keys therefore
 // removes no version, and a region that was disconnected finds the versions that it missed. A record may be trusted

@@ -59,26 +59,36 @@ func (f *fetchCall) Required(versions map[protocol.ApiKey]int16) bool {
 	return true
 }
 
-// RawExchange sends the request and reads the response. It discards what exceeds the requested size by more than one
-// batch.
+// RawExchange sends the request and reads the response.
 func (f *fetchCall) RawExchange(rw io.ReadWriter) (protocol.Message, error) {
 	if err := protocol.WriteRequest(rw, f.version, 1, f.clientID, &f.request); err != nil {
 		return nil, fmt.Errorf("send the request: %w", err)
 	}
+	return f, f.readResponse(rw)
+}
+
+// readResponse discards what exceeds the requested size by more than one batch.
+func (f *fetchCall) readResponse(r io.Reader) error {
+	body, err := readFrame(r, int64(f.request.MaxBytes)+2*batchMax)
+	if err != nil {
+		return fmt.Errorf("read the response: %w", err)
+	}
+	return f.decode(&cursor{rest: body})
+}
+
+// readFrame reads one response, and returns at most limit bytes of it.
+func readFrame(r io.Reader, limit int64) ([]byte, error) {
 	var prefix [4]byte
-	if _, err := io.ReadFull(rw, prefix[:]); err != nil {
-		return nil, fmt.Errorf("read the response: %w", err)
+	_, err := io.ReadFull(r, prefix[:])
+	if err != nil {
+		return nil, err //nolint:wrapcheck // the caller wraps it
 	}
 	size := int64(binary.BigEndian.Uint32(prefix[:]))
-	body := make([]byte, min(size, int64(f.request.MaxBytes)+2*batchMax))
-	_, err := io.ReadFull(rw, body)
-	if err == nil {
-		_, err = io.CopyN(io.Discard, rw, size-int64(len(body)))
+	body := make([]byte, min(size, limit))
+	if _, err = io.ReadFull(r, body); err == nil {
+		_, err = io.CopyN(io.Discard, r, size-int64(len(body)))
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read the response: %w", err)
-	}
-	return f, f.decode(&cursor{rest: body})
+	return body, err //nolint:wrapcheck // the caller wraps it
 }
 
 // decode reads a response of versions 4 to 11.

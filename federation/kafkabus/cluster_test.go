@@ -48,6 +48,7 @@ func runCluster(t *testing.T, test func(t *testing.T, c *virtualCluster), more .
 			kfake.ListenFn(c.network.Listen), kfake.SeedTopics(1, inbox.Topic()))...)
 		mustWork(t, err)
 		t.Cleanup(func() {
+			time.Sleep(time.Minute) // kfake can deadlock if it is closed while control functions sleep
 			c.Close()
 			time.Sleep(time.Minute)
 		})

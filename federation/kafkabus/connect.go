@@ -24,7 +24,8 @@ import (
 type connection struct {
 	*protocol.Conn
 
-	expiry *time.Timer // runs while the connection is idle
+	versions map[protocol.ApiKey]int16
+	expiry   *time.Timer // runs while the connection is idle
 }
 
 // setUp starts TLS on a new connection, negotiates the versions of the requests, and logs in.
@@ -38,15 +39,15 @@ func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string) (*connect
 	if raw, err = b.startTLS(securing, raw, address); err != nil {
 		return nil, err
 	}
-	conn := protocol.NewConn(b.watchHandshake(raw, address), b.o.ClientID)
+	conn := &connection{Conn: protocol.NewConn(b.watchHandshake(raw, address), b.o.ClientID)}
 	if err = b.negotiate(conn); err == nil && b.o.SASL != nil {
-		err = b.logIn(ctx, conn, address)
+		err = b.logIn(ctx, conn.Conn, address)
 	}
 	if err != nil {
 		_ = conn.Close()
 		return nil, err
 	}
-	return &connection{Conn: conn}, nil
+	return conn, nil
 }
 
 // handshakeStep sends one request on a new connection.
@@ -81,17 +82,17 @@ func codeError(code int16, message string) error {
 	}
 }
 
-func (b *Bus) negotiate(conn *protocol.Conn) error {
-	supported, err := handshakeStep[*apiversions.Response](b, conn, &apiversions.Request{})
+func (b *Bus) negotiate(conn *connection) error {
+	supported, err := handshakeStep[*apiversions.Response](b, conn.Conn, &apiversions.Request{})
 	if err != nil {
 		return err
 	}
-	versions := make(map[protocol.ApiKey]int16, len(supported.ApiKeys))
+	conn.versions = make(map[protocol.ApiKey]int16, len(supported.ApiKeys))
 	for _, k := range supported.ApiKeys {
 		key := protocol.ApiKey(k.ApiKey)
-		versions[key] = key.SelectVersion(k.MinVersion, k.MaxVersion)
+		conn.versions[key] = key.SelectVersion(k.MinVersion, k.MaxVersion)
 	}
-	conn.SetVersions(versions)
+	conn.SetVersions(conn.versions)
 	return codeError(supported.ErrorCode, "")
 }
 

@@ -40,6 +40,7 @@ type lane struct {
 
 	publishing chan struct{} // has one element for each request in progress
 	compressed sync.Once     // logs the first compressed batch that is skipped
+	line       sendLine
 
 	mu      sync.Mutex
 	backoff *backoff.ExponentialBackOff
@@ -49,6 +50,7 @@ type lane struct {
 	suspect      bool
 	lastFetch    time.Time
 	emptyFetches int
+	ahead        readAhead
 }
 
 type lastRecord struct {
@@ -64,6 +66,7 @@ func (b *Bus) laneState(l federation.Lane) *lane {
 		return s
 	}
 	s := &lane{backoff: newBackoff(backoffMax), publishing: make(chan struct{}, publishingMax)}
+	s.line = sendLine{turn: make(chan struct{}, 1), slots: make(chan struct{}, sendsMax)}
 	if len(b.lanes) < lanesMax {
 		b.lanes[l] = s
 	}
@@ -107,7 +110,7 @@ func (b *Bus) Fetch(
 	}
 	if err == nil {
 		state.fetch.logChange(b.log, l, "fetch", nil)
-		state.recordSuccess()
+		state.recordSuccess(l, len(records))
 		return records, next, nil
 	}
 	if inner.Err() == nil {
@@ -124,24 +127,30 @@ func sleepContext(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (s *lane) recordSuccess() {
+// recordSuccess notes the number of records that a Fetch has returned. Only an inbox is read ahead, because a region
+// may have hundreds of pair topics, each with a heartbeat every second.
+func (s *lane) recordSuccess(l federation.Lane, records int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.backoff.Reset()
 	s.lastFetch = time.Now()
+	s.ahead.streak = min(s.ahead.streak+records, aheadMax)
+	if records == 0 || records > aheadMax/2 || !l.IsInbox() {
+		s.ahead.streak = 0
+	}
 }
 
 func (s *lane) recordFailure() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.suspect = true
+	s.suspect, s.ahead.streak = true, 0
 	return s.backoff.NextBackOff()
 }
 
 func (s *lane) clearLastSeen() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lastSeen, s.suspect = lastRecord{}, false
+	s.lastSeen, s.suspect, s.ahead.streak = lastRecord{}, false, 0
 }
 
 // fetchStart returns the offset at which a fetch really starts, and the record that must be there if one is to be
@@ -184,7 +193,7 @@ func (b *Bus) fetchOnce(
 	ctx, cancel := context.WithTimeout(ctx, b.o.FetchWait+b.transport.timeout()+b.quota.remaining())
 	defer cancel()
 	from, want := state.fetchStart(offset)
-	res, err := b.fetchRecords(ctx, l.Topic(), from)
+	res, err := b.fetchRecords(ctx, state, l.Topic(), from)
 	if errors.Is(err, errThrottled) {
 		sleepContext(outer, b.quota.remaining())
 		return nil, offset, nil
@@ -221,25 +230,34 @@ var errThrottled = errors.New("kafkabus: throttled by a quota")
 // errNoAnswer: a broker answered, and not about what it was asked.
 var errNoAnswer = errors.New("kafkabus: the response does not contain the requested topic")
 
-// fetchRecords sends one Fetch request. A broker that throttles a reader responds without any topic.
-func (b *Bus) fetchRecords(ctx context.Context, topic string, from int64) (*fetchCall, error) {
+// newFetch returns a request for about size bytes. The response has at least one batch, if there is any.
+func (b *Bus) newFetch(topic string, from int64, size int32) *fetchCall {
+	return &fetchCall{clientID: b.o.ClientID, request: fetch.Request{
+		ReplicaID: -1, SessionEpoch: -1, // a consumer without a session, which does not wait for open transactions
+		MaxWaitTime: int32(b.o.FetchWait.Milliseconds()), //nolint:gosec // withDefaults bounds it
+		MinBytes:    1, MaxBytes: size,
+		Topics: []fetch.RequestTopic{{Topic: topic, Partitions: []fetch.RequestPartition{{
+			CurrentLeaderEpoch: -1, FetchOffset: from, LogStartOffset: -1, PartitionMaxBytes: size,
+		}}}},
+	}}
+}
+
+// fetchRecords returns the response to one Fetch request. A broker that throttles a reader responds without any topic.
+func (b *Bus) fetchRecords(ctx context.Context, state *lane, topic string, from int64) (*fetchCall, error) {
 	leader, err := b.layout.leaderOf(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	call := &fetchCall{clientID: b.o.ClientID, request: fetch.Request{
-		ReplicaID: -1, SessionEpoch: -1, // a consumer without a session, which does not wait for open transactions
-		MaxWaitTime: int32(b.o.FetchWait.Milliseconds()), //nolint:gosec // withDefaults bounds it
-		MinBytes:    1, MaxBytes: int32(b.o.FetchBytes),  //nolint:gosec // withDefaults bounds it
-		Topics: []fetch.RequestTopic{{Topic: topic, Partitions: []fetch.RequestPartition{{
-			CurrentLeaderEpoch: -1, FetchOffset: from, LogStartOffset: -1,
-			PartitionMaxBytes: int32(b.o.FetchBytes), //nolint:gosec // withDefaults bounds it
-		}}}},
-	}}
-	if _, err = b.transport.poolOf(leader, forFetch).roundTrip(ctx, call); err != nil {
+	call, err := b.fetchAhead(ctx, state, leader, topic, from)
+	if call == nil && err == nil {
+		call = b.newFetch(topic, from, int32(b.o.FetchBytes)) //nolint:gosec // withDefaults bounds it
+		_, err = b.transport.poolOf(leader, forFetch).roundTrip(ctx, call)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("fetch: %w", err)
 	}
 	b.quota.addThrottle(call.throttle)
+	state.noteWatermark(call.watermark)
 	switch {
 	case call.code != 0:
 		return nil, kafka.Error(call.code)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 )
 
 // handshakeConn is a connection that counts the broker's answers until requests are taken. A broker that refuses this
@@ -20,7 +21,7 @@ type handshakeConn struct {
 	tls     bool
 	steps   int // answers until requests are taken
 
-	// One goroutine at a time uses a connection.
+	mu        sync.Mutex // pipelined requests are written while responses are read
 	answers   int
 	hasAnswer bool // something came since the last request
 }
@@ -39,15 +40,19 @@ func (b *Bus) watchHandshake(c net.Conn, address string) net.Conn {
 
 // Write sends what belongs to a request; the one before has been answered if anything came since.
 func (g *handshakeConn) Write(p []byte) (int, error) {
+	g.mu.Lock()
 	if g.hasAnswer {
 		g.answers, g.hasAnswer = g.answers+1, false
 	}
+	g.mu.Unlock()
 	return g.Conn.Write(p) //nolint:wrapcheck // a connection's errors are looked at as they are
 }
 
 // Read reads, and says why the broker has closed the connection if it was not through yet.
 func (g *handshakeConn) Read(p []byte) (int, error) {
 	n, err := g.Conn.Read(p)
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	switch {
 	case n > 0:
 		g.hasAnswer = true

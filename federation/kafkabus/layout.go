@@ -76,7 +76,16 @@ func (l *layout) placementOf(topic string) *placement {
 
 // leaderOf returns the address of the topic's leader. It waits for a broker only if no leader is known.
 func (l *layout) leaderOf(ctx context.Context, topic string) (string, error) {
+	if leader := l.knownLeaderOf(topic); leader != "" {
+		return leader, nil
+	}
+	return l.lookUp(ctx, topic)
+}
+
+// knownLeaderOf returns the cached address of the topic's leader, or "". It starts the periodic refresh when it is due.
+func (l *layout) knownLeaderOf(topic string) string {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	p := l.placementOf(topic)
 	p.used = true
 	if time.Since(l.refreshed) >= refreshEvery {
@@ -88,12 +97,7 @@ func (l *layout) leaderOf(ctx context.Context, topic string) (string, error) {
 			}
 		}
 	}
-	leader := p.leader
-	l.mu.Unlock()
-	if leader != "" {
-		return leader, nil
-	}
-	return l.lookUp(ctx, topic)
+	return p.leader
 }
 
 // lookUp asks a broker for the topic's leader.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cenkalti/backoff/v4"
 	"github.com/segmentio/kafka-go/protocol"
+	"github.com/segmentio/kafka-go/protocol/apiversions"
 )
 
 const (
@@ -24,8 +25,11 @@ const (
 	// dialMax is the time for a name lookup and a connect. A resolver waits 5 s for each silent name server, and has
 	// at most three.
 	dialMax = 12 * time.Second
-	// idleMax is how long an unused connection stays open.
-	idleMax = 30 * time.Second
+	// idleMax is how long an unused connection stays open. The last keptMax connections for publishing get a request
+	// instead, so that neither the broker nor a firewall closes them. A payment would wait several round trips for a new
+	// one, and it rarely needs more peers than this. idleMax is longer than turnsMax refreshes of the metadata take.
+	idleMax = 45 * time.Second
+	keptMax = 4
 	// A connection whose caller has stopped waiting gets lateWait to receive the response, and is then used again. At
 	// most lateMax connections wait in this way.
 	lateWait = 30 * time.Second
@@ -38,24 +42,26 @@ var errBroken = errors.New("the connection was lost")
 // errSlowDial marks a connection that was not open after DialTimeout.
 var errSlowDial = errors.New("the name lookup or the connect timed out")
 
-// pool has the connections to one broker for one purpose. A connection carries one request at a time, so a request
-// that waits at the broker delays no other.
+// pool has the connections to one broker for one purpose. A connection serves one lane or request at a time, so a
+// request that waits at the broker delays no other.
 type pool struct {
 	poolKey
 
 	transport *transport
 	patient   atomic.Bool // an attempt to connect may take until dialMax
+	distance  distance    // only that of forControl is used
 
-	mu      sync.Mutex
-	idle    []*connection // the most recently used is last
-	waiting []chan grant
-	busy    int // connections whose caller is waiting for a response
-	late    int // connections whose caller has stopped waiting
-	opening int
-	silent  time.Time // of the first timeout since the last response
-	failure error     // of the last attempt to connect
-	retryAt time.Time
-	backoff *backoff.ExponentialBackOff
+	mu       sync.Mutex
+	idle     []*connection // the most recently used is last
+	waiting  []chan grant
+	busy     int // connections whose caller is waiting for a response
+	late     int // connections whose caller has stopped waiting
+	opening  int
+	checking int       // busy connections that are being kept alive
+	silent   time.Time // of the first timeout since the last response
+	failure  error     // of the last attempt to connect
+	retryAt  time.Time
+	backoff  *backoff.ExponentialBackOff
 }
 
 // grant is a connection for a waiting request, or the reason why there is none.
@@ -81,7 +87,6 @@ func (p *pool) roundTrip(ctx context.Context, request protocol.Message) (protoco
 		return nil, err
 	}
 	c := &call{conn: conn, began: time.Now(), done: make(chan struct{})}
-	_ = conn.SetDeadline(time.Time{})
 	go p.complete(c, request)
 	select {
 	case <-c.done:
@@ -98,6 +103,9 @@ func (p *pool) roundTrip(ctx context.Context, request protocol.Message) (protoco
 func (p *pool) complete(c *call, request protocol.Message) {
 	defer close(c.done)
 	c.response, c.err = c.conn.RoundTrip(request)
+	if c.err == nil && p.purpose != forFetch {
+		p.transport.distanceTo(p.address).note(time.Since(c.began))
+	}
 	switch {
 	case c.err != nil:
 		_ = c.conn.Close()
@@ -154,12 +162,9 @@ func (p *pool) take(ctx context.Context) (*connection, error) {
 		return nil, err
 	}
 	p.mu.Lock()
-	if last := len(p.idle) - 1; last >= 0 {
+	if len(p.idle) > 0 {
 		defer p.mu.Unlock()
-		conn := p.idle[last]
-		p.idle, p.busy = slices.Delete(p.idle, last, last+1), p.busy+1
-		conn.expiry.Stop()
-		return conn, nil
+		return p.takeAt(len(p.idle) - 1), nil
 	}
 	turn := make(chan grant, 1)
 	p.waiting = append(p.waiting, turn)
@@ -184,25 +189,78 @@ func (p *pool) take(ctx context.Context) (*connection, error) {
 	return nil, fmt.Errorf("no connection to %s: %w", p.address, ctx.Err())
 }
 
+// takeAt takes an idle connection. The caller holds the mutex.
+func (p *pool) takeAt(at int) *connection {
+	conn := p.idle[at]
+	p.idle, p.busy = slices.Delete(p.idle, at, at+1), p.busy+1
+	conn.expiry.Stop()
+	return conn
+}
+
+// takeIdle returns an idle connection, or nil. The caller must release it.
+func (p *pool) takeIdle() *connection {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) == 0 {
+		return nil
+	}
+	return p.takeAt(len(p.idle) - 1)
+}
+
+// release takes a connection back. It is usable if no response is outstanding.
+func (p *pool) release(conn *connection, usable bool) {
+	if !usable {
+		_ = conn.Close()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.busy--; usable {
+		p.give(conn)
+	}
+	p.openForWaiting()
+}
+
+// isExhausted reports whether a request waits although no further connection may be opened.
+func (p *pool) isExhausted() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.waiting) > 0 && p.busy+p.opening >= connectionsMax[p.purpose]
+}
+
 // give passes a connection to the request that has waited longest, or keeps it. The caller holds the mutex.
 func (p *pool) give(conn *connection) {
+	_ = conn.SetDeadline(time.Time{})
 	if len(p.waiting) > 0 {
 		p.waiting[0] <- grant{conn: conn}
 		p.waiting, p.busy = p.waiting[1:], p.busy+1
 		return
 	}
 	p.idle = append(p.idle, conn)
-	conn.expiry = time.AfterFunc(idleMax, func() {
-		p.mu.Lock()
-		at := slices.Index(p.idle, conn)
-		if at >= 0 {
-			p.idle = slices.Delete(p.idle, at, at+1)
-		}
+	conn.expiry = time.AfterFunc(idleMax, func() { p.expire(conn) })
+}
+
+// expire closes a connection that has been idle for idleMax, or keeps it alive.
+func (p *pool) expire(conn *connection) {
+	p.mu.Lock()
+	at := slices.Index(p.idle, conn)
+	if at < 0 {
 		p.mu.Unlock()
-		if at >= 0 {
-			_ = conn.Close()
-		}
-	})
+		return
+	}
+	keep := p.purpose == forPublish && len(p.idle)+p.checking <= keptMax
+	if p.takeAt(at); keep {
+		p.checking++
+	}
+	p.mu.Unlock()
+	if keep {
+		_ = conn.SetDeadline(time.Now().Add(p.transport.timeout() + p.transport.bus.quota.remaining()))
+		_, err := conn.RoundTrip(&apiversions.Request{})
+		keep = err == nil
+		p.mu.Lock()
+		p.checking--
+		p.mu.Unlock()
+	}
+	p.release(conn, keep)
 }
 
 func (p *pool) dropIdle() {

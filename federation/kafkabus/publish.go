@@ -66,8 +66,13 @@ func newBackoff(longest time.Duration) *backoff.ExponentialBackOff {
 	)
 }
 
+// ackTimeout is the time for one attempt to publish.
+func (b *Bus) ackTimeout() time.Duration {
+	return b.o.AckTimeout + b.transport.timeout() + b.quota.remaining()
+}
+
 func (b *Bus) publishOnce(ctx context.Context, topic string, state *lane, key, value []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, b.o.AckTimeout+b.transport.timeout()+b.quota.remaining())
+	ctx, cancel := context.WithTimeout(ctx, b.ackTimeout())
 	defer cancel()
 	select {
 	case state.publishing <- struct{}{}:
@@ -79,10 +84,17 @@ func (b *Bus) publishOnce(ctx context.Context, topic string, state *lane, key, v
 	if err != nil {
 		return b.handleFault(ctx, topic, err)
 	}
+	return b.awaitLeader(ctx, topic, leader, func(ctx context.Context) error {
+		return b.checkProduce(responseAs[*produce.Response](
+			b.transport.poolOf(leader, forPublish).roundTrip(ctx, b.newProduce(topic, key, value))))
+	})
+}
+
+// awaitLeader runs wait, which waits for the leader to confirm a record, and prepares the next attempt if it fails.
+func (b *Bus) awaitLeader(ctx context.Context, topic, leader string, wait func(context.Context) error) error {
 	ctx, release := b.leaderContext(ctx, topic, leader)
 	defer release()
-	err = b.sendProduce(ctx, leader, topic, kafka.Record{Key: kafka.NewBytes(key), Value: kafka.NewBytes(value)})
-	switch {
+	switch err := wait(ctx); {
 	case err == nil:
 		return nil
 	case errors.Is(context.Cause(ctx), errLeaderChanged):
@@ -93,16 +105,20 @@ func (b *Bus) publishOnce(ctx context.Context, topic string, state *lane, key, v
 	}
 }
 
-// sendProduce sends one record. It speaks the protocol itself: kafka.Client tells the broker to wait half a second for
-// the replicas, or half of what the request may take. A replica that is slower than that has the record
-// nevertheless, and every repeat puts another copy into the log.
-func (b *Bus) sendProduce(ctx context.Context, leader, topic string, record kafka.Record) error {
-	res, err := responseAs[*produce.Response](b.transport.poolOf(leader, forPublish).roundTrip(ctx, &produce.Request{
+// newProduce returns the request for one record. kafka.Client would tell the broker to wait only half a second for the
+// replicas. A slower replica has the record nevertheless, and every retry would put another copy into the log.
+func (b *Bus) newProduce(topic string, key, value []byte) *produce.Request {
+	record := kafka.Record{Key: kafka.NewBytes(key), Value: kafka.NewBytes(value)}
+	return &produce.Request{
 		Acks: acksAll, Timeout: int32(b.o.AckTimeout.Milliseconds()), //nolint:gosec // withDefaults bounds it
 		Topics: []produce.RequestTopic{{Topic: topic, Partitions: []produce.RequestPartition{{
 			RecordSet: protocol.RecordSet{Records: kafka.NewRecordReader(record)},
 		}}}},
-	}))
+	}
+}
+
+// checkProduce returns the error in a response, and notes its throttle time.
+func (b *Bus) checkProduce(res *produce.Response, err error) error {
 	if err != nil {
 		return fmt.Errorf("produce: %w", err)
 	}
