@@ -36,7 +36,8 @@ type senderState struct {
 	traced federation.Ack // the last message that has its span
 }
 
-// sendParcels publishes what waits for a peer, one parcel at a time: what comes meanwhile goes into the next one.
+// sendParcels publishes what waits for a peer, as fast as the bus takes parcels. What comes meanwhile goes into the
+// next one.
 func (t *term) sendParcels(ctx context.Context, p *peer) error {
 	for {
 		more, err := t.sendParcel(ctx, p, &p.sending)
@@ -243,13 +244,18 @@ func (t *term) publishParcel(
 	attempts := 0
 	t.s.Metrics.timeAck(p, &c)
 	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
-	defer stopTimer()
-	return backoff.Retry(func() error {
+	confirmed := func(err error) {
+		if stopTimer(); err != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
+			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
+				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+		}
+	}
+	err = backoff.Retry(func() error {
 		defer t.s.Metrics.timeStage("bus")()
 		p.mu.Lock()
 		onLane := t.sendsOnLane(p, t.s.Now())
 		p.mu.Unlock()
-		err := t.publishRecord(ctx, p, data, onLane)
+		err := t.sendRecord(ctx, p, data, onLane, confirmed)
 		if err == nil {
 			return nil
 		}
@@ -262,6 +268,10 @@ func (t *term) publishParcel(
 		}
 		return err
 	}, backoff.WithContext(wait, ctx))
+	if err != nil {
+		stopTimer()
+	}
+	return err
 }
 
 func (t *term) makeContent(p *peer, link *ledger.LinkRecord, messages []federation.Message, now time.Time,
@@ -284,13 +294,33 @@ func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	return federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, *c)
 }
 
-// publishRecord writes a parcel to the pair topic, or with its tag to the peer's inbox.
-func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane bool) error {
+// makeRecord returns a parcel's record for the pair topic, or with its tag for the peer's inbox.
+func (t *term) makeRecord(p *peer, parcel []byte, onLane bool) (federation.Lane, []byte) {
 	if onLane {
-		return t.s.Bus.Publish(ctx, federation.Lane{From: t.s.Self, To: p.region}, parcel)
+		return federation.Lane{From: t.s.Self, To: p.region}, parcel
 	}
 	p.mu.Lock()
 	secret := p.contact.secret
 	p.mu.Unlock()
-	return t.s.Bus.Publish(ctx, federation.Inbox(p.region), federation.TagRecord(t.s.MAC, secret, parcel))
+	return federation.Inbox(p.region), federation.TagRecord(t.s.MAC, secret, parcel)
+}
+
+// publishRecord returns when the bus has confirmed a parcel.
+func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane bool) error {
+	lane, record := t.makeRecord(p, parcel, onLane)
+	return t.s.Bus.Publish(ctx, lane, record)
+}
+
+// sendRecord returns when the bus is ready for the peer's next parcel. If it returns nil, confirmed gets the result,
+// which comes later if the bus is a federation.Pipeline.
+func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, onLane bool, confirmed func(error)) error {
+	if pipeline, ok := t.s.Bus.(federation.Pipeline); ok {
+		lane, record := t.makeRecord(p, parcel, onLane)
+		return pipeline.Send(ctx, lane, record, confirmed)
+	}
+	err := t.publishRecord(ctx, p, parcel, onLane)
+	if err == nil {
+		confirmed(nil)
+	}
+	return err
 }
