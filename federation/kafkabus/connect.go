@@ -93,6 +93,8 @@ func (b *Bus) negotiate(conn *connection) error {
 		conn.versions[key] = key.SelectVersion(k.MinVersion, k.MaxVersion)
 	}
 	conn.SetVersions(conn.versions)
+	_, recent := conn.versions[describeTopicPartitions]
+	b.settings.capsMinInSync.Store(recent)
 	return codeError(supported.ErrorCode, "")
 }
 

@@ -11,9 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/describeconfigs"
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
@@ -33,6 +35,9 @@ const (
 	// batchBytesMin is the size of a batch with the largest record.
 	batchBytesMin = federation.RecordMax + 1<<10
 )
+
+// describeTopicPartitions is a request that only recent brokers list. They all cap min.insync.replicas (KIP-966).
+const describeTopicPartitions protocol.ApiKey = 75
 
 // wrongSetting is a setting that stops payments, and a value that works.
 type wrongSetting struct{ found, wanted string }
@@ -104,6 +109,9 @@ type topicSettings struct {
 
 // settingsCache is safe for concurrent use.
 type settingsCache struct {
+	// capsMinInSync is set if the brokers need no more in-sync replicas than a topic has replicas.
+	capsMinInSync atomic.Bool
+
 	mu     sync.Mutex
 	topics map[string]*topicSettings // at most lanesMax
 }
@@ -148,8 +156,7 @@ func (c *settingsCache) requestFor(topics []metadata.ResponseTopic) *describecon
 	request := &describeconfigs.Request{}
 	for _, t := range topics {
 		s, life := c.entryOf(t.Name), settingsLife
-		if len(topics) > fewTopics && len(s.wrong) == 0 && s.minInSync <= len(firstPartition(&t).IsrNodes) &&
-			s.rejected.Before(s.read) {
+		if len(topics) > fewTopics && len(s.wrong) == 0 && !c.lacksReplicas(s, &t) && s.rejected.Before(s.read) {
 			life = settingsLongLife
 		}
 		if !isAllowed(t.TopicAuthorizedOperations, 1<<kafka.ACLOperationTypeDescribeConfigs) {
@@ -180,6 +187,15 @@ func (c *settingsCache) store(r *describeconfigs.ResponseResource) {
 	}
 }
 
+// lacksReplicas reports whether min.insync.replicas makes the broker reject all records.
+func (c *settingsCache) lacksReplicas(s *topicSettings, t *metadata.ResponseTopic) bool {
+	partition, needed := firstPartition(t), s.minInSync
+	if c.capsMinInSync.Load() {
+		needed = min(needed, len(partition.ReplicaNodes))
+	}
+	return needed > max(len(partition.IsrNodes), 1)
+}
+
 // findWrong returns the wrong settings of a topic.
 func (c *settingsCache) findWrong(t *metadata.ResponseTopic) []wrongSetting {
 	c.mu.Lock()
@@ -188,7 +204,7 @@ func (c *settingsCache) findWrong(t *metadata.ResponseTopic) []wrongSetting {
 	switch {
 	case !s.known && time.Since(s.rejected) < symptomLife:
 		return []wrongSetting{s.symptom}
-	case s.minInSync > max(inSync, 1):
+	case c.lacksReplicas(s, t):
 		return append(slices.Clip(s.wrong), wrongSetting{
 			fmt.Sprintf("%s=%d", minInSync, s.minInSync), fmt.Sprintf("%s <= ISR (%d)", minInSync, inSync),
 		})

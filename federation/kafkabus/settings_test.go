@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gongji/federation"
 	"gongji/federation/federationtest"
@@ -75,13 +76,12 @@ func TestWrongSettings(t *testing.T) {
 			{inbox, "max.message.bytes=2000", ""},
 			{directory, "max.message.bytes=921600", ""},
 			{inbox, "segment.bytes=100000", ""},
-			{inbox, "min.insync.replicas=4", ""},
 			{inbox, "message.timestamp.difference.max.ms=0", "message.timestamp.type=CreateTime"},
 			{inbox, "message.timestamp.before.max.ms=1000", "message.timestamp.type=CreateTime"},
 			{inbox, "message.timestamp.after.max.ms=1000", "message.timestamp.type=CreateTime"},
 			{inbox, "retention.ms=1000", "cleanup.policy=delete"},
 			{inbox, "retention.bytes=0", "cleanup.policy=delete"},
-			{inbox, "", "compression.type=uncompressed max.message.bytes=1000012 min.insync.replicas=1"},
+			{inbox, "", "compression.type=uncompressed max.message.bytes=1000012 min.insync.replicas=4"},
 			{inbox, "", "cleanup.policy=delete retention.ms=-1 retention.bytes=-1"},
 			{inbox, "", "message.timestamp.type=LogAppendTime message.timestamp.after.max.ms=0"},
 			{lane, "", "compression.type=lz4"},
@@ -93,6 +93,15 @@ func TestWrongSettings(t *testing.T) {
 			mustWork(t, bus.Ready(t.Context(), []federation.Lane{row.lane}))
 		}
 	})
+}
+
+// TestTooFewReplicas: an older broker rejects all records if min.insync.replicas exceeds the number of replicas.
+func TestTooFewReplicas(t *testing.T) {
+	t.Parallel()
+	runCluster(t, func(t *testing.T, c *virtualCluster) {
+		mustWork(t, c.CreateTopic(lane.Topic(), 1, map[string]string{"min.insync.replicas": "4"}))
+		wantSetting(t, c.openBus(t, 3), lane, "min.insync.replicas=4")
+	}, kfake.MaxVersions(kversion.V3_6_0()))
 }
 
 // TestUnknownSettings: a user who may not read the settings has no problem until the broker rejects a record.
