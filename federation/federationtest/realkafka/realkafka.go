@@ -47,6 +47,8 @@ type Broker struct {
 	replace          []string // settings instead of the default ones
 	guard            *Guard   // nil: open to all
 	cluster          string
+	id, joined       int   // the node id, and the number of brokers that have joined this one
+	line             *line // to the controller, if that is another process
 	process          *exec.Cmd
 	exited           chan struct{}
 }
@@ -68,7 +70,7 @@ func newBroker(ctx context.Context, dir string) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Broker{libs: libs, dir: dir}
+	b := &Broker{libs: libs, dir: dir, id: 1}
 	for _, port := range []*int{&b.port, &b.controller, &b.jmx} {
 		if *port, err = freeport.Port(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrKafka, err)
@@ -176,14 +178,21 @@ func (b *Broker) javaCommand(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// formatStorage prepares the data folder. Kafka's tool costs seconds of CPU time, and is needed only to add users.
+// Without its bootstrap file, a controller starts with the newest production features.
 func (b *Broker) formatStorage(ctx context.Context) error {
+	if b.guard == nil {
+		meta := fmt.Appendf(nil, "version=1\ncluster.id=%s\nnode.id=%d\n", b.cluster, b.id)
+		err := os.MkdirAll(b.filePath("data"), 0o750)
+		if err = errors.Join(err, os.WriteFile(b.filePath("data/meta.properties"), meta, 0o600)); err != nil {
+			return fmt.Errorf("%w: format: %w", ErrKafka, err)
+		}
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, formatMax)
 	defer cancel()
 	args := []string{"kafka.tools.StorageTool", "format", "-t", b.cluster, "-c", b.filePath("server.properties")}
-	if b.guard != nil {
-		args = append(args, b.guard.users()...)
-	}
-	cmd := b.javaCommand(ctx, args...)
+	cmd := b.javaCommand(ctx, append(args, b.guard.users()...)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: format: %w: %s", ErrKafka, err, out)
 	}
