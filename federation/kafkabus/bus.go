@@ -3,8 +3,8 @@
 // It sends Produce (acks=all) and Fetch requests with kafka-go's protocol package, and handles connections, metadata,
 // backoff and offsets itself (docs/adr/0005-kafka-fetch-loop.md).
 //
-// A lane or an inbox is a topic with one partition. Compressed batches in an inbox are skipped, because any member can
-// write to it and no gateway compresses.
+// A lane or an inbox is the first partition of a topic. Compressed batches in an inbox are skipped, because any member
+// can write to it and no gateway compresses.
 package kafkabus
 
 import (

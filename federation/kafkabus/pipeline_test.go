@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,12 @@ import (
 )
 
 const roundTrip = 80 * time.Millisecond
+
+// passTime lets virtual time pass, and waits for all that is due.
+func passTime(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
 
 // copyDelayed forwards bytes after a delay, without limiting their rate.
 func copyDelayed(to, from net.Conn, delay time.Duration) {
@@ -186,7 +193,7 @@ func runDistant(t *testing.T, test func(t *testing.T, c *virtualCluster, writer 
 	t.Parallel()
 	runCluster(t, func(t *testing.T, c *virtualCluster) {
 		writer, reader := c.openDistantBus(t, roundTrip, inbox), startReader(t, c.openDistantBus(t, roundTrip, back))
-		time.Sleep(3 * time.Second)
+		passTime(3 * time.Second)
 		test(t, c, writer, reader)
 	})
 }
@@ -200,7 +207,7 @@ func TestBusyLane(t *testing.T) {
 		if took := time.Since(began); took != 200*roundTrip/8 {
 			t.Errorf("200 records were sent in %v", took)
 		}
-		time.Sleep(time.Second)
+		passTime(time.Second)
 		reader.wantInOrder(t, 201, 1)
 		if slowest := reader.slowestSince(writer, 50); slowest != roundTrip {
 			t.Errorf("the slowest record took %v", slowest)
@@ -223,7 +230,7 @@ func TestNearBroker(t *testing.T) {
 				t.Fatalf("Send returned with %d of %d records confirmed", confirmed, i+2)
 			}
 		}
-		time.Sleep(1500 * time.Millisecond)
+		passTime(1500 * time.Millisecond)
 		reader.wantInOrder(t, 21, 1)
 		if n := fetches.Load(); n > 23 {
 			t.Errorf("%d fetches for 21 records", n)
@@ -235,15 +242,15 @@ func TestNearBroker(t *testing.T) {
 func TestAfterSilence(t *testing.T) {
 	runDistant(t, func(t *testing.T, c *virtualCluster, writer *distantBus, reader *inboxReader) {
 		mustWork(t, writer.send(t.Context(), inbox, 50))
-		time.Sleep(3 * time.Second)
+		passTime(3 * time.Second)
 		fetches, pings := countRequests(c.Cluster, kmsg.Fetch), countRequests(c.Cluster, kmsg.ApiVersions)
-		time.Sleep(time.Hour)
+		passTime(time.Hour)
 		// A broker closes a connection after ten idle minutes. Each of the two buses has one for publishing.
 		if f, p := fetches.Load(), pings.Load(); f > 3600 || p < 2*6 || p > 250 {
 			t.Errorf("an idle hour cost %d fetches and %d other requests", f, p)
 		}
 		mustWork(t, writer.send(t.Context(), inbox, 1))
-		time.Sleep(time.Second)
+		passTime(time.Second)
 		reader.wantInOrder(t, 52, 1)
 		if took := reader.slowestSince(writer, 51); took > 2*roundTrip {
 			t.Errorf("the record took %v", took)
@@ -258,7 +265,7 @@ func TestLeaderMovesUnderPipeline(t *testing.T) {
 			c.moveInbox(t, broker)
 			mustWork(t, writer.send(t.Context(), inbox, 40))
 		}
-		time.Sleep(3 * time.Second)
+		passTime(3 * time.Second)
 		reader.wantInOrder(t, 121, 1)
 		if confirmed, _ := writer.countResults(); confirmed != 121 || reader.rewounds > 0 {
 			t.Errorf("%d records were confirmed, and the reader saw %d rewinds", confirmed, reader.rewounds)
@@ -273,7 +280,7 @@ func TestIsolatedUnderPipeline(t *testing.T) {
 		c.isolateLeader(t)
 		began := time.Now()
 		mustWork(t, writer.send(t.Context(), inbox, 40))
-		time.Sleep(time.Until(began.Add(25 * time.Second)))
+		passTime(time.Until(began.Add(25 * time.Second)))
 		reader.wantInOrder(t, 81, 2)
 	})
 }
@@ -291,7 +298,7 @@ func TestFailedRecordsAreReported(t *testing.T) {
 		}
 		fault.Remove()
 		mustWork(t, writer.send(t.Context(), inbox, 5))
-		time.Sleep(time.Second)
+		passTime(time.Second)
 		if confirmed, _ := writer.countResults(); confirmed != 6 {
 			t.Errorf("%d records were confirmed", confirmed)
 		}
@@ -319,16 +326,16 @@ func TestQuotaEndsPipeline(t *testing.T) {
 func TestLogLostUnderPipeline(t *testing.T) {
 	runDistant(t, func(t *testing.T, c *virtualCluster, writer *distantBus, reader *inboxReader) {
 		mustWork(t, writer.send(t.Context(), inbox, 20))
-		time.Sleep(3 * roundTrip)
+		passTime(3 * roundTrip)
 		mustWork(t, c.DeleteTopic(inbox.Topic()))
 		mustWork(t, c.CreateTopic(inbox.Topic(), 1, nil))
 		c.moveInbox(t, 0)
-		time.Sleep(time.Millisecond)
+		passTime(time.Millisecond)
 		near := c.openBus(t, 3)
 		for i := range 70 {
 			mustWork(t, near.Publish(t.Context(), inbox, fmt.Append(nil, 21+i)))
 		}
-		time.Sleep(5 * time.Second)
+		passTime(5 * time.Second)
 		reader.wantInOrder(t, 91, 1)
 	})
 }
@@ -337,12 +344,12 @@ func TestLogLostUnderPipeline(t *testing.T) {
 func TestBacklogIsFetchedAtOnce(t *testing.T) {
 	runDistant(t, func(t *testing.T, c *virtualCluster, writer *distantBus, reader *inboxReader) {
 		mustWork(t, writer.send(t.Context(), inbox, 40))
-		time.Sleep(3 * roundTrip)
+		passTime(3 * roundTrip)
 		near, fetches := c.openBus(t, 3), countRequests(c.Cluster, kmsg.Fetch)
 		for i := range 500 {
 			mustWork(t, near.Publish(t.Context(), inbox, fmt.Append(nil, 41+i)))
 		}
-		time.Sleep(4 * roundTrip)
+		passTime(4 * roundTrip)
 		reader.wantInOrder(t, 541, 1)
 		if n := fetches.Load(); n > 70 {
 			t.Errorf("%d fetches", n)
@@ -358,7 +365,7 @@ func TestBatchOfSeveralRecords(t *testing.T) {
 		mustWork(t, err)
 		defer client.Close()
 		mustWork(t, writer.send(t.Context(), inbox, 40))
-		time.Sleep(3 * roundTrip)
+		passTime(3 * roundTrip)
 		fetches := countRequests(c.Cluster, kmsg.Fetch)
 		for first := 41; first < 141; first += 5 {
 			var batch []*kgo.Record
@@ -366,7 +373,7 @@ func TestBatchOfSeveralRecords(t *testing.T) {
 				batch = append(batch, kgo.StringRecord(strconv.Itoa(first+i)))
 			}
 			mustWork(t, client.ProduceSync(t.Context(), batch...).FirstErr())
-			time.Sleep(2 * roundTrip)
+			passTime(2 * roundTrip)
 		}
 		reader.wantInOrder(t, 141, 1)
 		if n := fetches.Load(); n > 60 {
@@ -394,9 +401,9 @@ func TestManyBusyLanes(t *testing.T) {
 			})
 		}
 		senders.Wait()
-		time.Sleep(time.Minute)
+		passTime(time.Minute)
 		pings := countRequests(m.Cluster, kmsg.ApiVersions)
-		time.Sleep(5 * time.Minute)
+		passTime(5 * time.Minute)
 		if n := pings.Load(); n == 0 || n > 4*10 {
 			t.Errorf("%d requests in five idle minutes", n)
 		}

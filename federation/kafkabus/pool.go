@@ -287,22 +287,22 @@ func (p *pool) startOpening() {
 		return
 	}
 	p.opening++
-	go p.open(time.Until(p.retryAt))
+	go p.open(p.transport.bus.life, time.Until(p.retryAt))
 }
 
 // open does not depend on a caller's deadline, so the work of a slow login is not lost. After DialTimeout the
 // waiting requests fail, so that they can try another broker, but one attempt at a time continues until dialMax.
-func (p *pool) open(pause time.Duration) {
+func (p *pool) open(life context.Context, pause time.Duration) {
 	bus := p.transport.bus
 	if pause > 0 {
-		sleepContext(bus.life, pause)
+		sleepContext(life, pause)
 	}
 	limit := bus.o.DialTimeout
 	if p.patient.CompareAndSwap(false, true) {
 		defer p.patient.Store(false)
 		limit = max(limit, dialMax)
 	}
-	ctx, cancel := context.WithTimeout(bus.life, limit)
+	ctx, cancel := context.WithTimeout(life, limit)
 	defer cancel()
 	slow := fmt.Errorf("%s: %w", p.address, errSlowDial)
 	giveUp := time.AfterFunc(bus.o.DialTimeout, func() { p.endOpening(nil, slow) })
@@ -315,7 +315,7 @@ func (p *pool) open(pause time.Duration) {
 		p.mu.Unlock()
 		fallthrough
 	case err == nil:
-		p.endOpening(bus.setUp(bus.life, raw, p.address))
+		p.endOpening(bus.setUp(life, raw, p.address))
 	case !inTime:
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		p.endOpening(nil, slow)

@@ -88,7 +88,7 @@ func isTooStrict(_, value string, all map[string]string) bool {
 }
 
 // symptoms are the errors with which a broker rejects a record because of a setting.
-var symptoms = map[kafka.Error]wrongSetting{
+var symptoms = map[kafka.Error]wrongSetting{ //nolint:exhaustive // other errors have other causes
 	kafka.MessageSizeTooLarge: {"max.message.bytes", "max.message.bytes=1048576"},
 	kafka.RecordListTooLarge:  {"segment.bytes", "segment.bytes=67108864"},
 	kafka.InvalidRecord:       {cleanupPolicy, cleanupPolicy + "=delete"},

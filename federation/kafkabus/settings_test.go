@@ -88,7 +88,7 @@ func TestWrongSettings(t *testing.T) {
 			{directory, "", "cleanup.policy=compact retention.ms=1"},
 		} {
 			current.Store(row.wrong + " " + row.harmless)
-			time.Sleep(10 * time.Second)
+			passTime(10 * time.Second)
 			wantSetting(t, bus, row.lane, row.wrong)
 			mustWork(t, bus.Ready(t.Context(), []federation.Lane{row.lane}))
 		}
@@ -118,7 +118,7 @@ func TestUnknownSettings(t *testing.T) {
 			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: e, Count: 1})
 			mustWork(t, federationtest.Publish(t.Context(), bus, inbox, []byte("x")))
 			wantSetting(t, bus, inbox, setting)
-			time.Sleep(time.Minute)
+			passTime(time.Minute)
 		}
 		if got := bus.Unchecked([]federation.Lane{inbox}); !slices.Equal(got, []string{inbox.Topic()}) {
 			t.Errorf("unchecked: %v", got)
@@ -150,7 +150,7 @@ func TestWatchOfSettings(t *testing.T) {
 		current.Store("compression.type=producer")
 		asked, watch := reportSettings(m.Cluster, &current), kafkabus.NewWatch(m.bus.Look, m.inboxes)
 		lookFor := func(d time.Duration) kafkabus.Troubles {
-			for began := time.Now(); ; time.Sleep(2 * time.Second) {
+			for began := time.Now(); ; passTime(2 * time.Second) {
 				troubles, err := watch.Look(t.Context())
 				if mustWork(t, err); time.Since(began) >= d {
 					return troubles

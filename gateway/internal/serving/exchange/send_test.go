@@ -2,15 +2,18 @@ package exchange_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/federation/membus"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/simtest/regiontest"
@@ -219,4 +222,50 @@ func (p *fakePeer) wantNoClearPerson(log consensus.Log) {
 	if err != nil || seen == 0 {
 		p.t.Errorf("%d keys, %v", seen, err)
 	}
+}
+
+// lossyPipeline confirms records after a minute, and loses the first one that it gets while armed.
+type lossyPipeline struct {
+	*membus.Bus
+
+	armed atomic.Bool
+}
+
+func (b *lossyPipeline) Send(ctx context.Context, lane federation.Lane, value []byte, done func(error)) error {
+	result := federation.ErrBus
+	if !b.armed.Swap(false) {
+		result = b.Publish(ctx, lane, value)
+	}
+	time.AfterFunc(time.Minute, func() { done(result) })
+	return nil
+}
+
+// TestPipelinedParcels: a parcel does not wait for the confirmation of its predecessor, and the messages of a parcel
+// that fails later are resent.
+func TestPipelinedParcels(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		bus := &lossyPipeline{Bus: membus.New(1)}
+		f, err := regiontest.New(regiontest.Config{
+			Codes: []federation.Region{shanghai}, Absent: []federation.Region{beijing}, NoInboxes: true, Bus: bus,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Bus = bus.Bus
+		f.Start(t)
+		p := &fakePeer{Federation: f, t: t, sh: f.Regions[shanghai]}
+		p.waitForLeader()
+		bus.armed.Store(true)
+		for range 3 {
+			p.requestHold()
+		}
+		if got := messageNumbers(p.sentParcels()); !slices.Equal(got, []uint64{2, 3}) {
+			t.Fatalf("the bus has %v", got)
+		}
+		passTime(1100 * time.Millisecond)
+		if got := messageNumbers(p.sentParcels()); !slices.Equal(got, []uint64{1, 2, 3}) {
+			t.Errorf("resent %v", got)
+		}
+	})
 }
