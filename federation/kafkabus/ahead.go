@@ -3,11 +3,13 @@ package kafkabus
 // This file queues fetches at a distant broker. With one fetch, a record that arrives just after a response waits a
 // round trip for the next request. So the reader asks for the offsets n, n+1, n+2 and so on, one batch each. A broker
 // handles the requests of a connection in order, so each offset has become valid when its request is handled.
+// An idle reader has one fetch, and renews it just before it expires.
 
 import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/segmentio/kafka-go/protocol"
@@ -26,28 +28,29 @@ const (
 
 // readAhead is what a lane remembers about queued fetches. The lane's mutex protects it.
 type readAhead struct {
-	// streak counts the records since the last fetch that was empty, failed or large. No more fetches are added than
-	// this, so an idle reader has one, and each record wastes at most one.
+	current bool // the last Fetch succeeded, and returned few records of an inbox or none
+	// streak counts the records since the last empty response. No more fetches are added than this, so an idle reader
+	// has one, and each record wastes at most one.
 	streak    int
 	watermark int64 // the end of the log in the last response
 	pausedAt  time.Time
 	stream    *fetchStream // nil while a Fetch uses it
 }
 
-// fetchStream is a connection with the fetches for the offsets from head up to, but not including, tail.
+// fetchStream is a connection with queued fetches.
 type fetchStream struct {
-	pool       *pool
-	conn       *connection
-	head, tail int64
-	requests   chan []byte   // for the writer; a write may block until responses have been read
-	written    chan struct{} // closed when the writer has ended
-	expiry     *time.Timer   // ends the stream if the reader does not return
+	pool     *pool
+	conn     *connection
+	version  int16
+	asked    []int64       // the offsets of the unread responses: at most aheadMax, and a renewal for each
+	last     int64         // the offset of the last response that was used
+	requests chan []byte   // for the writer; a write may block until responses have been read
+	written  chan struct{} // closed when the writer has ended
+	expiry   *time.Timer   // ends the stream if the reader does not return
 }
 
-func newFetchStream(p *pool, conn *connection, from int64) *fetchStream {
-	s := &fetchStream{
-		pool: p, conn: conn, head: from, tail: from, requests: make(chan []byte, aheadMax), written: make(chan struct{}),
-	}
+func newFetchStream(p *pool, conn *connection) *fetchStream {
+	s := &fetchStream{pool: p, conn: conn, requests: make(chan []byte, 2*aheadMax), written: make(chan struct{})}
 	go s.writeRequests()
 	return s
 }
@@ -69,17 +72,46 @@ func (s *fetchStream) writeRequests() {
 	}
 }
 
+// queue adds the fetches for the offsets from first up to, but not including, end. After an error it closes the
+// connection, which the reader reports.
+func (s *fetchStream) queue(topic string, first, end int64) {
+	var requests bytes.Buffer
+	bus := s.pool.transport.bus
+	for offset := first; offset < end; offset++ {
+		s.asked = append(s.asked, offset)
+		if protocol.WriteRequest(&requests, s.version, 1, bus.o.ClientID, &bus.newFetch(topic, offset, 1).request) != nil {
+			_ = s.conn.Close()
+		}
+	}
+	if requests.Len() == 0 {
+		return
+	}
+	select {
+	case s.requests <- requests.Bytes():
+	default: // the broker has responded to requests that it has not received
+		_ = s.conn.Close()
+	}
+}
+
+// skipTo discards the responses before the one for an offset, or all of them. It reports false if that fails.
+func (s *fetchStream) skipTo(offset int64) bool {
+	for ; len(s.asked) > 0 && s.asked[0] != offset; s.asked = s.asked[1:] {
+		_ = s.conn.SetReadDeadline(time.Now().Add(drainMax))
+		if _, err := readFrame(s.conn, 0); err != nil {
+			return false
+		}
+		_ = s.conn.SetReadDeadline(time.Time{})
+	}
+	return true
+}
+
 // end returns the connection to its pool, or closes it if it is not usable.
 func (s *fetchStream) end(usable bool) {
 	close(s.requests)
-	_ = s.conn.SetDeadline(time.Now().Add(drainMax))
-	for ; usable && s.head < s.tail; s.head++ {
-		_, err := readFrame(s.conn, 0)
-		usable = err == nil
-	}
-	if !usable {
+	if usable = usable && len(s.asked) == 0; !usable {
 		_ = s.conn.Close()
 	}
+	_ = s.conn.SetWriteDeadline(time.Now().Add(drainMax))
 	<-s.written
 	s.pool.release(s.conn, usable)
 }
@@ -92,22 +124,22 @@ func (s *lane) takeStream(leader string, from int64) (*fetchStream, int64) {
 	if s.ahead.stream = nil; stream != nil && !stream.expiry.Stop() {
 		stream = nil
 	}
-	if stream != nil && from > stream.head {
+	if stream != nil && from > stream.last+1 {
 		s.ahead.pausedAt = time.Now()
 	}
-	streak, known := s.ahead.streak, max(from, s.ahead.watermark)
-	if time.Since(s.ahead.pausedAt) < aheadPause || s.suspect || time.Since(s.lastFetch) > suspectAfter {
-		streak = 0
-	}
+	streak, known := int64(s.ahead.streak), max(from, s.ahead.watermark)
+	current := s.ahead.current && time.Since(s.ahead.pausedAt) >= aheadPause && time.Since(s.lastFetch) <= suspectAfter
 	s.mu.Unlock()
-	if stream != nil && (streak == 0 || stream.head != from || stream.pool.address != leader) {
-		stream.end(from <= stream.head)
-		stream = nil
+	if stream != nil {
+		if usable := current && stream.pool.address == leader && stream.skipTo(from); !usable || len(stream.asked) == 0 {
+			stream.end(usable)
+			stream = nil
+		}
 	}
-	if streak == 0 || known-from > aheadMax {
+	if !current || known-from > aheadMax {
 		return stream, from
 	}
-	return stream, min(known+1+int64(streak), from+aheadMax)
+	return stream, min(known+1+streak, from+aheadMax)
 }
 
 func (s *lane) noteWatermark(watermark int64) {
@@ -119,7 +151,7 @@ func (s *lane) noteWatermark(watermark int64) {
 // keepStream stores a stream for the next Fetch.
 func (s *lane) keepStream(stream *fetchStream) {
 	s.mu.Lock()
-	keep := s.ahead.stream == nil && stream.head < stream.tail
+	keep := s.ahead.stream == nil && len(stream.asked) > 0
 	if keep {
 		s.ahead.stream, stream.expiry = stream, time.AfterFunc(suspectAfter, func() { stream.end(false) })
 	}
@@ -137,7 +169,7 @@ func (b *Bus) fetchAhead(ctx context.Context, state *lane, leader, topic string,
 	if stream == nil && worth {
 		p := b.transport.poolOf(leader, forFetch)
 		if conn := p.takeIdle(); conn != nil {
-			stream = newFetchStream(p, conn, from)
+			stream = newFetchStream(p, conn)
 		}
 	}
 	if stream == nil {
@@ -145,42 +177,44 @@ func (b *Bus) fetchAhead(ctx context.Context, state *lane, leader, topic string,
 	}
 	call := b.newFetch(topic, from, 1)
 	call.Required(stream.conn.versions)
-	var err error
-	if worth {
-		err = b.queueFetches(stream, topic, call.version, end)
+	if stream.version = call.version; len(stream.asked) == 0 {
+		stream.queue(topic, from, end)
+	} else if worth {
+		stream.queue(topic, slices.Max(stream.asked)+1, end)
 	}
-	stop := context.AfterFunc(ctx, func() { _ = stream.conn.Close() })
-	if err == nil {
-		err = call.readResponse(stream.conn)
-	}
-	if !stop() {
-		err = fmt.Errorf("no response from %s: %w", leader, ctx.Err())
-	}
-	if err != nil {
+	if err := b.awaitFetch(ctx, stream, call, worth); err != nil {
 		stream.end(false)
 		return nil, err
 	}
-	stream.head++
+	stream.asked, stream.last = stream.asked[1:], from
 	state.keepStream(stream)
 	return call, nil
 }
 
-// queueFetches adds the fetches for the offsets below end.
-func (b *Bus) queueFetches(s *fetchStream, topic string, version int16, end int64) error {
-	var requests bytes.Buffer
-	for ; s.tail < end; s.tail++ {
-		call := b.newFetch(topic, s.tail, 1)
-		if err := protocol.WriteRequest(&requests, version, 1, b.o.ClientID, &call.request); err != nil {
-			return fmt.Errorf("encode the request: %w", err)
-		}
+// awaitFetch reads the stream's next response. With renew, it repeats the request in time for the broker to have it
+// when the first one expires.
+func (b *Bus) awaitFetch(ctx context.Context, s *fetchStream, call *fetchCall, renew bool) error {
+	if renew {
+		topic, from, renewed := call.request.Topics[0].Topic, s.asked[0], make(chan struct{})
+		lead := min(b.transport.distanceTo(s.pool.address).read()*5/4, b.o.FetchWait/2)
+		timer := time.AfterFunc(b.o.FetchWait-lead, func() {
+			defer close(renewed)
+			s.queue(topic, from, from+1)
+		})
+		defer func() {
+			if !timer.Stop() {
+				<-renewed
+			}
+		}()
 	}
-	if requests.Len() == 0 {
-		return nil
+	began := time.Now()
+	stop := context.AfterFunc(ctx, func() { _ = s.conn.Close() })
+	err := call.readResponse(s.conn)
+	if !stop() {
+		return fmt.Errorf("no response from %s: %w", s.pool.address, ctx.Err())
 	}
-	select {
-	case s.requests <- requests.Bytes():
-		return nil
-	default: // the broker has responded to requests that it has not received
-		return errMalformed
+	if err == nil {
+		b.transport.noteDelay(time.Since(began) - b.o.FetchWait)
 	}
+	return err
 }

@@ -135,7 +135,7 @@ func (s *lane) recordSuccess(l federation.Lane, records int) {
 	s.backoff.Reset()
 	s.lastFetch = time.Now()
 	s.ahead.streak = min(s.ahead.streak+records, aheadMax)
-	if records == 0 || records > aheadMax/2 || !l.IsInbox() {
+	if s.ahead.current = l.IsInbox() && records <= aheadMax/2; records == 0 {
 		s.ahead.streak = 0
 	}
 }
@@ -143,14 +143,14 @@ func (s *lane) recordSuccess(l federation.Lane, records int) {
 func (s *lane) recordFailure() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.suspect, s.ahead.streak = true, 0
+	s.suspect, s.ahead.current = true, false
 	return s.backoff.NextBackOff()
 }
 
 func (s *lane) clearLastSeen() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lastSeen, s.suspect, s.ahead.streak = lastRecord{}, false, 0
+	s.lastSeen, s.suspect, s.ahead.current = lastRecord{}, false, false
 }
 
 // fetchStart returns the offset at which a fetch really starts, and the record that must be there if one is to be

@@ -238,7 +238,8 @@ func TestNearBroker(t *testing.T) {
 	})
 }
 
-// TestAfterSilence: an idle reader has one fetch, and a record after an hour needs no new connection.
+// TestAfterSilence: an idle reader has one fetch a second. A record after an hour needs no new connection, and never
+// waits for the next fetch.
 func TestAfterSilence(t *testing.T) {
 	runDistant(t, func(t *testing.T, c *virtualCluster, writer *distantBus, reader *inboxReader) {
 		mustWork(t, writer.send(t.Context(), inbox, 50))
@@ -246,14 +247,16 @@ func TestAfterSilence(t *testing.T) {
 		fetches, pings := countRequests(c.Cluster, kmsg.Fetch), countRequests(c.Cluster, kmsg.ApiVersions)
 		passTime(time.Hour)
 		// A broker closes a connection after ten idle minutes. Each of the two buses has one for publishing.
-		if f, p := fetches.Load(), pings.Load(); f > 3600 || p < 2*6 || p > 250 {
+		if f, p := fetches.Load(), pings.Load(); f > 3602 || p < 2*6 || p > 250 {
 			t.Errorf("an idle hour cost %d fetches and %d other requests", f, p)
 		}
-		mustWork(t, writer.send(t.Context(), inbox, 1))
-		passTime(time.Second)
-		reader.wantInOrder(t, 52, 1)
-		if took := reader.slowestSince(writer, 51); took > 2*roundTrip {
-			t.Errorf("the record took %v", took)
+		for i := range 60 { // each meets another moment in the life of the reader's fetch
+			mustWork(t, writer.send(t.Context(), inbox, 1))
+			passTime(2*time.Second + time.Duration(i)*20*time.Millisecond)
+		}
+		reader.wantInOrder(t, 111, 1)
+		if took := reader.slowestSince(writer, 51); took != roundTrip {
+			t.Errorf("the slowest record took %v", took)
 		}
 	})
 }
