@@ -155,7 +155,7 @@ func (f *federation) startKafka() {
 	f.kafka = broker
 	f.definitions = fill(f.t, readSection(f.t, bringUp, "Kafka with ACLs").blocks(1)[0],
 		"kafka-1.example:9093,kafka-2.example:9093,kafka-3.example:9093", broker.Addr(),
-		 "--replicas 3", "--replicas 1")
+		"--replicas 3", "--replicas 1")
 }
 
 // startPostgres starts an empty PostgreSQL.

@@ -244,19 +244,18 @@ func (t *term) publishParcel(
 	attempts := 0
 	t.s.Metrics.timeAck(p, &c)
 	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
-	confirmed := func(err error) {
-		if stopTimer(); err != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
+	confirmed := func(failure error) {
+		if stopTimer(); failure != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
 			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
-				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+				slog.String("peer", string(p.region)), slog.String("error", failure.Error()))
 		}
 	}
-	err = backoff.Retry(func() error {
+	attempt := func() error {
 		defer t.s.Metrics.timeStage("bus")()
 		p.mu.Lock()
 		onLane := t.sendsOnLane(p, t.s.Now())
 		p.mu.Unlock()
-		err := t.sendRecord(ctx, p, data, onLane, confirmed)
-		if err == nil {
+		if err = t.sendRecord(ctx, p, data, onLane, confirmed); err == nil {
 			return nil
 		}
 		if !errors.Is(err, federation.ErrBus) {
@@ -267,8 +266,8 @@ func (t *term) publishParcel(
 				slog.String("peer", string(p.region)), slog.Int("attempts", attempts), slog.String("error", err.Error()))
 		}
 		return err
-	}, backoff.WithContext(wait, ctx))
-	if err != nil {
+	}
+	if err = backoff.Retry(attempt, backoff.WithContext(wait, ctx)); err != nil {
 		stopTimer()
 	}
 	return err
