@@ -251,7 +251,8 @@ func (t *term) publishParcel(
 		}
 	}
 	attempt := func() error {
-		defer t.s.Metrics.timeStage("bus")()
+		stopStage := t.s.Metrics.timeStage("bus")
+		defer stopStage()
 		p.mu.Lock()
 		onLane := t.sendsOnLane(p, t.s.Now())
 		p.mu.Unlock()

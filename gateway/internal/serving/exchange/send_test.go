@@ -259,6 +259,7 @@ func TestPipelinedParcels(t *testing.T) {
 		bus.armed.Store(true)
 		for range 3 {
 			p.requestHold()
+			synctest.Wait() // each message gets its own parcel
 		}
 		if got := messageNumbers(p.sentParcels()); !slices.Equal(got, []uint64{2, 3}) {
 			t.Fatalf("the bus has %v", got)
