@@ -50,6 +50,9 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 		return fmt.Errorf("node: listen: %w", err)
 	}
 	if secured != nil {
+		if addr != n.cfg.Listen.Admin {
+			secured = n.service.PaceHandshakes(secured)
+		}
 		l = tls.NewListener(l, secured)
 	}
 	if addr != n.cfg.Listen.Admin { // operators and monitoring are answered to the end

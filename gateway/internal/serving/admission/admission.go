@@ -22,10 +22,11 @@ type Step uint8
 
 // The steps.
 const (
-	Log     Step = iota // this region's work until the payment is in its log
-	LookUp              // the query to the beneficiary's region
-	Hold                // the hold in a payer's region
-	Premium             // a hold for a premium, which yields to the holds of patients
+	Log       Step = iota // this region's work until the payment is in its log
+	LookUp                // the query to the beneficiary's region
+	Hold                  // the hold in a payer's region
+	Premium               // a hold for a premium, which yields to the holds of patients
+	handshake             // see PaceHandshakes
 )
 
 // Errors of Take.

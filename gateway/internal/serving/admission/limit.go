@@ -10,6 +10,8 @@ type tuning struct {
 	usual, longest     time.Duration // the range of the target
 	// lease is how long a place is occupied at most, so that requests that wait for a dead peer do not keep others out.
 	lease time.Duration
+	// keepsQueue leaves the queues long after a rejection, for a step that has no response to reject with.
+	keepsQueue bool
 }
 
 // tuningOf leaves a margin to the 3 s after which a look-up or a hold is given up. A hold waits for about five log
@@ -18,11 +20,13 @@ func tuningOf(step Step) tuning {
 	const ms = time.Millisecond
 	switch step {
 	case Log:
-		return tuning{first: 64, least: 16, most: 2048, usual: 150 * ms, longest: 500 * ms, lease: time.Second}
+		return tuning{first: 64, least: 16, most: 2048, usual: 150 * ms, longest: 150 * ms, lease: time.Second}
 	case LookUp:
 		return tuning{first: 32, least: 1, most: 2048, usual: 500 * ms, longest: delayMax}
 	case Premium:
 		return tuning{first: 1, least: 0.125, most: 16, usual: 700 * ms, longest: 1200 * ms}
+	case handshake:
+		return tuning{first: 2, least: 2, most: 2, usual: delayMax, longest: delayMax, keepsQueue: true}
 	case Hold:
 	}
 	return tuning{first: 24, least: 2, most: 2048, usual: time.Second, longest: delayMax}
@@ -114,6 +118,9 @@ func (l *limit) noteTimeout(took time.Duration, subject string, now time.Time) {
 // adapt changes the limit after a step. It grows only while it is used, so that a sudden flood finds no excess.
 func (l *limit) adapt(took time.Duration, now time.Time) {
 	spare := max(1-float64(took)/float64(l.target()), -1)
+	if spare > 0 { // the delay shows only later, so growth slows down well before the target
+		spare *= spare
+	}
 	if spare < 0 || float64(l.running) > l.places/2 {
 		least := l.least
 		if took < delayMax {

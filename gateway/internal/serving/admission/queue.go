@@ -103,7 +103,7 @@ func (q *queues) dropIfEmpty(platform string) {
 
 func (l *limit) isQueueFull(platform string, now time.Time) bool {
 	s, most := l.shares[platform], queueMax
-	if now.Sub(l.rejected) < crowdedFor {
+	if now.Sub(l.rejected) < crowdedFor && !l.keepsQueue {
 		most = min(max(int(l.places/2), queueMin), queueMax)
 	}
 	return s != nil && len(s.waiting) >= most

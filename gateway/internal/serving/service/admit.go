@@ -4,6 +4,7 @@ package service
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"hash/maphash"
 	"strconv"
@@ -27,8 +28,8 @@ import (
 
 // How long after its arrival a request stops waiting for a place. A platform gets its rejection within a second.
 const (
-	entryWait   = 400 * time.Millisecond // before the look-up
-	payerWait   = 700 * time.Millisecond // after it
+	entryWait   = 300 * time.Millisecond // before the look-up
+	payerWait   = 600 * time.Millisecond // after it
 	premiumWait = 8 * time.Second        // less than the time after which the log asks the leader again
 )
 
@@ -57,6 +58,11 @@ func (p *pass) leave() {
 // on the day of a restore and the next, when the request may be the retry of a payment that was lost.
 func (s *Service) RejectsPayments(platform string) bool {
 	return s.gate.Rejects(platform) && !s.Ledger.InForce().History.MayBeRetry(date.Of(s.Now()).AddDays(-1))
+}
+
+// PaceHandshakes returns a TLS configuration for the API whose handshakes leave CPU time for payments.
+func (s *Service) PaceHandshakes(config *tls.Config) *tls.Config {
+	return s.gate.PaceHandshakes(config)
 }
 
 // deadline returns when the request stops waiting for a place.
