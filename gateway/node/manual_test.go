@@ -31,7 +31,7 @@ var rewrite = flag.Bool("rewrite", false, "write the reference of the metrics")
 
 // metricSections are the sections of the reference. names matches the beginning of a metric's name, after "gongji_".
 var metricSections = []struct{ en, zh, names string }{
-	{"Platform API and payments", "平台接口和支付", "api_|payments_|declines_|notice"},
+	{"Platform API and payments", "平台接口和支付", "api_|payments_|declines_|overload_|notice"},
 	{"Unfinished work and alarms", "未完成的事项和告警", "open|alarms_|reconcile_|clearing_|premium|sweep_"},
 	{"Core system", "核心系统", "core_"},
 	{"Peer regions", "对端统筹区", "parcels_|messages_|queries_|tickets_|peer_|link_|outbox_|stage_"},

@@ -119,6 +119,9 @@ func (l *limit) noteTimeout(took time.Duration, subject string, now time.Time) {
 func (l *limit) adapt(took time.Duration, now time.Time) {
 	spare := max(1-float64(took)/float64(l.target()), -1)
 	if spare > 0 { // the delay shows only later, so growth slows down well before the target
+		if l.target() > l.usual { // three quarters of such a target are not a queue
+			spare = min(3*spare, 1)
+		}
 		spare *= spare
 	}
 	if spare < 0 || float64(l.running) > l.places/2 {

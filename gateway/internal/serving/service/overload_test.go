@@ -116,7 +116,7 @@ func (w *slowPayers) offer(all *sync.WaitGroup, platform string, patients []regi
 	}
 	all.Go(func() {
 		for n := range rate * seconds {
-			time.Sleep(time.Second / time.Duration(rate))
+			<-time.After(time.Second / time.Duration(rate))
 			all.Go(func() { pay(n) })
 		}
 	})

@@ -61,7 +61,7 @@ func (w *slowPayers) lockAccount(p regiontest.Person) {
 func (w *slowPayers) insist(all *sync.WaitGroup, patient regiontest.Person, seconds int) {
 	all.Go(func() {
 		for n := range 2 * seconds {
-			time.Sleep(time.Second / 2)
+			<-time.After(time.Second / 2)
 			all.Go(func() { _, _ = w.fz.MakePayment(w.t.Context(), patient, fmt.Sprint("insist-", n), "1.00") })
 		}
 	})
@@ -93,7 +93,7 @@ func TestLockedSecondPayerClosesNoOther(t *testing.T) {
 		var all sync.WaitGroup
 		defer all.Wait()
 		w.insist(&all, patient, 35)
-		time.Sleep(30 * time.Second)
+		<-time.After(30 * time.Second)
 		w.wantPaid(healthy)
 	})
 }
@@ -108,7 +108,7 @@ func TestUnreadablePatientClosesNoOther(t *testing.T) {
 		var all sync.WaitGroup
 		defer all.Wait()
 		w.insist(&all, unreadable, 55)
-		time.Sleep(50 * time.Second)
+		<-time.After(50 * time.Second)
 		for range 5 {
 			if p, err := w.fz.MakePayment(w.t.Context(), healthy, w.nextKey().ID, "1.00"); p.Status != client.PaymentHeld {
 				w.t.Errorf("another patient of that region got %q, %v", declineCodes(p), err)
@@ -167,7 +167,7 @@ func TestUnevenCoreIsNoOverload(t *testing.T) {
 			mu.Lock()
 			delay := time.Duration(300+rng.IntN(800)) * time.Millisecond
 			mu.Unlock()
-			time.Sleep(delay)
+			<-time.After(delay)
 			return nil
 		})
 		var all sync.WaitGroup
@@ -189,7 +189,7 @@ func TestBlockedHomeCoreKeepsItsCause(t *testing.T) {
 		var all sync.WaitGroup
 		defer all.Wait()
 		w.insist(&all, visitor, 55)
-		time.Sleep(50 * time.Second)
+		<-time.After(50 * time.Second)
 		for range 3 {
 			_, err := w.fz.MakePayment(w.t.Context(), visitor, w.nextKey().ID, "1.00")
 			if e, ok := errors.AsType[*api.Error](err); !ok || !strings.Contains(e.Detail, "core system") {
