@@ -22,8 +22,9 @@ const (
 	// offset of a member, followed by memberBits for the offset in its content.
 	memberBits  = 16
 	memberBytes = 1 << memberBits
-	// compressionLevel is low because most of the content is digests and signatures. Higher levels save very little.
-	compressionLevel = 2
+	// compressionLevel is low because most of the content is digests and signatures. Level 2 saves 1% of the
+	// bytes and takes half as long again.
+	compressionLevel = 1
 	gzipMagic        = "\x1f\x8b"
 )
 
