@@ -34,6 +34,7 @@ type readAhead struct {
 	streak    int
 	watermark int64 // the end of the log in the last response
 	pausedAt  time.Time
+	askedAt   time.Time    // of the stream that has served the present Fetch, or zero
 	stream    *fetchStream // nil while a Fetch uses it
 }
 
@@ -43,7 +44,9 @@ type fetchStream struct {
 	conn     *connection
 	version  int16
 	asked    []int64       // the offsets of the unread responses: at most aheadMax, and a renewal for each
+	askedAt  time.Time     // of the last request; responses that are read later say nothing about the time since
 	last     int64         // the offset of the last response that was used
+	empty    bool          // that response had no record, so the broker may have rejected the next offsets
 	requests chan []byte   // for the writer; a write may block until responses have been read
 	written  chan struct{} // closed when the writer has ended
 	expiry   *time.Timer   // ends the stream if the reader does not return
@@ -86,6 +89,7 @@ func (s *fetchStream) queue(topic string, first, end int64) {
 	if requests.Len() == 0 {
 		return
 	}
+	s.askedAt = time.Now()
 	select {
 	case s.requests <- requests.Bytes():
 	default: // the broker has responded to requests that it has not received
@@ -131,7 +135,8 @@ func (s *lane) takeStream(leader string, from int64) (*fetchStream, int64) {
 	current := s.ahead.current && time.Since(s.ahead.pausedAt) >= aheadPause && time.Since(s.lastFetch) <= suspectAfter
 	s.mu.Unlock()
 	if stream != nil {
-		if usable := current && stream.pool.address == leader && stream.skipTo(from); !usable || len(stream.asked) == 0 {
+		fits := stream.pool.address == leader && (!stream.empty || from == stream.last)
+		if usable := current && fits && stream.skipTo(from); !usable || len(stream.asked) == 0 {
 			stream.end(usable)
 			stream = nil
 		}
@@ -151,6 +156,7 @@ func (s *lane) noteWatermark(watermark int64) {
 // keepStream stores a stream for the next Fetch.
 func (s *lane) keepStream(stream *fetchStream) {
 	s.mu.Lock()
+	s.ahead.askedAt = stream.askedAt
 	keep := s.ahead.stream == nil && len(stream.asked) > 0
 	if keep {
 		s.ahead.stream, stream.expiry = stream, time.AfterFunc(suspectAfter, func() { stream.end(false) })
@@ -186,7 +192,7 @@ func (b *Bus) fetchAhead(ctx context.Context, state *lane, leader, topic string,
 		stream.end(false)
 		return nil, err
 	}
-	stream.asked, stream.last = stream.asked[1:], from
+	stream.asked, stream.last, stream.empty = stream.asked[1:], from, len(call.batches) == 0
 	state.keepStream(stream)
 	return call, nil
 }

@@ -3,6 +3,7 @@ package kafkabus
 // This file reads a lane, and notices when a broker has lost records that it had confirmed.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,7 +134,7 @@ func (s *lane) recordSuccess(l federation.Lane, records int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.backoff.Reset()
-	s.lastFetch = time.Now()
+	s.lastFetch, s.ahead.askedAt = cmp.Or(s.ahead.askedAt, time.Now()), time.Time{}
 	s.ahead.streak = min(s.ahead.streak+records, aheadMax)
 	if s.ahead.current = l.IsInbox() && records <= aheadMax/2; records == 0 {
 		s.ahead.streak = 0
