@@ -92,18 +92,51 @@ func (t *Target) checkRestorable(ctx context.Context, generation, index uint64, 
 	if err == nil {
 		err = t.checkLogReaches(ctx, m, index)
 	}
+	if err == nil {
+		err = t.checkNewerManual(ctx, m, sizes)
+	}
 	if err != nil {
 		return cursor, err
 	}
 	files := slices.Concat(m.Archives, m.State)
-	for _, f := range files {
-		if size, ok := sizes[m.keyOf(f)]; !ok || size != f.Size {
-			return cursor, fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
-		}
+	if err = t.checkListed(m, files, sizes); err != nil {
+		return cursor, err
 	}
 	maps.DeleteFunc(sizes, func(key string, _ int64) bool { return !strings.HasPrefix(key, directoriesFolder+"/") })
 	directories := slices.Sorted(maps.Keys(sizes))
 	return t.sampleFiles(ctx, append(m.keysOf(files), directories[max(len(directories)-directoriesKept, 0):]...), cursor)
+}
+
+func (t *Target) checkListed(m *Manifest, files []File, sizes map[string]int64) error {
+	for _, f := range files {
+		if size, ok := sizes[m.keyOf(f)]; !ok || size != f.Size {
+			return fmt.Errorf("%s/%s: %w", t.address, m.keyOf(f), ErrDamaged)
+		}
+	}
+	return nil
+}
+
+// checkNewerManual checks the state of the latest manual backup, if a restore would prefer it to a shipped snapshot.
+// It lists that state after reading the manifest, because the backup may have been written during the first list.
+func (t *Target) checkNewerManual(ctx context.Context, shipped *Manifest, sizes map[string]int64) error {
+	names := slices.DeleteFunc(backupNames(sizes), shippedPattern.MatchString)
+	if len(names) == 0 || parseName(names[0]).StateAt.Before(shipped.StateAt) {
+		return nil
+	}
+	m, err := t.ReadManifest(ctx, names[0])
+	if err != nil || compareBackups(m, shipped) < 0 {
+		return nil //nolint:nilerr // a restore reports an unreadable manifest, and a new snapshot would not repair it
+	}
+	if sizes, err = t.listFolder(ctx, m.Name); err != nil {
+		return err
+	}
+	if err = t.checkListed(m, m.State, sizes); err == nil {
+		return nil
+	}
+	if _, gone := t.ReadManifest(ctx, m.Name); gone != nil {
+		return ignoreMissing(gone) // a later manual backup has replaced it, and removes the manifest first
+	}
+	return err
 }
 
 // checkLogReaches checks that the listed segments continue a snapshot up to an index, and reads the one that has it.
