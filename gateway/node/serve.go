@@ -51,7 +51,7 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 	}
 	if secured != nil {
 		if addr != n.cfg.Listen.Admin {
-			secured = n.service.PaceHandshakes(secured)
+			secured = n.service.PaceHandshakes(secured) //nolint:contextcheck // each handshake has its own
 		}
 		l = tls.NewListener(l, secured)
 	}

@@ -125,8 +125,12 @@ func (g *Gate) awaitTurn(ctx context.Context, l *limit, r Request, by time.Time)
 		if !now.Before(by) || r.Step == Premium && l.isSilent(now) {
 			return l.reject(now)
 		}
+		wait := by.Sub(now)
+		if r.Step == Premium {
+			wait = min(wait, pausePoll)
+		}
 		g.mu.Unlock()
-		turn.await(ctx, min(by.Sub(now), pausePoll))
+		turn.await(ctx, wait)
 		g.mu.Lock()
 		now = time.Now()
 	}
@@ -212,7 +216,7 @@ func (p *Place) TimedOut() {
 // clients with short timeouts do not hide an overload. The step Log may have waited for a peer, so its time never does.
 func (p *Place) Leave() {
 	p.end(func(l *limit, now time.Time) {
-		if took := now.Sub(p.began); l.lease == 0 && took > l.target() {
+		if took := now.Sub(p.began); l.lease == 0 && took > l.target() && l.noteLocked(p.request.Subject) {
 			l.adapt(took, now)
 		}
 	})

@@ -40,7 +40,9 @@ type tally struct {
 const floodTime = 40 * time.Second
 
 // offer sends requests at a fixed rate for floodTime, whether or not earlier ones have ended.
-func (c *tally) offer(all *sync.WaitGroup, g *admission.Gate, r admission.Request, platform string, rate int, s *server) {
+func (c *tally) offer(
+	all *sync.WaitGroup, g *admission.Gate, r admission.Request, platform string, rate int, s *server,
+) {
 	all.Go(func() {
 		for range rate * int(floodTime.Seconds()) {
 			time.Sleep(time.Second / time.Duration(rate))
@@ -171,8 +173,8 @@ func TestImpatientClientsDoNotHideOverload(t *testing.T) {
 	})
 }
 
-// TestPlacesOfTheLogExpire: requests that wait for dead peers keep others out only briefly. Rejects is true only for the
-// platform whose queue is full.
+// TestPlacesOfTheLogExpire: requests that wait for dead peers keep others out only briefly. Rejects is true only for
+// the platform whose queue is full.
 func TestPlacesOfTheLogExpire(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

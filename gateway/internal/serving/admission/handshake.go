@@ -53,8 +53,8 @@ func (g *Gate) awaitHandshake(ctx context.Context, address string) error {
 	return nil
 }
 
-// noteHandshakes shortens the queues of the step Log while many handshakes wait. The clients then lack connections, and a
-// request that waits for a place would keep one from them.
+// noteHandshakes shortens the queues of the step Log while many handshakes wait. The clients then lack connections, and
+// a request that waits for a place would keep one from them.
 func (g *Gate) noteHandshakes() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -75,8 +75,8 @@ func (l *limit) forgetIfIdle(now time.Time) {
 	}
 }
 
-// target is longer for a step that is slow even without a queue, because fewer places would not make it faster. Only the
-// longest delays lead to pauses.
+// target is longer for a step that is slow even without a queue, because fewer places would not make it faster. Only
+// the longest delays lead to pauses.
 func (l *limit) target() time.Duration {
 	if l.least < 1 && l.places <= 1 {
 		return delayMax
@@ -100,16 +100,24 @@ func smooth(average, sample time.Duration) time.Duration {
 	return average + (sample-average)/8
 }
 
-// noteTimeout counts only the first timeout of a subject. The others say more about that subject than about the region.
-func (l *limit) noteTimeout(took time.Duration, subject string, now time.Time) {
+// noteLocked reports whether a missing response is the subject's first. The others say more about that subject than
+// about the region.
+func (l *limit) noteLocked(subject string) bool {
 	if l.locked[subject] {
-		return
+		return false
 	}
 	if len(l.locked) >= lockedMax {
 		clear(l.locked)
 	}
 	if subject != "" {
 		l.locked[subject] = true
+	}
+	return true
+}
+
+func (l *limit) noteTimeout(took time.Duration, subject string, now time.Time) {
+	if !l.noteLocked(subject) {
+		return
 	}
 	l.timeouts++
 	l.adapt(max(took, 2*l.target()), now)

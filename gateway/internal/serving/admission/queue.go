@@ -17,7 +17,9 @@ const (
 	// reserve is the part of a limit that is added for platforms below their fair share. Places become free in bursts, and
 	// a quiet platform must not wait for the next one.
 	reserve = 0.25
-	// pausePoll is how often a waiting request checks whether a pause has ended.
+	// sharesMax limits the platforms or addresses that use one limit at the same time, because each turn scans them.
+	sharesMax = 1024
+	// pausePoll is how often a waiting premium checks whether a pause has ended.
 	pausePoll = 250 * time.Millisecond
 )
 
@@ -106,7 +108,7 @@ func (l *limit) isQueueFull(platform string, now time.Time) bool {
 	if now.Sub(l.rejected) < crowdedFor && !l.keepsQueue {
 		most = min(max(int(l.places/2), queueMin), queueMax)
 	}
-	return s != nil && len(s.waiting) >= most
+	return s != nil && len(s.waiting) >= most || s == nil && len(l.shares) >= sharesMax
 }
 
 func (l *limit) reject(now time.Time) error {

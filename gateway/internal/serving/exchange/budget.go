@@ -110,7 +110,8 @@ func (c *credit) use(cost time.Duration) time.Duration {
 	return cost - covered
 }
 
-// chargeRepeat charges the budget with a cost that an honest peer can cause too, as far as its credit does not cover it.
+// chargeRepeat charges the budget with a cost that an honest peer can cause too, as far as its credit does not cover
+// it.
 func (p *peer) chargeRepeat(now time.Time, cost time.Duration) {
 	p.budget.spend(now, p.repeats.use(cost))
 }

@@ -100,8 +100,8 @@ func TestBehind(t *testing.T) {
 	})
 }
 
-// TestBacklogIsNotThrottled: messages that have an effect pay for their repeats, which an honest peer sends while
-// it waits for the ack. Repeats beyond that credit still make the lane wait.
+// TestBacklogIsNotThrottled: messages that have an effect pay for their repeats, which an honest peer sends
+// while it waits for the ack. Repeats beyond that credit still make the lane wait.
 func TestBacklogIsNotThrottled(t *testing.T) {
 	withFakePeer(t, regiontest.Config{}, func(t *testing.T, p *fakePeer) {
 		var backlog []federation.Message

@@ -12,7 +12,8 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-// newSlowSeason makes mandates whose payers have a core system with a delay. It returns one more patient of that region.
+// newSlowSeason makes mandates whose payers have a core system with a delay. It returns one more patient of that
+// region.
 func newSlowSeason(t *testing.T, mandates int) (*testFederation, *regiontest.SlowCore, regiontest.Person) {
 	t.Helper()
 	bank := newCore(1)
@@ -55,7 +56,8 @@ func TestSeasonWithSlowCore(t *testing.T) {
 	})
 }
 
-// TestOutageIsRetriedWithinMinutes: a premium whose payer could not be asked does not wait for the next day.
+// TestOutageIsRetriedWithinMinutes: a premium whose payer could not be asked does not wait for the next
+// day.
 func TestOutageIsRetriedWithinMinutes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -45,8 +45,6 @@ var (
 )
 
 // These messages name the cause of a region_unreachable, in a decline and in the error of a look-up.
-//
-//nolint:gochecknoglobals // texts that nothing changes
 var (
 	payerCauses = map[code.Cause]explanation{
 		code.CauseRecovery: {
@@ -66,7 +64,7 @@ var (
 			"成员目录已过期，请在新目录生效后重试。",
 		},
 	}
-	homeCauses = map[code.Cause]explanation{
+	homeCauses = map[code.Cause]explanation{ //nolint:exhaustive // the others do not stop a look-up
 		code.CauseRecovery: {
 			"The patient's region is recovering after a restore. Retry the same request later.",
 			"使用人参保地正在进行灾后恢复，请稍后用同一请求重试。",

@@ -93,7 +93,9 @@ type results struct {
 }
 
 // offer starts payments at a fixed rate for some seconds. Each is sent once.
-func (w *slowPayers) offer(all *sync.WaitGroup, platform string, patients []regiontest.Person, rate, seconds int) *results {
+func (w *slowPayers) offer(
+	all *sync.WaitGroup, platform string, patients []regiontest.Person, rate, seconds int,
+) *results {
 	r := &results{counts: map[string]int{}}
 	series := w.nextKey().ID
 	pay := func(n int) {
@@ -123,8 +125,8 @@ func (w *slowPayers) offer(all *sync.WaitGroup, platform string, patients []regi
 	return r
 }
 
-// TestSlowPayerRegionDeclinesNobody: a core system that takes 200 ms a call can pay 27 payments a second, and gets
-// five times as many. The excess is rejected, a quiet platform is paid, and so are the patients of other payers.
+// TestSlowPayerRegionDeclinesNobody: a core system that takes 200 ms a call can pay 27 payments a second, and
+// gets five times as many. The excess is rejected, a quiet platform is paid, and so are the patients of other payers.
 func TestSlowPayerRegionDeclinesNobody(t *testing.T) {
 	t.Parallel()
 	withSlowPayers(t, func(w *slowPayers) {

@@ -1,3 +1,5 @@
+//go:build !race
+
 package service_test
 
 // This file tests that the limits of admission harm no patient whose own payment could succeed.

@@ -67,6 +67,7 @@ func (x *Tx) hasReceived(region federation.Region, until time.Time) bool {
 	if region == x.Self || link == nil || link.Out.Waiting() == 0 {
 		return region == x.Self || link != nil
 	}
-	oldest := state.Load[ledger.OutMessage](x.State, state.KeyOut, ledger.PeerKey(region, link.Out.Epoch, link.Out.Acked+1))
+	first := ledger.PeerKey(region, link.Out.Epoch, link.Out.Acked+1)
+	oldest := state.Load[ledger.OutMessage](x.State, state.KeyOut, first)
 	return oldest != nil && oldest.At.After(until)
 }
