@@ -66,12 +66,17 @@ var settingRules = []settingRule{
 	{"message.timestamp.difference.max.ms", "3600000", isTooStrict},
 	{"message.timestamp.before.max.ms", "3600000", isTooStrict},
 	{"message.timestamp.after.max.ms", "3600000", isTooStrict},
-	{"retention.ms", "86400000", func(_, value string, all map[string]string) bool {
-		return strings.Contains(all[cleanupPolicy], "delete") && isBelow(value, time.Minute.Milliseconds())
+	{"retention.ms", "86400000", func(topic, value string, all map[string]string) bool {
+		return needsRetention(topic, all) && isBelow(value, time.Minute.Milliseconds())
 	}},
-	{"retention.bytes", "268435456", func(_, value string, all map[string]string) bool {
-		return strings.Contains(all[cleanupPolicy], "delete") && isBelow(value, batchBytesMin)
+	{"retention.bytes", "268435456", func(topic, value string, all map[string]string) bool {
+		return needsRetention(topic, all) && isBelow(value, batchBytesMin)
 	}},
+}
+
+// needsRetention reports whether the broker deletes a topic's records, or will after its cleanup policy has been fixed.
+func needsRetention(topic string, all map[string]string) bool {
+	return topic != federation.DirectoryTopic || strings.Contains(all[cleanupPolicy], "delete")
 }
 
 // isBelow reports whether value is a number below least. A negative number means that there is no limit.

@@ -81,6 +81,7 @@ func TestWrongSettings(t *testing.T) {
 			{inbox, "message.timestamp.after.max.ms=1000", "message.timestamp.type=CreateTime"},
 			{inbox, "retention.ms=1000", "cleanup.policy=delete"},
 			{inbox, "retention.bytes=0", "cleanup.policy=delete"},
+			{inbox, "retention.ms=1000", ""}, // whatever the cleanup policy is
 			{inbox, "", "compression.type=uncompressed max.message.bytes=1000012 min.insync.replicas=4"},
 			{inbox, "", "cleanup.policy=delete retention.ms=-1 retention.bytes=-1"},
 			{inbox, "", "message.timestamp.type=LogAppendTime message.timestamp.after.max.ms=0"},

@@ -13,6 +13,7 @@ import (
 
 	"gongji/federation"
 	"gongji/federation/kafkabus"
+	"gongji/gateway/client/admin"
 )
 
 // busEvery is how often a node checks the bus.
@@ -22,6 +23,7 @@ const busEvery = 2 * time.Second
 // region work without it.
 type busWatch struct {
 	warnings  atomic.Pointer[[]string]
+	blocks    atomic.Pointer[[]admin.Finding] // the settings of this region's topics that stop payments
 	troubles  *prometheus.GaugeVec
 	reachable prometheus.Gauge
 	declared  *federation.Directory // whose peers have their series
@@ -36,19 +38,34 @@ func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 			"rejected), certificate (TLS fails), right (an ACL is missing), topic (it is missing), setting (a topic " +
 			"setting stops payments) or quota (the brokers throttle this node).",
 	}, []string{"trouble"})}
-	w.setTroubles(nil, nil)
+	w.setTroubles(nil, nil, nil)
 	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))
 }
 
 // setTroubles stores the result of a check.
-func (w *busWatch) setTroubles(warnings []string, standing map[kafkabus.TroubleKind]int) {
+func (w *busWatch) setTroubles(warnings []string, blocks []admin.Finding, standing map[kafkabus.TroubleKind]int) {
 	for _, kind := range kafkabus.TroubleKinds() {
 		w.troubles.WithLabelValues(string(kind)).Set(float64(standing[kind]))
 	}
 	w.warnings.Store(&warnings)
+	w.blocks.Store(&blocks)
 }
 
 func (w *busWatch) lastWarnings() []string { return *w.warnings.Load() }
+
+func (w *busWatch) lastBlocks() []admin.Finding { return *w.blocks.Load() }
+
+// settingFinding is the failure that gateway status shows for a wrong setting. The warning names its topics and fix.
+func settingFinding(t *kafkabus.Trouble) admin.Finding {
+	return admin.Finding{
+		Step: "payments", Failed: true,
+		What: admin.Words{ZH: "Kafka 主题的设置阻断了支付：" + t.Setting, EN: "a Kafka topic setting stops payments: " + t.Setting},
+		Fix: admin.Words{
+			ZH: "请 Kafka 管理员按 gateway kafka check 的建议修改。",
+			EN: "Ask the Kafka administrator to change it as gateway kafka check suggests.",
+		},
+	}
+}
 
 // inspectableBus is a bus that can name its troubles.
 type inspectableBus interface {
@@ -81,15 +98,19 @@ func (n *Node) checkBus(ctx context.Context) bool {
 		return false
 	}
 	var warnings []string
+	var blocks []admin.Finding
 	standing := make(map[kafkabus.TroubleKind]int)
 	for _, t := range troubles {
 		warnings = append(warnings, t.Error())
 		standing[t.Kind] += len(t.Names)
+		if t.Kind == kafkabus.TroubleSetting && !t.IsAboutPeers(n.self) {
+			blocks = append(blocks, settingFinding(t))
+		}
 	}
 	if err != nil {
 		warnings = append(warnings, "Kafka is unreachable, but payments within the region continue / 统筹区之间的消息总线不可用：区内支付照常")
 	}
-	n.busWatch.setTroubles(warnings, standing)
+	n.busWatch.setTroubles(warnings, blocks, standing)
 	n.busWatch.setReachable(standing, err)
 	return err == nil && !slices.ContainsFunc(troubles, func(t *kafkabus.Trouble) bool {
 		return t.Kind != kafkabus.TroubleSetting

@@ -139,6 +139,10 @@ func TestReadyWithOneMissingTopic(t *testing.T) {
 	if !strings.Contains(string(p.askAPI("/metrics")), `gongji_kafka_trouble{trouble="setting"} 1`) {
 		t.Error("the wrong setting is not in the metrics")
 	}
+	until(t, "a failure in the status", func() bool {
+		_, status := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask")
+		return strings.Contains(string(status), "setting stops payments: cleanup.policy=compact")
+	})
 	if err := c.DeleteTopic(missing); err != nil {
 		t.Fatal(err)
 	}

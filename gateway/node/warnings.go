@@ -18,13 +18,15 @@ func (n *Node) listWarnings() []string {
 	return slices.Concat(n.listClockWarnings(), n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
 		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
-		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings())
+		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings(),
+		n.api.ListWarnings())
 }
 
 // listFindings returns the problems that gateway status cannot derive from the other fields of the status.
 func (n *Node) listFindings() []admin.Finding {
 	return slices.Concat(
 		n.listPaymentBlocks(),
+		n.busWatch.lastBlocks(),
 		n.listForeignMembers(),
 		n.clockGuard.ListFindings(),
 	)

@@ -60,7 +60,7 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 			return err
 		}
 	}
-	if b.Peers != 0 || b.PairTopics {
+	if b.Peers != 0 {
 		return b.runWithPeers(ctx, s, self)
 	}
 	if filepath.Base(b.Against) == "skeleton" { // Release 0.2.0 compared with this folder, which no longer exists.
@@ -79,12 +79,27 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 }
 
 func (b *benchCommand) checkFlags() error {
-	nothing := b.Runs == 0 && b.Long == 0 && !b.Overload && !b.Season && b.Delay == 0
-	if b.Runs < 0 || nothing || b.Runs > 99 || b.Window < time.Second || b.Window > time.Minute ||
-		b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour) ||
-		b.Delay != 0 && (b.Delay < time.Millisecond || b.Delay > 200*time.Millisecond) {
-		return usage.Errorf("%w: out of range (超出范围): --runs 1 to 99 (or 0 with --long, --overload, --season or "+
-			"--delay), --window 1s to 1m, --long 0 or 2m to 1h, --delay 0 or 1ms to 200ms", ErrUsage)
+	scenario := b.Long != 0 || b.Overload || b.Season || b.Delay != 0
+	for _, flag := range []struct {
+		wrong  bool
+		bounds string
+	}{
+		{b.Runs < 0 || b.Runs > 99, "--runs 0..99"},
+		{b.Window < time.Second || b.Window > time.Minute, "--window 1s..1m"},
+		{b.Long != 0 && (b.Long < 2*time.Minute || b.Long > time.Hour), "--long 0, 2m..1h"},
+		{b.Delay != 0 && (b.Delay < time.Millisecond || b.Delay > 200*time.Millisecond), "--delay 0, 1ms..200ms"},
+	} {
+		if flag.wrong {
+			return usage.Errorf("%w: out of range (超出范围): %s", ErrUsage, flag.bounds)
+		}
+	}
+	switch {
+	case b.Runs == 0 && !scenario:
+		return usage.Errorf("%w: --runs 0 needs --long, --overload, --season or --delay", ErrUsage)
+	case b.Peers != 0 && (b.Overload || b.Season || b.Delay != 0):
+		return usage.Errorf("%w: --peers cannot be combined with --overload, --season or --delay", ErrUsage)
+	case b.Peers == 0 && b.PairTopics:
+		return usage.Errorf("%w: --pair-topics needs --peers", ErrUsage)
 	}
 	if broker, _ := netip.ParseAddrPort(b.Kafka); b.Kafka != "" && (b.Delay == 0 || !broker.Addr().IsLoopback()) {
 		return usage.Errorf("%w: --kafka needs --delay, and a loopback address such as 127.0.0.1:9092", ErrUsage)

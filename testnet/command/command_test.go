@@ -57,6 +57,8 @@ func TestUsage(t *testing.T) {
 		{"chaos", "--hostile", "--clients", "0"},
 		{"chaos", "--hostile", "--kinds", "rain"},
 		{"bench", "--peers", "512"},
+		{"bench", "--peers", "8", "--overload"},
+		{"bench", "--pair-topics"},
 		{"bench", "--pair-topics"},
 		{"bench", "--runs", "0"},
 		{"bench", "--delay", "1s"},

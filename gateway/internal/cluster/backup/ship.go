@@ -39,9 +39,9 @@ var (
 	errNoHistory = errors.New("the region has no history ID yet: finish upgrading all nodes, or check why they are not " +
 		"ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
 
-	errTargetLost = errors.New("backups have disappeared from the target or were corrupted, and are being uploaded " +
-		"again: check that it is still mounted, and that nothing else changes its files " +
-		"/ 备份位置中的备份已消失或损坏，正在重新写入：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
+	errTargetLost = errors.New("within the last hour, backups have disappeared from the target or were corrupted, and " +
+		"the leader uploads them again: check that it is still mounted, and that nothing else changes its files " +
+		"/ 最近一小时内，备份位置中的备份已消失或损坏，主节点会重新写入：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be scanned again")

@@ -60,8 +60,9 @@ type key struct {
 // Gate has the limits of one node. The zero value is ready for use. It is safe for concurrent use.
 type Gate struct {
 	mu       sync.Mutex
-	limits   map[key]*limit // at most six for each member of the federation, and one more
-	subjects map[string]int // how many requests of each run or wait
+	limits   map[key]*limit           // at most six for each member of the federation, and one more
+	subjects map[string]int           // how many requests of each run or wait
+	accounts map[string]*accountLimit // of the grants that have a hold running or waiting
 }
 
 // limitOf returns a limit. g.mu must be held.
@@ -69,7 +70,7 @@ func (g *Gate) limitOf(k key, now time.Time) *limit {
 	l := g.limits[k]
 	if l == nil {
 		if g.limits == nil {
-			g.limits, g.subjects = map[key]*limit{}, map[string]int{}
+			g.limits, g.subjects, g.accounts = map[key]*limit{}, map[string]int{}, map[string]*accountLimit{}
 		}
 		l = newLimit(tuningOf(k.step))
 		g.limits[k] = l
@@ -101,12 +102,19 @@ func (g *Gate) unregister(r Request) {
 func (g *Gate) Take(ctx context.Context, r Request, by time.Time) (*Place, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	l := g.register(r, time.Now())
-	if err := g.awaitTurn(ctx, l, r, by); err != nil {
-		g.unregister(r)
+	account, err := g.awaitAccount(ctx, r, by)
+	if err != nil {
 		return nil, err
 	}
-	return g.newPlace(l, r), nil
+	l := g.register(r, time.Now())
+	if err = g.awaitTurn(ctx, l, r, by); err != nil {
+		g.unregister(r)
+		g.leaveAccount(account, r, time.Now())
+		return nil, err
+	}
+	p := g.newPlace(l, r)
+	p.account = account
+	return p, nil
 }
 
 // awaitTurn releases g.mu while it waits. A premium does not wait for a silent region, because that would delay the
@@ -174,6 +182,7 @@ func (g *Gate) Rejects(platform string) bool {
 type Place struct {
 	gate    *Gate
 	limit   *limit
+	account *accountTurn
 	request Request
 	began   time.Time
 	alone   bool        // so few steps were in progress that this one had no queue ahead of it
@@ -204,12 +213,16 @@ func (p *Place) Done() {
 	p.end(func(l *limit, now time.Time) {
 		delete(l.locked, p.request.Subject)
 		l.noteResponse(now.Sub(p.began), p.alone, now)
+		p.account.noteTime(now.Sub(p.began))
 	})
 }
 
 // TimedOut reports that the step has ended without a response.
 func (p *Place) TimedOut() {
-	p.end(func(l *limit, now time.Time) { l.noteTimeout(now.Sub(p.began), p.request.Subject, now) })
+	p.end(func(l *limit, now time.Time) {
+		l.noteTimeout(now.Sub(p.began), p.request.Subject, now)
+		p.account.noteTime(now.Sub(p.began))
+	})
 }
 
 // Leave reports that nobody waits for the response anymore. The time counts only if it is too long already, so that
@@ -238,6 +251,7 @@ func (p *Place) end(note func(l *limit, now time.Time)) {
 	now := time.Now()
 	note(p.limit, now)
 	p.vacate(now)
+	p.gate.leaveAccount(p.account, p.request, now)
 }
 
 // vacate lets the next request in. gate.mu must be held.

@@ -4,6 +4,7 @@ package api
 
 import (
 	"net/http"
+	"time"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
@@ -74,4 +75,25 @@ func (s *Server) countOverload(e *Error) {
 		region = labelOther
 	}
 	m.overloads.WithLabelValues(region).Inc()
+	s.lastOverload.Store(&overloadSeen{e.Region, time.Now()})
+}
+
+// overloadShown is how long a rejection stays among the warnings.
+const overloadShown = time.Minute
+
+// overloadSeen is the last rejection because of overload.
+type overloadSeen struct {
+	region string
+	at     time.Time
+}
+
+// ListWarnings reports a recent overload.
+func (s *Server) ListWarnings() []string {
+	last := s.lastOverload.Load()
+	if last == nil || time.Since(last.at) > overloadShown {
+		return nil
+	}
+	return []string{"overload: within the last minute, new payments were rejected because too many were waiting for " +
+		"region " + last.region + ": see the alert GongjiPaymentsSlow / 过载：最近一分钟内，因等待统筹区 " + last.region +
+		" 处理的支付过多，有新的支付被拒绝：处理办法见告警 GongjiPaymentsSlow"}
 }

@@ -37,6 +37,9 @@ func TestExcessIsRejectedBeforeItsSignature(t *testing.T) {
 	a.wantCode(t, a.leader, signed(a.writer, create, known), "")
 	a.wantCode(t, a.leader, signed(a.writer, confirm, `{"request_id":"c1"}`), "")
 	a.wantCode(t, a.leader, signed(a.reader, create, fresh), "")
+	if got := a.server.ListWarnings(); len(got) != 1 || !strings.Contains(got[0], "region "+region) {
+		t.Errorf("the warnings are %q", got)
+	}
 	const counted = `gongji_overload_rejections_total{slow_region="other"} 1`
 	if metrics := a.sendRequest(t, a.leader, "GET", "/metrics", "").body; !strings.Contains(string(metrics), counted) {
 		t.Errorf("the metrics lack %s", counted)

@@ -100,6 +100,7 @@ type Server struct {
 	rejected  func(why code.Code) // Deps.PaymentRejected
 
 	rejectsPayments func(platform string) bool
+	lastOverload    atomic.Pointer[overloadSeen]
 }
 
 var _ http.Handler = (*Server)(nil)

@@ -262,6 +262,9 @@ func (t *term) quoteHold(
 	err = t.s.Vault.WithTokens(who, func(tokens ledger.Tokens) error {
 		var failed error
 		out, failed = leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.QuoteResult, error) {
+			if cause, unread := t.findHoldBlock(v, from); cause != "" || unread != nil {
+				return ledger.QuoteResult{Code: code.RegionUnreachable, LimitedBy: code.Code(cause)}, unread
+			}
 			return v.Quote(t.s.Now(), ledger.QuoteRequest{
 				Origin: from, GrantID: q.GetGrantId(), Amount: money.Amount(q.GetAmount()),
 				Purpose: policy.Purpose(q.GetPurpose()), Institution: q.GetInstitution(), VisitID: q.GetVisitId(),
@@ -277,6 +280,18 @@ func (t *term) quoteHold(
 		Amount: out.Amount.Fen(), LimitedBy: string(out.LimitedBy), Code: string(out.Code),
 		Payer: out.Payer, PayerName: out.PayerName,
 	}, err
+}
+
+// findHoldBlock returns why this region would decline every hold of a region, or "".
+func (t *term) findHoldBlock(v ledger.View, from federation.Region) (code.Cause, error) {
+	link, err := v.Link(from)
+	switch {
+	case link.IsRecovering():
+		return code.CauseRecovery, err
+	case leader.LacksRoom(t.s.Log):
+		return code.CauseDisk, err
+	}
+	return "", err
 }
 
 // PayerFacts asks a core outside about the payer of a grant; nil with a Book.

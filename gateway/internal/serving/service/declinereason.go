@@ -38,6 +38,15 @@ var (
 			"If either has changed, ask the payer to call the hotline.",
 		"共济人参保地按登记的姓名和证件号码查无此人，请稍后重试；如姓名或号码已变更，请共济人拨打服务热线。",
 	}
+	// A decline is final for its request, so these two do not advise a retry, as the errors with the same codes do.
+	payerSilent = explanation{
+		"The payer's region did not respond. Create a new payment later.",
+		"共济人参保地暂无响应，请稍后重新发起支付。",
+	}
+	payerCoreDown = explanation{
+		"The core system of the payer's region is unavailable. Create a new payment later.",
+		"共济人参保地的核心业务系统暂不可用，请稍后重新发起支付。",
+	}
 	summaryNotSupported = explanation{
 		"The payer's region runs an older version that cannot report what is left. Ask the payer, or call the hotline.",
 		"共济人参保地的系统版本较旧，暂不能查询剩余额度，请询问共济人或拨打服务热线。",
@@ -48,20 +57,21 @@ var (
 var (
 	payerCauses = map[code.Cause]explanation{
 		code.CauseRecovery: {
-			"Payments from the payer's region are paused during a recovery after a restore. Try again later.",
-			"正在进行灾后恢复，暂不能从共济人参保地扣款，请稍后重试。",
+			"Payments from the payer's region are paused during a recovery after a restore. Create a new payment later.",
+			"正在进行灾后恢复，暂不能从共济人参保地扣款，请稍后重新发起支付。",
 		},
 		code.CauseCore: {
-			"The payer's region received the request, but its core system did not respond in time. Try again later.",
-			"共济人参保地已收到请求，但其核心业务系统未及时响应，请稍后重试。",
+			"The payer's region received the request, but its core system did not respond in time. " +
+				"Create a new payment later.",
+			"共济人参保地已收到请求，但其核心业务系统未及时响应，请稍后重新发起支付。",
 		},
 		code.CauseDisk: {
-			"The disks of the gateway in the payer's region are full. Try again after its operators have freed space.",
-			"共济人参保地的网关磁盘已满，请在其操作员腾出空间后重试。",
+			"The disks of the gateway in the payer's region are full. Create a new payment after space has been freed.",
+			"共济人参保地的网关磁盘已满，请在腾出空间后重新发起支付。",
 		},
 		code.CauseDirectory: {
-			"The federation's directory has expired. Try again after a new directory has taken effect.",
-			"成员目录已过期，请在新目录生效后重试。",
+			"The federation's directory has expired. Create a new payment after a new directory has taken effect.",
+			"成员目录已过期，请在新目录生效后重新发起支付。",
 		},
 	}
 	homeCauses = map[code.Cause]explanation{ //nolint:exhaustive // the others do not stop a look-up
@@ -107,8 +117,13 @@ func explainDecline(p *ledger.PaymentRecord, d payment.Decline, wallets []string
 	if e, known := payerCauses[p.CauseOf(d)]; known {
 		return e
 	}
-	if d.Code == code.IdentityMismatch {
+	switch d.Code { //nolint:exhaustive // the others have their own message
+	case code.IdentityMismatch:
 		return payerNotFound
+	case code.RegionUnreachable:
+		return payerSilent
+	case code.CoreUnavailable:
+		return payerCoreDown
 	}
 	if d.Code != code.BalanceInsufficient || !slices.Contains(wallets, d.GrantID) {
 		return explainCode(d.Code)
@@ -137,7 +152,7 @@ func (s *Service) declineReason(p *payment.Payment, declines []client.Decline) *
 		return explanation{d.Message, d.MessageZH}.reason(code.Code(d.Code), s.hotline())
 	case len(declines) == 0 && slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return !l.Earlier }):
 		// A payer was asked, and the response was lost in a restore.
-		return explainCode(code.RegionUnreachable).reason(code.RegionUnreachable, s.hotline())
+		return payerSilent.reason(code.RegionUnreachable, s.hotline())
 	}
 	return noActiveGrant.reason(client.ReasonNoActiveGrant, s.hotline())
 }

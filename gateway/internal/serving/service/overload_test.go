@@ -145,6 +145,30 @@ func TestSlowPayerRegionDeclinesNobody(t *testing.T) {
 	})
 }
 
+// TestFloodOnFewAccountsDeclinesNobody: a core system serves the calls of one account in turn, so a sudden flood
+// must not queue many payments at each account.
+func TestFloodOnFewAccountsDeclinesNobody(t *testing.T) {
+	t.Parallel()
+	for _, accounts := range []int{1, 2, 10, 40} {
+		for _, delay := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond} {
+			t.Run(fmt.Sprint(accounts, " at ", delay), func(t *testing.T) {
+				t.Parallel()
+				withSlowPayers(t, func(w *slowPayers) {
+					patients := w.addPatients(accounts, false, shanghai)
+					w.core.Delay.Store(int64(delay))
+					var all sync.WaitGroup
+					flood := w.offer(&all, "flood", patients, 60, 6)
+					all.Wait()
+					paid, capacity := flood.counts[client.PaymentCaptured], min(accounts, 10)*int(6*time.Second/(3*delay))
+					if paid < capacity*7/10 || paid+flood.counts[string(code.RateLimited)] != 60*6 {
+						w.t.Errorf("the flood got %v", flood.counts)
+					}
+				})
+			})
+		}
+	}
+}
+
 // TestSlowSecondPayerDeclinesNobody: the slow region is limited even if every payment asks another payer first.
 func TestSlowSecondPayerDeclinesNobody(t *testing.T) {
 	t.Parallel()
@@ -204,7 +228,11 @@ func TestDeclineNamesItsCause(t *testing.T) {
 		}
 		w.full.Store(true)
 		wantDecline(byBook, "disks")
+		quote, err := w.fz.Service.Quote(w.t.Context(), w.fz.PaymentRequest(byBook, "quote", "1.00"))
+		if err != nil || quote.Status != client.PaymentDeclined || !strings.Contains(quote.DeclineReason.Message, "disks") {
+			w.t.Errorf("the quote is %+v, %v", quote, err)
+		}
 		w.Bus.Cut(federation.Lane{From: fuzhou, To: shanghai})
-		wantDecline(byCore, code.RegionUnreachable.Message())
+		wantDecline(byCore, "did not respond. Create a new payment")
 	})
 }

@@ -44,12 +44,12 @@ func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (
 	for _, x := range s.ledgerOffers(ticket) {
 		order = append(order, x.GrantID)
 	}
-	s.simulateHolds(ctx, &p, &o)
+	causes := s.simulateHolds(ctx, &p, &o)
 	out := client.Payment{
 		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
-		Legs: clientLegs(&p), Declines: clientDeclines(&ledger.PaymentRecord{Payment: p}, order, offeredWallets(ticket)),
-		VisitID: o.VisitID, BillID: o.Bill.ID,
+		Legs: clientLegs(&p), VisitID: o.VisitID, BillID: o.Bill.ID,
+		Declines:    clientDeclines(&ledger.PaymentRecord{Payment: p, Causes: causes}, order, offeredWallets(ticket)),
 		Institution: client.Institution{Code: o.Institution, Kind: string(o.InstitutionKind)}, Purpose: string(o.Purpose),
 	}
 	out.DeclineReason = s.declineReason(&p, out.Declines)
@@ -61,8 +61,9 @@ func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (
 }
 
 // simulateHolds runs the state machine of a payment with quotes in place of holds, so that a quote and a payment decide
-// alike.
-func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *payment.Order) {
+// alike. It returns the causes that the payers' regions gave for their declines.
+func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *payment.Order) []ledger.DeclineCause {
+	var causes []ledger.DeclineCause
 	effects := p.Start(s.Now())
 	for len(effects) > 0 && effects[0].Do == payment.AskHold {
 		l := &p.Legs[effects[0].Leg]
@@ -86,10 +87,14 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 			effects = p.OnLegRefused(s.Now(), l.HoldID, errCode)
 		case got.GetCode() != "":
 			errCode = s.Ledger.InForce().DeclineOfAnswer(code.Code(got.GetCode()), got.GetLimitedBy())
+			if cause := code.Cause(got.GetLimitedBy()); cause.Valid() {
+				causes = append(causes, ledger.DeclineCause{GrantID: l.GrantID, Cause: cause})
+			}
 			effects = p.OnLegRefused(s.Now(), l.HoldID, errCode)
 		default:
 			l.Payer, l.PayerName = got.GetPayer(), got.GetPayerName()
 			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), code.Code(got.GetLimitedBy()))
 		}
 	}
+	return causes
 }
