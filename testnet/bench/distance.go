@@ -49,6 +49,8 @@ const (
 	busyRate         = 50 // payments a second, which keep every link busy and the processors mostly idle
 	sharedRate       = 5  // payments a second with three payers
 	lonePayments     = 9
+	// settlingLoads are not measured after the delay has begun. A node needs 10 s to notice that its broker is distant.
+	settlingLoads = 2
 
 	// Shanghai limits a payer to 500.00 for an outpatient visit, so this amount needs three payers.
 	sharedRegion = "310000"
@@ -107,6 +109,11 @@ func (b *benchmark) countTrips(ctx context.Context, o load.Options, relay *runne
 	}
 	d.Silent.Near = timeAlone(ctx, o, lonePayments, d)
 	relay.SetDelay(b.Delay)
+	for range settlingLoads {
+		if _, _, err = b.timeBusy(ctx, o, shared, d); err != nil {
+			return err
+		}
+	}
 	if d.Busy.Far, d.ThreePayers.Far, err = b.timeBusy(ctx, o, shared, d); err != nil {
 		return err
 	}

@@ -59,7 +59,6 @@ func TestUsage(t *testing.T) {
 		{"bench", "--peers", "512"},
 		{"bench", "--peers", "8", "--overload"},
 		{"bench", "--pair-topics"},
-		{"bench", "--pair-topics"},
 		{"bench", "--runs", "0"},
 		{"bench", "--delay", "1s"},
 		{"bench", "--kafka", "127.0.0.1:9"},

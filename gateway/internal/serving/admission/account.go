@@ -24,7 +24,7 @@ type accountLimit struct {
 // accountTurn is a place in the limit of one grant. Its methods need Gate.mu, and do nothing if it is nil.
 type accountTurn struct {
 	limit       *accountLimit
-	endedBefore int
+	endedBefore int // its hold began
 }
 
 // awaitAccount waits for a place in the limit of a hold's grant. It returns nil for other requests. g.mu must be held.
@@ -44,16 +44,23 @@ func (g *Gate) awaitAccount(ctx context.Context, r Request, by time.Time) (*acco
 		}
 		return nil, err
 	}
-	return &accountTurn{l, l.ended}, nil
+	return &accountTurn{limit: l}, nil
 }
 
 // noteTime sets the limit to the number of holds that fit into the target, at the rate at which they ended during this
-// one.
+// one. The limit at most doubles, because a fast decline may not have reached the core system.
 func (t *accountTurn) noteTime(took time.Duration) {
 	if t != nil {
 		t.limit.ended++
 		fit := float64(t.limit.ended-t.endedBefore) * float64(accountTarget) / float64(max(took, time.Millisecond))
-		t.limit.places = min(max(fit, 1), tuningOf(Hold).most)
+		t.limit.places = min(max(fit, 1), 2*t.limit.places, tuningOf(Hold).most)
+	}
+}
+
+// noteAbandoned halves the limit if a hold was already too slow when its client gave up.
+func (t *accountTurn) noteAbandoned(took time.Duration) {
+	if t != nil && took > accountTarget {
+		t.limit.places = max(t.limit.places/2, 1)
 	}
 }
 

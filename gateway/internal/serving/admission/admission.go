@@ -63,6 +63,8 @@ type Gate struct {
 	limits   map[key]*limit           // at most six for each member of the federation, and one more
 	subjects map[string]int           // how many requests of each run or wait
 	accounts map[string]*accountLimit // of the grants that have a hold running or waiting
+
+	uncrowded time.Time // when a handshake last found few others waiting
 }
 
 // limitOf returns a limit. g.mu must be held.
@@ -113,7 +115,9 @@ func (g *Gate) Take(ctx context.Context, r Request, by time.Time) (*Place, error
 		return nil, err
 	}
 	p := g.newPlace(l, r)
-	p.account = account
+	if p.account = account; account != nil {
+		account.endedBefore = account.limit.ended
+	}
 	return p, nil
 }
 
@@ -232,6 +236,7 @@ func (p *Place) Leave() {
 		if took := now.Sub(p.began); l.lease == 0 && took > l.target() && l.noteLocked(p.request.Subject) {
 			l.adapt(took, now)
 		}
+		p.account.noteAbandoned(now.Sub(p.began))
 	})
 }
 

@@ -18,7 +18,10 @@ const (
 	// handshakePauseMax. A node with an idle processor therefore does not pause.
 	handshakeYield    = 4
 	handshakePauseMax = 20 * time.Millisecond
-	handshakesCrowd   = 256 // waiting ones
+	// Clients lack connections if every new handshake for crowdLasts has found handshakesCrowd others waiting. A single
+	// burst, as after a platform's restart, is shorter.
+	handshakesCrowd = 32
+	crowdLasts      = 400 * time.Millisecond
 )
 
 // PaceHandshakes returns a configuration whose handshakes take turns, fairly between the clients' addresses. A
@@ -39,12 +42,12 @@ func (g *Gate) PaceHandshakes(config *tls.Config) *tls.Config {
 }
 
 func (g *Gate) awaitHandshake(ctx context.Context, address string) error {
+	g.noteHandshakes()
 	place, err := g.Take(ctx, Request{Step: handshake, Platform: address}, time.Now().Add(handshakeWait))
 	if err != nil {
 		return err
 	}
 	defer place.Leave()
-	g.noteHandshakes()
 	began := time.Now()
 	runtime.Gosched()
 	if pause := min(handshakeYield*time.Since(began), handshakePauseMax); pause >= time.Millisecond {
@@ -53,8 +56,8 @@ func (g *Gate) awaitHandshake(ctx context.Context, address string) error {
 	return nil
 }
 
-// noteHandshakes shortens the queues of the step Log while many handshakes wait. The clients then lack connections, and
-// a request that waits for a place would keep one from them.
+// noteHandshakes lowers the limit of the step Log and shortens its queues while many handshakes wait. The clients then
+// lack connections, and their requests queue where no limit sees them. Only quick rejections free the connections.
 func (g *Gate) noteHandshakes() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -62,7 +65,10 @@ func (g *Gate) noteHandshakes() {
 	for _, s := range g.limitOf(key{step: handshake}, now).shares {
 		waiting += len(s.waiting)
 	}
-	if waiting >= handshakesCrowd {
-		g.limitOf(key{step: Log}, now).rejected = now
+	if waiting < handshakesCrowd {
+		g.uncrowded = now
+	} else if now.Sub(g.uncrowded) >= crowdLasts {
+		l := g.limitOf(key{step: Log}, now)
+		l.rejected, l.places, l.growsFrom = now, l.least, now.Add(crowdLasts)
 	}
 }

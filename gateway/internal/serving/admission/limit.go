@@ -59,6 +59,7 @@ type limit struct {
 	unqueued  time.Duration // the average time of a step without a queue
 	average   time.Duration // of all steps
 	pauseEnds time.Time
+	growsFrom time.Time
 	timeouts  int // since the last response
 	responded time.Time
 	locked    map[string]bool // subjects whose last step has timed out
@@ -132,7 +133,7 @@ func (l *limit) adapt(took time.Duration, now time.Time) {
 		}
 		spare *= spare
 	}
-	if spare < 0 || float64(l.running) > l.places/2 {
+	if spare < 0 || float64(l.running) > l.places/2 && !now.Before(l.growsFrom) {
 		least := l.least
 		if took < delayMax {
 			least = max(least, min(l.places, 1))

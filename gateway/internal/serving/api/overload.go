@@ -94,6 +94,6 @@ func (s *Server) ListWarnings() []string {
 		return nil
 	}
 	return []string{"overload: within the last minute, new payments were rejected because too many were waiting for " +
-		"region " + last.region + ": see the alert GongjiPaymentsSlow / 过载：最近一分钟内，因等待统筹区 " + last.region +
-		" 处理的支付过多，有新的支付被拒绝：处理办法见告警 GongjiPaymentsSlow"}
+		"region " + last.region + " or one of its accounts: see the alert GongjiPaymentsSlow " +
+		"/ 过载：最近一分钟内，因等待统筹区 " + last.region + " 或其某个账户的支付过多，有新的支付被拒绝：处理办法见告警 GongjiPaymentsSlow"}
 }

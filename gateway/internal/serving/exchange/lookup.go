@@ -288,7 +288,7 @@ func (t *term) findHoldBlock(v ledger.View, from federation.Region) (code.Cause,
 	switch {
 	case link.IsRecovering():
 		return code.CauseRecovery, err
-	case leader.LacksRoom(t.s.Log):
+	case t.s.declinesHolds():
 		return code.CauseDisk, err
 	}
 	return "", err

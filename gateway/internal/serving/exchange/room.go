@@ -9,8 +9,13 @@ import (
 // chooseDeliver returns the command that brings parcels into the log. The lane cannot wait for room on the disks:
 // captures and releases stand in it behind the requests for holds.
 func (s *Exchange) chooseDeliver(c *ledger.Deliver) state.Command {
-	if leader.LacksRoom(s.Log) && s.Ledger.InForce().Format >= ledger.FormatNotices {
+	if s.declinesHolds() {
 		return &ledger.DeliverWithoutHolds{Deliver: *c}
 	}
 	return c
+}
+
+// declinesHolds reports whether the region's disks are too full for new holds.
+func (s *Exchange) declinesHolds() bool {
+	return leader.LacksRoom(s.Log) && s.Ledger.InForce().Format >= ledger.FormatNotices
 }

@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/federation/membus"
 	"gongji/gateway/client"
@@ -318,15 +320,19 @@ func (p *platform) createPayments(ctx context.Context) {
 	}
 	ids := make([]string, len(keys))
 	var both sync.WaitGroup
+	var rejected atomic.Bool // too many payments were waiting for the grant
 	for i, k := range keys {
 		both.Go(func() {
 			got, _, err := p.at.Service.CreatePayment(ctx, regiontest.RequestKey(k), f)
-			p.expectCodes(err, code.AmountExceedsSelfBorne, code.RegionUnreachable, code.Timeout)
+			p.expectCodes(err, code.AmountExceedsSelfBorne, code.RegionUnreachable, code.Timeout, code.RateLimited)
+			if errors.Is(err, consensus.ErrBusy) {
+				rejected.Store(true)
+			}
 			ids[i] = got.PaymentID
 		})
 	}
 	both.Wait()
-	if len(keys) == 2 && keys[0] == keys[1] && ids[0] != ids[1] {
+	if len(keys) == 2 && keys[0] == keys[1] && ids[0] != ids[1] && !rejected.Load() {
 		p.t.Errorf("one request made %v", ids)
 	}
 	p.mu.Lock()
