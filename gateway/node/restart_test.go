@@ -103,9 +103,14 @@ func (p *testNode) runNodeAct(want error, text string, args ...string) {
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
 	f, key := newTestbed(t, beijing, shanghai), newCaller(t, "k-restart")
-	payer, child := newInsured(beijing, 1, "郑一", "5000.00"), newInsured(beijing, 2, "郑二", "0.00")
-	child.Scheme = "390"
-	home, nodes := f.newNodes(beijing, 1, payer, child)[0], f.newNodes(shanghai, 3)
+	// Each worker pays for its own patient, because simultaneous payments on one grant have their own limit.
+	people := []config.Person{newInsured(beijing, 1, "郑一", "5000.00")}
+	for n := range 4 {
+		child := newInsured(beijing, 2+n, "郑二", "0.00")
+		child.Scheme = "390"
+		people = append(people, child)
+	}
+	home, nodes := f.newNodes(beijing, 1, people...)[0], f.newNodes(shanghai, 3)
 	balancer := &strictBalancer{t: t, web: http.Transport{DisableKeepAlives: true}}
 	for _, p := range nodes {
 		p.graceful, p.deps.Silent = true, false
@@ -130,14 +135,14 @@ func TestRollingRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := household{payer: personOf(beijing, payer), child: personOf(beijing, child), sh: signed}
-	m.createGrant(t, dial(t, home), m.payer)
 	var paid atomic.Int64
 	var load sync.WaitGroup
 	loading, endLoad := context.WithCancel(t.Context())
 	defer load.Wait()
 	defer endLoad()
-	for worker := range 4 {
+	for worker, child := range people[1:] {
+		m := household{payer: personOf(beijing, people[0]), child: personOf(beijing, child), sh: signed}
+		m.createGrant(t, dial(t, home), m.payer)
 		load.Go(func() {
 			for i, ticks := 0, time.Tick(time.Duration(70+worker*40)*time.Millisecond); loading.Err() == nil; i++ {
 				//nolint:contextcheck // the last payment is finished after the load has ended
