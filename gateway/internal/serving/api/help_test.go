@@ -641,6 +641,7 @@ func closeBody(t testing.TB, c io.Closer) {
 type spec struct {
 	doc      map[string]any
 	compiler *jsonschema.Compiler
+	mu       sync.Mutex // The compiler is not safe for concurrent use.
 }
 
 func readSpec(t testing.TB) *spec {
@@ -761,6 +762,8 @@ func (s *spec) checkReply(t testing.TB, method, target string, r reply) {
 }
 
 func (s *spec) validate(ref string, body []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	compiled, err := s.compiler.Compile("openapi.json" + ref)
 	if err != nil {
 		return err
