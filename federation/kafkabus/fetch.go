@@ -205,6 +205,7 @@ func (b *Bus) fetchOnce(
 	}
 	if err != nil {
 		if err = b.handleFault(ctx, l.Topic(), err); errors.Is(err, errCreated) {
+			state.recordFailure() // The new log may grow past the offset, so the next fetch compares the last record.
 			return nil, offset, nil
 		}
 		return nil, 0, err
