@@ -40,7 +40,7 @@ const (
 	// aloneMax is how many steps may be in progress for one of them to show the time without a queue. A core
 	// system serves twice as many at once.
 	aloneMax = 8
-	// idleReset is the time without requests after which a limit starts anew.
+	// idleReset is the time without requests after which a limit is reset.
 	idleReset = 30 * time.Second
 	// A region is silent after silentCount timeouts in a row, and silentAfter without a response. The pauses between
 	// premiums would make that take minutes, so they need only silentPaused.

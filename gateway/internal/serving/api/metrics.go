@@ -77,7 +77,7 @@ type paymentMetrics struct {
 	declines  *telemetry.PeerCounter
 	overloads *telemetry.PeerCounter
 	peers     *telemetry.Peers
-	homes     sync.Map // the regions that may stand in a label: a peer's answer must not make series
+	homes     sync.Map // the regions allowed in a label, so that a peer's response cannot create series
 }
 
 func newPaymentMetrics(set *telemetry.MetricSet) *paymentMetrics {
