@@ -21,10 +21,14 @@ func StampOf(e consensus.Entry) time.Time {
 }
 
 // trustsClock reports whether this node's clock was confirmed, or has been close to the log's time. From then on the
-// check for jumps is enough.
+// check for jumps is enough. Until the node has replayed its log, its state has the time of an earlier snapshot.
 func (n *Node) trustsClock(p *nodeParts) bool {
-	if now, err := n.readStampClock(); err == nil &&
-		time.UnixMicro(now).Sub(p.store.CurrentMark().StampTime()).Abs() <= consensus.ClockJumpMax {
+	n.mu.Lock()
+	logEnd := n.bootStatus.lastIndex
+	n.mu.Unlock()
+	applied := p.store.CurrentMark()
+	if now, err := n.readStampClock(); err == nil && applied.Index >= logEnd &&
+		time.UnixMicro(now).Sub(applied.StampTime()).Abs() <= consensus.ClockJumpMax {
 		n.clockTrusted.Store(true)
 	}
 	return n.cfg.CheckClock == nil || n.clockTrusted.Load()
