@@ -85,7 +85,10 @@ func (r *Rotator) destroyKey(ctx context.Context, d *ledger.KeyDestruction) ledg
 	err := r.Ring.Destroy(d.ID, orderOf(d))
 	switch {
 	case err == nil:
+		r.destroyed[d.ID] = true
 		return ledger.DestructionDone
+	case r.destroyed[d.ID] && (errors.Is(err, crypto.ErrNoKey) || errors.Is(err, crypto.ErrDestroyed)):
+		return ledger.DestructionDone // the first report did not reach the log
 	case errors.Is(err, crypto.ErrNoKey), errors.Is(err, crypto.ErrDestroyed):
 		return ledger.DestructionKeyAbsent
 	case errors.Is(err, crypto.ErrAccess):

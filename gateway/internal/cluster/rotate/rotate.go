@@ -68,6 +68,7 @@ type Rotator struct {
 	pageError    error  // why the last page could not be made; nil if it was
 	ordersSeen   int    // how many orders to destroy a key were carried out, at ordersSeenAt
 	ordersSeenAt time.Time
+	destroyed    map[string]bool // the keys that this node has destroyed since its start
 }
 
 // New checks Deps and makes a Rotator. It starts nothing.
@@ -77,7 +78,7 @@ func New(d Deps) (*Rotator, error) {
 		d.Folder == nil || d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
 		return nil, errors.New("rotate: a required field of Deps is missing")
 	}
-	return &Rotator{Deps: d}, nil
+	return &Rotator{Deps: d, destroyed: map[string]bool{}}, nil
 }
 
 // Run does this node's part until ctx ends.

@@ -157,7 +157,10 @@ func (w *fixture) destroyOldKey(r *regiontest.Region, id string) {
 	if o := proposeRaw(w.t, r, order); o.Code != "" {
 		w.t.Fatalf("%+v", o)
 	}
-	changeLeader(w.t, r)
+	last, _ := leaderOf(w.t, r)
+	r.Group.SetLeader(-1) // the first reports fail
+	passTime(time.Second)
+	r.Group.SetLeader((last + 1) % len(r.Nodes))
 	waitUntil(w.t, "every node has destroyed it and said so", func() bool {
 		return !slices.ContainsFunc(r.Nodes, func(n *regiontest.Node) bool {
 			ids, err := n.Ring.IDs(crypto.UseData)
