@@ -15,6 +15,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -90,6 +91,11 @@ func (o *output) bytes() []byte {
 	return bytes.Clone(o.b.Bytes())
 }
 
+func (o *output) lastProblems() []byte {
+	lines := regexp.MustCompile(`.*"level":"(WARN|ERROR)".*\n`).FindAll(o.bytes(), -1)
+	return bytes.Join(lines[max(len(lines)-40, 0):], nil)
+}
+
 // testbed is a federation whose regions are nodes with folders on this machine, connected by a bus in memory.
 type testbed struct {
 	t    testing.TB
@@ -122,6 +128,9 @@ func newTestbedWith(t testing.TB, c regiontest.Config) *testbed {
 	t.Cleanup(func() {
 		if err := f.bus.Close(); err != nil {
 			t.Error(err)
+		}
+		if t.Failed() {
+			t.Logf("the last warnings and errors of the nodes:\n%s", f.log.lastProblems())
 		}
 	})
 	return f
