@@ -16,7 +16,9 @@ const (
 	// floodInFlight limits the flood's payments in progress, each of which has a connection. A payment that is due
 	// above the limit is not sent, and the report counts it.
 	floodInFlight = 8192
-	// Before a flood, each platform opens a connection for each payment of one second, but at most connectionsMax.
+	// Before a flood, each platform opens a connection for each payment of poolSeconds, but at most connectionsMax. An
+	// admitted payment and its confirmation take about that long.
+	poolSeconds    = 3
 	connectionsMax = 3000
 	handshakesMax  = 16 // at the same time
 
@@ -79,6 +81,8 @@ func RunFlood(ctx context.Context, o Options, f Flood) (FloodReport, error) {
 		return report, err
 	}
 	d.undisturbed = true
+	run := &floodRun{driver: d, plan: f, report: &report}
+	run.openConnections(ctx, o.Regions, f.Capacity.Clients)
 	began := time.Now()
 	capacity, err := d.measureStep(ctx, f.Capacity.plan(o.Pairs))
 	if err != nil {
@@ -87,7 +91,6 @@ func RunFlood(ctx context.Context, o Options, f Flood) (FloodReport, error) {
 	// Busy clients finish in waves, and a window that misses one would make the flood too easy.
 	overall := round(float64(d.captured.Load()) / time.Since(began).Seconds())
 	report.Capacity, d.pause = max(capacity.summarize().PaymentsPerSecond, overall), floodPause
-	run := &floodRun{driver: d, plan: f, report: &report}
 	if err = run.measure(ctx); err != nil {
 		return report, err
 	}
@@ -107,8 +110,8 @@ type floodRun struct {
 // measure returns when no payment is in progress.
 func (r *floodRun) measure(ctx context.Context) error {
 	rate := max(int(math.Round(r.plan.Factor*r.report.Capacity)), 1)
-	r.openConnections(ctx, r.o.Regions, min(rate, connectionsMax))
-	r.openConnections(ctx, r.o.Quiet, quietRate)
+	r.openConnections(ctx, r.o.Regions, min(poolSeconds*rate, connectionsMax))
+	r.openConnections(ctx, r.o.Quiet, poolSeconds*quietRate)
 	paying, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	// The limit leaves the last confirmations some time even after a late recovery.

@@ -34,7 +34,7 @@ const (
 	quietName        = "testnet-quiet"
 	platformFolder   = "platform"
 	securePortOffset = 3 // from the port of a node's API
-	idlePerNode      = 1024
+	idlePerNode      = 4096
 	connectMax       = 30 * time.Second // Hundreds of clients may do their handshakes together.
 )
 
