@@ -35,6 +35,7 @@ type Node struct {
 	diverged atomic.Pointer[error]
 
 	clockTrusted atomic.Bool // see startclock.go
+	clockBehind  atomic.Bool // it was far behind the log, and has not been set since
 
 	mu                sync.Mutex
 	started           bool

@@ -21,14 +21,19 @@ func StampOf(e consensus.Entry) time.Time {
 }
 
 // trustsClock reports whether this node's clock was confirmed, or has been close to the log's time. From then on the
-// check for jumps is enough. Until the node has replayed its log, its state has the time of an earlier snapshot.
+// check for jumps is enough. Closeness proves nothing until the node has replayed its log. Nor does it for a clock that
+// was behind, because the log's time waits for such a clock.
 func (n *Node) trustsClock(p *nodeParts) bool {
 	n.mu.Lock()
 	logEnd := n.bootStatus.lastIndex
 	n.mu.Unlock()
 	applied := p.store.CurrentMark()
-	if now, err := n.readStampClock(); err == nil && applied.Index >= logEnd &&
-		time.UnixMicro(now).Sub(applied.StampTime()).Abs() <= consensus.ClockJumpMax {
+	now, err := n.readStampClock()
+	switch ahead := time.UnixMicro(now).Sub(applied.StampTime()); {
+	case err != nil:
+	case ahead < -consensus.ClockJumpMax:
+		n.clockBehind.Store(true)
+	case ahead <= consensus.ClockJumpMax && applied.Index >= logEnd && !n.clockBehind.Load():
 		n.clockTrusted.Store(true)
 	}
 	return n.cfg.CheckClock == nil || n.clockTrusted.Load()
@@ -82,6 +87,7 @@ func (n *Node) recheckClock() {
 	n.stopServingLocked()
 	n.mu.Unlock()
 	n.clock.acknowledgeJump()
+	n.clockBehind.Store(false)
 	n.cfg.Logger.Warn("the clock was set after the start; checking it again", slog.Time("now", n.cfg.Clock()))
 	notify(n.leadWake)
 }

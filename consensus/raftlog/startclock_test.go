@@ -10,18 +10,34 @@ import (
 	"gongji/consensus/raftlog"
 )
 
+func startWithSharedClock(t *testing.T) (*consensustest.Running, *wrongClock) {
+	t.Helper()
+	g, clock := newMemGroup(t, 3), &wrongClock{}
+	g.with = func(_ int, c *raftlog.Config) {
+		c.Clock, c.CheckClock = clock.now, func(context.Context, time.Time) bool { return true }
+	}
+	r := consensustest.Start(t, g.cluster())
+	r.Do(0, "add n 1")
+	r.Same()
+	return r, clock
+}
+
+func wantNoRefusal(t *testing.T, r *consensustest.Running) {
+	t.Helper()
+	<-time.After(2 * time.Second)
+	for node := range 3 {
+		if why := r.Log(node).Status().Refused; why != "" {
+			t.Errorf("node %d refuses to lead: %s", node, why)
+		}
+	}
+}
+
 // TestOldSnapshotConfirmsNoClock: nodes start with clocks that are behind their log, but close to the time of their
 // last snapshot. The correction of those clocks needs no operator, however long the first election takes.
 func TestOldSnapshotConfirmsNoClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ahead = 4 * 24 * time.Hour
-		g, clock := newMemGroup(t, 3), &wrongClock{}
-		g.with = func(_ int, c *raftlog.Config) {
-			c.Clock, c.CheckClock = clock.now, func(context.Context, time.Time) bool { return true }
-		}
-		r := consensustest.Start(t, g.cluster())
-		r.Do(0, "add n 1")
-		r.Same()
+		r, clock := startWithSharedClock(t)
 		if err := nodeOf(t, r, 0).Snapshot(); err != nil {
 			t.Fatal(err)
 		}
@@ -41,11 +57,23 @@ func TestOldSnapshotConfirmsNoClock(t *testing.T) {
 		r.Run(2)
 		r.Same()
 		clock.setOffset(ahead)
-		<-time.After(2 * time.Second)
+		wantNoRefusal(t, r)
+	})
+}
+
+// TestClockThatReachesTheLogTime: clocks that start behind the log come close to its time, which waits for them. Their
+// later correction needs no operator either.
+func TestClockThatReachesTheLogTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, clock := startWithSharedClock(t)
+		r.StopAll()
+		clock.setOffset(-90 * time.Second)
 		for node := range 3 {
-			if why := r.Log(node).Status().Refused; why != "" {
-				t.Errorf("node %d refuses to lead: %s", node, why)
-			}
+			r.Run(node)
 		}
+		<-time.After(40 * time.Second)
+		clock.setOffset(0)
+		wantNoRefusal(t, r)
+		r.Do(0, "add n 1")
 	})
 }
