@@ -205,7 +205,8 @@ func (b *Bus) fetchOnce(
 	}
 	if err != nil {
 		if err = b.handleFault(ctx, l.Topic(), err); errors.Is(err, errCreated) {
-			state.recordFailure() // The new log may grow past the offset, so the next fetch compares the last record.
+			// The new log may grow past the offset, so the next fetch compares the last record.
+			sleepContext(outer, state.recordFailure())
 			return nil, offset, nil
 		}
 		return nil, 0, err
@@ -222,6 +223,10 @@ func (b *Bus) fetchOnce(
 			return nil, max(offset, res.watermark), nil // compaction has taken everything from here to the end away
 		}
 		return nil, 0, errStuck
+	}
+	if want.set && len(all) == 0 {
+		state.recordFailure() // Nothing was compared, so the next fetch tries again.
+		return nil, offset, nil
 	}
 	return b.checkLastSeen(state, all, offset, want)
 }
