@@ -34,7 +34,7 @@ func (g *Gate) awaitAccount(ctx context.Context, r Request, by time.Time) (*acco
 	}
 	region, l := g.limitOf(key{step: Hold, region: r.Region}, time.Now()), g.accounts[r.Subject]
 	if l == nil {
-		l = &accountLimit{limit: newLimit(tuning{first: accountFirst})}
+		l = &accountLimit{limit: newLimit(tuning{first: accountFirst, noReserve: true})}
 		g.accounts[r.Subject] = l
 	}
 	if err := g.awaitTurn(ctx, l.limit, r, by); err != nil {

@@ -18,8 +18,8 @@ const (
 	// handshakePauseMax. A node with an idle processor therefore does not pause.
 	handshakeYield    = 4
 	handshakePauseMax = 20 * time.Millisecond
-	// Clients lack connections if every new handshake for crowdLasts has found handshakesCrowd others waiting. A single
-	// burst, as after a platform's restart, is shorter.
+	// Clients lack connections if every new handshake for crowdLasts has found handshakesCrowd others waiting. A burst
+	// of a few hundred connections, as after a platform's restart, is shorter.
 	handshakesCrowd = 32
 	crowdLasts      = 400 * time.Millisecond
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestLackOfConnectionsLowersTheLimit: one burst of handshakes changes nothing. If more keep arriving, few new
+// TestLackOfConnectionsLowersTheLimit: a short burst of handshakes changes nothing. If more arrive, few new
 // payments are admitted, so that the others are rejected quickly and free their connections.
 func TestLackOfConnectionsLowersTheLimit(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,7 @@ type tuning struct {
 	lease time.Duration
 	// keepsQueue leaves the queues long after a rejection, for a step that has no response to reject with.
 	keepsQueue bool
+	noReserve  bool // A platform below its fair share must wait too.
 }
 
 // tuningOf leaves a margin to the 3 s after which a look-up or a hold is given up. A hold waits for about five log

@@ -121,7 +121,7 @@ func (l *limit) reject(now time.Time) error {
 // isFullFor reports whether no place is free and a platform has its fair share.
 func (l *limit) isFullFor(s *share) bool {
 	places := max(int(l.places), 1)
-	return l.running >= places && s.running*len(l.shares) >= places
+	return l.running >= places && (l.noReserve || s.running*len(l.shares) >= places)
 }
 
 // isOverdrawn reports false while the places are mostly taken by first payers, because those wait for their turn.

@@ -236,3 +236,25 @@ func TestDeclineNamesItsCause(t *testing.T) {
 		wantDecline(byCore, "did not respond. Create a new payment")
 	})
 }
+
+// TestPlatformsShareTheLimitOfAGrant: four platforms each send a bill on one slow account at the same time.
+func TestPlatformsShareTheLimitOfAGrant(t *testing.T) {
+	t.Parallel()
+	withSlowPayers(t, func(w *slowPayers) {
+		patients := w.addPatients(1, false, shanghai)
+		w.core.Delay.Store(int64(400 * time.Millisecond))
+		var all sync.WaitGroup
+		var got []*results
+		for _, platform := range []string{"a", "b", "c", "d"} {
+			got = append(got, w.offer(&all, platform, patients, 1, 1))
+		}
+		all.Wait()
+		captured, declined := 0, 0
+		for _, r := range got {
+			captured, declined = captured+r.counts[client.PaymentCaptured], declined+r.counts[client.PaymentDeclined]
+		}
+		if captured == 0 || declined > 0 {
+			w.t.Errorf("%d were captured, and %d declined", captured, declined)
+		}
+	})
+}
