@@ -46,9 +46,10 @@ type Trips struct {
 
 const (
 	distanceAccounts = 120
-	busyRate         = 50 // payments a second, which keep every link busy and the processors mostly idle
-	sharedRate       = 5  // payments a second with three payers
-	lonePayments     = 9
+	// busyRate is in payments a second. More would occupy two slow cores, and the wait for them would count as distance.
+	busyRate     = 20
+	sharedRate   = 3 // payments a second with three payers
+	lonePayments = 9
 	// settlingLoads are not measured after the delay has begun. A node needs 10 s to notice that its broker is distant.
 	settlingLoads = 2
 

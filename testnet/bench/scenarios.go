@@ -47,8 +47,10 @@ func (b *benchmark) runScenarios(ctx context.Context, s side, result *Side) erro
 func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) error {
 	for _, factor := range floodFactors {
 		b.say("Offering %s %d times its capacity.", s.name, factor)
+		capacity := b.busyLoad("capacity", clientsFull)
+		capacity.WarmUp = b.Window // The limits of admission are still low after a start.
 		flood := load.Flood{
-			Capacity: b.busyLoad("capacity", clientsFull), Factor: float64(factor),
+			Capacity: capacity, Factor: float64(factor),
 			Window: b.Window * floodHalfWindows / 2, RecoveryMax: b.Window * recoveryWindows,
 			Profile: b.profileFile(s, "flood-"+strconv.Itoa(factor)),
 		}
