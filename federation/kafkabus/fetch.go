@@ -89,7 +89,7 @@ func (h *health) logChange(log *slog.Logger, l federation.Lane, act string, err 
 }
 
 // Fetch returns what stands at offset and after. After an error it waits the lane's back-off (at most 750 ms) before
-// it returns, so a caller may loop on it at once.
+// it returns, so a caller may loop on it at once. It also waits while a quota throttles the reader.
 func (b *Bus) Fetch(
 	ctx context.Context, l federation.Lane, offset int64,
 ) ([]federation.Record, int64, error) {
@@ -103,6 +103,10 @@ func (b *Bus) Fetch(
 	defer cancel()
 	state := b.laneState(l)
 	records, next, err := b.fetchOnce(inner, l, state, offset)
+	for errors.Is(err, errThrottled) && inner.Err() == nil { // An empty result would look like the end of the log.
+		sleepContext(inner, b.quota.remaining())
+		records, next, err = b.fetchOnce(inner, l, state, offset)
+	}
 	if errors.Is(err, federation.ErrRewound) {
 		b.log.WarnContext(ctx, "the Kafka topic was rewound and no longer matches the saved offset",
 			slog.String("topic", l.Topic()), slog.Int64("offset", offset))
@@ -196,8 +200,7 @@ func (b *Bus) fetchOnce(
 	from, want := state.fetchStart(offset)
 	res, err := b.fetchRecords(ctx, state, l.Topic(), from)
 	if errors.Is(err, errThrottled) {
-		sleepContext(outer, b.quota.remaining())
-		return nil, offset, nil
+		return nil, 0, err
 	}
 	if errors.Is(err, kafka.OffsetOutOfRange) {
 		state.setLastSeen(lastRecord{}) // the anchor's place is gone, or the log is: nothing is left to compare
@@ -225,6 +228,9 @@ func (b *Bus) fetchOnce(
 		return nil, 0, errStuck
 	}
 	if want.set && len(all) == 0 {
+		if l == (federation.Lane{}) && res.watermark <= from { // The directory's topic may not grow for months.
+			return nil, 0, fmt.Errorf("%w: the log ends before %d", federation.ErrRewound, offset)
+		}
 		state.recordFailure() // Nothing was compared, so the next fetch tries again.
 		return nil, offset, nil
 	}

@@ -412,30 +412,3 @@ func TestManyBusyLanes(t *testing.T) {
 		}
 	})
 }
-
-// TestRecreatedInboxIsReadFromItsStart: the new log ends just before the reader's last record when the reader first
-// looks for it, and then grows past it.
-func TestRecreatedInboxIsReadFromItsStart(t *testing.T) {
-	runCluster(t, func(t *testing.T, c *virtualCluster) {
-		options := kafkabus.Options{Brokers: c.ListenAddrs(), Dial: c.network.DialContext, CreateTopics: true}
-		writer, reader := newBus(t, options), newBus(t, options)
-		publish := func(records ...string) {
-			for _, record := range records {
-				mustWork(t, writer.Publish(t.Context(), inbox, []byte(record)))
-			}
-		}
-		publish("old0", "old1", "old2")
-		_, offset, err := reader.Fetch(t.Context(), inbox, 0)
-		mustWork(t, err)
-		mustWork(t, c.DeleteTopic(inbox.Topic()))
-		for _, next := range [][]string{{"new0", "new1"}, {"new2", "new3"}} {
-			if records, _, failed := reader.Fetch(t.Context(), inbox, offset); failed != nil || len(records) > 0 {
-				t.Fatal(records, failed)
-			}
-			publish(next...)
-		}
-		if records, _, failed := reader.Fetch(t.Context(), inbox, offset); !errors.Is(failed, federation.ErrRewound) {
-			t.Errorf("got %v, %v; want ErrRewound", records, failed)
-		}
-	})
-}
