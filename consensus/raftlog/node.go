@@ -35,7 +35,8 @@ type Node struct {
 	diverged atomic.Pointer[error]
 
 	clockTrusted atomic.Bool // see startclock.go
-	clockBehind  atomic.Bool // it was far behind the log, and has not been set since
+	// clockBehind is when the clock was last far behind the log, or nil if it has been set since.
+	clockBehind atomic.Pointer[time.Time]
 
 	mu                sync.Mutex
 	started           bool

@@ -11,6 +11,9 @@ import (
 	"gongji/consensus"
 )
 
+// correctionWait is how long after a clock was behind the log a jump counts as its correction.
+const correctionWait = 10 * time.Minute
+
 // StampOf returns the time that the leader gave to an entry, or the zero time if the entry has no command.
 func StampOf(e consensus.Entry) time.Time {
 	p, err := decodePack(e.Data)
@@ -22,18 +25,20 @@ func StampOf(e consensus.Entry) time.Time {
 
 // trustsClock reports whether this node's clock was confirmed, or has been close to the log's time. From then on the
 // check for jumps is enough. Closeness proves nothing until the node has replayed its log. Nor does it for a clock that
-// was behind, because the log's time waits for such a clock.
+// was recently behind, because the log's time waits for such a clock.
 func (n *Node) trustsClock(p *nodeParts) bool {
 	n.mu.Lock()
 	logEnd := n.bootStatus.lastIndex
 	n.mu.Unlock()
 	applied := p.store.CurrentMark()
 	now, err := n.readStampClock()
+	behind := n.clockBehind.Load()
+	mayBeCorrected := behind != nil && time.Since(*behind) < correctionWait
 	switch ahead := time.UnixMicro(now).Sub(applied.StampTime()); {
 	case err != nil:
 	case ahead < -consensus.ClockJumpMax:
-		n.clockBehind.Store(true)
-	case ahead <= consensus.ClockJumpMax && applied.Index >= logEnd && !n.clockBehind.Load():
+		n.clockBehind.Store(new(time.Now()))
+	case ahead <= consensus.ClockJumpMax && applied.Index >= logEnd && !mayBeCorrected:
 		n.clockTrusted.Store(true)
 	}
 	return n.cfg.CheckClock == nil || n.clockTrusted.Load()
@@ -87,7 +92,7 @@ func (n *Node) recheckClock() {
 	n.stopServingLocked()
 	n.mu.Unlock()
 	n.clock.acknowledgeJump()
-	n.clockBehind.Store(false)
+	n.clockBehind.Store(nil)
 	n.cfg.Logger.Warn("the clock was set after the start; checking it again", slog.Time("now", n.cfg.Clock()))
 	notify(n.leadWake)
 }

@@ -13,6 +13,7 @@ import (
 func startWithSharedClock(t *testing.T) (*consensustest.Running, *wrongClock) {
 	t.Helper()
 	g, clock := newMemGroup(t, 3), &wrongClock{}
+	g.tune = func(t *raftlog.Tuning) { t.Heartbeat, t.CommitInterval = time.Second, time.Second }
 	g.with = func(_ int, c *raftlog.Config) {
 		c.Clock, c.CheckClock = clock.now, func(context.Context, time.Time) bool { return true }
 	}
@@ -75,5 +76,29 @@ func TestClockThatReachesTheLogTime(t *testing.T) {
 		clock.setOffset(0)
 		wantNoRefusal(t, r)
 		r.Do(0, "add n 1")
+	})
+}
+
+// TestJumpLongAfterCatchingUp: clocks start behind the log, reach its time and are never set. A jump long afterward is
+// not their correction. CheckClock returns true, as the real one does with a single witness.
+func TestJumpLongAfterCatchingUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, clock := startWithSharedClock(t)
+		r.StopAll()
+		clock.setOffset(-90 * time.Second)
+		for node := range 3 {
+			r.Run(node)
+		}
+		for range 22 { // 11 minutes of ordinary work
+			<-time.After(30 * time.Second)
+			r.Do(0, "add n 1")
+		}
+		clock.setOffset(365 * 24 * time.Hour)
+		<-time.After(5 * time.Second)
+		for node := range 3 {
+			if s := r.Log(node).Status(); s.Refused != "clock_jump" || time.Until(s.LastStamp) > time.Minute {
+				t.Errorf("node %d: the log's time is %v ahead; refused %q", node, time.Until(s.LastStamp), s.Refused)
+			}
+		}
 	})
 }
