@@ -121,9 +121,10 @@ type Bus interface {
 	// Publish appends value to the lane and returns once every in-sync replica has it. Errors: ErrBus, ErrRecordTooLarge,
 	// ErrClosed, the context's error.
 	Publish(ctx context.Context, lane Lane, value []byte) error
-	// Fetch returns the records of the lane, starting at offset. If there are none, it waits for at most a second. An
-	// empty batch is not an error. next is the offset for the next call. If the records at offset have been deleted,
-	// Fetch continues at the lane's first remaining record. Errors: ErrRewound, ErrBus, ErrClosed, the context's error.
+	// Fetch returns the records of the lane, starting at offset. If there are none, it waits for at most a second, and
+	// longer under a quota. An empty batch is neither an error nor a proof of the lane's end. next is the offset for the
+	// next call. If the records at offset have been deleted, Fetch continues at the lane's first remaining record.
+	// Errors: ErrRewound, ErrBus, ErrClosed, the context's error.
 	Fetch(ctx context.Context, lane Lane, offset int64) (records []Record, next int64, err error)
 	// Ready returns nil if the bus is reachable and has the lanes.
 	Ready(ctx context.Context, lanes []Lane) error

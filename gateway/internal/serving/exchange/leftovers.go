@@ -15,12 +15,18 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
+// endSilence is how long all fetches of a pair topic must be empty to show its end. An isolated broker also returns
+// nothing, until the bus finds the new leader, which it looks for every 10 s.
+const endSilence = 25 * time.Second
+
 // leftovers is what one leader has read of a lane while the peer is pending.
 type leftovers struct {
 	mu    sync.Mutex
 	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
 	ended bool            // the pair topic's reader has reached the present
 	gap   bool            // records were deleted or unreadable, or there are too many ids
+
+	emptySince time.Time // zero unless the last fetch was empty
 }
 
 // findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
@@ -42,7 +48,20 @@ func (l *leftovers) noteFetch(offset int64, records []federation.Record, next in
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.gap = l.gap || next-int64(len(records)) != offset
-	l.ended = l.ended || len(records) == 0
+	switch {
+	case len(records) > 0:
+		l.emptySince = time.Time{}
+	case l.emptySince.IsZero():
+		l.emptySince = time.Now()
+	case time.Since(l.emptySince) >= endSilence:
+		l.ended = true
+	}
+}
+
+func (l *leftovers) noteFailure() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.emptySince = time.Time{}
 }
 
 func (l *leftovers) noteGap() {

@@ -82,6 +82,7 @@ func (t *term) readTopic(
 					slog.String("peer", name), slog.String("error", err.Error()))
 			}
 			failing = true
+			scan.noteFailure()
 			leader.Pause(ctx, busRetry)
 			continue
 		}
