@@ -184,7 +184,7 @@ func TestRealKafkaRestart(t *testing.T) {
 func awaitFlow(t *testing.T, p *pair, before int) {
 	t.Helper()
 	listens := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // asked are 3 s; a slow machine gets more
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // TestBusResumesAfterAnOutage has the limit
 	defer cancel()
 	for _, end := range []*federationtest.Peer{p.one, p.two} {
 		if err := end.Await(ctx, before+1); err != nil {

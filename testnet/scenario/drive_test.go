@@ -238,22 +238,17 @@ func (f *testFederation) countArrivals(ctx context.Context) map[federation.Lane]
 	return f.sumByLane(ctx, `gongji_parcels_total{direction="in",peer="%s"}`)
 }
 
-// awaitArrivals waits until a parcel has arrived on every lane, and returns how long the slowest lane took.
-func (f *testFederation) awaitArrivals(t *testing.T, since time.Time,
-	before map[federation.Lane]float64,
-) time.Duration {
+// awaitArrivals waits until a parcel has arrived on every lane, and logs how long each lane took.
+func (f *testFederation) awaitArrivals(t *testing.T, since time.Time, before map[federation.Lane]float64) {
 	t.Helper()
 	waiting := maps.Clone(before)
-	var slowest time.Duration
 	awaitCondition(t, "parcels flow on every lane", func(ctx context.Context) bool {
 		for lane, n := range f.countArrivals(ctx) {
 			if old, ok := waiting[lane]; ok && n > old {
-				slowest = time.Since(since)
-				t.Logf("parcels from %s to %s again after %s", lane.From, lane.To, slowest.Round(time.Millisecond))
+				t.Logf("parcels from %s to %s again after %s", lane.From, lane.To, time.Since(since).Round(time.Millisecond))
 				delete(waiting, lane)
 			}
 		}
 		return len(waiting) == 0
 	})
-	return slowest
 }

@@ -24,9 +24,6 @@ import (
 // Times of the scenarios with a real Kafka.
 const (
 	kafkaDown = 5 * time.Second
-	// flowLimit bounds the time until messages flow again. The gateway should need 3 s; kafka.Reader of kafka-go, which
-	// it does not use, would need more than 15 s.
-	flowLimit = 14 * time.Second
 	loadPairs = 30
 )
 
@@ -88,7 +85,7 @@ func waitWhileDown(t *testing.T) {
 }
 
 // restartBroker starts the broker again, and waits until every region hears from each peer and new payments are
-// captured.
+// captured. The time includes the broker's own start, so kafkabus tests the gateway's part in virtual time.
 func restartBroker(t *testing.T, r *testnetProcess, d *paymentDrive, broker *realkafka.Broker) {
 	t.Helper()
 	before := r.countArrivals(t.Context())
@@ -96,9 +93,7 @@ func restartBroker(t *testing.T, r *testnetProcess, d *paymentDrive, broker *rea
 		t.Fatal(err)
 	}
 	listens := time.Now()
-	if took := r.awaitArrivals(t, listens, before); took > flowLimit {
-		t.Errorf("messages flow on every link %s after the broker is back, want within %s", took, flowLimit)
-	}
+	r.awaitArrivals(t, listens, before)
 	d.awaitCaptured(t, 3*outageRate)
 	t.Logf("%d payments captured %s after the broker is back", 3*outageRate, time.Since(listens).Round(time.Millisecond))
 }
