@@ -37,28 +37,42 @@ func (r *Rotator) runOrders(ctx context.Context, gone map[string]*ledger.KeyDest
 	waits := 0
 	var failed error
 	for _, id := range slices.Sorted(maps.Keys(gone)) {
-		d := gone[id]
-		before, has := d.ResultAt(r.Node), slices.Contains(here, id)
-		if !has && before.IsGone() {
+		if slices.Contains(here, id) {
+			r.unreported[id] = true
+		}
+		if !r.unreported[id] && gone[id].ResultAt(r.Node).IsGone() {
 			continue
 		}
-		if has && before.IsGone() {
-			r.Audit("key_came_back", slog.String("key", id))
-		}
-		end := r.destroyKey(ctx, d)
-		if !end.IsGone() {
+		result := r.destroyKey(ctx, gone[id])
+		if !result.IsGone() {
 			waits++
 		}
-		if before != end {
-			_, told := leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: end})
-			failed = errors.Join(failed, told)
-		}
+		failed = errors.Join(failed, r.reportDestruction(ctx, id, result))
 	}
 	r.Metrics.toDestroy.Set(float64(waits))
 	if failed == nil {
 		r.ordersSeen, r.ordersSeenAt = len(gone), now
 	}
 	return failed
+}
+
+// reportDestruction writes a new result into the log, and audits a key that has come back. It reads the current state,
+// because a node that is replaying its log may not have applied its own earlier report yet.
+func (r *Rotator) reportDestruction(ctx context.Context, id string, result ledger.DestructionResult) error {
+	gone, err := leader.ReadState(ctx, r.Log, r.Ledger, ledger.View.Destructions)
+	if err != nil || gone[id] == nil {
+		return err
+	}
+	before := gone[id].ResultAt(r.Node)
+	if r.unreported[id] && before.IsGone() {
+		r.Audit("key_came_back", slog.String("key", id))
+	}
+	delete(r.unreported, id)
+	if before == result || before.IsGone() && result == ledger.DestructionKeyAbsent {
+		return nil
+	}
+	_, err = leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: result})
+	return err
 }
 
 // KeyUses are the uses of all keys of a node.
