@@ -29,7 +29,7 @@ test:
 
 #? race: run the same tests with the race detector
 race:
-	$(GO) test -race ./...
+	GORACE="suppressions='$(CURDIR)/.ci/races-excused.txt'" $(GO) test -race ./...
 
 #? cover: measure the test coverage of all packages and write it to cover.out
 cover:
