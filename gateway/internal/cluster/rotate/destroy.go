@@ -5,6 +5,7 @@ package rotate
 // again if the key comes back with an old backup of its folder. Doing it twice changes nothing.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,13 +21,30 @@ import (
 // destroyEvery is how often a node looks for keys that have come back, or that it could not destroy.
 const destroyEvery = 10 * time.Second
 
-// runOrders destroys the keys that were ordered destroyed and are still on this node, and writes the result into the
-// log.
+// destruction is what a node has done about one key, and has not written into the log yet.
+type destruction struct {
+	result   ledger.DestructionResult
+	wasFound bool // the node had the key
+	isJudged bool // it is known whether the key had come back
+}
+
+// runOrders destroys the keys that were ordered destroyed, even without a leader, and writes the results into the log.
 func (r *Rotator) runOrders(ctx context.Context, gone map[string]*ledger.KeyDestruction) error {
-	now := r.Now()
-	if len(gone) == 0 || len(gone) == r.ordersSeen && now.Sub(r.ordersSeenAt) < destroyEvery {
-		return nil
+	var failed error
+	if now := r.Now(); len(gone) > 0 && (len(gone) != r.ordersSeen || now.Sub(r.ordersSeenAt) >= destroyEvery) {
+		r.ordersSeen, r.ordersSeenAt = len(gone), now
+		failed = r.destroyKeys(ctx, gone)
 	}
+	for _, id := range slices.Sorted(maps.Keys(r.unreported)) {
+		if err := r.reportDestruction(ctx, id); err != nil {
+			return errors.Join(failed, err)
+		}
+		delete(r.unreported, id)
+	}
+	return failed
+}
+
+func (r *Rotator) destroyKeys(ctx context.Context, gone map[string]*ledger.KeyDestruction) error {
 	if err := r.Ring.Reload(); err != nil {
 		return err
 	}
@@ -35,43 +53,45 @@ func (r *Rotator) runOrders(ctx context.Context, gone map[string]*ledger.KeyDest
 		return err
 	}
 	waits := 0
-	var failed error
 	for _, id := range slices.Sorted(maps.Keys(gone)) {
-		if slices.Contains(here, id) {
-			r.unreported[id] = true
-		}
-		if !r.unreported[id] && gone[id].ResultAt(r.Node).IsGone() {
+		d := cmp.Or(r.unreported[id], &destruction{})
+		has, wasGone := slices.Contains(here, id), gone[id].ResultAt(r.Node).IsGone()
+		if !has && (wasGone || d.result.IsGone()) {
 			continue
 		}
-		result := r.destroyKey(ctx, gone[id])
-		if !result.IsGone() {
+		if d.wasFound = d.wasFound || has; wasGone {
+			r.judgeReturn(id, d, true)
+		}
+		if d.result = r.destroyKey(ctx, gone[id]); !d.result.IsGone() {
 			waits++
 		}
-		failed = errors.Join(failed, r.reportDestruction(ctx, id, result))
+		r.unreported[id] = d
 	}
 	r.Metrics.toDestroy.Set(float64(waits))
-	if failed == nil {
-		r.ordersSeen, r.ordersSeenAt = len(gone), now
-	}
-	return failed
+	return nil
 }
 
-// reportDestruction writes a new result into the log, and audits a key that has come back. It reads the current state,
-// because a node that is replaying its log may not have applied its own earlier report yet.
-func (r *Rotator) reportDestruction(ctx context.Context, id string, result ledger.DestructionResult) error {
+// judgeReturn audits, once, a key that the node has found after it had reported it as gone.
+func (r *Rotator) judgeReturn(id string, d *destruction, wasGone bool) {
+	if !d.isJudged && d.wasFound && wasGone {
+		r.Audit("key_came_back", slog.String("key", id))
+	}
+	d.isJudged = true
+}
+
+// reportDestruction writes a new result into the log. It reads the current state, because a node that is replaying its
+// log may not have applied its own earlier report yet.
+func (r *Rotator) reportDestruction(ctx context.Context, id string) error {
 	gone, err := leader.ReadState(ctx, r.Log, r.Ledger, ledger.View.Destructions)
 	if err != nil || gone[id] == nil {
 		return err
 	}
-	before := gone[id].ResultAt(r.Node)
-	if r.unreported[id] && before.IsGone() {
-		r.Audit("key_came_back", slog.String("key", id))
-	}
-	delete(r.unreported, id)
-	if before == result || before.IsGone() && result == ledger.DestructionKeyAbsent {
+	d, before := r.unreported[id], gone[id].ResultAt(r.Node)
+	r.judgeReturn(id, d, before.IsGone())
+	if before == d.result || before.IsGone() && !d.wasFound {
 		return nil
 	}
-	_, err = leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: result})
+	_, err = leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: d.result})
 	return err
 }
 
@@ -99,10 +119,7 @@ func (r *Rotator) destroyKey(ctx context.Context, d *ledger.KeyDestruction) ledg
 	err := r.Ring.Destroy(d.ID, orderOf(d))
 	switch {
 	case err == nil:
-		r.destroyed[d.ID] = true
 		return ledger.DestructionDone
-	case r.destroyed[d.ID] && (errors.Is(err, crypto.ErrNoKey) || errors.Is(err, crypto.ErrDestroyed)):
-		return ledger.DestructionDone // the first report did not reach the log
 	case errors.Is(err, crypto.ErrNoKey), errors.Is(err, crypto.ErrDestroyed):
 		return ledger.DestructionKeyAbsent
 	case errors.Is(err, crypto.ErrAccess):

@@ -68,8 +68,7 @@ type Rotator struct {
 	pageError    error  // why the last page could not be made; nil if it was
 	ordersSeen   int    // how many orders to destroy a key were carried out, at ordersSeenAt
 	ordersSeenAt time.Time
-	destroyed    map[string]bool // the keys that this node has destroyed since its start
-	unreported   map[string]bool // the keys that it has found, and not yet compared with its last report
+	unreported   map[string]*destruction // by key id
 }
 
 // New checks Deps and makes a Rotator. It starts nothing.
@@ -79,7 +78,7 @@ func New(d Deps) (*Rotator, error) {
 		d.Folder == nil || d.Timing.Rate <= 0 || d.Timing.Stalled <= 0 {
 		return nil, errors.New("rotate: a required field of Deps is missing")
 	}
-	return &Rotator{Deps: d, destroyed: map[string]bool{}, unreported: map[string]bool{}}, nil
+	return &Rotator{Deps: d, unreported: map[string]*destruction{}}, nil
 }
 
 // Run does this node's part until ctx ends.
