@@ -61,8 +61,8 @@ type Rebuilder struct {
 	// Ask brings a query to the peer's Answer, and returns the response.
 	Ask func(ctx context.Context, peer federation.Region, query []byte) ([]byte, error)
 	// Leftovers returns the holds and grants that a peer's lane names since the backup, and whether all of it has been
-	// read.
-	Leftovers func(peer federation.Region) ([]string, bool)
+	// read. On the last try, it waits a limited time for that.
+	Leftovers func(ctx context.Context, peer federation.Region, isLastTry bool) ([]string, bool)
 	Now       func() time.Time
 	NewEpoch  func() uint64
 	CoreCall  time.Duration // the time limit of one call to the core system
@@ -127,7 +127,8 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.proposeFacts(ctx, report, found)
 	}
 	if slices.Contains(history.Opaque, region) {
-		report.Suspects, report.Scanned = r.Leftovers(region)
+		isLastTry := !report.Removed && (err == nil || errors.Is(err, ErrOldPeer))
+		report.Suspects, report.Scanned = r.Leftovers(ctx, region, isLastTry)
 	}
 	r.reportResult(ctx, report, &source, err)
 }

@@ -134,7 +134,7 @@ func TestRemadeWalletWaitsForThePeerThatHasUsedIt(t *testing.T) {
 		w.pay(shanghai, kin, "lost", "900.00")
 		w.Bus.Cut(lane)
 		w.restore()
-		w.begin()
+		w.beginUnheard()
 		w.finish()
 		id := bind()
 		_, _ = w.request(beijing, kin, "next", "800.00")

@@ -110,7 +110,7 @@ func TestBackupFromBeforeTheChangeover(t *testing.T) {
 		w.restore()
 		w.put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.begin()
+		w.beginUnheard()
 		w.finish()
 		passTime(time.Minute)
 		_, err = w.request(beijing, w.niece, "lost", "70.00")

@@ -207,7 +207,8 @@ func (t *term) sendGreeting(ctx context.Context, p *peer, class federation.Class
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.Query)
 	defer cancel()
-	if t.publishRecord(ctx, p, parcel, onLane) == nil {
+	err = t.publishRecord(ctx, p, parcel, onLane)
+	if p.leftovers.notePublish(err); err == nil {
 		t.s.Metrics.countParcel(p.region, "out", 0)
 	}
 	return nil

@@ -96,7 +96,7 @@ func TestPeersRequestRedirectsNoRefund(t *testing.T) {
 		paid := w.pay(shanghai, w.child, "lost", "70.00")
 		w.restore()
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.begin()
+		w.beginUnheard()
 		w.put(beijing, &ledger.Rebuild{Generation: 1, Source: shanghai, Holds: []ledger.HoldFacts{{
 			ID: holdOf(paid), Placed: 70_00, Captured: 70_00, End: "captured", PlacedAt: time.Now(), EndedAt: time.Now(),
 			Visit: ledger.Visit{GrantID: wrong, Asked: 70_00, Purpose: "outpatient", DecideBy: time.Now()},

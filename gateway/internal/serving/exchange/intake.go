@@ -166,7 +166,7 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 				queries = append(queries, peerQuery{m, ask})
 			}
 		case federation.Answer:
-			t.receiveAnswer(ctx, p, m, prove(i))
+			t.receiveAnswer(ctx, p, m, prove(i), a.isOnLane())
 		case federation.Numbered:
 			if unsure || t.s.isPending(p.region) {
 				continue

@@ -4,6 +4,7 @@ package exchange
 // never applied. They only show which requests the peer may have paid, and from which accounts it may have taken money.
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -20,13 +21,18 @@ import (
 const endSilence = 25 * time.Second
 
 // leftovers is what one leader has read of a lane while the peer is pending.
+//
+// The reader of a pair topic has reached the present when it finds the response to one of this leader's queries, a
+// parcel that no clock within the allowed skew can have dated before the recovery, or silence. Silence counts only
+// while Kafka confirms this leader's parcels, because an isolated broker may be the only one within its reach.
 type leftovers struct {
 	mu    sync.Mutex
 	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
 	ended bool            // the pair topic's reader has reached the present
 	gap   bool            // records were deleted or unreadable, or there are too many ids
 
-	emptySince time.Time // zero unless the last fetch was empty
+	emptySince  time.Time // zero unless the last fetch was empty
+	isConfirmed bool      // Kafka has confirmed the last parcel for the peer
 }
 
 // findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
@@ -49,7 +55,7 @@ func (l *leftovers) noteFetch(offset int64, records []federation.Record, next in
 	defer l.mu.Unlock()
 	l.gap = l.gap || next-int64(len(records)) != offset
 	switch {
-	case len(records) > 0:
+	case len(records) > 0 || !l.isConfirmed:
 		l.emptySince = time.Time{}
 	case l.emptySince.IsZero():
 		l.emptySince = time.Now()
@@ -62,6 +68,27 @@ func (l *leftovers) noteFailure() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.emptySince = time.Time{}
+}
+
+// notePublish records the result of an attempt to publish a parcel for the peer.
+func (l *leftovers) notePublish(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.isConfirmed = err == nil; err != nil {
+		l.emptySince = time.Time{}
+	}
+}
+
+func (l *leftovers) noteEnd() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended = true
+}
+
+func (l *leftovers) isRunning() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.ended && !l.gap
 }
 
 func (l *leftovers) noteGap() {
@@ -104,11 +131,11 @@ func (l *leftovers) takeMessages(a *arrival, self federation.Region, began, now 
 	if now.Sub(o.Header.Time) >= queryWindow {
 		o.Messages = nil
 	}
-	l.ended = l.ended || a.isOnLane() && o.Header.Time.After(began)
+	l.ended = l.ended || a.isOnLane() && o.Header.Time.Sub(began) > federation.ClockSkewMax
 }
 
 // listLeftovers implements recovery.Rebuilder.Leftovers.
-func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
+func (s *Exchange) listLeftovers(ctx context.Context, region federation.Region, isLastTry bool) ([]string, bool) {
 	t := s.term.Load()
 	if t == nil || t.peer(region) == nil {
 		return nil, false
@@ -123,10 +150,19 @@ func (s *Exchange) listLeftovers(region federation.Region) ([]string, bool) {
 	p.mu.Unlock()
 	// The peer may also have written to the inbox before the pair went back, or while this region cannot read it.
 	missesInbox := !byInbox && (!since.IsZero() || in.Directory.ByInbox(s.Self, region))
-	if missesLane || missesInbox || byInbox && !t.hasScannedInbox() {
+	if missesLane || missesInbox {
 		return nil, false
 	}
 	l := &p.leftovers
+	// After a changeover, the peer responds through the inbox long before its old topic has been silent for long enough.
+	ctx, cancel := context.WithTimeout(ctx, 2*endSilence)
+	defer cancel()
+	for isLastTry && readsLane && l.isRunning() && ctx.Err() == nil {
+		leader.Pause(ctx, busRetry)
+	}
+	if byInbox && !t.hasScannedInbox() {
+		return nil, false
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if readsLane && !l.ended || l.gap {

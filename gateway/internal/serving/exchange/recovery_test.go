@@ -150,6 +150,15 @@ func (w *lostRegion) begin() {
 	passTime(30 * time.Second)
 }
 
+// beginUnheard begins a recovery in which a peer gets no queries. Only the dates of its heartbeats can then end the
+// scan of its pair topic.
+func (w *lostRegion) beginUnheard() {
+	w.t.Helper()
+	if w.begin(); w.sim != nil {
+		passTime(federation.ClockSkewMax)
+	}
+}
+
 func (w *lostRegion) finish() {
 	w.t.Helper()
 	w.put(beijing, &ledger.FinishRecovery{Generation: w.restores})

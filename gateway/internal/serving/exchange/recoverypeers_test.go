@@ -113,7 +113,7 @@ func TestRetryUnderLostGrantWaitsForThePeer(t *testing.T) {
 		w.pay(beijing, w.son, "lost", "70.00")
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai}) // its own lane can still be read
 		w.restore()
-		w.begin()
+		w.beginUnheard()
 		w.finish()
 		_, err = w.request(beijing, w.son, "lost", "70.00")
 		w.wantCode(err, code.RegionRecovering)

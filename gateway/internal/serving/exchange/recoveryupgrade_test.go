@@ -209,7 +209,7 @@ func TestLostGrantWithoutATagKeepsItsLimit(t *testing.T) {
 					w.Bus.Cut(lane)
 					w.restore()
 					upgrade()
-					w.begin()
+					w.beginUnheard()
 					w.finish()
 					id := bind()
 					_, _ = w.request(beijing, kin, "early", "800.00")

@@ -245,6 +245,7 @@ func (t *term) publishParcel(
 	t.s.Metrics.timeAck(p, &c)
 	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
 	confirmed := func(failure error) {
+		p.leftovers.notePublish(failure)
 		if stopTimer(); failure != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
 			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
 				slog.String("peer", string(p.region)), slog.String("error", failure.Error()))
@@ -259,6 +260,7 @@ func (t *term) publishParcel(
 		if err = t.sendRecord(ctx, p, data, onLane, confirmed); err == nil {
 			return nil
 		}
+		p.leftovers.notePublish(err)
 		if !errors.Is(err, federation.ErrBus) {
 			return backoff.Permanent(err)
 		}
