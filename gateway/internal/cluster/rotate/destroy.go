@@ -56,7 +56,7 @@ func (r *Rotator) destroyKeys(ctx context.Context, gone map[string]*ledger.KeyDe
 	for _, id := range slices.Sorted(maps.Keys(gone)) {
 		d := cmp.Or(r.unreported[id], &destruction{})
 		has, wasGone := slices.Contains(here, id), gone[id].ResultAt(r.Node).IsGone()
-		if !has && (wasGone || d.result.IsGone()) {
+		if !has && (d.result.IsGone() || wasGone && !d.wasFound) {
 			continue
 		}
 		if d.wasFound = d.wasFound || has; wasGone {
@@ -88,7 +88,7 @@ func (r *Rotator) reportDestruction(ctx context.Context, id string) error {
 	}
 	d, before := r.unreported[id], gone[id].ResultAt(r.Node)
 	r.judgeReturn(id, d, before.IsGone())
-	if before == d.result || before.IsGone() && !d.wasFound {
+	if before == d.result || before.IsGone() && (!d.wasFound || d.result == ledger.DestructionKeyAbsent) {
 		return nil
 	}
 	_, err = leader.Propose(ctx, r.Log, &ledger.DestructionReport{ID: id, Node: r.Node, Result: d.result})

@@ -52,6 +52,7 @@ func TestDestructionAfterRestart(t *testing.T) {
 			ring          restoredRing
 			applied       map[string]*ledger.KeyDestruction
 			restartsAgain bool
+			isRemoved     bool // by an operator
 		}{
 			"the key is gone":          {applied: replaying},
 			"the PIN is gone too":      {applied: replaying, ring: restoredRing{failure: crypto.ErrAccess}},
@@ -59,6 +60,9 @@ func TestDestructionAfterRestart(t *testing.T) {
 			"back, and a second start": {applied: current, ring: restoredRing{restored: []string{id}}, restartsAgain: true},
 			"back, and it resists": {
 				applied: current, ring: restoredRing{restored: []string{id}, failure: errors.New("disk fault")},
+			},
+			"back, and removed by hand": {
+				applied: current, ring: restoredRing{restored: []string{id}, failure: errors.New("disk fault")}, isRemoved: true,
 			},
 		} {
 			wantAudits := len(auditsOf(r, "key_came_back")) + len(c.ring.restored)
@@ -74,6 +78,9 @@ func TestDestructionAfterRestart(t *testing.T) {
 			}
 			if len(c.ring.restored) > 0 { // an operator repairs the disk
 				c.ring.failure = nil
+			}
+			if c.isRemoved {
+				c.ring.restored = nil
 			}
 			if c.restartsAgain {
 				node = restartRotator(t, n, &c.ring)
