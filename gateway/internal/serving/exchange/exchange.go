@@ -119,6 +119,7 @@ type term struct {
 	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended
 	inbox       inbox
 	presence    presence
+	busContact  busContact
 	entries     entryClock
 	ended       <-chan struct{}
 	peers       map[federation.Region]*peer

@@ -22,6 +22,15 @@ type blindBus struct {
 
 	from, empty, failed int64
 	calls               atomic.Int64
+	hangsFrom           time.Time // from then on, publishing fails after a long wait
+}
+
+func (b *blindBus) Publish(ctx context.Context, l federation.Lane, value []byte) error {
+	if time.Now().Before(b.hangsFrom) {
+		return b.Bus.Publish(ctx, l, value)
+	}
+	leader.Pause(ctx, 17*time.Second)
+	return federation.ErrBus
 }
 
 func (b *blindBus) Fetch(ctx context.Context, l federation.Lane, offset int64) ([]federation.Record, int64, error) {
@@ -53,7 +62,7 @@ func (b *blindBus) Fetch(ctx context.Context, l federation.Lane, offset int64) (
 // blindScan describes what a restored Beijing gets from Kafka.
 type blindScan struct {
 	empty, failed int64
-	canPublish    bool
+	publishesFor  time.Duration
 	ahead         time.Duration // the reader first gets a heartbeat that is dated so far ahead
 }
 
@@ -78,10 +87,9 @@ func retryAfterBlindScan(t *testing.T, scan blindScan) {
 			w.readPayment(paid).Legs[0].GrantID)
 		w.must(err)
 		passTime(3 * time.Second)
-		if !scan.canPublish {
-			w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		}
+		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 		w.restore() // no lane is read until the recovery begins
+		bus.hangsFrom = time.Now().Add(scan.publishesFor)
 		w.Regions[beijing].Exchange.Bus = bus
 		w.begin()
 		w.finish()
@@ -95,36 +103,46 @@ func retryAfterBlindScan(t *testing.T, scan blindScan) {
 
 func TestBlindScanDoesNotEnd(t *testing.T) {
 	for name, scan := range map[string]blindScan{
-		"errors":                             {failed: 15},
-		"empty results before errStuck":      {empty: 2, failed: 15},
-		"a stale broker for two refreshes":   {empty: 20, failed: 60, canPublish: true},
+		"errors":                             {failed: 15, publishesFor: time.Hour},
+		"empty results before errStuck":      {empty: 2, failed: 15, publishesFor: time.Hour},
+		"a stale broker for two refreshes":   {empty: 20, publishesFor: time.Hour},
 		"only a stale broker can be reached": {empty: 600},
-		"a parcel that is dated ahead":       {failed: 600, ahead: 4 * time.Minute},
+		"only a stale broker remains":        {empty: 600, publishesFor: 14 * time.Second},
+		"a parcel that is dated ahead":       {failed: 600, publishesFor: time.Hour, ahead: 4 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) { retryAfterBlindScan(t, scan) })
 	}
 }
 
-// After a changeover to inboxes, the peer responds at once, but only silence shows the end of its old pair topic.
+// After a changeover to inboxes, only silence shows the end of a peer's old topic. The peer may respond long before
+// that, or it may be impossible to send it anything.
 func TestPeerIsScannedAfterAChangeover(t *testing.T) {
-	withLostRegion(t, true, true, func(w *lostRegion) {
-		w.pay(beijing, w.niece, "on the pair topic", "1.00")
-		for i := range w.Data.Members {
-			w.Data.Members[i].Protocol = federation.ProtocolInbox
-		}
-		w.must(w.UpdateDirectory(w.t.Context()))
-		passTime(10 * time.Second)
-		w.takeBackup()
-		w.restore()
-		w.begin()
-		passTime(time.Minute)
-		x := w.Regions[beijing].Exchange
-		s, err := leader.ReadOwnState(x.Log, x.Ledger, func(v ledger.View) (ledger.Source, error) {
-			return v.Source(shanghai)
+	for _, hasKey := range []bool{true, false} {
+		withLostRegion(t, true, true, func(w *lostRegion) {
+			w.pay(beijing, w.niece, "on the pair topic", "1.00")
+			for i := range w.Data.Members {
+				w.Data.Members[i].Protocol = federation.ProtocolInbox
+			}
+			w.must(w.UpdateDirectory(w.t.Context()))
+			passTime(10 * time.Second)
+			for _, m := range w.Data.Members {
+				for k := range m.Keys {
+					m.Keys[k].Revoked = !hasKey && m.Code == shanghai && m.Keys[k].Use == federation.UseSeal
+				}
+			}
+			w.must(w.UpdateDirectory(w.t.Context()))
+			w.takeBackup()
+			w.restore()
+			w.begin()
+			passTime(10 * time.Second)
+			x := w.Regions[beijing].Exchange
+			s, err := leader.ReadOwnState(x.Log, x.Ledger, func(v ledger.View) (ledger.Source, error) {
+				return v.Source(shanghai)
+			})
+			w.must(err)
+			if isRead := !s.Rebuilt.IsZero(); !s.Scanned || isRead != hasKey {
+				w.t.Errorf("the peer has a key: %v, is read: %v, is scanned: %v", hasKey, isRead, s.Scanned)
+			}
 		})
-		w.must(err)
-		if !s.Scanned || s.Rebuilt.IsZero() {
-			w.t.Errorf("the peer must be read and scanned: %+v", s)
-		}
-	})
+	}
 }

@@ -207,8 +207,7 @@ func (t *term) sendGreeting(ctx context.Context, p *peer, class federation.Class
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.Query)
 	defer cancel()
-	err = t.publishRecord(ctx, p, parcel, onLane)
-	if p.leftovers.notePublish(err); err == nil {
+	if t.publishRecord(ctx, p, parcel, onLane) == nil {
 		t.s.Metrics.countParcel(p.region, "out", 0)
 	}
 	return nil

@@ -109,8 +109,10 @@ func (t *term) endRecord(offset int64, result string) {
 // name before the tag has been checked.
 func (t *term) sortRecord(ctx context.Context, rec federation.Record) string {
 	in, now := &t.inbox, t.s.Now()
-	if in.scan.isRunning() && bytes.Equal(rec.Value, in.scan.marker) {
-		in.scan.endAt(rec.Offset)
+	if in.scan.marker != nil && bytes.Equal(rec.Value, in.scan.marker) {
+		if in.scan.isRunning() {
+			in.scan.endAt(rec.Offset)
+		}
 		return recordAccepted
 	}
 	r, err := federation.ReadInboxRecord(rec.Value)

@@ -61,10 +61,19 @@ func (s *Exchange) findInboxOffset() (int64, bool, error) {
 	return offset, scans, err
 }
 
-// markInboxEnd publishes the marker until the reader has seen it.
+// markInboxEnd publishes the marker until the reader has seen it. It also does so while a pair topic is silent, because
+// a region with an inbox may have nothing else for Kafka to confirm.
 func (t *term) markInboxEnd(ctx context.Context) error {
-	for ; ctx.Err() == nil && t.inbox.scan.isRunning(); leader.Pause(ctx, t.s.Timing.Resend) {
-		_ = t.s.Bus.Publish(ctx, federation.Inbox(t.s.Self), t.inbox.scan.marker) // the bus logs a failure
+	isSilent := func(p *peer) bool { return t.s.isPending(p.region) && p.leftovers.isInSilence() }
+	for ; ctx.Err() == nil; leader.Pause(ctx, t.s.Timing.Resend) {
+		switch sent := time.Now(); {
+		case t.inbox.scan.isRunning() || slices.ContainsFunc(t.allPeers(), isSilent):
+			if t.s.Bus.Publish(ctx, federation.Inbox(t.s.Self), t.inbox.scan.marker) == nil { // the bus logs a failure
+				t.noteConfirmed(sent)
+			}
+		case len(t.s.Ledger.InForce().History.Pending) == 0:
+			return nil
+		}
 	}
 	return nil
 }

@@ -20,19 +20,48 @@ import (
 // nothing, until the bus finds the new leader, which it looks for every 10 s.
 const endSilence = 25 * time.Second
 
+// contactPauses is how many heartbeats may be missing before a busContact begins again.
+const contactPauses = 5
+
 // leftovers is what one leader has read of a lane while the peer is pending.
 //
 // The reader of a pair topic has reached the present when it finds the response to one of this leader's queries, a
 // parcel that no clock within the allowed skew can have dated before the recovery, or silence. Silence counts only
-// while Kafka confirms this leader's parcels, because an isolated broker may be the only one within its reach.
+// while Kafka confirms this leader's records, because an isolated broker may be the only one within its reach.
 type leftovers struct {
 	mu    sync.Mutex
 	ids   map[string]bool // of the holds that the peer has placed, and of the grants that it has asked to use
 	ended bool            // the pair topic's reader has reached the present
 	gap   bool            // records were deleted or unreadable, or there are too many ids
 
-	emptySince  time.Time // zero unless the last fetch was empty
-	isConfirmed bool      // Kafka has confirmed the last parcel for the peer
+	emptySince time.Time // zero unless the last fetch was empty
+}
+
+// busContact is the period in which Kafka has confirmed this leader's records without a long pause. Its times are those
+// at which the records were sent.
+type busContact struct {
+	mu          sync.Mutex
+	since, last time.Time
+}
+
+// noteConfirmed records that Kafka has confirmed a record.
+func (t *term) noteConfirmed(sent time.Time) {
+	c := &t.busContact
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if sent.Sub(c.last) > contactPauses*max(t.s.Timing.Heartbeat, t.s.Timing.Resend) {
+		c.since = sent
+	}
+	if sent.After(c.last) {
+		c.last = sent
+	}
+}
+
+// measureSince returns how much of the period lies after a time.
+func (c *busContact) measureSince(from time.Time) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return min(c.last.Sub(from), c.last.Sub(c.since))
 }
 
 // findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
@@ -50,16 +79,16 @@ func (s *Exchange) findFirstOffset(peer federation.Region, link *ledger.LinkReco
 }
 
 // noteFetch records the result of a fetch that started at an offset.
-func (l *leftovers) noteFetch(offset int64, records []federation.Record, next int64) {
+func (l *leftovers) noteFetch(offset int64, records []federation.Record, next int64, contact *busContact) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.gap = l.gap || next-int64(len(records)) != offset
 	switch {
-	case len(records) > 0 || !l.isConfirmed:
+	case len(records) > 0:
 		l.emptySince = time.Time{}
 	case l.emptySince.IsZero():
 		l.emptySince = time.Now()
-	case time.Since(l.emptySince) >= endSilence:
+	case contact.measureSince(l.emptySince) >= endSilence:
 		l.ended = true
 	}
 }
@@ -68,15 +97,6 @@ func (l *leftovers) noteFailure() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.emptySince = time.Time{}
-}
-
-// notePublish records the result of an attempt to publish a parcel for the peer.
-func (l *leftovers) notePublish(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.isConfirmed = err == nil; err != nil {
-		l.emptySince = time.Time{}
-	}
 }
 
 func (l *leftovers) noteEnd() {
@@ -89,6 +109,12 @@ func (l *leftovers) isRunning() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.ended && !l.gap
+}
+
+func (l *leftovers) isInSilence() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.ended && !l.gap && !l.emptySince.IsZero()
 }
 
 func (l *leftovers) noteGap() {

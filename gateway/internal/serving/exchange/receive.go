@@ -87,7 +87,7 @@ func (t *term) readTopic(
 			continue
 		}
 		failing = false
-		scan.noteFetch(offset, records, next)
+		scan.noteFetch(offset, records, next, &t.busContact)
 		for i := range records {
 			take(records[i])
 		}

@@ -245,7 +245,6 @@ func (t *term) publishParcel(
 	t.s.Metrics.timeAck(p, &c)
 	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
 	confirmed := func(failure error) {
-		p.leftovers.notePublish(failure)
 		if stopTimer(); failure != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
 			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
 				slog.String("peer", string(p.region)), slog.String("error", failure.Error()))
@@ -260,7 +259,6 @@ func (t *term) publishParcel(
 		if err = t.sendRecord(ctx, p, data, onLane, confirmed); err == nil {
 			return nil
 		}
-		p.leftovers.notePublish(err)
 		if !errors.Is(err, federation.ErrBus) {
 			return backoff.Permanent(err)
 		}
@@ -316,13 +314,20 @@ func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane
 // sendRecord returns when the bus is ready for the peer's next parcel. If it returns nil, confirmed gets the result,
 // which comes later if the bus is a federation.Pipeline.
 func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, onLane bool, confirmed func(error)) error {
+	sent := time.Now()
+	done := func(err error) {
+		if err == nil {
+			t.noteConfirmed(sent)
+		}
+		confirmed(err)
+	}
 	if pipeline, ok := t.s.Bus.(federation.Pipeline); ok {
 		lane, record := t.makeRecord(p, parcel, onLane)
-		return pipeline.Send(ctx, lane, record, confirmed)
+		return pipeline.Send(ctx, lane, record, done)
 	}
 	err := t.publishRecord(ctx, p, parcel, onLane)
 	if err == nil {
-		confirmed(nil)
+		done(nil)
 	}
 	return err
 }
