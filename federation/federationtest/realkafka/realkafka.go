@@ -215,6 +215,7 @@ func (b *Broker) properties() []byte {
 		"share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1",
 		"auto.create.topics.enable=false",
+		"log.cleaner.dedupe.buffer.size=4194304", // The default takes a third of the heap.
 	}
 	if b.guard != nil {
 		lines = replaceSettings(lines, b.guard.properties(b.port, b.controller))
