@@ -28,6 +28,7 @@ type testFederation struct {
 
 func newTestFederation(t *testing.T, c regiontest.Config) *testFederation {
 	t.Helper()
+	c.RotationLook = 24 * time.Hour // These tests let years pass, and rotate no key.
 	f, err := regiontest.New(c)
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package regiontest
 // This file makes the key rings of further nodes, and rotates their keys.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -62,7 +63,7 @@ func (f *Federation) makeRotator(r *Region, n *Node) error {
 	}
 	timing := rotate.DefaultTiming()
 	if !f.config.OwnRings { // tests without rotation let months pass: look for work rarely
-		timing.Look = 10 * time.Minute
+		timing.Look = cmp.Or(f.config.RotationLook, 10*time.Minute)
 	}
 	if f.config.RotationRate > 0 {
 		timing.Rate = f.config.RotationRate

@@ -56,6 +56,8 @@ type Config struct {
 	OwnRings bool
 	// RotationRate is how many records a second a key rotation looks at; 0: the gateway's own.
 	RotationRate int
+	// RotationLook is how often a node without a ring of its own looks for a rotation; 0: every ten minutes.
+	RotationLook time.Duration
 	Timing       exchange.Timing // zero: exchange.DefaultTiming
 	Bus          federation.Bus
 	// Log replaces the log that a region's parts use, usually by a wrapper; nil: as it is.
