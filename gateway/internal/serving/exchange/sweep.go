@@ -97,6 +97,10 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
+	if now, failed := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep); failed != nil ||
+		now.Approved != at.Approved {
+		return failed // These findings may be older than the corrections that the operators have approved.
+	}
 	c := t.describePage(at, page, found)
 	if t.propose(ctx, c) == nil { // it fails only when leadership ends; the next leader reads the page again
 		after, failed := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)

@@ -132,6 +132,45 @@ func TestManyEndsWaitForAnOperator(t *testing.T) {
 	})
 }
 
+// TestApprovalDoesNotApplyToEarlierFindings: the statuses are corrected, and the alarm is resolved, while
+// the next day's check is waiting for the core system.
+func TestApprovalDoesNotApplyToEarlierFindings(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		ids, people := w.bindFamilies(8, beijing)
+		for _, p := range people {
+			w.setStatus(p, policy.StatusTerminated)
+		}
+		w.skipDays(1)
+		w.wantWork(beijing, "alarm grants_ending 2000-12-29/8")
+		core, asked := w.cores[beijing], make(chan struct{}, 1)
+		core.change(func() {
+			core.afterLookup = func() {
+				select {
+				case asked <- struct{}{}:
+				default:
+				}
+				<-time.After(200 * time.Millisecond)
+			}
+		})
+		resolved := make(chan error)
+		go func() {
+			<-asked
+			for _, p := range people {
+				w.setStatus(p, policy.StatusNormal)
+			}
+			_, err := w.Regions[beijing].Put(w.t.Context(),
+				&ledger.ResolveAlarm{What: ledger.AlarmGrantsEnding, ID: "2000-12-29/8", Reason: "corrected", By: "li"})
+			resolved <- err
+		}()
+		w.skipDays(1)
+		w.must(<-resolved)
+		passTime(30 * time.Second)
+		w.wantGrants("active", ids...)
+		w.wantWork(beijing, "")
+	})
+}
+
 // TestCorrectedStatusesClearTheAlarm: a wrong import into the embedded account store is corrected.
 func TestCorrectedStatusesClearTheAlarm(t *testing.T) {
 	t.Parallel()

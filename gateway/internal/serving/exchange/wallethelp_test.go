@@ -24,11 +24,12 @@ import (
 type agencyCore struct {
 	*adaptertest.SimCore
 
-	mu       sync.Mutex
-	old, now adapters.Person              // the account of old is found only as now
-	isEmpty  bool                         // the table of persons has no rows
-	failsFor string                       // the identity number of a broken row
-	before   func(kind, ref string) error // runs before a hold or a release, and may answer in its place
+	mu          sync.Mutex
+	old, now    adapters.Person              // the account of old is found only as now
+	isEmpty     bool                         // the table of persons has no rows
+	failsFor    string                       // the identity number of a broken row
+	afterLookup func()                       // runs between finding a person and responding
+	before      func(kind, ref string) error // runs before a hold or a release, and may answer in its place
 }
 
 func (c *agencyCore) change(do func()) {
@@ -68,7 +69,12 @@ func (c *agencyCore) Person(ctx context.Context, p adapters.Person) (adapters.Ac
 	if err != nil {
 		return adapters.Account{}, err
 	}
-	return c.SimCore.Person(ctx, p)
+	account, err := c.SimCore.Person(ctx, p)
+	var after func()
+	if c.change(func() { after = c.afterLookup }); after != nil {
+		after()
+	}
+	return account, err
 }
 
 func (c *agencyCore) Hold(
