@@ -4,6 +4,7 @@ package check
 // system are added to its region's audit, so that all checks treat them like those of the embedded account store.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -25,6 +26,7 @@ type auditJoin struct {
 	book        *CoreBook
 	accounts    map[string]string  // the core system's account, by the gateway's name for the payer
 	owners      map[string]string  // the reverse
+	givers      map[string]string  // the gateway's name for the payer, by grant
 	withoutCore []client.AuditLine // holds that the core system does not know
 }
 
@@ -37,7 +39,7 @@ func (j *auditJoin) read(ctx context.Context, f Federation) error {
 	if j.book, err = readBook(ctx); err != nil {
 		return err
 	}
-	j.accounts, j.owners = map[string]string{}, map[string]string{}
+	j.accounts, j.owners, j.givers = map[string]string{}, map[string]string{}, map[string]string{}
 	return f.Source.Audit(ctx, j.region, func(line client.AuditLine) error {
 		switch {
 		case line.Grant != nil:
@@ -47,6 +49,9 @@ func (j *auditJoin) read(ctx context.Context, f Federation) error {
 			if !j.book.completeHold(h) {
 				j.withoutCore = append(j.withoutCore, line)
 				return nil
+			}
+			if h.CoreState == released { // If two records of a person are merged, such a hold keeps the old name.
+				payer = cmp.Or(j.givers[h.GrantID], payer)
 			}
 			if !h.Unattributed {
 				j.checkOwner(h.ID, h.GrantID, payer, h.Account)
@@ -64,6 +69,7 @@ func (j *auditJoin) completeGrant(g *client.AuditGrant) {
 		j.checkOwner(g.ID, g.ID, g.Account, known.account)
 		g.Account, g.Reserved = known.account, known.open()
 	}
+	j.givers[g.ID] = g.Payer
 	g.Payer = "" // the core system has other names for accounts, so checkOwner replaces checkPayer
 }
 

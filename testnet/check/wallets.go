@@ -38,6 +38,18 @@ func (t toldWallets) addResponse(r *response) {
 	}
 }
 
+// sumTopUps adds up the top-ups that were reported as done outside some intervals. Each request counts once.
+func (t toldWallets) sumTopUps(wallet string, except []client.AuditRecovery) int64 {
+	var told int64
+	counted := map[string]bool{}
+	for _, r := range t.topUps[wallet] {
+		if !counted[r.RequestID] && !isLost(except, r.At) {
+			told, counted[r.RequestID] = told+r.Amount, true
+		}
+	}
+	return told
+}
+
 // addStrayHold counts a hold for the wallet that paid it, if a restore has separated the two. A wallet that a retried
 // request has created again also gets the holds of the lost one.
 func (b *regionBooks) addStrayHold(h *client.AuditHold) error {
@@ -84,14 +96,7 @@ func (b *regionBooks) checkWalletLimit(g *client.AuditGrant, holds []*client.Aud
 
 // checkTopUps checks that a wallet has the top-ups that were reported as done, except those of a lost interval.
 func (b *regionBooks) checkTopUps(g *client.AuditGrant) {
-	var told int64
-	counted := map[string]bool{}
-	for _, r := range b.wallets.topUps[g.ID] {
-		if !counted[r.RequestID] && !isLost(b.clearing.lost, r.At) {
-			told, counted[r.RequestID] = told+r.Amount, true
-		}
-	}
-	if told > g.ToppedUp {
+	if told := b.wallets.sumTopUps(g.ID, b.clearing.lost); told > g.ToppedUp {
 		b.report.addFailure(Wallets, "wallet %s: top-ups of %d fen were reported as done, but it has received %d", g.ID,
 			told, g.ToppedUp)
 	}
@@ -149,17 +154,19 @@ func (b *regionBooks) isAfterLoss(at time.Time) bool {
 }
 
 // checkSpentOnce checks that no hold got money that earlier holds had already taken. It does not rely on the overdraft
-// that the gateway reports, because only a hold from a lost interval can have been paid from a lost top-up.
+// that the gateway reports. A lost top-up counts if the platform was told that it is done, because it may have paid an
+// earlier hold. Otherwise only a hold from a lost interval can have been paid from it.
 func (b *regionBooks) checkSpentOnce(g *client.AuditGrant, holds, strays []*client.AuditHold) {
 	all := slices.Concat(strays, holds)
 	slices.SortStableFunc(all, func(x, y *client.AuditHold) int { return x.CheckedAt.Compare(y.CheckedAt) })
 	var given int64
+	toppedUp := max(g.ToppedUp, b.wallets.sumTopUps(g.ID, nil))
 	for _, h := range all {
 		open, taken := walletUse(h)
 		given += open + taken
-		if given > g.ToppedUp && open+taken > 0 && !isLost(b.clearing.lost, h.CheckedAt) && !slices.Contains(strays, h) {
+		if given > toppedUp && open+taken > 0 && !isLost(b.clearing.lost, h.CheckedAt) && !slices.Contains(strays, h) {
 			b.report.addFailure(Wallets, "with hold %s, wallet %s has paid %d fen from top-ups of %d", h.ID, g.ID, given,
-				g.ToppedUp)
+				toppedUp)
 			return
 		}
 	}

@@ -86,6 +86,13 @@ func TestWalletMoneyIsAccountedFor(t *testing.T) {
 			w.lose(w.hold)
 			w.grant.ToppedUp, w.grant.Overdrawn, w.grant.Reserve = 12000, 3000, 0
 		}},
+		{"attributed later, and paid from a top-up that was reported", ok, func(w w) {
+			w.topUp("a", "done")
+			lost := &client.AuditRecovery{LostFrom: time.Now().Add(-time.Hour), LostUntil: time.Now().Add(time.Hour)}
+			w.world.lines[home] = slices.Insert(w.world.lines[home], 1, client.AuditLine{Recovery: lost})
+			w.lose(w.hold)
+			w.grant.ToppedUp, w.grant.Overdrawn, w.grant.Reserve = 12000, 3000, 0
+		}},
 		{"spent again while unattributed", twice, func(w w) { w.losePayer("g1") }},
 		{"funded again by the same request", twice, func(w w) { w.losePayer("g0") }},
 		{"unattributed and not spent again", ok, func(w w) {
