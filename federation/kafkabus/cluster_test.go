@@ -132,6 +132,21 @@ func TestIsolatedBrokerIsLeft(t *testing.T) {
 	}
 }
 
+// TestConfirmingBrokerIsAskedAgain: otherwise only an isolated broker might be asked for metadata for a while.
+func TestConfirmingBrokerIsAskedAgain(t *testing.T) {
+	t.Parallel()
+	runCluster(t, func(t *testing.T, c *virtualCluster) {
+		bus := c.openBus(t, 3)
+		mustWork(t, bus.Publish(t.Context(), inbox, []byte("before")))
+		bus.AvoidBrokers()
+		before := bus.CountAvoided()
+		mustWork(t, bus.Publish(t.Context(), inbox, []byte("after")))
+		if after := bus.CountAvoided(); after != before-1 {
+			t.Errorf("%d of %d brokers are still avoided", after, before)
+		}
+	})
+}
+
 // TestRecreatedTopicIsFound: a topic that was created again has a lower epoch than the one that the bus remembers.
 func TestRecreatedTopicIsFound(t *testing.T) {
 	t.Parallel()

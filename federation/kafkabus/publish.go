@@ -96,6 +96,7 @@ func (b *Bus) awaitLeader(ctx context.Context, topic, leader string, wait func(c
 	defer release()
 	switch err := wait(ctx); {
 	case err == nil:
+		b.transport.roster.noteResult(leader, nil) // It is not isolated, so its metadata is worth asking for.
 		return nil
 	case errors.Is(context.Cause(ctx), errLeaderChanged):
 		return errLeaderChanged
