@@ -3,6 +3,7 @@
 package exchange_test
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"testing"
@@ -20,13 +21,13 @@ import (
 type blindBus struct {
 	federation.Bus
 
-	from, empty, failed int64
-	calls               atomic.Int64
-	hangsFrom           time.Time // from then on, publishing fails after a long wait
+	from, empty, failed   int64
+	calls                 atomic.Int64
+	hangsFrom, hangsUntil time.Time // in between, publishing fails after a long wait
 }
 
 func (b *blindBus) Publish(ctx context.Context, l federation.Lane, value []byte) error {
-	if time.Now().Before(b.hangsFrom) {
+	if now := time.Now(); now.Before(b.hangsFrom) || now.After(b.hangsUntil) {
 		return b.Bus.Publish(ctx, l, value)
 	}
 	leader.Pause(ctx, 17*time.Second)
@@ -63,6 +64,8 @@ func (b *blindBus) Fetch(ctx context.Context, l federation.Lane, offset int64) (
 type blindScan struct {
 	empty, failed int64
 	publishesFor  time.Duration
+	hangsFor      time.Duration // 0: an hour
+	resend        time.Duration // 0: the default
 	ahead         time.Duration // the reader first gets a heartbeat that is dated so far ahead
 }
 
@@ -90,7 +93,9 @@ func retryAfterBlindScan(t *testing.T, scan blindScan) {
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
 		w.restore() // no lane is read until the recovery begins
 		bus.hangsFrom = time.Now().Add(scan.publishesFor)
-		w.Regions[beijing].Exchange.Bus = bus
+		bus.hangsUntil = bus.hangsFrom.Add(cmp.Or(scan.hangsFor, time.Hour))
+		x := w.Regions[beijing].Exchange
+		x.Bus, x.Timing.Resend = bus, cmp.Or(scan.resend, x.Timing.Resend)
 		w.begin()
 		w.finish()
 		for range 10 {
@@ -109,6 +114,9 @@ func TestBlindScanDoesNotEnd(t *testing.T) {
 		"only a stale broker can be reached": {empty: 600},
 		"only a stale broker remains":        {empty: 600, publishesFor: 14 * time.Second},
 		"a parcel that is dated ahead":       {failed: 600, publishesFor: time.Hour, ahead: 4 * time.Minute},
+		"an outage within slow settings": {
+			empty: 45, publishesFor: 3 * time.Second, hangsFor: 30 * time.Second, resend: 10 * time.Second,
+		},
 	} {
 		t.Run(name, func(t *testing.T) { retryAfterBlindScan(t, scan) })
 	}

@@ -42,6 +42,7 @@ type leftovers struct {
 type busContact struct {
 	mu          sync.Mutex
 	since, last time.Time
+	pauseMax    time.Duration
 }
 
 // noteConfirmed records that Kafka has confirmed a record.
@@ -49,7 +50,8 @@ func (t *term) noteConfirmed(sent time.Time) {
 	c := &t.busContact
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if sent.Sub(c.last) > contactPauses*max(t.s.Timing.Heartbeat, t.s.Timing.Resend) {
+	c.pauseMax = contactPauses * max(t.s.Timing.Heartbeat, t.s.Timing.Resend)
+	if sent.Sub(c.last) > c.pauseMax {
 		c.since = sent
 	}
 	if sent.After(c.last) {
@@ -57,11 +59,12 @@ func (t *term) noteConfirmed(sent time.Time) {
 	}
 }
 
-// measureSince returns how much of the period lies after a time.
-func (c *busContact) measureSince(from time.Time) time.Duration {
+// coversSilence reports whether enough of the period lies after the start of a silence. With slow heartbeats that is
+// more than endSilence, so that one outage is never most of it.
+func (c *busContact) coversSilence(from time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return min(c.last.Sub(from), c.last.Sub(c.since))
+	return min(c.last.Sub(from), c.last.Sub(c.since)) >= max(endSilence, contactPauses*c.pauseMax)
 }
 
 // findFirstOffset returns where a leader starts to read a lane. For a pending peer that is where the backup ends.
@@ -88,7 +91,7 @@ func (l *leftovers) noteFetch(offset int64, records []federation.Record, next in
 		l.emptySince = time.Time{}
 	case l.emptySince.IsZero():
 		l.emptySince = time.Now()
-	case contact.measureSince(l.emptySince) >= endSilence:
+	case contact.coversSilence(l.emptySince):
 		l.ended = true
 	}
 }
