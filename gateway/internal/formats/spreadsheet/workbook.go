@@ -1,16 +1,11 @@
 package spreadsheet
 
-// This file opens a workbook (.xlsx) and chooses the sheet to read.
+// This file opens a workbook (.xlsx).
 
 import (
 	"archive/zip"
 	"errors"
 	"io"
-	"slices"
-	"strconv"
-	"strings"
-
-	"gongji/gateway/internal/support/bilingual"
 )
 
 // Limits of a workbook. It is a zip archive, so a small file can unpack to a huge one.
@@ -20,7 +15,6 @@ const (
 	ratioMax    = 200      // no spreadsheet compresses a part larger than ratioFrom more tightly
 	ratioFrom   = 16 << 20 // bytes
 	partsMax    = 10_000
-	sheetsMax   = 256 // that are open at a time
 )
 
 func openWorkbook(path string, o Options) (*Table, error) {
@@ -32,7 +26,7 @@ func openWorkbook(path string, o Options) (*Table, error) {
 	if err != nil {
 		return nil, errors.Join(err, z.Close())
 	}
-	t, err := b.chooseSheet(o)
+	t, err := chooseSheet(b, o)
 	if err != nil {
 		return nil, errors.Join(err, z.Close())
 	}
@@ -40,100 +34,14 @@ func openWorkbook(path string, o Options) (*Table, error) {
 	return t, nil
 }
 
-// chooseSheet opens the sheet that the caller named, or else the only visible one that has a list.
-func (b *workbook) chooseSheet(o Options) (*Table, error) {
-	var tables []*Table
-	var unused, names []string
-	for _, s := range b.sheets {
-		name := quoteName(s.Name)
-		names = append(names, name)
-		switch {
-		case o.Sheet == "" && s.isHidden():
-			unused = append(unused, name+" (hidden / 隐藏)")
-		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet):
-			unused = append(unused, name)
-		case len(tables) == sheetsMax:
-			return nil, fileError("it has more than 256 sheets: select one with --sheet", "工作表超过256个：请用 --sheet 指定其一")
-		default:
-			t, err := b.openSheet(s, o)
-			if err != nil {
-				return nil, err
-			}
-			tables = append(tables, t)
-		}
-	}
-	if len(tables) == 0 {
-		all := strings.Join(names, ", ")
-		return nil, fileError("it has no such sheet: use --sheet with one of "+all, "没有这个工作表：请用 --sheet 指定其一："+all)
-	}
-	best := slices.MaxFunc(tables, func(x, y *Table) int { return x.rank() - y.rank() })
-	if best.problem != nil {
-		return nil, best.problem
-	}
-	for _, t := range tables {
-		if t == best {
-			continue
-		}
-		if err := best.checkOtherSheet(t); err != nil {
-			return nil, err
-		}
-		unused = append(unused, quoteName(t.about.Sheet))
-	}
-	best.about.UnusedSheets = unused
-	return best, nil
-}
+func (b *workbook) listSheets() []sheetEntry { return b.sheets }
 
-// openSheet opens a sheet and looks for its header. The table may have a problem.
-func (b *workbook) openSheet(entry sheetEntry, o Options) (*Table, error) {
+func (b *workbook) readSheet(entry sheetEntry) (sheet, error) {
 	s, err := b.newSheetSource(entry)
 	if err != nil {
-		return nil, err
+		return sheet{}, err
 	}
-	t := &Table{source: s, options: o, about: About{Format: "XLSX", Sheet: entry.Name}}
-	if err = t.findHeader(); err == nil && t.problem == nil {
-		t.problem = t.checkSheet(s)
-	}
-	return t, err
-}
-
-// checkSheet checks what a sheet has outside its cells.
-func (t *Table) checkSheet(s *sheetSource) error {
-	name := quoteName(t.about.Sheet)
-	for i := range t.layout.columns {
-		c := &t.layout.columns[i]
-		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil {
-			return c.headingError(t.about.HeaderRow, bilingual.Text{EN: "the column is hidden", ZH: "该列已隐藏"},
-				bilingual.Text{EN: "unhide and check it, or delete it", ZH: "请取消隐藏并核对，或删除该列"})
-		}
-	}
-	if s.mayStrike {
-		return fileError("conditional formatting can strike through rows of sheet "+name+
-			": delete the rows that should not be processed, and clear the rule",
-			"工作表"+name+"的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则")
-	}
-	for _, text := range append(s.notes, t.about.Sheet) {
-		if reason, fix := t.judgeNote(text); reason.EN != "" {
-			return fileError("in the name, a text box or the page header of sheet "+name+", "+reason.EN+": "+fix.EN,
-				"工作表"+name+"的名称、文本框或页眉页脚中，"+reason.ZH+"："+fix.ZH)
-		}
-	}
-	return nil
-}
-
-// checkOtherSheet returns an error if another visible sheet has rows that would be left out, or states another unit.
-func (t *Table) checkOtherSheet(other *Table) error {
-	a, b := quoteName(t.about.Sheet), quoteName(other.about.Sheet)
-	if other.hasList {
-		return fileError("several sheets have a list, "+a+" and "+b+": read one at a time with --sheet NAME",
-			"有多个工作表包含数据（"+a+"、"+b+"）：请用 --sheet 名称 逐个读取")
-	}
-	if other.otherUnit.name != "" && !t.layout.hasUnit(other.otherUnit.name) {
-		where := strconv.Itoa(other.otherUnit.row)
-		return fileError("row "+where+" of sheet "+b+" gives the unit "+other.otherUnit.name+": "+fixUnit().EN+
-			", or use --sheet "+a+" if it does not apply", "工作表"+b+"第"+where+"行注明单位为"+other.otherUnit.name+"："+
-			fixUnit().ZH+"；如与名单无关，请使用 --sheet "+a)
-	}
-	return nil
+	return sheet{source: s, format: "XLSX", isHiddenColumn: s.isHiddenColumn, notes: s.notes, mayStrike: s.mayStrike}, nil
 }
 
 func errDamaged() error {
