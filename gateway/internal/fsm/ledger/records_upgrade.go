@@ -29,8 +29,11 @@ const (
 	FormatRoutine = 10
 	// FormatCauses stores why a payer was unreachable, and retries such premiums on the same day. No older record changes.
 	FormatCauses = 11
+	// FormatTakeover adds imported grants, and finds a person by any form of the name and document. No older record
+	// changes.
+	FormatTakeover = 12
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatCauses
+	FormatNewest = FormatTakeover
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay
