@@ -42,7 +42,7 @@ func ParseAt(birthCode, idType, idNumber, name, region string) (Person, error) {
 	case !isBirthType(idType):
 	case idType != birthCode:
 		return Person{}, &FieldError{Field: "id_type", Err: ErrIDType}
-	case !hasBirthForm(idNumber):
+	case !hasBirthForm(plainNumber(idNumber)):
 		return Person{}, &FieldError{Field: "id_number", Err: ErrNumber}
 	}
 	return Parse(idType, idNumber, name, region)

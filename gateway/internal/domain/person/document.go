@@ -3,6 +3,7 @@ package person
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // This file has the kinds of identity documents and the forms of their numbers.
@@ -30,12 +31,18 @@ func IDTypes() []string {
 	}
 }
 
-// ParseDocument reads the number of a document by the form that its kind has; small letters count as capitals. Errors:
-// ErrIDType for a kind that is not served, ErrNumber. A birth certificate is accepted with any code that a region can
-// have for it. ParseAt checks the code.
+// permitDigits is the number of digits of a travel permit, without its renewal digits.
+const permitDigits = 8
+
+// ParseDocument reads the number of a document by the form that its kind has. Small letters count as capitals, and
+// full-width characters as ASCII. Errors: ErrIDType for a kind that is not served, ErrNumber. A birth certificate is
+// accepted with any code that a region can have for it. ParseAt checks the code.
 func ParseDocument(idType, s string) (Number, error) {
+	if len(s) <= numberLen*utf8.UTFMax {
+		s = plainNumber(s)
+	}
 	if isBirthType(idType) && hasBirthForm(s) {
-		return Number{text: newSecret(strings.ToUpper(s))}, nil
+		return Number{text: newSecret(s)}, nil
 	}
 	if idType == IDTypeBirth {
 		return Number{}, ErrNumber
@@ -49,7 +56,6 @@ func ParseDocument(idType, s string) (Number, error) {
 	if len(s) > numberLen {
 		return Number{}, ErrNumber
 	}
-	s = strings.ToUpper(s)
 	if !hasForm(idType, s) {
 		return Number{}, ErrNumber
 	}
@@ -83,7 +89,7 @@ func isResidence(s, prefix string) bool {
 // isPermit: a letter and eight digits, and two more for the number of renewals on older cards.
 func isPermit(s, letter string) bool {
 	number, ok := strings.CutPrefix(s, letter)
-	return ok && (len(number) == 8 || len(number) == 10) && areDigits(number)
+	return ok && (len(number) == permitDigits || len(number) == permitDigits+2) && areDigits(number)
 }
 
 func areDigits(s string) bool { return strings.Trim(s, "0123456789") == "" }

@@ -30,7 +30,7 @@ func TestParseDocument(t *testing.T) {
 		},
 		person.IDTypePassport: {
 			[]string{"E12345678", "123456789", "ab12345"},
-			[]string{"ABCDEFG", "E123 45678", "1234", "E123456789012345", "Е12345678", "E1234567８"},
+			[]string{"ABCDEFG", "E123 45678", "1234", "E123456789012345", "Е12345678", "E1234567٨"},
 		},
 	} {
 		for _, s := range numbers.good {

@@ -27,7 +27,7 @@ const (
 		"䜣䜩䝼䞍⻊䥇䥺䥽䦂䦃䦅䦆䦟䦛䦷䦶龺𤇾䲣䲟䲠䲡䱷䲢䴓䴔䴕䴖䴗䴘䴙䶮龻"
 )
 
-// FoldName gives a name the one form in which names are kept and compared: the separator is U+00B7, there are no blanks
+// FoldName gives a name the one form in which names are kept: the separator is U+00B7, there are no blanks
 // around it, around the name, or between Chinese characters (张　三), and private characters of GBK are real ones.
 func FoldName(s string) string {
 	runes := []rune(strings.Join(strings.Fields(strings.Map(realCharacter, s)), " "))

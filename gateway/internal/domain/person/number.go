@@ -92,7 +92,7 @@ func validBirth(digits string) bool {
 // Clear gives the number itself, for the core system, a sealed message or a token, and for nothing else.
 func (n Number) Clear() string { return n.text.get() }
 
-// Equal tells whether the two are the same number.
+// Equal reports whether the two are written identically. DocumentKey also accepts other forms.
 func (n Number) Equal(other Number) bool { return n.Clear() == other.Clear() }
 
 // IsZero tells whether there is no number.

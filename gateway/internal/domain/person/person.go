@@ -67,7 +67,7 @@ func ParseName(s string) (Name, error) {
 // Clear gives the name itself, for the core system or a sealed message, and for nothing else.
 func (n Name) Clear() string { return n.text.get() }
 
-// Equal tells whether the two are the same name.
+// Equal reports whether the two are written identically. SameName also accepts other forms.
 func (n Name) Equal(other Name) bool { return n.Clear() == other.Clear() }
 
 // Mask is the first character and a star for each other, as answers show a name.
@@ -114,7 +114,7 @@ type Person struct { //nolint:recvcheck // a value must print masked, and Walk m
 	Region string // home region
 }
 
-// Equal tells whether document, name and home region are the same.
+// Equal reports whether document, name and home region are written identically.
 func (p Person) Equal(other Person) bool {
 	return p.IDType == other.IDType && p.Number.Equal(other.Number) && p.Name.Equal(other.Name) &&
 		p.Region == other.Region
