@@ -317,6 +317,7 @@ func allowLists() []allowList {
 				Module + "/gateway/internal/support/record", Module + "/gateway/internal/support/jsonstring",
 				"cmp", "errors", "fmt", "iter", "maps", "math", "math/bits", "slices", "strconv", "strings", "time",
 				"unicode", "unicode/utf16", "unicode/utf8", "github.com/shopspring/decimal",
+				"golang.org/x/text/cases", "golang.org/x/text/unicode/norm",
 			},
 			under: []string{Module + "/gateway/internal/domain"},
 			why:   "the domain is pure: no I/O, no goroutine, no clock, no randomness",
