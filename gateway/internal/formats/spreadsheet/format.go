@@ -37,6 +37,25 @@ func builtInFormat(id int) string {
 	return "General"
 }
 
+// namedFormat returns a code that is equivalent to a format that a web page or XML gives by name, or else its argument.
+func namedFormat(name string) string {
+	switch strings.ToLower(name) {
+	case "general number":
+		return "General"
+	case "fixed", "standard", "currency":
+		return "0.00"
+	case "euro currency":
+		return "€0.00"
+	case "percent", "scientific", "yes/no", "true/false", "on/off", "boolean":
+		return "0%"
+	case "general date", "long date", "medium date", "short date", "long time", "medium time", "short time":
+		return "yyyy"
+	case "text":
+		return "@"
+	}
+	return name
+}
+
 var formatToken = regexp.MustCompile(`(?is)"[^"]*"|[\\!_*].|\[[^\]]*\]|general|g/通用格式|e[+-]|.`)
 
 func parseFormat(code string) *numberFormat {

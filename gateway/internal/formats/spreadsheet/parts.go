@@ -39,7 +39,15 @@ type sheetEntry struct {
 	State string `xml:"state,attr"`
 	ID    string `xml:"id,attr"`
 
-	part string
+	part  string // of an XLSX workbook
+	index int    // in the other formats
+}
+
+func newSheetEntry(index int, name string, hidden bool) sheetEntry {
+	if hidden {
+		return sheetEntry{Name: name, State: "hidden", index: index}
+	}
+	return sheetEntry{Name: name, index: index}
 }
 
 func (s sheetEntry) isHidden() bool { return s.State != "" && s.State != "visible" }

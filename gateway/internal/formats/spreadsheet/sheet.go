@@ -1,6 +1,6 @@
 package spreadsheet
 
-// This file streams the rows of one sheet, with what a spreadsheet shows of them: formats, hidden rows, merged cells.
+// This file streams the rows of one sheet of an XLSX workbook.
 
 import (
 	"bufio"
@@ -10,45 +10,23 @@ import (
 	"errors"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
 )
 
-const (
-	mergesMax  = 1 << 20 // merged ranges of a sheet
-	coveredMax = 256     // columns in which an empty cell is marked as part of a merged range
-	notesMax   = 1 << 16 // paragraphs in text boxes, and ranges of hidden columns
-)
-
-// merge is a merged range. Rows count from 1, columns from 0.
-type merge struct{ top, bottom, left, right int32 }
-
-type openMerge struct {
-	merge
-
-	value rawCell
-}
-
 type sheetSource struct {
+	rowBuilder
+
 	book    *workbook
 	part    *partReader // nil after the last row
-	row     rawRow
-	column  int // of the last cell, from 1
+	column  int         // of the last cell, from 1
 	content content
-
-	merges        []merge // that have not begun, by their top row
-	open          []openMerge
-	hiddenColumns [][2]int       // first and last, from 1
-	comments      map[int]string // by row
-	notes         []string       // text boxes, page headers and footers
-	mayStrike     bool           // conditional formatting can strike through cells
 }
 
 func (b *workbook) newSheetSource(entry sheetEntry) (*sheetSource, error) {
-	s := &sheetSource{book: b, comments: map[int]string{}}
+	s := &sheetSource{book: b, rowBuilder: rowBuilder{extras: &extras{}}}
 	if strings.Contains(entry.part, "chartsheets/") {
 		return s, nil
 	}
@@ -59,6 +37,7 @@ func (b *workbook) newSheetSource(entry sheetEntry) (*sheetSource, error) {
 	if err == nil {
 		s.part, err = b.openPart(entry.part)
 	}
+	s.rowBuilder = newRowBuilder(s.extras)
 	return s, err
 }
 
@@ -70,52 +49,49 @@ func (s *sheetSource) readTail(name string) error {
 	if err != nil {
 		return err
 	}
-	for r.left = unpackedMax; ; {
-		tag, failed := r.bytes.ReadSlice('>')
-		if failed != nil && !errors.Is(failed, bufio.ErrBufferFull) {
-			return errDamaged()
-		}
-		if bytes.Contains(tag, []byte("sheetData")) && endOfRows.Match(tag) {
-			break
-		}
+	if err = r.skipRows(); err != nil {
+		return err
 	}
-	err = r.eachElement(func(e *xml.StartElement) error {
+	return r.eachElement(func(e *xml.StartElement) error {
 		switch e.Name.Local {
 		case "mergeCell":
 			return s.addMerge(attribute(e, "ref"))
 		case "cfRule":
-			s.mayStrike = s.mayStrike || s.book.strikeRules[attribute(e, "dxfId")]
+			s.extras.mayStrike = s.extras.mayStrike || s.book.strikeRules[attribute(e, "dxfId")]
 		case "oddHeader", "oddFooter", "firstHeader", "firstFooter":
 			token, failed := r.xml.RawToken()
 			if text, ok := token.(xml.CharData); ok && failed == nil {
-				return s.addNote(string(text))
+				return s.extras.addNote(string(text))
 			}
 		}
 		return nil
 	})
-	slices.SortFunc(s.merges, func(a, b merge) int { return cmp.Compare(a.top, b.top) })
-	return err
 }
 
-func (s *sheetSource) addNote(text string) error {
-	if s.notes = append(s.notes, text); len(s.notes) > notesMax || len(text) > lineMax {
-		return errTooLarge()
+func (r *partReader) skipRows() error {
+	r.left = unpackedMax
+	for rows := 0; rows <= RowsMax; {
+		tag, err := r.bytes.ReadSlice('>')
+		switch {
+		case err != nil && !errors.Is(err, bufio.ErrBufferFull):
+			return errDamaged()
+		case bytes.HasSuffix(tag, []byte("/row>")):
+			rows++
+		case bytes.Contains(tag, []byte("sheetData")) && endOfRows.Match(tag):
+			return nil
+		}
 	}
-	return nil
+	return errTooManyRows()
 }
 
 func (s *sheetSource) addMerge(ref string) error {
 	from, to, _ := strings.Cut(ref, ":")
 	left, top, wrongFrom := excelize.CellNameToCoordinates(from)
 	right, bottom, wrongTo := excelize.CellNameToCoordinates(cmp.Or(to, from))
-	if wrongFrom != nil || wrongTo != nil || right < left || bottom < top {
+	if wrongFrom != nil || wrongTo != nil {
 		return errDamaged()
 	}
-	s.merges = append(s.merges, merge{int32(top), int32(bottom), int32(left - 1), int32(right - 1)})
-	if len(s.merges) > mergesMax {
-		return errTooLarge()
-	}
-	return nil
+	return s.extras.addMerge(merge{int32(top), int32(bottom), int32(left - 1), int32(right - 1)})
 }
 
 // readAttachments reads the comments and text boxes of a sheet.
@@ -127,7 +103,7 @@ func (s *sheetSource) readAttachments(name string) error {
 		case r.Type == "comments":
 			err = s.readTexts(r.Target, "comment", s.addComment)
 		case r.Type == "drawing":
-			err = s.readTexts(r.Target, "p", func(_, text string) error { return s.addNote(text) })
+			err = s.readTexts(r.Target, "p", func(_, text string) error { return s.extras.addNote(text) })
 		}
 	}
 	return err
@@ -138,10 +114,7 @@ func (s *sheetSource) addComment(cell, text string) error {
 	if err != nil {
 		return errDamaged()
 	}
-	if s.comments[row] += text + ";"; len(s.comments[row]) > lineMax {
-		return errTooLarge()
-	}
-	return nil
+	return s.extras.addComment(row, text)
 }
 
 // readTexts passes on the cell reference and the text of each element with a name.
@@ -164,10 +137,6 @@ func (s *sheetSource) readTexts(part, element string, add func(cell, text string
 	})
 }
 
-func (s *sheetSource) isHiddenColumn(at int) bool {
-	return slices.ContainsFunc(s.hiddenColumns, func(r [2]int) bool { return r[0] <= at+1 && at+1 <= r[1] })
-}
-
 func (s *sheetSource) nextRow() (rawRow, error) {
 	for s.part != nil {
 		token, err := s.part.xml.RawToken()
@@ -181,8 +150,7 @@ func (s *sheetSource) nextRow() (rawRow, error) {
 			}
 		case xml.EndElement:
 			if t.Name.Local == "row" {
-				err = s.applyMerges()
-				return s.row, err
+				return s.endRow()
 			}
 			if t.Name.Local == "sheetData" {
 				s.part = nil
@@ -211,15 +179,15 @@ func isInvisible(e *xml.StartElement, size string) bool {
 func (s *sheetSource) startElement(e *xml.StartElement) error {
 	switch e.Name.Local {
 	case "col":
-		if isInvisible(e, "width") && len(s.hiddenColumns) < notesMax {
-			s.hiddenColumns = append(s.hiddenColumns, [2]int{numberOr(e, "min", 0), numberOr(e, "max", 0)})
+		if isInvisible(e, "width") {
+			s.extras.hideColumns(numberOr(e, "min", 0)-1, min(numberOr(e, "max", 0), columnsMax)-1)
 		}
 	case "row":
 		n := numberOr(e, "r", s.row.number+1)
 		if n <= s.row.number || n > RowsMax {
 			return errDamaged()
 		}
-		s.row = rawRow{number: n, cells: s.row.cells[:0], hidden: isInvisible(e, "ht"), comment: s.comments[n]}
+		s.beginRow(n, isInvisible(e, "ht"))
 		s.part.left, s.column = elementMax, 0
 	case "c":
 		return s.readCell(e)
@@ -240,23 +208,13 @@ func (s *sheetSource) readCell(e *xml.StartElement) error {
 		return err
 	}
 	if s.content.differs {
-		name := columnLetters(s.column-1) + strconv.Itoa(s.row.number)
-		return fileError("cell "+name+" stores two different values: check it in a spreadsheet, and save the file again",
-			"单元格"+name+"存有两个不同的值：请用表格软件核对后重新保存")
+		return errTwoValues(s.row.number, s.column-1)
 	}
 	c, err := s.book.makeCell(&s.content, attribute(e, "t"), numberOr(e, "s", 0))
 	if !c.isEmpty() {
-		s.setCell(s.column-1, c)
+		s.addCell(s.column-1, c)
 	}
 	return err
-}
-
-// setCell sets a cell of the current row, and adds empty cells up to it.
-func (s *sheetSource) setCell(at int, c rawCell) {
-	for len(s.row.cells) <= at {
-		s.row.cells = append(s.row.cells, rawCell{})
-	}
-	s.row.cells[at] = c
 }
 
 func (b *workbook) makeCell(content *content, kind string, style int) (rawCell, error) {
@@ -290,33 +248,4 @@ func (b *workbook) makeCell(content *content, kind string, style int) (rawCell, 
 		c.flags |= flagText
 	}
 	return c, nil
-}
-
-// applyMerges repeats the value of a merged range in its first column, and marks its other columns as covered.
-func (s *sheetSource) applyMerges() error {
-	n := int32(s.row.number)
-	for ; len(s.merges) > 0 && s.merges[0].top <= n; s.merges = s.merges[1:] {
-		m := openMerge{merge: s.merges[0]}
-		if m.top == n {
-			m.value = s.row.cell(int(m.left))
-		}
-		s.open = append(s.open, m)
-	}
-	s.open = slices.DeleteFunc(s.open, func(m openMerge) bool { return m.bottom < n })
-	width := 0
-	for _, m := range s.open {
-		if width += int(m.right-m.left) + 1; width > excelize.MaxColumns {
-			return errDamaged() // the ranges overlap
-		}
-		if m.top < n {
-			m.value.flags |= flagRepeated
-			s.setCell(int(m.left), m.value)
-		}
-		covered := rawCell{}
-		covered.flags.set(flagCovered, !m.value.isEmpty())
-		for at := int(m.left) + 1; at <= int(m.right) && at < max(len(s.row.cells), coveredMax); at++ {
-			s.setCell(at, covered)
-		}
-	}
-	return nil
 }

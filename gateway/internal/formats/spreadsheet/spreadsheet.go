@@ -1,5 +1,5 @@
-// Package spreadsheet reads tables from XLSX workbooks, and from CSV and tab-separated text in the encodings that
-// package textfile supports. It streams the rows, so memory use is limited for files of any length.
+// Package spreadsheet reads tables from XLSX and Excel 97 workbooks, Excel 2003 XML, web pages, web archives, and CSV
+// and tab-separated text in the encodings that package textfile supports. Memory use is limited for all of them.
 //
 // The caller specifies the columns that it needs and their accepted headings. The rest of the file is never ignored
 // silently. Titles, notes, other columns and other sheets are searched for anything that would change the meaning of
@@ -11,14 +11,11 @@
 package spreadsheet
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 
 	"gongji/gateway/internal/support/bilingual"
 )
@@ -111,57 +108,25 @@ func Open(path string, o Options) (*Table, error) {
 	if info.Size() > FileMax {
 		return nil, fileError("it is larger than 1 GiB: split it", "文件超过1 GiB：请拆分")
 	}
-	head, err := readHead(path)
-	if err != nil {
-		return nil, err
-	}
-	switch {
-	case len(bytes.TrimSpace(head)) == 0:
-		return nil, fileError("it is empty", "文件为空")
-	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
-		return openWorkbook(path, o)
-	}
-	if err = notATable(head); err != nil {
-		return nil, err
-	}
-	return openText(path, o)
-}
-
-func readHead(path string) ([]byte, error) {
-	f, err := os.Open(filepath.Clean(path))
+	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
-	head := make([]byte, 512)
-	n, err := io.ReadFull(f, head)
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return head[:n], errors.Join(err, f.Close())
-}
-
-var (
-	markupStart = regexp.MustCompile(`^<[a-z!?]`)
-	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
-)
-
-// notATable refuses files that have a spreadsheet's name or icon but another format, and names the format.
-func notATable(head []byte) error {
-	text := strings.ToLower(strings.TrimLeft(string(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf"))), " \t\r\n"))
+	var t *Table
+	content := io.NewSectionReader(file, 0, info.Size())
+	b, hasSheets, err := readBook(content)
 	switch {
-	case bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")):
-		return fileError("it is an old workbook (.xls, .et) or has a password: save it as .xlsx without a password",
-			"这是旧版工作簿（.xls、.et）或加密文件：请另存为不带密码的.xlsx")
-	case markupStart.MatchString(text):
-		return fileError("it is a web page or XML, despite its file name: open it in a spreadsheet program and save it "+
-			"as .xlsx",
-			"文件内容是网页或XML（与扩展名不符）：请用表格软件打开并另存为.xlsx")
-	case strings.HasPrefix(text, "%pdf"):
-		return fileError("it is a PDF: ask for the original spreadsheet", "这是PDF文件：请索取原始表格")
-	case jsonStart.MatchString(text):
-		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
+	case err != nil:
+	case hasSheets:
+		t, err = chooseSheet(b, o)
+	default:
+		t, err = readText(content, o)
 	}
-	return nil
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	t.file = file
+	return t, nil
 }
 
 // fileError is an ErrFile in both languages.

@@ -4,13 +4,12 @@ package spreadsheet
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -25,57 +24,95 @@ const (
 	probeSize = 64 << 10
 )
 
+// textRow is a row of a text.
+type textRow struct {
+	number  int
+	cells   []string
+	unended bool
+}
+
+// splitter returns the rows of a text, with the errors of a source.
+type splitter interface {
+	split() (textRow, error)
+}
+
 // textSource reads comma- or tab-separated text.
 type textSource struct {
-	lines *lines
-	csv   *csv.Reader
+	rows  splitter
 	cells []rawCell
 
-	folded int // line breaks inside cells so far: a spreadsheet does not count them as rows
+	widest    int // columns up to the last value in any row so far
+	widestAll int // cells of that row, including the empty ones at its end
 }
 
-// openText finds encoding and separator, and opens the text.
-func openText(path string, o Options) (*Table, error) {
-	file, err := os.Open(filepath.Clean(path))
+// readText finds the encoding and the separator, and opens the text.
+func readText(file *io.SectionReader, o Options) (*Table, error) {
+	open := openSection(file)
+	counter := &lineCounter{Reader: open()}
+	encoded, err := textfile.Detect(counter)
+	if err == nil {
+		_, err = io.Copy(io.Discard, counter)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
-	t, err := readText(file, o)
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return t, nil
-}
-
-func readText(file *os.File, o Options) (*Table, error) {
-	encoded, err := textfile.Detect(file)
+	decode := func() io.Reader { return transform.NewReader(open(), encoded.Decoder()) }
+	head, err := io.ReadAll(io.LimitReader(decode(), probeSize))
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
-	if _, err = file.Seek(0, io.SeekStart); err != nil {
-		return nil, fmt.Errorf("spreadsheet: %w", err)
+	comma := findSeparator(string(head), newVocabulary(o))
+	if max(counter.feeds, counter.returns) > RowsMax {
+		if err = checkLength(newSplitter(decode(), comma)); err != nil {
+			return nil, err
+		}
 	}
-	s := &textSource{}
-	decoded := bufio.NewReaderSize(transform.NewReader(file, encoded.Decoder()), probeSize)
-	head, err := decoded.Peek(probeSize)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("spreadsheet: %w", err)
-	}
-	s.lines = newLines(decoded)
-	s.csv = newCSV(s.lines, findSeparator(string(head), newVocabulary(o)))
-	t := &Table{file: file, source: s, options: o, about: About{Format: "CSV", Encoding: encoded.String()}}
-	if s.csv.Comma == '\t' {
+	s := &textSource{rows: newSplitter(decode(), comma)}
+	t := &Table{source: s, options: o, about: About{Format: "CSV", Encoding: encoded.String()}}
+	if comma == '\t' {
 		t.about.Format = "TSV"
 	}
 	err = t.findHeader()
-	t.layout.strict, t.layout.commas = true, s.csv.Comma == ','
+	t.layout.strict, t.layout.commas = true, comma == ','
 	return t, cmp.Or(err, t.problem)
 }
 
-func newCSV(r io.Reader, comma rune) *csv.Reader {
-	c := csv.NewReader(r)
+// lineCounter counts the line ends that pass through it.
+type lineCounter struct {
+	io.Reader
+
+	feeds, returns int
+}
+
+func (c *lineCounter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	c.feeds, c.returns = c.feeds+bytes.Count(p[:n], []byte("\n")), c.returns+bytes.Count(p[:n], []byte("\r"))
+	return n, err
+}
+
+// checkLength rejects a text with too many rows before the caller spends time on any of them.
+func checkLength(rows splitter) error {
+	for {
+		row, err := rows.split()
+		switch _, oneRow := errors.AsType[*RowError](err); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil && !oneRow:
+			return err
+		case row.number > RowsMax:
+			return errTooManyRows()
+		}
+	}
+}
+
+func newSplitter(r io.Reader, comma rune) splitter {
+	l := newLines(r)
+	if comma == '\t' {
+		return &tabSplitter{lines: l}
+	}
+	c := csv.NewReader(l)
 	c.Comma, c.FieldsPerRecord, c.ReuseRecord = comma, -1, true
-	return c
+	return &csvSplitter{lines: l, csv: c}
 }
 
 // separators are those that spreadsheets and people write.
@@ -85,13 +122,13 @@ var separators = []rune{',', '\t', ';', '|', '，', '；'}
 func findSeparator(head string, v *vocabulary) rune {
 	best, most := ',', 0
 	for _, comma := range separators {
-		r := newCSV(newLines(strings.NewReader(head)), comma)
+		rows := newSplitter(strings.NewReader(head), comma)
 		for range headerRows {
-			cells, err := r.Read()
+			row, err := rows.split()
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			if n := v.countHeadings(cells); n > most {
+			if n := v.countHeadings(row.cells[:countUsed(row.cells)]); n > most {
 				best, most = comma, n
 			}
 		}
@@ -99,32 +136,79 @@ func findSeparator(head string, v *vocabulary) rune {
 	return best
 }
 
+// countUsed returns the number of cells up to the last one that is not empty.
+func countUsed(cells []string) int {
+	n := len(cells)
+	for n > 0 && isBlankText(cells[n-1]) {
+		n--
+	}
+	return n
+}
+
 func (s *textSource) nextRow() (rawRow, error) {
+	row, err := s.rows.split()
+	if err == nil && row.number > RowsMax {
+		err = errTooManyRows()
+	}
+	if err != nil {
+		return rawRow{number: row.number}, err
+	}
+	used := countUsed(row.cells)
+	if used > columnsMax {
+		return rawRow{number: row.number}, errTooManyColumns()
+	}
+	s.cells = s.cells[:0]
+	for i := range s.keep(used, len(row.cells)) {
+		if s.cells = append(s.cells, rawCell{}); i < len(row.cells) {
+			s.cells[i].text = row.cells[i]
+		}
+	}
+	return rawRow{number: row.number, cells: s.cells, unended: row.unended}, nil
+}
+
+// keep returns how many cells of a row are passed on. Spreadsheets may add thousands of empty ones. They are dropped,
+// but the row stays shorter than the header, as long or longer, because that reveals a cut or a comma too many.
+func (s *textSource) keep(used, all int) int {
+	const alwaysKept = 64
+	if used > s.widest {
+		s.widest, s.widestAll = used, all
+	}
+	if kept := max(s.widest, alwaysKept); all > kept {
+		return kept + 2 + cmp.Compare(all, s.widestAll)
+	}
+	return all
+}
+
+type csvSplitter struct {
+	lines  *lines
+	csv    *csv.Reader
+	folded int // line breaks inside cells so far: a spreadsheet does not count them as rows
+}
+
+func (s *csvSplitter) split() (textRow, error) {
 	s.lines.budget = lineMax
 	cells, err := s.csv.Read()
 	if form, ok := errors.AsType[*csv.ParseError](err); ok {
 		row := form.StartLine - s.folded
 		s.folded += form.Line - form.StartLine
-		return rawRow{number: row}, &RowError{
-			Row: row, Found: bilingual.Text{EN: "a quotation mark", ZH: "引号"},
-			Reason: bilingual.Text{EN: "a quotation mark is misplaced or not closed", ZH: "引号不成对"},
-			Fix:    bilingual.Text{EN: "delete it, or save the file again from a spreadsheet", ZH: "请删除该引号，或用表格软件重新保存"},
-		}
+		return textRow{number: row}, errQuote(row)
 	}
 	if err != nil {
-		return rawRow{}, err
+		return textRow{}, err
 	}
-	line, _ := s.csv.FieldPos(0)
-	row := line - s.folded
-	s.cells = s.cells[:0]
-	for _, c := range cells {
-		s.cells = append(s.cells, rawCell{text: c})
-		s.folded += strings.Count(c, "\n")
+	first, _ := s.csv.FieldPos(0)
+	last, _ := s.csv.FieldPos(len(cells) - 1)
+	row := textRow{number: first - s.folded, cells: cells, unended: s.lines.unended}
+	s.folded += last - first + strings.Count(cells[len(cells)-1], "\n")
+	return row, nil
+}
+
+func errQuote(row int) error {
+	return &RowError{
+		Row: row, Found: bilingual.Text{EN: "a quotation mark", ZH: "引号"},
+		Reason: bilingual.Text{EN: "a quotation mark is misplaced or not closed", ZH: "引号不成对"},
+		Fix:    bilingual.Text{EN: "delete it, or save the file again from a spreadsheet", ZH: "请删除该引号，或用表格软件重新保存"},
 	}
-	if row > RowsMax {
-		return rawRow{number: row}, fileError("it has more than 2,000,000 rows: split it", "超过200万行：请拆分")
-	}
-	return rawRow{number: row, cells: s.cells, unended: s.lines.unended}, nil
 }
 
 // lines passes a text on to package csv, with one kind of line end and with bounds on the length of rows.
@@ -169,16 +253,29 @@ func splitLine(data []byte, atEOF bool) (int, []byte) {
 // take its quotation marks for a slip.
 var forcedCell = regexp.MustCompile(`(^|[,;|\t])="([^",;|\t]+)"`)
 
+// nextLine returns a line, which is valid until the next call. It drops the Ctrl-Z with which DOS ends a file.
+func (l *lines) nextLine() ([]byte, error) {
+	const endMark = "\x1a"
+	if !l.scan.Scan() {
+		return nil, l.endError()
+	}
+	line := l.scan.Bytes()
+	if cut := bytes.TrimRight(line, endMark); len(cut) < len(line) && (l.unended || len(cut) == 0) {
+		line = cut
+	}
+	if bytes.Contains(line, []byte(`="`)) {
+		line = forcedCell.ReplaceAll(line, []byte(`$1'$2`))
+	}
+	return line, nil
+}
+
 func (l *lines) Read(p []byte) (int, error) {
 	if len(l.rest) == 0 {
-		if !l.scan.Scan() {
-			return 0, l.endError()
+		line, err := l.nextLine()
+		if err != nil {
+			return 0, err
 		}
-		l.rest = append(l.rest[:0], l.scan.Bytes()...)
-		if strings.Contains(l.scan.Text(), `="`) {
-			l.rest = forcedCell.ReplaceAll(l.rest, []byte(`$1'$2`))
-		}
-		l.rest = append(l.rest, '\n')
+		l.rest = append(append(l.rest[:0], line...), '\n')
 	}
 	if l.budget -= min(len(p), len(l.rest)); l.budget < 0 {
 		return 0, errLongRow()

@@ -17,21 +17,12 @@ const (
 	partsMax    = 10_000
 )
 
-func openWorkbook(path string, o Options) (*Table, error) {
-	z, err := zip.OpenReader(path)
+func readZipBook(file *io.SectionReader) (book, error) {
+	z, err := zip.NewReader(file, file.Size())
 	if err != nil {
 		return nil, errDamaged()
 	}
-	b, err := readWorkbook(z.File)
-	if err != nil {
-		return nil, errors.Join(err, z.Close())
-	}
-	t, err := chooseSheet(b, o)
-	if err != nil {
-		return nil, errors.Join(err, z.Close())
-	}
-	t.file = z
-	return t, nil
+	return readWorkbook(z.File)
 }
 
 func (b *workbook) listSheets() []sheetEntry { return b.sheets }
@@ -41,17 +32,17 @@ func (b *workbook) readSheet(entry sheetEntry) (sheet, error) {
 	if err != nil {
 		return sheet{}, err
 	}
-	return sheet{source: s, format: "XLSX", isHiddenColumn: s.isHiddenColumn, notes: s.notes, mayStrike: s.mayStrike}, nil
+	return s.extras.makeSheet("XLSX", s), nil
 }
 
 func errDamaged() error {
-	return fileError("it is corrupted or not an .xlsx workbook: open it in a spreadsheet and save it as .xlsx",
-		"文件已损坏或不是.xlsx工作簿：请用表格软件打开并另存为.xlsx")
+	return fileError("it is corrupted or not a workbook: open it in a spreadsheet and save it as .xlsx",
+		"文件已损坏或不是工作簿：请用表格软件打开并另存为.xlsx")
 }
 
 func errTooLarge() error {
-	return fileError("the workbook is too large when it is decompressed: copy only the table into a new workbook",
-		"工作簿解压后过大：请只把表格复制到新工作簿")
+	return fileError("the workbook has too much content: copy only the table into a new workbook",
+		"工作簿的内容过多：请只把表格复制到新工作簿")
 }
 
 // checkParts checks the sizes and checksums of all parts, so that a corrupted file cannot pass for a shorter list.

@@ -38,7 +38,12 @@ var charsets = [...]struct {
 func (c Charset) String() string { return charsets[c].name }
 
 // Decoder turns text of the encoding into UTF-8 without a byte-order mark. What cannot be decoded becomes U+FFFD.
-func (c Charset) Decoder() transform.Transformer { return charsets[c].encoding.NewDecoder() }
+func (c Charset) Decoder() transform.Transformer {
+	if c == GB18030 {
+		return newGBKDecoder()
+	}
+	return charsets[c].encoding.NewDecoder()
+}
 
 // ErrText: a small text is in none of the encodings.
 var ErrText = errors.New("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8 " +

@@ -1,0 +1,94 @@
+package spreadsheet
+
+// This file finds out from a file's content which format it has. The name of the file does not count.
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"golang.org/x/net/html"
+	"golang.org/x/net/html/atom"
+	"golang.org/x/text/transform"
+
+	"gongji/gateway/internal/formats/spreadsheet/biff"
+	"gongji/gateway/internal/support/textfile"
+)
+
+var (
+	markupStart = regexp.MustCompile(`^<[a-zA-Z!?]`)
+	// titledTable is a web page that begins with a line of plain text.
+	titledTable = regexp.MustCompile(`(?i)^[^<,\t\n"]*\s*(<[^>]*>[^<\t]*)*?<table\b[^>]*>\s*<`)
+	webRowStart = regexp.MustCompile(`(?i)<tr\b[^>]*>\s*<t[dh]\b`)
+	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
+)
+
+// readBook opens a file that has sheets. It returns false for plain text.
+func readBook(file *io.SectionReader) (book, bool, error) {
+	head := make([]byte, probeSize)
+	n, err := file.ReadAt(head, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, false, fmt.Errorf("spreadsheet: %w", err)
+	}
+	var b book
+	switch text := decodeHead(head[:n]); {
+	case bytes.HasPrefix(head, []byte("PK\x03\x04")):
+		b, err = readZipBook(file)
+	case biff.Detect(head[:n]):
+		b, err = readBinaryBook(file)
+	case text == "" && n < probeSize:
+		err = fileError("it is empty", "文件为空")
+	case archiveStart.MatchString(text) && archiveType.MatchString(text):
+		b, err = readWebArchive(file, text)
+	case markupStart.MatchString(text), titledTable.MatchString(text):
+		b, err = readMarkup(file, text)
+	default:
+		return nil, false, notATable(text)
+	}
+	return b, true, err
+}
+
+// decodeHead returns the beginning of a text without leading white space.
+func decodeHead(head []byte) string {
+	charset, _ := textfile.Detect(bytes.NewReader(head))   // reading from memory cannot fail
+	text, _, _ := transform.Bytes(charset.Decoder(), head) // what cannot be decoded becomes U+FFFD
+	return strings.TrimLeft(string(text), " \t\r\n\v\f\ufeff")
+}
+
+// readMarkup tells a web page from XML by its first element.
+func readMarkup(file *io.SectionReader, head string) (book, error) {
+	t, root := newTokens(strings.NewReader(head)), []byte("html")
+	for kind := t.Next(); kind != html.ErrorToken; kind = t.Next() {
+		if kind == html.StartTagToken || kind == html.SelfClosingTagToken {
+			root, _ = t.TagName()
+			break
+		}
+	}
+	read := readWebBook
+	switch tag := atom.Lookup(root); {
+	case string(withoutPrefix(root)) == "workbook":
+		read = readXMLBook
+	case tag == atom.Html, webRowStart.MatchString(head):
+	case tag == 0, strings.HasPrefix(head, "<?xml"):
+		return nil, errOtherXML()
+	}
+	open, err := decodeMarkup(openSection(file), "")
+	if err != nil {
+		return nil, err
+	}
+	return read(open)
+}
+
+// notATable rejects texts that have a spreadsheet's name or icon but another format, and names the format.
+func notATable(head string) error {
+	switch {
+	case strings.HasPrefix(head, "%PDF"), strings.HasPrefix(head, "%pdf"):
+		return fileError("it is a PDF: ask for the original spreadsheet", "这是PDF文件：请索取原始表格")
+	case jsonStart.MatchString(head):
+		return fileError("it is JSON, not a table", "这是JSON文件，不是表格")
+	}
+	return nil
+}
