@@ -77,9 +77,8 @@ func openDatabase(ctx context.Context, a config.Adapter, d Deps, outside adapter
 
 // isSameName compares the name in a database, as an office typed it, with the given one.
 func isSameName(known, given string) bool {
-	one, err := person.ParseName(known)
-	other, failed := person.ParseName(given)
-	return err == nil && failed == nil && one.Equal(other)
+	_, err := person.ParseName(known)
+	return err == nil && person.SameName(known, given)
 }
 
 // readConnection reads a connection string, which may have a password.

@@ -311,6 +311,7 @@ func (n *Node) openLog() error {
 	}
 	n.log.ledger, n.log.serves = n.ledger, func() bool { return n.generations.Serves() }
 	n.log.Node, err = raftlog.New(cfg)
+	n.vault.SetStateSource(n.log, n.ledger)
 	return err
 }
 

@@ -86,6 +86,30 @@ func TestPeopleAgain(t *testing.T) {
 	}
 }
 
+// TestPeopleInOtherForms (R-38): a list with two forms of a document is rejected. Another form in a later list opens no
+// second account, and entries find the person by it.
+func TestPeopleInOtherForms(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, shanghai)
+	long := newInsured(shanghai, 1, "ANNA EXAMPLE", "500.00")
+	long.IDType, long.IDNumber = "04", "H7000000901"
+	short := long
+	short.IDNumber, short.Name = "ｈ70000009", "Anna Example"
+	p := f.newNodes(shanghai, 1, long)[0]
+	startAll(t, p)
+	for want, people := range map[int][]config.Person{400: {long, short}, 204: {short}} {
+		list, err := json.Marshal(config.People{People: people})
+		if got := p.postAdmin("/admin/v1/people", string(list)); err != nil || got != want {
+			t.Errorf("got %d, want %d: %v", got, want, err)
+		}
+	}
+	p.postAdmin("/admin/v1/book/entries", `{"entries":[{"number":"1","kind":"credit","id_type":"04",`+
+		`"id_number":"H7000000902","name":"anna example","amount":"1.00"}]}`)
+	if got := p.readBooks(); len(got.Accounts) != 1 || got.Accounts[0].Balance != "501.00" {
+		t.Errorf("%+v", got)
+	}
+}
+
 // TestRebuildByOperator (R-08): an operator begins the rebuild of the index and sees how far it has come.
 func TestRebuildByOperator(t *testing.T) {
 	t.Parallel()

@@ -657,7 +657,9 @@ public final class Core {
 
     /** Normalizes the spaces and separators of a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊. */
     static String spelling(String person) {
-        return person.replaceAll("[\\s\u3000]", "").replaceAll("[•・･‧∙⋅․﹒.．]", "·");
+        return java.text.Normalizer.normalize(person, java.text.Normalizer.Form.NFKC)
+            .replaceAll("[\\s\\x{fe00}-\\x{fe0f}\\x{e0100}-\\x{e01ef}]", "").replaceAll("[•・‧∙⋅.]", "·")
+            .toUpperCase(java.util.Locale.ROOT);
     }
 
     static String moment(long milliseconds) {

@@ -18,6 +18,7 @@ import ssl
 import sys
 import threading
 import time
+import unicodedata
 from datetime import datetime, timedelta, timezone
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -81,8 +82,9 @@ def name(text):
 
 
 def spelling(person):
-    """Normalizes the spaces and separators of a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊."""
-    return re.sub(r"[•・･‧∙⋅․﹒.．]", "·", re.sub(r"\s", "", person))
+    """Normalizes a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊, and Ａnna equals ANNA."""
+    plain = re.sub(r"[\s\ufe00-\ufe0f\U000e0100-\U000e01ef]", "", unicodedata.normalize("NFKC", person))
+    return re.sub(r"[•・‧∙⋅.]", "·", plain).upper()
 
 
 def moment(milliseconds):

@@ -21,6 +21,11 @@ type bill struct {
 
 func (s *swarm) newBill(at *region, patient *citizen, fen int64) *bill {
 	id, who, amount := s.newID("bill"), patient.identity(), formatYuan(fen)
+	// Every third hospital writes the identity in another form. The ID decides, so that the dice are not affected.
+	if id[len(id)-1]%3 == 0 {
+		who.Name += "\ufe00"
+		who.IDNumber = string(rune(who.IDNumber[0])-'0'+'０') + who.IDNumber[1:]
+	}
 	return &bill{at: at, patient: patient, holds: map[string]bool{}, form: client.PaymentRequest{
 		RequestID: id, Beneficiary: who, Purpose: "inpatient", VisitID: id, VisitDate: currentDay().String(),
 		Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: who.IDNumber},

@@ -6,6 +6,8 @@
 // the old key. It decrypts each identity, recomputes the token or re-encrypts the identity, and proposes the results
 // page by page. Any step can safely run twice, even on two leaders, because a page is applied only if it continues the
 // previous page.
+//
+// Between rotations, the leader also scans the stored identities once for duplicate people.
 package rotate
 
 import (
@@ -69,6 +71,7 @@ type Rotator struct {
 	ordersSeen   int    // how many orders to destroy a key were carried out, at ordersSeenAt
 	ordersSeenAt time.Time
 	unreported   map[string]*destruction // by key id
+	duplicates   duplicateCheck
 }
 
 // New checks Deps and makes a Rotator. It starts nothing.
@@ -127,7 +130,10 @@ func (r *Rotator) runDueSteps(ctx context.Context) error {
 	if on {
 		return r.advanceRotation(ctx, &under)
 	}
-	return r.nameKeys(ctx, &k)
+	if err := r.nameKeys(ctx, &k); err != nil {
+		return err
+	}
+	return r.checkDuplicates(ctx)
 }
 
 // nameKeys writes the leader's newest keys into the state where it names none yet. From then on a newer key in the ring

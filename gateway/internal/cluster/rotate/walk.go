@@ -88,13 +88,9 @@ func (r *Rotator) moveToken(under *ledger.RotationRecord, i *ledger.TokenItem) (
 	if err != nil {
 		return none, fmt.Errorf("rotate: person %s: %w", i.Person, err)
 	}
-	old, err := r.Vault.TokensUnder(under.Old, who)
+	fresh, err := r.Vault.ReplaceToken(who, ledger.PersonToken{Key: under.Old, Token: i.Token}, under.New)
 	if err != nil {
-		return none, err
+		return none, fmt.Errorf("rotate: person %s: %w", i.Person, err)
 	}
-	if old.Token != i.Token {
-		return none, fmt.Errorf("rotate: person %s: the sealed identity is not the one of the token", i.Person)
-	}
-	fresh, err := r.Vault.TokensUnder(under.New, who)
-	return ledger.TokenReplacement{Old: i.Token, New: fresh.Token, Name: fresh.Name}, err
+	return ledger.TokenReplacement{Old: i.Token, New: fresh.Token, Name: fresh.Name}, nil
 }

@@ -60,6 +60,16 @@ func (p Person) SameDocument(other Person) bool {
 	return DocumentKey(p.IDType, p.Number.Clear()) == DocumentKey(other.IDType, other.Number.Clear())
 }
 
+// HasNumber reports whether a number is that of the person's document, in any form.
+func (p Person) HasNumber(n Number) bool {
+	return withoutRenewals(p.IDType, p.Number.Clear()) == withoutRenewals(p.IDType, n.Clear())
+}
+
+// SamePerson reports whether two people have the same document and the same name.
+func (p Person) SamePerson(other Person) bool {
+	return p.SameDocument(other) && SameName(p.Name.Clear(), other.Name.Clear())
+}
+
 // TypeKey returns the type under which a parsed number is compared. A number of 18 characters identifies one person
 // under every type, and each region has its own code for birth certificates. Stored tokens depend on the result.
 func TypeKey(idType, number string) string {
@@ -101,16 +111,54 @@ func (p Person) HasPermit() bool {
 	return ok && isPermit(p.Number.Clear(), letter)
 }
 
+// IsPermitMask reports whether a masked number may be that of a travel permit.
+func IsPermitMask(mask string) bool {
+	number := strings.ReplaceAll(mask, "*", "0")
+	return isPermit(number, "H") || isPermit(number, "M") || isPermit(number, "")
+}
+
+// MayBeSameNumber reports whether two masked numbers may belong to the same document. The mask of a permit with renewal
+// digits shows nothing of the digits that identify the person.
+func MayBeSameNumber(a, b string) bool {
+	return a == b || IsPermitMask(a) && IsPermitMask(b) && a[0] == b[0] && max(len(a), len(b)) >= permitDigits+2
+}
+
 // WithoutRenewals returns the person with the number that stays the same when a travel permit is renewed.
 func (p Person) WithoutRenewals() Person {
 	p.Number = Number{newSecret(withoutRenewals(p.IDType, p.Number.Clear()))}
 	return p
 }
 
-// Forms yields the person under every number that is the same document. The written number comes first. For a travel
-// permit, the number without renewal digits follows, and then those with renewal digits in ascending order.
+// otherType returns the second type under which a number of 18 characters is valid, or "".
+func (p Person) otherType() string {
+	number := p.Number.Clear()
+	switch {
+	case len(number) != numberLen || number[0] < '8':
+		return ""
+	case p.IDType != IDTypeResident:
+		return IDTypeResident
+	}
+	for _, idType := range []string{IDTypeHongKong, IDTypeMacao, IDTypeTaiwan, IDTypeForeigner} {
+		if hasForm(idType, number) {
+			return idType
+		}
+	}
+	return ""
+}
+
+// HasOtherForms reports whether Forms yields more than the person.
+func (p Person) HasOtherForms() bool { return p.HasPermit() || p.otherType() != "" }
+
+// Forms yields the person under every type and number that is the same document. The written form comes first. For a
+// travel permit, the number without renewal digits follows, and then those with renewal digits in ascending order.
 func (p Person) Forms(yield func(Person) bool) {
-	if !yield(p) || !p.HasPermit() {
+	if !yield(p) {
+		return
+	}
+	if !p.HasPermit() {
+		if p.IDType = p.otherType(); p.IDType != "" {
+			yield(p)
+		}
 		return
 	}
 	form := p.WithoutRenewals()

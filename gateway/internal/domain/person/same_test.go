@@ -66,9 +66,9 @@ func TestDocumentKey(t *testing.T) {
 			}
 			forms := map[string]bool{}
 			for form := range who.Forms {
-				forms[form.Number.Clear()] = form.SameDocument(who)
+				forms[form.IDType+form.Number.Clear()] = form.SameDocument(who)
 			}
-			if !forms[row[0][1]] || len(forms) != map[bool]int{true: 101, false: 1}[i < 4] {
+			if want := []int{101, 101, 101, 101, 1, 1, 2, 1}[i]; len(forms) != want || want > 1 && !forms[row[0][0]+row[0][1]] {
 				t.Errorf("%v has %d forms", d, len(forms))
 			}
 		}

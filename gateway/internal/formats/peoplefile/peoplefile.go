@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/support/bilingual"
 )
@@ -86,7 +87,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 			r := reader{spreadsheet.RowReader{Row: row, Refusals: refusals}}
 			p := r.readPerson()
 			if p.IDNumber != "" {
-				digest := sha256.Sum256([]byte(p.IDType + "/" + p.IDNumber))
+				digest := sha256.Sum256([]byte(person.DocumentKey(p.IDType, p.IDNumber)))
 				key := [16]byte(digest[:16])
 				if first := seen[key]; first > 0 {
 					r.RefuseCell("id_number", bilingual.Text{

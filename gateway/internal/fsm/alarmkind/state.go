@@ -70,6 +70,22 @@ var stateKinds = []Kind{
 		},
 	},
 	{
+		Name: "person_duplicate", Money: true,
+		Label: text{EN: "duplicate person", ZH: "人员重复"},
+		ID:    text{EN: "internal numbers of both people", ZH: "两条人员记录的内部编号"},
+		Cause: text{
+			EN: "One travel permit is stored as two people with different renewal digits. Each has its own grants and quota.",
+			ZH: "同一本通行证因换证次数不同而被保存为两个人，各有自己的授权和额度。",
+		},
+		Action: text{
+			EN: "Decide which record stays. Close the other one's embedded account, or merge them with a new_number event.",
+			ZH: "请确定保留哪条记录，然后注销另一条记录的内置账户，或登记 new_number 变动将两者合并。",
+		},
+		Notes: text{
+			EN: "See [duplicate people](../book.md#duplicate-people).", ZH: "参见[重复的人员](../book.zh-CN.md#重复的人员)。",
+		},
+	},
+	{
 		Name: "person_twice", Money: false,
 		Label:  text{EN: "person indexed twice", ZH: "人员索引重复"},
 		ID:     text{EN: "internal number of the person", ZH: "人员的内部编号"},

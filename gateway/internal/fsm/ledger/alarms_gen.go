@@ -42,5 +42,6 @@ const (
 	AlarmLinkAnew           = "link_anew"           // ID: peer
 	AlarmDifferences        = "differences"         // ID: peer
 	AlarmMemberRevoked      = "member_revoked"      // ID: member
+	AlarmPersonDuplicate    = "person_duplicate"    // ID: internal numbers of both people
 	AlarmPersonTwice        = "person_twice"        // ID: internal number of the person
 )

@@ -82,6 +82,8 @@ func (c *EnterLifeEvents) persons() ([]*Person, []*PersonBundle) {
 type ConfirmName struct {
 	Person  Person
 	Persons PersonBundle // the same identity, for other regions
+	// OtherForm means that the core system has the stored name and document in another form. It needs FormatTakeover.
+	OtherForm bool `record:"rare"`
 }
 
 // LifeEventRecord remembers an event, so that a file can be sent again.

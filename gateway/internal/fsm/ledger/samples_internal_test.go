@@ -210,7 +210,7 @@ func sampleCommands() []state.Command {
 		&Pause{"310000", "li", "why", sampleTime(1)},
 		&CoverResult{"g-1", 2, hold.CallHold, 3, true, true, true},
 		&KeepUnreturned{"g-1/v1", 5},
-		&ConfirmName{samplePerson(), sampleBundle()},
+		&ConfirmName{samplePerson(), sampleBundle(), true},
 		&Reopen{"310000", sampleTime(1)},
 		&AskAgain{"h-1"},
 		&RetryRefund{"r-1"},

@@ -10,6 +10,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -27,6 +28,15 @@ const (
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.
 func (v View) Departure(no string) (*Departure, error) {
 	return state.Read[Departure](v.State, state.KeyLife, PartDeparture+no)
+}
+
+// CurrentPerson returns the person who had a replaced identity. It returns any other person number unchanged.
+func (v View) CurrentPerson(no string) (string, error) {
+	mark, err := v.Departure(no)
+	if mark.IsReplaced() {
+		return v.CurrentPerson(mark.Successor) // The successor may have been merged since.
+	}
+	return no, err
 }
 
 // IsReplaced reports whether the mark is that of an old identity number. The receiver may be nil.
@@ -78,16 +88,20 @@ func (j LifeJudge) findSubject(p *Person) (LifeSubject, error) {
 	return LifeSubject{found, mark}, err
 }
 
-func (e *LifeEvent) isWellFormed() bool {
+// KeepsDocument reports whether the new identity has the same document, such as a renewed travel permit.
+func (e *LifeEvent) KeepsDocument() bool { return e.New != nil && e.New.Token == e.Person.Token }
+
+func (e *LifeEvent) isWellFormed(format int) bool {
 	renames := e.Kind == LifeNewName
+	renews := e.Kind == LifeNewNumber && format >= FormatTakeover && person.IsPermitMask(e.Person.MaskedNumber)
 	return e.Number != "" && len(e.Number) <= adapters.RefMax && (renames || e.Kind == LifeNewNumber) == (e.New != nil) &&
-		(e.New == nil || (e.New.Token == e.Person.Token) == renames)
+		(e.New == nil || e.KeepsDocument() == renames || renews)
 }
 
 // Judge returns an empty Part for an event that can be applied.
 func (j LifeJudge) Judge(e *LifeEvent) (state.Part, error) {
-	if !e.isWellFormed() {
-		return state.Part{Refused: LifeInvalid}, nil
+	if f, err := ReadFormat(j.State); err != nil || !e.isWellFormed(f.Format) {
+		return state.Part{Refused: LifeInvalid}, err
 	}
 	who, err := j.findSubject(&e.Person)
 	if err != nil {

@@ -561,6 +561,9 @@ func (r *EnterLifeEvents) Walk(c *record.Coder) {
 func (r *ConfirmName) Walk(c *record.Coder) {
 	c.Sub(&r.Person)
 	c.Sub(&r.Persons)
+	if r.OtherForm || c.IsReading() {
+		c.Bool(&r.OtherForm)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

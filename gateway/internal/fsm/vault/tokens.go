@@ -22,9 +22,34 @@ const renewalsMax = 5
 
 // Tokens are what a person is found by: under the key in force and, while the token key is being rotated, under the
 // other one too. If that is the new key, this node may lack it; the old one it must have.
+//
+// For a travel permit, Tokens reads this node's state. A caller that is already reading it must use Find, and
+// must not call Person or WithTokens either.
 func (v *Vault) Tokens(i person.Person) (ledger.Tokens, error) {
+	if v.read == nil || !i.HasPermit() {
+		return v.WrittenTokens(i)
+	}
+	var tokens ledger.Tokens
+	err := v.read(func(view ledger.View) error {
+		var failed error
+		tokens, failed = v.tokensIn(view, i)
+		return failed
+	})
+	return tokens, err
+}
+
+// WrittenTokens are the tokens of exactly the written form of a person's number.
+func (v *Vault) WrittenTokens(i person.Person) (ledger.Tokens, error) {
 	k := v.keys()
-	id, err := v.KeyInForce(crypto.UseToken)
+	return v.tokensWith(&k, i)
+}
+
+func (v *Vault) tokensWith(k *ledger.KeysRecord, i person.Person) (ledger.Tokens, error) {
+	id := k.Token
+	var err error
+	if id == "" {
+		id, err = v.ring.Current(crypto.UseToken)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("vault: compute a lookup token: %w", err)
 	}
@@ -47,19 +72,10 @@ func (v *Vault) Tokens(i person.Person) (ledger.Tokens, error) {
 	return tokens, nil
 }
 
-// residentLen are the characters of a resident's number, and of the permits that share its numbers.
-const residentLen = 18
-
 // TokensUnder are a person's tokens under one key.
 func (v *Vault) TokensUnder(id string, i person.Person) (ledger.PersonToken, error) {
 	t := ledger.PersonToken{Key: id}
-	kind, number, name := i.IDType, []byte(i.Number.Clear()), []byte(i.Name.Clear())
-	if len(number) == residentLen {
-		kind = person.IDTypeResident // a residence permit is the same person whatever kind was chosen for it
-	}
-	if i.HasBirthCertificate() {
-		kind = person.IDTypeBirth // the regions have different codes for it
-	}
+	kind, number, name := person.TypeKey(i.IDType, i.Number.Clear()), []byte(i.Number.Clear()), []byte(i.Name.Clear())
 	var err error
 	if t.Token, err = v.ring.MAC(id, []byte("id\x00"), []byte(kind), []byte{0}, number); err == nil {
 		t.Name, err = v.ring.MAC(id, []byte("nm\x00"), number, []byte{0}, name)

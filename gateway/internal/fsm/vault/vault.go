@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"time"
 
+	"gongji/consensus"
 	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/person"
@@ -32,6 +33,7 @@ type Vault struct {
 	// random fills a slice with random bytes; it cannot fail.
 	random func([]byte)
 	keys   func() ledger.KeysRecord
+	read   func(func(ledger.View) error) error // nil: nobody is stored
 }
 
 // New makes a Vault of a key ring that has keys for tokens and data. random must be cryptographic.
@@ -41,11 +43,18 @@ func New(ring crypto.KeyRing, hash federation.Hash, random func([]byte)) (*Vault
 			return nil, fmt.Errorf("vault: no key for %s: %w", use, err)
 		}
 	}
-	return &Vault{ring, hash, random, func() ledger.KeysRecord { return ledger.KeysRecord{} }}, nil
+	return &Vault{ring, hash, random, func() ledger.KeysRecord { return ledger.KeysRecord{} }, nil}, nil
 }
 
 // SetKeySource sets where the vault reads which keys are in force. Call it before the first use.
 func (v *Vault) SetKeySource(keys func() ledger.KeysRecord) { v.keys = keys }
+
+// SetStateSource sets where the vault looks for the stored form of a travel permit. Call it before the first use.
+func (v *Vault) SetStateSource(log consensus.Log, l *ledger.Ledger) {
+	v.read = func(see func(ledger.View) error) error {
+		return log.ReadStale(func(r consensus.Reader) error { return see(l.View(r)) })
+	}
+}
 
 // KeyInForce is the key of a use: the one that the state names, or the ring's newest where it names none yet.
 func (v *Vault) KeyInForce(use crypto.Use) (string, error) {
@@ -119,27 +128,6 @@ func DecodeClear(persons []byte) (person.Person, error) {
 	}
 	who.Name = p.Name
 	return who, nil
-}
-
-// IsStored tells whether a person of the state is the one of an identity, and gives the identity as it is stored: names
-// that are in the state since before they were folded, or that a peer wrote in its own way, have tokens of that form.
-func (v *Vault) IsStored(found ledger.PersonMatch, i person.Person) (bool, person.Person, error) {
-	if found.NameMatches || found.Person == nil {
-		return found.NameMatches, i, nil
-	}
-	stored, err := v.Open(found.Person.Sealed)
-	if errors.Is(err, ErrSealed) { // the keys of its time are destroyed
-		return false, i, nil
-	}
-	if err != nil {
-		return false, i, err
-	}
-	if !stored.Number.Equal(i.Number) ||
-		person.FoldName(stored.Name.Clear()) != person.FoldName(i.Name.Clear()) {
-		return false, i, nil
-	}
-	i.Name = stored.Name
-	return true, i, nil
 }
 
 // SealBundle seals an identity for messages to other regions, with the commitment that those messages are signed with.

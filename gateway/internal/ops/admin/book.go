@@ -140,27 +140,29 @@ func (s *Server) identifyPersons(e *ledger.Entry, c *bookentry.ValidEntry) error
 	return err
 }
 
-// useStoredNames finds persons whose names the state has in another spelling, and uses the stored spelling for them.
+// useStoredNames finds persons whose names the state has in another form, and uses the stored form for them.
 func (s *Server) useStoredNames(ctx context.Context, entries []ledger.Entry) error {
-	return s.readState(ctx, func(v ledger.View) error {
+	found := make([]ledger.PersonMatch, len(entries))
+	err := s.readState(ctx, func(v ledger.View) error {
 		for i := range entries {
-			p := &entries[i].Person
-			if p.Tokens() == nil {
+			tokens := entries[i].Person.Tokens()
+			if tokens == nil {
 				continue
 			}
-			found, err := v.FindPerson(p.Tokens())
-			if errors.Is(err, ledger.ErrStaleKeys) || err == nil && (found.Person == nil || found.NameMatches) {
-				continue // persons sealed with old keys are sealed again when they are proposed
-			}
-			if err == nil {
-				err = s.useStoredName(found, p)
-			}
-			if err != nil {
-				return err
+			var failed error
+			// Persons who were sealed with old keys are sealed again when they are proposed.
+			if found[i], failed = v.FindPerson(tokens); failed != nil && !errors.Is(failed, ledger.ErrStaleKeys) {
+				return failed
 			}
 		}
 		return nil
 	})
+	for i := 0; i < len(entries) && err == nil; i++ {
+		if found[i].Person != nil && !found[i].NameMatches {
+			err = s.useStoredName(found[i], &entries[i].Person)
+		}
+	}
+	return err
 }
 
 func (s *Server) useStoredName(found ledger.PersonMatch, p *ledger.Person) error {

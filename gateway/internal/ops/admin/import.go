@@ -161,6 +161,9 @@ func (s *Server) importPeopleFile(ctx context.Context) error {
 		return nil
 	}
 	people, err := config.LoadPeople(s.Config.Adapter.PeopleFile)
+	if err == nil {
+		err = s.checkOtherForms(people)
+	}
 	if err != nil {
 		return err
 	}

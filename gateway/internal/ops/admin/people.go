@@ -3,6 +3,7 @@ package admin
 // This file imports insured persons into the embedded book while the region runs, and checks such a list beforehand.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -48,10 +49,33 @@ func (s *Server) readPeople(w http.ResponseWriter, r *http.Request) (config.Peop
 	for i := 0; i < len(checked) && err == nil; i++ {
 		checked[i].who, checked[i].facts, err = s.parseInsured(people.People[i], year)
 	}
+	if err == nil {
+		err = s.checkOtherForms(people)
+	}
 	if err != nil {
 		return people, nil, refuseWith(code.InvalidRequest, err.Error(), "人员文件不正确："+err.Error())
 	}
 	return people, checked, nil
+}
+
+// checkOtherForms rejects a list that has one document in two forms, because only the first would get its balance.
+func (s *Server) checkOtherForms(people config.People) error {
+	first := map[string]int{} // The keys are only those of documents that have several forms.
+	for i, p := range people.People {
+		who, err := person.Parse(cmp.Or(p.IDType, person.IDTypeResident), p.IDNumber, p.Name, s.Config.Region)
+		if err != nil || !who.HasOtherForms() {
+			continue
+		}
+		key := person.DocumentKey(who.IDType, p.IDNumber)
+		at, seen := first[key]
+		if !seen {
+			first[key] = i
+		} else if other := people.People[at]; other.IDType != p.IDType || other.IDNumber != p.IDNumber {
+			return fmt.Errorf("admin: people %[1]d and %[2]d of the people file have the same document: remove one / "+
+				"第%[1]d人与第%[2]d人的证件相同：请删除其一", at+1, i+1)
+		}
+	}
+	return nil
 }
 
 // checkPeople compares a people file with the accounts that the region has. It changes nothing.
@@ -74,11 +98,7 @@ func (s *Server) checkPeople(w http.ResponseWriter, r *http.Request) (any, error
 
 // comparePerson adds the person's place in the file to each list of differences that applies.
 func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *admin.RenamedPeople) error {
-	tokens, err := s.Vault.Tokens(p.who)
-	if err != nil {
-		return err
-	}
-	found, err := v.FindPerson(tokens)
+	found, err := s.Vault.Find(v, p.who)
 	if err != nil || found.Person == nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func Check(e *admin.LifeEvent, region string) (Valid, []bookentry.Problem) {
 		next, wrong := person.Parse(who.IDType, e.IDNumber, e.NewName, region)
 		if out.Next = &next; wrong != nil {
 			problems = append(problems, describePerson(wrong, "new_"))
-		} else if cmp.Or(e.NewIDNumber, e.IDNumber) != e.IDNumber || next.Name.Equal(who.Name) {
+		} else if !keepsDocument(e, who.IDType) || next.Name.Equal(who.Name) {
 			add("new_name", "new_name requires another name and the same number: use new_number if the number changes",
 				"姓名变更须填写不同的新姓名，且证件号码不变：号码变化请办理证件号码变更")
 		}
@@ -92,6 +92,11 @@ func Check(e *admin.LifeEvent, region string) (Valid, []bookentry.Problem) {
 		}
 	}
 	return out, problems
+}
+
+// keepsDocument reports whether an event has no new number, or another form of the old one.
+func keepsDocument(e *admin.LifeEvent, idType string) bool {
+	return e.NewIDNumber == "" || person.DocumentKey(idType, e.NewIDNumber) == person.DocumentKey(idType, e.IDNumber)
 }
 
 // NameDocuments gives birth certificates the region's code. The old identity may have a code that is no longer in use.

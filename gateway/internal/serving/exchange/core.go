@@ -168,10 +168,7 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	var err error
 	switch result.Call {
 	case hold.CallPerson:
-		var a adapters.Account
-		if a, err = t.s.Core.Person(ctx, ledger.CorePerson(who)); err == nil {
-			result.Facts = ledger.FactsOf(a, true)
-		}
+		result.Facts, err = t.askPerson(ctx, who)
 	case hold.CallHold:
 		err = t.askHold(ctx, h, who, result)
 	case hold.CallCapture:
@@ -193,6 +190,20 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 		return result, nil
 	}
 	return result, err
+}
+
+// askPerson reads a payer's account. If the core system has the document in another form, the hold uses that form.
+func (t *term) askPerson(ctx context.Context, who person.Person) (ledger.Facts, error) {
+	a, err := t.s.Core.Person(ctx, ledger.CorePerson(who))
+	if err == nil {
+		return ledger.FactsOf(a, true), nil
+	}
+	if mayHaveOtherForm(who, adapters.ReasonOf(err)) {
+		if i, failed := t.s.FindInsured(ctx, who); i.Facts.Known || failed != nil {
+			return i.Facts, failed
+		}
+	}
+	return ledger.Facts{}, err
 }
 
 // askHold places a hold. A core that does not remember its refusals could still carry out an earlier attempt with the

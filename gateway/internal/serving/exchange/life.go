@@ -4,6 +4,7 @@ package exchange
 
 import (
 	"context"
+	"errors"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
@@ -25,43 +26,70 @@ func (s *Exchange) PrepareLifeEvent(
 	if e.Person, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber()); err != nil || next == nil {
 		return e, err
 	}
-	isRoutine := s.Ledger.InForce().Format >= ledger.FormatRoutine
+	if kind == ledger.LifeNewName && next.HasOtherForms() && next.SameDocument(known.Who) {
+		renamed := known.Who // The document keeps the form that the core system knows.
+		renamed.Name = next.Name
+		next = &renamed
+	}
+	format := s.Ledger.InForce().Format
 	// A newborn often gets a name together with the first identity card.
-	e.Replaced = isRoutine && (next.Name.Equal(who.Name) || who.IDType != person.IDTypeResident)
+	e.Replaced = format >= ledger.FormatRoutine &&
+		(person.SameName(next.Name.Clear(), who.Name.Clear()) || who.IDType != person.IDTypeResident)
 	if s.Core != nil {
-		f, _, failed := s.coreFacts(ctx, *next)
-		if failed != nil {
-			return e, failed
+		if err = s.confirmEvent(ctx, &e, known, *next); err != nil {
+			return e, err
 		}
-		// Two insured people with different numbers and different names are not the same person.
-		other := e.InCore && known.Facts.Status != adapters.StatusTerminated && !next.Name.Equal(who.Name)
-		e.Confirmed = f.Known && (!other || kind == ledger.LifeNewName)
-		if isRoutine && e.Confirmed {
-			e.Facts = &f
-		}
-		_, reason, failed := s.coreFacts(ctx, who)
-		if failed != nil {
-			return e, failed
-		}
-		e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
-		e.MayBeLost = isRoutine && reason != "" && s.Ledger.InForce().History.MayLackEvents(s.Now())
 	}
 	renumbered, err := s.Vault.Person(*next, s.Vault.NewPersonNumber())
 	if err != nil {
 		return e, err
 	}
 	e.New = &renumbered
-	e.Persons, err = s.Vault.SealBundle(*next)
+	if kind == ledger.LifeNewNumber && e.KeepsDocument() && format < ledger.FormatTakeover {
+		// An older node treats a renewed permit as another document.
+		who.Name = known.Who.Name
+		err = errors.Join(s.useWrittenTokens(&e.Person, who), s.useWrittenTokens(e.New, *next))
+	}
+	if err == nil {
+		e.Persons, err = s.Vault.SealBundle(*next)
+	}
 	return e, err
 }
 
-// confirmName replaces the stored name by one that the core system has just confirmed. If that fails, the person's next
-// request tries again.
-func (s *Exchange) confirmName(ctx context.Context, who person.Person) error {
-	if s.Ledger.InForce().Format < ledger.FormatRoutine {
+// confirmEvent adds what the core system says about the old and the new identity.
+func (s *Exchange) confirmEvent(ctx context.Context, e *ledger.LifeEvent, old InsuredPerson, next person.Person) error {
+	f, _, err := s.coreFacts(ctx, next)
+	if err != nil {
+		return err
+	}
+	// Two insured people with different numbers and different names are not the same person.
+	other := e.InCore && old.Facts.Status != adapters.StatusTerminated &&
+		!person.SameName(next.Name.Clear(), old.Who.Name.Clear())
+	e.Confirmed = f.Known && (!other || e.Kind == ledger.LifeNewName)
+	isRoutine := s.Ledger.InForce().Format >= ledger.FormatRoutine
+	if isRoutine && e.Confirmed {
+		e.Facts = &f
+	}
+	_, reason, err := s.coreFacts(ctx, old.Who)
+	e.Replaced = e.Replaced && reason == adapters.ReasonUnknownPerson
+	e.MayBeLost = isRoutine && reason != "" && s.Ledger.InForce().History.MayLackEvents(s.Now())
+	return err
+}
+
+func (s *Exchange) useWrittenTokens(p *ledger.Person, who person.Person) error {
+	tokens, err := s.Vault.WrittenTokens(who)
+	p.SetTokens(tokens)
+	return err
+}
+
+// confirmName stores the identity that the core system has just confirmed. It has a new name, or is another form of the
+// stored identity. If that fails, the person's next request tries again.
+func (s *Exchange) confirmName(ctx context.Context, who person.Person, otherForm bool) error {
+	format := s.Ledger.InForce().Format
+	if format < ledger.FormatRoutine {
 		return nil
 	}
-	c := new(ledger.ConfirmName)
+	c := &ledger.ConfirmName{OtherForm: otherForm && format >= ledger.FormatTakeover}
 	who, err := s.Ledger.InForce().Rules.NameDocument(who, date.Of(s.Now()))
 	if err == nil {
 		c.Person, err = s.Vault.Person(who, s.Vault.NewPersonNumber())

@@ -28,7 +28,7 @@ const offersMax = 32
 // InsuredPerson is a person with what the region knows of them.
 type InsuredPerson struct {
 	No    string        // person number, empty for one whom the state does not know
-	Who   person.Person // with the name as the state has it
+	Who   person.Person // in the form that the state has, or that an external core system knows
 	Facts ledger.Facts  // Known is false for a number that the region does not know, or knows under another name
 }
 
@@ -39,9 +39,9 @@ func (s *Exchange) PersonFacts(ctx context.Context, who person.Person) (string, 
 	return i.No, i.Facts, err
 }
 
-// FindInsured finds a person in the state and asks the region's Book or core about them. The result has the name that
-// a command about the person has to carry. Life events override what an external core reports. A new name that
-// it confirms is stored.
+// FindInsured finds a person in the state and asks the region's Book or core about them. The result has the form that
+// a command about the person has to carry. Life events override what an external core reports. A new name or another
+// form that it confirms is stored.
 func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredPerson, error) {
 	i := InsuredPerson{Who: who}
 	var left *ledger.Departure
@@ -68,10 +68,14 @@ func (s *Exchange) FindInsured(ctx context.Context, who person.Person) (InsuredP
 	if err != nil || s.Core == nil {
 		return i, err
 	}
-	f, _, err := s.coreFacts(ctx, who)
-	if i.Facts = left.Correct(f); i.Facts.Known && renamed {
-		err = s.confirmName(ctx, who)
+	m, err := s.findCoreForm(ctx, i.No, i.Who, who)
+	if i.Facts = left.Correct(m.facts); !i.Facts.Known {
+		return i, err
 	}
+	if i.No != "" && (renamed || !m.who.Equal(i.Who)) {
+		err = s.confirmName(ctx, m.who, !renamed)
+	}
+	i.Who = m.who
 	return i, err
 }
 
@@ -318,7 +322,7 @@ func (s *Exchange) PayerFacts(ctx context.Context, grantID string) (*ledger.Fact
 	if err != nil {
 		return nil, err
 	}
-	f, _, err := s.coreFacts(ctx, who)
+	f, _, err := s.storedFacts(ctx, who)
 	return &f, err
 }
 

@@ -85,18 +85,22 @@ func (s *Exchange) askHint(
 	question := &wirepb.Body{Kind: &wirepb.Body_CheckPerson{CheckPerson: &wirepb.CheckPerson{Moved: hint}}}
 	got, err := s.Ask(ctx, at, question, disclosed)
 	list := got.Body.GetCheckPersonAnswer().GetPaid()
-	for _, paid := range list[:min(len(list), ledger.HintPersonsMax)] {
-		if bytes.Equal(paid.GetCheck(), s.digestIdentity(who)) && adapters.ValidRef(paid.GetPaymentId()) {
+	written, general := s.digestIdentity(who)
+	for _, paid := range list[:min(len(list), 2*ledger.HintPersonsMax)] {
+		isSame := bytes.Equal(paid.GetCheck(), written) || bytes.Equal(paid.GetCheck(), general)
+		if isSame && adapters.ValidRef(paid.GetPaymentId()) {
 			return paid.GetPaymentId(), nil
 		}
 	}
 	return "", err
 }
 
-// digestIdentity distinguishes people with the same masks. It is too short to reveal what the masks hide.
-func (s *Exchange) digestIdentity(who person.Person) []byte {
-	sum := s.Vault.Hash([]byte(who.Number.Clear()), []byte(who.Name.Clear()))
-	return sum[:2]
+// digestIdentity distinguishes people with the same masks. It is too short to reveal what the masks hide. The
+// first digest is that of the written form, which an older region compares. The second is equal for all forms.
+func (s *Exchange) digestIdentity(who person.Person) ([]byte, []byte) {
+	written := s.Vault.Hash([]byte(who.Number.Clear()), []byte(who.Name.Clear()))
+	general := s.Vault.Hash([]byte(who.WithoutRenewals().Number.Clear()), []byte(person.NameKey(who.Name.Clear())))
+	return written[:2], general[:2]
 }
 
 func (t *term) answerHint(
@@ -114,7 +118,11 @@ func (t *term) answerHint(
 		if failed != nil {
 			return nil, failed
 		}
-		a.Paid = append(a.Paid, &wirepb.PaidPremium{PaymentId: p.ID, Check: t.s.digestIdentity(who)})
+		written, general := t.s.digestIdentity(who)
+		a.Paid = append(a.Paid, &wirepb.PaidPremium{PaymentId: p.ID, Check: written})
+		if !bytes.Equal(general, written) {
+			a.Paid = append(a.Paid, &wirepb.PaidPremium{PaymentId: p.ID, Check: general})
+		}
 	}
 	return a, err
 }

@@ -45,7 +45,7 @@ func (s *Exchange) findAccount(ctx context.Context, sealed []byte) (ledger.Facts
 	if err != nil {
 		return ledger.Facts{}, nil //nolint:nilerr // no hold can be placed for this payer either
 	}
-	f, _, err := s.coreFacts(ctx, who)
+	f, _, err := s.storedFacts(ctx, who)
 	return f, err
 }
 

@@ -115,7 +115,7 @@ func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding
 		s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
 		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on
 	}
-	f, reason, err := s.coreFacts(ctx, who)
+	f, reason, err := s.storedFacts(ctx, who)
 	return personFinding{standing: f.Standing(), reason: reason}, err
 }
 

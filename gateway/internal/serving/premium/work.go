@@ -3,6 +3,7 @@ package premium
 // This file does the leader's part of a premium: it asks the core system, and begins the payment or registers it.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/service"
@@ -58,6 +60,7 @@ func (t *term) handlePremium(ctx context.Context, key string) error {
 func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder, error) {
 	var o *service.PremiumOrder
 	var sealed []byte
+	var stored *ledger.PersonRecord
 	err := t.c.Log.ReadStale(func(r consensus.Reader) error {
 		v := t.c.Ledger.View(r)
 		rec, err := v.Premium(key)
@@ -67,6 +70,9 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 		if sealed, err = readIdentity(v, rec); err != nil || sealed == nil {
 			return err
 		}
+		if stored, err = v.Person(rec.Person); err != nil {
+			return err
+		}
 		o = &service.PremiumOrder{Premium: *rec}
 		o.Grants, err = v.PremiumGrants(rec.Purpose, rec.Person, t.c.Now())
 		return err
@@ -74,7 +80,7 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 	if err != nil || o == nil {
 		return nil, err
 	}
-	who, failed := t.c.Vault.Open(sealed)
+	who, failed := t.openCoreForm(sealed, stored)
 	if failed != nil { // nothing can be done but wait for the keys
 		t.c.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of an insured person")
 		o = nil
@@ -82,6 +88,17 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 		o.Who, _ = t.c.Ledger.InForce().Rules.NameDocument(who, date.Of(t.c.Now())) // without a code, the core refuses
 	}
 	return o, nil
+}
+
+// openCoreForm decrypts an identity. A payment has the form that its caller wrote, but the core system may know only the
+// stored one.
+func (t *term) openCoreForm(sealed []byte, stored *ledger.PersonRecord) (person.Person, error) {
+	who, err := t.c.Vault.Open(sealed)
+	if err != nil || stored == nil || bytes.Equal(stored.Sealed, sealed) {
+		return who, err
+	}
+	_, who, err = t.c.Vault.IsStored(ledger.PersonMatch{Person: stored}, who)
+	return who, err
 }
 
 // readIdentity returns the sealed person of a premium. A registration keeps the identity of its payment after a change

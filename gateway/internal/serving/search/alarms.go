@@ -130,3 +130,20 @@ func (j Judge) addAlarm(v ledger.View, c *admin.Case, name ledger.Alarm) error {
 	c.Next = a.Next
 	return err
 }
+
+// nameDuplicates adds the masked identities of both people to the cause of the alarm person_duplicate.
+func nameDuplicates(v ledger.View, a *admin.Alarm) error {
+	for no := range strings.SplitSeq(a.ID, "/") {
+		p, err := v.Person(no)
+		if err != nil {
+			return err
+		}
+		if p != nil {
+			a.Cause = joinWords(a.Cause, say("%s 为 %s。", "%s is %s.", no, nameMasked(p.MaskedName, p.MaskedNumber)))
+		}
+	}
+	if a.Next != nil {
+		a.Next.Cause = a.Cause
+	}
+	return nil
+}

@@ -25,9 +25,14 @@ func formatSettle(i *ledger.Irregular) string {
 	return "gateway clearing settle " + quoteWord(i.ID) + " --as paid --reference TEXT"
 }
 
-// ExplainAlarm is DescribeAlarm with the command that settles the alarm's irregular item, if one is open.
+// ExplainAlarm is DescribeAlarm with the command that settles the alarm's irregular item, if one is open. It
+// also names duplicate people.
 func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, error) {
 	out := j.DescribeAlarm(a)
+	if a.What == ledger.AlarmPersonDuplicate {
+		err := nameDuplicates(v, &out)
+		return out, err
+	}
 	if out.Next == nil || !slices.Contains(claimAlarms, a.What) {
 		return out, nil
 	}

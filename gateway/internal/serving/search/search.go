@@ -81,16 +81,13 @@ func FindSubject(v ledger.View, keys *vault.Vault, word string) (Subject, error)
 		if wrong != nil {
 			continue
 		}
-		err := keys.WithTokens(person.Person{IDType: kind, Number: number}, func(tokens ledger.Tokens) error {
-			found, failed := v.FindPerson(tokens)
-			if p := found.Person; p != nil && !slices.Contains(s.Numbers, found.No) {
-				s.Numbers = append(s.Numbers, found.No)
-				s.Known = &wirepb.MaskedPerson{Number: p.MaskedNumber, Name: p.MaskedName, Region: p.Region}
-			}
-			return failed
-		})
+		found, err := keys.Find(v, person.Person{IDType: kind, Number: number})
 		if err != nil {
 			return s, err
+		}
+		if p := found.Person; p != nil && !slices.Contains(s.Numbers, found.No) {
+			s.Numbers = append(s.Numbers, found.No)
+			s.Known = &wirepb.MaskedPerson{Number: p.MaskedNumber, Name: p.MaskedName, Region: p.Region}
 		}
 		s.Mask, s.Certain = number.Mask(), s.Certain || kind == person.IDTypeResident || len(s.Numbers) > 0
 	}
@@ -258,7 +255,7 @@ func (f *Finder) matchesID(ids ...string) bool {
 
 func (f *Finder) matchesPayment(p *ledger.PaymentRecord) bool {
 	if who, b := f.Ask.GetPatient(), &p.Beneficiary; who != nil &&
-		(b.Region != f.Asker || b.MaskedNumber != who.GetNumber() || b.MaskedName != who.GetName()) {
+		(b.Region != f.Asker || b.MaskedNumber != who.GetNumber() || !person.SameName(b.MaskedName, who.GetName())) {
 		return false
 	}
 	// A mask of stars alone would fit everybody with a short number.

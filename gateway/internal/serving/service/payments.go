@@ -58,7 +58,7 @@ func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 		o.DecideWithin = time.Duration(rules.DecideWithinSecondsMax) * time.Second
 	}
 	switch {
-	case !o.Holder.Equal(o.Beneficiary.Number):
+	case !o.Beneficiary.HasNumber(o.Holder):
 		s.Audit("impersonation", slog.String("beneficiary", o.Beneficiary.Number.Mask()),
 			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
 			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))

@@ -52,6 +52,7 @@ type Config struct {
 	Absent []federation.Region // regions without nodes, which the test plays itself
 	Cores  map[federation.Region]adapters.Core
 	Nodes  int // of each region; 0: one
+	Format int // the data format in which the regions begin; 0: the newest
 	// OwnRings gives every node a key ring of its own; its keys are copied when the federation is made.
 	OwnRings bool
 	// RotationRate is how many records a second a key rotation looks at; 0: the gateway's own.
@@ -374,6 +375,7 @@ func (f *Federation) makeNode(r *Region, n *Node) error {
 		return err
 	}
 	n.Vault.SetKeySource(func() ledger.KeysRecord { return n.Ledger.InForce().Keys })
+	n.Vault.SetStateSource(n.Log, n.Ledger)
 	metrics, err := exchange.NewMetrics(n.Registry)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package regiontest
 // This file runs the regions of a Federation, and restores one from a backup.
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -104,7 +105,8 @@ func (f *Federation) InstallRules(ctx context.Context) error {
 			return err
 		}
 		for _, c := range []state.Command{
-			&ledger.Upgrade{Format: ledger.FormatNewest}, &ledger.SetRules{Rules: data}, &ledger.SetDirectory{Signed: f.signed},
+			&ledger.Upgrade{Format: cmp.Or(f.config.Format, ledger.FormatNewest)},
+			&ledger.SetRules{Rules: data}, &ledger.SetDirectory{Signed: f.signed},
 		} {
 			if _, err := r.Put(ctx, c); err != nil {
 				return err

@@ -30,14 +30,23 @@ func (x *Tx) RenamePerson(no string, rec *ledger.PersonRecord, found *ledger.Per
 	}
 	x.RememberMasks(no)
 	rec.Name, rec.Sealed, rec.MaskedName = now.Name, renamed.Sealed, renamed.MaskedName
+	if x.isRenewed(rec, renamed) {
+		rec.MaskedNumber = renamed.MaskedNumber
+	}
 	x.Persons.Put(no, rec)
 	return true
 }
 
-// StoreName returns the person's number if the name has changed, and otherwise "".
+// isRenewed reports whether a person's travel permit has other renewal digits than the stored one.
+func (x *Tx) isRenewed(rec *ledger.PersonRecord, p *ledger.Person) bool {
+	return x.Format >= ledger.FormatTakeover && rec.MaskedNumber != p.MaskedNumber
+}
+
+// StoreName returns the person's number if the name or the renewal digits have changed, and otherwise "".
 func (x *Tx) StoreName(p *ledger.Person) string {
 	no, found := x.FindPerson(p)
-	if rec := x.Persons.Get(no); rec == nil || rec.Name == found.Name || !x.RenamePerson(no, rec, found, p) {
+	rec := x.Persons.Get(no)
+	if rec == nil || rec.Name == found.Name && !x.isRenewed(rec, p) || !x.RenamePerson(no, rec, found, p) {
 		return ""
 	}
 	return no
@@ -47,7 +56,8 @@ func (x *Tx) StoreName(p *ledger.Person) string {
 // rename the people of this region, or those of a third one.
 func (x *Tx) RenameVisitor(p *ledger.Person) bool {
 	no, rec, named := x.FindPersonRecord(p)
-	if x.Format < ledger.FormatRoutine || rec == nil || named || rec.InBook || rec.Region != p.Region {
+	if x.Format < ledger.FormatRoutine || rec == nil || named && !x.isRenewed(rec, p) || rec.InBook ||
+		rec.Region != p.Region {
 		return false
 	}
 	judge := ledger.LifeJudge{State: x.Txn, Self: x.Self}

@@ -65,9 +65,13 @@ func (x *Tx) applyLifeEvent(now time.Time, c *ledger.EnterLifeEvents, e *ledger.
 	case ledger.LifeDeathWithdrawn:
 		x.liftDeparture(now, no, x.Departure(no).Status)
 	case ledger.LifeNewNumber:
-		x.renumberPerson(now, no, e)
+		if e.KeepsDocument() {
+			x.announceIdentity(x.storeForm(e.New), e.Persons)
+		} else {
+			x.renumberPerson(now, no, e)
+		}
 	case ledger.LifeNewName:
-		x.renameResident(e.New, e.Persons)
+		x.announceIdentity(x.StoreName(e.New), e.Persons)
 	}
 	x.TouchPerson(no)
 	x.MarkFound(no)

@@ -18,19 +18,32 @@ func (x *Tx) ConfirmName(now time.Time, c *ledger.ConfirmName) state.Outcome {
 	if x.History.InRecovery() {
 		return state.Refuse(code.RegionRecovering)
 	}
-	no := x.renameResident(&c.Person, c.Persons)
-	if no != "" {
+	if c.OtherForm && x.Format >= ledger.FormatTakeover {
+		// No other region is notified, because an older one would reject the form that it has accepted so far.
+		return state.Outcome{ID: x.storeForm(&c.Person)}
+	}
+	no := x.StoreName(&c.Person)
+	if x.announceIdentity(no, c.Persons); no != "" {
 		x.WriteAudit(now, access.AuditLine(eventLife, ledger.ByGateway, no, auditlog.ResultDone,
 			access.Attr("kind", string(ledger.LifeNewName)), access.Attr("person", no)))
 	}
 	return state.Outcome{ID: no}
 }
 
-// renameResident is StoreName for one of this region's people. It notifies the other regions of their grants.
-func (x *Tx) renameResident(p *ledger.Person, forPeers ledger.PersonBundle) string {
-	no := x.StoreName(p)
-	if no == "" {
+// storeForm stores another form of a known person's identity. It returns the person's number, or "" for nobody.
+func (x *Tx) storeForm(p *ledger.Person) string {
+	no, found := x.FindPerson(p)
+	if rec := x.Persons.Get(no); rec == nil || !x.RenamePerson(no, rec, found, p) {
 		return ""
+	}
+	x.MarkFound(no)
+	return no
+}
+
+// announceIdentity notifies the other regions of a resident's grants that the identity has changed. no may be empty.
+func (x *Tx) announceIdentity(no string, forPeers ledger.PersonBundle) {
+	if no == "" {
+		return
 	}
 	rec := x.Persons.Get(no)
 	rec.Renumbered = &ledger.Renumbering{At: x.Now, Persons: forPeers}
@@ -47,5 +60,4 @@ func (x *Tx) renameResident(p *ledger.Person, forPeers ledger.PersonBundle) stri
 			x.SendNewNumber(g)
 		}
 	}
-	return no
 }

@@ -9,6 +9,7 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
@@ -114,7 +115,12 @@ func (x *Tx) mayBePatient(p *ledger.PaymentRecord, no string) bool {
 	}
 	who := x.Persons.Get(no)
 	return x.Format < ledger.FormatRoutine || who == nil || p.Beneficiary.MaskedNumber == "" ||
-		who.MaskedNumber == p.Beneficiary.MaskedNumber
+		x.mayBeSameNumber(who.MaskedNumber, p.Beneficiary.MaskedNumber)
+}
+
+// mayBeSameNumber compares two masked numbers.
+func (x *Tx) mayBeSameNumber(a, b string) bool {
+	return a == b || x.Format >= ledger.FormatTakeover && person.MayBeSameNumber(a, b)
 }
 
 // AttributeHold gives a recovered hold the grant that two operators name.

@@ -39,5 +39,6 @@ export const alarmLabels = {
   link_anew: { zh: "链路已重启", en: "link restarted" },
   differences: { zh: "链路记录不一致", en: "differences" },
   member_revoked: { zh: "成员密钥已吊销", en: "member revoked" },
+  person_duplicate: { zh: "人员重复", en: "duplicate person" },
   person_twice: { zh: "人员索引重复", en: "person indexed twice" },
 };
