@@ -55,6 +55,15 @@ func (b *progressBar) advance(n int) {
 		b.what)
 }
 
+// count shows on a terminal how far a long task with an unknown total has come.
+func (b *progressBar) count(n int) {
+	const step = 2000
+	if b.moves && n-b.done >= step {
+		b.done, b.shown = n, 0
+		_, _ = fmt.Fprintf(b.out, "\r%s: %d", b.what, n)
+	}
+}
+
 // end ends the line of the bar.
 func (b *progressBar) end() {
 	if b.moves && b.shown >= 0 {

@@ -7,9 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/bookentry"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // book are the commands about the embedded book of a region without a core system.
@@ -37,17 +39,17 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 	if !b.DryRun && b.Admin == "" {
 		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
-	file := bookentry.File{Path: b.File, Choice: b.choice(), Kind: b.Kind}
-	var refusals spreadsheet.Refusals
-	sum, err := file.Each(&refusals, func(int, bookentry.Entry) error { return ctx.Err() })
-	if err == nil {
-		err = p.print("%s", sum.About.Summary())
-	}
+	file := bookentry.File{Path: b.File, Kind: b.Kind}
+	var sum bookentry.Summary
+	err := b.checkFile(ctx, p, bilingual.Text{EN: "nothing was posted", ZH: "未录入任何业务"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			var err error
+			file.Choice = choice
+			sum, err = file.Each(refusals, func(int, bookentry.Entry) error { return nil })
+			return sum.About, err
+		})
 	if err != nil {
 		return err
-	}
-	if refusals.All > 0 {
-		return p.printRefusals(&refusals, "nothing was posted", "未录入任何业务")
 	}
 	for _, k := range bookentry.Kinds() {
 		if s := sum.Kinds[k.Kind]; s.Entries > 0 {
@@ -65,6 +67,8 @@ func (b *bookPost) Run(ctx context.Context, p *Program) error {
 			sum.Rows, sum.Rows)
 	}
 	s := &entrySender{p: p, to: b.remote, total: sum.Rows, bar: p.newProgressBar("posting / 录入", sum.Rows)}
+	var refusals spreadsheet.Refusals
+	file.Choice = b.choice()
 	_, err = file.Each(&refusals, func(row int, e bookentry.Entry) error { return s.addEntry(ctx, row, e) })
 	if err == nil {
 		err = s.sendBatch(ctx)
@@ -85,8 +89,33 @@ type entrySender struct {
 	rows    []int
 	entries []bookentry.Entry
 	sum     bookentry.Answer
-	refused []string // lines, at most spreadsheet.RefusalsMax
-	acts    []string // lines, one for each call
+	refused []*rejection // one for each reason
+	acts    []string     // lines, one for each call
+}
+
+// rejection has the entries that the region has rejected for one reason.
+type rejection struct {
+	reason bilingual.Text
+	number string // of the first entry
+	rows   spreadsheet.Rows
+}
+
+func (r *rejection) describe(v voice) string {
+	switch r.rows.Count {
+	case 0:
+		return r.number + ": " + v.sayPair(r.reason.EN, r.reason.ZH)
+	case 1:
+		return v.Sprintf("row %s, %s: %s / 第%s行：%s", &r.rows, r.number, r.reason.EN, &r.rows, r.reason.ZH)
+	}
+	return (&spreadsheet.RowError{Reason: r.reason}).InRows(r.rows).Error()
+}
+
+func (s *entrySender) noteRejected(r bookentry.Result, row int) {
+	i := slices.IndexFunc(s.refused, func(known *rejection) bool { return known.reason == *r.Reason })
+	if i < 0 {
+		i, s.refused = len(s.refused), append(s.refused, &rejection{reason: *r.Reason, number: r.Number})
+	}
+	s.refused[i].rows.Add(row)
 }
 
 func (s *entrySender) addEntry(ctx context.Context, row int, e bookentry.Entry) error {
@@ -122,12 +151,8 @@ func (s *entrySender) sendCall(ctx context.Context, path string, call any, rows 
 		return err
 	}
 	for _, r := range out.Results {
-		if r.State == bookentry.Refused && len(s.refused) < spreadsheet.RefusalsMax {
-			line := r.Number + ": " + s.p.err.sayPair(r.Reason.EN, r.Reason.ZH)
-			if row := rows[r.Number]; row > 0 {
-				line = s.p.err.Sprintf("row %d, %s: %s / 第%d行：%s", row, r.Number, r.Reason.EN, row, r.Reason.ZH)
-			}
-			s.refused = append(s.refused, line)
+		if r.State == bookentry.Refused {
+			s.noteRejected(r, rows[r.Number])
 		}
 	}
 	if out.Act != nil {
@@ -144,13 +169,10 @@ func (s *entrySender) sendCall(ctx context.Context, path string, call any, rows 
 // printSummary prints the sums, also if only a part was sent.
 func (s *entrySender) printSummary(err error) error {
 	s.bar.end()
-	for _, line := range s.refused {
-		_, _ = fmt.Fprintln(s.p.Stderr, line)
+	for _, r := range s.refused {
+		_, _ = fmt.Fprintln(s.p.Stderr, r.describe(s.p.err))
 	}
 	a, p := s.sum, s.p
-	if rest := a.Refused - len(s.refused); rest > 0 {
-		p.warn("%d more entries were rejected / 另有%d条被拒绝\n", rest, rest)
-	}
 	var said error
 	for _, line := range s.acts {
 		said = errors.Join(said, p.print("%s\n", line))

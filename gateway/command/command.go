@@ -42,6 +42,8 @@ type Program struct {
 	// user to ask.
 	Ask    func(question string) (string, error)
 	Secret func(question string) ([]byte, error)
+	// Terminal has the answers to questions about a file, which go to Stderr. If it is nil, no such question is asked.
+	Terminal io.Reader
 	// Now is the clock; nil: the system's.
 	Now func() time.Time
 	// LookupEnv reads an environment variable. If it is nil, the program uses no variable, locale or profile.

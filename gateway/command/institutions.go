@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/institutionfile"
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 const institutionsPath = "/admin/v1/institutions"
@@ -48,7 +49,7 @@ func (i *institutionsImport) Run(ctx context.Context, p *Program) error {
 	if !i.DryRun && i.Admin == "" {
 		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
-	request, err := i.readFile(p)
+	request, err := i.readFile(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -74,25 +75,26 @@ func (i *institutionsImport) Run(ctx context.Context, p *Program) error {
 }
 
 // readFile prints how the file was read and what it contains.
-func (i *institutionsImport) readFile(p *Program) (admin.InstitutionImport, error) {
+func (i *institutionsImport) readFile(ctx context.Context, p *Program) (admin.InstitutionImport, error) {
 	out := admin.InstitutionImport{Replace: i.Replace, MaxRemovals: i.MaxRemovals}
-	file := institutionfile.File{Path: i.File, Choice: i.choice(), Kind: i.Kind, Action: i.Action}
+	file := institutionfile.File{Path: i.File, Kind: i.Kind, Action: i.Action}
 	for _, word := range i.Purposes {
 		if !policy.Purpose(word).Openable() {
 			return out, usageErrorf("--purposes: %q is not one of %v", word, policy.Purposes())
 		}
 		file.Purposes = append(file.Purposes, policy.Purpose(word))
 	}
-	var refusals spreadsheet.Refusals
-	list, err := file.Read(&refusals)
-	if err == nil {
-		err = p.print("%s", list.About.Summary())
-	}
+	var list institutionfile.List
+	err := i.checkFile(ctx, p, bilingual.Text{EN: "nothing was imported", ZH: "未导入任何机构"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			var err error
+			file.Choice = choice
+			list, err = file.Read(refusals)
+			return list.About, err
+		})
 	switch {
 	case err != nil:
 		return out, err
-	case refusals.All > 0:
-		return out, p.printRefusals(&refusals, "nothing was imported", "未导入任何机构")
 	case len(list.Put)+len(list.Remove) == 0:
 		return out, errors.Join(p.print("the file has no institutions / 文件中没有机构\n"), errEmptyFile)
 	}

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/lifeevent"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 type peopleEvent struct {
@@ -55,16 +56,16 @@ func (e *peopleEvents) Run(ctx context.Context, p *Program) error {
 	if !e.DryRun && e.Admin == "" {
 		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
-	var refusals spreadsheet.Refusals
-	rows, about, err := lifeevent.File{Path: e.File, Choice: e.choice(), Kind: e.Kind}.Read(&refusals)
-	if err == nil {
-		err = p.print("%s", about.Summary())
-	}
+	var rows []lifeevent.Row
+	err := e.checkFile(ctx, p, bilingual.Text{EN: "nothing was entered", ZH: "未登记任何业务"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			read, about, err := lifeevent.File{Path: e.File, Choice: choice, Kind: e.Kind}.Read(refusals)
+			rows = read
+			return about, err
+		})
 	switch {
 	case err != nil:
 		return err
-	case refusals.All > 0:
-		return p.printRefusals(&refusals, "nothing was entered", "未登记任何业务")
 	case len(rows) == 0:
 		return errors.Join(p.print("the file has no events / 文件中没有业务记录\n"), errEmptyFile)
 	}
@@ -107,7 +108,7 @@ func sendLifeEvents(ctx context.Context, p *Program, to remote, rows []lifeevent
 	case err != nil:
 		return err
 	case len(s.refused) > 0:
-		return refusedErrorf("%s", s.refused[0])
+		return refusedErrorf("%s", s.refused[0].describe(p.err))
 	case len(s.acts) > 0:
 		return p.print("%s\n", s.acts[0])
 	case s.sum.Repeated > 0:

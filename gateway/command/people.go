@@ -32,16 +32,6 @@ var (
 	errInvalidRows = refuseWith("correct the rows above, and run the command again", "请更正上述各行后重新执行")
 )
 
-// fileChoice has the flags of all commands that read an office file.
-type fileChoice struct {
-	Sheet        string   `help:"Sheet to read, if the workbook has several lists."`
-	IgnoreColumn []string `placeholder:"COLUMN" sep:"none" help:"Heading or letter of a column to ignore (repeatable)."`
-}
-
-func (c *fileChoice) choice() spreadsheet.Choice {
-	return spreadsheet.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn}
-}
-
 type peopleImport struct {
 	remote
 	fileChoice
@@ -60,18 +50,19 @@ func (i *peopleImport) Run(ctx context.Context, p *Program) error {
 	if !i.DryRun && i.Admin == "" {
 		return usageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
-	file := peoplefile.File{Path: i.File, Choice: i.choice(), Scheme: i.Scheme, Status: i.Status}
-	var refusals spreadsheet.Refusals
-	sum, err := file.Each(&refusals, func(int, config.Person) error { return ctx.Err() })
-	if err == nil {
-		err = p.print("%s", sum.About.Summary())
-	}
+	file := peoplefile.File{Path: i.File, Scheme: i.Scheme, Status: i.Status}
+	var sum peoplefile.Summary
+	err := i.checkFile(ctx, p, bilingual.Text{EN: nobodyImported, ZH: nobodyImportedZH},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			var err error
+			file.Choice = choice
+			sum, err = file.Each(refusals, func(int, config.Person) error { return nil })
+			return sum.About, err
+		})
 	if err != nil {
 		return err
 	}
-	if refusals.All > 0 {
-		return p.printRefusals(&refusals, nobodyImported, nobodyImportedZH)
-	}
+	file.Choice = i.choice()
 	if err = p.printPeopleSummary(&sum); err != nil {
 		return err
 	}

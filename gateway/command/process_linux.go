@@ -35,6 +35,19 @@ func AskTerminal(question string) (string, error) {
 	return string(line), err
 }
 
+// TerminalInput returns standard input if a user can see questions and type answers, and otherwise nil.
+func TerminalInput() io.Reader {
+	for _, fd := range []int{unix.Stdin, unix.Stderr} {
+		if _, err := unix.IoctlGetTermios(fd, unix.TCGETS); err != nil {
+			return nil
+		}
+	}
+	if group, err := unix.IoctlGetUint32(unix.Stdin, unix.TIOCGPGRP); err == nil && int(group) != unix.Getpgrp() {
+		return nil // a background job would be stopped if it read
+	}
+	return os.Stdin
+}
+
 // AskSecret asks a question on the terminal, which does not show what is typed.
 func AskSecret(question string) ([]byte, error) { return promptTerminal(question, false) }
 

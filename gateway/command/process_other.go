@@ -2,6 +2,8 @@
 
 package command
 
+import "io"
+
 // NoCoreDumps does nothing on this system: turn core dumps off in its settings.
 func NoCoreDumps() error { return nil }
 
@@ -9,6 +11,9 @@ func NoCoreDumps() error { return nil }
 func AskTerminal(string) (string, error) {
 	return "", usageErrorf("terminal prompts are not supported on this system")
 }
+
+// TerminalInput returns nil, so no questions about a file are asked.
+func TerminalInput() io.Reader { return nil }
 
 // AskSecret always fails, as AskTerminal does.
 func AskSecret(string) ([]byte, error) {

@@ -130,7 +130,7 @@ func (c *reconcileRun) Run(ctx context.Context, p *Program) error {
 	if c.Peer = cmp.Or(c.Peer, admin.CorePeer); c.Peer != admin.CorePeer {
 		return usageErrorf("--file is only for the core system: remove --peer (--file 仅用于核心系统，请去掉 --peer)")
 	}
-	body, err := c.readFile(p)
+	body, err := c.readFile(ctx, p)
 	if err != nil {
 		return err
 	}

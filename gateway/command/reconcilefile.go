@@ -5,8 +5,8 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -40,36 +40,39 @@ func isCoreBusiness(row spreadsheet.Row) bool {
 
 // readFile returns the gateway's movements in the file as JSON lines. The summary goes to standard error, because
 // standard output may be JSON.
-func (c *reconcileRun) readFile(p *Program) ([]byte, error) {
+func (c *reconcileRun) readFile(ctx context.Context, p *Program) ([]byte, error) {
 	var body bytes.Buffer
-	var refusals spreadsheet.Refusals
-	options := spreadsheet.Options{Choice: c.choice(), Columns: coreColumns(), Foreign: isCoreBusiness}
-	about, err := spreadsheet.Each(c.File, options, &refusals, func(row spreadsheet.Row) error {
-		if row.Refused {
-			return nil
-		}
-		ref := row.Cell("ref")
-		if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
-			return ref.Refuse(bilingual.Text{EN: "the reference was changed or contains a note", ZH: "流水号被改动或带有附注"},
-				bilingual.Text{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
-		}
-		kind, wrongKind := row.Code("kind")
-		amount, wrongAmount := row.Cell("amount").Amount()
-		return cmp.Or(wrongKind, wrongAmount,
-			json.NewEncoder(&body).Encode(admin.CoreEntry{Ref: ref.Text, Kind: kind, Fen: amount.Fen()}))
-	})
-	if err != nil {
-		return nil, err
-	}
-	_, _ = fmt.Fprint(p.Stderr, about.Summary())
-	if others := &about.Foreign; others.Count > 0 {
+	var others spreadsheet.Rows
+	err := c.checkFile(ctx, p.onStderr(), bilingual.Text{EN: "nothing was compared", ZH: "未进行对账"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			body.Reset()
+			options := spreadsheet.Options{Choice: choice, Columns: coreColumns(), Foreign: isCoreBusiness}
+			about, err := spreadsheet.Each(c.File, options, refusals, func(row spreadsheet.Row) error {
+				return encodeMovement(&body, row)
+			})
+			others = about.Foreign
+			return about, err
+		})
+	if others.Count > 0 {
 		p.warn("rows skipped because their reference does not begin with h-: %[1]d (rows %[2]s) "+
-			"/ 有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, others)
+			"/ 有 %[1]d 行的流水号不以 h- 开头，未参与对账（第%[2]s行）\n", others.Count, &others)
 	}
-	if refusals.All > 0 {
-		return nil, p.onStderr().printRefusals(&refusals, "nothing was compared", "未进行对账")
+	return body.Bytes(), err
+}
+
+func encodeMovement(body *bytes.Buffer, row spreadsheet.Row) error {
+	if row.Refused {
+		return nil
 	}
-	return body.Bytes(), nil
+	ref := row.Cell("ref")
+	if !strings.HasPrefix(ref.Text, "h-") || strings.ContainsFunc(ref.Text, isOutsideReference) {
+		return ref.Refuse(bilingual.Text{EN: "the reference was changed or contains a note", ZH: "流水号被改动或带有附注"},
+			bilingual.Text{EN: "write it exactly as the gateway sent it", ZH: "请按网关发送的原样填写"})
+	}
+	kind, wrongKind := row.Code("kind")
+	amount, wrongAmount := row.Cell("amount").Amount()
+	return cmp.Or(wrongKind, wrongAmount,
+		json.NewEncoder(body).Encode(admin.CoreEntry{Ref: ref.Text, Kind: kind, Fen: amount.Fen()}))
 }
 
 func isOutsideReference(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("()[]", r) }

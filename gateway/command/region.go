@@ -5,6 +5,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"context"
 	_ "embed"
 	"encoding/base64"
 	"encoding/json"
@@ -27,6 +28,7 @@ import (
 	"gongji/gateway/internal/formats/peoplefile"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/platformcheck"
+	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -62,6 +64,8 @@ type regionInit struct {
 	Rules    string   `placeholder:"FILE" help:"Initial rules. Default: invented sample rules for a pilot region."`
 	People   string   `placeholder:"FILE" help:"List of insured persons for the embedded account store."`
 	Platform []string `placeholder:"FILE" help:"Public key of an initial platform. The file name is its key ID."`
+
+	fileChoice
 }
 
 // nodePlan is where a new node will run.
@@ -122,7 +126,7 @@ func (c *regionInit) planNodes() ([]nodePlan, error) {
 }
 
 // Run makes the region's folder, whole or not at all.
-func (c *regionInit) Run(p *Program) error {
+func (c *regionInit) Run(ctx context.Context, p *Program) error {
 	if !federation.Region(c.Code).Valid() || c.Name == "" || len(c.Nodes) == 0 || len(c.Brokers) == 0 || c.Port < 1 {
 		return usageErrorf("specify a six-digit region code, --name, --nodes, --brokers and a --port above 0 " +
 			"/ 须提供六位代码、--name、--nodes 和 --brokers，且 --port 大于 0")
@@ -135,7 +139,7 @@ func (c *regionInit) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	shared, err := c.readInputs(p)
+	shared, err := c.readInputs(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -163,7 +167,7 @@ func (c *regionInit) Run(p *Program) error {
 }
 
 // readInputs returns the user's files of which every node gets a copy.
-func (c *regionInit) readInputs(p *Program) (folderContent, error) {
+func (c *regionInit) readInputs(ctx context.Context, p *Program) (folderContent, error) {
 	shared := folderContent{}
 	var err error
 	for name, from := range map[string]string{
@@ -178,29 +182,24 @@ func (c *regionInit) readInputs(p *Program) (folderContent, error) {
 		}
 	}
 	if c.People != "" {
-		shared["people.json"], err = c.convertPeople(p)
+		shared["people.json"], err = c.convertPeople(ctx, p)
 	}
 	return shared, err
 }
 
-func (c *regionInit) convertPeople(p *Program) ([]byte, error) {
+func (c *regionInit) convertPeople(ctx context.Context, p *Program) ([]byte, error) {
 	var list config.People
-	var refusals spreadsheet.Refusals
-	sum, err := peoplefile.File{Path: c.People}.Each(&refusals, func(_ int, who config.Person) error {
-		if list.People = append(list.People, who); len(list.People) > config.PeopleMax {
-			return refuseWith("the list has more than %d persons: start the region, and then use gateway people import",
-				"超过 %d 人：请在启动后用 gateway people import 导入", config.PeopleMax)
-		}
-		return nil
-	})
-	if err == nil {
-		err = p.print("%s", sum.About.Summary())
-	}
+	err := c.checkFile(ctx, p, bilingual.Text{EN: "nothing was created", ZH: "未生成任何文件"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			list.People = nil
+			sum, err := peoplefile.File{Path: c.People, Choice: choice}.Each(refusals, func(_ int, who config.Person) error {
+				list.People = append(list.People, who)
+				return nil
+			})
+			return sum.About, err
+		})
 	if err != nil {
 		return nil, err
-	}
-	if refusals.All > 0 {
-		return nil, p.printRefusals(&refusals, "nothing was created", "未生成任何文件")
 	}
 	return json.Marshal(list)
 }

@@ -104,7 +104,8 @@ func importLimits() []importLimit {
 		},
 		{
 			path: "github.com/xuri/excelize", only: []string{"gateway/internal/formats/spreadsheet"},
-			why: "tables of offices are read by gateway/internal/formats/spreadsheet",
+			tests: []string{"gateway/command"},
+			why:   "tables of offices are read by gateway/internal/formats/spreadsheet",
 		},
 		{
 			path: Module + "/" + freeport, only: []string{freeport, "federation/federationtest"},

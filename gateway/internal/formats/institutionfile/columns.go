@@ -29,17 +29,17 @@ func (f File) columns() []spreadsheet.Column {
 			"机构类型", "机构类别", "定点医药机构类型", "定点机构类型", "医药机构类型", "定点医疗服务机构类型", "fixmedins_type",
 			"institution kind", "institution type",
 		}, Also: []string{"类型", "类别", "type"}},
-		{Name: "purposes", Optional: removes || len(f.Purposes) > 0, Headings: []string{
+		{Name: "purposes", Codes: purposes(), Several: true, Optional: removes || len(f.Purposes) > 0, Headings: []string{
 			"用途", "共济用途", "支付用途", "开通用途", "服务范围", "purpose",
 		}, Hints: []string{"用途", "范围", "purpose"}},
 		{Name: "valid_from", Kind: spreadsheet.Dates, Optional: true, Headings: []string{
 			"生效日期", "开始日期", "起始日期", "开始时间", "有效期起", "有效期自", "协议开始日期", "协议生效日期", "begndate", "begntime",
 			"start date",
-		}, Hints: []string{"生效", "开始", "起始", "有效期起", "from", "start", "begin", "effective"}},
+		}},
 		{Name: "valid_until", Kind: spreadsheet.Dates, Optional: true, Headings: []string{
 			"截止日期", "结束日期", "终止日期", "到期日期", "结束时间", "有效期止", "有效期至", "协议结束日期", "协议截止日期", "协议到期日期",
 			"enddate", "endtime", "valid to",
-		}, Hints: []string{"截止", "结束", "到期", "失效", "有效期", "期限", "until", "expir", "validity"}},
+		}, Hints: []string{"截止", "到期", "有效期", "期限"}},
 		{Name: "action", Codes: actions(), Default: f.Action, Headings: []string{
 			"操作", "操作类型", "变更类型", "变动类型", "operation",
 		}},
@@ -63,19 +63,23 @@ func actions() []spreadsheet.Code {
 	}
 }
 
-// purposeWords has the Chinese names of the purposes. The API's own names are accepted too.
-func purposeWords() map[string]policy.Purpose {
-	return map[string]policy.Purpose{
-		"门诊": policy.PurposeOutpatient, "普通门诊": policy.PurposeOutpatient,
-		"住院": policy.PurposeInpatient, "急诊": policy.PurposeEmergency,
-		"门诊慢特病": policy.PurposeChronic, "慢特病": policy.PurposeChronic, "门慢特": policy.PurposeChronic,
-		"药品": policy.PurposeDrug, "购药": policy.PurposeDrug,
-		"医疗器械": policy.PurposeDevice, "器械": policy.PurposeDevice,
-		"医用耗材": policy.PurposeConsumable, "耗材": policy.PurposeConsumable,
-		"居民医保缴费": policy.PurposeResidentPremium, "居民医保保费": policy.PurposeResidentPremium,
-		"长护险缴费": policy.PurposeLTCPremium, "长期护理保险缴费": policy.PurposeLTCPremium,
-		"体检": policy.PurposeCheckup, "健康体检": policy.PurposeCheckup,
-		"疫苗": policy.PurposeVaccine, "自费疫苗": policy.PurposeVaccine,
-		"补充医疗保险": policy.PurposeSupplementaryInsurance, "惠民保": policy.PurposeSupplementaryInsurance,
+// purposes are those that a region can open.
+func purposes() []spreadsheet.Code {
+	code := func(p policy.Purpose, words ...string) spreadsheet.Code {
+		return spreadsheet.Code{Value: string(p), Words: words}
+	}
+	return []spreadsheet.Code{
+		code(policy.PurposeOutpatient, "门诊", "普通门诊"),
+		code(policy.PurposeInpatient, "住院"),
+		code(policy.PurposeEmergency, "急诊"),
+		code(policy.PurposeChronic, "门诊慢特病", "慢特病", "门慢特"),
+		code(policy.PurposeDrug, "药品", "购药"),
+		code(policy.PurposeDevice, "医疗器械", "器械"),
+		code(policy.PurposeConsumable, "医用耗材", "耗材"),
+		code(policy.PurposeResidentPremium, "居民医保缴费", "居民医保保费"),
+		code(policy.PurposeLTCPremium, "长护险缴费", "长期护理保险缴费"),
+		code(policy.PurposeCheckup, "体检", "健康体检"),
+		code(policy.PurposeVaccine, "疫苗", "自费疫苗"),
+		code(policy.PurposeSupplementaryInsurance, "补充医疗保险", "惠民保"),
 	}
 }

@@ -4,6 +4,7 @@ package institutionfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,7 +39,7 @@ type List struct {
 // spreadsheet.ErrFile if the list is too long.
 func (f File) Read(refusals *spreadsheet.Refusals) (List, error) {
 	f.Action = cmp.Or(f.Action, ActionPut)
-	r := reader{File: f, rows: map[string]int{}, words: purposeWords()}
+	r := reader{File: f, rows: map[string]int{}}
 	var err error
 	r.list.About, err = spreadsheet.Each(f.Path, spreadsheet.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
 		func(row spreadsheet.Row) error {
@@ -55,7 +56,6 @@ type reader struct {
 	spreadsheet.RowReader
 
 	list    List
-	words   map[string]policy.Purpose
 	rows    map[string]int     // by code
 	numbers []spreadsheet.Cell // codes that a spreadsheet may have taken for numbers
 	longest int                // digits of the longest code that has only digits
@@ -156,15 +156,17 @@ func (r *reader) readPurposes() []policy.Purpose {
 	}
 	var list []policy.Purpose
 	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;、/|+", r) }
-	for word := range strings.FieldsFuncSeq(strings.ToLower(width.Fold.String(c.Text)), isSeparator) {
-		list = append(list, cmp.Or(r.words[word], policy.Purpose(word)))
+	words := strings.FieldsFunc(width.Fold.String(c.Text), isSeparator)
+	if len(words) == 0 {
+		words = []string{""}
 	}
-	if len(list) == 0 || slices.ContainsFunc(list, func(p policy.Purpose) bool { return !p.Openable() }) {
-		r.Keep(c.Refuse(bilingual.Text{EN: "a purpose is missing, unknown or never allowed", ZH: "缺少用途，或用途无法识别、不得开通"},
-			bilingual.Text{
-				EN: "list one or more of " + strings.Trim(fmt.Sprint(policy.Purposes()), "[]"),
-				ZH: "可填一项或多项：门诊、住院、急诊、门诊慢特病、药品、医疗器械、医用耗材、居民医保缴费、长护险缴费、体检、疫苗、补充医疗保险",
-			}))
+	for _, word := range words {
+		purpose, err := r.CodeOf("purposes", word)
+		if e, ok := errors.AsType[*spreadsheet.RowError](err); ok {
+			e.Reason = bilingual.Text{EN: "a purpose is missing, unknown or never allowed", ZH: "缺少用途，或用途无法识别、不得开通"}
+		}
+		r.Keep(err)
+		list = append(list, policy.Purpose(purpose))
 	}
 	return policy.SortPurposes(list)
 }

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"gongji/gateway/internal/formats/mapping"
 )
 
 // About says how a file was read.
@@ -27,6 +29,9 @@ type About struct {
 	Comments  Rows // rows with a comment on a cell
 	Red       Rows // rows with an amount in red, which in bookkeeping can mean a negative one
 	Foreign   Rows // see Options.Foreign
+	LeftOut   Rows // rows that the mapping skips
+
+	Mapping mapping.Mapping // the decisions, with the layout of this file
 
 	quotes   []*quote // remarks and notes that may matter, in the order of the file
 	unquoted Rows     // rows with further ones
@@ -57,12 +62,13 @@ func (a *About) quote(text string) *Rows {
 // listedMax is how many rows or names a line of the summary lists.
 const listedMax = 50
 
-// Rows counts rows and keeps the first numbers.
+// Rows counts rows and keeps the first ranges of their numbers.
 type Rows struct {
 	Count int
 
-	first []string
-	last  int
+	ranges [][2]int
+	listed int // rows in the ranges
+	last   int
 }
 
 // Add counts a row, unless it was the previous one too.
@@ -70,17 +76,37 @@ func (r *Rows) Add(row int) {
 	if row == r.last {
 		return
 	}
-	if r.Count, r.last = r.Count+1, row; len(r.first) < listedMax {
-		r.first = append(r.first, strconv.Itoa(row))
+	r.Count, r.last = r.Count+1, row
+	switch n := len(r.ranges); {
+	case n > 0 && r.ranges[n-1][1] == row-1:
+		r.ranges[n-1][1] = row
+	case n < listedMax:
+		r.ranges = append(r.ranges, [2]int{row, row})
+	default:
+		return
 	}
+	r.listed++
 }
 
 // String lists the rows, and is empty if there are none.
-func (r *Rows) String() string { return formatList(r.first, r.Count) }
+func (r *Rows) String() string {
+	const rangeMin = 5
+	var items []string
+	for _, s := range r.ranges {
+		if s[1]-s[0]+1 >= rangeMin {
+			items = append(items, fmt.Sprintf("%d-%d", s[0], s[1]))
+			continue
+		}
+		for row := s[0]; row <= s[1]; row++ {
+			items = append(items, strconv.Itoa(row))
+		}
+	}
+	return formatList(items, r.Count, r.listed < r.Count)
+}
 
-func formatList(items []string, count int) string {
+func formatList(items []string, count int, hasMore bool) string {
 	text := strings.Join(items[:min(len(items), listedMax)], ", ")
-	if count > listedMax {
+	if hasMore || len(items) > listedMax {
 		text += fmt.Sprintf(", … (%[1]d in all / 共%[1]d个)", count)
 	}
 	return text
@@ -99,6 +125,7 @@ func (a *About) noteCell(c *Cell, u *usedColumn) {
 // About says how the file is read. It is complete once Next has returned io.EOF.
 func (t *Table) About() About {
 	a := t.about
+	a.Mapping = t.makeMapping()
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		name := c.letters + " " + printable(c.heading)
@@ -128,10 +155,11 @@ func (a *About) Summary() string {
 	}
 	_, _ = fmt.Fprintf(&b, "%s %s, header in row %[3]d / 表头在第%[3]d行\n", a.Format, source, a.HeaderRow)
 	for _, line := range [][2]string{
-		{"sheets not used / 未使用的工作表", formatList(a.UnusedSheets, len(a.UnusedSheets))},
-		{"columns used / 已使用的列", formatList(a.Columns, len(a.Columns))},
-		{"columns not used / 未使用的列", formatList(a.UnusedColumns, len(a.UnusedColumns))},
+		{"sheets not used / 未使用的工作表", formatList(a.UnusedSheets, len(a.UnusedSheets), false)},
+		{"columns used / 已使用的列", formatList(a.Columns, len(a.Columns), false)},
+		{"columns not used / 未使用的列", formatList(a.UnusedColumns, len(a.UnusedColumns), false)},
 		{"rows skipped as titles, notes or signatures / 作为标题、说明或签字跳过的行", a.Notes.String()},
+		{"rows LEFT OUT by the mapping / 按映射跳过、未处理的行", a.LeftOut.String()},
 		{"total rows, checked / 已核对的合计行", a.Totals.String()},
 		{"total rows, NOT checked / 未能核对的合计行", a.Unchecked.String()},
 		{"rows with an empty cell that was filled from a flag / 空单元格采用命令行取值的行", a.Defaults.String()},

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -64,6 +65,10 @@ type Cell struct {
 
 	raw    rawCell
 	column *column // nil if the file has no such column
+
+	question  *mapping.Question // asks for the column, if the file has none
+	isOutflow bool              // the row takes money out of an account
+	isNegated bool              // the mapping says that such amounts have a minus sign
 }
 
 // isBlank also takes what looks like a blank: full-width and no-break blanks, and characters without a width.
@@ -89,7 +94,15 @@ func cleanText(text string) (string, bool) {
 
 // Refuse makes the RowError of this cell.
 func (c Cell) Refuse(reason, fix bilingual.Text) *RowError {
-	return &RowError{Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Fix: fix}
+	return &RowError{
+		Row: c.Row, Column: c.Column, Heading: c.Heading, Found: c.valueKind(), Reason: reason, Fix: fix,
+		Question: c.question,
+	}
+}
+
+// isNull reports whether the text is how a database exports a missing value.
+func isNull(text string) bool {
+	return len(text) <= len("(null)") && (text == `\N` || strings.EqualFold(strings.Trim(text, "()<>[]"), "null"))
 }
 
 // Empty tells whether nothing stands there.
@@ -234,7 +247,7 @@ func (c Cell) shownOtherwise() error {
 }
 
 // placeholders are what programs and people write for a missing value.
-var placeholders = []string{"n/a", "na", "nan", "null", "none", `\n`, "-", "--", "—", "/", "无"}
+var placeholders = []string{"n/a", "na", "nan", "none", "-", "--", "—", "/", "无"}
 
 // checkIdentifier rejects a number that a spreadsheet has changed. A long number that ends in zeros may be rounded or
 // right: the column remembers it, and the other numbers decide at the end of the file.
@@ -267,7 +280,17 @@ func (c Cell) checkIdentifier() error {
 // Errors: a *RowError.
 func (c Cell) Amount() (money.Amount, error) {
 	a, err := c.signedAmount()
-	if a < 0 {
+	switch {
+	case c.isNegated && a > 0:
+		return 0, c.Refuse(bilingual.Text{
+			EN: "the amount has no minus sign, although the mapping says that outflows have one", ZH: "映射规定支出为负数，该金额却没有负号",
+		}, bilingual.Text{EN: "check whether the row is a refund", ZH: "请核对本行是否为退款"})
+	case c.isNegated:
+		return -a, err
+	case a < 0:
+		if c.isOutflow {
+			c.question = askOutflow()
+		}
 		return 0, c.Refuse(bilingual.Text{EN: "the amount is negative", ZH: "金额小于零"},
 			bilingual.Text{EN: "check the row, and write the amount without a sign or brackets", ZH: "请核对本行，金额不带负号或括号"})
 	}
@@ -280,6 +303,9 @@ func (c Cell) signedAmount() (money.Amount, error) {
 	s, text, shift := c.raw.section(), norm.NFKC.String(c.Text), int32(0)
 	if c.column != nil {
 		shift = unitShifts[c.column.unit]
+	}
+	if strings.HasPrefix(strings.TrimPrefix(text, "-"), ".") { // databases write 0.5 as .5
+		text = strings.Replace(text, ".", "0.", 1)
 	}
 	a, err := money.ParseOfficeUnit(text, shift)
 	switch literal := s.before + s.after; {

@@ -3,10 +3,12 @@ package spreadsheet
 // This file chooses the sheet to read, in a workbook of any format.
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -29,47 +31,83 @@ type sheet struct {
 	mayStrike      bool                  // conditional formatting can strike through cells
 }
 
-// chooseSheet opens the sheet that the caller named, or else the only visible one that has a list.
+// chooseSheet opens the sheet that the caller or the mapping names, or else the only visible one that has a list.
 func chooseSheet(b book, o Options) (*Table, error) {
-	var tables []*Table
-	var unused, names []string
-	for _, s := range b.listSheets() {
-		name := quoteName(s.Name)
-		names = append(names, name)
-		switch {
-		case o.Sheet == "" && s.isHidden():
-			unused = append(unused, name+" (hidden / 隐藏)")
-		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet):
-			unused = append(unused, name)
-		case len(tables) == sheetsMax:
-			return nil, fileError("it has more than 256 sheets: select one with --sheet", "工作表超过256个：请用 --sheet 指定其一")
-		default:
-			t, err := openSheet(b, s, o)
-			if err != nil {
-				return nil, err
-			}
-			tables = append(tables, t)
-		}
+	tables, unused, skipped, err := openSheets(b, o)
+	if err != nil {
+		return nil, err
 	}
-	if len(tables) == 0 {
-		all := strings.Join(names, ", ")
-		return nil, fileError("it has no such sheet: use --sheet with one of "+all, "没有这个工作表：请用 --sheet 指定其一："+all)
-	}
-	best := slices.MaxFunc(tables, func(x, y *Table) int { return x.rank() - y.rank() })
-	if best.problem != nil {
-		return nil, best.problem
+	best, err := chooseTable(tables, o, b.listSheets())
+	if err != nil {
+		return nil, err
 	}
 	for _, t := range tables {
 		if t == best {
 			continue
 		}
-		if err := best.checkOtherSheet(t); err != nil {
+		if err = best.checkOtherSheet(t); err != nil {
 			return nil, err
 		}
 		unused = append(unused, quoteName(t.about.Sheet))
 	}
-	best.about.UnusedSheets = unused
+	// The names are recorded as they are today, so they replace those of the mapping.
+	best.about.UnusedSheets, best.options.Mapping.Sheets = unused, nil
+	best.learned = append(best.learned, append(skipped, decideOn(best.about.Sheet, mapping.Read))...)
 	return best, nil
+}
+
+func decideOn(sheet, decision string) mapping.Decision {
+	return mapping.Decision{Section: mapping.Sheets, Key: printable(sheet), Value: decision}
+}
+
+// openSheets opens the sheets that may have the list. It also returns the others, for the summary and for the mapping.
+func openSheets(b book, o Options) ([]*Table, []string, []mapping.Decision, error) {
+	var tables []*Table
+	var unused, names []string
+	var skipped []mapping.Decision
+	all := b.listSheets()
+	for _, s := range all {
+		name, decision := quoteName(s.Name), decideSheet(o.Mapping.Sheets, s.Name, all)
+		names = append(names, name)
+		switch {
+		case o.Sheet == "" && s.isHidden() && decision != mapping.Read:
+			unused = append(unused, name+" (hidden / 隐藏)")
+		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet), o.Sheet == "" && decision == mapping.Skip:
+			unused, skipped = append(unused, name), append(skipped, decideOn(s.Name, mapping.Skip))
+		case len(tables) == sheetsMax:
+			return nil, nil, nil, fileError("it has more than 256 sheets: select one with --sheet",
+				"工作表超过256个：请用 --sheet 指定其一")
+		default:
+			t, err := openSheet(b, s, o)
+			if err != nil {
+				return nil, nil, nil, err
+			}
+			tables = append(tables, t)
+		}
+	}
+	if len(tables) == 0 {
+		list := strings.Join(names, ", ")
+		return nil, nil, nil, fileError("it has no such sheet: use --sheet with one of "+list,
+			"没有这个工作表：请用 --sheet 指定其一："+list)
+	}
+	return tables, unused, skipped, nil
+}
+
+// chooseTable returns the table that the mapping reads, or else the one that looks most like the list.
+func chooseTable(tables []*Table, o Options, all []sheetEntry) (*Table, error) {
+	for _, d := range o.Mapping.Decisions() {
+		if d.Section != mapping.Sheets || d.Value != mapping.Read || o.Sheet != "" {
+			continue
+		}
+		tables = slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool {
+			return decideSheet(o.Mapping.Sheets, t.about.Sheet, all) != mapping.Read
+		})
+		if len(tables) == 0 {
+			return nil, changedError("there is no sheet "+quoteName(d.Key), "没有工作表"+quoteName(d.Key))
+		}
+	}
+	best := slices.MaxFunc(tables, func(x, y *Table) int { return x.rank() - y.rank() })
+	return best, best.problem
 }
 
 // openSheet opens a sheet and looks for its header. The table may have a problem.
@@ -100,10 +138,10 @@ func (t *Table) checkSheet(s sheet) error {
 			": delete the rows that should not be processed, and clear the rule",
 			"工作表"+name+"的条件格式会给部分行加删除线：请删除不应处理的行，并清除该规则")
 	}
-	for _, text := range append(s.notes, t.about.Sheet) {
-		if reason, fix := t.judgeNote(text); reason.EN != "" {
-			return fileError("in the name, a text box or the page header of sheet "+name+", "+reason.EN+": "+fix.EN,
-				"工作表"+name+"的名称、文本框或页眉页脚中，"+reason.ZH+"："+fix.ZH)
+	for i, text := range append(slices.Clip(s.notes), t.about.Sheet) {
+		if e := t.judgeNote(text, i == len(s.notes)); e != nil {
+			return t.doubt(fileError("in the name, a text box or the page header of sheet "+name+", "+e.Reason.EN+": "+e.Fix.EN,
+				"工作表"+name+"的名称、文本框或页眉页脚中，"+e.Reason.ZH+"："+e.Fix.ZH), e.Question)
 		}
 	}
 	return nil
@@ -112,15 +150,63 @@ func (t *Table) checkSheet(s sheet) error {
 // checkOtherSheet returns an error if another visible sheet has rows that would be left out, or states another unit.
 func (t *Table) checkOtherSheet(other *Table) error {
 	a, b := quoteName(t.about.Sheet), quoteName(other.about.Sheet)
-	if other.hasList {
-		return fileError("several sheets have a list, "+a+" and "+b+": read one at a time with --sheet NAME",
-			"有多个工作表包含数据（"+a+"、"+b+"）：请用 --sheet 名称 逐个读取")
+	if other.hasListLike(t) {
+		return &DoubtError{
+			Questions: []*mapping.Question{askSheet(t.about.Sheet, other.about.Sheet)}, Mapping: t.options.Mapping.Clone(),
+			cause: fileError("several sheets have a list, "+a+" and "+b+": read one at a time with --sheet NAME",
+				"有多个工作表包含数据（"+a+"、"+b+"）：请用 --sheet 名称 逐个读取"),
+		}
 	}
-	if other.otherUnit.name != "" && !t.layout.hasUnit(other.otherUnit.name) {
+	if e := t.judgeUnit(other.otherUnit.name); e != nil {
 		where := strconv.Itoa(other.otherUnit.row)
-		return fileError("row "+where+" of sheet "+b+" gives the unit "+other.otherUnit.name+": "+fixUnit().EN+
-			", or use --sheet "+a+" if it does not apply", "工作表"+b+"第"+where+"行注明单位为"+other.otherUnit.name+"："+
-			fixUnit().ZH+"；如与名单无关，请使用 --sheet "+a)
+		return t.doubt(fileError("row "+where+" of sheet "+b+" gives the unit "+other.otherUnit.name+": "+e.Fix.EN,
+			"工作表"+b+"第"+where+"行注明单位为"+other.otherUnit.name+"："+e.Fix.ZH), e.Question)
 	}
 	return nil
+}
+
+var (
+	letterRuns = regexp.MustCompile(`[A-Za-z]+`)
+	longCode   = regexp.MustCompile(`^[A-Za-z]{1,3}[0-9]{8,}$`)
+)
+
+// shapeOf is equal for numbers of the same form. It is empty if any figure could have that form.
+func shapeOf(number string) string {
+	const digitsMin = 7
+	if len(number) > answersMax || !digitRuns.MatchString(number) || storedForm.MatchString(number) && len(number) < digitsMin {
+		return ""
+	}
+	return digitRuns.ReplaceAllStringFunc(letterRuns.ReplaceAllString(number, "A"), func(digits string) string {
+		return strconv.Itoa(len(digits))
+	})
+}
+
+// hasListLike reports whether the first rows of the sheet identify people, institutions or entries. Totals do not, and
+// neither does a row of instructions, which names a heading beside its example.
+func (t *Table) hasListLike(list *Table) bool {
+	if t.layout.isComplete() && len(t.ahead) > 0 {
+		return true
+	}
+	shapes := map[string]bool{}
+	for _, u := range list.layout.used {
+		for _, number := range sample(list.ahead, u.at) {
+			if shape := shapeOf(number); u.Kind == Identifier && shape != "" {
+				shapes[shape] = true
+			}
+		}
+	}
+	v := newVocabulary(list.options)
+	isHeading := func(text string) bool { return v.match(text, "").index >= 0 && !v.isCode(text) }
+	isKey := func(text string) bool { return shapes[shapeOf(text)] || longCode.MatchString(text) }
+	return slices.ContainsFunc(slices.Concat(t.above, t.ahead), func(r readRow) bool {
+		texts := r.texts()
+		isRecord := r.hasRecord() || r.isData && (slices.ContainsFunc(texts, isKey) ||
+			t.layout.countFound() > 1 && t.layout.hasIdentifier(r.rawRow))
+		return isRecord && !slices.ContainsFunc(texts, isHeading)
+	})
+}
+
+// isCode reports whether a text is a value of a dictionary. 身份证 is both a value and a heading.
+func (v *vocabulary) isCode(text string) bool {
+	return slices.ContainsFunc(v.codes, func(d dictionary) bool { return d.find(text) != nil })
 }

@@ -77,9 +77,19 @@ func (d dictionary) isLegend(text string) bool {
 // code returns the row's value in a column of codes, or nil. It also reports whether that is the default.
 func (r Row) code(u *usedColumn) (*Code, bool) {
 	if c := r.Cell(u.Name); !c.Empty() {
-		return u.codes.find(c.Text), false
+		return c.column.findCode(c.Text), false
 	}
 	return u.codes[normalize(u.Default)], true
+}
+
+// findCode returns the code that the mapping or the dictionary has for a word, or nil.
+func (c *column) findCode(word string) *Code {
+	if len(c.values) > 0 {
+		if decided := c.values[fold(word)]; decided != "" {
+			return c.use.codes[normalize(decided)]
+		}
+	}
+	return c.use.codes.find(word)
 }
 
 // sign returns the direction in which the row moves money, or 0.
@@ -94,23 +104,36 @@ func (r Row) sign() int {
 
 // Code reads a column that has Codes. An empty cell has the column's default. Errors: a *RowError that lists the
 // accepted values.
-func (r Row) Code(name string) (string, error) {
-	var listed []string
-	for _, u := range r.layout.coded {
-		if u.Name != name {
-			continue
-		}
-		if c, _ := r.code(u); c != nil {
-			return c.Value, nil
-		}
-		for _, c := range u.Codes {
-			listed = append(listed, c.Value+" "+c.Words[0])
-		}
+func (r Row) Code(name string) (string, error) { return r.CodeOf(name, r.Cell(name).Text) }
+
+// CodeOf is Code for one word of a cell that lists several.
+func (r Row) CodeOf(name, word string) (string, error) {
+	var u usedColumn
+	if i := slices.IndexFunc(r.layout.used, func(u *usedColumn) bool { return u.Name == name }); i >= 0 {
+		u = *r.layout.used[i]
 	}
-	all, cell := strings.Join(listed, ", "), r.Cell(name)
+	cell, code := r.Cell(name), (*Code)(nil)
+	if word != "" && cell.column != nil {
+		code = cell.column.findCode(word)
+	} else if u.Default != "" {
+		code = u.codes[normalize(u.Default)]
+	}
+	if code != nil {
+		return code.Value, nil
+	}
+	var listed []string
+	for _, c := range u.Codes {
+		listed = append(listed, c.Value+" "+c.Words[0])
+	}
 	reason := bilingual.Text{EN: "this is not one of the accepted values", ZH: "不是可用的取值"}
-	if _, brackets := splitBrackets(fold(cell.Text)); len(brackets) > 0 {
+	if _, brackets := splitBrackets(fold(word)); len(brackets) > 0 {
 		reason = bilingual.Text{EN: "the text in brackets may change the meaning of the value", ZH: "括号中的文字可能改变该值的含义"}
 	}
-	return "", cell.Refuse(reason, bilingual.Text{EN: "write one of: " + all, ZH: "可填：" + all})
+	e := cell.Refuse(reason, bilingual.Format("map the value, or write one of: %s", "请映射该值，或改填：%s", strings.Join(listed, ", ")))
+	if word != "" && cell.column != nil && r.mayShow(word) {
+		if e.Question = cell.column.askCode(fold(word)); e.Question != nil {
+			e.Found = bilingual.Text{EN: quoteName(word), ZH: quoteName(word)}
+		}
+	}
+	return "", e
 }

@@ -11,12 +11,25 @@ import (
 	"github.com/shopspring/decimal"
 
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
 // yearFirst is a date that begins with its year, so that month and day cannot be confused. A time may follow.
 var yearFirst = regexp.MustCompile(`^([0-9]{4})(?:\s*[-/.年]\s*([0-9]{1,2})\s*[-/.月]\s*([0-9]{1,2})\s*日?|` +
 	`([0-9]{2})([0-9]{2}))(?:[ t]+[0-9]{1,2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]+)?)?(?:\+08:?00)?)?$`)
+
+var (
+	// dateLike begins with a day or a month in any common form.
+	dateLike = regexp.MustCompile(`^((19|2[0-9]|99)[0-9]{2}([-/.年](0?[1-9]|1[0-2])($|[^0-9])|[01][0-9][0-3][0-9]($|[^0-9]))|` +
+		`[0-9]{1,2}[-/.][0-9]{1,2}[-/.]20[0-9]{2})`)
+	// noLimit may stand for the absence of a date: words about time, or zeros.
+	noLimit = regexp.MustCompile(`^(\p{Han}{0,5}[期限今久效]\p{Han}{0,3}|[-0/: ]+)$`)
+)
+
+func (c Cell) isDateLike() bool {
+	return c.raw.isDate() || !c.Empty() && c.Text[0] <= '9' && dateLike.MatchString(c.Text)
+}
 
 // yearMin rejects the dates that a spreadsheet shows for an empty value or a small number.
 const yearMin = 1950
@@ -31,6 +44,11 @@ func (c Cell) Date() (date.Date, error) {
 		day = c.serialDate()
 	}
 	if !day.Valid() || day.Year() < yearMin {
+		if c.column != nil && noLimit.MatchString(c.Text) {
+			c.question = c.column.askValue(fold(c.Text), func(q *mapping.Question) {
+				q.Add(mapping.Empty, bilingual.Text{EN: "there is no such date", ZH: "没有该日期（不限）"})
+			})
+		}
 		return 0, c.Refuse(bilingual.Text{
 			EN: "this is not a valid date that begins with a four-digit year", ZH: "不是以四位年份开头的有效日期",
 		}, bilingual.Text{EN: "write it as 2027-01-31", ZH: "请写成2027-01-31"})

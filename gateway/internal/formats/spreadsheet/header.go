@@ -3,6 +3,7 @@ package spreadsheet
 // This file finds the header of a table, which may have a title above it and may take several rows.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -17,7 +19,8 @@ import (
 type readRow struct {
 	rawRow
 
-	err error
+	err    error
+	isData bool // it has a figure and several cells, and is no total
 }
 
 // readAhead reads the first rows that are not empty.
@@ -34,14 +37,21 @@ func (t *Table) readAhead() error {
 			continue
 		}
 		raw.cells = slices.Clone(raw.cells)
-		t.ahead = append(t.ahead, readRow{raw, err})
+		t.ahead = append(t.ahead, readRow{raw, err, raw.looksLikeData()})
 		size += len(raw.cells)
-		t.hasList = t.hasList || raw.hasRecord()
-		if t.otherUnit.name == "" {
-			t.otherUnit = unitNote{statedUnit(raw.join()), raw.number}
+		for i := 0; i < len(raw.cells) && t.otherUnit.name == ""; i++ {
+			if raw.cells[i].isOwn() {
+				t.otherUnit = unitNote{noteUnit(raw.cells[i].text, ""), raw.number}
+			}
 		}
 	}
 	return nil
+}
+
+func (r rawRow) looksLikeData() bool {
+	text := fold(r.join())
+	return r.hasRecord() || strings.Contains(text, "\t") && r.hasFigure() && !r.numbersColumns() &&
+		!totalLabel.MatchString(text) && !noteLabel.MatchString(text)
 }
 
 // aheadMax is how many cells are kept while looking for the header.
@@ -53,28 +63,124 @@ func (t *Table) findHeader() error {
 	if err := t.readAhead(); err != nil {
 		return err
 	}
-	v, nearestRow := newVocabulary(t.options), 0
+	v, top, height := newVocabulary(t.options), -1, 0
 	t.layout = v.makeLayout(nil)
-	for i := range t.ahead {
-		l, height := v.readHeader(t.ahead[i:])
-		if l.countFound() > 1 && i+height < len(t.ahead) && t.ahead[i+height].hasFigure() {
-			t.hasList = true
-		}
-		if l.isComplete() {
-			v.examineUnused(&l)
-			t.layout, t.about.HeaderRow = l, t.ahead[i].number
-			t.hasList = i+height < len(t.ahead)
-			t.problem = l.check(t.about.HeaderRow, t.options.Ignore)
-			t.readTitle(t.ahead[:i], t.ahead[i:i+height])
-			t.ahead = t.ahead[i+height:]
-			return nil
-		}
-		if l.countFound() > t.layout.countFound() {
-			t.layout, nearestRow = l, t.ahead[i].number
+	for i := 0; i < len(t.ahead) && !t.layout.isComplete(); i++ {
+		l, rows := v.readHeader(t.ahead[i:])
+		// A header without any known heading is the row of words above the first data.
+		isUnknown := top < 0 && i+1 < len(t.ahead) && t.ahead[i+1].isData && t.ahead[i].hasOnlyWords(&t.ahead[i+1].rawRow)
+		if l.isComplete() || !t.ahead[i].hasRecord() && (l.countFound() > t.layout.countFound() || isUnknown) {
+			t.layout, top, height = l, i, rows
 		}
 	}
-	t.problem = t.layout.missingError(nearestRow)
+	if top < 0 {
+		t.problem = t.layout.missingError(0)
+		return nil
+	}
+	title, header := t.ahead[:top], t.ahead[top:top+height]
+	t.about.HeaderRow, t.above, t.ahead = header[0].number, t.ahead[:top+height], t.ahead[top+height:]
+	if t.problem = cmp.Or(t.layout.applyMapping(&t.options.Mapping), t.checkIgnored()); t.problem == nil {
+		v.examineUnused(&t.layout)
+		t.problem = t.checkHeader()
+	}
+	if t.layout.isComplete() {
+		t.readTitle(title, header)
+	}
 	return nil
+}
+
+// hasOnlyWords reports whether the row has no figure and is as wide as the next.
+func (r rawRow) hasOnlyWords(next *rawRow) bool {
+	return !r.hasFigure() && strings.Count(r.join(), "\t") >= max(strings.Count(next.join(), "\t"), 1)
+}
+
+func (t *Table) checkIgnored() error {
+	for _, name := range t.options.Ignore {
+		if !slices.ContainsFunc(t.layout.columns, func(c column) bool { return c.isNamed(name) }) {
+			return fileError("--ignore-column "+quoteName(name)+" matches no column heading or column letter",
+				"--ignore-column "+quoteName(name)+" 不是表头中的列名或列号")
+		}
+	}
+	return nil
+}
+
+// checkHeader returns an error if a field has no column, or if the meaning of its column is not certain.
+func (t *Table) checkHeader() error {
+	l := &t.layout
+	var missing []*mapping.Question
+	for _, u := range l.used {
+		if u.at < 0 {
+			u.question = l.askField(u, t.ahead)
+		}
+		if u.isMissing() {
+			missing = append(missing, u.question)
+		}
+	}
+	if !l.isComplete() {
+		return t.doubt(l.missingError(t.about.HeaderRow), missing...)
+	}
+	for _, u := range l.used {
+		if u.at < 0 {
+			continue
+		}
+		if err := cmp.Or(t.checkHeading(u), t.checkTwins(u)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Table) checkHeading(u *usedColumn) error {
+	l, row := &t.layout, t.about.HeaderRow
+	c := &l.columns[u.at]
+	hasFen := func(value string) bool { return strings.Contains(value, ".") }
+	switch {
+	case c.doubtful:
+		return t.doubtFile(c.rowError(row, bilingual.Text{
+			EN: "the text in brackets may change the meaning of the column", ZH: "表头括号中的文字可能改变该列的含义",
+		}, bilingual.Format("confirm with a mapping that the column is %s", "请用映射确认该列为%s", u.title())).
+			asking(l.askColumn(c, "", u)))
+	case u.Kind != Amounts:
+	case c.unit != "" && !slices.Contains(units, c.unit):
+		return c.headingError(row, bilingual.Format("the unit %s cannot be converted", "无法换算单位%s", c.unit),
+			bilingual.Text{EN: "export the amounts in yuan", ZH: "请以元为单位导出金额"})
+	case l.lacksUnit(u):
+		return t.doubtFile(c.rowError(row, bilingual.Text{
+			EN: "another amount column is not in yuan, and this column has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
+		}, fixUnit()).asking(askUnit("")))
+	case c.isForeign && c.unit == "" &&
+		(unitSuffix.MatchString(normalize(c.heading)) || !slices.ContainsFunc(sample(t.ahead, u.at), hasFen)):
+		return t.doubtFile(c.rowError(row, bilingual.Text{
+			EN: "neither the heading nor the values show that the unit is yuan", ZH: "表头和数值都不能表明单位是元",
+		}, fixUnit()).asking(askUnit("")))
+	}
+	return nil
+}
+
+// checkTwins accepts a second column for a field only if it repeats the first. checkOtherCell compares the later rows.
+func (t *Table) checkTwins(u *usedColumn) error {
+	own := sample(t.ahead, u.at)
+	for _, at := range u.again {
+		first, second := &t.layout.columns[u.at], &t.layout.columns[at]
+		if second.index >= 0 && len(own) > 0 && slices.Equal(own, sample(t.ahead, at)) &&
+			(u.Kind != Amounts || cmp.Or(first.unit, yuan) == cmp.Or(second.unit, yuan)) {
+			second.twinOf = u
+			continue
+		}
+		proposed := ""
+		if second.index >= 0 && second.heading != first.heading && u.Kind == Identifier && !hasRepeats(own) {
+			proposed = mapping.Ignore
+		}
+		both := bilingual.Format(
+			"columns %s and %s are both %s: choose one with a mapping, or move a second list below the first",
+			"%s列和%s列都是%s：请用映射选择其一；如为并排的两份名单，请上下排列", first.letters, second.letters, u.title())
+		return t.doubt(fileError(both.EN, both.ZH), t.layout.askColumn(second, proposed, u))
+	}
+	return nil
+}
+
+func hasRepeats(values []string) bool {
+	return len(slices.Compact(slices.Sorted(slices.Values(values)))) < len(values)
 }
 
 // rank orders the sheets of a workbook by how much they look like the list.
@@ -82,7 +188,7 @@ func (t *Table) rank() int {
 	rank := t.layout.countFound()
 	if t.layout.isComplete() {
 		rank += len(t.options.Columns)
-		if t.hasList {
+		if len(t.ahead) > 0 {
 			rank += 2 * len(t.options.Columns)
 		}
 	}
@@ -120,9 +226,9 @@ func (t *Table) checkGroupHeadings(title rawRow) {
 	for _, u := range t.layout.used {
 		word := normalize(title.cell(u.at).text)
 		if u.Kind == Amounts && otherPeriod.MatchString(word) && !strings.Contains(t.layout.columns[u.at].heading, word) {
-			t.report(t.layout.columns[u.at].rowError(title.number,
-				bilingual.Text{EN: "the text above the heading may change the meaning of the column", ZH: "表头上方的文字可能改变该列的含义"},
-				bilingual.Text{EN: "write the whole heading in one cell", ZH: "请把完整的表头写在一个单元格中"}))
+			t.reportAt(&t.layout.columns[u.at], title.number, t.doubtNote(word, bilingual.Text{
+				EN: "the text above the heading may change the meaning of the column", ZH: "表头上方的文字可能改变该列的含义",
+			}))
 		}
 	}
 }
@@ -133,10 +239,14 @@ func (t *Table) checkHeaderNotes() {
 		if c.use != nil || c.ignored || !noteHeading.MatchString(fold(c.heading)) {
 			continue
 		}
-		if unit := statedUnit(c.heading); unit != "" && !t.layout.hasUnit(unit) {
-			reason, fix := t.judgeNote(c.heading)
-			t.report(c.rowError(t.about.HeaderRow, reason, fix))
-		}
+		t.reportAt(c, t.about.HeaderRow, t.judgeUnit(statedUnit(c.heading)))
+	}
+}
+
+// reportAt reports the error of a note in a column; nil is none.
+func (t *Table) reportAt(c *column, row int, e *RowError) {
+	if e != nil {
+		t.report(c.rowError(row, e.Reason, e.Fix).asking(e.Question))
 	}
 }
 
@@ -152,7 +262,7 @@ func (v *vocabulary) readHeader(rows []readRow) (layout, int) {
 	l, height := v.makeLayout(headings), 1
 	for ; l.countFound() > 0 && height < min(len(rows), heightMax); height++ {
 		lower := rows[height]
-		if lower.err != nil || lower.hasFigure() {
+		if lower.err != nil || lower.hasFigure() || lower.cell(0).isOwn() && l.width > 1 && !strings.Contains(lower.join(), "\t") {
 			break
 		}
 		joined := v.joinHeadings(headings, lower.texts())
@@ -182,7 +292,7 @@ func (l *layout) continuesIn(lower rawRow, joined *layout) bool {
 	if !l.isComplete() {
 		return spanning > 1
 	}
-	return refined > 0 && joined.isComplete() && joined.check(0, nil) == nil
+	return refined > 0 && joined.isComplete() && joined.isCertain()
 }
 
 // joinHeadings makes one heading of each heading and its subheading. A heading also covers the subheadings to its right
@@ -210,11 +320,11 @@ func (v *vocabulary) joinHeading(group, sub string) string {
 	}
 	candidates := []string{group + " " + sub, sub + "（" + group + "）", group + "（" + sub + "）"}
 	for _, heading := range candidates {
-		if m := v.match(heading); m.index >= 0 && !m.doubtful {
+		if m := v.match(heading, ""); m.index >= 0 && !m.doubtful {
 			return heading
 		}
 	}
-	if v.match(sub).index >= 0 {
+	if v.match(sub, "").index >= 0 {
 		return candidates[1]
 	}
 	return candidates[2]
@@ -233,6 +343,6 @@ func (l *layout) missingError(row int) error {
 		where, whereZH = fmt.Sprintf("the header in row %d is not complete", row), fmt.Sprintf("第%d行的表头不完整", row)
 	}
 	names := strings.Join(zh, "、")
-	return fileError(where+": missing "+strings.Join(en, ", ")+"; add the column, or change its heading to "+names,
-		whereZH+"：缺少"+names+"；请添加该列，或改用此表头")
+	return fileError(where+": missing "+strings.Join(en, ", ")+"; map a heading to it, or add the column "+names,
+		whereZH+"：缺少"+names+"；请把某个表头映射为该列，或添加该列")
 }

@@ -146,6 +146,8 @@ func (c Cell) PersonName() (person.Name, error) {
 	switch name := n.Clear(); {
 	case err != nil:
 		return n, err
+	case len(name) <= len("none") && slices.Contains(placeholders, strings.ToLower(name)):
+		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name is missing", ZH: "缺少姓名"}, bilingual.Text{})
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
 		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name contains brackets or a note", ZH: "姓名中带有括号或附注"},
 			bilingual.Text{

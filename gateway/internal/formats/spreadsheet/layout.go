@@ -3,6 +3,7 @@ package spreadsheet
 // This file matches the headings of a file with the columns that the caller needs.
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -18,8 +20,10 @@ type usedColumn struct {
 	Column
 
 	codes dictionary
-	at    int // from 0; -1 if the file does not have it
-	again int // a second column with such a heading; -1 if there is none
+	at    int   // from 0; -1 if the file does not have it
+	again []int // further columns with such a heading
+
+	question *mapping.Question // asks for the column, if the file does not have it
 }
 
 func (u *usedColumn) isMissing() bool { return u.at < 0 && !u.Optional && u.Default == "" }
@@ -29,18 +33,32 @@ type column struct {
 	headingMatch
 
 	letters, heading string
+	key              string      // names the column in a mapping
 	use              *usedColumn // nil if the caller does not need it
 	role             columnRole  // of a column that is not used
 	rivalOf          *usedColumn // the amount that this column must repeat, or nil
+	twinOf           *usedColumn // the field that has this heading too, or nil
+	mayBe            *usedColumn // the missing field that the heading hints at, or nil
+	mayBeDate        bool        // a date in it may be a missing field
 	isFinal          bool        // a rival that claims to be what really counts, so it cannot be zero or empty
 	ignored          bool        // by the user's choice
 	hidden           bool
 	hasValues        bool
+	filled           int // rows with a value
 	firstEmpty       int // the first row that a confirming column leaves empty
 
 	accepted   rawCell // the last cell that was found harmless, which the next row often repeats
 	acceptedIn []Cell  // the row of that cell
 	quotedIn   *Rows   // where the summary lists the rows with that cell, or nil
+
+	values     map[string]string                      // the mapping's decisions, by folded value
+	hasDigests bool                                   // some of them are about free text
+	seen       map[string]int                         // the first row of each value that raised no doubt, up to answersMax values
+	isStatus   bool                                   // the values have shown that the column tells valid rows from others
+	echo       struct{ equal, lower, firstLower int } // rows in which a number repeats the amount, or is lower
+
+	question *mapping.Question            // about the column
+	asked    map[string]*mapping.Question // about its values
 
 	rounded  Cell // the first identifier that looks rounded
 	hasExact bool // a long identifier was not rounded
@@ -51,8 +69,13 @@ type layout struct {
 	used    []*usedColumn
 	coded   []*usedColumn // those that have Codes
 	columns []column
+	amount  *usedColumn // the field that has Rivals, if the file has it
+
+	names, rivals, confirming, decided []int // places of the columns that are examined for each row
+
 	width   int // columns up to the last one that has a heading
 	cells   int // cells of the header row, empty ones too
+	records int // rows whose unused columns were checked
 	earlier recordEnds
 	strict  bool // a cell without a heading is a mistake, as one comma too many makes in a text
 	commas  bool // commas separate the cells
@@ -60,11 +83,18 @@ type layout struct {
 
 // headingMatch is what a heading means.
 type headingMatch struct {
-	index    int  // of the caller's column, or -1
-	fallback bool // it is one of Column.Also
-	doubtful bool // it has text in brackets that may change its meaning
-	unit     string
+	index     int  // of the caller's column, or -1
+	rank      int  // of two columns for one field, the higher one is used
+	isForeign bool // only the mapping knows the heading
+	doubtful  bool // it has text in brackets that may change its meaning
+	unit      string
 }
+
+const (
+	rankAlso = iota
+	rankKnown
+	rankDecided
+)
 
 // vocabulary has the caller's headings and codes in normalized form.
 type vocabulary struct {
@@ -72,17 +102,21 @@ type vocabulary struct {
 
 	headings map[string]headingMatch
 	codes    []dictionary
+	decided  map[string]string // the mapping's columns, by headingKey
 }
 
 func newVocabulary(o Options) *vocabulary {
-	v := &vocabulary{Options: o, headings: map[string]headingMatch{}}
+	v := &vocabulary{Options: o, headings: map[string]headingMatch{}, decided: map[string]string{}}
+	for key, field := range o.Mapping.Columns {
+		v.decided[headingKey(key)] = field
+	}
 	for i := range o.Columns {
 		c := &o.Columns[i]
 		for _, h := range c.Also {
-			v.headings[normalize(h)] = headingMatch{index: i, fallback: true}
+			v.headings[normalize(h)] = headingMatch{index: i, rank: rankAlso}
 		}
 		for _, h := range append([]string{c.Name}, c.Headings...) {
-			v.headings[normalize(h)] = headingMatch{index: i}
+			v.headings[normalize(h)] = headingMatch{index: i, rank: rankKnown}
 		}
 		v.codes = append(v.codes, newDictionary(c.Codes))
 	}
@@ -98,7 +132,33 @@ var (
 	harmlessDate = regexp.MustCompile(`^(当前|现有|实时|期末|截[至止]到?[0-9年月日]+)$`)
 )
 
-func (v *vocabulary) match(heading string) headingMatch {
+// match returns what the mapping or else the vocabulary says about a heading. place names its column, or is empty.
+func (v *vocabulary) match(heading, place string) headingMatch {
+	m := v.matchKnown(heading)
+	if len(v.decided) == 0 || heading == "" {
+		return m
+	}
+	field := cmp.Or(v.decided[normalize(place)], v.decided[headingKey(heading)])
+	if field == "" {
+		return m
+	}
+	index := slices.IndexFunc(v.Columns, func(c Column) bool { return c.Name == field })
+	if index >= 0 && v.Columns[index].Kind == Amounts && (m.index != index || m.doubtful) {
+		m.isForeign, m.unit = true, headingUnit(heading)
+	}
+	return headingMatch{index: index, rank: rankDecided, unit: m.unit, isForeign: m.isForeign}
+}
+
+// headingUnit returns the unit or currency in a heading that the vocabulary does not know, or "".
+func headingUnit(heading string) string {
+	unit := statedUnit(heading)
+	if _, brackets := splitBrackets(fold(heading)); unit == "" && len(brackets) > 0 {
+		return parseUnit(normalize(brackets[len(brackets)-1]))
+	}
+	return unit
+}
+
+func (v *vocabulary) matchKnown(heading string) headingMatch {
 	const headingMax = 400 // bytes
 	if heading == "" || len(heading) > headingMax {
 		return headingMatch{index: -1}
@@ -145,17 +205,18 @@ func (v *vocabulary) readBracket(m *headingMatch, text string) {
 // harmlessGroup is a heading above several columns of amounts.
 var harmlessGroup = regexp.MustCompile(`^(个人账户|个账|账户)?(余额|金额)?`)
 
+// countHeadings rates a row as the header. If no heading is known, a row with more cells rates higher.
 func (v *vocabulary) countHeadings(cells []string) int {
 	l := v.makeLayout(cells)
-	return l.countFound()
+	return cmp.Or(l.countFound()*answersMax, min(len(cells), answersMax)-1)
 }
 
 // makeLayout looks for the caller's columns among the headings.
 func (v *vocabulary) makeLayout(headings []string) layout {
 	l := layout{cells: len(headings)}
 	for i := range v.Columns {
-		u := &usedColumn{Column: v.Columns[i], codes: v.codes[i], at: -1, again: -1}
-		if l.used = append(l.used, u); len(u.Codes) > 0 {
+		u := &usedColumn{Column: v.Columns[i], codes: v.codes[i], at: -1}
+		if l.used = append(l.used, u); len(u.Codes) > 0 && !u.Several {
 			l.coded = append(l.coded, u)
 		}
 	}
@@ -165,50 +226,30 @@ func (v *vocabulary) makeLayout(headings []string) layout {
 			l.width = at + 1
 		}
 		c.ignored = slices.ContainsFunc(v.Ignore, c.isNamed)
-		if c.headingMatch = v.match(c.heading); c.index >= 0 && !c.ignored {
+		if c.headingMatch = v.match(c.heading, c.key); c.index >= 0 && !c.ignored {
 			l.place(l.used[c.index], at)
 		}
 	}
 	for _, u := range l.used {
-		if u.at >= 0 {
-			l.columns[u.at].use = u
+		if u.at < 0 {
+			continue
+		}
+		c := &l.columns[u.at]
+		if c.use = u; u.Kind == Amounts {
+			c.unit = cmp.Or(c.unit, v.Mapping.Unit)
+		}
+		if len(u.Rivals) > 0 && l.amount == nil {
+			l.amount = u
 		}
 	}
 	return l
 }
 
-var (
-	// otherTime is in the heading of an amount of another time than the row's.
-	otherTime   = regexp.MustCompile(`年初|期初|月初|上[年月期]|[去历当本]年|累计`)
-	finalAmount = regexp.MustCompile(`实|净|合计|总|可用|最终|核定|actual|net|total`)
-)
-
-// examineUnused finds out what the headings of the columns that are not used say about the rows.
-func (v *vocabulary) examineUnused(l *layout) {
-	for at := range l.columns {
-		c := &l.columns[at]
-		if c.role = roleOf(c.heading); c.use != nil || c.ignored {
-			continue
-		}
-		heading := normalize(c.heading)
-		// A numbered heading such as 姓名2 belongs to a second list beside the first.
-		if m := v.match(strings.TrimRight(heading, "0123456789二三")); m.index >= 0 && c.index < 0 {
-			if u := l.used[m.index]; u.at >= 0 && u.again < 0 && u.Kind != Remarks {
-				u.again = at
-			}
-		}
-		for _, u := range l.used {
-			if u.at >= 0 && containsAny(heading, u.Rivals) && c.role != roleEarlier && !otherTime.MatchString(heading) {
-				c.rivalOf, c.isFinal, c.unit = u, finalAmount.MatchString(heading), statedUnit(c.heading)
-			}
-		}
-	}
-}
-
 // column returns a column of the file, and adds it if it is beyond the header.
 func (l *layout) column(at int) *column {
 	for len(l.columns) <= at {
-		l.columns = append(l.columns, column{letters: columnLetters(len(l.columns)), role: roleRemark})
+		letters := columnLetters(len(l.columns))
+		l.columns = append(l.columns, column{letters: letters, key: "column " + letters, role: roleRemark})
 	}
 	return &l.columns[at]
 }
@@ -218,11 +259,11 @@ func (c *column) isNamed(name string) bool {
 }
 
 func (l *layout) place(u *usedColumn, at int) {
-	switch fallback := l.columns[at].fallback; {
-	case u.at < 0, l.columns[u.at].fallback && !fallback:
-		u.at, u.again = at, -1
-	case u.again < 0 && u.Kind != Remarks && l.columns[u.at].fallback == fallback:
-		u.again = at
+	switch rank := l.columns[at].rank; {
+	case u.at < 0, l.columns[u.at].rank < rank:
+		u.at, u.again = at, nil
+	case l.columns[u.at].rank == rank && (u.Kind != Remarks || rank == rankDecided):
+		u.again = append(u.again, at)
 	}
 }
 
@@ -243,69 +284,21 @@ func (l *layout) isComplete() bool {
 // hasUnit reports whether the headings of all amounts give this unit.
 func (l *layout) hasUnit(unit string) bool {
 	return !slices.ContainsFunc(l.used, func(u *usedColumn) bool {
-		return u.Kind == Amounts && u.at >= 0 && l.columns[u.at].unit != unit
+		return u.Kind == Amounts && u.at >= 0 && cmp.Or(l.columns[u.at].unit, yuan) != unit
 	})
 }
 
-// check returns an error if the meaning of a column is not certain.
-func (l *layout) check(row int, ignore []string) error {
-	for _, u := range l.used {
-		if u.at < 0 {
-			continue
-		}
-		c := &l.columns[u.at]
-		switch {
-		case c.doubtful:
-			return c.headingError(row, bilingual.Text{
-				EN: "the text in brackets may change the meaning of the column", ZH: "表头括号中的文字可能改变该列的含义",
-			},
-				bilingual.Text{
-					EN: "remove it if the column is " + u.Name + ", or else rename the column",
-					ZH: "如该列确为“" + u.Headings[0] + "”请删去括号，否则请改用其他表头",
-				})
-		case u.again >= 0:
-			a, b := c.letters, columnLetters(u.again)
-			return fileError(
-				fmt.Sprintf("columns %s and %s are both %s: delete or rename the one that should not be used, or move a "+
-					"second list below the first", a, b, u.Name),
-				fmt.Sprintf("%s列和%s列都是“%s”：请删除或改名不用的一列；如为并排的两份名单，请上下排列", a, b, printable(c.heading)))
-		case u.Kind == Amounts && c.unit == "" && slices.ContainsFunc(l.columns, hasOtherUnit):
-			return c.headingError(row, bilingual.Text{
-				EN: "another amount column is not in yuan, and this column has no unit", ZH: "另一金额列的单位不是元，而本列未注明单位",
-			},
-				bilingual.Text{EN: "write the unit in this heading too, as in （元） or （分）", ZH: "请在本列表头也注明单位，如（元）或（分）"})
-		}
-	}
-	for _, name := range ignore {
-		if !slices.ContainsFunc(l.columns, func(c column) bool { return c.isNamed(name) }) {
-			return fileError("--ignore-column "+quoteName(name)+" matches no column heading or column letter",
-				"--ignore-column "+quoteName(name)+" 不是表头中的列名或列号")
-		}
-	}
-	return l.checkHints(row)
+// isCertain reports whether each field has one column with a clear heading.
+func (l *layout) isCertain() bool {
+	return !slices.ContainsFunc(l.used, func(u *usedColumn) bool {
+		return u.at >= 0 && (l.columns[u.at].doubtful || len(u.again) > 0 || l.lacksUnit(u))
+	})
 }
 
-// checkHints rejects an unused column that seems to be one of the optional columns under an unknown heading.
-func (l *layout) checkHints(row int) error {
-	for _, u := range l.used {
-		at := slices.IndexFunc(l.columns, func(c column) bool {
-			return u.at < 0 && c.use == nil && !c.ignored && containsAny(normalize(c.heading), u.Hints)
-		})
-		if at < 0 {
-			continue
-		}
-		c := &l.columns[at]
-		return c.headingError(row, bilingual.Text{
-			EN: "the column may be " + u.Name + ", but its heading is not known", ZH: "该列可能是“" + u.Headings[0] + "”，但表头无法识别",
-		}, bilingual.Text{
-			EN: "change the heading to " + u.Name + ", or add --ignore-column " + c.letters,
-			ZH: "请把表头改为“" + u.Headings[0] + "”，或加 --ignore-column " + c.letters,
-		})
-	}
-	return nil
+// lacksUnit reports whether an amount has no unit, although another one is not in yuan.
+func (l *layout) lacksUnit(u *usedColumn) bool {
+	return u.Kind == Amounts && l.columns[u.at].unit == "" && !l.hasUnit(yuan)
 }
-
-func hasOtherUnit(c column) bool { return c.use != nil && unitShifts[c.unit] != 0 }
 
 func (c *column) rowError(row int, reason, fix bilingual.Text) *RowError {
 	return &RowError{Row: row, Column: c.letters, Heading: c.heading, Reason: reason, Fix: fix}
@@ -322,4 +315,10 @@ func columnLetters(at int) string {
 		return "?"
 	}
 	return name
+}
+
+// columnPlace is the reverse of columnLetters.
+func columnPlace(letters string) (int, bool) {
+	n, err := excelize.ColumnNameToNumber(letters)
+	return n - 1, err == nil
 }

@@ -1,11 +1,11 @@
 package spreadsheet
 
-// This file looks into remarks and into the columns that are not used, for what would change the meaning of a row.
+// This file judges whether one text in a remark or an unused column could change the meaning of its row. A finding
+// leads to a question, and never changes a row.
 
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -16,7 +16,8 @@ import (
 type columnRole int
 
 const (
-	roleOther     columnRole = iota // a phone number, an address
+	roleUnknown   columnRole = iota // only the values can tell
+	roleOther                       // describes the person, not the row
 	roleRemark                      // free text or a category
 	roleEarlier                     // describes another row: 原交易类型
 	roleVoidFlag                    // 是否作废: must say no
@@ -30,8 +31,14 @@ const (
 	roleCurrency
 )
 
+// isFree reports whether the heading allows any value.
+func (r columnRole) isFree() bool { return r == roleUnknown || r == roleOther || r == roleRemark }
+
 // troubles are words for what keeps a row from counting.
 const troubles = `失败|错误|有误|异常|重复|退回|退票|冻结|欠费|暂缓|缓发|停发|测试`
+
+// traits are properties of a person or a payment that leave a row valid.
+const traits = `退休|离休|婚|贫|低保|特困|残|党员|公务员|军|学生|成年|户主|本[地市省人]|异地|慢|农|新增|首次|补[缴划发]`
 
 // roles are tried in this order on a normalized heading.
 var roles = []struct {
@@ -39,15 +46,15 @@ var roles = []struct {
 	heading *regexp.Regexp
 }{
 	{roleEarlier, regexp.MustCompile(`^(原[^因]|被|original)`)},
-	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$`)}, // of the person, not of the row
-	{roleOther, regexp.MustCompile(`婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|marital|employment`)},
+	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$|性别|^sex|^gend|婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|` +
+		`marital|employment`)},
 	{roleVoidFlag, regexp.MustCompile(`作废|冲正|冲销|红冲|撤销|删除|无效|取消|^(is)?(void|cancel|delet|revers)`)},
 	{roleVoidFlag, regexp.MustCompile(`^是否.*(` + troubles + `)|(` + troubles + `)标[志识记]`)},
-	{roleEndFlag, regexp.MustCompile(`^(是否|参保)?已?(死亡|停保|暂停|中断|注销|销户|退保|终止|转出|迁出|减员|退费|退款)(参保|缴费)?` +
+	{roleEndFlag, regexp.MustCompile(`^(是否|参保)?已?(` + endings + `)(参保|缴费)?` +
 		`(标[志识记]|日期?|时间|年月|月份|原因)?\??$`)},
 	{roleResult, regexp.MustCompile(`回盘|(返回|响应|应答|结果|反馈)(代?码|信息|说明|描述)|(失败|错误|异常|退回|退票|拒绝|驳回|[不未].{1,2})` +
 		`(原因|代?码|信息|说明|描述)|error|fail|(return|response|result)code`)},
-	{roleOther, regexp.MustCompile(`^是否.*(退休|离休|婚|贫|低保|特困|残|党员|公务员|军|学生|成年|户主|本[地市省人]|异地|慢|农|新增|首次|补[缴划发])`)},
+	{roleOther, regexp.MustCompile(`^是否.*(` + traits + `)`)},
 	{roleValidFlag, regexp.MustCompile(
 		`是否|与否|^((有效|成功)(标[志识记]|性)?|(入账|到账|审核|划入|发放|确认)标[志识记]|(is)?valid|valiflag)$`)},
 	{roleDirection, regexp.MustCompile(
@@ -56,8 +63,9 @@ var roles = []struct {
 	{roleExpense, regexp.MustCompile(`^(支出|借方|划出)(金额|发生额)?元?$`)},
 	{roleCurrency, regexp.MustCompile(`币种|币别|货币|(金额|余额|计量)单位|currency|^ccy$`)},
 	{roleState, regexp.MustCompile(
-		`红蓝|(审核|审批|复核)意见|状态|狀態|结果|(参保|审核|处理|到账|入账|划入|发放)情况|status|^result$`)},
+		`红蓝|(审核|审批|复核)意见|状态|狀態|结果|(情况|结论)$|status|^result$`)},
 	{roleRemark, regexp.MustCompile(`^$|类型|类别|种类|险种|摘要|注|註|说明|事由|原因|用途|附言|type|kind|remark|note|memo|comment`)},
+	{roleOther, regexp.MustCompile(traits)},
 }
 
 func roleOf(heading string) columnRole {
@@ -67,7 +75,7 @@ func roleOf(heading string) columnRole {
 			return r.role
 		}
 	}
-	return roleOther
+	return roleUnknown
 }
 
 var (
@@ -97,49 +105,6 @@ func voidReason() bilingual.Text {
 	return bilingual.Text{EN: "the row is marked as void or as not final", ZH: "本行被标记为作废或未生效"}
 }
 
-// checkOtherCells checks the remarks of a row and its cells in columns that are not used.
-func (t *Table) checkOtherCells(raw rawRow, r Row) error {
-	for at, stored := range raw.cells {
-		if stored.isEmpty() || t.layout.strict && at >= t.layout.width {
-			continue
-		}
-		column := t.layout.column(at)
-		column.hasValues = true
-		if column.ignored || column.use != nil && column.use.Kind != Remarks {
-			continue
-		}
-		if err := t.checkOtherCell(raw, r, at); err != nil {
-			return err
-		}
-	}
-	for at := range t.layout.width {
-		c := &t.layout.columns[at]
-		confirms := c.use == nil && !c.ignored && (c.role == roleValidFlag || c.isFinal && !r.Cell(c.rivalOf.Name).Empty())
-		if confirms && c.firstEmpty == 0 && raw.cell(at).isEmpty() {
-			c.firstEmpty = raw.number
-		}
-	}
-	return nil
-}
-
-func (t *Table) checkOtherCell(raw rawRow, r Row, at int) error {
-	column := &t.layout.columns[at]
-	if column.rivalOf != nil || raw.cells[at] != column.accepted || !r.hasCodesOf(column.acceptedIn) {
-		c := t.layout.makeCell(raw, at)
-		if reason := cmp.Or(r.judgeCell(c), r.compareRival(c)); reason.EN != "" {
-			return c.Refuse(reason, column.fixMeaning())
-		}
-		column.accepted, column.acceptedIn, column.quotedIn = raw.cells[at], r.cells, nil
-		if column.role == roleRemark && !r.isRoutine(c.Text) {
-			column.quotedIn = t.about.quote(t.layout.hideNames(raw, c.Text))
-		}
-	}
-	if column.quotedIn != nil {
-		column.quotedIn.Add(raw.number)
-	}
-	return nil
-}
-
 // routineRemark is a remark that only names a period or an everyday transaction.
 var routineRemark = regexp.MustCompile(`^([0-9一二三四五六七八九十]+(年度?|月份?|季度)|[本当][月年]|月度|按月|个人|账户|个账|医保|单位|职工|` +
 	`在职|退休|缴费|划入|利息|本人|支出|消费|药店|购药|门诊|住院|正常|无)*$`)
@@ -148,38 +113,6 @@ func (r Row) isRoutine(text string) bool {
 	word := normalize(text)
 	agrees, _, _ := r.compareCodes(word, roleOther)
 	return agrees || routineRemark.MatchString(word) && (word != "" || isDash(text))
-}
-
-// hideNames removes the names in a row from a text that the summary quotes.
-func (l *layout) hideNames(raw rawRow, text string) string {
-	for at, name := range raw.texts() {
-		if name != "" && containsAny(normalize(l.column(at).heading), []string{"姓名", "户名", "name"}) {
-			text = strings.ReplaceAll(text, name, "…")
-		}
-	}
-	return text
-}
-
-// compareRival returns a reason if a second column of amounts disagrees with the one that is used.
-func (r Row) compareRival(c Cell) bilingual.Text {
-	u := c.column.rivalOf
-	if u == nil {
-		return bilingual.Text{}
-	}
-	own, wrong := r.Cell(u.Name).signedAmount()
-	other, err := c.totalAmount()
-	if capitals := capitalAmount.FindString(c.Text); capitals != "" {
-		other, err = parseCapitals(capitals), nil
-	}
-	switch {
-	case wrong != nil, err == nil && other == own:
-	case err != nil && strings.ContainsFunc(c.Text, unicode.IsDigit), other != 0, c.column.isFinal:
-		used := r.layout.columns[u.at].letters
-		return bilingual.Text{
-			EN: "this amount differs from the one in column " + used + ", which is used", ZH: "该金额与实际采用的" + used + "列金额不一致",
-		}
-	}
-	return bilingual.Text{}
 }
 
 // hasCodesOf reports whether the row has the same codes as the row with these cells.
@@ -192,23 +125,10 @@ func (r Row) hasCodesOf(cells []Cell) bool {
 	return true
 }
 
-func (c *column) fixMeaning() bilingual.Text {
-	if c.use != nil {
-		return bilingual.Text{EN: "correct or delete the row, or reword the remark", ZH: "请更正或删除本行，或修改该文字"}
-	}
-	return bilingual.Text{
-		EN: "correct or delete the row; if the column does not affect the rows, add --ignore-column " + c.letters,
-		ZH: "请更正或删除本行；如该列不影响处理，请加 --ignore-column " + c.letters,
-	}
-}
-
 // judgeCell returns how a cell that is not used changes the meaning of its row, or nothing.
 func (r Row) judgeCell(c Cell) bilingual.Text {
-	if c.Heading == "" && recordKey.MatchString(c.Text) {
-		return bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"}
-	}
 	role := c.column.role
-	free := role == roleOther || role == roleRemark
+	free := role.isFree()
 	if role == roleEarlier || free && !strings.ContainsFunc(c.Text, unicode.IsLetter) {
 		return bilingual.Text{}
 	}
@@ -233,7 +153,9 @@ func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 		return bilingual.Text{}
 	case role != roleVoidFlag && isVoidMark(text, reverses):
 		return voidReason()
-	case voids(role, word, reverses):
+	case voids(role, word, reverses),
+		(role == roleUnknown || role == roleRemark) && !reverses && !agrees && endedValue.MatchString(word) &&
+			!outflow.MatchString(text):
 		return bilingual.Text{
 			EN: "this value does not confirm the row, which may be void or outdated",
 			ZH: "该值未确认本行有效，本行可能已作废或已过时",
@@ -248,10 +170,6 @@ func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 		return bilingual.Text{EN: "this status is not known to mean that the row is valid", ZH: "无法确定该状态是否表示本行有效"}
 	case r.contradictsSign(role, text, word):
 		return bilingual.Text{EN: "this direction is unknown or contradicts the row's kind", ZH: "该收支方向无法识别，或与本行的业务类型不一致"}
-	case r.contradictsUnit(role, text, word):
-		return bilingual.Text{
-			EN: "this unit or currency differs from the one in the heading of the amount column", ZH: "此处的单位或币种与金额列的表头不一致",
-		}
 	}
 	return bilingual.Text{}
 }
@@ -284,7 +202,7 @@ func (r Row) compareCodes(word string, role columnRole) (bool, bool, *usedColumn
 			said = u.mentioned(word, own)
 		}
 		agrees, reverses = agrees || said == own, reverses || own.Reverses
-		if said != nil && own.conflictsWith(said, isDefault && role != roleOther) {
+		if said != nil && own.conflictsWith(said, isDefault && role != roleOther && role != roleUnknown) {
 			return false, reverses, u
 		}
 	}
@@ -331,22 +249,25 @@ func (r Row) reverses() bool {
 	return reverses
 }
 
-func (r Row) contradictsUnit(role columnRole, text, word string) bool {
+// otherUnit returns the unit or currency that a cell gives, if the amounts have another one.
+func (l *layout) otherUnit(c Cell) string {
 	const unitMax = 9 // bytes
-	switch {
-	case role == roleCurrency && saysYuan.MatchString(word):
-		return strings.Contains(word, "元") && !strings.Contains(word, "人民币") &&
-			slices.ContainsFunc(r.layout.columns, hasOtherUnit)
-	case role == roleCurrency:
-		return parseUnit(word) == "" || !r.layout.hasUnit(parseUnit(word))
-	case role == roleRemark, len(word) <= unitMax, strings.Contains(word, "单位"):
-		if !containsAny(text, unitHints) {
-			return false
-		}
-		unit := statedUnit(text)
-		return unit != "" && !r.layout.hasUnit(unit)
+	role, unit := c.column.role, ""
+	if role != roleCurrency && (role == roleEarlier || !containsAny(strings.ToLower(c.Text), unitHints)) {
+		return ""
 	}
-	return false
+	switch word := normalize(c.Text); {
+	case word == yuan, role == roleCurrency && strings.HasSuffix(word, "yuan"):
+		unit = yuan
+	case role == roleCurrency && !saysYuan.MatchString(word):
+		unit = cmp.Or(parseUnit(word), printable(word))
+	case role == roleRemark, len(word) <= unitMax, strings.Contains(word, "单位"):
+		unit = noteUnit(c.Text, "")
+	}
+	if unit == "" || l.hasUnit(unit) {
+		return ""
+	}
+	return unit
 }
 
 // unitHints spare most cells the search for a unit.

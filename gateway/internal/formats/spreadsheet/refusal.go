@@ -7,10 +7,11 @@ import (
 	"errors"
 	"fmt"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
-// RowError is one thing that cannot be taken. It never quotes what stood there.
+// RowError is one thing that cannot be taken. It quotes only short values of a dictionary, never a person.
 type RowError struct {
 	Row     int            // as the spreadsheet shows it
 	Column  string         // its letters; "" for the whole row
@@ -18,11 +19,24 @@ type RowError struct {
 	Found   bilingual.Text // what kind of value stood there
 	Reason  bilingual.Text
 	Fix     bilingual.Text // "" where the reason says it
+
+	Question *mapping.Question // nil if only a change of the file can resolve the error
+
+	rows Rows // all rows with this error, once Refusals has it
+}
+
+// InRows makes this the error of several rows.
+func (r *RowError) InRows(rows Rows) *RowError {
+	r.rows = rows
+	return r
 }
 
 // Error is one line in English and Chinese.
 func (r *RowError) Error() string {
 	en, zh := fmt.Sprintf("row %d", r.Row), fmt.Sprintf("第%d行", r.Row)
+	if r.rows.Count > 1 {
+		en, zh = "rows "+r.rows.String(), "第"+r.rows.String()+"行"
+	}
 	if r.Column != "" {
 		en, zh = en+", column "+r.Column, zh+r.Column+"列"
 	}
@@ -39,16 +53,24 @@ func (r *RowError) Error() string {
 	return en + " / " + zh
 }
 
-// RefusalsMax is how many refusals are kept; the others are counted. Nobody reads more in one go.
+// RefusalsMax is how many different errors are kept; the others are counted. Nobody reads more in one go.
 const RefusalsMax = 1000
 
 // Refusals gathers what cannot be taken.
 type Refusals struct {
-	Kept []*RowError // the first RefusalsMax, in the order of the file
+	Kept []*RowError // the first RefusalsMax in the order of the file; equal errors of several rows are one
 	All  int
 	Rows int // rows with at least one
 
-	last int // the row of the newest one
+	last   int // the row of the newest one
+	rest   int
+	groups map[errorGroup]*RowError
+}
+
+// errorGroup is what equal errors have in common.
+type errorGroup struct {
+	column, heading, reason string
+	subject                 [2]mapping.Decision
 }
 
 // Add keeps an error that is a RowError and reports true; any other error is the caller's to end with.
@@ -62,14 +84,26 @@ func (r *Refusals) Add(err error) bool {
 		r.Rows++
 		r.last = one.Row
 	}
-	if len(r.Kept) < RefusalsMax {
-		r.Kept = append(r.Kept, one)
+	group := errorGroup{one.Column, one.Heading, one.Reason.EN, one.Question.Subject()}
+	switch first := r.groups[group]; {
+	case first != nil:
+		if first.rows.Add(one.Row); first.Found != one.Found {
+			first.Found = bilingual.Text{}
+		}
+	case len(r.Kept) == RefusalsMax:
+		r.rest++
+	default:
+		if r.groups == nil {
+			r.groups = map[errorGroup]*RowError{}
+		}
+		one.rows.Add(one.Row)
+		r.groups[group], r.Kept = one, append(r.Kept, one)
 	}
 	return true
 }
 
 // Rest is how many refusals were counted and not kept.
-func (r *Refusals) Rest() int { return r.All - len(r.Kept) }
+func (r *Refusals) Rest() int { return r.rest }
 
 // RowReader reads the cells of one row, and tells everything that is wrong in it.
 type RowReader struct {

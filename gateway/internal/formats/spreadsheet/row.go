@@ -3,11 +3,13 @@ package spreadsheet
 // This file tells the rows of the list from notes and signatures, and checks how they are shown.
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -53,8 +55,9 @@ func (r rawRow) join() string {
 
 var (
 	// recordKey looks like an identity number, a permit's number or the reference of a movement.
-	recordKey = regexp.MustCompile(`^([1-9][0-9]{5}(19|20)[0-9]{9}[0-9Xx]$|[HM][0-9]{8}|h-[0-9]{6}-)`)
-	figure    = regexp.MustCompile(`[0-9]{5}|^[^\p{L}]*[0-9][^\p{L}]*$`)
+	recordKey      = regexp.MustCompile(`^([1-9][0-9]{5}(19|20)[0-9]{9}[0-9Xx]$|[HM][0-9]{8}|h-[0-9]{6}-)`)
+	identityNumber = regexp.MustCompile(`^[0-9]{17}[0-9Xx]$`)
+	figure         = regexp.MustCompile(`[0-9]{5}|^[^\p{L}]*[0-9][^\p{L}]*$`)
 )
 
 // hasRecord reports whether the row names a person or a movement.
@@ -95,7 +98,9 @@ func (l *layout) makeCell(raw rawRow, at int) Cell {
 	column := l.column(at)
 	c := Cell{Row: raw.number, Column: column.letters, Heading: column.heading, raw: raw.cell(at), column: column}
 	text, forced := cleanText(c.raw.text)
-	c.Text = text
+	if !isNull(text) {
+		c.Text = text
+	}
 	c.raw.flags.set(flagText, forced)
 	return c
 }
@@ -108,41 +113,117 @@ var (
 		`((prepared|checked|approved|reviewed|signed|printed|exported|generated) (by|on|at)|page [0-9]+)\b|` +
 		`(notes?|signature|date|source|unit)\s*:)`)
 	// signature is a label with a name after a blank, or a place for a seal.
-	signature    = regexp.MustCompile(`^(制表|填表|填报|审核|复核|审批|经办|负责)人? |\((盖章|公章|签章|签字|签名)\)`)
-	numberedNote = regexp.MustCompile(`^\(?[0-9]{1,2}[.、)]\s*[^0-9\t][^\t]*$`)
+	signature = regexp.MustCompile(`^(制表|填表|填报|审核|复核|审批|经办|负责)人? |\((盖章|公章|签章|签字|签名)\)`)
+	// labelled has a colon, begins with the number of a section, or ends with a count.
+	labelled = regexp.MustCompile(`\p{Han}\s*:|^\(?([0-9]{1,2}|[一二三四五六七八九十]+)[.、)]\s*[^0-9\t][^\t]*$|^[^\t]*[0-9]+\s*[家人笔条户]\)?$`)
+	// columnMark is a cell of the row that numbers the columns of a printed form.
+	columnMark = regexp.MustCompile(`^[(-]?(?:([0-9]{1,2})|[a-z甲乙丙丁]|栏次?)\)?(=.*)?$`)
 )
 
 // skipRow handles a row that is not part of the list, and reports whether it was one.
 func (t *Table) skipRow(raw rawRow) bool {
-	inNotes := t.inNotes
-	t.inNotes = false
 	if raw.isEmpty() {
-		t.inNotes = inNotes
 		t.report(t.checkComment(raw, false))
 		return true
 	}
-	filled := slices.ContainsFunc(t.layout.used, func(u *usedColumn) bool {
-		return u.Kind != Remarks && raw.cell(u.at).isOwn()
-	})
 	if raw.hasRecord() {
 		return false
 	}
-	text := raw.join()
-	switch folded := fold(text); {
-	case t.known[text]:
+	switch text := raw.join(); {
+	case t.known[text], raw.numbersColumns():
 		t.about.Notes.Add(raw.number)
 	case t.readTotal(raw):
-	case !filled, !t.hasAmount(raw) && isNote(folded, inNotes):
-		t.inNotes = true
+	case t.hasAmount(raw):
+		return false
+	case t.layout.isNote(raw, fold(text)):
 		t.readNote(raw)
 	default:
-		return false
+		return t.doubtRow(raw, text)
 	}
 	return true
 }
 
-func isNote(text string, afterNote bool) bool {
-	return noteLabel.MatchString(text) || signature.MatchString(text) || afterNote && numberedNote.MatchString(text)
+// numbersColumns reports whether the row only counts the columns: 1, 2, 3 or 甲, 乙, 1, 2.
+func (r rawRow) numbersColumns() bool {
+	const cellsMin = 3
+	cells, next := 0, 1
+	for _, c := range r.cells {
+		if !c.isOwn() {
+			continue
+		}
+		m := columnMark.FindStringSubmatch(fold(strings.TrimFunc(c.text, isBlank)))
+		if m == nil || m[1] != "" && strings.TrimLeft(m[1], "0") != strconv.Itoa(next) {
+			return false
+		}
+		if cells++; m[1] != "" {
+			next++
+		}
+	}
+	return cells >= cellsMin
+}
+
+// identifies reports whether a text can be the number of a person, an institution or an entry.
+func identifies(text string) bool {
+	const hanMax = 4
+	han := 0
+	for _, r := range text {
+		if r >= utf8.RuneSelf && isHan(r) {
+			han++
+		}
+	}
+	return han == 0 && text != "" ||
+		han <= hanMax && strings.ContainsAny(text, "0123456789") && !labelled.MatchString(fold(text))
+}
+
+func (l *layout) hasIdentifier(raw rawRow) bool {
+	return slices.ContainsFunc(l.used, func(u *usedColumn) bool {
+		return u.Kind == Identifier && raw.cell(u.at).isOwn() && identifies(raw.cell(u.at).text)
+	})
+}
+
+// isNote reports whether a row without an amount is certainly not data. text is its folded text.
+func (l *layout) isNote(raw rawRow, text string) bool {
+	var filled []*usedColumn
+	for _, u := range l.used {
+		if u.Kind != Remarks && raw.cell(u.at).isOwn() {
+			filled = append(filled, u)
+		}
+	}
+	switch {
+	case len(filled) == 0, noteLabel.MatchString(text), signature.MatchString(text):
+		return true
+	case l.hasIdentifier(raw), longFigure.MatchString(text):
+		return false
+	}
+	// Words in place of a number, with nothing beside them, are a heading.
+	return labelled.MatchString(text) ||
+		filled[0].Kind == Identifier && !strings.Contains(text, "\t") && !figure.MatchString(text) && l.countFound() > 1
+}
+
+var longFigure = regexp.MustCompile(`[0-9]{9}`)
+
+// doubtRow asks about a row that has no number, amount or code. It may be a heading, or a person whose data is missing.
+func (t *Table) doubtRow(raw rawRow, text string) bool {
+	l := &t.layout
+	key := slices.IndexFunc(l.used, func(u *usedColumn) bool { return u.Kind == Identifier && !u.Optional })
+	hasValue := func(u *usedColumn) bool {
+		c := raw.cell(u.at)
+		return c.is(flagNoResult) || c.isOwn() && (u.codes.find(c.text) != nil || u.Kind == Amounts && figure.MatchString(c.text))
+	}
+	if key < 0 || l.hasIdentifier(raw) || longFigure.MatchString(text) || slices.ContainsFunc(l.used, hasValue) {
+		return false
+	}
+	e := t.doubtNote(text, bilingual.Text{
+		EN: "the row has no number and no amount, so it is incomplete or not part of the list",
+		ZH: "本行没有号码和金额：内容不完整，或不属于名单",
+	})
+	if e == nil {
+		t.about.Notes.Add(raw.number)
+		return true
+	}
+	c := &l.columns[l.used[key].at]
+	t.report(c.rowError(raw.number, e.Reason, e.Fix).asking(e.Question))
+	return true
 }
 
 func (t *Table) hasAmount(raw rawRow) bool {
@@ -155,58 +236,13 @@ func (t *Table) hasAmount(raw rawRow) bool {
 	})
 }
 
-// readNote checks a title, a note or a signature row, and lists it.
-func (t *Table) readNote(raw rawRow) {
-	t.about.Notes.Add(raw.number)
-	t.report(t.checkNote(raw))
-	for _, c := range raw.cells {
-		if text := fold(c.text); c.isOwn() && notable.MatchString(text) && parseUnit(normalize(text)) == "" {
-			t.about.quote(c.text).Add(raw.number)
-		}
-	}
-}
-
-// notable is a note that explains something or speaks of amounts, as opposed to a plain title or a signature.
-var notable = regexp.MustCompile(`^\PL*(备?注|附注|说明|notes?\b).*\pL|金额|数值|小数|倍|年[初末]|amount`)
-
-func (t *Table) checkNote(raw rawRow) error {
-	for at, c := range raw.cells {
-		if !c.isOwn() {
-			continue
-		}
-		if reason, fix := t.judgeNote(c.text); reason.EN != "" {
-			return &RowError{Row: raw.number, Column: columnLetters(at), Reason: reason, Fix: fix}
-		}
-	}
-	return t.checkComment(raw, false)
-}
-
-// checkComment checks the comments on the cells of a row, and lists the row if it has any.
-func (t *Table) checkComment(raw rawRow, isRecord bool) error {
-	if raw.comment == "" {
-		return nil
-	}
-	t.about.Comments.Add(raw.number)
-	reason, fix := t.judgeNote(raw.comment)
-	if reason.EN == "" && isRecord && isVoidMark(fold(raw.comment), false) {
-		reason, fix = voidReason(), bilingual.Text{EN: "delete the row, or the comment", ZH: "请删除本行，或删除批注"}
-	}
-	if reason.EN == "" {
-		return nil
-	}
-	return &RowError{
-		Row: raw.number, Found: bilingual.Text{EN: "a comment on a cell", ZH: "单元格批注"}, Reason: reason, Fix: fix,
-	}
-}
-
-// makeRow returns the row with all its cells, even if there is an error.
-func (t *Table) makeRow(raw rawRow) (Row, error) {
+// makeRow returns the row with all its cells, and err or else the first error in them.
+func (t *Table) makeRow(raw rawRow, err error) (Row, error) {
 	l := &t.layout
 	r := Row{Number: raw.number, layout: l, cells: make([]Cell, len(l.used))}
-	err := cmp.Or(l.checkShape(raw), l.checkCutOff(raw))
 	for i, u := range l.used {
 		if u.at < 0 {
-			r.cells[i] = Cell{Row: raw.number, Heading: u.Name}
+			r.cells[i] = Cell{Row: raw.number, Heading: u.Name, question: u.question}
 			continue
 		}
 		r.cells[i] = l.makeCell(raw, u.at)
@@ -215,15 +251,18 @@ func (t *Table) makeRow(raw rawRow) (Row, error) {
 		if c.Text = text; err == nil && wrong != nil {
 			err, r.Refused, r.reported = wrong, true, c.Column
 		}
+		if c.decision() == mapping.Empty {
+			c.Text = ""
+		}
 		t.about.noteCell(c, u)
 	}
-	if t.isForeign(r) {
-		return r, cmp.Or(err, t.checkComment(raw, true))
+	if r.sign() < 0 {
+		for i := range r.cells {
+			r.cells[i].isOutflow, r.cells[i].isNegated = true, t.options.Mapping.Outflow == mapping.Negative
+		}
 	}
-	return r, cmp.Or(err, t.checkOtherCells(raw, r), t.checkComment(raw, true))
+	return r, err
 }
-
-func (t *Table) isForeign(r Row) bool { return t.options.Foreign != nil && t.options.Foreign(r) }
 
 // readAs returns the text that the cell shows, and an error if its meaning is not certain.
 func (c Cell) readAs(kind ColumnKind) (string, error) {
@@ -261,9 +300,9 @@ func (l *layout) checkShape(raw rawRow) error {
 	fix := bilingual.Text{
 		EN: "an amount with a comma, such as 4,084.00, must be in quotation marks", ZH: "含逗号的金额（如4,084.00）须加引号",
 	}
-	beyond := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}
-	for at := 1; at < len(raw.cells) && beyond.isEmpty(); at++ {
-		u, next := l.column(min(at-1, l.width)).use, raw.cells[at].text
+	fits := rawRow{cells: raw.cells[min(l.width, len(raw.cells)):]}.isEmpty()
+	for at := 1; at < min(len(raw.cells), l.width+1) && fits; at++ {
+		u, next := l.columns[at-1].use, raw.cells[at].text
 		afterAmount := l.commas && u != nil && u.Kind == Amounts && !l.column(at).expectsNumber(next)
 		if (afterAmount || len(raw.cells) > l.cells) && isSplitAmount(raw.cells[at-1].text, next) {
 			if len(raw.cells) <= l.cells {
@@ -274,10 +313,10 @@ func (l *layout) checkShape(raw rawRow) error {
 						EN: fix.EN + "; if the amount is right, write it with two decimal places", ZH: fix.ZH + "；如金额无误，请写成两位小数",
 					})
 			}
-			beyond = raw
+			fits = false
 		}
 	}
-	if beyond.isEmpty() {
+	if fits {
 		return nil
 	}
 	return &RowError{

@@ -2,21 +2,24 @@
 // and tab-separated text in the encodings that package textfile supports. Memory use is limited for all of them.
 //
 // The caller specifies the columns that it needs and their accepted headings. The rest of the file is never ignored
-// silently. Titles, notes, other columns and other sheets are searched for anything that would change the meaning of
-// a row, such as a unit, a direction or a void mark. Totals are checked. About lists the content that was not used.
+// silently. About lists the content that was not used, and totals are checked. Where a title, a note, another column
+// or another sheet could change the meaning of a row, the error has a question, and the answer goes into the mapping
+// with which the file is read again.
 //
 // A rejected row is reported as a RowError with the row, column, cause and suggested fix, in English and Chinese.
-// Rows and columns are numbered as in a spreadsheet program. An error never quotes a cell, because the cell may
-// contain personal data.
+// Rows and columns are numbered as in a spreadsheet program. An error never quotes a person's name or number.
 package spreadsheet
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -30,6 +33,9 @@ const (
 
 // ErrFile: the file as a whole cannot be read as a table. The text says why and what to do, in both languages.
 var ErrFile = errors.New("spreadsheet: the file cannot be read as a table")
+
+// ErrStopped is returned when Choice.Done is closed. It is a context.Canceled.
+var ErrStopped = fmt.Errorf("reading was interrupted / 读取已中断: %w", context.Canceled)
 
 // ColumnKind says what a column holds.
 type ColumnKind int
@@ -49,10 +55,11 @@ type Column struct {
 	Headings []string // how people write it above the column; case, blanks and punctuation do not count
 	Also     []string // headings that count only if the file has none of Headings
 	Rivals   []string // of an amount: a column with one of these words in its heading must repeat the amount
-	Hints    []string // if the file lacks this column, an unused column with one of these words in its heading is an error
+	Hints    []string // if the file lacks this column, an unused column with one of these words in its heading may be it
 	Kind     ColumnKind
 	Optional bool   // a file without it is good
 	Codes    []Code // the values that Row.Code accepts
+	Several  bool   // a cell lists several of the Codes, which Row.CodeOf reads one by one
 	Default  string // the code of rows that have none; it makes the column optional
 }
 
@@ -60,6 +67,10 @@ type Column struct {
 type Choice struct {
 	Sheet  string   // of a workbook; "": the only one that has a list
 	Ignore []string // headings or letters of columns that do not affect the rows, whatever they contain
+
+	Mapping  mapping.Mapping
+	Done     <-chan struct{} // stops the reading when it is closed; may be nil
+	Progress func(row int)   // is called for each row of the file; may be nil
 }
 
 // Options say what to look for.
@@ -85,15 +96,17 @@ type Table struct {
 	about   About
 
 	problem   error    // why the table cannot be read
-	hasList   bool     // the first rows look like a list, even if the header is incomplete
 	otherUnit unitNote // the first unit other than yuan in the first rows
 
+	above   []readRow       // the title and the header
 	ahead   []readRow       // rows that were read while looking for the header
 	known   map[string]bool // the rows of title and header, which a printed list repeats on each page
-	inNotes bool            // the previous row was a note
 	totals  totals
 	waiting []error // problems that Next has yet to return
 	ended   bool
+
+	learned      []mapping.Decision // the sheets that were chosen, and the units that notes state
+	sectionDoubt error              // of a note that is a section heading if rows follow it
 }
 
 // Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and fix, the file system's.
@@ -148,16 +161,9 @@ func (t *Table) Next() (Row, error) {
 			t.totals.spoil()
 			return Row{Number: raw.number}, err
 		case !t.skipRow(raw):
-			row, wrong := t.makeRow(raw)
-			if !t.isForeign(row) {
-				t.totals.add(row, wrong == nil)
+			if row, isOwn, wrong := t.readRecord(raw); isOwn {
 				return row, wrong
 			}
-			if !t.hasAmount(raw) {
-				t.report(t.checkNote(raw))
-			}
-			t.totals.add(row, true)
-			t.about.Foreign.Add(raw.number)
 		}
 	}
 	err := t.waiting[0]
@@ -165,9 +171,46 @@ func (t *Table) Next() (Row, error) {
 	return Row{}, err
 }
 
+// readRecord reads a row of the list, and reports whether it is for the caller.
+func (t *Table) readRecord(raw rawRow) (Row, bool, error) {
+	t.report(t.sectionDoubt)
+	t.sectionDoubt = nil
+	misshapen := cmp.Or(t.layout.checkShape(raw), t.layout.checkCutOff(raw))
+	if misshapen == nil && t.layout.isLeftOut(raw) {
+		t.about.LeftOut.Add(raw.number)
+		t.totals.leaveOut(&t.layout, raw)
+		return Row{}, false, nil
+	}
+	row, err := t.makeRow(raw, misshapen)
+	if t.options.Foreign != nil && t.options.Foreign(row) {
+		if !t.hasAmount(raw) {
+			t.report(t.checkNote(raw, false))
+		}
+		t.totals.add(row, true)
+		t.about.Foreign.Add(raw.number)
+		return row, false, nil
+	}
+	if err == nil {
+		err = t.checkOtherCells(raw, row)
+		err = cmp.Or(err, t.checkComment(raw, true))
+		row.Refused = err != nil
+	}
+	t.totals.add(row, err == nil)
+	return row, true, err
+}
+
 func (t *Table) nextRaw() (rawRow, error) {
+	select {
+	case <-t.options.Done:
+		return rawRow{}, ErrStopped
+	default:
+	}
 	if len(t.ahead) == 0 {
-		return t.source.nextRow()
+		raw, err := t.source.nextRow()
+		if t.options.Progress != nil && err == nil {
+			t.options.Progress(raw.number)
+		}
+		return raw, err
 	}
 	r := t.ahead[0]
 	t.ahead = t.ahead[1:]
@@ -188,11 +231,7 @@ func (t *Table) finish() {
 	t.checkLeadingTotal(&t.totals.all)
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
-		if c.firstEmpty > 0 && c.hasValues {
-			t.report(c.rowError(c.firstEmpty,
-				bilingual.Text{EN: "the cell is empty, although the column confirms other rows", ZH: "该列确认了其他行，本行却为空"},
-				c.fixMeaning()))
-		}
+		t.checkColumn(c)
 		if c.rounded.Row > 0 && !c.hasExact {
 			t.report(c.rounded.Refuse(bilingual.Text{
 				EN: "all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
@@ -203,13 +242,14 @@ func (t *Table) finish() {
 			}))
 		}
 	}
+	t.report(t.checkStatedUnits())
 }
 
 // Each opens a file, visits each of its rows, and closes it. What visit refuses of a row, and rows that cannot be read,
 // go into refusals, so that all is reported at once. A row with one unreadable cell is still visited, with Refused
 // set, to find its other errors. Other errors of visit end the reading.
 func Each(path string, o Options, refusals *Refusals, visit func(Row) error) (About, error) {
-	table, err := Open(path, o)
+	table, err := openUnlessStopped(path, o)
 	if err != nil {
 		return About{}, err
 	}
@@ -224,6 +264,29 @@ func Each(path string, o Options, refusals *Refusals, visit func(Row) error) (Ab
 		if err != nil && !refusals.Add(err) {
 			return table.About(), errors.Join(err, table.Close())
 		}
+	}
+}
+
+// openUnlessStopped does not wait for Open once the caller has stopped, because a large workbook takes seconds.
+func openUnlessStopped(path string, o Options) (*Table, error) {
+	var table *Table
+	opened := make(chan error)
+	go func() {
+		var err error
+		table, err = Open(path, o)
+		select {
+		case opened <- err:
+		case <-o.Done:
+			if err == nil {
+				_ = table.Close()
+			}
+		}
+	}()
+	select {
+	case err := <-opened:
+		return table, err
+	case <-o.Done:
+		return nil, ErrStopped
 	}
 }
 

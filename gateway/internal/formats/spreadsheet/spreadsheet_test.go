@@ -224,7 +224,7 @@ func TestRefusalsAreCounted(t *testing.T) {
 	c := spreadsheet.Cell{Row: 1, Column: "A"}
 	for i := range spreadsheet.RefusalsMax + 5 {
 		c.Row = i/2 + 1
-		if !all.Add(c.Refuse(bilingual.Text{EN: "a", ZH: "甲"}, bilingual.Text{})) {
+		if !all.Add(c.Refuse(bilingual.Text{EN: fmt.Sprint(i), ZH: "甲"}, bilingual.Text{})) {
 			t.Fatal("a refusal is not taken")
 		}
 	}

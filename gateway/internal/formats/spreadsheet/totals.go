@@ -18,11 +18,12 @@ import (
 )
 
 // sum adds up one column of amounts, by the direction of the rows.
-type sum struct{ in, out, unsigned money.Amount }
+type sum struct{ in, out, unsigned, leftOut money.Amount }
 
 // span adds up consecutive rows.
 type span struct {
 	rows       int
+	leftOut    int // rows that the mapping skips, which a total may or may not include
 	sums       map[*usedColumn]*sum
 	unreadable bool     // a row was rejected or has no readable amount, so totals cannot be checked
 	closed     bool     // a total has ended it, and the next row begins a new one
@@ -65,6 +66,18 @@ func (t *totals) add(r Row, good bool) {
 	for _, s := range spans {
 		s.rows++
 		s.unreadable = s.unreadable || !good
+	}
+}
+
+func (t *totals) leaveOut(l *layout, raw rawRow) {
+	for _, s := range t.spans() {
+		s.leftOut++
+		for _, u := range l.used {
+			if u.Kind == Amounts && u.at >= 0 {
+				a, _ := l.makeCell(raw, u.at).signedAmount() // a cell without an amount adds nothing
+				s.sumOf(u).leftOut += a
+			}
+		}
 	}
 }
 
@@ -116,7 +129,7 @@ func (t *Table) readTotal(raw rawRow) bool {
 	if !t.isTotal(raw) {
 		return false
 	}
-	t.report(t.checkNote(raw))
+	t.report(t.checkNote(raw, false))
 	all, part, section := &t.totals.all, &t.totals.part, &t.totals.section
 	isSubtotal := raw.number > t.about.HeaderRow && subtotalLabel.MatchString(fold(raw.join()))
 	raw.cells = slices.Clone(raw.cells)
@@ -192,13 +205,15 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		sign = direction(words[0])
 	}
 	fix := bilingual.Text{EN: "look for missing or changed rows, or correct the total", ZH: "请检查是否有行缺失或被改动，或更正合计"}
-	cells := append(t.totalCells(raw, text), t.capitalCells(raw)...)
+	cells := append(t.totalCells(raw), t.capitalCells(raw)...)
 	for _, c := range cells {
 		a, err := c.totalAmount()
 		if err = cmp.Or(c.checkReadable(), err); err != nil {
 			return true, err
 		}
-		if accepted := s.sumOf(c.column.use).accepted(sign); !slices.Contains(accepted, a) {
+		own := s.sumOf(c.column.use)
+		if accepted := own.accepted(sign); !slices.Contains(accepted, a) &&
+			!slices.Contains(accepted, a-own.leftOut) && !slices.Contains(accepted, a+own.leftOut) {
 			return true, c.column.rowError(raw.number, bilingual.Text{
 				EN: fmt.Sprintf("the total is %s yuan, but the rows add up to %s", a, accepted[0]),
 				ZH: fmt.Sprintf("合计为%s元，但各行之和为%s元", a, accepted[0]),
@@ -209,7 +224,8 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 	if m == nil || sign != 0 {
 		return len(cells) > 0, nil
 	}
-	if count := strings.ReplaceAll(m[1]+m[2], ",", ""); count != strconv.Itoa(s.rows) {
+	if count := strings.ReplaceAll(m[1]+m[2], ",", ""); count != strconv.Itoa(s.rows) &&
+		count != strconv.Itoa(s.rows+s.leftOut) {
 		return true, &RowError{Row: raw.number, Fix: fix, Reason: bilingual.Text{
 			EN: fmt.Sprintf("the total counts %s rows, but there are %d", printable(count), s.rows),
 			ZH: fmt.Sprintf("合计为%s条，但实际有%d条", printable(count), s.rows),
@@ -230,7 +246,7 @@ func (c Cell) totalAmount() (money.Amount, error) {
 
 // totalCells returns the amounts of a total: those in the columns of amounts, or else one in its text, which counts for
 // the first of these columns.
-func (t *Table) totalCells(raw rawRow, text string) []Cell {
+func (t *Table) totalCells(raw rawRow) []Cell {
 	var all, figures []Cell
 	for _, u := range t.layout.used {
 		if u.Kind != Amounts || u.at < 0 {
@@ -247,12 +263,13 @@ func (t *Table) totalCells(raw rawRow, text string) []Cell {
 		return figures
 	}
 	// Below the header, a bare number in another column is the total of that column.
+	raw.cells = slices.Clone(raw.cells)
 	for at, c := range raw.cells {
-		if raw.number > t.about.HeaderRow && t.layout.column(at).use == nil && !strings.ContainsFunc(c.text, isHan) {
-			text = strings.Replace(text, "\t"+c.text, "\t", 1)
+		if at > 0 && raw.number > t.about.HeaderRow && t.layout.column(at).use == nil && !strings.ContainsFunc(c.text, isHan) {
+			raw.cells[at] = rawCell{}
 		}
 	}
-	m := statedAmount.FindStringSubmatch(text)
+	m := statedAmount.FindStringSubmatch(fold(raw.join()))
 	if m == nil {
 		return nil
 	}

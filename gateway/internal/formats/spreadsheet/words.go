@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/shopspring/decimal"
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/support/bilingual"
@@ -62,6 +63,12 @@ func containsAny(s string, words []string) bool {
 
 // unitShifts has the power of ten that turns each unit into yuan.
 var unitShifts = map[string]int32{"元": 0, "分": -2, "角": -1, "百元": 2, "千元": 3, "万元": 4}
+
+const yuan = "元"
+
+var units = []string{yuan, "分", "角", "百元", "千元", "万元"}
+
+func hundredOf(unit string) string { return decimal.New(100, unitShifts[unit]).String() }
 
 var unitSpellings = map[string]string{
 	"yuan": "元", "rmb": "元", "cny": "元", "人民币": "元", "圆": "元", "fen": "分", "jiao": "角", "万": "万元", "千": "千元",
@@ -128,8 +135,8 @@ type unitNote struct {
 
 func fixUnit() bilingual.Text {
 	return bilingual.Text{
-		EN: "convert the amounts to yuan and remove that text, or write the unit in each amount's heading, as in 金额（分）",
-		ZH: "请把金额换算为元并删除该说明，或在每个金额列的表头注明单位，如“金额（分）”",
+		EN: "choose the unit with a mapping, or write the unit in each amount's heading, as in 金额（分）",
+		ZH: "请用映射确定单位，或在每个金额列的表头注明单位，如“金额（分）”",
 	}
 }
 
@@ -155,6 +162,21 @@ var failureWords = []string{
 	"缓发", "缓划", "停发", "停划", "待定", "待确认", "示例", "样例", "范例", "例", "example", "sample",
 	"不同意", "void", "invalid", "deleted", "failed", "rejected", "pending", "ignore",
 }
+
+// endings say that an insurance or an agreement no longer applies, and tentatives say that a row is not final.
+const (
+	endings    = `死亡|停[保业用止]|暂停|中断|注销|销户|退保|[终中]止|解除|转出|迁出|减员|退费|退款`
+	tentatives = `待[核审定确]|疑似|拟[新纳定解取划]|不予|[不未]通过`
+)
+
+var (
+	tentativeWord = regexp.MustCompile(tentatives)
+	endedValue    = regexp.MustCompile(`^已?(` + endings + `)\p{Han}{0,3}$`)
+	// doubtWord finds the word in a title or a remark that raises a question. 示例 may be part of a name.
+	doubtWord = regexp.MustCompile(tentatives + `|` + endings + `|` + strings.Join(slices.DeleteFunc(
+		slices.Concat(voidWords, reversalWords, doubtfulWords, failureWords),
+		func(w string) bool { return w[0] <= unicode.MaxASCII || strings.Contains(w, "例") }), "|"))
+)
 
 var (
 	negatedVoid = regexp.MustCompile(`(未|无|非|不含|不包[含括]|剔除|没有|not )已?(作废|冲正|冲销|红冲|撤销|voided)`)
@@ -197,43 +219,4 @@ func isVoidMark(text string, reverses bool) bool {
 		return slices.Contains(voidWords, clause) || slices.Contains(voidWords, word) ||
 			slices.Contains(failureWords, word) || !reverses && slices.Contains(doubtfulWords, word)
 	})
-}
-
-var (
-	exclusion = regexp.MustCompile(`(不含|不包[含括]|剔除)[^,;。)]*`)
-	aboutRows = regexp.MustCompile(`^\PL*(以下|下列|以上|上述)|第[0-9、,至-]+[行笔条]|(冲正|红冲|撤销|失败)(明细|清单|名单)`)
-)
-
-// judgeNote returns why a title or a note prevents reading the table, and the fix. Both are empty if it does not.
-func (t *Table) judgeNote(text string) (bilingual.Text, bilingual.Text) {
-	if unit := statedUnit(text); unit != "" && !t.layout.hasUnit(unit) {
-		return bilingual.Text{
-				EN: "a note gives the unit " + unit + ", which the headings do not", ZH: "说明文字注明单位为" + unit + "，与表头不一致",
-			},
-			fixUnit()
-	}
-	text = exclusion.ReplaceAllString(negatedVoid.ReplaceAllString(fold(text), ""), "")
-	if containsAny(text, voidWords) ||
-		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)) {
-		return bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"},
-			bilingual.Text{EN: "delete the rows that should not be processed, and delete the note", ZH: "请删除不应处理的行和该说明"}
-	}
-	if amended.MatchString(text) || aboutRows.MatchString(text) && withheld.MatchString(text) {
-		return bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"},
-			bilingual.Text{EN: "correct or delete the row, and delete the note", ZH: "请更正或删除该行，并删除说明"}
-	}
-	for _, u := range t.layout.coded {
-		own := u.codes[normalize(u.Default)]
-		if said := u.mentioned(text, own); u.at < 0 && own != nil && said != nil && said != own {
-			return bilingual.Text{
-					EN: "a note mentions " + said.Words[0] + ", but --" + u.Name + " says " + u.Default,
-					ZH: "说明文字提到“" + said.Words[0] + "”，与 --" + u.Name + " " + u.Default + " 不一致",
-				},
-				bilingual.Text{
-					EN: "add the column " + u.Headings[0] + ", or correct the flag or the note",
-					ZH: "请添加“" + u.Headings[0] + "”列，或更正该参数或说明",
-				}
-		}
-	}
-	return bilingual.Text{}, bilingual.Text{}
 }

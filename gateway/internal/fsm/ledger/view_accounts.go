@@ -59,6 +59,26 @@ func (r *EntryRecord) RepeatResult(e *Entry, person string) state.Part {
 	return state.Part{Replay: true, Moved: r.Moved.Fen()}
 }
 
+// periodMark separates the reason of an entry from the period that its file gives.
+const periodMark = "所属期:"
+
+// JoinReason returns the reason of an entry together with its period, which may be empty.
+func JoinReason(reason, period string) string {
+	if period == "" {
+		return reason
+	}
+	return strings.TrimSpace(reason + " " + periodMark + period)
+}
+
+// IsReusedBy reports whether an entry with this record's number has another reason or period, as happens when voucher
+// numbers restart each month. An entry that omits either is a repeat, and so is one that only adds the period.
+func (r *EntryRecord) IsReusedBy(e *Entry) bool {
+	reason, period, _ := strings.Cut(r.Reason, periodMark)
+	newReason, newPeriod, _ := strings.Cut(e.Reason, periodMark)
+	reason, newReason = strings.Trim(reason, " "), strings.Trim(newReason, " ")
+	return newReason != "" && newReason != reason || period != "" && newPeriod != "" && newPeriod != period
+}
+
 // Entry finds what the office has entered under a number.
 func (v View) Entry(number string) (*EntryRecord, error) {
 	return state.Read[EntryRecord](v.State, state.KeyEntry, number)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/adapters"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
@@ -251,6 +252,9 @@ func (s *Server) newReviewEntry(
 	made, err := v.Entry(e.Number)
 	if err != nil {
 		return out, nil, err
+	}
+	if made != nil && made.IsReusedBy(checked) {
+		return refuse(state.Part{Refused: string(adapters.ReasonConflict)})
 	}
 	if made != nil {
 		return refuse(made.RepeatResult(checked, out.Account))

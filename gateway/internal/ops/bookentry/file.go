@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -40,6 +42,10 @@ func fileColumns(kind string) []spreadsheet.Column {
 		{
 			Name: "reason", Kind: spreadsheet.Remarks, Optional: true, Headings: []string{"事由", "原因"},
 			Also: []string{"备注", "说明", "remark"},
+		},
+		{
+			Name: "period", Kind: spreadsheet.Remarks, Optional: true, Headings: []string{"所属期", "费款所属期", "所属月份", "会计期间"},
+			Also: []string{"期间", "月份", "年月", "记账日期", "凭证日期"},
 		},
 		{Name: "new_name", Headings: []string{"新姓名", "变更后姓名"}, Optional: true},
 	}
@@ -138,7 +144,27 @@ func readEntry(r *spreadsheet.RowReader) (Entry, money.Amount) {
 	for _, p := range problems {
 		r.RefuseCell(p.Field, p.Reason)
 	}
+	// The period is stored with the reason. It is left out only if a reason of nearly the maximum length leaves no room.
+	if both := ledger.JoinReason(e.Reason, readPeriod(text("period"))); utf8.RuneCountInString(both) <= ReasonMax {
+		e.Reason = both
+	}
 	return e, amount
+}
+
+var yearAndMonth = regexp.MustCompile(`^(?:(20[0-9]{2})[-/.年]?)?(1[0-2]|0?[1-9])(?:$|[-/.月至~]|[0-3][0-9]$)`)
+
+// readPeriod returns the month with which a text begins as 202612, or as 12 if it has no year. It returns other short
+// texts as they are, and "" for the rest.
+func readPeriod(text string) string {
+	const runesMax = 12
+	text = norm.NFKC.String(text)
+	if m := yearAndMonth.FindStringSubmatch(text); m != nil {
+		return m[1] + strings.Repeat("0", 2-len(m[2])) + m[2]
+	}
+	if utf8.RuneCountInString(text) > runesMax || !isPrintable(text, true) {
+		return ""
+	}
+	return text
 }
 
 func kindCodes() []spreadsheet.Code {

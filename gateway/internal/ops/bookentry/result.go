@@ -79,8 +79,8 @@ func whyRefused(r adapters.Reason) bilingual.Text {
 	words := map[string]bilingual.Text{ // by reason
 		string(adapters.ReasonConflict): {
 			EN: "an entry with this number and different content already exists, so nothing was changed: use a new number " +
-				"for a new entry",
-			ZH: "该流水号已有内容不同的记录，账户未变动；新业务请使用新的流水号",
+				"for a new entry, but not if only the reason of a posted entry was reworded",
+			ZH: "该流水号已有内容不同的记录，账户未变动；新业务请使用新的流水号，仅改写了事由的已入账业务请勿重新录入",
 		},
 		string(adapters.ReasonUnknownPerson): {
 			EN: "this region has no account for this identity number: import the person first", ZH: "本统筹区无此人账户：请先导入人员",

@@ -97,6 +97,8 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	switch {
 	case known != nil && e.Renamed != nil && (rec == nil || rec.Name != p.nameToken(e.Renamed)):
 		return state.Part{Refused: string(adapters.ReasonConflict)} // only the present name can be compared
+	case known != nil && p.Format >= ledger.FormatTakeover && known.IsReusedBy(e):
+		return state.Part{Refused: string(adapters.ReasonConflict)}
 	case known != nil:
 		return known.RepeatResult(e, no)
 	case rec == nil || !rec.InBook:
@@ -213,12 +215,14 @@ func (x *Tx) checkEntryDrops(c *ledger.PostEntries) bool {
 }
 
 // findDeletedEntry returns what is known of an equal entry whose archive was deleted, or nil. The amount that a
-// closure has paid out is not known.
+// closure has paid out is not known, and the reason is taken to be the same.
 func (x *Tx) findDeletedEntry(e *ledger.Entry, person string) *ledger.EntryRecord {
 	if x.ArchivedBefore.IsZero() || x.Deletion().Through.Payments == 0 {
 		return nil
 	}
-	r := &ledger.EntryRecord{Kind: e.Kind, Person: person, Amount: e.Amount, Moved: e.Amount, Corrects: e.Corrects}
+	r := &ledger.EntryRecord{
+		Kind: e.Kind, Person: person, Amount: e.Amount, Moved: e.Amount, Corrects: e.Corrects, Reason: e.Reason,
+	}
 	key, mark, found := journal.EntryMarksKey(person), x.MarkEntry(e.Number, r), false
 	x.Scan(key, state.PrefixEnd(key), func(_, marks []byte) bool {
 		found = journal.HasMark(marks, mark)

@@ -1,0 +1,270 @@
+package spreadsheet
+
+// This file turns doubts about the meaning of a file into questions, and proposes answers.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+// answersMax is how many columns a question offers, and how many values of a column are asked about or remembered.
+const answersMax = 50
+
+// DoubtError is an ErrFile that an answer can resolve. The questions about rows are in RowError.
+type DoubtError struct {
+	Questions []*mapping.Question
+	Mapping   mapping.Mapping // the decisions so far, with the header if it is known
+
+	cause error
+}
+
+func (e *DoubtError) Error() string { return strings.TrimPrefix(e.cause.Error(), ErrFile.Error()+": ") }
+
+func (e *DoubtError) Unwrap() error { return e.cause }
+
+func (t *Table) doubt(cause error, questions ...*mapping.Question) error {
+	questions = slices.DeleteFunc(questions, func(q *mapping.Question) bool { return q == nil })
+	return &DoubtError{Questions: questions, Mapping: t.makeMapping(), cause: cause}
+}
+
+// doubtFile makes the error of a heading or a note the error of the whole file.
+func (t *Table) doubtFile(e *RowError) error {
+	return t.doubt(fmt.Errorf("%w: %s", ErrFile, e.Error()), e.Question)
+}
+
+func (r *RowError) asking(q *mapping.Question) *RowError {
+	r.Question = q
+	return r
+}
+
+func newQuestion(text bilingual.Text, section, column, key string) *mapping.Question {
+	subject := mapping.Decision{Section: section, Column: column, Key: key, Value: mapping.Open}
+	return &mapping.Question{Text: text, Open: []mapping.Decision{subject}}
+}
+
+func (c *column) decide(value string) mapping.Decision {
+	return mapping.Decision{Section: mapping.Columns, Key: c.key, Value: value}
+}
+
+func (c *column) title() string { return strings.TrimSpace(c.letters + " " + printable(c.heading)) }
+
+func (u *usedColumn) title() bilingual.Text {
+	return bilingual.Text{EN: u.Name, ZH: "“" + append(slices.Clip(u.Headings), u.Name)[0] + "”"}
+}
+
+func noEffect() bilingual.Text {
+	return bilingual.Text{EN: "ignore the column: it never affects the rows", ZH: "忽略该列：它从不影响各行"}
+}
+
+// askColumn asks whether a column is one of the fields or has no effect.
+func (l *layout) askColumn(c *column, proposed string, fields ...*usedColumn) *mapping.Question {
+	if c.question != nil {
+		return c.question
+	}
+	q := newQuestion(bilingual.Format("What is column %s?", "%s 列是什么？", c.title()), mapping.Columns, "", c.key)
+	for _, u := range fields {
+		if u.at < 0 || l.columns[u.at].key == c.key {
+			q.Add(u.Name, bilingual.Format("read it as %s", "作为%s读取", u.title()))
+			continue
+		}
+		old := &l.columns[u.at]
+		q.Add(u.Name, bilingual.Format("read it as %s, instead of column %s", "作为%s读取，取代 %s 列", u.title(), old.title()),
+			old.decide(mapping.Ignore))
+	}
+	q.Add(mapping.Ignore, noEffect())
+	q.Proposed, c.question = proposed, q
+	return q
+}
+
+// askField asks which column is a field that the header lacks. It returns nil if all columns are in use.
+func (l *layout) askField(u *usedColumn, rows []readRow) *mapping.Question {
+	q := &mapping.Question{
+		Text: bilingual.Format("Which column is %s?", "哪一列是%s？", u.title()),
+		Open: []mapping.Decision{{Section: mapping.Columns, Key: mapping.Open + " " + u.Name, Value: u.Name}},
+	}
+	best := 1
+	for at := 0; at < l.width && len(q.Answers) < answersMax; at++ {
+		c := &l.columns[at]
+		if c.use != nil || c.ignored || c.heading == "" {
+			continue
+		}
+		q.Answers = append(q.Answers, mapping.Answer{
+			Word: c.key, Meaning: bilingual.Text{EN: c.title()}, Decisions: []mapping.Decision{c.decide(u.Name)},
+		})
+		switch score := u.fit(c.heading, sample(rows, at)); {
+		case score > best && l.fitsNoOther(u, c.heading, sample(rows, at), score):
+			best, q.Proposed = score, c.key
+		case score == best:
+			q.Proposed = ""
+		}
+	}
+	if len(q.Answers) == 0 {
+		return nil
+	}
+	return q
+}
+
+func (l *layout) fitsNoOther(u *usedColumn, heading string, values []string, score int) bool {
+	return !slices.ContainsFunc(l.used, func(o *usedColumn) bool {
+		return o != u && o.isMissing() && o.fit(heading, values) >= score
+	})
+}
+
+// sample returns the values of a column in the rows that look like data.
+func sample(rows []readRow, at int) []string {
+	var values []string
+	for _, r := range rows {
+		if text, _ := cleanText(r.cell(at).text); text != "" && r.isData {
+			values = append(values, text)
+		}
+	}
+	return values
+}
+
+// fit rates how well a column suits the field. It only chooses the proposal, and never decides.
+func (u *usedColumn) fit(heading string, values []string) int {
+	most := func(is func(string) bool) bool {
+		return 2*len(slices.DeleteFunc(slices.Clone(values), is)) < len(values)
+	}
+	score := 2 * u.resemblance(heading)
+	switch isPerson := most(identityNumber.MatchString); {
+	case isPerson != strings.HasSuffix(u.Name, "id_number"),
+		u.Kind == Amounts && !most(storedForm.MatchString) && score == 0,
+		u.Kind == Identifier && !most(identifies):
+		return 0
+	case isPerson, u.Kind == Amounts && most(func(s string) bool { return strings.Contains(s, ".") }),
+		most(func(s string) bool { return !isDigits(s) && u.codes.find(s) != nil }):
+		return score + 3
+	}
+	return score
+}
+
+// resemblance counts the pairs of Chinese characters that a heading shares with the field's known headings.
+func (u *usedColumn) resemblance(heading string) int {
+	known, runes, n := strings.Join(slices.Concat(u.Headings, u.Also), " "), []rune(printable(heading)), 0
+	for i := 0; i+1 < len(runes); i++ {
+		if isHan(runes[i]) && isHan(runes[i+1]) && strings.Contains(known, string(runes[i:i+2])) {
+			n++
+		}
+	}
+	return n
+}
+
+// askValue returns the question about a value of the column, which offer gives its answers when it is new. It returns
+// nil if the column has too many such values.
+func (c *column) askValue(key string, offer func(*mapping.Question)) *mapping.Question {
+	if q := c.asked[key]; q != nil || len(c.asked) == answersMax {
+		return q
+	}
+	q := newQuestion(bilingual.Format("What does %q in column %s mean?", "%[2]s 列中的“%[1]s”是什么意思？", key, c.title()),
+		mapping.Values, c.key, key)
+	offer(q)
+	if c.use == nil || !c.use.Several {
+		q.Add(mapping.Skip, bilingual.Text{EN: "leave these rows out", ZH: "跳过这些行"})
+	}
+	if c.use == nil {
+		q.Answers = append(q.Answers, mapping.Answer{
+			Word: mapping.Ignore, Meaning: noEffect(), Decisions: []mapping.Decision{c.decide(mapping.Ignore)},
+		})
+	}
+	if c.asked == nil {
+		c.asked = map[string]*mapping.Question{}
+	}
+	c.asked[key] = q
+	return q
+}
+
+// askEffect asks whether the rows with a value in a remark or an unused column count.
+func (l *layout) askEffect(c *column, key, proposed string) *mapping.Question {
+	q := c.askValue(key, func(q *mapping.Question) {
+		q.Add(mapping.Read, bilingual.Text{EN: "these rows are valid: read them", ZH: "这些行有效：照常读取"})
+		q.Proposed = proposed
+		for _, u := range l.coded {
+			if u.at < 0 && u.codes.find(key) != nil && c.heading != "" {
+				q.Answers = append(q.Answers, mapping.Answer{
+					Word: u.Name, Meaning: bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()),
+					Decisions: []mapping.Decision{c.decide(u.Name)},
+				})
+			}
+		}
+	})
+	if q == nil {
+		return l.askColumn(c, "")
+	}
+	return q
+}
+
+// askCode asks which code a word means. It proposes one only if the word contains a name of it.
+func (c *column) askCode(word string) *mapping.Question {
+	return c.askValue(word, func(q *mapping.Question) {
+		var likely []string
+		for _, code := range c.use.Codes {
+			q.Add(code.Value, bilingual.Text{EN: code.Value + " " + code.Words[0]})
+			if slices.ContainsFunc(code.Words, func(w string) bool { return len(w) > 3 && strings.Contains(word, w) }) {
+				likely = append(likely, code.Value)
+			}
+		}
+		if len(likely) == 1 && !strings.ContainsAny(word, "(不未非无退?") && !doubtWord.MatchString(word) {
+			q.Proposed = likely[0]
+		}
+	})
+}
+
+// askUnit asks for the unit of the amounts. If a note states a unit, the answer also settles that note.
+func askUnit(proposed string, stated ...string) *mapping.Question {
+	q := newQuestion(bilingual.Text{
+		EN: "What is the unit of the amounts whose heading has none?", ZH: "表头未注明单位的金额以什么为单位？",
+	}, mapping.Unit, "", "")
+	for _, unit := range stated {
+		q.Open = append(q.Open, mapping.Decision{Section: mapping.StatedUnits, Value: unit})
+	}
+	for _, unit := range units {
+		q.Add(unit, bilingual.Format("%s (100 means %s yuan)", "%s（100 表示 %s 元）", unit, hundredOf(unit)))
+	}
+	q.Proposed = proposed
+	return q
+}
+
+func askNote(key string) *mapping.Question {
+	q := newQuestion(bilingual.Text{EN: "Does this text affect the list?", ZH: "该文字是否影响名单？"}, mapping.Notes, "", key)
+	q.Add(mapping.Ignore, bilingual.Text{EN: "no: ignore it, and read all other rows", ZH: "不影响：忽略它，照常读取其他各行"})
+	return q
+}
+
+func askOutflow() *mapping.Question {
+	q := newQuestion(bilingual.Text{EN: "What does the minus sign mean?", ZH: "负号表示什么？"}, mapping.Outflow, "", "")
+	q.Add(mapping.Negative, bilingual.Text{
+		EN: "all money that leaves an account is written with it, and these rows are not refunds",
+		ZH: "所有支出都写成负数，这些行不是退款",
+	})
+	return q
+}
+
+func askSheet(first, second string) *mapping.Question {
+	first, second = printable(first), printable(second)
+	q := newQuestion(bilingual.Text{EN: "Which sheet is to be read?", ZH: "应读取哪个工作表？"}, mapping.Sheets, "", second)
+	q.Open = append(q.Open, mapping.Decision{Section: mapping.Sheets, Key: first, Value: mapping.Read})
+	const en, zh = "read %q, and leave out all rows of %q", "读取“%s”，不读取“%s”的任何行"
+	q.Add(mapping.Skip, bilingual.Format(en, zh, first, second))
+	q.Add(mapping.Read, bilingual.Format(en, zh, second, first),
+		mapping.Decision{Section: mapping.Sheets, Key: first, Value: mapping.Skip})
+	return q
+}
+
+// refuseValue returns the error of a value that may change the meaning of its row.
+func (l *layout) refuseValue(c *column, row int, key, proposed string, reason bilingual.Text) *RowError {
+	e := c.rowError(row, reason, c.fixMeaning()).asking(l.askEffect(c, key, proposed))
+	if name, _, _ := strings.Cut(key, digestMark); name != "" && e.Question.Open[0].Key == key {
+		e.Found = bilingual.Text{EN: quoteName(name), ZH: quoteName(name)}
+	}
+	return e
+}
+
+func (c *column) fixMeaning() bilingual.Text {
+	return bilingual.Format("decide what it means with a mapping, or add --ignore-column %s if the column has no effect",
+		"请用映射确定其含义；如该列不影响处理，请加 --ignore-column %s", c.letters)
+}

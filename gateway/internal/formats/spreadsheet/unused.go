@@ -1,0 +1,333 @@
+package spreadsheet
+
+// This file watches the columns that are not used, and raises a question if one could change the meaning of the rows.
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+var (
+	// otherTime is in the heading of an amount of another time than the row's.
+	otherTime   = regexp.MustCompile(`年初|期初|月初|上[年月期]|[去历当本]年|累计`)
+	finalAmount = regexp.MustCompile(`实|净|合计|总|可用|最终|核定|actual|net|total`)
+	// ownAmount is in the heading of an amount that may be the one for the account, even if the amounts add up.
+	ownAmount = regexp.MustCompile(`[实净扣退冻未]|可用|最终|核定|个账|账户|actual|net`)
+	// recordDate is in the heading of a date that only describes the record.
+	recordDate = regexp.MustCompile(`更新|修改|创建|录入|导出|经办|成立|出生|updat|updt|creat|crte`)
+	flagName   = regexp.MustCompile(`(标[志识记]|flag)$`)
+	countName  = regexp.MustCompile(`[数号额龄级]$`)
+)
+
+// examineUnused finds out what the headings of the columns that are not used say about the rows.
+func (v *vocabulary) examineUnused(l *layout) {
+	for at := range l.columns {
+		c := &l.columns[at]
+		heading := normalize(c.heading)
+		if containsAny(heading, []string{"姓名", "户名", "name"}) || c.use != nil && strings.HasSuffix(c.use.Name, "name") {
+			l.names = append(l.names, at)
+		}
+		if c.role = roleOf(c.heading); c.use != nil || c.ignored {
+			continue
+		}
+		// A numbered heading such as 姓名2 belongs to a second list beside the first.
+		if m := v.match(strings.TrimRight(heading, "0123456789二三"), ""); m.index >= 0 && c.index < 0 {
+			if u := l.used[m.index]; u.at >= 0 && u.Kind != Remarks {
+				u.again = append(u.again, at)
+			}
+		}
+		l.relate(c, heading)
+		if c.rivalOf != nil {
+			l.rivals = append(l.rivals, at)
+		}
+		if c.role == roleValidFlag || c.isFinal || len(v.Mapping.Header) > 0 && c.hasListedValues() {
+			l.confirming = append(l.confirming, at)
+		}
+	}
+}
+
+// relate finds the fields that an unused column may repeat or supply.
+func (l *layout) relate(c *column, heading string) {
+	if c.role == roleEarlier {
+		return
+	}
+	for _, u := range l.used {
+		switch {
+		case u.at >= 0 && containsAny(heading, u.Rivals) && !otherTime.MatchString(heading):
+			c.rivalOf, c.isFinal, c.unit = u, finalAmount.MatchString(heading), statedUnit(c.heading)
+		case u.at < 0 && containsAny(heading, u.Hints):
+			c.mayBe = u
+		case u.at < 0 && u.Kind == Dates:
+			c.mayBeDate = c.role != roleRemark && !recordDate.MatchString(heading)
+		}
+	}
+}
+
+// checkOtherCells checks the remarks of a row and its cells in unused columns. It returns the first error, and reports
+// the others.
+func (t *Table) checkOtherCells(raw rawRow, r Row) error {
+	l := &t.layout
+	var first error
+	keep := func(e *RowError) {
+		if e != nil && first == nil {
+			first = e
+		} else if e != nil {
+			t.report(e)
+		}
+	}
+	l.records++
+	addsUp := l.addsUp(raw, r)
+	for at, stored := range raw.cells {
+		if stored.isEmpty() || l.strict && at >= l.width {
+			continue
+		}
+		column := l.column(at)
+		column.hasValues = true
+		if !column.ignored && (column.use == nil || column.use.Kind == Remarks) {
+			keep(t.checkOtherCell(raw, r, l.makeCell(raw, at), addsUp))
+		}
+	}
+	for _, at := range l.confirming {
+		c := l.makeCell(raw, at)
+		if c.Empty() && c.column.firstEmpty == 0 && c.decision() == "" &&
+			(!c.column.isFinal || !addsUp && !r.Cell(c.column.rivalOf.Name).Empty()) {
+			c.column.firstEmpty = raw.number
+		}
+	}
+	return first
+}
+
+func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, addsUp bool) *RowError {
+	l, column := &t.layout, c.column
+	if c.Empty() && !c.Lost() {
+		return nil
+	}
+	column.filled++
+	switch {
+	case c.decision() != "":
+		return nil
+	case column.twinOf != nil:
+		return l.compareTwin(raw, c)
+	case c.Heading == "" && recordKey.MatchString(c.Text):
+		return c.Refuse(bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"},
+			bilingual.Text{EN: "move it below the first", ZH: "请上下排列"})
+	case column.mayBe != nil, column.mayBeDate && c.isDateLike():
+		return l.refuseAsField(c)
+	}
+	l.countEcho(r, c)
+	if c.raw != column.accepted || !r.hasCodesOf(column.acceptedIn) {
+		if e := t.judgeValue(r, c); e != nil {
+			return e
+		}
+		column.accepted, column.acceptedIn, column.quotedIn = c.raw, r.cells, nil
+		if column.role == roleRemark && !r.isRoutine(c.Text) {
+			column.quotedIn = t.about.quote(l.hideNames(raw, c.Text))
+		}
+	}
+	if column.quotedIn != nil {
+		column.quotedIn.Add(raw.number)
+	}
+	if column.rivalOf == nil || addsUp {
+		return nil
+	}
+	return r.compareRival(c)
+}
+
+// judgeValue returns an error if a value could change the meaning of its row, and otherwise remembers it.
+func (t *Table) judgeValue(r Row, c Cell) *RowError {
+	l, column := &t.layout, c.column
+	reason := r.judgeCell(c)
+	if unit := l.otherUnit(c); reason.EN == "" && unit != "" {
+		reason = bilingual.Text{EN: "this unit or currency differs from that of the amounts", ZH: "此处的单位或币种与金额列不一致"}
+		if slices.Contains(units, unit) && column.role != roleRemark {
+			return c.Refuse(reason, fixUnit()).asking(askUnit(unit))
+		}
+	}
+	isListed := !column.role.isFree() || column.hasListedValues()
+	switch {
+	case reason.EN != "":
+	case len(t.options.Mapping.Header) > 0 && len(column.values) > 0 && column.hasListedValues():
+		reason = bilingual.Text{EN: "the mapping does not have this value", ZH: "映射中没有该值"}
+	case column.role == roleRemark, column.role == roleOther, len(column.seen) > answersMax, column.seen[c.Text] > 0:
+		return nil
+	case column.role == roleUnknown && r.sign() != 0 && !r.reverses() && saysYes.MatchString(fold(c.Text)) &&
+		flagName.MatchString(normalize(c.Heading)):
+		reason, isListed, column.isStatus = markedReason(), true, true
+	default:
+		column.remember(valueKey(c, r.mayShow(c.Text)), c.Row)
+		return nil
+	}
+	// A status that is merely unknown is more often harmless than not, but no guess is offered for a row with money.
+	proposed := ""
+	if r.sign() == 0 && !r.reverses() && (column.role == roleState || column.role == roleValidFlag) &&
+		!doubtWord.MatchString(c.Heading+c.Text) && !strings.Contains(c.Heading, "有效") && !isDigits(c.Text) {
+		proposed = mapping.Read
+	}
+	return l.refuseValue(column, c.Row, valueKey(c, isListed && r.mayShow(c.Text)), proposed, reason)
+}
+
+func (c *column) remember(key string, row int) {
+	if c.seen == nil {
+		c.seen = map[string]int{}
+	}
+	c.seen[key] = cmp.Or(c.seen[key], row)
+}
+
+func markedReason() bilingual.Text {
+	return bilingual.Text{EN: "the column marks some rows, which may be void or reversed", ZH: "该列标记了部分行，这些行可能已作废或方向相反"}
+}
+
+// checkColumn makes the checks of an unused column that need all its rows.
+func (t *Table) checkColumn(c *column) {
+	l := &t.layout
+	if c.firstEmpty > 0 && (c.hasValues || len(c.values) > 0) {
+		t.report(l.refuseValue(c, c.firstEmpty, emptyKey, "",
+			bilingual.Text{EN: "the cell is empty, although the column confirms other rows", ZH: "该列确认了其他行，本行却为空"}))
+	}
+	if c.echo.lower > 0 && c.echo.equal >= c.echo.lower {
+		t.report(c.rowError(c.echo.firstLower, bilingual.Text{
+			EN: "the column repeats the amount of most rows, but is lower in this one", ZH: "该列在多数行与金额相同，在本行却较小",
+		}, c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
+	}
+	if c.role != roleUnknown || len(c.values)+len(c.asked) > 0 || !c.hasOpposites(c.filled < l.records) {
+		return
+	}
+	c.isStatus = true
+	for _, key := range slices.Sorted(maps.Keys(c.seen)) {
+		t.report(l.refuseValue(c, c.seen[key], key, "", markedReason()))
+	}
+	c.seen = nil
+}
+
+// hasOpposites reports whether the column has only a few values, and these say yes for some rows and not for others.
+func (c *column) hasOpposites(hasBlanks bool) bool {
+	const valuesMax = 4
+	if len(c.seen) > valuesMax || countName.MatchString(normalize(c.heading)) {
+		return false
+	}
+	yes := 0
+	for value := range c.seen {
+		rest := strings.TrimLeft(value, "未不")
+		if rest != value && c.seen[rest]+c.seen["已"+rest] > 0 {
+			return true
+		}
+		if saysYes.MatchString(value) && (value != "1" || len(c.seen) == 2 && c.seen["0"]+c.seen["-1"] > 0) {
+			yes++
+		}
+	}
+	return yes > 0 && (yes < len(c.seen) || hasBlanks && c.heading != "")
+}
+
+// refuseAsField returns the error of a column that may be an optional field under an unknown heading.
+func (l *layout) refuseAsField(c Cell) *RowError {
+	column := c.column
+	if column.question == nil {
+		fields, proposed := []*usedColumn{column.mayBe}, ""
+		if column.mayBe == nil || column.mayBe.Kind == Dates {
+			fields = slices.DeleteFunc(slices.Clone(l.used), func(u *usedColumn) bool { return u.Kind != Dates })
+			slices.Reverse(fields) // an end matters more than a start
+			slices.SortStableFunc(fields, func(a, b *usedColumn) int { return b.resemblance(c.Heading) - a.resemblance(c.Heading) })
+		}
+		if fields[0].at < 0 && (len(fields) == 1 || fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
+			proposed = fields[0].Name
+		}
+		fields = slices.DeleteFunc(fields, func(u *usedColumn) bool { return u.at >= 0 })
+		l.askColumn(column, proposed, fields...)
+	}
+	return column.rowError(c.Row, bilingual.Format("the column may be %s, but its heading is not known",
+		"该列可能是 %s，但表头无法识别", column.question.Answers[0].Word), column.fixMeaning()).asking(column.question)
+}
+
+func (l *layout) compareTwin(raw rawRow, c Cell) *RowError {
+	u := c.column.twinOf
+	if l.makeCell(raw, u.at).Text == c.Text {
+		return nil
+	}
+	return c.Refuse(bilingual.Format("this differs from column %s, which is also %s", "与同为%[2]s的%[1]s列不一致",
+		l.columns[u.at].letters, u.title()), c.column.fixMeaning()).asking(l.askColumn(c.column, "", u))
+}
+
+// compareRival returns an error if a second column of amounts disagrees with the one that is used.
+func (r Row) compareRival(c Cell) *RowError {
+	u := c.column.rivalOf
+	own, wrong := r.Cell(u.Name).signedAmount()
+	other, err := c.totalAmount()
+	if capitals := capitalAmount.FindString(c.Text); capitals != "" {
+		other, err = parseCapitals(capitals), nil
+	}
+	isFigure := err != nil && strings.ContainsFunc(c.Text, unicode.IsDigit)
+	if wrong != nil || err == nil && other == own || !isFigure && other == 0 && !c.column.isFinal {
+		return nil
+	}
+	proposed := mapping.Ignore
+	if ownAmount.MatchString(c.Heading) {
+		proposed = ""
+	}
+	return c.Refuse(bilingual.Format("this amount differs from the one in column %s, which is used",
+		"该金额与实际采用的%s列金额不一致", r.layout.columns[u.at].letters), c.column.fixMeaning()).
+		asking(r.layout.askColumn(c.column, proposed, u))
+}
+
+// addsUp reports whether arithmetic explains the other amounts of a row. They may be the parts of a credit or a
+// balance, or a bill's total and the parts that others pay.
+func (l *layout) addsUp(raw rawRow, r Row) bool {
+	if len(l.rivals) < 2 || l.amount == nil {
+		return false
+	}
+	own, err := r.Cell(l.amount.Name).signedAmount()
+	var sum, largest money.Amount
+	for _, at := range l.rivals {
+		c := l.makeCell(raw, at)
+		if c.Omitted() {
+			continue
+		}
+		a, wrong := c.totalAmount()
+		if wrong != nil || a < 0 || c.column.rivalOf != l.amount || ownAmount.MatchString(c.Heading) ||
+			r.sign() >= 0 && c.column.isFinal {
+			return false
+		}
+		sum, largest = sum+a, max(largest, a)
+	}
+	if r.sign() < 0 {
+		return err == nil && largest == own+sum-largest
+	}
+	return err == nil && sum == own
+}
+
+// countEcho compares a number under an unknown heading with the row's amount.
+func (l *layout) countEcho(r Row, c Cell) {
+	const amountMin = 10 // smaller numbers may be equal by chance
+	column := c.column
+	if l.amount == nil || column.role != roleUnknown || column.rivalOf != nil || c.Empty() || c.Text[0] > '9' {
+		return
+	}
+	number := func(text string) float64 {
+		n, _ := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64) // other text counts as zero
+		return n
+	}
+	switch own, other := number(r.Cell(l.amount.Name).Text), number(c.Text); {
+	case other == own && own >= amountMin && !otherTime.MatchString(c.Heading):
+		column.echo.equal++
+	case other > 0 && other < own:
+		column.echo.lower, column.echo.firstLower = column.echo.lower+1, cmp.Or(column.echo.firstLower, c.Row)
+	}
+}
+
+// hideNames removes the names in a row from a text that the summary quotes.
+func (l *layout) hideNames(raw rawRow, text string) string {
+	for _, at := range l.names[:min(len(l.names), answersMax)] {
+		if name, _ := cleanText(raw.cell(at).text); name != "" {
+			text = strings.ReplaceAll(text, name, "…")
+		}
+	}
+	return text
+}
