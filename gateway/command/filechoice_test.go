@@ -75,7 +75,7 @@ func TestMappingRejectsAChangedLayout(t *testing.T) {
 		{"姓名", "参保人", `column A was "姓名" and is now "参保人"`},
 		{"卡状态,电话", "电话,卡状态", `"电话" has moved to F`},
 		{"单位：分", "单位：万元", "gives the unit 万元"},
-		{"单位：分", "单位：元", "no note gives the unit 分"},
+		{"单位：分", "单位：元", "gives the unit 元 instead of 分"},
 		{",单位：分", "", "no note gives the unit 分"},
 		{"=12月1日", "=补发", `no sheet "12月1日"`},
 		{"已激活", "有效", "the mapping does not have this value"},
@@ -128,7 +128,7 @@ func TestMappingByHand(t *testing.T) {
 		head + replace(good, "balance", "x"):       "columns: YE: write one of",
 		head + replace(good, "310", "320"):         "values: 险种: 11: write one of",
 		head + replace(good, "YE", "ye: name, YE"): "twice",
-		head + strings.Repeat("#\n", 200_000):      "larger than",
+		head + strings.Repeat("#\n", 200_000):      "more than 262144 bytes",
 	} {
 		out, err := checkOfficeText(t, list, "--mapping", writeFile(t, "mapping.yaml", text))
 		if (err == nil) != (text == head+good) || !strings.Contains(out, want) {

@@ -58,6 +58,32 @@ func TestBookFile(t *testing.T) {
 		t.Errorf("the book says %s", body)
 	}
 	checkExports(t, listener.URL, them.IDNumber)
+	checkReusedNumber(t, listener.URL, them.IDNumber)
+}
+
+// checkReusedNumber checks that a voucher number of another period or reason is a conflict, and a repeat is not.
+func checkReusedNumber(t *testing.T, admin, number string) {
+	t.Helper()
+	for _, c := range [][2]string{
+		{"202611,十一月划入", "posted 1,"},
+		{"2026年11月,十一月划入", "already posted 1,"},
+		{",十一月划入", "already posted 1,"},
+		{"202612,十一月划入", "different content"},
+		{"202612,", "different content"},
+		{",十二月划入", "different content"},
+	} {
+		path := filepath.Join(t.TempDir(), "vouchers.csv")
+		text := "凭证号,业务类型,证件号码,姓名,金额,所属期,事由\n记-1,划入," + number + ",郑一,120.00," + c[0] + "\n"
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		program := command.Program{Stdout: &out, Stderr: &out}
+		err := program.Run(t.Context(), []string{"book", "post", path, "--admin", admin})
+		if (err != nil) != (c[1] == "different content") || !strings.Contains(out.String(), c[1]) {
+			t.Errorf("%s: want %q: %s, %v", c[0], c[1], out.String(), err)
+		}
+	}
 }
 
 // checkExports checks that spreadsheets show both exported files correctly, and that the files can be read back like

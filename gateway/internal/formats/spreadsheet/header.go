@@ -153,6 +153,8 @@ func (t *Table) checkHeading(u *usedColumn) error {
 		return t.doubtFile(c.rowError(row, bilingual.Text{
 			EN: "neither the heading nor the values show that the unit is yuan", ZH: "表头和数值都不能表明单位是元",
 		}, fixUnit()).asking(askUnit("")))
+	case c.isForeign && c.unit == "":
+		t.learned = append(t.learned, mapping.Decision{Section: mapping.Unit, Value: yuan})
 	}
 	return nil
 }

@@ -29,9 +29,12 @@ var (
 // rows follow it.
 func (t *Table) readNote(raw rawRow) {
 	t.about.Notes.Add(raw.number)
-	err := t.checkNote(raw, raw.number < t.about.HeaderRow)
-	if t.report(err); err == nil && t.sectionDoubt == nil {
-		t.sectionDoubt = t.checkNote(raw, true)
+	if errs := t.checkNote(raw, raw.number < t.about.HeaderRow); len(errs) > 0 {
+		t.report(errs...)
+		return
+	}
+	if len(t.sectionDoubts) < answersMax {
+		t.sectionDoubts = append(t.sectionDoubts, t.checkNote(raw, true)...)
 	}
 	for _, c := range raw.cells {
 		if text := fold(c.text); c.isOwn() && notable.MatchString(text) && parseUnit(normalize(text)) == "" {
@@ -40,17 +43,21 @@ func (t *Table) readNote(raw rawRow) {
 	}
 }
 
-func (t *Table) checkNote(raw rawRow, isTitle bool) error {
+func (t *Table) checkNote(raw rawRow, isTitle bool) []error {
+	var errs []error
 	for at, c := range raw.cells {
 		if !c.isOwn() {
 			continue
 		}
 		if e := t.judgeNote(c.text, isTitle); e != nil {
 			e.Row, e.Column = raw.number, columnLetters(at)
-			return e
+			errs = append(errs, e)
 		}
 	}
-	return t.checkComment(raw, false)
+	if err := t.checkComment(raw, false); err != nil {
+		errs = append(errs, err)
+	}
+	return errs
 }
 
 // checkComment checks the comments on the cells of a row, and lists the row if it has any.
@@ -122,6 +129,7 @@ func (t *Table) judgeUnit(unit string) *RowError {
 		return nil
 	}
 	if !t.layout.hasUnit(unit) && !slices.Contains(t.options.Mapping.StatedUnits, unit) {
+		t.newUnit = unit
 		return &RowError{
 			Reason: bilingual.Format("a note gives the unit %s, which the headings do not", "说明文字注明单位为%s，与表头不一致", unit),
 			Fix:    fixUnit(), Question: askUnit(unit, unit),
@@ -137,8 +145,13 @@ func (t *Table) judgeUnit(unit string) *RowError {
 func (t *Table) checkStatedUnits() error {
 	m := &t.options.Mapping
 	for _, unit := range m.StatedUnits {
-		if unitShifts[m.Unit] != 0 && !slices.Contains(t.learned, mapping.Decision{Section: mapping.StatedUnits, Value: unit}) {
-			return changedError("no note gives the unit "+printable(unit)+" any more", "已没有说明文字注明单位为"+printable(unit))
+		isStated := slices.Contains(t.learned, mapping.Decision{Section: mapping.StatedUnits, Value: unit})
+		switch old := printable(unit); {
+		case isStated, unitShifts[m.Unit] == 0:
+		case t.newUnit != "":
+			return changedError("a note gives the unit "+t.newUnit+" instead of "+old, "说明文字注明的单位由"+old+"变为"+t.newUnit)
+		default:
+			return changedError("no note gives the unit "+old+" any more", "已没有说明文字注明单位为"+old)
 		}
 	}
 	return nil

@@ -105,8 +105,9 @@ type Table struct {
 	waiting []error // problems that Next has yet to return
 	ended   bool
 
-	learned      []mapping.Decision // the sheets that were chosen, and the units that notes state
-	sectionDoubt error              // of a note that is a section heading if rows follow it
+	learned       []mapping.Decision // the sheets that were chosen, and the units that notes state
+	sectionDoubts []error            // of notes that are section headings if rows follow them
+	newUnit       string             // a stated unit that is in doubt
 }
 
 // Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and fix, the file system's.
@@ -173,8 +174,8 @@ func (t *Table) Next() (Row, error) {
 
 // readRecord reads a row of the list, and reports whether it is for the caller.
 func (t *Table) readRecord(raw rawRow) (Row, bool, error) {
-	t.report(t.sectionDoubt)
-	t.sectionDoubt = nil
+	t.report(t.sectionDoubts...)
+	t.sectionDoubts = nil
 	misshapen := cmp.Or(t.layout.checkShape(raw), t.layout.checkCutOff(raw))
 	if misshapen == nil && t.layout.isLeftOut(raw) {
 		t.about.LeftOut.Add(raw.number)
@@ -184,7 +185,7 @@ func (t *Table) readRecord(raw rawRow) (Row, bool, error) {
 	row, err := t.makeRow(raw, misshapen)
 	if t.options.Foreign != nil && t.options.Foreign(row) {
 		if !t.hasAmount(raw) {
-			t.report(t.checkNote(raw, false))
+			t.report(t.checkNote(raw, false)...)
 		}
 		t.totals.add(row, true)
 		t.about.Foreign.Add(raw.number)
@@ -217,10 +218,12 @@ func (t *Table) nextRaw() (rawRow, error) {
 	return r.rawRow, r.err
 }
 
-// report queues a problem for Next; nil is none.
-func (t *Table) report(err error) {
-	if err != nil {
-		t.waiting = append(t.waiting, err)
+// report queues problems for Next; nil is none.
+func (t *Table) report(errs ...error) {
+	for _, err := range errs {
+		if err != nil {
+			t.waiting = append(t.waiting, err)
+		}
 	}
 }
 

@@ -129,7 +129,7 @@ func (t *Table) readTotal(raw rawRow) bool {
 	if !t.isTotal(raw) {
 		return false
 	}
-	t.report(t.checkNote(raw, false))
+	t.report(t.checkNote(raw, false)...)
 	all, part, section := &t.totals.all, &t.totals.part, &t.totals.section
 	isSubtotal := raw.number > t.about.HeaderRow && subtotalLabel.MatchString(fold(raw.join()))
 	raw.cells = slices.Clone(raw.cells)
