@@ -90,8 +90,8 @@ func (t *term) readOrder(ctx context.Context, key string) (*service.PremiumOrder
 	return o, nil
 }
 
-// openCoreForm decrypts an identity. A payment has the form that its caller wrote, but the core system may know only the
-// stored one.
+// openCoreForm decrypts an identity. A payment has the form that its caller wrote, but the core system may know only
+// the stored one.
 func (t *term) openCoreForm(sealed []byte, stored *ledger.PersonRecord) (person.Person, error) {
 	who, err := t.c.Vault.Open(sealed)
 	if err != nil || stored == nil || bytes.Equal(stored.Sealed, sealed) {
