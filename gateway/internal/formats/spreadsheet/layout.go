@@ -47,9 +47,7 @@ type column struct {
 	filled           int // rows with a value
 	firstEmpty       int // the first row that a confirming column leaves empty
 
-	accepted   rawCell // the last cell that was found harmless, which the next row often repeats
-	acceptedIn []Cell  // the row of that cell
-	quotedIn   *Rows   // where the summary lists the rows with that cell, or nil
+	harmless map[judged]*Rows // cells that raised no doubt, and where the summary lists their rows, or nil
 
 	values     map[string]string                      // the mapping's decisions, by folded value
 	hasDigests bool                                   // some of them are about free text
@@ -76,6 +74,7 @@ type layout struct {
 	width   int // columns up to the last one that has a heading
 	cells   int // cells of the header row, empty ones too
 	records int // rows whose unused columns were checked
+	cached  int // entries in harmless, of all columns
 	earlier recordEnds
 	strict  bool // a cell without a heading is a mistake, as one comma too many makes in a text
 	commas  bool // commas separate the cells

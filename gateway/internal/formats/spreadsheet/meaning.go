@@ -46,7 +46,7 @@ var roles = []struct {
 	heading *regexp.Regexp
 }{
 	{roleEarlier, regexp.MustCompile(`^(原[^因]|被|original)`)},
-	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$|性别|^sex|^gend|婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|` +
+	{roleOther, regexp.MustCompile(`^(人员)?参保状态(status)?$|insustas|性别|^sex|^gend|婚姻|就业|在职|健康|户籍|户口|打印|短信|通知|制卡|社保卡|签约|认证|` +
 		`marital|employment`)},
 	{roleVoidFlag, regexp.MustCompile(`作废|冲正|冲销|红冲|撤销|删除|无效|取消|^(is)?(void|cancel|delet|revers)`)},
 	{roleVoidFlag, regexp.MustCompile(`^是否.*(` + troubles + `)|(` + troubles + `)标[志识记]`)},
@@ -63,7 +63,7 @@ var roles = []struct {
 	{roleExpense, regexp.MustCompile(`^(支出|借方|划出)(金额|发生额)?元?$`)},
 	{roleCurrency, regexp.MustCompile(`币种|币别|货币|(金额|余额|计量)单位|currency|^ccy$`)},
 	{roleState, regexp.MustCompile(
-		`红蓝|(审核|审批|复核)意见|状态|狀態|结果|(情况|结论)$|status|^result$`)},
+		`红蓝|(审核|审批|复核)意见|状态|狀態|结果|(参保|审核|处理|到账|入账|划入|发放)情况|status|stas$|^result$`)},
 	{roleRemark, regexp.MustCompile(`^$|类型|类别|种类|险种|摘要|注|註|说明|事由|原因|用途|附言|type|kind|remark|note|memo|comment`)},
 	{roleOther, regexp.MustCompile(traits)},
 }
@@ -113,16 +113,6 @@ func (r Row) isRoutine(text string) bool {
 	word := normalize(text)
 	agrees, _, _ := r.compareCodes(word, roleOther)
 	return agrees || routineRemark.MatchString(word) && (word != "" || isDash(text))
-}
-
-// hasCodesOf reports whether the row has the same codes as the row with these cells.
-func (r Row) hasCodesOf(cells []Cell) bool {
-	for i, u := range r.layout.used {
-		if len(u.Codes) > 0 && r.cells[i].Text != cells[i].Text {
-			return false
-		}
-	}
-	return true
 }
 
 // judgeCell returns how a cell that is not used changes the meaning of its row, or nothing.
@@ -253,7 +243,8 @@ func (r Row) reverses() bool {
 func (l *layout) otherUnit(c Cell) string {
 	const unitMax = 9 // bytes
 	role, unit := c.column.role, ""
-	if role != roleCurrency && (role == roleEarlier || !containsAny(strings.ToLower(c.Text), unitHints)) {
+	if role != roleCurrency && (role == roleEarlier || !strings.ContainsFunc(c.Text, unicode.IsLetter) ||
+		!containsAny(strings.ToLower(c.Text), unitHints)) {
 		return ""
 	}
 	switch word := normalize(c.Text); {

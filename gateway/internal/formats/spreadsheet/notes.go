@@ -17,11 +17,13 @@ var (
 	notable = regexp.MustCompile(`^\PL*(备?注|附注|说明|notes?\b).*\pL|金额|数值|小数|倍|年[初末]|amount`)
 	// signedName is a person's name after a label, or alone in a cell. It is not searched for units.
 	signedName = regexp.MustCompile(`(\p{Han}[人员长]|制表|[审复]核|经办|会计|出纳)[:\s]+[^\P{Han}单金币]\p{Han}{1,2}($|\P{Han})|` +
-		`^[^\P{Han}以按为十百千万]\p{Han}[金元]$`)
+		`(^|[:\s])[^\P{Han}以按为十百千万拾佰仟澳]\p{Han}[金元]($|\s)`)
 	statedYuan = regexp.MustCompile(`单位[:为\s]*(人民币)?元`)
 	// noStatement says what the list does not contain, or when a printed form would be void.
 	noStatement = regexp.MustCompile(
 		`(不含|不包[含括]|剔除)[^,;。)]*|(涂改|[无未][^,;。]{0,8}[章字]|否则|[逾过]期|复印)[^;。行笔条的已0-9]{0,8}作废`)
+	// hasEnded reports an ending as a fact, as opposed to a rule about such rows.
+	hasEnded  = regexp.MustCompile(`已[^,;。]{0,16}(` + endings + `)[^,;。的者人不]{0,4}($|[,;。])`)
 	aboutRows = regexp.MustCompile(`^\PL*(以下|下列|以上|上述)|第[0-9、,至-]+[行笔条]|(冲正|红冲|撤销|失败)(明细|清单|名单)`)
 )
 
@@ -85,7 +87,7 @@ func (t *Table) judgeNote(note string, isTitle bool) *RowError {
 	text := noStatement.ReplaceAllString(negatedVoid.ReplaceAllString(fold(note), ""), "")
 	var reason bilingual.Text
 	switch {
-	case containsAny(text, voidWords),
+	case containsAny(text, voidWords), hasEnded.MatchString(text) && !t.layout.flagEnding(""),
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)):
 		reason = bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"}
 	case amended.MatchString(text), aboutRows.MatchString(text) && withheld.MatchString(text):
@@ -174,12 +176,11 @@ func (l *layout) compareDefaults(text string) bilingual.Text {
 func (l *layout) judgeTitle(text string) bilingual.Text {
 	for _, word := range doubtWord.FindAllString(text, -1) {
 		expected := slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
-			own := u.codes[normalize(u.Default)]
-			return u.at < 0 && own != nil && own.Reverses || u.at >= 0 && slices.ContainsFunc(u.Codes, func(c Code) bool {
+			return u.at >= 0 && slices.ContainsFunc(u.Codes, func(c Code) bool {
 				return strings.Contains(strings.Join(c.Words, " "), word)
 			})
 		})
-		if !expected || tentativeWord.MatchString(word) {
+		if !expected && !l.flagEnding("") || tentativeWord.MatchString(word) {
 			return bilingual.Format("the title says %q, so the rows may have ended or may not be final",
 				"标题中有“%s”，各行可能已终止或尚未确定", word)
 		}

@@ -184,7 +184,7 @@ func (l *layout) askEffect(c *column, key, proposed string) *mapping.Question {
 		q.Add(mapping.Read, bilingual.Text{EN: "these rows are valid: read them", ZH: "这些行有效：照常读取"})
 		q.Proposed = proposed
 		for _, u := range l.coded {
-			if u.at < 0 && u.codes.find(key) != nil && c.heading != "" {
+			if u.at < 0 && !isDigits(key) && u.codes.find(key) != nil && c.heading != "" {
 				q.Answers = append(q.Answers, mapping.Answer{
 					Word: u.Name, Meaning: bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()),
 					Decisions: []mapping.Decision{c.decide(u.Name)},

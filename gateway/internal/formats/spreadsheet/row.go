@@ -171,8 +171,10 @@ func identifies(text string) bool {
 			han++
 		}
 	}
-	return han == 0 && text != "" ||
-		han <= hanMax && strings.ContainsAny(text, "0123456789") && !labelled.MatchString(fold(text))
+	if han == 0 {
+		return strings.Trim(text, "-=_* ") != "" && (!strings.Contains(text, " ") || !sentence.MatchString(text))
+	}
+	return han <= hanMax && strings.ContainsAny(text, "0123456789") && !labelled.MatchString(fold(text))
 }
 
 func (l *layout) hasIdentifier(raw rawRow) bool {
@@ -195,12 +197,30 @@ func (l *layout) isNote(raw rawRow, text string) bool {
 	case l.hasIdentifier(raw), longFigure.MatchString(text):
 		return false
 	}
-	// Words in place of a number, with nothing beside them, are a heading.
-	return labelled.MatchString(text) ||
-		filled[0].Kind == Identifier && !strings.Contains(text, "\t") && !figure.MatchString(text) && l.countFound() > 1
+	if labelled.MatchString(text) || normalize(text) == "" {
+		return true
+	}
+	if strings.Contains(text, "\t") || l.countFound() == 1 {
+		return false
+	}
+	// A single cell is a heading, unless it can be a value of its column.
+	const nameMax = 5 // Chinese characters without a separator
+	switch u := filled[0]; {
+	case u.Kind == Identifier || u.Kind == Amounts:
+		return !figure.MatchString(text)
+	case len(u.Codes) > 0:
+		return u.codes.find(text) == nil
+	case slices.ContainsFunc(l.used, func(o *usedColumn) bool { return strings.HasSuffix(o.Name, "id_number") }):
+		return strings.ContainsAny(text, "0123456789*,。") ||
+			utf8.RuneCountInString(text) > nameMax && !strings.ContainsFunc(text, func(r rune) bool { return !isHan(r) })
+	}
+	return false
 }
 
-var longFigure = regexp.MustCompile(`[0-9]{9}`)
+var (
+	longFigure = regexp.MustCompile(`[0-9]{9}`)
+	sentence   = regexp.MustCompile(`[a-z]{2} +[a-z]{2}`)
+)
 
 // doubtRow asks about a row that has no number, amount or code. It may be a heading, or a person whose data is missing.
 func (t *Table) doubtRow(raw rawRow, text string) bool {

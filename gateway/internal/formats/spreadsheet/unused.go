@@ -23,9 +23,10 @@ var (
 	// ownAmount is in the heading of an amount that may be the one for the account, even if the amounts add up.
 	ownAmount = regexp.MustCompile(`[实净扣退冻未]|可用|最终|核定|个账|账户|actual|net`)
 	// recordDate is in the heading of a date that only describes the record.
-	recordDate = regexp.MustCompile(`更新|修改|创建|录入|导出|经办|成立|出生|updat|updt|creat|crte`)
-	flagName   = regexp.MustCompile(`(标[志识记]|flag)$`)
-	countName  = regexp.MustCompile(`[数号额龄级]$`)
+	recordDate  = regexp.MustCompile(`更新|修改|创建|录入|导出|经办|成立|出生|updat|updt|creat|crte`)
+	flagName    = regexp.MustCompile(`(标[志识记]|flag)$`)
+	outcomeName = regexp.MustCompile(`(情况|结论)$`)
+	countName   = regexp.MustCompile(`[数号额龄级息]$`)
 )
 
 // examineUnused finds out what the headings of the columns that are not used say about the rows.
@@ -85,7 +86,7 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 		}
 	}
 	l.records++
-	addsUp := l.addsUp(raw, r)
+	addsUp, codes := l.addsUp(raw, r), r.joinCodes()
 	for at, stored := range raw.cells {
 		if stored.isEmpty() || l.strict && at >= l.width {
 			continue
@@ -93,7 +94,7 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 		column := l.column(at)
 		column.hasValues = true
 		if !column.ignored && (column.use == nil || column.use.Kind == Remarks) {
-			keep(t.checkOtherCell(raw, r, l.makeCell(raw, at), addsUp))
+			keep(t.checkOtherCell(raw, r, l.makeCell(raw, at), codes, addsUp))
 		}
 	}
 	for _, at := range l.confirming {
@@ -106,7 +107,7 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 	return first
 }
 
-func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, addsUp bool) *RowError {
+func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp bool) *RowError {
 	l, column := &t.layout, c.column
 	if c.Empty() && !c.Lost() {
 		return nil
@@ -124,22 +125,53 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, addsUp bool) *RowError
 		return l.refuseAsField(c)
 	}
 	l.countEcho(r, c)
-	if c.raw != column.accepted || !r.hasCodesOf(column.acceptedIn) {
+	quotedIn, isHarmless := column.harmless[judged{c.raw, codes}]
+	if !isHarmless {
 		if e := t.judgeValue(r, c); e != nil {
 			return e
 		}
-		column.accepted, column.acceptedIn, column.quotedIn = c.raw, r.cells, nil
 		if column.role == roleRemark && !r.isRoutine(c.Text) {
-			column.quotedIn = t.about.quote(l.hideNames(raw, c.Text))
+			quotedIn = t.about.quote(l.hideNames(raw, c.Text))
 		}
+		l.keepHarmless(column, judged{c.raw, codes}, quotedIn)
 	}
-	if column.quotedIn != nil {
-		column.quotedIn.Add(raw.number)
+	if quotedIn != nil {
+		quotedIn.Add(raw.number)
 	}
 	if column.rivalOf == nil || addsUp {
 		return nil
 	}
 	return r.compareRival(c)
+}
+
+// judged is a cell and the codes of its row, which together decide whether it raises a doubt.
+type judged struct {
+	cell  rawCell
+	codes string
+}
+
+func (r Row) joinCodes() string {
+	var codes strings.Builder
+	for i, u := range r.layout.used {
+		if len(u.Codes) > 0 {
+			codes.WriteString(r.cells[i].Text)
+			codes.WriteByte(0)
+		}
+	}
+	return codes.String()
+}
+
+// keepHarmless spares later rows the judgment of the same cell, within limits of memory.
+func (l *layout) keepHarmless(c *column, j judged, quotedIn *Rows) {
+	const columnMax, allMax, bytesMax = 1 << 12, 1 << 15, 200
+	if len(c.harmless) == columnMax || l.cached == allMax || len(j.cell.text)+len(j.codes) > bytesMax {
+		return
+	}
+	if c.harmless == nil {
+		c.harmless = map[judged]*Rows{}
+	}
+	j.cell.text = strings.Clone(j.cell.text)
+	c.harmless[j], l.cached = quotedIn, l.cached+1
 }
 
 // judgeValue returns an error if a value could change the meaning of its row, and otherwise remembers it.
@@ -198,7 +230,7 @@ func (t *Table) checkColumn(c *column) {
 			EN: "the column repeats the amount of most rows, but is lower in this one", ZH: "该列在多数行与金额相同，在本行却较小",
 		}, c.fixMeaning()).asking(l.askColumn(c, "", l.amount)))
 	}
-	if c.role != roleUnknown || len(c.values)+len(c.asked) > 0 || !c.hasOpposites(c.filled < l.records) {
+	if c.role != roleUnknown || len(c.values)+len(c.asked) > 0 || !l.marksRows(c) {
 		return
 	}
 	c.isStatus = true
@@ -208,23 +240,40 @@ func (t *Table) checkColumn(c *column) {
 	c.seen = nil
 }
 
-// hasOpposites reports whether the column has only a few values, and these say yes for some rows and not for others.
-func (c *column) hasOpposites(hasBlanks bool) bool {
+// marksRows reports whether a column with an unknown heading has only a few values, and these set some rows apart: by
+// yes and no, by a word and its negation, or by a mark that other rows lack.
+func (l *layout) marksRows(c *column) bool {
 	const valuesMax = 4
-	if len(c.seen) > valuesMax || countName.MatchString(normalize(c.heading)) {
+	heading := normalize(c.heading)
+	if len(c.seen) == 0 || len(c.seen) > valuesMax || countName.MatchString(heading) {
 		return false
 	}
-	yes := 0
+	yes, hasBlanks := 0, c.filled < l.records
 	for value := range c.seen {
 		rest := strings.TrimLeft(value, "未不")
 		if rest != value && c.seen[rest]+c.seen["已"+rest] > 0 {
 			return true
 		}
-		if saysYes.MatchString(value) && (value != "1" || len(c.seen) == 2 && c.seen["0"]+c.seen["-1"] > 0) {
+		isOne := value == "1" && len(c.seen) == 2 && c.seen["0"]+c.seen["-1"] > 0
+		if isOne || value != "1" && saysYes.MatchString(value) || l.flagEnding(value) {
 			yes++
 		}
 	}
-	return yes > 0 && (yes < len(c.seen) || hasBlanks && c.heading != "")
+	switch {
+	case outcomeName.MatchString(heading):
+		return yes < len(c.seen) && (len(c.seen) > 1 || l.flagEnding(""))
+	case hasBlanks && c.seen[dateKey] > 0:
+		return slices.ContainsFunc(l.coded, func(u *usedColumn) bool { return u.Codes[0].Sign != 0 })
+	}
+	return yes > 0 && (yes < len(c.seen) || hasBlanks)
+}
+
+// flagEnding reports whether a flag gives all rows a code that ends something, and the word, if any, is that code.
+func (l *layout) flagEnding(word string) bool {
+	return slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
+		own := u.codes[normalize(u.Default)]
+		return u.at < 0 && own != nil && own.Reverses && (word == "" || u.codes[strings.TrimPrefix(word, "已")] == own)
+	})
 }
 
 // refuseAsField returns the error of a column that may be an optional field under an unknown heading.

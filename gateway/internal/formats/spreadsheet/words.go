@@ -166,14 +166,14 @@ var failureWords = []string{
 // endings say that an insurance or an agreement no longer applies, and tentatives say that a row is not final.
 const (
 	endings    = `死亡|停[保业用止]|暂停|中断|注销|销户|退保|[终中]止|解除|转出|迁出|减员|退费|退款`
-	tentatives = `待[核审定确]|疑似|拟[新纳定解取划]|不予|[不未]通过`
+	tentatives = `待[核审定确]|疑[似点]|拟[新纳定解取划]|不[予通]|未[^成央来\P{Han}]|非[^公农营\P{Han}]`
 )
 
 var (
 	tentativeWord = regexp.MustCompile(tentatives)
-	endedValue    = regexp.MustCompile(`^已?(` + endings + `)\p{Han}{0,3}$`)
+	endedValue    = regexp.MustCompile(`^已?(` + endings + `).{0,6}$`)
 	// doubtWord finds the word in a title or a remark that raises a question. 示例 may be part of a name.
-	doubtWord = regexp.MustCompile(tentatives + `|` + endings + `|` + strings.Join(slices.DeleteFunc(
+	doubtWord = regexp.MustCompile(tentatives + `|` + endings + `|[扣追收冲]回|` + strings.Join(slices.DeleteFunc(
 		slices.Concat(voidWords, reversalWords, doubtfulWords, failureWords),
 		func(w string) bool { return w[0] <= unicode.MaxASCII || strings.Contains(w, "例") }), "|"))
 )
@@ -217,6 +217,7 @@ func isVoidMark(text string, reverses bool) bool {
 	return slices.ContainsFunc(clauseEnd.Split(text, -1), func(clause string) bool {
 		word := clauseFrame.ReplaceAllString(clause, "")
 		return slices.Contains(voidWords, clause) || slices.Contains(voidWords, word) ||
-			slices.Contains(failureWords, word) || !reverses && slices.Contains(doubtfulWords, word)
+			slices.Contains(failureWords, word) ||
+			!reverses && (slices.Contains(doubtfulWords, word) || slices.Contains(doubtfulWords, clause))
 	})
 }
