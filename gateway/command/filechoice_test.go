@@ -12,7 +12,9 @@ import (
 )
 
 // answerOfficeText checks a file in a terminal, and returns all output.
-func answerOfficeText(ctx context.Context, t *testing.T, text string, typed io.Reader, flags ...string) (string, error) {
+func answerOfficeText(
+	ctx context.Context, t *testing.T, text string, typed io.Reader, flags ...string,
+) (string, error) {
 	t.Helper()
 	var out strings.Builder
 	p := command.Program{Stdout: &out, Stderr: &out, Terminal: typed}

@@ -168,7 +168,7 @@ func doubtfulFiles() [][2]string {
 		{"=11月\n" + entryList + "=12月\n单号,对象,数额\nA-3,林试一,5.00", "12月: '?'"},
 		{"单位：分\n" + replace(personList, ".", ""), "unit: 分"},
 		{widen(personList, "是否激活医保码", "是", "否"), "否: read"},
-		{widen(personList, "卡状态", "已激活", "未激活"), "未激活: read"},
+		{widen(personList, "卡状态", "已激活", "未激活"), "已激活: read"},
 		{widen(personList, "社会保障号码", "350102198001010011", "350102199001010040"), "社会保障号码: "},
 		{replace(personList, "310", "城镇职工医保"), `城镇职工医保: "310"`},
 		{replace(personList, "310", "非职工"), "非职工: '?'"},
@@ -198,7 +198,18 @@ func TestDoubtfulFilesGetAProposal(t *testing.T) {
 			t.Errorf("%s\nwant %s in %s", c[0], c[1], out)
 		}
 	}
-	if out, err := checkOfficeText(t, replace(personList, "林试一", "NULL")); err == nil {
-		t.Errorf("NULL is a name: %s", out)
+}
+
+// R-38: a damaged row is never taken for a note.
+func TestDamagedRowsAreNotSkipped(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		replace(personList, "林试一", "NULL"), personList + "何试卡 H70000009 310 1 500.00\n", personList + ",,,,#REF!\n",
+		personList + "林试三,,310,1,\n", personList + "买买提·吐尔逊\n", placeList + ",试三医院（东院）\n",
+		placeList + ",分院：试三医院,医院,门诊\n",
+	} {
+		if out, err := checkOfficeText(t, text); err == nil {
+			t.Errorf("%s\n%s", text, out)
+		}
 	}
 }

@@ -204,9 +204,10 @@ func annotate(n *yaml.Node, path []string, comment string) {
 		n.LineComment = comment
 		return
 	}
+	key, rest := path[0], path[1:]
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == path[0] {
-			annotate(n.Content[i+1], path[1:], comment)
+		if n.Content[i].Value == key {
+			annotate(n.Content[i+1], rest, comment)
 		}
 	}
 }

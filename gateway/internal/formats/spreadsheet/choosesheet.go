@@ -33,7 +33,8 @@ type sheet struct {
 
 // chooseSheet opens the sheet that the caller or the mapping names, or else the only visible one that has a list.
 func chooseSheet(b book, o Options) (*Table, error) {
-	tables, unused, skipped, err := openSheets(b, o)
+	var others otherSheets
+	tables, err := openSheets(b, o, &others)
 	if err != nil {
 		return nil, err
 	}
@@ -48,11 +49,11 @@ func chooseSheet(b book, o Options) (*Table, error) {
 		if err = best.checkOtherSheet(t); err != nil {
 			return nil, err
 		}
-		unused = append(unused, quoteName(t.about.Sheet))
+		others.names = append(others.names, quoteName(t.about.Sheet))
 	}
 	// The names are recorded as they are today, so they replace those of the mapping.
-	best.about.UnusedSheets, best.options.Mapping.Sheets = unused, nil
-	best.learned = append(best.learned, append(skipped, decideOn(best.about.Sheet, mapping.Read))...)
+	best.about.UnusedSheets, best.options.Mapping.Sheets = others.names, nil
+	best.learned = append(best.learned, append(others.skipped, decideOn(best.about.Sheet, mapping.Read))...)
 	return best, nil
 }
 
@@ -60,37 +61,42 @@ func decideOn(sheet, decision string) mapping.Decision {
 	return mapping.Decision{Section: mapping.Sheets, Key: printable(sheet), Value: decision}
 }
 
-// openSheets opens the sheets that may have the list. It also returns the others, for the summary and for the mapping.
-func openSheets(b book, o Options) ([]*Table, []string, []mapping.Decision, error) {
+// otherSheets are the sheets that are not read.
+type otherSheets struct {
+	names   []string           // for the summary
+	skipped []mapping.Decision // those that the user has excluded
+}
+
+// openSheets opens the sheets that may have the list, and adds the rest to others.
+func openSheets(b book, o Options, others *otherSheets) ([]*Table, error) {
 	var tables []*Table
-	var unused, names []string
-	var skipped []mapping.Decision
+	var names []string
 	all := b.listSheets()
 	for _, s := range all {
 		name, decision := quoteName(s.Name), decideSheet(o.Mapping.Sheets, s.Name, all)
 		names = append(names, name)
 		switch {
 		case o.Sheet == "" && s.isHidden() && decision != mapping.Read:
-			unused = append(unused, name+" (hidden / 隐藏)")
+			others.names = append(others.names, name+" (hidden / 隐藏)")
 		case o.Sheet != "" && !strings.EqualFold(s.Name, o.Sheet), o.Sheet == "" && decision == mapping.Skip:
-			unused, skipped = append(unused, name), append(skipped, decideOn(s.Name, mapping.Skip))
+			others.names, others.skipped = append(others.names, name), append(others.skipped, decideOn(s.Name, mapping.Skip))
 		case len(tables) == sheetsMax:
-			return nil, nil, nil, fileError("it has more than 256 sheets: select one with --sheet",
+			return nil, fileError("it has more than 256 sheets: select one with --sheet",
 				"工作表超过256个：请用 --sheet 指定其一")
 		default:
 			t, err := openSheet(b, s, o)
 			if err != nil {
-				return nil, nil, nil, err
+				return nil, err
 			}
 			tables = append(tables, t)
 		}
 	}
 	if len(tables) == 0 {
 		list := strings.Join(names, ", ")
-		return nil, nil, nil, fileError("it has no such sheet: use --sheet with one of "+list,
+		return nil, fileError("it has no such sheet: use --sheet with one of "+list,
 			"没有这个工作表：请用 --sheet 指定其一："+list)
 	}
-	return tables, unused, skipped, nil
+	return tables, nil
 }
 
 // chooseTable returns the table that the mapping reads, or else the one that looks most like the list.
@@ -128,7 +134,7 @@ func (t *Table) checkSheet(s sheet) error {
 	name := quoteName(t.about.Sheet)
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
-		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil {
+		if c.hidden = s.isHiddenColumn(i); c.hidden && c.use != nil && c.use.Kind != Remarks {
 			return c.headingError(t.about.HeaderRow, bilingual.Text{EN: "the column is hidden", ZH: "该列已隐藏"},
 				bilingual.Text{EN: "unhide and check it, or delete it", ZH: "请取消隐藏并核对，或删除该列"})
 		}
@@ -173,7 +179,8 @@ var (
 // shapeOf is equal for numbers of the same form. It is empty if any figure could have that form.
 func shapeOf(number string) string {
 	const digitsMin = 7
-	if len(number) > answersMax || !digitRuns.MatchString(number) || storedForm.MatchString(number) && len(number) < digitsMin {
+	if len(number) > answersMax || !digitRuns.MatchString(number) ||
+		storedForm.MatchString(number) && len(number) < digitsMin {
 		return ""
 	}
 	return digitRuns.ReplaceAllStringFunc(letterRuns.ReplaceAllString(number, "A"), func(digits string) string {

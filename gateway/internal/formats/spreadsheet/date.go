@@ -21,7 +21,8 @@ var yearFirst = regexp.MustCompile(`^([0-9]{4})(?:\s*[-/.年]\s*([0-9]{1,2})\s*[
 
 var (
 	// dateLike begins with a day or a month in any common form.
-	dateLike = regexp.MustCompile(`^((19|2[0-9]|99)[0-9]{2}([-/.年](0?[1-9]|1[0-2])($|[^0-9])|[01][0-9][0-3][0-9]($|[^0-9]))|` +
+	dateLike = regexp.MustCompile(`^((19|2[0-9]|99)[0-9]{2}([-/.年](0?[1-9]|1[0-2])($|[^0-9])|` +
+		`[01][0-9][0-3][0-9]($|[^0-9]))|` +
 		`[0-9]{1,2}[-/.][0-9]{1,2}[-/.]20[0-9]{2})`)
 	// noLimit may stand for the absence of a date: words about time, or zeros.
 	noLimit = regexp.MustCompile(`^(\p{Han}{0,5}[期限今久效]\p{Han}{0,3}|[-0/: ]+)$`)

@@ -264,7 +264,8 @@ func (v *vocabulary) readHeader(rows []readRow) (layout, int) {
 	l, height := v.makeLayout(headings), 1
 	for ; l.countFound() > 0 && height < min(len(rows), heightMax); height++ {
 		lower := rows[height]
-		if lower.err != nil || lower.hasFigure() || lower.cell(0).isOwn() && l.width > 1 && !strings.Contains(lower.join(), "\t") {
+		isSection := lower.cell(0).isOwn() && l.width > 1 && !strings.Contains(lower.join(), "\t")
+		if lower.err != nil || lower.hasFigure() || isSection {
 			break
 		}
 		joined := v.joinHeadings(headings, lower.texts())

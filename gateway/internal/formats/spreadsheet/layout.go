@@ -49,11 +49,12 @@ type column struct {
 
 	harmless map[judged]*Rows // cells that raised no doubt, and where the summary lists their rows, or nil
 
-	values     map[string]string                      // the mapping's decisions, by folded value
-	hasDigests bool                                   // some of them are about free text
-	seen       map[string]int                         // the first row of each value that raised no doubt, up to answersMax values
-	isStatus   bool                                   // the values have shown that the column tells valid rows from others
-	echo       struct{ equal, lower, firstLower int } // rows in which a number repeats the amount, or is lower
+	values     map[string]string // the mapping's decisions, by folded value
+	hasDigests bool              // some of them are about free text
+	seen       map[string]int    // the first row of each value that raised no doubt, up to answersMax values
+	isStatus   bool              // the values have shown that the column tells valid rows from others
+
+	echo struct{ equal, lower, firstLower int } // rows in which a number repeats the amount, or is lower
 
 	question *mapping.Question            // about the column
 	asked    map[string]*mapping.Question // about its values

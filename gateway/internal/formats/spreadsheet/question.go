@@ -22,8 +22,10 @@ type DoubtError struct {
 	cause error
 }
 
+// Error names the cause.
 func (e *DoubtError) Error() string { return strings.TrimPrefix(e.cause.Error(), ErrFile.Error()+": ") }
 
+// Unwrap returns the cause, which is an ErrFile.
 func (e *DoubtError) Unwrap() error { return e.cause }
 
 func (t *Table) doubt(cause error, questions ...*mapping.Question) error {

@@ -115,7 +115,8 @@ var (
 	// signature is a label with a name after a blank, or a place for a seal.
 	signature = regexp.MustCompile(`^(制表|填表|填报|审核|复核|审批|经办|负责)人? |\((盖章|公章|签章|签字|签名)\)`)
 	// labelled has a colon, begins with the number of a section, or ends with a count.
-	labelled = regexp.MustCompile(`\p{Han}\s*:|^\(?([0-9]{1,2}|[一二三四五六七八九十]+)[.、)]\s*[^0-9\t][^\t]*$|^[^\t]*[0-9]+\s*[家人笔条户]\)?$`)
+	labelled = regexp.MustCompile(`\p{Han}\s*:|^\(?([0-9]{1,2}|[一二三四五六七八九十]+)[.、)]\s*[^0-9\t][^\t]*$|` +
+		`^[^\t]*[0-9]+\s*[家人笔条户]\)?$`)
 	// columnMark is a cell of the row that numbers the columns of a printed form.
 	columnMark = regexp.MustCompile(`^[(-]?(?:([0-9]{1,2})|[a-z甲乙丙丁]|栏次?)\)?(=.*)?$`)
 )
@@ -183,6 +184,17 @@ func (l *layout) hasIdentifier(raw rawRow) bool {
 	})
 }
 
+// mayBeData reports whether a row has a number, a code or a figure of the list, or has lost one. text is all its text.
+func (l *layout) mayBeData(raw rawRow, text string) bool {
+	return l.hasIdentifier(raw) || longFigure.MatchString(text) || slices.ContainsFunc(l.used, func(u *usedColumn) bool {
+		if !raw.cell(u.at).isOwn() {
+			return false
+		}
+		c := l.makeCell(raw, u.at)
+		return c.Lost() || !c.Empty() && u.codes.find(c.Text) != nil || u.Kind == Amounts && figure.MatchString(c.Text)
+	})
+}
+
 // isNote reports whether a row without an amount is certainly not data. text is its folded text.
 func (l *layout) isNote(raw rawRow, text string) bool {
 	var filled []*usedColumn
@@ -194,22 +206,20 @@ func (l *layout) isNote(raw rawRow, text string) bool {
 	switch {
 	case len(filled) == 0, noteLabel.MatchString(text), signature.MatchString(text):
 		return true
-	case l.hasIdentifier(raw), longFigure.MatchString(text):
+	case l.mayBeData(raw, text):
 		return false
 	}
 	if labelled.MatchString(text) || normalize(text) == "" {
 		return true
 	}
-	if strings.Contains(text, "\t") || l.countFound() == 1 {
+	if strings.Contains(text, "\t") || l.countFound() == 1 || figure.MatchString(text) {
 		return false
 	}
 	// A single cell is a heading, unless it can be a value of its column.
 	const nameMax = 5 // Chinese characters without a separator
 	switch u := filled[0]; {
-	case u.Kind == Identifier || u.Kind == Amounts:
-		return !figure.MatchString(text)
-	case len(u.Codes) > 0:
-		return u.codes.find(text) == nil
+	case u.Kind == Identifier, u.Kind == Amounts, len(u.Codes) > 0:
+		return true
 	case slices.ContainsFunc(l.used, func(o *usedColumn) bool { return strings.HasSuffix(o.Name, "id_number") }):
 		return strings.ContainsAny(text, "0123456789*,。") ||
 			utf8.RuneCountInString(text) > nameMax && !strings.ContainsFunc(text, func(r rune) bool { return !isHan(r) })
@@ -226,11 +236,7 @@ var (
 func (t *Table) doubtRow(raw rawRow, text string) bool {
 	l := &t.layout
 	key := slices.IndexFunc(l.used, func(u *usedColumn) bool { return u.Kind == Identifier && !u.Optional })
-	hasValue := func(u *usedColumn) bool {
-		c := raw.cell(u.at)
-		return c.is(flagNoResult) || c.isOwn() && (u.codes.find(c.text) != nil || u.Kind == Amounts && figure.MatchString(c.text))
-	}
-	if key < 0 || l.hasIdentifier(raw) || longFigure.MatchString(text) || slices.ContainsFunc(l.used, hasValue) {
+	if key < 0 || l.mayBeData(raw, text) {
 		return false
 	}
 	e := t.doubtNote(text, bilingual.Text{

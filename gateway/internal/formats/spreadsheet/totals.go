@@ -265,7 +265,8 @@ func (t *Table) totalCells(raw rawRow) []Cell {
 	// Below the header, a bare number in another column is the total of that column.
 	raw.cells = slices.Clone(raw.cells)
 	for at, c := range raw.cells {
-		if at > 0 && raw.number > t.about.HeaderRow && t.layout.column(at).use == nil && !strings.ContainsFunc(c.text, isHan) {
+		isUnused := at > 0 && raw.number > t.about.HeaderRow && t.layout.column(at).use == nil
+		if isUnused && !strings.ContainsFunc(c.text, isHan) {
 			raw.cells[at] = rawCell{}
 		}
 	}

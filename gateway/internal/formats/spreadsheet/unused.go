@@ -40,18 +40,22 @@ func (v *vocabulary) examineUnused(l *layout) {
 		if c.role = roleOf(c.heading); c.use != nil || c.ignored {
 			continue
 		}
-		// A numbered heading such as 姓名2 belongs to a second list beside the first.
-		if m := v.match(strings.TrimRight(heading, "0123456789二三"), ""); m.index >= 0 && c.index < 0 {
-			if u := l.used[m.index]; u.at >= 0 && u.Kind != Remarks {
-				u.again = append(u.again, at)
-			}
-		}
+		v.findSecondList(l, at, heading)
 		l.relate(c, heading)
 		if c.rivalOf != nil {
 			l.rivals = append(l.rivals, at)
 		}
 		if c.role == roleValidFlag || c.isFinal || len(v.Mapping.Header) > 0 && c.hasListedValues() {
 			l.confirming = append(l.confirming, at)
+		}
+	}
+}
+
+// findSecondList treats a numbered heading such as 姓名2 as a second column for its field.
+func (v *vocabulary) findSecondList(l *layout, at int, heading string) {
+	if m := v.match(strings.TrimRight(heading, "0123456789二三"), ""); m.index >= 0 && l.columns[at].index < 0 {
+		if u := l.used[m.index]; u.at >= 0 && u.Kind != Remarks {
+			u.again = append(u.again, at)
 		}
 	}
 }
@@ -284,7 +288,9 @@ func (l *layout) refuseAsField(c Cell) *RowError {
 		if column.mayBe == nil || column.mayBe.Kind == Dates {
 			fields = slices.DeleteFunc(slices.Clone(l.used), func(u *usedColumn) bool { return u.Kind != Dates })
 			slices.Reverse(fields) // an end matters more than a start
-			slices.SortStableFunc(fields, func(a, b *usedColumn) int { return b.resemblance(c.Heading) - a.resemblance(c.Heading) })
+			slices.SortStableFunc(fields, func(a, b *usedColumn) int {
+				return b.resemblance(c.Heading) - a.resemblance(c.Heading)
+			})
 		}
 		if fields[0].at < 0 && (len(fields) == 1 || fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
 			proposed = fields[0].Name
@@ -314,7 +320,8 @@ func (r Row) compareRival(c Cell) *RowError {
 		other, err = parseCapitals(capitals), nil
 	}
 	isFigure := err != nil && strings.ContainsFunc(c.Text, unicode.IsDigit)
-	if wrong != nil || err == nil && other == own || !isFigure && other == 0 && !c.column.isFinal {
+	isComparable, isEqual := wrong == nil, err == nil && other == own
+	if !isComparable || isEqual || !isFigure && other == 0 && !c.column.isFinal {
 		return nil
 	}
 	proposed := mapping.Ignore
