@@ -361,21 +361,27 @@ func (l *layout) addsUp(raw rawRow, r Row) bool {
 
 // countEcho compares a number under an unknown heading with the row's amount.
 func (l *layout) countEcho(r Row, c Cell) {
-	const amountMin = 10 // smaller numbers may be equal by chance
+	const amountMin = 1000 // fen; smaller numbers may be equal by chance
 	column := c.column
 	if l.amount == nil || column.role != roleUnknown || column.rivalOf != nil || c.Empty() || c.Text[0] > '9' {
 		return
 	}
-	number := func(text string) float64 {
-		n, _ := strconv.ParseFloat(strings.ReplaceAll(text, ",", ""), 64) // other text counts as zero
-		return n
-	}
-	switch own, other := number(r.Cell(l.amount.Name).Text), number(c.Text); {
+	switch own, other := roughFen(r.Cell(l.amount.Name).Text), roughFen(c.Text); {
 	case other == own && own >= amountMin && !otherTime.MatchString(c.Heading):
 		column.echo.equal++
 	case other > 0 && other < own:
 		column.echo.lower, column.echo.firstLower = column.echo.lower+1, cmp.Or(column.echo.firstLower, c.Row)
 	}
+}
+
+// roughFen reads a plain number quickly, for comparison only. Other text counts as zero.
+func roughFen(text string) int {
+	whole, fraction, _ := strings.Cut(strings.ReplaceAll(text, ",", ""), ".")
+	if !isDigits(whole) {
+		return 0
+	}
+	fen, _ := strconv.Atoi(whole + (fraction + "00")[:2])
+	return fen
 }
 
 // hideNames removes the names in a row from a text that the summary quotes.
