@@ -4,17 +4,17 @@ package spreadsheet
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
 	"strings"
 
-	"golang.org/x/net/html"
-	"golang.org/x/net/html/atom"
 	"golang.org/x/text/transform"
 
 	"gongji/gateway/internal/formats/spreadsheet/biff"
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -23,6 +23,7 @@ var (
 	// titledTable is a web page that begins with a line of plain text.
 	titledTable = regexp.MustCompile(`(?i)^[^<,\t\n"]*\s*(<[^>]*>[^<\t]*)*?<table\b[^>]*>\s*<`)
 	webRowStart = regexp.MustCompile(`(?i)<tr\b[^>]*>\s*<t[dh]\b`)
+	webTag      = regexp.MustCompile(`(?i)<(html|head|meta|body|style|script|frameset|div|tr|td|th)\b`)
 	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
 )
 
@@ -60,23 +61,23 @@ func decodeHead(head []byte) string {
 
 // readMarkup tells a web page from XML by its first element.
 func readMarkup(file *io.SectionReader, head string) (book, error) {
-	t, root := newTokens(strings.NewReader(head)), []byte("html")
-	for kind := t.Next(); kind != html.ErrorToken; kind = t.Next() {
-		if kind == html.StartTagToken || kind == html.SelfClosingTagToken {
-			root, _ = t.TagName()
+	root := "html"
+	for t := tags.NewScanner(strings.NewReader(head), false); t.Scan(); {
+		if t.Kind == tags.Start || t.Kind == tags.SelfClosing {
+			root = string(tags.WithoutPrefix(t.Name))
 			break
 		}
 	}
-	read := readWebBook
-	switch tag := atom.Lookup(root); {
-	case string(withoutPrefix(root)) == "workbook":
-		read = readXMLBook
-	case tag == atom.Html, webRowStart.MatchString(head):
-	case tag == 0, strings.HasPrefix(head, "<?xml"):
+	read, rowTags := readWebBook, []string{"<tr", "<TR"}
+	switch {
+	case root == "workbook":
+		read, rowTags = readXMLBook, []string{"<Row", "<ss:Row"}
+	case root == "html", webRowStart.MatchString(head):
+	case strings.HasPrefix(head, "<?xml"), !webTag.MatchString(head):
 		return nil, errOtherXML()
 	}
 	open, err := decodeMarkup(openSection(file), "")
-	if err != nil {
+	if err = cmp.Or(err, checkRowTags(file, rowTags...)); err != nil {
 		return nil, err
 	}
 	return read(open)

@@ -108,8 +108,9 @@ func biffList(sheets ...[][]string) string {
 	return compoundFile("Workbook", biffStream(all[:8]+littleEndian(uint32(len(index)))+all[12:], 0, bodies...))
 }
 
-func biffFormula(row, column int, result any, flags int) string {
-	return biffRecord(0x06, row, column, 0, result, flags, zeroBytes(6))
+// biffFormula returns a formula in the fourth row.
+func biffFormula(column int, result any, flags int) string {
+	return biffRecord(0x06, 3, column, 0, result, flags, zeroBytes(6))
 }
 
 func biffObjectText(kind, id int, text string) string {
@@ -135,9 +136,9 @@ func richStream() string {
 		biffRecord(0xbd, 1, 0, 2, int32(408410<<2|3), 3, int32(45000<<2|2), 4, int32(-5<<2|2), 2) +
 		biffRecord(0x203, 2, 1, 0, 0.1) + biffRecord(0x27e, 2, 0, 0, uint32(0x3ff80000)) +
 		biffRecord(0x205, 2, 2, 0, "\x01\x00") + biffRecord(0x205, 2, 3, 0, "\x07\x01") +
-		biffFormula(3, 0, 12.5, 2) + biffFormula(3, 1, 0.0, 2) + biffFormula(3, 2, 0.0, 0) +
-		biffFormula(3, 3, "\x00\x00\x00\x00\x00\x00\xff\xff", 0) + biffRecord(0x207, biffString("结果")) +
-		biffFormula(3, 4, "\x03\x00\x00\x00\x00\x00\xff\xff", 0) +
+		biffFormula(0, 12.5, 2) + biffFormula(1, 0.0, 2) + biffFormula(2, 0.0, 0) +
+		biffFormula(3, "\x00\x00\x00\x00\x00\x00\xff\xff", 0) + biffRecord(0x207, biffString("结果")) +
+		biffFormula(4, "\x03\x00\x00\x00\x00\x00\xff\xff", 0) +
 		biffRecord(0x204, 4, 0, 0, biffString("合并")) + biffRecord(0x203, 5, 2, 0, 1.0) +
 		biffRecord(0x809, 0x600, 0x20) + biffRecord(0x203, 0, 0, 0, 99.0) + biffRecord(0x0a) +
 		biffObjectText(0x19, 1, "作废") + biffObjectText(6, 2, "文本框") + biffRecord(0x1c, 7, 0, 0, 1, biffString("甲")) +
@@ -184,6 +185,9 @@ func TestExcel97(t *testing.T) {
 6 合并~t^|~<|1~n4
 8  comment 作废;
 [S2] hidden may strike`)
+	// Some tools write merged ranges between the cells, an empty record, or padding after a number.
+	expectBook(t, biffStream("", 0, biffRecord(0x203, 0, 0, 0, 1.0, zeroBytes(4))+biffRecord(0xe5, 1, 0, 0, 0, 1)+
+		biffRecord(0)+biffRecord(0x203, 1, 0, 0, 2.0)), "[S1]\n1 1~n|~<\n2 2~n")
 	for _, stream := range oldStreams() {
 		expectBook(t, stream, "[Sheet1]\n1 张三~t|80~n")
 	}
@@ -217,7 +221,9 @@ func TestExcel97IsWholeOrRejected(t *testing.T) {
 	expectBook(t, replace(table+4*5, littleEndian(uint32(4))), corrupted) // a loop
 	expectBook(t, replace(44, "\xff\xff\xff\xff")[:table], corrupted)
 	cell := strings.Index(good, littleEndian(0xfd, 10, 50, 0))
-	for _, with := range []string{littleEndian(0x0a), littleEndian(0xf9), littleEndian(0xfd, 24), littleEndian(0xfd, 10, 0)} {
+	for _, with := range []string{
+		littleEndian(0x0a), littleEndian(0xf9), littleEndian(0xfd, 24), littleEndian(0xfd, 10, 0),
+	} {
 		expectBook(t, replace(cell, with), corrupted)
 	}
 	expectBook(t, replace(strings.Index(good, littleEndian(0x85, 10)), "\x84"), corrupted)

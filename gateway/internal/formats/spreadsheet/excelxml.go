@@ -8,15 +8,15 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/html"
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
 
 // xmlReader reads the elements in their order. The fields below the first group describe the open ones.
 type xmlReader struct {
-	tokens   *tokens
+	tokens   *tags.Scanner
 	book     *storedBook
 	path     []string // the open elements
-	names    map[string]string
+	names    nameTable
 	styles   map[string]*xmlStyle
 	from1904 bool
 	ended    bool
@@ -28,6 +28,7 @@ type xmlReader struct {
 	sheetHidden  bool
 	tableStyle   *xmlStyle
 	columnStyles []*xmlStyle
+	mergedUntil  map[int]int // by column, the last row of a merged range that begins in it
 
 	row, rowSpan int
 	rowHidden    bool
@@ -49,38 +50,41 @@ type xmlStyle struct {
 
 func readXMLBook(open opener) (book, error) {
 	r := &xmlReader{
-		tokens: newTokens(open()), book: newStoredBook("XML"),
-		names: map[string]string{}, styles: map[string]*xmlStyle{"Default": {}},
+		tokens: tags.NewScanner(open(), true), book: newStoredBook("XML"),
+		names: nameTable{}, styles: map[string]*xmlStyle{"Default": {}},
 	}
-	r.tokens.AllowCDATA(true)
-	for {
-		var err error
-		switch kind := r.tokens.Next(); kind {
-		case html.ErrorToken:
-			if err = r.tokens.endError(); err == nil && !r.ended {
-				err = errCutOff()
-			}
-			return r.book, err
-		case html.StartTagToken, html.SelfClosingTagToken:
-			r.tokens.NextIsNotRawText()
-			if err = r.start(); err == nil && kind == html.SelfClosingTagToken {
-				err = r.end()
-			}
-		case html.EndTagToken:
-			if name, _ := r.tokens.TagName(); string(withoutPrefix(name)) != r.ancestor(0) {
-				return nil, errMalformed()
-			}
-			err = r.end()
-		case html.TextToken:
-			err = r.addText()
-		case html.DoctypeToken:
-			err = errOtherXML()
-		case html.CommentToken:
-		}
-		if err != nil {
+	for r.tokens.Scan() {
+		if err := r.readToken(); err != nil {
 			return nil, err
 		}
 	}
+	if err := scanError(r.tokens); err != nil || !r.ended {
+		return nil, cmp.Or(err, errCutOff())
+	}
+	return r.book, nil
+}
+
+func (r *xmlReader) readToken() error {
+	switch r.tokens.Kind {
+	case tags.Start:
+		return r.start()
+	case tags.SelfClosing:
+		if err := r.start(); err != nil {
+			return err
+		}
+		return r.end()
+	case tags.End:
+		if string(tags.WithoutPrefix(r.tokens.Name)) != r.ancestor(0) {
+			return errMalformed()
+		}
+		return r.end()
+	case tags.Text:
+		return r.addText()
+	case tags.Doctype:
+		return errOtherXML()
+	case tags.Comment:
+	}
+	return nil
 }
 
 func errMalformed() error {
@@ -101,18 +105,6 @@ func (r *xmlReader) ancestor(up int) string {
 	return r.path[len(r.path)-1-up]
 }
 
-// intern avoids a new string for each occurrence of a name.
-func (r *xmlReader) intern(name []byte) string {
-	const namesMax, lengthMax = 1000, 100
-	s, ok := r.names[string(name)]
-	if !ok {
-		if s = string(name); len(r.names) < namesMax && len(s) < lengthMax {
-			r.names[s] = s
-		}
-	}
-	return s
-}
-
 // xmlParents has the only place of each element that holds rows. Elsewhere, its values would be lost.
 var xmlParents = map[string]string{"worksheet": "workbook", "table": "worksheet", "row": "table", "cell": "row"}
 
@@ -127,11 +119,11 @@ func (r *xmlReader) isInTable() bool {
 }
 
 func (r *xmlReader) start() error {
-	name := r.intern(withoutPrefix(r.tokens.readTag()))
+	name := r.names.intern(tags.WithoutPrefix(r.tokens.Name))
 	switch r.path = append(r.path, name); {
 	case len(r.path) > depthMax:
 		return errTooComplex()
-	case r.ended:
+	case r.ended, len(r.path) == 1 && name != "workbook":
 		return errMalformed()
 	case r.textDepth > 0: // rich text
 		r.cell.flags.set(flagStruck, name == "s" && r.path[r.textDepth-2] == "cell")
@@ -148,7 +140,7 @@ func (r *xmlReader) startInTable(name string) error {
 	t, parent := r.tokens, r.ancestor(1)
 	switch {
 	case name == "data" && parent == "cell":
-		r.kind = r.intern(t.value("type"))
+		r.kind = r.names.intern(t.Value("type"))
 		r.collectText()
 	case name == "data" && r.ancestor(2) == "cell" && parent == "comment":
 		r.collectText()
@@ -165,7 +157,8 @@ func (r *xmlReader) startInTable(name string) error {
 		r.tableStyle = r.findStyle()
 	default:
 		r.sheet, r.sheetHidden, r.row, r.columnStyles = &storedSheet{book: r.book}, false, 0, r.columnStyles[:0]
-		r.sheetName = cmp.Or(string(t.value("name")), "Sheet"+strconv.Itoa(len(r.book.sheets)+1))
+		r.mergedUntil = map[int]int{}
+		r.sheetName = cmp.Or(string(t.Value("name")), "Sheet"+strconv.Itoa(len(r.book.sheets)+1))
 	}
 	return nil
 }
@@ -176,37 +169,37 @@ func (r *xmlReader) startOther(name string) error {
 	case name == "date1904":
 		r.from1904 = true
 	case name == "style" && parent == "styles":
-		r.style = new(*cmp.Or(r.styles[string(t.value("parent"))], r.styles["Default"]))
-		if r.styles[string(t.value("id"))] = r.style; len(r.styles) > mergesMax {
+		r.style = new(*cmp.Or(r.styles[string(t.Value("parent"))], r.styles["Default"]))
+		if r.styles[string(t.Value("id"))] = r.style; len(r.styles) > mergesMax {
 			return errTooComplex()
 		}
 	case name == "font" && parent == "style" && r.style != nil:
-		r.style.struck = isTrue(string(t.value("strikethrough"))) || r.style.struck && !t.has("strikethrough")
-		r.style.red = isRed(string(t.value("color")))
+		r.style.struck = isTrue(string(t.Value("strikethrough"))) || r.style.struck && !t.Has("strikethrough")
+		r.style.red = isRed(string(t.Value("color")))
 	case name == "numberformat" && parent == "style" && r.style != nil:
-		r.style.format = r.book.parseFormat(string(t.value("format")))
+		r.style.format = r.book.parseFormat(string(t.Value("format")))
 	case r.sheet == nil:
 	case name == "visible" && parent == "worksheetoptions":
 		r.collectText()
 	case name == "header", name == "footer":
-		return r.sheet.addNote(string(t.value("data")))
+		return r.sheet.addNote(string(t.Value("data")))
 	case name == "format" && parent == "condition":
-		r.sheet.mayStrike = r.sheet.mayStrike || parseDeclarations(string(t.value("style"))).struck == on
+		r.sheet.mayStrike = r.sheet.mayStrike || parseDeclarations(string(t.Value("style"))).struck == on
 	}
 	return nil
 }
 
 // findStyle returns the style that the current element names, or nil.
-func (r *xmlReader) findStyle() *xmlStyle { return r.styles[string(r.tokens.value("styleid"))] }
+func (r *xmlReader) findStyle() *xmlStyle { return r.styles[string(r.tokens.Value("styleid"))] }
 
 func (r *xmlReader) isInvisible(size string) bool {
 	t := r.tokens
-	return isTrue(string(t.value("hidden"))) || t.count(size, 1) == 0 && string(t.value("autofit"+size)) != "1"
+	return isTrue(string(t.Value("hidden"))) || t.Count(size, 1) == 0 && string(t.Value("autofit"+size)) != "1"
 }
 
 func (r *xmlReader) startColumn() error {
-	first := r.tokens.count("index", len(r.columnStyles)+1) - 1
-	last := first + r.tokens.count("span", 0)
+	first := r.tokens.Count("index", len(r.columnStyles)+1) - 1
+	last := first + r.tokens.Count("span", 0)
 	if first < 0 {
 		return errMalformed()
 	}
@@ -224,11 +217,11 @@ func (r *xmlReader) startColumn() error {
 }
 
 func (r *xmlReader) startRow() error {
-	number := r.tokens.count("index", r.row+1)
+	number := r.tokens.Count("index", r.row+1)
 	if number <= r.row {
 		return errMalformed()
 	}
-	r.row, r.rowSpan, r.rowHidden, r.rowStyle = number, r.tokens.count("span", 0), r.isInvisible("height"), r.findStyle()
+	r.row, r.rowSpan, r.rowHidden, r.rowStyle = number, r.tokens.Count("span", 0), r.isInvisible("height"), r.findStyle()
 	r.cells, r.nextColumn = r.cells[:0], 0
 	return nil
 }
@@ -236,7 +229,7 @@ func (r *xmlReader) startRow() error {
 func (r *xmlReader) startCell() error {
 	t := r.tokens
 	r.cell = placedCell{
-		at: t.count("index", r.nextColumn+1) - 1, across: t.count("mergeacross", 0), down: t.count("mergedown", 0),
+		at: t.Count("index", r.nextColumn+1) - 1, across: t.Count("mergeacross", 0), down: t.Count("mergedown", 0),
 	}
 	c := &r.cell
 	if c.at < r.nextColumn {
@@ -252,7 +245,7 @@ func (r *xmlReader) startCell() error {
 	if style = cmp.Or(style, r.tableStyle); style == nil {
 		style = r.styles["Default"]
 	}
-	c.format, r.formula, r.hasValue = style.format, len(t.value("formula")) > 0, false
+	c.format, r.formula, r.hasValue = style.format, len(t.Value("formula")) > 0, false
 	c.flags.set(flagStruck, style.struck)
 	c.flags.set(flagRed, style.red)
 	return nil
@@ -267,12 +260,7 @@ func (r *xmlReader) addText() error {
 		}
 		return nil
 	}
-	if literal, ok := bytes.CutPrefix(r.tokens.Raw(), []byte("<![CDATA[")); ok {
-		r.text = append(r.text, bytes.TrimSuffix(literal, []byte("]]>"))...)
-	} else {
-		r.text = append(r.text, r.tokens.Text()...)
-	}
-	if len(r.text) > lineMax {
+	if r.text = append(r.text, r.tokens.Text()...); len(r.text) > lineMax {
 		return errLongText()
 	}
 	return nil
@@ -287,10 +275,7 @@ func (r *xmlReader) end() error {
 		r.textDepth, err = 0, r.endText()
 	case r.textDepth > 0, !r.isInTable():
 	case name == "cell":
-		r.cell.flags.set(flagNoResult, r.formula && !r.hasValue)
-		if c := r.cell; !c.isEmpty() || c.down > 0 {
-			r.cells = append(r.cells, c)
-		}
+		err = r.endCell()
 	case name == "row":
 		err = r.sheet.addRow(r.row, r.rowHidden, r.cells)
 		r.row += r.rowSpan
@@ -302,8 +287,23 @@ func (r *xmlReader) end() error {
 	return err
 }
 
+func (r *xmlReader) endCell() error {
+	c := &r.cell
+	c.flags.set(flagNoResult, r.formula && !r.hasValue)
+	if c.isEmpty() && c.down == 0 {
+		return nil
+	}
+	if r.mergedUntil[c.at] >= r.row { // The row does not skip a merged range, so its cells have slipped.
+		return errMalformed()
+	}
+	if r.cells = append(r.cells, *c); c.down > 0 {
+		r.mergedUntil[c.at] = r.row + c.down
+	}
+	return nil
+}
+
 func (r *xmlReader) endText() error {
-	text, c := string(r.text), &r.cell
+	text, c := strings.ReplaceAll(string(r.text), "\r\n", "\n"), &r.cell
 	switch r.ancestor(1) {
 	case "worksheetoptions":
 		r.sheetHidden = strings.Contains(text, "Hidden")

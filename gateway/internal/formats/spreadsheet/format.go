@@ -50,7 +50,8 @@ func namedFormat(name string) string {
 		return "0%"
 	case "general date", "long date", "medium date", "short date", "long time", "medium time", "short time":
 		return "yyyy"
-	case "text":
+	}
+	if strings.EqualFold(name, "text") || strings.Trim(name, `\"'`) == "@" { // Exports often escape it once too often.
 		return "@"
 	}
 	return name

@@ -1,30 +1,26 @@
 package spreadsheet
 
-// This file has what web pages and XML share: their encoding and their tokens. Both are read with the tokenizer of
-// package html, which expands no declared entities. Package xml would take several times as long.
+// This file has what web pages and XML share: their encoding, their limits and their errors.
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/net/html"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/transform"
 
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 	"gongji/gateway/internal/support/textfile"
 )
 
-const (
-	tokenMax = 4 << 20 // bytes of a tag, a comment or a text between two tags
-	depthMax = 256     // elements inside each other
-)
+const depthMax = 256 // elements inside each other
 
 // opener returns a reader at the beginning of a text.
 type opener func() io.Reader
@@ -50,7 +46,7 @@ func decodeMarkup(open opener, label string) (opener, error) {
 		label = string(m[1])
 	}
 	decoder := detected.Decoder
-	if declared, unknown := htmlindex.Get(label); detected == textfile.GB18030 && unknown == nil {
+	if declared, unknown := htmlindex.Get(cmp.Or(label, "utf-8")); detected == textfile.GB18030 && unknown == nil {
 		switch name, _ := htmlindex.Name(declared); { // every encoding of the index has a name
 		case strings.HasPrefix(name, "gb"), strings.HasPrefix(name, "utf-16"):
 		case name == "utf-8" && !isValid(sample(), declared.NewDecoder()):
@@ -71,74 +67,47 @@ func isValid(text io.Reader, decoder transform.Transformer) bool {
 	}
 }
 
-// tokens reads the tokens of a web page or of XML. Names are in lower case.
-type tokens struct {
-	*html.Tokenizer
-
-	attributes [][2][]byte // the names without a prefix, and the values; valid until the next token
-}
-
-func newTokens(r io.Reader) *tokens {
-	t := &tokens{Tokenizer: html.NewTokenizer(r)}
-	t.SetMaxBuf(tokenMax)
-	return t
-}
-
-func withoutPrefix(name []byte) []byte { return name[bytes.IndexByte(name, ':')+1:] }
-
-// readTag returns the name of the current tag, and reads its attributes.
-func (t *tokens) readTag() []byte {
-	name, more := t.TagName()
-	for t.attributes = t.attributes[:0]; more; {
-		var key, value []byte
-		key, value, more = t.TagAttr()
-		t.attributes = append(t.attributes, [2][]byte{withoutPrefix(key), value})
-	}
-	return name
-}
-
-// lookup returns the value of an attribute, and whether the tag has it.
-func (t *tokens) lookup(name string) ([]byte, bool) {
-	for _, a := range t.attributes {
-		if string(a[0]) == name {
-			return a[1], true
+// checkRowTags rejects a file with too many rows much sooner than parsing it would.
+func checkRowTags(file *io.SectionReader, rowTags ...string) error {
+	const overlap = 16 // bytes, for a tag that begins at the end of a piece
+	piece, rows := make([]byte, probeSize+overlap), 0
+	for at := int64(0); at < file.Size() && rows <= RowsMax; at += probeSize {
+		n, _ := file.ReadAt(piece, at) // the parser reports an error
+		for _, tag := range rowTags {
+			rows += bytes.Count(piece[:min(n, probeSize+len(tag)-1)], []byte(tag))
 		}
 	}
-	return nil, false
-}
-
-func (t *tokens) value(name string) []byte {
-	value, _ := t.lookup(name)
-	return value
-}
-
-func (t *tokens) has(name string) bool {
-	_, ok := t.lookup(name)
-	return ok
-}
-
-// count returns the digits at the beginning of an attribute as a number, or a default if there are none.
-func (t *tokens) count(name string, otherwise int) int {
-	value := bytes.TrimSpace(t.value(name))
-	if len(value) == 0 || value[0] < '0' || value[0] > '9' {
-		return otherwise
-	}
-	digits := value[:len(value)-len(bytes.TrimLeft(value, "0123456789"))]
-	n, _ := strconv.ParseInt(string(digits), 10, 30) // a larger number becomes the largest one
-	return int(n)
-}
-
-// endError returns why there are no more tokens, or nil if the text has ended after a whole token.
-func (t *tokens) endError() error {
-	switch err := t.Err(); {
-	case errors.Is(err, html.ErrBufferExceeded):
-		return errLongText()
-	case !errors.Is(err, io.EOF):
-		return fmt.Errorf("spreadsheet: %w", err)
-	case len(t.Raw()) > 0:
-		return errCutOff()
+	if rows > RowsMax {
+		return errTooManyRows()
 	}
 	return nil
+}
+
+// nameTable avoids a new string for each occurrence of a name.
+type nameTable map[string]string
+
+func (t nameTable) intern(name []byte) string {
+	const namesMax, lengthMax = 1000, 100
+	s, ok := t[string(name)]
+	if !ok {
+		if s = string(name); len(t) < namesMax && len(s) < lengthMax {
+			t[s] = s
+		}
+	}
+	return s
+}
+
+// scanError explains why there are no more tokens. It returns nil if the text has ended after a whole token.
+func scanError(s *tags.Scanner) error {
+	switch err := s.Err(); {
+	case errors.Is(err, tags.ErrTooLong):
+		return errLongText()
+	case errors.Is(err, tags.ErrCutOff):
+		return errCutOff()
+	case err != nil && !errors.Is(err, ErrFile):
+		return fmt.Errorf("spreadsheet: %w", err)
+	}
+	return s.Err()
 }
 
 func errCutOff() error {

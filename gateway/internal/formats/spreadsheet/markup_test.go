@@ -17,30 +17,42 @@ import (
 
 // webPages are pages, and their descriptions after the name of the sheet.
 var webPages = map[string]string{
-	"<TABLE><TH>a&amp;b<td>&#24352;&nbsp;三<tr><td> x \n y<br/>z<td/><td>1</table>\x1a": "\n1 a&b|张 三\n2 x y\nz||1",
-	"名单<br><table><caption>单位：元</caption><tr><td>a</table><p>b<table><td>c</table>d":   "\n1 名单\n2 单位：元\n3 a\n4 b\n5 c\n6 d",
+	"<TABLE><TH>a&amp;b<td>&#24352;&nbsp;三<tr><td> x \n y<br/>z<td/><td>1</table>\x1a": "" +
+		"\n1 a&b|张 三\n2 x y\nz||1",
+	"名单<br><table><caption>单位：元</caption><tr><td>a</table><p>b<table><td>c</table>d": "" +
+		"\n1 名单\n2 单位：元\n3 a\n4 b\n5 c\n6 d",
 	"<table><tr><td rowspan=2>a<td colspan=2>b<td rowspan=9>c<tr><td>d<td>e<tr><td>f</table><table><td>g</table>": "" +
 		"\n1 a|b|~<|c\n2 a~^|d|e|c~^\n3 f|||c~^\n4 g",
+	"<table><tr><td>a<td>b<td>c<tr><td>1<td hidden>2<td>3<td>4</table>": "" +
+		" hides B\n1 a|b|c\n2 1|2|3~!|4~!",
 	// A list in a layout, and a layout in a cell.
 	"<table><tr><td>menu<td rowspan=2>title<table><tr><td>a<td>b<tr><td><table><td>c</table><td>d</table></table>": "" +
 		"\n1 menu\n2 title\n3 a|b\n4 c|d",
-	"<table><td>a<td>b<td><table><td>80<td>80</table></table>":                                                   "\n1 a|b|80\n80~!",
-	"<table><td>80<span style='display:none'>80</span><td>80<sup>1</table>":                                      "\n1 80~!|801~!",
-	"<table><td><i hidden>'</i>01<td>2<script>3</script><td><input value=4></table>":                             "\n1 01|2|4",
-	"<meta name=Generator content='Microsoft Excel 11'><table><td>ab<span style='display:none'>c</span></table>": "\n1 abc",
+	"<table><td>a<td>b<td><table><td>80<td>80</table></table>": "" +
+		"\n1 a|b|80\n80~!",
+	"<table><td>80<span style='display:none'>80</span><td>80<sup>1</table>": "" +
+		"\n1 80~!|801~!",
+	"<table><td><i hidden>'</i>01<td>2<script>3</script><td><input value=4></table>": "" +
+		"\n1 01|2|4",
+	"<meta name=Generator content='Microsoft Excel 11'><table><td>ab<span style='display:none'>c</span></table>": "" +
+		"\n1 abc",
 	"<table><td><s>a<td>b<del> </del><td><strike>c</strike><td><font color=red>d<tr style='text-decoration:" +
-		"line-through'><td>e</table>": "\n1 a~s|b|c~s|d~r\n2 e~s",
+		"line-through'><td>e</table>": "" +
+		"\n1 a~s|b|c~s|d~r\n2 e~s",
 	"<table><col><col width=0><tr hidden><td>a<tr><td>b<td>c<td style='DISPLAY: none'>d</table>": "" +
 		" hides B hides C\n1 a hidden\n2 b|c|d",
 	"<table><tr class=x><td>a<td class='y z'>b<tr id=i><td>c<td>d</table><style><!-- td{color:red} /* } */ " +
-		"tr.x td{text-decoration:line-through} .y.z{color:blue} #i{display:none} @media print{td{display:none}} --></style>": "" +
+		"tr.x td{text-decoration:line-through} .y.z{color:blue} #i{display:none} " +
+		"@media print{td{display:none}} --></style>": "" +
 		"\n1 a~sr|b~s\n2 c~r|d~r hidden",
-	"<style>tr:nth-child(2){text-decoration:line-through}</style><table><td>a</table>": " may strike\n1 a",
+	"<style>tr:nth-child(2){text-decoration:line-through}</style><table><td>a</table>": "" +
+		" may strike\n1 a",
 	`<style>.t{mso-number-format:"\@"} .k{mso-number-format:"0\.00\,\;0"}</style><table><td class=t>01<td x:str>02` +
 		`<td class=k>80<td style='mso-number-format:0'>350102198001010011<td style="vnd.ms-excel.numberformat:@">3</table>`: "" +
 		"\n1 01~t|02~t|80~n!|350102198001010011|3~t",
 	`<table><td x:num="4084.1">4,084.10<td x:num="8080">80<td x:num>7<td x:num=46000>2025-12-09<td x:num=46000 ` +
-		`style='mso-number-format:"Short Date"'>12/9/25<td x:fmla="=A1"></table>`: "\n1 4084.1~n|8080~n!|7|2025-12-09|46000~nd|~f",
+		`style='mso-number-format:"Short Date"'>12/9/25<td x:fmla="=A1"></table>`: "" +
+		"\n1 4084.1~n|8080~n!|7|2025-12-09|46000~nd|~f",
 	`<title>t</title><table><td>a<a href="#_msocom_1">[1]</a></table><a name="_msocom_1"></a><div>作废</div>`: "" +
 		" notes t\n1 a comment 作废;",
 }
@@ -54,10 +66,12 @@ func TestWebPages(t *testing.T) {
 	const table, want = "<table><td>张三·買</table>", "[Sheet1]\n1 张三·買"
 	for _, page := range []string{
 		strings.Repeat("\r\n", 1000) + "<meta charset=gb2312>" + table,
+		"<table><td>&#24352;&#19977;·&#36023;</table>",
 		"<meta charset=utf-8>" + encodeText(t, simplifiedchinese.GBK, table),
 		"<meta charset=iso-8859-1>" + encodeText(t, simplifiedchinese.GBK, table),
 		"<meta charset=windows-1252><table><td>&#24352;&#19977;\xb7&#36023;</table>",
-		"<meta content='text/html; charset=big5'><table><td>&#24352;" + encodeText(t, traditionalchinese.Big5, "三·買</table>"),
+		"<meta content='text/html; charset=big5'><table><td>&#24352;" +
+			encodeText(t, traditionalchinese.Big5, "三·買</table>"),
 		encodeText(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), table),
 	} {
 		expectBook(t, page, want)
@@ -97,15 +111,17 @@ func TestExcelXML(t *testing.T) {
 		"5 80~ts|2027-01-31~d comment 作废;\n[旧] hidden may strike"
 	expectBook(t, richXML(), want)
 	expectBook(t, encodeText(t, simplifiedchinese.GBK, strings.Replace(richXML(), `?>`, ` encoding="GB2312"?>`, 1)), want)
+	const slipped = `<Row><Cell ss:MergeDown="1"/></Row><Row><Cell><Data>1</Data></Cell></Row>`
 	for text, cause := range map[string]string{
 		`<?xml version="1.0"?><NewDataSet><Table><a>1</a></Table></NewDataSet>`: "it is XML",
 		`<!DOCTYPE Workbook [<!ENTITY a "b">]><Workbook>&a;</Workbook>`:         "it is XML",
 		xmlRows(`<Row ss:Index="2"/><Row ss:Index="1"/>`):                       "out of order",
 		xmlRows(`<Row><Cell/><Cell ss:Index="1"/></Row>`):                       "out of order",
-		xmlRows(`<Row><Cell></Row>`):                                            "out of order",
-		xmlRows(`<Rows><Row><Cell/></Row></Rows>`):                              "out of order",
-		xmlRows(`<Row><Cell><Data>8</Data><Data>80</Data></Cell></Row>`):        "A1 stores two different values",
-		xmlRows("") + xmlRows(""):                                               "out of order",
+		xmlRows(slipped):                                                 "out of order",
+		xmlRows(`<Row><Cell></Row>`):                                     "out of order",
+		xmlRows(`<Rows><Row><Cell/></Row></Rows>`):                       "out of order",
+		xmlRows(`<Row><Cell><Data>8</Data><Data>80</Data></Cell></Row>`): "A1 stores two different values",
+		xmlRows("") + xmlRows(""):                                        "out of order",
 	} {
 		expectBook(t, text, "error: "+cause)
 	}
@@ -159,6 +175,7 @@ func TestSmallFileCannotCauseMuchWork(t *testing.T) {
 		xmlRows(`<Row ss:Index="2000001"/>`):                                                     "2,000,000 rows",
 		xmlRows(strings.Repeat("<a>", 1000)):                                                     "nested",
 		"<table>" + strings.Repeat("<td colspan=999999999>1", 20) + "</table>":                   "16,384 columns",
+		"<table>" + strings.Repeat("<tr>", spreadsheet.RowsMax+1):                                "2,000,000 rows",
 		strings.Repeat("<table><td>", 1000):                                                      "nested",
 		"<table><td>" + strings.Repeat("1", 2<<20):                                               "too long",
 	} {
@@ -198,6 +215,16 @@ func TestEmptyCellsAreDropped(t *testing.T) {
 	}
 	if err != nil || !slices.Equal(widths, []int{66, 66, 67, 65, 2}) {
 		t.Error(widths, err)
+	}
+}
+
+// TestLongTextIsRejectedFirst (R-38): a text with too many rows is rejected before any row is read.
+func TestLongTextIsRejectedFirst(t *testing.T) {
+	t.Parallel()
+	text := "姓名,身份证号,账户余额\n" + strings.Repeat("a\n", spreadsheet.RowsMax)
+	_, err := spreadsheet.Open(saveFile(t, "list.csv", text), spreadsheet.Options{Columns: listColumns()})
+	if !errors.Is(err, spreadsheet.ErrFile) || !strings.Contains(err.Error(), "2,000,000 rows") {
+		t.Error(err)
 	}
 }
 

@@ -126,7 +126,7 @@ type archivePage struct {
 
 func readWebArchive(file *io.SectionReader, head string) (book, error) {
 	sections, err := splitArchive(file, head)
-	if err != nil {
+	if err = cmp.Or(err, checkRowTags(file, "<tr", "<TR")); err != nil {
 		return nil, err
 	}
 	a := &archive{book: newStoredBook("MHTML"), pages: map[string]archivePage{}}

@@ -4,9 +4,12 @@ package spreadsheet
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
+
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
 
 // formatDiffers marks a cell that has one value in a browser and another in a spreadsheet. It is an error to use it.
@@ -29,20 +32,14 @@ type webContent struct {
 }
 
 // begin reads the attributes of a cell. Excel writes x:num, x:str and x:fmla, and LibreOffice writes sdval and sdnum.
-func (c *webContent) begin(t *tokens, l look) {
+func (c *webContent) begin(t *tags.Scanner, l look) {
 	*c = webContent{text: c.text[:0], format: l.format, hiddenAtStart: l.hidden}
-	for _, a := range t.attributes {
-		switch string(a[0]) {
-		case "num", "sdval":
-			c.number = string(bytes.TrimSpace(a[1]))
-		case "str":
-			c.literal, c.flags = string(a[1]), flagText
-		case "fmla":
-			c.formula = true
-		case "sdnum":
-			if parts := strings.SplitN(string(a[1]), ";", 3); len(parts) == 3 {
-				c.format = parts[2]
-			}
+	c.number = cmp.Or(string(bytes.TrimSpace(t.Value("num"))), string(t.Value("sdval")))
+	c.literal, c.formula = string(t.Value("str")), t.Has("fmla")
+	c.flags.set(flagText, t.Has("str"))
+	if t.Has("sdnum") {
+		if parts := strings.SplitN(string(t.Value("sdnum")), ";", 3); len(parts) == 3 {
+			c.format = parts[2]
 		}
 	}
 }

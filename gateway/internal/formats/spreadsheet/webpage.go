@@ -6,11 +6,11 @@ package spreadsheet
 import (
 	"bytes"
 	"cmp"
+	"html"
 	"regexp"
 	"strings"
 
-	"golang.org/x/net/html"
-	"golang.org/x/net/html/atom"
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
 
 // look is what an element passes on to its content.
@@ -42,15 +42,17 @@ type element struct {
 }
 
 type page struct {
-	tokens *tokens
-	sheet  *storedSheet
-	styles *styleSheet
-	inline map[string]declarations // parsed style attributes
-	open   []element               // the first one is the page itself
-	tables []*webTable             // the open ones; the first one holds the text outside all tables
-	rows   int
-	work   int // steps beyond the allowance of the tokens so far
-	err    error
+	tokens  *tags.Scanner
+	sheet   *storedSheet
+	styles  *styleSheet
+	inline  map[string]declarations // parsed style attributes
+	classes map[string][]string     // parsed class attributes
+	names   nameTable
+	open    []element   // the first one is the page itself
+	tables  []*webTable // the open ones; the first one holds the text outside all tables
+	rows    int
+	work    int // steps beyond the allowance of the tokens so far
+	err     error
 
 	anchors    map[string]int // the rows of Excel's comments, which are at the end of the page
 	commentRow int            // of the comment that is being read there
@@ -67,7 +69,7 @@ func readWebBook(open opener) (book, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case !p.hasTable && (p.hasFrames || bytes.Contains(p.settings, []byte("WorksheetSource"))):
+	case !p.hasTable && (p.hasFrames || len(p.listedSheets()) > 0):
 		return nil, errSideFolder()
 	case !p.hasTable:
 		return nil, errNoTable()
@@ -93,15 +95,17 @@ func errNoTable() error {
 func readPage(open opener, b *storedBook, styles *styleSheet) (*page, error) {
 	for size := b.size; ; b.size = size {
 		p := &page{
-			tokens: newTokens(open()), sheet: &storedSheet{book: b}, styles: styles, inline: map[string]declarations{},
+			tokens: tags.NewScanner(open(), false), sheet: &storedSheet{book: b}, styles: styles,
+			inline: map[string]declarations{}, classes: map[string][]string{}, names: nameTable{},
 			open: make([]element, 1), tables: []*webTable{{isList: true, inCell: true}}, anchors: map[string]int{},
 		}
-		for p.err == nil && p.readToken() {
+		for p.err == nil && p.tokens.Scan() {
+			p.readToken()
 			if p.work -= addedPerRow; p.work > 4*addedMax {
 				p.fail(errTooComplex())
 			}
 		}
-		if p.err != nil || !p.lateRules {
+		if p.fail(scanError(p.tokens)); p.err != nil || !p.lateRules {
 			p.finish()
 			return p, p.err
 		}
@@ -110,33 +114,23 @@ func readPage(open opener, b *storedBook, styles *styleSheet) (*page, error) {
 
 func (p *page) fail(err error) { p.err = cmp.Or(p.err, err) }
 
-func (p *page) readToken() bool {
-	kind := p.tokens.Next()
-	if p.top().role == asSettings {
-		p.addSettings(p.tokens.Raw())
+func (p *page) readToken() {
+	t := p.tokens
+	if p.top().role == asSettings || t.Kind == tags.Comment && bytes.HasPrefix(t.Raw(), []byte("<!--[if")) {
+		p.addSettings(t.Raw())
 	}
-	switch kind {
-	case html.ErrorToken:
-		p.fail(p.tokens.endError())
-		return false
-	case html.StartTagToken, html.SelfClosingTagToken:
-		tag := atom.String(p.tokens.readTag())
-		if p.start(tag); kind == html.SelfClosingTagToken && !isTablePart(tag) && tag != "body" && tag != "html" {
-			p.tokens.NextIsNotRawText()
+	switch t.Kind {
+	case tags.Start, tags.SelfClosing:
+		tag := p.names.intern(t.Name)
+		if p.start(tag); t.Kind == tags.SelfClosing && !isTablePart(tag) && tag != "body" && tag != "html" {
 			p.end(tag)
 		}
-	case html.EndTagToken:
-		name, _ := p.tokens.TagName()
-		p.end(atom.String(name))
-	case html.TextToken:
-		p.readText(p.tokens.Text())
-	case html.CommentToken:
-		if raw := p.tokens.Raw(); bytes.HasPrefix(raw, []byte("<!--[if")) {
-			p.addSettings(raw)
-		}
-	case html.DoctypeToken:
+	case tags.End:
+		p.end(p.names.intern(t.Name))
+	case tags.Text:
+		p.readText(t.Text())
+	case tags.Comment, tags.Doctype:
 	}
-	return true
 }
 
 func (p *page) top() *element { return &p.open[len(p.open)-1] }
@@ -210,7 +204,7 @@ func (p *page) start(tag string) {
 		p.hasFrames = true
 		return
 	case "meta":
-		p.byExcel = p.byExcel || bytes.HasPrefix(t.value("content"), []byte("Microsoft Excel"))
+		p.byExcel = p.byExcel || bytes.HasPrefix(t.Value("content"), []byte("Microsoft Excel"))
 		return
 	case "br", "hr", "img", "link", "base", "wbr", "area", "param", "embed", "source":
 		return
@@ -232,11 +226,11 @@ func (p *page) start(tag string) {
 func (p *page) readEmptyElement(tag string) {
 	depth := len(p.open)
 	d := p.push(tag)
-	switch kind := strings.ToLower(string(p.tokens.value("type"))); {
+	switch kind := strings.ToLower(string(p.tokens.Value("type"))); {
 	case tag == "col":
-		p.addColumns(p.top().hidden || d.narrow == on || d.narrow == unset && p.tokens.count("width", 1) == 0)
+		p.addColumns(p.top().hidden || d.narrow == on || d.narrow == unset && p.tokens.Count("width", 1) == 0)
 	case kind == "" || kind == "text" || kind == "number":
-		p.readText(p.tokens.value("value"))
+		p.readText(p.tokens.Value("value"))
 	}
 	p.open = p.open[:depth]
 }
@@ -247,19 +241,19 @@ func (p *page) push(tag string) declarations {
 	t, parent := p.tokens, p.top().look
 	e := element{selector{tag: tag}, parent}
 	if p.styles.rules > 0 {
-		e.id, e.classes = strings.ToLower(string(t.value("id"))), strings.Fields(strings.ToLower(string(t.value("class"))))
+		e.id, e.classes = strings.ToLower(string(t.Value("id"))), parseOnce(p.classes, t.Value("class"), splitClasses)
 	}
 	if p.open = append(p.open, e); len(e.classes) > classesMax {
 		p.fail(errTooComplex())
 		return declarations{}
 	}
 	d, work := p.styles.match(p.open)
-	d, p.work = p.inlineStyle().over(d), p.work+work
+	d, p.work = parseOnce(p.inline, t.Value("style"), parseDeclarations).over(d), p.work+work
 	l := &p.top().look
 	l.struck = l.struck || d.struck == on || tag == "s" || tag == "strike" || tag == "del"
-	l.red = d.red == on || d.red == unset && (l.red || tag == "font" && isRed(string(t.value("color"))))
+	l.red = d.red == on || d.red == unset && (l.red || tag == "font" && isRed(string(t.Value("color"))))
 	l.format, l.role = cmp.Or(d.format, l.format), max(l.role, p.roleOf(tag))
-	if d.undisplayed == on || d.invisible == on || t.has("hidden") {
+	if d.undisplayed == on || d.invisible == on || t.Has("hidden") {
 		if p.byExcel && tag == "span" {
 			l.role = max(l.role, asClipped)
 		} else {
@@ -276,19 +270,18 @@ func (p *page) push(tag string) declarations {
 	return d
 }
 
-func (p *page) inlineStyle() declarations {
+func splitClasses(text string) []string { return strings.Fields(strings.ToLower(text)) }
+
+// parseOnce parses an attribute, and keeps the result because most cells repeat it.
+func parseOnce[T any](cache map[string]T, text []byte, parse func(string) T) T {
 	const cacheMax, lengthMax = 1 << 12, 1 << 10
-	text := p.tokens.value("style")
-	if len(text) == 0 {
-		return declarations{}
-	}
-	d, ok := p.inline[string(text)]
+	result, ok := cache[string(text)]
 	if !ok {
-		if d = parseDeclarations(string(text)); len(p.inline) < cacheMax && len(text) < lengthMax {
-			p.inline[string(text)] = d
+		if result = parse(string(text)); len(cache) < cacheMax && len(text) < lengthMax {
+			cache[string(text)] = result
 		}
 	}
-	return d
+	return result
 }
 
 func (p *page) roleOf(tag string) textRole {
@@ -313,18 +306,18 @@ func (p *page) roleOf(tag string) textRole {
 
 // readAnchor connects a comment's mark in a cell with its text at the end of the page.
 func (p *page) readAnchor() textRole {
-	if target, ok := bytes.CutPrefix(p.tokens.value("href"), []byte("#_msocom_")); ok {
+	if target, ok := bytes.CutPrefix(p.tokens.Value("href"), []byte("#_msocom_")); ok {
 		p.anchors[string(target)] = p.rows + 1
 		if len(p.anchors) > mergesMax {
 			p.fail(errTooLarge())
 		}
 		return asNone
 	}
-	if name, ok := bytes.CutPrefix(p.tokens.value("name"), []byte("_msocom_")); ok {
+	if name, ok := bytes.CutPrefix(p.tokens.Value("name"), []byte("_msocom_")); ok {
 		p.endParagraph()
 		p.commentRow = p.anchors[string(name)]
 	}
-	if bytes.HasPrefix(p.tokens.value("href"), []byte("#_msoanchor_")) {
+	if bytes.HasPrefix(p.tokens.Value("href"), []byte("#_msoanchor_")) {
 		return asNone
 	}
 	return asValue

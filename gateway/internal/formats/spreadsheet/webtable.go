@@ -16,11 +16,13 @@ type webTable struct {
 	held   []webRow // until it is known which it is
 
 	columns int // that its col elements have described
+	width   int // of the last row that had several values and fitted the rows above
 	row     webRow
 	inRow   bool
 	next    int          // the column of the next cell
 	above   []placedCell // the cells of earlier rows that span this row and are right of next, by column
 	below   []placedCell // the cells that span the next row
+	hidden  []int        // the columns of the row's hidden cells
 	size    int          // bytes of the row's texts
 
 	inCell  bool
@@ -78,7 +80,7 @@ func (p *page) startTablePart(tag string) {
 		p.startCell()
 	case "tr":
 		d := p.push(tag)
-		t.startRow(p.top().hidden || d.flat == on || d.flat == unset && p.tokens.count("height", 1) == 0)
+		t.startRow(p.top().hidden || d.flat == on || d.flat == unset && p.tokens.Count("height", 1) == 0)
 	default:
 		p.closeOpen("thead", "tbody", "tfoot")
 		p.push(tag)
@@ -134,14 +136,14 @@ func (p *page) endTable() {
 func (p *page) addColumns(hidden bool) {
 	t := p.table()
 	first := t.columns
-	if t.columns = min(first+max(p.tokens.count("span", 1), 1), columnsMax); hidden && !t.isText {
+	if t.columns = min(first+max(p.tokens.Count("span", 1), 1), columnsMax); hidden && !t.isText {
 		p.sheet.hideColumns(first, t.columns-1)
 	}
 }
 
 func (t *webTable) startRow(hidden bool) {
 	t.row, t.inRow, t.next, t.size = webRow{cells: t.row.cells[:0], hidden: hidden}, true, 0, 0
-	t.above, t.below = t.below, nil
+	t.above, t.below, t.hidden = t.below, nil, t.hidden[:0]
 }
 
 // repeatAbove adds the cells of earlier rows that span this row, up to a column or as far as they follow without a gap.
@@ -171,8 +173,8 @@ func (p *page) startCell() {
 	const spanMax = 1000 // as in a browser
 	p.repeatAbove(0)
 	t, l := p.table(), &p.top().look
-	t.cell = placedCell{at: t.next, across: min(max(p.tokens.count("colspan", 1), 1), spanMax) - 1}
-	if t.cell.down = p.tokens.count("rowspan", 1) - 1; t.cell.down < 0 { // 0 means all further rows
+	t.cell = placedCell{at: t.next, across: min(max(p.tokens.Count("colspan", 1), 1), spanMax) - 1}
+	if t.cell.down = p.tokens.Count("rowspan", 1) - 1; t.cell.down < 0 { // 0 means all further rows
 		t.cell.down = RowsMax
 	}
 	if len(t.above) > 0 {
@@ -189,6 +191,9 @@ func (p *page) endCell() {
 	t.cell.rawCell, t.inCell = t.content.finish(p.sheet.book), false
 	if hidden && !t.isList {
 		t.cell.format = formatDiffers
+	}
+	if hidden && len(t.hidden) < columnsMax {
+		t.hidden = append(t.hidden, t.cell.at)
 	}
 	if t.place(t.cell); t.cell.isEmpty() {
 		return
@@ -210,8 +215,24 @@ func (p *page) endCell() {
 func (p *page) endRow() {
 	t := p.table()
 	p.repeatAbove(columnsMax)
+	t.checkAlignment()
 	p.addRow(t, t.row)
 	t.inRow, t.row.values = false, 0
+}
+
+// checkAlignment marks the values that a browser shows under other headings than a spreadsheet does. A hidden cell
+// takes a column only in the spreadsheet, which matters if the header has no cell for it.
+func (t *webTable) checkAlignment() {
+	switch {
+	case len(t.hidden) > 0 && t.next-len(t.hidden) == t.width:
+		for i := range t.row.cells {
+			if c := &t.row.cells[i]; c.at > t.hidden[0] {
+				c.format = formatDiffers
+			}
+		}
+	case t.row.values > 1:
+		t.width = t.next
+	}
 }
 
 func (p *page) addRow(t *webTable, row webRow) {

@@ -165,10 +165,15 @@ func skipPart(r *reader) error {
 	return r.err
 }
 
-// checkEnd rejects an EOF record that is followed by cells or by a sheet that the workbook does not list.
+// checkEnd rejects an EOF record that is followed by cells, of its own sheet or of one that the workbook does not list.
 func checkEnd(r *reader) error {
-	if id := r.peek(); isBOF(id) || isCell(id) || isBetweenCells(id) {
-		return ErrCorrupted
+	for id := r.peek(); id > 0; id = r.peek() {
+		if isCell(id) {
+			return ErrCorrupted
+		}
+		if !r.next() {
+			break // Some tools leave other bytes after the last record.
+		}
 	}
 	return nil
 }

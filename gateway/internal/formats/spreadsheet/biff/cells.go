@@ -61,14 +61,16 @@ func isCell(id int) bool {
 	return false
 }
 
-// isBetweenCells reports whether a record may be between two cells in BIFF8.
-func isBetweenCells(id int) bool {
-	switch id {
-	case recordRow, recordDBCell, recordBlank, recordBlank2, recordMulBlank, recordString, recordContinue,
-		recordSharedFormula, recordArray, recordTable:
-		return true
+// isLostCell reports whether a record of an unknown type has the size and the position of the next cell.
+func (s *Sheet) isLostCell(r *reader) bool {
+	const shortSize, numberSize = 10, 14
+	others := []int{recordMulBlank, recordString, recordContinue, recordSharedFormula, recordRow, recordDBCell}
+	if len(s.cells) == 0 || len(r.data) != shortSize && len(r.data) != numberSize || slices.Contains(others, r.id) {
+		return false
 	}
-	return false
+	last, row, column := s.cells[len(s.cells)-1], u16(r.data, 0), u16(r.data, 2)
+	near := row == int(last.row) && column == int(last.column)+1 || row == int(last.row)+1 && column == 0
+	return near && isCell(r.peek())
 }
 
 func (s *Sheet) readCell(r *reader) {
@@ -127,7 +129,7 @@ func (s *Sheet) readValue(r *reader, c *storedCell) {
 			c.kind = Error
 		}
 	}
-	const padding = 2
+	const padding = 8
 	if len(r.data) > padding { // The record's length is wrong, and it has swallowed other records.
 		r.fail(ErrCorrupted)
 	}
@@ -190,9 +192,10 @@ func (s *Sheet) readFormula(r *reader, c *storedCell) {
 		return
 	}
 	w, result := s.book, r.data
+	chained := len(result) >= 14 && u32(result, 10) != 0 // Excel has put the formula into its order of calculation.
 	switch c.value = binary.LittleEndian.Uint64(result); {
 	case u16(result, 6) != notANumber:
-		asks := result[8]&calculateOnLoad != 0 && !w.byCalc && (!w.byExcel || len(result) >= 14 && u32(result, 10) == 0)
+		asks := result[8]&calculateOnLoad != 0 && !w.byCalc && (!w.byExcel || !chained)
 		if c.value == 0 && (asks || s.uncalculated) {
 			c.kind = NoResult
 		}
@@ -202,7 +205,7 @@ func (s *Sheet) readFormula(r *reader, c *storedCell) {
 		c.kind, c.value = Boolean, uint64(result[2])
 	case result[0] == isError:
 		c.kind, c.value = Error, uint64(result[2])
-	case w.byExcel || w.byCalc:
+	case w.byExcel || w.byCalc || chained:
 		c.kind = Text
 	default:
 		c.kind = NoResult

@@ -18,7 +18,6 @@ import (
 
 // The types of records. A digit in a name is the first version that has this form of the record.
 const (
-	recordBlank2        = 0x0001
 	recordInteger2      = 0x0002
 	recordNumber2       = 0x0003
 	recordLabel2        = 0x0004
@@ -57,7 +56,6 @@ const (
 	recordCondition     = 0x01b1
 	recordTextObject    = 0x01b6
 	recordRecalcID      = 0x01c1
-	recordBlank         = 0x0201
 	recordNumber        = 0x0203
 	recordLabel         = 0x0204
 	recordBoolErr       = 0x0205
@@ -129,8 +127,8 @@ func (r *reader) next() bool {
 	if err == nil {
 		record, err = r.in.Peek(4 + u16(record, 2))
 	}
-	if err == nil && u32(record, 0) == 0 {
-		err = ErrCorrupted // a part of the file was overwritten with zeros
+	if err == nil && u32(record, 0) == 0 && r.id == 0 && r.size == len(record) {
+		err = ErrCorrupted // A part of the file was overwritten with zeros. Some tools write one empty record.
 	}
 	if err != nil {
 		r.fail(err)

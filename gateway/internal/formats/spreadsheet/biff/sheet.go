@@ -36,7 +36,6 @@ type Sheet struct {
 	hiddenRows      map[int]bool // of the rows that have a record
 	hiddenByDefault bool
 	uncalculated    bool
-	inCells, stray  bool // a cell was read; a record of another kind followed it
 
 	comment      int              // the ID of the last drawing object if it is a comment, or else -1
 	commentTexts map[int][]string // by that ID, until a record gives their cell
@@ -86,13 +85,9 @@ func (w *Workbook) ReadSheet(index int) (*Sheet, error) {
 
 func (s *Sheet) readRecord(r *reader) {
 	if isCell(r.id) {
-		if s.inCells = true; s.stray && s.book.version == 8 && len(s.book.shared.ends) > 0 {
-			r.fail(ErrCorrupted) // The other record was probably a cell too.
-		}
 		s.readCell(r)
 		return
 	}
-	s.stray = s.stray || s.inCells && !isBetweenCells(r.id)
 	switch r.id {
 	case recordUncalculated:
 		s.uncalculated = true
@@ -110,6 +105,10 @@ func (s *Sheet) readRecord(r *reader) {
 		s.readObjectText(r)
 	case recordNote:
 		s.readComment(r)
+	default:
+		if s.isLostCell(r) {
+			r.fail(ErrCorrupted)
+		}
 	}
 	if len(s.Merges)+len(s.HiddenColumns) > rangesMax || s.texts > 2*listMax || s.bytes > textMax {
 		r.fail(ErrTooLarge)
