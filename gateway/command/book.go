@@ -25,7 +25,7 @@ type bookPost struct {
 	remote
 	fileChoice
 
-	File   string `arg:"" help:"CSV, TSV or XLSX file."`
+	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 
 	Kind string `enum:",credit,spend" default:"" help:"Kind of all rows if the file has no such column: credit or spend."`

@@ -32,7 +32,7 @@ type institutionsImport struct {
 	remote
 	fileChoice
 
-	File        string   `arg:"" help:"CSV, TSV or XLSX file."`
+	File        string   `arg:"" help:"CSV, TSV, XLSX or XLS file."`
 	DryRun      bool     `xor:"mode" help:"Only check the file. No node is contacted."`
 	Compare     bool     `xor:"mode" help:"Show what the import would change, and change nothing."`
 	Kind        string   `enum:",hospital,pharmacy,tax,insurer" default:"" help:"Kind of the rows that have none."`

@@ -42,7 +42,7 @@ type peopleEvents struct {
 	reasonFlag
 	fileChoice
 
-	File   string `arg:"" help:"CSV, TSV or XLSX file."`
+	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 
 	//nolint:lll // a struct tag cannot be wrapped

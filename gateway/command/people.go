@@ -36,7 +36,7 @@ type peopleImport struct {
 	remote
 	fileChoice
 
-	File   string `arg:"" help:"CSV, TSV or XLSX file."`
+	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 	Scheme string `enum:",310,390" default:"" help:"Scheme of all persons if the file has none: 310 or 390."`
 	Status string `enum:",1,2,4" default:"" help:"Insurance status of all persons if the file has none: 1, 2 or 4."`

@@ -119,7 +119,7 @@ func (v voice) formatDayDifference(d *admin.DayDifference) string {
 type reconcileRun struct {
 	dayChoice
 	fileChoice
-	File string `placeholder:"FILE" help:"Compare with this daily file of the core system: CSV or XLSX."`
+	File string `placeholder:"FILE" help:"Compare with this daily file of the core system: CSV, XLSX or XLS."`
 }
 
 // Run compares, and fails if differences are left.
