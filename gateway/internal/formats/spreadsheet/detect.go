@@ -23,7 +23,7 @@ var (
 	// titledTable is a web page that begins with a line of plain text.
 	titledTable = regexp.MustCompile(`(?i)^[^<,\t\n"]*\s*(<[^>]*>[^<\t]*)*?<table\b[^>]*>\s*<`)
 	webRowStart = regexp.MustCompile(`(?i)<tr\b[^>]*>\s*<t[dh]\b`)
-	webTag      = regexp.MustCompile(`(?i)<(html|head|meta|body|style|script|frameset|div|tr|td|th)\b`)
+	webTag      = regexp.MustCompile(`(?i)<(html|head|meta|body|style|script|frameset|div|p|br|h[1-6]|tr|td|th)\b`)
 	jsonStart   = regexp.MustCompile(`^(\{\s*["}]|\[\s*[\[{"\]])`)
 )
 

@@ -324,6 +324,7 @@ func (p *page) readAnchor() textRole {
 }
 
 func (p *page) end(tag string) {
+	const searchCost = 16
 	if breaksLine(tag) {
 		p.breakLine()
 	}
@@ -332,6 +333,7 @@ func (p *page) end(tag string) {
 		return
 	}
 	for i := len(p.open) - 1; i > 0; i-- {
+		p.work += searchCost
 		switch open := p.open[i].tag; {
 		case open == tag, tag == "td" && open == "th", tag == "th" && open == "td":
 			p.closeFrom(i)
