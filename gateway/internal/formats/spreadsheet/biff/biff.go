@@ -22,8 +22,9 @@ var (
 )
 
 const (
-	textMax = 256 << 20 // bytes of memory for a list of strings
-	listMax = 1 << 16   // sheets, fonts, formats, styles, comments or text boxes
+	textMax     = 256 << 20 // bytes of memory for a list of strings
+	reservedMax = 64 << 20  // bytes of the file for which memory is reserved in advance
+	listMax     = 1 << 16   // sheets, fonts, formats, styles, comments or text boxes
 )
 
 // Workbook is what all sheets share.
@@ -239,7 +240,15 @@ func readOldString(r *reader, length int) string {
 // less would give every later row another row's values.
 func (w *Workbook) readSharedStrings(r *reader) {
 	r.skip(4)
-	for left := r.number(4); left > 0 && r.err == nil; left-- {
+	// Lists that grow step by step would need several times their final size.
+	const shortest = 3
+	count, size := r.number(4), int(min(w.stream.Size(), reservedMax))
+	if len(w.Sheets) > 0 {
+		size = min(size, int(w.Sheets[0].start))
+	}
+	w.shared.text = slices.Grow(w.shared.text, min(size, 64*count))
+	w.shared.ends = slices.Grow(w.shared.ends, min(count, size/shortest))
+	for left := count; left > 0 && r.err == nil; left-- {
 		if !w.shared.add(r.unicode(r.number(2), w.fonts)) {
 			r.fail(ErrTooLarge)
 		}

@@ -51,6 +51,7 @@ func (s *Sheet) IsHiddenRow(row int) bool {
 // ReadSheet reads the sheet with an index in Sheets. A chart has no cells. Errors are as for Open.
 func (w *Workbook) ReadSheet(index int) (*Sheet, error) {
 	const module, chart = 0x06, 0x20
+	const usualCellSize = 14
 	at, _ := slices.BinarySearch(w.starts, w.Sheets[index].start)
 	r := newReader(w.stream, w.starts[at], w.starts[at+1])
 	s := &Sheet{book: w, hiddenRows: map[int]bool{}, comment: -1, commentTexts: map[int][]string{}}
@@ -61,6 +62,7 @@ func (w *Workbook) ReadSheet(index int) (*Sheet, error) {
 	if kind := u16(r.data, 2); kind == module || kind == chart {
 		return s, nil
 	}
+	s.cells = make([]storedCell, 0, min(w.starts[at+1]-w.starts[at], reservedMax)/usualCellSize)
 	for depth := 1; depth > 0 && r.next(); {
 		switch {
 		case isBOF(r.id): // an embedded chart
