@@ -5,9 +5,9 @@ package spreadsheet
 import (
 	"bytes"
 	"cmp"
-	"math"
-	"strconv"
 	"strings"
+
+	"github.com/shopspring/decimal"
 
 	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
@@ -114,23 +114,31 @@ func bare(text string) string {
 	return strings.TrimLeft(strings.Join(strings.FieldsFunc(text, isBlank), ""), "'`")
 }
 
+func parseStored(text string) (decimal.Decimal, bool) {
+	if !storedForm.MatchString(text) {
+		return decimal.Zero, false
+	}
+	d, err := decimal.NewFromString(text)
+	return d, err == nil
+}
+
 // useStoredNumber replaces the text of a cell with the number that the page stores for it.
 func useStoredNumber(cell *rawCell, number string, format *numberFormat) {
-	const halfFen = 0.005
-	stored, err := strconv.ParseFloat(number, 64)
-	if err != nil {
+	stored, ok := parseStored(number)
+	if !ok {
 		cell.format = formatDiffers
 		return
 	}
+	halfFen := decimal.New(5, -3)
 	plain := strings.ReplaceAll(strings.Trim(cell.text, " ¥￥元"), ",", "")
-	shown, err := strconv.ParseFloat(plain, 64)
+	shown, isNumber := parseStored(plain)
 	switch isGeneral := format == nil || format.sections[0].general; {
 	case !isGeneral && format.sections[0].date:
-	case err == nil && math.Abs(shown-stored) >= halfFen && !strings.ContainsAny(plain, "eE"):
+	case isNumber && shown.Sub(stored).Abs().GreaterThan(halfFen) && !strings.ContainsAny(plain, "eE"):
 		format = formatDiffers
-	case isGeneral && err == nil && strings.HasPrefix(plain, "0") && isDigits(plain):
+	case isGeneral && isNumber && strings.HasPrefix(plain, "0") && isDigits(plain):
 		return // The page shows leading zeros, and does not say by which format.
-	case isGeneral && err != nil && strings.Trim(plain, "#") != "":
+	case isGeneral && !isNumber && strings.Trim(plain, "#") != "":
 		return // It shows a date or a unit in the same way.
 	}
 	cell.text, cell.format, cell.flags = number, format, cell.flags&^flagText|flagNumber
