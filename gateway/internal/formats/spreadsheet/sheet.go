@@ -77,7 +77,7 @@ func (r *partReader) skipRows() error {
 			return errDamaged()
 		case bytes.HasSuffix(tag, []byte("/row>")):
 			rows++
-		case bytes.Contains(tag, []byte("sheetData")) && endOfRows.Match(tag):
+		case len(tag) >= len("<sheetData/>") && bytes.Contains(tag, []byte("sheetData")) && endOfRows.Match(tag):
 			return nil
 		}
 	}

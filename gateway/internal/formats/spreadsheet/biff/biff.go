@@ -241,12 +241,12 @@ func readOldString(r *reader, length int) string {
 func (w *Workbook) readSharedStrings(r *reader) {
 	r.skip(4)
 	// Lists that grow step by step would need several times their final size.
-	const shortest = 3
+	const shortest, usualLength = 3, 24
 	count, size := r.number(4), int(min(w.stream.Size(), reservedMax))
 	if len(w.Sheets) > 0 {
 		size = min(size, int(w.Sheets[0].start))
 	}
-	w.shared.text = slices.Grow(w.shared.text, min(size, 64*count))
+	w.shared.text = slices.Grow(w.shared.text, min(size, usualLength*count))
 	w.shared.ends = slices.Grow(w.shared.ends, min(count, size/shortest))
 	for left := count; left > 0 && r.err == nil; left-- {
 		if !w.shared.add(r.unicode(r.number(2), w.fonts)) {
