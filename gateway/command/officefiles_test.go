@@ -66,7 +66,7 @@ func TestOfficeFilesAreReadAsShownOrRejected(t *testing.T) {
 		"p-balance-bracket-year-start.csv":  {rejected, "row 1, column E (账户余额（年初）): the text in brackets", ""},
 		"p-curly-apostrophe.csv":            {want: both},
 		"p-date-in-amount.xlsx":             {rejected, "row 2, column E (个人账户余额): the cell has a date", ""},
-		"p-excel97.xls":                     {rejected, "save it as .xlsx", ""},
+		"p-excel97.xls":                     {want: "余额合计: 4596.44"},
 		"p-float-noise.xlsx":                {want: "余额合计: 596.44"},
 		"p-formula-uncached.xlsx":           {rejected, "row 2, column E (个人账户余额): the formula has no stored result", ""},
 		"p-id15.csv":                        {rejected, "row 2, column B (证件号码): this is an old 15-digit", ""},

@@ -48,7 +48,8 @@ var webPages = map[string]string{
 	"<style>tr:nth-child(2){text-decoration:line-through}</style><table><td>a</table>": "" +
 		" may strike\n1 a",
 	`<style>.t{mso-number-format:"\@"} .k{mso-number-format:"0\.00\,\;0"}</style><table><td class=t>01<td x:str>02` +
-		`<td class=k>80<td style='mso-number-format:0'>350102198001010011<td style="vnd.ms-excel.numberformat:@">3</table>`: "" +
+		`<td class=k>80<td style='mso-number-format:0'>350102198001010011` +
+		`<td style="vnd.ms-excel.numberformat:@">3</table>`: "" +
 		"\n1 01~t|02~t|80~n!|350102198001010011|3~t",
 	`<table><td x:num="4084.1">4,084.10<td x:num="8080">80<td x:num>7<td x:num=46000>2025-12-09<td x:num=46000 ` +
 		`style='mso-number-format:"Short Date"'>12/9/25<td x:fmla="=A1"></table>`: "" +
