@@ -139,6 +139,7 @@ type GrantRecord struct {
 
 	// FormerBeneficiary is the person number that a beneficiary of another region had before a new identity number.
 	FormerBeneficiary string
+	Origin            *GrantOrigin // nil unless the grant was imported
 }
 
 // Walk implements record.Record.
@@ -157,7 +158,8 @@ func (g *GrantRecord) Walk(c *record.Coder) {
 	record.Str(c, &g.Request)
 	record.Str(c, &g.Cause)
 	c.Sub(&g.Reserve)
-	hasFormer := g.FormerBeneficiary != "" || c.IsReading()
+	hasOrigin := g.Origin != nil || c.IsReading()
+	hasFormer := g.FormerBeneficiary != "" || hasOrigin
 	hasMonthly := g.Terms.MonthlyLimit != 0 || hasFormer
 	if g.Platform != "" || hasMonthly {
 		record.Str(c, &g.Platform)
@@ -167,6 +169,9 @@ func (g *GrantRecord) Walk(c *record.Coder) {
 	}
 	if hasFormer {
 		record.Str(c, &g.FormerBeneficiary)
+	}
+	if hasOrigin {
+		record.Opt(c, &g.Origin)
 	}
 }
 

@@ -43,6 +43,8 @@ type SweepGrants struct {
 	UnknownMax int `record:"rare"`
 	// Failing are the grants whose person cannot be looked up, although other people can.
 	Failing []string `record:"rare"`
+	// Approved is that of the SweepRecord when the page was read, from FormatTakeover on.
+	Approved int64 `record:"rare"`
 }
 
 // MissingPerson is a person with an open grant whom the daily check has not found in the core system.

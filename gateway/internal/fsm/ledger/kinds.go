@@ -30,6 +30,8 @@ var commands = state.Kinds{
 	state.Number[UpdateInbox](240).Since(FormatInbox),
 
 	state.Number[MakeGrant](7),
+	state.Number[ApproveImport](251).Since(FormatTakeover),
+	state.Number[ImportGrants](252).Since(FormatTakeover),
 	state.Number[MakeTopUp](220).Since(FormatWallet),
 	state.Number[ChangeGrant](8),
 	state.Number[RevokeGrant](9),

@@ -32,9 +32,12 @@ func (f InForce) BenefitYearStart(at time.Time) time.Time {
 func (f InForce) SetPeriod(h *HoldRecord, at time.Time) {
 	h.Year = f.BenefitYear(at)
 	if day := date.Of(at); f.Format >= FormatWallet {
-		h.Month = day.Year()*100 + day.MonthDay()/100
+		h.Month = MonthOf(day)
 	}
 }
+
+// MonthOf returns the calendar month of a day as year*100 + month.
+func MonthOf(day date.Date) int { return day.Year()*100 + day.MonthDay()/100 }
 
 // CalendarYear returns the year in which the hold counts against its grant's annual limit.
 func (h *HoldRecord) CalendarYear() int {

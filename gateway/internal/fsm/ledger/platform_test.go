@@ -22,7 +22,8 @@ func TestEveryRequestIsAdmitted(t *testing.T) {
 	for _, c := range ledger.SampleCommands() {
 		text, err := json.Marshal(c)
 		ledgertest.NoError(t, err)
-		if _, nonce := c.(*access.SpendNonce); !nonce && !strings.Contains(string(text), `"Request":{`) {
+		_, isImport := c.(*ledger.ImportGrants) // its requests are the keys of rows, and no platform can send it
+		if _, nonce := c.(*access.SpendNonce); isImport || !nonce && !strings.Contains(string(text), `"Request":{`) {
 			continue
 		}
 		n++

@@ -64,6 +64,8 @@ type MandateNoticeRecord struct {
 	Year   int
 	Status string
 	Code   code.Code
+	// PaidYear is the last insured year that the payer's home reports as paid before it imported the grant.
+	PaidYear int `record:"rare"`
 }
 
 // PremiumState is where the premium of one person, purpose and year stands, at the beneficiary's home. The numbers

@@ -136,11 +136,9 @@ func sampleCommands() []state.Command {
 		&DeliverWithoutHolds{Deliver{"310000", 77, []Parcel{sampleParcel()}}},
 		&ResumePayments{},
 		&CoreResult{"h-1", hold.CallHold, "balance", 80, facts, true},
-		&MakeGrant{
-			sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),
-			policy.Standing{Known: true, Scheme: 390, Status: 2},
-			sampleBundle(), sampleTerms(), true,
-		},
+		new(sampleMakeGrant()),
+		new(sampleImport()),
+		sampleImportGrants(),
 		NewChangeGrant(sampleRequest(), "g-1", grant.Patch{
 			ValidFrom: new(date.Date(20_002)), ValidUntil: new(date.Date(20_003)), PerPaymentLimit: new(money.Amount(400)),
 			MonthlyLimit: new(money.Amount(500)),
@@ -179,6 +177,7 @@ func sampleCommands() []state.Command {
 			[]string{"g-4"},
 			30,
 			[]string{"g-5"},
+			4,
 		},
 		&ForgetMissing{[]string{"n-1"}},
 		&access.RegisterPlatform{Platform: samplePlatform(), Operator: "li", Second: "wang", KeepsFor: true},
@@ -341,7 +340,7 @@ func sampleRecords() []sample {
 			},
 			sampleBundle(), "request",
 			Reserve{70, 3, 2026, sampleTime(3), 2, []YearAmount{{2027, 5}}, 6, true, 7},
-			"app", "n-3",
+			"app", "n-3", new(sampleOrigin()),
 		}),
 		of("index", IndexRecord{
 			grant.Entry{ID: "g-1", Status: "active", ValidFrom: 20_000, ValidUntil: 20_365, CreatedAt: sampleTime(1)},
@@ -366,11 +365,12 @@ func sampleRecords() []sample {
 		of("order", OrderRecord{[]string{"g-1", "g-2"}}),
 		of("outcome", state.Outcome{
 			Code: code.Conflict, Replay: true, ID: "p-1", Field: "/amount", Detail: "detail",
-			DetailZH: "说明", Parts: []state.Part{{Refused: "balance", Replay: true, Moved: 7}},
+			DetailZH: "说明", Parts: []state.Part{{Refused: "balance", Replay: true, Moved: 7, Why: sampleExplanation()}},
 		}),
 	}
 	out = append(append(out, samplePremiums()...), sampleKeys(), sampleDestroyed())
 	out = append(out, operatorRecords()...)
+	out = append(out, sampleImportRecords()...)
 	out = append(append(out, sampleArchives()...), sampleLifeRecords()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
 	out = append(out, sampleRecoveryRecords()...)
@@ -389,7 +389,7 @@ func samplePremiums() []sample {
 			3, []Mandate{{"m-1", "resident_premium", 500, MandateEnded, sampleTime(1), sampleTime(2), []PremiumResult{result}}},
 		}),
 		of("duty", MandateNoticeRecord{
-			"g-1", "m-1", "110000", 4, true, sampleTime(3), 2027, PremiumWaiting, "balance_insufficient",
+			"g-1", "m-1", "110000", 4, true, sampleTime(3), 2027, PremiumWaiting, "balance_insufficient", 2026,
 		}),
 		of("premium", PremiumRecord{
 			"resident_premium", 2027, "n-1", 400, StatePaying, "core_unavailable", 2, "p-1", true, true, sampleTime(4),

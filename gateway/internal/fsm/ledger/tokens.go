@@ -94,6 +94,8 @@ func PersonsOf(cmd state.Command) ([]*Person, []*PersonBundle) {
 		return c.persons()
 	case *EnterLifeEvents:
 		return c.persons()
+	case *ImportGrants:
+		return c.persons()
 	case *MakeGrant:
 		return []*Person{&c.Payer, &c.Beneficiary}, []*PersonBundle{&c.Persons}
 	case *ConfirmName:

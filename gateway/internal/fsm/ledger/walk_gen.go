@@ -372,17 +372,20 @@ func (r *SweepGrants) Walk(c *record.Coder) {
 	record.Int(c, &r.Seen)
 	record.Strs(c, &r.Ends)
 	record.Strs(c, &r.Over)
-	if len(r.Unknown) > 0 || len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
+	if len(r.Unknown) > 0 || len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || r.Approved != 0 || c.IsReading() {
 		record.Strs(c, &r.Unknown)
 	}
-	if len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
+	if len(r.Misnamed) > 0 || r.UnknownMax != 0 || len(r.Failing) > 0 || r.Approved != 0 || c.IsReading() {
 		record.Strs(c, &r.Misnamed)
 	}
-	if r.UnknownMax != 0 || len(r.Failing) > 0 || c.IsReading() {
+	if r.UnknownMax != 0 || len(r.Failing) > 0 || r.Approved != 0 || c.IsReading() {
 		record.Int(c, &r.UnknownMax)
 	}
-	if len(r.Failing) > 0 || c.IsReading() {
+	if len(r.Failing) > 0 || r.Approved != 0 || c.IsReading() {
 		record.Strs(c, &r.Failing)
+	}
+	if r.Approved != 0 || c.IsReading() {
+		record.Int(c, &r.Approved)
 	}
 }
 
@@ -423,6 +426,79 @@ func (r *SweepRecord) Walk(c *record.Coder) {
 	if r.Approved != 0 || c.IsReading() {
 		record.Int(c, &r.Approved)
 	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ApproveImport) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Platform)
+	record.List(c, &r.Parts)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Second)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportPart) Walk(c *record.Coder) {
+	c.Array(r.Fingerprint[:])
+	c.Sub(&r.Totals)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportTotals) Walk(c *record.Coder) {
+	record.Int(c, &r.Rows)
+	record.Int(c, &r.Open)
+	record.Int(c, &r.Mandates)
+	record.Int(c, &r.WalletLeft)
+	record.Int(c, &r.UsedYear)
+	record.Int(c, &r.UsedMonth)
+	record.Int(c, &r.QuotaUsed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportRecord) Walk(c *record.Coder) {
+	c.Sub(&r.Order)
+	c.Time(&r.Approved)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportGrants) Walk(c *record.Coder) {
+	record.Str(c, &r.ImportID)
+	record.Int(c, &r.Part)
+	record.Str(c, &r.By)
+	record.List(c, &r.Rows)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportRow) Walk(c *record.Coder) {
+	c.Sub(&r.Grant)
+	record.Str(c, &r.Status)
+	c.Sub(&r.Origin)
+	record.List(c, &r.Mandates)
+	record.Int(c, &r.AsOf)
+	record.Int(c, &r.UsedYear)
+	record.Int(c, &r.UsedMonth)
+	record.Int(c, &r.QuotaUsed)
+	record.Str(c, &r.Values)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *GrantOrigin) Walk(c *record.Coder) {
+	record.Str(c, &r.ImportID)
+	record.Str(c, &r.ConsentReference)
+	record.Int(c, &r.Rank)
+	record.List(c, &r.Paid)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PaidYear) Walk(c *record.Coder) {
+	record.Str(c, &r.Purpose)
+	record.Int(c, &r.Year)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportedRow) Walk(c *record.Coder) {
+	record.Str(c, &r.GrantID)
+	record.Str(c, &r.Values)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1760,6 +1836,9 @@ func (r *MandateNoticeRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Year)
 	record.Str(c, &r.Status)
 	record.Str(c, &r.Code)
+	if r.PaidYear != 0 || c.IsReading() {
+		record.Int(c, &r.PaidYear)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -78,6 +78,7 @@ const (
 	KeyInstitution = '@'
 	KeyFeed        = '*' // the supervision feed, and the statement rows of wallets; see ledger/view_feed.go
 	KeyLife        = '~' // departures and life events; see ledger/view_life.go
+	KeyImport      = '>' // approved imports of grants, and their rows; see ledger/view_import.go
 	// KeyPaymentArchive: payment archives, and what waits for one; see ledger/bundle.go.
 	KeyPaymentArchive = '<'
 	// KeyBook is the prefix of the region's Book.

@@ -21,10 +21,14 @@ type Outcome struct {
 
 // Part is what became of one part of a command.
 type Part struct {
-	Refused string // why; empty: done
-	Replay  bool   // it had been done before
-	Moved   int64  // fen
+	Refused string       // why; empty: done
+	Replay  bool         // it had been done before
+	Moved   int64        // fen
+	Why     *Explanation `record:"rare"`
 }
+
+// Explanation has the details of a rejected part, as an Outcome has those of a command.
+type Explanation struct{ Field, Detail, DetailZH string }
 
 // Refuse is the outcome of a command that was refused.
 func Refuse(code code.Code) Outcome { return Outcome{Code: code} }

@@ -24,4 +24,14 @@ func (r *Part) Walk(c *record.Coder) {
 	record.Str(c, &r.Refused)
 	c.Bool(&r.Replay)
 	record.Int(c, &r.Moved)
+	if r.Why != nil || c.IsReading() {
+		record.Opt(c, &r.Why)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Explanation) Walk(c *record.Coder) {
+	record.Str(c, &r.Field)
+	record.Str(c, &r.Detail)
+	record.Str(c, &r.DetailZH)
 }

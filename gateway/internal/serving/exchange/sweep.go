@@ -127,6 +127,9 @@ func (t *term) describePage(
 	c := &ledger.SweepGrants{
 		Day: at.Day, Side: at.Side, After: at.After, Next: page.Next, Last: page.Last, Seen: int64(len(page.Items)),
 	}
+	if t.s.Ledger.InForce().Format >= ledger.FormatTakeover {
+		c.Approved = at.Approved
+	}
 	hasEnded := policy.Standing.PayerInsuranceEnded
 	if at.Side == ledger.SweepBeneficiaries {
 		hasEnded = policy.Standing.BeneficiaryInsuranceEnded

@@ -2642,7 +2642,8 @@ type MandateNotice struct {
 	GrantId       string                 `protobuf:"bytes,2,opt,name=grant_id,json=grantId,proto3" json:"grant_id,omitempty"`
 	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	Purpose       string                 `protobuf:"bytes,4,opt,name=purpose,proto3" json:"purpose,omitempty"`
-	Status        string                 `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"` // active, ended
+	Status        string                 `protobuf:"bytes,5,opt,name=status,proto3" json:"status,omitempty"`                        // active, ended
+	PaidYear      int32                  `protobuf:"varint,160,opt,name=paid_year,json=paidYear,proto3" json:"paid_year,omitempty"` // the last insured year that was paid before the grant was imported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2710,6 +2711,13 @@ func (x *MandateNotice) GetStatus() string {
 		return x.Status
 	}
 	return ""
+}
+
+func (x *MandateNotice) GetPaidYear() int32 {
+	if x != nil {
+		return x.PaidYear
+	}
+	return 0
 }
 
 // PremiumUse tells the beneficiary's home whether a payment counts as the person's premium.
@@ -5152,14 +5160,15 @@ const file_wire_proto_rawDesc = "" +
 	"\x05after\x18\x01 \x01(\tR\x05after\"5\n" +
 	"\tIndexPage\x12\x12\n" +
 	"\x04next\x18\x01 \x01(\tR\x04next\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"\x97\x01\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\xb5\x01\n" +
 	"\rMandateNotice\x12\x1d\n" +
 	"\n" +
 	"mandate_id\x18\x01 \x01(\tR\tmandateId\x12\x19\n" +
 	"\bgrant_id\x18\x02 \x01(\tR\agrantId\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x16\n" +
-	"\x06status\x18\x05 \x01(\tR\x06status\"\xb3\x01\n" +
+	"\x06status\x18\x05 \x01(\tR\x06status\x12\x1c\n" +
+	"\tpaid_year\x18\xa0\x01 \x01(\x05R\bpaidYear\"\xb3\x01\n" +
 	"\n" +
 	"PremiumUse\x12\x1d\n" +
 	"\n" +

@@ -40,7 +40,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		return h.InRecovery() || x.IsGrantPending(c.GrantID) || g != nil && x.View().MayHaveSpent(h, string(g.Payer))
 	case *ledger.EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
 		return h.Stage == ledger.StageRestored || h.InRecovery() && len(h.Pending) > 0
-	case *ledger.EndMandates, *ledger.EndPeerCheck:
+	case *ledger.EndMandates, *ledger.EndPeerCheck, *ledger.ImportGrants:
 		return h.InRecovery()
 	case *ledger.ReportDay:
 		return h.InRecovery() || h.IsUnsettled(c.Peer)

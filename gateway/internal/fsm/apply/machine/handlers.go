@@ -25,6 +25,8 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).updateInbox),
 
 	state.On((*tx).MakeGrant),
+	state.On((*tx).ApproveImport),
+	state.On((*tx).ImportGrants),
 	state.On((*tx).MakeTopUp),
 	state.On((*tx).ChangeGrant),
 	state.On((*tx).RevokeGrant),

@@ -8,7 +8,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/apply/journal"
@@ -160,7 +159,7 @@ func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb
 	case *wirepb.Body_IndexPage:
 		x.HandleIndexPage(now, peer, k.IndexPage)
 	case *wirepb.Body_GrantRenounced:
-		x.EndForBeneficiary(now, peer, k.GrantRenounced.GetGrantId(), grant.Grant.Renounce)
+		x.HandleGrantRenounced(now, peer, k.GrantRenounced.GetGrantId())
 	case *wirepb.Body_InsuranceEnded:
 		x.HandleInsuranceEnded(now, peer, k.InsuranceEnded.GetGrantId(), k.InsuranceEnded.GetEvent())
 	case *wirepb.Body_NewNumber:

@@ -32,6 +32,30 @@ func (x *Tx) MakeGrant(now time.Time, c *ledger.MakeGrant) state.Outcome {
 	if err != nil {
 		return state.Refuse(code.RelationNotAllowed)
 	}
+	g, err := grant.New(c.Terms, x.gatherGrantFacts(c, rules))
+	if err == nil {
+		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+	}
+	if err == nil {
+		err = x.checkFirstAmount(string(g.Payer), c, rules)
+	}
+	if err != nil {
+		return journal.RefusalOf(err)
+	}
+	rec := x.newGrantRecord(&g, c)
+	if x.Format >= ledger.FormatNotices {
+		rec.Platform = c.Request.Platform
+	}
+	x.PublishGrant(rec)
+	x.createReserve(now, rec, rules)
+	x.addGrant(rec)
+	x.RememberRequest(now, c.Request, ledger.RequestResultGrant, g.ID)
+	x.startGrant(rec, &c.Beneficiary)
+	return state.Outcome{ID: g.ID}
+}
+
+// gatherGrantFacts collects what the checks of a new grant need to know.
+func (x *Tx) gatherGrantFacts(c *ledger.MakeGrant, rules *policy.Rules) grant.Facts {
 	payer := x.PersonStanding(&c.Payer, c.PayerFacts)
 	beneficiary := c.Standing
 	home := federation.Region(c.Beneficiary.Region)
@@ -46,44 +70,39 @@ func (x *Tx) MakeGrant(now time.Time, c *ledger.MakeGrant) state.Outcome {
 		beneficiaryNo = payerNo
 	}
 	digest := x.Config.Hash([]byte(rules.Commitment.TextZH))
-	pair := state.JoinKey(payerNo, beneficiaryNo)
-	day := date.Of(now)
-	g, err := grant.New(c.Terms, grant.Facts{
+	return grant.Facts{
 		ID: c.GrantID, Payer: grant.PersonRef(payerNo), Beneficiary: grant.PersonRef(beneficiaryNo),
 		PayerRegion: string(x.Self), BeneficiaryRegion: c.Beneficiary.Region,
 		PayerStanding: payer, BeneficiaryStanding: beneficiary, Rules: rules,
-		CommitmentDigest: hex.EncodeToString(digest[:]), PairOpen: x.PairForGrant(now, home, c.Terms),
-		Duplicate: x.HasBlockingGrant(pair, day), At: now,
+		CommitmentDigest: hex.EncodeToString(digest[:]), PairOpen: x.PairForGrant(x.Now, home, c.Terms),
+		Duplicate: x.HasBlockingGrant(state.JoinKey(payerNo, beneficiaryNo), date.Of(x.Now)), At: x.Now,
 		BothConsents: rules.Consent.Both(policy.ScopeOf(string(x.Self), c.Beneficiary.Region)),
-	})
-	if err == nil {
-		err = x.checkBinding(&g, c.ImplausibleAges, rules)
 	}
-	if err != nil {
-		return journal.RefusalOf(err)
-	}
-	if err = x.checkFirstAmount(payerNo, c, rules); err != nil {
-		return journal.RefusalOf(err)
-	}
-	x.FindOrAddPerson(&c.Payer) // only now: a refused grant registers nobody
+}
+
+// newGrantRecord registers the people of a grant that has passed its checks. A rejected grant registers nobody.
+func (x *Tx) newGrantRecord(g *grant.Grant, c *ledger.MakeGrant) *ledger.GrantRecord {
+	x.FindOrAddPerson(&c.Payer)
 	x.FindOrAddPerson(&c.Beneficiary)
 	x.RenameVisitor(&c.Beneficiary)
-	rec := &ledger.GrantRecord{Grant: g, Persons: c.Persons, Request: c.Request.ID}
-	if x.Format >= ledger.FormatNotices {
-		rec.Platform = c.Request.Platform
-	}
-	x.PublishGrant(rec)
-	x.createReserve(now, rec, rules)
-	x.keepGrant(now, rec)
-	x.Pairs.Put(pair, &ledger.PairRecord{GrantID: g.ID})
-	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payerNo, g.ID)), nil)
-	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiaryNo, g.ID)), nil)
+	return &ledger.GrantRecord{Grant: *g, Persons: c.Persons, Request: c.Request.ID}
+}
+
+// addGrant stores a new grant with its indexes.
+func (x *Tx) addGrant(g *ledger.GrantRecord) {
+	payer, beneficiary := string(g.Payer), string(g.Beneficiary)
+	x.keepGrant(x.Now, g)
+	x.Pairs.Put(state.JoinKey(payer, beneficiary), &ledger.PairRecord{GrantID: g.ID})
+	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payer, g.ID)), nil)
+	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID)), nil)
 	x.Set(state.Key(state.KeyByHome, state.JoinKey(g.BeneficiaryRegion, g.ID)), nil)
-	x.RememberRequest(now, c.Request, ledger.RequestResultGrant, g.ID)
-	x.sendGrantNotice(rec, &c.Beneficiary)
+}
+
+// startGrant sends a new grant to the beneficiary's home, and lets it continue a grant that a restore has lost.
+func (x *Tx) startGrant(g *ledger.GrantRecord, who *ledger.Person) {
+	x.sendGrantNotice(g, who)
 	x.keepGrantTag(g.ID)
-	x.continueLostGrant(rec)
-	return state.Outcome{ID: g.ID}
+	x.continueLostGrant(g)
 }
 
 // HasBlockingGrant reports whether the two persons have a grant that excludes another one.
@@ -119,6 +138,9 @@ func (x *Tx) sendGrantNotice(g *ledger.GrantRecord, who *ledger.Person) {
 		ValidFrom: g.Terms.ValidFrom.String(), Created: g.CreatedAt.UnixMicro(),
 		Payer: p.MaskedNumber, PayerName: p.MaskedName, Channel: string(g.Terms.Channel), Funding: string(g.Terms.Funding),
 		EndCause: string(g.Cause.General()), EndEvent: string(g.Cause.Event()),
+	}
+	if g.Origin != nil && g.Origin.Rank > 0 {
+		n.Created = grant.RankTime(g.Origin.Rank).UnixMicro()
 	}
 	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
 		n.Hotline = rules.Hotline

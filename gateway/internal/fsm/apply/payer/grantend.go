@@ -31,6 +31,14 @@ func (x *Tx) EndForBeneficiary(
 	x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return by(g, now) })
 }
 
+// HandleGrantRenounced ends a grant that its beneficiary no longer wants.
+func (x *Tx) HandleGrantRenounced(now time.Time, peer federation.Region, id string) {
+	if x.Grants.Get(id) == nil {
+		x.NoteLostEnd(peer, id, grant.CauseBeneficiary)
+	}
+	x.EndForBeneficiary(now, peer, id, grant.Grant.Renounce)
+}
+
 // SetStanding sets scheme and status of a person who has an account here.
 func (x *Tx) SetStanding(now time.Time, c *ledger.SetStanding) state.Outcome {
 	book := x.Config.Book

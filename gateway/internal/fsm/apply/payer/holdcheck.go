@@ -123,7 +123,7 @@ func IsUseBefore(key string, at time.Time, benefitYear int) bool {
 	case ledger.UseGrant:
 		return period < day.Year()
 	case ledger.UseMonth:
-		return period < day.Year()*100+day.MonthDay()/100
+		return period < ledger.MonthOf(day)
 	}
 	return false
 }

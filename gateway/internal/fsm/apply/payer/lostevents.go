@@ -36,7 +36,8 @@ func (x *Tx) delaysBeneficiaryEnd(rec *ledger.IndexRecord) bool {
 	if rec.PayerRegion != string(x.Self) { // another clock has dated the grant
 		backupEnd = x.History.EarliestLoss(x.Format)
 	}
-	return x.delaysEnd(rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd))
+	return x.delaysEnd(rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) ||
+		x.Format >= ledger.FormatTakeover && rec.Entry.Rank() > 0) // a grant with a rank has no known time
 }
 
 // isDepartureRebuilt reports whether a recovery has marked a person of the Book whose move or death has not been

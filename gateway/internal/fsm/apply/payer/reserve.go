@@ -22,33 +22,16 @@ import (
 func (x *Tx) checkReserve(
 	payer string, told *ledger.Facts, limit money.Amount, rules *policy.Rules, newGrant string,
 ) error {
-	var account adapters.Account
-	var known bool
-	used, field := x.AmountUsed, topUpField
+	field := topUpField
 	if newGrant != "" {
 		field = "/limit"
 	}
-	switch {
-	case x.Config.Book != nil:
-		account, known = x.BookAccount(payer)
-		used = x.reserveDebts(&account, payer, newGrant)
-	case x.Format < ledger.FormatCovers:
-		return code.Refuse(code.NotSupported, "/funding")
-	case told != nil:
-		account, known = told.Account(), told.Known
-		account.Held = max(account.Held, x.AmountUsed(ledger.OpenUseKey(payer)).Fen())
-		used = x.usesWithDoubts(&ledger.HoldRecord{Account: payer}, told)
+	facts, err := x.gatherReserveFacts(payer, told, rules, newGrant)
+	if err != nil {
+		return err
 	}
-	if !known {
-		return code.Refuse(code.IdentityMismatch, "/payer")
-	}
-	year := x.BenefitYear(x.Now)
-	d := policy.Decide(policy.LimitFacts{
-		Amount: limit, Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
-		Opening:  money.Amount(account.InYear(year).Opening),
-		Credited: money.Amount(account.InYear(year).Credited),
-		UsedYear: used(ledger.YearUseKey(payer, year)), Terms: rules.Terms(""),
-	})
+	facts.Amount = limit
+	d := policy.Decide(facts)
 	switch {
 	case d.Given >= limit:
 		return nil
@@ -58,6 +41,36 @@ func (x *Tx) checkReserve(
 			"个人账户目前最多可追加 "+d.Given.String()+" 元，请调低金额。")
 	}
 	return code.Refuse(d.LimitedBy, field)
+}
+
+// gatherReserveFacts collects the limits of an account that is to give money to a wallet.
+func (x *Tx) gatherReserveFacts(
+	payer string, told *ledger.Facts, rules *policy.Rules, newGrant string,
+) (policy.LimitFacts, error) {
+	var account adapters.Account
+	var known bool
+	used := x.AmountUsed
+	switch {
+	case x.Config.Book != nil:
+		account, known = x.BookAccount(payer)
+		used = x.reserveDebts(&account, payer, newGrant)
+	case x.Format < ledger.FormatCovers:
+		return policy.LimitFacts{}, code.Refuse(code.NotSupported, "/funding")
+	case told != nil:
+		account, known = told.Account(), told.Known
+		account.Held = max(account.Held, x.AmountUsed(ledger.OpenUseKey(payer)).Fen())
+		used = x.usesWithDoubts(&ledger.HoldRecord{Account: payer}, told)
+	}
+	if !known {
+		return policy.LimitFacts{}, code.Refuse(code.IdentityMismatch, "/payer")
+	}
+	year := x.BenefitYear(x.Now)
+	return policy.LimitFacts{
+		Balance: money.Amount(account.Balance), OpenHolds: money.Amount(account.Held),
+		Opening:  money.Amount(account.InYear(year).Opening),
+		Credited: money.Amount(account.InYear(year).Credited),
+		UsedYear: used(ledger.YearUseKey(payer, year)), Terms: rules.Terms(""),
+	}, nil
 }
 
 // checkFirstAmount checks the limit of a new grant like a top-up. A wallet may also start empty.

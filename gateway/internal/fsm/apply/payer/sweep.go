@@ -24,7 +24,8 @@ func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	if s.Side == 0 && !s.IsDue(c.Day) {
+	isOutdated := x.Format >= ledger.FormatTakeover && c.Approved != s.Approved // operators may have corrected the data
+	if s.Side == 0 && !s.IsDue(c.Day) || isOutdated {
 		return state.Refuse(code.WrongState)
 	}
 	s = s.PassOf(c.Day)

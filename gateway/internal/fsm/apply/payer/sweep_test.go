@@ -89,6 +89,18 @@ func TestSweep(t *testing.T) {
 	}
 }
 
+// TestPageFromBeforeAnApproval: operators may have corrected the data since the leader read the page.
+func TestPageFromBeforeAnApproval(t *testing.T) {
+	t.Parallel()
+	f, id := newGrantPair(t)
+	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatNewest})
+	f.SetStanding(f.Son, policy.SchemeEmployee, policy.StatusTerminated)
+	outdated := page(f, beijing, f.Number(beijing, f.Son))
+	outdated.Approved++
+	f.Refuses(beijing, outdated, code.WrongState)
+	wantGrant(f, id, grant.StatusActive, "")
+}
+
 // TestSweepOfBeneficiaries: their home tells the payers' homes, and puts away what is over by its validity.
 func TestSweepOfBeneficiaries(t *testing.T) {
 	t.Parallel()

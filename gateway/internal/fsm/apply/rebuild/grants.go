@@ -67,6 +67,9 @@ func (x *Tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		return false
 	}
 	g, status := x.Grants.Get(n.GetGrantId()), grant.Status(n.GetStatus())
+	if g == nil && status == grant.StatusRevoked {
+		x.NoteLostEnd(home, n.GetGrantId(), grant.Cause(n.GetEndCause()))
+	}
 	if g == nil && !status.Final() {
 		n.Revision, n.Status = n.GetRevision()+1, string(grant.StatusEnded)
 		x.SendTo(home, &wirepb.Body{Kind: &wirepb.Body_GrantNotice{GrantNotice: n}}, nil, nil)
@@ -148,6 +151,8 @@ func (x *Tx) adoptLostCover(n *ledger.WalletNote) {
 // rebuildGrantEnd ends a grant again whose end this region had acknowledged, but not announced before its loss.
 func (x *Tx) rebuildGrantEnd(n *ledger.GrantEndNote) {
 	switch g := x.Grants.Get(n.GrantID); {
+	case g == nil && n.Renounced:
+		x.NoteLostEnd(n.Peer, n.GrantID, grant.CauseBeneficiary)
 	case g == nil || g.Status.Final():
 	case n.Renounced:
 		x.EndForBeneficiary(x.Now, n.Peer, n.GrantID, grant.Grant.Renounce)

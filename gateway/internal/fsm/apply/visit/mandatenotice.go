@@ -42,6 +42,9 @@ func (x *Tx) HandleMandateNotice(now time.Time, peer federation.Region, m *wirep
 		d.Year, d.Status, d.Code = 0, "", ""
 	}
 	d.Revision, d.Active = m.GetRevision(), m.GetStatus() == ledger.MandateActive
+	if x.Format >= ledger.FormatTakeover {
+		d.PaidYear = x.AcceptYear(int(m.GetPaidYear()))
+	}
 	x.MandateNotices.Put(key, d)
 	x.Store(state.KeyMandateNotice, key, d) // now, since the calls below scan the state
 	if d.Active {

@@ -119,13 +119,39 @@ func (x *Tx) dropDisprovedClaim(p *ledger.PaymentRecord, peer federation.Region)
 // askOnlyClaimant leaves a premium to the region that claims to have paid it. Only that region knows of a refund.
 func (x *Tx) askOnlyClaimant(p *ledger.PaymentRecord) {
 	rec := x.Premiums.Get(x.LocalPremium(p, x.Now))
-	if rec == nil || rec.Claim == nil || len(p.Candidates) == 0 {
+	if rec == nil || len(p.Candidates) == 0 {
+		return
+	}
+	if x.adoptImportedClaim(rec, p); rec.Claim == nil {
 		return
 	}
 	first := p.Candidates[0]
 	p.Candidates = slices.DeleteFunc(p.Candidates, func(c payment.Candidate) bool { return c.Region != rec.Claim.Region })
 	if len(p.Candidates) == 0 {
 		p.Declines = append(p.Declines, payment.Decline{GrantID: first.GrantID, Region: first.Region, Code: code.PremiumPaid})
+	}
+}
+
+// areAllMandatesPaid reports whether every payer's home has imported this premium as paid, so that none need be asked.
+func (x *Tx) areAllMandatesPaid(rec *ledger.PremiumRecord) bool {
+	if x.Format < ledger.FormatTakeover {
+		return false
+	}
+	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
+	return len(mandates) > 0 &&
+		!slices.ContainsFunc(mandates, func(d *ledger.MandateNoticeRecord) bool { return d.PaidYear < rec.Year })
+}
+
+// adoptImportedClaim treats a premium that a payer's home has imported as paid like one that it has declined as paid.
+func (x *Tx) adoptImportedClaim(rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
+	if x.Format < ledger.FormatTakeover {
+		return
+	}
+	for _, d := range x.FindMandateNotices(rec.Purpose, rec.Person) {
+		if rec.Claim == nil && d.PaidYear >= rec.Year {
+			rec.Claim = &ledger.PremiumClaim{Region: d.Region, PaymentID: p.ID}
+			x.Premiums.Put(rec.Key(), rec)
+		}
 	}
 }
 

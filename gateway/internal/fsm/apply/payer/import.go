@@ -1,0 +1,246 @@
+package payer
+
+// This file takes over the bindings of a region's old system, with their wallets and used amounts (R-38, ADR 29).
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// ApproveImport stores an approved import, and deletes those that have expired.
+func (x *Tx) ApproveImport(now time.Time, c *ledger.ApproveImport) state.Outcome {
+	if len(c.Parts) == 0 || len(c.Parts) > ledger.ImportPartsMax {
+		return state.Refuse(code.InvalidRequest)
+	}
+	if !x.BothHaveRight(c.By, c.Second, operator.Operate) {
+		return state.Refuse(code.Forbidden)
+	}
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyImport, ledger.PartImport), "", ledger.PageMax) {
+		if !state.Load[ledger.ImportRecord](x.State, state.KeyImport, key).IsValid(now) {
+			x.Delete(state.Key(state.KeyImport, key))
+		}
+	}
+	x.Store(state.KeyImport, ledger.PartImport+c.ID, &ledger.ImportRecord{Order: *c, Approved: now})
+	var sum ledger.ImportTotals
+	for i := range c.Parts {
+		sum.Add(c.Parts[i].Totals)
+	}
+	x.WriteAudit(now, access.AuditLine("grant_import_approved", c.By, c.ID, auditlog.ResultDone,
+		append(describeTotals(&sum), access.Attr("second", c.Second), access.Attr("platform", c.Platform))...))
+	return state.Outcome{ID: c.ID}
+}
+
+func describeTotals(t *ledger.ImportTotals) []auditlog.Attr {
+	return []auditlog.Attr{
+		access.Attr("rows", strconv.Itoa(t.Rows)), access.Attr("grants", strconv.Itoa(t.Open)),
+		access.Attr("wallet_left", t.WalletLeft.String()), access.Attr("used_year", t.UsedYear.String()),
+	}
+}
+
+// ImportGrants imports the rows of one part, and audits what has changed.
+func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
+	rules, err := x.Rules.At(date.Of(now))
+	if err != nil || len(c.Rows) > ledger.ImportRowsMax {
+		return state.Refuse(code.InvalidRequest)
+	}
+	var order *ledger.ApproveImport // nil in a dry run
+	if c.ImportID != "" {
+		approved := state.Load[ledger.ImportRecord](x.State, state.KeyImport, ledger.PartImport+c.ImportID)
+		if !approved.IsValid(now) {
+			return state.Refuse(code.Expired)
+		}
+		order = &approved.Order
+	}
+	out := state.Outcome{Parts: make([]state.Part, len(c.Rows))}
+	var done ledger.ImportTotals
+	for i := range c.Rows {
+		out.Parts[i] = x.importRow(&c.Rows[i], order, rules, &done)
+		x.DeliverLocal(now)
+	}
+	if done.Rows > 0 {
+		x.WriteAudit(now, access.AuditLine("grants_imported", c.By, c.ImportID, auditlog.ResultDone,
+			append(describeTotals(&done), access.Attr("part", strconv.Itoa(c.Part)))...))
+	}
+	return out
+}
+
+// importRow checks a row, and imports it unless order is nil.
+func (x *Tx) importRow(
+	row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules, done *ledger.ImportTotals,
+) state.Part {
+	key := ledger.PartImportedRow + row.Grant.Request.ID
+	if _, imported := x.Get(state.Key(state.KeyImport, key)); imported {
+		return state.Part{Replay: true}
+	}
+	var g *grant.Grant
+	var err error
+	if row.IsOver(date.Of(x.Now)) {
+		err = x.checkFormerPayer(row)
+	} else {
+		g, err = x.checkImport(row, rules)
+	}
+	if err != nil {
+		o := journal.RefusalOf(err)
+		return state.Part{
+			Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
+		}
+	}
+	if order == nil {
+		return state.Part{}
+	}
+	mark := &ledger.ImportedRow{Values: row.Values}
+	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
+	if g != nil {
+		mark.GrantID = g.ID
+		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
+		x.addImportedGrant(g, row, order, rules)
+	} else if row.QuotaUsed > 0 {
+		payer := x.FindOrAddPerson(&row.Grant.Payer)
+		x.TouchPerson(payer)
+		x.AddUse(ledger.YearUseKey(payer, rules.BenefitYear(row.AsOf)), row.QuotaUsed)
+	}
+	x.Store(state.KeyImport, key, mark)
+	return state.Part{}
+}
+
+// checkFormerPayer checks the payer of a binding that is over, if it has used some of the quota.
+func (x *Tx) checkFormerPayer(row *ledger.ImportRow) error {
+	if row.QuotaUsed > 0 && !x.PersonStanding(&row.Grant.Payer, row.Grant.PayerFacts).Known {
+		return code.Refuse(code.IdentityMismatch, "/payer")
+	}
+	return nil
+}
+
+// checkImport makes the checks of any binding. Two people who have ever had a grant here get none from an import,
+// because what they did here is newer than the old system's data.
+func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Grant, error) {
+	c := &row.Grant
+	if x.History.IsUnsettled(federation.Region(c.Beneficiary.Region)) { // it may yet show that the grant was revoked
+		return nil, code.Refuse(code.RegionRecovering, "")
+	}
+	facts := x.gatherGrantFacts(c, rules)
+	facts.Duplicate = x.Pairs.Get(state.JoinKey(string(facts.Payer), string(facts.Beneficiary))) != nil
+	g, err := grant.TakeOver(c.Terms, row.Status, facts)
+	if err == nil {
+		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+	}
+	if err != nil {
+		return nil, err
+	}
+	isClosed := func(m ledger.Mandate) bool {
+		return !rules.OpensPurpose(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), m.Purpose)
+	}
+	if slices.ContainsFunc(row.Mandates, isClosed) {
+		return nil, code.Refuse(code.PurposeNotOpen, "/premiums")
+	}
+	return &g, x.checkRemainder(string(g.Payer), c, rules)
+}
+
+// checkRemainder checks that the account has a wallet's remainder above its minimum balance. The quota and the rules
+// for top-ups were checked when the payer added that money.
+func (x *Tx) checkRemainder(payer string, c *ledger.MakeGrant, rules *policy.Rules) error {
+	if c.Terms.Limit == 0 {
+		return nil
+	}
+	x.rememberBalance(payer, c.PayerFacts)
+	facts, err := x.gatherReserveFacts(payer, c.PayerFacts, rules, c.GrantID)
+	if err != nil {
+		return err
+	}
+	facts.Amount, facts.QuotaCounted = c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)), true
+	if d := policy.Decide(facts); d.Given < facts.Amount {
+		return code.Refuse(d.LimitedBy, "/wallet_left")
+	}
+	return nil
+}
+
+// addImportedGrant stores a checked grant. Its platform gets no notice of that, because the notices of a whole region's
+// grants would delay those of payments.
+func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules) {
+	rec, origin := x.newGrantRecord(g, &row.Grant), row.Origin
+	origin.ImportID, rec.Origin = order.ID, &origin
+	x.importAmounts(rec, row, rules)
+	if len(row.Mandates) > 0 {
+		list := slices.Clone(row.Mandates)
+		for i := range list {
+			list[i].Status, list[i].Made = ledger.MandateActive, x.Now
+			x.Set(ledger.MandateKey(list[i].ID), []byte(g.ID))
+		}
+		x.Mandates.Put(ledger.GrantMandatesKey(g.ID), &ledger.MandatesRecord{List: list})
+	}
+	rec.Platform = order.Platform
+	x.addGrant(rec)
+	x.startGrant(rec, &row.Grant.Beneficiary)
+	if cause, ended := x.Get(ledger.LostEndKey(federation.Region(g.BeneficiaryRegion), g.ID)); ended {
+		by := grant.Grant.Renounce
+		if grant.Cause(cause) == grant.CausePayer {
+			by = grant.Grant.Revoke
+		}
+		// It was needed only to take over what the lost grant has paid.
+		x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return by(g, x.Now) })
+	}
+}
+
+// importAmounts counts what the binding has used, and holds its wallet's remainder. The remainder counts in the quota
+// of the year before, except for the part that QuotaUsed already includes.
+func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
+	year := rules.BenefitYear(row.AsOf)
+	counted := min(g.Terms.Limit, row.QuotaUsed.Less(row.UsedYear))
+	add := func(key string, amount money.Amount) {
+		if amount > 0 {
+			x.AddUse(key, amount)
+		}
+	}
+	add(ledger.YearUseKey(string(g.Payer), year), row.QuotaUsed-counted)
+	add(ledger.GrantUseKey(g.ID, row.AsOf.Year()), row.UsedYear)
+	add(ledger.MonthUseKey(g.ID, ledger.MonthOf(row.AsOf)), row.UsedMonth)
+	if !g.HasReserve() {
+		return
+	}
+	if g.Reserve.Year = year - 1; x.Config.Book == nil {
+		cover := &ledger.Cover{GrantID: g.ID}
+		if g.Terms.Limit > 0 {
+			cover.Floor = rules.RetainedFloor
+		}
+		x.Covers.Put(g.ID, cover)
+	}
+	if g.Terms.Limit > 0 {
+		x.growReserve(g, []ledger.YearAmount{
+			{Year: year - 1, Amount: g.Terms.Limit - counted}, {Year: year, Amount: counted},
+		})
+		x.announceTopUp(g, g.FirstTopUp(g.Terms.Limit))
+	}
+}
+
+// NoteLostEnd remembers that a grant which a restore has lost had been revoked, so that its import cannot revive it.
+func (x *Tx) NoteLostEnd(home federation.Region, grantID string, cause grant.Cause) {
+	if x.Format >= ledger.FormatTakeover && x.MayHaveLostGrant(x.Now, x.Self, grantID) {
+		x.Set(ledger.LostEndKey(home, grantID), []byte(cause))
+	}
+}
+
+// wasPaidBeforeImport reports whether an old system has paid a premium of a grant's beneficiary for a year.
+func (x *Tx) wasPaidBeforeImport(g *ledger.GrantRecord, p policy.Purpose, year int) bool {
+	if x.Format < ledger.FormatTakeover {
+		return false
+	}
+	return slices.ContainsFunc(x.GrantIDsOf(state.KeyByBeneficiary, string(g.Beneficiary), ledger.HistoryMax),
+		func(id string) bool {
+			other := x.Grants.Get(id)
+			return other != nil && other.Origin.LastPaid(p) >= year
+		})
+}

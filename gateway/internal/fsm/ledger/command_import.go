@@ -1,0 +1,88 @@
+package ledger
+
+// This file has the commands and records that take over the bindings of a region's old system (R-38, ADR 29).
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+)
+
+// ApproveImport lets the parts of one file be imported for ImportLife.
+type ApproveImport struct {
+	ID       string // a digest of the platform and the parts
+	Platform string // that manages the grants; empty if any platform may
+	Parts    []ImportPart
+	By       string
+	Second   string
+}
+
+// SetSecond names the operator who has approved the import.
+func (c *ApproveImport) SetSecond(name string) { c.Second = name }
+
+// ImportPart describes up to ImportRowsMax rows, without any identity.
+type ImportPart struct {
+	Fingerprint [32]byte // a keyed digest of the rows
+	Totals      ImportTotals
+}
+
+// ImportTotals are the control totals of some rows.
+type ImportTotals struct {
+	Rows       int
+	Open       int // rows whose status is neither revoked nor ended
+	Mandates   int
+	WalletLeft money.Amount
+	UsedYear   money.Amount
+	UsedMonth  money.Amount
+	QuotaUsed  money.Amount
+}
+
+// ImportRecord is an approved import.
+type ImportRecord struct {
+	Order    ApproveImport
+	Approved time.Time
+}
+
+// ImportGrants imports rows one by one. A rejected row changes nothing and does not affect the others.
+type ImportGrants struct {
+	ImportID string // empty for a dry run, which only checks the rows
+	Part     int
+	By       string
+	Rows     []ImportRow
+}
+
+// ImportRow is one binding. The ID of its request is the row's key, which is the same in every file.
+type ImportRow struct {
+	Grant     MakeGrant // Terms.Limit is the wallet's remainder
+	Status    grant.Status
+	Origin    GrantOrigin
+	Mandates  []Mandate
+	AsOf      date.Date // the day whose year and month the used amounts belong to
+	UsedYear  money.Amount
+	UsedMonth money.Amount
+	QuotaUsed money.Amount // of the payer's annual quota
+	Values    string       // a digest of everything but the people
+}
+
+// GrantOrigin is what an imported grant keeps from the old system.
+type GrantOrigin struct {
+	ImportID         string
+	ConsentReference string
+	Rank             int // the position in the order of use; 0 for none
+	Paid             []PaidYear
+}
+
+// PaidYear is the last insured year for which a premium of the beneficiary was paid before the import.
+type PaidYear struct {
+	Purpose policy.Purpose
+	Year    int
+}
+
+// ImportedRow marks a row as imported. It outlives its grant, so that no later file revives that grant.
+type ImportedRow struct {
+	GrantID string // empty if the binding had already ended
+	Values  string
+}

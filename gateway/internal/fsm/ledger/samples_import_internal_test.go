@@ -1,0 +1,41 @@
+package ledger
+
+import (
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+func sampleMakeGrant() MakeGrant {
+	facts := sampleFacts()
+	return MakeGrant{
+		sampleRequest(), "g-1", samplePerson(), &facts, samplePerson(),
+		policy.Standing{Known: true, Scheme: 390, Status: 2},
+		sampleBundle(), sampleTerms(), true,
+	}
+}
+
+func sampleExplanation() *state.Explanation {
+	return &state.Explanation{Field: "/payer", Detail: "detail", DetailZH: "说明"}
+}
+
+func sampleOrigin() GrantOrigin {
+	return GrantOrigin{"i-1", "CN-7", 2, []PaidYear{{"resident_premium", 2027}}}
+}
+
+func sampleImport() ApproveImport {
+	return ApproveImport{"i-1", "app", []ImportPart{{[32]byte{1}, ImportTotals{1, 2, 3, 4, 5, 6, 7}}}, "li", "wang"}
+}
+
+func sampleImportGrants() *ImportGrants {
+	result := PremiumResult{2027, PremiumPaid, 400, "timeout", "p-1", sampleTime(3)}
+	mandate := Mandate{"m-1", "ltc_premium", 400, MandateActive, sampleTime(1), sampleTime(2), []PremiumResult{result}}
+	return &ImportGrants{"i-1", 3, "li", []ImportRow{
+		{sampleMakeGrant(), "active", sampleOrigin(), []Mandate{mandate}, 20_000, 1, 2, 3, "values"},
+	}}
+}
+
+func sampleImportRecords() []sample {
+	return []sample{
+		of("import", ImportRecord{sampleImport(), sampleTime(1)}), of("imported row", ImportedRow{"g-1", "values"}),
+	}
+}

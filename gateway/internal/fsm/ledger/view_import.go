@@ -1,0 +1,94 @@
+package ledger
+
+// This file has the limits and keys of imported grants, and reads them.
+
+import (
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// The limits of an import.
+const (
+	ImportRowsMax  = 250                // in one part, which is one log entry
+	ImportPartsMax = 4000               // in one file
+	ImportLife     = 7 * 24 * time.Hour // of an approval
+)
+
+// ImportPlatform stands in the request of an imported grant. No platform can have this name.
+const ImportPlatform = "gongji/import"
+
+// The kinds of keys under state.KeyImport.
+const (
+	PartImport      = "i" // import ID → ImportRecord
+	PartImportedRow = "r" // key of a row → ImportedRow
+	partLostEnd     = "e" // beneficiary's home, tag of a lost grant → the cause of its revocation
+)
+
+// LostEndKey marks a grant that was revoked before a restore lost it. An imported row gives the same tag again.
+func LostEndKey(home federation.Region, grantID string) []byte {
+	return state.Key(state.KeyImport, partLostEnd+string(home)+GrantTagOf(grantID))
+}
+
+// Import reads an approved import. It returns nil if there is none.
+func (v View) Import(id string) (*ImportRecord, error) {
+	return state.Read[ImportRecord](v.State, state.KeyImport, PartImport+id)
+}
+
+// IsValid reports whether the approval can be used at a time. The receiver may be nil.
+func (r *ImportRecord) IsValid(now time.Time) bool {
+	return r != nil && now.Before(r.Approved.Add(ImportLife))
+}
+
+// ImportedRow reads the mark of a row. It returns nil if the row has not been imported.
+func (v View) ImportedRow(key string) (*ImportedRow, error) {
+	return state.Read[ImportedRow](v.State, state.KeyImport, PartImportedRow+key)
+}
+
+// IsOver reports whether the binding has ended by a day. Only its use of the payer's quota is then imported.
+func (r *ImportRow) IsOver(today date.Date) bool {
+	until := r.Grant.Terms.ValidUntil
+	return r.Status.Final() || until != 0 && until < today
+}
+
+// LastPaid returns the last insured year that was paid before the import, or 0. The receiver may be nil.
+func (o *GrantOrigin) LastPaid(p policy.Purpose) int {
+	if o == nil {
+		return 0
+	}
+	for _, paid := range o.Paid {
+		if paid.Purpose == p {
+			return paid.Year
+		}
+	}
+	return 0
+}
+
+// Add adds other totals. Sums cannot overflow, because amounts and rows are limited.
+func (t *ImportTotals) Add(other ImportTotals) {
+	t.Rows += other.Rows
+	t.Open += other.Open
+	t.Mandates += other.Mandates
+	t.WalletLeft += other.WalletLeft
+	t.UsedYear += other.UsedYear
+	t.UsedMonth += other.UsedMonth
+	t.QuotaUsed += other.QuotaUsed
+}
+
+func (c *ImportGrants) persons() ([]*Person, []*PersonBundle) {
+	var persons []*Person
+	var bundles []*PersonBundle
+	for i := range c.Rows {
+		g := &c.Rows[i].Grant
+		for _, p := range []*Person{&g.Payer, &g.Beneficiary} {
+			if len(p.Sealed) > 0 { // a binding that is over needs no beneficiary
+				persons = append(persons, p)
+			}
+		}
+		bundles = append(bundles, &g.Persons)
+	}
+	return persons, bundles
+}
