@@ -46,6 +46,7 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 	restart(release, all...)
 	f.addPeople()
 	f.grant(bj, "child", bj.child)
+	f.importTwoForms()
 	billWithID := func(id string) string {
 		bill := f.bill(bj, bj.child, "30.00", "auto")
 		return fill(t, bill, fmt.Sprintf(`"id":"request-%d"`, f.requests), fmt.Sprintf(`"id":%q`, id))
@@ -71,7 +72,8 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 	f.ahead += 2 * time.Hour // An archive stays in the state for an hour.
 	restart(programs.Testnet(t), all...)
 	f.renewExpiredDirectory()
-	f.verify("upgrading and renewing an expired directory")
+	f.resolveDuplicate()
+	f.verify("upgrading, renewing an expired directory and resolving a duplicate")
 
 	f.repairPaymentArchive(paid)
 	f.awaitError(bj, http.MethodPost, "/v1/payments", billWithID("77 "), "amount_exceeds_self_borne")
