@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 }
 
 // runTestnet runs a command of the testnet until it ends.
-func runTestnet(t *testing.T, args ...string) (string, error) {
+func runTestnet(t testing.TB, args ...string) (string, error) {
 	t.Helper()
 	var out, diagnosis bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), programs.Testnet(t), args...)
@@ -62,12 +62,12 @@ type testnetProcess struct {
 }
 
 // startTestnet starts a testnet and waits until its session.json is written.
-func startTestnet(t *testing.T, dir string, args ...string) *testnetProcess {
+func startTestnet(t testing.TB, dir string, args ...string) *testnetProcess {
 	t.Helper()
 	return startProgram(t, programs.Testnet(t), dir, args...)
 }
 
-func startProgram(t *testing.T, path, dir string, args ...string) *testnetProcess {
+func startProgram(t testing.TB, path, dir string, args ...string) *testnetProcess {
 	t.Helper()
 	cmd := exec.Command(path, append([]string{"--quiet", "--data", dir}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -106,7 +106,7 @@ func startProgram(t *testing.T, path, dir string, args ...string) *testnetProces
 // killAll kills the testnet and every node at once.
 func (r *testnetProcess) killAll() { _ = syscall.Kill(-r.cmd.Process.Pid, syscall.SIGKILL) }
 
-func (r *testnetProcess) interruptTestnet(t *testing.T) {
+func (r *testnetProcess) interruptTestnet(t testing.TB) {
 	t.Helper()
 	if err := r.cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func (r *testnetProcess) interruptTestnet(t *testing.T) {
 	}
 }
 
-func (r *testnetProcess) readSession(t *testing.T) topology.Session {
+func (r *testnetProcess) readSession(t testing.TB) topology.Session {
 	t.Helper()
 	s, err := topology.ReadSession(r.dir)
 	if err != nil {

@@ -90,6 +90,8 @@ type Grant struct {
 	Limit           string       `json:"limit,omitempty"`      // of a wallet: the sum of its top-ups
 	LimitLeft       string       `json:"limit_left,omitempty"` // of it, and not drawn by payments
 	MonthlyLimit    string       `json:"monthly_limit,omitempty"`
+
+	ConsentReference string `json:"consent_reference,omitempty"` // of an imported grant, in the old system
 }
 
 // GrantSearch is the body of POST /v1/grants/search: exactly one of the two persons.

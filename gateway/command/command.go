@@ -116,6 +116,7 @@ type commandLine struct {
 	Links   links           `cmd:"" group:"operate" help:"Show and repair the links to peer regions."`
 
 	People    people            `cmd:"" group:"accounts" help:"Import insured persons, and enter their life events."`
+	Grants    grantCommands     `cmd:"" group:"accounts" help:"Import an old system's bindings, and export grants."`
 	Book      book              `cmd:"" group:"accounts" help:"Post to and export from the embedded account store."`
 	Reconcile reconcileCommands `cmd:"" group:"accounts" help:"Compare and close business days."`
 	Clearing  clearingCommands  `cmd:"" group:"accounts" help:"Show, export and confirm the monthly clearing."`

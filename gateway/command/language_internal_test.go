@@ -39,7 +39,7 @@ func readLiteral(n ast.Node) (string, bool) {
 var (
 	translating = regexp.MustCompile(`(^|\.)(print|warn|errorf|\w+Errorf|Text|Sprintf|headings|newProgressBar)$`)
 	bypassing   = regexp.MustCompile(`^(fmt|errors|io)\.`)
-	pairing     = regexp.MustCompile(`^finding\.|\.(Fix|printRefusals|judgeEnd)$|^refuseWith$`)
+	pairing     = regexp.MustCompile(`^finding\.|\.(Fix|printRefusals|printPair|judgeEnd)$|^refuseWith$`)
 	verbs       = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
 	word        = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
 	prose       = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)

@@ -57,6 +57,9 @@ type remoteCommand interface {
 	isOffline() bool
 }
 
+// optionalRemote is a remoteCommand that may also run without a node.
+type optionalRemote interface{ isNodeOptional() bool }
+
 func (r *remote) connectionFlags() *remote { return r }
 
 func (*remote) isOffline() bool { return false }
@@ -98,6 +101,9 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 	}
 	if !given["admin"] {
 		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
+			if optional, is := selected.(optionalRemote); is && optional.isNodeOptional() {
+				return nil
+			}
 			return usageErrorf("no node is specified: use --admin URL, %s or a profile (docs/reference/commands.md) / "+
 				"未指定节点：请使用 --admin URL、%[1]s 或连接配置", envAdmin)
 		}

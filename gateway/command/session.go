@@ -99,6 +99,11 @@ func (p *Program) printPendingAct(data []byte) error {
 	if a.ID == "" {
 		return nil // accepted for another reason: the work goes on
 	}
+	return p.printAct(&a)
+}
+
+// printAct prints how a second person approves an act, and returns ErrWaits.
+func (p *Program) printAct(a *admin.PendingAct) error {
 	err := p.print("%s waits for a second person: gateway acts approve %s --digest %s\n", a.ID, a.ID, a.Digest)
 	p.warn("复核人请先阅读 / the second person should read it first: gateway acts show %s\n", a.ID)
 	return errors.Join(err, ErrWaits)

@@ -41,6 +41,10 @@ func TestEffectsVersion(t *testing.T) {
 			!strings.Contains(string(body), "data format 7") {
 			t.Fatalf("a life event: %d %s", status, body)
 		}
+		_, body := nodes[0].askAdmin(http.MethodPost, "/admin/v1/grants/rows")
+		if !strings.Contains(string(body), "format 12") {
+			t.Fatalf("an import of grants: %s", body)
+		}
 	}
 	restartOthers := func(without ...string) {
 		for _, p := range nodes[:2] {

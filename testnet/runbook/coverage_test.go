@@ -45,7 +45,7 @@ func TestEveryProcedureHasATest(t *testing.T) {
 		tests.WriteString(text)
 	}
 	pages := readFiles(t, "../../docs/operations/*.md")
-	for _, page := range []string{"book", "capacity", "connect", "core-postgres", "kafka", "rules"} {
+	for _, page := range []string{"book", "capacity", "connect", "core-postgres", "kafka", "rules", "takeover"} {
 		maps.Copy(pages, readFiles(t, "../../docs/"+page+".md"))
 	}
 	pagesOf := map[string][]string{}

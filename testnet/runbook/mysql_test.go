@@ -15,9 +15,9 @@ import (
 	"gongji/testnet/cores"
 )
 
-// TestMySQLGuide runs the commands of docs/core-postgres.md in an empty folder, and gives the result to
-// Beijing's nodes. Then it changes the core system. After each procedure it changes every leader, and pays between the
-// regions.
+// TestMySQLGuide runs the commands of docs/core-postgres.md in an empty folder, and gives the result to
+// Beijing's nodes. Then it imports an old system's bindings, and changes the core system. After each procedure it
+// changes every leader, and pays between the regions.
 func TestMySQLGuide(t *testing.T) {
 	f := newFederation(t)
 	f.startTrialBroker()
@@ -27,7 +27,9 @@ func TestMySQLGuide(t *testing.T) {
 		f.setAdapter(readFile(t, f.path("guide", "core.yaml")), readFile(t, f.path("guide", "core.connection")))
 	})
 	f.addPeople()
-	f.verify("connecting MariaDB")
+	importAgain := f.importBindings()
+	f.verify("connecting MariaDB, and importing bindings")
+	f.payUnderImportedBindings(importAgain)
 	f.changePassword()
 	f.verify("changing the database password")
 	f.changeCore()

@@ -47,6 +47,7 @@ func listActions() []action {
 
 		// The agency.
 		{"creditAccount", 0, 3, (*swarm).creditAccount},
+		{"importGrant", 0, 3, (*swarm).importGrant},
 		{"suspendPerson", 0, 4, (*swarm).suspendPerson},
 		{"renamePerson", 0, 2, (*swarm).renamePerson},
 		{"renumberPerson", 0, 2, (*swarm).renumberPerson},

@@ -47,7 +47,10 @@ func (s *swarm) createGrant() error {
 	return withOne(s, s.citizens, (*citizen).isPatient, s.bindPatient)
 }
 
-func (s *swarm) bindPatient(patient *citizen) error {
+func (s *swarm) bindPatient(patient *citizen) error { return s.bindWith(patient, s.sendGrant) }
+
+// bindWith binds a payer to a patient through a request of the given kind.
+func (s *swarm) bindWith(patient *citizen, send func(b *binding, first int64) error) error {
 	isFree := func(c *citizen) bool {
 		return c.isPayer() && !slices.ContainsFunc(s.bindings, func(b *binding) bool {
 			return b.payer == c && b.patient == patient && b.isLive()
@@ -61,7 +64,7 @@ func (s *swarm) bindPatient(patient *citizen) error {
 		}
 		s.bindings = append(s.bindings, b)
 		s.noteDepartures()
-		return s.sendGrant(b, first)
+		return send(b, first)
 	})
 }
 
@@ -82,6 +85,17 @@ func (s *swarm) sendGrant(b *binding, first int64) error {
 			form.Limit = formatYuan(first)
 		}
 	}
+	s.newGrantRequest(b, form, first)
+	err := s.send(b.created)
+	if b.status == client.GrantPendingBeneficiary {
+		s.later("acceptGrant", func() error { return s.actOnGrant(b, patient, "/accept") })
+	}
+	return err
+}
+
+// newGrantRequest gives a binding the request that creates its grant.
+func (s *swarm) newGrantRequest(b *binding, form client.GrantRequest, first int64) {
+	payer, patient := b.payer, b.patient
 	b.created = newRequest(payer.home, http.MethodPost, "/v1/grants", form, func(g *client.Grant) {
 		if b.status = g.Status; !slices.Contains(b.ids, g.GrantID) {
 			b.ids, b.mustEnd = append(b.ids, g.GrantID), false
@@ -90,11 +104,6 @@ func (s *swarm) sendGrant(b *binding, first int64) error {
 		}
 	})
 	b.funding = map[*request]int64{b.created: first}
-	err := s.send(b.created)
-	if b.status == client.GrantPendingBeneficiary {
-		s.later("acceptGrant", func() error { return s.actOnGrant(b, patient, "/accept") })
-	}
-	return err
 }
 
 // replaceLostWallets lets the payers of some seeds create their lost wallets with new requests, before any platform has

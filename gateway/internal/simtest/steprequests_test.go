@@ -52,6 +52,10 @@ func (s *swarm) send(r *request) error {
 	if r.once = s.requestOnce; s.app != nil && !strings.HasPrefix(r.path, "/v1/notices") {
 		r.once = s.app.requestInEnvelope
 	}
+	return s.sendPrepared(r)
+}
+
+func (s *swarm) sendPrepared(r *request) error {
 	s.requests, r.firstSent = append(s.requests, r), time.Now()
 	return s.resend(r)
 }

@@ -209,6 +209,34 @@ func (s *Server) listClearingRoutes() []route {
 	}
 }
 
+func (s *Server) listGrantRoutes() []route {
+	return []route{
+		{
+			pattern: "POST " + admin.GrantImportsPath, needs: dutyOperate, handler: s.requestImport,
+			summary: words{
+				EN: "Takes the SM3 digests and the totals of a [file of grants](../takeover.md) in parts of up to 250 rows. " +
+					"Returns the import's ID, with its approval request until a second operator has approved it.",
+				ZH: "提交[授权文件](../takeover.zh-CN.md)各批（每批至多 250 行）的 SM3 摘要和合计。返回导入编号；第二名操作员批准前还返回双人操作。",
+			},
+		},
+		{
+			pattern: "POST " + admin.GrantRowsPath, needs: dutyOperate, handler: s.importGrants,
+			summary: words{
+				EN: "Imports one part of an approved import, or only checks rows with `dry_run`. Returns a result for each " +
+					"row, and is safe to retry.",
+				ZH: "导入已批准文件的一批；带 `dry_run` 时只作核对。逐行返回结果，可安全重试。",
+			},
+		},
+		{
+			pattern: "GET " + admin.GrantExportPath, needs: dutyAudit, handler: s.exportGrants,
+			summary: words{
+				EN: "Exports the grants as a CSV file, **with unencrypted identity numbers**.",
+				ZH: "把授权导出为 CSV 文件，**其中的证件号码未加密**。",
+			},
+		},
+	}
+}
+
 func (s *Server) listBookRoutes() []route {
 	return []route{
 		{

@@ -68,6 +68,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeEntries(c)
 	case *ledger.EnterLifeEvents:
 		return r.summarizeLifeEvents(c), nil
+	case *ledger.ApproveImport:
+		return summarizeImport(c), nil
 	case *ledger.ForceRelease:
 		return r.summarizeRelease(c)
 	case *ledger.AmendDays:

@@ -107,7 +107,7 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		return nil, err
 	}
 	beneficiary := r.Beneficiary
-	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key), Terms: r.Terms}
+	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key, key.Platform), Terms: r.Terms}
 	known, err := s.Exchange.FindInsured(ctx, r.Payer)
 	if err != nil {
 		return nil, s.queryError(err, s.Self)
@@ -245,6 +245,9 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 	}
 	if t.Funding == grant.FundingVirtualLimit {
 		out.Limit, out.LimitLeft = t.Limit.String(), g.Reserve.Left.String()
+	}
+	if g.Origin != nil {
+		out.ConsentReference = g.Origin.ConsentReference
 	}
 	for _, p := range t.Proofs {
 		out.Proofs = append(out.Proofs, client.Proof(p))

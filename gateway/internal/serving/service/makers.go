@@ -38,9 +38,9 @@ const plainIDLetters = 20
 const markLetters = 8
 
 // newGrantID makes the id of a new grant, with the mark of the platform at its end.
-func (s *Service) newGrantID(key ledger.Request) string {
+func (s *Service) newGrantID(key ledger.Request, platform string) string {
 	id := s.Ledger.TagGrantID(s.Vault.ID("g-"+string(s.Self)), key)
-	return id + s.platformMark(id, key.Platform)
+	return id + s.platformMark(id, platform)
 }
 
 func (s *Service) platformMark(id, platform string) string {
@@ -58,6 +58,9 @@ func (s *Service) IsGrantMaker(ctx context.Context, id string, platforms []strin
 		g, err := orNotFound(v.Grant(id))
 		if err != nil {
 			return err
+		}
+		if made = g.Origin != nil && g.Platform == ""; made { // it was imported for all platforms
+			return nil
 		}
 		if cut := len(id) - markLetters; cut-strings.LastIndex(id, "-") > plainIDLetters {
 			made = slices.ContainsFunc(platforms, func(p string) bool { return id[cut:] == s.platformMark(id[:cut], p) })

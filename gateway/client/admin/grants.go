@@ -1,0 +1,106 @@
+package admin
+
+// This file has the documents of an import of grants.
+
+import (
+	"encoding/json"
+
+	"gongji/gateway/client"
+)
+
+// The paths of the import and export of grants.
+const (
+	GrantImportsPath = "/admin/v1/grants/imports"
+	GrantRowsPath    = "/admin/v1/grants/rows"
+	GrantExportPath  = "/admin/v1/grants/export"
+)
+
+// GrantRow is one binding of an old system. An empty region is this region. Amounts are in yuan, such as "80.00".
+type GrantRow struct {
+	GrantID          string         `json:"grant_id,omitempty"` // in an export of the gateway
+	Payer            client.Person  `json:"payer"`
+	Beneficiary      client.Person  `json:"beneficiary"`
+	Relation         string         `json:"relation"`
+	Channel          string         `json:"channel"`
+	ConsentReference string         `json:"consent_reference"`
+	Status           string         `json:"status"`
+	Order            int            `json:"order,omitempty"`
+	ValidFrom        string         `json:"valid_from"`
+	ValidUntil       string         `json:"valid_until,omitempty"`
+	PerPaymentLimit  string         `json:"per_payment_limit,omitempty"`
+	MonthlyLimit     string         `json:"monthly_limit,omitempty"`
+	AnnualLimit      string         `json:"annual_limit,omitempty"`
+	Funding          string         `json:"funding"`
+	WalletLeft       string         `json:"wallet_left,omitempty"`
+	AsOf             string         `json:"as_of,omitempty"` // the day whose year and month the used amounts belong to
+	UsedYear         string         `json:"used_year,omitempty"`
+	UsedMonth        string         `json:"used_month,omitempty"`
+	QuotaUsed        string         `json:"quota_used,omitempty"` // of the payer's annual quota; default: UsedYear
+	Premiums         []GrantPremium `json:"premiums,omitempty"`
+}
+
+// GrantPremium is what a row says about one kind of premium.
+type GrantPremium struct {
+	Purpose   string `json:"purpose"`
+	Mandate   bool   `json:"mandate,omitempty"`
+	MaxAmount string `json:"max_amount,omitempty"` // of the mandate
+	PaidYear  int    `json:"paid_year,omitempty"`  // the last insured year that is paid
+}
+
+// GrantImport asks for the approval of a file, which is sent later in these parts.
+type GrantImport struct {
+	Platform string            `json:"platform,omitempty"`
+	Parts    []GrantImportPart `json:"parts"`
+}
+
+// GrantImportPart has the digest and the control totals of up to 250 rows. Amounts are in fen.
+type GrantImportPart struct {
+	Digest     string `json:"digest"` // the hexadecimal SM3 of the bytes of GrantRows.Rows
+	Rows       int    `json:"rows"`
+	Open       int    `json:"open"` // rows whose status is neither revoked nor ended
+	Mandates   int    `json:"mandates"`
+	WalletLeft int64  `json:"wallet_left_fen"`
+	UsedYear   int64  `json:"used_year_fen"`
+	UsedMonth  int64  `json:"used_month_fen"`
+	QuotaUsed  int64  `json:"quota_used_fen"`
+}
+
+// GrantImportState names an import, and its approval request until that is approved.
+type GrantImportState struct {
+	ImportID string      `json:"import_id"`
+	Act      *PendingAct `json:"act,omitempty"`
+}
+
+// GrantRows sends one part of an approved import, or any rows for a dry run.
+type GrantRows struct {
+	ImportID string          `json:"import_id,omitempty"`
+	Part     int             `json:"part"` // from 0
+	DryRun   bool            `json:"dry_run,omitempty"`
+	Rows     json.RawMessage `json:"rows"` // a list of GrantRow
+	// Unavailable lists regions that are not asked, because they have just failed to respond. Their rows wait.
+	Unavailable []string `json:"unavailable,omitempty"`
+}
+
+// The states of a GrantResult.
+const (
+	GrantImported  = "imported"
+	GrantUnchanged = "unchanged" // it was imported before
+	GrantEnded     = "ended"     // the binding or its grant is over
+	GrantWaiting   = "waiting"
+	GrantRejected  = "rejected"
+	GrantValid     = "valid" // in a dry run
+)
+
+// GrantResults has one result for each row, in the order of the rows.
+type GrantResults struct {
+	Results     []GrantResult `json:"results"`
+	Unavailable []string      `json:"unavailable,omitempty"` // regions that have failed to respond during this call
+}
+
+// GrantResult says what became of one row.
+type GrantResult struct {
+	State   string `json:"state"`
+	GrantID string `json:"grant_id,omitempty"`
+	Code    string `json:"code,omitempty"`
+	Reason  *Words `json:"reason,omitempty"`
+}

@@ -1,0 +1,31 @@
+package approval
+
+// This file summarizes the approval request for an import of grants.
+
+import (
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
+	var t ledger.ImportTotals
+	for i := range c.Parts {
+		t.Add(c.Parts[i].Totals)
+	}
+	manager := say("任何有授权权限的平台均可变更或撤销这些授权", "Any platform that may manage grants can change or revoke them")
+	if c.Platform != "" {
+		manager = say("由平台 %s 管理这些授权", "The platform %s manages these grants", c.Platform)
+	}
+	s := newSummary(say("导入原系统的绑定（%d 行，钱包余额合计 ¥%s）", "import an old system's bindings (count %d, in wallets ¥%s)",
+		t.Rows, t.WalletLeft),
+		say("导入后使用人即可付款，钱包资金随即冻结，已用金额无法更正。请先确认原系统已停用并已退回钱包资金，再核对其控制总数。",
+			"The beneficiaries can pay immediately, the wallets are held, and used amounts cannot be corrected. First confirm "+
+				"that the old system has stopped and has released the wallets, and compare its control totals."),
+		say("导入编号：%s", "Import: %s", c.ID),
+		say("未终止的绑定 %d 个，代缴委托 %d 个", "Bindings that have not ended: %d, mandates: %d", t.Open, t.Mandates),
+		say("本年已用 ¥%s，本月已用 ¥%s，占用年度额度 ¥%s", "Used in the year: ¥%s, in the month: ¥%s, of the quotas: ¥%s",
+			t.UsedYear, t.UsedMonth, t.QuotaUsed),
+		manager)
+	s.Count, s.Sum = t.Rows, t.WalletLeft.String()
+	return s
+}

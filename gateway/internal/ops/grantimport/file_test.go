@@ -1,0 +1,86 @@
+package grantimport_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"gongji/gateway/internal/ops/grantimport"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+const header = "共济人姓名,共济人身份证号,使用人姓名,使用人身份证号,亲属关系,承诺书编号,生效日期"
+
+func formatRow(payer, beneficiary int, reference, rest string) string {
+	return fmt.Sprintf("张建国,%s,王秀英,%s,母亲,%s,2026/1/5%s\n", regiontest.IdentityNumber("110105", payer),
+		regiontest.IdentityNumber("310101", beneficiary), reference, rest)
+}
+
+// TestCellsAreRead (R-38): each case has further columns, their cells, and a part of the row's JSON or of its error.
+func TestCellsAreRead(t *testing.T) {
+	t.Parallel()
+	dated := grantimport.File{AsOf: "2026-11-30"}
+	for _, c := range []struct {
+		file                 grantimport.File
+		columns, cells, want string
+	}{
+		{want: `"relation":"parent","channel":"portal","consent_reference":"A1","status":"active","valid_from":"2026-01-05"`},
+		{columns: "使用人参保地", cells: "310115 浦东新区", want: `"region":"310115"`},
+		{columns: "终止日期,年度限额", cells: "长期,不限", want: `"valid_from":"2026-01-05","funding":"balance"}`},
+		{columns: "终止日期", cells: "9999-12-31", want: `"valid_from":"2026-01-05","funding":"balance"}`},
+		{columns: "终止日期", cells: "2025-12-31", want: "the last day is before the first day"},
+		{columns: "月限额", cells: "0", want: "--zero-is-unlimited"},
+		{file: grantimport.File{ZeroIsUnlimited: true}, columns: "月限额", cells: "0", want: `05","funding":"balance"}`},
+		{columns: "钱包余额（分）", cells: "1250", want: `"funding":"virtual_limit","wallet_left":"12.50"`},
+		{columns: "钱包余额", cells: "0", want: "0 may mean an empty wallet"},
+		{columns: "钱包余额,共济方式", cells: "0,医保钱包", want: `"funding":"virtual_limit","wallet_left":"0.00"`},
+		{columns: "钱包余额,共济方式", cells: "5,直接扣款", want: "cannot have a wallet remainder"},
+		{columns: "本年已用金额", cells: "5", want: "--as-of"},
+		{file: dated, columns: "本年已用", cells: "5", want: `"as_of":"2026-11-30","used_year":"5.00"`},
+		{file: dated, columns: "统计日期", cells: "2026-12-01", want: "differs from --as-of"},
+		{file: dated, columns: "本年已用,本月已用", cells: "5,6", want: "exceeds"},
+		{columns: "使用顺序", cells: "0", want: "from 1 to 9999"},
+		{columns: "代缴居民医保,居民医保已缴年度", cells: "是,2027年", want: `"resident_premium","mandate":true,"paid_year":2027`},
+		{columns: "居民医保已缴年度", cells: "27", want: "four digits"},
+		{columns: "绑定状态", cells: "已解绑", want: `"status":"revoked"`},
+	} {
+		text := strings.TrimSuffix(header+","+c.columns, ",") + "\n" +
+			formatRow(1, 2, "A1", strings.TrimSuffix(","+c.cells, ","))
+		rows, problems := readText(t, c.file, text)
+		if data, err := json.Marshal(rows); err != nil || !strings.Contains(string(data)+problems, c.want) {
+			t.Errorf("%s=%s gives %s %s, want %s", c.columns, c.cells, data, problems, c.want)
+		}
+	}
+}
+
+func TestAmbiguousRowsAreRejected(t *testing.T) {
+	t.Parallel()
+	for want, rows := range map[string]string{
+		"row 2 already binds these two people": formatRow(1, 2, "A1", ",有效") + formatRow(1, 2, "A2", ",暂停"),
+		"row 2 has the same reference":         formatRow(1, 2, "A1", ",有效") + formatRow(1, 2, "A1", ",已解绑"),
+		"contains an identity number":          formatRow(1, 2, "A"+regiontest.IdentityNumber("110105", 1), ",有效"),
+		"": formatRow(1, 2, "A1", ",已解绑") + formatRow(1, 2, "A2", ",有效") +
+			formatRow(1, 3, "A2", ",有效"),
+	} {
+		_, problems := readText(t, grantimport.File{}, header+",状态\n"+rows)
+		if !strings.Contains(problems, want) || want == "" && problems != "" {
+			t.Errorf("the errors are %q, want %q", problems, want)
+		}
+	}
+}
+
+// TestPaidYearIsShared (R-20): the only row that has paid is over, and comes in a later part.
+func TestPaidYearIsShared(t *testing.T) {
+	t.Parallel()
+	var text strings.Builder
+	text.WriteString(header + ",状态,代缴居民医保,居民医保已缴年度\n")
+	for i := range 300 {
+		text.WriteString(formatRow(1, i, "A", ",有效,是,2026"))
+	}
+	text.WriteString(formatRow(2, 0, "B", ",已解绑,否,2027"))
+	rows, problems := readText(t, grantimport.File{}, text.String())
+	if len(rows) != 301 || rows[0].Premiums[0].PaidYear != 2027 || rows[1].Premiums[0].PaidYear != 2026 {
+		t.Errorf("%d rows, beginning with %+v: %s", len(rows), rows[:min(2, len(rows))], problems)
+	}
+}

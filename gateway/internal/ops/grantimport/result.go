@@ -1,0 +1,125 @@
+package grantimport
+
+// This file explains the result of a row.
+
+import (
+	"cmp"
+	"slices"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+func newResult(state string, c code.Code, en, zh string) admin.GrantResult {
+	return admin.GrantResult{State: state, Code: string(c), Reason: &admin.Words{EN: en, ZH: zh}}
+}
+
+func rejectForm(p problem) admin.GrantResult {
+	return newResult(admin.GrantRejected, code.InvalidRequest, p.field+": "+p.reason.EN, p.field+"："+p.reason.ZH)
+}
+
+// waitingCodes are the refusals that can end without a change of the file.
+var waitingCodes = []code.Code{
+	code.RegionUnreachable, code.RegionPairClosed, code.RegionRecovering, code.CoreUnavailable, code.Timeout, code.Expired,
+}
+
+// resultOf explains a refusal. region is the one that a waiting row waits for.
+func resultOf(r code.Refusal, region string) admin.GrantResult {
+	en, zh := cmp.Or(r.Detail, r.Code.Message()), cmp.Or(r.DetailZH, r.Code.MessageZH())
+	switch {
+	case slices.Contains(waitingCodes, r.Code):
+		if region != "" && r.Code != code.CoreUnavailable {
+			en, zh = "Region "+region+": "+en, "统筹区 "+region+"："+zh
+		}
+		return newResult(admin.GrantWaiting, r.Code, en+" Run the import again later.", zh+"请稍后重新执行导入。")
+	case r.Code == code.DuplicateGrant:
+		en = "These two people already have or had a grant in the gateway, which the import does not replace. To count " +
+			"only this row's use of the quota, set its status to ended."
+		zh = "两人在网关中已有或曾有授权，导入不会取代它。如只需计入本行占用的年度额度，请把状态改为已终止。"
+	case r.Code == code.InvalidRegion:
+		en = "The beneficiary's region is not in the federation's directory. Write a member's code or name, or import " +
+			"the row after that region has joined."
+		zh = "使用人参保地不在联盟成员目录中。请填写成员的代码或名称，或待该统筹区加入后再导入本行。"
+	case r.Field == "/wallet_left":
+		en = "The payer's account does not have the wallet's remainder above its minimum balance. Check that the old " +
+			"system has returned this money to the account."
+		zh = "共济人账户在最低保留余额之上的可用余额少于钱包余额。请核实原系统已把这笔资金退回个人账户。"
+	case r.Field == "/payer":
+		en, zh = "Payer: "+en, "共济人："+zh
+	case r.Field == "/beneficiary":
+		en, zh = "Beneficiary: "+en, "使用人："+zh
+	}
+	return newResult(admin.GrantRejected, r.Code, en, zh)
+}
+
+func describeValid(isOver bool) admin.GrantResult {
+	if isOver {
+		return describeOver()
+	}
+	return admin.GrantResult{State: admin.GrantValid}
+}
+
+func describeOver() admin.GrantResult {
+	return newResult(admin.GrantEnded, "",
+		"The binding has ended. It gets no grant and no wallet, and only its use of the payer's quota counts.",
+		"该绑定已终止，不建立授权和钱包，只计入其占用的年度额度。")
+}
+
+func describeUnheld(grantID string) admin.GrantResult {
+	r := newResult(admin.GrantWaiting, code.CoreUnavailable,
+		"The grant is imported, but the core system does not hold its wallet yet. The gateway keeps retrying. Check "+
+			"that the old system has returned this money to the account.",
+		"授权已导入，但核心系统尚未冻结其钱包资金，网关会持续重试。请核实原系统已把这笔资金退回个人账户。")
+	r.GrantID = grantID
+	return r
+}
+
+// describeImported gives a result to a row that has been imported, or that an export has written for one of this
+// region's grants. It leaves any other row in progress.
+func describeImported(v ledger.View, it *item, exportedID string, today date.Date) error {
+	mark, err := v.ImportedRow(it.Grant.Request.ID)
+	if err != nil {
+		return err
+	}
+	g, err := v.Grant(exportedID)
+	if err != nil || g == nil && mark == nil {
+		return err
+	}
+	isSame := mark != nil && mark.Values == it.Values
+	if g == nil {
+		g, err = v.Grant(mark.GrantID)
+	} else if !isSame {
+		isSame, err = matchesGrant(v, &it.binding, g, today)
+	}
+	switch {
+	case g == nil && mark.GrantID == "" && isSame:
+		it.result = describeOver()
+	case g == nil && mark.GrantID != "", g != nil && g.EffectiveStatus(today).Final():
+		it.result = newResult(admin.GrantEnded, "",
+			"The grant was revoked or has ended in the gateway, and stays so. The payer can bind again.",
+			"该授权已在网关中撤销或终止，不予恢复。共济人可重新绑定。")
+	case isSame:
+		it.result = admin.GrantResult{State: admin.GrantUnchanged}
+	default:
+		it.result = newResult(admin.GrantRejected, code.Conflict,
+			"The gateway already has this binding with other values, and an import never changes it. Check whether the "+
+				"old system is still in use. Change or revoke the grant through a platform.",
+			"网关中已有该绑定且数据不同，导入不会修改它。请核实原系统是否仍在使用；如需变更或撤销，请通过平台办理。")
+	}
+	if g != nil {
+		it.result.GrantID = g.ID
+	}
+	return err
+}
+
+// matchesGrant reports whether a row has the values that an export would write for a grant. The order and the quota are
+// not compared, because they depend on other grants.
+func matchesGrant(v ledger.View, row *binding, g *ledger.GrantRecord, today date.Date) (bool, error) {
+	described, err := describeGrant(v, g, row.AsOf)
+	described.Status = string(g.EffectiveStatus(today))
+	stored, _ := parseRow(&described) // only its people are missing
+	stored.Origin.Rank, stored.QuotaUsed = row.Origin.Rank, row.QuotaUsed
+	return slices.Equal(stored.valueParts(), row.valueParts()), err
+}
