@@ -25,8 +25,8 @@ type webContent struct {
 
 	number, literal string // the values that the cell's attributes store
 	formula         bool
-	hiddenAtStart   bool // the whole cell is hidden, by itself or with its row
-	hiddenCell      bool // it is hidden by itself
+	hiddenAtStart   bool // the cell or its row is hidden
+	hiddenCell      bool // the cell's own style hides it
 	doubtful        bool
 	inner           rawCell // the last value of a table in the cell
 }

@@ -18,7 +18,7 @@ const (
 	ImportLife     = 7 * 24 * time.Hour // of an approval
 )
 
-// ImportPlatform stands in the request of an imported grant. No platform can have this name.
+// ImportPlatform is the platform in the request of an imported grant. No platform can have this name.
 const ImportPlatform = "gongji/import"
 
 // The kinds of keys under state.KeyImport.
