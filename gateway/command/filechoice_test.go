@@ -91,6 +91,21 @@ func TestMappingRejectsAChangedLayout(t *testing.T) {
 	}
 }
 
+// no answer lets the rows below another header be read with the units and columns of the first.
+func TestSecondHeaderCannotBeIgnored(t *testing.T) {
+	t.Parallel()
+	const row = "\n林试三,350102201501010039,310,1,2.00\n"
+	for _, header := range []string{
+		replace(personHead, "余额", "余额（万元）"), replace(personHead, "账户余额", "年初余额"), ",,,,账户余额（万元）",
+	} {
+		text := strings.TrimSpace(personList) + "\n" + header + row
+		out, err := answerOfficeText(t.Context(), t, text, strings.NewReader("ignore\nignore\n"))
+		if err == nil || !strings.Contains(out, "another header") {
+			t.Errorf("%s: %v\n%s", header, err, out)
+		}
+	}
+}
+
 // a proposal is used only after it was reviewed, and saving it overwrites no other file.
 func TestProposalMustBeReviewed(t *testing.T) {
 	t.Parallel()

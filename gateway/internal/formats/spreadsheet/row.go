@@ -136,6 +136,8 @@ func (t *Table) skipRow(raw rawRow) bool {
 	case t.readTotal(raw):
 	case t.hasAmount(raw):
 		return false
+	case t.isOtherHeader(raw):
+		t.report(otherHeaderError(raw.number))
 	case t.layout.isNote(raw, fold(text)):
 		t.readNote(raw)
 	default:

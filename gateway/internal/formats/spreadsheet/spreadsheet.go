@@ -95,6 +95,8 @@ type Table struct {
 	layout  layout
 	about   About
 
+	headings *vocabulary // of isOtherHeader, once it is needed
+
 	problem   error    // why the table cannot be read
 	otherUnit unitNote // the first unit other than yuan in the first rows
 
