@@ -99,7 +99,7 @@ func TestSecondHeaderCannotBeIgnored(t *testing.T) {
 		replace(personHead, "余额", "余额（万元）"), replace(personHead, "账户余额", "年初余额"), ",,,,账户余额（万元）",
 	} {
 		text := strings.TrimSpace(personList) + "\n" + header + row
-		out, err := answerOfficeText(t.Context(), t, text, strings.NewReader("ignore\nignore\n"))
+		out, err := answerOfficeText(t.Context(), t, text, strings.NewReader(strings.Repeat("ignore\n", 2)))
 		if err == nil || !strings.Contains(out, "another header") {
 			t.Errorf("%s: %v\n%s", header, err, out)
 		}
