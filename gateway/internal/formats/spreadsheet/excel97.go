@@ -50,6 +50,8 @@ func explainBinary(err error) error {
 			"as .xlsx", "这是Excel 4工作簿，或早于Excel 97且不是简体中文编码：请另存为.xlsx")
 	case errors.Is(err, biff.ErrTooLarge):
 		return errTooLarge()
+	case errors.Is(err, ErrFile):
+		return err
 	}
 	return fmt.Errorf("spreadsheet: %w", err)
 }
@@ -111,7 +113,7 @@ func (b *binaryBook) copyRows(from *biff.Sheet, to *storedSheet) error {
 		return err
 	}
 	size := 0
-	for c := range from.Cells() {
+	err := from.EachCell(func(c biff.Cell) error {
 		if c.Row+1 != number {
 			if err := moveTo(c.Row + 1); err != nil {
 				return err
@@ -123,6 +125,10 @@ func (b *binaryBook) copyRows(from *biff.Sheet, to *storedSheet) error {
 		if cell := b.makeCell(c); !cell.isEmpty() {
 			cells = append(cells, placedCell{rawCell: cell, at: c.Column})
 		}
+		return nil
+	})
+	if err != nil {
+		return explainBinary(err)
 	}
 	return moveTo(RowsMax)
 }

@@ -193,6 +193,27 @@ func TestExcel97(t *testing.T) {
 	}
 }
 
+// TestExcel97FromLibraries: what libraries write instead of Excel's records is read as Excel shows it.
+func TestExcel97FromLibraries(t *testing.T) {
+	t.Parallel()
+	formula := func(column int, chain uint32) string { return biffRecord(0x06, 0, column, 0, 4.0, 2, chain, 0) }
+	label := func(row, column int, text string) string { return biffRecord(0x204, row, column, 0, len(text), text) }
+	old := func(cells string) string { return biffRecord(0x809, 0, 0x10, 0, 0) + cells + biffRecord(0x0a) }
+	// jxl stores 4 as the result of every formula.
+	expectBook(t, biffStream("", 0, formula(0, 0xfce00000)+formula(1, 0)), "[S1]\n1 ~f|4~n")
+	// A program merges the title again for each row.
+	expectBook(t, biffStream("", 0, label(0, 0, "a")+strings.Repeat(biffRecord(0xe5, 1, 0, 0, 0, 1), 9000)),
+		"[S1]\n1 a~t|~<")
+	// A program shortens a long remark in the middle of a character.
+	expectBook(t, old(label(0, 0, "姓名")+label(1, 0, "张三")+label(1, 1, "备注"[:4])),
+		"[Sheet1]\n1 姓名~t\n2 张三~t|备\ufffd~t")
+	// The cells are written column by column, or from right to left.
+	expectBook(t, old(label(0, 0, "a")+label(1, 0, "c")+label(0, 1, "b")+label(1, 1, "d")+label(0, 0, "a")),
+		"[Sheet1]\n1 a~t|b~t\n2 c~t|d~t")
+	expectBook(t, old(label(0, 1, "b")+label(0, 0, "a")+label(1, 0, "c")), "[Sheet1]\n1 a~t|b~t\n2 c~t")
+	expectBook(t, old(label(0, 0, "a")+label(0, 0, "b")+label(1, 0, "c")), "error: corrupted")
+}
+
 // TestExcel97IsWholeOrRejected: a workbook that has lost something never passes for a shorter list.
 func TestExcel97IsWholeOrRejected(t *testing.T) {
 	t.Parallel()

@@ -99,7 +99,10 @@ type rowBuilder struct {
 }
 
 func newRowBuilder(x *extras) rowBuilder {
-	slices.SortFunc(x.merges, func(a, b merge) int { return cmp.Compare(a.top, b.top) })
+	slices.SortFunc(x.merges, func(a, b merge) int {
+		return cmp.Or(cmp.Compare(a.top, b.top), cmp.Compare(a.left, b.left))
+	})
+	x.merges = slices.Compact(x.merges) // Some programs merge a title again for each row.
 	return rowBuilder{extras: x, ahead: x.merges}
 }
 

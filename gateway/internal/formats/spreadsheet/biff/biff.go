@@ -92,6 +92,8 @@ func (l *stringList) add(text []byte, struck bool) bool {
 	return len(l.text)+5*len(l.ends) <= textMax
 }
 
+func (l *stringList) reset() { *l = stringList{l.text[:0], l.ends[:0], l.struck[:0]} }
+
 func (l *stringList) get(i uint64) []byte {
 	if i == 0 {
 		return l.text[:l.ends[0]]
@@ -233,7 +235,7 @@ func (w *Workbook) readString(r *reader, lengthSize int) string {
 
 func readOldString(r *reader, length int) string {
 	text := r.raw(length)
-	return decode(detectCharset(text).Decoder(), text)
+	return decode(chooseDecoder(voteForUTF8(text)), text)
 }
 
 // readSharedStrings insists on the declared number of strings. Cells refer to them by position, so one string more or

@@ -3,9 +3,9 @@ package biff
 // This file reads the records of cells.
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
-	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -78,6 +78,13 @@ func (s *Sheet) readCell(r *reader) {
 		return
 	}
 	c := storedCell{row: uint16(u16(r.data, 0)), column: uint16(u16(r.data, 2)), style: uint16(u16(r.data, 4))}
+	if last := len(s.cells) - 1; last >= 0 && s.cells[last].row != c.row {
+		s.unordered = s.unordered || c.row < s.cells[last].row
+		if err := s.endRow(); err != nil {
+			r.fail(err)
+			return
+		}
+	}
 	id, data := r.id, r.data
 	r.data = data[6:]
 	if id < recordFormula || id == recordFormula && s.book.version == 2 {
@@ -103,10 +110,10 @@ func (s *Sheet) readCell(r *reader) {
 }
 
 func (s *Sheet) add(r *reader, c storedCell) {
-	switch s.cells = append(s.cells, c); {
+	switch s.cells, s.cellCount = append(s.cells, c), s.cellCount+1; {
 	case c.column >= columnsMax:
 		r.fail(ErrCorrupted)
-	case len(s.cells) > cellsMax:
+	case s.cellCount > cellsMax:
 		r.fail(ErrTooLarge)
 	}
 }
@@ -167,6 +174,7 @@ func (s *Sheet) readText(r *reader, c *storedCell, length int, rich bool) {
 	// Some tools declare BIFF8 but write their strings in the earlier form, which is one byte shorter.
 	if s.book.version < 8 || len(r.data) == length && length < 1<<12 {
 		list, c.kind, runSize, text = &s.old, oldText, 1, r.raw(length)
+		s.votes += voteForUTF8(text)
 	} else {
 		c.kind = ownText
 		text, struck = r.unicode(length, s.book.fonts)
@@ -184,16 +192,20 @@ func (s *Sheet) readText(r *reader, c *storedCell, length int, rich bool) {
 }
 
 // readFormula reads a formula's stored result. Libraries that do not calculate store zero and ask for a calculation on
-// loading, or store an empty text. LibreOffice always asks for a calculation, although its results are right.
+// loading, or store an empty text. The library jxl stores 4, and is known by the unused bytes that follow. LibreOffice
+// always asks for a calculation, although its results are right.
 func (s *Sheet) readFormula(r *reader, c *storedCell) {
 	const notANumber, calculateOnLoad = 0xffff, 2
 	const isText, isBoolean, isError = 0, 1, 2
+	const jxlResult = "\x00\x00\x00\x00\x00\x00\x10\x40\x02\x00\x00\x00\xe0\xfc"
 	if !r.has(9) {
 		return
 	}
 	w, result := s.book, r.data
 	chained := len(result) >= 14 && u32(result, 10) != 0 // Excel has put the formula into its order of calculation.
 	switch c.value = binary.LittleEndian.Uint64(result); {
+	case !w.byExcel && bytes.HasPrefix(result, []byte(jxlResult)):
+		c.kind = NoResult
 	case u16(result, 6) != notANumber:
 		asks := result[8]&calculateOnLoad != 0 && !w.byCalc && (!w.byExcel || !chained)
 		if c.value == 0 && (asks || s.uncalculated) {
@@ -230,31 +242,41 @@ func (s *Sheet) readTextResult(r *reader, c *storedCell) {
 	}
 }
 
-// finishCells sorts the cells, which some tools write column by column. Two values for one cell are an error: that is
-// what a tool writes whose row numbers start again after 65,536 rows.
-func (s *Sheet) finishCells() error {
-	if len(s.old.ends) > 0 {
-		s.decoder = detectCharset(s.old.text).Decoder()
+// EachCell visits the cells that have a value, row by row from left to right. It reads the sheet again, and keeps only
+// one row in memory unless the rows are out of order. It returns the error of visit, or one as for Open.
+func (s *Sheet) EachCell(visit func(Cell) error) error {
+	again := s.book.newSheet(s.start)
+	again.decoder, again.endRow = chooseDecoder(s.votes), func() error { return again.visitCells(visit) }
+	if s.unordered {
+		again.cells, again.endRow = make([]storedCell, 0, s.cellCount), func() error { return nil }
 	}
+	if err := again.readRecords(); err != nil {
+		return err
+	}
+	return again.visitCells(visit)
+}
+
+// visitCells visits and drops the cells so far. Two values for one cell are an error: that is what a tool writes whose
+// row numbers start again after 65,536 rows.
+func (s *Sheet) visitCells(visit func(Cell) error) error {
 	slices.SortFunc(s.cells, compareCells)
-	for i := 1; i < len(s.cells); i++ {
-		if a, b := s.cells[i-1], s.cells[i]; compareCells(a, b) == 0 && a != b && s.expand(a).Text != s.expand(b).Text {
+	for i, c := range s.cells {
+		if i == 0 || compareCells(s.cells[i-1], c) != 0 {
+			if err := visit(s.expand(c)); err != nil {
+				return err
+			}
+		} else if s.expand(s.cells[i-1]).Text != s.expand(c).Text {
 			return ErrCorrupted
 		}
 	}
-	s.cells = slices.CompactFunc(s.cells, func(a, b storedCell) bool { return compareCells(a, b) == 0 })
+	s.dropCells()
 	return nil
 }
 
-// Cells returns the cells that have a value, row by row from left to right.
-func (s *Sheet) Cells() iter.Seq[Cell] {
-	return func(yield func(Cell) bool) {
-		for _, c := range s.cells {
-			if !yield(s.expand(c)) {
-				return
-			}
-		}
-	}
+func (s *Sheet) dropCells() {
+	s.cells = s.cells[:0]
+	s.own.reset()
+	s.old.reset()
 }
 
 var errorNames = map[uint64]string{0: "#NULL!", 7: "#DIV/0!", 15: "#VALUE!", 23: "#REF!", 29: "#NAME?", 36: "#NUM!"}

@@ -252,12 +252,23 @@ func appendUTF16(text, wide []byte) []byte {
 	return text
 }
 
-// detectCharset finds the encoding of the strings before BIFF8. Programs write GBK or UTF-8, whatever they declare.
-func detectCharset(text []byte) textfile.Charset {
-	if utf8.Valid(text) && bytes.ContainsFunc(text, func(c rune) bool { return c >= 0x800 }) {
-		return textfile.UTF8
+// voteForUTF8 returns 1 if a string before BIFF8 looks like UTF-8, -1 if it is not UTF-8, and otherwise 0. Programs
+// write GBK or UTF-8, whatever they declare, and may shorten a string in the middle of a character.
+func voteForUTF8(text []byte) int {
+	switch {
+	case !utf8.Valid(text):
+		return -1
+	case bytes.ContainsFunc(text, func(c rune) bool { return c >= 0x800 }):
+		return 1
 	}
-	return textfile.GB18030
+	return 0
+}
+
+func chooseDecoder(votes int) transform.Transformer {
+	if votes > 0 {
+		return textfile.UTF8.Decoder()
+	}
+	return textfile.GB18030.Decoder()
 }
 
 func decode(decoder transform.Transformer, text []byte) string {

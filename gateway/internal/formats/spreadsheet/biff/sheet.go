@@ -29,9 +29,15 @@ type Sheet struct {
 	MayStrike     bool     // conditional formatting can strike through cells
 
 	book     *Workbook
-	cells    []storedCell
-	own, old stringList // the strings that are not shared, in UTF-8 and in the file's encoding
+	start    int64
+	cells    []storedCell // that have not been dropped
+	own, old stringList   // their strings that are not shared, in UTF-8 and in the file's encoding
 	decoder  transform.Transformer
+	endRow   func() error // is called before a cell of another row is read
+
+	cellCount int
+	unordered bool // a row follows a later one
+	votes     int  // of the old strings, for UTF-8
 
 	hiddenRows      map[int]bool // of the rows that have a record
 	hiddenByDefault bool
@@ -48,21 +54,29 @@ func (s *Sheet) IsHiddenRow(row int) bool {
 	return hidden || !known && s.hiddenByDefault
 }
 
-// ReadSheet reads the sheet with an index in Sheets. A chart has no cells. Errors are as for Open.
+// ReadSheet checks the sheet with an index in Sheets, and returns what it has besides its cells. Errors are as for
+// Open.
 func (w *Workbook) ReadSheet(index int) (*Sheet, error) {
+	s := w.newSheet(w.Sheets[index].start)
+	s.endRow = func() error { s.dropCells(); return nil }
+	return s, s.readRecords()
+}
+
+func (w *Workbook) newSheet(start int64) *Sheet {
+	return &Sheet{book: w, start: start, hiddenRows: map[int]bool{}, comment: -1, commentTexts: map[int][]string{}}
+}
+
+func (s *Sheet) readRecords() error {
 	const module, chart = 0x06, 0x20
-	const usualCellSize = 14
-	at, _ := slices.BinarySearch(w.starts, w.Sheets[index].start)
-	r := newReader(w.stream, w.starts[at], w.starts[at+1])
-	s := &Sheet{book: w, hiddenRows: map[int]bool{}, comment: -1, commentTexts: map[int][]string{}}
+	at, _ := slices.BinarySearch(s.book.starts, s.start)
+	r := newReader(s.book.stream, s.start, s.book.starts[at+1])
 	if !r.next() || !isBOF(r.id) || !r.has(4) {
 		r.fail(ErrCorrupted)
-		return nil, r.err
+		return r.err
 	}
 	if kind := u16(r.data, 2); kind == module || kind == chart {
-		return s, nil
+		return nil
 	}
-	s.cells = make([]storedCell, 0, min(w.starts[at+1]-w.starts[at], reservedMax)/usualCellSize)
 	for depth := 1; depth > 0 && r.next(); {
 		switch {
 		case isBOF(r.id): // an embedded chart
@@ -74,15 +88,12 @@ func (w *Workbook) ReadSheet(index int) (*Sheet, error) {
 		}
 	}
 	if r.err != nil {
-		return nil, r.err
+		return r.err
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.commentTexts)) {
 		s.Notes = append(s.Notes, s.commentTexts[id]...)
 	}
-	if err := checkEnd(r); err != nil {
-		return nil, err
-	}
-	return s, s.finishCells()
+	return checkEnd(r)
 }
 
 func (s *Sheet) readRecord(r *reader) {
