@@ -30,6 +30,8 @@ func settingOf(isOn bool) setting {
 type declarations struct {
 	undisplayed, invisible, flat, narrow, struck, red setting
 
+	overflows setting // the cell spans columns only because its text is too long for its own
+
 	format   string
 	pageText string // the header and footer of a printed page
 }
@@ -40,6 +42,7 @@ func (d declarations) over(weaker declarations) declarations {
 		undisplayed: cmp.Or(d.undisplayed, weaker.undisplayed), invisible: cmp.Or(d.invisible, weaker.invisible),
 		flat: cmp.Or(d.flat, weaker.flat), narrow: cmp.Or(d.narrow, weaker.narrow),
 		struck: cmp.Or(d.struck, weaker.struck), red: cmp.Or(d.red, weaker.red), format: cmp.Or(d.format, weaker.format),
+		overflows: cmp.Or(d.overflows, weaker.overflows),
 	}
 }
 
@@ -85,6 +88,8 @@ func parseDeclarations(text string) declarations {
 			d.struck = settingOf(lower != "none")
 		case "color":
 			d.red = settingOf(isRed(lower))
+		case "mso-ignore":
+			d.overflows = settingOf(lower == "colspan")
 		case "mso-number-format":
 			d.format = unescapeCSS(value)
 		case "vnd.ms-excel.numberformat":

@@ -25,6 +25,16 @@ var webPages = map[string]string{
 		"\n1 a|b|~<|c\n2 a~^|d|e|c~^\n3 f|||c~^\n4 g",
 	"<table><tr><td>a<td>b<td>c<tr><td>1<td hidden>2<td>3<td>4</table>": "" +
 		" hides B\n1 a|b|c\n2 1|2|3~!|4~!",
+	"<table><tr><td>a<td hidden>b<td>c<td>d<tr><td>1<td>2<td>3</table>": "" +
+		" hides B\n1 a|b|c|d\n2 1|2~!|3~!",
+	"<table><tr><td colspan=2>a<td colspan=2>b<tr><td hidden>c<td>d<td>e<td>f<td>g<tr><td hidden>1<td>2<td>3<td>4<td>5" +
+		"</table>": " hides A\n1 a|~<|b|~<\n2 c|d|e|f|g\n3 1|2|3|4|5",
+	// Excel writes a text that overflows into an empty cell as a span.
+	"<table><td colspan=2 style='mso-ignore:colspan'>a<td>b</table>": "" +
+		"\n1 a||b",
+	// A menu was included with its own head and body.
+	"<table><tr><td>a<td><html><body>b</body></html></table>": "" +
+		"\n1 a|b",
 	// A list in a layout, and a layout in a cell.
 	"<table><tr><td>menu<td rowspan=2>title<table><tr><td>a<td>b<tr><td><table><td>c</table><td>d</table></table>": "" +
 		"\n1 menu\n2 title\n3 a|b\n4 c|d",
@@ -163,6 +173,17 @@ func TestCutOffMarkupIsRejected(t *testing.T) {
 	} {
 		for end := range len(whole) {
 			expectBook(t, whole[:end], "error: ")
+		}
+	}
+}
+
+// TestInterruptedExportIsRejected: a server that fails during an export appends its error page, whose end tags
+// do not complete the list.
+func TestInterruptedExportIsRejected(t *testing.T) {
+	t.Parallel()
+	for _, list := range []string{"<table><tr><td>a<td>b</td></tr>", "<html><body><table><tr><td>a<td>8"} {
+		for _, page := range []string{"<html><body></body></html>", "<HTML><p>x<table><td>y</table></HTML>"} {
+			expectBook(t, list+page, "error: cut off")
 		}
 	}
 }

@@ -198,8 +198,8 @@ func (p *page) start(tag string) {
 		p.breakLine()
 	}
 	switch tag {
-	case "body":
-		p.needsEnd = true
+	case "html", "body": // A server that fails during an export appends its error page.
+		p.needsEnd, p.table().interrupted = p.needsEnd || tag == "body", true
 	case "frameset", "frame":
 		p.hasFrames = true
 		return
@@ -331,6 +331,9 @@ func (p *page) end(tag string) {
 	if tag == "body" || tag == "html" {
 		p.ended = true
 		return
+	}
+	if tag == "table" {
+		p.table().interrupted = false
 	}
 	for i := len(p.open) - 1; i > 0; i-- {
 		p.work += searchCost

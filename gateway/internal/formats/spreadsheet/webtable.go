@@ -15,8 +15,12 @@ type webTable struct {
 	values int
 	held   []webRow // until it is known which it is
 
+	interrupted bool // another page began in it, so only its own end tag shows that it is complete
+
+	shownWidth  int   // visible columns of the last row that was mostly filled and fitted the rows above
+	usualHidden []int // the columns of that row's hidden cells
+
 	columns int // that its col elements have described
-	width   int // of the last row that had several values and fitted the rows above
 	row     webRow
 	inRow   bool
 	next    int          // the column of the next cell
@@ -27,6 +31,7 @@ type webTable struct {
 
 	inCell  bool
 	cell    placedCell
+	covers  int // the empty columns into which the cell's text overflows
 	content webContent
 }
 
@@ -76,8 +81,7 @@ func (p *page) startTablePart(tag string) {
 			p.open = append(p.open, element{selector{tag: "tr"}, p.top().look})
 			t.startRow(p.top().hidden)
 		}
-		p.push(tag)
-		p.startCell()
+		p.startCell(p.push(tag))
 	case "tr":
 		d := p.push(tag)
 		t.startRow(p.top().hidden || d.flat == on || d.flat == unset && p.tokens.Count("height", 1) == 0)
@@ -118,6 +122,9 @@ func (p *page) startTable() {
 func (p *page) endTable() {
 	p.endParagraph()
 	t := p.table()
+	if t.interrupted {
+		p.fail(errCutOff())
+	}
 	p.tables = p.tables[:len(p.tables)-1]
 	outer := &p.table().content
 	for _, row := range t.held {
@@ -169,7 +176,7 @@ func (t *webTable) place(c placedCell) {
 	}
 }
 
-func (p *page) startCell() {
+func (p *page) startCell(d declarations) {
 	const spanMax = 1000 // as in a browser
 	p.repeatAbove(0)
 	t, l := p.table(), &p.top().look
@@ -180,7 +187,9 @@ func (p *page) startCell() {
 	if len(t.above) > 0 {
 		t.cell.across = min(t.cell.across, t.above[0].at-t.next-1)
 	}
-	t.inCell = true
+	if t.inCell, t.covers = true, 0; d.overflows == on {
+		t.covers, t.cell.across = t.cell.across, 0
+	}
 	t.content.begin(p.tokens, *l)
 	t.content.hiddenCell = l.hidden && !t.row.hidden
 }
@@ -195,7 +204,8 @@ func (p *page) endCell() {
 	if hidden && len(t.hidden) < columnsMax {
 		t.hidden = append(t.hidden, t.cell.at)
 	}
-	if t.place(t.cell); t.cell.isEmpty() {
+	t.place(t.cell)
+	if t.next += t.covers; t.cell.isEmpty() {
 		return
 	}
 	if t.row.values, t.values = t.row.values+1, t.values+1; t.values > 1 && !t.isText {
@@ -221,17 +231,19 @@ func (p *page) endRow() {
 }
 
 // checkAlignment marks the values that a browser shows under other headings than a spreadsheet does. A hidden cell
-// takes a column only in the spreadsheet, which matters if the header has no cell for it.
+// takes a column only in the spreadsheet, which matters if the header and the row do not have the same ones.
 func (t *webTable) checkAlignment() {
-	switch {
-	case len(t.hidden) > 0 && t.next-len(t.hidden) == t.width:
+	switch shown := t.next - len(t.hidden); {
+	case shown == t.shownWidth && !slices.Equal(t.hidden, t.usualHidden):
 		for i := range t.row.cells {
-			if c := &t.row.cells[i]; c.at > t.hidden[0] {
+			c := &t.row.cells[i]
+			own, _ := slices.BinarySearch(t.hidden, c.at)
+			if usual, unseen := slices.BinarySearch(t.usualHidden, c.at); own != usual || unseen {
 				c.format = formatDiffers
 			}
 		}
-	case t.row.values > 1:
-		t.width = t.next
+	case t.row.values > 1 && 2*len(t.row.cells) > t.next:
+		t.shownWidth, t.usualHidden = shown, append(t.usualHidden[:0], t.hidden...)
 	}
 }
 
