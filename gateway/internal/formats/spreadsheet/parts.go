@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
 
 const (
@@ -136,7 +138,7 @@ func (b *workbook) decodePart(name string, into any) error {
 		return err
 	}
 	r.left = partMax
-	if err = r.xml.Decode(into); err != nil {
+	if err = xml.NewDecoder(r.bytes).Decode(into); err != nil {
 		return r.failure()
 	}
 	return nil
@@ -147,7 +149,12 @@ type partReader struct {
 	packed io.Reader
 	left   int // bytes that may be read until the caller has a complete element
 	bytes  *bufio.Reader
-	xml    *xml.Decoder
+	tokens *tags.Scanner
+
+	kind tags.Kind // of the current token
+	name []byte    // of the current tag, in lower case without a prefix
+
+	malformed bool // an unescaped < has swallowed a tag
 }
 
 func (b *workbook) openPart(name string) (*partReader, error) {
@@ -160,7 +167,7 @@ func (b *workbook) openPart(name string) (*partReader, error) {
 	}
 	r := &partReader{packed: packed, left: elementMax}
 	r.bytes = bufio.NewReaderSize(r, 32<<10)
-	r.xml = xml.NewDecoder(r.bytes)
+	r.tokens = tags.NewScanner(r.bytes, true)
 	return r, nil
 }
 
@@ -173,9 +180,26 @@ func (r *partReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// next moves to the next token. A tag that closes itself becomes a start tag and an end tag.
+func (r *partReader) next() bool {
+	if r.kind == tags.Start && r.tokens.Kind == tags.SelfClosing {
+		r.kind = tags.End
+		return true
+	}
+	ok := r.tokens.Scan()
+	if r.kind, r.name = r.tokens.Kind, tags.WithoutPrefix(r.tokens.Name); r.kind == tags.SelfClosing {
+		r.kind = tags.Start
+	}
+	r.malformed = ok && r.kind == tags.Start && bytes.IndexByte(r.tokens.Raw()[1:], '<') >= 0
+	return ok && !r.malformed
+}
+
+// attribute returns a value of the current tag. The name is in lower case.
+func (r *partReader) attribute(name string) string { return string(r.tokens.Value(name)) }
+
 // failure is the error for XML that could not be parsed.
 func (r *partReader) failure() error {
-	if r.left < 0 {
+	if r.left < 0 || errors.Is(r.tokens.Err(), tags.ErrTooLong) {
 		return errTooLarge()
 	}
 	return errDamaged()
@@ -200,50 +224,47 @@ func (c *content) endValue() {
 func (r *partReader) readContent(end string, c *content) error {
 	*c = content{text: c.text[:0], first: c.first[:0]}
 	inText, phonetic := false, false
-	for {
-		token, err := r.xml.RawToken()
-		if err != nil {
-			return r.failure()
-		}
-		switch t := token.(type) {
-		case xml.StartElement:
-			name := t.Name.Local
-			phonetic = phonetic || name == "rPh"
-			inText = !phonetic && (name == "v" || name == "t")
-			c.noteElement(&t, inText)
-		case xml.CharData:
-			if inText {
-				c.text = append(c.text, t...)
-			}
-		case xml.EndElement:
-			if t.Name.Local == end {
-				c.endValue()
-				c.text = append(c.text[:0], c.first...)
-				return nil
-			}
-			inText, phonetic = false, phonetic && t.Name.Local != "rPh"
+	for r.next() {
+		switch {
+		case r.kind == tags.Start:
+			phonetic = phonetic || string(r.name) == "rph"
+			inText = !phonetic && (string(r.name) == "v" || string(r.name) == "t")
+			c.noteElement(r, inText)
+		case r.kind == tags.Text && inText:
+			c.text = append(c.text, r.tokens.Text()...)
+		case r.kind != tags.End:
+		case string(r.name) == end:
+			c.endValue()
+			c.text = append(c.text[:0], c.first...)
+			return nil
+		default:
+			inText, phonetic = false, phonetic && string(r.name) != "rph"
 		}
 	}
+	return r.failure()
 }
 
-func (c *content) noteElement(e *xml.StartElement, isText bool) {
-	if name := e.Name.Local; name == "v" || name == "is" {
+func (c *content) noteElement(r *partReader, isText bool) {
+	switch c.hasValue = c.hasValue || isText; string(r.name) {
+	case "v", "is":
 		c.endValue()
 		c.text = c.text[:0]
+	case "f":
+		c.formula = true
+	case "strike":
+		c.struck = c.struck || (&switchElement{r.attribute("val")}).isOn()
 	}
-	c.hasValue = c.hasValue || isText
-	c.formula = c.formula || e.Name.Local == "f"
-	c.struck = c.struck || e.Name.Local == "strike" && (&switchElement{attribute(e, "val")}).isOn()
 }
 
 var escapedCharacter = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
 
-// String decodes the characters that a workbook writes as _x000D_.
+// String decodes line ends, and the characters that a workbook writes as _x000D_.
 func (c *content) String() string {
-	if !bytes.Contains(c.text, []byte("_x")) {
-		return string(c.text)
+	text := strings.ReplaceAll(string(c.text), "\r\n", "\n")
+	if !strings.Contains(text, "_x") {
+		return text
 	}
-	return escapedCharacter.ReplaceAllStringFunc(string(c.text), func(s string) string {
+	return escapedCharacter.ReplaceAllStringFunc(text, func(s string) string {
 		code, err := strconv.ParseUint(s[2:6], 16, 16)
 		if err != nil {
 			return s
@@ -252,32 +273,20 @@ func (c *content) String() string {
 	})
 }
 
-func attribute(e *xml.StartElement, name string) string {
-	for _, a := range e.Attr {
-		if a.Name.Local == name {
-			return a.Value
-		}
-	}
-	return ""
-}
-
 // eachElement visits the start tags up to the end of the part.
-func (r *partReader) eachElement(visit func(*xml.StartElement) error) error {
-	for {
-		r.left = elementMax
-		token, err := r.xml.RawToken()
-		if errors.Is(err, io.EOF) {
-			return nil
+func (r *partReader) eachElement(visit func() error) error {
+	for r.left = elementMax; r.next(); r.left = elementMax {
+		if r.kind != tags.Start {
+			continue
 		}
-		if err != nil {
-			return r.failure()
-		}
-		if e, ok := token.(xml.StartElement); ok {
-			if err = visit(&e); err != nil {
-				return err
-			}
+		if err := visit(); err != nil {
+			return err
 		}
 	}
+	if r.tokens.Err() != nil || r.malformed {
+		return r.failure()
+	}
+	return nil
 }
 
 func (b *workbook) readStrings(name string) error {
@@ -286,8 +295,8 @@ func (b *workbook) readStrings(name string) error {
 		return err
 	}
 	var c content
-	return r.eachElement(func(e *xml.StartElement) error {
-		if e.Name.Local != "si" {
+	return r.eachElement(func() error {
+		if string(r.name) != "si" {
 			return nil
 		}
 		failed := r.readContent("si", &c)

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/xml"
 	"errors"
 	"io"
 	"regexp"
@@ -14,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"gongji/gateway/internal/formats/spreadsheet/tags"
 )
 
 type sheetSource struct {
@@ -52,16 +53,15 @@ func (s *sheetSource) readTail(name string) error {
 	if err = r.skipRows(); err != nil {
 		return err
 	}
-	return r.eachElement(func(e *xml.StartElement) error {
-		switch e.Name.Local {
-		case "mergeCell":
-			return s.addMerge(attribute(e, "ref"))
-		case "cfRule":
-			s.extras.mayStrike = s.extras.mayStrike || s.book.strikeRules[attribute(e, "dxfId")]
-		case "oddHeader", "oddFooter", "firstHeader", "firstFooter":
-			token, failed := r.xml.RawToken()
-			if text, ok := token.(xml.CharData); ok && failed == nil {
-				return s.extras.addNote(string(text))
+	return r.eachElement(func() error {
+		switch string(r.name) {
+		case "mergecell":
+			return s.addMerge(r.attribute("ref"))
+		case "cfrule":
+			s.extras.mayStrike = s.extras.mayStrike || s.book.strikeRules[r.attribute("dxfid")]
+		case "oddheader", "oddfooter", "firstheader", "firstfooter":
+			if r.next() && r.kind == tags.Text {
+				return s.extras.addNote(string(r.tokens.Text()))
 			}
 		}
 		return nil
@@ -126,91 +126,78 @@ func (s *sheetSource) readTexts(part, element string, add func(cell, text string
 	if s.book.parts[part].UncompressedSize64 > partMax {
 		return errTooLarge()
 	}
-	return r.eachElement(func(e *xml.StartElement) error {
-		if e.Name.Local != element {
+	return r.eachElement(func() error {
+		if string(r.name) != element {
 			return nil
 		}
+		cell := r.attribute("ref")
 		if failed := r.readContent(element, &s.content); failed != nil {
 			return failed
 		}
-		return add(attribute(e, "ref"), s.content.String())
+		return add(cell, s.content.String())
 	})
 }
 
 func (s *sheetSource) nextRow() (rawRow, error) {
-	for s.part != nil {
-		token, err := s.part.xml.RawToken()
-		if err != nil {
-			return rawRow{}, s.part.failure()
-		}
-		switch t := token.(type) {
-		case xml.StartElement:
-			if err = s.startElement(&t); err != nil {
+	for r := s.part; s.part != nil; {
+		switch {
+		case !r.next():
+			return rawRow{}, r.failure()
+		case r.kind == tags.Start:
+			if err := s.startElement(r); err != nil {
 				return rawRow{}, err
 			}
-		case xml.EndElement:
-			if t.Name.Local == "row" {
-				return s.endRow()
-			}
-			if t.Name.Local == "sheetData" {
-				s.part = nil
-			}
+		case r.kind != tags.End:
+		case string(r.name) == "row":
+			return s.endRow()
+		case string(r.name) == "sheetdata":
+			s.part = nil
 		}
 	}
 	return rawRow{}, io.EOF
 }
 
-// numberOr returns the integer in an attribute, or a default if there is none.
-func numberOr(e *xml.StartElement, name string, otherwise int) int {
-	if text := attribute(e, name); text != "" {
-		if n, err := strconv.Atoi(text); err == nil {
-			return n
-		}
-	}
-	return otherwise
-}
-
 // isInvisible reports whether a row or a column is hidden, or is too small to show anything.
-func isInvisible(e *xml.StartElement, size string) bool {
-	whole, _, _ := strings.Cut(attribute(e, size), ".")
-	return isTrue(attribute(e, "hidden")) || whole == "0"
+func (r *partReader) isInvisible(size string) bool {
+	return isTrue(r.attribute("hidden")) || r.tokens.Count(size, 1) == 0
 }
 
-func (s *sheetSource) startElement(e *xml.StartElement) error {
-	switch e.Name.Local {
+func (s *sheetSource) startElement(r *partReader) error {
+	switch string(r.name) {
 	case "col":
-		if isInvisible(e, "width") {
-			s.extras.hideColumns(numberOr(e, "min", 0)-1, min(numberOr(e, "max", 0), columnsMax)-1)
+		if r.isInvisible("width") {
+			s.extras.hideColumns(r.tokens.Count("min", 0)-1, r.tokens.Count("max", 0)-1)
 		}
 	case "row":
-		n := numberOr(e, "r", s.row.number+1)
+		n := r.tokens.Count("r", s.row.number+1)
 		if n <= s.row.number || n > RowsMax {
 			return errDamaged()
 		}
-		s.beginRow(n, isInvisible(e, "ht"))
-		s.part.left, s.column = elementMax, 0
+		s.beginRow(n, r.isInvisible("ht"))
+		r.left, s.column = elementMax, 0
 	case "c":
-		return s.readCell(e)
+		return s.readCell(r)
 	}
 	return nil
 }
 
-func (s *sheetSource) readCell(e *xml.StartElement) error {
+func (s *sheetSource) readCell(r *partReader) error {
 	s.column++
 	var err error
-	if ref := attribute(e, "r"); ref != "" {
+	if ref := r.attribute("r"); ref != "" {
 		s.column, err = excelize.ColumnNameToNumber(strings.TrimRight(ref, "0123456789"))
 	}
 	if err != nil || s.column < 1 || s.column > excelize.MaxColumns {
 		return errDamaged()
 	}
-	if err = s.part.readContent("c", &s.content); err != nil {
+	kind, style := r.attribute("t"), r.tokens.Count("s", 0)
+	if err = r.readContent("c", &s.content); err != nil {
 		return err
 	}
 	if s.content.differs {
 		return errTwoValues(s.row.number, s.column-1)
 	}
-	c, err := s.book.makeCell(&s.content, attribute(e, "t"), numberOr(e, "s", 0))
+	c, err := s.book.makeCell(&s.content, kind, style)
 	if !c.isEmpty() {
 		s.addCell(s.column-1, c)
 	}
@@ -219,7 +206,7 @@ func (s *sheetSource) readCell(e *xml.StartElement) error {
 
 func (b *workbook) makeCell(content *content, kind string, style int) (rawCell, error) {
 	c := rawCell{text: content.String()}
-	if style >= 0 && style < len(b.styles) {
+	if style < len(b.styles) {
 		c.format, c.flags = b.styles[style].format, b.styles[style].flags
 	}
 	c.flags.set(flagStruck, content.struck)

@@ -223,8 +223,12 @@ func newLines(r io.Reader) *lines {
 	s := bufio.NewScanner(r)
 	s.Buffer(make([]byte, 0, 4096), lineMax)
 	l := &lines{scan: s, budget: lineMax}
+	searched := 0 // bytes of a long line, which arrives in many pieces
 	s.Split(func(data []byte, atEOF bool) (int, []byte, error) {
-		length, line := splitLine(data, atEOF)
+		length, line := splitLine(data, searched, atEOF)
+		if searched = 0; length == 0 {
+			searched = max(len(data)-1, 0)
+		}
 		l.unended = length > 0 && length == len(line)
 		return length, line, nil
 	})
@@ -232,9 +236,9 @@ func newLines(r io.Reader) *lines {
 }
 
 // splitLine takes \n, \r\n, and the \r alone that old programs write.
-func splitLine(data []byte, atEOF bool) (int, []byte) {
-	for i, b := range data {
-		switch {
+func splitLine(data []byte, from int, atEOF bool) (int, []byte) {
+	for i := from; i < len(data); i++ {
+		switch b := data[i]; {
 		case b == '\n':
 			return i + 1, data[:i]
 		case b == '\r' && i+1 < len(data) && data[i+1] == '\n':

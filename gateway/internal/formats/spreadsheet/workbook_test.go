@@ -133,18 +133,36 @@ func TestDamagedWorkbook(t *testing.T) {
 	}
 }
 
-func zipFile(t *testing.T, name, text string) []byte {
+// TestSheetXML (R-38): every way to write a cell in XML gives its value, and a text that was not escaped is rejected.
+func TestSheetXML(t *testing.T) {
+	t.Parallel()
+	for cells, want := range map[string]string{
+		`<c/><x:c t="inlineStr"><x:is><x:t>a&amp;&#x5f20;<![CDATA[<]]>` + "\r\nb</x:t></x:is></x:c>": "[S]\n1 |a&张<\nb~t",
+		`<c r="B1" t="str"><f/><v/></c><c><f>1</f></c><c t='n' ><v>8<!-- -->0</v></c >`:              "[S]\n1 ||~f|80~n",
+		`<c t="str"><v>80<a</v></c>`: "error: corrupted",
+	} {
+		expectBook(t, string(zipFile(t,
+			"xl/workbook.xml", `<workbook><sheets><sheet name="S" id="1"/></sheets></workbook>`,
+			"xl/_rels/workbook.xml.rels", `<Relationships><Relationship Id="1" Target="s.xml"/></Relationships>`,
+			"xl/s.xml", "<worksheet><sheetData><row>"+cells+"</row></sheetData></worksheet>")), want)
+	}
+}
+
+// zipFile takes the name and the text of each part.
+func zipFile(t *testing.T, parts ...string) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
-	w, err := z.Create(name)
-	if err != nil {
-		t.Fatal(err)
+	for part := range slices.Chunk(parts, 2) {
+		w, err := z.Create(part[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err = w.Write([]byte(part[1])); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if _, err = w.Write([]byte(text)); err != nil {
-		t.Fatal(err)
-	}
-	if err = z.Close(); err != nil {
+	if err := z.Close(); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
