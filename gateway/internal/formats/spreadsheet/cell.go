@@ -73,11 +73,14 @@ type Cell struct {
 
 // isBlank also takes what looks like a blank: full-width and no-break blanks, and characters without a width.
 func isBlank(r rune) bool {
-	return unicode.IsSpace(r) ||
-		r >= utf8.RuneSelf && strings.ContainsRune("\u200b\u200c\u200d\u2060\ufeff\u3164\u00ad", r)
+	switch r {
+	case '\u200b', '\u200c', '\u200d', '\u2060', '\ufeff', '\u3164', '\u00ad':
+		return true
+	}
+	return r <= '\u3000' && unicode.IsSpace(r) // Most Chinese characters follow the last space.
 }
 
-func isBlankText(s string) bool { return strings.TrimFunc(s, isBlank) == "" }
+func isBlankText(s string) bool { return strings.TrimLeftFunc(s, isBlank) == "" }
 
 // cleanText removes blanks and the marks that force a value to be text: an apostrophe, or ="…". It reports whether
 // there was such a mark.
