@@ -41,7 +41,7 @@ type changeover struct {
 func (f *mixedFederation) changeOver() {
 	c := f.prepareChangeover()
 	began := time.Now()
-	c.runInRegions("gongji_effects_version 11")
+	c.runInRegions(strings.TrimSpace(newestEffects))
 	c.runInRegions("gongji.in.")
 	c.runInOffice("version 2 is published")
 	c.awaitRoute("inbox")

@@ -190,6 +190,18 @@ type AuditGrant struct {
 	// nil if the wallet ended before statements had such rows, and in the audit of release 0.3.0 or older.
 	Returned *int64    `json:"returned,omitempty"`
 	EndedAt  time.Time `json:"ended_at,omitzero"` // of the wallet; later refunds go directly to the account
+
+	Imported *AuditImported `json:"imported,omitempty"`
+}
+
+// AuditImported is what an old system had paid under a grant that was imported from it.
+type AuditImported struct {
+	At          time.Time `json:"at"`
+	Month       int       `json:"month"` // of the used amounts, as year*100 + month
+	UsedYear    int64     `json:"used_year"`
+	UsedMonth   int64     `json:"used_month"`
+	BenefitYear int       `json:"benefit_year"`
+	QuotaUsed   int64     `json:"quota_used"` // without the wallet's remainder
 }
 
 // AuditBill is what the payments of one bill hold or took together.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/support/bilingual"
@@ -36,6 +37,7 @@ type fileChoice struct {
 	SaveMapping  string   `placeholder:"FILE" help:"Save the layout and your answers, or a proposal to review."`
 
 	decided mapping.Mapping
+	today   date.Date
 	done    <-chan struct{}
 }
 
@@ -59,12 +61,12 @@ type doubt struct {
 }
 
 func (c *fileChoice) choice() spreadsheet.Choice {
-	return spreadsheet.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn, Mapping: c.decided, Done: c.done}
+	return spreadsheet.Choice{Sheet: c.Sheet, Ignore: c.IgnoreColumn, Mapping: c.decided, Today: c.today, Done: c.done}
 }
 
 // checkFile is described at fileChoice. undone says what does not happen if the file is rejected.
 func (c *fileChoice) checkFile(ctx context.Context, p *Program, undone bilingual.Text, read fileReader) error {
-	c.done = ctx.Done()
+	c.today, c.done = date.Of(p.now()), ctx.Done()
 	if err := errors.Join(c.loadMapping(p), c.checkSaveTarget()); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func TestAnswersAreAppliedAndSaved(t *testing.T) {
 		{replace(entryList, "金额", "划拨", ".", ""), "1\n分\n", "credit: 2, 300.75"},
 		{"单位：分\n" + replace(personList, ".", ""), "2\n", "余额合计: 300.75"},
 		{widen(personList, "卡状态", "已激活", "未激活"), "ignore\n", "余额合计: 300.75"},
-		{widen(personList, "联网", "是", "否"), "skip\nread\n", "余额合计: 100.50"},
+		{widen(personList, "是否联网", "是", "否"), "skip\nread\n", "余额合计: 100.50"},
 		{replace(personList, personHead, "XM,SFZH,XZ,ZT,YE"), "1\n1\n1\n1\n1\n", "余额合计: 300.75"},
 		{widen(placeList, "合同止期", "20251231", "20991231"), "valid_until\n", "2025-12-31"},
 		{widen(placeList, "截止日期", "无固定期限", "2099-12-31"), "empty\n", "变更: 2"},

@@ -62,7 +62,7 @@ func (i *grantsImport) Run(ctx context.Context, p *Program) error {
 	err := i.checkFile(ctx, p, bilingual.Text{EN: "nothing was imported", ZH: "未导入任何内容"},
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			file := grantimport.File{
-				Choice: choice, Path: i.File, Today: date.Of(p.now()), AsOf: i.AsOf, Funding: i.Funding,
+				Choice: choice, Path: i.File, AsOf: i.AsOf, Funding: i.Funding,
 				ZeroIsUnlimited: i.ZeroIsUnlimited,
 			}
 			read, about, err := file.Read(refusals)

@@ -238,6 +238,7 @@ func sumHeldTwice(movements []*client.AuditMovement, at int) int64 {
 // moment.
 func (b *regionBooks) checkAccountLimits(a *account) {
 	years, visits, used := map[int]int64{}, map[string]int64{}, map[string]int64{}
+	imported := b.imported.listOf(a)
 	for _, e := range limitEvents(a.holds) {
 		h := e.hold
 		visit := h.VisitRegion + " " + h.VisitID
@@ -249,9 +250,10 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 			continue
 		}
 		rules := rulesAt(b.rules, e.at)
-		if quota, ok := b.quotaFor(a, h); h.Year == a.Year && (!ok || years[h.Year] > quota) {
+		paid := years[h.Year] + a.sumImported(imported, h)
+		if quota, ok := b.quotaFor(a, h); h.Year == a.Year && (!ok || paid > quota) {
 			b.report.addFailure(Limits, "hold %s: account %s paid %d fen in year %d, but its quota is %d", h.ID, a.Account,
-				years[h.Year], h.Year, quota)
+				paid, h.Year, quota)
 		}
 		if limit, ok := rules.VisitLimits[h.Purpose]; ok && visits[visit] > limit {
 			b.report.addFailure(Limits, "hold %s: account %s paid %d fen for one visit, but the limit is %d", h.ID, a.Account,
@@ -323,6 +325,9 @@ func (b *regionBooks) checkGrant(id string, items []grantItem) error {
 	b.checkPayer(&grant, holds)
 	b.checkWallet(&grant, holds, strays)
 	years, months := map[int]int64{}, map[int]int64{}
+	if old := grant.Imported; old != nil {
+		years[old.Month/100], months[old.Month] = old.UsedYear, old.UsedMonth
+	}
 	for _, e := range limitEvents(holds) {
 		h, month := e.hold, calendarMonth(e.hold.CheckedAt)
 		year := month / 100

@@ -16,6 +16,7 @@ type regionBooks struct {
 	accounts *spool[accountItem]
 	grants   *spool[grantItem]
 	clearing *regionClearing
+	imported importedUse
 	end      *client.AuditEnd
 	counts   client.AuditEnd
 
@@ -71,6 +72,7 @@ func (b *regionBooks) addLine(l client.AuditLine) error {
 		return b.accounts.addItem(l.Movement.Account, accountItem{Movement: l.Movement})
 	case l.Grant != nil:
 		b.clearing.grants[l.Grant.ID] = true
+		b.imported.addGrant(l.Grant)
 		err := b.grants.addItem(l.Grant.ID, grantItem{Grant: l.Grant})
 		if l.Grant.Account != "" {
 			err = errors.Join(err, b.accounts.addItem(l.Grant.Account, accountItem{Reserve: l.Grant}))

@@ -132,6 +132,25 @@ func TestEarlierTopUpsUseNoQuota(t *testing.T) {
 	}
 }
 
+// TestImportedAmountsCount (R-38, I-7) spends 150.00 under a grant for 200.00 a year, with a quota of 540.00.
+func TestImportedAmountsCount(t *testing.T) {
+	month := noon.Year()*100 + int(noon.Month())
+	for old, ok := range map[client.AuditImported]bool{
+		{Month: month, UsedYear: 5000, UsedMonth: 1000, BenefitYear: 2026, QuotaUsed: 39000}:       true,
+		{Month: month - 100, UsedYear: 9000, UsedMonth: 9000, BenefitYear: 2025, QuotaUsed: 50000}: true,
+		{Month: month, UsedYear: 5001}:                          false,
+		{Month: month, UsedMonth: 1001}:                         false,
+		{BenefitYear: 2026, QuotaUsed: 39001}:                   false,
+		{BenefitYear: 2026, QuotaUsed: 39001, At: afterNoon(8)}: true,
+	} {
+		p := goodParts()
+		p.grant.Monthly, p.grant.Imported = 16000, &old
+		if r, err := check.Once(t.Context(), p.federation(t)); err != nil || r.OK() != ok {
+			t.Errorf("%+v: %+v, %v", old, r, err)
+		}
+	}
+}
+
 // TestWalletKeepsTheShareOfItsTopUp (R-29, I-7) spends 150.00 after the quota has been lowered to 90.00.
 func TestWalletKeepsTheShareOfItsTopUp(t *testing.T) {
 	for _, tc := range []struct {

@@ -24,12 +24,28 @@ var (
 	dateLike = regexp.MustCompile(`^((19|2[0-9]|99)[0-9]{2}([-/.年](0?[1-9]|1[0-2])($|[^0-9])|` +
 		`[01][0-9][0-3][0-9]($|[^0-9]))|` +
 		`[0-9]{1,2}[-/.][0-9]{1,2}[-/.]20[0-9]{2})`)
+	yearAndMonth = regexp.MustCompile(`^([0-9]{4})[-/.年]([0-9]{1,2})月?$`)
+	// bareSerial is a workbook's count of days that has lost its format.
+	bareSerial = regexp.MustCompile(`^([3-7][0-9]{4}|2958465)$`)
 	// noLimit may stand for the absence of a date: words about time, or zeros.
 	noLimit = regexp.MustCompile(`^(\p{Han}{0,5}[期限今久效]\p{Han}{0,3}|[-0/: ]+)$`)
 )
 
 func (c Cell) isDateLike() bool {
 	return c.raw.isDate() || !c.Empty() && c.Text[0] <= '9' && dateLike.MatchString(c.Text)
+}
+
+// mayLimit reports whether a cell of an unused column may be a date that limits its row. A date that has passed matters
+// only if it is an end.
+func (c Cell) mayLimit(today date.Date) bool {
+	if !c.isDateLike() {
+		return c.column.mayBeEnd && bareSerial.MatchString(c.Text)
+	}
+	day, err := c.Date()
+	if m := yearAndMonth.FindStringSubmatch(c.Text); m != nil {
+		day, err = parseYearFirst(m[1]+"-"+m[2]+"-1"), nil
+	}
+	return c.column.mayBeEnd || err != nil || day > today
 }
 
 // yearMin rejects the dates that a spreadsheet shows for an empty value or a small number.

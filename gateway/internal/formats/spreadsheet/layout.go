@@ -40,6 +40,7 @@ type column struct {
 	twinOf           *usedColumn // the field that has this heading too, or nil
 	mayBe            *usedColumn // the missing field that the heading hints at, or nil
 	mayBeDate        bool        // a date in it may be a missing field
+	mayBeEnd         bool        // so may a date that has passed
 	isFinal          bool        // a rival that claims to be what really counts, so it cannot be zero or empty
 	ignored          bool        // by the user's choice
 	hidden           bool
@@ -47,6 +48,7 @@ type column struct {
 	filled           int // rows with a value
 	firstEmpty       int // the first row that a confirming column leaves empty
 
+	sought   []*usedColumn    // missing fields that its values may fit
 	harmless map[judged]*Rows // cells that raised no doubt, and where the summary lists their rows, or nil
 
 	values     map[string]string // the mapping's decisions, by folded value

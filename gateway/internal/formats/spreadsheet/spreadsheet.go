@@ -19,6 +19,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
@@ -58,6 +59,7 @@ type Column struct {
 	Hints    []string // if the file lacks this column, an unused column with one of these words in its heading may be it
 	Kind     ColumnKind
 	Optional bool   // a file without it is good
+	Sought   bool   // if the file lacks this column, any unused one with a number or one of the Codes may be it
 	Codes    []Code // the values that Row.Code accepts
 	Several  bool   // a cell lists several of the Codes, which Row.CodeOf reads one by one
 	Default  string // the code of rows that have none; it makes the column optional
@@ -68,6 +70,7 @@ type Choice struct {
 	Sheet  string   // of a workbook; "": the only one that has a list
 	Ignore []string // headings or letters of columns that do not affect the rows, whatever they contain
 
+	Today    date.Date // without it, no date counts as past
 	Mapping  mapping.Mapping
 	Done     <-chan struct{} // stops the reading when it is closed; may be nil
 	Progress func(row int)   // is called for each row of the file; may be nil

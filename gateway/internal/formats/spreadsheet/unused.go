@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
@@ -21,9 +22,7 @@ var (
 	otherTime   = regexp.MustCompile(`年初|期初|月初|上[年月期]|[去历当本]年|累计`)
 	finalAmount = regexp.MustCompile(`实|净|合计|总|可用|最终|核定|actual|net|total`)
 	// ownAmount is in the heading of an amount that may be the one for the account, even if the amounts add up.
-	ownAmount = regexp.MustCompile(`[实净扣退冻未]|可用|最终|核定|个账|账户|actual|net`)
-	// recordDate is in the heading of a date that only describes the record.
-	recordDate  = regexp.MustCompile(`更新|修改|创建|录入|导出|经办|成立|出生|updat|updt|creat|crte`)
+	ownAmount   = regexp.MustCompile(`[实净扣退冻未]|可用|最终|核定|个账|账户|actual|net`)
 	flagName    = regexp.MustCompile(`(标[志识记]|flag)$`)
 	outcomeName = regexp.MustCompile(`(情况|结论)$`)
 	countName   = regexp.MustCompile(`[数号额龄级息]$`)
@@ -72,7 +71,9 @@ func (l *layout) relate(c *column, heading string) {
 		case u.at < 0 && containsAny(heading, u.Hints):
 			c.mayBe = u
 		case u.at < 0 && u.Kind == Dates:
-			c.mayBeDate = c.role != roleRemark && !recordDate.MatchString(heading)
+			c.mayBeDate, c.mayBeEnd = c.role != roleRemark, endName.MatchString(heading)
+		case u.at < 0 && u.Sought && !numberName.MatchString(heading):
+			c.sought = append(c.sought, u)
 		}
 	}
 }
@@ -125,8 +126,9 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 	case c.Heading == "" && recordKey.MatchString(c.Text):
 		return c.Refuse(bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"},
 			bilingual.Text{EN: "move it below the first", ZH: "请上下排列"})
-	case column.mayBe != nil, column.mayBeDate && c.isDateLike():
-		return l.refuseAsField(c)
+	}
+	if fields := l.findCandidates(c, t.options.Today); len(fields) > 0 {
+		return l.refuseAsField(c, fields)
 	}
 	l.countEcho(r, c)
 	quotedIn, isHarmless := column.harmless[judged{c.raw, codes}]
@@ -249,13 +251,12 @@ func (t *Table) checkColumn(c *column) {
 func (l *layout) marksRows(c *column) bool {
 	const valuesMax = 4
 	heading := normalize(c.heading)
-	if len(c.seen) == 0 || len(c.seen) > valuesMax || countName.MatchString(heading) {
+	if len(c.seen) == 0 || len(c.seen) > valuesMax || countName.MatchString(heading) || l.hasOwnStatus() {
 		return false
 	}
 	yes, hasBlanks := 0, c.filled < l.records
 	for value := range c.seen {
-		rest := strings.TrimLeft(value, "未不")
-		if rest != value && c.seen[rest]+c.seen["已"+rest] > 0 {
+		if c.hasOpposite(value) {
 			return true
 		}
 		isOne := value == "1" && len(c.seen) == 2 && c.seen["0"]+c.seen["-1"] > 0
@@ -267,9 +268,30 @@ func (l *layout) marksRows(c *column) bool {
 	case outcomeName.MatchString(heading):
 		return yes < len(c.seen) && (len(c.seen) > 1 || l.flagEnding(""))
 	case hasBlanks && c.seen[dateKey] > 0:
-		return slices.ContainsFunc(l.coded, func(u *usedColumn) bool { return u.Codes[0].Sign != 0 })
+		return l.movesMoney()
 	}
 	return yes > 0 && (yes < len(c.seen) || hasBlanks)
+}
+
+// hasOpposite reports whether a value negates or reverses another one of the column, as 反交易 does 正交易.
+func (c *column) hasOpposite(value string) bool {
+	rest := strings.TrimLeft(value, "未不反退撤")
+	return rest != value && rest != "" && slices.ContainsFunc(slices.Collect(maps.Keys(c.seen)), func(other string) bool {
+		_, size := utf8.DecodeRuneInString(other)
+		return other == rest || other[size:] == rest && strings.TrimLeft(other, "未不反退撤") == other
+	})
+}
+
+func (l *layout) movesMoney() bool {
+	return slices.ContainsFunc(l.coded, func(u *usedColumn) bool { return u.Codes[0].Sign != 0 })
+}
+
+// hasOwnStatus reports whether a list of people or institutions has a column that says which rows have ended. No column
+// with an unknown heading can then be that one.
+func (l *layout) hasOwnStatus() bool {
+	return !l.movesMoney() && slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
+		return u.at >= 0 && slices.ContainsFunc(u.Codes, func(c Code) bool { return c.Reverses })
+	})
 }
 
 // flagEnding reports whether a flag gives all rows a code that ends something, and the word, if any, is that code.
@@ -278,28 +300,6 @@ func (l *layout) flagEnding(word string) bool {
 		own := u.codes[normalize(u.Default)]
 		return u.at < 0 && own != nil && own.Reverses && (word == "" || u.codes[strings.TrimPrefix(word, "已")] == own)
 	})
-}
-
-// refuseAsField returns the error of a column that may be an optional field under an unknown heading.
-func (l *layout) refuseAsField(c Cell) *RowError {
-	column := c.column
-	if column.question == nil {
-		fields, proposed := []*usedColumn{column.mayBe}, ""
-		if column.mayBe == nil || column.mayBe.Kind == Dates {
-			fields = slices.DeleteFunc(slices.Clone(l.used), func(u *usedColumn) bool { return u.Kind != Dates })
-			slices.Reverse(fields) // an end matters more than a start
-			slices.SortStableFunc(fields, func(a, b *usedColumn) int {
-				return b.resemblance(c.Heading) - a.resemblance(c.Heading)
-			})
-		}
-		if fields[0].at < 0 && (len(fields) == 1 || fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
-			proposed = fields[0].Name
-		}
-		fields = slices.DeleteFunc(fields, func(u *usedColumn) bool { return u.at >= 0 })
-		l.askColumn(column, proposed, fields...)
-	}
-	return column.rowError(c.Row, bilingual.Format("the column may be %s, but its heading is not known",
-		"该列可能是 %s，但表头无法识别", column.question.Answers[0].Word), column.fixMeaning()).asking(column.question)
 }
 
 func (l *layout) compareTwin(raw rawRow, c Cell) *RowError {

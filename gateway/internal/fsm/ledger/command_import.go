@@ -73,6 +73,16 @@ type GrantOrigin struct {
 	ConsentReference string
 	Rank             int // the position in the order of use; 0 for none
 	Paid             []PaidYear
+	Used             ImportedUse
+}
+
+// ImportedUse is what the old system had paid under a binding. Only audits read it, to check the limits independently.
+type ImportedUse struct {
+	AsOf        date.Date
+	Year        money.Amount
+	Month       money.Amount
+	BenefitYear int
+	Quota       money.Amount // without the part that the wallet's remainder takes
 }
 
 // PaidYear is the last insured year for which a premium of the beneficiary was paid before the import.

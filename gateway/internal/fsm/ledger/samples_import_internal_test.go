@@ -19,7 +19,7 @@ func sampleExplanation() *state.Explanation {
 }
 
 func sampleOrigin() GrantOrigin {
-	return GrantOrigin{"i-1", "CN-7", 2, []PaidYear{{"resident_premium", 2027}}}
+	return GrantOrigin{"i-1", "CN-7", 2, []PaidYear{{"resident_premium", 2027}}, ImportedUse{20_000, 1, 2, 2026, 3}}
 }
 
 func sampleImport() ApproveImport {

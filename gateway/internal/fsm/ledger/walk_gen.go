@@ -487,6 +487,16 @@ func (r *GrantOrigin) Walk(c *record.Coder) {
 	record.Str(c, &r.ConsentReference)
 	record.Int(c, &r.Rank)
 	record.List(c, &r.Paid)
+	c.Sub(&r.Used)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportedUse) Walk(c *record.Coder) {
+	record.Int(c, &r.AsOf)
+	record.Int(c, &r.Year)
+	record.Int(c, &r.Month)
+	record.Int(c, &r.BenefitYear)
+	record.Int(c, &r.Quota)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -145,7 +145,13 @@ func (a *StateExport) writeGrants(v ledger.View) error {
 			ID: g.ID, PerPayment: g.Terms.PerPaymentLimit.Fen(), Annual: g.Terms.AnnualLimit.Fen(),
 			Status: string(g.EffectiveStatus(date.Of(a.c.Now()))), Since: g.ChangedAt, Payer: string(g.Payer),
 		}
-		line.Monthly = g.Terms.MonthlyLimit.Fen()
+		if line.Monthly = g.Terms.MonthlyLimit.Fen(); g.Origin != nil {
+			used := g.Origin.Used
+			line.Imported = &client.AuditImported{
+				At: g.CreatedAt, Month: ledger.MonthOf(used.AsOf), UsedYear: used.Year.Fen(), UsedMonth: used.Month.Fen(),
+				BenefitYear: used.BenefitYear, QuotaUsed: used.Quota.Fen(),
+			}
+		}
 		failed = errors.Join(a.describeReserve(v, g, &line), describeTopUps(v, g, &line), a.describeReturns(v, g, &line))
 		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})
 	})

@@ -3,6 +3,8 @@ package grantimport
 // This file has the columns of a file of grants, and the words that their cells may contain.
 
 import (
+	"strings"
+
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
@@ -71,6 +73,10 @@ func listColumns(funding string) []spreadsheet.Column {
 			}, Headings: []string{"代缴" + premium.word, premium.word + "代缴", "是否代缴" + premium.word}},
 			amount(premium.prefix+"max_amount", premium.word+"代缴上限"),
 			spreadsheet.Column{Name: premium.prefix + "paid_year", Optional: true, Headings: []string{premium.word + "已缴年度"}})
+	}
+	for i := range columns { // A column that is overlooked would restart a limit, or lose a wallet or a mandate.
+		c := &columns[i]
+		c.Sought = c.Kind != spreadsheet.Identifier && c.Name != "channel" && !strings.HasSuffix(c.Name, "_id_type")
 	}
 	return append(columns, spreadsheet.Column{Name: "grant_id", Optional: true, Headings: []string{"网关授权编号"}})
 }

@@ -13,7 +13,6 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
@@ -30,7 +29,6 @@ type File struct {
 	spreadsheet.Choice
 
 	Path            string
-	Today           date.Date
 	AsOf            string // of the rows that have no such day
 	Funding         string // likewise
 	ZeroIsUnlimited bool

@@ -43,6 +43,10 @@ func TestCellsAreRead(t *testing.T) {
 		{columns: "使用顺序", cells: "0", want: "from 1 to 9999"},
 		{columns: "代缴居民医保,居民医保已缴年度", cells: "是,2027年", want: `"resident_premium","mandate":true,"paid_year":2027`},
 		{columns: "居民医保已缴年度", cells: "27", want: "four digits"},
+		{columns: "年内支出", cells: "5", want: "the column may be"},
+		{columns: "YYJE", cells: "120.50", want: "the column may be"},
+		{columns: "保费代扣", cells: "是", want: "the column may be"},
+		{columns: "序号,联系电话,性别,手续费,保费代扣", cells: "1,13800000000,1,0.00,否", want: `"status":"active"`},
 		{columns: "绑定状态", cells: "已解绑", want: `"status":"revoked"`},
 	} {
 		text := strings.TrimSuffix(header+","+c.columns, ",") + "\n" +

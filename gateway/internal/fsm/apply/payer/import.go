@@ -205,6 +205,9 @@ func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *
 			x.AddUse(key, amount)
 		}
 	}
+	g.Origin.Used = ledger.ImportedUse{
+		AsOf: row.AsOf, Year: row.UsedYear, Month: row.UsedMonth, BenefitYear: year, Quota: row.QuotaUsed - counted,
+	}
 	add(ledger.YearUseKey(string(g.Payer), year), row.QuotaUsed-counted)
 	add(ledger.GrantUseKey(g.ID, row.AsOf.Year()), row.UsedYear)
 	add(ledger.MonthUseKey(g.ID, ledger.MonthOf(row.AsOf)), row.UsedMonth)
