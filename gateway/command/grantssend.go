@@ -87,7 +87,7 @@ func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadli
 		request.Parts = append(request.Parts, admin.GrantImportPart{
 			Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
 			WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), UsedMonth: t.UsedMonth.Fen(),
-			QuotaUsed: t.QuotaUsed.Fen(),
+			QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(),
 		})
 	}
 	state, err := postRetrying[admin.GrantImportState](ctx, s, admin.GrantImportsPath, request)

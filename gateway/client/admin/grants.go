@@ -63,6 +63,7 @@ type GrantImportPart struct {
 	UsedYear   int64  `json:"used_year_fen"`
 	UsedMonth  int64  `json:"used_month_fen"`
 	QuotaUsed  int64  `json:"quota_used_fen"`
+	AsOf       string `json:"as_of,omitempty"` // the latest day of any used amounts
 }
 
 // GrantImportState names an import, and its approval request until that is approved.

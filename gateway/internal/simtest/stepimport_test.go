@@ -51,7 +51,7 @@ func (s *swarm) importOnce(m *machine, row admin.GrantRow) (int, string, error) 
 	var out admin.GrantResults
 	err := m.askAdmin(http.MethodPost, admin.GrantImportsPath, s.encode(admin.GrantImport{Parts: []admin.GrantImportPart{{
 		Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
-		WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), QuotaUsed: t.QuotaUsed.Fen(),
+		WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(),
 	}}}), &state)
 	if err == nil {
 		err = m.askAdmin(http.MethodPost, admin.GrantRowsPath,

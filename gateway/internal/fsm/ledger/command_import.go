@@ -38,6 +38,7 @@ type ImportTotals struct {
 	UsedYear   money.Amount
 	UsedMonth  money.Amount
 	QuotaUsed  money.Amount
+	AsOf       date.Date // the latest day of any used amounts
 }
 
 // ImportRecord is an approved import.
@@ -46,7 +47,7 @@ type ImportRecord struct {
 	Approved time.Time
 }
 
-// ImportGrants imports rows one by one. A rejected row changes nothing and does not affect the others.
+// ImportGrants imports rows one by one. A rejected row gets no grant, and does not affect the others.
 type ImportGrants struct {
 	ImportID string // empty for a dry run, which only checks the rows
 	Part     int
@@ -65,6 +66,8 @@ type ImportRow struct {
 	UsedMonth money.Amount
 	QuotaUsed money.Amount // of the payer's annual quota
 	Values    string       // a digest of everything but the people
+	Consent   string       // a digest of the consent's reference
+	IsPartial bool         // the row has been refused a grant, so only what it has paid is counted
 }
 
 // GrantOrigin is what an imported grant keeps from the old system.
@@ -95,4 +98,13 @@ type PaidYear struct {
 type ImportedRow struct {
 	GrantID string // empty if the binding had already ended
 	Values  string
+}
+
+// ImportedSpending is what the rows of one payer and one consent have spent of a year's quota. A corrected file repeats
+// such rows under other keys, so the largest sum of any one import counts, and at least that of the grants.
+type ImportedSpending struct {
+	ImportID string // the latest import with such a row
+	InImport money.Amount
+	InGrants money.Amount
+	Counted  money.Amount
 }

@@ -23,19 +23,20 @@ func sampleOrigin() GrantOrigin {
 }
 
 func sampleImport() ApproveImport {
-	return ApproveImport{"i-1", "app", []ImportPart{{[32]byte{1}, ImportTotals{1, 2, 3, 4, 5, 6, 7}}}, "li", "wang"}
+	return ApproveImport{"i-1", "app", []ImportPart{{[32]byte{1}, ImportTotals{1, 2, 3, 4, 5, 6, 7, 20_000}}}, "li", "wang"}
 }
 
 func sampleImportGrants() *ImportGrants {
 	result := PremiumResult{2027, PremiumPaid, 400, "timeout", "p-1", sampleTime(3)}
 	mandate := Mandate{"m-1", "ltc_premium", 400, MandateActive, sampleTime(1), sampleTime(2), []PremiumResult{result}}
 	return &ImportGrants{"i-1", 3, "li", []ImportRow{
-		{sampleMakeGrant(), "active", sampleOrigin(), []Mandate{mandate}, 20_000, 1, 2, 3, "values"},
+		{sampleMakeGrant(), "active", sampleOrigin(), []Mandate{mandate}, 20_000, 1, 2, 3, "values", "consent", true},
 	}}
 }
 
 func sampleImportRecords() []sample {
 	return []sample{
 		of("import", ImportRecord{sampleImport(), sampleTime(1)}), of("imported row", ImportedRow{"g-1", "values"}),
+		of("imported spending", ImportedSpending{"i-1", 1, 2, 3}), of("paid year", PaidYear{"ltc_premium", 2027}),
 	}
 }

@@ -3,6 +3,8 @@ package ledger
 // This file has the limits and keys of imported grants, and reads them.
 
 import (
+	"slices"
+	"strconv"
 	"time"
 
 	"gongji/federation"
@@ -26,7 +28,27 @@ const (
 	PartImport      = "i" // import ID → ImportRecord
 	PartImportedRow = "r" // key of a row → ImportedRow
 	partLostEnd     = "e" // beneficiary's home, tag of a lost grant → the cause of its revocation
+	// PartCountedRow has the import that last counted a row which is not imported yet, by the row's key.
+	PartCountedRow = "c"
+	partSpending   = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
+	partPaidYear   = "p" // beneficiary, purpose → PaidYear
 )
+
+// SpendingKey is the key of an ImportedSpending under state.KeyImport.
+func SpendingKey(payer string, year int, consent string) string {
+	return partSpending + state.JoinKey(payer, strconv.Itoa(year), consent)
+}
+
+// PaidYearKey is the key under state.KeyImport of the last year for which an old system has paid a person's premium.
+func PaidYearKey(no string, p policy.Purpose) string {
+	return partPaidYear + state.JoinKey(no, string(p))
+}
+
+// HasCountedRow reports whether an import has counted what a row has paid, although the row is not imported.
+func (v View) HasCountedRow(key, importID string) bool {
+	last, _ := v.State.Get(state.Key(state.KeyImport, PartCountedRow+key))
+	return string(last) == importID
+}
 
 // LostEndKey marks a grant that was revoked before a restore lost it. An imported row gives the same tag again.
 func LostEndKey(home federation.Region, grantID string) []byte {
@@ -48,10 +70,15 @@ func (v View) ImportedRow(key string) (*ImportedRow, error) {
 	return state.Read[ImportedRow](v.State, state.KeyImport, PartImportedRow+key)
 }
 
-// IsOver reports whether the binding has ended by a day. Only its use of the payer's quota is then imported.
+// IsOver reports whether the binding has ended by a day. Only what it has paid is then imported.
 func (r *ImportRow) IsOver(today date.Date) bool {
 	until := r.Grant.Terms.ValidUntil
 	return r.Status.Final() || until != 0 && until < today
+}
+
+// HasRecentPremium reports whether the row has paid a premium that could still be requested on a day.
+func (r *ImportRow) HasRecentPremium(today date.Date) bool {
+	return slices.ContainsFunc(r.Origin.Paid, func(p PaidYear) bool { return p.Year >= today.Year()-1 })
 }
 
 // LastPaid returns the last insured year that was paid before the import, or 0. The receiver may be nil.
@@ -76,6 +103,7 @@ func (t *ImportTotals) Add(other ImportTotals) {
 	t.UsedYear += other.UsedYear
 	t.UsedMonth += other.UsedMonth
 	t.QuotaUsed += other.QuotaUsed
+	t.AsOf = max(t.AsOf, other.AsOf)
 }
 
 func (c *ImportGrants) persons() ([]*Person, []*PersonBundle) {

@@ -452,6 +452,7 @@ func (r *ImportTotals) Walk(c *record.Coder) {
 	record.Int(c, &r.UsedYear)
 	record.Int(c, &r.UsedMonth)
 	record.Int(c, &r.QuotaUsed)
+	record.Int(c, &r.AsOf)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -479,6 +480,8 @@ func (r *ImportRow) Walk(c *record.Coder) {
 	record.Int(c, &r.UsedMonth)
 	record.Int(c, &r.QuotaUsed)
 	record.Str(c, &r.Values)
+	record.Str(c, &r.Consent)
+	c.Bool(&r.IsPartial)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -509,6 +512,14 @@ func (r *PaidYear) Walk(c *record.Coder) {
 func (r *ImportedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Values)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportedSpending) Walk(c *record.Coder) {
+	record.Str(c, &r.ImportID)
+	record.Int(c, &r.InImport)
+	record.Int(c, &r.InGrants)
+	record.Int(c, &r.Counted)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -97,6 +97,9 @@ func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.App
 			Rows: p.Rows, Open: p.Open, Mandates: p.Mandates, WalletLeft: money.Amount(p.WalletLeft),
 			UsedYear: money.Amount(p.UsedYear), UsedMonth: money.Amount(p.UsedMonth), QuotaUsed: money.Amount(p.QuotaUsed),
 		}}
+		if part.Totals.AsOf, err = date.Parse(p.AsOf); err != nil && p.AsOf != "" {
+			return nil, invalid
+		}
 		if part.Fingerprint, err = s.Vault.Fingerprint(digest); err != nil {
 			return nil, err
 		}

@@ -16,6 +16,12 @@ func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
 	if c.Platform != "" {
 		manager = say("由平台 %s 管理这些授权", "The platform %s manages these grants", c.Platform)
 	}
+	used := say("没有已用金额：各项限额重新起算", "There are no used amounts, so all limits start at zero")
+	if t.AsOf != 0 {
+		used = say("截至 %s，本年已用 ¥%s，本月已用 ¥%s，占用年度额度 ¥%s",
+			"As of %s, used in the year: ¥%s, in the month: ¥%s, of the quotas: ¥%s",
+			t.AsOf, t.UsedYear, t.UsedMonth, t.QuotaUsed)
+	}
 	s := newSummary(say("导入原系统的绑定（%d 行，钱包余额合计 ¥%s）", "import an old system's bindings (count %d, in wallets ¥%s)",
 		t.Rows, t.WalletLeft),
 		say("导入后使用人即可付款，钱包资金随即冻结，已用金额无法更正。请先确认原系统已停用并已退回钱包资金，再核对其控制总数。",
@@ -23,9 +29,7 @@ func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
 				"that the old system has stopped and has released the wallets, and compare its control totals."),
 		say("导入编号：%s", "Import: %s", c.ID),
 		say("未终止的绑定 %d 个，代缴委托 %d 个", "Bindings that have not ended: %d, mandates: %d", t.Open, t.Mandates),
-		say("本年已用 ¥%s，本月已用 ¥%s，占用年度额度 ¥%s", "Used in the year: ¥%s, in the month: ¥%s, of the quotas: ¥%s",
-			t.UsedYear, t.UsedMonth, t.QuotaUsed),
-		manager)
+		used, manager)
 	s.Count, s.Sum = t.Rows, t.WalletLeft.String()
 	return s
 }

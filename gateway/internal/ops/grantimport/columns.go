@@ -61,7 +61,7 @@ func listColumns(funding string) []spreadsheet.Column {
 		spreadsheet.Column{
 			Name: "funding", Codes: listFundings(), Default: funding, Optional: true, Headings: []string{"共济方式", "出资方式"},
 		},
-		amount("wallet_left", "钱包余额", "钱包剩余额度", "剩余额度"),
+		amount("wallet_left", "钱包余额", "钱包剩余额度"),
 		spreadsheet.Column{Name: "as_of", Kind: spreadsheet.Dates, Optional: true, Headings: []string{"统计截止日期", "统计日期"}},
 		amount("used_year", combine([]string{"本年", "当年", "本年度", "本年累计"}, "已用金额", "已用", "使用金额", "已使用金额")...),
 		amount("used_month", combine([]string{"本月", "当月", "本月累计"}, "已用金额", "已用", "使用金额", "已使用金额")...),

@@ -88,3 +88,35 @@ func TestPaidYearIsShared(t *testing.T) {
 		t.Errorf("%d rows, beginning with %+v: %s", len(rows), rows[:min(2, len(rows))], problems)
 	}
 }
+
+// TestUnknownHeadingsOfLimitsAreAsked: a skipped column must not remove a limit, an end or this year's spending.
+func TestUnknownHeadingsOfLimitsAreAsked(t *testing.T) {
+	t.Parallel()
+	payer, child := regiontest.IdentityNumber("110000", 1), regiontest.IdentityNumber("110000", 4)
+	for heading, value := range map[string]string{
+		"年度上限": "500.00", "共济限额": "500.00", "授权额度": "500.00", "共济金额": "500.00", "年累计支付": "500.00", "已用额度": "500.00",
+		"到期日": "2000-06-30", "解绑时间": "2000-01-31", "已缴费年度": "2001",
+	} {
+		t.Run(heading, func(t *testing.T) {
+			t.Parallel()
+			rows, _ := readText(t, grantimport.File{AsOf: "2000-03-09"},
+				"共济人姓名,共济人证件号码,使用人姓名,使用人证件号码,亲属关系,承诺书编号,生效日期,"+heading+"\n"+
+					"张建国,"+payer+",张小雨,"+child+",子女,CN-7,1999-05-01,"+value+"\n")
+			if len(rows) > 0 {
+				t.Errorf("the column was skipped without a question: %+v", rows[0])
+			}
+		})
+	}
+}
+
+// TestRestOfALimitIsNoWallet: beside a yearly limit and its use, 剩余额度 is their difference.
+func TestRestOfALimitIsNoWallet(t *testing.T) {
+	t.Parallel()
+	rows, _ := readText(t, grantimport.File{AsOf: "2000-03-09"},
+		"共济人姓名,共济人证件号码,使用人姓名,使用人证件号码,亲属关系,承诺书编号,生效日期,年度限额,本年已用,剩余额度\n张建国,"+
+			regiontest.IdentityNumber("110000", 1)+",张小雨,"+regiontest.IdentityNumber("110000", 4)+
+			",子女,CN-7,1999-05-01,2000.00,500.00,1500.00\n")
+	if len(rows) > 0 && rows[0].WalletLeft != "" {
+		t.Errorf("the row became a wallet of %s without a question", rows[0].WalletLeft)
+	}
+}

@@ -3,6 +3,7 @@ package grantimport_test
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -147,10 +148,16 @@ func (w *world) send(importID string, rows ...admin.GrantRow) []admin.GrantResul
 	return out.Results
 }
 
+// sendFile imports rows under an ID that depends on them, as that of a file does.
+func (w *world) sendFile(rows ...admin.GrantRow) []admin.GrantResult {
+	w.t.Helper()
+	return w.send(fmt.Sprint("i-", crc32.ChecksumIEEE(fmt.Append(nil, rows))), rows...)
+}
+
 // wantImport imports rows, checks their states and codes, and returns the first grant.
 func (w *world) wantImport(want string, rows ...admin.GrantRow) string {
 	w.t.Helper()
-	results := w.send("i-1", rows...)
+	results := w.sendFile(rows...)
 	w.wantResults(want, results)
 	return results[0].GrantID
 }

@@ -109,7 +109,7 @@ func TestEndedBindingUsesOnlyTheQuota(t *testing.T) {
 	})
 }
 
-// TestRowsAreCheckedLikeBindings: a rejected row changes nothing, and can be imported once it is corrected.
+// TestRowsAreCheckedLikeBindings: a rejected row gets no grant, and can be imported once it is corrected.
 func TestRowsAreCheckedLikeBindings(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		used := func(r *admin.GrantRow) { r.UsedYear = "100.00" }
@@ -124,12 +124,13 @@ func TestRowsAreCheckedLikeBindings(t *testing.T) {
 		const want = "rejected identity_mismatch,rejected payer_scheme,rejected balance_insufficient," +
 			"rejected invalid_region,rejected not_home_region,rejected invalid_request"
 		w.wantResults(want, w.send("", rows...))
-		w.wantImport(want, rows...)
 		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 0.00")
+		w.wantImport(want, rows...)
+		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 200.00")
 		w.wantImport("imported,rejected balance_insufficient", newRow(w.payer, w.mother, used, wallet("6000.00")),
 			newRow(w.payer, w.child, wallet("6000.00")))
 		w.wantImport("rejected conflict", newRow(w.payer, w.mother, used, wallet("5999.00")))
-		w.wantAccount(w.payer, "balance 10000.00, held 6000.00, quota 100.00")
+		w.wantAccount(w.payer, "balance 10000.00, held 6000.00, quota 200.00")
 	})
 }
 

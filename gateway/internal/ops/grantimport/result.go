@@ -9,6 +9,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -35,9 +37,9 @@ func resultOf(r code.Refusal, region string) admin.GrantResult {
 		}
 		return newResult(admin.GrantWaiting, r.Code, en+" Run the import again later.", zh+"请稍后重新执行导入。")
 	case r.Code == code.DuplicateGrant:
-		en = "These two people already have or had a grant in the gateway, which the import does not replace. To count " +
-			"only this row's use of the quota, set its status to ended."
-		zh = "两人在网关中已有或曾有授权，导入不会取代它。如只需计入本行占用的年度额度，请把状态改为已终止。"
+		en = "These two people already have or had a grant in the gateway, which the import does not replace. Set " +
+			"this row's status to ended."
+		zh = "两人在网关中已有或曾有授权，导入不会取代它。请把本行状态改为已终止。"
 	case r.Code == code.InvalidRegion:
 		en = "The beneficiary's region is not in the federation's directory. Write a member's code or name, or import " +
 			"the row after that region has joined."
@@ -63,8 +65,8 @@ func describeValid(isOver bool) admin.GrantResult {
 
 func describeOver() admin.GrantResult {
 	return newResult(admin.GrantEnded, "",
-		"The binding has ended. It gets no grant and no wallet, and only its use of the payer's quota counts.",
-		"该绑定已终止，不建立授权和钱包，只计入其占用的年度额度。")
+		"The binding has ended. It gets no grant and no wallet, and only its spending and paid premiums count.",
+		"该绑定已终止，不建立授权和钱包，只计入其占用的年度额度和已缴保费。")
 }
 
 func describeUnheld(grantID string) admin.GrantResult {
@@ -86,6 +88,12 @@ func describeImported(v ledger.View, it *item, exportedID string, today date.Dat
 	g, err := v.Grant(exportedID)
 	if err != nil || g == nil && mark == nil {
 		return err
+	}
+	if g != nil && !hasPeopleOf(v, &it.binding, g) {
+		it.result = newResult(admin.GrantRejected, code.Conflict,
+			"The grant in the column grant_id belongs to other people. Clear that cell, or export the grants again.",
+			"“网关授权编号”列的授权属于其他人员。请清空该单元格，或重新导出授权。")
+		return nil
 	}
 	isSame := mark != nil && mark.Values == it.Values
 	if g == nil {
@@ -112,6 +120,15 @@ func describeImported(v ledger.View, it *item, exportedID string, today date.Dat
 		it.result.GrantID = g.ID
 	}
 	return err
+}
+
+// hasPeopleOf compares the masked identities of a row with those of a grant.
+func hasPeopleOf(v ledger.View, row *binding, g *ledger.GrantRecord) bool {
+	is := func(no grant.PersonRef, who person.Person) bool {
+		stored, err := v.Person(string(no))
+		return err == nil && stored != nil && person.MayBeSameNumber(stored.MaskedNumber, who.Number.Mask())
+	}
+	return is(g.Payer, row.payer) && is(g.Beneficiary, row.beneficiary)
 }
 
 // matchesGrant reports whether a row has the values that an export would write for a grant. The order and the quota are

@@ -14,6 +14,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
@@ -66,7 +68,7 @@ func parseRow(in *admin.GrantRow) (binding, []problem) {
 		p.reject("status", "the status is unknown", "状态无效")
 	}
 	b.Origin = ledger.GrantOrigin{ConsentReference: in.ConsentReference, Rank: in.Order}
-	p.checkReference(in.ConsentReference)
+	p.checkReference(in.ConsentReference, b.payer, b.beneficiary)
 	if in.Order < 0 || in.Order > grant.RankMax {
 		p.reject("order", "the order must be a whole number from 1 to 9999", "使用顺序须为1至9999的整数")
 	}
@@ -151,14 +153,18 @@ func (p *rowParser) parseLimit(field, text string) money.Amount {
 	return a
 }
 
-func (p *rowParser) checkReference(s string) {
+func (p *rowParser) checkReference(s string, people ...person.Person) {
+	isInside := func(who person.Person) bool {
+		number := who.WithoutRenewals().Number.Clear()
+		return number != "" && strings.Contains(strings.ToUpper(s), number)
+	}
 	switch hidden := func(r rune) bool { return !unicode.IsPrint(r) }; {
 	case s == "":
 		p.reject("consent_reference", "the reference to the original consent is missing", "缺少原承诺书编号")
 	case utf8.RuneCountInString(s) > referenceMax || strings.ContainsFunc(s, hidden):
 		p.reject("consent_reference", "the reference has more than 64 characters, or unprintable ones",
 			"编号超过64个字符，或含有无法显示的字符")
-	case bookentry.HoldsIdentity(s):
+	case bookentry.HoldsIdentity(s), slices.ContainsFunc(people, isInside):
 		p.reject("consent_reference", "the reference contains an identity number, and is stored unencrypted: use another "+
 			"number of the binding", "编号中含有身份证号，而该字段不加密保存：请改用绑定的其他编号")
 	}
@@ -210,8 +216,14 @@ func columnPrefix(p policy.Purpose) string { return strings.TrimSuffix(string(p)
 // are masked.
 func (b *binding) keyParts() []string {
 	return []string{
-		b.Origin.ConsentReference, b.payer.WithoutRenewals().Number.Mask(), b.beneficiary.WithoutRenewals().Number.Mask(),
+		foldReference(b.Origin.ConsentReference), b.payer.WithoutRenewals().Number.Mask(),
+		b.beneficiary.WithoutRenewals().Number.Mask(),
 	}
+}
+
+// foldReference removes what a spreadsheet program or another export may change in a reference.
+func foldReference(s string) string {
+	return strings.TrimLeft(strings.ToUpper(norm.NFKC.String(s)), "0")
 }
 
 // valueParts returns everything that the row imports, apart from its people.
@@ -226,6 +238,12 @@ func (b *binding) valueParts() []string {
 	} {
 		parts = append(parts, a.String())
 	}
+	if b.UsedYear+b.QuotaUsed > 0 {
+		parts = append(parts, strconv.Itoa(b.AsOf.Year()))
+	}
+	if b.UsedMonth > 0 {
+		parts = append(parts, strconv.Itoa(ledger.MonthOf(b.AsOf)))
+	}
 	for _, m := range b.Mandates {
 		parts = append(parts, string(m.Purpose), m.MaxAmount.String())
 	}
@@ -238,6 +256,9 @@ func (b *binding) valueParts() []string {
 // totals returns the row's part of the control totals.
 func (b *binding) totals() ledger.ImportTotals {
 	t := ledger.ImportTotals{Rows: 1, UsedYear: b.UsedYear, UsedMonth: b.UsedMonth, QuotaUsed: b.QuotaUsed}
+	if b.UsedYear+b.QuotaUsed > 0 {
+		t.AsOf = b.AsOf
+	}
 	if !b.Status.Final() {
 		t.Open, t.Mandates, t.WalletLeft = 1, len(b.Mandates), b.Grant.Terms.Limit
 	}

@@ -5,6 +5,8 @@ package service
 import (
 	"context"
 
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/leader"
@@ -23,13 +25,15 @@ func (s *Service) PrepareImport(
 	}
 	c.GrantID = s.newGrantID(key, platform)
 	row.Grant = *c
-	for i := range row.Mandates {
-		row.Mandates[i].ID = s.Vault.ID("m-" + string(s.Self))
+	for i := range row.Mandates { // After a restore, a platform finds the mandate under the same ID.
+		const letters = 20
+		m := &row.Mandates[i]
+		m.ID = "m-" + string(s.Self) + "-" + ledger.TagPart(s.Vault.Hash, letters, key.ID, string(m.Purpose))
 	}
 	return nil
 }
 
-// PrepareFormerPayer adds the payer to the command of a binding that is over.
+// PrepareFormerPayer adds the payer to the command of a binding that gets no grant.
 func (s *Service) PrepareFormerPayer(ctx context.Context, c *ledger.MakeGrant, payer person.Person) error {
 	known, err := s.Exchange.FindInsured(ctx, payer)
 	if err != nil {
@@ -37,6 +41,20 @@ func (s *Service) PrepareFormerPayer(ctx context.Context, c *ledger.MakeGrant, p
 	}
 	c.PayerFacts = &known.Facts
 	c.Payer, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber())
+	return err
+}
+
+// PrepareFormerBeneficiary adds the beneficiary to such a command, and with ask also what their home says.
+func (s *Service) PrepareFormerBeneficiary(ctx context.Context, c *ledger.MakeGrant, who person.Person, ask bool) error {
+	var err error
+	if c.Beneficiary, err = s.sealBeneficiary(ctx, who); err != nil || !ask {
+		return err
+	}
+	home := federation.Region(who.Region)
+	if !s.Ledger.InForce().PairForGrant(s.Now(), home, grant.Terms{}) {
+		return s.newRefusal(code.RegionPairClosed)
+	}
+	c.Standing, err = s.askStanding(ctx, home, who)
 	return err
 }
 

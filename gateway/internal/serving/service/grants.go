@@ -132,19 +132,23 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 	if c.Payer, err = s.Vault.Person(known.Who, s.Vault.NewPersonNumber()); err != nil {
 		return nil, err
 	}
-	stored := beneficiary
-	if home == s.Self { // the log compares the name
-		f, failed := s.findStored(ctx, beneficiary)
-		if failed != nil {
-			return nil, failed
-		}
-		stored = f.stored
-	}
-	if c.Beneficiary, err = s.Vault.Person(stored, s.Vault.NewPersonNumber()); err != nil {
+	if c.Beneficiary, err = s.sealBeneficiary(ctx, beneficiary); err != nil {
 		return nil, err
 	}
 	c.Persons, err = s.Vault.SealBundle(beneficiary)
 	return c, err
+}
+
+// sealBeneficiary uses the stored form of a person of this region, because the log compares the name.
+func (s *Service) sealBeneficiary(ctx context.Context, who person.Person) (ledger.Person, error) {
+	if who.Region == string(s.Self) {
+		f, err := s.findStored(ctx, who)
+		if err != nil {
+			return ledger.Person{}, err
+		}
+		who = f.stored
+	}
+	return s.Vault.Person(who, s.Vault.NewPersonNumber())
 }
 
 // refuseClosedPair refuses a grant to a region with which the pair is closed. That region is not asked about the

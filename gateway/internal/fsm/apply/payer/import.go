@@ -48,6 +48,7 @@ func describeTotals(t *ledger.ImportTotals) []auditlog.Attr {
 	return []auditlog.Attr{
 		access.Attr("rows", strconv.Itoa(t.Rows)), access.Attr("grants", strconv.Itoa(t.Open)),
 		access.Attr("wallet_left", t.WalletLeft.String()), access.Attr("used_year", t.UsedYear.String()),
+		access.Attr("quota_used", t.QuotaUsed.String()),
 	}
 }
 
@@ -71,7 +72,7 @@ func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
 		out.Parts[i] = x.importRow(&c.Rows[i], order, rules, &done)
 		x.DeliverLocal(now)
 	}
-	if done.Rows > 0 {
+	if done.Rows > 0 || done.QuotaUsed > 0 {
 		x.WriteAudit(now, access.AuditLine("grants_imported", c.By, c.ImportID, auditlog.ResultDone,
 			append(describeTotals(&done), access.Attr("part", strconv.Itoa(c.Part)))...))
 	}
@@ -88,10 +89,16 @@ func (x *Tx) importRow(
 	}
 	var g *grant.Grant
 	var err error
-	if row.IsOver(date.Of(x.Now)) {
-		err = x.checkFormerPayer(row)
-	} else {
+	switch {
+	case row.IsPartial:
+	case row.IsOver(date.Of(x.Now)):
+		err = x.checkFormerPeople(row)
+	default:
 		g, err = x.checkImport(row, rules)
+	}
+	if order != nil {
+		done.QuotaUsed += x.countSpending(row, order.ID, rules, err == nil && g != nil)
+		x.keepPaidYears(row)
 	}
 	if err != nil {
 		o := journal.RefusalOf(err)
@@ -99,7 +106,7 @@ func (x *Tx) importRow(
 			Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
 		}
 	}
-	if order == nil {
+	if order == nil || row.IsPartial {
 		return state.Part{}
 	}
 	mark := &ledger.ImportedRow{Values: row.Values}
@@ -108,21 +115,10 @@ func (x *Tx) importRow(
 		mark.GrantID = g.ID
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
 		x.addImportedGrant(g, row, order, rules)
-	} else if row.QuotaUsed > 0 {
-		payer := x.FindOrAddPerson(&row.Grant.Payer)
-		x.TouchPerson(payer)
-		x.AddUse(ledger.YearUseKey(payer, rules.BenefitYear(row.AsOf)), row.QuotaUsed)
 	}
 	x.Store(state.KeyImport, key, mark)
+	x.Delete(state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID))
 	return state.Part{}
-}
-
-// checkFormerPayer checks the payer of a binding that is over, if it has used some of the quota.
-func (x *Tx) checkFormerPayer(row *ledger.ImportRow) error {
-	if row.QuotaUsed > 0 && !x.PersonStanding(&row.Grant.Payer, row.Grant.PayerFacts).Known {
-		return code.Refuse(code.IdentityMismatch, "/payer")
-	}
-	return nil
 }
 
 // checkImport makes the checks of any binding. Two people who have ever had a grant here get none from an import,
@@ -195,11 +191,10 @@ func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledg
 	}
 }
 
-// importAmounts counts what the binding has used, and holds its wallet's remainder. The remainder counts in the quota
+// importAmounts counts what the binding has used of its own limits, and holds its wallet's remainder. The remainder counts in the quota
 // of the year before, except for the part that QuotaUsed already includes.
 func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
-	year := rules.BenefitYear(row.AsOf)
-	counted := min(g.Terms.Limit, row.QuotaUsed.Less(row.UsedYear))
+	year, counted := rules.BenefitYear(row.AsOf), findUnspent(row, rules)
 	add := func(key string, amount money.Amount) {
 		if amount > 0 {
 			x.AddUse(key, amount)
@@ -208,7 +203,6 @@ func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *
 	g.Origin.Used = ledger.ImportedUse{
 		AsOf: row.AsOf, Year: row.UsedYear, Month: row.UsedMonth, BenefitYear: year, Quota: row.QuotaUsed - counted,
 	}
-	add(ledger.YearUseKey(string(g.Payer), year), row.QuotaUsed-counted)
 	add(ledger.GrantUseKey(g.ID, row.AsOf.Year()), row.UsedYear)
 	add(ledger.MonthUseKey(g.ID, ledger.MonthOf(row.AsOf)), row.UsedMonth)
 	if !g.HasReserve() {
@@ -234,16 +228,4 @@ func (x *Tx) NoteLostEnd(home federation.Region, grantID string, cause grant.Cau
 	if x.Format >= ledger.FormatTakeover && x.MayHaveLostGrant(x.Now, x.Self, grantID) {
 		x.Set(ledger.LostEndKey(home, grantID), []byte(cause))
 	}
-}
-
-// wasPaidBeforeImport reports whether an old system has paid a premium of a grant's beneficiary for a year.
-func (x *Tx) wasPaidBeforeImport(g *ledger.GrantRecord, p policy.Purpose, year int) bool {
-	if x.Format < ledger.FormatTakeover {
-		return false
-	}
-	return slices.ContainsFunc(x.GrantIDsOf(state.KeyByBeneficiary, string(g.Beneficiary), ledger.HistoryMax),
-		func(id string) bool {
-			other := x.Grants.Get(id)
-			return other != nil && other.Origin.LastPaid(p) >= year
-		})
 }

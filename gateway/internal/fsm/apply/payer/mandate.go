@@ -83,7 +83,7 @@ func (x *Tx) SendMandateNotice(g *ledger.GrantRecord, r *ledger.MandatesRecord, 
 	x.SendTo(federation.Region(g.BeneficiaryRegion), &wirepb.Body{Kind: &wirepb.Body_MandateNotice{
 		MandateNotice: &wirepb.MandateNotice{
 			MandateId: m.ID, GrantId: g.ID, Revision: r.Revision, Purpose: string(m.Purpose), Status: m.Status,
-			PaidYear: ledger.WireYear(g.Origin.LastPaid(m.Purpose)),
+			PaidYear: ledger.WireYear(x.LastPaidBeforeImport(string(g.Beneficiary), m.Purpose)),
 		},
 	}}, nil, nil)
 }

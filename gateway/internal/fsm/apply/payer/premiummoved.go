@@ -100,7 +100,8 @@ func (x *Tx) admitPremiumHold(h *ledger.HoldRecord, g *ledger.GrantRecord, year 
 	}
 	premium := ledger.PremiumKey(h.Purpose, year, string(g.Beneficiary))
 	if g.BeneficiaryRegion != string(x.Self) && x.IsPremiumTaken(premium) ||
-		x.hasMandatePaidElsewhere(g, h.Purpose, year) || x.wasPaidBeforeImport(g, h.Purpose, year) {
+		x.hasMandatePaidElsewhere(g, h.Purpose, year) ||
+		x.Format >= ledger.FormatTakeover && year <= x.LastPaidBeforeImport(string(g.Beneficiary), h.Purpose) {
 		return false
 	}
 	for _, key := range state.Keys(x.Txn, ledger.RegisterKey(ledger.KeyPremiumHold, premium), "", ledger.PageMax) {

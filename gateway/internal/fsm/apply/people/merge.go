@@ -22,6 +22,7 @@ func (x *Tx) mergePerson(from, to string) {
 	x.mergeBeneficiary(from, to)
 	x.Fail(x.End())
 	x.MergePremiums(from, to)
+	x.CopyPaidYears(from, to)
 	x.MarkFound(from)
 }
 

@@ -109,5 +109,6 @@ func (x *Tx) moveGrant(g *ledger.GrantRecord, no string) {
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
 	x.TouchPerson(old)
 	x.copyPremiumHolds(old, no)
+	x.CopyPaidYears(old, no)
 	g.Beneficiary = grant.PersonRef(no)
 }

@@ -107,7 +107,7 @@ func (x *Tx) startPremiumAttempt(now time.Time, s *ledger.SeasonRecord, premium 
 		x.skipPaidPremium(now, rec)
 		return
 	}
-	if x.areAllMandatesPaid(rec) { // with a code, it is tried daily: another payer's mandate may follow
+	if x.isImportedAsPaid(rec) { // with a code, it is tried daily: another payer's mandate may follow
 		x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid)
 		return
 	}

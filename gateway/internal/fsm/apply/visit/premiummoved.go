@@ -132,13 +132,13 @@ func (x *Tx) askOnlyClaimant(p *ledger.PaymentRecord) {
 	}
 }
 
-// areAllMandatesPaid reports whether every payer's home has imported this premium as paid, so that none need be asked.
-func (x *Tx) areAllMandatesPaid(rec *ledger.PremiumRecord) bool {
+// isImportedAsPaid reports whether this region or every payer's home has imported a premium as paid.
+func (x *Tx) isImportedAsPaid(rec *ledger.PremiumRecord) bool {
 	if x.Format < ledger.FormatTakeover {
 		return false
 	}
 	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
-	return len(mandates) > 0 &&
+	return rec.Year <= x.LastPaidBeforeImport(rec.Person, rec.Purpose) || len(mandates) > 0 &&
 		!slices.ContainsFunc(mandates, func(d *ledger.MandateNoticeRecord) bool { return d.PaidYear < rec.Year })
 }
 

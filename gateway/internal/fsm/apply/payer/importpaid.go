@@ -1,0 +1,116 @@
+package payer
+
+// This file counts what an old system has paid under a binding: its part of the payer's quota, and the beneficiary's
+// premiums. Both count even if the row waits, is rejected or has ended (R-38, ADR 29).
+
+import (
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// findUnspent returns the part of a row's QuotaUsed that is still in its wallet. If the benefit year is not the calendar
+// year, UsedYear does not show that part, and all counts as spent.
+func findUnspent(row *ledger.ImportRow, rules *policy.Rules) money.Amount {
+	first, _ := date.New(row.AsOf.Year(), time.January, 1) // the year is valid
+	if rules.BenefitYear(first) != first.Year() {
+		return 0
+	}
+	return min(row.Grant.Terms.Limit, row.QuotaUsed.Less(row.UsedYear))
+}
+
+// checkFormerPeople checks those people of a binding that is over for whom it has paid something.
+func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
+	switch c := &row.Grant; {
+	case row.QuotaUsed > 0 && !x.PersonStanding(&c.Payer, c.PayerFacts).Known:
+		return code.Refuse(code.IdentityMismatch, "/payer")
+	case row.HasRecentPremium(date.Of(x.Now)) && !c.Standing.Known:
+		return code.Refuse(code.IdentityMismatch, "/beneficiary")
+	}
+	return nil
+}
+
+// countSpending counts a row in its payer's quota, once in each import, and returns by how much that has raised the use.
+func (x *Tx) countSpending(row *ledger.ImportRow, importID string, rules *policy.Rules, isGranted bool) money.Amount {
+	c, spent := &row.Grant, row.QuotaUsed-findUnspent(row, rules)
+	if spent == 0 || !x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
+		return 0
+	}
+	payer, year := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf)
+	key := ledger.SpendingKey(payer, year, row.Consent)
+	sum := state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key)
+	if sum == nil {
+		sum = new(ledger.ImportedSpending)
+	}
+	if sum.ImportID != importID {
+		sum.ImportID, sum.InImport = importID, 0
+	}
+	if !x.View().HasCountedRow(c.Request.ID, importID) {
+		sum.InImport += spent
+		x.Set(state.Key(state.KeyImport, ledger.PartCountedRow+c.Request.ID), []byte(importID))
+	}
+	if isGranted {
+		sum.InGrants += spent
+	}
+	more := max(sum.InImport, sum.InGrants).Less(sum.Counted)
+	sum.Counted += more
+	x.Store(state.KeyImport, key, sum)
+	x.AddUse(ledger.YearUseKey(payer, year), more)
+	x.TouchPerson(payer)
+	return more
+}
+
+// repeatsImportedPair reports whether a binding that is in force has been imported before, under another reference.
+func (x *Tx) repeatsImportedPair(row *ledger.ImportRow) bool {
+	c := &row.Grant
+	if row.IsOver(date.Of(x.Now)) || len(c.Beneficiary.Sealed) == 0 {
+		return false
+	}
+	pair := x.Pairs.Get(state.JoinKey(x.PersonNumber(&c.Payer), x.PersonNumber(&c.Beneficiary)))
+	if pair == nil {
+		return false
+	}
+	g := x.Grants.Get(pair.GrantID)
+	return g != nil && g.Origin != nil
+}
+
+// keepPaidYears stores the paid years of a beneficiary whose home has confirmed the identity.
+func (x *Tx) keepPaidYears(row *ledger.ImportRow) {
+	if !row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now)) {
+		return
+	}
+	no := x.FindOrAddPerson(&row.Grant.Beneficiary)
+	x.TouchPerson(no)
+	for _, paid := range row.Origin.Paid {
+		x.keepPaidYear(no, paid)
+	}
+}
+
+func (x *Tx) keepPaidYear(no string, paid ledger.PaidYear) {
+	if paid.Year > x.LastPaidBeforeImport(no, paid.Purpose) {
+		x.Store(state.KeyImport, ledger.PaidYearKey(no, paid.Purpose), &paid)
+	}
+}
+
+// CopyPaidYears gives a person's new record the paid years of the old one.
+func (x *Tx) CopyPaidYears(from, to string) {
+	for _, p := range policy.PremiumPurposes() {
+		x.keepPaidYear(to, ledger.PaidYear{Purpose: p, Year: x.LastPaidBeforeImport(from, p)})
+	}
+}
+
+// LastPaidBeforeImport returns the last year for which this region's old system has paid a person's premium, or 0.
+func (x *Tx) LastPaidBeforeImport(no string, p policy.Purpose) int {
+	if x.Format < ledger.FormatTakeover {
+		return 0
+	}
+	if paid := state.Load[ledger.PaidYear](x.State, state.KeyImport, ledger.PaidYearKey(no, p)); paid != nil {
+		return paid.Year
+	}
+	return 0
+}
