@@ -68,9 +68,11 @@ func (i *grantsImport) send(ctx context.Context, p *Program, list *grantimport.L
 		}
 		leader.Pause(ctx, importPause)
 	}
-	if err != nil {
-		err = errors.Join(refuseWith("the import was interrupted: run the same command again to continue",
-			"导入已中断：请再次执行同一命令以继续"), err)
+	stopped := refuseWith("the import was interrupted: run the same command again to continue", "导入已中断：请再次执行同一命令以继续")
+	if errors.Is(err, context.Canceled) {
+		err = stopped
+	} else if err != nil {
+		err = errors.Join(stopped, err)
 	}
 	return errors.Join(err, s.report(path))
 }

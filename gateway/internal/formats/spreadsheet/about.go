@@ -162,7 +162,7 @@ func (a *About) Summary() string {
 		{"rows LEFT OUT by the mapping / 按映射跳过、未处理的行", a.LeftOut.String()},
 		{"total rows, checked / 已核对的合计行", a.Totals.String()},
 		{"total rows, NOT checked / 未能核对的合计行", a.Unchecked.String()},
-		{"rows with an empty cell that was filled from a flag / 空单元格采用命令行取值的行", a.Defaults.String()},
+		{"rows with an empty cell that was filled from a flag or a default / 空单元格采用命令行取值或默认值的行", a.Defaults.String()},
 		{"rows with comments, which were not used / 带有批注（未使用）的行", a.Comments.String()},
 		{"rows with an amount in red, read as positive / 金额为红色、按正数读取的行", a.Red.String()},
 	} {

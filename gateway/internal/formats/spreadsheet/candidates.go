@@ -5,6 +5,7 @@ package spreadsheet
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/support/bilingual"
@@ -15,31 +16,56 @@ var (
 	endName = regexp.MustCompile(`[止终满至解退停销]|结束|失效|end|until|expir|valid`)
 	// numberName is the heading of numbers that only identify or describe.
 	numberName = regexp.MustCompile(`[号码龄]$|^性别$|电话`)
+	yuanInText = regexp.MustCompile(`[0-9]\s*元`)
 )
 
 // findCandidates returns the fields as which a cell of an unused column would change its row. If one is a date, it
 // returns all fields of dates, so that the proposal can tell a start from an end.
-func (l *layout) findCandidates(c Cell, today date.Date) []*usedColumn {
-	column := c.column
+func (r Row) findCandidates(c Cell, today date.Date) []*usedColumn {
+	l, column := r.layout, c.column
 	switch hinted := column.mayBe; {
 	case hinted != nil && hinted.Kind != Dates:
 		return []*usedColumn{hinted}
+	case column.rivalEnd != nil && c.isDateLike():
+		if day, err := c.Date(); err == nil && day < today && !r.endsBy(column.rivalEnd, day) {
+			return []*usedColumn{column.rivalEnd}
+		}
+		return nil
 	case hinted != nil, column.mayBeDate && c.mayLimit(today):
 		fields := slices.DeleteFunc(slices.Clone(l.used), func(u *usedColumn) bool { return u.Kind != Dates })
-		slices.Reverse(fields) // an end matters more than a start
+		if at := slices.IndexFunc(fields, (*usedColumn).isEnd); at >= 0 { // an end matters most
+			fields[0], fields[at] = fields[at], fields[0]
+		}
 		return fields
 	case len(column.sought) == 0, c.isDateLike():
 		return nil
 	}
 	const fenMax = 1e10 // longer numbers are those of phones and documents
 	amount, err := c.signedAmount()
+	isNumber := err == nil && amount != 0 && amount < fenMax || err != nil && yuanInText.MatchString(c.Text)
 	return slices.DeleteFunc(slices.Clone(column.sought), func(u *usedColumn) bool {
 		if len(u.Codes) == 0 {
-			return err != nil || amount == 0 || amount >= fenMax
+			return !isNumber
 		}
 		code := u.codes.find(c.Text)
 		return code == nil || code == u.codes[normalize(u.Default)]
 	})
+}
+
+func (u *usedColumn) isEnd() bool { return u.Kind == Dates && strings.HasSuffix(u.Name, "_until") }
+
+func (r Row) endsBy(end *usedColumn, day date.Date) bool {
+	last, err := r.Cell(end.Name).Date()
+	return err == nil && last <= day
+}
+
+// isPremature reports whether a cell has a future date, in a list of events that each take effect immediately.
+func (l *layout) isPremature(c Cell, today date.Date) bool {
+	if !l.listsEvents || today == 0 || !c.isDateLike() {
+		return false
+	}
+	day, err := c.Date()
+	return err == nil && day > today
 }
 
 // refuseAsField returns the error of a column that may be one of these fields.
@@ -54,7 +80,8 @@ func (l *layout) refuseAsField(c Cell, fields []*usedColumn) *RowError {
 			len(fields) > 1 && fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
 			proposed = fields[0].Name
 		}
-		l.askColumn(column, proposed, slices.DeleteFunc(fields, func(u *usedColumn) bool { return u.at >= 0 })...)
+		isTaken := func(u *usedColumn) bool { return u.at >= 0 && u != column.rivalEnd }
+		l.askColumn(column, proposed, slices.DeleteFunc(fields, isTaken)...)
 	}
 	return column.rowError(c.Row, bilingual.Format("the column may be %s, but its heading is not known",
 		"该列可能是 %s，但表头无法识别", column.question.Answers[0].Word), column.fixMeaning()).asking(column.question)

@@ -37,6 +37,7 @@ type column struct {
 	use              *usedColumn // nil if the caller does not need it
 	role             columnRole  // of a column that is not used
 	rivalOf          *usedColumn // the amount that this column must repeat, or nil
+	rivalEnd         *usedColumn // the last day, which an earlier date in this column contradicts, or nil
 	twinOf           *usedColumn // the field that has this heading too, or nil
 	mayBe            *usedColumn // the missing field that the heading hints at, or nil
 	mayBeDate        bool        // a date in it may be a missing field
@@ -81,6 +82,8 @@ type layout struct {
 	earlier recordEnds
 	strict  bool // a cell without a heading is a mistake, as one comma too many makes in a text
 	commas  bool // commas separate the cells
+
+	listsEvents bool // each row ends something
 }
 
 // headingMatch is what a heading means.

@@ -23,8 +23,9 @@ var (
 	noStatement = regexp.MustCompile(
 		`(不含|不包[含括]|剔除)[^,;。)]*|(涂改|[无未][^,;。]{0,8}[章字]|否则|[逾过]期|复印)[^;。行笔条的已0-9]{0,8}作废`)
 	// hasEnded reports an ending as a fact, as opposed to a rule about such rows.
-	hasEnded  = regexp.MustCompile(`已[^,;。]{0,16}(` + endings + `)[^,;。的者人不]{0,4}($|[,;。])`)
-	aboutRows = regexp.MustCompile(`^\PL*(以下|下列|以上|上述)|第[0-9、,至-]+[行笔条]|(冲正|红冲|撤销|失败)(明细|清单|名单)`)
+	hasEnded      = regexp.MustCompile(`已[^,;。]{0,16}(` + endings + `)[^,;。的者人不]{0,4}($|[,;。])`)
+	redIsNegative = regexp.MustCompile(`红[^,;。]{0,8}负`)
+	aboutRows     = regexp.MustCompile(`^\PL*(以下|下列|以上|上述)|第[0-9、,至-]+[行笔条]|(冲正|红冲|撤销|失败)(明细|清单|名单)`)
 )
 
 // readNote checks a title, a note or a signature row, and lists it. Below the header, a note counts as a title only if
@@ -90,7 +91,7 @@ func (t *Table) judgeNote(note string, isTitle bool) *RowError {
 	case containsAny(text, voidWords), hasEnded.MatchString(text) && !t.layout.flagEnding(""),
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)):
 		reason = bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"}
-	case amended.MatchString(text), aboutRows.MatchString(text) && withheld.MatchString(text):
+	case amended.MatchString(text), redIsNegative.MatchString(text), aboutRows.MatchString(text) && withheld.MatchString(text):
 		reason = bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"}
 	case isTitle && !strings.ContainsAny(text, ",;。") && !noteLabel.MatchString(text):
 		reason = cmp.Or(t.layout.compareDefaults(text), t.layout.judgeTitle(text))

@@ -30,6 +30,9 @@ var (
 
 // examineUnused finds out what the headings of the columns that are not used say about the rows.
 func (v *vocabulary) examineUnused(l *layout) {
+	l.listsEvents = slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
+		return !slices.ContainsFunc(u.Codes, func(c Code) bool { return !c.Reverses })
+	})
 	for at := range l.columns {
 		c := &l.columns[at]
 		heading := normalize(c.heading)
@@ -72,6 +75,8 @@ func (l *layout) relate(c *column, heading string) {
 			c.mayBe = u
 		case u.at < 0 && u.Kind == Dates:
 			c.mayBeDate, c.mayBeEnd = c.role != roleRemark, endName.MatchString(heading)
+		case u.isEnd() && endName.MatchString(heading):
+			c.rivalEnd = u
 		case u.at < 0 && u.Sought && !numberName.MatchString(heading):
 			c.sought = append(c.sought, u)
 		}
@@ -127,7 +132,11 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 		return c.Refuse(bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"},
 			bilingual.Text{EN: "move it below the first", ZH: "请上下排列"})
 	}
-	if fields := l.findCandidates(c, t.options.Today); len(fields) > 0 {
+	if l.isPremature(c, t.options.Today) {
+		return l.refuseValue(column, c.Row, dateKey, "",
+			bilingual.Text{EN: "this date is in the future, but the event would take effect now", ZH: "该日期尚未到来，而变动会立即生效"})
+	}
+	if fields := r.findCandidates(c, t.options.Today); len(fields) > 0 {
 		return l.refuseAsField(c, fields)
 	}
 	l.countEcho(r, c)

@@ -35,7 +35,7 @@ func listColumns(funding string) []spreadsheet.Column {
 	columns := append(listPersonColumns("payer", "共济人", "授权人", "主账户人"),
 		listPersonColumns("beneficiary", "使用人", "被共济人", "被授权人", "家庭成员")...)
 	columns = append(columns,
-		spreadsheet.Column{Name: "beneficiary_region", Optional: true, Kind: spreadsheet.Identifier, Headings: combine(
+		spreadsheet.Column{Name: "beneficiary_region", Optional: true, Hints: []string{"参保地", "统筹区"}, Headings: combine(
 			[]string{"使用人", "被共济人", "被授权人", "家庭成员"}, "参保地", "参保地区划", "参保地代码", "统筹区")},
 		spreadsheet.Column{Name: "relation", Codes: listRelations(), Headings: []string{"亲属关系", "与共济人关系", "与授权人关系", "关系"}},
 		spreadsheet.Column{Name: "consent_reference", Kind: spreadsheet.Identifier, Headings: []string{

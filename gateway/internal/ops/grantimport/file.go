@@ -94,6 +94,7 @@ func (f *fileReader) addRow(r *rowReader) error {
 	if r.Refused {
 		return nil
 	}
+	f.list.Doubts.note(&r.Row, &b, f.Today)
 	return f.list.add(r.Number, &row, &b, f.hash(beneficiary))
 }
 
@@ -130,7 +131,7 @@ func (r *rowReader) readRow() admin.GrantRow {
 		r.RefuseCell("as_of",
 			bilingual.Text{EN: "the day differs from --as-of: omit that flag", ZH: "该日期与 --as-of 不同：请去掉该选项"})
 	}
-	row.Beneficiary.Region, row.Funding = r.readRegion(), r.readFunding(row.WalletLeft)
+	row.Beneficiary.Region, row.Funding = r.readRegion(), r.readFunding(&row)
 	for _, purpose := range policy.PremiumPurposes() {
 		prefix := columnPrefix(purpose)
 		p := admin.GrantPremium{
@@ -176,21 +177,22 @@ func (r *rowReader) readCode(column string) string {
 	return value
 }
 
-// readFunding takes a row without a funding for a wallet if it has a remainder.
-func (r *rowReader) readFunding(walletLeft string) string {
+// readFunding takes a row without a funding for a wallet if it has a remainder. The flag decides for the others.
+func (r *rowReader) readFunding(row *admin.GrantRow) string {
+	isOver := grant.Status(row.Status).Final() || row.ValidUntil != "" && row.ValidUntil < r.file.Today.String()
 	switch {
-	case !r.Cell("funding").Empty() || r.file.Funding != "":
+	case !r.Cell("funding").Empty():
 		return r.readCode("funding")
-	case walletLeft == "":
-		return string(grant.FundingBalance)
-	case walletLeft == "0.00":
+	case row.WalletLeft != "" && row.WalletLeft != "0.00":
+		return string(grant.FundingVirtualLimit)
+	case row.WalletLeft != "" && r.file.Funding == "" && !isOver:
 		r.RefuseCell("wallet_left", bilingual.Text{
 			EN: "0 may mean an empty wallet, or a binding that pays directly from the account: add the column funding, " +
-				"or --funding if all rows are alike",
-			ZH: "0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列；如各行相同，可用 --funding",
+				"or --funding virtual_limit for the first and --funding balance for the second",
+			ZH: "0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列，或分别用 --funding virtual_limit、--funding balance 指明",
 		})
 	}
-	return string(grant.FundingVirtualLimit)
+	return cmp.Or(r.file.Funding, string(grant.FundingBalance))
 }
 
 func (r *rowReader) readAmount(column string) string {

@@ -3,9 +3,13 @@ package grantimport_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -34,6 +38,13 @@ func TestCellsAreRead(t *testing.T) {
 		{file: grantimport.File{ZeroIsUnlimited: true}, columns: "月限额", cells: "0", want: `05","funding":"balance"}`},
 		{columns: "钱包余额（分）", cells: "1250", want: `"funding":"virtual_limit","wallet_left":"12.50"`},
 		{columns: "钱包余额", cells: "0", want: "0 may mean an empty wallet"},
+		{file: grantimport.File{Funding: "balance"}, columns: "钱包余额", cells: "0", want: `"funding":"balance"`},
+		{file: grantimport.File{Funding: "balance"}, columns: "钱包余额", cells: "5", want: `"funding":"virtual_limit"`},
+		{columns: "钱包余额,状态", cells: "0,已解绑", want: `"funding":"balance"`},
+		{columns: "备注", cells: "每月限200元", want: "the column may be"},
+		{columns: "解绑日期", cells: "2026-02-01", want: "the column may be valid_until"},
+		{columns: "统筹区", cells: "上海市", want: "the column may be beneficiary_region"},
+		{columns: "使用人参保地,绑定状态", cells: "上海市,冻结中", want: `"冻结中"`},
 		{columns: "钱包余额,共济方式", cells: "0,医保钱包", want: `"funding":"virtual_limit","wallet_left":"0.00"`},
 		{columns: "钱包余额,共济方式", cells: "5,直接扣款", want: "cannot have a wallet remainder"},
 		{columns: "本年已用金额", cells: "5", want: "--as-of"},
@@ -118,5 +129,30 @@ func TestRestOfALimitIsNoWallet(t *testing.T) {
 			",子女,CN-7,1999-05-01,2000.00,500.00,1500.00\n")
 	if len(rows) > 0 && rows[0].WalletLeft != "" {
 		t.Errorf("the row became a wallet of %s without a question", rows[0].WalletLeft)
+	}
+}
+
+// TestUnexpectedEffectsAreListed (R-38): each case has further columns, their cells, and a part of the only doubt.
+func TestUnexpectedEffectsAreListed(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][3]string{
+		{"年度限额,本年已用", "900,0", ""},
+		{"年度限额", "900", "start again at zero"},
+		{"月限额,本年已用", "900,0", "start again at zero"},
+		{"年度限额,本年已用", "900,5", "an earlier year"},
+		{"年度限额,本年已用,代缴居民医保", "900,0,是", "collect immediately"},
+		{"本年已用", "0", "no limit and no wallet"},
+		{"钱包余额,状态", "70,已解绑", "stay in the payers' accounts"},
+	} {
+		file := grantimport.File{Path: filepath.Join(t.TempDir(), "grants.csv"), AsOf: "2026-12-31"}
+		file.Today, _ = date.Parse("2027-01-02")
+		if err := os.WriteFile(file.Path, []byte(header+","+c[0]+"\n"+formatRow(1, 2, "A1", ","+c[1])), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		list, _, err := file.Read(new(spreadsheet.Refusals))
+		if got := list.Doubts.List(); err != nil || list.Totals.Rows != 1 || len(got) != min(1, len(c[2])) ||
+			!strings.Contains(fmt.Sprint(got), c[2]) {
+			t.Errorf("%s=%s gives %v, %v, want %q", c[0], c[1], got, err, c[2])
+		}
 	}
 }

@@ -66,6 +66,16 @@ func TestCorrectedRowUsesTheQuotaOnce(t *testing.T) {
 	})
 }
 
+// TestEndedRowCanBeRaised: the first file had too little spending.
+func TestEndedRowCanBeRaised(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		for _, used := range []string{"100.00", "1000.00", "100.00", "1000.00"} {
+			w.wantImport("ended", newRow(w.payer, w.mother, usedInYear(used), func(r *admin.GrantRow) { r.Status = "ended" }))
+		}
+		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 1000.00")
+	})
+}
+
 // TestOtherReferenceUsesTheQuotaOnce: a spreadsheet program has removed the leading zeros in the corrected file.
 func TestOtherReferenceUsesTheQuotaOnce(t *testing.T) {
 	inBothStores(t, func(w *world) {

@@ -104,6 +104,11 @@ func describeImported(v ledger.View, it *item, exportedID string, today date.Dat
 	switch {
 	case g == nil && mark.GrantID == "" && isSame:
 		it.result = describeOver()
+	case g == nil && mark.GrantID == "" && it.IsOver(today): // its amounts are corrected
+	case g == nil && mark.GrantID == "":
+		it.result = newResult(admin.GrantRejected, code.Conflict,
+			"This binding was imported as ended, and an import never revives one. The payer can bind again.",
+			"该绑定已按终止状态导入，导入不会恢复它。共济人可重新绑定。")
 	case g == nil && mark.GrantID != "", g != nil && g.EffectiveStatus(today).Final():
 		it.result = newResult(admin.GrantEnded, "",
 			"The grant was revoked or has ended in the gateway, and stays so. The payer can bind again.",

@@ -84,7 +84,8 @@ func (x *Tx) importRow(
 	row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules, done *ledger.ImportTotals,
 ) state.Part {
 	key := ledger.PartImportedRow + row.Grant.Request.ID
-	if _, imported := x.Get(state.Key(state.KeyImport, key)); imported {
+	earlier := state.Load[ledger.ImportedRow](x.State, state.KeyImport, key)
+	if earlier != nil && (earlier.GrantID != "" || earlier.Values == row.Values || !row.IsOver(date.Of(x.Now))) {
 		return state.Part{Replay: true}
 	}
 	var g *grant.Grant
