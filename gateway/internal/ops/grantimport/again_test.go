@@ -41,7 +41,7 @@ func TestRevokedGrantStaysRevokedUnderNewNumbers(t *testing.T) {
 		w.revoke(w.wantImport("imported", newRow(w.payer, w.mother)))
 		next := regiontest.NewResident("310000", w.mother.Name, 9)
 		w.must(w.Regions[shanghai].EnterLifeEvent(w.t.Context(), "1", ledger.LifeNewNumber, w.mother, &next))
-		time.Sleep(time.Minute)
+		w.wait(time.Minute)
 		w.wantImport("rejected duplicate_grant", newRow(w.payer, next))
 	})
 }
@@ -66,9 +66,9 @@ func TestOtherFormOfAPermitIsTheSameRow(t *testing.T) {
 func (w *world) restore(from func() error) {
 	w.t.Helper()
 	w.must(from())
-	time.Sleep(5 * time.Second)
+	w.wait(5 * time.Second)
 	w.put(&ledger.BeginRecovery{Generation: 1, Epoch: w.home.Exchange.NewEpoch()})
-	time.Sleep(30 * time.Second)
+	w.wait(30 * time.Second)
 	w.put(&ledger.FinishRecovery{Generation: 1})
 }
 
@@ -112,7 +112,7 @@ func TestLostDecisionsApplyToARepeatedImport(t *testing.T) {
 			_, _, ended := w.home.Service.EndMandates(ctx, end, w.findCurrentID(results[0].GrantID), list.Mandates[0].MandateID)
 			_, _, revoked := w.home.Service.RevokeGrant(ctx, revocation, w.findCurrentID(results[1].GrantID))
 			w.must(errors.Join(ended, revoked))
-			time.Sleep(time.Second)
+			w.wait(time.Second)
 		}
 		decide()
 		w.restore(func() error { return w.Restore(ctx, beijing, backup.Then(ledger.EncodeCommand(&ledger.Restored{}))) })

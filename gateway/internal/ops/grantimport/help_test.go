@@ -107,6 +107,9 @@ func (w *world) newKey() ledger.Request {
 	return regiontest.RequestKey(fmt.Sprint("request-", w.fresh))
 }
 
+// wait lets virtual time pass.
+func (*world) wait(d time.Duration) { time.Sleep(d) }
+
 // passUntil lets time pass without leaders, and then lets them work for a minute.
 func (w *world) passUntil(day string) {
 	w.t.Helper()
