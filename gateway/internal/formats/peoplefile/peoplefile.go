@@ -82,7 +82,8 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 	s := Summary{Schemes: map[string]int{}, Status: map[string]int{}}
 	seen := map[[16]byte]int32{} // digest of an identity number → its row
 	var err error
-	s.About, err = spreadsheet.Each(f.Path, spreadsheet.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
+	options := spreadsheet.Options{Columns: f.columns(), Choice: f.Choice, PeopleMax: config.PeopleMax}
+	s.About, err = spreadsheet.Each(f.Path, options, refusals,
 		func(row spreadsheet.Row) error {
 			r := reader{spreadsheet.RowReader{Row: row, Refusals: refusals}}
 			p := r.readPerson()

@@ -58,3 +58,19 @@ func TestValueStoredTwice(t *testing.T) {
 		expect(t, cell, readEntries(saveFile(t, "list.xlsx", packed.String())), want)
 	}
 }
+
+// a text with too many people is rejected when it is opened. Its other rows do not count.
+func TestLongListIsRejectedBeforeItIsRead(t *testing.T) {
+	t.Parallel()
+	path := saveFile(t, "list.csv", "名单\n姓名\n"+strings.Repeat("350102198506140014\n\n", 3))
+	for most, isTooLong := range map[int]bool{2: true, 3: false} {
+		o := spreadsheet.Options{Columns: []spreadsheet.Column{{Name: "姓名"}}, PeopleMax: most}
+		table, err := spreadsheet.Open(path, o)
+		if err == nil {
+			err = table.Close()
+		}
+		if isTooLong != errors.Is(err, spreadsheet.ErrFile) {
+			t.Errorf("with a limit of %d: %v", most, err)
+		}
+	}
+}

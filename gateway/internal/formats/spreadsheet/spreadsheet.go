@@ -80,6 +80,9 @@ type Choice struct {
 type Options struct {
 	Choice
 
+	// PeopleMax rejects a text with more rows that have an identity number, before any is read. 0 is no limit.
+	PeopleMax int
+
 	Columns []Column
 	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
 }

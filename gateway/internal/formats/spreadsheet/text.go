@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/transform"
@@ -62,8 +63,8 @@ func readText(file *io.SectionReader, o Options) (*Table, error) {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
 	comma := findSeparator(string(head), newVocabulary(o))
-	if max(counter.feeds, counter.returns) > RowsMax {
-		if err = checkLength(newSplitter(decode(), comma)); err != nil {
+	if max(counter.feeds, counter.returns) > cmp.Or(o.PeopleMax, RowsMax) {
+		if err = checkLength(newSplitter(decode(), comma), cmp.Or(o.PeopleMax, RowsMax)); err != nil {
 			return nil, err
 		}
 	}
@@ -91,9 +92,14 @@ func (c *lineCounter) Read(p []byte) (int, error) {
 }
 
 // checkLength rejects a text with too many rows before the caller spends time on any of them.
-func checkLength(rows splitter) error {
-	for {
+func checkLength(rows splitter, peopleMax int) error {
+	const digits = 18
+	isNumber := func(cell string) bool { return len(cell) == digits && isDigits(cell[:digits-1]) }
+	for people := 0; ; {
 		row, err := rows.split()
+		if slices.ContainsFunc(row.cells, isNumber) {
+			people++
+		}
 		switch _, oneRow := errors.AsType[*RowError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
@@ -101,6 +107,8 @@ func checkLength(rows splitter) error {
 			return err
 		case row.number > RowsMax:
 			return errTooManyRows()
+		case people > peopleMax:
+			return fmt.Errorf("%w: it lists more than %[2]d people: split it / 超过%[2]d人：请拆分", ErrFile, peopleMax)
 		}
 	}
 }

@@ -50,7 +50,7 @@ type fileReader struct {
 func (f File) Read(refusals *spreadsheet.Refusals) (*List, spreadsheet.About, error) {
 	fr := &fileReader{File: f, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, rowOf: map[digest]int{}}
 	fr.list = &List{paid: map[paidKey]int{}}
-	options := spreadsheet.Options{Columns: listColumns(f.Funding), Choice: f.Choice}
+	options := spreadsheet.Options{Columns: listColumns(f.Funding), Choice: f.Choice, PeopleMax: RowsMax}
 	about, err := spreadsheet.Each(f.Path, options, refusals,
 		func(row spreadsheet.Row) error {
 			if fr.list.Totals.Rows == RowsMax {
