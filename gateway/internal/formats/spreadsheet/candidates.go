@@ -15,8 +15,10 @@ var (
 	// endName is in the heading of a date that may end something, even if it has passed.
 	endName = regexp.MustCompile(`[止终满至解退停销]|结束|失效|end|until|expir|valid`)
 	// numberName is the heading of numbers that only identify or describe.
-	numberName = regexp.MustCompile(`[号码龄]$|^性别$|电话`)
-	yuanInText = regexp.MustCompile(`[0-9]\s*元`)
+	numberName   = regexp.MustCompile(`[号码龄]$|^性别$|电话`)
+	numberInText = regexp.MustCompile(`[0-9]\s*元|^-?[0-9.,]{1,10}[^0-9]{0,4}$`)
+	// validityName is the heading of the last day of something else than an event.
+	validityName = regexp.MustCompile(`证件|有效期`)
 )
 
 // findCandidates returns the fields as which a cell of an unused column would change its row. If one is a date, it
@@ -27,7 +29,7 @@ func (r Row) findCandidates(c Cell, today date.Date) []*usedColumn {
 	case hinted != nil && hinted.Kind != Dates:
 		return []*usedColumn{hinted}
 	case column.rivalEnd != nil && c.isDateLike():
-		if day, err := c.Date(); err == nil && day < today && !r.endsBy(column.rivalEnd, day) {
+		if day, err := c.Date(); err == nil && (day < today || column.rivalEnd.Sought) && !r.endsBy(column.rivalEnd, day) {
 			return []*usedColumn{column.rivalEnd}
 		}
 		return nil
@@ -42,10 +44,10 @@ func (r Row) findCandidates(c Cell, today date.Date) []*usedColumn {
 	}
 	const fenMax = 1e10 // longer numbers are those of phones and documents
 	amount, err := c.signedAmount()
-	isNumber := err == nil && amount != 0 && amount < fenMax || err != nil && yuanInText.MatchString(c.Text)
+	isNumber := err == nil && amount < fenMax || err != nil && numberInText.MatchString(c.Text)
 	return slices.DeleteFunc(slices.Clone(column.sought), func(u *usedColumn) bool {
 		if len(u.Codes) == 0 {
-			return !isNumber
+			return !isNumber || err == nil && amount == 0 && u.resemblance(c.Heading) == 0
 		}
 		code := u.codes.find(c.Text)
 		return code == nil || code == u.codes[normalize(u.Default)]
@@ -61,7 +63,7 @@ func (r Row) endsBy(end *usedColumn, day date.Date) bool {
 
 // isPremature reports whether a cell has a future date, in a list of events that each take effect immediately.
 func (l *layout) isPremature(c Cell, today date.Date) bool {
-	if !l.listsEvents || today == 0 || !c.isDateLike() {
+	if !l.listsEvents || today == 0 || !c.isDateLike() || validityName.MatchString(c.Heading) {
 		return false
 	}
 	day, err := c.Date()

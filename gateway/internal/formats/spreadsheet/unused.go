@@ -30,6 +30,7 @@ var (
 
 // examineUnused finds out what the headings of the columns that are not used say about the rows.
 func (v *vocabulary) examineUnused(l *layout) {
+	seeks := slices.ContainsFunc(l.used, func(u *usedColumn) bool { return u.Sought })
 	l.listsEvents = slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
 		return !slices.ContainsFunc(u.Codes, func(c Code) bool { return !c.Reverses })
 	})
@@ -39,7 +40,10 @@ func (v *vocabulary) examineUnused(l *layout) {
 		if containsAny(heading, []string{"姓名", "户名", "name"}) || c.use != nil && strings.HasSuffix(c.use.Name, "name") {
 			l.names = append(l.names, at)
 		}
-		if c.role = roleOf(c.heading); c.use != nil || c.ignored {
+		if c.role = roleOf(c.heading); c.role == roleEarlier && seeks { // 被共济人 and 原钱包 describe the row itself
+			c.role = roleOf(strings.TrimPrefix(strings.TrimLeft(heading, "原被"), "original"))
+		}
+		if c.use != nil || c.ignored {
 			continue
 		}
 		v.findSecondList(l, at, heading)

@@ -98,13 +98,15 @@ type PaidYear struct {
 type ImportedRow struct {
 	GrantID string // empty if the binding had already ended
 	Values  string
+	Spent   money.Amount // its part of ImportedSpending.Final
 }
 
-// ImportedSpending is what the rows of one payer and one consent have spent of a year's quota. A corrected file repeats
-// such rows under other keys, so the largest sum of any one import counts, and at least that of the grants.
+// ImportedSpending is what the rows of one payer and one consent have used of a year's quota. A row that is not imported
+// yet may return under another key in a corrected file, so only those of the latest import are added.
 type ImportedSpending struct {
-	ImportID string // the latest import with such a row
-	InImport money.Amount
-	InGrants money.Amount
-	Counted  money.Amount
+	Final    money.Amount // spent by the imported rows
+	ImportID string
+	Open     money.Amount // spent by the other rows of that import
+	Unspent  money.Amount // in their wallets; it counts until they are imported
+	Counted  money.Amount // the highest sum of Final and Open so far
 }

@@ -30,13 +30,13 @@ const (
 	partLostEnd     = "e" // beneficiary's home, tag of a lost grant → the cause of its revocation
 	// PartCountedRow has the import that last counted a row which is not imported yet, by the row's key.
 	PartCountedRow = "c"
-	partSpending   = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
+	PartSpending   = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
 	partPaidYear   = "p" // beneficiary, purpose → PaidYear
 )
 
 // SpendingKey is the key of an ImportedSpending under state.KeyImport.
 func SpendingKey(payer string, year int, consent string) string {
-	return partSpending + state.JoinKey(payer, strconv.Itoa(year), consent)
+	return PartSpending + state.JoinKey(payer, strconv.Itoa(year), consent)
 }
 
 // PaidYearKey is the key under state.KeyImport of the last year for which an old system has paid a person's premium.

@@ -512,13 +512,15 @@ func (r *PaidYear) Walk(c *record.Coder) {
 func (r *ImportedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Values)
+	record.Int(c, &r.Spent)
 }
 
 // Walk encodes and decodes the fields in their order.
 func (r *ImportedSpending) Walk(c *record.Coder) {
+	record.Int(c, &r.Final)
 	record.Str(c, &r.ImportID)
-	record.Int(c, &r.InImport)
-	record.Int(c, &r.InGrants)
+	record.Int(c, &r.Open)
+	record.Int(c, &r.Unspent)
 	record.Int(c, &r.Counted)
 }
 

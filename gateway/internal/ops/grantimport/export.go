@@ -3,6 +3,7 @@ package grantimport
 // This file writes a region's grants in the format that the import reads.
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math"
@@ -121,7 +122,10 @@ func describeGrant(v ledger.View, g *ledger.GrantRecord, day date.Date) (admin.G
 	}
 	mandates, err := v.Mandates(g.ID)
 	for _, purpose := range policy.PremiumPurposes() {
-		if p := describePremium(g, mandates, purpose); p.Mandate || p.PaidYear > 0 {
+		paid, failed := state.Value[ledger.PaidYear](v.State, state.KeyImport,
+			ledger.PaidYearKey(string(g.Beneficiary), purpose))
+		p := describePremium(g, mandates, purpose)
+		if p.PaidYear, err = max(p.PaidYear, paid.Year), cmp.Or(err, failed); p.Mandate || p.PaidYear > 0 {
 			row.Premiums = append(row.Premiums, p)
 		}
 	}

@@ -2,6 +2,7 @@ package grantimport_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -154,7 +155,9 @@ func (w *world) send(importID string, rows ...admin.GrantRow) []admin.GrantResul
 // sendFile imports rows under an ID that depends on them, as that of a file does.
 func (w *world) sendFile(rows ...admin.GrantRow) []admin.GrantResult {
 	w.t.Helper()
-	return w.send(fmt.Sprint("i-", crc32.ChecksumIEEE(fmt.Append(nil, rows))), rows...)
+	data, err := json.Marshal(rows)
+	w.must(err)
+	return w.send(fmt.Sprint("i-", crc32.ChecksumIEEE(data)), rows...)
 }
 
 // wantImport imports rows, checks their states and codes, and returns the first grant.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -91,7 +92,11 @@ func (im *importer) parseItem(in *admin.GrantRow, it *item) {
 	}
 	hash := func(parts []string) string { return ledger.TagPart(im.Vault.Hash, keyLetters, parts...) }
 	b.Grant.Request = ledger.Request{Platform: ledger.ImportPlatform, ID: "import-" + hash(b.keyParts())}
-	b.Values, b.AsOf = hash(b.valueParts()), cmp.Or(b.AsOf, im.today)
+	values := b.valueParts()
+	if b.AsOf = cmp.Or(b.AsOf, im.today); b.QuotaUsed > 0 {
+		values = append(values, strconv.Itoa(im.rules.BenefitYear(b.AsOf)))
+	}
+	b.Values = hash(values)
 	b.Consent = hash(b.keyParts()[:1])
 	it.binding = b
 }

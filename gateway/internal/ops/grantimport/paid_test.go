@@ -109,7 +109,8 @@ func TestSpentQuotaStaysSpent(t *testing.T) {
 			}
 		})
 		w.revoke(w.wantImport("imported,imported", newRow(w.payer, w.mother, wallet("800.00"), usedInYear("100.00"),
-			func(r *admin.GrantRow) { r.QuotaUsed = "5950.00" }), newRow(w.payer, w.child)))
+			func(r *admin.GrantRow) { r.QuotaUsed = "5950.00" }),
+			newRow(w.payer, w.child, func(r *admin.GrantRow) { r.QuotaUsed = "0.00" })))
 		time.Sleep(time.Second)
 		w.wantPaid(w.child, "900.00", "50.00")
 	})

@@ -90,12 +90,29 @@ func (im *importer) prepareItem(ctx context.Context, in *admin.GrantRow, it *ite
 	if err != nil {
 		return im.keepRefusal(it, err)
 	}
-	if it.IsOver(im.today) {
+	isAhead := func(p ledger.PaidYear) bool { return p.Year > im.today.Year()+1 }
+	switch {
+	case slices.ContainsFunc(it.Origin.Paid, isAhead):
+		it.Origin.Paid = nil
+		it.result = newResult(admin.GrantRejected, code.InvalidRequest,
+			"The last year paid is later than next year. Correct it.", "已缴年度晚于明年，请更正。")
+	case it.IsOver(im.today):
 		it.Status = grant.StatusEnded
-	} else if err = im.keepRefusal(it, im.prepareGrant(ctx, in, it)); err != nil || it.result.State == "" ||
-		it.isCounted || im.order.ImportID == "" || im.isUnavailable(string(im.Self)) {
-		return err
+	default:
+		if err = im.keepRefusal(it, im.prepareGrant(ctx, in, it)); err != nil || it.result.State == "" {
+			return err
+		}
 	}
+	if it.result.State != "" && (im.order.ImportID == "" || im.isUnavailable(string(im.Self)) ||
+		it.isCounted && !it.HasRecentPremium(im.today)) {
+		return nil
+	}
+	return im.preparePaid(ctx, in, it)
+}
+
+// preparePaid adds the people for whom a row without a grant has paid something.
+func (im *importer) preparePaid(ctx context.Context, in *admin.GrantRow, it *item) error {
+	var err error
 	if it.QuotaUsed > 0 {
 		if err = im.PrepareFormerPayer(ctx, &it.Grant, it.payer); err != nil {
 			return im.keepRefusal(it, err)
@@ -132,23 +149,19 @@ func (im *importer) prepareFormerBeneficiary(ctx context.Context, in *admin.Gran
 	return err
 }
 
-// checkPeriods checks the days and years of a row.
+// checkPeriods checks the day and the quota of a row.
 func (im *importer) checkPeriods(b *binding) error {
-	isAhead := func(p ledger.PaidYear) bool { return p.Year > im.today.Year()+1 }
 	startsLater := im.rules.BenefitYear(firstDayOf(im.today)) != im.today.Year()
 	switch {
 	case b.AsOf > im.today || b.AsOf.AddDays(asOfAgeMax) < im.today:
 		return code.RefuseWith(code.InvalidRequest, "",
 			"The day of the used amounts is in the future, or more than 366 days ago. Correct --as-of or the column as_of.",
 			"统计截止日期晚于今天，或早于366天前。请更正 --as-of 或“统计截止日期”列。")
-	case slices.ContainsFunc(b.Origin.Paid, isAhead):
-		return code.RefuseWith(code.InvalidRequest, "", "The last year paid is later than next year. Correct it.",
-			"已缴年度晚于明年，请更正。")
-	case startsLater && !b.hasQuota && b.UsedYear > 0:
+	case startsLater && !b.hasQuota:
 		return code.RefuseWith(code.InvalidRequest, "",
 			"This region's benefit year does not start on January 1, so used_year does not show how much of the quota is "+
-				"used. Add the column quota_used.",
-			"本统筹区的医保年度不从1月1日开始，无法由本年已用金额得出已占用的年度额度。请增加“已占用年度额度”列。")
+				"used. Give quota_used in each row, even if it is 0.",
+			"本统筹区的医保年度不从1月1日开始，无法由本年已用金额得出已占用的年度额度。请在每行填写“已占用年度额度”，为0时也须填写。")
 	}
 	return nil
 }

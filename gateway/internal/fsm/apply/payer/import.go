@@ -3,6 +3,7 @@ package payer
 // This file takes over the bindings of a region's old system, with their wallets and used amounts (R-38, ADR 29).
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -88,17 +89,16 @@ func (x *Tx) importRow(
 	if earlier != nil && (earlier.GrantID != "" || earlier.Values == row.Values || !row.IsOver(date.Of(x.Now))) {
 		return state.Part{Replay: true}
 	}
-	var g *grant.Grant
-	var err error
-	switch {
-	case row.IsPartial:
-	case row.IsOver(date.Of(x.Now)):
-		err = x.checkFormerPeople(row)
-	default:
-		g, err = x.checkImport(row, rules)
+	g, err := x.checkImport(row, rules)
+	var mark *ledger.ImportedRow
+	if err == nil && !row.IsPartial {
+		mark = cmp.Or(earlier, new(ledger.ImportedRow))
+		if mark.Values = row.Values; g != nil {
+			mark.GrantID = g.ID
+		}
 	}
 	if order != nil {
-		done.QuotaUsed += x.countSpending(row, order.ID, rules, err == nil && g != nil)
+		done.QuotaUsed += max(0, x.countSpending(row, mark, order.ID, rules))
 		x.keepPaidYears(row)
 	}
 	if err != nil {
@@ -107,13 +107,11 @@ func (x *Tx) importRow(
 			Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
 		}
 	}
-	if order == nil || row.IsPartial {
+	if order == nil || mark == nil {
 		return state.Part{}
 	}
-	mark := &ledger.ImportedRow{Values: row.Values}
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
 	if g != nil {
-		mark.GrantID = g.ID
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
 		x.addImportedGrant(g, row, order, rules)
 	}
@@ -123,9 +121,12 @@ func (x *Tx) importRow(
 }
 
 // checkImport makes the checks of any binding. Two people who have ever had a grant here get none from an import,
-// because what they did here is newer than the old system's data.
+// because what they did here is newer than the old system's data. A row that is partial or over gives no grant.
 func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Grant, error) {
 	c := &row.Grant
+	if row.IsPartial || row.IsOver(date.Of(x.Now)) {
+		return nil, x.checkFormerPeople(row)
+	}
 	if x.History.IsUnsettled(federation.Region(c.Beneficiary.Region)) { // it may yet show that the grant was revoked
 		return nil, code.Refuse(code.RegionRecovering, "")
 	}

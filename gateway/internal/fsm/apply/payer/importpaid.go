@@ -4,6 +4,7 @@ package payer
 // premiums. Both count even if the row waits, is rejected or has ended (R-38, ADR 29).
 
 import (
+	"cmp"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -27,6 +28,7 @@ func findUnspent(row *ledger.ImportRow, rules *policy.Rules) money.Amount {
 // checkFormerPeople checks those people of a binding that is over for whom it has paid something.
 func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
 	switch c := &row.Grant; {
+	case row.IsPartial:
 	case row.QuotaUsed > 0 && !x.PersonStanding(&c.Payer, c.PayerFacts).Known:
 		return code.Refuse(code.IdentityMismatch, "/payer")
 	case row.HasRecentPremium(date.Of(x.Now)) && !c.Standing.Known:
@@ -35,34 +37,42 @@ func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
 	return nil
 }
 
-// countSpending counts a row in its payer's quota, once in each import, and returns by how much that has raised the use.
-func (x *Tx) countSpending(row *ledger.ImportRow, importID string, rules *policy.Rules, isGranted bool) money.Amount {
-	c, spent := &row.Grant, row.QuotaUsed-findUnspent(row, rules)
-	if spent == 0 || !x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
+// countSpending counts a row in its payer's quota, and returns by how much that has changed the use. mark is the row's
+// new mark with its earlier Spent, or nil if the row is not imported now.
+func (x *Tx) countSpending(
+	row *ledger.ImportRow, mark *ledger.ImportedRow, importID string, rules *policy.Rules,
+) money.Amount {
+	c, unspent := &row.Grant, findUnspent(row, rules)
+	if row.QuotaUsed == 0 || !x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
 		return 0
 	}
-	payer, year := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf)
-	key := ledger.SpendingKey(payer, year, row.Consent)
-	sum := state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key)
-	if sum == nil {
-		sum = new(ledger.ImportedSpending)
-	}
+	payer, year, spent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), row.QuotaUsed-unspent
+	key, use := ledger.SpendingKey(payer, year, row.Consent), ledger.YearUseKey(payer, year)
+	sum := cmp.Or(state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key), new(ledger.ImportedSpending))
+	before := sum.Counted + sum.Unspent
 	if sum.ImportID != importID {
-		sum.ImportID, sum.InImport = importID, 0
+		sum.ImportID, sum.Open, sum.Unspent = importID, 0, 0
 	}
-	if !x.View().HasCountedRow(c.Request.ID, importID) {
-		sum.InImport += spent
-		x.Set(state.Key(state.KeyImport, ledger.PartCountedRow+c.Request.ID), []byte(importID))
+	counted := state.Key(state.KeyImport, ledger.PartCountedRow+c.Request.ID)
+	last, wasOpen := x.Get(counted)
+	if string(last) == importID {
+		sum.Open, sum.Unspent = sum.Open.Less(spent), sum.Unspent.Less(unspent)
 	}
-	if isGranted {
-		sum.InGrants += spent
+	switch {
+	case mark == nil:
+		sum.Open, sum.Unspent = sum.Open+spent, sum.Unspent+unspent
+		x.Set(counted, []byte(importID))
+	case mark.GrantID == "" && wasOpen && string(last) != importID: // It was given up, and may yet return corrected.
+		sum.Open += spent
+	default:
+		sum.Final, mark.Spent = sum.Final+spent.Less(mark.Spent), max(mark.Spent, spent)
 	}
-	more := max(sum.InImport, sum.InGrants).Less(sum.Counted)
-	sum.Counted += more
+	sum.Counted = max(sum.Counted, sum.Final+sum.Open)
+	change := max(sum.Counted+sum.Unspent-before, -x.AmountUsed(use))
 	x.Store(state.KeyImport, key, sum)
-	x.AddUse(ledger.YearUseKey(payer, year), more)
+	x.AddUse(use, change)
 	x.TouchPerson(payer)
-	return more
+	return change
 }
 
 // repeatsImportedPair reports whether a binding that is in force has been imported before, under another reference.

@@ -55,7 +55,12 @@ func (x *Tx) mergePayer(from, to string) {
 		g.Payer = grant.PersonRef(to)
 		x.Grants.Put(g.ID, g)
 	}
+	hasSpending := x.Format >= ledger.FormatTakeover && len(x.MoveRows(
+		state.Key(state.KeyImport, ledger.PartSpending+old), state.Key(state.KeyImport, ledger.PartSpending+next))) > 0
 	if g == nil {
+		if hasSpending {
+			x.mergeHolds(from, to)
+		}
 		return
 	}
 	if made := state.Load[ledger.TopUpDay](x.State, state.KeyTopUp, payer.TopUpDayKey(from)); made != nil {

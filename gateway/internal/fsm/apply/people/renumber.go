@@ -109,6 +109,10 @@ func (x *Tx) moveGrant(g *ledger.GrantRecord, no string) {
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
 	x.TouchPerson(old)
 	x.copyPremiumHolds(old, no)
-	x.CopyPaidYears(old, no)
+	if x.Format >= ledger.FormatTakeover {
+		if p := x.Persons.Get(no); p != nil && p.Region == g.BeneficiaryRegion { // no home speaks for another's people
+			x.CopyPaidYears(old, no)
+		}
+	}
 	g.Beneficiary = grant.PersonRef(no)
 }
