@@ -99,14 +99,17 @@ type ImportedRow struct {
 	GrantID string // empty if the binding had already ended
 	Values  string
 	Spent   money.Amount // its part of ImportedSpending.Final
+	Year    int          // the benefit year of Spent
 }
 
-// ImportedSpending is what the rows of one payer and one consent have used of a year's quota. A row that is not imported
-// yet may return under another key in a corrected file, so only those of the latest import are added.
+// ImportedSpending is what the rows of one payer and one consent have used of a year's quota. A row that is not
+// imported yet may return under another key in a corrected file, so only those of the latest import are added.
 type ImportedSpending struct {
 	Final    money.Amount // spent by the imported rows
 	ImportID string
 	Open     money.Amount // spent by the other rows of that import
-	Unspent  money.Amount // in their wallets; it counts until they are imported
+	Unspent  money.Amount // in the wallets of those rows
+	// The quota counts these two.
 	Counted  money.Amount // the highest sum of Final and Open so far
+	Reserved money.Amount // the highest Unspent so far, less the wallets that have been imported
 }

@@ -36,7 +36,7 @@ func sampleImportGrants() *ImportGrants {
 
 func sampleImportRecords() []sample {
 	return []sample{
-		of("import", ImportRecord{sampleImport(), sampleTime(1)}), of("imported row", ImportedRow{"g-1", "values", 1}),
-		of("imported spending", ImportedSpending{1, "i-1", 2, 3, 4}), of("paid year", PaidYear{"ltc_premium", 2027}),
+		of("import", ImportRecord{sampleImport(), sampleTime(1)}), of("imported row", ImportedRow{"g-1", "values", 1, 2026}),
+		of("imported spending", ImportedSpending{1, "i-1", 2, 3, 4, 5}), of("paid year", PaidYear{"ltc_premium", 2027}),
 	}
 }

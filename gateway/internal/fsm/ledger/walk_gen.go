@@ -513,6 +513,7 @@ func (r *ImportedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Values)
 	record.Int(c, &r.Spent)
+	record.Int(c, &r.Year)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -522,6 +523,7 @@ func (r *ImportedSpending) Walk(c *record.Coder) {
 	record.Int(c, &r.Open)
 	record.Int(c, &r.Unspent)
 	record.Int(c, &r.Counted)
+	record.Int(c, &r.Reserved)
 }
 
 // Walk encodes and decodes the fields in their order.

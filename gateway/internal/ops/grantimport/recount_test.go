@@ -245,3 +245,49 @@ func TestExpiryOfADocumentIsNoEventDate(t *testing.T) {
 		t.Errorf("the file is not read: %v, %v", err, refusals.Kept)
 	}
 }
+
+// TestRowsOfOneConsentCountOnce: a row returns with another day, another name and another number.
+func TestRowsOfOneConsentCountOnce(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		ended := newRow(w.payer, w.mother, usedInYear("1000.00"), revoked)
+		lastYear, renamed := ended, ended
+		lastYear.AsOf, renamed.Beneficiary.Name = "1999-12-31", "王秀兰"
+		paidFor2001(&renamed)
+		w.wantImport("ended", lastYear)
+		w.wantImport("ended", ended)
+		w.wantImport("rejected identity_mismatch", renamed)
+		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 1000.00")
+
+		wrong := newRow(w.second, regiontest.NewResident("310000", w.mother.Name, 8), usedInYear("1000.00"))
+		w.wantImport("rejected identity_mismatch", wrong)
+		w.wantImport("imported", newRow(w.second, w.mother, usedInYear("1000.00")))
+		w.wantImport("rejected identity_mismatch", wrong)
+		w.wantAccount(w.second, "balance 10000.00, held 0.00, quota 1000.00")
+	})
+}
+
+// TestAnotherFileKeepsAWaitingWallet in the quota, and the wallet's import counts it no second time.
+func TestAnotherFileKeepsAWaitingWallet(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		lane := federation.Lane{From: beijing, To: shanghai}
+		row := newRow(w.payer, w.mother, wallet("5900.00"), func(r *admin.GrantRow) { r.QuotaUsed = "5900.00" })
+		w.Bus.Cut(lane)
+		w.wantImport("waiting region_unreachable", row)
+		w.wantImport("imported", newRow(w.payer, w.child, usedInYear("50.00")))
+		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 5950.00")
+		w.Bus.Mend(lane)
+		w.wait(time.Minute)
+		w.wantImport("imported", row)
+		w.wantAccount(w.payer, "balance 10000.00, held 5900.00, quota 5950.00")
+	})
+}
+
+// TestExportAfterAPremiumIsUnchanged: the year that one payer has paid is shared with the other payer's row.
+func TestExportAfterAPremiumIsUnchanged(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.wantImport("imported", newRow(w.second, w.mother))
+		w.passSeasonWithMandate(w.payer, w.mother)
+		rows, _ := readText(w.t, grantimport.File{}, w.export())
+		w.wantImport("unchanged,unchanged", rows...)
+	})
+}

@@ -90,15 +90,12 @@ func (x *Tx) importRow(
 		return state.Part{Replay: true}
 	}
 	g, err := x.checkImport(row, rules)
-	var mark *ledger.ImportedRow
-	if err == nil && !row.IsPartial {
-		mark = cmp.Or(earlier, new(ledger.ImportedRow))
-		if mark.Values = row.Values; g != nil {
-			mark.GrantID = g.ID
-		}
+	mark, isFinal := cmp.Or(earlier, new(ledger.ImportedRow)), err == nil && !row.IsPartial
+	if mark.Values = row.Values; isFinal && g != nil {
+		mark.GrantID = g.ID
 	}
 	if order != nil {
-		done.QuotaUsed += max(0, x.countSpending(row, mark, order.ID, rules))
+		done.QuotaUsed += max(0, x.countSpending(row, mark, isFinal, order.ID, rules))
 		x.keepPaidYears(row)
 	}
 	if err != nil {
@@ -107,7 +104,7 @@ func (x *Tx) importRow(
 			Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
 		}
 	}
-	if order == nil || mark == nil {
+	if order == nil || !isFinal {
 		return state.Part{}
 	}
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})

@@ -38,37 +38,42 @@ func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
 }
 
 // countSpending counts a row in its payer's quota, and returns by how much that has changed the use. mark is the row's
-// new mark with its earlier Spent, or nil if the row is not imported now.
+// mark, which may be new. isFinal says that the row is imported now.
 func (x *Tx) countSpending(
-	row *ledger.ImportRow, mark *ledger.ImportedRow, importID string, rules *policy.Rules,
+	row *ledger.ImportRow, mark *ledger.ImportedRow, isFinal bool, importID string, rules *policy.Rules,
 ) money.Amount {
-	c, unspent := &row.Grant, findUnspent(row, rules)
-	if row.QuotaUsed == 0 || !x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
+	c, counted := &row.Grant, state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID)
+	last, wasOpen := x.Get(counted)
+	isRepeated := string(last) == importID
+	if row.QuotaUsed == 0 || isRepeated && !isFinal || !x.PersonStanding(&c.Payer, c.PayerFacts).Known ||
+		x.repeatsImportedPair(row) {
 		return 0
 	}
-	payer, year, spent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), row.QuotaUsed-unspent
+	payer, year := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf)
+	if mark.Year != year {
+		mark.Year, mark.Spent = year, 0
+	}
+	unspent := findUnspent(row, rules)
+	spent := (row.QuotaUsed - unspent).Less(mark.Spent)
 	key, use := ledger.SpendingKey(payer, year, row.Consent), ledger.YearUseKey(payer, year)
 	sum := cmp.Or(state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key), new(ledger.ImportedSpending))
-	before := sum.Counted + sum.Unspent
+	before := sum.Counted + sum.Reserved
 	if sum.ImportID != importID {
 		sum.ImportID, sum.Open, sum.Unspent = importID, 0, 0
-	}
-	counted := state.Key(state.KeyImport, ledger.PartCountedRow+c.Request.ID)
-	last, wasOpen := x.Get(counted)
-	if string(last) == importID {
+	} else if isRepeated {
 		sum.Open, sum.Unspent = sum.Open.Less(spent), sum.Unspent.Less(unspent)
 	}
 	switch {
-	case mark == nil:
+	case !isFinal:
 		sum.Open, sum.Unspent = sum.Open+spent, sum.Unspent+unspent
 		x.Set(counted, []byte(importID))
-	case mark.GrantID == "" && wasOpen && string(last) != importID: // It was given up, and may yet return corrected.
-		sum.Open += spent
+	case mark.GrantID == "" && wasOpen && !isRepeated: // It was given up, and may yet return corrected.
+		sum.Open, sum.Reserved = sum.Open+spent, sum.Reserved.Less(unspent)
 	default:
-		sum.Final, mark.Spent = sum.Final+spent.Less(mark.Spent), max(mark.Spent, spent)
+		sum.Final, mark.Spent, sum.Reserved = sum.Final+spent, mark.Spent+spent, sum.Reserved.Less(unspent)
 	}
-	sum.Counted = max(sum.Counted, sum.Final+sum.Open)
-	change := max(sum.Counted+sum.Unspent-before, -x.AmountUsed(use))
+	sum.Counted, sum.Reserved = max(sum.Counted, sum.Final+sum.Open), max(sum.Reserved, sum.Unspent)
+	change := max(sum.Counted+sum.Reserved-before, -x.AmountUsed(use))
 	x.Store(state.KeyImport, key, sum)
 	x.AddUse(use, change)
 	x.TouchPerson(payer)
