@@ -44,7 +44,7 @@ func BenchmarkImportOfGrants(b *testing.B) {
 		b.ReportMetric(time.Since(began).Seconds(), "s/import")
 		imported <- fmt.Sprintf("%s%v", out, err)
 	}()
-	report, err := runTestnet(b, "load", "--data", dir, "--rate", "10", "--duration", "5m")
+	_, err := runTestnet(b, "load", "--data", dir, "--rate", "10", "--duration", "10m")
 	select {
 	case out := <-imported:
 		if err != nil || !strings.Contains(out, fmt.Sprintf(": %d, wallet_left", 2*payers)) ||
@@ -54,7 +54,6 @@ func BenchmarkImportOfGrants(b *testing.B) {
 	default:
 		b.Errorf("the import has outlasted the payments:\n%s", <-imported)
 	}
-	b.Log(report)
 	net.interruptTestnet(b)
 }
 

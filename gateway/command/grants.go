@@ -41,7 +41,7 @@ type grantsImport struct {
 	DryRun bool   `help:"Only check the file, and its people if a node is specified."`
 
 	AsOf            string `placeholder:"DAY" help:"Last day that the used amounts include, YYYY-MM-DD."`
-	Funding         string `enum:",balance,virtual_limit" default:"" help:"Funding of the rows that have none and no remainder."`
+	Funding         string `enum:",balance,virtual_limit" default:"" help:"Default for the rows without a remainder."`
 	ZeroIsUnlimited bool   `help:"Read a limit of 0 as no limit."`
 
 	Expect   map[string]string `mapsep:"," placeholder:"TOTAL=VALUE,…" help:"Control totals that the file must have."`

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"gongji/gateway/internal/formats/spreadsheet"
 )
 
 // TestCutOffFileIsRejected: wherever a transfer ends in the last row, no wrong amount is read.

@@ -91,7 +91,8 @@ func (t *Table) judgeNote(note string, isTitle bool) *RowError {
 	case containsAny(text, voidWords), hasEnded.MatchString(text) && !t.layout.flagEnding(""),
 		aboutRows.MatchString(text) && (containsAny(text, doubtfulWords) || containsAny(text, failureWords)):
 		reason = bilingual.Text{EN: "a note says that rows are void", ZH: "说明文字表示有记录已作废"}
-	case amended.MatchString(text), redIsNegative.MatchString(text), aboutRows.MatchString(text) && withheld.MatchString(text):
+	case amended.MatchString(text), redIsNegative.MatchString(text),
+		aboutRows.MatchString(text) && withheld.MatchString(text):
 		reason = bilingual.Text{EN: "a note withholds a row or changes its amount", ZH: "说明文字表示某行暂不处理或金额有变"}
 	case isTitle && !strings.ContainsAny(text, ",;。") && !noteLabel.MatchString(text):
 		reason = cmp.Or(t.layout.compareDefaults(text), t.layout.judgeTitle(text))

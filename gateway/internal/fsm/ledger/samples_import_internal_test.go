@@ -23,7 +23,8 @@ func sampleOrigin() GrantOrigin {
 }
 
 func sampleImport() ApproveImport {
-	return ApproveImport{"i-1", "app", []ImportPart{{[32]byte{1}, ImportTotals{1, 2, 3, 4, 5, 6, 7, 20_000}}}, "li", "wang"}
+	totals := ImportTotals{1, 2, 3, 4, 5, 6, 7, 20_000}
+	return ApproveImport{"i-1", "app", []ImportPart{{[32]byte{1}, totals}}, "li", "wang"}
 }
 
 func sampleImportGrants() *ImportGrants {

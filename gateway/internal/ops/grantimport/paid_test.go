@@ -37,7 +37,7 @@ func TestWaitingRowStillUsesTheQuota(t *testing.T) {
 	})
 }
 
-// TestEndedRowKeepsItsPaidYear: the binding paid the premium of 2001 and then ended. A new mandate must not pay it again.
+// TestEndedRowKeepsItsPaidYear: the binding paid for 2001 and then ended. A new mandate must not pay it again.
 func TestEndedRowKeepsItsPaidYear(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		w.wantImport("ended", newRow(w.payer, w.mother, func(r *admin.GrantRow) {

@@ -37,7 +37,8 @@ func (w *world) passSeasonWithMandate(payer, beneficiary regiontest.Person) {
 	w.t.Helper()
 	id, err := w.home.MakeGrant(w.t.Context(), payer, beneficiary)
 	w.must(err)
-	_, _, err = w.home.Service.CreateMandate(w.t.Context(), w.newKey(), id, client.MandateRequest{Purpose: "resident_premium"})
+	_, _, err = w.home.Service.CreateMandate(w.t.Context(), w.newKey(), id,
+		client.MandateRequest{Purpose: "resident_premium"})
 	w.must(err)
 	w.passUntil("2000-10-15")
 	w.passUntil("2000-10-16")
@@ -155,7 +156,8 @@ func mergeBetweenPasses(t *testing.T, hasGrant bool) {
 		w.wantImport("waiting region_unreachable", row)
 		w.Bus.Mend(lane)
 		w.wait(time.Minute)
-		e, err := w.home.Exchange.PrepareLifeEvent(t.Context(), "1", ledger.LifeNewNumber, w.payer.Identity(), new(next.Identity()))
+		e, err := w.home.Exchange.PrepareLifeEvent(t.Context(), "1", ledger.LifeNewNumber, w.payer.Identity(),
+			new(next.Identity()))
 		w.must(err)
 		e.Replaced = true // as if the core system no longer knew the old number
 		w.put(&ledger.EnterLifeEvents{Events: []ledger.LifeEvent{e}})
@@ -192,9 +194,9 @@ func TestOtherBenefitYearIsAConflict(t *testing.T) {
 func TestWrongPaidYearStillUsesTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, false, nil)
-		w.wantImport("rejected invalid_request,imported", newRow(w.payer, w.mother, usedInYear("5900.00"), func(r *admin.GrantRow) {
-			r.Premiums = []admin.GrantPremium{{Purpose: "resident_premium", PaidYear: 2010}}
-		}), newRow(w.payer, w.child))
+		row := newRow(w.payer, w.mother, usedInYear("5900.00"))
+		row.Premiums = []admin.GrantPremium{{Purpose: "resident_premium", PaidYear: 2010}}
+		w.wantImport("rejected invalid_request,imported", row, newRow(w.payer, w.child))
 		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 5900.00")
 	})
 }

@@ -45,7 +45,9 @@ func (s *Service) PrepareFormerPayer(ctx context.Context, c *ledger.MakeGrant, p
 }
 
 // PrepareFormerBeneficiary adds the beneficiary to such a command, and with ask also what their home says.
-func (s *Service) PrepareFormerBeneficiary(ctx context.Context, c *ledger.MakeGrant, who person.Person, ask bool) error {
+func (s *Service) PrepareFormerBeneficiary(
+	ctx context.Context, c *ledger.MakeGrant, who person.Person, ask bool,
+) error {
 	var err error
 	if c.Beneficiary, err = s.sealBeneficiary(ctx, who); err != nil || !ask {
 		return err

@@ -190,8 +190,8 @@ func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledg
 	}
 }
 
-// importAmounts counts what the binding has used of its own limits, and holds its wallet's remainder. The remainder counts in the quota
-// of the year before, except for the part that QuotaUsed already includes.
+// importAmounts counts what the binding has used of its own limits, and holds its wallet's remainder. The remainder
+// counts in the quota of the year before, except for the part that QuotaUsed already includes.
 func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
 	year, counted := rules.BenefitYear(row.AsOf), findUnspent(row, rules)
 	add := func(key string, amount money.Amount) {

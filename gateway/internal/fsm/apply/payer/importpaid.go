@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// findUnspent returns the part of a row's QuotaUsed that is still in its wallet. If the benefit year is not the calendar
-// year, UsedYear does not show that part, and all counts as spent.
+// findUnspent returns the part of a row's QuotaUsed that is still in its wallet. If the benefit year is not the
+// calendar year, UsedYear does not show that part, and all counts as spent.
 func findUnspent(row *ledger.ImportRow, rules *policy.Rules) money.Amount {
 	first, _ := date.New(row.AsOf.Year(), time.January, 1) // the year is valid
 	if rules.BenefitYear(first) != first.Year() {
