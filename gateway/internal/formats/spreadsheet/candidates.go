@@ -78,13 +78,18 @@ func (l *layout) refuseAsField(c Cell, fields []*usedColumn) *RowError {
 			return b.resemblance(c.Heading) - a.resemblance(c.Heading)
 		})
 		proposed := ""
-		if fields[0].at < 0 && (len(fields) == 1 && !fields[0].Sought ||
-			len(fields) > 1 && fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
+		if fields[0].at < 0 && (fields[0].Kind == Dates || !fields[0].Sought) &&
+			(len(fields) == 1 || fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
 			proposed = fields[0].Name
 		}
 		isTaken := func(u *usedColumn) bool { return u.at >= 0 && u != column.rivalEnd }
 		l.askColumn(column, proposed, slices.DeleteFunc(fields, isTaken)...)
 	}
+	const namedMax = 3
+	var names []string
+	for _, a := range column.question.Answers[:min(namedMax, len(column.question.Answers)-1)] { // the last is "ignore"
+		names = append(names, a.Word)
+	}
 	return column.rowError(c.Row, bilingual.Format("the column may be %s, but its heading is not known",
-		"该列可能是 %s，但表头无法识别", column.question.Answers[0].Word), column.fixMeaning()).asking(column.question)
+		"该列可能是 %s，但表头无法识别", strings.Join(names, " / ")), column.fixMeaning()).asking(column.question)
 }

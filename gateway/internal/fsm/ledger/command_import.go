@@ -98,8 +98,13 @@ type PaidYear struct {
 type ImportedRow struct {
 	GrantID string // empty if the binding had already ended
 	Values  string
-	Spent   money.Amount // its part of ImportedSpending.Final
-	Year    int          // the benefit year of Spent
+	Spent   []YearAmount // its parts of ImportedSpending.Final, by benefit year
+}
+
+// CountedRow marks a row that counts in its payer's quota, but is not imported yet.
+type CountedRow struct {
+	ImportID string       // the latest import with the row
+	Unspent  money.Amount // its part of ImportedSpending.Reserved
 }
 
 // ImportedSpending is what the rows of one payer and one consent have used of a year's quota. A row that is not

@@ -37,7 +37,9 @@ func sampleImportGrants() *ImportGrants {
 
 func sampleImportRecords() []sample {
 	return []sample{
-		of("import", ImportRecord{sampleImport(), sampleTime(1)}), of("imported row", ImportedRow{"g-1", "values", 1, 2026}),
+		of("import", ImportRecord{sampleImport(), sampleTime(1)}),
+		of("imported row", ImportedRow{"g-1", "values", []YearAmount{{2026, 1}}}),
+		of("counted row", CountedRow{"i-1", 1}),
 		of("imported spending", ImportedSpending{1, "i-1", 2, 3, 4, 5}), of("paid year", PaidYear{"ltc_premium", 2027}),
 	}
 }

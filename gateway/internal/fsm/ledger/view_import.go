@@ -28,10 +28,9 @@ const (
 	PartImport      = "i" // import ID → ImportRecord
 	PartImportedRow = "r" // key of a row → ImportedRow
 	partLostEnd     = "e" // beneficiary's home, tag of a lost grant → the cause of its revocation
-	// PartCountedRow has the import that last counted a row which is not imported yet, by the row's key.
-	PartCountedRow = "c"
-	PartSpending   = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
-	partPaidYear   = "p" // beneficiary, purpose → PaidYear
+	PartCountedRow  = "c" // key of a row → CountedRow
+	PartSpending    = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
+	partPaidYear    = "p" // beneficiary, purpose → PaidYear
 )
 
 // SpendingKey is the key of an ImportedSpending under state.KeyImport.
@@ -45,9 +44,9 @@ func PaidYearKey(no string, p policy.Purpose) string {
 }
 
 // HasCountedRow reports whether an import has counted what a row has paid, although the row is not imported.
-func (v View) HasCountedRow(key, importID string) bool {
-	last, _ := v.State.Get(state.Key(state.KeyImport, PartCountedRow+key))
-	return string(last) == importID
+func (v View) HasCountedRow(key, importID string) (bool, error) {
+	last, err := state.Read[CountedRow](v.State, state.KeyImport, PartCountedRow+key)
+	return last != nil && last.ImportID == importID, err
 }
 
 // LostEndKey marks a grant that was revoked before a restore lost it. An imported row gives the same tag again.

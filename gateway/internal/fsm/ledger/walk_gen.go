@@ -512,8 +512,13 @@ func (r *PaidYear) Walk(c *record.Coder) {
 func (r *ImportedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Values)
-	record.Int(c, &r.Spent)
-	record.Int(c, &r.Year)
+	record.List(c, &r.Spent)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CountedRow) Walk(c *record.Coder) {
+	record.Str(c, &r.ImportID)
+	record.Int(c, &r.Unspent)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -76,7 +76,7 @@ func listColumns(funding string) []spreadsheet.Column {
 	}
 	for i := range columns { // A column that is overlooked would restart a limit, or lose a wallet or a mandate.
 		c := &columns[i]
-		c.Sought = c.Kind != spreadsheet.Identifier && c.Name != "channel" && !strings.HasSuffix(c.Name, "_id_type")
+		c.Sought = len(c.Hints) == 0 && c.Name != "channel" && !strings.HasSuffix(c.Name, "_id_type")
 	}
 	return append(columns, spreadsheet.Column{Name: "grant_id", Optional: true, Headings: []string{"网关授权编号"}})
 }

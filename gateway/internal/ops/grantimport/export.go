@@ -120,34 +120,48 @@ func describeGrant(v ledger.View, g *ledger.GrantRecord, day date.Date) (admin.G
 		}
 		*into = use.Used.String()
 	}
-	mandates, err := v.Mandates(g.ID)
 	for _, purpose := range policy.PremiumPurposes() {
-		paid, failed := state.Value[ledger.PaidYear](v.State, state.KeyImport,
-			ledger.PaidYearKey(string(g.Beneficiary), purpose))
-		p := describePremium(g, mandates, purpose)
-		if p.PaidYear, err = max(p.PaidYear, paid.Year), cmp.Or(err, failed); p.Mandate || p.PaidYear > 0 {
+		p, err := describePremium(v, g, purpose)
+		if err != nil {
+			return row, err
+		}
+		if p.Mandate || p.PaidYear > 0 {
 			row.Premiums = append(row.Premiums, p)
 		}
 	}
-	return row, err
+	return row, nil
 }
 
-func describePremium(g *ledger.GrantRecord, mandates *ledger.MandatesRecord, p policy.Purpose) admin.GrantPremium {
-	out := admin.GrantPremium{Purpose: string(p), PaidYear: g.Origin.LastPaid(p)}
-	if mandates == nil {
-		return out
+// describePremium returns a grant's mandate, and the last year that any payer of this region has paid for its
+// beneficiary.
+func describePremium(v ledger.View, g *ledger.GrantRecord, p policy.Purpose) (admin.GrantPremium, error) {
+	imported, err := state.Value[ledger.PaidYear](v.State, state.KeyImport, ledger.PaidYearKey(string(g.Beneficiary), p))
+	out := admin.GrantPremium{Purpose: string(p), PaidYear: max(g.Origin.LastPaid(p), imported.Year)}
+	ofBeneficiary := state.Key(state.KeyByBeneficiary, state.JoinKey(string(g.Beneficiary)))
+	for _, key := range state.Keys(v.State, ofBeneficiary, "", math.MaxInt) {
+		id := ledger.LastPart(key)
+		mandates, failed := v.Mandates(id)
+		if err = cmp.Or(err, failed); mandates == nil {
+			continue
+		}
+		if m := mandates.ActiveMandate(p); m != nil && id == g.ID {
+			out.Mandate, out.MaxAmount = true, formatLimit(m.MaxAmount)
+		}
+		out.PaidYear = max(out.PaidYear, findLastPaid(mandates.List, p))
 	}
-	if m := mandates.ActiveMandate(p); m != nil {
-		out.Mandate, out.MaxAmount = true, formatLimit(m.MaxAmount)
-	}
-	for i := range mandates.List {
-		for _, r := range mandates.List[i].Results {
-			if mandates.List[i].Purpose == p && r.Status == ledger.PremiumPaid {
-				out.PaidYear = max(out.PaidYear, r.Year)
+	return out, err
+}
+
+func findLastPaid(mandates []ledger.Mandate, p policy.Purpose) int {
+	year := 0
+	for i := range mandates {
+		for _, r := range mandates[i].Results {
+			if mandates[i].Purpose == p && r.Status == ledger.PremiumPaid {
+				year = max(year, r.Year)
 			}
 		}
 	}
-	return out
+	return year
 }
 
 func formatLimit(a money.Amount) string {

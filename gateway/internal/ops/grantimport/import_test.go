@@ -180,8 +180,9 @@ func TestPaidPremiumIsNotCollectedAgain(t *testing.T) {
 		w.passUntil("2001-10-15")
 		w.passUntil("2001-10-16")
 		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 400.00")
-		if text := w.export(); strings.Count(text, ",yes,,2002,") != 2 {
-			w.t.Errorf("two mandates must have paid 2002:\n%s", text)
+		w.wantAccount(w.second, "balance 9600.00, held 0.00, quota 400.00")
+		if text := w.export(); strings.Count(text, ",yes,,2002,") != 3 {
+			w.t.Errorf("all rows must show 2002 as paid:\n%s", text)
 		}
 	})
 }

@@ -105,11 +105,14 @@ func (im *importer) parseItem(in *admin.GrantRow, it *item) {
 func (im *importer) describeEarlier(ctx context.Context) error {
 	return im.readState(ctx, func(v ledger.View) error {
 		for i := range im.items {
-			if it := &im.items[i]; it.result.State == "" {
-				it.isCounted = v.HasCountedRow(it.Grant.Request.ID, im.order.ImportID)
-				if err := describeImported(v, it, im.order.Rows[i].GrantID, im.today); err != nil {
-					return err
-				}
+			it := &im.items[i]
+			if it.result.State != "" {
+				continue
+			}
+			var err error
+			it.isCounted, err = v.HasCountedRow(it.Grant.Request.ID, im.order.ImportID)
+			if err = cmp.Or(err, describeImported(v, it, im.order.Rows[i].GrantID, im.today)); err != nil {
+				return err
 			}
 		}
 		return nil

@@ -255,8 +255,10 @@ func TestRowsOfOneConsentCountOnce(t *testing.T) {
 		lastYear, renamed := ended, ended
 		lastYear.AsOf, renamed.Beneficiary.Name = "1999-12-31", "王秀兰"
 		paidFor2001(&renamed)
-		w.wantImport("ended", lastYear)
-		w.wantImport("ended", ended)
+		for range 2 {
+			w.wantImport("ended", lastYear)
+			w.wantImport("ended", ended)
+		}
 		w.wantImport("rejected identity_mismatch", renamed)
 		w.wantAccount(w.payer, "balance 10000.00, held 0.00, quota 1000.00")
 
@@ -291,5 +293,19 @@ func TestExportAfterAPremiumIsUnchanged(t *testing.T) {
 		w.passSeasonWithMandate(w.payer, w.mother)
 		rows, _ := readText(w.t, grantimport.File{}, w.export())
 		w.wantImport("unchanged,unchanged", rows...)
+		rows[0].Premiums[0].PaidYear++
+		w.wantImport("rejected conflict", rows[0])
+	})
+}
+
+// TestCorrectedWalletReleasesItsQuota: the first file has a remainder that the account does not have.
+func TestCorrectedWalletReleasesItsQuota(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		row := func(left string) admin.GrantRow {
+			return newRow(w.payer, w.mother, wallet(left), func(r *admin.GrantRow) { r.QuotaUsed = left })
+		}
+		w.wantImport("rejected balance_insufficient", row("59000.00"))
+		w.wantImport("imported", row("590.00"))
+		w.wantAccount(w.payer, "balance 10000.00, held 590.00, quota 590.00")
 	})
 }

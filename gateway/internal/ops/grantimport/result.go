@@ -136,12 +136,12 @@ func hasPeopleOf(v ledger.View, row *binding, g *ledger.GrantRecord) bool {
 	return is(g.Payer, row.payer) && is(g.Beneficiary, row.beneficiary)
 }
 
-// matchesGrant reports whether a row has the values that an export would write for a grant. The order, the quota and
-// the paid years are not compared, because they depend on other grants.
+// matchesGrant reports whether a row has the values that an export would write for a grant. The order and the quota are
+// not compared, because they depend on other grants.
 func matchesGrant(v ledger.View, row *binding, g *ledger.GrantRecord, today date.Date) (bool, error) {
 	described, err := describeGrant(v, g, row.AsOf)
 	described.Status = string(g.EffectiveStatus(today))
 	stored, _ := parseRow(&described) // only its people are missing
-	stored.Origin, stored.QuotaUsed = row.Origin, row.QuotaUsed
+	stored.Origin.Rank, stored.QuotaUsed = row.Origin.Rank, row.QuotaUsed
 	return slices.Equal(stored.valueParts(), row.valueParts()), err
 }

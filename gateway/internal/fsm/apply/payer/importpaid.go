@@ -5,6 +5,7 @@ package payer
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -42,19 +43,16 @@ func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
 func (x *Tx) countSpending(
 	row *ledger.ImportRow, mark *ledger.ImportedRow, isFinal bool, importID string, rules *policy.Rules,
 ) money.Amount {
-	c, counted := &row.Grant, state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID)
-	last, wasOpen := x.Get(counted)
-	isRepeated := string(last) == importID
-	if row.QuotaUsed == 0 || isRepeated && !isFinal || !x.PersonStanding(&c.Payer, c.PayerFacts).Known ||
-		x.repeatsImportedPair(row) {
+	c, counted := &row.Grant, ledger.PartCountedRow+row.Grant.Request.ID
+	last := state.Load[ledger.CountedRow](x.State, state.KeyImport, counted)
+	isRepeated := last != nil && last.ImportID == importID
+	if row.QuotaUsed == 0 && last == nil || isRepeated && !isFinal ||
+		!x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
 		return 0
 	}
-	payer, year := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf)
-	if mark.Year != year {
-		mark.Year, mark.Spent = year, 0
-	}
-	unspent := findUnspent(row, rules)
-	spent := (row.QuotaUsed - unspent).Less(mark.Spent)
+	payer, year, unspent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), findUnspent(row, rules)
+	final := findOrAddYear(&mark.Spent, year)
+	spent := (row.QuotaUsed - unspent).Less(final.Amount)
 	key, use := ledger.SpendingKey(payer, year, row.Consent), ledger.YearUseKey(payer, year)
 	sum := cmp.Or(state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key), new(ledger.ImportedSpending))
 	before := sum.Counted + sum.Reserved
@@ -63,14 +61,19 @@ func (x *Tx) countSpending(
 	} else if isRepeated {
 		sum.Open, sum.Unspent = sum.Open.Less(spent), sum.Unspent.Less(unspent)
 	}
+	if last != nil {
+		sum.Reserved = sum.Reserved.Less(last.Unspent)
+	} else if isFinal { // It may have waited under another key.
+		sum.Reserved = sum.Reserved.Less(unspent)
+	}
 	switch {
 	case !isFinal:
 		sum.Open, sum.Unspent = sum.Open+spent, sum.Unspent+unspent
-		x.Set(counted, []byte(importID))
-	case mark.GrantID == "" && wasOpen && !isRepeated: // It was given up, and may yet return corrected.
-		sum.Open, sum.Reserved = sum.Open+spent, sum.Reserved.Less(unspent)
+		x.Store(state.KeyImport, counted, &ledger.CountedRow{ImportID: importID, Unspent: unspent})
+	case mark.GrantID == "" && last != nil && !isRepeated: // It was given up, and may yet return corrected.
+		sum.Open += spent
 	default:
-		sum.Final, mark.Spent, sum.Reserved = sum.Final+spent, mark.Spent+spent, sum.Reserved.Less(unspent)
+		sum.Final, final.Amount = sum.Final+spent, final.Amount+spent
 	}
 	sum.Counted, sum.Reserved = max(sum.Counted, sum.Final+sum.Open), max(sum.Reserved, sum.Unspent)
 	change := max(sum.Counted+sum.Reserved-before, -x.AmountUsed(use))
@@ -78,6 +81,14 @@ func (x *Tx) countSpending(
 	x.AddUse(use, change)
 	x.TouchPerson(payer)
 	return change
+}
+
+func findOrAddYear(list *[]ledger.YearAmount, year int) *ledger.YearAmount {
+	at := slices.IndexFunc(*list, func(y ledger.YearAmount) bool { return y.Year == year })
+	if at < 0 {
+		at, *list = len(*list), append(*list, ledger.YearAmount{Year: year})
+	}
+	return &(*list)[at]
 }
 
 // repeatsImportedPair reports whether a binding that is in force has been imported before, under another reference.
