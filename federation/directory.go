@@ -106,6 +106,8 @@ type Directory struct {
 	members map[Region]memberIndex // the zero value for a region that is not a member
 	aliases map[string]Region
 	pairs   map[Lane]window
+
+	centerEpoch int
 }
 
 type memberIndex struct {
@@ -327,7 +329,7 @@ func (d *Directory) addAliases() error {
 			if a == "" || len(a) > nameMax || code || twice || (j > 0 && m.Aliases[j-1] >= a) {
 				return refuse(RefusedMalformed, "alias of "+string(m.Code))
 			}
-			d.aliases[a] = m.Code
+			d.aliases[a], d.centerEpoch = m.Code, max(d.centerEpoch, ParseCenterAlias(a))
 		}
 	}
 	return nil

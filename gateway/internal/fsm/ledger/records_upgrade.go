@@ -32,8 +32,10 @@ const (
 	// FormatTakeover adds imported grants, and finds a person by any form of the name and document. No older record
 	// changes.
 	FormatTakeover = 12
+	// FormatCenter adds the clearing center, its settlements, bank entries and successors. No older record changes.
+	FormatCenter = 13
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatTakeover
+	FormatNewest = FormatCenter
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -1,0 +1,81 @@
+package federation
+
+// This file reads what the directory says about clearing. Every release rejects a directory with an unknown field, so
+// these facts are stored as aliases, which older releases accept and ignore.
+
+import (
+	"strconv"
+	"strings"
+)
+
+const (
+	centerPrefix    = "clearing:center:"
+	successorPrefix = "successor:"
+)
+
+// CenterAlias is the alias of the member that is the clearing center in an epoch. Epochs count from 1, and the aliases
+// of earlier epochs stay in the directory.
+func CenterAlias(epoch int) string { return centerPrefix + strconv.Itoa(epoch) }
+
+// ParseCenterAlias returns the epoch of a CenterAlias, or 0 for any other alias.
+func ParseCenterAlias(alias string) int {
+	number, isCenter := strings.CutPrefix(alias, centerPrefix)
+	if epoch, err := strconv.Atoi(number); isCenter && err == nil && epoch > 0 && alias == CenterAlias(epoch) {
+		return epoch
+	}
+	return 0
+}
+
+// Center returns the clearing center and its epoch, which is the highest one. The epoch is 0 if there is no center.
+func (d *Directory) Center() (Region, int) {
+	return d.aliases[CenterAlias(d.centerEpoch)], d.centerEpoch
+}
+
+// CenterOf returns the member that was named as the clearing center for an epoch, or nothing.
+func (d *Directory) CenterOf(epoch int) Region { return d.aliases[CenterAlias(epoch)] }
+
+// SuccessorAlias is the alias of the member that takes over the debts and claims of a region that has left.
+func SuccessorAlias(left Region) string { return successorPrefix + string(left) }
+
+// Successor returns the member that acts for a region in clearing. That is the region itself, unless it is closed or
+// removed and has a successor. A successor may have left in turn.
+func (d *Directory) Successor(r Region) Region {
+	for range MembersMax {
+		next, named := d.aliases[SuccessorAlias(r)]
+		if m, listed := d.Member(r); !named || listed && m.State != MemberClosed {
+			break
+		}
+		r = next
+	}
+	return r
+}
+
+// HasLeft reports whether a successor acts for a region.
+func (d *Directory) HasLeft(r Region) bool { return d.Successor(r) != r }
+
+// BankAccount is the account from which a member pays its clearing transfers, and into which it collects them.
+type BankAccount struct {
+	Number string
+	Holder string // 户名
+	Bank   string // 开户行
+}
+
+// BankAliasPrefixes returns the beginnings of the aliases with the number, the holder and the bank of a member's
+// account. They contain its code, because two members cannot have the same alias.
+func BankAliasPrefixes(r Region) [3]string {
+	prefix := "bank:" + string(r)
+	return [3]string{prefix + ":n:", prefix + ":h:", prefix + ":b:"}
+}
+
+// BankAccount returns the member's account. Its number is empty if the directory lists none.
+func (m Member) BankAccount() BankAccount {
+	var parts [3]string
+	for i, prefix := range BankAliasPrefixes(m.Code) {
+		for _, alias := range m.Aliases {
+			if text, found := strings.CutPrefix(alias, prefix); found {
+				parts[i] = text
+			}
+		}
+	}
+	return BankAccount{Number: parts[0], Holder: parts[1], Bank: parts[2]}
+}
