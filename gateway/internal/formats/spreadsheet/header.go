@@ -202,7 +202,10 @@ func (t *Table) readTitle(title, header []readRow) {
 	t.known = map[string]bool{}
 	for _, r := range title {
 		switch {
-		case r.hasRecord():
+		case t.options.Frame != nil && t.readFrame(r.rawRow, true):
+			t.known[r.join()] = true
+			t.checkGroupHeadings(r.rawRow)
+		case r.hasRecord(), t.options.Frame != nil:
 			t.report(&RowError{
 				Row: r.number, Reason: bilingual.Text{EN: "a data row is above the header", ZH: "表头上方有数据行"},
 				Fix: bilingual.Text{EN: "move it below the header, or delete it", ZH: "请移到表头下方，或删除"},

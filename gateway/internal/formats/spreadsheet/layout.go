@@ -22,6 +22,7 @@ type usedColumn struct {
 	codes dictionary
 	at    int   // from 0; -1 if the file does not have it
 	again []int // further columns with such a heading
+	more  []int // further columns of Remarks that are in several
 
 	question *mapping.Question // asks for the column, if the file does not have it
 }
@@ -172,13 +173,18 @@ func (v *vocabulary) matchKnown(heading string) headingMatch {
 	if base == "" { // the whole heading is in brackets
 		base, brackets = normalize(heading), nil
 	}
+	if whole, ok := v.headings[normalize(heading)]; ok && v.Columns[whole.index].Kind == Identifier { // 收(付)方账号
+		return whole
+	}
 	m, ok := v.headings[base]
 	if parts := unitSuffix.FindStringSubmatch(base); !ok && parts != nil {
 		m, ok = v.headings[parts[1]]
 		ok, brackets = ok && v.Columns[m.index].Kind == Amounts, append(brackets, parts[2])
 	}
 	if !ok {
-		return headingMatch{index: -1}
+		return headingMatch{index: slices.IndexFunc(v.Columns, func(c Column) bool {
+			return c.isJoined() && containsAny(base, c.Hints)
+		})}
 	}
 	for _, text := range brackets {
 		if v.Columns[m.index].Kind == Remarks || v.codes[m.index].isLegend(text) {
@@ -237,6 +243,7 @@ func (v *vocabulary) makeLayout(headings []string) layout {
 	}
 	for _, u := range l.used {
 		if u.at < 0 {
+			u.Optional = u.Optional || len(u.Unless) > 0 && l.hasAll(u.Unless)
 			continue
 		}
 		c := &l.columns[u.at]
@@ -265,6 +272,8 @@ func (c *column) isNamed(name string) bool {
 
 func (l *layout) place(u *usedColumn, at int) {
 	switch rank := l.columns[at].rank; {
+	case u.at >= 0 && u.isJoined():
+		u.more, l.columns[at].use = append(u.more, at), u
 	case u.at < 0, l.columns[u.at].rank < rank:
 		u.at, u.again = at, nil
 	case l.columns[u.at].rank == rank && (u.Kind != Remarks || rank == rankDecided):

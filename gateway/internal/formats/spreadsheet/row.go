@@ -81,6 +81,7 @@ type Row struct {
 
 	reported string // the column of a cell that was already rejected
 	layout   *layout
+	raw      rawRow
 	cells    []Cell // in the order of the caller's columns
 }
 
@@ -127,7 +128,10 @@ func (t *Table) skipRow(raw rawRow) bool {
 		t.report(t.checkComment(raw, false))
 		return true
 	}
-	if raw.hasRecord() {
+	if t.options.Frame != nil && !t.known[raw.join()] && t.readFrame(raw, false) {
+		return true
+	}
+	if raw.hasRecord() && (t.options.Frame == nil || !t.known[raw.join()]) {
 		return false
 	}
 	switch text := raw.join(); {
@@ -267,7 +271,7 @@ func (t *Table) hasAmount(raw rawRow) bool {
 // makeRow returns the row with all its cells, and err or else the first error in them.
 func (t *Table) makeRow(raw rawRow, err error) (Row, error) {
 	l := &t.layout
-	r := Row{Number: raw.number, layout: l, cells: make([]Cell, len(l.used))}
+	r := Row{Number: raw.number, layout: l, raw: raw, cells: make([]Cell, len(l.used))}
 	for i, u := range l.used {
 		if u.at < 0 {
 			r.cells[i] = Cell{Row: raw.number, Heading: u.Name, question: u.question}
@@ -275,7 +279,13 @@ func (t *Table) makeRow(raw rawRow, err error) (Row, error) {
 		}
 		r.cells[i] = l.makeCell(raw, u.at)
 		c := &r.cells[i]
+		if t.options.Frame != nil && u.Kind == Identifier && slices.Contains(placeholders, strings.ToLower(c.Text)) {
+			c.Text = "" // a fee has no counterparty
+		}
 		text, wrong := c.readAs(u.Kind)
+		if wrong == nil && len(u.more) > 0 {
+			text, wrong = l.joinRemarks(raw, text, u.more)
+		}
 		if c.Text = text; err == nil && wrong != nil {
 			err, r.Refused, r.reported = wrong, true, c.Column
 		}

@@ -11,6 +11,7 @@
 package spreadsheet
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -57,11 +58,12 @@ type Column struct {
 	Also     []string // headings that count only if the file has none of Headings
 	Rivals   []string // of an amount: a column with one of these words in its heading must repeat the amount
 	Hints    []string // if the file lacks this column, an unused column with one of these words in its heading may be it
+	Unless   []string // a file that has all the columns with these names may lack this one
 	Kind     ColumnKind
 	Optional bool   // a file without it is good
 	Sought   bool   // if the file lacks this column, any unused one with a number or one of the Codes may be it
 	Codes    []Code // the values that Row.Code accepts
-	Several  bool   // a cell lists several of the Codes, which Row.CodeOf reads one by one
+	Several  bool   // a cell lists several of the Codes (see Row.CodeOf), or the Remarks are in several columns
 	Default  string // the code of rows that have none; it makes the column optional
 }
 
@@ -85,6 +87,14 @@ type Options struct {
 
 	Columns []Column
 	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
+
+	// Content is read in place of the file at the path, unless it is nil. It must not change during the reading.
+	Content []byte
+
+	// Frame is set for a list of booked entries, such as a bank's. No remark can void such an entry, so free text raises
+	// no question. The caller reads the titles, balances and totals itself: Frame gets each row, also those above the
+	// header, and says what it is. An error rejects the row. The row is valid only during the call.
+	Frame func(row Row, isTitle bool) (Part, error)
 }
 
 // source gives the rows of a file one after another. io.EOF ends it. A *RowError is about one row, and the next one can
@@ -120,6 +130,10 @@ type Table struct {
 
 // Open finds out what the file is, and finds its header row. Errors: ErrFile with cause and fix, the file system's.
 func Open(path string, o Options) (*Table, error) {
+	if o.Content != nil {
+		content := bytes.NewReader(o.Content)
+		return openContent(io.NewSectionReader(content, 0, content.Size()), io.NopCloser(content), o)
+	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
@@ -127,15 +141,19 @@ func Open(path string, o Options) (*Table, error) {
 	if !info.Mode().IsRegular() {
 		return nil, fileError("it is not a file", "这不是文件")
 	}
-	if info.Size() > FileMax {
-		return nil, fileError("it is larger than 1 GiB: split it", "文件超过1 GiB：请拆分")
-	}
 	file, err := os.Open(filepath.Clean(path))
 	if err != nil {
 		return nil, fmt.Errorf("spreadsheet: %w", err)
 	}
+	return openContent(io.NewSectionReader(file, 0, info.Size()), file, o)
+}
+
+// openContent closes the file if it fails.
+func openContent(content *io.SectionReader, file io.Closer, o Options) (*Table, error) {
+	if content.Size() > FileMax {
+		return nil, errors.Join(fileError("it is larger than 1 GiB: split it", "文件超过1 GiB：请拆分"), file.Close())
+	}
 	var t *Table
-	content := io.NewSectionReader(file, 0, info.Size())
 	b, hasSheets, err := readBook(content)
 	switch {
 	case err != nil:
@@ -243,7 +261,7 @@ func (t *Table) finish() {
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		t.checkColumn(c)
-		if c.rounded.Row > 0 && !c.hasExact {
+		if c.rounded.Row > 0 && !c.hasExact && !t.isExactByChance(c) {
 			t.report(c.rounded.Refuse(bilingual.Text{
 				EN: "all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",
 				ZH: "本列的长号码第15位之后全为0，疑似已被表格软件舍去末尾几位",

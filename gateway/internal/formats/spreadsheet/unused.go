@@ -47,7 +47,7 @@ func (v *vocabulary) examineUnused(l *layout) {
 			continue
 		}
 		v.findSecondList(l, at, heading)
-		l.relate(c, heading)
+		l.relate(c, heading, v.Frame != nil)
 		if c.rivalOf != nil {
 			l.rivals = append(l.rivals, at)
 		}
@@ -67,7 +67,7 @@ func (v *vocabulary) findSecondList(l *layout, at int, heading string) {
 }
 
 // relate finds the fields that an unused column may repeat or supply.
-func (l *layout) relate(c *column, heading string) {
+func (l *layout) relate(c *column, heading string, isBooked bool) {
 	if c.role == roleEarlier {
 		return
 	}
@@ -77,7 +77,7 @@ func (l *layout) relate(c *column, heading string) {
 			c.rivalOf, c.isFinal, c.unit = u, finalAmount.MatchString(heading), statedUnit(c.heading)
 		case u.at < 0 && containsAny(heading, u.Hints):
 			c.mayBe = u
-		case u.at < 0 && u.Kind == Dates:
+		case u.at < 0 && u.Kind == Dates && !isBooked:
 			c.mayBeDate, c.mayBeEnd = c.role != roleRemark, endName.MatchString(heading)
 		case u.isEnd() && endName.MatchString(heading):
 			c.rivalEnd = u
@@ -132,6 +132,8 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 		return nil
 	case column.twinOf != nil:
 		return l.compareTwin(raw, c)
+	case t.options.Frame != nil && column.mayBe == nil && (column.use != nil || column.role.isFree()):
+		return nil
 	case c.Heading == "" && recordKey.MatchString(c.Text):
 		return c.Refuse(bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"},
 			bilingual.Text{EN: "move it below the first", ZH: "请上下排列"})

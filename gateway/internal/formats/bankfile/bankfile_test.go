@@ -1,0 +1,179 @@
+package bankfile_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/xuri/excelize/v2"
+
+	"gongji/gateway/internal/formats/bankfile"
+	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/formats/spreadsheet"
+)
+
+func describe(s bankfile.Statement) string {
+	text := fmt.Sprintf("%s %s %s\n", s.Account, s.From, s.Until)
+	for _, e := range s.Entries {
+		sign := map[bool]string{true: "+", false: "-"}[e.Incoming]
+		text += fmt.Sprintf("%d|%s|%s|%s%s|%s|%s\n", e.Row, e.Serial, e.Day, sign, e.Amount, e.Account, e.Remark)
+	}
+	return text
+}
+
+func load(t *testing.T, name string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join("testdata", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(content)
+}
+
+func parse(t *testing.T, text string, m mapping.Mapping) (string, error) {
+	t.Helper()
+	s, _, err := bankfile.Parse(t.Context(), []byte(text), m)
+	return describe(s), err
+}
+
+// TestCorpus reads each file from the disk, and again from memory with the mapping that the first reading has made.
+func TestCorpus(t *testing.T) {
+	t.Parallel()
+	paths, err := filepath.Glob("testdata/*.csv")
+	if err != nil || len(paths) == 0 {
+		t.Fatal(paths, err)
+	}
+	for _, path := range paths {
+		var refusals spreadsheet.Refusals
+		s, about, err := bankfile.File{Path: path}.Read(&refusals)
+		name := filepath.Base(path)
+		want := load(t, strings.TrimSuffix(name, ".csv")+".want")
+		if got := describe(s); err != nil || got != want {
+			t.Errorf("%s: %v %v\n%s", name, err, refusals.Kept, got)
+		}
+		if got, err := parse(t, load(t, name), about.Mapping); err != nil || got != want {
+			t.Errorf("%s with its mapping: %v\n%s", name, err, got)
+		}
+		if summary := about.Summary(); strings.Contains(summary, "测试医保") {
+			t.Errorf("%s: the summary has a name:\n%s", name, summary)
+		}
+	}
+}
+
+// TestEachMissingOrRepeatedRowIsFound uses the files that state a total, or both balances.
+func TestEachMissingOrRepeatedRowIsFound(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"two-columns.csv", "payer-and-payee.csv", "pages.csv"} {
+		text := load(t, name)
+		s, _, err := bankfile.Parse(t.Context(), []byte(text), mapping.Mapping{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range s.Entries {
+			line := strings.SplitAfter(text, "\n")[e.Row-1]
+			for _, changed := range []string{"", line + line} {
+				if _, err = parse(t, strings.Replace(text, line, changed, 1), mapping.Mapping{}); err == nil {
+					t.Errorf("%s is accepted with %q in place of row %d", name, changed, e.Row)
+				}
+			}
+		}
+	}
+}
+
+func TestDamagedStatements(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ file, old, changed, want string }{
+		{"two-columns", "250.50,,", "250.60,,", "row 7: the balance is 1749.50 yuan"},
+		{"two-columns", "合计,,", "合计,,1", "row 11: the total is 1255.50"},
+		{"two-columns", "期末余额：1994.50", "期末余额：1994.00", "row 12: the balance is 1994.00"},
+		{"two-columns", "9900000000000000021", "9.9E+18", "last digits are lost"},
+		{"two-columns", "账号：9900 0000 0000 0000 011", "账号：9.90002E+18", "row 2: a spreadsheet program converted"},
+		{"two-columns", "币种：人民币", "币种：美元", "row 2: the currency is not CNY"},
+		{"two-columns", "2027-01-09", "2027-02-09", "outside the period"},
+		{"two-columns", "2027-01-09", "", "row 9, column A"},
+		{"two-columns", "250.50,,", "250.50,1.00,", "both a debit and a credit"},
+		{"two-columns", "250.50,,", ",,", "row 7, column C (借方发生额（支取）): the row has no amount"},
+		{"two-columns", "至 2027-01-31", "至 2026-01-31", "ends before it begins"},
+		{"two-columns", "打印时间", "账号：9900000000000000099,打印时间", "more than one own account"},
+		{"two-columns", "银行对账单", "单位：万元", "the unit 万元"},
+		{"direction", "CNY,B2", "USD,B2", "row 3: the currency is not CNY"},
+		{"direction", "9900000000000010,20270106", "9900000000000020,20270106", "more than one own account"},
+		{"direction", "B2,", ",", "neither a serial number nor a balance"},
+		{"direction", "借,-30.00", "借,30.00", "row 3 has the same serial number"},
+		{"direction", "成功\n", "失败\n", "row 2, column I"},
+		{"payer-and-payee", "Number ],2", "Number ],3", "the total counts 3 rows"},
+		{"payer-and-payee", "往账,9900000000000000011", "往账,9900000000000000012", "more than one own account"},
+		{"empty", "起始日期,20270101,截止日期,20270131", "", "neither entries nor a period"},
+		{"empty", "期末余额,5.00", "期末余额,6.00", "the balance is 6.00"},
+	} {
+		text := load(t, c.file+".csv")
+		if !strings.Contains(text, c.old) {
+			t.Fatalf("%s lacks %q", c.file, c.old)
+		}
+		got, err := parse(t, strings.Replace(text, c.old, c.changed, 1), mapping.Mapping{})
+		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "请") ||
+			strings.Contains(got, "|") {
+			t.Errorf("%s with %q: want %q, got %v\n%s", c.file, c.changed, c.want, err, got)
+		}
+	}
+}
+
+// TestQuestionsAreData answers questions as a server does, without a terminal or a file.
+func TestQuestionsAreData(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ text, answers, want string }{
+		{"日期,流水号,金额,标志\n20270105,A1,5.00,借\n20270105,A2,-1.00,借\n", "标志", "-5.00"},
+		{"日期,流水号,金额\n20270105,A1,5.00\n", "negative", "+5.00"},
+		{"日期,流水号,金额,收/支\n20270105,A1,-5.00,支出\n", "negative", "-5.00"},
+		{"日期,流水号,金额,借贷标志\n20270105,A1,5.00,1\n", "credit", "+5.00"},
+		{"哪天,流水号,金额,币种\n20270105,A1,-5.00,01\n", "哪天 CNY", "-5.00"},
+	} {
+		var m mapping.Mapping
+		for word := range strings.FieldsSeq(c.answers) {
+			_, err := parse(t, c.text, m)
+			questions := bankfile.Questions(err)
+			if len(questions) != 1 {
+				t.Fatalf("%s: %d questions: %v", c.text, len(questions), err)
+			}
+			answer, _ := questions[0].Find(word)
+			m.Apply(answer.Decisions...)
+		}
+		if got, err := parse(t, c.text, m); err != nil || !strings.Contains(got, "|A1|2027-01-05|"+c.want) {
+			t.Errorf("%s: %v\n%s", c.text, err, got)
+		}
+	}
+}
+
+func TestWorkbookWithStoredDatesAndNumbers(t *testing.T) {
+	t.Parallel()
+	day := time.Date(2027, 1, 5, 0, 0, 0, 0, time.UTC)
+	read := func(account any) (string, error) {
+		book := excelize.NewFile()
+		var err error
+		for i, row := range [][]any{
+			{"账号", account, "起始日期", day, "截止日期", day.AddDate(0, 0, 1)},
+			{"交易时间", "发生额", nil, "余额"},
+			{nil, "借方", "贷方"},
+			{day.Add(9*time.Hour + 30*time.Minute), 84.1, nil, 512.34},
+		} {
+			err = errors.Join(err, book.SetSheetRow("Sheet1", fmt.Sprint("A", i+1), &row))
+		}
+		var content bytes.Buffer
+		if err = errors.Join(err, book.Write(&content), book.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return parse(t, content.String(), mapping.Mapping{})
+	}
+	const want = "9900000000000000011 2027-01-05 2027-01-06\n4|2027-01-05T093000/512.34|2027-01-05|-84.10||\n"
+	if got, err := read("9900000000000000011"); err != nil || got != want {
+		t.Errorf("%v\n%s", err, got)
+	}
+	if _, err := read(6.22202e18); err == nil || !strings.Contains(err.Error(), "last digits are lost") {
+		t.Errorf("an account that is stored as a number: %v", err)
+	}
+}
