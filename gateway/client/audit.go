@@ -28,6 +28,7 @@ type AuditLine struct {
 	Uncleared *AuditUncleared `json:"uncleared,omitempty"`
 	Alarm     *AuditAlarm     `json:"alarm,omitempty"`
 	Recovery  *AuditRecovery  `json:"recovery,omitempty"`
+	Inherited *AuditInherited `json:"inherited,omitempty"`
 }
 
 // AuditAccount is a personal account, as the gateway's record and the core system have it.
@@ -218,6 +219,18 @@ type AuditRefund struct {
 	Amount    int64  `json:"amount"`
 	Platform  string `json:"platform"`
 	RequestID string `json:"request_id"`
+}
+
+// AuditInherited is a refund that a region has put into suspense as the successor of the payer's home.
+type AuditInherited struct {
+	RefundID  string    `json:"refund_id"`
+	HoldID    string    `json:"hold_id"`
+	PaymentID string    `json:"payment_id"`
+	Origin    string    `json:"origin"`
+	Home      string    `json:"home"` // the region that has left
+	Amount    int64     `json:"amount"`
+	At        time.Time `json:"at"`
+	InDoubt   bool      `json:"in_doubt"` // the home may have executed the refund too
 }
 
 // AuditDay is a business day with another region. Entries, Totals, Digest and Chain are what both regions signed, and

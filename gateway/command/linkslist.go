@@ -60,7 +60,7 @@ func matchesLink(l *admin.Link, search string) bool {
 
 // hasProblem is false for an idle peer, and for a pair that is not meant to be open.
 func hasProblem(l *admin.Link, fromLeader bool) bool {
-	return l.Stopped != "" || l.Paused || fromLeader && !l.Reachable && !l.Closed
+	return !l.Retired && (l.Stopped != "" || l.Paused || fromLeader && !l.Reachable && !l.Closed)
 }
 
 // printLinks keeps the order of codes unless it groups the links: first the problems, and then each province.

@@ -303,6 +303,8 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	seen := s.p.out.Sprintf("%s, %d waiting", l.Region, l.Waiting)
 	switch {
+	case l.Retired:
+		return finding.Pass("已关闭，没有未结事项", "closed, and nothing waits for it").Show(seen)
 	case l.Stopped != "":
 		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
 			Fix("请执行 gateway links list，并查阅 docs/operations/recovery.md。",

@@ -157,7 +157,7 @@ func (n *Node) linkWarnings() []string {
 	}
 	var stopped []string
 	for _, l := range links {
-		if l.Stopped != "" {
+		if l.Stopped != "" && !l.Retired {
 			stopped = append(stopped, l.Region+" ("+l.Stopped+")")
 		}
 	}

@@ -81,7 +81,7 @@ func (n *Node) listFences() []generation.Place {
 
 func (n *Node) hasHeardAllPeers() bool {
 	links, err := n.exchange.Peers()
-	return err == nil && !slices.ContainsFunc(links, func(l admin.Link) bool { return l.Heard.IsZero() })
+	return err == nil && !slices.ContainsFunc(links, func(l admin.Link) bool { return l.Heard.IsZero() && !l.Retired })
 }
 
 // serves reports whether this node, if it leads, can perform platforms' requests.

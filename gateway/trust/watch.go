@@ -151,13 +151,13 @@ func (w *Watch) listDirectoryExpiries() []Expiry {
 	return listed
 }
 
-// relevantExpiries returns the expiries that concern a region, the nearest first. It leaves out closed peers that have
-// no pair entry with the region, because every former member with an inbox remains a peer.
+// relevantExpiries returns the expiries that concern a region, the nearest first. It leaves out closed peers, because
+// nobody renews the keys of a gateway that is switched off.
 func relevantExpiries(d *federation.Directory, self federation.Region, peers []federation.Region) []Expiry {
 	data := d.Data()
 	data.Members = slices.DeleteFunc(slices.Clone(data.Members), func(m federation.Member) bool {
 		_, isPeer := slices.BinarySearch(peers, m.Code)
-		return m.Code != self && (!isPeer || m.State == federation.MemberClosed && !d.HasPair(self, m.Code))
+		return m.Code != self && (!isPeer || m.State == federation.MemberClosed)
 	})
 	all := Expiries(data)
 	slices.SortStableFunc(all, func(a, b Expiry) int { return a.At.Compare(b.At) })

@@ -44,6 +44,8 @@ type legItem struct {
 	Region string            `json:"r"` // the region whose audit has it
 	Leg    *client.AuditLeg  `json:"l,omitempty"`
 	Hold   *client.AuditHold `json:"h,omitempty"`
+
+	Inherited *client.AuditInherited `json:"i,omitempty"`
 }
 
 // billItem is one line about a bill.
@@ -88,6 +90,8 @@ func (b *regionBooks) addLine(l client.AuditLine) error {
 		b.end = l.End
 	case l.Refund != nil:
 		return b.addRefund(l.Refund)
+	case l.Inherited != nil:
+		return b.addInherited(l.Inherited)
 	case l.DayEntry != nil:
 		return b.addDayEntry(l.DayEntry)
 	default:

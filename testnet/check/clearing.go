@@ -114,7 +114,8 @@ type debtItem struct {
 	Amount       int64     // negative for a refund
 	At           time.Time `json:"at,omitzero"` // when the account changed
 	Region       string    `json:"region,omitempty"`
-	Day          string    `json:"day,omitempty"` // whose entry it is, and in which day; empty for the account's side
+	Day          string    `json:"day,omitempty"`       // whose entry, and in which day; empty for the account's side
+	Inherited    bool      `json:"inherited,omitempty"` // a successor has taken it, so it counts there and not at the home
 }
 
 func (b *regionBooks) addDebts(h *client.AuditHold) error {
@@ -276,6 +277,7 @@ func (p *checkRun) checkUncleared(c *regionClearing) {
 // checkDebt checks that both regions count a capture or refund once, and have cleared it or raised an alarm in time.
 func (p *checkRun) checkDebt(id string, items []debtItem) error {
 	at := slices.IndexFunc(items, func(item debtItem) bool { return item.Region == "" })
+	at = max(at, slices.IndexFunc(items, func(item debtItem) bool { return item.Inherited }))
 	if at < 0 {
 		for _, e := range items {
 			if p.findJudged(e.Region) != nil && p.regions[e.Home] != nil {

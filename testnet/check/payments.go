@@ -144,14 +144,20 @@ func (p *checkRun) checkBill(key string, items []billItem) error {
 // checkLegs checks I-3: a leg at the visit region and its hold at the payer's home agree.
 func (p *checkRun) checkLegs(id string, items []legItem) error {
 	var legs, holds []legItem
+	var inherited []*client.AuditInherited
 	for _, item := range items {
-		if item.Leg != nil {
+		switch {
+		case item.Leg != nil:
 			legs = append(legs, item)
-		} else {
+		case item.Hold != nil:
 			holds = append(holds, item)
+		default:
+			inherited = append(inherited, item.Inherited)
 		}
 	}
 	switch {
+	case len(legs)+len(holds) == 0:
+		p.report.addFailure(LegsAndHolds, "refund %s was taken by a successor, but belongs to no leg", inherited[0].RefundID)
 	case len(legs) > 1 || len(holds) > 1:
 		p.report.addFailure(LegsAndHolds, "%s: %d legs and %d holds", id, len(legs), len(holds))
 	case len(legs) == 0:
@@ -165,7 +171,7 @@ func (p *checkRun) checkLegs(id string, items []legItem) error {
 			p.report.addFailure(LegsAndHolds, "leg %s is %s and has no hold in %s", id, legs[0].Leg.State, legs[0].Leg.Region)
 		}
 	default:
-		p.checkLegHold(legs[0], holds[0])
+		p.checkLegHold(legs[0], p.addToHold(holds[0], inherited))
 	}
 	return nil
 }

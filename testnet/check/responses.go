@@ -18,6 +18,8 @@ type paymentItem struct {
 	Outcome *outcome            `json:"o,omitempty"`
 	Refund  *client.AuditRefund `json:"r,omitempty"`
 	Taken   *taken              `json:"h,omitempty"`
+
+	Inherited *client.AuditInherited `json:"i,omitempty"`
 }
 
 // outcome is what the origin says about a payment now.
@@ -144,6 +146,8 @@ func (p *checkRun) checkResponses(key string, items []paymentItem) error {
 			now.outcome = item.Outcome
 		case item.Refund != nil && origin.complete:
 			now.refunds[item.Refund.ID] = item.Refund
+		case item.Inherited != nil:
+			now.refunded += item.Inherited.Amount
 		case item.Taken != nil:
 			now.taken[item.Taken.HoldID] = *item.Taken
 			now.captured, now.refunded = now.captured+item.Taken.Captured, now.refunded+item.Taken.Refunded

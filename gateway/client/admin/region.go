@@ -114,6 +114,8 @@ type Link struct {
 	// Route is how this region sends to the peer: RouteInbox or RoutePairTopics. It is empty in older releases.
 	Route string `json:"route,omitempty"`
 	Name  string `json:"name,omitempty"` // from the directory; only in Links
+	// Retired says that the peer is a closed member for which nothing waits. Its gateway may be switched off.
+	Retired bool `json:"retired,omitempty"`
 }
 
 // The routes of a Link.

@@ -33,6 +33,8 @@ const (
 	lastCallsWait = 3 * time.Second
 	// oldNodesWait lets old nodes see the new generation, even if one of their calls for it fails.
 	oldNodesWait = 12 * time.Second
+	// closedWait lets a closed region that is still running respond.
+	closedWait = 10 * time.Minute
 	// peersMax peers are read at the same time, so that those that do not respond delay the others very little.
 	peersMax = 32
 	// Only largeMax of those readings may exceed largeBytes, which bounds the memory.
@@ -110,6 +112,7 @@ func (r *Rebuilder) rebuildFrom(
 		return v.Source(region)
 	})
 	found := &facts{self: r.Self, ambiguous: map[string]bool{}}
+	found.inherits = r.Ledger.InForce().Format >= ledger.FormatCenter
 	report := &ledger.ReportSource{Generation: history.Generation, Source: region}
 	switch {
 	case err != nil:
@@ -121,6 +124,9 @@ func (r *Rebuilder) rebuildFrom(
 		err = r.readCore(ctx, history, found)
 	default:
 		report.Rejected, err = r.readPeer(ctx, history, &source, found, slot)
+		if r.isGone(history, region, err) {
+			report.Removed, found, err = true, &facts{}, nil
+		}
 		report.Restarted = found.restarted && r.Ledger.InForce().Format >= ledger.FormatRoutine
 	}
 	if err == nil {
@@ -131,6 +137,20 @@ func (r *Rebuilder) rebuildFrom(
 		report.Suspects, report.Scanned = r.Leftovers(ctx, region, isLastTry)
 	}
 	r.reportResult(ctx, report, &source, err)
+}
+
+// isGone reports whether the recovery stops waiting for a peer that it has failed to read. That is a closed region that
+// has been silent for closedWait, and for which nothing waits.
+func (r *Rebuilder) isGone(history *ledger.History, peer federation.Region, failure error) bool {
+	if failure == nil || errors.Is(failure, ErrNotResumed) || errors.Is(failure, ErrOldPeer) ||
+		r.Now().Sub(history.Began) < closedWait {
+		return false
+	}
+	in := r.Ledger.InForce()
+	retired, err := leader.ReadOwnState(r.Log, r.Ledger, func(v ledger.View) (bool, error) {
+		return v.IsRetired(&in, peer)
+	})
+	return retired && err == nil
 }
 
 func (r *Rebuilder) isListed(peer federation.Region) bool {

@@ -6,12 +6,15 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
+	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -20,9 +23,11 @@ const countedMax = 250_000
 
 // Plan returns the order that would delete everything older than the configured years. The time is moved back if an
 // older payment is still unfinished, because its evidence may be needed.
-func Plan(ctx context.Context, v ledger.View, cfg config.Config, now time.Time) (*ledger.OrderDeletion, error) {
+func Plan(
+	ctx context.Context, v ledger.View, in ledger.InForce, cfg config.Config, now time.Time,
+) (*ledger.OrderDeletion, error) {
 	d, err := v.Deletion()
-	before, unread := findOldestOpen(v.Live(), now.UTC().AddDate(-cfg.Retention.Years, 0, 0))
+	before, unread := findOldestOpen(v.Live(), &in, now.UTC().AddDate(-cfg.Retention.Years, 0, 0))
 	c := &ledger.OrderDeletion{
 		Before: date.Of(before).Start().UTC(), From: d.Through,
 		Through: ledger.ArchiveMarks{Evidence: math.MaxUint64, Audit: d.Through.Audit, Payments: math.MaxUint64},
@@ -41,17 +46,22 @@ func Plan(ctx context.Context, v ledger.View, cfg config.Config, now time.Time) 
 	return c, err
 }
 
-func findOldestOpen(v ledger.View, oldest time.Time) (time.Time, error) {
+func findOldestOpen(v ledger.View, in *ledger.InForce, oldest time.Time) (time.Time, error) {
 	note := func(at time.Time) bool {
 		if !at.IsZero() && at.Before(oldest) {
 			oldest = at
 		}
 		return true
 	}
+	// What waits only for a region that has left may never end, so it must not keep everything else.
+	isLeft := func(l payment.Leg) bool { return !l.State.Final() && in.HasLeft(federation.Region(l.Region)) }
+	isAwaited := func(l payment.Leg) bool { return !l.State.Final() && !isLeft(l) }
 	err := v.VisitOpen(ledger.OpenVisitors{
-		Payments: func(p *ledger.PaymentRecord) bool { return note(p.Created) },
-		Holds:    func(h *ledger.HoldRecord) bool { return note(h.Placed) },
-		Refunds:  func(r *ledger.RefundRecord) bool { return note(r.Created) },
+		Payments: func(p *ledger.PaymentRecord) bool {
+			return slices.ContainsFunc(p.Legs, isLeft) && !slices.ContainsFunc(p.Legs, isAwaited) || note(p.Created)
+		},
+		Holds:   func(h *ledger.HoldRecord) bool { return in.HasLeft(federation.Region(h.Origin)) || note(h.Placed) },
+		Refunds: func(r *ledger.RefundRecord) bool { return note(r.Created) },
 	})
 	return oldest, err
 }

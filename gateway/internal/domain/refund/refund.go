@@ -30,6 +30,7 @@ const (
 	ResendMax   = 5 * time.Minute  // the longest wait between two such messages
 	CallWait    = 2 * time.Second  // a call to the core that was not answered is repeated, doubling
 	CallMax     = 2 * time.Minute  // the longest wait between two such calls
+	RefusedWait = time.Hour        // after an older successor has refused, because it counts each repeat as a violation
 	AlarmAfter  = 15 * time.Minute // operators are alarmed, once, about a refund that has waited so long
 )
 
@@ -98,7 +99,13 @@ type Leg struct {
 	Code    code.Code // why it failed, or why it waits
 	Resend  time.Time // when the home is told again
 	Wait    time.Duration
+	// Successor takes the refund because the home has left. InDoubt says that another region may have executed it before.
+	Successor string `record:"rare"`
+	InDoubt   bool   `record:"rare"`
 }
+
+// Receiver returns the region that is asked for the refund, and in whose days it counts.
+func (l *Leg) Receiver() string { return cmp.Or(l.Successor, l.Region) }
 
 // Refund is one refund at the origin of its payment.
 type Refund struct {

@@ -170,6 +170,22 @@ var refundKinds = []Kind{
 		},
 	},
 	{
+		Name: "refund_in_doubt", Money: true, Command: showClearing,
+		Label: text{EN: "refund in doubt", ZH: "退费存疑"},
+		ID:    text{EN: "suspense item", ZH: "挂账款项"},
+		Cause: text{
+			EN: "This region has taken a refund as the successor of a region that has left. That region may already " +
+				"have returned the money to the payer.",
+			ZH: "本统筹区作为已退出统筹区的承继方接收了一笔退费。该统筹区可能已经把这笔钱退给了共济人。",
+		},
+		Action: text{
+			EN: "Before you pay out the suspense item, look for its ID in the records of the region that has left. If " +
+				"the payer has the money, do not pay again, and settle the item with the original reference.",
+			ZH: "清退该挂账款项之前，请先在已退出统筹区的记录中查找其编号。如果共济人已收到这笔钱，不要再次付款，" +
+				"只需用原先的凭证号了结该款项。",
+		},
+	},
+	{
 		Name: "archive_needed", Money: true, Command: showPayment,
 		Label: text{EN: "archive needed", ZH: "等待支付归档"},
 		ID:    text{EN: "hold or payment", ZH: "冻结或支付"},

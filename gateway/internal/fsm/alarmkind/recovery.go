@@ -95,4 +95,20 @@ var recoveryKinds = []Kind{
 			ZH: "确认与对方的差异之前，请先与医院的记录核对，并报告联盟办公室。",
 		},
 	},
+	{
+		Name: "days_unchecked", Money: true, Command: "gateway reconcile show",
+		Label: text{EN: "days unchecked", ZH: "业务日待核对"},
+		ID:    text{EN: "first day, last day and generation", ZH: "首日、末日和代次"},
+		Cause: text{
+			EN: "These business days ended after the backup. The restore may have lost one that was signed, and its " +
+				"debtor could leave it out.",
+			ZH: "这些业务日在备份之后才结束。还原可能丢失了其中已签名的业务日，而债务方可能不报告它。",
+		},
+		Action: text{
+			EN: "When the recovery has finished and the days are closed again, compare their amounts with the platforms' " +
+				"bills or an earlier export. Report a missing amount to the federation authority. Then resolve this alarm.",
+			ZH: "恢复处理结束且这些业务日重新关账后，请用平台的账单或先前导出的文件核对其金额。如有短少，请报告联盟办公室。" +
+				"核对完毕后关闭本告警。",
+		},
+	},
 }

@@ -13,6 +13,7 @@ const (
 	AlarmGrantsEnding       = "grants_ending"       // ID: day and number of grants
 	AlarmQuotaExceeded      = "quota_exceeded"      // ID: grant
 	AlarmRefundWaits        = "refund_waits"        // ID: refund
+	AlarmRefundInDoubt      = "refund_in_doubt"     // ID: suspense item
 	AlarmArchiveNeeded      = "archive_needed"      // ID: hold or payment
 	AlarmRefundFailed       = "refund_failed"       // ID: refund
 	AlarmNodeDiverged       = "node_diverged"       // ID: node and interval
@@ -21,6 +22,7 @@ const (
 	AlarmPossibleDuplicate  = "possible_duplicate"  // ID: payment or refund
 	AlarmPaidTwice          = "paid_twice"          // ID: recovered payment
 	AlarmEvidenceRejected   = "evidence_rejected"   // ID: peer and generation
+	AlarmDaysUnchecked      = "days_unchecked"      // ID: first day, last day and generation
 	AlarmDayDisputed        = "day_disputed"        // ID: peer and day
 	AlarmClearingLate       = "clearing_late"       // ID: peer and month
 	AlarmTransferLate       = "transfer_late"       // ID: round and peer

@@ -70,9 +70,30 @@ func (f InForce) AwaitsInbox() bool {
 }
 
 // IsPeer reports whether this region exchanges messages with another. Before FormatInbox that requires a pair entry,
-// because older nodes know no other pairs.
+// because older nodes know no other pairs. A region that has left is nobody's peer.
 func (f InForce) IsPeer(peer federation.Region) bool {
-	return f.ByInbox(peer) || f.Directory != nil && f.Directory.HasPair(f.Self, peer)
+	return (f.ByInbox(peer) || f.Directory != nil && f.Directory.HasPair(f.Self, peer)) && !f.HasLeft(peer)
+}
+
+// Successor returns the member that acts for another region. That is the region itself unless it has left, and always
+// before FormatCenter.
+func (f InForce) Successor(region federation.Region) federation.Region {
+	if f.Format < FormatCenter || f.Directory == nil || region == f.Self {
+		return region
+	}
+	return f.Directory.Successor(region)
+}
+
+// HasLeft reports whether a successor acts for another region.
+func (f InForce) HasLeft(region federation.Region) bool { return f.Successor(region) != region }
+
+// IsClosed reports whether another region is a closed member or has left. Its gateway may be switched off for good.
+func (f InForce) IsClosed(region federation.Region) bool {
+	if f.Directory == nil || region == f.Self {
+		return false
+	}
+	m, listed := f.Directory.Member(region)
+	return listed && m.State == federation.MemberClosed || f.HasLeft(region)
 }
 
 // Peers lists the regions for which IsPeer is true, sorted by code.
@@ -81,7 +102,7 @@ func (f InForce) Peers() []federation.Region {
 		return nil
 	}
 	return slices.DeleteFunc(f.Directory.Peers(f.Self), func(r federation.Region) bool {
-		return f.Format < FormatInbox && !f.IsPeer(r)
+		return f.Format < FormatInbox && !f.IsPeer(r) || f.HasLeft(r)
 	})
 }
 

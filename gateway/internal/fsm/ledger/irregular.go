@@ -46,7 +46,7 @@ func (v View) OpenIrregular(holdID string) (*Irregular, error) {
 const IrregularSuspense = "suspense"
 
 // SuspenseOwner returns the person number of the payer to whom a suspense item is owed, and when its hold or wallet
-// began. Both are empty if a restore has lost them.
+// began. Both are empty if a restore has lost them. A successor knows only the time.
 func (v View) SuspenseOwner(i *Irregular) (string, time.Time, error) {
 	h, err := v.Hold(i.HoldID())
 	if h != nil {
@@ -54,6 +54,9 @@ func (v View) SuspenseOwner(i *Irregular) (string, time.Time, error) {
 	}
 	g, failed := v.Grant(i.HoldID())
 	if g == nil {
+		if r, unread := v.FindInherited(i); r != nil || unread != nil {
+			return "", IDTime(i.HoldID()), errors.Join(err, failed, unread)
+		}
 		return "", time.Time{}, errors.Join(err, failed)
 	}
 	return string(g.Payer), g.CreatedAt, err

@@ -72,6 +72,8 @@ type WaitRecord struct {
 type RoundVerdict struct {
 	Why string
 	By  federation.Region // that handed the round in, or disputes it
+	// Objector is a party that will not pay a round that is still unconfirmed here.
+	Objector federation.Region `record:"rare"`
 }
 
 // JudgeRound records a verdict that does not follow from the state alone: the leader's, or that of two operators.

@@ -136,6 +136,9 @@ type RefundFacts struct {
 	State    string
 	Code     string
 	At       time.Time
+	// Home and InDoubt are those of a refund to a successor, as in ReturnRecord.
+	Home    string `record:"rare"`
+	InDoubt bool   `record:"rare"`
 }
 
 // CoverFacts lists the holds that the core system keeps for a virtual limit.

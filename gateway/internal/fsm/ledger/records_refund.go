@@ -25,6 +25,10 @@ type ReturnRecord struct {
 	BackInHold   money.Amount // what stands in its hold as back
 	Due          time.Time    // the deadline that stands in the state
 	StateChanges []StateChange
+	// Home is set if this region has taken the refund as that region's successor. It then has no hold. InDoubt says that
+	// another region may have executed the refund before.
+	Home    string `record:"rare"`
+	InDoubt bool   `record:"rare"`
 }
 
 // Key is the return's place in the state, and its name among the calls to a core: no hold's id begins as it does.

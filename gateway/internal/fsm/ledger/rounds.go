@@ -37,9 +37,23 @@ func (d *RoundVerdict) Clears() bool {
 	return d.IsPayable() || d.Why == RoundDisputed || d.Why == RoundUnconfirmed
 }
 
+// TakesObjection reports whether a party's objection has to be kept until the round is complete. d may be nil.
+func (d *RoundVerdict) TakesObjection(format int) bool {
+	return format >= FormatCenter && d != nil && d.Why == RoundUnconfirmed && d.Objector == ""
+}
+
 // RoundVerdict reads the verdict on a round.
 func (v View) RoundVerdict(id string) (RoundVerdict, error) {
 	return state.Value[RoundVerdict](v.State, state.KeyClearing, PartVerdict+id)
+}
+
+// PartLapsed and an organizer name the last net round of that organizer that this region has signed and then stopped
+// waiting for, under state.KeyClearing. No round's ID begins with a letter.
+const PartLapsed = PartDropped + "n"
+
+// LapsedPledge returns the round of PartLapsed, or the zero value.
+func (v View) LapsedPledge(organizer federation.Region) (Round, error) {
+	return state.Value[Round](v.State, state.KeyClearing, PartLapsed+string(organizer))
 }
 
 // JudgedRounds visits the stored rounds whose ids begin with prefix, each with its verdict.

@@ -14,7 +14,7 @@ func bundleRecords() []sample {
 		3, sampleTime(1), sampleTime(2), sampleTime(3), sampleTime(4), sampleTime(5), 2, 70, sampleHash(1), sampleHash(2),
 		sampleTime(6), "k1", []byte("signature"), 1, true,
 	}
-	facts := &RefundFacts{"r-1-1", "h-1-1", 5, "failed", "conflict", sampleTime(1)}
+	facts := &RefundFacts{"r-1-1", "h-1-1", 5, "failed", "conflict", sampleTime(1), "110000", true}
 	return []sample{
 		of("payment archive", a),
 		of("bundle page", BundlePage{[]Bundle{sampleRows()}}),

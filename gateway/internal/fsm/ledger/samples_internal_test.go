@@ -196,7 +196,7 @@ func sampleCommands() []state.Command {
 		sampleConfirmations(),
 		&KeepRound{*sampleRound(), true},
 		sampleMarks(),
-		&JudgeRound{*sampleRound(), RoundVerdict{RoundDisputed, "310000"}, "li"},
+		&JudgeRound{*sampleRound(), RoundVerdict{RoundDisputed, "310000", "350100"}, "li"},
 		&SettleIrregular{sampleIrregular(), EndPaid, "bank", "li"},
 		&Upgrade{FormatNotices},
 		&AllowAddress{"hospital", "https://a.example", true},
@@ -248,7 +248,7 @@ func sampleRefund() refund.Refund {
 		ID: "r-1-1", PaymentID: "p-1", Amount: 90, Reason: "reason", Created: sampleTime(1), Alarmed: true,
 		Legs: []refund.Leg{{
 			HoldID: "h-1-1", GrantID: "g-1", Region: "110000", Amount: 90, State: refund.Failed,
-			Code: code.AccountClosed, Resend: sampleTime(2), Wait: time.Second,
+			Code: code.AccountClosed, Resend: sampleTime(2), Wait: time.Second, Successor: "350100", InDoubt: true,
 		}},
 	}
 }
@@ -356,6 +356,7 @@ func sampleRecords() []sample {
 			},
 			50, 60, sampleTime(4),
 			[]StateChange{{sampleTime(5), 1}},
+			"110000", true,
 		}),
 		of("rebuild", RebuildRecord{"310000", sampleTime(1), "g-1", 7, sampleTime(2)}),
 		of("sweep", SweepRecord{20_001, SweepPayers, []byte("a"), 7, 2, 20_000, sampleTime(4), 6, 19_999, 8, 9}),

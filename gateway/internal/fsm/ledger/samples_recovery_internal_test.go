@@ -25,7 +25,7 @@ func sampleRecoveryCommands() []state.Command {
 			3, "310000",
 			[]HoldFacts{{"h-1", visit, 180, sampleTime(2), 150, true, "captured", 140, true, "act", sampleTime(3)}},
 			[]LegFacts{{"h-2", visit, 180, "payer", "name", 150, true, true, "captured", 140, true, sampleTime(3)}},
-			[]RefundFacts{{"r-1", "h-1", 5, "failed", "code", sampleTime(4)}},
+			[]RefundFacts{{"r-1", "h-1", 5, "failed", "code", sampleTime(4), "110000", true}},
 			[]string{"notice"},
 			[]CoverFacts{{"g-1", []CoverHold{{2, 3}}, 4}},
 			[]PremiumYearFacts{{"p-1", 2027}},

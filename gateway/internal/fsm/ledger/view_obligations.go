@@ -148,7 +148,7 @@ func (s *obligationScan) addReturn(r *ReturnRecord) {
 
 func (s *obligationScan) addRefund(r *RefundRecord) {
 	for i := range r.Legs {
-		if r.Legs[i].Region == s.peer && r.Created.After(s.since) {
+		if r.Legs[i].Receiver() == s.peer && r.Created.After(s.since) {
 			s.out = append(s.out, refundObligation(r, &r.Legs[i]))
 		}
 	}
@@ -188,7 +188,7 @@ func (v View) Obligation(peer federation.Region, kind, id string) (*Obligation, 
 			return nil, err
 		}
 		if l := r.Leg(holdID); l != nil {
-			found, owner = refundObligation(r, l), l.Region
+			found, owner = refundObligation(r, l), l.Receiver()
 		}
 	}
 	if owner != string(peer) {
@@ -278,7 +278,7 @@ func (s *obligationScan) addUnfinished(after string) error {
 		},
 		Refunds: func(r *RefundRecord) bool {
 			for i := range r.Legs {
-				add(r.Legs[i].Region, r.Legs[i].State == refund.Requested, refundObligation(r, &r.Legs[i]))
+				add(r.Legs[i].Receiver(), r.Legs[i].State == refund.Requested, refundObligation(r, &r.Legs[i]))
 			}
 			return true
 		},

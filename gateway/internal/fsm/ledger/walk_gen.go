@@ -1195,6 +1195,9 @@ func (r *WaitRecord) Walk(c *record.Coder) {
 func (r *RoundVerdict) Walk(c *record.Coder) {
 	record.Str(c, &r.Why)
 	record.Str(c, &r.By)
+	if r.Objector != "" || c.IsReading() {
+		record.Str(c, &r.Objector)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2041,6 +2044,12 @@ func (r *RefundFacts) Walk(c *record.Coder) {
 	record.Str(c, &r.State)
 	record.Str(c, &r.Code)
 	c.Time(&r.At)
+	if r.Home != "" || r.InDoubt || c.IsReading() {
+		record.Str(c, &r.Home)
+	}
+	if r.InDoubt || c.IsReading() {
+		c.Bool(&r.InDoubt)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2168,6 +2177,12 @@ func (r *ReturnRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.BackInHold)
 	c.Time(&r.Due)
 	record.List(c, &r.StateChanges)
+	if r.Home != "" || r.InDoubt || c.IsReading() {
+		record.Str(c, &r.Home)
+	}
+	if r.InDoubt || c.IsReading() {
+		c.Bool(&r.InDoubt)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2561,4 +2576,10 @@ func walkRefundLeg(c *record.Coder, r *refund.Leg) {
 	record.Str(c, &r.Code)
 	c.Time(&r.Resend)
 	record.Int(c, &r.Wait)
+	if r.Successor != "" || r.InDoubt || c.IsReading() {
+		record.Str(c, &r.Successor)
+	}
+	if r.InDoubt || c.IsReading() {
+		c.Bool(&r.InDoubt)
+	}
 }

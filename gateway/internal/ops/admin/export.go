@@ -85,7 +85,7 @@ func (a *StateExport) writeRecords(v ledger.View) error {
 	a.writeRules()
 	for _, step := range []func(ledger.View) error{
 		a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills, a.writeRefunds, a.writeClearing,
-		a.writeRecoveries,
+		a.writeRecoveries, a.writeInherited,
 	} {
 		if err := step(v); err != nil || a.err != nil {
 			return cmp.Or(err, a.err)
@@ -334,6 +334,15 @@ func (a *StateExport) writeRefunds(v ledger.View) error {
 		return a.writeLine(client.AuditLine{Refund: &client.AuditRefund{
 			ID: r.ID, PaymentID: r.PaymentID, State: r.State().String(), Amount: r.Amount.Fen(),
 			Platform: r.Request.Platform, RequestID: r.Request.ID,
+		}})
+	})
+}
+
+func (a *StateExport) writeInherited(v ledger.View) error {
+	return v.Live().Returns(func(r *ledger.ReturnRecord) bool { // they have no hold, and are never archived
+		return r.Home == "" || a.writeLine(client.AuditLine{Inherited: &client.AuditInherited{
+			RefundID: r.RefundID, HoldID: r.HoldID, PaymentID: ledger.PaymentOfHold(r.HoldID), Origin: r.Origin,
+			Home: r.Home, Amount: r.Amount.Fen(), At: r.Ended, InDoubt: r.InDoubt,
 		}})
 	})
 }

@@ -236,7 +236,8 @@ func (s *Server) compareDay(q *http.Request, peer federation.Region, day date.Da
 	r := s.Exchange.Reconciler()
 	switch {
 	case peer != r.Self:
-		return r.CompareDay(q.Context(), peer, day)
+		found, err := r.CompareDay(q.Context(), peer, day)
+		return found, s.excuseClosed(q.Context(), peer, day, s.Ledger.InForce().HasLeft(peer), err)
 	case q.URL.Query().Has("file"):
 		return r.CompareCore(q.Context(), day, readCoreEntries(q.Body))
 	}
@@ -247,7 +248,26 @@ func (s *Server) closeDay(q *http.Request, peer federation.Region, day date.Date
 	if peer == s.Exchange.Self && day < date.Of(s.Now()) {
 		return s.compareDay(q, peer, day)
 	}
-	return s.Exchange.Reconciler().CloseDay(q.Context(), peer, day)
+	found, err := s.Exchange.Reconciler().CloseDay(q.Context(), peer, day)
+	return found, s.excuseClosed(q.Context(), peer, day, false, err)
+}
+
+// excuseClosed drops the error that a closed region does not respond, so that the stored day is shown instead. It
+// keeps the error of a day that is still open, unless evenIfOpen is set.
+func (s *Server) excuseClosed(
+	ctx context.Context, peer federation.Region, day date.Date, evenIfOpen bool, err error,
+) error {
+	silent := errors.Is(err, reconcile.ErrSilent) || errors.Is(err, reconcile.ErrRemoved)
+	if !silent || !s.Ledger.InForce().IsClosed(peer) {
+		return err
+	}
+	return s.readState(ctx, func(v ledger.View) error {
+		d, unread := v.PairDay(peer, day)
+		if unread == nil && d.IsOpen(s.Exchange.Self) && !evenIfOpen {
+			return err
+		}
+		return unread
+	})
 }
 
 func readCoreEntries(body io.Reader) reconcile.Entries {

@@ -31,7 +31,7 @@ func (s *Server) planDeletion(q *http.Request) (*ledger.OrderDeletion, error) {
 	}
 	ctx := q.Context()
 	c, err := leader.ReadState(ctx, s.Log, s.Ledger, func(v ledger.View) (*ledger.OrderDeletion, error) {
-		return retention.Plan(ctx, v, s.Config, s.Now())
+		return retention.Plan(ctx, v, s.Ledger.InForce(), s.Config, s.Now())
 	})
 	_, unreadable := errors.AsType[*fs.PathError](err)
 	if _, corrupted := errors.AsType[*archive.FormatError](err); unreadable || corrupted {

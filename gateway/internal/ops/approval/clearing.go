@@ -10,6 +10,24 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
+// nameSuccessors says who pays or collects in place of a party that has left.
+func (r Reader) nameSuccessors(round *ledger.Round) []admin.Words {
+	var facts []admin.Words
+	for _, party := range round.ListParties() {
+		switch next := r.InForce.Successor(party); next {
+		case party:
+		case r.InForce.Self:
+			facts = append(facts, say("统筹区 %s 已退出，本统筹区是其承继方。请在内部入账，无须银行划款。",
+				"Region %s has left, and this region is its successor. Book the amount internally, without a bank transfer.",
+				party))
+		default:
+			facts = append(facts, say("统筹区 %s 已退出。请向其承继方 %s 付款或收款。",
+				"Region %s has left. Pay its successor %s, or collect from it.", party, next))
+		}
+	}
+	return facts
+}
+
 // summarizeVerdict lists this region's transfers of the round, and each other round that clears some of its days.
 func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error) {
 	s := newSummary(say("接受清算批次 %s", "accept clearing round %s", c.Round.ID), say(
@@ -36,6 +54,9 @@ func (r Reader) summarizeVerdict(c *ledger.JudgeRound) (*admin.ActSummary, error
 	}
 	facts, unread := r.listRoundFacts(&c.Round)
 	s.Facts = facts
+	if c.Verdict.Why == ledger.RoundAlone {
+		s.Facts = append(s.Facts, r.nameSuccessors(&c.Round)...)
+	}
 	err := r.View.JudgedRounds("", func(other *ledger.Round, verdict ledger.RoundVerdict) error {
 		if verdict.Clears() && c.Round.Overlaps(other, r.InForce.Self) {
 			s.Facts = append(s.Facts, say("批次 %s 已清算其中的业务日。两个批次同时生效时，重复部分由下一批次退回。",

@@ -25,6 +25,16 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 			"WARNING: this region was restored from a backup, and the item may have been paid out before. Check that "+
 				"it is not paid twice."))
 	}
+	inherited, unknown := r.View.FindInherited(&c.Item)
+	if inherited != nil {
+		s.Facts = append(s.Facts, say("该款项属于已退出的统筹区 %s 的共济人，请在其记录中核实收款人。",
+			"The item belongs to a payer of region %s, which has left. Check the recipient in that region's records.",
+			inherited.Home))
+	}
+	if inherited != nil && inherited.InDoubt {
+		s.Facts = append(s.Facts, say("注意：该统筹区可能已经执行过这笔退费。请确认没有重复付款。",
+			"WARNING: that region may already have executed this refund. Check that it is not paid twice."))
+	}
 	return addItems(s, []item{{c.Item.Amount, say("¥%s，日期 %s，付款凭证号 %q", "¥%s of %s, payout reference %q",
-		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, failed, unread)
+		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, failed, unread, unknown)
 }

@@ -298,7 +298,7 @@ func (m *Metrics) setPeers(list []admin.Link) {
 	for _, p := range list {
 		m.outbox.WithLabelValues(p.Region).Set(float64(p.Waiting))
 		silent := 1.0
-		if p.Reachable {
+		if p.Reachable || p.Retired {
 			silent = 0
 		}
 		m.unreachable.WithLabelValues(p.Region).Set(silent)

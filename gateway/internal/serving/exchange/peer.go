@@ -48,6 +48,7 @@ type peer struct {
 
 	linkMu  sync.Mutex // orders the readings of the link
 	stopped string     // see stopReason
+	closed  bool       // by the directory, at the last reading
 
 	mu           sync.Mutex
 	route        route
@@ -243,6 +244,9 @@ func (s *Exchange) Peers() ([]admin.Link, error) {
 				Region: string(region), Acked: link.Out.Acked, Route: routeName(!in.ByInbox(region)),
 				Waiting: link.Out.Waiting(), Applied: link.In.Applied, Forked: link.In.Forked, NewEpoch: link.NewEpoch,
 				OutEpoch: link.Out.Epoch, InEpoch: link.In.Epoch, Stopped: stopReason(&link), Recovery: recoveryOf(&link),
+			}
+			if st.Retired, err = v.IsRetired(&in, region); err != nil {
+				return fmt.Errorf("exchange: link with %s: %w", region, err)
 			}
 			if t := s.term.Load(); t != nil {
 				st.Reachable = s.IsReachable(region)

@@ -206,12 +206,14 @@ func (t *term) refreshLink(p *peer) (ledger.LinkRecord, error) {
 		return link, err
 	}
 	p.inEpoch.Store(link.In.Epoch)
-	now := stopReason(&link)
-	if now == p.stopped {
+	now, closed := stopReason(&link), t.s.Ledger.InForce().IsClosed(p.region)
+	if now == p.stopped && closed == p.closed {
 		return link, nil
 	}
 	t.s.Metrics.setStopped(p.region, p.stopped, 0)
-	t.s.Metrics.setStopped(p.region, now, 1)
+	if p.closed = closed; !closed { // no new hold begins with a closed region anyway
+		t.s.Metrics.setStopped(p.region, now, 1)
+	}
 	if p.stopped = now; now != "" {
 		t.s.Audit("link_stopped", slog.String("peer", string(p.region)), slog.String("reason", now))
 	}

@@ -84,7 +84,7 @@ func convertRefund(r *ledger.RefundRecord) *wirepb.RefundFacts {
 	for _, l := range r.Legs {
 		if l.State == r.State() && l.State != refund.Done {
 			return &wirepb.RefundFacts{
-				Id: r.ID, Region: l.Region, Failed: l.State == refund.Failed, Code: string(l.Code),
+				Id: r.ID, Region: l.Receiver(), Failed: l.State == refund.Failed, Code: string(l.Code),
 				Created: r.Created.UnixMicro(),
 			}
 		}

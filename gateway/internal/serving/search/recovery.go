@@ -17,7 +17,7 @@ const recoveryAlarmsMax = 50
 
 var recoveryAlarms = []string{
 	ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete, ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice,
-	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten,
+	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten, ledger.AlarmDaysUnchecked,
 }
 
 type sourceText struct {

@@ -3,7 +3,10 @@ package search
 // This file lists suspense items as open work.
 
 import (
+	"errors"
+
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -21,5 +24,9 @@ func (j Judge) judgeSuspense(v ledger.View, i *ledger.Irregular) (*admin.Step, e
 		s = j.newStep(causeSuspenseRestored, j.Self, i.Day.Start())
 	}
 	s.Settle = formatSettle(i)
-	return s, err
+	r, unread := v.FindInherited(i)
+	if r != nil && r.InDoubt {
+		s.What = joinWords(toWords(alarmkind.Find(ledger.AlarmRefundInDoubt).Action), s.What)
+	}
+	return s, errors.Join(err, unread)
 }

@@ -137,7 +137,7 @@ func describeWalletMovement(v ledger.View, e *ledger.FeedEntry, m *client.Moveme
 func describeHoldMovement(v ledger.View, e *ledger.FeedEntry, m *client.Movement) error {
 	h, err := v.Hold(e.ID)
 	if h == nil {
-		return errors.Join(errFeedRecord, err)
+		return errors.Join(err, describeInheritedMovement(v, e, m))
 	}
 	if h.Origin == m.PayerRegion {
 		m.Side = client.SideLocal
@@ -145,6 +145,17 @@ func describeHoldMovement(v ledger.View, e *ledger.FeedEntry, m *client.Movement
 	m.GrantID, m.PaymentID, m.HoldID, m.RefundID = h.GrantID, h.PaymentID, h.ID, e.Part
 	m.VisitRegion, m.Institution, m.Purpose = h.Origin, h.Institution, string(h.Purpose)
 	return namePersons(v, m, h.Account, h.Beneficiary)
+}
+
+// describeInheritedMovement describes a refund that this region has taken as a successor. It knows no persons.
+func describeInheritedMovement(v ledger.View, e *ledger.FeedEntry, m *client.Movement) error {
+	r, err := v.Return(ledger.ReturnKey(e.ID, e.Part))
+	if r == nil || r.Home == "" {
+		return errors.Join(errFeedRecord, err)
+	}
+	m.PaymentID, m.HoldID, m.RefundID = ledger.PaymentOfHold(e.ID), e.ID, e.Part
+	m.PayerRegion, m.VisitRegion = r.Home, r.Origin
+	return nil
 }
 
 func describeLegMovement(v ledger.View, e *ledger.FeedEntry, m *client.Movement) error {

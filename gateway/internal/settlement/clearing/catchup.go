@@ -146,7 +146,7 @@ func (c *Clearer) listHeads(rounds []*storedRound, peer federation.Region) *ledg
 			head = c.makeNetHead(r, peer)
 		}
 		switch {
-		case r.isStopped():
+		case r.isOpposed():
 			tell.Stopped = append(tell.Stopped, head)
 		case r.isShared():
 			tell.Heads = append(tell.Heads, head)
@@ -261,7 +261,7 @@ func (c *Clearer) handOver(ctx context.Context, to federation.Region, r *ledger.
 // disputeRound stops the payment of a round that another party will not pay, since its transfers are netted over all.
 func (c *Clearer) disputeRound(ctx context.Context, by federation.Region, id string) error {
 	r, err := c.readRound(ctx, by, id)
-	if err != nil || r.verdict.Why != "" || !c.keepsVerdicts() {
+	if err != nil || r.verdict.Why != "" && !r.verdict.TakesObjection(c.Ledger.InForce().Format) || !c.keepsVerdicts() {
 		return err
 	}
 	verdict := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: by}

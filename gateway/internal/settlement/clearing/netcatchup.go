@@ -26,6 +26,10 @@ const (
 	daySetsMax = 1024
 )
 
+// isOpposed reports whether this region or another party will not pay a round. Every party passes an objection on, also
+// while the round lacks confirmations, because the party that returns with the last one may reach only some of them.
+func (r *storedRound) isOpposed() bool { return r.isStopped() || r.verdict.Objector != "" }
+
 // makeNetHead describes a net round to another party. A sum stands for each set of marks, which is too large for bits.
 func (c *Clearer) makeNetHead(r *storedRound, peer federation.Region) ledger.RoundHead {
 	head := ledger.RoundHead{ID: r.ID, Pair: linesUnknown, Missing: len(r.ListMissing())}
@@ -49,6 +53,11 @@ func (c *Clearer) exchangeNetRound(
 ) error {
 	id := cmp.Or(here.head.ID, there.head.ID)
 	var err error
+	if there.stopped && here.waiting { // before the peer's confirmations can complete the round
+		if err = c.disputeRound(ctx, peer, id); err != nil {
+			return err
+		}
+	}
 	switch lacks := here.head.ID == "" || here.head.Pair == linesUnknown; {
 	case there.head.ID == "" && here.isPayable():
 		return c.remindParty(ctx, peer, id)
@@ -73,11 +82,9 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 	if err != nil || r.Net == nil || r.verdict.Why == ledger.RoundUnverified {
 		return err
 	}
-	head, stopped := c.makeNetHead(r, peer), r.isStopped()
+	head, stopped := c.makeNetHead(r, peer), r.isOpposed()
 	switch {
-	case head.Missing > 0:
-		return nil
-	case head.Pair != there.head.Pair:
+	case head.Missing == 0 && head.Pair != there.head.Pair:
 		if r.verdict.Why == "" {
 			c.auditRefusal(peer, ErrDiffers, r.ID)
 			err, stopped = c.disputeRound(ctx, c.Self, r.ID), true
@@ -86,13 +93,14 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 	case there.stopped:
 		err = c.disputeRound(ctx, peer, r.ID)
 	}
-	if err == nil && there.head.Missing > 0 {
-		err = c.passConfirmations(ctx, peer, r.Round)
+	complete := head.Missing == 0
+	if err == nil && complete && there.head.Missing > 0 {
+		err = c.passConfirmations(ctx, peer, r)
 	}
 	if err == nil && stopped && !there.stopped {
 		_, err = c.askRegion(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
 	}
-	if err == nil && (head.Paid != there.head.Paid || head.Received != there.head.Received) {
+	if err == nil && complete && (head.Paid != there.head.Paid || head.Received != there.head.Received) {
 		err = c.exchangeMarkPages(ctx, peer, r.ID)
 	}
 	return err
@@ -117,7 +125,7 @@ func (c *Clearer) remindParty(ctx context.Context, peer federation.Region, id st
 		return err
 	}
 	if _, err = c.askConfirmation(ctx, peer, r.Round); err == nil {
-		return c.passConfirmations(ctx, peer, r.Round)
+		return c.passConfirmations(ctx, peer, r)
 	}
 	if errors.Is(err, ErrSilent) {
 		return err

@@ -73,7 +73,12 @@ func (c *Clearer) bindRound(ctx context.Context, from federation.Region, r *ledg
 	if len(r.Signatures) != 1 || !c.isNetSound(from, r) {
 		return ErrForm
 	}
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	pledge, err := readState(ctx, c, func(v ledger.View) (ledger.Round, error) {
+		if current, unread := v.Pledge(); unread != nil || current.ID == r.ID {
+			return current, unread
+		}
+		return v.LapsedPledge(r.Organizer)
+	})
 	switch issued := c.Ledger.InForce().Directory.Issued(); {
 	case err != nil:
 	case pledge.ID == r.ID && formatRound(&pledge) == formatRound(r):
@@ -142,7 +147,7 @@ func (c *Clearer) addConfirmations(
 			c.auditCleared(r.Round)
 		}
 	}
-	if err != nil || !r.isStopped() {
+	if err != nil || !r.isOpposed() {
 		return nil, err
 	}
 	return []ledger.RoundHead{{ID: r.ID}}, nil
@@ -192,7 +197,7 @@ func (c *Clearer) finishRound(ctx context.Context, id string, absent Absent) err
 	}
 	// A party that is not reached fetches them later.
 	Absent{c.Self: ErrBusy}.visitRegions(ctx, parties, func(ctx context.Context, party federation.Region) error {
-		return c.passConfirmations(ctx, party, r.Round)
+		return c.passConfirmations(ctx, party, r)
 	})
 	return nil
 }
@@ -221,7 +226,13 @@ func (c *Clearer) suspectOrganizer(ctx context.Context, r *ledger.Round, absent 
 }
 
 // passConfirmations gives a round's confirmations to another party, which may respond that it will not pay it.
-func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r *ledger.Round) error {
+// A warning goes first, so that the last confirmation does not make the round payable there.
+func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r *storedRound) error {
+	if r.isOpposed() {
+		if _, err := c.askRegion(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}}); err != nil {
+			return err
+		}
+	}
 	stopped := false
 	for first := 0; first < len(r.Signatures); first += signaturePage {
 		page := &ledger.AddConfirmations{ID: r.ID, First: first, Signatures: cutPage(r.Signatures[first:], 1, signaturePage)}

@@ -62,12 +62,27 @@ func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	}
 	month := c.FindLastMonth()
 	if !c.isNetPeer(c.Self) {
-		return absent, c.organizeLineRound(ctx, month, absent)
+		err = c.organizeLineRound(ctx, month, absent)
+		return absent, errors.Join(err, c.excuseClosed(ctx, absent))
 	}
 	others := maps.Clone(absent) // a region that is left out of one round can still take part in the other
 	err = errors.Join(c.organizeNetRound(ctx, month, absent, false), c.organizeLineRound(ctx, month, others))
 	maps.Copy(absent, others)
-	return absent, err
+	return absent, errors.Join(err, c.excuseClosed(ctx, absent))
+}
+
+// excuseClosed takes the regions that have left out of absent, and the closed ones with which nothing is due. The
+// statement still lists all their uncleared days.
+func (c *Clearer) excuseClosed(ctx context.Context, absent Absent) error {
+	in := c.Ledger.InForce()
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(absent)), in.IsClosed) {
+		return nil
+	}
+	due, err := c.listDue(ctx, c.FindLastMonth())
+	maps.DeleteFunc(absent, func(region federation.Region, _ error) bool {
+		return in.HasLeft(region) || err == nil && in.IsClosed(region) && len(c.listLinesWith(due, region)) == 0
+	})
+	return err
 }
 
 // dropRound gives up a round of this region, unless another of its nodes has decided it meanwhile.

@@ -261,7 +261,11 @@ func (c *Clearer) compareActive(
 
 // listWitnesses lists the parties with which this region compares once after a round has become payable. In a net
 // round, they must have cleared the same lines with this region. In a line round, none of them may have dropped it.
+// All parties are also told once that a stalled round was rejected, because its lines can now enter another round.
 func (c *Clearer) listWitnesses(r *storedRound) []federation.Region {
+	if r.verdict.Why == ledger.RoundRejected && r.Net != nil && len(r.ListMissing()) > 0 {
+		return r.ListParties()
+	}
 	if !r.isShared() {
 		return nil
 	}

@@ -150,6 +150,8 @@ type closing struct {
 	last  date.Date
 	epoch uint64 // of a restarted link whose peer has not reported its days yet, or 0
 	large *semaphore.Weighted
+	// optional is set for a closed peer without open days, whose gateway may be switched off.
+	optional bool
 }
 
 // planClosings leaves out the peers with which there is nothing to do.
@@ -167,6 +169,7 @@ func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
 	var plan []*closing
 	for _, peer := range r.ListPeers() {
 		c := &closing{pair: pair{Reconciler: r, peer: peer}, last: last, large: large}
+		c.optional = !open[peer] && r.Ledger.InForce().IsClosed(peer)
 		if l := links[string(peer)]; l != nil && l.Recovery != nil && !l.Recovery.DaysListed && r.takesReports(peer) {
 			c.epoch = l.Out.Epoch
 		}
@@ -181,7 +184,7 @@ func (r *Reconciler) planClosings(large *semaphore.Weighted) []*closing {
 func (r *Reconciler) CloseDays(ctx context.Context) error {
 	var all error
 	for _, c := range r.planClosings(semaphore.NewWeighted(largeMax)) {
-		if err := c.closeDays(ctx); err != nil {
+		if err := c.closeDays(ctx); err != nil && !c.optional {
 			all = errors.Join(all, fmt.Errorf("close the days with %s: %w", r.NamePeer(c.peer), err))
 		}
 	}
@@ -191,7 +194,7 @@ func (r *Reconciler) CloseDays(ctx context.Context) error {
 }
 
 func (c *closing) run(ctx context.Context) {
-	if err := c.closeDays(ctx); err != nil && ctx.Err() == nil {
+	if err := c.closeDays(ctx); err != nil && ctx.Err() == nil && !c.optional {
 		c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to reconcile a day; retrying later",
 			slog.String("peer", c.NamePeer(c.peer)), slog.String("error", err.Error()))
 	}

@@ -54,8 +54,12 @@ func (p *pair) planMoves(ctx context.Context, ours, theirs []ledger.MovementSide
 			move := ledger.Amendment{Old: own.Movement, New: theirs[i].Movement}
 			times, err := v.FindTimes(p.peer, move.Old)
 			captured, unread := v.FindTimes(p.peer, ledger.PairMovement{ID: move.Old.HoldID()})
-			if err = errors.Join(err, unread); err != nil {
+			capture, unknown := v.FindMovement(p.peer, move.Old.HoldID())
+			if err = errors.Join(err, unread, unknown); err != nil {
 				return err
+			}
+			if capture == nil { // a successor's refund belongs to its own day
+				captured = times
 			}
 			// A refund belongs to the day of its capture.
 			if (move.New.Day == move.Old.Day || canHaveHappenedOn(times, move.New.Day)) &&

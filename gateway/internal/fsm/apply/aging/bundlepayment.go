@@ -98,8 +98,8 @@ func (s *collection) takeRefund(id string) {
 	s.require(r.State().Final(), r.Due, r.StateChanges)
 	s.take(state.Key(state.KeyRefund, id))
 	for _, l := range r.Legs {
-		if l.Region != string(s.Self) {
-			s.takeMovement(l.Region, (&refund.Return{RefundID: id, HoldID: l.HoldID}).Ref())
+		if l.Receiver() != string(s.Self) {
+			s.takeMovement(l.Receiver(), (&refund.Return{RefundID: id, HoldID: l.HoldID}).Ref())
 		}
 	}
 }

@@ -63,6 +63,8 @@ func (x *Tx) DropRound(now time.Time, c *ledger.DropRound) state.Outcome {
 	if old != nil && x.Format >= ledger.FormatAlarms {
 		if old.Net == nil { // the signature of a position does not make a net round payable
 			x.Set(state.Key(state.KeyClearing, ledger.PartDropped+old.ID), nil)
+		} else if x.Format >= ledger.FormatCenter && old.Organizer != x.Self { // it may have been decided meanwhile
+			x.Store(state.KeyClearing, ledger.PartLapsed+string(old.Organizer), old)
 		}
 		x.chargeWait(now, old)
 	}

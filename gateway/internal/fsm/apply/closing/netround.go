@@ -18,6 +18,29 @@ func (x *Tx) isAcceptable(r *ledger.Round) bool {
 	return p == nil || len(r.ListMissing()) == 0 && p.Payable == sum.Payable && p.Receivable == sum.Receivable
 }
 
+// admitUnpledged reports whether this region may confirm a round to which it is not pledged. If its pledge has lapsed,
+// further days may have closed since then, and the organizer has already been charged for the wait.
+func (x *Tx) admitUnpledged(now time.Time, r *ledger.Round) bool {
+	if x.Format >= ledger.FormatCenter {
+		key := ledger.PartLapsed + string(r.Organizer)
+		if old := state.Load[ledger.Round](x.State, state.KeyClearing, key); old != nil && old.ID == r.ID &&
+			slices.Equal(old.Lines, r.Lines) && !slices.ContainsFunc(r.Lines, x.isOutdated) {
+			x.Delete(state.Key(state.KeyClearing, key))
+			return true
+		}
+	}
+	return r.Organizer != x.Self && x.areDue(r.Lines) && x.beginWait(now, r.Organizer)
+}
+
+// isOutdated reports whether a part of a line is no longer due. An adjustment has no days, so it must be unchanged.
+func (x *Tx) isOutdated(l ledger.ClearingLine) bool {
+	due, err := x.View().ListDue(x.Self, l.FindPeer(x.Self), l.Month, l.Month)
+	x.Fail(err)
+	return !slices.ContainsFunc(due, func(d ledger.ClearingLine) bool {
+		return d == l || l.Days != 0 && d.Days != l.Days && d.Days&l.Days == l.Days
+	})
+}
+
 // ConfirmRound records that this region confirms a net round.
 func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
 	r := &c.Round
@@ -36,7 +59,7 @@ func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
 	// A party may have lost its pledge, or been released from it. An organizer without one has given the round up.
 	pledge := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge)
 	if pledge != nil && (pledge.ID != r.ID || !slices.Equal(pledge.Lines, r.Lines)) || x.findObjection(r) != "" ||
-		pledge == nil && (r.Organizer == x.Self || !x.areDue(r.Lines) || !x.beginWait(now, r.Organizer)) {
+		pledge == nil && !x.admitUnpledged(now, r) {
 		return state.Refuse(code.WrongState)
 	}
 	if replaces {
@@ -81,6 +104,10 @@ func (x *Tx) AddConfirmations(now time.Time, c *ledger.AddConfirmations) state.O
 	}
 	x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
 	x.resolveStall(now, r, "all parties have now confirmed it", "")
+	if verdict.Objector != "" { // its lines may be in another round by now
+		disputed := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: verdict.Objector}
+		return state.Outcome{Detail: x.stopRound(r, disputed).Detail}
+	}
 	return state.Outcome{ID: r.ID}
 }
 

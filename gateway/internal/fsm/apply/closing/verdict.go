@@ -132,6 +132,10 @@ func (x *Tx) JudgeRound(now time.Time, c *ledger.JudgeRound) state.Outcome {
 		return x.stopRound(&c.Round, c.Verdict)
 	case why == ledger.RoundDisputed && r != nil && old == nil:
 		return x.stopRound(r, c.Verdict)
+	case why == ledger.RoundDisputed && old.TakesObjection(x.Format):
+		old.Objector = c.Verdict.By
+		x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, old)
+		return state.Outcome{ID: r.ID}
 	case why == ledger.RoundUnverified || why == ledger.RoundDisputed || old != nil && old.Why == why:
 		return state.Outcome{ID: c.Round.ID, Replay: true}
 	case why == ledger.RoundAlone && r == nil && x.areDue(c.Round.Lines) &&

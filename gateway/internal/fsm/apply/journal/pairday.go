@@ -42,8 +42,8 @@ func (x *Tx) CountLeg(l *payment.Leg, at time.Time) {
 
 // CountRefundLeg writes a finished refund by another region into the day with that region.
 func (x *Tx) CountRefundLeg(r *ledger.RefundRecord, l *refund.Leg, at time.Time) {
-	if l.Region != string(x.Self) && l.State == refund.Done {
-		x.countMovement(l.Region, (&refund.Return{RefundID: r.ID, HoldID: l.HoldID}).Ref(), l.Amount, at)
+	if l.Receiver() != string(x.Self) && l.State == refund.Done {
+		x.countMovement(l.Receiver(), (&refund.Return{RefundID: r.ID, HoldID: l.HoldID}).Ref(), l.Amount, at)
 	}
 }
 

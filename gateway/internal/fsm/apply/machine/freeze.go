@@ -77,7 +77,7 @@ func (x *tx) isDeadlineFrozen(d state.Deadline) bool {
 	case state.DueRefund:
 		r := x.Refunds.Get(d.ID)
 		return r != nil &&
-			slices.ContainsFunc(r.Legs, func(l refund.Leg) bool { return h.IsPending(federation.Region(l.Region)) })
+			slices.ContainsFunc(r.Legs, func(l refund.Leg) bool { return h.IsPending(federation.Region(l.Receiver())) })
 	case state.DuePremium:
 		return h.InRecovery() || x.IsPremiumFrozen(x.Premiums.Get(d.ID))
 	}

@@ -51,6 +51,9 @@ func (x *Tx) FindOrAddHold(source federation.Region, f *ledger.HoldFacts) *ledge
 // RebuildReturn records how the refund of one of this region's holds has ended, and reports whether that was new.
 func (x *Tx) RebuildReturn(source federation.Region, f *ledger.RefundFacts) bool {
 	h, r := x.Holds.Get(f.HoldID), x.Returns.Get(ledger.ReturnKey(f.HoldID, f.RefundID))
+	if h == nil && r == nil && f.Home != "" && x.Format >= ledger.FormatCenter {
+		return x.rebuildInherited(source, f)
+	}
 	said, _ := refund.ParseState(f.State)
 	if h == nil || source != x.Self && string(source) != h.Origin || ledger.PaymentOfRefund(f.RefundID) != h.PaymentID ||
 		!said.Final() || r != nil && r.State.Final() {

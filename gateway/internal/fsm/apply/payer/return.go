@@ -29,6 +29,11 @@ func (x *Tx) HandleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 	r = &ledger.ReturnRecord{Return: refund.Return{
 		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
 	}}
+	if r.Home, r.InDoubt = x.readRefundHome(m); h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
+		isInheritable(r) {
+		x.inheritRefund(now, r)
+		return
+	}
 	if h == nil && ledger.IsIDOf("h", r.HoldID, peer) && x.mayBeDeleted(r.HoldID) {
 		x.CountPeerCost(peer)
 		r.State, r.Code = refund.ReturnFailed, code.PaymentDeleted
@@ -36,7 +41,7 @@ func (x *Tx) HandleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 		return
 	}
 	if !ok || !ledger.IsIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) ||
-		h.PaymentID != paymentID ||
+		h.PaymentID != paymentID || r.Home != "" ||
 		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
 		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
 		r.State, r.Code = refund.ReturnFailed, code.RefundExceedsCaptured

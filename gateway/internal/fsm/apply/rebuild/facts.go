@@ -8,8 +8,10 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -109,11 +111,41 @@ func (x *Tx) RegisterLostPremiums(rec *ledger.IndexRecord) {
 	}
 }
 
-// RebuildRefund adds facts to the part of a refund that a home has, and reports whether they changed it.
+// findReceiver returns how a source takes part in the refund of a leg: as its home, or else as the successor that it
+// returns. The result is false for any other source. The backup's directory may not name the successor yet, but this
+// region's own request does.
+func (x *Tx) findReceiver(source federation.Region, paid *payment.Leg, f *ledger.RefundFacts) (string, bool) {
+	if paid.Region == string(source) || x.Format < ledger.FormatCenter {
+		return "", paid.Region == string(source)
+	}
+	r := x.Refunds.Get(f.RefundID)
+	asked := f.Home == paid.Region || r != nil && r.Leg(f.HoldID) != nil && r.Leg(f.HoldID).Successor == string(source)
+	return string(source), asked || x.Successor(federation.Region(paid.Region)) == source
+}
+
+// endRebuiltLeg applies a source's response to a leg, and returns the leg if that has ended it.
+func (x *Tx) endRebuiltLeg(r *ledger.RefundRecord, successor string, f *ledger.RefundFacts) *refund.Leg {
+	l := r.Leg(f.HoldID)
+	if successor != "" && l.State == refund.Requested {
+		l.Successor, l.InDoubt = successor, true
+	}
+	said, _ := refund.ParseState(f.State)
+	if !said.Final() || l.Successor != successor || visit.IsRefusedBySuccessor(l, said, f.Code) {
+		return nil
+	}
+	return r.OnAnswer(f.HoldID, said, x.AcceptRefundCode(f.Code))
+}
+
+// RebuildRefund adds facts to the part of a refund that a home or its successor has, and reports whether they changed
+// it.
 func (x *Tx) RebuildRefund(home federation.Region, f *ledger.RefundFacts) bool {
 	paymentID, n, _ := refund.OfID(f.RefundID)
 	p := x.Payments.Get(paymentID)
-	if p == nil || p.Leg(f.HoldID) == nil || p.Leg(f.HoldID).Region != string(home) {
+	if p == nil || p.Leg(f.HoldID) == nil {
+		return false
+	}
+	successor, concerned := x.findReceiver(home, p.Leg(f.HoldID), f)
+	if !concerned {
 		return false
 	}
 	at, paid, r := x.LostTime(f.At), p.Leg(f.HoldID), x.Refunds.Get(f.RefundID)
@@ -131,11 +163,9 @@ func (x *Tx) RebuildRefund(home federation.Region, f *ledger.RefundFacts) bool {
 		})
 		r.Amount, paid.Refunding, p.Refunds = r.Amount+f.Amount, paid.Refunding+f.Amount, max(p.Refunds, n)
 	}
-	var ended *refund.Leg
-	if said, _ := refund.ParseState(f.State); said.Final() {
-		ended = r.OnAnswer(f.HoldID, said, x.AcceptRefundCode(f.Code))
-	}
-	if ended == nil && !added {
+	receiver := r.Leg(f.HoldID).Receiver()
+	ended := x.endRebuiltLeg(r, successor, f)
+	if ended == nil && !added && receiver == r.Leg(f.HoldID).Receiver() {
 		return false
 	}
 	x.MarkUnsettled(p, p.Created)

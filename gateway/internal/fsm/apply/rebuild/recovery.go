@@ -11,6 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -57,6 +58,9 @@ func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome
 	x.StoreHistory()
 	x.Store(state.KeyRecovery, ledger.PartPeriod+ledger.IDWithTime(now, ""),
 		&ledger.LostInterval{From: h.LostFrom, Until: now})
+	if len(peers) > 0 {
+		x.reportLostDays(now)
+	}
 	for _, platform := range x.ListPlatforms() {
 		x.NotifyPlatform(platform, ledger.PlatformNotice{
 			Kind: ledger.NoticeRecovery, ID: strconv.FormatUint(h.Generation, 10), Status: "restored",
@@ -64,6 +68,18 @@ func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome
 		})
 	}
 	return state.Outcome{}
+}
+
+// reportLostDays raises an alarm if a business day has ended in the lost interval. Such a day may have been
+// signed, and all its movements may be lost, so that only its debtor knows of it. The backup has the movements of
+// earlier days, and they keep those days open. A center changes nothing here, because the backup cannot show whether a
+// lost day was deposited.
+func (x *Tx) reportLostDays(now time.Time) {
+	first, last := date.Of(x.History.LostFrom), date.Of(now)-1
+	if x.Format >= ledger.FormatCenter && first <= last {
+		x.RaiseAlarm(ledger.AlarmDaysUnchecked,
+			first.String()+"/"+last.String()+"/"+strconv.FormatUint(x.History.Generation, 10))
+	}
 }
 
 // resetSources notes where each link stood. A source that an earlier recovery has not finished keeps its older place.

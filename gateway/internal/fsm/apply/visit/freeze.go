@@ -43,7 +43,8 @@ func (x *Tx) awaitsRecovery(p *ledger.PaymentRecord) bool {
 // hasUnsettledLeg reports whether a peer may know of a refund of the payment that this region has lost.
 func (x *Tx) hasUnsettledLeg(p *ledger.PaymentRecord) bool {
 	return slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
-		return x.History.IsUnsettled(federation.Region(l.Region))
+		home := federation.Region(l.Region)
+		return x.History.IsUnsettled(home) || x.History.IsUnsettled(x.Successor(home))
 	})
 }
 

@@ -53,6 +53,7 @@ func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
 	for _, s := range shares {
 		l := &p.Legs[s.Leg]
 		r.Legs = append(r.Legs, refund.Leg{HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, Amount: s.Amount})
+		x.followSuccessor(&r.Legs[len(r.Legs)-1], p.Created.Before(x.History.Began)) // a restore may have lost the first try
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
 	x.ActOnRefund(r, r.Start(now))
@@ -66,7 +67,10 @@ func (x *Tx) ActOnRefund(r *ledger.RefundRecord, tell []int) {
 		l := &r.Legs[i]
 		m := &wirepb.Refund{RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen()}
 		wire.SetRefundTag(m, x.tagRefund(&r.Request))
-		x.SendTo(federation.Region(l.Region), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: m}}, nil, nil)
+		if l.Successor != "" {
+			wire.SetRefundHome(m, l.Region, l.InDoubt)
+		}
+		x.SendTo(federation.Region(l.Receiver()), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: m}}, nil, nil)
 	}
 	wake := r.NextDeadline()
 	x.SetDeadline(state.DueRefund, r.ID, &r.Due, wake)
@@ -85,7 +89,7 @@ func (x *Tx) AcceptRefundCode(sent string) code.Code {
 	return code.Code(sent)
 }
 
-// HandleRefundAnswer applies the answer of a leg's home. No other region may send it.
+// HandleRefundAnswer applies the answer of a leg's home, or of its successor. No other region may send it.
 func (x *Tx) HandleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) {
 	r := x.Refunds.Get(m.GetRefundId())
 	said, ok := refund.ParseState(m.GetState())
@@ -94,12 +98,17 @@ func (x *Tx) HandleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 		return
 	}
 	l := r.Leg(m.GetHoldId())
-	if l == nil || l.Region != string(peer) {
+	if l == nil || l.Region != string(peer) && l.Successor != string(peer) {
 		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
 		return
 	}
 	p := x.Payments.Get(r.PaymentID)
-	if p == nil {
+	if p == nil || l.Receiver() != string(peer) || x.HasLeft(peer) { // no day with such a region is signed any more
+		return
+	}
+	if l.State == refund.Requested && IsRefusedBySuccessor(l, said, m.GetCode()) {
+		l.Code, l.Resend = code.RegionUnreachable, x.Now.Add(refund.RefusedWait)
+		x.ActOnRefund(r, nil)
 		return
 	}
 	before := r.State()
@@ -137,6 +146,7 @@ func (x *Tx) ExpireRefund(now time.Time, item state.Deadline) bool {
 	if r == nil || !r.Due.Equal(item.At) {
 		return false
 	}
+	x.handOverRefund(r)
 	tell, alarm := r.Expire(now)
 	if alarm {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.ID, "", r.Amount)

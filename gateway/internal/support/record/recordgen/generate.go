@@ -235,12 +235,15 @@ func hasValue(field *types.Var) (string, error) {
 		if t.Info()&types.IsInteger != 0 {
 			return "r." + field.Name() + " != 0", nil
 		}
+		if t.Kind() == types.String {
+			return "r." + field.Name() + ` != ""`, nil
+		}
 	case *types.Slice:
 		return "len(r." + field.Name() + ") > 0", nil
 	case *types.Pointer:
 		return "r." + field.Name() + " != nil", nil
 	}
-	return "", fmt.Errorf("field %s: a rare field must be a boolean, an integer, a list or an optional record",
+	return "", fmt.Errorf("field %s: a rare field must be a boolean, an integer, a text, a list or an optional record",
 		field.Name())
 }
 
