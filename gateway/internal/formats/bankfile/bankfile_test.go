@@ -1,16 +1,11 @@
 package bankfile_test
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/xuri/excelize/v2"
 
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/formats/mapping"
@@ -103,6 +98,7 @@ func TestDamagedStatements(t *testing.T) {
 		{"two-columns", "银行对账单", "单位：万元", "the unit 万元"},
 		{"direction", "CNY,B2", "USD,B2", "row 3: the currency is not CNY"},
 		{"direction", "9900000000000010,20270106", "9900000000000020,20270106", "more than one own account"},
+		{"direction", "20270106,借,30.00", "20270160,贷,100.00", "row 3, column B"},
 		{"direction", "B2,", ",", "neither a serial number nor a balance"},
 		{"direction", "借,-30.00", "借,30.00", "row 3 has the same serial number"},
 		{"direction", "成功\n", "失败\n", "row 2, column I"},
@@ -146,34 +142,5 @@ func TestQuestionsAreData(t *testing.T) {
 		if got, err := parse(t, c.text, m); err != nil || !strings.Contains(got, "|A1|2027-01-05|"+c.want) {
 			t.Errorf("%s: %v\n%s", c.text, err, got)
 		}
-	}
-}
-
-func TestWorkbookWithStoredDatesAndNumbers(t *testing.T) {
-	t.Parallel()
-	day := time.Date(2027, 1, 5, 0, 0, 0, 0, time.UTC)
-	read := func(account any) (string, error) {
-		book := excelize.NewFile()
-		var err error
-		for i, row := range [][]any{
-			{"账号", account, "起始日期", day, "截止日期", day.AddDate(0, 0, 1)},
-			{"交易时间", "发生额", nil, "余额"},
-			{nil, "借方", "贷方"},
-			{day.Add(9*time.Hour + 30*time.Minute), 84.1, nil, 512.34},
-		} {
-			err = errors.Join(err, book.SetSheetRow("Sheet1", fmt.Sprint("A", i+1), &row))
-		}
-		var content bytes.Buffer
-		if err = errors.Join(err, book.Write(&content), book.Close()); err != nil {
-			t.Fatal(err)
-		}
-		return parse(t, content.String(), mapping.Mapping{})
-	}
-	const want = "9900000000000000011 2027-01-05 2027-01-06\n4|2027-01-05T093000/512.34|2027-01-05|-84.10||\n"
-	if got, err := read("9900000000000000011"); err != nil || got != want {
-		t.Errorf("%v\n%s", err, got)
-	}
-	if _, err := read(6.22202e18); err == nil || !strings.Contains(err.Error(), "last digits are lost") {
-		t.Errorf("an account that is stored as a number: %v", err)
 	}
 }

@@ -87,8 +87,8 @@ func namesSide(cells []spreadsheet.Cell, isDebit bool) bool {
 
 var (
 	// dayAndTime also has the forms that only banks use: 20270131093000 and 2027-01-31-09.30.00.123456.
-	dayAndTime = regexp.MustCompile(`^([0-9]{8}|[0-9]{4}[-/.][0-9]{2}[-/.][0-9]{2}|[0-9]{4}[-/.年][0-9]{1,2}[-/.月][0-9]{1,2}` +
-		`(?:日|\b))[-\st]*(.*)$`)
+	dayAndTime = regexp.MustCompile(`^([0-9]{8}|[0-9]{4}[-/.][0-9]{2}[-/.][0-9]{2}|` +
+		`[0-9]{4}[-/.年][0-9]{1,2}[-/.月][0-9]{1,2}(?:日|\b))[-\st]*(.*)$`)
 	timeOfDay = regexp.MustCompile(`^([01]?[0-9]|2[0-3])(?:[:.时]([0-5][0-9])(?:[:.分]([0-5][0-9])秒?)?|` +
 		`([0-5][0-9])([0-5][0-9]))(?:\.[0-9]+|[0-9]{3})?(?:z|\+08:?00)?$`)
 	// dayFraction is how a workbook stores a time, with or without a day.
@@ -298,5 +298,6 @@ func (r *reader) readRemark(cells []spreadsheet.Cell) string {
 			text = strings.ReplaceAll(text, name.Text, "…")
 		}
 	}
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+	isBreak := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
+	return strings.Join(strings.FieldsFunc(text, isBreak), " ")
 }

@@ -35,8 +35,9 @@ var (
 	sideFigure   = regexp.MustCompile(`((?:本[页日月期年]|当[页日月])?(?:累计|合计|总)?(借方?|贷方?|收入|支出|[转汇][入出])` +
 		`(?:累计|合计|小计|总计?|发生|交易|金额|额|笔数)*)` + gap + `共?` + number + `(?: *(笔)(?:[ ,;:共计合金额¥]+` + number + `)?)?`)
 	rowCount = regexp.MustCompile(`(?:[笔条]数|记录数|记录总数)` + gap + `([0-9,]+)|[共计]:?\s*([0-9,]+) *[笔条]`)
-	ownLabel = regexp.MustCompile(`(?:^|[^\p{Han}/]|本方|我方|查询|银行|企业|客户|账户|交易|卡号/)(?:账 *号(?:/卡号)?|account (?:no\.?|number))` +
-		gap + `'?([a-z]{0,4}[0-9*][0-9a-z*]*(?:[ -][0-9*]+)*)([.,][0-9]+e\+?[0-9]+|\+[0-9]+)?`)
+	ownLabel = regexp.MustCompile(`(?:^|[^\p{Han}/]|本方|我方|查询|银行|企业|客户|账户|交易|卡号/)` +
+		`(?:账 *号(?:/卡号)?|account (?:no\.?|number))` + gap +
+		`'?([a-z]{0,4}[0-9*][0-9a-z*]*(?:[ -][0-9*]+)*)([.,][0-9]+e\+?[0-9]+|\+[0-9]+)?`)
 	currencyLabel = regexp.MustCompile(`(?:币 *种|币别|货币|currency)[\s:]+([^\s:,;]+)(:?)`)
 	dayRange      = regexp.MustCompile(`(?:^|[^0-9])` + anyDay + `\s*(?:至|到|to|[-~—–〜]+)\s*` + anyDay + `(?:$|[^0-9])`)
 	periodLabel   = regexp.MustCompile(`(期间|起止日期|起止时间|范围|周期)` + gap + `[0-9]`)
@@ -106,9 +107,7 @@ func (r *reader) readFrame(row spreadsheet.Row, isTitle bool) (spreadsheet.Part,
 		part = spreadsheet.PartTotal
 	case isTitle && (undated != nil || !hasAmount || firstDay.MatchString(text) || lastDay.MatchString(text)):
 	case isTitle, hasFigure(row, fieldDate, fieldTime, fieldSerial, fieldDebit, fieldCredit, fieldAmount, fieldBalance) &&
-		!ownLabel.MatchString(text):
-		return spreadsheet.PartList, err
-	case hasAmount && hasFigure(row, fieldSerial):
+		!ownLabel.MatchString(text), hasAmount && hasFigure(row, fieldSerial):
 		return spreadsheet.PartList, err
 	}
 	return part, cmp.Or(err, r.readOwnAccount(row, text), checkStatedCurrency(row, text), r.readPeriod(row, text, isTitle))
@@ -158,7 +157,7 @@ func (r *reader) readTotals(row spreadsheet.Row, text string, isTitle bool) erro
 		}
 		r.totals = append(r.totals, t)
 	}
-	for _, m := range sideFigure.FindAllStringSubmatch(text, -1) {
+	for _, m := range findSideFigures(row, text, isTitle) {
 		side := fieldCredit
 		if strings.ContainsAny(m[2], "借出") {
 			side = fieldDebit
@@ -177,6 +176,14 @@ func (r *reader) readTotals(row spreadsheet.Row, text string, isTitle bool) erro
 		}
 	}
 	return err
+}
+
+// findSideFigures returns the matches of sideFigure. In an entry whose date is damaged, 贷 beside the amount is none.
+func findSideFigures(row spreadsheet.Row, text string, isTitle bool) [][]string {
+	mayBeEntry := !isTitle && hasFigure(row, fieldDate, fieldTime, fieldSerial, fieldCounterparty, fieldBalance)
+	return slices.DeleteFunc(sideFigure.FindAllStringSubmatch(text, -1), func(m []string) bool {
+		return mayBeEntry && strings.HasPrefix(m[0], m[2]+"\t") && m[4] == ""
+	})
 }
 
 // findSums returns the side and the figure of each sum in a row with a match of sumLabel.

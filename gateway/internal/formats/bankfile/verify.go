@@ -105,10 +105,11 @@ func (r *reader) chooseReading() (reading, error) {
 	if negative < 0 {
 		return plain, nil
 	}
+	hasPositive := find(func(b booking) bool { return b.isDebit && b.value > 0 }) >= 0
 	switch signed := try(true); {
 	case signed.breaks < plain.breaks:
 		return signed, nil
-	case plain.breaks < signed.breaks, plain.breaks > 0, find(func(b booking) bool { return b.isDebit && b.value > 0 }) >= 0:
+	case plain.breaks < signed.breaks, plain.breaks > 0, hasPositive:
 		return plain, nil
 	}
 	return plain, &spreadsheet.RowError{
