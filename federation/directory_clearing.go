@@ -11,7 +11,14 @@ import (
 const (
 	centerPrefix    = "clearing:center:"
 	successorPrefix = "successor:"
+	bankPrefix      = "bank:"
 )
+
+// isClearingFact reports whether an alias states a center, a successor or a bank account, and so names no region.
+func isClearingFact(alias string) bool {
+	return strings.HasPrefix(alias, centerPrefix) || strings.HasPrefix(alias, successorPrefix) ||
+		strings.HasPrefix(alias, bankPrefix)
+}
 
 // CenterAlias is the alias of the member that is the clearing center in an epoch. Epochs count from 1, and the aliases
 // of earlier epochs stay in the directory.
@@ -28,11 +35,16 @@ func ParseCenterAlias(alias string) int {
 
 // Center returns the clearing center and its epoch, which is the highest one. The epoch is 0 if there is no center.
 func (d *Directory) Center() (Region, int) {
-	return d.aliases[CenterAlias(d.centerEpoch)], d.centerEpoch
+	return d.CenterOf(d.centerEpoch), d.centerEpoch
 }
 
 // CenterOf returns the member that was named as the clearing center for an epoch, or nothing.
-func (d *Directory) CenterOf(epoch int) Region { return d.aliases[CenterAlias(epoch)] }
+func (d *Directory) CenterOf(epoch int) Region {
+	if epoch < 1 {
+		return ""
+	}
+	return d.aliases[CenterAlias(epoch)]
+}
 
 // SuccessorAlias is the alias of the member that takes over the debts and claims of a region that has left.
 func SuccessorAlias(left Region) string { return successorPrefix + string(left) }
@@ -63,7 +75,7 @@ type BankAccount struct {
 // BankAliasPrefixes returns the beginnings of the aliases with the number, the holder and the bank of a member's
 // account. They contain its code, because two members cannot have the same alias.
 func BankAliasPrefixes(r Region) [3]string {
-	prefix := "bank:" + string(r)
+	prefix := bankPrefix + string(r)
 	return [3]string{prefix + ":n:", prefix + ":h:", prefix + ":b:"}
 }
 

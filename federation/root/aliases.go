@@ -31,20 +31,36 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 			return refuse("%q is not an alias of %s; see gateway directory show --json",
 				"%q 不是 %s 的别名；请查看 gateway directory show --json", alias, code)
 		}
+		if isClearingAlias(code, alias) {
+			return refuse("%q cannot be removed; use --center or --bank-account to name another center or account",
+				"%q 不能移除；如需更换清算中心或银行账户，请使用 --center 或 --bank-account", alias)
+		}
 		list = slices.DeleteFunc(list, func(a string) bool { return a == alias })
 	}
 	for _, alias := range add {
-		if err = cmp.Or(checkAgentAlias(*m, alias), checkContactAlias(*m, alias), checkAlias(d, code, alias)); err != nil {
+		if err = cmp.Or(checkSpecialAlias(d, *m, alias), checkAlias(d, code, alias)); err != nil {
 			return err
 		}
 	}
-	list = append(list, add...)
+	return setAliases(m, append(list, add...))
+}
+
+// checkSpecialAlias checks an alias that a person has typed, if it is meant as more than a code or a name.
+func checkSpecialAlias(d *federation.DirectoryData, m federation.Member, alias string) error {
+	if alias == agentAliasOf(m) {
+		return cmp.Or(checkAgentAlias(m, alias), checkNotLeft(d, m.Code))
+	}
+	return cmp.Or(checkNotClearingAlias(alias), checkAgentAlias(m, alias), checkContactAlias(m, alias))
+}
+
+// setAliases takes ownership of the list. It leaves the member unchanged if the list is too long.
+func setAliases(m *federation.Member, list []string) error {
 	slices.Sort(list)
 	if list = slices.Compact(list); len(list) > federation.AliasesMax {
 		return refuse("%s would have %d aliases, and at most %d are allowed; replace the codes of a prefecture "+
 			"or a province with one pattern, such as 5101** or 51****",
 			"%s 将有 %d 个别名，最多允许 %d 个；请用一个通配代码（如 5101** 或 51****）代替一个地市或省的代码",
-			code, len(list), federation.AliasesMax)
+			m.Code, len(list), federation.AliasesMax)
 	}
 	m.Aliases = list
 	return nil
@@ -70,7 +86,7 @@ func checkAlias(d *federation.DirectoryData, owner federation.Region, alias stri
 func aliasChanges(code federation.Region, before, after []string) []Line {
 	without := func(list, other []string) string {
 		return strings.Join(slices.DeleteFunc(slices.Clone(list), func(a string) bool {
-			return slices.Contains(other, a)
+			return slices.Contains(other, a) || isClearingAlias(code, a) // see clearingChanges
 		}), ", ")
 	}
 	var out []Line

@@ -118,8 +118,11 @@ func AddRegion(d *federation.DirectoryData, m federation.Member) error {
 	if len(d.Members) >= federation.MembersMax {
 		return refuse("a directory has at most %d members", "目录最多容纳 %d 个成员", federation.MembersMax)
 	}
+	if err := checkNotLeft(d, m.Code); err != nil {
+		return err
+	}
 	for _, alias := range m.Aliases {
-		if err := cmp.Or(checkAgentAlias(m, alias), checkContactAlias(m, alias)); err != nil {
+		if err := checkSpecialAlias(d, m, alias); err != nil {
 			return err
 		}
 	}
@@ -169,6 +172,7 @@ func sortKeys(m *federation.Member) {
 }
 
 // SetState pauses, resumes or closes a member: one that is paused or closed takes no new hold and ends what has begun.
+// The clearing center cannot be closed, and a member that has a successor cannot be reopened.
 func SetState(d *federation.DirectoryData, code federation.Region, state federation.MemberState) error {
 	m, err := findMember(d, code)
 	if err != nil {
@@ -176,6 +180,14 @@ func SetState(d *federation.DirectoryData, code federation.Region, state federat
 	}
 	if m.State == state {
 		return fmt.Errorf("%w: %s is already %s", ErrDraft, code, state)
+	}
+	if state == federation.MemberClosed {
+		err = releaseCenter(d, code)
+	} else {
+		err = checkNotLeft(d, code)
+	}
+	if err != nil {
+		return err
 	}
 	m.State = state
 	return nil

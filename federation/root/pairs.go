@@ -161,6 +161,10 @@ func SetProtocol(d *federation.DirectoryData, code federation.Region, protocol u
 		return refuse("the protocol must be between 1 and %d", "协议版本应在 1 至 %d 之间", federation.ProtocolInbox)
 	case m.Protocol == protocol:
 		return refuse("%s already has protocol %d", "%s 的协议版本已是 %d", code, protocol)
+	case protocol < federation.ProtocolInbox && m.HasInbox():
+		if err = releaseInbox(d, *m); err != nil {
+			return err
+		}
 	}
 	had := m.HasInbox()
 	if m.Protocol = protocol; had == m.HasInbox() {

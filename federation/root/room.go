@@ -202,9 +202,10 @@ func limitFor(before, after *federation.DirectoryData) (int, bool) {
 		sumLengths(after.RevocationLists) > sumLengths(before.RevocationLists)
 	for _, m := range after.Members {
 		old, err := findMember(before, m.Code)
-		if err != nil || len(m.Aliases) > len(old.Aliases) {
+		if err != nil || len(withoutCenters(m.Aliases)) > len(withoutCenters(old.Aliases)) {
 			return growthPercent, true
 		}
+		repair = repair || len(m.Aliases) > len(old.Aliases) // a restored center needs a new epoch
 		for _, k := range m.Keys {
 			if !k.Revoked && !hasKey(old.Keys, k.ID) {
 				repair = true

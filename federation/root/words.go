@@ -86,6 +86,7 @@ func Changes(before, after federation.DirectoryData) []Line {
 			out = append(out, line("member %s %s is removed", "成员 %s %s 被移除", m.Code, m.Name))
 		}
 	}
+	out = append(out, clearingChanges(&before, &after)...)
 	out = append(out, pairChanges(before, after)...)
 	return append(out, trustChanges(before, after)...)
 }

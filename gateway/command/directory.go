@@ -36,7 +36,7 @@ type directory struct {
 	Resume      dirResume      `cmd:"" help:"Open a pilot region, or reopen a paused one."`
 	CloseRegion dirClose       `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
 	SetProtocol dirSetProtocol `cmd:"" help:"Change regions to inboxes, or back to pair topics."`
-	Alias       dirAlias       `cmd:"" help:"Change a region's district codes, or make it a clearing agent."`
+	Alias       dirAlias       `cmd:"" help:"Change a region's district codes, clearing role or bank account."`
 	Contact     dirContact     `cmd:"" help:"Set or remove a region's duty contact."`
 	OpenPair    dirOpenPair    `cmd:"" help:"Allow payments between two regions."`
 	ClosePair   dirEndPair     `cmd:"" help:"Set the last day of payments between two regions."`
@@ -60,6 +60,7 @@ type draftFile struct {
 
 // changeDraft reads the draft, changes it, writes it back, and prints a line for each change. If all
 // members have inboxes, it also drops expired keys. It refuses a change that leaves too little room in the directory.
+// The first version gets a clearing center as soon as a member can be one.
 func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryData) error) error {
 	d, err := f.readDraft(p)
 	if err != nil {
@@ -73,6 +74,10 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 		return err
 	}
 	if err = change(&d); err != nil {
+		return err
+	}
+	named, err := root.NameFirstCenter(&d)
+	if err != nil {
 		return err
 	}
 	old, err := root.Decode(before)
@@ -89,7 +94,7 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 	if err = replaceFile(f.Draft, text, publicMode); err != nil {
 		return err
 	}
-	return errors.Join(p.printLines(root.Changes(old, d)), p.print(
+	return errors.Join(p.printLines(append(root.Changes(old, d), named...)), p.print(
 		"%s: draft of version %d. Sign it when it is complete / 第 %d 版草稿，完成后请签名\n", f.Draft, d.Version, d.Version))
 }
 
@@ -300,7 +305,6 @@ func (c *dirRegion) setState(p *Program, state federation.MemberState) error {
 type (
 	dirPause  struct{ dirRegion }
 	dirResume struct{ dirRegion }
-	dirClose  struct{ dirRegion }
 )
 
 // Run pauses a region.
@@ -308,9 +312,6 @@ func (c *dirPause) Run(p *Program) error { return c.setState(p, federation.Membe
 
 // Run opens a region.
 func (c *dirResume) Run(p *Program) error { return c.setState(p, federation.MemberOpen) }
-
-// Run closes a region.
-func (c *dirClose) Run(p *Program) error { return c.setState(p, federation.MemberClosed) }
 
 type dirOpenPair struct {
 	draftFile

@@ -153,13 +153,14 @@ func (c *dirSign) checkPrevious(
 			return federation.DirectoryData{}, errorf("version 2 and later need the current directory: specify it with " +
 				"--previous")
 		}
-		return federation.DirectoryData{}, nil
+		return federation.DirectoryData{}, root.CheckClearing(federation.DirectoryData{}, d.Data())
 	}
 	previous, err := readSignedBy(s, roots, c.Previous)
 	if err != nil {
 		return federation.DirectoryData{}, err
 	}
-	return previous.Data(), cmp.Or(checkNextVersion(d, previous), root.CheckRevocations(previous.Data(), d.Data()))
+	return previous.Data(), cmp.Or(checkNextVersion(d, previous), root.CheckRevocations(previous.Data(), d.Data()),
+		root.CheckClearing(previous.Data(), d.Data()))
 }
 
 // checkNextVersion checks that no version is left out, which Follows allows.

@@ -271,6 +271,9 @@ func findReturningPeers(d *federation.Directory, self federation.Region, codes [
 		return nil, nil
 	}
 	next := root.Next(d, d.Issued(), time.Time{})
+	for i := range next.Members {
+		next.Members[i].Aliases = nil // the topics come first, and the authority can still name another clearing center
+	}
 	for _, code := range slices.Compact(slices.Sorted(slices.Values(codes))) {
 		switch m, member := d.Member(federation.Region(code)); {
 		case !member:

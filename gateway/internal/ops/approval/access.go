@@ -184,8 +184,9 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 		s.Facts = append(s.Facts, say("证书吊销列表有变更。", "The certificate revocation lists change."))
 	}
 	before, after := listDirectory(&old), listDirectory(&next)
-	s.Facts = slices.Concat(s.Facts, listMissing(say("删除", "Removed"), before, after),
-		listMissing(say("新增", "Added"), after, before), describePairChanges(&old, &next))
+	s.Facts = slices.Concat(s.Facts, describeClearingChanges(r.InForce.Directory, d),
+		listMissing(say("删除", "Removed"), before, after), listMissing(say("新增", "Added"), after, before),
+		describePairChanges(&old, &next))
 	return s, nil
 }
 

@@ -1,0 +1,66 @@
+package approval
+
+// This file summarizes what a directory changes about clearing, because that decides where the region's money goes.
+
+import (
+	"slices"
+	"strings"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+)
+
+// describeClearingChanges names a new center or epoch, bank accounts and successors. old may be nil.
+func describeClearingChanges(old, next *federation.Directory) []admin.Words {
+	if old == nil {
+		old = &federation.Directory{}
+	}
+	var changed, added, successors []admin.Words
+	for _, m := range next.Members() {
+		before, listed := old.Member(m.Code)
+		if !listed {
+			before = &federation.Member{}
+		}
+		switch was, is := before.BankAccount(), m.BankAccount(); {
+		case was == is:
+		case was == federation.BankAccount{}:
+			added = append(added, say("%s：%s", "%s, %s", m.Code, describeAccount(is)))
+		default:
+			changed = append(changed, say("%s 由 %s 改为 %s", "%s from %s to %s", m.Code, describeAccount(was),
+				describeAccount(is)))
+		}
+		for _, alias := range m.Aliases {
+			left, isSuccessor := strings.CutPrefix(alias, federation.SuccessorAlias(""))
+			if isSuccessor && !slices.Contains(before.Aliases, alias) {
+				successors = append(successors, say("%s 承继 %s 的债权债务", "%s takes over the debts and claims of %s", m.Code, left))
+			}
+		}
+	}
+	return slices.Concat(describeCenterChange(old, next),
+		listMissing(say("银行账户变更", "BANK ACCOUNT CHANGED"), changed, nil),
+		listMissing(say("承继方", "SUCCESSOR"), successors, nil), listMissing(say("新增银行账户", "New bank account"), added, nil))
+}
+
+func describeAccount(a federation.BankAccount) admin.Words {
+	if a == (federation.BankAccount{}) {
+		return say("无", "none")
+	}
+	return say("%q（户名 %q，开户行 %q）", "%q (holder %q, bank %q)", a.Number, a.Holder, a.Bank)
+}
+
+func describeCenterChange(old, next *federation.Directory) []admin.Words {
+	was, oldEpoch := old.Center()
+	switch is, epoch := next.Center(); {
+	case was == is && oldEpoch == epoch:
+		return nil
+	case epoch == 0:
+		return []admin.Words{say("清算中心 %s 被移除。", "The CLEARING CENTER %s is removed.", was)}
+	case oldEpoch == 0:
+		return []admin.Words{say("%s 成为清算中心（第 %d 纪元）。", "%s becomes the CLEARING CENTER (epoch %d).", is, epoch)}
+	case was == is:
+		return []admin.Words{say("清算中心 %s 进入新的第 %d 纪元。", "The CLEARING CENTER %s begins the NEW EPOCH %d.", is, epoch)}
+	default:
+		return []admin.Words{say("清算中心由 %s 更换为 %s（第 %d 纪元）。", "The CLEARING CENTER CHANGES from %s to %s (epoch %d).",
+			was, is, epoch)}
+	}
+}
