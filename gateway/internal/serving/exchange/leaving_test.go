@@ -123,3 +123,26 @@ func TestRecoveryOutlastsAClosedRegion(t *testing.T) {
 		w.must(w.Regions[beijing].Exchange.Reconciler().CloseDays(w.t.Context()))
 	})
 }
+
+// TestSuccessorsRefundCrossesMidnight: the successor takes a refund just before midnight, and the visit
+// region learns of it afterwards. The day closes without operators, although it has no capture for that refund.
+func TestSuccessorsRefundCrossesMidnight(t *testing.T) {
+	withLostRegion(t, false, true, func(w *lostRegion) {
+		paid, today := w.pay(fuzhou, w.niece, "v1", "100.00"), date.Of(time.Now())
+		w.closeShanghai(beijing)
+		w.skipped.Add(int64(time.Until((today + 1).Start()) - time.Minute))
+		passTime(20 * time.Second)
+		back := federation.Lane{From: beijing, To: fuzhou}
+		w.Bus.Cut(back)
+		_, err := w.refund(fuzhou, paid, "r1", 40_00)
+		w.must(err)
+		passTime(time.Minute)
+		w.Bus.Mend(back)
+		passTime(2 * time.Minute)
+		w.wantSuspense("suspense")
+		found, err := w.Regions[fuzhou].Exchange.Reconciler().CloseDay(w.t.Context(), beijing, today)
+		if err != nil || len(found) > 0 || !w.hasAudit(fuzhou, "cut_off_corrected") {
+			w.t.Errorf("%+v, %v", found, err)
+		}
+	})
+}

@@ -4,16 +4,21 @@ package aging_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/retention"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
@@ -89,6 +94,14 @@ func (m *merger) wantRefundedToday(peer federation.Region, want money.Amount) {
 	}
 }
 
+func (m *merger) wantSummary(at federation.Region, c state.Command, words string) {
+	m.T.Helper()
+	reader := approval.Reader{View: m.View(at), InForce: m.Regions[at].Nodes[0].Machine.InForce(), Hash: ledgertest.Hash}
+	if s, err := reader.Summarize(c); err != nil || !strings.Contains(fmt.Sprint(s), words) {
+		m.T.Errorf("want %q in %v: %v", words, s, err)
+	}
+}
+
 func newInherited(hold, id string, amount int64, home federation.Region) *wirepb.Body {
 	r := &wirepb.Refund{RefundId: id, HoldId: hold, PaymentId: ledger.PaymentOfHold(hold), Amount: amount}
 	wire.SetRefundHome(r, string(home), false)
@@ -136,6 +149,9 @@ func TestWaitingRefundIsInDoubt(t *testing.T) {
 	m.WantRefund(id, "done 40.00; 110000 done 40.00")
 	m.wantSuspense(third, 1, 40_00)
 	m.WantAlarms(third, "refund_in_doubt "+m.paid.Legs[0].HoldID+"/1 310000 40.00")
+	item, err := m.View(third).OpenIrregular(m.paid.Legs[0].HoldID + "/1")
+	ledgertest.NoError(t, err)
+	m.wantSummary(third, &ledger.SettleIrregular{Item: *item}, "may already have executed this refund")
 	m.wantRefundedToday(third, 40_00)
 	m.wantRefundedToday(beijing, 0)
 }
@@ -191,4 +207,40 @@ func TestSuccessorChecksRefunds(t *testing.T) {
 	}
 	m.Flow()
 	m.wantSuspense(third, 1000, 1000)
+}
+
+// TestCloseOutNamesTheSuccessor: the second operator learns whom the bank transfer concerns.
+func TestCloseOutNamesTheSuccessor(t *testing.T) {
+	for successor, words := range map[federation.Region]string{third: "Pay its successor 350100", shanghai: "internally"} {
+		m := newMerger(t, ledger.FormatNewest)
+		m.leave(successor)
+		m.wantSummary(shanghai, &ledger.JudgeRound{
+			Round: ledger.Round{
+				Organizer: shanghai,
+				Lines:     []ledger.ClearingLine{{A: beijing, B: shanghai, Month: ledger.FindMonth(date.Of(m.Now)), AToB: 1}},
+			},
+			Verdict: ledger.RoundVerdict{Why: ledger.RoundAlone},
+		}, words)
+	}
+}
+
+// TestDepartedRegionHoldsBackNoRetention: a payment waits for its payer's home. It holds back the cutoff only
+// until that region has left.
+func TestDepartedRegionHoldsBackNoRetention(t *testing.T) {
+	m := newMerger(t, ledger.FormatNewest)
+	held := m.Pays(shanghai, m.Mother, "10.00")
+	m.Cut(beijing, shanghai)
+	m.Confirms(held, "10.00")
+	cfg := config.Default()
+	cfg.DataDir, cfg.Retention.Years = t.TempDir(), 3
+	for _, left := range []bool{false, true} {
+		if left {
+			m.leave(third)
+		}
+		in := m.Regions[shanghai].Nodes[0].Machine.InForce()
+		order, err := retention.Plan(t.Context(), m.View(shanghai), in, cfg, m.Now.AddDate(5, 0, 0))
+		if err != nil || order.Before.After(m.Now) != left {
+			t.Errorf("left: %t, order: %+v, %v", left, order, err)
+		}
+	}
 }
