@@ -17,9 +17,17 @@ type Clearing struct {
 	// Irregular has all open items, and those of the month that have ended. MoreIrregular says that the list was cut.
 	Irregular     []Irregular `json:"irregular,omitempty"`
 	MoreIrregular bool        `json:"more_irregular,omitempty"`
+
+	Center string `json:"center,omitempty"` // the clearing center that the directory names
+	// ClearedLater has the days of this month that are in the rounds or settlements of later months.
+	ClearedLater []ClearingPair    `json:"cleared_later,omitempty"`
+	Disputes     []ClearingDispute `json:"disputes,omitempty"` // of this month, or with an open alarm
+	Balances     []ClearingBalance `json:"balances,omitempty"`
+	Unidentified []BankEntry       `json:"unidentified,omitempty"`
 }
 
-// ClearingRound is one netting. All its parties have the same, but for Pairs, PeerProvinces and Lines.
+// ClearingRound is one netting: a round, or a settlement of the center, which is then its Organizer. All its parties
+// have the same, but for Pairs, PeerProvinces and Lines. A settlement lists only this region's Transfers.
 type ClearingRound struct {
 	ID            string             `json:"id"`
 	Organizer     string             `json:"organizer"`
@@ -33,8 +41,8 @@ type ClearingRound struct {
 	PairAmount    string             `json:"pair_amount"`
 	Pairs         []ClearingPair     `json:"pairs,omitempty"`
 	Proof         ClearingProof      `json:"proof,omitzero"`
-	// Why is dropped, overlaps, unverified, unconfirmed, disputed or rejected for a round that must not be paid, and
-	// accepted or alone for one that operators have made payable. More values may be added.
+	// Why is dropped, overlaps, unverified, unconfirmed, pending, disputed or rejected for a round that must not be paid,
+	// and accepted or alone for one that operators have made payable. More values may be added.
 	Why     string `json:"why,omitempty"`
 	By      string `json:"by,omitempty"` // the region that handed the round in, or disputes it
 	Cleared bool   `json:"cleared"`      // its days count as cleared
@@ -45,6 +53,9 @@ type ClearingRound struct {
 	// Text is the net round whose digest is in Proof. Lines is the text behind the digest in this region's position.
 	Text  string `json:"text,omitempty"`
 	Lines string `json:"lines,omitempty"`
+
+	Settlement    int `json:"settlement,omitempty"` // its number in the center's chain
+	TransferCount int `json:"transfer_count"`       // of all parties
 }
 
 // ClearingProvince has the gross amounts of a province, which is named by the first two digits of its region codes.
@@ -75,6 +86,7 @@ type ClearingPair struct {
 	Sums       ClearingSums  `json:"sums"`
 	Days       []ClearingDay `json:"days,omitempty"`
 	Adjustment *ClearingSums `json:"adjustment,omitempty"` // only after restores
+	Round      string        `json:"round,omitempty"`      // in ClearedLater
 }
 
 // ClearingDay is a closed day.
@@ -82,6 +94,8 @@ type ClearingDay struct {
 	Day   string        `json:"day"`
 	Sums  ClearingSums  `json:"sums"`
 	Proof ClearingProof `json:"proof"`
+	// Receipt is the center's, if this region has one.
+	Receipt ClearingProof `json:"receipt,omitzero"`
 }
 
 // ClearingProof is a text with its SM2 signatures.
@@ -92,7 +106,7 @@ type ClearingProof struct {
 
 // The states of a transfer.
 const (
-	TransferWaiting   = "waiting" // the payer is a province's agent, and has not received all its incoming transfers
+	TransferWaiting   = "waiting" // the payer is an agent or the center, and has not received the money yet
 	TransferDue       = "due"
 	TransferPaid      = "paid"      // says the payer
 	TransferConfirmed = "confirmed" // by the payee
@@ -108,6 +122,19 @@ type ClearingTransfer struct {
 	State    string       `json:"state"`
 	Paid     ClearingMark `json:"paid,omitzero"`
 	Received ClearingMark `json:"received,omitzero"`
+
+	// The remaining fields are set for this region's own transfers.
+	Reference string `json:"reference,omitempty"` // for the bank's remark field
+	Peer      string `json:"peer,omitempty"`      // the other side, or its successor
+	Incoming  bool   `json:"incoming,omitempty"`
+	Available string `json:"available,omitempty"` // the part of a waiting transfer that can be paid
+	// Instructed is the time of the last payment list that had it, and InstructedAmount is the sum on all lists.
+	Instructed       time.Time   `json:"instructed,omitzero"`
+	InstructedAmount string      `json:"instructed_amount,omitempty"`
+	PossiblyPaid     bool        `json:"possibly_paid,omitempty"` // before a restore, or by a region that has left
+	Settled          string      `json:"settled,omitempty"`       // by bank entries, or else by a confirmation
+	Issue            string      `json:"issue,omitempty"`         // partial, double or returned; more may be added
+	Entries          []BankEntry `json:"entries,omitempty"`
 }
 
 // ClearingMark is one side's word about a transfer.

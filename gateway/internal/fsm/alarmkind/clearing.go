@@ -36,8 +36,8 @@ var clearingKinds = []Kind{
 		ID:    text{EN: "round and peer", ZH: "清算批次和对端"},
 		Cause: text{EN: "A transfer of this clearing round was not confirmed in time.", ZH: "该清算批次的转账未按时确认。"},
 		Action: text{
-			EN: "Ask the finance office and the other region whether it was paid, then run gateway clearing confirm.",
-			ZH: "向财务部门及对方核实是否已付款，再执行 gateway clearing confirm。",
+			EN: "Ask the finance office and the other region whether it was paid, then match a bank statement.",
+			ZH: "向财务部门及对方核实是否已付款，再匹配银行对账单。",
 		},
 		Notes: text{EN: "The confirmation also resolves the alarm.", ZH: "确认后告警随之关闭。"},
 	},
@@ -52,6 +52,91 @@ var clearingKinds = []Kind{
 			ZH: "与对方核实款项是否已付，由有误一方再次执行 gateway clearing settle。",
 		},
 		Notes: text{EN: "The item is a shortfall or a claim.", ZH: "该异常项是一笔短款或追索。"},
+	},
+	{
+		Name: "day_differs", Money: true, Command: showClearing,
+		Label: text{EN: "day signed twice", ZH: "业务日有两个版本"},
+		ID:    text{EN: "peer and day", ZH: "对端和业务日"},
+		Cause: text{
+			EN: "The center settles another signed version of this day than the one that this region has closed.",
+			ZH: "清算中心结算的该业务日版本，与本统筹区关账的版本不同。",
+		},
+		Action: text{
+			EN: "Find out which version is right. If it is the newer one, the region that owes the difference runs " +
+				"gateway clearing accept with the other region's code and the day, as in 310000/2026-11-30.",
+			ZH: "核实哪个版本正确。如新版本正确，由应付差额的一方以对方代码和业务日（如 310000/2026-11-30）执行 gateway clearing accept。",
+		},
+	},
+	{
+		Name: "extract_wrong", Money: true, Command: showClearing,
+		Label: text{EN: "extract wrong", ZH: "结算明细有误"},
+		ID:    text{EN: "settlement", ZH: "结算单"},
+		Cause: text{
+			EN: "This region's extract of the settlement does not agree with its signed days.",
+			ZH: "该结算单中本统筹区的明细与已签署的业务日不符。",
+		},
+		Action: text{
+			EN: "Do not pay this region's transfer. Export the statement, which has the signed proof, and send it to " +
+				"the federation authority. When the difference is resolved, run gateway clearing accept.",
+			ZH: "请勿支付本统筹区的划款。导出清算单（含签名证据）并报告联盟办公室。差异处理完毕后执行 gateway clearing accept。",
+		},
+		Notes: text{
+			EN: "The gateway resolves the alarm if days or lines were only unavailable and have now arrived.",
+			ZH: "如果只是业务日或明细行暂时无法取得，取得后网关会关闭该告警。",
+		},
+	},
+	{
+		Name: "center_forked", Money: true, Command: showClearing,
+		Label: text{EN: "two histories", ZH: "清算中心有两套记录"},
+		ID:    text{EN: "settlement", ZH: "结算单"},
+		Cause: text{EN: "The center has signed two different chains of settlements.", ZH: "清算中心签署了两条不同的结算链。"},
+		Action: text{
+			EN: "Export the statement, which has the signed proof, and send it to the federation authority before you pay.",
+			ZH: "付款前请导出清算单（含签名证据）并报告联盟办公室。",
+		},
+	},
+	{
+		Name: "center_halted", Money: true, Command: showClearing,
+		Label: text{EN: "center needs a new epoch", ZH: "清算中心需要新任期"},
+		ID:    text{EN: "epoch", ZH: "任期"},
+		Cause: text{
+			EN: "This region is the clearing center and was restored, so it accepts no deposits and closes no settlement.",
+			ZH: "本统筹区是清算中心且做过还原，因此不再接收业务日，也不再出具结算单。",
+		},
+		Action: text{
+			EN: "Ask the federation authority to name the center again with gateway directory alias --center.",
+			ZH: "请联盟办公室用 gateway directory alias --center 重新指定清算中心。",
+		},
+		Notes: text{EN: "The new directory also resolves the alarm.", ZH: "新目录生效后告警随之关闭。"},
+	},
+	{
+		Name: "bank_differs", Money: true, Command: showClearing,
+		Label: text{EN: "bank entry differs", ZH: "银行流水不符"},
+		ID:    text{EN: "reference or bank entry, and what is wrong", ZH: "划款参考码或银行流水，以及问题类型"},
+		Cause: text{
+			EN: "A transfer was paid in part, paid twice or returned, or a bank entry belongs to no transfer.",
+			ZH: "某笔划款未付足、重复支付或被退回，或者某笔银行流水无法对应到划款。",
+		},
+		Action: text{
+			EN: "Have the rest paid or the excess returned, and match the next statement. For a returned transfer or a " +
+				"wrong entry, run gateway clearing reverse. For an entry without a reference, run gateway clearing confirm.",
+			ZH: "请补足差额或退回多付款项，再匹配下一份对账单。划款被退回或流水有误时执行 gateway clearing reverse；" +
+				"流水缺少参考码时执行 gateway clearing confirm。",
+		},
+		Notes: text{EN: "The gateway resolves the alarm when the entries add up.", ZH: "流水核对无误后，网关会关闭该告警。"},
+	},
+	{
+		Name: "receipt_unpaid", Money: true, Command: showClearing,
+		Label: text{EN: "receipt without payment", ZH: "有收款无付款"},
+		ID:    text{EN: "round and peer", ZH: "清算批次和对端"},
+		Cause: text{
+			EN: "The payee has confirmed this transfer, but the payer has no record of paying it.",
+			ZH: "收款方已确认该划款到账，但付款方没有付款记录。",
+		},
+		Action: text{
+			EN: "Match a current bank statement. If the money has not moved, the payee runs gateway clearing reverse.",
+			ZH: "请匹配最新的银行对账单。如款项并未划转，由收款方执行 gateway clearing reverse。",
+		},
 	},
 	{
 		Name: "round_dropped", Money: true, Command: showClearing,

@@ -27,6 +27,12 @@ const (
 	AlarmClearingLate       = "clearing_late"       // ID: peer and month
 	AlarmTransferLate       = "transfer_late"       // ID: round and peer
 	AlarmSettlementDiffers  = "settlement_differs"  // ID: hold
+	AlarmDayDiffers         = "day_differs"         // ID: peer and day
+	AlarmExtractWrong       = "extract_wrong"       // ID: settlement
+	AlarmCenterForked       = "center_forked"       // ID: settlement
+	AlarmCenterHalted       = "center_halted"       // ID: epoch
+	AlarmBankDiffers        = "bank_differs"        // ID: reference or bank entry, and what is wrong
+	AlarmReceiptUnpaid      = "receipt_unpaid"      // ID: round and peer
 	AlarmRoundDropped       = "round_dropped"       // ID: round
 	AlarmRoundOverlaps      = "round_overlaps"      // ID: round
 	AlarmRoundDisputed      = "round_disputed"      // ID: round

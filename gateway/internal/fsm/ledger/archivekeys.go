@@ -50,6 +50,8 @@ var keyFamilies = []keyFamily{
 	{prefix: string(state.KeyPairDay) + PartRevision, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
 	{prefix: string(state.KeyPairDay) + PartSum, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
 	{prefix: string(state.KeyPairDay) + PartReport, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeySettlement) + PartDeposit, fixed: peerBytes, tail: dayTail, timeOf: timeOfDay},
+	{prefix: string(state.KeyCenter) + PartCenterDeposit, tail: dayTail + peerBytes, timeOf: timeOfDay},
 	{prefix: string(state.KeyTopUp) + "t", tail: wholeTail},
 	{prefix: string(state.KeyTopUp) + "g", parts: 1},
 	{prefix: string(state.KeyPremium) + state.JoinKey("r"), parts: 1, tail: wholeTail, timeOf: timeOfYear},

@@ -97,9 +97,9 @@ func (v View) ListDue(self, peer federation.Region, first, last date.Date) ([]Cl
 		l := ClearingLine{A: min(self, peer), B: max(self, peer), Month: FindMonth(days[0].Day)}
 		_, archived := closed[l.Month]
 		for end := FindMonthEnd(l.Month); len(days) > 0 && days[0].Day <= end; days = days[1:] {
-			if c := days[0].Closed; c != nil {
-				l.AddDay(c)
-				closed[l.Month] |= 1 << (c.Day - l.Month)
+			if d := &days[0]; d.Closed != nil {
+				l.AddDay(d)
+				closed[l.Month] |= 1 << (d.Day - l.Month)
 			}
 		}
 		if !archived {
@@ -119,9 +119,10 @@ func (v View) ListDue(self, peer federation.Region, first, last date.Date) ([]Cl
 	return due, err
 }
 
-// AddDay adds what a closed day owes in each direction. A day without movements is left out.
-func (l *ClearingLine) AddDay(c *ClosedDay) {
-	if c.Sum.AToB.Count+c.Sum.BToA.Count > 0 {
+// AddDay adds what a closed day owes in each direction. A day without movements is left out, and so is a day that the
+// center settles.
+func (l *ClearingLine) AddDay(d *PairDay) {
+	if c := d.Closed; !d.ViaCenter && c.Sum.AToB.Count+c.Sum.BToA.Count > 0 {
 		l.Days, l.AToB, l.BToA = l.Days|1<<(c.Day-l.Month), l.AToB+c.Sum.AToB.Owed(), l.BToA+c.Sum.BToA.Owed()
 	}
 }
@@ -143,13 +144,13 @@ func (r *Round) IsConfirmedFor(region federation.Region, transfer int, marks []T
 
 const reasonCleared = "cleared"
 
-// NewResolveCleared returns the command by which the gateway resolves the AlarmClearingLate of a cleared month.
-func NewResolveCleared(id string) *ResolveAlarm {
-	return &ResolveAlarm{What: AlarmClearingLate, ID: id, Reason: reasonCleared, By: ByGateway}
+// NewResolveCleared returns the command by which the gateway resolves an alarm about clearing whose cause is gone.
+func NewResolveCleared(what, id string) *ResolveAlarm {
+	return &ResolveAlarm{What: what, ID: id, Reason: reasonCleared, By: ByGateway}
 }
 
-// WasCleared reports whether NewResolveCleared has resolved the alarm. It opens again if the month is late again, for
-// example because its round is disputed.
+// WasCleared reports whether NewResolveCleared has resolved the alarm. It opens again if its cause returns, for
+// example because a month's round is disputed.
 func (a *AlarmRecord) WasCleared() bool {
-	return a.What == AlarmClearingLate && a.By == ByGateway && a.Reason == reasonCleared
+	return a.By == ByGateway && a.Reason == reasonCleared
 }

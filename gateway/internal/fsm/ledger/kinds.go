@@ -119,6 +119,23 @@ var commands = state.Kinds{
 	state.Number[ConfirmRound](176).Since(FormatInbox),
 	state.Number[AddConfirmations](177).Since(FormatInbox),
 
+	state.Number[StartCenter](134).Since(FormatCenter),
+	state.Number[BeginCenter](135).Since(FormatCenter),
+	state.Number[AddDeposits](136).Since(FormatCenter),
+	state.Number[CutOff](137).Since(FormatCenter),
+	state.Number[RestoreLines](138).Since(FormatCenter),
+	state.Number[RouteDay](139).Since(FormatCenter),
+	state.Number[JoinEpoch](140).Since(FormatCenter),
+	state.Number[KeepDeposits](141).Since(FormatCenter),
+	state.Number[KeepHead](142).Since(FormatCenter),
+	state.Number[Certify](143).Since(FormatCenter),
+	state.Number[CheckSettlement](144).Since(FormatCenter),
+	state.Number[AcceptSettlement](145).Since(FormatCenter),
+	state.Number[KeepDispute](146).Since(FormatCenter),
+	state.Number[Instruct](147).Since(FormatCenter),
+	state.Number[BookBank](148).Since(FormatCenter),
+	state.Number[KeepBankMarks](149).Since(FormatCenter),
+
 	state.Number[access.OrderMembers](110).Since(FormatNotices),
 	state.Number[access.EndMembers](111).Since(FormatNotices),
 

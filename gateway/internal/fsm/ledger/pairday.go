@@ -126,8 +126,12 @@ func (c *ClosedDay) Text() string {
 	if len(digest) == 0 {
 		version, digest = 1, c.Sum.Digest[:]
 	}
-	return fmt.Sprintf("gongji closed day %d\nday %s\n%s%sdigest %x\n", version, c.Day, line(c.A, c.B, c.Sum.AToB),
-		line(c.B, c.A, c.Sum.BToA), digest)
+	route := ""
+	if c.ViaCenter {
+		version, route = 3, "route center\n"
+	}
+	return fmt.Sprintf("gongji closed day %d\nday %s\n%s%sdigest %x\n%s", version, c.Day, line(c.A, c.B, c.Sum.AToB),
+		line(c.B, c.A, c.Sum.BToA), digest, route)
 }
 
 // SignatureOf is where the signature of one of the two regions stands.

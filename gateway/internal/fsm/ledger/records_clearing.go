@@ -14,7 +14,7 @@ import (
 type ClearingLine struct {
 	A, B       federation.Region // A < B
 	Month      date.Date
-	Days       uint64 // the lowest bit is the month's first day
+	Days       uint64 // the lowest bit is the month's first day; a settlement has its corrections from bit 32 on
 	AToB, BToA money.Amount
 }
 
@@ -116,6 +116,8 @@ type ClearingAsk struct {
 	LinesOf       *RoundHead        `record:"rare"` // a round, for its Lines between the two regions
 	Stop          *RoundHead        `record:"rare"` // a round that the asker will not pay
 	Have          []byte            `record:"rare"` // comes with Marks: two bits for each transfer of a net round
+	// Center is a query about settlements. Older releases ignore it, and respond without ClearingTell.Center.
+	Center *CenterAsk `record:"rare"`
 }
 
 // ClearingTell answers a ClearingAsk.
@@ -133,4 +135,5 @@ type ClearingTell struct {
 	Waiting       []RoundHead    `record:"rare"`
 	Confirmations []DaySignature `record:"rare"`
 	Have          []byte         `record:"rare"`
+	Center        *CenterTell    `record:"rare"`
 }

@@ -47,6 +47,8 @@ type ClosedDay struct {
 	Sum      DaySum
 	ByA, ByB DaySignature
 	Chain    []byte `record:"rare"` // the hash chain of its movements; release 0.2.0 signs days without it
+	// ViaCenter says that the clearing center settles the day, and no round.
+	ViaCenter bool `record:"rare"`
 }
 
 // DayRevision counts how often a movement was taken out of a day.
@@ -60,6 +62,8 @@ type PairDay struct {
 	Compared    time.Time // when the present result was found; zero: never
 	Differences int
 	Closed      *ClosedDay
+	// ViaCenter is set once this region has signed the day for the center, or the center has it. No round clears it then.
+	ViaCenter bool `record:"rare"`
 }
 
 // MovementSide is what one side knows of a movement.
@@ -129,6 +133,8 @@ type DayAsk struct {
 	// Differs says that the asker has found differences in the day. The peer then compares the day too.
 	Differs bool `record:"rare"`
 	Days    bool `record:"rare"` // asks for the days that have movements or are closed
+	// Head comes with Chain, and is the last settlement that the asker has.
+	Head *SignedHead `record:"rare"`
 }
 
 // DayTell answers a DayAsk.
@@ -140,4 +146,6 @@ type DayTell struct {
 	Signature DaySignature
 	Chain     []byte        `record:"rare"` // empty from a region that signs days without one
 	Days      []ReportedDay `record:"rare"`
+	ViaCenter bool          `record:"rare"` // comes with Chain: the responder would sign the day for the center
+	Head      *SignedHead   `record:"rare"` // the responder's settlement with the number of the asker's, or its last one
 }

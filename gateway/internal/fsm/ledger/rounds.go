@@ -24,6 +24,7 @@ const (
 	RoundAlone      = "alone"      // two operators closed out a removed pair without the peer's signature
 
 	RoundUnconfirmed = "unconfirmed" // this region has confirmed a net round, and lacks other parties' confirmations
+	RoundPending     = "pending"     // a settlement lacks the votes of a majority, or this region's own check
 )
 
 // IsPayable reports whether the round's transfers are to be paid.

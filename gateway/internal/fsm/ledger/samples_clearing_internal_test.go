@@ -33,6 +33,7 @@ func sampleClearingTell() ClearingTell {
 		[]RoundHead{{"w", 1, 2, 3, 4}},
 		r.Signatures,
 		[]byte{1},
+		sampleCenterTell(),
 	}
 }
 

@@ -215,7 +215,7 @@ func sampleCommands() []state.Command {
 		&RetryRefund{"r-1"},
 		&RaiseAlarm{AlarmShortfall, "p-1", "310000", 5},
 		&ResolveAlarm{AlarmShortfall, "p-1", "why", "li"},
-	}, sampleRecoveryCommands())
+	}, sampleRecoveryCommands(), sampleCenterCommands())
 }
 
 func samplePayment() payment.Payment {
@@ -295,9 +295,10 @@ func sampleRecords() []sample {
 			"name",
 			[]YearAmount{{2026, 4}},
 		}),
-		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay())}),
+		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay()), true}),
 		of("day ask", DayAsk{
 			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true, true, true,
+			new(sampleSignedHead()),
 		}),
 		of("wait", WaitRecord{2, time.Minute, sampleTime(1)}),
 		of("key history", KeyHistory{2, sampleTime(1), []byte("public"), 3, 4}),
@@ -307,6 +308,7 @@ func sampleRecords() []sample {
 			[]Irregular{sampleIrregular()},
 			1, sampleRound(), sampleConfirmations(), &RoundHead{"l", 1, 2, 3, 4}, &RoundHead{"s", 1, 2, 3, 4},
 			[]byte{1},
+			sampleCenterAsk(),
 		}),
 		of("clearing tell", sampleClearingTell()),
 		of("use", UseRecord{money.Amount(5)}),
@@ -371,7 +373,7 @@ func sampleRecords() []sample {
 	}
 	out = append(append(out, samplePremiums()...), sampleKeys(), sampleDestroyed())
 	out = append(out, operatorRecords()...)
-	out = append(out, sampleImportRecords()...)
+	out = append(append(out, sampleImportRecords()...), sampleCenterRecords()...)
 	out = append(append(out, sampleArchives()...), sampleLifeRecords()...)
 	out = append(append(out, sampleEntry()), sampleNotices()...)
 	out = append(out, sampleRecoveryRecords()...)

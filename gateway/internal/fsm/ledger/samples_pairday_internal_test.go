@@ -13,6 +13,7 @@ func sampleClosedDay() ClosedDay {
 		DaySignature{"a", sampleTime(1), []byte("A")},
 		DaySignature{"b", sampleTime(2), []byte("B")},
 		[]byte("chain"),
+		true,
 	}
 }
 
@@ -25,5 +26,6 @@ func sampleDayTell() DayTell {
 		sampleClosedDay().ByA,
 		[]byte("chain"),
 		[]ReportedDay{{3}},
+		true, new(sampleSignedHead()),
 	}
 }

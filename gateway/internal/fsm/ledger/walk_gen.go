@@ -1007,6 +1007,87 @@ func (r *ResolveAlarm) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *BankEntry) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Serial)
+	record.Int(c, &r.Day)
+	c.Bool(&r.Incoming)
+	record.Int(c, &r.Amount)
+	record.Str(c, &r.Account)
+	record.Str(c, &r.Remark)
+	record.Str(c, &r.Transfer)
+	record.Str(c, &r.Why)
+	c.Bool(&r.Accepted)
+	c.Bool(&r.Void)
+	record.Int(c, &r.Version)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BankTransfer) Walk(c *record.Coder) {
+	record.Str(c, &r.Reference)
+	record.Strs(c, &r.Entries)
+	record.Int(c, &r.Version)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BankMark) Walk(c *record.Coder) {
+	record.Str(c, &r.Transfer)
+	c.Bool(&r.Received)
+	c.Bool(&r.Reversed)
+	record.Str(c, &r.Serial)
+	record.Int(c, &r.Revision)
+	record.Str(c, &r.Signer)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Instruction) Walk(c *record.Coder) {
+	record.Str(c, &r.Transfer)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Last)
+	c.Time(&r.At)
+	record.Str(c, &r.Payee)
+	record.Str(c, &r.Account)
+	c.Bool(&r.Changed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FormerAccounts) Walk(c *record.Coder) {
+	record.Strs(c, &r.Numbers)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Instruct) Walk(c *record.Coder) {
+	record.List(c, &r.Instructions)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BankCheck) Walk(c *record.Coder) {
+	record.Str(c, &r.Transfer)
+	record.Str(c, &r.Doubt)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BookBank) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.List(c, &r.Entries)
+	record.List(c, &r.Transfers)
+	record.List(c, &r.Marks)
+	record.List(c, &r.Rounds)
+	record.List(c, &r.Checks)
+	record.Int(c, &r.Rows)
+	record.Int(c, &r.Known)
+	record.Int(c, &r.Other)
+	record.Int(c, &r.From)
+	record.Int(c, &r.Until)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepBankMarks) Walk(c *record.Coder) {
+	record.List(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *Row) Walk(c *record.Coder) {
 	c.Bytes(&r.Key)
 	c.Bytes(&r.Value)
@@ -1128,6 +1209,114 @@ func (r *BillShare) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *Deposit) Walk(c *record.Coder) {
+	c.Sub(&r.Day)
+	if r.Correction != nil || c.IsReading() {
+		record.Opt(c, &r.Correction)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Correction) Walk(c *record.Coder) {
+	c.Sub(&r.Replaces)
+	record.Str(c, &r.Approver)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DepositReceipt) Walk(c *record.Coder) {
+	record.Int(c, &r.Settlement)
+	record.Str(c, &r.Center)
+	record.Int(c, &r.Epoch)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CenterBook) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	record.Int(c, &r.Token)
+	c.Time(&r.Recovery)
+	c.Bool(&r.Began)
+	record.Int(c, &r.Closed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CenterMonth) Walk(c *record.Coder) {
+	record.Int(c, &r.Month)
+	c.Time(&r.CutOff)
+	record.Int(c, &r.Epoch)
+	c.Array(r.Digest[:])
+	record.Strs(c, &r.Have)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *StartCenter) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BeginCenter) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	c.Sub(&r.Last)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AddDeposits) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	record.List(c, &r.Deposits)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CutOff) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RestoreLines) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	record.Int(c, &r.Settlement)
+	record.Str(c, &r.Party)
+	record.List(c, &r.Lines)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CenterAsk) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.Int(c, &r.Epoch)
+	record.Int(c, &r.Token)
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Month)
+	record.Str(c, &r.Party)
+	record.Int(c, &r.Page)
+	c.Sub(&r.Line)
+	c.Sub(&r.Signed)
+	record.List(c, &r.Deposits)
+	record.List(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CenterTell) Walk(c *record.Coder) {
+	record.Str(c, &r.Refusal)
+	record.Int(c, &r.Token)
+	c.Bool(&r.Restored)
+	c.Sub(&r.Signed)
+	c.Sub(&r.Certificate)
+	record.Opt(c, &r.Head)
+	c.Sub(&r.Vote)
+	record.List(c, &r.Lines)
+	record.List(c, &r.Deposits)
+	record.List(c, &r.Results)
+	record.List(c, &r.Marks)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *DepositResult) Walk(c *record.Coder) {
+	record.Str(c, &r.Refusal)
+	c.Sub(&r.Receipt)
+	record.Opt(c, &r.First)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *ClearingLine) Walk(c *record.Coder) {
 	record.Str(c, &r.A)
 	record.Str(c, &r.B)
@@ -1234,26 +1423,29 @@ func (r *ClearingAsk) Walk(c *record.Coder) {
 	record.Opt(c, &r.Keep)
 	record.Str(c, &r.Fetch)
 	record.Opt(c, &r.Marks)
-	if len(r.Settled) > 0 || r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if len(r.Settled) > 0 || r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.List(c, &r.Settled)
 	}
-	if r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if r.Page != 0 || r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.Int(c, &r.Page)
 	}
-	if r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if r.Confirm != nil || r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.Opt(c, &r.Confirm)
 	}
-	if r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if r.Confirmations != nil || r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.Opt(c, &r.Confirmations)
 	}
-	if r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if r.LinesOf != nil || r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.Opt(c, &r.LinesOf)
 	}
-	if r.Stop != nil || len(r.Have) > 0 || c.IsReading() {
+	if r.Stop != nil || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.Opt(c, &r.Stop)
 	}
-	if len(r.Have) > 0 || c.IsReading() {
+	if len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		c.Bytes(&r.Have)
+	}
+	if r.Center != nil || c.IsReading() {
+		record.Opt(c, &r.Center)
 	}
 }
 
@@ -1266,17 +1458,20 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 	c.Sub(&r.Signature)
 	record.Opt(c, &r.Round)
 	record.List(c, &r.Marks)
-	if len(r.Stopped) > 0 || len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
+	if len(r.Stopped) > 0 || len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.List(c, &r.Stopped)
 	}
-	if len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
+	if len(r.Waiting) > 0 || len(r.Confirmations) > 0 || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.List(c, &r.Waiting)
 	}
-	if len(r.Confirmations) > 0 || len(r.Have) > 0 || c.IsReading() {
+	if len(r.Confirmations) > 0 || len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		record.List(c, &r.Confirmations)
 	}
-	if len(r.Have) > 0 || c.IsReading() {
+	if len(r.Have) > 0 || r.Center != nil || c.IsReading() {
 		c.Bytes(&r.Have)
+	}
+	if r.Center != nil || c.IsReading() {
+		record.Opt(c, &r.Center)
 	}
 }
 
@@ -1683,8 +1878,11 @@ func (r *ClosedDay) Walk(c *record.Coder) {
 	c.Sub(&r.Sum)
 	c.Sub(&r.ByA)
 	c.Sub(&r.ByB)
-	if len(r.Chain) > 0 || c.IsReading() {
+	if len(r.Chain) > 0 || r.ViaCenter || c.IsReading() {
 		c.Bytes(&r.Chain)
+	}
+	if r.ViaCenter || c.IsReading() {
+		c.Bool(&r.ViaCenter)
 	}
 }
 
@@ -1701,6 +1899,9 @@ func (r *PairDay) Walk(c *record.Coder) {
 	c.Time(&r.Compared)
 	record.Int(c, &r.Differences)
 	record.Opt(c, &r.Closed)
+	if r.ViaCenter || c.IsReading() {
+		c.Bool(&r.ViaCenter)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1776,14 +1977,17 @@ func (r *DayAsk) Walk(c *record.Coder) {
 	record.List(c, &r.Sides)
 	c.Bool(&r.Heal)
 	record.Opt(c, &r.Close)
-	if r.Chain || r.Differs || r.Days || c.IsReading() {
+	if r.Chain || r.Differs || r.Days || r.Head != nil || c.IsReading() {
 		c.Bool(&r.Chain)
 	}
-	if r.Differs || r.Days || c.IsReading() {
+	if r.Differs || r.Days || r.Head != nil || c.IsReading() {
 		c.Bool(&r.Differs)
 	}
-	if r.Days || c.IsReading() {
+	if r.Days || r.Head != nil || c.IsReading() {
 		c.Bool(&r.Days)
+	}
+	if r.Head != nil || c.IsReading() {
+		record.Opt(c, &r.Head)
 	}
 }
 
@@ -1794,11 +1998,17 @@ func (r *DayTell) Walk(c *record.Coder) {
 	record.List(c, &r.Movements)
 	record.List(c, &r.Sides)
 	c.Sub(&r.Signature)
-	if len(r.Chain) > 0 || len(r.Days) > 0 || c.IsReading() {
+	if len(r.Chain) > 0 || len(r.Days) > 0 || r.ViaCenter || r.Head != nil || c.IsReading() {
 		c.Bytes(&r.Chain)
 	}
-	if len(r.Days) > 0 || c.IsReading() {
+	if len(r.Days) > 0 || r.ViaCenter || r.Head != nil || c.IsReading() {
 		record.List(c, &r.Days)
+	}
+	if r.ViaCenter || r.Head != nil || c.IsReading() {
+		c.Bool(&r.ViaCenter)
+	}
+	if r.Head != nil || c.IsReading() {
+		record.Opt(c, &r.Head)
 	}
 }
 
@@ -2311,6 +2521,163 @@ func (r *DeletionReports) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *TimeRecord) Walk(c *record.Coder) {
 	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SettlementHead) Walk(c *record.Coder) {
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Month)
+	c.Array(r.Previous[:])
+	record.Str(c, &r.Center)
+	record.Int(c, &r.Epoch)
+	c.Time(&r.CutOff)
+	record.List(c, &r.Positions)
+	record.List(c, &r.Routes)
+	record.Int(c, &r.PairTransfers)
+	record.Int(c, &r.PairAmount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SettlementRoute) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	record.Str(c, &r.Via)
+	c.Bool(&r.Left)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SignedHead) Walk(c *record.Coder) {
+	record.Int(c, &r.Number)
+	record.Int(c, &r.Month)
+	c.Array(r.Digest[:])
+	record.Str(c, &r.Center)
+	record.Int(c, &r.Epoch)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Vote) Walk(c *record.Coder) {
+	record.Str(c, &r.Region)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Certificate) Walk(c *record.Coder) {
+	record.Int(c, &r.Number)
+	c.Array(r.Digest[:])
+	record.Int(c, &r.Epoch)
+	record.List(c, &r.Votes)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Settlement) Walk(c *record.Coder) {
+	c.Sub(&r.Head)
+	c.Array(r.Digest[:])
+	record.List(c, &r.Lines)
+	c.Bool(&r.Matched)
+	c.Bool(&r.Checked)
+	record.Str(c, &r.Fault)
+	c.Bool(&r.Accepted)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Membership) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	record.Int(c, &r.Token)
+	c.Bool(&r.Ready)
+	record.Str(c, &r.Agent)
+	c.Time(&r.Recovery)
+	record.Int(c, &r.Last)
+	record.Int(c, &r.Certified)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *OwnDeposit) Walk(c *record.Coder) {
+	c.Sub(&r.Deposit)
+	c.Sub(&r.Receipt)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *WaitingDays) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Month)
+	c.U64(&r.Days)
+	c.U64(&r.Receipts)
+	record.Int(c, &r.Epoch)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SignedText) Walk(c *record.Coder) {
+	record.Str(c, &r.Text)
+	record.Str(c, &r.Region)
+	c.Sub(&r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Dispute) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Int(c, &r.Month)
+	record.Str(c, &r.Fault)
+	record.Str(c, &r.Center)
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Day)
+	record.List(c, &r.Proofs)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RouteDay) Walk(c *record.Coder) {
+	record.Str(c, &r.Peer)
+	record.Int(c, &r.Day)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *JoinEpoch) Walk(c *record.Coder) {
+	record.Int(c, &r.Epoch)
+	record.Int(c, &r.Token)
+	c.Bool(&r.Synced)
+	c.Bool(&r.Ready)
+	record.Str(c, &r.Agent)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepDeposits) Walk(c *record.Coder) {
+	record.List(c, &r.Deposits)
+	record.Str(c, &r.Operator)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepHead) Walk(c *record.Coder) {
+	c.Sub(&r.Head)
+	c.Sub(&r.Signed)
+	record.Int(c, &r.Epoch)
+	c.Bool(&r.Last)
+	c.Bool(&r.Forced)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Certify) Walk(c *record.Coder) {
+	c.Sub(&r.Certificate)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CheckSettlement) Walk(c *record.Coder) {
+	record.Int(c, &r.Number)
+	c.Array(r.Digest[:])
+	record.List(c, &r.Lines)
+	c.Bool(&r.Matched)
+	record.Opt(c, &r.Dispute)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AcceptSettlement) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Int(c, &r.Number)
+	record.Str(c, &r.Fault)
+	record.Str(c, &r.Operator)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *KeepDispute) Walk(c *record.Coder) {
+	c.Sub(&r.Dispute)
 }
 
 // Walk encodes and decodes the fields in their order.

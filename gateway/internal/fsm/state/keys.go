@@ -68,6 +68,9 @@ const (
 	KeyPairDay      = '='
 	KeyPairMovement = '+' // id of a movement, peer → PairMovement, unless it counts on the day in its id
 	KeyClearing     = '$' // rounds, and what they have cleared; see ledger/clearing.go
+	KeySettlement   = '}' // this region's deposits and the center's settlements; see ledger/settlement.go
+	KeyCenter       = '{' // the book of the clearing center; see ledger/deposit.go
+	KeyBank         = '|' // bank entries, payment lists and marks; see ledger/bank.go
 	KeyAlarm        = '!' // money alarms, and the list of the open ones; see ledger/alarm.go
 	KeyDirectory    = '%' // old versions of the directory, and keys that have ended; see ledger/keyhistory.go
 	KeyRecovery     = '&' // sources of a recovery, and what it has rebuilt; see ledger/recovery.go

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -18,19 +19,27 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/bookentry"
+	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/settlement/center"
 	"gongji/gateway/internal/settlement/clearing"
 )
 
+// wordedError is an error of package clearing, center or bank.
+type wordedError interface {
+	error
+	Words() (string, string)
+}
+
 func refuseClearing(err error) error {
-	why, ok := errors.AsType[clearing.Error](err)
+	why, ok := errors.AsType[wordedError](err)
 	if !ok {
 		return err
 	}
 	en, zh := why.Words()
-	if slices.Contains([]clearing.Error{
+	if e, isBank := errors.AsType[*bank.Error](err); isBank && !e.State || slices.Contains([]error{
 		clearing.ErrTransfer, clearing.ErrReference, clearing.ErrNotStopped, clearing.ErrCloseOut, clearing.ErrItem,
-		clearing.ErrEnd,
-	}, why) {
+		clearing.ErrEnd, center.ErrNotDisputed, center.ErrCorrection,
+	}, error(why)) {
 		return refuseWith(code.InvalidRequest, en, zh)
 	}
 	return refuseWith(code.WrongState, en, zh)
@@ -64,8 +73,10 @@ func (s *Server) runClearing(_ http.ResponseWriter, q *http.Request) (any, error
 	}
 	out.LeftOut = map[string]admin.Words{}
 	for region, failed := range absent {
-		why, _ := errors.AsType[clearing.Error](failed)
-		en, zh := cmp.Or(why, clearing.ErrSilent).Words()
+		en, zh := clearing.ErrSilent.Words()
+		if why, ok := errors.AsType[wordedError](failed); ok {
+			en, zh = why.Words()
+		}
 		out.LeftOut[string(region)] = admin.Words{EN: en, ZH: zh}
 	}
 	return out, nil
@@ -114,7 +125,9 @@ func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*chang
 		return nil, refuseClearing(err)
 	}
 	event := "transfer_paid"
-	if c.Marks[0].Received {
+	booked, isBooked := c.(*ledger.BookBank)
+	if marked, isMarked := c.(*ledger.MarkTransfers); isBooked && booked.Marks[0].Received ||
+		isMarked && marked.Marks[0].Received {
 		event = "transfer_received"
 	}
 	return &change{event: event, object: in.Round + "/" + in.Peer, command: c, request: in}, nil
@@ -128,6 +141,8 @@ func (s *Server) judgeRound(event, why string) func(http.ResponseWriter, *http.R
 		err := readJSON(w, q, &in)
 		switch {
 		case err != nil:
+		case why == ledger.RoundAccepted && (ledger.IsSettlementID(in.Round) || strings.Contains(in.Round, "/")):
+			return s.acceptAtCenter(q.Context(), in)
 		case why == ledger.RoundAlone:
 			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(s.resolveRegion(in.Peer)))
 		default:
@@ -139,6 +154,30 @@ func (s *Server) judgeRound(event, why string) func(http.ResponseWriter, *http.R
 		c.Operator = callerOf(q.Context()).name
 		return &change{event: event, object: c.Round.ID, command: c, request: in}, nil
 	}
+}
+
+// acceptAtCenter accepts a disputed settlement, or the correction of a day that is named as PEER/DAY.
+func (s *Server) acceptAtCenter(ctx context.Context, in admin.ClearingChoice) (*change, error) {
+	member, operator := s.Exchange.Clearer().Center(), callerOf(ctx).name
+	peer, when, isDay := strings.Cut(in.Round, "/")
+	if !isDay {
+		c, err := member.PlanAcceptance(ctx, in.Round)
+		if err != nil {
+			return nil, refuseClearing(err)
+		}
+		c.Operator = operator
+		return &change{event: "round_accepted", object: in.Round, command: c, request: in}, nil
+	}
+	day, err := date.Parse(when)
+	if err != nil {
+		return nil, refuseClearing(center.ErrCorrection)
+	}
+	c, err := member.PlanCorrection(ctx, federation.Region(s.resolveRegion(peer)), day)
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	c.Operator = cmp.Or(operator, ledger.ByGateway)
+	return &change{event: "day_corrected", object: in.Round, command: c, request: in}, nil
 }
 
 func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*change, error) {

@@ -74,10 +74,6 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeRelease(c)
 	case *ledger.AmendDays:
 		return r.summarizeAmendments(c), nil
-	case *ledger.MarkTransfers:
-		return r.summarizeTransfers(c)
-	case *ledger.JudgeRound:
-		return r.summarizeVerdict(c)
 	case *ledger.SettleIrregular:
 		if c.Item.Kind == ledger.IrregularSuspense {
 			return r.summarizePayout(c)
@@ -101,6 +97,23 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeAttributions(c)
 	case *ledger.Reopen:
 		return r.summarizeReopening(c), nil
+	}
+	return r.summarizeClearing(command)
+}
+
+// summarizeClearing handles the commands of the finance office.
+func (r Reader) summarizeClearing(command state.Command) (*admin.ActSummary, error) {
+	switch c := command.(type) {
+	case *ledger.MarkTransfers:
+		return r.summarizeTransfers(c)
+	case *ledger.JudgeRound:
+		return r.summarizeVerdict(c)
+	case *ledger.BookBank:
+		return r.summarizeBank(c)
+	case *ledger.AcceptSettlement:
+		return r.summarizeDisputed(c)
+	case *ledger.KeepDeposits:
+		return r.summarizeCorrection(c), nil
 	}
 	return r.summarizeSecurity(command)
 }

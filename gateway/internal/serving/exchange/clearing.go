@@ -17,6 +17,7 @@ const clearingMark = "\x01clearing"
 func (s *Exchange) Clearer() *clearing.Clearer {
 	return &clearing.Clearer{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Now: s.Now, Audit: s.Audit, Logger: s.Logger,
+		Memory: &s.settled,
 		Ask: func(ctx context.Context, peer federation.Region, ask []byte) ([]byte, error) {
 			answer, _, err := s.askDay(ctx, peer, append([]byte(clearingMark), ask...))
 			return answer, err

@@ -117,8 +117,9 @@ func TestClearingByItself(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		w.oweOn(w.first+1, beijing, shanghai, 7_00, beijing)
-		paid, err := w.clearAt(beijing).PlanConfirmation(ctx, s.Rounds[0].ID, fuzhou, 10_00, "bank")
+		booked, err := w.clearAt(beijing).PlanConfirmation(ctx, s.Rounds[0].ID, fuzhou, 10_00, "bank")
 		w.must(err)
+		paid := &booked.(*ledger.BookBank).Rounds[0]
 		forged := paid.Marks[0] // the payer cannot speak for the payee
 		forged.Received = true
 		paid.Marks = append(paid.Marks, forged)

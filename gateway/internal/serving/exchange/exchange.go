@@ -38,6 +38,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/settlement/center"
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/support/telemetry"
 )
@@ -104,6 +105,7 @@ type Exchange struct {
 	Deps
 	waiters waitList
 	chains  reconcile.Chains
+	settled center.Memory
 
 	failedHolds failedHolds
 

@@ -11,33 +11,55 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/settlement/bank"
 )
 
-// PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it.
+// PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it. peer is
+// the other side of the transfer or its successor.
 func (c *Clearer) PlanConfirmation(
 	ctx context.Context, id string, peer federation.Region, amount money.Amount, reference string,
-) (*ledger.MarkTransfers, error) {
-	r, err := c.readRound(ctx, c.Self, id)
-	if err != nil {
-		return nil, err
+) (state.Command, error) {
+	find := func(b *bank.Book) (*ledger.OwnTransfer, error) {
+		found := slices.DeleteFunc(slices.Clone(b.Transfers), func(t *ledger.OwnTransfer) bool {
+			return t.Of.ID != id || t.Amount != amount || b.IsInternal(t) || peer == c.Self ||
+				t.Peer != peer && t.From != peer && t.To != peer
+		})
+		at := slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return !t.Mark(t.Incoming).Stands() })
+		switch {
+		case len(found) == 0:
+			return nil, ErrTransfer
+		case !found[max(at, 0)].IsPayable():
+			return nil, ErrDoNotPay
+		case !ledger.IsSerial(reference):
+			return nil, ErrReference
+		case at < 0:
+			return nil, ErrMarked
+		}
+		return found[at], nil
 	}
-	out := slices.Index(r.Transfers, ledger.Transfer{From: c.Self, To: peer, Amount: amount})
-	in := slices.Index(r.Transfers, ledger.Transfer{From: peer, To: c.Self, Amount: amount})
-	m := ledger.TransferMark{Transfer: max(in, out), Received: in >= 0, Reference: reference}
-	switch {
-	case m.Transfer < 0:
-		return nil, ErrTransfer
-	case !r.verdict.IsPayable():
-		return nil, ErrDoNotPay
-	case !isReference(reference):
-		return nil, ErrReference
-	case ledger.FindMark(r.marks, m.Transfer, m.Received) != nil:
-		return nil, ErrMarked
+	if c.Ledger.InForce().Format >= ledger.FormatCenter {
+		return c.Bank().PlanConfirmation(ctx, find, reference)
 	}
+	return readState(ctx, c, func(v ledger.View) (state.Command, error) {
+		b, err := bank.ReadBook(v, c.Ledger.InForce())
+		var t *ledger.OwnTransfer
+		if err == nil {
+			t, err = find(b)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.Bank().MarkRound(t, reference)
+	})
+}
+
+func (c *Clearer) signMark(r *ledger.Round, m ledger.TransferMark) (*ledger.MarkTransfers, error) {
 	m.By.At = c.Now()
-	_, text := formatMark(r.Round, &m)
+	_, text := formatMark(r, &m)
+	var err error
 	m.By.KeyID, m.By.Value, err = c.Sealer.Sign([]byte(text))
-	return &ledger.MarkTransfers{ID: id, Marks: []ledger.TransferMark{m}}, err
+	return &ledger.MarkTransfers{ID: r.ID, Marks: []ledger.TransferMark{m}}, err
 }
 
 // PlanVerdict returns the command by which a round that is marked "do not pay" is accepted or rejected.

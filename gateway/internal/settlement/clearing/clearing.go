@@ -1,5 +1,8 @@
 // Package clearing nets the closed days of past months across all pairs of regions, and tracks the resulting
-// transfers.
+// transfers. It runs package center, and makes the monthly statement with package bank.
+//
+// The rest of the package implements rounds, which clear the days of pairs that do not use the center. They exist only
+// for compatibility, so add nothing to them.
 //
 // Regions cannot compute the transfers independently, because they may see different closed days and different
 // unavailable regions. Therefore, any one region organizes a round. The round uses the lines on which both regions of
@@ -32,6 +35,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/settlement/center"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -57,6 +61,7 @@ type Clearer struct {
 	Logger *slog.Logger
 	// Overdue counts by peer the months that are not cleared in time. It may be nil.
 	Overdue *prometheus.GaugeVec
+	Memory  *center.Memory // shared by all Clearers of a node; it may be nil
 }
 
 // FindLastMonth returns the last month that is over.
@@ -130,6 +135,10 @@ func (c *Clearer) Answer(ctx context.Context, peer federation.Region, query []by
 func (c *Clearer) answerQuery(
 	ctx context.Context, from federation.Region, ask *ledger.ClearingAsk,
 ) (*ledger.ClearingTell, error) {
+	if ask.Center != nil {
+		tell, err := c.Center().Answer(ctx, from, ask.Center)
+		return &ledger.ClearingTell{Center: tell}, err
+	}
 	// The pledge is read before the heads: a round that is in neither was dropped, not decided in between.
 	pledge, err := readState(ctx, c, ledger.View.Pledge)
 	tell := &ledger.ClearingTell{Pledged: pledge.ID}
@@ -243,7 +252,7 @@ func visitMonth(v ledger.View, prefix string, visit func(*storedRound)) error {
 func (c *Clearer) visitRounds(v ledger.View, visit func(*storedRound)) error {
 	var err error
 	for i, month := 0, c.FindLastMonth(); i < monthsMax && err == nil; i, month = i+1, ledger.FindMonth(month-1) {
-		err = visitMonth(v, formatMonth(month), visit)
+		err = visitMonth(v, ledger.FormatMonth(month), visit)
 	}
 	return err
 }

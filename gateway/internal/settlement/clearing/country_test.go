@@ -365,7 +365,7 @@ func (w *country) judge(at federation.Region, id, why string) error {
 func (w *country) confirm(at, peer string, x admin.ClearingTransfer) {
 	w.t.Helper()
 	c, err := w.regions[federation.Region(at)].PlanConfirmation(w.t.Context(), x.Round, federation.Region(peer),
-		w.parseAmount(x.Amount), "bank")
+		w.parseAmount(x.Amount), "bank "+x.Round+x.From+x.To)
 	w.must(err)
 	w.put(federation.Region(at), c)
 }

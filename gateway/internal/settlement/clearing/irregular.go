@@ -75,7 +75,7 @@ func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference str
 	case items[0].Kind == ledger.IrregularSuspense && end != ledger.EndPaid,
 		end != ledger.EndWrittenOff && (end != ledger.EndPaid || items[0].Kind == ledger.IrregularCancelled):
 		return nil, ErrEnd
-	case !isReference(reference):
+	case !ledger.IsSerial(reference):
 		return nil, ErrReference
 	}
 	return &ledger.SettleIrregular{Item: items[0], End: end, Reference: reference}, nil

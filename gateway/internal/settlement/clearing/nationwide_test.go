@@ -50,7 +50,7 @@ func TestCountryClearsInOneRound(t *testing.T) {
 			c, err := w.regions[federation.Region(x.From)].PlanConfirmation(w.t.Context(), x.Round, federation.Region(x.To),
 				w.parseAmount(x.Amount), "bank")
 			w.must(err)
-			w.put(w.codes[0], c)
+			w.put(w.codes[0], &c.(*ledger.BookBank).Rounds[0])
 		}
 		w.start(victim, backup)
 		w.lose(func(d *delivery) bool { return d.to != w.codes[0] && d.LinesOf == nil })

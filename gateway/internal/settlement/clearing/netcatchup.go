@@ -34,7 +34,7 @@ func (r *storedRound) isOpposed() bool { return r.isStopped() || r.verdict.Objec
 func (c *Clearer) makeNetHead(r *storedRound, peer federation.Region) ledger.RoundHead {
 	head := ledger.RoundHead{ID: r.ID, Pair: linesUnknown, Missing: len(r.ListMissing())}
 	if r.verdict.Why != ledger.RoundUnverified {
-		digest := c.Sealer.Hash([]byte(r.ID), appendLines(nil, c.listLinesWith(r.Lines, peer)))
+		digest := c.Sealer.Hash([]byte(r.ID), ledger.AppendLines(nil, c.listLinesWith(r.Lines, peer)))
 		head.Pair = binary.BigEndian.Uint64(digest[:]) | 2 // neither zero nor linesUnknown
 	}
 	for _, m := range r.marks {

@@ -22,10 +22,6 @@ const (
 	positionMax   = 8 * money.Max // far from an overflow, even when all positions are summed
 )
 
-// agentAlias, followed by the two digits of a province, is the directory's alias for the member through which that
-// province's transfers go. The root keys sign the directory, so all parties know that the federation has chosen it.
-const agentAlias = "clearing:"
-
 // isNetPeer reports whether the lines with a region are cleared in net rounds.
 func (c *Clearer) isNetPeer(peer federation.Region) bool {
 	f := c.Ledger.InForce()
@@ -35,25 +31,18 @@ func (c *Clearer) isNetPeer(peer federation.Region) bool {
 
 // findAgent returns the agent of a region's province, or nothing. An agent must be in that province and have an inbox.
 func (c *Clearer) findAgent(region federation.Region) federation.Region {
-	code := province.Of(string(region))
-	agent, _ := c.Ledger.InForce().Directory.Resolve(agentAlias + code)
-	if province.Of(string(agent)) != code || !c.isNetPeer(agent) {
+	if !c.isNetPeer(c.Self) {
 		return ""
 	}
-	return agent
-}
-
-func appendPosition(text []byte, p *ledger.ClearingPosition) []byte {
-	return fmt.Appendf(text, "%s owes %d is owed %d in its province %d and %d agent %t lines %x\n", p.Region,
-		p.Payable.Fen(), p.Receivable.Fen(), p.LocalPayable.Fen(), p.LocalReceivable.Fen(), p.Agent, p.Digest[:])
+	return c.Ledger.InForce().Agent(region)
 }
 
 func appendNet(text []byte, n *ledger.NetRound) []byte {
 	for i := range n.Positions {
-		text = appendPosition(text, &n.Positions[i])
+		text = ledger.AppendPosition(text, &n.Positions[i])
 	}
 	for _, l := range n.Apart {
-		text = fmt.Appendf(text, "%s without %s and %s\n", formatMonth(l.Month), l.A, l.B)
+		text = fmt.Appendf(text, "%s without %s and %s\n", ledger.FormatMonth(l.Month), l.A, l.B)
 	}
 	return fmt.Appendf(text, "pair by pair %d transfers of %d\n", n.PairTransfers, n.PairAmount.Fen())
 }
@@ -63,7 +52,7 @@ func formatPledge(r *ledger.Round, party federation.Region) string {
 	if r.Net == nil {
 		return formatRound(r)
 	}
-	return string(appendPosition(fmt.Appendf(nil, "gongji position 1\nround %s\n", r.ID), r.FindPosition(party)))
+	return string(ledger.AppendPosition(fmt.Appendf(nil, "gongji position 1\nround %s\n", r.ID), r.FindPosition(party)))
 }
 
 // formatConfirmation is what the signatures of a stored round cover. It is short for a net round, because each party
@@ -78,7 +67,7 @@ func (c *Clearer) formatConfirmation(r *ledger.Round) string {
 // makePosition needs the party's lines in the order of compareLines.
 func (c *Clearer) makePosition(party federation.Region, lines []ledger.ClearingLine) ledger.ClearingPosition {
 	p := ledger.SumPosition(party, lines)
-	p.Digest = c.Sealer.Hash(appendLines(nil, lines))
+	p.Digest = c.Sealer.Hash(ledger.AppendLines(nil, lines))
 	return p
 }
 

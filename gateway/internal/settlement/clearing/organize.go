@@ -54,8 +54,8 @@ func (a Absent) visitRegions(
 	}
 }
 
-// ClearNow clears what is due up to the last month, whoever's turn it is.
-func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
+// clearInRounds clears what is due up to the last month, whoever's turn it is.
+func (c *Clearer) clearInRounds(ctx context.Context) (Absent, error) {
 	absent, err := c.CatchUp(ctx)
 	if err != nil {
 		return nil, err

@@ -16,32 +16,45 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/settlement/center"
 )
 
 const (
 	clearWithin = 10 * 24 * time.Hour // after the end of a month
-	payWithin   = 30 * 24 * time.Hour // after a round
+	payWithin   = bank.PayWithin
 )
 
-// rest is what no round has cleared with one peer.
+// rest is what no round or settlement has cleared with one peer.
 type rest struct {
 	due  []ledger.ClearingLine // signed days, by month
 	days []ledger.PairDay      // past days that have movements or differences and are not signed
 	open []ledger.ClearingLine // this region's totals of those days
 	held []ledger.ClearingLine // of disputed and unconfirmed rounds, which count as cleared and are not paid
+
+	deposited []center.Waiting // signed days that wait for a settlement
+}
+
+func (r *rest) listSigned() []ledger.ClearingLine {
+	lines := slices.Clone(r.due)
+	for _, w := range r.deposited {
+		lines = append(lines, w.Line)
+	}
+	return lines
 }
 
 // listHeld lists this region's lines of disputed and unconfirmed rounds, by peer.
 func (c *Clearer) listHeld(v ledger.View) (map[federation.Region][]ledger.ClearingLine, error) {
 	held := map[federation.Region][]ledger.ClearingLine{}
-	return held, v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+	clearings, err := v.ListClearings(0)
+	for _, r := range clearings {
 		for _, l := range r.Lines {
-			if verdict.Clears() && !verdict.IsPayable() {
+			if r.Verdict.Clears() && !r.Verdict.IsPayable() {
 				held[l.FindPeer(c.Self)] = append(held[l.FindPeer(c.Self)], l)
 			}
 		}
-		return nil
-	})
+	}
+	return held, err
 }
 
 // visitRests visits each region with which this one has days.
@@ -63,8 +76,9 @@ func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) 
 	today := date.Of(c.Now())
 	due, err := v.ListDue(c.Self, peer, 1, ledger.FindMonth(today))
 	days, unread := v.PairDays(peer, 1, today-1)
-	err = errors.Join(err, unread)
-	r := rest{due: due, days: slices.DeleteFunc(days, func(d ledger.PairDay) bool {
+	deposited, unlisted := center.ListWaiting(v, peer)
+	err = errors.Join(err, unread, unlisted)
+	r := rest{due: due, deposited: deposited, days: slices.DeleteFunc(days, func(d ledger.PairDay) bool {
 		return d.Closed != nil || !d.Moved && d.Differences == 0
 	})}
 	for _, d := range r.days {
@@ -87,7 +101,12 @@ func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 	late := map[string]money.Amount{}
 	for _, l := range slices.Concat(r.due, r.open, r.held) {
 		if !now.Before(findDeadline(l.Month)) {
-			late[formatMonth(l.Month)] += max(l.AToB, -l.AToB) + max(l.BToA, -l.BToA)
+			late[ledger.FormatMonth(l.Month)] += l.Gross()
+		}
+	}
+	for _, w := range r.deposited { // a day that has missed its cut-off is on time for the next settlement
+		if !now.Before(findDeadline(w.Settlement)) {
+			late[ledger.FormatMonth(w.Line.Month)] += w.Line.Gross()
 		}
 	}
 	return late
@@ -96,12 +115,12 @@ func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 // resolveCleared returns the commands that resolve a peer's open alarms about months of which nothing is left.
 func (r *rest) resolveCleared(v ledger.View, peer federation.Region) []state.Command {
 	var commands []state.Command
-	left := slices.Concat(r.due, r.open, r.held)
+	left := slices.Concat(r.listSigned(), r.open, r.held)
 	v.VisitOpenAlarms(func(a ledger.Alarm) bool {
 		month, ofPeer := strings.CutPrefix(a.ID, string(peer)+"/")
 		if a.What == ledger.AlarmClearingLate && ofPeer &&
-			!slices.ContainsFunc(left, func(l ledger.ClearingLine) bool { return formatMonth(l.Month) == month }) {
-			commands = append(commands, ledger.NewResolveCleared(a.ID))
+			!slices.ContainsFunc(left, func(l ledger.ClearingLine) bool { return ledger.FormatMonth(l.Month) == month }) {
+			commands = append(commands, ledger.NewResolveCleared(a.What, a.ID))
 		}
 		return true
 	})
@@ -131,30 +150,33 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 	return alarms, cleared, err
 }
 
-// findLateTransfers finds this region's transfers that it has not confirmed in time.
-func (c *Clearer) findLateTransfers(r *storedRound) []ledger.RaiseAlarm {
-	if !r.verdict.IsPayable() || c.Now().Sub(r.At) < payWithin {
-		return nil
+// findBankProblems returns the alarms about transfers and bank entries, and the commands that resolve those that are over.
+func (c *Clearer) findBankProblems(v ledger.View) ([]ledger.RaiseAlarm, []state.Command, error) {
+	b, err := bank.ReadBook(v, c.Ledger.InForce())
+	alarms, unread := b.ListAlarms(c.Now())
+	if err = errors.Join(err, unread); err != nil || c.Ledger.InForce().Format < ledger.FormatCenter {
+		return slices.DeleteFunc(alarms, func(a ledger.RaiseAlarm) bool { return a.What != ledger.AlarmTransferLate }), nil, err
 	}
-	var alarms []ledger.RaiseAlarm
-	for i, t := range r.Transfers {
-		peer := (&ledger.ClearingLine{A: t.From, B: t.To}).FindPeer(c.Self)
-		if peer != "" && !r.IsConfirmedFor(c.Self, i, r.marks) {
-			alarms = append(alarms, ledger.RaiseAlarm{
-				What: ledger.AlarmTransferLate, ID: r.ID + "/" + string(peer), Peer: peer, Amount: t.Amount,
-			})
+	var over []state.Command
+	kinds := []string{ledger.AlarmTransferLate, ledger.AlarmBankDiffers, ledger.AlarmReceiptUnpaid}
+	v.VisitOpenAlarms(func(open ledger.Alarm) bool {
+		if slices.Contains(kinds, open.What) &&
+			!slices.ContainsFunc(alarms, func(a ledger.RaiseAlarm) bool { return a.What == open.What && a.ID == open.ID }) {
+			over = append(over, ledger.NewResolveCleared(open.What, open.ID))
 		}
-	}
-	return alarms
+		return true
+	})
+	return alarms, over, nil
 }
 
 // findProblems returns the commands for alarms that are new, have grown or are over, and for rounds that release 0.2.0
 // stored although they overlap.
 func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	alarms, commands, err := c.findLateMonths(v)
+	unpaid, over, unread := c.findBankProblems(v)
+	alarms, commands = append(alarms, unpaid...), append(commands, over...)
 	var rounds []*storedRound
-	err = errors.Join(err, c.visitRounds(v, func(r *storedRound) {
-		alarms = append(alarms, c.findLateTransfers(r)...)
+	err = errors.Join(err, unread, c.visitRounds(v, func(r *storedRound) {
 		if r.verdict.Why == ledger.RoundUnconfirmed && c.Now().Sub(r.At) >= stallAfter {
 			alarms = append(alarms, ledger.RaiseAlarm{
 				What: ledger.AlarmRoundStalled, ID: r.ID, Peer: r.ListMissing()[0], Amount: r.SumTransfers(c.Self),

@@ -6,10 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
@@ -19,32 +16,21 @@ import (
 
 // A round with its signatures, its marks, or a list of heads each fit into one message (federation.BodyMax).
 const (
-	partiesMax   = 64
-	linesMax     = 1000
-	headsMax     = 800
-	netHeadsMax  = 300 // for a peer with an inbox, whose heads are larger
-	stoppedMax   = 400
-	waitingMax   = 100
-	referenceMax = 64
+	partiesMax  = 64
+	linesMax    = 1000
+	headsMax    = 800
+	netHeadsMax = 300 // for a peer with an inbox, whose heads are larger
+	stoppedMax  = 400
+	waitingMax  = 100
 )
-
-func formatMonth(month date.Date) string { return strings.TrimSuffix(month.String(), "-01") }
-
-func appendLines(text []byte, lines []ledger.ClearingLine) []byte {
-	for _, l := range lines {
-		text = fmt.Appendf(text, "%s days %08x: %s owes %d, %s owes %d\n", formatMonth(l.Month), l.Days, l.A, l.AToB.Fen(),
-			l.B, l.BToA.Fen())
-	}
-	return text
-}
 
 // formatRound is the text on which all parties agree. Amounts are in fen.
 func formatRound(r *ledger.Round) string {
-	head := fmt.Sprintf("month %s organizer %s at %s fewest %t\n", formatMonth(r.Month), r.Organizer,
+	head := fmt.Sprintf("month %s organizer %s at %s fewest %t\n", ledger.FormatMonth(r.Month), r.Organizer,
 		r.At.UTC().Format(time.RFC3339Nano), r.Fewest)
 	var text []byte
 	if r.Net == nil {
-		text = appendLines([]byte("gongji clearing 1\n"+head), r.Lines)
+		text = ledger.AppendLines([]byte("gongji clearing 1\n"+head), r.Lines)
 	} else {
 		text = appendNet([]byte("gongji clearing 2\n"+head), r.Net)
 	}
@@ -67,7 +53,7 @@ func formatMark(r *ledger.Round, m *ledger.TransferMark) (federation.Region, str
 
 func (c *Clearer) nameRound(r *ledger.Round) string {
 	sum := c.Sealer.Hash([]byte(formatRound(r)))
-	return fmt.Sprintf("%s-%x", formatMonth(r.Month), sum[:12])
+	return fmt.Sprintf("%s-%x", ledger.FormatMonth(r.Month), sum[:12])
 }
 
 func compareLines(a, b ledger.ClearingLine) int {
@@ -115,9 +101,4 @@ func areSettled(nets map[federation.Region]money.Amount, transfers []ledger.Tran
 		}
 	}
 	return true
-}
-
-func isReference(text string) bool {
-	return strings.TrimSpace(text) != "" && len(text) <= referenceMax && utf8.ValidString(text) &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }

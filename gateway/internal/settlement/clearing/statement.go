@@ -14,27 +14,78 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/settlement/center"
 )
 
-// MakeStatement returns a month's rounds as this region sees them, and what is not cleared or confirmed today. Only
-// with detail does it have days and signatures.
+// statement is the work on one month's statement.
+type statement struct {
+	*Clearer
+
+	v      ledger.View
+	month  date.Date
+	detail bool
+	book   *bank.Book
+	own    map[*ledger.Clearing][]*ledger.OwnTransfer
+	out    *admin.Clearing
+}
+
+// MakeStatement returns a month's settlement and rounds as this region sees them, and what is not cleared or confirmed
+// today. Only with detail does it have days and signatures.
 func (c *Clearer) MakeStatement(ctx context.Context, month date.Date, detail bool) (*admin.Clearing, error) {
 	return readState(ctx, c, func(v ledger.View) (*admin.Clearing, error) {
 		pledge, err := v.Pledge()
-		out := &admin.Clearing{Region: string(c.Self), Month: formatMonth(month), WaitsFor: string(pledge.Organizer)}
-		unread := visitMonth(v, out.Month, func(r *storedRound) {
-			if !r.verdict.IsPayable() {
-				return
-			}
-			shown := c.describeRound(r)
-			if detail {
-				err = errors.Join(err, c.addDetail(v, r.Round, &shown))
-			}
-			out.Rounds = append(out.Rounds, shown)
-		})
+		hub, _ := c.Ledger.InForce().Center()
+		book, unread := bank.ReadBook(v, c.Ledger.InForce())
+		out := &admin.Clearing{
+			Region: string(c.Self), Month: ledger.FormatMonth(month), WaitsFor: string(pledge.Organizer), Center: string(hub),
+			Balances: book.ListBalances(month),
+		}
+		s := &statement{c, v, month, detail, book, map[*ledger.Clearing][]*ledger.OwnTransfer{}, out}
+		for _, t := range book.Transfers {
+			s.own[t.Of] = append(s.own[t.Of], t)
+		}
+		for i := range book.Clearings {
+			err = errors.Join(err, s.addClearing(&book.Clearings[i]))
+		}
 		slices.SortStableFunc(out.Rounds, func(a, b admin.ClearingRound) int { return a.At.Compare(b.At) })
-		return out, errors.Join(err, unread, c.addUncleared(v, out), c.addUnpaid(v, out), c.addIrregular(v, out))
+		var unlisted error
+		out.Unidentified, unlisted = book.ListUnidentified()
+		return out, errors.Join(err, unread, unlisted, c.addUncleared(v, out), s.addDisputes(), c.addIrregular(v, out))
 	})
+}
+
+// addClearing adds what the statement needs of a round or settlement of any month. One that must not be paid and an
+// unfinished transfer do not disappear with age. A round that operators have rejected is listed only in its own month.
+func (s *statement) addClearing(r *ledger.Clearing) error {
+	transfers, err := s.describeTransfers(r)
+	sameMonth, payable := r.Month == s.month, r.Verdict.IsPayable()
+	for _, t := range s.own[r] {
+		if (!sameMonth || !payable) && s.book.IsOpen(t) {
+			at := slices.IndexFunc(transfers, func(x admin.ClearingTransfer) bool { return x.Reference == t.Reference })
+			s.out.Unconfirmed = append(s.out.Unconfirmed, transfers[at])
+		}
+	}
+	for _, l := range r.Lines {
+		if l.Month == s.month && !sameMonth && r.Verdict.Clears() && l.FindPeer(s.Self) != "" {
+			pair, unread := s.describePair(r, l)
+			pair.Round, err = r.ID, errors.Join(err, unread)
+			s.out.ClearedLater = append(s.out.ClearedLater, pair)
+		}
+	}
+	if !sameMonth && (payable || r.Verdict.Why == ledger.RoundRejected) {
+		return err
+	}
+	shown := s.describeRound(r)
+	if shown.Transfers = transfers; !payable {
+		s.out.DoNotPay = append(s.out.DoNotPay, shown)
+		return err
+	}
+	if s.detail {
+		err = errors.Join(err, s.addDetail(r, &shown))
+	}
+	s.out.Rounds = append(s.out.Rounds, shown)
+	return err
 }
 
 func describeSums(payable, receivable money.Amount) admin.ClearingSums {
@@ -60,10 +111,10 @@ func describeProof(text string, regions []federation.Region, by ...ledger.DaySig
 	return out
 }
 
-func (c *Clearer) describeRound(r *storedRound) admin.ClearingRound {
+func (c *Clearer) describeRound(r *ledger.Clearing) admin.ClearingRound {
 	out := admin.ClearingRound{
-		ID: r.ID, Organizer: string(r.Organizer), At: r.At, Fewest: r.Fewest, Transfers: describeTransfers(r),
-		Why: r.verdict.Why, By: string(r.verdict.By), Cleared: r.verdict.Clears(),
+		ID: r.ID, Organizer: string(r.Organizer), At: r.At, Fewest: r.Fewest, TransferCount: len(r.Transfers),
+		Why: r.Verdict.Why, By: string(r.Verdict.By), Cleared: r.Verdict.Clears(),
 		PeerProvinces: c.describePeerProvinces(r.Lines),
 	}
 	net := r.Net
@@ -83,8 +134,12 @@ func (c *Clearer) describeRound(r *storedRound) admin.ClearingRound {
 	for _, t := range r.Transfers {
 		after += t.Amount
 	}
-	for _, party := range r.ListMissing() {
-		out.Missing = append(out.Missing, string(party))
+	if r.Settlement != nil {
+		out.Settlement = r.Settlement.Head.Number
+	} else {
+		for _, party := range r.ListMissing() {
+			out.Missing = append(out.Missing, string(party))
+		}
 	}
 	out.Total, out.Amount, out.Provinces = describeSums(payable, receivable), after.String(),
 		describeProvinces(net.Positions)
@@ -138,7 +193,25 @@ func (r *storedRound) listCollecting() map[federation.Region]bool {
 	return agents
 }
 
-func describeTransfers(r *storedRound) []admin.ClearingTransfer {
+// describeTransfers lists all transfers of a round. Of a settlement, this region knows the state of only its own.
+func (s *statement) describeTransfers(r *ledger.Clearing) ([]admin.ClearingTransfer, error) {
+	own := s.own[r]
+	if r.Settlement != nil {
+		all := make([]admin.ClearingTransfer, len(own))
+		for i, t := range own {
+			s.book.Describe(t, &all[i])
+		}
+		return all, nil
+	}
+	marks, err := s.v.TransferMarks(r.ID)
+	all := describeRoundTransfers(&storedRound{r.Round, r.Verdict, marks})
+	for _, t := range own {
+		s.book.Describe(t, &all[t.Index])
+	}
+	return all, err
+}
+
+func describeRoundTransfers(r *storedRound) []admin.ClearingTransfer {
 	all, collecting := make([]admin.ClearingTransfer, len(r.Transfers)), r.listCollecting()
 	describeMark := func(m *ledger.TransferMark) admin.ClearingMark {
 		by, text := formatMark(r.Round, m)
@@ -164,44 +237,77 @@ func describeTransfers(r *storedRound) []admin.ClearingTransfer {
 	return all
 }
 
-func (c *Clearer) addDetail(v ledger.View, r *ledger.Round, out *admin.ClearingRound) error {
-	out.Proof = describeProof(c.formatConfirmation(r), r.ListParties(), r.Signatures...)
+func (s *statement) addDetail(r *ledger.Clearing, out *admin.ClearingRound) error {
+	var err error
+	if r.Settlement != nil {
+		var signed ledger.SignedHead
+		signed, err = s.v.SignedHead(out.Settlement)
+		out.Proof, out.Text = DescribeSigned(center.DescribeHead(&signed)), r.Settlement.Head.Text()
+	} else if out.Proof = describeProof(s.formatConfirmation(r.Round), r.ListParties(), r.Signatures...); r.Net != nil {
+		out.Text = formatRound(r.Round)
+	}
 	if r.Net != nil {
-		out.Text, out.Lines = formatRound(r), string(appendLines(nil, r.Lines))
+		out.Lines = string(ledger.AppendLines(nil, r.Lines))
 	}
 	for _, l := range r.Lines {
-		peer := l.FindPeer(c.Self)
-		if peer == "" {
+		if l.FindPeer(s.Self) != "" && err == nil {
+			var pair admin.ClearingPair
+			pair, err = s.describePair(r, l)
+			out.Pairs = append(out.Pairs, pair)
+		}
+	}
+	return err
+}
+
+// describePair lists a line's days only with detail, because they may be in an archive.
+func (s *statement) describePair(r *ledger.Clearing, l ledger.ClearingLine) (admin.ClearingPair, error) {
+	peer := l.FindPeer(s.Self)
+	pair := admin.ClearingPair{Peer: string(peer), Month: ledger.FormatMonth(l.Month), Sums: describeLines(s.Self, l)}
+	if !s.detail {
+		return pair, nil
+	}
+	for _, day := range l.ListDays() {
+		d, err := s.readDay(r, peer, day)
+		if err != nil {
+			return pair, err
+		}
+		if d == nil {
 			continue
 		}
-		pair := admin.ClearingPair{Peer: string(peer), Month: formatMonth(l.Month), Sums: describeLines(c.Self, l)}
-		for _, day := range l.ListDays() {
-			d, err := v.PairDay(peer, day)
-			if err != nil {
-				return err
-			}
-			if closed := d.Closed; closed != nil {
-				one := ledger.ClearingLine{A: l.A, B: l.B, AToB: closed.Sum.AToB.Owed(), BToA: closed.Sum.BToA.Owed()}
-				l.AToB, l.BToA = l.AToB-one.AToB, l.BToA-one.BToA
-				pair.Days = append(pair.Days, admin.ClearingDay{
-					Day: day.String(), Sums: describeLines(c.Self, one),
-					Proof: describeProof(closed.Text(), []federation.Region{l.A, l.B}, closed.ByA, closed.ByB),
-				})
-			}
+		one, closed := d.Deposit.Line(), &d.Deposit.Day
+		l.AToB, l.BToA = l.AToB-one.AToB, l.BToA-one.BToA
+		shown := admin.ClearingDay{
+			Day: day.String(), Sums: describeLines(s.Self, one),
+			Proof: describeProof(closed.Text(), []federation.Region{l.A, l.B}, closed.ByA, closed.ByB),
 		}
-		if l.AToB != 0 || l.BToA != 0 {
-			pair.Adjustment = new(describeLines(c.Self, l))
+		if d.Receipt.Epoch != 0 {
+			shown.Receipt = DescribeSigned(center.DescribeReceipt(d))
 		}
-		out.Pairs = append(out.Pairs, pair)
+		pair.Days = append(pair.Days, shown)
 	}
-	return nil
+	if l.AToB != 0 || l.BToA != 0 {
+		pair.Adjustment = new(describeLines(s.Self, l))
+	}
+	return pair, nil
+}
+
+// readDay returns the version of a day that a round or settlement has, or nil.
+func (s *statement) readDay(r *ledger.Clearing, peer federation.Region, day date.Date) (*ledger.OwnDeposit, error) {
+	if r.Settlement != nil {
+		return s.v.OwnDeposit(peer, ledger.DepositID{Day: day})
+	}
+	d, err := s.v.PairDay(peer, day)
+	if d.Closed == nil {
+		return nil, err
+	}
+	return &ledger.OwnDeposit{Deposit: ledger.Deposit{Day: *d.Closed}}, err
 }
 
 func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
 	peers := c.listPeers()
 	return c.visitRests(v, func(peer federation.Region, r *rest) {
 		row := admin.ClearingRest{
-			Peer: string(peer), Sums: describeLines(c.Self, r.due...), Removed: !slices.Contains(peers, peer),
+			Peer: string(peer), Sums: describeLines(c.Self, r.listSigned()...), Removed: !slices.Contains(peers, peer),
 			OpenSums: describeLines(c.Self, r.open...), Late: slices.Sorted(maps.Keys(r.sumLate(c.Now()))),
 		}
 		for _, d := range r.days {
@@ -211,28 +317,8 @@ func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
 				row.Open = append(row.Open, d.Day.String())
 			}
 		}
-		if len(r.due)+len(r.days)+len(row.Late) > 0 {
+		if len(r.due)+len(r.deposited)+len(r.days)+len(row.Late) > 0 {
 			out.Uncleared = append(out.Uncleared, row)
-		}
-	})
-}
-
-// addUnpaid adds the rounds that must not be paid, and this region's unconfirmed transfers of other months. Neither
-// disappears with age. A round that operators have rejected is listed only in its own month.
-func (c *Clearer) addUnpaid(v ledger.View, out *admin.Clearing) error {
-	return visitMonth(v, "", func(r *storedRound) {
-		switch sameMonth := formatMonth(r.Month) == out.Month; {
-		case r.verdict.Why == ledger.RoundRejected && !sameMonth:
-		case !r.verdict.IsPayable():
-			out.DoNotPay = append(out.DoNotPay, c.describeRound(r))
-		case !sameMonth:
-			for _, t := range describeTransfers(r) {
-				// The other region of a close-out cannot confirm here.
-				done := t.State == admin.TransferConfirmed || t.State == admin.TransferPaid && !r.isShared()
-				if !done && (t.From == out.Region || t.To == out.Region) {
-					out.Unconfirmed = append(out.Unconfirmed, t)
-				}
-			}
 		}
 	})
 }

@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/center"
 )
 
 const (
@@ -58,6 +60,10 @@ func (c *Clearer) ClearIfDue(ctx context.Context) error {
 		waiting, err := c.listWaiting(ctx, month, urgent)
 		return begun && len(waiting) > 0, err
 	}
+	unsettled := c.Center().Work(ctx, false)
+	if unsettled == nil {
+		unsettled = c.Center().CheckDone(ctx)
+	}
 	concerned, err := readState(ctx, c, func(v ledger.View) (int, error) {
 		n := 0
 		failed := c.visitRounds(v, func(r *storedRound) { n += len(c.listConcerned(r)) })
@@ -70,7 +76,7 @@ func (c *Clearer) ClearIfDue(ctx context.Context) error {
 			err = errors.New("last month is not cleared")
 		}
 	}
-	return errors.Join(err, unread, c.RaiseAlarms(ctx))
+	return errors.Join(unsettled, err, unread, c.RaiseAlarms(ctx))
 }
 
 // findPhase reports whether the clearing of a month has begun, and whether its deadline is near.
@@ -88,6 +94,11 @@ func (c *Clearer) Run(ctx context.Context) error {
 		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
 			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
 		}
+		var following sync.WaitGroup
+		defer following.Wait()
+		member := c.Center()
+		member.Memory = cmp.Or(member.Memory, new(center.Memory))
+		following.Go(func() { member.Run(ctx) })
 		memory := newTurnMemory()
 		for ctx.Err() == nil {
 			// Regions that got in each other's way do not come again at the same moment.
@@ -173,7 +184,7 @@ func (c *Clearer) listWaiting(ctx context.Context, month date.Date, urgent bool)
 	due, err := c.listDue(ctx, month)
 	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
 		peers := map[federation.Region]bool{}
-		return peers, v.JudgedRounds(formatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
+		return peers, v.JudgedRounds(ledger.FormatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
 			for _, l := range r.Lines {
 				peers[l.FindPeer(c.Self)] = peers[l.FindPeer(c.Self)] || verdict.Clears()
 			}

@@ -67,7 +67,7 @@ func (c *Clearer) listGenuine(
 ) ([]ledger.TransferMark, error) {
 	var err error
 	genuine := slices.DeleteFunc(marks, func(m ledger.TransferMark) bool {
-		if m.Transfer < 0 || m.Transfer >= len(r.Transfers) || !isReference(m.Reference) || err != nil {
+		if m.Transfer < 0 || m.Transfer >= len(r.Transfers) || !ledger.IsSerial(m.Reference) || err != nil {
 			return true
 		}
 		by, text := formatMark(r, &m)

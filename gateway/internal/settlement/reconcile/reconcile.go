@@ -143,7 +143,7 @@ func (p *pair) answerQuery(ctx context.Context, query []byte) (*ledger.DayTell, 
 	case ask.Close != nil:
 		return p.answerClose(ctx, ask.Day, ask.Close)
 	case ask.Chain:
-		return p.answerChain(ctx, ask.Day)
+		return p.answerChain(ctx, ask)
 	case ask.Days:
 		return p.answerDays(ctx)
 	case ask.Differs:

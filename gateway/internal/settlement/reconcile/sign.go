@@ -75,30 +75,38 @@ func (p *pair) extendChain(ctx context.Context, day date.Date) (ledger.DayChain,
 	return chain, nil
 }
 
-// compareChains has both regions hash a day. It reports whether the peer signs chains, or returns ErrDigest.
-func (p *pair) compareChains(ctx context.Context, day date.Date) (bool, error) {
+// dayForm is what the signed text of a day has besides its totals.
+type dayForm struct{ chained, viaCenter bool }
+
+// compareChains has both regions hash a day. It returns the form that both can sign, or ErrDigest.
+func (p *pair) compareChains(ctx context.Context, day date.Date) (dayForm, error) {
+	var none dayForm
+	head, err := p.compareHead(ctx, nil)
+	if err != nil {
+		return none, err
+	}
 	for p.signsChains() && ctx.Err() == nil {
 		began := time.Now()
 		ours, err := p.extendChain(ctx, day)
 		took := time.Since(began)
 		if err != nil && !errors.Is(err, ErrHashing) {
-			return false, err
+			return none, err
 		}
-		theirs, failed := p.askThere(ctx, &ledger.DayAsk{Day: day, Chain: true})
+		theirs, failed := p.askThere(ctx, &ledger.DayAsk{Day: day, Chain: true, Head: head})
 		switch {
 		case failed != nil && !errors.Is(failed, ErrHashing):
-			return false, failed
+			return none, failed
 		case failed == nil && len(theirs.Chain) == 0:
-			return false, nil
+			return none, nil
 		case failed != nil || err != nil:
 			leader.Pause(ctx, max(restFactor*took, chainRest))
 		case !bytes.Equal(theirs.Chain, ours.Digest[:]):
-			return false, ErrDigest
+			return none, ErrDigest
 		default:
-			return true, nil
+			return p.chooseRoute(ctx, day, theirs)
 		}
 	}
-	return false, ctx.Err()
+	return none, ctx.Err()
 }
 
 // CloseDay compares a day that is over, and closes it in both regions unless it returns differences.
@@ -114,14 +122,17 @@ func (r *Reconciler) CloseDay(
 	ctx, cancel := context.WithTimeout(ctx, runMax)
 	defer cancel()
 	p := &pair{Reconciler: r, peer: peer}
-	chained, err := p.compareChains(ctx, day)
+	form, err := p.compareChains(ctx, day)
 	if errors.Is(err, ErrDigest) {
 		return p.findHidden(ctx, day)
 	}
 	if err != nil {
 		return nil, err
 	}
-	closing, err := p.signDay(ctx, day, chained)
+	closing, err := p.signDay(ctx, day, form)
+	if err == nil {
+		err = p.bindRoute(ctx, day, form)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -142,16 +153,27 @@ func (p *pair) findHidden(ctx context.Context, day date.Date) ([]ledger.DayDiffe
 }
 
 // answerChain gives no chain before this region's upgrade is complete, like a region of release 0.2.0.
-func (p *pair) answerChain(ctx context.Context, day date.Date) (*ledger.DayTell, error) {
+func (p *pair) answerChain(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
 	if !p.signsChains() {
 		return new(ledger.DayTell), nil
 	}
-	chain, err := p.extendChain(ctx, day)
-	return &ledger.DayTell{Chain: chain.Digest[:]}, err
+	chain, err := p.extendChain(ctx, ask.Day)
+	if err != nil {
+		return nil, err
+	}
+	r, err := p.readRoute(ctx, ask.Day)
+	head, failed := p.compareHead(ctx, ask.Head)
+	return &ledger.DayTell{Chain: chain.Digest[:], ViaCenter: r.bound || r.offered, Head: head}, cmp.Or(err, failed)
 }
 
 func (p *pair) answerClose(ctx context.Context, day date.Date, theirs *ledger.ClosedDay) (*ledger.DayTell, error) {
-	closing, err := p.signDay(ctx, day, len(theirs.Chain) > 0 && p.signsChains())
+	form := dayForm{len(theirs.Chain) > 0 && p.signsChains(), theirs.ViaCenter}
+	if form.viaCenter {
+		if r, err := p.readRoute(ctx, day); err != nil || !form.chained || !r.bound && !r.ready {
+			return nil, cmp.Or(err, error(ErrChanged))
+		}
+	}
+	closing, err := p.signDay(ctx, day, form)
 	if err != nil {
 		return nil, err
 	}
@@ -163,13 +185,14 @@ func (p *pair) answerClose(ctx context.Context, day date.Date, theirs *ledger.Cl
 }
 
 // signDay signs the day as this region has it: never what a peer hands in.
-func (p *pair) signDay(ctx context.Context, day date.Date, chained bool) (*ledger.CloseDay, error) {
+func (p *pair) signDay(ctx context.Context, day date.Date, form dayForm) (*ledger.CloseDay, error) {
 	if !day.Valid() || day >= date.Of(p.Now()) {
 		return nil, ErrNotOver
 	}
 	c := &ledger.CloseDay{Closed: ledger.ClosedDay{A: min(p.Self, p.peer), B: max(p.Self, p.peer), Day: day}}
+	c.Closed.ViaCenter = form.viaCenter
 	var err error
-	if chained {
+	if form.chained {
 		var chain ledger.DayChain
 		chain, err = p.extendChain(ctx, day)
 		c.Closed.Sum, c.Closed.Chain, c.Revision = chain.Sum, chain.Digest[:], &chain.Revision

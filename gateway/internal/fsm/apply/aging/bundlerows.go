@@ -57,6 +57,9 @@ func (c *cutter) cutSources() []cutSource {
 			sources = append(sources, cutSource{ledger.RegisterKey(kind), c.expirePremiumRow})
 		}
 	}
+	if c.Format >= ledger.FormatCenter {
+		sources = append(sources, cutSource{state.Key(state.KeyCenter, ledger.PartCenterDeposit), c.takeCenterDeposit})
+	}
 	return sources
 }
 
@@ -139,21 +142,34 @@ func (c *cutter) takePairDay(r ledger.Row) {
 	key := func(part string) []byte { return state.Key(state.KeyPairDay, ledger.PairDayKey(part, d.Peer, d.Day)) }
 	sums := c.scanRows(key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
 	rows := slices.Concat([]ledger.Row{r}, sums, c.findRows(key(ledger.PartRevision), key(ledger.PartReport)))
+	for _, id := range []ledger.DepositID{{Day: d.Day}, {Day: d.Day, Correction: true}} {
+		if d.ViaCenter {
+			rows = append(rows, c.findRows(state.Key(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id)))...)
+		}
+	}
 	c.add(ledger.Bundle{Rows: rows}, d.Day.Start().UTC(), d.Compared)
+}
+
+// takeCenterDeposit archives the center's copy of a signed day. Its line stays, so it cannot be deposited again.
+func (c *cutter) takeCenterDeposit(r ledger.Row) {
+	var d ledger.Deposit
+	c.Fail(record.Decode(r.Value, &d))
+	c.takeIfOld((d.Day.Day + 1).Start().UTC(), state.Key(state.KeyCenter, ledger.PartCenterDeposit), r)
 }
 
 // freezeMonth carries the totals of a month forward if nothing in it is open or due, and reports whether it has.
 func (c *cutter) freezeMonth(peer federation.Region, month date.Date) bool {
 	days, err := c.View().PairDays(peer, month, ledger.FindMonthEnd(month))
 	due, failed := c.View().ListDue(c.Self, peer, month, month)
-	c.Fail(errors.Join(err, failed))
+	waiting, unread := c.View().WaitingDays(peer, month)
+	c.Fail(errors.Join(err, failed, unread))
 	line := ledger.ClearingLine{A: min(c.Self, peer), B: max(c.Self, peer), Month: month}
 	for _, d := range days {
-		if d.IsOpen(c.Self) || len(due) > 0 {
+		if d.IsOpen(c.Self) || len(due) > 0 || waiting.Days != 0 {
 			return false
 		}
 		if d.Closed != nil {
-			line.AddDay(d.Closed)
+			line.AddDay(&d)
 		}
 	}
 	c.Store(state.KeyPaymentArchive, ledger.PairDayKey(ledger.PartMonth, peer, month), &ledger.ArchivedMonth{Closed: line})
@@ -165,8 +181,14 @@ func (x *Tx) isDayCleared(peer federation.Region, day date.Date) bool {
 	if x.IsMonthArchived(peer, day) {
 		return true
 	}
-	if done := x.FindPairDay(peer, day).IsDone(x.Self); !done || peer == x.Self {
+	d := x.FindPairDay(peer, day)
+	if done := d.IsDone(x.Self); !done || peer == x.Self {
 		return done
+	}
+	if d.ViaCenter {
+		waiting, err := x.View().WaitingDays(peer, ledger.FindMonth(day))
+		x.Fail(err)
+		return waiting.Days&ledger.DepositID{Day: day}.Bit() == 0
 	}
 	cleared := state.Load[ledger.ClearingLine](x.State, state.KeyClearing,
 		ledger.PairDayKey(ledger.PartCleared, peer, ledger.FindMonth(day)))

@@ -87,11 +87,17 @@ func (x *Tx) CloseDay(now time.Time, c *ledger.CloseDay) state.Outcome {
 		}
 		x.Set(state.Key(state.KeyPairDay, ledger.PartChains+string(peer)), nil)
 	}
-	if d.Closed != nil {
+	switch {
+	case c.Closed.ViaCenter && !x.routeToCenter(d), !c.Closed.ViaCenter && d.ViaCenter:
+		return refuseChangedDay()
+	case d.Closed != nil && d.Closed.ViaCenter == c.Closed.ViaCenter:
 		return state.Outcome{Replay: true}
 	}
 	d.Closed, d.Compared, d.Differences = &c.Closed, now, 0
 	x.KeepPairDay(d)
+	if d.ViaCenter {
+		x.depositClosedDay(d)
+	}
 	x.FoldSums(d)
 	x.Delete(state.Key(state.KeyPairDay, ledger.PairDayKey(ledger.PartReport, peer, d.Day)))
 	return state.Outcome{}

@@ -91,7 +91,7 @@ func (x *Tx) findObjection(r *ledger.Round) string {
 	case x.Format < ledger.FormatAlarms:
 	case x.isDropped(r):
 		return ledger.RoundDropped
-	case !x.areDue(r.Lines) && slices.ContainsFunc(x.listClearing(), repeats):
+	case !x.areDue(r.Lines) && slices.ContainsFunc(x.listClearing(), repeats), x.hasCenterDay(r.Lines):
 		return ledger.RoundOverlaps
 	}
 	return ""

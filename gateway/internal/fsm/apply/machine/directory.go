@@ -44,6 +44,7 @@ func (x *tx) setDirectory(now time.Time, c *ledger.SetDirectory) state.Outcome {
 	x.putHoldsInDoubt(now, x.Directory, d)
 	x.keepDirectory(x.Directory, d)
 	x.forgetSecrets(x.Directory, d)
+	x.KeepFormerAccounts(x.Directory, d)
 	x.Directory, x.InForceChanged = d, true
 	x.Set(state.Key(state.KeyMeta, ledger.MetaDirectory), c.Signed)
 	return state.Outcome{}

@@ -29,7 +29,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		*ledger.MakeGrant, *ledger.RevokeGrant, *ledger.AcceptGrant, *ledger.RenounceGrant, *ledger.SetOrder,
 		*ledger.EndInsurance, *ledger.SweepGrants, *ledger.RebuildIndex,
 		*ledger.CollectPremiums, *ledger.PremiumReport, *ledger.ReportPremiums, *ledger.PledgeRound, *ledger.ConfirmRound,
-		*ledger.CutArchive:
+		*ledger.CutArchive, *ledger.Instruct, *ledger.BookBank, *ledger.StartCenter, *ledger.AcceptSettlement:
 		return h.InRecovery()
 	case *ledger.ChangeGrant:
 		return h.InRecovery() || x.IsGrantPending(c.GrantID)

@@ -114,6 +114,23 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).ConfirmRound),
 	state.On((*tx).AddConfirmations),
 
+	state.On((*tx).StartCenter),
+	state.On((*tx).BeginCenter),
+	state.On((*tx).AddDeposits),
+	state.On((*tx).CutOff),
+	state.On((*tx).RestoreLines),
+	state.On((*tx).RouteDay),
+	state.On((*tx).JoinEpoch),
+	state.On((*tx).KeepDeposits),
+	state.On((*tx).KeepHead),
+	state.On((*tx).Certify),
+	state.On((*tx).CheckSettlement),
+	state.On((*tx).AcceptSettlement),
+	state.On((*tx).KeepDispute),
+	state.On((*tx).Instruct),
+	state.On((*tx).BookBank),
+	state.On((*tx).KeepBankMarks),
+
 	state.On((*tx).OrderMembers),
 	state.On((*tx).EndMembers),
 

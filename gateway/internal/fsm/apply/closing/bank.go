@@ -1,0 +1,140 @@
+package closing
+
+// This file stores payment lists, bank entries and the marks that follow from them. Package bank decides what an entry
+// means. Here, a command is only rejected if something that it has read has changed.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// formerAccountsMax is how many earlier bank accounts of each member are still recognized in statements.
+const formerAccountsMax = 8
+
+func refuseChangedBank() state.Outcome {
+	return state.Outcome{
+		Code: code.WrongState, Detail: "A transfer or a bank entry has been recorded or changed in the meantime, so " +
+			"nothing was changed. See gateway clearing show, and repeat the command if it is still needed.",
+		DetailZH: "相关划款或银行流水已被登记或有变动，本次未作任何更改。请查看 gateway clearing show，如仍有需要请重新执行。",
+	}
+}
+
+// KeepFormerAccounts remembers each bank account that the next directory replaces.
+func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
+	if old == nil || x.Format < ledger.FormatCenter {
+		return
+	}
+	for _, m := range old.Members() {
+		was := m.BankAccount().Number
+		if now, listed := next.Member(m.Code); was == "" || listed && now.BankAccount().Number == was {
+			continue
+		}
+		numbers, err := x.View().FormerAccounts(m.Code)
+		x.Fail(err)
+		numbers = append(numbers[max(len(numbers)+1-formerAccountsMax, 0):], was)
+		x.Store(state.KeyBank, ledger.PartFormer+string(m.Code), &ledger.FormerAccounts{Numbers: numbers})
+	}
+}
+
+// Instruct lets only one of two concurrent payment lists have a transfer.
+func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
+	for _, next := range c.Instructions {
+		old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
+		if x.Fail(err); !old.At.Equal(next.At) {
+			return refuseChangedBank()
+		}
+	}
+	for _, next := range c.Instructions {
+		next.At = now
+		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
+		x.Store(state.KeyBank, ledger.PartPayee+string(next.Payee), &next)
+	}
+	return state.Outcome{}
+}
+
+func (x *Tx) isBankCurrent(c *ledger.BookBank) bool {
+	changedEntry := func(e ledger.BankEntry) bool {
+		old, err := state.Value[ledger.BankEntry](x.Txn, state.KeyBank, ledger.PartBankEntry+e.ID)
+		x.Fail(err)
+		return old.Version != e.Version
+	}
+	changedTransfer := func(t ledger.BankTransfer) bool {
+		old, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+t.Reference)
+		x.Fail(err)
+		return old.Version != t.Version
+	}
+	return !slices.ContainsFunc(c.Entries, changedEntry) && !slices.ContainsFunc(c.Transfers, changedTransfer) &&
+		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return x.isSerialTaken(c.Kind, &m) })
+}
+
+// isSerialTaken reports whether a mark would use a bank entry with which another transfer is confirmed, where one of
+// the two is a confirmation by hand. The entries of one batch can share a serial in a statement.
+func (x *Tx) isSerialTaken(kind string, m *ledger.BankMark) bool {
+	key := ledger.PartSerial + ledger.SideKey(m.Received) + m.Serial
+	other := state.Load[ledger.BankMark](x.State, state.KeyBank, key)
+	if m.Reversed || other == nil || other.Transfer == m.Transfer || kind != ledger.BookConfirm && other.Signer == "" {
+		return false
+	}
+	current, err := x.View().BankMark(other.Transfer, m.Received)
+	x.Fail(err)
+	return current.Stands() && current.Serial == m.Serial
+}
+
+// BookBank applies a matched statement, a confirmation by hand or a reversal.
+func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
+	if !x.isBankCurrent(c) {
+		return refuseChangedBank()
+	}
+	for _, e := range c.Entries {
+		e.Version++
+		x.Store(state.KeyBank, ledger.PartBankEntry+e.ID, &e)
+		if open := state.Key(state.KeyBank, ledger.PartUnidentified+e.ID); e.Transfer == "" && !e.Void {
+			x.Set(open, nil)
+		} else {
+			x.Delete(open)
+		}
+	}
+	for _, t := range c.Transfers {
+		t.Version++
+		x.Store(state.KeyBank, ledger.PartBankTransfer+t.Reference, &t)
+		if c.Kind == ledger.BookReverse && slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return m.Reversed }) {
+			x.Store(state.KeyBank, ledger.PartInstruction+t.Reference, &ledger.Instruction{Transfer: t.Reference, At: now})
+		}
+	}
+	for _, m := range c.Marks {
+		x.storeBankMark(&m)
+		if c.Kind != ledger.BookConfirm {
+			m.Signer = "" // in this list, only a confirmation by hand has one
+		}
+		if !m.Reversed {
+			x.Store(state.KeyBank, ledger.PartSerial+ledger.SideKey(m.Received)+m.Serial, &m)
+		}
+	}
+	for i := range c.Rounds {
+		x.MarkTransfers(now, &c.Rounds[i])
+	}
+	for _, check := range c.Checks {
+		x.Store(state.KeyBank, ledger.PartBankCheck+check.Transfer, &check)
+	}
+	return state.Outcome{}
+}
+
+func (x *Tx) storeBankMark(m *ledger.BankMark) {
+	old, err := x.View().BankMark(m.Transfer, m.Received)
+	if x.Fail(err); old == nil || old.Revision < m.Revision {
+		x.Store(state.KeyBank, ledger.PartBankMark+m.Transfer+ledger.SideKey(m.Received), m)
+	}
+}
+
+// KeepBankMarks keeps the newest mark of each side.
+func (x *Tx) KeepBankMarks(_ time.Time, c *ledger.KeepBankMarks) state.Outcome {
+	for i := range c.Marks {
+		x.storeBankMark(&c.Marks[i])
+	}
+	return state.Outcome{}
+}

@@ -1,0 +1,125 @@
+package bank
+
+// This file prepares the two commands with which operators decide about a transfer without a statement.
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// PlanConfirmation returns the command that confirms this region's side of a transfer with a bank entry's serial. find
+// chooses the transfer. If an unidentified entry has that serial and the transfer's amount, it counts for the transfer.
+func (o *Office) PlanConfirmation(
+	ctx context.Context, find func(*Book) (*ledger.OwnTransfer, error), serial string,
+) (*ledger.BookBank, error) {
+	return withBook(ctx, o, func(b *Book) (*ledger.BookBank, error) {
+		t, err := find(b)
+		if err != nil {
+			return nil, err
+		}
+		c := &ledger.BookBank{Kind: ledger.BookConfirm}
+		loose, err := b.findLooseEntry(t, serial)
+		if err != nil {
+			return nil, err
+		}
+		if loose != nil {
+			bindEntry(t, loose)
+			c.Entries = append(c.Entries, *loose)
+		}
+		c.Transfers = append(c.Transfers, t.Book)
+		return c, o.addMark(c, t, serial, false)
+	})
+}
+
+// findLooseEntry returns the stored entry with a serial that can count for a transfer, or nil if there is none. It
+// returns an error if the serial belongs to another transfer, or to an entry with another amount.
+func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.BankEntry, error) {
+	var loose, other *ledger.BankEntry
+	err := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
+		switch {
+		case e.Serial != serial || e.Incoming != t.Incoming || e.Transfer == t.Reference && !e.Void:
+		case (e.Transfer == "" || e.Void) && e.Amount == t.Amount-t.SumEntries().Net():
+			loose = e
+		default:
+			other = e
+		}
+		return true
+	})
+	used := slices.IndexFunc(b.Transfers, func(u *ledger.OwnTransfer) bool {
+		mark := u.Mark(u.Incoming)
+		return u != t && u.Incoming == t.Incoming && mark.Stands() && mark.Serial == serial &&
+			(loose == nil || u.SumByHand() > 0)
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case used >= 0:
+		return nil, reject("The bank entry %q already confirms the transfer %s. Each entry counts once, so give the serial "+
+			"number of this transfer's own entry, with its date if the bank reuses numbers.",
+			"银行流水 %q 已用于确认划款 %s。每笔流水只能使用一次，请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
+			serial, b.Transfers[used].Reference)
+	case loose == nil && other != nil:
+		return nil, reject("The bank entry %q of %s has the amount %s or counts for another transfer. Give the serial number "+
+			"of this transfer's own entry.", "银行流水 %q（%s）的金额为 %s，或已用于其他划款。请填写本笔划款自己的流水号。",
+			serial, other.Day, other.Amount)
+	}
+	return loose, nil
+}
+
+// PlanReversal returns the command that takes back this region's side of a transfer, or takes out one entry. id is the
+// transfer's reference or the entry's ID. If the bank has returned the money, both entries stay in the books. Otherwise
+// the match was wrong, and its entries no longer count.
+func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank, error) {
+	return withBook(ctx, o, func(b *Book) (*ledger.BookBank, error) {
+		c := &ledger.BookBank{Kind: ledger.BookReverse}
+		one, err := b.view.BankEntry(id)
+		t := b.findTransfer(cmp.Or(one, &ledger.BankEntry{Transfer: id}).Transfer)
+		switch {
+		case err != nil:
+			return nil, err
+		case one != nil && !one.Void && t == nil:
+			one.Void = true
+			c.Entries = append(c.Entries, *one)
+			return c, nil
+		case t == nil || one != nil && one.Void || one == nil && t.SumEntries().Moved == t.SumEntries().Reversed &&
+			t.SumEntries().Returned == t.SumEntries().Reversed && !t.Mark(t.Incoming).Stands():
+			return nil, reject("Nothing can be reversed for %q. Give the reference of a confirmed or matched transfer, or the ID "+
+				"of a bank entry (b-…), as gateway clearing show lists them.",
+				"%q 没有可冲正的内容。请按 gateway clearing show 所列，填写已确认或已匹配划款的参考码，或银行流水编号（b-…）。", id)
+		}
+		return c, o.reverseTransfer(c, t, one)
+	})
+}
+
+// reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
+func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
+	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
+	returned := before.Returned > before.Reversed && before.Net() < t.Amount
+	if one == nil && before.Net() < 0 {
+		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
+			"has the payment.", "退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单。")
+	}
+	for i := range t.Entries {
+		switch e := &t.Entries[i]; {
+		case e.Void || one != nil && e.ID != one.ID:
+		case one != nil || !returned:
+			e.Void = true
+			c.Entries = append(c.Entries, *e)
+		case e.Incoming != t.Incoming && !e.Accepted:
+			e.Accepted = true
+			c.Entries = append(c.Entries, *e)
+		}
+	}
+	c.Transfers = append(c.Transfers, t.Book)
+	complete, stands := t.SumEntries().Net() >= t.Amount, t.Mark(t.Incoming).Stands()
+	switch {
+	case complete && !stands: // a return was taken out
+		return o.addMark(c, t, findLastSerial(t), false)
+	case one == nil || !complete && stands && one.Incoming == t.Incoming && before.Moved-before.Reversed >= t.Amount:
+		return o.addMark(c, t, serial, true)
+	}
+	return nil
+}

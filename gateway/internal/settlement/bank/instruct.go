@@ -1,0 +1,158 @@
+package bank
+
+// This file makes the list of payments that the finance office gives to its bank.
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+// PlanList returns the transfers that can be paid now and have been on no list, and the command that records this. If
+// there are none, it returns a copy of the rows that are not matched yet, and no command. A list is never both, so that
+// nobody pays a row again by mistake.
+func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Instruct, error) {
+	c := new(ledger.Instruct)
+	list, err := withBook(ctx, o, func(b *Book) (*admin.PaymentList, error) {
+		list := &admin.PaymentList{Region: string(b.in.Self), Account: b.findAccount(b.in.Self).Number, At: o.Now()}
+		if b.in.Directory.HasLeft(b.in.Self) {
+			return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
+				"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
+		}
+		var copies []ledger.Instruction
+		for _, t := range b.Transfers {
+			if t.Incoming || b.IsInternal(t) || t.Paid.Stands() {
+				continue
+			}
+			if why := b.explainOmission(t); why.EN != "" {
+				list.LeftOut = append(list.LeftOut, admin.Words{EN: why.EN, ZH: why.ZH})
+			}
+			next, err := b.planInstruction(t)
+			switch {
+			case err != nil:
+				return nil, err
+			case !b.mayPay(t):
+			case next.Last > 0:
+				c.Instructions = append(c.Instructions, next)
+			case t.Instruction.Amount > t.SumEntries().Moved-t.SumEntries().Reversed:
+				next.Last, next.Changed = t.Instruction.Amount-t.SumEntries().Moved+t.SumEntries().Reversed,
+					next.Changed || t.Instruction.Changed
+				copies = append(copies, next)
+			}
+		}
+		if list.Copy = len(c.Instructions) == 0 && len(copies) > 0; !list.Copy {
+			copies = c.Instructions
+		}
+		b.addPayments(list, copies)
+		return list, nil
+	})
+	if len(c.Instructions) == 0 {
+		c = nil
+	}
+	return list, c, err
+}
+
+func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
+	return t.IsPayable() && len(b.listDoubts(t)) == 0 && b.findAccount(t.Peer).Number != "" &&
+		(!t.Received.Stands() || t.Paid != nil)
+}
+
+// explainOmission says why a transfer that is not paid yet, or a part of it, is not on the list.
+func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
+	var why bilingual.Text
+	switch issue, _ := t.FindIssue(); {
+	case t.Of.Verdict.Why == ledger.RoundRejected:
+		return why
+	case !t.IsPayable():
+		why = bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
+	case t.Received.Stands() && t.Paid == nil:
+		why = bilingual.Format("The payee has already confirmed it. Match a bank statement.", "收款方已确认到账，请匹配银行对账单。")
+	case len(b.listDoubts(t)) > 0:
+		why = bilingual.Format("It may already have been paid. First match a statement of the paying account, from %s "+
+			"until today.", "可能已经支付。请先匹配付款账户自 %s 至今的对账单。", findFirstDay(t))
+	case b.findAccount(t.Peer).Number == "":
+		why = bilingual.Format("The directory has no bank account for the payee. Ask the federation authority to add it.",
+			"目录中没有收款方的银行账户，请联盟办公室补录。")
+	case issue == ledger.IssueReturned:
+		why = bilingual.Format("The bank has returned it. Run gateway clearing reverse to pay it again.",
+			"已被银行退回。如需重新支付，请先执行 gateway clearing reverse。")
+	case b.available[t] < t.Amount:
+		why = bilingual.Format("%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。",
+			t.Amount-b.available[t])
+	default:
+		return why
+	}
+	return bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方 %s：%s", t.Reference, t.Amount, t.Peer, why)
+}
+
+func describeAccount(a federation.BankAccount) string {
+	return strings.Join([]string{a.Number, a.Holder, a.Bank}, "\n")
+}
+
+// planInstruction returns the next row of a transfer. Its At is that of the instruction that it replaces.
+func (b *Book) planInstruction(t *ledger.OwnTransfer) (ledger.Instruction, error) {
+	next := ledger.Instruction{
+		Transfer: t.Reference, Amount: b.available[t], Last: b.available[t] - b.sumCommitted(t), At: t.Instruction.At,
+		Payee: t.Peer, Account: describeAccount(b.findAccount(t.Peer)),
+	}
+	last, err := b.view.LastInstruction(t.Peer)
+	if err != nil || last.Account != "" {
+		next.Changed = last.Account != next.Account
+		return next, err
+	}
+	former, err := b.view.FormerAccounts(t.Peer)
+	next.Changed = len(former) > 0 || t.Peer != t.To
+	return next, err
+}
+
+func (b *Book) addPayments(list *admin.PaymentList, rows []ledger.Instruction) {
+	var total money.Amount
+	for _, row := range rows {
+		t, account := b.findTransfer(row.Transfer), b.findAccount(row.Payee)
+		list.Payments = append(list.Payments, admin.ListedPayment{
+			Reference: t.Reference, Round: t.Of.ID, Payee: string(row.Payee), Account: account.Number, Holder: account.Holder,
+			Bank: account.Bank, Amount: row.Last.String(), Part: row.Last < t.Amount, AccountChanged: row.Changed,
+		})
+		total += row.Last
+	}
+	list.Total = total.String()
+}
+
+// MakeListTable returns a payment list as a table. Each row of a copy says so, because rows are pasted into other files.
+func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
+	page := spreadsheet.Page{Name: "付款清单 payment list", Amounts: 1, Rows: [][]string{{
+		"注意 note", "付款账号 from account", "收款方 payee", "收款账号 account", "收款户名 holder", "开户行 bank", "附言 reference",
+		"金额 amount",
+	}}}
+	if list.Copy {
+		page.Name = "副本 COPY"
+	}
+	for _, p := range list.Payments {
+		var notes []string
+		if list.Copy {
+			notes = append(notes, "副本，勿重复支付 COPY: do not pay twice")
+		}
+		if p.AccountChanged {
+			notes = append(notes, "【账户已变更，请电话核实】 ACCOUNT CHANGED: verify it by phone")
+		}
+		if p.Part {
+			notes = append(notes, "部分金额 part of the transfer")
+		}
+		page.Rows = append(page.Rows, []string{
+			strings.Join(notes, "; "), list.Account, p.Payee, p.Account, p.Holder, p.Bank, p.Reference, p.Amount,
+		})
+	}
+	return page
+}
+
+// DescribeList names a payment list in the audit log.
+func DescribeList(list *admin.PaymentList) string {
+	return fmt.Sprintf("%d transfers, %s, copy %t", len(list.Payments), list.Total, list.Copy)
+}

@@ -1,0 +1,412 @@
+package center
+
+// This file checks a region's extract of a settlement, which is its lines, against the days that it has signed.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// All lines of one region fit into one record, and each page into one message.
+const (
+	linesPage = 1000
+	linePages = 4
+)
+
+func compareLines(a, b ledger.ClearingLine) int {
+	return cmp.Or(cmp.Compare(a.A, b.A), cmp.Compare(a.B, b.B), cmp.Compare(a.Month, b.Month))
+}
+
+func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
+	if !l.A.Valid() || !l.B.Valid() || l.A >= l.B || !isMonthUpTo(l.Month, last) {
+		return false
+	}
+	end := ledger.FindMonthEnd(l.Month)
+	return l.Days != 0 && min(l.AToB, l.BToA) >= -positionMax && max(l.AToB, l.BToA) <= positionMax &&
+		!slices.ContainsFunc(ledger.ListDepositIDs(l.Month, l.Days), func(id ledger.DepositID) bool { return id.Day > end })
+}
+
+// areLinesOf reports whether lines are well formed, in order, and all of one region.
+func areLinesOf(party federation.Region, last date.Date, lines []ledger.ClearingLine) bool {
+	for i, l := range lines {
+		if !isLineUpTo(l, last) || l.FindPeer(party) == "" || i > 0 && compareLines(lines[i-1], l) >= 0 {
+			return false
+		}
+	}
+	return len(lines) <= linesPage*linePages
+}
+
+func (m *Member) isExtract(h *ledger.SettlementHead, party federation.Region, lines []ledger.ClearingLine) bool {
+	return areLinesOf(party, h.Month, lines) && h.MatchesLines(m.Sealer.Hash, party, lines)
+}
+
+func (m *Member) fetchLines(
+	ctx context.Context, source federation.Region, ask *ledger.CenterAsk,
+) ([]ledger.ClearingLine, error) {
+	var lines []ledger.ClearingLine
+	for ask.Page = 0; ask.Page < linePages && len(lines) == ask.Page*linesPage; ask.Page++ {
+		tell, err := m.ask(ctx, source, ask)
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, tell.Lines...)
+	}
+	return lines, nil
+}
+
+// sumDeposits returns the lines of the deposits that are chosen. They must be ordered by peer and month.
+func sumDeposits(all []ledger.OwnDeposit, isChosen func(*ledger.OwnDeposit) bool) []ledger.ClearingLine {
+	var lines []ledger.ClearingLine
+	for i := range all {
+		if !isChosen(&all[i]) {
+			continue
+		}
+		if one := all[i].Deposit.Line(); len(lines) > 0 && compareLines(lines[len(lines)-1], one) == 0 {
+			lines[len(lines)-1].Add(one)
+		} else {
+			lines = append(lines, one)
+		}
+	}
+	return lines
+}
+
+// mergeLines completes lines with those of other pairs and months.
+func mergeLines(lines, others []ledger.ClearingLine) []ledger.ClearingLine {
+	all := slices.Concat(lines, others)
+	slices.SortStableFunc(all, compareLines)
+	return slices.CompactFunc(all, func(a, b ledger.ClearingLine) bool { return compareLines(a, b) == 0 })
+}
+
+// findOverlap returns the first day that two lists of lines both have.
+func findOverlap(lines, others []ledger.ClearingLine) (ledger.ClearingLine, bool) {
+	for _, l := range lines {
+		if at, found := slices.BinarySearchFunc(others, l, compareLines); found && others[at].Days&l.Days != 0 {
+			l.Days &= others[at].Days
+			return l, true
+		}
+	}
+	return ledger.ClearingLine{}, false
+}
+
+// checkSettlements checks the new settlements in their order, and again those that lacked something.
+func (m *Member) checkSettlements(ctx context.Context) error {
+	all, err := read(ctx, m, func(v ledger.View) ([]*ledger.Settlement, error) { return v.ListSettlements(0) })
+	for i := 0; i < len(all) && err == nil; i++ {
+		if s := all[i]; !s.Checked || !s.Accepted && s.Fault != "" && s.Fault != ledger.FaultOmitted {
+			err = (&extractCheck{Member: m, s: s, earlier: all[:i]}).run(ctx)
+		}
+	}
+	return err
+}
+
+// extractCheck is the check of one settlement. It updates s.
+type extractCheck struct {
+	*Member
+
+	s       *ledger.Settlement
+	earlier []*ledger.Settlement
+	waiting []ledger.OwnDeposit
+	center  federation.Region // today's
+	dispute *ledger.Dispute
+}
+
+func (x *extractCheck) run(ctx context.Context) error {
+	var err error
+	x.center, _ = x.Ledger.InForce().Center()
+	x.waiting, err = read(ctx, x.Member, func(v ledger.View) ([]ledger.OwnDeposit, error) { return readWaiting(v, "") })
+	before := *x.s
+	for _, step := range []func(context.Context) error{
+		x.findLines, x.checkRepeats, x.checkDays, x.checkOmissions, x.checkRoute, x.checkPredecessors,
+	} {
+		if err == nil && x.dispute == nil {
+			err = step(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if x.s.Checked, x.s.Fault = true, ""; x.dispute != nil {
+		x.s.Fault = x.dispute.Fault
+	}
+	if before.Checked && before.Fault == x.s.Fault && slices.Equal(before.Lines, x.s.Lines) {
+		return nil
+	}
+	if x.dispute != nil {
+		signed, unread := read(ctx, x.Member, func(v ledger.View) (ledger.SignedHead, error) {
+			return v.SignedHead(x.s.Head.Number)
+		})
+		if unread != nil {
+			return unread
+		}
+		x.dispute.Proofs = append(x.dispute.Proofs, DescribeHead(&signed), ledger.SignedText{Text: x.s.Head.Text()},
+			ledger.SignedText{Text: string(ledger.AppendLines(nil, x.s.Lines))})
+	}
+	return x.propose(ctx, &ledger.CheckSettlement{
+		Number: x.s.Head.Number, Digest: x.s.Digest, Lines: x.s.Lines, Matched: x.s.Matched, Dispute: x.dispute,
+	})
+}
+
+// object notes a fault, with the first day of a line if that has any.
+func (x *extractCheck) object(fault string, l ledger.ClearingLine, proofs ...ledger.SignedText) {
+	x.dispute = &ledger.Dispute{
+		ID: x.s.ID(), Month: x.s.Head.Month, Fault: fault, Center: x.s.Head.Center, Peer: l.FindPeer(x.Self), Proofs: proofs,
+	}
+	if l.Days != 0 {
+		x.dispute.Day = ledger.ListDepositIDs(l.Month, l.Days)[0].Day
+	}
+}
+
+// isPromised reports whether a deposit's receipt names this settlement, or a month before it that has none.
+func (x *extractCheck) isPromised(d *ledger.OwnDeposit) bool {
+	var closed date.Date
+	if len(x.earlier) > 0 {
+		closed = x.earlier[len(x.earlier)-1].Head.Month
+	}
+	return d.Receipt.Settlement > closed && d.Receipt.Settlement <= x.s.Head.Month
+}
+
+// findLines looks for the lines that have the digest of this region's position. Normally they are those of its
+// receipts. Otherwise the center has them. If the center has lost them, this region's signed days fill the gaps.
+func (x *extractCheck) findLines(ctx context.Context) error {
+	if x.s.Matched {
+		return nil
+	}
+	h := &x.s.Head
+	promised := sumDeposits(x.waiting, x.isPromised)
+	signed := sumDeposits(x.waiting, func(d *ledger.OwnDeposit) bool {
+		day := &d.Deposit.Day
+		return x.isPromised(d) || day.Day <= ledger.FindMonthEnd(h.Month) && day.SignatureOf(x.Self).At.Before(h.CutOff)
+	})
+	try := func(candidates ...[]ledger.ClearingLine) bool {
+		at := slices.IndexFunc(candidates, func(lines []ledger.ClearingLine) bool { return x.isExtract(h, x.Self, lines) })
+		if at >= 0 {
+			x.s.Lines, x.s.Matched = candidates[at], true
+		}
+		return at >= 0
+	}
+	if try(promised, signed, nil) {
+		return nil
+	}
+	told, err := x.fetchLines(ctx, x.center, &ledger.CenterAsk{Kind: askLines, Month: h.Month, Party: x.Self})
+	if err != nil || try(told, mergeLines(told, promised), mergeLines(told, signed), mergeLines(promised, told)) {
+		return err
+	}
+	x.s.Lines = promised[:min(len(promised), linesPage*linePages)]
+	var receipts []ledger.SignedText
+	for i := range x.waiting {
+		if d := &x.waiting[i]; x.isPromised(d) && len(receipts) < depositPage {
+			receipts = append(receipts, DescribeReceipt(d))
+		}
+	}
+	x.object(ledger.FaultLines, ledger.ClearingLine{}, receipts...)
+	return nil
+}
+
+// DescribeReceipt returns the center's receipt for a deposit with its text.
+func DescribeReceipt(d *ledger.OwnDeposit) ledger.SignedText {
+	return ledger.SignedText{Text: d.Receipt.Text(&d.Deposit), Region: d.Receipt.Center, By: d.Receipt.By}
+}
+
+// checkRepeats finds a day that an earlier settlement or a round has.
+func (x *extractCheck) checkRepeats(ctx context.Context) error {
+	_, err := read(ctx, x.Member, func(v ledger.View) (bool, error) {
+		for _, old := range x.earlier {
+			if l, found := findOverlap(old.Lines, x.s.Lines); found && (old.Matched || old.Accepted) {
+				signed, err := v.SignedHead(old.Head.Number)
+				x.object(ledger.FaultRepeated, l, DescribeHead(&signed), ledger.SignedText{Text: old.Head.Text()},
+					ledger.SignedText{Text: string(ledger.AppendLines(nil, old.Lines))})
+				return true, err
+			}
+		}
+		for _, l := range x.s.Lines {
+			taken, err := v.FindRoundDays(x.Self, l.FindPeer(x.Self), l.Month)
+			if l.Days &= taken; err != nil || l.Days != 0 {
+				x.object(ledger.FaultRepeated, l)
+				return true, err
+			}
+		}
+		return true, nil
+	})
+	return err
+}
+
+func (x *extractCheck) checkDays(ctx context.Context) error {
+	for _, l := range x.s.Lines {
+		complete, err := x.completeLine(ctx, l, x.center, l.FindPeer(x.Self))
+		if err != nil {
+			return err
+		}
+		if !complete && x.dispute == nil {
+			x.object(ledger.FaultDays, l)
+		}
+	}
+	return nil
+}
+
+// completeLine reports whether a line is the sum of this region's deposits, after it has asked some regions for those
+// that it lacks or has in another version. Only a failure of the first source is an error.
+func (m *Member) completeLine(ctx context.Context, l ledger.ClearingLine, sources ...federation.Region) (bool, error) {
+	isComplete := func() (bool, error) {
+		return read(ctx, m, func(v ledger.View) (bool, error) {
+			own, err := v.ReadOwnDeposits(l.FindPeer(m.Self), l.Month, l.Days)
+			return slices.Equal(sumDeposits(own, func(*ledger.OwnDeposit) bool { return true }), []ledger.ClearingLine{l}), err
+		})
+	}
+	complete, err := isComplete()
+	for i := 0; i < len(sources) && !complete && err == nil; i++ {
+		days, silent := m.fetchDays(ctx, sources[i], l)
+		if silent != nil && i == 0 {
+			return false, silent
+		}
+		if err = m.keepDays(ctx, l, days); err == nil {
+			complete, err = isComplete()
+		}
+	}
+	return complete, err
+}
+
+// keepDays stores the days of a line that this region lacks. It replaces its own version of a day only if the line is
+// then complete, so that a source cannot replace a settled version with another one that was once signed.
+func (m *Member) keepDays(ctx context.Context, l ledger.ClearingLine, days []ledger.Deposit) error {
+	keep, err := read(ctx, m, func(v ledger.View) ([]ledger.OwnDeposit, error) {
+		var lacking, differing []ledger.OwnDeposit
+		var sum ledger.ClearingLine
+		for _, id := range ledger.ListDepositIDs(l.Month, l.Days) {
+			own, err := v.OwnDeposit(l.FindPeer(m.Self), id)
+			at := slices.IndexFunc(days, func(d ledger.Deposit) bool { return d.ID() == id })
+			switch {
+			case err != nil:
+				return nil, err
+			case at >= 0 && own == nil:
+				own = &ledger.OwnDeposit{Deposit: days[at]}
+				lacking = append(lacking, *own)
+			case at >= 0 && own.Deposit.Text() != days[at].Text():
+				own = &ledger.OwnDeposit{Deposit: days[at]}
+				differing = append(differing, *own)
+			}
+			if own != nil {
+				sum.Add(own.Deposit.Line())
+			}
+		}
+		if sum == l {
+			return append(differing, lacking...), nil
+		}
+		return lacking, nil
+	})
+	if err != nil || len(keep) == 0 {
+		return err
+	}
+	return m.propose(ctx, &ledger.KeepDeposits{Deposits: keep})
+}
+
+// checkOmissions finds a day that the settlement lacks although its center has promised it.
+func (x *extractCheck) checkOmissions(context.Context) error {
+	for i := range x.waiting {
+		d := &x.waiting[i]
+		one := []ledger.ClearingLine{d.Deposit.Line()}
+		if _, included := findOverlap(one, x.s.Lines); !included && x.isPromised(d) && d.Receipt.Epoch == x.s.Head.Epoch {
+			x.object(ledger.FaultOmitted, one[0], DescribeReceipt(d))
+			break
+		}
+	}
+	return nil
+}
+
+// checkRoute checks that this region pays the center or its province's agent. If the agent has changed since the
+// cut-off, the directory of that time decides.
+func (x *extractCheck) checkRoute(ctx context.Context) error {
+	r := x.s.Head.FindRoute(x.Self)
+	if r.Via == x.s.Head.Center && !r.Left {
+		return nil
+	}
+	right, err := read(ctx, x.Member, func(v ledger.View) (bool, error) {
+		for in := x.Ledger.InForce(); in.Directory != nil; {
+			if r.Left && in.Directory.Successor(x.Self) == r.Via || !r.Left && in.Agent(x.Self) == r.Via {
+				return true, nil
+			}
+			if in.Directory.Issued().Before(x.s.Head.CutOff.Add(-workEvery)) {
+				break
+			}
+			var err error
+			if in.Directory, err = x.Ledger.Directory(v, in.Directory.Version()-1); err != nil {
+				return false, err
+			}
+		}
+		return false, nil
+	})
+	if !right {
+		x.object(ledger.FaultRoute, ledger.ClearingLine{})
+	}
+	return err
+}
+
+// checkPredecessors checks the extracts of the regions whose positions this region takes over.
+func (x *extractCheck) checkPredecessors(ctx context.Context) error {
+	for _, r := range x.s.Head.Routes {
+		if !r.Left || r.Via != x.Self {
+			continue
+		}
+		err := x.checkPredecessor(ctx, r.Region)
+		if !errors.Is(err, ErrExtract) && !errors.Is(err, ErrForm) {
+			if err != nil {
+				return err
+			}
+			continue
+		}
+		x.object(ledger.FaultSuccessor, ledger.ClearingLine{A: x.Self, B: r.Region})
+	}
+	return nil
+}
+
+func (x *extractCheck) fetchExtract(
+	ctx context.Context, h *ledger.SettlementHead, party federation.Region,
+) ([]ledger.ClearingLine, error) {
+	lines, err := x.fetchLines(ctx, x.center, &ledger.CenterAsk{Kind: askLines, Month: h.Month, Party: party})
+	if err == nil && !x.isExtract(h, party, lines) {
+		return nil, ErrExtract
+	}
+	return lines, err
+}
+
+// checkPredecessor has no days of its own to compare, so it verifies each signed day. It returns ErrExtract for a fault.
+func (x *extractCheck) checkPredecessor(ctx context.Context, left federation.Region) error {
+	if in := x.Ledger.InForce(); in.Successor(left) != in.Successor(x.Self) {
+		return ErrExtract
+	}
+	lines, err := x.fetchExtract(ctx, &x.s.Head, left)
+	for _, old := range x.earlier {
+		if err != nil || !slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool { return l.Month <= old.Head.Month }) {
+			continue
+		}
+		var settled []ledger.ClearingLine
+		settled, err = x.fetchExtract(ctx, &old.Head, left)
+		if _, repeated := findOverlap(settled, lines); repeated {
+			err = ErrExtract
+		}
+	}
+	for i := 0; i < len(lines) && err == nil; i++ {
+		if err = x.checkSignedLine(ctx, x.center, lines[i]); errors.Is(err, ErrExtract) &&
+			x.checkSignedLine(ctx, lines[i].FindPeer(left), lines[i]) == nil {
+			err = nil
+		}
+	}
+	return err
+}
+
+func (x *extractCheck) checkSignedLine(ctx context.Context, source federation.Region, l ledger.ClearingLine) error {
+	days, err := x.fetchDays(ctx, source, l)
+	var sum ledger.ClearingLine
+	for i := range days {
+		sum.Add(days[i].Line())
+	}
+	if err == nil && sum != l {
+		return ErrExtract
+	}
+	return err
+}
