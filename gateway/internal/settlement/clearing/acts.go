@@ -89,7 +89,7 @@ func (c *Clearer) PlanCloseOut(ctx context.Context, peer federation.Region) (*le
 		return nil, err
 	}
 	r.Lines = slices.DeleteFunc(due, func(l ledger.ClearingLine) bool { return l.FindPeer(c.Self) != peer })
-	if len(r.Lines) == 0 || slices.Contains(c.listPeers(), peer) {
+	if len(r.Lines) == 0 || slices.Contains(c.listPeers(), peer) && !c.Ledger.InForce().IsClosed(peer) {
 		return nil, ErrCloseOut
 	}
 	r.Transfers, r.Fewest = PlanTransfers(r.Lines)

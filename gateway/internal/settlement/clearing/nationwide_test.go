@@ -13,6 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 )
 

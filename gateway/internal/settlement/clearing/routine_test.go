@@ -152,6 +152,8 @@ func TestMergedRegionCanBeCleared(t *testing.T) {
 		passTime(20 * 24 * time.Hour)
 		w.runLeaders(time.Hour, five[:4]...)
 		wantLeftOut(w.t, w.clearNow(fuzhou), chengdu, clearing.ErrSilent)
+		_, err := w.regions[fuzhou].PlanCloseOut(w.t.Context(), chengdu) // it needs no successor
+		w.must(err)
 		w.nameSuccessor()
 		if absent, s := w.clearNow(fuzhou), w.readStatement(fuzhou); len(absent) > 0 || len(s.Uncleared) != 1 {
 			w.t.Fatalf("the run fails with %v, and the statement has %+v", absent, s.Uncleared)

@@ -91,9 +91,9 @@ var errorWords = map[Error][2]string{
 		"请指定 gateway clearing show 中列为“不得付款”的批次。",
 	},
 	ErrCloseOut: {
-		"Specify a region that has left or whose pair was removed from the directory, and that has signed but uncleared " +
+		"Specify a region that is closed or whose pair was removed from the directory, and that has signed but uncleared " +
 			"days in past months.",
-		"请指定已退出或开通对已从目录移除、且以往月份尚有已关账未清算业务日的统筹区。",
+		"请指定已关闭或开通对已从目录移除、且以往月份尚有已关账未清算业务日的统筹区。",
 	},
 	ErrItem: {
 		"Specify the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled " +
