@@ -227,7 +227,9 @@ func (v View) readOwnTransfer(t *OwnTransfer, marks []TransferMark) error {
 		if e == nil {
 			return cmp.Or(err, errors.Join(errs[:]...))
 		}
-		t.Entries = append(t.Entries, *e)
+		if e.Transfer == t.Reference { // operators can give an entry to another transfer after they have taken it out
+			t.Entries = append(t.Entries, *e)
+		}
 	}
 	return errors.Join(errs[:]...)
 }

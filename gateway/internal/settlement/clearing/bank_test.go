@@ -264,6 +264,20 @@ func TestBankEntryConfirmsOneTransfer(t *testing.T) {
 	})
 }
 
+// TestReassignedEntryCountsOnce: operators take an entry out of one transfer, and confirm another one with it.
+func TestReassignedEntryCountsOnce(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(beijing, beijing, entry("1", fuzhou, 400_00, reference)))
+		w.reverse(beijing, reference)
+		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, xiamen).Round, xiamen, 400_00, "1")
+		w.must(err)
+		w.put(beijing, c)
+		w.wantState(beijing, xiamen, "confirmed 400.00")
+		w.wantState(beijing, fuzhou, "due 0.00")
+	})
+}
+
 // TestRestoredPayerListsNothingTwice: the restore loses the payment list, and the payee knows nothing yet.
 func TestRestoredPayerListsNothingTwice(t *testing.T) {
 	t.Parallel()
