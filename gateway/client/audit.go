@@ -7,8 +7,9 @@ import "time"
 // accounts, grants and payments are named by their ids. Amounts are whole fen (1/100 yuan), times UTC.
 //
 // Lines come in this order: rules, accounts, grants, movements (per account, in the order of their
-// numbers), holds, payments, bills, refunds, days with their entries, rounds, uncleared amounts,
-// alarms, recoveries, and one end. Days are written as 2026-12-31, in Beijing time.
+// numbers), holds, payments, bills, refunds, days with their entries, rounds and settlements, transfers,
+// unidentified bank entries, balances, uncleared amounts, alarms, recoveries, and one end.
+// Days are written as 2026-12-31, in Beijing time.
 
 // AuditLine is one line; exactly one field is set.
 type AuditLine struct {
@@ -29,6 +30,10 @@ type AuditLine struct {
 	Alarm     *AuditAlarm     `json:"alarm,omitempty"`
 	Recovery  *AuditRecovery  `json:"recovery,omitempty"`
 	Inherited *AuditInherited `json:"inherited,omitempty"`
+
+	Transfer     *AuditTransfer  `json:"transfer,omitempty"`
+	Unidentified *AuditBankEntry `json:"unidentified,omitempty"`
+	Balance      *AuditBalance   `json:"balance,omitempty"`
 }
 
 // AuditAccount is a personal account, as the gateway's record and the core system have it.
@@ -233,68 +238,14 @@ type AuditInherited struct {
 	InDoubt   bool      `json:"in_doubt"` // the home may have executed the refund too
 }
 
-// AuditDay is a business day with another region. Entries, Totals, Digest and Chain are what both regions signed, and
-// are empty before that.
-type AuditDay struct {
-	Peer    string      `json:"peer"`
-	Day     string      `json:"day"`
-	Signed  bool        `json:"signed"`
-	Entries int         `json:"entries"`
-	Totals  AuditTotals `json:"totals"`
-	Digest  string      `json:"digest,omitempty"` // the sum of the entries' hashes
-	Chain   string      `json:"chain,omitempty"`  // their hash chain; release 0.2.0 signed days without it
-}
-
-// AuditTotals is what this region owes a peer and what the peer owes it: captures less refunds.
-type AuditTotals struct {
-	Payable    int64 `json:"payable"`
-	Receivable int64 `json:"receivable"`
-}
-
-// AuditDayEntry is a capture or a refund as it counts in a day with another region.
-type AuditDayEntry struct {
-	Peer   string `json:"peer"`
-	Day    string `json:"day"`
-	Of     string `json:"of"`     // the day to which it belongs; earlier than Day for a correction
-	ID     string `json:"id"`     // of the hold; for a refund followed by / and the refund's number
-	Origin string `json:"origin"` // region of the payment, to which the payer's home owes the amount
-	Amount int64  `json:"amount"` // negative for a refund
-}
-
-// AuditRound is this region's part of a clearing round.
-type AuditRound struct {
-	ID      string `json:"id"`
-	Payable bool   `json:"payable"` // false if the statement says "do not pay"
-	// Disputed marks a round that is not payable but keeps its days out of other rounds until operators decide.
-	Disputed bool             `json:"disputed,omitempty"`
-	Lines    []AuditRoundLine `json:"lines"`
-	// Transfers sums the bank transfers that the round asks this region to send, and to expect.
-	Transfers AuditTotals `json:"transfers"`
-	// UnconfirmedSince is the time of a round that lacks confirmations. Such a round is also marked as Disputed.
-	UnconfirmedSince time.Time `json:"unconfirmed_since,omitzero"`
-}
-
-// AuditRoundLine is what a round clears with one peer for days of one month.
-type AuditRoundLine struct {
-	Peer   string      `json:"peer"`
-	Month  string      `json:"month"` // as 2026-12
-	Days   []string    `json:"days"`
-	Totals AuditTotals `json:"totals"`
-}
-
-// AuditUncleared is what the clearing statement lists as uncleared with a peer.
-type AuditUncleared struct {
-	Peer   string      `json:"peer"`
-	Totals AuditTotals `json:"totals"` // of signed days
-	Days   []string    `json:"days"`   // past days that are open or disputed
-}
-
 // AuditAlarm is a money alarm.
 type AuditAlarm struct {
 	What string `json:"what"`
 	ID   string `json:"id"`
 	Peer string `json:"peer,omitempty"`
 	Open bool   `json:"open"` // false once an operator has resolved it
+	// Cleared marks an alarm that the gateway has resolved itself, because its cause was over.
+	Cleared bool `json:"cleared,omitempty"`
 }
 
 // AuditRecovery is the interval that a restore may have lost. Changes from that interval exist only if a peer or the
@@ -318,4 +269,7 @@ type AuditEnd struct {
 	// Complete is false if refunds, days, rounds or alarms are missing: the node runs release 0.2.0 or older, or its
 	// region has not finished the upgrade from such a release.
 	Complete bool `json:"complete,omitempty"`
+	// BalanceMonth is the month of the balances, as 2026-12. It is empty if transfers and balances are missing: the node
+	// runs release 0.3.0 or older, or its region has not finished the upgrade from such a release.
+	BalanceMonth string `json:"balance_month,omitempty"`
 }

@@ -12,8 +12,8 @@
 //   - I-7: No limit was ever exceeded. The check replays the history of each account and grant.
 //   - I-8: Every final response in the journal is still true, and no request took money twice.
 //   - I-9: The core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts.
-//   - I-10: Money between regions is in one signed day and one payable round, or is listed as uncleared with an alarm
-//     event.
+//   - I-10: Money between regions is in one signed day and one payable settlement or round, or is listed as uncleared
+//     with an alarm event. Each bank entry counts once, and a transfer that differs from its entries has an alarm event.
 //   - I-11: For each wallet, top-ups = left + held + spent + returned.
 //
 // A restored region reports the time interval that it may have lost. I-8 then exempts the responses from that interval,
@@ -185,6 +185,9 @@ type Federation struct {
 	Cores map[string]func(ctx context.Context) (*CoreBook, error)
 	// Journal is the path of the platforms' journal. Without the file, I-8 only checks that no request took money twice.
 	Journal string
+	// Bank lists the payments that the bank has executed between the regions. Without it, I-10 believes the regions'
+	// bank entries.
+	Bank func() []BankPayment
 	// Started is when the nodes were started. I-10 gives them CatchUpTime to clear what became due while they were down.
 	Started time.Time
 	// OldNodesUntil is set if a lost region's old nodes may have placed holds after its recovery began. It is when that
@@ -306,7 +309,7 @@ func (p *checkRun) readRegion(ctx context.Context, region Region) error {
 		}
 		return nil
 	}
-	p.regions[region.Code] = b.clearing
+	p.regions[region.Code], b.clearing.bank.month = b.clearing, b.end.BalanceMonth
 	if b.clearing.complete = b.end.Complete; !b.end.Complete {
 		p.report.Incomplete = append(p.report.Incomplete, region.Code)
 	}

@@ -1,6 +1,6 @@
 package check
 
-// This file follows the money between regions from the payer's account into days and clearing rounds (I-10).
+// This file follows the money between regions from the payer's account into days, rounds and settlements (I-10).
 
 import (
 	"encoding/hex"
@@ -37,6 +37,9 @@ type dayBooks struct {
 	chain   [32]byte           // of its entries
 	round   string             // the payable round that has it
 	dispute string             // the disputed round that has it
+
+	corrected         string // the payable settlement that has its correction
+	correctionStopped bool   // a disputed settlement has its correction
 }
 
 // regionClearing has a region's days, rounds and alarms. They are few, so they stay in memory.
@@ -49,6 +52,10 @@ type regionClearing struct {
 	uncleared map[string]client.AuditUncleared // by peer
 	alarmed   map[string]bool                  // what has an alarm, open or resolved: payments, holds, rounds
 	warned    map[string]bool                  // peer/month, peer/day or a round, if it has an open alarm
+	// raised has each alarm that is open or that an operator has resolved, by its kind and ID.
+	raised map[[2]string]bool
+
+	bank regionBank
 
 	lost      []client.AuditRecovery
 	recovered map[string]bool // the payments and holds that a recovery has handed to operators with an alarm
@@ -57,7 +64,7 @@ type regionClearing struct {
 
 func newRegionClearing(r Region) *regionClearing {
 	return &regionClearing{
-		Region: r, grants: map[string]bool{},
+		Region: r, grants: map[string]bool{}, raised: map[[2]string]bool{},
 		days: map[pairDay]*dayBooks{}, uncleared: map[string]client.AuditUncleared{},
 		alarmed: map[string]bool{}, warned: map[string]bool{}, recovered: map[string]bool{},
 	}
@@ -78,6 +85,12 @@ func (c *regionClearing) addLine(l client.AuditLine) {
 		c.rounds = append(c.rounds, l.Round)
 	case l.Uncleared != nil:
 		c.uncleared[l.Uncleared.Peer] = *l.Uncleared
+	case l.Transfer != nil:
+		c.bank.transfers = append(c.bank.transfers, l.Transfer)
+	case l.Unidentified != nil:
+		c.bank.unidentified = append(c.bank.unidentified, *l.Unidentified)
+	case l.Balance != nil:
+		c.bank.balances = append(c.bank.balances, *l.Balance)
 	case l.Recovery != nil:
 		c.lost = append(c.lost, *l.Recovery)
 	case l.Alarm != nil && slices.Contains([]string{"hold_unattributed", "recovery_incomplete", "possible_duplicate"},
@@ -85,8 +98,9 @@ func (c *regionClearing) addLine(l client.AuditLine) {
 		c.recovered[l.Alarm.ID] = true
 	case l.Alarm != nil:
 		c.alarmed[l.Alarm.ID] = true
-		if l.Alarm.Open &&
-			slices.Contains([]string{"clearing_late", "day_disputed", "round_disputed", "round_stalled"}, l.Alarm.What) {
+		c.raised[[2]string{l.Alarm.What, l.Alarm.ID}] = !l.Alarm.Cleared
+		if l.Alarm.Open && slices.Contains(
+			[]string{"clearing_late", "day_disputed", "round_disputed", "round_stalled", "extract_wrong"}, l.Alarm.What) {
 			c.warned[l.Alarm.ID] = true
 		}
 	}
@@ -149,12 +163,14 @@ func (p *checkRun) checkClearing() {
 		if c := p.findJudged(region.Code); c != nil {
 			p.checkRounds(c)
 			p.checkUncleared(c)
+			p.checkBank(c)
 		}
 	}
 	for _, region := range p.f.Regions {
 		if c := p.findJudged(region.Code); c != nil {
 			for key, d := range c.days {
 				p.checkDay(c, key, d)
+				p.checkDeposit(c, key, d)
 			}
 		}
 	}
@@ -183,6 +199,8 @@ func (p *checkRun) checkDay(c *regionClearing, key pairDay, d *dayBooks) {
 	}
 	switch other := peer.days[pairDay{c.Code, key.day}]; {
 	case other == nil || !other.Signed:
+	case other.ViaCenter != d.ViaCenter:
+		p.report.addFailure(Clearing, "%s and %s have signed day %s for different routes", c.Code, key.peer, key.day)
 	case other.Digest != d.Digest || mirrorTotals(other.Totals) != d.Totals:
 		p.report.addFailure(Clearing, "%s and %s have signed different versions of day %s", c.Code, key.peer, key.day)
 	case d.round != "" && other.round != "" && d.round != other.round:
@@ -201,6 +219,10 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 	for _, r := range c.rounds {
 		if !r.Payable {
 			p.checkStoppedRound(c, r)
+			continue
+		}
+		if r.Settlement != nil {
+			p.checkSettlement(c, r)
 			continue
 		}
 		rest := r.Transfers
@@ -225,9 +247,11 @@ func (p *checkRun) checkRounds(c *regionClearing) {
 func (p *checkRun) checkStoppedRound(c *regionClearing, r *client.AuditRound) {
 	confirming := !r.UnconfirmedSince.IsZero() &&
 		(p.now.Sub(r.UnconfirmedSince) < stallTime || p.now.Sub(p.f.Started) < CatchUpTime)
-	if confirming {
+	switch {
+	case confirming:
 		c.warned[r.ID] = true // its days are being cleared
-	} else if !c.alarmed[r.ID] {
+	case r.Settlement != nil && r.Settlement.Pending: // its days still wait, and have their own deadline
+	case !c.alarmed[r.ID]:
 		p.report.addFailure(Clearing, "%s: round %s must not be paid, but has no alarm event", c.Code, r.ID)
 	}
 	if !r.Disputed {
@@ -236,6 +260,9 @@ func (p *checkRun) checkStoppedRound(c *regionClearing, r *client.AuditRound) {
 	for _, l := range r.Lines {
 		for _, day := range l.Days {
 			c.findDay(l.Peer, day).dispute = r.ID
+		}
+		for _, day := range l.Corrections {
+			c.findDay(l.Peer, day).correctionStopped = true
 		}
 	}
 }
@@ -250,11 +277,30 @@ func (p *checkRun) assignDays(c *regionClearing, round string, l client.AuditRou
 				d.round, round)
 		case !d.Signed:
 			p.report.addFailure(Clearing, "%s: round %s has day %s with %s, which is not signed", c.Code, round, day, l.Peer)
+		case d.ViaCenter || d.Deposit != nil:
+			p.report.addFailure(Clearing, "%s: round %s has day %s with %s, which belongs to the center", c.Code, round, day,
+				l.Peer)
 		default:
 			d.round, signed = round, addTotals(signed, d.Totals, 1)
 		}
 	}
 	return signed
+}
+
+// sumUncleared leaves out what a disputed round has, because the statement lists that as "do not pay" instead.
+func (d *dayBooks) sumUncleared() client.AuditTotals {
+	var sum client.AuditTotals
+	switch {
+	case d.round != "" || d.dispute != "":
+	case d.Deposit != nil:
+		sum = d.Deposit.Totals
+	case d.Signed:
+		sum = d.Totals
+	}
+	if d.Correction != nil && d.corrected == "" && !d.correctionStopped {
+		sum = addTotals(sum, d.Correction.Totals, 1)
+	}
+	return sum
 }
 
 func (p *checkRun) checkUncleared(c *regionClearing) {
@@ -263,9 +309,7 @@ func (p *checkRun) checkUncleared(c *regionClearing) {
 		missing[peer] = addTotals(client.AuditTotals{}, listed.Totals, -1)
 	}
 	for key, d := range c.days {
-		if d.Signed && d.round == "" && d.dispute == "" { // a disputed round is listed as "do not pay" instead
-			missing[key.peer] = addTotals(missing[key.peer], d.Totals, 1)
-		}
+		missing[key.peer] = addTotals(missing[key.peer], d.sumUncleared(), 1)
 	}
 	for peer, t := range missing {
 		if t != (client.AuditTotals{}) {
@@ -311,7 +355,7 @@ func (p *checkRun) checkDebtAt(id string, debt debtItem, region, peer string, it
 	}
 	d, moved := c.findDay(peer, entries[0].Day), formatDay(debt.At)
 	warned := c.warned[d.dispute] || c.isWarned(peer, entries[0].Day) || c.isWarned(peer, moved)
-	if d.round == "" && p.isOverdue(debt.At) && !warned {
+	if d.round == "" && p.isOverdue(debt.At) && !warned && !p.isOnTime(d.Deposit) {
 		p.report.addFailure(Clearing,
 			"%s: %s of %d fen from %s is in day %s with %s, is not cleared, and has no alarm event",
 			region, id, debt.Amount, moved, entries[0].Day, peer)
@@ -333,6 +377,15 @@ func (c *regionClearing) isWarned(peer, day string) bool {
 // plays no part, since a dishonest peer may have changed that. Money of a month's last day may count in the next month.
 func (p *checkRun) isOverdue(moved time.Time) bool {
 	year, month, _ := moved.UTC().Add(beijingOffset).AddDate(0, 0, 1).Date()
-	due := time.Date(year, month+1, ClearedByDay, 0, 0, 0, 0, time.UTC).Add(-beijingOffset)
-	return p.now.After(due) && p.now.After(p.f.Started.Add(CatchUpTime))
+	return p.hasPassed(findDeadline(year, month))
+}
+
+// findDeadline returns the time by which a month must be cleared.
+func findDeadline(year int, month time.Month) time.Time {
+	return time.Date(year, month+1, ClearedByDay, 0, 0, 0, 0, time.UTC).Add(-beijingOffset)
+}
+
+// hasPassed reports whether a deadline has passed, and the leaders have had time to notice that.
+func (p *checkRun) hasPassed(deadline time.Time) bool {
+	return p.now.After(deadline) && p.now.After(p.f.Started.Add(CatchUpTime))
 }

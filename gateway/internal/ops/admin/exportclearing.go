@@ -1,6 +1,6 @@
 package admin
 
-// This file adds days, clearing rounds and alarms to the export of the state.
+// This file adds days, rounds, settlements, transfers and alarms to the export of the state.
 
 import (
 	"cmp"
@@ -30,10 +30,10 @@ func (a *StateExport) writeClearing(v ledger.View) error {
 	for _, peer := range v.ListPastPeers(a.c.Self) {
 		err = errors.Join(err, a.writeDays(v, peer))
 	}
-	return errors.Join(err, a.writeRounds(v), a.writeUncleared(), v.VisitAlarms(func(r *ledger.AlarmRecord) bool {
-		return a.writeLine(client.AuditLine{
-			Alarm: &client.AuditAlarm{What: r.What, ID: r.ID, Peer: string(r.Peer), Open: r.IsOpen()},
-		})
+	return errors.Join(err, a.writeRounds(v, format), a.writeStatement(), v.VisitAlarms(func(r *ledger.AlarmRecord) bool {
+		return a.writeLine(client.AuditLine{Alarm: &client.AuditAlarm{
+			What: r.What, ID: r.ID, Peer: string(r.Peer), Open: r.IsOpen(), Cleared: r.WasCleared(),
+		}})
 	}))
 }
 
@@ -52,8 +52,12 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 		if c := d.Closed; c != nil {
 			line.Signed, line.Entries = true, c.Sum.AToB.Count+c.Sum.BToA.Count
 			line.Digest, line.Chain = hex.EncodeToString(c.Sum.Digest[:]), hex.EncodeToString(c.Chain)
-			line.Totals = a.describeTotals(peer, c.Sum.AToB.Owed(), c.Sum.BToA.Owed())
+			line.Totals, line.ViaCenter = a.describeTotals(peer, c.Sum.AToB.Owed(), c.Sum.BToA.Owed()), c.ViaCenter
 		}
+		var unread, failed error
+		line.Deposit, unread = a.describeDeposit(v, peer, ledger.DepositID{Day: d.Day})
+		line.Correction, failed = a.describeDeposit(v, peer, ledger.DepositID{Day: d.Day, Correction: true})
+		err = cmp.Or(err, unread, failed)
 		a.writeLine(client.AuditLine{Day: &line})
 		err = cmp.Or(err, v.PairMovements(peer, d.Day, "", func(m ledger.PairMovement) bool {
 			return a.writeLine(client.AuditLine{DayEntry: &client.AuditDayEntry{
@@ -61,24 +65,55 @@ func (a *StateExport) writeDays(v ledger.View, peer federation.Region) error {
 			}})
 		}))
 		// A day can outlive its movements, because retention deletes the older archives first.
-		if unread := v.TakeArchiveError(); code.Of(unread) != code.PaymentDeleted {
+		if unread = v.TakeArchiveError(); code.Of(unread) != code.PaymentDeleted {
 			err = cmp.Or(err, unread)
 		}
 	}
 	return err
 }
 
-func (a *StateExport) writeRounds(v ledger.View) error {
-	return v.JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
-		a.writeRound(r, verdict)
-		return a.err
-	})
+func (a *StateExport) describeDeposit(v ledger.View, peer federation.Region, id ledger.DepositID) (
+	*client.AuditDeposit, error,
+) {
+	own, err := v.OwnDeposit(peer, id)
+	if own == nil {
+		return nil, err
+	}
+	l := own.Deposit.Line()
+	out := &client.AuditDeposit{Totals: a.describeTotals(peer, l.AToB, l.BToA)}
+	if own.Receipt.Settlement != 0 {
+		out.Settlement = ledger.FormatMonth(own.Receipt.Settlement)
+	}
+	return out, err
 }
 
-func (a *StateExport) writeRound(r *ledger.Round, verdict ledger.RoundVerdict) {
+// writeRounds writes the rounds and the settlements, and what the bank has done about them.
+func (a *StateExport) writeRounds(v ledger.View, format int) error {
+	clearings, err := v.ListClearings(0)
+	for i := range clearings {
+		a.writeRound(&clearings[i])
+	}
+	if err != nil || format < ledger.FormatCenter {
+		return err
+	}
+	transfers, err := v.ListOwnTransfers(a.c.Ledger.InForce(), clearings)
+	for _, t := range transfers {
+		a.writeLine(client.AuditLine{Transfer: describeAuditTransfer(t)})
+	}
+	a.end.BalanceMonth = a.statement.Month
+	return errors.Join(err, v.VisitBankEntries(func(e *ledger.BankEntry) bool {
+		return e.Transfer != "" || a.writeLine(client.AuditLine{Unidentified: new(describeAuditEntry(e))})
+	}))
+}
+
+func (a *StateExport) writeRound(r *ledger.Clearing) {
+	verdict := r.Verdict
 	line := client.AuditRound{ID: r.ID, Payable: verdict.IsPayable(), Disputed: verdict.Clears() && !verdict.IsPayable()}
 	if verdict.Why == ledger.RoundUnconfirmed {
 		line.UnconfirmedSince = r.At
+	}
+	if r.Settlement != nil {
+		line.Settlement = describeAuditSettlement(&r.Settlement.Head, verdict)
 	}
 	for _, l := range r.Lines {
 		peer := l.FindPeer(a.c.Self)
@@ -86,11 +121,14 @@ func (a *StateExport) writeRound(r *ledger.Round, verdict ledger.RoundVerdict) {
 			continue
 		}
 		part := client.AuditRoundLine{
-			Peer: string(peer), Month: strings.TrimSuffix(l.Month.String(), "-01"),
-			Totals: a.describeTotals(peer, l.AToB, l.BToA),
+			Peer: string(peer), Month: ledger.FormatMonth(l.Month), Totals: a.describeTotals(peer, l.AToB, l.BToA),
 		}
-		for _, day := range l.ListDays() {
-			part.Days = append(part.Days, day.String())
+		for _, id := range ledger.ListDepositIDs(l.Month, l.Days) {
+			if id.Correction {
+				part.Corrections = append(part.Corrections, id.Day.String())
+			} else {
+				part.Days = append(part.Days, id.Day.String())
+			}
 		}
 		line.Lines = append(line.Lines, part)
 	}
@@ -105,12 +143,64 @@ func (a *StateExport) writeRound(r *ledger.Round, verdict ledger.RoundVerdict) {
 	a.writeLine(client.AuditLine{Round: &line})
 }
 
-func (a *StateExport) writeUncleared() error {
+func describeAuditSettlement(h *ledger.SettlementHead, verdict ledger.RoundVerdict) *client.AuditSettlement {
+	out := &client.AuditSettlement{Number: h.Number, Center: string(h.Center), Pending: verdict.Why == ledger.RoundPending}
+	for _, p := range h.Positions {
+		route := h.FindRoute(p.Region)
+		out.Positions = append(out.Positions, client.AuditPosition{
+			Region: string(p.Region), Via: string(route.Via), Left: route.Left,
+			Totals: client.AuditTotals{Payable: p.Payable.Fen(), Receivable: p.Receivable.Fen()},
+		})
+	}
+	return out
+}
+
+func describeAuditTransfer(t *ledger.OwnTransfer) *client.AuditTransfer {
+	out := &client.AuditTransfer{
+		Reference: t.Reference, Round: t.Of.ID, Month: ledger.FormatMonth(t.Of.Month), At: t.Of.At, From: string(t.From),
+		To: string(t.To), Peer: string(t.Peer), Incoming: t.Incoming, Amount: t.Amount.Fen(), Payable: t.IsPayable(),
+		Alone: t.Of.Verdict.Why == ledger.RoundAlone, Instructed: t.Instruction.Amount.Fen(),
+	}
+	if t.Paid.Stands() {
+		out.PaidAt = t.Paid.By.At
+	}
+	if t.Received.Stands() {
+		out.ReceivedAt = t.Received.By.At
+	}
+	if own := t.Mark(t.Incoming); own.Stands() && own.Revision > 0 {
+		out.Serial = own.Serial
+	}
+	for i := range t.Entries {
+		out.Entries = append(out.Entries, describeAuditEntry(&t.Entries[i]))
+	}
+	return out
+}
+
+func describeAuditEntry(e *ledger.BankEntry) client.AuditBankEntry {
+	out := client.AuditBankEntry{
+		ID: e.ID, Serial: e.Serial, Day: e.Day.String(), Amount: e.Amount.Fen(), Remark: e.Remark, Accepted: e.Accepted,
+		Void: e.Void,
+	}
+	if !e.Incoming {
+		out.Amount = -out.Amount
+	}
+	return out
+}
+
+// writeStatement writes the balances and the uncleared amounts that operators see.
+func (a *StateExport) writeStatement() error {
 	var err error
 	parseFen := func(yuan string) int64 { // the statement's amounts have two decimal places, and may be negative
 		n, failed := strconv.ParseInt(strings.Replace(yuan, ".", "", 1), 10, 64)
 		err = errors.Join(err, failed)
 		return n
+	}
+	for i := 0; i < len(a.statement.Balances) && a.end.BalanceMonth != ""; i++ {
+		b := &a.statement.Balances[i]
+		a.writeLine(client.AuditLine{Balance: &client.AuditBalance{
+			Peer: b.Peer, Opening: parseFen(b.Opening), Settlements: parseFen(b.Settlements), Bank: parseFen(b.Bank),
+			Closing: parseFen(b.Closing),
+		}})
 	}
 	for _, rest := range a.statement.Uncleared {
 		a.writeLine(client.AuditLine{Uncleared: &client.AuditUncleared{
