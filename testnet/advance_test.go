@@ -235,7 +235,8 @@ func TestAdvanceMovesProcessesAndMySQL(t *testing.T) {
 	}
 	for _, region := range a.s.Regions {
 		var statement admin.Clearing
-		if a.readAdmin(region, "clearing", &statement); len(statement.Rounds) != 1 {
+		if a.readAdmin(region, "clearing", &statement); len(statement.Rounds) != 1 ||
+			statement.Rounds[0].Settlement != 1 || statement.Center != topology.CenterRegion {
 			t.Errorf("%+v", statement)
 		}
 	}

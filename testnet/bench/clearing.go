@@ -32,7 +32,10 @@ func (f *federation) clearPayments(ctx context.Context) error {
 			}
 		}
 	}
-	for _, url := range append(urls, f.nodes[0].AdminURL()+"/admin/v1/clearing/run") {
+	for i := 0; i < len(f.nodes); i += topology.NodesPerRegion { // the center closes the month, and the others fetch it
+		urls = append(urls, f.nodes[i].AdminURL()+"/admin/v1/clearing/run")
+	}
+	for _, url := range urls {
 		if err := post(ctx, url, nil); err != nil {
 			return err
 		}

@@ -44,8 +44,8 @@ func (f *Federation) Clock() topology.Clock {
 func (f *Federation) Now() time.Time { return f.Clock().Now() }
 
 // Advance moves the clock forward by whole days, and returns when the work that became due is done. With upkeep, it
-// also acts for the federation authority and the agencies. If ctx ends, the clock stays at the day that it has reached.
-// The federation must be ready.
+// also acts for the federation authority, the agencies and their bank. If ctx ends, the clock stays at the day that it
+// has reached. The federation must be ready.
 func (f *Federation) Advance(ctx context.Context, days int, upkeep bool) error {
 	if !f.advancing.TryLock() {
 		return usage.Errorf("the clock is already being advanced; wait until that has finished")
@@ -81,6 +81,9 @@ func (f *Federation) stepUntil(ctx context.Context, end time.Duration, upkeep bo
 		}
 		unfinished = f.settle(ctx, unfinished == nil && !expired, upkeep)
 		left := end - f.Clock().Ahead
+		if left == 0 && upkeep {
+			unfinished = errors.Join(unfinished, f.writeBankStatements())
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -153,21 +156,35 @@ func (f *Federation) followMidnight(ctx context.Context) {
 func (f *Federation) settle(ctx context.Context, patient, upkeep bool) error {
 	giveUp := time.Now().Add(settleWait)
 	for good := 0; good < 2; {
-		var err error
-		for _, r := range topology.Regions() { // in the order of their turns in clearing
-			err = errors.Join(err, f.catchUp(ctx, r.Code))
-			if upkeep && good == 0 {
-				err = errors.Join(err, f.confirmTransfers(ctx, r.Code))
-			}
-		}
-		if good++; err == nil {
+		paid, err := f.catchUpAll(ctx, upkeep && good == 0)
+		if err == nil && !paid {
+			good++
 			continue
+		}
+		if err == nil && time.Now().Before(giveUp) {
+			continue // the money goes on through the center
+		}
+		if upkeep {
+			err = errors.Join(err, f.keepCenter(ctx))
 		}
 		if good = 0; !patient || time.Now().After(giveUp) || !poll.Pause(ctx, readyPause) {
 			return err
 		}
 	}
 	return nil
+}
+
+// catchUpAll has each region do its work once, and reports whether one of them has confirmed a transfer.
+func (f *Federation) catchUpAll(ctx context.Context, pay bool) (bool, error) {
+	var paid bool
+	var err error
+	for _, r := range topology.Regions() { // in the order of their turns in rounds
+		if err = errors.Join(err, f.catchUp(ctx, r.Code)); pay {
+			confirmed, failed := f.payTransfers(ctx, r.Code)
+			paid, err = paid || confirmed, errors.Join(err, failed)
+		}
+	}
+	return paid, err
 }
 
 func (f *Federation) nodesOf(region string) []topology.Node {

@@ -1,7 +1,7 @@
 package runner
 
-// This file does what people would do while the clock advances. The federation authority renews the directory, and the
-// agencies renew their certificates and pay the transfers of each clearing round.
+// This file does what people would do while the clock advances. The federation authority renews the directory and names
+// a restored center again. The agencies renew their certificates and pay their clearing transfers.
 
 import (
 	"bytes"
@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strconv"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/usage"
@@ -18,7 +20,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-// payAfter is how long after a round the agencies pay. Until then, a user can confirm the transfers instead.
+// payAfter is how long after a settlement or round the agencies pay. Until then, a user can do that instead.
 const payAfter = 7 * day
 
 // keepDirectory reports whether the directory has expired. With upkeep, it renews the directory and the certificates
@@ -35,17 +37,51 @@ func (f *Federation) keepDirectory(ctx context.Context, upkeep bool) (bool, erro
 	if err = topology.Renew(layout, f.plan, d, f.Now()); err != nil {
 		return false, err
 	}
+	if err = f.awaitDirectoryAfter(ctx, d.Version()); err != nil {
+		return false, err
+	}
+	return false, f.printRenewal()
+}
+
+func (f *Federation) awaitDirectoryAfter(ctx context.Context, version uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, settleWait)
 	defer cancel()
 	for _, r := range topology.Regions() {
 		var status admin.Status
-		for f.callAdmin(ctx, r.Code, "/admin/v1/status", nil, &status) != nil || status.Directory.Version <= d.Version() {
+		for f.callAdmin(ctx, r.Code, "/admin/v1/status", nil, &status) != nil || status.Directory.Version <= version {
 			if !poll.Pause(ctx, readyPause) {
-				return false, usage.Errorf("region %s has not accepted the renewed directory; see its log", r.Code)
+				return usage.Errorf("region %s has not accepted the renewed directory; see its log", r.Code)
 			}
 		}
 	}
-	return false, f.printRenewal()
+	return nil
+}
+
+// keepCenter names the center for a new epoch if it has halted after a restore.
+func (f *Federation) keepCenter(ctx context.Context) error {
+	layout := topology.Layout{Dir: f.o.Dir}
+	d, err := topology.NewestDirectory(layout, f.plan)
+	if err != nil {
+		return err
+	}
+	center, epoch := d.Center()
+	if len(f.nodesOf(string(center))) == 0 {
+		return nil
+	}
+	var open admin.Work
+	err = f.callAdmin(ctx, string(center), "/admin/v1/alarms", nil, &open)
+	if !slices.ContainsFunc(open.Items, func(a admin.WorkItem) bool {
+		return a.State == "center_halted" && a.ID == strconv.Itoa(epoch)
+	}) {
+		return err
+	}
+	if err = topology.RenewCenter(layout, d, f.Now()); err == nil {
+		err = f.awaitDirectoryAfter(ctx, d.Version())
+	}
+	if err != nil {
+		return err
+	}
+	return f.printProgress("Named the restored clearing center %s again, for epoch %d.", center, epoch+1)
 }
 
 // renewExpired renews an expired directory before a start, because the regions could not connect with it.
@@ -65,29 +101,40 @@ func (f *Federation) printRenewal() error {
 	return f.printProgress("Renewed the directory and the certificates on %s.", f.Clock().Today())
 }
 
-// confirmTransfers records that a region has paid or received its transfers.
-func (f *Federation) confirmTransfers(ctx context.Context, region string) error {
+// payTransfers has the bank pay a region's payment lists, and confirms its side of the transfers that nobody has
+// matched in time. It reports whether it has confirmed one, which may let another region pay or confirm.
+func (f *Federation) payTransfers(ctx context.Context, region string) (bool, error) {
 	var statement admin.Clearing
-	err := f.callAdmin(ctx, region, "/admin/v1/clearing", nil, &statement)
-	transfers := statement.Unconfirmed
+	if err := f.callAdmin(ctx, region, "/admin/v1/clearing", nil, &statement); err != nil {
+		return false, err
+	}
+	all, late := slices.Clone(statement.Unconfirmed), statement.Unconfirmed
 	for _, round := range statement.Rounds {
-		if f.Now().Sub(round.At) >= payAfter {
-			transfers = append(transfers, round.Transfers...)
+		if all = append(all, round.Transfers...); f.Now().Sub(round.At) >= payAfter {
+			late = append(late, round.Transfers...)
 		}
 	}
-	for _, t := range transfers {
-		c := admin.ClearingConfirmation{Round: t.Round, Amount: t.Amount}
-		switch {
-		case t.From == region && t.State == admin.TransferDue:
-			c.Peer, c.Reference = t.To, fmt.Sprintf("TESTNET-%s-%s-%s", f.Clock().Today(), t.From, t.To)
-		case t.To == region && t.State == admin.TransferPaid:
-			c.Peer, c.Reference = t.From, t.Paid.Reference
-		default:
-			continue
+	confirmed, err := false, f.executeLists(all)
+	for _, t := range late {
+		if isConfirmable(&t) {
+			c := admin.ClearingConfirmation{Round: t.Round, Peer: t.Peer, Amount: t.Amount, Reference: "TESTNET-" + t.Reference}
+			failed := f.callAdmin(ctx, region, "/admin/v1/clearing/confirm", c, new(any))
+			confirmed, err = confirmed || failed == nil, errors.Join(err, failed)
 		}
-		err = errors.Join(err, f.callAdmin(ctx, region, "/admin/v1/clearing/confirm", c, new(any)))
 	}
-	return err
+	if confirmed {
+		err = errors.Join(err, f.catchUp(ctx, region)) // tells the other side
+	}
+	return confirmed, err
+}
+
+// isConfirmable reports whether a transfer is one of the region's own, and its money can have moved.
+func isConfirmable(t *admin.ClearingTransfer) bool {
+	if t.Incoming {
+		return t.State == admin.TransferPaid
+	}
+	return t.Reference != "" && t.Paid.Reference == "" &&
+		(t.State == admin.TransferDue || t.State == admin.TransferConfirmed && t.Received.Reference != "")
 }
 
 // callAdmin calls the admin API of a region's last known leader. A call with a body is a POST.

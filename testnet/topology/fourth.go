@@ -59,22 +59,28 @@ func publishNext(
 	l Layout, hash federation.Hash, now time.Time, change func(*federation.DirectoryData) error,
 ) (*federation.Directory, error) {
 	d, err := ReadDirectory(l, hash)
+	if err == nil {
+		err = publishAfter(l, d, now, change)
+	}
 	if err != nil {
-		return nil, err
-	}
-	data := root.Next(d, now, time.Time{})
-	if err = change(&data); err != nil {
-		return nil, err
-	}
-	ring, err := RootRing(l)
-	if err != nil {
-		return nil, err
-	}
-	_, err = signDirectory(l, ring, data)
-	if err = errors.Join(err, ring.Close()); err != nil {
 		return nil, err
 	}
 	return ReadDirectory(l, hash)
+}
+
+func publishAfter(
+	l Layout, d *federation.Directory, now time.Time, change func(*federation.DirectoryData) error,
+) error {
+	data := root.Next(d, now, time.Time{})
+	if err := change(&data); err != nil {
+		return err
+	}
+	ring, err := RootRing(l)
+	if err != nil {
+		return err
+	}
+	_, err = signDirectory(l, ring, data)
+	return errors.Join(err, ring.Close())
 }
 
 // ReadDirectory reads the federation's directory from a data folder.

@@ -142,6 +142,11 @@ func makeDirectory(
 			return config.Root{}, err
 		}
 	}
+	if !plan.PairTopics { // a center needs an inbox
+		if err := root.NameCenter(&data, CenterRegion); err != nil {
+			return config.Root{}, err
+		}
+	}
 	ring, err := RootRing(l)
 	if err != nil {
 		return config.Root{}, err
@@ -150,9 +155,13 @@ func makeDirectory(
 	return listed, errors.Join(err, ring.Close())
 }
 
-// addMember adds a member to a draft of the directory, with an open pair entry for each of the given regions.
+// addMember adds a member to a draft of the directory, with its bank account and with an open pair entry for each of
+// the given regions.
 func addMember(data *federation.DirectoryData, member federation.Member, pairedWith []Region) error {
 	err := root.AddRegion(data, member)
+	if err == nil {
+		err = root.SetBankAccount(data, member.Code, BankAccount(string(member.Code)))
+	}
 	for i := 0; err == nil && i < len(pairedWith); i++ {
 		err = root.OpenPair(data, federation.Pair{A: federation.Region(pairedWith[i].Code), B: member.Code, From: pairsFrom})
 	}

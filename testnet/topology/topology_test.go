@@ -146,11 +146,35 @@ func TestMake(t *testing.T) {
 	}
 	checkRing(t, layout)
 	checkCertificates(t, layout)
+	checkCenter(t, layout, plan)
 	if err := topology.Clear(dir); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+// checkCenter also admits the fourth member, and starts a new epoch.
+func checkCenter(t *testing.T, layout topology.Layout, plan topology.Plan) {
+	t.Helper()
+	d, err := topology.Admit(layout, emm.New().Sum, time.Now())
+	if err == nil {
+		err = topology.RenewCenter(layout, d, time.Now())
+	}
+	if err == nil {
+		d, err = topology.NewestDirectory(layout, plan)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if center, epoch := d.Center(); center != topology.CenterRegion || epoch != 2 {
+		t.Errorf("the center is %q in epoch %d", center, epoch)
+	}
+	for _, m := range d.Members() {
+		if m.BankAccount() != topology.BankAccount(string(m.Code)) {
+			t.Errorf("%s has the bank account %+v", m.Code, m.BankAccount())
+		}
 	}
 }
 

@@ -104,7 +104,7 @@ func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, e
 			m.Protocol = federation.Version
 		}
 		if m.Keys, err = a.makeRegionKeys(l.Region(code), code, now); err == nil {
-			err = root.AddRegion(&data, m)
+			err = addMember(&data, m, nil)
 		}
 		if err == nil && w.PairTopics && code != WideRegion {
 			err = root.OpenPair(&data, federation.Pair{A: WideRegion, B: m.Code, From: pairsFrom})
@@ -113,5 +113,8 @@ func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, e
 			return data, err
 		}
 	}
-	return data, nil
+	if !w.PairTopics { // the peers cannot vote, so the real region is measured as an ordinary member
+		err = root.NameCenter(&data, federation.Region(codes[len(codes)-1]))
+	}
+	return data, err
 }

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import * as ui from "./parts.js";
 import { beijingDay, money, regionName, setup, t } from "./words.js";
 
-/** The regions clear a month in the afternoon of the second day after its end. */
+/** The center closes a month in the afternoon of the second day after its end. */
 const clearedBy = 3;
 
 /** @type {{ busy?: boolean, moved?: boolean, error?: unknown, day?: string, statements?: api.Clearing[] }} */
