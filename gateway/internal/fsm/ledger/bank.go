@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -242,10 +243,21 @@ func (t *OwnTransfer) Mark(received bool) *BankMark {
 	return t.Paid
 }
 
+// NeedsVerifying reports whether this region would pay a settlement's transfer for a region that has left, and has not
+// checked that region's extract yet.
+func (t *OwnTransfer) NeedsVerifying() bool {
+	s := t.Of.Settlement
+	return s != nil && t.TakenOver && !t.Incoming && !t.Paid.Stands() && !t.Received.Stands() && !s.Accepted &&
+		!slices.Contains(s.Verified, t.From)
+}
+
 // IsPayable reports whether the transfer may be made. A wrong extract stops only this region's own transfer toward the
 // center. As an agent or the center, it still collects from other regions and passes their money on.
 func (t *OwnTransfer) IsPayable() bool {
 	s := t.Of.Settlement
+	if t.NeedsVerifying() {
+		return false
+	}
 	if s == nil || t.Of.Verdict.Why != RoundDisputed {
 		return t.Of.Verdict.IsPayable()
 	}

@@ -79,6 +79,7 @@ type BookBank struct {
 	// Rows, Known and Other count a statement's rows: all, those that were stored before, and those of other business.
 	Rows, Known, Other int
 	From, Until        date.Date
+	Instructions       []Instruction // what remains instructed after a reversal
 }
 
 // KeepBankMarks stores verified marks that a peer has sent.

@@ -13,6 +13,8 @@ import (
 type Deposit struct {
 	Day        ClosedDay
 	Correction *Correction `record:"rare"`
+	// Earlier is sent after a change of epoch. It shows that the signatures were made before any key was revoked.
+	Earlier *DepositReceipt `record:"rare"`
 }
 
 // Correction makes a deposit count only with its difference to the version of the day that was deposited first.

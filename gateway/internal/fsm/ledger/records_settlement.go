@@ -64,6 +64,8 @@ type Settlement struct {
 	Checked  bool
 	Fault    string // what the check has found
 	Accepted bool   // by two operators, despite the fault
+	// Verified lists the regions that have left and whose own transfers this region has checked, as their successor.
+	Verified []federation.Region
 }
 
 // Membership says how far this region has followed the center.
@@ -146,11 +148,12 @@ type Certify struct{ Certificate Certificate }
 
 // CheckSettlement stores the result of comparing this region's extract with its own days.
 type CheckSettlement struct {
-	Number  int
-	Digest  [32]byte
-	Lines   []ClearingLine
-	Matched bool
-	Dispute *Dispute // nil if the extract is right
+	Number   int
+	Digest   [32]byte
+	Lines    []ClearingLine
+	Matched  bool
+	Dispute  *Dispute // nil if the extract is right
+	Verified []federation.Region
 }
 
 // AcceptSettlement makes this region's transfers of a disputed settlement payable.

@@ -5,8 +5,11 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+func sampleRegions() []federation.Region { return []federation.Region{"110000"} }
+
 func sampleDeposit() Deposit {
-	return Deposit{sampleClosedDay(), &Correction{sampleClosedDay(), "110000", sampleClosedDay().ByA}}
+	by := sampleClosedDay().ByA
+	return Deposit{sampleClosedDay(), &Correction{sampleClosedDay(), "110000", by}, &DepositReceipt{1, "110000", 2, by}}
 }
 
 func sampleOwnDeposit() OwnDeposit {
@@ -77,7 +80,7 @@ func sampleCenterCommands() []state.Command {
 		&KeepDeposits{[]OwnDeposit{sampleOwnDeposit()}, "li"},
 		&KeepHead{sampleHead(), sampleSignedHead(), 1, true, true},
 		&Certify{sampleCertificate()},
-		&CheckSettlement{1, [32]byte{2}, sampleRound().Lines, true, new(sampleDispute())},
+		&CheckSettlement{1, [32]byte{2}, sampleRound().Lines, true, new(sampleDispute()), sampleRegions()},
 		&AcceptSettlement{"s", 1, FaultDays, "li"},
 		&KeepDispute{sampleDispute()},
 		&Instruct{[]Instruction{sampleInstruction()}},
@@ -89,6 +92,7 @@ func sampleCenterCommands() []state.Command {
 			[]MarkTransfers{*sampleMarks()},
 			[]BankCheck{{"GJ", "left"}},
 			1, 2, 3, 4, 5,
+			[]Instruction{sampleInstruction()},
 		},
 		&KeepBankMarks{sampleBankMarks()},
 	}
@@ -97,8 +101,10 @@ func sampleCenterCommands() []state.Command {
 func sampleCenterRecords() []sample {
 	return []sample{
 		of("center book", CenterBook{1, 2, sampleTime(1), true, 3}),
-		of("center month", CenterMonth{1, sampleTime(1), 2, [32]byte{3}, []federation.Region{"110000"}}),
-		of("settlement", Settlement{sampleHead(), [32]byte{1}, sampleRound().Lines, true, true, FaultDays, true}),
+		of("center month", CenterMonth{1, sampleTime(1), 2, [32]byte{3}, sampleRegions()}),
+		of("settlement", Settlement{
+			sampleHead(), [32]byte{1}, sampleRound().Lines, true, true, FaultDays, true, sampleRegions(),
+		}),
 		of("membership", Membership{1, 2, true, "350000", sampleTime(1), 3, 4}),
 		of("waiting days", WaitingDays{"310000", 1, 2, 3, 4}),
 		of("former accounts", FormerAccounts{[]string{"622"}}),

@@ -1080,6 +1080,7 @@ func (r *BookBank) Walk(c *record.Coder) {
 	record.Int(c, &r.Other)
 	record.Int(c, &r.From)
 	record.Int(c, &r.Until)
+	record.List(c, &r.Instructions)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1211,8 +1212,11 @@ func (r *BillShare) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *Deposit) Walk(c *record.Coder) {
 	c.Sub(&r.Day)
-	if r.Correction != nil || c.IsReading() {
+	if r.Correction != nil || r.Earlier != nil || c.IsReading() {
 		record.Opt(c, &r.Correction)
+	}
+	if r.Earlier != nil || c.IsReading() {
+		record.Opt(c, &r.Earlier)
 	}
 }
 
@@ -2577,6 +2581,7 @@ func (r *Settlement) Walk(c *record.Coder) {
 	c.Bool(&r.Checked)
 	record.Str(c, &r.Fault)
 	c.Bool(&r.Accepted)
+	record.Strs(c, &r.Verified)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2665,6 +2670,7 @@ func (r *CheckSettlement) Walk(c *record.Coder) {
 	record.List(c, &r.Lines)
 	c.Bool(&r.Matched)
 	record.Opt(c, &r.Dispute)
+	record.Strs(c, &r.Verified)
 }
 
 // Walk encodes and decodes the fields in their order.

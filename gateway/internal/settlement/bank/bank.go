@@ -56,12 +56,14 @@ type Book struct {
 	view      ledger.View
 	in        ledger.InForce
 	available map[*ledger.OwnTransfer]money.Amount
+	loose     []ledger.BankEntry // the unidentified entries
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.
 func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	b := &Book{view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{}}
-	var err, unread error
+	var err, unread, unlisted error
+	b.loose, unlisted = b.view.ListUnidentified(UnidentifiedMax)
 	b.Clearings, err = b.view.ListClearings(0)
 	b.Transfers, unread = b.view.ListOwnTransfers(in, b.Clearings)
 	type party struct {
@@ -79,7 +81,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, transfers := range groups {
 		b.shareFunds(transfers)
 	}
-	return b, cmp.Or(err, unread)
+	return b, cmp.Or(err, unread, unlisted)
 }
 
 func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)) (T, error) {

@@ -97,7 +97,7 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
 func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
-	returned := before.Returned > before.Reversed && before.Net() < t.Amount
+	byHand, returned := t.SumByHand(), before.Returned > before.Reversed && before.Net() < t.Amount
 	if one == nil && before.Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment.", "退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单。")
@@ -114,7 +114,15 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 		}
 	}
 	c.Transfers = append(c.Transfers, t.Book)
-	complete, stands := t.SumEntries().Net() >= t.Amount, t.Mark(t.Incoming).Stands()
+	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
+	complete, undone := after.Net() >= t.Amount, before.Moved-before.Reversed-after.Moved+after.Reversed
+	if one == nil {
+		undone += byHand
+	}
+	if next := t.Instruction; next.Amount > 0 && !complete { // the rest of a list may still be at the bank
+		next.Amount = max(next.Amount-max(undone, 0), 0)
+		c.Instructions = append(c.Instructions, next)
+	}
 	switch {
 	case complete && !stands: // a return was taken out
 		return o.addMark(c, t, findLastSerial(t), false)

@@ -5,6 +5,7 @@ package bank
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gongji/federation"
@@ -61,7 +62,15 @@ func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Inst
 
 func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
 	return t.IsPayable() && len(b.listDoubts(t)) == 0 && b.findAccount(t.Peer).Number != "" &&
-		(!t.Received.Stands() || t.Paid != nil)
+		(!t.Received.Stands() || t.Paid != nil) && !b.mayHaveEntry(t)
+}
+
+// mayHaveEntry reports whether an unidentified payment has a transfer's reference or amount, or went to its payee.
+func (b *Book) mayHaveEntry(t *ledger.OwnTransfer) bool {
+	return len(b.loose) == UnidentifiedMax || slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool {
+		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount ||
+			isAccount(e.Account, b.findAccount(t.Peer).Number) || isAccount(e.Account, b.findAccount(t.To).Number))
+	})
 }
 
 // explainOmission says why a transfer that is not paid yet, or a part of it, is not on the list.
@@ -77,6 +86,10 @@ func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
 	case len(b.listDoubts(t)) > 0:
 		why = bilingual.Format("It may already have been paid. First match a statement of the paying account, from %s "+
 			"until today.", "可能已经支付。请先匹配付款账户自 %s 至今的对账单。", findFirstDay(t))
+	case b.mayHaveEntry(t):
+		why = bilingual.Format("An unidentified bank entry may be its payment. Assign that entry with gateway clearing "+
+			"confirm, or take it out with gateway clearing reverse.",
+			"有一笔无法识别的银行流水可能就是该划款。请用 gateway clearing confirm 认领，或用 gateway clearing reverse 剔除。")
 	case b.findAccount(t.Peer).Number == "":
 		why = bilingual.Format("The directory has no bank account for the payee. Ask the federation authority to add it.",
 			"目录中没有收款方的银行账户，请联盟办公室补录。")

@@ -221,6 +221,10 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 		Remark: strings.Join(references[:min(len(references), 2)], " "), // the rest of a remark may name a person
 	}
 	t, why := m.identify(&e, references)
+	if t != nil && m.IsInternal(t) && m.s.Account != "" && !m.isAccountOf(m.s.Account, m.in.Self) {
+		m.c.Other++ // the other side's view of a transfer between this region and one that it has taken over
+		return nil
+	}
 	if old != nil && (old.Transfer != "" || old.Void || t == nil) {
 		m.c.Known, m.known = m.c.Known+1, cmp.Or(m.known, row)
 		return nil
@@ -306,11 +310,14 @@ func findFirstDay(t *ledger.OwnTransfer) date.Date { return date.Of(t.Of.At) }
 // listRemovedDoubts lists the doubts about a transfer for which the statement has the right account and period.
 func (m *matching) listRemovedDoubts(t *ledger.OwnTransfer) []string {
 	return slices.DeleteFunc(m.listDoubts(t), func(doubt string) bool {
-		if doubt == doubtLeft {
-			return m.s.From > findFirstDay(t) || len(m.accounts[t.From]) > 0 && !m.isAccountOf(m.s.Account, t.From)
+		switch {
+		case !t.IsPayable() || m.s.From > findFirstDay(t): // no entry can count for a transfer that is not payable
+			return true
+		case doubt == doubtLeft: // this directory or an earlier one has named the successor
+			return m.s.Until < date.Of(m.in.Directory.Issued()) ||
+				len(m.accounts[t.From]) > 0 && !m.isAccountOf(m.s.Account, t.From)
 		}
-		return m.s.From > findFirstDay(t) || m.s.Until < date.Of(m.in.History.Began) ||
-			m.s.Account != "" && !m.isAccountOf(m.s.Account, m.in.Self)
+		return m.s.Until < date.Of(m.in.History.Began) || m.s.Account != "" && !m.isAccountOf(m.s.Account, m.in.Self)
 	})
 }
 

@@ -44,7 +44,7 @@ const (
 	askOwnLines = "own-lines" // Number, Page; from the center
 	askHead     = "head"      // Number
 	askDays     = "days"      // Line
-	askMarks    = "marks"     // Marks
+	askMarks    = "marks"     // Marks, Page
 	askAgent    = "agent"     // only shows that the peer knows settlements
 )
 
@@ -122,7 +122,7 @@ func (m *Member) Answer(
 		err = ErrVersion
 	case ask.Kind == askAgent:
 	case ask.Kind == askMarks:
-		tell.Marks, err = m.answerMarks(ctx, from, ask.Marks)
+		tell.Marks, err = m.answerMarks(ctx, from, ask)
 	case epoch == 0 || !m.Ledger.InForce().Directory.HasInbox(from):
 		err = ErrEpoch
 	case ask.Kind == askHead:
@@ -203,7 +203,14 @@ func (m *Member) Work(ctx context.Context, all bool) error {
 		forgetful.Memory = nil
 		m = &forgetful
 	}
-	return errors.Join(m.Lead(ctx), m.Follow(ctx), m.ExchangeMarks(ctx))
+	in := m.Ledger.InForce()
+	var err error
+	if in.Directory != nil && slices.ContainsFunc(in.Directory.Members(), func(left federation.Member) bool {
+		return left.Code != m.Self && in.Successor(left.Code) == m.Self
+	}) {
+		err = m.ExchangeMarks(ctx) // a successor need not verify the transfers that are already paid
+	}
+	return errors.Join(err, m.Lead(ctx), m.Follow(ctx), m.ExchangeMarks(ctx))
 }
 
 // Run repeats Work until ctx ends. Only the leader calls it.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"gongji/federation"
@@ -16,7 +17,9 @@ import (
 const (
 	settlementsMax = 1200 // a hundred years
 	positionsMax   = 2 * federation.MembersMax
-	positionMax    = 64 * money.Max // far from an overflow, even when all positions are summed
+	// positionMax is more than all days that one region can deposit, so colluding members cannot make a head invalid. The
+	// sum of all positions may overflow, which does not change whether it is zero.
+	positionMax money.Amount = math.MaxInt64 / 2
 )
 
 func (m *Member) digestHead(h *ledger.SettlementHead) [federation.HashSize]byte {
@@ -88,8 +91,11 @@ func DescribeHead(h *ledger.SignedHead) ledger.SignedText {
 }
 
 func (m *Member) isHeadSigned(v ledger.View, h *ledger.SignedHead) bool {
-	return h.Number > 0 && h.Number <= settlementsMax && m.wasCenter(h.Center, h.Epoch) &&
-		m.isSigned(v, DescribeHead(h), vouched)
+	return m.mayBeSigned(h) && m.isSigned(v, DescribeHead(h), vouched)
+}
+
+func (m *Member) mayBeSigned(h *ledger.SignedHead) bool {
+	return h.Number > 0 && h.Number <= settlementsMax && m.wasCenter(h.Center, h.Epoch)
 }
 
 // isCertified reports whether a certificate has the votes of a majority of today's members. The center collects them
@@ -149,8 +155,9 @@ func (m *Member) fetchBranch(
 	return b, nil
 }
 
-// followChain stores the chain that ends in from.Signed, and from.Certificate if that is valid. With forced, it replaces
-// settlements that are not final even if their epoch is newer.
+// followChain stores the chain that ends in from.Signed, and from.Certificate if that is valid. With forced, the caller
+// has the members' word for the chain. It then replaces settlements that are not final even if their epoch is newer, and
+// needs no signature of the center, whose key this region may not know.
 func (m *Member) followChain(ctx context.Context, source federation.Region, from *ledger.CenterTell, forced bool) error {
 	last, certificate := &from.Signed, &from.Certificate
 	if last.Number == 0 {
@@ -165,7 +172,7 @@ func (m *Member) followChain(ctx context.Context, source federation.Region, from
 		heads, unread := v.ListSignedHeads()
 		return heads, cmp.Or(failed, unread)
 	})
-	if err != nil || !signed {
+	if err != nil || !signed && !(forced && m.mayBeSigned(last)) {
 		return cmp.Or(err, error(ErrSignature))
 	}
 	b, err := m.fetchBranch(ctx, source, last, stored)
@@ -175,9 +182,23 @@ func (m *Member) followChain(ctx context.Context, source federation.Region, from
 	forced = forced || certified && slices.ContainsFunc(b.heads, func(c *ledger.KeepHead) bool {
 		return c.Signed.Digest == certificate.Digest
 	})
-	if err = m.judgeBranch(ctx, b, last, membership.Certified, forced); err != nil {
-		return err
+	if signed {
+		err = m.judgeBranch(ctx, b, last, membership.Certified, forced)
+	} else if len(b.replaced) > 0 && b.replaced[0].Number <= membership.Certified {
+		err = ErrForked
 	}
+	if err == nil {
+		err = m.keepBranch(ctx, b, last, stored, forced)
+	}
+	if err == nil && certified && certificate.Number > membership.Certified {
+		err = m.propose(ctx, &ledger.Certify{Certificate: *certificate})
+	}
+	return err
+}
+
+func (m *Member) keepBranch(
+	ctx context.Context, b *branch, last *ledger.SignedHead, stored []ledger.SignedHead, forced bool,
+) error {
 	if len(b.heads) == 0 && last.Epoch > stored[last.Number-1].Epoch { // a new center has signed it again
 		s, unread := m.readSettlement(ctx, last.Number)
 		if unread != nil || last.Month != s.Head.Month {
@@ -185,14 +206,13 @@ func (m *Member) followChain(ctx context.Context, source federation.Region, from
 		}
 		b.heads = append(b.heads, &ledger.KeepHead{Head: s.Head, Signed: *last, Epoch: last.Epoch, Last: true})
 	}
-	for i := 0; i < len(b.heads) && err == nil; i++ {
-		b.heads[i].Forced = forced
-		err = m.propose(ctx, b.heads[i])
+	for _, c := range b.heads {
+		c.Forced = forced
+		if err := m.propose(ctx, c); err != nil {
+			return err
+		}
 	}
-	if err == nil && certified && certificate.Number > membership.Certified {
-		err = m.propose(ctx, &ledger.Certify{Certificate: *certificate})
-	}
-	return err
+	return nil
 }
 
 // judgeBranch keeps the proof if a branch contradicts a final settlement, or one of its own epoch. It returns ErrForked

@@ -103,7 +103,7 @@ func (m *Member) addDeposits(
 			case in != 0:
 			case !known:
 				results[i].Refusal = string(ErrLate)
-			case !m.isGenuine(v, &d, current):
+			case !m.isGenuine(v, &d, m.hasEarlierReceipt(v, &d)):
 				results[i].Refusal = string(ErrSignature)
 			default:
 				c.Deposits = append(c.Deposits, trimDeposit(d))
@@ -117,9 +117,17 @@ func (m *Member) addDeposits(
 	return results, err
 }
 
+// hasEarlierReceipt reports whether an earlier center has vouched for a deposit. A region that has left cannot sign its
+// days again when its keys are revoked.
+func (m *Member) hasEarlierReceipt(v ledger.View, d *ledger.Deposit) trust {
+	r := d.Earlier
+	return trust(r != nil && m.wasCenter(r.Center, r.Epoch) &&
+		m.isSigned(v, ledger.SignedText{Text: r.Text(d), Region: r.Center, By: r.By}, vouched))
+}
+
 // trimDeposit removes what nobody has signed, and what nobody verifies.
 func trimDeposit(d ledger.Deposit) ledger.Deposit {
-	d.Day.Sum.Digest = [federation.HashSize]byte{}
+	d.Day.Sum.Digest, d.Earlier = [federation.HashSize]byte{}, nil
 	if d.Correction != nil {
 		c := *d.Correction
 		c.Replaces.Sum.Digest, c.Replaces.ByA, c.Replaces.ByB = d.Day.Sum.Digest, ledger.DaySignature{}, ledger.DaySignature{}

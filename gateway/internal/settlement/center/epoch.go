@@ -108,6 +108,17 @@ func (r *reports) mayBeFinal(h *ledger.SignedHead) bool {
 	}) < r.countBlocking()
 }
 
+// countHolders counts the members that have reported a settlement as their last one.
+func (r *reports) countHolders(h *ledger.SignedHead) int {
+	n := 0
+	for _, tell := range r.of {
+		if tell.Signed.Digest == h.Digest {
+			n++
+		}
+	}
+	return n
+}
+
 // listNewestFirst orders the members by the epoch and then the number of their last settlement, as Raft orders logs.
 func (r *reports) listNewestFirst() []federation.Region {
 	return slices.SortedFunc(maps.Keys(r.of), func(a, b federation.Region) int {
@@ -121,9 +132,6 @@ func (m *Member) collectReports(ctx context.Context, book *ledger.CenterBook) (*
 	r := &reports{of: map[federation.Region]*ledger.CenterTell{}, voters: m.listVoters()}
 	failed := visitRegions(ctx, r.voters, func(ctx context.Context, member federation.Region) error {
 		tell, err := m.ask(ctx, member, &ledger.CenterAsk{Kind: askReport, Token: book.Token})
-		if err == nil && tell.Signed.Number != 0 {
-			err = m.verify(ctx, func(v ledger.View) bool { return m.isHeadSigned(v, &tell.Signed) })
-		}
 		if err == nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -193,7 +201,13 @@ func (m *Member) adoptPossible(ctx context.Context, r *reports, final int) (int,
 		if h.Number <= final || wanted != nil && h.Digest != wanted.Digest || !r.mayBeFinal(h) {
 			continue
 		}
-		err := m.followChain(ctx, member, &ledger.CenterTell{Signed: *h}, true)
+		var err error
+		if r.countHolders(h) < r.countBlocking() { // otherwise one of them is honest
+			err = m.verify(ctx, func(v ledger.View) bool { return m.isHeadSigned(v, h) })
+		}
+		if err == nil {
+			err = m.followChain(ctx, member, &ledger.CenterTell{Signed: *h}, true)
+		}
 		if err == nil {
 			return h.Number, nil
 		}

@@ -17,6 +17,7 @@ import (
 const (
 	linesPage = 1000
 	linePages = 4
+	lineMax   = 400 * dayMax // more than 31 days and their corrections
 )
 
 func compareLines(a, b ledger.ClearingLine) int {
@@ -28,7 +29,7 @@ func isLineUpTo(l ledger.ClearingLine, last date.Date) bool {
 		return false
 	}
 	end := ledger.FindMonthEnd(l.Month)
-	return l.Days != 0 && min(l.AToB, l.BToA) >= -positionMax && max(l.AToB, l.BToA) <= positionMax &&
+	return l.Days != 0 && min(l.AToB, l.BToA) >= -lineMax && max(l.AToB, l.BToA) <= lineMax &&
 		!slices.ContainsFunc(ledger.ListDepositIDs(l.Month, l.Days), func(id ledger.DepositID) bool { return id.Day > end })
 }
 
@@ -94,12 +95,29 @@ func findOverlap(lines, others []ledger.ClearingLine) (ledger.ClearingLine, bool
 	return ledger.ClearingLine{}, false
 }
 
-// checkSettlements checks the new settlements in their order, and again those that lacked something.
+// checkSettlements checks the new settlements in their order, and again those that lacked something, or in which this
+// region has taken over an unpaid transfer since.
 func (m *Member) checkSettlements(ctx context.Context) error {
-	all, err := read(ctx, m, func(v ledger.View) ([]*ledger.Settlement, error) { return v.ListSettlements(0) })
+	takenOver := map[*ledger.Settlement][]federation.Region{}
+	all, err := read(ctx, m, func(v ledger.View) ([]*ledger.Settlement, error) {
+		clearings, err := v.ListClearings(0)
+		clearings = slices.DeleteFunc(clearings, func(c ledger.Clearing) bool { return c.Settlement == nil })
+		transfers, unread := v.ListOwnTransfers(m.Ledger.InForce(), clearings)
+		for _, t := range transfers {
+			if s := t.Of.Settlement; t.NeedsVerifying() && !slices.Contains(takenOver[s], t.From) {
+				takenOver[s] = append(takenOver[s], t.From)
+			}
+		}
+		settlements := make([]*ledger.Settlement, len(clearings))
+		for i := range clearings {
+			settlements[i] = clearings[i].Settlement
+		}
+		return settlements, cmp.Or(err, unread)
+	})
 	for i := 0; i < len(all) && err == nil; i++ {
-		if s := all[i]; !s.Checked || !s.Accepted && s.Fault != "" && s.Fault != ledger.FaultOmitted {
-			err = (&extractCheck{Member: m, s: s, earlier: all[:i]}).run(ctx)
+		s := all[i]
+		if !s.Checked || !s.Accepted && s.Fault != ledger.FaultOmitted && (s.Fault != "" || takenOver[s] != nil) {
+			err = (&extractCheck{Member: m, s: s, earlier: all[:i], takenOver: takenOver[s]}).run(ctx)
 		}
 	}
 	return err
@@ -114,6 +132,8 @@ type extractCheck struct {
 	waiting []ledger.OwnDeposit
 	center  federation.Region // today's
 	dispute *ledger.Dispute
+
+	takenOver []federation.Region // whose unpaid transfers this region would pay
 }
 
 func (x *extractCheck) run(ctx context.Context) error {
@@ -121,9 +141,11 @@ func (x *extractCheck) run(ctx context.Context) error {
 	x.center, _ = x.Ledger.InForce().Center()
 	x.waiting, err = read(ctx, x.Member, func(v ledger.View) ([]ledger.OwnDeposit, error) { return readWaiting(v, "") })
 	before := *x.s
-	for _, step := range []func(context.Context) error{
-		x.findLines, x.checkRepeats, x.checkDays, x.checkOmissions, x.checkRoute, x.checkPredecessors,
-	} {
+	steps := []func(context.Context) error{x.findLines, x.checkRepeats, x.checkDays, x.checkOmissions, x.checkRoutes}
+	if before.Checked && (before.Fault == "" || before.Fault == ledger.FaultSuccessor) {
+		steps = nil // this region's own days may be archived by now
+	}
+	for _, step := range append(steps, x.checkPredecessors) {
 		if err == nil && x.dispute == nil {
 			err = step(ctx)
 		}
@@ -134,7 +156,8 @@ func (x *extractCheck) run(ctx context.Context) error {
 	if x.s.Checked, x.s.Fault = true, ""; x.dispute != nil {
 		x.s.Fault = x.dispute.Fault
 	}
-	if before.Checked && before.Fault == x.s.Fault && slices.Equal(before.Lines, x.s.Lines) {
+	if before.Checked && before.Fault == x.s.Fault && slices.Equal(before.Lines, x.s.Lines) &&
+		len(before.Verified) == len(x.s.Verified) {
 		return nil
 	}
 	if x.dispute != nil {
@@ -149,6 +172,7 @@ func (x *extractCheck) run(ctx context.Context) error {
 	}
 	return x.propose(ctx, &ledger.CheckSettlement{
 		Number: x.s.Head.Number, Digest: x.s.Digest, Lines: x.s.Lines, Matched: x.s.Matched, Dispute: x.dispute,
+		Verified: x.s.Verified,
 	})
 }
 
@@ -318,48 +342,61 @@ func (x *extractCheck) checkOmissions(context.Context) error {
 	return nil
 }
 
-// checkRoute checks that this region pays the center or its province's agent. If the agent has changed since the
-// cut-off, the directory of that time decides.
-func (x *extractCheck) checkRoute(ctx context.Context) error {
-	r := x.s.Head.FindRoute(x.Self)
-	if r.Via == x.s.Head.Center && !r.Left {
-		return nil
+// routeDays is how long after the federation has changed an agent the center may still use the earlier one, because a
+// directory is installed some time after it is signed.
+const routeDays = 31
+
+// isRouteOf reports whether a directory names the agent or the successor of a route.
+func isRouteOf(in ledger.InForce, r ledger.SettlementRoute) bool {
+	if r.Left {
+		return in.Directory.Successor(r.Region) == in.Directory.Successor(r.Via)
 	}
-	right, err := read(ctx, x.Member, func(v ledger.View) (bool, error) {
-		for in := x.Ledger.InForce(); in.Directory != nil; {
-			if r.Left && in.Directory.Successor(x.Self) == r.Via || !r.Left && in.Agent(x.Self) == r.Via {
-				return true, nil
-			}
-			if in.Directory.Issued().Before(x.s.Head.CutOff.Add(-workEvery)) {
+	_, isMember := in.Directory.Member(r.Region)
+	return isMember && in.Agent(r.Region) == r.Via
+}
+
+// checkRoutes checks this region's own route, and those that go through it.
+func (x *extractCheck) checkRoutes(ctx context.Context) error {
+	routes := slices.DeleteFunc(slices.Clone(x.s.Head.Routes), func(r ledger.SettlementRoute) bool {
+		return r.Region != x.Self && r.Via != x.Self
+	})
+	_, err := read(ctx, x.Member, func(v ledger.View) (bool, error) {
+		var err error
+		for in := x.Ledger.InForce(); in.Directory != nil && err == nil; {
+			routes = slices.DeleteFunc(routes, func(r ledger.SettlementRoute) bool { return isRouteOf(in, r) })
+			if len(routes) == 0 || in.Directory.Issued().Before(x.s.Head.CutOff.AddDate(0, 0, -routeDays)) {
 				break
 			}
-			var err error
-			if in.Directory, err = x.Ledger.Directory(v, in.Directory.Version()-1); err != nil {
-				return false, err
-			}
+			in.Directory, err = x.Ledger.Directory(v, in.Directory.Version()-1)
 		}
-		return false, nil
+		return true, err
 	})
-	if !right {
-		x.object(ledger.FaultRoute, ledger.ClearingLine{})
+	if len(routes) > 0 {
+		x.object(ledger.FaultRoute, ledger.ClearingLine{A: routes[0].Region, B: routes[0].Via})
 	}
 	return err
 }
 
-// checkPredecessors checks the extracts of the regions whose positions this region takes over.
+// checkPredecessors checks the extracts of the regions whose positions or transfers this region takes over.
 func (x *extractCheck) checkPredecessors(ctx context.Context) error {
+	regions := x.takenOver
 	for _, r := range x.s.Head.Routes {
-		if !r.Left || r.Via != x.Self {
+		if r.Left && r.Via == x.Self {
+			regions = append(regions, r.Region)
+		}
+	}
+	for _, left := range regions {
+		if slices.Contains(x.s.Verified, left) {
 			continue
 		}
-		err := x.checkPredecessor(ctx, r.Region)
-		if !errors.Is(err, ErrExtract) && !errors.Is(err, ErrForm) {
-			if err != nil {
-				return err
-			}
-			continue
+		switch err := x.checkPredecessor(ctx, left); {
+		case err == nil:
+			x.s.Verified = append(slices.Clip(x.s.Verified), left)
+		case errors.Is(err, ErrExtract) || errors.Is(err, ErrForm):
+			x.object(ledger.FaultSuccessor, ledger.ClearingLine{A: x.Self, B: left})
+		default:
+			return err
 		}
-		x.object(ledger.FaultSuccessor, ledger.ClearingLine{A: x.Self, B: r.Region})
 	}
 	return nil
 }
@@ -376,9 +413,6 @@ func (x *extractCheck) fetchExtract(
 
 // checkPredecessor has no days of its own to compare, so it verifies each signed day. It returns ErrExtract for a fault.
 func (x *extractCheck) checkPredecessor(ctx context.Context, left federation.Region) error {
-	if in := x.Ledger.InForce(); in.Successor(left) != in.Successor(x.Self) {
-		return ErrExtract
-	}
 	lines, err := x.fetchExtract(ctx, &x.s.Head, left)
 	for _, old := range x.earlier {
 		if err != nil || !slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool { return l.Month <= old.Head.Month }) {

@@ -141,6 +141,9 @@ func (m *Member) readBatch(v ledger.View, batch []waitingDeposit) ([]ledger.Depo
 		if err = m.renewSignatures(&own.Deposit); err != nil {
 			return nil, err
 		}
+		if _, epoch := m.Ledger.InForce().Center(); own.Receipt.Epoch != 0 && own.Receipt.Epoch < epoch {
+			own.Deposit.Earlier = &own.Receipt
+		}
 		deposits = append(deposits, own.Deposit)
 	}
 	return deposits, nil
@@ -199,6 +202,7 @@ func (m *Member) keepReceipts(ctx context.Context, sent []ledger.Deposit, result
 			err = m.verify(ctx, func(v ledger.View) bool { return m.isReceiptFor(v, &sent[i], &own) })
 		}
 		if rejected = cmp.Or(rejected, err); err == nil {
+			own.Deposit = trimDeposit(own.Deposit)
 			keep.Deposits = append(keep.Deposits, own)
 		}
 	}

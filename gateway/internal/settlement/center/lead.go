@@ -132,13 +132,15 @@ func (m *Member) publish(ctx context.Context) error {
 			Number: last.Number + 1, Month: closed.Month, Previous: last.Digest, Center: m.Self, Epoch: closed.Epoch,
 			CutOff: closed.CutOff,
 		}
-		err = m.addPositions(v, &h)
-		return &ledger.KeepHead{Head: h, Epoch: h.Epoch, Last: true}, err
+		return &ledger.KeepHead{Head: h, Epoch: h.Epoch, Last: true}, nil
 	})
 	if c == nil || err != nil {
 		return err
 	}
-	h := &c.Head
+	h, findAgent := &c.Head, m.chooseAgents(ctx)
+	if _, err = read(ctx, m, func(v ledger.View) (bool, error) { return true, m.addPositions(v, h, findAgent) }); err != nil {
+		return err
+	}
 	c.Signed = ledger.SignedHead{Number: h.Number, Month: h.Month, Digest: m.digestHead(h), Center: m.Self, Epoch: h.Epoch}
 	if c.Signed.By, err = m.sign(c.Signed.Text()); err == nil {
 		err = m.propose(ctx, c)
@@ -149,13 +151,32 @@ func (m *Member) publish(ctx context.Context) error {
 	return err
 }
 
+// chooseAgents returns a function that finds a region's agent. It leaves out agents whose release knows no settlements.
+func (m *Member) chooseAgents(ctx context.Context) func(federation.Region) federation.Region {
+	in := m.Ledger.InForce()
+	agents := slices.DeleteFunc(in.Peers(), func(peer federation.Region) bool { return in.Agent(peer) != peer })
+	failed := visitRegions(ctx, agents, func(ctx context.Context, agent federation.Region) error {
+		_, err := m.ask(ctx, agent, &ledger.CenterAsk{Kind: askAgent})
+		return err
+	})
+	return func(region federation.Region) federation.Region {
+		if agent := in.Agent(region); !errors.Is(failed[agent], ErrVersion) {
+			return agent
+		}
+		return ""
+	}
+}
+
 // addPositions reads each party's lines once. The center, agents and successors have a position even without lines.
-func (m *Member) addPositions(v ledger.View, h *ledger.SettlementHead) error {
+func (m *Member) addPositions(
+	v ledger.View, h *ledger.SettlementHead, findAgent func(federation.Region) federation.Region,
+) error {
+	h.Positions, h.Routes, h.PairTransfers, h.PairAmount = nil, nil, 0, 0
 	in, routes := m.Ledger.InForce(), map[federation.Region]ledger.SettlementRoute{}
 	for todo := append(v.ListCenterParties(h.Month), m.Self); len(todo) > 0; todo = todo[1:] {
 		r := ledger.SettlementRoute{Region: todo[0], Via: in.Successor(todo[0])}
 		if r.Left = r.Via != r.Region; !r.Left {
-			r.Via = in.Agent(r.Region)
+			r.Via = findAgent(r.Region)
 		}
 		if r.Region == m.Self || r.Via == r.Region || r.Via == m.Self && !r.Left {
 			r.Via = ""
@@ -171,7 +192,7 @@ func (m *Member) addPositions(v ledger.View, h *ledger.SettlementHead) error {
 			return err
 		}
 		p := ledger.SumPosition(party, lines)
-		p.Digest, p.Agent = m.Sealer.Hash(ledger.AppendLines(nil, lines)), in.Agent(party) == party
+		p.Digest, p.Agent = m.Sealer.Hash(ledger.AppendLines(nil, lines)), findAgent(party) == party
 		if h.Positions = append(h.Positions, p); routes[party].Via != "" {
 			h.Routes = append(h.Routes, routes[party])
 		}
@@ -201,6 +222,10 @@ func (m *Member) collectVotes(ctx context.Context, book *ledger.CenterBook) erro
 		membership, err := v.Membership()
 		old, unread := v.Certificate()
 		final := membership.Certified == membership.Last
+		old.Votes = slices.DeleteFunc(old.Votes, func(vote ledger.Vote) bool { // a new member knows no earlier keys
+			_, listed := m.Ledger.InForce().Directory.Key(vote.Region, vote.By.KeyID)
+			return !listed
+		})
 		if err = cmp.Or(err, unread); err != nil || membership.Last == 0 || final && m.isCertified(v, &old) {
 			return ledger.SignedHead{}, err
 		}

@@ -12,17 +12,16 @@ import (
 	"slices"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 const (
-	marksDays = 2 * 366 // how long the marks of a transfer are exchanged
-	marksMax  = 128     // in one message, the newest first
+	marksPage  = 128 // in one message
+	marksPages = 64  // with one peer
 )
 
 func (m *Member) listTransfers(v ledger.View) (map[federation.Region][]*ledger.OwnTransfer, error) {
-	clearings, err := v.ListClearings(date.Of(m.Now()).AddDays(-marksDays))
+	clearings, err := v.ListClearings(0)
 	all, unread := v.ListOwnTransfers(m.Ledger.InForce(), clearings)
 	byPeer := map[federation.Region][]*ledger.OwnTransfer{}
 	for _, t := range all {
@@ -42,7 +41,7 @@ func listMarks(transfers []*ledger.OwnTransfer) []ledger.BankMark {
 		}
 	}
 	slices.SortStableFunc(marks, func(a, b ledger.BankMark) int { return cmp.Compare(b.Revision, a.Revision) })
-	return cutPage(marks, 0, marksMax)
+	return marks
 }
 
 // describeMarks changes whenever a transfer or a mark is added.
@@ -66,16 +65,8 @@ func (m *Member) ExchangeMarks(ctx context.Context) error {
 			onlyRounds && len(listMarks(transfers)) == 0 && in.History.Began.IsZero()
 	})
 	visitRegions(ctx, slices.Sorted(maps.Keys(byPeer)), func(ctx context.Context, peer federation.Region) error {
-		ours := listMarks(byPeer[peer])
-		tell, failed := m.ask(ctx, peer, &ledger.CenterAsk{Kind: askMarks, Marks: ours})
-		if failed == nil {
-			failed = m.keepMarks(ctx, peer, byPeer[peer], tell.Marks)
-		}
-		if errors.Is(failed, ErrVersion) || failed == nil && !slices.ContainsFunc(ours, func(own ledger.BankMark) bool {
-			return !slices.ContainsFunc(tell.Marks, func(their ledger.BankMark) bool {
-				return their.Transfer == own.Transfer && their.Received == own.Received && their.Revision >= own.Revision
-			})
-		}) {
+		complete, failed := m.exchangePages(ctx, peer, byPeer[peer])
+		if complete || errors.Is(failed, ErrVersion) {
 			m.Memory.setDone(string(peer), describeMarks(byPeer[peer]))
 		}
 		return failed
@@ -83,25 +74,50 @@ func (m *Member) ExchangeMarks(ctx context.Context) error {
 	return err
 }
 
+// exchangePages reports whether the peer has all of this region's marks. The peer's pages shift while it stores new
+// marks, but then it lacks one of them in the result, or this region's own marks change, and the next run repeats this.
+func (m *Member) exchangePages(
+	ctx context.Context, peer federation.Region, transfers []*ledger.OwnTransfer,
+) (bool, error) {
+	ours := listMarks(transfers)
+	var theirs []ledger.BankMark
+	for page := 0; page < marksPages && (page == 0 || max(len(ours), len(theirs)) >= page*marksPage); page++ {
+		tell, err := m.ask(ctx, peer, &ledger.CenterAsk{Kind: askMarks, Page: page, Marks: cutPage(ours, page, marksPage)})
+		if err == nil {
+			err = m.keepMarks(ctx, peer, transfers, tell.Marks)
+		}
+		if err != nil {
+			return false, err
+		}
+		theirs = append(theirs, cutPage(tell.Marks, 0, marksPage)...)
+	}
+	return !slices.ContainsFunc(ours, func(own ledger.BankMark) bool {
+		return !slices.ContainsFunc(theirs, func(their ledger.BankMark) bool {
+			return their.Transfer == own.Transfer && their.Received == own.Received && their.Revision >= own.Revision
+		})
+	}), nil
+}
+
 func (m *Member) answerMarks(
-	ctx context.Context, from federation.Region, marks []ledger.BankMark,
+	ctx context.Context, from federation.Region, ask *ledger.CenterAsk,
 ) ([]ledger.BankMark, error) {
 	byPeer, err := read(ctx, m, m.listTransfers)
 	if err == nil {
-		err = m.keepMarks(ctx, from, byPeer[from], marks)
+		err = m.keepMarks(ctx, from, byPeer[from], ask.Marks)
 	}
 	if err == nil {
 		byPeer, err = read(ctx, m, m.listTransfers)
 	}
-	return listMarks(byPeer[from]), err
+	return cutPage(listMarks(byPeer[from]), ask.Page, marksPage), err
 }
 
-// keepMarks stores the marks that are newer and genuine. One with a revoked key counts only if its signer hands it in.
+// keepMarks stores the marks that are newer and genuine. One with a revoked key counts only if its signer hands it in,
+// or has left.
 func (m *Member) keepMarks(
 	ctx context.Context, from federation.Region, transfers []*ledger.OwnTransfer, marks []ledger.BankMark,
 ) error {
 	keep, err := read(ctx, m, func(v ledger.View) ([]ledger.BankMark, error) {
-		return slices.DeleteFunc(cutPage(marks, 0, marksMax), func(mark ledger.BankMark) bool {
+		return slices.DeleteFunc(cutPage(marks, 0, marksPage), func(mark ledger.BankMark) bool {
 			at := slices.IndexFunc(transfers, func(t *ledger.OwnTransfer) bool { return t.Reference == mark.Transfer })
 			if at < 0 || !ledger.IsSerial(mark.Serial) {
 				return true
@@ -113,7 +129,7 @@ func (m *Member) keepMarks(
 			signed := ledger.SignedText{Text: mark.Text(t.Transfer), Region: mark.Signer, By: mark.By}
 			return mark.Revision <= cmp.Or(t.Mark(mark.Received), new(ledger.BankMark)).Revision ||
 				m.Ledger.InForce().Successor(mark.Signer) != m.Ledger.InForce().Successor(side) ||
-				!m.isSigned(v, signed, mark.Signer == from)
+				!m.isSigned(v, signed, trust(mark.Signer == from || m.Ledger.InForce().HasLeft(mark.Signer)))
 		}), nil
 	})
 	if err != nil || len(keep) == 0 {

@@ -41,13 +41,16 @@ func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 	}
 }
 
+func (x *Tx) isInstructionStale(next ledger.Instruction) bool {
+	old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
+	x.Fail(err)
+	return !old.At.Equal(next.At)
+}
+
 // Instruct lets only one of two concurrent payment lists have a transfer.
 func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
-	for _, next := range c.Instructions {
-		old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
-		if x.Fail(err); !old.At.Equal(next.At) {
-			return refuseChangedBank()
-		}
+	if slices.ContainsFunc(c.Instructions, x.isInstructionStale) {
+		return refuseChangedBank()
 	}
 	for _, next := range c.Instructions {
 		next.At = now
@@ -69,15 +72,22 @@ func (x *Tx) isBankCurrent(c *ledger.BookBank) bool {
 		return old.Version != t.Version
 	}
 	return !slices.ContainsFunc(c.Entries, changedEntry) && !slices.ContainsFunc(c.Transfers, changedTransfer) &&
-		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return x.isSerialTaken(c.Kind, &m) })
+		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return x.isSerialTaken(c, &m) }) &&
+		!slices.ContainsFunc(c.Instructions, x.isInstructionStale)
 }
 
-// isSerialTaken reports whether a mark would use a bank entry with which another transfer is confirmed, where one of
-// the two is a confirmation by hand. The entries of one batch can share a serial in a statement.
-func (x *Tx) isSerialTaken(kind string, m *ledger.BankMark) bool {
-	key := ledger.PartSerial + ledger.SideKey(m.Received) + m.Serial
-	other := state.Load[ledger.BankMark](x.State, state.KeyBank, key)
-	if m.Reversed || other == nil || other.Transfer == m.Transfer || kind != ledger.BookConfirm && other.Signer == "" {
+// isSerialTaken reports whether a mark would use the serial with which another transfer is confirmed. The entries of one
+// batch can share a serial, so that is allowed if both transfers have entries.
+func (x *Tx) isSerialTaken(c *ledger.BookBank, m *ledger.BankMark) bool {
+	hasEntries := func(reference string) bool {
+		stored, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+reference)
+		x.Fail(err)
+		return slices.ContainsFunc(append(slices.Clone(c.Transfers), stored), func(t ledger.BankTransfer) bool {
+			return t.Reference == reference && len(t.Entries) > 0
+		})
+	}
+	other := state.Load[ledger.BankMark](x.State, state.KeyBank, ledger.PartSerial+ledger.SideKey(m.Received)+m.Serial)
+	if m.Reversed || other == nil || other.Transfer == m.Transfer || hasEntries(m.Transfer) && hasEntries(other.Transfer) {
 		return false
 	}
 	current, err := x.View().BankMark(other.Transfer, m.Received)
@@ -102,15 +112,13 @@ func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 	for _, t := range c.Transfers {
 		t.Version++
 		x.Store(state.KeyBank, ledger.PartBankTransfer+t.Reference, &t)
-		if c.Kind == ledger.BookReverse && slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return m.Reversed }) {
-			x.Store(state.KeyBank, ledger.PartInstruction+t.Reference, &ledger.Instruction{Transfer: t.Reference, At: now})
-		}
+	}
+	for _, next := range c.Instructions {
+		next.At = now
+		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
 	}
 	for _, m := range c.Marks {
 		x.storeBankMark(&m)
-		if c.Kind != ledger.BookConfirm {
-			m.Signer = "" // in this list, only a confirmation by hand has one
-		}
 		if !m.Reversed {
 			x.Store(state.KeyBank, ledger.PartSerial+ledger.SideKey(m.Received)+m.Serial, &m)
 		}

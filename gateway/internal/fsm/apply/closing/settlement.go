@@ -122,10 +122,12 @@ func (x *Tx) CheckSettlement(now time.Time, c *ledger.CheckSettlement) state.Out
 	switch {
 	case s.Head.Number == 0 || s.Digest != c.Digest:
 		return state.Refuse(code.WrongState)
-	case s.Accepted || s.Checked && s.Fault == "" || s.Matched && !c.Matched:
+	case s.Matched && !c.Matched, c.Dispute != nil && s.Checked && s.Fault == "" && c.Dispute.Fault != ledger.FaultSuccessor:
+		return state.Outcome{Replay: true} // a concurrent check has come further
+	case s.Accepted:
 		return state.Outcome{Replay: true}
 	}
-	s.Lines, s.Matched, s.Checked, s.Fault = c.Lines, c.Matched, true, ""
+	s.Lines, s.Matched, s.Checked, s.Fault, s.Verified = c.Lines, c.Matched, true, "", c.Verified
 	if d := c.Dispute; d != nil {
 		s.Fault = d.Fault
 		x.Store(state.KeySettlement, ledger.PartDispute+d.ID, d)
