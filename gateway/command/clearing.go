@@ -18,15 +18,19 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // clearingCommands are the commands about the monthly clearing.
 type clearingCommands struct {
 	Show     clearingShow     `cmd:"" help:"Show a month's positions, transfers and uncleared items."`
 	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
+	Instruct clearingInstruct `cmd:"" help:"Write the payment list for the bank. A repeated list is marked as a copy."`
+	Match    clearingMatch    `cmd:"" help:"Match a bank statement with this region's transfers (dual control)."`
+	Reverse  clearingReverse  `cmd:"" help:"Reverse a wrong match or a returned transfer (dual control)."`
 	Confirm  clearingConfirm  `cmd:"" help:"Confirm that this region paid or received a transfer (dual control)."`
 	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
-	Accept   clearingAccept   `cmd:"" help:"Make a round that is marked do not pay payable (dual control)."`
+	Accept   clearingAccept   `cmd:"" help:"Accept a do-not-pay round, a disputed settlement or a correction (dual control)."`
 	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`
 	CloseOut clearingCloseOut `cmd:"" help:"Clear alone with a peer whose pair has left the directory (dual control)."`
 	Settle   clearingSettle   `cmd:"" help:"Settle a shortfall, a suspense item or another irregular item (dual control)."`
@@ -79,6 +83,9 @@ func (r *remoteList) printClearing(ctx context.Context, p *Program, method, path
 		page.Rows[0] = p.out.headings(page.Rows[0]...)
 		parts = append(parts, p.out.nameTable(page.Name)+"\n"+formatTable(page.Rows))
 	}
+	next := clearing.FindNextStep(&s)
+	next = bilingual.Text{EN: "Next step: " + next.EN, ZH: "下一步：" + next.ZH}
+	parts = append(parts, strings.Join(p.out.sayLines(next.ZH, next.EN), "\n")+"\n")
 	return cmp.Or(p.print("%s", strings.Join(parts, "\n")), err)
 }
 
@@ -115,7 +122,8 @@ func (c *clearingExport) Run(ctx context.Context, p *Program) error {
 	switch {
 	case err != nil:
 		return err
-	case len(s.Rounds) == 0 && (c.Movements || len(s.DoNotPay)+len(s.Irregular) == 0):
+	case len(s.Rounds)+len(s.ClearedLater) == 0 &&
+		(c.Movements || len(s.DoNotPay)+len(s.Irregular)+len(s.Disputes) == 0):
 		return usageErrorf("%s has no clearing round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
 			s.Month)
 	case c.Movements:
@@ -149,31 +157,35 @@ func (c *clearingConfirm) Run(ctx context.Context, p *Program) error {
 		p.out.Text("已登记，对方约十分钟内可见 / recorded. The peer will see it in about ten minutes."))
 }
 
-// roundChoice has what the decisions about one round share.
-type roundChoice struct {
+type clearingAccept struct {
+	remoteList
+	reasonFlag
+
+	Round string `arg:"" help:"Round or settlement that is listed under do not pay, or PEER/DAY of a corrected day."`
+}
+
+// Run makes a round or settlement payable in this region, or approves a correction.
+func (c *clearingAccept) Run(ctx context.Context, p *Program) error {
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	done := p.out.Text("本统筹区已接受该批次，可以付款 / the round is payable in this region")
+	if strings.Contains(c.Round, "/") {
+		done = p.out.Text("更正已批准，差额将计入下一份结算单 / the correction is approved, and enters the next settlement")
+	}
+	return act.postAct(ctx, p, clearingPath+"/accept", admin.ClearingChoice{Round: c.Round}, done)
+}
+
+type clearingReject struct {
 	remoteList
 	reasonFlag
 
 	Round string `arg:"" help:"Round that gateway clearing show lists under do not pay."`
 }
 
-func (c *roundChoice) decide(ctx context.Context, p *Program, verb, done string) error {
-	act := remoteAct{c.remote, c.outputFlag, c.Reason}
-	return act.postAct(ctx, p, clearingPath+verb, admin.ClearingChoice{Round: c.Round}, done)
-}
-
-type clearingAccept struct{ roundChoice }
-
-// Run makes the round payable in this region.
-func (c *clearingAccept) Run(ctx context.Context, p *Program) error {
-	return c.decide(ctx, p, "/accept", p.out.Text("本统筹区已接受该批次，可以付款 / the round is payable in this region"))
-}
-
-type clearingReject struct{ roundChoice }
-
 // Run gives up the round in this region.
 func (c *clearingReject) Run(ctx context.Context, p *Program) error {
-	return c.decide(ctx, p, "/reject", p.out.Text("本统筹区已作废该批次 / the round is rejected in this region"))
+	act := remoteAct{c.remote, c.outputFlag, c.Reason}
+	return act.postAct(ctx, p, clearingPath+"/reject", admin.ClearingChoice{Round: c.Round},
+		p.out.Text("本统筹区已作废该批次 / the round is rejected in this region"))
 }
 
 type clearingCloseOut struct {

@@ -18,13 +18,6 @@ import (
 	"gongji/gateway/node"
 )
 
-func (f *testbed) require(errs ...error) {
-	f.t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
 func (p *testNode) awaitReadiness(words string, present bool) {
 	p.f.t.Helper()
 	until(p.f.t, fmt.Sprintf("/readyz has %q: %t", words, present), func() bool {

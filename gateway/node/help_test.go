@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"flag"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -324,3 +325,10 @@ func newInsured(code federation.Region, n int, name, balance string) config.Pers
 type movableClock struct{ by atomic.Int64 }
 
 func (l *movableClock) now() time.Time { return time.Now().Add(time.Duration(l.by.Load())).Round(0) }
+
+func (f *testbed) require(errs ...error) {
+	f.t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		f.t.Fatal(err)
+	}
+}

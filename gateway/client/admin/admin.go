@@ -134,4 +134,5 @@ type FieldProblem struct {
 // Problems are all things that are wrong with it.
 type Problems struct {
 	Problems []FieldProblem `json:"problems"`
+	Question *FileQuestion  `json:"question,omitempty"` // about an uploaded file, if an answer can help
 }

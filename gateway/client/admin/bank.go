@@ -39,6 +39,7 @@ type PaymentList struct {
 	Payments []ListedPayment `json:"payments,omitempty"`
 	Total    string          `json:"total"`
 	LeftOut  []Words         `json:"left_out,omitempty"` // the unpaid transfers that are not listed in full, and why
+	File     []byte          `json:"file,omitempty"`     // the list in the requested format, if it has rows
 }
 
 // ListedPayment is a row of a payment list.
@@ -65,4 +66,31 @@ type ClearingDispute struct {
 	Day    string          `json:"day,omitempty"` // the first one that is concerned
 	Open   bool            `json:"open"`
 	Proofs []ClearingProof `json:"proofs,omitempty"` // only with detail
+}
+
+// StatementMax is the size limit of an uploaded bank statement in bytes.
+const StatementMax = 8 << 20
+
+// StatementUpload is a bank statement to match. The node keeps only its entries about clearing.
+type StatementUpload struct {
+	File    []byte `json:"file"`
+	Mapping string `json:"mapping,omitempty"` // the text of a mapping file of the command clearing match
+}
+
+// FileQuestion is a doubt about the meaning of an uploaded file.
+type FileQuestion struct {
+	Text    Words        `json:"text"`
+	Answers []FileAnswer `json:"answers"`
+}
+
+// FileAnswer is one way to settle a FileQuestion. To choose it, upload the file again with its Mapping.
+type FileAnswer struct {
+	Meaning  Words  `json:"meaning"`
+	Proposed bool   `json:"proposed,omitempty"`
+	Mapping  string `json:"mapping"` // it includes the earlier answers
+}
+
+// Reversal names the transfer or the bank entry whose match operators take back.
+type Reversal struct {
+	ID string `json:"id"` // a transfer's reference, or the ID of a bank entry
 }

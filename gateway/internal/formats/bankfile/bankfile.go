@@ -12,6 +12,8 @@
 package bankfile
 
 import (
+	"archive/zip"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +31,8 @@ const (
 	RowsMax   = 200_000 // entries, and as many other rows and stated figures
 	NumberMax = 64      // bytes of an account or of a bank's serial number
 	RemarkMax = 2000    // bytes of all remarks of a row
+	// unpackedMax bounds the bytes to which Parse unpacks a workbook, and those of all remarks of a statement.
+	unpackedMax = 32 << 20
 )
 
 // Statement is the content of a file.
@@ -68,6 +72,9 @@ func Parse(ctx context.Context, content []byte, m mapping.Mapping) (Statement, s
 	if content == nil {
 		content = []byte{}
 	}
+	if isInflated(content) {
+		return Statement{}, spreadsheet.About{}, tooLarge()
+	}
 	var refusals spreadsheet.Refusals
 	o := spreadsheet.Options{Choice: spreadsheet.Choice{Mapping: m, Done: ctx.Done()}, Content: content}
 	s, about, err := read("", o, &refusals)
@@ -75,6 +82,22 @@ func Parse(ctx context.Context, content []byte, m mapping.Mapping) (Statement, s
 		err = &RowsError{Rows: refusals.Kept}
 	}
 	return s, about, err
+}
+
+// isInflated reports whether a workbook would take more memory than a server can spare. Package zip rejects a part that
+// is longer than its header says.
+func isInflated(content []byte) bool {
+	z, _ := zip.NewReader(bytes.NewReader(content), int64(len(content))) // the reader reports a damaged workbook
+	var size uint64
+	for i := 0; z != nil && i < len(z.File); i++ {
+		size += min(z.File[i].UncompressedSize64, unpackedMax+1)
+	}
+	return size > unpackedMax
+}
+
+func tooLarge() error {
+	return fmt.Errorf("%w: it has more than 32 MiB of content: export a shorter period / 内容超过32 MiB：请缩短导出的期间",
+		spreadsheet.ErrFile)
 }
 
 // RowsError lists the rejected rows of a statement. Equal errors of several rows are one.
@@ -130,13 +153,19 @@ type reader struct {
 func read(path string, o spreadsheet.Options, refusals *spreadsheet.Refusals) (Statement, spreadsheet.About, error) {
 	r := reader{isSigned: o.Mapping.Outflow == mapping.Negative}
 	o.Columns, o.Frame = columns(), r.readFrame
-	before := refusals.All
+	before, remarks := refusals.All, 0
 	about, err := spreadsheet.Each(path, o, refusals, func(row spreadsheet.Row) error {
 		if len(r.rows) == RowsMax {
 			return tooLong()
 		}
 		r.RowReader = spreadsheet.RowReader{Row: row, Refusals: refusals}
-		r.readBooking()
+		count := len(r.rows)
+		if r.readBooking(); len(r.rows) > count {
+			remarks += len(r.rows[count].Remark)
+		}
+		if remarks > unpackedMax { // a workbook stores a repeated text only once
+			return tooLarge()
+		}
 		return nil
 	})
 	if err != nil || refusals.All > before {

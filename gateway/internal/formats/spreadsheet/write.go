@@ -1,10 +1,11 @@
 package spreadsheet
 
-// This file writes workbooks.
+// This file writes tables as files.
 
 import (
 	"cmp"
 	"io"
+	"slices"
 
 	"github.com/xuri/excelize/v2"
 )
@@ -28,6 +29,28 @@ func WriteWorkbook(w io.Writer, pages []Page) error {
 		err = cmp.Or(err, failed, writePage(book, page))
 	}
 	return cmp.Or(err, book.Write(w), book.Close())
+}
+
+// PageWriter writes one table as a file.
+type PageWriter func(io.Writer, Page) error
+
+// WriteSheet writes an XLSX file with one sheet.
+func WriteSheet(w io.Writer, page Page) error { return WriteWorkbook(w, []Page{page}) }
+
+// WriteCSV writes a CSV file in which only the amounts can be taken for numbers.
+func WriteCSV(w io.Writer, page Page) error {
+	out, err := NewCSVWriter(w, page.Rows[0]...)
+	if err != nil {
+		return err
+	}
+	for _, row := range page.Rows[1:] {
+		cells := slices.Clone(row)
+		for i := range len(row) - page.Amounts {
+			cells[i] = EscapeText(row[i])
+		}
+		err = cmp.Or(err, out.Write(cells...))
+	}
+	return cmp.Or(err, out.Flush())
 }
 
 func writePage(book *excelize.File, page Page) error {

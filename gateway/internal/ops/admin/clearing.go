@@ -143,6 +143,12 @@ func (s *Server) judgeRound(event, why string) func(http.ResponseWriter, *http.R
 		case err != nil:
 		case why == ledger.RoundAccepted && (ledger.IsSettlementID(in.Round) || strings.Contains(in.Round, "/")):
 			return s.acceptAtCenter(q.Context(), in)
+		case why == ledger.RoundRejected && ledger.IsSettlementID(in.Round):
+			err = refuseWith(code.InvalidRequest, "A settlement cannot be rejected, because the other regions pay it. If "+
+				"it is pending, wait. If it is disputed, send the file of gateway clearing export to the federation "+
+				"authority, and then run gateway clearing accept if you agree to pay.",
+				"结算单不能作废，因为其他统筹区将按其付款。如尚待确认，请等待；如有争议，请将 gateway clearing export 导出的文件"+
+					"提交联盟办公室，同意付款后再执行 gateway clearing accept。")
 		case why == ledger.RoundAlone:
 			c, err = s.Exchange.Clearer().PlanCloseOut(q.Context(), federation.Region(s.resolveRegion(in.Peer)))
 		default:

@@ -28,7 +28,7 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 			func(*access.ActRecord) (admin.Words, *admin.ActSummary) { return admin.Words{}, nil })
 		return failed
 	})
-	if out.Findings = append(s.Findings(), judgeWork(work)...); err != nil {
+	if out.Findings = slices.Concat(s.Findings(), judgeWork(work), adviseClearing(s.Ledger.InForce())); err != nil {
 		out.Findings = append(out.Findings, admin.Finding{
 			Step: admin.StepMoney, Failed: true, Seen: err.Error(),
 			What: admin.Words{ZH: "无法读取未结事项", EN: "the open work cannot be read"},
@@ -38,6 +38,37 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	out.Readiness.Warnings = slices.DeleteFunc(warnings, func(w string) bool { // /readyz repeats some findings
 		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool { return strings.HasPrefix(w, f.What.EN) })
 	})
+}
+
+// adviseClearing returns warnings about what the directory lacks for clearing. None of them stops a payment.
+func adviseClearing(in ledger.InForce) []admin.Finding {
+	d := in.Directory
+	if in.Format < ledger.FormatCenter || d == nil || d.HasLeft(in.Self) || len(d.Members()) == 1 {
+		return nil
+	}
+	var out []admin.Finding
+	if _, epoch := d.Center(); epoch == 0 && d.HasInbox(in.Self) {
+		out = append(out, admin.Finding{
+			Step: "clearing", What: admin.Words{ZH: "目录未指定清算中心", EN: "the directory names no clearing center"},
+			Fix: admin.Words{
+				ZH: "一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。",
+				EN: "One absent region can delay a round. Ask the federation authority to change over to a center. " +
+					"See docs/operations/clearing.md.",
+			},
+		})
+	}
+	if m, listed := d.Member(in.Self); listed && m.BankAccount().Number == "" {
+		out = append(out, admin.Finding{
+			Step: "clearing",
+			What: admin.Words{ZH: "目录中没有本统筹区的银行账户", EN: "the directory has no bank account for this region"},
+			Fix: admin.Words{
+				ZH: "付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。",
+				EN: "Payment lists and bank statements need it. Ask the federation authority to add it with " +
+					"gateway directory alias.",
+			},
+		})
+	}
+	return out
 }
 
 // judgeWork judges a list of alarms and overdue items. Notices and approval requests hold no money.

@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/ops/lifeevent"
 )
 
@@ -322,6 +323,10 @@ func (s *Server) answerTo(v ledger.View, c state.Command, out state.Outcome) (an
 		done = lifeevent.AnswerOf(c, out.Parts)
 	case *ledger.PostEntries:
 		done = entriesAnswer(c, out.Parts)
+	case *ledger.BookBank:
+		if c.Kind != ledger.BookConfirm && out.Code == "" {
+			return approval.Reader{View: v, InForce: s.Ledger.InForce(), Hash: s.Suite.Sum}.Summarize(c)
+		}
 	case *ledger.DestroyKey:
 		if out.Code == ledger.CodeKeyNeeded {
 			return s.completeProblem(keyNeededProblem(out.Field)), nil

@@ -42,7 +42,7 @@ func (s *Server) listSections() []section {
 		{words{EN: "Payments and holds", ZH: "支付与冻结"}, s.listPaymentRoutes()},
 		{words{EN: "Open work, pauses and alarms", ZH: "未结事项、暂停与告警"}, s.listWorkRoutes()},
 		{words{EN: "Reconciliation", ZH: "对账"}, s.listDayRoutes()},
-		{words{EN: "Clearing", ZH: "清算"}, s.listClearingRoutes()},
+		{words{EN: "Clearing", ZH: "清算"}, append(s.listClearingRoutes(), s.listBankRoutes()...)},
 		{words{EN: "Recovery", ZH: "恢复处理"}, s.listRecoveryRoutes()},
 		{words{EN: "Links", ZH: "链路"}, s.listLinkRoutes()},
 		{words{EN: "Directory and keys", ZH: "成员目录与密钥"}, s.listKeyRoutes()},

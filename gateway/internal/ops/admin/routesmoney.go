@@ -171,14 +171,16 @@ func (s *Server) listClearingRoutes() []route {
 			pattern: "POST /admin/v1/clearing/accept", needs: dutyOperate,
 			change: s.judgeRound("round_accepted", ledger.RoundAccepted),
 			summary: words{
-				EN: "Accepts a `round` that [must not be paid](clearing.md#rounds-that-must-not-be-paid).",
-				ZH: "接受一个[不得付款](clearing.zh-CN.md#不得付款的批次)的批次（`round`）。",
+				EN: "Accepts a `round` that [must not be paid](clearing.md#rounds-that-must-not-be-paid). `round` can " +
+					"also be a disputed settlement, or `PEER/DAY` to approve the correction of a day.",
+				ZH: "接受一个[不得付款](clearing.zh-CN.md#不得付款的批次)的批次（`round`）。`round` 也可以是有争议的结算单，" +
+					"或用 `PEER/DAY` 批准某个业务日的更正。",
 			},
 		},
 		{
 			pattern: "POST /admin/v1/clearing/reject", needs: dutyOperate,
 			change:  s.judgeRound("round_rejected", ledger.RoundRejected),
-			summary: words{EN: "Rejects such a `round`.", ZH: "驳回此类批次（`round`）。"},
+			summary: words{EN: "Rejects such a `round`, but no settlement.", ZH: "驳回此类批次（`round`）。结算单不能驳回。"},
 		},
 		{
 			pattern: "POST /admin/v1/clearing/close-out", needs: dutyOperate,
@@ -204,6 +206,36 @@ func (s *Server) listClearingRoutes() []route {
 				EN: "Confirms that a transfer was paid or received. The fields are `round`, `peer`, `amount` and " +
 					"`reference`.",
 				ZH: "确认一笔转账已付款或已到账。字段为 `round`、`peer`、`amount` 和 `reference`。",
+			},
+		},
+	}
+}
+
+func (s *Server) listBankRoutes() []route {
+	return []route{
+		{
+			pattern: "POST /admin/v1/clearing/instruct", needs: dutyOperate, handler: s.instructTransfers,
+			summary: words{
+				EN: "Returns the payment list and marks its transfers as instructed. A repeated list is a `copy`. " +
+					"`?format=xlsx` or `?format=csv` adds the `file` in base64.",
+				ZH: "返回付款清单，并将其中的划款标记为已列入清单。重复导出的清单是副本（`copy`）。`?format=xlsx` 或 `?format=csv` " +
+					"会附上 base64 编码的文件（`file`）。",
+			},
+		},
+		{
+			pattern: "POST /admin/v1/clearing/match", needs: dutyOperate, change: s.matchStatement, bodyMax: uploadMax,
+			summary: words{
+				EN: "Matches a bank statement (`file`, in base64) with the transfers. Status 422 lists the file's `problems` " +
+					"and may have a `question`. To answer it, repeat the call with that answer's `mapping`.",
+				ZH: "将银行对账单（`file`，base64 编码）与划款匹配。状态码 422 会列出文件的问题（`problems`），并可能附带提问（`question`）。" +
+					"回答时，请带上所选答案的 `mapping` 再次调用。",
+			},
+		},
+		{
+			pattern: "POST /admin/v1/clearing/reverse", needs: dutyOperate, reason: true, change: s.reverseMatch,
+			summary: words{
+				EN: "Reverses a match or a confirmation. `id` is a transfer's reference or the ID of a bank entry.",
+				ZH: "冲正一次匹配或确认。`id` 为划款的参考码或银行流水编号。",
 			},
 		},
 	}

@@ -96,6 +96,7 @@ type Server struct {
 	logins   *logins
 	browsers *browsers
 	searches chan struct{}      // has an item for each that runs
+	uploads  chan struct{}      // has an item while a bank statement is read
 	officers []admin.Enrollment // of the operators' file
 }
 
@@ -103,6 +104,7 @@ type Server struct {
 // operators nobody could administer the region.
 func New(d Deps) (*Server, error) {
 	s := &Server{Deps: d, logins: newLogins(), browsers: newBrowsers(), searches: make(chan struct{}, searchesMax)}
+	s.uploads = make(chan struct{}, 1)
 	for _, p := range d.Config.Platforms {
 		if _, err := s.platformOf(p); err != nil {
 			return nil, err

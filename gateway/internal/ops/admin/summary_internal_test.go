@@ -43,6 +43,9 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		round := ledger.Round{ID: "r1", Transfers: []ledger.Transfer{{From: "110000", To: "310000", Amount: 700}}}
 		return &ledger.JudgeRound{Round: round, Verdict: ledger.RoundVerdict{Why: why}}
 	}
+	book := func(kind string) *ledger.BookBank {
+		return &ledger.BookBank{Kind: kind, Entries: []ledger.BankEntry{{ID: "b-1", Amount: 900, Why: "no_reference"}}}
+	}
 	return map[string]sampleAct{
 		"operators":                {&access.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
 		"operators/{name}/unlock":  {&access.SetOperatorState{Name: "li"}, "unlock the operator li"},
@@ -67,6 +70,8 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"pauses/{region}/reopen":   {&ledger.Reopen{Region: "110000"}, "reopen all payments of this region"},
 		"retention/delete":         {&ledger.OrderDeletion{Through: ledger.ArchiveMarks{Payments: 7}}, "archives: 1 to 7"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
+		"clearing/match":           {book(ledger.BookMatch), "WARNING: it is unidentified (no_reference)"},
+		"clearing/reverse":         {book(ledger.BookReverse), "reverse a match (count 1, sum ¥9.00)"},
 		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
 		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},
 		"clearing/close-out":       {judge(ledger.RoundAlone), "¥7.00 from 110000 to 310000"},

@@ -50,6 +50,18 @@ declare namespace api {
     archived?: number;
     partial?: boolean;
   }
+  interface BankEntry {
+    id: string;
+    serial: string;
+    day: string;
+    incoming: boolean;
+    amount: string;
+    account?: string;
+    remark?: string;
+    transfer?: string;
+    why?: string;
+    void?: boolean;
+  }
   interface Caller {
     node: string;
     operator: string;
@@ -126,11 +138,34 @@ declare namespace api {
     left_out?: Record<string, Words>;
     irregular?: Irregular[];
     more_irregular?: boolean;
+    center?: string;
+    cleared_later?: ClearingPair[];
+    disputes?: ClearingDispute[];
+    balances?: ClearingBalance[];
+    unidentified?: BankEntry[];
+  }
+  interface ClearingBalance {
+    peer: string;
+    opening: string;
+    settlements: string;
+    bank: string;
+    closing: string;
   }
   interface ClearingDay {
     day: string;
     sums: ClearingSums;
     proof: ClearingProof;
+    receipt?: ClearingProof;
+  }
+  interface ClearingDispute {
+    id: string;
+    fault: string;
+    cause: Words;
+    center: string;
+    peer?: string;
+    day?: string;
+    open: boolean;
+    proofs?: ClearingProof[];
   }
   interface ClearingMark {
     reference: string;
@@ -142,6 +177,7 @@ declare namespace api {
     sums: ClearingSums;
     days?: ClearingDay[];
     adjustment?: ClearingSums | null;
+    round?: string;
   }
   interface ClearingPosition {
     region: string;
@@ -187,6 +223,8 @@ declare namespace api {
     missing?: string[];
     text?: string;
     lines?: string;
+    settlement?: number;
+    transfer_count: number;
   }
   interface ClearingSums {
     payable: string;
@@ -201,6 +239,16 @@ declare namespace api {
     state: string;
     paid?: ClearingMark;
     received?: ClearingMark;
+    reference?: string;
+    peer?: string;
+    incoming?: boolean;
+    available?: string;
+    instructed?: string;
+    instructed_amount?: string;
+    possibly_paid?: boolean;
+    settled?: string;
+    issue?: string;
+    entries?: BankEntry[];
   }
   interface Contact {
     region: string;
@@ -263,6 +311,21 @@ declare namespace api {
     level: string;
     do: Words;
   }
+  interface FieldProblem {
+    line: number;
+    field: string;
+    reason: string;
+    reason_zh: string;
+  }
+  interface FileAnswer {
+    meaning: Words;
+    proposed?: boolean;
+    mapping: string;
+  }
+  interface FileQuestion {
+    text: Words;
+    answers: FileAnswer[];
+  }
   interface Findings {
     payments: Case[];
     more: boolean;
@@ -305,6 +368,17 @@ declare namespace api {
     p50_ms: number;
     p90_ms: number;
     p99_ms: number;
+  }
+  interface ListedPayment {
+    reference: string;
+    round: string;
+    payee: string;
+    account: string;
+    holder: string;
+    bank: string;
+    amount: string;
+    part?: boolean;
+    account_changed?: boolean;
   }
   interface MaskedPerson {
     id_number: string;
@@ -408,6 +482,16 @@ declare namespace api {
     refunded: string;
     code?: string;
   }
+  interface PaymentList {
+    region: string;
+    account: string;
+    at: string;
+    copy: boolean;
+    payments?: ListedPayment[];
+    total: string;
+    left_out?: Words[];
+    file?: unknown[];
+  }
   interface PeerTotals {
     movements: number;
     paid: string;
@@ -433,6 +517,10 @@ declare namespace api {
     at: string;
     answer_ms: number;
     last_week_ms: number;
+  }
+  interface Problems {
+    problems: FieldProblem[];
+    question?: FileQuestion | null;
   }
   interface RebuiltCounts {
     holds: number;

@@ -27,7 +27,7 @@ func TestTypes(t *testing.T) {
 	known, all := readTypes(t, "../../../client", "../../../client/admin"), map[string]string{}
 	for _, name := range []string{
 		"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act", "Days", "Clearing", "Recovery",
-		"Citizen",
+		"Citizen", "PaymentList", "Problems",
 		"TrafficReport",
 	} {
 		known.declareType(ast.NewIdent(name), all)

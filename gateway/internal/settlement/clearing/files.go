@@ -36,6 +36,13 @@ const (
 	tableLate
 	tableIrregular
 	tableSignatures
+	tableCenter
+	tableDisputes
+	tableLater
+	tableOwn
+	tableEntries
+	tableUnidentified
+	tableBalances
 )
 
 type tables []spreadsheet.Page
@@ -59,6 +66,7 @@ func (t tables) addProof(of string, p admin.ClearingProof) {
 func (t tables) addTransfers(all []admin.ClearingTransfer) {
 	words := map[string]string{
 		admin.TransferWaiting: "待收齐后再付", admin.TransferDue: "待付", admin.TransferPaid: "已付", admin.TransferConfirmed: "已到账",
+		admin.TransferStopped: "不得付款",
 	}
 	for _, x := range all {
 		t.addRow(tableTransfers, x.Round, x.From, x.To, words[x.State]+" "+x.State, x.Paid.Reference,
@@ -82,14 +90,13 @@ func (t tables) addRound(self string, r *admin.ClearingRound) {
 	}
 	how := map[bool]string{true: "多边轧差，笔数最少 netted, the fewest", false: "多边轧差 netted"}[r.Fewest]
 	t.addRow(tableNetting, r.ID, "两两结算 pair by pair", strconv.Itoa(r.PairTransfers), r.PairAmount)
-	t.addRow(tableNetting, r.ID, how, strconv.Itoa(len(r.Transfers)), r.Amount)
+	t.addRow(tableNetting, r.ID, how, strconv.Itoa(cmp.Or(r.TransferCount, len(r.Transfers))), r.Amount)
 	for _, p := range r.Pairs {
 		t.addSums(tablePairs, p.Sums, r.ID, self, p.Peer, p.Month)
 		for _, d := range p.Days {
 			t.addSums(tableDays, d.Sums, r.ID, self, p.Peer, d.Day)
-			t.addProof(p.Peer+" "+d.Day, d.Proof)
 		}
-		if p.Adjustment != nil {
+		if t.addDayProofs(&p); p.Adjustment != nil {
 			t.addSums(tableDays, *p.Adjustment, r.ID, self, p.Peer, "调整 adjustment "+p.Month)
 		}
 	}
@@ -106,8 +113,8 @@ var tableWords = map[string]string{
 	ledger.RoundDropped: "已放弃", ledger.RoundOverlaps: "与已清算日重叠", ledger.RoundUnverified: "签名无法验证",
 	ledger.RoundDisputed: "有争议", ledger.RoundRejected: "已作废", ledger.RoundUnconfirmed: "尚待各方确认",
 	ledger.IrregularShortfall: "短款", ledger.IrregularClaim: "追索", ledger.IrregularCancelled: "已取消支付的扣款",
-	ledger.IrregularSuspense: "退费挂账",
-	"open":                   "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
+	ledger.IrregularSuspense: "退费挂账", ledger.RoundPending: "尚待多数成员确认或本区核对",
+	"open": "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
 }
 
 func sayBoth(word string) string { return tableWords[word] + " " + word }
@@ -171,7 +178,7 @@ func MakeScreenTables(s *admin.Clearing) []spreadsheet.Page {
 			})...)
 		}
 	}
-	return t[:tableSignatures].dropEmpty()
+	return slices.Delete(t, tableSignatures, tableSignatures+1).dropEmpty()
 }
 
 func (t tables) dropEmpty() []spreadsheet.Page {
@@ -180,6 +187,8 @@ func (t tables) dropEmpty() []spreadsheet.Page {
 
 func fillTables(s *admin.Clearing) tables {
 	const round, sums = "批次 round|", "|应付 payable|应收 receivable|净额 net"
+	const entry, moved = "编号 entry|日期 day|流水号 serial|对方账号 account|", "|收入 received|支出 paid"
+	const progress = "|已列入清单 instructed|已结 settled|金额 amount"
 	begin := func(name string, amounts int, header string) spreadsheet.Page {
 		return spreadsheet.Page{Name: name, Amounts: amounts, Rows: [][]string{strings.Split(header, "|")}}
 	}
@@ -198,6 +207,13 @@ func fillTables(s *admin.Clearing) tables {
 		tableLate:          begin("逾期或已移出 late or removed", 1, "对方 peer|说明 note|未清算净额 uncleared net"),
 		tableIrregular:     begin("异常项 irregular", 2, "冻结号 hold|对方 peer|日期 day|类型 kind|状态 state|已退 refunded|金额 amount"),
 		tableSignatures:    begin("签名 signatures", 0, "对象 of|统筹区 region|密钥 key|原文或签名 text or signature"),
+		tableCenter:        begin("清算中心 center", 0, "清算中心 center|"+round+"结算单序号 settlement"),
+		tableDisputes:      begin("争议 disputes", 0, round+"清算中心 center|对方 peer|日期 day|状态 state|类型 kind|原因 why"),
+		tableLater:         begin("以后月份清算 cleared later", 3, round+"对方 peer|日期 day"+sums),
+		tableOwn:           begin("本区划款 own transfers", 3, "附言 reference|"+round+"划款 transfer|说明 note"+progress),
+		tableEntries:       begin("银行流水 bank entries", 2, entry+"附言 reference"+moved),
+		tableUnidentified:  begin("无法识别的流水 unidentified", 2, entry+"原因 why"+moved),
+		tableBalances:      begin("往来余额 balances", 4, "对方 peer|期初 opening|本期清算 cleared|银行收付 bank|期末 closing"),
 	}
 	for i := range s.Rounds {
 		t.addRound(s.Region, &s.Rounds[i])
@@ -209,7 +225,12 @@ func fillTables(s *admin.Clearing) tables {
 	for i := range s.Uncleared {
 		t.addUncleared(&s.Uncleared[i])
 	}
+	for i := range s.ClearedLater {
+		t.addClearedLater(&s.ClearedLater[i])
+	}
 	t.addIrregular(s)
+	t.addCenter(s)
+	t.addBank(s)
 	return t
 }
 
@@ -246,13 +267,18 @@ func WriteMovements(
 		return 0, 0, err
 	}
 	var total money.Amount
+	var pairs []admin.ClearingPair
 	for _, r := range s.Rounds {
 		for _, p := range r.Pairs {
-			for i := 0; i < len(p.Days) && err == nil && cmp.Or(peer, p.Peer) == p.Peer; i++ {
-				var net money.Amount
-				net, err = writeDay(ctx, out, v, r.ID, p.Peer, p.Days[i].Day)
-				total += net
-			}
+			p.Round = r.ID
+			pairs = append(pairs, p)
+		}
+	}
+	for _, p := range append(pairs, s.ClearedLater...) {
+		for i := 0; i < len(p.Days) && err == nil && cmp.Or(peer, p.Peer) == p.Peer; i++ {
+			var net money.Amount
+			net, err = writeDay(ctx, out, v, p.Round, p.Peer, p.Days[i].Day)
+			total += net
 		}
 	}
 	return out.Rows, total, cmp.Or(err, out.Flush())
