@@ -103,10 +103,15 @@ type clearingExport struct {
 
 	Movements bool   `help:"Export each capture and refund as CSV instead (auditor role)."`
 	Peer      string `placeholder:"CODE" help:"With --movements, export only the movements with this region."`
+
+	Institutions bool `help:"Export the gross receivable by institution and purpose instead."`
 }
 
 // Run writes the form that the file's name ends in.
 func (c *clearingExport) Run(ctx context.Context, p *Program) error {
+	if c.Institutions {
+		return c.exportClaim(ctx, p)
+	}
 	var s admin.Clearing
 	form, query := strings.ToLower(filepath.Ext(c.Out)), url.Values{"month": {c.Month}, "peer": {c.Peer}}.Encode()
 	write := map[string]func(io.Writer) error{

@@ -161,6 +161,23 @@ func (v voice) explainStep(s *admin.Step, node string) [][]string {
 	return rows
 }
 
+func (v voice) listTrailRows(t *admin.Trail) [][]string {
+	if t == nil {
+		return nil
+	}
+	var rows [][]string
+	for _, m := range t.Movements {
+		rows = append(rows, v.sayRows(v.Text("业务日 day"), m.What.ZH, m.What.EN)...)
+	}
+	for _, r := range t.Rounds {
+		rows = append(rows, v.sayRows(v.Text("清算 clearing"), r.What.ZH, r.What.EN)...)
+		for _, step := range r.Steps {
+			rows = append(rows, v.sayRows("", step.ZH, step.EN)...)
+		}
+	}
+	return rows
+}
+
 func (v voice) formatCase(c *admin.Case, node string) string {
 	rows := [][]string{
 		{v.Text("支付 payment"), fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, beijingTime(c.Created))},
@@ -182,6 +199,7 @@ func (v voice) formatCase(c *admin.Case, node string) string {
 			[]string{v.Text("下一步 next"), v.sayBoth(c.Next.Who) + v.Text(", 期限 by ") + v.formatDeadline(c.Next)})
 		rows = append(rows, v.explainStep(c.Next, node)...)
 	}
+	rows = append(rows, v.listTrailRows(c.Trail)...)
 	for _, g := range c.Missing {
 		rows = append(rows, []string{v.Text("缺失 missing"), v.sayBoth(g.Why)})
 	}

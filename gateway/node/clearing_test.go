@@ -59,6 +59,14 @@ func TestClearingCommands(t *testing.T) {
 	say(sh, "110000 +310000 +已付 paid", "clearing run")
 	say(sh, "already", confirm+"110000 --amount 1234.50")
 	say(bj, `"state":"confirmed"`, "clearing run -o json")
+	claim := filepath.Join(f.dir, "claim.csv")
+	say(sh, "no --movements", "clearing export --institutions --movements", "--out", claim)
+	say(sh, "has no clearing round", "clearing export --institutions --month 2020-01", "--out", claim)
+	say(sh, "gross receivable 1234.50", "clearing export --institutions", "--out", claim+".xlsx")
+	say(sh, "gross receivable 1234.50", "clearing export --institutions", "--out", claim)
+	if got := readText(t, claim); !strings.Contains(got, "deleted or lost,110000\t,1,1234.50,0.00,1234.50") {
+		t.Errorf("the claim is %q", got)
+	}
 	for name, want := range map[string]string{
 		"s.csv":  `(?s)total,1234.50,1234.50,0.00.*,'=1\+1,.*` + day.String() + "\t,1234.50,0.00,-1234.50",
 		"s.json": `110000 pays 310000 123450\\n","signatures"`, "s.xlsx": "sheet6.xml", "m.csv": id + ",p-310000-a,-1234.50",

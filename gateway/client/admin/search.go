@@ -53,8 +53,9 @@ type Findings struct {
 // Gap is a region whose part is missing.
 type Gap struct {
 	Region string `json:"region"`
-	// Code is no_answer, older_version, not_asked, not_relayed, incomplete, timeline, mask_only or region_needed. The
-	// last has no Region: there are too many peers to query them all, so the caller should set Search.Region.
+	// Code is no_answer, older_version, not_asked, not_relayed, incomplete, timeline, clearing, mask_only or
+	// region_needed. The last has no Region: there are too many peers to query them all, so the caller should set
+	// Search.Region.
 	Code string `json:"code"`
 	Why  Words  `json:"why"`
 }
@@ -94,6 +95,8 @@ type Case struct {
 	Timeline   []client.TraceEvent `json:"timeline,omitempty"`
 	Milestones []Milestone         `json:"milestones,omitempty"`
 	Declined   *Words              `json:"declined,omitempty"` // the main reason, if the payment was declined
+	// Trail is set if a search finds one payment, and that has moved money between this region and another one.
+	Trail *Trail `json:"trail,omitempty"`
 }
 
 // Milestone is one business step of a payment.

@@ -44,6 +44,7 @@ type Bundle struct {
 	OwnClaims []Claim   `json:"own_word"`
 	Requests  []Request `json:"requests,omitempty"` // what platforms asked of this region, oldest first
 	Missing   []string  `json:"missing,omitempty"`  // archives that were not there when it was made
+	Clearing  *Clearing `json:"clearing,omitempty"` // only in an auditor's export of a payment
 	KeyID     string    `json:"key_id"`
 	Signature []byte    `json:"signature"`
 }

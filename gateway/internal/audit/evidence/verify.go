@@ -146,6 +146,9 @@ func (v *Verifier) Verify(data []byte) (*Report, error) {
 		return cmp.Or(a.Time.Compare(c.Time), strings.Compare(a.EN, c.EN))
 	})
 	x.out.Lines = slices.CompactFunc(x.out.Lines, func(a, c Line) bool { return a.Time.Equal(c.Time) && a.EN == c.EN })
+	if err := x.checkClearing(); err != nil {
+		return nil, fmt.Errorf("clearing: %w", err)
+	}
 	return x.out, nil
 }
 

@@ -46,15 +46,11 @@ func refuseClearing(err error) error {
 }
 
 func (s *Server) readClearing(q *http.Request, detail bool) (*admin.Clearing, error) {
-	c := s.Exchange.Clearer()
-	month := c.FindLastMonth()
-	if text := q.URL.Query().Get("month"); text != "" {
-		var err error
-		if month, err = date.Parse(text + "-01"); err != nil {
-			return nil, refuseWith(code.InvalidRequest, "The month must have the format YYYY-MM.", "月份应为 YYYY-MM。")
-		}
+	month, err := s.parseClearingMonth(q)
+	if err != nil {
+		return nil, err
 	}
-	out, err := c.MakeStatement(q.Context(), month, detail)
+	out, err := s.Exchange.Clearer().MakeStatement(q.Context(), month, detail)
 	return out, refuseClearing(err)
 }
 

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
+	"gongji/gateway/internal/serving/service"
 )
 
 // sendEvidence returns the bundle of evidence of a payment, hold, grant or mandate that this region knows, also as the
@@ -33,9 +34,14 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 		return nil, refuseWith(code.InvalidRequest, "Specify a payment, hold, grant or mandate.",
 			"需要 payment、hold、grant 或 mandate 之一。")
 	}
+	if asked := q.Get("clearing"); asked != "" && asked != "true" && asked != "false" {
+		return nil, refuseWith(code.InvalidRequest, "The parameter clearing must be true or false.",
+			"参数 clearing 应为 true 或 false。")
+	}
 	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
 		slog.String("object", subject), slog.String("opening", q.Get("opening")))
-	bundle, err := s.Service.EvidenceOf(r.Context(), subject, q.Get("opening") == "true",
+	parts := service.EvidenceParts{Opening: q.Get("opening") == "true", Clearing: q.Get("clearing") != "false"}
+	bundle, err := s.Service.EvidenceOf(r.Context(), subject, parts,
 		func(v ledger.View) (bool, error) {
 			return v.KnowsSubject(subject)
 		})

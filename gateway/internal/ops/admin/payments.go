@@ -129,6 +129,9 @@ func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findi
 	if err != nil {
 		return found, err
 	}
+	if len(found.Payments) == 1 {
+		s.addTrail(ctx, &found.Payments[0])
+	}
 	l := s.newLine(ctx, eventPaymentsRead, nameSearch(in), auditlog.ResultDone, attrs...)
 	if found.Stale || s.writeLine(ctx, l) != nil {
 		s.queueLine(ctx, l)

@@ -157,6 +157,13 @@ func (s *Server) listClearingRoutes() []route {
 			},
 		},
 		{
+			pattern: "GET /admin/v1/clearing/institutions", needs: dutyObserve, handler: s.splitClaim,
+			summary: words{
+				EN: "Splits the statement's gross receivable by institution and purpose (`?month=`).",
+				ZH: "按机构和用途拆分清算单的应收总额（`?month=`）。",
+			},
+		},
+		{
 			pattern: "GET /admin/v1/clearing/movements", needs: dutyAudit, handler: s.exportClearing,
 			summary: words{
 				EN: "Exports the statement's movements as CSV (`?month=`, `?peer=`).",

@@ -159,18 +159,22 @@ func appendEvents(out []client.TraceEvent, region string, events []*wirepb.Trace
 
 // Evidence is the bundle of a payment of this region.
 func (s *Service) Evidence(ctx context.Context, platform, id string) ([]byte, error) {
-	return s.EvidenceOf(ctx, id, false, func(v ledger.View) (bool, error) {
+	return s.EvidenceOf(ctx, id, EvidenceParts{}, func(v ledger.View) (bool, error) {
 		return true, s.checkPaymentOwner(v, platform, id)
 	})
 }
 
-// EvidenceOf is the bundle of a payment, grant or mandate; known reports whether the state has it. opening leaves
-// the salts in the bundle, with which a known person can be checked against the digests: only for those who may know
-// persons.
+// EvidenceParts selects the parts of a bundle that platforms never get.
+type EvidenceParts struct {
+	Opening  bool // the salts, with which a known person can be checked against the digests
+	Clearing bool // a payment's days, settlements and transfers, which show the totals of regions
+}
+
+// EvidenceOf is the bundle of a payment, grant or mandate; known reports whether the state has it.
 func (s *Service) EvidenceOf(
-	ctx context.Context, subject string, opening bool, known func(ledger.View) (bool, error),
+	ctx context.Context, subject string, parts EvidenceParts, known func(ledger.View) (bool, error),
 ) ([]byte, error) {
-	b := &evidence.Bundle{Subject: subject, Region: string(s.Self), Prepared: s.Now()}
+	b, opening := &evidence.Bundle{Subject: subject, Region: string(s.Self), Prepared: s.Now()}, parts.Opening
 	err := s.readState(ctx, func(v ledger.View) error {
 		ok, err := known(v)
 		if err != nil {
@@ -188,6 +192,9 @@ func (s *Service) EvidenceOf(
 		}
 		if err == nil {
 			err = s.collectEvidence(v, source, b, opening)
+		}
+		if err == nil && parts.Clearing {
+			err = b.CollectClearing(v, s.Ledger, s.Exchange.Sealer)
 		}
 		return errors.Join(err, source.Close())
 	})

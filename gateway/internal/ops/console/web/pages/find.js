@@ -116,6 +116,27 @@ function drawSearch() {
 const linkPerson = (p, of) =>
   p.id_number ? linkInquiry("citizen", { of }, last.values.reason, formatPerson(p)) : formatPerson(p);
 
+/** @param {api.Trail} trail */
+function drawTrail({ movements, rounds = [] }) {
+  /** @param {api.Words[]} steps */
+  const drawSteps = (steps) => steps.map((step) => h("div", {}, say(step)));
+  return h(
+    "section",
+    { id: "trail" },
+    h("h3", {}, t("清算与银行流水", "Clearing and bank entries")),
+    drawFacts([
+      [t("业务日", "Business day"), drawSteps(movements.map((m) => m.what))],
+      ...rounds.map(
+        (r) =>
+          /** @type {[string, import("../dom.js").Child]} */ ([
+            t("清算", "Clearing"),
+            [h("b", {}, say(r.what)), drawSteps(r.steps)],
+          ]),
+      ),
+    ]),
+  );
+}
+
 /** @param {api.Case} c */
 function drawDetails(c) {
   const open = () =>
@@ -142,6 +163,7 @@ function drawDetails(c) {
       ]),
       t("没有共济人出资。", "No payer contributed to this payment."),
     ),
+    c.trail && drawTrail(c.trail),
     h(
       "div.buttons",
       {},
@@ -282,6 +304,10 @@ export const find = {
         formatTime(c.next?.by),
       ],
       ...listTimeline(c).map((row) => [c.payment_id, ...row]),
+      ...[
+        ...(c.trail?.movements ?? []).map((m) => m.what),
+        ...(c.trail?.rounds ?? []).flatMap((r) => [r.what, ...r.steps]),
+      ].map((step) => [c.payment_id, "", "", say(step)]),
     ]),
   ],
 };

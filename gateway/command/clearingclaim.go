@@ -1,0 +1,72 @@
+package command
+
+// This file exports a month's claim by institution and purpose.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/settlement/clearing"
+)
+
+// claimMax bounds the node's response, which has at most about 200,000 rows.
+const claimMax = 256 << 20
+
+func (c *clearingExport) exportClaim(ctx context.Context, p *Program) error {
+	var claim admin.Claim
+	write := map[string]func(io.Writer) error{
+		".csv": func(w io.Writer) error { return clearing.WriteClaimCSV(w, &claim) },
+		".xlsx": func(w io.Writer) error {
+			return spreadsheet.WriteWorkbook(w, []spreadsheet.Page{clearing.MakeClaimTable(&claim)})
+		},
+	}[strings.ToLower(filepath.Ext(c.Out))]
+	if write == nil || c.Movements || c.Peer != "" {
+		return usageErrorf("--institutions needs an --out that ends in .xlsx or .csv, and no --movements or --peer")
+	}
+	if err := c.fetchClaim(ctx, p, &claim); err != nil {
+		return err
+	}
+	if len(claim.Rounds) == 0 {
+		return usageErrorf("%s has no clearing round: see gateway clearing show (该月尚无清算批次，请查看 gateway clearing show)",
+			claim.Month)
+	}
+	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return usageErrorf("%w: specify a new file (请指定新文件)", err)
+	}
+	if err = errors.Join(write(f), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(c.Out))
+	}
+	return p.print("%s: %d rows for %s, gross receivable %s\n", c.Out, len(claim.Rows), claim.Month, claim.Total.Net)
+}
+
+// fetchClaim waits as long as an export, because the node reads every payment of the month.
+func (c *clearingExport) fetchClaim(ctx context.Context, p *Program, claim *admin.Claim) error {
+	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
+	defer cancel()
+	path := clearingPath + "/institutions?month=" + url.QueryEscape(c.Month)
+	response, err := c.startCall(ctx, call{method: http.MethodGet, path: path})
+	if err != nil {
+		return err
+	}
+	data, err := io.ReadAll(io.LimitReader(response.Body, claimMax))
+	if err = errors.Join(err, response.Body.Close()); err == nil && response.StatusCode != http.StatusOK {
+		return p.printRefusal(response.Status, data)
+	}
+	if err == nil {
+		err = json.Unmarshal(data, claim)
+	}
+	if err != nil {
+		return errorf("failed to read the node's response: %w", err)
+	}
+	return nil
+}

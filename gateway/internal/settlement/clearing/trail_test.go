@@ -1,0 +1,330 @@
+package clearing_test
+
+// This file follows a payment to the bank, in the operators' view and in an evidence bundle.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/consensus/consensustest"
+	"gongji/federation"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// firstPayment is the payment behind the first capture of a test, if Beijing is its visit region.
+const firstPayment = "p-" + string(beijing) + "-1"
+
+func (w *country) readView(at federation.Region, read func(ledger.View) error) {
+	w.t.Helper()
+	_, err := leader.ReadState(w.t.Context(), w.regions[at].Log, w.regions[at].Ledger,
+		func(v ledger.View) (bool, error) { return true, read(v) })
+	w.must(err)
+}
+
+func (w *country) wantTexts(got string, want ...string) {
+	w.t.Helper()
+	for _, text := range want {
+		if !strings.Contains(got, text) || strings.Contains(got, "%!") {
+			w.t.Fatalf("want %q in:\n%s", text, got)
+		}
+	}
+}
+
+func (w *country) wantTrail(at federation.Region, id string, want ...string) *admin.Trail {
+	w.t.Helper()
+	var trail *admin.Trail
+	w.readView(at, func(v ledger.View) error {
+		var err error
+		trail, err = w.regions[at].DescribeTrail(v, id)
+		return err
+	})
+	w.wantTexts(fmt.Sprintf("%+v", trail), want...)
+	return trail
+}
+
+func (w *country) exportBundle(at federation.Region, id string) []byte {
+	w.t.Helper()
+	b := &evidence.Bundle{Subject: id, Region: string(at), Prepared: time.Now()}
+	w.readView(at, func(v ledger.View) error { return b.CollectClearing(v, w.regions[at].Ledger, w.sealers[at]) })
+	data, err := b.Sign(w.sealers[at])
+	w.must(err)
+	return data
+}
+
+// verifyBundle returns the report in both languages. Doubts begin with an exclamation mark.
+func (w *country) verifyBundle(data []byte) (string, error) {
+	dirs, err := evidence.NewDirectories(w.regions[beijing].Ledger.InForce().Directory)
+	w.must(err)
+	report, err := (&evidence.Verifier{Sealer: new(cheapSealer), Directories: dirs}).Verify(data)
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	for _, l := range report.Lines {
+		text.WriteString(l.EN + "\n" + l.ZH + "\n")
+	}
+	for _, l := range report.Doubts {
+		text.WriteString("! " + l.EN + "\n" + l.ZH + "\n")
+	}
+	return text.String(), nil
+}
+
+func (w *country) wantProven(at federation.Region, id string, want ...string) {
+	w.t.Helper()
+	report, err := w.verifyBundle(w.exportBundle(at, id))
+	w.must(err)
+	w.wantTexts(report, want...)
+}
+
+// payBeijing lets both sides match the bank entry of Fuzhou's transfer of 400.00.
+func (w *country) payBeijing(reference string) {
+	w.t.Helper()
+	w.must(w.match(fuzhou, fuzhou, entry("OUT-1", beijing, -400_00, reference)))
+	w.must(w.match(beijing, beijing, entry("IN-1", fuzhou, 400_00, reference)))
+	w.work(five...)
+	w.clearEverywhere()
+}
+
+// TestTrailLeadsToTheBankEntry (R-39): a payment leads to its transfer and bank entry, in a settlement and in a round.
+func TestTrailLeadsToTheBankEntry(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, _ string) {
+		x := w.findTransfer(fuzhou, beijing)
+		w.wantTrail(fuzhou, firstPayment, "signed by both regions, and is in "+x.Round, x.Reference, "It is due.",
+			"No bank entry is matched yet.")
+		w.payBeijing(x.Reference)
+		w.wantTrail(fuzhou, firstPayment, "It is confirmed.", `Bank entry "OUT-1"`, "paid ¥400.00")
+		want := []string{"only the word of 350100: the capture", "350100 owes 110000 400.00 (signed by both regions)"}
+		if ledger.IsSettlementID(x.Round) {
+			want = append(want, "is in the lines of settlement 1",
+				"members have stored settlement 1, which makes it final", "pays 110000 400.00 with the reference "+x.Reference,
+				`350100 confirms that it has paid`, `110000 confirms that it has received`,
+				`only the word of 350100: the bank entry "OUT-1"`)
+		} else {
+			want = append(want, x.Round, "in the export of the clearing statement")
+		}
+		w.wantProven(fuzhou, firstPayment, want...)
+		if data := w.exportBundle(xiamen, firstPayment); strings.Contains(string(data), "clearing") {
+			w.t.Errorf("a region that has moved no money for the payment has %s", data)
+		}
+	})
+}
+
+// TestTrailWaitsAndNetsToZero (R-39): the trail tells each stage of a day whose two directions cancel out.
+func TestTrailWaitsAndNetsToZero(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.capture(w.day, fuzhou, beijing, 30_00)
+		w.capture(w.day, fuzhou, beijing, 12_34)
+		w.capture(w.day, beijing, fuzhou, 42_34)
+		w.wantTrail(fuzhou, firstPayment, "The day is not signed yet, and waits")
+		w.wantProven(fuzhou, firstPayment, "which is not signed yet")
+		w.closeDay(w.day, fuzhou, beijing)
+		w.wantTrail(fuzhou, firstPayment, "waits for the center's settlement")
+		w.wantProven(fuzhou, firstPayment, "is not cleared yet")
+		w.settle(five...)
+		w.wantTrail(fuzhou, firstPayment, "the net position is zero")
+		w.wantProven(fuzhou, firstPayment, "needs no transfer of 350100")
+		if data := string(w.exportBundle(fuzhou, firstPayment)); strings.Count(data, `"h-`) != 1 ||
+			strings.Contains(data, " 1234") || strings.Contains(data, ":1234") {
+			t.Errorf("the bundle shows another payment: %s", data)
+		}
+	})
+}
+
+// TestTrailAtTheCenterHasOnlyThePeersTransfer (R-39): the center's transfers with other regions do not carry its payment.
+func TestTrailAtTheCenterHasOnlyThePeersTransfer(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, beijing, fuzhou, 5_00)
+		w.owe(w.day, xiamen, chengdu, 7_00)
+		w.settle(five...)
+		x := w.wantTrail(beijing, "p-350100-1", "110000 pays 350100 ¥5.00").Rounds[0].Transfers
+		if len(x) != 1 {
+			t.Errorf("%+v", x)
+		}
+	})
+}
+
+// TestBundleOfDisputedSettlementIsDoubtful (R-39): the center has changed the day, and the region's honest bundle says so.
+func TestBundleOfDisputedSettlementIsDoubtful(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, xiamen, 5_00)
+		d := w.readDeposit(fuzhou, xiamen, w.day)
+		d.Day.Sum.AToB.Captured += 9_00
+		w.forgeBook(d)
+		w.settle(five...)
+		id := "p-" + string(xiamen) + "-1"
+		w.wantTrail(fuzhou, id, "not payable (disputed)", "It must not be paid.")
+		w.wantProven(fuzhou, id, `! 350100 has found the fault "days"`)
+		b, err := evidence.DecodeBundle(w.exportBundle(fuzhou, id))
+		w.must(err)
+		b.Clearing.Settlements[0].Fault = ""
+		w.wantRejected(b, "as it was signed")
+	})
+}
+
+// wantRejected lets a dishonest region sign a changed bundle.
+func (w *country) wantRejected(b *evidence.Bundle, why string) {
+	w.t.Helper()
+	data, err := b.Sign(w.sealers[federation.Region(b.Region)])
+	w.must(err)
+	if _, err = w.verifyBundle(data); !errors.Is(err, evidence.ErrBundle) || !strings.Contains(err.Error(), why) {
+		w.t.Errorf("got %v, want an invalid bundle with %q", err, why)
+	}
+}
+
+// signAs replaces the signatures of a text with that of one region.
+func (w *country) signAs(s *evidence.Signed, by federation.Region) {
+	id, value, err := w.sealers[by].Sign([]byte(s.Text))
+	w.must(err)
+	s.Signatures = []evidence.Signature{{Region: string(by), KeyID: id, At: s.Signatures[0].At, Value: value}}
+}
+
+func replaceIn(text *string, old, changed string) { *text = strings.ReplaceAll(*text, old, changed) }
+
+// forgery changes a bundle's clearing, which the verifier must reject with the words in why.
+type forgery struct {
+	why    string
+	change func(c *evidence.Clearing, d *evidence.Day, s *evidence.Settlement)
+}
+
+// listForgeries takes the clearing of another day of the same pair, which the next settlement has.
+func (w *country) listForgeries(other *evidence.Clearing) []forgery {
+	type (
+		C = evidence.Clearing
+		D = evidence.Day
+		S = evidence.Settlement
+	)
+	return []forgery{
+		{"not a capture or refund", func(c *C, _ *D, _ *S) { c.Movements[0].ID = other.Movements[0].ID }},
+		{"cannot include it", func(c *C, _ *D, _ *S) { c.Movements[0].Fen-- }},
+		{"day without a movement", func(c *C, _ *D, _ *S) { c.Days = append(c.Days, other.Days[0]) }},
+		{"not a business day", func(_ *C, d *D, _ *S) { d.Text += "more\n" }},
+		{"signature of 110000 is invalid", func(_ *C, d *D, _ *S) { replaceIn(&d.Text, "captured 0", "captured 1") }},
+		{"both regions must have signed", func(_ *C, d *D, _ *S) { d.Signatures[0] = d.Signatures[1] }},
+		{"receipt is for another day", func(_ *C, d *D, _ *S) { d.Receipt = other.Days[0].Receipt }},
+		{"does not name 350100 as the clearing center", func(_ *C, d *D, _ *S) {
+			replaceIn(&d.Receipt.Text, "center 110000", "center 350100")
+			w.signAs(d.Receipt, fuzhou)
+		}},
+		{"does not name 350100 as the clearing center", func(_ *C, _ *D, s *S) {
+			replaceIn(&s.Head.Text, "center 110000", "center 350100")
+			w.signAs(&s.Head, fuzhou)
+		}},
+		{"not signed by the center", func(_ *C, _ *D, s *S) { w.signAs(&s.Head, fuzhou) }},
+		{"does not have", func(c *C, _ *D, _ *S) { c.Settlements = nil }},
+		{"no day of the payment", func(c *C, _ *D, _ *S) { c.Settlements = append(c.Settlements, other.Settlements...) }},
+		{"do not have the day", func(_ *C, d *D, s *S) { *s, d.Settlement = other.Settlements[0], 2 }},
+		{"signed another settlement", func(_ *C, _ *D, s *S) { replaceIn(&s.Text, "40000", "50000") }},
+		{"do not follow", func(_ *C, _ *D, s *S) { replaceIn(&s.Text, "pays 110000 40000", "pays 110000 1") }},
+		{"do not follow", func(_ *C, _ *D, s *S) { replaceIn(&s.Text, "reference GJ99", "reference GJ98") }},
+		{"digest and the sums", func(_ *C, _ *D, s *S) { replaceIn(&s.Lines, "days 0", "days 1") }},
+		{"later settlement does not follow", func(_ *C, _ *D, s *S) { s.Later[0] = s.Text }},
+		{"votes are for another", func(_ *C, _ *D, s *S) { s.Later = nil }},
+		{"votes are repeated", func(_ *C, _ *D, s *S) { s.Votes.Signatures[1] = s.Votes.Signatures[0] }},
+		{"is invalid", func(_ *C, _ *D, s *S) { s.Votes.Signatures[1].Value[0]++ }},
+		{"is invalid", func(_ *C, _ *D, s *S) { replaceIn(&s.Marks[1].Text, "IN-1", "IN-2") }},
+		{"about another transfer", func(_ *C, _ *D, s *S) {
+			replaceIn(&s.Marks[0].Text, "40000", "1")
+			w.signAs(&s.Marks[0], fuzhou)
+		}},
+		{"has signed the side of 110000", func(_ *C, _ *D, s *S) {
+			replaceIn(&s.Marks[1].Text, "110000 says", "350100 says")
+			w.signAs(&s.Marks[1], fuzhou)
+		}},
+		{"belongs to another transfer", func(_ *C, _ *D, s *S) { s.Entries[0].Transfer = "GJ0" }},
+	}
+}
+
+// TestForgedClearingIsRejected (R-27, R-39): the region that signs a bundle can change no link that others have signed.
+func TestForgedClearingIsRejected(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, beijing, 400_00)
+		w.work(five...) // gets the receipt
+		w.settle(five...)
+		w.payBeijing(w.findTransfer(fuzhou, beijing).Reference)
+		w.owe(w.day+1, fuzhou, beijing, 9_00)
+		w.work(five...)
+		passTime(31 * 24 * time.Hour)
+		w.settle(five...)
+		w.wantProven(fuzhou, firstPayment, "the center 110000 accepted the day", "stored settlement 1, which makes it final")
+		decode := func(id string) *evidence.Bundle {
+			b, err := evidence.DecodeBundle(w.exportBundle(fuzhou, id))
+			w.must(err)
+			return b
+		}
+		for _, f := range w.listForgeries(decode("p-110000-2").Clearing) {
+			b := decode(firstPayment)
+			f.change(b.Clearing, &b.Clearing.Days[0], &b.Clearing.Settlements[0])
+			w.wantRejected(b, f.why)
+		}
+		b := decode(firstPayment)
+		votes := b.Clearing.Settlements[0].Votes
+		votes.Signatures = votes.Signatures[:2]
+		data, err := b.Sign(w.sealers[fuzhou])
+		w.must(err)
+		report, err := w.verifyBundle(data)
+		w.must(err)
+		w.wantTexts(report, "2 of 5 members have stored settlement 1, which does not prove that it is final")
+	})
+}
+
+// wantClaim compares a month's split with the statement, and its rows with their reasons and amounts.
+func (w *country) wantClaim(at federation.Region, month date.Date, want string) {
+	w.t.Helper()
+	var claim *admin.Claim
+	w.readView(at, func(v ledger.View) error {
+		var err error
+		claim, err = w.regions[at].SplitClaim(w.t.Context(), v, month)
+		return err
+	})
+	var got []string
+	for _, r := range claim.Rows {
+		got = append(got, fmt.Sprint(r.Why, " ", r.Count, " ", r.Net))
+	}
+	positions := w.readMonth(at, month).Rounds[0].Positions
+	own := positions[slices.IndexFunc(positions, func(p admin.ClearingPosition) bool { return p.Region == string(at) })]
+	if strings.Join(got, ", ") != want || claim.Total.Net != own.Sums.Receivable {
+		w.t.Errorf("got %q with the total %s, want %q with %s", got, claim.Total.Net, want, own.Sums.Receivable)
+	}
+}
+
+// TestClaimLosesNothing (R-39): a day that a restore has lost, a payment without a record and a correction each get a row.
+func TestClaimLosesNothing(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		backups := []consensustest.Backup{w.regions[fuzhou].group.Backup(), w.regions[xiamen].group.Backup()}
+		w.owe(w.day, xiamen, fuzhou, 100_00)
+		w.settle(five...)
+		w.restore(fuzhou, backups[0])
+		w.restore(xiamen, backups[1])
+		w.capture(w.day, fuzhou, xiamen, 1_00) // a debt is no part of the claim
+		w.owe(w.day, xiamen, fuzhou, 70_00)
+		w.work(five...)
+		december := ledger.FindMonth(w.day)
+		w.wantClaim(fuzhou, december, "no_movements 0 30.00, no_payment 1 70.00")
+		c, err := w.regions[fuzhou].Center().PlanCorrection(t.Context(), xiamen, w.day)
+		w.must(err)
+		c.Operator = "li"
+		w.put(fuzhou, c)
+		w.work(fuzhou)
+		passTime(31 * 24 * time.Hour)
+		w.settle(five...)
+		w.wantClaim(fuzhou, ledger.NextMonth(december), "correction 0 -30.00")
+		if rounds := w.wantTrail(xiamen, "p-350100-3").Rounds; len(rounds) != 2 {
+			t.Errorf("the corrected day is in %+v", rounds)
+		}
+		w.wantProven(xiamen, "p-350100-3", "is cleared in")
+	})
+}
