@@ -90,6 +90,7 @@ declare namespace api {
     timeline?: TraceEvent[];
     milestones?: Milestone[];
     declined?: Words | null;
+    trail?: Trail | null;
   }
   interface Citizen {
     person: MaskedPerson;
@@ -647,6 +648,29 @@ declare namespace api {
     peers: PeerTraffic[];
     institutions: InstitutionTraffic[];
     chart: TrafficChart;
+  }
+  interface Trail {
+    movements: TrailMovement[];
+    rounds?: TrailRound[];
+  }
+  interface TrailMovement {
+    id: string;
+    refund?: boolean;
+    peer: string;
+    amount: string;
+    day: string;
+    day_state: string;
+    rounds?: string[];
+    what: Words;
+  }
+  interface TrailRound {
+    id: string;
+    month: string;
+    settlement?: number;
+    why?: string;
+    transfers?: ClearingTransfer[];
+    what: Words;
+    steps: Words[];
   }
   interface Trouble {
     code: string;
