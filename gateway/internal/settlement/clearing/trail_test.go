@@ -140,7 +140,7 @@ func TestTrailWaitsAndNetsToZero(t *testing.T) {
 	})
 }
 
-// TestTrailAtTheCenterHasOnlyThePeersTransfer: the center's transfers with other regions do not carry its payment.
+// TestTrailAtTheCenterHasOnlyThePeersTransfer: the center's other transfers do not carry its payment.
 func TestTrailAtTheCenterHasOnlyThePeersTransfer(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {
@@ -154,7 +154,7 @@ func TestTrailAtTheCenterHasOnlyThePeersTransfer(t *testing.T) {
 	})
 }
 
-// TestBundleOfDisputedSettlementIsDoubtful: the center has changed the day, and the region's honest bundle says so.
+// TestBundleOfDisputedSettlementIsDoubtful: the center has changed the day, and the region's bundle says so.
 func TestBundleOfDisputedSettlementIsDoubtful(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {
@@ -300,7 +300,7 @@ func (w *country) wantClaim(at federation.Region, month date.Date, want string) 
 	}
 }
 
-// TestClaimLosesNothing: a day that a restore has lost, a payment without a record and a correction each get a row.
+// TestClaimLosesNothing: lost movements, a payment without a record and a correction each get a row.
 func TestClaimLosesNothing(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {

@@ -1,19 +1,26 @@
 package overapi_test
 
 import (
+	"context"
+	"crypto/rand"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+	ops "gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -81,5 +88,44 @@ func TestTrailAndClaimOutliveTheState(t *testing.T) {
 		if _, failed := y.splitClaim(month); code.Of(err) != code.ArchiveUnavailable || code.Of(failed) != code.Of(err) {
 			t.Errorf("without the archive: %v, %v", err, failed)
 		}
+		id := y.paid[1].PaymentID
+		y.wantResponse(y.askAdmin(y.visit, "clearing/institutions?month="+month), http.StatusServiceUnavailable)
+		y.wantResponse(y.askAdmin(y.home, "payments/"+id), http.StatusOK, `"day_state":"closed"`, `"amount":"16.00"`)
+		y.wantResponse(y.askAdmin(y.home, "evidence?payment="+id), http.StatusOK, "gongji closed day", `"rounds":[`)
 	})
+}
+
+// TestUnavailableArchiveHidesNoPayment (R-36, R-39): the payer's region has lost its archive, and still shows what the
+// visit region knows.
+func TestUnavailableArchiveHidesNoPayment(t *testing.T) {
+	withOldPayment(t, func(y *years) {
+		y.pay()
+		y.beginDay(441)
+		y.wantArchived(1)
+		y.must(os.Remove(y.findArchive(y.home, string(state.Key(state.KeyHold, y.paid[1].Legs[0].HoldID)))))
+		id := y.paid[1].PaymentID
+		y.wantResponse(y.askAdmin(y.home, "payments/"+id), http.StatusOK, `"payment_id":"`+id, `"code":"clearing"`)
+	})
+}
+
+// adminLog is a log without the digests that only the status needs.
+type adminLog struct{ consensus.Log }
+
+func (adminLog) Digests() map[uint64]string { return nil }
+
+// askAdmin reads from a region's operators' API, which has no operators here.
+func (y *years) askAdmin(r *regiontest.Region, path string) *httptest.ResponseRecorder {
+	d := ops.Deps{
+		Log: adminLog{r.Log}, Ledger: r.Ledger, Exchange: r.Exchange, Service: r.Service.Service, Now: y.now,
+		Random: func(b []byte) { _, _ = rand.Read(b) }, Logger: slog.New(slog.DiscardHandler),
+		Audit: func(context.Context, string, ...slog.Attr) {},
+	}
+	d.Config.Region, d.Config.NodeID, d.Config.Operators.None = string(r.Code), string(r.Code)+"-1", true
+	server, err := ops.New(d)
+	y.must(err)
+	q := httptest.NewRequestWithContext(y.t.Context(), http.MethodGet, "/admin/v1/"+path, http.NoBody)
+	q.Header.Set(admin.ReasonHeader, "test")
+	rec := httptest.NewRecorder()
+	server.Handler().ServeHTTP(rec, q)
+	return rec
 }
