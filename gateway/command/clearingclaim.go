@@ -23,11 +23,8 @@ const claimMax = 256 << 20
 
 func (c *clearingExport) exportClaim(ctx context.Context, p *Program) error {
 	var claim admin.Claim
-	write := map[string]func(io.Writer) error{
-		".csv": func(w io.Writer) error { return clearing.WriteClaimCSV(w, &claim) },
-		".xlsx": func(w io.Writer) error {
-			return spreadsheet.WriteWorkbook(w, []spreadsheet.Page{clearing.MakeClaimTable(&claim)})
-		},
+	write := map[string]spreadsheet.PageWriter{
+		".csv": spreadsheet.WriteCSV, ".xlsx": spreadsheet.WriteSheet,
 	}[strings.ToLower(filepath.Ext(c.Out))]
 	if write == nil || c.Movements || c.Peer != "" {
 		return usageErrorf("--institutions needs an --out that ends in .xlsx or .csv, and no --movements or --peer")
@@ -43,7 +40,7 @@ func (c *clearingExport) exportClaim(ctx context.Context, p *Program) error {
 	if err != nil {
 		return usageErrorf("%w: specify a new file (请指定新文件)", err)
 	}
-	if err = errors.Join(write(f), f.Close()); err != nil {
+	if err = errors.Join(write(f, clearing.MakeClaimTable(&claim)), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out))
 	}
 	return p.print("%s: %d rows for %s, gross receivable %s\n", c.Out, len(claim.Rows), claim.Month, claim.Total.Net)

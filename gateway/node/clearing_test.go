@@ -64,7 +64,7 @@ func TestClearingCommands(t *testing.T) {
 	say(sh, "has no clearing round", "clearing export --institutions --month 2020-01", "--out", claim)
 	say(sh, "gross receivable 1234.50", "clearing export --institutions", "--out", claim+".xlsx")
 	say(sh, "gross receivable 1234.50", "clearing export --institutions", "--out", claim)
-	if got := readText(t, claim); !strings.Contains(got, "deleted or lost,110000\t,1,1234.50,0.00,1234.50") {
+	if got := readText(t, claim); !strings.Contains(got, "deleted or lost,110000\t,1\t,1234.50,0.00,1234.50") {
 		t.Errorf("the claim is %q", got)
 	}
 	for name, want := range map[string]string{

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -164,20 +163,4 @@ func MakeClaimTable(c *admin.Claim) spreadsheet.Page {
 	}
 	add(c.Total, "合计 total")
 	return page
-}
-
-// WriteClaimCSV writes the table of MakeClaimTable.
-func WriteClaimCSV(w io.Writer, c *admin.Claim) error {
-	page := MakeClaimTable(c)
-	out, err := spreadsheet.NewCSVWriter(w, page.Rows[0]...)
-	if err != nil {
-		return err
-	}
-	for _, row := range page.Rows[1:] {
-		for i := range len(row) - page.Amounts - 1 { // the count is a number too
-			row[i] = spreadsheet.EscapeText(row[i])
-		}
-		err = cmp.Or(err, out.Write(row...))
-	}
-	return cmp.Or(err, out.Flush())
 }
