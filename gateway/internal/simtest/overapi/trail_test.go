@@ -19,7 +19,6 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 	ops "gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -95,16 +94,20 @@ func TestTrailAndClaimOutliveTheState(t *testing.T) {
 	})
 }
 
-// TestUnavailableArchiveHidesNoPayment (R-36, R-39): the payer's region has lost its archive, and still shows what the
-// visit region knows.
+// TestUnavailableArchiveHidesNoPayment (R-36, R-39): a refund brings a payment back into the state, and the archive
+// with its first day is lost afterward.
 func TestUnavailableArchiveHidesNoPayment(t *testing.T) {
 	withOldPayment(t, func(y *years) {
 		y.pay()
 		y.beginDay(441)
 		y.wantArchived(1)
-		y.must(os.Remove(y.findArchive(y.home, string(state.Key(state.KeyHold, y.paid[1].Legs[0].HoldID)))))
 		id := y.paid[1].PaymentID
-		y.wantResponse(y.askAdmin(y.home, "payments/"+id), http.StatusOK, `"payment_id":"`+id, `"code":"clearing"`)
+		file := y.findArchive(y.visit, "p"+id)
+		y.wantResponse(y.refund(1, "late", "4.00"), http.StatusOK)
+		passTime(time.Minute)
+		y.must(os.Remove(file))
+		y.wantResponse(y.askAdmin(y.visit, "payments/"+id), http.StatusOK, `"payment_id":"`+id, `"code":"clearing"`)
+		y.wantResponse(y.askAdmin(y.visit, "evidence?payment="+id), http.StatusOK, `"payments (clearing)"`)
 	})
 }
 
@@ -118,7 +121,7 @@ func (y *years) askAdmin(r *regiontest.Region, path string) *httptest.ResponseRe
 	d := ops.Deps{
 		Log: adminLog{r.Log}, Ledger: r.Ledger, Exchange: r.Exchange, Service: r.Service.Service, Now: y.now,
 		Random: func(b []byte) { _, _ = rand.Read(b) }, Logger: slog.New(slog.DiscardHandler),
-		Audit: func(context.Context, string, ...slog.Attr) {},
+		Audit: func(context.Context, string, ...slog.Attr) {}, API: http.NotFoundHandler(),
 	}
 	d.Config.Region, d.Config.NodeID, d.Config.Operators.None = string(r.Code), string(r.Code)+"-1", true
 	server, err := ops.New(d)
