@@ -8,16 +8,19 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/testnet/topology"
 )
 
 // TestTestnetStaysUpForARecovery: a region is restored from a backup that lacks a payment, so the books differ
-// at the start.
+// at the start. It is the center, so the next advance names it again.
 func TestTestnetStaysUpForARecovery(t *testing.T) {
 	t.Parallel()
 	a := startAging(t, makeFolder(t, topology.Plan{}, time.Now()))
@@ -53,6 +56,15 @@ func TestTestnetStaysUpForARecovery(t *testing.T) {
 		}
 		return nil
 	})
+	a.run("advance", "--days", "1")
+	var alarms admin.Work
+	a.readAdmin(home, "alarms", &alarms)
+	d, err := topology.ReadDirectory(layout, emm.New().Sum)
+	must(t, err)
+	if _, epoch := d.Center(); epoch != 2 ||
+		slices.ContainsFunc(alarms.Items, func(x admin.WorkItem) bool { return x.State == "center_halted" }) {
+		t.Errorf("the center has epoch %d and the alarms %+v", epoch, alarms.Items)
+	}
 	if out := a.run("check"); out != allOK {
 		t.Error(out)
 	}

@@ -84,8 +84,8 @@ func (p *testNode) settleAsPrinted(t *testing.T, hold string) {
 	}
 }
 
-// TestClearingRunbook runs the commands of docs/operations/clearing.md for rounds that must not be paid, a
-// shortfall and a removed pair. Then the leader changes, and a payment crosses the regions.
+// TestClearingRunbook runs the commands of docs/operations/rounds.md for rounds that must not be paid and a
+// removed pair, and those for a shortfall. Then the leader changes, and a payment crosses the regions.
 func TestClearingRunbook(t *testing.T) {
 	t.Parallel()
 	f := newPairTestbed(t, beijing, shanghai)

@@ -56,6 +56,7 @@ func TestWrongClocksAtTheStart(t *testing.T) {
 	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
 	f.run("", f.as(operator, first, steps[2]))
 	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
+	f.renewCenter()
 	f.refund(f.shanghai, paid)
 	f.verify("repairing the log's time")
 }

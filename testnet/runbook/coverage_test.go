@@ -13,13 +13,18 @@ import (
 
 // coveredElsewhere names the pages and sections whose steps this package does not run, each with its test or reason.
 var coveredElsewhere = map[string]string{
-	"clearing.md": "TestClearingRunbook",
+	"rounds.md":   "TestClearingRunbook",
 	"bring-up.md": "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
 	"console.md":  "the browser tests of package testnet",
 	"install.md":  ".ci/packages, and Kubernetes without a cluster",
 	"alarms.md":   ".ci/monitoring, which sets up Prometheus and Grafana",
 
 	"capacity.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
+
+	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in package clearing",
+	"clearing.md, Disputes":        "TestDishonestCenterIsCaught and TestWrongSettlementIsReplaced, which forge a center",
+	"clearing.md, Correct a day":   "TestSecondVersionNeedsApproval",
+	"clearing.md, Irregular items": "TestClearingRunbook",
 
 	"connect.md, Try the example core system":              "TestConnect",
 	"connect.md, Check your own system":                    "TestConnect, with the example core system",

@@ -11,11 +11,13 @@ import (
 
 const directoryPage = "operations/directory.md"
 
-// TestMemberProcedures runs the procedures for routes, root keys, external CAs and apps.
+// TestMemberProcedures runs the procedures for routes, clearing, root keys, external CAs and
+// apps.
 func TestMemberProcedures(t *testing.T) {
 	runProcedures(t, []procedure{
 		{"pair topics", (*federation).goBackToPairTopics},
 		{"inboxes", (*federation).changeOverToInboxes},
+		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},
 		{"root keys", (*federation).repairThreshold},
 		{"national convention", (*federation).acceptNationalApp},
 		{"low-level commands", (*federation).addRegionByFiles},

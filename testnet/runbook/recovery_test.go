@@ -125,6 +125,7 @@ func (f *federation) recoverBeijing(legs ...client.Leg) {
 	f.withApproval(f.beijing, operator, secondOperator, blocks[0], blocks[1])
 	f.run("", f.as(operator, f.beijing.nodes[0], blocks[2]), "hold_unattributed "+legs[0].HoldID)
 	f.withApproval(f.beijing, operator, secondOperator, blocks[3], blocks[4])
+	f.renewCenter()
 	f.run("", f.as(operator, f.beijing.nodes[0], steps.command("gateway clearing run")+" --admin URL"))
 	attribute := readSection(f.t, "operations/recovery.md", "Alarms").command("gateway recovery attribute")
 	var pairs []string

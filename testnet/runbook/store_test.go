@@ -86,6 +86,7 @@ func (f *federation) restoreFromStore() {
 	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
 	f.do(operator, steps[2])
 	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
+	f.renewCenter()
 	f.refund(bj, paid)
 	f.awaitBackup()
 }
@@ -125,6 +126,7 @@ func (f *federation) recoverWithoutPeer() {
 	f.awaitOutput(operator, "gateway recovery show --admin URL", "gateway links resume 110000")
 	f.byOperators(f.shanghai, f.page("recovery.md", "Another region was restored").command("links resume"))
 	f.do(operator, steps[2])
+	f.renewCenter()
 	f.refund(f.shanghai, lost)
 }
 

@@ -169,8 +169,8 @@ var clearingKinds = []Kind{
 		},
 		Notes: text{
 			EN: "An ID of the form `ROUND/PEER` means that the [lines with that peer " +
-				"differ](clearing.md#rounds-that-must-not-be-paid).",
-			ZH: "编号形如 `ROUND/PEER` 时，表示[与该对端之间的明细行不一致](clearing.zh-CN.md#不得付款的批次)。",
+				"differ](rounds.md#rounds-that-must-not-be-paid).",
+			ZH: "编号形如 `ROUND/PEER` 时，表示[与该对端之间的明细行不一致](rounds.zh-CN.md#不得付款的批次)。",
 		},
 	},
 	{
@@ -202,8 +202,8 @@ var clearingKinds = []Kind{
 			ZH: "请勿付款。联系未确认的统筹区。如其无法恢复，与其他各方商定后执行 gateway clearing reject。",
 		},
 		Notes: text{
-			EN: "See [stalled rounds](clearing.md#stalled-rounds).",
-			ZH: "参见[停滞的批次](clearing.zh-CN.md#停滞的批次)。",
+			EN: "See [stalled rounds](rounds.md#stalled-rounds).",
+			ZH: "参见[停滞的批次](rounds.zh-CN.md#停滞的批次)。",
 		},
 	},
 }

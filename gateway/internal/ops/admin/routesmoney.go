@@ -178,9 +178,9 @@ func (s *Server) listClearingRoutes() []route {
 			pattern: "POST /admin/v1/clearing/accept", needs: dutyOperate,
 			change: s.judgeRound("round_accepted", ledger.RoundAccepted),
 			summary: words{
-				EN: "Accepts a `round` that [must not be paid](clearing.md#rounds-that-must-not-be-paid). `round` can " +
+				EN: "Accepts a `round` that [must not be paid](rounds.md#rounds-that-must-not-be-paid). `round` can " +
 					"also be a disputed settlement, or `PEER/DAY` to approve the correction of a day.",
-				ZH: "接受一个[不得付款](clearing.zh-CN.md#不得付款的批次)的批次（`round`）。`round` 也可以是有争议的结算单，" +
+				ZH: "接受一个[不得付款](rounds.zh-CN.md#不得付款的批次)的批次（`round`）。`round` 也可以是有争议的结算单，" +
 					"或用 `PEER/DAY` 批准某个业务日的更正。",
 			},
 		},
@@ -194,8 +194,8 @@ func (s *Server) listClearingRoutes() []route {
 			change: s.judgeRound("round_alone", ledger.RoundAlone),
 			summary: words{
 				EN: "Clears with a `peer` whose [pair was " +
-					"removed](clearing.md#clear-a-pair-that-was-removed-from-the-directory) from the directory.",
-				ZH: "与[开通对已从成员目录中移除](clearing.zh-CN.md#清算已从成员目录移除的开通对)的对端（`peer`）清算。",
+					"removed](rounds.md#clear-a-pair-that-was-removed-from-the-directory) from the directory.",
+				ZH: "与[开通对已从成员目录中移除](rounds.zh-CN.md#清算已从成员目录移除的开通对)的对端（`peer`）清算。",
 			},
 		},
 		{
