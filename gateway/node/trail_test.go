@@ -44,7 +44,7 @@ func TestBothRegionsShowAPaymentsDay(t *testing.T) {
 			return err == nil && strings.Contains(out.String(), "The capture of ¥3.00 counts in the business day")
 		})
 		server.Close()
-		for query, want := range map[string]bool{"": true, "&clearing=false": false} {
+		for query, want := range map[string]bool{"": false, "&clearing=true": true} {
 			status, body := at.askAdmin(http.MethodGet, "/admin/v1/evidence?payment="+id+query)
 			if status != http.StatusOK || strings.Contains(string(body), `"clearing":`) != want {
 				t.Errorf("%q: %d %s", query, status, body)

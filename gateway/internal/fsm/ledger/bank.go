@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"gongji/federation"
@@ -99,7 +99,7 @@ const serialMax = 64
 // IsSerial reports whether a text can be the serial number or reference of a bank entry.
 func IsSerial(text string) bool {
 	return strings.TrimSpace(text) != "" && len(text) <= serialMax && utf8.ValidString(text) &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+		!strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) })
 }
 
 // SideKey stands for the payee's side of a transfer in a key, or for the payer's.

@@ -40,7 +40,7 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 	}
 	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
 		slog.String("object", subject), slog.String("opening", q.Get("opening")))
-	parts := service.EvidenceParts{Opening: q.Get("opening") == "true", Clearing: q.Get("clearing") != "false"}
+	parts := service.EvidenceParts{Opening: q.Get("opening") == "true", Clearing: q.Get("clearing") == "true"}
 	bundle, err := s.Service.EvidenceOf(r.Context(), subject, parts,
 		func(v ledger.View) (bool, error) {
 			return v.KnowsSubject(subject)

@@ -43,9 +43,9 @@ func (s *Server) listAuditRoutes() []route {
 			pattern: "GET /admin/v1/evidence", needs: dutyAudit, handler: s.sendEvidence,
 			summary: words{
 				EN: "Returns an [evidence](evidence.md) bundle for `?payment=`, `?hold=`, `?grant=` or `?mandate=`. " +
-					"`?clearing=false` leaves out a payment's clearing.",
+					"`?clearing=true` adds a payment's clearing.",
 				ZH: "返回 `?payment=`、`?hold=`、`?grant=` 或 `?mandate=` 的[证据](evidence.zh-CN.md)包。" +
-					"`?clearing=false` 不含支付的清算部分。",
+					"`?clearing=true` 附上支付的清算部分。",
 			},
 		},
 		{
