@@ -94,6 +94,7 @@ func listDrills() []drillKind {
 		{"flood", 2, 1, (*drill).keepOneMachine, (*drill).playFlood},
 		{"recovery", 16, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
 		{"months", 4, 2, nil, nil}, // playMonths builds its world
+		{"center", 4, 2, nil, nil}, // so does playCenter
 	}
 }
 

@@ -48,6 +48,8 @@
 //     protocol, and a later one removes its pair entries. The regions receive each version some seconds apart.
 //   - pairs: No member has an inbox.
 //
+// Odd seeds with inboxes and without a drill also have a clearing center.
+//
 // At the end of a run, every link must use the topics that the newest directory and the configuration specify.
 //
 // # The storm
@@ -114,6 +116,24 @@
 // it then drops, notifies only one party that a round has taken effect, and submits dropped rounds later. Before every
 // working day, package testnet/check verifies all invariants except I-6 for the honest regions.
 //
+// # The center
+//
+// The center drill has the platforms and core systems of the months drill, and five regions with a clearing center. One
+// region is its province's agent. In half of the seeds, the federation starts with rounds, and one region receives the
+// directory with the center a working day late. Regions are absent at some cut-offs, which must delay no settlement.
+//
+// With odd seeds, all regions are honest. One merges into a successor, and a refund goes to it afterward. The center and
+// a creditor are restored and recover. Each loses that day's closed days, settlements, payment lists and bank entries.
+// The creditor must get its deposits back from the center alone. The center gets a new epoch, and is later replaced.
+//
+// With even seeds, a dishonest center takes over. It repeats a day, omits one, invents one and signs two histories.
+// Each time, an honest region must raise an alarm and hold the center's signature. An honest center then replaces it.
+//
+// A simulated bank executes the payment lists. Some payments are partial, double, returned or without a reference.
+// Finance offices match overlapping statements, confirm transfers by hand, make mistakes and reverse them. I-10 compares
+// the books with the bank's own list. At the end, every day must be cleared. With an honest center, the bank must
+// also have moved exactly the amount of each transfer.
+//
 // # Other drills
 //
 // In the other drills, an operator maintains one region of three nodes during payments and some
@@ -161,7 +181,7 @@
 //   - "drill" names a drill that runs instead of the storm.
 //   - "steps" runs whole plans, and gives a text that the failure must contain.
 //   - "families" names the requirement that a family must report. Other planted bugs run without the families.
-//   - "months" runs the months drill, and names the invariant that must report the bug.
+//   - "months" runs the months drill, or the one that "drill" names, and names the invariant that must report the bug.
 //
 // The protocol later repairs the effects of some bugs, because decisions are resent until they get a response. Only the
 // checks during a run find those bugs. One bug requires a region that has lost its history, which never happens with

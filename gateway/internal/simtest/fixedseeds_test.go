@@ -28,7 +28,7 @@ func TestFixedSeeds(t *testing.T) {
 }
 
 // longDrills take longer than all other fixed seeds together, so only the integration tests run them.
-var longDrills = []string{"storm", "months"}
+var longDrills = []string{"storm", "months", "center"}
 
 // TestDrills runs each short drill alone with its first seed.
 func TestDrills(t *testing.T) {

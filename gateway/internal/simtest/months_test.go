@@ -34,6 +34,7 @@ import (
 
 const (
 	guangzhou federation.Region = "440100"
+	xiamen    federation.Region = "350200"
 
 	simulatedMonths = 5                // from October, so that the premium season and the year end in between
 	leadersWait     = 11 * time.Minute // the leaders' loops run every ten minutes
@@ -70,7 +71,9 @@ type months struct {
 // playMonths checks the money from outside after every working day of five months.
 func playMonths(t *testing.T, p plan) *eventLog {
 	t.Helper()
-	m := newMonths(t, p.seed)
+	m := newMonths(t, p.seed, regiontest.Beijing, regiontest.Shanghai, regiontest.Fuzhou, guangzhou)
+	m.liar = m.codes[p.seed%uint64(len(m.codes))]
+	m.start(p.seed, configureRounds(t, p.seed))
 	if m.play(); len(m.events.listFailures()) == 0 {
 		m.checkCoverage(p)
 	}
@@ -95,31 +98,39 @@ func (m *months) note(kind, about, format string, args ...any) {
 
 func pickOne[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
 
-func newMonths(t *testing.T, seed uint64) *months {
+func newMonths(t *testing.T, seed uint64, codes ...federation.Region) *months {
 	t.Helper()
 	m := &months{
-		t: t, rng: rand.New(rand.NewPCG(seed, 0x6d6f6e7468)), events: newEventLog(), seen: map[string]int{},
-		codes:   []federation.Region{regiontest.Beijing, regiontest.Shanghai, regiontest.Fuzhou, guangzhou},
+		t: t, rng: rand.New(rand.NewPCG(seed, 0x6d6f6e7468)), events: newEventLog(), seen: map[string]int{}, codes: codes,
 		cores:   map[federation.Region]*adaptertest.SimCore{},
 		wallets: map[string]bool{}, beneficiaries: map[string]string{}, postponed: map[federation.Region]string{},
 	}
-	m.liar = m.codes[seed%uint64(len(m.codes))]
 	m.ahead.Store(int64(time.Until(time.Date(2000, time.October, 15, 9, 0, 0, 0, date.Beijing()))))
-	config := regiontest.Config{
-		NoInboxes: true,
-		Codes:     m.codes, Clock: m.now, Timing: exchange.DefaultTiming(), Cores: map[federation.Region]adapters.Core{},
-		Like: map[federation.Region]federation.Region{guangzhou: regiontest.Beijing},
-	}
-	config.Directory = func(d *federation.DirectoryData) {
+	return m
+}
+
+// configureRounds returns a federation without a clearing center.
+func configureRounds(t *testing.T, seed uint64) regiontest.Config {
+	t.Helper()
+	config := regiontest.Config{NoInboxes: true, Directory: func(d *federation.DirectoryData) {
 		for i := range d.Members { // odd seeds have only line rounds; in even ones, at most Guangzhou lacks an inbox
 			if member := &d.Members[i]; seed%2 == 0 && (member.Code != guangzhou || seed%4 == 0) {
 				member.Protocol = federation.ProtocolInbox
 			}
 		}
-	}
+	}}
 	if seed%2 == 0 {
 		config.Archives, config.ArchiveMessages, config.PaymentAge = t.TempDir(), 200, monthsPaymentAge
 	}
+	return config
+}
+
+// start completes a configuration, and starts the regions and their core systems.
+func (m *months) start(seed uint64, config regiontest.Config) {
+	t := m.t
+	config.Codes, config.Clock, config.Timing = m.codes, m.now, exchange.DefaultTiming()
+	config.Cores = map[federation.Region]adapters.Core{}
+	config.Like = map[federation.Region]federation.Region{guangzhou: regiontest.Beijing, xiamen: regiontest.Beijing}
 	config.Timing.Heartbeat, config.Timing.Unreachable = heartbeat, 3*heartbeat
 	for _, code := range []federation.Region{regiontest.Shanghai, regiontest.Fuzhou} {
 		m.cores[code] = adaptertest.NewCoreWith(adaptertest.SimOptions{
@@ -138,7 +149,6 @@ func newMonths(t *testing.T, seed uint64) *months {
 	for _, code := range m.codes {
 		m.outside.addRegion(check.Region{Code: string(code), Dishonest: code == m.liar}, m.cores[code])
 	}
-	return m
 }
 
 // runLeaders starts the leaders' loops as a change of leader does, and gives each loop the time for one run. They start

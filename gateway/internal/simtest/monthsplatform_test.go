@@ -29,7 +29,7 @@ const (
 func (m *months) makeFamilies() {
 	var payers []regiontest.Person
 	for i, code := range m.codes {
-		name := func(given string) string { return string([]rune("赵钱孙李")[i]) + given }
+		name := func(given string) string { return string([]rune("赵钱孙李周")[i]) + given }
 		people := []regiontest.Person{
 			regiontest.NewEmployee(string(code), name("大"), 1, payerBalance),
 			regiontest.NewResident(string(code), name("二"), 2), regiontest.NewResident(string(code), name("三"), 3),

@@ -33,7 +33,7 @@ func (m mutant) searchBug(t *testing.T, shared *overlay, last int) string {
 	}
 	drill, marks := cmp.Or(m.drill, "storm"), []string{"wrong: ", "panic: "}
 	if m.invariant != "" {
-		drill, marks = "months", []string{"wrong: " + m.invariant + " "}
+		drill, marks = cmp.Or(m.drill, "months"), []string{"wrong: " + m.invariant + " "}
 	}
 	if m.requirement != "" {
 		marks = []string{": " + m.requirement + " "}

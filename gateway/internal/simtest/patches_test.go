@@ -21,7 +21,7 @@ type mutant struct {
 	test        string // the package and tests that must fail; empty: the simulation must
 	drill       string // the drill that must fail; empty: the storm must
 	steps       string // the text that the steps of a seed must report; empty: the patch is for a drill
-	invariant   string // that the months drill must report; empty: the patch is for another test
+	invariant   string // that the months drill, or else drill, must report; empty: the patch is for another test
 	requirement string // that the families must report; empty: the run has no families
 	path        string
 	seeds       []string // known to find the bug, and so tried first

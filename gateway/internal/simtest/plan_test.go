@@ -67,7 +67,7 @@ func drawPlan(seed uint64) plan {
 			break
 		}
 	}
-	if p.hasDrill("months") { // its regions have no nodes for the steps to work on
+	if p.hasDrill("months", "center") { // its regions have no nodes for the steps to work on
 		return p
 	}
 	hasFaults := newNamedStream(seed, "faults").IntN(2) == 0
@@ -116,6 +116,11 @@ func planDrill(seed uint64, d drillKind) plan {
 
 func (p plan) hasDrill(names ...string) bool { return slices.Contains(names, p.drill.name) }
 
+// hasCenter reports whether one of the three regions is the clearing center. No step gives a restored center a new epoch.
+func (p plan) hasCenter() bool {
+	return p.drill.name == "" && p.routes == routesInboxes && p.seed%2 == 1
+}
+
 // reportGap returns an error if a fixed seed lacks something that its drill is about. Other seeds may lack it by chance.
 func (p plan) reportGap(what string) error {
 	if p.seed > p.drill.fixedSeeds {
@@ -125,8 +130,8 @@ func (p plan) reportGap(what string) error {
 }
 
 func (p plan) String() string {
-	if p.hasDrill("months") {
-		return fmt.Sprintf("the plan of seed %d:\n  drill: months\n", p.seed)
+	if p.hasDrill("months", "center") {
+		return fmt.Sprintf("the plan of seed %d:\n  drill: %s\n", p.seed, p.drill.name)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "the plan of seed %d:\n  routes: %s, Kafka: %t, default tuning: %t\n", p.seed, p.routes, p.kafka,

@@ -58,6 +58,9 @@ func (w *world) planRoutes(data *federation.DirectoryData) error {
 		if w.routes != routesPairs && (w.routes != routesChangeover || !isOld) && (m.Code != lostRegionCode || !allPresent) {
 			m.Protocol = federation.ProtocolInbox
 		}
+		if w.plan.hasCenter() && string(m.Code) == w.oddRegion.code {
+			m.Aliases = append(m.Aliases, federation.CenterAlias(1))
+		}
 		for _, other := range data.Members[:i] {
 			isPeer := m.Code != lostRegionCode || other.Code == lostRegionPayerHome && !allPresent
 			if isPeer && (!m.HasInbox() || !other.HasInbox()) {

@@ -99,9 +99,9 @@ func (p plan) formatArguments() string {
 // runPlan builds the world of a plan, and plays its drill and its steps.
 func runPlan(t *testing.T, p plan, seen *coverage) {
 	t.Helper()
-	if p.hasDrill("months") {
+	if play := map[string]func(*testing.T, plan) *eventLog{"months": playMonths, "center": playCenter}[p.drill.name]; play != nil {
 		seen.addRun(nil)
-		p.report(t, playMonths(t, p))
+		p.report(t, play(t, p))
 		return
 	}
 	time.Sleep(time.Until(p.start))

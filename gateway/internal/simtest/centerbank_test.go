@@ -1,0 +1,295 @@
+package simtest_test
+
+// This file plays the bank and the finance offices of the center drill.
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gongji/federation"
+	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/bankfile"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/bank"
+	"gongji/testnet/check"
+)
+
+// What can go wrong with a row of a payment list.
+const (
+	paidPartly       = "paid partly"
+	paidTwice        = "paid twice"
+	paidAndReturned  = "returned"
+	paidWithoutLabel = "paid without a reference"
+)
+
+func listMishaps() []string {
+	return []string{paidPartly, paidTwice, paidAndReturned, paidWithoutLabel}
+}
+
+func findAccount(region string) string { return "6222000000" + region }
+
+// simBank has all accounts. It knows nothing of the gateways.
+type simBank struct {
+	*centerDrill
+
+	payments []bankPayment
+	matched  map[federation.Region]map[string]bool // the serials in the statements that each region has matched
+	pending  []func()                              // what the bank or an office does on the next working day
+	troubled map[string]bool                       // the references that have had their mishap
+	careful  federation.Region                     // is about to be restored, so its office leaves nothing pending
+}
+
+type bankPayment struct {
+	check.BankPayment
+
+	day    date.Date
+	remark string
+}
+
+func newSimBank(c *centerDrill) *simBank {
+	b := &simBank{centerDrill: c, matched: map[federation.Region]map[string]bool{}, troubled: map[string]bool{}}
+	for _, code := range c.codes {
+		b.matched[code] = map[string]bool{}
+	}
+	return b
+}
+
+func (b *simBank) listPayments() []check.BankPayment {
+	var all []check.BankPayment
+	for _, p := range b.payments {
+		for code, serials := range b.matched {
+			if serials[p.Serial] {
+				p.MatchedBy = append(p.MatchedBy, string(code))
+			}
+		}
+		all = append(all, p.BankPayment)
+	}
+	return all
+}
+
+func (b *simBank) sumMoved(t *client.AuditTransfer) int64 {
+	var sum int64
+	for _, p := range b.payments {
+		if p.Reference != t.Reference {
+			continue
+		}
+		if p.From != t.From && p.From != string(b.left[federation.Region(t.From)]) {
+			p.Amount = -p.Amount
+		}
+		sum += p.Amount
+	}
+	return sum
+}
+
+func (b *simBank) execute(p check.BankPayment, remark string) {
+	today := date.Of(b.now())
+	p.Serial, p.Day = fmt.Sprint("S", len(b.payments)+1), today.String()
+	b.payments = append(b.payments, bankPayment{p, today, remark})
+	b.note("bank payment", p.Reference, "%+v", p)
+}
+
+func (b *simBank) finishPending() {
+	playAll(b.pending)
+	b.pending = nil
+}
+
+// pay executes a row of a payment list. Each transfer has at most one mishap, and the kinds take turns.
+func (b *simBank) pay(from federation.Region, row admin.ListedPayment, mishaps bool) {
+	p := check.BankPayment{From: string(from), To: row.Payee, Amount: parseFen(row.Amount), Reference: row.Reference}
+	back, remark, mishap := p, "清算款 "+row.Reference, ""
+	back.From, back.To = p.To, p.From
+	if mishaps && !b.troubled[p.Reference] && !row.Part && p.Amount > 1 && b.rng.IntN(2) == 0 {
+		mishap = listMishaps()[len(b.troubled)%len(listMishaps())]
+		b.troubled[p.Reference] = true
+		b.note(mishap, p.Reference, "%s", p.Reference)
+	}
+	switch mishap {
+	case paidPartly:
+		rest := p
+		rest.Amount = 1 + b.rng.Int64N(p.Amount-1)
+		p.Amount -= rest.Amount
+		b.pending = append(b.pending, func() { b.execute(rest, remark) })
+	case paidTwice:
+		again := p
+		again.Mistake, back.Mistake = true, true
+		b.execute(again, remark)
+		fallthrough
+	case paidAndReturned:
+		b.pending = append(b.pending, func() { b.execute(back, "退汇 "+row.Reference) })
+	case paidWithoutLabel:
+		remark = "清算款"
+	}
+	b.execute(p, remark)
+}
+
+// playOffices plays a working day of each finance office. With mishaps, some take the day off.
+func (b *simBank) playOffices(mishaps bool) {
+	b.finishPending()
+	for _, i := range b.rng.Perm(len(b.codes)) {
+		code := b.codes[i]
+		if mishaps && b.rng.IntN(5) == 0 {
+			continue
+		}
+		if mishaps {
+			b.confirmEarly(code)
+		}
+		b.matchStatement(code, code)
+		for left, successor := range b.left {
+			if successor == code {
+				b.matchStatement(code, left)
+			}
+		}
+		b.finishOpenWork(code)
+		if mishaps && code != b.careful {
+			b.makeMistake(code)
+		}
+		b.payList(code, mishaps)
+	}
+}
+
+func (b *simBank) payList(code federation.Region, mishaps bool) {
+	list, instruct, err := b.Regions[code].Exchange.Clearer().Bank().PlanList(b.t.Context())
+	if b.must(err); instruct == nil { // the list is empty or a copy
+		return
+	}
+	b.put(code, instruct)
+	for _, row := range list.Payments {
+		b.pay(code, row, mishaps)
+	}
+}
+
+// listTransfers lists a region's transfers of last month, and its unfinished ones.
+func (b *simBank) listTransfers(code federation.Region) []admin.ClearingTransfer {
+	s := b.readStatement(code)
+	all := s.Unconfirmed
+	for _, r := range s.Rounds {
+		all = append(all, r.Transfers...)
+	}
+	return slices.DeleteFunc(all, func(t admin.ClearingTransfer) bool {
+		return t.Reference == "" || t.Peer == string(code) || t.State == admin.TransferStopped
+	})
+}
+
+func isConfirmedHere(t *admin.ClearingTransfer) bool {
+	return t.Incoming && t.Received.Reference != "" || !t.Incoming && t.Paid.Reference != ""
+}
+
+// matchStatement matches the statement of an account. It overlaps with earlier ones, and begins with the run if the
+// office has open work.
+func (b *simBank) matchStatement(code, owner federation.Region) {
+	today := date.Of(b.now())
+	s := &bankfile.Statement{Account: findAccount(string(owner)), From: today.AddDays(-b.rng.IntN(40)), Until: today}
+	if len(b.readStatement(code).Unidentified) > 0 ||
+		slices.ContainsFunc(b.listTransfers(code), func(t admin.ClearingTransfer) bool { return t.PossiblyPaid }) {
+		s.From = today.AddDays(-366)
+	}
+	own := slices.DeleteFunc(slices.Clone(b.payments), func(p bankPayment) bool { return p.From != string(owner) && p.To != string(owner) })
+	if at := slices.IndexFunc(own, func(p bankPayment) bool { return !b.matched[code][p.Serial] }); at >= 0 {
+		s.From = min(s.From, own[at].day)
+	}
+	serials := map[string]bool{}
+	for _, p := range slices.DeleteFunc(own, func(p bankPayment) bool { return p.day < s.From }) {
+		e := bankfile.Entry{
+			Row: len(s.Entries) + 2, Serial: p.Serial, Day: p.day, Incoming: p.To == string(owner), Amount: money.Amount(p.Amount),
+			Account: findAccount(p.To), Remark: p.remark,
+		}
+		if e.Incoming {
+			e.Account = findAccount(p.From)
+		}
+		s.Entries, serials[p.Serial] = append(s.Entries, e), true
+	}
+	command, err := b.Regions[code].Exchange.Clearer().Bank().PlanMatch(b.t.Context(), s)
+	refusal, refused := errors.AsType[*bank.Error](err)
+	if refused && slices.ContainsFunc([]string{"was matched before", "None of the statement's", "has no new entry"},
+		func(text string) bool { return strings.Contains(refusal.Text.EN, text) }) {
+		maps.Copy(b.matched[code], serials)
+	} else if b.outside.expectNoError(err); err == nil {
+		b.put(code, command)
+		maps.Copy(b.matched[code], serials)
+		b.note("matched", "", "at %s, for %s: %d new entries of %d", code, owner, len(command.Entries), len(s.Entries))
+	}
+}
+
+func (b *simBank) confirm(code federation.Region, t *admin.ClearingTransfer, serial string) {
+	command, err := b.Regions[code].Exchange.Clearer().PlanConfirmation(b.t.Context(), t.Round, federation.Region(t.Peer),
+		money.Amount(parseFen(t.Amount)), serial)
+	if b.outside.expectNoError(err); err == nil {
+		b.put(code, command)
+		b.note("confirmed by hand", t.Reference, "%s at %s with %s", t.Reference, code, serial)
+	}
+}
+
+func (b *simBank) reverse(code federation.Region, id string) {
+	command, err := b.Regions[code].Exchange.Clearer().Bank().PlanReversal(b.t.Context(), id)
+	if b.outside.expectNoError(err); err == nil {
+		b.put(code, command)
+		b.note("reversed", id, "%s at %s", id, code)
+	}
+}
+
+// findOnlyPayment returns a transfer's payment if it has exactly one, and that is complete.
+func (b *simBank) findOnlyPayment(t *admin.ClearingTransfer) (bankPayment, bool) {
+	found := slices.DeleteFunc(slices.Clone(b.payments), func(p bankPayment) bool { return p.Reference != t.Reference })
+	if len(found) != 1 {
+		return bankPayment{}, false
+	}
+	return found[0], found[0].Amount == parseFen(t.Amount)
+}
+
+// confirmEarly confirms some transfers from the bank's advice, before the statement has been matched.
+func (b *simBank) confirmEarly(code federation.Region) {
+	for _, t := range b.listTransfers(code) {
+		if p, complete := b.findOnlyPayment(&t); complete && !isConfirmedHere(&t) && b.rng.IntN(3) == 0 {
+			b.confirm(code, &t, p.Serial)
+		}
+	}
+}
+
+// isForeign reports whether a payment belongs to a round that a successor does not know, because it took no part in it.
+func (b *simBank) isForeign(code federation.Region, serial string) bool {
+	p := b.payments[slices.IndexFunc(b.payments, func(p bankPayment) bool { return p.Serial == serial })]
+	return strings.HasPrefix(p.Reference, ledger.RoundPrefix) && p.From != string(code) && p.To != string(code) &&
+		!slices.ContainsFunc(b.readAll(code), func(l client.AuditLine) bool { return l.Transfer != nil && l.Transfer.Reference == p.Reference })
+}
+
+// finishOpenWork assigns or takes out the unidentified entries, and reverses the returned transfers.
+func (b *simBank) finishOpenWork(code federation.Region) {
+	loose := b.readStatement(code).Unidentified
+	for _, e := range loose {
+		if b.isForeign(code, e.Serial) {
+			b.reverse(code, e.ID)
+		}
+	}
+	for _, t := range b.listTransfers(code) {
+		p, complete := b.findOnlyPayment(&t)
+		switch {
+		case t.Issue == ledger.IssueReturned:
+			b.reverse(code, t.Reference)
+		case complete && !isConfirmedHere(&t) && slices.ContainsFunc(loose, func(e admin.BankEntry) bool { return e.Serial == p.Serial }):
+			b.confirm(code, &t, p.Serial)
+		}
+	}
+}
+
+// makeMistake lets a payee confirm money that has not arrived until the next working day, or reverse a right match and
+// confirm it again.
+func (b *simBank) makeMistake(code federation.Region) {
+	for _, t := range b.listTransfers(code) {
+		p, complete := b.findOnlyPayment(&t)
+		switch {
+		case !t.Incoming || b.troubled[t.Reference] || b.rng.IntN(6) > 0:
+		case !isConfirmedHere(&t) && len(t.Entries) == 0:
+			b.confirm(code, &t, "typo-"+t.Reference)
+			b.pending = append(b.pending, func() { b.reverse(code, t.Reference) })
+		case complete && len(t.Entries) == 1:
+			b.reverse(code, t.Reference)
+			b.confirm(code, &t, p.Serial)
+		}
+	}
+}
