@@ -85,7 +85,8 @@ export async function callNode(method, path, reason, body) {
     );
   });
   const text = await response.text();
-  if (!response.ok) throw new Error(explainRefusal(text) || `HTTP ${response.status}`);
+  const cause = response.status === 422 ? JSON.parse(text) : undefined; // all that is wrong with a document
+  if (!response.ok) throw new Error(explainRefusal(text) || `HTTP ${response.status}`, { cause });
   return text ? JSON.parse(text) : undefined;
 }
 

@@ -13,7 +13,12 @@ function quoteCell(value) {
 /** @type {(name: string, rows: (string | number | undefined)[][]) => void} */
 export function saveSheet(name, rows) {
   const lines = rows.map((row) => `${row.map(quoteCell).join(",")}\r\n`);
-  const href = URL.createObjectURL(new Blob(["\ufeff", ...lines], { type: "text/csv" }));
-  h("a", { href, download: `${name}.csv` }).click();
+  saveFile(`${name}.csv`, new Blob(["\ufeff", ...lines], { type: "text/csv" }));
+}
+
+/** @type {(name: string, content: Blob) => void} */
+export function saveFile(name, content) {
+  const href = URL.createObjectURL(content);
+  h("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60e3);
 }

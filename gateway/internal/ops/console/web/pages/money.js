@@ -1,5 +1,6 @@
 // Money: whether the days agree, who pays whom for the month, and what is held now.
 
+import { drawAct } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import {
@@ -15,28 +16,30 @@ import {
 import { hasManyPeers } from "../peers.js";
 import { readAddress, state, writeAddress } from "../state.js";
 import { formatMoney, formatTime, nameRegion, readClock, t } from "../words.js";
+import { listSums, nameSums, tabulateBank, tabulateDisputes, tabulateTransfers } from "./moneybank.js";
+import { drawMonth } from "./moneymonth.js";
 
 const loadEvery = 30e3;
 const attendedFor = 120e3; // each call counts as a use of the session, so a page that was left makes none
 
-/** @type {Answer<[api.Days, api.Clearing]>} */
+/** @type {Answer<[api.Days, api.Clearing, api.Work]>} */
 const answer = new Answer();
 let loaded = 0;
 
-/** @typedef {string | { yuan: string | undefined } | { level: string, text: string }} Cell */
+/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { act: import("../acts.js").Act }} Cell */
 /** @typedef {{ title: string, header: string[], rows: Cell[][], empty?: string, below?: import("../dom.js").Child }} Table */
 
 const isAttended = () => (state.caller?.role || "observer") === "observer" || Date.now() - state.used < attendedFor;
-const nameSums = () => [t("应付", "Payable"), t("应收", "Receivable"), t("净额", "Net")];
-
-/** @param {api.ClearingSums} s */
-const listSums = (s) => [{ yuan: s.payable }, { yuan: s.receivable }, { yuan: s.net }];
 
 function load() {
   loaded = Date.now();
   const month = encodeURIComponent(readAddress().query.get("month") ?? "");
   answer.take(
-    Promise.all([callNode("GET", "/admin/v1/reconcile"), callNode("GET", `/admin/v1/clearing?month=${month}`)]),
+    Promise.all([
+      callNode("GET", "/admin/v1/reconcile"),
+      callNode("GET", `/admin/v1/clearing?month=${month}`),
+      callNode("GET", "/admin/v1/work"),
+    ]),
   );
 }
 
@@ -107,10 +110,11 @@ function tabulateStopped(c) {
     ["overlaps", t("与已清算日重叠", "Overlaps cleared days")],
     ["unverified", t("签名无法验证", "Signatures cannot be verified")],
     ["unconfirmed", t("尚待各方确认", "Not confirmed by all regions")],
+    ["pending", t("尚待多数成员确认或本区核对", "Waiting for a majority or for this region's check")],
     ["disputed", t("有争议", "Disputed")],
     ["rejected", t("已作废", "Rejected by operators")],
   ]);
-  const next = c.do_not_pay?.find((r) => r.why !== "rejected" && r.why !== "unconfirmed");
+  const next = c.do_not_pay?.find((r) => !r.settlement && r.why !== "rejected" && r.why !== "unconfirmed");
   const missing = c.do_not_pay?.find((r) => r.why === "unconfirmed")?.missing ?? [];
   const waiting =
     missing.length > 0 &&
@@ -124,7 +128,10 @@ function tabulateStopped(c) {
     header: [t("批次", "Round"), t("原因", "Reason"), t("发起方", "Organizer"), t("全部划款", "All transfers")],
     rows: (c.do_not_pay ?? []).map((r) => [
       r.id,
-      { level: r.why === "rejected" ? "unknown" : "down", text: reasons.get(r.why ?? "") ?? r.why ?? "" },
+      {
+        level: r.why === "rejected" || r.why === "pending" ? "unknown" : "down",
+        text: reasons.get(r.why ?? "") ?? r.why ?? "",
+      },
       nameRegion(r.organizer),
       { yuan: r.amount },
     ]),
@@ -183,42 +190,6 @@ function tabulateIrregular(c) {
   return c.irregular ? [table] : [];
 }
 
-/** @type {(c: api.Clearing) => Table} */
-function tabulateTransfers(c) {
-  const states = new Map([
-    ["waiting", { level: "warn", text: t("待收齐后再付", "Collect first") }],
-    ["due", { level: "warn", text: t("待付", "Due") }],
-    ["paid", { level: "warn", text: t("已付，待收款方确认", "Paid, not confirmed") }],
-    ["confirmed", { level: "good", text: t("已到账", "Confirmed") }],
-  ]);
-  const all = [...(c.unconfirmed ?? []), ...(c.rounds ?? []).flatMap((r) => r.transfers)];
-  const own = all.filter((x) => x.from === c.region || x.to === c.region);
-  const next = own.find((x) => x.state === "due" || (x.state === "paid" && x.to === c.region));
-  const peer = next?.to === c.region ? next.from : next?.to;
-  return {
-    title: t(
-      `本区划款：${c.month} 及其他月份未到账的`,
-      `This region's transfers for ${c.month}, and unconfirmed transfers of other months`,
-    ),
-    header: [t("付款方", "From"), t("收款方", "To"), t("金额", "Amount"), t("状态", "Status"), t("批次", "Round")],
-    rows: own.map((x) => [
-      nameRegion(x.from),
-      nameRegion(x.to),
-      { yuan: x.amount },
-      states.get(x.state) ?? x.state,
-      x.round,
-    ]),
-    empty: c.rounds
-      ? t("本区无须划款。", "This region has no transfer to make or receive.")
-      : t("该月尚无清算批次。", "This month has no clearing round yet."),
-    below:
-      next &&
-      drawCommand(
-        `gateway clearing confirm ${next.round} --peer ${peer} --amount ${next.amount} --admin URL --reference`,
-      ),
-  };
-}
-
 /** @type {(r: api.ClearingRound) => Table} */
 function tabulateRound(r) {
   const [after, before] = [r.amount, r.pair_amount].map(formatMoney);
@@ -233,8 +204,8 @@ function tabulateRound(r) {
       "p.muted",
       {},
       t(
-        `轧差后划款 ${r.transfers.length} 笔，共 ${after}；两两结算需 ${r.pair_transfers} 笔，共 ${before}。`,
-        `Transfers after netting: ${r.transfers.length}, totaling ${after}. Without netting: ${r.pair_transfers}, totaling ${before}.`,
+        `轧差后划款 ${r.transfer_count} 笔，共 ${after}；两两结算需 ${r.pair_transfers} 笔，共 ${before}。`,
+        `Transfers after netting: ${r.transfer_count}, totaling ${after}. Without netting: ${r.pair_transfers}, totaling ${before}.`,
       ),
     ),
   };
@@ -271,11 +242,13 @@ function listTables(o) {
   if (!answer.value) return [held];
   const [{ days }, c] = answer.value;
   return [
+    ...tabulateDisputes(c),
     ...tabulateStopped(c),
+    tabulateTransfers(c),
+    ...tabulateBank(c),
     tabulateDays(days, o),
     ...tabulateIrregular(c),
     tabulateUncleared(c),
-    tabulateTransfers(c),
     ...(c.rounds ?? []).map(tabulateRound),
     ...(c.rounds ?? []).filter((r) => r.provinces && r.provinces.length < r.positions.length).map(tabulateProvinces),
     held,
@@ -295,6 +268,8 @@ function putProblemsFirst(rows) {
 /** @param {Cell} cell */
 function drawCell(cell) {
   if (typeof cell === "string") return cell;
+  if ("act" in cell) return drawAct(cell.act);
+  if ("id" in cell) return h("span.id", {}, cell.id);
   return "yuan" in cell
     ? h("span.time", {}, formatMoney(cell.yuan))
     : h("div.judgement", {}, drawMark(cell.level), cell.text);
@@ -303,6 +278,8 @@ function drawCell(cell) {
 /** A negative amount goes as a number, or it would be taken for a formula. @param {Cell} cell */
 function exportCell(cell) {
   if (typeof cell === "string") return cell;
+  if ("act" in cell) return "";
+  if ("id" in cell) return cell.id;
   if ("text" in cell) return cell.text;
   return cell.yuan?.startsWith("-") ? Number(cell.yuan) : cell.yuan;
 }
@@ -332,6 +309,7 @@ export const money = {
   follow: () => isAttended() && !answer.busy && Date.now() - loaded > loadEvery && load(),
   draw: (o) => [
     drawProgress(answer),
+    h("div", {}, answer.value && drawMonth(answer.value[1], answer.value[2])),
     h(
       "div.stack",
       {},

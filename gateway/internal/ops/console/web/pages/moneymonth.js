@@ -1,0 +1,284 @@
+// The finance office's month in four steps: review, download the list, upload the statement, approve.
+
+import { drawOffers, drawSummary } from "../acts.js";
+import { Answer, callNode } from "../api.js";
+import { h } from "../dom.js";
+import { drawForm, drawGuarded, drawNote, drawSection, explainObstacle } from "../parts.js";
+import { saveFile } from "../sheet.js";
+import { nodeAddress, redraw } from "../state.js";
+import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
+import { listOwnTransfers } from "./moneybank.js";
+
+/** @typedef {import("../dom.js").Child} Child */
+/** @typedef {{ refused?: api.Problems, done?: api.ActSummary }} Match Without either, it waits for approval. */
+
+const statementMax = 8 << 20; // as admin.StatementMax
+const mappingKey = `bank mapping ${nodeAddress}`;
+
+/** @type {Answer<api.PaymentList>} */
+const list = new Answer();
+/** @type {Answer<Match>} */
+const match = new Answer();
+/** The statement in base64, for as long as it has a question. It may name persons, so it is never stored. */
+let statement = "";
+
+const refresh = () => dispatchEvent(new Event("refresh"));
+const findInput = () => /** @type {HTMLInputElement | null} */ (document.getElementById("statement"));
+/** @param {{ busy: boolean }} call */
+const explainWait = (call) => explainObstacle({ roles: ["operator"] }) || (call.busy ? t("处理中…", "Working…") : "");
+
+/** Adds amounts in fen, so that no rounding occurs. @param {api.ClearingTransfer[]} transfers */
+function describeSum(transfers) {
+  const fen = String(transfers.reduce((sum, x) => sum + BigInt(x.amount.replace(".", "")), 0n)).padStart(3, "0");
+  const sum = formatMoney(`${fen.slice(0, -2)}.${fen.slice(-2)}`);
+  return t(`${transfers.length} 笔，${sum}`, `${sum} (transfers: ${transfers.length})`);
+}
+
+/** @param {api.Clearing} c */
+function drawReview(c) {
+  const own = listOwnTransfers(c).filter((x) => x.state !== "do_not_pay");
+  const open = own.filter((x) => x.settled !== x.amount && !(x.state === "confirmed" && !x.received));
+  const problems =
+    own.filter((x) => x.issue || x.possibly_paid).length +
+    (c.unidentified ?? []).length +
+    (c.disputes ?? []).filter((d) => d.open).length +
+    (c.do_not_pay ?? []).filter((r) => r.why !== "rejected").length;
+  return [
+    h("p", {}, t("应付：", "To pay: "), describeSum(own.filter((x) => !x.incoming))),
+    h("p", {}, t("应收：", "To receive: "), describeSum(own.filter((x) => x.incoming))),
+    h("p", {}, t("尚未匹配完毕：", "Not fully matched: "), describeSum(open)),
+    c.center && h("small", {}, t("清算中心：", "Clearing center: "), nameRegion(c.center)),
+    problems > 0 &&
+      drawNote("down", t(`下表中有 ${problems} 项需要处理。`, `Items in the tables that need attention: ${problems}`)),
+  ];
+}
+
+async function downloadList() {
+  if (await list.take(callNode("POST", "/admin/v1/clearing/instruct?format=xlsx"))) {
+    const { file, region, at, copy } = /** @type {api.PaymentList} */ (list.value);
+    const name = `payments-${region}-${formatTime(at).replace(/\D/g, "")}${copy ? "-COPY" : ""}.xlsx`;
+    if (file) saveFile(name, new Blob([Uint8Array.from(atob(String(file)), (c) => c.charCodeAt(0))]));
+  }
+  refresh();
+}
+
+/** @param {api.PaymentList} l */
+function drawList(l) {
+  const payments = l.payments ?? [];
+  const total = formatMoney(l.total);
+  return [
+    payments.length === 0
+      ? drawNote(
+          "unknown",
+          t("目前没有可支付的划款，未生成文件。", "No transfer can be paid now, so there is no file."),
+        )
+      : h(
+          "p",
+          {},
+          t(`已下载 ${payments.length} 笔，合计 ${total}。`, `Downloaded ${total} (transfers: ${payments.length}).`),
+        ),
+    l.copy &&
+      drawNote(
+        "down",
+        t(
+          "副本：这些划款已列入此前的清单。付款前请先向银行核实，切勿重复支付。",
+          "COPY: these transfers were on an earlier list. Ask the bank before you pay any of them.",
+        ),
+      ),
+    payments
+      .filter((p) => p.account_changed)
+      .map((p) =>
+        drawNote(
+          "down",
+          t(
+            `账户已变更：${nameRegion(p.payee)}的账号现为 ${p.account}。付款前请电话核实。`,
+            `ACCOUNT CHANGED: ${nameRegion(p.payee)} now has the account ${p.account}. Verify it by phone before you pay.`,
+          ),
+        ),
+      ),
+    l.left_out?.map((why) => drawNote("warn", t("未列入：", "Left out: "), say(why))),
+  ];
+}
+
+function drawDownload() {
+  return [
+    h(
+      "p.muted",
+      {},
+      t(
+        "按清单付款，并将参考码填入银行附言。再次下载得到的是副本。",
+        "Pay the list, and put each reference in the bank's remark field. A second download is a copy.",
+      ),
+    ),
+    drawGuarded(
+      "button",
+      { id: "instruct", onclick: downloadList },
+      t("下载付款清单", "Download the list"),
+      explainWait(list),
+    ),
+    h("div.stack", { role: "status" }, list.error && drawNote("down", list.error), list.value && drawList(list.value)),
+  ];
+}
+
+/** @type {(file: File) => Promise<string>} */
+function readFile(file) {
+  return new Promise((resolve, reject) => {
+    if (file.size > statementMax)
+      throw new Error(
+        t("对账单超过 8 MiB，请缩短导出期间。", "The statement is larger than 8 MiB. Export a shorter period."),
+      );
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
+    reader.onerror = () =>
+      reject(new Error(t("无法读取文件，请重新选择。", "The file cannot be read. Choose it again.")));
+    reader.readAsDataURL(file);
+  });
+}
+
+/** The answers are remembered only once the node has accepted a file with them. @type {(mapping: string) => Promise<Match>} */
+async function sendStatement(mapping) {
+  try {
+    const answer = await callNode("POST", "/admin/v1/clearing/match", "", { file: statement, mapping });
+    if (mapping) localStorage.setItem(mappingKey, mapping);
+    statement = "";
+    findInput()?.form?.reset();
+    return answer.title ? { done: answer } : {};
+  } catch (error) {
+    const refused = /** @type {api.Problems | undefined} */ (/** @type {Error} */ (error).cause);
+    if (!refused?.question) statement = "";
+    if (refused?.problems) return { refused };
+    throw error;
+  }
+}
+
+/** @param {Promise<Match>} call */
+async function awaitMatch(call) {
+  match.clear();
+  await match.take(call);
+  refresh();
+}
+
+function uploadStatement() {
+  const file = findInput()?.files?.[0];
+  if (!file || explainWait(match)) return;
+  awaitMatch(
+    readFile(file).then((content) => {
+      statement = content;
+      return sendStatement(localStorage.getItem(mappingKey) ?? "");
+    }),
+  );
+}
+
+/** A statement's text is never searched for links. @type {(level: string, text: string) => HTMLElement} */
+const drawQuote = (level, text) => drawNote(level, h("span", {}, text));
+
+/** @param {api.Problems} refused */
+function drawRefusal({ problems, question }) {
+  const notes = problems.map((p) => drawQuote(question ? "warn" : "down", t(p.reason_zh, p.reason)));
+  return [
+    question ? notes[0] : notes, // the others come back if the answer does not settle them
+    question && [
+      h("b", {}, say(question.text)),
+      h(
+        "div.buttons",
+        { id: "answers" },
+        question.answers.map((a) =>
+          h(
+            "button",
+            { type: "button", onclick: () => match.busy || awaitMatch(sendStatement(a.mapping)) },
+            say(a.meaning),
+            a.proposed && t("（建议）", " (proposed)"),
+          ),
+        ),
+      ),
+    ],
+  ];
+}
+
+/** @param {Match} m */
+function drawMatch(m) {
+  if (m.refused) return drawRefusal(m.refused);
+  if (!m.done) return drawNote("good", t("已提请复核。", "The approval request was submitted."));
+  return [
+    drawNote("good", t("已完成：", "Done: "), say(m.done.title)),
+    m.done.facts?.map((fact) => h("p", {}, say(fact))),
+  ];
+}
+
+function drawUpload() {
+  const forget = () => {
+    localStorage.removeItem(mappingKey);
+    redraw();
+  };
+  return [
+    drawForm(
+      uploadStatement,
+      h(
+        "label",
+        {},
+        t("银行导出的原始对账单", "The statement as the bank exported it"),
+        h("input", { id: "statement", type: "file", required: true }),
+      ),
+      h(
+        "div.buttons",
+        {},
+        drawGuarded("button", { id: "match", type: "submit" }, t("上传并匹配", "Upload and match"), explainWait(match)),
+        localStorage.getItem(mappingKey) &&
+          h(
+            "button",
+            { id: "forget", type: "button", onclick: forget },
+            t("清除已保存的回答", "Forget the saved answers"),
+          ),
+      ),
+    ),
+    h(
+      "div.stack",
+      { role: "status" },
+      match.error && drawQuote("down", match.error),
+      match.value && drawMatch(match.value),
+    ),
+  ];
+}
+
+/** @param {api.Work} work */
+function drawApprovals(work) {
+  const acts = work.items.filter((item) => item.kind === "act" && item.target?.startsWith("/admin/v1/clearing/"));
+  return [
+    acts.length === 0 &&
+      h(
+        "p.muted",
+        {},
+        t(
+          "没有待复核的清算申请。上传的对账单须由另一名操作员批准。",
+          "No clearing request is waiting. Another operator must approve each uploaded statement.",
+        ),
+      ),
+    acts.map((item) =>
+      h(
+        "div",
+        { id: item.id },
+        say(item.next.cause),
+        item.summary && drawSummary(item.summary),
+        drawOffers(item.next, item.id),
+      ),
+    ),
+    work.more && h("a", { href: "#/work" }, t("其余申请见“未结事项”。", "See Open work for further requests.")),
+  ];
+}
+
+/** @type {(c: api.Clearing, work: api.Work) => HTMLElement} */
+export function drawMonth(c, work) {
+  /** @type {(id: string, title: string, body: Child) => HTMLElement} */
+  const drawStep = (id, title, body) => h("div.card", { id: `step-${id}` }, h("h3", {}, title), body);
+  return drawSection(
+    t(`${c.month} 月度清算`, `Monthly clearing for ${c.month}`),
+    h(
+      "div.cards.wide",
+      {},
+      drawStep("review", t("1. 核对", "1. Review"), drawReview(c)),
+      drawStep("list", t("2. 下载付款清单", "2. Download the payment list"), drawDownload()),
+      drawStep("upload", t("3. 上传银行对账单", "3. Upload the bank statement"), drawUpload()),
+      drawStep("approve", t("4. 复核", "4. Approve"), drawApprovals(work)),
+    ),
+  );
+}
