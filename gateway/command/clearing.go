@@ -30,7 +30,7 @@ type clearingCommands struct {
 	Reverse  clearingReverse  `cmd:"" help:"Reverse a wrong match or a returned transfer (dual control)."`
 	Confirm  clearingConfirm  `cmd:"" help:"Confirm that this region paid or received a transfer (dual control)."`
 	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
-	Accept   clearingAccept   `cmd:"" help:"Accept a do-not-pay round, a disputed settlement or a correction (dual control)."`
+	Accept   clearingAccept   `cmd:"" help:"Accept a do-not-pay round or settlement, or a correction (dual control)."`
 	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`
 	CloseOut clearingCloseOut `cmd:"" help:"Clear alone with a peer whose pair has left the directory (dual control)."`
 	Settle   clearingSettle   `cmd:"" help:"Settle a shortfall, a suspense item or another irregular item (dual control)."`

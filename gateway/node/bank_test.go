@@ -191,8 +191,12 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 	at := slices.IndexFunc(asked.Question.Answers, func(a admin.FileAnswer) bool {
 		return strings.Contains(a.Mapping, "甲类: debit")
 	})
+	file = append(file, nameAccount(beijing)+",20200101,乙类,1.00,B3,,\n"...)
+	asked.Question.Answers[at].Mapping = strings.Replace(asked.Question.Answers[at].Mapping, "甲类: debit",
+		"甲类: debit\n    乙类: skip", 1)
 	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping))
 	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no_reference") ||
+		!strings.Contains(act, `rows_left_out\":1`) ||
 		strings.Contains(get("li", "clearing"), "=B1") {
 		t.Errorf("before the approval: %s", act)
 	}

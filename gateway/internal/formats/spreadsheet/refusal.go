@@ -32,7 +32,10 @@ func (r *RowError) InRows(rows Rows) *RowError {
 }
 
 // Error is one line in English and Chinese.
-func (r *RowError) Error() string {
+func (r *RowError) Error() string { return r.Describe().Join() }
+
+// Describe names the place, the cause and the fix.
+func (r *RowError) Describe() bilingual.Text {
 	en, zh := fmt.Sprintf("row %d", r.Row), fmt.Sprintf("第%d行", r.Row)
 	if r.rows.Count > 1 {
 		en, zh = "rows "+r.rows.String(), "第"+r.rows.String()+"行"
@@ -50,7 +53,7 @@ func (r *RowError) Error() string {
 	if r.Fix.EN != "" {
 		en, zh = en+"; "+r.Fix.EN, zh+"；"+r.Fix.ZH
 	}
-	return en + " / " + zh
+	return bilingual.Text{EN: en, ZH: zh}
 }
 
 // RefusalsMax is how many different errors are kept; the others are counted. Nobody reads more in one go.

@@ -62,6 +62,8 @@ func (s *Server) instructTransfers(_ http.ResponseWriter, q *http.Request) (any,
 type matchRequest struct {
 	SM3   string `json:"file_sm3"`
 	Bytes int    `json:"file_bytes"`
+	// LeftOut counts the rows that the mapping has skipped.
+	LeftOut int `json:"rows_left_out,omitempty"`
 }
 
 func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change, error) {
@@ -78,7 +80,7 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	if err != nil {
 		return nil, err
 	}
-	statement, err := parseStatement(ctx, in)
+	statement, leftOut, err := parseStatement(ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +91,7 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	sum := s.Suite.Sum(in.File)
 	return &change{
 		event: "statement_matched", object: c.From.String() + "/" + c.Until.String(), command: c,
-		request: matchRequest{SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File)},
+		request: matchRequest{SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File), LeftOut: leftOut},
 	}, nil
 }
 
@@ -115,19 +117,21 @@ func readUpload(w http.ResponseWriter, q *http.Request) (*admin.StatementUpload,
 	return in, nil
 }
 
-func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.Statement, error) {
+// parseStatement also returns how many rows the mapping has left out.
+func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.Statement, int, error) {
 	m, err := mapping.Parse([]byte(cmp.Or(in.Mapping, "command: "+matchCommand)), matchCommand)
 	if err != nil {
-		return bankfile.Statement{}, refuseFields(admin.FieldProblem{
+		return bankfile.Statement{}, 0, refuseFields(admin.FieldProblem{
 			Field: "mapping", Reason: err.Error(), ReasonZH: err.Error(),
 		})
 	}
 	statement, about, err := bankfile.Parse(ctx, in.File, m)
 	switch {
 	case err == nil:
-		return statement, nil
+		return statement, about.LeftOut.Count, nil
 	case ctx.Err() != nil:
-		return statement, refuseWith(code.InvalidRequest, "The statement took too long to read. Export a shorter period.",
+		return statement, 0, refuseWith(code.InvalidRequest,
+			"The statement took too long to read. Export a shorter period.",
 			"读取对账单用时过长，请缩短导出期间。")
 	}
 	out, layout := admin.Problems{Problems: listFileProblems(err)}, about.Mapping
@@ -137,10 +141,10 @@ func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.St
 	// One answer can settle the other questions, so only the first is asked.
 	if questions := bankfile.Questions(err); len(questions) > 0 {
 		if out.Question, err = describeQuestion(questions[0], &layout); err != nil {
-			return statement, err
+			return statement, 0, err
 		}
 	}
-	return statement, refusalError{out}
+	return statement, 0, refusalError{out}
 }
 
 func listFileProblems(err error) []admin.FieldProblem {
@@ -150,7 +154,8 @@ func listFileProblems(err error) []admin.FieldProblem {
 	}
 	var all []admin.FieldProblem
 	for _, e := range rows.Rows[:min(len(rows.Rows), rowErrorsMax)] {
-		all = append(all, admin.FieldProblem{Line: e.Row, Field: "file", Reason: e.Error(), ReasonZH: e.Error()})
+		text := e.Describe()
+		all = append(all, admin.FieldProblem{Line: e.Row, Field: "file", Reason: text.EN, ReasonZH: text.ZH})
 	}
 	if rest := len(rows.Rows) - len(all); rest > 0 {
 		more := bilingual.Format("%d more errors are not shown.", "另有 %d 个错误未列出。", rest)

@@ -123,6 +123,7 @@ func (w *country) wantFault(at federation.Region, fault string) admin.ClearingDi
 		}) {
 		w.t.Fatalf("%s should hold the center's signature for the fault %s: %+v", at, fault, s.Disputes)
 	}
+	w.wantExported(s, "争议 disputes,"+s.Disputes[0].ID, " dispute 1,")
 	return s.Disputes[0]
 }
 
@@ -187,6 +188,10 @@ func TestLateDayKeepsItsMonth(t *testing.T) {
 				if later := december.ClearedLater; len(later) != 1 || later[0].Round != january.Rounds[0].ID ||
 					later[0].Sums.Net != "900.00" || later[0].Days[0].Day != (w.day+1).String() {
 					w.t.Errorf("December accounts for %+v", later)
+				}
+				w.wantExported(december, "cleared later,"+january.Rounds[0].ID+",350100,"+(w.day+1).String()+",0.00,900.00")
+				if w.wantMovements(beijing, december, "1000.00"); name == "center" {
+					w.wantExported(w.readMonth(fuzhou, ledger.FindMonth(w.day)), " receipt,110000,")
 				}
 			})
 		})
