@@ -17,6 +17,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
 	"gongji/testnet/topology"
 )
 
@@ -136,9 +137,13 @@ func (c *calendar) readStatement(code string, month int) admin.Clearing {
 // nodes use the new version.
 func (c *calendar) publishInFolder(changes string) {
 	c.t.Helper()
+	settings, err := config.Load(c.layout.Config(c.session.Regions[0].Nodes[0].ID))
+	must(c.t, err)
+	root := settings.Directory.Roots[0]
+	c.write("roots.yaml", fmt.Sprintf("threshold: 1\nroots: [{id: %q, public: %q}]\n", root.ID, root.Public))
 	c.run(netFolder, fill(c.t, changes, "office/directory.json", "directory.json")+`
 		gateway directory sign office/draft.json --previous directory.json --keys office/keys --kek-file office/kek \
-			--out signed.json
+			--roots ../roots.yaml --out signed.json
 		mv signed.json directory.json; rm -f office/draft.json`)
 	for _, r := range c.session.Regions {
 		for _, n := range r.Nodes {
@@ -178,12 +183,18 @@ func TestMonthOnTheTestnet(t *testing.T) {
 	for _, r := range c.session.Regions {
 		c.wantSettled(r.Code)
 	}
-	c.run("", c.in("310000", "gateway payment show "+paid.PaymentID+" --admin URL"), `GJ\d{18}`, "TN000002")
+	c.run("", c.in("310000", "gateway payment show "+paid.PaymentID+" --reason drill --admin URL"), `GJ\d{18}`, "TN000002")
 	c.run("", c.in("310000", c.page(clearingPage, "The statement").blocks(1)[0])+"cat movements.csv", paid.PaymentID)
+	c.run("", c.in("310000", fill(t, c.page(clearingPage, "Split a month's claim by institution").blocks(1)[0],
+		"2026-11", c.first.Format("2006-01"))), `gross receivable [4-9]\d{3}\.`)
 	c.reverseAndConfirm()
 
 	for _, r := range c.session.Regions {
-		c.retry("", c.in(r.Code, c.page("nodes.md", "Hand over and drain").command("hand-over")))
+		var attempts []string // Only the leader accepts it.
+		for _, n := range r.Nodes {
+			attempts = append(attempts, fill(t, c.page("nodes.md", "Hand over and drain").command("hand-over"), "URL", n.Admin))
+		}
+		c.retry("", strings.Join(attempts, " || "))
 	}
 	c.payAll()
 	c.run("", "testnet check --data net")
@@ -237,7 +248,7 @@ func (c *calendar) mergeFuzhou() {
 	c.advance("--days 1")
 	c.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,20000.00\n",
 		pair.Payer.Name, pair.Payer.IDNumber))
-	c.run("", c.in("310000", readSection(c.t, "book.md", "Import people").blocks(2)[0]))
+	c.run("", c.in("310000", "gateway people import people.csv --admin URL"))
 	c.run("", c.in("350100", steps.command("grants export")))
 	c.write("grants.csv", strings.Join(
 		regexp.MustCompile(`(?m)^.*(payer_name|`+pair.Payer.IDNumber+`).*\n`).
