@@ -15,7 +15,7 @@ type BankEntry struct {
 	Remark   string `json:"remark,omitempty"`   // only the references that it has
 	Transfer string `json:"transfer,omitempty"` // the reference of the transfer for which it counts
 	// Why is no_reference, unknown_reference, wrong_account, do_not_pay, serial_used or too_many for an unidentified
-	// entry. More values may be added.
+	// entry, and reversed for one of a reversed transfer. More values may be added.
 	Why  string `json:"why,omitempty"`
 	Void bool   `json:"void,omitempty"` // two operators have taken it out
 }
@@ -58,7 +58,7 @@ type ListedPayment struct {
 // ClearingDispute is what this region has found wrong with the center's settlements.
 type ClearingDispute struct {
 	ID string `json:"id"` // of the settlement, and of the alarm
-	// Fault is lines, days, repeated, omitted, route, successor or forked. More values may be added.
+	// Fault is lines, days, repeated, omitted, route, successor, taken_over or forked. More values may be added.
 	Fault  string          `json:"fault"`
 	Cause  Words           `json:"cause"`
 	Center string          `json:"center"`

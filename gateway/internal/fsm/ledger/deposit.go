@@ -169,6 +169,18 @@ func (v View) ListWaitingDays(peer federation.Region) ([]WaitingDays, error) {
 	return all, err
 }
 
+// ListInherited lists the days from first on that this region keeps as a successor, in the order of their dates.
+func (v View) ListInherited(first date.Date) ([]Deposit, error) {
+	var all []Deposit
+	prefix := state.Key(state.KeySettlement, PartInherited+PartCenterDeposit)
+	err := state.EachBetween(v.State, slices.Concat(prefix, []byte(DateKey(first))), state.PrefixEnd(prefix),
+		func(d *Deposit) bool {
+			all = append(all, *d)
+			return true
+		})
+	return all, err
+}
+
 // FindRoundDays returns the days of a pair's month that a round has cleared, or that this region has pledged to one.
 func (v View) FindRoundDays(self, peer federation.Region, month date.Date) (uint64, error) {
 	cleared, err := state.Value[ClearingLine](v.State, state.KeyClearing, PairDayKey(PartCleared, peer, month))

@@ -132,6 +132,8 @@ type JoinEpoch struct {
 type KeepDeposits struct {
 	Deposits []OwnDeposit
 	Operator string
+	// Inherited has open days between two regions that have left, which this region keeps as the successor of one.
+	Inherited []Deposit
 }
 
 // KeepHead stores a verified settlement that follows the stored ones, or replaces those that are not final.

@@ -77,7 +77,7 @@ func sampleCenterCommands() []state.Command {
 		&RestoreLines{1, 2, "110000", sampleRound().Lines},
 		&RouteDay{"310000", 1},
 		&JoinEpoch{1, 2, true, true, "350000"},
-		&KeepDeposits{[]OwnDeposit{sampleOwnDeposit()}, "li"},
+		&KeepDeposits{[]OwnDeposit{sampleOwnDeposit()}, "li", []Deposit{sampleDeposit()}},
 		&KeepHead{sampleHead(), sampleSignedHead(), 1, true, true},
 		&Certify{sampleCertificate()},
 		&CheckSettlement{1, [32]byte{2}, sampleRound().Lines, true, new(sampleDispute()), sampleRegions()},

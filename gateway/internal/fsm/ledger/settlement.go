@@ -26,6 +26,7 @@ const (
 	PartSettlement  = "s" // number → Settlement
 	PartDeposit     = "d" // peer, day, c for a correction → OwnDeposit
 	PartWaitingDays = "w" // peer, month → WaitingDays
+	PartInherited   = "i" // the key that the center has for it → Deposit
 	PartDispute     = "p" // ID → Dispute
 )
 
@@ -37,7 +38,9 @@ const (
 	FaultOmitted   = "omitted"   // a day is missing although the center has signed a receipt for it
 	FaultRoute     = "route"     // the transfer does not go where the directory says
 	FaultSuccessor = "successor" // the extract of a region whose position this region takes over is wrong
-	FaultForked    = "forked"    // the center has signed two histories
+	// FaultTakenOver stops only the transfer of a region that has left, whose extract this region cannot verify.
+	FaultTakenOver = "taken_over"
+	FaultForked    = "forked" // the center has signed two histories
 )
 
 // Center returns the clearing center and its epoch. The epoch is 0 if this region cannot use one.
@@ -242,15 +245,18 @@ func (s *Settlement) AsRound() *Round {
 	}
 }
 
+// IsWrong reports whether the check has found a fault in what this region pays or collects for its own position.
+func (s *Settlement) IsWrong() bool { return s.Fault != "" && s.Fault != FaultTakenOver }
+
 // Verdict says in the words of a round whether this region may pay the settlement. certified is the last final number.
 func (s *Settlement) Verdict(certified int) RoundVerdict {
 	verdict := RoundVerdict{By: s.Head.Center}
 	switch final := s.Head.Number <= certified; {
 	case s.Accepted:
 		verdict.Why = RoundAccepted
-	case s.Fault != "" && final && s.Matched:
+	case s.IsWrong() && final && s.Matched:
 		verdict.Why = RoundDisputed
-	case s.Fault != "":
+	case s.IsWrong():
 		verdict.Why = RoundUnverified
 	case !s.Checked || !final:
 		verdict.Why = RoundPending

@@ -2647,6 +2647,7 @@ func (r *JoinEpoch) Walk(c *record.Coder) {
 func (r *KeepDeposits) Walk(c *record.Coder) {
 	record.List(c, &r.Deposits)
 	record.Str(c, &r.Operator)
+	record.List(c, &r.Inherited)
 }
 
 // Walk encodes and decodes the fields in their order.

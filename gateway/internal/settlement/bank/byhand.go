@@ -97,7 +97,7 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
 func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
-	byHand, returned := t.SumByHand(), before.Returned > before.Reversed && before.Net() < t.Amount
+	returned := before.Returned > before.Reversed && before.Net() < t.Amount
 	if one == nil && before.Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment.", "退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单。")
@@ -106,7 +106,9 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 		switch e := &t.Entries[i]; {
 		case e.Void || one != nil && e.ID != one.ID:
 		case one != nil || !returned:
-			e.Void = true
+			if e.Void = true; one == nil {
+				e.Why = WhyReversed
+			}
 			c.Entries = append(c.Entries, *e)
 		case e.Incoming != t.Incoming && !e.Accepted:
 			e.Accepted = true
@@ -115,12 +117,10 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	}
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
-	complete, undone := after.Net() >= t.Amount, before.Moved-before.Reversed-after.Moved+after.Reversed
-	if one == nil {
-		undone += byHand
-	}
-	if next := t.Instruction; next.Amount > 0 && !complete { // the rest of a list may still be at the bank
-		next.Amount = max(next.Amount-max(undone, 0), 0)
+	complete, next := after.Net() >= t.Amount, t.Instruction
+	// Only a return proves that a listed payment has failed. Otherwise the transfer comes back as a copy.
+	if accepted := after.Reversed - before.Reversed; accepted > 0 && next.Amount > 0 {
+		next.Amount = max(next.Amount-accepted, 0)
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

@@ -65,10 +65,11 @@ func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
 		(!t.Received.Stands() || t.Paid != nil) && !b.mayHaveEntry(t)
 }
 
-// mayHaveEntry reports whether an unidentified payment has a transfer's reference or amount, or went to its payee.
+// mayHaveEntry reports whether an unidentified payment has a transfer's reference or amount, or may have gone to
+// its payee.
 func (b *Book) mayHaveEntry(t *ledger.OwnTransfer) bool {
 	return len(b.loose) == UnidentifiedMax || slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool {
-		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount ||
+		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount || e.Account == "" ||
 			isAccount(e.Account, b.findAccount(t.Peer).Number) || isAccount(e.Account, b.findAccount(t.To).Number))
 	})
 }

@@ -37,16 +37,24 @@ const (
 	WhyDoNotPay    = "do_not_pay"
 	WhySerial      = "serial_used" // operators have confirmed another transfer with this entry
 	WhyTooMany     = "too_many"
+	WhyReversed    = "reversed" // it no longer counts, because two operators have reversed its transfer
 )
 
-var referencePattern = regexp.MustCompile(
-	fmt.Sprintf(`(?:%s|%s)[0-9]{%d}`, ledger.SettlementPrefix, ledger.RoundPrefix, ledger.ReferenceLength-2))
+const prefixPattern = "(?:" + ledger.SettlementPrefix + "|" + ledger.RoundPrefix + ")"
 
-// findReferences returns the different references in a remark, including those whose check digits are wrong. Banks wrap
-// lines and change the width and the case of letters.
+var (
+	referencePattern    = regexp.MustCompile(fmt.Sprintf("%s[0-9]{%d}", prefixPattern, ledger.ReferenceLength-2))
+	cutReferencePattern = regexp.MustCompile(prefixPattern + "[0-9]{6}")
+)
+
+// normalizeRemark undoes what banks do to a remark: they wrap its lines, and change the width and the case of letters.
+func normalizeRemark(remark string) string {
+	return strings.ToUpper(strings.Join(strings.Fields(width.Narrow.String(remark)), ""))
+}
+
+// findReferences returns the different references in a remark, including those whose check digits are wrong.
 func findReferences(remark string) []string {
-	plain := strings.ToUpper(strings.Join(strings.Fields(width.Narrow.String(remark)), ""))
-	return slices.Compact(slices.Sorted(slices.Values(referencePattern.FindAllString(plain, -1))))
+	return slices.Compact(slices.Sorted(slices.Values(referencePattern.FindAllString(normalizeRemark(remark), -1))))
 }
 
 // isAccount reports whether an account number of a statement, which may be masked, is that of the directory.
@@ -168,6 +176,9 @@ func (m *matching) checkRow(row *bankfile.Entry, references []string) error {
 
 // nameEntry needs more than the serial, which banks use again on other days, for a fee and for the rows of a batch.
 func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
+	if len(references) == 0 {
+		references = []string{row.Account}
+	}
 	sum := m.office.Sealer.Hash(fmt.Appendf(nil, "%s %q %t %d %q", row.Day, row.Serial, row.Incoming, row.Amount.Fen(),
 		references))
 	return "b-" + hex.EncodeToString(sum[:8])
@@ -199,7 +210,7 @@ func isFee(row *bankfile.Entry) bool {
 
 func (m *matching) addRow(row *bankfile.Entry) error {
 	references := findReferences(row.Remark)
-	if isFee(row) || len(references) == 0 && !m.isMember(row.Account) {
+	if isFee(row) || len(references) == 0 && !m.isMember(row.Account) && !m.mayBePayment(row) {
 		m.c.Other++
 		return nil
 	}
@@ -233,6 +244,7 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 		e.Version = old.Version
 	}
 	if t != nil {
+		m.reviveReturned(t, &e)
 		bindEntry(t, &e)
 		m.touched[t.Reference] = t
 	}
@@ -241,6 +253,28 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 			"第 %d 行：对账单中与清算有关的新流水超过 %d 笔，请缩短导出期间。", row.Row, EntriesMax)
 	}
 	return nil
+}
+
+// reviveReturned pairs a return with the payment that operators have reversed before the statement showed it. Otherwise
+// the return would cancel the payment that has been made instead.
+func (m *matching) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) {
+	at := slices.IndexFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return e.Void && e.Why == WhyReversed && e.Incoming == t.Incoming && e.Amount == back.Amount && e.Day <= back.Day
+	})
+	if at >= 0 && back.Incoming != t.Incoming {
+		t.Entries[at].Void, t.Entries[at].Why, back.Accepted = false, "", true
+		m.c.Entries = append(m.c.Entries, t.Entries[at])
+	}
+}
+
+// mayBePayment reports whether a row without a reference and a known account may still pay a transfer, because some
+// banks cut remarks and export no accounts.
+func (m *matching) mayBePayment(row *bankfile.Entry) bool {
+	return !row.Incoming && (cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
+		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
+			return !t.Incoming && !t.Paid.Stands() && row.Day >= findFirstDay(t) &&
+				(row.Amount == t.Amount || row.Amount == t.Instruction.Last)
+		}))
 }
 
 func (m *matching) isMember(shown string) bool {

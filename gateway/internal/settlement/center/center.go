@@ -159,7 +159,7 @@ func (m *Member) answerMember(
 		err = m.answerStatus(ctx, &book, ask.Number, tell)
 	case ask.Kind == askDeposit:
 		tell.Results, err = m.answerDeposits(ctx, from, &book, ask.Deposits)
-	case from != ask.Party && from != m.Ledger.InForce().Successor(ask.Party):
+	case !m.actsFor(from, ask.Party):
 		err = ErrForm
 	default:
 		tell.Lines, err = read(ctx, m, func(v ledger.View) ([]ledger.ClearingLine, error) {
@@ -203,11 +203,8 @@ func (m *Member) Work(ctx context.Context, all bool) error {
 		forgetful.Memory = nil
 		m = &forgetful
 	}
-	in := m.Ledger.InForce()
 	var err error
-	if in.Directory != nil && slices.ContainsFunc(in.Directory.Members(), func(left federation.Member) bool {
-		return left.Code != m.Self && in.Successor(left.Code) == m.Self
-	}) {
+	if len(m.listPredecessors()) > 0 {
 		err = m.ExchangeMarks(ctx) // a successor need not verify the transfers that are already paid
 	}
 	return errors.Join(err, m.Lead(ctx), m.Follow(ctx), m.ExchangeMarks(ctx))

@@ -292,7 +292,7 @@ func (m *Member) CompareHead(ctx context.Context, theirs *ledger.SignedHead) (*l
 // isPassed reports whether this region stands behind a settlement. It votes only for one whose extract is right, so that
 // a settlement that is wrong for a majority never becomes final, and another center can close its month again.
 func isPassed(s *ledger.Settlement, final int) bool {
-	return s != nil && (s.Head.Number <= final || s.Checked && s.Fault == "")
+	return s != nil && (s.Head.Number <= final || s.Checked && !s.IsWrong())
 }
 
 // vote stores the center's last settlement, checks it, and signs that it has it.
@@ -329,7 +329,7 @@ func (m *Member) answerReport(ctx context.Context, ask *ledger.CenterAsk, tell *
 	}
 	_, err := read(ctx, m, func(v ledger.View) (bool, error) {
 		membership, err := v.Membership()
-		tell.Restored = !membership.Recovery.Equal(m.Ledger.InForce().History.Began)
+		tell.Restored = ask.Epoch > 1 && !membership.Recovery.Equal(m.Ledger.InForce().History.Began)
 		for number := membership.Last; number > 0 && tell.Signed.Number == 0 && err == nil; number-- {
 			var s *ledger.Settlement
 			if s, err = v.Settlement(number); isPassed(s, membership.Certified) {

@@ -82,6 +82,13 @@ func (m *Member) renewSignatures(d *ledger.Deposit) error {
 	return err
 }
 
+// actsFor reports whether a member is one of some regions, or the successor of one.
+func (m *Member) actsFor(member federation.Region, regions ...federation.Region) bool {
+	return slices.ContainsFunc(regions, func(r federation.Region) bool {
+		return r == member || m.Ledger.InForce().Successor(r) == member
+	})
+}
+
 // addDeposits stores the deposits of a member that are new and genuine. It returns why each of the others is rejected.
 func (m *Member) addDeposits(
 	ctx context.Context, from federation.Region, book *ledger.CenterBook, deposits []ledger.Deposit,
@@ -93,7 +100,9 @@ func (m *Member) addDeposits(
 	add, err := read(ctx, m, func(v ledger.View) (*ledger.AddDeposits, error) {
 		c := &ledger.AddDeposits{Epoch: book.Epoch}
 		for i, d := range deposits {
-			if !isSound(&d) || d.FindPeer(from) == "" || d.Day.Day >= today || d.Day.Day < today.AddDays(-depositDays) {
+			orphan := m.Ledger.InForce().IsClosed(d.Day.A) && m.Ledger.InForce().IsClosed(d.Day.B)
+			if !isSound(&d) || !orphan && !m.actsFor(from, d.Day.A, d.Day.B) || d.Day.Day >= today ||
+				d.Day.Day < today.AddDays(-depositDays) {
 				results[i].Refusal = string(ErrForm)
 				continue
 			}
@@ -180,8 +189,7 @@ func (m *Member) makeResult(v ledger.View, book *ledger.CenterBook, d *ledger.De
 func (m *Member) answerDays(
 	ctx context.Context, from federation.Region, l ledger.ClearingLine,
 ) ([]ledger.Deposit, error) {
-	in := m.Ledger.InForce()
-	if !isLineUpTo(l, date.Of(m.Now())) || l.FindPeer(from) == "" && in.Successor(l.A) != from && in.Successor(l.B) != from {
+	if !isLineUpTo(l, date.Of(m.Now())) || !m.actsFor(from, l.A, l.B) {
 		return nil, ErrForm
 	}
 	return leader.ReadState(ctx, m.Log, m.Ledger, func(v ledger.View) ([]ledger.Deposit, error) {

@@ -114,10 +114,16 @@ func (m *Member) checkSettlements(ctx context.Context) error {
 		}
 		return settlements, cmp.Or(err, unread)
 	})
-	for i := 0; i < len(all) && err == nil; i++ {
-		s := all[i]
-		if !s.Checked || !s.Accepted && s.Fault != ledger.FaultOmitted && (s.Fault != "" || takenOver[s] != nil) {
-			err = (&extractCheck{Member: m, s: s, earlier: all[:i], takenOver: takenOver[s]}).run(ctx)
+	if err != nil {
+		return err
+	}
+	for i, s := range all {
+		if s.Checked && (s.Accepted || s.Fault == ledger.FaultOmitted || s.Fault == "" && takenOver[s] == nil) {
+			continue
+		}
+		x := &extractCheck{Member: m, s: s, earlier: all[:i], takenOver: takenOver[s]}
+		if err = errors.Join(err, x.run(ctx), x.unavailable); !s.Checked { // each first check builds on the one before
+			break
 		}
 	}
 	return err
@@ -133,7 +139,8 @@ type extractCheck struct {
 	center  federation.Region // today's
 	dispute *ledger.Dispute
 
-	takenOver []federation.Region // whose unpaid transfers this region would pay
+	takenOver   []federation.Region // whose unpaid transfers this region would pay
+	unavailable error               // why one of them could not be checked
 }
 
 func (x *extractCheck) run(ctx context.Context) error {
@@ -142,10 +149,10 @@ func (x *extractCheck) run(ctx context.Context) error {
 	x.waiting, err = read(ctx, x.Member, func(v ledger.View) ([]ledger.OwnDeposit, error) { return readWaiting(v, "") })
 	before := *x.s
 	steps := []func(context.Context) error{x.findLines, x.checkRepeats, x.checkDays, x.checkOmissions, x.checkRoutes}
-	if before.Checked && (before.Fault == "" || before.Fault == ledger.FaultSuccessor) {
+	if before.Checked && (!before.IsWrong() || before.Fault == ledger.FaultSuccessor) {
 		steps = nil // this region's own days may be archived by now
 	}
-	for _, step := range append(steps, x.checkPredecessors) {
+	for _, step := range append(steps, x.checkPredecessors, x.checkTakenOver) {
 		if err == nil && x.dispute == nil {
 			err = step(ctx)
 		}
@@ -263,6 +270,9 @@ func (x *extractCheck) checkRepeats(ctx context.Context) error {
 func (x *extractCheck) checkDays(ctx context.Context) error {
 	for _, l := range x.s.Lines {
 		complete, err := x.completeLine(ctx, l, x.center, l.FindPeer(x.Self))
+		if err == nil && !complete {
+			complete, err = x.acceptCorrections(ctx, l)
+		}
 		if err != nil {
 			return err
 		}
@@ -271,6 +281,34 @@ func (x *extractCheck) checkDays(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// acceptCorrections reports whether a line is complete with the corrections that the peer has approved, although they do
+// not fit a day that this region still has. They cost this region nothing, so they raise an alarm and stop no settlement.
+func (x *extractCheck) acceptCorrections(ctx context.Context, l ledger.ClearingLine) (bool, error) {
+	peer, lacking := l.FindPeer(x.Self), l
+	var sum ledger.ClearingLine
+	own, err := read(ctx, x.Member, func(v ledger.View) ([]ledger.OwnDeposit, error) {
+		return v.ReadOwnDeposits(peer, l.Month, l.Days)
+	})
+	for i := range own {
+		sum.Add(own[i].Deposit.Line())
+	}
+	if lacking.Days &^= sum.Days; err != nil || lacking.Days == 0 {
+		return false, err
+	}
+	days, err := x.fetchDays(ctx, x.center, lacking)
+	days = slices.DeleteFunc(days, func(d ledger.Deposit) bool { return d.Correction == nil || d.Correction.Approver != peer })
+	for i := range days {
+		sum.Add(days[i].Line())
+	}
+	for i := 0; i < len(days) && err == nil && sum == l; i++ {
+		one := days[i].Line()
+		err = x.propose(ctx, &ledger.RaiseAlarm{
+			What: ledger.AlarmDayDiffers, ID: string(peer) + "/" + days[i].Day.Day.String(), Peer: peer, Amount: one.Gross(),
+		})
+	}
+	return sum == l, err
 }
 
 // completeLine reports whether a line is the sum of this region's deposits, after it has asked some regions for those
@@ -340,107 +378,4 @@ func (x *extractCheck) checkOmissions(context.Context) error {
 		}
 	}
 	return nil
-}
-
-// routeDays is how long after the federation has changed an agent the center may still use the earlier one, because a
-// directory is installed some time after it is signed.
-const routeDays = 31
-
-// isRouteOf reports whether a directory names the agent or the successor of a route.
-func isRouteOf(in ledger.InForce, r ledger.SettlementRoute) bool {
-	if r.Left {
-		return in.Directory.Successor(r.Region) == in.Directory.Successor(r.Via)
-	}
-	_, isMember := in.Directory.Member(r.Region)
-	return isMember && in.Agent(r.Region) == r.Via
-}
-
-// checkRoutes checks this region's own route, and those that go through it.
-func (x *extractCheck) checkRoutes(ctx context.Context) error {
-	routes := slices.DeleteFunc(slices.Clone(x.s.Head.Routes), func(r ledger.SettlementRoute) bool {
-		return r.Region != x.Self && r.Via != x.Self
-	})
-	_, err := read(ctx, x.Member, func(v ledger.View) (bool, error) {
-		var err error
-		for in := x.Ledger.InForce(); in.Directory != nil && err == nil; {
-			routes = slices.DeleteFunc(routes, func(r ledger.SettlementRoute) bool { return isRouteOf(in, r) })
-			if len(routes) == 0 || in.Directory.Issued().Before(x.s.Head.CutOff.AddDate(0, 0, -routeDays)) {
-				break
-			}
-			in.Directory, err = x.Ledger.Directory(v, in.Directory.Version()-1)
-		}
-		return true, err
-	})
-	if len(routes) > 0 {
-		x.object(ledger.FaultRoute, ledger.ClearingLine{A: routes[0].Region, B: routes[0].Via})
-	}
-	return err
-}
-
-// checkPredecessors checks the extracts of the regions whose positions or transfers this region takes over.
-func (x *extractCheck) checkPredecessors(ctx context.Context) error {
-	regions := x.takenOver
-	for _, r := range x.s.Head.Routes {
-		if r.Left && r.Via == x.Self {
-			regions = append(regions, r.Region)
-		}
-	}
-	for _, left := range regions {
-		if slices.Contains(x.s.Verified, left) {
-			continue
-		}
-		switch err := x.checkPredecessor(ctx, left); {
-		case err == nil:
-			x.s.Verified = append(slices.Clip(x.s.Verified), left)
-		case errors.Is(err, ErrExtract) || errors.Is(err, ErrForm):
-			x.object(ledger.FaultSuccessor, ledger.ClearingLine{A: x.Self, B: left})
-		default:
-			return err
-		}
-	}
-	return nil
-}
-
-func (x *extractCheck) fetchExtract(
-	ctx context.Context, h *ledger.SettlementHead, party federation.Region,
-) ([]ledger.ClearingLine, error) {
-	lines, err := x.fetchLines(ctx, x.center, &ledger.CenterAsk{Kind: askLines, Month: h.Month, Party: party})
-	if err == nil && !x.isExtract(h, party, lines) {
-		return nil, ErrExtract
-	}
-	return lines, err
-}
-
-// checkPredecessor has no days of its own to compare, so it verifies each signed day. It returns ErrExtract for a fault.
-func (x *extractCheck) checkPredecessor(ctx context.Context, left federation.Region) error {
-	lines, err := x.fetchExtract(ctx, &x.s.Head, left)
-	for _, old := range x.earlier {
-		if err != nil || !slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool { return l.Month <= old.Head.Month }) {
-			continue
-		}
-		var settled []ledger.ClearingLine
-		settled, err = x.fetchExtract(ctx, &old.Head, left)
-		if _, repeated := findOverlap(settled, lines); repeated {
-			err = ErrExtract
-		}
-	}
-	for i := 0; i < len(lines) && err == nil; i++ {
-		if err = x.checkSignedLine(ctx, x.center, lines[i]); errors.Is(err, ErrExtract) &&
-			x.checkSignedLine(ctx, lines[i].FindPeer(left), lines[i]) == nil {
-			err = nil
-		}
-	}
-	return err
-}
-
-func (x *extractCheck) checkSignedLine(ctx context.Context, source federation.Region, l ledger.ClearingLine) error {
-	days, err := x.fetchDays(ctx, source, l)
-	var sum ledger.ClearingLine
-	for i := range days {
-		sum.Add(days[i].Line())
-	}
-	if err == nil && sum != l {
-		return ErrExtract
-	}
-	return err
 }

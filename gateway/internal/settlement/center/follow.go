@@ -82,31 +82,44 @@ func (m *Member) becomeReady(ctx context.Context, before *ledger.Membership, c *
 func (m *Member) fetchOpenDays(ctx context.Context, center federation.Region, closed date.Date) error {
 	in, now := m.Ledger.InForce(), ledger.FindMonth(date.Of(m.Now()))
 	_, epoch := in.Center()
+	predecessors := m.listPredecessors()
 	version := fmt.Sprint(epoch, in.History.Began)
+	if len(predecessors) > 0 { // another region may have left since
+		version += fmt.Sprint(" ", in.Directory.Version())
+	}
 	if m.Memory.isDone(askLines, version) {
 		return nil
 	}
-	for month := now; month > closed && month > now.AddDays(-depositDays); month = ledger.FindMonth(month - 1) {
-		lines, err := m.fetchLines(ctx, center, &ledger.CenterAsk{Kind: askLines, Month: month, Party: m.Self})
-		if err == nil && !areLinesOf(m.Self, month, lines) {
-			err = ErrForm
-		}
-		for i := 0; i < len(lines) && err == nil; i++ {
-			_, err = m.completeLine(ctx, lines[i], center)
-		}
-		if err != nil {
-			return err
-		}
-		if closed == 0 && month < now.AddDays(-firstDays) {
-			break // an older day comes back with its settlement, which the center closes at once
+	first := max(closed+1, now.AddDays(-depositDays))
+	if closed == 0 { // an older day comes back with its settlement, which the center closes at once
+		first = now.AddDays(-firstDays)
+	}
+	err := m.depositInherited(ctx, center)
+	for month := now; month >= first && err == nil; month = ledger.FindMonth(month - 1) {
+		err = m.fetchOpenMonth(ctx, center, month)
+		for _, left := range predecessors {
+			err = cmp.Or(err, m.inheritDays(ctx, center, left, month))
 		}
 	}
-	m.Memory.setDone(askLines, version)
-	return nil
+	if err == nil {
+		m.Memory.setDone(askLines, version)
+	}
+	return err
+}
+
+func (m *Member) fetchOpenMonth(ctx context.Context, center federation.Region, month date.Date) error {
+	lines, err := m.fetchLines(ctx, center, &ledger.CenterAsk{Kind: askLines, Month: month, Party: m.Self})
+	if err == nil && !areLinesOf(m.Self, month, lines) {
+		err = ErrForm
+	}
+	for i := 0; i < len(lines) && err == nil; i++ {
+		_, err = m.completeLine(ctx, lines[i], center)
+	}
+	return err
 }
 
 // firstDays is how far back a region looks for open settlements while there is no closed one.
-const firstDays = 31
+const firstDays = 62
 
 // waitingDeposit names one of this region's deposits.
 type waitingDeposit struct {
@@ -156,7 +169,13 @@ func (m *Member) answerCollect(ctx context.Context, ask *ledger.CenterAsk) ([]le
 		if err != nil {
 			return nil, err
 		}
-		return m.readBatch(v, cutPage(unsent, ask.Page, depositPage))
+		page, err := m.readBatch(v, cutPage(unsent, ask.Page, depositPage))
+		if err != nil || len(page) == depositPage || ask.Page >= collectPages {
+			return page, err
+		}
+		inherited, err := m.listInherited(v) // they follow the region's own
+		inherited = inherited[min(max(ask.Page*depositPage-len(unsent), 0), len(inherited)):]
+		return append(page, cutPage(inherited, 0, depositPage-len(page))...), err
 	})
 }
 

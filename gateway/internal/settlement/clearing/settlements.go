@@ -83,6 +83,10 @@ var faultWords = map[string]admin.Words{
 	ledger.FaultSuccessor: {
 		EN: "The position that this region takes over as a successor cannot be verified.", ZH: "本统筹区承继的头寸无法核实。",
 	},
+	ledger.FaultTakenOver: {
+		EN: "The transfer that this region takes over as a successor cannot be verified. Only that transfer waits.",
+		ZH: "本统筹区承继的划款无法核实，仅该笔划款暂停。",
+	},
 	ledger.FaultForked: {EN: "The center has signed two histories.", ZH: "清算中心签署了两套不同的记录。"},
 }
 

@@ -165,7 +165,7 @@ func (c *cutter) freezeMonth(peer federation.Region, month date.Date) bool {
 	c.Fail(errors.Join(err, failed, unread))
 	line := ledger.ClearingLine{A: min(c.Self, peer), B: max(c.Self, peer), Month: month}
 	for _, d := range days {
-		if d.IsOpen(c.Self) || len(due) > 0 || waiting.Days != 0 {
+		if d.IsOpen(c.Self) || len(due) > 0 || waiting.Days != 0 || c.awaitsCorrection(&d) {
 			return false
 		}
 		if d.Closed != nil {
@@ -174,6 +174,16 @@ func (c *cutter) freezeMonth(peer federation.Region, month date.Date) bool {
 	}
 	c.Store(state.KeyPaymentArchive, ledger.PairDayKey(ledger.PartMonth, peer, month), &ledger.ArchivedMonth{Closed: line})
 	return true
+}
+
+// awaitsCorrection reports whether operators have yet to decide about a second version of a day.
+func (c *cutter) awaitsCorrection(d *ledger.PairDay) bool {
+	if !d.ViaCenter {
+		return false
+	}
+	a, err := c.View().Alarm(ledger.AlarmDayDiffers, string(d.Peer)+"/"+d.Day.String())
+	c.Fail(err)
+	return a != nil && a.IsOpen()
 }
 
 // isDayCleared reports whether a day is closed and cleared. A day with the core system only has to be compared.

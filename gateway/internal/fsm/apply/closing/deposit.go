@@ -132,5 +132,9 @@ func (x *Tx) KeepDeposits(_ time.Time, c *ledger.KeepDeposits) state.Outcome {
 		x.storeDeposit(d, own)
 		x.compareVersions(d)
 	}
+	for i := range c.Inherited {
+		d := &c.Inherited[i]
+		x.Store(state.KeySettlement, ledger.PartInherited+ledger.CenterDepositKey(d.Day.A, d.Day.B, d.ID()), d)
+	}
 	return state.Outcome{}
 }

@@ -122,7 +122,8 @@ func (x *Tx) CheckSettlement(now time.Time, c *ledger.CheckSettlement) state.Out
 	switch {
 	case s.Head.Number == 0 || s.Digest != c.Digest:
 		return state.Refuse(code.WrongState)
-	case s.Matched && !c.Matched, c.Dispute != nil && s.Checked && s.Fault == "" && c.Dispute.Fault != ledger.FaultSuccessor:
+	case s.Matched && !c.Matched,
+		c.Dispute != nil && s.Checked && s.Fault == "" && c.Dispute.Fault != ledger.FaultTakenOver:
 		return state.Outcome{Replay: true} // a concurrent check has come further
 	case s.Accepted:
 		return state.Outcome{Replay: true}

@@ -1,0 +1,178 @@
+package clearing_test
+
+// This file tests corrections, mergers and reversals that can stop a settlement, or lose or double money.
+
+import (
+	"testing"
+	"time"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// TestReversalBeforeTheReturnPaysOnce: the bank reports a return by phone. Operators reverse the transfer and pay it
+// again, and only the next statement shows the return.
+func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		first := entry("1", beijing, -400_00, reference)
+		w.must(w.match(fuzhou, fuzhou, first))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy") // no statement shows the return yet
+		w.must(w.match(fuzhou, fuzhou, first, entry("2", beijing, 400_00, reference), entry("3", beijing, -400_00, reference)))
+		if x := w.findTransfer(fuzhou, beijing); x.Issue == ledger.IssueReturned {
+			w.t.Errorf("the payee has 400.00, but the transfer is %s, settled %s, %s", x.State, x.Settled, x.Issue)
+			w.reverse(fuzhou, reference) // as the payment list advises
+		}
+		w.wantList(fuzhou, "")
+	})
+}
+
+// TestCorrectedConfirmationListsOnlyACopy: operators take back a confirmation with a mistyped serial. Nothing says that
+// the bank has not executed the list.
+func TestCorrectedConfirmationListsOnlyACopy(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestPaymentWithoutAccountKeepsTheDoubt: after a restore, the statement shows the payment with a cut remark, and
+// without the payee's account.
+func TestPaymentWithoutAccountKeepsTheDoubt(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		backup := w.regions[fuzhou].group.Backup()
+		w.wantList(fuzhou, "400.00")
+		w.restore(fuzhou, backup)
+		paid := entry("1", beijing, -400_00, reference[:16])
+		paid.Account = ""
+		_ = w.match(fuzhou, fuzhou, paid) // it may be rejected
+		w.wantList(fuzhou, "")
+	})
+}
+
+// TestEqualRowsOfABatchAreTwoEntries: a batch of other business pays two members the same amount.
+func TestEqualRowsOfABatchAreTwoEntries(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(beijing, beijing, entry("1", fuzhou, 400_00, reference),
+			entry("2", xiamen, -50_00, "补助"), entry("2", chengdu, -50_00, "补助")))
+	})
+}
+
+// TestFalseCorrectionsStopNoSettlement: after a change of center, one member corrects a settled day with each peer, and
+// invents the version that it replaces. That costs it one fen each.
+func TestFalseCorrectionsStopNoSettlement(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		order := append([]federation.Region{chengdu}, five...)
+		w.oweAll()
+		w.settle(five...)
+		w.nameCenter(chengdu, 2)
+		w.settle(order...)
+		for _, peer := range []federation.Region{beijing, fujian, fuzhou} {
+			d := w.readDeposit(xiamen, peer, w.day)
+			c := &ledger.Correction{Replaces: d.Day, Approver: xiamen}
+			c.Replaces.Sum.BToA.Captured-- // Xiamen has the higher code
+			d.Correction = c
+			id, value, err := w.sealers[xiamen].Sign([]byte(d.Text()))
+			w.must(err)
+			c.By = ledger.DaySignature{KeyID: id, At: time.Now(), Value: value}
+			_, err = w.regions[chengdu].Center().Answer(w.t.Context(), xiamen,
+				&ledger.CenterAsk{Kind: "deposit", Epoch: 2, Deposits: []ledger.Deposit{d}})
+			w.must(err)
+		}
+		w.owe(date.Of(time.Now())-1, fuzhou, beijing, 7_00)
+		passTime(31 * 24 * time.Hour)
+		w.settle(order...)
+		if s := w.readMonth(fuzhou, w.regions[fuzhou].FindLastMonth()); len(s.Rounds) != 1 {
+			w.t.Errorf("January is %s in Fuzhou, and the center has %d final settlements, want 2", s.DoNotPay[0].Why,
+				w.readMembership(chengdu).Certified)
+		}
+	})
+}
+
+// TestCenterHidesNoDebtBehindALeftRegion: an invented debtor is routed through a region that has left, whose own extract
+// is right.
+func TestCenterHidesNoDebtBehindALeftRegion(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, chengdu, fuzhou, 1_00)
+		w.work(five...)
+		w.leave(xiamen, chengdu)
+		w.forgeHead("659000", 1_000_000_00, ledger.SettlementRoute{Region: "659000", Via: chengdu, Left: true})
+		w.settle(five[:4]...)
+		_ = w.match(xiamen, chengdu) // the account shows no payment
+		w.wantList(xiamen, "")
+	})
+}
+
+// TestCenterKeepsNoClaimOfALeftRegion: the center names itself as the successor of a creditor.
+func TestCenterKeepsNoClaimOfALeftRegion(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, chengdu, 500_00)
+		w.work(five...)
+		w.leave(xiamen, chengdu)
+		w.forgeHead("659000", 0, ledger.SettlementRoute{Region: chengdu, Via: beijing, Left: true})
+		w.settle(five[:4]...)
+		w.t.Log(w.readStatement(beijing).Balances)
+		w.wantAlarms(xiamen, ledger.AlarmExtractWrong)
+	})
+}
+
+// TestMergerAfterANewEpochDisputesNothing: two pools with a common day are merged, and one has not paid yet.
+func TestMergerAfterANewEpochDisputesNothing(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, chengdu, fuzhou, 500_00)
+		w.owe(w.day, xiamen, beijing, 30_00)
+		w.settle(five...)
+		w.nameCenter(fujian, 2)
+		w.settle(append([]federation.Region{fujian}, five...)...)
+		w.leave(xiamen, chengdu, fuzhou)
+		w.settle(fujian, beijing, xiamen)
+		w.wantList(xiamen, "30.00")
+		w.wantAlarms(xiamen)
+	})
+}
+
+// TestOldDaysStopNoSuccessor: the center cannot deliver December's days, as when their archive is unavailable. The
+// successor needs them for a transfer that it has taken over, but not for January.
+func TestOldDaysStopNoSuccessor(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, chengdu, fuzhou, 500_00)
+		w.settle(five...)
+		w.owe(date.Of(time.Now())-1, xiamen, fuzhou, 30_00)
+		w.leave(xiamen, chengdu)
+		w.lose(func(d *delivery) bool {
+			return d.to == chengdu || d.to == beijing && d.Center.Kind == "days" && d.Center.Line.Month <= w.day
+		})
+		passTime(31 * 24 * time.Hour)
+		w.settle(five[:4]...)
+		w.wantList(xiamen, "30.00")
+	})
+}
+
+// TestMergedPoolsKeepTheirDay: two pools with a deposited day leave to different successors before a new epoch begins.
+func TestMergedPoolsKeepTheirDay(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, chengdu, fuzhou, 500_00)
+		w.owe(w.day, beijing, fujian, 1_00)
+		w.work(five...)
+		w.leave(xiamen, chengdu)
+		w.leave(beijing, fuzhou)
+		w.isolate(chengdu, fuzhou)
+		w.nameCenter(fujian, 2)
+		w.settle(fujian, beijing, xiamen)
+		w.wantList(xiamen, "500.00")
+	})
+}
