@@ -101,11 +101,12 @@ func (p *checkRun) checkBank(c *regionClearing) {
 	}
 	p.checkRoundTransfers(c)
 	p.checkEntries(c, transfers)
-	transfers = slices.DeleteFunc(transfers, func(t *transferBooks) bool { return t.Peer == c.Code })
-	for _, t := range transfers {
+	// A transfer needs no more money once this region has taken over its other side.
+	external := slices.DeleteFunc(slices.Clone(transfers), func(t *transferBooks) bool { return t.Peer == c.Code })
+	for _, t := range external {
 		p.checkTransfer(c, t)
 	}
-	p.checkBalances(c, transfers)
+	p.checkBalances(c, external)
 	if p.f.Bank != nil {
 		payments := p.f.Bank()
 		p.checkStatements(c, payments)
@@ -180,7 +181,9 @@ func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	if !t.Payable {
 		return
 	}
-	inRound := !slices.ContainsFunc(c.rounds, func(r *client.AuditRound) bool { return r.ID == t.Round && r.Settlement != nil })
+	inRound := slices.ContainsFunc(c.rounds, func(r *client.AuditRound) bool {
+		return r.ID == t.Round && r.Settlement == nil
+	})
 	if late && t.confirmed.IsZero() && (!inRound || t.ReceivedAt.IsZero()) && // in a round, the payee's word is enough
 		!c.hasAlarm("transfer_late", t.alarmID) && !c.hasAlarm("transfer_late", t.alarmID+"/reversed") {
 		fail("unpaid")
@@ -285,8 +288,9 @@ func (p *checkRun) checkPayments(c *regionClearing, transfers []*transferBooks, 
 		} else if !t.Incoming {
 			overpaid[t.Reference] = listed
 		}
-		if moved < t.Amount && matched && !t.confirmed.IsZero() && p.hasPassed(t.confirmed.Add(payTime)) &&
-			!c.isDoubted(t.Reference) && p.findJudged(t.Peer) != nil && !p.regions[t.Peer].isDoubted(t.Reference) {
+		believed := matched && !t.confirmed.IsZero() && p.hasPassed(t.confirmed.Add(payTime)) && !c.isDoubted(t.Reference)
+		if peer := p.findJudged(t.Peer); moved < t.Amount && believed && peer != nil && peer != c &&
+			!peer.isDoubted(t.Reference) {
 			p.report.addFailure(Clearing, "%s: transfer %s of %d fen is confirmed without an alarm event, but the bank has "+
 				"moved %d", c.Code, t.Reference, t.Amount, moved)
 		}

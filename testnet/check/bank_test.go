@@ -222,6 +222,7 @@ func TestBankAgreesWithTheBooks(t *testing.T) {
 		{"invented entry", "the bank has no payment", withBank(func(s *settled) { s.payments[0].Serial = "2" })},
 		{"entry of another transfer", "but was paid for", withBank(func(s *settled) { s.payments[0].Reference = "GJ2" })},
 		{"lost entry", "has no bank entry", withBank(func(s *settled) { s.transfers[home].Entries = nil })},
+		{"the payer has since taken over the payee", "", withBank(func(s *settled) { s.transfers[home].Peer = home })},
 		{"paid twice", "that it did not owe", withBank(func(s *settled) { payAgain(s, reference, false) })},
 		{"false debt", "that it did not owe", withBank(func(s *settled) { payAgain(s, "GJ2", false) })},
 		{"mistake that no statement has shown", "", withBank(func(s *settled) { payAgain(s, reference, true) })},
