@@ -165,8 +165,8 @@ func (p *checkRun) checkEntries(c *regionClearing, transfers []*transferBooks) {
 // checkTransfer checks that a transfer has an alarm unless it is complete or not due yet.
 func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	fail := func(problem string) {
-		p.report.addFailure(Clearing, "%s: transfer %s of %d fen is %s, and has no alarm event", c.Code, t.Reference, t.Amount,
-			problem)
+		p.report.addFailure(Clearing, "%s: transfer %s of %d fen is %s, and has no alarm event", c.Code, t.Reference,
+			t.Amount, problem)
 	}
 	late := p.hasPassed(t.At.Add(payTime))
 	issue := t.findIssue()
@@ -244,7 +244,9 @@ func (p *checkRun) checkBalances(c *regionClearing, transfers []*transferBooks) 
 
 // checkStatements compares a region's entries with the bank's payments in the statements that it has matched.
 func (p *checkRun) checkStatements(c *regionClearing, payments []BankPayment) {
-	rest := slices.DeleteFunc(slices.Clone(payments), func(b BankPayment) bool { return !slices.Contains(b.MatchedBy, c.Code) })
+	rest := slices.DeleteFunc(slices.Clone(payments), func(b BankPayment) bool {
+		return !slices.Contains(b.MatchedBy, c.Code)
+	})
 	take := func(e client.AuditBankEntry, reference string) {
 		at := slices.IndexFunc(rest, func(b BankPayment) bool {
 			return b.Serial == e.Serial && b.Day == e.Day && b.Amount == max(e.Amount, -e.Amount) &&

@@ -12,7 +12,7 @@ import (
 
 const reference, bankDay = "GJ1", "2026-12-05"
 
-// settled is the cleared world with the visit region as its center. The transfer was paid, and both sides have matched it.
+// settled is the cleared world with the visit region as its center. Both sides have matched the paid transfer.
 type settled struct {
 	*cleared
 
@@ -37,9 +37,10 @@ func newSettled(c *cleared) *settled {
 		c.world.lines[region][len(c.world.lines[region])-1].End.BalanceMonth = "2026-12"
 		c.add(region, client.AuditLine{Transfer: s.transfers[region]})
 	}
-	s.payments = []check.BankPayment{
-		{Serial: "1", Day: bankDay, From: home, To: origin, Amount: 10000, Reference: reference, MatchedBy: []string{home, origin}},
-	}
+	s.payments = []check.BankPayment{{
+		Serial: "1", Day: bankDay, From: home, To: origin, Amount: 10000, Reference: reference,
+		MatchedBy: []string{home, origin},
+	}}
 	return s
 }
 
@@ -66,7 +67,8 @@ func (s *settled) wait(month string) {
 // correct lets the first settlement have 1.00 too much, and deposits the difference for a month.
 func (s *settled) correct(month string) {
 	for region, side := range s.sides {
-		difference := client.AuditTotals{Payable: -side.day.Totals.Payable / 100, Receivable: -side.day.Totals.Receivable / 100}
+		signed := side.day.Totals
+		difference := client.AuditTotals{Payable: -signed.Payable / 100, Receivable: -signed.Receivable / 100}
 		side.day.Deposit.Totals.Payable -= difference.Payable
 		side.day.Deposit.Totals.Receivable -= difference.Receivable
 		side.day.Correction = &client.AuditDeposit{Totals: difference, Settlement: month}
@@ -153,7 +155,8 @@ func TestDaysAreSettledOnce(t *testing.T) {
 		{"late day is put off", late, settle(func(s *settled) { s.wait("2027-02") })},
 		{"pending settlement", "", settle(func(s *settled) {
 			s.wait("2027-01")
-			s.add(origin, client.AuditLine{Round: &client.AuditRound{ID: "r1", Settlement: &client.AuditSettlement{Pending: true}}})
+			pending := &client.AuditSettlement{Pending: true}
+			s.add(origin, client.AuditLine{Round: &client.AuditRound{ID: "r1", Settlement: pending}})
 		})},
 		{"transfer of a pending settlement", "is payable although", settle(func(s *settled) {
 			s.sides[home].round.Payable, s.sides[home].round.Settlement.Pending = false, true
@@ -215,7 +218,8 @@ func TestTransfersReachTheBank(t *testing.T) {
 // TestBankAgreesWithTheBooks (R-39, I-10) changes what the bank has really moved.
 func TestBankAgreesWithTheBooks(t *testing.T) {
 	payAgain := func(s *settled, reference string, mistake bool) {
-		s.payments = append(s.payments, check.BankPayment{From: home, To: origin, Amount: 1, Reference: reference, Mistake: mistake})
+		s.payments = append(s.payments,
+			check.BankPayment{From: home, To: origin, Amount: 1, Reference: reference, Mistake: mistake})
 	}
 	runTamperings(t, check.Clearing, []tampering{
 		{"nothing is changed", "", withBank(func(*settled) {})},

@@ -58,8 +58,8 @@ func (p *checkRun) checkDeposit(c *regionClearing, key pairDay, d *dayBooks) {
 	}
 }
 
-// checkSettlement checks a payable settlement: its lines against the deposits, this region's position against its lines,
-// and its transfers against all positions.
+// checkSettlement checks a payable settlement: its lines against the deposits, this region's position against its
+// lines, and its transfers against all positions.
 func (p *checkRun) checkSettlement(c *regionClearing, r *client.AuditRound) {
 	var own, listed client.AuditTotals
 	for _, l := range r.Lines {
