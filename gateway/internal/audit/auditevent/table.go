@@ -126,7 +126,7 @@ var Groups = []Group{
 			row("transfer_received", "{operator} confirmed that transfer {object} arrived.",
 				"{operator} 确认转账 {object} 已到账。"),
 			row("settlement_closed", "The center closed the settlement {round}.", "清算中心出具了结算单 {round}。"),
-			row("center_began", "This region began epoch {epoch} as the clearing center.", "本统筹区作为清算中心开始任期 {epoch}。"),
+			row("center_began", "This region began epoch {epoch} as the clearing center.", "本统筹区作为清算中心开始第 {epoch} 纪元。"),
 			row("day_corrected", "{operator} approved the correction of day {object}.", "{operator} 批准了业务日 {object} 的更正。"),
 			row("transfers_instructed", "{operator} exported a payment list: {object}.", "{operator} 导出了付款清单：{object}。"),
 			row("statement_matched", "{operator} matched the bank statement of {object}.", "{operator} 匹配了 {object} 的银行对账单。"),

@@ -97,8 +97,8 @@ var clearingKinds = []Kind{
 	},
 	{
 		Name: "center_halted", Money: true, Command: showClearing,
-		Label: text{EN: "center needs a new epoch", ZH: "清算中心需要新任期"},
-		ID:    text{EN: "epoch", ZH: "任期"},
+		Label: text{EN: "center needs a new epoch", ZH: "清算中心需要新纪元"},
+		ID:    text{EN: "epoch", ZH: "纪元"},
 		Cause: text{
 			EN: "This region is the clearing center and was restored, so it accepts no deposits and closes no settlement.",
 			ZH: "本统筹区是清算中心且做过还原，因此不再接收业务日，也不再出具结算单。",

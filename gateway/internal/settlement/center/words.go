@@ -34,7 +34,7 @@ var errorWords = map[Error][2]string{
 	},
 	ErrEpoch: {
 		"The regions' directories name different centers or epochs. Install the newest directory in both.",
-		"双方目录中的清算中心或任期不一致，请双方安装最新目录。",
+		"双方目录中的清算中心或纪元不一致，请双方安装最新目录。",
 	},
 	ErrHalted: {
 		"The center was restored. The federation authority must name it again with gateway directory alias --center.",

@@ -27,7 +27,7 @@ export const alarmLabels = {
   day_differs: { zh: "业务日有两个版本", en: "day signed twice" },
   extract_wrong: { zh: "结算明细有误", en: "extract wrong" },
   center_forked: { zh: "清算中心有两套记录", en: "two histories" },
-  center_halted: { zh: "清算中心需要新任期", en: "center needs a new epoch" },
+  center_halted: { zh: "清算中心需要新纪元", en: "center needs a new epoch" },
   bank_differs: { zh: "银行流水不符", en: "bank entry differs" },
   receipt_unpaid: { zh: "有收款无付款", en: "receipt without payment" },
   round_dropped: { zh: "清算批次已放弃", en: "round dropped" },
