@@ -277,7 +277,7 @@ func (f *federation) renewCenter() {
 	page := f.page(clearingPage, "A restored or new center")
 	run := f.page(clearingPage, "Clearing after a restore").command("gateway clearing run") + " --admin URL"
 	f.awaitOutput(operator, run, "The center was restored")
-	f.do(operator, "gateway alarms list --admin URL", "center_halted")
+	f.awaitOutput(operator, "gateway alarms list --admin URL", "center_halted")
 	f.publish(page.blocks(1)[0])
 	f.retry("", f.as(operator, f.beijing.nodes[0], page.command("gateway clearing run")+" --admin URL"))
 }
