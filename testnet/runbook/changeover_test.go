@@ -70,7 +70,8 @@ func startChangeover(t *testing.T) *changeover {
 	c := &changeover{calendar: newCalendar(t), upgraded: map[string]bool{}, running: map[string]*exec.Cmd{}}
 	c.release = programs.Release(t, "3f32f0cd")
 	c.startTrialBroker()
-	c.run("", fmt.Sprintf("%s init --data net --kafka 127.0.0.1:19092 --base-port %d --load-accounts 3", c.release, c.base))
+	c.run("", fmt.Sprintf("%s init --data net --kafka 127.0.0.1:19092 --base-port %d --load-accounts 3",
+		c.release, c.base))
 	c.readFolder()
 	otherPeers := regexp.MustCompile(`(?m)^ *- id: \d+-[23]\n( +\w+: .*\n)*`)
 	for i := range c.session.Regions {

@@ -40,7 +40,8 @@ func newCalendar(t *testing.T) *calendar {
 	t.Helper()
 	c := &calendar{federation: newFederation(t)}
 	year, month, _ := time.Now().In(topology.Beijing()).Date()
-	c.layout, c.first = topology.Layout{Dir: c.path(netFolder)}, time.Date(year, month+1, 1, 13, 0, 0, 0, topology.Beijing())
+	c.layout = topology.Layout{Dir: c.path(netFolder)}
+	c.first = time.Date(year, month+1, 1, 13, 0, 0, 0, topology.Beijing())
 	return c
 }
 
