@@ -84,7 +84,8 @@ func (w Wide) Make(dir string, plan Plan, now time.Time) error {
 	return errors.Join(err, ring.Close())
 }
 
-// admitMembers makes the certified keys of all members, and returns the first directory.
+// admitMembers makes the certified keys of all members, and returns the first directory. It names no clearing center,
+// because the peers respond to no queries.
 func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, error) {
 	data := root.Begin(now.Add(-validBefore), now.Add(validFor))
 	a, err := newCertifier(now.Add(-validBefore), now)
@@ -113,8 +114,5 @@ func (w Wide) admitMembers(l Layout, now time.Time) (federation.DirectoryData, e
 			return data, err
 		}
 	}
-	if !w.PairTopics { // the peers cannot vote, so the real region is measured as an ordinary member
-		err = root.NameCenter(&data, federation.Region(codes[len(codes)-1]))
-	}
-	return data, err
+	return data, nil
 }
