@@ -106,9 +106,7 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 		switch e := &t.Entries[i]; {
 		case e.Void || one != nil && e.ID != one.ID:
 		case one != nil || !returned:
-			if e.Void = true; one == nil {
-				e.Why = WhyReversed
-			}
+			e.Void, e.Why = true, WhyReversed
 			c.Entries = append(c.Entries, *e)
 		case e.Incoming != t.Incoming && !e.Accepted:
 			e.Accepted = true
@@ -118,9 +116,10 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
 	complete, next := after.Net() >= t.Amount, t.Instruction
-	// Only a return proves that a listed payment has failed. Otherwise the transfer comes back as a copy.
-	if accepted := after.Reversed - before.Reversed; accepted > 0 && next.Amount > 0 {
-		next.Amount = max(next.Amount-accepted, 0)
+	// Reversing a matched transfer says that its payments have failed. Taking back a confirmation by hand or one entry
+	// says nothing about the list, so the transfer then comes back as a copy.
+	if failed := before.Moved - before.Reversed - after.Moved + after.Reversed; one == nil && failed > 0 && next.Amount > 0 {
+		next.Amount = max(next.Amount-failed, 0)
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

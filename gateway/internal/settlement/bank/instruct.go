@@ -61,15 +61,17 @@ func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Inst
 }
 
 func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
-	return t.IsPayable() && len(b.listDoubts(t)) == 0 && b.findAccount(t.Peer).Number != "" &&
-		(!t.Received.Stands() || t.Paid != nil) && !b.mayHaveEntry(t)
+	issue, _ := t.FindIssue()
+	return issue != ledger.IssueReturned && t.IsPayable() && len(b.listDoubts(t)) == 0 &&
+		b.findAccount(t.Peer).Number != "" && !t.Received.Stands() && !b.mayHaveEntry(t)
 }
 
 // mayHaveEntry reports whether an unidentified payment has a transfer's reference or amount, or may have gone to
 // its payee.
 func (b *Book) mayHaveEntry(t *ledger.OwnTransfer) bool {
 	return len(b.loose) == UnidentifiedMax || slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool {
-		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount || e.Account == "" ||
+		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount ||
+			e.Account == "" && !ledger.IsReference(e.Remark) ||
 			isAccount(e.Account, b.findAccount(t.Peer).Number) || isAccount(e.Account, b.findAccount(t.To).Number))
 	})
 }
@@ -82,8 +84,9 @@ func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
 		return why
 	case !t.IsPayable():
 		why = bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
-	case t.Received.Stands() && t.Paid == nil:
-		why = bilingual.Format("The payee has already confirmed it. Match a bank statement.", "收款方已确认到账，请匹配银行对账单。")
+	case t.Received.Stands():
+		why = bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, the "+
+			"payee must run gateway clearing reverse.", "收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
 	case len(b.listDoubts(t)) > 0:
 		why = bilingual.Format("It may already have been paid. First match a statement of the paying account, from %s "+
 			"until today.", "可能已经支付。请先匹配付款账户自 %s 至今的对账单。", findFirstDay(t))

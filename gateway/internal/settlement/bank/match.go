@@ -16,6 +16,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -177,7 +178,7 @@ func (m *matching) checkRow(row *bankfile.Entry, references []string) error {
 // nameEntry needs more than the serial, which banks use again on other days, for a fee and for the rows of a batch.
 func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	if len(references) == 0 {
-		references = []string{row.Account}
+		references = []string{row.Account[max(len(row.Account)-visibleMin, 0):]} // exports mask the rest differently
 	}
 	sum := m.office.Sealer.Hash(fmt.Appendf(nil, "%s %q %t %d %q", row.Day, row.Serial, row.Incoming, row.Amount.Fen(),
 		references))
@@ -203,7 +204,7 @@ func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 // isFee reports whether a row is the bank's own charge, which repeats a transfer's remark and has no other account.
 func isFee(row *bankfile.Entry) bool {
 	return !row.Incoming && row.Account == "" &&
-		slices.ContainsFunc([]string{"手续费", "汇划费", "电汇费", "服务费", "FEE"}, func(word string) bool {
+		slices.ContainsFunc([]string{"手续费", "汇划费", "电汇费", "服务费", "工本费", "邮电费", "FEE"}, func(word string) bool {
 			return strings.Contains(strings.ToUpper(row.Remark), word)
 		})
 }
@@ -255,15 +256,27 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 	return nil
 }
 
-// reviveReturned pairs a return with the payment that operators have reversed before the statement showed it. Otherwise
-// the return would cancel the payment that has been made instead.
+// reviveReturned lets payments count again that operators have reversed before a statement showed their return. The bank's
+// entries then replace the operators' word, and the return does not cancel the payment that is made instead. A return
+// that follows that payment may be its own, so operators must decide about it.
 func (m *matching) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) {
-	at := slices.IndexFunc(t.Entries, func(e ledger.BankEntry) bool {
-		return e.Void && e.Why == WhyReversed && e.Incoming == t.Incoming && e.Amount == back.Amount && e.Day <= back.Day
-	})
-	if at >= 0 && back.Incoming != t.Incoming {
-		t.Entries[at].Void, t.Entries[at].Why, back.Accepted = false, "", true
-		m.c.Entries = append(m.c.Entries, t.Entries[at])
+	var reversed []*ledger.BankEntry
+	var sum money.Amount
+	for i := range t.Entries {
+		switch e := &t.Entries[i]; {
+		case e.Incoming != t.Incoming || e.Day > back.Day:
+		case e.Void && e.Why == WhyReversed && e.Remark == t.Reference:
+			reversed, sum = append(reversed, e), sum+e.Amount
+		case !e.Void && (e.Amount == back.Amount || len(reversed) > 0 && e.Amount > back.Amount):
+			return
+		}
+	}
+	if back.Incoming == t.Incoming || sum < back.Amount {
+		return
+	}
+	for _, e := range reversed {
+		e.Void, e.Why, back.Accepted = false, "", true
+		m.c.Entries = append(m.c.Entries, *e)
 	}
 }
 

@@ -231,12 +231,20 @@ func listOrphans(v ledger.View, in ledger.InForce, month date.Date, party federa
 	return all, err
 }
 
-// depositInherited ignores what the center responds, because it normally has the days or has settled them.
+// depositInherited needs no receipts. It raises an alarm if the center rejects a signature, as after a revocation.
 func (m *Member) depositInherited(ctx context.Context, center federation.Region) error {
 	all, err := read(ctx, m, m.listInherited)
 	for batch := range slices.Chunk(all, depositPage) {
-		if err == nil {
-			_, err = m.ask(ctx, center, &ledger.CenterAsk{Kind: askDeposit, Deposits: batch})
+		tell, failed := m.ask(ctx, center, &ledger.CenterAsk{Kind: askDeposit, Deposits: batch})
+		if failed != nil {
+			return failed
+		}
+		for i, r := range tell.Results[:min(len(tell.Results), len(batch))] {
+			if l := batch[i].Line(); r.Refusal == string(ErrSignature) {
+				err = cmp.Or(err, m.propose(ctx, &ledger.RaiseAlarm{
+					What: ledger.AlarmClearingLate, ID: string(l.A+"+"+l.B) + "/" + ledger.FormatMonth(l.Month), Amount: l.Gross(),
+				}))
+			}
 		}
 	}
 	return err

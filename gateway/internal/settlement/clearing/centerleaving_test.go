@@ -3,11 +3,15 @@ package clearing_test
 // This file tests corrections, mergers and reversals that can stop a settlement, or lose or double money.
 
 import (
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -20,7 +24,7 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 		first := entry("1", beijing, -400_00, reference)
 		w.must(w.match(fuzhou, fuzhou, first))
 		w.reverse(fuzhou, reference)
-		w.wantList(fuzhou, "400.00 copy") // no statement shows the return yet
+		w.wantList(fuzhou, "400.00")
 		w.must(w.match(fuzhou, fuzhou, first, entry("2", beijing, 400_00, reference), entry("3", beijing, -400_00, reference)))
 		if x := w.findTransfer(fuzhou, beijing); x.Issue == ledger.IssueReturned {
 			w.t.Errorf("the payee has 400.00, but the transfer is %s, settled %s, %s", x.State, x.Settled, x.Issue)
@@ -28,6 +32,46 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 		}
 		w.wantList(fuzhou, "")
 	})
+}
+
+// TestReturnsInAnyOrderMatchTheBank: after operators have reversed the payments, the bank's entries decide how much
+// the payee has. A return that may belong to the second payment is open work.
+func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		before, after []money.Amount
+		byID          bool
+		state, list   string
+	}{
+		"not paid again":  {[]money.Amount{-400_00}, []money.Amount{400_00}, false, "due 0.00", "400.00"},
+		"by ID":           {[]money.Amount{-400_00}, []money.Amount{400_00, -400_00}, true, "paid 400.00", ""},
+		"less a fee":      {[]money.Amount{-400_00}, []money.Amount{398_00, -400_00}, false, "paid 402.00 double", ""},
+		"one of two":      {[]money.Amount{-100_00, -300_00}, []money.Amount{300_00}, false, "due 100.00 partial", "300.00"},
+		"the second ones": {[]money.Amount{-400_00}, []money.Amount{-400_00, 400_00}, false, "due 0.00 returned", "400.00"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withTransfers(t, func(w *country, reference string) {
+				var rows []bankfile.Entry
+				match := func(amounts []money.Amount) {
+					for _, amount := range amounts {
+						rows = append(rows, entry(strconv.Itoa(len(rows)), beijing, amount, reference))
+					}
+					w.must(w.match(fuzhou, fuzhou, rows...))
+				}
+				w.wantList(fuzhou, "400.00")
+				match(c.before)
+				w.reverse(fuzhou, map[bool]string{false: reference, true: w.findTransfer(fuzhou, beijing).Entries[0].ID}[c.byID])
+				match(c.after)
+				w.wantState(fuzhou, beijing, c.state)
+				if strings.HasSuffix(c.state, ledger.IssueReturned) {
+					w.wantList(fuzhou, "")
+					w.reverse(fuzhou, reference)
+				}
+				w.wantList(fuzhou, c.list)
+			})
+		})
+	}
 }
 
 // TestCorrectedConfirmationListsOnlyACopy: operators take back a confirmation with a mistyped serial. Nothing says that
