@@ -80,6 +80,7 @@ type BookBank struct {
 	Rows, Known, Other int
 	From, Until        date.Date
 	Instructions       []Instruction // what remains instructed after a reversal
+	Alarms             []RaiseAlarm
 }
 
 // KeepBankMarks stores verified marks that a peer has sent.

@@ -93,6 +93,7 @@ func sampleCenterCommands() []state.Command {
 			[]BankCheck{{"GJ", "left"}},
 			1, 2, 3, 4, 5,
 			[]Instruction{sampleInstruction()},
+			[]RaiseAlarm{{AlarmBankDiffers, "b-1", "310000", 1}},
 		},
 		&KeepBankMarks{sampleBankMarks()},
 	}

@@ -1081,6 +1081,7 @@ func (r *BookBank) Walk(c *record.Coder) {
 	record.Int(c, &r.From)
 	record.Int(c, &r.Until)
 	record.List(c, &r.Instructions)
+	record.List(c, &r.Alarms)
 }
 
 // Walk encodes and decodes the fields in their order.

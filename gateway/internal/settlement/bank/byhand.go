@@ -35,13 +35,13 @@ func (o *Office) PlanConfirmation(
 }
 
 // findLooseEntry returns the stored entry with a serial that can count for a transfer, or nil if there is none. It
-// returns an error if the serial belongs to another transfer, or to an entry with another amount.
+// returns an error if the serial belongs to another transfer, or to an entry that does not fit.
 func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.BankEntry, error) {
 	var loose, other *ledger.BankEntry
 	err := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		switch {
-		case e.Serial != serial || e.Incoming != t.Incoming || e.Transfer == t.Reference && !e.Void:
-		case (e.Transfer == "" || e.Void) && e.Amount == t.Amount-t.SumEntries().Net():
+		case e.Serial != serial:
+		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount == t.Amount-t.SumEntries().Net():
 			loose = e
 		default:
 			other = e
@@ -62,9 +62,10 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 			"银行流水 %q 已用于确认划款 %s。每笔流水只能使用一次，请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
 			serial, b.Transfers[used].Reference)
 	case loose == nil && other != nil:
-		return nil, reject("The bank entry %q of %s has the amount %s or counts for another transfer. Give the serial number "+
-			"of this transfer's own entry.", "银行流水 %q（%s）的金额为 %s，或已用于其他划款。请填写本笔划款自己的流水号。",
-			serial, other.Day, other.Amount)
+		return nil, reject("The bank entry %q of %s over %s is already counted, or its direction or amount does not fit the %s "+
+			"that this transfer lacks. Give the serial number of this transfer's own entry, with its date if the bank reuses "+
+			"numbers.", "银行流水 %q（%s，%s 元）已经计入，或其方向、金额与本笔划款尚差的 %s 元不符。请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
+			serial, other.Day, other.Amount, t.Amount-t.SumEntries().Net())
 	}
 	return loose, nil
 }
@@ -102,9 +103,10 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment.", "退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单。")
 	}
+	onlyConfirmation := one == nil && !returned && t.SumByHand() > 0 // the part that the bank has moved stays
 	for i := range t.Entries {
 		switch e := &t.Entries[i]; {
-		case e.Void || one != nil && e.ID != one.ID:
+		case e.Void || one != nil && e.ID != one.ID || onlyConfirmation:
 		case one != nil || !returned:
 			e.Void, e.Why = true, WhyReversed
 			c.Entries = append(c.Entries, *e)

@@ -178,7 +178,7 @@ func isReceiptUnpaid(t *ledger.OwnTransfer, now time.Time) bool {
 }
 
 // ListAlarms returns the alarms of the kinds transfer_late, receipt_unpaid and bank_differs that should be open.
-func (b *Book) ListAlarms(now time.Time) ([]ledger.RaiseAlarm, error) {
+func (b *Book) ListAlarms(now time.Time) []ledger.RaiseAlarm {
 	var alarms []ledger.RaiseAlarm
 	for _, t := range b.Transfers {
 		id := t.Of.ID + "/" + string(t.To)
@@ -195,20 +195,27 @@ func (b *Book) ListAlarms(now time.Time) ([]ledger.RaiseAlarm, error) {
 			}
 			add(ledger.AlarmTransferLate, late, t.Amount)
 		}
-		if issue, amount := t.FindIssue(); issue != "" && (issue != ledger.IssuePartial || !b.isPlannedPart(t, now)) {
-			add(ledger.AlarmBankDiffers, t.Reference+"/"+issue, amount)
-		}
+		alarms = append(alarms, b.listIssueAlarms(t, now)...)
 		if !b.IsInternal(t) && t.IsPayable() && isReceiptUnpaid(t, now) {
 			add(ledger.AlarmReceiptUnpaid, id, t.Amount)
 		}
 	}
-	entries, err := b.view.ListUnidentified(UnidentifiedMax)
-	for _, e := range entries {
-		alarms = append(alarms, ledger.RaiseAlarm{
-			What: ledger.AlarmBankDiffers, ID: e.ID + "/" + ledger.IssueUnidentified, Amount: e.Amount,
-		})
+	for i := range b.loose {
+		alarms = append(alarms, makeEntryAlarm(&b.loose[i]))
 	}
-	return alarms, err
+	return alarms
+}
+
+func makeEntryAlarm(e *ledger.BankEntry) ledger.RaiseAlarm {
+	return ledger.RaiseAlarm{What: ledger.AlarmBankDiffers, ID: e.ID + "/" + ledger.IssueUnidentified, Amount: e.Amount}
+}
+
+func (b *Book) listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.RaiseAlarm {
+	issue, amount := t.FindIssue()
+	if issue == "" || issue == ledger.IssuePartial && b.isPlannedPart(t, now) {
+		return nil
+	}
+	return []ledger.RaiseAlarm{{What: ledger.AlarmBankDiffers, ID: t.Reference + "/" + issue, Peer: t.Peer, Amount: amount}}
 }
 
 // isPlannedPart reports whether this region has paid exactly the part of a transfer for which it had the money.

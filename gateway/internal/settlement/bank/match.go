@@ -72,8 +72,9 @@ type matching struct {
 	accounts map[federation.Region][]string // present and former
 	c        *ledger.BookBank
 	touched  map[string]*ledger.OwnTransfer
-	seen     map[string]int // the rows by the IDs of their entries
-	known    *bankfile.Entry
+	seen     map[string]int  // the rows by the IDs of their entries
+	known    *bankfile.Entry // the first row that was stored before
+	reversed *bankfile.Entry // such a row that operators have reversed
 }
 
 // PlanMatch returns the command that records a statement's entries about clearing. It returns an *Error that names the
@@ -185,17 +186,25 @@ func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	return "b-" + hex.EncodeToString(sum[:8])
 }
 
-// checkUnchanged rejects a statement that has one of a transfer's entries with another amount than an earlier one.
+// hasOwnSerial reports whether an entry's serial is the bank's, and not built from its day, time and balance.
+func hasOwnSerial(e *ledger.BankEntry) bool { return !strings.HasPrefix(e.Serial, e.Day.String()+"T") }
+
+// checkUnchanged rejects a statement that lacks one of a transfer's entries, and has it in another form instead.
 func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 	for _, old := range t.Entries {
-		at := slices.IndexFunc(t.Entries, func(e ledger.BankEntry) bool {
-			return e.Version == 0 && e.Day == old.Day && e.Serial == old.Serial && e.Incoming == old.Incoming
-		})
-		if at >= 0 && m.seen[old.ID] == 0 && !old.Void {
-			e := &t.Entries[at]
-			return reject("Row %d: the entry %s has the amount %s, but an earlier statement had %s. Ask the bank for an "+
-				"unchanged statement.", "第 %d 行：流水 %s 的金额为 %s，而此前对账单中为 %s。请向银行索取原始对账单。",
-				m.seen[e.ID], e.Serial, e.Amount, old.Amount)
+		for _, e := range t.Entries {
+			switch {
+			case m.seen[old.ID] != 0 || old.Void || e.Version != 0 || e.Day != old.Day || e.Incoming != old.Incoming:
+			case e.Serial == old.Serial:
+				return reject("Row %d: the entry %s has the amount %s, but an earlier statement had %s. Ask the bank for an "+
+					"unchanged statement.", "第 %d 行：流水 %s 的金额为 %s，而此前对账单中为 %s。请向银行索取原始对账单。",
+					m.seen[e.ID], e.Serial, e.Amount, old.Amount)
+			case e.Amount == old.Amount && hasOwnSerial(&e) != hasOwnSerial(&old):
+				return reject("Row %d: this looks like the earlier entry %s, but only one of the two exports has serial "+
+					"numbers. Export the same columns as before, or a period after %s.",
+					"第 %d 行：该笔疑似此前的流水 %s，但两次导出只有一次带流水号。请导出与此前相同的列，或只导出 %s 之后的期间。",
+					m.seen[e.ID], old.Serial, old.Day)
+			}
 		}
 	}
 	return nil
@@ -238,7 +247,9 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 		return nil
 	}
 	if old != nil && (old.Transfer != "" || old.Void || t == nil) {
-		m.c.Known, m.known = m.c.Known+1, cmp.Or(m.known, row)
+		if m.c.Known, m.known = m.c.Known+1, cmp.Or(m.known, row); old.Void {
+			m.reversed = row
+		}
 		return nil
 	}
 	if e.Why = why; old != nil {
@@ -330,7 +341,7 @@ func (m *matching) identify(e *ledger.BankEntry, references []string) (*ledger.O
 	switch {
 	case t == nil && !slices.ContainsFunc(references, ledger.IsReference):
 		return nil, WhyNoReference
-	case t == nil:
+	case t == nil || e.Day <= ledger.FindMonthEnd(t.Of.Month): // the transfer did not exist then
 		return nil, WhyUnknown
 	case confirmed != nil && confirmed != t:
 		return nil, WhySerial
@@ -382,6 +393,7 @@ func (m *matching) finish() error {
 			}
 		}
 	}
+	m.addAlarms()
 	doubtful := ""
 	for _, t := range m.Transfers {
 		removed := m.listRemovedDoubts(t)
@@ -403,12 +415,29 @@ func (m *matching) finish() error {
 	return m.explainNothing(doubtful)
 }
 
+// addAlarms raises the alarms of the new entries with the match, and not only in the leader's next run.
+func (m *matching) addAlarms() {
+	for _, book := range m.c.Transfers {
+		m.c.Alarms = append(m.c.Alarms, m.listIssueAlarms(m.touched[book.Reference], m.office.Now())...)
+	}
+	for i := range m.c.Entries {
+		if e := &m.c.Entries[i]; e.Transfer == "" {
+			m.c.Alarms = append(m.c.Alarms, makeEntryAlarm(e))
+		}
+	}
+}
+
 func (m *matching) explainNothing(doubtful string) error {
 	switch {
 	case doubtful != "":
 		return reject("The statement covers %s to %s and has no new entry about clearing. To check the transfers that may "+
 			"have been paid, export the paying account's statement from %s until today.",
 			"对账单期间为 %s 至 %s，没有与清算有关的新流水。如需核对可能已付的划款，请导出付款账户自 %s 至今的对账单。", m.s.From, m.s.Until, doubtful)
+	case m.reversed != nil:
+		return reject("Row %d: the entry %s was matched before and then reversed, and the statement has nothing new. To "+
+			"count that entry again, run gateway clearing confirm with its serial number.",
+			"第 %d 行：流水 %s 此前已匹配并被冲正，对账单中没有新的内容。如需重新计入，请用其流水号执行 gateway clearing confirm。",
+			m.reversed.Row, m.reversed.Serial)
 	case m.known != nil:
 		return reject("Row %d: the entry %s was matched before, and so were all %d entries about clearing in this "+
 			"statement. Use a newer statement.", "第 %d 行：流水 %s 此前已匹配，该对账单中与清算有关的 %d 笔流水均已匹配过。请使用更新的对账单。",

@@ -278,6 +278,45 @@ func TestReassignedEntryCountsOnce(t *testing.T) {
 	})
 }
 
+// TestKnownEntryConfirmsNothingElse: neither a return nor the payment that was returned confirms a transfer.
+func TestKnownEntryConfirmsNothingElse(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", beijing, 400_00, reference)))
+		w.reverse(fuzhou, reference)
+		for _, serial := range []string{"1", "2"} {
+			round := w.findTransfer(fuzhou, beijing).Round
+			if _, err := w.regions[fuzhou].PlanConfirmation(w.t.Context(), round, beijing, 400_00, serial); err == nil {
+				w.t.Errorf("the entry %s confirms a transfer that was returned", serial)
+			}
+		}
+		w.confirm(string(beijing), string(fuzhou), w.findTransfer(beijing, fuzhou))
+		w.clearEverywhere()
+		w.wantList(fuzhou, "") // the payee says that it has the money
+	})
+}
+
+// TestStatementCorrectsAConfirmation: the bank has paid only a part of what was confirmed. An entry from before
+// the transfer and another export of the same entry do not count. The alarm needs no run of the leader.
+func TestStatementCorrectsAConfirmation(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
+		part, early := entry("1", beijing, -100_00, reference), entry("0", beijing, -300_00, reference)
+		early.Day = w.day
+		w.must(w.match(fuzhou, fuzhou, early, part))
+		if err := w.try(fuzhou, &ledger.ResolveAlarm{What: ledger.AlarmBankDiffers, ID: reference + "/partial", Reason: "seen"}); err != nil {
+			w.t.Error("there is no alarm:", err)
+		}
+		if part.Serial = part.Day.String() + "T10:00:00/5.00"; w.match(fuzhou, fuzhou, part) == nil {
+			w.t.Error("an export without serial numbers counts again")
+		}
+		w.reverse(fuzhou, w.readStatement(fuzhou).Unidentified[0].ID)
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "300.00")
+	})
+}
+
 // TestRestoredPayerListsNothingTwice: the restore loses the payment list, and the payee knows nothing yet.
 func TestRestoredPayerListsNothingTwice(t *testing.T) {
 	t.Parallel()

@@ -153,8 +153,8 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 // findBankProblems returns the alarms about transfers and bank entries, and the commands that resolve those that are over.
 func (c *Clearer) findBankProblems(v ledger.View) ([]ledger.RaiseAlarm, []state.Command, error) {
 	b, err := bank.ReadBook(v, c.Ledger.InForce())
-	alarms, unread := b.ListAlarms(c.Now())
-	if err = errors.Join(err, unread); err != nil || c.Ledger.InForce().Format < ledger.FormatCenter {
+	alarms := b.ListAlarms(c.Now())
+	if err != nil || c.Ledger.InForce().Format < ledger.FormatCenter {
 		return slices.DeleteFunc(alarms, func(a ledger.RaiseAlarm) bool { return a.What != ledger.AlarmTransferLate }), nil, err
 	}
 	var over []state.Command

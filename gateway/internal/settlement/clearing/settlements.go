@@ -62,7 +62,7 @@ func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	if failed != nil {
 		absent[hub] = failed
 	}
-	return absent, err
+	return absent, errors.Join(err, c.RaiseAlarms(ctx))
 }
 
 var faultWords = map[string]admin.Words{

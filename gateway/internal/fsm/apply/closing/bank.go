@@ -126,6 +126,9 @@ func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 	for i := range c.Rounds {
 		x.MarkTransfers(now, &c.Rounds[i])
 	}
+	for i := range c.Alarms {
+		x.RaiseFoundAlarm(now, &c.Alarms[i])
+	}
 	for _, check := range c.Checks {
 		x.Store(state.KeyBank, ledger.PartBankCheck+check.Transfer, &check)
 	}
