@@ -123,9 +123,10 @@ func NameFirstCenter(d *federation.DirectoryData) ([]Line, error) {
 	}
 	for _, m := range d.Members {
 		if checkCenter(d, m.Code) == nil && len(m.Aliases) < federation.AliasesMax {
-			return []Line{line("%s was chosen as the clearing center because it is the first member with an inbox; to "+
-				"choose another one, run gateway directory alias CODE --center",
-				"%s 是第一个有收件箱的成员，已自动设为清算中心；如需更换，请执行 gateway directory alias CODE --center", m.Code),
+			return []Line{
+				line("%s was chosen as the clearing center because it is the first member with an inbox; to "+
+					"choose another one, run gateway directory alias CODE --center",
+					"%s 是第一个有收件箱的成员，已自动设为清算中心；如需更换，请执行 gateway directory alias CODE --center", m.Code),
 			}, NameCenter(d, m.Code)
 		}
 	}

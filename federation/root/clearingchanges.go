@@ -79,7 +79,7 @@ func checkBankAccounts(before, after *federation.DirectoryData) error {
 		if old, err := findMember(before, m.Code); len(now) == 0 || err == nil && slices.Equal(listed(old), now) {
 			continue
 		}
-		if len(now) != len(federation.BankAliasPrefixes(m.Code)) {
+		if prefixes := federation.BankAliasPrefixes(m.Code); len(now) != len(prefixes[:]) {
 			return checkNotClearingAlias(now[0])
 		}
 		if err := checkBankAccount(m.Code, m.BankAccount()); err != nil {

@@ -306,9 +306,11 @@ func (p *checkRun) checkPayments(c *regionClearing, transfers []*transferBooks, 
 
 // sumPayments returns what has stayed with a transfer's payee, the same without mistakes, and whether a region has
 // matched all of it.
-func sumPayments(t *transferBooks, region string, payments []BankPayment) (moved, listed int64, matched bool) {
+func sumPayments(t *transferBooks, region string, payments []BankPayment) (int64, int64, bool) {
+	var moved, listed int64
+	matched := true
 	payer := []string{t.From, region} // a successor pays from its own account
-	if matched = true; t.Incoming {
+	if t.Incoming {
 		payer[1] = t.Peer
 	}
 	for _, b := range payments {

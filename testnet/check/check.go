@@ -13,7 +13,8 @@
 //   - I-8: Every final response in the journal is still true, and no request took money twice.
 //   - I-9: The core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts.
 //   - I-10: Money between regions is in one signed day and one payable settlement or round, or is listed as uncleared
-//     with an alarm event. Each bank entry counts once, and a transfer that differs from its entries has an alarm event.
+//     with an alarm event. Each bank entry counts once, and a transfer that differs from its entries has an alarm
+//     event.
 //   - I-11: For each wallet, top-ups = left + held + spent + returned.
 //
 // A restored region reports the time interval that it may have lost. I-8 then exempts the responses from that interval,

@@ -309,7 +309,9 @@ func (c *centerDrill) merge(successor federation.Region) {
 			r.Dishonest = true
 		}
 	}
-	c.paid = slices.DeleteFunc(c.paid, func(p client.Payment) bool { return p.PaymentID[len("p-"):][:len(guangzhou)] == string(guangzhou) })
+	c.paid = slices.DeleteFunc(c.paid, func(p client.Payment) bool {
+		return p.PaymentID[len("p-"):][:len(guangzhou)] == string(guangzhou)
+	})
 	for _, p := range c.paid {
 		if p.Legs[0].Region == string(guangzhou) {
 			c.playRefund(p)
@@ -368,7 +370,8 @@ func (c *centerDrill) restoreCreditor(code federation.Region) {
 	after := c.listDeposits(code, false)
 	for day, totals := range before {
 		if after[day] != totals {
-			c.events.reportFailure("I-10 the restored region %s has %+v for its deposit %s of %+v", code, after[day], day, totals)
+			c.events.reportFailure("I-10 the restored region %s has %+v for its deposit %s of %+v", code, after[day], day,
+				totals)
 		}
 	}
 	time.Sleep(heartbeat + time.Second)
@@ -417,8 +420,11 @@ func (c *centerDrill) checkFinished(code federation.Region, l client.AuditLine) 
 		c.events.reportFailure("I-10 %s has not cleared %+v in the end", code, *l.Uncleared)
 	case l.Alarm != nil:
 		c.seen["alarm "+l.Alarm.What]++
-		kinds := []string{ledger.AlarmClearingLate, ledger.AlarmTransferLate, ledger.AlarmBankDiffers, ledger.AlarmReceiptUnpaid,
-			ledger.AlarmExtractWrong, ledger.AlarmCenterForked, ledger.AlarmCenterHalted, ledger.AlarmDayDiffers}
+		kinds := []string{
+			ledger.AlarmClearingLate, ledger.AlarmTransferLate, ledger.AlarmBankDiffers,
+			ledger.AlarmReceiptUnpaid,
+			ledger.AlarmExtractWrong, ledger.AlarmCenterForked, ledger.AlarmCenterHalted, ledger.AlarmDayDiffers,
+		}
 		if c.liar == "" && l.Alarm.Open && slices.Contains(kinds, l.Alarm.What) {
 			c.events.reportFailure("I-10 %s has the alarm %+v in the end", code, *l.Alarm)
 		}

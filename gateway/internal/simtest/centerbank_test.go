@@ -189,14 +189,17 @@ func (b *simBank) matchStatement(code, owner federation.Region) {
 		slices.ContainsFunc(b.listTransfers(code), func(t admin.ClearingTransfer) bool { return t.PossiblyPaid }) {
 		s.From = today.AddDays(-366)
 	}
-	own := slices.DeleteFunc(slices.Clone(b.payments), func(p bankPayment) bool { return p.From != string(owner) && p.To != string(owner) })
+	own := slices.DeleteFunc(slices.Clone(b.payments), func(p bankPayment) bool {
+		return p.From != string(owner) && p.To != string(owner)
+	})
 	if at := slices.IndexFunc(own, func(p bankPayment) bool { return !b.matched[code][p.Serial] }); at >= 0 {
 		s.From = min(s.From, own[at].day)
 	}
 	serials := map[string]bool{}
 	for _, p := range slices.DeleteFunc(own, func(p bankPayment) bool { return p.day < s.From }) {
 		e := bankfile.Entry{
-			Row: len(s.Entries) + 2, Serial: p.Serial, Day: p.day, Incoming: p.To == string(owner), Amount: money.Amount(p.Amount),
+			Row: len(s.Entries) + 2, Serial: p.Serial, Day: p.day, Incoming: p.To == string(owner),
+			Amount:  money.Amount(p.Amount),
 			Account: findAccount(p.To), Remark: p.remark,
 		}
 		if e.Incoming {
@@ -255,7 +258,9 @@ func (b *simBank) confirmEarly(code federation.Region) {
 func (b *simBank) isForeign(code federation.Region, serial string) bool {
 	p := b.payments[slices.IndexFunc(b.payments, func(p bankPayment) bool { return p.Serial == serial })]
 	return strings.HasPrefix(p.Reference, ledger.RoundPrefix) && p.From != string(code) && p.To != string(code) &&
-		!slices.ContainsFunc(b.readAll(code), func(l client.AuditLine) bool { return l.Transfer != nil && l.Transfer.Reference == p.Reference })
+		!slices.ContainsFunc(b.readAll(code), func(l client.AuditLine) bool {
+			return l.Transfer != nil && l.Transfer.Reference == p.Reference
+		})
 }
 
 // finishOpenWork assigns or takes out the unidentified entries, and reverses the returned transfers.
@@ -271,7 +276,9 @@ func (b *simBank) finishOpenWork(code federation.Region) {
 		switch {
 		case t.Issue == ledger.IssueReturned:
 			b.reverse(code, t.Reference)
-		case complete && !isConfirmedHere(&t) && slices.ContainsFunc(loose, func(e admin.BankEntry) bool { return e.Serial == p.Serial }):
+		case complete && !isConfirmedHere(&t) && slices.ContainsFunc(loose, func(e admin.BankEntry) bool {
+			return e.Serial == p.Serial
+		}):
 			b.confirm(code, &t, p.Serial)
 		}
 	}

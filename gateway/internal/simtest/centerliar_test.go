@@ -137,7 +137,9 @@ func (c *centerDrill) omitDay() {
 
 // forkHistory makes a settlement final without one region, and then gives that region another version.
 func (c *centerDrill) forkHistory() {
-	if slices.ContainsFunc(c.readStatement(c.liar).DoNotPay, func(r admin.ClearingRound) bool { return r.Why == ledger.RoundPending }) {
+	if slices.ContainsFunc(c.readStatement(c.liar).DoNotPay, func(r admin.ClearingRound) bool {
+		return r.Why == ledger.RoundPending
+	}) {
 		c.note("not final", "", "a majority objects to the earlier forgeries, so the center cannot close another month")
 		return
 	}
@@ -180,7 +182,8 @@ func (c *centerDrill) checkProofs() {
 			}
 		}
 		if !found {
-			c.events.reportFailure("I-10 none of %v has an alarm with the center's signature for the fault %q", want.victims, want.fault)
+			c.events.reportFailure("I-10 none of %v has an alarm with the center's signature for the fault %q", want.victims,
+				want.fault)
 		}
 	}
 	c.proofs = nil

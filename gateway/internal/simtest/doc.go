@@ -5,8 +5,10 @@
 // TestSim uses swarm testing. Each seed switches off about half of the actions in listActions, and chooses how often
 // the others occur. This produces combinations that an even mix would rarely reach. A seed's plan has three parts:
 //
-//   - Settings: the first day, the routes, Kafka or a bus in memory, and the default or a tiny tuning. Each of the three
-//     regions has one node or three, its own rules, and the embedded account store or one of three kinds of core system.
+//   - Settings: the first day, the routes, Kafka or a bus in memory, and the default or a tiny tuning. Each of the
+//     three
+//     regions has one node or three, its own rules, and the embedded account store or one of three kinds of core
+//     system.
 //   - A drill, for three seeds in a hundred. It opens the run with many concurrent payments and faults.
 //   - Steps: the actions of citizens, platforms, the agency, the calendar and operators, and faults. Many have a second
 //     half that follows some steps later, and so maybe months later. For example, the agency enters an event late.
@@ -122,17 +124,18 @@
 // region is its province's agent. In half of the seeds, the federation starts with rounds, and one region receives the
 // directory with the center a working day late. Regions are absent at some cut-offs, which must delay no settlement.
 //
-// With odd seeds, all regions are honest. One merges into a successor, and a refund goes to it afterward. The center and
-// a creditor are restored and recover. Each loses that day's closed days, settlements, payment lists and bank entries.
-// The creditor must get its deposits back from the center alone. The center gets a new epoch, and is later replaced.
+// With odd seeds, all regions are honest. One merges into a successor, and a refund goes to it afterward. The center
+// and a creditor are restored and recover. Each loses that day's closed days, settlements, payment lists and bank
+// entries. The creditor must get its deposits back from the center alone. The center gets a new epoch, and is later
+// replaced.
 //
 // With even seeds, a dishonest center takes over. It repeats a day, omits one, invents one and signs two histories.
 // Each time, an honest region must raise an alarm and hold the center's signature. An honest center then replaces it.
 //
 // A simulated bank executes the payment lists. Some payments are partial, double, returned or without a reference.
-// Finance offices match overlapping statements, confirm transfers by hand, make mistakes and reverse them. I-10 compares
-// the books with the bank's own list. At the end, every day must be cleared. With an honest center, the bank must
-// also have moved exactly the amount of each transfer.
+// Finance offices match overlapping statements, confirm transfers by hand, make mistakes and reverse them. I-10
+// compares the books with the bank's own list. At the end, every day must be cleared. With an honest center, the bank
+// must also have moved exactly the amount of each transfer.
 //
 // # Other drills
 //
@@ -165,8 +168,8 @@
 // Operators use only the three recovery steps, and identify the payers of unattributed holds. Platforms then retry
 // every payment and refund with its request ID, except for bills that were paid in cash after a decline. Package
 // testnet/check verifies all invariants. The drill also checks grants, notices, quotas, refunds of recovered payments,
-// new payments, and that every day is closed and cleared. If the peer withholds messages, the run checks only that every
-// missing capture is listed as a difference.
+// new payments, and that every day is closed and cleared. If the peer withholds messages, the run checks only that
+// every missing capture is listed as a difference.
 //
 // # Planted bugs
 //

@@ -116,12 +116,14 @@ func planDrill(seed uint64, d drillKind) plan {
 
 func (p plan) hasDrill(names ...string) bool { return slices.Contains(names, p.drill.name) }
 
-// hasCenter reports whether one of the three regions is the clearing center. No step gives a restored center a new epoch.
+// hasCenter reports whether one of the three regions is the clearing center. No step gives a restored center a new
+// epoch.
 func (p plan) hasCenter() bool {
 	return p.drill.name == "" && p.routes == routesInboxes && p.seed%2 == 1
 }
 
-// reportGap returns an error if a fixed seed lacks something that its drill is about. Other seeds may lack it by chance.
+// reportGap returns an error if a fixed seed lacks something that its drill is about. Other seeds may lack it by
+// chance.
 func (p plan) reportGap(what string) error {
 	if p.seed > p.drill.fixedSeeds {
 		return nil

@@ -99,7 +99,10 @@ func (p plan) formatArguments() string {
 // runPlan builds the world of a plan, and plays its drill and its steps.
 func runPlan(t *testing.T, p plan, seen *coverage) {
 	t.Helper()
-	if play := map[string]func(*testing.T, plan) *eventLog{"months": playMonths, "center": playCenter}[p.drill.name]; play != nil {
+	if play := map[string]func(*testing.T, plan) *eventLog{
+		"months": playMonths,
+		"center": playCenter,
+	}[p.drill.name]; play != nil {
 		seen.addRun(nil)
 		p.report(t, play(t, p))
 		return

@@ -110,7 +110,7 @@ func (b *Bundle) CollectClearing(v ledger.View, l *ledger.Ledger, sealer federat
 	err := c.collect(b.Subject)
 	if v.TakeArchiveError() != nil {
 		b.Missing = append(b.Missing, "payments (clearing)")
-		return nil
+		return nil //nolint:nilerr // the bundle names what it lacks
 	}
 	if len(c.out.Movements) > 0 {
 		b.Clearing = c.out

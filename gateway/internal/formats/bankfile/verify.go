@@ -165,7 +165,7 @@ func (r *reader) followBalance(rows []*booking, isSigned bool) reading {
 		slices.Reverse(closings)
 	}
 	var running money.Amount
-	known, passed := len(openings) > 0, map[money.Amount]bool{}
+	known, passed := len(openings) > 0, make(map[money.Amount]bool)
 	if known {
 		running = openings[0].amount
 	}

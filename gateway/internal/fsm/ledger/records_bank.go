@@ -1,6 +1,7 @@
 package ledger
 
-// This file has the records and commands that tie clearing transfers to the entries of the region's bank account.
+// This file has the records and commands that tie clearing transfers to the entries of the region's bank account
+//
 
 import (
 	"time"

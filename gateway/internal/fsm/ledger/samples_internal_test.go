@@ -297,7 +297,11 @@ func sampleRecords() []sample {
 		}),
 		of("pair day", PairDay{"310000", 2, true, sampleTime(1), 3, new(sampleClosedDay()), true}),
 		of("day ask", DayAsk{
-			2, []string{"a"}, []string{"b"}, []MovementSide{sampleSide(4)}, true, new(sampleClosedDay()), true, true, true,
+			2,
+			[]string{"a"},
+			[]string{"b"},
+			[]MovementSide{sampleSide(4)},
+			true, new(sampleClosedDay()), true, true, true,
 			new(sampleSignedHead()),
 		}),
 		of("wait", WaitRecord{2, time.Minute, sampleTime(1)}),

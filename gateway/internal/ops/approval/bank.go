@@ -37,7 +37,8 @@ func describeMark(m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
 	if m.Reversed {
 		how = say("撤回“%s”", "no longer %s", how)
 	}
-	return say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q", t.Amount, how, t.From, t.To, m.Serial)
+	return say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q", t.Amount, how, t.From, t.To,
+		m.Serial)
 }
 
 func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {

@@ -21,9 +21,9 @@ func describeClearingChanges(old, next *federation.Directory) []admin.Words {
 		if !listed {
 			before = &federation.Member{}
 		}
-		switch was, is := before.BankAccount(), m.BankAccount(); {
-		case was == is:
-		case was == federation.BankAccount{}:
+		switch was, is := before.BankAccount(), m.BankAccount(); was {
+		case is:
+		case federation.BankAccount{}:
 			added = append(added, say("%s：%s", "%s, %s", m.Code, describeAccount(is)))
 		default:
 			changed = append(changed, say("%s 由 %s 改为 %s", "%s from %s to %s", m.Code, describeAccount(was),

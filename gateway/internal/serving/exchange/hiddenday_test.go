@@ -17,6 +17,7 @@ import (
 // restored from an earlier backup, and gets no message of that day back. Shanghai leaves the day out of its list. The
 // debt must be cleared, or Beijing must have an open alarm.
 func TestDebtorCannotHideASignedDay(t *testing.T) {
+	t.Parallel()
 	for _, hides := range []bool{false, true} {
 		t.Run(fmt.Sprint("hides=", hides), func(t *testing.T) {
 			withDays(t, func(t *testing.T, w *days) {
@@ -50,6 +51,7 @@ func TestDebtorCannotHideASignedDay(t *testing.T) {
 // TestOnlyAnEndedDayNeedsChecking: a restore within one business day cannot have lost a signed day. After a
 // midnight, the alarm names the days, and outlasts the recovery.
 func TestOnlyAnEndedDayNeedsChecking(t *testing.T) {
+	t.Parallel()
 	for _, hours := range []time.Duration{15, 17} { // the clock begins at 08:00 in Beijing
 		t.Run(fmt.Sprint(int(hours)), func(t *testing.T) {
 			withDays(t, func(_ *testing.T, w *days) {

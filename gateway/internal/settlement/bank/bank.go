@@ -1,8 +1,8 @@
 // Package bank ties this region's clearing transfers to its bank account. It makes payment lists, and matches
 // bank statements with the transfers of settlements and rounds alike. The gateway has no connection to a bank.
 //
-// An entry counts for the transfer whose reference it has, if its other account belongs to that transfer's other region.
-// Everything else follows from the sum of a transfer's entries, so the order of the statements does not matter.
+// An entry counts for the transfer whose reference it has, if its other account belongs to that transfer's other
+// region. Everything else follows from the sum of a transfer's entries, so the order of the statements does not matter.
 package bank
 
 import (

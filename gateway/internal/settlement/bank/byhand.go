@@ -62,9 +62,10 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 			"银行流水 %q 已用于确认划款 %s。每笔流水只能使用一次，请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
 			serial, b.Transfers[used].Reference)
 	case loose == nil && other != nil:
-		return nil, reject("The bank entry %q of %s over %s is already counted, or its direction or amount does not fit the %s "+
-			"that this transfer lacks. Give the serial number of this transfer's own entry, with its date if the bank reuses "+
-			"numbers.", "银行流水 %q（%s，%s 元）已经计入，或其方向、金额与本笔划款尚差的 %s 元不符。请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
+		return nil, reject("The bank entry %q of %s over %s is already counted, or its direction or amount does not "+
+			"fit the %s that this transfer lacks. Give the serial number of this transfer's own entry, with its date if the "+
+			"bank reuses numbers.",
+			"银行流水 %q（%s，%s 元）已经计入，或其方向、金额与本笔划款尚差的 %s 元不符。请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
 			serial, other.Day, other.Amount, t.Amount-t.SumEntries().Net())
 	}
 	return loose, nil
@@ -87,8 +88,8 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 			return c, nil
 		case t == nil || one != nil && one.Void || one == nil && t.SumEntries().Moved == t.SumEntries().Reversed &&
 			t.SumEntries().Returned == t.SumEntries().Reversed && !t.Mark(t.Incoming).Stands():
-			return nil, reject("Nothing can be reversed for %q. Give the reference of a confirmed or matched transfer, or the ID "+
-				"of a bank entry (b-…), as gateway clearing show lists them.",
+			return nil, reject("Nothing can be reversed for %q. Give the reference of a confirmed or matched transfer, or "+
+				"the ID of a bank entry (b-…), as gateway clearing show lists them.",
 				"%q 没有可冲正的内容。请按 gateway clearing show 所列，填写已确认或已匹配划款的参考码，或银行流水编号（b-…）。", id)
 		}
 		return c, o.reverseTransfer(c, t, one)
@@ -120,7 +121,8 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	complete, next := after.Net() >= t.Amount, t.Instruction
 	// Reversing a matched transfer says that its payments have failed. Taking back a confirmation by hand or one entry
 	// says nothing about the list, so the transfer then comes back as a copy.
-	if failed := before.Moved - before.Reversed - after.Moved + after.Reversed; one == nil && failed > 0 && next.Amount > 0 {
+	failed := before.Moved - before.Reversed - after.Moved + after.Reversed
+	if one == nil && failed > 0 && next.Amount > 0 {
 		next.Amount = max(next.Amount-failed, 0)
 		c.Instructions = append(c.Instructions, next)
 	}

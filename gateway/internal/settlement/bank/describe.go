@@ -215,7 +215,10 @@ func (b *Book) listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.Ra
 	if issue == "" || issue == ledger.IssuePartial && b.isPlannedPart(t, now) {
 		return nil
 	}
-	return []ledger.RaiseAlarm{{What: ledger.AlarmBankDiffers, ID: t.Reference + "/" + issue, Peer: t.Peer, Amount: amount}}
+	return []ledger.RaiseAlarm{{
+		What: ledger.AlarmBankDiffers, ID: t.Reference + "/" + issue, Peer: t.Peer,
+		Amount: amount,
+	}}
 }
 
 // isPlannedPart reports whether this region has paid exactly the part of a transfer for which it had the money.

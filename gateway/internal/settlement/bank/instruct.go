@@ -85,8 +85,9 @@ func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
 	case !t.IsPayable():
 		why = bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
 	case t.Received.Stands():
-		why = bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, the "+
-			"payee must run gateway clearing reverse.", "收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
+		why = bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, "+
+			"the payee must run gateway clearing reverse.",
+			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
 	case len(b.listDoubts(t)) > 0:
 		why = bilingual.Format("It may already have been paid. First match a statement of the paying account, from %s "+
 			"until today.", "可能已经支付。请先匹配付款账户自 %s 至今的对账单。", findFirstDay(t))
@@ -142,7 +143,8 @@ func (b *Book) addPayments(list *admin.PaymentList, rows []ledger.Instruction) {
 	list.Total = total.String()
 }
 
-// MakeListTable returns a payment list as a table. Each row of a copy says so, because rows are pasted into other files.
+// MakeListTable returns a payment list as a table. Each row of a copy says so, because rows are pasted into other
+// files.
 func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
 	page := spreadsheet.Page{Name: "付款清单 payment list", Amounts: 1, Rows: [][]string{{
 		"注意 note", "付款账号 from account", "收款方 payee", "收款账号 account", "收款户名 holder", "开户行 bank", "附言 reference",

@@ -267,9 +267,9 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 	return nil
 }
 
-// reviveReturned lets payments count again that operators have reversed before a statement showed their return. The bank's
-// entries then replace the operators' word, and the return does not cancel the payment that is made instead. A return
-// that follows that payment may be its own, so operators must decide about it.
+// reviveReturned lets payments count again that operators have reversed before a statement showed their return. The
+// bank's entries then replace the operators' word, and the return does not cancel the payment that is made instead. A
+// return that follows that payment may be its own, so operators must decide about it.
 func (m *matching) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) {
 	var reversed []*ledger.BankEntry
 	var sum money.Amount
@@ -379,7 +379,7 @@ func (m *matching) listRemovedDoubts(t *ledger.OwnTransfer) []string {
 	})
 }
 
-// finish signs the marks of the transfers that are now complete, and removes the doubts that the statement settles.
+// finish signs the marks of the transfers that are now complete.
 func (m *matching) finish() error {
 	for _, reference := range slices.Sorted(maps.Keys(m.touched)) {
 		t := m.touched[reference]
@@ -394,6 +394,14 @@ func (m *matching) finish() error {
 		}
 	}
 	m.addAlarms()
+	if doubtful := m.addChecks(); len(m.c.Entries)+len(m.c.Checks) == 0 {
+		return m.explainNothing(doubtful)
+	}
+	return nil
+}
+
+// addChecks removes the doubts that the statement settles. It returns the first day of a transfer that stays in doubt.
+func (m *matching) addChecks() string {
 	doubtful := ""
 	for _, t := range m.Transfers {
 		removed := m.listRemovedDoubts(t)
@@ -409,10 +417,7 @@ func (m *matching) finish() error {
 			m.c.Checks = append(m.c.Checks, ledger.BankCheck{Transfer: t.Reference, Doubt: strings.Join(removed, " ")})
 		}
 	}
-	if len(m.c.Entries)+len(m.c.Checks) > 0 {
-		return nil
-	}
-	return m.explainNothing(doubtful)
+	return doubtful
 }
 
 // addAlarms raises the alarms of the new entries with the match, and not only in the leader's next run.

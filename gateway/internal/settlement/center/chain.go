@@ -156,9 +156,11 @@ func (m *Member) fetchBranch(
 }
 
 // followChain stores the chain that ends in from.Signed, and from.Certificate if that is valid. With forced, the caller
-// has the members' word for the chain. It then replaces settlements that are not final even if their epoch is newer, and
-// needs no signature of the center, whose key this region may not know.
-func (m *Member) followChain(ctx context.Context, source federation.Region, from *ledger.CenterTell, forced bool) error {
+// has the members' word for the chain. It then replaces settlements that are not final even if their epoch is newer,
+// and needs no signature of the center, whose key this region may not know.
+func (m *Member) followChain(
+	ctx context.Context, source federation.Region, from *ledger.CenterTell, forced bool,
+) error {
 	last, certificate := &from.Signed, &from.Certificate
 	if last.Number == 0 {
 		return nil
@@ -172,7 +174,7 @@ func (m *Member) followChain(ctx context.Context, source federation.Region, from
 		heads, unread := v.ListSignedHeads()
 		return heads, cmp.Or(failed, unread)
 	})
-	if err != nil || !signed && !(forced && m.mayBeSigned(last)) {
+	if err != nil || !signed && (!forced || !m.mayBeSigned(last)) {
 		return cmp.Or(err, error(ErrSignature))
 	}
 	b, err := m.fetchBranch(ctx, source, last, stored)
@@ -289,14 +291,16 @@ func (m *Member) CompareHead(ctx context.Context, theirs *ledger.SignedHead) (*l
 	return &own, err
 }
 
-// isPassed reports whether this region stands behind a settlement. It votes only for one whose extract is right, so that
-// a settlement that is wrong for a majority never becomes final, and another center can close its month again.
+// isPassed reports whether this region stands behind a settlement. It votes only for one whose extract is right, so
+// that a settlement that is wrong for a majority never becomes final, and another center can close its month again.
 func isPassed(s *ledger.Settlement, final int) bool {
 	return s != nil && (s.Head.Number <= final || s.Checked && !s.IsWrong())
 }
 
 // vote stores the center's last settlement, checks it, and signs that it has it.
-func (m *Member) vote(ctx context.Context, center federation.Region, ask *ledger.CenterAsk) (ledger.DaySignature, error) {
+func (m *Member) vote(
+	ctx context.Context, center federation.Region, ask *ledger.CenterAsk,
+) (ledger.DaySignature, error) {
 	var none ledger.DaySignature
 	if ask.Signed.Epoch != ask.Epoch || ask.Signed.Number == 0 {
 		return none, ErrForm

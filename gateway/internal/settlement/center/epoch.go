@@ -193,7 +193,8 @@ func (m *Member) adoptFinal(ctx context.Context, r *reports) (int, error) {
 	return own.Certified, err
 }
 
-// adoptPossible copies the newest settlement after the final ones that may have a majority, and returns the last number.
+// adoptPossible copies the newest settlement after the final ones that may have a majority, and returns the last
+// number.
 func (m *Member) adoptPossible(ctx context.Context, r *reports, final int) (int, error) {
 	var wanted *ledger.SignedHead
 	for _, member := range r.listNewestFirst() {

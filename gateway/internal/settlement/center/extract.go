@@ -283,8 +283,9 @@ func (x *extractCheck) checkDays(ctx context.Context) error {
 	return nil
 }
 
-// acceptCorrections reports whether a line is complete with the corrections that the peer has approved, although they do
-// not fit a day that this region still has. They cost this region nothing, so they raise an alarm and stop no settlement.
+// acceptCorrections reports whether a line is complete with the corrections that the peer has approved, although they
+// do not fit a day that this region still has. They cost this region nothing, so they raise an alarm and stop no
+// settlement.
 func (x *extractCheck) acceptCorrections(ctx context.Context, l ledger.ClearingLine) (bool, error) {
 	peer, lacking := l.FindPeer(x.Self), l
 	var sum ledger.ClearingLine
@@ -298,7 +299,9 @@ func (x *extractCheck) acceptCorrections(ctx context.Context, l ledger.ClearingL
 		return false, err
 	}
 	days, err := x.fetchDays(ctx, x.center, lacking)
-	days = slices.DeleteFunc(days, func(d ledger.Deposit) bool { return d.Correction == nil || d.Correction.Approver != peer })
+	days = slices.DeleteFunc(days, func(d ledger.Deposit) bool {
+		return d.Correction == nil || d.Correction.Approver != peer
+	})
 	for i := range days {
 		sum.Add(days[i].Line())
 	}

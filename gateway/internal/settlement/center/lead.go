@@ -138,7 +138,9 @@ func (m *Member) publish(ctx context.Context) error {
 		return err
 	}
 	h, findAgent := &c.Head, m.chooseAgents(ctx)
-	if _, err = read(ctx, m, func(v ledger.View) (bool, error) { return true, m.addPositions(v, h, findAgent) }); err != nil {
+	if _, err = read(ctx, m, func(v ledger.View) (bool, error) {
+		return true, m.addPositions(v, h, findAgent)
+	}); err != nil {
 		return err
 	}
 	c.Signed = ledger.SignedHead{Number: h.Number, Month: h.Month, Digest: m.digestHead(h), Center: m.Self, Epoch: h.Epoch}

@@ -1,7 +1,7 @@
 package center
 
-// This file tells the other side of each transfer whether this region has paid or received it. Only the two regions of a
-// transfer exchange its marks, and each returns those that the other has lost.
+// This file tells the other side of each transfer whether this region has paid or received it. Only the two regions of
+// a transfer exchange its marks, and each returns those that the other has lost.
 
 import (
 	"cmp"

@@ -75,7 +75,8 @@ func (x *extractCheck) checkPredecessors(ctx context.Context) error {
 	return nil
 }
 
-// checkTakenOver checks the regions whose own transfers this region would pay. If that fails, only those transfers wait.
+// checkTakenOver checks the regions whose own transfers this region would pay. If that fails, only those transfers
+// wait.
 func (x *extractCheck) checkTakenOver(ctx context.Context) error {
 	for _, left := range x.takenOver {
 		x.unavailable = cmp.Or(x.unavailable, x.verifyRegion(ctx, left, ledger.FaultTakenOver))
@@ -118,7 +119,8 @@ func (x *extractCheck) fetchExtract(
 	return lines, err
 }
 
-// checkPredecessor has no days of its own to compare, so it verifies each signed day. It returns ErrExtract for a fault.
+// checkPredecessor has no days of its own to compare, so it verifies each signed day. It returns ErrExtract for a
+// fault.
 func (x *extractCheck) checkPredecessor(ctx context.Context, left federation.Region) error {
 	lines, err := x.fetchExtract(ctx, &x.s.Head, left)
 	for _, old := range x.earlier {
@@ -220,7 +222,9 @@ func (m *Member) listInherited(v ledger.View) ([]ledger.Deposit, error) {
 func listOrphans(v ledger.View, in ledger.InForce, month date.Date, party federation.Region) ([]ledger.Deposit, error) {
 	lines, err := v.CenterLines(month, party)
 	var all []ledger.Deposit
-	for _, l := range slices.DeleteFunc(lines, func(l ledger.ClearingLine) bool { return l.A != party || !in.IsClosed(l.B) }) {
+	for _, l := range slices.DeleteFunc(lines, func(l ledger.ClearingLine) bool {
+		return l.A != party || !in.IsClosed(l.B)
+	}) {
 		for _, id := range ledger.ListDepositIDs(l.Month, l.Days) {
 			d, unread := v.CenterDeposit(l.A, l.B, id)
 			if err = cmp.Or(err, unread); d != nil {

@@ -205,12 +205,14 @@ func TestIrregularEntriesAreOpenWork(t *testing.T) {
 		w.work(beijing)
 		w.wantState(fuzhou, beijing, "due 0.00")
 		w.wantAlarms(beijing)
-		w.must(w.match(beijing, beijing, entry("a", xiamen, 400_00, reference), entry("b", fuzhou, 400_00, reference[:19]+"x")))
+		w.must(w.match(beijing, beijing, entry("a", xiamen, 400_00, reference),
+			entry("b", fuzhou, 400_00, reference[:19]+"x")))
 		loose := w.readStatement(beijing).Unidentified
 		if w.wantAlarms(beijing, ledger.AlarmBankDiffers); len(loose) != 2 {
 			w.t.Fatalf("%+v", loose)
 		}
-		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, fuzhou).Round, fuzhou, 400_00, "b")
+		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, fuzhou).Round, fuzhou, 400_00,
+			"b")
 		w.must(err)
 		w.put(beijing, c)
 		w.reverse(beijing, w.readStatement(beijing).Unidentified[0].ID)
@@ -270,7 +272,8 @@ func TestReassignedEntryCountsOnce(t *testing.T) {
 	withTransfers(t, func(w *country, reference string) {
 		w.must(w.match(beijing, beijing, entry("1", fuzhou, 400_00, reference)))
 		w.reverse(beijing, reference)
-		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, xiamen).Round, xiamen, 400_00, "1")
+		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, xiamen).Round, xiamen, 400_00,
+			"1")
 		w.must(err)
 		w.put(beijing, c)
 		w.wantState(beijing, xiamen, "confirmed 400.00")
@@ -305,7 +308,10 @@ func TestStatementCorrectsAConfirmation(t *testing.T) {
 		part, early := entry("1", beijing, -100_00, reference), entry("0", beijing, -300_00, reference)
 		early.Day = w.day
 		w.must(w.match(fuzhou, fuzhou, early, part))
-		if err := w.try(fuzhou, &ledger.ResolveAlarm{What: ledger.AlarmBankDiffers, ID: reference + "/partial", Reason: "seen"}); err != nil {
+		if err := w.try(fuzhou, &ledger.ResolveAlarm{
+			What: ledger.AlarmBankDiffers, ID: reference + "/partial",
+			Reason: "seen",
+		}); err != nil {
 			w.t.Error("there is no alarm:", err)
 		}
 		if part.Serial = part.Day.String() + "T10:00:00/5.00"; w.match(fuzhou, fuzhou, part) == nil {
@@ -330,7 +336,8 @@ func TestRestoredPayerListsNothingTwice(t *testing.T) {
 			}
 		}
 		today := date.Of(time.Now())
-		if _, err := w.regions[xiamen].Bank().PlanMatch(w.t.Context(), &bankfile.Statement{From: today - 9, Until: today - 1}); err == nil {
+		if _, err := w.regions[xiamen].Bank().PlanMatch(w.t.Context(),
+			&bankfile.Statement{From: today - 9, Until: today - 1}); err == nil {
 			w.t.Error("a statement from before the restore is enough")
 		}
 		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))

@@ -81,7 +81,10 @@ func (w *country) restore(code federation.Region, backup consensustest.Backup) {
 	}
 	w.put(code, &ledger.FinishRecovery{Generation: generation})
 	for _, source := range w.codes { // no peer has really been compared
-		_ = w.try(code, &ledger.ResolveAlarm{What: ledger.AlarmEvidenceRejected, ID: fmt.Sprint(source, "/", generation), Reason: "test"})
+		_ = w.try(code, &ledger.ResolveAlarm{
+			What: ledger.AlarmEvidenceRejected, ID: fmt.Sprint(source, "/", generation),
+			Reason: "test",
+		})
 	}
 }
 
@@ -104,7 +107,9 @@ func (w *country) wantPaidOnce(codes ...federation.Region) {
 					got += map[string]money.Amount{x.From: -1, x.To: 1}[s.Region] * w.parseAmount(x.Amount)
 				}
 			}
-			if s.DoNotPay != nil || slices.ContainsFunc(s.Uncleared, func(r admin.ClearingRest) bool { return r.Sums.Net != "0.00" }) {
+			if s.DoNotPay != nil || slices.ContainsFunc(s.Uncleared, func(r admin.ClearingRest) bool {
+				return r.Sums.Net != "0.00"
+			}) {
 				w.t.Fatalf("%s has %+v, uncleared %+v and disputes %+v", code, s.DoNotPay, s.Uncleared, s.Disputes)
 			}
 		}
@@ -127,8 +132,8 @@ func (w *country) wantFault(at federation.Region, fault string) admin.ClearingDi
 	return s.Disputes[0]
 }
 
-// TestShortOutagesCostNoSettlements: three of 40 regions are unavailable at the cut-off, and a fourth never
-// returns. The month has one settlement, with fewer transfers than regions.
+// TestShortOutagesCostNoSettlements: three of 40 regions are unavailable at the cut-off, and a fourth
+// never returns. The month has one settlement, with fewer transfers than regions.
 func TestShortOutagesCostNoSettlements(t *testing.T) {
 	t.Parallel()
 	withCenter(t, listCodes(40), func(w *country) {
@@ -184,7 +189,8 @@ func TestLateDayKeepsItsMonth(t *testing.T) {
 				w.work(fuzhou)
 				w.clearEverywhere()
 				w.wantPaidOnce(five...)
-				december, january := w.readMonth(beijing, ledger.FindMonth(w.day)), w.readMonth(beijing, w.regions[beijing].FindLastMonth())
+				december, january := w.readMonth(beijing, ledger.FindMonth(w.day)),
+					w.readMonth(beijing, w.regions[beijing].FindLastMonth())
 				if later := december.ClearedLater; len(later) != 1 || later[0].Round != january.Rounds[0].ID ||
 					later[0].Sums.Net != "900.00" || later[0].Days[0].Day != (w.day+1).String() {
 					w.t.Errorf("December accounts for %+v", later)
@@ -293,7 +299,8 @@ func TestNewEpochSettlesNoDayTwice(t *testing.T) {
 	}
 }
 
-// TestCenterRestoredToBeforeItsEpochHalts: the backup does not show that the epoch has begun, but the members do.
+// TestCenterRestoredToBeforeItsEpochHalts: the backup does not show that the epoch has begun, but the members
+// do.
 func TestCenterRestoredToBeforeItsEpochHalts(t *testing.T) {
 	t.Parallel()
 	withCountry(t, five, func(w *country) {
@@ -340,7 +347,8 @@ func TestSecondVersionNeedsApproval(t *testing.T) {
 		w.owe(w.day, xiamen, fuzhou, 70_00)
 		w.work(five...)
 		w.wantAlarms(xiamen, ledger.AlarmDayDiffers)
-		if _, err := w.regions[xiamen].Center().PlanCorrection(w.t.Context(), fuzhou, w.day); !errors.Is(err, center.ErrApprover) {
+		if _, err := w.regions[xiamen].Center().PlanCorrection(w.t.Context(), fuzhou, w.day); !errors.Is(err,
+			center.ErrApprover) {
 			w.t.Error("the debtor lowers its own debt:", err)
 		}
 		c, err := w.regions[fuzhou].Center().PlanCorrection(w.t.Context(), xiamen, w.day)
@@ -437,7 +445,8 @@ func TestRepeatedDayIsCaught(t *testing.T) {
 	})
 }
 
-// TestTwoHistoriesAreCaught: the center shows Chengdu another December, which peers notice when they close a day.
+// TestTwoHistoriesAreCaught: the center shows Chengdu another December, which peers notice when they close a
+// day.
 func TestTwoHistoriesAreCaught(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {
@@ -459,8 +468,8 @@ func TestTwoHistoriesAreCaught(t *testing.T) {
 	})
 }
 
-// TestWrongSettlementIsReplaced: a settlement that is wrong for a majority never becomes final, and the next center
-// closes the month again, with the same references.
+// TestWrongSettlementIsReplaced: a settlement that is wrong for a majority never becomes final, and the next
+// center closes the month again, with the same references.
 func TestWrongSettlementIsReplaced(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {

@@ -162,14 +162,20 @@ func startCenterBench(b *testing.B) *centerBench {
 	return x
 }
 
-// askMember responds for a member that has nothing to report. It fetches its extract and checks the digest before it votes.
-func (x *centerBench) askMember(ctx context.Context, member federation.Region, ask *ledger.CenterAsk) (*ledger.CenterTell, error) {
+// askMember responds for a member that has nothing to report. It fetches its extract and checks the digest before it
+// votes.
+func (x *centerBench) askMember(
+	ctx context.Context, member federation.Region, ask *ledger.CenterAsk,
+) (*ledger.CenterTell, error) {
 	tell := new(ledger.CenterTell)
 	if ask.Kind != "vote" {
 		return tell, nil
 	}
 	head, err := x.Answer(ctx, member, &ledger.CenterAsk{Kind: "head", Number: ask.Signed.Number})
-	lines, failed := x.Answer(ctx, member, &ledger.CenterAsk{Kind: "lines", Epoch: 1, Month: ask.Signed.Month, Party: member})
+	lines, failed := x.Answer(ctx, member, &ledger.CenterAsk{
+		Kind: "lines", Epoch: 1, Month: ask.Signed.Month,
+		Party: member,
+	})
 	if err = errors.Join(err, failed); err != nil || !head.Head.MatchesLines(x.Sealer.Hash, member, lines.Lines) {
 		return nil, errors.Join(err, errLost)
 	}
@@ -179,7 +185,8 @@ func (x *centerBench) askMember(ctx context.Context, member federation.Region, a
 	return tell, err
 }
 
-// depositDay signs a region's day with each later region. That region deposits them. It returns what all of those days owe.
+// depositDay signs a region's day with each later region. That region deposits them. It returns what all of those days
+// owe.
 func (x *centerBench) depositDay(ctx context.Context, first int, day date.Date) (money.Amount, error) {
 	var total money.Amount
 	for peers := range slices.Chunk(x.codes[first+1:], 64) {

@@ -25,7 +25,8 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 		w.must(w.match(fuzhou, fuzhou, first))
 		w.reverse(fuzhou, reference)
 		w.wantList(fuzhou, "400.00")
-		w.must(w.match(fuzhou, fuzhou, first, entry("2", beijing, 400_00, reference), entry("3", beijing, -400_00, reference)))
+		w.must(w.match(fuzhou, fuzhou, first, entry("2", beijing, 400_00, reference),
+			entry("3", beijing, -400_00, reference)))
 		if x := w.findTransfer(fuzhou, beijing); x.Issue == ledger.IssueReturned {
 			w.t.Errorf("the payee has 400.00, but the transfer is %s, settled %s, %s", x.State, x.Settled, x.Issue)
 			w.reverse(fuzhou, reference) // as the payment list advises
@@ -34,8 +35,8 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 	})
 }
 
-// TestReturnsInAnyOrderMatchTheBank: after operators have reversed the payments, the bank's entries decide how much
-// the payee has. A return that may belong to the second payment is open work.
+// TestReturnsInAnyOrderMatchTheBank: after operators have reversed the payments, the bank's entries decide how
+// much the payee has. A return that may belong to the second payment is open work.
 func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -142,8 +143,8 @@ func TestFalseCorrectionsStopNoSettlement(t *testing.T) {
 	})
 }
 
-// TestCenterHidesNoDebtBehindALeftRegion: an invented debtor is routed through a region that has left, whose own extract
-// is right.
+// TestCenterHidesNoDebtBehindALeftRegion: an invented debtor is routed through a region that has left, whose own
+// extract is right.
 func TestCenterHidesNoDebtBehindALeftRegion(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {

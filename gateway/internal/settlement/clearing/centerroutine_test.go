@@ -68,7 +68,8 @@ func (w *country) forgeHead(debtor federation.Region, amount money.Amount, route
 func TestSerialOfAConfirmationBlocksNoStatement(t *testing.T) {
 	t.Parallel()
 	withTransfers(t, func(w *country, reference string) {
-		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, fuzhou).Round, fuzhou, 400_00, "1")
+		c, err := w.regions[beijing].PlanConfirmation(w.t.Context(), w.findTransfer(beijing, fuzhou).Round, fuzhou, 400_00,
+			"1")
 		w.must(err)
 		w.put(beijing, c)
 		w.must(w.match(beijing, beijing, entry("1", fuzhou, 400_00, reference)))

@@ -150,12 +150,15 @@ func (c *Clearer) findLateMonths(v ledger.View) ([]ledger.RaiseAlarm, []state.Co
 	return alarms, cleared, err
 }
 
-// findBankProblems returns the alarms about transfers and bank entries, and the commands that resolve those that are over.
+// findBankProblems returns the alarms about transfers and bank entries, and the commands that resolve those that are
+// over.
 func (c *Clearer) findBankProblems(v ledger.View) ([]ledger.RaiseAlarm, []state.Command, error) {
 	b, err := bank.ReadBook(v, c.Ledger.InForce())
 	alarms := b.ListAlarms(c.Now())
 	if err != nil || c.Ledger.InForce().Format < ledger.FormatCenter {
-		return slices.DeleteFunc(alarms, func(a ledger.RaiseAlarm) bool { return a.What != ledger.AlarmTransferLate }), nil, err
+		return slices.DeleteFunc(alarms, func(a ledger.RaiseAlarm) bool {
+			return a.What != ledger.AlarmTransferLate
+		}), nil, err
 	}
 	var over []state.Command
 	kinds := []string{ledger.AlarmTransferLate, ledger.AlarmBankDiffers, ledger.AlarmReceiptUnpaid}

@@ -183,11 +183,11 @@ func (w *country) wantRejected(b *evidence.Bundle, why string) {
 	}
 }
 
-// signAs replaces the signatures of a text with that of one region.
-func (w *country) signAs(s *evidence.Signed, by federation.Region) {
-	id, value, err := w.sealers[by].Sign([]byte(s.Text))
+// signAsFuzhou replaces the signatures of a text with that of Fuzhou.
+func (w *country) signAsFuzhou(s *evidence.Signed) {
+	id, value, err := w.sealers[fuzhou].Sign([]byte(s.Text))
 	w.must(err)
-	s.Signatures = []evidence.Signature{{Region: string(by), KeyID: id, At: s.Signatures[0].At, Value: value}}
+	s.Signatures = []evidence.Signature{{Region: string(fuzhou), KeyID: id, At: s.Signatures[0].At, Value: value}}
 }
 
 func replaceIn(text *string, old, changed string) { *text = strings.ReplaceAll(*text, old, changed) }
@@ -215,13 +215,13 @@ func (w *country) listForgeries(other *evidence.Clearing) []forgery {
 		{"receipt is for another day", func(_ *C, d *D, _ *S) { d.Receipt = other.Days[0].Receipt }},
 		{"does not name 350100 as the clearing center", func(_ *C, d *D, _ *S) {
 			replaceIn(&d.Receipt.Text, "center 110000", "center 350100")
-			w.signAs(d.Receipt, fuzhou)
+			w.signAsFuzhou(d.Receipt)
 		}},
 		{"does not name 350100 as the clearing center", func(_ *C, _ *D, s *S) {
 			replaceIn(&s.Head.Text, "center 110000", "center 350100")
-			w.signAs(&s.Head, fuzhou)
+			w.signAsFuzhou(&s.Head)
 		}},
-		{"not signed by the center", func(_ *C, _ *D, s *S) { w.signAs(&s.Head, fuzhou) }},
+		{"not signed by the center", func(_ *C, _ *D, s *S) { w.signAsFuzhou(&s.Head) }},
 		{"does not have", func(c *C, _ *D, _ *S) { c.Settlements = nil }},
 		{"no day of the payment", func(c *C, _ *D, _ *S) { c.Settlements = append(c.Settlements, other.Settlements...) }},
 		{"do not have the day", func(_ *C, d *D, s *S) { *s, d.Settlement = other.Settlements[0], 2 }},
@@ -236,11 +236,11 @@ func (w *country) listForgeries(other *evidence.Clearing) []forgery {
 		{"is invalid", func(_ *C, _ *D, s *S) { replaceIn(&s.Marks[1].Text, "IN-1", "IN-2") }},
 		{"about another transfer", func(_ *C, _ *D, s *S) {
 			replaceIn(&s.Marks[0].Text, "40000", "1")
-			w.signAs(&s.Marks[0], fuzhou)
+			w.signAsFuzhou(&s.Marks[0])
 		}},
 		{"has signed the side of 110000", func(_ *C, _ *D, s *S) {
 			replaceIn(&s.Marks[1].Text, "110000 says", "350100 says")
-			w.signAs(&s.Marks[1], fuzhou)
+			w.signAsFuzhou(&s.Marks[1])
 		}},
 		{"belongs to another transfer", func(_ *C, _ *D, s *S) { s.Entries[0].Transfer = "GJ0" }},
 	}

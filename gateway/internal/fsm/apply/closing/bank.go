@@ -76,8 +76,8 @@ func (x *Tx) isBankCurrent(c *ledger.BookBank) bool {
 		!slices.ContainsFunc(c.Instructions, x.isInstructionStale)
 }
 
-// isSerialTaken reports whether a mark would use the serial with which another transfer is confirmed. The entries of one
-// batch can share a serial, so that is allowed if both transfers have entries.
+// isSerialTaken reports whether a mark would use the serial with which another transfer is confirmed. The entries of
+// one batch can share a serial, so that is allowed if both transfers have entries.
 func (x *Tx) isSerialTaken(c *ledger.BookBank, m *ledger.BankMark) bool {
 	hasEntries := func(reference string) bool {
 		stored, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+reference)

@@ -54,7 +54,8 @@ func (x *Tx) BeginCenter(_ time.Time, c *ledger.BeginCenter) state.Outcome {
 	return state.Outcome{}
 }
 
-// adoptChain leaves a CenterMonth for exactly the stored settlements. It reports whether one of them is new to the book.
+// adoptChain leaves a CenterMonth for exactly the stored settlements. It reports whether one of them is new to the
+// book.
 func (x *Tx) adoptChain() bool {
 	heads, err := x.View().ListSignedHeads()
 	x.Fail(err)
