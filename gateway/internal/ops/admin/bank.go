@@ -34,7 +34,6 @@ const (
 
 // instructTransfers writes the file before it records the list, so that no failure in between uses up the original.
 func (s *Server) instructTransfers(_ http.ResponseWriter, q *http.Request) (any, error) {
-	const event = "transfers_instructed"
 	ctx, format := q.Context(), q.URL.Query().Get("format")
 	write := map[string]spreadsheet.PageWriter{"xlsx": spreadsheet.WriteSheet, "csv": spreadsheet.WriteCSV}[format]
 	if write == nil && format != "" {
@@ -52,10 +51,10 @@ func (s *Server) instructTransfers(_ http.ResponseWriter, q *http.Request) (any,
 		list.File = file.Bytes()
 	}
 	if c == nil {
-		s.queueLine(ctx, s.newLine(ctx, event, bank.DescribeList(list), auditlog.ResultDone))
+		s.queueLine(ctx, s.newLine(ctx, "transfers_instructed", bank.DescribeList(list), auditlog.ResultDone))
 		return list, nil
 	}
-	return list, checkOutcome(s.proposeAudited(ctx, event, bank.DescribeList(list), c))
+	return list, checkOutcome(s.proposeAudited(ctx, "transfers_instructed", bank.DescribeList(list), c))
 }
 
 // matchRequest is what an approval request keeps of an upload. The approver can compare the digest with the file's.
