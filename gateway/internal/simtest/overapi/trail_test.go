@@ -90,7 +90,8 @@ func TestTrailAndClaimOutliveTheState(t *testing.T) {
 		id := y.paid[1].PaymentID
 		y.wantResponse(y.askAdmin(y.visit, "clearing/institutions?month="+month), http.StatusServiceUnavailable)
 		y.wantResponse(y.askAdmin(y.home, "payments/"+id), http.StatusOK, `"day_state":"closed"`, `"amount":"16.00"`)
-		y.wantResponse(y.askAdmin(y.home, "evidence?payment="+id), http.StatusOK, "gongji closed day", `"rounds":[`)
+		y.wantResponse(y.askAdmin(y.home, "evidence?clearing=true&payment="+id), http.StatusOK, "gongji closed day",
+			`"rounds":[`)
 	})
 }
 
@@ -107,7 +108,7 @@ func TestUnavailableArchiveHidesNoPayment(t *testing.T) {
 		passTime(time.Minute)
 		y.must(os.Remove(file))
 		y.wantResponse(y.askAdmin(y.visit, "payments/"+id), http.StatusOK, `"payment_id":"`+id, `"code":"clearing"`)
-		y.wantResponse(y.askAdmin(y.visit, "evidence?payment="+id), http.StatusOK, `"payments (clearing)"`)
+		y.wantResponse(y.askAdmin(y.visit, "evidence?clearing=true&payment="+id), http.StatusOK, `"payments (clearing)"`)
 	})
 }
 

@@ -40,7 +40,7 @@ func TestRefusals(t *testing.T) {
 		"type Price struct { Yuan float64 }":                           "Price: field Yuan",
 		"type List struct { Counts []int }":                            "List: field Counts",
 		"type Old struct { A bool `record:\"rare\"`; B int }":          "only the last field",
-		"type Sum struct { A int; B string `record:\"rare\"` }":        "a boolean, an integer, a list or an optional record",
+		"type Sum struct { A int; B [32]byte `record:\"rare\"` }":      "a text, a list or an optional record",
 		"type Ask struct { Name map[string]string }\nfunc F() { G() }": "Ask: field Name",
 	} {
 		dir := t.TempDir()
