@@ -50,7 +50,8 @@ func serveLargeConsole(t *testing.T) string {
 	}
 	gap := admin.Gap{Code: "region_needed", Why: admin.Words{ZH: "请指定就医地。", EN: "Specify the visit region."}}
 	for path, document := range map[string]any{
-		"reconcile": days, "clearing": admin.Clearing{Region: o.Region, Month: "2026-11"}, "work": admin.Work{Items: []admin.WorkItem{}},
+		"reconcile": days, "clearing": admin.Clearing{Region: o.Region, Month: "2026-11"},
+		"work":            admin.Work{Items: []admin.WorkItem{}},
 		"payments/search": admin.Findings{Payments: []admin.Case{}, Missing: []admin.Gap{gap}, AsOf: o.At},
 	} {
 		mux.HandleFunc("/admin/v1/"+path, func(w http.ResponseWriter, _ *http.Request) {

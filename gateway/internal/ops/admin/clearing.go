@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/center"
@@ -121,12 +122,21 @@ func (s *Server) confirmTransfer(w http.ResponseWriter, q *http.Request) (*chang
 		return nil, refuseClearing(err)
 	}
 	event := "transfer_paid"
-	booked, isBooked := c.(*ledger.BookBank)
-	if marked, isMarked := c.(*ledger.MarkTransfers); isBooked && booked.Marks[0].Received ||
-		isMarked && marked.Marks[0].Received {
+	if isReceipt(c) {
 		event = "transfer_received"
 	}
 	return &change{event: event, object: in.Round + "/" + in.Peer, command: c, request: in}, nil
+}
+
+// isReceipt reports whether a confirmation is the payee's. One that only assigns a part of the money has no mark.
+func isReceipt(command state.Command) bool {
+	switch c := command.(type) {
+	case *ledger.BookBank:
+		return len(c.Marks) > 0 && c.Marks[0].Received || len(c.Entries) > 0 && c.Entries[0].Incoming
+	case *ledger.MarkTransfers:
+		return c.Marks[0].Received
+	}
+	return false
 }
 
 // judgeRound is the call by which two operators give a round a verdict.

@@ -7,11 +7,13 @@ import (
 	"context"
 	"slices"
 
+	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // PlanConfirmation returns the command that confirms this region's side of a transfer with a bank entry's serial. find
-// chooses the transfer. If an unidentified entry has that serial and the transfer's amount, it counts for the transfer.
+// chooses the transfer. If an unidentified or reversed entry has that serial, it counts for the transfer instead, which
+// is then confirmed only if its entries add up.
 func (o *Office) PlanConfirmation(
 	ctx context.Context, find func(*Book) (*ledger.OwnTransfer, error), serial string,
 ) (*ledger.BookBank, error) {
@@ -29,7 +31,9 @@ func (o *Office) PlanConfirmation(
 			bindEntry(t, loose)
 			c.Entries = append(c.Entries, *loose)
 		}
-		c.Transfers = append(c.Transfers, t.Book)
+		if c.Transfers = append(c.Transfers, t.Book); loose != nil && t.SumEntries().Net() < t.Amount {
+			return c, nil
+		}
 		return c, o.addMark(c, t, serial, false)
 	})
 }
@@ -41,7 +45,7 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 	err := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		switch {
 		case e.Serial != serial:
-		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount == t.Amount-t.SumEntries().Net():
+		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount <= t.Amount-t.SumEntries().Net():
 			loose = e
 		default:
 			other = e
@@ -92,8 +96,27 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 				"the ID of a bank entry (b-…), as gateway clearing show lists them.",
 				"%q 没有可冲正的内容。请按 gateway clearing show 所列，填写已确认或已匹配划款的参考码，或银行流水编号（b-…）。", id)
 		}
+		if back := b.findLooseReturn(t); back != nil && one == nil {
+			bindEntry(t, back)
+		}
 		return c, o.reverseTransfer(c, t, one)
 	})
+}
+
+// findLooseReturn returns the unidentified entry that returns a payment without naming its transfer, or nil. The money
+// of another member is no return.
+func (b *Book) findLooseReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
+	s := t.SumEntries()
+	at := slices.IndexFunc(b.loose, func(e ledger.BankEntry) bool {
+		return e.Incoming && e.Day >= findFirstDay(t) && e.Amount <= s.Net() && isAmountOf(t, e.Amount) &&
+			!ledger.IsReference(e.Remark) && !slices.ContainsFunc(b.in.Directory.Members(), func(m federation.Member) bool {
+			return m.Code != t.Peer && isAccount(e.Account, m.BankAccount().Number)
+		})
+	})
+	if at < 0 || t.Incoming || s.Returned > s.Reversed {
+		return nil
+	}
+	return &b.loose[at]
 }
 
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
@@ -102,7 +125,8 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	returned := before.Returned > before.Reversed && before.Net() < t.Amount
 	if one == nil && before.Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
-			"has the payment.", "退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单。")
+			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
+			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
 	}
 	onlyConfirmation := one == nil && !returned && t.SumByHand() > 0 // the part that the bank has moved stays
 	for i := range t.Entries {
@@ -119,10 +143,8 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
 	complete, next := after.Net() >= t.Amount, t.Instruction
-	// Reversing a matched transfer says that its payments have failed. Taking back a confirmation by hand or one entry
-	// says nothing about the list, so the transfer then comes back as a copy.
-	failed := before.Moved - before.Reversed - after.Moved + after.Reversed
-	if one == nil && failed > 0 && next.Amount > 0 {
+	// Only a return proves that a listed payment has failed. Otherwise the transfer comes back as a copy.
+	if failed := after.Reversed - before.Reversed; one == nil && failed > 0 && next.Amount > 0 {
 		next.Amount = max(next.Amount-failed, 0)
 		c.Instructions = append(c.Instructions, next)
 	}

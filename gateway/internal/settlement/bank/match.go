@@ -220,7 +220,7 @@ func isFee(row *bankfile.Entry) bool {
 
 func (m *matching) addRow(row *bankfile.Entry) error {
 	references := findReferences(row.Remark)
-	if isFee(row) || len(references) == 0 && !m.isMember(row.Account) && !m.mayBePayment(row) {
+	if isFee(row) || len(references) == 0 && !m.isMember(row.Account) && !m.mayConcernTransfer(row) {
 		m.c.Other++
 		return nil
 	}
@@ -267,38 +267,38 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 	return nil
 }
 
-// reviveReturned lets payments count again that operators have reversed before a statement showed their return. The
-// bank's entries then replace the operators' word, and the return does not cancel the payment that is made instead. A
-// return that follows that payment may be its own, so operators must decide about it.
+// reviveReturned lets the entries of a reversed transfer count again when a statement shows a return. The return proves
+// that the payments were real, so the sum of the bank's entries replaces the operators' word.
 func (m *matching) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) {
-	var reversed []*ledger.BankEntry
-	var sum money.Amount
 	for i := range t.Entries {
-		switch e := &t.Entries[i]; {
-		case e.Incoming != t.Incoming || e.Day > back.Day:
-		case e.Void && e.Why == WhyReversed && e.Remark == t.Reference:
-			reversed, sum = append(reversed, e), sum+e.Amount
-		case !e.Void && (e.Amount == back.Amount || len(reversed) > 0 && e.Amount > back.Amount):
-			return
+		e := &t.Entries[i]
+		if back.Incoming != t.Incoming && e.Void && (e.Accepted || e.Remark == t.Reference) {
+			e.Void, e.Why = false, ""
+			m.c.Entries = append(m.c.Entries, *e)
 		}
-	}
-	if back.Incoming == t.Incoming || sum < back.Amount {
-		return
-	}
-	for _, e := range reversed {
-		e.Void, e.Why, back.Accepted = false, "", true
-		m.c.Entries = append(m.c.Entries, *e)
 	}
 }
 
-// mayBePayment reports whether a row without a reference and a known account may still pay a transfer, because some
-// banks cut remarks and export no accounts.
-func (m *matching) mayBePayment(row *bankfile.Entry) bool {
-	return !row.Incoming && (cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
+// mayConcernTransfer reports whether a row without a reference and a known account may still pay a transfer or return
+// its payment. Some banks cut remarks, export no accounts, or return money from an account of their own.
+func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
+	return cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
 		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
-			return !t.Incoming && !t.Paid.Stands() && row.Day >= findFirstDay(t) &&
-				(row.Amount == t.Amount || row.Amount == t.Instruction.Last)
-		}))
+			if t.Incoming || row.Day < findFirstDay(t) || row.Amount != t.Instruction.Last && !isAmountOf(t, row.Amount) {
+				return false
+			}
+			if row.Incoming {
+				return t.SumSettled() > 0 && !t.Received.Stands()
+			}
+			return !t.Paid.Stands()
+		})
+}
+
+// isAmountOf reports whether an amount is that of a transfer or of one of its payments.
+func isAmountOf(t *ledger.OwnTransfer, amount money.Amount) bool {
+	return amount == t.Amount || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return !e.Void && e.Incoming == t.Incoming && e.Amount == amount
+	})
 }
 
 func (m *matching) isMember(shown string) bool {

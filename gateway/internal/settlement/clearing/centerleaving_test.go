@@ -24,7 +24,7 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 		first := entry("1", beijing, -400_00, reference)
 		w.must(w.match(fuzhou, fuzhou, first))
 		w.reverse(fuzhou, reference)
-		w.wantList(fuzhou, "400.00")
+		w.wantList(fuzhou, "400.00 copy") // no statement shows the return yet
 		w.must(w.match(fuzhou, fuzhou, first, entry("2", beijing, 400_00, reference),
 			entry("3", beijing, -400_00, reference)))
 		if x := w.findTransfer(fuzhou, beijing); x.Issue == ledger.IssueReturned {
@@ -35,27 +35,29 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 	})
 }
 
-// TestReturnsInAnyOrderMatchTheBank: after operators have reversed the payments, the bank's entries decide how
-// much the payee has. A return that may belong to the second payment is open work.
+// TestReturnsInAnyOrderMatchTheBank: operators reverse the payments before a statement shows their return. Until
+// then, only a copy is listed. Afterward, the transfer has the sum of the bank's entries, and the list has the rest.
 func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 	t.Parallel()
+	type amounts = []money.Amount
 	for name, c := range map[string]struct {
-		before, after []money.Amount
+		before, after amounts
 		byID          bool
 		state, list   string
 	}{
-		"not paid again":  {[]money.Amount{-400_00}, []money.Amount{400_00}, false, "due 0.00", "400.00"},
-		"by ID":           {[]money.Amount{-400_00}, []money.Amount{400_00, -400_00}, true, "paid 400.00", ""},
-		"less a fee":      {[]money.Amount{-400_00}, []money.Amount{398_00, -400_00}, false, "paid 402.00 double", ""},
-		"one of two":      {[]money.Amount{-100_00, -300_00}, []money.Amount{300_00}, false, "due 100.00 partial", "300.00"},
-		"the second ones": {[]money.Amount{-400_00}, []money.Amount{-400_00, 400_00}, false, "due 0.00 returned", "400.00"},
+		"not paid again": {amounts{-400_00}, amounts{400_00}, false, "due 0.00 returned", "400.00"},
+		"by ID":          {amounts{-400_00}, amounts{400_00, -400_00}, true, "paid 400.00", ""},
+		"less a fee":     {amounts{-400_00}, amounts{398_00, -400_00}, false, "paid 402.00 double", ""},
+		"one of two":     {amounts{-100_00, -300_00}, amounts{300_00}, false, "due 100.00 returned", "300.00"},
+		"a late return":  {amounts{-400_00}, amounts{-400_00, 400_00}, false, "paid 400.00", ""},
+		"a second time":  {amounts{-400_00, 400_00, -400_00}, amounts{400_00}, false, "due 0.00 returned", "400.00"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withTransfers(t, func(w *country, reference string) {
 				var rows []bankfile.Entry
-				match := func(amounts []money.Amount) {
-					for _, amount := range amounts {
+				match := func(all amounts) {
+					for _, amount := range all {
 						rows = append(rows, entry(strconv.Itoa(len(rows)), beijing, amount, reference))
 					}
 					w.must(w.match(fuzhou, fuzhou, rows...))
@@ -63,6 +65,7 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 				w.wantList(fuzhou, "400.00")
 				match(c.before)
 				w.reverse(fuzhou, map[bool]string{false: reference, true: w.findTransfer(fuzhou, beijing).Entries[0].ID}[c.byID])
+				w.wantList(fuzhou, "400.00 copy")
 				match(c.after)
 				w.wantState(fuzhou, beijing, c.state)
 				if strings.HasSuffix(c.state, ledger.IssueReturned) {
@@ -73,6 +76,34 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestReturnWithoutReferenceIsOpenWork: the bank returns a payment from its own account, and drops the remark.
+func TestReturnWithoutReferenceIsOpenWork(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", "999999", 400_00, "退汇")))
+		w.wantAlarms(fuzhou, ledger.AlarmBankDiffers)
+		w.reverse(fuzhou, reference)
+		w.wantAlarms(fuzhou)
+		w.wantState(fuzhou, beijing, "due 0.00")
+		w.wantList(fuzhou, "400.00")
+	})
+}
+
+// TestUnidentifiedPartCanBeAssigned: it counts for the transfer, and does not confirm the whole.
+func TestUnidentifiedPartCanBeAssigned(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, _ string) {
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -100_00, "")))
+		round := w.findTransfer(fuzhou, beijing).Round
+		c, err := w.regions[fuzhou].PlanConfirmation(w.t.Context(), round, beijing, 400_00, "1")
+		w.must(err)
+		w.put(fuzhou, c)
+		w.wantState(fuzhou, beijing, "due 100.00 partial")
+		w.wantList(fuzhou, "300.00")
+	})
 }
 
 // TestCorrectedConfirmationListsOnlyACopy: operators take back a confirmation with a mistyped serial. Nothing says that
