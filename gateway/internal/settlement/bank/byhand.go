@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -46,7 +47,9 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 		switch {
 		case e.Serial != serial:
 		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount <= t.Amount-t.SumEntries().Net():
-			loose = e
+			if loose == nil || e.Amount > loose.Amount { // the rows of a batch share a serial
+				loose = e
+			}
 		default:
 			other = e
 		}
@@ -83,9 +86,15 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 		c := &ledger.BookBank{Kind: ledger.BookReverse}
 		one, err := b.view.BankEntry(id)
 		t := b.findTransfer(cmp.Or(one, &ledger.BankEntry{Transfer: id}).Transfer)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
+		}
+		if t != nil && one == nil {
+			if back := b.findLooseReturn(t); back != nil {
+				return c, o.assignReturn(c, t, back)
+			}
+		}
+		switch {
 		case one != nil && !one.Void && t == nil:
 			one.Void = true
 			c.Entries = append(c.Entries, *one)
@@ -96,9 +105,6 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 				"the ID of a bank entry (b-…), as gateway clearing show lists them.",
 				"%q 没有可冲正的内容。请按 gateway clearing show 所列，填写已确认或已匹配划款的参考码，或银行流水编号（b-…）。", id)
 		}
-		if back := b.findLooseReturn(t); back != nil && one == nil {
-			bindEntry(t, back)
-		}
 		return c, o.reverseTransfer(c, t, one)
 	})
 }
@@ -108,15 +114,70 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 func (b *Book) findLooseReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
 	s := t.SumEntries()
 	at := slices.IndexFunc(b.loose, func(e ledger.BankEntry) bool {
-		return e.Incoming && e.Day >= findFirstDay(t) && e.Amount <= s.Net() && isAmountOf(t, e.Amount) &&
+		return e.Incoming && mayBeReturn(t, &e) &&
 			!ledger.IsReference(e.Remark) && !slices.ContainsFunc(b.in.Directory.Members(), func(m federation.Member) bool {
 			return m.Code != t.Peer && isAccount(e.Account, m.BankAccount().Number)
 		})
 	})
-	if at < 0 || t.Incoming || s.Returned > s.Reversed {
+	if at < 0 || t.Incoming || s.Returned > s.Reversed && s.Net() < t.Amount {
 		return nil
 	}
 	return &b.loose[at]
+}
+
+// mayBeReturn reports whether a credit has the amount of a transfer or of one of its payments, and whether the payments
+// until its day cover it. Reversed payments count if they carry the reference.
+func mayBeReturn(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
+	var paid money.Amount
+	fits := back.Amount == t.Amount
+	for _, e := range t.Entries {
+		switch {
+		case e.Void && !e.Accepted && e.Remark != t.Reference:
+		case e.Incoming:
+			paid -= e.Amount
+		case e.Day <= back.Day:
+			paid, fits = paid+e.Amount, fits || e.Amount == back.Amount
+		}
+	}
+	return fits && back.Amount <= paid
+}
+
+// assignReturn counts an unidentified return for a transfer. It reverses the transfer only if the return makes it
+// incomplete, and no earlier reversal has dealt with the payment.
+func (o *Office) assignReturn(c *ledger.BookBank, t *ledger.OwnTransfer, back *ledger.BankEntry) error {
+	c.Entries = reviveReturned(t, back)
+	if !back.Accepted && t.SumEntries().Net()-back.Amount < t.Amount {
+		bindEntry(t, back)
+		return o.reverseTransfer(c, t, nil)
+	}
+	back.Accepted = true
+	bindEntry(t, back)
+	c.Entries, c.Transfers = append(c.Entries, *back), append(c.Transfers, t.Book)
+	if t.SumEntries().Net() >= t.Amount && !t.Paid.Stands() {
+		return o.addMark(c, t, findLastSerial(t), false)
+	}
+	return nil
+}
+
+// adjustInstruction returns how much of a transfer counts as listed after a reversal. What is listed comes back only as
+// a copy. That includes a payment with the reference whose list was lost. Only a return takes an amount off, and only
+// if no other payment has been taken out, because the return may be that payment's.
+func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, whole bool) money.Amount {
+	listed, takenOut, named := t.Instruction.Amount, false, false
+	for _, e := range t.Entries {
+		if e.Void && !e.Incoming {
+			takenOut, named = true, named || e.Remark == t.Reference
+		}
+	}
+	switch after := t.SumEntries(); {
+	case t.Incoming:
+	case named && after.Moved < before.Moved:
+		return max(listed, min(before.Net(), t.Amount))
+	case takenOut:
+	case whole:
+		return max(listed-after.Reversed+before.Reversed, 0)
+	}
+	return listed
 }
 
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
@@ -143,9 +204,8 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
 	complete, next := after.Net() >= t.Amount, t.Instruction
-	// Only a return proves that a listed payment has failed. Otherwise the transfer comes back as a copy.
-	if failed := after.Reversed - before.Reversed; one == nil && failed > 0 && next.Amount > 0 {
-		next.Amount = max(next.Amount-failed, 0)
+	if listed := adjustInstruction(t, before, one == nil); listed != next.Amount {
+		next.Transfer, next.Amount = t.Reference, listed
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

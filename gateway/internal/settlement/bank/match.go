@@ -256,7 +256,7 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 		e.Version = old.Version
 	}
 	if t != nil {
-		m.reviveReturned(t, &e)
+		m.c.Entries = append(m.c.Entries, reviveReturned(t, &e)...)
 		bindEntry(t, &e)
 		m.touched[t.Reference] = t
 	}
@@ -267,16 +267,25 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 	return nil
 }
 
-// reviveReturned lets the entries of a reversed transfer count again when a statement shows a return. The return proves
-// that the payments were real, so the sum of the bank's entries replaces the operators' word.
-func (m *matching) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) {
+// reviveReturned lets the entries of a reversed transfer count again when a statement shows a return, and lists them.
+// The return proves that the payments were real. The earlier reversal counts as its acceptance, so the transfer stays a
+// copy, which operators may already have paid.
+func reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) []ledger.BankEntry {
+	if back.Incoming == t.Incoming || !slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return e.Void && e.Incoming == t.Incoming && e.Remark == t.Reference
+	}) {
+		return nil
+	}
+	var revived []ledger.BankEntry
+	before := t.SumEntries().Net()
 	for i := range t.Entries {
-		e := &t.Entries[i]
-		if back.Incoming != t.Incoming && e.Void && (e.Accepted || e.Remark == t.Reference) {
-			e.Void, e.Why = false, ""
-			m.c.Entries = append(m.c.Entries, *e)
+		if e := &t.Entries[i]; e.Void && (e.Accepted || e.Remark == t.Reference) {
+			e.Void, e.Why, e.Accepted = false, "", e.Incoming != t.Incoming
+			revived = append(revived, *e)
 		}
 	}
+	back.Accepted = t.SumEntries().Net()-before >= back.Amount
+	return revived
 }
 
 // mayConcernTransfer reports whether a row without a reference and a known account may still pay a transfer or return
@@ -288,7 +297,7 @@ func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
 				return false
 			}
 			if row.Incoming {
-				return t.SumSettled() > 0 && !t.Received.Stands()
+				return max(t.SumSettled(), t.Instruction.Amount) > 0 && !t.Received.Stands()
 			}
 			return !t.Paid.Stands()
 		})

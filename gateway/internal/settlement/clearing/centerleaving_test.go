@@ -4,7 +4,6 @@ package clearing_test
 
 import (
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -35,8 +34,8 @@ func TestReversalBeforeTheReturnPaysOnce(t *testing.T) {
 	})
 }
 
-// TestReturnsInAnyOrderMatchTheBank: operators reverse the payments before a statement shows their return. Until
-// then, only a copy is listed. Afterward, the transfer has the sum of the bank's entries, and the list has the rest.
+// TestReturnsInAnyOrderMatchTheBank: operators reverse the payments before a statement shows their return. The
+// transfer then has the sum of the bank's entries. The rest is listed only as a copy, because it may have been paid.
 func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 	t.Parallel()
 	type amounts = []money.Amount
@@ -45,12 +44,12 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 		byID          bool
 		state, list   string
 	}{
-		"not paid again": {amounts{-400_00}, amounts{400_00}, false, "due 0.00 returned", "400.00"},
+		"not paid again": {amounts{-400_00}, amounts{400_00}, false, "due 0.00", "400.00 copy"},
 		"by ID":          {amounts{-400_00}, amounts{400_00, -400_00}, true, "paid 400.00", ""},
 		"less a fee":     {amounts{-400_00}, amounts{398_00, -400_00}, false, "paid 402.00 double", ""},
-		"one of two":     {amounts{-100_00, -300_00}, amounts{300_00}, false, "due 100.00 returned", "300.00"},
+		"one of two":     {amounts{-100_00, -300_00}, amounts{300_00}, false, "due 100.00 partial", "300.00 copy"},
 		"a late return":  {amounts{-400_00}, amounts{-400_00, 400_00}, false, "paid 400.00", ""},
-		"a second time":  {amounts{-400_00, 400_00, -400_00}, amounts{400_00}, false, "due 0.00 returned", "400.00"},
+		"a second time":  {amounts{-400_00, 400_00, -400_00}, amounts{400_00}, false, "due 0.00", "400.00 copy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -68,10 +67,6 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 				w.wantList(fuzhou, "400.00 copy")
 				match(c.after)
 				w.wantState(fuzhou, beijing, c.state)
-				if strings.HasSuffix(c.state, ledger.IssueReturned) {
-					w.wantList(fuzhou, "")
-					w.reverse(fuzhou, reference)
-				}
 				w.wantList(fuzhou, c.list)
 			})
 		})
@@ -89,6 +84,70 @@ func TestReturnWithoutReferenceIsOpenWork(t *testing.T) {
 		w.wantAlarms(fuzhou)
 		w.wantState(fuzhou, beijing, "due 0.00")
 		w.wantList(fuzhou, "400.00")
+	})
+}
+
+// TestLooseReturnsInAnyOrderMatchTheBank: returns have no reference. Each step is a statement with one entry, or
+// a reversal, which is written as 0.
+func TestLooseReturnsInAnyOrderMatchTheBank(t *testing.T) {
+	t.Parallel()
+	type steps = []money.Amount
+	for name, c := range map[string]struct {
+		steps       steps
+		state, list string
+	}{
+		"of a reversed payment":   {steps{-400_00, 0, 400_00, 0}, "due 0.00", "400.00 copy"},
+		"after the copy was paid": {steps{-400_00, 0, -400_00, 400_00, 0}, "paid 400.00", ""},
+		"before the payment":      {steps{400_00, -400_00, 0}, "due 0.00", "400.00"},
+		"of a double":             {steps{-400_00, 400_00, -400_00, 0}, "paid 400.00", ""},
+		"of both payments":        {steps{-400_00, 400_00, -400_00, 0, 400_00, 0}, "due 0.00", "400.00"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withTransfers(t, func(w *country, reference string) {
+				w.wantList(fuzhou, "400.00")
+				for i, amount := range c.steps {
+					switch serial := strconv.Itoa(i); {
+					case amount < 0:
+						w.must(w.match(fuzhou, fuzhou, entry(serial, beijing, amount, reference)))
+					case amount > 0:
+						w.must(w.match(fuzhou, fuzhou, entry(serial, "999999", amount, "退汇")))
+					default:
+						w.reverse(fuzhou, reference)
+					}
+				}
+				w.wantAlarms(fuzhou)
+				w.wantState(fuzhou, beijing, c.state)
+				w.wantList(fuzhou, c.list)
+			})
+		})
+	}
+}
+
+// TestReversedPaymentWithoutListIsACopy: the region has no record of the list, as after a restore.
+func TestReversedPaymentWithoutListIsACopy(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestReturnOfAnAssignedPaymentListsOnlyACopy: the return may be that of the payment that was taken out.
+func TestReturnOfAnAssignedPaymentListsOnlyACopy(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, "")))
+		round := w.findTransfer(fuzhou, beijing).Round
+		c, err := w.regions[fuzhou].PlanConfirmation(w.t.Context(), round, beijing, 400_00, "1")
+		w.must(err)
+		w.put(fuzhou, c)
+		w.reverse(fuzhou, reference)
+		w.must(w.match(fuzhou, fuzhou, entry("2", beijing, -400_00, reference), entry("3", beijing, 400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
 	})
 }
 
