@@ -47,7 +47,7 @@ func sampleBankEntry() BankEntry {
 }
 
 func sampleInstruction() Instruction {
-	return Instruction{"GJ", 2, 1, sampleTime(1), "110000", "622", true}
+	return Instruction{"GJ", 2, 1, sampleTime(1), "110000", "622", true, true}
 }
 
 func sampleCenterAsk() *CenterAsk {

@@ -1049,6 +1049,7 @@ func (r *Instruction) Walk(c *record.Coder) {
 	record.Str(c, &r.Payee)
 	record.Str(c, &r.Account)
 	c.Bool(&r.Changed)
+	c.Bool(&r.Copied)
 }
 
 // Walk encodes and decodes the fields in their order.

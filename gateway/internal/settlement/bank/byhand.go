@@ -128,18 +128,20 @@ func (b *Book) findLooseReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
 // mayBeReturn reports whether a credit has the amount of a transfer or of one of its payments, and whether the payments
 // until its day cover it. Reversed payments count if they carry the reference.
 func mayBeReturn(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
-	var paid money.Amount
+	var then, now money.Amount
 	fits := back.Amount == t.Amount
 	for _, e := range t.Entries {
-		switch {
-		case e.Void && !e.Accepted && e.Remark != t.Reference:
-		case e.Incoming:
-			paid -= e.Amount
-		case e.Day <= back.Day:
-			paid, fits = paid+e.Amount, fits || e.Amount == back.Amount
+		if e.Void && !e.Accepted && e.Remark != t.Reference {
+			continue
+		}
+		if e.Incoming {
+			e.Amount = -e.Amount
+		}
+		if now += e.Amount; e.Day <= back.Day {
+			then, fits = then+e.Amount, fits || e.Amount == back.Amount
 		}
 	}
-	return fits && back.Amount <= paid
+	return fits && back.Amount <= min(then, now)
 }
 
 // assignReturn counts an unidentified return for a transfer. It reverses the transfer only if the return makes it
@@ -159,25 +161,22 @@ func (o *Office) assignReturn(c *ledger.BookBank, t *ledger.OwnTransfer, back *l
 	return nil
 }
 
-// adjustInstruction returns how much of a transfer counts as listed after a reversal. What is listed comes back only as
-// a copy. That includes a payment with the reference whose list was lost. Only a return takes an amount off, and only
-// if no other payment has been taken out, because the return may be that payment's.
-func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, whole bool) money.Amount {
-	listed, takenOut, named := t.Instruction.Amount, false, false
-	for _, e := range t.Entries {
-		if e.Void && !e.Incoming {
-			takenOut, named = true, named || e.Remark == t.Reference
-		}
-	}
+// adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
+// a payment whose list was lost. Only a return takes an amount off, and only if no earlier reversal has made a copy.
+func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, whole bool) ledger.Instruction {
+	next := t.Instruction
 	switch after := t.SumEntries(); {
 	case t.Incoming:
-	case named && after.Moved < before.Moved:
-		return max(listed, min(before.Net(), t.Amount))
-	case takenOut:
-	case whole:
-		return max(listed-after.Reversed+before.Reversed, 0)
+	case after.Reversed > before.Reversed:
+		if !next.Copied {
+			next.Amount = max(next.Amount-after.Reversed+before.Reversed, 0)
+		}
+	case after.Moved < before.Moved:
+		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, min(before.Net(), t.Amount)), true
+	case whole && next.Amount > 0:
+		next.Copied = true
 	}
-	return listed
+	return next
 }
 
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
@@ -203,9 +202,8 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	}
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
-	complete, next := after.Net() >= t.Amount, t.Instruction
-	if listed := adjustInstruction(t, before, one == nil); listed != next.Amount {
-		next.Transfer, next.Amount = t.Reference, listed
+	complete := after.Net() >= t.Amount
+	if next := adjustInstruction(t, before, one == nil); next != t.Instruction {
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

@@ -118,7 +118,7 @@ func describeAccount(a federation.BankAccount) string {
 func (b *Book) planInstruction(t *ledger.OwnTransfer) (ledger.Instruction, error) {
 	next := ledger.Instruction{
 		Transfer: t.Reference, Amount: b.available[t], Last: b.available[t] - b.sumCommitted(t), At: t.Instruction.At,
-		Payee: t.Peer, Account: describeAccount(b.findAccount(t.Peer)),
+		Payee: t.Peer, Account: describeAccount(b.findAccount(t.Peer)), Copied: t.Instruction.Copied,
 	}
 	last, err := b.view.LastInstruction(t.Peer)
 	if err != nil || last.Account != "" {

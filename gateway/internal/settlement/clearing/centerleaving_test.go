@@ -48,6 +48,7 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 		"by ID":          {amounts{-400_00}, amounts{400_00, -400_00}, true, "paid 400.00", ""},
 		"less a fee":     {amounts{-400_00}, amounts{398_00, -400_00}, false, "paid 402.00 double", ""},
 		"one of two":     {amounts{-100_00, -300_00}, amounts{300_00}, false, "due 100.00 partial", "300.00 copy"},
+		"two of two":     {amounts{-100_00, -300_00}, amounts{100_00, 300_00}, false, "due 0.00 returned", "400.00 copy"},
 		"a late return":  {amounts{-400_00}, amounts{-400_00, 400_00}, false, "paid 400.00", ""},
 		"a second time":  {amounts{-400_00, 400_00, -400_00}, amounts{400_00}, false, "due 0.00", "400.00 copy"},
 	} {
@@ -67,6 +68,10 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 				w.wantList(fuzhou, "400.00 copy")
 				match(c.after)
 				w.wantState(fuzhou, beijing, c.state)
+				if w.findTransfer(fuzhou, beijing).Issue == ledger.IssueReturned {
+					w.wantList(fuzhou, "")
+					w.reverse(fuzhou, reference)
+				}
 				w.wantList(fuzhou, c.list)
 			})
 		})
@@ -134,17 +139,31 @@ func TestReversedPaymentWithoutListIsACopy(t *testing.T) {
 	})
 }
 
+// TestEarlierLooseReturnIsAssignedLast: the later of two returns has the reference.
+func TestEarlierLooseReturnIsAssignedLast(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", "999999", 400_00, "退汇")))
+		passTime(24 * time.Hour)
+		w.must(w.match(fuzhou, fuzhou, entry("3", beijing, -400_00, reference), entry("4", beijing, 400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantAlarms(fuzhou)
+		w.wantList(fuzhou, "400.00")
+	})
+}
+
 // TestReturnOfAnAssignedPaymentListsOnlyACopy: the return may be that of the payment that was taken out.
 func TestReturnOfAnAssignedPaymentListsOnlyACopy(t *testing.T) {
 	t.Parallel()
 	withTransfers(t, func(w *country, reference string) {
-		w.wantList(fuzhou, "400.00")
 		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, "")))
 		round := w.findTransfer(fuzhou, beijing).Round
 		c, err := w.regions[fuzhou].PlanConfirmation(w.t.Context(), round, beijing, 400_00, "1")
 		w.must(err)
 		w.put(fuzhou, c)
 		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
 		w.must(w.match(fuzhou, fuzhou, entry("2", beijing, -400_00, reference), entry("3", beijing, 400_00, reference)))
 		w.reverse(fuzhou, reference)
 		w.wantList(fuzhou, "400.00 copy")
@@ -174,6 +193,9 @@ func TestCorrectedConfirmationListsOnlyACopy(t *testing.T) {
 		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
 		w.reverse(fuzhou, reference)
 		w.wantList(fuzhou, "400.00 copy")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", beijing, 400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy") // it may have been paid in the meantime
 	})
 }
 
