@@ -162,7 +162,7 @@ func checkNotLeft(d *federation.DirectoryData, code federation.Region) error {
 	if successor == "" {
 		return nil
 	}
-	return refuse("%s has left for good, and its successor %s has taken over its debts and claims; check the code",
+	return refuse("%s has left permanently, and its successor %s has taken over its debts and claims; check the code",
 		"%s 已永久退出，其债权债务已由承继方 %s 承继；请核对代码", code, successor)
 }
 

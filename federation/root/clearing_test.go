@@ -77,7 +77,7 @@ func TestRefusedClearingChangesLeaveTheDraft(t *testing.T) {
 		{"is the clearing center", func(d *clearingDraft) error { return root.SetState(d, "120000", "closed") }},
 		{"is the clearing center", func(d *clearingDraft) error { return root.SetProtocol(d, "120000", 1) }},
 		{"keep its inbox", func(d *clearingDraft) error { return root.SetProtocol(d, "350000", 1) }},
-		{"left for good", func(d *clearingDraft) error { return root.SetState(d, "350100", "paused") }},
+		{"left permanently", func(d *clearingDraft) error { return root.SetState(d, "350100", "paused") }},
 		{"by hand", func(d *clearingDraft) error {
 			return root.AddRegion(d, federation.Member{Code: "510000", Protocol: 5, Aliases: []string{"successor:110000"}})
 		}},
@@ -86,11 +86,11 @@ func TestRefusedClearingChangesLeaveTheDraft(t *testing.T) {
 		{"cannot be removed", alias("110000", "", "clearing:center:1")},
 		{"cannot be removed", alias("350000", "", "successor:350100")},
 		{"cannot be removed", alias("350000", "", "bank:350000:h:甲")},
-		{"left for good", alias("350100", "clearing:35", "")},
+		{"left permanently", alias("350100", "clearing:35", "")},
 		{"is the clearing center", succeed("120000", "110000")},
 		{"is a clearing agent", succeed("310000", "110000")},
-		{"left for good", succeed("350000", "350100")},
-		{"left for good", succeed("350100", "110000")},
+		{"left permanently", succeed("350000", "350100")},
+		{"left permanently", succeed("350100", "110000")},
 		{"cannot be the successor", succeed("110000", "110000")},
 		{"cannot be the successor", succeed("110000", "440000")},
 		{"not a member", succeed("110000", "990000")},

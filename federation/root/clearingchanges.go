@@ -47,7 +47,7 @@ func checkSuccessors(before, after *federation.DirectoryData) error {
 	}
 	for _, left := range slices.Sorted(maps.Keys(old.successors)) {
 		if isClosed(before, left) && (now.successors[left] != old.successors[left] || !isClosed(after, left)) {
-			return refuse("%s has left for good, so it must stay closed and %s must stay its successor; create a new draft",
+			return refuse("%s has left permanently, so it must stay closed with the successor %s; create a new draft",
 				"%s 已永久退出，必须保持关闭，且承继方必须仍为 %s；请重建草稿", left, old.successors[left])
 		}
 	}

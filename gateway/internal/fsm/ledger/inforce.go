@@ -87,7 +87,7 @@ func (f InForce) Successor(region federation.Region) federation.Region {
 // HasLeft reports whether a successor acts for another region.
 func (f InForce) HasLeft(region federation.Region) bool { return f.Successor(region) != region }
 
-// IsClosed reports whether another region is a closed member or has left. Its gateway may be switched off for good.
+// IsClosed reports whether another region is a closed member or has left. Its gateway may be off permanently.
 func (f InForce) IsClosed(region federation.Region) bool {
 	if f.Directory == nil || region == f.Self {
 		return false

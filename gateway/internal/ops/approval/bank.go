@@ -51,7 +51,7 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 	case ledger.BookReverse:
 		return newSummary(say("冲正银行流水的匹配", "reverse a match"), say(
 			"被冲正的划款将重新列入付款清单。请先向银行核实款项确未到账或已退回。",
-			"A reversed transfer goes on the next payment list again. Check with the bank first that the money has not "+
+			"A reversed transfer can appear on a payment list again. Check with the bank first that the money has not "+
 				"moved or was returned."))
 	}
 	return newSummary(say("匹配 %s 至 %s 的银行对账单", "match the bank statement from %s to %s", c.From, c.Until), say(

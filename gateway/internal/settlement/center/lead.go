@@ -175,8 +175,8 @@ func (m *Member) addPositions(
 ) error {
 	h.Positions, h.Routes, h.PairTransfers, h.PairAmount = nil, nil, 0, 0
 	in, routes := m.Ledger.InForce(), map[federation.Region]ledger.SettlementRoute{}
-	for todo := append(v.ListCenterParties(h.Month), m.Self); len(todo) > 0; todo = todo[1:] {
-		r := ledger.SettlementRoute{Region: todo[0], Via: in.Successor(todo[0])}
+	for queue := append(v.ListCenterParties(h.Month), m.Self); len(queue) > 0; queue = queue[1:] {
+		r := ledger.SettlementRoute{Region: queue[0], Via: in.Successor(queue[0])}
 		if r.Left = r.Via != r.Region; !r.Left {
 			r.Via = findAgent(r.Region)
 		}
@@ -184,7 +184,7 @@ func (m *Member) addPositions(
 			r.Via = ""
 		}
 		if _, seen := routes[r.Region]; !seen && r.Via != "" {
-			todo = append(todo, r.Via)
+			queue = append(queue, r.Via)
 		}
 		routes[r.Region] = r
 	}
