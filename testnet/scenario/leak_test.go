@@ -332,71 +332,10 @@ func (p *gatewayProcesses) searchDump(h *leaktest.LeakSearch, n topology.Node, b
 		p.t.Fatalf("gcore: %v: %s", err, said)
 	}
 	path := base + "." + pid
-	if err := errors.Join(h.SearchCore("core", n.ID, path, p.readHeap(path).holdsObject), os.Remove(path)); err != nil {
+	heap := readHeap(p.t, p.bin, path)
+	if err := errors.Join(h.SearchCore("core", n.ID, path, heap.holdsObject), os.Remove(path)); err != nil {
 		p.t.Error(err)
 	}
-}
-
-// Sizes in the Go heap on Linux: arenas of 64 MiB, divided into pages.
-const (
-	arenaBits = 26
-	pageSize  = 8 << 10
-)
-
-// span is a part of the heap with objects, not with stacks.
-type span struct{ begin, end uint64 }
-
-// goHeap says where a dumped process has its objects.
-type goHeap struct {
-	arenas      map[uint64]bool // by their first address, shifted
-	objectSpans []span
-}
-
-// holdsObject reports whether an address is in a span with objects, or outside of the heap: only there a finding
-// counts.
-func (h *goHeap) holdsObject(address uint64) bool {
-	return !h.arenas[address>>arenaBits] || slices.ContainsFunc(h.objectSpans, func(s span) bool {
-		return s.begin <= address && address < s.end
-	})
-}
-
-// readHeap reads with gdb from the dump where the runtime has objects. Freed objects there were overwritten; old
-// frames of stacks are not, so stacks are left out.
-func (p *gatewayProcesses) readHeap(core string) *goHeap {
-	p.t.Helper()
-	const inUse = 1 // runtime.mSpanInUse
-	script := filepath.Join(p.t.TempDir(), "spans.gdb")
-	err := os.WriteFile(script, []byte(`set language c
-set $all = 'runtime.mheap_'.allspans
-set $i = 0
-while $i < $all.len
-  set $s = $all.array[$i]
-  printf "span %lu %lu %u\n", $s.startAddr, $s.npages, $s.state.s.value
-  set $i = $i + 1
-end
-`), 0o600)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	out, err := exec.CommandContext(p.t.Context(), "gdb", "-nx", "-batch", "-x", script, p.bin, core).Output()
-	if err != nil {
-		p.t.Fatalf("gdb: %v: %s", err, out)
-	}
-	h := &goHeap{arenas: map[uint64]bool{}}
-	for line := range strings.Lines(string(out)) {
-		var begin, pages, state uint64
-		if _, err := fmt.Sscanf(line, "span %d %d %d", &begin, &pages, &state); err != nil || begin == 0 {
-			continue // an unused record
-		}
-		h.arenas[begin>>arenaBits] = true
-		if state == inUse {
-			h.objectSpans = append(h.objectSpans, span{begin, begin + pages*pageSize})
-		}
-	}
-	if len(h.objectSpans) < 100 {
-		p.t.Fatalf("gdb has found %d spans: %s", len(h.objectSpans), out)
-	}
-	return h
 }
 
 // awaitArchives waits until a node has an archive of evidence, and a snapshot that includes the persons.
