@@ -4,6 +4,7 @@ package federation
 // these facts are stored as aliases, which older releases accept and ignore.
 
 import (
+	"iter"
 	"strconv"
 	"strings"
 )
@@ -52,14 +53,24 @@ func SuccessorAlias(left Region) string { return successorPrefix + string(left) 
 // Successor returns the member that acts for a region in clearing. That is the region itself, unless it is closed or
 // removed and has a successor. A successor may have left in turn.
 func (d *Directory) Successor(r Region) Region {
-	for range MembersMax {
-		next, named := d.aliases[SuccessorAlias(r)]
-		if m, listed := d.Member(r); !named || listed && m.State != MemberClosed {
-			break
-		}
+	for next := range d.Successors(r) {
 		r = next
 	}
 	return r
+}
+
+// Successors yields the regions that have acted for a region in turn, and last the one that does so now.
+func (d *Directory) Successors(left Region) iter.Seq[Region] {
+	return func(yield func(Region) bool) {
+		r := left
+		for range MembersMax {
+			next, named := d.aliases[SuccessorAlias(r)]
+			if m, listed := d.Member(r); !named || listed && m.State != MemberClosed || !yield(next) {
+				return
+			}
+			r = next
+		}
+	}
 }
 
 // HasLeft reports whether a successor acts for a region.

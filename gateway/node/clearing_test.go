@@ -54,7 +54,7 @@ func TestClearingCommands(t *testing.T) {
 	say(bj, "has no clearing round", "clearing export", "--out", filepath.Join(f.dir, "s.csv"))
 	say(bj, "must end in", "clearing export", "--out", filepath.Join(f.dir, "s.pdf"))
 	confirm := "clearing confirm " + say(bj, `\d{4}-\d\d-\w{24}`, "clearing run") + " --reference==1+1 --peer "
-	say(bj, "no such transfer", confirm+"310000 --amount 1234.51")
+	say(bj, "no such transfer: the one with 310000 is over 1234.50", confirm+"310000 --amount 1234.51")
 	say(bj, "already", confirm+"310000 --amount 1234.50")
 	say(sh, "110000 +310000 +已付 paid", "clearing run")
 	say(sh, "already", confirm+"110000 --amount 1234.50")

@@ -155,13 +155,29 @@ func (b *simBank) playOffices(mishaps bool) {
 
 func (b *simBank) payList(code federation.Region, mishaps bool) {
 	list, instruct, err := b.Regions[code].Exchange.Clearer().Bank().PlanList(b.t.Context())
-	if b.must(err); instruct == nil { // the list is empty or a copy
-		return
+	if b.must(err); instruct != nil {
+		b.put(code, instruct)
 	}
-	b.put(code, instruct)
 	for _, row := range list.Payments {
-		b.pay(code, row, mishaps)
+		if !list.Copy || b.isReturned(code, row) {
+			b.pay(code, row, mishaps)
+		}
 	}
+}
+
+// isReturned is the bank's response when an office asks whether it may pay a copy.
+func (b *simBank) isReturned(code federation.Region, row admin.ListedPayment) bool {
+	var sum int64
+	for _, p := range b.payments {
+		switch {
+		case p.Reference != row.Reference:
+		case p.To == string(code):
+			sum -= p.Amount
+		default:
+			sum += p.Amount
+		}
+	}
+	return sum == 0
 }
 
 // listTransfers lists a region's transfers of last month, and its unfinished ones.
@@ -284,18 +300,19 @@ func (b *simBank) finishOpenWork(code federation.Region) {
 	}
 }
 
-// makeMistake lets a payee confirm money that has not arrived until the next working day, or reverse a right match and
-// confirm it again.
+// makeMistake lets a payee confirm money that has not arrived until the next working day, or lets either side reverse
+// a right match and confirm it again. A payer writes a payment list in between.
 func (b *simBank) makeMistake(code federation.Region) {
 	for _, t := range b.listTransfers(code) {
 		p, complete := b.findOnlyPayment(&t)
 		switch {
-		case !t.Incoming || b.troubled[t.Reference] || b.rng.IntN(6) > 0:
-		case !isConfirmedHere(&t) && len(t.Entries) == 0:
+		case b.troubled[t.Reference] || b.rng.IntN(6) > 0:
+		case t.Incoming && !isConfirmedHere(&t) && len(t.Entries) == 0:
 			b.confirm(code, &t, "typo-"+t.Reference)
 			b.pending = append(b.pending, func() { b.reverse(code, t.Reference) })
 		case complete && len(t.Entries) == 1:
 			b.reverse(code, t.Reference)
+			b.payList(code, false)
 			b.confirm(code, &t, p.Serial)
 		}
 	}

@@ -38,6 +38,7 @@ const (
 // Statement is the content of a file.
 type Statement struct {
 	Account     string    // the own account from a column or the title; it may be empty or masked with *
+	AccountRow  int       // the first row that has it
 	From, Until date.Date // the period in the title, or else the days of the first and the last entry
 	Entries     []Entry   // oldest first; rows with an amount of zero are left out
 }
@@ -139,6 +140,7 @@ type reader struct {
 
 	isSigned    bool // the mapping says that all outgoing amounts have a minus sign
 	account     string
+	accountRow  int
 	from, until date.Date
 	month       [2]date.Date // the first and the last day of a month in the title
 	rows        []booking

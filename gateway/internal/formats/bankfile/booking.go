@@ -253,7 +253,7 @@ func (r *reader) noteAccount(number string, row int) error {
 			Fix: bilingual.Text{EN: "export the statement of the clearing account alone", ZH: "请单独导出清算账户的对账单"},
 		}
 	case r.account == "" || !strings.Contains(number, "*"):
-		r.account = number
+		r.account, r.accountRow = number, cmp.Or(r.accountRow, row)
 	}
 	return nil
 }

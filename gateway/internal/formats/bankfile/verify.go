@@ -42,7 +42,7 @@ func (r *reader) finish() (Statement, error) {
 	if err != nil {
 		return Statement{}, err
 	}
-	s.Account = r.account
+	s.Account, s.AccountRow = r.account, r.accountRow
 	return s, nil
 }
 

@@ -55,7 +55,7 @@ type Instruction struct {
 	Payee    federation.Region
 	Account  string // the payee's number, holder and bank
 	Changed  bool   // that account was new
-	Copied   bool   // a reversal without a return has made it a copy, which operators may have paid
+	Copied   bool   // it has been on a copy, or a reversal has made it one, which operators may have paid
 }
 
 // FormerAccounts lists the bank accounts that the directory had for a member, the newest last.

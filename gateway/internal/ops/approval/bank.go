@@ -60,7 +60,15 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 			"Check first that the file comes unchanged from the bank."),
 		say("共 %d 笔流水：新增 %d 笔，此前已匹配 %d 笔，与清算无关 %d 笔。",
 			"The statement has %d entries: %d are new, %d were matched before, and %d do not concern clearing.",
-			c.Rows, len(c.Entries), c.Known, c.Other))
+			c.Rows, len(c.Entries), c.Known, c.Other), describeDirections(c.Entries))
+}
+
+func describeDirections(entries []ledger.BankEntry) admin.Words {
+	sums := map[bool]money.Amount{}
+	for _, e := range entries {
+		sums[e.Incoming] += e.Amount
+	}
+	return say("所列流水共支出 ¥%s，收入 ¥%s。", "The listed entries pay ¥%s and receive ¥%s.", sums[false], sums[true])
 }
 
 // summarizeBank lists the entries. Its facts say what becomes of each transfer that is not simply paid.

@@ -143,6 +143,7 @@ func (b *Book) shareFunds(transfers []*ledger.OwnTransfer) {
 const (
 	doubtRestore = "restore@"
 	doubtLeft    = "left"
+	doubtBetween = "left@" // followed by a successor that has left in turn
 )
 
 func (b *Book) nameRestore() string {
@@ -161,10 +162,26 @@ func (b *Book) listDoubts(t *ledger.OwnTransfer) []string {
 	}
 	if t.TakenOver && !t.Incoming {
 		doubts = append(doubts, doubtLeft)
+		for r := range b.in.Directory.Successors(t.From) {
+			if r != b.in.Self {
+				doubts = append(doubts, doubtBetween+string(r))
+			}
+		}
 	}
 	return slices.DeleteFunc(doubts, func(d string) bool {
 		return !b.in.History.InRecovery() && slices.Contains(strings.Fields(t.Check.Doubt), d)
 	})
+}
+
+// findPayer returns the region whose account may have paid a transfer, according to a doubt.
+func (b *Book) findPayer(t *ledger.OwnTransfer, doubt string) federation.Region {
+	switch between, found := strings.CutPrefix(doubt, doubtBetween); {
+	case found:
+		return federation.Region(between)
+	case doubt == doubtLeft:
+		return t.From
+	}
+	return b.in.Self
 }
 
 func (b *Book) findTransfer(reference string) *ledger.OwnTransfer {

@@ -162,19 +162,18 @@ func (o *Office) assignReturn(c *ledger.BookBank, t *ledger.OwnTransfer, back *l
 }
 
 // adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
-// a payment whose list was lost. Only a return takes an amount off, and only if no earlier reversal has made a copy.
-func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, whole bool) ledger.Instruction {
+// what was paid or confirmed without a list on record. Only a return takes an amount off, and only if there has never
+// been a copy. settled is what counted as paid before.
+func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled money.Amount) ledger.Instruction {
 	next := t.Instruction
 	switch after := t.SumEntries(); {
 	case t.Incoming:
-	case after.Reversed > before.Reversed:
+	case after.Reversed > before.Reversed && settled == before.Net():
 		if !next.Copied {
 			next.Amount = max(next.Amount-after.Reversed+before.Reversed, 0)
 		}
-	case after.Moved < before.Moved:
-		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, min(before.Net(), t.Amount)), true
-	case whole && next.Amount > 0:
-		next.Copied = true
+	case settled > 0 || next.Amount > 0:
+		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, min(settled, t.Amount)), true
 	}
 	return next
 }
@@ -182,7 +181,7 @@ func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, whole bool
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
 func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
-	returned := before.Returned > before.Reversed && before.Net() < t.Amount
+	returned, settled := before.Returned > before.Reversed && before.Net() < t.Amount, t.SumSettled()
 	if one == nil && before.Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
@@ -203,7 +202,7 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
 	complete := after.Net() >= t.Amount
-	if next := adjustInstruction(t, before, one == nil); next != t.Instruction {
+	if next := adjustInstruction(t, before, settled); next != t.Instruction {
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

@@ -17,8 +17,8 @@ import (
 )
 
 // PlanList returns the transfers that can be paid now and have been on no list, and the command that records this. If
-// there are none, it returns a copy of the rows that are not matched yet, and no command. A list is never both, so that
-// nobody pays a row again by mistake.
+// there are none, it returns a copy of the rows that are not matched yet. A list is never both, so that nobody pays a
+// row again by mistake. The command is nil if there is nothing to record.
 func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Instruct, error) {
 	c := new(ledger.Instruct)
 	list, err := withBook(ctx, o, func(b *Book) (*admin.PaymentList, error) {
@@ -52,12 +52,29 @@ func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Inst
 			copies = c.Instructions
 		}
 		b.addPayments(list, copies)
-		return list, nil
+		return list, b.recordCopies(c, list)
 	})
 	if len(c.Instructions) == 0 {
 		c = nil
 	}
 	return list, c, err
+}
+
+// recordCopies notes each transfer's first copy. Operators may pay it, so no later return makes the transfer new again.
+// A copy does not count as the list that has shown a changed account.
+func (b *Book) recordCopies(c *ledger.Instruct, list *admin.PaymentList) error {
+	for _, p := range list.Payments {
+		if t := b.findTransfer(p.Reference); list.Copy && !t.Instruction.Copied {
+			last, err := b.view.LastInstruction(t.Peer)
+			if err != nil {
+				return err
+			}
+			next := t.Instruction
+			next.Copied, next.Payee, next.Account = true, t.Peer, last.Account
+			c.Instructions = append(c.Instructions, next)
+		}
+	}
+	return nil
 }
 
 func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
@@ -89,8 +106,8 @@ func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
 			"the payee must run gateway clearing reverse.",
 			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
 	case len(b.listDoubts(t)) > 0:
-		why = bilingual.Format("It may already have been paid. First match a statement of the paying account, from %s "+
-			"until today.", "可能已经支付。请先匹配付款账户自 %s 至今的对账单。", findFirstDay(t))
+		why = bilingual.Format("It may already have been paid. First match a statement of the account of %s, from %s "+
+			"until today.", "可能已经支付。请先匹配 %s 的账户自 %s 至今的对账单。", b.findPayer(t, b.listDoubts(t)[0]), findFirstDay(t))
 	case b.mayHaveEntry(t):
 		why = bilingual.Format("An unidentified bank entry may be its payment. Assign that entry with gateway clearing "+
 			"confirm, or take it out with gateway clearing reverse.",

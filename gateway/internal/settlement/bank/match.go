@@ -28,6 +28,8 @@ const (
 	transferEntriesMax = 64
 	// visibleMin is how many digits of a masked account number must be visible to identify it.
 	visibleMin = 4
+	// returnFeeMax is how much a bank may keep of a return that is recognized only by its amount.
+	returnFeeMax money.Amount = 200_00
 )
 
 // Why an entry is unidentified. The words are part of the operators' API.
@@ -106,6 +108,9 @@ func (m *matching) readAccounts() error {
 	}
 	for _, t := range m.Transfers {
 		m.accounts[t.From], m.accounts[t.To] = nil, nil
+		for r := range m.in.Directory.Successors(t.From) {
+			m.accounts[r] = nil
+		}
 	}
 	for region := range m.accounts {
 		numbers, err := m.view.FormerAccounts(region)
@@ -141,12 +146,9 @@ func (m *matching) checkOwner() error {
 		return refuse("The directory has no bank account for this region. Ask the federation authority to add it with "+
 			"gateway directory alias.", "目录中没有本统筹区的银行账户，请联盟办公室用 gateway directory alias 补录。")
 	case m.s.Account != "" && !m.isAccountOf(m.s.Account, m.listRegions(true)...):
-		row := 1
-		if len(m.s.Entries) > 0 {
-			row = m.s.Entries[0].Row
-		}
 		return reject("Row %d: the statement is for account %s, but this region clears through account %s. Export the "+
-			"statement of that account.", "第 %d 行：该对账单属于账户 %s，而本统筹区的清算账户是 %s。请导出清算账户的对账单。", row, m.s.Account, own)
+			"statement of that account.", "第 %d 行：该对账单属于账户 %s，而本统筹区的清算账户是 %s。请导出清算账户的对账单。",
+			m.s.AccountRow, m.s.Account, own)
 	}
 	return nil
 }
@@ -268,8 +270,8 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 }
 
 // reviveReturned lets the entries of a reversed transfer count again when a statement shows a return, and lists them.
-// The return proves that the payments were real. The earlier reversal counts as its acceptance, so the transfer stays a
-// copy, which operators may already have paid.
+// The return proves that the payments were real. The earlier reversal counts as its acceptance, unless the transfer has
+// been confirmed since. It stays a copy, which operators may already have paid.
 func reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) []ledger.BankEntry {
 	if back.Incoming == t.Incoming || !slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
 		return e.Void && e.Incoming == t.Incoming && e.Remark == t.Reference
@@ -284,16 +286,16 @@ func reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) []ledger.Bank
 			revived = append(revived, *e)
 		}
 	}
-	back.Accepted = t.SumEntries().Net()-before >= back.Amount
+	back.Accepted = t.SumEntries().Net()-before >= back.Amount && !t.Mark(t.Incoming).Stands()
 	return revived
 }
 
 // mayConcernTransfer reports whether a row without a reference and a known account may still pay a transfer or return
-// its payment. Some banks cut remarks, export no accounts, or return money from an account of their own.
+// its payment. Some banks cut remarks, export no accounts, or return money from an account of their own, less a fee.
 func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
 	return cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
 		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
-			if t.Incoming || row.Day < findFirstDay(t) || row.Amount != t.Instruction.Last && !isAmountOf(t, row.Amount) {
+			if t.Incoming || row.Day < findFirstDay(t) || !hasAmountOf(t, row) {
 				return false
 			}
 			if row.Incoming {
@@ -303,10 +305,15 @@ func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
 		})
 }
 
-// isAmountOf reports whether an amount is that of a transfer or of one of its payments.
-func isAmountOf(t *ledger.OwnTransfer, amount money.Amount) bool {
-	return amount == t.Amount || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
-		return !e.Void && e.Incoming == t.Incoming && e.Amount == amount
+// hasAmountOf reports whether a row has the amount of a transfer, of its last list or of one of its payments. A credit
+// may lack a fee.
+func hasAmountOf(t *ledger.OwnTransfer, row *bankfile.Entry) bool {
+	fits := func(amount money.Amount) bool {
+		fee := amount - row.Amount
+		return fee == 0 || row.Incoming && fee > 0 && fee <= min(returnFeeMax, amount/2)
+	}
+	return fits(t.Amount) || fits(t.Instruction.Last) || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return !e.Void && e.Incoming == t.Incoming && fits(e.Amount)
 	})
 }
 
@@ -377,12 +384,12 @@ func findFirstDay(t *ledger.OwnTransfer) date.Date { return date.Of(t.Of.At) }
 // listRemovedDoubts lists the doubts about a transfer for which the statement has the right account and period.
 func (m *matching) listRemovedDoubts(t *ledger.OwnTransfer) []string {
 	return slices.DeleteFunc(m.listDoubts(t), func(doubt string) bool {
-		switch {
+		switch payer := m.findPayer(t, doubt); {
 		case !t.IsPayable() || m.s.From > findFirstDay(t): // no entry can count for a transfer that is not payable
 			return true
-		case doubt == doubtLeft: // this directory or an earlier one has named the successor
+		case payer != m.in.Self: // this directory or an earlier one has named the successor
 			return m.s.Until < date.Of(m.in.Directory.Issued()) ||
-				len(m.accounts[t.From]) > 0 && !m.isAccountOf(m.s.Account, t.From)
+				len(m.accounts[payer]) > 0 && !m.isAccountOf(m.s.Account, payer)
 		}
 		return m.s.Until < date.Of(m.in.History.Began) || m.s.Account != "" && !m.isAccountOf(m.s.Account, m.in.Self)
 	})
@@ -417,12 +424,10 @@ func (m *matching) addChecks() string {
 		if len(removed) < len(m.listDoubts(t)) && t.IsPayable() {
 			doubtful = cmp.Or(doubtful, findFirstDay(t).String())
 		}
-		if slices.Contains(strings.Fields(t.Check.Doubt), doubtLeft) && len(removed) > 0 {
-			removed = append(removed, doubtLeft)
-		} else if slices.Contains(removed, doubtLeft) {
-			removed = append(removed, strings.Fields(t.Check.Doubt)...)
-		}
 		if len(removed) > 0 && len(m.c.Checks) < EntriesMax {
+			removed = append(removed, slices.DeleteFunc(strings.Fields(t.Check.Doubt), func(old string) bool {
+				return slices.Contains(removed, old) || strings.HasPrefix(old, doubtRestore) && old != m.nameRestore()
+			})...)
 			m.c.Checks = append(m.c.Checks, ledger.BankCheck{Transfer: t.Reference, Doubt: strings.Join(removed, " ")})
 		}
 	}

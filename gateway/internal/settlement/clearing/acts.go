@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it. peer is
@@ -21,14 +22,18 @@ func (c *Clearer) PlanConfirmation(
 	ctx context.Context, id string, peer federation.Region, amount money.Amount, reference string,
 ) (state.Command, error) {
 	find := func(b *bank.Book) (*ledger.OwnTransfer, error) {
-		found := slices.DeleteFunc(slices.Clone(b.Transfers), func(t *ledger.OwnTransfer) bool {
-			return t.Of.ID != id || t.Amount != amount || b.IsInternal(t) || peer == c.Self ||
-				t.Peer != peer && t.From != peer && t.To != peer
+		named := slices.DeleteFunc(slices.Clone(b.Transfers), func(t *ledger.OwnTransfer) bool {
+			return t.Of.ID != id || b.IsInternal(t) || peer == c.Self || t.Peer != peer && t.From != peer && t.To != peer
 		})
+		found := slices.DeleteFunc(slices.Clone(named), func(t *ledger.OwnTransfer) bool { return t.Amount != amount })
 		at := slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return !t.Mark(t.Incoming).Stands() })
 		switch {
-		case len(found) == 0:
+		case len(named) == 0:
 			return nil, ErrTransfer
+		case len(found) == 0:
+			return nil, &bank.Error{Text: bilingual.Format(
+				"This region has no such transfer: the one with %s is over %s. Give that amount, also for a partial payment.",
+				"本统筹区没有这笔划款：与 %s 的划款金额为 %s 元。即使只付了一部分，也请填写该金额。", peer, named[0].Amount)}
 		case !found[max(at, 0)].IsPayable():
 			return nil, ErrDoNotPay
 		case !ledger.IsSerial(reference):

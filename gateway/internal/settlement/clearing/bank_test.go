@@ -30,7 +30,9 @@ func entry(serial string, other federation.Region, amount money.Amount, remark s
 // match lets a region match a statement of an owner's account, which covers the last two months.
 func (w *country) match(at, owner federation.Region, entries ...bankfile.Entry) error {
 	today := date.Of(time.Now())
-	s := &bankfile.Statement{Account: accountOf(owner), From: today - 62, Until: today, Entries: slices.Clone(entries)}
+	s := &bankfile.Statement{
+		Account: accountOf(owner), AccountRow: 1, From: today - 62, Until: today, Entries: slices.Clone(entries),
+	}
 	for i := range s.Entries {
 		s.Entries[i].Row = i + 2
 	}
@@ -164,7 +166,7 @@ func TestBadStatementChangesNothing(t *testing.T) {
 		before := fmt.Sprintf("%+v", w.readStatement(beijing))
 		for want, err := range map[string]error{
 			"Row 2: the entry 1 was matched before":       w.match(beijing, beijing, good),
-			"Row 2: the statement is for account":         w.match(beijing, xiamen, other),
+			"Row 1: the statement is for account":         w.match(beijing, xiamen, other),
 			"Row 3: the entry 1 has the amount 400.00":    w.match(beijing, beijing, other, changed),
 			"Row 3: the entry 2 is already in row 2":      w.match(beijing, beijing, other, other),
 			"Row 2: the date " + future.Day.String():      w.match(beijing, beijing, future),
@@ -319,7 +321,7 @@ func TestStatementCorrectsAConfirmation(t *testing.T) {
 		}
 		w.reverse(fuzhou, w.readStatement(fuzhou).Unidentified[0].ID)
 		w.reverse(fuzhou, reference)
-		w.wantList(fuzhou, "300.00")
+		w.wantList(fuzhou, "300.00 copy") // the rest may be missing only from the statement
 	})
 }
 

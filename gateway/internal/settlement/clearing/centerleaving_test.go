@@ -92,6 +92,63 @@ func TestReturnWithoutReferenceIsOpenWork(t *testing.T) {
 	})
 }
 
+// TestReturnLessAFeeIsOpenWork: the return has no reference, no member's account and not the payment's amount.
+func TestReturnLessAFeeIsOpenWork(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", "999999", 394_50, "退汇"),
+			entry("3", "999999", 12_00, "利息")))
+		w.wantAlarms(fuzhou, ledger.AlarmBankDiffers)
+		loose := w.readStatement(fuzhou).Unidentified
+		if len(loose) != 1 || loose[0].Serial != "2" {
+			w.t.Fatalf("%+v", loose)
+		}
+		w.reverse(fuzhou, reference)
+		w.reverse(fuzhou, loose[0].ID)
+		w.wantAlarms(fuzhou)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestPaidCopyIsNeverNewAgain: the bank reports a return by phone, and operators pay a copy. They reverse the
+// transfer when a statement shows the return, but not yet the second payment.
+func TestPaidCopyIsNeverNewAgain(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.wantList(fuzhou, "400.00 copy")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", beijing, 400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestReturnAfterAConfirmationIsOpenWork: operators have reversed a payment and confirmed the transfer again by
+// hand. That reversal does not accept a later return.
+func TestReturnAfterAConfirmationIsOpenWork(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
+		w.must(w.match(fuzhou, fuzhou, entry("2", beijing, 400_00, reference)))
+		w.wantAlarms(fuzhou, ledger.AlarmBankDiffers)
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestReversedConfirmationWithoutListIsACopy: operators have paid without a list, and mistyped the serial.
+func TestReversedConfirmationWithoutListIsACopy(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
 // TestLooseReturnsInAnyOrderMatchTheBank: returns have no reference. Each step is a statement with one entry, or
 // a reversal, which is written as 0.
 func TestLooseReturnsInAnyOrderMatchTheBank(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -122,6 +123,25 @@ func TestOldStatementKeepsTheSuccessorsDoubt(t *testing.T) {
 			w.put(xiamen, c)
 		}
 		w.wantList(xiamen, "")
+	})
+}
+
+// TestLastSuccessorChecksEachAccount: a successor leaves in turn, and may have paid from its own account.
+func TestLastSuccessorChecksEachAccount(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, chengdu, beijing, 500_00)
+		w.settle(five...)
+		w.leave(fuzhou, chengdu)
+		w.leave(xiamen, fuzhou)
+		w.settle(beijing, fujian, xiamen)
+		w.must(w.match(xiamen, chengdu))
+		why := w.wantList(xiamen, "").LeftOut
+		if len(why) != 1 || !strings.Contains(why[0].EN, "account of "+string(fuzhou)) {
+			w.t.Errorf("%+v", why)
+		}
+		w.must(w.match(xiamen, fuzhou))
+		w.wantList(xiamen, "500.00")
 	})
 }
 

@@ -1,0 +1,192 @@
+package clearing_test
+
+// This file plays the work on one transfer in random orders, and judges it by the bank's own account.
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/bankfile"
+	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/settlement/clearing"
+)
+
+const (
+	debt          money.Amount = 400_00
+	randomOffices              = 600 // for each route
+)
+
+// payingOffice is Fuzhou's finance office with its bank. It pays as the manual says: a new row without asking, and a
+// copy only if the bank lacks that amount. It reverses and confirms at any time, and matches statements late.
+type payingOffice struct {
+	*country
+
+	rng       *rand.Rand
+	reference string
+	round     string
+	rows      []bankfile.Entry
+	arrived   []money.Amount // the payments that the bank has not returned
+	lied      bool           // operators have confirmed money that did not move, or have taken out a real return
+	story     []string
+}
+
+func (o *payingOffice) tell(format string, args ...any) {
+	o.story = append(o.story, fmt.Sprintf(format, args...))
+}
+
+func (o *payingOffice) sumArrived() money.Amount {
+	var sum money.Amount
+	for _, a := range o.arrived {
+		sum += a
+	}
+	return sum
+}
+
+// submit reports whether a command was planned and applied. The gateway may reject what does not fit its state.
+func (o *payingOffice) submit(c state.Command, err error) bool {
+	if _, rejected := errors.AsType[*bank.Error](err); rejected || errors.Is(err, clearing.ErrMarked) {
+		o.tell("  rejected")
+		return false
+	}
+	o.must(err)
+	o.put(fuzhou, c)
+	return true
+}
+
+func (o *payingOffice) pay(amount money.Amount) {
+	remark := o.reference
+	if o.rng.IntN(5) == 0 {
+		remark = "清算款"
+	}
+	o.tell("  entry %d pays %s with %q", len(o.rows), amount, remark)
+	o.rows, o.arrived = append(o.rows, entry(strconv.Itoa(len(o.rows)), beijing, -amount, remark)), append(o.arrived, amount)
+	if o.sumArrived() > debt {
+		o.t.Fatalf("the payee has %s:\n%s", o.sumArrived(), strings.Join(o.story, "\n"))
+	}
+}
+
+func (o *payingOffice) payList() {
+	list, c, err := o.regions[fuzhou].Bank().PlanList(o.t.Context())
+	if o.must(err); c != nil {
+		o.put(fuzhou, c)
+	}
+	for _, p := range list.Payments {
+		amount := o.parseAmount(p.Amount)
+		o.tell("list of %s, copy %t", amount, list.Copy)
+		switch choice := o.rng.IntN(8); {
+		case choice == 0, list.Copy && o.sumArrived()+amount > debt:
+		case choice == 1 && amount == debt:
+			o.pay(100_00)
+			o.pay(amount - 100_00)
+		default:
+			o.pay(amount)
+		}
+	}
+}
+
+func (o *payingOffice) returnPayment() {
+	if len(o.arrived) == 0 {
+		return
+	}
+	at := o.rng.IntN(len(o.arrived))
+	back := entry(strconv.Itoa(len(o.rows)), "999999", o.arrived[at], "退汇")
+	if o.rng.IntN(3) > 0 {
+		back.Remark += o.reference
+	}
+	o.tell("entry %d returns %s with %q", len(o.rows), back.Amount, back.Remark)
+	o.rows, o.arrived = append(o.rows, back), slices.Delete(o.arrived, at, at+1)
+}
+
+func (o *payingOffice) matchRows(from, until int) {
+	o.tell("match entries %d to %d", from, until-1)
+	if err := o.match(fuzhou, fuzhou, o.rows[from:until]...); err != nil {
+		o.submit(nil, err)
+	}
+}
+
+func (o *payingOffice) matchSome() {
+	from, until := 0, len(o.rows)
+	if o.rng.IntN(3) == 0 {
+		until = o.rng.IntN(until + 1)
+		from = o.rng.IntN(until + 1)
+	}
+	o.matchRows(from, until)
+}
+
+func (o *payingOffice) reverseTransfer() {
+	o.tell("reverse the transfer")
+	o.submit(o.regions[fuzhou].Bank().PlanReversal(o.t.Context(), o.reference))
+}
+
+func (o *payingOffice) reverseEntry() {
+	if all := append(o.findTransfer(fuzhou, beijing).Entries, o.readStatement(fuzhou).Unidentified...); len(all) > 0 {
+		e := all[o.rng.IntN(len(all))]
+		o.tell("reverse entry %s", e.Serial)
+		o.lied = o.submit(o.regions[fuzhou].Bank().PlanReversal(o.t.Context(), e.ID)) && e.Incoming || o.lied
+	}
+}
+
+func (o *payingOffice) confirmWith(serial string) bool {
+	o.tell("confirm with %s", serial)
+	return o.submit(o.regions[fuzhou].PlanConfirmation(o.t.Context(), o.round, beijing, debt, serial))
+}
+
+// confirmSome takes the serial of any entry, or one that does not exist.
+func (o *payingOffice) confirmSome() {
+	confirmed := o.confirmWith(strconv.Itoa(o.rng.IntN(len(o.rows) + 1)))
+	o.lied = o.lied || confirmed && o.sumArrived() < debt
+}
+
+// payWithoutList pays and confirms, as the office did before it had payment lists.
+func (o *payingOffice) payWithoutList() {
+	if len(o.rows) == 0 && o.confirmWith("0") {
+		o.pay(debt)
+	}
+}
+
+// checkEnd checks that a transfer whose money is missing does not look finished after the whole statement was matched.
+func (o *payingOffice) checkEnd() {
+	o.matchRows(0, len(o.rows))
+	x, loose := o.findTransfer(fuzhou, beijing), o.readStatement(fuzhou).Unidentified
+	if o.sumArrived() < debt && x.State == admin.TransferPaid && x.Issue == "" && len(loose) == 0 && !o.lied {
+		o.t.Fatalf("the payee has %s of a paid transfer:\n%s", o.sumArrived(), strings.Join(o.story, "\n"))
+	}
+}
+
+// TestRandomBankWorkPaysOnce: no order of lists, returns, statements, confirmations and reversals makes an
+// office pay more than the debt, or hides that it has paid less.
+func TestRandomBankWorkPaysOnce(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		backup, round := w.regions[fuzhou].group.Backup(), w.findTransfer(fuzhou, beijing).Round
+		paidAgain := 0
+		for seed := range uint64(randomOffices) {
+			w.start(fuzhou, backup)
+			rng := rand.New(rand.NewPCG(seed, uint64(reference[1])))
+			o := &payingOffice{country: w, rng: rng, reference: reference, round: round}
+			steps := []func(){
+				o.payList, o.payList, o.payList, o.returnPayment, o.returnPayment, o.matchSome, o.matchSome, o.matchSome,
+				o.reverseTransfer, o.reverseTransfer, o.reverseEntry, o.confirmSome, o.payWithoutList,
+			}
+			for range 1 + o.rng.IntN(30) {
+				passTime(time.Second)
+				steps[o.rng.IntN(len(steps))]()
+			}
+			if o.checkEnd(); len(o.rows) > 2 && o.sumArrived() == debt {
+				paidAgain++
+			}
+		}
+		if paidAgain < randomOffices/20 {
+			w.t.Errorf("only %d offices have paid a returned transfer again", paidAgain)
+		}
+	})
+}
