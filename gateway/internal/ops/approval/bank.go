@@ -133,7 +133,10 @@ func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary
 		"This region's transfer becomes payable with the center's amount, and the settlement's days count as cleared. "+
 			"The gateway does not make up for a wrong amount, so agree on that with the federation authority first."),
 		say("注意：本统筹区核对发现问题（%s），详见 gateway clearing show。",
-			"WARNING: this region's check has found a fault (%s). See gateway clearing show.", c.Fault)), items), err
+			"WARNING: this region's check has found a fault (%s). See gateway clearing show.", c.Fault),
+		say("结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。",
+			"A day that the settlement omits stays uncleared, and can enter a later settlement. Do not pay it outside the "+
+				"gateway, or it may be paid twice.")), items), err
 }
 
 func (r Reader) summarizeCorrection(c *ledger.KeepDeposits) *admin.ActSummary {

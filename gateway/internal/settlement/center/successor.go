@@ -235,21 +235,29 @@ func listOrphans(v ledger.View, in ledger.InForce, month date.Date, party federa
 	return all, err
 }
 
-// depositInherited needs no receipts. It raises an alarm if the center rejects a signature, as after a revocation.
+// depositInherited needs no receipts. If the center rejects signatures, as after a revocation, it raises an alarm with
+// the sum of those days for each pair and month.
 func (m *Member) depositInherited(ctx context.Context, center federation.Region) error {
 	all, err := read(ctx, m, m.listInherited)
+	rejected := map[string]ledger.ClearingLine{}
 	for batch := range slices.Chunk(all, depositPage) {
 		tell, failed := m.ask(ctx, center, &ledger.CenterAsk{Kind: askDeposit, Deposits: batch})
 		if failed != nil {
-			return failed
+			err = failed
+			break
 		}
 		for i, r := range tell.Results[:min(len(tell.Results), len(batch))] {
-			if l := batch[i].Line(); r.Refusal == string(ErrSignature) {
-				err = cmp.Or(err, m.propose(ctx, &ledger.RaiseAlarm{
-					What: ledger.AlarmClearingLate, ID: string(l.A+"+"+l.B) + "/" + ledger.FormatMonth(l.Month), Amount: l.Gross(),
-				}))
+			l := batch[i].Line()
+			id := string(l.A+"+"+l.B) + "/" + ledger.FormatMonth(l.Month)
+			// A successor that was the center lists a day twice.
+			if sum := rejected[id]; r.Refusal == string(ErrSignature) && sum.Days&l.Days == 0 {
+				sum.Add(l)
+				rejected[id] = sum
 			}
 		}
+	}
+	for id, sum := range rejected {
+		err = cmp.Or(err, m.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmClearingLate, ID: id, Amount: sum.Gross()}))
 	}
 	return err
 }
