@@ -69,8 +69,8 @@ func (p *Program) printList(list *admin.PaymentList, file string) error {
 	}
 	if list.Copy {
 		say(bilingual.Text{
-			EN: "! COPY: these transfers were on an earlier list. Ask the bank before you pay any of them.",
-			ZH: "! 副本：这些划款已列入此前的清单。付款前请先向银行核实，切勿重复支付。",
+			EN: "! COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
+			ZH: "! 副本：这些划款可能已经支付。付款前请先向银行核实，切勿重复支付。",
 		})
 	}
 	for _, x := range list.Payments {

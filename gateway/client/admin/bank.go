@@ -15,7 +15,7 @@ type BankEntry struct {
 	Remark   string `json:"remark,omitempty"`   // only the references that it has
 	Transfer string `json:"transfer,omitempty"` // the reference of the transfer for which it counts
 	// Why is no_reference, unknown_reference, wrong_account, do_not_pay, serial_used or too_many for an unidentified
-	// entry, and reversed for one of a reversed transfer. More values may be added.
+	// entry, and reversed or returned for one of a reversed transfer. More values may be added.
 	Why  string `json:"why,omitempty"`
 	Void bool   `json:"void,omitempty"` // two operators have taken it out
 }
@@ -35,7 +35,7 @@ type PaymentList struct {
 	Region   string          `json:"region"`
 	Account  string          `json:"account"` // from which it pays
 	At       time.Time       `json:"at"`
-	Copy     bool            `json:"copy"` // all its rows have been on an earlier list
+	Copy     bool            `json:"copy"` // all its rows may already have been paid
 	Payments []ListedPayment `json:"payments,omitempty"`
 	Total    string          `json:"total"`
 	LeftOut  []Words         `json:"left_out,omitempty"` // the unpaid transfers that are not listed in full, and why

@@ -159,25 +159,18 @@ func (b *simBank) payList(code federation.Region, mishaps bool) {
 		b.put(code, instruct)
 	}
 	for _, row := range list.Payments {
-		if !list.Copy || b.isReturned(code, row) {
+		if !list.Copy || b.isMissing(code, row) {
 			b.pay(code, row, mishaps)
 		}
 	}
 }
 
-// isReturned is the bank's response when an office asks whether it may pay a copy.
-func (b *simBank) isReturned(code federation.Region, row admin.ListedPayment) bool {
-	var sum int64
-	for _, p := range b.payments {
-		switch {
-		case p.Reference != row.Reference:
-		case p.To == string(code):
-			sum -= p.Amount
-		default:
-			sum += p.Amount
-		}
-	}
-	return sum == 0
+// isMissing is the bank's response when an office asks whether it may pay a copy.
+func (b *simBank) isMissing(code federation.Region, row admin.ListedPayment) bool {
+	return slices.ContainsFunc(b.listTransfers(code), func(t admin.ClearingTransfer) bool {
+		return t.Reference == row.Reference && parseFen(row.Amount) <=
+			parseFen(t.InstructedAmount)-b.sumMoved(&client.AuditTransfer{Reference: t.Reference, From: t.From})
+	})
 }
 
 // listTransfers lists a region's transfers of last month, and its unfinished ones.

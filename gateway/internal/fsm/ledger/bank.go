@@ -30,6 +30,7 @@ const (
 	PartPayee        = "p" // region → the last Instruction to it
 	PartBankCheck    = "c" // reference → BankCheck
 	PartFormer       = "a" // region → FormerAccounts
+	PartListsBegan   = "b" // → ListsBegan
 )
 
 // The kinds of BookBank.
@@ -163,6 +164,12 @@ func (v View) LastInstruction(payee federation.Region) (Instruction, error) {
 func (v View) FormerAccounts(member federation.Region) ([]string, error) {
 	a, err := state.Value[FormerAccounts](v.State, state.KeyBank, PartFormer+string(member))
 	return a.Numbers, err
+}
+
+// ListsBegan is zero if this region has had payment lists for all its rounds.
+func (v View) ListsBegan() (time.Time, error) {
+	began, err := state.Value[ListsBegan](v.State, state.KeyBank, PartListsBegan)
+	return began.At, err
 }
 
 // OwnTransfer is a transfer that this region pays or collects, for itself or as a successor.

@@ -109,5 +109,6 @@ func sampleCenterRecords() []sample {
 		of("membership", Membership{1, 2, true, "350000", sampleTime(1), 3, 4}),
 		of("waiting days", WaitingDays{"310000", 1, 2, 3, 4}),
 		of("former accounts", FormerAccounts{[]string{"622"}}),
+		of("lists began", ListsBegan{sampleTime(1)}),
 	}
 }

@@ -1058,6 +1058,11 @@ func (r *FormerAccounts) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *ListsBegan) Walk(c *record.Coder) {
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *Instruct) Walk(c *record.Coder) {
 	record.List(c, &r.Instructions)
 }

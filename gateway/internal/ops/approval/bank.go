@@ -102,9 +102,9 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 	}
 	s := beginBankSummary(c, round)
 	if s.Facts = append(s.Facts, facts...); len(c.Checks) > 0 {
-		s.Facts = append(s.Facts, say("%d 笔划款将不再标记为“可能已付”，其中未付的可列入付款清单。请先确认银行没有尚未执行的付款指令。",
-			"%d transfers are no longer marked as possibly paid, and the unpaid ones can go on a payment list. Check "+
-				"first that the bank has no pending payment order for them.", len(c.Checks)))
+		s.Facts = append(s.Facts, say("%d 笔划款将不再标记为“可能已付”，其中未匹配的可列入副本清单。按副本付款前须先向银行核实。",
+			"%d transfers are no longer marked as possibly paid, and the unmatched ones can be listed as a copy. "+
+				"Ask the bank before you pay them.", len(c.Checks)))
 	}
 	return addItems(s, items), err
 }

@@ -57,12 +57,14 @@ type Book struct {
 	in        ledger.InForce
 	available map[*ledger.OwnTransfer]money.Amount
 	loose     []ledger.BankEntry // the unidentified entries
+	began     time.Time          // of this region's payment lists
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.
 func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	b := &Book{view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{}}
-	var err, unread, unlisted error
+	var err, unread, unlisted, undated error
+	b.began, undated = b.view.ListsBegan()
 	b.loose, unlisted = b.view.ListUnidentified(UnidentifiedMax)
 	b.Clearings, err = b.view.ListClearings(0)
 	b.Transfers, unread = b.view.ListOwnTransfers(in, b.Clearings)
@@ -81,7 +83,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, transfers := range groups {
 		b.shareFunds(transfers)
 	}
-	return b, cmp.Or(err, unread, unlisted)
+	return b, cmp.Or(err, unread, unlisted, undated)
 }
 
 func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)) (T, error) {
@@ -171,6 +173,20 @@ func (b *Book) listDoubts(t *ledger.OwnTransfer) []string {
 	return slices.DeleteFunc(doubts, func(d string) bool {
 		return !b.in.History.InRecovery() && slices.Contains(strings.Fields(t.Check.Doubt), d)
 	})
+}
+
+// makeCheck removes some doubts about a transfer. Those that were removed before stay so.
+func (b *Book) makeCheck(t *ledger.OwnTransfer, removed []string) ledger.BankCheck {
+	earlier := slices.DeleteFunc(strings.Fields(t.Check.Doubt), func(old string) bool {
+		return slices.Contains(removed, old) || strings.HasPrefix(old, doubtRestore) && old != b.nameRestore()
+	})
+	return ledger.BankCheck{Transfer: t.Reference, Doubt: strings.Join(slices.Concat(removed, earlier), " ")}
+}
+
+// mayLackRecords reports whether a transfer is older than this region's records of its payment lists. No statement can
+// prove that it is unpaid, because an order may be pending, part of a batch, or on another account.
+func (b *Book) mayLackRecords(t *ledger.OwnTransfer) bool {
+	return t.TakenOver || t.Of.At.Before(b.in.History.Began) || t.Of.At.Before(b.began)
 }
 
 // findPayer returns the region whose account may have paid a transfer, according to a doubt.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"slices"
 
-	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -27,6 +26,10 @@ func (o *Office) PlanConfirmation(
 		loose, err := b.findLooseEntry(t, serial)
 		if err != nil {
 			return nil, err
+		}
+		if listed := t.Instruction.Amount; loose == nil && listed > 0 && listed < t.Amount {
+			return nil, refuse("Only %s of this transfer has been on payment lists, and a confirmation covers all of it. "+
+				"Match the bank statement instead.", "该划款只有 %s 元列入过付款清单，而确认针对整笔划款。请改为匹配银行对账单。", listed)
 		}
 		if loose != nil {
 			bindEntry(t, loose)
@@ -68,6 +71,9 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 			"number of this transfer's own entry, with its date if the bank reuses numbers.",
 			"银行流水 %q 已用于确认划款 %s。每笔流水只能使用一次，请填写本笔划款自己的流水号；如银行重复使用流水号，请附上日期。",
 			serial, b.Transfers[used].Reference)
+	case loose != nil && loose.Why == WhyReturned:
+		return nil, reject("The bank has returned the payment %q. Give the serial number of a payment that has arrived.",
+			"付款 %q 已被银行退回。请填写已到账付款的流水号。", serial)
 	case loose == nil && other != nil:
 		return nil, reject("The bank entry %q of %s over %s is already counted, or its direction or amount does not "+
 			"fit the %s that this transfer lacks. Give the serial number of this transfer's own entry, with its date if the "+
@@ -80,7 +86,7 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 
 // PlanReversal returns the command that takes back this region's side of a transfer, or takes out one entry. id is the
 // transfer's reference or the entry's ID. If the bank has returned the money, both entries stay in the books. Otherwise
-// the match was wrong, and its entries no longer count.
+// the match was wrong, and its entries no longer count. A transfer that is possibly paid only loses that mark.
 func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank, error) {
 	return withBook(ctx, o, func(b *Book) (*ledger.BookBank, error) {
 		c := &ledger.BookBank{Kind: ledger.BookReverse}
@@ -89,12 +95,12 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 		if err != nil {
 			return nil, err
 		}
-		if t != nil && one == nil {
-			if back := b.findLooseReturn(t); back != nil {
-				return c, o.assignReturn(c, t, back)
-			}
-		}
 		switch {
+		case t != nil && one == nil && b.findLooseReturn(t) != nil:
+			return c, o.assignReturn(b, c, t, b.findLooseReturn(t))
+		case t != nil && one == nil && b.isOnlyInDoubt(t):
+			c.Checks = append(c.Checks, b.makeCheck(t, b.listDoubts(t)))
+			return c, nil
 		case one != nil && !one.Void && t == nil:
 			one.Void = true
 			c.Entries = append(c.Entries, *one)
@@ -109,56 +115,9 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 	})
 }
 
-// findLooseReturn returns the unidentified entry that returns a payment without naming its transfer, or nil. The money
-// of another member is no return.
-func (b *Book) findLooseReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
-	s := t.SumEntries()
-	at := slices.IndexFunc(b.loose, func(e ledger.BankEntry) bool {
-		return e.Incoming && mayBeReturn(t, &e) &&
-			!ledger.IsReference(e.Remark) && !slices.ContainsFunc(b.in.Directory.Members(), func(m federation.Member) bool {
-			return m.Code != t.Peer && isAccount(e.Account, m.BankAccount().Number)
-		})
-	})
-	if at < 0 || t.Incoming || s.Returned > s.Reversed && s.Net() < t.Amount {
-		return nil
-	}
-	return &b.loose[at]
-}
-
-// mayBeReturn reports whether a credit has the amount of a transfer or of one of its payments, and whether the payments
-// until its day cover it. Reversed payments count if they carry the reference.
-func mayBeReturn(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
-	var then, now money.Amount
-	fits := back.Amount == t.Amount
-	for _, e := range t.Entries {
-		if e.Void && !e.Accepted && e.Remark != t.Reference {
-			continue
-		}
-		if e.Incoming {
-			e.Amount = -e.Amount
-		}
-		if now += e.Amount; e.Day <= back.Day {
-			then, fits = then+e.Amount, fits || e.Amount == back.Amount
-		}
-	}
-	return fits && back.Amount <= min(then, now)
-}
-
-// assignReturn counts an unidentified return for a transfer. It reverses the transfer only if the return makes it
-// incomplete, and no earlier reversal has dealt with the payment.
-func (o *Office) assignReturn(c *ledger.BookBank, t *ledger.OwnTransfer, back *ledger.BankEntry) error {
-	c.Entries = reviveReturned(t, back)
-	if !back.Accepted && t.SumEntries().Net()-back.Amount < t.Amount {
-		bindEntry(t, back)
-		return o.reverseTransfer(c, t, nil)
-	}
-	back.Accepted = true
-	bindEntry(t, back)
-	c.Entries, c.Transfers = append(c.Entries, *back), append(c.Transfers, t.Book)
-	if t.SumEntries().Net() >= t.Amount && !t.Paid.Stands() {
-		return o.addMark(c, t, findLastSerial(t), false)
-	}
-	return nil
+func (b *Book) isOnlyInDoubt(t *ledger.OwnTransfer) bool {
+	issue, _ := t.FindIssue()
+	return t.IsPayable() && len(b.listDoubts(t)) > 0 && issue != ledger.IssueReturned
 }
 
 // adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
@@ -168,12 +127,13 @@ func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled mo
 	next := t.Instruction
 	switch after := t.SumEntries(); {
 	case t.Incoming:
-	case after.Reversed > before.Reversed && settled == before.Net():
+	case after.Reversed > before.Reversed && after.Moved == before.Moved && settled == before.Net():
 		if !next.Copied {
 			next.Amount = max(next.Amount-after.Reversed+before.Reversed, 0)
 		}
-	case settled > 0 || next.Amount > 0:
-		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, min(settled, t.Amount)), true
+	case max(settled, before.Moved, next.Amount) > 0:
+		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
+		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true
 	}
 	return next
 }
@@ -187,17 +147,15 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
 			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
 	}
-	onlyConfirmation := one == nil && !returned && t.SumByHand() > 0 // the part that the bank has moved stays
-	for i := range t.Entries {
-		switch e := &t.Entries[i]; {
-		case e.Void || one != nil && e.ID != one.ID || onlyConfirmation:
-		case one != nil || !returned:
-			e.Void, e.Why = true, WhyReversed
-			c.Entries = append(c.Entries, *e)
-		case e.Incoming != t.Incoming && !e.Accepted:
-			e.Accepted = true
-			c.Entries = append(c.Entries, *e)
-		}
+	switch {
+	case one == nil && returned:
+		c.Entries = append(c.Entries, acceptReturns(t)...)
+	case one != nil || t.SumByHand() == 0: // otherwise only the confirmation goes, and what the bank has moved stays
+		c.Entries = append(c.Entries, takeOut(t, one)...)
+	}
+	if net := t.SumEntries().Net(); net < min(before.Net(), 0) {
+		return refuse("This payment has a return, which would then count alone. Reverse the return's entry first.",
+			"该笔付款有退回流水，剔除后将只剩退回。请先冲正退回的那笔流水。")
 	}
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
@@ -212,4 +170,16 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 		return o.addMark(c, t, serial, true)
 	}
 	return nil
+}
+
+// takeOut makes one entry of a transfer void, or with nil all of them, and lists them.
+func takeOut(t *ledger.OwnTransfer, one *ledger.BankEntry) []ledger.BankEntry {
+	var changed []ledger.BankEntry
+	for i := range t.Entries {
+		if e := &t.Entries[i]; !e.Void && (one == nil || e.ID == one.ID) {
+			e.Void, e.Why = true, WhyReversed
+			changed = append(changed, *e)
+		}
+	}
+	return changed
 }

@@ -221,7 +221,9 @@ func (b *Book) listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.Ra
 	}}
 }
 
-// isPlannedPart reports whether this region has paid exactly the part of a transfer for which it had the money.
+// isPlannedPart reports whether this region has paid exactly the parts of a transfer that it has listed. The last one
+// may still be at the bank.
 func (b *Book) isPlannedPart(t *ledger.OwnTransfer, now time.Time) bool {
-	return !t.Incoming && t.SumEntries().Net() == t.Instruction.Amount && now.Sub(t.Of.At) < PayWithin
+	open := t.Instruction.Amount - t.SumEntries().Net()
+	return !t.Incoming && !t.Paid.Stands() && (open == 0 || open == t.Instruction.Last) && now.Sub(t.Of.At) < PayWithin
 }

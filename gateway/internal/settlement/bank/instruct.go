@@ -16,65 +16,99 @@ import (
 	"gongji/gateway/internal/support/bilingual"
 )
 
-// PlanList returns the transfers that can be paid now and have been on no list, and the command that records this. If
-// there are none, it returns a copy of the rows that are not matched yet. A list is never both, so that nobody pays a
-// row again by mistake. The command is nil if there is nothing to record.
+// PlanList returns the transfers that can be paid now and cannot have been paid before, and the command that records
+// this. If there are none, it returns a copy with the other rows that are not matched yet. A list is never both, so
+// that nobody pays a row again by mistake. The command is nil if there is nothing to record.
 func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Instruct, error) {
-	c := new(ledger.Instruct)
+	var c *ledger.Instruct
 	list, err := withBook(ctx, o, func(b *Book) (*admin.PaymentList, error) {
-		list := &admin.PaymentList{Region: string(b.in.Self), Account: b.findAccount(b.in.Self).Number, At: o.Now()}
 		if b.in.Directory.HasLeft(b.in.Self) {
 			return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
 				"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
 		}
-		var copies []ledger.Instruction
+		l := &listing{Book: b, list: &admin.PaymentList{
+			Region: string(b.in.Self), Account: b.findAccount(b.in.Self).Number, At: o.Now(),
+		}}
 		for _, t := range b.Transfers {
-			if t.Incoming || b.IsInternal(t) || t.Paid.Stands() {
-				continue
-			}
-			if why := b.explainOmission(t); why.EN != "" {
-				list.LeftOut = append(list.LeftOut, admin.Words{EN: why.EN, ZH: why.ZH})
-			}
-			next, err := b.planInstruction(t)
-			switch {
-			case err != nil:
+			if err := l.addTransfer(t); err != nil {
 				return nil, err
-			case !b.mayPay(t):
-			case next.Last > 0:
-				c.Instructions = append(c.Instructions, next)
-			case t.Instruction.Amount > t.SumEntries().Moved-t.SumEntries().Reversed:
-				next.Last, next.Changed = t.Instruction.Amount-t.SumEntries().Moved+t.SumEntries().Reversed,
-					next.Changed || t.Instruction.Changed
-				copies = append(copies, next)
 			}
 		}
-		if list.Copy = len(c.Instructions) == 0 && len(copies) > 0; !list.Copy {
-			copies = c.Instructions
+		if records := l.finish(); len(records) > 0 {
+			c = &ledger.Instruct{Instructions: records}
 		}
-		b.addPayments(list, copies)
-		return list, b.recordCopies(c, list)
+		return l.list, nil
 	})
-	if len(c.Instructions) == 0 {
-		c = nil
-	}
 	return list, c, err
 }
 
-// recordCopies notes each transfer's first copy. Operators may pay it, so no later return makes the transfer new again.
-// A copy does not count as the list that has shown a changed account.
-func (b *Book) recordCopies(c *ledger.Instruct, list *admin.PaymentList) error {
-	for _, p := range list.Payments {
-		if t := b.findTransfer(p.Reference); list.Copy && !t.Instruction.Copied {
-			last, err := b.view.LastInstruction(t.Peer)
-			if err != nil {
-				return err
-			}
-			next := t.Instruction
-			next.Copied, next.Payee, next.Account = true, t.Peer, last.Account
-			c.Instructions = append(c.Instructions, next)
-		}
+// listing is the work on one payment list.
+type listing struct {
+	*Book
+
+	list          *admin.PaymentList
+	fresh, copies []ledger.Instruction
+	copied        []ledger.Instruction // what a copy records
+	unlisted      int                  // the copies with an amount that has been on no list
+}
+
+func (l *listing) leaveOut(why bilingual.Text) {
+	l.list.LeftOut = append(l.list.LeftOut, admin.Words{EN: why.EN, ZH: why.ZH})
+}
+
+func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
+	if t.Incoming || l.IsInternal(t) || t.Paid.Stands() {
+		return nil
 	}
+	if why := l.explainOmission(t); why.EN != "" {
+		l.leaveOut(why)
+	}
+	next, err := l.planInstruction(t)
+	switch {
+	case err != nil || !l.mayPay(t):
+		return err
+	case next.Last > 0 && !l.mayLackRecords(t):
+		l.fresh = append(l.fresh, next)
+		return nil
+	}
+	return l.addCopy(t, next)
+}
+
+// addCopy records a transfer's first copy. Operators may pay it, so no later return makes the transfer new again.
+func (l *listing) addCopy(t *ledger.OwnTransfer, next ledger.Instruction) error {
+	record, sums := t.Instruction, t.SumEntries()
+	if next.Last > 0 {
+		record, l.unlisted = next, l.unlisted+1
+	} else { // a repeated row does not count as the list that has shown a changed account
+		last, err := l.view.LastInstruction(t.Peer)
+		if err != nil {
+			return err
+		}
+		record.Payee, record.Account = t.Peer, last.Account
+	}
+	open := record.Amount - max(sums.Moved-sums.Reversed, 0)
+	if open <= 0 {
+		return nil
+	}
+	if record.Copied = true; next.Last > 0 || !t.Instruction.Copied {
+		l.copied = append(l.copied, record)
+	}
+	next.Last, next.Changed = open, next.Changed || t.Instruction.Changed
+	l.copies = append(l.copies, next)
 	return nil
+}
+
+// finish adds the rows to the list, and returns what must be recorded.
+func (l *listing) finish() []ledger.Instruction {
+	if l.list.Copy = len(l.fresh) == 0 && len(l.copies) > 0; l.list.Copy {
+		l.addPayments(l.list, l.copies)
+		return l.copied
+	}
+	if l.addPayments(l.list, l.fresh); l.unlisted > 0 {
+		l.leaveOut(bilingual.Format("Transfers that may already have been paid (%d) are on the next list, as a copy.",
+			"另有 %d 笔划款可能已经支付，下一份清单会以副本的形式列出。", l.unlisted))
+	}
+	return l.fresh
 }
 
 func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
@@ -107,7 +141,9 @@ func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
 			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
 	case len(b.listDoubts(t)) > 0:
 		why = bilingual.Format("It may already have been paid. First match a statement of the account of %s, from %s "+
-			"until today.", "可能已经支付。请先匹配 %s 的账户自 %s 至今的对账单。", b.findPayer(t, b.listDoubts(t)[0]), findFirstDay(t))
+			"until today. If the bank cannot export that, run gateway clearing reverse.",
+			"可能已经支付。请先匹配 %s 的账户自 %s 至今的对账单。如银行无法导出，请执行 gateway clearing reverse。",
+			b.findPayer(t, b.listDoubts(t)[0]), findFirstDay(t))
 	case b.mayHaveEntry(t):
 		why = bilingual.Format("An unidentified bank entry may be its payment. Assign that entry with gateway clearing "+
 			"confirm, or take it out with gateway clearing reverse.",

@@ -28,8 +28,6 @@ const (
 	transferEntriesMax = 64
 	// visibleMin is how many digits of a masked account number must be visible to identify it.
 	visibleMin = 4
-	// returnFeeMax is how much a bank may keep of a return that is recognized only by its amount.
-	returnFeeMax money.Amount = 200_00
 )
 
 // Why an entry is unidentified. The words are part of the operators' API.
@@ -41,6 +39,7 @@ const (
 	WhySerial      = "serial_used" // operators have confirmed another transfer with this entry
 	WhyTooMany     = "too_many"
 	WhyReversed    = "reversed" // it no longer counts, because two operators have reversed its transfer
+	WhyReturned    = "returned" // it no longer counts, because it is a payment or its return less a fee
 )
 
 const prefixPattern = "(?:" + ledger.SettlementPrefix + "|" + ledger.RoundPrefix + ")"
@@ -72,6 +71,7 @@ type matching struct {
 	office   *Office
 	s        *bankfile.Statement
 	accounts map[federation.Region][]string // present and former
+	debits   []money.Amount
 	c        *ledger.BookBank
 	touched  map[string]*ledger.OwnTransfer
 	seen     map[string]int  // the rows by the IDs of their entries
@@ -89,7 +89,7 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement) (*ledger.
 		}
 		err := m.readAccounts()
 		if err == nil {
-			err = m.checkOwner()
+			m.debits, err = m.listDebits(), m.checkOwner()
 		}
 		for i := 0; i < len(s.Entries) && err == nil; i++ {
 			err = m.addRow(&s.Entries[i])
@@ -257,8 +257,17 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 	if e.Why = why; old != nil {
 		e.Version = old.Version
 	}
+	return m.addEntry(row, t, e)
+}
+
+// addEntry records a row's entry. t is nil if it is unidentified.
+func (m *matching) addEntry(row *bankfile.Entry, t *ledger.OwnTransfer, e ledger.BankEntry) error {
 	if t != nil {
-		m.c.Entries = append(m.c.Entries, reviveReturned(t, &e)...)
+		revived, err := m.reviveReturned(t, &e)
+		if err != nil {
+			return err
+		}
+		m.c.Entries = append(m.c.Entries, revived...)
 		bindEntry(t, &e)
 		m.touched[t.Reference] = t
 	}
@@ -267,54 +276,6 @@ func (m *matching) addRow(row *bankfile.Entry) error {
 			"第 %d 行：对账单中与清算有关的新流水超过 %d 笔，请缩短导出期间。", row.Row, EntriesMax)
 	}
 	return nil
-}
-
-// reviveReturned lets the entries of a reversed transfer count again when a statement shows a return, and lists them.
-// The return proves that the payments were real. The earlier reversal counts as its acceptance, unless the transfer has
-// been confirmed since. It stays a copy, which operators may already have paid.
-func reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) []ledger.BankEntry {
-	if back.Incoming == t.Incoming || !slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
-		return e.Void && e.Incoming == t.Incoming && e.Remark == t.Reference
-	}) {
-		return nil
-	}
-	var revived []ledger.BankEntry
-	before := t.SumEntries().Net()
-	for i := range t.Entries {
-		if e := &t.Entries[i]; e.Void && (e.Accepted || e.Remark == t.Reference) {
-			e.Void, e.Why, e.Accepted = false, "", e.Incoming != t.Incoming
-			revived = append(revived, *e)
-		}
-	}
-	back.Accepted = t.SumEntries().Net()-before >= back.Amount && !t.Mark(t.Incoming).Stands()
-	return revived
-}
-
-// mayConcernTransfer reports whether a row without a reference and a known account may still pay a transfer or return
-// its payment. Some banks cut remarks, export no accounts, or return money from an account of their own, less a fee.
-func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
-	return cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
-		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
-			if t.Incoming || row.Day < findFirstDay(t) || !hasAmountOf(t, row) {
-				return false
-			}
-			if row.Incoming {
-				return max(t.SumSettled(), t.Instruction.Amount) > 0 && !t.Received.Stands()
-			}
-			return !t.Paid.Stands()
-		})
-}
-
-// hasAmountOf reports whether a row has the amount of a transfer, of its last list or of one of its payments. A credit
-// may lack a fee.
-func hasAmountOf(t *ledger.OwnTransfer, row *bankfile.Entry) bool {
-	fits := func(amount money.Amount) bool {
-		fee := amount - row.Amount
-		return fee == 0 || row.Incoming && fee > 0 && fee <= min(returnFeeMax, amount/2)
-	}
-	return fits(t.Amount) || fits(t.Instruction.Last) || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
-		return !e.Void && e.Incoming == t.Incoming && fits(e.Amount)
-	})
 }
 
 func (m *matching) isMember(shown string) bool {
@@ -425,10 +386,7 @@ func (m *matching) addChecks() string {
 			doubtful = cmp.Or(doubtful, findFirstDay(t).String())
 		}
 		if len(removed) > 0 && len(m.c.Checks) < EntriesMax {
-			removed = append(removed, slices.DeleteFunc(strings.Fields(t.Check.Doubt), func(old string) bool {
-				return slices.Contains(removed, old) || strings.HasPrefix(old, doubtRestore) && old != m.nameRestore()
-			})...)
-			m.c.Checks = append(m.c.Checks, ledger.BankCheck{Transfer: t.Reference, Doubt: strings.Join(removed, " ")})
+			m.c.Checks = append(m.c.Checks, m.makeCheck(t, removed))
 		}
 	}
 	return doubtful

@@ -32,8 +32,8 @@ func (c *Clearer) PlanConfirmation(
 			return nil, ErrTransfer
 		case len(found) == 0:
 			return nil, &bank.Error{Text: bilingual.Format(
-				"This region has no such transfer: the one with %s is over %s. Give that amount, also for a partial payment.",
-				"本统筹区没有这笔划款：与 %s 的划款金额为 %s 元。即使只付了一部分，也请填写该金额。", peer, named[0].Amount)}
+				"This region has no such transfer: the one with %s is over %s. Give that amount.",
+				"本统筹区没有这笔划款：与 %s 的划款金额为 %s 元。请填写该金额。", peer, named[0].Amount)}
 		case !found[max(at, 0)].IsPayable():
 			return nil, ErrDoNotPay
 		case !ledger.IsSerial(reference):

@@ -345,7 +345,7 @@ func TestRestoredPayerListsNothingTwice(t *testing.T) {
 		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
 		w.wantList(fuzhou, "")
 		w.must(w.match(xiamen, xiamen))
-		w.wantList(xiamen, "400.00")
+		w.wantList(xiamen, "400.00 copy")
 	})
 }
 

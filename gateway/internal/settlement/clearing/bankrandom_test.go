@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"gongji/consensus/consensustest"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
@@ -37,6 +38,10 @@ type payingOffice struct {
 	arrived   []money.Amount // the payments that the bank has not returned
 	lied      bool           // operators have confirmed money that did not move, or have taken out a real return
 	story     []string
+
+	mayWait        bool
+	waiting, saved []state.Command
+	backup         consensustest.Backup
 }
 
 func (o *payingOffice) tell(format string, args ...any) {
@@ -57,9 +62,35 @@ func (o *payingOffice) submit(c state.Command, err error) bool {
 		o.tell("  rejected")
 		return false
 	}
-	o.must(err)
+	if o.must(err); o.rng.IntN(5) == 0 && o.mayWait {
+		o.tell("  waits as request %d", len(o.waiting))
+		o.waiting = append(o.waiting, c)
+		return true
+	}
 	o.put(fuzhou, c)
 	return true
+}
+
+// approveLate applies a request whose state may have changed since it was planned.
+func (o *payingOffice) approveLate() {
+	if len(o.waiting) > 0 {
+		at := o.rng.IntN(len(o.waiting))
+		o.tell("approve request %d: %v", at, o.try(fuzhou, o.waiting[at]))
+		o.waiting = slices.Delete(o.waiting, at, at+1)
+	}
+}
+
+// saveOrRestore takes a backup, or restores the last one with the requests that waited then.
+func (o *payingOffice) saveOrRestore() {
+	switch o.rng.IntN(6) {
+	case 0:
+		o.tell("restore")
+		o.restore(fuzhou, o.backup)
+		o.waiting = slices.Clone(o.saved)
+	case 1, 2:
+		o.tell("backup")
+		o.backup, o.saved = o.regions[fuzhou].group.Backup(), slices.Clone(o.waiting)
+	}
 }
 
 func (o *payingOffice) pay(amount money.Amount) {
@@ -102,6 +133,9 @@ func (o *payingOffice) returnPayment() {
 	if o.rng.IntN(3) > 0 {
 		back.Remark += o.reference
 	}
+	if o.rng.IntN(5) == 0 {
+		back.Amount -= 5_00
+	}
 	o.tell("entry %d returns %s with %q", len(o.rows), back.Amount, back.Remark)
 	o.rows, o.arrived = append(o.rows, back), slices.Delete(o.arrived, at, at+1)
 }
@@ -142,15 +176,17 @@ func (o *payingOffice) confirmWith(serial string) bool {
 
 // confirmSome takes the serial of any entry, or one that does not exist.
 func (o *payingOffice) confirmSome() {
+	waiting := len(o.waiting)
 	confirmed := o.confirmWith(strconv.Itoa(o.rng.IntN(len(o.rows) + 1)))
-	o.lied = o.lied || confirmed && o.sumArrived() < debt
+	o.lied = o.lied || confirmed && (o.sumArrived() < debt || len(o.waiting) > waiting)
 }
 
 // payWithoutList pays and confirms, as the office did before it had payment lists.
 func (o *payingOffice) payWithoutList() {
-	if len(o.rows) == 0 && o.confirmWith("0") {
+	if o.mayWait = false; len(o.rows) == 0 && o.confirmWith("0") {
 		o.pay(debt)
 	}
+	o.mayWait = true
 }
 
 // checkEnd checks that a transfer whose money is missing does not look finished after the whole statement was matched.
@@ -162,8 +198,8 @@ func (o *payingOffice) checkEnd() {
 	}
 }
 
-// TestRandomBankWorkPaysOnce: no order of lists, returns, statements, confirmations and reversals makes an
-// office pay more than the debt, or hides that it has paid less.
+// TestRandomBankWorkPaysOnce: no order of lists, returns, statements, confirmations, reversals, late
+// approvals and restores makes an office pay more than the debt, or hides that it has paid less.
 func TestRandomBankWorkPaysOnce(t *testing.T) {
 	t.Parallel()
 	withTransfers(t, func(w *country, reference string) {
@@ -172,10 +208,11 @@ func TestRandomBankWorkPaysOnce(t *testing.T) {
 		for seed := range uint64(randomOffices) {
 			w.start(fuzhou, backup)
 			rng := rand.New(rand.NewPCG(seed, uint64(reference[1])))
-			o := &payingOffice{country: w, rng: rng, reference: reference, round: round}
+			o := &payingOffice{country: w, rng: rng, reference: reference, round: round, backup: backup, mayWait: true}
 			steps := []func(){
 				o.payList, o.payList, o.payList, o.returnPayment, o.returnPayment, o.matchSome, o.matchSome, o.matchSome,
-				o.reverseTransfer, o.reverseTransfer, o.reverseEntry, o.confirmSome, o.payWithoutList,
+				o.reverseTransfer, o.reverseTransfer, o.reverseEntry, o.confirmSome, o.payWithoutList, o.approveLate,
+				o.saveOrRestore,
 			}
 			for range 1 + o.rng.IntN(30) {
 				passTime(time.Second)

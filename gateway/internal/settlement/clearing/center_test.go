@@ -530,7 +530,8 @@ func TestSuccessorTakesOver(t *testing.T) {
 			w.t.Fatalf("the transfer that it takes over: %+v", x)
 		}
 		w.must(w.match(xiamen, chengdu))
-		w.wantList(xiamen, "500.00 30.00")
+		w.wantList(xiamen, "30.00")
+		w.wantList(xiamen, "500.00 30.00 copy")
 		if absent := w.clearNow(fuzhou); len(absent) > 0 {
 			w.t.Error(absent)
 		}

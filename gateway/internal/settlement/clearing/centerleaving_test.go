@@ -105,7 +105,6 @@ func TestReturnLessAFeeIsOpenWork(t *testing.T) {
 			w.t.Fatalf("%+v", loose)
 		}
 		w.reverse(fuzhou, reference)
-		w.reverse(fuzhou, loose[0].ID)
 		w.wantAlarms(fuzhou)
 		w.wantList(fuzhou, "400.00 copy")
 	})

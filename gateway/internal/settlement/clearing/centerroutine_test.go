@@ -141,7 +141,7 @@ func TestLastSuccessorChecksEachAccount(t *testing.T) {
 			w.t.Errorf("%+v", why)
 		}
 		w.must(w.match(xiamen, fuzhou))
-		w.wantList(xiamen, "500.00")
+		w.wantList(xiamen, "500.00 copy")
 	})
 }
 

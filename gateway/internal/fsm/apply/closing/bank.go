@@ -41,6 +41,13 @@ func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 	}
 }
 
+// BeginLists notes the time of the upgrade that brings payment lists, if this region already has rounds.
+func (x *Tx) BeginLists(now time.Time) {
+	if len(state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartRound), "", 1)) > 0 {
+		x.Store(state.KeyBank, ledger.PartListsBegan, &ledger.ListsBegan{At: now})
+	}
+}
+
 func (x *Tx) isInstructionStale(next ledger.Instruction) bool {
 	old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
 	x.Fail(err)

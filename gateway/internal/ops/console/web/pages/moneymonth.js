@@ -81,8 +81,8 @@ function drawList(l) {
       drawNote(
         "down",
         t(
-          "副本：这些划款已列入此前的清单。付款前请先向银行核实，切勿重复支付。",
-          "COPY: these transfers were on an earlier list. Ask the bank before you pay any of them.",
+          "副本：这些划款可能已经支付。付款前请先向银行核实，切勿重复支付。",
+          "COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
         ),
       ),
     payments
