@@ -99,8 +99,8 @@ func (o *payingOffice) pay(amount money.Amount) {
 		remark = "清算款"
 	}
 	o.tell("  entry %d pays %s with %q", len(o.rows), amount, remark)
-	o.rows, o.arrived = append(o.rows, entry(strconv.Itoa(len(o.rows)), beijing, -amount, remark)), append(o.arrived, amount)
-	if o.sumArrived() > debt {
+	o.rows = append(o.rows, entry(strconv.Itoa(len(o.rows)), beijing, -amount, remark))
+	if o.arrived = append(o.arrived, amount); o.sumArrived() > debt {
 		o.t.Fatalf("the payee has %s:\n%s", o.sumArrived(), strings.Join(o.story, "\n"))
 	}
 }
