@@ -166,10 +166,9 @@ func (v View) FormerAccounts(member federation.Region) ([]string, error) {
 	return a.Numbers, err
 }
 
-// ListsBegan is zero if this region has had payment lists for all its rounds.
-func (v View) ListsBegan() (time.Time, error) {
-	began, err := state.Value[ListsBegan](v.State, state.KeyBank, PartListsBegan)
-	return began.At, err
+// ListsBegan returns nil if this region has had payment lists for all its rounds.
+func (v View) ListsBegan() (*ListsBegan, error) {
+	return state.Read[ListsBegan](v.State, state.KeyBank, PartListsBegan)
 }
 
 // OwnTransfer is a transfer that this region pays or collects, for itself or as a successor.

@@ -61,7 +61,8 @@ type Instruction struct {
 // FormerAccounts lists the bank accounts that the directory had for a member, the newest last.
 type FormerAccounts struct{ Numbers []string }
 
-// ListsBegan is when a region that already had rounds got payment lists. It may have paid those rounds without one.
+// ListsBegan is when an upgraded region that already had rounds made its first payment list. Until then, it pays
+// without one, and At is zero.
 type ListsBegan struct{ At time.Time }
 
 // Instruct records a payment list, unless another one has had one of its transfers in the meantime.

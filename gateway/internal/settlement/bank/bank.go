@@ -57,7 +57,7 @@ type Book struct {
 	in        ledger.InForce
 	available map[*ledger.OwnTransfer]money.Amount
 	loose     []ledger.BankEntry // the unidentified entries
-	began     time.Time          // of this region's payment lists
+	began     *ledger.ListsBegan
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.
@@ -186,7 +186,8 @@ func (b *Book) makeCheck(t *ledger.OwnTransfer, removed []string) ledger.BankChe
 // mayLackRecords reports whether a transfer is older than this region's records of its payment lists. No statement can
 // prove that it is unpaid, because an order may be pending, part of a batch, or on another account.
 func (b *Book) mayLackRecords(t *ledger.OwnTransfer) bool {
-	return t.TakenOver || t.Of.At.Before(b.in.History.Began) || t.Of.At.Before(b.began)
+	return t.TakenOver || t.Of.At.Before(b.in.History.Began) ||
+		b.began != nil && (b.began.At.IsZero() || t.Of.At.Before(b.began.At))
 }
 
 // findPayer returns the region whose account may have paid a transfer, according to a doubt.

@@ -117,7 +117,7 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 
 func (b *Book) isOnlyInDoubt(t *ledger.OwnTransfer) bool {
 	issue, _ := t.FindIssue()
-	return t.IsPayable() && len(b.listDoubts(t)) > 0 && issue != ledger.IssueReturned
+	return t.IsPayable() && len(b.listDoubts(t)) > 0 && issue != ledger.IssueReturned && (!t.Incoming || issue == "")
 }
 
 // adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
@@ -133,15 +133,28 @@ func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled mo
 		}
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
+		if next.Amount > 0 { // a part that was paid again was listed only once, so only one payment can exceed the lists
+			paid = min(paid, max(findLargestPayment(t), settled-before.Net()))
+		}
 		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true
 	}
 	return next
 }
 
+func findLargestPayment(t *ledger.OwnTransfer) money.Amount {
+	var largest money.Amount
+	for _, e := range t.Entries {
+		if e.Incoming == t.Incoming {
+			largest = max(largest, e.Amount)
+		}
+	}
+	return largest
+}
+
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
 func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
-	returned, settled := before.Returned > before.Reversed && before.Net() < t.Amount, t.SumSettled()
+	returned, settled := isReturned(t), t.SumSettled()
 	if one == nil && before.Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
@@ -166,6 +179,7 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	switch {
 	case complete && !stands: // a return was taken out
 		return o.addMark(c, t, findLastSerial(t), false)
+	case complete && returned: // it has already been paid again
 	case one == nil || !complete && stands && one.Incoming == t.Incoming && before.Moved-before.Reversed >= t.Amount:
 		return o.addMark(c, t, serial, true)
 	}

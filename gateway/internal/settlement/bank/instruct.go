@@ -79,14 +79,16 @@ func (l *listing) addCopy(t *ledger.OwnTransfer, next ledger.Instruction) error 
 	record, sums := t.Instruction, t.SumEntries()
 	if next.Last > 0 {
 		record, l.unlisted = next, l.unlisted+1
-	} else { // a repeated row does not count as the list that has shown a changed account
-		last, err := l.view.LastInstruction(t.Peer)
-		if err != nil {
-			return err
-		}
-		record.Payee, record.Account = t.Peer, last.Account
 	}
+	last, err := l.view.LastInstruction(t.Peer)
+	if err != nil {
+		return err
+	}
+	record.Payee, record.Account = t.Peer, last.Account // a copy does not count as having shown a changed account
 	open := record.Amount - max(sums.Moved-sums.Reversed, 0)
+	if next.Last > 0 { // an earlier part may have been paid, so it does not share a row with this one
+		open = min(open, next.Last)
+	}
 	if open <= 0 {
 		return nil
 	}

@@ -70,8 +70,9 @@ func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
 	})
 	return cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
 		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
+			mayBePaid := max(t.SumSettled(), t.Instruction.Amount) > 0 || m.mayLackRecords(t)
 			return !t.Incoming && row.Day >= findFirstDay(t) && !t.Mark(row.Incoming).Stands() &&
-				(returnsDebit || hasAmountOf(t, row))
+				(returnsDebit || hasAmountOf(t, row) && (mayBePaid || !row.Incoming))
 		})
 }
 
@@ -145,7 +146,7 @@ func (o *Office) assignReturn(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer
 	if c.Entries, err = b.reviveReturned(t, back); err != nil {
 		return err
 	}
-	if !back.Accepted && t.SumEntries().Net()-back.Amount < t.Amount {
+	if !back.Accepted && (t.SumEntries().Net()-back.Amount < t.Amount || findPaymentWithFee(t, back) != nil) {
 		bindEntry(t, back)
 		return o.reverseTransfer(c, t, nil)
 	}
@@ -171,6 +172,14 @@ func findPaymentWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) *ledger.B
 		}
 	}
 	return found
+}
+
+// isReturned reports whether a new return leaves a transfer incomplete, or lacks a fee.
+func isReturned(t *ledger.OwnTransfer) bool {
+	s := t.SumEntries()
+	return s.Returned > s.Reversed && s.Net() < t.Amount || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return !e.Void && e.Incoming != t.Incoming && !e.Accepted && findPaymentWithFee(t, &e) != nil
+	})
 }
 
 // acceptReturns accepts a transfer's new returns, and lists the changed entries. A return less a fee is taken out with

@@ -196,7 +196,14 @@ func TestTransferFromBeforeTheUpgradeIsACopy(t *testing.T) {
 					w.reverse(beijing, x.Reference)
 					w.work(five...)
 				}
-				w.wantList(fuzhou, "400.00 copy")
+				w.owe(date.Of(time.Now())-32, fuzhou, beijing, 70_00) // the office may pay this one as before, too
+				w.clearEverywhere()
+				passTime(time.Hour)
+				w.wantList(fuzhou, "400.00 70.00 copy")
+				passTime(time.Hour)
+				w.owe(date.Of(time.Now())-33, fuzhou, beijing, 8_00)
+				w.clearEverywhere()
+				w.wantList(fuzhou, "8.00")
 			})
 		})
 	}

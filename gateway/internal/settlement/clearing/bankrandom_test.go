@@ -21,10 +21,10 @@ import (
 	"gongji/gateway/internal/settlement/clearing"
 )
 
-const (
-	debt          money.Amount = 400_00
-	randomOffices              = 600 // for each route
-)
+const debt money.Amount = 400_00
+
+// randomOffices is how many offices a test plays for each route.
+const randomOffices = 400
 
 // payingOffice is Fuzhou's finance office with its bank. It pays as the manual says: a new row without asking, and a
 // copy only if the bank lacks that amount. It reverses and confirms at any time, and matches statements late.

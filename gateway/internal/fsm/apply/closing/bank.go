@@ -41,10 +41,10 @@ func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 	}
 }
 
-// BeginLists notes the time of the upgrade that brings payment lists, if this region already has rounds.
-func (x *Tx) BeginLists(now time.Time) {
+// AwaitFirstList notes that this region has had rounds before the upgrade that brings payment lists.
+func (x *Tx) AwaitFirstList() {
 	if len(state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartRound), "", 1)) > 0 {
-		x.Store(state.KeyBank, ledger.PartListsBegan, &ledger.ListsBegan{At: now})
+		x.Store(state.KeyBank, ledger.PartListsBegan, new(ledger.ListsBegan))
 	}
 }
 
@@ -63,6 +63,10 @@ func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
 		next.At = now
 		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
 		x.Store(state.KeyBank, ledger.PartPayee+string(next.Payee), &next)
+	}
+	began, err := x.View().ListsBegan()
+	if x.Fail(err); began != nil && began.At.IsZero() {
+		x.Store(state.KeyBank, ledger.PartListsBegan, &ledger.ListsBegan{At: now})
 	}
 	return state.Outcome{}
 }

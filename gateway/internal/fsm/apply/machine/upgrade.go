@@ -21,7 +21,7 @@ func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.O
 }
 
 // upgradeFormat goes through the requests, since only they say which platform has made a grant.
-func (x *tx) upgradeFormat(now time.Time, c *ledger.Upgrade) state.Outcome {
+func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
 	f, err := ledger.ReadFormat(x.Txn)
 	if err = errors.Join(err, ledger.CheckFormat(c.Format)); err != nil {
 		x.Fail(err)
@@ -33,7 +33,7 @@ func (x *tx) upgradeFormat(now time.Time, c *ledger.Upgrade) state.Outcome {
 	if f.Done && f.Format >= c.Format {
 		return state.Outcome{Replay: x.convertForRoutine() && x.RegisterOldPremiums() && x.convertKeys()}
 	}
-	x.prepareFormats(now, f.Format, c.Format)
+	x.prepareFormats(f.Format, c.Format)
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.InForceChanged = f.Format, true
 	if x.Format >= ledger.FormatHistory {
@@ -55,7 +55,7 @@ func (x *tx) upgradeFormat(now time.Time, c *ledger.Upgrade) state.Outcome {
 }
 
 // prepareFormats runs the first step of each format that an upgrade reaches.
-func (x *tx) prepareFormats(now time.Time, from, to int) {
+func (x *tx) prepareFormats(from, to int) {
 	reaches := func(format int) bool { return from < format && to >= format }
 	if reaches(ledger.FormatInbox) {
 		x.IndexOpenDays()
@@ -64,7 +64,7 @@ func (x *tx) prepareFormats(now time.Time, from, to int) {
 		x.RestartGrouping()
 	}
 	if reaches(ledger.FormatCenter) {
-		x.BeginLists(now)
+		x.AwaitFirstList()
 	}
 }
 

@@ -1,0 +1,100 @@
+package clearing_test
+
+// This file tests what a copy of a payment list contains after fees and restores.
+
+import (
+	"testing"
+	"time"
+
+	"gongji/gateway/internal/domain/date"
+)
+
+// TestRepaidPartIsNotListedAgain: the agent's part comes back less a fee, and the office pays its copy. One
+// statement has all three entries. The agent has received 100.00, and the payee has all of it.
+func TestRepaidPartIsNotListedAgain(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.wantList(beijing, "100.00")
+		w.wantList(beijing, "100.00 copy")
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference),
+			entry("2", "999999", 95_00, "退汇"+reference), entry("3", chengdu, -100_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.wantList(beijing, "300.00")
+	})
+}
+
+// TestRepaidTransferAddsUp: a whole transfer comes back less a fee, and is paid again. The payee has exactly the debt.
+func TestRepaidTransferAddsUp(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.wantList(fuzhou, "400.00 copy")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference),
+			entry("2", "999999", 395_00, "退汇"+reference), entry("3", beijing, -400_00, reference)))
+		w.wantState(fuzhou, beijing, "paid 405.00 double")
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "")
+		w.wantState(fuzhou, beijing, "paid 400.00")
+	})
+}
+
+// TestCopyHasOnlyTheNewPart: after a restore, the agent pays its first part in a batch. Then the rest arrives.
+func TestCopyHasOnlyTheNewPart(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, _ string) {
+		w.restore(beijing, w.regions[beijing].group.Backup())
+		w.must(w.match(beijing, beijing))
+		w.wantList(beijing, "100.00 copy")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.wantList(beijing, "300.00 copy")
+	})
+}
+
+// TestUnpaidCopyHidesNoChangedAccount: the office does not pay the copy, so it verifies no account.
+func TestUnpaidCopyHidesNoChangedAccount(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, beijing, 400_00)
+		w.settle(five...)
+		backup := w.regions[fuzhou].group.Backup()
+		w.wantList(fuzhou, "400.00") // paid in a batch
+		w.restore(fuzhou, backup)
+		w.changeAccount(beijing, "9555500001")
+		w.must(w.match(fuzhou, fuzhou))
+		w.wantList(fuzhou, "400.00 copy") // the bank says that it is paid
+		w.confirm(string(fuzhou), string(beijing), w.findTransfer(fuzhou, beijing))
+		day := date.Of(time.Now())
+		passTime(32 * 24 * time.Hour)
+		w.owe(day, fuzhou, beijing, 700_00)
+		w.settle(five...)
+		if p := w.wantList(fuzhou, "700.00").Payments[0]; !p.AccountChanged {
+			w.t.Errorf("the first payment to %s is not marked", p.Account)
+		}
+	})
+}
+
+// TestReversalInDoubtTakesOutAReceipt: after a restore, the center reverses a wrong match of a part.
+func TestReversalInDoubtTakesOutAReceipt(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, chengdu, 400_00)
+		w.settle(five...)
+		reference := w.findTransfer(beijing, fuzhou).Reference
+		w.must(w.match(beijing, beijing, entry("1", fuzhou, 100_00, reference)))
+		w.restore(beijing, w.regions[beijing].group.Backup())
+		w.reverse(beijing, reference)
+		w.must(w.match(beijing, beijing))
+		w.wantList(beijing, "")
+	})
+}
+
+// TestUnrelatedCreditIsOtherBusiness: nothing has been listed or paid, so nothing can have been returned.
+func TestUnrelatedCreditIsOtherBusiness(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, _ string) {
+		_ = w.match(fuzhou, fuzhou, entry("1", "999999", 380_00, "保费"))
+		w.wantAlarms(fuzhou)
+	})
+}
