@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/consensus/consensustest"
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
@@ -26,10 +27,12 @@ const debt money.Amount = 400_00
 // randomOffices is how many offices a test plays for each route.
 const randomOffices = 400
 
-// payingOffice is Fuzhou's finance office with its bank. It pays as the manual says: a new row without asking, and a
+// payingOffice is a finance office with its bank. It pays as the manual says: a new row without asking, and a
 // copy only if the bank lacks that amount. It reverses and confirms at any time, and matches statements late.
 type payingOffice struct {
 	*country
+
+	payer, payee federation.Region
 
 	rng       *rand.Rand
 	reference string
@@ -42,6 +45,8 @@ type payingOffice struct {
 	mayWait        bool
 	waiting, saved []state.Command
 	backup         consensustest.Backup
+	restored       bool
+	applied        state.Command // the last request that took effect
 }
 
 func (o *payingOffice) tell(format string, args ...any) {
@@ -67,7 +72,8 @@ func (o *payingOffice) submit(c state.Command, err error) bool {
 		o.waiting = append(o.waiting, c)
 		return true
 	}
-	o.put(fuzhou, c)
+	o.put(o.payer, c)
+	o.applied = c
 	return true
 }
 
@@ -75,7 +81,10 @@ func (o *payingOffice) submit(c state.Command, err error) bool {
 func (o *payingOffice) approveLate() {
 	if len(o.waiting) > 0 {
 		at := o.rng.IntN(len(o.waiting))
-		o.tell("approve request %d: %v", at, o.try(fuzhou, o.waiting[at]))
+		err := o.try(o.payer, o.waiting[at])
+		if o.tell("approve request %d: %v", at, err); err == nil {
+			o.applied = o.waiting[at]
+		}
 		o.waiting = slices.Delete(o.waiting, at, at+1)
 	}
 }
@@ -85,11 +94,11 @@ func (o *payingOffice) saveOrRestore() {
 	switch o.rng.IntN(6) {
 	case 0:
 		o.tell("restore")
-		o.restore(fuzhou, o.backup)
-		o.waiting = slices.Clone(o.saved)
+		o.restore(o.payer, o.backup)
+		o.waiting, o.restored = slices.Clone(o.saved), true
 	case 1, 2:
 		o.tell("backup")
-		o.backup, o.saved = o.regions[fuzhou].group.Backup(), slices.Clone(o.waiting)
+		o.backup, o.saved = o.regions[o.payer].group.Backup(), slices.Clone(o.waiting)
 	}
 }
 
@@ -99,17 +108,22 @@ func (o *payingOffice) pay(amount money.Amount) {
 		remark = "清算款"
 	}
 	o.tell("  entry %d pays %s with %q", len(o.rows), amount, remark)
-	o.rows = append(o.rows, entry(strconv.Itoa(len(o.rows)), beijing, -amount, remark))
+	o.rows = append(o.rows, entry(strconv.Itoa(len(o.rows)), o.payee, -amount, remark))
 	if o.arrived = append(o.arrived, amount); o.sumArrived() > debt {
 		o.t.Fatalf("the payee has %s:\n%s", o.sumArrived(), strings.Join(o.story, "\n"))
 	}
 }
 
-func (o *payingOffice) payList() {
-	list, c, err := o.regions[fuzhou].Bank().PlanList(o.t.Context())
+func (o *payingOffice) writeList() *admin.PaymentList {
+	list, c, err := o.regions[o.payer].Bank().PlanList(o.t.Context())
 	if o.must(err); c != nil {
-		o.put(fuzhou, c)
+		o.put(o.payer, c)
 	}
+	return list
+}
+
+func (o *payingOffice) payList() {
+	list := o.writeList()
 	for _, p := range list.Payments {
 		amount := o.parseAmount(p.Amount)
 		o.tell("list of %s, copy %t", amount, list.Copy)
@@ -142,7 +156,7 @@ func (o *payingOffice) returnPayment() {
 
 func (o *payingOffice) matchRows(from, until int) {
 	o.tell("match entries %d to %d", from, until-1)
-	if err := o.match(fuzhou, fuzhou, o.rows[from:until]...); err != nil {
+	if err := o.match(o.payer, o.payer, o.rows[from:until]...); err != nil {
 		o.submit(nil, err)
 	}
 }
@@ -158,20 +172,20 @@ func (o *payingOffice) matchSome() {
 
 func (o *payingOffice) reverseTransfer() {
 	o.tell("reverse the transfer")
-	o.submit(o.regions[fuzhou].Bank().PlanReversal(o.t.Context(), o.reference))
+	o.submit(o.regions[o.payer].Bank().PlanReversal(o.t.Context(), o.reference))
 }
 
 func (o *payingOffice) reverseEntry() {
-	if all := append(o.findTransfer(fuzhou, beijing).Entries, o.readStatement(fuzhou).Unidentified...); len(all) > 0 {
+	if all := append(o.findTransfer(o.payer, o.payee).Entries, o.readStatement(o.payer).Unidentified...); len(all) > 0 {
 		e := all[o.rng.IntN(len(all))]
 		o.tell("reverse entry %s", e.Serial)
-		o.lied = o.submit(o.regions[fuzhou].Bank().PlanReversal(o.t.Context(), e.ID)) && e.Incoming || o.lied
+		o.lied = o.submit(o.regions[o.payer].Bank().PlanReversal(o.t.Context(), e.ID)) && e.Incoming || o.lied
 	}
 }
 
 func (o *payingOffice) confirmWith(serial string) bool {
 	o.tell("confirm with %s", serial)
-	return o.submit(o.regions[fuzhou].PlanConfirmation(o.t.Context(), o.round, beijing, debt, serial))
+	return o.submit(o.regions[o.payer].PlanConfirmation(o.t.Context(), o.round, o.payee, debt, serial))
 }
 
 // confirmSome takes the serial of any entry, or one that does not exist.
@@ -192,7 +206,7 @@ func (o *payingOffice) payWithoutList() {
 // checkEnd checks that a transfer whose money is missing does not look finished after the whole statement was matched.
 func (o *payingOffice) checkEnd() {
 	o.matchRows(0, len(o.rows))
-	x, loose := o.findTransfer(fuzhou, beijing), o.readStatement(fuzhou).Unidentified
+	x, loose := o.findTransfer(o.payer, o.payee), o.readStatement(o.payer).Unidentified
 	if o.sumArrived() < debt && x.State == admin.TransferPaid && x.Issue == "" && len(loose) == 0 && !o.lied {
 		o.t.Fatalf("the payee has %s of a paid transfer:\n%s", o.sumArrived(), strings.Join(o.story, "\n"))
 	}
@@ -208,7 +222,10 @@ func TestRandomBankWorkPaysOnce(t *testing.T) {
 		for seed := range uint64(randomOffices) {
 			w.start(fuzhou, backup)
 			rng := rand.New(rand.NewPCG(seed, uint64(reference[1])))
-			o := &payingOffice{country: w, rng: rng, reference: reference, round: round, backup: backup, mayWait: true}
+			o := &payingOffice{
+				country: w, payer: fuzhou, payee: beijing, rng: rng, reference: reference, round: round, backup: backup,
+				mayWait: true,
+			}
 			steps := []func(){
 				o.payList, o.payList, o.payList, o.returnPayment, o.returnPayment, o.matchSome, o.matchSome, o.matchSome,
 				o.reverseTransfer, o.reverseTransfer, o.reverseEntry, o.confirmSome, o.payWithoutList, o.approveLate,
