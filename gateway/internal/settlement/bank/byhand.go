@@ -133,7 +133,8 @@ func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled mo
 		}
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
-		if next.Amount > 0 { // a part that was paid again was listed only once, so only one payment can exceed the lists
+		// A part that was paid again from a copy was listed only once, so only one payment can exceed the lists.
+		if next.Copied && next.Amount > 0 && settled < t.Amount || settled <= findLargestPayment(t) {
 			paid = min(paid, max(findLargestPayment(t), settled-before.Net()))
 		}
 		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true

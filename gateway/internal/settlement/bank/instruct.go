@@ -67,11 +67,16 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	switch {
 	case err != nil || !l.mayPay(t):
 		return err
-	case next.Last > 0 && !l.mayLackRecords(t):
+	case next.Last > 0 && !l.mayLackRecords(t) && !hasReversedPayment(t):
 		l.fresh = append(l.fresh, next)
 		return nil
 	}
 	return l.addCopy(t, next)
+}
+
+// hasReversedPayment reports whether operators have taken out a payment that may be real, and may have been on no list.
+func hasReversedPayment(t *ledger.OwnTransfer) bool {
+	return slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool { return !e.Incoming && e.Why == WhyReversed })
 }
 
 // addCopy records a transfer's first copy. Operators may pay it, so no later return makes the transfer new again.

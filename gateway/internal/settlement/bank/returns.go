@@ -4,6 +4,7 @@ package bank
 
 import (
 	"slices"
+	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
@@ -70,7 +71,8 @@ func (m *matching) mayConcernTransfer(row *bankfile.Entry) bool {
 	})
 	return cutReferencePattern.MatchString(normalizeRemark(row.Remark)) ||
 		slices.ContainsFunc(m.Transfers, func(t *ledger.OwnTransfer) bool {
-			mayBePaid := max(t.SumSettled(), t.Instruction.Amount) > 0 || m.mayLackRecords(t)
+			mayBePaid := max(t.SumSettled(), t.Instruction.Amount) > 0 || m.mayLackRecords(t) ||
+				strings.Contains(row.Remark, "退") // as in 退汇, 退回 and 退款
 			return !t.Incoming && row.Day >= findFirstDay(t) && !t.Mark(row.Incoming).Stands() &&
 				(returnsDebit || hasAmountOf(t, row) && (mayBePaid || !row.Incoming))
 		})

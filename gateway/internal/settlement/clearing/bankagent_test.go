@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/bank"
 )
 
 // randomAgents is how many agents a test plays without restores, and again with them.
@@ -48,11 +49,11 @@ func (o *agentOffice) payList() {
 }
 
 // excuseTakenOut allows for a known limitation (docs/limitations.md): if operators take out a real payment's entry
-// after a restore, a copy can have more than the agent has received. Reversing a return less a fee also does that.
+// after a restore, a copy can have more than the agent has received.
 func (o *agentOffice) excuseTakenOut() {
 	c, booked := o.applied.(*ledger.BookBank)
 	if o.applied = nil; booked && o.restored && slices.ContainsFunc(c.Entries, func(e ledger.BankEntry) bool {
-		return !e.Incoming && e.Void
+		return !e.Incoming && e.Why == bank.WhyReversed
 	}) {
 		o.excused = max(o.excused, o.readListed())
 	}

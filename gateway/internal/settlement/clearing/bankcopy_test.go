@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
 )
 
 // TestRepaidPartIsNotListedAgain: the agent's part comes back less a fee, and the office pays its copy. One
@@ -96,5 +97,82 @@ func TestUnrelatedCreditIsOtherBusiness(t *testing.T) {
 	withTransfers(t, func(w *country, _ string) {
 		_ = w.match(fuzhou, fuzhou, entry("1", "999999", 380_00, "保费"))
 		w.wantAlarms(fuzhou)
+	})
+}
+
+// TestResentPartIsNeverNew: a part comes back, and the office sends it again without a new list. Then
+// operators reverse the paid transfer. The payee has the whole debt.
+func TestResentPartIsNeverNew(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -100_00, reference), entry("2", beijing, -300_00, reference),
+			entry("3", "999999", 300_00, "退汇"+reference)))
+		w.reverse(fuzhou, reference)
+		w.must(w.match(fuzhou, fuzhou, entry("4", beijing, -300_00, reference)))
+		w.wantState(fuzhou, beijing, "paid 400.00")
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
+
+// TestUnlistedRestIsNeverNew: the agent pays the rest without a list, and operators reverse the paid transfer.
+func TestUnlistedRestIsNeverNew(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.wantList(beijing, "100.00")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference), entry("2", chengdu, -300_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "400.00 copy")
+	})
+}
+
+// TestUnlistedRestAfterACopy is the same after the list has been exported twice.
+func TestUnlistedRestAfterACopy(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.wantList(beijing, "100.00")
+		w.wantList(beijing, "100.00 copy")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference), entry("2", chengdu, -300_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "400.00 copy")
+	})
+}
+
+// TestReturnBeforeItsUnlistedPayment: the statement with the return is matched before that with the payment.
+func TestReturnBeforeItsUnlistedPayment(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.must(w.match(fuzhou, fuzhou, entry("2", "999999", 400_00, "退汇")))
+		w.must(w.match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
+		w.wantAlarms(fuzhou, ledger.AlarmBankDiffers)
+	})
+}
+
+// TestTwoFeesAfterARestore: the agent's part has come back twice less a fee, and a restore has lost its lists.
+func TestTwoFeesAfterARestore(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.restore(beijing, w.regions[beijing].group.Backup())
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference),
+			entry("2", "999999", 95_00, "退汇"+reference), entry("3", chengdu, -100_00, reference),
+			entry("4", "999999", 95_00, "退汇"+reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "100.00 copy")
+	})
+}
+
+// TestUnlistedPartAfterACopyIsNeverNew: the agent has paid a further part without a list, and operators take both out.
+func TestUnlistedPartAfterACopyIsNeverNew(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.wantList(beijing, "100.00")
+		w.wantList(beijing, "100.00 copy")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference), entry("2", chengdu, -50_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "300.00 copy")
 	})
 }
