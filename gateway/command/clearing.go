@@ -25,7 +25,7 @@ import (
 type clearingCommands struct {
 	Show     clearingShow     `cmd:"" help:"Show a month's positions, transfers and uncleared items."`
 	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
-	Instruct clearingInstruct `cmd:"" help:"Write the payment list for the bank. A repeated list is marked as a copy."`
+	Instruct clearingInstruct `cmd:"" help:"Write the payment list, or a copy with the rows that may have been paid."`
 	Match    clearingMatch    `cmd:"" help:"Match a bank statement with this region's transfers (dual control)."`
 	Reverse  clearingReverse  `cmd:"" help:"Reverse a wrong match or a returned transfer (dual control)."`
 	Confirm  clearingConfirm  `cmd:"" help:"Confirm that this region paid or received a transfer (dual control)."`

@@ -223,9 +223,9 @@ func (s *Server) listBankRoutes() []route {
 		{
 			pattern: "POST /admin/v1/clearing/instruct", needs: dutyOperate, handler: s.instructTransfers,
 			summary: words{
-				EN: "Returns the payment list and marks its transfers as instructed. A repeated list is a `copy`. " +
-					"`?format=xlsx` or `?format=csv` adds the `file` in base64.",
-				ZH: "返回付款清单，并将其中的划款标记为已列入清单。重复导出的清单是副本（`copy`）。`?format=xlsx` 或 `?format=csv` " +
+				EN: "Returns the payment list and marks its transfers as instructed. Rows that may have been paid " +
+					"are in a `copy`. `?format=xlsx` or `?format=csv` adds the `file` in base64.",
+				ZH: "返回付款清单，并将其中的划款标记为已列入清单。可能已经支付的行是副本（`copy`）。`?format=xlsx` 或 `?format=csv` " +
 					"会附上 base64 编码的文件（`file`）。",
 			},
 		},

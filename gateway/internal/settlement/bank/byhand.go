@@ -123,7 +123,9 @@ func (b *Book) isOnlyInDoubt(t *ledger.OwnTransfer) bool {
 // adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
 // what was paid or confirmed without a list on record. Only a return takes an amount off, and only if there has never
 // been a copy. settled is what counted as paid before.
-func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled money.Amount) ledger.Instruction {
+func adjustInstruction(
+	t *ledger.OwnTransfer, before ledger.BankSums, settled money.Amount, forReturns bool,
+) ledger.Instruction {
 	next := t.Instruction
 	switch after := t.SumEntries(); {
 	case t.Incoming:
@@ -134,7 +136,7 @@ func adjustInstruction(t *ledger.OwnTransfer, before ledger.BankSums, settled mo
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
 		// A part that was paid again from a copy was listed only once, so only one payment can exceed the lists.
-		if next.Copied && next.Amount > 0 && settled < t.Amount || settled <= findLargestPayment(t) {
+		if forReturns || next.Copied && next.Amount > 0 && settled < t.Amount || settled <= findLargestPayment(t) {
 			paid = min(paid, max(findLargestPayment(t), settled-before.Net()))
 		}
 		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true
@@ -174,7 +176,7 @@ func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one 
 	c.Transfers = append(c.Transfers, t.Book)
 	after, stands := t.SumEntries(), t.Mark(t.Incoming).Stands()
 	complete := after.Net() >= t.Amount
-	if next := adjustInstruction(t, before, settled); next != t.Instruction {
+	if next := adjustInstruction(t, before, settled, one == nil && returned); next != t.Instruction {
 		c.Instructions = append(c.Instructions, next)
 	}
 	switch {

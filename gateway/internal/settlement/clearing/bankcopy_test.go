@@ -176,3 +176,35 @@ func TestUnlistedPartAfterACopyIsNeverNew(t *testing.T) {
 		w.wantList(beijing, "300.00 copy")
 	})
 }
+
+// TestRepaidPartAfterARestoreIsNotListedAgain: the restore has lost the copy from which the agent has paid again.
+func TestRepaidPartAfterARestoreIsNotListedAgain(t *testing.T) {
+	t.Parallel()
+	withAgent(t, func(w *country, reference string) {
+		w.wantList(beijing, "100.00")
+		w.restore(beijing, w.regions[beijing].group.Backup())
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -100_00, reference),
+			entry("2", "999999", 95_00, "退汇"+reference), entry("3", chengdu, -100_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "")
+	})
+}
+
+// TestReturnFeeCompletesNoPart: the agent has received nearly everything, and the bank's fee is more than the rest.
+func TestReturnFeeCompletesNoPart(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		w.owe(w.day, fuzhou, chengdu, 390_00)
+		w.owe(w.day, xiamen, chengdu, 10_00)
+		w.settle(five...)
+		w.confirm(string(beijing), string(fuzhou), w.findTransfer(beijing, fuzhou))
+		reference := w.wantList(beijing, "390.00").Payments[0].Reference
+		w.wantList(beijing, "390.00 copy")
+		w.must(w.match(beijing, beijing, entry("1", chengdu, -390_00, reference),
+			entry("2", "999999", 375_00, "退汇"+reference), entry("3", chengdu, -390_00, reference)))
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "")
+		w.confirm(string(beijing), string(xiamen), w.findTransfer(beijing, xiamen))
+		w.wantList(beijing, "10.00")
+	})
+}
