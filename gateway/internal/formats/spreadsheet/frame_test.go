@@ -35,7 +35,7 @@ func TestStatementWithStoredDatesAndNumbers(t *testing.T) {
 		s, _, err := bankfile.Parse(t.Context(), content.Bytes(), mapping.Mapping{})
 		return fmt.Sprint(s), err
 	}
-	const want = "{9900000000000000011 2027-01-05 2027-01-06 [{4 2027-01-05T093000/512.34 2027-01-05 false 84.10  }]}"
+	const want = "{9900000000000000011 1 2027-01-05 2027-01-06 [{4 2027-01-05T093000/512.34 2027-01-05 false 84.10  }]}"
 	if got, err := read("9900000000000000011"); err != nil || got != want {
 		t.Errorf("%v\n%s", err, got)
 	}
