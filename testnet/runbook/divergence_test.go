@@ -56,9 +56,14 @@ func (f *federation) investigateDivergence() {
 				f.sessionFile(auditor, n), n.id, what, fill(f.t, page.command("/v1/"+what), "GET ", n.admin))
 		}
 	}
-	f.retry("", fetch.String()+`cmp bj1.digest bj2.digest
+	// A node keeps earlier digests only in memory, so restarted nodes can list different ones. All have the newest.
+	f.retry("", fetch.String()+`for n in bj1 bj2 bj3; do
+			python3 -c 'import json; d = json.load(open(0)); print(d["applied"], d["digests"][str(d["applied"])])' \
+				<$n.digest >$n.newest
+		done
+		cmp bj1.newest bj2.newest
 		{ diff bj1.audit bj3.audit || true; } | grep '^>.*glipped-' | grep `+paid.PaymentID+`
-		! cmp bj1.digest bj3.digest`)
+		! cmp bj1.newest bj3.newest`)
 	f.run("", "grep "+paid.PaymentID+" bj1.audit", "flipped-") // The hospital's record agrees with the majority.
 
 	_, _ = faulty.Process.Kill(), faulty.Wait()
