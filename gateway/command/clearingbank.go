@@ -114,6 +114,9 @@ func (c *clearingMatch) Run(ctx context.Context, p *Program) error {
 			layout = about.Mapping
 			return about, err
 		})
+	if errors.Is(err, errInvalidRows) {
+		return refuseWith("do not edit the statement: export it from the bank again", "请勿修改对账单，请从银行重新导出")
+	}
 	if err != nil {
 		return err
 	}

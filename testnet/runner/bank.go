@@ -41,6 +41,10 @@ func (f *Federation) readBankBook() ([]bankPayment, error) {
 	return book, nil
 }
 
+func parseFen(yuan string) (int64, error) {
+	return strconv.ParseInt(strings.Replace(yuan, ".", "", 1), 10, 64)
+}
+
 // executeLists pays the part of each outgoing transfer that has been on a payment list and is not paid yet.
 func (f *Federation) executeLists(transfers []admin.ClearingTransfer) error {
 	book, err := f.readBankBook()
@@ -50,13 +54,15 @@ func (f *Federation) executeLists(transfers []admin.ClearingTransfer) error {
 			continue
 		}
 		p := bankPayment{Day: f.Clock().Today(), From: t.From, To: t.Peer, Reference: t.Reference}
-		p.Fen, err = strconv.ParseInt(strings.Replace(t.InstructedAmount, ".", "", 1), 10, 64)
+		listed, badList := parseFen(t.InstructedAmount)
+		settled, badSum := parseFen(t.Settled) // The user may have matched a statement of their own.
+		var booked int64
 		for _, earlier := range book {
 			if earlier.Reference == p.Reference {
-				p.Fen -= earlier.Fen
+				booked += earlier.Fen
 			}
 		}
-		if p.Fen > 0 {
+		if p.Fen, err = listed-max(booked, settled), errors.Join(badList, badSum); p.Fen > 0 {
 			book = append(book, p)
 		}
 	}

@@ -22,6 +22,9 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 		end = say("不再计入", "no longer counts")
 	case e.Accepted:
 		end = say("确认为划款 %s 的退回", "is accepted as the return of transfer %s", e.Transfer)
+	case e.Transfer == "" && e.Account == "":
+		end = say("注意：无法识别（%s）。请导出带有对方账号的对账单",
+			"WARNING: it is unidentified (%s). Export the statement with the counterparty's account", e.Why)
 	case e.Transfer == "":
 		end = say("注意：无法识别（%s）", "WARNING: it is unidentified (%s)", e.Why)
 	}

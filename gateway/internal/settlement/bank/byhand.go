@@ -135,8 +135,10 @@ func adjustInstruction(
 		}
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
-		// A part that was paid again from a copy was listed only once, so only one payment can exceed the lists.
-		if forReturns || next.Copied && next.Amount > 0 && settled < t.Amount || settled <= findLargestPayment(t) {
+		// A part that was paid again from a copy was listed only once, so only one payment can exceed the lists. A
+		// confirmation by hand can stand for any number of payments.
+		if forReturns && settled == before.Net() || next.Copied && next.Amount > 0 && settled < t.Amount ||
+			settled <= findLargestPayment(t) {
 			paid = min(paid, max(findLargestPayment(t), settled-before.Net()))
 		}
 		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true
@@ -158,12 +160,13 @@ func findLargestPayment(t *ledger.OwnTransfer) money.Amount {
 func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
 	returned, settled := isReturned(t), t.SumSettled()
-	if one == nil && before.Net() < 0 {
-		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
-			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
-			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
+	if err := checkReturns(t); one == nil && err != nil {
+		return err
 	}
-	switch {
+	switch payment, back := findNamedReturn(t, one); {
+	case back != nil:
+		takeOutReturned(payment, back)
+		c.Entries, one = append(c.Entries, *payment, *back), nil
 	case one == nil && returned:
 		c.Entries = append(c.Entries, acceptReturns(t)...)
 	case one != nil || t.SumByHand() == 0: // otherwise only the confirmation goes, and what the bank has moved stays

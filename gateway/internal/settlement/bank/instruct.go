@@ -57,7 +57,7 @@ func (l *listing) leaveOut(why bilingual.Text) {
 }
 
 func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
-	if t.Incoming || l.IsInternal(t) || t.Paid.Stands() {
+	if issue, _ := t.FindIssue(); t.Incoming || l.IsInternal(t) || t.Paid.Stands() && issue != ledger.IssueReturned {
 		return nil
 	}
 	if why := l.explainOmission(t); why.EN != "" {

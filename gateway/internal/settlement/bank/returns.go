@@ -3,6 +3,7 @@ package bank
 // This file recognizes the money that a bank returns, and ties it to its payment.
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -142,15 +143,18 @@ func mayBeReturn(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
 }
 
 // assignReturn counts an unidentified return for a transfer. It reverses the transfer only if the return makes it
-// incomplete, and no earlier reversal has dealt with the payment.
+// incomplete, no earlier reversal has dealt with the payment, and it is clear which payment has come back.
 func (o *Office) assignReturn(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer, back *ledger.BankEntry) error {
 	var err error
 	if c.Entries, err = b.reviveReturned(t, back); err != nil {
 		return err
 	}
 	if !back.Accepted && (t.SumEntries().Net()-back.Amount < t.Amount || findPaymentWithFee(t, back) != nil) {
-		bindEntry(t, back)
-		return o.reverseTransfer(c, t, nil)
+		if bindEntry(t, back); findUnclearReturn(t) == nil {
+			return o.reverseTransfer(c, t, nil)
+		}
+		c.Entries, c.Transfers = append(c.Entries, *back), append(c.Transfers, t.Book)
+		return nil
 	}
 	back.Accepted = true
 	bindEntry(t, back)
@@ -161,19 +165,89 @@ func (o *Office) assignReturn(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer
 	return nil
 }
 
-// findPaymentWithFee returns the payment of which the bank has kept a fee in a return, or nil.
-func findPaymentWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) *ledger.BankEntry {
-	var found *ledger.BankEntry
+// listPaymentsWithFee lists the payments of which the bank may have kept a fee in a return. There are none if a payment
+// has the return's amount.
+func listPaymentsWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) []*ledger.BankEntry {
+	var found []*ledger.BankEntry
 	for i := range t.Entries {
 		switch e := &t.Entries[i]; {
 		case e.Void || e.Incoming != t.Incoming || !isReturnOf(e.Amount, back.Amount):
 		case e.Amount == back.Amount:
 			return nil
-		case found == nil:
+		default:
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// findPaymentWithFee returns a payment of which the bank may have kept a fee in a return, or nil. It prefers the last
+// one before the return.
+func findPaymentWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) *ledger.BankEntry {
+	fitting, passed := listPaymentsWithFee(t, back), false
+	found := cmp.Or(fitting...)
+	for i := range t.Entries {
+		e := &t.Entries[i]
+		passed = passed || e.ID == back.ID
+		if slices.Contains(fitting, e) && (e.Day < back.Day || e.Day == back.Day && !passed) {
 			found = e
 		}
 	}
 	return found
+}
+
+// findUnclearReturn returns the first new return that fits payments of different amounts, each less a fee, or nil.
+func findUnclearReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
+	for i := range t.Entries {
+		back := &t.Entries[i]
+		if back.Void || back.Incoming == t.Incoming || back.Accepted {
+			continue
+		}
+		fitting := listPaymentsWithFee(t, back)
+		if slices.ContainsFunc(fitting, func(e *ledger.BankEntry) bool { return e.Amount != fitting[0].Amount }) {
+			return back
+		}
+	}
+	return nil
+}
+
+// findNamedReturn returns a payment that operators have named and its return, if only they can tell the two apart from
+// other payments. Otherwise it returns nil twice.
+func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.BankEntry, *ledger.BankEntry) {
+	if back := findUnclearReturn(t); back != nil && named != nil {
+		for _, payment := range listPaymentsWithFee(t, back) {
+			if payment.ID == named.ID {
+				return payment, back
+			}
+		}
+	}
+	return nil, nil
+}
+
+// checkReturns returns an error if a transfer's returns cannot be tied to its payments.
+func checkReturns(t *ledger.OwnTransfer) error {
+	if t.SumEntries().Net() < 0 {
+		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
+			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
+			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
+	}
+	back := findUnclearReturn(t)
+	if back == nil {
+		return nil
+	}
+	var choices []string
+	for _, e := range listPaymentsWithFee(t, back) {
+		choices = append(choices, e.ID+" ("+e.Amount.String()+")")
+	}
+	return refuse("The return of %s fits several payments, each less a fee: %s. Ask the bank which one it has returned, "+
+		"and reverse that entry's ID.",
+		"退回的 %s 元与多笔付款扣除手续费后的金额相符：%s。请向银行核实退回的是哪一笔，再按该笔流水的编号冲正。",
+		back.Amount, strings.Join(choices, ", "))
+}
+
+// takeOutReturned makes a payment and its return less a fee void, because the payee has nothing of that payment.
+func takeOutReturned(payment, back *ledger.BankEntry) {
+	payment.Void, payment.Why, back.Void, back.Why = true, WhyReturned, true, WhyReturned
 }
 
 // isReturned reports whether a new return leaves a transfer incomplete, or lacks a fee.
@@ -185,7 +259,7 @@ func isReturned(t *ledger.OwnTransfer) bool {
 }
 
 // acceptReturns accepts a transfer's new returns, and lists the changed entries. A return less a fee is taken out with
-// its payment instead, because the payee has nothing of that payment.
+// its payment instead.
 func acceptReturns(t *ledger.OwnTransfer) []ledger.BankEntry {
 	var changed []ledger.BankEntry
 	for i := range t.Entries {
@@ -194,7 +268,7 @@ func acceptReturns(t *ledger.OwnTransfer) []ledger.BankEntry {
 			continue
 		}
 		if payment := findPaymentWithFee(t, back); payment != nil {
-			payment.Void, payment.Why, back.Void, back.Why = true, WhyReturned, true, WhyReturned
+			takeOutReturned(payment, back)
 			changed = append(changed, *payment)
 		} else {
 			back.Accepted = true

@@ -55,8 +55,8 @@ var errorWords = map[Error][2]string{
 	},
 	ErrReference: {"Give a reference of 1 to 64 printable bytes.", "请填写流水号或文号：1 至 64 字节的可见字符。"},
 	ErrMarked: {
-		"This region has already confirmed the transfer. See gateway clearing show.",
-		"本统筹区已确认过，请查看 gateway clearing show。",
+		"This region has already confirmed the transfer. To correct that, first run gateway clearing reverse.",
+		"本统筹区已确认过该划款。如需更正，请先执行 gateway clearing reverse。",
 	},
 	ErrAgent: {
 		"The transfers of the region's province go through an agent that cannot take part. Try again when that agent is " +

@@ -106,8 +106,8 @@ function drawDownload() {
       "p.muted",
       {},
       t(
-        "按清单付款，并将参考码填入银行附言。再次下载得到的是副本。",
-        "Pay the list, and put each reference in the bank's remark field. A second download is a copy.",
+        "按清单付款，并将参考码填入银行附言。可能已付的款项只会出现在副本中。",
+        "Pay the list, and put each reference in the bank's remark field. Rows that may be paid come as a copy.",
       ),
     ),
     drawGuarded(
