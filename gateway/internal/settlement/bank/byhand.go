@@ -111,7 +111,7 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 				"the ID of a bank entry (b-…), as gateway clearing show lists them.",
 				"%q 没有可冲正的内容。请按 gateway clearing show 所列，填写已确认或已匹配划款的参考码，或银行流水编号（b-…）。", id)
 		}
-		return c, o.reverseTransfer(c, t, one)
+		return c, o.reverseTransfer(b, c, t, one)
 	})
 }
 
@@ -157,10 +157,10 @@ func findLargestPayment(t *ledger.OwnTransfer) money.Amount {
 }
 
 // reverseTransfer takes out one entry of a transfer, or with nil reverses all of it.
-func (o *Office) reverseTransfer(c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
+func (o *Office) reverseTransfer(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer, one *ledger.BankEntry) error {
 	before, serial := t.SumEntries(), cmp.Or(t.Mark(t.Incoming), &ledger.BankMark{Serial: "-"}).Serial
 	returned, settled := isReturned(t), t.SumSettled()
-	if err := checkReturns(t); one == nil && err != nil {
+	if err := b.checkReturns(t); one == nil && err != nil {
 		return err
 	}
 	switch payment, back := findNamedReturn(t, one); {

@@ -150,8 +150,8 @@ func (o *Office) assignReturn(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer
 		return err
 	}
 	if !back.Accepted && (t.SumEntries().Net()-back.Amount < t.Amount || findPaymentWithFee(t, back) != nil) {
-		if bindEntry(t, back); findUnclearReturn(t) == nil {
-			return o.reverseTransfer(c, t, nil)
+		if bindEntry(t, back); findUnclearReturn(t) == nil && b.findRivalPayment(t) == nil {
+			return o.reverseTransfer(b, c, t, nil)
 		}
 		c.Entries, c.Transfers = append(c.Entries, *back), append(c.Transfers, t.Book)
 		return nil
@@ -200,7 +200,7 @@ func findPaymentWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) *ledger.B
 func findUnclearReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
 	for i := range t.Entries {
 		back := &t.Entries[i]
-		if back.Void || back.Incoming == t.Incoming || back.Accepted {
+		if !isNewReturn(t, back) {
 			continue
 		}
 		fitting := listPaymentsWithFee(t, back)
@@ -211,25 +211,60 @@ func findUnclearReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
 	return nil
 }
 
-// findNamedReturn returns a payment that operators have named and its return, if only they can tell the two apart from
-// other payments. Otherwise it returns nil twice.
+// findNamedReturn returns a payment that operators have named and its return less a fee, or nil twice. That is a new
+// return that fits no other payment, or else one that only operators can tie to a payment.
 func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.BankEntry, *ledger.BankEntry) {
-	if back := findUnclearReturn(t); back != nil && named != nil {
-		for _, payment := range listPaymentsWithFee(t, back) {
-			if payment.ID == named.ID {
-				return payment, back
-			}
+	var payment, unclear *ledger.BankEntry
+	for i := range t.Entries {
+		back := &t.Entries[i]
+		if named == nil || !isNewReturn(t, back) {
+			continue
+		}
+		fitting := listPaymentsWithFee(t, back)
+		switch at := slices.IndexFunc(fitting, func(e *ledger.BankEntry) bool { return e.ID == named.ID }); {
+		case at < 0:
+		case len(fitting) == 1:
+			return fitting[at], back
+		case unclear == nil && slices.ContainsFunc(fitting, func(e *ledger.BankEntry) bool {
+			return e.Amount != named.Amount
+		}):
+			payment, unclear = fitting[at], back
 		}
 	}
-	return nil, nil
+	return payment, unclear
+}
+
+// findRivalPayment returns an unidentified payment that a new return fits as well as one of the transfer's own payments
+// of another amount less a fee, or nil.
+func (b *Book) findRivalPayment(t *ledger.OwnTransfer) *ledger.BankEntry {
+	at := slices.IndexFunc(b.loose, func(rival ledger.BankEntry) bool {
+		return rival.Incoming == t.Incoming && slices.ContainsFunc(t.Entries, func(back ledger.BankEntry) bool {
+			own := findPaymentWithFee(t, &back)
+			return isNewReturn(t, &back) && own != nil && own.Amount != rival.Amount && isReturnOf(rival.Amount, back.Amount)
+		})
+	})
+	if at < 0 {
+		return nil
+	}
+	return &b.loose[at]
+}
+
+func isNewReturn(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
+	return !e.Void && e.Incoming != t.Incoming && !e.Accepted
 }
 
 // checkReturns returns an error if a transfer's returns cannot be tied to its payments.
-func checkReturns(t *ledger.OwnTransfer) error {
+func (b *Book) checkReturns(t *ledger.OwnTransfer) error {
 	if t.SumEntries().Net() < 0 {
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
 			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
+	}
+	if rival := b.findRivalPayment(t); rival != nil {
+		return refuse("The return also fits the unidentified payment %s. First assign that entry with gateway clearing "+
+			"confirm, or take it out with gateway clearing reverse.",
+			"退回金额与无法识别的付款 %s 也相符。请先用 gateway clearing confirm 认领该流水，或用 gateway clearing reverse 剔除。",
+			rival.ID)
 	}
 	back := findUnclearReturn(t)
 	if back == nil {
@@ -254,7 +289,7 @@ func takeOutReturned(payment, back *ledger.BankEntry) {
 func isReturned(t *ledger.OwnTransfer) bool {
 	s := t.SumEntries()
 	return s.Returned > s.Reversed && s.Net() < t.Amount || slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
-		return !e.Void && e.Incoming != t.Incoming && !e.Accepted && findPaymentWithFee(t, &e) != nil
+		return isNewReturn(t, &e) && findPaymentWithFee(t, &e) != nil
 	})
 }
 
@@ -264,7 +299,7 @@ func acceptReturns(t *ledger.OwnTransfer) []ledger.BankEntry {
 	var changed []ledger.BankEntry
 	for i := range t.Entries {
 		back := &t.Entries[i]
-		if back.Void || back.Incoming == t.Incoming || back.Accepted {
+		if !isNewReturn(t, back) {
 			continue
 		}
 		if payment := findPaymentWithFee(t, back); payment != nil {

@@ -34,7 +34,7 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 			"请执行 gateway clearing instruct --out FILE，并按清单付款。",
 		},
 		{
-			has(isReturned),
+			has(isReturned) && !slices.ContainsFunc(s.Unidentified, func(e admin.BankEntry) bool { return !e.Incoming }),
 			"The bank has returned a transfer. Run gateway clearing reverse with its reference, so that it can be paid again.",
 			"有划款被银行退回。请用其参考码执行 gateway clearing reverse，以便重新支付。",
 		},
@@ -45,10 +45,11 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 		},
 		{
 			has(mayNeedCopy),
-			"A payment was returned or reversed. If the bank has no other payment or order for that transfer, run gateway " +
-				"clearing instruct --out FILE, and pay the copy. Then run gateway clearing match FILE.",
-			"有付款被退回或冲正。如银行没有该划款的其他付款或待执行的指令，请执行 gateway clearing instruct --out FILE，" +
-				"按副本付款，然后执行 gateway clearing match FILE。",
+			"A payment was returned or reversed. Run gateway clearing instruct --out FILE, and ask the bank about each row. " +
+				"Then pay the copy, but only the rows of which nothing has arrived or is in a pending order. Afterward, run " +
+				"gateway clearing match FILE.",
+			"有付款被退回或冲正。请执行 gateway clearing instruct --out FILE，并向银行逐行核实。副本中只支付完全未到账、" +
+				"也没有待执行指令的行，然后执行 gateway clearing match FILE。",
 		},
 		{
 			has(lacksEntry), "When the bank has moved the money, run gateway clearing match FILE with its statement.",
@@ -94,7 +95,7 @@ func mayNeedCopy(x admin.ClearingTransfer) bool {
 
 // needsInquiry leaves out a transfer of which an agent has paid the part that it could.
 func needsInquiry(x admin.ClearingTransfer) bool {
-	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled != x.InstructedAmount)
+	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled != x.InstructedAmount && !mayNeedCopy(x))
 }
 
 // lacksEntry reports whether this region has yet to match its side of a transfer with another region.
