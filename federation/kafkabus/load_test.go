@@ -64,6 +64,9 @@ func runMetered(t *testing.T, inboxes int, test func(t *testing.T, m *meteredBro
 			if asked == nil {
 				t.Error("the bus asked for all topics")
 			}
+			if r.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations && len(asked) > 50 {
+				t.Errorf("one request makes the broker compute the rights on %d topics", len(asked))
+			}
 			m.lookups.Add(1)
 			m.lookedUp.Add(int64(len(asked)))
 			return nil, nil, false //nolint:nilnil // the broker handles the request
@@ -232,10 +235,19 @@ func TestWatch(t *testing.T) {
 			}
 			time.Sleep(2 * time.Second)
 		}
+		const fullCheck = 9 // requests
 		for range 25 {
 			want(kafkabus.TroubleTopic, 1)
 		}
-		m.wantAtMost(t, 1, 25, 600)
+		m.wantAtMost(t, 1, fullCheck+24, 600)
+		time.Sleep(5 * time.Minute)
+		want(kafkabus.TroubleTopic, 1)
+		m.wantAtMost(t, 1, 1, 7)
+		time.Sleep(5 * time.Minute)
+		want(kafkabus.TroubleTopic, 1)
+		if asked := m.lookups.Load(); asked != fullCheck {
+			t.Errorf("the periodic check of all topics has made %d requests", asked)
+		}
 		if err := m.CreateTopic(missing.Topic(), 1, nil); err != nil {
 			t.Fatal(err)
 		}

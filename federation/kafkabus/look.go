@@ -40,11 +40,7 @@ func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane, settings
 		return nil, err
 	}
 	defer cancel()
-	topics := make([]string, len(lanes))
-	for i, l := range lanes {
-		topics[i] = l.Topic()
-	}
-	layout, err := b.layout.fetch(inner, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
+	layout, err := b.fetchRights(inner, lanes)
 	if err == nil {
 		troubles := b.findTroubles(inner, layout, lanes)
 		if settings {
@@ -62,6 +58,30 @@ func (b *Bus) checkTopics(ctx context.Context, lanes []federation.Lane, settings
 		return Troubles{trouble}, nil
 	}
 	return Troubles{{Kind: TroubleBroker, Names: b.o.Brokers, Cause: err}}, nil
+}
+
+// rightsBatch limits the topics whose allowed operations one request asks for. For each operation on each inbox, a
+// broker reads every member's ACL, and it continues with a request that has timed out.
+const rightsBatch = 50
+
+// fetchRights returns the metadata of the lanes' topics, with the operations that are allowed on them.
+func (b *Bus) fetchRights(ctx context.Context, lanes []federation.Lane) (*metadata.Response, error) {
+	var earlier []metadata.ResponseTopic
+	for {
+		batch := lanes[:min(len(lanes), rightsBatch)]
+		request := &metadata.Request{IncludeTopicAuthorizedOperations: true}
+		for _, l := range batch {
+			request.TopicNames = append(request.TopicNames, l.Topic())
+		}
+		layout, err := b.layout.fetch(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		layout.Topics = append(earlier, layout.Topics...)
+		if lanes, earlier = lanes[len(batch):], layout.Topics; len(lanes) == 0 {
+			return layout, nil
+		}
+	}
 }
 
 // findTroubles finds what is missing in a layout: topics, and rights on them.

@@ -26,12 +26,14 @@ func RoutesOf(d *federation.Directory, self federation.Region, pairTopics []stri
 const (
 	// sampleSize is the number of topics that every check of a Watch covers, not counting those with a problem.
 	sampleSize = 6
-	// fullCheckEvery is how often a Watch checks all topics while its sample does not change.
+	// While its sample does not change, a Watch checks all topics once in fullCheckEvery, or in pausePerTopic for each
+	// topic if that is longer. The brokers' work for one topic grows with the members, and so does the number of nodes.
 	fullCheckEvery = time.Minute
+	pausePerTopic  = 1500 * time.Millisecond
 )
 
 // Watch repeats Look for one list of lanes. Each call checks a sample: the first lanes, and some that had a problem.
-// All lanes are checked when the sample's result changes, and once a minute. A Watch is not safe for concurrent use.
+// All lanes are checked when the sample's result changes, and periodically. A Watch is not safe for concurrent use.
 type Watch struct {
 	look  func(context.Context, []federation.Lane) (Troubles, error)
 	lanes []federation.Lane
@@ -51,7 +53,7 @@ func (w *Watch) Look(ctx context.Context) (Troubles, error) {
 	if len(w.lanes) <= sampleSize {
 		return w.look(ctx, w.lanes)
 	}
-	if time.Since(w.checked) < fullCheckEvery {
+	if time.Since(w.checked) < max(fullCheckEvery, time.Duration(len(w.lanes))*pausePerTopic) {
 		found, err := w.look(ctx, w.sample)
 		if err != nil {
 			return nil, err

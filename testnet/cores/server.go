@@ -31,7 +31,8 @@ func serverCommand() ([]string, error) {
 			return nil, fmt.Errorf("cores: %w", err)
 		}
 		if _, err = os.Stat(path); err == nil {
-			return []string{"java", path}, nil
+			// Java compiles the source at each start. Its optimizing compiler would cost more than it gains in that time.
+			return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", path}, nil
 		}
 	}
 	return nil, fmt.Errorf("cores: %s was not found: start the testnet in the root of the repository", serverSource)
