@@ -101,7 +101,16 @@ var (
 
 func withCore(t *testing.T, claims adapters.Capabilities, nodes int, act func(t *testing.T, c *coreRegion)) {
 	t.Helper()
+	withCoreAfter(t, 0, claims, nodes, act)
+}
+
+// withCoreAfter starts the region later than 08:00 Beijing time. Hours of virtual time are cheap only before that.
+func withCoreAfter(
+	t *testing.T, delay time.Duration, claims adapters.Capabilities, nodes int, act func(t *testing.T, c *coreRegion),
+) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(delay)
 		c := new(coreRegion)
 		clock := func() time.Time { return time.Now().Add(time.Duration(c.coreAhead.Load())) }
 		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 7, Clock: clock, Claims: claims})

@@ -35,8 +35,15 @@ type limitRegion struct {
 
 func withCoveredLimit(t *testing.T, claims adapters.Capabilities, nodes int, act func(w *limitRegion)) {
 	t.Helper()
+	withCoveredLimitAfter(t, 0, claims, nodes, act)
+}
+
+func withCoveredLimitAfter(
+	t *testing.T, delay time.Duration, claims adapters.Capabilities, nodes int, act func(w *limitRegion),
+) {
+	t.Helper()
 	t.Parallel()
-	withCore(t, claims, nodes, func(t *testing.T, c *coreRegion) {
+	withCoreAfter(t, delay, claims, nodes, func(t *testing.T, c *coreRegion) {
 		c.kin = regiontest.NewResident(string(fuzhou), "陈小弟", 3)
 		c.sim.AddPerson(corePersonOf(c.kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
 		_, err := c.fz.MakeGrant(t.Context(), c.payer, c.kin, withLimit("5000.01"))
