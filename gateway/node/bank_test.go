@@ -116,6 +116,9 @@ func TestBankCommands(t *testing.T) {
 		os.WriteFile(path("bank.yaml"), []byte("command: clearing match\nvalues: {借贷标志: {甲类: debit}}\n"), 0o600))
 	bj.want("needs your decisions", "clearing match", path("bank.csv"))
 	match := []string{path("bank.csv"), "--mapping", path("bank.yaml")}
+	f.require(os.WriteFile(path("damaged.csv"),
+		bytes.Replace(makeBankStatement("甲类", reference), []byte("7.00"), []byte("7.O0"), 1), 0o600))
+	bj.want("export it from the bank again", "clearing match", path("damaged.csv"), "--mapping", path("bank.yaml"))
 	bj.want("(?s)Done: match.*1 are new.*counts for transfer "+reference, "clearing match", match...)
 	bj.want("Row 2: the entry =B1 was matched before", "clearing match", match...)
 	bj.want("(?s)bank entries.*=B1.*balances.*Wait for the payee", "clearing show")
