@@ -19,6 +19,9 @@ import (
 // bankOpened is the first day of every statement.
 const bankOpened = "2020-01-01"
 
+// serialPrefix begins the serial number of every entry.
+const serialPrefix = "TN"
+
 // bankPayment is a payment that the bank has made. A month adds a few, and topology.AheadMax limits the months.
 type bankPayment struct {
 	Day       string `json:"day"`
@@ -45,6 +48,20 @@ func parseFen(yuan string) (int64, error) {
 	return strconv.ParseInt(strings.Replace(yuan, ".", "", 1), 10, 64)
 }
 
+// sumLeftToBank returns a transfer's listed amount, less what the user's own statements and confirmations have settled.
+func sumLeftToBank(t *admin.ClearingTransfer) (int64, error) {
+	listed, err := parseFen(t.InstructedAmount)
+	elsewhere, failed := parseFen(t.Settled)
+	err = errors.Join(err, failed)
+	for _, e := range t.Entries {
+		if strings.HasPrefix(e.Serial, serialPrefix) && !e.Void {
+			paid, unread := parseFen(e.Amount)
+			elsewhere, err = elsewhere-paid, errors.Join(err, unread)
+		}
+	}
+	return listed - max(elsewhere, 0), err
+}
+
 // executeLists pays the part of each outgoing transfer that has been on a payment list and is not paid yet.
 func (f *Federation) executeLists(transfers []admin.ClearingTransfer) error {
 	book, err := f.readBankBook()
@@ -54,15 +71,13 @@ func (f *Federation) executeLists(transfers []admin.ClearingTransfer) error {
 			continue
 		}
 		p := bankPayment{Day: f.Clock().Today(), From: t.From, To: t.Peer, Reference: t.Reference}
-		listed, badList := parseFen(t.InstructedAmount)
-		settled, badSum := parseFen(t.Settled) // The user may have matched a statement of their own.
-		var booked int64
+		p.Fen, err = sumLeftToBank(&t)
 		for _, earlier := range book {
 			if earlier.Reference == p.Reference {
-				booked += earlier.Fen
+				p.Fen -= earlier.Fen
 			}
 		}
-		if p.Fen, err = listed-max(booked, settled), errors.Join(badList, badSum); p.Fen > 0 {
+		if p.Fen > 0 {
 			book = append(book, p)
 		}
 	}
@@ -92,7 +107,8 @@ func (f *Federation) writeBankStatements() error {
 			default:
 				continue
 			}
-			text = fmt.Appendf(text, "%s,TN%06d,%s,%s,%s\n", p.Day, i+1, amount, topology.BankAccount(other).Number, p.Reference)
+			text = fmt.Appendf(text, "%s,%s%06d,%s,%s,%s\n",
+				p.Day, serialPrefix, i+1, amount, topology.BankAccount(other).Number, p.Reference)
 		}
 		if err == nil {
 			err = topology.WriteFile(topology.Layout{Dir: f.o.Dir}.BankStatement(r.Code), text)

@@ -126,6 +126,7 @@ func TestBothReturnedPartsAreNamed(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{"21", "12"} {
 		t.Run(order, func(t *testing.T) {
+			t.Parallel()
 			withCenter(t, five, func(w *country) {
 				reference := w.listTwoParts(500_00)
 				w.must(w.match(beijing, beijing, entry("2", chengdu, -190_00, reference),
