@@ -35,6 +35,7 @@ type limitRegion struct {
 
 func withCoveredLimit(t *testing.T, claims adapters.Capabilities, nodes int, act func(w *limitRegion)) {
 	t.Helper()
+	t.Parallel()
 	withCoveredLimitAfter(t, 0, claims, nodes, act)
 }
 
@@ -42,7 +43,6 @@ func withCoveredLimitAfter(
 	t *testing.T, delay time.Duration, claims adapters.Capabilities, nodes int, act func(w *limitRegion),
 ) {
 	t.Helper()
-	t.Parallel()
 	withCoreAfter(t, delay, claims, nodes, func(t *testing.T, c *coreRegion) {
 		c.kin = regiontest.NewResident(string(fuzhou), "陈小弟", 3)
 		c.sim.AddPerson(corePersonOf(c.kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})

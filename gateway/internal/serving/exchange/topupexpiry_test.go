@@ -13,6 +13,7 @@ import (
 
 // TestRequestedTopUpExpires: the end of the grant's validity fails a top-up that still waits.
 func TestRequestedTopUpExpires(t *testing.T) {
+	t.Parallel()
 	withCoveredLimitAfter(t, 15*time.Hour+50*time.Minute, both, 1, func(w *limitRegion) {
 		_, _, err := w.fz.Service.PatchGrant(w.t.Context(), regiontest.RequestKey("until"), w.grant,
 			client.GrantPatch{ValidUntil: client.Set(date.Of(time.Now()).String())})
