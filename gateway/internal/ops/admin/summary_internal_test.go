@@ -44,7 +44,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		return &ledger.JudgeRound{Round: round, Verdict: ledger.RoundVerdict{Why: why}}
 	}
 	book := func(kind string) *ledger.BookBank {
-		return &ledger.BookBank{Kind: kind, Entries: []ledger.BankEntry{{ID: "b-1", Amount: 900, Why: "no_reference"}}}
+		return &ledger.BookBank{Kind: kind, Entries: []ledger.BankEntry{{ID: "b-1", Amount: 900, Why: "wrong_account"}}}
 	}
 	return map[string]sampleAct{
 		"operators":                {&access.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
@@ -70,7 +70,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"pauses/{region}/reopen":   {&ledger.Reopen{Region: "110000"}, "reopen all payments of this region"},
 		"retention/delete":         {&ledger.OrderDeletion{Through: ledger.ArchiveMarks{Payments: 7}}, "archives: 1 to 7"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
-		"clearing/match":           {book(ledger.BookMatch), "WARNING: it is unidentified (no_reference). Export"},
+		"clearing/match":           {book(ledger.BookMatch), "WARNING: it is unidentified (wrong_account). Export"},
 		"clearing/reverse":         {book(ledger.BookReverse), "reverse a match (count 1, sum ¥9.00)"},
 		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
 		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},

@@ -18,11 +18,13 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 		direction = say("收入", "received")
 	}
 	switch {
+	case e.Void && e.Why == bank.WhyReturned:
+		end = say("作为被退回的付款或其退回而剔除，不能再次计入", "is taken out as a returned payment or its return, and can never count again")
 	case e.Void:
 		end = say("不再计入", "no longer counts")
 	case e.Accepted:
 		end = say("确认为划款 %s 的退回", "is accepted as the return of transfer %s", e.Transfer)
-	case e.Transfer == "" && e.Account == "":
+	case e.Why == bank.WhyAccount && e.Account == "":
 		end = say("注意：无法识别（%s）。请导出带有对方账号的对账单",
 			"WARNING: it is unidentified (%s). Export the statement with the counterparty's account", e.Why)
 	case e.Transfer == "":

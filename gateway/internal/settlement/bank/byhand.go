@@ -35,10 +35,30 @@ func (o *Office) PlanConfirmation(
 			bindEntry(t, loose)
 			c.Entries = append(c.Entries, *loose)
 		}
-		if c.Transfers = append(c.Transfers, t.Book); loose != nil && t.SumEntries().Net() < t.Amount {
+		if c.Transfers = append(c.Transfers, t.Book); loose != nil &&
+			(t.SumEntries().Net() < t.Amount || t.Mark(t.Incoming).Stands()) {
 			return c, nil
 		}
 		return c, o.addMark(c, t, serial, false)
+	})
+}
+
+// HasUnidentified reports whether an unidentified entry has a serial.
+func (b *Book) HasUnidentified(serial string) bool {
+	return slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool { return e.Serial == serial })
+}
+
+// isCounted reports whether a transfer has the same row of a statement under another ID. That happens if only one of
+// two exports has the row's account or its remark.
+func (b *Book) isCounted(e *ledger.BankEntry) bool {
+	isSame := func(o ledger.BankEntry) bool {
+		return o.ID != e.ID && (!o.Void || o.Why == WhyReturned) && o.Day == e.Day && o.Serial == e.Serial &&
+			o.Incoming == e.Incoming && o.Amount == e.Amount && (o.Remark == "" || e.Remark == "") &&
+			(o.Account == "" || e.Account == "" || o.Account == e.Account || isAccount(o.Account, e.Account) ||
+				isAccount(e.Account, o.Account))
+	}
+	return slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool {
+		return slices.ContainsFunc(t.Entries, isSame)
 	})
 }
 
@@ -49,7 +69,8 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 	err := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		switch {
 		case e.Serial != serial:
-		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount <= t.Amount-t.SumEntries().Net():
+		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount <= t.Amount-t.SumEntries().Net() &&
+			!b.isCounted(e):
 			if loose == nil || e.Amount > loose.Amount { // the rows of a batch share a serial
 				loose = e
 			}
@@ -97,7 +118,9 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 		}
 		switch {
 		case t != nil && one == nil && b.findLooseReturn(t) != nil:
-			return c, o.assignReturn(b, c, t, b.findLooseReturn(t))
+			err = o.assignReturn(b, c, t, b.findLooseReturn(t))
+			c.Entries = keepLastChanges(c.Entries)
+			return c, err
 		case t != nil && one == nil && b.isOnlyInDoubt(t):
 			c.Checks = append(c.Checks, b.makeCheck(t, b.listDoubts(t)))
 			return c, nil
@@ -113,6 +136,17 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 		}
 		return c, o.reverseTransfer(b, c, t, one)
 	})
+}
+
+// keepLastChanges leaves out the earlier states of an entry that one command changes twice.
+func keepLastChanges(entries []ledger.BankEntry) []ledger.BankEntry {
+	var kept []ledger.BankEntry
+	for i, e := range entries {
+		if !slices.ContainsFunc(entries[i+1:], func(later ledger.BankEntry) bool { return later.ID == e.ID }) {
+			kept = append(kept, e)
+		}
+	}
+	return kept
 }
 
 func (b *Book) isOnlyInDoubt(t *ledger.OwnTransfer) bool {

@@ -113,9 +113,10 @@ func (b *Book) findLooseReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
 	s := t.SumEntries()
 	at := slices.IndexFunc(b.loose, func(e ledger.BankEntry) bool {
 		return e.Incoming && mayBeReturn(t, &e) &&
-			!ledger.IsReference(e.Remark) && !slices.ContainsFunc(b.in.Directory.Members(), func(m federation.Member) bool {
-			return m.Code != t.Peer && isAccount(e.Account, m.BankAccount().Number)
-		})
+			!b.isCounted(&e) && !ledger.IsReference(e.Remark) &&
+			!slices.ContainsFunc(b.in.Directory.Members(), func(m federation.Member) bool {
+				return m.Code != t.Peer && isAccount(e.Account, m.BankAccount().Number)
+			})
 	})
 	if at < 0 || t.Incoming || s.Returned > s.Reversed && s.Net() < t.Amount {
 		return nil
@@ -150,7 +151,7 @@ func (o *Office) assignReturn(b *Book, c *ledger.BookBank, t *ledger.OwnTransfer
 		return err
 	}
 	if !back.Accepted && (t.SumEntries().Net()-back.Amount < t.Amount || findPaymentWithFee(t, back) != nil) {
-		if bindEntry(t, back); findUnclearReturn(t) == nil && b.findRivalPayment(t) == nil {
+		if bindEntry(t, back); b.checkClearReturns(t) == nil {
 			return o.reverseTransfer(b, c, t, nil)
 		}
 		c.Entries, c.Transfers = append(c.Entries, *back), append(c.Transfers, t.Book)
@@ -196,88 +197,8 @@ func findPaymentWithFee(t *ledger.OwnTransfer, back *ledger.BankEntry) *ledger.B
 	return found
 }
 
-// findUnclearReturn returns the first new return that fits payments of different amounts, each less a fee, or nil.
-func findUnclearReturn(t *ledger.OwnTransfer) *ledger.BankEntry {
-	for i := range t.Entries {
-		back := &t.Entries[i]
-		if !isNewReturn(t, back) {
-			continue
-		}
-		fitting := listPaymentsWithFee(t, back)
-		if slices.ContainsFunc(fitting, func(e *ledger.BankEntry) bool { return e.Amount != fitting[0].Amount }) {
-			return back
-		}
-	}
-	return nil
-}
-
-// findNamedReturn returns a payment that operators have named and its return less a fee, or nil twice. That is a new
-// return that fits no other payment, or else one that only operators can tie to a payment.
-func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.BankEntry, *ledger.BankEntry) {
-	var payment, unclear *ledger.BankEntry
-	for i := range t.Entries {
-		back := &t.Entries[i]
-		if named == nil || !isNewReturn(t, back) {
-			continue
-		}
-		fitting := listPaymentsWithFee(t, back)
-		switch at := slices.IndexFunc(fitting, func(e *ledger.BankEntry) bool { return e.ID == named.ID }); {
-		case at < 0:
-		case len(fitting) == 1:
-			return fitting[at], back
-		case unclear == nil && slices.ContainsFunc(fitting, func(e *ledger.BankEntry) bool {
-			return e.Amount != named.Amount
-		}):
-			payment, unclear = fitting[at], back
-		}
-	}
-	return payment, unclear
-}
-
-// findRivalPayment returns an unidentified payment that a new return fits as well as one of the transfer's own payments
-// of another amount less a fee, or nil.
-func (b *Book) findRivalPayment(t *ledger.OwnTransfer) *ledger.BankEntry {
-	at := slices.IndexFunc(b.loose, func(rival ledger.BankEntry) bool {
-		return rival.Incoming == t.Incoming && slices.ContainsFunc(t.Entries, func(back ledger.BankEntry) bool {
-			own := findPaymentWithFee(t, &back)
-			return isNewReturn(t, &back) && own != nil && own.Amount != rival.Amount && isReturnOf(rival.Amount, back.Amount)
-		})
-	})
-	if at < 0 {
-		return nil
-	}
-	return &b.loose[at]
-}
-
 func isNewReturn(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
 	return !e.Void && e.Incoming != t.Incoming && !e.Accepted
-}
-
-// checkReturns returns an error if a transfer's returns cannot be tied to its payments.
-func (b *Book) checkReturns(t *ledger.OwnTransfer) error {
-	if t.SumEntries().Net() < 0 {
-		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
-			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
-			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
-	}
-	if rival := b.findRivalPayment(t); rival != nil {
-		return refuse("The return also fits the unidentified payment %s. First assign that entry with gateway clearing "+
-			"confirm, or take it out with gateway clearing reverse.",
-			"退回金额与无法识别的付款 %s 也相符。请先用 gateway clearing confirm 认领该流水，或用 gateway clearing reverse 剔除。",
-			rival.ID)
-	}
-	back := findUnclearReturn(t)
-	if back == nil {
-		return nil
-	}
-	var choices []string
-	for _, e := range listPaymentsWithFee(t, back) {
-		choices = append(choices, e.ID+" ("+e.Amount.String()+")")
-	}
-	return refuse("The return of %s fits several payments, each less a fee: %s. Ask the bank which one it has returned, "+
-		"and reverse that entry's ID.",
-		"退回的 %s 元与多笔付款扣除手续费后的金额相符：%s。请向银行核实退回的是哪一笔，再按该笔流水的编号冲正。",
-		back.Amount, strings.Join(choices, ", "))
 }
 
 // takeOutReturned makes a payment and its return less a fee void, because the payee has nothing of that payment.

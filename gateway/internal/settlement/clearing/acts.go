@@ -27,6 +27,9 @@ func (c *Clearer) PlanConfirmation(
 		})
 		found := slices.DeleteFunc(slices.Clone(named), func(t *ledger.OwnTransfer) bool { return t.Amount != amount })
 		at := slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return !t.Mark(t.Incoming).Stands() })
+		if at < 0 && b.HasUnidentified(reference) { // The entry takes the place of a confirmation by hand.
+			at = slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return t.SumByHand() > 0 })
+		}
 		switch {
 		case len(named) == 0:
 			return nil, ErrTransfer

@@ -3,14 +3,11 @@ package clearing_test
 // This file tests returns of which the bank has kept a fee, and returns of transfers that were paid in parts.
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/clearing"
 )
 
@@ -155,9 +152,7 @@ func TestReturnedPartIsUnidentified(t *testing.T) {
 		if _, err := w.regions[beijing].Bank().PlanReversal(w.t.Context(), reference); err == nil {
 			w.t.Error("the reversal takes out the part that has arrived")
 		}
-		c, err := w.regions[beijing].Bank().PlanConfirmation(w.t.Context(), findTransferWith(reference), "2")
-		w.must(err)
-		w.put(beijing, c)
+		w.must(w.assignSerial(beijing, chengdu, "2"))
 		w.reverse(beijing, w.findEntry(w.findTransfer(beijing, chengdu), "2").ID)
 		w.wantList(beijing, "190.00 copy")
 	})
@@ -204,12 +199,4 @@ func TestNamedPartLeadsToTheCopy(t *testing.T) {
 			w.t.Errorf("the next step does not lead to the copy: %s", step)
 		}
 	})
-}
-
-func findTransferWith(reference string) func(*bank.Book) (*ledger.OwnTransfer, error) {
-	return func(b *bank.Book) (*ledger.OwnTransfer, error) {
-		return b.Transfers[slices.IndexFunc(b.Transfers, func(t *ledger.OwnTransfer) bool {
-			return t.Reference == reference
-		})], nil
-	}
 }
