@@ -48,17 +48,10 @@ func (b *Book) HasUnidentified(serial string) bool {
 	return slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool { return e.Serial == serial })
 }
 
-// isCounted reports whether a transfer has the same row of a statement under another ID. That happens if only one of
-// two exports has the row's account or its remark.
-func (b *Book) isCounted(e *ledger.BankEntry) bool {
-	isSame := func(o ledger.BankEntry) bool {
-		return o.ID != e.ID && (!o.Void || o.Why == WhyReturned) && o.Day == e.Day && o.Serial == e.Serial &&
-			o.Incoming == e.Incoming && o.Amount == e.Amount && (o.Remark == "" || e.Remark == "") &&
-			(o.Account == "" || e.Account == "" || o.Account == e.Account || isAccount(o.Account, e.Account) ||
-				isAccount(e.Account, o.Account))
-	}
-	return slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool {
-		return slices.ContainsFunc(t.Entries, isSame)
+// hasRoomFor reports whether a transfer lacks an entry's amount, or has a new return that may belong to it.
+func hasRoomFor(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
+	return e.Amount <= t.Amount-t.SumEntries().Net() || slices.ContainsFunc(t.Entries, func(back ledger.BankEntry) bool {
+		return isNewReturn(t, &back) && isRival(t, e.Amount, &back)
 	})
 }
 
@@ -69,8 +62,7 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 	err := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		switch {
 		case e.Serial != serial:
-		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && e.Amount <= t.Amount-t.SumEntries().Net() &&
-			!b.isCounted(e):
+		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && hasRoomFor(t, e) && !b.isCounted(e):
 			if loose == nil || e.Amount > loose.Amount { // the rows of a batch share a serial
 				loose = e
 			}

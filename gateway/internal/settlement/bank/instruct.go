@@ -57,7 +57,16 @@ func (l *listing) leaveOut(why bilingual.Text) {
 }
 
 func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
-	if issue, _ := t.FindIssue(); t.Incoming || l.IsInternal(t) || t.Paid.Stands() && issue != ledger.IssueReturned {
+	switch issue, lacking := t.FindIssue(); {
+	case t.Incoming || l.IsInternal(t):
+		return nil
+	case t.Paid.Stands() && issue == ledger.IssuePartial:
+		l.leaveOut(bilingual.Format("%s was confirmed by hand, but its bank entries lack %s. Match a current statement. "+
+			"If that amount has not arrived, run gateway clearing reverse.",
+			"%s 已手工确认，但其银行流水尚差 %s 元。请匹配最新的对账单。如该金额并未到账，请执行 gateway clearing reverse。",
+			t.Reference, lacking))
+		return nil
+	case t.Paid.Stands() && issue != ledger.IssueReturned:
 		return nil
 	}
 	if why := l.explainOmission(t); why.EN != "" {

@@ -95,6 +95,9 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement) (*ledger.
 			err = m.addRow(&s.Entries[i])
 		}
 		if err == nil {
+			err = m.checkSameColumns()
+		}
+		if err == nil {
 			err = m.finish()
 		}
 		return m.c, err
@@ -186,30 +189,6 @@ func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	sum := m.office.Sealer.Hash(fmt.Appendf(nil, "%s %q %t %d %q", row.Day, row.Serial, row.Incoming, row.Amount.Fen(),
 		references))
 	return "b-" + hex.EncodeToString(sum[:8])
-}
-
-// hasOwnSerial reports whether an entry's serial is the bank's, and not built from its day, time and balance.
-func hasOwnSerial(e *ledger.BankEntry) bool { return !strings.HasPrefix(e.Serial, e.Day.String()+"T") }
-
-// checkUnchanged rejects a statement that lacks one of a transfer's entries, and has it in another form instead.
-func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
-	for _, old := range t.Entries {
-		for _, e := range t.Entries {
-			switch {
-			case m.seen[old.ID] != 0 || old.Void || e.Version != 0 || e.Day != old.Day || e.Incoming != old.Incoming:
-			case e.Serial == old.Serial:
-				return reject("Row %d: the entry %s has the amount %s, but an earlier statement had %s. Ask the bank for an "+
-					"unchanged statement.", "第 %d 行：流水 %s 的金额为 %s，而此前对账单中为 %s。请向银行索取原始对账单。",
-					m.seen[e.ID], e.Serial, e.Amount, old.Amount)
-			case e.Amount == old.Amount && hasOwnSerial(&e) != hasOwnSerial(&old):
-				return reject("Row %d: this looks like the earlier entry %s, but only one of the two exports has serial "+
-					"numbers. Export the same columns as before, or a period after %s.",
-					"第 %d 行：该笔疑似此前的流水 %s，但两次导出只有一次带流水号。请导出与此前相同的列，或只导出 %s 之后的期间。",
-					m.seen[e.ID], old.Serial, old.Day)
-			}
-		}
-	}
-	return nil
 }
 
 // isFee reports whether a row is the bank's own charge, which repeats a transfer's remark and has no other account.

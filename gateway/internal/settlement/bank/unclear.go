@@ -27,9 +27,8 @@ func isRival(t *ledger.OwnTransfer, amount money.Amount, back *ledger.BankEntry)
 func fitsUnmatchedPart(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
 	sums := t.SumEntries()
 	open := t.Instruction.Amount - sums.Moved + sums.Reversed
-	return slices.ContainsFunc([]money.Amount{open, min(open, t.Instruction.Last)}, func(part money.Amount) bool {
-		return isRival(t, part, back) && (part != back.Amount || findPaymentWithFee(t, back) != nil)
-	})
+	isExact := (back.Amount == open || back.Amount == t.Instruction.Last) && findPaymentWithFee(t, back) == nil
+	return back.Amount <= open && !hasPaymentOf(t, back.Amount) && !isExact
 }
 
 // fitsDifferentPayments reports whether a return fits payments of different amounts, each less a fee.
@@ -89,10 +88,10 @@ func (b *Book) checkClearReturns(t *ledger.OwnTransfer) error {
 				"退回金额与无法识别的付款 %s 也相符。请先用 gateway clearing confirm 认领该流水；如它与本划款无关，"+
 					"请认领到它自己的划款，或按其编号冲正。", b.loose[rival].ID)
 		case fitsUnmatchedPart(t, &back):
-			return refuse("The return of %s fits a listed part that no matched statement shows. Ask the bank which payment "+
-				"it has returned. If it is that part, match its statement, or else reverse the return's ID, %s. If it is a "+
-				"matched payment, reverse that entry's ID.",
-				"退回的 %s 元与已列入清单、但未见于已匹配对账单的部分相符。请向银行核实退回的是哪一笔。如是该部分，请匹配其对账单，"+
+			return refuse("The return of %s may belong to a listed part that no matched statement shows. Ask the bank which "+
+				"payment it has returned. If it is that part, match its statement, or else reverse the return's ID, %s. "+
+				"If it is a matched payment, reverse that entry's ID.",
+				"退回的 %s 元可能属于已列入清单、但未见于已匹配对账单的部分。请向银行核实退回的是哪一笔。如是该部分，请匹配其对账单，"+
 					"或按退回流水的编号 %s 冲正；如是已匹配的付款，请按该笔付款的编号冲正。", back.Amount, back.ID)
 		case fitsDifferentPayments(t, &back):
 			return refuse("The return of %s fits several payments, each less a fee: %s. Ask the bank which one it has "+

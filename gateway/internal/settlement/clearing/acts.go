@@ -27,8 +27,8 @@ func (c *Clearer) PlanConfirmation(
 		})
 		found := slices.DeleteFunc(slices.Clone(named), func(t *ledger.OwnTransfer) bool { return t.Amount != amount })
 		at := slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return !t.Mark(t.Incoming).Stands() })
-		if at < 0 && b.HasUnidentified(reference) { // The entry takes the place of a confirmation by hand.
-			at = slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return t.SumByHand() > 0 })
+		if at < 0 && b.HasUnidentified(reference) { // A confirmed transfer can still lack its entry.
+			at = slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return t.SumEntries().Net() < t.Amount })
 		}
 		switch {
 		case len(named) == 0:

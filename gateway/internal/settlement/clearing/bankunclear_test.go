@@ -91,16 +91,14 @@ func TestReturnedPartWasPaidInABatch(t *testing.T) {
 	})
 }
 
-// TestWaitingReversalNoticesARival: the debit of 190.00 is matched while the reversal waits for approval.
-func TestWaitingReversalNoticesARival(t *testing.T) {
+// TestReversalWaitsForTheListedPart: the return is matched before the debit of 190.00, which may be its payment.
+func TestReversalWaitsForTheListedPart(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {
 		reference := w.listTwoParts(0)
 		w.must(w.match(beijing, beijing, entry("3", "999999", 185_00, reference)))
-		waiting, err := w.regions[beijing].Bank().PlanReversal(w.t.Context(), reference)
-		w.must(w.match(beijing, beijing, entry("2", chengdu, -190_00, "")))
-		if err == nil && w.try(beijing, waiting) == nil {
-			w.t.Error("a reversal is applied that could no longer be requested")
+		if _, err := w.regions[beijing].Bank().PlanReversal(w.t.Context(), reference); err == nil {
+			w.t.Error("a reversal can be requested that takes out the 200.00")
 		}
 	})
 }
