@@ -156,8 +156,12 @@ func adjustInstruction(
 	switch after := t.SumEntries(); {
 	case t.Incoming:
 	case after.Reversed > before.Reversed && after.Moved == before.Moved && settled == before.Net():
+		var pending money.Amount // The last part may still be at the bank when a duplicate of an earlier one comes back.
+		if before.Moved-before.Reversed < next.Amount && next.Last < next.Amount && !hasPaymentOf(t, next.Last) {
+			pending = min(next.Amount, after.Net()+next.Last)
+		}
 		if !next.Copied {
-			next.Amount = max(next.Amount-after.Reversed+before.Reversed, 0)
+			next.Amount = max(next.Amount-after.Reversed+before.Reversed, pending)
 		}
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)

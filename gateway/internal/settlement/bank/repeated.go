@@ -17,6 +17,7 @@ func mayShareSerial(x, y *ledger.BankEntry) bool {
 	restY, builtY := strings.CutPrefix(y.Serial, y.Day.String()+"T")
 	timeX, balanceX, _ := strings.Cut(restX, "/")
 	timeY, balanceY, _ := strings.Cut(restY, "/")
+	timeX, timeY = strings.TrimRight(timeX, "0"), strings.TrimRight(timeY, "0") // A coarser time is padded with zeros.
 	return x.Serial == y.Serial || builtX != builtY ||
 		builtX && balanceX == balanceY && (strings.HasPrefix(timeX, timeY) || strings.HasPrefix(timeY, timeX))
 }
@@ -46,7 +47,7 @@ func (b *Book) listOtherForms(e *ledger.BankEntry) []*ledger.BankEntry {
 	return found
 }
 
-// isCounted reports whether a transfer may already have an unidentified entry's row.
+// isCounted reports whether a transfer may already have an entry's row in another form.
 func (b *Book) isCounted(e *ledger.BankEntry) bool { return len(b.listOtherForms(e)) > 0 }
 
 // checkSameColumns rejects a statement that lacks a stored entry, and has what may be the same row instead.
@@ -64,17 +65,30 @@ func (m *matching) checkSameColumns() error {
 	return nil
 }
 
-// checkUnchanged rejects a statement that lacks one of a transfer's entries, and has its serial with another amount.
+// checkUnchanged rejects a statement that lacks one of a transfer's entries, and has a similar one instead.
 func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 	for _, old := range t.Entries {
 		for _, e := range t.Entries {
-			if m.seen[old.ID] == 0 && !old.Void && e.Version == 0 && e.Day == old.Day && e.Incoming == old.Incoming &&
-				e.Serial == old.Serial {
+			switch {
+			case m.seen[old.ID] != 0 || old.Void || e.Version != 0 || e.Incoming != old.Incoming:
+			case e.Day == old.Day && e.Serial == old.Serial:
 				return reject("Row %d: the entry %s has the amount %s, but an earlier statement had %s. Ask the bank for an "+
 					"unchanged statement.", "第 %d 行：流水 %s 的金额为 %s，而此前对账单中为 %s。请向银行索取原始对账单。",
 					m.seen[e.ID], e.Serial, e.Amount, old.Amount)
+			case e.Amount == old.Amount && m.s.From <= old.Day && old.Day <= m.s.Until && hidesRepetition(t):
+				return reject("Row %d: the statement lacks the earlier entry %s of %s, and this row has its amount. Export the "+
+					"same date and serial columns as before, without a filter.",
+					"第 %d 行：对账单缺少此前的流水 %s（%s），而本行金额与之相同。请导出与此前相同的日期列和流水号列，且不要筛选。",
+					m.seen[e.ID], old.Serial, old.Day)
 			}
 		}
 	}
 	return nil
+}
+
+// hidesRepetition reports whether a row that counts twice would look like a further part of a transfer. Otherwise it
+// shows as an excess, or can be a second attempt after a return.
+func hidesRepetition(t *ledger.OwnTransfer) bool {
+	sums := t.SumEntries()
+	return sums.Returned == 0 && sums.Moved <= t.Amount
 }

@@ -26,7 +26,7 @@ func isReturnOf(payment, back money.Amount) bool {
 // been confirmed since. It stays a copy, which operators may already have paid.
 func (b *Book) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) ([]ledger.BankEntry, error) {
 	payments := slices.DeleteFunc(slices.Clone(t.Entries), func(e ledger.BankEntry) bool {
-		return !mayRevive(t, &e) || e.Incoming != t.Incoming
+		return !mayRevive(t, &e) || e.Incoming != t.Incoming || b.isCounted(&e)
 	})
 	if back.Incoming == t.Incoming || len(payments) == 0 {
 		return nil, nil
@@ -37,7 +37,7 @@ func (b *Book) reviveReturned(t *ledger.OwnTransfer, back *ledger.BankEntry) ([]
 	var revived []ledger.BankEntry
 	before := t.SumEntries().Net()
 	for i := range t.Entries {
-		if e := &t.Entries[i]; mayRevive(t, e) {
+		if e := &t.Entries[i]; mayRevive(t, e) && !b.isCounted(e) {
 			e.Void, e.Why, e.Accepted = false, "", e.Incoming != t.Incoming
 			revived = append(revived, *e)
 		}

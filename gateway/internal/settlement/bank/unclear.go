@@ -28,7 +28,8 @@ func fitsUnmatchedPart(t *ledger.OwnTransfer, back *ledger.BankEntry) bool {
 	sums := t.SumEntries()
 	open := t.Instruction.Amount - sums.Moved + sums.Reversed
 	isExact := (back.Amount == open || back.Amount == t.Instruction.Last) && findPaymentWithFee(t, back) == nil
-	return back.Amount <= open && !hasPaymentOf(t, back.Amount) && !isExact
+	fits := isReturnOf(open, back.Amount) || back.Amount <= open && open != t.Instruction.Last // or one of several parts
+	return fits && !hasPaymentOf(t, back.Amount) && !isExact
 }
 
 // fitsDifferentPayments reports whether a return fits payments of different amounts, each less a fee.
@@ -60,10 +61,14 @@ func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.Ba
 
 // checkReturns returns an error if a transfer's returns cannot be tied to its payments.
 func (b *Book) checkReturns(t *ledger.OwnTransfer) error {
+	at := slices.IndexFunc(t.Entries, func(e ledger.BankEntry) bool { return !e.Void && e.Incoming != t.Incoming })
 	if t.SumEntries().Net() < 0 {
+		back := t.Entries[at].ID
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
-			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm.",
-			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。")
+			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm. If it was paid "+
+			"in a batch, reverse the return's ID, %s, and then the transfer if it was confirmed by hand.",
+			"退回金额大于已匹配对账单中的付款金额。请先匹配含有该笔付款的对账单；如该笔付款无法识别，请用 gateway clearing confirm 认领。"+
+				"如是批量支付，请按退回流水的编号 %s 冲正；该划款如已手工确认，再冲正该划款。", back)
 	}
 	return b.checkClearReturns(t)
 }
@@ -87,6 +92,11 @@ func (b *Book) checkClearReturns(t *ledger.OwnTransfer) error {
 				"confirm. If it does not concern this transfer, assign it to its own, or reverse it by its ID.",
 				"退回金额与无法识别的付款 %s 也相符。请先用 gateway clearing confirm 认领该流水；如它与本划款无关，"+
 					"请认领到它自己的划款，或按其编号冲正。", b.loose[rival].ID)
+		case fitsUnmatchedPart(t, &back) && len(choices) == 0:
+			return refuse("The return of %s may belong to a listed part that no matched statement shows. Match that part, "+
+				"and reverse again. If it was paid in a batch and has come back, reverse the return's ID, %s.",
+				"退回的 %s 元可能属于已列入清单、但未见于已匹配对账单的部分。请先匹配该部分，再次冲正。"+
+					"如该部分是批量支付且已被退回，请按退回流水的编号 %s 冲正。", back.Amount, back.ID)
 		case fitsUnmatchedPart(t, &back):
 			return refuse("The return of %s may belong to a listed part that no matched statement shows. Ask the bank which "+
 				"payment it has returned. If it is that part, match its statement, or else reverse the return's ID, %s. "+
