@@ -157,7 +157,7 @@ func adjustInstruction(
 	case t.Incoming:
 	case after.Reversed > before.Reversed && after.Moved == before.Moved && settled == before.Net():
 		var pending money.Amount // The last part may still be at the bank when a duplicate of an earlier one comes back.
-		if before.Moved-before.Reversed < next.Amount && next.Last < next.Amount && !hasPaymentOf(t, next.Last) {
+		if next.Last < next.Amount && !hasPaymentOf(t, next.Last) {
 			pending = min(next.Amount, after.Net()+next.Last)
 		}
 		if !next.Copied {

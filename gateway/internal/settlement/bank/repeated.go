@@ -10,6 +10,14 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
+// trimPadding removes the zeros that stand for missing seconds, or for a missing time.
+func trimPadding(clock string) string {
+	if clock == "000000" {
+		return ""
+	}
+	return strings.TrimSuffix(clock, "00")
+}
+
 // mayShareSerial reports whether two serials of one day can belong to one row. A row without the bank's serial has one
 // that is built from its day, its time if that is exported, and its balance.
 func mayShareSerial(x, y *ledger.BankEntry) bool {
@@ -17,7 +25,7 @@ func mayShareSerial(x, y *ledger.BankEntry) bool {
 	restY, builtY := strings.CutPrefix(y.Serial, y.Day.String()+"T")
 	timeX, balanceX, _ := strings.Cut(restX, "/")
 	timeY, balanceY, _ := strings.Cut(restY, "/")
-	timeX, timeY = strings.TrimRight(timeX, "0"), strings.TrimRight(timeY, "0") // A coarser time is padded with zeros.
+	timeX, timeY = trimPadding(timeX), trimPadding(timeY)
 	return x.Serial == y.Serial || builtX != builtY ||
 		builtX && balanceX == balanceY && (strings.HasPrefix(timeX, timeY) || strings.HasPrefix(timeY, timeX))
 }
@@ -75,7 +83,8 @@ func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 				return reject("Row %d: the entry %s has the amount %s, but an earlier statement had %s. Ask the bank for an "+
 					"unchanged statement.", "第 %d 行：流水 %s 的金额为 %s，而此前对账单中为 %s。请向银行索取原始对账单。",
 					m.seen[e.ID], e.Serial, e.Amount, old.Amount)
-			case e.Amount == old.Amount && m.s.From <= old.Day && old.Day <= m.s.Until && hidesRepetition(t):
+			case e.Amount == old.Amount && m.s.From <= old.Day && old.Day <= m.s.Until && hidesRepetition(t) &&
+				(e.Serial == old.Serial || m.hasOneAccount()):
 				return reject("Row %d: the statement lacks the earlier entry %s of %s, and this row has its amount. Export the "+
 					"same date and serial columns as before, without a filter.",
 					"第 %d 行：对账单缺少此前的流水 %s（%s），而本行金额与之相同。请导出与此前相同的日期列和流水号列，且不要筛选。",
@@ -84,6 +93,16 @@ func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 		}
 	}
 	return nil
+}
+
+// hasOneAccount reports whether every stored entry must come from the statement's account.
+func (m *matching) hasOneAccount() bool {
+	var numbers []string
+	for _, region := range m.listRegions(true) {
+		numbers = append(numbers, m.accounts[region]...)
+	}
+	slices.Sort(numbers)
+	return len(slices.Compact(numbers)) == 1
 }
 
 // hidesRepetition reports whether a row that counts twice would look like a further part of a transfer. Otherwise it

@@ -59,11 +59,24 @@ func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.Ba
 	return payment, unclear
 }
 
+// findReturnWithoutPayment returns the ID of a new return that fits no payment, or else that of the last return.
+func findReturnWithoutPayment(t *ledger.OwnTransfer) string {
+	last := ""
+	for _, e := range t.Entries {
+		switch {
+		case isNewReturn(t, &e) && !hasPaymentOf(t, e.Amount) && findPaymentWithFee(t, &e) == nil:
+			return e.ID
+		case !e.Void && e.Incoming != t.Incoming:
+			last = e.ID
+		}
+	}
+	return last
+}
+
 // checkReturns returns an error if a transfer's returns cannot be tied to its payments.
 func (b *Book) checkReturns(t *ledger.OwnTransfer) error {
-	at := slices.IndexFunc(t.Entries, func(e ledger.BankEntry) bool { return !e.Void && e.Incoming != t.Incoming })
 	if t.SumEntries().Net() < 0 {
-		back := t.Entries[at].ID
+		back := findReturnWithoutPayment(t)
 		return refuse("The bank has returned more than the matched statements show as paid. First match the statement that "+
 			"has the payment. If the payment is unidentified, assign it with gateway clearing confirm. If it was paid "+
 			"in a batch, reverse the return's ID, %s, and then the transfer if it was confirmed by hand.",
