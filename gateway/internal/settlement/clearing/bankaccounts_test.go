@@ -43,7 +43,7 @@ func TestErrorNamesTheBatchPaymentsReturn(t *testing.T) {
 	})
 }
 
-// TestEqualPartsOnTwoAccountsBothCount: the center has received 200.00 on its former account, and 200.00 on its new one.
+// TestEqualPartsOnTwoAccountsBothCount: the center has received 200.00 on its former account and on its new one.
 func TestEqualPartsOnTwoAccountsBothCount(t *testing.T) {
 	t.Parallel()
 	withCenter(t, five, func(w *country) {
