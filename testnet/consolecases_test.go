@@ -41,7 +41,11 @@ func TestComplaintInBrowser(t *testing.T) {
 	n.admitStaff()
 	b := startBrowser(t)
 	n.enter(b, "li")
-	isText := func() { b.await(`!$("main img") && !/\d{15}/.test(location.href + $("main").innerText)`) }
+	// Fifteen digits in a row are an ID number, except inside an ID that the gateway drew at random.
+	isText := func() {
+		b.await(`!$("main img") && !/\d{15}/.test((location.href + " " + $("main").innerText)
+			.replace(/\b(a-[0-9a-f]{32}|p-\d{6}-[0-9a-z]{28})\b/g, " "))`)
+	}
 
 	t.Log("a mistyped number is explained")
 	b.visit("find")
