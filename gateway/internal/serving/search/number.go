@@ -28,6 +28,9 @@ var (
 	maskedForm  = regexp.MustCompile(`^[0-9]{1,10}\*{4,}[0-9]{0,3}[0-9X]$`)
 	roundedForm = regexp.MustCompile(`^[0-9][.,][0-9]+E\+?17$`)
 	numberForm  = regexp.MustCompile(`\d{17}[\dXx]`)
+	// ownForm is an approval's ID, a round's ID, a digest or a bank reference. They can have 18 digits in a row too.
+	ownForm     = regexp.MustCompile(`\b(?:a-[0-9a-f]{32}|\d{4}-\d\d-[0-9a-f]{24}|[0-9a-f]{64}|G[JR]\d{18})\b`)
+	ownOrNumber = regexp.MustCompile(ownForm.String() + "|" + numberForm.String())
 	spacedForm  = regexp.MustCompile(`(?:[0-9０-９][\s\p{Zs}\p{Cf}\p{Pd}]*){17}[0-9０-９XxＸｘ]`)
 )
 
@@ -43,9 +46,15 @@ func IsIdentityNumber(word string) bool {
 	return err == nil
 }
 
-// MaskNumbers masks the identity numbers that somebody has typed where none belongs.
+// MaskNumbers masks the identity numbers that somebody has typed where none belongs, even with a typing error. In what
+// looks like one of the gateway's own IDs, it masks only a valid number, so that a search finds the ID.
 func MaskNumbers(text string) string {
-	text = numberForm.ReplaceAllStringFunc(text, person.MaskNumber)
+	text = ownOrNumber.ReplaceAllStringFunc(text, func(s string) string {
+		if len(s) > ledger.ReferenceLength || ledger.IsReference(s) {
+			return s
+		}
+		return numberForm.ReplaceAllStringFunc(s, person.MaskNumber)
+	})
 	return spacedForm.ReplaceAllStringFunc(text, func(s string) string {
 		if IsIdentityNumber(s) {
 			return person.MaskNumber(NormalizeNumber(s))
