@@ -55,6 +55,19 @@ func hasRoomFor(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
 	})
 }
 
+// rankEntry orders the entries that share a serial, as the rows of a batch and those of different days can. The best
+// has the other region's account, has not been taken out, and is the newest and largest.
+func (b *Book) rankEntry(t *ledger.OwnTransfer, e *ledger.BankEntry) []int64 {
+	rank := []int64{0, 0, int64(e.Day), e.Amount.Fen()}
+	if isAccount(e.Account, b.findAccount(t.Peer).Number) {
+		rank[0] = 1
+	}
+	if !e.Void {
+		rank[1] = 1
+	}
+	return rank
+}
+
 // findLooseEntry returns the stored entry with a serial that can count for a transfer, or nil if there is none. It
 // returns an error if the serial belongs to another transfer, or to an entry that does not fit.
 func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.BankEntry, error) {
@@ -63,7 +76,7 @@ func (b *Book) findLooseEntry(t *ledger.OwnTransfer, serial string) (*ledger.Ban
 		switch {
 		case e.Serial != serial:
 		case e.Incoming == t.Incoming && (e.Transfer == "" || e.Void) && hasRoomFor(t, e) && !b.isCounted(e):
-			if loose == nil || e.Amount > loose.Amount { // the rows of a batch share a serial
+			if loose == nil || slices.Compare(b.rankEntry(t, e), b.rankEntry(t, loose)) > 0 {
 				loose = e
 			}
 		default:
@@ -147,8 +160,8 @@ func (b *Book) isOnlyInDoubt(t *ledger.OwnTransfer) bool {
 }
 
 // adjustInstruction returns what counts as listed after a reversal. That amount comes back only as a copy. It includes
-// what was paid or confirmed without a list on record. Only a return takes an amount off, and only if there has never
-// been a copy. settled is what counted as paid before.
+// what was paid or confirmed without a list on record. Only a return of a listed payment takes an amount off, and only
+// if there has never been a copy. settled is what counted as paid before.
 func adjustInstruction(
 	t *ledger.OwnTransfer, before ledger.BankSums, settled money.Amount, forReturns bool,
 ) ledger.Instruction {
@@ -156,12 +169,9 @@ func adjustInstruction(
 	switch after := t.SumEntries(); {
 	case t.Incoming:
 	case after.Reversed > before.Reversed && after.Moved == before.Moved && settled == before.Net():
-		var pending money.Amount // The last part may still be at the bank when a duplicate of an earlier one comes back.
-		if next.Last < next.Amount && !hasPaymentOf(t, next.Last) {
-			pending = min(next.Amount, after.Net()+next.Last)
-		}
+		next.Copied = next.Copied || next.Amount > 0 && !followsLists(t, before)
 		if !next.Copied {
-			next.Amount = max(next.Amount-after.Reversed+before.Reversed, pending)
+			next.Amount = max(next.Amount-after.Reversed+before.Reversed, 0)
 		}
 	case max(settled, before.Moved, next.Amount) > 0:
 		paid := min(max(settled, before.Moved-before.Reversed), t.Amount)
@@ -174,6 +184,19 @@ func adjustInstruction(
 		next.Transfer, next.Amount, next.Copied = t.Reference, max(next.Amount, paid), true
 	}
 	return next
+}
+
+// followsLists reports whether a transfer's payments are those of its lists, with or without the last part. Otherwise a
+// returned payment may have been sent twice, and a part that is still at the bank would become new in its place.
+func followsLists(t *ledger.OwnTransfer, before ledger.BankSums) bool {
+	kept, _ := pairReturns(t)
+	listed, last := t.Instruction.Amount, t.Instruction.Last
+	unmatched := listed - before.Moved + before.Reversed
+	allReturned := listed == last && len(kept) == 0 && hasPaymentOf(t, last) // however often the only part was sent
+	return (unmatched == 0 || unmatched == last || allReturned) &&
+		!slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+			return !e.Void && e.Incoming != t.Incoming && slices.Contains(kept, e.Amount)
+		})
 }
 
 func findLargestPayment(t *ledger.OwnTransfer) money.Amount {

@@ -86,8 +86,10 @@ func (m *matching) checkUnchanged(t *ledger.OwnTransfer) error {
 			case e.Amount == old.Amount && m.s.From <= old.Day && old.Day <= m.s.Until && hidesRepetition(t) &&
 				(e.Serial == old.Serial || m.hasOneAccount()):
 				return reject("Row %d: the statement lacks the earlier entry %s of %s, and this row has its amount. Export the "+
-					"same date and serial columns as before, without a filter.",
-					"第 %d 行：对账单缺少此前的流水 %s（%s），而本行金额与之相同。请导出与此前相同的日期列和流水号列，且不要筛选。",
+					"same date and serial columns as before, without a filter. If that entry is on another account, export a "+
+					"period without its day.",
+					"第 %d 行：对账单缺少此前的流水 %s（%s），而本行金额与之相同。请导出与此前相同的日期列和流水号列，且不要筛选。"+
+						"如那笔流水属于另一账户，请导出不含该日的期间。",
 					m.seen[e.ID], old.Serial, old.Day)
 			}
 		}

@@ -59,18 +59,47 @@ func findNamedReturn(t *ledger.OwnTransfer, named *ledger.BankEntry) (*ledger.Ba
 	return payment, unclear
 }
 
-// findReturnWithoutPayment returns the ID of a new return that fits no payment, or else that of the last return.
-func findReturnWithoutPayment(t *ledger.OwnTransfer) string {
-	last := ""
+// pairReturns gives each of a transfer's returns one payment, starting with the smallest fees. It returns the amounts
+// of the payments and the returns that are left over.
+func pairReturns(t *ledger.OwnTransfer) ([]money.Amount, []ledger.BankEntry) {
+	var payments []money.Amount
+	var returns []ledger.BankEntry
 	for _, e := range t.Entries {
 		switch {
-		case isNewReturn(t, &e) && !hasPaymentOf(t, e.Amount) && findPaymentWithFee(t, &e) == nil:
-			return e.ID
-		case !e.Void && e.Incoming != t.Incoming:
-			last = e.ID
+		case e.Void:
+		case e.Incoming == t.Incoming:
+			payments = append(payments, e.Amount)
+		default:
+			returns = append(returns, e)
 		}
 	}
-	return last
+	for {
+		p, r := findClosestPair(payments, returns)
+		if p < 0 {
+			return payments, returns
+		}
+		payments, returns = slices.Delete(payments, p, p+1), slices.Delete(returns, r, r+1)
+	}
+}
+
+// findClosestPair returns the indexes of the payment and the return with the smallest fee, or -1 twice.
+func findClosestPair(payments []money.Amount, returns []ledger.BankEntry) (int, int) {
+	p, r := -1, -1
+	for i, payment := range payments {
+		for j, back := range returns {
+			if isReturnOf(payment, back.Amount) && (p < 0 || payment-back.Amount < payments[p]-returns[r].Amount) {
+				p, r = i, j
+			}
+		}
+	}
+	return p, r
+}
+
+// findReturnWithoutPayment returns the ID of a return for which no payment is left. It prefers a new one. There is one
+// if a transfer's returns exceed its payments.
+func findReturnWithoutPayment(t *ledger.OwnTransfer) string {
+	_, left := pairReturns(t)
+	return left[max(slices.IndexFunc(left, func(e ledger.BankEntry) bool { return !e.Accepted }), 0)].ID
 }
 
 // checkReturns returns an error if a transfer's returns cannot be tied to its payments.
