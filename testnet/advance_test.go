@@ -218,7 +218,8 @@ func noonNextYear(month time.Month, day int) time.Time {
 // returns, the clock does not go backward, and the date survives a restart.
 func TestAdvanceMovesProcessesAndMySQL(t *testing.T) {
 	t.Parallel()
-	dir := makeFolder(t, topology.Plan{Cores: true, Database: topology.DatabaseMySQL}, noonNextYear(time.January, 1))
+	start := noonNextYear(time.January, 1)
+	dir := makeFolder(t, topology.Plan{Cores: true, Database: topology.DatabaseMySQL}, start)
 	if out, err := runTestnet(t, "--once", "--cores", "--data", dir); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -226,7 +227,7 @@ func TestAdvanceMovesProcessesAndMySQL(t *testing.T) {
 	a.wantOpenings()
 	makeGrant(t, a.s, a.pairs[0])
 	visit, held := a.hold(a.pairs[0])
-	first, date := a.s.Today, noonNextYear(time.February, 3).Format(time.DateOnly)
+	first, date := a.s.Today, start.AddDate(0, 1, 2).Format(time.DateOnly)
 	if out := a.run("advance", "--to", date); a.s.Today != date || !strings.Contains(out, date) {
 		t.Fatalf("today is %s: %s", a.s.Today, out)
 	}

@@ -83,7 +83,7 @@ func TestExplainedByWhatWasKnown(t *testing.T) {
 		t.Errorf("a clear identity stands in %s", before)
 	}
 
-	today := date.Of(time.Now())
+	today := findLastingDay()
 	if status, body := p.postRules(shanghaiFrom(t, today, "0.01"), "application/yaml"); status != 200 {
 		t.Fatalf("%d %s", status, body)
 	}
@@ -111,7 +111,7 @@ func TestRulesByOperators(t *testing.T) {
 		status, _ := p.askAdmin(http.MethodGet, "/admin/v1/rules/current")
 		return status == 200
 	})
-	today := date.Of(time.Now())
+	today := findLastingDay()
 	soon := today.AddDays(40)
 	for name, c := range map[string]struct {
 		doc, kind, say string

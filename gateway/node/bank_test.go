@@ -87,7 +87,7 @@ func TestBankCommands(t *testing.T) {
 	startAll(t, home, origin)
 	server := httptest.NewServer(home.node.Admin())
 	defer server.Close()
-	bj, day := finance{t, server.URL}, ledger.FindMonth(date.Of(time.Now()))-1
+	bj, day := finance{t, server.URL}, ledger.FindMonth(findLastingDay())-1
 	path := func(name string) string { return filepath.Join(f.dir, name) }
 	wantFile := func(name, want string) {
 		t.Helper()

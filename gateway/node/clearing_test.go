@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"gongji/gateway/command"
 	"gongji/gateway/internal/domain/date"
@@ -45,7 +44,7 @@ func TestClearingCommands(t *testing.T) {
 		return found
 	}
 	const id = "h-310000-a-1"
-	day := ledger.FindMonth(date.Of(time.Now())) - 1
+	day := ledger.FindMonth(findLastingDay()) - 1
 	origin.countClaim(t, id, day)
 	say(bj, "version was accepted|1 to 128", "reconcile accept --peer 310000 "+id)
 	say(bj, "310000  closed", "reconcile close --day "+day.String())
@@ -107,7 +106,7 @@ func TestMoneyActsNeedTwo(t *testing.T) {
 		beforeApproval()
 		home.approve(staff["wang"], id, digest)
 	}
-	day := ledger.FindMonth(date.Of(time.Now())) - 1
+	day := ledger.FindMonth(findLastingDay()) - 1
 	origin.countClaim(t, "h-310000-a-1", day)
 	closeDay := "reconcile/310000/" + day.String() + "/close"
 	differs := func() { await(http.MethodPost, closeDay, `"differing"`) }

@@ -102,7 +102,7 @@ func TestClearingRunbook(t *testing.T) {
 	}
 	all, bj := append(slices.Clone(homes), sh), homes[0]
 	startAll(t, all...)
-	day := ledger.FindMonth(date.Of(time.Now())) - 1
+	day := ledger.FindMonth(findLastingDay()) - 1
 	owe := func(id string, on date.Date) {
 		sh.countClaim(t, id, on)
 		bj.runUntil(t, "version was accepted|1 to 128", "reconcile accept --peer 310000 "+id)

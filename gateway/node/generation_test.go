@@ -172,7 +172,7 @@ func TestEmptyNodeAndBackupTarget(t *testing.T) {
 	until(t, "the target has the generation", func() bool { return len(list("generations/0*")) > 0 })
 	p.loseFolder()
 	before := list("*/*")
-	p.cfg.FreshStart = date.Of(time.Now()).String()
+	p.cfg.FreshStart = findLastingDay().String()
 	p.start()
 	p.awaitReason("the backup target shows an earlier history")
 	p.stop()
@@ -206,7 +206,7 @@ func TestEmptyNodeKnownByPeer(t *testing.T) {
 	default:
 	}
 	bj.stop()
-	bj.cfg.FreshStart = date.Of(time.Now()).String()
+	bj.cfg.FreshStart = findLastingDay().String()
 	startAll(t, bj)
 }
 
@@ -238,7 +238,7 @@ func TestOldNodesStopAtHigherGeneration(t *testing.T) {
 	}
 	before := awaitGeneration(t, core, 0)
 	fresh, _ := newCoreNodes(t, 1)
-	fresh[0].deps.Core, fresh[0].cfg.FreshStart = core, date.Of(time.Now()).String()
+	fresh[0].deps.Core, fresh[0].cfg.FreshStart = core, findLastingDay().String()
 	startAll(t, fresh...)
 	if after := awaitGeneration(t, core, 1); after.History != before.History {
 		t.Errorf("the history changed from %v to %v", before, after)

@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"gongji/federation"
 	"gongji/gateway/command"
@@ -21,7 +20,7 @@ func TestCommandsOutlastAMerger(t *testing.T) {
 	f := newPairTestbed(t, beijing, shanghai)
 	bj, sh := f.newNodes(beijing, 1)[0], f.newNodes(shanghai, 1)[0]
 	startAll(t, bj, sh)
-	signed := ledger.FindMonth(date.Of(time.Now())) - 1
+	signed := ledger.FindMonth(findLastingDay()) - 1
 	for id, day := range map[string]date.Date{"h-310000-a-1": signed, "h-310000-b-1": signed - 1} {
 		sh.countClaim(t, id, day)
 		bj.runUntil(t, "version was accepted|1 to 128", "reconcile accept --peer 310000 "+id)

@@ -100,7 +100,7 @@ func TestCaptureWaitsForTheCoreThatHasItsHold(t *testing.T) {
 		startAll(t, p)
 		held := payAtHome(t, p)
 
-		p.restartWithCore(connect(other), date.Of(time.Now()).String())
+		p.restartWithCore(connect(other), findLastingDay().String())
 		must(dial(t, p).Confirm(t.Context(), held.PaymentID, client.Confirmation{RequestID: client.NewRequestID()},
 			time.Second))
 		p.awaitCoreStatus("wallets or premiums (1)")
@@ -165,7 +165,7 @@ func TestOtherCoreNeedsTodaysDeclaration(t *testing.T) {
 		}
 		wantSpent(t, other, 0)
 
-		for _, newCore := range []string{date.Of(time.Now()).String(), ""} {
+		for _, newCore := range []string{findLastingDay().String(), ""} {
 			p.restartWithCore(connect(other), newCore)
 			awaitPaymentStatus(t, p, payAgain(t, p).PaymentID, client.PaymentCaptured)
 		}

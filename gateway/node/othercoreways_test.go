@@ -139,7 +139,7 @@ func TestRestoreFromBeforeChangeOfCore(t *testing.T) {
 		Bill: client.Bill{ID: "b2", Total: "70.00", FundPaid: "0.00", SelfBorne: "70.00"},
 	}
 	awaitPaymentStatus(t, p, must(dial(t, p).CreatePayment(ctx, bill)).PaymentID, client.PaymentCaptured)
-	p.restartWithCore(other, date.Of(time.Now()).String())
+	p.restartWithCore(other, findLastingDay().String())
 	awaitGeneration(t, other, 0)
 
 	p.loseFolder()

@@ -11,7 +11,6 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/date"
 )
 
 // TestEmptyCoreEndsNoGrant: the region has grants and no hold yet, and its core system has the region's
@@ -60,7 +59,7 @@ func TestOutdatedCopyOfTheCore(t *testing.T) {
 	p.awaitCoreStatus("outdated copy")
 	wantSpent(t, outdated, 0)
 
-	p.restartWithCore(outdated, date.Of(time.Now()).String())
+	p.restartWithCore(outdated, findLastingDay().String())
 	awaitPaymentStatus(t, p, first.PaymentID, client.PaymentCaptured)
 	p.restartWithCore(outdated, "")
 	awaitPaymentStatus(t, p, payAgain(t, p).PaymentID, client.PaymentCaptured)

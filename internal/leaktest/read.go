@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"gongji/gateway/client"
 )
@@ -18,7 +19,8 @@ func (s *Scenario) ReadEverything(ctx context.Context) error {
 		if role == client.RoleBeneficiary {
 			who = s.Persons.Child
 		}
-		got, err := s.Home.Statement(ctx, client.StatementRequest{Person: who.API(), Role: role, From: today(), To: today()})
+		from := formatDay(time.Now().AddDate(0, 0, -1)) // The payments may have been made before midnight.
+		got, err := s.Home.Statement(ctx, client.StatementRequest{Person: who.API(), Role: role, From: from, To: today()})
 		if err != nil || len(got.Entries) == 0 {
 			return fmt.Errorf("%w: statement of the %s: %d entries, %w", ErrOther, role, len(got.Entries), err)
 		}

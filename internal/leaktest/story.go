@@ -51,7 +51,9 @@ func (s *Scenario) PlayAll(ctx context.Context) error {
 func (s *Scenario) PaymentWithRefund() string { return s.paymentWithRefund.PaymentID }
 
 // today is today's date in Beijing.
-func today() string { return time.Now().In(time.FixedZone("CST", 8*60*60)).Format(time.DateOnly) }
+func formatDay(t time.Time) string { return t.In(time.FixedZone("CST", 8*60*60)).Format(time.DateOnly) }
+
+func today() string { return formatDay(time.Now()) }
 
 // PaymentRequest is a request for a payment of a bill with that id.
 func (s *Scenario) PaymentRequest(visit string) client.PaymentRequest {

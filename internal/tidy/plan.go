@@ -38,10 +38,11 @@ func writerPlan() map[string]string {
 	}
 }
 
-// Two packages that tests of all folders may import. fences says which.
+// The packages that tests of all folders may import. fences says which.
 const (
 	freeport = "internal/freeport"
 	leaktest = "internal/leaktest"
+	midnight = "internal/midnight"
 )
 
 // The simulator's tests may import the testnet's check, so that both judge money by the same rules.
@@ -114,6 +115,10 @@ func importLimits() []importLimit {
 		{
 			path: Module + "/" + leaktest, only: []string{leaktest}, tests: []string{"gateway", "testnet"},
 			why: "it hunts through what tests left behind",
+		},
+		{
+			path: Module + "/" + midnight, only: []string{midnight}, tests: []string{"gateway", "testnet"},
+			why: "it makes tests wait",
 		},
 		{
 			path: Module + "/testnet", only: []string{"testnet"}, tests: []string{simulator},
@@ -194,7 +199,7 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	if slices.Contains(allowed[from], to) || target == freeport || target == leaktest {
+	if slices.Contains(allowed[from], to) || slices.Contains([]string{freeport, leaktest, midnight}, target) {
 		return nil
 	}
 	if target == testnetCheck && f.IsIn(simulator) {

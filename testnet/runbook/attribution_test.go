@@ -171,7 +171,8 @@ func (f *federation) acceptLostCommit() {
 	f.killRegion(bj)
 	for _, n := range bj.nodes {
 		file := filepath.Join(n.folder, "gateway.yaml")
-		f.write(file, readFile(f.t, f.path(file))+fill(f.t, page.command("new_core:"), "2026-12-01", f.today())+"\n")
+		setting := fill(f.t, page.command("new_core:"), "2026-12-01", f.findLastingDay())
+		f.write(file, readFile(f.t, f.path(file))+setting+"\n")
 	}
 	f.startBeijing()
 	f.awaitReady(bj)

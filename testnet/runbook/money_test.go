@@ -18,6 +18,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/command"
+	"gongji/internal/midnight"
 	"gongji/testnet/check"
 	"gongji/testnet/cores"
 	"gongji/testnet/topology"
@@ -33,6 +34,12 @@ func (p person) json() string {
 func (f *federation) now() time.Time { return time.Now().Add(f.ahead) }
 
 func (f *federation) today() string { return f.now().In(topology.Beijing()).Format(time.DateOnly) }
+
+// findLastingDay returns today, for a setting that is valid only on the day that it names.
+func (f *federation) findLastingDay() string {
+	midnight.Avoid(f.now)
+	return f.today()
+}
 
 func (f *federation) newRequestID() string {
 	f.requests++

@@ -91,7 +91,8 @@ func (f *federation) changeCore() {
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
 		file := filepath.Join(n.folder, "gateway.yaml")
-		f.write(file, readFile(f.t, f.path(file))+fill(f.t, page.command("new_core:"), "2026-12-01", f.today())+"\n")
+		setting := fill(f.t, page.command("new_core:"), "2026-12-01", f.findLastingDay())
+		f.write(file, readFile(f.t, f.path(file))+setting+"\n")
 	}
 	f.startBeijing()
 	f.awaitReady(f.beijing)

@@ -148,7 +148,7 @@ func (f *federation) startFromScratch() {
 	f.stopNodes(r.nodes...)
 	f.run("", "mv 110000/bj3/{data,earlier}; rm -r 110000/*/data")
 	setting := f.page("recovery.md", "Start a region from scratch").command("fresh_start")
-	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.today())+"\n", r.nodes...)
+	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.findLastingDay())+"\n", r.nodes...)
 	f.startNodes(r.nodes...)
 	f.regions = []*region{f.shanghai}
 	f.addStaff(r)
