@@ -76,7 +76,7 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	switch {
 	case err != nil || !l.mayPay(t):
 		return err
-	case next.Last > 0 && !l.mayLackRecords(t) && !hasReversedPayment(t):
+	case next.Last > 0 && !l.mayLackRecords(t) && !hasReversedPayment(t) && !mayBeResent(t):
 		l.fresh = append(l.fresh, next)
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gongji/federation"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
@@ -232,4 +233,38 @@ func acceptReturns(t *ledger.OwnTransfer) []ledger.BankEntry {
 		changed = append(changed, *back)
 	}
 	return changed
+}
+
+// compareBooked orders entries as the bank has probably booked them. The order in which they were matched or assigned
+// says nothing about that.
+func compareBooked(x, y ledger.BankEntry) int {
+	return cmp.Or(cmp.Compare(x.Day, y.Day), cmp.Compare(len(x.Serial), len(y.Serial)), cmp.Compare(x.Serial, y.Serial))
+}
+
+// isPaidInFullOn reports whether one payment of a day has a transfer's whole amount. It may precede that day's returns.
+func isPaidInFullOn(t *ledger.OwnTransfer, day date.Date) bool {
+	return slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool {
+		return !e.Void && e.Incoming == t.Incoming && e.Amount == t.Amount && e.Day == day
+	})
+}
+
+// mayBeResent reports whether the bank may have sent a returned payment again by itself. A part that follows a return
+// can hide a pending order or a batch. A return that precedes its payment belongs to another one, which has no entry.
+func mayBeResent(t *ledger.OwnTransfer) bool {
+	var net money.Amount
+	returned := false
+	for _, e := range slices.SortedFunc(slices.Values(t.Entries), compareBooked) {
+		switch {
+		case e.Void:
+		case e.Incoming != t.Incoming:
+			if net, returned = net-e.Amount, true; net < 0 && !isPaidInFullOn(t, e.Day) {
+				return true
+			}
+		case returned && e.Amount < t.Amount:
+			return true
+		default:
+			net += e.Amount
+		}
+	}
+	return false
 }

@@ -187,3 +187,30 @@ func TestPartResentInTwoRowsMakesNoPendingPartNew(t *testing.T) {
 		w.wantList(beijing, "190.00 copy")
 	})
 }
+
+// TestPartResentAfterTheReversalIsNotNew: operators have accepted the return of the 200.00, and the next statement
+// shows that the bank has sent it again. The listed 190.00 is still at the bank.
+func TestPartResentAfterTheReversalIsNotNew(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		reference := w.listTwoParts(0)
+		w.must(w.match(beijing, beijing, entry("2", "999999", 200_00, reference)))
+		w.reverse(beijing, reference)
+		w.must(w.match(beijing, beijing, entry("3", chengdu, -200_00, reference)))
+		w.wantList(beijing, "190.00 copy")
+	})
+}
+
+// TestTransferResentFromABatchIsNotNew: a payment without its own row has come back, and the bank has sent it again on
+// the next day.
+func TestTransferResentFromABatchIsNotNew(t *testing.T) {
+	t.Parallel()
+	withTransfers(t, func(w *country, reference string) {
+		w.wantList(fuzhou, "400.00")
+		back := entry("2", "999999", 400_00, reference)
+		passTime(24 * time.Hour)
+		w.must(w.match(fuzhou, fuzhou, back, entry("3", beijing, -400_00, reference)))
+		w.reverse(fuzhou, reference)
+		w.wantList(fuzhou, "400.00 copy")
+	})
+}
