@@ -50,7 +50,7 @@ func (s *Scenario) PlayAll(ctx context.Context) error {
 // PaymentWithRefund is the id of the payment that was refunded.
 func (s *Scenario) PaymentWithRefund() string { return s.paymentWithRefund.PaymentID }
 
-// today is today's date in Beijing.
+// formatDay returns the date in Beijing.
 func formatDay(t time.Time) string { return t.In(time.FixedZone("CST", 8*60*60)).Format(time.DateOnly) }
 
 func today() string { return formatDay(time.Now()) }

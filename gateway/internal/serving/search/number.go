@@ -50,7 +50,7 @@ func IsIdentityNumber(word string) bool {
 // looks like one of the gateway's own IDs, it masks only a valid number, so that a search finds the ID.
 func MaskNumbers(text string) string {
 	text = ownOrNumber.ReplaceAllStringFunc(text, func(s string) string {
-		if len(s) > ledger.ReferenceLength || ledger.IsReference(s) {
+		if (len(s) > ledger.ReferenceLength || ledger.IsReference(s)) && !hidesNumber(s) {
 			return s
 		}
 		return numberForm.ReplaceAllStringFunc(s, person.MaskNumber)
@@ -61,6 +61,16 @@ func MaskNumbers(text string) string {
 		}
 		return s
 	})
+}
+
+// hidesNumber reports whether a valid identity number begins anywhere in an ID.
+func hidesNumber(id string) bool {
+	for at := 0; at+numberLen <= len(id); at++ {
+		if IsIdentityNumber(id[at : at+numberLen]) {
+			return true
+		}
+	}
+	return false
 }
 
 // ListReadings returns the words to search for, one after another until a payment is found. Normalization would spoil

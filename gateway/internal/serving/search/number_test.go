@@ -23,7 +23,10 @@ func TestMaskingKeepsOwnIDs(t *testing.T) {
 			t.Errorf("%s has become %s", id, got)
 		}
 	}
-	for _, text := range []string{digits, "GJ" + digits, "a-" + digits, valid, "a-" + valid + "ae8913578525e4"} {
+	for _, text := range []string{
+		digits, "GJ" + digits, "a-" + digits, valid, "a-" + valid + "ae8913578525e4", "a-0" + valid + "ae8913578525e",
+		"2026-11-" + valid + "abcdef",
+	} {
 		if got := search.MaskNumbers(text); strings.Contains(got, digits) || strings.Contains(got, valid) {
 			t.Errorf("%s is not masked", got)
 		}
