@@ -17,6 +17,7 @@ import (
 // segmentScan reads one segment file from its beginning to its end, past damaged parts.
 type segmentScan struct {
 	data        []byte
+	used        int // where the zeros at the end of data begin
 	info        types.SegmentInfo
 	file        string
 	last        uint64 // index of the last entry of the file; 0: not known, since it is not full yet
@@ -39,7 +40,17 @@ type hole struct {
 	first, end uint64
 }
 
+// findZerosAtEnd returns where they begin. A new segment has many megabytes of them, so it compares whole sectors.
+func findZerosAtEnd(data []byte) int {
+	zeros := make([]byte, sectorSize)
+	for bytes.HasSuffix(data, zeros) {
+		data = data[:len(data)-sectorSize]
+	}
+	return len(bytes.TrimRight(data, "\x00"))
+}
+
 func (s *segmentScan) run() {
+	s.used = findZerosAtEnd(s.data)
 	// If a file has no index block, raft-wal reads it to its end, so all of it has to be undamaged.
 	for s.last == 0 || s.info.IndexStart == 0 || s.next <= s.last {
 		if s.at+walFrameHeader > len(s.data) {
@@ -92,7 +103,7 @@ func (s *segmentScan) addEntry(at int, r walRecord) {
 // skipHole searches for the next entry after a damaged part, and records the part as a hole. False if
 // no entry follows.
 func (s *segmentScan) skipHole() bool {
-	for at := s.at; at+walRecordMin <= len(s.data); at += walAlign {
+	for at := s.at; at < s.used && at+walRecordMin <= len(s.data); at += walAlign {
 		if s.data[at] == 0 {
 			continue
 		}
@@ -105,7 +116,7 @@ func (s *segmentScan) skipHole() bool {
 		s.addEntry(at, r)
 		return true
 	}
-	if end := len(bytes.TrimRight(s.data, "\x00")); end > s.at {
+	if end := s.used; end > s.at {
 		s.holes = append(s.holes, hole{from: s.at, to: end, first: s.next, end: s.next + s.countEntries(s.at, end)})
 	}
 	return false
@@ -176,7 +187,7 @@ func (s *segmentScan) keepRemains(h hole) {
 
 // checkLastWrite drops the last write if a power cut interrupted it. It was never acknowledged then.
 func (s *segmentScan) checkLastWrite() {
-	end := len(bytes.TrimRight(s.data, "\x00"))
+	end := s.used
 	begin := walFileHeader // of the last write
 	for _, at := range s.commits {
 		if at+walFrameHeader < end {

@@ -119,6 +119,7 @@ func TestValidate(t *testing.T) {
 		{"unsigned", func(c *config.Config) { c.Unsigned, c.ListenAnywhere, c.Listen.API = true, true, "10.0.0.1:80" }},
 		{"peers[1].addr", func(c *config.Config) { c.Peers[1].Addr = c.Peers[0].Addr }},
 		{"peers[1].site", func(c *config.Config) { c.Peers[1].Site = "east\nwest" }},
+		{"peers[1].site", func(c *config.Config) { c.Peers[1].Site = strings.Repeat("东", 65) }},
 		{"peers[2].api", func(c *config.Config) { c.Peers[2].API = "10.0.0.3:18000" }},
 		{"kafka.brokers", func(c *config.Config) { c.Kafka.Brokers = nil }},
 		{"directory.roots", func(c *config.Config) { c.Directory.Roots = nil }},

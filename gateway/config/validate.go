@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Bounds of lists.
@@ -147,8 +148,11 @@ func (c Config) validateAddresses(p *problems) {
 	}
 }
 
-// siteForm allows Chinese names too.
-var siteForm = regexp.MustCompile(`^[\p{L}\p{N}._-]{0,64}$`)
+// siteForm allows Chinese names too. Its length is checked separately, because a pattern with a count would take
+// milliseconds to compile whenever a command starts.
+var siteForm = regexp.MustCompile(`^[\p{L}\p{N}._-]*$`)
+
+const siteMax = 64
 
 func (c Config) validatePeers(p *problems) {
 	p.check(len(c.Peers) > 0 && len(c.Peers) <= peersMax, "peers", fmt.Sprintf("must list 1 to %d nodes", peersMax))
@@ -160,7 +164,7 @@ func (c Config) validatePeers(p *problems) {
 		p.check(isHostPort(peer.Addr), field+".addr", "must be host:port")
 		p.check(!addrs[peer.Addr], field+".addr", "is a duplicate")
 		p.check(isBaseURL(peer.API), field+".api", "must be http://host:port or https://host:port")
-		p.check(siteForm.MatchString(peer.Site), field+".site",
+		p.check(siteForm.MatchString(peer.Site) && utf8.RuneCountInString(peer.Site) <= siteMax, field+".site",
 			"must be at most 64 characters from letters, digits and . _ -")
 		ids[peer.ID], addrs[peer.Addr] = true, true
 	}
