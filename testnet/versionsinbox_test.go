@@ -73,8 +73,8 @@ func (f *mixedFederation) changeOver() {
 	}
 }
 
-// prepareChangeover builds the gateway and makes the authority's folder. The testnet has one root key, so both signers
-// on the page get that key.
+// prepareChangeover makes the authority's folder. The testnet has one root key, so both signers on the page
+// get that key.
 func (f *mixedFederation) prepareChangeover() *changeover {
 	c := &changeover{mixedFederation: f, folder: f.t.TempDir(), regions: f.session.Regions[:2]}
 	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "upgrade.md"))
@@ -87,15 +87,13 @@ func (f *mixedFederation) prepareChangeover() *changeover {
 	layout := topology.Layout{Dir: f.dir}
 	node, err := config.Load(layout.Config(c.regions[0].Nodes[0].ID))
 	f.must(err)
-	gateway, err := filepath.Abs(filepath.Join("..", "gateway"))
-	f.must(err)
 	root := node.Directory.Roots[0]
-	c.run(fmt.Sprintf(`go build -C %q -ldflags='-s -w' -o "$PWD/gateway" .
+	c.run(fmt.Sprintf(`ln -s %q gateway
 		mkdir office
 		cp %q office/directory.json
 		echo '{threshold: 1, roots: [{id: %q, public: %q}]}' > office/roots.yaml
 		for who in wang li; do cp -rp %[5]q/keys $who; cp -p %[5]q/kek $who.kek; done`,
-		gateway, layout.Directory(), root.ID, root.Public, layout.Office()), "")
+		programs.Gateway(f.t), layout.Directory(), root.ID, root.Public, layout.Office()), "")
 	return c
 }
 

@@ -25,6 +25,9 @@ import (
 // patience limits each command and each wait. It is generous, because it only ends a test that has failed.
 const patience = 2 * time.Minute
 
+// buildPatience is the additional time of a script that builds a program, which can take minutes on a busy machine.
+const buildPatience = 10 * time.Minute
+
 // programs has the real programs for all tests of this package.
 var programs programtest.Folder
 
@@ -175,7 +178,11 @@ func (s *shell) try(folder, script string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	limit := patience
+	if strings.Contains(script, "go build") {
+		limit += buildPatience
+	}
+	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
 	defer cancel()
 	bash := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
 	bash.Dir, bash.WaitDelay = s.path(folder), time.Second
