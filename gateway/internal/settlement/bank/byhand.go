@@ -56,13 +56,13 @@ func hasRoomFor(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
 }
 
 // rankEntry orders the entries that share a serial, as the rows of a batch and those of different days can. The best
-// has the other region's account, has not been taken out, and is the newest and largest.
+// has not been taken out, has the other region's account, and is the newest and largest.
 func (b *Book) rankEntry(t *ledger.OwnTransfer, e *ledger.BankEntry) []int64 {
 	rank := []int64{0, 0, int64(e.Day), e.Amount.Fen()}
-	if isAccount(e.Account, b.findAccount(t.Peer).Number) {
+	if !e.Void {
 		rank[0] = 1
 	}
-	if !e.Void {
+	if isAccount(e.Account, b.findAccount(t.Peer).Number) {
 		rank[1] = 1
 	}
 	return rank

@@ -142,9 +142,10 @@ func (b *Book) checkClearReturns(t *ledger.OwnTransfer) error {
 		case fitsUnmatchedPart(t, &back):
 			return refuse("The return of %s may belong to a listed part that no matched statement shows. Ask the bank which "+
 				"payment it has returned. If it is that part, match its statement, or else reverse the return's ID, %s. "+
-				"If it is a matched payment, reverse that entry's ID.",
+				"If it is a matched payment, reverse that entry's ID, or another with its amount: %s.",
 				"退回的 %s 元可能属于已列入清单、但未见于已匹配对账单的部分。请向银行核实退回的是哪一笔。如是该部分，请匹配其对账单，"+
-					"或按退回流水的编号 %s 冲正；如是已匹配的付款，请按该笔付款的编号冲正。", back.Amount, back.ID)
+					"或按退回流水的编号 %s 冲正；如是已匹配的付款，请按该笔或金额相同的付款的编号冲正：%s。", back.Amount, back.ID,
+				strings.Join(choices, ", "))
 		case fitsDifferentPayments(t, &back):
 			return refuse("The return of %s fits several payments, each less a fee: %s. Ask the bank which one it has "+
 				"returned, and reverse that entry's ID.",

@@ -41,6 +41,7 @@ type partsOffice struct {
 	cameBack      map[string]bankOrder // the payments by the serials of their returns
 	matched       int                  // how many rows the gateway has seen
 	amounts       []money.Amount       // of all orders and payments
+	hasBatch      bool                 // a part was paid without a row of its own
 	ended         bool                 // by a failure or a known limitation
 }
 
@@ -96,14 +97,19 @@ func (o *partsOffice) receivePart() {
 	}
 }
 
-// payList pays a new row without asking, and a copy only if the bank lacks all of its amount.
+// payList pays a new row without asking, and a copy only if the bank lacks all of its amount. If a copy is too large
+// and no match can correct it, it pays what the bank lacks.
 func (o *partsOffice) payList() {
 	list := o.writeList()
 	for _, p := range list.Payments {
 		amount := o.parseAmount(p.Amount)
 		o.tell("list of %s, copy %t", amount, list.Copy)
-		if list.Copy && o.sumSent()+amount > o.parseAmount(o.findTransfer(o.payer, o.payee).InstructedAmount) {
-			continue
+		if missing := o.parseAmount(o.findTransfer(o.payer, o.payee).InstructedAmount) - o.sumSent(); list.Copy &&
+			amount > missing {
+			if missing <= 0 || !o.hasBatch && o.matched < len(o.rows) {
+				continue
+			}
+			amount = missing
 		}
 		o.tell("  ordered")
 		o.pending, o.amounts = append(o.pending, bankOrder{amount: amount, row: -1}), append(o.amounts, amount)
@@ -128,7 +134,7 @@ func (o *partsOffice) executeOrder() {
 	switch choice := o.rng.IntN(8); {
 	case choice == 0 && !order.resent:
 		order.inBatch, order.row = true, o.addRow("999998", -7000_00, "批量转账")
-		o.paid = append(o.paid, order)
+		o.paid, o.hasBatch = append(o.paid, order), true
 	case choice == 1 && order.amount >= 100_00:
 		first := []money.Amount{order.amount / 2, 60_00}[o.rng.IntN(2)]
 		o.bookPayment(first, order.resent)
@@ -228,9 +234,11 @@ func (o *partsOffice) followAdvice(advice string, entries []admin.BankEntry) {
 		return
 	}
 	order := o.cameBack[entries[at].Serial]
-	payment := slices.IndexFunc(entries, func(e admin.BankEntry) bool { return e.Serial == strconv.Itoa(order.row) })
+	payment := slices.IndexFunc(entries, func(e admin.BankEntry) bool {
+		return !e.Incoming && !e.Void && e.Amount == order.amount.String()
+	})
 	switch {
-	case order.inBatch:
+	case order.inBatch, o.hasBatch && strings.Contains(advice, "has returned more than"):
 		o.reverseID(entries[at])
 	case payment >= 0 && strings.Contains(advice, "reverse that entry's ID"):
 		o.reverseID(entries[payment])
@@ -268,6 +276,20 @@ func (o *partsOffice) finish() {
 	}
 }
 
+// checkPaid lets the office pay what is left, and checks that the manual has led it to pay the whole debt.
+func (o *partsOffice) checkPaid() {
+	for n := 0; n < 4 && !o.ended && sumOrders(o.paid) < debt; n++ {
+		o.payList()
+		o.finish()
+	}
+	x := o.findTransfer(o.payer, o.payee)
+	// A known limitation (docs/limitations.md): with many returns, the errors' advice may not resolve the issue.
+	staysOpen := len(o.cameBack) >= 3 && x.Issue == ledger.IssueReturned
+	if !o.ended && !staysOpen && sumOrders(o.paid)+o.sumHiddenFees() < debt {
+		o.fail("the payee stays at %s of a transfer that is %s with the issue %q", sumOrders(o.paid), x.State, x.Issue)
+	}
+}
+
 func (o *partsOffice) play() {
 	steps := []func(){
 		o.receivePart, o.receivePart, o.receivePart, o.payList, o.executeOrder, o.executeOrder, o.executeOrder,
@@ -281,6 +303,7 @@ func (o *partsOffice) play() {
 		steps[o.rng.IntN(len(steps))]()
 	}
 	o.finish()
+	o.checkPaid()
 }
 
 // TestRandomPartsArePaidOnce: whatever the bank delays, splits, batches, returns and sends again, no new row

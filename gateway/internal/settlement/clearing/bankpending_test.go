@@ -133,21 +133,23 @@ func TestReturnIsNewAfterASplitPart(t *testing.T) {
 // the next day, a part of 200.00 arrives with the same serial and a cut reference, and they assign it.
 func TestReusedSerialAssignsTheOpenEntry(t *testing.T) {
 	t.Parallel()
-	withCenter(t, five, func(w *country) {
-		w.owe(w.day, fuzhou, chengdu, 400_00)
-		w.settle(five...)
-		reference := w.findTransfer(beijing, fuzhou).Reference
-		other := entry("1", xiamen, 400_00, "其他往来")
-		w.must(w.match(beijing, beijing, other))
-		w.reverse(beijing, w.readStatement(beijing).Unidentified[0].ID)
-		passTime(24 * time.Hour)
-		w.must(w.match(beijing, beijing, other, entry("1", fuzhou, 200_00, reference[:12])))
-		w.must(w.assignSerial(beijing, fuzhou, "1"))
-		if x := w.findTransfer(beijing, fuzhou); x.Settled != "200.00" {
-			w.t.Errorf("200.00 has arrived, but the center shows %s %s with the issue %q", x.State, x.Settled, x.Issue)
-		}
-		w.wantList(beijing, "200.00")
-	})
+	for _, from := range [][2]federation.Region{{xiamen, fuzhou}, {fuzhou, "999999"}} {
+		withCenter(t, five, func(w *country) {
+			w.owe(w.day, fuzhou, chengdu, 400_00)
+			w.settle(five...)
+			reference := w.findTransfer(beijing, fuzhou).Reference
+			other := entry("1", from[0], 400_00, "其他往来")
+			w.must(w.match(beijing, beijing, other))
+			w.reverse(beijing, w.readStatement(beijing).Unidentified[0].ID)
+			passTime(24 * time.Hour)
+			w.must(w.match(beijing, beijing, other, entry("1", from[1], 200_00, reference[:12])))
+			w.must(w.assignSerial(beijing, fuzhou, "1"))
+			if x := w.findTransfer(beijing, fuzhou); x.Settled != "200.00" {
+				w.t.Errorf("200.00 has arrived, but the center shows %s %s with the issue %q", x.State, x.Settled, x.Issue)
+			}
+			w.wantList(beijing, "200.00")
+		})
+	}
 }
 
 // TestEqualPartsWithOneSerialOnTwoAccounts: the region that has left has paid 200.00, and its successor pays the other
