@@ -136,15 +136,18 @@ func (b *Book) checkClearReturns(t *ledger.OwnTransfer) error {
 					"请认领到它自己的划款，或按其编号冲正。", b.loose[rival].ID)
 		case fitsUnmatchedPart(t, &back) && len(choices) == 0:
 			return refuse("The return of %s may belong to a listed part that no matched statement shows. Match that part, "+
-				"and reverse again. If it was paid in a batch and has come back, reverse the return's ID, %s.",
+				"and reverse again. If it was paid in a batch and has come back, reverse the return's ID, %s, and then the "+
+				"transfer if it was confirmed by hand.",
 				"退回的 %s 元可能属于已列入清单、但未见于已匹配对账单的部分。请先匹配该部分，再次冲正。"+
-					"如该部分是批量支付且已被退回，请按退回流水的编号 %s 冲正。", back.Amount, back.ID)
+					"如该部分是批量支付且已被退回，请按退回流水的编号 %s 冲正；该划款如已手工确认，再冲正该划款。", back.Amount, back.ID)
 		case fitsUnmatchedPart(t, &back):
 			return refuse("The return of %s may belong to a listed part that no matched statement shows. Ask the bank which "+
-				"payment it has returned. If it is that part, match its statement, or else reverse the return's ID, %s. "+
-				"If it is a matched payment, reverse that entry's ID, or another with its amount: %s.",
+				"payment it has returned. If it is that part, match its statement, or else reverse the return's ID, %s, and "+
+				"then the transfer if it was confirmed by hand. If it is a matched payment, reverse that entry's ID, or that "+
+				"of another with exactly its amount. The candidates are: %s.",
 				"退回的 %s 元可能属于已列入清单、但未见于已匹配对账单的部分。请向银行核实退回的是哪一笔。如是该部分，请匹配其对账单，"+
-					"或按退回流水的编号 %s 冲正；如是已匹配的付款，请按该笔或金额相同的付款的编号冲正：%s。", back.Amount, back.ID,
+					"或按退回流水的编号 %s 冲正；该划款如已手工确认，再冲正该划款。"+
+					"如是已匹配的付款，请按该笔或金额完全相同的付款的编号冲正。候选付款：%s。", back.Amount, back.ID,
 				strings.Join(choices, ", "))
 		case fitsDifferentPayments(t, &back):
 			return refuse("The return of %s fits several payments, each less a fee: %s. Ask the bank which one it has "+

@@ -216,3 +216,20 @@ func TestTransferResentFromABatchIsNotNew(t *testing.T) {
 		w.wantList(fuzhou, "400.00 copy")
 	})
 }
+
+// TestConfirmedBatchPartIsListedAfterItsReturn: operators have confirmed the transfer by hand, because the 190.00 was
+// paid in a batch. That part comes back less a fee, and they do what the error says.
+func TestConfirmedBatchPartIsListedAfterItsReturn(t *testing.T) {
+	t.Parallel()
+	withCenter(t, five, func(w *country) {
+		reference := w.listTwoParts(0)
+		w.must(w.assignSerial(beijing, chengdu, "receipt 7"))
+		w.must(w.match(beijing, beijing, entry("3", "999999", 185_00, reference)))
+		if err := w.tryReversal(beijing, reference); err == nil || !strings.Contains(err.Error(), "confirmed by hand") {
+			w.t.Fatalf("the error does not mention the confirmation: %v", err)
+		}
+		w.reverse(beijing, w.findEntry(w.findTransfer(beijing, chengdu), "3").ID)
+		w.reverse(beijing, reference)
+		w.wantList(beijing, "190.00 copy")
+	})
+}
