@@ -333,7 +333,10 @@ func (m *Member) answerReport(ctx context.Context, ask *ledger.CenterAsk, tell *
 	}
 	_, err := read(ctx, m, func(v ledger.View) (bool, error) {
 		membership, err := v.Membership()
-		tell.Restored = ask.Epoch > 1 && !membership.Recovery.Equal(m.Ledger.InForce().History.Began)
+		// Nothing precedes the first epoch, but a restored center may have forgotten that it began that epoch before.
+		in := m.Ledger.InForce()
+		center, _ := in.Center()
+		tell.Restored = (ask.Epoch > 1 || center == m.Self) && !membership.Recovery.Equal(in.History.Began)
 		for number := membership.Last; number > 0 && tell.Signed.Number == 0 && err == nil; number-- {
 			var s *ledger.Settlement
 			if s, err = v.Settlement(number); isPassed(s, membership.Certified) {
