@@ -32,7 +32,7 @@ func TestTestnetStaysUpForARecovery(t *testing.T) {
 	}
 	pair, layout := a.pairs[0], topology.Layout{Dir: a.dir}
 	home, _ := a.s.Region(pair.Payer.Region)
-	a.run("advance", "--days", "1") // The center begins its epoch. One that has never begun need not be named again.
+	a.run("advance", "--days", "1") // The center begins its epoch. Before that, a restore would not halt it.
 	makeGrant(t, a.s, pair)
 	run(program, "backup", "--now", "--config", layout.Config(home.Nodes[0].ID), "--out", saved)
 	a.pay(pair)

@@ -272,6 +272,12 @@ func (f *federation) publish(changes string) {
 	f.awaitVersion()
 }
 
+// awaitCenter waits until the center's epoch has begun. Before that, a restore would not halt it.
+func (f *federation) awaitCenter() {
+	f.t.Helper()
+	f.retry("", f.as(operator, f.beijing.nodes[0], "gateway clearing run --admin URL"))
+}
+
 // renewCenter follows each recovery of Beijing, which is the center.
 func (f *federation) renewCenter() {
 	f.t.Helper()

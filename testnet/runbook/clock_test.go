@@ -26,6 +26,7 @@ func TestWrongClocksAtTheStart(t *testing.T) {
 	bj, first := f.beijing, f.beijing.nodes[0]
 	f.addPeople()
 	paid := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "30.00", "auto"), "captured")
+	f.awaitCenter()
 	f.backUp()
 	awaitFailure := func(text string) {
 		f.logIn(bj, operator)

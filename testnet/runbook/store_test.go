@@ -73,6 +73,7 @@ func (f *federation) loseAndRestore(flags string) {
 // restoreFromStore loses nothing. The payment is one that no peer and no core system could give back.
 func (f *federation) restoreFromStore() {
 	bj := f.beijing
+	f.awaitCenter()
 	f.useStore()
 	f.configure(`\z`, fill(f.t, f.page("backup.md", "Continuous backup").blocks(1)[0],
 		"/backup/110000", f.storeTarget("110000")+"\n  s3_file: s3.yaml"), bj.nodes...)
