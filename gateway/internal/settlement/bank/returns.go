@@ -248,7 +248,7 @@ func isPaidInFullOn(t *ledger.OwnTransfer, day date.Date) bool {
 	})
 }
 
-// mayBeResent reports whether the bank may have sent a returned payment again by itself. A part that follows a return
+// mayBeResent reports whether the bank may have resent a returned payment automatically. A part that follows a return
 // can hide a pending order or a batch. A return that precedes its payment belongs to another one, which has no entry.
 func mayBeResent(t *ledger.OwnTransfer) bool {
 	var net money.Amount

@@ -27,7 +27,7 @@ var entryIDPattern = regexp.MustCompile(`b-[0-9a-f]{16}`)
 type bankOrder struct {
 	amount  money.Amount
 	row     int  // the index of its debit, once it has one
-	resent  bool // the bank has sent it again by itself
+	resent  bool // the bank has resent it automatically
 	inBatch bool
 }
 
@@ -55,7 +55,7 @@ func sumOrders(orders []bankOrder) money.Amount {
 
 func (o *partsOffice) sumSent() money.Amount { return sumOrders(o.pending) + sumOrders(o.paid) }
 
-// sumUnseenResent returns what the bank sends again by itself, and no matched statement shows yet.
+// sumUnseenResent returns what the bank resends automatically, and no matched statement shows yet.
 func (o *partsOffice) sumUnseenResent() money.Amount {
 	return sumOrders(slices.DeleteFunc(slices.Concat(o.pending, o.paid), func(order bankOrder) bool {
 		return !order.resent || order.row >= 0 && order.row < o.matched
