@@ -53,7 +53,7 @@ func (r Roots) Check() error {
 }
 
 // directoryFile is the file format. Directory is the deflated JSON of the DirectoryData. Exactly these bytes are
-// signed, so nothing is decompressed before the signatures are verified. Both the outer and the inner JSON have one
+// signed, so no JSON is decoded before the signatures are verified. Both the outer and the inner JSON have one
 // canonical form, which is the output of encoding/json for these types. A field therefore cannot be duplicated, be
 // unknown, or be interpreted differently by another parser.
 type directoryFile struct {
@@ -213,7 +213,7 @@ func directoryMessage(body []byte) []byte { return append([]byte(directoryContex
 // directory, or nil if it has none. These cases are rejected:
 //
 //   - RefusedMalformed: the format is invalid.
-//   - RefusedDirUnsigned: there are fewer valid signatures than the threshold.
+//   - RefusedDirUnsigned: the current root keys (see RootChain) have fewer signatures than their threshold.
 //   - RefusedDirOlder: the version is lower than that of previous.
 //   - RefusedDirForked: the same version has different content, or the next version does not name previous.
 //   - RefusedDirExpired: the directory has expired.
@@ -242,15 +242,29 @@ func ReadDirectory(s Sealer, roots Roots, signed []byte, previous *Directory) (*
 	if err != nil {
 		return nil, err
 	}
-	if len(findSigners(s, roots, e)) < roots.Threshold {
+	d, err := verifyDirectory(s, roots, e, signed)
+	if err != nil {
+		return nil, err
+	}
+	if err = cmp.Or(d.Follows(previous), checkSuccession(s, roots, d, previous)); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// verifyDirectory decodes a directory that a quorum of the current root keys has signed. Those are roots, unless the
+// directory shows that they have named successors.
+func verifyDirectory(s Sealer, roots Roots, e directoryFile, signed []byte) (*Directory, error) {
+	isSignedBy := func(r Roots) bool { return len(findSigners(s, r, e)) >= r.Threshold }
+	if !isSignedBy(roots) && !isSignedBy(peekRootChain(e).Current(s, roots)) {
 		return nil, refuse(RefusedDirUnsigned, "")
 	}
 	d, err := decodeDirectory(s.Hash, e, signed)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.Follows(previous); err != nil {
-		return nil, err
+	if chain := d.RootChain(); len(chain) > 0 && !isSignedBy(chain.Current(s, roots)) {
+		return nil, refuse(RefusedDirUnsigned, "")
 	}
 	return d, nil
 }
@@ -305,10 +319,13 @@ func decodeCanonical(b []byte, v any) bool {
 
 // findSigners returns the IDs of the root keys with a valid signature. Two signatures by one key count once.
 func findSigners(s Sealer, roots Roots, e directoryFile) []string {
-	message := directoryMessage(e.Directory)
+	return listSigners(s, roots, directoryMessage(e.Directory), e.Signatures)
+}
+
+func listSigners(s Sealer, roots Roots, message []byte, signatures []directorySignature) []string {
 	var good []string
 	for _, k := range roots.Keys {
-		if slices.ContainsFunc(e.Signatures, func(g directorySignature) bool {
+		if slices.ContainsFunc(signatures, func(g directorySignature) bool {
 			return g.KeyID == k.ID && s.Verify(k.Public, message, g.Signature) == nil
 		}) {
 			good = append(good, k.ID)

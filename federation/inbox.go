@@ -19,6 +19,10 @@ const (
 // Inbox returns the lane that all members write to, and that only r reads.
 func Inbox(r Region) Lane { return Lane{To: r} }
 
+// OfficeInbox returns the lane on which members report to the federation authority. No region has its code, and the
+// members' permission to write to all inboxes covers it.
+func OfficeInbox() Lane { return Inbox("000000") }
+
 // IsInbox reports whether the lane is a region's inbox.
 func (l Lane) IsInbox() bool { return l.From == "" && l.To != "" }
 
