@@ -47,6 +47,8 @@ type Caller struct {
 type Enrollment struct {
 	Registration operator.Registration `json:"registration"`
 	Role         operator.Role         `json:"role"`
+	// Recovery is the recovery key on a security officer's card, if it has one.
+	Recovery *operator.RecoveryKey `json:"recovery,omitempty"`
 }
 
 // Operator is an operator of the region.

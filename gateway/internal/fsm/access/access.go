@@ -1,5 +1,5 @@
 // Package access implements the part of a region's replicated state that is independent of payments: operators,
-// approval requests (dual control), platform keys, membership changes and the hash-chained audit log.
+// approval requests (dual control), platform keys, membership changes, upkeep and the hash-chained audit log.
 //
 // Package ledger numbers these commands together with its own, and package machine dispatches them.
 package access
@@ -18,6 +18,8 @@ type Office struct {
 
 	Platforms        map[string]*PlatformKey // by key id; never changed, only replaced
 	PlatformsChanged bool                    // since the ledger published them
+	Upkeep           *UpkeepRecord           // nil without upkeep; never changed, only replaced
+	UpkeepChanged    bool
 
 	self   string // the region
 	hash   federation.Hash
@@ -55,6 +57,9 @@ func (x *Office) Reset(r consensus.Reader) error {
 		return err
 	}
 	if x.Platforms, err = state.ReadAll[PlatformKey](r, state.KeyPlatform); err != nil {
+		return err
+	}
+	if x.Upkeep, err = (View{State: r}).Upkeep(); err != nil {
 		return err
 	}
 	x.nonces, err = readNonces(r)

@@ -100,6 +100,7 @@ func (x *Office) PutOperator(now time.Time, c *PutOperator) state.Outcome {
 	x.operators.Put(name, &OperatorRecord{
 		Registration: c.Registration, Role: c.Role, State: OperatorActive, Changed: now, By: c.By,
 	})
+	x.putRecoveryKey(c, known)
 	by := c.By
 	if c.First {
 		by = "configuration"

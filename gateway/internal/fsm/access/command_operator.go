@@ -19,6 +19,7 @@ type PutOperator struct {
 	By           string
 	Second       string
 	First        bool
+	Recovery     []byte `record:"rare"` // an officer's public recovery key; it counts only in a region with upkeep
 }
 
 // SetOperatorState locks an operator, takes the lock off, or removes the operator for good. Sessions end at once.

@@ -91,6 +91,9 @@ func (r *PutOperator) Walk(c *record.Coder) {
 	record.Str(c, &r.By)
 	record.Str(c, &r.Second)
 	c.Bool(&r.First)
+	if len(r.Recovery) > 0 || c.IsReading() {
+		c.Bytes(&r.Recovery)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -233,6 +236,126 @@ func (r *Dialect) Walk(c *record.Coder) {
 func (r *NonceRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Key)
 	c.U64(&r.Attempt)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *UpkeepRecord) Walk(c *record.Coder) {
+	c.Time(&r.Since)
+	record.List(c, &r.Recovery)
+	c.Sub(&r.Issuer)
+	c.Sub(&r.Renewal)
+	record.List(c, &r.Vetoes)
+	c.Sub(&r.Verification)
+	record.List(c, &r.Invitations)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RecoveryKey) Walk(c *record.Coder) {
+	record.Str(c, &r.Holder)
+	c.Bytes(&r.Public)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SealedSecret) Walk(c *record.Coder) {
+	record.Str(c, &r.Key)
+	c.Bytes(&r.Sealed)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RenewalRecord) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	c.Time(&r.Ordered)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Second)
+	record.Str(c, &r.Sign)
+	record.Str(c, &r.Seal)
+	c.Bytes(&r.Request)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Veto) Walk(c *record.Coder) {
+	record.Str(c, &r.Key)
+	record.Str(c, &r.By)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Verification) Walk(c *record.Coder) {
+	c.Time(&r.At)
+	c.Time(&r.Passed)
+	record.Str(c, &r.Backup)
+	record.Str(c, &r.Problem)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *NodeInvitation) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Peer)
+	c.Array(r.Token[:])
+	c.Time(&r.Expires)
+	c.Bytes(&r.Keys)
+	record.Str(c, &r.Fingerprint)
+	c.U64(&r.Change)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SetUpkeep) Walk(c *record.Coder) {
+	record.List(c, &r.Recovery)
+	c.Sub(&r.Issuer)
+	c.Bool(&r.First)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ResealIssuer) Walk(c *record.Coder) {
+	c.Bytes(&r.Old)
+	c.Sub(&r.Issuer)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *OrderRenewal) Walk(c *record.Coder) {
+	c.U64(&r.After)
+	record.Str(c, &r.By)
+	record.Str(c, &r.Second)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *NoteRenewal) Walk(c *record.Coder) {
+	c.U64(&r.Number)
+	record.Str(c, &r.Sign)
+	record.Str(c, &r.Seal)
+	c.Bytes(&r.Request)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *VetoKeys) Walk(c *record.Coder) {
+	record.Strs(c, &r.Keys)
+	record.Str(c, &r.By)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *NoteVerification) Walk(c *record.Coder) {
+	record.Str(c, &r.Backup)
+	record.Str(c, &r.Problem)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *InviteNode) Walk(c *record.Coder) {
+	record.Str(c, &r.ID)
+	record.Str(c, &r.Peer)
+	c.Array(r.Token[:])
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ClaimInvitation) Walk(c *record.Coder) {
+	c.Array(r.Token[:])
+	c.Bytes(&r.Keys)
+	record.Str(c, &r.Fingerprint)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *AdmitNode) Walk(c *record.Coder) {
+	c.Sub(&r.Order)
+	record.Str(c, &r.Fingerprint)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -24,6 +24,7 @@ type InForce struct {
 	Format       int                            // of the state, since the newest Upgrade; 0 before the first
 	Keys         KeysRecord
 	Destructions map[string]*KeyDestruction // by key id: what no node may have any more
+	Upkeep       *access.UpkeepRecord       // nil unless the region maintains itself; never changed, only replaced
 	Pauses       []Pause
 	History      History
 	// ArchivedBefore is zero until records begin to leave the state. No record that was made after it has left.

@@ -139,6 +139,16 @@ var commands = state.Kinds{
 	state.Number[access.OrderMembers](110).Since(FormatNotices),
 	state.Number[access.EndMembers](111).Since(FormatNotices),
 
+	state.Number[access.SetUpkeep](112).Since(FormatUpkeep),
+	state.Number[access.ResealIssuer](113).Since(FormatUpkeep),
+	state.Number[access.OrderRenewal](114).Since(FormatUpkeep),
+	state.Number[access.NoteRenewal](115).Since(FormatUpkeep),
+	state.Number[access.VetoKeys](116).Since(FormatUpkeep),
+	state.Number[access.NoteVerification](117).Since(FormatUpkeep),
+	state.Number[access.InviteNode](118).Since(FormatUpkeep),
+	state.Number[access.ClaimInvitation](119).Since(FormatUpkeep),
+	state.Number[access.AdmitNode](109).Since(FormatUpkeep),
+
 	state.Number[Pause](130).Since(FormatNotices),
 	state.Number[Reopen](131).Since(FormatNotices),
 	state.Number[AskAgain](132).Since(FormatNotices),

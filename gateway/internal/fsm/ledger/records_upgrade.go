@@ -34,8 +34,10 @@ const (
 	FormatTakeover = 12
 	// FormatCenter adds the clearing center, its settlements, bank entries and successors. No older record changes.
 	FormatCenter = 13
+	// FormatUpkeep adds recovery keys, the online CAs, renewals and invitations of nodes. No older record changes.
+	FormatUpkeep = 14
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatCenter
+	FormatNewest = FormatUpkeep
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

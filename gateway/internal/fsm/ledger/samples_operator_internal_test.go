@@ -16,7 +16,18 @@ func operatorCommands() []state.Command {
 		&access.DropAudit{Through: 7, Need: 2},
 		&access.PutOperator{
 			Registration: sampleRegistration(), Role: operator.RoleAuditor, By: "li", Second: "wang",
-			First: true,
+			First: true, Recovery: []byte("recovery"),
+		},
+		&access.SetUpkeep{Recovery: sampleUpkeep().Recovery, Issuer: sampleUpkeep().Issuer, First: true},
+		&access.ResealIssuer{Old: []byte("old"), Issuer: sampleUpkeep().Issuer},
+		&access.OrderRenewal{After: 2, By: "li", Second: "wang"},
+		&access.NoteRenewal{Number: 3, Sign: "sign-1", Seal: "decrypt-1", Request: []byte("request")},
+		&access.VetoKeys{Keys: []string{"sign-1"}, By: "li"},
+		&access.NoteVerification{Backup: "backup", Problem: "problem"},
+		&access.InviteNode{ID: "n4", Peer: "d:1", Token: sampleHash(1)},
+		&access.ClaimInvitation{Token: sampleHash(1), Keys: []byte("keys"), Fingerprint: "fingerprint"},
+		&access.AdmitNode{
+			Order: access.OrderMembers{ID: "n4", Peer: "d:1", From: "c:1", Leaves: "n3"}, Fingerprint: "fingerprint",
 		},
 		&access.SetOperatorState{Name: "chen", State: access.OperatorLocked, By: "li", Second: "wang"},
 		&access.Login{Name: "li", Good: true, Changed: sampleTime(1), Session: sampleHash(14), Node: "node-1"},
@@ -47,10 +58,28 @@ func operatorRecords() []sample {
 			State: access.ActApproved, By: "li", Second: "wang", Proposed: sampleTime(1), Due: sampleTime(2),
 			Decided: sampleTime(3), Status: 204, Result: "result", Change: new(sampleChange()),
 		}),
+		of("upkeep", sampleUpkeep()),
 		of("audit head", access.AuditHead{
 			Number: 9, Digest: sampleHash(1), Forgotten: 3, Before: sampleHash(2),
 			Checkpointed: 8, Batches: []access.AuditBatch{{Node: "node-1", Batch: [16]byte(bytesOf(3, 16))}},
 		}),
+	}
+}
+
+func sampleUpkeep() access.UpkeepRecord {
+	return access.UpkeepRecord{
+		Since: sampleTime(1), Recovery: []access.RecoveryKey{{Holder: "li", Public: []byte("public")}},
+		Issuer: access.SealedSecret{Key: "data-1", Sealed: []byte("sealed")},
+		Renewal: access.RenewalRecord{
+			Number: 3, Ordered: sampleTime(2), By: "li", Second: "wang", Sign: "sign-1", Seal: "decrypt-1",
+			Request: []byte("request"),
+		},
+		Vetoes:       []access.Veto{{Key: "sign-1", By: "li", At: sampleTime(3)}},
+		Verification: access.Verification{At: sampleTime(4), Passed: sampleTime(3), Backup: "backup", Problem: "problem"},
+		Invitations: []access.NodeInvitation{{
+			ID: "n4", Peer: "d:1", Token: sampleHash(1), Expires: sampleTime(5), Keys: []byte("keys"),
+			Fingerprint: "fingerprint", Change: 2,
+		}},
 	}
 }
 

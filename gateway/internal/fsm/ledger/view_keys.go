@@ -211,6 +211,8 @@ func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
 		return NeededInForce
 	case on && (under.Old == id || under.New == id):
 		return NeededRotation
+	case f.Upkeep != nil && f.Upkeep.Issuer.Key == id: // the leader encrypts it again soon after a rotation
+		return NeededRotation
 	case KeyUse(use) == KeyData && !f.Keys.Resealed:
 		return NeededPersons
 	}

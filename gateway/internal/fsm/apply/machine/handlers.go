@@ -134,6 +134,16 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).OrderMembers),
 	state.On((*tx).EndMembers),
 
+	state.On((*tx).SetUpkeep),
+	state.On((*tx).ResealIssuer),
+	state.On((*tx).OrderRenewal),
+	state.On((*tx).NoteRenewal),
+	state.On((*tx).VetoKeys),
+	state.On((*tx).NoteVerification),
+	state.On((*tx).InviteNode),
+	state.On((*tx).ClaimInvitation),
+	state.On((*tx).AdmitNode),
+
 	state.On((*tx).pauseRegion),
 	state.On((*tx).reopenRegion),
 	state.On((*tx).askAgain),

@@ -62,7 +62,7 @@ func (m *Machine) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) 
 // Applied hands the effects of the applied entries to Notify.
 func (m *Machine) Applied(index uint64) {
 	m.publisher.SetNextDue(m.x.NextDue())
-	if m.x.InForceChanged || m.x.PlatformsChanged {
+	if m.x.InForceChanged || m.x.PlatformsChanged || m.x.UpkeepChanged {
 		m.publishInForce()
 	}
 	e := m.x.Effects
@@ -85,7 +85,7 @@ func (m *Machine) Reset(r consensus.Reader) error {
 func (m *Machine) publishInForce() {
 	x := m.x
 	published := x.InForce
-	published.Platforms = x.Office.Platforms
+	published.Platforms, published.Upkeep = x.Office.Platforms, x.Office.Upkeep
 	m.publisher.SetInForce(&published)
-	x.InForceChanged, x.PlatformsChanged = false, false
+	x.InForceChanged, x.PlatformsChanged, x.UpkeepChanged = false, false, false
 }
