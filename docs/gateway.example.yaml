@@ -107,6 +107,8 @@ new_core: ""                # A date on which the nodes may accept a core system
                             # (docs/operations/recovery.md#the-core-system-lacks-earlier-holds).
 rules_file: ""              # The rules for a region that has none yet (check them with gateway rules check FILE).
                             # If empty, invented sample rules for a pilot region are used.
+setup_file: ""              # The plan that two security officers approved in gateway region approve. The region
+                            # imports its staff and its recovery keys once.
 
 crypto:                     # The implementation of SM2, SM3 and SM4.
   engine: emm               # emm is emmansun/gmsm, which is faster and handles secret keys in constant time. gmsm is

@@ -93,6 +93,10 @@ type Config struct {
 
 	Retention Retention `yaml:"retention"` // when old data expires
 
+	// SetupFile has the plan that two security officers approved when the region was created. It is imported once.
+	// Older releases reject the key, so it is not written if it is empty.
+	SetupFile string `yaml:"setup_file,omitempty"`
+
 	misleading []Misleading
 }
 
@@ -353,7 +357,7 @@ func loadFile(path string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("config: %w", err)
 	}
-	makePathsAbsolute(&c, filepath.Dir(absolute))
+	c.MakePathsAbsolute(filepath.Dir(absolute))
 	return c, nil
 }
 
@@ -458,29 +462,4 @@ func (c Config) Peer(id string) (Peer, bool) {
 		}
 	}
 	return Peer{}, false
-}
-
-// makePathsAbsolute makes relative paths absolute, from the folder of the configuration file.
-func makePathsAbsolute(c *Config, dir string) {
-	for _, target := range []*string{&c.Backup.Target, &c.Backup.SecondTarget} {
-		if *target != "" && isFolder(*target) && !filepath.IsAbs(*target) {
-			*target = filepath.Join(dir, *target)
-		}
-	}
-	for _, p := range []*string{
-		&c.Backup.S3File, &c.Backup.SecondS3File,
-		&c.DataDir, &c.Directory.File, &c.Keys.Dir, &c.Keys.KEKFile, &c.Keys.PassphraseFile,
-		&c.Keys.PINFile, &c.Keys.OfficerPINFile, &c.Payments.ArchiveDir,
-		&c.RulesFile, &c.Audit.ArchiveDir, &c.Evidence.ArchiveDir, &c.Operators.File, &c.Traces.CAFile,
-		&c.AdminTLS.CertFile, &c.AdminTLS.KeyFile, &c.AdminTLS.ClientCAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.TLS.CAFile,
-		&c.APITLS.CertFile, &c.APITLS.KeyFile, &c.APITLS.ClientCAFile,
-		&c.Front.CertFile, &c.Front.KeyFile, &c.Front.ClientCAFile, &c.National.SecretsFile,
-		&c.Kafka.TLS.CAFile, &c.Kafka.TLS.CertFile, &c.Kafka.TLS.KeyFile, &c.Kafka.SASL.PasswordFile,
-		&c.Adapter.PeopleFile, &c.Adapter.Postgres.ConnectionFile, &c.Adapter.REST.CAFile, &c.Adapter.REST.CertFile,
-		&c.Adapter.REST.KeyFile, &c.Adapter.REST.Sign.SecretFile, &c.Adapter.MySQL.ConnectionFile, &c.Notices.CAFile,
-	} {
-		if *p != "" && !filepath.IsAbs(*p) {
-			*p = filepath.Join(dir, *p)
-		}
-	}
 }

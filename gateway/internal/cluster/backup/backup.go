@@ -11,6 +11,7 @@
 //	generations/NUMBER.…       the results of comparing a leader's log with the target (see continuity.go)
 //	archives/KIND/FILE.SUM     payment, evidence and audit archives (shared by all backups)
 //	deletions/TIME.json        the signed orders by which archives were deleted (never deleted)
+//	kits/GENERATION-INDEX      the region's configuration and keys, encrypted to its recovery keys
 //
 // With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
 // take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go,
@@ -215,6 +216,7 @@ func isOurs(key string) bool {
 	top, _, _ := strings.Cut(key, "/")
 	return namePattern.MatchString(top) || slices.Contains([]string{
 		archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder, deletionsFolder,
+		kitsFolder,
 	}, top)
 }
 

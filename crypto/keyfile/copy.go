@@ -1,0 +1,22 @@
+package keyfile
+
+// This file copies a ring to another node, for callers that know only the interface of these two methods.
+
+// CopyOut is Backup under a random secret of KEKSize bytes.
+func (r *Ring) CopyOut(secret []byte) ([]byte, error) {
+	kek, err := RawKEK(secret)
+	if err != nil {
+		return nil, err
+	}
+	return r.Backup(kek)
+}
+
+// CopyIn is RestoreBackup for the result of CopyOut. It returns the IDs of the keys that it has added.
+func (r *Ring) CopyIn(copied, secret []byte) ([]string, error) {
+	kek, err := RawKEK(secret)
+	if err != nil {
+		return nil, err
+	}
+	restored, err := r.RestoreBackup(copied, kek)
+	return restored.Added, err
+}

@@ -1,0 +1,139 @@
+// Package kit packs everything that a node needs besides its own keys and the log: the region's configuration, the
+// files that it names, and the region's keys. A new node receives a kit after two officers have approved it. The backup
+// target has a locked kit, which any two recovery keys open.
+package kit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"go.yaml.in/yaml/v3"
+
+	"gongji/crypto"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/support/textfile"
+)
+
+// Limits, in bytes.
+const (
+	fileMax = 4 << 20
+	SizeMax = 32 << 20 // of an encoded kit, locked or not
+)
+
+// Files of a node's folder that no other node has.
+const (
+	ConfigFile      = "gateway.yaml"
+	CertificateFile = "node.crt"
+	KeyFile         = "node.key"
+	KeysFolder      = "keys"
+	KEKFile         = "kek"
+	DataFolder      = "data"
+)
+
+// Copier is a key ring whose keys can be copied. A key module is none.
+type Copier interface {
+	// CopyOut returns all keys, encrypted with a random secret of SecretSize bytes.
+	CopyOut(secret []byte) ([]byte, error)
+	// CopyIn adds the keys that the ring lacks and has not destroyed, and returns their IDs.
+	CopyIn(copied, secret []byte) ([]string, error)
+}
+
+// SecretSize is the size of a Copier's secret.
+const SecretSize = 32
+
+// Keys is a copy of a key ring. It is as secret as the keys themselves.
+type Keys struct {
+	Copied []byte `json:"copied"`
+	Secret []byte `json:"secret"`
+}
+
+// CopyKeys copies a ring. The result is empty for a key module.
+func CopyKeys(ring crypto.KeyRing) (Keys, error) {
+	c, ok := ring.(Copier)
+	if !ok {
+		return Keys{}, nil
+	}
+	k := Keys{Secret: papers.NewSecret(SecretSize)}
+	var err error
+	k.Copied, err = c.CopyOut(k.Secret)
+	return k, err
+}
+
+// Kit is a region's configuration and keys. It must be encrypted wherever it is stored or sent.
+type Kit struct {
+	// Files has ConfigFile, with the ID and the addresses of the node that made the kit, and the files that it names.
+	Files map[string][]byte `json:"files"`
+	Keys  Keys              `json:"keys,omitzero"`
+}
+
+// CollectFiles returns the Files of a kit for a running region. c has absolute paths, and the current members as its
+// peers. directory is the signed directory in force. Files that a region imports only once are left out.
+func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) {
+	files := map[string][]byte{"directory.json": directory}
+	c.Adapter.PeopleFile, c.SetupFile, c.Directory.File, c.FreshStart, c.NewCore = "", "", "", "", ""
+	own := map[string]string{c.TLS.CertFile: CertificateFile, c.TLS.KeyFile: KeyFile}
+	for name, path := range c.SharedFiles() {
+		if *path == "" {
+			continue
+		}
+		if own[*path] != "" {
+			*path = own[*path]
+			continue
+		}
+		err := addFile(files, name, *path)
+		if path == &c.RulesFile && errors.Is(err, fs.ErrNotExist) {
+			name, err = "", nil
+		}
+		if *path = name; err != nil {
+			return nil, err
+		}
+	}
+	c.Directory.File, c.DataDir, c.TLS.CertFile, c.TLS.KeyFile = "directory.json", DataFolder, CertificateFile, KeyFile
+	c.Payments.ArchiveDir, c.Audit.ArchiveDir, c.Evidence.ArchiveDir, c.Upgrade = "", "", "", config.Upgrade{}
+	if c.Keys.Module == "" {
+		c.Keys = config.Keys{Dir: KeysFolder, KEKFile: KEKFile}
+	}
+	var err error
+	files[ConfigFile], err = c.EncodeChanges()
+	return files, err
+}
+
+// AddFiles adds the shared files that a new region's configuration names, and points the configuration to the copies.
+func AddFiles(files map[string][]byte, c *config.Config) error {
+	for name, path := range c.SharedFiles() {
+		if filepath.IsAbs(*path) {
+			if err := addFile(files, name, *path); err != nil {
+				return err
+			}
+			*path = name
+		}
+	}
+	return nil
+}
+
+// addFile also adds the CA that the settings of an S3 store name.
+func addFile(files map[string][]byte, name, path string) error {
+	var err error
+	if files[name], err = textfile.Read(path, fileMax); err != nil {
+		delete(files, name)
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	var settings map[string]any
+	if name != "s3.yaml" && name != "second-s3.yaml" || yaml.Unmarshal(files[name], &settings) != nil {
+		return nil //nolint:nilerr // the store's client reports invalid settings
+	}
+	ca, _ := settings["ca_file"].(string)
+	if ca == "" {
+		return nil
+	}
+	if !filepath.IsAbs(ca) {
+		ca = filepath.Join(filepath.Dir(path), ca)
+	}
+	settings["ca_file"] = name + ".ca"
+	files[name], err = yaml.Marshal(settings)
+	return cmp.Or(err, addFile(files, name+".ca", ca))
+}

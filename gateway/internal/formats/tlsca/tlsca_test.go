@@ -1,0 +1,49 @@
+package tlsca_test
+
+import (
+	"bytes"
+	"crypto/x509"
+	"testing"
+	"time"
+
+	"gongji/gateway/internal/formats/tlsca"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func TestRenewalKeepsKeyAndNames(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	root := must(tlsca.NewRoot("110000 ca", now))
+	online := must(root.Online(now))
+	_, public, _ := tlsca.NewKey()
+	leaf := tlsca.Leaf{Name: "bj1", Hosts: []string{"bj1.example", "10.0.0.1"}, Public: public}
+	first := must(tlsca.ParseChain(must(online.Issue(leaf, now))))
+	later := now.AddDate(9, 0, 0)
+	if online.IsRoot() || !must(root.Online(later)).HasIssued(first) {
+		t.Fatal("the next online CA does not recognize an expired certificate of its root")
+	}
+	if must(tlsca.NewRoot("110000 ca", now)).HasIssued(first) {
+		t.Error("another root with the same name recognizes the certificate")
+	}
+	next := must(tlsca.ParseChain(must(online.Renew(first[0], later))))
+	options := x509.VerifyOptions{
+		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), CurrentTime: later, DNSName: "10.0.0.1",
+	}
+	options.Roots.AppendCertsFromPEM(root.Root)
+	options.Intermediates.AddCert(next[1])
+	if _, err := next[0].Verify(options); err != nil || !bytes.Equal(next[0].RawSubjectPublicKeyInfo, public) {
+		t.Errorf("the renewed certificate is invalid, or has another key: %v", err)
+	}
+	if !next[0].NotAfter.Equal(next[1].NotAfter) {
+		t.Error("the certificate outlives its CA")
+	}
+	if _, err := online.Renew(first[0], now.AddDate(11, 0, 0)); err == nil {
+		t.Error("an expired CA issues a certificate")
+	}
+}
