@@ -21,7 +21,7 @@ type platformCall struct {
 	Body string `arg:"" optional:"" help:"File with the JSON body, or - for standard input."`
 
 	URL     []string `required:"" placeholder:"URL" help:"Platform API of one or more nodes, separated by commas."`
-	Key     string   `required:"" placeholder:"FILE" help:"The platform's SM2 key: PEM, DER, hex or Base64."`
+	Key     string   `required:"" placeholder:"FILE" help:"The platform's folder, or its SM2 key: PEM, DER, hex or Base64."`
 	KeyID   string   `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
 	CA      string   `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string   `placeholder:"FILE" help:"The platform's client certificate."`
@@ -61,6 +61,9 @@ func (c *platformCall) Run(ctx context.Context, p *Program) error {
 }
 
 func (c *platformCall) openClient(p *Program) (*client.Client, error) {
+	if err := fillFromFolder(&c.Key, &c.CA, &c.TLSCert, &c.TLSKey); err != nil {
+		return nil, err
+	}
 	suite := emm.New()
 	_, key, err := platformcheck.ReadKey(suite, c.Key)
 	if err != nil {

@@ -15,13 +15,15 @@ import (
 
 // platformCommands are those of a platform's own staff.
 type platformCommands struct {
+	Request platformRequestCommand `cmd:"" help:"For integrators: create a platform's keys and its request to a region."`
+
 	Check platformCheck `cmd:"" help:"For integrators: test a key, address, clock and permissions."`
 	Call  platformCall  `cmd:"" help:"For integrators: sign and send one request, and print the response."`
 }
 
 type platformCheck struct {
 	URL     string `placeholder:"URL" help:"Platform API, such as https://HOST:PORT. Default: send nothing."`
-	Key     string `required:"" placeholder:"FILE" help:"The platform's SM2 key: PEM, DER, hex or Base64."`
+	Key     string `required:"" placeholder:"FILE" help:"The platform's folder, or its SM2 key: PEM, DER, hex or Base64."`
 	KeyID   string `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
 	Request string `placeholder:"FILE" help:"HTTP request that your program has signed, to check offline."`
 	CA      string `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
@@ -31,7 +33,10 @@ type platformCheck struct {
 
 // Run prints the findings. The error is ErrRefused if a step has failed.
 func (k *platformCheck) Run(ctx context.Context, p *Program) error {
-	var err error
+	err := fillFromFolder(&k.Key, &k.CA, &k.TLSCert, &k.TLSKey)
+	if err != nil {
+		return err
+	}
 	good := platformcheck.Run(ctx, platformcheck.Options{
 		KeyFile: k.Key, KeyID: cmp.Or(k.KeyID, keyIDOf(k.Key)),
 		URL: k.URL, RequestFile: k.Request, CAFile: k.CA, TLSCertFile: k.TLSCert, TLSKeyFile: k.TLSKey,

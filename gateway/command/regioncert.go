@@ -4,18 +4,11 @@ package command
 // authority may read and write the region's log.
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"net"
 	"path/filepath"
 	"time"
 
+	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -24,41 +17,17 @@ const (
 	nodesCA         = "ca"
 	platformsCA     = "platforms-ca"
 
-	clusterYears = 10
-	nodeDays     = 730
+	nodeDays = tlsca.LeafDays
 )
-
-// makePair returns a new key and its certificate, as NAME.key and NAME.crt. Without an issuer the key signs for itself.
-func makePair(name string, form *x509.Certificate, issuer *tls.Certificate) (folderContent, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	if issuer == nil {
-		issuer = &tls.Certificate{Leaf: form, PrivateKey: key}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, form, issuer.Leaf, key.Public(), issuer.PrivateKey)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
-	return folderContent{
-		name + ".crt": pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: der}),
-		name + ".key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}),
-	}, err
-}
 
 // makeAuthority writes an authority into a region's folder, and returns its certificate.
 func makeAuthority(folder, name, code string, now time.Time) ([]byte, error) {
-	pair, err := makePair(name, &x509.Certificate{
-		Subject: pkix.Name{CommonName: code + " " + name}, NotBefore: now.Add(-skew),
-		NotAfter: now.AddDate(clusterYears, 0, 0), KeyUsage: x509.KeyUsageCertSign,
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
-	}, nil)
+	ca, err := tlsca.NewLoneRoot(code+" "+name, now)
 	if err != nil {
 		return nil, err
 	}
-	return pair[name+".crt"], pair.writeInto(filepath.Join(folder, authorityFolder))
+	pair := folderContent{name + ".crt": ca.Root, name + ".key": ca.Key}
+	return ca.Root, pair.writeInto(filepath.Join(folder, authorityFolder))
 }
 
 type regionCert struct {
@@ -87,36 +56,33 @@ func (c *regionCert) issuePair(p *Program) (folderContent, error) {
 	if err != nil {
 		return nil, err
 	}
-	form := &x509.Certificate{
-		Subject: pkix.Name{CommonName: c.Name}, NotBefore: terms.NotBefore, NotAfter: terms.NotAfter,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-		BasicConstraintsValid: true,
-	}
-	name, ca := "client", platformsCA
+	name, file := "client", platformsCA
 	if !c.Platform {
-		name, ca = "node", nodesCA
-		form.ExtKeyUsage = append(form.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+		name, file = "node", nodesCA
 	}
 	for _, host := range c.Host {
-		switch ip := net.ParseIP(host); {
-		case !isHost(host):
+		if !isHost(host) {
 			return nil, refuseWith("--host %q: specify a name or an address without a port", "--host %q：应为不带端口的主机名或地址", host)
-		case ip != nil:
-			form.IPAddresses = append(form.IPAddresses, ip)
-		default:
-			form.DNSNames = append(form.DNSNames, host)
 		}
 	}
-	ca = filepath.Join(c.Folder, authorityFolder, ca)
-	issuer, err := textfile.ReadKeyPair(ca+".crt", ca+".key")
+	file = filepath.Join(c.Folder, authorityFolder, file)
+	issuer, err := textfile.ReadKeyPair(file+".crt", file+".key")
 	if err != nil {
 		return nil, errors.Join(err, refuseRegionFolder(c.Folder))
 	}
-	if form.NotAfter.After(issuer.Leaf.NotAfter) {
+	if terms.NotAfter.After(issuer.Leaf.NotAfter) {
 		return nil, refuseWith("the CA certificate expires on %s: reduce --days", "签发机构于 %s 到期：请减小 --days",
 			issuer.Leaf.NotAfter.Format(time.DateOnly))
 	}
-	return makePair(name, form, &issuer)
+	root, err := textfile.Read(file+".crt", textfile.SmallMax)
+	rootKey, unread := textfile.Read(file+".key", textfile.SmallMax)
+	key, public, failed := tlsca.NewKey()
+	if err = errors.Join(err, unread, failed); err != nil {
+		return nil, err
+	}
+	ca := tlsca.CA{Root: root, Certificate: root, Key: rootKey}
+	certificate, err := ca.Issue(tlsca.Leaf{Name: c.Name, Hosts: c.Host, Public: public, Days: c.Days}, p.now())
+	return folderContent{name + ".crt": certificate, name + ".key": key}, err
 }
 
 func refuseRegionFolder(folder string) error {

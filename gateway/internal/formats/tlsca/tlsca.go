@@ -4,6 +4,7 @@
 package tlsca
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -87,6 +88,15 @@ func formOfCA(name string, now time.Time, years, below int) *x509.Certificate {
 
 // NewRoot creates a root that may have one level of CAs below it.
 func NewRoot(name string, now time.Time) (CA, error) {
+	return newRoot(formOfCA(name, now, rootYears, 1))
+}
+
+// NewLoneRoot creates a root that may have no CA below it, as gateway region init uses it.
+func NewLoneRoot(name string, now time.Time) (CA, error) {
+	return newRoot(formOfCA(name, now, onlineYears, 0))
+}
+
+func newRoot(form *x509.Certificate) (CA, error) {
 	text, _, err := NewKey()
 	if err != nil {
 		return CA{}, err
@@ -95,7 +105,6 @@ func NewRoot(name string, now time.Time) (CA, error) {
 	if err != nil {
 		return CA{}, err
 	}
-	form := formOfCA(name, now, rootYears, 1)
 	der, err := x509.CreateCertificate(rand.Reader, form, form, key.Public(), key)
 	return CA{Root: encode(der), Certificate: encode(der), Key: text}, err
 }
@@ -112,7 +121,7 @@ func (c CA) Online(now time.Time) (CA, error) {
 		return CA{}, err
 	}
 	name := pair.Leaf.Subject.CommonName + " online " + now.UTC().Format(time.DateOnly)
-	certificate, err := c.sign(formOfCA(name, now, onlineYears, 0), public)
+	certificate, err := c.sign(formOfCA(name, now, onlineYears, 0), public, now)
 	return CA{Root: c.Root, Certificate: certificate, Key: key}, err
 }
 
@@ -120,7 +129,7 @@ func (c CA) Online(now time.Time) (CA, error) {
 func (c CA) IsRoot() bool { return slices.Equal(c.Root, c.Certificate) }
 
 // sign shortens the validity to that of the CA.
-func (c CA) sign(form *x509.Certificate, public []byte) ([]byte, error) {
+func (c CA) sign(form *x509.Certificate, public []byte, now time.Time) ([]byte, error) {
 	pair, err := tls.X509KeyPair(c.Certificate, c.Key)
 	if err != nil {
 		return nil, fmt.Errorf("CA: %w", err)
@@ -129,12 +138,11 @@ func (c CA) sign(form *x509.Certificate, public []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if form.NotAfter.After(pair.Leaf.NotAfter) {
-		form.NotAfter = pair.Leaf.NotAfter
+	if now.Before(pair.Leaf.NotBefore) || !now.Before(pair.Leaf.NotAfter) {
+		return nil, fmt.Errorf("the CA %[1]q is not valid on %[2]s: correct the clock, or replace the CA "+
+			"/ CA %[1]q 在 %[2]s 无效：请校正时钟或更换 CA", pair.Leaf.Subject.CommonName, now.Format(time.DateOnly))
 	}
-	if !form.NotAfter.After(form.NotBefore.Add(skew)) {
-		return nil, fmt.Errorf("the CA %[1]q has expired: replace it / CA %[1]q 已过期：请更换", pair.Leaf.Subject.CommonName)
-	}
+	form.NotAfter = earlier(form.NotAfter, pair.Leaf.NotAfter)
 	der, err := x509.CreateCertificate(rand.Reader, form, pair.Leaf, key, pair.PrivateKey)
 	return encode(der), err
 }
@@ -144,6 +152,7 @@ type Leaf struct {
 	Name   string
 	Hosts  []string // of a node, which is also a server; a platform has none
 	Public []byte   // a DER-encoded SubjectPublicKeyInfo
+	Days   int      // 0: LeafDays
 }
 
 // LeafDays is the validity of the certificates of nodes and platforms.
@@ -165,17 +174,21 @@ func (c CA) Issue(l Leaf, now time.Time) ([]byte, error) {
 			form.DNSNames = append(form.DNSNames, host)
 		}
 	}
-	return c.Renew(form, now)
+	return c.reissue(form, now, now.Add(-skew), now.AddDate(0, 0, cmp.Or(l.Days, LeafDays)))
 }
 
 // Renew is Issue with the key, the subject, the hosts and the uses of an existing certificate. The caller must have
 // checked that certificate.
 func (c CA) Renew(old *x509.Certificate, now time.Time) ([]byte, error) {
+	return c.reissue(old, now, now.Add(-skew), now.AddDate(0, 0, LeafDays))
+}
+
+func (c CA) reissue(old *x509.Certificate, now, from, until time.Time) ([]byte, error) {
 	text, err := c.sign(&x509.Certificate{
 		Subject: old.Subject, RawSubject: old.RawSubject, DNSNames: old.DNSNames, IPAddresses: old.IPAddresses,
 		ExtKeyUsage: old.ExtKeyUsage, KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
-		NotBefore: now.Add(-skew), NotAfter: now.AddDate(0, 0, LeafDays),
-	}, old.RawSubjectPublicKeyInfo)
+		NotBefore: from, NotAfter: until,
+	}, old.RawSubjectPublicKeyInfo, now)
 	if err != nil || c.IsRoot() {
 		return text, err
 	}
@@ -184,7 +197,7 @@ func (c CA) Renew(old *x509.Certificate, now time.Time) ([]byte, error) {
 
 // HasIssued reports whether a chain, which begins with the leaf, leads to the CA's root. It may have expired.
 func (c CA) HasIssued(chain []*x509.Certificate) bool {
-	if len(chain) == 0 {
+	if len(chain) == 0 || chain[0].IsCA {
 		return false
 	}
 	options := x509.VerifyOptions{

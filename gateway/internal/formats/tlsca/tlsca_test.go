@@ -47,3 +47,25 @@ func TestRenewalKeepsKeyAndNames(t *testing.T) {
 		t.Error("an expired CA issues a certificate")
 	}
 }
+
+func TestExtendNeverNarrowsTheValidity(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	ca := must(must(tlsca.NewLoneRoot("110000 ca", now)).Online(now))
+	_, public, _ := tlsca.NewKey()
+	old := must(tlsca.ParseChain(must(ca.Issue(tlsca.Leaf{Name: "bj1", Public: public}, now.AddDate(2, 0, 0)))))[0]
+	for _, years := range []int{0, 3, 7} {
+		at := now.AddDate(years, 0, 0)
+		chain := must(tlsca.ParseChain(must(ca.Extend(old, at))))
+		next := chain[0]
+		if next.NotBefore.After(old.NotBefore) || next.NotBefore.After(at) || next.NotAfter.Before(old.NotAfter) {
+			t.Errorf("in year %d, it is valid from %s to %s", years, next.NotBefore, next.NotAfter)
+		}
+		if !ca.IsRoot() || !ca.HasIssued(chain) || tlsca.IsHalfSpent(next, at.AddDate(0, 11, 0)) {
+			t.Errorf("in year %d, it is foreign or due again", years)
+		}
+	}
+	if _, err := ca.Extend(old, now.AddDate(-1, 0, 0)); err == nil {
+		t.Error("a CA that is not valid yet issues a certificate")
+	}
+}
