@@ -123,6 +123,9 @@ func (b *Bus) handleFault(ctx context.Context, topic string, err error) error {
 		b.layout.doubt(topic)
 	case isMissingTopic(err):
 		b.layout.forget(topic)
+		if !b.o.CreateTopics && topic == federation.OfficeInbox().Topic() { // a federation may run without it
+			return backoff.Permanent(&Trouble{Kind: TroubleTopic, Names: []string{topic}, Cause: err})
+		}
 		if !b.o.CreateTopics {
 			break
 		}
@@ -167,6 +170,9 @@ func (b *Bus) createTopics(ctx context.Context, names []string, replication int)
 func topicConfig(topic string, replication int) kafka.TopicConfig {
 	keep := []kafka.ConfigEntry{
 		{ConfigName: "cleanup.policy", ConfigValue: "delete"}, {ConfigName: "retention.ms", ConfigValue: "86400000"},
+	}
+	if topic == federation.OfficeInbox().Topic() {
+		keep[1].ConfigValue = "3888000000" // 45 days, because the authority reads it once a month
 	}
 	compression := "uncompressed"
 	switch {

@@ -61,9 +61,12 @@ func NeedsOf(self federation.Region, lanes []federation.Lane, principal string, 
 	return n
 }
 
-// NeedsOfOffice are the needs of the federation's office, which reads the directory topic before it publishes there.
+// NeedsOfOffice are the needs of the federation authority. It reads the members' reports from its inbox, and it reads
+// the directory topic before it publishes there.
 func NeedsOfOffice(principal string, replicas int) Needs {
 	n := NeedsOf("", nil, principal, replicas)
+	inbox := federation.OfficeInbox().Topic()
+	n.Topics, n.Read = append(n.Topics, inbox), append(n.Read, inbox)
 	n.Write = []string{federation.DirectoryTopic}
 	return n
 }
@@ -116,24 +119,22 @@ func (n Needs) Script(brokers []string) string {
 const findAttempts = 5
 
 // Make creates the topics, ACLs and quota that are missing, and changes none that exist. The bus's user must be allowed
-// to do so. It returns when every broker enforces the ACLs. Errors: ErrBus with what was refused, ErrClosed, the
-// context's.
+// to do so. It returns when every broker enforces the ACLs. Without a Principal, it creates only the topics. Errors:
+// ErrBus with what was refused, ErrClosed, the context's.
 func (b *Bus) Make(ctx context.Context, n Needs) error {
 	inner, cancel, err := b.callContext(ctx)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	for range findAttempts {
-		if _, err = b.layout.fetch(inner, &metadata.Request{}); !errors.Is(err, context.DeadlineExceeded) {
-			break
-		}
-	}
-	if err != nil {
-		return b.callError(ctx, b.troubleOf("", err))
+	if err = b.findController(inner); err != nil {
+		return b.callError(ctx, err)
 	}
 	if err = b.createTopics(inner, n.Topics, n.Replicas); err != nil {
 		return b.callError(ctx, err)
+	}
+	if n.Principal == "" {
+		return nil
 	}
 	if err = b.createQuota(inner, n); err == nil { // first, so that the principal never writes without a limit
 		err = b.createACLs(inner, n)
@@ -145,6 +146,16 @@ func (b *Bus) Make(ctx context.Context, n Needs) error {
 		return b.callError(ctx, err)
 	}
 	return nil
+}
+
+func (b *Bus) findController(ctx context.Context) error {
+	var err error
+	for range findAttempts {
+		if _, err = b.layout.fetch(ctx, &metadata.Request{}); !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
+	return b.troubleOf("", err)
 }
 
 // createQuota sets the principal's produce quota, unless an administrator has already set one.

@@ -50,7 +50,9 @@ func (b *Bus) publishRecord(ctx context.Context, l federation.Lane, key, value [
 	value = bytes.Clone(value) // a request can outlive this call
 	err = backoff.Retry(func() error {
 		attempt := b.publishOnce(inner, l.Topic(), state, key, value)
-		state.publish.logChange(b.log, l, "publish", attempt)
+		if l != federation.OfficeInbox() { // no payment depends on a report, so only the caller learns of a failure
+			state.publish.logChange(b.log, l, "publish", attempt)
+		}
 		return attempt
 	}, backoff.WithContext(policy, inner))
 	if err != nil {

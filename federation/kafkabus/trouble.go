@@ -113,7 +113,12 @@ func (t *Trouble) Describe() (string, string) {
 		english, chinese = fmt.Sprintf("%s and %d more", names, more), fmt.Sprintf("%s 等 %d 个", names, len(t.Names))
 	}
 	text := cmp.Or(troubleTexts[t.Kind], troubleTexts[TroubleBroker])
-	if t.Kind == TroubleTopic && slices.ContainsFunc(t.Names, isInboxTopic) {
+	if t.Kind == TroubleTopic && slices.Equal(t.Names, []string{federation.OfficeInbox().Topic()}) {
+		text = troubleText{
+			"Kafka has no topic %s: the federation authority creates it with `gateway office needs`",
+			"Kafka 上没有主题 %s：请联盟办公室用 `gateway office needs` 创建",
+		}
+	} else if t.Kind == TroubleTopic && slices.ContainsFunc(t.Names, isInboxTopic) {
 		text.english += ". For an inbox, the region that reads it runs this command"
 		text.chinese += "；收件箱由读取它的统筹区执行该命令创建"
 	}

@@ -188,7 +188,7 @@ type officeNeeds struct {
 	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
 }
 
-// Run prints or creates the directory topic and the office's ACLs.
+// Run prints or creates the directory topic, the authority's inbox and its ACLs.
 func (c *officeNeeds) Run(ctx context.Context, p *Program) error {
 	if len(c.Brokers) == 0 {
 		return usageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")

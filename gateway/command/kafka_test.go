@@ -136,7 +136,7 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 		"'User:office' --operation Read --topic gongji.directory\n")
 	r.mustRefuse("office needs", "--brokers")
 	r.mustRefuse("office needs --admin-user admin"+login, "requires --make")
-	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "1 topics")
+	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "2 topics")
 	o.must(publish)
 }
 

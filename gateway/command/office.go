@@ -21,7 +21,8 @@ import (
 type officeCommands struct {
 	Key     officeKey     `cmd:"" help:"Create one root key. Each key holder does this on their own machine."`
 	Init    officeInit    `cmd:"" help:"Create the federation authority's folder, its CA and the first draft."`
-	Needs   officeNeeds   `cmd:"" help:"Print or create the Kafka topic and ACLs for publishing the directory."`
+	Needs   officeNeeds   `cmd:"" help:"Print or create the federation authority's Kafka topics and ACLs."`
+	Invite  officeInvite  `cmd:"" help:"Write the invitation with which a region sets itself up."`
 	Admit   officeAdmit   `cmd:"" help:"Issue certificates to regions, and add the regions to the draft."`
 	Sign    officeSign    `cmd:"" help:"Print the changes in the draft, and sign it with one root key."`
 	Publish officePublish `cmd:"" help:"Publish the signed draft to the folder and to Kafka."`
@@ -50,6 +51,14 @@ type officeFolder struct {
 }
 
 func (o officeFolder) path(name string) string { return filepath.Join(o.Office, name) }
+
+func (o officeFolder) versionPath(version uint64) string {
+	return filepath.Join(o.path(versionsName), fmt.Sprintf("%d.json", version))
+}
+
+func (o officeFolder) draft() *draftFile {
+	return &draftFile{Draft: o.path(draftName), Previous: o.previousFile()}
+}
 
 func (o officeFolder) requireOffice() error {
 	if isMissing(o.path(rootsName)) {
@@ -163,7 +172,7 @@ func (c *officeInit) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print("next / 下一步: gateway office admit\n"))
+	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print("next / 下一步: gateway office invite\n"))
 }
 
 func (c *officeInit) fillOffice(p *Program, ring ringFlags, roots []byte) error {
@@ -225,7 +234,10 @@ func (c *officePublish) Run(ctx context.Context, p *Program) error {
 	live := c.path(directoryName)
 	publish := dirPublish{File: live, kafkaFlags: c.kafkaFlags, Roots: c.path(rootsName), To: live}
 	if isMissing(c.path(draftName)) {
-		return publish.Run(ctx, p)
+		if err := publish.Run(ctx, p); err != nil {
+			return err
+		}
+		return c.writeReplies(p)
 	}
 	if err := c.requireSignatures(); err != nil {
 		return err
@@ -237,7 +249,14 @@ func (c *officePublish) Run(ctx context.Context, p *Program) error {
 	if err := errors.Join(publish.Run(ctx, p), c.keepVersion()); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(c.path(draftName)), os.Remove(c.path(signedName)))
+	d, err := readDirectory(live)
+	if err == nil {
+		err = c.audit(p, officeEvent{Event: "published", Version: d.Version(), Digest: fmt.Sprintf("%x", d.Digest())})
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.writeReplies(p), os.Remove(c.path(draftName)), os.Remove(c.path(signedName)))
 }
 
 // keepVersion copies the current directory, if there is one, to the folder of all versions. Evidence is verified with
@@ -253,7 +272,7 @@ func (c *officePublish) keepVersion() error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(c.path(versionsName), fmt.Sprintf("%d.json", d.Version())), d.Signed(), publicMode)
+	return replaceFile(c.versionPath(d.Version()), d.Signed(), publicMode)
 }
 
 func (c *officePublish) requireSignatures() error {
