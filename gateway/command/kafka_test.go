@@ -133,7 +133,7 @@ func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {
 	o.mustRefuse(publish)
 	r.must("office needs"+login, "--topic gongji.directory --partitions 1 --replication-factor 3",
 		"'User:office' --operation Write --topic gongji.directory\n",
-		"'User:office' --operation Read --topic gongji.directory\n")
+		"'User:office' --operation Read --topic gongji.directory --topic gongji.in.000000\n")
 	r.mustRefuse("office needs", "--brokers")
 	r.mustRefuse("office needs --admin-user admin"+login, "requires --make")
 	r.must("office needs --make --replicas 1 --admin-user admin --admin-password-file @admin"+login, "2 topics")
