@@ -27,7 +27,7 @@ const (
 	StageFresh   Stage = ""
 	StageHalf    Stage = "half"        // 60 days are left: a successor should be prepared
 	StageLate    Stage = "four_fifths" // 14 days are left: a successor is urgent
-	StageExpired Stage = "expired"     // no new holds
+	StageExpired Stage = "expired"     // see ledger.InForce.ExpiryStops
 )
 
 // StageOf is the stage that a directory is in.
@@ -44,13 +44,19 @@ func StageOf(d *federation.Directory, now time.Time) Stage {
 }
 
 // Warnings are what a node reports of the directory in force while it is ready for work: in English and Chinese.
-func Warnings(d *federation.Directory, now time.Time) []string {
+func Warnings(in ledger.InForce, now time.Time) []string {
+	d := in.Directory
 	if d == nil {
 		return nil
 	}
 	at := d.Expires().UTC().Format(time.RFC3339)
 	switch StageOf(d, now) {
 	case StageExpired:
+		if !in.ExpiryStops(now, in.Self) {
+			return []string{fmt.Sprintf("the directory expired at %[1]s: new holds with other regions are rejected, and "+
+				"those inside the region stop at %[2]s / 目录已于 %[1]s 过期：不再办理新的跨区资金冻结，区内的将于 %[2]s 停止",
+				at, d.Expires().Add(ledger.LocalGrace).UTC().Format(time.RFC3339))}
+		}
 		return []string{"the directory expired at " + at +
 			": new holds are rejected, but all other operations continue / 目录已于 " + at + " 过期：不再办理新的资金冻结，其余业务照常"}
 	case StageLate, StageHalf:

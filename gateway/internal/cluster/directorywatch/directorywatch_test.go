@@ -3,6 +3,7 @@ package directorywatch_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -195,8 +196,8 @@ func TestAges(t *testing.T) {
 	})
 }
 
-// TestExpiredStopsNewHoldsOnly: once the directory has expired, no new hold begins, between regions or within
-// one, nor a grant that holds its limit at once; and nothing else stops. What is held is captured, released, asked for
+// TestExpiredStopsNewHoldsOnly: once the directory has expired, no new hold begins between regions,
+// nor a grant that holds its limit at once; and nothing else stops. What is held is captured, released, asked for
 // and refunded, at the payer's home and the visit region; grants are made and statements told.
 func TestExpiredStopsNewHoldsOnly(t *testing.T) {
 	t.Parallel()
@@ -216,7 +217,7 @@ func TestExpiredStopsNewHoldsOnly(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.checkGrantsAndStatement(other, mother)
-		w.wantNoHoldWithinRegion(other, child)
+		w.wantHoldsWithinRegion(other, child)
 		var p client.Payment
 		p, _, err = w.bj.Service.Confirm(t.Context(), regiontest.RequestKey("c-at-home"), atHome, nil, 5*time.Second)
 		if err != nil || p.Status != "captured" {
@@ -236,7 +237,7 @@ func TestExpiredStopsNewHoldsOnly(t *testing.T) {
 		if p, err = w.sh.Service.Payment(t.Context(), late.PaymentID); err != nil || p.Status != "expired" {
 			t.Errorf("late: %+v, %v", p, err)
 		}
-		w.wantMoney("998.00", "0.00") // 1000.00 and the other two payers' 10.00 each, less 20.00 and 2.00
+		w.wantMoney("998.00", "5.00") // 1000.00 and the other two payers' 10.00 each, less 20.00 and 2.00; the wallet
 	})
 }
 
@@ -279,19 +280,60 @@ func (w *fixture) payWithinRegion() (regiontest.Person, string) {
 	return child, p.PaymentID
 }
 
-// wantNoHoldWithinRegion: within the region too, grants are made, and no money is held.
-func (w *fixture) wantNoHoldWithinRegion(payer, child regiontest.Person) {
+// wantHoldsWithinRegion: within the region, wallets and payments continue, and the node says until when.
+func (w *fixture) wantHoldsWithinRegion(payer, child regiontest.Person) {
 	w.t.Helper()
 	ctx := w.t.Context()
 	_, err := w.bj.MakeGrant(ctx, payer, child, func(f *client.GrantRequest) {
 		f.Funding, f.Limit = client.FundingVirtualLimit, "5.00"
 	})
-	w.wantExpired("a limit at home", err)
-	if _, err = w.bj.MakeGrant(ctx, payer, child); err != nil {
-		w.t.Errorf("a grant at home: %v", err)
+	if err != nil {
+		w.t.Errorf("a limit at home: %v", err)
 	}
-	p, err := w.bj.MakePayment(ctx, child, "at-home-late", "3.00")
-	w.wantExpired(fmt.Sprintf("a payment at home: %+v", p), err)
+	if p, err := w.bj.MakePayment(ctx, child, "at-home-late", "3.00"); err != nil || p.Status != "held" {
+		w.t.Errorf("a payment at home: %+v, %v", p, err)
+	}
+	if _, warned := w.bj.Service.Ready(); !strings.Contains(fmt.Sprint(warned), "inside the region stop at") {
+		w.t.Errorf("the warnings are %q", warned)
+	}
+}
+
+// TestEndedKeyIsNamed: a region whose key has expired says so, and does not blame its core system. Its own
+// payers still pay.
+func TestEndedKeyIsNamed(t *testing.T) {
+	t.Parallel()
+	withWatches(t, nil, func(t *testing.T, w *fixture) {
+		ctx, mother := t.Context(), w.addFamily()
+		far, near := regiontest.NewEmployee("110000", "王五", 3, 1000), regiontest.NewEmployee("310000", "孙七", 5, 1000)
+		child := regiontest.NewResident("310000", "赵六", 4)
+		err := errors.Join(w.bj.OpenAccounts(ctx, far), w.sh.OpenAccounts(ctx, near, child))
+		if _, failed := w.bj.MakeGrant(ctx, far, child); errors.Join(err, failed) != nil {
+			t.Fatal(err, failed)
+		}
+		var id string
+		w.post(federation.DirectoryKey(2), w.next(w.Directory, func(d *federation.DirectoryData) {
+			d.Members = slices.Clone(d.Members)
+			m := &d.Members[slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == shanghai })]
+			m.Keys = slices.Clone(m.Keys)
+			k := &m.Keys[slices.IndexFunc(m.Keys, func(k federation.Key) bool { return k.Use == federation.UseSign })]
+			id, k.NotAfter = k.ID, time.Now().Add(time.Minute)
+		}))
+		passTime(2 * time.Minute)
+		_, err = w.payVisit(mother, "10.00")
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != code.RegionUnreachable || !strings.Contains(e.Detail, id) {
+			t.Errorf("a patient of another region: %v", err)
+		}
+		p, err := w.sh.MakePayment(ctx, child, "far", "3.00")
+		if err != nil || p.DeclineReason == nil || !strings.Contains(p.DeclineReason.Message, "key of the region") {
+			t.Errorf("a payer of another region: %+v, %v", p, err)
+		}
+		if _, err = w.sh.MakeGrant(ctx, near, child); err != nil {
+			t.Fatal(err)
+		}
+		if p, err = w.sh.MakePayment(ctx, child, "near", "3.00"); err != nil || p.Status != "held" {
+			t.Errorf("a payer of this region: %+v, %v", p, err)
+		}
+	})
 }
 
 // wantExpired checks that something was refused because the directory has expired.

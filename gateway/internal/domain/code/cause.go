@@ -10,9 +10,10 @@ const (
 	CauseCore      Cause = "core"      // the region waits for its core system
 	CauseDisk      Cause = "disk"      // the disks of its nodes are full
 	CauseDirectory Cause = "directory" // the directory has expired
+	CauseKey       Cause = "key"       // the visit region has no valid key
 )
 
 // Valid reports whether the cause is known.
 func (c Cause) Valid() bool {
-	return c == CauseRecovery || c == CauseCore || c == CauseDisk || c == CauseDirectory
+	return c == CauseRecovery || c == CauseCore || c == CauseDisk || c == CauseDirectory || c == CauseKey
 }

@@ -31,17 +31,56 @@ type InForce struct {
 	ArchivedBefore time.Time
 }
 
-// DirectoryExpired reports whether the directory has expired. Then no new hold begins, also within the region, since it
-// is not known any more whose keys are valid. Nothing else stops.
+// LocalGrace is how long new holds inside a region continue after its directory has expired, from FormatUpkeep on.
+const LocalGrace = 30 * 24 * time.Hour
+
+// DirectoryExpired reports whether the directory has expired. It is then unknown whose keys are valid.
 func (f InForce) DirectoryExpired(now time.Time) bool {
 	return f.Directory != nil && f.Directory.Expired(now)
 }
 
-// PairOpen reports whether new holds may begin between this region and a peer: by the directory, which must not have
-// expired, and by the pairs that this region's rules list, if they do. Within the region no pair is asked for.
+// ExpiryStops reports whether an expired directory stops new holds with a region, which may be this one. Nothing else
+// stops.
+func (f InForce) ExpiryStops(now time.Time, with federation.Region) bool {
+	if with == f.Self && f.Format >= FormatUpkeep {
+		now = now.Add(-LocalGrace)
+	}
+	return f.DirectoryExpired(now)
+}
+
+// FindEndedKey returns the ID of this region's last key of one of the uses if no key of that use is valid, or else "".
+func (f InForce) FindEndedKey(now time.Time, uses ...federation.KeyUse) string {
+	if f.Directory == nil {
+		return ""
+	}
+	m, _ := f.Directory.Member(f.Self)
+	for _, use := range uses {
+		var last federation.Key
+		valid := false
+		for _, k := range m.Keys {
+			if k.Use == use && !k.NotBefore.After(now) {
+				if valid = valid || !k.Revoked && k.ValidAt(now); k.NotAfter.After(last.NotAfter) {
+					last = k
+				}
+			}
+		}
+		if !valid && last.ID != "" {
+			return last.ID
+		}
+	}
+	return ""
+}
+
+// KeyStops reports whether a payment declines the payers of another region because this region has no valid key.
+func (f InForce) KeyStops(now time.Time, with federation.Region) bool {
+	return with != f.Self && f.Format >= FormatUpkeep && f.FindEndedKey(now, federation.UseSign, federation.UseSeal) != ""
+}
+
+// PairOpen reports whether new holds may begin between this region and a peer: by the directory (see ExpiryStops),
+// and by the pairs that this region's rules list, if they do. Within the region no pair is asked for.
 // A pause of the operators closes it too.
 func (f InForce) PairOpen(now time.Time, peer federation.Region) bool {
-	return f.PairListed(now, peer) && !f.DirectoryExpired(now) && !f.IsPaused(peer)
+	return f.PairListed(now, peer) && !f.ExpiryStops(now, peer) && !f.IsPaused(peer)
 }
 
 // PairListed is PairOpen for what an expired directory does not stop: grants that hold no money, statements, and

@@ -35,6 +35,7 @@ const (
 	// FormatCenter adds the clearing center, its settlements, bank entries and successors. No older record changes.
 	FormatCenter = 13
 	// FormatUpkeep adds recovery keys, the online CAs, renewals and invitations of nodes. No older record changes.
+	// It also changes which holds an expired directory or key stops: see ExpiryStops and KeyStops.
 	FormatUpkeep = 14
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatUpkeep

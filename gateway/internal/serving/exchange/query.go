@@ -260,8 +260,11 @@ func (t *term) askSelf(ctx context.Context, body *wirepb.Body, who person.Person
 	if err != nil {
 		return Answer{}, err
 	}
-	elsewhere := func(o *wirepb.Offer) bool { return o.GetRegion() != string(t.s.Self) }
-	dir := t.s.Ledger.InForce().Directory
+	in := t.s.Ledger.InForce()
+	elsewhere := func(o *wirepb.Offer) bool { // a payer who will not be asked needs no signed ticket
+		return o.GetRegion() != string(t.s.Self) && !in.KeyStops(t.s.Now(), federation.Region(o.GetRegion()))
+	}
+	dir := in.Directory
 	if dir == nil || !slices.ContainsFunc(reply.GetTicket().GetOffers(), elsewhere) {
 		return Answer{Body: reply}, nil
 	}

@@ -73,6 +73,10 @@ var (
 			"The federation's directory has expired. Create a new payment after a new directory has taken effect.",
 			"成员目录已过期，请在新目录生效后重新发起支付。",
 		},
+		code.CauseKey: {
+			"The key of the region of the visit has expired or was revoked. Create a new payment after it has a new key.",
+			"就医地统筹区的密钥已过期或被吊销，请在其启用新密钥后重新发起支付。",
+		},
 	}
 	homeCauses = map[code.Cause]explanation{ //nolint:exhaustive // the others do not stop a look-up
 		code.CauseRecovery: {

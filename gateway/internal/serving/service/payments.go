@@ -72,15 +72,20 @@ func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
 }
 
-// checkMayBegin refuses new holds with a region while the directory has expired, the pair is closed, or the disks are
-// full.
+// checkMayBegin refuses new holds with a region while the directory or this region's key has expired, the pair is
+// closed, or the disks are full.
 func (s *Service) checkMayBegin(with federation.Region) error {
 	in, now := s.Ledger.InForce(), s.Now()
-	if in.DirectoryExpired(now) {
+	if in.ExpiryStops(now, with) {
 		e := s.newRefusal(code.RegionUnreachable)
 		e.Detail = "The federation's directory has expired. New holds are blocked until a new directory takes effect."
 		e.DetailZH = "成员目录已过期，新目录生效前不办理新的资金冻结。"
 		return e
+	}
+	if with != s.Self {
+		if err := s.checkOwnKeys(); err != nil {
+			return err
+		}
 	}
 	if in.IsPaused(with) {
 		e := s.newRefusal(code.RegionPairClosed)

@@ -74,12 +74,17 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 		home := federation.Region(l.Region)
 		var got *wirepb.QuoteAnswer
 		errCode := code.RegionUnreachable
-		if s.Ledger.InForce().PairOpen(s.Now(), home) {
+		switch in, now := s.Ledger.InForce(), s.Now(); {
+		case in.ExpiryStops(now, home):
+			causes = append(causes, ledger.DeclineCause{GrantID: l.GrantID, Cause: code.CauseDirectory})
+		case in.KeyStops(now, home):
+			causes = append(causes, ledger.DeclineCause{GrantID: l.GrantID, Cause: code.CauseKey})
+		case in.PairOpen(now, home):
 			if answer, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_Quote{Quote: q}},
 				o.Beneficiary); err == nil {
 				got = answer.Body.GetQuoteAnswer()
 			}
-		} else {
+		default:
 			errCode = code.RegionPairClosed
 		}
 		switch {

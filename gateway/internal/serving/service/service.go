@@ -94,6 +94,9 @@ func (s *Service) queryError(err error, region federation.Region) error {
 	if errors.Is(err, exchange.ErrNotLeading) {
 		return consensus.ErrNoLeader
 	}
+	if ended := s.checkOwnKeys(); ended != nil && (region != s.Self || errors.Is(err, federation.ErrNoKey)) {
+		return ended
+	}
 	if errors.Is(err, exchange.ErrUnreachable) {
 		e := s.newRefusal(code.RegionUnreachable)
 		e.Region, e.Origin = string(region), string(s.Self)
@@ -101,6 +104,19 @@ func (s *Service) queryError(err error, region federation.Region) error {
 	}
 	e := s.newRefusal(code.CoreUnavailable)
 	e.Origin = string(region)
+	return e
+}
+
+// checkOwnKeys returns an error that names this region's key if it has ended without a successor.
+func (s *Service) checkOwnKeys() error {
+	id := s.Ledger.InForce().FindEndedKey(s.Now(), federation.UseSign, federation.UseSeal)
+	if id == "" {
+		return nil
+	}
+	e := s.newRefusal(code.RegionUnreachable)
+	e.Detail = "This region's key " + id + " has expired or was revoked. Requests that involve other regions fail " +
+		"until the directory lists a new key."
+	e.DetailZH = "本统筹区的密钥 " + id + " 已过期或被吊销，成员目录列入新密钥前无法办理跨区业务。"
 	return e
 }
 
@@ -179,7 +195,7 @@ func (s *Service) Ready() ([]string, []string) {
 	if in.Directory == nil {
 		reasons = append(reasons, "no directory")
 	}
-	warnings := directorywatch.Warnings(in.Directory, s.Now())
+	warnings := directorywatch.Warnings(in, s.Now())
 	if s.Warnings != nil {
 		warnings = append(warnings, s.Warnings()...)
 	}

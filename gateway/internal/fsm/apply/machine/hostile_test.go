@@ -337,8 +337,26 @@ func TestGrantNoticesOfOthers(t *testing.T) {
 	}
 }
 
-// TestClosedPair: no new hold between the two, and under an expired directory none at all; what is held is captured all
-// the same.
+// TestLocalHoldsOutlastTheDirectory: for 30 days, and only in the format that all nodes decide alike.
+func TestLocalHoldsOutlastTheDirectory(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.Family(t)
+	f.Upgrade()
+	end := ledgertest.Begins.Truncate(time.Second).Add(2 * time.Second)
+	f.Directory(func(d *federation.DirectoryData) { d.Expires = end })
+	older := f.Regions[shanghai].Nodes[0].Machine.InForce()
+	if older.Format = ledger.FormatUpkeep - 1; older.PairOpen(end, shanghai) {
+		t.Error("an older format has the grace period")
+	}
+	f.Now = end.Add(ledger.LocalGrace - time.Minute)
+	f.Want(f.Pays(shanghai, f.Mother, "10.00"), "held 10.00/10.00; 310000 placed 10.00; -110000 region_unreachable")
+	f.Now = end.Add(ledger.LocalGrace)
+	f.Want(f.Pays(shanghai, f.Mother, "10.00"),
+		"declined 0.00/10.00; -110000 region_unreachable; -310000 region_unreachable")
+}
+
+// TestClosedPair: no new hold between the two, and in an older format none at all under an expired directory; what
+// is held is captured all the same.
 func TestClosedPair(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

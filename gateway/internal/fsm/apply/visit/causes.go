@@ -31,8 +31,11 @@ func (x *Tx) noteCauses(p *ledger.PaymentRecord, from int, findCause func(d paym
 func (x *Tx) noteUnasked(now time.Time, p *ledger.PaymentRecord) {
 	p.Causes = nil
 	x.noteCauses(p, 0, func(d payment.Decline) code.Cause {
-		if x.Directory != nil && x.Directory.Expired(now) {
+		if x.ExpiryStops(now, federation.Region(d.Region)) {
 			return code.CauseDirectory
+		}
+		if x.KeyStops(now, federation.Region(d.Region)) {
+			return code.CauseKey
 		}
 		if link := x.Links.Get(d.Region); link != nil && (link.NewEpoch != 0 || link.IsRecovering()) {
 			return code.CauseRecovery

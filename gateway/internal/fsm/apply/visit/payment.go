@@ -113,7 +113,7 @@ func (x *Tx) sortOffers(now time.Time, offers []ledger.Offer) ([]payment.Candida
 
 // regionRefusal returns why no new hold may be asked of a region now.
 func (x *Tx) regionRefusal(now time.Time, peer federation.Region) code.Code {
-	if x.Directory != nil && x.Directory.Expired(now) {
+	if x.ExpiryStops(now, peer) || x.KeyStops(now, peer) {
 		return code.RegionUnreachable
 	}
 	if peer == x.Self {
