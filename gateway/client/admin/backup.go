@@ -7,6 +7,8 @@ type Backup struct {
 	At      time.Time `json:"at"`       // when it was made
 	StateAt time.Time `json:"state_at"` // it has all that the region did before this time
 	Target  string    `json:"target"`   // a folder, or s3://bucket/prefix
+	// EndedKey is the region's signing key if it had expired or is revoked, so that a restore rejects the backup.
+	EndedKey string `json:"ended_key,omitempty"`
 }
 
 // ContinuousBackup is how the leader's backup to backup.target is doing.

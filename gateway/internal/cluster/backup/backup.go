@@ -106,7 +106,7 @@ type Manifest struct {
 	History    string `json:"history,omitempty"` // empty for a state of the first two releases
 	Generation uint64 `json:"generation,omitempty"`
 
-	// For the next leader, in a shipped snapshot: the sum of the entry at Index, and the revoked keys that have signed
+	// For the next leader, in a shipped snapshot: the sum of the entry at Index, and the ended keys that have signed
 	// neither the snapshot nor the log after it.
 	EntrySum string   `json:"entry_sum,omitempty"`
 	Revoked  []string `json:"revoked,omitempty"`

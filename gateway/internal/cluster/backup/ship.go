@@ -76,7 +76,7 @@ type Shipper struct {
 	safeAt   time.Time // a restore would have all that the region did before this time
 	proven   bool      // otherwise safeAt is only the start of this node
 	index    uint64    // a restore would reach this entry
-	troubles [3]error  // of the log, of the snapshots and of the last check
+	troubles [4]error  // of the log, of the snapshots, of the last check and of the signing key
 	loggedAt time.Time
 	lostAt   time.Time // when the target was last found to have lost backups
 }
@@ -86,6 +86,7 @@ const (
 	ofLog = iota
 	ofSnapshots
 	ofRestore
+	ofKeys
 )
 
 // RegisterMetrics registers the lag and the count of gaps. It must be called before Run.
@@ -124,7 +125,7 @@ func (s *Shipper) Status() *admin.ContinuousBackup {
 	out := &admin.ContinuousBackup{
 		Target: s.Target.address, Index: s.index, LagMS: max(now.Sub(since).Milliseconds(), 0),
 	}
-	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofRestore], s.troubles[ofSnapshots]); err != nil {
+	if err := cmp.Or(s.troubles[ofLog], s.troubles[ofKeys], s.troubles[ofRestore], s.troubles[ofSnapshots]); err != nil {
 		out.Problem = err.Error()
 	} else if now.Sub(s.lostAt) < lossShown {
 		out.Problem = errTargetLost.Error()
@@ -170,13 +171,13 @@ func (s *Shipper) lead(ctx context.Context) error {
 func (s *Shipper) setLeading(leads bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [3]error{}
+	s.leads, s.ledAt, s.index, s.troubles = leads, s.Target.Now(), 0, [4]error{}
 }
 
 func (s *Shipper) markSafe(at time.Time, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.troubles[ofRestore] == nil { // otherwise the lag grows, which raises the alert
+	if s.troubles[ofRestore] == nil && s.troubles[ofKeys] == nil { // otherwise the lag grows, which raises the alert
 		s.safeAt, s.index, s.proven = at, index, true
 	}
 }
@@ -229,7 +230,6 @@ type session struct {
 	next      uint64   // the first entry that is not shipped
 	directory uint64   // the newest version that was stored
 	due       time.Time
-	revoked   []string // Manifest.Revoked of the newest snapshot
 
 	awaitsSnapshot bool // the next segment would join a log that could not be compared
 
@@ -319,7 +319,7 @@ func (x *session) surveyTarget(ctx context.Context) error {
 	}
 	reach, end := findReach(newest.Index, segments)
 	x.stored.Store(newest.Index)
-	if x.due, x.revoked = newest.At.Add(x.snapshotEvery()), newest.Revoked; reach < end {
+	if x.due = newest.At.Add(x.snapshotEvery()); reach < end {
 		x.needed.Store(end)
 	}
 	found := span{x.place.Generation, newest.Index, end}

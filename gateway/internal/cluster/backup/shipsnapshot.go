@@ -99,6 +99,7 @@ func (x *session) hasLostAllBackups(ctx context.Context) bool {
 
 func (x *session) runSnapshots(ctx context.Context) error {
 	every, pause, looked := x.snapshotEvery(), shipEvery, x.Target.Now()
+	_ = x.watchKeys(ctx, looked)
 	for ; ctx.Err() == nil; leader.Pause(ctx, shipEvery) {
 		now := x.Target.Now()
 		if now.Sub(looked).Abs() >= lookAtTargetEvery || !now.Before(x.due) { // a new snapshot would hide a loss
@@ -106,9 +107,7 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			if err := x.checkSnapshotKept(ctx); err != nil {
 				return err
 			}
-			if len(x.Signer.listRevoked(x.revoked)) > 0 { // a restore would refuse what such a key has signed
-				x.due = now
-			}
+			_ = x.watchKeys(ctx, now) // it reports the error itself
 			x.watchHealth(ctx)
 		}
 		// More than the interval means a wrong clock. runLog reports a failed claim.
@@ -125,8 +124,10 @@ func (x *session) runSnapshots(ctx context.Context) error {
 		}
 		x.stored.Store(m.Index)
 		x.newest.Store(m)
-		x.due, x.revoked, pause = now.Add(every), m.Revoked, shipEvery
-		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
+		x.due, pause = now.Add(every), shipEvery
+		if err = x.watchKeys(ctx, now); err == nil { // a snapshot that a restore rejects must not displace a good one
+			x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
+		}
 	}
 	return nil
 }
@@ -151,7 +152,10 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 	if err := j.readTarget(ctx); err != nil {
 		return nil, err
 	}
-	m.Revoked = x.Signer.listRevoked(nil)
+	ended, _ := x.Signer.listEnded(now) // watchKeys reports the error
+	for _, k := range ended {
+		m.Revoked = append(m.Revoked, k.ID)
+	}
 	applied := x.Log.Status().AppliedIndex
 	if err := x.Log.Snapshot(); err != nil {
 		return nil, err

@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"gongji/consensus"
 	"gongji/federation"
@@ -33,6 +34,12 @@ var (
 
 	ErrUntrusted = errors.New("no directory signed by the root keys lists this key as valid: specify a newer directory " +
 		"with --directory / 根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
+
+	errKeyEnded = errors.New("a restore would reject what this node signs, because its key has expired, was revoked " +
+		"or is not in the directory: renew the region's keys / 本节点的签名密钥已过期、被吊销或未列入目录，还原时会被拒绝：请换发统筹区密钥")
+
+	errKeyReplaced = errors.New("a restore may reject the backup until the leader has uploaded a snapshot with the new " +
+		"key, because this key has ended / 该密钥已失效，主节点用新密钥上传快照之前，还原可能被拒绝")
 )
 
 const (
@@ -104,27 +111,45 @@ func (s *Signer) signFiles(snapshot []consensus.SnapshotFile) ([]File, []byte, e
 	return state, text, err
 }
 
-// listRevoked returns the region's revoked signing keys that the node no longer signs with, except the known ones.
-func (s *Signer) listRevoked(known []string) []string {
+// listEnded returns the region's revoked and expired signing keys. It returns errKeyEnded instead if the node has no
+// other key to sign with.
+func (s *Signer) listEnded(now time.Time) ([]federation.Key, error) {
 	d := s.Directory()
 	if d == nil {
-		return nil
+		return nil, nil
 	}
-	member, ok := d.Member(federation.Region(s.Region))
-	if !ok {
-		return nil
-	}
-	var ids []string
-	for _, k := range member.Keys {
-		if k.Use == federation.UseSign && k.Revoked && !slices.Contains(known, k.ID) {
-			ids = append(ids, k.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
+	member, _ := d.Member(federation.Region(s.Region))
+	ended := slices.DeleteFunc(slices.Clone(member.Keys), func(k federation.Key) bool {
+		return k.Use != federation.UseSign || !k.Revoked && now.Before(k.NotAfter)
+	})
+	if len(ended) == 0 {
+		return nil, nil
 	}
 	current, _, err := s.Sign([]byte(probeMessage))
-	return slices.DeleteFunc(ids, func(id string) bool { return err != nil || id == current })
+	if err != nil {
+		return nil, nil //nolint:nilerr // the upload that needs a signature reports it
+	}
+	if k, listed := d.Key(member.Code, current); !listed || k.Revoked || !now.Before(k.NotAfter) {
+		return nil, fmt.Errorf("%w: %s", errKeyEnded, current)
+	}
+	return ended, nil
+}
+
+// watchKeys makes a snapshot due if a key has ended since the newest one, and reports a backup that a restore would
+// reject for its signature. A key that expired after the snapshot is harmless.
+func (x *session) watchKeys(ctx context.Context, now time.Time) error {
+	ended, err := x.Signer.listEnded(now)
+	newest := x.newest.Load()
+	for _, k := range ended {
+		if slices.Contains(newest.Revoked, k.ID) {
+			continue
+		}
+		if x.due = now; newest.Name != "" && (k.Revoked || !newest.At.Before(k.NotAfter)) {
+			err = fmt.Errorf("%w: %s", errKeyReplaced, k.ID)
+		}
+	}
+	x.report(ctx, ofKeys, err)
+	return err
 }
 
 func (s *Signer) hashFiles(snapshot []consensus.SnapshotFile) ([]File, error) {

@@ -181,6 +181,36 @@ func TestRevokedKeyIsReplacedByASnapshot(t *testing.T) {
 	})
 }
 
+// TestExpiredKeyIsReportedAndReplaced: the status agrees with a restore, and the first valid key signs a
+// new snapshot, also under a new leader.
+func TestExpiredKeyIsReportedAndReplaced(t *testing.T) {
+	withSite(t, func(s *site) {
+		other, err := regiontest.New(regiontest.Config{Absent: []federation.Region{region}})
+		must(s.t, err, other.Bus.Close())
+		expiring := s.signDirectory(func(keys []federation.Key) []federation.Key {
+			for i := range keys {
+				keys[i].NotAfter = time.Now().Add(time.Minute)
+			}
+			return append(keys, other.Directory.Members()[0].Keys...)
+		})
+		<-time.After(time.Hour)
+		lead := func(index uint64, signing *regiontest.Federation) *fakeNode {
+			n := s.newNode("a", index, generation(0))
+			n.shipper.Signer.Sign = signing.Regions[region].Sealer.Sign
+			n.shipper.Signer.Directory = func() *federation.Directory { return expiring }
+			return n.start()
+		}
+		n := lead(10, s.fed)
+		n.wantProblem("its key has expired")
+		s.wantRefusal(backup.ErrUntrusted)
+		n.stop()
+		if status := lead(11, other).shipper.Status(); status.Problem != "" {
+			s.t.Errorf("with a valid key: %+v", status)
+		}
+		s.wantRestore("snapshot 11")
+	})
+}
+
 // TestSegmentOfAnotherGenerationIsRefused: its checksum is good, but its signature names its place.
 func TestSegmentOfAnotherGenerationIsRefused(t *testing.T) {
 	withSite(t, func(s *site) {

@@ -19,8 +19,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -67,6 +69,15 @@ func writeNote(dir, name string, note any) error {
 
 // Last returns the last whole backup of the node with that data folder; nil if none is known.
 func Last(dataDir string) *admin.Backup { return readNote[admin.Backup](dataDir, backupNote) }
+
+// JudgeLast is Last, and also says whether a restore would reject the backup because no valid key has signed it.
+func JudgeLast(dataDir string, in ledger.InForce) *admin.Backup {
+	last := Last(dataDir)
+	if last != nil {
+		last.EndedKey = in.FindEndedKey(last.At, federation.UseSign)
+	}
+	return last
+}
 
 // RequestSnapshot returns when the node with that data folder has a snapshot of all that its region did before the
 // call. Errors: ErrNoSnapshot, the file system's.
