@@ -65,14 +65,14 @@ func OpenPair(d *federation.DirectoryData, p federation.Pair) error {
 	}
 	if p.A == p.B || p.From <= federation.NeverOpen && p.Until != "" || p.Until != "" && p.Until < p.From {
 		return refuse("a pair needs two different members, and a first day that is after 1970-01-01 and not after its "+
-			"last day", "地区对须为两个不同的成员，首日须晚于 1970-01-01 且不晚于最后一日")
+			"last day", "开通对须为两个不同的成员，首日须晚于 1970-01-01 且不晚于最后一日")
 	}
 	switch i := findPair(d, p.A, p.B); {
 	case i < 0:
 		d.Pairs = append(d.Pairs, p)
 		sortPairs(d)
 	case d.Pairs[i] == p:
-		return refuse("the pair %s and %s is already open on these days", "地区对 %s 与 %s 在这些日期已经开通", p.A, p.B)
+		return refuse("the pair %s and %s is already open on these days", "开通对 %s 与 %s 在这些日期已经开通", p.A, p.B)
 	default:
 		d.Pairs[i] = p
 	}
@@ -118,13 +118,13 @@ func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string)
 		return err
 	}
 	if a == b {
-		return refuse("a pair needs two different members; check the codes", "地区对须为两个不同的成员；请核对代码")
+		return refuse("a pair needs two different members; check the codes", "开通对须为两个不同的成员；请核对代码")
 	}
 	i := findPair(d, a, b)
 	if i < 0 {
 		if !x.HasInbox() || !y.HasInbox() {
 			return refuse("the pair %s and %s is not open, so there is nothing to close; gateway directory show lists pairs",
-				"地区对 %s 与 %s 未开通，无需关闭；可用 gateway directory show 查看地区对", a, b)
+				"开通对 %s 与 %s 未开通，无需关闭；可用 gateway directory show 查看开通对", a, b)
 		}
 		if x.State == federation.MemberPilot || y.State == federation.MemberPilot {
 			// The pair is not open, and its entry must not open it until the last day.
@@ -139,10 +139,10 @@ func ClosePair(d *federation.DirectoryData, a, b federation.Region, last string)
 	p := &d.Pairs[i]
 	if p.IsNeverOpen() {
 		return refuse("the pair %s and %s was never open; use open-pair to open it for some days",
-			"地区对 %s 与 %s 从未开通；如需开通一段时间，请使用 open-pair", p.A, p.B)
+			"开通对 %s 与 %s 从未开通；如需开通一段时间，请使用 open-pair", p.A, p.B)
 	}
 	if p.Until == last {
-		return refuse("%s is already the last day of the pair %s and %s", "%s 已是地区对 %s 与 %s 的最后一日", last, p.A, p.B)
+		return refuse("%s is already the last day of the pair %s and %s", "%s 已是开通对 %s 与 %s 的最后一日", last, p.A, p.B)
 	}
 	p.Until = last
 	p.From = min(p.From, last) // a pair that was to open later has had no day

@@ -24,7 +24,7 @@ func describePairs(d *federation.DirectoryData) []Line {
 	inboxes := slices.DeleteFunc(slices.Clone(d.Members), func(m federation.Member) bool { return !m.HasInbox() })
 	if n := len(inboxes); n > 0 {
 		out = append(out, line("members with an inbox: %d; pairs that are open without an entry: %d; pair entries: %d",
-			"使用收件箱的成员 %d 个；无需条目即开通的地区对 %d 个；地区对条目 %d 条", n, unlisted, len(d.Pairs)))
+			"使用收件箱的成员 %d 个；无需条目即开通的开通对 %d 个；开通对条目 %d 条", n, unlisted, len(d.Pairs)))
 	}
 	return out
 }
@@ -37,7 +37,7 @@ func listPairs(pairs []federation.Pair, describe func(p federation.Pair) Line) [
 	}
 	if more := len(pairs) - len(out); more > 0 {
 		out = append(out, line("the same applies to %d more pairs; gateway directory show --json lists all entries",
-			"另有 %d 个地区对情况相同；全部条目见 gateway directory show --json", more))
+			"另有 %d 个开通对情况相同；全部条目见 gateway directory show --json", more))
 	}
 	return out
 }
@@ -78,7 +78,7 @@ func hasEnded(p federation.Pair, today string) bool { return p.Until != "" && p.
 // describeEntry says what the entry p does to a pair that had the days of old. An old pair without days had no limit.
 func describeEntry(old, p federation.Pair, today string) Line {
 	say := func(en, zh string, detail Line) Line {
-		head := line("pair %s-%s ", "地区对 %s-%s ", p.A, p.B)
+		head := line("pair %s-%s ", "开通对 %s-%s ", p.A, p.B)
 		return Line{EN: head.EN + fmt.Sprintf(en, detail.EN), ZH: head.ZH + fmt.Sprintf(zh, detail.ZH)}
 	}
 	wasOpen, last := old.From <= today && !hasEnded(old, today), Line{EN: p.Until, ZH: p.Until}
@@ -119,17 +119,17 @@ func pairChanges(before, after federation.DirectoryData) []Line {
 	return slices.Concat(
 		listPairs(c.Added, func(p federation.Pair) Line { return describeEntry(closed, p, today) }),
 		listPairs(redated, func(p federation.Pair) Line { return describeEntry(old[pairKey(p.A, p.B)], p, today) }),
-		summarizePairs(listed, "pairs that stay open and get an entry", "保持开通并新增条目的地区对"),
+		summarizePairs(listed, "pairs that stay open and get an entry", "保持开通并新增条目的开通对"),
 		summarizePairs(c.Opened, "pairs that OPEN without an entry, because both members are open and read an inbox",
-			"双方均为开通状态且使用收件箱，无需条目即开通的地区对"),
-		summarizePairs(c.KeptClosed, "pairs that get an entry to keep them closed", "新增条目以保持关闭的地区对"),
-		summarizePairs(c.Unlisted, "pairs that stay open and no longer need an entry", "保持开通且不再需要条目的地区对"),
+			"双方均为开通状态且使用收件箱，无需条目即开通的开通对"),
+		summarizePairs(c.KeptClosed, "pairs that get an entry to keep them closed", "新增条目以保持关闭的开通对"),
+		summarizePairs(c.Unlisted, "pairs that stay open and no longer need an entry", "保持开通且不再需要条目的开通对"),
 		summarizePairs(c.Suspended, "pairs without an entry that are closed until both members are open",
-			"没有条目、须双方均为开通状态才开通的地区对"),
+			"没有条目、须双方均为开通状态才开通的开通对"),
 		listPairs(c.Reopened, named("pair %s-%s OPENS without a time limit, because its entry is removed",
-			"地区对 %s-%s 的条目被移除，因此无限期开通")),
+			"开通对 %s-%s 的条目被移除，因此无限期开通")),
 		listPairs(c.Cut, named("pair %s-%s is removed: payments in progress cannot be completed",
-			"地区对 %s-%s 被移除：未了业务无法结束")),
+			"开通对 %s-%s 被移除：未了业务无法结束")),
 	)
 }
 

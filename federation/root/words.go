@@ -59,7 +59,7 @@ func Ends(d federation.DirectoryData, now time.Time) []Line {
 	})
 	slices.SortStableFunc(ending, func(a, b federation.Pair) int { return strings.Compare(b.Until, a.Until) })
 	return append(out, listPairs(ending, func(p federation.Pair) Line {
-		return line("pair %s-%s: last day %s", "地区对 %s-%s：最后一日 %s", p.A, p.B, p.Until)
+		return line("pair %s-%s: last day %s", "开通对 %s-%s：最后一日 %s", p.A, p.B, p.Until)
 	})...)
 }
 

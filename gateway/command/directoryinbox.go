@@ -72,7 +72,7 @@ func (p *Program) warnOfEarlyPruning(previous federation.DirectoryData) error {
 	return p.print("warning: version %d is less than a day old. If it changed regions to inboxes, do not publish this "+
 		"draft before %s Beijing time: the regions read their pair topics for one day, and the entries protect these "+
 		"topics from deletion / 警告：第 %[1]d 版签发不满一天。如该版将统筹区改为收件箱，请勿在北京时间 %[2]s 之前发布本草稿："+
-		"各统筹区还要读取专用主题一天，地区对条目可防止这些主题被删除\n", previous.Version, beijingTime(end))
+		"各统筹区还要读取专用主题一天，开通对条目可防止这些主题被删除\n", previous.Version, beijingTime(end))
 }
 
 type dirPruneKeys struct{ draftFile }

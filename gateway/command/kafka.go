@@ -175,7 +175,7 @@ func (p *Program) printLeftovers(ctx context.Context, conf config.Config) error 
 	}
 	if len(leftovers.Obsolete) > 0 && p.now().Sub(found.inForce.Issued()) < changeoverWait {
 		p.warn("warning: the directory is less than a day old. Delete a pair's topics only after " +
-			"it has used inboxes for one day / 警告：目录签发不满一天。地区对使用收件箱满一天后，方可删除其专用主题\n")
+			"it has used inboxes for one day / 警告：目录签发不满一天。开通对使用收件箱满一天后，方可删除其专用主题\n")
 	}
 	return p.printScript(leftovers.Script(conf.Kafka.Brokers))
 }

@@ -26,6 +26,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/peoplefile"
+	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/platformcheck"
 	"gongji/gateway/internal/support/bilingual"
@@ -181,10 +182,26 @@ func (c *regionInit) readInputs(ctx context.Context, p *Program) (folderContent,
 			return nil, err
 		}
 	}
-	if c.People != "" {
+	if err = c.checkRules(p); err == nil && c.People != "" {
 		shared["people.json"], err = c.convertPeople(ctx, p)
 	}
 	return shared, err
+}
+
+func (c *regionInit) checkRules(p *Program) error {
+	if c.Rules == "" {
+		return nil
+	}
+	r, err := rulebook.ReadFile(c.Rules)
+	if err != nil {
+		p.printProblems(c.Rules, err)
+		return errInvalidRules
+	}
+	if r.Region != c.Code {
+		return refuseWith("%s has the rules of region %s: correct its field region", "%s 是统筹区 %s 的规则：请更正其 region 字段",
+			c.Rules, r.Region)
+	}
+	return nil
 }
 
 func (c *regionInit) convertPeople(ctx context.Context, p *Program) ([]byte, error) {

@@ -95,7 +95,7 @@ func (d *document) fields() []field {
 		of("year_starts", false, d.readYearStart),
 		of("binding_checks", false, d.readBindingChecks),
 		of("birth_certificate_id_type", false, d.readBirthCertificateType),
-		of("institutions", true, d.readInstitutions),
+		of("institutions", false, d.readInstitutions),
 		of("sources", true, d.readSources),
 	}
 }
