@@ -265,7 +265,7 @@ groups:
         expr: |
           min by (region, kind, member, name, use) (
             (gongji_directory_seconds_left and gongji_directory_version > 0)
-            or gongji_certificate_left_seconds{kind!="revocation_list"}) < 2 * 86400
+            or gongji_certificate_left_seconds{kind!~"revocation_list|pair|rules_pair|platform_key"}) < 2 * 86400
         labels: {severity: critical, cause: last_days}
         annotations: *ends-soon
       - alert: GongjiEndsSoon

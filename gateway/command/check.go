@@ -33,12 +33,19 @@ import (
 type findingPrinter struct {
 	p      *Program
 	failed int
+	found  map[string]bool // the steps that have warned or failed
 	err    error
 }
 
 func (r *findingPrinter) report(step string, f finding.Finding) {
 	if f.Step = step; f.Verdict == finding.Failed {
 		r.failed++
+	}
+	if f.Verdict != finding.Good {
+		if r.found == nil {
+			r.found = map[string]bool{}
+		}
+		r.found[step] = true
 	}
 	p := r.p
 	r.err = errors.Join(r.err, p.print("%s\n", r.p.out.formatFinding(f)))

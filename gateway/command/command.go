@@ -76,53 +76,53 @@ var groups = []kong.Group{
 // commandLine is the whole command line. kong reads commands and flags from its fields.
 type commandLine struct {
 	Serve      serve              `cmd:"" default:"withargs" group:"run" help:"Run one node."`
-	Host       hostServe          `cmd:"" group:"run" help:"Run the nodes of many regions in one process."`
-	Idle       idle               `cmd:"" group:"run" help:"Keep a container running without a node, for maintenance."`
-	Check      nodeCheck          `cmd:"" group:"run" help:"Check that a node can start, and suggest fixes."`
+	Host       hostServe          `cmd:"" advanced:"" group:"run" help:"Run the nodes of many regions in one process."`
+	Idle       idle               `cmd:"" advanced:"" group:"run" help:"Keep a container running without a node, for maintenance."` //nolint:lll // a tag cannot be wrapped
+	Check      nodeCheck          `cmd:"" advanced:"" group:"run" help:"Check that a node can start, and suggest fixes."`
 	Members    memberCommands     `cmd:"" group:"run" help:"List, add, replace, move and remove the region's nodes."`
-	Leadership leadershipCommands `cmd:"" group:"run" help:"Make another node the leader."`
-	Drain      drain              `cmd:"" group:"run" help:"Take a node out of service, or put it back."`
+	Leadership leadershipCommands `cmd:"" advanced:"" group:"run" help:"Make another node the leader."`
+	Drain      drain              `cmd:"" advanced:"" group:"run" help:"Take a node out of service, or put it back."`
 	Backup     backup             `cmd:"" group:"run" help:"Create, list and verify backups."`
 	Restore    restore            `cmd:"" group:"run" help:"Restore a node from a backup after the whole region is lost."`
 	Recovery   recoveryCommands   `cmd:"" group:"run" help:"Rebuild missing data after a restore, and reopen the region."`
 
 	Region    regionCommands `cmd:"" group:"setup" help:"Create a region's keys, certificates and configuration."`
 	Office    officeCommands `cmd:"" group:"setup" help:"Admit regions, as the federation authority."`
-	Directory directory      `cmd:"" group:"setup" help:"Edit, sign and publish the federation's member list."`
-	Cert      certificates   `cmd:"" group:"setup" help:"Request, issue, check and revoke SM2 certificates."`
-	Keys      keys           `cmd:"" group:"setup" help:"Create, back up, rotate and destroy the region's secret keys."`
-	Kafka     kafkaCommands  `cmd:"" group:"setup" help:"Create and check the region's Kafka topics and ACLs."`
-	Core      coreSystem     `cmd:"" group:"setup" help:"Test the core system, and create the adapter's tables."`
+	Directory directory      `cmd:"" advanced:"" group:"setup" help:"Edit, sign and publish the federation's member list."`
+	Cert      certificates   `cmd:"" advanced:"" group:"setup" help:"Request, issue, check and revoke SM2 certificates."`
+	Keys      keys           `cmd:"" advanced:"" group:"setup" help:"Create, back up, rotate and destroy the region's secret keys."` //nolint:lll // a tag cannot be wrapped
+	Kafka     kafkaCommands  `cmd:"" advanced:"" group:"setup" help:"Create and check the region's Kafka topics and ACLs."`
+	Core      coreSystem     `cmd:"" advanced:"" group:"setup" help:"Test the core system, and create the adapter's tables."` //nolint:lll // a tag cannot be wrapped
 	Rules     rules          `cmd:"" group:"setup" help:"Manage payment rules: rules check, rules diff, rules apply."`
 	Platforms platforms      `cmd:"" group:"setup" help:"Register platform keys, and test calls to the platform API."`
-	Notices   notices        `cmd:"" group:"setup" help:"Manage the notices (webhooks) that platforms receive."`
+	Notices   notices        `cmd:"" advanced:"" group:"setup" help:"Manage the notices (webhooks) that platforms receive."` //nolint:lll // a tag cannot be wrapped
 
 	Institutions institutions `cmd:"" group:"setup" help:"Import and list the designated hospitals and pharmacies."`
 
 	Login     login       `cmd:"" group:"access" help:"Log in to the admin API."`
-	Logout    logout      `cmd:"" group:"access" help:"End your session."`
-	Whoami    sessionShow `cmd:"" group:"access" help:"Show who is logged in."`
+	Logout    logout      `cmd:"" advanced:"" group:"access" help:"End your session."`
+	Whoami    sessionShow `cmd:"" advanced:"" group:"access" help:"Show who is logged in."`
 	Operators operators   `cmd:"" group:"access" help:"Enroll, list, add, lock and remove operators."`
 	Acts      acts        `cmd:"" group:"access" help:"List, approve and reject approval requests (dual control)."`
 
 	Status  regionStatus    `cmd:"" group:"operate" help:"Show the health of a running region."`
-	Watch   regionWatch     `cmd:"" group:"operate" help:"Show live whether payments work, and what to fix first."`
+	Watch   regionWatch     `cmd:"" advanced:"" group:"operate" help:"Show live whether payments work, and what to fix first."` //nolint:lll // a tag cannot be wrapped
 	Console consoleLink     `cmd:"" group:"operate" help:"Print a link that opens the web console in your session."`
 	Payment paymentCommands `cmd:"" group:"operate" help:"Find payments, and list unfinished work."`
 	Holds   holds           `cmd:"" group:"operate" help:"List and resolve holds that are in doubt."`
-	Refunds refundCommands  `cmd:"" group:"operate" help:"Retry unfinished refunds."`
+	Refunds refundCommands  `cmd:"" advanced:"" group:"operate" help:"Retry unfinished refunds."`
 	Alarms  alarmCommands   `cmd:"" group:"operate" help:"List, show and resolve money alarms."`
 	Pause   pauseCommands   `cmd:"" group:"operate" help:"Pause and reopen new payments."`
-	Links   links           `cmd:"" group:"operate" help:"Show and repair the links to peer regions."`
+	Links   links           `cmd:"" advanced:"" group:"operate" help:"Show and repair the links to peer regions."`
 
 	People    people            `cmd:"" group:"accounts" help:"Import insured persons, and enter their life events."`
 	Grants    grantCommands     `cmd:"" group:"accounts" help:"Import an old system's bindings, and export grants."`
-	Book      book              `cmd:"" group:"accounts" help:"Post to and export from the embedded account store."`
+	Book      book              `cmd:"" advanced:"" group:"accounts" help:"Post to and export from the embedded account store."` //nolint:lll // a tag cannot be wrapped
 	Reconcile reconcileCommands `cmd:"" group:"accounts" help:"Compare and close business days."`
 	Clearing  clearingCommands  `cmd:"" group:"accounts" help:"Show, export and confirm the monthly clearing."`
 	Audit     audit             `cmd:"" group:"accounts" help:"Export, read and verify the audit log."`
-	Evidence  evidenceCommands  `cmd:"" group:"accounts" help:"Verify evidence bundles and archives offline."`
-	Retention retentionCommands `cmd:"" group:"accounts" help:"Delete expired archives and identities."`
+	Evidence  evidenceCommands  `cmd:"" advanced:"" group:"accounts" help:"Verify evidence bundles and archives offline."`
+	Retention retentionCommands `cmd:"" advanced:"" group:"accounts" help:"Delete expired archives and identities."`
 
 	Help  usage.HelpCommands `embed:""`
 	Usage usage.Commands     `embed:""`
@@ -174,6 +174,9 @@ func (p *Program) Run(ctx context.Context, args []string) error {
 	own.command = parsed.Selected().Path()
 	if err = own.fillConnection(parsed); err == nil {
 		err = parsed.Run()
+	}
+	if errors.Is(err, ErrWaits) && own.getenv(envPending) != "" {
+		err = statusError{errPending, err}
 	}
 	return own.translateError(err)
 }

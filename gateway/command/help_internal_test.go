@@ -47,12 +47,17 @@ func TestOverviewIsShortAndComplete(t *testing.T) {
 	t.Parallel()
 	help := readHelp(t, "--help")
 	lines := strings.Split(help, "\n")
-	if len(lines) > 60 || help != readHelp(t, "help") {
+	if strings.Count(help, "\n  ") > 25 || help != readHelp(t, "help") || !strings.Contains(help, "help --all") {
 		t.Errorf("%d lines:\n%s", len(lines), help)
 	}
+	all, completion := readHelp(t, "help", "--all"), readHelp(t, "completion", "bash")
 	for _, n := range listNodes(t) {
-		if n.Depth() == 0 && strings.Contains(help, "\n  "+n.Name+" ") == n.Hidden {
-			t.Errorf("%s is hidden: %t, but the overview disagrees", n.Name, n.Hidden)
+		advanced := n.Tag.Has("advanced")
+		if n.Depth() == 0 && strings.Contains(help, "\n  "+n.Name+" ") == (n.Hidden || advanced) {
+			t.Errorf("%s is hidden: %t, but the overview disagrees", n.Name, n.Hidden || advanced)
+		}
+		if advanced && (!strings.Contains(all, "\n  "+n.Path()) || !strings.Contains(completion, n.Name)) {
+			t.Errorf("help --all or the completion lacks %s", n.Path())
 		}
 	}
 }
@@ -148,6 +153,10 @@ func describeStatuses() bilingual.Text {
 		StatusUnjudged: {
 			EN: "Evidence cannot be verified with the signed member lists given in `--directory`.",
 			ZH: "无法用 `--directory` 提供的已签名成员目录验证证据。",
+		},
+		StatusPending: {
+			EN: "The operation is waiting for approval, and `" + envPending + "=1` is set. This replaces status 1.",
+			ZH: "操作正在等待复核，且设置了 `" + envPending + "=1`。它取代退出码 1。",
 		},
 	} {
 		table = bilingual.Concat(table, bilingual.Format("| %d | %s |\n", "| %d | %s |\n", status, meaning))

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -100,6 +102,45 @@ func TestJSONFlagPrintsTheSameAsOutputFlag(t *testing.T) {
 		if !strings.HasPrefix(out, "{") || out != old || command.Status(err) != command.Status(oldErr) {
 			t.Errorf("%s: %q, %v, but with --json %q, %v", line, out, err, old, oldErr)
 		}
+	}
+}
+
+func TestPendingApprovalHasItsOwnStatusOnRequest(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusAccepted)
+		_, _ = io.WriteString(w, `{"id":"a-1","digest":"d"}`)
+	}))
+	defer node.Close()
+	for value, want := range map[string]int{"": command.StatusRefused, "1": command.StatusPending} {
+		p := command.Program{Stdout: io.Discard, Stderr: io.Discard, LookupEnv: func(name string) (string, bool) {
+			return map[string]string{"GONGJI_EXIT_PENDING": value}[name], false
+		}}
+		err := p.Run(t.Context(), []string{"operators", "unlock", "li", "--admin", node.URL, "--session", "none"})
+		if command.Status(err) != want || !errors.Is(err, command.ErrWaits) {
+			t.Errorf("with %q, the status is %d: %v", value, command.Status(err), err)
+		}
+	}
+}
+
+func TestInitChecksTheRules(t *testing.T) {
+	t.Parallel()
+	const sample = "../internal/formats/rulebook/regions/110000.yaml"
+	for file, want := range map[string]string{writeFile(t, "rules.yaml", "region: 1"): "region", sample: "region 110000"} {
+		_, errs, err := run(t, "region", "init", "510100", "--name", "成都", "--nodes", "a", "--host", "127.0.0.1",
+			"--brokers", "127.0.0.1:9092", "--rules", file, "--out", t.TempDir()+"/new")
+		if !errors.Is(err, command.ErrRefused) || !strings.Contains(errs+err.Error(), want) {
+			t.Errorf("%s: %v, %s", file, err, errs)
+		}
+	}
+}
+
+func TestRulesNeedNoInstitutions(t *testing.T) {
+	t.Parallel()
+	sample, err := os.ReadFile("../internal/formats/rulebook/regions/100000.yaml")
+	text := regexp.MustCompile(`(?m)^ *institutions:.*\n(  - .*\n|    .*\n)*`).ReplaceAllString(string(sample), "")
+	if _, errs, failed := run(t, "rules", "check", writeFile(t, "rules.yaml", text)); err != nil || failed != nil {
+		t.Error(err, failed, errs)
 	}
 }
 

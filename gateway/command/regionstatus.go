@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/threshold"
 	trusted "gongji/gateway/trust"
@@ -27,6 +28,10 @@ type regionStatus struct {
 	JSON   bool   `hidden:"" replacedby:"--output raw"`
 
 	IgnoreMoney bool `help:"Report money alarms and overdue work as warnings, which do not affect the exit status."`
+
+	Config   string `placeholder:"FILE" help:"Query this machine's node, without a login. Default: gateway.yaml, if present."`
+	Calendar bool   `xor:"report" help:"List everything that expires within a year instead."`
+	Bundle   string `xor:"report" placeholder:"FILE" help:"Write a support bundle of all nodes into a new ZIP file instead."`
 }
 
 const (
@@ -56,11 +61,25 @@ type statusPrinter struct {
 
 // Run prints the findings. The error is ErrRefused if one has failed.
 func (c *regionStatus) Run(ctx context.Context, p *Program) error {
-	data, err := c.doJSON(ctx, p, http.MethodGet, statusPath, nil)
+	if c.Config != "" || c.Admin == "" && c.isNodeOptional() {
+		return c.runLocally(ctx, p)
+	}
+	return c.query(ctx, p)
+}
+
+func (c *regionStatus) query(ctx context.Context, p *Program) error {
+	if c.Bundle != "" {
+		return c.writeBundle(ctx, p)
+	}
+	path, raw := statusPath, c.JSON || c.Output == "raw"
+	if !raw || c.Calendar {
+		path += "&nodes=all"
+	}
+	data, err := c.doJSON(ctx, p, http.MethodGet, path, nil)
 	if err != nil {
 		return err
 	}
-	if c.JSON || c.Output == "raw" {
+	if raw {
 		return p.print("%s\n", bytes.TrimSpace(data))
 	}
 	first, err := parseJSON[nodeStatus](data)
@@ -68,13 +87,20 @@ func (c *regionStatus) Run(ctx context.Context, p *Program) error {
 		return refuseWith("%s returned no status: set --admin to a node's listen.admin address",
 			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
 	}
+	if c.Calendar {
+		return c.printCalendar(p, &first)
+	}
 	if first.Readiness == nil { // an older node
 		first.Readiness = c.fetchReadiness(ctx)
 	}
 	s := newStatusPrinter(p, &first, c.askMembers(ctx, &first))
 	s.address, s.ignoreMoney = c.Admin, c.IgnoreMoney
 	if c.Output == "json" { // judged as for people, for the exit status
-		if err = p.encodeJSON(s.best); err != nil {
+		shown := *s.best
+		if h := first.Health; h != nil {
+			shown.Health = &admin.Health{Kafka: h.Kafka, Troubles: h.Troubles, Ends: h.Ends}
+		}
+		if err = p.encodeJSON(shown); err != nil {
 			return err
 		}
 		s.p = s.p.redirectOutput(io.Discard)
@@ -122,10 +148,12 @@ func (s *statusPrinter) reportAll() error {
 	}
 	s.report("backup", s.judgeBackup())
 	s.reportEnds()
+	s.reportTroubles()
 	return s.outcome()
 }
 
-// askMembers returns the answers of first and of the other members. A session holds on all nodes of a region.
+// askMembers returns the answers of first and of the other members. It calls only those whom first could not ask over
+// the protocol between the nodes. A session holds on all nodes of a region.
 func (c *regionStatus) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatus {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
@@ -133,6 +161,12 @@ func (c *regionStatus) askMembers(ctx context.Context, first *nodeStatus) []*nod
 	answers := make([]*nodeStatus, min(len(first.Members), membersMax))
 	var asking sync.WaitGroup
 	for i, m := range first.Members[:len(answers)] {
+		if h := first.Health; h != nil && !slices.Contains(h.Older, m.ID) {
+			if at := slices.IndexFunc(h.Others, func(s admin.Status) bool { return s.Log.ID == m.ID }); at >= 0 {
+				answers[i] = &nodeStatus{h.Others[at]}
+			}
+			continue
+		}
 		if m.ID == first.Log.ID || !c.maySendToken(m.Admin) {
 			continue
 		}
@@ -151,11 +185,12 @@ func (c *regionStatus) askMembers(ctx context.Context, first *nodeStatus) []*nod
 	return append(slices.DeleteFunc(answers, func(s *nodeStatus) bool { return s == nil }), first)
 }
 
-// maySendToken lets the session travel in clear only to the host to which the user has sent it so.
+// maySendToken lets the session travel in clear only to the host to which the user has sent it so. An
+// observer token goes to no other node.
 func (c *regionStatus) maySendToken(address string) bool {
 	to, err := url.Parse(address)
 	named, failed := url.Parse(c.Admin)
-	return err == nil && failed == nil &&
+	return c.local == nil && err == nil && failed == nil &&
 		(to.Scheme == "https" || to.Scheme == named.Scheme && to.Hostname() == named.Hostname())
 }
 
@@ -275,8 +310,12 @@ func (s *statusPrinter) reportThresholds() {
 func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	seen, refused := strings.TrimSpace(m.ID+" "+m.Peer), ""
 	at := slices.IndexFunc(s.nodes, func(n *nodeStatus) bool { return n.Log.ID == m.ID })
+	var notReady []string
 	if at >= 0 {
 		n := s.nodes[at]
+		if n != s.first && n != s.best && n.Readiness != nil { // reportReadiness has those two
+			notReady = n.Readiness.Reasons
+		}
 		seen += s.p.out.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
 		refused = n.Log.Refused
 	}
@@ -292,6 +331,8 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
 	case lag > threshold.FollowerLag:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
+	case len(notReady) > 0:
+		return finding.Warn("未就绪", "not ready").Show(seen+", "+s.p.out.sayReadiness(notReady)).Fix(zh, en)
 	case !m.Voter:
 		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
 	case at < 0 && !heard:
@@ -353,6 +394,11 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 	}
 	seen := s.p.out.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.now().Sub(last.StateAt).Round(time.Second), last.Target)
+	if last.EndedKey != "" {
+		return finding.Warn("最近的备份由已过期或被吊销的密钥签名", "the last backup is signed with an expired or revoked key").
+			Show(seen+", "+last.EndedKey).
+			Fix("请换发统筹区密钥，再执行 gateway backup。", "Renew the region's keys, and then run gateway backup.")
+	}
 	if s.p.now().Sub(last.StateAt) > threshold.BackupAge {
 		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)
 	}
@@ -365,16 +411,19 @@ func (s *statusPrinter) reportEnds() {
 		s.reportDirectoryEnd(d.Version, d.Expires)
 	}
 	ends := slices.Clone(s.best.Expiries)
-	for _, n := range s.nodes { // each node alone knows its own certificate
+	for _, n := range s.nodes { // each node alone knows its own certificates
 		for _, e := range n.Expiries {
-			if n != s.best && e.Kind == string(trusted.KindNode) {
+			if !trusted.Kind(e.Kind).IsReplicated() && !slices.ContainsFunc(ends, func(o admin.Expiry) bool {
+				return o.Kind == e.Kind && o.Name == e.Name && o.NotAfter.Equal(e.NotAfter)
+			}) {
 				ends = append(ends, e)
 			}
 		}
 	}
 	slices.SortStableFunc(ends, func(a, b admin.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
 	s.reportExpiries(ends, func(e admin.Expiry) finding.Finding {
-		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, renewKeyZH, renewKeyEN)
+		do := overview.DescribeExpiry(trusted.Kind(e.Kind)).Do
+		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, do.ZH, do.EN)
 		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
 			f.Verdict = finding.Warning
 		}

@@ -37,7 +37,8 @@ type remote struct { //nolint:recvcheck // calls take a copy, and only fillConne
 	Session string `group:"connection" placeholder:"FILE" help:"Session file, if not the default one (GONGJI_SESSION)."`
 	Profile string `group:"connection" placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
 
-	reason string // goes with every call
+	reason string       // goes with every call
+	local  *http.Client // set for the node of this machine
 }
 
 // fetchAnswer makes a call and reads its JSON answer. body is sent as JSON; nil: none. A refusal is printed and is
@@ -144,6 +145,9 @@ func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	}
 	if token := r.readToken(); token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
+	}
+	if r.local != nil {
+		return r.local.Do(q)
 	}
 	listener, err := r.httpClient()
 	if err != nil {

@@ -15,13 +15,21 @@ const (
 	StatusUsage    = 2 // the command line is invalid
 	StatusDoubtful = 3 // success with a warning: a key was revoked, a part is missing, or work is overdue
 	StatusUnjudged = 4 // undecided: none of the given directories has the key of a signature
+	StatusPending  = 5 // a second person must approve; only with envPending, because older scripts expect StatusRefused
 )
+
+// envPending selects StatusPending if it is not empty.
+const envPending = "GONGJI_EXIT_PENDING"
+
+var errPending = errors.New(envPending)
 
 // Status is the exit status for what Run returned.
 func Status(err error) int {
 	switch {
 	case err == nil:
 		return StatusGood
+	case errors.Is(err, errPending):
+		return StatusPending
 	case errors.Is(err, ErrUsage):
 		return StatusUsage
 	case errors.Is(err, ErrDoubtful):
@@ -34,7 +42,7 @@ func Status(err error) int {
 
 // statusError gives an error an exit status without changing its text.
 type statusError struct {
-	status error // ErrUsage, ErrRefused, ErrDoubtful or ErrUnjudged
+	status error // ErrUsage, ErrRefused, ErrDoubtful, ErrUnjudged or errPending
 	cause  error
 }
 

@@ -6,9 +6,11 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 )
@@ -16,9 +18,17 @@ import (
 // openTrust opens the watch for keys and certificates that expire, and has the sealer sign with the keys that the
 // directory in force lists.
 func (n *Node) openTrust() error {
+	files := n.watchCertificateFiles()
 	watch, err := trust.NewWatch(trust.WatchConfig{
 		Self: n.self, Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
-		Own: n.listPeerExpiries, Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
+		Own: func() []trust.Expiry {
+			return slices.Concat(
+				n.listPeerExpiries(),
+				files(),
+				overview.ListExpiries(n.ledger.InForce(), n.deps.Clock()),
+			)
+		},
+		Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
 			lead, _ := n.log.Leadership()
 			return lead.Leader
 		},

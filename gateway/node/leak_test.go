@@ -45,6 +45,7 @@ func newLeakScenario(t testing.TB) *leakScenario {
 	rules := allYear(t, f.dir)
 	for _, p := range m.nodes {
 		p.cfg.Evidence.ArchiveMessages, p.deps.ArchiveEvery = 4, 300*time.Millisecond
+		p.cfg.Adapter.REST.URL = "http://user:" + addressSecret + "@unused.example/?key=" + addressSecret
 		if p.cfg.Region == string(beijing) {
 			p.cfg.RulesFile = rules
 		}
@@ -102,7 +103,8 @@ func (m *leakScenario) sendRaw(ctx context.Context, method, path, body string) (
 
 // TestNoClearIdentity: the whole story is played with marked identities, while the keys for tokens and for
 // sealed persons are rotated. Their numbers and names are nowhere in clear: not in log, state, snapshots, archives of
-// evidence and audit files, not on the bus, not in metrics, profiles, answers and problems, and not in what was logged.
+// evidence and audit files, not on the bus, not in metrics, profiles, answers, problems and support bundles, and not in
+// what was logged.
 func TestNoClearIdentity(t *testing.T) {
 	t.Parallel()
 	m := newLeakScenario(t)
@@ -126,6 +128,8 @@ func TestNoClearIdentity(t *testing.T) {
 			m.hunt.Search("bus", lane.Topic(), r.Value)
 		}
 	}
+	m.searchBundle(t, m.nodes[0])
+	m.searchBundle(t, m.nodes[3])
 	for _, p := range m.nodes {
 		m.searchAdminAnswers(t, p)
 		until(t, "a snapshot is taken", func() bool { return p.node.Log().Status().Snapshot > 0 })
@@ -148,6 +152,28 @@ func TestNoClearIdentity(t *testing.T) {
 		}
 	}
 }
+
+// searchBundle searches a region's support bundle. It must not even have a masked number or a payment's ID, nor the
+// login in a configured address.
+func (m *leakScenario) searchBundle(t testing.TB, p *testNode) {
+	t.Helper()
+	_, data := p.askAdmin(http.MethodGet, "/admin/v1/bundle")
+	files := readBundle(t, data)
+	for name, text := range files {
+		m.hunt.Search("bundle", name, text)
+		if len(text) == 0 || strings.Contains(string(text), m.PaymentWithRefund()) ||
+			strings.Contains(string(text), addressSecret) {
+			t.Errorf("%s is empty, or has a payment or a secret", name)
+		}
+	}
+	if len(files) != 15 || m.hunt.CountControl("bundle") > 0 ||
+		!strings.Contains(string(files[p.cfg.NodeID+"/settings.yaml"]), "http://unused.example") {
+		t.Errorf("the bundle has %d files, a masked number, or no settings", len(files))
+	}
+}
+
+// addressSecret is part of an address in the configuration. The embedded account store does not call it.
+const addressSecret = "marked-secret"
 
 // searchAdminAnswers searches the answers that a node gives its operators.
 func (m *leakScenario) searchAdminAnswers(t testing.TB, p *testNode) {

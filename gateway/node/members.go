@@ -50,6 +50,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if answer, ok := n.answerKeys(request); ok {
 		return answer
 	}
+	if answer, ok := n.admin.AnswerNode(ctx, request); ok {
+		return answer
+	}
 	if n.answerClock(request) {
 		return nil
 	}

@@ -46,10 +46,18 @@ func (n *Node) registerCoreFault() error {
 }
 
 func (n *Node) makeReport() overview.Report {
-	r := overview.Report{Backup: backup.Last(n.cfg.DataDir), Expiries: n.expiries.Expiries(), Facts: wire.NodeFacts{
+	r := overview.Report{Expiries: n.expiries.Expiries(), Facts: wire.NodeFacts{
 		Version: version.String(), DiskPercent: int(math.Round(100 * n.log.Room().Used)), Draining: n.IsDraining(),
 	}}
-	r.MissingKeys = n.missingKeys()
+	r.Backup, r.Continuous = backup.JudgeLast(n.cfg.DataDir, n.ledger.InForce()), n.shipper.Status()
+	r.MissingKeys, r.Findings, r.Warnings = n.missingKeys(), n.admin.ListFindings(), n.listOtherWarnings()
+	if n.roots.Threshold == 1 && !n.cfg.Operators.None { // gateway status derives this from Status.Directory
+		r.Findings = append(r.Findings, wire.Finding{
+			Step: "roots",
+			What: wire.Words{ZH: "单个根密钥即可签发节点接受的目录", EN: "a single root key can sign a directory that a node accepts"},
+			Fix:  wire.Words{ZH: "请把 directory.threshold 设为至少 2。", EN: "Set directory.threshold to at least 2."},
+		})
+	}
 	unavailable := append(n.payments.ListUnavailable(), n.evidenceFaults.ListUnavailable()...)
 	r.LostArchives = unavailable[:min(len(unavailable), overview.LostArchivesMax)]
 	r.NotReady, _ = n.service.Ready()

@@ -15,12 +15,13 @@ import (
 
 type nodeTelemetry struct {
 	lines  *telemetry.LogHandler
+	recent telemetry.RecentLines
 	tracer *telemetry.Tracer // nil while traces are off
 }
 
 // openTelemetry comes before all that takes the logger.
 func (n *Node) openTelemetry() error {
-	n.telemetry.lines = telemetry.NewLogHandler(n.deps.Logger.Handler(), "region", "node")
+	n.telemetry.lines = telemetry.NewLogHandler(n.telemetry.recent.Wrap(n.deps.Logger.Handler()), "region", "node")
 	n.deps.Logger = slog.New(n.telemetry.lines)
 	n.watchFiles()
 	c := n.cfg.Traces

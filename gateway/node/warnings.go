@@ -17,18 +17,25 @@ import (
 func (n *Node) listWarnings() []string {
 	return slices.Concat(n.listClockWarnings(), n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
-		n.listMemberWarnings(), n.listKeyWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
+		n.listKeyWarnings(), n.listOtherWarnings())
+}
+
+// listOtherWarnings returns the warnings for which the console has no problem of its own.
+func (n *Node) listOtherWarnings() []string {
+	return slices.Concat(n.listMemberWarnings(), n.upgrader.ListWarnings(), n.generations.ListWarnings(),
 		n.listInboxWarnings(), n.listConfigWarnings(), n.files.ListWarnings(), n.listCoreWarnings(),
 		n.api.ListWarnings())
 }
 
-// listFindings returns the problems that gateway status cannot derive from the other fields of the status.
+// listFindings returns the problems that gateway status cannot derive from the other fields of the status. The
+// console shows them too, and calls this every second.
 func (n *Node) listFindings() []admin.Finding {
 	return slices.Concat(
 		n.listPaymentBlocks(),
 		n.busWatch.lastBlocks(),
 		n.listForeignMembers(),
 		n.clockGuard.ListFindings(),
+		n.listMissingBackupFolder(),
 	)
 }
 

@@ -3,6 +3,7 @@ package trust
 // This file lists when the keys, authorities and revocation lists of a directory end.
 
 import (
+	"slices"
 	"time"
 
 	"gongji/crypto/cert"
@@ -20,7 +21,19 @@ const (
 
 	KindNode          Kind = "node"           // a node's certificate for the other nodes of its region
 	KindNodeAuthority Kind = "node_authority" // the authority of those
+
+	KindTLS          Kind = "tls"           // the certificate of a listener, or a node's for Kafka or the core system
+	KindTLSAuthority Kind = "tls_authority" // a CA in one of a node's other files
+	KindPlatformKey  Kind = "platform_key"  // a platform's key with an end date
+	KindPair         Kind = "pair"          // a pair with a last day in the directory
+	KindRulesPair    Kind = "rules_pair"    // a pair with a last day in the region's rules
 )
+
+// IsReplicated reports whether a kind comes from the region's state, so that the leader knows it best. Each node may
+// have its own items of the other kinds.
+func (k Kind) IsReplicated() bool {
+	return slices.Contains([]Kind{KindKey, KindAuthority, KindList, KindPlatformKey, KindPair, KindRulesPair}, k)
+}
 
 // Expiry is when something of the directory, or of a node, ends.
 type Expiry struct {

@@ -44,7 +44,7 @@ type WatchConfig struct {
 	// Leads reports whether this node leads: every node has the metric, only the leader writes the audit log.
 	Leads func() bool
 	Audit func(event string, attrs ...slog.Attr)
-	// Own returns the ends that only this node knows, and so audits whether it leads or not. It may be nil.
+	// Own returns the other ends that this node knows. It may be nil.
 	Own func() []Expiry
 }
 
@@ -70,8 +70,7 @@ func NewWatch(config WatchConfig, registry prometheus.Registerer) (*Watch, error
 		"The same as gongji_certificate_left_seconds, in days. It is kept for existing alert rules.",
 		[]string{"kind", "region", "name", "use"}, nil)}
 	w.left = prometheus.NewDesc("gongji_certificate_left_seconds",
-		"Time until expiry, negative afterwards. The kind is key (a member's newest key of each use, with its "+
-			"certificate), authority (a CA), revocation_list, node (this node's certificate) or node_authority (its CA).",
+		"Time until expiry, negative afterwards. The runbook of GongjiEndsSoon lists the kinds.",
 		[]string{"kind", "member", "name", "use"}, nil)
 	return w, registry.Register(w)
 }
@@ -106,7 +105,7 @@ func (w *Watch) Look() {
 				passed, last = passed+1, days
 			}
 		}
-		if passed > told[e] && (leads || e.Kind == KindNode || e.Kind == KindNodeAuthority) {
+		if passed > told[e] && (leads || !e.Kind.IsReplicated()) {
 			told[e] = passed
 			w.config.Audit("certificate_expires", slog.String("kind", string(e.Kind)),
 				slog.String("member", string(e.Region)), slog.String("name", e.Name), slog.String("use", string(e.Use)),

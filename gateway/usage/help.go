@@ -17,7 +17,7 @@ type HelpCommands struct {
 	Lang string `enum:"both,zh,en" default:"both" help:"Language: zh, en or both. A terminal follows the locale."`
 
 	Help        helpCommand    `cmd:"" help:"Show the flags and examples of a command."`
-	ShowVersion versionCommand `cmd:"" name:"version" help:"Print the version."`
+	ShowVersion versionCommand `cmd:"" advanced:"" name:"version" help:"Print the version."`
 }
 
 type helpCommand struct {
@@ -63,7 +63,8 @@ func (t Translator) printHelp(options kong.HelpOptions, k *kong.Context) error {
 	default:
 		b.WriteString(t.Sprintf("Usage: %s <command> [flags]\n\n", joinPath(n, " ")))
 		b.WriteString(strings.TrimSpace(n.Help+"\n"+n.Detail) + t.Text("\n\nCommands:\n"))
-		writeCommandList(&b, listChildren(n), listChildren(n))
+		writeCommandList(&b, listCommon(n), listCommon(n))
+		t.writeMore(&b, n)
 		t.writeDefault(&b, n)
 	}
 	documented := findDocumented(n)
@@ -83,7 +84,7 @@ func (t Translator) printHelp(options kong.HelpOptions, k *kong.Context) error {
 func (t Translator) formatOverview(root *kong.Node) string {
 	var b strings.Builder
 	b.WriteString(t.Sprintf("Usage: %s <command> [flags]\n", root.Name) + root.Help + "\n\n")
-	all := listChildren(root)
+	all := listCommon(root)
 	var titles []string
 	groups := map[string][]*kong.Node{}
 	for _, n := range all {
@@ -100,6 +101,7 @@ func (t Translator) formatOverview(root *kong.Node) string {
 		b.WriteString(t.Sprintf("%s:\n", title))
 		writeCommandList(&b, groups[title], all)
 	}
+	t.writeMore(&b, root)
 	t.writeDefault(&b, root)
 	b.WriteString(t.Sprintf("Run \"%s help COMMAND\" for flags and examples, such as \"%[1]s help check\".\n", root.Name))
 	return b.String()
@@ -113,6 +115,13 @@ func writeCommandList(b *strings.Builder, commands, all []*kong.Node) {
 	}
 	for _, n := range commands {
 		fmt.Fprintf(b, "  %-*s  %s\n", width, n.Name, n.Help)
+	}
+}
+
+func (t Translator) writeMore(b *strings.Builder, n *kong.Node) {
+	if len(listCommon(n)) < len(listChildren(n)) {
+		b.WriteString(t.Sprintf("\nRun \"%s\" for the commands that are rarely needed.\n",
+			strings.TrimSpace(findRoot(n).Name+" help --all "+n.Path())))
 	}
 }
 

@@ -30,7 +30,10 @@ type Program struct {
 const (
 	// replacedByKey marks a hidden, old form. Its value is the documented form.
 	replacedByKey = "replacedby"
-	examplesKey   = "examples"
+	// advancedKey marks a command that the lists of the help omit. It is still in help --all, the completion, the manual
+	// pages and the reference.
+	advancedKey = "advanced"
+	examplesKey = "examples"
 )
 
 // NewParser returns the parser for grammar, a pointer to a struct with kong's tags.
@@ -183,7 +186,7 @@ func listExamples(n *kong.Node) []string {
 	}
 	const borrowedMax = 3
 	var lines []string
-	children := listChildren(n)
+	children := listCommon(n)
 	for _, child := range children[:min(len(children), borrowedMax)] {
 		all := listExamples(child)
 		first := slices.IndexFunc(all, func(line string) bool { return !strings.HasPrefix(line, "#") })

@@ -5,6 +5,7 @@ package usage
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/alecthomas/kong"
 
@@ -14,8 +15,8 @@ import (
 // Commands is embedded in the command line of a program.
 type Commands struct {
 	Version    versionFlag `help:"Print the version."`
-	Completion completion  `cmd:"" help:"Print the completion script for bash or zsh."`
-	Manual     manual      `cmd:"" help:"Write the manual pages into a folder."`
+	Completion completion  `cmd:"" advanced:"" help:"Print the completion script for bash or zsh."`
+	Manual     manual      `cmd:"" advanced:"" help:"Write the manual pages into a folder."`
 }
 
 type versionFlag bool
@@ -43,6 +44,11 @@ func listChildren(n *kong.Node) []*kong.Node {
 		}
 	}
 	return shown
+}
+
+// listCommon returns the commands right below n that the help lists.
+func listCommon(n *kong.Node) []*kong.Node {
+	return slices.DeleteFunc(listChildren(n), func(child *kong.Node) bool { return child.Tag.Has(advancedKey) })
 }
 
 // listCommands returns n and all commands below it that are not hidden.

@@ -34,7 +34,25 @@ type Status struct {
 	// Only a request with core=ask returns these two. Older nodes report neither.
 	Readiness *Readiness `json:"readiness,omitempty"`
 	Findings  []Finding  `json:"findings,omitempty"`
+
+	// Only a request with nodes=all returns this. Older nodes do not.
+	Health *Health `json:"health,omitempty"`
 }
+
+// Health is what a node has collected from all nodes of its region. The console shows the same problems and dates.
+type Health struct {
+	Others   []Status  `json:"others,omitempty"` // of the other nodes that have responded
+	Older    []string  `json:"older,omitempty"`  // nodes that run, but report their status only on their admin API
+	Kafka    Judgement `json:"kafka"`
+	Troubles []Trouble `json:"troubles"`
+	Ends     []End     `json:"ends"` // soonest first
+}
+
+// ObserverTokenFile is the file in a node's data_dir with a token that opens that node's status and support bundle.
+const ObserverTokenFile = "observer.token"
+
+// BundleMissing is the file in a node's folder of a support bundle that says why its other files are missing.
+const BundleMissing = "missing.txt"
 
 // Readiness is the response of /readyz.
 type Readiness struct {

@@ -1,6 +1,6 @@
 package admin
 
-// This file adds the node's readiness, the open money alarms and the overdue work to the status.
+// This file adds the node's readiness, its findings, the open money alarms and the overdue work to the status.
 
 import (
 	"context"
@@ -9,8 +9,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
+	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -28,7 +32,7 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 			func(*access.ActRecord) (admin.Words, *admin.ActSummary) { return admin.Words{}, nil })
 		return failed
 	})
-	if out.Findings = slices.Concat(s.Findings(), judgeWork(work), adviseClearing(s.Ledger.InForce())); err != nil {
+	if out.Findings = append(s.ListFindings(), judgeWork(work)...); err != nil {
 		out.Findings = append(out.Findings, admin.Finding{
 			Step: admin.StepMoney, Failed: true, Seen: err.Error(),
 			What: admin.Words{ZH: "无法读取未结事项", EN: "the open work cannot be read"},
@@ -38,6 +42,79 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	out.Readiness.Warnings = slices.DeleteFunc(warnings, func(w string) bool { // /readyz repeats some findings
 		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool { return strings.HasPrefix(w, f.What.EN) })
 	})
+}
+
+// ListFindings returns this node's findings, except those about open work. It needs no leader, and is cheap enough for
+// the console to call it every second.
+func (s *Server) ListFindings() []admin.Finding {
+	in := s.Ledger.InForce()
+	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in))
+}
+
+func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
+	id := in.FindEndedKey(now, federation.UseSign, federation.UseSeal)
+	if id == "" {
+		return nil
+	}
+	return []admin.Finding{{
+		Step: "keys", Failed: true, Seen: id,
+		What: admin.Words{
+			ZH: "本统筹区的密钥已过期或被吊销，无法跨区支付",
+			EN: "the region's key has expired or was revoked, so payments with other regions fail",
+		},
+		Fix: admin.Words{
+			ZH: "请换发统筹区密钥，见 docs/operations/keys.md。", EN: "Renew the region's keys. See docs/operations/keys.md.",
+		},
+	}}
+}
+
+// judgeStaff checks that each kind of approval has two persons. A follower leaves this to the leader, because its own
+// state may be old.
+func (s *Server) judgeStaff() []admin.Finding {
+	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader {
+		return nil
+	}
+	active, known := map[operator.Role]int{}, 0
+	err := s.Log.ReadStale(func(r consensus.Reader) error {
+		return s.Ledger.View(r).Operators(func(o *access.OperatorRecord) bool {
+			if known++; o.State == access.OperatorActive {
+				active[o.Role]++
+			}
+			return true
+		})
+	})
+	if err != nil || known == 0 { // the node is not ready, or has yet to import the first officers
+		return nil
+	}
+	var out []admin.Finding
+	need := func(role operator.Role, least int, zh, en string) {
+		if active[role] < least {
+			out = append(out, admin.Finding{
+				Step: "staff", Failed: role == operator.RoleSecurity, What: admin.Words{ZH: zh, EN: en},
+				Seen: fmt.Sprintf("%s: %d", role, active[role]), Fix: admin.Words{
+					ZH: "请添加或解锁该角色的人员，见 docs/operations/operators.md。",
+					EN: "Add or unlock a person with that role. See docs/operations/operators.md.",
+				},
+			})
+		}
+	}
+	need(operator.RoleSecurity, 2, "在任的安全管理员不足两人", "fewer than two security officers are active")
+	need(operator.RoleOperator, 2, "在任的操作员不足两人", "fewer than two operators are active")
+	need(operator.RoleAuditor, 1, "没有在任的审计员", "no auditor is active")
+	return out
+}
+
+// adviseUpkeep warns a region whose key backups only its staff know of.
+func (s *Server) adviseUpkeep(in ledger.InForce) []admin.Finding {
+	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader || in.Upkeep != nil {
+		return nil
+	}
+	return []admin.Finding{{
+		Step: "upkeep", What: admin.Words{
+			ZH: "未启用自动维护，无法检查密钥备份", EN: "upkeep is off, so the backup of the keys cannot be checked",
+		},
+		Fix: admin.Words{ZH: "请用 gateway region upkeep 启用。", EN: "Switch it on with gateway region upkeep."},
+	}}
 }
 
 // adviseClearing returns warnings about what the directory lacks for clearing. None of them stops a payment.

@@ -5,7 +5,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"time"
 
 	"gongji/adapters"
@@ -47,12 +46,12 @@ func ProbeCore(
 }
 
 // describeCore calls a core system only when asked to: programs poll the status, and must not load it or wait for it.
-func (s *Server) describeCore(q *http.Request) admin.Core {
+func (s *Server) describeCore(ctx context.Context, thorough bool) admin.Core {
 	switch {
 	case s.Exchange.Core == nil:
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
-	case isThorough(q):
-		return ProbeCore(q.Context(), s.Config.Adapter, s.Exchange.Core, func(ctx context.Context) error {
+	case thorough:
+		return ProbeCore(ctx, s.Config.Adapter, s.Exchange.Core, func(ctx context.Context) error {
 			if err := cmp.Or(s.Exchange.CheckCore(ctx), s.Exchange.CheckHolds()); err != nil {
 				return err
 			}

@@ -13,11 +13,19 @@ import (
 func (s *Server) listStatusRoutes() []route {
 	return []route{
 		{
-			pattern: "GET /admin/v1/status", needs: dutyObserve, leaderless: true, handler: s.showStatus,
+			pattern: "GET " + statusPath, needs: dutyObserve, leaderless: true, handler: s.showStatus,
 			summary: words{
 				EN: "Returns [this node's status](README.md#health-endpoints). With `?core=ask`, it also tests the core " +
-					"system.",
-				ZH: "返回[本节点的状态](README.zh-CN.md#健康检查端点)。带 `?core=ask` 时还会检测核心系统。",
+					"system. With `nodes=all`, `health` adds the other nodes, the console's problems and all expiries.",
+				ZH: "返回[本节点的状态](README.zh-CN.md#健康检查端点)。带 `?core=ask` 时还会检测核心系统。" +
+					"带 `nodes=all` 时，`health` 还包含其他节点、控制台显示的问题和所有到期项目。",
+			},
+		},
+		{
+			pattern: "GET " + bundlePath, needs: dutyOperate, leaderless: true, handler: s.sendBundle,
+			summary: words{
+				EN: "Returns the [support bundle](README.md#support-bundle) of all reachable nodes as a ZIP file.",
+				ZH: "以 ZIP 文件返回所有可连通节点的[诊断包](README.zh-CN.md#诊断包)。",
 			},
 		},
 		{

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"gongji/adapters"
@@ -75,6 +76,12 @@ type Deps struct {
 	AcknowledgeClock func(ctx context.Context)
 	// Findings returns the problems that only the node knows, for the status.
 	Findings func() []admin.Finding
+	// AskNode sends a question to another node, whose AnswerNode responds. BundlePart returns a part of this node's
+	// support bundle, other than its status and its metrics.
+	AskNode    func(ctx context.Context, addr string, request []byte) ([]byte, error)
+	BundlePart func(name string) ([]byte, error)
+	// ObserverToken opens the routes that are marked as local. If it is empty, there is none.
+	ObserverToken string
 	// HighestGeneration returns the highest generation that the state, the core system or the backup target knows.
 	HighestGeneration func(ctx context.Context) (uint64, error)
 	// JudgeDirectory returns what is wrong with a directory's certificates; present is the one in force, or nil.
@@ -97,6 +104,7 @@ type Server struct {
 	browsers *browsers
 	searches chan struct{}      // has an item for each that runs
 	uploads  chan struct{}      // has an item while a bank statement is read
+	bundles  chan struct{}      // has an item while a support bundle is collected
 	officers []admin.Enrollment // of the operators' file
 }
 
@@ -104,7 +112,7 @@ type Server struct {
 // operators nobody could administer the region.
 func New(d Deps) (*Server, error) {
 	s := &Server{Deps: d, logins: newLogins(), browsers: newBrowsers(), searches: make(chan struct{}, searchesMax)}
-	s.uploads = make(chan struct{}, 1)
+	s.uploads, s.bundles = make(chan struct{}, 1), make(chan struct{}, 1)
 	for _, p := range d.Config.Platforms {
 		if _, err := s.platformOf(p); err != nil {
 			return nil, err
@@ -164,7 +172,8 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if slices.Contains(servicePaths(), q.URL.Path) || q.TLS != nil && len(q.TLS.VerifiedChains) > 0 {
+		if slices.Contains(servicePaths(), q.URL.Path) || q.TLS != nil && len(q.TLS.VerifiedChains) > 0 ||
+			s.isLocalObserver(q) {
 			next.ServeHTTP(w, q)
 			return
 		}
@@ -219,23 +228,35 @@ func (s *Server) acknowledgeClock(_ http.ResponseWriter, q *http.Request) (any, 
 const expiriesMax = 32
 
 func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error) {
+	var health *admin.Health
+	var asking sync.WaitGroup
+	if q.URL.Query().Get("nodes") == "all" {
+		asking.Go(func() { health = s.collectHealth(q.Context()) })
+	}
+	out, err := s.describeStatus(q.Context(), isThorough(q))
+	asking.Wait()
+	out.Health = health
+	return out, err
+}
+
+func (s *Server) describeStatus(ctx context.Context, thorough bool) (admin.Status, error) {
 	links, err := s.describeLinks()
 	if err != nil {
-		return nil, err
+		return admin.Status{}, err
 	}
 	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}
 	out.Paused = s.Ledger.InForce().IsPaused(federation.Region(s.Config.Region))
 	out.Recovery = search.DescribeHistory(s.Ledger.InForce().History, federation.Region(s.Config.Region))
 	lead, _ := s.Log.Leadership()
-	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(q), s.MissingKeys()
-	out.Backup, out.Members = backup.Last(s.Config.DataDir), s.Members.ListMembers()
+	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(ctx, thorough), s.MissingKeys()
+	out.Backup, out.Members = backup.JudgeLast(s.Config.DataDir, s.Ledger.InForce()), s.Members.ListMembers()
 	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
 	out.ContinuousBackup = s.Shipper.Status()
 	if d := s.Ledger.InForce().Directory; d != nil {
 		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}
-	if out.Now = s.Now(); isThorough(q) {
-		s.addFindings(q.Context(), &out)
+	if out.Now = s.Now(); thorough {
+		s.addFindings(ctx, &out)
 	}
 	for _, e := range s.Expiries.Expiries() {
 		if len(out.Expiries) == expiriesMax {

@@ -40,6 +40,33 @@ var expiryWords = map[trust.Kind]admin.End{
 	trust.KindNodeAuthority: {
 		Kind: say("节点 CA 证书", "Node CA certificate"), Do: say("在所有节点上更换", "Replace it on all nodes."),
 	},
+	trust.KindTLS: {
+		Kind: say("TLS 证书", "TLS certificate"),
+		Do:   say("更换该配置项的文件，无需重启", "Replace the file of that setting. No restart is needed."),
+	},
+	trust.KindTLSAuthority: {
+		Kind: say("TLS CA 证书", "TLS CA certificate"),
+		Do: say("将新的 CA 加入该配置项的文件，再换发其签发的证书",
+			"Add the next CA to the file of that setting, and then renew the certificates that it has issued."),
+	},
+	trust.KindPlatformKey: {
+		Kind: say("平台密钥", "Platform key"),
+		Do:   say("用 gateway platforms register 登记新密钥", "Register the next key with gateway platforms register."),
+	},
+	trust.KindPair: {
+		Kind: say("互通期限", "Pair"), Do: say("请联盟办公室延期", "Request an extension from the federation authority."),
+	},
+	trust.KindRulesPair: {
+		Kind: say("互通期限", "Pair"), Do: say("在本区规则中延期", "Extend it in this region's rules."),
+	},
+}
+
+// DescribeExpiry returns the name of a kind and the advice for it. The kind may be one of a later release.
+func DescribeExpiry(kind trust.Kind) admin.End {
+	if e, known := expiryWords[kind]; known {
+		return e
+	}
+	return admin.End{Kind: say(string(kind), string(kind)), Do: say("请其持有方更新", "Its owner must renew it.")}
 }
 
 func (j *judge) addEnds() {
@@ -57,15 +84,6 @@ func (j *judge) addEnds() {
 			Level: j.rateEnd(d.Expires()),
 			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
 		})
-		for _, p := range d.Data().Pairs {
-			if p.A != j.InForce.Self && p.B != j.InForce.Self {
-				continue
-			}
-			if last, err := date.Parse(p.Until); err == nil {
-				j.addPairEnd(string(p.A+" – "+p.B), last, say("请联盟办公室延期",
-					"Request an extension from the federation authority."))
-			}
-		}
 	}
 	j.addRuleEnds()
 	if n := j.countEnds(admin.LevelWarn); n > 0 {
@@ -89,7 +107,7 @@ func (j *judge) rateEnd(at time.Time) admin.Level {
 	return admin.LevelGood
 }
 
-// addExpiries takes from other nodes only their own certificates: the rest is the same everywhere.
+// addExpiries takes from other nodes only what is not replicated, and that only once.
 func (j *judge) addExpiries(r *Report) {
 	ofPeers := 0
 	for _, x := range r.Expiries {
@@ -98,22 +116,15 @@ func (j *judge) addExpiries(r *Report) {
 				continue
 			}
 		}
-		e := expiryWords[x.Kind]
+		e := DescribeExpiry(x.Kind)
 		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At)
 		if x.Kind == trust.KindList && e.Level == admin.LevelDown { // an overdue list stops nothing
 			e.Level = admin.LevelWarn
 		}
-		if r == j.best || x.Kind == trust.KindNode {
+		isSame := func(o admin.End) bool { return o.Kind == e.Kind && o.Name == e.Name && o.At.Equal(e.At) }
+		if x.Kind.IsReplicated() && r == j.best || !x.Kind.IsReplicated() && !slices.ContainsFunc(j.out.Ends, isSame) {
 			j.out.Ends = append(j.out.Ends, e)
 		}
-	}
-}
-
-func (j *judge) addPairEnd(name string, last date.Date, do admin.Words) {
-	if at := last.Start().Add(day); at.After(j.Now) {
-		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("互通期限", "Pair"), Name: name, At: at, Level: j.rateEnd(at), Do: do,
-		})
 	}
 }
 
@@ -129,11 +140,6 @@ func (j *judge) addRuleEnds() {
 			Kind: say("现行规则", "Current rules"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
 			Level: admin.LevelGood, Do: say("下一版自动生效", "The next version takes effect automatically."),
 		})
-	}
-	for _, p := range rules.Pairs {
-		if p.Until != 0 {
-			j.addPairEnd(j.findName(p.Region), p.Until, say("在本区规则中延期", "Extend it in this region's rules."))
-		}
 	}
 	for _, p := range rules.Premiums {
 		if p.InSeason(today) {

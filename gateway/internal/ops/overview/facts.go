@@ -49,6 +49,11 @@ type Report struct {
 	LostArchives []string `json:"lost_archives,omitempty"`
 	// Rejections has today's counts, without the minutes. Older nodes send none.
 	Rejections *Rejections `json:"rejections,omitempty"`
+	// Findings are those of the node's status that need no walk through the open work. Warnings are those of /readyz
+	// that no other field shows. Continuous is set on the leader. Older nodes send none of them.
+	Findings   []admin.Finding         `json:"findings,omitempty"`
+	Warnings   []string                `json:"warnings,omitempty"`
+	Continuous *admin.ContinuousBackup `json:"continuous,omitempty"`
 	// Since has for each lasting condition when this node first saw it.
 	Since map[string]time.Time `json:"since"`
 }

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/clockcheck"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/province"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
@@ -39,6 +40,8 @@ type judge struct {
 	best *Report // the leader's, else own
 	out  admin.Overview
 
+	grace admin.Judgement // set while an expired directory stops only the payments with peers
+
 	affected map[string][]string // the peers that have a trouble, by its code
 }
 
@@ -55,6 +58,10 @@ func Judge(f *Facts) admin.Overview {
 	_, j.out.Paused = j.findPause(j.out.Region)
 	j.out.Kafka, j.out.Core = j.judgeKafka(), j.judgeCore()
 	j.out.Pay = j.judgeRegion()
+	if in := j.InForce; in.DirectoryExpired(j.Now) && !in.ExpiryStops(j.Now, in.Self) {
+		end := in.Directory.Expires()
+		j.grace = j.report("directory_grace", date.Of(end.Add(ledger.LocalGrace)).String(), "", end)
+	}
 	for _, l := range j.best.Links {
 		j.addNeighbour(l)
 	}
@@ -63,6 +70,7 @@ func Judge(f *Facts) admin.Overview {
 	j.reportSites()
 	j.addEnds()
 	j.reportWork()
+	j.reportFindings()
 	slices.SortStableFunc(j.out.Troubles, func(a, b admin.Trouble) int {
 		return rankTrouble(a.Code) - rankTrouble(b.Code)
 	})
@@ -152,7 +160,7 @@ func (j *judge) judgeRegion() admin.Judgement {
 		return j.report("clock_unconfirmed", j.out.Leader, "", time.Time{})
 	case j.InForce.History.InRecovery():
 		return j.reportRecovery()
-	case j.InForce.DirectoryExpired(j.Now):
+	case j.InForce.ExpiryStops(j.Now, j.InForce.Self):
 		return j.report("directory_expired", "", "", j.InForce.Directory.Expires())
 	case j.out.Paused:
 		p, _ := j.findPause(j.out.Region)
@@ -204,6 +212,8 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 		return rate(admin.LevelDown, "恢复后尚未完成比对", "Not compared since the restore"), faultUnclear
 	case l.Stopped != "":
 		return j.reportPeer("link_stopped", n, l.Stopped, time.Time{}), faultUnclear
+	case j.grace.Level != "":
+		return j.grace, faultUs
 	case here.Level == admin.LevelUnknown:
 		return here, ""
 	case here.Level == admin.LevelDown && here != j.out.Core:

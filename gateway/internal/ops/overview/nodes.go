@@ -18,12 +18,16 @@ func (j *judge) addNodes() {
 		n.Site = m.Site
 		if r := m.Report; r != nil {
 			n.Facts = &r.Facts
-			backedUp = backedUp || r.Backup != nil && j.Now.Sub(r.Backup.StateAt) <= threshold.BackupAgeFor(j.BackupEvery)
+			backedUp = backedUp || r.Backup != nil && r.Backup.EndedKey == "" &&
+				j.Now.Sub(r.Backup.StateAt) <= threshold.BackupAgeFor(j.BackupEvery)
 			j.reportMachine(r)
 		}
 		j.out.Nodes = append(j.out.Nodes, n)
 	}
-	if !backedUp {
+	if c := j.best.Continuous; c != nil && !j.InForce.History.InRecovery() &&
+		(c.Problem != "" || c.LagMS > threshold.BackupLag.Milliseconds()) {
+		j.report("backup_lags", "", c.Problem, time.Time{})
+	} else if !backedUp {
 		j.report("backup", "", "", time.Time{})
 	}
 }

@@ -101,6 +101,14 @@ var troubles = []admin.Trouble{
 		Do:    say("请联盟办公室签发下一版目录。", "Request the next version of the directory from the federation authority."),
 	},
 	{
+		Code: "directory_grace", Level: admin.LevelDown, Who: owners["office"], Page: "ends",
+		Manual: "directory.md#age-and-expiry",
+		Title:  say("成员目录已过期，区内支付将于 {} 停止", "The directory has expired, and local payments stop on {}"),
+		Means: say("不再办理新的跨区支付；已开始的照常完成。",
+			"New payments with other regions are rejected. Payments in progress are completed."),
+		Do: say("请联盟办公室签发下一版目录。", "Request the next version of the directory from the federation authority."),
+	},
+	{
 		Code: "no_room", Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "nodes.md#full-or-stalled-disks",
 		Title: say("所有节点磁盘已满", "The disks of all nodes are full"),
 		Means: say("不再办理新支付；已开始的照常完成。", "New payments are rejected. Payments in progress are completed."),
@@ -221,6 +229,10 @@ var troubles = []admin.Trouble{
 		Title:  say("{} 项密钥或证书已过期", "Expired keys or certificates: {}"),
 		Means:  say("依赖它们的消息和连接会被拒绝。", "Messages and connections that depend on them are rejected."),
 		Do:     say("立即更换。", "Replace them now."),
+	},
+	{
+		Code: CodeFailedCheck, Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "README.md",
+		Means: say("处理之前，gateway status 不会通过。", "gateway status fails until this is fixed."),
 	},
 	{
 		Code: "leader_silent", Level: admin.LevelUnknown, Who: owners["us"], Page: "cluster", Manual: "nodes.md",
@@ -371,5 +383,23 @@ var troubles = []admin.Trouble{
 			"If all nodes were lost, all changes since the last backup would be lost too."),
 		Do:      say("立即备份，并检查定时任务。", "Create a backup now, and check the backup schedule."),
 		Command: "gateway backup --help",
+	},
+	{
+		Code: "backup_lags", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "alerts/backup-lags.md",
+		Title: say("持续备份滞后或失败", "Continuous backup is behind or failing"),
+		Means: say("若所有节点同时损毁，丢失的将不只是最后几秒的数据。",
+			"If all nodes were lost, more than the last few seconds of data would be lost too."),
+		Do: say("排除所示原因，主节点会自动重试。", "Fix the cause shown. The leader retries automatically."),
+	},
+	{
+		Code: CodeCheckWarning, Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md",
+		Means: say("支付照常进行。", "Payments continue."),
+	},
+	{
+		Code: "node_warning", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
+		Manual: "README.md#health-endpoints",
+		Title:  say("节点 {} 有提示", "Node {} reports a warning"),
+		Means:  say("该节点仍然就绪。", "The node is still ready."),
+		Do:     say("按提示处理。", "Follow the advice in the warning."),
 	},
 }

@@ -1,0 +1,78 @@
+package overview
+
+// This file shows the findings of the nodes as problems, so that the console has all that gateway status has.
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"gongji/gateway/client/admin"
+)
+
+// The codes of the problems that repeat a finding.
+const (
+	CodeFailedCheck  = "check_failed"
+	CodeCheckWarning = "check_warning"
+)
+
+// twinFindings has the problems that Judge derives itself, by the beginning of the finding that says the same.
+var twinFindings = map[string][]string{
+	"the disks of all nodes are full":      {"no_room"},
+	"the log's time is in the future":      {"log_ahead"},
+	"a Kafka topic setting stops payments": {"kafka", "kafka_at_leader"},
+}
+
+var citedRunbook = regexp.MustCompile(`docs/operations/([\w/-]+\.md)`)
+
+// reportFindings adds the leader's findings, and those that only other nodes have. It runs after all other steps.
+func (j *judge) reportFindings() {
+	for _, f := range j.best.Findings {
+		j.addFinding(f, f.Seen)
+	}
+	for _, m := range j.Members {
+		if m.Report == nil {
+			continue
+		}
+		for _, f := range m.Report.Findings {
+			if !slices.ContainsFunc(j.best.Findings, func(o admin.Finding) bool { return o.What == f.What }) {
+				j.addFinding(f, strings.TrimSuffix(m.ID+": "+f.Seen, ": "))
+			}
+		}
+		if len(m.Report.Warnings) > 0 {
+			j.report("node_warning", m.ID, strings.Join(m.Report.Warnings, "; "), time.Time{})
+		}
+	}
+}
+
+func (j *judge) hasTrouble(codes ...string) bool {
+	return slices.ContainsFunc(j.out.Troubles, func(t admin.Trouble) bool { return slices.Contains(codes, t.Code) })
+}
+
+func (j *judge) addFinding(f admin.Finding, seen string) {
+	for beginning, codes := range twinFindings {
+		if strings.HasPrefix(f.What.EN, beginning) && j.hasTrouble(codes...) {
+			return
+		}
+	}
+	if f.Step == "clock" && f.Failed && j.hasTrouble("clock_unconfirmed") || f.What.EN == "" {
+		return
+	}
+	t := troubles[rankTrouble(CodeCheckWarning)]
+	if f.Failed {
+		t = troubles[rankTrouble(CodeFailedCheck)]
+	}
+	title := []rune(f.What.EN)
+	title[0] = unicode.ToUpper(title[0])
+	t.Title, t.Do, t.Seen = say(f.What.ZH, string(title)), f.Fix, seen
+	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
+		t.Manual = cited[1]
+	}
+	if at := slices.IndexFunc(j.out.Troubles, func(o admin.Trouble) bool { return o.Title == t.Title }); at >= 0 {
+		j.out.Troubles[at].Seen += "; " + seen
+		return
+	}
+	j.out.Troubles = append(j.out.Troubles, t)
+}
