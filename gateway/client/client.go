@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -39,6 +40,9 @@ type Options struct {
 	Attempt time.Duration
 	// Patience is how long a call goes on whose context has no deadline, 0 for PatienceStandard.
 	Patience time.Duration
+	// Certificate names the files of the client certificate, which the client then keeps renewed. It may be nil. The
+	// client uses a copy of the transport of HTTP, and verifies the nodes by Clock unless that has a tls.Config.Time.
+	Certificate *CertificateFiles
 }
 
 // Standard times. One try of a payment takes up to 10 s for its holds, a confirm up to 30 s if told to wait.
@@ -84,6 +88,9 @@ type Client struct {
 	attempt  time.Duration
 	patience time.Duration
 
+	certified *certifiedTransport       // nil without Options.Certificate
+	expires   atomic.Pointer[time.Time] // as the last response has warned
+
 	mu   sync.Mutex
 	skew time.Duration // of the nodes' clocks against this one's
 }
@@ -117,6 +124,11 @@ func New(o Options) (*Client, error) {
 	}
 	if c.patience <= 0 {
 		c.patience = PatienceStandard
+	}
+	if o.Certificate != nil {
+		if err := c.useCertificate(*o.Certificate); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrOptions, err)
+		}
 	}
 	return c, nil
 }
@@ -167,6 +179,7 @@ func (c *Client) Do(ctx context.Context, r Request) (Answer, error) {
 			return Answer{}, fmt.Errorf("client: %w", err)
 		}
 	}
+	c.renewIfDue(ctx, r.Path)
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.patience)
@@ -278,6 +291,7 @@ func (c *Client) exchange(req *http.Request, body []byte) (Answer, error) {
 	if err = checkEcho(req, resp); err != nil {
 		return Answer{}, err
 	}
+	c.noteExpiry(resp.Header)
 	a := Answer{
 		Status: resp.StatusCode, Replay: resp.Header.Get("Idempotent-Replay") == "true",
 		Leader: resp.Header.Get("Gongji-Leader"), Header: resp.Header,

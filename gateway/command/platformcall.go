@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
@@ -48,6 +49,9 @@ func (c *platformCall) Run(ctx context.Context, p *Program) error {
 		}
 	}
 	a, err := gateway.Do(ctx, request)
+	if at, soon := gateway.CertificateExpiry(); soon {
+		p.warn("the client certificate expires on %s: renew it\n", at.Format(time.DateOnly))
+	}
 	if errors.Is(err, client.ErrUnanswered) {
 		return errors.Join(err, errorf("the outcome is unknown: send the same request again / 结果未知，请原样重发"))
 	}

@@ -21,6 +21,8 @@ type platforms struct {
 	Register platformRegister `cmd:"" help:"Register a key, or change its permissions."`
 	Revoke   platformRevoke   `cmd:"" help:"Revoke a key immediately and permanently."`
 
+	Certificate platformCertificate `cmd:"" help:"Issue the first or a replacement certificate for a registered request."`
+
 	Integrators platformCommands `embed:""`
 }
 
@@ -60,9 +62,10 @@ func (l *platformList) Run(ctx context.Context, p *Program) error {
 type platformRegister struct {
 	remote
 
-	Key      string   `arg:"" help:"Key ID, which the platform sends as Gongji-Key or as appId."`
-	Platform string   `required:"" help:"Platform that owns the key. Request IDs are scoped to the platform."`
-	Public   string   `required:"" help:"Public key: base64 of 04, x and y (65 bytes)."`
+	Key      string   `arg:"" optional:"" help:"Key ID, which the platform sends as Gongji-Key or as appId."`
+	Request  string   `placeholder:"FILE" help:"The platform's request, which provides its name and both keys."`
+	Platform string   `help:"Platform that owns the key. Request IDs are scoped to the platform."`
+	Public   string   `help:"Public key: base64 of 04, x and y (65 bytes)."`
 	Role     []string `required:"" help:"Roles: all, read, payments, grants, refunds, statements, supervision."`
 	For      []string `help:"Other platforms whose payments and grants it can access, or all, or own."`
 	Region   string   `help:"Region that the platform acts for. Default: the region that it calls."`
@@ -81,6 +84,9 @@ type platformRegister struct {
 
 // Run registers the key.
 func (r *platformRegister) Run(ctx context.Context, p *Program) error {
+	if err := r.readRequest(p); err != nil {
+		return err
+	}
 	k := client.PlatformKey{
 		KeyID: r.Key, Platform: r.Platform, Region: r.Region, Public: r.Public, Roles: r.Role, For: r.For,
 		RatePerSecond: r.Rate, NotBefore: r.From, NotAfter: r.Until, CertDigest: r.CertDigest, CertSubject: r.CertSubject,

@@ -8,13 +8,13 @@ import (
 )
 
 // CatchUp does the periodic work that is due by the node's clock, without waiting for its timers. It reports whether
-// the node is the leader, because other nodes only write their archives. An error says what is not finished, and the
-// call can be retried. The node must be ready.
+// the node is the leader, because other nodes only maintain their own files. An error says what is not finished, and
+// the call can be retried. The node must be ready.
 func (n *Node) CatchUp(ctx context.Context) (bool, error) {
-	var err error
+	err := n.certificates.CatchUp(ctx)
 	lead, _ := n.log.Leadership()
 	if lead.Leader {
-		err = errors.Join(n.exchange.CatchUp(ctx), n.premiums.CatchUp(ctx))
+		err = errors.Join(err, n.exchange.CatchUp(ctx), n.premiums.CatchUp(ctx))
 	}
 	for _, a := range n.archives {
 		err = errors.Join(err, a.Update(ctx))

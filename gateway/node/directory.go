@@ -21,13 +21,13 @@ func (n *Node) openTrust() error {
 	files := n.watchCertificateFiles()
 	watch, err := trust.NewWatch(trust.WatchConfig{
 		Self: n.self, Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
-		Own: func() []trust.Expiry {
+		Own: n.addCertificateExpiries(func() []trust.Expiry {
 			return slices.Concat(
 				n.listPeerExpiries(),
 				files(),
 				overview.ListExpiries(n.ledger.InForce(), n.deps.Clock()),
 			)
-		},
+		}),
 		Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
 			lead, _ := n.log.Leadership()
 			return lead.Leader

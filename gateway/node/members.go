@@ -11,6 +11,7 @@ import (
 
 	"gongji/consensus/raftlog"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/ops/overview"
 )
@@ -52,6 +53,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	}
 	if answer, ok := n.admin.AnswerNode(ctx, request); ok {
 		return answer
+	}
+	if string(request) == certkeeper.Question {
+		return n.certificates.Answer()
 	}
 	if n.answerClock(request) {
 		return nil

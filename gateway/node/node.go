@@ -41,6 +41,7 @@ import (
 	"gongji/gateway/internal/audit/auditwriter"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/clockcheck"
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
@@ -97,7 +98,8 @@ type Deps struct {
 	SelfTested bool
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
-	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it. See also Node.CatchUp.
+	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it for the log. The node then
+	// verifies the TLS certificates of nodes, platforms and operators by Clock. See also Node.CatchUp.
 	ClockJumps bool
 	// Host is the process, if it runs nodes of other regions too.
 	Host Host
@@ -135,6 +137,7 @@ type Node struct {
 	overdueMonths    *prometheus.GaugeVec
 	overdueDays      *prometheus.GaugeVec
 	expiries         *trust.Watch
+	certificates     *certkeeper.Keeper
 	auditedDirectory [federation.HashSize]byte // the directory whose certificates were audited last
 	directoryWatch   *directorywatch.Watch
 	bus              federation.Bus
@@ -173,7 +176,8 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 	}
 	for _, step := range []func() error{
 		n.rejectMisleading, n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
-		n.openLog, n.openClockGuard, n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
+		n.openLog, n.openClockGuard, n.openCertificates,
+		n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
 		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention, n.openUpgrade,
 	} {
@@ -354,7 +358,7 @@ func (n *Node) openAPI() error {
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
 		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, PaymentRejected: n.countRejection,
 		Objection: n.generations.Objection, FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
-		RejectsPayments: n.service.RejectsPayments,
+		RejectsPayments: n.service.RejectsPayments, Certificates: n.certificates,
 	})
 	return err
 }
@@ -366,7 +370,8 @@ func (n *Node) openAdmin() error {
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Service: n.service, Vault: n.vault,
 		Overview: n.openOverview(),
 		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
-		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
+		IssueCertificate: n.certificates.Issue,
+		JudgeDirectory:   n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
@@ -445,6 +450,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(n.runOutward(gctx, n.runNotices))
 	g.Go(func() error { return n.upgrader.Run(gctx) })
 	g.Go(func() error { return n.expiries.Run(gctx) })
+	g.Go(func() error { return n.certificates.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
 	g.Go(func() error { return n.shipper.Run(gctx) })

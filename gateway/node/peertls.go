@@ -69,6 +69,7 @@ func (n *Node) readPeerCertificates() (*peerCertificates, error) {
 		leaf:   pair.Leaf, intermediates: x509.NewCertPool(),
 		expiries: []trust.Expiry{{Kind: trust.KindNode, Region: n.self, Name: n.cfg.NodeID, At: pair.Leaf.NotAfter}},
 	}
+	c.server.Time, c.client.Time = n.tlsClock(), n.tlsClock()
 	if n.cfg.TLS.SharedCA {
 		if err = n.cfg.CheckNodeNames(pair.Leaf.DNSNames); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.cfg.TLS.CertFile, err)

@@ -53,7 +53,7 @@ func (n *Node) serverTLS(of config.APITLS, auth tls.ClientAuthType) (*tls.Config
 		if err != nil {
 			return nil, fmt.Errorf("node: api tls: %w", err)
 		}
-		c := &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}
+		c := &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13, Time: n.tlsClock()}
 		if of.ClientCAFile == "" {
 			return c, nil
 		}

@@ -59,6 +59,7 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 	if addr != n.cfg.Listen.Admin { // operators and monitoring are answered to the end
 		n.watchDoor(l, s)
 	}
+	n.certificates.WatchHandshakes(ctx, n.nameListener(addr), s)
 	g, work := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		if served := s.Serve(l); !errors.Is(served, http.ErrServerClosed) && !n.relief.stopping.Load() {

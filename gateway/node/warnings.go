@@ -34,6 +34,7 @@ func (n *Node) listFindings() []admin.Finding {
 		n.listPaymentBlocks(),
 		n.busWatch.lastBlocks(),
 		n.listForeignMembers(),
+		n.certificates.ListFindings(),
 		n.clockGuard.ListFindings(),
 		n.listMissingBackupFolder(),
 	)

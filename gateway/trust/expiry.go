@@ -13,6 +13,13 @@ import (
 // Kind is what expires.
 type Kind string
 
+// The kinds of a region's own TLS, which package certkeeper lists.
+const (
+	KindPlatform Kind = "platform"  // the client certificate of a platform key
+	KindOnlineCA Kind = "online_ca" // of the nodes or of the platforms
+	KindRootCA   Kind = "root_ca"   // above an online CA
+)
+
 // The kinds.
 const (
 	KindKey       Kind = "key"             // a region's key, with its certificate if it has one

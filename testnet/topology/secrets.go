@@ -32,6 +32,8 @@ import (
 const (
 	validBefore = 24 * time.Hour // for clocks that are behind
 	validFor    = 2 * 365 * 24 * time.Hour
+	// Nodes verify TLS by the advanced clock, and must still reach each other when the directory has expired.
+	tlsValidFor = validFor + AheadMax
 	pairsFrom   = "2020-01-01"
 )
 
@@ -193,7 +195,6 @@ type authority struct {
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 	serial      int64
-	now         time.Time
 }
 
 func newAuthority(dir, name string, now time.Time) (*authority, error) {
@@ -201,10 +202,10 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("topology: certificates: %w", err)
 	}
-	since := slices.MinFunc([]time.Time{now, time.Now()}, time.Time.Compare) // TLS uses the machine's clock
+	since := slices.MinFunc([]time.Time{now, time.Now()}, time.Time.Compare) // only nodes use the testnet's clock
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
-		NotBefore: since.Add(-validBefore), NotAfter: now.Add(validFor),
+		NotBefore: since.Add(-validBefore), NotAfter: now.Add(tlsValidFor),
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -215,7 +216,7 @@ func newAuthority(dir, name string, now time.Time) (*authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("topology: certificates: %w", err)
 	}
-	a := &authority{certificate: certificate, key: key, serial: 1, now: now}
+	a := &authority{certificate: certificate, key: key, serial: 1}
 	return a, WriteFile(filepath.Join(dir, caName), pemBlock("CERTIFICATE", der))
 }
 
@@ -232,7 +233,7 @@ func (a *authority) certify(dir, id string, key *ecdsa.PrivateKey) error {
 	a.serial++
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(a.serial), Subject: pkix.Name{CommonName: id},
-		NotBefore: a.certificate.NotBefore, NotAfter: a.now.Add(validFor), KeyUsage: x509.KeyUsageDigitalSignature,
+		NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		DNSNames:    []string{id, "localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
 	}

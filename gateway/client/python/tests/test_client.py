@@ -5,6 +5,7 @@ import json
 import os
 import ssl
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ from typing import Any
 import pytest
 from test_signing import KEY
 
-from gongji_client import Client, RefusedError, UnknownOutcomeError
+from gongji_client import CertificateFiles, Client, RefusedError, UnknownOutcomeError
 from gongji_client._match import ForeignResponseError, check_response
 from gongji_client.model import Credential, Person
 from gongji_client.signing import request_text, verify
@@ -271,6 +272,50 @@ def test_client_certificate(start: Start, tmp_path: Path) -> None:
         tls.load_verify_locations(tmp_path / "cert")
         tls.load_cert_chain(tmp_path / "cert", tmp_path / "key")
     assert refund(Client([start(DONE, tls=theirs).url.replace("http", "https")], KEY, tls=ours))
+
+
+def test_certificate_is_renewed(start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    make = "openssl req -x509 -nodes -addext subjectAltName=IP:127.0.0.1"
+    new = "-newkey ed25519 -keyout"
+    for name, rest in dict(ca=f"{new} key", cert="-key key -days 2", next="-key key", other=f"{new} k").items():
+        subprocess.run(f"{make} -subj /CN={name} -out {name} {rest}".split(), cwd=tmp_path, check=True)
+    files = CertificateFiles(tmp_path / "cert", tmp_path / "key", tmp_path / "ca")
+    theirs = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    theirs.load_cert_chain(files.ca, files.key)
+    theirs.load_verify_locations(files.cert)
+    theirs.verify_mode = ssl.CERT_REQUIRED
+    until, old = "2028-11-19T10:00:00.000+08:00", files.cert.read_text()
+
+    def offer(name: str) -> bytes:  # It is also a valid Info, so the order of two concurrent requests does not matter.
+        fields = dict(certificate=(tmp_path / name).read_text(), ca="", not_after=until, renewed=True)
+        info = dict(region="310000", recovering=False, incomplete=False)
+        return answer(200, json.dumps(fields | info), f"Gongji-Certificate-Expires: {until}")
+
+    node = start(offer("other"), offer("next"), offer("next"), offer("next"), tls=theirs)
+    client = Client([node.url.replace("http", "https")], KEY, certificate=files, patience=5)
+    with pytest.raises(ValueError, match="another key"):
+        client.renew_certificate()
+    assert files.cert.read_text() == old
+    assert str(client.certificate_expires) == "2028-11-19 10:00:00+08:00"
+
+    presented: list[bytes] = []
+    respond = Handler.do_POST
+
+    def note_certificate(handler: Handler) -> None:
+        presented.append(handler.connection.getpeercert(True))
+        respond(handler)
+
+    later = time.time() + 30 * 3600
+    monkeypatch.setattr(time, "time", lambda: later)
+    monkeypatch.setattr(Handler, "do_POST", note_certificate)
+    theirs.load_verify_locations(tmp_path / "next")
+    client.info()
+    for thread in threading.enumerate():
+        if thread.name == "gongji-certificate":
+            thread.join()
+    assert files.cert.read_text() == (tmp_path / "next").read_text()
+    client.info()
+    assert presented[-1] == ssl.PEM_cert_to_DER_cert(files.cert.read_text())
 
 
 def test_mistakes_are_not_sent(start: Start) -> None:

@@ -89,6 +89,10 @@ func (s *Server) listPlatformRoutes() []route {
 			summary: words{EN: "Revokes a platform key.", ZH: "吊销平台密钥。"},
 		},
 		{
+			pattern: "POST /admin/v1/platforms/{key}/certificate", needs: dutySecure, handler: s.issueCertificate,
+			summary: words{EN: "Issues the client certificate of a platform key.", ZH: "为平台密钥签发客户端证书。"},
+		},
+		{
 			pattern: "GET /admin/v1/notices", needs: dutyObserve, handler: s.listNoticeAddresses,
 			summary: words{EN: "Lists the notice addresses and their delivery progress.", ZH: "列出通知地址及其投递进度。"},
 		},

@@ -19,6 +19,7 @@ import (
 	"gongji/consensus"
 	"gongji/crypto"
 	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/backup"
@@ -74,6 +75,8 @@ type Deps struct {
 	MissingKeys func() admin.MissingKeys
 	// AcknowledgeClock records that an operator has checked the clock.
 	AcknowledgeClock func(ctx context.Context)
+	// IssueCertificate has the online CA certify the TLS key to which a platform key is bound.
+	IssueCertificate func(keyID string, public []byte) (client.PlatformCertificate, error)
 	// Findings returns the problems that only the node knows, for the status.
 	Findings func() []admin.Finding
 	// AskNode sends a question to another node, whose AnswerNode responds. BundlePart returns a part of this node's

@@ -29,6 +29,17 @@ var expiryWords = map[trust.Kind]admin.End{
 	trust.KindAuthority: {
 		Kind: say("联盟 CA 证书", "Federation CA certificate"), Do: say("由联盟办公室更换", "The federation authority replaces it."),
 	},
+	trust.KindPlatform: {
+		Kind: say("平台证书", "Platform certificate"),
+		Do: say("请平台换发，或用 gateway platforms certificate 签发；不再使用的密钥请吊销",
+			"Have the platform renew it, or issue one with gateway platforms certificate. Revoke an unused key."),
+	},
+	trust.KindOnlineCA: {
+		Kind: say("在线 CA", "Online CA"), Do: say("用 gateway region upkeep 更换", "Replace it with gateway region upkeep."),
+	},
+	trust.KindRootCA: {
+		Kind: say("统筹区根 CA", "Region's root CA"), Do: say("在所有节点和平台上更换", "Replace it on all nodes and platforms."),
+	},
 	trust.KindList: {
 		Kind: say("证书吊销列表",
 			"Certificate revocation list"), Do: say("由联盟办公室签发下一份", "The federation authority issues the next one."),
@@ -118,6 +129,9 @@ func (j *judge) addExpiries(r *Report) {
 		}
 		e := DescribeExpiry(x.Kind)
 		e.Name, e.At, e.Level = strings.TrimSpace(string(x.Region)+" "+x.Name), x.At, j.rateEnd(x.At)
+		if x.Kind == trust.KindPlatform && e.Level == admin.LevelDown { // it stops only that platform
+			e.Level = admin.LevelWarn
+		}
 		if x.Kind == trust.KindList && e.Level == admin.LevelDown { // an overdue list stops nothing
 			e.Level = admin.LevelWarn
 		}

@@ -102,6 +102,7 @@ func (c *checker) makeClient() error {
 	}
 	if err == nil && c.TLSCertFile != "" {
 		own, err = textfile.ReadKeyPair(c.TLSCertFile, c.TLSKeyFile)
+		c.leaf = own.Leaf
 	}
 	c.http = &http.Client{
 		Transport: &http.Transport{DialContext: c.Dial, TLSClientConfig: secured, DisableKeepAlives: true},
@@ -184,6 +185,9 @@ func (c *checker) explainFailure(err error) Finding {
 	case wanted && c.TLSCertFile == "":
 		return finding.Fail("服务器要求客户端证书", "the server requires a client certificate").
 			Fix("请用 --tls-cert 和 --tls-key 指定。", "Specify your certificate with --tls-cert and --tls-key.")
+	case wanted && c.Clock().After(c.leaf.NotAfter):
+		return finding.Fail("客户端证书已过期", "the client certificate has expired").
+			Fix("请向经办机构申请新证书。", "Ask the regional agency for a new certificate.")
 	case wanted:
 		return finding.Fail("客户端证书被拒绝", "the client certificate was rejected").
 			Fix("证书须在有效期内，且由统筹区认可的 CA 签发。",

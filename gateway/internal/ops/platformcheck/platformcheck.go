@@ -4,6 +4,7 @@ package platformcheck
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/base64"
 	"net"
 	"net/http"
@@ -40,8 +41,9 @@ type checker struct {
 
 	http            *http.Client
 	base            string
-	skew            time.Duration // what the node's clock is ahead by
-	certificateWish chan struct{} // has one when the server has asked for a client certificate
+	leaf            *x509.Certificate // nil without a client certificate
+	skew            time.Duration     // what the node's clock is ahead by
+	certificateWish chan struct{}     // has one when the server has asked for a client certificate
 }
 
 // Run reports each step as it ends, leaves out those that need a failed one, and returns whether none has failed.

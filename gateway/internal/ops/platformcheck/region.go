@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
 )
 
 const (
@@ -26,6 +27,9 @@ func (c *checker) checkRegion(ctx context.Context) {
 	address, first := c.checkAddress(ctx)
 	if !c.report("address", address) {
 		return
+	}
+	if c.leaf != nil {
+		c.report("tls", c.checkCertificate())
 	}
 	c.report("ready", c.checkReady(ctx))
 	c.report("clock", c.checkClock(first))
@@ -40,6 +44,17 @@ func (c *checker) checkRegion(ctx context.Context) {
 	for _, f := range c.checkNotices(ctx) {
 		c.report("notices", f)
 	}
+}
+
+// checkCertificate reads the file, because a node of an earlier release sends no warning.
+func (c *checker) checkCertificate() Finding {
+	until := client.FormatTime(c.leaf.NotAfter)
+	if c.leaf.NotAfter.Sub(c.Clock()) > threshold.Expiry {
+		return finding.Pass("客户端证书有效期至", "the client certificate is valid until").Show(until)
+	}
+	return finding.Warn("客户端证书即将到期", "the client certificate expires soon").Show(until).Fix(
+		"请用 GET /v1/certificate 换发，或向经办机构申请新证书。",
+		"Renew it with GET /v1/certificate, or ask the regional agency for a new one.")
 }
 
 func (a answer) is(code code.Code) bool { return a.problem.Code == string(code) }

@@ -63,7 +63,8 @@ func (s *Server) findOperation(r *http.Request, pattern string) (*operation, boo
 		return op, ok
 	}
 	op, ok := s.byID[strings.TrimPrefix(r.URL.Path, nationalPath)]
-	return op, ok && s.nationalKeys != nil && op.ID != dailyBillID // a file fits into no envelope
+	// A file fits into no envelope. A certificate is not issued by the leader, which encrypts the response.
+	return op, ok && s.nationalKeys != nil && op.ID != dailyBillID && op.ID != certificateID
 }
 
 // nationalCall opens an envelope, identifies the caller and answers the call.

@@ -172,7 +172,7 @@ func TestNationalReachesEveryOperation(t *testing.T) {
 	t.Parallel()
 	a := newVendor(t, national.SwitchAll)
 	for _, op := range api.Operations() {
-		if op.ID == "getDailyBill" {
+		if op.ID == "getDailyBill" || op.ID == "getCertificate" {
 			continue
 		}
 		data := document{"unknown_member": "1"}

@@ -80,6 +80,7 @@ func operations() []operation {
 		read("getRules", get, "/v1/rules", getRules),
 		read("listRegions", get, "/v1/regions", listRegions),
 		read("getInfo", get, "/v1/info", getInfo),
+		read(certificateID, get, "/v1/certificate", approveCertificate),
 		createGrant,
 		read("getGrant", get, grant, getGrant),
 		read("searchGrants", post, "/v1/grants/search", searchGrants),

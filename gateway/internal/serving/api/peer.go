@@ -30,6 +30,9 @@ type peer struct {
 
 type peerKey struct{}
 
+// frontKey marks the context of a request that a front has forwarded.
+type frontKey struct{}
+
 func withPeer(r *http.Request, p peer) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), peerKey{}, p))
 }
@@ -62,6 +65,7 @@ func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
 	}
 	var p peer
 	if cert := clientCertificate(r.TLS); cert != nil {
+		s.warnOfExpiry(w, cert)
 		p = peer{KeyDigest(cert.RawSubjectPublicKeyInfo), cert.Subject.String()}
 		if len(p.subject) > subjectMax {
 			p.subject = "" // no key can be bound to it
@@ -91,7 +95,7 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 			return
 		}
-		s.ServeHTTP(w, withPeer(r, p))
+		s.ServeHTTP(w, withPeer(r.WithContext(context.WithValue(r.Context(), frontKey{}, true)), p))
 	}
 }
 

@@ -30,7 +30,7 @@ func ValidRoles(roles []Role) bool {
 
 // roleOperations lists the operations of a role that is a list; every list has the public ones.
 func roleOperations(r Role) []string {
-	public := []string{"getCommitment", "getRules", "getInfo", "listRegions"}
+	public := []string{"getCommitment", "getRules", "getInfo", "listRegions", certificateID}
 	notices := []string{"listNotices", "getNoticeKeys", "getNoticeAddresses"}
 	refunds := []string{
 		"getPayment", "searchPayments", "createRefund", "listRefunds", "getRefund", "getTrace", "getEvidence", "listPayments",

@@ -12,7 +12,7 @@ import (
 func TestRoles(t *testing.T) {
 	t.Parallel()
 	table := map[string]string{
-		"getCommitment": "arpgbsv", "getRules": "arpgbsv", "getInfo": "arpgbsv",
+		"getCommitment": "arpgbsv", "getRules": "arpgbsv", "getInfo": "arpgbsv", "getCertificate": "arpgbsv",
 		"createGrant": "ag", "getGrant": "arg", "searchGrants": "arg", "patchGrant": "ag", "revokeGrant": "ag",
 		"suspendGrant": "ag", "resumeGrant": "ag",
 		"acceptGrant": "ag", "renounceGrant": "ag", "setOrder": "ag", "createMandate": "ag", "listMandates": "arg",

@@ -61,6 +61,8 @@ type Deps struct {
 	PaymentRejected func(why code.Code)
 	// RejectsPayments reports whether Service would reject a platform's new payment immediately. It may be nil.
 	RejectsPayments func(platform string) bool
+	// Certificates may be nil. Then no client certificate is remembered or renewed.
+	Certificates Certificates
 }
 
 // ConcurrentStandard is far above what keeps a group busy (a thousand requests that wait for their entry), and
@@ -100,6 +102,7 @@ type Server struct {
 	rejected  func(why code.Code) // Deps.PaymentRejected
 
 	rejectsPayments func(platform string) bool
+	certificates    Certificates
 	lastOverload    atomic.Pointer[overloadSeen]
 }
 
@@ -131,6 +134,7 @@ func New(d Deps) (*Server, error) {
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
 		objection: d.Objection, rejected: d.PaymentRejected, rejectsPayments: d.RejectsPayments,
+		certificates: d.Certificates,
 	}
 	f.shapes = sync.OnceValues(func() (map[string]shape, error) { return readShapes(openAPI, Operations()) })
 	f.addRoutes(d.Gatherer)
@@ -222,6 +226,10 @@ func (s *Server) performOrForward(ctx context.Context, r *http.Request, op *oper
 		}
 		return a.hindrance
 	})
+	s.noteCertificate(r, body, a)
+	if op.ID == certificateID && a.status == http.StatusOK {
+		return s.answerCertificate(r)
+	}
 	return a
 }
 

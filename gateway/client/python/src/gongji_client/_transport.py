@@ -58,6 +58,11 @@ class Transport:
         self._preferred = self._nodes[0]
         self._avoided_until: dict[str, float] = {}
         self._skew = 0.0
+        self.certificate_expires: datetime | None = None
+
+    def use_tls(self, tls: ssl.SSLContext) -> None:
+        """Use new connections for all later requests. The old ones close when their requests have ended."""
+        self._tls = tls
 
     def close(self) -> None:
         self._pool().clear()
@@ -68,10 +73,11 @@ class Transport:
         Processes that share a connection read each other's responses. An inherited pool is not even closed, since
         another thread may have held its locks at the fork.
         """
-        if (process := os.getpid()) not in self._pools:
-            pool = urllib3.PoolManager(len(self._nodes), maxsize=_IDLE_PER_NODE, ssl_context=self._tls, retries=False)
-            self._pools.setdefault(process, pool)
-        return self._pools[process]
+        pool, tls = self._pools.get(os.getpid()), self._tls
+        if pool is None or pool.connection_pool_kw["ssl_context"] is not tls:
+            pool = urllib3.PoolManager(len(self._nodes), maxsize=_IDLE_PER_NODE, ssl_context=tls, retries=False)
+            self._pools[os.getpid()] = pool
+        return pool
 
     def send(self, request: Request, read: Callable[[bytes, Mapping[str, str]], T]) -> T:
         deadline = time.monotonic() + self._patience
@@ -134,6 +140,7 @@ class Transport:
             if isinstance(error, ForeignResponseError):
                 self.close()  # the right response may still arrive on this connection
             raise
+        self.certificate_expires = _parse_time(answer.headers.get("Gongji-Certificate-Expires"))
         # Only a node that the caller has named: persons go to no address that an answer chooses.
         leader = answer.headers.get("Gongji-Leader", "")
         if leader in self._nodes and self._avoided_until.get(leader, 0) <= time.monotonic():
@@ -196,6 +203,13 @@ def _retry_after(headers: Mapping[str, str]) -> float:
         return float(value)
     until, sent = _parse_date(value), _parse_date(headers.get("Date", ""))
     return until - (sent or time.time()) if until else 0
+
+
+def _parse_time(text: str | None) -> datetime | None:
+    try:
+        return datetime.fromisoformat(text) if text else None
+    except ValueError:
+        return None
 
 
 def _parse_date(text: str) -> float | None:

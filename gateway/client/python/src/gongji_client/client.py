@@ -1,11 +1,14 @@
 """One method for each call of the API."""
 
+import logging
 import re
 import secrets
 import ssl
+import time
 from collections.abc import Mapping, Sequence
-from datetime import date
+from datetime import date, datetime
 from decimal import Context, Decimal
+from threading import Thread
 from typing import Any, Literal, Self, TypeVar
 from urllib.parse import urlencode
 
@@ -14,11 +17,13 @@ from msgspec.structs import asdict
 
 from . import model as m
 from ._transport import Request, Transport
+from .certificate import CertificateFiles, load_context, read_validity, store_certificate
 from .signing import Signer
 
 T = TypeVar("T")
 
 _BILL_MAX = 256 << 20  # about a million rows
+_RENEW_EVERY = 3600  # seconds between automatic attempts
 
 
 def new_request_id() -> str:
@@ -30,7 +35,8 @@ class Client:
     """Asks the nodes of one region. Threads may share one, and a process may fork after using one.
 
     A call is repeated for `patience` seconds, of which one try takes at most `attempt`; it returns an answer or raises
-    RefusedError or UnknownOutcomeError. `tls` has the client certificate. Only a testnet takes calls without a signer.
+    RefusedError or UnknownOutcomeError. `certificate` names the files of a client certificate that the client keeps
+    renewed, and `tls` has one that it leaves alone. Only a testnet takes calls without a signer.
     A call with `cursor` returns one page: ask again with its `next_cursor` while there is one.
     """
 
@@ -40,10 +46,16 @@ class Client:
         signer: Signer | None,
         *,
         tls: ssl.SSLContext | None = None,
+        certificate: CertificateFiles | None = None,
         attempt: float = 35,
         patience: float = 60,
     ) -> None:
+        if tls and certificate:
+            raise ValueError("pass either tls or certificate")
         self._transport = Transport(nodes, signer, tls, attempt, patience)
+        self._files, self._chain, self._renew_at = certificate, b"", float("inf")
+        if certificate:
+            self._load_certificate(certificate)
 
     def __enter__(self) -> Self:
         return self
@@ -54,6 +66,48 @@ class Client:
     def close(self) -> None:
         """Let go of the connections."""
         self._transport.close()
+
+    @property
+    def certificate_expires(self) -> datetime | None:
+        """When the client certificate expires, if the last response has warned of that (in the last 60 days)."""
+        return self._transport.certificate_expires
+
+    def certificate(self) -> m.PlatformCertificate:
+        """Fetch the certificate that the platform should use, and store nothing."""
+        request = Request("GET", "/v1/certificate")
+        return self._transport.send(request, lambda body, _: msgspec.json.decode(body, type=m.PlatformCertificate))
+
+    def renew_certificate(self) -> m.PlatformCertificate:
+        """Read the certificate files again, and fetch the certificate. If it was renewed, check, store and use it.
+
+        It may be called at any time. It raises ValueError for a wrong certificate, and OSError for the files.
+        """
+        if not self._files:
+            raise ValueError("the client has no certificate files")
+        self._load_certificate(self._files)
+        if (got := self.certificate()).renewed:
+            store_certificate(self._files, got.certificate.encode())
+            self._load_certificate(self._files)
+        return got
+
+    def _load_certificate(self, files: CertificateFiles) -> None:
+        if (chain := files.cert.read_bytes()) != self._chain:
+            self._transport.use_tls(load_context(files))
+            since, until = read_validity(chain)
+            self._chain = chain
+            if not files.manual:
+                self._renew_at = (since.timestamp() + until.timestamp()) / 2
+
+    def _renew_if_due(self) -> None:
+        if time.time() >= self._renew_at:  # No lock survives a fork, and a second attempt is harmless.
+            self._renew_at = time.time() + _RENEW_EVERY
+            Thread(target=self._renew_quietly, name="gongji-certificate", daemon=True).start()
+
+    def _renew_quietly(self) -> None:
+        try:
+            self.renew_certificate()
+        except Exception:
+            logging.getLogger("gongji_client").exception("failed to renew the client certificate; retrying in an hour")
 
     def commitment(self) -> m.Commitment:
         """Read the text that a payer consents to."""
@@ -406,6 +460,7 @@ class Client:
         )
 
     def _ask(self, answer: type[T], method: str, path: str, *, request_id: str | None = None, **fields: object) -> T:
+        self._renew_if_due()
         fields["request_id"] = request_id
         if method in ("GET", "DELETE"):
             request = Request(method, path + _query(fields), b"", request_id)

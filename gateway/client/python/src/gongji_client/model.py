@@ -320,6 +320,15 @@ class Rules(Struct, frozen=True, kw_only=True):
     birth_certificate_id_type: str | None = None
 
 
+class PlatformCertificate(Struct, frozen=True, kw_only=True):
+    """The client certificate that the platform should use, and the CAs of the nodes, both as PEM."""
+
+    certificate: str
+    ca: str
+    not_after: datetime
+    renewed: bool
+
+
 class Info(Struct, frozen=True, kw_only=True):
     """Whether the region is recovering after a restore, and what it may have lost."""
 

@@ -3,11 +3,18 @@ package gongji.client;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import gongji.client.Model.*;
 import gongji.client.Requests.*;
+import java.io.IOException;
 import java.math.BigDecimal;
+import java.nio.file.Files;
+import java.security.GeneralSecurityException;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -20,6 +27,7 @@ public final class Client {
 
   private static final int ANSWER_MAX = 16 << 20; // far above a page of 1000
   private static final int BILL_MAX = 256 << 20; // about a million rows
+  private static final long RENEW_EVERY_MILLIS = 3_600_000; // between automatic attempts
 
   /** The client certificate (see {@link Tls}), how long one try may take, and how long a call is repeated. */
   public record Options(@Nullable SSLContext tls, Duration attempt, Duration patience) {
@@ -36,6 +44,9 @@ public final class Client {
   }
 
   private final Transport transport;
+  private final AtomicLong renewAt = new AtomicLong(Long.MAX_VALUE);
+  private CertificateFiles files;
+  private X509Certificate leaf;
 
   /** Makes a client without a certificate. Only a testnet takes calls without a signer. */
   public Client(List<String> nodes, @Nullable Signer signer) {
@@ -45,6 +56,67 @@ public final class Client {
   /** Makes a client; nodes are base addresses. */
   public Client(List<String> nodes, @Nullable Signer signer, Options options) {
     transport = new Transport(nodes, signer, options);
+  }
+
+  /** Makes a client that keeps its certificate renewed. The files replace the tls of the options. */
+  public Client(List<String> nodes, Signer signer, Options options, CertificateFiles files)
+      throws IOException, GeneralSecurityException {
+    this(nodes, signer, options);
+    this.files = files;
+    loadCertificate();
+  }
+
+  /** Returns when the client certificate expires, if the last response has warned of that (in the last 60 days). */
+  public Optional<OffsetDateTime> certificateExpires() {
+    return transport.certificateExpires();
+  }
+
+  /** Fetches the certificate that the platform should use, and stores nothing. */
+  public PlatformCertificate certificate() {
+    return transport.send(new Call("GET", "/v1/certificate"), ANSWER_MAX,
+        (body, headers) -> Json.read(body, PlatformCertificate.class));
+  }
+
+  /** Reads the certificate files again, and fetches the certificate. If it was renewed, checks, stores and uses it. */
+  public synchronized PlatformCertificate renewCertificate() throws IOException, GeneralSecurityException {
+    if (files == null) {
+      throw new IllegalStateException("the client has no certificate files");
+    }
+    loadCertificate();
+    PlatformCertificate got = certificate();
+    if (got.renewed()) {
+      files.store(got.certificate(), leaf);
+      loadCertificate();
+    }
+    return got;
+  }
+
+  private synchronized void loadCertificate() throws IOException, GeneralSecurityException {
+    X509Certificate[] chain = CertificateFiles.parse(Files.readString(files.cert()));
+    if (!chain[0].equals(leaf)) {
+      transport.useTls(files.load(chain));
+      leaf = chain[0];
+      renewAt.set(files.manual() ? Long.MAX_VALUE : (leaf.getNotBefore().getTime() + leaf.getNotAfter().getTime()) / 2);
+    }
+  }
+
+  /** Returns the thread that it has started, or null. */
+  Thread renewIfDue(long now) {
+    long due = renewAt.get();
+    if (now < due || !renewAt.compareAndSet(due, now + RENEW_EVERY_MILLIS)) {
+      return null;
+    }
+    var thread = new Thread(() -> {
+      try {
+        renewCertificate();
+      } catch (IOException | GeneralSecurityException | RuntimeException e) {
+        System.getLogger("gongji.client")
+            .log(System.Logger.Level.WARNING, "failed to renew the client certificate; retrying in an hour", e);
+      }
+    }, "gongji-certificate");
+    thread.setDaemon(true);
+    thread.start();
+    return thread;
   }
 
   /** Makes an id that nobody else has made. Store it with the request before you send that. */
@@ -307,6 +379,7 @@ public final class Client {
   }
 
   private <T> T ask(Class<T> answer, Call call) {
+    renewIfDue(System.currentTimeMillis());
     return transport.send(call, ANSWER_MAX, (body, headers) -> Json.read(body, answer));
   }
 

@@ -270,6 +270,9 @@ public final class Model {
     }
   }
 
+  /** The client certificate that the platform should use, and the CAs of the nodes, both as PEM. */
+  public record PlatformCertificate(String certificate, String ca, OffsetDateTime notAfter, boolean renewed) {}
+
   /** Whether the region is recovering after a restore, and what it may have lost. */
   public record Info(
       String region, boolean recovering, boolean incomplete, @Nullable OffsetDateTime lostFrom,

@@ -18,8 +18,13 @@ public final class Tls {
   /** Presents the certificate of a PKCS#12 file, and trusts only the authorities in a PEM file. */
   public static SSLContext fromFiles(Path pkcs12, char[] password, Path authorities)
       throws IOException, GeneralSecurityException {
+    return fromStore(KeyStore.getInstance(pkcs12.toFile(), password), password, authorities);
+  }
+
+  static SSLContext fromStore(KeyStore store, char[] password, Path authorities)
+      throws IOException, GeneralSecurityException {
     var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-    keys.init(KeyStore.getInstance(pkcs12.toFile(), password), password);
+    keys.init(store, password);
     var roots = KeyStore.getInstance("PKCS12");
     roots.load(null, null);
     try (InputStream in = Files.newInputStream(authorities)) {

@@ -12,6 +12,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeParseException;
 import java.util.Base64;
@@ -26,6 +27,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.zip.GZIPInputStream;
+import javax.net.ssl.SSLContext;
 
 /** Sends a request to the nodes of a region until one answers: the same bytes each time, signed anew. */
 final class Transport {
@@ -50,7 +52,9 @@ final class Transport {
   private final Signer signer;
   private final Client.Options options;
   private final Map<String, Instant> avoidedUntil = new ConcurrentHashMap<>();
+  private volatile SSLContext tls;
   private volatile HttpClient http;
+  private volatile OffsetDateTime certificateExpires;
   private volatile String preferred;
   private volatile Duration skew = Duration.ZERO;
 
@@ -63,12 +67,31 @@ final class Transport {
     this.signer = signer;
     this.options = options;
     preferred = nodes.get(0);
-    http = newHttpClient();
+    tls = options.tls();
+    reconnect();
   }
 
-  private HttpClient newHttpClient() {
+  /** Uses new connections for all later requests. */
+  private synchronized void reconnect() {
     var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(CONNECT_MAX);
-    return (options.tls() == null ? builder : builder.sslContext(options.tls())).build();
+    http = (tls == null ? builder : builder.sslContext(tls)).build();
+  }
+
+  void useTls(SSLContext next) {
+    tls = next;
+    reconnect();
+  }
+
+  Optional<OffsetDateTime> certificateExpires() {
+    return Optional.ofNullable(certificateExpires);
+  }
+
+  private void noteExpiry(HttpHeaders headers) {
+    try {
+      certificateExpires = headers.firstValue("Gongji-Certificate-Expires").map(OffsetDateTime::parse).orElse(null);
+    } catch (DateTimeParseException e) {
+      certificateExpires = null;
+    }
   }
 
   <T> T send(Call call, int answerMax, Reader<T> reader) {
@@ -167,6 +190,7 @@ final class Transport {
       if (answer.status() / 100 == 2) {
         Match.check(call, answer.body(), echo.isPresent());
       }
+      noteExpiry(answer.headers());
       // Only a node that the caller has named: persons go to no address that an answer chooses.
       answer.headers().firstValue("Gongji-Leader").filter(nodes::contains)
           .filter(leader -> avoidedUntil.getOrDefault(leader, Instant.MIN).isBefore(Instant.now()))
@@ -175,7 +199,7 @@ final class Transport {
     } catch (IOException e) {
       avoidedUntil.put(node, Instant.now().plus(AVOID_FOR));
       if (e instanceof Match.Foreign) {
-        http = newHttpClient(); // the right response may still arrive on this connection, which Java 17 cannot close
+        reconnect(); // the right response may still arrive on this connection, which Java 17 cannot close
       }
       throw e;
     }

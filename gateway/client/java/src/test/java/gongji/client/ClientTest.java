@@ -19,7 +19,9 @@ import java.io.InputStream;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.util.ArrayList;
@@ -289,6 +291,41 @@ class ClientTest {
     listener.setNeedClientAuth(true);
     var client = new Client(List.of(serve("https", listener, DONE, DONE)), null, new Client.Options(tls));
     assertEquals("done", refund(client).status());
+  }
+
+  static String offer(Path certificate) throws IOException {
+    String until = "2028-11-19T10:00:00.000+08:00";
+    var fields = Map.of("certificate", Files.readString(certificate), "ca", "", "not_after", until, "renewed", true);
+    return answer(200, Json.MAPPER.valueToTree(fields).toString(), "Gongji-Certificate-Expires: " + until + "\r\n");
+  }
+
+  String serveWith(CertificateFiles files, String... script) throws Exception {
+    SSLContext tls = files.load(CertificateFiles.parse(Files.readString(files.cert())));
+    var listener = (SSLServerSocket) tls.getServerSocketFactory().createServerSocket();
+    listener.setNeedClientAuth(true);
+    return serve("https", listener, script);
+  }
+
+  @Test
+  void certificateIsRenewed(@TempDir Path dir) throws Exception {
+    String make = "openssl req -x509 -nodes -addext subjectAltName=IP:127.0.0.1 -subj /CN=test -out ";
+    String newKey = " -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout ";
+    for (String rest : List.of("ca" + newKey + "key", "cert -key key -days 2", "next -key key", "other" + newKey + "k")) {
+      assertEquals(0, new ProcessBuilder((make + rest).split(" ")).directory(dir.toFile()).start().waitFor());
+    }
+    var files = new CertificateFiles(dir.resolve("cert"), dir.resolve("key"), dir.resolve("ca"));
+    String old = Files.readString(files.cert());
+    String node = serveWith(new CertificateFiles(files.ca(), files.key(), files.cert()),
+        offer(dir.resolve("other")), offer(dir.resolve("next")));
+    var client = new Client(List.of(node), null, new Client.Options(null), files);
+    assertThrows(CertificateException.class, client::renewCertificate);
+    assertEquals(old, Files.readString(files.cert()));
+    assertEquals(2028, client.certificateExpires().orElseThrow().getYear());
+    assertNull(client.renewIfDue(System.currentTimeMillis()));
+    long later = System.currentTimeMillis() + Duration.ofHours(30).toMillis();
+    client.renewIfDue(later).join();
+    assertEquals(Files.readString(dir.resolve("next")), Files.readString(files.cert()));
+    assertNull(client.renewIfDue(later + Duration.ofHours(2).toMillis())); // It has loaded the new one.
   }
 
   @Test
