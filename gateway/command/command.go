@@ -77,7 +77,7 @@ var groups = []kong.Group{
 type commandLine struct {
 	Serve      serve              `cmd:"" default:"withargs" group:"run" help:"Run one node."`
 	Host       hostServe          `cmd:"" advanced:"" group:"run" help:"Run the nodes of many regions in one process."`
-	Idle       idle               `cmd:"" advanced:"" group:"run" help:"Keep a container running without a node, for maintenance."` //nolint:lll // a tag cannot be wrapped
+	Idle       idle               `cmd:"" advanced:"" group:"run" help:"Keep a container running without a node."`
 	Check      nodeCheck          `cmd:"" advanced:"" group:"run" help:"Check that a node can start, and suggest fixes."`
 	Members    memberCommands     `cmd:"" group:"run" help:"List, add, replace, move and remove the region's nodes."`
 	Leadership leadershipCommands `cmd:"" advanced:"" group:"run" help:"Make another node the leader."`
@@ -90,12 +90,12 @@ type commandLine struct {
 	Office    officeCommands `cmd:"" group:"setup" help:"Admit regions, as the federation authority."`
 	Directory directory      `cmd:"" advanced:"" group:"setup" help:"Edit, sign and publish the federation's member list."`
 	Cert      certificates   `cmd:"" advanced:"" group:"setup" help:"Request, issue, check and revoke SM2 certificates."`
-	Keys      keys           `cmd:"" advanced:"" group:"setup" help:"Create, back up, rotate and destroy the region's secret keys."` //nolint:lll // a tag cannot be wrapped
+	Keys      keys           `cmd:"" advanced:"" group:"setup" help:"Create, back up, rotate and destroy secret keys."`
 	Kafka     kafkaCommands  `cmd:"" advanced:"" group:"setup" help:"Create and check the region's Kafka topics and ACLs."`
-	Core      coreSystem     `cmd:"" advanced:"" group:"setup" help:"Test the core system, and create the adapter's tables."` //nolint:lll // a tag cannot be wrapped
+	Core      coreSystem     `cmd:"" advanced:"" group:"setup" help:"Test the core system, and create its tables."`
 	Rules     rules          `cmd:"" group:"setup" help:"Manage payment rules: rules check, rules diff, rules apply."`
 	Platforms platforms      `cmd:"" group:"setup" help:"Register platform keys, and test calls to the platform API."`
-	Notices   notices        `cmd:"" advanced:"" group:"setup" help:"Manage the notices (webhooks) that platforms receive."` //nolint:lll // a tag cannot be wrapped
+	Notices   notices        `cmd:"" advanced:"" group:"setup" help:"Manage the platforms' notices (webhooks)."`
 
 	Institutions institutions `cmd:"" group:"setup" help:"Import and list the designated hospitals and pharmacies."`
 
@@ -106,7 +106,7 @@ type commandLine struct {
 	Acts      acts        `cmd:"" group:"access" help:"List, approve and reject approval requests (dual control)."`
 
 	Status  regionStatus    `cmd:"" group:"operate" help:"Show the health of a running region."`
-	Watch   regionWatch     `cmd:"" advanced:"" group:"operate" help:"Show live whether payments work, and what to fix first."` //nolint:lll // a tag cannot be wrapped
+	Watch   regionWatch     `cmd:"" advanced:"" group:"operate" help:"Show live whether payments work."`
 	Console consoleLink     `cmd:"" group:"operate" help:"Print a link that opens the web console in your session."`
 	Payment paymentCommands `cmd:"" group:"operate" help:"Find payments, and list unfinished work."`
 	Holds   holds           `cmd:"" group:"operate" help:"List and resolve holds that are in doubt."`
@@ -117,7 +117,7 @@ type commandLine struct {
 
 	People    people            `cmd:"" group:"accounts" help:"Import insured persons, and enter their life events."`
 	Grants    grantCommands     `cmd:"" group:"accounts" help:"Import an old system's bindings, and export grants."`
-	Book      book              `cmd:"" advanced:"" group:"accounts" help:"Post to and export from the embedded account store."` //nolint:lll // a tag cannot be wrapped
+	Book      book              `cmd:"" advanced:"" group:"accounts" help:"Post to and export the embedded account store."`
 	Reconcile reconcileCommands `cmd:"" group:"accounts" help:"Compare and close business days."`
 	Clearing  clearingCommands  `cmd:"" group:"accounts" help:"Show, export and confirm the monthly clearing."`
 	Audit     audit             `cmd:"" group:"accounts" help:"Export, read and verify the audit log."`

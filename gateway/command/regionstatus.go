@@ -29,9 +29,9 @@ type regionStatus struct {
 
 	IgnoreMoney bool `help:"Report money alarms and overdue work as warnings, which do not affect the exit status."`
 
-	Config   string `placeholder:"FILE" help:"Query this machine's node, without a login. Default: gateway.yaml, if present."`
+	Config   string `placeholder:"FILE" help:"Query this machine's node without a login. Default: gateway.yaml."`
 	Calendar bool   `xor:"report" help:"List everything that expires within a year instead."`
-	Bundle   string `xor:"report" placeholder:"FILE" help:"Write a support bundle of all nodes into a new ZIP file instead."`
+	Bundle   string `xor:"report" placeholder:"FILE" help:"Write all nodes' support bundle into a new ZIP file instead."`
 }
 
 const (

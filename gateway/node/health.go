@@ -93,7 +93,9 @@ func (n *Node) listCertificateFiles() map[string]string {
 			files["adapter.postgres "+string(found[1])] = string(found[2])
 		}
 	}
-	maps.DeleteFunc(files, func(_, path string) bool { return path == "" || path == c.TLS.CertFile || path == c.TLS.CAFile })
+	maps.DeleteFunc(files, func(_, path string) bool {
+		return path == "" || path == c.TLS.CertFile || path == c.TLS.CAFile
+	})
 	return files
 }
 

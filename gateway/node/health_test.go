@@ -112,8 +112,9 @@ func TestOneHealthCommand(t *testing.T) {
 	bundle := filepath.Join(f.dir, "support.zip")
 	awaitLocalStatus(t, 0, `missing: 310000-2.*written`, file, "--bundle", bundle)
 	awaitLocalStatus(t, 1, `exists`, file, "--bundle", bundle)
+	private := regexp.MustCompile(`officer\.(one|two)|PRIVATE KEY|` + observer.token + "|" + officer.token)
 	for name, text := range readBundle(t, must(os.ReadFile(bundle))) {
-		if len(text) == 0 || regexp.MustCompile(`officer\.(one|two)|PRIVATE KEY|`+observer.token+"|"+officer.token).Match(text) {
+		if len(text) == 0 || private.Match(text) {
 			t.Errorf("%s is empty, or has a secret or an operator's name", name)
 		}
 	}

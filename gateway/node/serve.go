@@ -33,7 +33,8 @@ func (n *Node) serveListeners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer n.publishObserverToken()()
+	removeToken := n.publishObserverToken()
+	defer removeToken()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.API, n.api.HTTPServer(), apiTLS) })
 	if frontTLS != nil {

@@ -320,7 +320,8 @@ func TestEndedKeyIsNamed(t *testing.T) {
 		}))
 		passTime(2 * time.Minute)
 		_, err = w.payVisit(mother, "10.00")
-		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != code.RegionUnreachable || !strings.Contains(e.Detail, id) {
+		e, ok := errors.AsType[*api.Error](err)
+		if !ok || e.Code != code.RegionUnreachable || !strings.Contains(e.Detail, id) {
 			t.Errorf("a patient of another region: %v", err)
 		}
 		p, err := w.sh.MakePayment(ctx, child, "far", "3.00")

@@ -74,7 +74,7 @@ func (s *Server) judgeStaff() []admin.Finding {
 	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader {
 		return nil
 	}
-	active, known := map[operator.Role]int{}, 0
+	active, known := make(map[operator.Role]int), 0
 	err := s.Log.ReadStale(func(r consensus.Reader) error {
 		return s.Ledger.View(r).Operators(func(o *access.OperatorRecord) bool {
 			if known++; o.State == access.OperatorActive {

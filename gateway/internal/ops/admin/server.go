@@ -233,10 +233,11 @@ const expiriesMax = 32
 func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error) {
 	var health *admin.Health
 	var asking sync.WaitGroup
+	ctx := q.Context()
 	if q.URL.Query().Get("nodes") == "all" {
-		asking.Go(func() { health = s.collectHealth(q.Context()) })
+		asking.Go(func() { health = s.collectHealth(ctx) })
 	}
-	out, err := s.describeStatus(q.Context(), isThorough(q))
+	out, err := s.describeStatus(ctx, isThorough(q))
 	asking.Wait()
 	out.Health = health
 	return out, err

@@ -55,12 +55,12 @@ func TestExpiredDirectoryLeavesLocalPayments(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t, func(*federation.DirectoryData) {})
 	for since, want := range map[time.Duration]string{
-		0: "good down directory_grace", ledger.LocalGrace: "down down directory_expired",
+		0: "good/down directory_grace", ledger.LocalGrace: "down/down directory_expired",
 	} {
 		f := makeFacts(d)
 		f.Now, f.InForce.Format = d.Expires().Add(since), ledger.FormatUpkeep
 		o := overview.Judge(f)
-		if got := fmt.Sprint(o.Pay.Level, " ", o.Neighbours[0].Pay.Level, " ", o.Troubles[0].Code); got != want {
+		if got := fmt.Sprint(o.Pay.Level, "/", o.Neighbours[0].Pay.Level, " ", o.Troubles[0].Code); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

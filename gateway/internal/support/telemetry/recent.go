@@ -20,8 +20,8 @@ const (
 // recentKeys are the attributes whose text a bundle may have. Any other text could name a person or a payment.
 var recentKeys = []string{
 	"addr", "call", "cause", "code", "day", "error", "file", "files", "fix", "folder", "go_version", "key", "keys", "kind",
-	"leader", "member", "operation", "other_node", "other_region", "part", "peer", "platform", "result", "server", "source",
-	"stack", "stage", "state", "topic", "use", "version",
+	"leader", "member", "operation", "other_node", "other_region", "part", "peer", "platform", "result", "server",
+	"source", "stack", "stage", "state", "topic", "use", "version",
 }
 
 // RecentLines has the newest lines of the handlers that Wrap returns. The zero value is ready, and safe for concurrent

@@ -1,7 +1,6 @@
 package telemetry_test
 
 import (
-	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -13,7 +12,7 @@ import (
 func TestRecentLinesAreBoundedAndNameNobody(t *testing.T) {
 	t.Parallel()
 	var recent telemetry.RecentLines
-	log := slog.New(recent.Wrap(slog.NewJSONHandler(io.Discard, nil))).With(slog.String("operator", "private"))
+	log := slog.New(recent.Wrap(slog.NewJSONHandler(new(strings.Builder), nil))).With(slog.String("operator", "private"))
 	for i := range 2001 {
 		log.Warn("slow", slog.Int("n", i), slog.String("peer", "310000"), slog.Any("person", []string{"private"}))
 	}
