@@ -73,7 +73,8 @@ func TestCertificateIsKeptRenewed(t *testing.T) {
 	if err = errors.Join(err, failed); err != nil {
 		t.Fatal(err)
 	}
-	if used := callAt(402 * 24); !used.Equal(stored.Leaf.NotAfter) || !used.After(pair.Leaf.NotAfter) || renewals.Load() != 2 {
+	used := callAt(402 * 24)
+	if !used.Equal(stored.Leaf.NotAfter) || !used.After(pair.Leaf.NotAfter) || renewals.Load() != 2 {
 		t.Errorf("after %d renewals, it uses a certificate until %s", renewals.Load(), used)
 	}
 }

@@ -22,7 +22,7 @@ type platformCall struct {
 	Body string `arg:"" optional:"" help:"File with the JSON body, or - for standard input."`
 
 	URL     []string `required:"" placeholder:"URL" help:"Platform API of one or more nodes, separated by commas."`
-	Key     string   `required:"" placeholder:"FILE" help:"The platform's folder, or its SM2 key: PEM, DER, hex or Base64."`
+	Key     string   `required:"" placeholder:"FILE" help:"The platform's folder, or SM2 key: PEM, DER, hex or Base64."`
 	KeyID   string   `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
 	CA      string   `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`
 	TLSCert string   `placeholder:"FILE" help:"The platform's client certificate."`

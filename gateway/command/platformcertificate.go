@@ -42,7 +42,7 @@ type platformCertificate struct {
 	Out     string `placeholder:"DIR" help:"Existing folder for the two certificates. Default: that of the request."`
 }
 
-// Run writes NAME.crt, and ca.crt unless the folder has one. That may be the trust anchor of the officer's own commands.
+// Run writes NAME.crt, and ca.crt unless the folder has one. The officer's own commands may depend on that file.
 func (c *platformCertificate) Run(ctx context.Context, p *Program) error {
 	request, err := readPlatformRequest(c.Request)
 	if err != nil {

@@ -23,7 +23,7 @@ type platformCommands struct {
 
 type platformCheck struct {
 	URL     string `placeholder:"URL" help:"Platform API, such as https://HOST:PORT. Default: send nothing."`
-	Key     string `required:"" placeholder:"FILE" help:"The platform's folder, or its SM2 key: PEM, DER, hex or Base64."`
+	Key     string `required:"" placeholder:"FILE" help:"The platform's folder, or SM2 key: PEM, DER, hex or Base64."`
 	KeyID   string `placeholder:"ID" help:"Registered key ID. Default: the file name without its extension."`
 	Request string `placeholder:"FILE" help:"HTTP request that your program has signed, to check offline."`
 	CA      string `placeholder:"FILE" help:"CA of the node's certificate. Default: the system's CAs."`

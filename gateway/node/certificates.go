@@ -4,6 +4,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"gongji/gateway/internal/cluster/certkeeper"
@@ -35,8 +36,8 @@ func (n *Node) addCertificateExpiries(own func() []trust.Expiry) func() []trust.
 	return func() []trust.Expiry {
 		added := n.certificates.Expiries()
 		return append(slices.DeleteFunc(slices.Clone(own()), func(e trust.Expiry) bool {
-			return e.Kind != trust.KindNode &&
-				slices.ContainsFunc(added, func(a trust.Expiry) bool { return a.Name == e.Name && a.At.Equal(e.At) })
+			isSame := func(a trust.Expiry) bool { return strings.HasSuffix(e.Name, a.Name) && a.At.Equal(e.At) }
+			return (e.Kind == trust.KindNodeAuthority || e.Kind == trust.KindTLSAuthority) && slices.ContainsFunc(added, isSame)
 		}), added...)
 	}
 }

@@ -154,6 +154,10 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	r.clock.by.Store(680 * day)
 	r.awaitDays("node", 729)
 	r.awaitDays("platform", 49)
+	if metrics := string(r.nodes[0].askAPI("/metrics")); strings.Count(metrics, `days_left{kind="online_ca"`) != 2 ||
+		strings.Count(metrics, `days_left{kind="root_ca"`) != 2 || strings.Contains(metrics, `_authority",name=`) {
+		t.Error("each of the four CAs must be listed once")
+	}
 	r.run("check --key @h API", "expires soon")
 	r.run("call GET /v1/info --key @h API", "certificate expires on")
 	c := r.connect(r.nodes[1])
@@ -180,7 +184,9 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	r.run(issue, "valid until")
 	r.run("call GET /v1/info --key @h API", `"recovering"`)
 	r.awaitDays("platform", 729)
-	for _, event := range []string{"node_certificate_renewed", "platform_certificate_renewed", "platform_certificate_issued"} {
+	for _, event := range []string{
+		"node_certificate_renewed", "platform_certificate_renewed", "platform_certificate_issued",
+	} {
 		if !strings.Contains(string(r.log.bytes()), event) {
 			t.Errorf("%s was not audited", event)
 		}

@@ -1,6 +1,6 @@
 // Package certkeeper runs a region's online CAs on one node. It renews the node's own TLS certificates and those of
-// platforms, remembers when the platforms' certificates expire, and reports rejected handshakes. It writes nothing to the
-// replicated log except audit events, so a node whose certificate has expired needs no leader to repair it.
+// platforms, remembers when the platforms' certificates expire, and reports rejected handshakes. It writes nothing to
+// the replicated log except audit events, so a node whose certificate has expired needs no leader to repair it.
 package certkeeper
 
 import (

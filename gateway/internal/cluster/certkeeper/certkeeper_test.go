@@ -165,7 +165,8 @@ func TestNodeRenewsOnlyWhenDue(t *testing.T) {
 				leaf.VerifyHostname("127.0.0.1") != nil || tlsca.IsHalfSpent(leaf, b.now)) {
 				t.Errorf("valid from %s to %s", leaf.NotBefore, leaf.NotAfter)
 			}
-			if found := b.ListFindings(); len(found) != min(len(c.finding), 1) || !strings.Contains(fmt.Sprint(found), c.finding) {
+			found := b.ListFindings()
+			if len(found) != min(len(c.finding), 1) || !strings.Contains(fmt.Sprint(found), c.finding) {
 				t.Errorf("findings: %v", found)
 			}
 		})
@@ -193,23 +194,23 @@ func TestOnlyApprovedKeysGetCertificates(t *testing.T) {
 	ofNode := b.certify(b.issuer.Nodes, "hospital")
 	b.pass(400)
 	for name, c := range map[string]struct {
-		key           access.PlatformKey
-		chain         []*x509.Certificate
-		renew, reject code.Code // reject is for Issue
+		key          access.PlatformKey
+		chain        []*x509.Certificate
+		renew, issue code.Code
 	}{
-		"by platform":   {access.PlatformKey{Platform: "hospital"}, own, "", code.NotFound},
-		"by key ID":     {access.PlatformKey{ID: "hospital"}, own, "", code.NotFound},
-		"by digest":     {access.PlatformKey{CertDigest: digestOf(other)}, other, "", ""},
-		"by subject":    {access.PlatformKey{CertSubject: "CN=clinic"}, other, "", code.NotFound},
-		"other name":    {access.PlatformKey{Platform: "hospital"}, other, code.Forbidden, code.NotFound},
-		"other binding": {access.PlatformKey{ID: "hospital", CertDigest: digestOf(other)}, own, code.Forbidden, code.NotFound},
-		"nodes' root":   {access.PlatformKey{Platform: "hospital"}, ofNode, code.Forbidden, code.NotFound},
-		"revoked":       {access.PlatformKey{CertDigest: digestOf(own), Revoked: b.now}, own, code.Forbidden, code.WrongState},
-		"key expired":   {access.PlatformKey{CertDigest: digestOf(own), Until: b.now}, own, code.Forbidden, code.WrongState},
+		"by name":    {access.PlatformKey{Platform: "hospital"}, own, "", code.NotFound},
+		"by key ID":  {access.PlatformKey{ID: "hospital"}, own, "", code.NotFound},
+		"by digest":  {access.PlatformKey{CertDigest: digestOf(other)}, other, "", ""},
+		"by subject": {access.PlatformKey{CertSubject: "CN=clinic"}, other, "", code.NotFound},
+		"other name": {access.PlatformKey{Platform: "hospital"}, other, code.Forbidden, code.NotFound},
+		"other key":  {access.PlatformKey{ID: "hospital", CertDigest: digestOf(other)}, own, code.Forbidden, code.NotFound},
+		"of a node":  {access.PlatformKey{Platform: "hospital"}, ofNode, code.Forbidden, code.NotFound},
+		"revoked":    {access.PlatformKey{CertDigest: digestOf(own), Revoked: b.now}, own, code.Forbidden, code.WrongState},
+		"expired":    {access.PlatformKey{CertDigest: digestOf(own), Until: b.now}, own, code.Forbidden, code.WrongState},
 	} {
 		b.inForce.Platforms[name] = &c.key
 		renewal, issue := codeOf(b.Renew(name, c.chain)), codeOf(b.Issue(name, c.chain[0].RawSubjectPublicKeyInfo))
-		if renewal != c.renew || issue != c.reject {
+		if renewal != c.renew || issue != c.issue {
 			t.Errorf("%s: %q and %q", name, renewal, issue)
 		}
 	}

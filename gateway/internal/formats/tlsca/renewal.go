@@ -28,8 +28,8 @@ func (c CA) HasSigned(leaf *x509.Certificate) bool {
 	return err == nil && leaf.CheckSignatureFrom(own[0]) == nil
 }
 
-// Extend is Renew that keeps the old validity too, as far as the CA's own covers it. So a node with a wrong clock cannot
-// replace a valid certificate with one that the other nodes reject.
+// Extend is Renew that keeps the old validity too, as far as the CA's own covers it. So a node with a wrong clock
+// cannot replace a valid certificate with one that the other nodes reject.
 func (c CA) Extend(old *x509.Certificate, now time.Time) ([]byte, error) {
 	own, err := ParseChain(c.Certificate)
 	if err != nil {

@@ -45,8 +45,8 @@ var expiryWords = map[trust.Kind]admin.End{
 			"Certificate revocation list"), Do: say("由联盟办公室签发下一份", "The federation authority issues the next one."),
 	},
 	trust.KindNode: {
-		Kind: say("节点证书", "Node certificate"), Do: say("用 gateway region cert 换发",
-			"Renew it with gateway region cert."),
+		Kind: say("节点证书", "Node certificate"), Do: say("未自动换发时，请用 gateway region cert 换发",
+			"If the node does not renew it automatically, use gateway region cert."),
 	},
 	trust.KindNodeAuthority: {
 		Kind: say("节点 CA 证书", "Node CA certificate"), Do: say("在所有节点上更换", "Replace it on all nodes."),
