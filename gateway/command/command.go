@@ -38,6 +38,8 @@ type Program struct {
 	Restore func(c config.Config, from string) (string, error)
 	// MoveOffline tells a stopped node that the members are where its configuration says.
 	MoveOffline func(c config.Config) error
+	// Protect disables core dumps before a setup handles keys. It may be nil.
+	Protect func() error
 	// Ask prints a question and returns the line that the user types; Secret does not show what is typed. Nil: there is no
 	// user to ask.
 	Ask    func(question string) (string, error)
@@ -135,11 +137,21 @@ type commandLine struct {
 
 type serve struct {
 	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file."`
+
+	AwaitSetup bool   `help:"If the configuration is missing, wait for gateway region create, join or restore."`
+	DataDir    string `type:"path" placeholder:"DIR" help:"The data_dir of a node that is being set up."`
 }
 
-// Run runs the node.
+// Run completes the node's setup if one has begun, and then runs the node.
 func (s *serve) Run(ctx context.Context, p *Program) error {
-	err := p.Serve(ctx, s.Config)
+	err := s.awaitSetup(ctx, p)
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	err = p.Serve(ctx, s.Config)
 	if errors.Is(err, fs.ErrNotExist) && isMissing(s.Config) {
 		return errorf("%w\nTo run a node, specify its configuration with --config FILE. For the other commands, run "+
 			"gateway help. / 运行节点请用 --config 指定配置文件，其他命令见 gateway help。", err)

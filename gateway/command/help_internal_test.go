@@ -113,7 +113,9 @@ func TestReferenceIsCurrent(t *testing.T) {
 func describeVariables(t *testing.T) bilingual.Text {
 	t.Helper()
 	var variables map[string]string // by the key of a profile
-	text, err := yaml.Marshal(connection{envAdmin, envCA, envTLSCert, envTLSKey, envSession})
+	text, err := yaml.Marshal(connection{
+		Admin: envAdmin, CA: envCA, TLSCert: envTLSCert, TLSKey: envTLSKey, Session: envSession,
+	})
 	if err = errors.Join(err, yaml.Unmarshal(text, &variables)); err != nil {
 		t.Fatal(err)
 	}

@@ -102,7 +102,7 @@ var verbatim = []string{
 	"acts show", "acts approve", "acts reject", "links resume", "links accept", "platforms revoke",
 	"\n# The federation's", "  - id: ", "# ADMIN: ", `{"done"`, "key module", "asked by a session",
 	"field (.*) ", "yaml: ", "404 page ", "%s: ok: %s, prepared ", "person / ", "body / ",
-	"%d rows are invalid", " (errors not shown",
+	"  gateway region join ", "the setup is waiting", "%d rows are invalid", " (errors not shown",
 }
 
 func TestTranslationsCoverEveryMessage(t *testing.T) {

@@ -25,7 +25,8 @@ const (
 
 type memberCommands struct {
 	List    memberList    `cmd:"" help:"List the members, their status and the latest change."`
-	Add     memberAdd     `cmd:"" help:"Add a running node with an empty data_dir (two security officers)."`
+	Invite  memberInvite  `cmd:"" help:"Print the token with which a new node joins."`
+	Add     memberAdd     `cmd:"" help:"Add an invited node (two security officers)."`
 	Replace memberReplace `cmd:"" help:"Add a node, and remove another once it has caught up (two security officers)."`
 	Move    memberMove    `cmd:"" help:"Change a member's address (two security officers), or all with --offline."`
 	Remove  memberRemove  `cmd:"" help:"Remove a member (two security officers)."`
@@ -57,29 +58,56 @@ func (l *memberList) Run(ctx context.Context, p *Program) error {
 	return p.printMembers(all)
 }
 
-type memberAdd struct {
+type memberInvite struct {
 	remote
 
 	ID   string `arg:"" help:"node_id of the new node."`
 	Peer string `required:"" placeholder:"HOST:PORT" help:"Address at which the other nodes reach the new node."`
 }
 
+// Run prints a token, which replaces an earlier one for that node.
+func (i *memberInvite) Run(ctx context.Context, p *Program) error {
+	t, err := fetchAnswer[admin.NodeToken](ctx, p, i.remote, http.MethodPost, membersPath+"/invite",
+		admin.NewMember{ID: i.ID, Peer: i.Peer})
+	if err != nil {
+		return err
+	}
+	return p.print("%s", p.out.sayToken(i.ID, dropControls(t.Token)))
+}
+
+// newMember identifies an invited node by its fingerprint, or a running one by its address.
+type newMember struct {
+	Fingerprint string `xor:"new" required:"" placeholder:"HEX" help:"What gateway region join printed on the new node."`
+	Peer        string `xor:"new" required:"" placeholder:"HOST:PORT" help:"Address of a running node without a token."`
+}
+
+func (n newMember) describe(id string) admin.NewMember {
+	return admin.NewMember{ID: id, Peer: n.Peer, Fingerprint: n.Fingerprint}
+}
+
+type memberAdd struct {
+	remote
+
+	ID string `arg:"" help:"node_id of the new node."`
+	newMember
+}
+
 // Run adds the node.
 func (a *memberAdd) Run(ctx context.Context, p *Program) error {
-	return a.changeMembers(ctx, p, "", admin.NewMember{ID: a.ID, Peer: a.Peer})
+	return a.changeMembers(ctx, p, "", a.describe(a.ID))
 }
 
 type memberReplace struct {
 	remote
 
-	Old  string `arg:"" help:"Member to remove. It may be running or stopped."`
-	New  string `arg:"" help:"node_id of the new node."`
-	Peer string `required:"" placeholder:"HOST:PORT" help:"Address at which the other nodes reach the new node."`
+	Old string `arg:"" help:"Member to remove. It may be running or stopped."`
+	New string `arg:"" help:"node_id of the new node."`
+	newMember
 }
 
 // Run replaces the member.
 func (r *memberReplace) Run(ctx context.Context, p *Program) error {
-	return r.changeMembers(ctx, p, "/"+url.PathEscape(r.Old)+"/replace", admin.NewMember{ID: r.New, Peer: r.Peer})
+	return r.changeMembers(ctx, p, "/"+url.PathEscape(r.Old)+"/replace", r.describe(r.New))
 }
 
 type memberRemove struct {

@@ -4,17 +4,14 @@ package command
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
-	"os"
 	"time"
 
 	"github.com/alecthomas/kong"
 
-	"gongji/crypto"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
@@ -29,47 +26,6 @@ type operators struct {
 	Lock   operatorChange `cmd:"" help:"Lock an operator immediately, and end their sessions."`
 	Unlock operatorChange `cmd:"" help:"Unlock an operator (two security officers)."`
 	Remove operatorChange `cmd:"" help:"Remove an operator permanently."`
-}
-
-type opEnroll struct {
-	loginFactors
-
-	Out string `required:"" placeholder:"FILE" help:"Output file for the registration. It contains no secrets."`
-}
-
-// Run makes a key if the folder has none, and the registration.
-func (e *opEnroll) Run(p *Program) error {
-	ring, word, err := e.openFactors()
-	if err != nil {
-		return err
-	}
-	id, err := ring.Current(crypto.UseSign)
-	if errors.Is(err, crypto.ErrNoKey) {
-		id, err = ring.Generate(crypto.UseSign)
-	}
-	var public crypto.Public
-	if err == nil {
-		public, err = ring.Public(id)
-	}
-	if err != nil {
-		return errors.Join(err, ring.Close())
-	}
-	salt := make([]byte, operator.SaltSize)
-	_, _ = rand.Read(salt) // never fails: crypto/rand ends the program instead
-	card, err := operator.Enroll(emm.New(), e.Name, public, word, salt, func(m []byte) ([]byte, error) {
-		return ring.Sign(id, m)
-	})
-	if err = errors.Join(err, ring.Close()); err != nil {
-		return usageErrorf("%w", err)
-	}
-	data, err := json.MarshalIndent(card, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err = os.WriteFile(e.Out, append(data, '\n'), 0o600); err != nil {
-		return err
-	}
-	return p.print("%s: send this file to the security officers\n", e.Out)
 }
 
 type opList struct{ remoteList }

@@ -76,7 +76,7 @@ func (c *platformCall) openClient(p *Program) (*client.Client, error) {
 	if key == nil {
 		return nil, refuseWith("%s is a public key: specify the private key", "%s 是公钥，请指定私钥", c.Key)
 	}
-	web, err := remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey}.httpClient()
+	web, err := remote{CA: c.CA, TLSCert: c.TLSCert, TLSKey: c.TLSKey, now: p.Now}.httpClient()
 	if err != nil {
 		return nil, err
 	}

@@ -36,13 +36,27 @@ const (
 // profileFileMax limits the profile file, in bytes.
 const profileFileMax = 64 << 10
 
-// connection says how to reach one node. All fields but Admin are paths.
+// connection says how to reach one node. All fields but Admin and Name are paths.
 type connection struct {
 	Admin   string `yaml:"admin"`
-	CA      string `yaml:"ca"`
-	TLSCert string `yaml:"tls_cert"`
-	TLSKey  string `yaml:"tls_key"`
-	Session string `yaml:"session"`
+	CA      string `yaml:"ca,omitempty"`
+	TLSCert string `yaml:"tls_cert,omitempty"`
+	TLSKey  string `yaml:"tls_key,omitempty"`
+	Session string `yaml:"session,omitempty"`
+
+	// With a name and a key, a command logs in when it has no session. It prompts for a passphrase that has no file.
+	Name              string `yaml:"name,omitempty"`
+	Key               string `yaml:"key,omitempty"`
+	KeyPassphraseFile string `yaml:"key_passphrase_file,omitempty"`
+	PassphraseFile    string `yaml:"passphrase_file,omitempty"`
+}
+
+func (c *connection) listPaths() []*string {
+	return []*string{&c.CA, &c.TLSCert, &c.TLSKey, &c.Session, &c.Key, &c.KeyPassphraseFile, &c.PassphraseFile}
+}
+
+func (c *connection) factors() loginFactors {
+	return loginFactors{c.Name, c.Key, c.KeyPassphraseFile, c.PassphraseFile}
 }
 
 type profileFile struct {
@@ -92,12 +106,14 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 		}
 	}
 	r := command.connectionFlags()
+	r.now = p.Now
 	profile, err := p.chooseProfile(r, given)
 	if err != nil {
 		return err
 	}
 	env := connection{
-		p.getenv(envAdmin), p.getenv(envCA), p.getenv(envTLSCert), p.getenv(envTLSKey), p.getenv(envSession),
+		Admin: p.getenv(envAdmin), CA: p.getenv(envCA), TLSCert: p.getenv(envTLSCert), TLSKey: p.getenv(envTLSKey),
+		Session: p.getenv(envSession),
 	}
 	if !given["admin"] {
 		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
@@ -112,6 +128,7 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 		env = connection{} // these variables may describe another node
 	}
 	r.fillPaths(given, env, profile)
+	r.prepareLogin(p, profile.factors())
 	if r.Profile != "" {
 		p.warn("profile / 连接配置 %s: %s\n", r.Profile, dropControls(r.Admin))
 	}
@@ -197,7 +214,7 @@ func (p *Program) loadProfileFor(r *remote, address, source string) (connection,
 		return c, usageErrorf("profile %q is for %s, but %s is %s: use only one of them / "+
 			"连接配置 %[1]q 指向 %[2]s，而 %[3]s 为 %[4]s：请只使用其一", r.Profile, c.Admin, source, address)
 	}
-	for _, field := range []*string{&c.CA, &c.TLSCert, &c.TLSKey, &c.Session} {
+	for _, field := range c.listPaths() {
 		if rest, inHome := strings.CutPrefix(*field, "~/"); inHome {
 			*field = filepath.Join(p.getenv("HOME"), rest)
 		} else if *field != "" && !filepath.IsAbs(*field) {
@@ -240,16 +257,24 @@ func readProfiles(path string) (profileFile, error) {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
 		problem = unknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1")
 		return file, usageErrorf("invalid profile file / 连接配置文件有误: %s: %s\nThe allowed keys are / 可用的键: "+
-			"default, profiles (admin, ca, tls_cert, tls_key, session)", path, problem)
+			"default, profiles (admin, ca, tls_cert, tls_key, session, name, key, key_passphrase_file, passphrase_file)",
+			path, problem)
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
-		u, failed := url.Parse(file.Profiles[name].Admin)
-		if !plainName.MatchString(name) || failed != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-			return file, usageErrorf("%s: profile %q needs a name of ASCII letters, digits, dots and dashes, and an admin "+
-				"URL such as https://HOST:18001 / 名称只能含英文字母、数字、点和连字符，admin 须为 https://主机:18001 形式的地址", path, name)
+		if err = checkProfile(path, name, file.Profiles[name]); err != nil {
+			return file, err
 		}
 	}
 	return file, nil
+}
+
+func checkProfile(path, name string, c connection) error {
+	u, err := url.Parse(c.Admin)
+	if !plainName.MatchString(name) || err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+		return usageErrorf("%s: profile %q needs a name of ASCII letters, digits, dots and dashes, and an admin "+
+			"URL such as https://HOST:18001 / 名称只能含英文字母、数字、点和连字符，admin 须为 https://主机:18001 形式的地址", path, name)
+	}
+	return nil
 }
 
 // readProfileText rejects a file that other users can modify, because they could redirect the operator's session.

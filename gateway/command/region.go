@@ -34,8 +34,13 @@ import (
 )
 
 type regionCommands struct {
-	Init regionInit `cmd:"" help:"Create the nodes' folders, and the request to the federation authority."`
-	Join regionJoin `cmd:"" help:"Add the directory and the first security officers to the nodes' folders."`
+	Create  regionCreate  `cmd:"" help:"Prepare a new region on its first node, and print tokens for the others."`
+	Join    regionJoin    `cmd:"" help:"Generate this node's keys, and join a region with a token."`
+	Approve regionApprove `cmd:"" help:"Approve the plan of a new or restored region (two security officers)."`
+	Install regionInstall `cmd:"" help:"Install the federation authority's reply on the first node."`
+	Restore regionRestore `cmd:"" help:"Prepare the restore of a lost region on its first new node."`
+
+	Init regionInit `cmd:"" advanced:"" help:"Create the nodes' folders, and the request to the federation authority."`
 	Cert regionCert `cmd:"" help:"Issue a TLS certificate for a node or a platform."`
 }
 

@@ -1,9 +1,11 @@
 package command
 
-// This file has the command gateway region join, which brings into the nodes' folders what other people have made.
+// This file has the command gateway region join. Its older form brings into the folders of gateway region init what
+// other people have made.
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -16,19 +18,35 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/support/textfile"
 )
 
 type regionJoin struct {
-	Folder string `arg:"" help:"Folder that gateway region init created."`
+	Folder string `arg:"" name:"token" help:"The node's token. With --officers, a folder from gateway region init."`
+	newNode
 	officeFolder
 
-	Officers []string `required:"" placeholder:"FILE" help:"Two security officers' registrations, from operators enroll."`
+	Officers []string `placeholder:"FILE" help:"Complete a folder of region init with these two officers' registrations."`
 }
 
-// Run looks at all nodes before it writes to one. It can be repeated with the same files.
-func (c *regionJoin) Run(p *Program) error {
+// Run joins with a token, or completes the folders of gateway region init.
+func (c *regionJoin) Run(ctx context.Context, p *Program) error {
+	if len(c.Officers) > 0 {
+		return c.completeFolders(p)
+	}
+	t, ok := setup.ParseToken(c.Folder)
+	if !ok {
+		return usageErrorf("this is not a complete token: copy the whole line that gateway region create has printed. A " +
+			"folder from gateway region init needs --officers / 令牌不完整：请完整复制 gateway region create 输出的那一行；" +
+			"gateway region init 生成的目录须加 --officers")
+	}
+	return c.joinWithToken(ctx, p, t)
+}
+
+// completeFolders looks at all nodes before it writes to one. It can be repeated with the same files.
+func (c *regionJoin) completeFolders(p *Program) error {
 	configs, err := fs.Glob(os.DirFS(c.Folder), "*/"+configName)
 	if err != nil || len(configs) == 0 {
 		return refuseRegionFolder(c.Folder)
@@ -41,7 +59,7 @@ func (c *regionJoin) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	changes, added := folderContent{}, folderContent{directoryName: d.Signed(), "operators.json": officers}
+	changes, added := folderContent{}, folderContent{directoryName: d.Signed(), operatorsName: officers}
 	for _, file := range configs {
 		if err = planJoin(changes, filepath.Join(c.Folder, file), roots, added); err != nil {
 			return err

@@ -37,8 +37,10 @@ type remote struct { //nolint:recvcheck // calls take a copy, and only fillConne
 	Session string `group:"connection" placeholder:"FILE" help:"Session file, if not the default one (GONGJI_SESSION)."`
 	Profile string `group:"connection" placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
 
-	reason string       // goes with every call
-	local  *http.Client // set for the node of this machine
+	reason       string           // goes with every call
+	local        *http.Client     // set for the node of this machine
+	profileLogin *automaticLogin  // set if the profile has the factors
+	now          func() time.Time // judges the node's certificate; nil: the system's clock
 }
 
 // fetchAnswer makes a call and reads its JSON answer. body is sent as JSON; nil: none. A refusal is printed and is
@@ -118,6 +120,9 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 	if c.path == clearingPath+"/run" {
 		limit = clearingTimeout
 	}
+	if r.profileLogin != nil {
+		limit += adminTimeout // for typing the passphrases
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	response, err := r.startCall(ctx, c)
@@ -131,8 +136,20 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 	return answer{response.StatusCode, response.Status, data}, nil
 }
 
-// startCall makes a call and returns the response, whose body the caller reads and closes.
+// startCall makes a call and returns the response, whose body the caller reads and closes. If the node asks for a
+// session, it logs in with the profile's factors and repeats the call, which has had no effect.
 func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
+	response, err := r.sendRequest(ctx, c)
+	if err != nil || response.StatusCode != http.StatusUnauthorized || r.profileLogin == nil {
+		return response, err
+	}
+	if err = errors.Join(response.Body.Close(), r.profileLogin.run(ctx, r)); err != nil {
+		return nil, err
+	}
+	return r.sendRequest(ctx, c)
+}
+
+func (r remote) sendRequest(ctx context.Context, c call) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, c.method, strings.TrimSuffix(r.Admin, "/")+c.path, bytes.NewReader(c.body))
 	if err != nil {
 		return nil, usageErrorf("%w", r.adviseScheme(err))

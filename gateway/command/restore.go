@@ -20,6 +20,7 @@ import (
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -126,6 +127,9 @@ type restore struct {
 	Before     string `placeholder:"TIME" help:"Leave out the entries from this time on: now, or an RFC 3339 time."`
 	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
+
+	inForce  ledger.InForce // of the restored state, unless Program.Restore has written it
+	restored setup.Restore  // selects the same backup and entries again
 }
 
 // fillNode restores the snapshot in a folder, and replays entries on top of it. It returns the time of the last entry,
@@ -156,6 +160,7 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
 	}
 	saved, err := raftlog.RestoreWith(replay)
+	r.inForce = m.InForce()
 	return saved.Stamp, err
 }
 
@@ -185,28 +190,21 @@ func explainRestore(err error) error {
 	return errorf("%w\nA restore needs an empty data_dir and enough disk space / 恢复需要空的 data_dir 和足够的空间", err)
 }
 
-// Run fills them.
-func (r *restore) Run(ctx context.Context, p *Program) error {
-	c, err := config.Load(r.Config)
-	if err != nil {
-		return err
-	}
-	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
-		return explainRestore(err)
-	}
+// restoreNode fills the node's folders, and returns the backup and the time of the last entry.
+func (r *restore) restoreNode(ctx context.Context, p *Program, c config.Config) (*backups.Manifest, time.Time, error) {
+	var reached time.Time
 	limit, err := r.applyBefore(ctx, p, c)
 	if err != nil {
-		return err
+		return nil, reached, err
 	}
 	target, m, err := r.findBackup(ctx, p, c)
 	if err != nil {
-		return err
+		return nil, reached, err
 	}
 	log, err := target.OpenLog(ctx, m, r.Index, r.Incomplete)
 	if err != nil {
-		return err
+		return nil, reached, err
 	}
-	var reached time.Time
 	fill := func(dir string) error {
 		failed := r.compareWithTarget(ctx, p, c, m, log) // only now is the backup's history verified
 		if failed != nil {
@@ -217,13 +215,32 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 		return explainRestore(failed)
 	}
 	if err = target.Restore(ctx, m, c, fill, r.Incomplete); err != nil {
-		return err
+		return nil, reached, err
+	}
+	if r.restored.Name = m.Name; m.Version != 0 {
+		r.restored.Index = max(log.Last, m.Index)
 	}
 	err = printBackupWarnings(p, m)
 	for _, name := range m.Missing {
 		err = errors.Join(err, p.print("missing, copy it manually / 缺失，请手工复制: %s\n", name))
 	}
-	same := fmt.Sprintf("--index %d", max(log.Last, m.Index))
+	return m, reached, err
+}
+
+// Run restores one node.
+func (r *restore) Run(ctx context.Context, p *Program) error {
+	c, err := config.Load(r.Config)
+	if err != nil {
+		return err
+	}
+	if err = raftlog.CheckRestorable(nil, c.DataDir); err != nil { // before hours of verifying
+		return explainRestore(err)
+	}
+	m, reached, err := r.restoreNode(ctx, p, c)
+	if m == nil {
+		return err
+	}
+	same := fmt.Sprintf("--index %d", r.restored.Index)
 	if m.Version == 0 {
 		same = "--from " + m.Name
 	}
@@ -236,6 +253,6 @@ func (r *restore) Run(ctx context.Context, p *Program) error {
 	}
 	return errors.Join(err, p.print("%s: %s\nRestored up to entry %d. Its time / 该条日志的时间: %s\n"+
 		"Restore every other node with the same flags / 请用相同参数恢复其他节点: %s\n%s (docs/operations/recovery.md).\n",
-		c.DataDir, p.out.describeBackup(m, p.now()), max(log.Last, m.Index),
+		c.DataDir, p.out.describeBackup(m, p.now()), max(r.restored.Index, m.Index),
 		cmp.Or(reached, m.Stamp()).UTC().Format(time.RFC3339), same, next))
 }

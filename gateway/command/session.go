@@ -1,10 +1,9 @@
 package command
 
-// This file has the commands gateway login, logout and whoami, and what all calls to the operators' API share: TLS,
+// This file has the commands gateway logout and whoami, and what all calls to the operators' API share: TLS,
 // token and problem documents.
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -16,13 +15,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gongji/crypto"
-	"gongji/crypto/keyfile"
-	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -57,7 +52,7 @@ func (r remote) readToken() string {
 
 // httpClient returns the HTTP client for the listener: TLS 1.3 at least, with a client certificate if one is named.
 func (r remote) httpClient() (*http.Client, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS13}
+	config := &tls.Config{MinVersion: tls.VersionTLS13, Time: r.now}
 	if r.CA != "" {
 		var err error
 		if config.RootCAs, err = textfile.ReadCertPool(r.CA); err != nil {
@@ -120,102 +115,11 @@ func (r remote) doJSON(ctx context.Context, p *Program, method, path string, bod
 	return r.sendCall(ctx, p, call{method, path, "application/json", data})
 }
 
-// loginFactors are what an operator logs in with: a key in an encrypted file, and a passphrase.
-type loginFactors struct {
-	Name              string `required:"" help:"The operator's name."`
-	Key               string `required:"" placeholder:"DIR" help:"Folder of the operator's key."`
-	KeyPassphraseFile string `aliases:"key-passphrase" required:"" placeholder:"FILE" help:"Passphrase file for --key."`
-	PassphraseFile    string `required:"" placeholder:"FILE" help:"File with the login passphrase, a different one."`
-}
-
-// openFactors opens the key and reads the passphrase of the login.
-func (f *loginFactors) openFactors() (*keyfile.Ring, []byte, error) {
-	wrap, err := readPassphrase(f.KeyPassphraseFile)
-	if err != nil {
-		return nil, nil, err
-	}
-	word, err := readPassphrase(f.PassphraseFile)
-	if err != nil {
-		return nil, nil, err
-	}
-	if string(wrap) == string(word) {
-		return nil, nil, usageErrorf("the key passphrase and the login passphrase must differ, so that one guess does " +
-			"not reveal both")
-	}
-	kek, err := keyfile.PassphraseKEK(wrap, keyfile.DefaultCost())
-	if err != nil {
-		return nil, nil, usageErrorf("%s: %w", f.KeyPassphraseFile, err)
-	}
-	ring, err := keyfile.Open(f.Key, kek, emm.New())
-	if errors.Is(err, keyfile.ErrKEK) {
-		err = errorf("failed to decrypt the key in %s: check --key-passphrase-file / "+
-			"无法解密密钥，请核对 --key-passphrase-file (%w)", f.Key, err)
-	}
-	return ring, word, err
-}
-
-// readPassphrase reads a file that only its owner may read.
-func readPassphrase(path string) ([]byte, error) {
-	text, err := textfile.ReadPrivate(path, operator.PassphraseMax+2) // with a line end
-	if err != nil {
-		return nil, usageErrorf("%w", err)
-	}
-	return bytes.TrimRight(text, "\r\n"), nil
-}
-
-type login struct {
-	remote
-	loginFactors
-}
-
-// Run signs the node's challenge, and keeps the token of the session.
-func (l *login) Run(ctx context.Context, p *Program) error {
-	ring, word, err := l.openFactors()
-	if err != nil {
-		return err
-	}
-	in, err := l.answerChallenge(ctx, p, ring, word)
-	if err = errors.Join(err, ring.Close()); err != nil {
-		return err
-	}
-	path, err := l.tokenFile()
-	if err == nil {
-		err = os.MkdirAll(filepath.Dir(path), 0o700)
-	}
-	if err == nil {
-		err = os.WriteFile(path, []byte(in.Token+"\n"), 0o600)
-	}
-	if err != nil {
-		return err
-	}
-	return p.print("%s, %s: logged in. The session expires after 15 minutes without use, or after 8 hours.\n",
-		in.Operator, in.Role)
-}
-
-func (l *login) answerChallenge(
-	ctx context.Context, p *Program, ring *keyfile.Ring, word []byte,
-) (admin.Session, error) {
-	c, err := fetchAnswer[admin.Challenge](ctx, p, l.remote, http.MethodPost, "/admin/v1/challenges", nil)
-	if err != nil {
-		return admin.Session{}, err
-	}
-	id, err := ring.Current(crypto.UseSign)
-	if err != nil {
-		return admin.Session{}, usageErrorf("%s contains no key: create one with gateway operators enroll", l.Key)
-	}
-	signature, err := ring.Sign(id, operator.LoginMessage(c.Region, c.Node, l.Name, c.Challenge))
-	if err != nil {
-		return admin.Session{}, err
-	}
-	return fetchAnswer[admin.Session](ctx, p, l.remote, http.MethodPost, "/admin/v1/sessions", admin.Login{
-		Name: l.Name, Challenge: c.Challenge, Signature: signature, Passphrase: string(word),
-	})
-}
-
 type logout struct{ remote }
 
 // Run ends the session, and removes its token in any case.
 func (l *logout) Run(ctx context.Context, p *Program) error {
+	l.profileLogin = nil
 	_, err := l.doJSON(ctx, p, http.MethodDelete, "/admin/v1/sessions", nil)
 	if path, none := l.tokenFile(); none == nil {
 		if gone := os.Remove(path); gone != nil && !errors.Is(gone, os.ErrNotExist) {

@@ -37,6 +37,14 @@ type MemberChange struct {
 type NewMember struct {
 	ID   string `json:"id"`
 	Peer string `json:"peer"`
+	// Fingerprint approves the keys of an invited node. Peer may then be empty.
+	Fingerprint string `json:"fingerprint,omitempty"`
+}
+
+// NodeToken is the response to the invitation of a node.
+type NodeToken struct {
+	Token   string    `json:"token"`
+	Expires time.Time `json:"expires"`
 }
 
 // MemberMove is the body of the call that moves a member.

@@ -84,7 +84,7 @@ func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) 
 			*path = own[*path]
 			continue
 		}
-		err := addFile(files, name, *path)
+		err := AddFile(files, name, *path)
 		if path == &c.RulesFile && errors.Is(err, fs.ErrNotExist) {
 			name, err = "", nil
 		}
@@ -106,7 +106,7 @@ func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) 
 func AddFiles(files map[string][]byte, c *config.Config) error {
 	for name, path := range c.SharedFiles() {
 		if filepath.IsAbs(*path) {
-			if err := addFile(files, name, *path); err != nil {
+			if err := AddFile(files, name, *path); err != nil {
 				return err
 			}
 			*path = name
@@ -115,15 +115,15 @@ func AddFiles(files map[string][]byte, c *config.Config) error {
 	return nil
 }
 
-// addFile also adds the CA that the settings of an S3 store name.
-func addFile(files map[string][]byte, name, path string) error {
+// AddFile adds one file. For the settings of an S3 store, which have a .yaml name, it also adds the CA that they name.
+func AddFile(files map[string][]byte, name, path string) error {
 	var err error
 	if files[name], err = textfile.Read(path, fileMax); err != nil {
 		delete(files, name)
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	var settings map[string]any
-	if name != "s3.yaml" && name != "second-s3.yaml" || yaml.Unmarshal(files[name], &settings) != nil {
+	if filepath.Ext(name) != ".yaml" || yaml.Unmarshal(files[name], &settings) != nil {
 		return nil //nolint:nilerr // the store's client reports invalid settings
 	}
 	ca, _ := settings["ca_file"].(string)
@@ -135,5 +135,5 @@ func addFile(files map[string][]byte, name, path string) error {
 	}
 	settings["ca_file"] = name + ".ca"
 	files[name], err = yaml.Marshal(settings)
-	return cmp.Or(err, addFile(files, name+".ca", ca))
+	return cmp.Or(err, AddFile(files, name+".ca", ca))
 }

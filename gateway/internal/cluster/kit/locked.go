@@ -46,6 +46,17 @@ type Holder struct {
 	Name    string `json:"name"` // empty for the offline key
 	Public  []byte `json:"public"`
 	Wrapped []byte `json:"wrapped"`
+	Digest  []byte `json:"digest"` // of the share
+}
+
+func digestOf(d crypto.Digester, share []byte) []byte {
+	sum := d.Sum([]byte("gongji share v1"), share)
+	return sum[:]
+}
+
+// IsShare reports whether this is the holder's decrypted share.
+func (h Holder) IsShare(d crypto.Digester, share []byte) bool {
+	return bytes.Equal(h.Digest, digestOf(d, share))
 }
 
 func pairKey(d crypto.Digester, first, second []byte) []byte {
@@ -90,7 +101,9 @@ func (l *Locked) addHolder(suite crypto.Suite, holder access.RecoveryKey, shares
 		l.Pairs = append(l.Pairs, sealed)
 	}
 	wrapped, err := w.Wrap(own)
-	l.Holders = append(l.Holders, Holder{Name: holder.Holder, Public: holder.Public, Wrapped: wrapped})
+	l.Holders = append(l.Holders, Holder{
+		Name: holder.Holder, Public: holder.Public, Wrapped: wrapped, Digest: digestOf(suite, own),
+	})
 	return err
 }
 

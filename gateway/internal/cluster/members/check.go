@@ -91,6 +91,20 @@ func (k *Keeper) CheckOrder(ctx context.Context, o *access.OrderMembers) error {
 	return k.checkStart(ctx, o)
 }
 
+// CheckAdmission is CheckOrder for an invited node, which starts only after the approval. For the invitation itself,
+// it checks only the ID and the address.
+func (k *Keeper) CheckAdmission(ctx context.Context, o *access.OrderMembers, inviting bool) error {
+	all := k.Group.Members()
+	if err := checkNames(all, o); err != nil || inviting {
+		return err
+	}
+	r, err := leader.ReadState(ctx, k.Log, k.Ledger, ledger.View.MembersChange)
+	if err == nil && r.IsOpen() && r.Order != *o {
+		return refuseFor(access.MembersBusy, access.MembersBusyZH)
+	}
+	return err
+}
+
 // PlanMove returns the order that gives a member another address, or an *ObstacleError.
 func (k *Keeper) PlanMove(id, peer string) (*access.OrderMembers, error) {
 	m := findMember(k.Group.Members(), id)

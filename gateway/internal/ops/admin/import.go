@@ -41,7 +41,8 @@ func (s *Server) RunImport(ctx context.Context) error {
 	return leader.Run(ctx, s.Log, func(ctx context.Context) error {
 		for ctx.Err() == nil {
 			wait := importEvery
-			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx))
+			err := errors.Join(s.importPlatforms(ctx), s.importRules(ctx), s.importPeopleFile(ctx), s.importOfficers(ctx),
+				s.importSetup(ctx), s.beginApprovedRecovery(ctx))
 			if err != nil && ctx.Err() == nil {
 				level := leader.JudgeError(err)
 				if errors.Is(err, errRulesWait) { // as in every new region, until all its nodes have started
@@ -100,6 +101,9 @@ func (s *Server) MissingImports(ctx context.Context) []string {
 	known := s.Ledger.InForce().Platforms
 	if slices.ContainsFunc(s.Config.Platforms, func(p config.Platform) bool { return known[p.KeyID] == nil }) {
 		missing = append(missing, "cannot confirm that the platform keys have been imported")
+	}
+	if s.awaitsSetup() {
+		missing = append(missing, "cannot confirm that the setup's plan has been imported")
 	}
 	if s.checkImported(ctx) != nil {
 		missing = append(missing, "cannot confirm that the accounts have been imported")

@@ -56,17 +56,22 @@ func (s *Server) importInstitutions(w http.ResponseWriter, q *http.Request) (any
 			return nil, err
 		}
 	}
-	for batch := range slices.Chunk(plan.put, size) {
+	return plan.InstitutionChanges, s.putInstitutions(q.Context(), plan.put, size)
+}
+
+// putInstitutions proposes entries, which are sorted by code, in batches of that size.
+func (s *Server) putInstitutions(ctx context.Context, put []ledger.InstitutionRecord, size int) error {
+	for batch := range slices.Chunk(put, size) {
 		codes := make([]string, len(batch))
 		for i := range batch {
 			codes[i] = batch[i].Code
 		}
-		err = s.proposeInstitutions(q.Context(), "institutions_imported", codes, &ledger.SetInstitutions{Put: batch})
+		err := s.proposeInstitutions(ctx, "institutions_imported", codes, &ledger.SetInstitutions{Put: batch})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return plan.InstitutionChanges, nil
+	return nil
 }
 
 // proposeInstitutions proposes a batch with its line of the audit log. The codes are sorted.

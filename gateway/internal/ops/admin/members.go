@@ -33,6 +33,9 @@ func (s *Server) addMember(w http.ResponseWriter, q *http.Request) (*change, err
 	if err := readBody(w, q, memberBodyMax, &in); err != nil {
 		return nil, err
 	}
+	if in.Fingerprint != "" {
+		return s.admitMember(q, in)
+	}
 	if err := checkPeer(in.ID, in.Peer); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (s *Server) listSections() []section {
 	return []section{
 		{words{EN: "Status and diagnostics", ZH: "状态与诊断"}, s.listStatusRoutes()},
 		{words{EN: "Sessions and the console", ZH: "会话与控制台"}, s.listSessionRoutes()},
-		{words{EN: "Nodes", ZH: "节点"}, s.listNodeRoutes()},
+		{words{EN: "Nodes", ZH: "节点"}, append(s.listNodeRoutes(), s.listInvitationRoutes()...)},
 		{words{EN: "Operators and approval requests", ZH: "操作员与双人操作"}, s.listOperatorRoutes()},
 		{words{EN: "Audit and evidence", ZH: "审计与证据"}, s.listAuditRoutes()},
 		{words{EN: "Platforms and notices", ZH: "平台与通知"}, s.listPlatformRoutes()},

@@ -130,13 +130,16 @@ func (s *Server) listNodeRoutes() []route {
 		},
 		{
 			pattern: "POST /admin/v1/members", needs: dutySecure, change: s.addMember,
-			summary: words{EN: "Adds a node. The body is `{\"id\", \"peer\"}`.", ZH: "添加节点。请求体为 `{\"id\", \"peer\"}`。"},
+			summary: words{
+				EN: "Adds a node. The body is `{\"id\", \"fingerprint\"}` for an invited node, or else `{\"id\", \"peer\"}`.",
+				ZH: "添加节点。受邀节点的请求体为 `{\"id\", \"fingerprint\"}`，其他节点为 `{\"id\", \"peer\"}`。",
+			},
 		},
 		{
 			pattern: "POST /admin/v1/members/{id}/replace", needs: dutySecure, change: s.addMember,
 			summary: words{
-				EN: "Replaces a node. The body is `{\"id\", \"peer\"}` of the new node.",
-				ZH: "替换节点。请求体为新节点的 `{\"id\", \"peer\"}`。",
+				EN: "Replaces a node. The body is the same as for adding the new node.",
+				ZH: "替换节点。请求体与添加该新节点时相同。",
 			},
 		},
 		{

@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
@@ -175,8 +176,8 @@ func (s *Server) requireCert(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if slices.Contains(servicePaths(), q.URL.Path) || q.TLS != nil && len(q.TLS.VerifiedChains) > 0 ||
-			s.isLocalObserver(q) {
+		isOpen := slices.Contains(servicePaths(), q.URL.Path) || q.URL.Path == setup.JoinPath
+		if isOpen || q.TLS != nil && len(q.TLS.VerifiedChains) > 0 || s.isLocalObserver(q) {
 			next.ServeHTTP(w, q)
 			return
 		}

@@ -122,6 +122,13 @@ func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
 		say("密钥用途：%s", "Key purpose: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
 }
 
+func summarizeAdmission(c *access.AdmitNode) *admin.ActSummary {
+	return newSummary(summarizeMembers(&c.Order).Title, say(
+		"该节点将获得本统筹区的全部密钥和数据，无法收回。",
+		"The node receives all of the region's keys and data, which cannot be taken back."),
+		say("请与该节点的工程师核对指纹：%s", "Confirm the fingerprint with the node's engineer: %s", c.Fingerprint))
+}
+
 func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
 	copied := say("该地址的机器将获得本统筹区的全部数据，无法收回。",
 		"The machine at that address receives all of the region's data, which cannot be taken back.")

@@ -135,6 +135,8 @@ func (r Reader) summarizeSecurity(command state.Command) (*admin.ActSummary, err
 		return r.summarizeOperator(c)
 	case *access.SetOperatorState:
 		return r.summarizeUnlocking(c)
+	case *access.AdmitNode:
+		return summarizeAdmission(c), nil
 	case *access.OrderMembers:
 		return summarizeMembers(c), nil
 	}

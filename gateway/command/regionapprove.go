@@ -1,0 +1,193 @@
+package command
+
+// This file has gateway region approve, by which each of two people approves a new or a restored region.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"gongji/crypto"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/formats/papers"
+)
+
+type regionApprove struct {
+	Admin       string   `placeholder:"URL" help:"Admin API of the first node. Default: the one in your profile."`
+	Profile     string   `placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
+	Fingerprint []string `placeholder:"HEX" help:"Fingerprints of the invitation and of each node. Default: prompts."`
+	RecoveryKey string   `placeholder:"FILE" help:"Approve a restore with the offline recovery key."`
+}
+
+// Run shows the plan, and approves it if every typed fingerprint matches. It never prints those fingerprints.
+func (c *regionApprove) Run(ctx context.Context, p *Program) error {
+	who := remote{Profile: cmp.Or(c.Profile, p.getenv(envProfile))}
+	profile, err := p.loadProfileFor(&who, "", "")
+	if err != nil {
+		return err
+	}
+	url := strings.TrimSuffix(cmp.Or(c.Admin, profile.Admin), "/")
+	if !strings.HasPrefix(url, "https://") || c.RecoveryKey == "" && profile.Key == "" {
+		return usageErrorf("enroll with gateway operators enroll --officer --admin https://HOST:18001 first, or use " +
+			"--recovery-key and --admin / 请先用 gateway operators enroll --officer --admin 登记，或使用 --recovery-key 和 --admin")
+	}
+	progress, err := setup.FetchPlan(ctx, url)
+	if err != nil {
+		return err
+	}
+	plan := &progress.Plan
+	if len(plan.Missing()) > 0 {
+		return refusedErrorf("%s", p.err.sayPair(dropControls(progress.Waiting.EN), dropControls(progress.Waiting.ZH)))
+	}
+	a := setup.Approval{Name: profile.Name, Plan: plan.Digest(emm.New())}
+	if err = p.print("%s", formatTable(p.out.describePlan(plan))); err != nil {
+		return err
+	}
+	if a.Typed, err = c.askFingerprints(p, plan); err != nil {
+		return err
+	}
+	if err = plan.Compare(emm.New(), a.Typed); err != nil {
+		_, _ = setup.SendApproval(ctx, url, plan, a) // unsigned, so that the node rejects and audits it
+		return statusError{ErrRefused, err}
+	}
+	if err = c.fillApproval(p, profile, plan, &a); err != nil {
+		return err
+	}
+	if progress, err = setup.SendApproval(ctx, url, plan, a); err != nil {
+		return err
+	}
+	if c.RecoveryKey == "" && (plan.Restore == nil || !plan.Restore.Practice) {
+		err = p.followPlan(who.Profile, profile, url, plan.CA)
+	}
+	return errors.Join(err, p.print("The plan is approved. / 方案已批准。\n"), p.printWaiting(progress.Waiting))
+}
+
+func (c *regionApprove) askFingerprints(p *Program, plan *setup.Plan) ([]string, error) {
+	typed := c.Fingerprint
+	if len(typed) > 0 {
+		return typed, nil
+	}
+	if p.Ask == nil {
+		return nil, usageErrorf("type the fingerprints with --fingerprint / 请用 --fingerprint 输入各指纹")
+	}
+	for _, check := range plan.Checks(emm.New()) {
+		line, err := p.Ask(dropControls(p.err.sayPair(check.Of.EN, check.Of.ZH)) + ", " + p.err.Text("fingerprint / 指纹") +
+			": ")
+		if err != nil {
+			return nil, err
+		}
+		typed = append(typed, line)
+	}
+	return typed, nil
+}
+
+// fillApproval signs the plan of a new region, or decrypts the approver's share for a restore.
+func (c *regionApprove) fillApproval(p *Program, profile connection, plan *setup.Plan, a *setup.Approval) error {
+	if c.RecoveryKey != "" {
+		key, err := openRecoveryKey(c.RecoveryKey, false)
+		if err != nil {
+			return err
+		}
+		return addShare(plan, a, key.Public(), key.Unwrap)
+	}
+	ring, _, err := profile.factors().openKey(p, false)
+	if err != nil {
+		return err
+	}
+	return errors.Join(approveWith(ring, plan, a), ring.Close())
+}
+
+func approveWith(ring *keyfile.Ring, plan *setup.Plan, a *setup.Approval) error {
+	login, _ := ring.Current(crypto.UseSign) // a missing key matches nothing in the plan
+	recovery, _ := ring.Current(crypto.UseDecrypt)
+	loginPublic, _ := ring.Public(login)
+	recoveryPublic, _ := ring.Public(recovery)
+	if plan.Restore != nil {
+		return addShare(plan, a, recoveryPublic, func(wrapped []byte) ([]byte,
+			error) {
+			return ring.Unwrap(recovery, wrapped)
+		})
+	}
+	for _, who := range plan.People {
+		if who.Name == a.Name && who.Role == operator.RoleSecurity && bytes.Equal(who.Public, loginPublic) &&
+			bytes.Equal(who.Recovery, recoveryPublic) {
+			var err error
+			a.Signature, err = ring.Sign(login, plan.Message(emm.New()))
+			return err
+		}
+	}
+	return refuseWith("the plan does not list your keys as those of the officer %s: send your card to the engineer again",
+		"方案中安全管理员 %s 的密钥不是您的密钥：请将登记文件重新交给工程师", a.Name)
+}
+
+func addShare(plan *setup.Plan, a *setup.Approval, public []byte, unwrap papers.Unwrap) error {
+	for _, h := range plan.Holders {
+		if len(public) == 0 || !bytes.Equal(h.Public, public) {
+			continue
+		}
+		share, err := unwrap(h.Wrapped)
+		if err != nil {
+			return err
+		}
+		defer clear(share)
+		a.Name = h.Name
+		a.Share, err = papers.Enclose(emm.New(), plan.Keys[0].Seal, setup.SharePurpose, share)
+		return err
+	}
+	return refuseWith("this recovery key does not open the backup: ask one of the holders that the plan lists",
+		"该恢复密钥无法打开此备份：请由方案中列出的持有人批准")
+}
+
+// describePlan omits the fingerprints that the approver must get from other people.
+func (v voice) describePlan(p *setup.Plan) [][]string {
+	rows := [][]string{{v.Text("region / 统筹区"), p.Region}}
+	for _, n := range p.Nodes {
+		rows = append(rows, []string{v.Text("node / 节点"), n.ID, n.Reach().Admin, n.Site})
+	}
+	for _, name := range p.Names {
+		rows = append(rows, []string{v.Text("host name / 主机名"), name})
+	}
+	if r := p.Restore; r != nil {
+		return append(rows, v.describeRestore(p, r)...)
+	}
+	for _, who := range p.People {
+		rows = append(rows, []string{
+			v.Text("staff / 人员"), who.Name, string(who.Role), papers.Fingerprint(emm.New(), who.Public),
+		})
+	}
+	for _, x := range p.Platforms {
+		rows = append(rows, []string{v.Text("platform / 平台"), x.Name, strings.Join(x.Roles, ","), x.Fingerprint})
+	}
+	return append(rows, []string{v.Text("core / 核心系统"), p.Core}, []string{v.Text("backup / 备份"), p.Backup},
+		[]string{v.Text("request / 申请"), p.Request})
+}
+
+func (v voice) describeRestore(p *setup.Plan, r *setup.Restore) [][]string {
+	flags := r.From
+	for _, f := range [][2]string{
+		{"--name", r.Name}, {"--index", strings.TrimLeft(strconv.FormatUint(r.Index, 10), "0")},
+	} {
+		if f[1] != "" {
+			flags += " " + f[0] + " " + f[1]
+		}
+	}
+	if r.Incomplete {
+		flags += " --incomplete"
+	}
+	rows := [][]string{{v.Text("backup / 备份"), flags}}
+	for _, h := range p.Holders {
+		rows = append(rows, []string{v.Text("holder / 持有人"), cmp.Or(h.Name, recoveryKeyName)})
+	}
+	if r.Practice {
+		return append(rows, []string{"!", v.Text("These nodes get the region's keys for a practice. / 这些节点将取得统筹区密钥，用于演练。")})
+	}
+	return append(rows, []string{"!", v.Text("These nodes replace the old ones permanently. Confirm that those are " +
+		"stopped, and that the core system has no call from them in progress. / " +
+		"这些节点将永久取代旧节点。请确认旧节点已停止，且核心系统中没有它们尚未完成的调用。")})
+}

@@ -1,0 +1,162 @@
+package command
+
+// This file has gateway region install, which gives the first node the federation authority's reply.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"time"
+
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+type regionInstall struct {
+	File string `arg:"" help:"The reply, from gateway office publish."`
+	nodeFolder
+}
+
+// Run checks the reply and the Kafka login in it. If nothing else is missing, it waits until the region is ready.
+func (c *regionInstall) Run(ctx context.Context, p *Program) error {
+	f := c.folder()
+	if f.Has(configName) && f.Has(setupName) {
+		return p.awaitNewNode(ctx, f)
+	}
+	g, err := f.ReadFounding(emm.New())
+	if err != nil || g.Draft == nil || g.Draft.Request == nil {
+		return cmp.Or(err, refuseWith("%s is not the folder of gateway region create: specify that folder with --dir",
+			"%s 不是 gateway region create 使用的目录：请用 --dir 指定该目录", c.Dir))
+	}
+	if !g.IsReleased() {
+		if g.Draft.Reply, err = c.readReply(ctx, p, g.Draft); err != nil {
+			return err
+		}
+		installed := setup.Event{At: p.now(), What: "reply_installed", Object: g.Draft.Plan.Request}
+		if err = errors.Join(f.Audit(installed), f.WriteState(g.State)); err != nil {
+			return err
+		}
+	}
+	if err = p.print("The reply is installed. / 答复已安装。\n"); err != nil || g.Waiting().EN != "" {
+		return errors.Join(err, p.printWaiting(g.Waiting()))
+	}
+	return p.awaitNewNode(ctx, f)
+}
+
+func (p *Program) printWaiting(next bilingual.Text) error {
+	if next.EN == "" {
+		return p.print("The nodes now start automatically. / 各节点现在会自动启动。\n")
+	}
+	return p.print("%s\n", p.out.sayPair(dropControls(next.EN), dropControls(next.ZH)))
+}
+
+// readReply returns the files that the reply adds to the draft.
+func (c *regionInstall) readReply(ctx context.Context, p *Program, d *setup.Draft) (folderContent, error) {
+	reply, err := parseFile(c.File, papers.SizeMax, parseJSON[papers.Reply])
+	if err != nil {
+		return nil, errors.Join(err, refuseWith("specify the file that gateway office publish has written for this region",
+			"请指定 gateway office publish 为本统筹区生成的文件"))
+	}
+	request, _ := papers.Read[papers.JoinRequest](d.Request) // gateway region create has checked both
+	invitation, _ := papers.Read[papers.Invitation](request.Body.Invitation)
+	admission, err := papers.Read[papers.Admission](reply.Admission)
+	var signed bytes.Buffer
+	if err = cmp.Or(err, json.Compact(&signed, reply.Directory)); err == nil {
+		err = cmp.Or(admission.Verify(emm.New(), keyOfAuthority(&invitation.Body)),
+			p.checkListing(invitation.Body.Roots, signed.Bytes(), request.Body.Offer))
+	}
+	if err != nil || admission.Body.Request != d.Plan.Request {
+		e := setup.Event{At: p.now(), What: setup.ForeignInvitation, Object: admission.Fingerprint(emm.New()), Refused: true}
+		return nil, errors.Join(err, c.folder().Audit(e), refuseWith("%s is not the reply to this region's current request "+
+			"from the authority that invited it: send %s.request to the federation authority again",
+			"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复：请将 %s.request 重新交给联盟办公室", c.File, d.Plan.Region))
+	}
+	files := folderContent{directoryName: signed.Bytes()}
+	if admission.Body.User != "" {
+		err = withNodeKeys(p, c.folder(), func(ring *keyfile.Ring) error {
+			unwrap := func(wrapped []byte) ([]byte, error) { return ring.Unwrap(request.Body.Offer.Keys[1].ID, wrapped) }
+			var failed error
+			files[kafkaPasswordName], failed = admission.Body.Password.Open(emm.New(), unwrap, papers.PasswordPurpose)
+			return failed
+		})
+	}
+	return files, cmp.Or(err, c.tryLogin(ctx, p, d, files, &admission.Body))
+}
+
+// checkListing checks that a directory is acceptable, and lists the keys of an offer.
+func (p *Program) checkListing(roots federation.Roots, signed []byte, offer federation.Member) error {
+	d, err := federation.ReadDirectory(checker{emm.New()}, roots, signed, nil)
+	if err != nil {
+		return err
+	}
+	for _, k := range offer.Keys {
+		if listed, _ := d.Key(offer.Code, k.ID); listed.Revoked || !bytes.Equal(listed.Public, k.Public) {
+			return refuseWith("the directory does not list the key %s", "目录未列入密钥 %s", k.ID)
+		}
+	}
+	return p.acceptDirectory(d, nil, true)
+}
+
+// tryLogin adds the configuration with the Kafka login to the files, and checks the region's topics and ACLs with it.
+func (c *regionInstall) tryLogin(
+	ctx context.Context, p *Program, d *setup.Draft, files folderContent, a *papers.Admission,
+) error {
+	f := c.folder()
+	const scratch = "install.yaml"
+	defer func() { _ = removeIfThere(f.Path(scratch)) }() // it has no secret
+	err := errors.Join(f.Write(scratch, d.Files[configName]), f.Write(directoryName, files[directoryName]))
+	conf, unread := config.Read(f.Path(scratch))
+	if a.User != "" {
+		conf.Kafka.SASL = config.KafkaSASL{Mechanism: a.Mechanism, User: a.User, PasswordFile: kafkaPasswordName}
+		err = errors.Join(err, f.Write(kafkaPasswordName, files[kafkaPasswordName]))
+	}
+	for _, name := range []string{kafkaCAName, "kafka.crt", "kafka.key"} {
+		if content, there := d.Files[name]; there {
+			err = errors.Join(err, f.Write(name, content))
+		}
+	}
+	if err = errors.Join(err, unread, conf.Validate()); err != nil {
+		return err
+	}
+	if files[configName], err = conf.EncodeChanges(); err != nil {
+		return err
+	}
+	conf.MakePathsAbsolute(c.Dir)
+	check := nodeChecker{findingPrinter: findingPrinter{p: p}, conf: conf}
+	if check.directory, err = readDirectory(conf.Directory.File); err != nil {
+		return err
+	}
+	check.checkKafka(ctx)
+	return check.outcome()
+}
+
+// awaitNewNode waits until the node in a folder is ready.
+func (p *Program) awaitNewNode(ctx context.Context, f setup.Folder) error {
+	ctx, cancel := context.WithTimeout(ctx, retryFor)
+	defer cancel()
+	for ; ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
+		c, err := config.Load(f.Path(configName))
+		if err != nil {
+			continue
+		}
+		own, _ := c.Peer(c.NodeID)
+		node := remote{Admin: "https://" + setup.NodeAt(own.ID, own.Addr).Reach().Admin, CA: c.TLS.CAFile}
+		a, err := node.exchangeCall(ctx, call{method: http.MethodGet, path: "/readyz"})
+		if err == nil && a.code == http.StatusOK {
+			return p.print("The region is ready. Give each platform ca.crt and its own certificate from %s. / "+
+				"统筹区已就绪。请将 ca.crt 和 %[1]s 中各平台的证书交给相应平台。\n", f.Path(platformsFolder))
+		}
+	}
+	return refuseWith("the region is not ready after %s: check that the gateway runs on every node, and run "+
+		"gateway status",
+		"%s 后统筹区仍未就绪：请确认每个节点都已启动网关，并执行 gateway status", retryFor.Round(time.Second))
+}

@@ -1,0 +1,197 @@
+package command
+
+// This file restores a lost region on new nodes, from its backup target and two recovery keys.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gongji/consensus/raftlog"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/config"
+	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/kit"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/support/textfile"
+)
+
+const (
+	sourceName    = "source.yaml" // the settings of the S3 store that a restore reads
+	restoringName = "restoring"   // names the data_dir that the setup has begun to fill
+)
+
+type regionRestore struct {
+	From string `required:"" placeholder:"DIR" help:"The backup target: a folder, or s3://BUCKET/PREFIX."`
+	backupStore
+	nodeList
+	newNode
+
+	Name       string `help:"Name from gateway backup list. Default: the newest backup."`
+	Index      uint64 `placeholder:"N" help:"Last entry of the backed-up log to use. Default: the newest."`
+	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
+	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
+}
+
+// Run prepares the first node. The restore itself runs in the waiting nodes, after two approvals.
+func (c *regionRestore) Run(ctx context.Context, p *Program) error {
+	before, err := c.folder().ReadFounding(emm.New())
+	if err != nil {
+		return err
+	}
+	if before.Token != "" || before.Draft != nil && before.Draft.Locked == nil ||
+		!c.folder().InSetup() && c.folder().Has(kit.KeysFolder) {
+		return refuseOccupied(c.Dir)
+	}
+	d, err := c.newDraft(ctx, p)
+	if err != nil {
+		return err
+	}
+	if before.IsReleased() && !isSameRegion(before.Draft.Plan, d.Plan) {
+		return refuseWith("another node has already restored this plan: to change it, begin again with empty folders on "+
+			"all nodes", "其他节点已按此方案恢复：如需更改，请在所有节点上用空目录重新开始")
+	}
+	state, err := c.begin(d.Plan.Nodes[0].ID)
+	if err != nil {
+		return err
+	}
+	// The region's own CA is still encrypted, so the tokens pin one that serves only this setup.
+	ca, err := tlsca.NewRoot(d.Plan.Region+" restore", p.now())
+	if err == nil {
+		first := d.Plan.Nodes[0]
+		d.Chain, err = ca.Issue(tlsca.Leaf{Name: first.ID, Hosts: []string{first.Host}, Public: state.Keys.TLS}, p.now())
+	}
+	if state.Draft = d; err != nil {
+		return err
+	}
+	return p.printTokens(c.folder(), state)
+}
+
+func (c *regionRestore) newDraft(ctx context.Context, p *Program) (*setup.Draft, error) {
+	d := &setup.Draft{Files: folderContent{}, Locked: &kit.Locked{}}
+	var err error
+	if !strings.Contains(c.From, "://") {
+		c.From, err = filepath.Abs(c.From)
+	}
+	target, unopened := c.openTarget(p, c.From)
+	if err = cmp.Or(err, unopened); err != nil {
+		return nil, err
+	}
+	names, err := target.ListKits(ctx)
+	if err != nil || len(names) == 0 {
+		return nil, cmp.Or(err, backups.ErrNoKit)
+	}
+	text, err := target.ReadKit(ctx, names[0], kit.SizeMax)
+	if err != nil || json.Unmarshal(text, d.Locked) != nil || len(d.Locked.Holders) > kit.HoldersMax {
+		return nil, cmp.Or(err, refuseWith("%s in the backup target is corrupted: put back an intact copy of that file",
+			"备份位置中的 %s 已损坏：请放回该文件的完好副本", names[0]))
+	}
+	if d.Plan, err = c.newPlan(d.Locked.Region); err != nil {
+		return nil, err
+	}
+	d.Plan.Holders = d.Locked.Holders
+	d.Plan.Restore = &setup.Restore{
+		From: c.From, Name: c.Name, Index: c.Index, Incomplete: c.Incomplete, Practice: c.Practice,
+	}
+	if c.S3File == "" {
+		return d, nil
+	}
+	return d, kit.AddFile(d.Files, sourceName, c.S3File)
+}
+
+// prepareRestore opens the kit and restores the founder. The online CA is part of the restored state.
+func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setup.Prepared, error) {
+	opened, err := g.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	if len(opened.Keys.Copied) == 0 {
+		return nil, errNeedsManualRestore
+	}
+	for name, content := range g.Draft.Files {
+		opened.Files[name] = content
+	}
+	plan := g.Plan()
+	out := &setup.Prepared{Kit: *opened, Restore: new(g.Restore()), Restored: &setup.Restored{}}
+	c, err := s.stage(&setup.Release{Kit: out.Kit, Node: plan.Nodes[0], Peers: plan.Peers()})
+	if err != nil {
+		return nil, err
+	}
+	if !out.Restore.Practice {
+		if err = s.fetchDirectory(ctx, c, out); err != nil {
+			return nil, err
+		}
+	}
+	for _, a := range g.Approvals() {
+		out.Restored.Approvers = append(out.Restored.Approvers, cmp.Or(a.Name, recoveryKeyName))
+	}
+	if out.Restored.Events, err = s.folder.Events(); err != nil {
+		return nil, err
+	}
+	r, err := s.restore(ctx, c, out.Restore, out.Restored)
+	if err != nil {
+		return nil, err
+	}
+	if r.inForce.Upkeep == nil || r.inForce.Upkeep.Issuer.Key == "" {
+		return nil, errNeedsManualRestore
+	}
+	out.Restore.Name, out.Restore.Index = r.restored.Name, r.restored.Index
+	return out, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
+		issuer, failed := tlsca.OpenIssuer(ring, r.inForce.Upkeep.Issuer.Key, r.inForce.Upkeep.Issuer.Sealed)
+		out.CA = issuer.Nodes
+		return failed
+	})
+}
+
+var errNeedsManualRestore = refuseWith("this backup has no keys or no online CA, because the region uses a key module "+
+	"or an outside CA: restore each node with gateway restore (docs/operations/backup.md)",
+	"该统筹区使用密钥模块或外部 CA，备份中没有密钥或在线 CA：请用 gateway restore 逐个恢复节点（docs/operations/backup.md）")
+
+// fetchDirectory replaces the kit's directory with the newest one, which may revoke the key that signed the backup.
+func (s *setupRun) fetchDirectory(ctx context.Context, c config.Config, out *setup.Prepared) error {
+	found := s.p.findDirectory(ctx, c)
+	if found.topicErr != nil {
+		s.p.warn("the directory topic cannot be read, so the restore uses the directory in the backup / "+
+			"无法读取目录主题，恢复将使用备份中的目录: %v\n", found.topicErr)
+	}
+	if found.inForce == nil {
+		return nil
+	}
+	out.Kit.Files[directoryName], out.Restored.Directory = found.inForce.Signed(), found.inForce.Version()
+	return s.folder.Write(directoryName, found.inForce.Signed())
+}
+
+// restore fills data_dir. It removes what an interrupted attempt has left there, but never a node's earlier data.
+func (s *setupRun) restore(
+	ctx context.Context, c config.Config, o *setup.Restore, by *setup.Restored,
+) (*restore, error) {
+	if begun, _ := textfile.Read(s.folder.Path(restoringName), textfile.SmallMax); string(begun) == c.DataDir {
+		if err := os.RemoveAll(c.DataDir); err != nil {
+			return nil, err
+		}
+	}
+	if err := raftlog.CheckRestorable(nil, c.DataDir); err != nil {
+		return nil, explainRestore(err)
+	}
+	r := &restore{Incomplete: o.Incomplete, Practice: o.Practice}
+	r.From, r.Name, r.Index = &o.From, o.Name, o.Index
+	if s.folder.Has(sourceName) {
+		r.S3File = s.folder.Path(sourceName)
+	}
+	approved, err := json.Marshal(by)
+	if err = errors.Join(err, s.folder.Write(restoringName, []byte(c.DataDir))); err == nil {
+		p := *s.p
+		p.Restore = nil // it does not return the restored state
+		_, _, err = r.restoreNode(ctx, &p, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, setup.Folder(c.DataDir).Write(setup.RestoredFile, approved)
+}

@@ -1,0 +1,234 @@
+package command_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"gongji/gateway/command"
+	"gongji/gateway/config"
+	"gongji/internal/freeport"
+)
+
+// founding is a trial with an invited region of two nodes, whose officers are chen and lin.
+type founding struct {
+	*trial
+
+	port       int
+	invitation string // fingerprint
+}
+
+var (
+	printedFingerprint = regexp.MustCompile(`指纹 ([0-9a-f-]{35})`)
+	printedToken       = regexp.MustCompile(`region join (\S+)`)
+)
+
+func lastFingerprint(said string) string {
+	all := printedFingerprint.FindAllStringSubmatch(said, -1)
+	return all[len(all)-1][1]
+}
+
+func newFounding(t *testing.T) *founding {
+	t.Helper()
+	f := &founding{trial: newTrial(t), port: freeport.Base(t)}
+	brokers, err := kfake.NewCluster(kfake.NumBrokers(1))
+	f.check(err)
+	t.Cleanup(brokers.Close)
+	f.brokers = " --brokers " + brokers.ListenAddrs()[0]
+	f.must("office needs --make --replicas 1" + f.brokers)
+	f.invitation = lastFingerprint(f.must("office invite 110000 --name 北京市 --out @invite" + asAuthority + f.brokers))
+	f.write("one", "the first passphrase")
+	f.write("two", "the second passphrase")
+	for _, who := range []string{"chen", "lin"} {
+		f.mustAs(who, fmt.Sprintf("operators enroll --name %s --officer --key @%[1]s --out @%[1]s.card --admin "+
+			"https://127.0.0.1:%d --key-passphrase-file @one --passphrase-file @two", who, f.port+1))
+	}
+	f.must("platforms request hospital --out @hospital")
+	f.check(os.Mkdir(f.path("backup"), 0o700))
+	f.write("region.yaml", fmt.Sprintf("invitation: invite\nnodes: [n1=127.0.0.1, n2=127.0.0.1]\nport: %d\nsafe: safe\n"+
+		"backup: {target: backup}\nofficers: [chen.card, lin.card]\n"+
+		"platforms: [{request: hospital/hospital.request, roles: [payments]}]\n", f.port))
+	return f
+}
+
+// as runs a command with a person's own profiles.
+func (f *founding) as(who, line string) (string, error) {
+	var out strings.Builder
+	p := command.Program{Stdout: &out, Stderr: &out, LookupEnv: func(name string) (string, bool) {
+		if name == "XDG_CONFIG_HOME" {
+			return f.path("home-" + who), true
+		}
+		return "", false
+	}}
+	err := p.Run(f.t.Context(), strings.Fields(strings.ReplaceAll(line, "@", f.dir+"/")))
+	return fmt.Sprint(out.String(), err), err
+}
+
+func (f *founding) mustAs(who, line string) string {
+	f.t.Helper()
+	said, err := f.as(who, line)
+	if err != nil {
+		f.t.Fatalf("%s: %s", line, said)
+	}
+	return said
+}
+
+// waitingNode is a node in its setup. It ends instead of running the region.
+type waitingNode struct {
+	stop  func()
+	ended chan error
+}
+
+func (f *founding) start(folder string, ahead time.Duration) *waitingNode {
+	ctx, cancel := context.WithCancel(f.t.Context())
+	n, over := &waitingNode{ended: make(chan error, 1)}, make(chan struct{})
+	n.stop = func() { cancel(); <-over }
+	f.t.Cleanup(n.stop)
+	p := command.Program{
+		Stdout: f.t.Output(), Stderr: f.t.Output(), Now: func() time.Time { return time.Now().Add(ahead) },
+		Serve: func(_ context.Context, file string) error {
+			_, err := config.Load(file)
+			return err
+		},
+	}
+	go func() {
+		defer close(over)
+		n.ended <- p.Run(ctx, []string{"--await-setup", "--config", f.path(folder + "/gateway.yaml")})
+	}()
+	return n
+}
+
+func (f *founding) awaitFounder() {
+	f.t.Helper()
+	for tick := time.Tick(10 * time.Millisecond); ; <-tick {
+		if conn, err := new(net.Dialer).DialContext(f.t.Context(), "tcp", fmt.Sprint("127.0.0.1:", f.port+1)); err == nil {
+			f.check(conn.Close())
+			return
+		}
+	}
+}
+
+func (f *founding) admit(fingerprint string) {
+	f.t.Helper()
+	f.must("office admit @n1/110000.request --make --replicas 1 --fingerprint " + fingerprint + asAuthority + f.brokers)
+	f.must(signAs("a"))
+	f.must(signAs("b"))
+	f.must(publishLine + f.brokers)
+}
+
+func (f *founding) read(name string) string {
+	f.t.Helper()
+	text, err := os.ReadFile(f.path(name))
+	f.check(err)
+	return string(text)
+}
+
+// TestSetupReleasesKeysOnlyAfterApproval (R-28): each wrong step is rejected and audited, each step survives a restart,
+// and the second node gets no key until both officers have typed its fingerprint.
+func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	const create = "region create @region.yaml --dir @n1"
+	first := f.must(create)
+	late := f.start("n1", 2*time.Hour)
+	f.mustRefuse("region join --dir @n2 "+printedToken.FindStringSubmatch(first)[1], "token has expired")
+	late.stop()
+	second := f.must(create)
+	request, own := printedFingerprint.FindStringSubmatch(second)[1], lastFingerprint(second)
+	if !strings.Contains(first, request) || !strings.Contains(first, own) {
+		t.Fatalf("a second run changes the keys:\n%s\n%s", first, second)
+	}
+	token := printedToken.FindStringSubmatch(second)[1]
+	founder := f.start("n1", 0)
+	f.mustRefuse("region join --dir @n2 "+printedToken.FindStringSubmatch(first)[1], "newer one has replaced it")
+	f.mustRefuse("region join --dir @n2 "+strings.Replace(token, "/n2/", "/n1/", 1), "is unknown")
+	f.mustRefuse("region join --dir @n2 "+regexp.MustCompile(`/[0-9a-f]{32}/`).
+		ReplaceAllString(token, "/"+strings.Repeat("0", 32)+"/"), "not the one that issued")
+	joined := lastFingerprint(f.must("region join --dir @n2 " + token))
+	f.must("region join --dir @n2 "+token, joined)
+	f.mustRefuse("region join --dir @other "+token, "already used")
+	node := f.start("n2", 0)
+
+	f.admit(request)
+	other := newFounding(t)
+	other.admit(printedFingerprint.FindStringSubmatch(other.must(create))[1])
+	f.mustRefuse("region install --dir @n1 "+other.path("office/110000.reply"), "not the reply")
+	f.must("region install --dir @n1 @office/110000.reply", "0 of 2 approvals")
+
+	approve := "region approve --fingerprint " + strings.Join([]string{f.invitation, own, joined}, ",")
+	for _, wrong := range []string{f.invitation, own, joined} {
+		if said, err := f.as("chen", strings.Replace(approve, wrong, request, 1)); err == nil ||
+			strings.Contains(said, wrong) {
+			t.Errorf("a wrong fingerprint is accepted, or the right one is shown: %s", said)
+		}
+	}
+	if said, err := other.as("chen", approve+fmt.Sprint(" --admin https://127.0.0.1:", f.port+1)); err == nil {
+		t.Errorf("a stranger with an officer's name approves: %s", said)
+	}
+	f.mustAs("chen", approve)
+	founder.stop()
+	founder = f.start("n1", 0)
+	f.awaitFounder()
+	if said := f.mustAs("chen", approve); !strings.Contains(said, "1 of 2 approvals") {
+		t.Errorf("one officer counts twice, or not at all: %s", said)
+	}
+	f.mustRefuse("status --config @n2/gateway.yaml", "1 of 2 approvals")
+	if _, err := os.Stat(f.path("n2/keys")); err == nil || strings.Contains(f.read("n1/setup-audit.jsonl"), "released") {
+		t.Fatal("the second node has keys before the second approval")
+	}
+	f.mustAs("lin", approve)
+	f.check(<-founder.ended)
+	f.check(<-node.ended)
+
+	audit := f.read("n1/setup-audit.jsonl")
+	for _, what := range []string{"token_expired", "token_unknown", "token_reused", "foreign_invitation",
+		"wrong_fingerprint"} {
+		if !regexp.MustCompile(what + `.*"refused":true`).MatchString(audit) {
+			t.Errorf("%s is not audited:\n%s", what, audit)
+		}
+	}
+	keysOf := func(n string) string { return f.must("keys list --keys @" + n + "/keys --kek-file @" + n + "/kek") }
+	if keysOf("n1") != keysOf("n2") || f.read("n1/kek") == f.read("n2/kek") {
+		t.Error("the nodes have different keys, or the same key-encryption key")
+	}
+	f.mustRefuse(create, "will not be overwritten")
+}
+
+// TestRegionFileIsChecked (R-37): a mistake in region.yaml is named before any key exists.
+func TestRegionFileIsChecked(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	f.copyChanged("invite", "forged", "110000", "310000")
+	f.copyChanged("lin.card", "plain.card", `"recovery"`, `"other"`)
+	f.write("rules.yaml", "region: nonsense")
+	for _, c := range [][3]string{
+		{"safe: safe", "save: safe", "unknown key"},
+		{"safe: safe", "safe: n1/safe", "outside the node's folder"},
+		{"invitation: invite", "invitation: forged", "not an intact invitation"},
+		{"lin.card", "chen.card", "each person once"},
+		{"lin.card", "plain.card", "--officer"},
+		{", lin.card", "", "list 2 to"},
+		{"n2=", "n1=", "unique IDs"},
+		{"[payments]", "[payment]", "roles"},
+		{"safe: safe", "safe: safe\nrules: rules.yaml", "FAIL +rules"},
+		{"safe: safe", "safe: safe\nbank: {account: 1e10, holder: a, name: b}", "bank account"},
+		{"safe: safe", "safe: safe\nstaff: [{card: plain.card, role: boss}]", "the role must be"},
+	} {
+		f.copyChanged("region.yaml", "wrong.yaml", c[0], c[1])
+		f.mustRefuse("region create @wrong.yaml --dir @n1", c[2])
+	}
+	f.ahead = 31 * 24 * time.Hour
+	f.mustRefuse("region create @region.yaml --dir @n1", "ask the federation authority for a new invitation")
+	for _, name := range []string{"n1", "safe"} {
+		if _, err := os.Stat(f.path(name)); err == nil {
+			t.Errorf("a rejected file has created %s", name)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package setup
+
+// This file has the calls of a node that joins, and of a person who approves.
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"gongji/crypto"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+// call sends one request. No CA is known yet, so verify decides whether the server is the right one. A rejection is a
+// *RefusalError, and any other error is worth a retry.
+func call(ctx context.Context, url string, verify func(tls.ConnectionState) error, body, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	method, text := http.MethodGet, []byte(nil)
+	if body != nil {
+		method = http.MethodPost
+		text, _ = json.Marshal(body) // the types of this package cannot fail
+	}
+	q, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	q.Header.Set("Content-Type", "application/json")
+	web := http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
+		MinVersion: tls.VersionTLS13, VerifyConnection: verify, InsecureSkipVerify: true, //nolint:gosec // see verify
+	}}
+	response, err := web.RoundTrip(q)
+	if err != nil {
+		return fmt.Errorf("cannot reach %[1]s: check that the gateway runs there / 无法访问 %[1]s：请确认网关已在该处启动: %[2]w",
+			q.URL.Host, err)
+	}
+	text, err = io.ReadAll(io.LimitReader(response.Body, FileMax))
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return err
+	}
+	if response.StatusCode == http.StatusOK {
+		return json.Unmarshal(text, result)
+	}
+	p := problem{
+		Detail: "This region is not being set up. See gateway status.", DetailZH: "该统筹区不在设置过程中。请查看 gateway status。",
+	}
+	_ = json.Unmarshal(text, &p) // a running node has no plan, and responds in plain text
+	if response.StatusCode >= http.StatusInternalServerError {
+		return errors.New(tell(p.Detail, p.DetailZH).Join())
+	}
+	return &RefusalError{Text: tell(p.Detail, p.DetailZH)}
+}
+
+// Join claims the node's place or repeats that claim. It returns the release, or else what it waits for. done says that
+// the node has stored its release.
+func (s State) Join(
+	ctx context.Context, suite crypto.Suite, now time.Time, done bool,
+) (*Release, bilingual.Text, error) {
+	t, _ := ParseToken(s.Token)
+	host, _, _ := net.SplitHostPort(t.Addr)
+	var a JoinAnswer
+	err := call(ctx, "https://"+t.Addr+JoinPath, func(c tls.ConnectionState) error { return t.verifyServer(c, host, now) },
+		JoinCall{Secret: t.Secret, Keys: s.Keys, Done: done}, &a)
+	if err != nil || len(a.Release.Sealed) == 0 {
+		return nil, a.Waiting, err
+	}
+	key, err := suite.Private(s.SealKey)
+	if err != nil {
+		return nil, a.Waiting, err
+	}
+	text, err := a.Release.Open(suite, key.Unwrap, releasePurpose)
+	defer clear(text)
+	var r Release
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	return &r, a.Waiting, err
+}
+
+// FetchPlan returns the plan of the server at an https URL, if that server has the key of the plan's first node. The
+// caller must compare that node's fingerprint before it trusts the plan.
+func FetchPlan(ctx context.Context, url string) (Progress, error) {
+	var p Progress
+	var presented []byte
+	err := call(ctx, url+PlanPath, func(c tls.ConnectionState) error {
+		presented = c.PeerCertificates[0].RawSubjectPublicKeyInfo
+		return nil
+	}, nil, &p)
+	if err == nil && (len(p.Plan.Keys) == 0 || len(p.Plan.Keys) != len(p.Plan.Nodes) ||
+		!bytes.Equal(presented, p.Plan.Keys[0].TLS)) {
+		err = errImpostor
+	}
+	return p, err
+}
+
+var errImpostor = refuse(WrongFingerprint, "The server does not have the key of the plan's first node. Connect to "+
+	"that node directly, without a proxy.", "该服务器没有方案中第一个节点的密钥。请直接连接该节点，不要经过代理。")
+
+// SendApproval sends an approval to the plan's first node.
+func SendApproval(ctx context.Context, url string, plan *Plan, a Approval) (Progress, error) {
+	var p Progress
+	err := call(ctx, url+PlanPath, func(c tls.ConnectionState) error {
+		if !bytes.Equal(c.PeerCertificates[0].RawSubjectPublicKeyInfo, plan.Keys[0].TLS) {
+			return errImpostor
+		}
+		return nil
+	}, a, &p)
+	return p, err
+}

@@ -1,0 +1,281 @@
+package setup
+
+// This file serves the setup on the first node.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gongji/crypto"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/kit"
+	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/bilingual"
+	"gongji/gateway/internal/support/textfile"
+)
+
+const (
+	// LookEvery is how often a waiting node checks whether it can continue.
+	LookEvery = 500 * time.Millisecond
+	callTime  = time.Minute
+)
+
+// Prepared is an approved region, ready for its nodes.
+type Prepared struct {
+	Kit      kit.Kit
+	CA       tlsca.CA // of the nodes
+	Restore  *Restore
+	Restored *Restored
+
+	plan []byte // digest
+}
+
+// ReleaseFor returns the release of the node with that index in the plan.
+func (r *Prepared) ReleaseFor(p *Plan, at int, now time.Time) (*Release, error) {
+	n := p.Nodes[at]
+	out := &Release{Kit: r.Kit, Node: n, Peers: p.Peers(), Restore: r.Restore, Restored: r.Restored}
+	var err error
+	out.Certificate, err = r.CA.Issue(tlsca.Leaf{
+		Name: n.ID, Hosts: append([]string{n.Host}, p.Names...), Public: p.Keys[at].TLS,
+	}, now)
+	return out, err
+}
+
+// Peers returns the nodes as a configuration lists them.
+func (p *Plan) Peers() []config.Peer {
+	var peers []config.Peer
+	for _, n := range p.Nodes {
+		peers = append(peers, n.Peer())
+	}
+	return peers
+}
+
+// Founder is the first node while it waits. All exported fields are needed.
+type Founder struct {
+	Folder Folder
+	Suite  crypto.Suite
+	Now    func() time.Time
+	Logger *slog.Logger
+	// Prepare stages the founder's own folder once nothing is missing. It is called again if the plan changes.
+	Prepare func(ctx context.Context, g *Founding) (*Prepared, error)
+
+	mu       sync.Mutex // held while the files are read and changed
+	prepared *Prepared
+}
+
+// Run serves until every other node has stored its release, and then commits the founder's own configuration.
+func (f *Founder) Run(ctx context.Context) error {
+	g, err := f.read()
+	if err != nil {
+		return err
+	}
+	addr := g.Draft.Plan.Nodes[0].Listen().Admin
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	if err != nil {
+		return fmt.Errorf("setup: %w", err)
+	}
+	server := &http.Server{
+		Handler: f.newHandler(), ReadTimeout: callTime, WriteTimeout: callTime, MaxHeaderBytes: CallMax,
+		ErrorLog: slog.NewLogLogger(f.Logger.Handler(), slog.LevelDebug),
+	}
+	secured := &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: f.readCertificate}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(tls.NewListener(l, secured)) }) // it ends with Shutdown
+	err = f.await(ctx, addr)
+	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	if server.Shutdown(ending) != nil {
+		_ = server.Close() // callers retry
+	}
+	serving.Wait()
+	return err
+}
+
+func (f *Founder) read() (*Founding, error) {
+	g, err := f.Folder.ReadFounding(f.Suite)
+	if err == nil && g.Draft == nil {
+		err = errors.New("the setup in this folder has changed: start the node again / 该目录中的设置已变更：请重新启动节点")
+	}
+	return g, err
+}
+
+func (f *Founder) readCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	g, err := f.read()
+	key, unread := textfile.Read(f.Folder.Path(kit.KeyFile), textfile.SmallMax)
+	if err = errors.Join(err, unread); err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(g.Draft.Chain, key)
+	return &pair, err
+}
+
+func (f *Founder) await(ctx context.Context, addr string) error {
+	for told := ""; ctx.Err() == nil; leader.Pause(ctx, LookEvery) {
+		g, err := f.read()
+		if err != nil {
+			return err
+		}
+		plan := g.Plan()
+		if plan.Nodes[0].Listen().Admin != addr {
+			return errors.New("the node's address has changed: start the node again / 节点地址已变更：请重新启动节点")
+		}
+		if waiting := g.Waiting().Join(); waiting != "" {
+			if waiting != told {
+				f.Logger.InfoContext(ctx, "the setup is waiting", slog.String("reason", waiting))
+			}
+			told = waiting
+			continue
+		}
+		if digest := plan.Digest(f.Suite); f.prepared == nil || !bytes.Equal(f.prepared.plan, digest) {
+			if err = f.prepare(ctx, g, digest); err != nil {
+				return err
+			}
+		} else if g.isDone() {
+			return f.Folder.Commit()
+		}
+	}
+	return ctx.Err()
+}
+
+func (f *Founder) prepare(ctx context.Context, g *Founding, digest []byte) error {
+	f.Logger.InfoContext(ctx, "the plan is approved; preparing the nodes")
+	prepared, err := f.Prepare(ctx, g)
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	prepared.plan, f.prepared = digest, prepared
+	return nil
+}
+
+func (f *Founder) newHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("GET "+PlanPath, func(w http.ResponseWriter, q *http.Request) {
+		f.serve(w, q, nil, func(g *Founding) (any, error) { return Progress{g.Plan(), g.Waiting()}, nil })
+	})
+	mux.HandleFunc("POST "+PlanPath, func(w http.ResponseWriter, q *http.Request) {
+		var a Approval
+		f.serve(w, q, &a, func(g *Founding) (any, error) { return f.answerApproval(q.Context(), g, &a) })
+	})
+	mux.HandleFunc("POST "+JoinPath, func(w http.ResponseWriter, q *http.Request) {
+		var c JoinCall
+		f.serve(w, q, &c, func(g *Founding) (any, error) { return f.answerJoin(q.Context(), g, &c) })
+	})
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		writeProblem(w, http.StatusServiceUnavailable, tell(
+			"The region is still being set up. Run gateway status in the folder of its first node.",
+			"统筹区尚在设置中。请在其第一个节点的目录中执行 gateway status。"))
+	})
+	return mux
+}
+
+// problem has the fields of the admin API's problem document that callers read.
+type problem struct {
+	Code     string `json:"code"`
+	Detail   string `json:"detail"`
+	DetailZH string `json:"detail_zh"`
+}
+
+func writeProblem(w http.ResponseWriter, status int, text bilingual.Text) {
+	p := problem{"no_leader", text.EN, text.ZH}
+	if status == http.StatusForbidden {
+		p.Code = "forbidden"
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(p) // the caller retries
+}
+
+func (f *Founder) serve(w http.ResponseWriter, q *http.Request, body any, handle func(*Founding) (any, error)) {
+	if body != nil && json.NewDecoder(http.MaxBytesReader(w, q.Body, CallMax)).Decode(body) != nil {
+		writeProblem(w, http.StatusForbidden, tell("The request is malformed. Use the same release on all machines.",
+			"请求格式有误。请在所有机器上使用同一版本。"))
+		return
+	}
+	var out any
+	f.mu.Lock()
+	g, err := f.read()
+	if err == nil {
+		out, err = handle(g)
+	}
+	f.mu.Unlock()
+	if refusal, ok := errors.AsType[*RefusalError](err); ok {
+		writeProblem(w, http.StatusForbidden, refusal.Text)
+	} else if err != nil {
+		f.Logger.ErrorContext(q.Context(), "a step of the setup failed", slog.String("error", err.Error()))
+		writeProblem(w, http.StatusServiceUnavailable, tell("The first node failed. See its log.", "第一个节点出错。请查看其日志。"))
+	} else {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(out) // the caller retries
+	}
+}
+
+// record audits a step and stores its result. If rejection is not nil, it audits that instead and returns it.
+func (f *Founder) record(ctx context.Context, g *Founding, e Event, rejection error) error {
+	if refusal, ok := errors.AsType[*RefusalError](rejection); ok {
+		e.What, e.Refused = refusal.Reason, true
+	}
+	e.At, e.Object = f.Now(), fmt.Sprintf("%.128s", strings.ToValidUTF8(e.Object, "?"))
+	f.Logger.WarnContext(ctx, "audit", slog.String("step", e.What), slog.String("object", e.Object),
+		slog.Bool("refused", e.Refused))
+	if err := cmp.Or(f.Folder.Audit(e), rejection); err != nil {
+		return err
+	}
+	return f.Folder.writeJSON(progressFile, g.got)
+}
+
+func (f *Founder) answerApproval(ctx context.Context, g *Founding, a *Approval) (Progress, error) {
+	err := f.record(ctx, g, Event{What: "plan_approved", Object: cmp.Or(a.Name, "offline key")}, g.approve(a))
+	return Progress{g.Plan(), g.Waiting()}, err
+}
+
+func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *JoinCall) (JoinAnswer, error) {
+	fingerprint, isNew := c.Keys.Fingerprint(f.Suite), false
+	e := Event{What: "node_joined", Object: c.Keys.ID + " " + fingerprint}
+	err := c.Keys.Check(f.Suite)
+	if err == nil {
+		isNew, err = g.claim(f.Now(), c)
+	}
+	if isNew || err != nil {
+		err = f.record(ctx, g, e, err)
+	}
+	plan := g.Plan()
+	switch waiting := g.Waiting(); {
+	case err != nil:
+		return JoinAnswer{}, err
+	case c.Done && g.got.Released && !slices.Contains(g.got.Done, fingerprint):
+		g.got.Done, e.What = append(g.got.Done, fingerprint), "node_installed"
+		return JoinAnswer{}, f.record(ctx, g, e, nil)
+	case c.Done:
+		return JoinAnswer{}, nil
+	case waiting.EN != "":
+		return JoinAnswer{Waiting: waiting}, nil
+	case f.prepared == nil || !bytes.Equal(f.prepared.plan, plan.Digest(f.Suite)):
+		return JoinAnswer{Waiting: tell("The first node is preparing the region.", "第一个节点正在准备统筹区。")}, nil
+	}
+	at := slices.IndexFunc(plan.Nodes, func(n Node) bool { return n.ID == c.Keys.ID })
+	release, err := f.prepared.ReleaseFor(&plan, at, f.Now())
+	g.got.Released, g.got.Restored, e.What = true, f.prepared.Restore, "keys_released"
+	if err == nil {
+		err = f.record(ctx, g, e, nil)
+	}
+	if err != nil {
+		return JoinAnswer{}, err
+	}
+	return release.Answer(f.Suite, plan.Keys[at])
+}
