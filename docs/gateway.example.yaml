@@ -215,7 +215,7 @@ timing:                     # This node's timeouts. The protocol fixes the timeo
   shutdown: 5s              # Time allowed for requests in progress to finish.
 
 operators:                  # Access to the admin API, and the enrollment of operators
-                            # (docs/operations/operators.md#enroll-the-first-two-security-officers).
+                            # (docs/operations/operators.md#enroll).
   none: false               # If true, authentication is disabled. For testnets only, and only on loopback.
   file: operators.json      # The first security officers (at least two), as created by gateway operators enroll.
 

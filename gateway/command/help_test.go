@@ -54,7 +54,7 @@ func TestMistypedCommandLineGetsASuggestion(t *testing.T) {
 		"keys lsit":              "输入: gateway keys list\n",
 		"backup verfy":           "输入: gateway backup verify\n",
 		"keyrign list":           "输入: gateway keys cluster\n",
-		"approve":                "输入: gateway acts approve\n",
+		"approve":                "输入: gateway region approve, gateway acts approve\n",
 		"platform list":          "输入: gateway platforms list\n",
 		"start":                  "输入: gateway serve\n",
 		"keys rotation status":   "输入: gateway keys rotation show\n",

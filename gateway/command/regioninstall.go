@@ -42,7 +42,7 @@ func (c *regionInstall) Run(ctx context.Context, p *Program) error {
 			return err
 		}
 		installed := setup.Event{At: p.now(), What: "reply_installed", Object: g.Draft.Plan.Request}
-		if err = errors.Join(f.Audit(installed), f.WriteState(g.State)); err != nil {
+		if err = errors.Join(f.Note(installed), f.WriteState(g.State)); err != nil {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (c *regionInstall) readReply(ctx context.Context, p *Program, d *setup.Draf
 	}
 	if err != nil || admission.Body.Request != d.Plan.Request {
 		e := setup.Event{At: p.now(), What: setup.ForeignInvitation, Object: admission.Fingerprint(emm.New()), Refused: true}
-		return nil, errors.Join(err, c.folder().Audit(e), refuseWith("%s is not the reply to this region's current request "+
+		return nil, errors.Join(err, c.folder().Note(e), refuseWith("%s is not the reply to this region's current request "+
 			"from the authority that invited it: send %s.request to the federation authority again",
 			"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复：请将 %s.request 重新交给联盟办公室", c.File, d.Plan.Region))
 	}

@@ -14,7 +14,6 @@ import (
 // coveredElsewhere names the pages and sections whose steps this package does not run, each with its test or reason.
 var coveredElsewhere = map[string]string{
 	"rounds.md":   "TestClearingRunbook",
-	"bring-up.md": "TestTrialOnOneMachine, and TestRunbooks with the Kafka settings for production",
 	"console.md":  "the browser tests of package testnet",
 	"install.md":  ".ci/packages, and Kubernetes without a cluster",
 	"alarms.md":   ".ci/monitoring, which sets up Prometheus and Grafana",

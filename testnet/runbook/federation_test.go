@@ -27,12 +27,13 @@ import (
 	"gongji/testnet/topology"
 )
 
-const bringUp = "operations/bring-up.md"
+// bringUp has the commands of release 0.3.0, which set up most federations of this package. Its path is relative to docs.
+const bringUp = "../testnet/runbook/testdata/released-setup.md"
 
-// node is a node as docs/operations/bring-up.md creates it.
+// node is a node as bringUp creates it.
 type node struct{ id, folder, api, admin string }
 
-// region is a region as docs/operations/bring-up.md creates it, with two of its insured persons.
+// region is a region as bringUp creates it, with two of its insured persons.
 type region struct {
 	code         string
 	nodes        []node
@@ -206,7 +207,7 @@ func (f *federation) withApproval(r *region, first, second, command, approve str
 	f.run("", f.as(second, r.nodes[0], fill(f.t, approve, "ACT", act[1], "DIGEST", act[2])))
 }
 
-// The staff of every region, in addition to the security officers chen and lin of docs/operations/bring-up.md.
+// The staff of every region, in addition to the security officers chen and lin of bringUp.
 const operator, secondOperator, auditor = "gao", "he", "shen"
 
 // enrolling happens once for all federations, because deriving keys from passphrases takes seconds.
@@ -215,8 +216,8 @@ var enrolling sync.Once
 // enrollStaff gives each person a folder with the files that docs/operations/operators.md names.
 func (f *federation) enrollStaff() {
 	f.t.Helper()
-	enroll := readSection(f.t, "operations/operators.md", "Enroll the first two security officers").
-		command("gateway operators enroll")
+	const enroll = "gateway operators enroll --name chen.jing --key key --key-passphrase-file wrap.txt " +
+		"--passphrase-file word.txt --out card.json"
 	enrolling.Do(func() {
 		shared := shell{t: f.t, dir: filepath.Join(scratch, "staff")}
 		for _, who := range []string{operator, secondOperator, auditor} {

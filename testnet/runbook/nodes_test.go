@@ -95,7 +95,7 @@ func (f *federation) setMembers(nodes ...node) {
 // prepareNode gives a new node the region's keys, a certificate and a copy of a member's configuration.
 func (f *federation) prepareNode(id string, offset int) node {
 	n := f.nodeAt(id, offset)
-	f.run("", fill(f.t, f.page("bring-up.md", "The region's folder").command("region cert 110000 bj4"),
+	f.run("", fill(f.t, readSection(f.t, bringUp, "The region's folder").command("region cert 110000 bj4"),
 		"bj4,10.0.0.4", "127.0.0.1", "bj4", id)+fmt.Sprintf(`
 		mkdir %[1]s; tar -C 110000/bj1 -c --exclude=./data --exclude='*.log' --exclude='*.pid' . | tar -C %[1]s -x
 		cp %[2]s-tls/node.* %[1]s`, n.folder, id))
@@ -139,7 +139,7 @@ func (f *federation) growAndLoseSite() {
 		r.nodes = append(r.nodes, n)
 		f.setMembers(r.nodes...)
 		f.startNodes(n)
-		f.changeMembers(fill(f.t, f.page("nodes.md", "Add a node").command("members add"), "bj4", id), n)
+		f.changeMembers(fill(f.t, f.page("nodes.md", "With an outside CA").command("members add"), "bj4", id), n)
 	}
 	for _, n := range r.nodes[:4] {
 		f.whileStopped(n, "")
@@ -155,7 +155,8 @@ func (f *federation) growAndLoseSite() {
 	n, remote := f.prepareNode("bj6", 150), r.nodes[2]
 	f.setMembers(append(slices.Clone(r.nodes), n)...)
 	f.startNodes(n)
-	f.changeMembers(fill(f.t, f.page("nodes.md", "Replace a node").command("members replace"), "bj4", n.id), n)
+	f.changeMembers(fill(f.t, f.page("nodes.md", "Replace a node").command("members replace"), "bj4", n.id,
+		"--fingerprint FINGERPRINT", "--peer "+n.peer()), n)
 	for _, id := range []string{"bj4", remote.id} {
 		f.changeMembers(fill(f.t, f.page("nodes.md", "Remove a node").command("members remove"), "bj4", id), n)
 	}
@@ -170,7 +171,7 @@ func (f *federation) practiceRestore() {
 		fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0], "/backup/110000", f.path("manual")))
 	n := f.prepareNode("practice", 160)
 	f.setMembers(n)
-	f.run(n.folder, f.page("backup.md", "Practice a restore").command("--practice")+" --from "+f.path("manual"))
+	f.run(n.folder, f.page("backup.md", "Restore each node").command("gateway restore")+" --practice --from "+f.path("manual"))
 	f.startNodes(n)
 	f.retry("", "gateway platforms call --key hospital.pem --url "+n.api+" GET /v1/payments/"+paid.PaymentID+
 		` | grep '"status":"captured"'`)

@@ -103,14 +103,14 @@ func (f *federation) startBeijing() {
 func (f *federation) restoreBeijing() {
 	f.t.Helper()
 	f.run("110000", "cp -a bj1/phrase bj1/keys.backup bj3")
-	f.run("110000/bj3", readSection(f.t, backupPage, "Restore the keys").blocks(1)[0])
+	f.run("110000/bj3", readSection(f.t, backupPage, "Restore each node").command("keys restore"))
 	f.startBeijing()
 	for _, n := range f.beijing.nodes {
 		f.retry("", "curl -s "+n.admin+"/readyz | grep 'gateway restore'")
 	}
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
-		f.run(n.folder, readSection(f.t, backupPage, "Restore each node").blocks(1)[0])
+		f.run(n.folder, readSection(f.t, backupPage, "Restore each node").command("gateway restore"))
 	}
 	f.startBeijing()
 	f.logIn(f.beijing, operator, secondOperator, auditor)

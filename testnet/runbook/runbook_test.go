@@ -68,14 +68,6 @@ func TestRunbooks(t *testing.T) {
 	f.verify("closing the day and repairing an archive")
 }
 
-// TestTrialOnOneMachine runs docs/operations/bring-up.md as written, with the testnet's broker and no login.
-func TestTrialOnOneMachine(t *testing.T) {
-	f := newFederation(t)
-	f.startTrialBroker()
-	f.stopAtEnd()
-	f.setUp(func() {})
-}
-
 // checkKafka repeats the creation of topics and ACLs, which must change nothing, and checks the result.
 func (f *federation) checkKafka() {
 	f.t.Helper()
@@ -101,7 +93,7 @@ func (f *federation) runTrialBroker() {
 	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
 }
 
-// setUp runs the 15 steps of docs/operations/bring-up.md. configure runs before the nodes are checked and started.
+// setUp runs the 15 steps of bringUp. configure runs before the nodes are checked and started.
 func (f *federation) setUp(configure func()) {
 	f.t.Helper()
 	start := f.createRegions()

@@ -159,8 +159,8 @@ func (f Folder) Begin(suite crypto.Suite, id string) (State, error) {
 	return s, f.Write(kit.KeyFile, key)
 }
 
-// Audit appends an event to the folder's audit file. Strangers can cause rejections, so those stop at the size limit.
-func (f Folder) Audit(e Event) error {
+// Note appends an event to the folder's audit file. Strangers can cause rejections, so those stop at the size limit.
+func (f Folder) Note(e Event) error {
 	if info, err := os.Stat(f.Path(AuditFile)); err == nil && e.Refused && info.Size() > auditFileMax/2 {
 		return nil
 	}

@@ -233,7 +233,7 @@ func (f *Founder) record(ctx context.Context, g *Founding, e Event, rejection er
 	e.At, e.Object = f.Now(), fmt.Sprintf("%.128s", strings.ToValidUTF8(e.Object, "?"))
 	f.Logger.WarnContext(ctx, "audit", slog.String("step", e.What), slog.String("object", e.Object),
 		slog.Bool("refused", e.Refused))
-	if err := cmp.Or(f.Folder.Audit(e), rejection); err != nil {
+	if err := cmp.Or(f.Folder.Note(e), rejection); err != nil {
 		return err
 	}
 	return f.Folder.writeJSON(progressFile, g.got)

@@ -23,7 +23,7 @@ const tokenBytes = 16 // of the pin, and of the secret
 type Token struct {
 	Addr   string // the admin address of a node of the region
 	Node   string // the ID of the new node
-	Pin    string // identifies the key of the last certificate that Addr presents, which is normally the online CA's
+	Anchor string // pins the key of the last certificate that Addr presents, which is normally the online CA's
 	Secret string
 }
 
@@ -31,7 +31,7 @@ var tokenForm = regexp.MustCompile(`^([^/\s]+:\d+)/([\w.-]+)/([0-9a-f]{32})/([0-
 
 // NewToken creates a token for a server with this chain of certificates.
 func NewToken(addr, node string, chain []*x509.Certificate) Token {
-	return Token{addr, node, pinOf(chain[len(chain)-1]), hex.EncodeToString(papers.NewSecret(tokenBytes))}
+	return Token{addr, node, anchorOf(chain[len(chain)-1]), hex.EncodeToString(papers.NewSecret(tokenBytes))}
 }
 
 // ParseToken reports whether a text is a token.
@@ -43,14 +43,14 @@ func ParseToken(text string) (Token, bool) {
 	return Token{m[1], m[2], m[3], m[4]}, true
 }
 
-func (t Token) String() string { return fmt.Sprintf("%s/%s/%s/%s", t.Addr, t.Node, t.Pin, t.Secret) }
+func (t Token) String() string { return fmt.Sprintf("%s/%s/%s/%s", t.Addr, t.Node, t.Anchor, t.Secret) }
 
 // DigestOf returns what the region stores of a token. The token works only for the node that it names.
 func DigestOf(d crypto.Digester, node, secret string) [crypto.HashSize]byte {
 	return d.Sum([]byte("gongji node token v1\x00" + node + "\x00" + secret))
 }
 
-func pinOf(c *x509.Certificate) string {
+func anchorOf(c *x509.Certificate) string {
 	sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
 	return hex.EncodeToString(sum[:tokenBytes])
 }
@@ -65,7 +65,7 @@ func (t Token) verifyServer(state tls.ConnectionState, host string, now time.Tim
 		Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), DNSName: host, CurrentTime: now,
 	}
 	for _, c := range state.PeerCertificates {
-		if options.Intermediates.AddCert(c); pinOf(c) == t.Pin {
+		if options.Intermediates.AddCert(c); anchorOf(c) == t.Anchor {
 			options.Roots.AddCert(c)
 		}
 	}

@@ -37,7 +37,7 @@ func (s *Server) listInvitationRoutes() []route {
 			pattern: "POST /admin/v1/members/invite", needs: dutySecure, handler: s.inviteMember,
 			summary: words{
 				EN: "[Invites a node](nodes.md#add-a-node), and returns its `token`. The body is `{\"id\", \"peer\"}`.",
-				ZH: "[邀请节点](nodes.zh-CN.md#添加节点)，并返回其 `token`。请求体为 `{\"id\", \"peer\"}`。",
+				ZH: "[邀请节点](nodes.zh-CN.md#增加节点)，并返回其 `token`。请求体为 `{\"id\", \"peer\"}`。",
 			},
 		},
 		{
