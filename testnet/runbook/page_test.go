@@ -35,6 +35,9 @@ var programs programtest.Folder
 var scratch string
 
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "gateway" {
+		runAsGateway()
+	}
 	var err error
 	if scratch, err = os.MkdirTemp("", "gongji-runbook-"); err != nil {
 		panic(err)

@@ -20,6 +20,9 @@ type Guard struct {
 	Users    map[string]string // names and passwords; Admin must be one
 
 	NoClientCertificate bool // clients identify themselves by their login alone
+
+	// Host is for a test with its own network. The broker then listens on all addresses, and advertises this name.
+	Host string
 }
 
 // StartGuarded is Start of a broker that asks every client for what Guard says.
@@ -39,9 +42,13 @@ func (g *Guard) properties(port, controller int) []string {
 	if g.NoClientCertificate {
 		clientAuth = "none"
 	}
+	listen, advertise := "127.0.0.1", "127.0.0.1"
+	if g.Host != "" {
+		listen, advertise = "0.0.0.0", g.Host
+	}
 	return []string{
-		fmt.Sprintf("listeners=GUARDED://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", port, controller),
-		fmt.Sprintf("advertised.listeners=GUARDED://127.0.0.1:%d", port),
+		fmt.Sprintf("listeners=GUARDED://%s:%d,CONTROLLER://127.0.0.1:%d", listen, port, controller),
+		fmt.Sprintf("advertised.listeners=GUARDED://%s:%d", advertise, port),
 		"listener.security.protocol.map=GUARDED:SASL_SSL,CONTROLLER:PLAINTEXT",
 		"inter.broker.listener.name=GUARDED",
 		"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",

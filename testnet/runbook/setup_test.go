@@ -1,0 +1,263 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file follows docs/operations/bring-up.md, with each person and each node on a machine of its own.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gongji/adapters/mysql/mysqltest"
+	"gongji/adapters/postgres/pgtest"
+	"gongji/federation/federationtest/realkafka"
+	"gongji/gateway/client"
+	"gongji/testnet/topology"
+)
+
+const (
+	setupPage       = "operations/bring-up.md"
+	keyPassphrase   = "the passphrase of the key"
+	loginPassphrase = "the passphrase of the login"
+	fingerprintOf   = `: fingerprint\D* ([0-9a-f-]{35})`
+)
+
+// country is the federation that the setup page creates.
+type country struct {
+	*network
+
+	office  *machine
+	signers []string // two current holders of root keys
+	bj, sh  *province
+	visits  int
+}
+
+// province is a region of that federation.
+type province struct {
+	code, name, prefix string
+	payer, child       person
+	core               topology.SessionCore
+	nodes              []*machine
+	staff              map[string]*machine
+	hospital           *machine
+	platform           *client.Client
+	commands           int // that the region has typed until its first payment
+	paid               int // from the payer's account, in fen
+}
+
+func (c *country) page(heading string) section { return readSection(c.t, setupPage, heading) }
+
+func newCountry(t *testing.T) *country {
+	t.Helper()
+	c := &country{network: newNetwork(t), signers: []string{"wang", "li"}}
+	c.office = c.newComputer("office")
+	c.bj = &province{
+		code: "110000", name: "北京市", prefix: "bj",
+		payer: person{"350102198506140014", "林晓峰", "110000"}, child: person{"350102201509010025", "林小雨", "110000"},
+	}
+	c.sh = &province{
+		code: "310000", name: "上海市", prefix: "sh",
+		payer: person{"310101198001010018", "沈一", "310000"}, child: person{"310101201501010027", "沈小一", "310000"},
+	}
+	c.startKafka()
+	for line := range strings.Lines(c.page("Create the federation").blocks(1)[0]) {
+		c.office.run(line, keyPassphrase, keyPassphrase)
+	}
+	return c
+}
+
+// startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has no user of a region.
+func (c *country) startKafka() {
+	c.office.run(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 7300 -subj /CN=kafka \
+		-addext subjectAltName=DNS:kafka-1.example -keyout kafka.key -out kafka-ca.pem; cat kafka.key kafka-ca.pem >kafka.pem`)
+	users := map[string]string{realkafka.Admin: "secret-of-admin", "gongji-office": "secret-of-office"}
+	c.office.write("admin.password", users[realkafka.Admin])
+	c.office.write("office.password", users["gongji-office"])
+	broker, err := realkafka.StartGuarded(c.t.Context(), c.t.TempDir(), realkafka.Guard{
+		KeyStore: c.office.path("kafka.pem"), Trusted: c.office.path("kafka-ca.pem"), Users: users,
+		NoClientCertificate: true, Host: "kafka-1.example",
+	})
+	must(c.t, err)
+	c.t.Cleanup(func() { must(c.t, broker.Kill()) })
+	c.definitions = fill(c.t, c.page("Kafka with ACLs").blocks(1)[0],
+		":9093", strings.TrimPrefix(broker.Addr(), "127.0.0.1"), "--replicas 3", "--replicas 1")
+}
+
+// localize makes an example for Beijing one for the region.
+func (r *province) localize(text string) string {
+	return strings.NewReplacer("110000", r.code, "北京市", r.name, "bj", r.prefix).Replace(text)
+}
+
+func (r *province) insertFamily() string {
+	return fmt.Sprintf("INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000), (2, '%s', '%s', '390', '1', 0)",
+		r.payer.number, r.payer.name, r.child.number, r.child.name)
+}
+
+func (c *country) newSocketFolder() string {
+	home, err := os.MkdirTemp("", "db") // a socket needs a short name
+	must(c.t, err)
+	c.t.Cleanup(func() { _ = os.RemoveAll(home) })
+	return home
+}
+
+// connectPostgres starts the region's core system, and writes the files for it on the first node.
+func (c *country) connectPostgres(r *province) {
+	server, err := pgtest.Start(c.t.Context(), c.newSocketFolder())
+	must(c.t, err)
+	c.t.Cleanup(func() { must(c.t, server.Stop()) })
+	r.core.Postgres = server.Connection(pgtest.User, "postgres")
+	blocks := readSection(c.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)
+	must(c.t, pgtest.Exec(c.t.Context(), r.core.Postgres, blocks[0]+blocks[1]+r.insertFamily()))
+	r.nodes[0].write("core.yaml", blocks[2])
+	r.nodes[0].write("core.connection", server.Connection("gateway", "postgres"))
+	r.nodes[0].write("owner.connection", r.core.Postgres)
+}
+
+func (c *country) connectMariaDB(r *province) {
+	server, err := mysqltest.Start(c.t.Context(), mysqltest.MariaDB, c.newSocketFolder())
+	must(c.t, err)
+	c.t.Cleanup(func() { must(c.t, server.Stop()) })
+	blocks := readSection(c.t, "core-postgres.md", "Try MariaDB").blocks(4)
+	const document = `(?s)<<'END'\n(.*)\nEND`
+	owner := "root@unix(" + server.Socket() + ")/"
+	r.core.MySQL = owner + "region"
+	must(c.t, mysqltest.Exec(c.t.Context(), owner, find(c.t, document, blocks[1])+"DELETE FROM insured;"+r.insertFamily()))
+	r.nodes[0].write("core.yaml", find(c.t, document, blocks[2]))
+	r.nodes[0].write("core.connection", "gateway:trial@unix("+server.Socket()+")/region")
+	r.nodes[0].write("owner.connection", owner)
+}
+
+// step runs the one command of a section of the page, and counts it.
+func (c *country) step(r *province, m *machine, line string, answers ...string) string {
+	c.t.Helper()
+	r.commands += strings.Count(line, "gateway ")
+	return m.run(r.localize(line), answers...)
+}
+
+// enroll gives each person a machine, and the first node their cards and the platform's request.
+func (c *country) enroll(r *province) {
+	r.staff = map[string]*machine{}
+	answers := []string{keyPassphrase, keyPassphrase, loginPassphrase, loginPassphrase}
+	for _, who := range []string{"chen", "lin", operator, secondOperator, auditor} {
+		m := c.newComputer(r.prefix + "-" + who)
+		if r.staff[who] = m; who == "chen" || who == "lin" {
+			c.step(r, m, fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who), answers...)
+		} else {
+			line := readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll")
+			m.run(r.localize(fill(c.t, line, operator, who)), answers...)
+		}
+		r.nodes[0].receive(m, who+".card")
+	}
+	r.hospital = c.newComputer(r.prefix + "-hospital")
+	r.hospital.run("gateway platforms request hospital")
+	r.nodes[0].receive(r.hospital, "hospital/hospital.request")
+}
+
+// joinNodes runs the printed lines on all nodes but the first, starts all, and returns their fingerprints.
+func (c *country) joinNodes(r *province, printed, line string) []string {
+	r.nodes[0].start()
+	fingerprints := []string{find(c.t, r.nodes[0].name+".example"+fingerprintOf, printed)}
+	for _, n := range r.nodes[1:] {
+		token := find(c.t, `region join (\S+/`+n.name+`\.example/\S+)`, printed)
+		r.commands++
+		fingerprints = append(fingerprints, find(c.t, fingerprintOf, n.run(fill(c.t, line, "TOKEN", token))))
+		n.start()
+	}
+	return fingerprints
+}
+
+// setUp runs the first nine commands.
+func (c *country) setUp(r *province, connect func(*province)) {
+	for i := range 3 {
+		r.nodes = append(r.nodes, c.newServer(fmt.Sprint(r.prefix, i+1)))
+	}
+	first, authority := r.nodes[0], c.page("Add a region").blocks(2)
+	invitation := find(c.t, fingerprintOf, c.office.run(r.localize(authority[0]), keyPassphrase))
+	first.receive(c.office, r.code+".invite")
+	connect(r)
+	c.enroll(r)
+	first.write("rules.yaml", readFile(c.t, "../../gateway/internal/formats/rulebook/builtin/"+r.code+".yaml"))
+	first.write("institutions.csv", readSection(c.t, "rules.md", "The file of institutions").blocks(1)[0])
+	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
+	create := c.page("3: The engineer creates the region").blocks(2)
+	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
+	printed := c.step(r, first, create[1])
+	fingerprints := c.joinNodes(r, printed, c.page("4 and 5: The other nodes join").blocks(1)[0])
+	for _, who := range []string{"chen", "lin"} {
+		c.step(r, r.staff[who], c.page("6 and 7: The officers approve").blocks(1)[0],
+			append(append([]string{invitation}, fingerprints...), keyPassphrase)...)
+	}
+	c.office.receive(first, r.code+".request")
+	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
+	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), keyPassphrase)
+	for line := range strings.Lines(rest) {
+		c.office.run(line, keyPassphrase)
+	}
+	first.receive(c.office, "office/"+r.code+".reply")
+	find(c.t, "The region is ready", c.step(r, first, c.page("8: The engineer installs the reply").blocks(1)[0]))
+	for _, who := range []string{operator, secondOperator, auditor} {
+		r.staff[who].receive(first, "ca.crt")
+	}
+	for _, name := range []string{"ca.crt", "platforms/hospital.crt"} {
+		r.hospital.write("hospital/"+filepath.Base(name), readFile(c.t, first.path(name)))
+	}
+	status := c.step(r, first, c.page("9: The engineer checks the region").blocks(1)[0])
+	find(c.t, `(?s)(ok +node.*){3}ok +core`, status)
+}
+
+// payFirst runs the tenth command, and refunds the payment. It returns the payment's ID.
+func (c *country) payFirst(at, home *province) string {
+	at.hospital.write("payment.json", c.newBill(at, home, "0.01"))
+	out := c.step(at, at.hospital, c.page("10: A platform pays").blocks(1)[0])
+	id := find(c.t, `"payment_id":"([^"]+)".*"status":"captur`, out)
+	if at.commands > 10 {
+		c.t.Errorf("%s has needed %d commands", at.code, at.commands)
+	}
+	await(c.t, "the refund", func() error {
+		refund, err := at.platform.CreateRefund(c.t.Context(), id,
+			client.RefundRequest{RequestID: "refund", Amount: "0.01", Reason: "billing_error"})
+		if err == nil && refund.Status != "refunded" {
+			err = fmt.Errorf("%+v", refund)
+		}
+		return err
+	})
+	return id
+}
+
+// checkOwnKeys fails if two machines have the same private key or key-encryption key.
+func (c *country) checkOwnKeys() {
+	seen := map[string]string{}
+	for _, m := range c.machines {
+		for _, name := range []string{"kek", "node.key"} {
+			text, err := os.ReadFile(m.path(name))
+			if other := seen[string(text)]; err == nil && other != "" {
+				c.t.Errorf("%s has the %s of %s", m.name, name, other)
+			}
+			seen[string(text)] = m.name
+		}
+	}
+}
+
+// as runs a command of the manual on a person's machine, whose profile names the node and logs in.
+func (c *country) as(r *province, who, line string) (string, error) {
+	return r.staff[who].try(regexp.MustCompile(` --admin (URL|http://\S+)`).ReplaceAllString(line, ""),
+		keyPassphrase, loginPassphrase)
+}
+
+func (c *country) mustAs(r *province, who, line string) string {
+	c.t.Helper()
+	out, err := c.as(r, who, line)
+	must(c.t, err)
+	return out
+}
+
+// byTwo runs a command that a second person must approve.
+func (c *country) byTwo(r *province, first, second, line string) {
+	c.t.Helper()
+	out, _ := c.as(r, first, line)
+	c.mustAs(r, second, find(c.t, `gateway acts approve \S+ --digest [0-9a-f]+`, out))
+}

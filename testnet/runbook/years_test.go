@@ -1,0 +1,404 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"encoding/asn1"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"gongji/adapters/mysql/mysqltest"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/client"
+)
+
+const day = 24 * time.Hour
+
+// TestThreeYears (R-25, R-27, R-33, R-37) sets two regions up as the manual says, on Apache Kafka with ACLs, PostgreSQL
+// and MariaDB, with each node in its own network namespace. They then run for three years with the default settings. The
+// only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is lost
+// and restored. Finally the authority stops, and the regions must warn in time.
+func TestThreeYears(t *testing.T) {
+	if !isolate(t) {
+		return
+	}
+	c := newCountry(t)
+	c.setUp(c.bj, c.connectPostgres)
+	c.setUp(c.sh, c.connectMariaDB)
+	for _, r := range c.regions() {
+		c.connectPlatform(r)
+		c.grant(r)
+	}
+	c.awaitLinks()
+	first := c.payFirst(c.bj, c.sh)
+	c.payFirst(c.sh, c.bj)
+	verifyOld := c.keepFirstRecords(first)
+	before := c.readCredentials()
+
+	c.useTestClock()
+	for _, n := range slices.Concat(c.bj.nodes, c.sh.nodes) {
+		n.stop()
+		n.start()
+	}
+	c.advance(0, 2)
+	for month := 1; month <= 37; month++ {
+		c.passMonth()
+		switch month {
+		case 8:
+			c.replaceRootHolder()
+		case 20:
+			c.replaceNode(c.sh)
+		}
+		c.renew()
+	}
+	c.checkNoWarnings()
+	for name, now := range c.readCredentials() {
+		if now == before[name] {
+			t.Errorf("%s was never renewed", name)
+		}
+	}
+	verifyOld()
+
+	c.restoreRegion(c.bj)
+	c.checkOwnKeys()
+	c.stopRenewing()
+	for _, r := range c.regions() {
+		c.checkBalance(r)
+	}
+}
+
+func (c *country) regions() []*province { return []*province{c.bj, c.sh} }
+
+// connectPlatform creates the platform's client, which renews its certificate automatically.
+func (c *country) connectPlatform(r *province) {
+	var outer struct {
+		Version   int
+		Algorithm asn1.RawValue
+		Key       []byte
+	}
+	var inner struct {
+		Version int
+		D       []byte
+	}
+	block, _ := pem.Decode([]byte(readFile(c.t, r.hospital.path("hospital/hospital.pem"))))
+	_, err := asn1.Unmarshal(block.Bytes, &outer)
+	must(c.t, err)
+	_, err = asn1.Unmarshal(outer.Key, &inner)
+	must(c.t, err)
+	key, err := emm.New().Private(inner.D)
+	must(c.t, err)
+	o := client.Options{
+		Clock: c.now, Hash: func(data []byte) [32]byte { return emm.New().Sum(data) },
+		Sign: func(message []byte) (string, []byte, error) {
+			signature, failed := key.Sign(message)
+			return "hospital", signature, failed
+		},
+		HTTP: &http.Client{Transport: &http.Transport{ // Each call needs certificates that are valid now.
+			DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS13, Time: c.now},
+		}},
+		Certificate: &client.CertificateFiles{
+			Cert: r.hospital.path("hospital/hospital.crt"), Key: r.hospital.path("hospital/hospital.key"),
+			CA: r.hospital.path("hospital/ca.crt"),
+		},
+	}
+	for _, n := range r.nodes {
+		o.Nodes = append(o.Nodes, "https://"+n.name+".example:18000")
+	}
+	r.platform, err = client.New(o)
+	must(c.t, err)
+}
+
+func (c *country) post(r *province, path, body string, response any) {
+	c.t.Helper()
+	a, err := r.platform.Do(c.t.Context(), client.Request{Method: http.MethodPost, Path: path, Body: json.RawMessage(body)})
+	if err != nil {
+		c.t.Fatalf("%s in %s on %s: %v", path, r.code, c.today(), err)
+	}
+	must(c.t, json.Unmarshal(a.Body, response))
+}
+
+func (c *country) grant(r *province) {
+	commitment, err := r.platform.Commitment(c.t.Context())
+	must(c.t, err)
+	c.post(r, "/v1/grants", fmt.Sprintf(`{"request_id":"grant","relation":"child","channel":"portal","proofs":[],
+		"valid_from":%q,"payer":%s,"beneficiary":%s,"consent":{"version":"2026-01","signature":"c2lnbmVk","digest":%q}}`,
+		c.today(), r.payer.json(), r.child.json(), commitment.Digest), new(client.Grant))
+}
+
+func (c *country) newBill(at, home *province, amount string) string {
+	c.visits++
+	return fmt.Sprintf(`{"request_id":%q,"visit_id":%[1]q,"amount":%q,"confirm":"auto","purpose":"outpatient",
+		"beneficiary":%s,"credential":{"type":"e_credential","holder_id_number":%q},"visit_date":%q,
+		"institution":{"code":"H%s00001","kind":"hospital"},
+		"bill":{"id":%[1]q,"total":%[2]q,"fund_paid":"0.00","self_borne":%[2]q}}`,
+		fmt.Sprint("visit-", c.visits), amount, home.child.json(), home.child.number, c.today(), at.code)
+}
+
+// payBothWays has each region's hospital paid from the other region. The first attempt must succeed.
+func (c *country) payBothWays() {
+	c.t.Helper()
+	for _, pair := range [][2]*province{{c.bj, c.sh}, {c.sh, c.bj}} {
+		at, home := pair[0], pair[1]
+		var p client.Payment
+		c.post(at, "/v1/payments", c.newBill(at, home, "1.00"), &p)
+		await(c.t, "a payment on "+c.today(), func() error {
+			if p.Status == "captured" {
+				return nil
+			}
+			if p.Status != "requested" && p.Status != "capturing" {
+				c.t.Fatalf("a payment in %s on %s: %+v", at.code, c.today(), p)
+			}
+			now, err := at.platform.Payment(c.t.Context(), p.PaymentID)
+			if err == nil {
+				if p = now; p.Status != "captured" {
+					err = fmt.Errorf("%+v", p)
+				}
+			}
+			return err
+		})
+		home.paid += 100
+	}
+}
+
+// status returns the output of gateway status. Nobody pays the clearing transfers, so money is overdue.
+func (c *country) status(r *province, wanted string) string {
+	c.t.Helper()
+	return r.nodes[1].retry(fmt.Sprintf("gateway status --lang en --ignore-money | tee status.txt; grep -qE %q status.txt", wanted))
+}
+
+func (c *country) awaitLinks() {
+	c.t.Helper()
+	for _, r := range c.regions() {
+		c.status(r, `ok +link +reachable`)
+	}
+}
+
+func (c *country) passMonth() {
+	c.t.Helper()
+	for range 2 {
+		c.advance(15*day, 2)
+		c.payBothWays()
+	}
+}
+
+// renew runs the authority's monthly commands, and waits until both regions have the new directory.
+func (c *country) renew() {
+	c.t.Helper()
+	c.office.run("gateway office renew --keys authority $kafka", keyPassphrase)
+	c.publish(c.signers...)
+}
+
+func (c *country) publish(signers ...string) {
+	c.t.Helper()
+	for _, who := range signers {
+		c.office.run("gateway office sign --keys "+who, keyPassphrase)
+	}
+	c.office.run("gateway office publish $kafka")
+	published := readFile(c.t, c.office.path("office/directory.json"))
+	for _, r := range c.regions() {
+		await(c.t, "the directory in "+r.code, func() error {
+			for _, n := range r.nodes {
+				if text, _ := os.ReadFile(n.path("data/directory-in-force.json")); string(text) == published {
+					return nil
+				}
+			}
+			return os.ErrNotExist
+		})
+	}
+}
+
+// replaceRootHolder replaces wang, who has signed every directory so far.
+func (c *country) replaceRootHolder() {
+	c.office.run("gateway office key --keys sun --out sun.root", keyPassphrase, keyPassphrase)
+	c.office.run("gateway office roots --remove wang.root --add sun.root")
+	c.publish("li", "zhao", "sun", "li")
+	c.signers = []string{"sun", "zhao"} // The configured roots have only one of them.
+}
+
+// replaceNode replaces a region's third node, which is lost.
+func (c *country) replaceNode(r *province) {
+	old, n := r.nodes[2], c.newServer(r.prefix+"4")
+	old.stop()
+	c.advance(0, 2)
+	add := readSection(c.t, "operations/nodes.md", "Add a node").blocks(3)
+	token := find(c.t, `region join (\S+)`, c.mustAs(r, "chen", r.localize(add[0])))
+	fingerprint := find(c.t, fingerprintOf, n.run(fill(c.t, add[1], "TOKEN", token)))
+	n.start()
+	if out, err := c.newServer("thief").try(fill(c.t, add[1], "TOKEN", token)); err == nil {
+		c.t.Errorf("a token works twice: %s", out)
+	}
+	out, _ := c.as(r, "chen", r.localize(fill(c.t, add[2], "FINGERPRINT", strings.Repeat("0", 32))))
+	find(c.t, "No invited node has", out)
+	if _, err := os.Stat(n.path("keys")); err == nil {
+		c.t.Fatal("the new node has keys before the approval")
+	}
+	replace := r.localize(readSection(c.t, "operations/nodes.md", "Replace a node").command("members replace"))
+	c.byTwo(r, "chen", "lin", fill(c.t, replace, old.name, old.name+".example", "FINGERPRINT", fingerprint))
+	c.mustAs(r, "lin", "gateway members list --wait")
+	r.nodes[2] = n
+	c.connectPlatform(r)
+	c.changeLeader(r, n.name)
+	audit := c.mustAs(r, auditor, "gateway audit export --out log.jsonl; gateway audit show log.jsonl")
+	for _, event := range []string{"token_reused", "wrong_fingerprint", "keys_released"} {
+		find(c.t, event, audit)
+	}
+}
+
+// changeLeader hands a region's leadership to a node, and pays between the regions.
+func (c *country) changeLeader(r *province, to string) {
+	c.t.Helper()
+	await(c.t, "another leader", func() error {
+		leader := find(c.t, `ok +leader +leader: ([\w.]+)`, c.status(r, `ok +leader`))
+		if leader == to {
+			return nil
+		}
+		host := strings.TrimSuffix(leader, ".example") + ".example"
+		c.mustAs(r, operator, "gateway whoami")
+		_, err := r.staff[operator].try(fmt.Sprintf("gateway leadership hand-over --reason test --to %s --ca ca.crt "+
+			"--admin https://%s:18001 --session .config/gongji/%s.session", to, host, operator))
+		return fmt.Errorf("%s leads: %w", leader, err)
+	})
+	c.awaitLinks()
+	c.payBothWays()
+}
+
+// keepFirstRecords sets the first backup and the first evidence aside, and returns the function that verifies them.
+func (c *country) keepFirstRecords(payment string) func() {
+	n := c.bj.nodes[0]
+	bundle, err := c.bj.platform.Evidence(c.t.Context(), payment)
+	must(c.t, err)
+	c.office.write("bundle.json", string(bundle))
+	n.run("gateway backup --now --out " + c.path("first-backup"))
+	return func() {
+		var flags string
+		root := regexp.MustCompile(`(?s)(sign-[\w-]+).*?([\w+/]{87}=)`)
+		for _, m := range root.FindAllStringSubmatch(readFile(c.t, c.office.path("office/roots.yaml")), -1) {
+			flags += " --root " + m[1] + "=" + m[2]
+		}
+		c.office.run(`gateway evidence verify bundle.json $(printf -- '--directory %s ' office/versions/[0-9]*.json)` + flags)
+		for _, from := range []string{c.path("first-backup"), c.path("backup", c.bj.code)} {
+			if out := n.retry("gateway backup verify --from " + from); strings.Contains(out, "warning") {
+				c.t.Errorf("%s: %s", from, out)
+			}
+		}
+	}
+}
+
+// readCredentials returns what must be renewed without a command in a region.
+func (c *country) readCredentials() map[string]string {
+	all := map[string]string{}
+	for _, r := range c.regions() {
+		n := r.nodes[0]
+		all[r.code+" platform certificate"] = readFile(c.t, r.hospital.path("hospital/hospital.crt"))
+		all[r.code+" node certificate"] = readFile(c.t, n.path("node.crt"))
+		for _, use := range []string{"sign", "decrypt", "data"} {
+			all[r.code+" "+use+" key"] = n.run("ls keys/" + use + "-*")
+		}
+	}
+	return all
+}
+
+// checkNoWarnings fails if gateway status has a finding about keys, certificates, backups or nodes.
+func (c *country) checkNoWarnings() {
+	c.t.Helper()
+	unwanted := regexp.MustCompile(`(?m)^(warn|FAIL) +(expiry|directory|keys|backup|node|ready|upkeep|certificates?) .*`)
+	for _, r := range c.regions() {
+		await(c.t, "the status of "+r.code, func() error {
+			if found := unwanted.FindAllString(c.status(r, "ok +leader"), -1); len(found) > 0 {
+				return fmt.Errorf("%s", strings.Join(found, "\n"))
+			}
+			return nil
+		})
+	}
+}
+
+// restoreRegion loses all of a region's machines, and restores it with one officer and the offline key.
+func (c *country) restoreRegion(r *province) {
+	c.payBothWays()
+	for i, n := range r.nodes {
+		n.stop()
+		must(c.t, os.RemoveAll(n.dir))
+		r.nodes[i] = c.newServer(fmt.Sprint(r.prefix, 7+i))
+	}
+	r.commands = 0
+	blocks := readSection(c.t, backupPage, "Restore").blocks(3)
+	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup")))
+	fingerprints := c.joinNodes(r, printed, blocks[1])
+	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, keyPassphrase)...)
+	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code, "recovery.key"),
+		fingerprints...)
+	for _, who := range []string{operator, secondOperator, auditor} {
+		r.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
+	}
+	steps := readSection(c.t, "operations/recovery.md", "Recover a region").blocks(5)
+	await(c.t, "the comparison", func() error {
+		_, err := c.as(r, operator, steps[2])
+		return err
+	})
+	c.byTwo(r, operator, secondOperator, steps[3])
+	if r.commands += 3; r.commands > 8 {
+		c.t.Errorf("the restore has needed %d commands", r.commands)
+	}
+	c.connectPlatform(r)
+	c.changeLeader(r, r.nodes[1].name+".example")
+	c.changeLeader(r, r.nodes[2].name+".example")
+}
+
+// stopRenewing advances to 60 days before the directory's expiry.
+func (c *country) stopRenewing() {
+	var status struct {
+		Directory struct{ Expires time.Time }
+	}
+	must(c.t, json.Unmarshal([]byte(c.sh.nodes[0].retry("gateway status --output raw")), &status))
+	c.advance(status.Directory.Expires.Sub(c.now()).Truncate(time.Second)-60*day+time.Second, 2)
+	c.payBothWays()
+	c.status(c.sh, `warn +directory +expires soon`)
+	await(c.t, "the console's warning", func() error {
+		out, err := c.as(c.sh, operator, "gateway watch --once --output json")
+		if !strings.Contains(out, `"ends`) {
+			return fmt.Errorf("%s: %w", out, err)
+		}
+		return nil
+	})
+	// .ci/monitoring evaluates the rule itself.
+	left := c.sh.nodes[0].run("curl -s --insecure https://sh1.example:18001/metrics | grep ^gongji_directory_seconds_left")
+	var seconds float64
+	_, err := fmt.Sscan(left[strings.LastIndex(left, " "):], &seconds)
+	if must(c.t, err); seconds > 60*86400 || seconds < 59*86400 ||
+		!bytes.Contains([]byte(readFile(c.t, "../../deploy/monitoring/alerts.yaml")),
+			[]byte("(gongji_directory_seconds_left and gongji_directory_version > 0) < 60 * 86400")) {
+		c.t.Errorf("the alert's rule does not match %s", left)
+	}
+}
+
+// checkBalance compares the core system's own table with what the platforms were told.
+func (c *country) checkBalance(r *province) {
+	const query = "SELECT balc * 100 FROM insured WHERE psn_no = 1"
+	var fen float64
+	if r.core.Postgres != "" {
+		db, err := pgx.Connect(c.t.Context(), r.core.Postgres)
+		must(c.t, err)
+		must(c.t, db.QueryRow(c.t.Context(), query).Scan(&fen))
+		must(c.t, db.Close(c.t.Context()))
+	} else {
+		db, err := mysqltest.Open(r.core.MySQL)
+		must(c.t, err)
+		must(c.t, db.QueryRowContext(c.t.Context(), query).Scan(&fen))
+		must(c.t, db.Close())
+	}
+	if int(fen) != 500000-r.paid {
+		c.t.Errorf("the payer in %s has %.0f fen, but the hospitals were paid %d of 500000", r.code, fen, r.paid)
+	}
+}
