@@ -41,7 +41,7 @@ type regionCommands struct {
 	Restore regionRestore `cmd:"" help:"Prepare the restore of a lost region on its first new node."`
 
 	Init regionInit `cmd:"" advanced:"" help:"Create the nodes' folders, and the request to the federation authority."`
-	Cert regionCert `cmd:"" help:"Issue a TLS certificate for a node or a platform."`
+	Cert regionCert `cmd:"" advanced:"" help:"Issue a TLS certificate for a node or a platform."`
 }
 
 //go:embed region.yaml.tmpl

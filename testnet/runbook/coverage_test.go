@@ -13,10 +13,10 @@ import (
 
 // coveredElsewhere names the pages and sections whose steps this package does not run, each with its test or reason.
 var coveredElsewhere = map[string]string{
-	"rounds.md":   "TestClearingRunbook",
-	"console.md":  "the browser tests of package testnet",
-	"install.md":  ".ci/packages, and Kubernetes without a cluster",
-	"alarms.md":   ".ci/monitoring, which sets up Prometheus and Grafana",
+	"rounds.md":  "TestClearingRunbook",
+	"console.md": "the browser tests of package testnet",
+	"install.md": ".ci/packages, and Kubernetes without a cluster",
+	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
 	"capacity.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
 

@@ -78,7 +78,7 @@ func runAsGateway() {
 type network struct {
 	*shell
 
-	binaries    string // the value of PATH
+	binaries string // the value of PATH
 	ahead    atomic.Int64
 	machines []*machine
 }

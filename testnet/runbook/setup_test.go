@@ -180,7 +180,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	first.receive(c.office, r.code+".invite")
 	connect(r)
 	c.enroll(r)
-	first.write("rules.yaml", readFile(c.t, "../../gateway/internal/formats/rulebook/builtin/"+r.code+".yaml"))
+	first.write("rules.yaml", readFile(c.t, "../../gateway/internal/formats/rulebook/regions/"+r.code+".yaml"))
 	first.write("institutions.csv", readSection(c.t, "rules.md", "The file of institutions").blocks(1)[0])
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
 	create := c.page("3: The engineer creates the region").blocks(2)
