@@ -27,7 +27,8 @@ import (
 	"gongji/testnet/topology"
 )
 
-// bringUp has the commands of release 0.3.0, which set up most federations of this package. Its path is relative to docs.
+// bringUp has the commands of release 0.3.0, which set up most federations of this package. Its path is relative to
+// docs.
 const bringUp = "../testnet/runbook/testdata/released-setup.md"
 
 // node is a node as bringUp creates it.

@@ -2,7 +2,8 @@
 
 package runbook_test
 
-// This file gives a test its own network, with a network namespace and a folder for each machine, and one clock for all.
+// This file gives a test its own network, with a network namespace and a folder for each machine, and one clock for
+// all.
 
 import (
 	"context"
@@ -166,7 +167,8 @@ func (m *machine) command(ctx context.Context, args ...string) *exec.Cmd {
 	return c
 }
 
-// try runs a script, and returns all its output. With answers, it runs in a terminal, and they are typed at its prompts.
+// try runs a script, and returns all its output. With answers, it runs in a terminal, and they are typed at its
+// prompts.
 func (m *machine) try(script string, answers ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(m.net.t.Context(), 2*patience)
 	defer cancel()

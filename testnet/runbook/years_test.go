@@ -27,8 +27,10 @@ import (
 const day = 24 * time.Hour
 
 // TestThreeYears sets two regions up as the manual says, on Apache Kafka with ACLs, PostgreSQL
-// and MariaDB, with each node in its own network namespace. They then run for three years with the default settings. The
-// only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is lost
+// and MariaDB, with each node in its own network namespace. They then run for three years with the default settings.
+// The
+// only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is
+// lost
 // and restored. Finally the authority stops, and the regions must warn in time.
 func TestThreeYears(t *testing.T) {
 	if !isolate(t) {
@@ -122,7 +124,8 @@ func (c *country) connectPlatform(r *province) {
 
 func (c *country) post(r *province, path, body string, response any) {
 	c.t.Helper()
-	a, err := r.platform.Do(c.t.Context(), client.Request{Method: http.MethodPost, Path: path, Body: json.RawMessage(body)})
+	a, err := r.platform.Do(c.t.Context(), client.Request{Method: http.MethodPost, Path: path,
+		Body: json.RawMessage(body)})
 	if err != nil {
 		c.t.Fatalf("%s in %s on %s: %v", path, r.code, c.today(), err)
 	}
@@ -175,7 +178,8 @@ func (c *country) payBothWays() {
 // status returns the output of gateway status. Nobody pays the clearing transfers, so money is overdue.
 func (c *country) status(r *province, wanted string) string {
 	c.t.Helper()
-	return r.nodes[1].retry(fmt.Sprintf("gateway status --lang en --ignore-money | tee status.txt; grep -qE %q status.txt", wanted))
+	return r.nodes[1].retry(fmt.Sprintf("gateway status --lang en --ignore-money | tee status.txt; grep -qE %q status.txt",
+		wanted))
 }
 
 func (c *country) awaitLinks() {
@@ -337,7 +341,8 @@ func (c *country) restoreRegion(r *province) {
 	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup")))
 	fingerprints := c.joinNodes(r, printed, blocks[1])
 	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, keyPassphrase)...)
-	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code, "recovery.key"),
+	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code,
+		"recovery.key"),
 		fingerprints...)
 	for _, who := range []string{operator, secondOperator, auditor} {
 		r.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
