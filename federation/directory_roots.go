@@ -10,22 +10,21 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// RootSetsMax limits the chain of root sets.
-const RootSetsMax = 32
+// Limits of the chain of root sets.
+const (
+	RootSetsMax    = 32
+	RootAliasesMax = 1000 // their numbers have three digits
+)
 
 const (
 	rootsPrefix  = "root-keys:"
 	rootsContext = "gongji-root-succession-v1\x00"
 	rootsPiece   = 112 // characters of the chain in one alias
 )
-
-// rootAliasInText finds the chain in the JSON of a directory. A quote inside a JSON string has a backslash before it.
-var rootAliasInText = regexp.MustCompile(`[\[,]"(` + rootsPrefix + `[0-9]{3}:[\w-]{1,112})"`)
 
 // RootSet is one numbered set of root keys.
 type RootSet struct {
@@ -57,9 +56,24 @@ func (s RootSet) appendKeys(b []byte) []byte {
 	return b
 }
 
-// Message returns what the holders of set i and of set i-1 sign. i must be at least 1.
+// Message returns what the holders of set i and of set i-1 sign. i must be at least 1. It covers all earlier sets too,
+// so a retired set cannot invent another history.
 func (c RootChain) Message(i int) []byte {
-	return c[i].appendKeys(c[i-1].appendKeys(append([]byte(rootsContext), uint8(i))))
+	message := append([]byte(rootsContext), uint8(i))
+	for _, s := range c[:i+1] {
+		message = s.appendKeys(message)
+	}
+	return message
+}
+
+// HasKeysOf reports whether both have the same keys, in any order. It ignores the thresholds.
+func (r Roots) HasKeysOf(other Roots) bool {
+	return len(r.Keys) == len(other.Keys) && !slices.ContainsFunc(other.Keys, func(k RootKey) bool { return !r.Has(k) })
+}
+
+// Has reports whether one of the keys has this ID and this public key.
+func (r Roots) Has(key RootKey) bool {
+	return slices.ContainsFunc(r.Keys, func(k RootKey) bool { return k.ID == key.ID && bytes.Equal(k.Public, key.Public) })
 }
 
 // Signers returns the IDs of the keys in roots that have signed set i, which must be at least 1.
@@ -85,15 +99,13 @@ func (c RootChain) IsComplete(s Sealer) bool {
 	return true
 }
 
-// IsTrusted reports whether the chain is complete, and a quorum of roots has signed one of its sets. Each signature
-// covers two neighboring sets, so the trust extends to both ends of the chain.
+// IsTrusted reports whether the chain is complete, and one of its sets has exactly the keys of roots and at least their
+// threshold. Signatures by a quorum of roots would not be enough. Holders who stay in office have also signed the
+// earlier sets, so a retired set could present the chain without its successors.
 func (c RootChain) IsTrusted(s Sealer, roots Roots) bool {
-	for i := len(c) - 1; i > 0; i-- {
-		if c.hasQuorum(s, i, roots) {
-			return c.IsComplete(s)
-		}
-	}
-	return false
+	i := slices.IndexFunc(c, func(set RootSet) bool { return set.HasKeysOf(roots) && set.Threshold >= roots.Threshold })
+	// The quorum comes first, so that a forged chain costs only a few verifications.
+	return i >= 0 && len(c) > 1 && c.hasQuorum(s, max(i, 1), roots) && c.IsComplete(s)
 }
 
 // Current returns the keys that must sign a directory with this chain, for a reader who trusts roots. These are the
@@ -159,10 +171,11 @@ func decodeRootChain(aliases []string) (RootChain, error) {
 	var chain RootChain
 	for !d.bad && len(d.b) > 0 && len(chain) < RootSetsMax {
 		s := d.rootSet()
-		d.bad = d.bad || s.Check() != nil || len(chain) > 0 && s.From <= chain[len(chain)-1].From
+		d.bad = d.bad || s.Check() != nil || len(chain) > 0 && s.From <= chain[len(chain)-1].From ||
+			len(chain) == 0 && (s.From != 1 || len(s.Signatures) > 0)
 		chain = append(chain, s)
 	}
-	if !d.isComplete() || !slices.Equal(chain.Aliases(), aliases) {
+	if !d.isComplete() || len(chain) == 1 || len(aliases) > RootAliasesMax || !slices.Equal(chain.Aliases(), aliases) {
 		return nil, refuse(RefusedMalformed, "root keys")
 	}
 	return chain, nil
@@ -183,14 +196,19 @@ func (d *decoder) rootSet() RootSet {
 
 // peekRootChain reads the chain of a directory that is not verified yet, so it does not decode the JSON.
 func peekRootChain(e directoryFile) RootChain {
-	const aliasesMax = 1000 // their numbers have three digits
 	text, ok := decompressText(e.Directory)
-	if !ok || !bytes.Contains(text, []byte(rootsPrefix)) {
-		return nil
-	}
 	var aliases []string
-	for _, match := range rootAliasInText.FindAllSubmatch(text, aliasesMax) {
-		aliases = append(aliases, string(match[1]))
+	for ok && len(aliases) <= RootAliasesMax {
+		at := bytes.Index(text, []byte(`"`+rootsPrefix))
+		if at < 1 {
+			break
+		}
+		// Only an element of a list counts. A quote inside a JSON string has a backslash before it.
+		isElement := text[at-1] == '[' || text[at-1] == ','
+		text = text[at+1:]
+		if end := bytes.IndexByte(text, '"'); isElement && end > 0 && end <= nameMax {
+			aliases = append(aliases, string(text[:end]))
+		}
 	}
 	chain, _ := decodeRootChain(aliases)
 	return chain
@@ -209,30 +227,70 @@ func checkSuccession(s Sealer, roots Roots, d, previous *Directory) error {
 	return nil
 }
 
-// ReadDirectories returns the genuine directories among signed, the newest first. It accepts expired ones, and it is
-// for those who verify old signatures. The longest trusted chain among them says which root set signs which version.
-// So roots may be any set of that chain, and a retired set cannot sign a version from after its time. If two trusted
-// chains contradict each other, only the versions from before their first difference count.
-func ReadDirectories(s Sealer, roots Roots, signed [][]byte) []*Directory {
-	var chain RootChain
-	var all []*Directory
-	disputed := ^uint64(0)
+// RootHistory knows which root set signs which version, from the longest trusted chain that it has seen. It is for
+// readers of old versions. Their roots may be any set of that chain, and a retired set cannot sign a version from after
+// its time. If two trusted chains contradict each other, only the versions from before their first difference count.
+type RootHistory struct {
+	sealer   Sealer
+	roots    Roots
+	chain    RootChain
+	disputed uint64
+}
+
+// NewRootHistory returns a history that has learned from the given directories.
+func NewRootHistory(s Sealer, roots Roots, signed ...[]byte) *RootHistory {
+	h := &RootHistory{sealer: s, roots: roots, disputed: ^uint64(0)}
 	for _, one := range signed {
-		if d, err := ReadDirectory(s, roots, one, nil); err == nil && d.RootChain().IsTrusted(s, roots) {
-			disputed = min(disputed, findDispute(chain, d.RootChain()))
-			if len(d.RootChain()) > len(chain) {
-				chain = d.RootChain()
-			}
+		h.Learn(one)
+	}
+	return h
+}
+
+// Learn takes the chain of a genuine directory, and ignores any other data. It reports whether the chain was new.
+func (h *RootHistory) Learn(signed []byte) bool {
+	e, err := decodeDirectoryFile(signed)
+	if err != nil || h.chain.Extends(peekRootChain(e)) {
+		return false
+	}
+	d, err := ReadDirectory(h.sealer, h.roots, signed, nil)
+	if err != nil || !d.RootChain().IsTrusted(h.sealer, h.roots) {
+		return false
+	}
+	chain := d.RootChain()
+	if h.disputed = min(h.disputed, findDispute(h.chain, chain)); len(chain) > len(h.chain) {
+		h.chain = chain
+	}
+	return true
+}
+
+// Current returns the newest undisputed root set.
+func (h *RootHistory) Current() Roots { return h.rootsOf(h.disputed - 1) }
+
+func (h *RootHistory) rootsOf(version uint64) Roots {
+	for _, set := range slices.Backward(h.chain) {
+		if set.From <= version {
+			return set.Roots
 		}
 	}
+	return h.roots
+}
+
+// Read is ReadDirectory with the root set of the directory's version.
+func (h *RootHistory) Read(signed []byte) (*Directory, error) {
+	d, err := ReadDirectory(h.sealer, h.rootsOf(PeekVersion(signed)), signed, nil)
+	if err == nil && d.Version() >= h.disputed {
+		return nil, refuse(RefusedDirForked, "two different root sets succeed the same one")
+	}
+	return d, err
+}
+
+// ReadDirectories returns the genuine directories among signed, the newest first. It accepts expired ones, and it is
+// for those who verify old signatures. See RootHistory.
+func ReadDirectories(s Sealer, roots Roots, signed [][]byte) []*Directory {
+	h := NewRootHistory(s, roots, signed...)
+	var all []*Directory
 	for _, one := range signed {
-		signers, version := roots, PeekVersion(one)
-		for _, set := range chain {
-			if set.From <= version {
-				signers = set.Roots
-			}
-		}
-		if d, err := ReadDirectory(s, signers, one, nil); err == nil && version < disputed {
+		if d, err := h.Read(one); err == nil {
 			all = append(all, d)
 		}
 	}

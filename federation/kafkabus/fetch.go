@@ -311,7 +311,7 @@ func (b *Bus) checkLastSeen(
 func (b *Bus) handleOutOfRange(
 	ctx context.Context, topic string, from, offset int64,
 ) ([]federation.Record, int64, error) {
-	first, err := b.firstOffset(ctx, topic)
+	first, err := b.listOffset(ctx, topic, kafka.FirstOffset)
 	switch {
 	case err != nil:
 		return nil, 0, b.handleFault(ctx, topic, err)
@@ -322,14 +322,38 @@ func (b *Bus) handleOutOfRange(
 	}
 }
 
-func (b *Bus) firstOffset(ctx context.Context, topic string) (int64, error) {
+// End returns the offset that the lane's next record will have. A reader that stops there cannot be kept busy by a
+// flood. Errors: ErrBus, ErrClosed, the context's.
+func (b *Bus) End(ctx context.Context, l federation.Lane) (int64, error) {
+	inner, cancel, err := b.callContext(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer cancel()
+	policy := newBackoff(backoffMax)
+	policy.MaxElapsedTime = b.o.PublishTimeout
+	end, err := backoff.RetryWithData(func() (int64, error) {
+		offset, failed := b.listOffset(inner, l.Topic(), kafka.LastOffset)
+		if failed != nil {
+			return 0, b.handleFault(inner, l.Topic(), failed)
+		}
+		return offset, nil
+	}, backoff.WithContext(policy, inner))
+	if err != nil {
+		return 0, b.callError(ctx, err)
+	}
+	return end, nil
+}
+
+// listOffset returns the kafka.FirstOffset or the kafka.LastOffset of a topic.
+func (b *Bus) listOffset(ctx context.Context, topic string, which int64) (int64, error) {
 	leader, err := b.layout.leaderOf(ctx, topic)
 	if err != nil {
 		return 0, err
 	}
 	res, err := responseAs[*listoffsets.Response](b.transport.ask(ctx, leader, &listoffsets.Request{
 		ReplicaID: -1, Topics: []listoffsets.RequestTopic{{Topic: topic, Partitions: []listoffsets.RequestPartition{{
-			CurrentLeaderEpoch: -1, Timestamp: kafka.FirstOffset,
+			CurrentLeaderEpoch: -1, Timestamp: which,
 		}}}},
 	}))
 	if err != nil {

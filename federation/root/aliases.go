@@ -27,6 +27,9 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 	}
 	list := append([]string{}, m.Aliases...)
 	for _, alias := range remove {
+		if err = checkNotRootAlias(alias); err != nil {
+			return err
+		}
 		if !slices.Contains(m.Aliases, alias) {
 			return refuse("%q is not an alias of %s; see gateway directory show --json",
 				"%q 不是 %s 的别名；请查看 gateway directory show --json", alias, code)
@@ -50,7 +53,8 @@ func checkSpecialAlias(d *federation.DirectoryData, m federation.Member, alias s
 	if alias == agentAliasOf(m) {
 		return cmp.Or(checkAgentAlias(m, alias), checkNotLeft(d, m.Code))
 	}
-	return cmp.Or(checkNotClearingAlias(alias), checkAgentAlias(m, alias), checkContactAlias(m, alias))
+	return cmp.Or(checkNotClearingAlias(alias), checkNotRootAlias(alias), checkAgentAlias(m, alias),
+		checkContactAlias(m, alias))
 }
 
 // setAliases takes ownership of the list. It leaves the member unchanged if the list is too long.
@@ -86,7 +90,8 @@ func checkAlias(d *federation.DirectoryData, owner federation.Region, alias stri
 func aliasChanges(code federation.Region, before, after []string) []Line {
 	without := func(list, other []string) string {
 		return strings.Join(slices.DeleteFunc(slices.Clone(list), func(a string) bool {
-			return slices.Contains(other, a) || isClearingAlias(code, a) // see clearingChanges
+			return slices.Contains(other, a) || isClearingAlias(code, a) || // see clearingChanges
+				federation.IsRootAlias(a) // see rootChanges
 		}), ", ")
 	}
 	var out []Line

@@ -37,6 +37,7 @@ func Newest(
 ) (*federation.Directory, error) {
 	var newest *federation.Directory
 	var pending [][]byte
+	history := federation.NewRootHistory(s, roots)
 	for offset, empty := int64(0), 0; empty < emptyReadsMax; {
 		records, next, err := b.Posted(ctx, offset)
 		switch {
@@ -52,11 +53,11 @@ func Newest(
 		}
 		for _, r := range records {
 			if pending = append(pending, r.Value); len(pending) == pendingMax {
-				newest, pending = pickNewest(s, roots, newest, pending), nil
+				newest, pending = pickNewest(history, newest, pending), nil
 			}
 		}
 	}
-	return pickNewest(s, roots, newest, pending), nil
+	return pickNewest(history, newest, pending), nil
 }
 
 // pendingMax limits the records that Newest holds in memory.
@@ -64,9 +65,12 @@ const pendingMax = 16
 
 // pickNewest returns the newest genuine directory among known, which may be nil, and the records. It tries the highest
 // version first, because a large directory is slow to decode.
-func pickNewest(
-	s federation.Sealer, roots federation.Roots, known *federation.Directory, records [][]byte,
-) *federation.Directory {
+func pickNewest(h *federation.RootHistory, known *federation.Directory, records [][]byte) *federation.Directory {
+	for _, signed := range records {
+		if h.Learn(signed) && known != nil { // retired root keys may have signed it
+			known, _ = h.Read(known.Signed())
+		}
+	}
 	slices.SortStableFunc(records, func(a, b []byte) int {
 		return cmp.Compare(federation.PeekVersion(b), federation.PeekVersion(a))
 	})
@@ -74,7 +78,7 @@ func pickNewest(
 		if known != nil && federation.PeekVersion(signed) <= known.Version() {
 			break
 		}
-		if d, err := federation.ReadDirectory(s, roots, signed, nil); err == nil {
+		if d, err := h.Read(signed); err == nil {
 			return d
 		}
 	}

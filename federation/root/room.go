@@ -199,13 +199,13 @@ func limitFor(before, after *federation.DirectoryData) (int, bool) {
 	}
 	growth, rotation := unlimited(after) > unlimited(before), false
 	repair := len(after.Pairs) > len(before.Pairs) || sumLengths(after.Authorities) > sumLengths(before.Authorities) ||
-		sumLengths(after.RevocationLists) > sumLengths(before.RevocationLists)
+		sumLengths(after.RevocationLists) > sumLengths(before.RevocationLists) ||
+		countAliases(after) > countAliases(before) // a restored center needs a new epoch, and a root key may be lost
 	for _, m := range after.Members {
 		old, err := findMember(before, m.Code)
-		if err != nil || len(withoutCenters(m.Aliases)) > len(withoutCenters(old.Aliases)) {
+		if err != nil || len(withoutRoots(withoutCenters(m.Aliases))) > len(withoutRoots(withoutCenters(old.Aliases))) {
 			return growthPercent, true
 		}
-		repair = repair || len(m.Aliases) > len(old.Aliases) // a restored center needs a new epoch
 		for _, k := range m.Keys {
 			if !k.Revoked && !hasKey(old.Keys, k.ID) {
 				repair = true
@@ -221,6 +221,20 @@ func limitFor(before, after *federation.DirectoryData) (int, bool) {
 		return rotationPercent, true
 	}
 	return repairPercent, repair
+}
+
+// RoomForRotations returns the bytes that planned key replacements may still add to a draft. It may be negative.
+func RoomForRotations(d federation.DirectoryData) (int, error) {
+	size, err := Size(d)
+	return federation.DirectoryMax*rotationPercent/100 - size, err
+}
+
+func countAliases(d *federation.DirectoryData) int {
+	sum := 0
+	for _, m := range d.Members {
+		sum += len(m.Aliases)
+	}
+	return sum
 }
 
 func sumLengths(list [][]byte) int {

@@ -65,7 +65,7 @@ func Ends(d federation.DirectoryData, now time.Time) []Line {
 
 // Changes say what after changes in before; before may be empty.
 func Changes(before, after federation.DirectoryData) []Line {
-	var out []Line
+	out := rootChanges(&before, &after)
 	if !before.Expires.Equal(after.Expires) && before.Version > 0 {
 		out = append(out, line("expiry changes from %s to %s",
 			"有效期由 %s 改为 %s", stamp(before.Expires), stamp(after.Expires)))

@@ -165,8 +165,8 @@ func (v voice) judgeThreshold(nodeID string, threshold, roots int) finding.Findi
 }
 
 func (c *nodeChecker) checkDirectory(ctx context.Context) {
-	c.report("roots", c.p.out.judgeThreshold(c.conf.NodeID, c.conf.Directory.Threshold, len(c.conf.Directory.Roots)))
 	found := c.p.findDirectory(ctx, c.conf) // checkKafka reports a topic that cannot be read
+	c.report("roots", c.p.out.judgeRoots(c.conf, found.inForce))
 	c.directory, c.newest = found.inForce, found.newest
 	const (
 		zh = "请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。"

@@ -73,7 +73,7 @@ func (f *draftFile) changeDraft(p *Program, change func(d *federation.DirectoryD
 	if err = f.renewIfNew(&d); err != nil {
 		return err
 	}
-	if err = change(&d); err != nil {
+	if err = root.KeepRootChain(&d, change); err != nil {
 		return err
 	}
 	named, err := root.NameFirstCenter(&d)
@@ -453,7 +453,7 @@ func (c *dirTrust) Run(p *Program) error {
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
 		root.Trust(d, found[0], found[1])
 		trusted.DropOldLists(emm.New(), d)
-		return root.CheckTrust(d)
+		return cmp.Or(checkListsKept(d, found[1]), root.CheckTrust(d))
 	})
 }
 

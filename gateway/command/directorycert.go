@@ -80,3 +80,21 @@ func limitKeyValidity(d *federation.DirectoryData, region federation.Region, id 
 	}
 	return nil
 }
+
+// checkListsKept rejects a revocation list whose entries would be lost, because the draft has one with a higher number.
+func checkListsKept(d *federation.DirectoryData, added [][]byte) error {
+	for _, der := range added {
+		for _, keptDER := range d.RevocationLists {
+			list, err := cert.ParseList(der)
+			kept, keptErr := cert.ParseList(keptDER)
+			if err == nil && keptErr == nil && kept.Issuer == list.Issuer && kept.Number.Cmp(list.Number) >= 0 &&
+				!slices.ContainsFunc(d.RevocationLists, func(o []byte) bool { return bytes.Equal(o, der) }) &&
+				slices.ContainsFunc(list.Entries, func(e cert.Entry) bool { return !kept.Names(e.Serial) }) {
+				return refuseWith("the draft has a newer revocation list of %s: revoke the certificate in that list, which "+
+					"gateway office renew stores as %s", "草稿中已有 %s 更新的吊销列表：请在该列表中吊销证书，gateway office renew 将其保存为 %s",
+					list.Issuer, listName)
+			}
+		}
+	}
+	return nil
+}

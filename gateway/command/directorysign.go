@@ -62,6 +62,9 @@ type dirSign struct {
 	Roots    string `required:"" placeholder:"FILE" help:"Roots file, with the threshold and the public root keys."`
 	Previous string `placeholder:"FILE" help:"Current directory. Required from version 2."`
 	Out      string `required:"" placeholder:"FILE" help:"Output file for the signed directory."`
+
+	// summarize prints the changes instead of a line for each.
+	summarize func(before, after federation.DirectoryData) error
 }
 
 // Run signs, and prints how many signatures there are.
@@ -83,31 +86,62 @@ func (c *dirSign) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
+	data := d.Data()
+	if err = root.CheckRoots(s, roots, &before, &data); err != nil {
+		return err
+	}
 	if err = p.checkCertificates(c.File, d, before); err != nil {
 		return err
 	}
-	if err = p.printLines(append(root.Head(d.Data(), p.now()), root.Changes(before, d.Data())...)); err != nil {
-		return err
+	if c.summarize == nil {
+		c.summarize = func(_, _ federation.DirectoryData) error { return p.printLines(root.Changes(before, data)) }
 	}
-	signed, id, err := c.signWith(s, envelope)
+	err = errors.Join(p.printLines(root.Head(data, p.now())), c.summarize(before, data), p.showNewRoots(d))
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(roots.Keys, func(k federation.RootKey) bool { return k.ID == id }) {
-		return errorf("key %s is not a root key in %s, so nothing was written", id, c.Roots)
-	}
-	good, err := federation.DirectorySigners(s, roots, signed)
+	return c.withSigner(func(sign federation.SignFunc) error {
+		if len(root.AwaitedSigners(s, d.RootChain())) > 0 {
+			if envelope, err = c.signSuccession(p, sign); err != nil || envelope == nil {
+				return err
+			}
+		}
+		return c.signVersion(p, listRootSets(roots, d), envelope, sign)
+	})
+}
+
+// signVersion accepts a key of any root set, because members of earlier releases know only the set that they configure.
+func (c *dirSign) signVersion(p *Program, sets []federation.Roots, envelope []byte, sign federation.SignFunc) error {
+	s := checker{emm.New()}
+	signed, err := federation.CountersignDirectory(s.Hash, envelope, sign)
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(good, id) {
-		return errorf("key %s differs from the key with that ID in %s, so nothing was written", id, c.Roots)
+	var known, valid bool
+	var good []string
+	for _, set := range sets {
+		if good, err = federation.DirectorySigners(s, set, signed); err != nil {
+			return err
+		}
+		known = known || slices.ContainsFunc(set.Keys, func(k federation.RootKey) bool { return k.ID == c.Key })
+		valid = valid || slices.Contains(good, c.Key)
+	}
+	if !known {
+		return errorf("key %s is not a root key in %s, so nothing was written", c.Key, c.Roots)
+	}
+	if !valid {
+		return errorf("key %s differs from the key with that ID in %s, so nothing was written", c.Key, c.Roots)
 	}
 	if err = replaceFile(c.Out, signed, publicMode); err != nil {
 		return err
 	}
-	return p.print("%s: signed by %s: %d of %d signatures, %s\n", c.Out, strings.Join(good, ", "), len(good),
-		roots.Threshold, p.out.signaturesLeft(len(good), roots.Threshold))
+	threshold := sets[len(sets)-1].Threshold
+	err = p.print("%s: signed by %s: %d of %d signatures, %s\n", c.Out, strings.Join(good, ", "), len(good),
+		threshold, p.out.signaturesLeft(len(good), threshold))
+	if len(sets) == 1 {
+		return err
+	}
+	return errors.Join(err, p.showMissingSigners(sets, signed))
 }
 
 func (v voice) signaturesLeft(good, threshold int) string {
@@ -182,23 +216,20 @@ func checkNextVersion(d, previous *federation.Directory) error {
 	return nil
 }
 
-func (c *dirSign) signWith(s checker, envelope []byte) ([]byte, string, error) {
-	var signed []byte
-	id := c.Key
-	err := c.withRing(func(ring *keyfile.Ring) error {
+// withSigner unlocks the root key, and sets c.Key to its ID.
+func (c *dirSign) withSigner(work func(federation.SignFunc) error) error {
+	return c.withRing(func(ring *keyfile.Ring) error {
 		var err error
-		if id == "" {
-			if id, err = ring.Current(crypto.UseSign); err != nil {
+		if c.Key == "" {
+			if c.Key, err = ring.Current(crypto.UseSign); err != nil {
 				return errorf("the key folder has no signing key (create one with gateway directory root-key): %w", err)
 			}
 		}
-		signed, err = federation.CountersignDirectory(s.Hash, envelope, func(message []byte) (string, []byte, error) {
-			signature, failed := ring.Sign(id, message)
-			return id, signature, failed
+		return work(func(message []byte) (string, []byte, error) {
+			signature, failed := ring.Sign(c.Key, message)
+			return c.Key, signature, failed
 		})
-		return err
 	})
-	return signed, id, err
 }
 
 type dirShow struct {
@@ -265,7 +296,7 @@ func (c *dirVerify) Run(p *Program) error {
 	if err = p.checkCertificates(c.File, d, before); err != nil {
 		return err
 	}
-	good, err := federation.DirectorySigners(s, roots, signed)
+	good, err := federation.DirectorySigners(s, d.RootChain().Current(s, roots), signed)
 	if err != nil {
 		return err
 	}

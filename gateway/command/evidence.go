@@ -52,18 +52,22 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 		roots.Keys = append(roots.Keys, federation.RootKey{ID: id, Public: public})
 	}
 	s := checker{emm.New()}
-	list := make([]*federation.Directory, 0, len(paths))
-	for _, path := range paths {
+	files, history := make([][]byte, len(paths)), federation.NewRootHistory(s, roots)
+	for i, path := range paths {
 		data, err := textfile.ReadInput(path, federation.DirectoryMax)
 		if err != nil {
 			return nil, err
 		}
-		var d *federation.Directory
-		if data = bytes.TrimSpace(data); len(f.Root) == 0 {
-			d, err = federation.LoadDirectory(s.Hash, data)
-		} else {
-			d, err = federation.ReadDirectory(s, roots, data, nil)
-		}
+		files[i] = bytes.TrimSpace(data)
+		history.Learn(files[i])
+	}
+	read := history.Read
+	if len(f.Root) == 0 {
+		read = func(data []byte) (*federation.Directory, error) { return federation.LoadDirectory(s.Hash, data) }
+	}
+	list := make([]*federation.Directory, 0, len(paths))
+	for i, path := range paths {
+		d, err := read(files[i])
 		if err != nil {
 			return nil, statusError{refused, errorf("cannot use the directory %s: %w", path, err)}
 		}

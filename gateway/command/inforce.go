@@ -15,6 +15,8 @@ import (
 	"gongji/federation/root"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/textfile"
 	trusted "gongji/gateway/trust"
 )
 
@@ -30,7 +32,7 @@ type directorySearch struct {
 }
 
 // findDirectory reads the node's copy of the directory in force, the configured file and the topic. Only versions that
-// the configured roots have signed count. It works whether or not the node is running.
+// the configured roots or their successors have signed count. It works whether or not the node is running.
 func (p *Program) findDirectory(ctx context.Context, conf config.Config) directorySearch {
 	roots, err := conf.Directory.TrustedRoots()
 	if err != nil {
@@ -38,10 +40,17 @@ func (p *Program) findDirectory(ctx context.Context, conf config.Config) directo
 	}
 	var s directorySearch
 	// The copy is missing before the first start, and every start rewrites it, so an error needs no report.
-	s.inForce, _ = readSignedBy(checker{emm.New()}, roots, directorywatch.CopyPath(conf.DataDir))
+	inForce, _ := textfile.Read(directorywatch.CopyPath(conf.DataDir), federation.DirectoryMax)
+	roots = federation.NewRootHistory(checker{emm.New()}, roots, inForce).Current()
+	history := federation.NewRootHistory(checker{emm.New()}, roots, inForce)
 	var file, topic *federation.Directory
-	file, s.rejected = readSignedBy(checker{emm.New()}, roots, conf.Directory.File)
-	topic, s.topicErr = readTopic(ctx, conf, roots)
+	file, s.rejected = parseFile(conf.Directory.File, federation.DirectoryMax,
+		func(signed []byte) (*federation.Directory, error) {
+			history.Learn(signed)
+			return history.Read(signed)
+		})
+	s.inForce, _ = history.Read(inForce)
+	topic, s.topicErr = readTopic(ctx, conf, history.Current())
 	found := slices.DeleteFunc([]*federation.Directory{s.inForce, file, topic},
 		func(d *federation.Directory) bool { return d == nil })
 	slices.SortStableFunc(found, func(a, b *federation.Directory) int { return cmp.Compare(b.Version(), a.Version()) })
@@ -87,4 +96,19 @@ func (p *Program) acceptDirectory(d, present *federation.Directory, certified bo
 		problems = append(problems, trusted.Require(d.Data())...)
 	}
 	return trusted.Refused(problems)
+}
+
+// judgeRoots reports the root keys that a node uses under a directory, which may be nil.
+func (v voice) judgeRoots(conf config.Config, d *federation.Directory) finding.Finding {
+	roots, err := conf.Directory.TrustedRoots()
+	if err != nil || d == nil || len(d.RootChain()) == 0 {
+		return v.judgeThreshold(conf.NodeID, conf.Directory.Threshold, len(conf.Directory.Roots))
+	}
+	chain := d.RootChain()
+	if !chain.IsTrusted(checker{emm.New()}, roots) {
+		return finding.Warn("根密钥已更换，但本节点无法跟随", "the root keys were replaced, and this node cannot follow").
+			Show(conf.NodeID).Fix("请按联盟办公室的 roots.yaml 设置 directory.threshold 和 directory.roots，然后重启节点。",
+			"Copy directory.threshold and directory.roots from the federation authority's roots.yaml, and restart the node.")
+	}
+	return v.judgeThreshold(conf.NodeID, chain[len(chain)-1].Threshold, len(chain[len(chain)-1].Keys))
 }

@@ -5,16 +5,15 @@ package command
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -24,6 +23,9 @@ type officeCommands struct {
 	Needs   officeNeeds   `cmd:"" help:"Print or create the federation authority's Kafka topics and ACLs."`
 	Invite  officeInvite  `cmd:"" help:"Write the invitation with which a region sets itself up."`
 	Admit   officeAdmit   `cmd:"" help:"Issue certificates to regions, and add the regions to the draft."`
+	Renew   officeRenew   `cmd:"" help:"Extend the directory, and add the keys that the regions have renewed."`
+	Roots   officeRoots   `cmd:"" help:"Replace, add or remove root keys in the draft."`
+	Status  officeStatus  `cmd:"" help:"Show what is due, what waits for signatures, and the members' releases."`
 	Sign    officeSign    `cmd:"" help:"Print the changes in the draft, and sign it with one root key."`
 	Publish officePublish `cmd:"" help:"Publish the signed draft to the folder and to Kafka."`
 }
@@ -133,7 +135,12 @@ func (c *officeKey) Run(p *Program) error {
 		if err := writeNew(c.Out, half.Bytes()); err != nil {
 			return err
 		}
-		return p.print("%s: send only this file to the federation authority / 请仅将此文件交给联盟办公室\n", c.Out)
+		key, err := readRootKey(c.Out)
+		if err != nil {
+			return err
+		}
+		return errors.Join(p.showFingerprint(key.ID, papers.Fingerprint(emm.New(), key.Public)),
+			p.print("%s: send only this file to the federation authority / 请仅将此文件交给联盟办公室\n", c.Out))
 	})
 }
 
@@ -202,10 +209,14 @@ func (c *officeSign) Run(p *Program) error {
 		return err
 	}
 	if isMissing(c.path(draftName)) {
-		return refuseWith("%s has no draft: create one with gateway office admit or gateway directory renew",
-			"%s 中没有草稿：请先执行 gateway office admit 或 gateway directory renew", c.Office)
+		return refuseWith("%s has no draft: create one with gateway office admit or gateway office renew",
+			"%s 中没有草稿：请先执行 gateway office admit 或 gateway office renew", c.Office)
+	}
+	if _, err := c.readRoots(); err != nil {
+		return err
 	}
 	sign := dirSign{File: c.path(draftName), Roots: c.path(rootsName), Previous: c.previousFile(), Out: c.path(signedName)}
+	sign.summarize = func(before, after federation.DirectoryData) error { return c.summarize(p, before, after) }
 	switch begun, err := c.hasSignedDraft(); {
 	case err != nil:
 		return err
@@ -219,77 +230,4 @@ func (c *officeSign) Run(p *Program) error {
 		return err
 	}
 	return sign.Run(p)
-}
-
-type officePublish struct {
-	officeFolder
-	kafkaFlags
-}
-
-// Run publishes the draft and removes it; without a draft, the directory in force once more.
-func (c *officePublish) Run(ctx context.Context, p *Program) error {
-	if err := c.requireOffice(); err != nil {
-		return err
-	}
-	live := c.path(directoryName)
-	publish := dirPublish{File: live, kafkaFlags: c.kafkaFlags, Roots: c.path(rootsName), To: live}
-	if isMissing(c.path(draftName)) {
-		if err := publish.Run(ctx, p); err != nil {
-			return err
-		}
-		return c.writeReplies(p)
-	}
-	if err := c.requireSignatures(); err != nil {
-		return err
-	}
-	publish.File = c.path(signedName)
-	if err := c.keepVersion(); err != nil { // an earlier release may have published it
-		return err
-	}
-	if err := errors.Join(publish.Run(ctx, p), c.keepVersion()); err != nil {
-		return err
-	}
-	d, err := readDirectory(live)
-	if err == nil {
-		err = c.audit(p, officeEvent{Event: "published", Version: d.Version(), Digest: fmt.Sprintf("%x", d.Digest())})
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(c.writeReplies(p), os.Remove(c.path(draftName)), os.Remove(c.path(signedName)))
-}
-
-// keepVersion copies the current directory, if there is one, to the folder of all versions. Evidence is verified with
-// the version of its time, which lists keys that later versions have dropped.
-func (c *officePublish) keepVersion() error {
-	if c.previousFile() == "" {
-		return nil
-	}
-	d, err := readDirectory(c.previousFile())
-	if err == nil {
-		err = os.MkdirAll(c.path(versionsName), 0o750)
-	}
-	if err != nil {
-		return err
-	}
-	return replaceFile(c.versionPath(d.Version()), d.Signed(), publicMode)
-}
-
-func (c *officePublish) requireSignatures() error {
-	roots, err := parseFile(c.path(rootsName), config.FileMax, parseRoots)
-	if err != nil {
-		return err
-	}
-	var signers []string
-	begun, err := c.hasSignedDraft()
-	if begun {
-		signers, err = parseFile(c.path(signedName), federation.DirectoryMax, func(signed []byte) ([]string, error) {
-			return federation.DirectorySigners(checker{emm.New()}, roots, signed)
-		})
-	}
-	if err == nil && len(signers) < roots.Threshold {
-		return refuseWith("the current draft has %d of %d signatures: run gateway office sign",
-			"当前草稿有 %d 个签名，需要 %d 个：请执行 gateway office sign", len(signers), roots.Threshold)
-	}
-	return err
 }

@@ -38,6 +38,7 @@ type applicant struct {
 	member      federation.Member
 	csr         *cert.Request
 	fingerprint string
+	text        []byte
 
 	// Only an invited region has the rest.
 	request    papers.JoinRequest
@@ -102,7 +103,8 @@ func (c *officeAdmit) plan(p *Program, ca authority, all []*applicant) (*federat
 	if err != nil {
 		return nil, err
 	}
-	if err = c.addMembers(p, &d, all); err != nil {
+	err = root.KeepRootChain(&d, func(next *federation.DirectoryData) error { return c.addMembers(p, next, all) })
+	if err != nil {
 		return nil, c.auditRejection(p, strings.Join(c.Requests, ","), err)
 	}
 	unsigned, err := federation.SignDirectory(d) // a draft that nobody could sign is not written
@@ -117,6 +119,9 @@ func (c *officeAdmit) finish(p *Program, a *applicant) error {
 		return c.writeReply(p, a.record, a.published, nil)
 	}
 	d, err := c.draft().readDraft(p)
+	if err == nil { // for the fingerprint that signers see
+		err = writeOfficeJSON(c.requestPath(a.member.Code), json.RawMessage(a.text))
+	}
 	if err != nil {
 		return err
 	}
@@ -140,7 +145,7 @@ func (c *officeAdmit) readRequest(p *Program, i int) (*applicant, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(c.Region) > 0 && a.csr.Region != c.Region[i] {
+	if a.text = text; len(c.Region) > 0 && a.csr.Region != c.Region[i] {
 		return nil, refuseWith("%s is the request of region %q, not %s: check --region",
 			"%s 是 %q 的申请，而非 %s：请核对 --region", file, a.csr.Region, c.Region[i])
 	}

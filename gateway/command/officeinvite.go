@@ -33,6 +33,11 @@ type admissionRecord struct {
 	Admission json.RawMessage   `json:"admission"`
 }
 
+// requestPath is the copy of the request with which a region was admitted.
+func (o officeFolder) requestPath(code federation.Region) string {
+	return filepath.Join(o.path(admissionsName), string(code)+".request")
+}
+
 type officeInvite struct {
 	officeFolder
 	officeRing
@@ -103,7 +108,7 @@ func (c *officeInvite) prepare(p *Program) (papers.Invitation, error) {
 		return body, refuseWith("%s is already a member and needs no invitation: check the code",
 			"%s 已是成员，无需邀请函：请核对代码", code)
 	}
-	if body.Roots, err = parseFile(c.path(rootsName), config.FileMax, parseRoots); err != nil || c.BrokerCA == "" {
+	if body.Roots, err = c.readRoots(); err != nil || c.BrokerCA == "" {
 		return body, err
 	}
 	blocks, err := readBlocks(c.BrokerCA, pemCertificate) // only these, because the file may also have a key

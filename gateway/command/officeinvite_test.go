@@ -32,17 +32,6 @@ type memberKeys struct {
 	csr  []byte
 }
 
-func (r *trial) newRing() *keyfile.Ring {
-	r.t.Helper()
-	dir := r.t.TempDir()
-	kek, err := keyfile.CreateKEK(filepath.Join(dir, "kek"))
-	r.check(err)
-	ring, err := keyfile.Open(filepath.Join(dir, "keys"), kek, emm.New())
-	r.check(err)
-	r.t.Cleanup(func() { _ = ring.Close() })
-	return ring
-}
-
 func (r *trial) newKeys(ring *keyfile.Ring, code string) memberKeys {
 	r.t.Helper()
 	m, now := memberKeys{r: r, ring: ring, code: code}, time.Now().Add(r.ahead-time.Hour)
@@ -108,7 +97,7 @@ func TestInvitationsAreChecked(t *testing.T) {
 	r.invite("110000")
 	other.invite("110000")
 	r.write("foreign.invite", string(other.readFile("110000.invite")))
-	ring := r.newRing()
+	ring := keyfile.NewMemory(emm.New())
 	keys, draft := r.newKeys(ring, "110000"), r.readFile("office/draft.json")
 	good := keys.writeRequest("110000.invite")
 	untyped, fingerprint, _ := strings.Cut(good, " --fingerprint ")
@@ -152,7 +141,7 @@ func TestAdmissionCreatesKafkaLogin(t *testing.T) {
 	login := " --mechanism scram-sha-512 --user office --password-file @secret --brokers " + brokers.ListenAddrs()[0]
 	const create = " --make --replicas 1 --admin-user admin --admin-password-file @secret"
 	r.invite("110000")
-	keys := r.newKeys(r.newRing(), "110000")
+	keys := r.newKeys(keyfile.NewMemory(emm.New()), "110000")
 	admit := keys.writeRequest("110000.invite") + login
 	r.mustRefuse(admit+" --make", "create the user gongji-110000")
 	r.must(admit+create, "gongji-110000: Kafka is ready")
@@ -192,7 +181,16 @@ func TestAdmissionCreatesKafkaLogin(t *testing.T) {
 	if err != nil || len(troubles) > 0 || log.Len() > 0 {
 		t.Errorf("%v, %v, %s", err, troubles, &log)
 	}
+	r.mustRefuse("office renew"+asAuthority+login, "not read to its end", "version 2")
 	r.must("office needs"+login, "gongji.in.000000 .*retention.ms=3888000000", "Read .*gongji.in.000000")
 	r.must("office needs" + login + create)
 	r.check(bus.Publish(t.Context(), federation.OfficeInbox(), report))
+	r.must("office status --office @office"+login, `"v9": 110000`)
+}
+
+func (r *trial) writeJSON(name string, content any) {
+	r.t.Helper()
+	text, err := json.Marshal(content)
+	r.check(err)
+	r.write(name, string(text))
 }

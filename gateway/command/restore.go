@@ -69,16 +69,20 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 			t.Directories = append(t.Directories, bytes.TrimSpace(signed))
 		}
 	}
+	own := len(t.Directories)
 	for _, path := range b.Directory {
 		signed, failed := textfile.ReadInput(path, federation.DirectoryMax)
-		if signed = bytes.TrimSpace(signed); failed == nil {
-			_, failed = federation.ReadDirectory(t.Checker, roots, signed, nil)
-		}
 		if failed != nil {
+			return nil, statusError{ErrUsage, failed}
+		}
+		t.Directories = append(t.Directories, bytes.TrimSpace(signed))
+	}
+	history := federation.NewRootHistory(t.Checker, roots, t.Directories...)
+	for i, path := range b.Directory {
+		if _, failed := history.Read(t.Directories[own+i]); failed != nil {
 			return nil, usageErrorf("--directory %s: %w: specify a directory that is signed by the root keys "+
 				"/ 请提供根密钥签署的目录", path, failed)
 		}
-		t.Directories = append(t.Directories, signed)
 	}
 	return t, nil
 }

@@ -66,6 +66,7 @@ func listActions() []action {
 		// Operators.
 		{"rotateKey", 0, 2, (*swarm).rotateKey},
 		{"rotateSigningKey", 0, 1, (*swarm).rotateSigningKey},
+		{"replaceRootKey", 0, 1, (*swarm).replaceRootKey},
 		{"changeRules", 0, 2, (*swarm).changeRules},
 		{"pauseRegion", 0, 1, (*swarm).pauseRegion},
 		{"restoreRegion", 0, 2, (*swarm).backUpAndLose},

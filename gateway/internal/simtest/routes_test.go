@@ -95,7 +95,7 @@ func (w *world) usesInbox(dir *federation.Directory, from, to string) bool {
 
 // signDirectory makes a version the one that nodes find when they start.
 func (w *world) signDirectory(data federation.DirectoryData) error {
-	signed, err := federation.SignDirectory(data, w.signAsRoot)
+	signed, err := federation.SignDirectory(data, w.signAsRoot(w.findRoots(&data)))
 	if err != nil {
 		return err
 	}

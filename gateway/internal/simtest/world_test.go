@@ -42,7 +42,7 @@ type world struct {
 	busFaults        *busFaults
 	cache            *pebble.Cache
 	root             config.Root
-	signAsRoot       federation.SignFunc
+	rootSigners      sync.Map // a federation.SignFunc for each ID of a root key
 	routes           routePlan
 	oddRegion        *region // it changes over, or it is not part of the isolated pair
 	changeoverBegan  atomic.Bool
@@ -298,10 +298,7 @@ func (w *world) makeDirectory() error {
 		return err
 	}
 	w.root = config.Root{ID: "root", Public: base64.StdEncoding.EncodeToString(root.Public())}
-	w.signAsRoot = func(message []byte) (string, []byte, error) {
-		signature, failed := root.Sign(message)
-		return "root", signature, failed
-	}
+	w.addRootSigner(w.root.ID, root.Sign)
 	err = w.signDirectory(data)
 	w.firstDirectory = w.directory.Load()
 	return err

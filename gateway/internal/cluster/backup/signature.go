@@ -4,7 +4,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -267,14 +266,7 @@ func (t *Target) readDirectories(ctx context.Context, inSnapshot []byte) ([]*fed
 		}
 		all = append(all, text.Bytes())
 	}
-	var good []*federation.Directory
-	for _, signed := range all {
-		if d, refused := federation.ReadDirectory(t.Trust.Checker, t.Trust.Roots, signed, nil); refused == nil {
-			good = append(good, d)
-		}
-	}
-	slices.SortFunc(good, func(a, b *federation.Directory) int { return cmp.Compare(b.Version(), a.Version()) })
-	return good, nil
+	return federation.ReadDirectories(t.Trust.Checker, t.Trust.Roots, all), nil
 }
 
 // storeDirectory puts a directory into the target, for segments that are signed with a key newer than their snapshot.

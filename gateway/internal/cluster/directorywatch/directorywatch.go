@@ -146,10 +146,26 @@ func (w *Watch) judgeRecord(ctx context.Context, value []byte, newest uint64) ui
 		return version
 	}
 	if why != "" {
-		w.reportRefusal(value, sourceBoard, why, version)
+		if why != federation.RefusedDirUnsigned || !w.precedesOwnRoots(value) {
+			w.reportRefusal(value, sourceBoard, why, version)
+		}
 		leader.Pause(ctx, min(time.Since(began), pauseMax))
 	}
 	return version
+}
+
+// precedesOwnRoots reports whether earlier root keys have signed a record in their own time. A region that has joined
+// after root keys were replaced finds such versions on the topic. Its directory file has the chain.
+func (w *Watch) precedesOwnRoots(value []byte) bool {
+	if w.File == nil {
+		return false
+	}
+	own, err := w.File()
+	if err != nil || federation.PeekVersion(value) >= federation.PeekVersion(own) {
+		return false
+	}
+	_, err = federation.NewRootHistory(w.Sealer, w.Roots, own).Read(value)
+	return err == nil
 }
 
 // fileStep is the size of a file, in bytes, for which the watch waits one more fileEvery between two reads.

@@ -258,6 +258,8 @@ func (s *Server) describeStatus(ctx context.Context, thorough bool) (admin.Statu
 	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
 	out.ContinuousBackup = s.Shipper.Status()
 	if d := s.Ledger.InForce().Directory; d != nil {
+		roots := d.RootChain().Current(s.Sealer, s.Roots)
+		out.Directory.Threshold, out.Directory.Roots = roots.Threshold, len(roots.Keys)
 		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}
 	if out.Now = s.Now(); thorough {

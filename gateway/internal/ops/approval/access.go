@@ -190,6 +190,7 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	if !slices.EqualFunc(old.RevocationLists, next.RevocationLists, bytes.Equal) {
 		s.Facts = append(s.Facts, say("证书吊销列表有变更。", "The certificate revocation lists change."))
 	}
+	s.Facts = append(s.Facts, describeRootChange(&old, &next)...)
 	before, after := listDirectory(&old), listDirectory(&next)
 	s.Facts = slices.Concat(s.Facts, describeClearingChanges(r.InForce.Directory, d),
 		listMissing(say("删除", "Removed"), before, after), listMissing(say("新增", "Added"), after, before),

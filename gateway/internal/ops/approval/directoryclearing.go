@@ -64,3 +64,18 @@ func describeCenterChange(old, next *federation.Directory) []admin.Words {
 			was, is, epoch)}
 	}
 }
+
+// describeRootChange says whether a directory replaces the root keys, or returns to keys that were replaced.
+func describeRootChange(old, next *federation.DirectoryData) []admin.Words {
+	before, _ := old.RootChain() // a malformed chain counts as none
+	switch after, _ := next.RootChain(); {
+	case !after.Extends(before):
+		return []admin.Words{say("该目录不含当前的根密钥，可能由已被更换的根密钥签署。请勿批准。",
+			"This directory LACKS THE CURRENT ROOT KEYS. Replaced keys may have signed it, so do not approve it.")}
+	case len(after) > len(before):
+		last := after[len(after)-1]
+		return []admin.Words{say("根密钥变更：此后须由 %[2]d 个根密钥中的 %[1]d 个签名。",
+			"The ROOT KEYS CHANGE: %d of %d must sign from now on.", last.Threshold, len(last.Keys))}
+	}
+	return nil
+}
