@@ -296,5 +296,7 @@ func (l listFlags) readList(issuer *cert.Issuer) (*big.Int, []cert.Entry, error)
 	if err = list.Verify(emm.New(), issuer.Certificate()); err != nil {
 		return nil, nil, err
 	}
-	return new(big.Int).Add(list.Number, big.NewInt(1)), list.Entries, nil
+	return nextListNumber(list), list.Entries, nil
 }
+
+func nextListNumber(list *cert.List) *big.Int { return new(big.Int).Add(list.Number, big.NewInt(1)) }

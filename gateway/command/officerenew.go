@@ -8,7 +8,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
-	"math/big"
 	"slices"
 	"time"
 
@@ -158,7 +157,7 @@ func (c *officeRenew) confirm(p *Program, r *renewals, d *federation.DirectoryDa
 	}
 	code := federation.Region((&storedRequest{Paper: text}).read().Body.Region)
 	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == code })
-	if at < 0 || d.Members[at].State == federation.MemberClosed {
+	if _, published := r.live.Member(code); !published || at < 0 || d.Members[at].State == federation.MemberClosed {
 		return refuseWith("%q is closed or is not a member, so its keys cannot be renewed",
 			"%q 已关闭或不是成员，不能换发密钥", code)
 	}
@@ -186,9 +185,9 @@ func (c *officeRenew) confirm(p *Program, r *renewals, d *federation.DirectoryDa
 	return r.addConfirmed(d, q, start.UTC().Truncate(time.Second))
 }
 
-// addConfirmed also withdraws the member's other keys that are not valid yet, because they are not its own.
+// addConfirmed also withdraws the member's other keys that are unpublished or not valid yet.
 func (r *renewals) addConfirmed(d *federation.DirectoryData, q renewal, start time.Time) error {
-	listed, isListed := q.findIn(q.member)
+	listed, _ := q.findIn(q.member)
 	if r.isPublished(q) {
 		for i, k := range q.member.Keys { // the old key may have been revoked during the veto period
 			if q.Early && start.Before(k.NotBefore) && k.NotBefore.Equal(listed.NotBefore) {
@@ -199,7 +198,7 @@ func (r *renewals) addConfirmed(d *federation.DirectoryData, q renewal, start ti
 		return nil
 	}
 	for _, k := range slices.Clone(q.member.Keys) {
-		if r.now.Before(k.NotBefore) || isListed && k.ID == listed.ID {
+		if _, published := r.live.Key(q.member.Code, k.ID); !published || r.now.Before(k.NotBefore) {
 			if err := r.withdraw(q.member, k.NotBefore); err != nil {
 				return err
 			}
@@ -239,7 +238,7 @@ func (c *officeRenew) extendList(ca authority, d *federation.DirectoryData, now 
 	der := newest.Raw
 	if newest.NextUpdate.Before(d.Expires) {
 		var err error
-		der, err = ca.List(newest.Entries, new(big.Int).Add(newest.Number, big.NewInt(1)), now.Add(-time.Minute), d.Expires)
+		der, err = ca.List(newest.Entries, nextListNumber(newest), now.Add(-time.Minute), d.Expires)
 		if err != nil {
 			return err
 		}

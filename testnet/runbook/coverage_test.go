@@ -25,6 +25,9 @@ var coveredElsewhere = map[string]string{
 	"clearing.md, Correct a day":   "TestSecondVersionNeedsApproval",
 	"clearing.md, Irregular items": "TestClearingRunbook",
 
+	"directory.md, Invite and admit a region": "TestInvitationsAreChecked and TestAdmissionCreatesKafkaLogin",
+	"directory.md, Exceptions":                "TestRenewalExceptions and TestRenewalFromFile, which forge requests",
+
 	"connect.md, Try the example core system":              "TestConnect",
 	"connect.md, Check your own system":                    "TestConnect, with the example core system",
 	"connect.md, Connect the production system":            "connectPostgres, before the first payment of TestRunbooks",

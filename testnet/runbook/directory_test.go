@@ -5,6 +5,7 @@ package runbook_test
 // This file runs the procedures that change pairs, protocols and members.
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -20,7 +21,9 @@ func TestMemberProcedures(t *testing.T) {
 		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},
 		{"root keys", (*federation).repairThreshold},
 		{"national convention", (*federation).acceptNationalApp},
-		{"low-level commands", (*federation).addRegionByFiles},
+		{"external CA", (*federation).addRegionByFiles},
+		{"monthly renewal", (*federation).renewDirectory},
+		{"root holder", (*federation).replaceRootHolder},
 	})
 }
 
@@ -73,7 +76,7 @@ func (f *federation) repairThreshold() {
 
 // addRegionByFiles lists Fuzhou in the directory without the commands of gateway office. Fuzhou starts no node.
 func (f *federation) addRegionByFiles() {
-	page := f.page("directory.md", "Low-level commands")
+	page := f.page("directory.md", "Use an external CA")
 	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $(kafka 350100) --host 127.0.0.1 --port 19300
 		cp office/directory.json live.json; cp office/roots.yaml .; cp -a 350100/fz1/{keys,kek} .`)
 	certificates := f.page("keys.md", "Certificates")
@@ -86,6 +89,42 @@ func (f *federation) addRegionByFiles() {
 	f.run("", fill(f.t, page.command("directory publish"), "--brokers kafka-1.example:9093", "$(kafka office)")+
 		"\ncp live.json office/directory.json")
 	f.awaitVersion()
+}
+
+func (f *federation) renewDirectory() {
+	blocks := f.page("directory.md", "Renew every month").blocks(2)
+	f.run("", blocks[0]+blocks[1], `reports read: \d+`, `version \d+ is published`, "ok +directory")
+	f.awaitVersion()
+}
+
+// replaceRootHolder replaces a holder who has signed all versions so far, and then publishes one that the configured
+// roots have not signed. A backup and evidence from before must verify with the old roots and with the new ones.
+func (f *federation) replaceRootHolder() {
+	n := f.beijing.nodes[0]
+	id := f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured").PaymentID
+	f.curlAs(auditor, n, fill(f.t, f.page("evidence.md", "Export a bundle").command("curl"), "p-310000-…", id))
+	f.run(n.folder, "gateway backup --now --config gateway.yaml --out ../../old-backup")
+	f.run("", "cp office/roots.yaml old-roots.yaml\n"+f.page("directory.md", "Replace a root key holder").blocks(1)[0],
+		"ROOT KEYS CHANGE", `version \d+ is published`)
+	f.run("", `gateway office renew --keys authority --kek-file authority.kek
+		for who in sun wang; do gateway office sign --keys $who --kek-file $who.kek; done
+		gateway office publish $(kafka office) --without-old-roots`)
+	f.awaitVersion()
+	f.whileStopped(n, "gateway check | grep 'ok .*roots.*2 of 3'")
+
+	roots := regexp.MustCompile(`id: "?(sign-[\w-]+)"?,?\s+public: "?([\w+/]{87}=)`)
+	old := roots.FindAllStringSubmatch(readFile(f.t, f.path("old-roots.yaml")), -1)[1]
+	added := roots.FindStringSubmatch(readFile(f.t, f.path("sun.root")))
+	config := readFile(f.t, f.path(n.folder, "gateway.yaml"))
+	f.write(n.folder+"/new-roots.yaml", fill(f.t, config, old[1], added[1], old[2], added[2]))
+	for _, file := range []string{"gateway.yaml", "new-roots.yaml"} {
+		out := f.run(n.folder, "gateway backup verify --from ../../old-backup --config "+file)
+		if strings.Contains(out, "warning") {
+			f.t.Errorf("with %s: %s", file, out)
+		}
+	}
+	verify := f.withTrust("gateway evidence verify bundle.json --threshold 2")
+	f.run("", verify+"\n"+fill(f.t, verify, added[1], old[1], added[2], old[2]), id)
 }
 
 // closeAndReopenPair (R-35) closes a pair that has no entry, and reopens it.

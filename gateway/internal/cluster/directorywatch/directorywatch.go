@@ -157,7 +157,7 @@ func (w *Watch) judgeRecord(ctx context.Context, value []byte, newest uint64) ui
 // precedesOwnRoots reports whether earlier root keys have signed a record in their own time. A region that has joined
 // after root keys were replaced finds such versions on the topic. Its directory file has the chain.
 func (w *Watch) precedesOwnRoots(value []byte) bool {
-	if w.File == nil {
+	if w.File == nil || federation.PeekVersion(value) == 0 {
 		return false
 	}
 	own, err := w.File()

@@ -33,9 +33,12 @@ func TestDirectorySummaryNamesClearingChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := Reader{Hash: sumParts, InForce: ledger.InForce{Directory: old}}
+	roots := federation.Roots{Threshold: 1, Keys: []federation.RootKey{{ID: "a", Public: []byte{1}}}}
+	chain := federation.RootChain{{Roots: roots, From: 1}, {Roots: roots, From: 2}}
 	for want, signed := range map[string][]byte{
 		"CHANGES from 110000 to 310000 (epoch 2)": sign(first, "clearing:center:2"),
-		"NEW EPOCH 2": sign(first+" clearing:center:2", ""),
+		"ROOT KEYS CHANGE: 1 of 1":                sign(first, strings.Join(chain.Aliases(), " ")),
+		"NEW EPOCH 2":                             sign(first+" clearing:center:2", ""),
 		"SUCCESSOR: 310000 takes over the debts and claims of 350100":    sign(first, "successor:350100"),
 		`CHANGED: 110000 from "990011" (holder "", bank "") to "990022"`: sign("clearing:center:1 bank:110000:n:990022", ""),
 	} {
