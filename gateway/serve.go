@@ -34,7 +34,9 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err = level.UnmarshalText([]byte(c.Log.Level)); err != nil {
 		return err
 	}
-	n, err := node.New(c, node.Deps{Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))})
+	n, err := node.New(c, node.Deps{
+		Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level})), ConfigFile: path,
+	})
 	if err != nil {
 		return err
 	}

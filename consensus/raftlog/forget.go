@@ -6,6 +6,7 @@ package raftlog
 import (
 	"context"
 	"fmt"
+	"math"
 )
 
 // HandOver gives leadership to another node, if this one leads. The application calls it when it cannot do a leader's
@@ -23,7 +24,10 @@ const forgetTrailing = 1
 // new snapshots replace the old ones, and the log is cut up to them. Removed entries stay in the newest segment file of
 // the log until that is full. Forget reads and writes the whole state once, while the node goes on working.
 // ErrNoLeader before raft runs.
-func (n *Node) Forget(ctx context.Context) error {
+func (n *Node) Forget(ctx context.Context) error { return n.ForgetThrough(ctx, math.MaxUint64) }
+
+// ForgetThrough is Forget, but keeps as many entries as follow an index when each snapshot begins.
+func (n *Node) ForgetThrough(ctx context.Context, index uint64) error {
 	p, err := n.activeParts()
 	if err != nil {
 		return err
@@ -35,11 +39,12 @@ func (n *Node) Forget(ctx context.Context) error {
 	}
 	config := p.raft.ReloadableConfig()
 	shortened := config
-	shortened.TrailingLogs = forgetTrailing
-	if err = p.raft.ReloadConfig(shortened); err != nil {
-		return fmt.Errorf("raftlog: truncate the log: %w", err)
-	}
 	for range snapshotsKept {
+		last := p.raft.LastIndex()
+		shortened.TrailingLogs = max(forgetTrailing, last-min(index, last))
+		if err = p.raft.ReloadConfig(shortened); err != nil {
+			return fmt.Errorf("raftlog: truncate the log: %w", err)
+		}
 		if err = n.Snapshot(); err != nil {
 			break
 		}

@@ -293,6 +293,15 @@ groups:
         labels: {severity: warning, cause: rotation}
         annotations: *keys-trouble
       - alert: GongjiKeysTrouble
+        expr: max by (region) (gongji_upkeep_trouble{what=~"unrequested|vetoed"}) == 1
+        labels: {severity: critical, cause: unrequested}
+        annotations: *keys-trouble
+      - alert: GongjiKeysTrouble
+        expr: max by (region) (gongji_upkeep_trouble{what!~"unrequested|vetoed"}) == 1
+        for: 2m
+        labels: {severity: warning, cause: upkeep}
+        annotations: *keys-trouble
+      - alert: GongjiKeysTrouble
         expr: gongji_crypto_variable_time == 1 or increase(gongji_crypto_engine_disagreements_total[1h]) > 0
         labels: {severity: warning, cause: engine}
         annotations: *keys-trouble

@@ -20,6 +20,9 @@ import (
 // keys are the commands about the secret keys of a region that does not run. None prints a secret, and none takes one
 // as an argument, because the list of processes shows arguments to every user.
 type keys struct {
+	Renew keysRenew `cmd:"" help:"Replace the signing and encryption keys now (two security officers)."`
+	Veto  keysVeto  `cmd:"" help:"Object to new signing or encryption keys, so that they are revoked."`
+
 	Init     keysInit     `cmd:"" help:"Create a key folder with one key for each purpose."`
 	List     keysList     `cmd:"" help:"List the keys in a key folder."`
 	Generate keysGenerate `cmd:"" help:"Generate a key, and make it the current key for its purpose."`
@@ -37,7 +40,7 @@ type keys struct {
 
 // Help is shown below the summary of the command.
 func (keys) Help() string {
-	return "The subcommands cluster and rotation call a running region. All others work on one key folder."
+	return "The subcommands renew, veto, cluster and rotation call a running region. All others work on one key folder."
 }
 
 // kekFlags name the source of a key-encryption key. A command that needs two has a prefix before the flags of one.

@@ -62,13 +62,15 @@ func (a *opAdd) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return usageErrorf("%w", err)
 	}
-	var card operator.Registration
+	var card operator.Card
 	if json.Unmarshal(data, &card) != nil || card.Check(emm.New()) != nil {
 		return refusedErrorf("%s is not a correctly signed registration: create one with gateway operators enroll", a.File)
 	}
-	_, err = a.doJSON(ctx, p, http.MethodPost, "/admin/v1/operators", admin.Enrollment{
-		Registration: card, Role: operator.Role(a.Role),
-	})
+	in := admin.Enrollment{Registration: card.Registration, Role: operator.Role(a.Role)}
+	if in.Role == operator.RoleSecurity {
+		in.Recovery = card.Recovery
+	}
+	_, err = a.doJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
 	return err
 }
 

@@ -39,6 +39,7 @@ type regionCommands struct {
 	Approve regionApprove `cmd:"" help:"Approve the plan of a new or restored region (two security officers)."`
 	Install regionInstall `cmd:"" help:"Install the federation authority's reply on the first node."`
 	Restore regionRestore `cmd:"" help:"Prepare the restore of a lost region on its first new node."`
+	Upkeep  regionUpkeep  `cmd:"" help:"Let the region maintain its keys and certificates (two security officers)."`
 
 	Init regionInit `cmd:"" advanced:"" help:"Create the nodes' folders, and the request to the federation authority."`
 	Cert regionCert `cmd:"" advanced:"" help:"Issue a TLS certificate for a node or a platform."`

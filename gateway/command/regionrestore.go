@@ -138,12 +138,12 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if err != nil {
 		return nil, err
 	}
-	if r.inForce.Upkeep == nil || r.inForce.Upkeep.Issuer.Key == "" {
+	if r.keys.state.Upkeep == nil || r.keys.state.Upkeep.Issuer.Key == "" {
 		return nil, errNeedsManualRestore
 	}
 	out.Restore.Name, out.Restore.Index = r.restored.Name, r.restored.Index
 	return out, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
-		issuer, failed := tlsca.OpenIssuer(ring, r.inForce.Upkeep.Issuer.Key, r.inForce.Upkeep.Issuer.Sealed)
+		issuer, failed := tlsca.OpenIssuer(ring, r.keys.state.Upkeep.Issuer.Key, r.keys.state.Upkeep.Issuer.Sealed)
 		out.CA = issuer.Nodes
 		return failed
 	})

@@ -11,7 +11,6 @@ import (
 	"iter"
 	"time"
 
-	"gongji/adapters/embedded"
 	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/crypto/sm/emm"
@@ -21,9 +20,7 @@ import (
 	"gongji/gateway/internal/cluster/directorywatch"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/cluster/setup"
-	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -107,22 +104,22 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 	if err != nil {
 		return err
 	}
-	log, err := target.OpenLog(ctx, m, b.Index, false)
-	if err == nil {
-		err = target.Verify(ctx, m)
-	}
+	var keys keyCheck
+	keys.readRing(p, c)
+	last, err := target.VerifyWithLog(ctx, m, b.Index, func(dir string) error {
+		log, failed := target.OpenLog(ctx, m, b.Index, false)
+		if failed == nil && keys.skipped == nil {
+			keys.readRestored(ctx, p, c, dir, log)
+		}
+		return failed
+	})
 	if err != nil {
 		return err
 	}
-	if entries := log.Entries(ctx); entries != nil {
-		for _, failed := range entries {
-			if failed != nil {
-				return failed
-			}
-		}
+	if err = errors.Join(printBackupWarnings(p, m), keys.report(p)); err != nil {
+		return err
 	}
-	return errors.Join(printBackupWarnings(p, m),
-		p.print("verified: %s\nA restore reaches entry %d.\n", p.out.describeBackup(m, p.now()), max(log.Last, m.Index)))
+	return p.print("verified: %s\nA restore reaches entry %d.\n", p.out.describeBackup(m, p.now()), last)
 }
 
 // restore fills the folders of a node with a backup.
@@ -132,8 +129,8 @@ type restore struct {
 	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 
-	inForce  ledger.InForce // of the restored state, unless Program.Restore has written it
-	restored setup.Restore  // selects the same backup and entries again
+	restored setup.Restore // selects the same backup and entries again
+	keys     keyCheck      // fillNode sets its state
 }
 
 // fillNode restores the snapshot in a folder, and replays entries on top of it. It returns the time of the last entry,
@@ -142,14 +139,11 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 	time.Time, error,
 ) {
 	if entries == nil && !r.Practice && p.Restore != nil {
+		r.keys.readSnapshot(c, dir)
 		_, err := p.Restore(c, dir)
 		return time.Time{}, err
 	}
-	cfg := ledger.Config{Self: federation.Region(c.Region), Hash: emm.New().Sum}
-	if c.Adapter.Kind == config.AdapterEmbedded {
-		cfg.Book = embedded.New(state.KeyBook)
-	}
-	m, err := machine.New(cfg)
+	m, err := newMachine(c)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -164,7 +158,7 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
 	}
 	saved, err := raftlog.RestoreWith(replay)
-	r.inForce = m.InForce()
+	r.keys.state = m.Ledger.InForce()
 	return saved.Stamp, err
 }
 
@@ -224,7 +218,8 @@ func (r *restore) restoreNode(ctx context.Context, p *Program, c config.Config) 
 	if r.restored.Name = m.Name; m.Version != 0 {
 		r.restored.Index = max(log.Last, m.Index)
 	}
-	err = printBackupWarnings(p, m)
+	r.keys.readRing(p, c)
+	err = errors.Join(printBackupWarnings(p, m), r.keys.report(p))
 	for _, name := range m.Missing {
 		err = errors.Join(err, p.print("missing, copy it manually / 缺失，请手工复制: %s\n", name))
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // CatchUp does the periodic work that is due by the node's clock, without waiting for its timers. It reports whether
-// the node is the leader, because other nodes only maintain their own files. An error says what is not finished, and
-// the call can be retried. The node must be ready.
+// the node is the leader, because other nodes do only a part of it. An error says what is not finished, and the
+// call can be retried. The node must be ready.
 func (n *Node) CatchUp(ctx context.Context) (bool, error) {
 	err := n.certificates.CatchUp(ctx)
 	lead, _ := n.log.Leadership()
@@ -19,5 +19,5 @@ func (n *Node) CatchUp(ctx context.Context) (bool, error) {
 	for _, a := range n.archives {
 		err = errors.Join(err, a.Update(ctx))
 	}
-	return lead.Leader, err
+	return lead.Leader, errors.Join(err, n.upkeep.CatchUp(ctx))
 }

@@ -10,6 +10,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
@@ -35,11 +36,12 @@ func (n *Node) openTrust() error {
 	}, n.registry)
 	n.expiries = watch
 	n.sealer.ownKeys = func() []federation.Key {
-		d := n.ledger.InForce().Directory
-		if d == nil {
-			return nil
-		}
-		return d.SignKeys(n.self, n.deps.Clock(), n.deps.Settled)
+		in := n.ledger.InForce()
+		return upkeep.ListSignKeys(&in, n.deps.Clock(), n.deps.Settled)
+	}
+	n.sealer.lastKey = func() (string, error) {
+		in := n.ledger.InForce()
+		return upkeep.ChooseLastKey(&in, n.keys, n.deps.Clock())
 	}
 	return err
 }

@@ -55,7 +55,7 @@ func (n *Node) openKeys(chosen crypto.Suite) error {
 			failed = opened.ChangeKEK(kek)
 		default:
 			order := crypto.Order{Who: "node " + n.cfg.NodeID, Reason: "rotation"}
-			opened, failed = keyfile.Open(n.cfg.Keys.Dir, kek, chosen, keyfile.WithOrder(order))
+			opened, failed = keyfile.Open(n.cfg.Keys.Dir, kek, chosen, keyfile.WithOrder(order), keyfile.WithClock(n.deps.Clock))
 		}
 		return struct{}{}, failed
 	}, n.cfg.Keys.KEKFile, n.cfg.Keys.PassphraseFile)
@@ -77,8 +77,8 @@ func (n *Node) openRotator() error {
 	timing.Rate = n.cfg.Rotation.RecordsPerSecond
 	n.rotator, err = rotate.New(rotate.Deps{
 		Node: n.cfg.NodeID, Log: n.log, Ledger: n.ledger, Vault: n.vault, Ring: n.keys, HandOver: n.log.HandOver,
-		Forget: n.log.Forget, Now: n.deps.Clock, Logger: n.deps.Logger, Metrics: metrics, Audit: n.queueAudit, Timing: timing,
-		Folder: markersOf(n.deps.FS, n.cfg.DataDir).Folder,
+		Forget: n.forget, Now: n.deps.Clock, Logger: n.deps.Logger, Metrics: metrics, Audit: n.queueAudit, Timing: timing,
+		Folder: markersOf(n.deps.FS, n.cfg.DataDir).Folder, AwaitBackup: n.awaitKit,
 	})
 	return err
 }

@@ -38,7 +38,7 @@ var metricSections = []struct{ en, zh, names string }{
 	{"Kafka", "Kafka", "kafka_|inbox_|lane"},
 	{"Nodes and the replicated log", "节点和复制日志", "consensus_"},
 	{"Backup and recovery", "备份和恢复", "backup_|snapshot_|recovery_|history_"},
-	{"Directory, keys and certificates", "成员目录、密钥和证书", "director|key|certificate_|tls_|crypto_"},
+	{"Directory, keys and certificates", "成员目录、密钥和证书", "director|key|certificate_|tls_|crypto_|upkeep_"},
 	{"Archives and the audit log", "归档和审计日志", "archive|payment_archive|audit_"},
 	{"Versions", "版本", "build_|effects_"},
 	{"Hosts", "多统筹区主机", "host_"},

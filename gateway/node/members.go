@@ -57,6 +57,9 @@ func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
 	if string(request) == certkeeper.Question {
 		return n.certificates.Answer()
 	}
+	if answer, ok := n.upkeep.Answer(request); ok {
+		return answer
+	}
 	if n.answerClock(request) {
 		return nil
 	}

@@ -49,6 +49,7 @@ import (
 	"gongji/gateway/internal/cluster/retention"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/cluster/upgrade"
+	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -101,6 +102,8 @@ type Deps struct {
 	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it for the log. The node then
 	// verifies the TLS certificates of nodes, platforms and operators by Clock. See also Node.CatchUp.
 	ClockJumps bool
+	// ConfigFile is where the configuration was read. A node with upkeep corrects its peers there.
+	ConfigFile string
 	// Host is the process, if it runs nodes of other regions too.
 	Host Host
 	// NoticeTransport calls the platforms' webhooks. It replaces the checks of certificates and of resolved addresses.
@@ -151,6 +154,7 @@ type Node struct {
 	sealer           *sealer
 	vault            *vault.Vault
 	rotator          *rotate.Rotator
+	upkeep           *upkeep.Keeper
 	roots            federation.Roots
 	api              *api.Server
 	service          *service.Service
@@ -178,8 +182,9 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.rejectMisleading, n.readMarkers, n.openTelemetry, n.openCrypto, n.openBus, n.openCore, n.openBackupTarget,
 		n.openLog, n.openClockGuard, n.openCertificates,
 		n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
-		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openAPI, n.openAdmin, n.openBackups,
-		n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention, n.openUpgrade,
+		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openUpkeep, n.openAPI, n.openAdmin,
+		n.openBackups, n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention,
+		n.openUpgrade,
 	} {
 		if err := step(); err != nil {
 			return nil, errors.Join(err, n.close())
@@ -375,7 +380,7 @@ func (n *Node) openAdmin() error {
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
-		Findings: n.listFindings, AcknowledgeClock: n.acknowledgeClock,
+		Findings: n.listFindings, Upkeep: n.upkeep, AcknowledgeClock: n.acknowledgeClock,
 		AskNode: n.log.AskNode, BundlePart: n.readBundlePart, ObserverToken: rand.Text(),
 	})
 	return err
@@ -452,6 +457,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.expiries.Run(gctx) })
 	g.Go(func() error { return n.certificates.Run(gctx) })
 	g.Go(func() error { return n.rotator.Run(gctx) })
+	g.Go(func() error { return n.upkeep.Run(gctx) })
 	g.Go(func() error { return n.runSnapshots(gctx) })
 	g.Go(func() error { return n.shipper.Run(gctx) })
 	g.Go(func() error { return n.runRetention(gctx) })

@@ -114,13 +114,7 @@ func (n *Node) nationalKeys() (*api.NationalKeys, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &api.NationalKeys{Block: blocks.Block, Sign: func(message []byte) ([]byte, error) {
-		id, err := n.sealer.ring.Current(crypto.UseSign)
-		if err != nil {
-			return nil, err
-		}
-		return n.sealer.ring.Sign(id, message)
-	}}, nil
+	return &api.NationalKeys{Block: blocks.Block, Sign: n.signForPlatforms}, nil
 }
 
 // Bounds of the file of secrets, in bytes.

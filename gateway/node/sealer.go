@@ -25,6 +25,8 @@ type sealer struct {
 	// ownKeys are the keys that this region may sign with now, the one to take first, as the directory in force lists
 	// them; empty while there is no directory.
 	ownKeys func() []federation.Key
+	// lastKey is the key to sign with if the ring has none of those.
+	lastKey func() (string, error)
 
 	now func() time.Time
 
@@ -42,6 +44,7 @@ func newSealer(suite crypto.Suite, ring crypto.KeyRing, opinion *secondopinion.O
 	return &sealer{
 		suite: suite, ring: ring, opinion: opinion, random: random, wrappers: map[string]crypto.Wrapper{},
 		ownKeys: func() []federation.Key { return nil }, now: time.Now,
+		lastKey: func() (string, error) { return ring.Current(crypto.UseSign) },
 	}
 }
 
@@ -61,7 +64,7 @@ func (s *sealer) Sign(message []byte) (string, []byte, error) {
 			return k.ID, sig, err
 		}
 	}
-	id, err := s.ring.Current(crypto.UseSign)
+	id, err := s.lastKey()
 	if err != nil {
 		return "", nil, err
 	}

@@ -35,6 +35,7 @@ func (n *Node) listFindings() []admin.Finding {
 		n.busWatch.lastBlocks(),
 		n.listForeignMembers(),
 		n.certificates.ListFindings(),
+		n.upkeep.ListFindings(),
 		n.clockGuard.ListFindings(),
 		n.listMissingBackupFolder(),
 	)

@@ -79,8 +79,9 @@ func (f *federation) addRegionByFiles() {
 	page := f.page("directory.md", "Use an external CA")
 	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $(kafka 350100) --host 127.0.0.1 --port 19300
 		cp office/directory.json live.json; cp office/roots.yaml .; cp -a 350100/fz1/{keys,kek} .`)
-	certificates := f.page("keys.md", "Certificates")
-	f.run("", certificates.command("cert csr")+"\n"+fill(f.t, certificates.command("cert issue"), "--ca ", "--ca office/"))
+	f.run("", `gateway cert csr --keys keys --kek-file kek --region 350100 --organization 福州市医疗保障局 --out region.csr
+		gateway cert issue --ca office/authority.pem --keys authority --kek-file authority.kek --region 350100 --out . \
+			region.csr`)
 	prepare, _, _ := strings.Cut(page.blocks(1)[0], "gateway directory sign")
 	f.run("", page.command("root.kek)")+"\n"+prepare)
 	sign := page.command("directory sign")

@@ -8,9 +8,10 @@ import (
 	"testing"
 )
 
-// TestKeyProcedures (R-28, R-37) runs the procedures for keys and certificates.
+// TestKeyProcedures (R-28, R-37) runs the procedures for keys and certificates. All need the first one.
 func TestKeyProcedures(t *testing.T) {
 	runProcedures(t, []procedure{
+		{"upkeep", (*federation).switchUpkeepOn},
 		{"keys at rest", (*federation).replaceKeysAtRest},
 		{"key ring", (*federation).changeKEK},
 		{"node certificates", (*federation).replaceNodeCertificates},
@@ -21,24 +22,32 @@ func TestKeyProcedures(t *testing.T) {
 
 const ownKeys = " --keys keys --kek-file kek"
 
-// copyKeys copies the keys of Beijing's first node to the others.
-func (f *federation) copyKeys() {
-	page, file := f.page("keys.md", "A node lacks a key"), f.path(f.newRequestID())
-	secret := ownKeys + " --backup-kek-file " + file + ".kek"
-	f.run(f.beijing.nodes[0].folder, page.command("keys backup")+secret+" --out "+file)
-	for _, n := range f.beijing.nodes[1:] {
-		f.run(n.folder, page.command("keys restore")+secret+" --in "+file)
+// switchUpkeepOn gives Beijing a backup target, and then opts in without a restart.
+func (f *federation) switchUpkeepOn() {
+	f.run("", "mkdir backup")
+	f.configure(`\z`, "backup: {target: "+f.path("backup")+"}\n", f.beijing.nodes...)
+	for _, n := range f.beijing.nodes {
+		f.whileStopped(n, "")
 	}
+	page := f.page("upgrade.md", "Switch the upkeep on")
+	for _, who := range []string{"chen", "lin"} {
+		f.run(filepath.Join("staff", who), page.command("operators enroll")+" "+page.command("--officer")+" --name "+who+
+			" --key key --key-passphrase-file wrap.txt --passphrase-file word.txt --out ../../"+who+".card")
+	}
+	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000"))
+	f.retry("", "test -f 110000/recovery.key; ls backup/kits/*")
 }
 
 func (f *federation) replaceKeysAtRest() {
 	page, destroy := f.page("keys.md", "Replace keys at rest"), f.page("keys.md", "Destroy a key")
 	start := fill(f.t, page.command("rotation start"), "NAME", "lin")
-	f.do("lin", start)
+	f.stopNodes(f.beijing.nodes[2]) // The rotation waits for it.
+	f.awaitOutput("lin", start+" || "+page.command("gateway keys rotation show"), "preparing")
 	f.do("lin", page.command("rotation cancel")+" --operator lin --admin URL")
+	f.startNodes(f.beijing.nodes[2])
+	f.awaitReady(f.beijing)
 	for _, use := range []string{"token", "data", "evidence"} {
 		f.do("lin", fill(f.t, start, "token", use))
-		f.copyKeys()
 		show := page.command("gateway keys rotation show")
 		old := f.awaitOutput("lin", show, `may be destroyed: (`+use+`-\S+)`)
 		for _, n := range f.beijing.nodes {
@@ -54,7 +63,7 @@ func (f *federation) replaceKeysAtRest() {
 
 func (f *federation) changeKEK() {
 	page, n := f.page("keys.md", "The key ring"), f.beijing.nodes[2]
-	f.run("", "mkdir ring; cd ring\n"+page.blocks(1)[0])
+	f.run("", "mkdir ring; cd ring; gateway keys init"+ownKeys+"\n"+page.command("keys list"))
 	f.run(n.folder, fill(f.t, page.command("keys rewrap"), " F ", " new.kek ")+ownKeys)
 	f.whileStopped(n, "mv new.kek kek; "+page.command("keys verify"))
 }
@@ -87,11 +96,17 @@ func (f *federation) revokeSigningKey() {
 	}
 	f.run("", fill(f.t, publish.command("office publish"), "--brokers kafka-1.example:9093", "$(kafka office)"))
 	f.awaitVersion()
-	blocks := f.page("keys.md", "Replace signing and encryption keys").blocks(3)
-	f.run("", blocks[0]+blocks[1])
+	page := f.page("keys.md", "Replace signing and encryption keys")
+	fetch := f.as("lin", f.beijing.nodes[0], page.command("--out"))
+	f.retry("", fetch) // The revocation has started a renewal. The officers distrust its keys, and order others.
+	f.do("lin", fill(f.t, f.page("keys.md", "Veto a key").command("keys veto"), "KEY_ID",
+		regexp.MustCompile(`sign-[\w-]+`).FindString(f.run("", fetch))), "vetoed: decrypt-")
+	f.byOfficers(page.command("--reason"))
+	fingerprint := regexp.MustCompile(`Fingerprint: (\S+)`).FindStringSubmatch(f.run("", fetch, "chen, lin"))[1]
+	f.run("", fill(f.t, page.command("office renew"), "FP", fingerprint)+` --keys authority --kek-file authority.kek
+		for who in wang li; do gateway office sign --keys $who --kek-file $who.kek; done
+		gateway office publish $(kafka office)`)
 	f.awaitVersion()
-	f.run("", fill(f.t, f.page("keys.md", "Certificates").command("cert check"), "--ca root.pem --ca ", "--ca office/",
-		"350100-", "rotation/110000-", "350100", "110000"))
 }
 
 func (f *federation) runKeyModule() {
@@ -106,4 +121,5 @@ func (f *federation) runKeyModule() {
 		f.configure(`^keys:.*\n`, fill(f.t, page.blocks(2)[1], "/run/gongji/keys", socket), n)
 		f.whileStopped(n, "gateway check")
 	}
+	f.run("", "mv backup/kits old-kits")
 }

@@ -71,7 +71,7 @@ func (f *federation) backUp() {
 	f.t.Helper()
 	first := f.beijing.nodes[0]
 	f.write(filepath.Join(first.folder, "phrase"), "the passphrase of the key backup")
-	f.run(first.folder, readSection(f.t, backupPage, "Back up the keys").blocks(1)[0])
+	f.run(first.folder, "gateway keys backup"+ownKeys+" --backup-passphrase-file phrase --out keys.backup")
 	f.awaitBackup()
 	f.retry("", "rm -rf older-backup; cp -a backup older-backup")
 }

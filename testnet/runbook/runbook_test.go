@@ -168,14 +168,36 @@ func (f *federation) importPeople(r *region, rows string) {
 	f.run("", f.as(operator, r.nodes[0], page.blocks(2)[0]))
 }
 
+// manualRenewal is how a region without upkeep replaces its keys. The manual of 0.3.0 has these commands.
+const manualRenewal = `mkdir rotation
+bj1="--keys 110000/bj1/keys --kek-file 110000/bj1/kek"
+for use in sign decrypt; do gateway keys generate --use $use --reason yearly $bj1; done
+gateway keys backup $bj1 --out rotation/keys.backup --backup-kek-file rotation.kek
+for node in 110000/bj2 110000/bj3; do
+  gateway keys restore --keys $node/keys --kek-file $node/kek --in rotation/keys.backup --backup-kek-file rotation.kek
+done
+gateway keys cluster offer --admin http://127.0.0.1:19101 --session staff/lin/110000.session $bj1 \
+  --out rotation/offer.json
+gateway cert csr $bj1 --region 110000 --organization 北京市 --out rotation/region.csr
+gateway cert issue rotation/region.csr --region 110000 --ca office/authority.pem --keys authority \
+  --kek-file authority.kek --out rotation
+gateway directory rotate --draft office/draft.json --previous office/directory.json --offer rotation/offer.json \
+  --not-before 0s
+for use in sign seal; do
+  gateway directory certify 110000 --draft office/draft.json --certificate rotation/110000-$use.pem
+done
+for who in wang li; do gateway office sign --keys $who --kek-file $who.kek; done
+gateway office publish $(kafka office)
+`
+
 // replaceKeys replaces Beijing's signing and encryption keys. Peers encrypt to the new key immediately. Beijing signs
 // with the new key five minutes later, so at the latest when the test lets midnight pass.
 func (f *federation) replaceKeys() {
 	f.t.Helper()
-	blocks := readSection(f.t, "operations/keys.md", "Replace signing and encryption keys").blocks(3)
-	f.run("", blocks[0]+blocks[1], "version 2 is published")
+	f.run("", manualRenewal, "version 2 is published")
+	f.run("", "gateway cert check --ca office/authority.pem --region 110000 rotation/110000-{sign,seal}.pem")
 	f.awaitDirectory()
-	f.run("", blocks[2], `ok +directory .*version 2`)
+	f.do("lin", "gateway keys cluster nodes --admin URL; gateway status --admin URL", `ok +directory .*version 2`)
 }
 
 // awaitDirectory waits until the office's newest directory is in force on every node. It then runs gateway check on

@@ -125,7 +125,7 @@ func (c *nodeControl) openAndRun(
 	}
 	version.LogStart(log, cfg.Region, cfg.NodeID)
 	deps.Logger = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: level}))
-	deps.ConfirmedClock = c.now
+	deps.ConfirmedClock, deps.ConfigFile = c.now, path
 	if deps.Clock == nil { // the jumps of a fault drill must still be detected
 		deps.Clock, deps.ClockJumps = c.now, true
 	}

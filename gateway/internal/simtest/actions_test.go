@@ -67,6 +67,7 @@ func listActions() []action {
 		{"rotateKey", 0, 2, (*swarm).rotateKey},
 		{"rotateSigningKey", 0, 1, (*swarm).rotateSigningKey},
 		{"replaceRootKey", 0, 1, (*swarm).replaceRootKey},
+		{"renewKeys", 0, 1, (*swarm).renewKeys},
 		{"changeRules", 0, 2, (*swarm).changeRules},
 		{"pauseRegion", 0, 1, (*swarm).pauseRegion},
 		{"restoreRegion", 0, 2, (*swarm).backUpAndLose},

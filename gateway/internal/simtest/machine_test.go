@@ -105,6 +105,7 @@ func (m *machine) nodeConfig() config.Config {
 	c.Adapter.PeopleFile, c.RulesFile = m.region.peopleFile, m.region.rulesFile
 	c.Unsigned, c.Operators.None = true, true
 	c.National.SecretsFile = m.w.secretsFile
+	c.Backup.Target = m.region.target
 	c.Upgrade.Hold = m.older.Load()
 	if dir := m.region.archives; dir != "" {
 		c.Evidence = config.Evidence{ArchiveDir: filepath.Join(dir, m.id, "evidence"), KeepDays: 1, ArchiveMessages: 30}

@@ -81,6 +81,7 @@ type region struct {
 	rules      policy.Rules // the first version
 	table      personTable
 	archives   string // folder on the real disk for the archives of its machines; empty: they have none
+	target     string // of its continuous backup, on the real disk; empty: it has none
 	trigger    atomic.Pointer[crashTrigger]
 	core       *adaptertest.SimCore // nil where the region has a Book
 	plainCore  bool                 // its core system has neither a list of open holds nor a fence

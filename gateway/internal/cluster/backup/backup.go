@@ -12,6 +12,7 @@
 //	archives/KIND/FILE.SUM     payment, evidence and audit archives (shared by all backups)
 //	deletions/TIME.json        the signed orders by which archives were deleted (never deleted)
 //	kits/GENERATION-INDEX      the region's configuration and keys, encrypted to its recovery keys
+//	checkpoints/DAY-gN.json    a signed checkpoint of the audit log for each day (never deleted)
 //
 // With this layout a backup is either complete or absent, and several nodes can write to one target without a lock.
 // take.go creates a backup, restore.go verifies and restores one, and thin.go deletes old ones. ship.go,
@@ -216,7 +217,7 @@ func isOurs(key string) bool {
 	top, _, _ := strings.Cut(key, "/")
 	return namePattern.MatchString(top) || slices.Contains([]string{
 		archivesFolder, snapshotsFolder, tablesFolder, logFolder, generationsFolder, directoriesFolder, deletionsFolder,
-		kitsFolder,
+		kitsFolder, checkpointsFolder,
 	}, top)
 }
 

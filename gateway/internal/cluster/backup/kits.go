@@ -1,6 +1,6 @@
 package backup
 
-// This file stores the region's locked kit in the target. Package kit defines its content.
+// This file stores the region's locked kit and its audit checkpoints in the target. Package kit defines the kit.
 
 import (
 	"bytes"
@@ -12,7 +12,10 @@ import (
 	"slices"
 )
 
-const kitsFolder = "kits"
+const (
+	kitsFolder        = "kits"
+	checkpointsFolder = "checkpoints"
+)
 
 var kitPattern = regexp.MustCompile(`^kits/\d{20}-\d{20}$`)
 
@@ -46,4 +49,46 @@ func (t *Target) StoreKit(ctx context.Context, generation, index uint64, text []
 	return callDetached(ctx, t, func() (string, error) {
 		return name, t.store.putFile(ctx, name, bytes.NewReader(text), int64(len(text)))
 	})
+}
+
+// NextKitIndex returns the index under which a new kit is the newest and replaces no file. names are from ListKits.
+func NextKitIndex(names []string, generation, applied uint64) uint64 {
+	var known, index uint64
+	if len(names) > 0 {
+		_, _ = fmt.Sscanf(names[0], kitsFolder+"/%d-%d", &known, &index) // ListKits has checked the form
+	}
+	if known != generation {
+		return applied
+	}
+	return max(applied, index+1)
+}
+
+// RemoveKit removes one kit.
+func (t *Target) RemoveKit(ctx context.Context, name string) error {
+	_, err := callDetached(ctx, t, func() (struct{}, error) { return struct{}{}, t.store.removeFile(ctx, name) })
+	return err
+}
+
+// RemoveKitsBefore removes the kits that are older than one.
+func (t *Target) RemoveKitsBefore(ctx context.Context, name string) error {
+	names, err := t.ListKits(ctx)
+	for _, old := range names {
+		if err == nil && old < name {
+			err = t.RemoveKit(ctx, old)
+		}
+	}
+	return err
+}
+
+// StoreCheckpoint stores a checkpoint of the audit log, unless the target has one of that name.
+func (t *Target) StoreCheckpoint(ctx context.Context, name string, text []byte) error {
+	key := checkpointsFolder + "/" + name + ".json"
+	_, err := callDetached(ctx, t, func() (struct{}, error) {
+		sizes, failed := t.listFolder(ctx, checkpointsFolder)
+		if failed == nil && sizes[key] == 0 {
+			failed = t.store.putFile(ctx, key, bytes.NewReader(text), int64(len(text)))
+		}
+		return struct{}{}, failed
+	})
+	return err
 }

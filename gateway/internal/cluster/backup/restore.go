@@ -110,6 +110,10 @@ func (t *Target) checkHistory(ctx context.Context, m *Manifest) error {
 // Verify reads every byte of a backup, opens its state and asks it which archives it needs. It writes nothing into the
 // target. Errors: ErrDamaged, ErrIncomplete, ErrUnsigned, ErrUntrusted, ErrOtherRegion, those of View and of the store.
 func (t *Target) Verify(ctx context.Context, m *Manifest) error {
+	return t.verifyAndUse(ctx, m, func(string) error { return nil })
+}
+
+func (t *Target) verifyAndUse(ctx context.Context, m *Manifest, use Mover) error {
 	if t.Trust != nil && m.Version != 0 && m.Region != t.Trust.Region {
 		return fmt.Errorf("%s: %s: %w", t.address, m.Region, ErrOtherRegion)
 	}
@@ -121,7 +125,12 @@ func (t *Target) Verify(ctx context.Context, m *Manifest) error {
 			return err
 		}
 	}
-	return t.useState(ctx, m, func(string) error { return m.checkComplete() })
+	return t.useState(ctx, m, func(dir string) error {
+		if err := m.checkComplete(); err != nil {
+			return err
+		}
+		return use(dir)
+	})
 }
 
 // Restore fills a node that does not run, after verifying the backup. If incomplete is set, it goes on without archives

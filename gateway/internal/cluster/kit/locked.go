@@ -39,6 +39,10 @@ type Locked struct {
 	Holders []Holder  `json:"holders"`
 	Pairs   [][]byte  `json:"pairs"` // for holders 0 and 1, 0 and 2, 1 and 2, 0 and 3, and so on
 	Sealed  []byte    `json:"sealed"`
+
+	// Proof lets a later leader, which has the data key ProofKey, see that the file is intact and current.
+	ProofKey string `json:"proof_key,omitempty"`
+	Proof    []byte `json:"proof,omitempty"`
 }
 
 // Holder is one recovery key, and the share that it decrypts.

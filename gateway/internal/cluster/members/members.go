@@ -67,11 +67,12 @@ type Keeper struct {
 	cards      map[string]card // of the members, by id
 	waits      ObstacleError   // on the leader: what the change waits for
 	fetchError string          // of the last attempt to copy files
+	configured []config.Peer   // in the configuration file
 }
 
 // New makes a keeper, and starts nothing.
 func New(d Deps) *Keeper {
-	k := &Keeper{Deps: d, fetchWake: make(chan struct{}, 1), cards: map[string]card{}}
+	k := &Keeper{Deps: d, fetchWake: make(chan struct{}, 1), cards: map[string]card{}, configured: d.Config.Peers}
 	k.cards[d.Config.NodeID] = k.makeCard()
 	return k
 }
@@ -214,12 +215,22 @@ func (k *Keeper) describeChange() *admin.MemberChange {
 	}
 }
 
+// SetConfigured records that the configuration file now lists these peers.
+func (k *Keeper) SetConfigured(peers []config.Peer) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.configured = peers
+}
+
 // ListDisagreements says where this node's configuration has other members or addresses than its log.
 func (k *Keeper) ListDisagreements() []string {
 	all := k.Group.Members()
+	k.mu.RLock()
+	file := config.Config{Peers: k.configured}
+	k.mu.RUnlock()
 	var out []string
 	for _, m := range all {
-		switch p, named := k.Config.Peer(m.ID); {
+		switch p, named := file.Peer(m.ID); {
 		case !named:
 			out = append(out, fmt.Sprintf("peers: %[1]s at %[2]s is a member in the Raft log, but is not in the "+
 				"configuration: add it to the configuration / %[1]s（%[2]s）是日志中的成员，但配置中没有：请补入配置", m.ID, m.Addr))
@@ -231,7 +242,7 @@ func (k *Keeper) ListDisagreements() []string {
 				"--offline）", m.ID, m.Addr, p.Addr))
 		}
 	}
-	for _, p := range k.Config.Peers {
+	for _, p := range file.Peers {
 		if len(all) > 0 && findMember(all, p.ID) == nil {
 			out = append(out, fmt.Sprintf("peers: %[1]s is in the configuration, but is not a member in the Raft log: "+
 				"remove it from the configuration, or run gateway members add "+

@@ -60,6 +60,8 @@ type Deps struct {
 	Metrics  *Metrics
 	Audit    func(event string, attrs ...slog.Attr)
 	Timing   Timing
+	// AwaitBackup returns why a key must not become active although all nodes have it. It may be nil.
+	AwaitBackup func(id string) error
 }
 
 // Rotator is one node's part of the rotations. Safe for concurrent use.
@@ -164,6 +166,9 @@ func (r *Rotator) confirmKey(ctx context.Context, under *ledger.RotationRecord) 
 	if errors.Is(err, crypto.ErrNoKey) && r.reloadKeys() {
 		err = r.Vault.CheckProbe(crypto.Use(under.Use), under.New, under.Probe)
 	}
+	if errors.Is(err, crypto.ErrNoKey) && r.Ledger.InForce().Upkeep != nil {
+		return nil // another node sends it, and the leader reports a stall
+	}
 	if err != nil {
 		return fmt.Errorf("rotate: %s: %w", under.New, err)
 	}
@@ -178,7 +183,7 @@ func (r *Rotator) advanceRotation(ctx context.Context, under *ledger.RotationRec
 		return r.walkRecords(ctx)
 	}
 	members := r.members()
-	if len(notConfirmed(members, under.Confirmed)) > 0 {
+	if r.explainWait(members, under) != "" {
 		return nil
 	}
 	o, err := leader.Propose(ctx, r.Log, &ledger.StageRotation{Rotation: under.Number, Nodes: members})
@@ -187,6 +192,19 @@ func (r *Rotator) advanceRotation(ctx context.Context, under *ledger.RotationRec
 			slog.Uint64("rotation", under.Number))
 	}
 	return err
+}
+
+// explainWait returns why a new key cannot become active yet, or "".
+func (r *Rotator) explainWait(members []string, under *ledger.RotationRecord) string {
+	if missing := notConfirmed(members, under.Confirmed); len(missing) > 0 {
+		return fmt.Sprintf("not confirmed by %v", missing)
+	}
+	if r.AwaitBackup != nil {
+		if err := r.AwaitBackup(under.New); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
 }
 
 // members are the nodes of the group, this one included.
@@ -214,7 +232,7 @@ func (r *Rotator) reportStalled(under *ledger.RotationRecord, on bool) {
 	r.stalled = under.Number
 	why := ""
 	if under.Stage == ledger.RotationPreparing {
-		why = fmt.Sprintf("not confirmed by %v", notConfirmed(r.members(), under.Confirmed))
+		why = r.explainWait(r.members(), under)
 	} else if r.pageError != nil {
 		why = r.pageError.Error()
 	}

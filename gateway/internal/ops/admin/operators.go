@@ -53,8 +53,12 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 			"The registration is not signed with its own key, or one of its values is out of range.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
+	recovery, err := s.checkRecoveryKey(q, &in)
+	if err != nil {
+		return nil, err
+	}
 	return &change{command: &access.PutOperator{
-		Registration: in.Registration, Role: in.Role, By: callerOf(q.Context()).name,
+		Registration: in.Registration, Role: in.Role, By: callerOf(q.Context()).name, Recovery: recovery,
 	}, request: in}, nil
 }
 

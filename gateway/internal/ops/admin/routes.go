@@ -45,7 +45,7 @@ func (s *Server) listSections() []section {
 		{words{EN: "Clearing", ZH: "清算"}, append(s.listClearingRoutes(), s.listBankRoutes()...)},
 		{words{EN: "Recovery", ZH: "恢复处理"}, s.listRecoveryRoutes()},
 		{words{EN: "Links", ZH: "链路"}, s.listLinkRoutes()},
-		{words{EN: "Directory and keys", ZH: "成员目录与密钥"}, s.listKeyRoutes()},
+		{words{EN: "Directory and keys", ZH: "成员目录与密钥"}, append(s.listKeyRoutes(), s.listUpkeepRoutes()...)},
 		{words{EN: "Import and export of grants", ZH: "授权的导入与导出"}, s.listGrantRoutes()},
 		{words{EN: "Embedded account store", ZH: "内置账本"}, s.listBookRoutes()},
 	}

@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
@@ -62,6 +63,7 @@ type Deps struct {
 	Service  *service.Service
 	Vault    *vault.Vault
 	Rotator  *rotate.Rotator
+	Upkeep   *upkeep.Keeper
 	Members  *members.Keeper
 	Relief   Relief
 	Shipper  *backup.Shipper // may be nil

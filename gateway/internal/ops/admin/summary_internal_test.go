@@ -54,6 +54,8 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"platforms":                {&access.RegisterPlatform{Platform: key}, "other platforms that it may act for: all"},
 		"notices/allow":            {&ledger.AllowAddress{URL: "https://a.example"}, "notices at https://a.example"},
 		"keyring/{id}/destroy":     {&ledger.DestroyKey{ID: "k2"}, "permanently destroy the key k2"},
+		"upkeep":                   {&access.SetUpkeep{Recovery: make([]access.RecoveryKey, 1)}, "key (kept offline)"},
+		"keys/renewal":             {&access.OrderRenewal{}, "renew the signing and encryption keys"},
 		"links/{peer}/epoch":       {&ledger.BeginEpoch{Peer: "310000"}, "restart the link with region 310000"},
 		"links/{peer}/resume":      {&ledger.ResumeLink{Peer: "310000"}, "resume the link that region 310000"},
 		"links/{peer}/accept":      {&ledger.AcceptDifferences{Peer: "310000"}, "differences with region 310000"},

@@ -42,6 +42,10 @@ func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, err
 	name := c.Registration.Name
 	s := newSummary(say("授予 %s %s角色", "give %s the role %s", name, nameRole(c.Role)), warnOfOperator(),
 		describeKey(c.Registration.Public))
+	if len(c.Recovery) > 0 {
+		s.Facts = append(s.Facts, say("该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。",
+			"The operator's recovery key, together with one other, opens all keys in the backup."))
+	}
 	old, err := r.View.Operator(name)
 	if old == nil {
 		s.Facts = append(s.Facts, say("这是新增人员。", "This is a new operator."))

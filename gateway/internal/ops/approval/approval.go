@@ -129,6 +129,10 @@ func (r Reader) summarizeSecurity(command state.Command) (*admin.ActSummary, err
 		return summarizeDestruction(c), nil
 	case *ledger.OrderDeletion:
 		return summarizeDeletion(c), nil
+	case *access.SetUpkeep:
+		return r.summarizeUpkeep(c), nil
+	case *access.OrderRenewal:
+		return summarizeRenewal(), nil
 	case *access.RegisterPlatform:
 		return r.summarizePlatform(c), nil
 	case *access.PutOperator:

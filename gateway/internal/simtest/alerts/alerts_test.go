@@ -31,6 +31,8 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/node"
@@ -525,6 +527,8 @@ func TestDirectoryListsMissingKey(t *testing.T) {
 		w.start()
 		w.expectAfter(4, "bj KeysTrouble rotation")
 		w.expectAfter(5, "bj KeysTrouble away")
+		must(leader.Propose(w.t.Context(), w.bj.node.Log(), &access.SetUpkeep{})) // it has no target
+		w.expectAfter(4, "bj KeysTrouble away", "bj KeysTrouble unrequested", "bj KeysTrouble upkeep")
 	})
 }
 

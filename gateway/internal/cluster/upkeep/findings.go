@@ -1,0 +1,200 @@
+package upkeep
+
+// This file reports what needs a person, in the status and as a metric.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/telemetry"
+)
+
+// holdersWanted lets the region lose one recovery key.
+const holdersWanted = 3
+
+// The troubles, which are the values of the metric's label.
+const (
+	troubleTarget       = "target"
+	troubleKit          = "kit"
+	troubleHolders      = "recovery_keys"
+	troubleSharing      = "distribution"
+	troubleVerification = "verification"
+	troubleOverdue      = "verification_overdue"
+	troubleRing         = "key_ring"
+	troubleCheckpoint   = "checkpoint"
+	troubleRotation     = "rotation"
+	troubleRenewal      = "renewal"
+	troubleUnlisted     = "renewal_overdue"
+	troubleReport       = "report"
+	troubleUnrequested  = "unrequested"
+	troubleVetoed       = "vetoed"
+)
+
+type words = admin.Words
+
+// advice has the finding of each trouble, without its details.
+var advice = map[string]admin.Finding{
+	troubleTarget: {
+		Failed: true,
+		What:   words{EN: "the upkeep has no backup target, so no key can be replaced", ZH: "自动维护没有备份位置，无法更换密钥"},
+		Fix:    words{EN: "Set backup.target on every node.", ZH: "请在每个节点上设置 backup.target。"},
+	},
+	troubleKit: {
+		Failed: true,
+		What:   words{EN: "the keys in the backup are missing or outdated", ZH: "备份中的密钥缺失或已过时"},
+		Fix:    words{EN: "Fix the cause. The leader retries automatically.", ZH: "请排除原因，主节点会自动重试。"},
+	},
+	troubleHolders: {
+		What: words{EN: "the region has fewer than three recovery keys", ZH: "本统筹区的恢复密钥少于三把"},
+		Fix: words{
+			EN: "Add a security officer's card from gateway operators enroll --officer with gateway operators add.",
+			ZH: "请用 gateway operators add 添加由 gateway operators enroll --officer 生成的安全管理员登记卡。",
+		},
+	},
+	troubleSharing: {
+		What: words{EN: "keys cannot be sent to a node", ZH: "无法向节点分发密钥"},
+		Fix:  words{EN: "See docs/operations/keys.md.", ZH: "请参阅 docs/operations/keys.zh-CN.md。"},
+	},
+	troubleVerification: {
+		Failed: true,
+		What:   words{EN: "the backup failed its verification", ZH: "备份未通过校验"},
+		Fix: words{
+			EN: "Repair it as docs/operations/backup.md describes. The verification is repeated every hour.",
+			ZH: "请按 docs/operations/backup.zh-CN.md 修复。校验每小时重复一次。",
+		},
+	},
+	troubleOverdue: {
+		What: words{EN: "the weekly verification of the backup is overdue", ZH: "每周的备份校验已逾期"},
+		Fix: words{
+			EN: "Run gateway backup verify, and check the followers' logs.", ZH: "请执行 gateway backup verify，并查看从节点的日志。",
+		},
+	},
+	troubleRing: {
+		Failed: true,
+		What:   words{EN: "a node's key folder failed its verification", ZH: "节点的密钥目录未通过校验"},
+		Fix: words{
+			EN: "Run gateway keys verify there, and replace the node if its keys are corrupted.",
+			ZH: "请在该节点执行 gateway keys verify；如密钥已损坏，请替换该节点。",
+		},
+	},
+	troubleCheckpoint: {
+		What: words{EN: "today's audit checkpoint is not in the backup target", ZH: "今日的审计检查点尚未存入备份位置"},
+		Fix:  words{EN: "Check the backup target.", ZH: "请检查备份位置。"},
+	},
+	troubleRotation: {
+		What: words{EN: "a key rotation is stalled", ZH: "密钥轮换停滞"},
+		Fix:  words{EN: "Fix the cause. The rotation then continues.", ZH: "请排除原因，之后轮换会继续。"},
+	},
+	troubleRenewal: {
+		What: words{EN: "the renewal of the region's keys is stalled", ZH: "本统筹区的密钥换发停滞"},
+		Fix:  words{EN: "Fix the cause. The renewal then continues.", ZH: "请排除原因，之后换发会继续。"},
+	},
+	troubleUnlisted: {
+		What: words{EN: "the directory does not list the renewed keys yet", ZH: "成员目录尚未列入换发的密钥"},
+		Fix: words{
+			EN: "Ask the federation authority to run gateway office renew.", ZH: "请联盟办公室执行 gateway office renew。",
+		},
+	},
+	troubleReport: {
+		What: words{EN: "a renewal or a veto cannot be sent to the federation authority", ZH: "换发申请或否决无法送达联盟办公室"},
+		Fix: words{
+			EN: "Ask the federation authority to check its Kafka inbox, or send it the file of gateway keys renew --out FILE.",
+			ZH: "请联盟办公室检查其 Kafka 收件箱，或向其发送 gateway keys renew --out FILE 生成的文件。",
+		},
+	},
+	troubleUnrequested: {
+		Failed: true,
+		What:   words{EN: "the directory lists keys that this region did not request", ZH: "成员目录列有本统筹区未申请的密钥"},
+		Fix: words{
+			EN: "The region's signing key may be stolen. Veto them with gateway keys veto, and call the federation authority.",
+			ZH: "本统筹区的签名密钥可能已被盗。请用 gateway keys veto 否决这些密钥，并致电联盟办公室。",
+		},
+	},
+	troubleVetoed: {
+		Failed: true,
+		What:   words{EN: "vetoed keys are not revoked yet", ZH: "已否决的密钥尚未吊销"},
+		Fix: words{
+			EN: "Call the federation authority. It must publish the revocation before the keys become valid.",
+			ZH: "请致电联盟办公室。须在密钥生效之前发布吊销。",
+		},
+	},
+}
+
+// findTroubles returns the details of each trouble. It contacts nobody.
+func (k *Keeper) findTroubles() map[string]string {
+	in, now := k.Ledger.InForce(), k.Now()
+	if in.Upkeep == nil || !k.MayWrite() {
+		return nil
+	}
+	found, u := k.findFailedTasks(now), in.Upkeep
+	if keys, err := leader.ReadOwnState(k.Log, k.Ledger, ledger.View.RecoveryKeys); err == nil &&
+		len(keys) < holdersWanted {
+		found[troubleHolders] = fmt.Sprint(len(keys))
+	}
+	switch v := &u.Verification; {
+	case k.Target == nil:
+		found[troubleTarget] = ""
+	case v.Problem != "":
+		found[troubleVerification] = v.Problem
+	case min(now.Sub(u.Since), now.Sub(v.At)) > verifyOverdue:
+		found[troubleOverdue] = ""
+	}
+	if r := &u.Renewal; StageOf(&in) == admin.RenewalRequested && now.Sub(r.Ordered) > answerDue {
+		found[troubleUnlisted] = r.Ordered.Format(time.DateOnly)
+	}
+	if ids := slices.DeleteFunc(k.listUnrequested(), u.IsVetoed); len(ids) > 0 {
+		found[troubleUnrequested] = strings.Join(ids, " ")
+	}
+	if ids := listVetoedLive(&in, now); len(ids) > 0 {
+		found[troubleVetoed] = strings.Join(ids, " ")
+	}
+	return found
+}
+
+func (k *Keeper) findFailedTasks(now time.Time) map[string]string {
+	found, leads := map[string]string{}, k.isLeader()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, t := range k.tasks {
+		if t.what != "" && t.err != nil && (leads || !t.leads) && (!isWait(t.err) || now.Sub(t.since) > stalledAfter) {
+			found[t.what] = strings.ReplaceAll(t.err.Error(), "\n", "; ")
+		}
+	}
+	return found
+}
+
+// ListFindings returns what this node knows to need a person. Only the leader knows about its own tasks.
+func (k *Keeper) ListFindings() []admin.Finding {
+	var out []admin.Finding
+	for what, seen := range k.findTroubles() {
+		f := advice[what]
+		f.Step, f.Seen = "upkeep", seen
+		out = append(out, f)
+	}
+	slices.SortFunc(out, func(a, b admin.Finding) int { return strings.Compare(a.What.EN, b.What.EN) })
+	return out
+}
+
+func (k *Keeper) registerMetrics() error {
+	set := telemetry.NewMetricSet(k.Registerer)
+	k.troubles = set.GaugeVec("gongji_upkeep_trouble",
+		"1 for each part of the upkeep that needs a person. gateway status has the details. Absent when there is none.",
+		"what")
+	return set.Err()
+}
+
+func (k *Keeper) showTroubles() {
+	found := k.findTroubles()
+	for what := range advice {
+		if _, has := found[what]; has {
+			k.troubles.WithLabelValues(what).Set(1)
+		} else {
+			k.troubles.DeleteLabelValues(what)
+		}
+	}
+}

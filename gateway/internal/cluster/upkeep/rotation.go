@@ -1,0 +1,81 @@
+package upkeep
+
+// This file starts the rotations of the data key. Package rotate carries them out.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// rotateEvery gives every month a new data key.
+const rotateEvery = 4 * week
+
+// scheduler is the operator of a scheduled rotation. No person's name has brackets.
+const scheduler = "(upkeep)"
+
+// isRotationDue needs a state without an active rotation. The state has only the newest rotation. If that was not a
+// completed one of the data key, the month in the key's ID decides.
+func isRotationDue(in *ledger.InForce, now time.Time) bool {
+	switch last := &in.Keys.Rotation; {
+	case in.Keys.Data == "", last.Stage == ledger.RotationCancelled && now.Sub(last.Ended) < day:
+		return false
+	case last.Stage == ledger.RotationDone && last.Use == ledger.KeyData:
+		return now.Sub(last.Begun) >= rotateEvery
+	}
+	return now.Sub(in.Upkeep.Since) >= rotateEvery &&
+		!strings.Contains(in.Keys.Data, now.In(date.Beijing()).Format("-200601-"))
+}
+
+func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
+	in := k.Ledger.InForce()
+	if under, on := in.Keys.ActiveRotation(); on {
+		return k.explainRotation(ctx, &under)
+	}
+	if err := k.resealIssuer(ctx, &in); err != nil || !isRotationDue(&in, k.Now()) {
+		return err
+	}
+	if err := k.StartRotation(ctx, ledger.KeyData, scheduler); !errors.Is(err, rotate.ErrUnderWay) {
+		return err
+	}
+	return nil
+}
+
+// explainRotation returns what a rotation waits for, whoever has started it.
+func (k *Keeper) explainRotation(ctx context.Context, under *ledger.RotationRecord) error {
+	if under.Stage == ledger.RotationPreparing {
+		if err := errors.Join(k.awaitVoters(k.survey(ctx), under.New), k.AwaitKit(under.New)); err != nil {
+			return err
+		}
+	}
+	if now := k.Now(); min(now.Sub(under.Started), now.Sub(under.Moved)) > stalledAfter {
+		return fmt.Errorf("the rotation to %[1]s makes no progress: see the audit event rotation_stalled "+
+			"/ 向 %[1]s 的轮换没有进展：请查看审计事件 rotation_stalled", under.New)
+	}
+	return nil
+}
+
+// resealIssuer encrypts the online CAs with the active data key, so that the old one can be destroyed.
+func (k *Keeper) resealIssuer(ctx context.Context, in *ledger.InForce) error {
+	old, key := in.Upkeep.Issuer, in.Keys.Data
+	if len(old.Sealed) == 0 || key == "" || old.Key == key {
+		return nil
+	}
+	issuer, err := tlsca.OpenIssuer(k.Ring, old.Key, old.Sealed)
+	if err != nil {
+		return err
+	}
+	sealed, err := issuer.Seal(k.Ring, key)
+	if err != nil {
+		return err
+	}
+	return k.propose(ctx, &access.ResealIssuer{Old: old.Sealed, Issuer: access.SealedSecret{Key: key, Sealed: sealed}})
+}

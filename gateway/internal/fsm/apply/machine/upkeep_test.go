@@ -1,0 +1,101 @@
+package machine_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/simtest/ledgertest"
+)
+
+func startUpkeep(t *testing.T) (*ledgertest.Federation, func() *access.UpkeepRecord) {
+	t.Helper()
+	f := ledgertest.Staff(t)
+	f.Refuses(ledgertest.Beijing, &access.OrderRenewal{}, code.WrongState)
+	f.Must(ledgertest.Beijing, &access.SetUpkeep{
+		Recovery: []access.RecoveryKey{{Public: []byte("0")}, {Holder: "officer.one", Public: []byte("1")}},
+		Issuer:   access.SealedSecret{Key: "data-1", Sealed: []byte("old")}, First: true,
+	})
+	return f, func() *access.UpkeepRecord {
+		u, err := f.View(ledgertest.Beijing).Upkeep()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return u
+	}
+}
+
+// TestRecoveryKeysFollowTheOfficers: only the offline key and active security officers can open the backup.
+func TestRecoveryKeysFollowTheOfficers(t *testing.T) {
+	t.Parallel()
+	f, _ := startUpkeep(t)
+	want := func(publics string) {
+		t.Helper()
+		keys, err := f.View(ledgertest.Beijing).RecoveryKeys()
+		var got []byte
+		for _, k := range keys {
+			got = append(got, k.Public...)
+		}
+		if err != nil || string(got) != publics {
+			t.Errorf("the recovery keys are %q, want %q: %v", got, publics, err)
+		}
+	}
+	put := func(role operator.Role, login, recovery string) {
+		c := ledgertest.Put("three", role)
+		c.Registration.Public, c.Recovery = []byte(login), []byte(recovery)
+		f.Must(ledgertest.Beijing, c)
+	}
+	f.Must(ledgertest.Beijing, &access.SetUpkeep{First: true}) // a second import changes nothing
+	put(operator.RoleSecurity, "a", "3")
+	put(operator.RoleSecurity, "a", "")
+	want("013")
+	put(operator.RoleAuditor, "a", "")
+	want("01")
+	put(operator.RoleSecurity, "b", "")
+	want("01")
+	put(operator.RoleSecurity, "b", "4")
+	f.Must(ledgertest.Beijing, &access.SetOperatorState{Name: "officer.one", State: access.OperatorLocked, By: "three"})
+	want("04")
+}
+
+// TestFormerLeaderCannotChangeTheUpkeep: a command that was built from an older state is rejected.
+func TestFormerLeaderCannotChangeTheUpkeep(t *testing.T) {
+	t.Parallel()
+	f, read := startUpkeep(t)
+	at := ledgertest.Beijing
+	f.Must(at, &access.OrderRenewal{})
+	f.Refuses(at, &access.OrderRenewal{}, code.Conflict)
+	f.Must(at, &access.NoteRenewal{Number: 1, Sign: "a", Seal: "b"})
+	f.Refuses(at, &access.NoteRenewal{Number: 1, Sign: "c", Seal: "d"}, code.Conflict)
+	f.Must(at, &access.NoteRenewal{Number: 1, Sign: "a", Seal: "b", Request: []byte("first")})
+	f.Refuses(at, &access.NoteRenewal{Number: 1, Sign: "a", Seal: "b", Request: []byte("second")}, code.Conflict)
+	f.Must(at, &access.OrderRenewal{After: 1})
+	f.Refuses(at, &access.NoteRenewal{Number: 1, Sign: "a", Seal: "b"}, code.Conflict)
+
+	reseal := &access.ResealIssuer{Old: []byte("old"), Issuer: access.SealedSecret{Key: "data-2", Sealed: []byte("new")}}
+	f.Must(at, reseal)
+	f.Refuses(at, reseal, code.Conflict)
+	if u := read(); u.Renewal.Number != 2 || u.Renewal.Sign != "" || u.Issuer.Key != "data-2" {
+		t.Errorf("%+v", u)
+	}
+}
+
+func TestVetoesAndVerificationsAreRecorded(t *testing.T) {
+	t.Parallel()
+	f, read := startUpkeep(t)
+	for i := range access.VetoesMax + 1 {
+		f.Must(ledgertest.Beijing, &access.VetoKeys{Keys: slices.Repeat([]string{fmt.Sprint(i)}, 2)})
+	}
+	f.Must(ledgertest.Beijing, &access.NoteVerification{Backup: "a"})
+	passed := read().Verification.Passed
+	f.Pass(access.ActTimeout)
+	f.Must(ledgertest.Beijing, &access.NoteVerification{Backup: "b", Problem: "corrupted"})
+	u := read()
+	if v := u.Verification; len(u.Vetoes) != access.VetoesMax || u.IsVetoed("0") || !u.IsVetoed("1") || passed.IsZero() ||
+		!v.Passed.Equal(passed) || !v.At.After(passed) || v.Problem == "" {
+		t.Errorf("%+v", u)
+	}
+}
