@@ -156,6 +156,10 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 		return refuseWith("safe must be outside the node's folder: choose a removable disk, and lock it away afterward",
 			"safe 不能位于节点目录内：请使用可移动磁盘，并在事后存入保险柜")
 	}
+	if len(old.Plan.CA) > 0 && !setup.Folder(r.Safe).Has(filepath.Join(authorityFolder, nodesCA+".crt")) {
+		return refuseWith("%s lacks the offline keys of the earlier run: put them back, or begin again with empty folders "+
+			"on all nodes", "%s 中没有上次生成的离线密钥：请将其放回，或在所有节点上用空目录重新开始", r.Safe)
+	}
 	if r.bank, err = r.readBank(federation.Region(plan.Region)); err != nil {
 		return err
 	}

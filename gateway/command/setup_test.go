@@ -140,6 +140,9 @@ func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
 	late := f.start("n1", 2*time.Hour)
 	f.mustRefuse("region join --dir @n2 "+printedToken.FindStringSubmatch(first)[1], "token has expired")
 	late.stop()
+	f.check(os.Rename(f.path("safe"), f.path("locked-away")))
+	f.mustRefuse(create, "put them back")
+	f.check(os.Rename(f.path("locked-away"), f.path("safe")))
 	second := f.must(create)
 	request, own := printedFingerprint.FindStringSubmatch(second)[1], lastFingerprint(second)
 	if !strings.Contains(first, request) || !strings.Contains(first, own) {
