@@ -210,7 +210,7 @@ func (s *Server) checkRecoveryKey(q *http.Request, in *admin.Enrollment) ([]byte
 	return in.Recovery.Public, nil
 }
 
-func (s *Server) readUpkeep(q *http.Request) (*access.UpkeepRecord, error) {
+func (s *Server) requireUpkeep(q *http.Request) (*access.UpkeepRecord, error) {
 	u, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Upkeep)
 	if err == nil && u == nil {
 		err = refuseWith(code.WrongState,
@@ -221,14 +221,14 @@ func (s *Server) readUpkeep(q *http.Request) (*access.UpkeepRecord, error) {
 }
 
 func (s *Server) showRenewal(_ http.ResponseWriter, q *http.Request) (any, error) {
-	if _, err := s.readUpkeep(q); err != nil {
+	if _, err := s.requireUpkeep(q); err != nil {
 		return nil, err
 	}
 	return s.Upkeep.DescribeRenewal(q.Context())
 }
 
 func (s *Server) orderRenewal(_ http.ResponseWriter, q *http.Request) (*change, error) {
-	u, err := s.readUpkeep(q)
+	u, err := s.requireUpkeep(q)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +243,7 @@ func (s *Server) vetoKeys(w http.ResponseWriter, q *http.Request) (any, error) {
 	if err := readBody(w, q, upkeepOrderMax, &in); err != nil {
 		return nil, err
 	}
-	u, err := s.readUpkeep(q)
+	u, err := s.requireUpkeep(q)
 	if err != nil {
 		return nil, err
 	}
