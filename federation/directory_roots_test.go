@@ -120,7 +120,9 @@ func TestRetiredRootsSignOnlyTheirTime(t *testing.T) {
 		signed [][]byte
 		want   []uint64
 	}{
-		{"abcd", all, []uint64{11, 5}}, {"ef", all, []uint64{11, 5}}, {"ef", forked, []uint64{11, 5}},
+		{"abcd", all, []uint64{11, 5}},
+		{"ef", all, []uint64{11, 5}},
+		{"ef", forked, []uint64{11, 5}},
 		{"abcd", forked, []uint64{5}},
 	} {
 		var versions []uint64

@@ -88,7 +88,7 @@ func (c *officeAdmit) Run(ctx context.Context, p *Program) error {
 			err = c.draft().changeDraft(p, func(d *federation.DirectoryData) error { return c.addMembers(p, d, all) })
 		}
 		for i := 0; i < len(all) && err == nil; i++ {
-			err = c.finish(p, all[i])
+			err = c.finish(p, all[i], planned)
 		}
 		return err
 	})
@@ -114,21 +114,15 @@ func (c *officeAdmit) plan(p *Program, ca authority, all []*applicant) (*federat
 	return federation.LoadDirectory(emm.New().Sum, unsigned)
 }
 
-func (c *officeAdmit) finish(p *Program, a *applicant) error {
+func (c *officeAdmit) finish(p *Program, a *applicant, planned *federation.Directory) error {
 	if a.published != nil {
 		return c.writeReply(p, a.record, a.published, nil)
 	}
-	d, err := c.draft().readDraft(p)
-	if err == nil { // for the fingerprint that signers see
-		err = writeOfficeJSON(c.requestPath(a.member.Code), json.RawMessage(a.text))
-	}
-	if err != nil {
-		return err
-	}
-	listed, _ := findMember(d.Members, a.member.Code)
-	return errors.Join(c.writeCertificates(listed.Code, listed.Keys), c.audit(p, officeEvent{
-		Event: eventAdmitted, Region: string(listed.Code), Fingerprint: a.fingerprint, Version: d.Version,
-	}))
+	listed, _ := findMember(planned.Members(), a.member.Code)
+	return errors.Join(writeOfficeJSON(c.requestPath(listed.Code), json.RawMessage(a.text)), // for the signers
+		c.writeCertificates(listed.Code, listed.Keys), c.audit(p, officeEvent{
+			Event: eventAdmitted, Region: string(listed.Code), Fingerprint: a.fingerprint, Version: planned.Version(),
+		}))
 }
 
 func (c *officeAdmit) readRequest(p *Program, i int) (*applicant, error) {

@@ -174,7 +174,8 @@ func TestAdmissionCreatesKafkaLogin(t *testing.T) {
 	r.check(err)
 	defer func() { _ = bus.Close() }()
 	report := keys.sign(papers.Report{Region: "110000", Made: time.Now(), Release: "v9", Effects: 14})
-	if err = bus.Publish(t.Context(), federation.OfficeInbox(), report); !strings.Contains(fmt.Sprint(err), "office needs") {
+	err = bus.Publish(t.Context(), federation.OfficeInbox(), report)
+	if !strings.Contains(fmt.Sprint(err), "office needs") {
 		t.Errorf("a report without the topic: %v", err)
 	}
 	troubles, err := bus.Look(t.Context(), []federation.Lane{{}, federation.Inbox("110000")})

@@ -227,7 +227,8 @@ func TestRenewalFromFile(t *testing.T) {
 
 func (r *trial) rootFlags() string {
 	flags := " --threshold 2"
-	for _, m := range regexp.MustCompile(`id: (\S+)\s+public: (\S+)`).FindAllSubmatch(r.readFile("office/roots.yaml"), -1) {
+	key := regexp.MustCompile(`id: (\S+)\s+public: (\S+)`)
+	for _, m := range key.FindAllSubmatch(r.readFile("office/roots.yaml"), -1) {
 		flags += fmt.Sprintf(" --root %s=%s", m[1], m[2])
 	}
 	return flags
@@ -293,4 +294,38 @@ func TestRootsAreReplaced(t *testing.T) {
 		}
 	}
 	o.mustRefuse("evidence verify @empty --directory @office/versions/1.json"+o.rootFlags(), "cannot use the directory")
+}
+
+// TestFloodOfRequestsHidesNothing (R-28): a thief fills the member's room for requests and vetoes all but one of them.
+// That one is still an exception, although the member's own request could not be stored.
+func TestFloodOfRequestsHidesNothing(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 1)
+	m := o.members[0]
+	o.request(m)
+	for range 7 {
+		next, _ := o.request(m)
+		o.report(m, nil, next.keys[0].ID)
+	}
+	o.request(m)
+	o.renewWithExceptions("two different")
+}
+
+// TestAdmissionWithoutLogins: on a broker without logins, --make creates the inbox, and the reply has no login.
+func TestAdmissionWithoutLogins(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 1)
+	o.invite("350100")
+	_, flags, _ := strings.Cut(o.renew, asAuthority)
+	admit := o.newKeys(keyfile.NewMemory(emm.New()), "350100").writeRequest("350100.invite")
+	o.must(admit+flags+" --make --replicas 1", "350100: Kafka is ready")
+	o.publish("new member's request: 350100 " + strings.ToLower(admit[strings.LastIndex(admit, " ")+1:]))
+	o.must("office needs --make --replicas 1" + flags)
+	bus, err := kafkabus.New(kafkabus.Options{Brokers: strings.Fields(flags)[1:]})
+	o.check(err)
+	defer func() { _ = bus.Close() }()
+	o.check(bus.Ready(t.Context(), []federation.Lane{federation.Inbox("350100"), federation.OfficeInbox()}))
+	if strings.Contains(string(o.readFile("office/350100.reply")), `"password"`) {
+		t.Error("the reply has a login")
+	}
 }

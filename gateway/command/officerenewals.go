@@ -313,7 +313,7 @@ func (r *renewals) add(d *federation.DirectoryData, q renewal, start time.Time) 
 
 // findKeysEnd returns when a member stops having both a signing key and an encryption key.
 func findKeysEnd(m federation.Member) time.Time {
-	ends := map[federation.KeyUse]time.Time{}
+	ends := make(map[federation.KeyUse]time.Time)
 	for _, k := range m.Keys {
 		if !k.Revoked && k.NotAfter.After(ends[k.Use]) {
 			ends[k.Use] = k.NotAfter

@@ -151,8 +151,9 @@ func (o officeFolder) describeAdmission(m federation.Member) finding.Finding {
 	if paper, err := papers.Read[papers.JoinRequest](text); err == nil {
 		offer, fingerprint = paper.Body.Offer, paper.Fingerprint(emm.New())
 	} else if request, err := parseJSON[admissionRequest](text); err == nil {
-		identity, _ := json.Marshal(request.identity()) // it was just parsed
-		offer, fingerprint = request.Offer, papers.Fingerprint(emm.New(), identity)
+		if identity, err := json.Marshal(request.identity()); err == nil {
+			offer, fingerprint = request.Offer, papers.Fingerprint(emm.New(), identity)
+		}
 	}
 	if !isListed([]federation.Member{m}, offer) || !isListed([]federation.Member{offer}, m) {
 		return finding.Warn("新成员的密钥没有对应的申请", "no stored request has the keys of a new member").Show(m.Code)
