@@ -200,7 +200,7 @@ func (r *renewals) judge(q renewal, pending int) (finding.Finding, bool) {
 	switch {
 	case m.State == federation.MemberClosed:
 		return finding.Fail("已关闭的成员申请换发", "a closed member requests a renewal").
-			Fix("请通知该统筹区关闭自动维护。", "Ask the region to turn its upkeep off."), true
+			Fix("请通知该统筹区否决其新密钥。", "Ask the region to veto its new keys."), true
 	case q.csr == nil:
 		return finding.Fail("换发申请格式有误", "a renewal request is malformed"), true
 	case q.Confirmed:

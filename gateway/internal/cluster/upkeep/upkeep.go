@@ -245,7 +245,7 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 func (k *Keeper) isBusy() bool {
 	in := k.Ledger.InForce()
 	_, rotates := in.Keys.ActiveRotation()
-	return k.isLeader() && k.MayWrite() && (rotates || StageOf(&in) == admin.RenewalPreparing)
+	return k.MayWrite() && k.isLeader() && (rotates || StageOf(&in) == admin.RenewalPreparing)
 }
 
 // waitError says what a task waits for. That is normal for a short time.

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
@@ -199,5 +201,22 @@ func TestPeersAreReplacedInPlace(t *testing.T) {
 	if os.WriteFile(path, []byte(oneLine), 0o600) != nil || writePeers(path, peers) == nil ||
 		string(must(os.ReadFile(path))) != oneLine {
 		t.Error("a file that cannot be edited must stay as it is")
+	}
+}
+
+// TestCopyOfARegionDoesNothing: a practice restore and superseded nodes have the real keys and target. This
+// Keeper has neither, so any step would panic.
+func TestCopyOfARegionDoesNothing(t *testing.T) {
+	t.Parallel()
+	l, publisher, err := ledger.New(ledger.Config{Self: "110000", Hash: emm.New().Sum})
+	if err != nil {
+		t.Fatal(err)
+	}
+	publisher.SetInForce(listing("110000", listedKey("a", federation.UseSign, began, 1)))
+	k := must(New(Deps{
+		Ledger: l, MayWrite: func() bool { return false }, Now: time.Now, Registerer: prometheus.NewRegistry(),
+	}))
+	if err = k.CatchUp(t.Context()); err != nil || len(k.ListFindings()) > 0 {
+		t.Errorf("%v, %v", err, k.ListFindings())
 	}
 }
