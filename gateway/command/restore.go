@@ -105,7 +105,7 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	var keys keyCheck
-	keys.readRing(p, c)
+	keys.readRing(p, c) //nolint:contextcheck // a key module has its own time limit
 	last, err := target.VerifyWithLog(ctx, m, b.Index, func(dir string) error {
 		log, failed := target.OpenLog(ctx, m, b.Index, false)
 		if failed == nil && keys.skipped == nil {
@@ -158,7 +158,7 @@ func (r *restore) fillNode(p *Program, c config.Config, dir string, entries iter
 		replay.Peers = append(replay.Peers, raftlog.Peer{ID: peer.ID, Addr: peer.Addr})
 	}
 	saved, err := raftlog.RestoreWith(replay)
-	r.keys.state = m.Ledger.InForce()
+	r.keys.state = m.InForce()
 	return saved.Stamp, err
 }
 
@@ -218,7 +218,7 @@ func (r *restore) restoreNode(ctx context.Context, p *Program, c config.Config) 
 	if r.restored.Name = m.Name; m.Version != 0 {
 		r.restored.Index = max(log.Last, m.Index)
 	}
-	r.keys.readRing(p, c)
+	r.keys.readRing(p, c) //nolint:contextcheck // a key module has its own time limit
 	err = errors.Join(printBackupWarnings(p, m), r.keys.report(p))
 	for _, name := range m.Missing {
 		err = errors.Join(err, p.print("missing, copy it manually / 缺失，请手工复制: %s\n", name))

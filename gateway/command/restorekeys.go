@@ -66,7 +66,7 @@ func (k *keyCheck) readSnapshot(c config.Config, dir string) {
 	m, err := newMachine(c)
 	if err == nil {
 		err = raftlog.ViewBackup(dir, func(r consensus.Reader, _ uint64, _ time.Time) error { return m.Reset(r) })
-		k.state = m.Ledger.InForce()
+		k.state = m.InForce()
 	}
 	k.skipped = errors.Join(k.skipped, err)
 }

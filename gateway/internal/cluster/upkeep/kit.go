@@ -196,7 +196,7 @@ func (k *Keeper) readKit(ctx context.Context, name string) (*kit.Locked, []byte,
 	text, err := k.Target.ReadKit(ctx, name, kit.SizeMax)
 	var l kit.Locked
 	if errors.Is(err, backup.ErrCold) || err == nil && json.Unmarshal(text, &l) != nil {
-		return nil, nil, nil
+		return nil, nil, nil //nolint:nilerr // a new kit replaces it
 	}
 	if err != nil {
 		return nil, nil, err

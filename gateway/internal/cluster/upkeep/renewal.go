@@ -70,7 +70,7 @@ func isRenewalDue(d crypto.Digester, in *ledger.InForce, unrequested []string, n
 	if self, listed := in.Directory.Member(in.Self); !listed || self.State == federation.MemberClosed {
 		return false
 	}
-	newest := map[federation.KeyUse]federation.Key{}
+	newest := make(map[federation.KeyUse]federation.Key)
 	for _, key := range listLive(in, now) {
 		if !in.Upkeep.IsVetoed(key.ID) && !slices.Contains(unrequested, key.ID) &&
 			!key.NotAfter.Before(newest[key.Use].NotAfter) {

@@ -54,7 +54,9 @@ func listedKey(id string, use federation.KeyUse, from time.Time, days int) feder
 func TestRenewalsAreSpreadAndEarly(t *testing.T) {
 	t.Parallel()
 	suite, months := emm.New(), map[time.Month]int{}
-	keys := []federation.Key{listedKey("a", federation.UseSeal, began, 730), listedKey("b", federation.UseSign, began, 730)}
+	keys := []federation.Key{
+		listedKey("a", federation.UseSeal, began, 730), listedKey("b", federation.UseSign, began, 730),
+	}
 	for i := range 400 {
 		in, now := listing(federation.Region(fmt.Sprint(110000+100*i)), keys...), began
 		for !isRenewalDue(suite, in, nil, now) {
@@ -110,7 +112,7 @@ func TestDataKeyIsRotatedEveryMonth(t *testing.T) {
 	}
 }
 
-// TestNoSignatureWithVetoedOrWaitingKey
+// TestNoSignatureWithVetoedOrWaitingKey, even if the region has no valid key.
 func TestNoSignatureWithVetoedOrWaitingKey(t *testing.T) {
 	t.Parallel()
 	ring := keyfile.NewMemory(emm.New())
