@@ -220,7 +220,7 @@ func (c *country) payFirst(at, home *province) string {
 	await(c.t, "the refund", func() error {
 		refund, err := at.platform.CreateRefund(c.t.Context(), id,
 			client.RefundRequest{RequestID: "refund", Amount: "0.01", Reason: "billing_error"})
-		if err == nil && refund.Status != "refunded" {
+		if err == nil && refund.Status != "done" {
 			err = fmt.Errorf("%+v", refund)
 		}
 		return err
