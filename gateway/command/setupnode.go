@@ -3,6 +3,7 @@ package command
 // This file runs a node that is still being set up, until its folder is complete.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,10 +17,12 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // platformsFolder has the first certificates of the platforms, in the first node's folder.
@@ -155,8 +158,16 @@ func (s *setupRun) prepare(ctx context.Context, g *setup.Founding) (*setup.Prepa
 		return nil, err
 	}
 	own, err := out.ReleaseFor(new(g.Plan()), 0, s.p.now())
-	if err == nil {
-		_, err = s.stage(own)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.stage(own)
+	for _, x := range g.Draft.Plan.Platforms {
+		// The region must warn about a certificate's expiry even if the platform has never used it.
+		chain, unread := textfile.Read(filepath.Join(s.folder.Path(platformsFolder), x.Name+".crt"), textfile.SmallMax)
+		if err = cmp.Or(err, unread); err == nil {
+			err = certkeeper.Seed(c.DataDir, x.Name, chain)
+		}
 	}
 	return out, err
 }

@@ -175,7 +175,8 @@ func (c *country) payBothWays() {
 	}
 }
 
-// status returns the output of gateway status. Nobody pays the clearing transfers, so money is overdue.
+// status returns the output of gateway status. It ignores the money alarms, because nobody pays the clearing transfers,
+// and the databases date their entries by the real clock. checkBalance judges the money instead.
 func (c *country) status(r *province, wanted string) string {
 	c.t.Helper()
 	return r.nodes[1].retry(fmt.Sprintf("gateway status --lang en --ignore-money | tee status.txt; grep -qE %q status.txt",
@@ -227,7 +228,7 @@ func (c *country) publish(signers ...string) {
 func (c *country) replaceRootHolder() {
 	c.office.run("gateway office key --keys sun --out sun.root", keyPassphrase, keyPassphrase)
 	c.office.run("gateway office roots --remove wang.root --add sun.root")
-	c.publish("li", "zhao", "sun", "li")
+	c.publish("sun", "li", "zhao", "li")
 	c.signers = []string{"sun", "zhao"} // The configured roots have only one of them.
 }
 
@@ -372,7 +373,7 @@ func (c *country) stopRenewing() {
 	c.status(c.sh, `warn +directory +expires soon`)
 	await(c.t, "the console's warning", func() error {
 		out, err := c.as(c.sh, operator, "gateway watch --once --output json")
-		if !strings.Contains(out, `"ends`) {
+		if !regexp.MustCompile(`"code": ?"ends"`).MatchString(out) {
 			return fmt.Errorf("%s: %w", out, err)
 		}
 		return nil

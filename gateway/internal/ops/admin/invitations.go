@@ -101,6 +101,9 @@ func (s *Server) inviteMember(w http.ResponseWriter, q *http.Request) (any, erro
 	t := setup.NewToken(s.findAdminAddr(), in.ID, chain)
 	c := &access.InviteNode{ID: in.ID, Peer: in.Peer, Token: setup.DigestOf(s.Suite, in.ID, t.Secret)}
 	err = checkOutcome(s.proposeAudited(q.Context(), eventNodeInvited, in.ID+" at "+in.Peer, c))
+	if err == nil {
+		_, err = s.readUpkeep(q.Context()) // The token names this node, which checks it against its own state.
+	}
 	return admin.NodeToken{Token: t.String(), Expires: s.Now().Add(access.TokenLife)}, err
 }
 
