@@ -1,8 +1,44 @@
-# One Helm release runs one region. See docs/operations/install.md. The first three values are required.
+# One Helm release runs one region. See docs/operations/install.md. Only image is required.
 
-image: ""        # The image built from deploy/Containerfile, with a tag or digest.
+image: ""  # The image built from deploy/Containerfile, with a tag or digest.
+
+# An optional Secret with a key-encryption key (KEK) for each pod, under the pod's name, as 64 hexadecimal digits.
+# Pass --kek-file /run/gongji/kek to "gateway region create", "join" and "restore". Otherwise each node generates its KEK
+# and stores it on its volume.
+kekSecret: ""
+
+# If true, the pods start without a node, so that you can work on their volumes. This stops the region.
+maintenance: false
+
+# The volume source of /tmp. A restore needs space there for two copies of the state. The default is an emptyDir.
+tmpVolume: {}
+extraVolumes: []       # Additional pod volumes, for example a claim that all nodes share for the backup target.
+extraVolumeMounts: []  # The mount points of those volumes in the pod's containers.
+
+# The cluster membership is stored in the region's log. Changing only this value does not add or remove a member.
+replicas: 3
+# No two nodes run in the same topology domain. Use topology.kubernetes.io/zone to spread them across zones.
+topologyKey: kubernetes.io/hostname
+clusterDomain: cluster.local
+serviceType: ClusterIP  # The Service type of the platform API.
+storage:
+  size: 100Gi    # See docs/capacity.md. helm upgrade alone cannot change it: see docs/operations/install.md.
+  className: ""  # If empty, the cluster's default class is used. The storage must make writes durable on fsync.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+initImage: busybox:1.37.0
+imagePullSecrets: []
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+
+# The remaining values are only for a region from "gateway region init", whose keys are in two Secrets. See
+# docs/operations/upgrade.md.
 filesSecret: ""  # The Secret with kek, directory.json, operators.json, ca.crt, platforms-ca.crt, POD.crt and POD.key.
 keysSecret: ""   # The Secret with the files of the key ring.
+
+# If true, each pod copies its certificate to its volume, where the node can renew it.
+renewCertificates: false
 
 # The content of one node's gateway.yaml, as written by "gateway region init" and "gateway region join".
 # Pass it with --set-file regionConfig=FILE.
@@ -28,28 +64,3 @@ config:
     file: /etc/gongji/files/operators.json
   api_tls:       # Here and in admin_tls, cert_file and key_file default to the pod's own certificate and key.
     client_ca_file: /etc/gongji/files/platforms-ca.crt
-
-# If true, the pods start without a node, so that you can restore their volumes. This stops the region.
-maintenance: false
-
-# The volume source of /tmp. A restore needs space there for two copies of the state. The default is an emptyDir.
-tmpVolume: {}
-extraVolumes: []       # Additional pod volumes, for example a claim that all nodes share for config.backup.target.
-extraVolumeMounts: []  # The mount points of those volumes in the gateway container.
-
-# The cluster membership is stored in the region's log. Changing only this value does not add or remove a member.
-replicas: 3
-# No two nodes run in the same topology domain. Use topology.kubernetes.io/zone to spread them across zones.
-topologyKey: kubernetes.io/hostname
-clusterDomain: cluster.local
-serviceType: ClusterIP  # The Service type of the platform API.
-storage:
-  size: 100Gi    # See docs/capacity.md. helm upgrade alone cannot change it: see docs/operations/install.md.
-  className: ""  # If empty, the cluster's default class is used. The storage must make writes durable on fsync.
-resources:
-  requests: {cpu: "1", memory: 2Gi}
-initImage: busybox:1.37.0
-imagePullSecrets: []
-podAnnotations: {}
-nodeSelector: {}
-tolerations: []

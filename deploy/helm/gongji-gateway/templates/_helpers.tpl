@@ -6,10 +6,19 @@
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
+{{/* Not empty if the nodes get their configuration from the chart, and their keys from Secrets. */}}
+{{- define "gongji.usesSecrets" -}}
+{{ if or .Values.filesSecret .Values.keysSecret .Values.regionConfig }}true{{ end }}
+{{- end }}
+
 {{- define "gongji.mounts" -}}
+{{ if include "gongji.usesSecrets" . -}}
 - {name: config, mountPath: /etc/gongji/config, readOnly: true}
 - {name: files, mountPath: /etc/gongji/files, readOnly: true}
 - {name: private, mountPath: /run/gongji, readOnly: true}
+{{- else -}}
+- {name: private, mountPath: /run/gongji}
+{{- end }}
 - {name: data, mountPath: /var/lib/gongji}
 - {name: tmp, mountPath: /tmp}
 {{- range .Values.extraVolumeMounts }}

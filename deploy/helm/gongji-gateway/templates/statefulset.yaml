@@ -1,3 +1,4 @@
+{{- $secrets := include "gongji.usesSecrets" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -42,20 +43,36 @@ spec:
             - sh
             - -c
             - |
-              {{- .Files.Get "prepare.sh" | trim | nindent 14 }}
+              {{- .Files.Get (ternary "prepare.sh" "prepare-secrets.sh" (not $secrets)) | trim | nindent 14 }}
+              {{- if .Values.renewCertificates }}
+              {{- .Files.Get "prepare-certificate.sh" | trim | nindent 14 }}
+              {{- end }}
+          {{- if or .Values.kekSecret .Values.renewCertificates }}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          {{- end }}
           securityContext: {{ include "gongji.confinement" . }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
+            {{- if $secrets }}
             - {name: files, mountPath: /etc/gongji/files, readOnly: true}
             - {name: keys, mountPath: /etc/gongji/keys, readOnly: true}
+            {{- else if .Values.kekSecret }}
+            - {name: kek, mountPath: /etc/gongji/kek, readOnly: true}
+            {{- end }}
             - {name: private, mountPath: /run/gongji}
             - {name: data, mountPath: /var/lib/gongji}
       containers:
         - name: gateway
           image: {{ quote .Values.image }}
+          {{- if $secrets }}
           args: {{ if .Values.maintenance }}[idle]{{ else }}[--config, /etc/gongji/config/$(POD).yaml]{{ end }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          {{- else }}
+          workingDir: /var/lib/gongji/node
+          args: {{ if .Values.maintenance }}[idle]{{ else }}[--config, /var/lib/gongji/node/gateway.yaml, --await-setup]{{ end }}
+          {{- end }}
           ports:
             - {name: api, containerPort: 18000}
             - {name: admin, containerPort: 18001}
@@ -67,7 +84,8 @@ spec:
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}
             periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 120
+            {{- /* A node that waits for its setup does not listen yet, and the authority's reply can take weeks. */}}
+            failureThreshold: {{ if $secrets }}120{{ else }}100000000{{ end }}
           livenessProbe:
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}
             timeoutSeconds: 5
@@ -81,10 +99,13 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             {{- include "gongji.mounts" . | nindent 12 }}
-        {{- if .Values.maintenance }}
+        {{- if or .Values.maintenance (not $secrets) }}
         # The gateway's image has no shell.
         - name: shell
           image: {{ quote .Values.initImage }}
+          {{- if not $secrets }}
+          workingDir: /var/lib/gongji/node
+          {{- end }}
           command: [sh, -c, "trap exit TERM; while true; do sleep 1; done"]
           securityContext: {{ include "gongji.confinement" . }}
           resources: {requests: {cpu: 10m, memory: 32Mi}, limits: {cpu: 500m, memory: 256Mi}}
@@ -92,11 +113,15 @@ spec:
             {{- include "gongji.mounts" . | nindent 12 }}
         {{- end }}
       volumes:
+        {{- if $secrets }}
         - {name: config, configMap: {name: {{ .Release.Name }}}}
         - {name: files, secret: {secretName: {{ quote .Values.filesSecret }}, defaultMode: 0440}}
         - {name: keys, secret: {secretName: {{ quote .Values.keysSecret }}, defaultMode: 0440}}
-        # This volume is in memory, so that the key-encryption key (KEK) is never on the same disk as the keys.
-        - {name: private, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
+        {{- else if .Values.kekSecret }}
+        - {name: kek, secret: {secretName: {{ quote .Values.kekSecret }}, defaultMode: 0440}}
+        {{- end }}
+        # This volume is in memory, so that neither the offline keys nor a Secret's key-encryption key reach a disk.
+        - {name: private, emptyDir: {medium: Memory, sizeLimit: {{ if $secrets }}8Mi{{ else }}64Mi{{ end }}}}
         - {{ merge (dict "name" "tmp") (.Values.tmpVolume | default (dict "emptyDir" dict)) | toJson }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
