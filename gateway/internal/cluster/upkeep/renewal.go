@@ -25,6 +25,8 @@ const (
 	keyAgeMin   = 90 * day // younger keys skip the region's yearly day
 	answerDue   = 45 * day // the authority renews monthly
 	yearDays    = 365
+
+	droppedAfter = 60 * day // an expired signing key stays in the directory at least this long
 )
 
 // generated are the keys of a renewal that may not be in the state yet.
@@ -42,12 +44,33 @@ func StageOf(in *ledger.InForce) string {
 	switch _, listed := findListed(in, r.Sign); {
 	case in.Upkeep.IsVetoed(r.Sign) || in.Upkeep.IsVetoed(r.Seal):
 		return admin.RenewalVetoed
-	case listed:
+	case listed, len(r.Request) > 0 && isOutlived(in):
 		return admin.RenewalListed
 	case len(r.Request) > 0:
 		return admin.RenewalRequested
 	}
 	return admin.RenewalPreparing
+}
+
+// isOutlived reports whether the directory has dropped every signing key from the time of the renewal. Other keys have
+// then replaced the renewal's own, which must not be requested again.
+func isOutlived(in *ledger.InForce) bool {
+	ordered := in.Upkeep.Renewal.Ordered
+	if in.Directory == nil || in.Directory.Data().Issued.Sub(ordered) < droppedAfter {
+		return false
+	}
+	hasLater := false
+	if self, listed := in.Directory.Member(in.Self); listed {
+		for _, key := range self.Keys {
+			if key.Use != federation.UseSign || key.Revoked {
+				continue
+			}
+			if hasLater = key.NotBefore.After(ordered); !hasLater {
+				break
+			}
+		}
+	}
+	return hasLater
 }
 
 // lastYearlyDay returns the start of a region's newest yearly day. A digest of the code spreads these days evenly.
