@@ -19,6 +19,14 @@ import (
 // rotateEvery gives every month a new data key.
 const rotateEvery = 4 * week
 
+// rotateAt is the time of day in Beijing at which a rotation starts. All nodes rewrite their state at its end.
+const rotateAt = time.Hour
+
+// nextRotation is at most rotateEvery after the last one.
+func nextRotation(last time.Time) time.Time {
+	return date.Of(last.Add(-rotateAt)).Start().Add(rotateEvery + rotateAt)
+}
+
 // scheduler is the operator of a scheduled rotation. No person's name has brackets.
 const scheduler = "(upkeep)"
 
@@ -29,9 +37,9 @@ func isRotationDue(in *ledger.InForce, now time.Time) bool {
 	case in.Keys.Data == "", last.Stage == ledger.RotationCancelled && now.Sub(last.Ended) < day:
 		return false
 	case last.Stage == ledger.RotationDone && last.Use == ledger.KeyData:
-		return now.Sub(last.Begun) >= rotateEvery
+		return !now.Before(nextRotation(last.Begun))
 	}
-	return now.Sub(in.Upkeep.Since) >= rotateEvery &&
+	return !now.Before(nextRotation(in.Upkeep.Since)) &&
 		!strings.Contains(in.Keys.Data, now.In(date.Beijing()).Format("-200601-"))
 }
 
