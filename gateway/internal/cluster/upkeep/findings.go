@@ -33,6 +33,7 @@ const (
 	troubleReport       = "report"
 	troubleUnrequested  = "unrequested"
 	troubleVetoed       = "vetoed"
+	troublePlatformKey  = "platform_key"
 )
 
 type words = admin.Words
@@ -115,6 +116,16 @@ var advice = map[string]admin.Finding{
 			ZH: "本统筹区的签名密钥可能已被盗。请用 gateway keys veto 否决这些密钥，并致电联盟办公室。",
 		},
 	},
+	troublePlatformKey: {
+		What: words{
+			EN: "platforms of the national convention need the region's next public key",
+			ZH: "使用国家规范的平台需要本统筹区的下一个公钥",
+		},
+		Fix: words{
+			EN: "Give them the key and its start time. Responses are signed with it from then on.",
+			ZH: "请把该公钥及其启用时间告知这些平台。此后响应将用该密钥签名。",
+		},
+	},
 	troubleVetoed: {
 		Failed: true,
 		What:   words{EN: "vetoed keys are not revoked yet", ZH: "已否决的密钥尚未吊销"},
@@ -152,6 +163,9 @@ func (k *Keeper) findTroubles() map[string]string {
 	}
 	if ids := listVetoedLive(&in, now); len(ids) > 0 {
 		found[troubleVetoed] = strings.Join(ids, " ")
+	}
+	if next := describeNextKey(&in, k.Ring, now); next != "" {
+		found[troublePlatformKey] = next
 	}
 	return found
 }

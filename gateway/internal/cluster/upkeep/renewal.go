@@ -56,7 +56,7 @@ func StageOf(in *ledger.InForce) string {
 // then replaced the renewal's own, which must not be requested again.
 func isOutlived(in *ledger.InForce) bool {
 	ordered := in.Upkeep.Renewal.Ordered
-	if in.Directory == nil || in.Directory.Data().Issued.Sub(ordered) < droppedAfter {
+	if in.Directory == nil || in.Directory.Issued().Sub(ordered) < droppedAfter {
 		return false
 	}
 	hasLater := false

@@ -3,9 +3,13 @@ package upkeep
 // These tests cover what happens to a region's keys over the years.
 
 import (
+	"encoding/base64"
 	"testing"
 	"time"
 
+	"gongji/crypto"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
@@ -51,6 +55,38 @@ func TestDataKeyIsRotatedAtNight(t *testing.T) {
 		}
 		if want := time.Date(2026, time.April, 6, 1, 0, 0, 0, date.Beijing()); !now.Equal(want) {
 			t.Errorf("the rotation starts at %v", now)
+		}
+	}
+}
+
+// TestPlatformsAreWarnedOfTheNextKey from its request until its start, but never of a thief's key.
+func TestPlatformsAreWarnedOfTheNextKey(t *testing.T) {
+	t.Parallel()
+	ring := keyfile.NewMemory(emm.New())
+	next := listedKey(must(ring.Generate(crypto.UseSign)), federation.UseSign, began.Add(21*day), 730)
+	next.Public = must(ring.Public(next.ID))
+	public := base64.StdEncoding.EncodeToString(next.Public)
+	keys := []federation.Key{
+		listedKey("a", federation.UseSign, began.Add(-day), 730), listedKey("b", federation.UseSign, next.NotBefore, 730),
+	}
+	national := &access.PlatformKey{National: &access.Dialect{}}
+	for i, c := range []struct {
+		platform *access.PlatformKey
+		keys     []federation.Key
+		days     int
+		want     string
+	}{
+		{national, keys, 0, public},
+		{national, append(keys[:2:2], next), 20, public + ", 2026-03-31T08:05:00+08:00"},
+		{national, append(keys[:2:2], next), 22, ""},
+		{&access.PlatformKey{}, keys, 0, ""},
+		{&access.PlatformKey{National: national.National, Revoked: began}, keys, 0, ""},
+	} {
+		in := listing("110000", c.keys...)
+		in.Platforms = map[string]*access.PlatformKey{"app": c.platform}
+		in.Upkeep.Renewal = access.RenewalRecord{Number: 1, Ordered: began, Sign: next.ID, Request: []byte("signed")}
+		if got := describeNextKey(in, ring, began.AddDate(0, 0, c.days)); got != c.want {
+			t.Errorf("case %d: %q", i, got)
 		}
 	}
 }
