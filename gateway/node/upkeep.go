@@ -5,6 +5,7 @@ package node
 import (
 	"context"
 	"errors"
+	"os"
 	"strings"
 	"time"
 
@@ -103,7 +104,11 @@ func (n *Node) verifyBackup(ctx context.Context) (string, error) {
 	if d := n.ledger.InForce().Directory; d != nil {
 		target.Trust.Directories = [][]byte{d.Signed()}
 	}
-	return target.VerifyNewest(ctx)
+	room, err := raftlog.MeasureRoom(os.TempDir(), 0)
+	if err != nil {
+		return "", &os.PathError{Op: "measure TMPDIR", Path: os.TempDir(), Err: err}
+	}
+	return target.VerifyNewest(ctx, room.Free)
 }
 
 // signForPlatforms signs in the national convention. With upkeep, the newest key may not be listed yet.

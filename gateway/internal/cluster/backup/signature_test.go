@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -208,6 +209,18 @@ func TestExpiredKeyIsReportedAndReplaced(t *testing.T) {
 			s.t.Errorf("with a valid key: %+v", status)
 		}
 		s.wantRestore("snapshot 11")
+	})
+}
+
+// TestScheduledVerificationFillsNoDisk: it runs beside a node, so it does not start without enough space.
+func TestScheduledVerificationFillsNoDisk(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.newNode("a", 10, generation(0)).start().stop()
+		if _, err := s.VerifyNewest(s.t.Context(), 1); err == nil || !strings.Contains(err.Error(), "TMPDIR") {
+			s.t.Errorf("without space: %v", err)
+		}
+		_, err := s.VerifyNewest(s.t.Context(), 1<<30)
+		must(s.t, err)
 	})
 }
 

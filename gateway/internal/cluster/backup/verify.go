@@ -2,7 +2,10 @@ package backup
 
 // This file verifies a backup together with its log.
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // verifyTries bounds the attempts of VerifyNewest while the leader replaces the backup that it reads.
 const verifyTries = 3
@@ -27,8 +30,21 @@ func (t *Target) VerifyWithLog(ctx context.Context, m *Manifest, index uint64, u
 	return max(log.Last, m.Index), err
 }
 
-// VerifyNewest verifies the newest backup and its log, and returns its name.
-func (t *Target) VerifyNewest(ctx context.Context) (string, error) {
+// checkRoom leaves as much space as the state takes. TMPDIR may be in memory or on the disk of a running node.
+func checkRoom(m *Manifest, free uint64) error {
+	var needed uint64
+	for _, f := range m.State {
+		needed += 2 * uint64(max(f.Size, 0))
+	}
+	if needed <= free {
+		return nil
+	}
+	return fmt.Errorf("the verification needs %[1]d MiB free in TMPDIR, which has %[2]d MiB: set TMPDIR to a larger disk "+
+		"/ 验证需要 TMPDIR 有 %[1]d MiB 可用空间，现有 %[2]d MiB：请把 TMPDIR 设到更大的磁盘", needed>>20+1, free>>20)
+}
+
+// VerifyNewest verifies the newest backup and its log, and returns its name. TMPDIR has free bytes left.
+func (t *Target) VerifyNewest(ctx context.Context, free uint64) (string, error) {
 	return callDetached(ctx, t, func() (string, error) {
 		var name string
 		var failed error
@@ -41,6 +57,9 @@ func (t *Target) VerifyNewest(ctx context.Context) (string, error) {
 				break
 			}
 			name = m.Name
+			if err = checkRoom(m, free); err != nil {
+				return name, err
+			}
 			if _, failed = t.VerifyWithLog(ctx, m, 0, func(string) error { return nil }); failed == nil {
 				break
 			}
