@@ -448,7 +448,14 @@ func (r *upkeptRegion) vetoThiefsKey() {
 		r.t.Error("the key was not audited")
 	}
 	r.run(command.ErrRefused, "has no key", "keys", "veto", "sign-typo")
-	r.run(command.ErrRefused, "only valid signing key", "keys", "veto", r.lastReport().KeyID)
+	c := r.nodes[0].cfg.Keys
+	ring := must(keyfile.Open(c.Dir, must(keyfile.ReadKEK(c.KEKFile)), emm.New()))
+	older := must(ring.Generate(crypto.UseSign))
+	overlapping := r.newListed(older, federation.UseSign, must(ring.Public(older)), -729)
+	r.f.require(ring.Close())
+	r.nodes[0].want(r.one, http.MethodGet, "/admin/v1/keyring/nodes", "", http.StatusOK) // it reads its ring again
+	r.publish(func(keys []federation.Key) []federation.Key { return append(keys, overlapping) })
+	r.run(command.ErrRefused, "is already valid", "keys", "veto", r.lastReport().KeyID)
 	r.run(nil, "Call the federation authority", "keys", "veto", id)
 	if r.catchUp(r.nodes...); !slices.Equal(r.lastReport().Body.Vetoes, []string{id}) {
 		r.t.Errorf("the report is %+v", r.lastReport())

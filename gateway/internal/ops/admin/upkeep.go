@@ -16,7 +16,6 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/upgrade"
-	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/tlsca"
@@ -261,30 +260,27 @@ func (s *Server) vetoKeys(w http.ResponseWriter, q *http.Request) (any, error) {
 	return in, checkOutcome(s.proposeAudited(q.Context(), "key_vetoed", strings.Join(in.Keys, " "), c))
 }
 
-// checkVeto rejects a mistyped ID, and a veto after which the region could not even sign the report of it.
+// checkVeto rejects a mistyped ID, and the region's own keys that are already valid. The keys before those expire
+// within weeks, so one officer could otherwise stop the region's payments with other regions.
 func (s *Server) checkVeto(u *access.UpkeepRecord, ids []string) error {
 	in := s.Ledger.InForce()
 	for _, id := range ids {
-		_, unknown := s.Keys.Public(id)
+		var key federation.Key
+		var isListed bool
 		if in.Directory != nil {
-			if _, listed := in.Directory.Key(in.Self, id); listed {
-				continue
-			}
+			key, isListed = in.Directory.Key(in.Self, id)
 		}
-		if r := &u.Renewal; unknown != nil && (id == "" || id != r.Sign && id != r.Seal) {
+		public, unknown := s.Keys.Public(id)
+		switch r := &u.Renewal; {
+		case isListed && !key.Revoked && key.ValidAt(s.Now()) && bytes.Equal(public, key.Public) && !u.IsVetoed(id):
+			return refuseUpkeep(code.WrongState,
+				"%s is the region's own key, and is already valid. If it is stolen, ask the federation authority to revoke "+
+					"it, and run gateway keys renew.",
+				"%s 是本统筹区自己的密钥，且已生效。如已被盗，请联盟办公室将其吊销，并执行 gateway keys renew。", id)
+		case !isListed && unknown != nil && (id == "" || id != r.Sign && id != r.Seal):
 			return refuseUpkeep(code.NotFound, "The region has no key %.64q. Copy the ID from gateway status.",
 				"本统筹区没有密钥 %.64q。请从 gateway status 复制密钥标识。", id)
 		}
-	}
-	own := slices.DeleteFunc(upkeep.ListSignKeys(&in, s.Now(), 0), func(k federation.Key) bool {
-		public, err := s.Keys.Public(k.ID)
-		return err != nil || !bytes.Equal(public, k.Public)
-	})
-	if len(own) > 0 && !slices.ContainsFunc(own, func(k federation.Key) bool { return !slices.Contains(ids, k.ID) }) {
-		return refuseUpkeep(code.WrongState,
-			"%s is the region's only valid signing key. If it is stolen, ask the federation authority to revoke it, and "+
-				"run gateway keys renew.",
-			"%s 是本统筹区唯一有效的签名密钥。如已被盗，请联盟办公室将其吊销，并执行 gateway keys renew。", own[0].ID)
 	}
 	return nil
 }
