@@ -173,11 +173,28 @@ func (r *renewals) applyVetoes(m *federation.Member) error {
 	return nil
 }
 
+// exceptIfRevoked reports the upcoming keys of a published request whose signer has been revoked since. A thief may have
+// sent it, and the region cannot veto without a valid key.
+func (r *renewals) exceptIfRevoked(q renewal) {
+	if signer, _ := findKey(*q.member, q.paper.KeyID); !signer.Revoked || q.Confirmed || !r.isPublished(q) {
+		return
+	}
+	for _, id := range []string{q.paper.Body.Sign, q.paper.Body.Seal} {
+		if k, listed := findKey(*q.member, id); listed && !k.Revoked && r.now.Before(k.NotBefore) {
+			r.exceptions = append(r.exceptions, finding.Fail("即将生效的密钥是由已吊销的密钥申请的",
+				"a revoked key has requested a key that will become valid").Show(fmt.Sprint(q.member.Code, " ", id)).
+				Fix("请致电该统筹区。该密钥不属于它的，执行 gateway directory revoke。",
+					"Call the region, and run gateway directory revoke if it does not own the key."))
+		}
+	}
+}
+
 // listPending returns the requests of a member that are not published, dismissed or vetoed.
 func (r *renewals) listPending(m *federation.Member) []renewal {
 	var pending []renewal
 	for _, s := range r.store.of(m.Code).Requests {
 		q := parseRenewal(s, m)
+		r.exceptIfRevoked(q)
 		switch veto, vetoed := r.findVeto(m, q.paper.Body.Sign, q.paper.Body.Seal); {
 		case s.Dismissed:
 		case vetoed && s.Seen.After(veto.First):
