@@ -294,6 +294,15 @@ func TestRootsAreReplaced(t *testing.T) {
 		}
 	}
 	o.mustRefuse("evidence verify @empty --directory @office/versions/1.json"+o.rootFlags(), "cannot use the directory")
+
+	o.invite("350100") // it follows, although it has not reported yet
+	admit := o.newKeys(keyfile.NewMemory(emm.New()), "350100").writeRequest("350100.invite")
+	for _, line := range []string{admit, o.renew} {
+		o.must(line)
+		o.must(signAs("c"))
+		o.must(signAs("d"))
+		o.must(publishLine)
+	}
 }
 
 // TestFloodOfRequestsHidesNothing: a thief fills the member's room for requests and vetoes all but one of them.
@@ -309,6 +318,25 @@ func TestFloodOfRequestsHidesNothing(t *testing.T) {
 	}
 	o.request(m)
 	o.renewWithExceptions("two different")
+}
+
+// TestRevocationExposesItsRenewal: revoking a stolen key also voids the veto that the region has signed with it.
+// The keys that the thief has requested must not become valid unnoticed.
+func TestRevocationExposesItsRenewal(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 1)
+	m := o.members[0]
+	thief, _ := o.request(m)
+	o.must(o.renew)
+	o.publish()
+	o.report(m, nil, thief.keys[0].ID)
+	o.must("directory revoke 110000 --key " + m.keys[0].ID + onDraft)
+	o.publish("a revoked key has requested.*" + thief.keys[0].ID)
+	o.mustRefuse(o.status, "a revoked key has requested")
+	o.must("directory revoke 110000 --key " + thief.keys[0].ID + onDraft)
+	o.renewWithExceptions("a revoked key has requested.*" + thief.keys[1].ID)
+	o.must("directory revoke 110000 --key " + thief.keys[1].ID + onDraft)
+	o.must(o.renew)
 }
 
 // TestAdmissionWithoutLogins: on a broker without logins, --make creates the inbox, and the reply has no login.

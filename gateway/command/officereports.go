@@ -17,6 +17,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/textfile"
 )
 
 const (
@@ -227,7 +228,12 @@ func (r *renewals) listNotFollowing() []string {
 	var codes []string
 	for _, m := range r.live.Members() {
 		own := r.store.Members[m.Code]
-		if m.State != federation.MemberClosed && (own == nil || own.Newest.Effects < ledger.FormatUpkeep) {
+		if m.State == federation.MemberClosed || own != nil && own.Newest.Effects >= ledger.FormatUpkeep {
+			continue
+		}
+		// Earlier releases cannot use an invitation. Other members have another kind of request, or none.
+		text, _ := textfile.Read(r.office.requestPath(m.Code), draftMax)
+		if papers.KindOf(text) != (papers.JoinRequest{}).Kind() {
 			codes = append(codes, string(m.Code))
 		}
 	}
