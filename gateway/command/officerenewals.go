@@ -173,8 +173,8 @@ func (r *renewals) applyVetoes(m *federation.Member) error {
 	return nil
 }
 
-// exceptIfRevoked reports the upcoming keys of a published request whose signer has been revoked since. A thief may have
-// sent it, and the region cannot veto without a valid key.
+// exceptIfRevoked reports the upcoming keys of a published request whose signer has been revoked since. A thief may
+// have sent it, and the region cannot veto without a valid key.
 func (r *renewals) exceptIfRevoked(q renewal) {
 	if signer, _ := findKey(*q.member, q.paper.KeyID); !signer.Revoked || q.Confirmed || !r.isPublished(q) {
 		return
