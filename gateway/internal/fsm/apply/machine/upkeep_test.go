@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
@@ -80,6 +81,48 @@ func TestFormerLeaderCannotChangeTheUpkeep(t *testing.T) {
 	f.Refuses(at, reseal, code.Conflict)
 	if u := read(); u.Renewal.Number != 2 || u.Renewal.Sign != "" || u.Issuer.Key != "data-2" {
 		t.Errorf("%+v", u)
+	}
+}
+
+// TestTokenWorksOnceForOneHour: only the keys that first used a valid token can be approved.
+func TestTokenWorksOnceForOneHour(t *testing.T) {
+	t.Parallel()
+	f, read := startUpkeep(t)
+	at, order := ledgertest.Beijing, access.OrderMembers{ID: "n4", Peer: "n4.example:18002"}
+	invite := func(token byte) { f.Must(at, &access.InviteNode{ID: order.ID, Peer: order.Peer, Token: [32]byte{token}}) }
+	claim := func(token byte, keys string) *access.ClaimInvitation {
+		return &access.ClaimInvitation{Token: [32]byte{token}, Keys: []byte(keys), Fingerprint: keys}
+	}
+	rejects := func(c *access.ClaimInvitation, why string) {
+		t.Helper()
+		if got := f.Refuses(at, c, code.Forbidden).Field; got != why {
+			t.Errorf("the reason is %q, want %q", got, why)
+		}
+	}
+	invite(1)
+	f.Pass(access.TokenLife + time.Second)
+	rejects(claim(1, "a"), access.TokenExpired)
+	invite(2)
+	rejects(claim(1, "a"), access.TokenUnknown)
+	f.Refuses(at, &access.AdmitNode{Order: order}, code.Forbidden) // nobody has used the token
+	f.Must(at, claim(2, "a"))
+	rejects(claim(2, "b"), access.TokenReused)
+	f.Pass(access.TokenLife + time.Second)
+	f.Must(at, claim(2, "a"))
+
+	f.Refuses(at, &access.AdmitNode{Order: order, Fingerprint: "b"}, code.Forbidden)
+	f.Refuses(at, &access.AdmitNode{Order: access.OrderMembers{ID: "n4", Peer: "x:1"}, Fingerprint: "a"}, code.Forbidden)
+	if n := read().Invitations; len(n) != 1 || n[0].Change != 0 || string(n[0].Keys) != "a" {
+		t.Fatalf("before the approval: %+v", n)
+	}
+	for range 2 {
+		if f.Must(at, &access.AdmitNode{Order: order, Fingerprint: "a"}); read().Invitations[0].Change != 1 {
+			t.Fatalf("after the approval: %+v", read().Invitations)
+		}
+	}
+	invite(3) // one officer cannot pass the approval on to other keys
+	if f.Must(at, claim(3, "b")); read().Invitations[0].Change != 0 {
+		t.Errorf("other keys have inherited the approval: %+v", read().Invitations)
 	}
 }
 
