@@ -268,10 +268,21 @@ func (r *newRegion) makeSecrets(ring *keyfile.Ring, own setup.NodeKeys, old *set
 	if err = cmp.Or(err, r.signRequest(ring, old), r.packFiles(issuer)); err != nil {
 		return err
 	}
-	if r.draft.Plan.Request == old.Plan.Request {
-		r.draft.Reply = old.Reply
+	return r.keepReply(old)
+}
+
+// keepReply keeps the authority's reply to the same request. Its copy of the configuration is from the earlier run, so
+// that is replaced.
+func (r *newRegion) keepReply(old *setup.Draft) error {
+	if old.Reply == nil || r.draft.Plan.Request != old.Plan.Request {
+		return nil
 	}
-	return nil
+	r.draft.Reply, r.draft.Login = maps.Clone(old.Reply), old.Login
+	conf := r.conf
+	conf.Kafka.SASL = cmp.Or(old.Login, conf.Kafka.SASL)
+	var err error
+	r.draft.Reply[configName], err = conf.EncodeChanges()
+	return err
 }
 
 // openSafe creates the offline recovery key and the two root CAs in the safe, and returns the online CAs.

@@ -115,8 +115,9 @@ func (c *regionInstall) tryLogin(
 	defer func() { _ = removeIfThere(f.Path(scratch)) }() // it has no secret
 	err := errors.Join(f.Write(scratch, d.Files[configName]), f.Write(directoryName, files[directoryName]))
 	conf, unread := config.Read(f.Path(scratch))
-	if a.User != "" {
-		conf.Kafka.SASL = config.KafkaSASL{Mechanism: a.Mechanism, User: a.User, PasswordFile: kafkaPasswordName}
+	if d.Login = (config.KafkaSASL{}); a.User != "" {
+		d.Login = config.KafkaSASL{Mechanism: a.Mechanism, User: a.User, PasswordFile: kafkaPasswordName}
+		conf.Kafka.SASL = d.Login
 		err = errors.Join(err, f.Write(kafkaPasswordName, files[kafkaPasswordName]))
 	}
 	for _, name := range []string{kafkaCAName, "kafka.crt", "kafka.key"} {

@@ -73,6 +73,7 @@ type Draft struct {
 	Request []byte              `json:"request,omitempty"` // the join request
 	// Reply has the files that the authority's reply adds to Files or replaces.
 	Reply map[string][]byte `json:"reply,omitempty"`
+	Login config.KafkaSASL  `json:"login,omitzero"` // from the reply
 
 	Locked *kit.Locked `json:"locked,omitempty"` // of a restore
 }
