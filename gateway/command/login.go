@@ -88,16 +88,21 @@ func readPassphrase(path string) ([]byte, error) {
 type automaticLogin struct {
 	p       *Program
 	factors loginFactors
+	session string // the profile's file; any other may be another person's
 
 	mu     sync.Mutex
 	at     time.Time // of the last login
 	failed error     // a wrong passphrase is sent only once, because five lock the operator out
 }
 
-func (r *remote) prepareLogin(p *Program, f loginFactors) {
-	if f.Name != "" && f.Key != "" {
-		r.profileLogin = &automaticLogin{p: p, factors: f}
+func (r *remote) prepareLogin(p *Program, profile connection) {
+	if profile.Name != "" && profile.Key != "" {
+		r.profileLogin = &automaticLogin{p: p, factors: profile.factors(), session: profile.Session}
 	}
+}
+
+func (r remote) logsInAutomatically() bool {
+	return r.profileLogin != nil && r.profileLogin.session == r.Session
 }
 
 // run logs in, unless a concurrent call has just done so.

@@ -128,7 +128,7 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 		env = connection{} // these variables may describe another node
 	}
 	r.fillPaths(given, env, profile)
-	r.prepareLogin(p, profile.factors())
+	r.prepareLogin(p, profile)
 	if r.Profile != "" {
 		p.warn("profile / 连接配置 %s: %s\n", r.Profile, dropControls(r.Admin))
 	}

@@ -120,7 +120,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 	if c.path == clearingPath+"/run" {
 		limit = clearingTimeout
 	}
-	if r.profileLogin != nil {
+	if r.logsInAutomatically() {
 		limit += adminTimeout // for typing the passphrases
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -140,7 +140,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 // session, it logs in with the profile's factors and repeats the call, which has had no effect.
 func (r remote) startCall(ctx context.Context, c call) (*http.Response, error) {
 	response, err := r.sendRequest(ctx, c)
-	if err != nil || response.StatusCode != http.StatusUnauthorized || r.profileLogin == nil {
+	if err != nil || response.StatusCode != http.StatusUnauthorized || !r.logsInAutomatically() {
 		return response, err
 	}
 	if err = errors.Join(response.Body.Close(), r.profileLogin.run(ctx, r)); err != nil {
