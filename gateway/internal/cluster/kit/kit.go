@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -100,6 +102,28 @@ func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) 
 	var err error
 	files[ConfigFile], err = c.EncodeChanges()
 	return files, err
+}
+
+// CheckCollected returns ErrForged unless a kit with keys has only what CollectFiles writes. c is the kit's
+// configuration, with its paths unchanged. Anybody can lock a kit, so it must name nothing outside a node's folder.
+func CheckCollected(c config.Config, files map[string][]byte) error {
+	shared := c.SharedFiles()
+	for name, path := range shared {
+		if !slices.Contains([]string{"", name, CertificateFile, KeyFile}, *path) {
+			return ErrForged
+		}
+	}
+	for name := range files {
+		if name != ConfigFile && shared[strings.TrimSuffix(name, ".ca")] == nil {
+			return ErrForged
+		}
+	}
+	if c.DataDir != DataFolder || c.TLS.CertFile != CertificateFile || c.TLS.KeyFile != KeyFile ||
+		c.Keys != (config.Keys{Dir: KeysFolder, KEKFile: KEKFile}) ||
+		c.Payments.ArchiveDir+c.Audit.ArchiveDir+c.Evidence.ArchiveDir != "" {
+		return ErrForged
+	}
+	return nil
 }
 
 // AddFiles adds the shared files that a new region's configuration names, and points the configuration to the copies.

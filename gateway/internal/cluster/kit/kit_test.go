@@ -11,6 +11,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/kit"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/access"
 )
 
@@ -44,6 +45,24 @@ func TestAnyTwoHoldersUnlock(t *testing.T) {
 	}
 }
 
+// TestKitOpensOnlyWithTheSharesGiven: a forger can copy the real holders into a kit, and encrypt it for two
+// shares that are missing. The founder would then keep the real shares beside the forger's configuration.
+func TestKitOpensOnlyWithTheSharesGiven(t *testing.T) {
+	t.Parallel()
+	const purpose = "gongji locked kit v1"
+	suite, key := emm.New(), papers.NewSecret(crypto.KeySize)
+	none := suite.Sum([]byte(purpose))
+	pair, err := papers.SealOnce(suite, none[:crypto.KeySize], purpose, key)
+	sealed, failed := papers.SealOnce(suite, key, purpose, []byte("{}"))
+	if err = errors.Join(err, failed); err != nil {
+		t.Fatal(err)
+	}
+	forged := kit.Locked{Holders: make([]kit.Holder, 4), Pairs: [][]byte{pair}, Sealed: sealed}
+	if _, err = forged.Unlock(suite, map[int][]byte{2: key, 3: key}); !errors.Is(err, kit.ErrLocked) {
+		t.Errorf("the kit opens without its shares: %v", err)
+	}
+}
+
 func TestKitHasSharedFilesOnly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -67,5 +86,23 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 	if len(files) != 5 || string(files["ca.crt"]) != "cluster" || string(files["s3.yaml.ca"]) != "store" ||
 		strings.Contains(text, dir) || strings.Contains(text, "tuning") || strings.Count(text, "node.key") != 2 {
 		t.Errorf("the kit has %q", files)
+	}
+	if err = os.WriteFile(filepath.Join(dir, "kit.yaml"), files[kit.ConfigFile], 0o600); err == nil {
+		c, err = config.Read(filepath.Join(dir, "kit.yaml"))
+	}
+	if err = errors.Join(err, kit.CheckCollected(c, files)); err != nil {
+		t.Fatal(err)
+	}
+	for i, forge := range []func(c *config.Config){
+		func(c *config.Config) { c.DataDir = dir },
+		func(c *config.Config) { c.Keys.Dir = dir },
+		func(c *config.Config) { c.Audit.ArchiveDir = dir },
+		func(c *config.Config) { c.Kafka.SASL.PasswordFile = "source.yaml" },
+		func(*config.Config) { files["restoring"] = nil },
+	} {
+		forged := c
+		if forge(&forged); !errors.Is(kit.CheckCollected(forged, files), kit.ErrForged) {
+			t.Errorf("forgery %d is accepted", i)
+		}
 	}
 }

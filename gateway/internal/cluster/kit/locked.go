@@ -28,6 +28,9 @@ const (
 var (
 	ErrHolders = fmt.Errorf("the region needs 2 to %[1]d different recovery keys / 统筹区需要 2 至 %[1]d 把不同的恢复密钥", HoldersMax)
 
+	ErrForged = errors.New("no region has written this copy of the keys: find out who can write to the backup target, " +
+		"and move its newest file out of the folder kits / 这份密钥副本不是统筹区写入的：请查明谁能写入备份位置，并移走 kits 目录中最新的文件")
+
 	ErrLocked = errors.New("these recovery keys do not open the keys in the backup / 这些恢复密钥无法打开备份中的密钥")
 )
 
@@ -122,7 +125,7 @@ func (l *Locked) Unlock(suite crypto.Suite, shares map[int][]byte) (*Kit, error)
 	for j := range min(len(l.Holders), HoldersMax) {
 		for i := 0; i < j && pair < len(l.Pairs); i, pair = i+1, pair+1 {
 			key, err := papers.OpenOnce(suite, pairKey(suite, shares[i], shares[j]), kitPurpose, l.Pairs[pair])
-			if err != nil {
+			if err != nil || len(shares[i]) == 0 || len(shares[j]) == 0 { // anybody can encrypt for a missing share
 				continue
 			}
 			var k Kit
