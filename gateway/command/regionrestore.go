@@ -114,6 +114,9 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if len(opened.Keys.Copied) == 0 {
 		return nil, errNeedsManualRestore
 	}
+	if err = s.checkKit(ctx, g, opened); err != nil {
+		return nil, err
+	}
 	for name, content := range g.Draft.Files {
 		opened.Files[name] = content
 	}
@@ -147,6 +150,22 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 		out.CA = issuer.Nodes
 		return failed
 	})
+}
+
+// checkKit rejects a forged kit, and one of a region that still runs. After a release, new nodes may run at the old
+// addresses.
+func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit) error {
+	if err := s.folder.Write(setup.StagedConfig, k.Files[configName]); err != nil {
+		return err
+	}
+	old, err := config.Read(s.folder.Path(setup.StagedConfig))
+	if err == nil {
+		err = kit.CheckCollected(old, k.Files)
+	}
+	if err != nil || g.Restore().Practice || g.IsReleased() {
+		return err
+	}
+	return setup.CheckStopped(ctx, old.Peers, k.Files[old.TLS.CAFile], s.p.now)
 }
 
 var errNeedsManualRestore = refuseWith("this backup has no keys or no online CA, because the region uses a key module "+

@@ -70,6 +70,7 @@ type Founder struct {
 	Now    func() time.Time
 	Logger *slog.Logger
 	// Prepare stages the founder's own folder once nothing is missing. It is called again if the plan changes.
+	// A *RefusalError voids the approvals.
 	Prepare func(ctx context.Context, g *Founding) (*Prepared, error)
 
 	mu       sync.Mutex // held while the files are read and changed
@@ -153,13 +154,27 @@ func (f *Founder) await(ctx context.Context, addr string) error {
 func (f *Founder) prepare(ctx context.Context, g *Founding, digest []byte) error {
 	f.Logger.InfoContext(ctx, "the plan is approved; preparing the nodes")
 	prepared, err := f.Prepare(ctx, g)
-	if err != nil {
-		return err
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	prepared.plan, f.prepared = digest, prepared
-	return nil
+	if _, refused := errors.AsType[*RefusalError](err); refused {
+		return f.voidApprovals(ctx, err)
+	}
+	if err == nil {
+		prepared.plan, f.prepared = digest, prepared
+	}
+	return err
+}
+
+// voidApprovals keeps a service that restarts from trying again until the old nodes are briefly unreachable. It returns
+// the rejection. The caller holds mu.
+func (f *Founder) voidApprovals(ctx context.Context, rejection error) error {
+	g, err := f.read()
+	if err != nil {
+		return errors.Join(rejection, err)
+	}
+	g.got.Approvals = nil
+	err = f.Folder.writeJSON(progressFile, g.got)
+	return errors.Join(f.record(ctx, g, Event{Object: g.Draft.Plan.Region}, rejection), err)
 }
 
 func (f *Founder) newHandler() http.Handler {
@@ -270,8 +285,10 @@ func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *JoinCall) (Joi
 	}
 	at := slices.IndexFunc(plan.Nodes, func(n Node) bool { return n.ID == c.Keys.ID })
 	release, err := f.prepared.ReleaseFor(&plan, at, f.Now())
-	g.got.Released, g.got.Restored, e.What = true, f.prepared.Restore, "keys_released"
-	if err == nil {
+	// A node whose restore fails fetches its release at every restart, which must not fill the audit file.
+	if sent := fmt.Sprintf("%s %x", fingerprint, f.prepared.plan); err == nil && !slices.Contains(g.got.Sent, sent) {
+		g.got.Released, g.got.Restored, e.What = true, f.prepared.Restore, "keys_released"
+		g.got.Sent = append(g.got.Sent, sent)
 		err = f.record(ctx, g, e, nil)
 	}
 	if err != nil {
