@@ -1,19 +1,30 @@
 package command_test
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/kit"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/fsm/access"
 	"gongji/internal/freeport"
 )
 
@@ -115,6 +126,15 @@ func (f *founding) awaitFounder() {
 	}
 }
 
+// approve has both officers approve the plan.
+func (f *founding) approve(fingerprints ...string) {
+	f.t.Helper()
+	f.awaitFounder()
+	for _, who := range []string{"chen", "lin"} {
+		f.mustAs(who, "region approve --fingerprint "+strings.Join(fingerprints, ","))
+	}
+}
+
 func (f *founding) admit(fingerprint string) {
 	f.t.Helper()
 	f.must("office admit @n1/110000.request --make --replicas 1 --fingerprint " + fingerprint + asAuthority + f.brokers)
@@ -202,6 +222,113 @@ func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
 		t.Error("the nodes have different keys, or the same key-encryption key")
 	}
 	f.mustRefuse(create, "will not be overwritten")
+}
+
+// TestNodesGetTheApprovedConfiguration (R-28): a change of region.yaml after the authority's reply reaches the nodes.
+// A node that fetches its release again and again does not fill the first node's audit file.
+func TestNodesGetTheApprovedConfiguration(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	const create = "region create @region.yaml --dir @n1"
+	f.admit(printedFingerprint.FindStringSubmatch(f.must(create))[1])
+	f.must("region install --dir @n1 @office/110000.reply")
+	first := setup.Folder(f.path("n1"))
+	state, unread := first.ReadState() // This broker has no logins, so the test adds one.
+	state.Draft.Login = config.KafkaSASL{Mechanism: "scram-sha-512", User: "region", PasswordFile: "kafka-password"}
+	f.check(errors.Join(unread, first.WriteState(state), os.Mkdir(f.path("elsewhere"), 0o700)))
+	f.copyChanged("region.yaml", "region.yaml", "target: backup", "target: elsewhere")
+	f.copyChanged("region.yaml", "region.yaml", "platforms:", "# platforms:")
+	said := f.must(create)
+	founder := f.start("n1", 0)
+	joined := lastFingerprint(f.must("region join --dir @n2 " + printedToken.FindStringSubmatch(said)[1]))
+	f.approve(f.invitation, lastFingerprint(said), joined)
+	for tick := time.Tick(10 * time.Millisecond); !strings.Contains(f.read("n1/setup-audit.jsonl"), "released"); <-tick {
+		f.mustRefuse("status --config @n2/gateway.yaml")
+	}
+	f.check(<-f.start("n2", 0).ended)
+	f.check(<-founder.ended)
+	for _, n := range []string{"n1", "n2"} {
+		c, err := config.Load(f.path(n + "/gateway.yaml"))
+		if err != nil || len(c.Platforms) > 0 || c.Backup.Target != f.path("elsewhere") || c.Kafka.SASL.User != "region" {
+			t.Errorf("%s has %v, %s and %v: %v", n, c.Platforms, c.Backup.Target, c.Kafka.SASL, err)
+		}
+	}
+	if audit := f.read("n1/setup-audit.jsonl"); strings.Count(audit, "keys_released") != 1 {
+		t.Errorf("each fetch is audited:\n%s", audit)
+	}
+}
+
+// TestForgedKitTouchesNothing (R-28): anybody who can write to the backup target can lock a kit for the officers. It
+// must not reach any file outside the node's folder.
+func TestForgedKitTouchesNothing(t *testing.T) {
+	t.Parallel()
+	f, suite := newFounding(t), emm.New()
+	f.must("region create @region.yaml --dir @n1")
+	state, err := setup.Folder(f.path("n1")).ReadState()
+	f.check(err)
+	kek, err := keyfile.ReadKEK(f.path("n1/kek"))
+	f.check(err)
+	ring, err := keyfile.Open(f.path("n1/keys"), kek, suite)
+	f.check(err)
+	forged := kit.Kit{Files: state.Draft.Files}
+	forged.Keys, err = kit.CopyKeys(ring)
+	f.check(errors.Join(err, ring.Close()))
+	forged.Files["restoring"] = []byte(f.path("hospital"))
+	forged.Files[kit.ConfigFile] = bytes.Replace(forged.Files[kit.ConfigFile], []byte("data_dir: data"),
+		[]byte("data_dir: "+f.path("hospital")), 1)
+	var holders []access.RecoveryKey
+	for _, who := range state.Draft.Plan.People {
+		holders = append(holders, access.RecoveryKey{Holder: who.Name, Public: who.Recovery})
+	}
+	locked := kit.Locked{Region: "110000"}
+	_, err = locked.Lock(suite, &forged, holders)
+	f.check(errors.Join(err, os.Mkdir(f.path("backup/kits"), 0o700)))
+	f.writeJSON(fmt.Sprintf("backup/kits/%020d-%020[1]d", 1), locked)
+
+	said := f.must(fmt.Sprint("region restore --practice --from @backup --dir @r1 --nodes r1=127.0.0.1 --port ", f.port))
+	founder := f.start("r1", 0)
+	f.approve(lastFingerprint(said))
+	if err = <-founder.ended; !errors.Is(err, kit.ErrForged) {
+		t.Errorf("the kit is not rejected: %v", err)
+	}
+	f.read("hospital/hospital.request")
+}
+
+// TestProfileLogsInOnce (R-28): a wrong passphrase is sent once, because five lock the operator out. A profile never
+// logs in for another session file, which may be another person's.
+func TestProfileLogsInOnce(t *testing.T) {
+	t.Parallel()
+	f := &founding{trial: &trial{t: t, dir: t.TempDir()}}
+	var logins atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		body, _ := io.ReadAll(q.Body)
+		if q.URL.Path == "/admin/v1/sessions" {
+			logins.Add(1)
+		}
+		if q.URL.Path != "/admin/v1/challenges" && !bytes.Contains(body, []byte("the right one")) &&
+			q.Header.Get("Authorization") != "Bearer good" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		_, _ = io.WriteString(w, `{"token":"good"}`)
+	}))
+	t.Cleanup(node.Close)
+	f.write("one", "the first passphrase")
+	f.write("two", "a wrong passphrase")
+	f.mustAs("chen", "operators enroll --name chen --key @chen --out @chen.card --key-passphrase-file @one "+
+		"--passphrase-file @two --admin "+node.URL)
+	want := func(line string, works bool, total int32) {
+		t.Helper()
+		if said, err := f.as("chen", line); (err == nil) != works || logins.Load() != total {
+			t.Errorf("%s: %d logins, want %d: %s", line, logins.Load(), total, said)
+		}
+	}
+	want("whoami", false, 1)
+	f.write("two", "this is the right one")
+	want("whoami", true, 2)
+	want("whoami", true, 2)
+	f.write("lin.session", "expired")
+	want("whoami --session @lin.session", false, 2)
+	want("login --session @second.session", true, 3)
 }
 
 // TestRegionFileIsChecked (R-37): a mistake in region.yaml is named before any key exists.
