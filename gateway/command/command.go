@@ -146,7 +146,7 @@ type serve struct {
 func (s *serve) Run(ctx context.Context, p *Program) error {
 	err := s.awaitSetup(ctx, p)
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // a node that is stopped during its setup has not failed
 	}
 	if err != nil {
 		return err

@@ -109,8 +109,7 @@ func approveWith(ring *keyfile.Ring, plan *setup.Plan, a *setup.Approval) error 
 	loginPublic, _ := ring.Public(login)
 	recoveryPublic, _ := ring.Public(recovery)
 	if plan.Restore != nil {
-		return addShare(plan, a, recoveryPublic, func(wrapped []byte) ([]byte,
-			error) {
+		return addShare(plan, a, recoveryPublic, func(wrapped []byte) ([]byte, error) {
 			return ring.Unwrap(recovery, wrapped)
 		})
 	}
@@ -135,9 +134,9 @@ func addShare(plan *setup.Plan, a *setup.Approval, public []byte, unwrap papers.
 		if err != nil {
 			return err
 		}
-		defer clear(share)
 		a.Name = h.Name
 		a.Share, err = papers.Enclose(emm.New(), plan.Keys[0].Seal, setup.SharePurpose, share)
+		clear(share)
 		return err
 	}
 	return refuseWith("this recovery key does not open the backup: ask one of the holders that the plan lists",
@@ -170,12 +169,11 @@ func (v voice) describePlan(p *setup.Plan) [][]string {
 
 func (v voice) describeRestore(p *setup.Plan, r *setup.Restore) [][]string {
 	flags := r.From
-	for _, f := range [][2]string{
-		{"--name", r.Name}, {"--index", strings.TrimLeft(strconv.FormatUint(r.Index, 10), "0")},
-	} {
-		if f[1] != "" {
-			flags += " " + f[0] + " " + f[1]
-		}
+	if r.Name != "" {
+		flags += " --name " + r.Name
+	}
+	if r.Index != 0 {
+		flags += " --index " + strconv.FormatUint(r.Index, 10)
 	}
 	if r.Incomplete {
 		flags += " --incomplete"

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"gongji/crypto"
@@ -403,7 +404,8 @@ func (r *newRegion) writeRequest() error {
 	if err := replaceFile(r.folder.Path(name), r.draft.Request, publicMode); err != nil {
 		return err
 	}
-	return r.p.print("%s: move this folder to a safe, and remove it from this machine / 请将此目录存入保险柜，并从本机删除\n", r.Safe)
+	p := r.p
+	return p.print("%s: move this folder to a safe, and remove it from this machine / 请将此目录存入保险柜，并从本机删除\n", r.Safe)
 }
 
 // printTokens stores the founder's state with a new token for each other node, and then prints what people pass on.
@@ -413,13 +415,13 @@ func (p *Program) printTokens(f setup.Folder, s setup.State) error {
 	if err != nil {
 		return err
 	}
-	var lines string
+	var lines strings.Builder
 	for _, n := range d.Plan.Nodes[1:] {
 		t := setup.NewToken(d.Plan.Nodes[0].Reach().Admin, n.ID, chain)
 		d.Tokens = append(d.Tokens, access.NodeInvitation{
 			ID: n.ID, Token: setup.DigestOf(emm.New(), n.ID, t.Secret), Expires: p.now().Add(access.TokenLife),
 		})
-		lines += p.out.sayToken(t.Node, t.String())
+		lines.WriteString(p.out.sayToken(t.Node, t.String()))
 	}
 	if err = f.WriteState(s); err != nil {
 		return err
@@ -428,7 +430,7 @@ func (p *Program) printTokens(f setup.Folder, s setup.State) error {
 		err = p.showFingerprint(f.Path(d.Plan.Region+".request"), d.Plan.Request)
 		err = errors.Join(err, p.print("Send this request to the federation authority. / 请将此申请交给联盟办公室。\n"))
 	}
-	return errors.Join(err, p.printNodeFingerprint(s.Keys), p.print("%s", lines))
+	return errors.Join(err, p.printNodeFingerprint(s.Keys), p.print("%s", lines.String()))
 }
 
 func (v voice) sayToken(node, token string) string {

@@ -133,8 +133,10 @@ func readRegionFile(path string) (*regionFile, error) {
 }
 
 func (f *regionFile) resolvePaths(dir string) {
-	paths := []*string{&f.Invitation, &f.Safe, &f.Core, &f.CoreOwner, &f.People, &f.Rules, &f.Institutions,
-		&f.Backup.S3File}
+	paths := []*string{
+		&f.Invitation, &f.Safe, &f.Core, &f.CoreOwner, &f.People, &f.Rules, &f.Institutions,
+		&f.Backup.S3File,
+	}
 	if !strings.Contains(f.Backup.Target, "://") {
 		paths = append(paths, &f.Backup.Target)
 	}

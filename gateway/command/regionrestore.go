@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -117,9 +118,7 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if err = s.checkKit(ctx, g, opened); err != nil {
 		return nil, err
 	}
-	for name, content := range g.Draft.Files {
-		opened.Files[name] = content
-	}
+	maps.Copy(opened.Files, g.Draft.Files)
 	plan := g.Plan()
 	out := &setup.Prepared{Kit: *opened, Restore: new(g.Restore()), Restored: &setup.Restored{}}
 	c, err := s.stage(&setup.Release{Kit: out.Kit, Node: plan.Nodes[0], Peers: plan.Peers()})

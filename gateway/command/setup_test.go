@@ -211,8 +211,10 @@ func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
 	f.check(<-node.ended)
 
 	audit := f.read("n1/setup-audit.jsonl")
-	for _, what := range []string{"token_expired", "token_unknown", "token_reused", "foreign_invitation",
-		"wrong_fingerprint"} {
+	for _, what := range []string{
+		"token_expired", "token_unknown", "token_reused", "foreign_invitation",
+		"wrong_fingerprint",
+	} {
 		if !regexp.MustCompile(what + `.*"refused":true`).MatchString(audit) {
 			t.Errorf("%s is not audited:\n%s", what, audit)
 		}

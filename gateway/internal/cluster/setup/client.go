@@ -26,7 +26,7 @@ func call(ctx context.Context, url string, verify func(tls.ConnectionState) erro
 	method, text := http.MethodGet, []byte(nil)
 	if body != nil {
 		method = http.MethodPost
-		text, _ = json.Marshal(body) // the types of this package cannot fail
+		text, _ = json.Marshal(body) //nolint:errchkjson // the types of this package cannot fail
 	}
 	q, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(text))
 	if err != nil {

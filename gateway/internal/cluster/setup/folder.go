@@ -165,7 +165,7 @@ func (f Folder) Note(e Event) error {
 	if info, err := os.Stat(f.Path(AuditFile)); err == nil && e.Refused && info.Size() > auditFileMax/2 {
 		return nil
 	}
-	line, _ := json.Marshal(e) // these types cannot fail
+	line, _ := json.Marshal(e) //nolint:errchkjson // these types cannot fail
 	file, err := os.OpenFile(f.Path(AuditFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

@@ -185,11 +185,13 @@ func (f *Founder) newHandler() http.Handler {
 	})
 	mux.HandleFunc("POST "+PlanPath, func(w http.ResponseWriter, q *http.Request) {
 		var a Approval
-		f.serve(w, q, &a, func(g *Founding) (any, error) { return f.answerApproval(q.Context(), g, &a) })
+		ctx := q.Context()
+		f.serve(w, q, &a, func(g *Founding) (any, error) { return f.answerApproval(ctx, g, &a) })
 	})
 	mux.HandleFunc("POST "+JoinPath, func(w http.ResponseWriter, q *http.Request) {
 		var c JoinCall
-		f.serve(w, q, &c, func(g *Founding) (any, error) { return f.answerJoin(q.Context(), g, &c) })
+		ctx := q.Context()
+		f.serve(w, q, &c, func(g *Founding) (any, error) { return f.answerJoin(ctx, g, &c) })
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		writeProblem(w, http.StatusServiceUnavailable, tell(
@@ -213,7 +215,7 @@ func writeProblem(w http.ResponseWriter, status int, text bilingual.Text) {
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(p) // the caller retries
+	_ = json.NewEncoder(w).Encode(p) //nolint:errchkjson // the caller retries
 }
 
 func (f *Founder) serve(w http.ResponseWriter, q *http.Request, body any, handle func(*Founding) (any, error)) {
@@ -236,7 +238,7 @@ func (f *Founder) serve(w http.ResponseWriter, q *http.Request, body any, handle
 		writeProblem(w, http.StatusServiceUnavailable, tell("The first node failed. See its log.", "第一个节点出错。请查看其日志。"))
 	} else {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(out) // the caller retries
+		_ = json.NewEncoder(w).Encode(out) //nolint:errchkjson // the caller retries
 	}
 }
 

@@ -83,7 +83,7 @@ type Restored struct {
 
 // Digest identifies the plan.
 func (p *Plan) Digest(d crypto.Digester) []byte {
-	text, _ := json.Marshal(p) // these types cannot fail
+	text, _ := json.Marshal(p) //nolint:errchkjson // these types cannot fail
 	sum := d.Sum([]byte("gongji setup plan v1\x00"), text)
 	return sum[:]
 }

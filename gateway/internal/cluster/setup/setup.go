@@ -47,6 +47,7 @@ type RefusalError struct {
 	Text   bilingual.Text
 }
 
+// Error has both languages.
 func (e *RefusalError) Error() string { return e.Text.Join() }
 
 func refuse(reason, en, zh string, args ...any) error {
@@ -70,7 +71,7 @@ type NodeKeys struct {
 
 // Encode returns the keys as they are stored.
 func (k NodeKeys) Encode() []byte {
-	text, _ := json.Marshal(k) // these types cannot fail
+	text, _ := json.Marshal(k) //nolint:errchkjson // these types cannot fail
 	return text
 }
 

@@ -43,6 +43,7 @@ func ParseToken(text string) (Token, bool) {
 	return Token{m[1], m[2], m[3], m[4]}, true
 }
 
+// String returns the token as people pass it on.
 func (t Token) String() string { return fmt.Sprintf("%s/%s/%s/%s", t.Addr, t.Node, t.Anchor, t.Secret) }
 
 // DigestOf returns what the region stores of a token. The token works only for the node that it names.

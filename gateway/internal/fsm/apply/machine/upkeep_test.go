@@ -89,7 +89,9 @@ func TestTokenWorksOnceForOneHour(t *testing.T) {
 	t.Parallel()
 	f, read := startUpkeep(t)
 	at, order := ledgertest.Beijing, access.OrderMembers{ID: "n4", Peer: "n4.example:18002"}
-	invite := func(token byte) { f.Must(at, &access.InviteNode{ID: order.ID, Peer: order.Peer, Token: [32]byte{token}}) }
+	invite := func(token byte) {
+		f.Must(at, &access.InviteNode{ID: order.ID, Peer: order.Peer, Token: [32]byte{token}})
+	}
 	claim := func(token byte, keys string) *access.ClaimInvitation {
 		return &access.ClaimInvitation{Token: [32]byte{token}, Keys: []byte(keys), Fingerprint: keys}
 	}
