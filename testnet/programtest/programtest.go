@@ -17,8 +17,11 @@ import (
 // Env is the environment variable that names a folder with the built programs. The path must be absolute.
 const Env = "GONGJI_PROGRAMS"
 
-// releasePrefix precedes the commit in the file name of a release.
-const releasePrefix = "gateway-"
+// These precede the commit in the file names of a release's programs.
+const (
+	releasePrefix  = "gateway-"
+	commandsPrefix = "commands-"
+)
 
 // Folder holds the programs of one test binary. The zero value is ready, and it is safe for concurrent use.
 type Folder struct {
@@ -43,6 +46,12 @@ func (f *Folder) Testnet(t testing.TB) string {
 func (f *Folder) Release(t testing.TB, commit string) string {
 	t.Helper()
 	return f.provide(t, releasePrefix+commit)
+}
+
+// ReleaseCommands returns the path of a release's program gateway.
+func (f *Folder) ReleaseCommands(t testing.TB, commit string) string {
+	t.Helper()
+	return f.provide(t, commandsPrefix+commit)
 }
 
 // Remove deletes the programs that were built, but not those of Env. TestMain calls it after the tests.
@@ -83,12 +92,15 @@ func (f *Folder) buildOnce(ctx context.Context, name string) (string, error) {
 		return path, nil
 	}
 	args := []string{"go", "build", "-ldflags=-s -w", "-o", path, "gongji/" + name}
-	if commit, ok := strings.CutPrefix(name, releasePrefix); ok {
+	if kind, commit, ok := strings.Cut(name, "-"); ok {
 		root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 		if err != nil {
 			return "", fmt.Errorf("failed to find the module's folder: %w", err)
 		}
 		args = []string{"bash", filepath.Join(strings.TrimSpace(string(root)), ".ci", "releases", "build"), commit, path}
+		if kind+"-" == commandsPrefix {
+			args = append(args, "./gateway")
+		}
 	}
 	//nolint:gosec // A test names the program.
 	if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {

@@ -24,11 +24,19 @@ const ownKeys = " --keys keys --kek-file kek"
 
 // switchUpkeepOn gives Beijing a backup target, and then opts in without a restart.
 func (f *federation) switchUpkeepOn() {
-	f.run("", "mkdir backup")
-	f.configure(`\z`, "backup: {target: "+f.path("backup")+"}\n", f.beijing.nodes...)
+	f.addBackupTarget()
 	for _, n := range f.beijing.nodes {
 		f.whileStopped(n, "")
 	}
+	f.optIn()
+}
+
+func (f *federation) addBackupTarget() {
+	f.run("", "mkdir backup")
+	f.configure(`\z`, "backup: {target: "+f.path("backup")+"}\n", f.beijing.nodes...)
+}
+
+func (f *federation) optIn() {
 	page := f.page("upgrade.md", "Switch the upkeep on")
 	for _, who := range []string{"chen", "lin"} {
 		f.run(filepath.Join("staff", who), page.command("operators enroll")+" "+page.command("--officer")+" --name "+who+

@@ -5,6 +5,8 @@ package runbook_test
 // This file lets release 0.3.0 archive a payment, upgrades the nodes, and runs the procedures that need an old region.
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -12,6 +14,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
 	"gongji/testnet/runner"
@@ -22,13 +26,14 @@ const firstPayments = "data/payments/payments-00000001.gpa"
 
 // TestUpgradeOfAnOldRegion (R-11, R-24, R-36, R-37): regions of release 0.3.0 are 402 days old. They are upgraded,
 // renew the expired directory, and verify and repair a payment archive. The archived bill is not paid again with other
-// spaces around its ID.
+// spaces around its ID. Beijing, which the release's own commands have set up, then opts in to the upkeep.
 func TestUpgradeOfAnOldRegion(t *testing.T) {
 	f := newFederation(t)
 	release := programs.Release(t, "3f32f0cd")
 	f.startTrialBroker()
 	f.stopAtEnd()
-	f.createRegions()
+	f.createRegionsWith(programs.ReleaseCommands(t, "3f32f0cd"))
+	f.addBackupTarget()
 	bj, running := f.beijing, map[node]*exec.Cmd{}
 	all := slices.Concat(bj.nodes, f.shanghai.nodes)
 	restart := func(program string, nodes ...node) {
@@ -78,7 +83,52 @@ func TestUpgradeOfAnOldRegion(t *testing.T) {
 	f.repairPaymentArchive(paid)
 	f.awaitError(bj, http.MethodPost, "/v1/payments", billWithID("77 "), "amount_exceeds_self_borne")
 	f.refund(bj, paid)
-	f.verify("repairing a payment archive")
+	f.optInWhilePaying()
+	f.verify("repairing a payment archive, and opting in to the upkeep")
+}
+
+// createRegionsWith lets an old program create the authority's folder, the officers' keys and the regions' folders.
+func (f *federation) createRegionsWith(old string) {
+	f.t.Helper()
+	current := f.definitions
+	f.definitions += `
+gateway() {
+	case "$1 $2" in
+	"office key" | "office init" | "operators enroll" | "region "*) ` + old + ` "$@" ;;
+	*) command gateway "$@" ;;
+	esac
+}
+`
+	f.createRegions()
+	f.definitions = current
+}
+
+// optInWhilePaying sends payments from before the opt-in until every node has a new certificate and a new data key. No
+// node restarts, and no request may fail.
+func (f *federation) optInWhilePaying() {
+	f.t.Helper()
+	bj, sh := f.beijing, f.shanghai
+	f.logIn(bj, "chen", "lin")
+	f.awaitLinks(sh)
+	for _, n := range bj.nodes {
+		f.run(n.folder, "cp node.crt old.crt")
+	}
+	var paying errgroup.Group
+	ctx, stop := context.WithCancel(f.t.Context())
+	defer func() { stop(); must(f.t, paying.Wait()) }()
+	paying.Go(func() error {
+		for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+			p, err := f.send(sh, f.bill(sh, bj.child, "0.01", "auto"))
+			if err != nil || p.Status == "declined" {
+				return errors.Join(err, fmt.Errorf("a payment during the opt-in: %+v", p))
+			}
+		}
+		return nil
+	})
+	f.optIn()
+	for _, n := range bj.nodes {
+		f.retry(n.folder, "if cmp node.crt old.crt; then exit 1; fi; test $(ls keys/data-* | wc -l) -gt 1")
+	}
 }
 
 // renewExpiredDirectory gives Beijing the next version as a file, and Shanghai through the topic.

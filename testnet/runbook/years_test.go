@@ -358,6 +358,8 @@ func (c *country) restoreRegion(r *province) {
 		c.t.Errorf("the restore has needed %d commands", r.commands)
 	}
 	c.connectPlatform(r)
+	c.office.run(readSection(c.t, "operations/clearing.md", "A restored or new center").command("directory alias"))
+	c.publish(c.signers...)
 	c.changeLeader(r, r.nodes[1].name+".example")
 	c.changeLeader(r, r.nodes[2].name+".example")
 }
