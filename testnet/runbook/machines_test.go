@@ -80,6 +80,7 @@ type network struct {
 	*shell
 
 	binaries string // the value of PATH
+	testnet  string
 	ahead    atomic.Int64
 	machines []*machine
 }
@@ -96,9 +97,9 @@ type machine struct {
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	n := &network{shell: &shell{t: t, dir: t.TempDir()}, binaries: searchPath(t)}
+	n := &network{shell: &shell{t: t, dir: t.TempDir()}, binaries: searchPath(t), testnet: programs.Testnet(t)}
 	n.write("hosts", "127.0.0.1 localhost\n192.0.2.1 kafka-1.example\n")
-	n.run("", `mount -t tmpfs tmpfs /run; mount --bind hosts /etc/hosts; ip link set lo up
+	n.run("", `mount -t tmpfs none /run; mount --bind hosts /etc/hosts; ip link set lo up
 		ip link add bridge0 type bridge; ip address add 192.0.2.1/24 dev bridge0; ip link set bridge0 up`)
 	return n
 }
@@ -162,7 +163,7 @@ func (m *machine) command(ctx context.Context, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
 	c.Dir, c.WaitDelay = m.dir, time.Second
 	c.Env = append(os.Environ(), "PATH="+m.net.binaries, "XDG_CONFIG_HOME="+m.path(".config"), "SHELL=/bin/bash",
-		"LC_ALL=C", clockEnv+"="+m.net.dir, testnetEnv+"="+programs.Testnet(m.net.t))
+		"LC_ALL=C", clockEnv+"="+m.net.dir, testnetEnv+"="+m.net.testnet)
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return c
 }
@@ -267,8 +268,8 @@ func (n *network) callNodes(method string) (int, error) {
 	return count, errors.Join(errs...)
 }
 
-// advance moves the clock of all machines, and waits until that many regions have done the work that became due.
-func (n *network) advance(by time.Duration, regions int) {
+// advance moves the clock of all machines, and waits until both regions have done the work that became due.
+func (n *network) advance(by time.Duration) {
 	n.t.Helper()
 	n.ahead.Add(int64(by))
 	must(n.t, n.clock().Write(n.dir))
@@ -278,7 +279,7 @@ func (n *network) advance(by time.Duration, regions int) {
 	}
 	await(n.t, "the work of "+n.today(), func() error {
 		leaders, err := n.callNodes("CatchUp")
-		if err == nil && leaders != regions {
+		if err == nil && leaders != 2 {
 			err = fmt.Errorf("%d regions have a leader", leaders)
 		}
 		return err

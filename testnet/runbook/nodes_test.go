@@ -171,7 +171,8 @@ func (f *federation) practiceRestore() {
 		fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0], "/backup/110000", f.path("manual")))
 	n := f.prepareNode("practice", 160)
 	f.setMembers(n)
-	f.run(n.folder, f.page("backup.md", "Restore each node").command("gateway restore")+" --practice --from "+f.path("manual"))
+	restore := f.page("backup.md", "Restore each node").command("gateway restore")
+	f.run(n.folder, restore+" --practice --from "+f.path("manual"))
 	f.startNodes(n)
 	f.retry("", "gateway platforms call --key hospital.pem --url "+n.api+" GET /v1/payments/"+paid.PaymentID+
 		` | grep '"status":"captured"'`)

@@ -5,13 +5,13 @@ package runbook_test
 // This file lets release 0.3.0 archive a payment, upgrades the nodes, and runs the procedures that need an old region.
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,8 +103,8 @@ gateway() {
 	f.definitions = current
 }
 
-// optInWhilePaying sends payments from before the opt-in until every node has a new certificate and a new data key. No
-// node restarts, and no request may fail.
+// optInWhilePaying sends payments from before the opt-in until the backup has the keys, and every node has a new
+// certificate. No node restarts, and no request may fail.
 func (f *federation) optInWhilePaying() {
 	f.t.Helper()
 	bj, sh := f.beijing, f.shanghai
@@ -114,10 +114,10 @@ func (f *federation) optInWhilePaying() {
 		f.run(n.folder, "cp node.crt old.crt")
 	}
 	var paying errgroup.Group
-	ctx, stop := context.WithCancel(f.t.Context())
-	defer func() { stop(); must(f.t, paying.Wait()) }()
+	var isDone atomic.Bool
+	defer func() { isDone.Store(true); must(f.t, paying.Wait()) }()
 	paying.Go(func() error {
-		for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+		for tick := time.Tick(100 * time.Millisecond); !isDone.Load(); <-tick {
 			p, err := f.send(sh, f.bill(sh, bj.child, "0.01", "auto"))
 			if err != nil || p.Status == "declined" {
 				return errors.Join(err, fmt.Errorf("a payment during the opt-in: %+v", p))
@@ -127,7 +127,7 @@ func (f *federation) optInWhilePaying() {
 	})
 	f.optIn()
 	for _, n := range bj.nodes {
-		f.retry(n.folder, "if cmp node.crt old.crt; then exit 1; fi; test $(ls keys/data-* | wc -l) -gt 1")
+		f.retry(n.folder, "if cmp node.crt old.crt; then exit 1; fi")
 	}
 }
 

@@ -71,11 +71,13 @@ func TestRunbooks(t *testing.T) {
 // checkKafka repeats the creation of topics and ACLs, which must change nothing, and checks the result.
 func (f *federation) checkKafka() {
 	f.t.Helper()
-	blocks, folder := readSection(f.t, "kafka.md", "Create topics and ACLs").blocks(3), f.beijing.nodes[0].folder
+	blocks, folder := readSection(f.t, "kafka.md", "Create topics and ACLs").blocks(2), f.beijing.nodes[0].folder
 	f.run("", fill(f.t, blocks[0], "--brokers kafka-1.example:9093 --user gongji-office", "$(kafka office)"),
 		"kafka-acls", "gongji-office")
 	f.run(folder, blocks[1], "kafka-topics", "110000")
-	f.run(folder, fill(f.t, blocks[2], "file admin-password", "file "+f.path("admin.password")))
+	direct := readSection(f.t, "kafka.md", "Create topics and ACLs").command("--make --admin-user")
+	direct = fill(f.t, direct, "file admin-password", "file "+f.path("admin.password"))
+	f.run(folder, strings.TrimSpace(blocks[1])+" "+direct)
 	f.retry(folder, readSection(f.t, "kafka.md", "Troubleshoot Kafka").blocks(1)[0])
 }
 

@@ -73,7 +73,8 @@ func newCountry(t *testing.T) *country {
 // startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has no user of a region.
 func (c *country) startKafka() {
 	c.office.run(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 7300 -subj /CN=kafka \
-		-addext subjectAltName=DNS:kafka-1.example -keyout kafka.key -out kafka-ca.pem; cat kafka.key kafka-ca.pem >kafka.pem`)
+		-addext subjectAltName=DNS:kafka-1.example -keyout kafka.key -out kafka-ca.pem
+		cat kafka.key kafka-ca.pem >kafka.pem`)
 	users := map[string]string{realkafka.Admin: "secret-of-admin", "gongji-office": "secret-of-office"}
 	c.office.write("admin.password", users[realkafka.Admin])
 	c.office.write("office.password", users["gongji-office"])
@@ -175,7 +176,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	for i := range 3 {
 		r.nodes = append(r.nodes, c.newServer(fmt.Sprint(r.prefix, i+1)))
 	}
-	first, authority := r.nodes[0], c.page("Add a region").blocks(2)
+	first, authority := r.nodes[0], readSection(c.t, "operations/bring-up.md", "Add a region").blocks(2)
 	invitation := find(c.t, fingerprintOf, c.office.run(r.localize(authority[0]), keyPassphrase))
 	first.receive(c.office, r.code+".invite")
 	connect(r)

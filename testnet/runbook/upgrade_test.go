@@ -43,7 +43,8 @@ func TestUpgradeProcedures(t *testing.T) {
 	bj.nodes = append(bj.nodes, n)
 	f.setMembers(bj.nodes...)
 	f.startNodes(n)
-	f.changeMembers(f.page("nodes.md", "Replace a node").command("members replace"), n)
+	f.changeMembers(fill(f.t, f.page("nodes.md", "Replace a node").command("members replace"),
+		"--fingerprint FINGERPRINT", "--peer "+n.peer()), n)
 	f.configure(`^upgrade:.*\n`, "", bj.nodes...)
 	f.grant(bj, "child", bj.child)
 	f.verify("upgrading without a member")

@@ -54,7 +54,7 @@ func TestThreeYears(t *testing.T) {
 		n.stop()
 		n.start()
 	}
-	c.advance(0, 2)
+	c.advance(0)
 	for month := 1; month <= 37; month++ {
 		c.passMonth()
 		switch month {
@@ -124,8 +124,10 @@ func (c *country) connectPlatform(r *province) {
 
 func (c *country) post(r *province, path, body string, response any) {
 	c.t.Helper()
-	a, err := r.platform.Do(c.t.Context(), client.Request{Method: http.MethodPost, Path: path,
-		Body: json.RawMessage(body)})
+	a, err := r.platform.Do(c.t.Context(), client.Request{
+		Method: http.MethodPost, Path: path,
+		Body: json.RawMessage(body),
+	})
 	if err != nil {
 		c.t.Fatalf("%s in %s on %s: %v", path, r.code, c.today(), err)
 	}
@@ -193,7 +195,7 @@ func (c *country) awaitLinks() {
 func (c *country) passMonth() {
 	c.t.Helper()
 	for range 2 {
-		c.advance(15*day, 2)
+		c.advance(15 * day)
 		c.payBothWays()
 	}
 }
@@ -236,7 +238,7 @@ func (c *country) replaceRootHolder() {
 func (c *country) replaceNode(r *province) {
 	old, n := r.nodes[2], c.newServer(r.prefix+"4")
 	old.stop()
-	c.advance(0, 2)
+	c.advance(0)
 	add := readSection(c.t, "operations/nodes.md", "Add a node").blocks(3)
 	token := find(c.t, `region join (\S+)`, c.mustAs(r, "chen", r.localize(add[0])))
 	fingerprint := find(c.t, fingerprintOf, n.run(fill(c.t, add[1], "TOKEN", token)))
@@ -370,7 +372,7 @@ func (c *country) stopRenewing() {
 		Directory struct{ Expires time.Time }
 	}
 	must(c.t, json.Unmarshal([]byte(c.sh.nodes[0].retry("gateway status --output raw")), &status))
-	c.advance(status.Directory.Expires.Sub(c.now()).Truncate(time.Second)-60*day+time.Second, 2)
+	c.advance(status.Directory.Expires.Sub(c.now()).Truncate(time.Second) - 60*day + time.Second)
 	c.payBothWays()
 	c.status(c.sh, `warn +directory +expires soon`)
 	await(c.t, "the console's warning", func() error {
