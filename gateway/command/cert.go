@@ -35,7 +35,8 @@ type ringFlags struct {
 	KEK        string `name:"kek-file" aliases:"kek" placeholder:"FILE" help:"Key-encryption key (KEK) of the folder."`
 	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, instead of --kek-file."`
 
-	known *keyfile.KEK // instead of both, from a command that has asked for the passphrase
+	known    *keyfile.KEK // instead of both, from a command that has asked for the passphrase
+	prompted bool         // known is from a prompt
 }
 
 // withRing opens the ring, calls work, and closes the ring.
@@ -45,6 +46,9 @@ func (r ringFlags) withRing(work func(*keyfile.Ring) error) error {
 		return err
 	}
 	ring, err := keyfile.Open(r.Keys, kek, emm.New())
+	if errors.Is(err, keyfile.ErrKEK) && r.prompted {
+		return refuseWrongPassphrase(r.Keys)
+	}
 	if err != nil {
 		return errorf("failed to open the key folder %s: %w", r.Keys, err)
 	}

@@ -24,7 +24,7 @@ type opEnroll struct {
 
 	Officer bool   `help:"Also create a recovery key, which a security officer needs."`
 	Admin   string `placeholder:"URL" help:"Admin API of a node. Writes a profile that logs in automatically."`
-	CA      string `placeholder:"FILE" help:"The region's ca.crt, for the profile. gateway region approve stores it."`
+	CA      string `placeholder:"FILE" help:"The region's ca.crt, for the profile. Default: next to the key folder."`
 	Out     string `placeholder:"FILE" help:"Output file for the registration. Default: NAME.card."`
 }
 

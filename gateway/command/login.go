@@ -46,8 +46,16 @@ func (f loginFactors) openKey(p *Program, enrolling bool) (*keyfile.Ring, []byte
 	if errors.Is(err, keyfile.ErrKEK) {
 		err = errorf("failed to decrypt the key in %s: check --key-passphrase-file / "+
 			"无法解密密钥，请核对 --key-passphrase-file (%w)", f.Key, err)
+		if f.KeyPassphraseFile == "" {
+			err = refuseWrongPassphrase(f.Key)
+		}
 	}
 	return ring, wrap, err
+}
+
+func refuseWrongPassphrase(folder string) error {
+	return refuseWith("the passphrase does not open the key in %s: repeat the command, and type it again",
+		"该口令无法打开 %s 中的密钥：请重新执行命令，并再次输入", folder)
 }
 
 // openFactors opens the key and reads the passphrase of the login.

@@ -106,7 +106,7 @@ func (r officeRing) unlockRing(p *Program) (ringFlags, error) {
 		return ringFlags{}, refuseWith("folder %s does not exist: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
 	}
 	kek, err := r.open(p, "Passphrase")
-	return ringFlags{Keys: r.Keys, known: kek}, err
+	return ringFlags{Keys: r.Keys, known: kek, prompted: r.KEK+r.Passphrase == ""}, err
 }
 
 func (r officeRing) makeRing(p *Program, fill func(ringFlags) error) error {

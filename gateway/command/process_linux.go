@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 
 	"golang.org/x/sys/unix"
 )
@@ -57,11 +58,14 @@ func promptTerminal(question string, shown bool) ([]byte, error) {
 		return nil, errorf("there is no terminal for the prompt (pass secrets in a file instead): %w", err)
 	}
 	defer func() { _ = tty.Close() }()
+	interrupted := make(chan os.Signal, 1)
+	signal.Notify(interrupted, os.Interrupt, unix.SIGTERM)
+	defer signal.Stop(interrupted)
 	if _, err = io.WriteString(tty, question); err != nil {
 		return nil, err
 	}
 	if shown {
-		return readAnswer(tty)
+		return awaitAnswer(tty, interrupted)
 	}
 	fd := int(tty.Fd())
 	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
@@ -73,10 +77,27 @@ func promptTerminal(question string, shown bool) ([]byte, error) {
 	if err = unix.IoctlSetTermios(fd, unix.TCSETS, &quiet); err != nil {
 		return nil, err
 	}
-	line, err := readAnswer(tty)
+	line, err := awaitAnswer(tty, interrupted)
 	restored := unix.IoctlSetTermios(fd, unix.TCSETS, before)
 	_, ended := io.WriteString(tty, "\n")
 	return line, errors.Join(err, restored, ended)
+}
+
+// awaitAnswer also returns at a signal, which does not end a read. The program then exits.
+func awaitAnswer(r io.Reader, interrupted <-chan os.Signal) ([]byte, error) {
+	var line []byte
+	read := make(chan error, 1)
+	go func() {
+		var err error
+		line, err = readAnswer(r)
+		read <- err
+	}()
+	select {
+	case err := <-read:
+		return line, err
+	case <-interrupted:
+		return nil, refuseWith("the prompt was interrupted", "输入已中断")
+	}
 }
 
 func readAnswer(r io.Reader) ([]byte, error) {

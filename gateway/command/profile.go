@@ -221,6 +221,10 @@ func (p *Program) loadProfileFor(r *remote, address, source string) (connection,
 			*field = filepath.Join(filepath.Dir(path), *field)
 		}
 	}
+	// Staff may enroll before the region has a CA.
+	if beside := filepath.Join(filepath.Dir(c.Key), nodesCA+".crt"); c.CA == "" && c.Key != "" && !isMissing(beside) {
+		c.CA = beside
+	}
 	return c, nil
 }
 

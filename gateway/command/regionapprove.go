@@ -65,7 +65,7 @@ func (c *regionApprove) Run(ctx context.Context, p *Program) error {
 	if c.RecoveryKey == "" && (plan.Restore == nil || !plan.Restore.Practice) {
 		err = p.followPlan(who.Profile, profile, url, plan.CA)
 	}
-	return errors.Join(err, p.print("The plan is approved. / 方案已批准。\n"), p.printWaiting(progress.Waiting))
+	return errors.Join(err, p.print("Your approval is recorded. / 您的批准已记录。\n"), p.printWaiting(progress.Waiting))
 }
 
 func (c *regionApprove) askFingerprints(p *Program, plan *setup.Plan) ([]string, error) {

@@ -119,8 +119,7 @@ func readRegionFile(path string) (*regionFile, error) {
 	}
 	if err != nil {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
-		return nil, refuseWith("%s: %s: compare the file with docs/operations/bring-up.md",
-			"%s：%s：请对照 docs/operations/bring-up.md 更正",
+		return nil, refusedErrorf("%s: %s\nCompare the file with docs/operations/bring-up.md. / 请对照该页更正。",
 			path, unknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1"))
 	}
 	if f.Invitation == "" || f.Safe == "" || f.Backup.Target == "" {

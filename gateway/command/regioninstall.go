@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"time"
 
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
@@ -30,12 +29,22 @@ type regionInstall struct {
 func (c *regionInstall) Run(ctx context.Context, p *Program) error {
 	f := c.folder()
 	if f.Has(configName) && f.Has(setupName) {
+		done, err := parseFile(f.Path(setupName), setup.FileMax, parseJSON[setup.File])
+		if err == nil {
+			_, _, err = c.readOwnReply(p, &done.Plan)
+		}
+		if err != nil {
+			return err
+		}
 		return p.awaitNewNode(ctx, f)
 	}
 	g, err := f.ReadFounding(emm.New())
 	if err != nil || g.Draft == nil || g.Draft.Request == nil {
 		return cmp.Or(err, refuseWith("%s is not the folder of gateway region create: specify that folder with --dir",
 			"%s 不是 gateway region create 使用的目录：请用 --dir 指定该目录", c.Dir))
+	}
+	if _, _, err = c.readOwnReply(p, &g.Draft.Plan); err != nil {
+		return err
 	}
 	if !g.IsReleased() {
 		if g.Draft.Reply, err = c.readReply(ctx, p, g.Draft); err != nil {
@@ -59,28 +68,42 @@ func (p *Program) printWaiting(next bilingual.Text) error {
 	return p.print("%s\n", p.out.sayPair(dropControls(next.EN), dropControls(next.ZH)))
 }
 
-// readReply returns the files that the reply adds to the draft.
-func (c *regionInstall) readReply(ctx context.Context, p *Program, d *setup.Draft) (folderContent, error) {
+// readOwnReply rejects the reply to another request. It verifies no signature.
+func (c *regionInstall) readOwnReply(p *Program, plan *setup.Plan) ([]byte, papers.Paper[papers.Admission], error) {
 	reply, err := parseFile(c.File, papers.SizeMax, parseJSON[papers.Reply])
 	if err != nil {
-		return nil, errors.Join(err, refuseWith("specify the file that gateway office publish has written for this region",
+		return nil, papers.Paper[papers.Admission]{}, errors.Join(err, refuseWith(
+			"specify the file that gateway office publish has written for this region",
 			"请指定 gateway office publish 为本统筹区生成的文件"))
+	}
+	admission, err := papers.Read[papers.Admission](reply.Admission)
+	var directory bytes.Buffer
+	if err = cmp.Or(err, json.Compact(&directory, reply.Directory)); err != nil || admission.Body.Request != plan.Request {
+		err = errors.Join(err, c.rejectReply(p, plan, admission))
+	}
+	return directory.Bytes(), admission, err
+}
+
+func (c *regionInstall) rejectReply(p *Program, plan *setup.Plan, admission papers.Paper[papers.Admission]) error {
+	e := setup.Event{At: p.now(), What: setup.ForeignInvitation, Object: admission.Fingerprint(emm.New()), Refused: true}
+	return errors.Join(c.folder().Note(e), refuseWith("%s is not the reply to this region's current request "+
+		"from the authority that invited it: send %s.request to the federation authority again",
+		"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复：请将 %s.request 重新交给联盟办公室", c.File, plan.Region))
+}
+
+// readReply returns the files that the reply adds to the draft.
+func (c *regionInstall) readReply(ctx context.Context, p *Program, d *setup.Draft) (folderContent, error) {
+	signed, admission, err := c.readOwnReply(p, &d.Plan)
+	if err != nil {
+		return nil, err
 	}
 	request, _ := papers.Read[papers.JoinRequest](d.Request) // gateway region create has checked both
 	invitation, _ := papers.Read[papers.Invitation](request.Body.Invitation)
-	admission, err := papers.Read[papers.Admission](reply.Admission)
-	var signed bytes.Buffer
-	if err = cmp.Or(err, json.Compact(&signed, reply.Directory)); err == nil {
-		err = cmp.Or(admission.Verify(emm.New(), keyOfAuthority(&invitation.Body)),
-			p.checkListing(invitation.Body.Roots, signed.Bytes(), request.Body.Offer))
+	if err = cmp.Or(admission.Verify(emm.New(), keyOfAuthority(&invitation.Body)),
+		p.checkListing(invitation.Body.Roots, signed, request.Body.Offer)); err != nil {
+		return nil, errors.Join(err, c.rejectReply(p, &d.Plan, admission))
 	}
-	if err != nil || admission.Body.Request != d.Plan.Request {
-		e := setup.Event{At: p.now(), What: setup.ForeignInvitation, Object: admission.Fingerprint(emm.New()), Refused: true}
-		return nil, errors.Join(err, c.folder().Note(e), refuseWith("%s is not the reply to this region's current request "+
-			"from the authority that invited it: send %s.request to the federation authority again",
-			"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复：请将 %s.request 重新交给联盟办公室", c.File, d.Plan.Region))
-	}
-	files := folderContent{directoryName: signed.Bytes()}
+	files := folderContent{directoryName: signed}
 	if admission.Body.User != "" {
 		err = withNodeKeys(p, c.folder(), func(ring *keyfile.Ring) error {
 			unwrap := func(wrapped []byte) ([]byte, error) { return ring.Unwrap(request.Body.Offer.Keys[1].ID, wrapped) }
@@ -157,7 +180,6 @@ func (p *Program) awaitNewNode(ctx context.Context, f setup.Folder) error {
 				"统筹区已就绪。请将 ca.crt 和 %[1]s 中各平台的证书交给相应平台。\n", f.Path(platformsFolder))
 		}
 	}
-	return refuseWith("the region is not ready after %s: check that the gateway runs on every node, and run "+
-		"gateway status",
-		"%s 后统筹区仍未就绪：请确认每个节点都已启动网关，并执行 gateway status", retryFor.Round(time.Second))
+	return refuseWith("the region is not ready yet: check that the gateway runs on every node, and run gateway status",
+		"统筹区尚未就绪：请确认每个节点都已启动网关，并执行 gateway status")
 }

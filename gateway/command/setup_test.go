@@ -224,6 +224,7 @@ func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
 		t.Error("the nodes have different keys, or the same key-encryption key")
 	}
 	f.mustRefuse(create, "will not be overwritten")
+	f.mustRefuse("region install --dir @n1 "+other.path("office/110000.reply"), "not the reply")
 }
 
 // TestNodesGetTheApprovedConfiguration: a change of region.yaml after the authority's reply reaches the nodes.

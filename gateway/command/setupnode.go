@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"gongji/crypto/keyfile"
@@ -229,11 +230,15 @@ func (n newNode) joinWithToken(ctx context.Context, p *Program, t setup.Token) e
 // claimPlace retries for a short time, because the first node may have been started only just before.
 func (p *Program) claimPlace(ctx context.Context, state setup.State) error {
 	const patience = 20 * time.Second
+	var told sync.Once
 	for end := time.Now().Add(patience); ; leader.Pause(ctx, setup.LookEvery) {
 		_, _, err := state.Join(ctx, emm.New(), p.now(), false)
 		if _, rejected := errors.AsType[*setup.RefusalError](err); err == nil || rejected || ctx.Err() != nil ||
 			time.Now().After(end) {
 			return err
 		}
+		told.Do(func() {
+			p.warn("Waiting for the node that issued the token. / 正在等待签发该令牌的节点。\n")
+		})
 	}
 }

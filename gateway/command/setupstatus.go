@@ -5,6 +5,7 @@ package command
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/cluster/setup"
@@ -17,6 +18,10 @@ func (p *Program) reportSetup(ctx context.Context, folder string) error {
 		return err
 	}
 	err = p.showFingerprint(g.Keys.ID, g.Keys.Fingerprint(emm.New()))
+	if g.Draft != nil && g.IsReleased() && len(g.ListUninstalled()) > 0 {
+		return errors.Join(err, refuseWith("the setup is waiting for these nodes, so start the gateway there: %s",
+			"设置正在等待以下节点，请在这些节点上启动网关：%s", strings.Join(g.ListUninstalled(), ", ")))
+	}
 	if g.Draft != nil {
 		err = errors.Join(err, p.printWaiting(g.Waiting()))
 	} else if g.Token != "" {
@@ -25,6 +30,6 @@ func (p *Program) reportSetup(ctx context.Context, folder string) error {
 			err = errors.Join(err, p.printWaiting(waiting))
 		}
 	}
-	return errors.Join(err, refuseWith("this node is still being set up: check that the gateway runs here, and see "+
-		"docs/operations/bring-up.md", "本节点尚在设置中：请确认网关已在本机启动，并参阅 docs/operations/bring-up.md"))
+	return errors.Join(err, refuseWith("this node is still being set up: check that the gateway runs on every node, and "+
+		"see docs/operations/bring-up.md", "本节点尚在设置中：请确认每个节点都已启动网关，并参阅 docs/operations/bring-up.md"))
 }

@@ -149,6 +149,9 @@ func (c *country) enroll(r *province) {
 			c.step(r, m, fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who), answers...)
 		} else {
 			line := readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll")
+			if who == operator { // The region has no CA yet, so the flag is optional.
+				line = fill(c.t, line, " --ca ca.crt", "")
+			}
 			m.run(r.localize(fill(c.t, line, operator, who)), answers...)
 		}
 		r.nodes[0].receive(m, who+".card")

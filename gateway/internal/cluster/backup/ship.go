@@ -36,8 +36,9 @@ const (
 )
 
 var (
-	errNoHistory = errors.New("the region has no history ID yet: finish upgrading all nodes, or check why they are not " +
-		"ready / 本统筹区尚无历史标识：请完成所有节点的升级，或查看节点未就绪的原因")
+	errNoHistory = errors.New("the region has no history ID yet: a new region gets it within a minute; otherwise " +
+		"finish upgrading all nodes, or check why they are not ready " +
+		"/ 本统筹区尚无历史标识：新统筹区会在一分钟内取得；否则请完成所有节点的升级，或查看节点未就绪的原因")
 
 	errTargetLost = errors.New("within the last hour, backups have disappeared from the target or were corrupted, and " +
 		"the leader uploads them again: check that it is still mounted, and that nothing else changes its files " +

@@ -185,8 +185,8 @@ func (k *Keeper) checkAddress(ctx context.Context, o *access.OrderMembers) error
 	switch {
 	case err != nil && isJoin(o):
 		return waitFor("No node responds at %s (%v). Start it first, with a certificate for that host from the region's "+
-			"CA.",
-			"%s 没有节点应答（%v）。请先启动该节点，并使用本统筹区 CA 为该主机签发的证书。", o.Peer, err)
+			"CA. An invited node responds a few seconds after its approval.",
+			"%s 没有节点应答（%v）。请先启动该节点，并使用本统筹区 CA 为该主机签发的证书。受邀节点会在获批几秒后应答。", o.Peer, err)
 	case err != nil:
 		return nil //nolint:nilerr // a member may be started there afterwards; checkMajority does not count it
 	case there.ID != o.ID || c.Region != k.Config.Region:

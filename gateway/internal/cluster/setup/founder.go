@@ -144,7 +144,7 @@ func (f *Founder) await(ctx context.Context, addr string) error {
 			if err = f.prepare(ctx, g, digest); err != nil {
 				return err
 			}
-		} else if g.isDone() {
+		} else if len(g.ListUninstalled()) == 0 {
 			return f.Folder.Commit()
 		}
 	}

@@ -158,8 +158,13 @@ func (g *Founding) Restore() Restore {
 	return *g.Draft.Plan.Restore
 }
 
-func (g *Founding) isDone() bool {
-	return !slices.ContainsFunc(g.Plan().Keys[1:], func(k NodeKeys) bool {
-		return !slices.Contains(g.got.Done, k.Fingerprint(g.suite))
-	})
+// ListUninstalled returns the other nodes that have not stored their releases.
+func (g *Founding) ListUninstalled() []string {
+	var ids []string
+	for _, k := range g.Plan().Keys[1:] {
+		if !slices.Contains(g.got.Done, k.Fingerprint(g.suite)) {
+			ids = append(ids, k.ID)
+		}
+	}
+	return ids
 }
