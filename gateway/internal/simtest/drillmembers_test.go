@@ -3,6 +3,8 @@ package simtest_test
 // This file replaces a member while one node fails, which a region of three has to bear at any moment.
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +15,9 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // The faults of a replacement, which the seeds take in turn. Each lasts until the change has ended.
@@ -58,8 +63,14 @@ func (d *drill) replaceMember(old, fresh, other *machine) error {
 	if kind == otherIsDown {
 		d.cutPower(other)
 	}
+	body := fmt.Sprintf(`{"id":%q,"peer":%q}`, fresh.id, fresh.addr)
+	if d.seed%2 == 1 {
+		if err := d.repeatStep(fresh.id+" is invited", func() error { return old.inviteNode(fresh) }); err != nil {
+			return err
+		}
+		body = fmt.Sprintf(`{"id":%q,"fingerprint":%q}`, fresh.id, invitedFingerprint)
+	}
 	err := d.repeatStep(fresh.id+" is ordered to replace "+old.id, func() error {
-		body := fmt.Sprintf(`{"id":%q,"peer":%q}`, fresh.id, fresh.addr)
 		return old.askAdmin(http.MethodPost, "/admin/v1/members/"+old.id+"/replace", body, nil)
 	})
 	if err != nil {
@@ -83,6 +94,28 @@ func (d *drill) replaceMember(old, fresh, other *machine) error {
 	d.net.restoreAllRoutes()
 	d.startMachine(other)
 	d.cutPower(old)
+	return nil
+}
+
+const invitedFingerprint = "01234567-89abcdef-01234567-89abcdef"
+
+// inviteNode writes an invitation and its claim to the log, because simulated nodes have no TLS for a token to pin.
+func (m *machine) inviteNode(fresh *machine) error {
+	run := m.currentRun()
+	if run == nil {
+		return errors.New("the node is down")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout)
+	defer cancel()
+	token := [32]byte{1}
+	for _, c := range []state.Command{
+		&access.SetUpkeep{}, &access.InviteNode{ID: fresh.id, Peer: fresh.addr, Token: token},
+		&access.ClaimInvitation{Token: token, Fingerprint: invitedFingerprint},
+	} {
+		if out, err := leader.Propose(ctx, run.node.Log(), c); err != nil || out.Code != "" {
+			return errors.Join(err, fmt.Errorf("%T: %+v", c, out))
+		}
+	}
 	return nil
 }
 
