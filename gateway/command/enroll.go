@@ -113,11 +113,9 @@ func (e *opEnroll) writeProfile(p *Program) error {
 }
 
 // followPlan points a profile to the node whose fingerprint its owner has just checked, and stores the region's CA.
-func (p *Program) followPlan(name string, was connection, admin string, ca []byte) error {
+func (p *Program) followPlan(name, admin string, ca []byte) error {
 	file := filepath.Join(filepath.Dir(p.profilePath()), name+"-ca.crt")
-	if len(ca) == 0 { // a restored region keeps its CA
-		file = was.CA
-	} else if err := replaceFile(file, ca, publicMode); err != nil {
+	if err := replaceFile(file, ca, publicMode); err != nil {
 		return err
 	}
 	return p.changeProfile(name, func(c *connection) { c.Admin, c.CA = admin, file })

@@ -20,6 +20,7 @@ var readinessReasons = []admin.Words{
 	{EN: "the disk is full", ZH: "磁盘已满"},
 	{EN: "the disk is not responding", ZH: "磁盘没有响应"},
 	{EN: "cannot confirm that the platform keys have been imported", ZH: "无法确认平台密钥已导入"},
+	{EN: "cannot confirm that the setup's plan has been imported", ZH: "无法确认开通方案已导入"},
 	{EN: "cannot confirm that the accounts have been imported", ZH: "无法确认账户已导入"},
 	{EN: "the node is checking the region's history", ZH: "节点正在核对统筹区的历史"},
 	{

@@ -62,8 +62,8 @@ func (c *regionApprove) Run(ctx context.Context, p *Program) error {
 	if progress, err = setup.SendApproval(ctx, url, plan, a); err != nil {
 		return err
 	}
-	if c.RecoveryKey == "" && (plan.Restore == nil || !plan.Restore.Practice) {
-		err = p.followPlan(who.Profile, profile, url, plan.CA)
+	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
+		err = p.followPlan(who.Profile, url, plan.CA)
 	}
 	return errors.Join(err, p.print("Your approval is recorded. / 您的批准已记录。\n"), p.printWaiting(progress.Waiting))
 }

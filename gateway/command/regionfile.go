@@ -117,7 +117,7 @@ func readRegionFile(path string) (*regionFile, error) {
 	if err = d.Decode(f); err == nil && !errors.Is(d.Decode(new(yaml.Node)), io.EOF) {
 		err = errorf("the file has more than one YAML document")
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, io.EOF) {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
 		return nil, refusedErrorf("%s: %s\nCompare the file with docs/operations/bring-up.md. / 请对照该页更正。",
 			path, unknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1"))

@@ -142,6 +142,8 @@ func (c *regionInstall) tryLogin(
 		d.Login = config.KafkaSASL{Mechanism: a.Mechanism, User: a.User, PasswordFile: kafkaPasswordName}
 		conf.Kafka.SASL = d.Login
 		err = errors.Join(err, f.Write(kafkaPasswordName, files[kafkaPasswordName]))
+	} else if password, there := d.Files[kafkaPasswordName]; there {
+		err = errors.Join(err, f.Write(kafkaPasswordName, password))
 	}
 	for _, name := range []string{kafkaCAName, "kafka.crt", "kafka.key"} {
 		if content, there := d.Files[name]; there {

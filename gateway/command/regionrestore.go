@@ -3,6 +3,7 @@ package command
 // This file restores a lost region on new nodes, from its backup target and two recovery keys.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -53,6 +54,9 @@ func (c *regionRestore) Run(ctx context.Context, p *Program) error {
 	d, err := c.newDraft(ctx, p)
 	if err != nil {
 		return err
+	}
+	if before.Draft != nil && c.folder().Has(kit.KeysFolder) && !bytes.Equal(before.Draft.Locked.Sealed, d.Locked.Sealed) {
+		return refuseOccupied(c.Dir) // The earlier kit may have been forged.
 	}
 	if before.IsReleased() && !isSameRegion(before.Draft.Plan, d.Plan) {
 		return refuseWith("another node has already restored this plan: to change it, begin again with empty folders on "+
@@ -185,12 +189,24 @@ func (s *setupRun) fetchDirectory(ctx context.Context, c config.Config, out *set
 	return s.folder.Write(directoryName, found.inForce.Signed())
 }
 
+// clearFolder keeps the folder itself, which may be a mount point, and what no restore has written.
+func clearFolder(dir string) error {
+	entries, _ := os.ReadDir(dir) // The restore reports a folder that it cannot use.
+	var err error
+	for _, e := range entries {
+		if e.Name() != "lost+found" && e.Name() != "before-restore" {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+		}
+	}
+	return err
+}
+
 // restore fills data_dir. It removes what an interrupted attempt has left there, but never a node's earlier data.
 func (s *setupRun) restore(
 	ctx context.Context, c config.Config, o *setup.Restore, by *setup.Restored,
 ) (*restore, error) {
 	if begun, _ := textfile.Read(s.folder.Path(restoringName), textfile.SmallMax); string(begun) == c.DataDir {
-		if err := os.RemoveAll(c.DataDir); err != nil {
+		if err := clearFolder(c.DataDir); err != nil {
 			return nil, err
 		}
 	}

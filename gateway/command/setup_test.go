@@ -295,6 +295,12 @@ func TestForgedKitTouchesNothing(t *testing.T) {
 		t.Errorf("the kit is not rejected: %v", err)
 	}
 	f.read("hospital/hospital.request")
+
+	// A folder that has the keys of one kit accepts no other.
+	_, err = locked.Lock(suite, &forged, holders)
+	f.check(errors.Join(err, os.Mkdir(f.path("r1/keys"), 0o700)))
+	f.writeJSON(fmt.Sprintf("backup/kits/%020d-%020[1]d", 2), locked)
+	f.mustRefuse("region restore --from @backup --dir @r1 --nodes r1=127.0.0.1", "empty folder")
 }
 
 // TestProfileLogsInOnce: a wrong passphrase is sent once, because five lock the operator out. A profile never

@@ -180,6 +180,9 @@ func TestRestoreSparesARunningRegion(t *testing.T) {
 		t.Errorf("a restart would try again: %s", said)
 	}
 	y.awaitStatus(old, "n1", `"leader": ?"n1"`)
+	if said, _ := y.try("whoami"); !strings.Contains(said, "at n1") {
+		t.Errorf("a rejected restore has changed an officer's profile: %s", said)
+	}
 
 	old.stop()
 	restored := y.start("r1")

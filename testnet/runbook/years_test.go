@@ -56,6 +56,7 @@ func TestThreeYears(t *testing.T) {
 	}
 	c.advance(0)
 	for month := 1; month <= 37; month++ {
+		t.Logf("%s: month %d", time.Now().Format(time.TimeOnly), month)
 		c.passMonth()
 		switch month {
 		case 8:

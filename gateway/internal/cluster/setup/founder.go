@@ -257,7 +257,7 @@ func (f *Founder) record(ctx context.Context, g *Founding, e Event, rejection er
 }
 
 func (f *Founder) answerApproval(ctx context.Context, g *Founding, a *Approval) (Progress, error) {
-	err := f.record(ctx, g, Event{What: "plan_approved", Object: cmp.Or(a.Name, "offline key")}, g.approve(a))
+	err := f.record(ctx, g, Event{What: planApproved, Object: cmp.Or(a.Name, "offline key")}, g.approve(a))
 	return Progress{g.Plan(), g.Waiting()}, err
 }
 

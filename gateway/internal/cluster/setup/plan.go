@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"gongji/crypto"
 	"gongji/gateway/client/admin"
@@ -80,6 +81,17 @@ type Restored struct {
 	Directory uint64   `json:"directory"` // the newest version that the founder has found
 	Events    []Event  `json:"events"`
 }
+
+// approvalLife keeps an abandoned restore that starts much later from fencing a region that has returned meanwhile.
+const approvalLife = 24 * time.Hour
+
+// IsValid reports whether two people have approved the restore, and the last of them recently.
+func (r *Restored) IsValid(now time.Time) bool {
+	isRecent := func(e Event) bool { return e.What == planApproved && now.Sub(e.At) < approvalLife }
+	return len(slices.Compact(slices.Clone(r.Approvers))) >= Approvers && slices.ContainsFunc(r.Events, isRecent)
+}
+
+const planApproved = "plan_approved"
 
 // Digest identifies the plan.
 func (p *Plan) Digest(d crypto.Digester) []byte {

@@ -4,6 +4,7 @@ package upkeep
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -135,6 +136,9 @@ var advice = map[string]admin.Finding{
 		},
 	},
 }
+
+// ListTroubles returns the values of the metric's label.
+func ListTroubles() []string { return slices.Sorted(maps.Keys(advice)) }
 
 // findTroubles returns the details of each trouble. It contacts nobody.
 func (k *Keeper) findTroubles() map[string]string {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"gongji/gateway/client/admin"
@@ -88,8 +87,9 @@ func (s *Server) beginApprovedRecovery(ctx context.Context) error {
 	if errors.Is(err, fs.ErrNotExist) || err == nil && in.Directory.Version() < approved.Directory {
 		return nil
 	}
-	if err != nil || len(slices.Compact(approved.Approvers)) < setup.Approvers {
-		return errors.Join(err, errors.New("admin: the restore's approval is invalid: run gateway recovery begin"))
+	if err != nil || !approved.IsValid(s.Now()) {
+		return errors.Join(err, errors.New("admin: the restore's approval is invalid or has expired: if no other copy of "+
+			"the region runs, use gateway recovery begin"))
 	}
 	c, err := s.newBeginning(ctx, in.History)
 	if err != nil {

@@ -27,7 +27,7 @@ func (j *judge) addNodes() {
 	if c := j.best.Continuous; c != nil && !j.InForce.History.InRecovery() &&
 		(c.Problem != "" || c.LagMS > threshold.BackupLag.Milliseconds()) {
 		j.report("backup_lags", "", c.Problem, time.Time{})
-	} else if !backedUp && !j.out.Recovery.Practice {
+	} else if !backedUp && !j.InForce.History.Practice {
 		j.report("backup", "", "", time.Time{})
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/auditevent"
+	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/support/threshold"
 )
@@ -79,9 +80,12 @@ func TestBackupAgeSuitsTheConfiguration(t *testing.T) {
 // TestAlertsNameKnownAlarmsAndEvents (R-27): a misspelled name would keep an alert silent.
 func TestAlertsNameKnownAlarmsAndEvents(t *testing.T) {
 	t.Parallel()
-	known := map[string][]string{"what": alarmkind.Names(), "event": auditevent.Names()}
+	known := map[string][]string{"event": auditevent.Names()}
 	matcher := regexp.MustCompile(`\b(what|event)[=!~]+"([^"]+)"`)
 	for _, r := range readRules(t) {
+		if known["what"] = alarmkind.Names(); strings.Contains(r.Expr, "gongji_upkeep_trouble") {
+			known["what"] = upkeep.ListTroubles()
+		}
 		for _, m := range matcher.FindAllStringSubmatch(r.Expr, -1) {
 			for name := range strings.SplitSeq(m[2], "|") {
 				if !slices.Contains(known[m[1]], name) {
