@@ -5,6 +5,7 @@ package runbook_test
 // This file follows docs/operations/bring-up.md, with each person and each node on a machine of its own.
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -209,8 +210,15 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	for _, name := range []string{"ca.crt", "platforms/hospital.crt"} {
 		r.hospital.write("hospital/"+filepath.Base(name), readFile(c.t, first.path(name)))
 	}
-	status := c.step(r, first, c.page("9: The engineer checks the region").blocks(1)[0])
-	find(c.t, `(?s)(ok +node.*){3}ok +core`, status)
+	status := c.page("9: The engineer checks the region").blocks(1)[0]
+	r.commands++
+	await(c.t, "a healthy region", func() error { // The first backup and the first heartbeats take a moment.
+		out, err := first.try(status)
+		if err == nil && !regexp.MustCompile(`(?s)(ok +node.*){3}ok +core.*ok +backup`).MatchString(out) {
+			err = errors.New(out)
+		}
+		return err
+	})
 }
 
 // payFirst runs the tenth command, and refunds the payment. It returns the payment's ID.
