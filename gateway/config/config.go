@@ -39,7 +39,7 @@ const FileMax = 1 << 20
 var ErrInvalid = errors.New("config: invalid configuration")
 
 // Config is the configuration of one node.
-type Config struct {
+type Config struct { //nolint:recvcheck // Only the methods that change paths need a pointer.
 	Region    string     `yaml:"region"`     // six-digit code of the pooling region
 	NodeID    string     `yaml:"node_id"`    // of this node; stands in peers
 	DataDir   string     `yaml:"data_dir"`   // log, state and snapshots; one node's alone

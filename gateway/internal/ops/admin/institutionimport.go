@@ -46,17 +46,17 @@ func (s *Server) importInstitutions(w http.ResponseWriter, q *http.Request) (any
 	if err != nil {
 		return nil, err
 	}
-	size := ledger.InstitutionBatchMax
+	ctx, size := q.Context(), ledger.InstitutionBatchMax
 	if len(plan.put)+len(plan.remove) <= auditedMax {
 		size = auditedBatch
 	}
 	for codes := range slices.Chunk(plan.remove, size) { // first, so that the table never passes its limit
-		err = s.proposeInstitutions(q.Context(), "institutions_removed", codes, &ledger.SetInstitutions{Remove: codes})
+		err = s.proposeInstitutions(ctx, "institutions_removed", codes, &ledger.SetInstitutions{Remove: codes})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return plan.InstitutionChanges, s.putInstitutions(q.Context(), plan.put, size)
+	return plan.InstitutionChanges, s.putInstitutions(ctx, plan.put, size)
 }
 
 // putInstitutions proposes entries, which are sorted by code, in batches of that size.
