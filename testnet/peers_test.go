@@ -31,7 +31,7 @@ func TestBenchWithPeers(t *testing.T) {
 	if r.IdleRecords >= peers || r.Idle.Series == 0 || r.Idle.HeapMiB == 0 || r.PaymentCPUFew == 0 {
 		t.Errorf("the idle region sends heartbeats, or a figure is missing:\n%s", out)
 	}
-	if !strings.Contains(table, "| Topics for 41 regions | 42 |") {
-		t.Errorf("the topics are not one inbox for each region and the directory:\n%s", out)
+	if !strings.Contains(table, "| Topics for 41 regions | 43 |") {
+		t.Errorf("the topics are not one inbox for each region and the authority, and the directory:\n%s", out)
 	}
 }

@@ -60,7 +60,6 @@ func (f *federation) storeTarget(prefix string) string {
 // loseAndRestore moves Beijing's data folders away, restores the nodes with further flags, and starts them.
 func (f *federation) loseAndRestore(flags string) {
 	f.t.Helper()
-	f.page("backup.md", "Restore").blocks(0)
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
 		f.run(n.folder, "mv data lost-"+f.newRequestID()+"\n"+
