@@ -353,6 +353,9 @@ func (r *upkeptRegion) holdBackRotation() {
 		return len(keys.Rotation.Confirmed) == len(r.nodes)
 	})
 	r.awaitFinding(true, "missing or outdated", r.nodes...)
+	for _, p := range r.nodes { // A wait is timed from the first attempt, which must precede the jump of the clock.
+		_, _ = p.node.CatchUp(r.t.Context())
+	}
 	r.clock.by.Add(int64(6 * time.Minute))
 	r.awaitFinding(true, "the backup target does not have the key", r.nodes...)
 	if keys, _ := r.readState(); keys.Rotation.Stage != ledger.RotationPreparing {
