@@ -185,10 +185,20 @@ func (f *testbed) newNodes(code federation.Region, n int, people ...config.Perso
 		p.cfg = c
 		p.deps = node.Deps{
 			Logger: slog.New(slog.NewJSONHandler(f.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-			Bus:    f.bus, Ring: f.keys.Regions[code].Ring, Silent: true, Tuning: fastTuning(), Settle: exchange.DefaultTiming(),
+			Bus:    f.bus, Ring: f.keys.Regions[code].Ring, Silent: true, Tuning: tuningFor(n), Settle: exchange.DefaultTiming(),
 		}
 	}
 	return out
+}
+
+// tuningFor returns the tuning of a region of that size. On a busy machine, the race detector delays a heartbeat by
+// several hundred milliseconds, which must not depose a leader. A single node has no heartbeats to miss.
+func tuningFor(nodes int) raftlog.Tuning {
+	t := fastTuning()
+	if nodes > 1 {
+		t.Heartbeat, t.Election, t.LeaderLease = 1500*time.Millisecond, 1500*time.Millisecond, 1500*time.Millisecond
+	}
+	return t
 }
 
 func fastTuning() raftlog.Tuning {

@@ -83,10 +83,10 @@ func TestReadyWithoutKafka(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range bj {
-		until(t, "the loss is seen", func() bool { return n.readReadiness().hasWarning("Kafka is unreachable") })
-		if r := n.readReadiness(); r.status != http.StatusOK || !r.Ready || len(r.Reasons) > 0 {
-			t.Errorf("%s: %+v", n.cfg.NodeID, r)
-		}
+		until(t, n.cfg.NodeID+" is ready with a warning", func() bool { // An election can make it unready for a moment.
+			r := n.readReadiness()
+			return r.hasWarning("Kafka is unreachable") && r.status == http.StatusOK && r.Ready && len(r.Reasons) == 0
+		})
 	}
 	if p := payAtHome(t, bj...); p.Status != client.PaymentHeld {
 		t.Errorf("payment inside the region: %s", p.Status)
