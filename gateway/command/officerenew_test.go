@@ -125,7 +125,7 @@ func TestRenewalWaitsForVetoes(t *testing.T) {
 	o.must(o.renew)
 	o.publish("routine renewals.*: 2;")
 	if k := o.listed(vetoed); time.Until(k.NotBefore) < o.ahead+papers.VetoPeriod || len(k.Certificate) == 0 ||
-		k.NotAfter.Sub(k.NotBefore) != 730*officeDay || !o.listed(first).NotAfter.Equal(k.NotBefore.Add(30*officeDay)) {
+		k.NotAfter.Sub(k.NotBefore) != 730*officeDay || !o.listed(first).NotAfter.Equal(k.NotBefore.Add(50*officeDay)) {
 		t.Errorf("%+v replaces %+v", k, o.listed(first))
 	}
 

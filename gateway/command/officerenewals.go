@@ -14,6 +14,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/federation/root"
+	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/finding"
 )
@@ -21,7 +22,7 @@ import (
 const (
 	// signingTime is how long a draft may wait for its signatures without shortening the veto period.
 	signingTime = 7 * oneDay
-	keyOverlap  = 30 * oneDay
+	keyOverlap  = upkeep.KeyOverlap
 	keyValidity = offerDays * oneDay
 	csrMax      = 1 << 10 // bytes; the subject goes into the directory twice
 

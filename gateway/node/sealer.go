@@ -55,7 +55,11 @@ func (s *sealer) Hash(parts ...[]byte) [federation.HashSize]byte { return s.suit
 // beside the old one before anybody signs with it, so no peer meets one that it does not know. Without a directory it
 // is the ring's newest.
 func (s *sealer) Sign(message []byte) (string, []byte, error) {
-	for _, k := range s.ownKeys() {
+	return s.signWithFirst(s.ownKeys(), message)
+}
+
+func (s *sealer) signWithFirst(keys []federation.Key, message []byte) (string, []byte, error) {
+	for _, k := range keys {
 		sig, err := s.ring.Sign(k.ID, message)
 		if errors.Is(err, crypto.ErrNoKey) && s.reloadRing() {
 			sig, err = s.ring.Sign(k.ID, message)

@@ -113,8 +113,8 @@ func (n *Node) verifyBackup(ctx context.Context) (string, error) {
 
 // signForPlatforms signs in the national convention. With upkeep, the newest key may not be listed yet.
 func (n *Node) signForPlatforms(message []byte) ([]byte, error) {
-	if n.ledger.InForce().Upkeep != nil {
-		_, signature, err := n.sealer.Sign(message)
+	if in := n.ledger.InForce(); in.Upkeep != nil {
+		_, signature, err := n.sealer.signWithFirst(upkeep.ListPlatformKeys(&in, n.deps.Clock()), message)
 		return signature, err
 	}
 	id, err := n.sealer.lastKey()

@@ -3,9 +3,7 @@ package upkeep
 // This file judges the keys that the directory lists for the region.
 
 import (
-	"bytes"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -13,8 +11,6 @@ import (
 
 	"gongji/crypto"
 	"gongji/federation"
-	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -73,33 +69,6 @@ func ChooseLastKey(in *ledger.InForce, ring crypto.KeyKeeper, now time.Time) (st
 		key, listed := findListed(in, id)
 		return listed && !now.Before(key.NotBefore)
 	}))], nil
-}
-
-// describeNextKey returns the next signing key and its start if a platform must install it, or else "". Responses in
-// the national convention do not name their key. A key that the ring lacks may be a thief's, and is never shown.
-func describeNextKey(in *ledger.InForce, ring crypto.KeyRing, now time.Time) string {
-	isPinned := false
-	for _, p := range in.Platforms {
-		isPinned = isPinned || p.National != nil && p.Revoked.IsZero() && (p.Until.IsZero() || now.Before(p.Until))
-	}
-	if !isPinned {
-		return ""
-	}
-	for _, key := range listLive(in, now) {
-		start := key.NotBefore.Add(federation.ClockSkewMax) // see Directory.SignKeys
-		if key.Use != federation.UseSign || !now.Before(key.NotBefore) || in.Upkeep.IsVetoed(key.ID) {
-			continue
-		}
-		if public, err := ring.Public(key.ID); err == nil && bytes.Equal(public, key.Public) {
-			return base64.StdEncoding.EncodeToString(public) + ", " + start.In(date.Beijing()).Format(time.RFC3339)
-		}
-	}
-	if StageOf(in) == admin.RenewalRequested {
-		if public, err := ring.Public(in.Upkeep.Renewal.Sign); err == nil {
-			return base64.StdEncoding.EncodeToString(public)
-		}
-	}
-	return ""
 }
 
 // findUnrequested looks for listed keys whose private halves no member has. A region offers only keys that all voters

@@ -77,8 +77,9 @@ func TestPlatformsAreWarnedOfTheNextKey(t *testing.T) {
 		want     string
 	}{
 		{national, keys, 0, public},
-		{national, append(keys[:2:2], next), 20, public + ", 2026-03-31T08:05:00+08:00"},
-		{national, append(keys[:2:2], next), 22, ""},
+		{national, append(keys[:2:2], next), 20, public + ", 2026-05-20T08:00:00+08:00"},
+		{national, append(keys[:2:2], next), 70, public + ", 2026-05-20T08:00:00+08:00"},
+		{national, append(keys[:2:2], next), 71, ""},
 		{&access.PlatformKey{}, keys, 0, ""},
 		{&access.PlatformKey{National: national.National, Revoked: began}, keys, 0, ""},
 	} {
@@ -87,6 +88,34 @@ func TestPlatformsAreWarnedOfTheNextKey(t *testing.T) {
 		in.Upkeep.Renewal = access.RenewalRecord{Number: 1, Ordered: began, Sign: next.ID, Request: []byte("signed")}
 		if got := describeNextKey(in, ring, began.AddDate(0, 0, c.days)); got != c.want {
 			t.Errorf("case %d: %q", i, got)
+		}
+	}
+}
+
+// TestPlatformsHaveSixtyDaysForTheNextKey: responses keep the old key for that long after the next one was
+// published, unless the old one has ended or the platforms had already changed over.
+func TestPlatformsHaveSixtyDaysForTheNextKey(t *testing.T) {
+	t.Parallel()
+	next := listedKey("next", federation.UseSign, began.Add(14*day), 730)
+	for i, c := range []struct {
+		day, oldDays, optIn int
+		revoked             bool
+		want                string
+	}{
+		{day: 1, oldDays: 64, want: "former"},
+		{day: 60, oldDays: 64, want: "former"},
+		{day: 64, oldDays: 64, want: "next"},
+		{day: 64, oldDays: 700, want: "next"},
+		{day: 20, oldDays: 20, want: "next"},
+		{day: 20, oldDays: 64, revoked: true, want: "next"},
+		{day: 20, oldDays: 64, optIn: 15, want: "next"},
+	} {
+		old := listedKey("former", federation.UseSign, began, c.oldDays)
+		old.Revoked = c.revoked
+		in := listing("110000", old, next)
+		in.Upkeep.Since = began.AddDate(0, 0, c.optIn)
+		if got := ListPlatformKeys(in, began.AddDate(0, 0, c.day)); len(got) == 0 || got[0].ID != c.want {
+			t.Errorf("case %d: %v", i, got)
 		}
 	}
 }
