@@ -1,0 +1,44 @@
+//go:build integration && linux
+
+package runbook_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestTrialOnOneMachine (R-37) runs the setup page's trial, loses Beijing's leader, and pays between the regions again.
+func TestTrialOnOneMachine(t *testing.T) {
+	f := newFederation(t)
+	blocks := readSection(t, "operations/bring-up.md", "Try it on one machine").blocks(3)
+	f.write("people.csv", readFile(t, "../../docs/people.csv"))
+	f.definitions = `trap 'for pid in $(jobs -p); do echo $pid > $pid.pid; done' EXIT; ` +
+		fill(t, blocks[0], "& done", "& echo $! > $node.pid; done")
+	t.Cleanup(func() {
+		files, _ := filepath.Glob(f.path("*.pid"))
+		for _, file := range files {
+			f.kill(filepath.Base(file))
+		}
+	})
+	for line := range strings.Lines(fill(t, blocks[1], "19100", fmt.Sprint(f.base+100), "19200", fmt.Sprint(f.base+200))) {
+		if strings.HasPrefix(line, "gateway status") {
+			f.retry("", strings.TrimSpace(line)+" | grep -E 'ok +link'")
+		} else {
+			f.run("", line)
+		}
+		f.retry("", fmt.Sprint(": < /dev/tcp/127.0.0.1/", f.base+92))
+	}
+	const paid = `"status":"captur(ed|ing)".*"held":"0.01"`
+	f.run("", blocks[2], paid)
+
+	leader := find(t, `"leader": ?"(bj\d)"`,
+		f.retry("", `gateway status --output raw --profile bj-gao | grep -E '"leader": ?"bj'`))
+	f.kill(leader + ".pid")
+	other := map[bool]string{true: "bj2", false: "bj1"}[leader == "bj1"]
+	f.retry("", "gateway status --config "+other+"/gateway.yaml | grep -E 'ok +link'")
+	again := fill(t, blocks[2], "first-payment", "second-payment", "bill-1", "bill-2")
+	again = again[:strings.Index(again, "digest=")] + again[strings.LastIndex(again, "gateway platforms"):]
+	f.retry("", "{ "+again+"} | grep -E '"+paid+"'")
+}
