@@ -86,6 +86,9 @@ type operatorChange struct {
 func (n *operatorChange) Run(ctx context.Context, p *Program, command *kong.Context) error {
 	_, err := n.withReason(n.Reason).doJSON(ctx, p, http.MethodPost,
 		"/admin/v1/operators/"+url.PathEscape(n.Name)+"/"+command.Selected().Name, nil)
+	if err == nil {
+		p.warn("The change is in effect. / 变更已生效。\n")
+	}
 	return err
 }
 

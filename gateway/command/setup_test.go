@@ -20,6 +20,7 @@ import (
 
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
+	"gongji/federation"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/kit"
@@ -48,11 +49,18 @@ func lastFingerprint(said string) string {
 
 func newFounding(t *testing.T) *founding {
 	t.Helper()
+	return newFoundingWith(t, "")
+}
+
+// newFoundingWith takes the authority's login flags, and the options of the broker.
+func newFoundingWith(t *testing.T, login string, options ...kfake.Opt) *founding {
+	t.Helper()
 	f := &founding{trial: newTrial(t), port: freeport.Base(t)}
-	brokers, err := kfake.NewCluster(kfake.NumBrokers(1))
+	brokers, err := kfake.NewCluster(append(options, kfake.NumBrokers(1))...)
 	f.check(err)
 	t.Cleanup(brokers.Close)
-	f.brokers = " --brokers " + brokers.ListenAddrs()[0]
+	f.brokers = " --brokers " + brokers.ListenAddrs()[0] + login
+	f.write("secret", "secret")
 	f.must("office needs --make --replicas 1" + f.brokers)
 	f.invitation = lastFingerprint(f.must("office invite 110000 --name 北京市 --out @invite" + asAuthority + f.brokers))
 	f.write("one", "the first passphrase")
@@ -259,6 +267,23 @@ func TestNodesGetTheApprovedConfiguration(t *testing.T) {
 	if audit := f.read("n1/setup-audit.jsonl"); strings.Count(audit, "keys_released") != 1 {
 		t.Errorf("each fetch is audited:\n%s", audit)
 	}
+}
+
+// TestKafkaLoginFromTheRegion: if the reply has no login, the one in the region's own settings is tried.
+func TestKafkaLoginFromTheRegion(t *testing.T) {
+	t.Parallel()
+	f := newFoundingWith(t, " --mechanism scram-sha-512 --user admin --password-file @secret",
+		kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("SCRAM-SHA-512", "admin", "secret"),
+		kfake.SeedTopics(1, federation.Inbox("110000").Topic()))
+	f.write("core.yaml", "adapter: {kind: embedded}\n"+
+		"kafka: {sasl: {mechanism: scram-sha-512, user: admin, password_file: secret}}\n")
+	f.copyChanged("region.yaml", "region.yaml", "safe: safe", "safe: safe\ncore: core.yaml")
+	request := printedFingerprint.FindStringSubmatch(f.must("region create @region.yaml --dir @n1"))[1]
+	f.must("office admit @n1/110000.request --fingerprint "+request+asAuthority, "no Kafka login")
+	f.must(signAs("a"))
+	f.must(signAs("b"))
+	f.must(publishLine + f.brokers)
+	f.must("region install --dir @n1 @office/110000.reply", "reply is installed")
 }
 
 // TestForgedKitTouchesNothing: anybody who can write to the backup target can lock a kit for the officers. It
