@@ -175,6 +175,12 @@ func (v voice) describeRestore(p *setup.Plan, r *setup.Restore) [][]string {
 	if r.Index != 0 {
 		flags += " --index " + strconv.FormatUint(r.Index, 10)
 	}
+	if r.Before != "" {
+		flags += " --before " + r.Before
+	}
+	if r.Unsigned {
+		flags += " --unsigned"
+	}
 	if r.Incomplete {
 		flags += " --incomplete"
 	}

@@ -37,6 +37,8 @@ type regionRestore struct {
 
 	Name       string `help:"Name from gateway backup list. Default: the newest backup."`
 	Index      uint64 `placeholder:"N" help:"Last entry of the backed-up log to use. Default: the newest."`
+	Before     string `placeholder:"TIME" help:"Leave out the entries from this time on: now, or an RFC 3339 time."`
+	Unsigned   bool   `help:"Accept a backup that is not signed, or whose key is not trusted."`
 	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 }
@@ -102,10 +104,11 @@ func (c *regionRestore) newDraft(ctx context.Context, p *Program) (*setup.Draft,
 	}
 	d.Plan.Holders = d.Locked.Holders
 	d.Plan.Restore = &setup.Restore{
-		From: c.From, Name: c.Name, Index: c.Index, Incomplete: c.Incomplete, Practice: c.Practice,
+		From: c.From, Name: c.Name, Index: c.Index, Before: c.Before,
+		Unsigned: c.Unsigned, Incomplete: c.Incomplete, Practice: c.Practice,
 	}
-	if c.S3File == "" {
-		return d, nil
+	if _, err = newRestore(d.Plan.Restore).parseBefore(p); err != nil || c.S3File == "" {
+		return d, err
 	}
 	return d, kit.AddFile(d.Files, sourceName, c.S3File)
 }
@@ -119,12 +122,13 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if len(opened.Keys.Copied) == 0 {
 		return nil, errNeedsManualRestore
 	}
-	if err = s.checkKit(ctx, g, opened); err != nil {
+	chosen := new(g.Restore())
+	if err = s.checkKit(ctx, g, opened, chosen); err != nil {
 		return nil, err
 	}
 	maps.Copy(opened.Files, g.Draft.Files)
 	plan := g.Plan()
-	out := &setup.Prepared{Kit: *opened, Restore: new(g.Restore()), Restored: &setup.Restored{}}
+	out := &setup.Prepared{Kit: *opened, Restore: chosen, Restored: &setup.Restored{Quiet: chosen.Quiet}}
 	c, err := s.stage(&setup.Release{Kit: out.Kit, Node: plan.Nodes[0], Peers: plan.Peers()})
 	if err != nil {
 		return nil, err
@@ -147,7 +151,7 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if r.keys.state.Upkeep == nil || r.keys.state.Upkeep.Issuer.Key == "" {
 		return nil, errNeedsManualRestore
 	}
-	out.Restore.Name, out.Restore.Index = r.restored.Name, r.restored.Index
+	chosen.Name, chosen.Index, chosen.Before = r.restored.Name, r.restored.Index, ""
 	return out, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
 		issuer, failed := tlsca.OpenIssuer(ring, r.keys.state.Upkeep.Issuer.Key, r.keys.state.Upkeep.Issuer.Sealed)
 		out.CA = issuer.Nodes
@@ -156,8 +160,8 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 }
 
 // checkKit rejects a forged kit, and one of a region that still runs. After a release, new nodes may run at the old
-// addresses.
-func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit) error {
+// addresses. It sets chosen.Quiet.
+func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit, chosen *setup.Restore) error {
 	if err := s.folder.Write(setup.StagedConfig, k.Files[configName]); err != nil {
 		return err
 	}
@@ -165,10 +169,33 @@ func (s *setupRun) checkKit(ctx context.Context, g *setup.Founding, k *kit.Kit) 
 	if err == nil {
 		err = kit.CheckCollected(old, k.Files)
 	}
-	if err != nil || g.Restore().Practice || g.IsReleased() {
+	if err != nil || chosen.Practice || g.IsReleased() {
 		return err
 	}
-	return setup.CheckStopped(ctx, old.Peers, k.Files[old.TLS.CAFile], s.p.now)
+	err = setup.CheckStopped(ctx, old.Peers, k.Files[old.TLS.CAFile], s.p.now)
+	for name, content := range g.Draft.Files {
+		err = cmp.Or(err, s.folder.Write(name, content))
+	}
+	target, unopened := s.sourceStore().openTarget(s.p, chosen.From)
+	if err = cmp.Or(err, unopened); err != nil {
+		return err
+	}
+	s.wait(ctx, s.p.out.Text("Checking that no old node writes to the backup target. / 正在确认没有旧节点写入备份位置。"))
+	chosen.Quiet, err = setup.AwaitQuiet(ctx, target.ReadMark)
+	return err
+}
+
+func (s *setupRun) sourceStore() backupStore {
+	if s.folder.Has(sourceName) {
+		return backupStore{s.folder.Path(sourceName)}
+	}
+	return backupStore{}
+}
+
+func newRestore(o *setup.Restore) *restore {
+	r := &restore{Before: o.Before, Incomplete: o.Incomplete, Practice: o.Practice}
+	r.From, r.Name, r.Index, r.Unsigned = &o.From, o.Name, o.Index, o.Unsigned
+	return r
 }
 
 var errNeedsManualRestore = refuseWith("this backup has no keys or no online CA, because the region uses a key module "+
@@ -213,11 +240,8 @@ func (s *setupRun) restore(
 	if err := raftlog.CheckRestorable(nil, c.DataDir); err != nil {
 		return nil, explainRestore(err)
 	}
-	r := &restore{Incomplete: o.Incomplete, Practice: o.Practice}
-	r.From, r.Name, r.Index = &o.From, o.Name, o.Index
-	if s.folder.Has(sourceName) {
-		r.S3File = s.folder.Path(sourceName)
-	}
+	r := newRestore(o)
+	r.backupStore = s.sourceStore()
 	approved, err := json.Marshal(by)
 	if err = errors.Join(err, s.folder.Write(restoringName, []byte(c.DataDir))); err == nil {
 		p := *s.p

@@ -14,9 +14,8 @@ import (
 	backups "gongji/gateway/internal/cluster/backup"
 )
 
-// applyBefore returns the time of --before, and selects the newest backup that is older. Without the flag it returns
-// the zero time.
-func (r *restore) applyBefore(ctx context.Context, p *Program, c config.Config) (time.Time, error) {
+// parseBefore returns the time of --before, or the zero time without the flag.
+func (r *restore) parseBefore(p *Program) (time.Time, error) {
 	limit, err := time.Parse(time.RFC3339, r.Before)
 	switch {
 	case r.Before == "":
@@ -28,6 +27,15 @@ func (r *restore) applyBefore(ctx context.Context, p *Program, c config.Config) 
 	case err != nil:
 		return limit, usageErrorf("--before must be now, or a time such as 2027-01-05T10:00:00+08:00 " +
 			"/ --before 应为 now 或具体时间")
+	}
+	return limit, nil
+}
+
+// applyBefore is parseBefore, and selects the newest backup that is older.
+func (r *restore) applyBefore(ctx context.Context, p *Program, c config.Config) (time.Time, error) {
+	limit, err := r.parseBefore(p)
+	if err != nil || r.Before == "" {
+		return limit, err
 	}
 	target, m, err := r.findBackup(ctx, p, c)
 	for err == nil && m.Index > 1 && !m.StateAt.Before(limit) {

@@ -40,7 +40,7 @@ func (s *statusPrinter) reportTroubles() {
 	if h == nil { // an older node
 		return
 	}
-	if h.Kafka.Level == admin.LevelGood {
+	if r := s.first.Recovery; h.Kafka.Level == admin.LevelGood && (r == nil || !r.Practice) {
 		s.report("kafka", finding.Pass("主题及其设置正常", "the topics and their settings work"))
 	}
 	hasClock := slices.ContainsFunc(h.Troubles, func(t admin.Trouble) bool { return t.Code == "clock" })

@@ -17,6 +17,7 @@ import (
 
 	"gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/node"
 	"gongji/internal/freeport"
 )
@@ -85,8 +86,10 @@ func (y typist) start(folder string) typedNode {
 
 func (y typist) await(n typedNode, isDone func() bool) {
 	y.t.Helper()
-	for tick := time.Tick(100 * time.Millisecond); !isDone(); {
+	for tick, end := time.Tick(100*time.Millisecond), time.After(3*patience); !isDone(); {
 		select {
+		case <-end:
+			y.t.Fatal("the node has not reached the expected state")
 		case err := <-n.ended:
 			y.t.Fatalf("the node has ended: %v", err)
 		case <-tick:
@@ -116,8 +119,24 @@ func (y typist) approve(n typedNode, port int, fingerprints ...string) {
 	y.run(line + "lin")
 }
 
-// foundRegion sets up a region of one node, and returns when its backup has the keys.
-func (y typist) foundRegion() typedNode {
+func (y typist) write(name, text string) {
+	path := filepath.Join(y.dir, name)
+	must(0, os.MkdirAll(filepath.Dir(path), 0o700))
+	must(0, os.WriteFile(path, []byte(text), 0o600))
+}
+
+// awaitEnd fails unless a node ends with an error that contains the text.
+func (y typist) awaitEnd(n typedNode, text string) {
+	y.t.Helper()
+	until(y.t, "the node ends with "+text, func() bool { return len(n.ended) > 0 })
+	if err := <-n.ended; !strings.Contains(fmt.Sprint(err), text) {
+		y.t.Fatalf("the node ends with %v, want %q", err, text)
+	}
+}
+
+// foundRegion sets up a region of one node, and returns when its backup has the state and the keys. s3File is empty
+// for a folder.
+func (y typist) foundRegion(target, s3File string) typedNode {
 	kafka, port := must(kfake.NewCluster(kfake.NumBrokers(1))), freeport.Base(y.t)
 	y.t.Cleanup(kafka.Close)
 	office := " --office @office --brokers " + kafka.ListenAddrs()[0]
@@ -125,11 +144,9 @@ func (y typist) foundRegion() typedNode {
 	for name, text := range map[string]string{
 		"one": "the first passphrase", "two": "the second passphrase", "backup/.keep": "",
 		"region.yaml": fmt.Sprintf("invitation: invite\nnodes: [n1=127.0.0.1]\nport: %d\nsafe: safe\n"+
-			"backup: {target: backup}\nofficers: [chen.card, lin.card]\n", port),
+			"backup: {target: %q, s3_file: %q}\nofficers: [chen.card, lin.card]\n", port, target, s3File),
 	} {
-		path := filepath.Join(y.dir, name)
-		must(0, os.MkdirAll(filepath.Dir(path), 0o700))
-		must(0, os.WriteFile(path, []byte(text), 0o600))
+		y.write(name, text)
 	}
 	for _, who := range []string{"chen", "lin"} {
 		y.run(fmt.Sprintf("office key --keys @%s-root --kek-file @%[1]s.kek --out @%[1]s.root", who))
@@ -148,7 +165,13 @@ func (y typist) foundRegion() typedNode {
 	y.run("office publish" + office)
 	y.approve(n, port, invitation, printed[1])
 	y.run("region install --dir @n1 @office/110000.reply")
-	y.await(n, func() bool { return y.has("backup/kits/[0-9]*[0-9]") })
+	store := must(backup.Open(target, s3File, backup.Deps{}))
+	y.await(n, func() bool { return len(must(store.ListKits(y.t.Context()))) > 0 })
+	index := must(store.ReadMark(y.t.Context())).Index // The next upload has the entry with the online CAs.
+	y.run("whoami")
+	y.await(n, func() bool {
+		return must(store.HasBackups(y.t.Context())) && must(store.ReadMark(y.t.Context())).Index > index
+	})
 	return n
 }
 
@@ -157,7 +180,7 @@ func (y typist) foundRegion() typedNode {
 func TestRestoreSparesARunningRegion(t *testing.T) {
 	t.Parallel()
 	y := typist{t, t.TempDir()}
-	old, port := y.foundRegion(), freeport.Base(t)
+	old, port := y.foundRegion(y.dir+"/backup", ""), freeport.Base(t)
 	restore := fmt.Sprint("region restore --from @backup --nodes r1=127.0.0.1 --port ", port)
 
 	own := y.run(restore + " --dir @practice --practice")
@@ -166,6 +189,9 @@ func TestRestoreSparesARunningRegion(t *testing.T) {
 	y.awaitStatus(practice, "practice", `"stage": ?"restored"[^}]*"practice": ?true`)
 	if said, _ := y.try("whoami"); !strings.Contains(said, "at n1") {
 		t.Errorf("the practice has changed an officer's profile: %s", said)
+	}
+	if said, _ := y.try("status --config @practice/gateway.yaml"); regexp.MustCompile(`ok +kafka`).MatchString(said) {
+		t.Errorf("a practice restore has no Kafka: %s", said)
 	}
 	practice.stop()
 
@@ -188,4 +214,75 @@ func TestRestoreSparesARunningRegion(t *testing.T) {
 	restored := y.start("r1")
 	y.approve(restored, port, own...)
 	y.awaitStatus(restored, "r1", `"stage": ?"comparing"`)
+}
+
+// TestRestoreSparesAnUnreachableRegion (R-24, R-28): the new machine cannot reach the old peer port, and --practice was
+// forgotten. The backup target shows that the idle region runs, even if the restore reads a copy of it.
+func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
+	t.Parallel()
+	y := typist{t, t.TempDir()}
+	y.foundRegion(y.dir+"/backup", "").stop()
+	must(0, os.CopyFS(y.dir+"/copy", os.DirFS(y.dir+"/backup")))
+	c := must(config.Read(y.dir + "/n1/gateway.yaml"))
+	c.Listen.Peer = freeport.Addr(t)
+	y.write("n1/gateway.yaml", string(must(c.EncodeChanges())))
+	old, port := y.start("n1"), freeport.Base(t)
+	y.awaitStatus(old, "n1", `"leader": ?"n1"`)
+	restore := func(from string) typedNode {
+		own := y.run(fmt.Sprintf("region restore --from @%s --dir @of-%[1]s --nodes r1=127.0.0.1 --port %d", from, port))
+		n := y.start("of-" + from)
+		y.approve(n, port, own...)
+		return n
+	}
+	y.awaitStatus(restore("copy"), "of-copy", "the old nodes may be running")
+
+	port = freeport.Base(t)
+	y.awaitEnd(restore("backup"), "still writing to the backup target")
+	y.awaitStatus(old, "n1", `"ready": ?true`)
+	if y.has("of-backup/keys") || len(must(os.ReadDir(y.dir+"/backup/generations"))) != 1 {
+		t.Error("a rejected restore has the keys, or the running region is fenced")
+	}
+}
+
+// TestRestoreFromS3IsRepeated (R-24, R-37): a region whose keys are only in an S3 store is restored, after a failed
+// attempt in the same folder. The second attempt keeps what a mounted volume has.
+func TestRestoreFromS3IsRepeated(t *testing.T) {
+	t.Parallel()
+	_, address := startSeaweed(t)
+	y, settings, port := typist{t, t.TempDir()}, writeS3File(t, address, "synthetic"), freeport.Base(t)
+	y.foundRegion("s3://backups/bj", settings).stop()
+	restore := fmt.Sprint("region restore --from s3://backups/bj --nodes r1=127.0.0.1 --s3-file ", settings,
+		" --port ", port)
+	if said, _ := y.try(restore + " --dir @r1 --before yesterday"); !strings.Contains(said, "--before must be") {
+		t.Errorf("an invalid time: %s", said)
+	}
+	for _, folder := range []string{"r1", "manual"} {
+		own := y.run(restore + " --practice --index 99999 --dir @" + folder)
+		n := y.start(folder)
+		y.approve(n, port, own...)
+		y.awaitEnd(n, "beyond the end")
+	}
+
+	// The manual's "Restore each node", for keys that are only in the backup target.
+	y.run("region cert @safe r1 --host 127.0.0.1 --out @tls")
+	for from, to := range map[string]string{
+		"manual/gateway.yaml.new": "gateway.yaml", "tls/node.crt": "node.crt", "tls/node.key": "node.key",
+	} {
+		must(0, os.Rename(filepath.Join(y.dir, from), filepath.Join(y.dir, "manual", to)))
+	}
+	must(0, os.RemoveAll(y.dir+"/manual/data"))
+	y.run("restore --config @manual/gateway.yaml")
+	manual := y.start("manual")
+	y.awaitStatus(manual, "manual", `"stage": ?"restored"`)
+	manual.stop()
+
+	y.write("r1/data/lost+found/1", "")
+	y.write("r1/data/state/half-written", "")
+	own := y.run(restore + " --dir @r1 --before now --unsigned")
+	n := y.start("r1")
+	y.approve(n, port, own...)
+	y.awaitStatus(n, "r1", `"stage": ?"comparing"`)
+	if !y.has("r1/data/lost+found/1") || y.has("r1/data/state/half-written") {
+		t.Error("the second attempt must remove exactly what the first has written")
+	}
 }

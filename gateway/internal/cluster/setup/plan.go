@@ -11,6 +11,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
@@ -68,8 +69,12 @@ type Restore struct {
 	From       string `json:"from"`
 	Name       string `json:"name,omitempty"`
 	Index      uint64 `json:"index,omitempty"`
+	Before     string `json:"before,omitempty"`
+	Unsigned   bool   `json:"unsigned,omitempty"`
 	Incomplete bool   `json:"incomplete,omitempty"`
 	Practice   bool   `json:"practice,omitempty"`
+
+	Quiet backup.Mark `json:"quiet,omitzero"` // from AwaitQuiet; a plan does not have it
 }
 
 // RestoredFile is the file with Restored in the data_dir of a node whose restore two people have approved.
@@ -80,6 +85,8 @@ type Restored struct {
 	Approvers []string `json:"approvers"`
 	Directory uint64   `json:"directory"` // the newest version that the founder has found
 	Events    []Event  `json:"events"`
+
+	Quiet backup.Mark `json:"quiet"` // backup.target must still have it when the recovery begins
 }
 
 // approvalLife keeps an abandoned restore that starts much later from fencing a region that has returned meanwhile.

@@ -3,6 +3,7 @@ package setup
 // This file keeps a restore from replacing a region that still runs.
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,10 +13,13 @@ import (
 	"time"
 
 	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 const (
-	probeTime     = 3 * time.Second // an old node that takes longer counts as lost
+	probeTime     = 3 * time.Second  // an old node that takes longer counts as lost
+	quietTime     = 15 * time.Second // an idle leader writes a tick every 10 s, and uploads it within a second
 	oldNodesAlive = "old_nodes_running"
 )
 
@@ -44,4 +48,24 @@ func CheckStopped(ctx context.Context, old []config.Peer, ca []byte, now func() 
 		"practice, repeat gateway region restore with --practice. Otherwise stop those nodes. Then approve again.",
 		"统筹区的旧节点仍在 %s 运行，未作还原。如为演练，请加 --practice 重新执行 gateway region restore；否则请停止这些节点。然后重新批准。",
 		strings.Join(running, ", "))
+}
+
+// AwaitQuiet returns the mark of a backup target once it has not changed for quietTime, and a *RefusalError as soon as
+// it does. This finds old nodes that the new machine cannot reach.
+func AwaitQuiet(ctx context.Context, read func(context.Context) (backup.Mark, error)) (backup.Mark, error) {
+	first, err := read(ctx)
+	for end, isLast := time.Now().Add(quietTime), false; err == nil && !isLast; {
+		leader.Pause(ctx, time.Second)
+		isLast = !time.Now().Before(end)
+		var now backup.Mark
+		if now, err = read(ctx); err == nil && now != first {
+			return first, refuse(oldNodesAlive, "The region's old nodes are still writing to the backup target, so nothing "+
+				"was restored. For a practice, repeat gateway region restore with --practice. Otherwise stop those nodes, "+
+				"or revoke their access to the target. Then approve again.",
+				"统筹区的旧节点仍在写入备份位置，未作还原。如为演练，请加 --practice 重新执行 gateway region restore；"+
+					"否则请停止这些节点，或收回其对备份位置的访问权限。然后重新批准。")
+		}
+		err = cmp.Or(err, ctx.Err())
+	}
+	return first, err
 }

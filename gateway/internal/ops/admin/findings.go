@@ -48,7 +48,8 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 // the console to call it every second.
 func (s *Server) ListFindings() []admin.Finding {
 	in := s.Ledger.InForce()
-	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in))
+	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in),
+		s.listObstacle(in))
 }
 
 func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {

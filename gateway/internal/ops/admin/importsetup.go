@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"path/filepath"
 	"strings"
 
@@ -87,9 +88,12 @@ func (s *Server) beginApprovedRecovery(ctx context.Context) error {
 	if errors.Is(err, fs.ErrNotExist) || err == nil && in.Directory.Version() < approved.Directory {
 		return nil
 	}
-	if err != nil || !approved.IsValid(s.Now()) {
-		return errors.Join(err, errors.New("admin: the restore's approval is invalid or has expired: if no other copy of "+
-			"the region runs, use gateway recovery begin"))
+	obstacle := s.findObstacle(ctx, &approved, err)
+	if before := s.obstacle.Swap(obstacle); obstacle != nil {
+		if before == nil || before.What != obstacle.What {
+			s.Logger.WarnContext(ctx, "the recovery does not begin automatically", slog.String("reason", obstacle.What.EN))
+		}
+		return nil
 	}
 	c, err := s.newBeginning(ctx, in.History)
 	if err != nil {
@@ -102,4 +106,44 @@ func (s *Server) beginApprovedRecovery(ctx context.Context) error {
 		s.auditSetup(ctx, approved.Events[i])
 	}
 	return err
+}
+
+// findObstacle returns why a restore's approval is not enough to begin the recovery, or nil. The old nodes may have
+// returned since the approval, or the restore may have read a copy of the target of a region that still runs.
+func (s *Server) findObstacle(ctx context.Context, approved *setup.Restored, unread error) *admin.Finding {
+	f := &admin.Finding{Step: "recovery", Failed: true, Fix: admin.Words{
+		EN: "If the region runs elsewhere, stop these nodes and delete their folders. Otherwise check that you have " +
+			"restored the newest backup, and run gateway recovery begin.",
+		ZH: "如果统筹区仍在别处运行，请停止这些节点并删除其目录；否则请确认还原的是最新的备份，再执行 gateway recovery begin。",
+	}}
+	mark, err := s.Shipper.Target.ReadMark(ctx)
+	if cause := errors.Join(unread, err); cause != nil {
+		f.Seen = cause.Error()
+	}
+	switch {
+	case err != nil || mark.History == "":
+		f.What = admin.Words{
+			EN: "backup.target is empty or unavailable, so it cannot show that the old nodes have stopped",
+			ZH: "backup.target 为空或不可用，无法据此确认旧节点已停止",
+		}
+	case unread == nil && mark != approved.Quiet:
+		f.What = admin.Words{
+			EN: "backup.target differs from what the restore has read, so the old nodes may be running",
+			ZH: "backup.target 与还原时读到的内容不同，旧节点可能仍在运行",
+		}
+	case unread != nil || !approved.IsValid(s.Now()):
+		f.What = admin.Words{EN: "the restore's approval is invalid or has expired", ZH: "还原的批准无效或已过期"}
+	default:
+		return nil
+	}
+	return f
+}
+
+// listObstacle returns the leader's last result of findObstacle, until the recovery begins.
+func (s *Server) listObstacle(in ledger.InForce) []admin.Finding {
+	lead, _ := s.Log.Leadership()
+	if f := s.obstacle.Load(); f != nil && lead.Leader && in.History.Stage == ledger.StageRestored {
+		return []admin.Finding{*f}
+	}
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gongji/adapters"
@@ -112,6 +113,8 @@ type Server struct {
 	uploads  chan struct{}      // has an item while a bank statement is read
 	bundles  chan struct{}      // has an item while a support bundle is collected
 	officers []admin.Enrollment // of the operators' file
+
+	obstacle atomic.Pointer[admin.Finding] // why the recovery of a restored region does not begin automatically
 }
 
 // New makes a server, and fails if the operators' file or a platform's key in the configuration is wrong: without

@@ -10,7 +10,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// Times of the tick.
+// Times of the tick. A restore recognizes a running region by its idle ticks (setup.AwaitQuiet).
 const (
 	tickEvery     = 100 * time.Millisecond // how often the deadlines are looked at
 	idleTickEvery = 10 * time.Second       // how often that is done without a deadline, to remove old request ids
