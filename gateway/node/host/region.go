@@ -104,6 +104,8 @@ func (r *region) runNode(ctx context.Context) error {
 	n, err := node.New(cfg, node.Deps{
 		Logger: slog.New(slog.NewJSONHandler(r.host.output, &slog.HandlerOptions{Level: level})), Host: r,
 		Listen: func(_, addr string) (net.Listener, error) { return r.Listen(ctx, addr) },
+
+		ConfigFile: r.pathOf(configName),
 	})
 	if err != nil {
 		return err
