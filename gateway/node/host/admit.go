@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"gongji/gateway/config"
+	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // admitConfig loads the region's configuration and claims its folders, until releaseFolders.
@@ -21,7 +23,7 @@ func (r *region) admitConfig() (config.Config, error) {
 		return c, err
 	}
 	if c.Region != r.code {
-		return c, fmt.Errorf("region: is %[1]s, so the folder must have that name / 目录名应为 %[1]s", c.Region)
+		return c, refuseName(c.Region)
 	}
 	if err = r.host.checkListeners(c); err != nil {
 		return c, err
@@ -41,13 +43,16 @@ func (h *host) checkListeners(c config.Config) error {
 		{"api", c.Listen.API, "api_tls", c.APITLS.CertFile != ""},
 		{"admin", c.Listen.Admin, "admin_tls", c.AdminTLS.CertFile != ""},
 		{"api_front", c.Listen.APIFront, "front", c.Front.CertFile != ""},
-		{"peer", c.Listen.Peer, "tls.shared_ca", c.TLS.SharedCA},
+		{"peer", c.Listen.Peer, "tls", c.TLS.CertFile != ""},
 	} {
 		// A node that believed itself on loopback would be allowed to do without signatures and logins.
 		if port := portOf(l.addr); h.ports[port] != nil && (l.addr != ":"+port || !l.has) {
 			errs = append(errs, fmt.Errorf("listen.%[1]s: the port is shared: use \":%[2]s\" and set %[3]s, or choose "+
 				"another port / 该端口为共用端口：请写作 \":%[2]s\" 并设置 %[3]s，或另选端口", l.field, port, l.needs))
 		}
+	}
+	if h.ports[portOf(c.Listen.Peer)] != nil && !c.TLS.SharedCA {
+		errs = append(errs, checkOwnCA(c))
 	}
 	self, _ := c.Peer(c.NodeID)
 	if h.ports[portOf(c.Listen.Peer)] != nil && !strings.HasPrefix(self.Addr, c.Region+".") ||
@@ -56,6 +61,29 @@ func (h *host) checkListeners(c config.Config) error {
 			"and api / 共用端口上本节点只能以 %[1]s.主机名 访问：请更正 addr 和 api", c.Region))
 	}
 	return errors.Join(errs...)
+}
+
+// checkOwnCA rejects a CA that may also serve other regions, whose nodes would then count as this region's. It judges
+// by the name that gateway region create gives a root. A comparison with the other regions' CAs would depend on the
+// order in which they start, and would miss the regions of other hosts.
+func checkOwnCA(c config.Config) error {
+	text, unread := textfile.Read(c.TLS.CAFile, textfile.SmallMax)
+	roots, err := tlsca.ParseChain(text)
+	if err = cmp.Or(unread, err); err != nil {
+		return fmt.Errorf("tls.ca_file: put the region's CA certificate in this file / 请在该文件中放入本统筹区的 CA 证书: %w", err)
+	}
+	for _, root := range roots {
+		if name := root.Subject.CommonName; !strings.HasPrefix(name, c.Region) {
+			return fmt.Errorf("listen.peer: the port is shared, and the CA %[1]q may also serve other regions: set "+
+				"tls.shared_ca, or use a CA whose common name begins with %[2]s / 该端口为共用端口，而 CA %[1]q 可能也为其他统筹区"+
+				"签发证书：请设置 tls.shared_ca，或使用通用名称以 %[2]s 开头的 CA", name, c.Region)
+		}
+	}
+	return nil
+}
+
+func refuseName(code string) error {
+	return fmt.Errorf("region: is %[1]s, so the folder must have that name / 目录名应为 %[1]s", code)
 }
 
 func (r *region) claimFolders(c config.Config) error {
