@@ -19,9 +19,11 @@ func main() {
 	program := command.Program{
 		Stdout: os.Stdout, Stderr: os.Stderr, MoveOffline: node.MoveOffline,
 		Serve: func(ctx context.Context, path string) error { return serve(ctx, path, os.Stdout) },
-		Host:  func(ctx context.Context, c config.Host) error { return serveHost(ctx, c, os.Stdout) },
 		Ask:   command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
 		LookupEnv: os.LookupEnv, Terminal: command.TerminalInput(), Protect: command.NoCoreDumps,
+	}
+	program.Host = func(ctx context.Context, c config.Host) error {
+		return serveHost(ctx, c, os.Stdout, program.SetUpHosted)
 	}
 	err := program.Run(ctx, os.Args[1:])
 	stop()

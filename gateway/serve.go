@@ -43,7 +43,7 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	return n.RunGracefully(ctx)
 }
 
-func serveHost(ctx context.Context, c config.Host, stdout io.Writer) error {
+func serveHost(ctx context.Context, c config.Host, stdout io.Writer, setUp host.Setup) error {
 	version.LogStart(stdout, "", "")
 	if err := command.NoCoreDumps(); err != nil {
 		return err
@@ -52,5 +52,5 @@ func serveHost(ctx context.Context, c config.Host, stdout io.Writer) error {
 	if c.MemoryLimitMiB > 0 {
 		debug.SetMemoryLimit(int64(c.MemoryLimitMiB) << 20)
 	}
-	return host.Run(ctx, c, stdout)
+	return host.RunWithSetup(ctx, c, stdout, setUp)
 }

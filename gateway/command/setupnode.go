@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -32,13 +33,15 @@ const platformsFolder = "platforms"
 // rejectedPause keeps a node with a rejected token from filling the region's audit log.
 const rejectedPause = time.Minute
 
-// setupRun is the setup of the node of this process.
+// setupRun is the setup of one node of this process.
 type setupRun struct {
 	p       *Program
 	folder  setup.Folder
 	dataDir string
 	log     *slog.Logger
-	told    string // the last reason for waiting
+	listen  func(ctx context.Context, addr string) (net.Listener, error)
+	waiting func(reason string) // may be nil
+	told    string              // the last reason for waiting
 }
 
 // awaitSetup returns when the folder has a configuration, or immediately if no setup has begun or is expected.
@@ -48,13 +51,30 @@ func (s *serve) awaitSetup(ctx context.Context, p *Program) error {
 	if filepath.Base(s.Config) != configName || !r.folder.InSetup() && (!s.AwaitSetup || !isMissing(s.Config)) {
 		return nil
 	}
-	if p.Protect != nil {
-		if err := p.Protect(); err != nil {
+	r.listen = func(ctx context.Context, addr string) (net.Listener, error) {
+		return new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	}
+	return r.complete(ctx)
+}
+
+// SetUpHosted runs the setup that has begun in the folder dir, until the folder is complete or ctx ends. It implements
+// host.Setup. Several calls may run at once if Stdout and Stderr are safe for concurrent use.
+func (p *Program) SetUpHosted(
+	ctx context.Context, dir string, log *slog.Logger,
+	listen func(ctx context.Context, addr string) (net.Listener, error), waiting func(reason string),
+) error {
+	r := setupRun{p: p, folder: setup.Folder(dir), log: log, listen: listen, waiting: waiting}
+	return r.complete(ctx)
+}
+
+func (s *setupRun) complete(ctx context.Context) error {
+	if s.p.Protect != nil {
+		if err := s.p.Protect(); err != nil {
 			return err
 		}
 	}
 	for ; ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
-		if done, err := r.advance(ctx); err != nil || done {
+		if done, err := s.advance(ctx); err != nil || done {
 			return err
 		}
 	}
@@ -65,7 +85,9 @@ func (s *setupRun) wait(ctx context.Context, reason string) {
 	if reason != s.told {
 		s.log.InfoContext(ctx, "the setup is waiting", slog.String("reason", reason))
 	}
-	s.told = reason
+	if s.told = reason; s.waiting != nil {
+		s.waiting(reason)
+	}
 }
 
 // advance does the next step, and reports whether the setup has ended.
@@ -85,7 +107,10 @@ func (s *setupRun) advance(ctx context.Context) (bool, error) {
 	case complete:
 		return true, errors.Join(removeIfThere(s.folder.Path(restoringName)), s.folder.Finish())
 	case state.Draft != nil:
-		founder := setup.Founder{Folder: s.folder, Suite: emm.New(), Now: s.p.now, Logger: s.log, Prepare: s.prepare}
+		founder := setup.Founder{
+			Folder: s.folder, Suite: emm.New(), Now: s.p.now, Logger: s.log, Prepare: s.prepare,
+			Listen: s.listen, Waiting: s.wait,
+		}
 		return false, founder.Run(ctx)
 	case state.Token != "":
 		return false, s.fetchRelease(ctx, state)

@@ -37,6 +37,7 @@ const (
 type host struct {
 	cfg    config.Host
 	output io.Writer
+	setUp  Setup // may be nil
 	logger *slog.Logger
 	ports  map[string]*sharedPort // by number; fixed before the first node starts
 	work   sync.WaitGroup
@@ -49,11 +50,17 @@ type host struct {
 // Run serves until ctx ends and all nodes have stopped. It fails only at its start, over its own settings, folder or
 // listeners, never over a region. The log goes to output, which must be safe for concurrent use.
 func Run(ctx context.Context, cfg config.Host, output io.Writer) error {
+	return RunWithSetup(ctx, cfg, output, nil)
+}
+
+// RunWithSetup is like Run, and calls setUp for each folder in which a setup has begun. If setUp is nil, the host runs
+// only complete folders.
+func RunWithSetup(ctx context.Context, cfg config.Host, output io.Writer, setUp Setup) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
 	h := &host{
-		cfg: cfg, output: output, logger: slog.New(slog.NewJSONHandler(output, nil)),
+		cfg: cfg, output: output, setUp: setUp, logger: slog.New(slog.NewJSONHandler(output, nil)),
 		ports: map[string]*sharedPort{}, regions: map[string]*region{}, folders: map[string]string{},
 	}
 	defer h.work.Wait()

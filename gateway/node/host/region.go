@@ -48,6 +48,7 @@ type region struct {
 	state   string
 	since   time.Time
 	failure string
+	waiting string // what the node's setup waits for
 }
 
 func (r *region) pathOf(name string) string { return filepath.Join(r.host.cfg.Dir, r.code, name) }
@@ -90,8 +91,11 @@ func (r *region) awaitOperator(ctx context.Context, failure error) {
 	}
 }
 
-// runNode reads the configuration, and runs a node until it fails or is to stop.
+// runNode completes any setup, reads the configuration, and runs a node until it fails or is to stop.
 func (r *region) runNode(ctx context.Context) error {
+	if done, err := r.awaitSetup(ctx); !done {
+		return err
+	}
 	defer r.releaseFolders()
 	cfg, err := r.admitConfig()
 	if err != nil {
@@ -157,7 +161,7 @@ func (r *region) setState(ctx context.Context, state string, n *node.Node, err e
 	}
 	r.mu.Lock()
 	changed := r.state != state || r.failure != failure
-	r.node, r.state, r.failure, r.since = n, state, failure, time.Now()
+	r.node, r.state, r.failure, r.since, r.waiting = n, state, failure, time.Now(), ""
 	r.mu.Unlock()
 	if changed {
 		r.host.logger.LogAttrs(ctx, level, "the state of a hosted region changed", slog.String("region", r.code),
@@ -167,18 +171,19 @@ func (r *region) setState(ctx context.Context, state string, n *node.Node, err e
 
 // regionStatus is one entry of /regions.
 type regionStatus struct {
-	Region string `json:"region"`
-	State  string `json:"state"`
-	Leads  bool   `json:"leads"`
-	Leader string `json:"leader"`
-	Error  string `json:"error,omitempty"`
+	Region  string `json:"region"`
+	State   string `json:"state"`
+	Leads   bool   `json:"leads"`
+	Leader  string `json:"leader"`
+	Error   string `json:"error,omitempty"`
+	Waiting string `json:"waiting,omitempty"`
 
 	node *node.Node
 }
 
 func (r *region) readStatus() regionStatus {
 	r.mu.Lock()
-	s := regionStatus{Region: r.code, State: r.state, Error: r.failure, node: r.node}
+	s := regionStatus{Region: r.code, State: r.state, Error: r.failure, Waiting: r.waiting, node: r.node}
 	r.mu.Unlock()
 	if s.node != nil {
 		lead, _ := s.node.Log().Leadership()

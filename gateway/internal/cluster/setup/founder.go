@@ -69,6 +69,10 @@ type Founder struct {
 	Suite  crypto.Suite
 	Now    func() time.Time
 	Logger *slog.Logger
+	// Listen opens the admin port.
+	Listen func(ctx context.Context, addr string) (net.Listener, error)
+	// Waiting is told repeatedly what the setup waits for.
+	Waiting func(ctx context.Context, reason string)
 	// Prepare stages the founder's own folder once nothing is missing. It is called again if the plan changes.
 	// A *RefusalError voids the approvals.
 	Prepare func(ctx context.Context, g *Founding) (*Prepared, error)
@@ -84,7 +88,7 @@ func (f *Founder) Run(ctx context.Context) error {
 		return err
 	}
 	addr := g.Draft.Plan.Nodes[0].Listen().Admin
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	l, err := f.Listen(ctx, addr)
 	if err != nil {
 		return fmt.Errorf("setup: %w", err)
 	}
@@ -124,7 +128,7 @@ func (f *Founder) readCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error
 }
 
 func (f *Founder) await(ctx context.Context, addr string) error {
-	for told := ""; ctx.Err() == nil; leader.Pause(ctx, LookEvery) {
+	for ; ctx.Err() == nil; leader.Pause(ctx, LookEvery) {
 		g, err := f.read()
 		if err != nil {
 			return err
@@ -134,25 +138,32 @@ func (f *Founder) await(ctx context.Context, addr string) error {
 			return errors.New("the node's address has changed: start the node again / 节点地址已变更：请重新启动节点")
 		}
 		if waiting := g.Waiting().Join(); waiting != "" {
-			if waiting != told {
-				f.Logger.InfoContext(ctx, "the setup is waiting", slog.String("reason", waiting))
-			}
-			told = waiting
+			f.Waiting(ctx, waiting)
 			continue
 		}
 		if digest := plan.Digest(f.Suite); f.prepared == nil || !bytes.Equal(f.prepared.plan, digest) {
 			if err = f.prepare(ctx, g, digest); err != nil {
 				return err
 			}
-		} else if len(g.ListUninstalled()) == 0 {
+			continue
+		}
+		missing := strings.Join(g.ListUninstalled(), ", ")
+		if missing == "" {
 			return f.Folder.Commit()
 		}
+		f.Waiting(ctx, bilingual.Format("These nodes have not stored their files yet: %s.", "以下节点尚未保存其文件：%s。",
+			missing).Join())
 	}
 	return ctx.Err()
 }
 
+func tellPreparing() bilingual.Text {
+	return tell("The first node is preparing the region.", "第一个节点正在准备统筹区。")
+}
+
 func (f *Founder) prepare(ctx context.Context, g *Founding, digest []byte) error {
 	f.Logger.InfoContext(ctx, "the plan is approved; preparing the nodes")
+	f.Waiting(ctx, tellPreparing().Join())
 	prepared, err := f.Prepare(ctx, g)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -283,7 +294,7 @@ func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *JoinCall) (Joi
 	case waiting.EN != "":
 		return JoinAnswer{Waiting: waiting}, nil
 	case f.prepared == nil || !bytes.Equal(f.prepared.plan, plan.Digest(f.Suite)):
-		return JoinAnswer{Waiting: tell("The first node is preparing the region.", "第一个节点正在准备统筹区。")}, nil
+		return JoinAnswer{Waiting: tellPreparing()}, nil
 	}
 	at := slices.IndexFunc(plan.Nodes, func(n Node) bool { return n.ID == c.Keys.ID })
 	release, err := f.prepared.ReleaseFor(&plan, at, f.Now())
