@@ -18,7 +18,7 @@ var coveredElsewhere = map[string]string{
 	"install.md": ".ci/packages, and Kubernetes without a cluster",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
-	"capacity.md, Add a region": "the tests of package host, because the setup needs a wildcard DNS record",
+	"upgrade.md, Hosted regions with a shared CA": "TestProvince of package host",
 
 	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in package clearing",
 	"clearing.md, Disputes":        "TestDishonestCenterIsCaught and TestWrongSettlementIsReplaced, which forge a center",

@@ -54,6 +54,14 @@ func (c *country) page(heading string) section { return readSection(c.t, setupPa
 
 func newCountry(t *testing.T) *country {
 	t.Helper()
+	c := newEmptyCountry(t)
+	c.startKafka()
+	c.createFederation()
+	return c
+}
+
+func newEmptyCountry(t *testing.T) *country {
+	t.Helper()
 	c := &country{network: newNetwork(t), signers: []string{"wang", "li"}}
 	c.office = c.newComputer("office")
 	c.bj = &province{
@@ -64,11 +72,13 @@ func newCountry(t *testing.T) *country {
 		code: "310000", name: "上海市", prefix: "sh",
 		payer: person{"310101198001010018", "沈一", "310000"}, child: person{"310101201501010027", "沈小一", "310000"},
 	}
-	c.startKafka()
+	return c
+}
+
+func (c *country) createFederation() {
 	for line := range strings.Lines(c.page("Create the federation").blocks(1)[0]) {
 		c.office.run(line, keyPassphrase, keyPassphrase)
 	}
-	return c
 }
 
 // startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has no user of a region.
@@ -175,14 +185,41 @@ func (c *country) joinNodes(r *province, printed, line string) []string {
 	return fingerprints
 }
 
+// invite returns the fingerprint of the region's invitation.
+func (c *country) invite(r *province) string {
+	out := c.office.run(r.localize(c.page("Add a region").blocks(2)[0]), keyPassphrase)
+	r.nodes[0].receive(c.office, r.code+".invite")
+	return find(c.t, fingerprintOf, out)
+}
+
+// admit has the authority reply to the request. folder is the prefix of the node's files on the first machine.
+func (c *country) admit(r *province, folder, printed string) {
+	first, authority := r.nodes[0], readSection(c.t, "operations/bring-up.md", "Add a region").blocks(2)
+	c.office.receive(first, folder+r.code+".request")
+	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
+	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), keyPassphrase)
+	for line := range strings.Lines(rest) {
+		c.office.run(line, keyPassphrase)
+	}
+	first.receive(c.office, "office/"+r.code+".reply")
+}
+
+func (c *country) handOutCertificates(r *province, folder string) {
+	first := r.nodes[0]
+	for _, who := range []string{operator, secondOperator, auditor} {
+		r.staff[who].receive(first, folder+"ca.crt")
+	}
+	for _, name := range []string{"ca.crt", "platforms/hospital.crt"} {
+		r.hospital.write("hospital/"+filepath.Base(name), readFile(c.t, first.path(folder+name)))
+	}
+}
+
 // setUp runs the first nine commands.
 func (c *country) setUp(r *province, connect func(*province)) {
 	for i := range 3 {
 		r.nodes = append(r.nodes, c.newServer(fmt.Sprint(r.prefix, i+1)))
 	}
-	first, authority := r.nodes[0], readSection(c.t, "operations/bring-up.md", "Add a region").blocks(2)
-	invitation := find(c.t, fingerprintOf, c.office.run(r.localize(authority[0]), keyPassphrase))
-	first.receive(c.office, r.code+".invite")
+	first, invitation := r.nodes[0], c.invite(r)
 	connect(r)
 	c.enroll(r)
 	first.write("rules.yaml", readFile(c.t, "../../gateway/internal/formats/rulebook/regions/"+r.code+".yaml"))
@@ -196,20 +233,9 @@ func (c *country) setUp(r *province, connect func(*province)) {
 		c.step(r, r.staff[who], c.page("6 and 7: The officers approve").blocks(1)[0],
 			append(append([]string{invitation}, fingerprints...), keyPassphrase)...)
 	}
-	c.office.receive(first, r.code+".request")
-	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
-	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), keyPassphrase)
-	for line := range strings.Lines(rest) {
-		c.office.run(line, keyPassphrase)
-	}
-	first.receive(c.office, "office/"+r.code+".reply")
+	c.admit(r, "", printed)
 	find(c.t, "The region is ready", c.step(r, first, c.page("8: The engineer installs the reply").blocks(1)[0]))
-	for _, who := range []string{operator, secondOperator, auditor} {
-		r.staff[who].receive(first, "ca.crt")
-	}
-	for _, name := range []string{"ca.crt", "platforms/hospital.crt"} {
-		r.hospital.write("hospital/"+filepath.Base(name), readFile(c.t, first.path(name)))
-	}
+	c.handOutCertificates(r, "")
 	status := c.page("9: The engineer checks the region").blocks(1)[0]
 	r.commands++
 	await(c.t, "a healthy region", func() error { // The first backup and the first heartbeats take a moment.
