@@ -48,7 +48,21 @@ func (x *session) watchHealth(ctx context.Context) {
 		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
 		return
 	}
-	x.checkHealth(ctx)
+	if x.checkHealth(ctx) {
+		x.inheritSnapshot(ctx)
+	}
+}
+
+// inheritSnapshot records an earlier leader's snapshot. That node may be lost, and no other would know of the backup.
+func (x *session) inheritSnapshot(ctx context.Context) {
+	m, last := x.newest.Load(), Last(x.Config.DataDir)
+	if m.At.IsZero() || m.At.After(x.Target.Now()) || m.checkComplete() != nil ||
+		last != nil && !last.StateAt.Before(m.StateAt) {
+		return
+	}
+	if err := x.Record(m); err != nil {
+		x.report(ctx, ofSnapshots, err)
+	}
 }
 
 // checkHealth reports the result of a check to the status. If a file is missing or corrupted, it requests a snapshot,

@@ -200,6 +200,20 @@ func TestTargetThatVanishedDuringARestartIsReported(t *testing.T) {
 	})
 }
 
+// TestNewLeaderKnowsTheLastBackup (R-24): the status and the alert must not depend on the node that has uploaded it.
+func TestNewLeaderKnowsTheLastBackup(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.newNode("a", 10, generation(0)).start().advance(2).stop()
+		n := s.newNode("a", 15, generation(0))
+		n.shipper.Record = func(m *backup.Manifest) error { return s.Record(n.shipper.Config, m) }
+		n.start()
+		<-time.After(10 * time.Second)
+		if last := backup.Last(n.shipper.Config.DataDir); last == nil || len(s.glob("snapshots/*")) != 1 {
+			s.t.Errorf("the new leader knows %v of %v", last, s.glob("snapshots/*"))
+		}
+	})
+}
+
 // TestBackupIntoTheDataFolderWarns: also through a symbolic link (R-24).
 func TestBackupIntoTheDataFolderWarns(t *testing.T) {
 	withSite(t, func(s *site) {
