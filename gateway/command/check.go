@@ -23,6 +23,7 @@ import (
 	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
@@ -61,7 +62,7 @@ func (r *findingPrinter) outcome() error {
 
 // judgeEnd judges something that expires; zh and en say how it is renewed.
 func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {
-	seen := end.UTC().Format(time.DateOnly) + ", " + what
+	seen := date.Of(end).String() + ", " + what
 	switch left := end.Sub(r.p.now()); {
 	case left <= 0:
 		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
@@ -73,7 +74,7 @@ func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) fin
 
 func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {
 	r.report("directory", r.judgeEnd(r.p.out.Sprintf("version %d", version), end,
-		"请联盟办公室续期：gateway directory renew。", "Ask the federation authority to run gateway directory renew."))
+		"请联盟办公室续期：gateway office renew。", "Ask the federation authority to run gateway office renew."))
 }
 
 type nodeCheck struct {

@@ -85,14 +85,14 @@ type commandLine struct {
 	Leadership leadershipCommands `cmd:"" advanced:"" group:"run" help:"Make another node the leader."`
 	Drain      drain              `cmd:"" advanced:"" group:"run" help:"Take a node out of service, or put it back."`
 	Backup     backup             `cmd:"" group:"run" help:"Create, list and verify backups."`
-	Restore    restore            `cmd:"" group:"run" help:"Restore a node from a backup after the whole region is lost."`
+	Restore    restore            `cmd:"" advanced:"" group:"run" help:"Restore one node of a lost region by hand."`
 	Recovery   recoveryCommands   `cmd:"" group:"run" help:"Rebuild missing data after a restore, and reopen the region."`
 
-	Region    regionCommands `cmd:"" group:"setup" help:"Create a region's keys, certificates and configuration."`
+	Region    regionCommands `cmd:"" group:"setup" help:"Set up a new region, or restore a lost one."`
 	Office    officeCommands `cmd:"" group:"setup" help:"Admit regions, as the federation authority."`
 	Directory directory      `cmd:"" advanced:"" group:"setup" help:"Edit, sign and publish the federation's member list."`
 	Cert      certificates   `cmd:"" advanced:"" group:"setup" help:"Request, issue, check and revoke SM2 certificates."`
-	Keys      keys           `cmd:"" advanced:"" group:"setup" help:"Create, back up, rotate and destroy secret keys."`
+	Keys      keys           `cmd:"" group:"setup" help:"Renew, veto, rotate and destroy secret keys."`
 	Kafka     kafkaCommands  `cmd:"" advanced:"" group:"setup" help:"Create and check the region's Kafka topics and ACLs."`
 	Core      coreSystem     `cmd:"" advanced:"" group:"setup" help:"Test the core system, and create its tables."`
 	Rules     rules          `cmd:"" group:"setup" help:"Manage payment rules: rules check, rules diff, rules apply."`

@@ -15,6 +15,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -70,6 +71,8 @@ func (a *opAdd) Run(ctx context.Context, p *Program) error {
 	if in.Role == operator.RoleSecurity {
 		in.Recovery = card.Recovery
 	}
+	p.warn("Fingerprint, to compare with the card's owner / 登记文件的指纹，请与本人核对: %s\n",
+		papers.Fingerprint(emm.New(), card.Public))
 	_, err = a.doJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 type regionApprove struct {
@@ -64,6 +65,11 @@ func (c *regionApprove) Run(ctx context.Context, p *Program) error {
 	}
 	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
 		err = p.followPlan(who.Profile, url, plan.CA)
+	} else if progress.Waiting.EN == "" {
+		progress.Waiting = bilingual.Text{
+			EN: "The first node now checks the backup and restores it. Run gateway status there to see the result.",
+			ZH: "第一个节点现在会检查并还原备份。请在该节点执行 gateway status 查看结果。",
+		}
 	}
 	return errors.Join(err, p.print("Your approval is recorded. / 您的批准已记录。\n"), p.printWaiting(progress.Waiting))
 }

@@ -147,6 +147,7 @@ func (s *statusPrinter) reportAll() error {
 		s.report("core", judgeCore(s.best.Core))
 	}
 	s.report("backup", s.judgeBackup())
+	s.reportOwnKeys()
 	s.reportEnds()
 	s.reportTroubles()
 	return s.outcome()

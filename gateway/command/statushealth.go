@@ -56,6 +56,22 @@ func (s *statusPrinter) reportTroubles() {
 	}
 }
 
+// reportOwnKeys shows the IDs that a revocation or a veto needs.
+func (s *statusPrinter) reportOwnKeys() {
+	var valid []string
+	for _, k := range s.best.Keys {
+		if k.NotBefore.After(s.p.now()) {
+			s.report("keys", finding.Pass("生效之前可以否决", "can be vetoed until it becomes valid").
+				Show(k.ID+", "+beijingTime(k.NotBefore)))
+		} else {
+			valid = append(valid, k.ID)
+		}
+	}
+	if len(valid) > 0 {
+		s.report("keys", finding.Pass("成员目录中有效的密钥", "valid in the directory").Show(strings.Join(valid, " ")))
+	}
+}
+
 func (s *statusPrinter) hasReported(t *admin.Trouble) bool {
 	switch t.Code {
 	case overview.CodeFailedCheck, overview.CodeCheckWarning: // each node's status has the finding itself

@@ -202,8 +202,9 @@ func TestRestoreSparesARunningRegion(t *testing.T) {
 	if y.has("r1/keys") || !strings.Contains(fmt.Sprint(<-mistake.ended), "still running") {
 		t.Fatal("a running region is replaced")
 	}
-	if said, _ := y.try("status --config @r1/gateway.yaml"); !strings.Contains(said, "0 of 2 approvals") {
-		t.Errorf("a restart would try again: %s", said)
+	if said, _ := y.try("status --config @r1/gateway.yaml"); !strings.Contains(said, "0 of 2 approvals") ||
+		!strings.Contains(said, "still running") {
+		t.Errorf("a restart would try again, or the reason is missing: %s", said)
 	}
 	y.awaitStatus(old, "n1", `"leader": ?"n1"`)
 	if said, _ := y.try("whoami"); !strings.Contains(said, "at n1") {

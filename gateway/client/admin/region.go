@@ -31,12 +31,19 @@ type Status struct {
 
 	Now time.Time `json:"now,omitzero"` // the node's clock
 
-	// Only a request with core=ask returns these two. Older nodes report neither.
+	// Only a request with core=ask returns these three. Older nodes report none.
 	Readiness *Readiness `json:"readiness,omitempty"`
 	Findings  []Finding  `json:"findings,omitempty"`
+	Keys      []OwnKey   `json:"keys,omitempty"`
 
 	// Only a request with nodes=all returns this. Older nodes do not.
 	Health *Health `json:"health,omitempty"`
+}
+
+// OwnKey is a key that the directory lists for the region, and that has neither expired nor been revoked.
+type OwnKey struct {
+	ID        string    `json:"id"`
+	NotBefore time.Time `json:"not_before"`
 }
 
 // Health is what a node has collected from all nodes of its region. The console shows the same problems and dates.

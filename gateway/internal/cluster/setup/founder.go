@@ -167,8 +167,8 @@ func (f *Founder) prepare(ctx context.Context, g *Founding, digest []byte) error
 	prepared, err := f.Prepare(ctx, g)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if _, refused := errors.AsType[*RefusalError](err); refused {
-		return f.voidApprovals(ctx, err)
+	if refusal, refused := errors.AsType[*RefusalError](err); refused {
+		return f.voidApprovals(ctx, refusal)
 	}
 	if err == nil {
 		prepared.plan, f.prepared = digest, prepared
@@ -178,12 +178,12 @@ func (f *Founder) prepare(ctx context.Context, g *Founding, digest []byte) error
 
 // voidApprovals keeps a service that restarts from trying again until the old nodes are briefly unreachable. It returns
 // the rejection. The caller holds mu.
-func (f *Founder) voidApprovals(ctx context.Context, rejection error) error {
+func (f *Founder) voidApprovals(ctx context.Context, rejection *RefusalError) error {
 	g, err := f.read()
 	if err != nil {
 		return errors.Join(rejection, err)
 	}
-	g.got.Approvals = nil
+	g.got.Approvals, g.got.Rejected = nil, rejection.Text
 	err = f.Folder.writeJSON(progressFile, g.got)
 	return errors.Join(f.record(ctx, g, Event{Object: g.Draft.Plan.Region}, rejection), err)
 }

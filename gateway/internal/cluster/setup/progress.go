@@ -20,10 +20,11 @@ import (
 type received struct {
 	Claims    []access.NodeInvitation `json:"claims"`
 	Approvals []Approval              `json:"approvals"`
-	Done      []string                `json:"done"`     // fingerprints of the nodes that have stored their release
-	Sent      []string                `json:"sent"`     // the audited releases, each by its node and its plan
-	Released  bool                    `json:"released"` // a node may have a release, so the region cannot change any more
-	Restored  *Restore                `json:"restored"` // exactly what the founder has restored
+	Done      []string                `json:"done"`              // fingerprints of the nodes that have stored their release
+	Sent      []string                `json:"sent"`              // the audited releases, each by its node and its plan
+	Released  bool                    `json:"released"`          // a node may have a release, so the region cannot change any more
+	Restored  *Restore                `json:"restored"`          // exactly what the founder has restored
+	Rejected  bilingual.Text          `json:"rejected,omitzero"` // why the approvals were voided
 }
 
 // Founding is the founder's state together with what it has received.
@@ -74,6 +75,9 @@ func (g *Founding) Waiting() bilingual.Text {
 	case len(missing) > 0:
 		return bilingual.Format("These nodes must run gateway region join: %s.", "以下节点须执行 gateway region join：%s。",
 			strings.Join(missing, ", "))
+	case approvals == 0 && g.got.Rejected.EN != "":
+		return bilingual.Format("The last attempt was rejected, so the plan has 0 of %d approvals. %s",
+			"上次尝试被拒绝，方案须由 %d 人重新批准。%s", Approvers, g.got.Rejected)
 	case approvals < Approvers:
 		return bilingual.Format("The plan has %d of %d approvals. The officers must run gateway region approve.",
 			"方案已有 %d 人批准，共需 %d 人。请安全管理员执行 gateway region approve。", approvals, Approvers)
@@ -120,6 +124,7 @@ func (g *Founding) approve(a *Approval) error {
 		return refuse(notAnApprover, "This key may not approve the plan. Use the key of one of its security officers.",
 			"该密钥无权批准此方案。请使用方案中安全管理员的密钥。")
 	}
+	g.got.Rejected = bilingual.Text{}
 	g.got.Approvals = append(slices.DeleteFunc(g.Approvals(), func(o Approval) bool { return o.Name == a.Name }), *a)
 	return nil
 }

@@ -95,8 +95,10 @@ func (p Paper[T]) Verify(suite crypto.Suite, public []byte) error {
 func (p Paper[T]) Fingerprint(d crypto.Digester) string { return Fingerprint(d, p.message) }
 
 // Fingerprint returns 128 bits of a digest, for two people to compare by telephone.
-func Fingerprint(d crypto.Digester, content []byte) string {
-	sum := d.Sum(content)
+func Fingerprint(d crypto.Digester, content []byte) string { return FormatFingerprint(d.Sum(content)) }
+
+// FormatFingerprint is Fingerprint for a caller that has the SM3 digest.
+func FormatFingerprint(sum [crypto.HashSize]byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x", sum[:4], sum[4:8], sum[8:12], sum[12:16])
 }
 

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -25,6 +26,7 @@ func isThorough(q *http.Request) bool { return q.URL.Query().Get("core") == "ask
 func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	reasons, warnings := s.Service.Ready()
 	out.Readiness = &admin.Readiness{Ready: len(reasons) == 0, Reasons: reasons, Warnings: warnings}
+	out.Keys = listOwnKeys(s.Ledger.InForce(), s.Now())
 	var work admin.Work
 	_, _, err := s.Service.ReadAnyState(ctx, func(v ledger.View) error {
 		var failed error
@@ -49,7 +51,25 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 func (s *Server) ListFindings() []admin.Finding {
 	in := s.Ledger.InForce()
 	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in),
-		s.listObstacle(in))
+		s.listObstacle(in), s.adviseCenter(in))
+}
+
+// listOwnKeys returns the region's listed keys that are valid or will be.
+func listOwnKeys(in ledger.InForce, now time.Time) []admin.OwnKey {
+	if in.Directory == nil {
+		return nil
+	}
+	var out []admin.OwnKey
+	self, listed := in.Directory.Member(in.Self)
+	if !listed {
+		return nil
+	}
+	for _, k := range self.Keys {
+		if !k.Revoked && now.Before(k.NotAfter) {
+			out = append(out, admin.OwnKey{ID: k.ID, NotBefore: k.NotBefore})
+		}
+	}
+	return out
 }
 
 func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
@@ -115,6 +135,26 @@ func (s *Server) adviseUpkeep(in ledger.InForce) []admin.Finding {
 			ZH: "未启用自动维护，无法检查密钥备份", EN: "upkeep is off, so the backup of the keys cannot be checked",
 		},
 		Fix: admin.Words{ZH: "请用 gateway region upkeep 启用。", EN: "Switch it on with gateway region upkeep."},
+	}}
+}
+
+// adviseCenter warns a restored clearing center immediately. Its alarm follows only at the center's next turn.
+func (s *Server) adviseCenter(in ledger.InForce) []admin.Finding {
+	center, epoch := in.Center()
+	if lead, _ := s.Log.Leadership(); !lead.Leader || epoch == 0 || center != in.Self || in.History.InRecovery() {
+		return nil
+	}
+	book, err := leader.ReadOwnState(s.Log, s.Ledger, ledger.View.CenterBook)
+	if err != nil || book.Epoch != epoch || book.IsCurrent(in) {
+		return nil
+	}
+	return []admin.Finding{{
+		Step: "clearing",
+		What: admin.Words{ZH: "清算中心做过还原，已停止结算", EN: "the clearing center was restored, and has stopped settling"},
+		Fix: admin.Words{
+			ZH: "请联盟办公室重新指定清算中心，见 docs/operations/clearing.md。",
+			EN: "Ask the federation authority to name the center again. See docs/operations/clearing.md.",
+		},
 	}}
 }
 

@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -41,7 +42,8 @@ func warnOfOperator() admin.Words {
 func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, error) {
 	name := c.Registration.Name
 	s := newSummary(say("授予 %s %s角色", "give %s the role %s", name, nameRole(c.Role)), warnOfOperator(),
-		describeKey(c.Registration.Public))
+		describeKey(c.Registration.Public), say("登记文件的指纹，请与本人核对：%s", "Fingerprint, to compare with the card's owner: %s",
+			papers.FormatFingerprint(r.Hash(c.Registration.Public))))
 	if len(c.Recovery) > 0 {
 		s.Facts = append(s.Facts, say("该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。",
 			"The operator's recovery key, together with one other, opens all keys in the backup."))
