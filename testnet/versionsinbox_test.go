@@ -108,7 +108,7 @@ func (c *changeover) nextBlock() string {
 
 // run runs a script that must succeed and print the text, and returns its output.
 func (c *changeover) run(script, text string) string {
-	definitions := "kafka() { echo --brokers " + c.session.Kafka[0] + "; }; kafka_admin='--replicas 1'\n"
+	definitions := "kafka='--brokers " + c.session.Kafka[0] + "' make='--make --replicas 1'\n"
 	bash := exec.CommandContext(c.t.Context(), "bash", "-euo", "pipefail", "-c", definitions+script)
 	bash.Dir = c.folder
 	bash.Env = append(os.Environ(), "PATH="+c.folder+":"+os.Getenv("PATH"))

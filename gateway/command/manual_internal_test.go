@@ -46,7 +46,7 @@ func TestTypedCommands(t *testing.T) {
 // replaced by a 1, and the Kafka flags of docs/operations/bring-up.md by an example.
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
-	text = regexp.MustCompile(`\$\(kafka \w+\)|\$kafka_admin`).ReplaceAllString(text, "--replicas 1")
+	text = strings.NewReplacer("$kafka", "--brokers kafka:9093", "$make", "--make", "$authority", "--keys a").Replace(text)
 	text = regexp.MustCompile(`\$\([^)]*\)`).ReplaceAllString(text, "1")
 	call := regexp.MustCompile(`(?m)(?:^|[;({])\s*(?:\./)?gateway ([^|;&<>)\n]*)`)
 	var lines [][]string

@@ -102,7 +102,7 @@ func (f *federation) revokeSigningKey() {
 	for _, who := range []string{"wang", "zhao"} {
 		f.run("", fill(f.t, publish.command("office sign"), "wang", who+" --kek-file "+who+".kek"))
 	}
-	f.run("", fill(f.t, publish.command("office publish"), "--brokers kafka-1.example:9093", "$(kafka office)"))
+	f.run("", publish.command("office publish"))
 	f.awaitVersion()
 	page := f.page("keys.md", "Replace signing and encryption keys")
 	fetch := f.as("lin", f.beijing.nodes[0], page.command("--out"))

@@ -170,8 +170,19 @@ func (s *shell) write(name, text string) {
 	must(s.t, os.WriteFile(s.path(name), []byte(text), 0o600))
 }
 
+// addKEKFiles does what the manual says for the keys of the released setup, which have no passphrases.
+func addKEKFiles(script string) string {
+	return regexp.MustCompile(`gateway office (key|sign|renew) .*`).ReplaceAllStringFunc(script, func(line string) string {
+		if strings.Contains(line, "--kek-file") {
+			return line
+		}
+		return regexp.MustCompile(`--keys ([$\w]+)`).ReplaceAllString(line, "$0 --kek-file $1.kek")
+	})
+}
+
 // try runs a script in a subfolder until its first error, and returns all its output.
 func (s *shell) try(folder, script string) (string, error) {
+	script = addKEKFiles(script)
 	script = regexp.MustCompile(`(127\.0\.0\.1:|--port )19(\d{3})\b`).ReplaceAllStringFunc(s.definitions+script,
 		func(text string) string {
 			offset, _ := strconv.Atoi(text[len(text)-3:])

@@ -150,7 +150,7 @@ func (f *federation) renewExpiredDirectory() {
 		f.run(n.folder, "cp ../../office/directory.json next; mv next directory.json")
 	}
 	f.retry(bj.nodes[0].folder, "cmp data/directory-in-force.json directory.json")
-	f.run("", fill(f.t, publish.command("office publish"), "--brokers kafka-1.example:9093", "$(kafka office)"))
+	f.run("", publish.command("office publish"))
 	f.awaitVersion()
 }
 

@@ -37,7 +37,8 @@ func TestTrialOnOneMachine(t *testing.T) {
 		f.retry("", `gateway status --output raw --profile bj-gao | grep -E '"leader": ?"bj'`))
 	f.kill(leader + ".pid")
 	other := map[bool]string{true: "bj2", false: "bj1"}[leader == "bj1"]
-	f.retry("", "gateway status --config "+other+"/gateway.yaml | grep -E 'ok +link'")
+	f.retry("", "gateway status --config "+other+`/gateway.yaml | tee status.txt; grep -E 'ok +link' status.txt
+		grep -E 'ok +keys .*sign-' status.txt; if grep -E 'warn +backup' status.txt; then exit 1; fi`)
 	again := fill(t, blocks[2], "first-payment", "second-payment", "bill-1", "bill-2")
 	again = again[:strings.Index(again, "digest=")] + again[strings.LastIndex(again, "gateway platforms"):]
 	f.retry("", "{ "+again+"} | grep -E '"+paid+"'")

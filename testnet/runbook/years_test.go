@@ -28,10 +28,8 @@ const day = 24 * time.Hour
 
 // TestThreeYears (R-25, R-27, R-33, R-37) sets two regions up as the manual says, on Apache Kafka with ACLs, PostgreSQL
 // and MariaDB, with each node in its own network namespace. They then run for three years with the default settings.
-// The
-// only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is
-// lost
-// and restored. Finally the authority stops, and the regions must warn in time.
+// The only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is
+// lost and restored. Finally the authority stops, and the regions must warn in time.
 func TestThreeYears(t *testing.T) {
 	if !isolate(t) {
 		return
@@ -201,11 +199,11 @@ func (c *country) passMonth() {
 	}
 }
 
-// renew runs the authority's monthly commands, and waits until both regions have the new directory.
+// renew runs the authority's monthly commands.
 func (c *country) renew() {
 	c.t.Helper()
-	c.office.run("gateway office renew --keys authority $kafka", keyPassphrase)
-	c.publish(c.signers...)
+	block := readSection(c.t, "operations/directory.md", "Renew every month").blocks(2)[0]
+	c.runInOffice(fill(c.t, block, "wang li", strings.Join(c.signers, " ")))
 }
 
 func (c *country) publish(signers ...string) {
@@ -213,7 +211,17 @@ func (c *country) publish(signers ...string) {
 	for _, who := range signers {
 		c.office.run("gateway office sign --keys "+who, keyPassphrase)
 	}
-	c.office.run("gateway office publish $kafka")
+	c.runInOffice("gateway office publish $kafka")
+}
+
+// runInOffice runs commands that end with a publication, and waits until both regions have the new directory.
+func (c *country) runInOffice(block string) {
+	c.t.Helper()
+	prompts := strings.Count(block, "office renew") + 2*strings.Count(block, "office key")
+	if m := regexp.MustCompile(`for who in ([^;]+)`).FindStringSubmatch(block); m != nil {
+		prompts += len(strings.Fields(m[1]))
+	}
+	c.office.run(block, slices.Repeat([]string{keyPassphrase}, prompts)...)
 	published := readFile(c.t, c.office.path("office/directory.json"))
 	for _, r := range c.regions() {
 		await(c.t, "the directory in "+r.code, func() error {
@@ -227,11 +235,9 @@ func (c *country) publish(signers ...string) {
 	}
 }
 
-// replaceRootHolder replaces wang, who has signed every directory so far.
+// replaceRootHolder replaces li, who has signed every directory so far.
 func (c *country) replaceRootHolder() {
-	c.office.run("gateway office key --keys sun --out sun.root", keyPassphrase, keyPassphrase)
-	c.office.run("gateway office roots --remove wang.root --add sun.root")
-	c.publish("sun", "li", "zhao", "li")
+	c.runInOffice(readSection(c.t, "operations/directory.md", "Replace a root key holder").blocks(1)[0])
 	c.signers = []string{"sun", "zhao"} // The configured roots have only one of them.
 }
 
@@ -361,6 +367,7 @@ func (c *country) restoreRegion(r *province) {
 		c.t.Errorf("the restore has needed %d commands", r.commands)
 	}
 	c.connectPlatform(r)
+	c.status(r, "warn +clearing +the clearing center was restored")
 	c.office.run(readSection(c.t, "operations/clearing.md", "A restored or new center").command("directory alias"))
 	c.publish(c.signers...)
 	c.changeLeader(r, r.nodes[1].name+".example")
