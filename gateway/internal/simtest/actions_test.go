@@ -97,6 +97,7 @@ func listDrills() []drillKind {
 		{"recovery", 16, uint64(len(lossPlans)), (*drill).planLoss, (*drill).playLoss},
 		{"months", 4, 2, nil, nil}, // playMonths builds its world
 		{"center", 4, 2, nil, nil}, // so does playCenter
+		{"keys", 4, 2, (*drill).separateRings, (*drill).playKeyChanges},
 	}
 }
 

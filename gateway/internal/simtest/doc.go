@@ -154,6 +154,8 @@
 //     or not at all. The old leader serves no read that began after the new leader was elected.
 //   - flood (without other faults): One node gets 8,000 records of a flood in five seconds. None of its counters of
 //     rejected, repeated, dropped or delayed traffic may rise for an honest peer.
+//   - keys: Each node has its own key ring. Crashes and partitions interrupt two rotations and a renewal. Each must
+//     finish without an operator, and no key is used before all members and the backup have it.
 //   - recovery: See the next section.
 //
 // # Lost regions
@@ -195,9 +197,10 @@
 // A single process cannot show what happens when a process is killed, or when a real disk is full or hangs. The
 // testnet's multi-process tests cover those cases. The simulation has no TLS and no ACLs. Computing takes no virtual
 // time, so a flood cannot show the effect of a busy processor. "testnet bench" measures that. The nodes of a region
-// share one key ring. Archives and backups exist only in drills, in a real folder that loses nothing in a crash. The
-// recovery drill copies snapshots and log entries itself, whereas the testnet's lose_region fault uses the real
-// continuous backup. That drill has no premiums, and its runs with a dishonest peer have no families and no steps.
+// share one key ring, except in the keys drill. Archives and backups exist only in drills, in a real folder that loses
+// nothing in a crash. The recovery drill copies snapshots and log entries itself, whereas the testnet's lose_region
+// fault uses the real continuous backup. That drill has no premiums, and its runs with a dishonest peer have no
+// families and no steps.
 //
 // The nodes are stopped while days pass, so the steps do not wait for clearing or archives. The months drill does.
 // Operators need no login and no second person. The signatures of webhook calls and of national envelopes from the

@@ -3,6 +3,7 @@ package simtest_test
 // This file has the machines of the simulation: each runs one gateway node, which can crash and start again.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/consensus/raftlog"
+	"gongji/crypto/keyfile"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/node"
@@ -44,6 +46,8 @@ type machine struct {
 	lateHolds sync.Map
 	// wasDamaged is set when a bit on its disk has been flipped.
 	wasDamaged atomic.Bool
+	// ownRing is nil if it uses the ring of its region.
+	ownRing *keyfile.Ring
 
 	mu      sync.Mutex
 	disk    *vfs.MemFS
@@ -64,6 +68,8 @@ type nodeRun struct {
 	stopExpected atomic.Bool   // the simulation ended it: an error of Run is no failure
 	superseded   atomic.Bool   // it has stopped because its region was restored elsewhere
 }
+
+func (m *machine) keyRing() *keyfile.Ring { return cmp.Or(m.ownRing, m.region.ring) }
 
 // clockTime is the time on the machine's clock.
 func (m *machine) clockTime() time.Time {
@@ -139,7 +145,7 @@ func (m *machine) start() error {
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return m.w.net.dial(ctx, l.end, address)
 		},
-		Bus: bus, Ring: m.region.ring, Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
+		Bus: bus, Ring: m.keyRing(), Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
 		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
 		NoticeTransport: m.w.webhooks,
 	}

@@ -54,6 +54,7 @@ type world struct {
 	people           []*syntheticPerson
 	lostRegionPeople []*syntheticPerson // payer and patient of the region that lost its history
 	lostRegionRing   *keyfile.Ring
+	ownRings         []*keyfile.Ring
 	work             sync.WaitGroup // every goroutine of the simulation
 	books            *bookChecker
 	outside          *outsideCheck
@@ -401,7 +402,7 @@ func (w *world) stop() {
 	w.shutDown()
 	w.work.Wait()
 	w.broker.stop()
-	for _, ring := range []*keyfile.Ring{w.regions[0].ring, w.regions[1].ring, w.regions[2].ring, w.lostRegionRing} {
+	for _, ring := range append(w.ownRings, w.regions[0].ring, w.regions[1].ring, w.regions[2].ring, w.lostRegionRing) {
 		if err := ring.Close(); err != nil {
 			w.events.reportFailure("ring: %v", err)
 		}
