@@ -51,6 +51,11 @@ func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
 	if err := k.resealIssuer(ctx, &in); err != nil || !isRotationDue(&in, k.Now()) {
 		return err
 	}
+	if k.usesModule() { // no backup would have the key that encrypts all identities
+		return waitFor("the data key is due: generate one in the key module, back it up, copy it to the other modules, "+
+			"and run gateway keys rotation start data",
+			"数据密钥应当轮换：请在密钥模块中生成新密钥，备份并复制到其他模块，然后执行 gateway keys rotation start data")
+	}
 	if err := k.StartRotation(ctx, ledger.KeyData, scheduler); !errors.Is(err, rotate.ErrUnderWay) {
 		return err
 	}
