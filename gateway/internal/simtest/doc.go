@@ -155,7 +155,8 @@
 //   - flood (without other faults): One node gets 8,000 records of a flood in five seconds. None of its counters of
 //     rejected, repeated, dropped or delayed traffic may rise for an honest peer.
 //   - keys: Each node has its own key ring. Crashes and partitions interrupt two rotations and a renewal. Each must
-//     finish without an operator, and no key is used before all members and the backup have it.
+//     finish without an operator, and no key is used before all members and the backup have it. In a run without
+//     steps, a leader is then lost together with the key that it has just generated.
 //   - recovery: See the next section.
 //
 // # Lost regions

@@ -54,10 +54,34 @@ func (d *drill) playKeyChanges() error {
 		}
 		return nil
 	}, kindLane)
+	if err == nil && len(d.plan.steps) == 0 { // the faults of the steps need three members
+		err = d.changeKey("evidence", d.loseWithKey)
+		d.subject.machines = slices.DeleteFunc(d.subject.machines, func(m *machine) bool { return m.isLost.Load() })
+	}
 	if err != nil {
 		return err
 	}
 	return d.checkRest()
+}
+
+// loseWithKey destroys a leader that has just generated a key, and so usually has the only copy.
+func (d *drill) loseWithKey(m *machine) error {
+	d.cutPower(m)
+	m.isLost.Store(true)
+	if err := d.repeatAct(d.subject, "/members/"+m.id+"/remove"); err != nil {
+		return err
+	}
+	stored, err := d.readKitKeys()
+	if err == nil && slices.ContainsFunc(stored, d.isKeyLost) { // gateway status gives this advice
+		err = os.Rename(filepath.Join(d.subject.target, "kits"), filepath.Join(d.dir, "kits"))
+	}
+	return err
+}
+
+func (d *drill) isKeyLost(id string) bool {
+	return !slices.ContainsFunc(d.subject.machines, func(m *machine) bool {
+		return !m.isLost.Load() && hasInfo(m.keyRing().Infos(), id)
+	})
 }
 
 // interruptKeyChange takes a machine away for some seconds. That is usually the leader, which has generated the key.

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +48,7 @@ func isRotationDue(in *ledger.InForce, now time.Time) bool {
 func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
 	in := k.Ledger.InForce()
 	if under, on := in.Keys.ActiveRotation(); on {
-		return k.explainRotation(ctx, &under)
+		return k.watchRotation(ctx, &under)
 	}
 	if err := k.resealIssuer(ctx, &in); err != nil || !isRotationDue(&in, k.Now()) {
 		return err
@@ -62,10 +64,15 @@ func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
 	return nil
 }
 
-// explainRotation returns what a rotation waits for, whoever has started it.
-func (k *Keeper) explainRotation(ctx context.Context, under *ledger.RotationRecord) error {
+// watchRotation returns what a rotation waits for, whoever has started it.
+func (k *Keeper) watchRotation(ctx context.Context, under *ledger.RotationRecord) error {
 	if under.Stage == ledger.RotationPreparing {
-		if err := errors.Join(k.awaitVoters(k.survey(ctx), under.New), k.AwaitKit(under.New)); err != nil {
+		all := k.survey(ctx)
+		mayHave := func(h holder) bool { return h.Keys == nil || h.Keys.has(under.New, nil) }
+		if len(all) > 0 && !k.usesModule() && !slices.ContainsFunc(all, mayHave) {
+			return k.restartRotation(ctx, under)
+		}
+		if err := errors.Join(k.awaitVoters(all, under.New), k.AwaitKit(under.New)); err != nil {
 			return err
 		}
 	}
@@ -74,6 +81,15 @@ func (k *Keeper) explainRotation(ctx context.Context, under *ledger.RotationReco
 			"/ 向 %[1]s 的轮换没有进展：请查看审计事件 rotation_stalled", under.New)
 	}
 	return nil
+}
+
+// restartRotation replaces a key that was lost before its use, with the node that generated it or in a restore.
+func (k *Keeper) restartRotation(ctx context.Context, under *ledger.RotationRecord) error {
+	if err := k.propose(ctx, &ledger.StageRotation{Rotation: under.Number, Cancel: true}); err != nil {
+		return err
+	}
+	k.Audit("rotation_cancelled", slog.Uint64("rotation", under.Number), slog.String("operator", scheduler))
+	return k.StartRotation(ctx, under.Use, under.Operator)
 }
 
 // resealIssuer encrypts the online CAs with the active data key, so that the old one can be destroyed.
