@@ -200,6 +200,9 @@ func (v View) FindExpiredPersons(d *Deletion) (*DeletePersons, int, error) {
 
 // MayDeletePersons is false while grants and holds may still be rebuilt, and while tokens are being replaced.
 func (f InForce) MayDeletePersons() bool {
-	_, rotating := f.Keys.ActiveRotation()
+	under, rotating := f.Keys.ActiveRotation()
+	if f.Format >= FormatUpkeep { // a scheduled rotation may wait for a node for weeks, and changes no record meanwhile
+		rotating = under.Stage == RotationMoving
+	}
 	return !rotating && !f.History.InRecovery() && len(f.History.Unsettled) == 0
 }

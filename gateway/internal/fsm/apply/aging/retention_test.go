@@ -130,3 +130,27 @@ func TestDeletedEntryIsNotPostedAgain(t *testing.T) {
 	}
 	f.WantAccount(f.Son, "10201.00", "0.00")
 }
+
+// TestWaitingRotationDelaysNoDeletion: a scheduled rotation waits for as long as a node is down.
+func TestWaitingRotationDelaysNoDeletion(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.New(t, beijing)
+	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatCenter})
+	f.Must(beijing, &ledger.NameKeys{Token: "token-1"})
+	f.Must(beijing, &ledger.StartRotation{Use: ledger.KeyToken, New: "token-next"})
+	order := func(generation uint64) *ledger.DeletePersons {
+		f.Pass(time.Hour)
+		f.Must(beijing, &ledger.OrderDeletion{Before: f.Now.AddDate(-ledger.RetentionYearsMin, 0, 0)})
+		page := &ledger.DeletePersons{Ordered: f.Now, Generation: generation, Last: true}
+		f.Must(beijing, &ledger.SignDeletion{Ordered: page.Ordered, KeyID: "k1"})
+		return page
+	}
+	page := order(0)
+	f.Refuses(beijing, page, code.WrongState) // as nodes of earlier releases do
+	f.Must(beijing, &ledger.Upgrade{Format: ledger.FormatUpkeep})
+	f.Must(beijing, page)
+
+	f.Must(beijing, &ledger.ConfirmKey{Rotation: 1, Node: "a"})
+	f.Must(beijing, &ledger.StageRotation{Rotation: 1, Nodes: []string{"a"}})
+	f.Refuses(beijing, order(1), code.WrongState)
+}
