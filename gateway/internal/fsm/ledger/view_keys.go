@@ -213,6 +213,8 @@ func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
 		return NeededRotation
 	case f.Upkeep != nil && f.Upkeep.Issuer.Key == id: // the leader encrypts it again soon after a rotation
 		return NeededRotation
+	case f.awaitsListing(id):
+		return NeededRotation
 	case KeyUse(use) == KeyData && !f.Keys.Resealed:
 		return NeededPersons
 	}
@@ -223,4 +225,13 @@ func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
 		return NeededListed
 	}
 	return ""
+}
+
+// awaitsListing reports whether a key belongs to the newest renewal, and is neither listed nor vetoed.
+func (f InForce) awaitsListing(id string) bool {
+	u, isListed := f.Upkeep, false
+	if f.Directory != nil {
+		_, isListed = f.Directory.Key(f.Self, id)
+	}
+	return u != nil && (id == u.Renewal.Sign || id == u.Renewal.Seal) && !isListed && !u.IsVetoed(id)
 }

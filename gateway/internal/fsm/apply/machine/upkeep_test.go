@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
@@ -143,4 +144,25 @@ func TestVetoesAndVerificationsAreRecorded(t *testing.T) {
 		!v.Passed.Equal(passed) || !v.At.After(passed) || v.Problem == "" {
 		t.Errorf("%+v", u)
 	}
+}
+
+// TestKeysOfTheUpkeepAreNotDestroyed: the directory does not list requested keys for weeks. After a leader
+// change, they need not be the newest of the ring either.
+func TestKeysOfTheUpkeepAreNotDestroyed(t *testing.T) {
+	t.Parallel()
+	f, _ := startUpkeep(t)
+	at := ledgertest.Beijing
+	destroy := func(id, use string) *ledger.DestroyKey {
+		return &ledger.DestroyKey{ID: id, Use: use, Operator: "officer.one", Second: "officer.two", Reason: "unused"}
+	}
+	f.Must(at, &ledger.NameKeys{Data: "data-2"})
+	if why := f.Refuses(at, destroy("data-1", "data"), ledger.CodeKeyNeeded).Field; why != ledger.NeededRotation {
+		t.Errorf("the key of the online CAs is needed only for %q", why)
+	}
+	f.Must(at, &access.OrderRenewal{})
+	f.Must(at, &access.NoteRenewal{Number: 1, Sign: "a", Seal: "b", Request: []byte("signed")})
+	f.Refuses(at, destroy("a", "sign"), ledger.CodeKeyNeeded)
+	f.Refuses(at, destroy("b", "decrypt"), ledger.CodeKeyNeeded)
+	f.Must(at, &access.VetoKeys{Keys: []string{"a", "b"}})
+	f.Must(at, destroy("b", "decrypt"))
 }

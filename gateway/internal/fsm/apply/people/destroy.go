@@ -33,7 +33,9 @@ func (x *Tx) DestroyKey(now time.Time, c *ledger.DestroyKey) state.Outcome {
 	if x.Destructions[c.ID] != nil {
 		return state.Outcome{ID: c.ID, Replay: true}
 	}
-	if why := x.KeyNeededFor(c.Use, c.ID, now); why != "" {
+	in := x.InForce
+	in.Upkeep = x.Office.Upkeep // only the published copy has it
+	if why := in.KeyNeededFor(c.Use, c.ID, now); why != "" {
 		return state.Outcome{Code: ledger.CodeKeyNeeded, Field: why}
 	}
 	if len(x.Destructions) >= ledger.DestructionsMax {
