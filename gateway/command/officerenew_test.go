@@ -320,6 +320,26 @@ func TestFloodOfRequestsHidesNothing(t *testing.T) {
 	o.renewWithExceptions("two different")
 }
 
+// TestVetoDoesNotMakeRoomForAThief: a thief vetoes the member's request, so that only the thief's is left. The
+// date of the veto is the thief's choice.
+func TestVetoDoesNotMakeRoomForAThief(t *testing.T) {
+	t.Parallel()
+	for _, postdated := range []time.Duration{0, 20 * time.Hour} {
+		o := newOfficeTrial(t, 1)
+		m := o.members[0]
+		own, request := o.request(m)
+		o.ahead = postdated
+		o.report(m, nil, own.keys[0].ID)
+		o.ahead = time.Hour
+		thief, _ := o.request(m)
+		o.report(m, request)
+		_, _ = o.want(o.renew)
+		if o.publish(); o.listed(thief).ID != "" {
+			t.Errorf("the thief's key is listed after a veto that is postdated by %v", postdated)
+		}
+	}
+}
+
 // TestRevocationExposesItsRenewal: revoking a stolen key also voids the veto that the region has signed with it.
 // The keys that the thief has requested must not become valid unnoticed.
 func TestRevocationExposesItsRenewal(t *testing.T) {

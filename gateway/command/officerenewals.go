@@ -190,22 +190,25 @@ func (r *renewals) exceptIfRevoked(q renewal) {
 	}
 }
 
-// listPending returns the requests of a member that are not published, dismissed or vetoed.
-func (r *renewals) listPending(m *federation.Member) []renewal {
+// listPending returns the requests of a member that are not published, dismissed or vetoed. It also counts those that
+// were sent again after their veto, because a thief may have vetoed them to make room for another one.
+func (r *renewals) listPending(m *federation.Member) ([]renewal, int) {
 	var pending []renewal
+	contested := 0
 	for _, s := range r.store.of(m.Code).Requests {
 		q := parseRenewal(s, m)
 		r.exceptIfRevoked(q)
 		switch veto, vetoed := r.findVeto(m, q.paper.Body.Sign, q.paper.Body.Seal); {
 		case s.Dismissed:
 		case vetoed && s.Seen.After(veto.First):
+			contested++
 			r.except(q, finding.Fail("已被否决的密钥仍在申请", "a vetoed key is still being requested").
 				Fix("请致电该统筹区：其现用密钥可能已被盗。", "Call the region, because its current key may be stolen."))
 		case !vetoed && !r.isPublished(q):
 			pending = append(pending, q)
 		}
 	}
-	return pending
+	return pending, contested
 }
 
 // judge returns why a request needs a typed fingerprint, and false if it is routine.
@@ -233,13 +236,13 @@ func (r *renewals) judge(q renewal, pending int) (finding.Finding, bool) {
 // sortOut returns the request of a member that may be added to the draft. It withdraws those that must not stay there.
 func (r *renewals) sortOut(m *federation.Member) ([]renewal, error) {
 	var due []renewal
-	pending := r.listPending(m)
+	pending, contested := r.listPending(m)
 	for _, q := range pending {
 		k, drafted := q.findIn(m)
 		if !drafted { // the draft with the confirmed keys was discarded
 			q.Confirmed, q.Early = false, false
 		}
-		why, isException := r.judge(q, len(pending))
+		why, isException := r.judge(q, len(pending)+contested)
 		isLate := !q.Early && k.NotBefore.Before(r.now.Add(papers.VetoPeriod))
 		if drafted && (isException || isLate) {
 			if err := r.withdraw(m, k.NotBefore); err != nil {

@@ -118,6 +118,7 @@ func (s *reportStore) take(record []byte, members []federation.Member, now time.
 	own := s.of(m.Code)
 	if len(report.Renewal) > 0 && string(report.Renewal) != "null" {
 		own.addRequest(report.Renewal, report.Made, requestsMax)
+		own.predateVetoes(report.Renewal, report.Made)
 	}
 	for _, id := range report.Vetoes {
 		own.addVeto(m, id, storedVeto{By: paper.KeyID, First: report.Made, Seen: report.Made})
@@ -147,6 +148,18 @@ func (m *memberReports) addRequest(text []byte, seen time.Time, limit int) *stor
 	}
 	m.Requests = append(m.Requests, added)
 	return added
+}
+
+// predateVetoes makes the stored vetoes of a request older than a report that has followed them in the inbox. A thief
+// could otherwise postdate a veto, and the request would seem withdrawn.
+func (m *memberReports) predateVetoes(request []byte, seen time.Time) {
+	body := (&storedRequest{Paper: request}).read().Body
+	for _, id := range []string{body.Sign, body.Seal} {
+		if veto, found := m.Vetoes[id]; found && !seen.After(veto.First) {
+			veto.First = seen.Add(-time.Second)
+			m.Vetoes[id] = veto
+		}
+	}
 }
 
 func (m *memberReports) requestsKey(id string) bool {
