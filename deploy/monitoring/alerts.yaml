@@ -293,13 +293,13 @@ groups:
         labels: {severity: warning, cause: rotation}
         annotations: *keys-trouble
       - alert: GongjiKeysTrouble
-        expr: max by (region) (gongji_upkeep_trouble{what=~"unrequested|vetoed"}) == 1
+        expr: max by (region) (gongji_upkeep_trouble{what=~"unrequested|vetoed|withdrawn"}) == 1
         labels: {severity: critical, cause: unrequested}
         annotations: *keys-trouble
       - alert: GongjiKeysTrouble
         # platform_key lasts for weeks, so it is a separate alert that hides no other trouble.
         expr: >-
-          max by (region) (gongji_upkeep_trouble{what!~"unrequested|vetoed|platform_key"}) == 1
+          max by (region) (gongji_upkeep_trouble{what!~"unrequested|vetoed|withdrawn|platform_key"}) == 1
           or max by (region, what) (gongji_upkeep_trouble{what="platform_key"}) == 1
         for: 2m
         labels: {severity: warning, cause: upkeep}

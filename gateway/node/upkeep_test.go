@@ -255,7 +255,7 @@ func TestUpkeep(t *testing.T) {
 	r := startUpkeptRegion(t)
 	for _, step := range []func(){
 		r.optIn, r.keepKit, r.rotateOnSchedule, r.holdBackRotation, r.destroyOldKey, r.failVerification, r.renewAfterTheft,
-		r.vetoThiefsKey, r.replaceOfficer, r.renewOnSchedule, r.removeNode,
+		r.vetoThiefsKey, r.replaceOfficer, r.renewOnSchedule, r.noticeForgedVeto, r.removeNode,
 	} {
 		step()
 	}
@@ -494,6 +494,21 @@ func (r *upkeptRegion) renewOnSchedule() {
 	if report := r.lastReport().Body; report.Renewal != nil || len(report.Vetoes) != 2 || renewal.Officers != nil {
 		r.t.Errorf("after a veto of %+v: %+v", renewal, report)
 	}
+}
+
+// noticeForgedVeto: the authority revokes the renewed keys, because a thief has vetoed them with the current key.
+func (r *upkeptRegion) noticeForgedVeto() {
+	r.advance(2)
+	renewal := must(papers.Read[papers.Renewal](r.lastReport().Body.Renewal)).Body
+	r.publish(func(keys []federation.Key) []federation.Key {
+		key := r.newListed(renewal.Sign, federation.UseSign, r.readRequest(renewal.CSR)[0], 14)
+		key.Revoked = true
+		return append(keys, key)
+	})
+	r.advance(2) // the next renewal must not hide it
+	r.awaitFinding(true, "did not veto", r.nodes[0])
+	r.run(nil, "", "keys", "veto", renewal.Sign)
+	r.awaitFinding(false, "did not veto", r.nodes...)
 }
 
 func (r *upkeptRegion) removeNode() {

@@ -34,6 +34,7 @@ const (
 	troubleReport       = "report"
 	troubleUnrequested  = "unrequested"
 	troubleVetoed       = "vetoed"
+	troubleWithdrawn    = "withdrawn"
 	troublePlatformKey  = "platform_key"
 )
 
@@ -127,6 +128,17 @@ var advice = map[string]admin.Finding{
 			ZH: "请把该公钥及其启用时间告知这些平台。此后响应将用该密钥签名。",
 		},
 	},
+	troubleWithdrawn: {
+		Failed: true,
+		What: words{
+			EN: "the directory revokes a renewed key that this region did not veto", ZH: "成员目录吊销了本统筹区未否决的换发密钥",
+		},
+		Fix: words{
+			EN: "Call the federation authority. If it has received a veto, the region's signing key may be stolen. " +
+				"Otherwise confirm the revocation with gateway keys veto.",
+			ZH: "请致电联盟办公室。如其收到过否决，本统筹区的签名密钥可能已被盗；否则请用 gateway keys veto 确认该吊销。",
+		},
+	},
 	troubleVetoed: {
 		Failed: true,
 		What:   words{EN: "vetoed keys are not revoked yet", ZH: "已否决的密钥尚未吊销"},
@@ -167,6 +179,9 @@ func (k *Keeper) findTroubles() map[string]string {
 	}
 	if ids := listVetoedLive(&in, now); len(ids) > 0 {
 		found[troubleVetoed] = strings.Join(ids, " ")
+	}
+	if ids := listWithdrawn(&in, now); len(ids) > 0 {
+		found[troubleWithdrawn] = strings.Join(ids, " ")
 	}
 	if next := describeNextKey(&in, k.Ring, now); next != "" {
 		found[troublePlatformKey] = next

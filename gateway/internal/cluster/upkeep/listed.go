@@ -138,3 +138,20 @@ func listVetoedLive(in *ledger.InForce, now time.Time) []string {
 	}
 	return ids
 }
+
+// listWithdrawn returns the upcoming signing keys that are revoked without the region's veto. A thief may have sent
+// one with the current key. A revocation of all keys, or a later renewal that officers have ordered, explains it too.
+func listWithdrawn(in *ledger.InForce, now time.Time) []string {
+	if len(ListSignKeys(in, now, 0)) == 0 {
+		return nil
+	}
+	self, _ := in.Directory.Member(in.Self)
+	var ids []string
+	for _, key := range self.Keys {
+		if r := &in.Upkeep.Renewal; key.Use == federation.UseSign && key.Revoked && now.Before(key.NotBefore) &&
+			!in.Upkeep.IsVetoed(key.ID) && (r.By == "" || r.Sign == key.ID) {
+			ids = append(ids, key.ID)
+		}
+	}
+	return ids
+}
