@@ -147,7 +147,7 @@ func (k *Keeper) updateKit(ctx context.Context, p *kitPlan) (string, error) {
 			return name, nil
 		}
 		if locked != nil {
-			err = checkNoKeyLost(p, locked)
+			err = k.checkSuccessor(ctx, p, locked)
 			break
 		}
 	}
@@ -157,8 +157,27 @@ func (k *Keeper) updateKit(ctx context.Context, p *kitPlan) (string, error) {
 	return k.storeKit(ctx, p, digest, names)
 }
 
+// checkSuccessor returns nil if a kit may replace the stored one. No later kit may lack its keys, so a new key must
+// first be on a majority of the voters, where it survives the loss of this leader.
+func (k *Keeper) checkSuccessor(ctx context.Context, p *kitPlan, before *kit.Locked) error {
+	added := slices.DeleteFunc(slices.Clone(p.ids), func(id string) bool { return slices.Contains(before.KeyIDs, id) })
+	if err := checkNoKeyLost(p, before); err != nil || len(added) == 0 {
+		return err
+	}
+	voters, having := slices.DeleteFunc(k.survey(ctx), func(h holder) bool { return !h.Voter }), 0
+	for _, h := range voters {
+		if listLacking(&p.in, added, h.Keys) == "" {
+			having++
+		}
+	}
+	if having > len(voters)/2 {
+		return nil
+	}
+	return waitFor("most nodes do not have the keys %s yet", "多数节点尚未持有密钥 %s", strings.Join(added, " "))
+}
+
 func checkNoKeyLost(p *kitPlan, before *kit.Locked) error {
-	lost := slices.DeleteFunc(before.KeyIDs, func(id string) bool {
+	lost := slices.DeleteFunc(slices.Clone(before.KeyIDs), func(id string) bool {
 		return slices.Contains(p.ids, id) || p.in.Destructions[id] != nil
 	})
 	if len(lost) == 0 {

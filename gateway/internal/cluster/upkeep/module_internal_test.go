@@ -1,6 +1,6 @@
 package upkeep
 
-// These tests cover nodes that have a key module each.
+// These tests cover nodes that have a key ring or a key module each.
 
 import (
 	"context"
@@ -88,5 +88,25 @@ func TestSeparateModulesWaitForACopy(t *testing.T) {
 		if err != nil {
 			t.Errorf("after the copy: %v", err)
 		}
+	}
+}
+
+// TestKitWaitsForAMajority: a key that only a lost leader and the kit had would block every later kit.
+func TestKitWaitsForAMajority(t *testing.T) {
+	t.Parallel()
+	g, from, to := keepers{}, keyfile.NewMemory(emm.New()), keyfile.NewMemory(emm.New())
+	k, p := g.add(t, "one", from), &kitPlan{ids: []string{must(from.Generate(crypto.UseData))}}
+	g.add(t, "two", to)
+	g.add(t, "three", keyfile.NewMemory(emm.New()))
+	if err := k.checkSuccessor(t.Context(), p, &kit.Locked{}); !isWait(err) {
+		t.Errorf("only the leader has the new key: %v", err)
+	}
+	if err := k.checkSuccessor(t.Context(), p, &kit.Locked{KeyIDs: p.ids}); err != nil {
+		t.Errorf("the key is already stored: %v", err)
+	}
+	keys := must(kit.CopyKeys(from))
+	must(to.CopyIn(keys.Copied, keys.Secret))
+	if err := k.checkSuccessor(t.Context(), p, &kit.Locked{}); err != nil {
+		t.Errorf("two of three have it: %v", err)
 	}
 }
