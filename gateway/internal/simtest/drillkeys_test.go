@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/crypto"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/cluster/kit"
@@ -45,6 +46,11 @@ func (d *drill) playKeyChanges() error {
 	if err := newSwarm(d.world).replaceRecoveryKeys(d.subject); err != nil {
 		return err
 	}
+	// A thief may have copied a spare key, so changeKey requires a newer one.
+	if _, err := d.subject.ring.Generate(crypto.UseData); err != nil {
+		return err
+	}
+	time.Sleep(2 * keyStepsLength)
 	err := d.playRound(func() error {
 		uses := []string{"data", "token", useRenewal}
 		for _, i := range d.rng.Perm(len(uses)) {
@@ -68,20 +74,7 @@ func (d *drill) playKeyChanges() error {
 func (d *drill) loseWithKey(m *machine) error {
 	d.cutPower(m)
 	m.isLost.Store(true)
-	if err := d.repeatAct(d.subject, "/members/"+m.id+"/remove"); err != nil {
-		return err
-	}
-	stored, err := d.readKitKeys()
-	if err == nil && slices.ContainsFunc(stored, d.isKeyLost) { // gateway status gives this advice
-		err = os.Rename(filepath.Join(d.subject.target, "kits"), filepath.Join(d.dir, "kits"))
-	}
-	return err
-}
-
-func (d *drill) isKeyLost(id string) bool {
-	return !slices.ContainsFunc(d.subject.machines, func(m *machine) bool {
-		return !m.isLost.Load() && hasInfo(m.keyRing().Infos(), id)
-	})
+	return d.repeatAct(d.subject, "/members/"+m.id+"/remove")
 }
 
 // interruptKeyChange takes a machine away for some seconds. That is usually the leader, which has generated the key.

@@ -20,6 +20,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/crypto"
+	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -252,6 +253,9 @@ var (
 	ErrNeeded = errors.New("rotate: the key is still in use")
 )
 
+// Scheduler is the operator of a scheduled rotation. No person's name has brackets.
+const Scheduler = "(upkeep)"
+
 // Start begins a rotation. The new key is the ring's newest if it is newer than the one in force: so it can be made and
 // copied to every node beforehand. Else this node makes one, and the rotation waits until every node has it.
 func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string) error {
@@ -269,7 +273,7 @@ func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string)
 	if old == "" {
 		return fmt.Errorf("%w: no key is recorded in the state yet", consensus.ErrNoLeader)
 	}
-	id, err := r.newestKey(crypto.Use(use), old)
+	id, err := r.chooseKey(crypto.Use(use), old, operator)
 	if err != nil {
 		return err
 	}
@@ -289,8 +293,9 @@ func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string)
 	return nil
 }
 
-// newestKey is the ring's newest key, or a new one if that is the old key.
-func (r *Rotator) newestKey(use crypto.Use, old string) (string, error) {
+// chooseKey returns the ring's newest key, or a new one if that is the old key. Where the upkeep distributes keys, a
+// person always gets a new one: a spare key from an interrupted rotation may have been stolen with the active one.
+func (r *Rotator) chooseKey(use crypto.Use, old, operator string) (string, error) {
 	if err := r.Ring.Reload(); err != nil {
 		return "", err
 	}
@@ -298,7 +303,9 @@ func (r *Rotator) newestKey(use crypto.Use, old string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(ids) > 0 && ids[0] != old {
+	_, copies := r.Ring.(kit.Copier)
+	needsNew := copies && operator != Scheduler && r.Ledger.InForce().Upkeep != nil
+	if len(ids) > 0 && ids[0] != old && !needsNew {
 		return ids[0], nil
 	}
 	return r.Ring.Generate(use)

@@ -29,9 +29,6 @@ func nextRotation(last time.Time) time.Time {
 	return date.Of(last.Add(-rotateAt)).Start().Add(rotateEvery + rotateAt)
 }
 
-// scheduler is the operator of a scheduled rotation. No person's name has brackets.
-const scheduler = "(upkeep)"
-
 // isRotationDue needs a state without an active rotation. The state has only the newest rotation. If that was not a
 // completed one of the data key, the month in the key's ID decides.
 func isRotationDue(in *ledger.InForce, now time.Time) bool {
@@ -58,7 +55,7 @@ func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
 			"and run gateway keys rotation start data",
 			"数据密钥应当轮换：请在密钥模块中生成新密钥，备份并复制到其他模块，然后执行 gateway keys rotation start data")
 	}
-	if err := k.StartRotation(ctx, ledger.KeyData, scheduler); !errors.Is(err, rotate.ErrUnderWay) {
+	if err := k.StartRotation(ctx, ledger.KeyData, rotate.Scheduler); !errors.Is(err, rotate.ErrUnderWay) {
 		return err
 	}
 	return nil
@@ -88,7 +85,7 @@ func (k *Keeper) restartRotation(ctx context.Context, under *ledger.RotationReco
 	if err := k.propose(ctx, &ledger.StageRotation{Rotation: under.Number, Cancel: true}); err != nil {
 		return err
 	}
-	k.Audit("rotation_cancelled", slog.Uint64("rotation", under.Number), slog.String("operator", scheduler))
+	k.Audit("rotation_cancelled", slog.Uint64("rotation", under.Number), slog.String("operator", rotate.Scheduler))
 	return k.StartRotation(ctx, under.Use, under.Operator)
 }
 
