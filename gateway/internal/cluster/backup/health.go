@@ -34,8 +34,8 @@ type health struct {
 }
 
 // watchHealth runs a check if one is due. runLog reports an unavailable target, and a known gap already stops the lag
-// from falling.
-func (x *session) watchHealth(ctx context.Context) {
+// from falling. isTrusted says whether a restore would accept the signature of the newest snapshot.
+func (x *session) watchHealth(ctx context.Context, isTrusted bool) {
 	every := checkEvery
 	if x.health.failed {
 		every = recheckEvery
@@ -48,7 +48,7 @@ func (x *session) watchHealth(ctx context.Context) {
 		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
 		return
 	}
-	if x.checkHealth(ctx) {
+	if x.checkHealth(ctx) && isTrusted {
 		x.inheritSnapshot(ctx)
 	}
 }

@@ -107,8 +107,8 @@ func (x *session) runSnapshots(ctx context.Context) error {
 			if err := x.checkSnapshotKept(ctx); err != nil {
 				return err
 			}
-			_ = x.watchKeys(ctx, now) // it reports the error itself
-			x.watchHealth(ctx)
+			isTrusted := x.watchKeys(ctx, now) == nil // it reports the error itself
+			x.watchHealth(ctx, isTrusted)
 		}
 		// More than the interval means a wrong clock. runLog reports a failed claim.
 		left := x.due.Sub(now)

@@ -199,10 +199,15 @@ func TestExpiredKeyIsReportedAndReplaced(t *testing.T) {
 			n := s.newNode("a", index, generation(0))
 			n.shipper.Signer.Sign = signing.Regions[region].Sealer.Sign
 			n.shipper.Signer.Directory = func() *federation.Directory { return expiring }
+			n.shipper.Record = func(m *backup.Manifest) error { return s.Record(n.shipper.Config, m) }
 			return n.start()
 		}
 		n := lead(10, s.fed)
 		n.wantProblem("its key has expired")
+		<-time.After(10 * time.Second)
+		if last := backup.Last(n.shipper.Config.DataDir); last != nil {
+			s.t.Errorf("a snapshot that a restore rejects counts as the last backup: %+v", last)
+		}
 		s.wantRefusal(backup.ErrUntrusted)
 		n.stop()
 		if status := lead(11, other).shipper.Status(); status.Problem != "" {
