@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -337,6 +338,27 @@ func TestVetoDoesNotMakeRoomForAThief(t *testing.T) {
 		if o.publish(); o.listed(thief).ID != "" {
 			t.Errorf("the thief's key is listed after a veto that is postdated by %v", postdated)
 		}
+	}
+}
+
+// TestRereadInboxContestsNoVeto: Kafka has lost the end of the inbox, so the authority reads it from its start.
+// A request that the member has vetoed itself was not sent again.
+func TestRereadInboxContestsNoVeto(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 1)
+	m := o.members[0]
+	vetoed, _ := o.request(m)
+	o.ahead = time.Hour
+	o.report(m, nil, vetoed.keys[0].ID)
+	o.must(o.renew)
+	var store map[string]json.RawMessage
+	o.check(json.Unmarshal(o.readFile("office/reports.json"), &store))
+	store["offset"] = []byte("100")
+	o.writeJSON("office/reports.json", store)
+	next, _ := o.request(m)
+	o.must(o.renew)
+	if o.publish(); o.listed(next).ID == "" {
+		t.Error("the member's next request is not listed")
 	}
 }
 

@@ -39,6 +39,8 @@ type reportStore struct {
 	Offset  int64                                `json:"offset"` // of the next record in the inbox
 	Read    time.Time                            `json:"read"`   // when the inbox was last read to its end
 	Members map[federation.Region]*memberReports `json:"members"`
+
+	rereads bool // this run reads the inbox again, so a report may precede the stored vetoes
 }
 
 type memberReports struct {
@@ -118,7 +120,9 @@ func (s *reportStore) take(record []byte, members []federation.Member, now time.
 	own := s.of(m.Code)
 	if len(report.Renewal) > 0 && string(report.Renewal) != "null" {
 		own.addRequest(report.Renewal, report.Made, requestsMax)
-		own.predateVetoes(report.Renewal, report.Made)
+		if !s.rereads {
+			own.predateVetoes(report.Renewal, report.Made)
+		}
 	}
 	for _, id := range report.Vetoes {
 		own.addVeto(m, id, storedVeto{By: paper.KeyID, First: report.Made, Seen: report.Made})
@@ -208,7 +212,7 @@ func (r *renewals) collect(ctx context.Context, p *Program, f kafkaFlags, member
 	s, taken, skipped := r.store, 0, 0
 	end, err := bus.End(ctx, federation.OfficeInbox())
 	if err == nil && s.Offset > end { // Kafka has lost the topic
-		s.Offset = 0
+		s.Offset, s.rereads = 0, true
 	}
 	for err == nil && s.Offset < end {
 		var records []federation.Record
