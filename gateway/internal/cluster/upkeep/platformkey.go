@@ -21,12 +21,12 @@ import (
 const KeyOverlap = 50 * day
 
 // findPlatformStart returns when a key begins to sign the responses. That is when the older keys end, but after
-// KeyOverlap at the latest. The platforms already have a key that was valid before the upkeep began.
+// KeyOverlap at the latest. The platforms already have a key that was made before the upkeep began.
 func findPlatformStart(in *ledger.InForce, key federation.Key, now time.Time) time.Time {
 	var delay time.Duration
 	for _, old := range listLive(in, now) {
 		if old.Use == key.Use && old.NotBefore.Before(key.NotBefore) && !in.Upkeep.IsVetoed(old.ID) &&
-			key.NotBefore.After(in.Upkeep.Since) {
+			key.NotBefore.After(in.Upkeep.Since) && in.Upkeep.Renewal.Number > 0 {
 			delay = max(delay, old.NotAfter.Sub(key.NotBefore))
 		}
 	}
