@@ -19,7 +19,7 @@ import (
 
 const (
 	probeTime     = 3 * time.Second  // an old node that takes longer counts as lost
-	quietTime     = 15 * time.Second // an idle leader writes a tick every 10 s, and uploads it within a second
+	quietTime     = 25 * time.Second // an idle leader uploads a tick every 10 s, and one may be late
 	oldNodesAlive = "old_nodes_running"
 )
 
