@@ -194,12 +194,12 @@ func (m *machine) run(script string, answers ...string) string {
 }
 
 // retry runs a script until it succeeds.
-func (m *machine) retry(script string, answers ...string) string {
+func (m *machine) retry(script string) string {
 	m.net.t.Helper()
 	var out string
 	await(m.net.t, "a command", func() error {
 		var err error
-		out, err = m.try(script, answers...)
+		out, err = m.try(script)
 		return err
 	})
 	return out

@@ -41,7 +41,7 @@ func (r *region) awaitSetup(ctx context.Context) (bool, error) {
 	log := r.host.logger.With(slog.String("region", r.code))
 	err := r.host.setUp(ctx, dir, log, r.listenAsFounder, func(reason string) { r.setWaiting(ctx, reason) })
 	if ctx.Err() != nil {
-		return false, nil //nolint:nilerr // the error only says that the setup was stopped
+		return false, nil // the error only says that the setup was stopped
 	}
 	return err == nil, err
 }

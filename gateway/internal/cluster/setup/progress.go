@@ -20,11 +20,12 @@ import (
 type received struct {
 	Claims    []access.NodeInvitation `json:"claims"`
 	Approvals []Approval              `json:"approvals"`
-	Done      []string                `json:"done"`              // fingerprints of the nodes that have stored their release
-	Sent      []string                `json:"sent"`              // the audited releases, each by its node and its plan
-	Released  bool                    `json:"released"`          // a node may have a release, so the region cannot change any more
-	Restored  *Restore                `json:"restored"`          // exactly what the founder has restored
-	Rejected  bilingual.Text          `json:"rejected,omitzero"` // why the approvals were voided
+	Done      []string                `json:"done"`     // fingerprints of the nodes that have stored their release
+	Sent      []string                `json:"sent"`     // the audited releases, each by its node and its plan
+	Released  bool                    `json:"released"` // a node may have a release, so the region cannot change any more
+	Restored  *Restore                `json:"restored"` // exactly what the founder has restored
+
+	Rejected bilingual.Text `json:"rejected,omitzero"` // why the approvals were voided
 }
 
 // Founding is the founder's state together with what it has received.
