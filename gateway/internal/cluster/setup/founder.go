@@ -71,7 +71,7 @@ type Founder struct {
 	Logger *slog.Logger
 	// Listen opens the admin port.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
-	// Waiting is told repeatedly what the setup waits for.
+	// Waiting is called repeatedly with what the setup waits for.
 	Waiting func(ctx context.Context, reason string)
 	// Prepare stages the founder's own folder once nothing is missing. It is called again if the plan changes.
 	// A *RefusalError voids the approvals.
