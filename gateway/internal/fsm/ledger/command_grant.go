@@ -196,6 +196,9 @@ type IndexRecord struct {
 	Limit       money.Amount
 	Cause       grant.Cause  // of a final status
 	Monthly     money.Amount `record:"rare"`
+	// Imported is when a grant with a rank arrived, in Unix microseconds, because Entry.CreatedAt then has the rank.
+	// It is 0 for other grants, and before FormatUpkeep.
+	Imported int64 `record:"rare"`
 }
 
 // OrderRecord is the order of use that a beneficiary has set.

@@ -36,7 +36,7 @@ const (
 	FormatCenter = 13
 	// FormatUpkeep adds recovery keys, the online CAs, renewals and invitations of nodes. No older record changes.
 	// It also changes which holds an expired directory or key stops: see ExpiryStops and KeyStops.
-	// Persons are deleted while a rotation waits: see MayDeletePersons.
+	// Persons are deleted while a rotation waits: see MayDeletePersons. New index records can have Imported.
 	FormatUpkeep = 14
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatUpkeep

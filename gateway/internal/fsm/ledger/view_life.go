@@ -203,7 +203,11 @@ func (j LifeJudge) listGrantTimes(no string) ([]time.Time, error) {
 		times = append(times, g.CreatedAt)
 	}
 	for i := range received {
-		times = append(times, received[i].Entry.CreatedAt)
+		at := received[i].Entry.CreatedAt
+		if received[i].Imported != 0 {
+			at = time.UnixMicro(received[i].Imported)
+		}
+		times = append(times, at)
 	}
 	slices.SortFunc(times, time.Time.Compare)
 	return times, errors.Join(err, unread)

@@ -311,8 +311,11 @@ func (r *IndexRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Hotline)
 	record.Int(c, &r.Limit)
 	record.Str(c, &r.Cause)
-	if r.Monthly != 0 || c.IsReading() {
+	if r.Monthly != 0 || r.Imported != 0 || c.IsReading() {
 		record.Int(c, &r.Monthly)
+	}
+	if r.Imported != 0 || c.IsReading() {
+		record.Int(c, &r.Imported)
 	}
 }
 

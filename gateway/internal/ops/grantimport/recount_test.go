@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/ops/lifeevent"
@@ -165,6 +166,34 @@ func mergeBetweenPasses(t *testing.T, hasGrant bool) {
 		w.wantImport("imported", row)
 		w.wantAccount(next, "balance 10000.00, held 0.00, quota 2500.00")
 	})
+}
+
+// TestRankIsNoCreationTime: a beneficiary's new number is another person's only if its grant was imported before the
+// old number's last grant.
+func TestRankIsNoCreationTime(t *testing.T) {
+	for _, importsFirst := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, true, nil)
+			next := regiontest.NewResident("110000", w.child.Name, 9)
+			w.core.AddPerson(ledger.CorePerson(next.Identity()), next.Facts.Account())
+			for _, imports := range []bool{importsFirst, !importsFirst} {
+				if w.wait(time.Minute); imports {
+					w.wantImport("imported", newRow(w.second, next, func(r *admin.GrantRow) { r.Order = 1 }))
+					continue
+				}
+				_, err := w.home.MakeGrant(t.Context(), w.payer, w.child)
+				w.must(err)
+			}
+			e, err := w.home.Exchange.PrepareLifeEvent(t.Context(), "1", ledger.LifeNewNumber, w.child.Identity(),
+				new(next.Identity()))
+			w.must(err)
+			e.Replaced = true // as if the core system no longer knew the old number
+			out, err := leader.Propose(t.Context(), w.home.Log, &ledger.EnterLifeEvents{Events: []ledger.LifeEvent{e}})
+			if w.must(err); (out.Parts[0].Refused == ledger.LifeNumberTaken) != importsFirst {
+				t.Errorf("imported first: %v, result: %+v", importsFirst, out)
+			}
+		})
+	}
 }
 
 // TestLaterBenefitYearAlwaysNeedsTheQuota: the binding has paid 5,900.00 from July to December, and nothing since.

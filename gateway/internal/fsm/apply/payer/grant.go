@@ -286,6 +286,9 @@ func (x *Tx) updateIndexRecord(rec *ledger.IndexRecord, m *wirepb.GrantNotice, f
 		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
 	}
+	if x.Format >= ledger.FormatUpkeep && rec.Revision == 0 && rec.Entry.Rank() > 0 {
+		rec.Imported = x.Now.UnixMicro()
+	}
 	rec.Revision = m.GetRevision()
 	rec.Payer, rec.PayerName = m.GetPayer(), m.GetPayerName()
 	rec.Relation, rec.Channel, rec.Funding = m.GetRelation(), m.GetChannel(), m.GetFunding()
