@@ -64,9 +64,10 @@ func (s *swarm) sendPrepared(r *request) error {
 func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64(), 0)) }
 
 // resend follows the API's rules for a platform. It sends nothing once the region may have forgotten the request ID,
-// or if the bill was paid in cash before a restore.
+// or if the bill was paid in cash before a restore. The lost end of a grant is safe to repeat at any age.
 func (s *swarm) resend(r *request) error {
-	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) {
+	isLostEnd := r.mayBeLost && (strings.HasSuffix(r.path, "/renounce") || strings.Contains(r.path, "request_id=revoke"))
+	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) && !isLostEnd {
 		r.isOpen = false
 		return errNoEffect
 	}
