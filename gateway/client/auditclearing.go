@@ -88,6 +88,8 @@ type AuditTransfer struct {
 	Payable   bool      `json:"payable"`
 	Alone     bool      `json:"alone,omitempty"` // it closes out a region that takes no part any more
 
+	LastInstructed int64 `json:"last_instructed,omitempty"` // the part of Instructed on the newest list
+
 	Instructed int64     `json:"instructed,omitempty"` // the sum on all payment lists
 	PaidAt     time.Time `json:"paid_at,omitzero"`     // when the payer confirmed it, unless that was reversed
 	ReceivedAt time.Time `json:"received_at,omitzero"` // the same for the payee

@@ -170,7 +170,9 @@ func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	}
 	late := p.hasPassed(t.At.Add(payTime))
 	issue := t.findIssue()
-	planned := issue == "partial" && !t.Incoming && t.net == t.Instructed && !late // an agent passes on what it has
+	// An agent passes on what it has. It may not have matched a statement since its newest list.
+	planned := issue == "partial" && !t.Incoming && !late &&
+		(t.net == t.Instructed || t.PaidAt.IsZero() && t.net == t.Instructed-t.LastInstructed)
 	if issue != "" && !planned && p.isDayOver(t.lastDay) && !c.hasAlarm("bank_differs", t.Reference+"/"+issue) {
 		fail(issue)
 	}

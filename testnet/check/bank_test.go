@@ -212,6 +212,14 @@ func TestTransfersReachTheBank(t *testing.T) {
 				s.raise("bank_differs", reference+"/"+issue, true)
 			})})
 	}
+	for last, want := range map[int64]string{4000: "", 3000: "is partial"} { // only the newest list may be unmatched
+		all = append(all, tampering{"a part is at the bank " + want, want, settle(func(s *settled) {
+			own := s.transfers[home]
+			own.Instructed, own.LastInstructed, own.Entries[0].Amount, own.Serial = 10000, last, -6000, ""
+			own.At, own.PaidAt, own.ReceivedAt = own.At.AddDate(1, 0, 0), time.Time{}, time.Time{}
+			s.add(home, client.AuditLine{Balance: &client.AuditBalance{Peer: origin, Opening: -4000, Closing: -4000}})
+		})})
+	}
 	runTamperings(t, check.Clearing, all)
 }
 

@@ -160,6 +160,7 @@ func describeAuditTransfer(t *ledger.OwnTransfer) *client.AuditTransfer {
 		Reference: t.Reference, Round: t.Of.ID, Month: ledger.FormatMonth(t.Of.Month), At: t.Of.At, From: string(t.From),
 		To: string(t.To), Peer: string(t.Peer), Incoming: t.Incoming, Amount: t.Amount.Fen(), Payable: t.IsPayable(),
 		Alone: t.Of.Verdict.Why == ledger.RoundAlone, Instructed: t.Instruction.Amount.Fen(),
+		LastInstructed: t.Instruction.Last.Fen(),
 	}
 	if t.Paid.Stands() {
 		out.PaidAt = t.Paid.By.At
