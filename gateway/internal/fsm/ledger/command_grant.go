@@ -197,7 +197,7 @@ type IndexRecord struct {
 	Cause       grant.Cause  // of a final status
 	Monthly     money.Amount `record:"rare"`
 	// Imported is when a grant with a rank arrived, in Unix microseconds, because Entry.CreatedAt then has the rank.
-	// It is 0 for other grants, and before FormatUpkeep.
+	// It is 0 for other grants, for those that a recovery may have rebuilt, and before FormatUpkeep.
 	Imported int64 `record:"rare"`
 }
 

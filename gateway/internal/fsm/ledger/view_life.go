@@ -10,6 +10,7 @@ import (
 	"gongji/adapters"
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -186,14 +187,15 @@ func (j LifeJudge) canMerge(e *LifeEvent, who, next LifeSubject) bool {
 		j.HasBook && (next.Person.InBook || !j.IsKnownResident(next)) {
 		return false
 	}
-	before, err := j.listGrantTimes(who.No)
-	since, unread := j.listGrantTimes(next.No)
+	before, err := j.listGrantTimes(who.No, false)
+	// A rank is no time, so an imported grant's arrival is compared with a real creation time.
+	since, unread := j.listGrantTimes(next.No, slices.ContainsFunc(before, grant.RankTime(grant.RankMax).Before))
 	return err == nil && unread == nil && len(since) < LifeGrantsMax &&
 		(len(before) == 0 || len(since) == 0 || !since[0].Before(before[len(before)-1]))
 }
 
 // listGrantTimes returns when a person's grants were created, in either role, oldest first.
-func (j LifeJudge) listGrantTimes(no string) ([]time.Time, error) {
+func (j LifeJudge) listGrantTimes(no string, byArrival bool) ([]time.Time, error) {
 	var v View
 	v.State = j.State
 	given, err := v.GrantsOfPayer(no, LifeGrantsMax)
@@ -204,7 +206,7 @@ func (j LifeJudge) listGrantTimes(no string) ([]time.Time, error) {
 	}
 	for i := range received {
 		at := received[i].Entry.CreatedAt
-		if received[i].Imported != 0 {
+		if byArrival && received[i].Imported != 0 {
 			at = time.UnixMicro(received[i].Imported)
 		}
 		times = append(times, at)

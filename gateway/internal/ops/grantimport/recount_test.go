@@ -184,6 +184,8 @@ func TestRankIsNoCreationTime(t *testing.T) {
 				_, err := w.home.MakeGrant(t.Context(), w.payer, w.child)
 				w.must(err)
 			}
+			w.wait(time.Minute) // An old binding that is imported late does not date the old number.
+			w.wantImport("imported", newRow(w.second, w.child, func(r *admin.GrantRow) { r.Order = 2 }))
 			e, err := w.home.Exchange.PrepareLifeEvent(t.Context(), "1", ledger.LifeNewNumber, w.child.Identity(),
 				new(next.Identity()))
 			w.must(err)

@@ -286,7 +286,8 @@ func (x *Tx) updateIndexRecord(rec *ledger.IndexRecord, m *wirepb.GrantNotice, f
 		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
 	}
-	if x.Format >= ledger.FormatUpkeep && rec.Revision == 0 && rec.Entry.Rank() > 0 {
+	mayBeRebuilt := x.History.InRecovery() || len(x.History.Unsettled) > 0
+	if x.Format >= ledger.FormatUpkeep && rec.Revision == 0 && rec.Entry.Rank() > 0 && !mayBeRebuilt {
 		rec.Imported = x.Now.UnixMicro()
 	}
 	rec.Revision = m.GetRevision()
