@@ -39,8 +39,6 @@ type reportStore struct {
 	Offset  int64                                `json:"offset"` // of the next record in the inbox
 	Read    time.Time                            `json:"read"`   // when the inbox was last read to its end
 	Members map[federation.Region]*memberReports `json:"members"`
-
-	rereads bool // this run reads the inbox again, so a report may precede the stored vetoes
 }
 
 type memberReports struct {
@@ -119,10 +117,8 @@ func (s *reportStore) take(record []byte, members []federation.Member, now time.
 	}
 	own := s.of(m.Code)
 	if len(report.Renewal) > 0 && string(report.Renewal) != "null" {
+		own.predateVetoes(report.Renewal, report.Made)
 		own.addRequest(report.Renewal, report.Made, requestsMax)
-		if !s.rereads {
-			own.predateVetoes(report.Renewal, report.Made)
-		}
 	}
 	for _, id := range report.Vetoes {
 		own.addVeto(m, id, storedVeto{By: paper.KeyID, First: report.Made, Seen: report.Made})
@@ -155,9 +151,15 @@ func (m *memberReports) addRequest(text []byte, seen time.Time, limit int) *stor
 }
 
 // predateVetoes makes the stored vetoes of a request older than a report that has followed them in the inbox. A thief
-// could otherwise postdate a veto, and the request would seem withdrawn.
+// could otherwise postdate a veto, and the request would seem withdrawn. A report that is read again is ignored.
 func (m *memberReports) predateVetoes(request []byte, seen time.Time) {
-	body := (&storedRequest{Paper: request}).read().Body
+	paper := (&storedRequest{Paper: request}).read()
+	body, fingerprint := paper.Body, paper.Fingerprint(emm.New())
+	if slices.ContainsFunc(m.Requests, func(s *storedRequest) bool {
+		return s.read().Fingerprint(emm.New()) == fingerprint && !seen.After(s.Seen)
+	}) {
+		return
+	}
 	for _, id := range []string{body.Sign, body.Seal} {
 		if veto, found := m.Vetoes[id]; found && !seen.After(veto.First) {
 			veto.First = seen.Add(-time.Second)
@@ -212,7 +214,7 @@ func (r *renewals) collect(ctx context.Context, p *Program, f kafkaFlags, member
 	s, taken, skipped := r.store, 0, 0
 	end, err := bus.End(ctx, federation.OfficeInbox())
 	if err == nil && s.Offset > end { // Kafka has lost the topic
-		s.Offset, s.rereads = 0, true
+		s.Offset = 0
 	}
 	for err == nil && s.Offset < end {
 		var records []federation.Record
