@@ -44,6 +44,9 @@ func (x *session) watchHealth(ctx context.Context, isTrusted bool) {
 		x.claim(ctx) != nil {
 		return
 	}
+	if !isTrusted { // It must not displace a snapshot that a restore accepts.
+		x.health.unaccepted = nil
+	}
 	if m := x.health.unaccepted; m != nil {
 		x.report(ctx, ofSnapshots, x.acceptSnapshot(ctx, m))
 		return
