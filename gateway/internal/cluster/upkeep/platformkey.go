@@ -13,6 +13,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -21,12 +22,12 @@ import (
 const KeyOverlap = 50 * day
 
 // findPlatformStart returns when a key begins to sign the responses. That is when the older keys end, but after
-// KeyOverlap at the latest. The platforms already have a key that was made before the upkeep began.
+// KeyOverlap at the latest. A key that starts before any renewal could was made by hand, and the platforms have it.
 func findPlatformStart(in *ledger.InForce, key federation.Key, now time.Time) time.Time {
 	var delay time.Duration
 	for _, old := range listLive(in, now) {
 		if old.Use == key.Use && old.NotBefore.Before(key.NotBefore) && !in.Upkeep.IsVetoed(old.ID) &&
-			key.NotBefore.After(in.Upkeep.Since) && in.Upkeep.Renewal.Number > 0 {
+			key.NotBefore.Sub(in.Upkeep.Since) >= papers.VetoPeriod {
 			delay = max(delay, old.NotAfter.Sub(key.NotBefore))
 		}
 	}

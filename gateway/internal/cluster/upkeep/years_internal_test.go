@@ -99,7 +99,7 @@ func TestPlatformsHaveSixtyDaysForTheNextKey(t *testing.T) {
 	next := listedKey("next", federation.UseSign, began.Add(14*day), 730)
 	for i, c := range []struct {
 		day, oldDays, optIn int
-		revoked, byHand     bool
+		revoked             bool
 		want                string
 	}{
 		{day: 1, oldDays: 64, want: "former"},
@@ -109,15 +109,12 @@ func TestPlatformsHaveSixtyDaysForTheNextKey(t *testing.T) {
 		{day: 20, oldDays: 20, want: "next"},
 		{day: 20, oldDays: 64, revoked: true, want: "next"},
 		{day: 20, oldDays: 64, optIn: 15, want: "next"},
-		{day: 20, oldDays: 64, byHand: true, want: "next"},
+		{day: 20, oldDays: 64, optIn: 10, want: "next"},
 	} {
 		old := listedKey("former", federation.UseSign, began, c.oldDays)
 		old.Revoked = c.revoked
 		in := listing("110000", old, next)
 		in.Upkeep.Since = began.AddDate(0, 0, c.optIn)
-		if !c.byHand {
-			in.Upkeep.Renewal.Number = 1
-		}
 		if got := ListPlatformKeys(in, began.AddDate(0, 0, c.day)); len(got) == 0 || got[0].ID != c.want {
 			t.Errorf("case %d: %v", i, got)
 		}
