@@ -211,9 +211,15 @@ func (k *Keeper) Expiries() []trust.Expiry {
 	return all
 }
 
+// prefersCopy reports whether issuerFile may be newer than the state. The caller holds working.
+func (k *Keeper) prefersCopy() bool {
+	lead, _ := k.deps.Log.Leadership()
+	return lead.LeaderID == "" && len(k.copied.Sealed) > 0
+}
+
 // store writes the files that have changed. The caller holds working.
 func (k *Keeper) store() error {
-	if u := k.deps.InForce().Upkeep; u != nil && !bytes.Equal(u.Issuer.Sealed, k.copied.Sealed) {
+	if u := k.deps.InForce().Upkeep; u != nil && !k.prefersCopy() && !bytes.Equal(u.Issuer.Sealed, k.copied.Sealed) {
 		if err := writeJSON(k.deps.DataDir, issuerFile, u.Issuer); err != nil {
 			return err
 		}

@@ -54,6 +54,7 @@ type bed struct {
 	root     tlsca.CA // of the nodes
 	issuer   tlsca.Issuer
 	status   consensus.Status
+	leader   string
 	inForce  ledger.InForce
 	other    *certkeeper.Keeper
 	audited  []string
@@ -63,8 +64,8 @@ type bed struct {
 func (b *bed) Status() consensus.Status  { return b.status }
 func (*bed) Members() []consensus.Member { return []consensus.Member{{ID: "other"}} }
 
-func (*bed) Leadership() (consensus.Leadership, <-chan struct{}) {
-	return consensus.Leadership{LeaderID: "other"}, nil
+func (b *bed) Leadership() (consensus.Leadership, <-chan struct{}) {
+	return consensus.Leadership{LeaderID: b.leader}, nil
 }
 
 func (b *bed) AskNode(context.Context, string, []byte) ([]byte, error) {
@@ -76,7 +77,7 @@ func (b *bed) AskNode(context.Context, string, []byte) ([]byte, error) {
 
 func newBed(t *testing.T) *bed {
 	t.Helper()
-	b := &bed{t: t, dir: t.TempDir(), now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
+	b := &bed{t: t, dir: t.TempDir(), leader: "other", now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}
 	b.status = consensus.Status{ID: "bj1", Peers: []string{"bj1"}}
 	b.inForce.Platforms = map[string]*access.PlatformKey{"h-1": {ID: "h-1", Platform: "hospital"}}
 	b.root = must(tlsca.NewRoot("nodes", b.now))
@@ -170,6 +171,27 @@ func TestNodeRenewsOnlyWhenDue(t *testing.T) {
 				t.Errorf("findings: %v", found)
 			}
 		})
+	}
+}
+
+// TestRestartKeepsNewerCA: nodes with expired certificates elect no leader, so their state stays that of the
+// last snapshot. They must renew with the online CA that they last knew, however often they restart.
+func TestRestartKeepsNewerCA(t *testing.T) {
+	t.Parallel()
+	b := newBed(t)
+	snapshot := b.inForce.Upkeep
+	b.pass(3000)
+	b.replaceCA()
+	must(0, b.CatchUp(t.Context()))
+	b.inForce.Upkeep, b.leader = snapshot, ""
+	for start := range 2 {
+		b.pass(800)
+		b.restart()
+		err := b.CatchUp(t.Context())
+		leaf := must(tls.LoadX509KeyPair(b.file(), b.file())).Leaf
+		if err != nil || !b.issuer.Nodes.HasSigned(leaf) || leaf.NotAfter.Before(b.now) {
+			t.Errorf("start %d: valid until %s on %s: %v", start, leaf.NotAfter, b.now, err)
+		}
 	}
 }
 

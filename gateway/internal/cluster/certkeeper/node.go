@@ -31,7 +31,7 @@ func (k *Keeper) mayRenew() bool {
 // renewFiles renews each file that is due. The caller holds working.
 func (k *Keeper) renewFiles() ([]admin.Finding, error) {
 	sealed := k.findIssuer()
-	if lead, _ := k.deps.Log.Leadership(); lead.LeaderID == "" && k.deps.InForce().Upkeep == nil {
+	if k.prefersCopy() {
 		sealed = k.copied
 	}
 	issuer, err := k.openIssuer(sealed)

@@ -11,6 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // CopyPath returns where a node keeps its copy of the directory in force.
@@ -26,7 +27,7 @@ func (w *Watch) KeepCopy(ctx context.Context, dataDir string) error {
 			continue
 		}
 		done := make(chan error, 1) // a disk that hangs must not keep the node from stopping
-		go func() { done <- writeCopy(CopyPath(dataDir), d.Signed()) }()
+		go func() { done <- w.writeCopy(CopyPath(dataDir), d) }()
 		select {
 		case <-ctx.Done():
 		case err := <-done:
@@ -42,9 +43,17 @@ func (w *Watch) KeepCopy(ctx context.Context, dataDir string) error {
 	return nil
 }
 
-// writeCopy replaces the copy. It does not sync, because the node writes the copy again after every start.
-func writeCopy(path string, content []byte) error {
-	if err := os.WriteFile(path+".new", content, 0o600); err != nil {
+// writeCopy replaces the copy, unless that is genuine and newer. A restarted node has the directory of its last snapshot
+// until a leader lets it replay its log, and commands must know of revocations and new root keys meanwhile. It does not
+// sync, because the node writes the copy again after every start.
+func (w *Watch) writeCopy(path string, d *federation.Directory) error {
+	if signed, err := textfile.Read(path, federation.DirectoryMax); err == nil {
+		if known, failed := federation.ReadDirectory(w.Sealer, w.Roots, signed, d); failed == nil &&
+			known.Version() > d.Version() {
+			return nil
+		}
+	}
+	if err := os.WriteFile(path+".new", d.Signed(), 0o600); err != nil {
 		return err
 	}
 	return os.Rename(path+".new", path)
