@@ -6,6 +6,7 @@ package command
 
 import (
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -28,6 +29,7 @@ const (
 	wordMax     = 64              // bytes of a release or a key's ID
 	requestsMax = 8               // renewal requests of one member
 	vetoesMax   = 32              // vetoes of one member that name no known key
+	digestsMax  = 128             // reports of one member that are recognized if they are read again
 	inboxTime   = 2 * time.Minute // for reading; the next run continues
 	// reportKept is how long a request or a veto counts after the last report that had it.
 	reportKept = 45 * oneDay
@@ -46,6 +48,7 @@ type memberReports struct {
 	Requests []*storedRequest      `json:"requests,omitempty"`
 	Vetoes   map[string]storedVeto `json:"vetoes,omitempty"`  // by the ID of the vetoed key
 	Overflow time.Time             `json:"overflow,omitzero"` // when a request was last dropped for lack of room
+	Digests  []string              `json:"digests,omitempty"` // of the last reports that had a request
 }
 
 type storedRequest struct {
@@ -117,7 +120,9 @@ func (s *reportStore) take(record []byte, members []federation.Member, now time.
 	}
 	own := s.of(m.Code)
 	if len(report.Renewal) > 0 && string(report.Renewal) != "null" {
-		own.predateVetoes(report.Renewal, report.Made)
+		if own.noteNew(record) {
+			own.predateVetoes(report.Renewal, report.Made)
+		}
 		own.addRequest(report.Renewal, report.Made, requestsMax)
 	}
 	for _, id := range report.Vetoes {
@@ -150,16 +155,22 @@ func (m *memberReports) addRequest(text []byte, seen time.Time, limit int) *stor
 	return added
 }
 
-// predateVetoes makes the stored vetoes of a request older than a report that has followed them in the inbox. A thief
-// could otherwise postdate a veto, and the request would seem withdrawn. A report that is read again is ignored.
-func (m *memberReports) predateVetoes(request []byte, seen time.Time) {
-	paper := (&storedRequest{Paper: request}).read()
-	body, fingerprint := paper.Body, paper.Fingerprint(emm.New())
-	if slices.ContainsFunc(m.Requests, func(s *storedRequest) bool {
-		return s.read().Fingerprint(emm.New()) == fingerprint && !seen.After(s.Seen)
-	}) {
-		return
+// noteNew remembers a record, and reports whether it is read for the first time. The report's own time cannot show
+// that, because a thief may choose it. A forgotten record at worst causes an exception.
+func (m *memberReports) noteNew(record []byte) bool {
+	sum := emm.New().Sum(record)
+	digest := hex.EncodeToString(sum[:16])
+	if slices.Contains(m.Digests, digest) {
+		return false
 	}
+	m.Digests = append(m.Digests[max(len(m.Digests)+1-digestsMax, 0):], digest)
+	return true
+}
+
+// predateVetoes makes the stored vetoes of a request older than a report that has followed them in the inbox. A thief
+// could otherwise postdate a veto, and the request would seem withdrawn.
+func (m *memberReports) predateVetoes(request []byte, seen time.Time) {
+	body := (&storedRequest{Paper: request}).read().Body
 	for _, id := range []string{body.Sign, body.Seal} {
 		if veto, found := m.Vetoes[id]; found && !seen.After(veto.First) {
 			veto.First = seen.Add(-time.Second)
