@@ -22,12 +22,15 @@ import (
 const KeyOverlap = 50 * day
 
 // findPlatformStart returns when a key begins to sign the responses. That is when the older keys end, but after
-// KeyOverlap at the latest. A key that starts before any renewal could was made by hand, and the platforms have it.
+// KeyOverlap at the latest. The platforms already have a key that was made by hand. Such a key starts less than a
+// veto period after the upkeep began, and is not that of the newest renewal.
 func findPlatformStart(in *ledger.InForce, key federation.Key, now time.Time) time.Time {
+	if key.NotBefore.Sub(in.Upkeep.Since) < papers.VetoPeriod && key.ID != in.Upkeep.Renewal.Sign {
+		return key.NotBefore
+	}
 	var delay time.Duration
 	for _, old := range listLive(in, now) {
-		if old.Use == key.Use && old.NotBefore.Before(key.NotBefore) && !in.Upkeep.IsVetoed(old.ID) &&
-			key.NotBefore.Sub(in.Upkeep.Since) >= papers.VetoPeriod {
+		if old.Use == key.Use && old.NotBefore.Before(key.NotBefore) && !in.Upkeep.IsVetoed(old.ID) {
 			delay = max(delay, old.NotAfter.Sub(key.NotBefore))
 		}
 	}
