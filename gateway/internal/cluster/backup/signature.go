@@ -111,7 +111,7 @@ func (s *Signer) signFiles(snapshot []consensus.SnapshotFile) ([]File, []byte, e
 }
 
 // listEnded returns the region's revoked and expired signing keys. It returns errKeyEnded instead if the node has no
-// other key to sign with.
+// other key to sign with, and the signer's error if that is unknown.
 func (s *Signer) listEnded(now time.Time) ([]federation.Key, error) {
 	d := s.Directory()
 	if d == nil {
@@ -126,7 +126,7 @@ func (s *Signer) listEnded(now time.Time) ([]federation.Key, error) {
 	}
 	current, _, err := s.Sign([]byte(probeMessage))
 	if err != nil {
-		return nil, nil //nolint:nilerr // the upload that needs a signature reports it
+		return nil, fmt.Errorf("check the signing key / 检查签名密钥: %w", err)
 	}
 	if k, listed := d.Key(member.Code, current); !listed || k.Revoked || !now.Before(k.NotAfter) {
 		return nil, fmt.Errorf("%w: %s", errKeyEnded, current)
