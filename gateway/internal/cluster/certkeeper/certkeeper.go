@@ -5,6 +5,7 @@ package certkeeper
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -78,7 +79,15 @@ type Keeper struct {
 	opened   atomic.Pointer[openedIssuer]
 
 	working sync.Mutex
-	copied  access.SealedSecret // what issuerFile contains
+	copied  issuerCopy
+}
+
+// issuerCopy is the content of issuerFile. Its position in the log shows whether it is newer than the state.
+type issuerCopy struct {
+	access.SealedSecret
+
+	Generation uint64 `json:"generation"`
+	Index      uint64 `json:"index"`
 }
 
 type openedIssuer struct {
@@ -211,19 +220,25 @@ func (k *Keeper) Expiries() []trust.Expiry {
 	return all
 }
 
-// prefersCopy reports whether issuerFile may be newer than the state. The caller holds working.
-func (k *Keeper) prefersCopy() bool {
-	lead, _ := k.deps.Log.Leadership()
-	return lead.LeaderID == "" && len(k.copied.Sealed) > 0
+// findNewest returns the online CAs of the state, or those of issuerFile while the node has not replayed its log up to
+// them. The caller holds working.
+func (k *Keeper) findNewest() issuerCopy {
+	// The position is read first, so that it is not ahead of the CAs.
+	c := issuerCopy{Index: k.deps.Log.Status().AppliedIndex, Generation: k.deps.InForce().History.Generation}
+	if cmp.Or(cmp.Compare(c.Generation, k.copied.Generation), cmp.Compare(c.Index, k.copied.Index)) < 0 {
+		return k.copied
+	}
+	c.SealedSecret = k.findIssuer()
+	return c
 }
 
 // store writes the files that have changed. The caller holds working.
 func (k *Keeper) store() error {
-	if u := k.deps.InForce().Upkeep; u != nil && !k.prefersCopy() && !bytes.Equal(u.Issuer.Sealed, k.copied.Sealed) {
-		if err := writeJSON(k.deps.DataDir, issuerFile, u.Issuer); err != nil {
+	if c := k.findNewest(); !bytes.Equal(c.Sealed, k.copied.Sealed) {
+		if err := writeJSON(k.deps.DataDir, issuerFile, c); err != nil {
 			return err
 		}
-		k.copied = u.Issuer
+		k.copied = c
 	}
 	return k.seen.store(k.deps.DataDir)
 }

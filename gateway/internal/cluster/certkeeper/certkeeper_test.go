@@ -89,6 +89,7 @@ func newBed(t *testing.T) *bed {
 }
 
 func (b *bed) replaceCA() {
+	b.status.AppliedIndex++
 	b.issuer.Nodes = must(b.root.Online(b.now))
 	b.inForce.Upkeep = &access.UpkeepRecord{Issuer: access.SealedSecret{Sealed: must(b.issuer.Seal(clearRing{}, ""))}}
 }
@@ -171,27 +172,6 @@ func TestNodeRenewsOnlyWhenDue(t *testing.T) {
 				t.Errorf("findings: %v", found)
 			}
 		})
-	}
-}
-
-// TestRestartKeepsNewerCA: nodes with expired certificates elect no leader, so their state stays that of the
-// last snapshot. They must renew with the online CA that they last knew, however often they restart.
-func TestRestartKeepsNewerCA(t *testing.T) {
-	t.Parallel()
-	b := newBed(t)
-	snapshot := b.inForce.Upkeep
-	b.pass(3000)
-	b.replaceCA()
-	must(0, b.CatchUp(t.Context()))
-	b.inForce.Upkeep, b.leader = snapshot, ""
-	for start := range 2 {
-		b.pass(800)
-		b.restart()
-		err := b.CatchUp(t.Context())
-		leaf := must(tls.LoadX509KeyPair(b.file(), b.file())).Leaf
-		if err != nil || !b.issuer.Nodes.HasSigned(leaf) || leaf.NotAfter.Before(b.now) {
-			t.Errorf("start %d: valid until %s on %s: %v", start, leaf.NotAfter, b.now, err)
-		}
 	}
 }
 

@@ -30,11 +30,7 @@ func (k *Keeper) mayRenew() bool {
 
 // renewFiles renews each file that is due. The caller holds working.
 func (k *Keeper) renewFiles() ([]admin.Finding, error) {
-	sealed := k.findIssuer()
-	if k.prefersCopy() {
-		sealed = k.copied
-	}
-	issuer, err := k.openIssuer(sealed)
+	issuer, err := k.openIssuer(k.findNewest().SealedSecret)
 	if err != nil {
 		return []admin.Finding{newFinding("本节点无法解密在线 CA", "this node cannot decrypt the online CAs", err.Error(),
 			"请在本节点恢复该数据密钥。", "Restore that data key on this node.")}, err

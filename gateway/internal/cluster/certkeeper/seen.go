@@ -187,13 +187,19 @@ func filterRecords(all []record, keys map[string]*access.PlatformKey, now time.T
 	return kept
 }
 
-// prune drops the records that cause no warning, and reports whether it had to drop others too.
+// prune drops the records that can cause no warning, and reports whether it had to drop others too.
 func (s *seenList) prune(keys map[string]*access.PlatformKey, now time.Time) bool {
 	all := s.list()
 	kept := filterRecords(all, keys, now)
 	stays := map[certificateID]bool{}
 	for _, r := range kept[:min(len(kept), recordsMax)] {
 		stays[r.ID] = true
+	}
+	for _, r := range all { // A node that replays its log may not know the key's newest binding yet.
+		key := keys[r.ID.Key]
+		if isDropped(key, r.ID) && key.Revoked.IsZero() && now.Unix() < r.ID.Until && len(stays) < recordsMax {
+			stays[r.ID] = true
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
