@@ -187,9 +187,14 @@ func (j LifeJudge) canMerge(e *LifeEvent, who, next LifeSubject) bool {
 		j.HasBook && (next.Person.InBook || !j.IsKnownResident(next)) {
 		return false
 	}
+	// A rank is no time, so an imported grant's arrival stands in for it. The old number's import may have arrived late,
+	// so it counts only if that number has no other grant.
+	isTime := grant.RankTime(grant.RankMax).Before
 	before, err := j.listGrantTimes(who.No, false)
-	// A rank is no time, so an imported grant's arrival is compared with a real creation time.
-	since, unread := j.listGrantTimes(next.No, slices.ContainsFunc(before, grant.RankTime(grant.RankMax).Before))
+	if err == nil && !slices.ContainsFunc(before, isTime) {
+		before, err = j.listGrantTimes(who.No, true)
+	}
+	since, unread := j.listGrantTimes(next.No, slices.ContainsFunc(before, isTime))
 	return err == nil && unread == nil && len(since) < LifeGrantsMax &&
 		(len(before) == 0 || len(since) == 0 || !since[0].Before(before[len(before)-1]))
 }
