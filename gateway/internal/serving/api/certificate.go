@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/national"
@@ -84,9 +85,13 @@ func (s *Server) noteCertificate(r *http.Request, body []byte, a answer) {
 }
 
 // answerCertificate responds to a request that the leader has approved.
-func (s *Server) answerCertificate(r *http.Request) answer {
+func (s *Server) answerCertificate(ctx context.Context, r *http.Request) answer {
 	if s.directCertificate(r) == nil {
 		return s.refusalAnswer(errNoCertificate())
+	}
+	// A follower renews from its own state, which must have the key that the leader has approved, and the newest CA.
+	if err := s.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
+		return s.refusalAnswer(apiError(err, false))
 	}
 	a, err := answerWith(s.certificates.Renew(r.Header.Get(headerKey), r.TLS.PeerCertificates))
 	if err == nil {
@@ -94,7 +99,7 @@ func (s *Server) answerCertificate(r *http.Request) answer {
 	}
 	refused := apiError(err, false)
 	if refused.Code == codeInternal {
-		s.logger.ErrorContext(r.Context(), "failed to renew the certificate of a platform", slog.Any("error", err))
+		s.logger.ErrorContext(ctx, "failed to renew the certificate of a platform", slog.Any("error", err))
 	}
 	return s.refusalAnswer(refused)
 }

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gongji/consensus"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/serving/api"
 )
@@ -25,6 +27,18 @@ func (l *certificateLog) Renew(key string, _ []*x509.Certificate) (client.Platfo
 	return client.PlatformCertificate{}, nil
 }
 
+// catchingUpLog records each read, by which a follower catches up with the leader.
+type catchingUpLog struct {
+	consensus.Log
+
+	calls *certificateLog
+}
+
+func (l catchingUpLog) Read(context.Context, func(consensus.Reader) error) error {
+	*l.calls = append(*l.calls, "caught up")
+	return nil
+}
+
 // TestCertificateNeedsASignatureAndADirectConnection.
 func TestCertificateNeedsASignatureAndADirectConnection(t *testing.T) {
 	t.Parallel()
@@ -32,6 +46,7 @@ func TestCertificateNeedsASignatureAndADirectConnection(t *testing.T) {
 	var log certificateLog
 	e := newEnv(t, func(d *api.Deps) {
 		d.Keys, d.Certificates = keysOf(k.platform(t, "desk", api.RoleStatements)), &log
+		d.Log = catchingUpLog{d.Log, &log}
 	})
 	front, follower := e.server.FrontServer([]string{api.KeyDigest(nil)}).Handler, e.follower.Config.Handler
 	for i, c := range []struct {
@@ -43,7 +58,7 @@ func TestCertificateNeedsASignatureAndADirectConnection(t *testing.T) {
 		passedOn  []string
 		hasHeader bool
 	}{
-		{"follower", &k, follower, 61, 200, []string{"used k-one", "renewed k-one"}, false},
+		{"follower", &k, follower, 61, 200, []string{"used k-one", "caught up", "renewed k-one"}, false},
 		{"forged", &forger, follower, 60, 401, nil, true},
 		{"unsigned", nil, follower, 61, 403, nil, false},
 		{"no certificate", &k, follower, 0, 403, nil, false},

@@ -228,7 +228,7 @@ func (s *Server) performOrForward(ctx context.Context, r *http.Request, op *oper
 	})
 	s.noteCertificate(r, body, a)
 	if op.ID == certificateID && a.status == http.StatusOK {
-		return s.answerCertificate(r)
+		return s.answerCertificate(ctx, r)
 	}
 	return a
 }
