@@ -322,6 +322,9 @@ func (r *upkeptRegion) keepKit() {
 
 func (r *upkeptRegion) rotateOnSchedule() {
 	before, _ := r.readState()
+	until(r.t, "there is a backup to verify", func() bool {
+		return len(must(filepath.Glob(filepath.Join(r.target, "snapshots", "*.json")))) > 0
+	})
 	r.advance(32)
 	keys, u := r.readState()
 	if keys.Data == before.Data || !keys.Resealed || keys.Rotation.Number != 1 || u.Renewal.Number != 0 {
