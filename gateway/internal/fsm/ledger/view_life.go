@@ -188,13 +188,14 @@ func (j LifeJudge) canMerge(e *LifeEvent, who, next LifeSubject) bool {
 		return false
 	}
 	// A rank is no time, so an imported grant's arrival stands in for it. The old number's import may have arrived late,
-	// so it counts only if that number has no other grant.
+	// so it counts only if that number has no other grant, and the new number has an import too.
 	isTime := grant.RankTime(grant.RankMax).Before
 	before, err := j.listGrantTimes(who.No, false)
-	if err == nil && !slices.ContainsFunc(before, isTime) {
+	made, _ := j.listGrantTimes(next.No, false) // The last call reports the error.
+	if err == nil && !slices.ContainsFunc(before, isTime) && len(made) > 0 && !isTime(made[0]) {
 		before, err = j.listGrantTimes(who.No, true)
 	}
-	since, unread := j.listGrantTimes(next.No, slices.ContainsFunc(before, isTime))
+	since, unread := j.listGrantTimes(next.No, true)
 	return err == nil && unread == nil && len(since) < LifeGrantsMax &&
 		(len(before) == 0 || len(since) == 0 || !since[0].Before(before[len(before)-1]))
 }
