@@ -23,9 +23,10 @@ const KeyOverlap = 50 * day
 
 // findPlatformStart returns when a key begins to sign the responses. That is when the older keys end, but after
 // KeyOverlap at the latest. The platforms already have a key that was made by hand. Such a key starts less than a
-// veto period after the upkeep began, and is not that of the newest renewal.
+// veto period after the upkeep began, and is not that of a renewal.
 func findPlatformStart(in *ledger.InForce, key federation.Key, now time.Time) time.Time {
-	if key.NotBefore.Sub(in.Upkeep.Since) < papers.VetoPeriod && key.ID != in.Upkeep.Renewal.Sign {
+	isRenewed := key.ID == in.Upkeep.Renewal.Sign || slices.Contains(in.Upkeep.Renewed, key.ID)
+	if key.NotBefore.Sub(in.Upkeep.Since) < papers.VetoPeriod && !isRenewed {
 		return key.NotBefore
 	}
 	var delay time.Duration

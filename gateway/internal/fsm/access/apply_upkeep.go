@@ -109,6 +109,9 @@ func (x *Office) ResealIssuer(_ time.Time, c *ResealIssuer) state.Outcome {
 	})
 }
 
+// renewedMax limits UpkeepRecord.Renewed, which matters only until a key signs for the platforms.
+const renewedMax = 16
+
 // OrderRenewal begins the next renewal.
 func (x *Office) OrderRenewal(now time.Time, c *OrderRenewal) state.Outcome {
 	return x.changeUpkeep(func(u *UpkeepRecord) state.Outcome {
@@ -118,6 +121,9 @@ func (x *Office) OrderRenewal(now time.Time, c *OrderRenewal) state.Outcome {
 				Detail:   "Another renewal has begun since this one was requested. See gateway status.",
 				DetailZH: "提出本申请之后已开始了另一次换发。请查看 gateway status。",
 			}
+		}
+		if u.Renewal.Sign != "" {
+			u.Renewed = append(slices.Clone(u.Renewed[max(len(u.Renewed)+1-renewedMax, 0):]), u.Renewal.Sign)
 		}
 		u.Renewal = RenewalRecord{Number: c.After + 1, Ordered: now, By: c.By, Second: c.Second}
 		return state.Outcome{}

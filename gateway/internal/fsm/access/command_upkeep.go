@@ -13,6 +13,7 @@ type UpkeepRecord struct {
 	Vetoes       []Veto // the newest last
 	Verification Verification
 	Invitations  []NodeInvitation
+	Renewed      []string `record:"rare"` // the signing keys of the renewals before the newest, the oldest first
 }
 
 // RecoveryKey is a public key to which the region's keys are encrypted in its backup.

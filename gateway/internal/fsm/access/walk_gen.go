@@ -247,6 +247,9 @@ func (r *UpkeepRecord) Walk(c *record.Coder) {
 	record.List(c, &r.Vetoes)
 	c.Sub(&r.Verification)
 	record.List(c, &r.Invitations)
+	if len(r.Renewed) > 0 || c.IsReading() {
+		record.Strs(c, &r.Renewed)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -74,6 +74,7 @@ func sampleUpkeep() access.UpkeepRecord {
 			Number: 3, Ordered: sampleTime(2), By: "li", Second: "wang", Sign: "sign-1", Seal: "decrypt-1",
 			Request: []byte("request"),
 		},
+		Renewed:      []string{"sign-0"},
 		Vetoes:       []access.Veto{{Key: "sign-1", By: "li", At: sampleTime(3)}},
 		Verification: access.Verification{At: sampleTime(4), Passed: sampleTime(3), Backup: "backup", Problem: "problem"},
 		Invitations: []access.NodeInvitation{{

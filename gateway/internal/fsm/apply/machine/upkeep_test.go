@@ -80,7 +80,8 @@ func TestFormerLeaderCannotChangeTheUpkeep(t *testing.T) {
 	reseal := &access.ResealIssuer{Old: []byte("old"), Issuer: access.SealedSecret{Key: "data-2", Sealed: []byte("new")}}
 	f.Must(at, reseal)
 	f.Refuses(at, reseal, code.Conflict)
-	if u := read(); u.Renewal.Number != 2 || u.Renewal.Sign != "" || u.Issuer.Key != "data-2" {
+	if u := read(); u.Renewal.Number != 2 || u.Renewal.Sign != "" || u.Issuer.Key != "data-2" ||
+		len(u.Renewed) != 1 || u.Renewed[0] != "a" {
 		t.Errorf("%+v", u)
 	}
 }
