@@ -43,9 +43,9 @@ func (w *Watch) KeepCopy(ctx context.Context, dataDir string) error {
 	return nil
 }
 
-// writeCopy replaces the copy, unless that is genuine and newer. A restarted node has the directory of its last snapshot
-// until a leader lets it replay its log, and commands must know of revocations and new root keys meanwhile. It does not
-// sync, because the node writes the copy again after every start.
+// writeCopy replaces the copy, unless that is genuine and newer. A restarted node has the directory of its last
+// snapshot until a leader lets it replay its log, and commands must know of revocations and new root keys meanwhile.
+// It does not sync, because the node repairs the copy after every start.
 func (w *Watch) writeCopy(path string, d *federation.Directory) error {
 	if signed, err := textfile.Read(path, federation.DirectoryMax); err == nil {
 		if known, failed := federation.ReadDirectory(w.Sealer, w.Roots, signed, d); failed == nil &&
