@@ -187,8 +187,8 @@ func (j LifeJudge) canMerge(e *LifeEvent, who, next LifeSubject) bool {
 		j.HasBook && (next.Person.InBook || !j.IsKnownResident(next)) {
 		return false
 	}
-	// A rank is no time, so an imported grant's arrival stands in for it. The old number's import may have arrived late,
-	// so it counts only if that number has no other grant, and the new number has an import too.
+	// A rank is not a time, so an imported grant's arrival is used instead. The old number's import may be late, so its
+	// arrival counts only if that number has nothing but imports, and the new number has an import too.
 	isTime := grant.RankTime(grant.RankMax).Before
 	before, err := j.listGrantTimes(who.No, false)
 	made, _ := j.listGrantTimes(next.No, false) // The last call reports the error.
