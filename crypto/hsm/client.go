@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gongji/crypto"
@@ -39,6 +40,8 @@ const (
 type Client struct {
 	users    *pool
 	officers *pool // nil without an officer's PIN
+
+	hasDevice atomic.Bool
 }
 
 var _ crypto.KeyKeeper = (*Client)(nil)
@@ -60,7 +63,7 @@ func Open(o Options) (*Client, error) {
 	if len(o.Officer) > 0 {
 		c.officers = newPool(o, RoleOfficer, o.Officer, officerSessions)
 	}
-	if _, err := c.users.sendRequest(opPing, &encoder{}); err != nil {
+	if err := c.Health(); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
@@ -119,7 +122,7 @@ func (p *pool) sendRequest(op operation, e *encoder) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", crypto.ErrAway, err)
 	}
 	p.returnSession(l)
-	if refused := errorOf(status(answer[0])); refused != nil {
+	if refused := readRefusal(answer); refused != nil {
 		return nil, refused
 	}
 	return answer[1:], nil

@@ -11,7 +11,7 @@
 //	hello     = status 1 | "GJHSM-1\n" | server nonce 32
 //	login     = role 1 | client nonce 32   response: status 1 | salt 16
 //	proof     = client proof 32            response: status 1 | server proof 32
-//	request   = operation 1 | arguments    response: status 1 | result
+//	request   = operation 1 | arguments    response: status 1 | result, or the cause of a failure
 //
 // The PIN is never sent. Both sides prove that they know it, using the exchange of RFC 5802 with SM3 and Argon2id. A
 // process that impersonates the module therefore does not receive the PIN, and the data that the module stores is not
@@ -115,6 +115,11 @@ const (
 	opMonthly
 	opReload
 	opDestroy
+	opVerify
+	opCopyOut
+	opCopyIn
+
+	opLast = opCopyIn
 )
 
 // mayAsk reports whether the role may ask for it.
@@ -122,7 +127,8 @@ func (r Role) mayAsk(op operation) bool {
 	switch op {
 	case opPing, opIDs:
 		return r == RoleUser || r == RoleOfficer
-	case opCurrent, opPublic, opSign, opUnwrap, opMAC, opSeal, opOpen, opGenerate, opMonthly, opReload:
+	case opCurrent, opPublic, opSign, opUnwrap, opMAC, opSeal, opOpen, opGenerate, opMonthly, opReload,
+		opVerify, opCopyOut, opCopyIn:
 		return r == RoleUser
 	case opDestroy:
 		return r == RoleOfficer
@@ -151,6 +157,7 @@ const (
 	statusBusy
 	statusPIN
 	statusMonth
+	statusAway
 )
 
 // outcomes pairs statuses with errors, on both sides.
@@ -158,6 +165,7 @@ var outcomes = []struct {
 	status status
 	err    error
 }{
+	{statusAway, crypto.ErrAway},
 	{statusNoKey, crypto.ErrNoKey},
 	{statusOpen, crypto.ErrOpen},
 	{statusSignature, crypto.ErrSignature},
@@ -175,7 +183,7 @@ var outcomes = []struct {
 	{statusFailed, ErrRequest},
 }
 
-// statusOf is the status that is sent for an error. The cause itself is not sent.
+// statusOf is the status that is sent for an error.
 func statusOf(err error) status {
 	if err == nil {
 		return statusOK

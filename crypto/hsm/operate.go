@@ -4,6 +4,7 @@ package hsm
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 func (s *Server) doRequest(ctx context.Context, role Role, request []byte) ([]byte, error) {
 	d := &decoder{rest: request}
 	op := operation(d.byte())
-	if op < opPing || op > opDestroy {
+	if op < opPing || op > opLast {
 		return nil, errFrame
 	}
 	if !role.mayAsk(op) {
@@ -34,6 +35,8 @@ func (s *Server) readRequest(ctx context.Context, op operation, d *decoder) func
 	keys := s.m.Keys
 	switch op {
 	case opPing:
+	case opVerify, opCopyOut, opCopyIn:
+		return s.readDeviceRequest(ctx, op, d)
 	case opCurrent:
 		use := crypto.Use(d.text())
 		return func() ([]byte, error) { return asBytes(keys.Current(use)) }
@@ -77,7 +80,7 @@ func (s *Server) readRequest(ctx context.Context, op operation, d *decoder) func
 			return nil, err
 		}
 	}
-	return func() ([]byte, error) { return []byte{}, nil }
+	return s.answerPing
 }
 
 func asBytes(text string, err error) ([]byte, error) { return []byte(text), err }
@@ -96,6 +99,10 @@ func (s *Server) generateKey(ctx context.Context, use crypto.Use) (string, error
 		return "", crypto.ErrFull
 	}
 	id, err := s.m.Keys.Generate(use)
+	if errors.Is(err, crypto.ErrAway) || errors.Is(err, crypto.ErrFull) { // A node retries until the device has a key.
+		s.uncountKey()
+		return "", err
+	}
 	s.writeAudit(ctx, "hsm_generate", slog.String("key", id), slog.Bool("done", err == nil))
 	return id, err
 }

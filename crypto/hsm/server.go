@@ -161,6 +161,13 @@ func (s *Server) mayGenerate() bool {
 	return true
 }
 
+// uncountKey undoes mayGenerate.
+func (s *Server) uncountKey() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.generatedAt = s.generatedAt[:max(len(s.generatedAt)-1, 0)]
+}
+
 // session is one connection: first its PIN, then its requests, one after another.
 type session struct {
 	s    *Server
@@ -248,6 +255,8 @@ func (n *session) answerRequest(ctx context.Context) error {
 		out[0] = byte(statusMalformed)
 	case err == nil:
 		out = append(out, result...)
+	default:
+		out = append(out, n.s.describeCause(err)...)
 	}
 	clear(result)
 	if errors.Is(writeFrame(n.c, out), errFrame) { // longer than a frame, so it was not sealed through this module

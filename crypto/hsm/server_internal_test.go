@@ -113,7 +113,7 @@ func TestGenerateBounded(t *testing.T) {
 func TestRights(t *testing.T) {
 	t.Parallel()
 	for op := range operation(20) {
-		user := op >= opPing && op < opDestroy
+		user := op >= opPing && op <= opLast && op != opDestroy
 		officer := op == opPing || op == opIDs || op == opDestroy
 		if RoleUser.mayAsk(op) != user || RoleOfficer.mayAsk(op) != officer || Role(0).mayAsk(op) || Role(3).mayAsk(op) {
 			t.Errorf("operation %d", op)
@@ -149,7 +149,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			f.Fatal(err)
 		}
-		for op := opPing; op <= opDestroy; op++ {
+		for op := opPing; op <= opLast; op++ {
 			var e encoder
 			e.appendText(id)
 			f.Add(byte(RoleUser), append([]byte{byte(op)}, e.b...))

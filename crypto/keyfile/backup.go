@@ -52,7 +52,7 @@ type Restored struct {
 }
 
 // Backup returns all keys and the ids of the destroyed ones, under kek instead of the ring's own.
-// Errors: ErrKEK without a kek, those of os.
+// If the ring has a device, every key in the backup needs it. Errors: ErrKEK without a kek, those of os.
 func (r *Ring) Backup(kek *KEK) ([]byte, error) {
 	if kek == nil {
 		return nil, ErrKEK
@@ -85,6 +85,9 @@ func (r *Ring) encodeBackup(kek *KEK) ([]byte, error) {
 	for _, id := range slices.Sorted(maps.Keys(t.destroyed)) {
 		out = append(out, byte(len(id)))
 		out = append(out, id...)
+	}
+	if len(out)+crypto.HashSize > BackupMax {
+		return nil, ErrFull
 	}
 	mac, err := backupMAC(r.suite, kek, h.derivation, salt, out)
 	return append(out, mac[:]...), err
@@ -190,6 +193,11 @@ func ReadBackup(suite crypto.Suite, kek *KEK, raw []byte) (Contents, error) {
 // of destroyed ones; then it reads everything back from the disk. It may be repeated. Errors:
 // ErrFormat, ErrKEK, ErrBackup (nothing was changed), ErrFull, those of os.
 func (r *Ring) RestoreBackup(raw []byte, kek *KEK) (Restored, error) {
+	return r.restoreKeys(raw, kek, false)
+}
+
+// restoreKeys with onlyUsable adds the keys that work here, and returns an error if there are others.
+func (r *Ring) restoreKeys(raw []byte, kek *KEK, onlyUsable bool) (Restored, error) {
 	o, err := openBackup(r.suite, kek, raw)
 	if err != nil {
 		return Restored{}, err
@@ -200,6 +208,10 @@ func (r *Ring) RestoreBackup(raw []byte, kek *KEK) (Restored, error) {
 	plan, add, err := r.planRestore(o)
 	if err != nil {
 		return Restored{}, err
+	}
+	var unusable error
+	if onlyUsable {
+		add, unusable = r.keepUsable(add)
 	}
 	for _, k := range add {
 		id := k.header.id
@@ -213,7 +225,7 @@ func (r *Ring) RestoreBackup(raw []byte, kek *KEK) (Restored, error) {
 	if err = r.markDestroyed(o.destroyed); err != nil {
 		return plan, err
 	}
-	return plan, r.compareWithDisk(o)
+	return plan, errors.Join(unusable, r.compareWithDisk(o))
 }
 
 // planRestore sorts a backup's keys into new, known and destroyed; a conflict stops all of it.
@@ -230,7 +242,7 @@ func (r *Ring) planRestore(o *backupContent) (Restored, []backupKey, error) {
 			plan.Destroyed = append(plan.Destroyed, id)
 		case !ok:
 			add = append(add, k)
-		case here.hasSecret(k.secret):
+		case bytes.Equal(r.identify(here.storedForm()), r.identify(k.header, k.secret)):
 			plan.Known = append(plan.Known, id)
 		default:
 			return Restored{}, nil, fmt.Errorf("%w: the key ring has a different key with the ID %s", ErrBackup, id)
@@ -281,11 +293,11 @@ func (r *Ring) compareWithDisk(o *backupContent) error {
 		if _, ok := t.keys[k.header.id]; !ok {
 			continue // destroyed
 		}
-		_, secret, err := r.readKey(k.header.id, r.kek)
+		h, secret, err := r.readKey(k.header.id, r.kek)
 		if err != nil {
 			return err
 		}
-		same := subtle.ConstantTimeCompare(secret, k.secret) == 1
+		same := bytes.Equal(r.identify(h, secret), r.identify(k.header, k.secret))
 		clear(secret)
 		if !same {
 			return fmt.Errorf("%w: the restored key %s differs from the backup", ErrBackup, k.header.id)

@@ -3,7 +3,6 @@ package keyfile
 // This file has the acts that change a ring or copy keys out of it; each is written into the journal.
 
 import (
-	"crypto/subtle"
 	"errors"
 	"maps"
 
@@ -115,8 +114,12 @@ func (r *Ring) Export(id string, kek *KEK) ([]byte, error) {
 }
 
 func (r *Ring) exportKey(k *key, kek *KEK) ([]byte, error) {
-	h := header{derivation: kek.newDerivation, use: k.use, sequence: k.sequence, created: k.created, id: k.id}
-	return wrapSecret(r.suite, kek, h, k.secret, r.random)
+	h, stored, err := r.protectedForm(k)
+	if err != nil {
+		return nil, err
+	}
+	h.derivation = kek.newDerivation
+	return wrapSecret(r.suite, kek, h, stored, r.random)
 }
 
 // Restore adds the key of a file that Export made, under its own id and sequence number, and
@@ -131,13 +134,4 @@ func (r *Ring) Restore(file []byte, kek *KEK) (string, error) {
 		return "", err
 	}
 	return r.recordKey(ActRestore, h, secret)
-}
-
-// hasSecret compares in constant time.
-func (k *key) hasSecret(secret []byte) bool {
-	if !k.startUse() {
-		return false
-	}
-	defer k.endUse()
-	return subtle.ConstantTimeCompare(k.secret, secret) == 1
 }

@@ -11,12 +11,13 @@ func (r *Ring) CopyOut(secret []byte) ([]byte, error) {
 	return r.Backup(kek)
 }
 
-// CopyIn is RestoreBackup for the result of CopyOut. It returns the IDs of the keys that it has added.
+// CopyIn is RestoreBackup for the result of CopyOut. It returns the IDs of the keys that it has added. It
+// leaves out device keys that do not work here and returns an error for them, so a node can use every key that it lists.
 func (r *Ring) CopyIn(copied, secret []byte) ([]string, error) {
 	kek, err := RawKEK(secret)
 	if err != nil {
 		return nil, err
 	}
-	restored, err := r.RestoreBackup(copied, kek)
+	restored, err := r.restoreKeys(copied, kek, true)
 	return restored.Added, err
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -63,6 +64,7 @@ func (d *directory) listKeys(limit int) ([]string, map[string]struct{}, error) {
 	if err != nil {
 		return nil, nil, wrapError(err)
 	}
+	slices.Sort(names)
 	var keys []string
 	destroyed := make(map[string]struct{})
 	for _, name := range names {
@@ -89,7 +91,7 @@ func (d *directory) hasPendingRewrap() (bool, error) {
 }
 
 func (d *directory) readKey(id string) ([]byte, error) {
-	return readPrivate(d.root, id+suffix, int64(fileMax))
+	return readPrivate(d.root, id+suffix, int64(recordFileMax))
 }
 
 // writeFile puts a file in place whole or not at all, durably.
@@ -126,7 +128,7 @@ func (d *directory) removeKey(id string) error {
 	if err != nil {
 		return wrapError(err)
 	}
-	_, err = file.Write(make([]byte, fileMax))
+	_, err = file.Write(make([]byte, recordFileMax))
 	err = errors.Join(err, file.Sync(), file.Close(), d.root.Remove(id+suffix))
 	if err != nil {
 		return wrapError(err)

@@ -16,7 +16,10 @@ import (
 
 // magic begins each key file; the digit is the version. Another version has another magic, so that
 // an old program refuses a new file whole.
-const magic = "GJKEY-1\n"
+const (
+	magic       = "GJKEY-1\n"
+	recordMagic = "GJKEY-2\n" // the same layout, but with the record of a device key in place of the secret
+)
 
 // Limits of a key file, in bytes.
 const (
@@ -24,6 +27,9 @@ const (
 	secretMax  = 64
 	headerSize = len(magic) + 1 + 9 + saltSize + 1 + 4 + 8 + saltSize + crypto.NonceSize + 1 + 1 // without the id
 	fileMax    = headerSize + idMax + secretMax + crypto.TagSize
+
+	recordMax     = 255
+	recordFileMax = fileMax - secretMax + recordMax
 )
 
 // wrapLabel separates the keys that wrap files from every other use of the master key.
@@ -64,11 +70,14 @@ type header struct {
 	nonce    [crypto.NonceSize]byte
 	id       string
 	length   int // of the secret
+	isRecord bool
 }
 
 func (h *header) encode() []byte {
 	out := make([]byte, 0, fileMax)
-	out = append(out, magic...)
+	if out = append(out, magic...); h.isRecord {
+		copy(out, recordMagic)
+	}
 	out = append(out, h.encodeDerivation()...)
 	out = append(out, codeOfUse(h.use))
 	out = binary.BigEndian.AppendUint32(out, h.sequence)
@@ -96,10 +105,11 @@ type file struct {
 
 // decodeFile takes a key file apart. It accepts exactly what encode writes.
 func decodeFile(raw []byte) (file, error) {
-	if len(raw) < headerSize || len(raw) > fileMax || !bytes.HasPrefix(raw, []byte(magic)) {
+	var f file
+	f.isRecord = bytes.HasPrefix(raw, []byte(recordMagic))
+	if len(raw) < headerSize || len(raw) > recordFileMax || !f.isRecord && !bytes.HasPrefix(raw, []byte(magic)) {
 		return file{}, ErrFormat
 	}
-	var f file
 	var code, length uint8
 	var seconds uint64
 	var id cryptobyte.String
@@ -112,7 +122,7 @@ func decodeFile(raw []byte) (file, error) {
 	f.use, f.id, f.length = useTable[code].use, string(id), int(length)
 	f.head, f.sealed = raw[:len(raw)-len(rest)], rest
 	switch {
-	case !f.isValid(), !validID(f.id), f.sequence == 0, seconds > timeMax, f.length != secretSize(f.use),
+	case !f.isValid(), !validID(f.id), f.sequence == 0, seconds > timeMax, !f.isRecord && f.length != secretSize(f.use),
 		len(f.sealed) != f.length+crypto.TagSize:
 		return file{}, ErrFormat
 	}
@@ -136,6 +146,9 @@ func validID(id string) bool {
 
 // wrapSecret makes the bytes of a key file.
 func wrapSecret(suite crypto.Suite, kek *KEK, h header, secret []byte, random io.Reader) ([]byte, error) {
+	if len(secret) > recordMax {
+		return nil, ErrFormat
+	}
 	_, err := io.ReadFull(random, h.fileSalt[:])
 	if err != nil {
 		return nil, wrapError(err)

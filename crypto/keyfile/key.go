@@ -21,6 +21,10 @@ type key struct {
 	created  time.Time
 	private  crypto.Private // of UseSign and UseDecrypt
 	subkeys  *subkeys       // of UseData
+	public   crypto.Public
+	place    Place
+	record   []byte    // nil for PlaceFile
+	inside   DeviceKey // for PlaceDevice, in place of private and subkeys
 
 	useLock sync.RWMutex // read-locked while the key is used, locked while it is wiped
 	wiped   bool
@@ -43,7 +47,10 @@ func (k *key) wipeSecret() {
 	if k.subkeys != nil {
 		k.subkeys.forgetAll()
 	}
-	k.private, k.subkeys = nil, nil
+	if k.inside != nil {
+		k.inside.Release()
+	}
+	k.private, k.subkeys, k.inside = nil, nil, nil
 }
 
 // startUse keeps the key from being wiped until its use ends, or returns false if it is wiped already.
@@ -66,7 +73,9 @@ func newKey(suite crypto.Suite, h header, secret []byte, random io.Reader) (*key
 	var err error
 	switch h.use {
 	case crypto.UseSign, crypto.UseDecrypt:
-		k.private, err = suite.Private(secret)
+		if k.private, err = suite.Private(secret); err == nil {
+			k.public = k.private.Public()
+		}
 	case crypto.UseToken, crypto.UseEvidence:
 	case crypto.UseData:
 		k.subkeys, err = newSubkeys(suite, secret, random)

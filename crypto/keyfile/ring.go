@@ -49,10 +49,12 @@ type Ring struct {
 	random io.Reader
 	limit  int // KeysMax, or less in a test
 	order  crypto.Order
+	device Device // may be nil
 
 	monthlyLock sync.Mutex // held by Monthly, so that it makes one key
 	mu          sync.Mutex // held while the table changes
 	lastLookup  time.Time  // when an unknown id last had the folder read; under mu
+	lookupErr   error      // of that read
 	table       atomic.Pointer[table]
 }
 
@@ -65,6 +67,7 @@ type table struct {
 	destroyed      map[string]struct{}
 	nextDerivation derivation // of the next file
 	sequence       uint32     // the highest
+	needsDevice    bool
 }
 
 // Option changes how a ring works.
@@ -188,9 +191,9 @@ func (r *Ring) refreshTable(all bool) error {
 			keys[id] = known
 			continue
 		}
-		keys[id], err = newKey(r.suite, h, secret, r.random)
+		keys[id], err = r.loadKey(h, secret)
 		if err != nil {
-			return fmt.Errorf("%w: %s", err, id)
+			return fmt.Errorf("%s: %w", id, err)
 		}
 	}
 	r.storeTable(keys, destroyed, fresh)
@@ -224,6 +227,7 @@ func (r *Ring) storeTable(keys map[string]*key, destroyed map[string]struct{}, f
 	next := &table{keys: keys, destroyed: destroyed, nextDerivation: fresh, current: make(map[crypto.Use]*key)}
 	for _, k := range keys {
 		next.sequence = max(next.sequence, k.sequence)
+		next.needsDevice = next.needsDevice || k.place != PlaceFile
 		if at, ok := next.current[k.use]; !ok || compareNewest(k, at) < 0 {
 			next.current[k.use] = k
 		}
@@ -300,8 +304,13 @@ func (r *Ring) generateKey(use crypto.Use, month time.Time) (string, error) {
 	if len(secret) == 0 {
 		return "", ErrUse
 	}
+	if r.device != nil {
+		if id, err := r.generateInside(use, month); !errors.Is(err, ErrUse) {
+			return id, err
+		}
+	}
 	var err error
-	if use == crypto.UseSign || use == crypto.UseDecrypt {
+	if isPair(use) {
 		secret, err = sm.NewScalar(r.random)
 	} else {
 		_, err = io.ReadFull(r.random, secret)
@@ -343,8 +352,19 @@ func (r *Ring) addKey(act Act, use crypto.Use, month time.Time, secret []byte) (
 	if err != nil {
 		return "", wrapError(err)
 	}
-	id := idPrefix(use, month) + hex.EncodeToString(tail[:])
-	return r.recordKey(act, header{use: use, id: id, created: r.now().UTC().Truncate(time.Second)}, secret)
+	h := r.newHeader(use, month, tail[:])
+	if r.device != nil {
+		return r.addProtected(act, h, secret)
+	}
+	if err = r.Health(); err != nil { // A software key must not silently succeed a device key.
+		return "", err
+	}
+	return r.recordKey(act, h, secret)
+}
+
+func (r *Ring) newHeader(use crypto.Use, month time.Time, tail []byte) header {
+	id := idPrefix(use, month) + hex.EncodeToString(tail)
+	return header{use: use, id: id, created: r.now().UTC().Truncate(time.Second)}
 }
 
 // recordKey inserts a key as an act of the journal, and returns its id.
@@ -374,7 +394,7 @@ func (r *Ring) insertKey(h header, secret []byte) error {
 	}
 	h.derivation = old.nextDerivation // which Open has set, if there is a folder
 	h.sequence = cmp.Or(h.sequence, old.sequence+1)
-	k, err := newKey(r.suite, h, secret, r.random)
+	k, err := r.loadKey(h, secret)
 	if err != nil {
 		return err
 	}

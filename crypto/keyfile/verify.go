@@ -21,6 +21,7 @@ type Info struct {
 	Created time.Time
 	Current bool          // the newest of its use
 	Public  crypto.Public // of UseSign and UseDecrypt
+	Place   Place
 }
 
 // Infos lists the keys, by use and newest first.
@@ -29,15 +30,12 @@ func (r *Ring) Infos() []Info {
 	var out []Info
 	for _, u := range useTable[1:] {
 		for _, id := range r.idsOf(u.use) {
-			k, err := r.acquireKey(id, u.use)
+			k, err := r.findKey(id, u.use)
 			if err != nil {
 				continue // it went meanwhile
 			}
 			i := Info{ID: id, Use: u.use, Created: k.created, Current: t.current[u.use] == k}
-			if k.private != nil {
-				i.Public = k.private.Public()
-			}
-			k.endUse()
+			i.Public, i.Place = slices.Clone(k.public), k.place
 			out = append(out, i)
 		}
 	}
@@ -72,17 +70,21 @@ func Verify(dir string, kek *KEK, suite crypto.Suite) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	report, err := ring.checkKeys()
+	report, err := ring.Check()
 	return report, errors.Join(err, ring.Close())
 }
 
-func (r *Ring) checkKeys() (Report, error) {
+// Check is Verify for an open ring. Without the device, it checks only the files of device keys.
+func (r *Ring) Check() (Report, error) {
 	t := r.table.Load()
 	report := Report{Keys: r.Infos(), Destroyed: slices.Sorted(maps.Keys(t.destroyed))}
 	for _, i := range report.Keys {
-		if err := r.tryKey(i); err != nil {
+		if err := r.tryKey(i); err != nil && !errors.Is(err, ErrNoDevice) {
 			report.Problems = append(report.Problems, fmt.Sprintf("%s does not work: %v", i.ID, err))
 		}
+	}
+	if r.dir == nil {
+		return report, nil
 	}
 	raw, err := readPrivate(r.dir.root, journalName, journalMax)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

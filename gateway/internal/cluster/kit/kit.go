@@ -36,12 +36,21 @@ const (
 	DataFolder      = "data"
 )
 
-// Copier is a key ring whose keys can be copied. A key module is none.
+// Copier is a key ring whose keys can be copied, if CanCopy says so.
 type Copier interface {
 	// CopyOut returns all keys, encrypted with a random secret of SecretSize bytes.
 	CopyOut(secret []byte) ([]byte, error)
 	// CopyIn adds the keys that the ring lacks and has not destroyed, and returns their IDs.
 	CopyIn(copied, secret []byte) ([]string, error)
+}
+
+// CanCopy is true for key files, and for a key module with a device, whose copies are useless without that device.
+func CanCopy(ring crypto.KeyRing) bool {
+	if module, ok := ring.(interface{ HasDevice() bool }); ok {
+		return module.HasDevice()
+	}
+	_, ok := ring.(Copier)
+	return ok
 }
 
 // SecretSize is the size of a Copier's secret.
@@ -53,10 +62,10 @@ type Keys struct {
 	Secret []byte `json:"secret"`
 }
 
-// CopyKeys copies a ring. The result is empty for a key module.
+// CopyKeys copies a ring. The result is empty unless CanCopy is true.
 func CopyKeys(ring crypto.KeyRing) (Keys, error) {
 	c, ok := ring.(Copier)
-	if !ok {
+	if !ok || !CanCopy(ring) {
 		return Keys{}, nil
 	}
 	k := Keys{Secret: papers.NewSecret(SecretSize)}

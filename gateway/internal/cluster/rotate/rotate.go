@@ -303,7 +303,7 @@ func (r *Rotator) chooseKey(use crypto.Use, old, operator string) (string, error
 	if err != nil {
 		return "", err
 	}
-	_, copies := r.Ring.(kit.Copier)
+	copies := kit.CanCopy(r.Ring)
 	needsNew := copies && operator != Scheduler && r.Ledger.InForce().Upkeep != nil
 	if len(ids) > 0 && ids[0] != old && !needsNew {
 		return ids[0], nil

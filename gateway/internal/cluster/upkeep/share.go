@@ -91,10 +91,7 @@ type copiedKeys struct {
 	ids []string
 }
 
-func (k *Keeper) usesModule() bool {
-	_, copies := k.Ring.(kit.Copier)
-	return !copies
-}
+func (k *Keeper) usesModule() bool { return !kit.CanCopy(k.Ring) }
 
 func (k *Keeper) listKeys() (keySet, error) {
 	keys := keySet{}
