@@ -40,7 +40,9 @@ func (d *Device) Health() error {
 }
 
 func (d *Device) call() error {
-	time.Sleep(time.Duration(d.delay.Load()))
+	if delay := time.Duration(d.delay.Load()); delay > 0 {
+		<-time.After(delay) // This is the simulated duration of a call.
+	}
 	return d.Health()
 }
 

@@ -27,6 +27,9 @@ const (
 	PINMax = 1024
 )
 
+// AccessFile is the name of the file with the PINs, in a module's key folder.
+const AccessFile = "access"
+
 // Wrong PINs in a row lock a role, for longer each time; a restart does not help.
 const (
 	failuresMax = 5

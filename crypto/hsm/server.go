@@ -53,6 +53,25 @@ func NewServer(m Module) (*Server, error) {
 	return &Server{m: m, sessions: make(map[net.Conn]struct{})}, nil
 }
 
+// Run serves the module on a socket until ctx ends.
+func (m Module) Run(ctx context.Context, socket string) error {
+	s, err := NewServer(m)
+	if err != nil {
+		return err
+	}
+	l, err := Listen(ctx, socket)
+	if err != nil {
+		return err
+	}
+	if len(m.UIDs) > 0 {
+		if err = Share(socket); err != nil {
+			return errors.Join(err, l.Close())
+		}
+	}
+	s.m.Logger.LogAttrs(ctx, slog.LevelInfo, "key module started", slog.String("socket", socket))
+	return s.Serve(ctx, l)
+}
+
 // Listen opens the socket; a file that a module left there when it was killed is replaced. Errors: those of os, and
 // that another module serves there.
 func Listen(ctx context.Context, path string) (net.Listener, error) {

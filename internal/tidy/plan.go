@@ -98,6 +98,10 @@ func importLimits() []importLimit {
 			why: "only crypto/sm and crypto/cert may",
 		},
 		{
+			path: "github.com/ebitengine/purego", only: []string{"crypto/sdf"},
+			why: "it links a program dynamically, so only crypto/sdf may",
+		},
+		{
 			path:  "github.com/shopspring/decimal",
 			only:  []string{"gateway/internal/domain/money", "gateway/internal/formats/spreadsheet"},
 			tests: []string{"gateway", "adapters", "testnet"},

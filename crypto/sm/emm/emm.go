@@ -263,3 +263,13 @@ func verifyDigest(public crypto.Public, digest, sig []byte) bool {
 	_, err = sm.ParseSignature(sig)
 	return err == nil && sm2.VerifyASN1(p.key, digest, sig)
 }
+
+// SignedDigest returns SM3(Z ‖ message), which a device signs or verifies in place of the message. Errors:
+// crypto.ErrKey.
+func SignedDigest(public crypto.Public, message []byte) ([]byte, error) {
+	key, err := sm2.NewPublicKey(public)
+	if err != nil || len(public) != crypto.PublicSize {
+		return nil, crypto.ErrKey
+	}
+	return sm2.CalculateSM2Hash(key, message, []byte(crypto.UserID))
+}
