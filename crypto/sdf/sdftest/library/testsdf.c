@@ -233,9 +233,12 @@ int SDF_CloseSession(Session *s) {
     return 0;
 }
 
+// The testnet looks for this issuer in the library's file before it uses the default PIN.
+const Info testsdf_info = {"Gongji INSECURE test library", "testsdf", "0001", 1, 1, .buffer = DATA_MAX};
+
 int SDF_GetDeviceInfo(Session *s, Info *info) {
     CALL(s);
-    *info = (Info){"Gongji INSECURE test library", "testsdf", "0001", .version = 1, .standard = 1, .buffer = DATA_MAX};
+    *info = testsdf_info;
     return 0;
 }
 
