@@ -378,23 +378,45 @@ static void corrupt(Call *c, byte *out, unsigned size) {
     for (unsigned i = 0; i < size; i += 16) out[i] ^= 1;
 }
 
+static int store_key(Session *s, byte *secret, Key **key) {
+    Key *slot = s->keys;
+    while (owns(s, slot)) slot++;
+    if (slot == s->keys + HANDLES) return FULL;
+    *slot = new_key(secret);
+    *key = slot;
+    return 0;
+}
+
+int SDF_GenerateKeyWithEPK_ECC(Session *s, unsigned bits, unsigned algorithm, Public *p, Wrapped *out, Key **key) {
+    CALL(s);
+    if (algorithm != SM2_ENCRYPT) return NO_ALGORITHM;
+    POINT(shared);
+    if (bits != 128 || !get_point(&call, p->x, p->y, shared)) return BAD_KEY;
+    EC_POINT_mul(curve, shared, NULL, shared, s->nonce, call.numbers);
+    put_point(&call, s->nonce_point, out->x, out->y);
+    byte point[1 + 64 + 4] = {[68] = 1}, mask[32], checked[80], *secret = checked + 32;
+    EC_POINT_point2oct(curve, shared, POINT_CONVERSION_UNCOMPRESSED, point, 65, call.numbers);
+    sm3(point + 1, 68, mask);
+    memcpy(checked, point + 1, 32);
+    RAND_bytes(secret, out->size = 16);
+    memcpy(secret + 16, point + 33, 32);
+    sm3(checked, sizeof checked, out->hash);
+    for (int i = 0; i < 16; i++) out->c[i] = secret[i] ^ mask[i];
+    return store_key(s, secret, key);
+}
+
 // Any 16 bytes are a valid wrapped key.
 int SDF_ImportKeyWithKEK(Session *s, unsigned algorithm, unsigned index, byte *blob, unsigned size, Key **key) {
     CALL(s);
     if (algorithm != SM4_ECB && algorithm != SM4_CBC) return NO_ALGORITHM;
     if (index < 1 || index > KEKS) return NO_KEY;
     if (size != 16) return BAD_KEY;
-    Key *slot = s->keys;
-    while (owns(s, slot)) slot++;
-    if (slot == s->keys + HANDLES) return FULL;
     byte secret[32];
     derive(s->device, KEK, index, 0, secret);
     Key kek = new_key(secret);
     encrypt_block(blob, secret, &kek);
     EVP_CIPHER_CTX_free(kek.cipher);
-    *slot = new_key(secret);
-    *key = slot;
-    return 0;
+    return store_key(s, secret, key);
 }
 
 int SDF_GenerateKeyWithKEK(Session *s, unsigned bits, unsigned algorithm, unsigned index, byte *blob, unsigned *size,
