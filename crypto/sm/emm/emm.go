@@ -267,8 +267,11 @@ func verifyDigest(public crypto.Public, digest, sig []byte) bool {
 // SignedDigest returns SM3(Z ‖ message), which a device signs or verifies in place of the message. Errors:
 // crypto.ErrKey.
 func SignedDigest(public crypto.Public, message []byte) ([]byte, error) {
+	if sm.CheckPublic(public) != nil {
+		return nil, crypto.ErrKey
+	}
 	key, err := sm2.NewPublicKey(public)
-	if err != nil || len(public) != crypto.PublicSize {
+	if err != nil {
 		return nil, crypto.ErrKey
 	}
 	return sm2.CalculateSM2Hash(key, message, []byte(crypto.UserID))
