@@ -4,6 +4,7 @@ package cert
 
 import (
 	"bytes"
+	"crypto/x509/pkix"
 	"encoding/hex"
 	"math/big"
 	"slices"
@@ -41,13 +42,36 @@ const (
 	extListNumber   = 20
 	extReasonCode   = 21
 	extInvalidity   = 24
+	extDelta        = 27
+	extPartition    = 28
 	extAuthorityKey = 35
 )
 
 // ParseList reads one revocation list in DER, or refuses it: one of version 2, complete (no delta, no partition, all
 // entries of the issuer itself), with a number and a next update. Errors: *RefusedError.
 func ParseList(der []byte) (*List, error) {
-	signature, err := signatureOf(der, ListMax)
+	return parseList(der, ListMax, EntriesMax, func(e pkix.Extension) bool {
+		return isKnownExtension(e.Id, extListNumber, extAuthorityKey)
+	})
+}
+
+// Limits of a revocation list that is read from a local file and never travels in the directory.
+const (
+	LargeListMax    = 16 << 20 // bytes of DER
+	LargeEntriesMax = 300_000
+)
+
+// ParseLargeList is ParseList for the list of a public CA, with the limits LargeListMax and LargeEntriesMax. It also
+// accepts extensions that are not critical, unless they mark the list as partial. Errors: *RefusedError.
+func ParseLargeList(der []byte) (*List, error) {
+	return parseList(der, LargeListMax, LargeEntriesMax, func(e pkix.Extension) bool {
+		return isKnownExtension(e.Id, extListNumber, extAuthorityKey) ||
+			!e.Critical && !isKnownExtension(e.Id, extDelta, extPartition)
+	})
+}
+
+func parseList(der []byte, sizeMax, entriesMax int, accepts func(pkix.Extension) bool) (*List, error) {
+	signature, err := signatureOf(der, sizeMax)
 	if err != nil {
 		return nil, err
 	}
@@ -64,12 +88,12 @@ func ParseList(der []byte) (*List, error) {
 		return nil, refuse(ReasonMalformed, "the revocation list has no valid number")
 	case !l.ThisUpdate.Before(l.NextUpdate):
 		return nil, refuse(ReasonMalformed, "the revocation list has no valid next update time")
-	case len(parsed.RevokedCertificateEntries) > EntriesMax:
+	case len(parsed.RevokedCertificateEntries) > entriesMax:
 		return nil, refuse(ReasonTooMany, "%d entries, but the limit is %d",
-			len(parsed.RevokedCertificateEntries), EntriesMax)
+			len(parsed.RevokedCertificateEntries), entriesMax)
 	}
 	for _, e := range parsed.Extensions {
-		if !isKnownExtension(e.Id, extListNumber, extAuthorityKey) {
+		if !accepts(e) {
 			return nil, refuse(ReasonExtension, "extension %s: the revocation list is partial or covers other issuers", e.Id)
 		}
 	}
@@ -93,6 +117,11 @@ func (l *List) readEntries() error {
 		}
 		l.serials[serial] = true
 		l.Entries = append(l.Entries, Entry{Serial: serial, Since: e.RevocationTime, Code: e.ReasonCode})
+	}
+	// The library's copies of the entries take most of the memory of a large list.
+	l.parsed = &smx509.RevocationList{
+		RawTBSRevocationList: l.parsed.RawTBSRevocationList, RawIssuer: l.parsed.RawIssuer,
+		AuthorityKeyId: l.parsed.AuthorityKeyId,
 	}
 	return nil
 }
