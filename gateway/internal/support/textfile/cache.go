@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -77,7 +78,7 @@ type Cache[T any] struct {
 	checkedAt, loadedAt time.Time
 }
 
-// stamp has no time, because a copy can keep the time and the size of the file that it replaces.
+// stamp has a digest, because a copy can keep the time and the size of the file that it replaces.
 type stamp struct {
 	digest [sha256.Size]byte
 	mode   fs.FileMode
@@ -110,11 +111,24 @@ func (c *Cache[T]) readStamps() []stamp {
 	for _, path := range c.paths() {
 		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 			data, failed := Read(path, SmallMax)
+			if errors.Is(failed, ErrTooLarge) {
+				data = sampleLarge(path, info)
+			}
 			stamps = append(stamps, stamp{sha256.Sum256(data), info.Mode(), failed == nil && len(bytes.TrimSpace(data)) == 0})
 			clear(data)
 		}
 	}
 	return stamps
+}
+
+// sampleLarge stands for a file that is too large to read at each check. A revocation list ends with its signature.
+func sampleLarge(path string, info fs.FileInfo) []byte {
+	tail := make([]byte, 4<<10)
+	if f, err := Open(path, info.Size()); err == nil {
+		_, _ = f.ReadAt(tail, info.Size()-int64(len(tail))) // The load reports a file that cannot be read.
+		_ = f.Close()
+	}
+	return fmt.Append(tail, info.Size(), info.ModTime().UnixNano())
 }
 
 // Get returns the value as the files had it at most ReloadEvery ago.
