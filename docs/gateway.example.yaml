@@ -218,6 +218,9 @@ operators:                  # Access to the admin API, and the enrollment of ope
                             # (docs/operations/operators.md#enroll).
   none: false               # If true, authentication is disabled. For testnets only, and only on loopback.
   file: operators.json      # The first security officers (at least two), as created by gateway operators enroll.
+  ca_file: ""               # The SM2 root and intermediate CAs of operators' tokens. If empty, only keys are checked.
+  crl_file: ""              # The revocation lists of those CAs. If empty, revocations are not checked.
+  require_certificates: false # If true, operators without a token can neither enroll nor log in.
 
 admin_tls:                  # TLS 1.3 for the admin API. If empty, it uses plain HTTP on loopback.
   cert_file: ""             # The server's certificate.

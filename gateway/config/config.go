@@ -263,6 +263,11 @@ type Operators struct {
 	None bool `yaml:"none"`
 	// File names the first security officers, two at least: brought in while the region has fewer than two.
 	File string `yaml:"file"`
+	// CAFile has the CAs of the operators' tokens, and CRLFile has their revocation lists.
+	CAFile  string `yaml:"ca_file"`
+	CRLFile string `yaml:"crl_file"`
+	// RequireCertificates rejects operators who have no token.
+	RequireCertificates bool `yaml:"require_certificates"`
 }
 
 // Default is what a field has when the file leaves it out. It is not valid by itself: the file must say which node it

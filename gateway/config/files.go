@@ -18,6 +18,7 @@ func (c *Config) SharedFiles() map[string]*string {
 		"rules.yaml": &c.RulesFile, "operators.json": &c.Operators.File, "setup.json": &c.SetupFile,
 		"traces-ca.pem": &c.Traces.CAFile, "notices-ca.pem": &c.Notices.CAFile, "national.secrets": &c.National.SecretsFile,
 		"ca.crt": &c.TLS.CAFile, "platforms-ca.crt": &c.APITLS.ClientCAFile, "operators-ca.crt": &c.AdminTLS.ClientCAFile,
+		"tokens-ca.crt": &c.Operators.CAFile, "tokens.crl": &c.Operators.CRLFile,
 		"api.crt": &c.APITLS.CertFile, "api.key": &c.APITLS.KeyFile,
 		"admin.crt": &c.AdminTLS.CertFile, "admin.key": &c.AdminTLS.KeyFile,
 		"front.crt": &c.Front.CertFile, "front.key": &c.Front.KeyFile, "front-ca.crt": &c.Front.ClientCAFile,

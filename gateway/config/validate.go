@@ -88,6 +88,10 @@ func (c Config) Validate() error {
 		"is allowed only when listen.admin is a loopback address")
 	p.check(c.Operators.None == (c.Operators.File == ""), "operators.file",
 		"must name the file with the first security officers (on a testnet, set operators.none instead)")
+	p.check(c.Operators.CAFile != "" || c.Operators.CRLFile == "" && !c.Operators.RequireCertificates, "operators.ca_file",
+		"is required with operators.crl_file or operators.require_certificates")
+	p.check(!c.Operators.None || c.Operators.CAFile == "", "operators.ca_file",
+		"has no effect with operators.none: remove one of them")
 	c.Backup.validate(&p)
 	c.Backup.validateOffload(&p, c.DataDir)
 	c.Retention.validate(&p)

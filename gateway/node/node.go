@@ -381,7 +381,7 @@ func (n *Node) openAdmin() error {
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
 		Findings: n.listFindings, Upkeep: n.upkeep, AcknowledgeClock: n.acknowledgeClock,
-		AskNode: n.log.AskNode, BundlePart: n.readBundlePart, ObserverToken: rand.Text(),
+		AskNode: n.log.AskNode, BundlePart: n.readBundlePart, ObserverToken: rand.Text(), Files: &n.files,
 	})
 	return err
 }

@@ -16,6 +16,8 @@ type Challenge struct {
 	Challenge []byte `json:"challenge"`
 	Node      string `json:"node"`
 	Region    string `json:"region"`
+	// ChecksCertificates says that the node has operators.ca_file. Older nodes reject a Login with a certificate.
+	ChecksCertificates bool `json:"checks_certificates,omitempty"`
 }
 
 // Login is the answer to a Challenge.
@@ -24,6 +26,8 @@ type Login struct {
 	Challenge  []byte `json:"challenge"`
 	Signature  []byte `json:"signature"`
 	Passphrase string `json:"passphrase"`
+	// Certificate is the signing certificate of the operator's token, in DER.
+	Certificate []byte `json:"certificate,omitempty"`
 }
 
 // Session is a session that has begun. Its token goes with every call.
@@ -49,6 +53,8 @@ type Enrollment struct {
 	Role         operator.Role         `json:"role"`
 	// Recovery is the recovery key on a security officer's card, if it has one.
 	Recovery *operator.RecoveryKey `json:"recovery,omitempty"`
+	// Certificate is the certificate on the card of a token, in DER. It is checked, but not stored.
+	Certificate []byte `json:"certificate,omitempty"`
 }
 
 // Operator is an operator of the region.
@@ -60,11 +66,14 @@ type Operator struct {
 	Sessions    int        `json:"sessions"`
 	Changed     time.Time  `json:"changed"`
 	By          string     `json:"by,omitempty"`
+	Token       bool       `json:"token,omitempty"` // enrolled with a token's certificate
 }
 
 // Operators are all operators.
 type Operators struct {
 	Operators []Operator `json:"operators"`
+	// ChecksCertificates says that the node has operators.ca_file. Older nodes reject an Enrollment with a certificate.
+	ChecksCertificates bool `json:"checks_certificates,omitempty"`
 }
 
 // Act is a call that two persons agree on.

@@ -95,7 +95,7 @@ func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) 
 			*path = own[*path]
 			continue
 		}
-		err := AddFile(files, name, *path)
+		err := addShared(files, &c, name, path)
 		if path == &c.RulesFile && errors.Is(err, fs.ErrNotExist) {
 			name, err = "", nil
 		}
@@ -139,11 +139,20 @@ func CheckCollected(c config.Config, files map[string][]byte) error {
 func AddFiles(files map[string][]byte, c *config.Config) error {
 	for name, path := range c.SharedFiles() {
 		if filepath.IsAbs(*path) {
-			if err := AddFile(files, name, *path); err != nil {
+			if err := addShared(files, c, name, path); err != nil {
 				return err
 			}
 			*path = name
 		}
+	}
+	return nil
+}
+
+// addShared omits a revocation list that is too large or unreadable, which must not prevent a backup of the keys. The
+// setting stays, so the new node reports the missing file, and accepts no token until it has it.
+func addShared(files map[string][]byte, c *config.Config, name string, path *string) error {
+	if err := AddFile(files, name, *path); path != &c.Operators.CRLFile {
+		return err
 	}
 	return nil
 }

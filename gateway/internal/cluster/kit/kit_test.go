@@ -69,7 +69,9 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 	for name, text := range map[string]string{
 		"gateway.yaml": "region: '110000'\ntls: {cert_file: a.crt, key_file: a.key, ca_file: cluster.pem}\n" +
 			"api_tls: {cert_file: a.crt, key_file: a.key}\nrules_file: removed.yaml\nadapter: {people_file: people}\n" +
-			"backup: {target: 's3://b/p', s3_file: store}\nkeys: {dir: ring, passphrase_file: phrase}\n",
+			"backup: {target: 's3://b/p', s3_file: store}\nkeys: {dir: ring, passphrase_file: phrase}\n" +
+			"operators: {crl_file: large}\n",
+		"large":       strings.Repeat("x", 5<<20),
 		"cluster.pem": "cluster", "store": "ca_file: store.pem\n", "store.pem": "store", "a.key": "own", "people": "names",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -83,6 +85,9 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := string(files[kit.ConfigFile])
+	if !strings.Contains(text, "crl_file: tokens.crl") {
+		t.Error("a new node would not check revocations")
+	}
 	if len(files) != 5 || string(files["ca.crt"]) != "cluster" || string(files["s3.yaml.ca"]) != "store" ||
 		strings.Contains(text, dir) || strings.Contains(text, "tuning") || strings.Count(text, "node.key") != 2 {
 		t.Errorf("the kit has %q", files)

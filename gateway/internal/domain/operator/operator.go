@@ -148,11 +148,31 @@ func deriveHash(newHash func() hash.Hash, passphrase, salt []byte, iterations in
 func Enroll(
 	suite crypto.Suite, name string, public crypto.Public, passphrase, salt []byte, sign func([]byte) ([]byte, error),
 ) (Registration, error) {
-	derived, err := deriveHash(suite.Hash, passphrase, salt, Iterations)
-	if err != nil {
+	return complete(suite, Registration{Name: name, Public: public, Salt: salt, Iterations: Iterations}, passphrase, sign)
+}
+
+// tokenIterations marks the registration of a token, whose holder could otherwise evade a revocation by presenting no
+// certificate. Unlike a new field, the count is signed and stored by every release. Never change it.
+const tokenIterations = 200_001
+
+// HasToken reports whether EnrollToken has created the registration.
+func (r *Registration) HasToken() bool { return r.Iterations == tokenIterations }
+
+// EnrollToken is Enroll for a key whose certificate must be presented at each login.
+func EnrollToken(
+	suite crypto.Suite, name string, public crypto.Public, passphrase, salt []byte, sign func([]byte) ([]byte, error),
+) (Registration, error) {
+	r := Registration{Name: name, Public: public, Salt: salt, Iterations: tokenIterations}
+	return complete(suite, r, passphrase, sign)
+}
+
+func complete(
+	suite crypto.Suite, r Registration, passphrase []byte, sign func([]byte) ([]byte, error),
+) (Registration, error) {
+	var err error
+	if r.Hash, err = deriveHash(suite.Hash, passphrase, r.Salt, r.Iterations); err != nil {
 		return Registration{}, err
 	}
-	r := Registration{Name: name, Public: public, Salt: salt, Iterations: Iterations, Hash: derived}
 	if r.Signature, err = sign(r.Message()); err != nil {
 		return Registration{}, err
 	}

@@ -16,7 +16,8 @@ type RecoveryKey struct {
 type Card struct {
 	Registration
 
-	Recovery *RecoveryKey `json:"recovery,omitempty"`
+	Recovery    *RecoveryKey `json:"recovery,omitempty"`
+	Certificate []byte       `json:"certificate,omitempty"` // of a token, in DER
 }
 
 // RecoveryMessage is what an officer's login key signs for a recovery key.

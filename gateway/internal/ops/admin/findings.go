@@ -51,7 +51,7 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 func (s *Server) ListFindings() []admin.Finding {
 	in := s.Ledger.InForce()
 	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in),
-		s.listObstacle(in), s.adviseCenter(in))
+		s.listObstacle(in), s.adviseCenter(in), s.tokens.Findings(s.Now()))
 }
 
 // listOwnKeys returns the region's listed keys that are valid or will be.
@@ -96,9 +96,16 @@ func (s *Server) judgeStaff() []admin.Finding {
 		return nil
 	}
 	active, known := make(map[operator.Role]int), 0
+	var tokenless []string
 	err := s.Log.ReadStale(func(r consensus.Reader) error {
 		return s.Ledger.View(r).Operators(func(o *access.OperatorRecord) bool {
-			if known++; o.State == access.OperatorActive {
+			if known++; o.State != access.OperatorActive {
+				return true
+			}
+			if !o.Registration.HasToken() {
+				tokenless = append(tokenless, o.Registration.Name)
+			}
+			if o.Registration.HasToken() || !s.Config.Operators.RequireCertificates {
 				active[o.Role]++
 			}
 			return true
@@ -107,7 +114,7 @@ func (s *Server) judgeStaff() []admin.Finding {
 	if err != nil || known == 0 { // the node is not ready, or has yet to import the first officers
 		return nil
 	}
-	var out []admin.Finding
+	out := s.adviseTokens(tokenless)
 	need := func(role operator.Role, least int, zh, en string) {
 		if active[role] < least {
 			out = append(out, admin.Finding{
@@ -123,6 +130,21 @@ func (s *Server) judgeStaff() []admin.Finding {
 	need(operator.RoleOperator, 2, "在任的操作员不足两人", "fewer than two operators are active")
 	need(operator.RoleAuditor, 1, "没有在任的审计员", "no auditor is active")
 	return out
+}
+
+// adviseTokens names the people whom operators.require_certificates locks out, also before it is set.
+func (s *Server) adviseTokens(tokenless []string) []admin.Finding {
+	if s.Config.Operators.CAFile == "" || len(tokenless) == 0 {
+		return nil
+	}
+	return []admin.Finding{{
+		Step: "staff", Seen: strings.Join(tokenless, ", "),
+		What: admin.Words{ZH: "部分操作员没有 UKey", EN: "some operators have no token"},
+		Fix: admin.Words{
+			ZH: "请用 UKey 为其重新登记。设置 operators.require_certificates 后，他们无法登录。",
+			EN: "Enroll them with tokens. They cannot log in while operators.require_certificates is set.",
+		},
+	}}
 }
 
 // adviseUpkeep warns a region whose key backups only its staff know of.

@@ -27,7 +27,7 @@ const (
 	challengesMax   = 1024 // open at the same time; more are refused
 	challengeTTL    = time.Minute
 	loginsPerSecond = 10 // challenges and logins at this node; more are refused
-	loginBodyMax    = 8 << 10
+	loginBodyMax    = 16 << 10
 	passphrasesMax  = 2 // derivations at the same time: each is some tenths of a second of a core
 )
 
@@ -94,7 +94,9 @@ func (s *Server) sendChallenge(_ http.ResponseWriter, q *http.Request) (any, err
 	if s.Config.Operators.None || !s.logins.allowCall(now) || !s.logins.addChallenge(now, c) {
 		return nil, s.refuseLogin(q, "", "rate", code.RateLimited)
 	}
-	return admin.Challenge{Challenge: c[:], Node: s.Config.NodeID, Region: s.Config.Region}, nil
+	return admin.Challenge{
+		Challenge: c[:], Node: s.Config.NodeID, Region: s.Config.Region, ChecksCertificates: s.Config.Operators.CAFile != "",
+	}, nil
 }
 
 // logIn begins a session.
@@ -123,6 +125,11 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 		return nil, s.refuseLogin(q, in.Name, "signature", code.Unauthenticated)
 	case now.Before(o.LockedUntil):
 		return nil, s.refuseLogin(q, in.Name, "locked", code.Forbidden)
+	}
+	// Only the key's holder learns the reason, and a revoked token cannot be used to guess the passphrase.
+	if why := s.tokens.Check(&o.Registration, in.Certificate, now); why != nil {
+		s.auditLogin(q, in.Name, why.Reason)
+		return nil, refuseWith(code.Forbidden, why.EN, why.ZH)
 	}
 	good, ok := s.checkPassphrase(q, o, in.Passphrase)
 	if !ok {
@@ -191,9 +198,13 @@ func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bo
 }
 
 func (s *Server) refuseLogin(q *http.Request, name, reason string, code code.Code) error {
+	s.auditLogin(q, name, reason)
+	return refuse(code)
+}
+
+func (s *Server) auditLogin(q *http.Request, name, reason string) {
 	s.Audit(q.Context(), "login_refused", slog.String("name", name), slog.String("reason", reason),
 		slog.String("result", auditlog.ResultRefused))
-	return refuse(code)
 }
 
 // logOut ends the caller's session.

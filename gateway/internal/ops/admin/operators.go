@@ -15,23 +15,24 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
 )
 
 const (
-	operatorMax      = 8 << 10 // bytes of one registration
+	operatorMax      = 16 << 10 // bytes of one registration with its certificate
 	operatorsFileMax = 256 << 10
 )
 
 func (s *Server) listOperators(_ http.ResponseWriter, q *http.Request) (any, error) {
-	out := admin.Operators{Operators: []admin.Operator{}}
+	out := admin.Operators{Operators: []admin.Operator{}, ChecksCertificates: s.Config.Operators.CAFile != ""}
 	now := s.Now()
 	err := s.readState(q.Context(), func(v ledger.View) error {
 		return v.Operators(func(o *access.OperatorRecord) bool {
 			shown := admin.Operator{
 				Name: o.Registration.Name, Role: string(o.Role), State: string(o.State), Sessions: len(o.Sessions),
-				Changed: o.Changed, By: o.By,
+				Changed: o.Changed, By: o.By, Token: o.Registration.HasToken(),
 			}
 			if now.Before(o.LockedUntil) {
 				shown.LockedUntil = &o.LockedUntil
@@ -48,11 +49,17 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 	if err := readBody(w, q, operatorMax, &in); err != nil {
 		return nil, err
 	}
-	if in.Registration.Check(s.Suite) != nil {
+	if in.Registration.Check(s.Suite) != nil || len(in.Certificate) > 0 && !in.Registration.HasToken() {
 		return nil, refuseWith(code.InvalidRequest,
 			"The registration is not signed with its own key, or one of its values is out of range.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
+	if why := s.tokens.Check(&in.Registration, in.Certificate, s.Now()); why != nil {
+		s.queueLine(q.Context(), s.newLine(q.Context(), "operator_refused", nameCall(q), auditlog.ResultRefused,
+			access.Attr("name", in.Registration.Name), access.Attr("cause", why.Reason)))
+		return nil, refuseWith(code.InvalidRequest, why.EN, why.ZH)
+	}
+	in.Certificate = nil // The request is stored, and a subject can contain an identity number.
 	recovery, err := s.checkRecoveryKey(q, &in)
 	if err != nil {
 		return nil, err

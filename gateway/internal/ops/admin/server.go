@@ -39,6 +39,7 @@ import (
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/serving/service"
+	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
 	"gongji/gateway/version"
 )
@@ -70,6 +71,7 @@ type Deps struct {
 	Shipper  *backup.Shipper // may be nil
 	Overview *overview.Watch
 	Expiries *trust.Watch
+	Files    *textfile.Watch
 	Suite    crypto.Suite
 	Keys     crypto.KeyKeeper
 	Sealer   federation.Sealer
@@ -108,6 +110,7 @@ type Server struct {
 	Deps
 
 	logins   *logins
+	tokens   *trust.Operators
 	browsers *browsers
 	searches chan struct{}      // has an item for each that runs
 	uploads  chan struct{}      // has an item while a bank statement is read
@@ -127,10 +130,10 @@ func New(d Deps) (*Server, error) {
 			return nil, err
 		}
 	}
-	if d.Config.Operators.None {
-		return s, nil
-	}
 	var err error
+	if s.tokens, err = trust.OpenOperators(d.Config.Operators, d.Suite, d.Files); err != nil || d.Config.Operators.None {
+		return s, err
+	}
 	s.officers, err = s.readOfficers()
 	return s, err
 }

@@ -57,6 +57,9 @@ func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, err
 	if !slices.Equal(old.Registration.Public, c.Registration.Public) {
 		s.Facts = append(s.Facts, say("该人员的密钥将被替换。", "The operator's key is replaced."))
 	}
+	if old.Registration.HasToken() && !c.Registration.HasToken() {
+		s.Facts = append(s.Facts, say("该人员将不再使用 UKey。", "The operator no longer uses a token."))
+	}
 	if !slices.Equal(old.Registration.Hash, c.Registration.Hash) {
 		s.Facts = append(s.Facts, say("该人员的口令将被重新设置。", "The operator's passphrase is reset."))
 	}
