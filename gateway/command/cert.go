@@ -30,13 +30,22 @@ type certificates struct {
 }
 
 // ringFlags name a folder of key files and what opens it.
-type ringFlags struct {
+type ringFlags struct { //nolint:recvcheck // only the parser changes it
 	Keys       string `required:"" placeholder:"DIR" help:"Key folder."`
 	KEK        string `name:"kek-file" aliases:"kek" placeholder:"FILE" help:"Key-encryption key (KEK) of the folder."`
-	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, instead of --kek-file."`
+	Passphrase string `name:"passphrase-file" placeholder:"FILE" help:"Passphrase of the folder, or prompt."`
 
 	known    *keyfile.KEK // instead of both, from a command that has asked for the passphrase
 	prompted bool         // known is from a prompt
+	asker    *Program     // prompts if the command line has neither file
+}
+
+// AfterApply is called by the parser of the command line.
+func (r *ringFlags) AfterApply(p *Program) error {
+	if r.KEK+r.Passphrase == "" && p.Secret != nil {
+		r.asker, r.prompted = p, true
+	}
+	return nil
 }
 
 // withRing opens the ring, calls work, and closes the ring.
@@ -59,6 +68,9 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 	switch {
 	case r.known != nil:
 		return r.known, nil
+	case r.asker != nil:
+		files, _ := os.ReadDir(r.Keys) // keyfile.Open reports a folder that it cannot use
+		return kekFlags{}.openOrMake(r.asker, "Passphrase", len(files) == 0, "")
 	case (r.KEK == "") == (r.Passphrase == ""):
 		return nil, usageErrorf("specify exactly one of --kek-file and --passphrase-file to unlock the key folder")
 	case r.KEK != "":

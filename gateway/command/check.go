@@ -28,6 +28,7 @@ import (
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/threshold"
+	"gongji/gateway/trust"
 )
 
 // findingPrinter prints findings as they come.
@@ -271,6 +272,14 @@ func (c *nodeChecker) checkOfficers() finding.Finding {
 		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Fix(
 			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
 			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
+	}
+	tokens, err := trust.OpenOperators(c.conf.Operators, emm.New(), nil)
+	if err != nil {
+		return finding.Fail("操作员 CA 文件不可用", "the file of the operators' CAs is invalid").Show(err).Fix(
+			"请在 operators.ca_file 中列出根 CA 和各中间 CA。", "List the root and each intermediate CA in operators.ca_file.")
+	}
+	for _, f := range tokens.Findings(c.p.now()) { // None of them stops the node.
+		c.report(f.Step, finding.Warn(f.What.ZH, f.What.EN).Show(f.Seen).Fix(f.Fix.ZH, f.Fix.EN))
 	}
 	names := make([]string, len(officers))
 	for i, o := range officers {

@@ -36,7 +36,7 @@ func (c *nodeChecker) checkFiles(configFile string) {
 		configFile, k.Directory.File, k.RulesFile, k.Operators.File, k.TLS.CertFile, k.TLS.CAFile, k.APITLS.CertFile,
 		k.APITLS.ClientCAFile, k.AdminTLS.CertFile, k.AdminTLS.ClientCAFile, k.Front.CertFile, k.Front.ClientCAFile,
 		k.Kafka.TLS.CAFile, k.Kafka.TLS.CertFile, k.Adapter.REST.CAFile, k.Adapter.REST.CertFile, k.Notices.CAFile,
-		k.Traces.CAFile,
+		k.Traces.CAFile, k.Operators.CAFile,
 	}, secrets...)
 	slices.Sort(all)
 	all = slices.DeleteFunc(slices.Compact(all), func(path string) bool { return path == "" })

@@ -4,6 +4,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -29,18 +30,24 @@ type opEnroll struct {
 }
 
 // Run creates the keys that the folder lacks, and the registration.
-func (e *opEnroll) Run(p *Program) error {
+func (e *opEnroll) Run(ctx context.Context, p *Program) error {
 	if !operator.ValidName(e.Name) {
 		return usageErrorf("--name must have 2 to 32 lower-case letters, digits, dots and dashes, and begin with a letter " +
 			"/ --name 须为 2 至 32 个小写字母、数字、点或连字符，且以字母开头")
 	}
-	e.Key, e.Out = cmp.Or(e.Key, e.Name), cmp.Or(e.Out, e.Name+".card")
-	ring, word, err := e.openFactors(p, true)
+	var err error
+	if e.loginFactors, err = e.chooseFolder(e.Officer); err != nil {
+		return err
+	}
+	e.Out = cmp.Or(e.Out, e.Name+".card")
+	own, word, err := e.openFactors(p, true)
 	if err != nil {
 		return err
 	}
-	card, err := e.newCard(ring, word)
-	if err = errors.Join(err, ring.Close()); err != nil {
+	card, err := e.newCard(ctx, own, word)
+	if err = errors.Join(err, own.close()); errors.Is(err, ErrRefused) {
+		return err
+	} else if err != nil {
 		return usageErrorf("%w", err)
 	}
 	data, err := json.MarshalIndent(card, "", "  ")
@@ -57,35 +64,37 @@ func (e *opEnroll) Run(p *Program) error {
 		p.showFingerprint(e.Out, papers.Fingerprint(emm.New(), card.Public)))
 }
 
-func ensureKey(ring *keyfile.Ring, use crypto.Use) (string, crypto.Public, error) {
+func ensureKey(ring *keyfile.Ring, use crypto.Use) (crypto.Public, error) {
 	id, err := ring.Current(use)
 	if errors.Is(err, crypto.ErrNoKey) {
 		id, err = ring.Generate(use)
 	}
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
-	public, err := ring.Public(id)
-	return id, public, err
+	return ring.Public(id)
 }
 
-func (e *opEnroll) newCard(ring *keyfile.Ring, word []byte) (operator.Card, error) {
+func (e *opEnroll) newCard(ctx context.Context, own personalKeys, word []byte) (operator.Card, error) {
 	var card operator.Card
-	id, public, err := ensureKey(ring, crypto.UseSign)
-	if err != nil {
+	var err error
+	enroll := operator.Enroll
+	if own.token != nil {
+		enroll, card.Certificate = operator.EnrollToken, own.token.certificate.Raw
+	} else if _, err = ensureKey(own.ring, crypto.UseSign); err != nil {
 		return card, err
 	}
 	salt := make([]byte, operator.SaltSize)
 	_, _ = rand.Read(salt) // never fails: crypto/rand ends the program instead
-	card.Registration, err = operator.Enroll(emm.New(), e.Name, public, word, salt, func(m []byte) ([]byte, error) {
-		return ring.Sign(id, m)
+	card.Registration, err = enroll(emm.New(), e.Name, own.public(), word, salt, func(m []byte) ([]byte, error) {
+		return own.sign(ctx, m)
 	})
 	if err != nil || !e.Officer {
 		return card, err
 	}
 	card.Recovery = &operator.RecoveryKey{}
-	if _, card.Recovery.Public, err = ensureKey(ring, crypto.UseDecrypt); err == nil {
-		card.Recovery.Signature, err = ring.Sign(id, operator.RecoveryMessage(e.Name, card.Recovery.Public))
+	if card.Recovery.Public, err = ensureKey(own.ring, crypto.UseDecrypt); err == nil {
+		card.Recovery.Signature, err = own.sign(ctx, operator.RecoveryMessage(e.Name, card.Recovery.Public))
 	}
 	return card, err
 }
@@ -94,7 +103,7 @@ func (e *opEnroll) newCard(ring *keyfile.Ring, word []byte) (operator.Card, erro
 func (e *opEnroll) writeProfile(p *Program) error {
 	c := connection{
 		Admin: e.Admin, CA: e.CA, Name: e.Name, Key: e.Key, KeyPassphraseFile: e.KeyPassphraseFile,
-		PassphraseFile: e.PassphraseFile,
+		PassphraseFile: e.PassphraseFile, Certificate: e.Certificate, Signer: e.Signer,
 	}
 	var err error
 	for _, path := range c.listPaths() {

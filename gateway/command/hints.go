@@ -11,8 +11,8 @@ import (
 const (
 	hintSession = "You are not logged in, or your session has expired. Run gateway login. / " +
 		"会话不存在或已失效，请先执行 gateway login。"
-	hintLogin = "The login failed. Check --name, --key and --passphrase-file, and that the operator is active in this " +
-		"region. / 登录失败。请核对 --name、--key 和 --passphrase-file，并确认该操作员在本统筹区处于有效状态。"
+	hintLogin = "The login failed. Check --name, --key or --certificate, --passphrase-file, and that the operator is " +
+		"active in this region. / 登录失败。请核对 --name、--key 或 --certificate、--passphrase-file，并确认该操作员在本统筹区处于有效状态。"
 	hintListener = "Check that --admin is the node's admin listener (listen.admin), not the platform API. / " +
 		"请确认 --admin 是节点的管理端口（listen.admin），而不是平台接口。"
 	hintActID  = "Run gateway acts list to see the IDs of the approval requests. / 请用 gateway acts list 查看复核申请的编号。"

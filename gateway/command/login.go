@@ -21,12 +21,72 @@ import (
 	"gongji/gateway/internal/support/textfile"
 )
 
-// loginFactors are what an operator logs in with: a key in an encrypted file, and a passphrase.
+// loginFactors are what an operator logs in with: a key in an encrypted file or in a token, and a passphrase.
 type loginFactors struct {
 	Name              string `help:"The operator's name."`
 	Key               string `placeholder:"DIR" help:"Folder of the operator's key. Default: the name."`
 	KeyPassphraseFile string `aliases:"key-passphrase" placeholder:"FILE" help:"Passphrase for --key. Default: a prompt."`
 	PassphraseFile    string `placeholder:"FILE" help:"File with the different login passphrase. Default: a prompt."`
+	Certificate       string `placeholder:"FILE" help:"Signing certificate of a token (UKey), instead of a key."`
+	Signer            string `placeholder:"COMMAND" help:"Shell command that signs its input with the token."`
+}
+
+// chooseFolder sets the default key folder. With a token, a folder has only an officer's recovery key.
+func (f loginFactors) chooseFolder(needsRecovery bool) (loginFactors, error) {
+	if !f.usesToken() || needsRecovery {
+		f.Key = cmp.Or(f.Key, f.Name)
+	} else if f.Key+f.KeyPassphraseFile != "" {
+		return f, usageErrorf("the token replaces the key folder: omit --key and --key-passphrase-file / " +
+			"UKey 已代替密钥目录：请去掉 --key 和 --key-passphrase-file")
+	}
+	return f, nil
+}
+
+// personalKeys are an operator's opened keys. The token signs if there is one.
+type personalKeys struct {
+	token *tokenSigner
+	ring  *keyfile.Ring // nil without a folder
+	wrap  []byte        // the folder's passphrase
+}
+
+func (f loginFactors) openKeys(p *Program, enrolling bool) (personalKeys, error) {
+	var k personalKeys
+	var err error
+	if f.usesToken() {
+		k.token, err = f.openToken(p)
+	}
+	if err == nil && f.Key != "" {
+		k.ring, k.wrap, err = f.openKey(p, enrolling)
+	}
+	return k, err
+}
+
+func (k personalKeys) close() error {
+	if k.ring == nil {
+		return nil
+	}
+	return k.ring.Close()
+}
+
+// public returns the key that signs, or nil if there is none.
+func (k personalKeys) public() crypto.Public {
+	if k.token != nil {
+		return k.token.certificate.Public
+	}
+	id, _ := k.ring.Current(crypto.UseSign)
+	public, _ := k.ring.Public(id)
+	return public
+}
+
+func (k personalKeys) sign(ctx context.Context, message []byte) ([]byte, error) {
+	if k.token != nil {
+		return k.token.sign(ctx, message)
+	}
+	id, err := k.ring.Current(crypto.UseSign)
+	if err != nil {
+		return nil, err
+	}
+	return k.ring.Sign(id, message)
 }
 
 // openKey opens the key folder, and also returns its passphrase. With enrolling, the folder may be new.
@@ -59,20 +119,20 @@ func refuseWrongPassphrase(folder string) error {
 }
 
 // openFactors opens the key and reads the passphrase of the login.
-func (f loginFactors) openFactors(p *Program, enrolling bool) (*keyfile.Ring, []byte, error) {
-	ring, wrap, err := f.openKey(p, enrolling)
+func (f loginFactors) openFactors(p *Program, enrolling bool) (personalKeys, []byte, error) {
+	own, err := f.openKeys(p, enrolling)
 	if err != nil {
-		return nil, nil, err
+		return own, nil, err
 	}
 	word, err := p.askPassphrase(f.PassphraseFile, p.err.Text("Login passphrase / 登录口令"), enrolling)
-	if err == nil && bytes.Equal(wrap, word) {
+	if err == nil && own.ring != nil && bytes.Equal(own.wrap, word) {
 		err = usageErrorf("the key passphrase and the login passphrase must differ, so that one guess does " +
 			"not reveal both")
 	}
 	if err != nil {
-		return nil, nil, errors.Join(err, ring.Close())
+		return own, nil, errors.Join(err, own.close())
 	}
-	return ring, word, nil
+	return own, word, nil
 }
 
 // askPassphrase reads a file, or else prompts. A fresh passphrase is typed twice.
@@ -100,12 +160,16 @@ type automaticLogin struct {
 
 	mu     sync.Mutex
 	at     time.Time // of the last login
-	failed error     // a wrong passphrase is sent only once, because five lock the operator out
+	failed error     // a wrong passphrase or PIN is tried only once, because a few lock the operator out
 }
 
 func (r *remote) prepareLogin(p *Program, profile connection) {
-	if profile.Name != "" && profile.Key != "" {
-		r.profileLogin = &automaticLogin{p: p, factors: profile.factors(), session: profile.Session}
+	f := profile.factors()
+	if f.usesToken() { // A login does not need the recovery key.
+		f.Key, f.KeyPassphraseFile = "", ""
+	}
+	if f.Name != "" && (f.Key != "" || f.usesToken()) {
+		r.profileLogin = &automaticLogin{p: p, factors: f, session: profile.Session}
 	}
 }
 
@@ -138,8 +202,12 @@ func (l *login) Run(ctx context.Context, p *Program) error {
 	if l.loginFactors == (loginFactors{}) && l.profileLogin != nil {
 		l.loginFactors = l.profileLogin.factors
 	}
-	if l.Key = cmp.Or(l.Key, l.Name); l.Name == "" {
+	if l.Name == "" {
 		return usageErrorf("specify --name, or a profile that has a name and a key / 请指定 --name，或使用含 name 和 key 的连接配置")
+	}
+	var err error
+	if l.loginFactors, err = l.chooseFolder(false); err != nil {
+		return err
 	}
 	in, err := l.openSession(ctx, p)
 	if err != nil {
@@ -152,12 +220,12 @@ func (l *login) Run(ctx context.Context, p *Program) error {
 // openSession signs the node's challenge, and keeps the token of the session.
 func (l *login) openSession(ctx context.Context, p *Program) (admin.Session, error) {
 	l.profileLogin = nil
-	ring, word, err := l.openFactors(p, false)
+	own, word, err := l.openFactors(p, false)
 	if err != nil {
 		return admin.Session{}, err
 	}
-	in, err := l.answerChallenge(ctx, p, ring, word)
-	if err = errors.Join(err, ring.Close()); err != nil {
+	in, err := l.answerChallenge(ctx, p, own, word)
+	if err = errors.Join(err, own.close()); err != nil {
 		return in, err
 	}
 	path, err := l.tokenFile()
@@ -171,21 +239,23 @@ func (l *login) openSession(ctx context.Context, p *Program) (admin.Session, err
 }
 
 func (l *login) answerChallenge(
-	ctx context.Context, p *Program, ring *keyfile.Ring, word []byte,
+	ctx context.Context, p *Program, own personalKeys, word []byte,
 ) (admin.Session, error) {
 	c, err := fetchAnswer[admin.Challenge](ctx, p, l.remote, http.MethodPost, "/admin/v1/challenges", nil)
 	if err != nil {
 		return admin.Session{}, err
 	}
-	id, err := ring.Current(crypto.UseSign)
-	if err != nil {
+	if own.public() == nil {
 		return admin.Session{}, usageErrorf("%s contains no key: create one with gateway operators enroll", l.Key)
 	}
-	signature, err := ring.Sign(id, operator.LoginMessage(c.Region, c.Node, l.Name, c.Challenge))
-	if err != nil {
+	in := admin.Login{Name: l.Name, Challenge: c.Challenge, Passphrase: string(word)}
+	if in.Signature, err = own.sign(ctx, operator.LoginMessage(c.Region, c.Node, l.Name, c.Challenge)); err != nil {
 		return admin.Session{}, err
 	}
-	return fetchAnswer[admin.Session](ctx, p, l.remote, http.MethodPost, "/admin/v1/sessions", admin.Login{
-		Name: l.Name, Challenge: c.Challenge, Signature: signature, Passphrase: string(word),
-	})
+	if own.token != nil && c.ChecksCertificates {
+		in.Certificate = own.token.certificate.Raw
+	} else if own.token != nil {
+		p.warnUnchecked()
+	}
+	return fetchAnswer[admin.Session](ctx, p, l.remote, http.MethodPost, "/admin/v1/sessions", in)
 }

@@ -3,15 +3,18 @@ package command
 // This file has the commands about operators and holds in doubt.
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"gongji/crypto/cert"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
@@ -45,6 +48,9 @@ func (l *opList) Run(ctx context.Context, p *Program) error {
 		if o.LockedUntil != nil {
 			locked = o.LockedUntil.Format(time.RFC3339Nano)
 		}
+		if o.Token {
+			locked = strings.TrimSpace("UKey " + locked)
+		}
 		err = errors.Join(err, p.print("%-24q %-18q %-8q sessions %d %s\n", o.Name, o.Role, o.State, o.Sessions, locked))
 	}
 	return err
@@ -71,9 +77,30 @@ func (a *opAdd) Run(ctx context.Context, p *Program) error {
 	if in.Role == operator.RoleSecurity {
 		in.Recovery = card.Recovery
 	}
+	if len(card.Certificate) > 0 {
+		if err = a.addCertificate(ctx, p, &card, &in); err != nil {
+			return err
+		}
+	}
 	p.warn("Fingerprint, to compare with the card's owner / 登记文件的指纹，请与本人核对: %s\n",
 		papers.Fingerprint(emm.New(), card.Public))
 	_, err = a.doJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
+	return err
+}
+
+// addCertificate shows whose certificate a card has, and adds it for a node that checks it.
+func (a *opAdd) addCertificate(ctx context.Context, p *Program, card *operator.Card, in *admin.Enrollment) error {
+	c, err := cert.Parse(card.Certificate)
+	if err != nil || !bytes.Equal(c.Public, card.Public) {
+		return refusedErrorf("%s is not a correctly signed registration: create one with gateway operators enroll", a.File)
+	}
+	p.warn("Subject of the certificate / 证书主体: %s\n", dropControls(c.Subject))
+	node, err := fetchAnswer[admin.Operators](ctx, p, a.remote, http.MethodGet, "/admin/v1/operators", nil)
+	if node.ChecksCertificates {
+		in.Certificate = c.Raw
+	} else if err == nil {
+		p.warnUnchecked()
+	}
 	return err
 }
 

@@ -2,7 +2,12 @@
 
 package command
 
-import "io"
+import (
+	"io"
+	"os/exec"
+)
+
+func runInteractive(c *exec.Cmd) error { return c.Run() }
 
 // NoCoreDumps does nothing on this system: turn core dumps off in its settings.
 func NoCoreDumps() error { return nil }

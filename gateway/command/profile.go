@@ -36,7 +36,7 @@ const (
 // profileFileMax limits the profile file, in bytes.
 const profileFileMax = 64 << 10
 
-// connection says how to reach one node. All fields but Admin and Name are paths.
+// connection says how to reach one node. All fields but Admin, Name and Signer are paths.
 type connection struct {
 	Admin   string `yaml:"admin"`
 	CA      string `yaml:"ca,omitempty"`
@@ -49,14 +49,20 @@ type connection struct {
 	Key               string `yaml:"key,omitempty"`
 	KeyPassphraseFile string `yaml:"key_passphrase_file,omitempty"`
 	PassphraseFile    string `yaml:"passphrase_file,omitempty"`
+
+	// A token signs instead of Key, which then has only a security officer's recovery key.
+	Certificate string `yaml:"certificate,omitempty"`
+	Signer      string `yaml:"signer,omitempty"`
 }
 
 func (c *connection) listPaths() []*string {
-	return []*string{&c.CA, &c.TLSCert, &c.TLSKey, &c.Session, &c.Key, &c.KeyPassphraseFile, &c.PassphraseFile}
+	return []*string{
+		&c.CA, &c.TLSCert, &c.TLSKey, &c.Session, &c.Key, &c.KeyPassphraseFile, &c.PassphraseFile, &c.Certificate,
+	}
 }
 
 func (c *connection) factors() loginFactors {
-	return loginFactors{c.Name, c.Key, c.KeyPassphraseFile, c.PassphraseFile}
+	return loginFactors{c.Name, c.Key, c.KeyPassphraseFile, c.PassphraseFile, c.Certificate, c.Signer}
 }
 
 type profileFile struct {
@@ -222,7 +228,8 @@ func (p *Program) loadProfileFor(r *remote, address, source string) (connection,
 		}
 	}
 	// Staff may enroll before the region has a CA.
-	if beside := filepath.Join(filepath.Dir(c.Key), nodesCA+".crt"); c.CA == "" && c.Key != "" && !isMissing(beside) {
+	own := cmp.Or(c.Key, c.Certificate)
+	if beside := filepath.Join(filepath.Dir(own), nodesCA+".crt"); c.CA == "" && own != "" && !isMissing(beside) {
 		c.CA = beside
 	}
 	return c, nil
@@ -261,8 +268,8 @@ func readProfiles(path string) (profileFile, error) {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
 		problem = unknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1")
 		return file, usageErrorf("invalid profile file / 连接配置文件有误: %s: %s\nThe allowed keys are / 可用的键: "+
-			"default, profiles (admin, ca, tls_cert, tls_key, session, name, key, key_passphrase_file, passphrase_file)",
-			path, problem)
+			"default, profiles (admin, ca, tls_cert, tls_key, session, name, key, key_passphrase_file, passphrase_file, "+
+			"certificate, signer)", path, problem)
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
 		if err = checkProfile(path, name, file.Profiles[name]); err != nil {

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"gongji/crypto"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
@@ -57,7 +56,7 @@ func (c *regionApprove) Run(ctx context.Context, p *Program) error {
 		_, _ = setup.SendApproval(ctx, url, plan, a) // unsigned, so that the node rejects and audits it
 		return statusError{ErrRefused, err}
 	}
-	if err = c.fillApproval(p, profile, plan, &a); err != nil {
+	if err = c.fillApproval(ctx, p, profile, plan, &a); err != nil {
 		return err
 	}
 	if progress, err = setup.SendApproval(ctx, url, plan, a); err != nil {
@@ -94,7 +93,9 @@ func (c *regionApprove) askFingerprints(p *Program, plan *setup.Plan) ([]string,
 }
 
 // fillApproval signs the plan of a new region, or decrypts the approver's share for a restore.
-func (c *regionApprove) fillApproval(p *Program, profile connection, plan *setup.Plan, a *setup.Approval) error {
+func (c *regionApprove) fillApproval(
+	ctx context.Context, p *Program, profile connection, plan *setup.Plan, a *setup.Approval,
+) error {
 	if c.RecoveryKey != "" {
 		key, err := openRecoveryKey(c.RecoveryKey, false)
 		if err != nil {
@@ -102,28 +103,29 @@ func (c *regionApprove) fillApproval(p *Program, profile connection, plan *setup
 		}
 		return addShare(plan, a, key.Public(), key.Unwrap)
 	}
-	ring, _, err := profile.factors().openKey(p, false)
+	if plan.Restore != nil { // Nothing is signed, so a lost token does not prevent a restore.
+		profile.Certificate, profile.Signer = "", ""
+	}
+	own, err := profile.factors().openKeys(p, false)
 	if err != nil {
 		return err
 	}
-	return errors.Join(approveWith(ring, plan, a), ring.Close())
+	return errors.Join(approveWith(ctx, own, plan, a), own.close())
 }
 
-func approveWith(ring *keyfile.Ring, plan *setup.Plan, a *setup.Approval) error {
-	login, _ := ring.Current(crypto.UseSign) // a missing key matches nothing in the plan
-	recovery, _ := ring.Current(crypto.UseDecrypt)
-	loginPublic, _ := ring.Public(login)
-	recoveryPublic, _ := ring.Public(recovery)
+func approveWith(ctx context.Context, own personalKeys, plan *setup.Plan, a *setup.Approval) error {
+	recovery, _ := own.ring.Current(crypto.UseDecrypt) // a missing key matches nothing in the plan
+	recoveryPublic, _ := own.ring.Public(recovery)
 	if plan.Restore != nil {
 		return addShare(plan, a, recoveryPublic, func(wrapped []byte) ([]byte, error) {
-			return ring.Unwrap(recovery, wrapped)
+			return own.ring.Unwrap(recovery, wrapped)
 		})
 	}
 	for _, who := range plan.People {
-		if who.Name == a.Name && who.Role == operator.RoleSecurity && bytes.Equal(who.Public, loginPublic) &&
+		if who.Name == a.Name && who.Role == operator.RoleSecurity && bytes.Equal(who.Public, own.public()) &&
 			bytes.Equal(who.Recovery, recoveryPublic) {
 			var err error
-			a.Signature, err = ring.Sign(login, plan.Message(emm.New()))
+			a.Signature, err = own.sign(ctx, plan.Message(emm.New()))
 			return err
 		}
 	}

@@ -164,7 +164,7 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 	if r.bank, err = r.readBank(federation.Region(plan.Region)); err != nil {
 		return err
 	}
-	if err = r.readStaff(plan, &r.content); err != nil {
+	if err = r.readStaff(plan, &r.content, r.conf.Operators, r.p.now()); err != nil {
 		return err
 	}
 	return r.readTables(ctx, r.p, &r.content, r.draft.Files)

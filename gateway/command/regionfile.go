@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -29,6 +30,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/trust"
 )
 
 // regionFile is region.yaml. Its paths are relative to its folder.
@@ -165,7 +167,11 @@ func (f *regionFile) readBank(code federation.Region) (federation.BankAccount, e
 }
 
 // readStaff adds the officers and the other operators to the plan and to its content.
-func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content) error {
+func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content, c config.Operators, now time.Time) error {
+	tokens, unread := trust.OpenOperators(c, emm.New(), nil)
+	if unread != nil {
+		return unread
+	}
 	var entries []staffEntry
 	for _, card := range f.Officers {
 		entries = append(entries, staffEntry{card, operator.RoleSecurity})
@@ -179,7 +185,7 @@ func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content) error {
 			return refuseWith("%s: the role must be operator, auditor or observer", "%s：角色应为 operator、auditor 或 observer",
 				e.Card)
 		}
-		card, err := readStaffCard(e)
+		card, err := readStaffCard(e, tokens, now)
 		if err != nil {
 			return err
 		}
@@ -200,7 +206,7 @@ func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content) error {
 	return nil
 }
 
-func readStaffCard(e staffEntry) (operator.Card, error) {
+func readStaffCard(e staffEntry, tokens *trust.Operators, now time.Time) (operator.Card, error) {
 	card, err := parseFile(e.Card, config.FileMax, parseJSON[operator.Card])
 	switch {
 	case err != nil || card.Check(emm.New()) != nil:
@@ -210,6 +216,9 @@ func readStaffCard(e staffEntry) (operator.Card, error) {
 		(card.Recovery == nil || card.Recovery.Check(emm.New(), &card.Registration) != nil):
 		return card, refuseWith("%s has no valid recovery key: repeat gateway operators enroll with --officer",
 			"%s 没有有效的恢复密钥：请加 --officer 重新执行 gateway operators enroll", e.Card)
+	}
+	if why := tokens.Check(&card.Registration, card.Certificate, now); why != nil {
+		return card, refuseWith("%[1]s: %[2]s", "%[1]s：%[3]s", e.Card, why.EN, why.ZH)
 	}
 	return card, nil
 }
@@ -258,7 +267,8 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	c.TLS = config.TLS{CertFile: kit.CertificateFile, KeyFile: kit.KeyFile, CAFile: nodesCA + ".crt"}
 	c.AdminTLS = config.APITLS{CertFile: kit.CertificateFile, KeyFile: kit.KeyFile}
 	c.APITLS = config.APITLS{CertFile: kit.CertificateFile, KeyFile: kit.KeyFile, ClientCAFile: platformsCA + ".crt"}
-	c.Keys, c.Operators = config.Keys{Dir: kit.KeysFolder, KEKFile: kit.KEKFile}, config.Operators{File: operatorsName}
+	c.Keys = config.Keys{Dir: kit.KeysFolder, KEKFile: kit.KEKFile}
+	c.Operators.None, c.Operators.File = false, operatorsName
 	c.SetupFile, c.RulesFile = setupName, cmp.Or(f.Rules, c.RulesFile)
 	c.Backup.Target, c.Backup.S3File = f.Backup.Target, f.Backup.S3File
 	c.Directory = config.Directory{File: directoryName, Threshold: invitation.Roots.Threshold, RequireCertificates: true}

@@ -121,7 +121,7 @@ func (r remote) exchangeCall(ctx context.Context, c call) (answer, error) {
 		limit = clearingTimeout
 	}
 	if r.logsInAutomatically() {
-		limit += adminTimeout // for typing the passphrases
+		limit += adminTimeout + signerTimeout // for typing the passphrases and the PIN
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -315,6 +315,8 @@ func TestForgedKitTouchesNothing(t *testing.T) {
 
 	said := f.must(fmt.Sprint("region restore --practice --from @backup --dir @r1 --nodes r1=127.0.0.1 --port ", f.port))
 	founder := f.start("r1", 0)
+	const profiles = "home-chen/gongji/profiles.yaml" // An officer who has lost a token can still approve a restore.
+	f.copyChanged(profiles, profiles, "name: chen", "name: chen\n        certificate: lost.crt\n        signer: exit 1")
 	f.approve(lastFingerprint(said))
 	if err = <-founder.ended; !errors.Is(err, kit.ErrForged) {
 		t.Errorf("the kit is not rejected: %v", err)
