@@ -18,6 +18,7 @@ import (
 func TestOfficeProcedures(t *testing.T) {
 	f := runProcedures(t, []procedure{
 		{"access", (*federation).manageAccess},
+		{"tokens", (*federation).changeOverToTokens},
 		{"rules and entries", (*federation).changeRulesAndAccounts},
 		{"complaint", (*federation).investigatePayment},
 		{"pause and link", (*federation).pauseAndRestartLink},
