@@ -42,6 +42,7 @@ type Client struct {
 	officers *pool // nil without an officer's PIN
 
 	hasDevice atomic.Bool
+	hasMACs   atomic.Bool
 }
 
 var _ crypto.KeyKeeper = (*Client)(nil)

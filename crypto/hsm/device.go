@@ -29,11 +29,11 @@ type deviceRing interface {
 func (s *Server) answerPing() ([]byte, error) {
 	switch ring, ok := s.m.Keys.(deviceRing); {
 	case !ok:
-		return []byte{}, nil
+		return []byte{featureMACs}, nil
 	case ring.Device() == nil:
-		return []byte{}, ring.Health()
+		return []byte{featureMACs}, ring.Health()
 	default:
-		return []byte{featureDevice}, ring.Health()
+		return []byte{featureMACs | featureDevice}, ring.Health()
 	}
 }
 
@@ -73,6 +73,7 @@ func (c *Client) Health() error {
 	features, err := c.users.sendRequest(opPing, &encoder{})
 	if err == nil {
 		c.hasDevice.Store(len(features) > 0 && features[0]&featureDevice != 0)
+		c.hasMACs.Store(len(features) > 0 && features[0]&featureMACs != 0)
 	}
 	return err
 }

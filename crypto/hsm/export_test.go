@@ -13,3 +13,6 @@ func SendRaw(o Options, role Role, pin, request []byte) error {
 	_, err = l.exchangeFrame(request, FrameMax)
 	return errors.Join(err, l.c.Close())
 }
+
+// ForgetMACs makes a client treat its module as one of an earlier release.
+func (c *Client) ForgetMACs() { c.hasMACs.Store(false) }

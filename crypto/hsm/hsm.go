@@ -118,8 +118,9 @@ const (
 	opVerify
 	opCopyOut
 	opCopyIn
+	opMACs
 
-	opLast = opCopyIn
+	opLast = opMACs
 )
 
 // mayAsk reports whether the role may ask for it.
@@ -128,7 +129,7 @@ func (r Role) mayAsk(op operation) bool {
 	case opPing, opIDs:
 		return r == RoleUser || r == RoleOfficer
 	case opCurrent, opPublic, opSign, opUnwrap, opMAC, opSeal, opOpen, opGenerate, opMonthly, opReload,
-		opVerify, opCopyOut, opCopyIn:
+		opVerify, opCopyOut, opCopyIn, opMACs:
 		return r == RoleUser
 	case opDestroy:
 		return r == RoleOfficer

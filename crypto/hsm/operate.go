@@ -55,6 +55,9 @@ func (s *Server) readRequest(ctx context.Context, op operation, d *decoder) func
 			sum, err := keys.MAC(id, parts...)
 			return sum[:], err
 		}
+	case opMACs:
+		id, messages := d.text(), d.parts()
+		return func() ([]byte, error) { return s.computeMACs(id, messages) }
 	case opSeal:
 		id, plain, additional := d.text(), d.bytes(), d.bytes()
 		return func() ([]byte, error) { return keys.Seal(id, plain, additional) }
