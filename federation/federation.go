@@ -260,12 +260,13 @@ type Sealer interface {
 	Hash(parts ...[]byte) [HashSize]byte
 	// Sign signs with this region's current signing key and returns that key's ID.
 	Sign(message []byte) (keyID string, signature []byte, err error)
-	// Verify verifies a signature with a public key. It returns nil, ErrDisagreement, or an opaque error.
+	// Verify verifies a signature with a public key. It returns nil, ErrDisagreement, ErrKeysUnavailable, or an opaque
+	// error.
 	Verify(public, message, signature []byte) error
 	// Seal encrypts content with a fresh content key. Only the owner of public can recover that key from wrapped.
 	// additional is authenticated.
 	Seal(public, content, additional []byte) (wrapped, sealed []byte, err error)
-	// Open decrypts the output of Seal with this region's key keyID, or returns an opaque error.
+	// Open decrypts the output of Seal with this region's key keyID, or returns ErrKeysUnavailable or an opaque error.
 	Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error)
 }
 
@@ -306,6 +307,10 @@ const (
 // ErrDisagreement is returned by a Sealer whose two engines disagree on a signature. It is unknown which engine is
 // wrong. The signed data is neither accepted nor permanently rejected. It is not acknowledged, so it is sent again.
 var ErrDisagreement = errors.New("federation: the engines disagree on a signature")
+
+// ErrKeysUnavailable is wrapped by a Sealer that cannot reach its keys or its device. It says nothing about the input,
+// so the functions that verify parcels, headers and proofs return it instead of a *RefusedError.
+var ErrKeysUnavailable = errors.New("federation: this region's keys are unavailable")
 
 // RefusedError is an error with a Refusal. Detail never contains personal data or key material.
 type RefusedError struct {

@@ -31,7 +31,7 @@ func Unpack(dir *Directory, s Sealer, lane Lane, now time.Time, record []byte) (
 //
 // A revoked key is rejected regardless of the parcel's time. Parcels are still accepted with an expired directory,
 // because captures and releases must continue. The caller must decide whether the sender is authorized for each
-// message. The result shares memory with record. Error: *RefusedError.
+// message. The result shares memory with record. Errors: *RefusedError, ErrKeysUnavailable.
 func (r *Receiver) Unpack(record []byte) (*Opened, error) {
 	e, err := decodeEnvelope(record)
 	if err != nil {
@@ -137,8 +137,8 @@ func (r *Receiver) checkRecipient(h *Header) error {
 // signatureRefusal converts a Sealer's signature error into a *RefusedError.
 func signatureRefusal(verdict error, h *Header) error {
 	switch {
-	case verdict == nil:
-		return nil
+	case verdict == nil, errors.Is(verdict, ErrKeysUnavailable):
+		return verdict
 	case errors.Is(verdict, ErrDisagreement):
 		return refuse(RefusedDisagreement, string(h.From))
 	}
@@ -176,6 +176,9 @@ func openContent(s Sealer, h *Header, e *envelope) ([]Message, error) {
 		return nil, nil
 	}
 	content, err := s.Open(h.SealKey, e.wrapped, e.sealed, e.additionalData())
+	if errors.Is(err, ErrKeysUnavailable) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, refuse(RefusedSeal, string(h.From))
 	}
