@@ -76,7 +76,9 @@ func (r *Rotator) findMissingKeys(k *ledger.KeysRecord) []string {
 		if id == "" {
 			return
 		}
-		if _, err := r.Vault.MakeProbe(crypto.Use(use), id); errors.Is(err, crypto.ErrNoKey) {
+		// An outage shows neither that a key is missing nor that it is back.
+		_, err := r.Vault.MakeProbe(crypto.Use(use), id)
+		if errors.Is(err, crypto.ErrNoKey) || err != nil && slices.Contains(r.MissingKeys(), id) {
 			lacking = append(lacking, id)
 		}
 	}

@@ -51,27 +51,26 @@ func (r *Rotator) makePage(limit int) (*ledger.RotatePage, error) {
 	c := &ledger.RotatePage{
 		Rotation: under.Number, Step: under.Step, After: under.After, Next: page.Next, Last: page.Last, Seen: page.Seen,
 	}
-	for _, i := range page.Tokens {
-		m, err := r.moveToken(under, &i)
-		if err != nil {
-			return nil, err
-		}
-		c.Tokens = append(c.Tokens, m)
+	c.Tokens = make([]ledger.TokenReplacement, len(page.Tokens))
+	c.Sealed = make([]ledger.SealReplacement, len(page.Sealed))
+	err = r.Vault.ForEach(len(page.Tokens), func(n int) error {
+		var failed error
+		c.Tokens[n], failed = r.moveToken(under, &page.Tokens[n])
+		return failed
+	})
+	if err != nil {
+		return nil, err
 	}
-	for _, i := range page.Sealed {
-		who, err := r.Vault.Open(i.Sealed)
-		if err != nil {
-			return nil, fmt.Errorf("rotate: a person of the %s: %w", under.Step, err)
+	return c, r.Vault.ForEach(len(page.Sealed), func(n int) error {
+		i := &page.Sealed[n]
+		who, failed := r.Vault.Open(i.Sealed)
+		if failed != nil {
+			return fmt.Errorf("rotate: a person of the %s: %w", under.Step, failed)
 		}
-		fresh, err := r.Vault.SealUnder(under.New, who)
-		if err != nil {
-			return nil, err
-		}
-		c.Sealed = append(c.Sealed, ledger.SealReplacement{
-			Key: i.Key, Place: i.Place, Old: r.Vault.Hash(i.Sealed), New: fresh,
-		})
-	}
-	return c, nil
+		fresh, failed := r.Vault.SealUnder(under.New, who)
+		c.Sealed[n] = ledger.SealReplacement{Key: i.Key, Place: i.Place, Old: r.Vault.Hash(i.Sealed), New: fresh}
+		return failed
+	})
 }
 
 // errUnsealed: the persons of the index have no record. It is a fault of the state.

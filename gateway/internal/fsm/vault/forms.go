@@ -4,6 +4,7 @@ package vault
 
 import (
 	"errors"
+	"slices"
 
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
@@ -47,7 +48,12 @@ func (v *Vault) tokensIn(view ledger.View, who person.Person) (ledger.Tokens, er
 // has replaced by another form of the same permit.
 func (v *Vault) findForm(view ledger.View, k *ledger.KeysRecord, who person.Person) (ledger.Tokens, error) {
 	var passed []indexedForm
+	tried := 0
 	for form := range who.Forms {
+		if tried++; tried == likelyForms+1 {
+			other, _ := k.OtherToken()
+			v.prefetchForms(who, k.Token, other)
+		}
 		tokens, err := v.tokensWith(k, form)
 		if err != nil {
 			return nil, err
@@ -69,6 +75,18 @@ func (v *Vault) findForm(view ledger.View, k *ledger.KeysRecord, who person.Pers
 		return nil, nil
 	}
 	return passed[0].tokens, nil // The person now has another kind of document, and the old one stays rejected.
+}
+
+// likelyForms are the written form of a permit, and the one without the renewal digits.
+const likelyForms = 2
+
+// prefetchForms caches the tokens of all forms of a permit, so that a module does not get a call for each.
+func (v *Vault) prefetchForms(who person.Person, keys ...string) {
+	for _, id := range keys {
+		if v.inModule && id != "" {
+			_, _ = v.computeTokens(id, slices.Collect(who.Forms)...) // The lookup of each form returns the error.
+		}
+	}
 }
 
 // indexedForm is a form of a permit in the index, with the number of the person who has or had it.

@@ -74,16 +74,46 @@ func (v *Vault) tokensWith(k *ledger.KeysRecord, i person.Person) (ledger.Tokens
 
 // TokensUnder are a person's tokens under one key.
 func (v *Vault) TokensUnder(id string, i person.Person) (ledger.PersonToken, error) {
-	t := ledger.PersonToken{Key: id}
-	kind, number, name := person.TypeKey(i.IDType, i.Number.Clear()), []byte(i.Number.Clear()), []byte(i.Name.Clear())
-	var err error
-	if t.Token, err = v.ring.MAC(id, []byte("id\x00"), []byte(kind), []byte{0}, number); err == nil {
-		t.Name, err = v.ring.MAC(id, []byte("nm\x00"), number, []byte{0}, name)
-	}
+	tokens, err := v.computeTokens(id, i)
 	if err != nil {
-		return ledger.PersonToken{}, fmt.Errorf("vault: compute a lookup token: %w", err)
+		return ledger.PersonToken{}, err
 	}
-	return t, nil
+	return tokens[0], nil
+}
+
+// computeTokens returns the tokens of several people or forms, with at most one call to the ring.
+func (v *Vault) computeTokens(id string, people ...person.Person) ([]ledger.PersonToken, error) {
+	tokens, keys := make([]ledger.PersonToken, len(people)), make([][crypto.HashSize]byte, len(people))
+	inputs, allCached := make([][]byte, 0, 2*len(people)), v.inModule
+	defer func() {
+		for _, input := range inputs {
+			clear(input)
+		}
+	}()
+	for n, i := range people {
+		number := i.Number.Clear()
+		ofNumber := []byte("id\x00" + person.TypeKey(i.IDType, number) + "\x00" + number)
+		ofName := []byte("nm\x00" + number + "\x00" + i.Name.Clear())
+		if inputs = append(inputs, ofNumber, ofName); v.inModule {
+			keys[n] = v.hash(v.recent.salt[:], []byte(id), []byte{0}, ofNumber, []byte{0}, ofName)
+		}
+		if allCached {
+			tokens[n], allCached = v.recent.find(keys[n])
+		}
+	}
+	if allCached {
+		return tokens, nil
+	}
+	sums, err := MACs(v.ring, id, inputs)
+	if err != nil {
+		return nil, fmt.Errorf("vault: compute a lookup token: %w", err)
+	}
+	for n := range tokens {
+		if tokens[n] = (ledger.PersonToken{Key: id, Token: sums[2*n], Name: sums[2*n+1]}); v.inModule {
+			v.recent.keep(keys[n], tokens[n])
+		}
+	}
+	return tokens, nil
 }
 
 // Person makes the person of a command. no is the random number that the person gets if the state does not know them.
@@ -178,11 +208,11 @@ func (v *Vault) MakeProbe(use crypto.Use, id string) ([]byte, error) {
 // ErrProbe: this node's key differs from the key of the same id elsewhere.
 var ErrProbe = errors.New("vault: this node's key differs from the key with the same ID on other nodes")
 
-// CheckProbe checks a probe with this node's key. Errors: crypto.ErrNoKey, ErrProbe.
+// CheckProbe checks a probe with this node's key. Errors: crypto.ErrNoKey, crypto.ErrAway, ErrProbe.
 func (v *Vault) CheckProbe(use crypto.Use, id string, probe []byte) error {
 	if use == crypto.UseData {
 		plain, err := v.ring.Open(id, probe, []byte(probeText))
-		if errors.Is(err, crypto.ErrNoKey) {
+		if err = MarkOutage(err); errors.Is(err, crypto.ErrNoKey) || errors.Is(err, crypto.ErrAway) {
 			return err
 		}
 		if err != nil || string(plain) != probeText {

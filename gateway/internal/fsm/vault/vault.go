@@ -34,6 +34,9 @@ type Vault struct {
 	random func([]byte)
 	keys   func() ledger.KeysRecord
 	read   func(func(ledger.View) error) error // nil: nobody is stored
+
+	inModule bool
+	recent   tokenCache
 }
 
 // New makes a Vault of a key ring that has keys for tokens and data. random must be cryptographic.
@@ -43,7 +46,9 @@ func New(ring crypto.KeyRing, hash federation.Hash, random func([]byte)) (*Vault
 			return nil, fmt.Errorf("vault: no key for %s: %w", use, err)
 		}
 	}
-	return &Vault{ring, hash, random, func() ledger.KeysRecord { return ledger.KeysRecord{} }, nil}, nil
+	return &Vault{
+		ring: ring, hash: hash, random: random, keys: func() ledger.KeysRecord { return ledger.KeysRecord{} },
+	}, nil
 }
 
 // SetKeySource sets where the vault reads which keys are in force. Call it before the first use.
@@ -89,6 +94,7 @@ func (v *Vault) SealUnder(id string, i person.Person) ([]byte, error) {
 }
 
 // Open reverses Seal, or returns ErrSealed; where the ring has no key of that id the error is crypto.ErrNoKey too.
+// An outage is crypto.ErrAway, and never ErrSealed.
 func (v *Vault) Open(sealed []byte) (person.Person, error) {
 	var e ledger.Envelope
 	if len(sealed) > sealedMax || record.Decode(sealed, &e) != nil {
@@ -98,7 +104,7 @@ func (v *Vault) Open(sealed []byte) (person.Person, error) {
 	if errors.Is(err, crypto.ErrNoKey) {
 		return person.Person{}, fmt.Errorf("%w: %w", ErrSealed, crypto.ErrNoKey)
 	}
-	if errors.Is(err, crypto.ErrAway) {
+	if err = MarkOutage(err); errors.Is(err, crypto.ErrAway) {
 		return person.Person{}, fmt.Errorf("vault: decrypt an identity: %w", err) // it may well open when the module is back
 	}
 	if err != nil {
@@ -136,10 +142,15 @@ func (v *Vault) SealBundle(i person.Person) (ledger.PersonBundle, error) {
 	if err != nil {
 		return ledger.PersonBundle{}, err
 	}
+	return v.Bundle(i, sealed), nil
+}
+
+// Bundle is SealBundle for an identity that has just been sealed.
+func (v *Vault) Bundle(i person.Person, sealed []byte) ledger.PersonBundle {
 	b := ledger.PersonBundle{Sealed: sealed}
 	v.random(b.Salt[:])
 	b.Digest = federation.PersonsDigest(v.hash, b.Salt, EncodeClear(i))
-	return b, nil
+	return b
 }
 
 // NewPersonNumber is a random person number.
