@@ -28,6 +28,9 @@ const rootsMax = 4096
 // ErrTicket: the ticket does not allow this hold. The text says why; it names no person.
 var ErrTicket = errors.New("evidence: ticket refused")
 
+// ErrTicketExpired is the ErrTicket of an authentic ticket that has arrived too late.
+var ErrTicketExpired = fmt.Errorf("%w: expired", ErrTicket)
+
 // Tickets checks tickets. Safe for concurrent use.
 type Tickets struct {
 	roots *federation.RootCache
@@ -91,7 +94,7 @@ func (t *Tickets) Check(
 	case ticket.GetAmount() < h.GetAmount():
 		return fmt.Errorf("%w: for a smaller amount", ErrTicket)
 	case now.UnixMicro() > ticket.GetExpires():
-		return fmt.Errorf("%w: expired", ErrTicket)
+		return ErrTicketExpired
 	}
 	for _, o := range ticket.GetOffers() {
 		if o.GetGrantId() == h.GetGrantId() && o.GetRegion() == string(t.self) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 
 	"gongji/consensus"
+	"gongji/crypto"
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
@@ -78,6 +79,11 @@ func documentOf(err error) any {
 	}
 	if errors.Is(err, consensus.ErrUnknown) {
 		return problemOf(code.Timeout, "", "")
+	}
+	if errors.Is(err, crypto.ErrAway) {
+		return problemOf(code.NoLeader,
+			"This node's keys are unavailable. To see the cause, run gateway status on its machine, or request /readyz.",
+			"本节点的密钥暂不可用。请在该节点的机器上执行 gateway status，或请求 /readyz 查看原因。")
 	}
 	return problemOf(code.NoLeader, "", "")
 }

@@ -131,6 +131,12 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 		s.auditLogin(q, in.Name, why.Reason)
 		return nil, refuseWith(code.Forbidden, why.EN, why.ZH)
 	}
+	if s.ConfirmSignature != nil {
+		message := operator.LoginMessage(s.Config.Region, s.Config.NodeID, in.Name, in.Challenge)
+		if err = s.ConfirmSignature(crypto.Public(o.Registration.Public), message, in.Signature); err != nil {
+			return nil, err
+		}
+	}
 	good, ok := s.checkPassphrase(q, o, in.Passphrase)
 	if !ok {
 		return nil, s.refuseLogin(q, in.Name, "rate", code.RateLimited)

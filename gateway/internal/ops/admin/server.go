@@ -103,6 +103,9 @@ type Deps struct {
 	Now      func() time.Time
 	Random   func([]byte)
 	Logger   *slog.Logger
+
+	// ConfirmSignature has the key module verify a valid signature too. It is optional. Error: crypto.ErrAway.
+	ConfirmSignature func(public crypto.Public, message, sig []byte) error
 }
 
 // Server serves the operators' API of one node. Safe for concurrent use.

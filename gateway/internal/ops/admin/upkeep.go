@@ -22,6 +22,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -272,6 +273,8 @@ func (s *Server) checkVeto(u *access.UpkeepRecord, ids []string) error {
 		}
 		public, unknown := s.Keys.Public(id)
 		switch r := &u.Renewal; {
+		case errors.Is(vault.MarkOutage(unknown), crypto.ErrAway):
+			return crypto.ErrAway
 		case isListed && !key.Revoked && key.ValidAt(s.Now()) && bytes.Equal(public, key.Public) && !u.IsVetoed(id):
 			return refuseUpkeep(code.WrongState,
 				"%s is the region's own key, and is already valid. If it is stolen, ask the federation authority to revoke "+

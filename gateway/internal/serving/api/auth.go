@@ -4,6 +4,7 @@ package api
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -169,7 +170,9 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 	if off := now.Sub(c.at); off > nonceWindow || off < -nonceWindow {
 		return Caller{}, &claimRefusal{code.StaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
 	}
-	if c.key.Verifier.Verify(c.message, c.sig) != nil {
+	if err := c.key.Verifier.Verify(c.message, c.sig); errors.Is(err, crypto.ErrAway) {
+		return Caller{}, &claimRefusal{code: code.NoLeader, advice: adviceKeyOutage}
+	} else if err != nil {
 		return wrong(code.Unauthenticated, "signature")
 	}
 	if !c.key.allowsPeer(at) {
@@ -261,6 +264,9 @@ func (s *Server) auditRefusal(event, reason string, attrs ...slog.Attr) {
 }
 
 func (s *Server) auditClaim(op *operation, r *claimRefusal) {
+	if r.code == code.NoLeader { // The platform has done nothing wrong.
+		return
+	}
 	s.auditRefusal("platform_refused", r.reason, slog.String("operation", op.ID), slog.String("key", r.key),
 		slog.String("code", string(r.code)))
 }

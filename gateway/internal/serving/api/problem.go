@@ -9,9 +9,11 @@ import (
 	"net/http"
 
 	"gongji/consensus"
+	"gongji/crypto"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/notice"
+	"gongji/gateway/internal/support/bilingual"
 )
 
 // codeInternal is a fault of the gateway itself. It is not among the published codes, which are refusals; the outcome
@@ -43,6 +45,16 @@ func apiError(err error, effect bool) *Error {
 	return e
 }
 
+var adviceKeyOutage = bilingual.Text{
+	EN: "The region's keys are unavailable. Retry the same request later. The node's /readyz shows the cause.",
+	ZH: "统筹区的密钥暂不可用，请稍后用同一请求重试。原因见该节点的 /readyz。",
+}
+
+// NewKeyOutage returns the error for a request that had no effect because this node's keys are unavailable.
+func NewKeyOutage() *Error {
+	return &Error{Code: code.NoLeader, Detail: adviceKeyOutage.EN, DetailZH: adviceKeyOutage.ZH}
+}
+
 func classifyError(err error, unknown string) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -51,6 +63,12 @@ func classifyError(err error, unknown string) *Error {
 		return &Error{Code: r.Code, Field: r.Field, Detail: r.Detail, DetailZH: r.DetailZH}
 	}
 	switch {
+	case errors.Is(err, crypto.ErrAway):
+		e := NewKeyOutage()
+		if unknown == client.OutcomeUnknown { // The keys may have failed after the commit.
+			e.Code, e.Outcome = code.Timeout, unknown
+		}
+		return e
 	case errors.Is(err, consensus.ErrNoLeader), errors.Is(err, consensus.ErrStopped):
 		return &Error{Code: code.NoLeader}
 	case errors.Is(err, consensus.ErrBusy):

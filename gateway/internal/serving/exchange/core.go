@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/crypto"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -66,7 +67,10 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if ctx, err = t.withNote(ctx, h, back); err != nil {
 		return false, err
 	}
-	who, opened := t.openPayer(ctx, id, payer)
+	who, opening := t.openPayer(ctx, id, payer)
+	if errors.Is(opening, crypto.ErrAway) { // A refund waits too, or the account's owner would not be checked.
+		return false, nil
+	}
 	if who.IDType != "" && (h == nil || h.WasCheckedHere()) {
 		ctx = adapters.WithOwner(ctx, ledger.CorePerson(who))
 	}
@@ -74,8 +78,8 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
 		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
 	}
-	if !opened {
-		return false, nil
+	if opening != nil {
+		return false, nil //nolint:nilerr // The ledger asks for the call again.
 	}
 	if h != nil {
 		return t.makeHoldCall(ctx, h, who)
@@ -88,16 +92,17 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	return c != nil && t.makeCoverCall(ctx, c, who), err
 }
 
-// openPayer returns no person if the state has none. It returns false if the identity cannot be decrypted.
-func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRecord) (person.Person, bool) {
+// openPayer returns no person if the state has none.
+func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRecord) (person.Person, error) {
 	if payer == nil || payer.Sealed == nil {
-		return person.Person{}, true
+		return person.Person{}, nil
 	}
 	who, err := t.s.Vault.Open(payer.Sealed)
 	if err != nil {
-		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id))
+		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id),
+			slog.String("error", err.Error()))
 	}
-	return who, err == nil
+	return who, err
 }
 
 func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {

@@ -97,6 +97,8 @@ type Deps struct {
 	NewLaneSealer func() federation.Sealer
 	// PairTopics lists the peers with which this region keeps pair topics although both read an inbox.
 	PairTopics []string
+	// HadKeyOutage reports whether this node's keys are unavailable, or were within the given time. It is optional.
+	HadKeyOutage func(within time.Duration) bool
 }
 
 // Exchange does the leader's traffic while this node leads, and answers what other packages ask about peers. Safe for
@@ -159,6 +161,9 @@ func New(d Deps) (*Exchange, error) {
 		d.Vault == nil || d.Tickets == nil || d.Now == nil || d.Random == nil || d.Logger == nil || d.Metrics == nil ||
 		d.Audit == nil {
 		return nil, errors.New("exchange: a required field of Deps is missing")
+	}
+	if d.HadKeyOutage == nil {
+		d.HadKeyOutage = func(time.Duration) bool { return false }
 	}
 	if d.CheckCore == nil {
 		d.CheckCore = func(context.Context) error { return nil }

@@ -109,7 +109,7 @@ func (s *Exchange) IsReachable(region federation.Region) bool {
 		return true
 	}
 	now := s.Now()
-	listened := now.Sub(t.presence.noteTime(now))
+	listened := now.Sub(t.listeningSince(now))
 	p := t.peer(region)
 	if p == nil {
 		return listened < s.Timing.Unreachable
@@ -154,6 +154,9 @@ func (t *term) greetPeers(ctx context.Context) error {
 // greetIfDue starts a probe or an offer. Greetings have their own goroutines, so that a topic that is missing cannot
 // delay the parcels on the other route.
 func (t *term) greetIfDue(p *peer, now time.Time) {
+	if t.s.lacksKeys() {
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c, again := &p.contact, t.s.Timing.QueryAgain

@@ -195,7 +195,12 @@ func (t *term) verifyUntagged(ctx context.Context) error {
 func (t *term) verifyRecord(ctx context.Context, item *inboxItem) string {
 	p := item.from
 	began := time.Now() // a wrong signature costs more than the estimate, because it gets a second opinion
-	opened, why := t.unpackParcel(p, nil, item.parcel.Value, item.read)
+	opened, why := t.unpackWithKeys(ctx, p, nil, item.parcel.Value, item.read)
+	if why == notJudged {
+		t.inbox.budget.spend(t.s.Now(), costRepeat)
+		t.inbox.position.release(item.parcel.Offset)
+		return ""
+	}
 	if opened == nil {
 		t.inbox.budget.spend(t.s.Now(), max(time.Since(began), costOf(why, len(item.parcel.Value))))
 		if t.isScanned(item) {

@@ -81,6 +81,9 @@ func (t *term) unpackParcel(p *peer, seen *federation.Seen, parcel []byte, now t
 	if refusal, ok := errors.AsType[*federation.RefusedError](err); ok {
 		return nil, refusal.Why
 	}
+	if errors.Is(err, federation.ErrKeysUnavailable) {
+		return nil, notJudged
+	}
 	return opened, "fault"
 }
 
@@ -90,7 +93,7 @@ func (t *term) openRecord(ctx context.Context, p *peer, a *arrival) {
 	now := t.s.Now()
 	if a.opened == nil {
 		var why federation.Refusal
-		if a.opened, why = t.unpackParcel(p, a.laneSeen, a.Value, now); a.opened == nil {
+		if a.opened, why = t.unpackWithKeys(ctx, p, a.laneSeen, a.Value, now); a.opened == nil {
 			t.refuseParcel(ctx, p, a, why)
 			return
 		}
@@ -116,6 +119,12 @@ func (t *term) openRecord(ctx context.Context, p *peer, a *arrival) {
 // refuseParcel counts and audits a parcel that is not accepted. A peer that lacks heartbeats gets an offer, whose ack
 // tells it if it has lost its state.
 func (t *term) refuseParcel(ctx context.Context, p *peer, a *arrival, why federation.Refusal) {
+	if why == notJudged {
+		if !a.isOnLane() {
+			t.inbox.position.release(a.Offset)
+		}
+		return
+	}
 	p.leftovers.noteRefusal(why)
 	p.budget.spend(t.s.Now(), costOf(why, len(a.Value)))
 	t.s.Metrics.countRefused(p.region, why)
@@ -154,7 +163,7 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 	}
 	prove := o.Prover(t.s.Sealer.Hash)
 	var queries []peerQuery
-	unsure := false // set by a message that has to come again; the numbered ones behind it come with it
+	var numbered []*federation.Message
 	for i := range o.Messages {
 		m := &o.Messages[i]
 		if _, greets := federation.ReadGreeting(m.Body); greets && m.Class != federation.Numbered {
@@ -168,16 +177,13 @@ func (t *term) dispatch(ctx context.Context, p *peer, a *arrival) {
 		case federation.Answer:
 			t.receiveAnswer(ctx, p, m, prove(i), a.isOnLane())
 		case federation.Numbered:
-			if unsure || t.s.isPending(p.region) {
-				continue
-			}
-			in, sure := t.prepareInbound(ctx, p, m)
-			if unsure = !sure; sure {
-				parcel.Messages = append(parcel.Messages, in)
-			}
+			numbered = append(numbered, m)
 		}
 	}
 	t.serveQueries(ctx, p, queries)
+	if !t.s.isPending(p.region) {
+		parcel.Messages = t.prepareInbound(ctx, p, numbered)
+	}
 	if len(parcel.Messages) > 0 {
 		for _, leaf := range o.Leaves {
 			parcel.Leaves = append(parcel.Leaves, leaf[:]...)
@@ -242,45 +248,60 @@ func (t *term) mayAsk(now time.Time, peer federation.Region, b *wirepb.Body) boo
 	return in.PairOpen(now, peer)
 }
 
-// prepareInbound prepares a numbered message for the log: it replaces clear persons by tokens and sealed identities,
-// and checks the ticket of a hold request. It reports false for a message that has to come again, because its ticket
-// could not be judged or the keys at rest cannot be reached.
-func (t *term) prepareInbound(ctx context.Context, p *peer, m *federation.Message) (ledger.InMessage, bool) {
-	in := ledger.InMessage{
-		Number: m.Number, Chain: m.Chain, Salt: m.Salt, Body: m.Body,
-		PersonsSalt: m.PersonsSalt, PersonsDigest: m.PersonsDigest,
-	}
-	var who person.Person
-	if len(m.Persons) > 0 {
-		var err error
-		if who, err = vault.DecodeClear(m.Persons); err != nil {
+// prepareInbound prepares numbered messages for the log: it replaces clear persons by tokens and sealed identities,
+// and checks the tickets of hold requests. It stops at a message whose ticket cannot be judged, and returns nothing if
+// the keys at rest are unavailable. The peer resends the rest.
+func (t *term) prepareInbound(ctx context.Context, p *peer, messages []*federation.Message) []ledger.InMessage {
+	prepared, people := make([]ledger.InMessage, len(messages)), make([]person.Person, len(messages))
+	var named []int
+	for i, m := range messages {
+		prepared[i] = ledger.InMessage{
+			Number: m.Number, Chain: m.Chain, Salt: m.Salt, Body: m.Body,
+			PersonsSalt: m.PersonsSalt, PersonsDigest: m.PersonsDigest,
+		}
+		if len(m.Persons) == 0 {
+			continue
+		}
+		if who, err := vault.DecodeClear(m.Persons); err != nil {
 			t.refuseMessage(p, refusedUnreadable, "")
-		} else if person, err := t.s.Vault.Person(who, t.s.Vault.NewPersonNumber()); err != nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError,
-				"failed to encrypt an identity; waiting for the peer to resend the message",
-				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
-			return in, false
 		} else {
-			in.Person = &person
+			people[i], named = who, append(named, i)
 		}
 	}
-	body, err := wire.Decode(m.Body)
-	if err != nil {
-		return in, true
+	if err := t.s.Vault.ForEach(len(named), func(n int) error {
+		sealed, failed := t.s.Vault.Person(people[named[n]], t.s.Vault.NewPersonNumber())
+		prepared[named[n]].Person = &sealed
+		return failed
+	}); err != nil {
+		t.s.Logger.LogAttrs(ctx, slog.LevelError,
+			"failed to encrypt an identity; waiting for the peer to resend the message",
+			slog.String("peer", string(p.region)), slog.String("error", err.Error()))
+		return nil
 	}
-	sure := true
-	if h := body.GetHoldRequest(); h != nil {
-		in.Ticket, sure = t.checkTicket(p, h, evidence.Beneficiary{Who: who, Salt: m.PersonsSalt})
+	for i, m := range messages {
+		body, err := wire.Decode(m.Body)
+		if h := body.GetHoldRequest(); err == nil && h != nil {
+			verdict, sure := t.checkTicket(p, h, evidence.Beneficiary{Who: people[i], Salt: m.PersonsSalt})
+			if !sure {
+				return prepared[:i]
+			}
+			prepared[i].Ticket = verdict
+		}
 	}
-	return in, sure
+	return prepared
 }
 
 // checkTicket returns why the ticket of a hold request is refused, empty for a good one. It reports false if that is
-// not known, because the engines disagree.
+// not known, because the engines disagree or the key module is unavailable.
 func (t *term) checkTicket(p *peer, h *wirepb.HoldRequest, who evidence.Beneficiary) (code.Code, bool) {
 	err := t.s.Tickets.Check(t.s.Ledger.InForce().Directory, p.region, h, who, t.s.Now())
-	if err == nil {
+	switch {
+	case err == nil:
 		return "", true
+	case errors.Is(err, federation.ErrKeysUnavailable):
+		return "", false
+	case errors.Is(err, evidence.ErrTicketExpired) && t.s.HadKeyOutage(resentWithin):
+		return code.NotFound, true // This node has caused the delay, and the visit region has stopped waiting.
 	}
 	if r, ok := errors.AsType[*federation.RefusedError](err); ok && r.Why == federation.RefusedDisagreement {
 		t.refuseMessage(p, refusedDisagree, h.GetHoldId())

@@ -99,7 +99,7 @@ func (t *term) watchPeers(ctx context.Context) error {
 	var joined ledger.InForce
 	var readInbox sync.Once
 	for ; ctx.Err() == nil; leader.Pause(ctx, watchEvery) {
-		t.presence.noteTime(t.s.Now())
+		t.listeningSince(t.s.Now())
 		in := t.s.Ledger.InForce()
 		if in.Directory == nil || in.History.Stage == ledger.StageRestored {
 			continue

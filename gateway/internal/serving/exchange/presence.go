@@ -25,3 +25,10 @@ func (p *presence) noteTime(now time.Time) time.Time {
 	p.last = now
 	return p.since
 }
+
+// restart notes a break that lasts until now.
+func (p *presence) restart(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.since = now
+}

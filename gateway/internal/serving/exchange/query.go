@@ -45,6 +45,9 @@ func (s *Exchange) Ask(
 	if to == s.Self {
 		return t.askSelf(leader.ShareReads(ctx), body, who)
 	}
+	if s.lacksKeys() {
+		return Answer{}, errKeysAway
+	}
 	p := t.peer(to)
 	for p == nil && s.term.Load() == t && s.IsReachable(to) && ctx.Err() == nil {
 		leader.Pause(ctx, joinRetry) // this leader has only begun and has not joined its peers yet
@@ -77,7 +80,7 @@ func (s *Exchange) Ask(
 
 // awaitAnswer sends a query again and again until its answer comes.
 func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, c <-chan Answer) (Answer, error) {
-	since := t.presence.noteTime(t.s.Now())
+	since := t.listeningSince(t.s.Now())
 	var failed *Answer // says that the peer's core system has failed, which the next attempt may not
 	send := func() <-chan time.Time {
 		p.queries.push(*m, 0) // if the queue is full, it is tried again
@@ -97,7 +100,7 @@ func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, 
 		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
 			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
-			if t.presence.noteTime(t.s.Now()).After(since) { // it stood still, and is most likely replaced
+			if t.listeningSince(t.s.Now()).After(since) { // it stood still, and is most likely replaced
 				return Answer{}, ErrNotLeading
 			}
 			if failed != nil {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/internal/cluster/recovery"
 	"gongji/gateway/internal/domain/person"
@@ -42,6 +43,9 @@ func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
 // findAccount implements recovery.Rebuilder.FindAccount.
 func (s *Exchange) findAccount(ctx context.Context, sealed []byte) (ledger.Facts, error) {
 	who, err := s.Vault.Open(sealed)
+	if errors.Is(err, crypto.ErrAway) {
+		return ledger.Facts{}, err
+	}
 	if err != nil {
 		return ledger.Facts{}, nil //nolint:nilerr // no hold can be placed for this payer either
 	}

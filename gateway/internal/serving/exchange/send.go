@@ -14,6 +14,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
 )
@@ -45,6 +46,10 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 			return nil //nolint:nilerr // the term has ended, which is not a fault
 		}
 		p.sending.failure.note(ctx, t.s.Logger, p.region, err)
+		if errors.Is(err, crypto.ErrAway) { // Nothing wakes the sender when the keys are back.
+			leader.Pause(ctx, busRetry)
+			continue
+		}
 		if !more && !p.sender.await(ctx, t.sendDelay(p)) {
 			return nil
 		}
@@ -193,41 +198,46 @@ func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch
 	if err != nil {
 		return g, err
 	}
-	for i := range g.messages {
-		if err := t.addPersons(g.link, p.region, &g.messages[i], sealed[i]); err != nil {
-			return g, err
-		}
+	if err = t.addPersons(&g, p.region, sealed); err != nil {
+		return g, err
 	}
 	g.more = len(g.messages) > 0 && g.messages[len(g.messages)-1].Number < g.last
 	return g, nil
 }
 
-// addPersons completes a message of the outbox for its parcel. The salt is derived from the evidence key and the
+// addPersons completes the messages of the outbox for their parcel. A salt is derived from the evidence key and the
 // message's number, so that it is the same on every resend. The persons are decrypted here, and nowhere before.
-func (t *term) addPersons(link ledger.LinkRecord, to federation.Region, m *federation.Message,
-	b *ledger.PersonBundle,
-) error {
+func (t *term) addPersons(g *outboxBatch, to federation.Region, sealed []*ledger.PersonBundle) error {
+	if len(g.messages) == 0 {
+		return nil
+	}
 	key, err := t.s.Vault.KeyInForce(crypto.UseEvidence)
 	if err != nil {
 		return err
 	}
-	var place [16]byte
-	binary.BigEndian.PutUint64(place[:8], link.Out.Epoch)
-	binary.BigEndian.PutUint64(place[8:], m.Number)
-	salt, err := t.s.Ring.MAC(key, []byte(t.s.Self), []byte(to), place[:])
+	link := slices.Clip(binary.BigEndian.AppendUint64([]byte(t.s.Self+to), g.link.Out.Epoch))
+	places := make([][]byte, len(g.messages))
+	for i := range places {
+		places[i] = binary.BigEndian.AppendUint64(link, g.messages[i].Number)
+	}
+	salts, err := vault.MACs(t.s.Ring, key, places)
 	if err != nil {
 		return err
 	}
-	copy(m.Salt[:], salt[:])
-	if b == nil {
-		return nil
+	var named []int
+	for i := range salts {
+		if copy(g.messages[i].Salt[:], salts[i][:]); sealed[i] != nil {
+			named = append(named, i)
+		}
 	}
-	who, err := t.s.Vault.Open(b.Sealed)
-	if err != nil {
-		return err
-	}
-	m.Persons, m.PersonsSalt, m.PersonsDigest = vault.EncodeClear(who), b.Salt, b.Digest
-	return nil
+	return t.s.Vault.ForEach(len(named), func(n int) error {
+		m, b := &g.messages[named[n]], sealed[named[n]]
+		who, failed := t.s.Vault.Open(b.Sealed)
+		if failed == nil {
+			m.Persons, m.PersonsSalt, m.PersonsDigest = vault.EncodeClear(who), b.Salt, b.Digest
+		}
+		return failed
+	})
 }
 
 // publishParcel packs messages into a parcel and puts it on the bus, again and again while the bus takes none.

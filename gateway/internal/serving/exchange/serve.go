@@ -68,11 +68,14 @@ func (t *term) startAnswers(ctx context.Context, p *peer, queries ...peerQuery) 
 		defer func() { <-all; <-of }()
 		within, cancel := context.WithTimeout(leader.ShareReads(ctx), t.s.Timing.Query)
 		defer cancel()
-		for _, q := range queries {
+		t.sendAnswer(within, p, queries[0].message, queries[0].ask) // The others share its proof of leadership.
+		rest := queries[1:]
+		_ = t.s.Vault.ForEach(len(rest), func(i int) error {
 			if within.Err() == nil {
-				t.sendAnswer(within, p, q.message, q.ask)
+				t.sendAnswer(within, p, rest[i].message, rest[i].ask)
 			}
-		}
+			return nil
+		})
 		p.sender.wake() // only now, so that the answers share one parcel and one signature
 		return nil
 	})

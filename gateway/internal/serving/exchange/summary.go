@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/grant"
@@ -139,7 +140,9 @@ func (t *term) checkPayersAtCore(ctx context.Context, states []ledger.GrantState
 	for i := range states {
 		if state := &states[i]; state.Usable {
 			g.Go(func() error {
-				if facts, err := t.s.PayerFacts(ctx, state.ID); err != nil {
+				if facts, err := t.s.PayerFacts(ctx, state.ID); errors.Is(err, crypto.ErrAway) {
+					state.Refuse(code.RegionUnreachable)
+				} else if err != nil {
 					state.Refuse(code.CoreUnavailable)
 				} else {
 					state.CheckPayer(facts)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/adapters"
+	"gongji/crypto"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -44,6 +45,11 @@ func (t *term) awaitFindings(ctx context.Context, persons []string, begun bool) 
 		persons = slices.DeleteFunc(persons, func(no string) bool { _, ok := found[no]; return ok })
 		if err != nil || len(persons) == 0 || ctx.Err() != nil {
 			return all, err
+		}
+		if t.s.lacksKeys() { // Neither the core system nor an account is at fault.
+			wait = sweepRetryMin
+			leader.Pause(ctx, wait)
+			continue
 		}
 		if wait == sweepRetryMax && len(persons) <= failingMax && (begun || len(all) > 0) &&
 			t.s.Ledger.InForce().Format >= ledger.FormatRoutine {
@@ -111,6 +117,9 @@ func (s *Exchange) findInState(v ledger.View, no string) (personFinding, *ledger
 
 func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding, error) {
 	who, opening := s.Vault.Open(sealed)
+	if errors.Is(opening, crypto.ErrAway) {
+		return personFinding{}, opening
+	}
 	if opening != nil {
 		s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
 		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on

@@ -78,11 +78,8 @@ func (s *Service) completeCommand(
 	if change.AutoConfirm != nil {
 		c.AutoConfirm = *change.AutoConfirm
 	}
-	shown, persons, err := s.commitTicket(proof, o.Beneficiary)
-	if err != nil {
-		return nil, err
-	}
 	who, err := s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())
+	shown, persons := s.commitTicket(proof, o.Beneficiary, who.Sealed)
 	c.Ticket, c.Persons, c.Beneficiary = shown, &persons, &who
 	return c, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/audit/evidence"
@@ -247,13 +248,15 @@ func (s *Service) paymentCommand(
 	if err = in.admitPayers(ctx, c.Offers); err != nil {
 		return nil, s.doubtRefusal(o, err)
 	}
-	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); err != nil {
+	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); errors.Is(err, crypto.ErrAway) {
+		return nil, s.doubtRefusal(o, api.NewKeyOutage())
+	} else if err != nil {
 		return nil, err
 	}
 	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o.Institution, o.Bill.ID)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
-	c.Ticket, c.Persons, err = s.commitTicket(proof, o.Beneficiary)
-	return c, err
+	c.Ticket, c.Persons = s.commitTicket(proof, o.Beneficiary, c.Beneficiary.Sealed)
+	return c, nil
 }
 
 func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.CreatePayment {
@@ -268,18 +271,15 @@ func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.
 // commitTicket makes the ticket without its salt and the sealed person, with the salted digest that the ticket has of
 // the person. The payer's home can check one by the other, and nobody can guess an identity from the ticket in
 // evidence.
-func (s *Service) commitTicket(ticket []byte, who person.Person) ([]byte, ledger.PersonBundle, error) {
-	b, err := s.Vault.SealBundle(who)
-	if err != nil {
-		return nil, b, err
-	}
+func (s *Service) commitTicket(ticket []byte, who person.Person, sealed []byte) ([]byte, ledger.PersonBundle) {
+	b := s.Vault.Bundle(who, sealed)
 	blind, salt, digest := evidence.BlindTicket(ticket)
 	if digest != ([federation.HashSize]byte{}) &&
 		digest == federation.PersonsDigest(s.Exchange.Sealer.Hash, salt, vault.EncodeClear(who)) {
 		b.Salt, b.Digest = salt, digest
-		return blind, b, nil
+		return blind, b
 	}
-	return ticket, b, nil
+	return ticket, b
 }
 
 // ledgerOffers are the grants of a ticket in the order of use; those that cannot be asked have the reason.

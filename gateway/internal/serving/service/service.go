@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/cluster/directorywatch"
@@ -90,6 +91,9 @@ func (s *Service) outcomeError(o state.Outcome) error {
 func (s *Service) queryError(err error, region federation.Region) error {
 	if _, ok := code.AsRefusal(err); ok {
 		return err
+	}
+	if errors.Is(err, crypto.ErrAway) {
+		return api.NewKeyOutage()
 	}
 	if errors.Is(err, exchange.ErrNotLeading) {
 		return consensus.ErrNoLeader

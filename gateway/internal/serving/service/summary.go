@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -56,7 +57,7 @@ func (s *Service) Summary(ctx context.Context, who person.Person) (client.Summar
 	wg.Wait()
 	for _, region := range slices.Sorted(maps.Keys(sources)) {
 		switch err := sources[region].err; {
-		case errors.Is(err, exchange.ErrNotLeading):
+		case errors.Is(err, exchange.ErrNotLeading), errors.Is(err, crypto.ErrAway):
 			return client.Summary{}, s.queryError(err, s.Self)
 		case err != nil && !errors.Is(err, exchange.ErrOlderPeer):
 			out.Missing = append(out.Missing, region)
