@@ -68,6 +68,8 @@ keys:                       # The region's secret keys, in a folder or in a key 
   pin_file: ""              # Contains the PIN for using the module's keys. Required with module.
   officer_pin_file: ""      # Contains the PIN for destroying the module's keys.
                             # If empty, this node cannot destroy them.
+  verify_in_module: false   # The module's device also verifies the signatures of parcels, tickets, platform requests
+                            # and operator logins. Requires gateway-sdf.
 
 platforms:                  # The platform keys that may call this region. They are imported into the region's state
                             # once. After that, use "gateway platforms" to register and revoke keys.

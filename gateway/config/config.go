@@ -157,6 +157,8 @@ type Keys struct {
 	Module         string `yaml:"module"`           // unix:///path of the module's socket, instead of dir
 	PINFile        string `yaml:"pin_file"`         // the PIN to work with the module's keys
 	OfficerPINFile string `yaml:"officer_pin_file"` // the PIN to destroy keys; empty: this node cannot
+	// VerifyInModule has the module's device verify the signatures of parcels, tickets, requests and logins too.
+	VerifyInModule bool `yaml:"verify_in_module,omitempty"`
 }
 
 // ModuleScheme stands in front of the path of a module's socket.

@@ -208,6 +208,7 @@ func (k Keys) validate(p *problems) {
 		p.check((k.KEKFile == "") != (k.PassphraseFile == ""), "keys",
 			"must have exactly one of kek_file and passphrase_file")
 		p.check(k.PINFile == "" && k.OfficerPINFile == "", "keys.pin_file", "is allowed only with keys.module")
+		p.check(!k.VerifyInModule, "keys.verify_in_module", "is allowed only with keys.module")
 		return
 	}
 	path, ok := strings.CutPrefix(k.Module, ModuleScheme)

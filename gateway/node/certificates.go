@@ -14,7 +14,7 @@ import (
 func (n *Node) openCertificates() error {
 	c := n.cfg
 	d := certkeeper.Deps{
-		Log: n.log, InForce: n.ledger.InForce, Ring: n.keys, PeerFile: c.TLS.CertFile, CAFile: c.TLS.CAFile,
+		Log: n.log, InForce: n.ledger.InForce, Ring: n.guard, PeerFile: c.TLS.CertFile, CAFile: c.TLS.CAFile,
 		OtherFiles:      []string{c.APITLS.CertFile, c.AdminTLS.CertFile, c.Front.CertFile},
 		ChecksPlatforms: c.APITLS.ClientCAFile != "", DoubtsClock: n.clockGuard.IsWaiting,
 		Now: n.deps.Clock, Audit: n.queueAudit, Logger: n.deps.Logger, Registerer: n.registry,

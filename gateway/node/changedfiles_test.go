@@ -61,7 +61,7 @@ func TestChangedPIN(t *testing.T) {
 	f.require(err)
 	pin := []byte("the next pin of the node")
 	f.require(access.SetPIN(hsm.RoleUser, pin), os.WriteFile(p.cfg.Keys.PINFile, pin, 0o600))
-	f.serveKeys(m, beijing)
+	f.serveKeys(m)
 	p.awaitReadiness(`"ready":true`, true)
 	p.awaitReadiness("keys.pin_file", false)
 }

@@ -41,7 +41,7 @@ func (n *Node) openTrust() error {
 	}
 	n.sealer.lastKey = func() (string, error) {
 		in := n.ledger.InForce()
-		return upkeep.ChooseLastKey(&in, n.keys, n.deps.Clock())
+		return upkeep.ChooseLastKey(&in, n.guard, n.deps.Clock())
 	}
 	return err
 }

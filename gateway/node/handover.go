@@ -84,7 +84,11 @@ func (n *Node) listHeirs(ctx context.Context, only string) []consensus.Member {
 
 func (n *Node) awaitRequests(ended <-chan struct{}) {
 	defer n.exchange.CutWaits(false)
-	for cut, limit := time.After(cutAfter), time.After(pauseMax); ; {
+	cut, limit := time.After(cutAfter), time.After(pauseMax)
+	if n.guard.findOutage() != nil { // Requests that need the keys cannot finish here.
+		cut, limit = time.After(0), time.After(time.Second)
+	}
+	for {
 		select {
 		case <-cut:
 			n.exchange.CutWaits(true)

@@ -15,15 +15,17 @@ import (
 	"gongji/crypto"
 	"gongji/crypto/hsm"
 	"gongji/crypto/keyfile"
+	"gongji/crypto/secondopinion"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/rotate"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/internal/support/textfile"
 )
 
 const (
-	keysEvery      = 5 * time.Second // how often a node checks that it can use its keys
+	keysEvery      = 5 * time.Second // how often a node checks its credential files
 	looksPerReload = 6               // every so many checks it reads the ring again: other processes make and destroy keys
 )
 
@@ -31,7 +33,7 @@ const (
 type keyWatch struct {
 	timingLeak error // why operations with secret keys do not take constant time; nil: they do
 	reachable  prometheus.Gauge
-	away       bool
+	inModule   bool // calls wait for another process, and can hang
 }
 
 // openKeys opens the region's keys where the configuration says they are.
@@ -64,6 +66,36 @@ func (n *Node) openKeys(chosen crypto.Suite) error {
 	}
 	n.keys = opened
 	n.closers = append(n.closers, opened)
+	if err = opened.Health(); err != nil {
+		return fmt.Errorf("node: keys.dir has device keys: serve the folder with gateway-sdf, and set keys.module instead "+
+			"/ keys.dir 中有设备密钥：请用 gateway-sdf 提供该目录，并改为设置 keys.module: %w", err)
+	}
+	return nil
+}
+
+// guardKeys creates the guard of the opened keys, and the sealer and the vault that use it.
+func (n *Node) guardKeys(chosen crypto.Suite, opinion *secondopinion.Opinion) error {
+	n.guard = &keyGuard{KeyKeeper: n.keys, suite: chosen}
+	if n.cfg.Keys.VerifyInModule {
+		err := crypto.ErrAccess
+		if n.guard.verifier, _ = n.keys.(moduleVerifier); n.guard.verifier != nil {
+			err = n.guard.testVerify("")
+		}
+		if err != nil {
+			return fmt.Errorf("node: keys.verify_in_module: the module cannot verify signatures: use gateway-sdf with a "+
+				"device that can, or remove the setting / 密钥模块无法验签：请使用 gateway-sdf 和支持验签的设备，或删除该设置: %w", err)
+		}
+	}
+	n.sealer = newSealer(chosen, n.guard, opinion, n.deps.Random)
+	n.sealer.now, n.sealer.confirm = n.deps.Clock, n.guard.confirmSignature
+	var err error
+	if n.vault, err = vault.New(n.guard, n.sealer.Hash, n.deps.Random); err != nil {
+		return err
+	}
+	if _, inFiles := n.keys.(*keyfile.Ring); !inFiles {
+		n.keyWatch.inModule = true
+		n.vault.UseModule()
+	}
 	return nil
 }
 
@@ -154,7 +186,7 @@ func (n *Node) readKEK() (*keyfile.KEK, error) {
 	return keyfile.PassphraseKEK(passphrase, keyfile.DefaultCost())
 }
 
-// monitorKeys warns at the start if operations with secret keys do not take constant time, and then checks the keys
+// monitorKeys warns at the start if operations with secret keys do not take constant time, and then reloads the keys
 // and the credential files until ctx ends.
 func (n *Node) monitorKeys(ctx context.Context) error {
 	if why := n.keyWatch.timingLeak; why != nil {
@@ -171,25 +203,35 @@ func (n *Node) monitorKeys(ctx context.Context) error {
 			return nil
 		}
 		n.files.Check()
-		n.checkKeys(ctx, looks%looksPerReload == 0)
+		if looks%looksPerReload != 0 || n.guard.findOutage() != nil {
+			continue
+		}
+		if err := n.keys.Reload(); err != nil {
+			n.deps.Logger.LogAttrs(ctx, slog.LevelError, "failed to reload the key ring; retrying",
+				slog.String("error", err.Error()))
+		}
 	}
 }
 
-// checkKeys reports once when the keys can no longer be used, and once when they can be used again.
-func (n *Node) checkKeys(ctx context.Context, reload bool) {
-	_, err := n.keys.Current(crypto.UseSign)
-	if err == nil && reload {
-		err = n.keys.Reload()
+// reportOutage stores the result of a check. It reports when an outage begins, when its cause becomes known, and when
+// it ends.
+func (n *Node) reportOutage(ctx context.Context, cause error) {
+	if cause != nil && n.cfg.Keys.Module != "" {
+		cause = fmt.Errorf("%s: %w", n.cfg.Keys.Module, cause)
+	}
+	before := n.guard.setOutage(cause)
+	if cause != nil && (before == nil || errors.Is(before, errKeysHang) && !errors.Is(cause, errKeysHang)) {
+		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the region's keys are unavailable", slog.String("error", cause.Error()))
 	}
 	switch {
-	case err != nil && !n.keyWatch.away:
-		n.keyWatch.away = true
+	case (cause == nil) == (before == nil):
+		return
+	case cause != nil:
 		n.keyWatch.reachable.Set(0)
-		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the region's keys are unavailable", slog.String("error", err.Error()))
 		n.writeAudit(ctx, "keys_away", slog.String("reason", "away"))
-	case err == nil && n.keyWatch.away:
-		n.keyWatch.away = false
+	default:
 		n.keyWatch.reachable.Set(1)
 		n.writeAudit(ctx, "keys_back")
 	}
+	n.announceLeaving()
 }

@@ -24,6 +24,7 @@ import (
 
 // keyModule holds a region's keys and serves them over a socket, as gateway keys serve does.
 type keyModule struct {
+	keys crypto.KeyKeeper
 	dir  string
 	stop func() // waits
 }
@@ -35,6 +36,11 @@ const (
 
 // startKeyModule starts a key module with a region's keys.
 func (f *testbed) startKeyModule(code federation.Region) *keyModule {
+	f.t.Helper()
+	return f.startModuleOf(f.keys.Regions[code].Ring)
+}
+
+func (f *testbed) startModuleOf(keys crypto.KeyKeeper) *keyModule {
 	f.t.Helper()
 	dir, err := os.MkdirTemp("", "keys") // t.TempDir is too long for a socket
 	if err != nil {
@@ -52,18 +58,18 @@ func (f *testbed) startKeyModule(code federation.Region) *keyModule {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	m := &keyModule{dir: dir}
-	f.serveKeys(m, code)
+	m := &keyModule{keys: keys, dir: dir}
+	f.serveKeys(m)
 	return m
 }
 
-func (f *testbed) serveKeys(m *keyModule, code federation.Region) {
+func (f *testbed) serveKeys(m *keyModule) {
 	f.t.Helper()
 	access, err := hsm.OpenAccess(filepath.Join(m.dir, "access"), emm.New(), time.Now)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	s, err := hsm.NewServer(hsm.Module{Keys: f.keys.Regions[code].Ring, Access: access, Now: time.Now})
+	s, err := hsm.NewServer(hsm.Module{Keys: m.keys, Access: access, Now: time.Now})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -122,7 +128,7 @@ func TestKeysInAModule(t *testing.T) {
 	if p, err := m.sh.CreatePayment(soon, m.newBill("away")); err == nil && p.Status == client.PaymentHeld {
 		t.Errorf("a payment without keys: %+v", p)
 	}
-	f.serveKeys(keysOfSh, shanghai)
+	f.serveKeys(keysOfSh)
 	var p client.Payment
 	until(t, "payments are made again", func() bool {
 		var err error
@@ -147,6 +153,7 @@ func TestModuleRefused(t *testing.T) {
 		"wrong pin": {func(c *config.Config) { c.Keys.PINFile = c.Keys.OfficerPINFile }, hsm.ErrPIN},
 		"no pin":    {func(c *config.Config) { c.Keys.PINFile += "x" }, os.ErrNotExist},
 		"no module": {func(c *config.Config) { c.Keys.Module += "x" }, crypto.ErrAway},
+		"no device": {func(c *config.Config) { c.Keys.VerifyInModule = true }, crypto.ErrAccess},
 		"gmsm":      {func(c *config.Config) { c.Crypto.Engine = config.EngineGMSM }, node.ErrVariableTime},
 	} {
 		p := f.newNodes(shanghai, 1)[0]

@@ -5,6 +5,7 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -33,6 +34,18 @@ type laneSealer struct {
 var _ federation.Sealer = (*laneSealer)(nil)
 
 func (s *sealer) newLaneSealer() federation.Sealer { return &laneSealer{sealer: s} }
+
+// Verify also applies keys.verify_in_module. The plain sealer does not, so that stored evidence, directories and
+// backups can be checked without the device.
+func (l *laneSealer) Verify(public, message, signature []byte) error {
+	if err := l.sealer.Verify(public, message, signature); err != nil {
+		return err
+	}
+	if err := l.confirm(public, message, signature); err != nil {
+		return fmt.Errorf("%w: %w", federation.ErrKeysUnavailable, err)
+	}
+	return nil
+}
 
 // laneSecret is the secret that a lane has at present.
 type laneSecret struct {
@@ -99,7 +112,10 @@ func (l *laneSealer) Open(keyID string, wrapped, sealed, additional []byte) ([]b
 	fresh := secret == nil || !bytes.Equal(known, wrapped)
 	if fresh {
 		clear(secret)
-		secret = l.unwrapSecret(keyID, wrapped)
+		var err error
+		if secret, err = l.unwrapSecret(keyID, wrapped); err != nil {
+			return nil, err
+		}
 	}
 	defer clear(secret)
 	if len(secret) != laneSecretSize || len(sealed) < laneSaltSize {

@@ -2,7 +2,8 @@ package node
 
 // This file compares the signing and encryption keys that the directory lists for this region with the keys of each
 // node. A node that lacks a current key leaves the leadership to one that has it. If no such node is available, it
-// stays ready and may lead, because payments inside the region do not need these keys.
+// stays ready and may lead, because payments inside the region do not need these keys. A node whose key module or
+// device is unavailable is never ready, and leaves the leadership to any node whose keys work.
 
 import (
 	"bytes"
@@ -22,6 +23,7 @@ import (
 	"gongji/crypto"
 	"gongji/federation"
 	wire "gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/telemetry"
 )
@@ -29,6 +31,7 @@ import (
 const (
 	listedKeysEvery = time.Second
 	keysAnswerMax   = 5 * time.Second // a node that takes longer to list its keys counts as unavailable
+	keysHangAfter   = 3 * time.Second // longer than the default timeout of a device, whose own error says more
 )
 
 // Questions to another node, which responds with a keysAnswer. Nodes of release 0.2.0 and older do not know them.
@@ -47,12 +50,21 @@ type keysAnswer struct {
 type keyGap struct {
 	wire.MissingKeys
 
-	better []string // members that can lead and have more of the current keys
+	better     []string // members that can lead and have more of the current keys
+	cannotSign error    // set if the ring has no signing key at all
+}
+
+// keyCheck is what the key ring has reported for one comparison.
+type keyCheck struct {
+	gap     keyGap
+	current []federation.Key
+	outage  error
 }
 
 // listedKeys is what a node remembers between two comparisons.
 type listedKeys struct {
 	checking sync.Mutex
+	running  chan keyCheck // a check that has not returned in time, or nil
 	gap      atomic.Pointer[keyGap]
 	missing  *prometheus.GaugeVec
 }
@@ -73,8 +85,10 @@ func (n *Node) showKeyGap(gap *keyGap) {
 // missingKeys returns the listed keys that this node lacked at the last comparison.
 func (n *Node) missingKeys() wire.MissingKeys { return n.listed.gap.Load().MissingKeys }
 
-// leavesLeadership reports whether another node has current keys that this one lacks, and can lead.
-func (n *Node) leavesLeadership() bool { return len(n.listed.gap.Load().better) > 0 }
+// leavesLeadership reports whether the keys are unavailable, or a node that can lead has more of the current ones.
+func (n *Node) leavesLeadership() bool {
+	return n.guard.findOutage() != nil || len(n.listed.gap.Load().better) > 0
+}
 
 // listKeyFaults returns why the keys keep this node from working.
 func (n *Node) listKeyFaults() []string {
@@ -86,8 +100,12 @@ func (n *Node) listKeyFaults() []string {
 	if len(lacking) > 0 {
 		reasons = append(reasons, "this node is missing active keys: "+strings.Join(lacking, " "))
 	}
-	if _, err := n.keys.Current(crypto.UseSign); err != nil {
-		reasons = append(reasons, "the region's keys are unavailable")
+	err := n.guard.findOutage()
+	if err == nil {
+		err = n.listed.gap.Load().cannotSign
+	}
+	if err != nil {
+		reasons = append(reasons, "the region's keys are unavailable: "+err.Error())
 	}
 	return reasons
 }
@@ -115,7 +133,7 @@ func (n *Node) watchListedKeys(ctx context.Context) error {
 	for {
 		lead, changed := n.log.Leadership()
 		better := n.checkListedKeys(ctx)
-		if lead.Leader && len(better) > 0 && time.Since(failedAt) >= shedEvery {
+		if lead.Leader && len(better) > 0 && (time.Since(failedAt) >= shedEvery || n.guard.findOutage() != nil) {
 			err := n.HandOver(ctx, better[0])
 			if err != nil && !errors.Is(err, admin.ErrNoHeir) && !errors.Is(err, admin.ErrNotLeader) {
 				failedAt = time.Now()
@@ -134,15 +152,14 @@ func (n *Node) watchListedKeys(ctx context.Context) error {
 func (n *Node) checkListedKeys(ctx context.Context) []string {
 	n.listed.checking.Lock()
 	defer n.listed.checking.Unlock()
-	gap, current := n.findKeyGap()
-	if len(gap.Current)+len(gap.Upcoming) > 0 && n.sealer.reloadRing() {
-		gap, current = n.findKeyGap()
+	c := n.awaitKeyCheck(ctx)
+	if ctx.Err() != nil {
+		return nil
 	}
-	if len(gap.Current) > 0 {
-		gap.better = n.findBetterNodes(ctx, current, gap.Current)
-		if _, err := n.keys.Current(crypto.UseSign); errors.Is(err, crypto.ErrAway) {
-			gap.MissingKeys = wire.MissingKeys{} // checkKeys reports an unavailable key module
-		}
+	n.reportOutage(ctx, c.outage)
+	gap := &c.gap
+	if lead, _ := n.log.Leadership(); len(gap.Current) > 0 || c.outage != nil && lead.Leader {
+		gap.better = n.findBetterNodes(ctx, &c)
 	}
 	before := n.listed.gap.Swap(gap)
 	n.showKeyGap(gap)
@@ -156,12 +173,49 @@ func (n *Node) checkListedKeys(ctx context.Context) []string {
 	return gap.better
 }
 
+// awaitKeyCheck gives up on a module that hangs. It starts no other check until that one has returned.
+func (n *Node) awaitKeyCheck(ctx context.Context) keyCheck {
+	if !n.keyWatch.inModule {
+		return n.checkKeys(ctx)
+	}
+	if n.listed.running == nil {
+		result := make(chan keyCheck, 1)
+		n.listed.running = result
+		go func() { result <- n.checkKeys(ctx) }()
+	}
+	select {
+	case c := <-n.listed.running:
+		n.listed.running = nil
+		return c
+	case <-time.After(keysHangAfter):
+	case <-ctx.Done():
+	}
+	return keyCheck{outage: errKeysHang}
+}
+
+func (n *Node) checkKeys(ctx context.Context) keyCheck {
+	if err := n.guard.checkHealth(func(failed error) {
+		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the key module failed, but the module passed a test since",
+			slog.String("error", failed.Error()))
+	}); err != nil {
+		return keyCheck{outage: err}
+	}
+	c := n.findKeyGap()
+	if len(c.gap.Current)+len(c.gap.Upcoming) > 0 && n.sealer.reloadRing() {
+		c = n.findKeyGap()
+	}
+	if _, c.gap.cannotSign = n.guard.Current(crypto.UseSign); errors.Is(c.gap.cannotSign, crypto.ErrAway) {
+		return keyCheck{outage: c.gap.cannotSign}
+	}
+	return c
+}
+
 // findKeyGap returns what this node lacks, and all current keys. A key counts as current a little early, because the
 // clock of a peer may be ahead.
-func (n *Node) findKeyGap() (*keyGap, []federation.Key) {
-	gap, d := &keyGap{}, n.ledger.InForce().Directory
+func (n *Node) findKeyGap() keyCheck {
+	gap, d := keyGap{}, n.ledger.InForce().Directory
 	if d == nil {
-		return gap, nil
+		return keyCheck{}
 	}
 	self, _ := d.Member(n.self)
 	now := n.deps.Clock()
@@ -174,21 +228,25 @@ func (n *Node) findKeyGap() (*keyGap, []federation.Key) {
 		if !k.NotBefore.After(now.Add(n.deps.Settled)) {
 			current, missing = append(current, k), &gap.Current
 		}
-		if public, err := n.keys.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
+		public, err := n.keys.Public(k.ID)
+		if errors.Is(vault.MarkOutage(err), crypto.ErrAway) {
+			return keyCheck{outage: err}
+		}
+		if err != nil || !bytes.Equal(public, k.Public) {
 			*missing = append(*missing, k.ID)
 		}
 	}
-	return gap, current
+	return keyCheck{gap: gap, current: current}
 }
 
 // findBetterNodes returns the members that can lead, have every current key that this node has, and at least one more.
-// That is a strict order, so two nodes never pass the leadership back and forth.
-func (n *Node) findBetterNodes(ctx context.Context, current []federation.Key, lacking []string) []string {
+// That is a strict order, so two nodes never pass the leadership back and forth. A node in an outage has no keys.
+func (n *Node) findBetterNodes(ctx context.Context, c *keyCheck) []string {
 	var better []string
 	for _, a := range n.askForKeys(ctx, n.log.ListHeirs(ctx), askKeys) {
-		gains, loses := false, a.LacksAtRest
-		for _, k := range current {
-			there, here := a.Has(k.ID, k.Public), !slices.Contains(lacking, k.ID)
+		gains, loses := c.outage != nil && a.State == wire.KeysListed, a.LacksAtRest
+		for _, k := range c.current {
+			there, here := a.Has(k.ID, k.Public), !slices.Contains(c.gap.Current, k.ID)
 			gains, loses = gains || there && !here, loses || here && !there
 		}
 		if gains && !loses {
@@ -253,6 +311,12 @@ func (n *Node) answerKeys(question []byte) ([]byte, bool) {
 }
 
 func (n *Node) listPublicKeys(reload bool) ([]wire.PublicKey, error) {
+	if err := n.guard.findOutage(); err != nil {
+		return nil, err
+	}
+	if err := n.guard.pingRing(); err != nil { // The asking node may have noticed the loss of a shared device first.
+		return nil, err
+	}
 	if reload {
 		if err := n.keys.Reload(); err != nil {
 			return nil, err

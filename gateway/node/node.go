@@ -149,6 +149,7 @@ type Node struct {
 	files            textfile.Watch
 	closers          []io.Closer // opened by New
 	keys             crypto.KeyKeeper
+	guard            *keyGuard // around keys
 	keyWatch         keyWatch
 	listed           listedKeys
 	sealer           *sealer
@@ -250,9 +251,7 @@ func (n *Node) openCrypto() error {
 	if err != nil {
 		return err
 	}
-	n.sealer = newSealer(chosen, n.keys, opinion, n.deps.Random)
-	n.sealer.now = n.deps.Clock
-	if n.vault, err = vault.New(n.keys, n.sealer.Hash, n.deps.Random); err != nil {
+	if err = n.guardKeys(chosen, opinion); err != nil {
 		return err
 	}
 	n.roots, err = n.cfg.Directory.TrustedRoots()
@@ -332,7 +331,8 @@ func (n *Node) openExchange() error {
 	n.exchange, err = exchange.New(exchange.Deps{
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
 		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC, PairTopics: n.cfg.Kafka.PairTopics,
-		Tickets: evidence.NewTickets(n.self, n.sealer), Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
+		Tickets: evidence.NewTickets(n.self, n.sealer.newLaneSealer()), HadKeyOutage: n.guard.hadOutage,
+		Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle, CoreCalls: n.cfg.Adapter.CountConnections(),
 		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer, CheckCore: n.checkCore,
 	})
@@ -352,7 +352,7 @@ func (n *Node) openAPI() error {
 		return err
 	}
 	n.service = d
-	n.platforms = newPlatforms(n.ledger, n.sealer.suite)
+	n.platforms = newPlatforms(n.ledger, n.guard)
 	spoken, err := n.nationalKeys()
 	if err != nil {
 		return err
@@ -375,8 +375,8 @@ func (n *Node) openAdmin() error {
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Exchange: n.exchange, Service: n.service, Vault: n.vault,
 		Overview: n.openOverview(),
 		Rotator:  n.rotator, Expiries: n.expiries, Suite: n.sealer.suite, Keys: n.keys, Sealer: n.sealer, Roots: n.roots,
-		IssueCertificate: n.certificates.Issue,
-		JudgeDirectory:   n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
+		IssueCertificate: n.certificates.Issue, ConfirmSignature: n.guard.confirmSignature,
+		JudgeDirectory: n.certificateProblems, Platform: n.platforms.newPlatform, API: n.api, Archives: n.archiveDir(),
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -20,15 +21,15 @@ import (
 // platforms converts the platforms' keys in the region's state for package api, and keeps the results.
 type platforms struct {
 	ledger  *ledger.Ledger
-	suite   crypto.Suite
+	guard   *keyGuard
 	secrets *textfile.Cache[map[string]string] // nil: the national signing convention is not used
 
 	mu    sync.Mutex
 	cache map[*access.PlatformKey]*api.Platform // of records in force; nil: it cannot be used
 }
 
-func newPlatforms(l *ledger.Ledger, suite crypto.Suite) *platforms {
-	return &platforms{ledger: l, suite: suite, cache: map[*access.PlatformKey]*api.Platform{}}
+func newPlatforms(l *ledger.Ledger, guard *keyGuard) *platforms {
+	return &platforms{ledger: l, guard: guard, cache: map[*access.PlatformKey]*api.Platform{}}
 }
 
 // findKey returns a platform's key as the state has it; nil if it is unknown or cannot be used.
@@ -56,13 +57,14 @@ func (p *platforms) findKey(id string) *api.Platform {
 
 // newPlatform converts a record of the state for package api.
 func (p *platforms) newPlatform(k *access.PlatformKey) (*api.Platform, error) {
-	v, err := p.suite.Verifier(crypto.Public(k.Public))
+	v, err := p.guard.suite.Verifier(crypto.Public(k.Public))
 	if err != nil {
 		return nil, fmt.Errorf("node: platform key %s: %w", k.ID, err)
 	}
 	out := &api.Platform{
 		KeyID: k.ID, Platform: k.Platform, Region: k.Region, RatePerSecond: k.Rate, From: k.From, Until: k.Until,
-		Revoked: !k.Revoked.IsZero(), CertDigest: k.CertDigest, CertSubject: k.CertSubject, Verifier: v,
+		Revoked: !k.Revoked.IsZero(), CertDigest: k.CertDigest, CertSubject: k.CertSubject,
+		Verifier: platformVerifier{v, p.guard, crypto.Public(k.Public)},
 	}
 	for _, r := range k.OwnRoles() {
 		out.Roles = append(out.Roles, api.Role(r))
@@ -90,6 +92,21 @@ func (p *platforms) newPlatform(k *access.PlatformKey) (*api.Platform, error) {
 	return out, out.Check()
 }
 
+// platformVerifier applies keys.verify_in_module, so it can also return crypto.ErrAway.
+type platformVerifier struct {
+	engine crypto.Verifier
+	guard  *keyGuard
+	public crypto.Public
+}
+
+// Verify implements crypto.Verifier.
+func (v platformVerifier) Verify(message, sig []byte) error {
+	if err := v.engine.Verify(message, sig); err != nil {
+		return err
+	}
+	return v.guard.confirmSignature(v.public, message, sig)
+}
+
 // randomAttempt returns a random number.
 func (n *Node) randomAttempt() uint64 {
 	var b [8]byte
@@ -114,7 +131,10 @@ func (n *Node) nationalKeys() (*api.NationalKeys, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &api.NationalKeys{Block: blocks.Block, Sign: n.signForPlatforms}, nil
+	return &api.NationalKeys{Block: blocks.Block, Sign: func(message []byte) ([]byte, error) {
+		signature, failed := n.signForPlatforms(message)
+		return signature, vault.MarkOutage(failed)
+	}}, nil
 }
 
 // Bounds of the file of secrets, in bytes.

@@ -4,6 +4,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -28,11 +29,15 @@ type sealer struct {
 	// lastKey is the key to sign with if the ring has none of those.
 	lastKey func() (string, error)
 
+	// confirm is the second verification of keys.verify_in_module.
+	confirm func(public crypto.Public, message, sig []byte) error
+
 	now func() time.Time
 
 	mu         sync.Mutex
 	wrappers   map[string]crypto.Wrapper
 	reloadedAt time.Time
+	reloadErr  error // of the last reading
 }
 
 var _ federation.Sealer = (*sealer)(nil)
@@ -45,6 +50,7 @@ func newSealer(suite crypto.Suite, ring crypto.KeyRing, opinion *secondopinion.O
 		suite: suite, ring: ring, opinion: opinion, random: random, wrappers: map[string]crypto.Wrapper{},
 		ownKeys: func() []federation.Key { return nil }, now: time.Now,
 		lastKey: func() (string, error) { return ring.Current(crypto.UseSign) },
+		confirm: func(crypto.Public, []byte, []byte) error { return nil },
 	}
 }
 
@@ -60,10 +66,7 @@ func (s *sealer) Sign(message []byte) (string, []byte, error) {
 
 func (s *sealer) signWithFirst(keys []federation.Key, message []byte) (string, []byte, error) {
 	for _, k := range keys {
-		sig, err := s.ring.Sign(k.ID, message)
-		if errors.Is(err, crypto.ErrNoKey) && s.reloadRing() {
-			sig, err = s.ring.Sign(k.ID, message)
-		}
+		sig, err := s.useKey(s.ring.Sign, k.ID, message)
 		if !errors.Is(err, crypto.ErrNoKey) {
 			return k.ID, sig, err
 		}
@@ -115,7 +118,11 @@ func (s *sealer) Seal(public, content, additional []byte) ([]byte, []byte, error
 
 // Open reverses Seal.
 func (s *sealer) Open(keyID string, wrapped, sealed, additional []byte) ([]byte, error) {
-	return s.openOnce(s.unwrapSecret(keyID, wrapped), sealed, additional)
+	key, err := s.unwrapSecret(keyID, wrapped)
+	if err != nil {
+		return nil, err
+	}
+	return s.openOnce(key, sealed, additional)
 }
 
 // wrapNewSecret returns a random secret, and the same encrypted for a public key.
@@ -133,16 +140,33 @@ func (s *sealer) wrapNewSecret(public []byte, size int) ([]byte, []byte, error) 
 	return secret, wrapped, nil
 }
 
-// unwrapSecret decrypts a secret; nil if that fails.
-func (s *sealer) unwrapSecret(keyID string, wrapped []byte) []byte {
-	secret, err := s.ring.Unwrap(keyID, wrapped)
-	if errors.Is(err, crypto.ErrNoKey) && s.reloadRing() {
-		secret, err = s.ring.Unwrap(keyID, wrapped)
+// unwrapSecret decrypts a secret. Errors: errSeal, federation.ErrKeysUnavailable.
+func (s *sealer) unwrapSecret(keyID string, wrapped []byte) ([]byte, error) {
+	secret, err := s.useKey(s.ring.Unwrap, keyID, wrapped)
+	if errors.Is(err, crypto.ErrAway) {
+		return nil, fmt.Errorf("%w: %w", federation.ErrKeysUnavailable, err)
 	}
 	if err != nil {
-		return nil
+		return nil, errSeal
 	}
-	return secret
+	return secret, nil
+}
+
+// useKey reads the ring again if it lacks the key. If an outage prevents that, the key does not count as missing.
+func (s *sealer) useKey(call func(string, []byte) ([]byte, error), id string, input []byte) ([]byte, error) {
+	output, err := call(id, input)
+	if !errors.Is(err, crypto.ErrNoKey) {
+		return output, err
+	}
+	if s.reloadRing() {
+		return call(id, input)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errors.Is(s.reloadErr, crypto.ErrAway) {
+		return nil, s.reloadErr
+	}
+	return nil, err
 }
 
 // sealOnce appends content, encrypted, to dst. The key seals nothing else, so its only nonce may be zero.
@@ -183,7 +207,14 @@ func (s *sealer) reloadRing() bool {
 		s.reloadedAt = now
 	}
 	s.mu.Unlock()
-	return due && ring.Reload() == nil
+	if !due {
+		return false
+	}
+	err := ring.Reload()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reloadErr = err
+	return err == nil
 }
 
 // reloadAfter is the shortest time between two readings of the ring.
