@@ -75,6 +75,7 @@ func listActions() []action {
 		// Faults that last for some steps, and so maybe for days. The short faults follow.
 		{"coreOutage", 0, 1, (*swarm).disconnectCore},
 		{"failingAccount", 0, 1, (*swarm).breakAccount},
+		{keyOutageAction, 0, 2, (*swarm).loseKeys},
 	}, listFaultActions()...)
 }
 

@@ -40,6 +40,8 @@ type machine struct {
 	isLost atomic.Bool
 	// isCutOff is set while it cannot reach its core system.
 	isCutOff atomic.Bool
+	// keyFault is set while its keys are unavailable.
+	keyFault atomic.Pointer[error]
 	// isReplaced is set on a lost machine that is still running when the recovery begins.
 	isReplaced atomic.Bool
 	// lateHolds has the references of the holds that it has asked for since then.
@@ -145,7 +147,7 @@ func (m *machine) start() error {
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return m.w.net.dial(ctx, l.end, address)
 		},
-		Bus: bus, Ring: m.keyRing(), Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
+		Bus: bus, Ring: m.connectKeys(), Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
 		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
 		NoticeTransport: m.w.webhooks,
 	}
