@@ -41,7 +41,7 @@ func libraries() map[string]library {
 			"KeyUsageDigitalSignature", "KeyUsageContentCommitment", "KeyUsageKeyEncipherment",
 			"KeyUsageDataEncipherment", "KeyUsageKeyAgreement", "KeyUsageCertSign", "KeyUsageCRLSign",
 			"ParseCertificate", "ParseCertificateRequest", "ParseRevocationList",
-			"CreateCertificate", "CreateCertificateRequest", "CreateRevocationList",
+			"CreateCertificate", "CreateCertificateRequest", "CreateRevocationList", "MarshalCSRResponse",
 		}},
 	}
 }
