@@ -4,6 +4,7 @@ package cert
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/emmansun/gmsm/sm4"
@@ -67,7 +68,7 @@ type Importer interface {
 }
 
 // Import opens the envelope with the ring's decryption key of that id, and puts the pair into the ring as a key of
-// crypto.UseDecrypt. It returns the new key's id. Errors: crypto.ErrNoKey, *RefusedError, the ring's.
+// crypto.UseDecrypt, unless it is there. It returns the key's id. Errors: crypto.ErrNoKey, *RefusedError, the ring's.
 func (e *Enveloped) Import(suite crypto.Suite, ring Importer, id string) (string, error) {
 	if _, err := ring.Public(id); err != nil {
 		return "", err
@@ -86,7 +87,32 @@ func (e *Enveloped) Import(suite crypto.Suite, ring Importer, id string) (string
 	if err != nil || !bytes.Equal(private.Public(), e.Public) {
 		return "", refuse(ReasonEnvelope, "the private key in the envelope does not match its public key")
 	}
+	if keys, ok := ring.(KeyLister); ok { // a directory cannot list one key under two IDs
+		if id, err = FindKey(keys, crypto.UseDecrypt, e.Public); !errors.Is(err, crypto.ErrNoKey) {
+			return id, err
+		}
+	}
 	return ring.Import(crypto.UseDecrypt, secret)
+}
+
+// KeyLister is a ring that lists its keys, such as keyfile.Ring.
+type KeyLister interface {
+	IDs(use crypto.Use) ([]string, error)
+	Public(id string) (crypto.Public, error)
+}
+
+// FindKey returns the ID of the ring's key with that use and public key. Errors: crypto.ErrNoKey, the ring's.
+func FindKey(ring KeyLister, use crypto.Use, public crypto.Public) (string, error) {
+	ids, err := ring.IDs(use)
+	if err != nil {
+		return "", err
+	}
+	for _, id := range ids {
+		if own, failed := ring.Public(id); failed != nil || bytes.Equal(own, public) {
+			return id, failed
+		}
+	}
+	return "", crypto.ErrNoKey
 }
 
 // decryptPrivate takes the private key out. SM4-ECB is what the standard says: the blocks are random and never come

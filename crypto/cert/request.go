@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"unicode/utf8"
 
 	"github.com/emmansun/gmsm/smx509"
 
@@ -81,10 +82,10 @@ type Name struct {
 }
 
 func (n Name) pkixName() (pkix.Name, error) {
-	if n.Common == "" || len(n.Common) > nameMax || len(n.Organization) > nameMax ||
+	if n.Common == "" || utf8.RuneCountInString(n.Common) > nameMax || len(n.Organization) > nameMax ||
 		len(n.Country) != 2 && n.Country != "" {
 		return pkix.Name{}, refuse(ReasonSubject,
-			"a name needs a common name of 1 to %d bytes, and its country must have two letters",
+			"a name needs a common name of 1 to %d characters, and its country must have two letters",
 			nameMax)
 	}
 	out := pkix.Name{Country: []string{cmp.Or(n.Country, "CN")}, CommonName: n.Common}

@@ -29,6 +29,17 @@ type authority struct {
 // NewTrust takes certificates of authorities and revocation lists, in DER. Each list must be signed by one of the
 // authorities. A list dated more than five minutes after now is refused. Errors: *RefusedError.
 func NewTrust(suite crypto.Suite, authorities, lists [][]byte, now time.Time) (*Trust, error) {
+	return newTrust(suite, authorities, lists, now, ParseList)
+}
+
+// NewLargeTrust is NewTrust for lists from local files. See ParseLargeList.
+func NewLargeTrust(suite crypto.Suite, authorities, lists [][]byte, now time.Time) (*Trust, error) {
+	return newTrust(suite, authorities, lists, now, ParseLargeList)
+}
+
+type listParser func(der []byte) (*List, error)
+
+func newTrust(suite crypto.Suite, authorities, lists [][]byte, now time.Time, parse listParser) (*Trust, error) {
 	if len(authorities) > AuthoritiesMax || len(lists) > ListsMax {
 		return nil, refuse(ReasonTooMany, "%d authorities, %d lists", len(authorities), len(lists))
 	}
@@ -47,7 +58,7 @@ func NewTrust(suite crypto.Suite, authorities, lists [][]byte, now time.Time) (*
 		t.authorities = append(t.authorities, &authority{Certificate: c, root: c.isIssuedBy(c) && c.verify(suite, c) == nil})
 	}
 	for i, der := range lists {
-		if err := t.addList(der, now); err != nil {
+		if err := t.addList(der, now, parse); err != nil {
 			return nil, withPosition(err, "revocation list", i)
 		}
 	}
@@ -65,8 +76,8 @@ func withPosition(err error, what string, i int) error {
 // clockSkewMax is how far clocks may be apart, as for parcels.
 const clockSkewMax = 5 * time.Minute
 
-func (t *Trust) addList(der []byte, now time.Time) error {
-	l, err := ParseList(der)
+func (t *Trust) addList(der []byte, now time.Time, parse listParser) error {
+	l, err := parse(der)
 	if err != nil {
 		return err
 	}
@@ -163,4 +174,24 @@ func (t *Trust) Revoked(c *Certificate) bool {
 		return a.list != nil && a.list.Names(c.Serial) && c.isIssuedBy(a.Certificate) &&
 			c.verify(t.suite, a.Certificate) == nil
 	})
+}
+
+// RevokedOnPath is Revoked for c and the CAs above it. A CA with several certificates is revoked only if all are.
+func (t *Trust) RevokedOnPath(c *Certificate) bool { return t.isRevokedWithin(c, PathMax-1) }
+
+func (t *Trust) isRevokedWithin(c *Certificate, links int) bool {
+	if revoked := t.Revoked(c); revoked || links == 1 {
+		return revoked
+	}
+	hasIssuer := false
+	for _, a := range t.authorities {
+		if !c.isIssuedBy(a.Certificate) || c.verify(t.suite, a.Certificate) != nil {
+			continue
+		}
+		if a.root || !t.isRevokedWithin(a.Certificate, links-1) {
+			return false
+		}
+		hasIssuer = true
+	}
+	return hasIssuer
 }
