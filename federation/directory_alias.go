@@ -13,9 +13,9 @@ func aliasPatterns(code Region) [2]string {
 
 // Resolve returns the member that a code or an alias refers to. A member's own code takes precedence over any alias,
 // and an exact alias takes precedence over a pattern such as 5101** or 51****. The aliases that state a clearing
-// center, a successor, a bank account or root keys refer to no member.
+// center, a successor, a bank account, a subject or root keys refer to no member.
 func (d *Directory) Resolve(codeOrAlias string) (Region, bool) {
-	if isClearingFact(codeOrAlias) || IsRootAlias(codeOrAlias) {
+	if isClearingFact(codeOrAlias) || IsRootAlias(codeOrAlias) || IsSubjectAlias(codeOrAlias) {
 		return "", false
 	}
 	code := Region(codeOrAlias)

@@ -54,7 +54,7 @@ func checkSpecialAlias(d *federation.DirectoryData, m federation.Member, alias s
 		return cmp.Or(checkAgentAlias(m, alias), checkNotLeft(d, m.Code))
 	}
 	return cmp.Or(checkNotClearingAlias(alias), checkNotRootAlias(alias), checkAgentAlias(m, alias),
-		checkContactAlias(m, alias))
+		checkContactAlias(m, alias), checkNotSubjectAlias(alias))
 }
 
 // setAliases takes ownership of the list. It leaves the member unchanged if the list is too long.

@@ -101,6 +101,7 @@ func memberChanges(before, after federation.Member) []Line {
 	}
 	out = append(out, protocolChanges(before, after)...)
 	out = append(out, aliasChanges(after.Code, before.Aliases, after.Aliases)...)
+	out = append(out, subjectChanges(before, after)...)
 	out = append(out, agentChanges(before, after)...)
 	for _, k := range after.Keys {
 		i := slices.IndexFunc(before.Keys, func(o federation.Key) bool { return o.ID == k.ID })

@@ -4,7 +4,7 @@
 //
 // The certificate of each key that is not revoked must meet these conditions:
 //
-//   - It matches the key, its use (double certificates, GM/T 0015) and its region.
+//   - It matches the key, its use (double certificates, GM/T 0015) and its region's code or stated name.
 //   - It covers the key's validity period.
 //   - It chains to a certificate authority in the directory.
 //   - It is not on a revocation list.
@@ -58,7 +58,8 @@ func (p Problem) String() string {
 
 var textsZH = map[cert.Reason]string{
 	cert.ReasonMalformed: "格式错误", cert.ReasonAlgorithm: "不是SM2/SM3算法", cert.ReasonKey: "证书与目录中的公钥不一致",
-	cert.ReasonSubject: "证书主体不是该统筹区", cert.ReasonUsage: "密钥用途不符(双证书)",
+	cert.ReasonSubject:     "证书主体不是该统筹区，机构名称须用 gateway directory alias --subject 声明",
+	cert.ReasonUsage:       "密钥用途不符(双证书)",
 	cert.ReasonConstraints: "基本约束不符", cert.ReasonExtension: "含有不支持的关键扩展",
 	cert.ReasonValidity: "不在有效期内", cert.ReasonSignature: "签名验证失败", cert.ReasonIssuer: "无可信的签发机构",
 	cert.ReasonPath: "证书链过长", cert.ReasonRevoked: "证书已被吊销，目录中的密钥也须标为撤销",
@@ -113,7 +114,7 @@ func CheckDirectory(
 	for i := range data.Members {
 		m := &data.Members[i]
 		for j := range m.Keys {
-			if err = c.checkKey(m.Code, &m.Keys[j]); err != nil {
+			if err = c.checkKey(m, &m.Keys[j]); err != nil {
 				c.addError(m.Code, m.Keys[j].ID, err)
 			}
 		}
@@ -183,7 +184,7 @@ func (c *directoryCheck) checkNoAuthority(data federation.DirectoryData, previou
 
 // checkKey checks one key. A revoked key stays in the directory because older evidence names it; nobody signs with it,
 // so its certificate and that certificate's authority may be missing.
-func (c *directoryCheck) checkKey(region federation.Region, k *federation.Key) error {
+func (c *directoryCheck) checkKey(m *federation.Member, k *federation.Key) error {
 	if k.Revoked && len(k.Certificate) == 0 {
 		return nil
 	}
@@ -194,14 +195,14 @@ func (c *directoryCheck) checkKey(region federation.Region, k *federation.Key) e
 	if err != nil {
 		return err
 	}
-	if err = checkKeyCertificate(region, k, certificate); err != nil || k.Revoked {
+	if err = checkKeyCertificate(m, k, certificate); err != nil || k.Revoked {
 		return err
 	}
 	return c.trust.Check(certificate, checkTime(k, c.now))
 }
 
 // checkKeyCertificate checks that a certificate is of the key, use and region of the entry, and covers its validity.
-func checkKeyCertificate(region federation.Region, k *federation.Key, c *cert.Certificate) error {
+func checkKeyCertificate(m *federation.Member, k *federation.Key, c *cert.Certificate) error {
 	if !bytes.Equal(c.Public, k.Public) {
 		return &cert.RefusedError{Reason: cert.ReasonKey, Detail: "the certificate belongs to a different key"}
 	}
@@ -209,8 +210,13 @@ func checkKeyCertificate(region federation.Region, k *federation.Key, c *cert.Ce
 	if k.Use == federation.UseSeal {
 		use = cert.UseSeal
 	}
-	if err := c.Check(use, string(region)); err != nil {
+	if err := c.Check(use, c.Region); err != nil {
 		return err
+	}
+	if !m.HasSubject(c.Region) {
+		return &cert.RefusedError{Reason: cert.ReasonSubject, Detail: fmt.Sprintf(
+			"the common name is %q, but it must be the region code %s or be stated with gateway directory alias --subject",
+			c.Region, m.Code)}
 	}
 	if k.NotBefore.Before(c.NotBefore) || k.NotAfter.After(c.NotAfter) {
 		return &cert.RefusedError{Reason: cert.ReasonValidity, Detail: fmt.Sprintf(

@@ -54,7 +54,7 @@ func (k *Keeper) sendReport(ctx context.Context, _ bool) error {
 	}
 	report := papers.Report{
 		Region: k.Config.Region, Made: now.UTC(), Release: version.String(), Effects: in.Format,
-		Upkeep: in.Upkeep != nil, Vetoes: listReportedVetoes(&in, now),
+		Upkeep: in.Upkeep != nil, Subjects: true, Vetoes: listReportedVetoes(&in, now),
 	}
 	var pending uint64
 	if StageOf(&in) == admin.RenewalRequested {

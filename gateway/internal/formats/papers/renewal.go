@@ -18,6 +18,8 @@ type Report struct {
 	Release string `json:"release"`
 	Effects int    `json:"effects"`
 	Upkeep  bool   `json:"upkeep"` // the region renews its keys automatically
+	// Subjects means that the leader accepts certificates with a name that the directory states.
+	Subjects bool `json:"subjects,omitempty"`
 
 	Renewal json.RawMessage `json:"renewal,omitempty"` // a whole paper, until the directory lists its keys
 	Vetoes  []string        `json:"vetoes,omitempty"`  // IDs of keys that must not become valid
