@@ -4,9 +4,11 @@ package command
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"gongji/crypto"
@@ -130,23 +132,45 @@ const (
 	pemFileMax     = 2 << 20 // bytes of a file with certificates
 )
 
+// decodeBlocks returns the PEM blocks of a file. DER, or DER in Base64, is one block of the given kind.
+func decodeBlocks(raw []byte, kind string) []*pem.Block {
+	isDER := func(b []byte) bool { return len(b) > 0 && b[0] == 0x30 }
+	if isDER(raw) {
+		return []*pem.Block{{Type: kind, Bytes: raw}}
+	}
+	if text, err := textfile.DecodeText(raw); err == nil { // Windows editors add a byte order mark, or write UTF-16
+		raw = text
+	}
+	raw = bytes.ReplaceAll(raw, []byte("\r"), []byte("\n"))
+	if der, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(raw)); err == nil && isDER(der) {
+		return []*pem.Block{{Type: kind, Bytes: der}}
+	}
+	var out []*pem.Block
+	for b, rest := pem.Decode(raw); b != nil; b, rest = pem.Decode(rest) {
+		out = append(out, b)
+	}
+	return out
+}
+
+func isRefusedFor(err error, reason cert.Reason) bool {
+	refusal, refused := errors.AsType[*cert.RefusedError](err)
+	return refused && refusal.Reason == reason
+}
+
 // readBlocks reads all PEM blocks of some kinds from a file. A file in DER is taken for one block of the first kind.
 func readBlocks(path string, kinds ...string) ([]*pem.Block, error) {
-	raw, err := textfile.Read(path, pemFileMax)
+	limit := int64(pemFileMax)
+	if slices.Contains(kinds, pemList) {
+		limit = cert.LargeListMax * 3 / 2 // as PEM
+	}
+	raw, err := textfile.Read(path, limit)
 	if err != nil {
 		return nil, err
 	}
-	if len(raw) > 0 && raw[0] == 0x30 {
-		return []*pem.Block{{Type: kinds[0], Bytes: raw}}, nil
-	}
 	var out []*pem.Block
-	for {
-		var b *pem.Block
-		if b, raw = pem.Decode(raw); b == nil {
-			break
-		}
+	for _, b := range decodeBlocks(raw, kinds[0]) {
 		for _, kind := range kinds {
-			if b.Type == kind || (kind == pemRequest && b.Type == "NEW "+pemRequest) {
+			if b.Type == kind || (kind == pemRequest && b.Type == "NEW "+pemRequest) || kind == pemList && b.Type == "CRL" {
 				b.Type = kind
 				out = append(out, b)
 			}

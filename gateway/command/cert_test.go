@@ -169,5 +169,5 @@ func TestCertImport(t *testing.T) {
 	}
 	k.must(k.with("ca", "issue", "--ca", k.path("authority.pem"), "--region", "350100", "--seal-key", k.path("envelope"),
 		"--out", k.path("kmc"), k.path("region.csr"))...)
-	k.mustFail("no encryption key", k.with("ca", "import-key", k.path("envelope"))...)
+	k.mustFail("no key can decrypt", k.with("ca", "import-key", k.path("envelope"))...)
 }

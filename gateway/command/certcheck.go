@@ -1,25 +1,26 @@
 package command
 
-// This file has the commands gateway cert check, show and import-key.
+// This file has the commands gateway cert check and show.
 
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
-	"gongji/crypto"
 	"gongji/crypto/cert"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 )
 
 type certCheck struct {
-	CA     []string `required:"" name:"ca" placeholder:"FILE" help:"Root and intermediate CA certificates, PEM."`
-	CRL    []string `name:"crl" placeholder:"FILE" help:"Revocation lists, PEM."`
-	Region string   `placeholder:"CODE" help:"Region that the certificates must belong to."`
+	CA     []string `name:"ca" placeholder:"FILE" help:"Root and intermediate CA certificates, PEM."`
+	CRL    []string `name:"crl" placeholder:"FILE" help:"Revocation lists, PEM or DER."`
+	Region string   `placeholder:"CODE" help:"Region code or other common name that the certificates must have."`
 	Use    string   `enum:",sign,seal" default:"" help:"Required purpose: sign, or seal (encryption)."`
 	At     string   `placeholder:"TIME" help:"Time at which to check them, RFC 3339. Default: now."`
-	Files  []string `arg:"" name:"file" help:"Certificates, PEM."`
+	Files  []string `arg:"" optional:"" name:"file" help:"Certificates, PEM."`
+
+	Directory string `placeholder:"FILE" help:"Signed directory to compare with --crl, instead of files and --ca."`
 }
 
 // Run checks every certificate of the files.
@@ -39,17 +40,41 @@ func (c *certCheck) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	trust, err := cert.NewTrust(emm.New(), authorities, lists, now)
+	if c.Directory != "" {
+		return c.checkDirectory(p, lists, now)
+	}
+	if len(c.CA) == 0 || len(c.Files) == 0 {
+		return usageErrorf("specify certificate files with --ca, or --directory with --crl")
+	}
+	trust, err := cert.NewLargeTrust(emm.New(), authorities, lists, now)
 	if err != nil {
 		return err
 	}
-	for _, l := range trust.Lists() {
-		if l.Overdue(now) {
-			p.warn("warning: the next revocation list of %q has been overdue since %s\n", l.Issuer,
-				l.NextUpdate.Format(time.RFC3339))
-		}
-	}
+	p.warnOfOverdueLists(trust, now)
 	return c.checkFiles(p, trust, now)
+}
+
+// checkDirectory is for monitoring, so it also fails for an overdue list, which may lack a revocation.
+func (c *certCheck) checkDirectory(p *Program, lists [][]byte, now time.Time) error {
+	if len(lists) == 0 || len(c.CA)+len(c.Files) > 0 || c.Region+c.Use != "" {
+		return usageErrorf("--directory requires --crl, and cannot be combined with files, --ca, --region or --use")
+	}
+	d, err := readDirectory(c.Directory)
+	if err != nil {
+		return err
+	}
+	trust, err := cert.NewLargeTrust(emm.New(), d.Data().Authorities, lists, now)
+	if err != nil {
+		return err
+	}
+	p.warnOfOverdueLists(trust, now)
+	if err = requireRevocations(trust, d.Members()); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(trust.Lists(), func(l *cert.List) bool { return l.Overdue(now) }) {
+		return refuseWith("a revocation list is overdue: get the current one from the CA", "吊销列表已逾期：请向 CA 获取最新的列表")
+	}
+	return p.printPair("%s: the revocation lists name no key in use", "%s：吊销列表不涉及在用的密钥", c.Directory)
 }
 
 func (c *certCheck) checkFiles(p *Program, trust *cert.Trust, now time.Time) error {
@@ -119,7 +144,7 @@ func (p *Program) printObject(path, kind string, der []byte) error {
 		}
 		return p.print("%s: request of %q\n  signing key    %x\n  encryption key %x\n", path, r.Subject, r.Public, r.Seal)
 	case pemList:
-		l, err := cert.ParseList(der)
+		l, err := cert.ParseLargeList(der)
 		if err != nil {
 			return err
 		}
@@ -132,42 +157,12 @@ func (p *Program) printObject(path, kind string, der []byte) error {
 	}
 	parsed, err := cert.Parse(der)
 	if err != nil {
+		if _, failed := cert.ParseLargeList(der); failed == nil { // a file in DER does not name its kind
+			return p.printObject(path, pemList, der)
+		}
 		return err
 	}
 	return p.print("%s: certificate for %s of %q\n  issuer %q\n  serial number %s\n  valid  %s to %s\n  key    %x\n", path,
 		parsed.Use, parsed.Subject, parsed.Issuer, parsed.Serial, parsed.NotBefore.Format(time.RFC3339),
 		parsed.NotAfter.Format(time.RFC3339), parsed.Public)
-}
-
-type certImport struct {
-	ringFlags
-
-	Key  string `placeholder:"ID" help:"Encryption key that the envelope is for. Default: try all."`
-	File string `arg:"" help:"SM2EnvelopedKey, DER or PEM."`
-}
-
-// Run adds the pair of keys to the ring. The envelope must be encrypted for an encryption key of the ring, since
-// signing keys decrypt nothing.
-func (c *certImport) Run(p *Program) error {
-	e, err := readObject(c.File, pemEnveloped, cert.ParseEnveloped)
-	if err != nil {
-		return err
-	}
-	return c.withRing(func(ring *keyfile.Ring) error {
-		ids, err := candidateIDs(ring, c.Key, crypto.UseDecrypt)
-		if err != nil {
-			return err
-		}
-		if len(ids) == 0 {
-			return errorf("the key folder has no encryption key: %w", crypto.ErrNoKey)
-		}
-		for _, id := range ids {
-			made, failed := e.Import(emm.New(), ring, id)
-			if failed == nil {
-				return p.print("key %s: %x\n", made, e.Public)
-			}
-			err = failed
-		}
-		return errorf("no encryption key in the key folder can decrypt %s: %w", c.File, err)
-	})
 }

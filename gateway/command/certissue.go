@@ -4,6 +4,7 @@ package command
 // revoke and crl.
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
@@ -58,6 +59,7 @@ type certCSR struct {
 	nameFlags
 
 	Region    string `placeholder:"CODE" help:"Six-digit code of the requesting region."`
+	Subject   string `placeholder:"NAME" help:"Common name that an external CA puts into the region's certificates."`
 	Authority string `placeholder:"NAME" help:"Common name, if the request is for a CA instead of a region."`
 	Key       string `placeholder:"ID" help:"Signing key. Default: the newest."`
 	SealKey   string `placeholder:"ID" help:"Encryption key. Default: the newest."`
@@ -66,7 +68,10 @@ type certCSR struct {
 
 // Run signs a request with a key of the ring. The request of a region also has its encryption key.
 func (c *certCSR) Run(p *Program) error {
-	common := c.Region + c.Authority
+	if c.Subject != "" && c.Region == "" {
+		return usageErrorf("--subject requires --region")
+	}
+	common := cmp.Or(c.Subject, c.Region+c.Authority)
 	if (c.Region == "") == (c.Authority == "") || c.Region != "" && !federation.Region(c.Region).Valid() {
 		return usageErrorf("specify either --region with a six-digit code, or --authority")
 	}

@@ -5,7 +5,6 @@ package command
 
 import (
 	"cmp"
-	"encoding/pem"
 	"errors"
 	"io/fs"
 	"os"
@@ -36,7 +35,7 @@ type directory struct {
 	Resume      dirResume      `cmd:"" help:"Open a pilot region, or reopen a paused one."`
 	CloseRegion dirClose       `cmd:"" help:"Close a region. New holds are blocked, and other work continues."`
 	SetProtocol dirSetProtocol `cmd:"" help:"Change regions to inboxes, or back to pair topics."`
-	Alias       dirAlias       `cmd:"" help:"Change a region's district codes, clearing role or bank account."`
+	Alias       dirAlias       `cmd:"" help:"Change a region's codes, subject, clearing role or bank account."`
 	Contact     dirContact     `cmd:"" help:"Set or remove a region's duty contact."`
 	OpenPair    dirOpenPair    `cmd:"" help:"Allow payments between two regions."`
 	ClosePair   dirEndPair     `cmd:"" help:"Set the last day of payments between two regions."`
@@ -440,34 +439,39 @@ type dirTrust struct {
 
 // Run lists authorities and revocation lists. A list replaces the older list of the same authority.
 func (c *dirTrust) Run(p *Program) error {
-	var found [2][][]byte
-	for i, paths := range [][]string{c.Authority, c.CRL} {
-		for _, path := range paths {
-			der, err := readDER(path)
-			if err != nil {
-				return err
-			}
-			found[i] = append(found[i], der)
+	var authorities [][]byte
+	for _, path := range c.Authority {
+		der, err := readDER(path)
+		if err != nil {
+			return err
 		}
+		authorities = append(authorities, der)
 	}
+	lists, err := readAllBlocks(c.CRL, pemList)
+	if err != nil {
+		return err
+	}
+	inside, outside := splitLists(lists)
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
-		root.Trust(d, found[0], found[1])
+		root.Trust(d, authorities, inside)
 		trusted.DropOldLists(emm.New(), d)
-		return cmp.Or(checkListsKept(d, found[1]), root.CheckTrust(d))
+		failed := cmp.Or(checkListsKept(d, inside), root.CheckTrust(d))
+		for _, der := range outside {
+			failed = errors.Join(failed, p.applyOutsideList(d, der))
+		}
+		return failed
 	})
 }
 
-// readDER reads one object, in PEM or as it is.
+// readDER reads one object, in PEM, in Base64 or as it is.
 func readDER(path string) ([]byte, error) {
 	text, err := textfile.Read(path, federation.DirectoryMax)
 	if err != nil {
 		return nil, err
 	}
-	if block, _ := pem.Decode(text); block != nil {
-		return block.Bytes, nil
-	}
-	if len(text) == 0 || text[0] != 0x30 {
+	blocks := decodeBlocks(text, "")
+	if len(blocks) == 0 {
 		return nil, errorf("%s is neither PEM nor DER", path)
 	}
-	return text, nil
+	return blocks[0].Bytes, nil
 }

@@ -11,6 +11,7 @@ import (
 
 type dirAlias struct {
 	dirRegion
+	officeFolder
 
 	Add    []string `placeholder:"CODE" help:"District codes, patterns such as 5101** and 51****, or clearing:NN."`
 	Remove []string `placeholder:"CODE" help:"Aliases to remove."`
@@ -19,6 +20,9 @@ type dirAlias struct {
 	BankAccount string `placeholder:"NUMBER" help:"Number of the region's bank account for clearing transfers."`
 	BankHolder  string `placeholder:"NAME" help:"Name of that account's holder."`
 	Bank        string `placeholder:"NAME" help:"Bank and branch of that account."`
+
+	Subject  string   `placeholder:"NAME" help:"Common name that an external CA puts into the region's certificates."`
+	Upgraded []string `placeholder:"CODE" help:"With --subject: members without a report whose upgrade you confirmed."`
 }
 
 // Help explains the alias that moves money.
@@ -35,15 +39,20 @@ func (c *dirAlias) Run(p *Program) error {
 	case hasAccount && (c.BankAccount == "" || c.BankHolder == "" || c.Bank == ""):
 		return usageErrorf("specify --bank-account, --bank-holder and --bank together / " +
 			"请同时指定 --bank-account、--bank-holder 和 --bank")
-	case len(c.Add)+len(c.Remove) == 0 && !c.Center && !hasAccount:
-		return usageErrorf("specify the aliases with --add or --remove, or use --center or --bank-account / " +
-			"请用 --add 或 --remove 指定别名，或使用 --center 或 --bank-account")
+	case len(c.Upgraded) > 0 && c.Subject == "":
+		return usageErrorf("--upgraded requires --subject")
+	case len(c.Add)+len(c.Remove) == 0 && !c.Center && !hasAccount && c.Subject == "":
+		return usageErrorf("specify the aliases with --add or --remove, or use --center, --subject or --bank-account / " +
+			"请用 --add 或 --remove 指定别名，或使用 --center、--subject 或 --bank-account")
 	}
 	return c.changeDraft(p, func(d *federation.DirectoryData) error {
 		code := federation.Region(c.Region)
 		err := root.ChangeAliases(d, code, c.Add, c.Remove)
 		if c.Center {
 			err = cmp.Or(err, root.NameCenter(d, code))
+		}
+		if c.Subject != "" {
+			err = cmp.Or(err, c.addSubject(p, d))
 		}
 		if hasAccount {
 			err = cmp.Or(err, root.SetBankAccount(d, code, account))

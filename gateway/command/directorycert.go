@@ -20,6 +20,7 @@ func (p *Program) checkCertificates(file string, d *federation.Directory, before
 	if before.Version == 0 {
 		previous = nil
 	}
+	p.warnOfNewMembers(before, d.Data())
 	problems := trusted.CheckDirectory(emm.New(), d.Data(), previous, p.now())
 	for _, x := range problems {
 		kind := p.err.Text("certificate / 证书")

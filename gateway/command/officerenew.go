@@ -111,6 +111,10 @@ func (c *officeRenew) finish(p *Program, r *renewals) error {
 		if sign, listed := findKey(m, e.Detail); listed && e.Event == eventRenewed {
 			err = errors.Join(err, c.writeCertificates(m.Code, slices.DeleteFunc(slices.Clone(m.Keys),
 				func(k federation.Key) bool { return k.Revoked || !k.NotBefore.Equal(sign.NotBefore) })))
+			if slices.ContainsFunc(m.Aliases, federation.IsSubjectAlias) {
+				p.warn("warning: %s uses an external CA, but its new certificates are from the federation's CA: see "+
+					"docs/operations/directory.md#get-or-renew-certificates\n", m.Code)
+			}
 		}
 		r.events[i].Version = d.Version
 	}
