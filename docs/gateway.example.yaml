@@ -171,11 +171,14 @@ api_tls:                    # TLS 1.3 for the platform API. The files are reload
   key_file: ""              # The private key of cert_file.
   client_ca_file: ""        # CA certificates of the clients. If set, clients must present a certificate.
 
-front:                      # Mutual TLS 1.3 with the proxies that connect to listen.api_front.
+front:                      # Mutual TLS with the proxies that connect to listen.api_front.
   cert_file: ""             # The server's certificate.
   key_file: ""              # The private key of cert_file.
   client_ca_file: ""        # CA certificates of the proxies.
   pins: []                  # SHA-256 of the SubjectPublicKeyInfo of each proxy's certificate, in lower-case hex.
+  min_tls: ""               # The oldest TLS version of the proxies: "1.2" or "1.3". If empty, it is 1.3.
+  certificate_header: ""    # The header with the client's whole certificate, as URL-encoded PEM or Base64.
+                            # If empty, the proxies send its digest or subject.
 
 national:                   # The national mobile-payment convention.
   secrets_file: ""          # Contains lines of "appId secret". Must be readable only by its owner.

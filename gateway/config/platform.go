@@ -5,6 +5,7 @@ package config
 import (
 	"encoding/hex"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 )
@@ -60,6 +61,11 @@ type Front struct {
 	ClientCAFile string `yaml:"client_ca_file"`
 	// Pins are the lower-case hex SHA-256 of the SubjectPublicKeyInfo of the fronts' certificates.
 	Pins []string `yaml:"pins"`
+	// MinTLS is the oldest version of TLS that a front may use: "1.2" or "1.3". Empty means "1.3".
+	MinTLS string `yaml:"min_tls,omitempty"`
+	// CertificateHeader names the header in which fronts forward the client's whole certificate. If it is empty, they
+	// report the certificate's digest or subject.
+	CertificateHeader string `yaml:"certificate_header,omitempty"`
 }
 
 // Notices says how the node calls the addresses at which platforms take their notices.
@@ -123,8 +129,8 @@ func isDigest(s string) bool {
 // pinned.
 func (c Config) validateFront(p *problems) {
 	if c.Listen.APIFront == "" {
-		p.check(c.Front.CertFile == "" && c.Front.KeyFile == "" && c.Front.ClientCAFile == "" && len(c.Front.Pins) == 0,
-			"front", "requires listen.api_front")
+		p.check(c.Front.CertFile == "" && c.Front.KeyFile == "" && c.Front.ClientCAFile == "" && len(c.Front.Pins) == 0 &&
+			c.Front.MinTLS == "" && c.Front.CertificateHeader == "", "front", "requires listen.api_front")
 		return
 	}
 	p.check(c.Front.CertFile != "", "front.cert_file", "is missing")
@@ -134,4 +140,16 @@ func (c Config) validateFront(p *problems) {
 		fmt.Sprintf("must list 1 to %d digests", pinsMax))
 	p.check(!slices.ContainsFunc(c.Front.Pins, func(s string) bool { return !isDigest(s) }), "front.pins",
 		"must have 64 lower-case hex digits each")
+	p.check(slices.Contains([]string{"", "1.2", "1.3"}, c.Front.MinTLS), "front.min_tls",
+		`must be "1.2" or "1.3" / 应为 "1.2" 或 "1.3"`)
+	p.check(headerName.MatchString(c.Front.CertificateHeader) && !reservedHeader.MatchString(c.Front.CertificateHeader),
+		"front.certificate_header", "must be a header name that the API does not use, such as X-Client-Cert / "+
+			"应为 API 未使用的请求头名称，如 X-Client-Cert")
 }
+
+var (
+	headerName = regexp.MustCompile(`^[\w-]{0,64}$`)
+	// reservedHeader matches what platforms send themselves. listen.api rejects requests with the certificate header.
+	reservedHeader = regexp.MustCompile(
+		`(?i)^((gongji-|content-|accept|trace).*|host|connection|user-agent|transfer-encoding)$`)
+)

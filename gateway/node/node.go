@@ -363,7 +363,7 @@ func (n *Node) openAPI() error {
 		UnsignedAllowed: n.cfg.Unsigned, Clock: n.deps.Clock, Logger: n.deps.Logger, Metrics: n.registry,
 		Gatherer: n.registry, HoldBack: holdElections * n.cfg.Timing.Election, PaymentRejected: n.countRejection,
 		Objection: n.generations.Objection, FetchReads: n.fetchReads, Tracer: n.telemetry.tracer,
-		RejectsPayments: n.service.RejectsPayments, Certificates: n.certificates,
+		RejectsPayments: n.service.RejectsPayments, Certificates: n.certificates, Forwarded: n.certificateHeader(),
 	})
 	return err
 }

@@ -12,7 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/crypto/cert"
 	"gongji/gateway/config"
+	"gongji/gateway/internal/serving/api"
 )
 
 // serveListeners opens the API and the operators' listener and serves both until ctx ends; then requests under way may
@@ -29,6 +31,9 @@ func (n *Node) serveListeners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if frontTLS != nil && front.MinTLS == "1.2" {
+		allowTLS12(frontTLS)
+	}
 	adminTLS, err := n.serverTLS(n.cfg.AdminTLS, tls.VerifyClientCertIfGiven) // see admin.Server.requireCert
 	if err != nil {
 		return err
@@ -44,6 +49,27 @@ func (n *Node) serveListeners(ctx context.Context) error {
 	}
 	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.Admin, n.admin.HTTPServer(), adminTLS) })
 	return g.Wait()
+}
+
+// allowTLS12 lets a result of serverTLS accept TLS 1.2, with forward secrecy and authenticated encryption only.
+func allowTLS12(server *tls.Config) {
+	current := server.GetConfigForClient
+	server.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		c, err := current(hello)
+		if err != nil {
+			return nil, err
+		}
+		c = c.Clone()
+		c.MinVersion, c.CipherSuites = tls.VersionTLS12, []uint16{
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
+			tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+		}
+		return c, nil
+	}
+}
+
+func (n *Node) certificateHeader() api.CertificateHeader {
+	return api.CertificateHeader{Name: n.cfg.Front.CertificateHeader, Read: cert.ReadForwarded}
 }
 
 func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured *tls.Config) error {

@@ -8,9 +8,12 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/hex"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"gongji/gateway/internal/domain/code"
 )
@@ -26,6 +29,20 @@ const (
 type peer struct {
 	digest  string // lower-case hex SHA-256 of the certificate's SubjectPublicKeyInfo
 	subject string // RFC 2253
+}
+
+func newPeer(subjectPublicKeyInfo []byte, subject string) peer {
+	if len(subject) > subjectMax {
+		subject = "" // no key can be bound to it
+	}
+	return peer{KeyDigest(subjectPublicKeyInfo), subject}
+}
+
+// CertificateHeader is the header in which fronts forward a client's whole certificate.
+type CertificateHeader struct {
+	Name string
+	// Read returns the SubjectPublicKeyInfo and the subject of a certificate in DER, which may have an SM2 key.
+	Read func(der []byte) ([]byte, string, error)
 }
 
 type peerKey struct{}
@@ -58,7 +75,8 @@ func clientCertificate(state *tls.ConnectionState) *x509.Certificate {
 
 // serveDirect serves clients that connect directly: their certificate is that of the connection.
 func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
-	if len(r.Header.Values(headerFrontDigest)) > 0 || len(r.Header.Values(headerFrontSubject)) > 0 {
+	if len(r.Header.Values(headerFrontDigest)) > 0 || len(r.Header.Values(headerFrontSubject)) > 0 ||
+		len(r.Header.Values(s.forwarded.Name)) > 0 {
 		s.auditRefusal("front_header_refused", "no_front")
 		s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 		return
@@ -66,10 +84,7 @@ func (s *Server) serveDirect(w http.ResponseWriter, r *http.Request) {
 	var p peer
 	if cert := clientCertificate(r.TLS); cert != nil {
 		s.warnOfExpiry(w, cert)
-		p = peer{KeyDigest(cert.RawSubjectPublicKeyInfo), cert.Subject.String()}
-		if len(p.subject) > subjectMax {
-			p.subject = "" // no key can be bound to it
-		}
+		p = newPeer(cert.RawSubjectPublicKeyInfo, cert.Subject.String())
 	}
 	s.ServeHTTP(w, withPeer(r, p))
 }
@@ -87,16 +102,52 @@ func (s *Server) frontHandler(pins []string) http.HandlerFunc {
 			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 			return
 		}
-		digests, subjects := r.Header.Values(headerFrontDigest), r.Header.Values(headerFrontSubject)
-		p := peer{r.Header.Get(headerFrontDigest), r.Header.Get(headerFrontSubject)}
-		if len(digests) > 1 || len(subjects) > 1 || p.digest+p.subject == "" || len(p.subject) > subjectMax ||
-			p.digest != "" && !ValidDigest(p.digest) {
+		p, ok := s.readFrontPeer(r.Header)
+		if !ok {
 			s.auditRefusal("front_refused", "no_client")
 			s.sendAnswer(w, s.refusalAnswer(&Error{Code: code.Unauthenticated}))
 			return
 		}
 		s.ServeHTTP(w, withPeer(r.WithContext(context.WithValue(r.Context(), frontKey{}, true)), p))
 	}
+}
+
+// readFrontPeer returns the client that a front reports. A front that forwards certificates may not know the other two
+// headers, so a client could have written them.
+func (s *Server) readFrontPeer(h http.Header) (peer, bool) {
+	digests, subjects := h.Values(headerFrontDigest), h.Values(headerFrontSubject)
+	if s.forwarded.Name == "" {
+		p := peer{h.Get(headerFrontDigest), h.Get(headerFrontSubject)}
+		return p, len(digests) <= 1 && len(subjects) <= 1 && p != peer{} && len(p.subject) <= subjectMax &&
+			(p.digest == "" || ValidDigest(p.digest))
+	}
+	values := h.Values(s.forwarded.Name)
+	if len(values) != 1 || len(digests)+len(subjects) > 0 {
+		return peer{}, false
+	}
+	info, subject, err := s.forwarded.Read(decodeCertificate(values[0]))
+	return newPeer(info, subject), err == nil
+}
+
+// decodeCertificate returns the DER in a header, or nil. It does not use package pem, which skips surrounding text. A
+// front that appends its value to the client's would then let the client choose the certificate.
+func decodeCertificate(value string) []byte {
+	text, err := url.PathUnescape(value) // it keeps the plus signs of Base64
+	if err != nil {
+		return nil
+	}
+	text = strings.Join(strings.Fields(text), "")
+	for _, label := range []string{"CERTIFICATE-----", "+CERTIFICATE-----"} { // some encoders write + for a space
+		body, begins := strings.CutPrefix(text, "-----BEGIN"+label)
+		if inner, ends := strings.CutSuffix(body, "-----END"+label); begins && ends {
+			text = inner
+		}
+	}
+	der, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return nil
+	}
+	return der
 }
 
 // ValidDigest reports whether s has the form of a KeyDigest.

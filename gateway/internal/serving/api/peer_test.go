@@ -7,15 +7,19 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
+	"encoding/pem"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	smcert "gongji/crypto/cert"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
@@ -132,7 +136,7 @@ type peerEnv struct {
 	nonces                         int
 }
 
-func newPeerEnv(t *testing.T) *peerEnv {
+func newPeerEnv(t *testing.T, certificateHeader string) *peerEnv {
 	t.Helper()
 	p := &peerEnv{
 		authority: newAuthority(t), byDigest: newKey(t, "k-digest"), bySubject: newKey(t, "k-subject"),
@@ -147,6 +151,7 @@ func newPeerEnv(t *testing.T) *peerEnv {
 		d.Keys = keysOf(digest, subject, p.unbound.platform(t, "c", api.RoleAll))
 	})
 	d := p.deps
+	d.Forwarded = api.CertificateHeader{Name: certificateHeader, Read: smcert.ReadForwarded}
 	for _, log := range []*fakeLog{p.leaderLog, p.followerLog} {
 		d.Log = log
 		registry := prometheus.NewRegistry()
@@ -174,7 +179,7 @@ func (p *peerEnv) signHeaders(t *testing.T, k key) []string {
 // at a node that hands on.
 func TestBoundKeys(t *testing.T) {
 	t.Parallel()
-	p := newPeerEnv(t)
+	p := newPeerEnv(t, "")
 	for name, server := range map[string]*httptest.Server{"leader": p.direct, "follower": p.far} {
 		for _, c := range []struct {
 			key  key
@@ -213,7 +218,7 @@ func TestBoundKeys(t *testing.T) {
 // client.
 func TestTrustedFront(t *testing.T) {
 	t.Parallel()
-	p := newPeerEnv(t)
+	p := newPeerEnv(t, "")
 	const digest, subject = "Gongji-Client-Cert-Digest", "Gongji-Client-Subject"
 	mine, name := digestOf(p.mine), p.mine.Leaf.Subject.String()
 	for at, server := range map[string]*httptest.Server{"leader": p.fronted, "follower": p.farFront} {
@@ -242,4 +247,36 @@ func TestTrustedFront(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestForwardedCertificate: only exactly one certificate from a pinned front identifies a client.
+func TestForwardedCertificate(t *testing.T) {
+	t.Parallel()
+	const name = "SSL_CLIENT_CERT"
+	p := newPeerEnv(t, name)
+	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.mine.Leaf.Raw}))
+	escaped, plain := url.PathEscape(text), base64.StdEncoding.EncodeToString(p.mine.Leaf.Raw)
+	expect := func(want string, server *httptest.Server, from tls.Certificate, k key, headers ...string) {
+		t.Helper()
+		if got := p.askRules(t, server, from, append(p.signHeaders(t, k), headers...)...); got != want {
+			t.Errorf("%s with %q: %s", k.id, headers, got)
+		}
+	}
+	for _, good := range []string{escaped, plain, url.QueryEscape(text), strings.ReplaceAll(text, "\n", " ")} {
+		expect("200", p.fronted, p.front, p.byDigest, name, good)
+		expect("200", p.farFront, p.front, p.bySubject, name, good)
+	}
+	for _, bad := range []string{
+		"", "%", "(null)", plain[:200], plain + plain, plain + "," + plain, escaped + escaped, escaped + ", " + plain,
+	} {
+		expect("401", p.fronted, p.front, p.unbound, name, bad)
+	}
+	expect("401", p.fronted, p.front, p.unbound)
+	expect("401", p.fronted, p.front, p.unbound, name, plain, name, plain)
+	expect("401", p.fronted, p.front, p.byDigest, "Gongji-Client-Cert-Digest", digestOf(p.mine))
+	expect("401", p.fronted, p.front, p.unbound, name, plain, "Gongji-Client-Subject", "CN=other")
+	expect("401", p.farFront, p.front, p.byDigest, name, base64.StdEncoding.EncodeToString(p.other.Leaf.Raw))
+	expect("401", p.fronted, p.rogue, p.byDigest, name, plain)
+	expect("401", p.direct, p.mine, p.byDigest, name, plain)
+	expect("200", p.direct, p.mine, p.byDigest)
 }

@@ -46,6 +46,8 @@ type Deps struct {
 	Tracer   *telemetry.Tracer   // nil: no traces
 	// National is what the region speaks the national mobile-payment convention with; nil: it does not.
 	National *NationalKeys
+	// Forwarded is the header in which fronts send whole certificates. It has no name if they do not.
+	Forwarded CertificateHeader
 	// ConcurrentMax bounds the requests that are worked on at a time, 0 for ConcurrentStandard. More are rate_limited.
 	ConcurrentMax int
 	// HoldBack is how long a request waits for a leader; 0: it is refused at once.
@@ -80,6 +82,7 @@ type Server struct {
 	addresses  func(id string) string
 	hash       Hasher
 	auth       *auth
+	forwarded  CertificateHeader
 	writeAudit func(event string, attrs ...slog.Attr)
 	clock      func() time.Time
 	logger     *slog.Logger
@@ -129,7 +132,8 @@ func New(d Deps) (*Server, error) {
 	}
 	f := &Server{
 		region: d.Region, service: d.Service, log: d.Log, addresses: d.Addresses, hash: d.Hasher, auth: newAuth(d),
-		clock: d.Clock, tracer: d.Tracer,
+		forwarded: d.Forwarded,
+		clock:     d.Clock, tracer: d.Tracer,
 		logger: d.Logger, metrics: m, writeAudit: d.Audit, slotsMax: int64(d.ConcurrentMax),
 		mux: http.NewServeMux(), byPattern: map[string]*operation{}, byID: map[string]*operation{},
 		nationalKeys: d.National, bills: make(chan struct{}, billsMax), patience: d.HoldBack, serves: d.Serves,
