@@ -21,6 +21,7 @@ func TestMemberProcedures(t *testing.T) {
 		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},
 		{"root keys", (*federation).repairThreshold},
 		{"national convention", (*federation).acceptNationalApp},
+		{"front", (*federation).changeOverToFront},
 		{"external CA", (*federation).addRegionByFiles},
 		{"monthly renewal", (*federation).renewDirectory},
 		{"root holder", (*federation).replaceRootHolder},

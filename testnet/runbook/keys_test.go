@@ -16,6 +16,7 @@ func TestKeyProcedures(t *testing.T) {
 		{"key ring", (*federation).changeKEK},
 		{"node certificates", (*federation).replaceNodeCertificates},
 		{"stolen key", (*federation).revokeSigningKey},
+		{"external CA", (*federation).useExternalCA},
 		{"key module", (*federation).runKeyModule},
 	})
 }
