@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
+	"gongji/testnet/device"
 	"gongji/testnet/load"
 	"gongji/testnet/topology"
 )
@@ -40,6 +41,8 @@ type Options struct {
 	Silence  time.Duration // before the last payment with Delay
 	Kafka    string        // the IP address and port of a real broker for Delay; "": the embedded one
 	Profiles string        // the folder for CPU profiles; "": none are taken
+	// Device is compared with key files if it names a library. Against, Long and the scenarios then do not apply.
+	Device device.Options
 	// ClientsMax limits the clients of each load, for tests on a busy machine. The rows keep their names.
 	ClientsMax int
 	// Connect gives the options of a load on the federation in a folder, and what closes its connections.
@@ -92,6 +95,9 @@ func (b *benchmark) say(format string, args ...any) {
 }
 
 func (b *benchmark) measureAll(ctx context.Context) (Report, error) {
+	if b.Device.Library != "" {
+		return b.compareDevice(ctx)
+	}
 	sides, err := b.buildSides(ctx)
 	if err != nil {
 		return Report{}, err
@@ -168,13 +174,18 @@ func (b *benchmark) compare(ctx context.Context, sides []side) (Report, error) {
 	return report, err
 }
 
-// makeFolder lets a side create its data folder, and adds the platforms, the benchmark's settings and more.
+// makeFolder lets a side create its data folder, and configures it.
 func (b *benchmark) makeFolder(ctx context.Context, s side, more topology.Settings) error {
 	err := errors.Join(os.RemoveAll(b.dataDir()),
 		runCommand(ctx, s.program, "make", b.dataDir(), strconv.Itoa(b.BasePort), strconv.Itoa(b.Accounts)))
 	if err != nil {
 		return fmt.Errorf("bench: %w", err)
 	}
+	return b.configureFolder(s, more)
+}
+
+// configureFolder adds the platforms, the benchmark's settings and more.
+func (b *benchmark) configureFolder(s side, more topology.Settings) error {
 	settings := topology.Settings{"evidence": topology.Settings{"archive_messages": archiveMessages}}
 	if s.production {
 		settings = topology.Settings{
@@ -225,6 +236,11 @@ func (b *benchmark) busyLoad(name string, clients int) load.Load {
 	return load.Load{Name: name, Clients: min(clients, b.ClientsMax), WarmUp: min(warmUp, b.Window), Window: b.Window}
 }
 
+// loneLoad measures the latency of one client.
+func (b *benchmark) loneLoad() load.Load {
+	return load.Load{Name: "alone", Clients: 1, WarmUp: min(warmUp, b.Window) / 2, Window: b.Window / 2}
+}
+
 // measureRun runs a side on a copy of its seed. The sample's Upkeep has totals.
 func (b *benchmark) measureRun(ctx context.Context, s side, pay bool) (Sample, error) {
 	var sample Sample
@@ -249,8 +265,7 @@ func (b *benchmark) drive(ctx context.Context, s side, f *federation) (Sample, e
 	f.load.GrantsExist = true
 	some, full := b.busyLoad("usual", clientsSome), b.busyLoad("full", clientsFull)
 	some.Profile, full.Profile = b.profileFile(s, "64-clients"), b.profileFile(s, "512-clients")
-	alone := load.Load{Name: "alone", Clients: 1, WarmUp: some.WarmUp / 2, Window: b.Window / 2}
-	reports, err := load.RunSeries(ctx, f.load, []load.Load{alone, some, full})
+	reports, err := load.RunSeries(ctx, f.load, []load.Load{b.loneLoad(), some, full})
 	if err != nil {
 		return Sample{}, err
 	}

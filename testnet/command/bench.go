@@ -19,6 +19,9 @@ import (
 	"gongji/testnet/topology"
 )
 
+// defaultAgainst repeats the default of --against.
+const defaultAgainst = "3f32f0cd"
+
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
 	Against string `help:"Git revision or folder to compare with. Empty: none." default:"3f32f0cd" placeholder:"REV|DIR"`
@@ -35,6 +38,10 @@ type benchCommand struct {
 	Delay    time.Duration `help:"Count the round trips to Kafka, by adding this time to each. 0: none." default:"0"`
 	Kafka    string        `help:"With --delay: use the unused Kafka broker at this loopback address." placeholder:"ADDR"`
 
+	SDF string `help:"Compare the device of this GM/T 0018 library with key files." type:"path" placeholder:"LIBRARY"`
+
+	Device deviceFlags `embed:""`
+
 	Profiles string `help:"Save CPU profiles here. With --peers: those of the idle leader." type:"path" placeholder:"DIR"`
 
 	ClientsMax int `hidden:"" help:"Limit the clients of each load, for tests on a busy machine." default:"512"`
@@ -49,6 +56,10 @@ type benchCommand struct {
 // Run prints the table and its JSON, also what there is of them after a failure.
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if err := b.checkFlags(); err != nil {
+		return err
+	}
+	sdf, err := b.Device.options(b.SDF)
+	if err != nil {
 		return err
 	}
 	self, err := os.Executable()
@@ -69,7 +80,7 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	report, err := bench.Run(ctx, bench.Options{
 		Against: b.Against, BasePort: b.BasePort, Accounts: b.LoadAccounts, Runs: b.Runs, Window: b.Window,
 		Long: b.Long, ClientsMax: max(b.ClientsMax, 1), Progress: s.err, Overload: b.Overload, Season: b.Season,
-		Delay: b.Delay, Silence: b.Silence, Kafka: b.Kafka, Profiles: b.Profiles,
+		Delay: b.Delay, Silence: b.Silence, Kafka: b.Kafka, Profiles: b.Profiles, Device: sdf,
 		Connect: func(dir string) (load.Options, func(), error) { return loadOptions(dir, s) },
 	})
 	if len(report.Rows)+len(report.Sides) == 0 {
@@ -94,6 +105,8 @@ func (b *benchCommand) checkFlags() error {
 		}
 	}
 	switch {
+	case b.SDF != "" && (scenario || b.Peers != 0 || b.Against != defaultAgainst):
+		return usage.Errorf("%w: --sdf cannot be combined with --against, --peers, --long or a scenario", ErrUsage)
 	case b.Runs == 0 && !scenario:
 		return usage.Errorf("%w: --runs 0 needs --long, --overload, --season or --delay", ErrUsage)
 	case b.Peers != 0 && (b.Overload || b.Season || b.Delay != 0):

@@ -37,7 +37,7 @@ func listMessages(t *testing.T) []string {
 	paths, _ := filepath.Glob("../*/*.go") // the pattern is valid
 	var texts []string
 	for _, path := range paths {
-		if !regexp.MustCompile(`^\.\./(story|runner|command|topology|check|sandbox|load)/`).
+		if !regexp.MustCompile(`^\.\./(story|runner|command|topology|check|sandbox|load|device)/`).
 			MatchString(filepath.ToSlash(path)) || strings.HasSuffix(path, "_test.go") {
 			continue
 		}

@@ -11,7 +11,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"gongji/gateway/usage"
 	"gongji/testnet/check"
+	"gongji/testnet/device"
 	"gongji/testnet/narrate"
 	"gongji/testnet/runner"
 	"gongji/testnet/sandbox"
@@ -32,6 +34,22 @@ type upCommand struct {
 	Database     string `help:"Database for --cores: postgres (default), mysql or mariadb." placeholder:"NAME"`
 	Report       string `help:"Write a report (JSON) to this file." type:"path" placeholder:"FILE"`
 	LoadAccounts int    `help:"Number of payer accounts for testnet load." default:"3000" placeholder:"N"`
+
+	SDF string `help:"Keep the regions' keys in the device of this GM/T 0018 library." type:"path" placeholder:"LIBRARY"`
+
+	Device deviceFlags `embed:""`
+}
+
+// deviceFlags are shared by the commands that have --sdf.
+type deviceFlags struct {
+	SDFConfig string `help:"With --sdf: pin_file and other settings of sdf.yaml." type:"path" placeholder:"FILE"`
+}
+
+func (d deviceFlags) options(library string) (device.Options, error) {
+	if library == "" && d.SDFConfig != "" {
+		return device.Options{}, usage.Errorf("%w: --sdf-config needs --sdf", ErrUsage)
+	}
+	return device.Options{Library: library, Config: d.SDFConfig}, nil
 }
 
 // upReport is the report for --report.
@@ -46,6 +64,10 @@ type upReport struct {
 
 // Run starts the federation, plays the story, checks the books, and keeps the federation until ctx ends.
 func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
+	sdf, err := u.Device.options(u.SDF)
+	if err != nil {
+		return err
+	}
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -63,7 +85,7 @@ func (u *upCommand) Run(ctx context.Context, s outputStreams) error {
 			BasePort: u.BasePort, Kafka: u.Kafka, LoadAccounts: u.LoadAccounts, Cores: u.Cores, Sandbox: u.Sandbox,
 			Platform: !u.Sandbox, Database: u.Database,
 		},
-		Gateway: runGateway,
+		Gateway: runGateway, Device: sdf,
 	})
 	running, stop := context.WithCancel(ctx)
 	defer stop()

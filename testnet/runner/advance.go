@@ -13,6 +13,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/usage"
+	"gongji/testnet/device"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
@@ -58,6 +59,9 @@ func (f *Federation) Advance(ctx context.Context, days int, upkeep bool) error {
 	case days < 0:
 		return usage.Errorf("the clock cannot go backward from %s; choose a later date, or start with a new --data folder",
 			f.Clock().Today())
+	case f.modules != nil && end > device.AheadMax:
+		return usage.Errorf("with --sdf, the clock can move at most %d days in total; choose an earlier date",
+			int(device.AheadMax/day))
 	case days > AdvanceDaysMax || end > topology.AheadMax:
 		return usage.Errorf("the clock can move at most %d days at a time and 50 years in total; choose an earlier date",
 			AdvanceDaysMax)

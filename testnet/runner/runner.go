@@ -2,9 +2,9 @@
 // this process or in separate processes. No other part of the testnet may import the gateway's node package. The other
 // parts use the API.
 //
-// The startup order is data directory, core systems, broker, nodes. A node that has its own process is restarted when
-// it exits, and its new process ID is written to session.json. At shutdown the nodes stop before the broker, because
-// they use it until they exit.
+// The startup order is data directory, key modules, core systems, broker, nodes. A node that has its own process is
+// restarted when it exits, and its new process ID is written to session.json. At shutdown the nodes stop before the
+// broker, because they use it until they exit.
 package runner
 
 import (
@@ -24,6 +24,7 @@ import (
 	"gongji/gateway/usage"
 	"gongji/testnet/broker"
 	"gongji/testnet/cores"
+	"gongji/testnet/device"
 	"gongji/testnet/narrate"
 	"gongji/testnet/poll"
 	"gongji/testnet/sandbox"
@@ -54,11 +55,12 @@ type Options struct {
 	Dir       string
 	Continue  bool // continue the federation in Dir if there is one; else make a new one
 	Plan      topology.Plan
-	Processes bool          // each node its own process; not for a sandbox
-	Hooks     bool          // with Processes: the nodes obey Disturb
-	Progress  io.Writer     // messages about the start, for people
-	Self      string        // this program, for Processes
-	Gateway   cores.Gateway // the gateway's command line, for a plan with core systems
+	Processes bool           // each node its own process; not for a sandbox
+	Hooks     bool           // with Processes: the nodes obey Disturb
+	Progress  io.Writer      // messages about the start, for people
+	Self      string         // this program, for Processes
+	Gateway   cores.Gateway  // the gateway's command line, for a plan with core systems
+	Device    device.Options // keeps the regions' keys, if it names a library
 }
 
 // Federation is a running federation.
@@ -67,6 +69,7 @@ type Federation struct {
 	plan    topology.Plan
 	cores   *cores.Systems   // nil without them
 	sandbox *sandbox.Sandbox // nil without one
+	modules *device.Modules  // nil without a device
 	ready   chan struct{}
 
 	recovering bool // set before ready is closed
@@ -107,6 +110,20 @@ func (f *Federation) StartedInRecovery() bool { return f.recovering }
 // Run prepares the folder, and runs the federation until ctx ends; then it stops everything and returns nil. It is
 // called once. Errors: ErrRunning, ErrNotReady, those of topology, and in a shared process those of a node.
 func (f *Federation) Run(ctx context.Context) error {
+	if f.o.Device.Library == "" {
+		return f.prepareAndRun(ctx)
+	}
+	err := f.printProgress("The regions' keys are in the device of %s.", f.o.Device.Library)
+	if err != nil {
+		return err
+	}
+	if f.modules, err = device.New(ctx, f.o.Dir, f.o.Device); err != nil {
+		return err
+	}
+	return errors.Join(f.prepareAndRun(ctx), f.modules.Close())
+}
+
+func (f *Federation) prepareAndRun(ctx context.Context) error {
 	if err := f.prepareFolder(ctx); err != nil {
 		return err
 	}
@@ -149,10 +166,10 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 	f.plan = f.o.Plan
 	anew := plan.Sandbox && f.plan.Sandbox // its core system has forgotten what the logs remember
 	if ok && f.o.Continue && !anew && topology.IsComplete(f.o.Dir) {
-		if err := f.adoptPlan(plan); err != nil {
+		if err := f.adoptPlan(ctx, plan); err != nil {
 			return err
 		}
-	} else if err := f.makeNew(); err != nil {
+	} else if err := f.makeNew(ctx); err != nil {
 		return err
 	}
 	return freePorts(ctx, f.plan)
@@ -160,7 +177,7 @@ func (f *Federation) prepareFolder(ctx context.Context) error {
 
 // adoptPlan continues the folder's federation with its old plan, since its addresses stand in the nodes' logs. Error:
 // topology.ErrOther if the options ask for another plan.
-func (f *Federation) adoptPlan(made topology.Plan) error {
+func (f *Federation) adoptPlan(ctx context.Context, made topology.Plan) error {
 	asked := f.o.Plan
 	if asked.Sandbox != made.Sandbox {
 		return usage.Errorf("%w: a sandbox and a regular testnet cannot share a directory; choose another --data",
@@ -168,6 +185,9 @@ func (f *Federation) adoptPlan(made topology.Plan) error {
 	}
 	if asked.Cores != made.Cores {
 		return usage.Errorf("%w: --cores differs from the first start", topology.ErrOther)
+	}
+	if made.Device != (f.modules != nil) {
+		return usage.Errorf("%w: use --sdf either at every start or at none, or choose another --data", topology.ErrOther)
 	}
 	if asked.Database != "" && asked.Database != made.CoreDatabase() {
 		return usage.Errorf("%w: it uses --database %s; omit the flag, or choose another --data", topology.ErrOther,
@@ -185,10 +205,13 @@ func (f *Federation) adoptPlan(made topology.Plan) error {
 	if err == nil && f.clock.Ahead > 0 {
 		err = f.printProgress("Today is %s.", f.clock.Today())
 	}
+	if err == nil && made.Device {
+		err = f.modules.Resume(ctx, made)
+	}
 	return errors.Join(err, f.renewExpired())
 }
 
-func (f *Federation) makeNew() error {
+func (f *Federation) makeNew(ctx context.Context) error {
 	if f.plan.BasePort == 0 {
 		f.plan.BasePort = topology.BasePort
 	}
@@ -204,6 +227,9 @@ func (f *Federation) makeNew() error {
 	}
 	if err := topology.Clear(f.o.Dir); err != nil {
 		return err
+	}
+	if f.modules != nil {
+		return f.modules.Make(ctx, f.plan, f.morePeople()...)
 	}
 	return topology.Make(f.o.Dir, f.plan, time.Now(), f.morePeople()...)
 }
@@ -280,6 +306,9 @@ func (f *Federation) startBroker(group *errgroup.Group, ctx context.Context) err
 // runNodes runs all nodes until ctx ends.
 func (f *Federation) runNodes(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
+	if f.modules != nil {
+		group.Go(func() error { return f.modules.Watch(ctx) })
+	}
 	run := f.runHere
 	if f.o.Processes {
 		run = f.supervise

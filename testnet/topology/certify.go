@@ -9,7 +9,6 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/cert"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 )
@@ -68,7 +67,7 @@ func (a *certifier) newRequest(key cert.Signer, common string, seal crypto.Publi
 }
 
 // certifyKeys makes the directory's entries for a region's two keys, with their certificates.
-func (a *certifier) certifyKeys(ring *keyfile.Ring, code, signID, sealID string) ([]federation.Key, error) {
+func (a *certifier) certifyKeys(ring crypto.KeyKeeper, code, signID, sealID string) ([]federation.Key, error) {
 	key, err := cert.RingSigner(ring, signID)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/crypto/hsm"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
@@ -45,6 +46,8 @@ type Plan struct {
 	PairTopics bool `json:"pair_topics,omitempty"`
 	// Platform registers the load generator as a platform that signs its requests and uses mutual TLS.
 	Platform bool `json:"platform,omitempty"`
+	// Device means that the regions' keys are in a device. MakeWithModules sets it.
+	Device bool `json:"device,omitempty"`
 }
 
 // Brokers are the addresses of the bus.
@@ -112,6 +115,16 @@ func Clear(dir string) error {
 // Make makes a federation in an empty or missing folder. Keys, certificates and directory are valid from about now on.
 // The regions insure more beside the people of the session and of the load.
 func Make(dir string, plan Plan, now time.Time, more ...Person) error {
+	return MakeWithModules(dir, plan, now, nil, more...)
+}
+
+// OpenModule connects to the empty key module of a region. The caller closes the client.
+type OpenModule func(region string) (*hsm.Client, error)
+
+// MakeWithModules is like Make, but generates the regions' keys in key modules unless open is nil. It calls open in the
+// order of Regions. The caller must then name the modules in the nodes' configurations.
+func MakeWithModules(dir string, plan Plan, now time.Time, open OpenModule, more ...Person) error {
+	plan.Device = open != nil
 	if err := plan.Validate(); err != nil {
 		return err
 	}
@@ -122,7 +135,7 @@ func Make(dir string, plan Plan, now time.Time, more ...Person) error {
 	if err != nil {
 		return fmt.Errorf("topology: %w", err)
 	}
-	m := &folderMaker{layout: Layout{absolute}, plan: plan, now: now, more: more}
+	m := &folderMaker{layout: Layout{absolute}, plan: plan, now: now, more: more, open: open}
 	// The file that marks the folder is written first, so that an interrupted Make can be cleared. Complete reports
 	// whether it was finished.
 	if err := writeJSON(m.layout.State(), plan); err != nil {
@@ -156,6 +169,7 @@ type folderMaker struct {
 	now    time.Time
 	root   config.Root
 	more   []Person
+	open   OpenModule // nil for key files
 }
 
 func (m *folderMaker) makeSecrets() error {
@@ -165,7 +179,7 @@ func (m *folderMaker) makeSecrets() error {
 		return err
 	}
 	for _, r := range Regions() {
-		if keys[r.Code], err = certifier.makeRegionKeys(m.layout.Region(r.Code), r.Code, m.now); err != nil {
+		if keys[r.Code], err = m.makeKeys(certifier, r.Code); err != nil {
 			return err
 		}
 		if err = m.makeCertificates(r); err != nil {
@@ -178,6 +192,21 @@ func (m *folderMaker) makeSecrets() error {
 	root, err := makeDirectory(m.layout, m.plan, keys, certifier, m.now)
 	m.root = root
 	return err
+}
+
+func (m *folderMaker) makeKeys(a *certifier, code string) ([]federation.Key, error) {
+	if m.open == nil {
+		return a.makeRegionKeys(m.layout.Region(code), code, m.now)
+	}
+	if err := makeRegionFolder(m.layout.Region(code)); err != nil {
+		return nil, err
+	}
+	module, err := m.open(code)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := a.fillRing(module, code, m.now)
+	return keys, errors.Join(err, module.Close())
 }
 
 func (m *folderMaker) makeCertificates(r Region) error {

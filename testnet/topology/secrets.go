@@ -53,13 +53,17 @@ const (
 	appSecretsName = "app-secrets" //nolint:gosec // The name of a file, which has no secret at first.
 )
 
+func makeRegionFolder(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("topology: %w", err)
+	}
+	return WriteFile(filepath.Join(dir, appSecretsName), []byte("# appId secret\n"))
+}
+
 // makeRegionKeys makes a region's key ring with a key for every use, encrypted under a key in a file beside it. It
 // returns the two public keys as entries for the directory.
 func (a *certifier) makeRegionKeys(dir, code string, now time.Time) ([]federation.Key, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("topology: %w", err)
-	}
-	if err := WriteFile(filepath.Join(dir, appSecretsName), []byte("# appId secret\n")); err != nil {
+	if err := makeRegionFolder(dir); err != nil {
 		return nil, err
 	}
 	kek, err := keyfile.CreateKEK(filepath.Join(dir, kekName))
@@ -74,7 +78,7 @@ func (a *certifier) makeRegionKeys(dir, code string, now time.Time) ([]federatio
 	return keys, errors.Join(err, ring.Close())
 }
 
-func (a *certifier) fillRing(ring *keyfile.Ring, code string, now time.Time) ([]federation.Key, error) {
+func (a *certifier) fillRing(ring crypto.KeyKeeper, code string, now time.Time) ([]federation.Key, error) {
 	for _, use := range []crypto.Use{crypto.UseToken, crypto.UseEvidence} {
 		if _, err := ring.Generate(use); err != nil {
 			return nil, err
