@@ -13,11 +13,11 @@ TOOL     := $(GO) tool -modfile=tools/go.mod
 help:
 	@sed -n 's/^#? //p' $(MAKEFILE_LIST)
 
-#? build: compile all packages and write gateway and testnet to bin/
+#? build: compile all packages and write gateway, gateway-sdf and testnet to bin/
 build:
 	$(GO) build ./...
 	mkdir -p bin
-	$(GO) build -o bin/ ./gateway ./testnet
+	$(GO) build -o bin/ ./gateway ./crypto/cmd/gateway-sdf ./testnet
 
 #? packages: build the deb, rpm and tar.gz packages for ARCHS (default: amd64 arm64 loong64) in dist/ (see docs/operations/install.md)
 packages:

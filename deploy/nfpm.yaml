@@ -7,7 +7,8 @@ section: net
 license: Apache-2.0
 description: |-
   Medical-insurance payments between regions
-  Contains the gateway node, the commands for operators, and a local testnet.
+  Contains the gateway node, the commands for operators, a key module for
+  GM/T 0018 devices, and a local testnet.
 contents:
   - {src: dist/stage/bin/*, dst: /usr/bin/}
   - {src: dist/stage/lib/systemd/system/*, dst: /usr/lib/systemd/system/}
