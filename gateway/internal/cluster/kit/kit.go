@@ -53,6 +53,19 @@ func CanCopy(ring crypto.KeyRing) bool {
 	return ok
 }
 
+// HasDevice reports whether a ring is a key module with a cryptographic device.
+func HasDevice(ring crypto.KeyRing) bool {
+	module, ok := ring.(interface{ HasDevice() bool })
+	return ok && module.HasDevice()
+}
+
+// MoveKeys returns the settings k with the folder or the module of another node.
+func MoveKeys(k, to config.Keys) config.Keys {
+	k.Dir, k.KEKFile, k.PassphraseFile = to.Dir, to.KEKFile, to.PassphraseFile
+	k.Module, k.PINFile, k.OfficerPINFile = to.Module, to.PINFile, to.OfficerPINFile
+	return k
+}
+
 // SecretSize is the size of a Copier's secret.
 const SecretSize = 32
 
@@ -60,6 +73,8 @@ const SecretSize = 32
 type Keys struct {
 	Copied []byte `json:"copied"`
 	Secret []byte `json:"secret"`
+
+	NeedsDevice bool `json:"device,omitempty"`
 }
 
 // CopyKeys copies a ring. The result is empty unless CanCopy is true.
@@ -68,7 +83,7 @@ func CopyKeys(ring crypto.KeyRing) (Keys, error) {
 	if !ok || !CanCopy(ring) {
 		return Keys{}, nil
 	}
-	k := Keys{Secret: papers.NewSecret(SecretSize)}
+	k := Keys{Secret: papers.NewSecret(SecretSize), NeedsDevice: HasDevice(ring)}
 	var err error
 	k.Copied, err = c.CopyOut(k.Secret)
 	return k, err
@@ -83,7 +98,8 @@ type Kit struct {
 
 // CollectFiles returns the Files of a kit for a running region. c has absolute paths, and the current members as its
 // peers. directory is the signed directory in force. Files that a region imports only once are left out.
-func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) {
+// A kit that has the keys names no key module, because each new node names its own.
+func CollectFiles(c config.Config, directory []byte, hasKeys bool) (map[string][]byte, error) {
 	files := map[string][]byte{"directory.json": directory}
 	c.Adapter.PeopleFile, c.SetupFile, c.Directory.File, c.FreshStart, c.NewCore = "", "", "", "", ""
 	own := map[string]string{c.TLS.CertFile: CertificateFile, c.TLS.KeyFile: KeyFile}
@@ -105,8 +121,8 @@ func CollectFiles(c config.Config, directory []byte) (map[string][]byte, error) 
 	}
 	c.Directory.File, c.DataDir, c.TLS.CertFile, c.TLS.KeyFile = "directory.json", DataFolder, CertificateFile, KeyFile
 	c.Payments.ArchiveDir, c.Audit.ArchiveDir, c.Evidence.ArchiveDir, c.Upgrade = "", "", "", config.Upgrade{}
-	if c.Keys.Module == "" {
-		c.Keys = config.Keys{Dir: KeysFolder, KEKFile: KEKFile}
+	if hasKeys || c.Keys.Module == "" {
+		c.Keys = MoveKeys(c.Keys, config.Keys{Dir: KeysFolder, KEKFile: KEKFile})
 	}
 	var err error
 	files[ConfigFile], err = c.EncodeChanges()
@@ -128,7 +144,7 @@ func CheckCollected(c config.Config, files map[string][]byte) error {
 		}
 	}
 	if c.DataDir != DataFolder || c.TLS.CertFile != CertificateFile || c.TLS.KeyFile != KeyFile ||
-		c.Keys != (config.Keys{Dir: KeysFolder, KEKFile: KEKFile}) ||
+		c.Keys != MoveKeys(c.Keys, config.Keys{Dir: KeysFolder, KEKFile: KEKFile}) ||
 		c.Payments.ArchiveDir+c.Audit.ArchiveDir+c.Evidence.ArchiveDir != "" {
 		return ErrForged
 	}

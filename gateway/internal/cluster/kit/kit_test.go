@@ -69,7 +69,7 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 	for name, text := range map[string]string{
 		"gateway.yaml": "region: '110000'\ntls: {cert_file: a.crt, key_file: a.key, ca_file: cluster.pem}\n" +
 			"api_tls: {cert_file: a.crt, key_file: a.key}\nrules_file: removed.yaml\nadapter: {people_file: people}\n" +
-			"backup: {target: 's3://b/p', s3_file: store}\nkeys: {dir: ring, passphrase_file: phrase}\n" +
+			"backup: {target: 's3://b/p', s3_file: store}\nkeys: {module: 'unix:///keys', pin_file: pin}\n" +
 			"operators: {crl_file: large}\n",
 		"large":       strings.Repeat("x", 5<<20),
 		"cluster.pem": "cluster", "store": "ca_file: store.pem\n", "store.pem": "store", "a.key": "own", "people": "names",
@@ -80,7 +80,7 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 	}
 	c, err := config.Read(filepath.Join(dir, "gateway.yaml"))
 	c.MakePathsAbsolute(dir)
-	files, failed := kit.CollectFiles(c, []byte("directory"))
+	files, failed := kit.CollectFiles(c, []byte("directory"), true)
 	if err = errors.Join(err, failed); err != nil {
 		t.Fatal(err)
 	}
@@ -101,6 +101,8 @@ func TestKitHasSharedFilesOnly(t *testing.T) {
 	for i, forge := range []func(c *config.Config){
 		func(c *config.Config) { c.DataDir = dir },
 		func(c *config.Config) { c.Keys.Dir = dir },
+		func(c *config.Config) { c.Keys.Module = "unix://" + dir },
+		func(c *config.Config) { c.Keys.PINFile = dir },
 		func(c *config.Config) { c.Audit.ArchiveDir = dir },
 		func(c *config.Config) { c.Kafka.SASL.PasswordFile = "source.yaml" },
 		func(*config.Config) { files["restoring"] = nil },

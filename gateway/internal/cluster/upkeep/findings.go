@@ -3,6 +3,7 @@ package upkeep
 // This file reports what needs a person, in the status and as a metric.
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -194,7 +195,8 @@ func (k *Keeper) findFailedTasks(now time.Time) map[string]string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, t := range k.tasks {
-		if t.what != "" && t.err != nil && (leads || !t.leads) && (!isWait(t.err) || now.Sub(t.since) > stalledAfter) {
+		isReported := t.what != "" && t.err != nil && !errors.Is(t.err, errOutage)
+		if isReported && (leads || !t.leads) && (!isWait(t.err) || now.Sub(t.since) > stalledAfter) {
 			found[t.what] = strings.ReplaceAll(t.err.Error(), "\n", "; ")
 		}
 	}

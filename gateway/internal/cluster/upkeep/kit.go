@@ -42,7 +42,7 @@ type storedKit struct {
 // kitPlan is what a kit must have.
 type kitPlan struct {
 	in      ledger.InForce
-	ids     []string // empty for a key module
+	ids     []string // empty for a key module without a device
 	holders []access.RecoveryKey
 	peers   []config.Peer
 }
@@ -183,9 +183,11 @@ func checkNoKeyLost(p *kitPlan, before *kit.Locked) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return waitFor("the stored copy has the keys %s, which the leader lacks or has in a key module: start the node "+
-		"that has them, or move the folder kits out of the target",
-		"已存的副本含有密钥 %s，而主节点没有这些密钥或将其存于密钥模块：请启动持有这些密钥的节点，或把 kits 目录移出备份位置",
+	return waitFor("the stored copy has the keys %s, which the leader lacks or cannot copy: start the node that has "+
+		"them, or finish the changeover to the device. If they are lost or in a module without a device, move the "+
+		"folder kits out of the target",
+		"已存的副本含有密钥 %s，而主节点没有或无法复制这些密钥：请启动持有这些密钥的节点，或完成向密码设备的切换。"+
+			"如密钥已丢失或位于不带密码设备的模块中，请把 kits 目录移出备份位置",
 		strings.Join(lost, " "))
 }
 
@@ -193,11 +195,15 @@ func checkNoKeyLost(p *kitPlan, before *kit.Locked) error {
 func (k *Keeper) digestPlan(p *kitPlan) ([]byte, error) {
 	c := k.Config
 	c.NodeID, c.Listen, c.Peers = "", config.Listen{}, p.peers
-	files, err := kit.CollectFiles(c, p.in.Directory.Signed())
+	files, err := kit.CollectFiles(c, p.in.Directory.Signed(), len(p.ids) > 0)
 	if err != nil {
 		return nil, err
 	}
-	text, err := json.Marshal([]any{files, p.ids, p.holders, p.in.History.Generation})
+	parts := []any{files, p.ids, p.holders, p.in.History.Generation}
+	if kit.HasDevice(k.Ring) { // A region that returns to key files must not keep a kit that needs the device.
+		parts = append(parts, "device")
+	}
+	text, err := json.Marshal(parts)
 	sum := k.Suite.Sum(text)
 	return sum[:], err
 }
@@ -240,7 +246,8 @@ func (k *Keeper) lockKit(p *kitPlan, digest []byte) ([]byte, map[int][]byte, err
 	c.Peers = p.peers
 	var packed kit.Kit
 	var err error
-	if packed.Files, err = kit.CollectFiles(c, p.in.Directory.Signed()); err == nil && len(p.ids) > 0 {
+	packed.Files, err = kit.CollectFiles(c, p.in.Directory.Signed(), len(p.ids) > 0)
+	if err == nil && len(p.ids) > 0 {
 		packed.Keys, err = k.copyKeys(&p.in, p.ids)
 	}
 	if err != nil {

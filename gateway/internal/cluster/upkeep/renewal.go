@@ -127,8 +127,8 @@ func (k *Keeper) generateKeys(ctx context.Context, number uint64) error {
 	if g.number != number {
 		*g = generated{number: number}
 	}
-	var err error
-	if g.sign == "" {
+	err := k.awaitDevices(ctx)
+	if g.sign == "" && err == nil {
 		g.sign, err = k.Ring.Generate(crypto.UseSign)
 	}
 	if g.seal == "" && err == nil {

@@ -61,12 +61,26 @@ type answer struct {
 	IsModule bool   `json:"module,omitempty"`
 	Receiver []byte `json:"receiver,omitempty"`
 	Problem  string `json:"problem,omitempty"`
+
+	HasDevice bool `json:"device,omitempty"`
 }
 
 // holder is a member and its keys, which are nil if it has not listed them.
 type holder struct {
 	consensus.Member
 	answer
+}
+
+func (h holder) explainAbsence() error {
+	if h.Problem != "" {
+		return waitFor("node %s: %.300s", "节点 %s：%.300s", h.ID, h.Problem)
+	}
+	return waitFor("node %s does not respond: start or remove it", "节点 %s 无响应：请启动或移除该节点", h.ID)
+}
+
+func waitForChangeover(node string) error {
+	return waitFor("node %s does not use the cryptographic device yet: finish the changeover (docs/operations/device.md)",
+		"节点 %s 尚未使用密码设备：请完成切换（docs/operations/device.zh-CN.md）", node)
 }
 
 // sharing is what shareKeys remembers.
@@ -93,7 +107,24 @@ type copiedKeys struct {
 
 func (k *Keeper) usesModule() bool { return !kit.CanCopy(k.Ring) }
 
+// errOutage is no finding of the upkeep. The node reports it, and it says nothing about the keys or the kit.
+var errOutage = errors.New("the keys are unavailable / 密钥不可用")
+
+// checkHealth returns errOutage with the name of an unavailable device.
+func (k *Keeper) checkHealth() error {
+	if ring, ok := k.Ring.(interface{ Health() error }); ok {
+		if err := ring.Health(); err != nil {
+			return fmt.Errorf("%w: %w", errOutage, err)
+		}
+	}
+	return nil
+}
+
+// listKeys fails while the keys cannot be used. Such a member counts as unavailable, and neither has nor lacks a key.
 func (k *Keeper) listKeys() (keySet, error) {
+	if err := k.checkHealth(); err != nil {
+		return nil, err
+	}
 	keys := keySet{}
 	for _, use := range rotate.KeyUses() {
 		ids, err := k.Ring.IDs(use)
@@ -160,7 +191,7 @@ func (k *Keeper) ask(ctx context.Context, m consensus.Member, q question) (answe
 	case err != nil || json.Unmarshal(text, &a) != nil || a.Node != m.ID:
 		return answer{}, waitFor("node %s does not respond", "节点 %s 无响应", m.ID)
 	case a.Problem != "":
-		return answer{}, waitFor("node %s: %.300s", "节点 %s：%.300s", m.ID, a.Problem)
+		return answer{Problem: a.Problem}, holder{m, a}.explainAbsence()
 	}
 	return a, nil
 }
@@ -190,13 +221,31 @@ func (k *Keeper) awaitVoters(all []holder, ids ...string) error {
 			switch {
 			case err != nil || !h.Voter:
 			case h.Keys == nil:
-				return waitFor("node %s does not respond: start or remove it", "节点 %s 无响应：请启动或移除该节点", h.ID)
+				return h.explainAbsence()
 			case !h.Keys.has(id, own[id]):
 				return waitFor("node %s lacks the key %s", "节点 %s 缺少密钥 %s", h.ID, id)
 			}
 		}
 	}
 	return err
+}
+
+// awaitDevices returns nil if every voter could use a key that this node generates. A region therefore gets no device
+// key by schedule during a changeover, and its nodes can still return to their key files.
+func (k *Keeper) awaitDevices(ctx context.Context) error {
+	if !kit.HasDevice(k.Ring) {
+		return nil
+	}
+	for _, h := range k.survey(ctx) {
+		switch {
+		case !h.Voter:
+		case h.Keys == nil:
+			return h.explainAbsence()
+		case !h.HasDevice:
+			return waitForChangeover(h.ID)
+		}
+	}
+	return nil
 }
 
 func listLacking(in *ledger.InForce, ids []string, there keySet) string {
@@ -229,8 +278,8 @@ func (k *Keeper) shareKeys(ctx context.Context, thorough bool) error {
 			continue
 		}
 		last := before[h.ID]
-		if last.keys != lacking {
-			last = attempt{keys: lacking}
+		if need := fmt.Sprint(lacking, h.HasDevice); last.keys != need {
+			last = attempt{keys: need}
 		}
 		if thorough || k.hasPassed(last.pause, last.at) {
 			last.err = k.sendKeys(ctx, &in, h, ids)
@@ -251,6 +300,9 @@ func (k *Keeper) sendKeys(ctx context.Context, in *ledger.InForce, h holder, ids
 	lacking := listLacking(in, ids, a.Keys)
 	if err != nil || lacking == "" {
 		return err
+	}
+	if kit.HasDevice(k.Ring) && !a.HasDevice {
+		return waitForChangeover(h.ID)
 	}
 	if a.IsModule || k.usesModule() {
 		return waitFor("node %s lacks the keys %s, and the keys of a key module must be copied manually",
@@ -280,7 +332,7 @@ func (k *Keeper) Answer(request []byte) ([]byte, bool) {
 	if !bytes.HasPrefix(request, []byte(questionPrefix)) || json.Unmarshal(request, &q) != nil {
 		return nil, false
 	}
-	a := answer{Node: k.Config.NodeID, IsModule: k.usesModule()}
+	a := answer{Node: k.Config.NodeID, IsModule: k.usesModule(), HasDevice: kit.HasDevice(k.Ring)}
 	var err error
 	switch {
 	case q.Ask == askList:

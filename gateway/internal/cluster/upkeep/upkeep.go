@@ -255,9 +255,11 @@ func (e waitError) Error() string { return e.Join() }
 
 func waitFor(en, zh string, args ...any) error { return waitError{bilingual.Format(en, zh, args...)} }
 
+// isWait includes an unavailable key module or device, which the node reports itself.
 func isWait(err error) bool {
 	_, waits := errors.AsType[waitError](err)
-	return waits || errors.Is(err, consensus.ErrNoLeader) || errors.Is(err, consensus.ErrUnknown)
+	return waits || errors.Is(err, consensus.ErrNoLeader) || errors.Is(err, consensus.ErrUnknown) ||
+		errors.Is(err, crypto.ErrAway)
 }
 
 // readNewest returns what is in force after this node has applied all that was committed before the call.

@@ -4,12 +4,14 @@ package upkeep
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
+	"gongji/crypto"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/access"
@@ -63,6 +65,9 @@ func (k *Keeper) verifyBackup(ctx context.Context, _ bool) error {
 		return ctx.Err()
 	}
 	if err != nil {
+		if away := errors.Join(err, k.checkHealth()); errors.Is(away, crypto.ErrAway) { // The backup may be intact.
+			return away
+		}
 		text := err.Error()
 		note.Problem, result = strings.ToValidUTF8(text[:min(len(text), problemMax)], ""), auditlog.ResultRefused
 	}

@@ -211,7 +211,7 @@ func (s *Server) newRelease(n setup.Node, keys setup.NodeKeys) (*setup.Release, 
 	var failed [3]error
 	leaf := tlsca.Leaf{Name: n.ID, Hosts: append([]string{n.Host}, s.listSharedNames()...), Public: keys.TLS}
 	r.Certificate, failed[0] = issuer.Nodes.Issue(leaf, s.Now())
-	r.Kit.Files, failed[1] = kit.CollectFiles(s.Config, in.Directory.Signed())
+	r.Kit.Files, failed[1] = kit.CollectFiles(s.Config, in.Directory.Signed(), kit.CanCopy(s.Keys))
 	r.Kit.Keys, failed[2] = kit.CopyKeys(s.Keys)
 	return r, errors.Join(failed[:]...)
 }
