@@ -52,6 +52,9 @@ func (r *ringFlags) AfterApply(p *Program) error {
 
 // withRing opens the ring, calls work, and closes the ring.
 func (r ringFlags) withRing(work func(*keyfile.Ring) error) error {
+	if err := requireFolder(r.Keys); err != nil {
+		return err
+	}
 	kek, err := r.readKEK()
 	if err != nil {
 		return err
@@ -91,7 +94,7 @@ func (r ringFlags) readKEK() (*keyfile.KEK, error) {
 }
 
 // findSigner returns a signing key of the ring; the newest if id is empty.
-func findSigner(ring *keyfile.Ring, id string) (cert.Signer, error) {
+func findSigner(ring crypto.KeyKeeper, id string) (cert.Signer, error) {
 	if id == "" {
 		var err error
 		if id, err = ring.Current(crypto.UseSign); err != nil {
@@ -106,7 +109,7 @@ func findSigner(ring *keyfile.Ring, id string) (cert.Signer, error) {
 }
 
 // candidateIDs are the keys to try: the one that is named, or else all of a use.
-func candidateIDs(ring *keyfile.Ring, id string, use crypto.Use) ([]string, error) {
+func candidateIDs(ring crypto.KeyKeeper, id string, use crypto.Use) ([]string, error) {
 	if id != "" {
 		return []string{id}, nil
 	}

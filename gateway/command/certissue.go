@@ -16,13 +16,12 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/cert"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 )
 
 type certRoot struct {
-	ringFlags
+	keeperFlags
 	nameFlags
 
 	Name    string `required:"" help:"Common name of the CA."`
@@ -37,7 +36,7 @@ func (c *certRoot) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	return c.withRing(func(ring *keyfile.Ring) error {
+	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
 		id, err := ring.Generate(crypto.UseSign)
 		if err != nil {
 			return err
@@ -55,7 +54,7 @@ func (c *certRoot) Run(p *Program) error {
 }
 
 type certCSR struct {
-	ringFlags
+	keeperFlags
 	nameFlags
 
 	Region    string `placeholder:"CODE" help:"Six-digit code of the requesting region."`
@@ -75,7 +74,7 @@ func (c *certCSR) Run(p *Program) error {
 	if (c.Region == "") == (c.Authority == "") || c.Region != "" && !federation.Region(c.Region).Valid() {
 		return usageErrorf("specify either --region with a six-digit code, or --authority")
 	}
-	return c.withRing(func(ring *keyfile.Ring) error {
+	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
 		key, err := findSigner(ring, c.Key)
 		if err != nil {
 			return err
@@ -102,14 +101,14 @@ func (c *certCSR) Run(p *Program) error {
 
 // issuerFlags name the authority that issues.
 type issuerFlags struct {
-	ringFlags
+	keeperFlags
 
 	CA  string `required:"" name:"ca" placeholder:"FILE" help:"Certificate of the CA, PEM."`
 	Key string `placeholder:"ID" help:"Key of the CA. Default: the key that matches its certificate."`
 }
 
 // findIssuer finds the key that belongs to the authority's certificate.
-func (i issuerFlags) findIssuer(ring *keyfile.Ring) (*cert.Issuer, error) {
+func (i issuerFlags) findIssuer(ring crypto.KeyKeeper) (*cert.Issuer, error) {
 	der, err := readOneBlock(i.CA, pemCertificate)
 	if err != nil {
 		return nil, err
@@ -163,7 +162,7 @@ func (c *certIssue) Run(p *Program) error {
 	if !c.Authority && (c.Region == "" || r.Region != c.Region) {
 		return usageErrorf("the request is for region %q, and --region must match it", r.Region)
 	}
-	return c.withRing(func(ring *keyfile.Ring) error {
+	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
 		issuer, err := c.findIssuer(ring)
 		if err != nil {
 			return err
@@ -266,7 +265,7 @@ func (l listFlags) signNextList(p *Program, entry *cert.Entry) error {
 	if err != nil {
 		return err
 	}
-	return l.withRing(func(ring *keyfile.Ring) error {
+	return l.withKeys(p, func(ring crypto.KeyKeeper) error {
 		issuer, err := l.findIssuer(ring)
 		if err != nil {
 			return err

@@ -9,16 +9,15 @@ import (
 	"time"
 
 	"gongji/crypto"
-	"gongji/crypto/keyfile"
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 )
 
-type dirRootKey struct{ ringFlags }
+type dirRootKey struct{ keeperFlags }
 
 // Run makes a key of the root. The secret half stays in the ring.
 func (c *dirRootKey) Run(p *Program) error {
-	return c.withRing(func(ring *keyfile.Ring) error {
+	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
 		id, err := ring.Generate(crypto.UseSign)
 		if err != nil {
 			return err
@@ -32,7 +31,7 @@ func (c *dirRootKey) Run(p *Program) error {
 }
 
 type dirOffer struct {
-	ringFlags
+	keeperFlags
 
 	Code     string   `required:"" help:"Region code."`
 	Name     string   `required:"" help:"Region name."`
@@ -54,7 +53,8 @@ func (c *dirOffer) Run(p *Program) error {
 		Code: federation.Region(c.Code), Name: c.Name, Aliases: append([]string{}, c.Alias...),
 		State: federation.MemberPilot, Protocol: c.Protocol,
 	}
-	if err = c.withRing(func(ring *keyfile.Ring) error { return addKeys(ring, &m, p.now().Add(-skew), end) }); err != nil {
+	err = c.withKeys(p, func(ring crypto.KeyKeeper) error { return addKeys(ring, &m, p.now().Add(-skew), end) })
+	if err != nil {
 		return err
 	}
 	if len(m.Keys) == 0 {
@@ -73,7 +73,7 @@ func (c *dirOffer) Run(p *Program) error {
 }
 
 // addKeys adds every signing and decryption key of a ring to a member of the directory.
-func addKeys(ring *keyfile.Ring, m *federation.Member, from, to time.Time) error {
+func addKeys(ring crypto.KeyKeeper, m *federation.Member, from, to time.Time) error {
 	for _, u := range []struct {
 		ring crypto.Use
 		use  federation.KeyUse

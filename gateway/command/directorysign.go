@@ -15,7 +15,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/crypto"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/federation/root"
@@ -56,7 +55,7 @@ func parseRoots(text []byte) (federation.Roots, error) {
 
 type dirSign struct {
 	File string `arg:"" help:"Draft, or directory that other key holders have signed."`
-	ringFlags
+	keeperFlags
 
 	Key      string `placeholder:"ID" help:"Root key to sign with. Default: the newest."`
 	Roots    string `required:"" placeholder:"FILE" help:"Roots file, with the threshold and the public root keys."`
@@ -100,7 +99,7 @@ func (c *dirSign) Run(p *Program) error {
 	if err != nil {
 		return err
 	}
-	return c.withSigner(func(sign federation.SignFunc) error {
+	return c.withSigner(p, func(sign federation.SignFunc) error {
 		if len(root.AwaitedSigners(s, d.RootChain())) > 0 {
 			if envelope, err = c.signSuccession(p, sign); err != nil || envelope == nil {
 				return err
@@ -217,8 +216,8 @@ func checkNextVersion(d, previous *federation.Directory) error {
 }
 
 // withSigner unlocks the root key, and sets c.Key to its ID.
-func (c *dirSign) withSigner(work func(federation.SignFunc) error) error {
-	return c.withRing(func(ring *keyfile.Ring) error {
+func (c *dirSign) withSigner(p *Program, work func(federation.SignFunc) error) error {
+	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
 		var err error
 		if c.Key == "" {
 			if c.Key, err = ring.Current(crypto.UseSign); err != nil {

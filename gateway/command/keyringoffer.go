@@ -9,14 +9,14 @@ import (
 	"net/http"
 	"slices"
 
-	"gongji/crypto/keyfile"
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 )
 
 type keyringOffer struct {
 	remote
-	ringFlags
+	keeperFlags
 
 	Days int    `default:"730" help:"Validity of the keys in days."`
 	Out  string `required:"" placeholder:"FILE" help:"Output file for gateway directory rotate."`
@@ -30,7 +30,8 @@ func (c *keyringOffer) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	m := federation.Member{Aliases: []string{}, State: federation.MemberPilot, Protocol: 1}
-	if err = c.withRing(func(ring *keyfile.Ring) error { return addKeys(ring, &m, p.now().Add(-skew), end) }); err != nil {
+	err = c.withKeys(p, func(ring crypto.KeyKeeper) error { return addKeys(ring, &m, p.now().Add(-skew), end) })
+	if err != nil {
 		return err
 	}
 	m.Keys = slices.CompactFunc(m.Keys, func(a, b federation.Key) bool { return a.Use == b.Use }) // the newest is first

@@ -5,6 +5,7 @@ package command
 import (
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/user"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"gongji/crypto"
+	"gongji/crypto/hsm"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 )
@@ -107,6 +109,9 @@ type keysFlags struct {
 
 // checkFolder fails if the folder does not exist: only init makes one.
 func (f keysFlags) checkFolder() error {
+	if err := requireFolder(f.Dir); err != nil {
+		return err
+	}
 	info, err := os.Stat(f.Dir)
 	if err == nil && !info.IsDir() {
 		err = errorf("not a folder")
@@ -153,12 +158,18 @@ func orderFor(reason string) crypto.Order {
 
 type keysInit struct {
 	keysFlags
+	pinFlag
 
 	Derivation string `enum:"argon2id,pbkdf2-sm3" default:"argon2id" help:"Key derivation for a passphrase: ${enum}."`
 }
 
 // Run makes a key of every use.
 func (c *keysInit) Run(p *Program) error {
+	if c.wantsModule(c.Dir) {
+		return c.withModule(p, c.Dir, c.kekFlags, func(m *hsm.Client) error {
+			return errors.Join(generateMissing(m), p.printModuleKeys(m, ""))
+		})
+	}
 	found, err := filepath.Glob(filepath.Join(c.Dir, "*.key"))
 	if err != nil {
 		return usageErrorf("%w", err)
@@ -183,11 +194,25 @@ func (c *keysInit) Run(p *Program) error {
 	return errors.Join(err, p.printKeys(ring.Infos()), ring.Close())
 }
 
+func (p *Program) nameKeyState(isCurrent bool) string {
+	if isCurrent {
+		return p.out.Text("current")
+	}
+	return p.out.Text("older")
+}
+
+// keyPlaces has the words of the list. Like the uses, they are not translated.
+var keyPlaces = map[keyfile.Place]string{
+	keyfile.PlaceFile: "file", keyfile.PlaceProtected: "protected", keyfile.PlaceDevice: "device",
+}
+
+// printKeys adds a column with the places if any key needs a device.
 func (p *Program) printKeys(all []keyfile.Info) error {
+	hasPlaces := slices.ContainsFunc(all, func(i keyfile.Info) bool { return i.Place != keyfile.PlaceFile })
 	for _, i := range all {
-		state := p.out.Text("older")
-		if i.Current {
-			state = p.out.Text("current")
+		state := p.nameKeyState(i.Current)
+		if hasPlaces {
+			state = fmt.Sprintf("%-7s %-9s", state, keyPlaces[i.Place])
 		}
 		err := p.print("%-34s %-8s %s %-7s %s\n", i.ID, i.Use, i.Created.Format(time.RFC3339), state,
 			base64.StdEncoding.EncodeToString(i.Public))
@@ -198,15 +223,22 @@ func (p *Program) printKeys(all []keyfile.Info) error {
 	return nil
 }
 
-type keysList struct{ keysFlags }
+type keysList struct {
+	keysFlags
+	pinFlag
+}
 
 // Run prints a line for each key.
 func (c *keysList) Run(p *Program) error {
+	if c.wantsModule(c.Dir) {
+		return c.withModule(p, c.Dir, c.kekFlags, func(m *hsm.Client) error { return p.printModuleKeys(m, "") })
+	}
 	return c.withRing(p, orderFor("list"), func(r *keyfile.Ring) error { return p.printKeys(r.Infos()) })
 }
 
 type keysGenerate struct {
 	keysFlags
+	pinFlag
 
 	Use    string `enum:"sign,decrypt,token,data,evidence" required:"" help:"Purpose of the key: ${enum}."`
 	Reason string `required:"" help:"Reason, for the key journal."`
@@ -216,6 +248,16 @@ type keysGenerate struct {
 func (c *keysGenerate) Run(p *Program) error {
 	if err := checkReason(c.Reason); err != nil {
 		return err
+	}
+	if c.wantsModule(c.Dir) {
+		return c.withModule(p, c.Dir, c.kekFlags, func(m *hsm.Client) error {
+			id, err := m.Generate(crypto.Use(c.Use))
+			if err != nil {
+				return err
+			}
+			p.warn("warning: the journal of a key module does not record --reason\n")
+			return p.printModuleKeys(m, id)
+		})
 	}
 	return c.withRing(p, orderFor(c.Reason), func(r *keyfile.Ring) error {
 		id, err := r.Generate(crypto.Use(c.Use))

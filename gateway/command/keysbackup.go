@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"gongji/crypto/hsm"
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/internal/support/textfile"
@@ -67,6 +68,7 @@ func writeNew(path string, raw []byte) error {
 
 type keysRestore struct {
 	keysFlags
+	pinFlag
 	backupFlags
 
 	In     string `required:"" placeholder:"FILE" help:"Backup file."`
@@ -88,6 +90,9 @@ func (c *keysRestore) Run(p *Program) error {
 	}
 	if _, err = keyfile.ReadBackup(emm.New(), backupKEK, raw); err != nil {
 		return refusedErrorf("%s: %w", c.In, err) // checked before a folder is made
+	}
+	if c.wantsModule(c.Dir) {
+		return c.withModule(p, c.Dir, c.kekFlags, func(m *hsm.Client) error { return p.restoreIntoModule(m, raw, backupKEK) })
 	}
 	_, missing := os.Stat(c.Dir)
 	kek, err := c.openOrMake(p, "Key folder passphrase", errors.Is(missing, os.ErrNotExist), "")

@@ -99,23 +99,36 @@ func (o officeFolder) hasSignedDraft() (bool, error) {
 type officeRing struct {
 	Keys string `required:"" placeholder:"DIR" help:"Folder of the secret key, outside the --office folder."`
 	kekFlags
+	pinFlag
 }
 
-func (r officeRing) unlockRing(p *Program) (ringFlags, error) {
+func (r officeRing) asModule() keeperFlags {
+	return keeperFlags{ringFlags: ringFlags{Keys: r.Keys, KEK: r.KEK, Passphrase: r.Passphrase}, pinFlag: r.pinFlag}
+}
+
+func (r officeRing) unlockRing(p *Program) (keeperFlags, error) {
+	if r.wantsModule(r.Keys) {
+		return r.asModule(), nil
+	}
 	if isMissing(r.Keys) {
-		return ringFlags{}, refuseWith("folder %s does not exist: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
+		return keeperFlags{}, refuseWith("folder %s does not exist: check --keys", "目录 %s 不存在：请核对 --keys", r.Keys)
 	}
 	kek, err := r.open(p, "Passphrase")
-	return ringFlags{Keys: r.Keys, known: kek, prompted: r.KEK+r.Passphrase == ""}, err
+	return keeperFlags{ringFlags: ringFlags{Keys: r.Keys, known: kek, prompted: r.KEK+r.Passphrase == ""}}, err
 }
 
-func (r officeRing) makeRing(p *Program, fill func(ringFlags) error) error {
+func (r officeRing) makeRing(p *Program, fill func(keeperFlags) error) error {
+	if r.wantsModule(r.Keys) {
+		module := r.asModule()
+		module.mustBeEmpty = true
+		return fill(module)
+	}
 	return fillNewFolder(r.Keys, func() error {
 		kek, err := r.openOrMake(p, "New passphrase", true, "")
 		if err != nil {
 			return err
 		}
-		return fill(ringFlags{Keys: r.Keys, known: kek})
+		return fill(keeperFlags{ringFlags: ringFlags{Keys: r.Keys, known: kek}})
 	})
 }
 
@@ -127,7 +140,7 @@ type officeKey struct {
 
 // Run makes a ring with one key.
 func (c *officeKey) Run(p *Program) error {
-	return c.makeRing(p, func(ring ringFlags) error {
+	return c.makeRing(p, func(ring keeperFlags) error {
 		var half bytes.Buffer
 		if err := (&dirRootKey{ring}).Run(p.redirectOutput(&half)); err != nil {
 			return err
@@ -174,7 +187,7 @@ func (c *officeInit) Run(p *Program) error {
 			"--roots 应为各持有人用 gateway office key --out 生成的文件，且互不相同")
 	}
 	err = fillNewFolder(c.Office, func() error {
-		return c.makeRing(p, func(ring ringFlags) error { return c.fillOffice(p.redirectOutput(io.Discard), ring, text) })
+		return c.makeRing(p, func(ring keeperFlags) error { return c.fillOffice(p.redirectOutput(io.Discard), ring, text) })
 	})
 	if err != nil {
 		return err
@@ -182,11 +195,11 @@ func (c *officeInit) Run(p *Program) error {
 	return errors.Join(p.printFingerprint(c.path(rootsName), roots), p.print("next / 下一步: gateway office invite\n"))
 }
 
-func (c *officeInit) fillOffice(p *Program, ring ringFlags, roots []byte) error {
+func (c *officeInit) fillOffice(p *Program, ring keeperFlags, roots []byte) error {
 	for _, step := range []interface{ Run(p *Program) error }{
 		&dirInit{Draft: c.path(draftName), Days: c.Days},
 		&certRoot{
-			ringFlags: ring, nameFlags: nameFlags{Country: "CN"}, Name: c.Name, Days: authorityDays, PathLen: 1,
+			keeperFlags: ring, nameFlags: nameFlags{Country: "CN"}, Name: c.Name, Days: authorityDays, PathLen: 1,
 			Out: c.path(authorityName),
 		},
 		&dirTrust{draftFile: draftFile{Draft: c.path(draftName)}, Authority: []string{c.path(authorityName)}},
@@ -226,7 +239,7 @@ func (c *officeSign) Run(p *Program) error {
 		p.warn("the draft has changed, so all key holders must sign again / 草稿已修改，须全部重新签名\n")
 	}
 	var err error
-	if sign.ringFlags, err = c.unlockRing(p); err != nil {
+	if sign.keeperFlags, err = c.unlockRing(p); err != nil {
 		return err
 	}
 	return sign.Run(p)

@@ -15,7 +15,6 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/cert"
-	"gongji/crypto/keyfile"
 	"gongji/federation"
 	"gongji/gateway/internal/formats/papers"
 )
@@ -102,7 +101,7 @@ func (r officeRing) withAuthority(p *Program, o officeFolder, work func(authorit
 	if err != nil {
 		return err
 	}
-	return flags.withRing(func(ring *keyfile.Ring) error {
+	return flags.withKeys(p, func(ring crypto.KeyKeeper) error {
 		issuer, err := issuerFlags{CA: o.path(authorityName)}.findIssuer(ring)
 		if err != nil {
 			return err
@@ -113,7 +112,7 @@ func (r officeRing) withAuthority(p *Program, o officeFolder, work func(authorit
 	})
 }
 
-func signWithPublic(ring *keyfile.Ring, public, message []byte) (string, []byte, error) {
+func signWithPublic(ring crypto.KeyKeeper, public, message []byte) (string, []byte, error) {
 	ids, err := ring.IDs(crypto.UseSign)
 	for _, id := range ids {
 		if own, failed := ring.Public(id); failed == nil && bytes.Equal(own, public) {

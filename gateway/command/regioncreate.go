@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -25,7 +24,6 @@ import (
 	"gongji/gateway/core"
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/kit"
-	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/formats/tlsca"
@@ -52,13 +50,17 @@ func (n nodeFolder) folder() setup.Folder { return setup.Folder(n.Dir) }
 // newNode is nodeFolder for the commands that begin a node's setup.
 type newNode struct {
 	nodeFolder
+	nodeModule
 
 	KEK string `name:"kek-file" type:"path" placeholder:"FILE" help:"This node's KEK, on other storage. Default: new."`
 }
 
 // begin returns the node's state, with new keys if it has none. The caller stores it.
-func (n newNode) begin(id string) (setup.State, error) {
+func (n newNode) begin(p *Program, id string, isNewRegion bool) (setup.State, error) {
 	state, err := n.folder().Begin(emm.New(), id)
+	if err == nil {
+		err = n.chooseModule(p, &state, isNewRegion)
+	}
 	if err != nil || n.KEK == "" || n.KEK == state.KEK {
 		return state, err
 	}
@@ -111,12 +113,12 @@ func (c *regionCreate) Run(ctx context.Context, p *Program) error {
 	if err = r.checkSystems(ctx); err != nil {
 		return err
 	}
-	state, err := c.begin(r.conf.NodeID)
+	state, err := c.begin(p, r.conf.NodeID, true)
 	if err == nil {
 		err = r.folder.WriteState(state) // so that a later run finds the keys that the authority may have certified
 	}
 	if err == nil {
-		err = withNodeKeys(p, r.folder, func(ring *keyfile.Ring) error { return r.makeSecrets(ring, state.Keys, old) })
+		err = withNodeKeys(p, r.folder, func(ring nodeKeys) error { return r.makeSecrets(ring, state.Keys, old) })
 	}
 	if err != nil {
 		return err
@@ -228,36 +230,10 @@ func (r *newRegion) checkSystems(ctx context.Context) error {
 	return c.outcome()
 }
 
-// withNodeKeys opens the key ring in a node's folder. It creates the ring and its key-encryption key if they are
-// missing.
-func withNodeKeys(p *Program, f setup.Folder, work func(*keyfile.Ring) error) error {
-	state, err := f.ReadState()
-	if err == nil && state.KEK == "" && !f.Has(kit.KEKFile) {
-		err = f.Write(kit.KEKFile, []byte(hex.EncodeToString(papers.NewSecret(keyfile.KEKSize))+"\n"))
-	}
-	if err != nil {
-		return err
-	}
-	kek, err := keyfile.ReadKEK(cmp.Or(state.KEK, f.Path(kit.KEKFile)))
-	if err != nil {
-		return err
-	}
-	ring, err := keyfile.Open(f.Path(kit.KeysFolder), kek, emm.New(), keyfile.WithOrder(orderFor("setup")),
-		keyfile.WithClock(p.now))
-	if err != nil {
-		return err
-	}
-	return errors.Join(work(ring), ring.Close())
-}
-
 // makeSecrets completes the draft. It reuses every key of an earlier run, so that the plan stays the same.
-func (r *newRegion) makeSecrets(ring *keyfile.Ring, own setup.NodeKeys, old *setup.Draft) error {
-	for _, use := range rotate.KeyUses() {
-		if _, err := ring.Current(use); errors.Is(err, crypto.ErrNoKey) {
-			if _, err = ring.Generate(use); err != nil {
-				return err
-			}
-		}
+func (r *newRegion) makeSecrets(ring nodeKeys, own setup.NodeKeys, old *setup.Draft) error {
+	if err := generateMissing(ring); err != nil {
+		return err
 	}
 	issuer, err := r.openSafe(ring, old.Issuer)
 	if err != nil {
@@ -287,7 +263,7 @@ func (r *newRegion) keepReply(old *setup.Draft) error {
 }
 
 // openSafe creates the offline recovery key and the two root CAs in the safe, and returns the online CAs.
-func (r *newRegion) openSafe(ring *keyfile.Ring, sealed access.SealedSecret) (tlsca.Issuer, error) {
+func (r *newRegion) openSafe(ring nodeKeys, sealed access.SealedSecret) (tlsca.Issuer, error) {
 	var issuer tlsca.Issuer
 	if err := os.MkdirAll(filepath.Join(r.Safe, authorityFolder), 0o700); err != nil {
 		return issuer, err
@@ -339,7 +315,7 @@ func (r *newRegion) openOnlineCA(name string) (tlsca.CA, error) {
 }
 
 // signRequest keeps the earlier join request if it says the same, because the authority may already have it.
-func (r *newRegion) signRequest(ring *keyfile.Ring, old *setup.Draft) error {
+func (r *newRegion) signRequest(ring nodeKeys, old *setup.Draft) error {
 	request, err := papers.Read[papers.JoinRequest](old.Request)
 	if r.draft.Request = old.Request; err != nil || old.Plan.Invitation != r.draft.Plan.Invitation ||
 		request.Body.Bank != r.bank {
@@ -351,7 +327,7 @@ func (r *newRegion) signRequest(ring *keyfile.Ring, old *setup.Draft) error {
 	return err
 }
 
-func (r *newRegion) newRequest(ring *keyfile.Ring) ([]byte, error) {
+func (r *newRegion) newRequest(ring nodeKeys) ([]byte, error) {
 	q := papers.JoinRequest{Invitation: r.paper, Bank: r.bank, Offer: federation.Member{
 		Code: federation.Region(r.conf.Region), Name: r.invitation.Name, Aliases: []string{},
 		State: federation.MemberPilot, Protocol: federation.ProtocolInbox,

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"net/http"
 
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/config"
@@ -105,7 +104,7 @@ func (c *regionInstall) readReply(ctx context.Context, p *Program, d *setup.Draf
 	}
 	files := folderContent{directoryName: signed}
 	if admission.Body.User != "" {
-		err = withNodeKeys(p, c.folder(), func(ring *keyfile.Ring) error {
+		err = withNodeKeys(p, c.folder(), func(ring nodeKeys) error {
 			unwrap := func(wrapped []byte) ([]byte, error) { return ring.Unwrap(request.Body.Offer.Keys[1].ID, wrapped) }
 			var failed error
 			files[kafkaPasswordName], failed = admission.Body.Password.Open(emm.New(), unwrap, papers.PasswordPurpose)

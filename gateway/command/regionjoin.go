@@ -34,6 +34,9 @@ type regionJoin struct {
 // Run joins with a token, or completes the folders of gateway region init.
 func (c *regionJoin) Run(ctx context.Context, p *Program) error {
 	if len(c.Officers) > 0 {
+		if c.nodeModule != (nodeModule{}) {
+			return usageErrorf("--keys and the PIN files cannot be combined with --officers")
+		}
 		return c.completeFolders(p)
 	}
 	t, ok := setup.ParseToken(c.Folder)

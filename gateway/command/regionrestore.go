@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"gongji/consensus/raftlog"
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
@@ -64,7 +63,7 @@ func (c *regionRestore) Run(ctx context.Context, p *Program) error {
 		return refuseWith("another node has already restored this plan: to change it, begin again with empty folders on "+
 			"all nodes", "其他节点已按此方案恢复：如需更改，请在所有节点上用空目录重新开始")
 	}
-	state, err := c.begin(d.Plan.Nodes[0].ID)
+	state, err := c.begin(p, d.Plan.Nodes[0].ID, false)
 	if err != nil {
 		return err
 	}
@@ -122,6 +121,9 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	if len(opened.Keys.Copied) == 0 {
 		return nil, errNeedsManualRestore
 	}
+	if err = g.CheckDevice(opened.Keys); err != nil {
+		return nil, err
+	}
 	chosen := new(g.Restore())
 	if err = s.checkKit(ctx, g, opened, chosen); err != nil {
 		return nil, err
@@ -152,7 +154,7 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 		return nil, errNeedsManualRestore
 	}
 	chosen.Name, chosen.Index, chosen.Before = r.restored.Name, r.restored.Index, ""
-	return out, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
+	return out, withNodeKeys(s.p, s.folder, func(ring nodeKeys) error {
 		issuer, failed := tlsca.OpenIssuer(ring, r.keys.state.Upkeep.Issuer.Key, r.keys.state.Upkeep.Issuer.Sealed)
 		out.CA = issuer.Nodes
 		return failed
@@ -199,8 +201,8 @@ func newRestore(o *setup.Restore) *restore {
 }
 
 var errNeedsManualRestore = refuseWith("this backup has no keys or no online CA, because the region uses a key module "+
-	"or an outside CA: restore each node with gateway restore (docs/operations/backup.md)",
-	"该统筹区使用密钥模块或外部 CA，备份中没有密钥或在线 CA：请用 gateway restore 逐个恢复节点（docs/operations/backup.md）")
+	"without a device or an outside CA: restore each node with gateway restore (docs/operations/backup.md)",
+	"该统筹区使用不带密码设备的密钥模块或外部 CA，备份中没有密钥或在线 CA：请用 gateway restore 逐个恢复节点（docs/operations/backup.md）")
 
 // fetchDirectory replaces the kit's directory with the newest one, which may revoke the key that signed the backup.
 func (s *setupRun) fetchDirectory(ctx context.Context, c config.Config, out *setup.Prepared) error {

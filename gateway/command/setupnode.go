@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/certkeeper"
@@ -164,13 +163,10 @@ func (s *setupRun) awaitToken(ctx context.Context, old string) {
 // stage writes a release into the folder. The keys are encrypted with this node's own key-encryption key.
 func (s *setupRun) stage(r *setup.Release) (config.Config, error) {
 	c, err := s.folder.Stage(r, s.dataDir)
-	if err != nil || len(r.Kit.Keys.Copied) == 0 { // a key module has the keys
+	if err != nil || len(r.Kit.Keys.Copied) == 0 { // a key module without a device has the keys
 		return c, err
 	}
-	return c, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
-		_, failed := ring.CopyIn(r.Kit.Keys.Copied, r.Kit.Keys.Secret)
-		return failed
-	})
+	return c, withNodeKeys(s.p, s.folder, func(ring nodeKeys) error { return storeKeys(ring, r.Kit.Keys) })
 }
 
 // prepare stages the founder's own folder.
@@ -210,7 +206,7 @@ func (s *setupRun) prepareRegion(_ context.Context, g *setup.Founding) (*setup.P
 	if err != nil {
 		return nil, err
 	}
-	return out, withNodeKeys(s.p, s.folder, func(ring *keyfile.Ring) error {
+	return out, withNodeKeys(s.p, s.folder, func(ring nodeKeys) error {
 		issuer, failed := tlsca.OpenIssuer(ring, g.Draft.Issuer.Key, g.Draft.Issuer.Sealed)
 		if out.CA = issuer.Nodes; failed == nil {
 			out.Kit.Keys, failed = kit.CopyKeys(ring)
@@ -232,7 +228,7 @@ func (s *setupRun) issueForPlatform(ca tlsca.CA, x setup.Platform) error {
 
 // joinWithToken generates the node's keys, and claims its place. The waiting node then fetches its release.
 func (n newNode) joinWithToken(ctx context.Context, p *Program, t setup.Token) error {
-	state, err := n.begin(t.Node)
+	state, err := n.begin(p, t.Node, false)
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,21 @@ type State struct {
 	KEK     string   `json:"kek,omitempty"`   // the file of the key-encryption key, if it is not in the folder
 	Token   string   `json:"token,omitempty"` // of a node that joins
 	Draft   *Draft   `json:"draft,omitempty"` // of the founder
+
+	Module config.Keys `json:"module,omitzero"` // of the node's device, if it has one
+}
+
+var errNeedsDevice = errors.New("the region's keys need its cryptographic device: start gateway-sdf, repeat this " +
+	"node's gateway region command with --keys and --pin-file, and start the node again (docs/operations/device.md) / " +
+	"本统筹区的密钥依赖密码设备：请启动 gateway-sdf，加上 --keys 和 --pin-file 重新执行本节点的 gateway region 命令，" +
+	"然后重新启动节点（docs/operations/device.zh-CN.md）")
+
+// CheckDevice returns an error if the keys need a device, and the node has named none.
+func (s State) CheckDevice(keys kit.Keys) error {
+	if keys.NeedsDevice && s.Module.Module == "" {
+		return errNeedsDevice
+	}
+	return nil
 }
 
 // Draft is a region that the founder has prepared.
@@ -208,8 +223,11 @@ func (f Folder) Stage(r *Release, dataDir string) (config.Config, error) {
 	}
 	c, err := config.Read(f.Path(StagedConfig))
 	s, unread := f.ReadState()
-	if err = errors.Join(err, unread); err != nil {
+	if err = errors.Join(err, unread, s.CheckDevice(r.Kit.Keys)); err != nil {
 		return c, err
+	}
+	if s.Module.Module != "" {
+		c.Keys = kit.MoveKeys(c.Keys, s.Module)
 	}
 	if s.KEK != "" && c.Keys.KEKFile != "" {
 		c.Keys.KEKFile = s.KEK
