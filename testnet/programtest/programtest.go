@@ -23,6 +23,8 @@ const (
 	commandsPrefix = "commands-"
 )
 
+const moduleName = "gateway-sdf"
+
 // Folder holds the programs of one test binary. The zero value is ready, and it is safe for concurrent use.
 type Folder struct {
 	mu    sync.Mutex
@@ -39,6 +41,12 @@ func (f *Folder) Gateway(t testing.TB) string {
 func (f *Folder) Testnet(t testing.TB) string {
 	t.Helper()
 	return f.provide(t, "testnet")
+}
+
+// Module returns the path of gateway-sdf. It is in the same folder as the gateway.
+func (f *Folder) Module(t testing.TB) string {
+	t.Helper()
+	return f.provide(t, moduleName)
 }
 
 // Release returns the path of the program that .ci/releases/build makes of a commit. That program is the release's
@@ -92,7 +100,9 @@ func (f *Folder) buildOnce(ctx context.Context, name string) (string, error) {
 		return path, nil
 	}
 	args := []string{"go", "build", "-ldflags=-s -w", "-o", path, "gongji/" + name}
-	if kind, commit, ok := strings.Cut(name, "-"); ok {
+	if name == moduleName {
+		args[len(args)-1] = "gongji/crypto/cmd/" + name
+	} else if kind, commit, ok := strings.Cut(name, "-"); ok {
 		root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 		if err != nil {
 			return "", fmt.Errorf("failed to find the module's folder: %w", err)

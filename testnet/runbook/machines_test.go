@@ -90,6 +90,7 @@ type machine struct {
 	net       *network
 	name, dir string
 	isServer  bool
+	keyFlags  string // name its key module during a setup
 
 	process *exec.Cmd
 	control *rpc.Client

@@ -179,7 +179,7 @@ func (c *country) joinNodes(r *province, printed, line string) []string {
 	for _, n := range r.nodes[1:] {
 		token := find(c.t, `region join (\S+/`+n.name+`\.example/\S+)`, printed)
 		r.commands++
-		fingerprints = append(fingerprints, find(c.t, fingerprintOf, n.run(fill(c.t, line, "TOKEN", token))))
+		fingerprints = append(fingerprints, find(c.t, fingerprintOf, n.run(fill(c.t, line, "TOKEN", token+n.keyFlags))))
 		n.start()
 	}
 	return fingerprints

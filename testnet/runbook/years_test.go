@@ -72,7 +72,7 @@ func TestThreeYears(t *testing.T) {
 	}
 	verifyOld()
 
-	c.restoreRegion(c.bj)
+	c.restoreRegion(c.bj, c.newServer)
 	c.checkOwnKeys()
 	c.stopRenewing()
 	for _, r := range c.regions() {
@@ -339,16 +339,16 @@ func (c *country) checkNoWarnings() {
 }
 
 // restoreRegion loses all of a region's machines, and restores it with one officer and the offline key.
-func (c *country) restoreRegion(r *province) {
+func (c *country) restoreRegion(r *province, newServer func(name string) *machine) {
 	c.payBothWays()
 	for i, n := range r.nodes {
 		n.stop()
 		must(c.t, os.RemoveAll(n.dir))
-		r.nodes[i] = c.newServer(fmt.Sprint(r.prefix, 7+i))
+		r.nodes[i] = newServer(fmt.Sprint(r.prefix, 7+i))
 	}
 	r.commands = 0
 	blocks := readSection(c.t, backupPage, "Restore").blocks(3)
-	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup")))
+	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup"), "\n", r.nodes[0].keyFlags))
 	fingerprints := c.joinNodes(r, printed, blocks[1])
 	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, keyPassphrase)...)
 	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code,
