@@ -13,5 +13,8 @@ func (r DeliveryRing) Unwrap(id string, wrapped []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer k.endUse()
+	if k.inside != nil { // A device never decrypts with a signing key.
+		return nil, crypto.ErrNoKey
+	}
 	return k.private.Unwrap(wrapped)
 }

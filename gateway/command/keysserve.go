@@ -16,9 +16,6 @@ import (
 	"gongji/crypto/sm/emm"
 )
 
-// accessName is the file with the PINs, in the ring's folder.
-const accessName = "access"
-
 type keysPIN struct {
 	Dir  string `name:"keys" aliases:"dir" default:"keys" placeholder:"DIR" help:"Key folder."`
 	Role string `enum:"user,officer" required:"" help:"Role: user (uses keys) or officer (destroys keys)."`
@@ -35,7 +32,7 @@ func (c *keysPIN) Run(p *Program) error {
 		return err
 	}
 	defer clear(pin)
-	access, err := hsm.OpenAccess(filepath.Join(c.Dir, accessName), emm.New(), time.Now)
+	access, err := hsm.OpenAccess(filepath.Join(c.Dir, hsm.AccessFile), emm.New(), time.Now)
 	if err != nil {
 		return err
 	}
@@ -73,7 +70,7 @@ func (c *keysServe) Run(ctx context.Context, p *Program) error {
 	}
 	order := crypto.Order{Who: "key module", Reason: "asked by a session"}
 	return c.withRing(p, order, func(ring *keyfile.Ring) error {
-		access, err := hsm.OpenAccess(filepath.Join(c.Dir, accessName), suite, time.Now)
+		access, err := hsm.OpenAccess(filepath.Join(c.Dir, hsm.AccessFile), suite, time.Now)
 		if err != nil {
 			return err
 		}
@@ -81,20 +78,6 @@ func (c *keysServe) Run(ctx context.Context, p *Program) error {
 			return refusedErrorf("no role has a PIN: run gateway keys pin --role user --keys %s", c.Dir)
 		}
 		logger := slog.New(slog.NewJSONHandler(p.Stdout, nil))
-		server, err := hsm.NewServer(hsm.Module{Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: c.UID})
-		if err != nil {
-			return err
-		}
-		l, err := hsm.Listen(ctx, c.Socket)
-		if err != nil {
-			return err
-		}
-		if len(c.UID) > 0 {
-			if err = hsm.Share(c.Socket); err != nil {
-				return errors.Join(err, l.Close())
-			}
-		}
-		logger.LogAttrs(ctx, slog.LevelInfo, "key module started", slog.String("socket", c.Socket))
-		return server.Serve(ctx, l)
+		return hsm.Module{Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: c.UID}.Run(ctx, c.Socket)
 	})
 }

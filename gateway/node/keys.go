@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,7 +34,8 @@ const (
 type keyWatch struct {
 	timingLeak error // why operations with secret keys do not take constant time; nil: they do
 	reachable  prometheus.Gauge
-	inModule   bool // calls wait for another process, and can hang
+	inModule   bool        // calls wait for another process, and can hang
+	unreadable atomic.Bool // the last reload has failed, so the node would not start again
 }
 
 // openKeys opens the region's keys where the configuration says they are.
@@ -206,9 +208,14 @@ func (n *Node) monitorKeys(ctx context.Context) error {
 		if looks%looksPerReload != 0 || n.guard.findOutage() != nil {
 			continue
 		}
-		if err := n.keys.Reload(); err != nil {
+		err := n.keys.Reload()
+		isUnreadable := err != nil && !errors.Is(err, crypto.ErrAway)
+		if known := n.keyWatch.unreadable.Swap(isUnreadable); isUnreadable && !known {
 			n.deps.Logger.LogAttrs(ctx, slog.LevelError, "failed to reload the key ring; retrying",
 				slog.String("error", err.Error()))
+			n.writeAudit(ctx, "keys_away", slog.String("reason", "away"))
+		} else if known && err == nil {
+			n.writeAudit(ctx, "keys_back")
 		}
 	}
 }
@@ -220,6 +227,11 @@ func (n *Node) reportOutage(ctx context.Context, cause error) {
 		cause = fmt.Errorf("%s: %w", n.cfg.Keys.Module, cause)
 	}
 	before := n.guard.setOutage(cause)
+	if cause != nil || n.keyWatch.unreadable.Load() {
+		n.keyWatch.reachable.Set(0)
+	} else {
+		n.keyWatch.reachable.Set(1)
+	}
 	if cause != nil && (before == nil || errors.Is(before, errKeysHang) && !errors.Is(cause, errKeysHang)) {
 		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the region's keys are unavailable", slog.String("error", cause.Error()))
 	}
@@ -227,10 +239,8 @@ func (n *Node) reportOutage(ctx context.Context, cause error) {
 	case (cause == nil) == (before == nil):
 		return
 	case cause != nil:
-		n.keyWatch.reachable.Set(0)
 		n.writeAudit(ctx, "keys_away", slog.String("reason", "away"))
 	default:
-		n.keyWatch.reachable.Set(1)
 		n.writeAudit(ctx, "keys_back")
 	}
 	n.announceLeaving()

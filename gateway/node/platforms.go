@@ -13,7 +13,6 @@ import (
 	"gongji/gateway/internal/formats/national"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -131,10 +130,7 @@ func (n *Node) nationalKeys() (*api.NationalKeys, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &api.NationalKeys{Block: blocks.Block, Sign: func(message []byte) ([]byte, error) {
-		signature, failed := n.signForPlatforms(message)
-		return signature, vault.MarkOutage(failed)
-	}}, nil
+	return &api.NationalKeys{Block: blocks.Block, Sign: n.signForPlatforms}, nil
 }
 
 // Bounds of the file of secrets, in bytes.

@@ -121,5 +121,5 @@ func (n *Node) signForPlatforms(message []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.keys.Sign(id, message)
+	return n.guard.Sign(id, message)
 }

@@ -27,7 +27,7 @@ const (
 )
 
 type commands struct {
-	Config  string           `default:"/etc/gongji/sdf.yaml" help:"Settings of the device. / 设备配置文件。"`
+	Config  string           `default:"/etc/gongji-sdf/sdf.yaml" help:"Settings of the device. / 设备配置文件。"`
 	Version kong.VersionFlag `help:"Print the version. / 显示版本。"`
 
 	Serve serve `cmd:"" help:"Serve the keys to the gateway. / 向网关提供密钥服务。"`
