@@ -13,9 +13,6 @@ import (
 	"gongji/testnet/topology"
 )
 
-// deviceAccounts gives each of 64 clients several payers. More would only add the time to create their grants.
-const deviceAccounts = 300
-
 // keyPlace is one side of the comparison.
 type keyPlace struct {
 	name               string
@@ -32,7 +29,6 @@ var keyPlaces = []keyPlace{
 // compareDevice measures the sides in turns. Each round begins with another side, and the first with the device, so
 // that wrong settings are reported early.
 func (b *benchmark) compareDevice(ctx context.Context) (Report, error) {
-	b.Accounts = min(b.Accounts, deviceAccounts)
 	tree := side{name: "tree", source: b.root}
 	b.say("Building the working tree.")
 	if err := b.build(ctx, &tree); err != nil {

@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/crypto"
+	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 const (
 	overlapMax = 8                // calls of one ForEach at the same time, as many as a node has sessions
-	tokensMax  = 8192             // entries of a tokenCache
-	tokensLife = 10 * time.Second // longer than one payment
+	cacheMax   = 8192             // entries of a shortCache
+	cacheLife  = 10 * time.Second // longer than one payment
 )
 
 // MarkOutage wraps crypto.ErrAway around each error of a key ring that is not a verdict on the input or the key ID.
@@ -52,7 +53,7 @@ func MACs(ring crypto.KeyRing, id string, messages [][]byte) ([][crypto.HashSize
 // UseModule declares that each call to the ring waits for another process. Call it before the first use.
 func (v *Vault) UseModule() {
 	v.inModule = true
-	v.random(v.recent.salt[:])
+	v.random(v.salt[:])
 }
 
 // ForEach calls use with 0 to n-1, and returns the first error. The calls overlap if the keys are in a module.
@@ -78,35 +79,51 @@ func (v *Vault) ForEach(n int, use func(i int) error) error {
 	return g.Wait()
 }
 
-// tokenCache has the tokens of the last few seconds, because one payment needs them several times. Its keys are salted
-// digests. Safe for concurrent use.
-type tokenCache struct {
-	salt [16]byte
+// OpenBundle is Open for the first message that carries a bundle. That message follows within milliseconds, so a vault
+// with a module keeps the identity until then.
+func (v *Vault) OpenBundle(b *ledger.PersonBundle) (person.Person, error) {
+	if v.inModule {
+		key := v.hash(b.Sealed)
+		if who, ok := v.unsent.find(key); ok {
+			v.unsent.drop(key)
+			return who, nil
+		}
+	}
+	return v.Open(b.Sealed)
+}
 
+// shortCache has values of the last few seconds, by digests. Safe for concurrent use.
+type shortCache[T any] struct {
 	mu     sync.Mutex
-	tokens map[[crypto.HashSize]byte]ledger.PersonToken
+	values map[[crypto.HashSize]byte]T
 }
 
-func (c *tokenCache) find(key [crypto.HashSize]byte) (ledger.PersonToken, bool) {
+func (c *shortCache[T]) find(key [crypto.HashSize]byte) (T, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t, ok := c.tokens[key]
-	return t, ok
+	value, ok := c.values[key]
+	return value, ok
 }
 
-func (c *tokenCache) keep(key [crypto.HashSize]byte, t ledger.PersonToken) {
+func (c *shortCache[T]) drop(key [crypto.HashSize]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.tokens == nil {
-		c.tokens = map[[crypto.HashSize]byte]ledger.PersonToken{}
-		time.AfterFunc(tokensLife, func() {
+	delete(c.values, key)
+}
+
+func (c *shortCache[T]) keep(key [crypto.HashSize]byte, value T) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.values == nil {
+		c.values = map[[crypto.HashSize]byte]T{}
+		time.AfterFunc(cacheLife, func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.tokens = nil
+			c.values = nil
 		})
 	}
-	if len(c.tokens) >= tokensMax {
-		clear(c.tokens)
+	if len(c.values) >= cacheMax {
+		clear(c.values)
 	}
-	c.tokens[key] = t
+	c.values[key] = value
 }

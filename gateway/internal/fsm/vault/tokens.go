@@ -95,7 +95,7 @@ func (v *Vault) computeTokens(id string, people ...person.Person) ([]ledger.Pers
 		ofNumber := []byte("id\x00" + person.TypeKey(i.IDType, number) + "\x00" + number)
 		ofName := []byte("nm\x00" + number + "\x00" + i.Name.Clear())
 		if inputs = append(inputs, ofNumber, ofName); v.inModule {
-			keys[n] = v.hash(v.recent.salt[:], []byte(id), []byte{0}, ofNumber, []byte{0}, ofName)
+			keys[n] = v.hash(v.salt[:], []byte(id), []byte{0}, ofNumber, []byte{0}, ofName)
 		}
 		if allCached {
 			tokens[n], allCached = v.recent.find(keys[n])

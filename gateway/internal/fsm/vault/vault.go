@@ -36,7 +36,9 @@ type Vault struct {
 	read   func(func(ledger.View) error) error // nil: nobody is stored
 
 	inModule bool
-	recent   tokenCache
+	salt     [16]byte                       // of the digests in recent
+	recent   shortCache[ledger.PersonToken] // One payment needs them several times.
+	unsent   shortCache[person.Person]      // see OpenBundle
 }
 
 // New makes a Vault of a key ring that has keys for tokens and data. random must be cryptographic.
@@ -147,6 +149,9 @@ func (v *Vault) SealBundle(i person.Person) (ledger.PersonBundle, error) {
 
 // Bundle is SealBundle for an identity that has just been sealed.
 func (v *Vault) Bundle(i person.Person, sealed []byte) ledger.PersonBundle {
+	if v.inModule && len(sealed) > 0 {
+		v.unsent.keep(v.hash(sealed), i)
+	}
 	b := ledger.PersonBundle{Sealed: sealed}
 	v.random(b.Salt[:])
 	b.Digest = federation.PersonsDigest(v.hash, b.Salt, EncodeClear(i))

@@ -4,7 +4,6 @@ package exchange
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"log/slog"
 	"slices"
@@ -30,6 +29,7 @@ const (
 type senderState struct {
 	resendState
 	failure failureLog
+	salts   saltWindow
 
 	entry uint64        // term.entries at the last parcel
 	pause time.Duration // see pauseQueries
@@ -198,16 +198,15 @@ func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch
 	if err != nil {
 		return g, err
 	}
-	if err = t.addPersons(&g, p.region, sealed); err != nil {
+	if err = t.addPersons(&g, p.region, &l.salts, sealed); err != nil {
 		return g, err
 	}
 	g.more = len(g.messages) > 0 && g.messages[len(g.messages)-1].Number < g.last
 	return g, nil
 }
 
-// addPersons completes the messages of the outbox for their parcel. A salt is derived from the evidence key and the
-// message's number, so that it is the same on every resend. The persons are decrypted here, and nowhere before.
-func (t *term) addPersons(g *outboxBatch, to federation.Region, sealed []*ledger.PersonBundle) error {
+// addPersons completes the messages of the outbox for their parcel. The log has their persons only encrypted.
+func (t *term) addPersons(g *outboxBatch, to federation.Region, w *saltWindow, sealed []*ledger.PersonBundle) error {
 	if len(g.messages) == 0 {
 		return nil
 	}
@@ -215,24 +214,18 @@ func (t *term) addPersons(g *outboxBatch, to federation.Region, sealed []*ledger
 	if err != nil {
 		return err
 	}
-	link := slices.Clip(binary.BigEndian.AppendUint64([]byte(t.s.Self+to), g.link.Out.Epoch))
-	places := make([][]byte, len(g.messages))
-	for i := range places {
-		places[i] = binary.BigEndian.AppendUint64(link, g.messages[i].Number)
-	}
-	salts, err := vault.MACs(t.s.Ring, key, places)
-	if err != nil {
-		return err
-	}
 	var named []int
-	for i := range salts {
-		if copy(g.messages[i].Salt[:], salts[i][:]); sealed[i] != nil {
+	for i := range g.messages {
+		if err = w.setSalt(t.s.Ring, key, string(t.s.Self+to), g.link.Out.Epoch, &g.messages[i]); err != nil {
+			return err
+		}
+		if sealed[i] != nil {
 			named = append(named, i)
 		}
 	}
 	return t.s.Vault.ForEach(len(named), func(n int) error {
 		m, b := &g.messages[named[n]], sealed[named[n]]
-		who, failed := t.s.Vault.Open(b.Sealed)
+		who, failed := t.s.Vault.OpenBundle(b)
 		if failed == nil {
 			m.Persons, m.PersonsSalt, m.PersonsDigest = vault.EncodeClear(who), b.Salt, b.Digest
 		}
