@@ -97,9 +97,7 @@ func (serve) Run(ctx context.Context, m *module) error {
 	if len(access.Roles()) == 0 {
 		return fmt.Errorf("first give the node a PIN / 请先为节点设置 PIN: gateway keys pin --role user --keys %s", s.Keys)
 	}
-	// A call into C occupies one of Go's processors while it waits for the device. Without spare ones, the runtime polls
-	// constantly to take them back.
-	runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + s.Sessions)
+	runtime.GOMAXPROCS(countProcessors(runtime.GOMAXPROCS(0), s.Sessions))
 	logger := slog.New(slog.NewJSONHandler(m.out, nil))
 	if err = emm.CheckPlatform(); err != nil { // The node on this machine decides, with crypto.variable_time.
 		logger.WarnContext(ctx, "operations with software keys are not constant-time", slog.String("reason", err.Error()))
@@ -112,6 +110,15 @@ func (serve) Run(ctx context.Context, m *module) error {
 		})
 		return group.Wait()
 	})
+}
+
+// countProcessors gives each session one of Go's processors, because a call into C occupies one while it waits for the
+// device. On a small machine, the idle processors' search for work would cost the node more than they gain.
+func countProcessors(cores, sessions int) int {
+	if cores <= 2 {
+		return 1
+	}
+	return cores + sessions
 }
 
 type adopt struct {

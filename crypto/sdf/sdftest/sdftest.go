@@ -9,14 +9,14 @@
 // Optional files in the folder that [EnvDir] names control the device:
 //
 //	seed          All keys are derived from its first 255 bytes. SDF_OpenDevice reads it.
-//	delay         The total duration of each call, in microseconds.
+//	delay         The total duration of each call, in microseconds. SDF_OpenDevice reads it.
 //	pin           Replaces [PIN].
 //	replaced-N    Puts other key pairs at index N.
 //	pin-failures  The library appends a line for each rejected PIN.
 //	fault         One of the following words.
 //
 //	hang           Every call blocks until the fault is removed.
-//	lost           Every call fails. After one call or 20 ms, all handles stay invalid, including the device's.
+//	lost           Every call fails. After one such call, all handles stay invalid, including the device's.
 //	bad-signature  Signatures are wrong.
 //	bad-cipher     The results of SM4 are wrong.
 package sdftest

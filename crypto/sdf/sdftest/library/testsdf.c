@@ -4,6 +4,7 @@
 //
 // A real device does not use the host's CPU, so this library gives up security to save CPU time.
 // Devices and sessions are never freed, so that a stale handle gets an error.
+#include <fcntl.h>
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/modes.h>
@@ -31,7 +32,7 @@ typedef struct { byte r[64], s[64]; } Signature;
 typedef struct { byte x[64], y[64], hash[32]; unsigned size; byte c[]; } Wrapped;
 typedef struct { char issuer[40], name[16], serial[16]; unsigned version, standard, abilities[4], buffer; } Info;
 typedef struct { BIGNUM *secret, *inverse; Public public; } Pair; // inverse is 1 / (1 + secret).
-typedef struct { char dir[PATH], seed[TEXT]; _Atomic int gone; Pair pairs[2][2][PAIRS + 1]; } Device;
+typedef struct { char dir[PATH], seed[TEXT]; int folder; long delay; _Atomic int gone; Pair pairs[2][2][PAIRS + 1]; } Device;
 typedef struct { EVP_CIPHER_CTX *cipher; } Key;
 typedef struct {
     Device *device;
@@ -64,29 +65,19 @@ static FILE *open_file(Device *d, const char *name, const char *mode) {
 // Reads a file without its final newline, and reports whether it exists.
 static int read_file(Device *d, const char *name, char text[TEXT]) {
     memset(text, 0, TEXT);
-    FILE *f = open_file(d, name, "re");
-    if (!f) return 0;
-    size_t n = fread(text, 1, TEXT - 1, f);
-    if (n && text[n - 1] == '\n') text[n - 1] = 0;
-    fclose(f);
+    int f = d->folder < 0 ? -1 : openat(d->folder, name, O_RDONLY | O_CLOEXEC);
+    if (f < 0) return 0;
+    ssize_t n = read(f, text, TEXT - 1);
+    if (n > 0 && text[n - 1] == '\n') text[n - 1] = 0;
+    close(f);
     return 1;
-}
-
-// Notices a loss during which no call arrives.
-static void *watch(void *device) {
-    char fault[TEXT];
-    for (Device *d = device; !d->gone; usleep(15000))
-        if (read_file(d, "fault", fault) && !strcmp(fault, "lost")) d->gone = 1;
-    return NULL;
 }
 
 static Call begin(Device *d, Session *s) {
     Call c = {.numbers = BN_CTX_new()};
-    char delay[TEXT];
     BN_CTX_start(c.numbers);
     clock_gettime(CLOCK_MONOTONIC, &c.end);
-    read_file(d, "delay", delay);
-    long nanoseconds = c.end.tv_nsec + labs(atol(delay)) * 1000;
+    long nanoseconds = c.end.tv_nsec + d->delay * 1000;
     c.end = (struct timespec){c.end.tv_sec + nanoseconds / 1000000000, nanoseconds % 1000000000};
     while (read_file(d, "fault", c.fault) && !strcmp(c.fault, "hang")) usleep(10000);
     if (!strcmp(c.fault, "lost")) d->gone = 1;
@@ -202,10 +193,12 @@ static Pair *pair(Call *c, Device *d, int use, unsigned index) {
 int SDF_OpenDevice(Device **device) {
     Device *d = calloc(1, sizeof *d);
     snprintf(d->dir, PATH, "%s", getenv("TESTSDF_DIR") ?: "");
+    char delay[TEXT];
+    d->folder = open(d->dir, O_RDONLY | O_CLOEXEC);
+    read_file(d, "delay", delay);
+    d->delay = labs(atol(delay));
     DEVICE_CALL(d, NULL);
     read_file(d, "seed", d->seed);
-    pthread_t watcher;
-    if (*d->dir && !pthread_create(&watcher, NULL, watch, d)) pthread_detach(watcher);
     *device = d;
     return 0;
 }
