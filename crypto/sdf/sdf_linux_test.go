@@ -5,7 +5,9 @@ package sdf_test
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"flag"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -20,11 +22,11 @@ import (
 
 var (
 	otherLibrary = flag.String("library", "",
-		"run TestContract with this library: a test device with KEK 1, key pairs 1 to 4 and the PIN "+sdftest.PIN)
+		"run TestDeviceContract with this library: a test device with KEK 1, key pairs 1 to 4 and the PIN "+sdftest.PIN)
 	otherDecrypt = flag.String("decrypt", sdf.DecryptSoftware, "the setting decrypt for -library")
 )
 
-func TestContract(t *testing.T) {
+func TestDeviceContract(t *testing.T) {
 	type variant struct{ defines, gcm, decrypt string }
 	variants := map[string]variant{
 		"2012": {"", sdf.GCMFromECB, sdf.DecryptSoftware},
@@ -46,7 +48,7 @@ func TestContract(t *testing.T) {
 	}
 }
 
-func TestOutages(t *testing.T) {
+func TestDeviceOutages(t *testing.T) {
 	s := newSite(t, sdftest.Build(t, "DECRYPT_ALG_INDEX", "AUTH_ENC"))
 	s.conf.Decrypt, s.conf.GCM = sdf.DecryptAlgIndex, sdf.GCMAuthEnc
 	operations := s.serve(1).operations()
@@ -110,7 +112,7 @@ func TestChangedPINIsTriedOnce(t *testing.T) {
 	}
 }
 
-func TestSpares(t *testing.T) {
+func TestSparePairs(t *testing.T) {
 	s := newSite(t, sdftest.Build(t)).serve(1)
 	first := must(s.keys.Generate(crypto.UseSign))
 	expect(t, s.keys.Destroy(first, crypto.Order{Who: "an officer", Reason: "stolen"}), nil)
@@ -151,4 +153,17 @@ func TestMoreKeysThanHandles(t *testing.T) {
 	}
 	s.write("seed", "another device")
 	expect(t, second(s.open()), sdf.ErrSetup, "key-encryption key at index 1")
+}
+
+// The file has synthetic keys of the test library's default device. Every later release must open it.
+func TestStoredDeviceKeys(t *testing.T) {
+	var stored map[string][]byte
+	expect(t, json.Unmarshal(must(os.ReadFile("testdata/format15.json")), &stored), nil)
+	ring := must(newSite(t, sdftest.Build(t)).open())
+	ids := must(ring.CopyIn(stored["copy"], make([]byte, 32)))
+	opened := must(ring.Open(must(ring.Current(crypto.UseData)), stored["sealed"], []byte("row")))
+	mac := must(ring.MAC(must(ring.Current(crypto.UseToken)), opened))
+	if problems := must(ring.Check()).Problems; len(ids) != 5 || !bytes.Equal(mac[:], stored["mac"]) || problems != nil {
+		t.Errorf("%v, %q, %v", ids, opened, problems)
+	}
 }

@@ -56,7 +56,7 @@ func (m machine) expect(args string, status int, words ...string) {
 	}
 }
 
-func TestProgram(t *testing.T) {
+func TestModuleProgram(t *testing.T) {
 	m := machine{t, t.TempDir(), sdftest.Build(t)}
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", m.dir, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
