@@ -25,6 +25,9 @@ type Device struct {
 // NewDevice returns a device with unlimited spare key pairs. Devices with the same name have the same keys.
 func NewDevice(suite crypto.Suite, name string) *Device { return &Device{suite: suite, name: name} }
 
+// String implements keyfile.Device.
+func (d *Device) String() string { return d.name }
+
 // SetAway starts or ends an outage.
 func (d *Device) SetAway(away bool) { d.away.Store(away) }
 

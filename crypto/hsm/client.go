@@ -43,6 +43,7 @@ type Client struct {
 
 	hasDevice atomic.Bool
 	hasMACs   atomic.Bool
+	about     atomic.Value // the text after the features in the last response to a ping
 }
 
 var _ crypto.KeyKeeper = (*Client)(nil)

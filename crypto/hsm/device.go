@@ -5,6 +5,7 @@ package hsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -33,7 +34,7 @@ func (s *Server) answerPing() ([]byte, error) {
 	case ring.Device() == nil:
 		return []byte{featureMACs}, ring.Health()
 	default:
-		return []byte{featureMACs | featureDevice}, ring.Health()
+		return fmt.Append([]byte{featureMACs | featureDevice}, s.instance, " ", ring.Device().String()), ring.Health()
 	}
 }
 
@@ -74,8 +75,29 @@ func (c *Client) Health() error {
 	if err == nil {
 		c.hasDevice.Store(len(features) > 0 && features[0]&featureDevice != 0)
 		c.hasMACs.Store(len(features) > 0 && features[0]&featureMACs != 0)
+		c.about.Store(string(features[min(len(features), 1):]))
+		return nil
+	}
+	_, isFromModule := errors.AsType[moduleError](err)
+	if _, device := c.describe(); device != "" && !isFromModule { // A module exits when its device hangs.
+		return fmt.Errorf("%w: see the log of gateway-sdf, and check the device / 请查看 gateway-sdf 的日志并检查密码设备: %s",
+			err, device)
 	}
 	return err
+}
+
+// describe returns the module's instance and the name of its device.
+func (c *Client) describe() (string, string) {
+	about, _ := c.about.Load().(string)
+	instance, device, _ := strings.Cut(about, " ")
+	return instance, device
+}
+
+// Instance changes when Health finds that a module with a device has restarted. The device may then have other keys,
+// and so may not open an earlier result of CopyOut.
+func (c *Client) Instance() string {
+	instance, _ := c.describe()
+	return instance
 }
 
 // HasDevice reports whether the module had a device when Open or Health last succeeded.

@@ -31,7 +31,8 @@ type Module struct {
 
 // Server is the process that has the keys.
 type Server struct {
-	m Module
+	m        Module
+	instance string // see Client.Instance
 
 	mu          sync.Mutex
 	sessions    map[net.Conn]struct{}
@@ -50,7 +51,7 @@ func NewServer(m Module) (*Server, error) {
 	if len(m.UIDs) == 0 {
 		m.UIDs = []int{os.Getuid()}
 	}
-	return &Server{m: m, sessions: make(map[net.Conn]struct{})}, nil
+	return &Server{m: m, instance: rand.Text(), sessions: make(map[net.Conn]struct{})}, nil
 }
 
 // Run serves the module on a socket until ctx ends.

@@ -47,6 +47,8 @@ func (noDeviceError) Error() string {
 // Device is a cryptographic device. It is safe for concurrent use. Its methods and those of its keys return
 // crypto.ErrAway while it is unavailable.
 type Device interface {
+	// String names the device for people.
+	String() string
 	// NewKey returns the reference of a new key, and the public key of a pair. It skips pairs for which isUsed is true.
 	// It returns crypto.ErrUse if keys of that use must stay in software.
 	NewKey(use crypto.Use, isUsed func(crypto.Public) bool) (crypto.Public, []byte, error)

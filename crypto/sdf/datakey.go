@@ -26,6 +26,13 @@ const (
 	keyBits     = 8 * crypto.KeySize
 )
 
+// A purpose precedes the authenticated data. Otherwise, a node could import the key that protects a software key as a
+// data key, and decrypt the secret with it.
+const (
+	purposeData   = 'd'
+	purposeSecret = 's'
+)
+
 // wrappedKey has a check value, because a damaged key or a wrong KEK imports without an error.
 type wrappedKey struct {
 	index, algorithm uint32
@@ -153,25 +160,25 @@ func (k *dataKey) Release() { k.d.noteTest(k, nil) }
 
 // test also covers the calls of Config.GCM.
 func (k *dataKey) test(s *session) error {
-	_, err := k.sealJob([]byte(testMessage), []byte(testMessage))(s)
+	_, err := k.sealJob(purposeData, []byte(testMessage), []byte(testMessage))(s)
 	return err
 }
 
 func (k *dataKey) Seal(plaintext, additional []byte) ([]byte, error) {
-	return k.d.useKey(k, k.sealJob(plaintext, additional))
+	return k.d.useKey(k, k.sealJob(purposeData, plaintext, additional))
 }
 
 func (k *dataKey) Open(sealed, additional []byte) ([]byte, error) {
 	if !isSealed(sealed) {
 		return nil, crypto.ErrOpen
 	}
-	return k.d.useKey(k, k.openJob(sealed, additional))
+	return k.d.useKey(k, k.openJob(purposeData, sealed, additional))
 }
 
 func isSealed(b []byte) bool { return len(b) >= sealHeader+crypto.TagSize && b[0] == sealVersion }
 
-func (k wrappedKey) sealJob(plaintext, additional []byte) func(*session) ([]byte, error) {
-	plaintext, additional = bytes.Clone(plaintext), bytes.Clone(additional)
+func (k wrappedKey) sealJob(purpose byte, plaintext, additional []byte) func(*session) ([]byte, error) {
+	plaintext, additional = bytes.Clone(plaintext), append([]byte{purpose}, additional...)
 	return func(s *session) ([]byte, error) {
 		l, err := s.loadKey(k)
 		if err != nil {
@@ -184,8 +191,8 @@ func (k wrappedKey) sealJob(plaintext, additional []byte) func(*session) ([]byte
 	}
 }
 
-func (k wrappedKey) openJob(sealed, additional []byte) func(*session) ([]byte, error) {
-	sealed, additional = bytes.Clone(sealed), bytes.Clone(additional)
+func (k wrappedKey) openJob(purpose byte, sealed, additional []byte) func(*session) ([]byte, error) {
+	sealed, additional = bytes.Clone(sealed), append([]byte{purpose}, additional...)
 	return func(s *session) ([]byte, error) {
 		l, err := s.loadKey(k)
 		if err != nil {
@@ -197,7 +204,7 @@ func (k wrappedKey) openJob(sealed, additional []byte) func(*session) ([]byte, e
 
 // Protect implements keyfile.Device.
 func (d *Device) Protect(secret, label []byte) ([]byte, error) {
-	sealed, err := call(d, d.own.sealJob(secret, label))
+	sealed, err := call(d, d.own.sealJob(purposeSecret, secret, label))
 	if err != nil {
 		return nil, err
 	}
@@ -213,5 +220,5 @@ func (d *Device) Reveal(protected, label []byte) ([]byte, error) {
 	if err = d.checkWrappedKey(k); err != nil {
 		return nil, err
 	}
-	return call(d, k.openJob(sealed, label))
+	return call(d, k.openJob(purposeSecret, sealed, label))
 }

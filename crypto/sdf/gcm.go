@@ -74,7 +74,7 @@ func (s *session) gcmFromECB(k loadedKey, nonce []byte, size int) (cipher.AEAD, 
 
 // usesAuthEnc leaves empty and long inputs to ECB, because libraries reject them.
 func (s *session) usesAuthEnc(size int, additional []byte) bool {
-	return s.conf.GCM == GCMAuthEnc && size > 0 && len(additional) > 0 && size+len(additional) <= callMax
+	return s.conf.GCM == GCMAuthEnc && size > 0 && size+len(additional) <= callMax
 }
 
 // sealGCM compares the result of SDF_AuthEnc with that of ECB, since only ECB shows which key the device has used.

@@ -1,6 +1,6 @@
 package sdf
 
-// This file has the functions and structures of GM/T 0018. Every length and result has 32 bits, and handles are pointers.
+// This file has the functions and structures of GM/T 0018. Every length and result has 32 bits.
 
 import (
 	"bytes"

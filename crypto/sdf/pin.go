@@ -7,8 +7,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,9 +21,54 @@ import (
 type pinGuard struct {
 	conf *Config
 
-	mu                 sync.Mutex        // makes logins serial
-	accepted, rejected map[uint32]string // the version of the PIN, by the index of the key pair
-	outdated           string            // a version that the device has accepted and later rejected
+	mu sync.Mutex // makes logins serial
+	// These have the version of the PIN for each index. With a PIN file, the key folder records them too.
+	accepted, rejected map[uint32]string
+}
+
+// allIndexes records a rejection that is not due to one key pair with a PIN of its own.
+const allIndexes = math.MaxUint32
+
+// Names of the records in the key folder.
+const (
+	acceptedFile = "pin-accepted"
+	rejectedFile = "pin-rejected"
+)
+
+func (g *pinGuard) locate(name string, index uint32) (map[uint32]string, string) {
+	known := g.rejected
+	if name == acceptedFile {
+		known = g.accepted
+	}
+	if index != allIndexes {
+		name = fmt.Sprint(name, "-", index)
+	}
+	return known, filepath.Join(g.conf.Keys, name)
+}
+
+func (g *pinGuard) isRecorded(name string, index uint32, version string) bool {
+	known, path := g.locate(name, index)
+	stored, _ := os.ReadFile(path) // There is often none.
+	return known[index] == version || string(stored) == version
+}
+
+func (g *pinGuard) record(name string, index uint32, version string) error {
+	known, path := g.locate(name, index)
+	if known[index] = version; g.conf.PINFile == "" {
+		return nil
+	}
+	return os.WriteFile(path, []byte(version), 0o600)
+}
+
+// CheckPIN returns ErrSetup if the PIN is unreadable or has been rejected. It does not call the device.
+func (d *Device) CheckPIN() error {
+	d.pin.mu.Lock()
+	defer d.pin.mu.Unlock()
+	pin, version, err := d.pin.read()
+	if clear(pin); err == nil && d.pin.isRecorded(rejectedFile, allIndexes, version) {
+		return d.blame(errRejectedBefore)
+	}
+	return err
 }
 
 // read returns the PIN and its version.
@@ -55,10 +103,8 @@ func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) erro
 	if err != nil {
 		return err
 	}
-	marker := filepath.Join(g.conf.Keys, fmt.Sprint("pin-rejected-", index))
-	marked, _ := os.ReadFile(marker) // There is normally none.
-	if version == g.outdated || version == g.rejected[index] || version == string(marked) {
-		return refusePIN(index, refuseSetup("this was an earlier attempt", "这是此前的一次尝试"))
+	if g.isRecorded(rejectedFile, allIndexes, version) || g.isRecorded(rejectedFile, index, version) {
+		return errRejectedBefore
 	}
 	if err = knownGood(s); err != nil { // A device that is already lost must not count as a rejection.
 		return err
@@ -67,26 +113,30 @@ func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) erro
 	code := s.lib.accessRight(s.handle, index, terminated, sizeOf(pin))
 	clear(terminated)
 	clear(pin)
-	if code == 0 {
-		s.rights[index], g.accepted[index] = true, version
+	if s.rights[index] = code == 0; code == 0 {
+		if g.accepted[index] != version {
+			_ = g.record(acceptedFile, index, version) // Without it, the next process is only more careful.
+		}
 		return nil
 	}
-	if g.accepted[index] == version {
+	scope, worksElsewhere := uint32(allIndexes), slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
+	if g.isRecorded(acceptedFile, index, version) {
 		// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
-		if delete(g.accepted, index); knownGood(s) != nil {
+		if g.record(acceptedFile, index, "") == nil && knownGood(s) != nil {
 			return checkCode("GetPrivateKeyAccessRight", code)
 		}
-		g.outdated = version
+	} else if _, wasUsed := g.accepted[index]; !wasUsed && worksElsewhere {
+		scope = index
 	}
-	if g.rejected[index] = version; g.conf.PINFile != "" {
-		err = os.WriteFile(marker, []byte(version), 0o600)
-	}
-	return errors.Join(refusePIN(index, refuseSetup("code %#x", "错误码 %#x", code)), err)
+	err = g.record(rejectedFile, scope, version)
+	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)
 }
 
-func refusePIN(index uint32, detail error) error {
-	return explain(ErrSetup, detail,
-		"it has rejected the PIN for index %d, which is not tried again until you write the correct PIN to pin_file "+
-			"or type it at a new start",
-		"设备拒绝了索引 %d 的 PIN；将正确的 PIN 写入 pin_file 或在重新启动时输入之前，不会再次尝试", index)
+var errRejectedBefore = refusePIN("this was an earlier attempt", "这是此前的一次尝试")
+
+func refusePIN(english, chinese string, args ...any) error {
+	return explain(ErrSetup, refuseSetup(english, chinese, args...),
+		"it has rejected the PIN, which is not tried again until you write the correct one to pin_file or type it at "+
+			"a new start",
+		"设备拒绝了 PIN；将正确的 PIN 写入 pin_file 或在重新启动时输入之前，不会再次尝试")
 }

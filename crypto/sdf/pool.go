@@ -56,8 +56,8 @@ func newPool(lib *library, c *Config) *pool {
 	return p
 }
 
-func (p *pool) refuseHung() error {
-	return newError(errHung, "it has not responded in time (timeout: %s)", "设备未及时响应（timeout: %s）", p.all[0].conf.Timeout)
+func refuseHung() error {
+	return newError(errHung, "it has not responded before the timeout", "设备在超时之前没有响应")
 }
 
 // attempt runs work in an idle session. Since work may outlive the call, it must not use the caller's buffers.
@@ -66,7 +66,7 @@ func attempt[T any](ctx context.Context, p *pool, work func(*session) (T, error)
 	done := make(chan error, 1)
 	select {
 	case <-ctx.Done():
-		return none, p.refuseHung()
+		return none, refuseHung()
 	case s := <-p.idle:
 		s.jobs <- func() {
 			err := p.openErr
@@ -80,7 +80,7 @@ func attempt[T any](ctx context.Context, p *pool, work func(*session) (T, error)
 	}
 	select {
 	case <-ctx.Done():
-		return none, p.refuseHung()
+		return none, refuseHung()
 	case err := <-done:
 		if err != nil {
 			return none, err

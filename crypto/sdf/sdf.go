@@ -2,8 +2,8 @@
 // keyfile.Device. A program that imports this package is linked dynamically, so only gateway-sdf does.
 //
 // The library is not trusted to be correct. Input passes the checks of crypto/sm before it reaches C code, and results
-// are checked before they are returned. Error codes are never interpreted: after a failure, an input that is known to be
-// good tells bad data from a broken device. No operation falls back to software.
+// are checked before they are returned. Error codes are never interpreted: after a failure, an input that is known to
+// be good tells bad data from a broken device. No operation falls back to software.
 package sdf
 
 import (
@@ -57,7 +57,7 @@ func Open(c Config, suite crypto.Suite) (*Device, error) {
 		return nil, err
 	}
 	d.pin = pinGuard{conf: &d.conf, accepted: map[uint32]string{}, rejected: map[uint32]string{}}
-	if _, _, err = d.pin.read(); err != nil {
+	if err = d.CheckPIN(); err != nil {
 		return nil, err
 	}
 	if d.signed, err = signSample(suite); err != nil {
@@ -165,7 +165,7 @@ func (d *Device) Watch(ctx context.Context, logger *slog.Logger) error {
 			return nil
 		case <-ticker.C:
 		}
-		if err := d.testAll(); err != nil {
+		if err := d.testAll(); err != nil { //nolint:contextcheck // A call into C cannot be cancelled.
 			return err
 		}
 		err := d.Health()

@@ -34,6 +34,7 @@ func (check) Run(m *module) error {
 			}
 			notes = append(notes, note)
 		}
+		m.printf("\nKey folder / 密钥目录: %s\n", m.settings.Keys)
 		m.printKeys(report.Keys)
 		m.printf("\n%s\n", strings.Join(notes, "\n"))
 		if len(report.Problems) > 0 {
@@ -48,18 +49,24 @@ func (m *module) printTiming(t sdf.Timing) {
 	m.printf("  ok  %-18s %7.2f ms\n", t.Operation, 1000*t.Median.Seconds())
 }
 
+// testSpares returns the indexes of the spares of a use, if they all work.
+func (m *module) testSpares(ring *keyfile.Ring, use crypto.Use) ([]uint32, error) {
+	spares, err := m.device.Spares(use, ring.HasUsed)
+	indexes := make([]uint32, len(spares))
+	for i, s := range spares {
+		if err = m.device.TestSpare(s); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.File(), err)
+		}
+		indexes[i] = s.Index
+	}
+	return indexes, err
+}
+
 // checkPairs tests the key pairs of a use, and returns a line about its spares.
 func (m *module) checkPairs(ring *keyfile.Ring, use crypto.Use) (string, error) {
-	spares, err := m.device.Spares(use, ring.HasUsed)
+	indexes, err := m.testSpares(ring, use)
 	if err != nil {
 		return "", err
-	}
-	var indexes []uint32
-	for _, s := range spares {
-		if err = m.device.TestSpare(s); err != nil {
-			return "", fmt.Errorf("%s: %w", s.File(), err)
-		}
-		indexes = append(indexes, s.Index)
 	}
 	switch timing, failed := m.device.MeasurePair(use); {
 	case errors.Is(failed, crypto.ErrNoKey):
@@ -69,7 +76,7 @@ func (m *module) checkPairs(ring *keyfile.Ring, use crypto.Use) (string, error) 
 	default:
 		m.printTiming(timing)
 	}
-	if len(spares) == 0 {
+	if len(indexes) == 0 {
 		return fmt.Sprintf("The next renewal needs a spare key pair / 下次换钥需要备用密钥对: "+
 			"gateway-sdf adopt --use %s --index N", use), nil
 	}

@@ -62,12 +62,16 @@ func TestModuleProgram(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	m.write("device-pin", sdftest.PIN)
+	m.configure(m.library, "")
+	m.expect("check", 78, "the key folder cannot be opened")
+	must(0, os.Mkdir(m.path("keys"), 0o700))
 	for _, bad := range []struct{ library, more, cause string }{
 		{"absent.so", "", "absent.so"},
 		{m.library, "gcm: auth_enc", "does not export SDF_AuthDec, SDF_AuthEnc"},
 		{m.library, "decrypt: index", "does not export SDF_InternalDecrypt_ECC"},
 		{m.library, "decrypt: auto", "decrypt must be"},
 		{m.library, "session: 4", "field session not found"},
+		{m.library, "timeout: 2", "needs a unit"},
 		{m.library, "timeout: 1m", "timeout must be"},
 		{sdftest.Build(t, "LEFT_ALIGNED"), "", "structures of GM/T 0018"},
 	} {
@@ -90,11 +94,12 @@ func TestModuleProgram(t *testing.T) {
 	m.expect("check", 0, "在设备中的密钥: 1\n  "+id, "needs a spare")
 	m.write("device-pin", "a wrong PIN")
 	for _, args := range []string{"serve", "serve", "check"} {
-		m.expect(args, 78, "rejected the PIN for index 3")
+		m.expect(args, 78, "rejected the PIN")
 	}
-	if tries := string(must(os.ReadFile(m.path("pin-failures")))); tries != "index 3\n" {
-		t.Errorf("wrong PINs: %q", tries)
+	if tries := string(must(os.ReadFile(m.path("pin-failures")))); tries != "index 3\nindex 3\n" {
+		t.Errorf("the attempts with two wrong PINs: %q", tries)
 	}
+	m.write("device-pin", sdftest.PIN)
 	m.write("replaced-3", "")
 	m.expect("serve", 78, id, "another public key at index 3")
 }
@@ -103,6 +108,9 @@ func TestModuleProgram(t *testing.T) {
 func (m machine) serveUntilItHangs() string {
 	pin := []byte("a PIN for this test")
 	must(0, must(hsm.OpenAccess(m.path("keys/access"), emm.New(), time.Now)).SetPIN(hsm.RoleUser, pin))
+	m.write("device-pin", "wrong for the spare")
+	m.expect("serve", 78, "rejected the PIN")
+	m.write("device-pin", sdftest.PIN)
 	c, failure := m.command("serve"), new(strings.Builder)
 	c.Stderr = failure
 	lines := bufio.NewScanner(must(c.StdoutPipe()))
@@ -115,6 +123,9 @@ func (m machine) serveUntilItHangs() string {
 	m.write("fault", "hang")
 	if _ = c.Wait(); c.ProcessState.ExitCode() != 1 || !strings.Contains(failure.String(), "all sessions hang") {
 		m.t.Fatalf("%v: %s", c.ProcessState, failure)
+	}
+	if err := client.Health(); err == nil || !strings.Contains(err.Error(), m.library) {
+		m.t.Errorf("the error does not name the device of the module that has exited: %v", err)
 	}
 	return must(id, client.Close())
 }

@@ -41,7 +41,7 @@ func openModule(config string, out io.Writer) (*module, error) {
 	if err = errors.Join(prepareProcess(s.Keys), m.suite.SelfTest()); err != nil {
 		return nil, err
 	}
-	if err = os.MkdirAll(s.Keys, 0o700); err == nil {
+	if _, err = os.Stat(s.Keys); err == nil { // A mistyped folder must not pass as one without software keys.
 		m.kek, err = s.readKEK()
 	}
 	if err != nil {
@@ -103,6 +103,14 @@ func (serve) Run(ctx context.Context, m *module) error {
 		logger.WarnContext(ctx, "operations with software keys are not constant-time", slog.String("reason", err.Error()))
 	}
 	return m.withRing("requested by a session", func(ring *keyfile.Ring) error {
+		for _, use := range m.device.PairUses() { // Payments need no spare.
+			if _, failed := m.testSpares(ring, use); failed != nil {
+				logger.WarnContext(ctx, "a spare key pair does not work", slog.String("error", failed.Error()))
+			}
+		}
+		if failed := m.device.CheckPIN(); failed != nil {
+			return failed
+		}
 		group, running := errgroup.WithContext(ctx)
 		group.Go(func() error { return m.device.Watch(running, logger) })
 		group.Go(func() error {

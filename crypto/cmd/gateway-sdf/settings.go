@@ -50,6 +50,9 @@ func decodeSettings(path string, s *settings) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	if err = decoder.Decode(s); err != nil && !errors.Is(err, io.EOF) {
+		if strings.Contains(err.Error(), "time.Duration") {
+			return errors.New("timeout needs a unit, as in 2s / timeout 须带单位，如 2s")
+		}
 		return err
 	}
 	if !errors.Is(decoder.Decode(new(yaml.Node)), io.EOF) {
