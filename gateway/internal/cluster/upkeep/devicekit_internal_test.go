@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"gongji/crypto"
@@ -39,3 +40,5 @@ func TestKitFollowsARepairedDevice(t *testing.T) {
 		t.Errorf("the next kit cannot be restored either: %v", err)
 	}
 }
+
+func (m deviceModule) Instance() string { return fmt.Sprintf("%p", m.Ring) }

@@ -91,7 +91,8 @@ func (k *Keeper) keepKit(ctx context.Context, thorough bool) error {
 	if err != nil {
 		return err
 	}
-	situation := fmt.Sprint(lead.Term, p.ids, p.holders, p.peers, p.in.Directory.Version(), p.in.History.Generation)
+	situation := fmt.Sprint(lead.Term, p.ids, p.holders, p.peers, p.in.Directory.Version(), p.in.History.Generation,
+		k.readInstance())
 	k.mu.Lock()
 	known := k.stored
 	k.mu.Unlock()
@@ -201,7 +202,7 @@ func (k *Keeper) digestPlan(p *kitPlan) ([]byte, error) {
 	}
 	parts := []any{files, p.ids, p.holders, p.in.History.Generation}
 	if kit.HasDevice(k.Ring) { // A region that returns to key files must not keep a kit that needs the device.
-		parts = append(parts, "device")
+		parts = append(parts, "device", k.readInstance())
 	}
 	text, err := json.Marshal(parts)
 	sum := k.Suite.Sum(text)

@@ -102,10 +102,19 @@ type attempt struct {
 type copiedKeys struct {
 	kit.Keys
 
-	ids []string
+	ids      []string
+	instance string
 }
 
 func (k *Keeper) usesModule() bool { return !kit.CanCopy(k.Ring) }
+
+// readInstance changes when a device's module restarts, after which earlier copies may no longer open.
+func (k *Keeper) readInstance() string {
+	if module, ok := k.Ring.(interface{ Instance() string }); ok {
+		return module.Instance()
+	}
+	return ""
+}
 
 // errOutage is no finding of the upkeep. The node reports it, and it says nothing about the keys or the kit.
 var errOutage = errors.New("the keys are unavailable / 密钥不可用")
@@ -150,6 +159,7 @@ func (k *Keeper) copyKeys(in *ledger.InForce, ids []string) (kit.Keys, error) {
 	if known := k.keepCopyOf(ids); known.ids != nil {
 		return known.Keys, nil
 	}
+	instance := k.readInstance()
 	keys, err := kit.CopyKeys(k.Ring)
 	if err != nil {
 		return keys, err
@@ -159,7 +169,7 @@ func (k *Keeper) copyKeys(in *ledger.InForce, ids []string) (kit.Keys, error) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.copied = copiedKeys{keys, ids}
+	k.copied = copiedKeys{keys, ids, instance}
 	return keys, nil
 }
 
@@ -175,7 +185,7 @@ func (k *Keeper) checkCopy(keys kit.Keys, ids []string) error {
 func (k *Keeper) keepCopyOf(ids []string) copiedKeys {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !slices.Equal(k.copied.ids, ids) {
+	if !slices.Equal(k.copied.ids, ids) || k.copied.instance != k.readInstance() {
 		k.copied = copiedKeys{}
 	}
 	return k.copied
