@@ -16,6 +16,9 @@ import (
 // testInput is valid for every operation, and is not a message of any protocol.
 const testInput = "gongji-key-test-v1"
 
+// stallAfter is far longer than any call to a working device, and shorter than a query to a peer.
+const stallAfter = time.Second
+
 var (
 	errWrongResult = fmt.Errorf("%w: it returned a wrong result for valid input", crypto.ErrAway)
 	errKeysHang    = fmt.Errorf("%w within %s", crypto.ErrAway, keysHangAfter)
@@ -38,6 +41,10 @@ type keyGuard struct {
 	failed   atomic.Pointer[failedCall] // until its test passes
 	outage   atomic.Pointer[error]
 	outageAt atomic.Pointer[time.Time] // when an outage was last seen
+
+	canStall  bool                      // The ring is in another process.
+	stalled   atomic.Int64              // calls that have been waiting for longer than stallAfter
+	troubleAt atomic.Pointer[time.Time] // when a call last failed or ended late
 }
 
 type failedCall struct {
@@ -50,8 +57,12 @@ func callGuarded[T any](g *keyGuard, id string, test func(*keyGuard, string) err
 		var none T
 		return none, crypto.ErrAway
 	}
+	if g.canStall {
+		defer g.endCall(time.AfterFunc(stallAfter, func() { g.stalled.Add(1) }))
+	}
 	result, err := call()
 	if err = vault.MarkOutage(err); errors.Is(err, crypto.ErrAway) {
+		g.troubleAt.Store(new(time.Now()))
 		g.failed.CompareAndSwap(nil, &failedCall{err, func() error { return test(g, id) }})
 	}
 	return result, err
@@ -221,4 +232,17 @@ func (g *keyGuard) findOutage() error {
 func (g *keyGuard) hadOutage(within time.Duration) bool {
 	at := g.outageAt.Load()
 	return g.outage.Load() != nil || at != nil && time.Since(*at) < within
+}
+
+func (g *keyGuard) endCall(stall *time.Timer) {
+	if !stall.Stop() {
+		g.troubleAt.Store(new(time.Now()))
+		g.stalled.Add(-1)
+	}
+}
+
+// hadTrouble is like hadOutage, but it is already true in the seconds before a check confirms an outage.
+func (g *keyGuard) hadTrouble(within time.Duration) bool {
+	at := g.troubleAt.Load()
+	return g.stalled.Load() > 0 || at != nil && time.Since(*at) < within || g.hadOutage(within)
 }

@@ -34,7 +34,6 @@ const (
 type keyWatch struct {
 	timingLeak error // why operations with secret keys do not take constant time; nil: they do
 	reachable  prometheus.Gauge
-	inModule   bool        // calls wait for another process, and can hang
 	unreadable atomic.Bool // the last reload has failed, so the node would not start again
 }
 
@@ -95,7 +94,7 @@ func (n *Node) guardKeys(chosen crypto.Suite, opinion *secondopinion.Opinion) er
 		return err
 	}
 	if _, inFiles := n.keys.(*keyfile.Ring); !inFiles {
-		n.keyWatch.inModule = true
+		n.guard.canStall = true
 		n.vault.UseModule()
 	}
 	return nil

@@ -175,7 +175,7 @@ func (n *Node) checkListedKeys(ctx context.Context) []string {
 
 // awaitKeyCheck gives up on a module that hangs. It starts no other check until that one has returned.
 func (n *Node) awaitKeyCheck(ctx context.Context) keyCheck {
-	if !n.keyWatch.inModule {
+	if !n.guard.canStall {
 		return n.checkKeys(ctx)
 	}
 	if n.listed.running == nil {

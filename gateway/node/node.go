@@ -332,7 +332,7 @@ func (n *Node) openExchange() error {
 		Self: n.self, Log: n.log, Ledger: n.ledger, Bus: n.bus, Sealer: n.sealer, Ring: n.sealer.ring, Vault: n.vault,
 		NewLaneSealer: n.sealer.newLaneSealer, MAC: n.sealer.suite.MAC, PairTopics: n.cfg.Kafka.PairTopics,
 		Tickets: evidence.NewTickets(n.self, n.sealer.newLaneSealer()), HadKeyOutage: n.guard.hadOutage,
-		Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
+		HadKeyTrouble: n.guard.hadTrouble, Core: n.deps.Core, Now: n.deps.Clock, Random: n.deps.Random,
 		Logger: n.deps.Logger, Metrics: metrics, Timing: n.deps.Settle, CoreCalls: n.cfg.Adapter.CountConnections(),
 		Audit: n.queueAudit, Archives: n.archiveFolder(), Tracer: n.telemetry.tracer, CheckCore: n.checkCore,
 	})

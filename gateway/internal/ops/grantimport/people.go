@@ -48,7 +48,7 @@ func (im *importer) checkPeople(ctx context.Context) error {
 func (im *importer) keepRefusal(it *item, err error) error {
 	r, ok := code.AsRefusal(err)
 	region := it.beneficiary.Region
-	if e, is := errors.AsType[*api.Error](err); is {
+	if e, is := errors.AsType[*api.Error](err); is && e.Code != code.NoLeader {
 		r, ok = &code.Refusal{Code: e.Code, Field: e.Field, Detail: e.Detail, DetailZH: e.DetailZH}, true
 		if region = cmp.Or(e.Region, e.Origin); e.Code == code.RegionUnreachable || e.Code == code.CoreUnavailable {
 			im.noteSilent(region)

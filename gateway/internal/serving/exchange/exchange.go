@@ -99,6 +99,8 @@ type Deps struct {
 	PairTopics []string
 	// HadKeyOutage reports whether this node's keys are unavailable, or were within the given time. It is optional.
 	HadKeyOutage func(within time.Duration) bool
+	// HadKeyTrouble also reports single calls that have failed or stalled, which precede an outage. It is optional.
+	HadKeyTrouble func(within time.Duration) bool
 }
 
 // Exchange does the leader's traffic while this node leads, and answers what other packages ask about peers. Safe for

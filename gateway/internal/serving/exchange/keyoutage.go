@@ -27,9 +27,14 @@ var errKeysAway = fmt.Errorf("%w or cannot act as one: %w", ErrNotLeading, crypt
 
 func (s *Exchange) lacksKeys() bool { return s.HadKeyOutage(0) }
 
+// mayHaveMissed reports whether this node's own keys may be why a peer seems silent.
+func (s *Exchange) mayHaveMissed() bool {
+	return s.HadKeyTrouble != nil && s.HadKeyTrouble(s.Timing.Query)
+}
+
 // listeningSince returns since when this leader has been able to hear its peers.
 func (t *term) listeningSince(now time.Time) time.Time {
-	if t.s.lacksKeys() {
+	if t.s.lacksKeys() || t.s.HadKeyTrouble != nil && t.s.HadKeyTrouble(0) {
 		t.presence.restart(now)
 	}
 	return t.presence.noteTime(now)

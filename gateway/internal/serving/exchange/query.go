@@ -100,6 +100,9 @@ func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, 
 		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
 			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
+			if failed == nil && t.s.mayHaveMissed() {
+				return Answer{}, errKeysAway
+			}
 			if t.listeningSince(t.s.Now()).After(since) { // it stood still, and is most likely replaced
 				return Answer{}, ErrNotLeading
 			}

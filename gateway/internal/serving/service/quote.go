@@ -4,7 +4,9 @@ package service
 
 import (
 	"context"
+	"errors"
 
+	"gongji/crypto"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -44,7 +46,10 @@ func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (
 	for _, x := range s.ledgerOffers(ticket) {
 		order = append(order, x.GrantID)
 	}
-	causes := s.simulateHolds(ctx, &p, &o)
+	causes, err := s.simulateHolds(ctx, &p, &o)
+	if err != nil {
+		return client.Payment{}, err
+	}
 	out := client.Payment{
 		Status: p.Status().String(), Amount: p.Amount.String(), Held: p.Held.String(),
 		Captured: money.Amount(0).String(), Refunded: money.Amount(0).String(), CashDue: p.CashDue().String(),
@@ -62,7 +67,9 @@ func (s *Service) Quote(ctx context.Context, platform string, o payment.Order) (
 
 // simulateHolds runs the state machine of a payment with quotes in place of holds, so that a quote and a payment decide
 // alike. It returns the causes that the payers' regions gave for their declines.
-func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *payment.Order) []ledger.DeclineCause {
+func (s *Service) simulateHolds(
+	ctx context.Context, p *payment.Payment, o *payment.Order,
+) ([]ledger.DeclineCause, error) {
 	var causes []ledger.DeclineCause
 	effects := p.Start(s.Now())
 	for len(effects) > 0 && effects[0].Do == payment.AskHold {
@@ -83,6 +90,8 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 			if answer, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_Quote{Quote: q}},
 				o.Beneficiary); err == nil {
 				got = answer.Body.GetQuoteAnswer()
+			} else if errors.Is(err, crypto.ErrAway) {
+				return nil, s.queryError(err, home)
 			}
 		default:
 			errCode = code.RegionPairClosed
@@ -101,5 +110,5 @@ func (s *Service) simulateHolds(ctx context.Context, p *payment.Payment, o *paym
 			effects = p.OnLegPlaced(s.Now(), l.HoldID, money.Amount(got.GetAmount()), code.Code(got.GetLimitedBy()))
 		}
 	}
-	return causes
+	return causes, nil
 }
