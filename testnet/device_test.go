@@ -29,7 +29,7 @@ func expectDeviceKeys(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer ring.Close()
+	defer func() { _ = ring.Close() }()
 	report, err := ring.Check()
 	keys := report.Keys
 	if err != nil || len(keys) < 5 {

@@ -12,7 +12,7 @@ func (r *Ring) CopyOut(secret []byte) ([]byte, error) {
 }
 
 // CopyIn is RestoreBackup for the result of CopyOut. It returns the IDs of the keys that it has added. It
-// leaves out device keys that do not work here and returns an error for them, so a node can use every key that it lists.
+// leaves out device keys that do not work here and returns an error for them, so a node can use all of its keys.
 func (r *Ring) CopyIn(copied, secret []byte) ([]string, error) {
 	kek, err := RawKEK(secret)
 	if err != nil {

@@ -67,11 +67,10 @@ type certCSR struct {
 
 // Run signs a request with a key of the ring. The request of a region also has its encryption key.
 func (c *certCSR) Run(p *Program) error {
-	if c.Subject != "" && c.Region == "" {
+	switch {
+	case c.Subject != "" && c.Region == "":
 		return usageErrorf("--subject requires --region")
-	}
-	common := cmp.Or(c.Subject, c.Region+c.Authority)
-	if (c.Region == "") == (c.Authority == "") || c.Region != "" && !federation.Region(c.Region).Valid() {
+	case (c.Region == "") == (c.Authority == ""), c.Region != "" && !federation.Region(c.Region).Valid():
 		return usageErrorf("specify either --region with a six-digit code, or --authority")
 	}
 	return c.withKeys(p, func(ring crypto.KeyKeeper) error {
@@ -91,7 +90,7 @@ func (c *certCSR) Run(p *Program) error {
 				return errorf("failed to use key %s: %w", id, err)
 			}
 		}
-		der, err := cert.NewRequest(key, c.subjectName(common), seal)
+		der, err := cert.NewRequest(key, c.subjectName(cmp.Or(c.Subject, c.Region+c.Authority)), seal)
 		if err != nil {
 			return err
 		}

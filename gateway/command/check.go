@@ -118,7 +118,7 @@ func (k *nodeCheck) Run(ctx context.Context, p *Program) error {
 	c.checkAddresses(ctx)
 	c.checkSites()
 	c.checkDirectory(ctx)
-	c.report("keys", c.checkKeys()) //nolint:contextcheck // calls to a key module have their own time limit
+	c.report("keys", c.checkKeys())
 	c.report("officers", c.checkOfficers())
 	c.checkKafka(ctx)
 	c.report("rules", c.checkRules())

@@ -105,7 +105,7 @@ func (b *backupVerify) Run(ctx context.Context, p *Program) error {
 		return err
 	}
 	var keys keyCheck
-	keys.readRing(p, c) //nolint:contextcheck // a key module has its own time limit
+	keys.readRing(p, c)
 	last, err := target.VerifyWithLog(ctx, m, b.Index, func(dir string) error {
 		log, failed := target.OpenLog(ctx, m, b.Index, false)
 		if failed == nil && keys.skipped == nil {
@@ -218,7 +218,7 @@ func (r *restore) restoreNode(ctx context.Context, p *Program, c config.Config) 
 	if r.restored.Name = m.Name; m.Version != 0 {
 		r.restored.Index = max(log.Last, m.Index)
 	}
-	r.keys.readRing(p, c) //nolint:contextcheck // a key module has its own time limit
+	r.keys.readRing(p, c)
 	err = errors.Join(printBackupWarnings(p, m), r.keys.report(p))
 	for _, name := range m.Missing {
 		err = errors.Join(err, p.print("missing, copy it manually / 缺失，请手工复制: %s\n", name))

@@ -80,7 +80,7 @@ func TestHungModule(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ring := hangingRing{result: make(chan error)}
-		n := &Node{guard: &keyGuard{KeyKeeper: ring}, keyWatch: keyWatch{inModule: true}}
+		n := &Node{guard: &keyGuard{KeyKeeper: ring, canStall: true}}
 		for range 2 {
 			if c := n.awaitKeyCheck(t.Context()); !errors.Is(c.outage, errKeysHang) {
 				t.Errorf("while it hangs: %v", c.outage)

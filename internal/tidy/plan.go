@@ -97,10 +97,7 @@ func importLimits() []importLimit {
 			path: "github.com/emmansun/gmsm", only: []string{"crypto/sm", "crypto/cert"},
 			why: "only crypto/sm and crypto/cert may",
 		},
-		{
-			path: "github.com/ebitengine/purego", only: []string{"crypto/sdf"},
-			why: "it links a program dynamically, so only crypto/sdf may",
-		},
+		{path: "github.com/ebitengine/purego", only: []string{"crypto/sdf"}, why: "it links a program dynamically"},
 		{
 			path:  "github.com/shopspring/decimal",
 			only:  []string{"gateway/internal/domain/money", "gateway/internal/formats/spreadsheet"},

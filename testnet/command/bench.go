@@ -89,8 +89,12 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
 }
 
+func (b *benchCommand) hasScenario() bool {
+	return b.Long != 0 || b.Overload || b.Season || b.Delay != 0
+}
+
 func (b *benchCommand) checkFlags() error {
-	scenario := b.Long != 0 || b.Overload || b.Season || b.Delay != 0
+	scenario := b.hasScenario()
 	for _, flag := range []struct {
 		wrong  bool
 		bounds string

@@ -131,7 +131,7 @@ func (d *devices) keepPaying() func() {
 				bills.Lock()
 				bill := d.newBill(at, home, "0.01")
 				bills.Unlock()
-				switch p, err := d.payUntilFinal(at, bill); {
+				switch p, err := d.payUntilFinal(at, bill); { //nolint:contextcheck // The last payment outlasts the load.
 				case err != nil:
 					d.t.Errorf("a payment in %s has no result: %+v: %v", at.code, p, err)
 				case p.Status == "captured":

@@ -133,5 +133,6 @@ func (s *settings) readPassphrase() ([]byte, error) {
 
 func (s *settings) isFolderNew() bool {
 	entries, err := os.ReadDir(s.Keys)
-	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".key") })
+	isKey := func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".key") }
+	return err == nil && !slices.ContainsFunc(entries, isKey)
 }

@@ -51,7 +51,7 @@ func Build(tb testing.TB, defines ...string) string {
 	for _, define := range defines {
 		args = append(args, "-D"+define)
 	}
-	compiler := exec.CommandContext(tb.Context(), "cc", args...)
+	compiler := exec.CommandContext(tb.Context(), "cc", args...) //nolint:gosec // The arguments are the test's own.
 	compiler.Stdin = bytes.NewReader(source)
 	if output, err := compiler.CombinedOutput(); err != nil {
 		tb.Fatalf("failed to compile the test library (install gcc and libssl-dev): %v\n%s", err, output)

@@ -171,7 +171,7 @@ func (a *auth) checkClaim(c claim, at peer, op Operation) (Caller, *claimRefusal
 		return Caller{}, &claimRefusal{code.StaleRequest, "time", c.key.KeyID, adviseClock(c.at, now)}
 	}
 	if err := c.key.Verifier.Verify(c.message, c.sig); errors.Is(err, crypto.ErrAway) {
-		return Caller{}, &claimRefusal{code: code.NoLeader, advice: adviceKeyOutage}
+		return Caller{}, &claimRefusal{code: code.NoLeader, advice: adviseKeyOutage()}
 	} else if err != nil {
 		return wrong(code.Unauthenticated, "signature")
 	}

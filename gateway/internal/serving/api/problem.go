@@ -45,14 +45,16 @@ func apiError(err error, effect bool) *Error {
 	return e
 }
 
-var adviceKeyOutage = bilingual.Text{
-	EN: "The region's keys are unavailable. Retry the same request later. The node's /readyz shows the cause.",
-	ZH: "统筹区的密钥暂不可用，请稍后用同一请求重试。原因见该节点的 /readyz。",
+func adviseKeyOutage() bilingual.Text {
+	return bilingual.Text{
+		EN: "The region's keys are unavailable. Retry the same request later. The node's /readyz shows the cause.",
+		ZH: "统筹区的密钥暂不可用，请稍后用同一请求重试。原因见该节点的 /readyz。",
+	}
 }
 
 // NewKeyOutage returns the error for a request that had no effect because this node's keys are unavailable.
 func NewKeyOutage() *Error {
-	return &Error{Code: code.NoLeader, Detail: adviceKeyOutage.EN, DetailZH: adviceKeyOutage.ZH}
+	return &Error{Code: code.NoLeader, Detail: adviseKeyOutage().EN, DetailZH: adviseKeyOutage().ZH}
 }
 
 func classifyError(err error, unknown string) *Error {
