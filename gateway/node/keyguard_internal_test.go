@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"gongji/crypto"
 	"gongji/crypto/hsm"
@@ -90,5 +91,39 @@ func TestHungModule(t *testing.T) {
 		if c := n.awaitKeyCheck(t.Context()); !errors.Is(c.outage, hsm.ErrBusy) {
 			t.Errorf("after its response: %v", c.outage)
 		}
+	})
+}
+
+func (r hangingRing) Unwrap(string, []byte) ([]byte, error) { return nil, <-r.result }
+
+// TestStalledCallIsTrouble: a call that stalls or fails is trouble for a while, but not yet an outage.
+func TestStalledCallIsTrouble(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ring := hangingRing{result: make(chan error)}
+		g := &keyGuard{KeyKeeper: ring, canStall: true}
+		want := func(when string, now, lately bool) {
+			synctest.Wait()
+			got := [3]bool{g.hadTrouble(0), g.hadTrouble(time.Minute), g.hadOutage(time.Minute)}
+			if got != [3]bool{now, lately, false} {
+				t.Errorf("%s: trouble now, trouble lately and outage are %v", when, got)
+			}
+		}
+		go func() {
+			for range 2 {
+				_, _ = g.Unwrap("id", nil)
+			}
+		}()
+		ring.result <- crypto.ErrOpen
+		want("after bad input", false, false)
+		<-time.After(2 * stallAfter)
+		want("during a stall", true, true)
+		ring.result <- nil
+		want("after a stall", false, true)
+		<-time.After(time.Hour)
+		want("much later", false, false)
+		go func() { _, _ = g.Unwrap("id", nil) }()
+		ring.result <- hsm.ErrBusy
+		want("after a failure", false, true)
 	})
 }

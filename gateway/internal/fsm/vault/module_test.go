@@ -2,6 +2,7 @@ package vault_test
 
 import (
 	"errors"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,5 +72,34 @@ func TestTokensInModule(t *testing.T) {
 		check(zhang, 3)
 		<-time.After(time.Minute)
 		check(zhang, 4)
+	})
+}
+
+// TestOpenBundle: only a vault with a module keeps the identity of a new bundle, for one use and a short time.
+func TestOpenBundle(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		v := newVault(t, &moduleRing{KeyRing: ringWith(t, crypto.UseToken, crypto.UseData), fault: crypto.ErrAway})
+		seal := func(who person.Person) func(when string, want error) {
+			b, err := v.SealBundle(who)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return func(when string, want error) {
+				got, failed := v.OpenBundle(&b)
+				if !errors.Is(failed, want) || failed == nil && !reflect.DeepEqual(got, who) {
+					t.Errorf("%s: got %v and %v, want the error %v", when, got, failed, want)
+				}
+			}
+		}
+		seal(zhang)("without a module", crypto.ErrAway)
+		v.UseModule()
+		other := person.Person{Region: zhang.Region, Number: zhang.Number}
+		open, openOther, openLate := seal(zhang), seal(other), seal(zhang)
+		open("the first time", nil)
+		open("the second time", crypto.ErrAway)
+		openOther("another identity", nil)
+		<-time.After(time.Minute)
+		openLate("a minute later", crypto.ErrAway)
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/simtest/regiontest"
 )
@@ -22,5 +24,35 @@ func TestQuoteBlamesNoPeerForTheKeys(t *testing.T) {
 		if codeOf(err) != code.NoLeader {
 			t.Errorf("the quote is %s with %+v: %v", quoted.Status, quoted.Declines, err)
 		}
+	})
+}
+
+// TestLookUpDuringKeyTrouble: a node whose own keys have stalled does not blame the peer for a missing answer.
+func TestLookUpDuringKeyTrouble(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		grandson, _ := w.newFamily()
+		letPass(2 * time.Second)
+		w.sh.Exchange.HadKeyTrouble = func(within time.Duration) bool { return within > 0 }
+		w.Bus.Cut(federation.Lane{From: fuzhou, To: shanghai})
+		_, err := w.sh.MakePayment(t.Context(), grandson, "v", "1.00")
+		wantRefusal(t, err, code.NoLeader)
+	})
+}
+
+// TestStatementDuringKeyTrouble: a statement blames no peer either.
+func TestStatementDuringKeyTrouble(t *testing.T) {
+	t.Parallel()
+	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
+		grandson, payers := w.newFamily()
+		for _, payer := range payers {
+			w.makeGrant(payer, grandson)
+		}
+		w.makePayment(w.sh, grandson, "10.00")
+		letPass(2 * time.Second)
+		w.fz.Exchange.HadKeyTrouble = func(time.Duration) bool { return true }
+		w.Bus.Cut(federation.Lane{From: beijing, To: fuzhou})
+		_, err := w.askStatement(grandson, client.RoleBeneficiary)
+		wantRefusal(t, err, code.NoLeader)
 	})
 }
