@@ -120,13 +120,19 @@ func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) erro
 		return nil
 	}
 	scope, worksElsewhere := uint32(allIndexes), slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
+	if _, wasUsed := g.accepted[index]; !wasUsed && worksElsewhere {
+		scope = index
+	}
 	if g.isRecorded(acceptedFile, index, version) {
+		for other := range g.accepted {
+			if scope == allIndexes {
+				_ = g.record(acceptedFile, other, "")
+			}
+		}
 		// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
 		if g.record(acceptedFile, index, "") == nil && knownGood(s) != nil {
 			return checkCode("GetPrivateKeyAccessRight", code)
 		}
-	} else if _, wasUsed := g.accepted[index]; !wasUsed && worksElsewhere {
-		scope = index
 	}
 	err = g.record(rejectedFile, scope, version)
 	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)

@@ -104,7 +104,7 @@ func (serve) Run(ctx context.Context, m *module) error {
 	}
 	return m.withRing("requested by a session", func(ring *keyfile.Ring) error {
 		for _, use := range m.device.PairUses() { // Payments need no spare.
-			if _, failed := m.testSpares(ring, use); failed != nil {
+			if _, failed := m.testSpares(ring, use); failed != nil { //nolint:contextcheck // It has the device's timeout.
 				logger.WarnContext(ctx, "a spare key pair does not work", slog.String("error", failed.Error()))
 			}
 		}
