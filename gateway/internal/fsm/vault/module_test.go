@@ -2,7 +2,6 @@ package vault_test
 
 import (
 	"errors"
-	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,7 +86,7 @@ func TestOpenBundle(t *testing.T) {
 			}
 			return func(when string, want error) {
 				got, failed := v.OpenBundle(&b)
-				if !errors.Is(failed, want) || failed == nil && !reflect.DeepEqual(got, who) {
+				if !errors.Is(failed, want) || failed == nil && string(vault.EncodeClear(got)) != string(vault.EncodeClear(who)) {
 					t.Errorf("%s: got %v and %v, want the error %v", when, got, failed, want)
 				}
 			}
