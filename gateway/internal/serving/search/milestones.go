@@ -191,7 +191,8 @@ func (s *story) addHold(p part) {
 			say("正在等待共济人参保地冻结。", "The payer's region has not placed the hold yet."))
 	default:
 		s.add("hold_declined", time.Time{}, h.GetRegion(), 0,
-			say("共济人参保地未及时响应，未使用其资金。", "The payer's region did not respond in time, so its money was not used."))
+			say("就医地或共济人参保地未及时响应，未使用该共济人的资金。",
+				"The visit region or the payer's region did not respond in time, so the payer's money was not used."))
 	}
 }
 

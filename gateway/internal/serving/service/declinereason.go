@@ -40,8 +40,9 @@ var (
 	}
 	// A decline is final for its request, so these two do not advise a retry, as the errors with the same codes do.
 	payerSilent = explanation{
-		"The payer's region did not respond. Create a new payment later.",
-		"共济人参保地暂无响应，请稍后重新发起支付。",
+		// The log does not show on which side a request was delayed. This region's own device may have failed.
+		"This region or the payer's region did not respond. Create a new payment later.",
+		"本统筹区或共济人参保地暂无响应，请稍后重新发起支付。",
 	}
 	payerCoreDown = explanation{
 		"The core system of the payer's region is unavailable. Create a new payment later.",
