@@ -100,16 +100,19 @@ func (d *backupDrill) wantText(text, part string) {
 	}
 }
 
-// flipByte changes a byte in the first file of a pattern; a second call undoes that.
-func (d *backupDrill) flipByte(dir, pattern string) {
+// flipByte changes a byte in the first file of a pattern. A second call undoes that. So does the returned function,
+// which also works if a node has repaired the file meanwhile.
+func (d *backupDrill) flipByte(dir, pattern string) func() {
 	d.t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, pattern))
 	if len(names) == 0 {
 		d.t.Fatalf("no %s: %v", pattern, err)
 	}
-	data := []byte(readText(d.t, names[0]))
+	intact := readText(d.t, names[0])
+	data := []byte(intact)
 	data[len(data)/2] ^= 1
 	d.must(os.WriteFile(names[0], data, 0o600))
+	return func() { d.must(os.WriteFile(names[0], []byte(intact), 0o600)) }
 }
 
 func (d *backupDrill) propose(c state.Command) bool {

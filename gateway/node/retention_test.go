@@ -181,12 +181,12 @@ func TestDeletionOfExpiredData(t *testing.T) {
 	r.age(500, "the next ones are archived", func() bool { return r.countCopies(secondPayments) == "nodes 3, stores 1" })
 	r.age(2, "they are offloaded", func() bool { return r.countCopies(secondPayments) == "nodes 0, stores 2" })
 
-	r.flipByte(r.second, "archives/"+secondPayments+".*")
-	r.flipByte(r.target, "archives/"+secondPayments+".*")
+	repairSecond := r.flipByte(r.second, "archives/"+secondPayments+".*")
+	repairTarget := r.flipByte(r.target, "archives/"+secondPayments+".*")
 	r.awaitAnswer(kept, "archive_unavailable")
-	r.flipByte(r.second, "archives/"+secondPayments+".*")
+	repairSecond()
 	r.awaitAnswer(kept, "captured")
-	r.flipByte(r.target, "archives/"+secondPayments+".*")
+	repairTarget()
 	_, err = dial(t, r.nodes...).CreateRefund(t.Context(), refunded,
 		client.RefundRequest{RequestID: "late", Amount: "1.00", Reason: "returned"})
 	r.must(err)
