@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"gongji/consensus"
@@ -75,6 +76,7 @@ type Rotator struct {
 	ordersSeenAt time.Time
 	unreported   map[string]*destruction // by key id
 	duplicates   duplicateCheck
+	generated    sync.Map // the ID of the last key that chooseKey has generated for each crypto.Use
 }
 
 // New checks Deps and makes a Rotator. It starts nothing.
@@ -295,6 +297,7 @@ func (r *Rotator) Start(ctx context.Context, use ledger.KeyUse, operator string)
 
 // chooseKey returns the ring's newest key, or a new one if that is the old key. Where the upkeep distributes keys, a
 // person always gets a new one: a spare key from an interrupted rotation may have been stolen with the active one.
+// With a device, only this process's own key is reused, because any other may be a software key.
 func (r *Rotator) chooseKey(use crypto.Use, old, operator string) (string, error) {
 	if err := r.Ring.Reload(); err != nil {
 		return "", err
@@ -305,10 +308,13 @@ func (r *Rotator) chooseKey(use crypto.Use, old, operator string) (string, error
 	}
 	copies := kit.CanCopy(r.Ring)
 	needsNew := copies && operator != Scheduler && r.Ledger.InForce().Upkeep != nil
-	if len(ids) > 0 && ids[0] != old && !needsNew {
+	own, _ := r.generated.Load(use)
+	if len(ids) > 0 && ids[0] != old && !needsNew && (own == ids[0] || !kit.HasDevice(r.Ring)) {
 		return ids[0], nil
 	}
-	return r.Ring.Generate(use)
+	id, err := r.Ring.Generate(use)
+	r.generated.Store(use, id)
+	return id, err
 }
 
 // Cancel gives up a rotation that is still being prepared.
