@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -42,10 +43,14 @@ const (
 )
 
 const (
-	startWait  = time.Minute
-	startPause = 20 * time.Millisecond
-	stopWait   = 10 * time.Second
+	startWait    = time.Minute
+	startPause   = 20 * time.Millisecond
+	stopWait     = 10 * time.Second
+	restartPause = time.Second
 )
+
+// statusSetup is the exit status with which gateway-sdf asks for a person, for example after a wrong PIN.
+const statusSetup = 78
 
 // Modules are the key modules of one federation. Its methods must not be called concurrently.
 type Modules struct {
@@ -113,7 +118,7 @@ func (m *Modules) Resume(ctx context.Context, plan topology.Plan) error {
 	return m.connectNodes(plan)
 }
 
-// Watch returns an error when a module exits, or nil when ctx ends. Modules are not restarted.
+// Watch returns an error when a module has exited and is not restarted, or nil when ctx ends.
 func (m *Modules) Watch(ctx context.Context) error {
 	select {
 	case err := <-m.exits:
@@ -205,13 +210,13 @@ func (m *Modules) start(ctx context.Context, region string) error {
 	}
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	m.stops = append(m.stops, stop)
-	cmd := m.command(life, region, "serve")
-	cmd.Stdout, cmd.Stderr = log, log
-	m.running.Go(func() { m.exits <- runModule(cmd, log) })
+	var started atomic.Bool
+	m.running.Go(func() { m.exits <- errors.Join(m.runModule(life, region, log, &started), log.Close()) })
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for len(m.exits) == 0 {
 		if said, _ := os.ReadFile(log.Name()); bytes.Contains(said, []byte("key module started")) {
+			started.Store(true)
 			return nil
 		}
 		if !poll.Pause(ctx, startPause) {
@@ -221,11 +226,19 @@ func (m *Modules) start(ctx context.Context, region string) error {
 	return <-m.exits
 }
 
-// runModule always returns an error, which has the last line of the log.
-func runModule(cmd *exec.Cmd, log *os.File) error {
+// runModule restarts a module that has started once, as its systemd unit does. It always returns an error, which has
+// the last line of the log.
+func (m *Modules) runModule(ctx context.Context, region string, log *os.File, started *atomic.Bool) error {
 	runtime.LockOSThread() // The module is killed when the thread that started it ends.
 	defer runtime.UnlockOSThread()
-	err := errors.Join(cmd.Run(), log.Close())
+	var err error
+	for again := true; again; {
+		cmd := m.command(ctx, region, "serve")
+		cmd.Stdout, cmd.Stderr = log, log
+		err = cmd.Run()
+		exit := cmd.ProcessState
+		again = started.Load() && exit != nil && exit.ExitCode() != statusSetup && poll.Pause(ctx, restartPause)
+	}
 	said, _ := os.ReadFile(log.Name()) // The error names the file anyway.
 	said = bytes.TrimSpace(said)
 	return errors.Join(
