@@ -29,24 +29,35 @@ import (
 type devices struct {
 	*country
 
-	library  string
-	modules  map[*machine]*exec.Cmd
-	captured atomic.Int64
+	hasOptions bool // The device also decrypts and verifies.
+	library    string
+	modules    map[*machine]*exec.Cmd
+	captured   atomic.Int64
 }
 
 // TestDeviceProcedures (R-28, R-37, R-40) moves a region's keys into its devices while both regions pay. A device then
 // hangs, a node is replaced, and the region is lost and restored. The core systems' balances judge the payments.
-func TestDeviceProcedures(t *testing.T) {
+func TestDeviceProcedures(t *testing.T) { runDeviceProcedures(t, false) }
+
+// TestDeviceProceduresWithOptions repeats that with "decrypt: index" and keys.verify_in_module.
+func TestDeviceProceduresWithOptions(t *testing.T) { runDeviceProcedures(t, true, "DECRYPT_INDEX") }
+
+func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
+	t.Helper()
 	if programs.Module(t); !isolate(t) {
 		return
 	}
-	d := &devices{country: newCountry(t), library: sdftest.Build(t, "DECRYPT_INDEX"), modules: map[*machine]*exec.Cmd{}}
+	d := &devices{
+		country: newCountry(t), hasOptions: hasOptions, library: sdftest.Build(t, features...),
+		modules: map[*machine]*exec.Cmd{},
+	}
 	for _, r := range d.regions() {
 		d.setUp(r, d.connectPostgres)
 		d.connectPlatform(r)
 		d.grant(r)
 	}
 	d.awaitLinks()
+	fileKeys := d.bj.nodes[0].run("gateway keys list" + ownKeys)
 	stopPaying := d.keepPaying()
 	for i, step := range []func(){d.switchNodes, d.renewInDevice, d.rotateInDevice, d.hangLeader} {
 		t.Logf("%s: step %d", time.Now().Format(time.TimeOnly), i+1)
@@ -63,11 +74,26 @@ func TestDeviceProcedures(t *testing.T) {
 		return d.setUpModule(d.newServer(name))
 	})
 	for _, n := range d.bj.nodes {
-		n.run("grep 'verify_in_module: true' gateway.yaml; test ! -e keys")
+		if text := n.run("test ! -e keys; cat gateway.yaml"); strings.Contains(text, verifySetting) != hasOptions {
+			t.Errorf("%s was restored with other settings:\n%s", n.name, text)
+		}
 	}
+	d.payWithout(fileKeys)
 	for _, r := range d.regions() {
 		d.checkBalance(r)
 	}
+}
+
+const verifySetting = "verify_in_module: true"
+
+// payWithout revokes the listed key pairs, so that the parcels need the renewed ones without the usual delay.
+func (d *devices) payWithout(listed string) {
+	revoke := readSection(d.t, "operations/directory.md", "Revoke a key").command("directory revoke")
+	for _, use := range []string{"sign", "decrypt"} {
+		d.office.run(fill(d.t, revoke, "KEY_ID", find(d.t, use+`-[\w-]+`, listed)))
+	}
+	d.publish(d.signers...)
+	d.changeLeader(d.bj, d.bj.nodes[0].name+".example")
 }
 
 func (d *devices) section(heading string) section {
@@ -91,8 +117,12 @@ func (d *devices) runOn(n *machine, script string) string {
 func (d *devices) setUpModule(n *machine) *machine {
 	n.write("device/seed", "the backup of Beijing's device")
 	n.write("sdf/device-pin", sdftest.PIN)
-	n.write("sdf/sdf.yaml", fill(d.t, n.relocate(readFile(d.t, "../../deploy/linux/sdf.example.yaml")),
-		"/opt/vendor/libsdf.so", d.library, "NODE_UID", "0", "decrypt: software", "decrypt: index"))
+	settings := fill(d.t, n.relocate(readFile(d.t, "../../deploy/linux/sdf.example.yaml")),
+		"/opt/vendor/libsdf.so", d.library, "NODE_UID", "0")
+	if d.hasOptions {
+		settings = fill(d.t, settings, "decrypt: software", "decrypt: index")
+	}
+	n.write("sdf/sdf.yaml", settings)
 	d.runOn(n, "mkdir /run/gongji-sdf\n"+d.section("Set up the module").blocks(2)[1])
 	n.keyFlags = " " + n.relocate(d.section("New nodes and restores").command("--keys"))
 	d.t.Cleanup(func() { d.stopModule(n) })
@@ -137,6 +167,8 @@ func (d *devices) keepPaying() func() {
 				case p.Status == "captured":
 					home.paid++
 					d.captured.Add(1)
+				case slices.ContainsFunc(p.Declines, isRejection):
+					d.t.Errorf("a valid payment was rejected in %s: %+v", at.code, p)
 				default: // An outage may outlast a payment's deadline. The balance must then be unchanged.
 					d.t.Logf("not paid in %s: %+v", at.code, p)
 				}
@@ -149,6 +181,11 @@ func (d *devices) keepPaying() func() {
 		paying.Wait()
 		d.t.Logf("%d of %d payments were captured", d.captured.Load(), d.visits)
 	}
+}
+
+// isRejection reports whether a decline has a cause other than a timeout.
+func isRejection(d client.Decline) bool {
+	return !slices.Contains([]string{"region_unreachable", "core_unavailable", "expired", "timeout"}, d.Code)
 }
 
 // payUntilFinal retries one request, as a platform must.
@@ -190,7 +227,10 @@ func (d *devices) switchNodes() {
 	for _, n := range d.bj.nodes {
 		d.runOn(d.setUpModule(n), blocks[0])
 		text := readFile(d.t, n.path("gateway.yaml"))
-		keys := fill(d.t, n.relocate(blocks[1]), "}", ", verify_in_module: true}")
+		keys := n.relocate(blocks[1])
+		if d.hasOptions {
+			keys = fill(d.t, keys, "}", ", "+verifySetting+"}")
+		}
 		n.write("gateway.yaml", fill(d.t, text, find(d.t, `(?m)^keys:.*\n(?: .*\n)*`, text), keys))
 		must(d.t, errors.Join(n.process.Process.Signal(syscall.SIGTERM), n.process.Wait()))
 		n.start()
@@ -215,8 +255,11 @@ func (d *devices) renewInDevice() {
 	page := readSection(d.t, "operations/keys.md", "Replace signing and encryption keys")
 	d.byTwo(d.bj, "chen", "lin", page.command("--reason"))
 	d.status(d.bj, "no spare key pair")
+	spares := d.section("Keep spare key pairs")
 	for _, n := range d.bj.nodes {
-		d.runOn(n, d.section("Keep spare key pairs").blocks(1)[0])
+		if d.runOn(n, spares.command("--use sign")); d.hasOptions {
+			d.runOn(n, spares.command("--use decrypt"))
+		}
 	}
 	fingerprint := find(d.t, `(?:[0-9a-f]{8}-){3}[0-9a-f]{8}`, d.awaitAsOfficer(page.command("--out")))
 	d.office.receive(d.bj.staff["lin"], "renewal.json")
@@ -234,11 +277,15 @@ func (d *devices) rotateInDevice() {
 		old = find(d.t, use+`-[\w-]+`,
 			d.awaitAsOfficer(page.command("gateway keys rotation show")+" | grep 'may be destroyed: "+use+"'"))
 	}
+	inside := 2
+	if d.hasOptions {
+		inside++
+	}
 	for _, n := range d.bj.nodes {
 		checked := d.runOn(n, strings.Replace(d.section(changeoverHeading).blocks(3)[2], "\n", " >/dev/null\n", 1))
 		find(d.t, old, checked)
 		listed := n.run("gateway keys list --keys sdf/keys --kek-file sdf/kek")
-		if strings.Count(listed, "current device") != 3 || strings.Count(listed, " protected ") != 7 {
+		if strings.Count(listed, "current device") != inside || strings.Count(listed, " protected ") != 10-inside {
 			d.t.Errorf("%s has:\n%s", n.name, listed)
 		}
 	}

@@ -78,6 +78,8 @@ func TestModuleProgram(t *testing.T) {
 		m.configure(bad.library, bad.more)
 		m.expect("serve", 78, bad.cause)
 	}
+	m.configure(m.library, "kek_index: 9")
+	m.expect("serve", 1, "kek_index 9") // A device that is still locked fails alike, so a restart may help.
 	m.configure(m.library, "sessions: 1\ntimeout: 3s")
 	ring := must(keyfile.Open(m.path("keys"), must(keyfile.ReadKEK(m.path("kek"))), emm.New()))
 	old := must(ring.Generate(crypto.UseData))
