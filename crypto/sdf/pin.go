@@ -117,24 +117,29 @@ func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) erro
 		if g.accepted[index] != version {
 			_ = g.record(acceptedFile, index, version) // Without it, the next process is only more careful.
 		}
+		if g.isRecorded(rejectedFile, allIndexes, doubted+version) {
+			_ = g.record(rejectedFile, allIndexes, "")
+		}
 		return nil
 	}
-	scope, worksElsewhere := uint32(allIndexes), slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
+	return g.recordFailure(index, code, version, func() bool { return knownGood(s) != nil })
+}
+
+// doubted precedes the version of a PIN whose last attempt has looked like an outage.
+const doubted = "doubted "
+
+func (g *pinGuard) recordFailure(index, code uint32, version string, isLost func() bool) error {
+	scope, isDoubted := uint32(allIndexes), g.isRecorded(rejectedFile, allIndexes, doubted+version)
+	worksElsewhere := !isDoubted && slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
 	if _, wasUsed := g.accepted[index]; !wasUsed && worksElsewhere {
 		scope = index
 	}
-	if g.isRecorded(acceptedFile, index, version) {
-		for other := range g.accepted {
-			if scope == allIndexes {
-				_ = g.record(acceptedFile, other, "")
-			}
-		}
-		// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
-		if g.record(acceptedFile, index, "") == nil && knownGood(s) != nil {
-			return checkCode("GetPrivateKeyAccessRight", code)
-		}
+	// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
+	if !isDoubted && g.isRecorded(acceptedFile, index, version) &&
+		errors.Join(g.record(acceptedFile, index, ""), g.record(rejectedFile, scope, doubted+version)) == nil && isLost() {
+		return checkCode("GetPrivateKeyAccessRight", code)
 	}
-	err = g.record(rejectedFile, scope, version)
+	err := g.record(rejectedFile, scope, version)
 	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)
 }
 

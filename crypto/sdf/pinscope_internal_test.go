@@ -65,3 +65,18 @@ func TestSpareWithNewPINStopsNoOtherPair(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestDoubtReturnsForAllPairs: two outages interrupt logins, and the device accepts the PIN between them.
+func TestDoubtReturnsForAllPairs(t *testing.T) {
+	t.Parallel()
+	const sign, decrypt, lost = 1, 2, 0x1000003
+	g := startGuard(newPINConfig(t))
+	_, _ = tryLogin(g, sign, 0, false)
+	_, _ = tryLogin(g, decrypt, 0, false)
+	_, _ = tryLogin(g, sign, lost, true)
+	_, _ = tryLogin(g, sign, 0, false)
+	_, _ = tryLogin(g, decrypt, lost, true)
+	if _, err := tryLogin(g, sign, 0, false); err != nil {
+		t.Error(err)
+	}
+}
