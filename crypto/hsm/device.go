@@ -25,6 +25,8 @@ type deviceRing interface {
 	Health() error
 	CopyOut(secret []byte) ([]byte, error)
 	CopyIn(copied, secret []byte) ([]string, error)
+	SampleDevice() ([]byte, error)
+	MatchDevice(sample []byte) error
 }
 
 func (s *Server) answerPing() ([]byte, error) {
@@ -51,6 +53,13 @@ func (s *Server) readDeviceRequest(ctx context.Context, op operation, d *decoder
 	if ring == nil {
 		d.rest = nil
 		return func() ([]byte, error) { return nil, errNoDevice }
+	}
+	if op == opSample {
+		return ring.SampleDevice
+	}
+	if op == opMatch {
+		sample := d.bytes()
+		return func() ([]byte, error) { return nil, ring.MatchDevice(sample) }
 	}
 	if op == opVerify {
 		public, message, sig := d.bytes(), d.bytes(), d.bytes()
@@ -129,6 +138,15 @@ func (c *Client) CopyOut(secret []byte) ([]byte, error) { return c.askDevice(opC
 func (c *Client) CopyIn(copied, secret []byte) ([]string, error) {
 	added, err := c.askDevice(opCopyIn, secret, copied)
 	return strings.Fields(string(added)), err
+}
+
+// SampleDevice is like keyfile.Ring.SampleDevice. Without a device, the error is crypto.ErrAccess.
+func (c *Client) SampleDevice() ([]byte, error) { return c.askDevice(opSample) }
+
+// MatchDevice is like keyfile.Ring.MatchDevice. Without a device, the error is crypto.ErrAccess.
+func (c *Client) MatchDevice(sample []byte) error {
+	_, err := c.askDevice(opMatch, sample)
+	return err
 }
 
 // causeMax bounds the text that follows a status, in bytes.

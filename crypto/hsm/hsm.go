@@ -119,8 +119,10 @@ const (
 	opCopyOut
 	opCopyIn
 	opMACs
+	opSample
+	opMatch
 
-	opLast = opMACs
+	opLast = opMatch
 )
 
 // mayAsk reports whether the role may ask for it.
@@ -129,7 +131,7 @@ func (r Role) mayAsk(op operation) bool {
 	case opPing, opIDs:
 		return r == RoleUser || r == RoleOfficer
 	case opCurrent, opPublic, opSign, opUnwrap, opMAC, opSeal, opOpen, opGenerate, opMonthly, opReload,
-		opVerify, opCopyOut, opCopyIn, opMACs:
+		opVerify, opCopyOut, opCopyIn, opMACs, opSample, opMatch:
 		return r == RoleUser
 	case opDestroy:
 		return r == RoleOfficer

@@ -35,7 +35,7 @@ func (s *Server) readRequest(ctx context.Context, op operation, d *decoder) func
 	keys := s.m.Keys
 	switch op {
 	case opPing:
-	case opVerify, opCopyOut, opCopyIn:
+	case opVerify, opCopyOut, opCopyIn, opSample, opMatch:
 		return s.readDeviceRequest(ctx, op, d)
 	case opCurrent:
 		use := crypto.Use(d.text())

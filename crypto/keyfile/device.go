@@ -90,6 +90,26 @@ func (r *Ring) Health() error {
 	return nil
 }
 
+// sampleLabel is the label of no key, so MatchDevice says nothing about a protected one.
+const sampleLabel = "gongji device sample v1"
+
+// SampleDevice returns a value for MatchDevice. It is not secret.
+func (r *Ring) SampleDevice() ([]byte, error) {
+	if r.device == nil {
+		return nil, ErrNoDevice
+	}
+	return r.device.Protect([]byte(sampleLabel), []byte(sampleLabel))
+}
+
+// MatchDevice returns crypto.ErrKey if this ring's device lacks the key-encryption key of the sampled one.
+func (r *Ring) MatchDevice(sample []byte) error {
+	if r.device == nil {
+		return ErrNoDevice
+	}
+	_, err := r.device.Reveal(sample, []byte(sampleLabel))
+	return err
+}
+
 type record struct {
 	place     Place
 	public    crypto.Public

@@ -159,10 +159,13 @@ func (k *Keeper) updateKit(ctx context.Context, p *kitPlan) (string, error) {
 }
 
 // checkSuccessor returns nil if a kit may replace the stored one. No later kit may lack its keys, so a new key must
-// first be on a majority of the voters, where it survives the loss of this leader.
+// first be on a majority of the voters, where it survives the loss of this leader. So must the device's own key.
 func (k *Keeper) checkSuccessor(ctx context.Context, p *kitPlan, before *kit.Locked) error {
 	added := slices.DeleteFunc(slices.Clone(p.ids), func(id string) bool { return slices.Contains(before.KeyIDs, id) })
-	if err := checkNoKeyLost(p, before); err != nil || len(added) == 0 {
+	if err := checkNoKeyLost(p, before); err != nil {
+		return err
+	}
+	if err := k.awaitMostDevices(ctx); err != nil || len(added) == 0 {
 		return err
 	}
 	voters, having := slices.DeleteFunc(k.survey(ctx), func(h holder) bool { return !h.Voter }), 0

@@ -3,6 +3,7 @@ package upkeep
 // This file renews the region's signing and encryption keys.
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -31,8 +32,9 @@ const (
 
 // generated are the keys of a renewal that may not be in the state yet.
 type generated struct {
-	number     uint64
-	sign, seal string
+	Number uint64 `json:"number"`
+	Sign   string `json:"sign"`
+	Seal   string `json:"seal"`
 }
 
 // StageOf returns the stage of the newest renewal, or "" if there has been none.
@@ -122,22 +124,38 @@ func (k *Keeper) renewKeys(ctx context.Context, _ bool) error {
 	return k.propose(ctx, &access.OrderRenewal{After: r.Number})
 }
 
+func (k *Keeper) readGenerated() generated {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.generated
+}
+
+// generateKeys continues the work of an earlier leader with a device, which may have taken the last spare key pair.
 func (k *Keeper) generateKeys(ctx context.Context, number uint64) error {
-	g := &k.generated
-	if g.number != number {
-		*g = generated{number: number}
+	g := k.readGenerated()
+	if g.Number != number {
+		g = generated{Number: number}
 	}
-	err := k.awaitDevices(ctx)
-	if g.sign == "" && err == nil {
-		g.sign, err = k.Ring.Generate(crypto.UseSign)
+	all, _, failed := k.compareVoters(ctx)
+	for _, h := range all {
+		if h.Generated.Number == number && h.Match == deviceSame {
+			g.Sign, g.Seal = cmp.Or(g.Sign, h.Generated.Sign), cmp.Or(g.Seal, h.Generated.Seal)
+		}
 	}
-	if g.seal == "" && err == nil {
-		g.seal, err = k.Ring.Generate(crypto.UseDecrypt)
+	err := cmp.Or(failed...)
+	if g.Sign == "" && err == nil {
+		g.Sign, err = k.Ring.Generate(crypto.UseSign)
 	}
+	if g.Seal == "" && err == nil {
+		g.Seal, err = k.Ring.Generate(crypto.UseDecrypt)
+	}
+	k.mu.Lock()
+	k.generated = g
+	k.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	return k.propose(ctx, &access.NoteRenewal{Number: number, Sign: g.sign, Seal: g.seal})
+	return k.propose(ctx, &access.NoteRenewal{Number: number, Sign: g.Sign, Seal: g.Seal})
 }
 
 // requestKeys records the request when every voter and the kit have the keys.

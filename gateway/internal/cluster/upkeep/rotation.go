@@ -55,7 +55,7 @@ func (k *Keeper) rotateDataKey(ctx context.Context, _ bool) error {
 			"and run gateway keys rotation start data",
 			"数据密钥应当轮换：请在密钥模块中生成新密钥，备份并复制到其他模块，然后执行 gateway keys rotation start data")
 	}
-	if err := k.awaitDevices(ctx); err != nil {
+	if err := k.AwaitDevices(ctx); err != nil {
 		return err
 	}
 	if err := k.StartRotation(ctx, ledger.KeyData, rotate.Scheduler); !errors.Is(err, rotate.ErrUnderWay) {
@@ -85,7 +85,7 @@ func (k *Keeper) watchRotation(ctx context.Context, under *ledger.RotationRecord
 
 // restartRotation replaces a key that was lost before its use, with the node that generated it or in a restore.
 func (k *Keeper) restartRotation(ctx context.Context, under *ledger.RotationRecord) error {
-	if err := k.awaitDevices(ctx); err != nil {
+	if err := k.AwaitDevices(ctx); err != nil {
 		return err
 	}
 	if err := k.propose(ctx, &ledger.StageRotation{Rotation: under.Number, Cancel: true}); err != nil {

@@ -43,6 +43,7 @@ type question struct {
 	To     []byte          `json:"to,omitempty"`    // the receiver's fresh key
 	Secret papers.Envelope `json:"secret,omitzero"` // of Copied
 	Copied []byte          `json:"copied,omitempty"`
+	Sample []byte          `json:"sample,omitempty"` // of the sender's device
 }
 
 // keySet has the IDs of keys, each with its public half or nil.
@@ -62,7 +63,9 @@ type answer struct {
 	Receiver []byte `json:"receiver,omitempty"`
 	Problem  string `json:"problem,omitempty"`
 
-	HasDevice bool `json:"device,omitempty"`
+	HasDevice bool      `json:"device,omitempty"`
+	Match     string    `json:"match,omitempty"` // of its device with question.Sample
+	Generated generated `json:"generated,omitzero"`
 }
 
 // holder is a member and its keys, which are nil if it has not listed them.
@@ -76,11 +79,6 @@ func (h holder) explainAbsence() error {
 		return waitFor("node %s: %.300s", "节点 %s：%.300s", h.ID, h.Problem)
 	}
 	return waitFor("node %s does not respond: start or remove it", "节点 %s 无响应：请启动或移除该节点", h.ID)
-}
-
-func waitForChangeover(node string) error {
-	return waitFor("node %s does not use the cryptographic device yet: finish the changeover (docs/operations/device.md)",
-		"节点 %s 尚未使用密码设备：请完成切换（docs/operations/device.zh-CN.md）", node)
 }
 
 // sharing is what shareKeys remembers.
@@ -208,6 +206,7 @@ func (k *Keeper) ask(ctx context.Context, m consensus.Member, q question) (answe
 
 // survey asks all members for their keys, including this node.
 func (k *Keeper) survey(ctx context.Context) []holder {
+	q := question{Ask: askList, Sample: k.sampleDevice()}
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	members := k.Group.Members()
@@ -215,7 +214,7 @@ func (k *Keeper) survey(ctx context.Context) []holder {
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			a, _ := k.ask(ctx, m, question{Ask: askList}) // it has no keys then
+			a, _ := k.ask(ctx, m, q) // it has no keys then
 			all[i] = holder{m, a}
 		})
 	}
@@ -238,24 +237,6 @@ func (k *Keeper) awaitVoters(all []holder, ids ...string) error {
 		}
 	}
 	return err
-}
-
-// awaitDevices returns nil if every voter could use a key that this node generates. A region therefore gets no device
-// key by schedule during a changeover, and its nodes can still return to their key files.
-func (k *Keeper) awaitDevices(ctx context.Context) error {
-	if !kit.HasDevice(k.Ring) {
-		return nil
-	}
-	for _, h := range k.survey(ctx) {
-		switch {
-		case !h.Voter:
-		case h.Keys == nil:
-			return h.explainAbsence()
-		case !h.HasDevice:
-			return waitForChangeover(h.ID)
-		}
-	}
-	return nil
 }
 
 func listLacking(in *ledger.InForce, ids []string, there keySet) string {
@@ -283,6 +264,10 @@ func (k *Keeper) shareKeys(ctx context.Context, thorough bool) error {
 	before := s.sent
 	s.settled, s.at, s.sent = "", k.Now(), map[string]attempt{}
 	for _, h := range k.survey(ctx) {
+		if h.Match == deviceOther {
+			err = errors.Join(err, k.checkDevice(h))
+			continue
+		}
 		lacking := listLacking(&in, ids, h.Keys)
 		if h.Keys == nil || lacking == "" || h.ID == k.Config.NodeID {
 			continue
@@ -346,6 +331,7 @@ func (k *Keeper) Answer(request []byte) ([]byte, bool) {
 	var err error
 	switch {
 	case q.Ask == askList:
+		a.Match, a.Generated = k.matchDevice(q.Sample), k.readGenerated()
 	case k.Ledger.InForce().Upkeep == nil || !k.MayWrite():
 		err = errors.New("it does not accept keys, because its upkeep is not active / 自动维护未启用，不接收密钥")
 	case q.Ask == askReceiver:

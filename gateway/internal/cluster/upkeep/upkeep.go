@@ -114,11 +114,11 @@ type Keeper struct {
 	sharing      sharing
 	watching     watching
 	reported     reported
-	generated    generated
 	checkpointed string    // the name of the newest stored checkpoint
 	ringVerified time.Time // when the key ring last passed
 
 	mu          sync.Mutex
+	generated   generated
 	copied      copiedKeys
 	receivers   []crypto.Private // for keys that other nodes are about to send
 	stored      storedKit

@@ -7,7 +7,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"gongji/consensus"
 	"gongji/gateway/client"
@@ -37,9 +39,16 @@ func (s *Server) orderRotation(
 	return s.answerRotation(r, order(r.Context(), ledger.KeyUse(o.Use), by))
 }
 
+var errDevices = errors.New("not every node could use a new key")
+
 // startRotation begins a rotation.
 func (s *Server) startRotation(w http.ResponseWriter, r *http.Request) (any, error) {
-	return s.orderRotation(w, r, s.Rotator.Start)
+	return s.orderRotation(w, r, func(ctx context.Context, use ledger.KeyUse, by string) error {
+		if err := s.Upkeep.AwaitDevices(ctx); err != nil {
+			return fmt.Errorf("%w: %w", errDevices, err)
+		}
+		return s.Rotator.Start(ctx, use, by)
+	})
 }
 
 // cancelRotation cancels a rotation that is still being prepared.
@@ -66,6 +75,9 @@ func (s *Server) answerRotation(r *http.Request, err error) (any, error) {
 		return nil, refuseRotation(http.StatusBadRequest, "invalid_request", err, "密钥用途应为 token、data 或 evidence")
 	case errors.Is(err, rotate.ErrUnderWay):
 		return nil, refuseRotation(http.StatusConflict, "rotation_under_way", err, "已有密钥轮换正在进行")
+	case errors.Is(err, errDevices):
+		english, chinese, _ := strings.Cut(err.Error(), " / ")
+		return nil, refuseRotation(http.StatusConflict, "key_store", errors.New(english), "并非所有节点都能使用新密钥："+chinese)
 	case errors.Is(err, rotate.ErrNone):
 		return nil, refuseRotation(http.StatusConflict, "no_rotation", err, "没有处于准备阶段的密钥轮换")
 	case errors.Is(err, consensus.ErrNoLeader), errors.Is(err, consensus.ErrUnknown):
