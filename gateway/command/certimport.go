@@ -5,6 +5,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -25,12 +26,18 @@ type certImport struct {
 	File string `arg:"" help:"The CA's response (GM/T 0092) or an SM2EnvelopedKey: DER, PEM or Base64."`
 }
 
+var errDeliveredToDevice = refuseWith("only the vendor's tool can import a delivered key into a cryptographic device: "+
+	"follow \"Use an external CA\" in docs/operations/device.md",
+	"只有厂商工具才能把下发的密钥导入密码设备：请按 docs/operations/device.zh-CN.md 的“使用外部 CA”操作")
+
 // Run adds the delivered key pair to the ring, and writes the certificates that came with it. It can be repeated.
 func (c *certImport) Run(p *Program) error {
 	d, err := readObject(c.File, pemEnveloped, cert.ParseDelivery)
 	switch {
 	case err != nil:
 		return errorf("failed to read %s, which must be a response of GM/T 0092 or an SM2EnvelopedKey: %w", c.File, err)
+	case isModule(c.Keys):
+		return errors.Join(requireFolder(c.Keys), errDeliveredToDevice)
 	case d.Sign != nil && c.Out == "":
 		return usageErrorf("%s also contains certificates: name a folder for them with --out", c.File)
 	case d.Sign == nil && c.Out != "":
@@ -43,6 +50,9 @@ func (c *certImport) Run(p *Program) error {
 }
 
 func (c *certImport) importKey(p *Program, ring *keyfile.Ring, d *cert.Delivery) error {
+	if errors.Is(ring.Health(), keyfile.ErrNoDevice) { // The new key would be stored without the device.
+		return errDeliveredToDevice
+	}
 	signing, err := candidateIDs(ring, c.Key, crypto.UseSign)
 	decrypting, failed := candidateIDs(ring, c.Key, crypto.UseDecrypt)
 	if err = cmp.Or(err, failed); err != nil {

@@ -38,7 +38,7 @@ type regionRestore struct {
 	Index      uint64 `placeholder:"N" help:"Last entry of the backed-up log to use. Default: the newest."`
 	Before     string `placeholder:"TIME" help:"Leave out the entries from this time on: now, or an RFC 3339 time."`
 	Unsigned   bool   `help:"Accept a backup that is not signed, or whose key is not trusted."`
-	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
+	Incomplete bool   `help:"Continue without lost archives or device key pairs, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 }
 
@@ -131,7 +131,7 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	maps.Copy(opened.Files, g.Draft.Files)
 	plan := g.Plan()
 	out := &setup.Prepared{Kit: *opened, Restore: chosen, Restored: &setup.Restored{Quiet: chosen.Quiet}}
-	c, err := s.stage(&setup.Release{Kit: out.Kit, Node: plan.Nodes[0], Peers: plan.Peers()})
+	c, err := s.stage(&setup.Release{Kit: out.Kit, Node: plan.Nodes[0], Peers: plan.Peers(), Restore: chosen})
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
+	"slices"
+	"strings"
 
 	"gongji/crypto"
 	"gongji/crypto/hsm"
@@ -106,14 +108,40 @@ func withNodeKeys(p *Program, f setup.Folder, work func(nodeKeys) error) error {
 }
 
 // storeKeys adds the region's keys to a node's ring. It can be repeated.
-func storeKeys(ring nodeKeys, keys kit.Keys) error {
-	if kit.HasDevice(ring) {
-		kek, err := keyfile.RawKEK(keys.Secret)
-		contents, unread := keyfile.ReadBackup(emm.New(), kek, keys.Copied)
-		if err = cmp.Or(err, unread, requireNoOtherKeys(ring, contents.Keys)); err != nil {
-			return err
-		}
+func storeKeys(p *Program, ring nodeKeys, r *setup.Release) error {
+	keys := r.Kit.Keys
+	if !kit.HasDevice(ring) {
+		_, err := ring.CopyIn(keys.Copied, keys.Secret)
+		return err
 	}
-	_, err := ring.CopyIn(keys.Copied, keys.Secret)
-	return explainCopyIn(err)
+	kek, err := keyfile.RawKEK(keys.Secret)
+	contents, unread := keyfile.ReadBackup(emm.New(), kek, keys.Copied)
+	if err = cmp.Or(err, unread, requireNoOtherKeys(ring, contents.Keys)); err != nil {
+		return err
+	}
+	_, err = ring.CopyIn(keys.Copied, keys.Secret)
+	stored, unlisted := listKeyIDs(ring)
+	lacking := omitIDs(contents.Keys, stored)
+	switch names := strings.Join(lacking, " "); {
+	case unlisted != nil || names == "":
+		return cmp.Or(err, unlisted)
+	case err == nil: // An earlier kit, which may have been forged, has listed them as destroyed.
+		return refuseWith("the key module has marked the keys %s as destroyed: start it with an empty key folder",
+			"密钥模块已将密钥 %s 标记为已销毁：请用空的密钥目录启动该模块", names)
+	case r.Restore == nil || !errors.Is(err, crypto.ErrKey) || slices.ContainsFunc(lacking, isKeyAtRest):
+		return explainCopyIn(err)
+	case !r.Restore.Incomplete:
+		return errors.Join(explainCopyIn(err), refuseWith("if no backup has the key pairs %s, restore with --incomplete",
+			"如果任何备份中都没有密钥对 %s，请加上 --incomplete 还原", names))
+	default:
+		p.warn("the device lacks these key pairs, so replace them after the restore (docs/operations/device.md) / "+
+			"密码设备缺少以下密钥对，请在还原之后更换: %s\n", names)
+		return nil
+	}
+}
+
+// isKeyAtRest reports whether stored data may depend on a key. Key pairs can be replaced through the directory.
+func isKeyAtRest(id string) bool {
+	use, _, _ := strings.Cut(id, "-")
+	return crypto.Use(use) != crypto.UseSign && crypto.Use(use) != crypto.UseDecrypt
 }

@@ -166,7 +166,7 @@ func (s *setupRun) stage(r *setup.Release) (config.Config, error) {
 	if err != nil || len(r.Kit.Keys.Copied) == 0 { // a key module without a device has the keys
 		return c, err
 	}
-	return c, withNodeKeys(s.p, s.folder, func(ring nodeKeys) error { return storeKeys(ring, r.Kit.Keys) })
+	return c, withNodeKeys(s.p, s.folder, func(ring nodeKeys) error { return storeKeys(s.p, ring, r) })
 }
 
 // prepare stages the founder's own folder.
