@@ -59,7 +59,7 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 	d.awaitLinks()
 	fileKeys := d.bj.nodes[0].run("gateway keys list" + ownKeys)
 	stopPaying := d.keepPaying()
-	for i, step := range []func(){d.switchNodes, d.renewInDevice, d.rotateInDevice, d.hangLeader} {
+	for i, step := range []func(){d.switchNodes, d.repairOtherDevice, d.renewInDevice, d.rotateInDevice, d.hangLeader} {
 		t.Logf("%s: step %d", time.Now().Format(time.TimeOnly), i+1)
 		step()
 		d.awaitPayments()
@@ -68,11 +68,24 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 	d.replaceWithDevice()
 	t.Logf("%s: restore", time.Now().Format(time.TimeOnly))
 	lost := slices.Clone(d.bj.nodes)
-	d.restoreRegion(d.bj, func(name string) *machine {
+	var flags string
+	if hasOptions {
+		d.takeDeliveredPair()
+	} else {
+		d.requestPair("3") // which the device's backup lacks
+		flags = d.section(lostPairHeading).command("--incomplete")
+	}
+	d.restoreNodes(d.bj, func(name string) *machine {
 		d.stopModule(lost[0])
 		lost = lost[1:]
-		return d.setUpModule(d.newServer(name))
-	})
+		n := d.newServer(name)
+		n.write("device/replaced-3", "")
+		return d.setUpModule(n)
+	}, flags)
+	if !hasOptions {
+		d.replaceLostPair()
+	}
+	d.finishRecovery(d.bj)
 	for _, n := range d.bj.nodes {
 		if text := n.run("test ! -e keys; cat gateway.yaml"); strings.Contains(text, verifySetting) != hasOptions {
 			t.Errorf("%s was restored with other settings:\n%s", n.name, text)
@@ -84,7 +97,10 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 	}
 }
 
-const verifySetting = "verify_in_module: true"
+const (
+	verifySetting = "verify_in_module: true"
+	deviceSeed    = "the backup of Beijing's device"
+)
 
 // payWithout revokes the listed key pairs, so that the parcels need the renewed ones without the usual delay.
 func (d *devices) payWithout(listed string) {
@@ -115,7 +131,7 @@ func (d *devices) runOn(n *machine, script string) string {
 
 // setUpModule gives a machine a device with the region's keys, and starts its module with an empty key folder.
 func (d *devices) setUpModule(n *machine) *machine {
-	n.write("device/seed", "the backup of Beijing's device")
+	n.write("device/seed", deviceSeed)
 	n.write("sdf/device-pin", sdftest.PIN)
 	settings := fill(d.t, n.relocate(readFile(d.t, "../../deploy/linux/sdf.example.yaml")),
 		"/opt/vendor/libsdf.so", d.library, "NODE_UID", "0")

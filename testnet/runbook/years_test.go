@@ -340,6 +340,11 @@ func (c *country) checkNoWarnings() {
 
 // restoreRegion loses all of a region's machines, and restores it with one officer and the offline key.
 func (c *country) restoreRegion(r *province, newServer func(name string) *machine) {
+	c.restoreNodes(r, newServer, "")
+	c.finishRecovery(r)
+}
+
+func (c *country) restoreNodes(r *province, newServer func(name string) *machine, flags string) {
 	c.payBothWays()
 	for i, n := range r.nodes {
 		n.stop()
@@ -348,7 +353,8 @@ func (c *country) restoreRegion(r *province, newServer func(name string) *machin
 	}
 	r.commands = 0
 	blocks := readSection(c.t, backupPage, "Restore").blocks(3)
-	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup"), "\n", r.nodes[0].keyFlags))
+	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup"),
+		"\n", r.nodes[0].keyFlags+" "+flags))
 	fingerprints := c.joinNodes(r, printed, blocks[1])
 	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, keyPassphrase)...)
 	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code,
@@ -357,6 +363,9 @@ func (c *country) restoreRegion(r *province, newServer func(name string) *machin
 	for _, who := range []string{operator, secondOperator, auditor} {
 		r.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
 	}
+}
+
+func (c *country) finishRecovery(r *province) {
 	steps := readSection(c.t, "operations/recovery.md", "Recover a region").blocks(5)
 	await(c.t, "the comparison", func() error {
 		_, err := c.as(r, operator, steps[2])
