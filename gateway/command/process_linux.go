@@ -54,6 +54,9 @@ func AskSecret(question string) ([]byte, error) { return promptTerminal(question
 
 func promptTerminal(question string, shown bool) ([]byte, error) {
 	tty, err := os.OpenFile(terminal, os.O_RDWR, 0)
+	if err != nil && shown {
+		return nil, errorf("there is no terminal for the prompt (run this command in a terminal): %w", err)
+	}
 	if err != nil {
 		return nil, errorf("there is no terminal for the prompt (pass secrets in a file instead): %w", err)
 	}

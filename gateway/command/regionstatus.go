@@ -314,7 +314,7 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	var notReady []string
 	if at >= 0 {
 		n := s.nodes[at]
-		if n != s.first && n != s.best && n.Readiness != nil { // reportReadiness has those two
+		if n.Readiness != nil {
 			notReady = n.Readiness.Reasons
 		}
 		seen += s.p.out.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
@@ -333,7 +333,8 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	case lag > threshold.FollowerLag:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
 	case len(notReady) > 0:
-		return finding.Warn("未就绪", "not ready").Show(seen+", "+s.p.out.sayReadiness(notReady)).Fix(zh, en)
+		return finding.Warn("未就绪", "not ready").Show(seen+", "+s.p.out.sayReadiness(notReady)).
+			Fix("请查阅 docs/operations/README.md。", "See docs/operations/README.md.")
 	case !m.Voter:
 		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
 	case at < 0 && !heard:

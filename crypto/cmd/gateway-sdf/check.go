@@ -40,6 +40,9 @@ func (check) Run(m *module) error {
 		if len(report.Problems) > 0 {
 			return errors.New("the key folder has problems / 密钥目录存在问题: " + strings.Join(report.Problems, "; "))
 		}
+		if _, untested := m.device.MeasurePair(crypto.UseSign); errors.Is(untested, crypto.ErrNoKey) {
+			m.printf("The PIN for signing is not tested until you adopt a key pair. / 登记密钥对后才能检测签名所用的 PIN。\n")
+		}
 		m.printf("The device has passed these checks. / 设备通过了以上检测。\n")
 		return nil
 	})

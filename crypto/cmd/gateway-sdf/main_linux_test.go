@@ -83,7 +83,7 @@ func TestModuleProgram(t *testing.T) {
 	m.configure(m.library, "sessions: 1\ntimeout: 3s")
 	ring := must(keyfile.Open(m.path("keys"), must(keyfile.ReadKEK(m.path("kek"))), emm.New()))
 	old := must(ring.Generate(crypto.UseData))
-	m.expect("check", 0, "not tested until", "未受设备保护的密钥: 1\n  "+old)
+	m.expect("check", 0, "PIN for signing is not tested", "未受设备保护的密钥: 1\n  "+old)
 	m.expect("adopt --index 3 --use sign", 0, "is a spare")
 	m.expect("adopt --files", 0, ": 1")
 	m.expect("check", 0, "ok  SM2 sign", "sign [3]", "文件由设备加密的密钥: 1\n  "+old)

@@ -137,7 +137,8 @@ var neededTexts = map[string]bilingual.Text{
 		ZH: "可能仍有人员信息由其加密，请先完成一次数据密钥轮换。",
 	},
 	ledger.NeededListed: {
-		EN: "the directory lists the key as valid. Revoke it or wait until it expires.", ZH: "目录中该密钥仍有效，请先吊销或待其到期。",
+		EN: "the directory lists the key as valid. Wait until it expires, or revoke it if it is compromised.",
+		ZH: "目录中该密钥仍有效。请待其到期；如已泄露，请先吊销。",
 	},
 }
 

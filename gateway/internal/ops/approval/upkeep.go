@@ -35,8 +35,8 @@ func (r Reader) summarizeUpkeep(c *access.SetUpkeep) *admin.ActSummary {
 
 func summarizeRenewal() *admin.ActSummary {
 	return newSummary(say("立即换发签名密钥和加密密钥", "renew the signing and encryption keys now"), say(
-		"尚未列入成员目录的上一次换发将被取代。",
-		"This replaces an earlier renewal that the directory does not list yet."),
+		"如有尚未列入成员目录的换发，它将被取代。",
+		"This replaces any earlier renewal that the directory does not list yet."),
 		say("现有密钥在联盟办公室将其吊销或其到期之前仍然有效。",
 			"The current keys stay valid until they expire or the federation authority revokes them."))
 }
