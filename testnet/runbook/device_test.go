@@ -279,7 +279,7 @@ func (d *devices) renewInDevice() {
 	}
 	fingerprint := find(d.t, `(?:[0-9a-f]{8}-){3}[0-9a-f]{8}`, d.awaitAsOfficer(page.command("--out")))
 	d.office.receive(d.bj.staff["lin"], "renewal.json")
-	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint)+" --keys authority", keyPassphrase)
+	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint), keyPassphrase)
 	d.publish(d.signers...)
 	d.runOn(d.bj.nodes[0], d.section("Commands that use the module").blocks(1)[0])
 }
@@ -325,6 +325,7 @@ func (d *devices) hangLeader() {
 	if strings.Contains(status, " upkeep ") {
 		d.t.Errorf("the outage is blamed on the keys:\n%s", status)
 	}
+	n.retry("gateway status --lang en | tee status.txt || true; grep -E 'node +not ready: " + n.name + "' status.txt")
 	d.awaitPayments()
 
 	d.stopModule(n)

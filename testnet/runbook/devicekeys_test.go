@@ -48,7 +48,9 @@ func (d *devices) replaceLostPair() {
 	n.retry("gateway status --lang en >status.txt || true; grep 'ok  *leader' status.txt")
 	kits := d.path("backup", d.bj.code, d.section(lostPairHeading).command("kits"))
 	n.run("mv " + kits + " old-kits")
-	d.bj.staff["lin"].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
+	for _, who := range []string{"chen", "lin"} {
+		d.bj.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
+	}
 	d.awaitAsOfficer("gateway whoami")
 	d.requestPair("4")
 	n.run("ls " + kits + "/*")

@@ -112,7 +112,7 @@ func (f *federation) revokeSigningKey() {
 		regexp.MustCompile(`sign-[\w-]+`).FindString(f.run("", fetch))), "vetoed: decrypt-")
 	f.byOfficers(page.command("--reason"))
 	fingerprint := regexp.MustCompile(`Fingerprint: (\S+)`).FindStringSubmatch(f.run("", fetch, "chen, lin"))[1]
-	f.run("", fill(f.t, page.command("office renew"), "FP", fingerprint)+` --keys authority --kek-file authority.kek
+	f.run("", fill(f.t, page.command("office renew"), "FP", fingerprint)+` --kek-file authority.kek
 		for who in wang li; do gateway office sign --keys $who --kek-file $who.kek; done
 		gateway office publish $(kafka office)`)
 	f.awaitVersion()
