@@ -216,7 +216,7 @@ func (c *country) handOutCertificates(r *province, folder string) {
 
 // setUp runs the first nine commands.
 func (c *country) setUp(r *province, connect func(*province)) {
-	for i := range 3 {
+	for i := len(r.nodes); i < 3; i++ {
 		r.nodes = append(r.nodes, c.newServer(fmt.Sprint(r.prefix, i+1)))
 	}
 	first, invitation := r.nodes[0], c.invite(r)
@@ -227,7 +227,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
 	create := c.page("3: The engineer creates the region").blocks(2)
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
-	printed := c.step(r, first, create[1])
+	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags)
 	fingerprints := c.joinNodes(r, printed, c.page("4 and 5: The other nodes join").blocks(1)[0])
 	for _, who := range []string{"chen", "lin"} {
 		c.step(r, r.staff[who], c.page("6 and 7: The officers approve").blocks(1)[0],
