@@ -32,11 +32,11 @@ func (d *devices) repairOtherDevice() {
 
 // requestPair renews the keys with a spare, and returns when every node and the backup have them.
 func (d *devices) requestPair(index string) {
+	page := readSection(d.t, "operations/keys.md", "Replace signing and encryption keys")
+	d.byTwo(d.bj, "chen", "lin", page.command("--reason"))
 	for _, n := range d.bj.nodes {
 		d.runOn(n, fill(d.t, d.section("Keep spare key pairs").command("--use sign"), "2", index))
 	}
-	page := readSection(d.t, "operations/keys.md", "Replace signing and encryption keys")
-	d.byTwo(d.bj, "chen", "lin", page.command("--reason"))
 	d.awaitAsOfficer(page.command("--out"))
 }
 

@@ -58,7 +58,10 @@ func TestRestoreWithoutOnlyPairs(t *testing.T) {
 	}, "--incomplete --before "+time.Now().UTC().Format(time.RFC3339Nano))
 	d.replaceOnlyPairs()
 	steps := readSection(t, "operations/recovery.md", "Recover a region").blocks(5)
-	d.mustAs(d.bj, operator, steps[2])
+	await(t, "the comparison", func() error {
+		_, failed := d.as(d.bj, operator, steps[2])
+		return failed
+	})
 	d.byTwo(d.bj, operator, secondOperator, steps[3])
 	d.connectPlatform(d.bj)
 	await(t, "the refund", refund)
@@ -87,6 +90,7 @@ func (d *devices) replaceOnlyPairs() {
 	n.retry("gateway status --lang en >status.txt || true; grep 'did not request' status.txt")
 	n.run("mv " + d.path("backup", d.bj.code, lost.command("kits")) + " old-kits")
 	page := readSection(d.t, "operations/keys.md", "Replace signing and encryption keys")
+	d.awaitAsOfficer("gateway whoami")
 	order := func() { d.byTwo(d.bj, "chen", "lin", page.command("--reason")) }
 	if before, _, _ := strings.Cut(lost.text, "Record a spare"); strings.Contains(before, "keys renew --reason") {
 		order()
@@ -98,6 +102,6 @@ func (d *devices) replaceOnlyPairs() {
 	}
 	fingerprint := find(d.t, `(?:[0-9a-f]{8}-){3}[0-9a-f]{8}`, d.awaitAsOfficer(page.command("--out")))
 	d.office.receive(d.bj.staff["lin"], "renewal.json")
-	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint)+" --keys authority", keyPassphrase)
+	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint), keyPassphrase)
 	d.publish(d.signers...)
 }
