@@ -5,6 +5,7 @@ package sdf
 import (
 	"bytes"
 	"encoding/binary"
+	"sync/atomic"
 
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
@@ -24,6 +25,7 @@ type pair struct {
 	public   crypto.Public
 	verifier crypto.Verifier
 	sample   *ciphertext // of testMessage
+	inUse    atomic.Bool // It has passed its first test.
 }
 
 // PairUses returns the uses whose new keys are key pairs inside the device.
@@ -101,6 +103,7 @@ func (d *Device) loadPair(use crypto.Use, public crypto.Public, reference []byte
 	if _, err = call(d, withoutResult(p.test)); err != nil {
 		return nil, err
 	}
+	p.inUse.Store(true)
 	d.pairs.Store(use, p)
 	return p, nil
 }
@@ -123,7 +126,7 @@ func (p *pair) prepare() error {
 func (p *pair) Release() { p.d.noteTest(p, nil) }
 
 func (p *pair) login(s *session) error {
-	return p.d.pin.login(s, p.index, func(s *session) error {
+	return p.d.pin.login(s, p.index, p.inUse.Load(), func(s *session) error {
 		public, err := s.exportPublic(p.use, p.index)
 		if err == nil && !bytes.Equal(public, p.public) {
 			return refuseOtherPair(ErrSetup, p.index)

@@ -92,8 +92,9 @@ func (g *pinGuard) read() ([]byte, string, error) {
 	return pin, version, nil
 }
 
-// login gives a session the right to use a key pair. knownGood must not need a PIN.
-func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) error) error {
+// login gives a session the right to use a key pair. knownGood must not need a PIN. If a pair is not in use yet, its
+// rejection does not stop the others.
+func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*session) error) error {
 	if s.rights[index] {
 		return nil
 	}
@@ -121,6 +122,9 @@ func (g *pinGuard) login(s *session, index uint32, knownGood func(*session) erro
 			_ = g.record(rejectedFile, allIndexes, "")
 		}
 		return nil
+	}
+	if !inUse {
+		delete(g.accepted, index)
 	}
 	return g.recordFailure(index, code, version, func() bool { return knownGood(s) != nil })
 }

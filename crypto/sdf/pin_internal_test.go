@@ -21,7 +21,7 @@ func TestOutageAtTheFirstLoginIsNoWrongPIN(t *testing.T) {
 			return code
 		}}
 		g := &pinGuard{conf: c, accepted: map[uint32]string{}, rejected: map[uint32]string{}}
-		return g.login(&session{lib: lib, conf: c, rights: map[uint32]bool{}}, 1,
+		return g.login(&session{lib: lib, conf: c, rights: map[uint32]bool{}}, 1, false,
 			func(*session) error { return checkCode("ExportSignPublicKey_ECC", code) })
 	}
 	if err := start(0); err != nil {

@@ -45,3 +45,18 @@ func TestMistypedPINIsTriedOnce(t *testing.T) {
 		t.Errorf("the device has seen %d wrong PINs", n)
 	}
 }
+
+// TestSpareStopsNoRunningModule: the module has tested a spare. It then gets another PIN, and a renewal tries it.
+func TestSpareStopsNoRunningModule(t *testing.T) {
+	s := newSite(t, sdftest.Build(t)).serve(3)
+	ids := s.changePIN()
+	for range 2 {
+		expect(t, second(s.keys.Generate(crypto.UseSign)), crypto.ErrAway, "spare-sign-3", "rejected the PIN")
+	}
+	s.write("pin", sdftest.PIN) // The other pairs have kept their PIN.
+	expect(t, second(s.keys.Sign(ids[0], []byte("m"))), nil)
+	expect(t, second(s.open()), nil)
+	if n := s.countWrongPINs(); n != 1 {
+		t.Errorf("the device has seen %d wrong PINs", n)
+	}
+}

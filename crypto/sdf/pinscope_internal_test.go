@@ -26,7 +26,7 @@ func tryLogin(g *pinGuard, index, code uint32, endsSession bool) (bool, error) {
 		seen = true
 		return code
 	}}
-	err := g.login(&session{lib: lib, conf: g.conf, rights: map[uint32]bool{}}, index, func(*session) error {
+	err := g.login(&session{lib: lib, conf: g.conf, rights: map[uint32]bool{}}, index, true, func(*session) error {
 		if seen && endsSession {
 			return checkCode("ExportSignPublicKey_ECC", code)
 		}
