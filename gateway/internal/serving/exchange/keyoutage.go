@@ -27,8 +27,8 @@ var errKeysAway = fmt.Errorf("%w or cannot act as one: %w", ErrNotLeading, crypt
 
 func (s *Exchange) lacksKeys() bool { return s.HadKeyOutage(0) }
 
-// mayHaveMissed reports whether this node's own keys may be why a peer seems silent.
-func (s *Exchange) mayHaveMissed() bool {
+// MayHaveMissed reports whether this node's own keys may be why a peer seems silent.
+func (s *Exchange) MayHaveMissed() bool {
 	return s.HadKeyTrouble != nil && s.HadKeyTrouble(s.Timing.Query)
 }
 

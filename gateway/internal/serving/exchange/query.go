@@ -100,7 +100,7 @@ func (t *term) awaitAnswer(ctx context.Context, p *peer, m *federation.Message, 
 		case <-t.ended: // nobody here reads the answer any more, which is not the peer's fault
 			return Answer{}, ErrNotLeading
 		case <-ctx.Done():
-			if failed == nil && t.s.mayHaveMissed() {
+			if failed == nil && t.s.MayHaveMissed() {
 				return Answer{}, errKeysAway
 			}
 			if t.listeningSince(t.s.Now()).After(since) { // it stood still, and is most likely replaced

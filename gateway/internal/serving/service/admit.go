@@ -188,7 +188,9 @@ func (p *pass) followLegs(rec *ledger.PaymentRecord) {
 			}
 			p.leg = l.HoldID
 		case region == p.payer:
-			if l.GivenUp {
+			if l.GivenUp && p.s.Exchange.MayHaveMissed() {
+				p.hold.Leave()
+			} else if l.GivenUp {
 				p.hold.TimedOut()
 			}
 			p.hold.Done()

@@ -62,9 +62,9 @@ var (
 			"正在进行灾后恢复，暂不能从共济人参保地扣款，请稍后重新发起支付。",
 		},
 		code.CauseCore: {
-			"The payer's region received the request, but its core system did not respond in time. " +
-				"Create a new payment later.",
-			"共济人参保地已收到请求，但其核心业务系统未及时响应，请稍后重新发起支付。",
+			"The payer's region received the request, but no response arrived in time. The cause is a delay in " +
+				"its core system, or an interruption of the gateway in either region. Create a new payment later.",
+			"共济人参保地已收到请求，但响应未及时到达，原因是其核心业务系统缓慢或任一方的网关中断，请稍后重新发起支付。",
 		},
 		code.CauseDisk: {
 			"The disks of the gateway in the payer's region are full. Create a new payment after space has been freed.",

@@ -1,6 +1,9 @@
 package service_test
 
 import (
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,5 +57,42 @@ func TestStatementDuringKeyTrouble(t *testing.T) {
 		w.Bus.Cut(federation.Lane{From: beijing, To: fuzhou})
 		_, err := w.askStatement(grandson, client.RoleBeneficiary)
 		wantRefusal(t, err, code.NoLeader)
+	})
+}
+
+// TestKeyTroubleSkipsNoPayer: holds that time out while this node's keys stall do not mark the peer as silent.
+// Otherwise later payments would report its core system as unavailable, and would charge the second payer.
+func TestKeyTroubleSkipsNoPayer(t *testing.T) {
+	t.Parallel()
+	withSlowPayers(t, func(w *slowPayers) {
+		patients := w.addPatients(60, false, shanghai, beijing)
+		letPass(2 * time.Second)
+		var stalled atomic.Bool
+		w.fz.Exchange.HadKeyTrouble = func(time.Duration) bool { return stalled.Load() }
+		payAll := func(visit string, check func(client.Decline) bool) {
+			var all sync.WaitGroup
+			for _, patient := range patients {
+				all.Go(func() {
+					p, _ := w.fz.MakePayment(w.t.Context(), patient, visit+patient.IDNumber[10:], "1.00")
+					if len(p.Declines) > 0 && !check(p.Declines[0]) {
+						w.t.Errorf("%s the stall: %+v", visit, p.Declines[0])
+					}
+				})
+			}
+			all.Wait()
+		}
+		var timeouts atomic.Int32
+		stalled.Store(true)
+		w.core.Delay.Store(int64(4 * time.Second)) // Shanghai acknowledges the requests, and Fuzhou reads no response.
+		payAll("during", func(d client.Decline) bool {
+			timeouts.Add(1)
+			return strings.Contains(d.Message, "either region")
+		})
+		stalled.Store(false)
+		w.core.Delay.Store(0)
+		payAll("after", func(client.Decline) bool { return false })
+		if timeouts.Load() < 8 {
+			w.t.Errorf("only %d holds have timed out", timeouts.Load())
+		}
 	})
 }

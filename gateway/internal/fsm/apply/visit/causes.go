@@ -45,7 +45,7 @@ func (x *Tx) noteUnasked(now time.Time, p *ledger.PaymentRecord) {
 }
 
 // expireLegs does what is due. If it gives up a leg whose request the payer's region has received, that region is
-// waiting for its core system, because nothing else delays a response.
+// most likely waiting for its core system. The log does not show whether a gateway was interrupted instead.
 func (x *Tx) expireLegs(now time.Time, p *ledger.PaymentRecord) []payment.Effect {
 	asked := now // or earlier, for a leg that had only the rest of the time for all legs
 	for i := range p.Legs {
