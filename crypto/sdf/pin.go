@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -24,6 +23,7 @@ type pinGuard struct {
 	mu sync.Mutex // makes logins serial
 	// These have the version of the PIN for each index. With a PIN file, the key folder records them too.
 	accepted, rejected map[uint32]string
+	unclear            []uint32 // the indexes whose last attempt has looked like an outage
 }
 
 // allIndexes records a rejection that is not due to one key pair with a PIN of its own.
@@ -104,44 +104,44 @@ func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*s
 	if err != nil {
 		return err
 	}
+	defer clear(pin)
 	if g.isRecorded(rejectedFile, allIndexes, version) || g.isRecorded(rejectedFile, index, version) {
 		return errRejectedBefore
 	}
 	if err = knownGood(s); err != nil { // A device that is already lost must not count as a rejection.
 		return err
 	}
+	try, err := g.beginAttempt(index, version)
+	if err != nil {
+		return err
+	}
 	terminated := append(bytes.Clone(pin), 0) // for a library that reads a C string
 	code := s.lib.accessRight(s.handle, index, terminated, sizeOf(pin))
 	clear(terminated)
-	clear(pin)
 	if s.rights[index] = code == 0; code == 0 {
 		if g.accepted[index] != version {
 			_ = g.record(acceptedFile, index, version) // Without it, the next process is only more careful.
 		}
-		if g.isRecorded(rejectedFile, allIndexes, doubted+version) {
-			_ = g.record(rejectedFile, allIndexes, "")
-		}
+		g.unclear = slices.DeleteFunc(g.unclear, func(other uint32) bool { return other == index })
+		removeRecords(slices.Concat(try.own, try.earlier))
 		return nil
 	}
+	// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
+	if try.isRecorded && try.unclearBefore == 0 && g.isRecorded(acceptedFile, index, version) && knownGood(s) != nil {
+		g.unclear = append(g.unclear, index)
+		return checkCode("GetPrivateKeyAccessRight", code)
+	}
+	defer removeRecords(try.own)
 	if !inUse {
 		delete(g.accepted, index)
 	}
-	return g.recordFailure(index, code, version, func() bool { return knownGood(s) != nil })
+	return g.recordRejection(index, code, version)
 }
 
-// doubted precedes the version of a PIN whose last attempt has looked like an outage.
-const doubted = "doubted "
-
-func (g *pinGuard) recordFailure(index, code uint32, version string, isLost func() bool) error {
-	scope, isDoubted := uint32(allIndexes), g.isRecorded(rejectedFile, allIndexes, doubted+version)
-	worksElsewhere := !isDoubted && slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
-	if _, wasUsed := g.accepted[index]; !wasUsed && worksElsewhere {
+func (g *pinGuard) recordRejection(index, code uint32, version string) error {
+	scope := uint32(allIndexes)
+	if _, wasUsed := g.accepted[index]; !wasUsed && len(g.accepted) > 0 {
 		scope = index
-	}
-	// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
-	if !isDoubted && g.isRecorded(acceptedFile, index, version) &&
-		errors.Join(g.record(acceptedFile, index, ""), g.record(rejectedFile, scope, doubted+version)) == nil && isLost() {
-		return checkCode("GetPrivateKeyAccessRight", code)
 	}
 	err := g.record(rejectedFile, scope, version)
 	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)

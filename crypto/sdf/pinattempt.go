@@ -1,0 +1,72 @@
+package sdf
+
+// This file counts the attempts with a PIN that got no clear response, because the device may have counted them as
+// wrong. Each attempt is recorded before it is made, since the process may exit while the device hangs.
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// unclearMax is more than one, so that a single outage during a login needs no operator.
+const unclearMax = 2
+
+var errUnclear = refuseSetup("it has not responded to two attempts with the PIN: check the device and the PIN, and "+
+	"then write pin_file again", "设备对两次 PIN 尝试均无响应：请检查设备和 PIN，然后重新写入 pin_file")
+
+// pinAttempt is counted for its key pair and for all pairs. It has its own files, so processes need no lock.
+type pinAttempt struct {
+	unclearBefore int
+	isRecorded    bool
+	own, earlier  []string // paths
+}
+
+func (g *pinGuard) beginAttempt(index uint32, version string) (pinAttempt, error) {
+	var a pinAttempt
+	if g.conf.PINFile == "" { // A typed PIN ends with its process.
+		return pinAttempt{isRecorded: true, unclearBefore: len(g.unclear)}, nil
+	}
+	entries, failed := os.ReadDir(g.conf.Keys)
+	prefixes := []string{"pin-attempt-all-", fmt.Sprintf("pin-attempt-%d-", index)}
+	for _, prefix := range prefixes {
+		count := 0
+		for _, entry := range entries {
+			if !strings.HasPrefix(entry.Name(), prefix) {
+				continue
+			}
+			path := filepath.Join(g.conf.Keys, entry.Name())
+			if stored, _ := os.ReadFile(path); string(stored) == version { // Another process may have removed it.
+				count++
+			}
+			a.earlier = append(a.earlier, path)
+		}
+		a.unclearBefore = max(a.unclearBefore, count)
+	}
+	if a.unclearBefore >= unclearMax {
+		return a, errUnclear
+	}
+	for _, prefix := range prefixes {
+		failed = errors.Join(failed, a.write(g.conf.Keys, prefix, version))
+	}
+	a.isRecorded = failed == nil // A full disk must not prevent a login.
+	return a, nil
+}
+
+func (a *pinAttempt) write(dir, prefix, version string) error {
+	file, err := os.CreateTemp(dir, prefix)
+	if err != nil {
+		return err
+	}
+	a.own = append(a.own, file.Name())
+	_, err = file.WriteString(version)
+	return errors.Join(err, file.Close())
+}
+
+func removeRecords(paths []string) {
+	for _, path := range paths {
+		_ = os.Remove(path) // Another process may have done so.
+	}
+}
