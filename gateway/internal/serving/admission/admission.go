@@ -181,8 +181,8 @@ func (g *Gate) Rejects(platform string) bool {
 	return full
 }
 
-// Place is the permission to perform one step. The first call of Done, TimedOut or Leave frees it, and later calls do
-// nothing. They also do nothing on a nil Place.
+// Place is the permission to perform one step. The first call of Done, TimedOut, Leave or Discard frees it, and
+// later calls do nothing. They also do nothing on a nil Place.
 type Place struct {
 	gate    *Gate
 	limit   *limit
@@ -239,6 +239,9 @@ func (p *Place) Leave() {
 		p.account.noteAbandoned(now.Sub(p.began))
 	})
 }
+
+// Discard frees the place without changing any limit, for a step that a fault of this node has delayed.
+func (p *Place) Discard() { p.end(func(*limit, time.Time) {}) }
 
 func (p *Place) end(note func(l *limit, now time.Time)) {
 	if p == nil {

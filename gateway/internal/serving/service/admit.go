@@ -51,6 +51,7 @@ func (s *Service) newPass(platform string) *pass {
 func (p *pass) leave() {
 	p.log.Leave()
 	p.lookUp.Leave()
+	p.discardIfStalled(p.hold)
 	p.hold.Leave()
 }
 
@@ -188,9 +189,8 @@ func (p *pass) followLegs(rec *ledger.PaymentRecord) {
 			}
 			p.leg = l.HoldID
 		case region == p.payer:
-			if l.GivenUp && p.s.Exchange.MayHaveMissed() {
-				p.hold.Leave()
-			} else if l.GivenUp {
+			if l.GivenUp {
+				p.discardIfStalled(p.hold)
 				p.hold.TimedOut()
 			}
 			p.hold.Done()
@@ -199,8 +199,19 @@ func (p *pass) followLegs(rec *ledger.PaymentRecord) {
 	}
 }
 
+// discardIfStalled keeps a missing response out of a region's limit if this node's own keys may be the cause. A late
+// response still counts, so that a slow device gets less load.
+func (p *pass) discardIfStalled(place *admission.Place) {
+	if place != nil && p.s.Exchange.MayHaveMissed() {
+		place.Discard()
+	}
+}
+
 // endLookUp frees the place of a look-up.
 func (p *pass) endLookUp(ctx context.Context, got exchange.Answer, err error) {
+	if err != nil {
+		p.discardIfStalled(p.lookUp)
+	}
 	switch place := p.lookUp; {
 	case ctx.Err() != nil:
 		place.Leave()
