@@ -23,7 +23,7 @@ type pinGuard struct {
 	mu sync.Mutex // makes logins serial
 	// These have the version of the PIN for each index. With a PIN file, the key folder records them too.
 	accepted, rejected map[uint32]string
-	unclear            []uint32 // the indexes whose last attempt has looked like an outage
+	doubted            []uint32 // the indexes, and allIndexes, whose last attempt has looked like an outage
 }
 
 // allIndexes records a rejection that is not due to one key pair with a PIN of its own.
@@ -111,7 +111,8 @@ func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*s
 	if err = knownGood(s); err != nil { // A device that is already lost must not count as a rejection.
 		return err
 	}
-	try, err := g.beginAttempt(index, version)
+	scope, applies := g.scopeOf(index, inUse), func(i uint32) bool { return i == index || i == allIndexes }
+	try, err := g.beginAttempt(index, scope, version)
 	if err != nil {
 		return err
 	}
@@ -122,29 +123,30 @@ func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*s
 		if g.accepted[index] != version {
 			_ = g.record(acceptedFile, index, version) // Without it, the next process is only more careful.
 		}
-		g.unclear = slices.DeleteFunc(g.unclear, func(other uint32) bool { return other == index })
+		g.doubted = slices.DeleteFunc(g.doubted, applies)
 		removeRecords(slices.Concat(try.own, try.earlier))
 		return nil
 	}
 	// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
-	if try.isRecorded && try.unclearBefore == 0 && g.isRecorded(acceptedFile, index, version) && knownGood(s) != nil {
-		g.unclear = append(g.unclear, index)
+	if try.isRecorded && !slices.ContainsFunc(g.doubted, applies) && g.isRecorded(acceptedFile, index, version) &&
+		knownGood(s) != nil {
+		g.doubted = append(g.doubted, index, allIndexes)
 		return checkCode("GetPrivateKeyAccessRight", code)
 	}
-	defer removeRecords(try.own)
-	if !inUse {
-		delete(g.accepted, index)
-	}
-	return g.recordRejection(index, code, version)
+	err = g.record(rejectedFile, scope, version)
+	removeRecords(try.own)
+	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)
 }
 
-func (g *pinGuard) recordRejection(index, code uint32, version string) error {
-	scope := uint32(allIndexes)
-	if _, wasUsed := g.accepted[index]; !wasUsed && len(g.accepted) > 0 {
-		scope = index
+// scopeOf returns which key pairs a failed attempt stops: all, unless its pair is unused and another has worked.
+func (g *pinGuard) scopeOf(index uint32, inUse bool) uint32 {
+	_, wasAccepted := g.accepted[index]
+	for other := range g.accepted {
+		if other != index && (!inUse || !wasAccepted) {
+			return index
+		}
 	}
-	err := g.record(rejectedFile, scope, version)
-	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)
+	return allIndexes
 }
 
 var errRejectedBefore = refusePIN("this was an earlier attempt", "这是此前的一次尝试")

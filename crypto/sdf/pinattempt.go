@@ -9,28 +9,32 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"gongji/crypto"
 )
 
 // unclearMax is more than one, so that a single outage during a login needs no operator.
 const unclearMax = 2
 
-var errUnclear = refuseSetup("it has not responded to two attempts with the PIN: check the device and the PIN, and "+
-	"then write pin_file again", "设备对两次 PIN 尝试均无响应：请检查设备和 PIN，然后重新写入 pin_file")
+// errUnclear is no ErrSetup, because one of the attempts may still succeed in another process.
+var errUnclear = newError(crypto.ErrAway, "it has not responded to two attempts with the PIN: check the device and "+
+	"the PIN, and then write pin_file again",
+	"设备对两次 PIN 尝试均无响应：请检查设备和 PIN，然后重新写入 pin_file")
 
-// pinAttempt is counted for its key pair and for all pairs. It has its own files, so processes need no lock.
+// pinAttempt has its own files, so processes need no lock.
 type pinAttempt struct {
-	unclearBefore int
-	isRecorded    bool
-	own, earlier  []string // paths
+	isRecorded   bool
+	own, earlier []string // paths
 }
 
-func (g *pinGuard) beginAttempt(index uint32, version string) (pinAttempt, error) {
+// beginAttempt counts an attempt for its key pair, and for all pairs if that is its scope.
+func (g *pinGuard) beginAttempt(index, scope uint32, version string) (pinAttempt, error) {
 	var a pinAttempt
 	if g.conf.PINFile == "" { // A typed PIN ends with its process.
-		return pinAttempt{isRecorded: true, unclearBefore: len(g.unclear)}, nil
+		return pinAttempt{isRecorded: true}, nil
 	}
 	entries, failed := os.ReadDir(g.conf.Keys)
-	prefixes := []string{"pin-attempt-all-", fmt.Sprintf("pin-attempt-%d-", index)}
+	prefixes := []string{fmt.Sprintf("pin-attempt-%d-", index), "pin-attempt-all-"}
 	for _, prefix := range prefixes {
 		count := 0
 		for _, entry := range entries {
@@ -43,10 +47,12 @@ func (g *pinGuard) beginAttempt(index uint32, version string) (pinAttempt, error
 			}
 			a.earlier = append(a.earlier, path)
 		}
-		a.unclearBefore = max(a.unclearBefore, count)
+		if count >= unclearMax {
+			return a, errUnclear
+		}
 	}
-	if a.unclearBefore >= unclearMax {
-		return a, errUnclear
+	if scope != allIndexes {
+		prefixes = prefixes[:1]
 	}
 	for _, prefix := range prefixes {
 		failed = errors.Join(failed, a.write(g.conf.Keys, prefix, version))
