@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -23,7 +24,13 @@ type pinGuard struct {
 	mu sync.Mutex // makes logins serial
 	// These have the version of the PIN for each index. With a PIN file, the key folder records them too.
 	accepted, rejected map[uint32]string
-	doubted            []uint32 // the indexes, and allIndexes, whose last attempt has looked like an outage
+	doubted            []doubt
+}
+
+// doubt says that the last attempt for an index, or for allIndexes, has looked like an outage.
+type doubt struct {
+	index   uint32
+	version string
 }
 
 // allIndexes records a rejection that is not due to one key pair with a PIN of its own.
@@ -105,13 +112,14 @@ func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*s
 		return err
 	}
 	defer clear(pin)
-	if g.isRecorded(rejectedFile, allIndexes, version) || g.isRecorded(rejectedFile, index, version) {
-		return errRejectedBefore
-	}
 	if err = knownGood(s); err != nil { // A device that is already lost must not count as a rejection.
 		return err
 	}
-	scope, applies := g.scopeOf(index, inUse), func(i uint32) bool { return i == index || i == allIndexes }
+	if g.isRecorded(rejectedFile, allIndexes, version) || g.isRecorded(rejectedFile, index, version) {
+		return errRejectedBefore
+	}
+	scope, doubts := g.scopeOf(index, inUse), []doubt{{index, version}, {allIndexes, version}}
+	applies := func(d doubt) bool { return slices.Contains(doubts, d) }
 	try, err := g.beginAttempt(index, scope, version)
 	if err != nil {
 		return err
@@ -128,14 +136,17 @@ func (g *pinGuard) login(s *session, index uint32, inUse bool, knownGood func(*s
 		return nil
 	}
 	// The benefit of the doubt is given once, since a device may end a session because of a wrong PIN.
-	if try.isRecorded && !slices.ContainsFunc(g.doubted, applies) && g.isRecorded(acceptedFile, index, version) &&
-		knownGood(s) != nil {
-		g.doubted = append(g.doubted, index, allIndexes)
+	if try.isRecorded && !slices.ContainsFunc(g.doubted, applies) && g.hasWorked(index, version) && knownGood(s) != nil {
+		g.doubted = append(g.doubted, doubts...)
 		return checkCode("GetPrivateKeyAccessRight", code)
 	}
 	err = g.record(rejectedFile, scope, version)
 	removeRecords(try.own)
 	return errors.Join(refusePIN("index %d, code %#x", "索引 %d，错误码 %#x", index, code), err)
+}
+
+func (g *pinGuard) hasWorked(index uint32, version string) bool {
+	return g.isRecorded(acceptedFile, index, version) || slices.Contains(slices.Collect(maps.Values(g.accepted)), version)
 }
 
 // scopeOf returns which key pairs a failed attempt stops: all, unless its pair is unused and another has worked.

@@ -28,7 +28,9 @@ func holdLogin(t *testing.T, g *pinGuard, index uint32) func() {
 	}
 	finish := sync.OnceFunc(func() {
 		close(respond)
-		<-ended
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
 	})
 	t.Cleanup(finish)
 	return finish
