@@ -437,7 +437,8 @@ func TestChaosHostile(t *testing.T) {
 	r.interruptTestnet(t)
 }
 
-// TestLoad: the report has all its figures, and the books agree with them.
+// TestLoad: the report has all its figures, and the books agree with them. How many payments end within the measured
+// window depends on the machine, so the test counts those of the whole run.
 func TestLoad(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	r := startTestnet(t, dir, "--base-port", strconv.Itoa(freeport.Base(t)), "--load-accounts", "60")
@@ -447,6 +448,8 @@ func TestLoad(t *testing.T) {
 	}
 	var report struct {
 		Payments   int                `json:"payments"`
+		Counted    int                `json:"counted_by_clients"`
+		InBooks    int                `json:"captured_in_books"`
 		Errors     int                `json:"errors"`
 		RSS        float64            `json:"peak_rss_mb"`
 		Where      map[string]float64 `json:"where"`
@@ -456,8 +459,8 @@ func TestLoad(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(raw, &report)
 	}
-	if err != nil || report.Payments < 200 || report.Errors != 0 || report.RSS <= 0 || report.Where["log"] <= 0 ||
-		report.Invariants["I-3"] != "ok" {
+	if err != nil || report.Payments == 0 || report.Errors != 0 || report.RSS <= 0 || report.Where["log"] <= 0 ||
+		report.Counted < 250 || report.InBooks != report.Counted || report.Invariants["I-3"] != "ok" {
 		t.Errorf("%v\n%s", err, raw)
 	}
 	out, err := runTestnet(t, "books", "--data", dir)
