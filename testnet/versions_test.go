@@ -35,6 +35,7 @@ func TestTwoVersions(t *testing.T) {
 	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
 	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
 	t.Run("0.3.0", func(t *testing.T) { upgradeRelease(t, "3f32f0cd", 9) })
+	t.Run("0.4.0", func(t *testing.T) { upgradeRelease(t, "3dad299d", 14) })
 }
 
 // newestEffects is in the metrics of a region whose nodes are all upgraded.
@@ -48,7 +49,11 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	stop := f.startPayments()
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
 	for _, r := range f.session.Regions {
-		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
+		held := fmt.Sprintf("\ngongji_effects_version %d\n", effects)
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", held)
+		if held != newestEffects {
+			f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
+		}
 	}
 	f.replaceAll(older, "")
 	switch effects {
@@ -62,7 +67,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
 		f.changeOver()
 		f.replaceRegions(f.session.Regions[2:], newer, "")
-	default: // Release 0.3.0 signs no empty days, and this federation has no past day with a payment.
+	default: // Later releases sign no empty days, and this federation has no past day with a payment.
 		f.replaceRegions(f.session.Regions[:1], newer, "")
 		f.awaitPage(f.session.Regions[0].Nodes[0].Admin+"/metrics", newestEffects)
 		for _, homes := range [][2]string{{upgradedRegion, "350100"}, {"350100", upgradedRegion}} {

@@ -10,7 +10,7 @@ import (
 )
 
 // next is the release that this source leads to. deploy/build reads this line.
-const next = "0.4.0"
+const next = "0.5.0"
 
 // stamp is set by the linker, in deploy/build.
 var stamp string //nolint:gochecknoglobals // the linker can set nothing but a package variable
