@@ -34,7 +34,7 @@ const (
 
 // cutter selects the records of one command.
 type cutter struct {
-	*Tx
+	x       *Tx
 	cut     *ledger.PaymentCut
 	page    ledger.BundlePage // the last page of the open archive
 	changed bool              // the page has to be stored
@@ -46,7 +46,7 @@ func (x *Tx) beginBundles() *cutter {
 	x.Fail(x.End())
 	cut, err := x.View().PaymentCut()
 	x.Fail(err)
-	return &cutter{Tx: x, cut: &cut}
+	return &cutter{x: x, cut: &cut}
 }
 
 // CutPayments copies the next page of old records into the archive that is being cut.
@@ -113,7 +113,7 @@ func (x *Tx) joinRoots(roots []byte) [federation.HashSize]byte {
 // fillPage continues the pass until the page is full, the command has read enough, or the pass ends.
 func (c *cutter) fillPage() {
 	sources, cut := c.cutSources(), c.cut
-	for read := 0; cut.Source < len(sources) && c.Err == nil; {
+	for read := 0; cut.Source < len(sources) && c.x.Err == nil; {
 		if read >= cutRowsMax || len(c.page.Bundles) == ledger.PageBundles {
 			return
 		}
@@ -137,7 +137,7 @@ func (c *cutter) readBatch(prefix []byte) []ledger.Row {
 	if len(prefix) == 0 || lo >= string(hi) {
 		return nil
 	}
-	return c.scanRows([]byte(lo), hi, cutBatch)
+	return c.x.scanRows([]byte(lo), hi, cutBatch)
 }
 
 func (x *Tx) scanRows(lo, hi []byte, limit int) []ledger.Row {
@@ -166,7 +166,7 @@ func (c *cutter) skip(prefix []byte) { c.cut.Next = state.PrefixEnd(prefix) }
 // raiseHorizon is called before anything of this pass can leave the state.
 func (c *cutter) raiseHorizon() {
 	if c.cut.Before.After(c.cut.Horizon) {
-		c.cut.Horizon, c.ArchivedBefore, c.InForceChanged = c.cut.Before, c.cut.Before, true
+		c.cut.Horizon, c.x.ArchivedBefore, c.x.InForceChanged = c.cut.Before, c.cut.Before, true
 	}
 }
 
@@ -233,23 +233,23 @@ func (x *Tx) DropPayments(_ time.Time, cmd *ledger.DropPayments) state.Outcome {
 func (c *cutter) dropBundle(no uint64, b *ledger.Bundle) {
 	if b.ID == "" {
 		for _, r := range b.Rows {
-			if c.hasRow(r) {
-				c.Delete(r.Key)
+			if c.x.hasRow(r) {
+				c.x.Delete(r.Key)
 			}
 		}
 		return
 	}
 	if !c.isUnchanged(b) {
-		c.Outdate(b, no)
+		c.x.Outdate(b, no)
 		return
 	}
 	for _, r := range b.Rows {
-		c.Delete(r.Key)
+		c.x.Delete(r.Key)
 	}
-	c.CountBundle(b, -1)
+	c.x.CountBundle(b, -1)
 	if strings.HasPrefix(b.ID, entryBundle) {
 		c.cut.EntryDrops++
-		c.KeepEntryMark(b.Rows[0])
+		c.x.KeepEntryMark(b.Rows[0])
 	}
 }
 
@@ -259,7 +259,7 @@ func (x *Tx) hasRow(r ledger.Row) bool {
 }
 
 func (c *cutter) isUnchanged(b *ledger.Bundle) bool {
-	anchor := c.findRows(b.Rows[0].Key)
+	anchor := c.x.findRows(b.Rows[0].Key)
 	var now ledger.Bundle
 	switch {
 	case len(anchor) == 0:
@@ -269,7 +269,7 @@ func (c *cutter) isUnchanged(b *ledger.Bundle) bool {
 	case anchor[0].Key[0] == state.KeyHold:
 		now, _ = c.bundleHold(anchor[0])
 	default:
-		return !slices.ContainsFunc(b.Rows, func(r ledger.Row) bool { return !c.hasRow(r) })
+		return !slices.ContainsFunc(b.Rows, func(r ledger.Row) bool { return !c.x.hasRow(r) })
 	}
 	return bytes.Equal(record.Encode(&now), record.Encode(b))
 }

@@ -56,16 +56,16 @@ func (c *cutter) takeByID(collect func(ledger.Row) (ledger.Bundle, time.Time)) f
 // the payment has to stay.
 func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 	var p ledger.PaymentRecord
-	c.Fail(record.Decode(r.Value, &p))
+	c.x.Fail(record.Decode(r.Value, &p))
 	s := &collection{cutter: c}
 	s.require(p.State.Final() && (p.Recovery == nil || !p.Recovery.Unsettled) && !c.isNeeded(p.ID), p.Due, p.StateChanges)
 	if p.Premium != "" {
-		rec := state.Load[ledger.PremiumRecord](c.State, state.KeyPremium, p.Premium)
+		rec := state.Load[ledger.PremiumRecord](c.x.State, state.KeyPremium, p.Premium)
 		s.stays = s.stays || rec != nil && rec.State.IsOpen()
 	}
 	// A home that has no register yet must still learn of the premium, until nobody can pay for that year any more.
-	unreported := c.findRows(ledger.RegisterKey(ledger.KeyUnreported, p.Beneficiary.Region, p.ID))
-	s.stays = s.stays || len(unreported) > 0 && !visit.IsPremiumBefore(c.LocalPremium(&p, p.Created), c.cut.Before)
+	unreported := c.x.findRows(ledger.RegisterKey(ledger.KeyUnreported, p.Beneficiary.Region, p.ID))
+	s.stays = s.stays || len(unreported) > 0 && !visit.IsPremiumBefore(c.x.LocalPremium(&p, p.Created), c.cut.Before)
 	// Nothing reads the identities of a finished payment. Without them, no archive depends on a key at rest.
 	p.Beneficiary.Sealed, p.Persons = nil, ledger.PersonBundle{}
 	entry := ledger.IDWithTime(p.Created, p.ID)
@@ -76,7 +76,7 @@ func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 	s.take(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, entry)), ledger.RegisterKey(ledger.KeyPremiumStage, p.ID))
 	for i := range p.Legs {
 		l := &p.Legs[i]
-		if s.stays = s.stays || !l.State.Final(); l.Region != string(c.Self) {
+		if s.stays = s.stays || !l.State.Final(); l.Region != string(c.x.Self) {
 			s.takeMovement(l.Region, l.HoldID)
 		}
 	}
@@ -84,21 +84,21 @@ func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 		s.takeRefund(refund.ID(p.ID, n))
 	}
 	b, changed := s.finish(p.ID)
-	if bill := c.TrimID(p.Bill.ID); b.ID != "" && p.Counted > 0 && c.View().IsAboveArchivedBills(p.Institution, bill) {
-		c.Set(state.Key(state.KeyPaymentArchive, ledger.PartBill+p.Institution), []byte(bill))
+	if bill := c.x.TrimID(p.Bill.ID); b.ID != "" && p.Counted > 0 && c.x.View().IsAboveArchivedBills(p.Institution, bill) {
+		c.x.Set(state.Key(state.KeyPaymentArchive, ledger.PartBill+p.Institution), []byte(bill))
 	}
 	return b, changed
 }
 
 func (s *collection) takeRefund(id string) {
-	r := state.Load[ledger.RefundRecord](s.State, state.KeyRefund, id)
+	r := state.Load[ledger.RefundRecord](s.x.State, state.KeyRefund, id)
 	if r == nil {
 		return
 	}
 	s.require(r.State().Final(), r.Due, r.StateChanges)
 	s.take(state.Key(state.KeyRefund, id))
 	for _, l := range r.Legs {
-		if l.Receiver() != string(s.Self) {
+		if l.Receiver() != string(s.x.Self) {
 			s.takeMovement(l.Receiver(), (&refund.Return{RefundID: id, HoldID: l.HoldID}).Ref())
 		}
 	}
@@ -107,19 +107,19 @@ func (s *collection) takeRefund(id string) {
 // bundleHold is bundlePayment for a hold in the payer's region.
 func (c *cutter) bundleHold(r ledger.Row) (ledger.Bundle, time.Time) {
 	var h ledger.HoldRecord
-	c.Fail(record.Decode(r.Value, &h))
+	c.x.Fail(record.Decode(r.Value, &h))
 	s := &collection{cutter: c, rows: []ledger.Row{r}}
 	s.require(h.State.Final() && h.PendingCall() == 0 && !c.isNeeded(h.ID), h.Due, h.StateChanges)
 	s.takeMovement(h.Origin, h.ID)
-	book, _ := c.Config.Book.(archivableBook)
+	book, _ := c.x.Config.Book.(archivableBook)
 	if book != nil && adapters.ValidRef(h.ID) {
 		s.take(book.HoldKey(h.ID))
 	}
 	for _, m := range h.Movements() {
 		s.takeStatementRow(&h, m.At, m.Kind, 0)
 	}
-	returns, err := c.View().ReturnsOf(h.ID)
-	c.Fail(err)
+	returns, err := c.x.View().ReturnsOf(h.ID)
+	c.x.Fail(err)
 	for _, back := range returns {
 		s.require(back.State.Final() && back.PendingCall() == 0, back.Due, back.StateChanges)
 		s.take(state.Key(state.KeyReturn, back.Key()))
@@ -137,7 +137,7 @@ func (s *collection) takeStatementRow(h *ledger.HoldRecord, at time.Time, kind h
 	s.take(state.Key(state.KeyStatement, state.JoinKey(h.Account)+journal.MovementKey(at, h.ID, kind, n)))
 }
 
-func (s *collection) take(keys ...[]byte) { s.rows = append(s.rows, s.findRows(keys...)...) }
+func (s *collection) take(keys ...[]byte) { s.rows = append(s.rows, s.x.findRows(keys...)...) }
 
 // require keeps the bundle in the state unless one of its records has ended and waits for nothing.
 func (s *collection) require(ended bool, due time.Time, changes []ledger.StateChange) {
@@ -148,19 +148,19 @@ func (s *collection) require(ended bool, due time.Time, changes []ledger.StateCh
 // takeMovement adds a capture or refund, if it counts in a day. That day must be cleared.
 func (s *collection) takeMovement(region, id string) {
 	peer := federation.Region(region)
-	m := s.FindMovement(peer, id)
+	m := s.x.FindMovement(peer, id)
 	if m == nil {
 		return
 	}
 	s.take(state.Key(state.KeyPairMovement, id+region))
 	if m.Amount > 0 {
-		s.take(state.Key(state.KeyPairDay, s.View().KeyInDay(peer, m.Day, id)))
-		s.stays = s.stays || !s.isDayCleared(peer, m.Day)
+		s.take(state.Key(state.KeyPairDay, s.x.View().KeyInDay(peer, m.Day, id)))
+		s.stays = s.stays || !s.x.isDayCleared(peer, m.Day)
 	}
 }
 
 func (s *collection) finish(id string) (ledger.Bundle, time.Time) {
-	if s.stays || !s.changed.Before(s.cut.Quiet) || s.Err != nil {
+	if s.stays || !s.changed.Before(s.cut.Quiet) || s.x.Err != nil {
 		return ledger.Bundle{}, time.Time{}
 	}
 	return ledger.Bundle{ID: id, Rows: s.rows}, s.changed
@@ -170,11 +170,11 @@ func (s *collection) finish(id string) (ledger.Bundle, time.Time) {
 func (c *cutter) isNeeded(id string) bool {
 	if c.needed == nil {
 		c.needed = map[string]bool{}
-		c.View().VisitOpenAlarms(func(a ledger.Alarm) bool {
+		c.x.View().VisitOpenAlarms(func(a ledger.Alarm) bool {
 			c.needed[paymentOfAny(a.ID)] = true
 			return true
 		})
-		for _, key := range state.Keys(c.Txn, state.Key(state.KeyClearing, ledger.PartUnsettled), "", math.MaxInt) {
+		for _, key := range state.Keys(c.x.Txn, state.Key(state.KeyClearing, ledger.PartUnsettled), "", math.MaxInt) {
 			c.needed[paymentOfAny(key[len(ledger.PartUnsettled):])] = true
 		}
 	}

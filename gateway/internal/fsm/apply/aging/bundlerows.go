@@ -32,7 +32,7 @@ type cutSource struct {
 // needs a new data format.
 func (c *cutter) cutSources() []cutSource {
 	var movements []byte
-	if book, ok := c.Config.Book.(archivableBook); ok {
+	if book, ok := c.x.Config.Book.(archivableBook); ok {
 		movements = book.MovementPrefix()
 	}
 	uses := func(kind string) cutSource {
@@ -50,14 +50,14 @@ func (c *cutter) cutSources() []cutSource {
 		{ledger.RegisterKey(ledger.KeyPremiumOf), c.expirePremiumUse},
 		uses(ledger.UseYear), uses(ledger.UseSpend), uses(ledger.UseGrant), uses(ledger.UseMonth),
 	}
-	if c.Format >= ledger.FormatRoutine {
+	if c.x.Format >= ledger.FormatRoutine {
 		for _, kind := range []string{
 			ledger.KeyPremiumHold, ledger.KeyHintSent, ledger.KeyHintSender, ledger.KeyHintPerson, ledger.KeyHintCount,
 		} {
 			sources = append(sources, cutSource{ledger.RegisterKey(kind), c.expirePremiumRow})
 		}
 	}
-	if c.Format >= ledger.FormatCenter {
+	if c.x.Format >= ledger.FormatCenter {
 		sources = append(sources, cutSource{state.Key(state.KeyCenter, ledger.PartCenterDeposit), c.takeCenterDeposit})
 	}
 	return sources
@@ -77,49 +77,49 @@ func groupOf(key []byte) []byte { return key[:2+len(state.JoinKey(state.SplitKey
 
 func (c *cutter) takeDayEntry(r ledger.Row) {
 	var e ledger.DayEntry
-	c.Fail(record.Decode(r.Value, &e))
+	c.x.Fail(record.Decode(r.Value, &e))
 	c.takeIfOld(e.At, groupOf(r.Key), r)
 }
 
 func (c *cutter) takeWalletRow(r ledger.Row) {
 	var e ledger.FeedEntry
-	c.Fail(record.Decode(r.Value, &e))
+	c.x.Fail(record.Decode(r.Value, &e))
 	c.takeIfOld(e.At, groupOf(r.Key), r)
 }
 
 func (c *cutter) takeTopUp(r ledger.Row) {
 	key := ledger.TopUpKey(string(r.Value))
-	if t := state.Load[ledger.TopUp](c.State, state.KeyTopUp, key); t != nil && t.Status != ledger.TopUpRequested {
-		c.takeIfOld(t.Ended, groupOf(r.Key), append(c.findRows(state.Key(state.KeyTopUp, key)), r)...)
+	if t := state.Load[ledger.TopUp](c.x.State, state.KeyTopUp, key); t != nil && t.Status != ledger.TopUpRequested {
+		c.takeIfOld(t.Ended, groupOf(r.Key), append(c.x.findRows(state.Key(state.KeyTopUp, key)), r)...)
 	}
 }
 
 // takeBookMovement leaves each account its first movement, which has the balance that it was opened with.
 func (c *cutter) takeBookMovement(r ledger.Row) {
-	book, _ := c.Config.Book.(archivableBook)
+	book, _ := c.x.Config.Book.(archivableBook)
 	m, err := book.DecodeMovement(r.Key, r.Value)
-	if c.Fail(err); err != nil || m.Seq == 1 {
+	if c.x.Fail(err); err != nil || m.Seq == 1 {
 		return
 	}
 	rows := []ledger.Row{r}
 	if m.Kind.Posting() && m.At.Before(c.cut.Before) {
 		if entry := c.findEntryRows(m.Ref); len(entry) > 0 {
-			c.add(ledger.Bundle{ID: entryBundle + m.Ref, Rows: slices.Concat(entry, c.findRows(book.PostingKey(m.Ref)), rows)},
+			c.add(ledger.Bundle{ID: entryBundle + m.Ref, Rows: slices.Concat(entry, c.x.findRows(book.PostingKey(m.Ref)), rows)},
 				m.At, m.At)
 			return
 		}
 	}
 	if _, _, reserve := ledger.ParseReserveRef(m.Ref); reserve && m.Kind == adapters.KindRelease {
-		rows = append(rows, c.findRows(book.HoldKey(m.Ref))...) // a wallet never uses a number again
+		rows = append(rows, c.x.findRows(book.HoldKey(m.Ref))...) // a wallet never uses a number again
 	}
 	c.takeIfOld(m.At, r.Key[:len(r.Key)-8], rows...)
 }
 
 // findEntryRows returns the record of an office entry, and its copy under the number without leading zeros.
 func (c *cutter) findEntryRows(number string) []ledger.Row {
-	rows := c.findRows(state.Key(state.KeyEntry, number))
+	rows := c.x.findRows(state.Key(state.KeyEntry, number))
 	if trimmed := ledger.TrimZeros(number); len(rows) > 0 && trimmed != "" && trimmed != number {
-		if padded := c.findRows(state.Key(state.KeyEntry, ledger.PaddedEntry+trimmed)); len(padded) > 0 &&
+		if padded := c.x.findRows(state.Key(state.KeyEntry, ledger.PaddedEntry+trimmed)); len(padded) > 0 &&
 			bytes.Equal(padded[0].Value, rows[0].Value) {
 			rows = append(rows, padded...)
 		}
@@ -130,21 +130,21 @@ func (c *cutter) findEntryRows(number string) []ledger.Row {
 // takePairDay archives the days of a month that has ended before the horizon, and is closed and cleared.
 func (c *cutter) takePairDay(r ledger.Row) {
 	var d ledger.PairDay
-	c.Fail(record.Decode(r.Value, &d))
+	c.x.Fail(record.Decode(r.Value, &d))
 	month := ledger.FindMonth(d.Day)
 	if ledger.FindMonthEnd(month) >= date.Of(c.cut.Before) {
 		c.skip(state.Key(state.KeyPairDay, ledger.PartDay+string(d.Peer)))
 		return
 	}
-	if !c.IsMonthArchived(d.Peer, month) && !c.freezeMonth(d.Peer, month) {
+	if !c.x.IsMonthArchived(d.Peer, month) && !c.freezeMonth(d.Peer, month) {
 		return
 	}
 	key := func(part string) []byte { return state.Key(state.KeyPairDay, ledger.PairDayKey(part, d.Peer, d.Day)) }
-	sums := c.scanRows(key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
-	rows := slices.Concat([]ledger.Row{r}, sums, c.findRows(key(ledger.PartRevision), key(ledger.PartReport)))
+	sums := c.x.scanRows(key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
+	rows := slices.Concat([]ledger.Row{r}, sums, c.x.findRows(key(ledger.PartRevision), key(ledger.PartReport)))
 	for _, id := range []ledger.DepositID{{Day: d.Day}, {Day: d.Day, Correction: true}} {
 		if d.ViaCenter {
-			rows = append(rows, c.findRows(state.Key(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id)))...)
+			rows = append(rows, c.x.findRows(state.Key(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id)))...)
 		}
 	}
 	c.add(ledger.Bundle{Rows: rows}, d.Day.Start().UTC(), d.Compared)
@@ -153,26 +153,27 @@ func (c *cutter) takePairDay(r ledger.Row) {
 // takeCenterDeposit archives the center's copy of a signed day. Its line stays, so it cannot be deposited again.
 func (c *cutter) takeCenterDeposit(r ledger.Row) {
 	var d ledger.Deposit
-	c.Fail(record.Decode(r.Value, &d))
+	c.x.Fail(record.Decode(r.Value, &d))
 	c.takeIfOld((d.Day.Day + 1).Start().UTC(), state.Key(state.KeyCenter, ledger.PartCenterDeposit), r)
 }
 
 // freezeMonth carries the totals of a month forward if nothing in it is open or due, and reports whether it has.
 func (c *cutter) freezeMonth(peer federation.Region, month date.Date) bool {
-	days, err := c.View().PairDays(peer, month, ledger.FindMonthEnd(month))
-	due, failed := c.View().ListDue(c.Self, peer, month, month)
-	waiting, unread := c.View().WaitingDays(peer, month)
-	c.Fail(errors.Join(err, failed, unread))
-	line := ledger.ClearingLine{A: min(c.Self, peer), B: max(c.Self, peer), Month: month}
+	days, err := c.x.View().PairDays(peer, month, ledger.FindMonthEnd(month))
+	due, failed := c.x.View().ListDue(c.x.Self, peer, month, month)
+	waiting, unread := c.x.View().WaitingDays(peer, month)
+	c.x.Fail(errors.Join(err, failed, unread))
+	line := ledger.ClearingLine{A: min(c.x.Self, peer), B: max(c.x.Self, peer), Month: month}
 	for _, d := range days {
-		if d.IsOpen(c.Self) || len(due) > 0 || waiting.Days != 0 || c.awaitsCorrection(&d) {
+		if d.IsOpen(c.x.Self) || len(due) > 0 || waiting.Days != 0 || c.awaitsCorrection(&d) {
 			return false
 		}
 		if d.Closed != nil {
 			line.AddDay(&d)
 		}
 	}
-	c.Store(state.KeyPaymentArchive, ledger.PairDayKey(ledger.PartMonth, peer, month), &ledger.ArchivedMonth{Closed: line})
+	c.x.Store(state.KeyPaymentArchive, ledger.PairDayKey(ledger.PartMonth, peer, month),
+		&ledger.ArchivedMonth{Closed: line})
 	return true
 }
 
@@ -181,8 +182,8 @@ func (c *cutter) awaitsCorrection(d *ledger.PairDay) bool {
 	if !d.ViaCenter {
 		return false
 	}
-	a, err := c.View().Alarm(ledger.AlarmDayDiffers, string(d.Peer)+"/"+d.Day.String())
-	c.Fail(err)
+	a, err := c.x.View().Alarm(ledger.AlarmDayDiffers, string(d.Peer)+"/"+d.Day.String())
+	c.x.Fail(err)
 	return a != nil && a.IsOpen()
 }
 
@@ -207,7 +208,7 @@ func (x *Tx) isDayCleared(peer federation.Region, day date.Date) bool {
 
 func (c *cutter) takePremium(r ledger.Row) {
 	var rec ledger.PremiumRecord
-	c.Fail(record.Decode(r.Value, &rec))
+	c.x.Fail(record.Decode(r.Value, &rec))
 	switch {
 	case !visit.IsPremiumBefore(rec.Key(), c.cut.Before):
 		c.skip(ledger.RegisterKey("r", string(rec.Purpose)))
@@ -221,21 +222,21 @@ func (c *cutter) takePremium(r ledger.Row) {
 func (c *cutter) expirePremiumUse(r ledger.Row) {
 	if visit.IsPremiumBefore(string(r.Value), c.cut.Before) {
 		c.raiseHorizon()
-		c.Delete(r.Key)
-		c.Delete(ledger.RegisterKey(ledger.KeyPremiumUse, string(r.Value), ledger.LastPart(string(r.Key[1:]))))
+		c.x.Delete(r.Key)
+		c.x.Delete(ledger.RegisterKey(ledger.KeyPremiumUse, string(r.Value), ledger.LastPart(string(r.Key[1:]))))
 	}
 }
 
 // expireUse deletes what was used of a limit in a past year or month. No rule reads it, and the holds repeat it.
 func (c *cutter) expireUse(r ledger.Row) {
-	if payer.IsUseBefore(string(r.Key[1:]), c.cut.Before, c.BenefitYear(c.cut.Before)) {
+	if payer.IsUseBefore(string(r.Key[1:]), c.cut.Before, c.x.BenefitYear(c.cut.Before)) {
 		c.raiseHorizon()
-		c.Delete(r.Key)
+		c.x.Delete(r.Key)
 	}
 }
 
 func (c *cutter) expirePremiumRow(r ledger.Row) {
 	if visit.IsPremiumBefore(state.SplitKey(r.Key[1:])[1], c.cut.Before) {
-		c.Delete(r.Key)
+		c.x.Delete(r.Key)
 	}
 }

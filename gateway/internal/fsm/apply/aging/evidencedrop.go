@@ -20,8 +20,7 @@ const dropMax = 1024
 
 // archiveDrop is the work of one DropArchive.
 type archiveDrop struct {
-	*Tx
-
+	x         *Tx
 	archive   *ledger.ArchiveRecord
 	keepSalts bool
 	left      int // records that may still be deleted
@@ -45,7 +44,7 @@ func (x *Tx) DropArchive(_ time.Time, c *ledger.DropArchive) state.Outcome {
 		return state.Refuse(code.WrongState)
 	}
 	a.Dropping = true
-	d := &archiveDrop{Tx: x, archive: a, left: dropMax, groups: map[string]uint64{}}
+	d := &archiveDrop{x: x, archive: a, left: dropMax, groups: map[string]uint64{}}
 	if x.Format < ledger.FormatHistory {
 		x.Store(state.KeyArchive, ledger.ArchiveKey(a.No), a)
 	} else if last := state.Load[ledger.CutRecord](x.State, state.KeyArchive, ledger.ArchiveCutKey); last != nil {
@@ -74,19 +73,19 @@ func (d *archiveDrop) dropSpan(s *ledger.Span) bool {
 		if prefix == state.KeyOut {
 			// The last message stays until the next archive, because the chain of the next receipt begins with it.
 			hi = state.Key(prefix, ledger.PeerKey(s.Peer, s.ToEpoch, s.ToLast))
-			if d.Format >= ledger.FormatHistory {
+			if d.x.Format >= ledger.FormatHistory {
 				lo = state.Key(prefix, ledger.PeerKey(s.Peer, s.FromEpoch, s.FromLast))
 			}
 		}
 		if len(after) > 0 && after[0] == prefix {
 			lo = append(slices.Clone(after), 0)
 		}
-		d.Scan(lo, hi, func(key, value []byte) bool {
+		d.x.Scan(lo, hi, func(key, value []byte) bool {
 			d.addRecord(s.Peer, key, value)
-			return d.left > 0 && d.Err == nil
+			return d.left > 0 && d.x.Err == nil
 		})
 		d.deleteCollected(s.Peer)
-		if d.left == 0 || d.Err != nil {
+		if d.left == 0 || d.x.Err != nil {
 			return false
 		}
 	}
@@ -103,11 +102,11 @@ func (d *archiveDrop) addRecord(peer federation.Region, key, value []byte) {
 	}
 	item, err := ledger.DecodeArchiveItem(peer, key, value)
 	if err != nil {
-		d.Fail(err)
+		d.x.Fail(err)
 		return
 	}
 	item.VisitSubjects(func(subject string, p ledger.MessagePlace, at time.Time) {
-		grouped := d.IsGrouped(subject)
+		grouped := d.x.IsGrouped(subject)
 		if !grouped || d.groupedFrom == 0 || at.UnixMicro() <= d.groupedFrom {
 			d.keys = append(d.keys, p.Key(subject))
 		}
@@ -127,16 +126,16 @@ func (d *archiveDrop) addRecord(peer federation.Region, key, value []byte) {
 
 func (d *archiveDrop) deleteCollected(peer federation.Region) {
 	for _, k := range d.keys {
-		d.Delete(k)
+		d.x.Delete(k)
 	}
 	for _, k := range slices.Sorted(maps.Keys(d.groups)) {
 		// An entry is deleted with the last record that it refers to.
-		if last, ok := d.Get([]byte(k)); ok && len(last) == 8 && binary.BigEndian.Uint64(last) <= d.groups[k] {
-			d.Delete([]byte(k))
+		if last, ok := d.x.Get([]byte(k)); ok && len(last) == 8 && binary.BigEndian.Uint64(last) <= d.groups[k] {
+			d.x.Delete([]byte(k))
 		}
 	}
 	if n := len(d.salts); n > 0 { // the key ends with the place of the last salt
-		d.Set(slices.Concat(ledger.SaltsPrefix(d.archive.No), []byte(peer),
+		d.x.Set(slices.Concat(ledger.SaltsPrefix(d.archive.No), []byte(peer),
 			d.salts[n-ledger.SaltEntry:n-federation.SaltSize]), d.salts)
 	}
 	d.keys, d.salts = nil, nil

@@ -41,7 +41,7 @@ func (x *Tx) PostEntries(now time.Time, c *ledger.PostEntries) state.Outcome {
 		return journal.RefuseState("Old entries were archived meanwhile, so nothing was posted. Send the entries again.",
 			"其间有历史业务被归档，本次未入账，请重新提交。")
 	}
-	p := entryPoster{Tx: x, book: book, now: now, by: c, twoPersons: x.BothHaveRight(c.By, c.Second, operator.Operate)}
+	p := entryPoster{x: x, book: book, now: now, by: c, twoPersons: x.BothHaveRight(c.By, c.Second, operator.Operate)}
 	if rules, err := x.Rules.At(date.Of(now)); err == nil {
 		p.floor = rules.RetainedFloor
 	}
@@ -65,8 +65,7 @@ func (x *Tx) PostEntries(now time.Time, c *ledger.PostEntries) state.Outcome {
 
 // entryPoster makes the entries of one command.
 type entryPoster struct {
-	*Tx
-
+	x          *Tx
 	book       adapters.Postings
 	now        time.Time
 	by         *ledger.PostEntries
@@ -77,27 +76,27 @@ type entryPoster struct {
 func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	no, found := e.Person.Number, (*ledger.PersonToken)(nil)
 	if e.Person.Tokens() != nil {
-		no, found = p.FindPerson(&e.Person)
+		no, found = p.x.FindPerson(&e.Person)
 	}
 	if e.Number == "" || len(e.Number) > adapters.RefMax || e.Number == adapters.RefOpening {
 		return state.Part{Refused: string(adapters.ReasonInvalid)}
 	}
-	known, err := state.Read[ledger.EntryRecord](p.Txn, state.KeyEntry, e.Number)
+	known, err := state.Read[ledger.EntryRecord](p.x.Txn, state.KeyEntry, e.Number)
 	if err != nil {
-		p.Fail(err)
+		p.x.Fail(err)
 		return state.Part{}
 	}
 	if known == nil {
 		known = p.findTwin(e, no)
 	}
 	if known == nil {
-		known = p.findDeletedEntry(e, no)
+		known = p.x.findDeletedEntry(e, no)
 	}
-	rec := p.Persons.Get(no)
+	rec := p.x.Persons.Get(no)
 	switch {
 	case known != nil && e.Renamed != nil && (rec == nil || rec.Name != p.nameToken(e.Renamed)):
 		return state.Part{Refused: string(adapters.ReasonConflict)} // only the present name can be compared
-	case known != nil && p.Format >= ledger.FormatTakeover && known.IsReusedBy(e):
+	case known != nil && p.x.Format >= ledger.FormatTakeover && known.IsReusedBy(e):
 		return state.Part{Refused: string(adapters.ReasonConflict)}
 	case known != nil:
 		return known.RepeatResult(e, no)
@@ -108,7 +107,7 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	case !p.twoPersons && (e.Kind.NeedsTwo(e.Amount) || p.yearAmount(e.Kind, no)+e.Amount > ledger.OneOperatorYearMax):
 		return state.Part{Refused: string(ledger.ReasonTwoNeeded)}
 	}
-	if reason := p.refuseForDebts(e, no); reason != "" {
+	if reason := p.x.refuseForDebts(e, no); reason != "" {
 		return state.Part{Refused: string(reason)}
 	}
 	return p.makeEntry(e, no, rec, found)
@@ -118,11 +117,11 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 // release 0.2.0 read a cell that shows 000123 as 123.
 func (p *entryPoster) findTwin(e *ledger.Entry, person string) *ledger.EntryRecord {
 	trimmed := ledger.TrimZeros(e.Number)
-	if p.Format < ledger.FormatAlarms || trimmed == "" || e.Kind == ledger.EntryRename {
+	if p.x.Format < ledger.FormatAlarms || trimmed == "" || e.Kind == ledger.EntryRename {
 		return nil
 	}
 	for _, key := range []string{trimmed, ledger.PaddedEntry + trimmed} {
-		if twin := state.Load[ledger.EntryRecord](p.State, state.KeyEntry, key); twin != nil &&
+		if twin := state.Load[ledger.EntryRecord](p.x.State, state.KeyEntry, key); twin != nil &&
 			twin.RepeatResult(e, person).Replay {
 			return twin
 		}
@@ -135,7 +134,7 @@ func (p *entryPoster) nameToken(who *ledger.Person) [32]byte {
 	if who == nil {
 		return [32]byte{}
 	}
-	if t := who.Tokens().ForKey(p.Keys.Token); t != nil {
+	if t := who.Tokens().ForKey(p.x.Keys.Token); t != nil {
 		return t.Name
 	}
 	return [32]byte{}
@@ -149,7 +148,7 @@ func (p *entryPoster) makeEntry(
 		Kind: e.Kind, Person: no, Amount: e.Amount, Corrects: e.Corrects, Reason: e.Reason, By: p.by.By, Second: p.by.Second,
 	}
 	if e.Kind == ledger.EntryRename {
-		if e.Renamed == nil || found == nil || !p.RenamePerson(no, rec, found, e.Renamed) {
+		if e.Renamed == nil || found == nil || !p.x.RenamePerson(no, rec, found, e.Renamed) {
 			return state.Part{Refused: string(adapters.ReasonInvalid)}
 		}
 	} else {
@@ -157,23 +156,23 @@ func (p *entryPoster) makeEntry(
 		if e.Kind == ledger.EntryClose {
 			kind = adapters.KindPayout
 		}
-		moved, err := p.book.Post(p, p.now, e.Number, no, adapters.Posting{
+		moved, err := p.book.Post(p.x, p.now, e.Number, no, adapters.Posting{
 			Kind: kind, Amount: e.Amount.Fen(), Corrects: e.Corrects, Floor: p.floor.Fen(),
 		})
-		if reason := p.BookRefusal(err); reason != "" {
+		if reason := p.x.BookRefusal(err); reason != "" {
 			return state.Part{Refused: string(p.refineRefusal(reason, e, no))}
 		}
 		made.Moved = money.Amount(moved)
 	}
 	if e.Kind == ledger.EntrySpend {
-		p.AddUse(payer.SpendUseKey(no, p.BenefitYear(p.now)), made.Moved)
+		p.x.AddUse(payer.SpendUseKey(no, p.x.BenefitYear(p.now)), made.Moved)
 	}
-	p.Store(state.KeyEntry, e.Number, made)
-	if trimmed := ledger.TrimZeros(e.Number); p.Format >= ledger.FormatAlarms && trimmed != "" && trimmed != e.Number {
-		p.Store(state.KeyEntry, ledger.PaddedEntry+trimmed, made)
+	p.x.Store(state.KeyEntry, e.Number, made)
+	if trimmed := ledger.TrimZeros(e.Number); p.x.Format >= ledger.FormatAlarms && trimmed != "" && trimmed != e.Number {
+		p.x.Store(state.KeyEntry, ledger.PaddedEntry+trimmed, made)
 	}
 	if e.Kind == ledger.EntryRename || e.Kind.NeedsTwo(e.Amount) {
-		p.WriteAudit(p.now, access.AuditLine(eventEntry, made.By, e.Number, auditlog.ResultDone,
+		p.x.WriteAudit(p.now, access.AuditLine(eventEntry, made.By, e.Number, auditlog.ResultDone,
 			access.Attr("second", made.Second),
 			access.Attr("kind", string(e.Kind)), access.Attr("person", no), access.Attr("moved", made.Moved.String()),
 			access.Attr("corrects", e.Corrects), access.Attr("reason", e.Reason)))
@@ -185,10 +184,10 @@ func (p *entryPoster) makeEntry(
 func (p *entryPoster) yearAmount(kind ledger.EntryKind, no string) money.Amount {
 	switch kind {
 	case ledger.EntryCredit:
-		a, _ := p.BookAccount(no)
-		return money.Amount(a.InYear(p.BenefitYear(p.now)).Credited)
+		a, _ := p.x.BookAccount(no)
+		return money.Amount(a.InYear(p.x.BenefitYear(p.now)).Credited)
 	case ledger.EntrySpend:
-		return p.AmountUsed(payer.SpendUseKey(no, p.BenefitYear(p.now)))
+		return p.x.AmountUsed(payer.SpendUseKey(no, p.x.BenefitYear(p.now)))
 	case ledger.EntryCorrectUp, ledger.EntryCorrectDown, ledger.EntryClose, ledger.EntryRename:
 	}
 	return 0
@@ -200,7 +199,7 @@ func (p *entryPoster) refineRefusal(reason adapters.Reason, e *ledger.Entry, no 
 	if reason != adapters.ReasonBalance {
 		return reason
 	}
-	a, _ := p.BookAccount(no)
+	a, _ := p.x.BookAccount(no)
 	if a.Balance-a.Held >= e.Amount.Fen() {
 		return ledger.ReasonFloor
 	}
