@@ -1,30 +1,12 @@
 // Package clearing nets the closed days of past months across all pairs of regions, and tracks the resulting
-// transfers. It runs package center, and makes the monthly statement with package bank.
-//
-// The rest of the package implements rounds, which clear the days of pairs that do not use the center. They exist only
-// for compatibility, so add nothing to them.
-//
-// Regions cannot compute the transfers independently, because they may see different closed days and different
-// unavailable regions. Therefore, any one region organizes a round. The round uses the lines on which both regions of
-// a pair agree. Each participant checks its own lines in its log, and commits to only one round at a time. The
-// organizer's log decides whether the round takes effect. A round in effect carries all signatures, so a region that
-// has lost it can fetch it from any other participant.
-//
-// Signatures alone do not make a round payable, because an organizer still has the signatures of a round that it has
-// dropped. Each participant therefore also checks its own history, and warns the others about a round that it will
-// not pay.
-//
-// That describes a line round, in which each party sees all lines. Regions that have an inbox use net rounds with each
-// other, which list only a position for each party. Each party first signs its position, which it can take back,
-// and then confirms the complete round, which it cannot. The files whose names begin with "net" implement them.
+// transfers. It runs package center, and package rounds for the pairs that do not use the center. It carries the
+// queries of both, makes the monthly statement with package bank, and raises alarms about money that is late.
 package clearing
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,20 +14,11 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/center"
+	"gongji/gateway/internal/settlement/rounds"
 	"gongji/gateway/internal/support/record"
-)
-
-// monthsMax is how far back rounds and their marks are passed on.
-const monthsMax = 24
-
-// The large queries of a net round use at most half of the region's quota at the broker, so that payments keep flowing.
-const (
-	pacedFrom = 8 << 10   // bytes of a query
-	sendRate  = 512 << 10 // bytes a second
 )
 
 // Clearer works for one node. Safe for concurrent use.
@@ -65,28 +38,14 @@ type Clearer struct {
 }
 
 // FindLastMonth returns the last month that is over.
-func (c *Clearer) FindLastMonth() date.Date {
-	return ledger.FindMonth(ledger.FindMonth(date.Of(c.Now())) - 1)
-}
-
-func (c *Clearer) listPeers() []federation.Region { return c.Ledger.InForce().Peers() }
+func (c *Clearer) FindLastMonth() date.Date { return c.rounds().FindLastMonth() }
 
 func readState[T any](ctx context.Context, c *Clearer, read func(ledger.View) (T, error)) (T, error) {
-	return leader.ReadState(ctx, c.Log, c.Ledger, func(v ledger.View) (T, error) {
-		if done, err := v.IsUpgraded(); err != nil || !done {
-			var none T
-			return none, errors.Join(err, ErrVersion)
-		}
-		return read(v)
-	})
+	return rounds.ReadState(ctx, c.rounds(), read)
 }
 
 func (c *Clearer) propose(ctx context.Context, command state.Command) error {
-	out, err := leader.Propose(ctx, c.Log, command)
-	if err == nil && out.Code != "" {
-		return ErrBusy
-	}
-	return err
+	return c.rounds().Propose(ctx, command)
 }
 
 // askRegion asks a peer, or this region itself.
@@ -98,9 +57,7 @@ func (c *Clearer) askRegion(
 	}
 	query := record.Encode(ask)
 	data, err := c.Ask(ctx, to, query)
-	if len(query) > pacedFrom && c.isNetPeer(to) {
-		leader.Pause(ctx, time.Duration(len(query))*askMax*time.Second/sendRate)
-	}
+	c.rounds().Pace(ctx, to, query)
 	tell := new(ledger.ClearingTell)
 	switch {
 	case err != nil:
@@ -110,7 +67,7 @@ func (c *Clearer) askRegion(
 	case record.Decode(data, tell) != nil:
 	case tell.Refusal == "":
 		return tell, nil
-	case errorWords[Error(tell.Refusal)][0] != "":
+	case Error(tell.Refusal).IsKnown():
 		return nil, Error(tell.Refusal)
 	}
 	return nil, ErrForm
@@ -139,223 +96,5 @@ func (c *Clearer) answerQuery(
 		tell, err := c.Center().Answer(ctx, from, ask.Center)
 		return &ledger.ClearingTell{Center: tell}, err
 	}
-	// The pledge is read before the heads: a round that is in neither was dropped, not decided in between.
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
-	tell := &ledger.ClearingTell{Pledged: pledge.ID}
-	switch {
-	case err != nil:
-	case ask.Offer != 0 && pledge.ID != "":
-		err = ErrBusy
-	case ask.Offer != 0:
-		tell.Lines, err = c.listOffer(ctx, ask.Offer, ask.Page != 0)
-		tell.Lines = cutPage(tell.Lines, cmp.Or(ask.Page, 1), linesMax)
-	case ask.Sign != nil:
-		tell.Signature, err = c.signRound(ctx, from, ask.Sign)
-	case ask.Drop != "":
-		if ask.Drop == pledge.ID {
-			err = c.releasePledge(ctx, ask.Drop, from)
-		}
-	case ask.Keep != nil:
-		tell.Stopped, err = c.keepRound(ctx, from, ask.Keep)
-	case ask.Fetch != "":
-		err = c.shareRound(ctx, from, ask, tell)
-	case ask.Marks != nil:
-		err = c.answerMarks(ctx, from, ask, tell)
-	case ask.Confirm != nil:
-		tell.Signature, err = c.confirmRound(ctx, from, ask.Confirm)
-	case ask.Confirmations != nil:
-		tell.Stopped, err = c.addConfirmations(ctx, from, ask.Confirmations)
-	case ask.LinesOf != nil:
-		tell.Lines, err = c.shareLines(ctx, from, ask.LinesOf.ID)
-	case ask.Stop != nil:
-		err = c.disputeRound(ctx, from, ask.Stop.ID)
-	default:
-		var rounds []*storedRound
-		if rounds, err = readState(ctx, c, c.listRounds); err == nil {
-			tell = c.listHeads(rounds, from)
-			tell.Pledged, err = pledge.ID, c.compareSettled(ctx, from, ask.Settled)
-		}
-	}
-	return tell, err
-}
-
-func (c *Clearer) listDue(ctx context.Context, month date.Date) ([]ledger.ClearingLine, error) {
-	if !isMonthUpTo(month, c.FindLastMonth()) {
-		return nil, ErrForm
-	}
-	return readState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
-		var all []ledger.ClearingLine
-		for _, peer := range v.ListPastPeers(c.Self) {
-			due, err := v.ListDue(c.Self, peer, 1, month)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, due...)
-		}
-		return all, nil
-	})
-}
-
-// listOffer lists the due lines that this region offers for a net round, or for a line round.
-func (c *Clearer) listOffer(ctx context.Context, month date.Date, net bool) ([]ledger.ClearingLine, error) {
-	due, err := c.listDue(ctx, month)
-	lost, unread := readState(ctx, c, c.listLostMonths)
-	due = slices.DeleteFunc(due, func(l ledger.ClearingLine) bool {
-		return c.isNetPeer(l.FindPeer(c.Self)) != net || l.Month <= lost[l.FindPeer(c.Self)]
-	})
-	return due[:min(len(due), offerPages*linesMax)], cmp.Or(err, unread)
-}
-
-// storedRound is a round with what this region has recorded about it.
-type storedRound struct {
-	*ledger.Round
-
-	verdict ledger.RoundVerdict
-	marks   []ledger.TransferMark
-}
-
-// isShared reports whether the round is passed on to its other parties as payable.
-func (r *storedRound) isShared() bool {
-	return r.verdict.IsPayable() && r.verdict.Why != ledger.RoundAlone
-}
-
-func (r *storedRound) makeHead() ledger.RoundHead {
-	seen := map[bool]uint64{}
-	for _, m := range r.marks {
-		seen[m.Received] |= 1 << m.Transfer
-	}
-	return ledger.RoundHead{ID: r.ID, Paid: seen[false], Received: seen[true]}
-}
-
-// isStopped reports whether the other parties are warned of the round. That this region cannot verify a round, or lacks
-// confirmations, says nothing against it.
-func (r *storedRound) isStopped() bool {
-	return !r.verdict.IsPayable() && r.verdict.Why != ledger.RoundUnverified && r.verdict.Why != ledger.RoundUnconfirmed
-}
-
-func (r *storedRound) hasParty(region federation.Region) bool {
-	return r.FindPosition(region) != nil || r.Net == nil && slices.Contains(r.ListParties(), region)
-}
-
-func (c *Clearer) keepsVerdicts() bool { return c.Ledger.InForce().Format >= ledger.FormatAlarms }
-
-// visitMonth visits the rounds whose ids begin with prefix.
-func visitMonth(v ledger.View, prefix string, visit func(*storedRound)) error {
-	return v.JudgedRounds(prefix, func(r *ledger.Round, verdict ledger.RoundVerdict) error {
-		marks, err := v.TransferMarks(r.ID)
-		visit(&storedRound{r, verdict, marks})
-		return err
-	})
-}
-
-// visitRounds visits the rounds of the last monthsMax months, the newest month first.
-func (c *Clearer) visitRounds(v ledger.View, visit func(*storedRound)) error {
-	var err error
-	for i, month := 0, c.FindLastMonth(); i < monthsMax && err == nil; i, month = i+1, ledger.FindMonth(month-1) {
-		err = visitMonth(v, ledger.FormatMonth(month), visit)
-	}
-	return err
-}
-
-func (c *Clearer) listRounds(v ledger.View) ([]*storedRound, error) {
-	var rounds []*storedRound
-	err := c.visitRounds(v, func(r *storedRound) { rounds = append(rounds, r) })
-	return rounds, err
-}
-
-// readRound reads a round for one of its parties. For others there is none.
-func (c *Clearer) readRound(ctx context.Context, party federation.Region, id string) (*storedRound, error) {
-	return readState(ctx, c, func(v ledger.View) (*storedRound, error) {
-		r, err := v.Round(id)
-		if err != nil {
-			return nil, err
-		}
-		if r == nil || !slices.Contains(r.ListParties(), party) {
-			return nil, ErrTransfer
-		}
-		verdict, err := v.RoundVerdict(id)
-		marks, unread := v.TransferMarks(id)
-		return &storedRound{r, verdict, marks}, errors.Join(err, unread)
-	})
-}
-
-// shareRound responds with a round, or with one page of a net round's confirmations.
-func (c *Clearer) shareRound(
-	ctx context.Context, party federation.Region, ask *ledger.ClearingAsk, tell *ledger.ClearingTell,
-) error {
-	r, err := c.readRound(ctx, party, ask.Fetch)
-	switch {
-	case err != nil:
-	case !r.verdict.Clears() || r.verdict.Why == ledger.RoundAlone:
-		err = ErrTransfer
-	case r.Net == nil:
-		tell.Round = r.Round
-	case ask.Page == 0:
-		tell.Round = shareNetRound(r.Round)
-	default:
-		tell.Confirmations = cutPage(r.Signatures, ask.Page, signaturePage)
-	}
-	return err
-}
-
-func (c *Clearer) signRound(ctx context.Context, from federation.Region, r *ledger.Round) (ledger.DaySignature, error) {
-	if r.Organizer != from || !c.isSound(r) && !c.isNetSound(from, r) || !c.isFresh(r) {
-		return ledger.DaySignature{}, ErrForm
-	}
-	if r.Net != nil {
-		r = shareNetRound(r) // a copy, because the organizer still uses its own
-		if err := c.addOwnLines(ctx, r); err != nil {
-			return ledger.DaySignature{}, err
-		}
-	}
-	if err := c.propose(ctx, &ledger.PledgeRound{Round: *r}); err != nil {
-		return ledger.DaySignature{}, err
-	}
-	return c.signText(formatPledge(r, c.Self))
-}
-
-// keepRound stores a round that a party hands in. It returns the round's head if this region will not pay it.
-func (c *Clearer) keepRound(ctx context.Context, from federation.Region, r *ledger.Round) ([]ledger.RoundHead, error) {
-	if !c.isSound(r) || len(r.Signatures) != len(r.ListParties()) || !slices.Contains(r.ListParties(), from) {
-		return nil, ErrForm
-	}
-	stored, err := c.readRound(ctx, c.Self, r.ID)
-	stopped, unverified := err == nil && stored.isStopped(), err == nil && stored.verdict.Why == ledger.RoundUnverified
-	if unverified || errors.Is(err, ErrTransfer) {
-		stopped, err = c.admitRound(ctx, from, r, unverified)
-	}
-	if err != nil || !stopped {
-		return nil, err
-	}
-	return []ledger.RoundHead{{ID: r.ID}}, nil
-}
-
-// admitRound verifies a round that is new, or known as unverified, and stores the result. It reports whether this
-// region objects to the round.
-func (c *Clearer) admitRound(ctx context.Context, from federation.Region, r *ledger.Round, known bool) (bool, error) {
-	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) { return c.verifyRound(v, r) })
-	switch {
-	case err != nil || known && !trusted:
-		return false, err
-	case trusted:
-		return c.storeRound(ctx, &ledger.KeepRound{Round: *r})
-	case !c.keepsVerdicts() || r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
-		return false, ErrSignature
-	}
-	verdict := ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from}
-	return false, c.propose(ctx, &ledger.JudgeRound{Round: *r, Verdict: verdict})
-}
-
-// storeRound reports whether the ledger objects to the round.
-func (c *Clearer) storeRound(ctx context.Context, keep *ledger.KeepRound) (bool, error) {
-	out, err := leader.Propose(ctx, c.Log, keep)
-	switch r := &keep.Round; {
-	case err != nil || out.Replay:
-		return false, err
-	case out.Code != "":
-		return false, ErrBusy
-	case out.Detail == "":
-		c.auditCleared(r)
-	}
-	return out.Detail != "", nil
+	return c.rounds().Answer(ctx, from, ask)
 }

@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/settlement/rounds"
 )
 
 // makeEmptyRound returns a round without lines. The first of its sorted parties organizes it.
@@ -176,7 +177,7 @@ func TestLateConfirmationDoesNotExcuseAStall(t *testing.T) {
 		}
 		w.rejectAt(id, five[:4]...)
 		w.put(chengdu, &ledger.DropRound{ID: id, Organizer: beijing})
-		wantLeftOut(t, w.clearNow(fuzhou), chengdu, clearing.ErrStalled)
+		wantLeftOut(t, w.clearNow(fuzhou), chengdu, rounds.ErrStalled)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/settlement/rounds"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -91,7 +92,7 @@ func TestTransfersThroughProvinces(t *testing.T) {
 		w.owe(w.day, chengdu, xiamen, 3_00)
 		w.owe(w.day, xiamen, fuzhou, 1_00)
 		w.lose(func(d *delivery) bool { return d.to == fujian })
-		if absent := w.clearNow(beijing); !errors.Is(absent[xiamen], clearing.ErrAgent) {
+		if absent := w.clearNow(beijing); !errors.Is(absent[xiamen], rounds.ErrAgent) {
 			w.t.Error(absent)
 		}
 		w.data.Members[1].Aliases = nil
@@ -141,7 +142,7 @@ func TestPartyIsClearedLater(t *testing.T) {
 					tell.Lines[i].AToB++
 				}
 			}
-		}, clearing.ErrDiffers},
+		}, rounds.ErrDiffers},
 		"floods its offer": {func(d *delivery) {
 			d.edit = func(tell *ledger.ClearingTell) {
 				for i, month := 0, d.Offer; i < 300 && d.Offer != 0; i++ {
@@ -149,7 +150,7 @@ func TestPartyIsClearedLater(t *testing.T) {
 					tell.Lines = append(tell.Lines, ledger.ClearingLine{A: fuzhou, B: xiamen, Month: month, BToA: 1})
 				}
 			}
-		}, clearing.ErrDiffers},
+		}, rounds.ErrDiffers},
 		"signs another net": {func(d *delivery) {
 			d.edit = func(tell *ledger.ClearingTell) {
 				tell.Signature.Value = signCheaply([]byte(tell.Signature.KeyID), []byte("350100 owes 0"))
@@ -279,7 +280,7 @@ func TestStalledRound(t *testing.T) {
 		withFive(t, func(t *testing.T, w *country) {
 			w.rejectAt(w.stall(), five[:4]...)
 			w.must(w.try(chengdu, &ledger.DropRound{ID: w.readStatement(fuzhou).DoNotPay[0].ID, Organizer: beijing}))
-			wantLeftOut(t, w.clearNow(fuzhou), chengdu, clearing.ErrStalled)
+			wantLeftOut(t, w.clearNow(fuzhou), chengdu, rounds.ErrStalled)
 			w.clearEverywhere()
 			w.wantRounds(2)
 		})
@@ -396,7 +397,7 @@ func TestTwoRoundsForTheSameLines(t *testing.T) {
 		rounds := []ledger.Round{*w.draftRound(), *w.draftRound()}
 		for i, party := range five[1:] {
 			first, second := w.askToConfirm(rounds[i%2], beijing, party), w.askToConfirm(rounds[1-i%2], beijing, party)
-			if first != "" || second != string(clearing.ErrDiffers) {
+			if first != "" || second != string(rounds.ErrDiffers) {
 				t.Fatalf("%s refuses %q and %q", party, first, second)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/settlement/clearing"
+	"gongji/gateway/internal/settlement/rounds"
 )
 
 func makeLine(a, b int, there, back money.Amount) ledger.ClearingLine {
@@ -64,7 +64,7 @@ func TestNetting(t *testing.T) {
 			}
 		}
 		want := payAll(debts)
-		got, fewest := clearing.PlanTransfers(lines)
+		got, fewest := rounds.PlanTransfers(lines)
 		if !maps.Equal(payAll(got), want) || len(got) >= n || slices.ContainsFunc(got, func(x ledger.Transfer) bool {
 			return x.Amount <= 0 || want[x.From] >= 0 || want[x.To] <= 0
 		}) {
@@ -91,7 +91,7 @@ func TestNettingOfMany(t *testing.T) {
 				lines = append(lines, makeLine(c.cut, i, 1<<i, 0))
 			}
 		}
-		if got, fewest := clearing.PlanTransfers(lines); len(got) != c.want || fewest != c.fewest {
+		if got, fewest := rounds.PlanTransfers(lines); len(got) != c.want || fewest != c.fewest {
 			t.Errorf("%+v: %d, %t", c, len(got), fewest)
 		}
 	}

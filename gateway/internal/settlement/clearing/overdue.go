@@ -18,11 +18,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/center"
-)
-
-const (
-	clearWithin = 10 * 24 * time.Hour // after the end of a month
-	payWithin   = bank.PayWithin
+	"gongji/gateway/internal/settlement/rounds"
 )
 
 // rest is what no round or settlement has cleared with one peer.
@@ -92,20 +88,16 @@ func (c *Clearer) readRest(v ledger.View, peer federation.Region) (rest, error) 
 	return r, err
 }
 
-func findDeadline(month date.Date) time.Time {
-	return (ledger.FindMonthEnd(month) + 1).Start().Add(clearWithin)
-}
-
 // sumLate returns the months that are past their deadline, each with what the two regions owe each other in all.
 func (r *rest) sumLate(now time.Time) map[string]money.Amount {
 	late := map[string]money.Amount{}
 	for _, l := range slices.Concat(r.due, r.open, r.held) {
-		if !now.Before(findDeadline(l.Month)) {
+		if !now.Before(rounds.FindDeadline(l.Month)) {
 			late[ledger.FormatMonth(l.Month)] += l.Gross()
 		}
 	}
 	for _, w := range r.deposited { // a day that has missed its cut-off is on time for the next settlement
-		if !now.Before(findDeadline(w.Settlement)) {
+		if !now.Before(rounds.FindDeadline(w.Settlement)) {
 			late[ledger.FormatMonth(w.Line.Month)] += w.Line.Gross()
 		}
 	}
@@ -178,31 +170,15 @@ func (c *Clearer) findProblems(v ledger.View) ([]state.Command, error) {
 	alarms, commands, err := c.findLateMonths(v)
 	unpaid, over, unread := c.findBankProblems(v)
 	alarms, commands = append(alarms, unpaid...), append(commands, over...)
-	var rounds []*storedRound
-	err = errors.Join(err, unread, c.visitRounds(v, func(r *storedRound) {
-		if r.verdict.Why == ledger.RoundUnconfirmed && c.Now().Sub(r.At) >= stallAfter {
-			alarms = append(alarms, ledger.RaiseAlarm{
-				What: ledger.AlarmRoundStalled, ID: r.ID, Peer: r.ListMissing()[0], Amount: r.SumTransfers(c.Self),
-			})
-		}
-		if r.Net == nil && (r.verdict.Why == "" || r.verdict.Why == ledger.RoundDisputed) {
-			rounds = append(rounds, r)
-		}
-	}))
+	stalled, disputes, unlisted := c.rounds().FindProblems(v)
+	alarms, err = append(alarms, stalled...), errors.Join(err, unread, unlisted)
 	for _, a := range alarms {
 		stored, failed := v.Alarm(a.What, a.ID)
 		if err = errors.Join(err, failed); stored == nil || stored.Amount < a.Amount || stored.WasCleared() {
 			commands = append(commands, &a)
 		}
 	}
-	for _, r := range rounds {
-		overlaps := func(other *storedRound) bool { return r.Overlaps(other.Round, c.Self) }
-		if r.verdict.Why == "" && slices.ContainsFunc(rounds, overlaps) {
-			verdict := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: c.Self}
-			commands = append(commands, &ledger.JudgeRound{Round: *r.Round, Verdict: verdict})
-		}
-	}
-	return commands, err
+	return append(commands, disputes...), err
 }
 
 // RaiseAlarms raises an alarm for each month that is not cleared in time, and for each round and transfer that is not
@@ -214,7 +190,7 @@ func (c *Clearer) RaiseAlarms(ctx context.Context) error {
 		found, unread = c.findProblems(v.Live())
 		return found, nil
 	})
-	if err == nil && !c.keepsVerdicts() {
+	if err == nil && !c.rounds().KeepsVerdicts() {
 		return ErrVersion
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {

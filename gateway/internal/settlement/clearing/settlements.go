@@ -37,7 +37,8 @@ func (c *Clearer) Bank() *bank.Office {
 	return &bank.Office{
 		Log: c.Log, Ledger: c.Ledger, Sealer: c.Sealer, Now: c.Now,
 		MarkRound: func(t *ledger.OwnTransfer, serial string) (*ledger.MarkTransfers, error) {
-			return c.signMark(t.Of.Round, ledger.TransferMark{Transfer: t.Index, Received: t.Incoming, Reference: serial})
+			mark := ledger.TransferMark{Transfer: t.Index, Received: t.Incoming, Reference: serial}
+			return c.rounds().SignMark(t.Of.Round, mark)
 		},
 	}
 }
@@ -46,7 +47,7 @@ func (c *Clearer) Bank() *bank.Office {
 // silent peer is only reported if a round needs it.
 func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	failed := c.Center().Work(ctx, true)
-	absent, err := c.clearInRounds(ctx)
+	absent, err := c.rounds().ClearNow(ctx)
 	hub, epoch := c.Ledger.InForce().Center()
 	if err != nil || epoch == 0 {
 		return absent, errors.Join(err, failed)

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/settlement/center"
+	"gongji/gateway/internal/settlement/rounds"
 )
 
 // statement is the work on one month's statement.
@@ -120,7 +121,7 @@ func (c *Clearer) describeRound(r *ledger.Clearing) admin.ClearingRound {
 	net := r.Net
 	if net == nil {
 		net = new(ledger.NetRound)
-		net.PairTransfers, net.PairAmount = sumPairs(r.Lines)
+		net.PairTransfers, net.PairAmount = rounds.SumPairs(r.Lines)
 		for _, party := range r.ListParties() {
 			net.Positions = append(net.Positions, ledger.SumPosition(party, r.Lines))
 		}
@@ -183,10 +184,10 @@ func (c *Clearer) describePeerProvinces(lines []ledger.ClearingLine) []admin.Cle
 
 // listCollecting lists the agents that have not confirmed all their incoming transfers. An agent cannot check what
 // other regions owe each other, so it passes on only money that has arrived.
-func (r *storedRound) listCollecting() map[federation.Region]bool {
+func listCollecting(r *ledger.Round, marks []ledger.TransferMark) map[federation.Region]bool {
 	agents := map[federation.Region]bool{}
 	for i, t := range r.Transfers {
-		if p := r.FindPosition(t.To); p != nil && p.Agent && ledger.FindMark(r.marks, i, true) == nil {
+		if p := r.FindPosition(t.To); p != nil && p.Agent && ledger.FindMark(marks, i, true) == nil {
 			agents[t.To] = true
 		}
 	}
@@ -204,17 +205,17 @@ func (s *statement) describeTransfers(r *ledger.Clearing) ([]admin.ClearingTrans
 		return all, nil
 	}
 	marks, err := s.v.TransferMarks(r.ID)
-	all := describeRoundTransfers(&storedRound{r.Round, r.Verdict, marks})
+	all := describeRoundTransfers(r, marks)
 	for _, t := range own {
 		s.book.Describe(t, &all[t.Index])
 	}
 	return all, err
 }
 
-func describeRoundTransfers(r *storedRound) []admin.ClearingTransfer {
-	all, collecting := make([]admin.ClearingTransfer, len(r.Transfers)), r.listCollecting()
+func describeRoundTransfers(r *ledger.Clearing, marks []ledger.TransferMark) []admin.ClearingTransfer {
+	all, collecting := make([]admin.ClearingTransfer, len(r.Transfers)), listCollecting(r.Round, marks)
 	describeMark := func(m *ledger.TransferMark) admin.ClearingMark {
-		by, text := formatMark(r.Round, m)
+		by, text := rounds.FormatMark(r.Round, m)
 		return admin.ClearingMark{Reference: m.Reference, Proof: describeProof(text, []federation.Region{by}, m.By)}
 	}
 	for i, t := range r.Transfers {
@@ -224,13 +225,13 @@ func describeRoundTransfers(r *storedRound) []admin.ClearingTransfer {
 		if collecting[t.From] {
 			all[i].State = admin.TransferWaiting
 		}
-		if m := ledger.FindMark(r.marks, i, false); m != nil {
+		if m := ledger.FindMark(marks, i, false); m != nil {
 			all[i].State, all[i].Paid = admin.TransferPaid, describeMark(m)
 		}
-		if m := ledger.FindMark(r.marks, i, true); m != nil {
+		if m := ledger.FindMark(marks, i, true); m != nil {
 			all[i].State, all[i].Received = admin.TransferConfirmed, describeMark(m)
 		}
-		if !r.verdict.IsPayable() {
+		if !r.Verdict.IsPayable() {
 			all[i].State = admin.TransferStopped
 		}
 	}
@@ -243,8 +244,11 @@ func (s *statement) addDetail(r *ledger.Clearing, out *admin.ClearingRound) erro
 		var signed ledger.SignedHead
 		signed, err = s.v.SignedHead(out.Settlement)
 		out.Proof, out.Text = DescribeSigned(center.DescribeHead(&signed)), r.Settlement.Head.Text()
-	} else if out.Proof = describeProof(s.formatConfirmation(r.Round), r.ListParties(), r.Signatures...); r.Net != nil {
-		out.Text = formatRound(r.Round)
+	} else {
+		out.Proof = describeProof(s.rounds().FormatConfirmation(r.Round), r.ListParties(), r.Signatures...)
+		if r.Net != nil {
+			out.Text = rounds.FormatRound(r.Round)
+		}
 	}
 	if r.Net != nil {
 		out.Lines = string(ledger.AppendLines(nil, r.Lines))
@@ -304,7 +308,7 @@ func (s *statement) readDay(r *ledger.Clearing, peer federation.Region, day date
 }
 
 func (c *Clearer) addUncleared(v ledger.View, out *admin.Clearing) error {
-	peers := c.listPeers()
+	peers := c.Ledger.InForce().Peers()
 	return c.visitRests(v, func(peer federation.Region, r *rest) {
 		row := admin.ClearingRest{
 			Peer: string(peer), Sums: describeLines(c.Self, r.listSigned()...), Removed: !slices.Contains(peers, peer),

@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file is the leader's periodic work: it chooses the peers to compare with, and organizes in this region's turn.
 
@@ -7,24 +7,19 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/settlement/center"
 )
 
 const (
 	workEvery  = 10 * time.Minute
 	firstTurn  = 36 * time.Hour // into the month: a day after the last one's last day is overdue
 	lastTurn   = 48 * time.Hour // before the month's deadline
-	startTries = 30
 	turnLength = 2 * workEvery
 	// The turns after the first longTurns are short, so that each of 512 regions has its turn before the deadline.
 	longTurns = 32
@@ -39,20 +34,21 @@ const (
 	postponeMax = 4
 )
 
-// turnMemory is what a leader remembers between its runs. A new leader only repeats some queries.
-type turnMemory struct {
+// TurnMemory is what a leader remembers between its runs. A new leader only repeats some queries.
+type TurnMemory struct {
 	swept     date.Date                       // the day on which this region last organized for others
 	compared  map[federation.Region]string    // the rounds for which a peer was last compared
 	leftOut   map[federation.Region]time.Time // when a peer with due lines was last left out
 	postponed int                             // runs in a row that have waited for pledged regions
 }
 
-func newTurnMemory() *turnMemory {
-	return &turnMemory{compared: map[federation.Region]string{}, leftOut: map[federation.Region]time.Time{}}
+// NewTurnMemory returns the memory of a new leader.
+func NewTurnMemory() *TurnMemory {
+	return &TurnMemory{compared: map[federation.Region]string{}, leftOut: map[federation.Region]time.Time{}}
 }
 
-// ClearIfDue does the periodic work of Run once. It contacts the peers only if a month or a round is unfinished, and it
-// returns an error if a month that this region should clear remains.
+// ClearIfDue takes one turn if a month or a round is unfinished. It returns an error if a month that this region should
+// clear remains.
 func (c *Clearer) ClearIfDue(ctx context.Context) error {
 	isWaiting := func() (bool, error) {
 		month := c.FindLastMonth()
@@ -60,57 +56,31 @@ func (c *Clearer) ClearIfDue(ctx context.Context) error {
 		waiting, err := c.listWaiting(ctx, month, urgent)
 		return begun && len(waiting) > 0, err
 	}
-	unsettled := c.Center().Work(ctx, false)
-	if unsettled == nil {
-		unsettled = c.Center().CheckDone(ctx)
-	}
-	concerned, err := readState(ctx, c, func(v ledger.View) (int, error) {
+	concerned, err := ReadState(ctx, c, func(v ledger.View) (int, error) {
 		n := 0
 		failed := c.visitRounds(v, func(r *storedRound) { n += len(c.listConcerned(r)) })
 		return n, failed
 	})
 	waiting, unread := isWaiting()
 	if err == nil && (waiting || concerned > 0) {
-		err = c.takeTurn(ctx, newTurnMemory())
+		err = c.TakeTurn(ctx, NewTurnMemory())
 		if waiting, unread = isWaiting(); waiting && err == nil {
 			err = errors.New("last month is not cleared")
 		}
 	}
-	return errors.Join(unsettled, err, unread, c.RaiseAlarms(ctx))
+	return errors.Join(err, unread)
 }
 
 // findPhase reports whether the clearing of a month has begun, and whether its deadline is near.
 func findPhase(month date.Date, now time.Time) (bool, bool) {
 	return !now.Before((ledger.FindMonthEnd(month) + 1).Start().Add(firstTurn)),
-		!now.Before(findDeadline(month).Add(-lastTurn))
+		!now.Before(FindDeadline(month).Add(-lastTurn))
 }
 
-// Run keeps up with the peers, clears in this region's turn and raises alarms whenever this node leads, until ctx ends.
-func (c *Clearer) Run(ctx context.Context) error {
-	return leader.Run(ctx, c.Log, func(ctx context.Context) error {
-		if c.Overdue != nil {
-			defer c.Overdue.Reset()
-		}
-		for i := 0; i < startTries && ctx.Err() == nil && c.RaiseAlarms(ctx) != nil; i++ {
-			leader.Pause(ctx, time.Second) // a node that has just started may be raising the effects version
-		}
-		var following sync.WaitGroup
-		defer following.Wait()
-		member := c.Center()
-		member.Memory = cmp.Or(member.Memory, new(center.Memory))
-		following.Go(func() { member.Run(ctx) })
-		memory := newTurnMemory()
-		for ctx.Err() == nil {
-			// Regions that got in each other's way do not come again at the same moment.
-			leader.Pause(ctx, workEvery+time.Duration(c.findRank())*time.Second)
-			err := errors.Join(c.takeTurn(ctx, memory), c.RaiseAlarms(ctx))
-			if err != nil && ctx.Err() == nil && !errors.Is(err, ErrVersion) {
-				c.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to clear a month; retrying later",
-					slog.String("error", err.Error()))
-			}
-		}
-		return nil
-	})
+// FindPause returns the time between two runs. It differs by region, so that regions that got in each other's way do
+// not come again at the same moment.
+func (c *Clearer) FindPause() time.Duration {
+	return workEvery + time.Duration(c.findRank())*time.Second
 }
 
 // findRank counts the peers whose turn comes earlier: those that reach more regions, then those with lower codes.
@@ -147,10 +117,10 @@ func findTurn(rank int) time.Duration {
 	return time.Duration(min(rank, longTurns))*turnLength + time.Duration(max(rank-longTurns, 0))*shortTurn
 }
 
-// takeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
+// TakeTurn organizes for a pair that the month's rounds have not had. Days that closed late wait until shortly before
 // the month's deadline, so that they make few rounds. From then on each region also organizes once a day for others,
 // because a pair that has left the directory can only be cleared by a common peer.
-func (c *Clearer) takeTurn(ctx context.Context, memory *turnMemory) error {
+func (c *Clearer) TakeTurn(ctx context.Context, memory *TurnMemory) error {
 	month, now := c.FindLastMonth(), c.Now().Add(-findTurn(c.findRank()))
 	begun, urgent := findPhase(month, now)
 	var waiting []ledger.ClearingLine
@@ -182,7 +152,7 @@ func (c *Clearer) takeTurn(ctx context.Context, memory *turnMemory) error {
 // listWaiting lists the due lines with present peers for which this region should organize.
 func (c *Clearer) listWaiting(ctx context.Context, month date.Date, urgent bool) ([]ledger.ClearingLine, error) {
 	due, err := c.listDue(ctx, month)
-	had, unread := readState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
+	had, unread := ReadState(ctx, c, func(v ledger.View) (map[federation.Region]bool, error) {
 		peers := map[federation.Region]bool{}
 		return peers, v.JudgedRounds(ledger.FormatMonth(month), func(r *ledger.Round, verdict ledger.RoundVerdict) error {
 			for _, l := range r.Lines {
@@ -200,7 +170,7 @@ func (c *Clearer) listWaiting(ctx context.Context, month date.Date, urgent bool)
 // takeNetTurn organizes a net round if a peer agrees on a waiting line. It asks that peer first, so that one region
 // that is silent or disagrees does not make all its peers query the whole federation.
 func (c *Clearer) takeNetTurn(
-	ctx context.Context, month date.Date, memory *turnMemory, waiting []ledger.ClearingLine,
+	ctx context.Context, month date.Date, memory *TurnMemory, waiting []ledger.ClearingLine,
 ) error {
 	asked := map[federation.Region]bool{}
 	agreed := slices.ContainsFunc(waiting, func(l ledger.ClearingLine) bool {
@@ -235,10 +205,10 @@ func (c *Clearer) takeNetTurn(
 // compareActive compares with all peers without an inbox, with a sample of the others, and with those for which there
 // is a reason. A new leader also compares once with each past peer, in case this region was restored.
 func (c *Clearer) compareActive(
-	ctx context.Context, memory *turnMemory, waiting []ledger.ClearingLine,
+	ctx context.Context, memory *TurnMemory, waiting []ledger.ClearingLine,
 ) (Absent, error) {
 	active, shared := map[federation.Region]bool{}, map[federation.Region]string{}
-	_, err := readState(ctx, c, func(v ledger.View) (bool, error) {
+	_, err := ReadState(ctx, c, func(v ledger.View) (bool, error) {
 		for _, peer := range v.ListPastPeers(c.Self) {
 			shared[peer] = "-"
 		}

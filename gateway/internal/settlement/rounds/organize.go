@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file organizes line rounds, and has the steps that net rounds share with them.
 
@@ -54,8 +54,8 @@ func (a Absent) visitRegions(
 	}
 }
 
-// clearInRounds clears what is due up to the last month, whoever's turn it is.
-func (c *Clearer) clearInRounds(ctx context.Context) (Absent, error) {
+// ClearNow clears what is due up to the last month, whoever's turn it is.
+func (c *Clearer) ClearNow(ctx context.Context) (Absent, error) {
 	absent, err := c.CatchUp(ctx)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (c *Clearer) dropRound(ctx context.Context, r *ledger.Round) error {
 	if err == nil && !out.Replay {
 		// A party that is not reached asks later.
 		Absent{}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
-			_, failed := c.askRegion(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
+			_, failed := c.Ask(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
 			return failed
 		})
 	}
@@ -143,7 +143,7 @@ func (c *Clearer) collectLines(ctx context.Context, month date.Date, absent Abse
 	var mu sync.Mutex
 	offers := map[ledger.ClearingLine][2]bool{}
 	absent.visitRegions(ctx, append(c.listPeers(), c.Self), func(ctx context.Context, region federation.Region) error {
-		tell, err := c.askRegion(ctx, region, &ledger.ClearingAsk{Offer: month})
+		tell, err := c.Ask(ctx, region, &ledger.ClearingAsk{Offer: month})
 		if err != nil {
 			return err
 		}
@@ -192,7 +192,7 @@ func (c *Clearer) collectSignatures(ctx context.Context, r *ledger.Round, absent
 	parties, before := r.ListParties(), len(absent)
 	signatures := make([]ledger.DaySignature, len(parties))
 	sign := func(ctx context.Context, party federation.Region) error {
-		tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Sign: r})
+		tell, err := c.Ask(ctx, party, &ledger.ClearingAsk{Sign: r})
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file finds the transfers. A group of n regions whose positions sum to zero needs n-1, so the fewest transfers
 // come from the most such groups. Finding those is NP-hard, hence the bounds.

@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // Error says why something is not cleared or confirmed. The values travel between regions.
 type Error string
@@ -112,3 +112,6 @@ func (e Error) Error() string { return "clearing: " + errorWords[e][0] }
 
 // Words are cause and cure in English and Chinese.
 func (e Error) Words() (string, string) { return errorWords[e][0], errorWords[e][1] }
+
+// IsKnown reports whether this version defines the error, which a peer may have sent.
+func (e Error) IsKnown() bool { return errorWords[e][0] != "" }

@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file verifies the signatures of rounds and confirmations, also after their keys were replaced.
 //
@@ -42,7 +42,7 @@ func (c *Clearer) verifyRound(v ledger.View, r *ledger.Round) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	text, trusted, revoked := []byte(c.formatConfirmation(r)), true, false
+	text, trusted, revoked := []byte(c.FormatConfirmation(r)), true, false
 	witnessed := pledge.ID == r.ID
 	for i, party := range r.ListParties() {
 		by := r.Signatures[i]
@@ -70,7 +70,7 @@ func (c *Clearer) listGenuine(
 		if m.Transfer < 0 || m.Transfer >= len(r.Transfers) || !ledger.IsSerial(m.Reference) || err != nil {
 			return true
 		}
-		by, text := formatMark(r, &m)
+		by, text := FormatMark(r, &m)
 		var k ledger.KnownKey
 		k, err = c.Ledger.FindKey(v, by, m.By.KeyID)
 		return !k.Key.ValidAt(m.By.At) || !k.Revoked.IsZero() && (from != by || !m.By.At.Before(k.Revoked)) ||

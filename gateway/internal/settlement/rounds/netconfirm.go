@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file gives, collects and passes on the confirmations of net rounds. A party confirms only what the organizer has
 // confirmed. From then on any party can collect the rest, so an organizer cannot hold a round up.
@@ -29,7 +29,7 @@ func (c *Clearer) addOwnLines(ctx context.Context, r *ledger.Round) error {
 	if !c.followsDirectory(r) {
 		return ErrForm
 	}
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	pledge, err := ReadState(ctx, c, ledger.View.Pledge)
 	due := pledge.Lines
 	if err == nil && !r.Narrows(&pledge) {
 		due, err = c.listOffer(ctx, r.Month, true)
@@ -65,7 +65,7 @@ func (c *Clearer) confirmRound(
 	case stored.Net == nil || !stored.verdict.Clears():
 		return ledger.DaySignature{}, ErrDoNotPay
 	}
-	return c.signText(c.formatConfirmation(stored.Round))
+	return c.signText(c.FormatConfirmation(stored.Round))
 }
 
 // bindRound stores a net round that is new to this region as unconfirmed.
@@ -73,7 +73,7 @@ func (c *Clearer) bindRound(ctx context.Context, from federation.Region, r *ledg
 	if len(r.Signatures) != 1 || !c.isNetSound(from, r) {
 		return ErrForm
 	}
-	pledge, err := readState(ctx, c, func(v ledger.View) (ledger.Round, error) {
+	pledge, err := ReadState(ctx, c, func(v ledger.View) (ledger.Round, error) {
 		if current, unread := v.Pledge(); unread != nil || current.ID == r.ID {
 			return current, unread
 		}
@@ -81,7 +81,7 @@ func (c *Clearer) bindRound(ctx context.Context, from federation.Region, r *ledg
 	})
 	switch issued := c.Ledger.InForce().Directory.Issued(); {
 	case err != nil:
-	case pledge.ID == r.ID && formatRound(&pledge) == formatRound(r):
+	case pledge.ID == r.ID && FormatRound(&pledge) == FormatRound(r):
 		r.Lines = pledge.Lines
 	case r.At.Before(issued) || r.At.Sub(c.Now()) > signWithin: // its date must not hide that a key was revoked
 		err = ErrForm
@@ -98,7 +98,7 @@ func (c *Clearer) bindRound(ctx context.Context, from federation.Region, r *ledg
 		return cmp.Or(err, error(ErrSignature))
 	}
 	r.Signatures[at] = decision
-	return c.propose(ctx, &ledger.ConfirmRound{Round: *r})
+	return c.Propose(ctx, &ledger.ConfirmRound{Round: *r})
 }
 
 // listTrusted returns signatures, which belong to the parties from first on, with only those that the round lacks and
@@ -109,8 +109,8 @@ func (c *Clearer) listTrusted(
 	if first < 0 || first > len(r.Signatures)-len(signatures) {
 		return nil, ErrForm
 	}
-	text := []byte(c.formatConfirmation(r))
-	return readState(ctx, c, func(v ledger.View) ([]ledger.DaySignature, error) {
+	text := []byte(c.FormatConfirmation(r))
+	return ReadState(ctx, c, func(v ledger.View) ([]ledger.DaySignature, error) {
 		kept, found := make([]ledger.DaySignature, len(signatures)), false
 		for i, by := range signatures {
 			if len(by.Value) == 0 || len(r.Signatures[first+i].Value) > 0 {
@@ -163,7 +163,7 @@ func (c *Clearer) askConfirmation(
 ) (ledger.DaySignature, error) {
 	shared := shareNetRound(r)
 	shared.Signatures = []ledger.DaySignature{r.Signatures[slices.Index(r.ListParties(), r.Organizer)]}
-	tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Confirm: shared})
+	tell, err := c.Ask(ctx, party, &ledger.ClearingAsk{Confirm: shared})
 	if err != nil {
 		return ledger.DaySignature{}, err
 	}
@@ -177,7 +177,7 @@ func (c *Clearer) finishRound(ctx context.Context, id string, absent Absent) err
 	if err != nil || r.verdict.Why != ledger.RoundUnconfirmed {
 		return err
 	}
-	parties, text, before := r.ListParties(), c.formatConfirmation(r.Round), len(r.ListMissing())
+	parties, text, before := r.ListParties(), c.FormatConfirmation(r.Round), len(r.ListMissing())
 	if r.Signatures[slices.Index(parties, c.Self)], err = c.signText(text); err != nil {
 		return err
 	}
@@ -216,13 +216,13 @@ func (c *Clearer) suspectOrganizer(ctx context.Context, r *ledger.Round, absent 
 		What: ledger.AlarmRoundStalled, ID: r.ID + "/" + string(r.Organizer), Peer: r.Organizer,
 		Amount: r.SumTransfers(c.Self),
 	}
-	stored, err := readState(ctx, c, func(v ledger.View) (*ledger.AlarmRecord, error) {
+	stored, err := ReadState(ctx, c, func(v ledger.View) (*ledger.AlarmRecord, error) {
 		return v.Alarm(alarm.What, alarm.ID)
 	})
 	if err != nil || stored != nil {
 		return err
 	}
-	return c.propose(ctx, alarm)
+	return c.Propose(ctx, alarm)
 }
 
 // passConfirmations gives a round's confirmations to another party, which may respond that it will not pay it.
@@ -232,7 +232,7 @@ func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r
 		if !r.isOpposed() {
 			return nil
 		}
-		_, err := c.askRegion(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
+		_, err := c.Ask(ctx, to, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
 		return err
 	}
 	if err := object(); err != nil {
@@ -241,7 +241,7 @@ func (c *Clearer) passConfirmations(ctx context.Context, to federation.Region, r
 	stopped := false
 	for first := 0; first < len(r.Signatures); first += signaturePage {
 		page := &ledger.AddConfirmations{ID: r.ID, First: first, Signatures: cutPage(r.Signatures[first:], 1, signaturePage)}
-		tell, err := c.askRegion(ctx, to, &ledger.ClearingAsk{Confirmations: page})
+		tell, err := c.Ask(ctx, to, &ledger.ClearingAsk{Confirmations: page})
 		if err != nil {
 			return err
 		}
@@ -263,7 +263,7 @@ func cutPage[T any](all []T, page, size int) []T {
 
 // finishRounds works on the unconfirmed rounds: on all of them, or on those for which it is this region's turn.
 func (c *Clearer) finishRounds(ctx context.Context, absent Absent, all bool) error {
-	rounds, err := readState(ctx, c, c.listRounds)
+	rounds, err := ReadState(ctx, c, c.listRounds)
 	for _, r := range rounds {
 		if r.verdict.Why == ledger.RoundUnconfirmed && (all || r.Organizer == c.Self || len(r.ListMissing()) <= fewMissing ||
 			c.Now().Sub(r.At) > turnLength+findTurn(c.findRank())) {

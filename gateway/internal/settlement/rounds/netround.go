@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file defines net rounds: what their parties sign, how their transfers are found, and which ones are well formed.
 
@@ -50,18 +50,18 @@ func appendNet(text []byte, n *ledger.NetRound) []byte {
 // formatPledge is what a party signs first. A net round is never payable with these signatures.
 func formatPledge(r *ledger.Round, party federation.Region) string {
 	if r.Net == nil {
-		return formatRound(r)
+		return FormatRound(r)
 	}
 	return string(ledger.AppendPosition(fmt.Appendf(nil, "gongji position 1\nround %s\n", r.ID), r.FindPosition(party)))
 }
 
-// formatConfirmation is what the signatures of a stored round cover. It is short for a net round, because each party
+// FormatConfirmation is what the signatures of a stored round cover. It is short for a net round, because each party
 // verifies hundreds of signatures.
-func (c *Clearer) formatConfirmation(r *ledger.Round) string {
+func (c *Clearer) FormatConfirmation(r *ledger.Round) string {
 	if r.Net == nil {
-		return formatRound(r)
+		return FormatRound(r)
 	}
-	return fmt.Sprintf("gongji round confirmed 1\nround %s\ndigest %x\n", r.ID, c.Sealer.Hash([]byte(formatRound(r))))
+	return fmt.Sprintf("gongji round confirmed 1\nround %s\ndigest %x\n", r.ID, c.Sealer.Hash([]byte(FormatRound(r))))
 }
 
 // makePosition needs the party's lines in the order of compareLines.

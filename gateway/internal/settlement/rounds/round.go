@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file says what is signed, and checks what other regions hand in.
 
@@ -24,8 +24,8 @@ const (
 	waitingMax  = 100
 )
 
-// formatRound is the text on which all parties agree. Amounts are in fen.
-func formatRound(r *ledger.Round) string {
+// FormatRound is the text on which all parties agree. Amounts are in fen.
+func FormatRound(r *ledger.Round) string {
 	head := fmt.Sprintf("month %s organizer %s at %s fewest %t\n", ledger.FormatMonth(r.Month), r.Organizer,
 		r.At.UTC().Format(time.RFC3339Nano), r.Fewest)
 	var text []byte
@@ -40,8 +40,8 @@ func formatRound(r *ledger.Round) string {
 	return string(text)
 }
 
-// formatMark returns who signs a mark, and what.
-func formatMark(r *ledger.Round, m *ledger.TransferMark) (federation.Region, string) {
+// FormatMark returns who signs a mark, and what.
+func FormatMark(r *ledger.Round, m *ledger.TransferMark) (federation.Region, string) {
 	t := r.Transfers[m.Transfer]
 	by, word := t.From, "paid"
 	if m.Received {
@@ -52,7 +52,7 @@ func formatMark(r *ledger.Round, m *ledger.TransferMark) (federation.Region, str
 }
 
 func (c *Clearer) nameRound(r *ledger.Round) string {
-	sum := c.Sealer.Hash([]byte(formatRound(r)))
+	sum := c.Sealer.Hash([]byte(FormatRound(r)))
 	return fmt.Sprintf("%s-%x", ledger.FormatMonth(r.Month), sum[:12])
 }
 

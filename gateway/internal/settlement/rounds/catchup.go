@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file passes rounds and confirmations between the parties, and tells them which rounds must not be paid.
 
@@ -30,7 +30,7 @@ func (c *Clearer) CatchUp(ctx context.Context) (Absent, error) {
 	absent := Absent{}
 	var compared []string
 	for first := true; ; first = false {
-		payable, err := readState(ctx, c, c.listPayableNetRounds)
+		payable, err := ReadState(ctx, c, c.listPayableNetRounds)
 		if err != nil || !first && slices.Equal(payable, compared) {
 			return absent, err
 		}
@@ -68,8 +68,8 @@ func (c *Clearer) releasePledge(ctx context.Context, id string, organizer federa
 // catchUp is CatchUp with the chosen peers, the organizer of the pledge, and the peers of recently settled items.
 // Unless it is eager, it collects confirmations only in this region's turn.
 func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federation.Region) bool) (Absent, error) {
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
-	settled, unread := c.listSettled(ctx)
+	pledge, err := ReadState(ctx, c, ledger.View.Pledge)
+	settled, unread := c.ListSettled(ctx)
 	if err = cmp.Or(err, unread); err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 	})
 	absent, tells := Absent{}, make([]*ledger.ClearingTell, len(peers))
 	absent.visitRegions(ctx, peers, func(ctx context.Context, peer federation.Region) error {
-		tell, failed := c.askRegion(ctx, peer, &ledger.ClearingAsk{Settled: settled[peer]})
+		tell, failed := c.Ask(ctx, peer, &ledger.ClearingAsk{Settled: settled[peer]})
 		tells[slices.Index(peers, peer)] = tell
 		return failed
 	})
@@ -88,7 +88,7 @@ func (c *Clearer) catchUp(ctx context.Context, eager bool, isChosen func(federat
 	at := slices.Index(peers, pledge.Organizer)
 	over := at >= 0 && absent[pledge.Organizer] == nil && c.isGivenUp(&pledge, tells[at].Pledged)
 	waited := c.Now().Sub(pledge.At)
-	lapsed := c.keepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
+	lapsed := c.KeepsVerdicts() && waited > pledgeMax || pledge.Net != nil && waited > netPledgeMax
 	switch {
 	case pledge.Organizer == c.Self && pledge.Net != nil && !eager && waited < signWithin: // an operator's run is at work
 	case pledge.Organizer == c.Self:
@@ -112,7 +112,7 @@ func (c *Clearer) isGivenUp(r *ledger.Round, current string) bool {
 func (c *Clearer) exchangeWithEach(
 	ctx context.Context, peers []federation.Region, tells []*ledger.ClearingTell, absent Absent,
 ) error {
-	rounds, err := readState(ctx, c, c.listRounds)
+	rounds, err := ReadState(ctx, c, c.listRounds)
 	restores := map[string]int{}
 	for i := 0; i < len(peers) && err == nil; i++ {
 		if tells[i] == nil {
@@ -125,7 +125,7 @@ func (c *Clearer) exchangeWithEach(
 		absent.visitRegions(ctx, peers[i:i+1], func(ctx context.Context, peer federation.Region) error {
 			return c.exchangeRounds(ctx, peer, differing, restores)
 		})
-		rounds, err = readState(ctx, c, c.listRounds)
+		rounds, err = ReadState(ctx, c, c.listRounds)
 	}
 	return err
 }
@@ -217,14 +217,14 @@ func (c *Clearer) auditRefusal(peer federation.Region, why Error, id string) {
 func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id string, here, there roundSide) error {
 	var err error
 	switch {
-	case here.head.ID == "" && (!there.stopped || c.keepsVerdicts()):
+	case here.head.ID == "" && (!there.stopped || c.KeepsVerdicts()):
 		err = c.copyRound(ctx, id, peer, c.Self)
 	case there.head.ID == "" && !here.stopped:
 		err = c.copyRound(ctx, id, c.Self, peer)
 	case here.head.ID == "" || there.head.ID == "":
 		return nil
 	case here.stopped && !there.stopped && c.isNetPeer(peer): // that peer may not ask for a long time
-		_, err = c.askRegion(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: id}})
+		_, err = c.Ask(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: id}})
 	}
 	if err == nil && there.stopped && !here.stopped {
 		err = c.disputeRound(ctx, peer, id)
@@ -236,7 +236,7 @@ func (c *Clearer) exchangeRound(ctx context.Context, peer federation.Region, id 
 }
 
 func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.Region) error {
-	tell, err := c.askRegion(ctx, from, &ledger.ClearingAsk{Fetch: id})
+	tell, err := c.Ask(ctx, from, &ledger.ClearingAsk{Fetch: id})
 	switch {
 	case err != nil:
 		return err
@@ -251,7 +251,7 @@ func (c *Clearer) copyRound(ctx context.Context, id string, from, to federation.
 
 // handOver gives a round to another party, which may respond that it will not pay it.
 func (c *Clearer) handOver(ctx context.Context, to federation.Region, r *ledger.Round) error {
-	tell, err := c.askRegion(ctx, to, &ledger.ClearingAsk{Keep: r})
+	tell, err := c.Ask(ctx, to, &ledger.ClearingAsk{Keep: r})
 	if err == nil && len(tell.Stopped) > 0 && tell.Stopped[0].ID == r.ID {
 		return c.disputeRound(ctx, to, r.ID)
 	}
@@ -261,11 +261,11 @@ func (c *Clearer) handOver(ctx context.Context, to federation.Region, r *ledger.
 // disputeRound stops the payment of a round that another party will not pay, since its transfers are netted over all.
 func (c *Clearer) disputeRound(ctx context.Context, by federation.Region, id string) error {
 	r, err := c.readRound(ctx, by, id)
-	if err != nil || r.verdict.Why != "" && !r.verdict.TakesObjection(c.Ledger.InForce().Format) || !c.keepsVerdicts() {
+	if err != nil || r.verdict.Why != "" && !r.verdict.TakesObjection(c.Ledger.InForce().Format) || !c.KeepsVerdicts() {
 		return err
 	}
 	verdict := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: by}
-	return c.propose(ctx, &ledger.JudgeRound{Round: *r.Round, Verdict: verdict})
+	return c.Propose(ctx, &ledger.JudgeRound{Round: *r.Round, Verdict: verdict})
 }
 
 func (c *Clearer) exchangeMarks(ctx context.Context, peer federation.Region, id string) error {
@@ -273,7 +273,7 @@ func (c *Clearer) exchangeMarks(ctx context.Context, peer federation.Region, id 
 	if err != nil {
 		return err
 	}
-	tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Marks: &ledger.MarkTransfers{ID: id, Marks: ours.marks}})
+	tell, err := c.Ask(ctx, peer, &ledger.ClearingAsk{Marks: &ledger.MarkTransfers{ID: id, Marks: ours.marks}})
 	if err == nil {
 		_, err = c.mergeMarks(ctx, peer, &ledger.MarkTransfers{ID: id, Marks: tell.Marks})
 	}
@@ -291,13 +291,13 @@ func (c *Clearer) mergeMarks(
 	}
 	fresh := slices.DeleteFunc(theirs.Marks[:min(len(theirs.Marks), 2*len(r.Transfers))],
 		func(m ledger.TransferMark) bool { return ledger.FindMark(r.marks, m.Transfer, m.Received) != nil })
-	fresh, err = readState(ctx, c, func(v ledger.View) ([]ledger.TransferMark, error) {
+	fresh, err = ReadState(ctx, c, func(v ledger.View) ([]ledger.TransferMark, error) {
 		return c.listGenuine(v, from, r.Round, fresh)
 	})
 	if len(fresh) == 0 || err != nil {
 		return r, err
 	}
-	if err = c.propose(ctx, &ledger.MarkTransfers{ID: r.ID, Marks: fresh}); err != nil {
+	if err = c.Propose(ctx, &ledger.MarkTransfers{ID: r.ID, Marks: fresh}); err != nil {
 		return nil, err
 	}
 	return c.readRound(ctx, from, r.ID)

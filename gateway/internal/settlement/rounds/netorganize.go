@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file organizes net rounds, up to the point at which the organizer confirms one.
 
@@ -27,7 +27,7 @@ const (
 // organizeNetRound clears the lines between the regions that have an inbox. If it is patient, it returns ErrBusy
 // instead of leaving out a region that is pledged to another round when it is asked for its offer.
 func (c *Clearer) organizeNetRound(ctx context.Context, month date.Date, absent Absent, patient bool) error {
-	stallers, err := readState(ctx, c, c.listStallers)
+	stallers, err := ReadState(ctx, c, c.listStallers)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *Clearer) dropAttempts(ctx context.Context, failed []*ledger.Round) erro
 	if len(failed) == 0 {
 		return nil
 	}
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	pledge, err := ReadState(ctx, c, ledger.View.Pledge)
 	last := slices.IndexFunc(failed, func(r *ledger.Round) bool { return r.ID == pledge.ID })
 	if err != nil || last < 0 {
 		return err
@@ -79,7 +79,7 @@ func (c *Clearer) releaseLeftOut(ctx context.Context, failed []*ledger.Round, la
 	for _, r := range slices.Backward(failed) {
 		left := slices.DeleteFunc(r.ListParties(), func(p federation.Region) bool { return last.FindPosition(p) != nil })
 		Absent{}.visitRegions(ctx, left, func(ctx context.Context, party federation.Region) error {
-			_, err := c.askRegion(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
+			_, err := c.Ask(ctx, party, &ledger.ClearingAsk{Drop: r.ID})
 			return err
 		})
 		last = r
@@ -148,7 +148,7 @@ func (c *Clearer) fetchOffer(
 ) ([]ledger.ClearingLine, error) {
 	var lines []ledger.ClearingLine
 	for page := 1; page <= offerPages && len(lines) == (page-1)*linesMax; page++ {
-		tell, err := c.askRegion(ctx, region, &ledger.ClearingAsk{Offer: month, Page: page})
+		tell, err := c.Ask(ctx, region, &ledger.ClearingAsk{Offer: month, Page: page})
 		if err != nil {
 			return nil, err
 		}
@@ -280,7 +280,7 @@ func (c *Clearer) planNetRound(month date.Date, at time.Time, lines, apart []led
 	r.Net.Apart = slices.DeleteFunc(apart, func(l ledger.ClearingLine) bool {
 		return r.FindPosition(l.A) == nil || r.FindPosition(l.B) == nil
 	})
-	r.Net.PairTransfers, r.Net.PairAmount = sumPairs(lines)
+	r.Net.PairTransfers, r.Net.PairAmount = SumPairs(lines)
 	local, nets := routeByAgents(r.Net.Positions)
 	netted, fewest := planNets(nets)
 	r.Transfers, r.Fewest = append(netted, local...), fewest && len(local) == 0
@@ -288,8 +288,8 @@ func (c *Clearer) planNetRound(month date.Date, at time.Time, lines, apart []led
 	return r
 }
 
-// sumPairs returns the number and the total of the transfers if each pair settled its own net.
-func sumPairs(lines []ledger.ClearingLine) (int, money.Amount) {
+// SumPairs returns the number and the total of the transfers if each pair settled its own net.
+func SumPairs(lines []ledger.ClearingLine) (int, money.Amount) {
 	pairs := map[[2]federation.Region]money.Amount{}
 	for _, l := range lines {
 		pairs[[2]federation.Region{l.A, l.B}] += l.AToB - l.BToA
@@ -306,16 +306,16 @@ func sumPairs(lines []ledger.ClearingLine) (int, money.Amount) {
 
 // decideNetRound confirms a round whose positions all parties have signed. It can no longer be dropped after that.
 func (c *Clearer) decideNetRound(ctx context.Context, r *ledger.Round, absent Absent) error {
-	pledge, err := readState(ctx, c, ledger.View.Pledge)
+	pledge, err := ReadState(ctx, c, ledger.View.Pledge)
 	if err != nil || pledge.ID != r.ID {
 		return cmp.Or(err, error(ErrBusy))
 	}
 	// Parties that ask before they are asked need this confirmation. Without it, they would take the round as dropped.
 	pledge.Signatures = make([]ledger.DaySignature, len(r.Net.Positions))
-	if pledge.Signatures[slices.Index(r.ListParties(), c.Self)], err = c.signText(c.formatConfirmation(r)); err != nil {
+	if pledge.Signatures[slices.Index(r.ListParties(), c.Self)], err = c.signText(c.FormatConfirmation(r)); err != nil {
 		return err
 	}
-	if err = c.propose(ctx, &ledger.ConfirmRound{Round: pledge}); err != nil {
+	if err = c.Propose(ctx, &ledger.ConfirmRound{Round: pledge}); err != nil {
 		return err
 	}
 	return c.finishRound(ctx, r.ID, absent)

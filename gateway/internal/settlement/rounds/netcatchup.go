@@ -1,4 +1,4 @@
-package clearing
+package rounds
 
 // This file compares a net round with another party, and takes back a round that this region has lost.
 
@@ -98,7 +98,7 @@ func (c *Clearer) compareNetRound(ctx context.Context, peer federation.Region, t
 		err = c.passConfirmations(ctx, peer, r)
 	}
 	if err == nil && stopped && !there.stopped {
-		_, err = c.askRegion(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
+		_, err = c.Ask(ctx, peer, &ledger.ClearingAsk{Stop: &ledger.RoundHead{ID: r.ID}})
 	}
 	if err == nil && complete && (head.Paid != there.head.Paid || head.Received != there.head.Received) {
 		err = c.exchangeMarkPages(ctx, peer, r.ID)
@@ -112,7 +112,7 @@ func (c *Clearer) raiseDisagreement(ctx context.Context, peer federation.Region,
 	if !r.verdict.Clears() {
 		return nil
 	}
-	return c.propose(ctx, &ledger.RaiseAlarm{
+	return c.Propose(ctx, &ledger.RaiseAlarm{
 		What: ledger.AlarmRoundDisputed, ID: r.ID + "/" + string(peer), Peer: peer, Amount: r.SumTransfers(c.Self),
 	})
 }
@@ -139,7 +139,7 @@ func (c *Clearer) fetchSignatures(
 ) ([]ledger.DaySignature, error) {
 	var all []ledger.DaySignature
 	for page := 1; len(all) < len(r.Net.Positions); page++ {
-		tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Fetch: r.ID, Page: page})
+		tell, err := c.Ask(ctx, peer, &ledger.ClearingAsk{Fetch: r.ID, Page: page})
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +164,7 @@ func (c *Clearer) fetchConfirmations(ctx context.Context, peer federation.Region
 
 // restoreRound fetches a round that this region has missed or lost.
 func (c *Clearer) restoreRound(ctx context.Context, peer federation.Region, id string) error {
-	tell, err := c.askRegion(ctx, peer, &ledger.ClearingAsk{Fetch: id})
+	tell, err := c.Ask(ctx, peer, &ledger.ClearingAsk{Fetch: id})
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (c *Clearer) restoreRound(ctx context.Context, peer federation.Region, id s
 // trusted and this region finds its own lines again.
 func (c *Clearer) admitNetRound(ctx context.Context, from federation.Region, r *ledger.Round) error {
 	signedHere := false
-	trusted, err := readState(ctx, c, func(v ledger.View) (bool, error) {
+	trusted, err := ReadState(ctx, c, func(v ledger.View) (bool, error) {
 		own, unread := c.Ledger.FindKey(v, c.Self, r.Signatures[slices.Index(r.ListParties(), c.Self)].KeyID)
 		signedHere = own.Directory != nil
 		verified, failed := c.verifyRound(v, r)
@@ -210,7 +210,7 @@ func (c *Clearer) admitNetRound(ctx context.Context, from federation.Region, r *
 	case r.Month < c.FindLastMonth().AddDays(-31*monthsMax):
 		return ErrSignature
 	}
-	return c.propose(ctx, &ledger.JudgeRound{
+	return c.Propose(ctx, &ledger.JudgeRound{
 		Round: *r, Verdict: ledger.RoundVerdict{Why: ledger.RoundUnverified, By: from},
 	})
 }
@@ -250,7 +250,7 @@ func (c *Clearer) collectSharedLines(ctx context.Context, r *ledger.Round) map[f
 	var mu sync.Mutex
 	told := map[federation.Region][]ledger.ClearingLine{}
 	Absent{c.Self: ErrBusy}.visitRegions(ctx, r.ListParties(), func(ctx context.Context, party federation.Region) error {
-		tell, err := c.askRegion(ctx, party, &ledger.ClearingAsk{LinesOf: &ledger.RoundHead{ID: r.ID}})
+		tell, err := c.Ask(ctx, party, &ledger.ClearingAsk{LinesOf: &ledger.RoundHead{ID: r.ID}})
 		if err == nil && !slices.ContainsFunc(tell.Lines, func(l ledger.ClearingLine) bool {
 			return !isLineUpTo(l, r.Month) || l.FindPeer(c.Self) != party
 		}) {
@@ -294,7 +294,7 @@ func (c *Clearer) addToLine(l *ledger.ClearingLine, payable, receivable money.Am
 func (c *Clearer) listEmptyDays(
 	ctx context.Context, r *ledger.Round, told map[federation.Region][]ledger.ClearingLine,
 ) ([]ledger.ClearingLine, error) {
-	return readState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
+	return ReadState(ctx, c, func(v ledger.View) ([]ledger.ClearingLine, error) {
 		var lines []ledger.ClearingLine
 		for _, party := range r.ListParties() {
 			if _, responded := told[party]; responded || party == c.Self {
@@ -412,7 +412,7 @@ func (c *Clearer) exchangeMarkPages(ctx context.Context, peer federation.Region,
 		if theirSet != nil {
 			ask.Marks.Marks = listMarksBeyond(r.marks, theirSet)
 		}
-		tell, err := c.askRegion(ctx, peer, ask)
+		tell, err := c.Ask(ctx, peer, ask)
 		if err == nil && len(tell.Marks) > 0 {
 			_, err = c.mergeMarks(ctx, peer, &ledger.MarkTransfers{ID: id, Marks: tell.Marks})
 		}
