@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 	"go.yaml.in/yaml/v3"
 
+	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/simtest/gentest"
 	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/usage"
@@ -23,7 +24,7 @@ import (
 // listNodes returns every command of the program, including the old forms.
 func listNodes(t *testing.T) []*kong.Node {
 	t.Helper()
-	parser, err := (&Program{}).describe(t.Context()).NewParser(&commandLine{})
+	parser, err := describe(t.Context(), &cli.Program{}).NewParser(&commandLine{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +67,7 @@ func TestOverviewIsShortAndComplete(t *testing.T) {
 func TestOldFormsParseLikeDocumentedForms(t *testing.T) {
 	t.Parallel()
 	parse := func(line string) string {
-		parsed, _, err := (&Program{}).describe(t.Context()).Parse(&commandLine{}, strings.Fields(line))
+		parsed, _, err := describe(t.Context(), &cli.Program{}).Parse(&commandLine{}, strings.Fields(line))
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
@@ -99,7 +100,7 @@ func TestOldFormsParseLikeDocumentedForms(t *testing.T) {
 // TestReferenceIsCurrent also rewrites the page, with the flag -rewrite that directory_test.go defines.
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
-	program := (&Program{}).describe(t.Context())
+	program := describe(t.Context(), &cli.Program{})
 	en, errEN := program.FormatReference(&commandLine{}, usage.English)
 	zh, errZH := program.FormatReference(&commandLine{}, usage.Chinese)
 	if err := errors.Join(errEN, errZH); err != nil {
@@ -113,8 +114,8 @@ func TestReferenceIsCurrent(t *testing.T) {
 func describeVariables(t *testing.T) bilingual.Text {
 	t.Helper()
 	var variables map[string]string // by the key of a profile
-	text, err := yaml.Marshal(connection{
-		Admin: envAdmin, CA: envCA, TLSCert: envTLSCert, TLSKey: envTLSKey, Session: envSession,
+	text, err := yaml.Marshal(cli.Connection{
+		Admin: cli.EnvAdmin, CA: cli.EnvCA, TLSCert: cli.EnvTLSCert, TLSKey: cli.EnvTLSKey, Session: cli.EnvSession,
 	})
 	if err = errors.Join(err, yaml.Unmarshal(text, &variables)); err != nil {
 		t.Fatal(err)
@@ -123,7 +124,7 @@ func describeVariables(t *testing.T) bilingual.Text {
 	for _, key := range slices.Sorted(maps.Keys(variables)) {
 		rows += fmt.Sprintf("| `%s` | `--%s` | `%s` |\n", variables[key], strings.ReplaceAll(key, "_", "-"), key)
 	}
-	rows += fmt.Sprintf("| `%s` | `--profile` | |\n", envProfile)
+	rows += fmt.Sprintf("| `%s` | `--profile` | |\n", cli.EnvProfile)
 	return bilingual.Format(
 		"## Environment variables\n\n| Variable | Flag | Key in a profile |\n| --- | --- | --- |\n%s\n"+
 			"`%s` replaces the path of the profile file, and `XDG_CONFIG_HOME` replaces `~/.config`.\n"+
@@ -132,7 +133,7 @@ func describeVariables(t *testing.T) bilingual.Text {
 		"## 环境变量\n\n| 变量 | 选项 | 连接配置的键 |\n| --- | --- | --- |\n%s\n"+
 			"`%s` 可替换连接配置文件的路径，`XDG_CONFIG_HOME` 可替换 `~/.config`。\n连接配置文件最大为 %d KiB。\n\n"+
 			"`%s` 或 `%s` 为空时会报错，除非已用选项指定节点。\n其他变量为空则视为未设置。\n",
-		rows, envProfileFile, profileFileMax>>10, envAdmin, envProfile)
+		rows, cli.EnvProfileFile, cli.ProfileFileMax>>10, cli.EnvAdmin, cli.EnvProfile)
 }
 
 func describeStatuses() bilingual.Text {
@@ -157,8 +158,8 @@ func describeStatuses() bilingual.Text {
 			ZH: "无法用 `--directory` 提供的已签名成员目录验证证据。",
 		},
 		StatusPending: {
-			EN: "The operation is waiting for approval, and `" + envPending + "=1` is set. This replaces status 1.",
-			ZH: "操作正在等待复核，且设置了 `" + envPending + "=1`。它取代退出码 1。",
+			EN: "The operation is waiting for approval, and `" + cli.EnvPending + "=1` is set. This replaces status 1.",
+			ZH: "操作正在等待复核，且设置了 `" + cli.EnvPending + "=1`。它取代退出码 1。",
 		},
 	} {
 		table = bilingual.Concat(table, bilingual.Format("| %d | %s |\n", "| %d | %s |\n", status, meaning))

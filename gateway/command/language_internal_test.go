@@ -1,22 +1,25 @@
 package command
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
+	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/usage"
 )
 
-// literal is a string in the package's source. Literals that are joined with + count as one.
+// literal is a string in the commands' source. Literals that are joined with + count as one.
 type literal struct {
 	text, place string
 	call        string // the function that gets it as its format or text, if any
@@ -37,9 +40,9 @@ func readLiteral(n ast.Node) (string, bool) {
 }
 
 var (
-	translating = regexp.MustCompile(`(^|\.)(print|warn|errorf|\w+Errorf|Text|Sprintf|headings|newProgressBar)$`)
+	translating = regexp.MustCompile(`(^|\.)(Print|Warn|\w*Errorf|Text|Sprintf|Headings|NewProgressBar)$`)
 	bypassing   = regexp.MustCompile(`^(fmt|errors|io)\.`)
-	pairing     = regexp.MustCompile(`^finding\.|\.(Fix|printRefusals|printPair|judgeEnd)$|^refuseWith$`)
+	pairing     = regexp.MustCompile(`^finding\.|(^|\.)(Fix|printRefusals|PrintPair|judgeEnd|RefuseWith)$`)
 	verbs       = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
 	word        = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
 	prose       = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)
@@ -52,7 +55,7 @@ func describeUse(n ast.Node, around []ast.Node) (string, bool) {
 		switch e := outer.(type) {
 		case *ast.CallExpr:
 			name := types.ExprString(e.Fun)
-			if e.Args != nil && e.Args[0] == n || bypassing.MatchString(name) || strings.HasSuffix(name, ".headings") {
+			if e.Args != nil && e.Args[0] == n || bypassing.MatchString(name) || strings.HasSuffix(name, ".Headings") {
 				return name, pairing.MatchString(name)
 			}
 			return "", pairing.MatchString(name)
@@ -67,18 +70,27 @@ func describeUse(n ast.Node, around []ast.Node) (string, bool) {
 	return "", false
 }
 
+// listLiterals reads this package and all packages below it.
 func listLiterals(t *testing.T) []literal {
 	t.Helper()
-	names, _ := filepath.Glob("*.go")
+	return listLiteralsIn(t, os.DirFS("."))
+}
+
+func listLiteralsIn(t *testing.T, source fs.FS) []literal {
+	t.Helper()
 	files := token.NewFileSet()
 	var all []literal
-	for _, name := range names {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
+	err := fs.WalkDir(source, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			return err
 		}
-		file, err := parser.ParseFile(files, name, nil, parser.SkipObjectResolution)
+		code, err := fs.ReadFile(source, name)
 		if err != nil {
-			t.Fatal(err)
+			return err
+		}
+		file, err := parser.ParseFile(files, name, code, parser.SkipObjectResolution)
+		if err != nil {
+			return err
 		}
 		ast.PreorderStack(file, nil, func(n ast.Node, around []ast.Node) bool {
 			text, ok := readLiteral(n)
@@ -91,6 +103,10 @@ func listLiterals(t *testing.T) []literal {
 			}
 			return false
 		})
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return all
 }
@@ -105,10 +121,11 @@ var verbatim = []string{
 	"  gateway region join ", "the setup is waiting", "%d rows are invalid", " (errors not shown",
 }
 
-func TestTranslationsCoverEveryMessage(t *testing.T) {
-	t.Parallel()
+// findUntranslated returns a line for each literal that a user would see in only one language.
+func findUntranslated(literals []literal) []string {
 	catalog := usage.ParseCatalog(helpTranslations + messageTranslations)
-	for _, l := range listLiterals(t) {
+	var problems []string
+	for _, l := range literals {
 		bare := verbs.ReplaceAllString(l.text, "")
 		bypasses := bypassing.MatchString(l.call)
 		needed := prose.MatchString(bare) || !bypasses && translating.MatchString(l.call) && word.MatchString(bare)
@@ -116,16 +133,44 @@ func TestTranslationsCoverEveryMessage(t *testing.T) {
 			continue
 		}
 		if bypasses {
-			t.Errorf("%s: %s does not translate %q: use print, warn, errorf or a voice", l.place, l.call, l.text)
+			problems = append(problems,
+				fmt.Sprintf("%s: %s does not translate %q: use Print, Warn, cli.Errorf or a Voice", l.place, l.call, l.text))
 		} else if _, found := catalog.Find(l.text); !found {
-			t.Errorf("%s: zh/messages.txt lacks %q", l.place, strings.TrimSpace(l.text))
+			problems = append(problems, fmt.Sprintf("%s: zh/messages.txt lacks %q", l.place, strings.TrimSpace(l.text)))
+		}
+	}
+	return problems
+}
+
+func TestTranslationsCoverEveryMessage(t *testing.T) {
+	t.Parallel()
+	for _, problem := range findUntranslated(listLiterals(t)) {
+		t.Error(problem)
+	}
+}
+
+// TestMissingTranslationIsFound plants a single word, which counts as a message only because of the function that gets
+// it. The commands must really call each function, so that a renamed one cannot escape the check.
+func TestMissingTranslationIsFound(t *testing.T) {
+	t.Parallel()
+	literals := listLiterals(t)
+	for _, call := range []string{
+		"p.Print", "p.Warn", "Errorf", "cli.Errorf", "cli.UsageErrorf", "cli.RefusedErrorf", "cli.DoubtErrorf",
+		"p.Out.Text", "p.Out.Sprintf", "p.Out.Headings", "p.NewProgressBar",
+	} {
+		source := fstest.MapFS{"internal/x/x.go": {Data: []byte("package x\nfunc f() { " + call + `("planted") }`)}}
+		if problems := findUntranslated(listLiteralsIn(t, source)); len(problems) != 1 {
+			t.Errorf("%s: got %q, want one missing translation", call, problems)
+		}
+		if !slices.ContainsFunc(literals, func(l literal) bool { return l.call == call }) {
+			t.Errorf("no command calls %s", call)
 		}
 	}
 }
 
 func TestTranslationsCoverAllHelpAndAreAllUsed(t *testing.T) {
 	t.Parallel()
-	texts, err := (&Program{}).describe(t.Context()).ListHelp(&commandLine{})
+	texts, err := describe(t.Context(), &cli.Program{}).ListHelp(&commandLine{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,16 +210,16 @@ func TestTranslationsKeepTheFormatVerbs(t *testing.T) {
 
 func TestTranslationsCiteChinesePagesThatExist(t *testing.T) {
 	t.Parallel()
-	v := voice{usage.Translator{Language: usage.Chinese}}
+	v := cli.Voice{Translator: usage.Translator{Language: usage.Chinese}}
 	var texts []string
 	for _, to := range usage.ParseCatalog(helpTranslations + messageTranslations) {
-		if texts = append(texts, to.ZH); v.citePages(to.ZH) != to.ZH {
+		if texts = append(texts, to.ZH); v.CitePages(to.ZH) != to.ZH {
 			t.Errorf("%q cites an English page", to.ZH)
 		}
 	}
 	for _, l := range listLiterals(t) {
 		if l.paired && usage.HasChinese(l.text) {
-			texts = append(texts, v.citePages(l.text))
+			texts = append(texts, v.CitePages(l.text))
 		}
 	}
 	for _, page := range regexp.MustCompile(`docs/[\w/.-]+\.md`).FindAllString(strings.Join(texts, "\n"), -1) {

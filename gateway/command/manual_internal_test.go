@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"gongji/gateway/command/internal/cli"
 )
 
 // TestTypedCommands: the program can parse every command line in the manual.
@@ -71,7 +73,7 @@ func splitWords(line string) []string {
 // parseLine parses a command line without running it. Folders that the manual names need not exist.
 func parseLine(ctx context.Context, args []string) error {
 	program := Program{Stdout: io.Discard, Stderr: io.Discard}
-	if _, _, err := parse(program.describe(ctx), args); !errors.Is(err, fs.ErrNotExist) {
+	if _, _, err := parse(describe(ctx, program.newRun()), args); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -82,12 +84,29 @@ func TestSmallModelHasOnlyTheNamedCommand(t *testing.T) {
 	t.Parallel()
 	program := Program{Stdout: io.Discard, Stderr: io.Discard}
 	for line, small := range map[string]bool{"holds in-doubt --admin http://127.0.0.1:1": true, "completion bash": false} {
-		parsed, _, err := parse(program.describe(t.Context()), strings.Fields(line))
+		parsed, _, err := parse(describe(t.Context(), program.newRun()), strings.Fields(line))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if commands := len(parsed.Model.Children); (commands == 1) != small {
 			t.Errorf("gateway %s was parsed with %d commands", line, commands)
+		}
+	}
+}
+
+// TestCommandsOverrideIsOffline: a method with another name would compile, and the one of cli.Remote would apply.
+func TestCommandsOverrideIsOffline(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{
+		"book post f --dry-run", "people import f --dry-run", "people events f --dry-run",
+		"institutions import f --dry-run", "members move --offline", "status --config f",
+	} {
+		parsed, _, err := parse(describe(t.Context(), &cli.Program{}), strings.Fields(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, ok := parsed.Selected().Target.Addr().Interface().(cli.RemoteCommand); !ok || !c.IsOffline() {
+			t.Errorf("gateway %s needs a node", line)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func bigNumbers() []string {
 func checkBigNumbers(t *Tree) []Finding {
 	files := []string{
 		"crypto/sm/point.go",                             // points of public keys and ciphertexts
-		"gateway/command/certissue.go",                   // serial numbers of certificates
+		"gateway/command/internal/keycmd/certissue.go",   // serial numbers of certificates
 		"gateway/internal/ops/platformcheck/mistakes.go", // public keys and signatures
 	}
 	var found []Finding

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package command
-
-// This file says that the clock cannot be judged on this system.
-
-func isClockSynchronized() bool { return false }

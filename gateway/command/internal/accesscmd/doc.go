@@ -1,0 +1,3 @@
+// Package accesscmd has the commands that give people and platforms access to a region: gateway operators and
+// platforms.
+package accesscmd

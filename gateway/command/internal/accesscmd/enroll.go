@@ -1,0 +1,121 @@
+package accesscmd
+
+// This file enrolls an operator: the keys, the card for the security officers, and the profile.
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"gongji/crypto"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/formats/papers"
+)
+
+type opEnroll struct {
+	cli.LoginFactors
+
+	Officer bool   `help:"Also create a recovery key, which a security officer needs."`
+	Admin   string `placeholder:"URL" help:"Admin API of a node. Writes a profile that logs in automatically."`
+	CA      string `placeholder:"FILE" help:"The region's ca.crt, for the profile. Default: next to the key folder."`
+	Out     string `placeholder:"FILE" help:"Output file for the registration. Default: NAME.card."`
+}
+
+// Run creates the keys that the folder lacks, and the registration.
+func (e *opEnroll) Run(ctx context.Context, p *cli.Program) error {
+	if !operator.ValidName(e.Name) {
+		return cli.UsageErrorf("--name must have 2 to 32 lower-case letters, digits, dots and dashes, and begin with a " +
+			"letter / --name 须为 2 至 32 个小写字母、数字、点或连字符，且以字母开头")
+	}
+	var err error
+	if e.LoginFactors, err = e.ChooseFolder(e.Officer); err != nil {
+		return err
+	}
+	e.Out = cmp.Or(e.Out, e.Name+".card")
+	own, word, err := e.OpenFactors(p, true)
+	if err != nil {
+		return err
+	}
+	card, err := e.newCard(ctx, own, word)
+	if err = errors.Join(err, own.Close()); errors.Is(err, cli.ErrRefused) {
+		return err
+	} else if err != nil {
+		return cli.UsageErrorf("%w", err)
+	}
+	data, err := json.MarshalIndent(card, "", "  ")
+	if err == nil {
+		err = os.WriteFile(e.Out, append(data, '\n'), 0o600)
+	}
+	if err == nil && e.Admin != "" {
+		err = e.writeProfile(p)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.Print("%s: send this file to the security officers\n", e.Out),
+		p.ShowFingerprint(e.Out, papers.Fingerprint(emm.New(), card.Public)))
+}
+
+func ensureKey(ring *keyfile.Ring, use crypto.Use) (crypto.Public, error) {
+	id, err := ring.Current(use)
+	if errors.Is(err, crypto.ErrNoKey) {
+		id, err = ring.Generate(use)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return ring.Public(id)
+}
+
+func (e *opEnroll) newCard(ctx context.Context, own cli.PersonalKeys, word []byte) (operator.Card, error) {
+	var card operator.Card
+	var err error
+	enroll := operator.Enroll
+	if c := own.Certificate(); c != nil {
+		enroll, card.Certificate = operator.EnrollToken, c.Raw
+	} else if _, err = ensureKey(own.Ring, crypto.UseSign); err != nil {
+		return card, err
+	}
+	salt := make([]byte, operator.SaltSize)
+	_, _ = rand.Read(salt) // never fails: crypto/rand ends the program instead
+	card.Registration, err = enroll(emm.New(), e.Name, own.Public(), word, salt, func(m []byte) ([]byte, error) {
+		return own.Sign(ctx, m)
+	})
+	if err != nil || !e.Officer {
+		return card, err
+	}
+	card.Recovery = &operator.RecoveryKey{}
+	if card.Recovery.Public, err = ensureKey(own.Ring, crypto.UseDecrypt); err == nil {
+		card.Recovery.Signature, err = own.Sign(ctx, operator.RecoveryMessage(e.Name, card.Recovery.Public))
+	}
+	return card, err
+}
+
+// writeProfile writes the profile with the operator's name. The first profile becomes the default.
+func (e *opEnroll) writeProfile(p *cli.Program) error {
+	c := cli.Connection{
+		Admin: e.Admin, CA: e.CA, Name: e.Name, Key: e.Key, KeyPassphraseFile: e.KeyPassphraseFile,
+		PassphraseFile: e.PassphraseFile, Certificate: e.Certificate, Signer: e.Signer,
+	}
+	var err error
+	for _, path := range c.ListPaths() {
+		if *path != "" && err == nil {
+			*path, err = filepath.Abs(*path)
+		}
+	}
+	if err = cmp.Or(err, cli.CheckProfile(p.ProfilePath(), e.Name, c)); err != nil {
+		return err
+	}
+	return p.ChangeProfile(e.Name, func(old *cli.Connection) {
+		c.CA, c.Session = cmp.Or(c.CA, old.CA), cmp.Or(old.Session, e.Name+".session")
+		c.TLSCert, c.TLSKey = old.TLSCert, old.TLSKey
+		*old = c
+	})
+}

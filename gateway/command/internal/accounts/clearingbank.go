@@ -1,0 +1,168 @@
+package accounts
+
+// This file has the finance office's commands about payment lists and bank statements.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/formats/bankfile"
+	"gongji/gateway/internal/formats/mapping"
+	"gongji/gateway/internal/formats/spreadsheet"
+	"gongji/gateway/internal/support/bilingual"
+	"gongji/gateway/internal/support/textfile"
+)
+
+type clearingInstruct struct {
+	cli.Remote
+
+	Out string `required:"" placeholder:"FILE" help:"Payment list, ending in .xlsx or .csv. It must not exist."`
+}
+
+// Run creates the file before the call, because the node gives out the original list only once.
+func (c *clearingInstruct) Run(ctx context.Context, p *cli.Program) error {
+	format := strings.TrimPrefix(strings.ToLower(filepath.Ext(c.Out)), ".")
+	if format != "xlsx" && format != "csv" {
+		return cli.UsageErrorf("--out must end in .xlsx or .csv / --out 应以 .xlsx 或 .csv 结尾")
+	}
+	f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return cli.UsageErrorf("%w: specify a new file (请指定新文件)", err)
+	}
+	list, err := cli.FetchAnswer[admin.PaymentList](ctx, p, c.Remote, http.MethodPost,
+		cli.ClearingPath+"/instruct?format="+format, nil)
+	if err != nil || len(list.Payments) == 0 {
+		if err = errors.Join(err, f.Close(), os.Remove(c.Out)); err != nil {
+			return err
+		}
+		return printList(p, &list, c.Out)
+	}
+	_, err = f.Write(list.File)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(c.Out), cli.RefuseWith(
+			"the list was recorded, but not saved: run the command again with another file, and pay from that copy",
+			"清单已登记但未能保存：请换一个文件重新执行，并按该副本付款"))
+	}
+	return printList(p, &list, c.Out)
+}
+
+// printList prints the warnings last, where a long list cannot push them off the screen.
+func printList(p *cli.Program, list *admin.PaymentList, file string) error {
+	var lines []string
+	say := func(t bilingual.Text) { lines = append(lines, p.Out.SayLines(t.ZH, t.EN)...) }
+	switch {
+	case len(list.Payments) > 0:
+		say(bilingual.Format(listSavedEN, listSavedZH, file, len(list.Payments), list.Total))
+	case len(list.LeftOut) > 0:
+		say(bilingual.Text{EN: "No transfer can be paid now, so no file was written.", ZH: "目前没有可支付的划款，未生成文件。"})
+	default:
+		say(bilingual.Text{
+			EN: "This region has no unpaid transfer, so no file was written. See gateway clearing show.",
+			ZH: "本统筹区没有待付划款，未生成文件。请查看 gateway clearing show。",
+		})
+	}
+	if list.Copy {
+		say(bilingual.Text{
+			EN: "! COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
+			ZH: "! 副本：这些划款可能已经支付。付款前请先向银行核实，切勿重复支付。",
+		})
+	}
+	for _, x := range list.Payments {
+		if x.AccountChanged {
+			say(bilingual.Format(accountChangedEN, accountChangedZH, x.Payee, x.Account))
+		}
+	}
+	for _, why := range list.LeftOut {
+		say(bilingual.Text{EN: "! LEFT OUT: " + why.EN, ZH: "! 未列入：" + why.ZH})
+	}
+	for i := range lines {
+		lines[i] = cli.DropControls(lines[i])
+	}
+	return p.Print("%s\n", strings.Join(lines, "\n"))
+}
+
+const (
+	listSavedEN      = "%s: transfers %d, total ¥%s. Put each reference in the bank's remark field."
+	listSavedZH      = "%s：划款 %d 笔，合计 ¥%s。请将每笔的参考码填入银行附言。"
+	accountChangedEN = "! ACCOUNT CHANGED: region %s now has the account %s. Verify it by phone before you pay."
+	accountChangedZH = "! 账户已变更：统筹区 %s 的账号现为 %s。付款前请电话核实。"
+)
+
+type clearingMatch struct {
+	cli.RemoteList
+	cli.ReasonFlag
+	FileChoice
+
+	File string `arg:"" help:"Statement of the region's bank account, as the bank exported it."`
+}
+
+// Run settles the questions about the file here. The node then reads the file with the same decisions.
+func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
+	var layout mapping.Mapping
+	if info, err := os.Stat(c.File); err == nil && info.Size() > admin.StatementMax {
+		return cli.RefuseWith("%s is larger than 8 MiB: export a shorter period", "%s 超过 8 MiB：请缩短导出期间", c.File)
+	}
+	err := c.CheckFile(ctx, p.OnStderr(), bilingual.Text{EN: "nothing was matched", ZH: "未匹配任何流水"},
+		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
+			_, about, err := bankfile.File{Choice: choice, Path: c.File}.Read(refusals)
+			layout = about.Mapping
+			return about, err
+		})
+	if errors.Is(err, errInvalidRows) {
+		return cli.RefuseWith("do not edit the statement: export it from the bank again", "请勿修改对账单，请从银行重新导出")
+	}
+	if err != nil {
+		return err
+	}
+	decisions, err := layout.Encode(nil)
+	content, unread := textfile.Read(c.File, admin.StatementMax)
+	if err = errors.Join(err, unread); err != nil {
+		return err
+	}
+	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
+	return postBooking(ctx, p, &act, "/match", admin.StatementUpload{File: content, Mapping: string(decisions)})
+}
+
+type clearingReverse struct {
+	cli.RemoteAct
+
+	ID string `arg:"" help:"Reference of a transfer, or ID of a bank entry (b-…), from gateway clearing show."`
+}
+
+// Run takes back a match or a confirmation.
+func (c *clearingReverse) Run(ctx context.Context, p *cli.Program) error {
+	return postBooking(ctx, p, &c.RemoteAct, "/reverse", admin.Reversal{ID: c.ID})
+}
+
+// postBooking is PostAct with a summary of what was done, or of what the approval will do.
+func postBooking(ctx context.Context, p *cli.Program, a *cli.RemoteAct, verb string, body any) error {
+	if a.WantsJSON() {
+		return a.PostAct(ctx, p, cli.ClearingPath+verb, body, "")
+	}
+	data, err := a.WithReason(a.Reason).DoJSON(ctx, p, http.MethodPost, cli.ClearingPath+verb, body)
+	if errors.Is(err, cli.ErrWaits) {
+		pending, _ := cli.ParseJSON[admin.PendingAct](data) // DoJSON has read it
+		act, unread := cli.FetchAnswer[admin.Act](ctx, p, a.Remote, http.MethodGet,
+			cli.ActsPath+"/"+url.PathEscape(pending.ID), nil)
+		if unread == nil { // otherwise the request waits all the same, and the way to read it has been printed
+			err = errors.Join(err, p.PrintForPeople(p.PeopleVoice().ExplainAct(&act)))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	done, err := cli.ParseJSON[admin.ActSummary](data)
+	if err != nil {
+		return cli.Errorf("failed to read the node's response: %w", err)
+	}
+	head := bilingual.Text{EN: "Done: " + done.Title.EN, ZH: "已完成：" + done.Title.ZH}
+	rows := append(p.Out.SayRows("", head.ZH, head.EN), p.Out.ExplainWords("", done.Facts...)...)
+	return p.Print("%s", cli.FormatTable(append(rows, p.Out.ExplainWords("- ", done.Items...)...)))
+}

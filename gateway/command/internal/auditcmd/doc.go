@@ -1,0 +1,2 @@
+// Package auditcmd has the auditors' commands: gateway audit, evidence and retention.
+package auditcmd

@@ -1,0 +1,119 @@
+package authority
+
+// This file has the commands that change members to inboxes, and that remove what a directory no longer needs.
+
+import (
+	"slices"
+	"strings"
+
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/root"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/kafkacmd"
+	trusted "gongji/gateway/trust"
+)
+
+type dirSetProtocol struct {
+	draftFile
+
+	Regions  []string `arg:"" name:"region" help:"Region codes, separated by spaces or commas."`
+	Protocol uint16   `required:"" help:"5: the region reads an inbox. 1: it uses pair topics."`
+}
+
+// Run changes the protocol of all regions or of none.
+func (c *dirSetProtocol) Run(p *cli.Program) error {
+	codes := strings.Fields(strings.ReplaceAll(strings.Join(c.Regions, " "), ",", " "))
+	if len(codes) == 0 {
+		return cli.UsageErrorf("specify at least one region code / 请指定至少一个统筹区代码")
+	}
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		for _, code := range codes {
+			if err := root.SetProtocol(d, federation.Region(code), c.Protocol); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+type dirPrunePairs struct{ draftFile }
+
+// Run removes the pair entries that members with inboxes do not need.
+func (c *dirPrunePairs) Run(p *cli.Program) error {
+	var previous federation.DirectoryData
+	if c.Previous != "" {
+		d, err := cli.ReadDirectory(c.Previous)
+		if err != nil {
+			return err
+		}
+		previous = d.Data()
+	}
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if previous.Version+1 != d.Version {
+			return cli.RefuseWith("specify version %d with --previous", "请用 --previous 指定第 %d 版", d.Version-1)
+		}
+		if root.PrunePairs(d, previous) > 0 {
+			return warnOfEarlyPruning(p, previous)
+		}
+		return p.Print("no entry can be removed: it must have begun and have no last day, and both members must be open " +
+			"and have an inbox in the published version / 没有可移除的条目：条目须已生效且无最后一日，" +
+			"双方须为开通状态，并在已发布的版本中使用收件箱\n")
+	})
+}
+
+func warnOfEarlyPruning(p *cli.Program, previous federation.DirectoryData) error {
+	end := previous.Issued.Add(kafkacmd.ChangeoverWait)
+	if !p.Now().Before(end) {
+		return nil
+	}
+	return p.Print("warning: version %d is less than a day old. If it changed regions to inboxes, do not publish this "+
+		"draft before %s Beijing time: the regions read their pair topics for one day, and the entries protect these "+
+		"topics from deletion / 警告：第 %[1]d 版签发不满一天。如该版将统筹区改为收件箱，请勿在北京时间 %[2]s 之前发布本草稿："+
+		"各统筹区还要读取专用主题一天，开通对条目可防止这些主题被删除\n", previous.Version, cli.BeijingTime(end))
+}
+
+type dirPruneKeys struct{ draftFile }
+
+// Run removes expired keys and authorities.
+func (c *dirPruneKeys) Run(p *cli.Program) error {
+	return c.changeDraft(p, func(d *federation.DirectoryData) error {
+		if dropExpired(d) == 0 || allHaveInboxes(d) {
+			return nil
+		}
+		return p.Print("warning: regions of release 0.2.0 or earlier can no longer verify what the removed keys have " +
+			"signed / 提示：0.2.0 及更早版本的统筹区将无法再验证被移除密钥的签名\n")
+	})
+}
+
+// dropExpired removes expired keys and authorities, and returns the number of keys.
+func dropExpired(d *federation.DirectoryData) int {
+	count := root.DropExpiredKeys(d)
+	trusted.DropExpiredAuthorities(emm.New(), d)
+	return count
+}
+
+// allHaveInboxes reports whether all members that are not closed read an inbox. Such members keep a history of keys.
+func allHaveInboxes(d *federation.DirectoryData) bool {
+	return !slices.ContainsFunc(d.Members, func(m federation.Member) bool {
+		return !m.HasInbox() && m.State != federation.MemberClosed
+	})
+}
+
+// withoutRetiredKeys returns the offered keys except those that are older than a listed key of the same use. An offer
+// has all keys of a key ring, the newest first, and must not bring back a key that the directory has dropped.
+func withoutRetiredKeys(d *federation.DirectoryData, offer federation.Member) []federation.Key {
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == offer.Code })
+	if at < 0 {
+		return offer.Keys
+	}
+	var keys []federation.Key
+	reached := make(map[federation.KeyUse]bool)
+	for _, k := range offer.Keys {
+		if !reached[k.Use] {
+			keys = append(keys, k)
+			reached[k.Use] = slices.ContainsFunc(d.Members[at].Keys, func(o federation.Key) bool { return o.ID == k.ID })
+		}
+	}
+	return keys
+}

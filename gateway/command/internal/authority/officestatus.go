@@ -1,0 +1,192 @@
+package authority
+
+// This file has gateway office status.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/root"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/finding"
+	trusted "gongji/gateway/trust"
+)
+
+// silentAfter is how old a member's newest report may be when the inbox is read.
+const silentAfter = 7 * oneDay
+
+type officeStatus struct {
+	OfficeFolder
+	kafkacmd.Flags
+}
+
+// officeReport prints findings, and remembers whether one needs action.
+type officeReport struct {
+	p      *cli.Program
+	err    error
+	failed bool
+}
+
+func (o *officeReport) add(step string, all ...finding.Finding) {
+	o.err = errors.Join(o.err, printOfficeFindings(o.p, step, all...))
+	o.failed = o.failed || slices.ContainsFunc(all, func(f finding.Finding) bool { return f.Verdict == finding.Failed })
+}
+
+// Run stores new reports, and changes nothing else. It needs no secret key.
+func (c *officeStatus) Run(ctx context.Context, p *cli.Program) error {
+	r, d, err := c.readState(p)
+	if err != nil {
+		return err
+	}
+	out := &officeReport{p: p}
+	if len(c.Brokers) > 0 {
+		if err = r.collect(ctx, p, c.Flags, d.Members); err != nil {
+			out.add("inbox", finding.Fail("无法读取报告", "the reports cannot be read").Show(p.Out.Translate(err)))
+		}
+	}
+	roots, err := c.readRoots()
+	if err != nil {
+		return err
+	}
+	out.add("roots", finding.Pass("目录所需的根签名数", "root signatures required for a directory").
+		Show(fmt.Sprintf("%d/%d: %s", roots.Threshold, len(roots.Keys), root.ListOthers(roots, nil))))
+	if !cli.IsMissing(c.Path(draftName)) {
+		err = c.reportDraft(out, roots)
+	}
+	if r.live == nil {
+		out.add("directory", finding.Fail("尚未发布目录", "no directory is published yet").
+			Fix("请接纳统筹区，然后签名并发布。", "Admit regions, and then sign and publish."))
+	} else {
+		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
+		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
+		err = cmp.Or(err, r.reportRenewals(out, d))
+		out.add("members", r.judgeMembers()...)
+	}
+	if err = cmp.Or(err, out.err); err == nil && out.failed {
+		return cli.RefuseWith("the items marked FAIL need action now", "标有 FAIL 的事项须立即处理")
+	}
+	return err
+}
+
+func (c *officeStatus) reportDraft(out *officeReport, roots federation.Roots) error {
+	d, err := c.readSignedDraft()
+	if err != nil {
+		return err
+	}
+	out.add("draft", finding.Warn("有草稿尚未发布", "a draft is not published yet").Show(d.Version()).
+		Fix("请执行 gateway office sign 和 gateway office publish。", "Run gateway office sign and gateway office publish."))
+	if waiting := root.AwaitedSigners(cli.SignatureChecker{Suite: emm.New()}, d.RootChain()); len(waiting) > 0 {
+		return printLines(out.p, waiting)
+	}
+	return showMissingSigners(out.p, listRootSets(roots, d), d.Signed())
+}
+
+// judgeOfficeEnds reports when the directory, the last CA and the revocation lists end.
+func judgeOfficeEnds(d *federation.Directory, now time.Time) []finding.Finding {
+	var all []finding.Finding
+	add := func(f finding.Finding, name any, end time.Time) {
+		if end.Sub(now) > federation.ExpiryWarning {
+			f = finding.Pass(f.ZH, f.EN)
+		}
+		all = append(all, f.Show(fmt.Sprint(name, ", ", end.Format(time.DateOnly))))
+	}
+	const zh, en = "请执行 gateway office renew，然后签名并发布。", "Run gateway office renew, and then sign and publish."
+	add(finding.Fail("目录的版本和到期日", "version and expiry of the directory").Fix(zh, en), d.Version(), d.Expires())
+	var ca trusted.Expiry
+	for _, e := range trusted.Expiries(federation.DirectoryData{
+		Authorities: d.Data().Authorities, RevocationLists: d.Data().RevocationLists,
+	}) {
+		if e.Kind == trusted.KindList {
+			add(finding.Fail("吊销列表的到期日", "expiry of the revocation list").Fix(zh, en), e.Name, e.At)
+		} else if e.At.After(ca.At) {
+			ca = e
+		}
+	}
+	if !ca.At.IsZero() {
+		add(finding.Fail("CA 可签发证书的最后一日", "last day on which the CA can issue certificates").
+			Fix("请用 gateway cert root 创建新的 CA，用 gateway directory trust 列入目录，并替换 authority.pem。",
+				"Create a new CA with gateway cert root, list it with gateway directory trust, and replace authority.pem."),
+			ca.Name, ca.At.AddDate(0, 0, -certificateDays))
+	}
+	return all
+}
+
+// reportRenewals shows what gateway office renew would do, and the vetoes that a draft has not published.
+func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData) error {
+	if err := r.rehearse(d); err != nil {
+		return err
+	}
+	var pending, revoked []string
+	for _, e := range r.events {
+		if e.Event == eventRenewed {
+			pending = append(pending, e.Region)
+		} else {
+			out.add("renewal", judgeOutdated(e))
+		}
+	}
+	for _, m := range d.Members {
+		for _, k := range m.Keys {
+			if old, listed := r.live.Key(m.Code, k.ID); listed && k.Revoked && !old.Revoked {
+				revoked = append(revoked, fmt.Sprint(m.Code, " ", k.ID))
+			}
+		}
+	}
+	if len(revoked) > 0 {
+		out.add("renewal", finding.Fail("草稿中的否决或吊销尚未发布", "a veto or a revocation in the draft is not published").
+			Show(joinSome(revoked)).Fix("请立即签名并发布。", "Sign and publish the draft now."))
+	}
+	if len(pending) > 0 {
+		out.add("renewal", finding.Pass("等待下一次 gateway office renew 的申请", "requests that wait for the next gateway "+
+			"office renew").Show(joinSome(pending)))
+	}
+	out.add("EXCEPTION", r.exceptions...)
+	return nil
+}
+
+// judgeMembers groups the members that are not closed by what they last reported.
+func (r *renewals) judgeMembers() []finding.Finding {
+	var all []finding.Finding
+	var silent, behind, manual []string
+	releases := map[string][]string{}
+	for _, m := range r.live.Members() {
+		code, report := string(m.Code), r.store.of(m.Code).Newest
+		switch {
+		case m.State == federation.MemberClosed:
+			continue
+		case report.Made.IsZero() || r.store.Read.Sub(report.Made) > silentAfter:
+			silent = append(silent, code)
+			continue
+		case report.Effects < ledger.FormatNewest:
+			behind = append(behind, code)
+		case !report.Upkeep:
+			manual = append(manual, code)
+		}
+		releases[report.Release] = append(releases[report.Release], code)
+	}
+	for _, release := range slices.Sorted(maps.Keys(releases)) {
+		all = append(all, finding.Pass("运行该版本的成员", "members with this release").
+			Show(fmt.Sprintf("%q: %s", release, joinSome(releases[release]))))
+	}
+	warn := func(codes []string, f finding.Finding) {
+		if len(codes) > 0 {
+			all = append(all, f.Show(joinSome(codes)))
+		}
+	}
+	warn(silent, finding.Warn("近期没有报告，可能运行较早的版本", "no recent report, so these may run an earlier release"))
+	warn(behind, finding.Warn("尚未完成升级", "the upgrade is not finished"))
+	warn(manual, finding.Warn("未开启自动维护，不会自动换发密钥", "upkeep is off, so keys are not renewed automatically"))
+	if r.now.Sub(r.store.Read) > silentAfter {
+		all = append(all, finding.Warn("近期未读取报告", "the reports were not read recently").
+			Fix("请加上 Kafka 选项重新执行。", "Repeat this command with the Kafka flags."))
+	}
+	return all
+}

@@ -1,0 +1,228 @@
+package cli
+
+// This file fills in the connection flags from the environment or from a profile. See docs/reference/commands.md.
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// Environment variables.
+const (
+	EnvAdmin       = "GONGJI_ADMIN"
+	EnvCA          = "GONGJI_CA"
+	EnvTLSCert     = "GONGJI_TLS_CERT"
+	EnvTLSKey      = "GONGJI_TLS_KEY"
+	EnvSession     = "GONGJI_SESSION"
+	EnvProfile     = "GONGJI_PROFILE"
+	EnvProfileFile = "GONGJI_PROFILE_FILE"
+)
+
+// NodesCA is the file name, without its extension, of the CA that issues the nodes' TLS certificates.
+const NodesCA = "ca"
+
+// Connection says how to reach one node. All fields but Admin, Name and Signer are paths.
+type Connection struct {
+	Admin   string `yaml:"admin"`
+	CA      string `yaml:"ca,omitempty"`
+	TLSCert string `yaml:"tls_cert,omitempty"`
+	TLSKey  string `yaml:"tls_key,omitempty"`
+	Session string `yaml:"session,omitempty"`
+
+	// With a name and a key, a command logs in when it has no session. It prompts for a passphrase that has no file.
+	Name              string `yaml:"name,omitempty"`
+	Key               string `yaml:"key,omitempty"`
+	KeyPassphraseFile string `yaml:"key_passphrase_file,omitempty"`
+	PassphraseFile    string `yaml:"passphrase_file,omitempty"`
+
+	// A token signs instead of Key, which then has only a security officer's recovery key.
+	Certificate string `yaml:"certificate,omitempty"`
+	Signer      string `yaml:"signer,omitempty"`
+}
+
+// ListPaths returns the fields that are paths.
+func (c *Connection) ListPaths() []*string {
+	return []*string{
+		&c.CA, &c.TLSCert, &c.TLSKey, &c.Session, &c.Key, &c.KeyPassphraseFile, &c.PassphraseFile, &c.Certificate,
+	}
+}
+
+// Factors returns what the profile's operator logs in with.
+func (c *Connection) Factors() LoginFactors {
+	return LoginFactors{c.Name, c.Key, c.KeyPassphraseFile, c.PassphraseFile, c.Certificate, c.Signer}
+}
+
+// RemoteCommand is a command that embeds Remote. Its methods are exported, because a command of another package
+// could not override them otherwise.
+type RemoteCommand interface {
+	// ConnectionFlags returns the embedded flags.
+	ConnectionFlags() *Remote
+	// IsOffline reports whether this run of the command calls no node.
+	IsOffline() bool
+}
+
+// OptionalRemote is a RemoteCommand that may also run without a node.
+type OptionalRemote interface {
+	RemoteCommand
+	// IsNodeOptional reports whether this run continues if no node is specified.
+	IsNodeOptional() bool
+}
+
+// ConnectionFlags implements RemoteCommand.
+func (r *Remote) ConnectionFlags() *Remote { return r }
+
+// IsOffline implements RemoteCommand. A command that can run without a node overrides it.
+func (*Remote) IsOffline() bool { return false }
+
+func isSameNode(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
+
+// fillConnection completes the connection flags of the selected command, if it has any.
+func (p *Program) fillConnection(parsed *kong.Context) error {
+	selected := parsed.Selected().Target.Addr().Interface()
+	command, ok := selected.(RemoteCommand)
+	if !ok || command.IsOffline() {
+		return nil
+	}
+	given := map[string]bool{} // an empty value counts, so that a script's unset variable never selects a profile
+	for _, step := range parsed.Path {
+		if step.Flag != nil {
+			given[step.Flag.Name] = true
+		}
+	}
+	r := command.ConnectionFlags()
+	r.now = p.Clock
+	profile, err := p.chooseProfile(r, given)
+	if err != nil {
+		return err
+	}
+	env := Connection{
+		Admin: p.Getenv(EnvAdmin), CA: p.Getenv(EnvCA), TLSCert: p.Getenv(EnvTLSCert), TLSKey: p.Getenv(EnvTLSKey),
+		Session: p.Getenv(EnvSession),
+	}
+	if !given["admin"] {
+		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
+			if optional, is := selected.(OptionalRemote); is && optional.IsNodeOptional() {
+				return nil
+			}
+			return UsageErrorf("no node is specified: use --admin URL, %s or a profile (docs/reference/commands.md) / "+
+				"未指定节点：请使用 --admin URL、%[1]s 或连接配置", EnvAdmin)
+		}
+	}
+	if (env.Admin != "" || given["profile"]) && !isSameNode(env.Admin, r.Admin) {
+		env = Connection{} // these variables may describe another node
+	}
+	r.fillPaths(given, env, profile)
+	r.prepareLogin(p, profile)
+	if r.Profile != "" {
+		p.Warn("profile / 连接配置 %s: %s\n", r.Profile, DropControls(r.Admin))
+	}
+	if given["session"] || given["admin"] && r.Session == "" {
+		return nil // as in the releases that had only flags
+	}
+	return r.checkSessionFile()
+}
+
+// fillPaths sets the flags that were not given.
+func (r *Remote) fillPaths(given map[string]bool, env, profile Connection) {
+	if !given["ca"] {
+		r.CA = cmp.Or(env.CA, profile.CA)
+	}
+	if !given["session"] {
+		r.Session = cmp.Or(env.Session, profile.Session)
+	}
+	if !given["tls-cert"] && !given["tls-key"] { // a certificate and its key come from one source
+		if env.TLSCert+env.TLSKey != "" {
+			profile = env
+		}
+		r.TLSCert, r.TLSKey = profile.TLSCert, profile.TLSKey
+	}
+}
+
+// checkSessionFile rejects a session file that other users can access.
+func (r Remote) checkSessionFile() error {
+	path, err := r.TokenFile()
+	if err != nil {
+		return nil //nolint:nilerr // no session can be read, and login reports the error
+	}
+	if info, failed := os.Stat(path); failed == nil && info.Mode().Perm()&0o077 != 0 {
+		return UsageErrorf("other users can access the session file: run chmod 600 %s / 其他用户可访问会话文件：请执行 chmod 600 %[1]s",
+			path)
+	}
+	return nil
+}
+
+// chooseProfile returns the profile that the command uses, and sets r.Profile to its name. It returns the zero value if
+// no profile applies. A profile is used only together with its own address.
+func (p *Program) chooseProfile(r *Remote, given map[string]bool) (Connection, error) {
+	fromEnv := p.Getenv(EnvAdmin)
+	switch {
+	case given["profile"] && r.Profile == "":
+		return Connection{}, UsageErrorf("--profile is empty: specify a profile / --profile 为空：请指定连接配置")
+	case given["profile"]:
+		return p.LoadProfileFor(r, r.Admin, "--admin")
+	case given["admin"]:
+		return Connection{}, nil
+	}
+	for _, name := range []string{EnvAdmin, EnvProfile} { // a script's unset variable must not select the default region
+		if value, set := p.lookupEnv(name); set && value == "" {
+			return Connection{}, UsageErrorf("%s is set but empty: give it a value, or unset it / "+
+				"%[1]s 已设置但为空：请赋值或取消该变量", name)
+		}
+	}
+	if r.Profile = p.Getenv(EnvProfile); r.Profile == "" && fromEnv != "" {
+		return Connection{}, nil
+	}
+	return p.LoadProfileFor(r, fromEnv, EnvAdmin)
+}
+
+// LoadProfileFor loads the profile r.Profile, or the default one. address, which comes from source, must be empty or
+// the profile's own.
+func (p *Program) LoadProfileFor(r *Remote, address, source string) (Connection, error) {
+	path := p.ProfilePath()
+	if r.Profile == "" && p.Getenv(EnvProfileFile) == "" && IsMissing(path) {
+		return Connection{}, nil
+	}
+	file, err := readProfiles(path)
+	if err != nil {
+		return Connection{}, err
+	}
+	if r.Profile = cmp.Or(r.Profile, file.Default); r.Profile == "" {
+		return Connection{}, nil
+	}
+	c, ok := file.Profiles[r.Profile]
+	if !ok {
+		return c, UsageErrorf("%s has no profile %q: choose one of [%s] / %[1]s 中没有连接配置 %[2]q：请从 [%[3]s] 中选择",
+			path, r.Profile, strings.Join(slices.Sorted(maps.Keys(file.Profiles)), ", "))
+	}
+	if address != "" && !isSameNode(address, c.Admin) {
+		return c, UsageErrorf("profile %q is for %s, but %s is %s: use only one of them / "+
+			"连接配置 %[1]q 指向 %[2]s，而 %[3]s 为 %[4]s：请只使用其一", r.Profile, c.Admin, source, address)
+	}
+	for _, field := range c.ListPaths() {
+		if rest, inHome := strings.CutPrefix(*field, "~/"); inHome {
+			*field = filepath.Join(p.Getenv("HOME"), rest)
+		} else if *field != "" && !filepath.IsAbs(*field) {
+			*field = filepath.Join(filepath.Dir(path), *field)
+		}
+	}
+	// Staff may enroll before the region has a CA.
+	own := cmp.Or(c.Key, c.Certificate)
+	if beside := filepath.Join(filepath.Dir(own), NodesCA+".crt"); c.CA == "" && own != "" && !IsMissing(beside) {
+		c.CA = beside
+	}
+	return c, nil
+}
+
+// NodeFlag returns the flag that makes a suggested command call the same node.
+func (r Remote) NodeFlag() string {
+	if r.Profile != "" {
+		return "--profile " + r.Profile
+	}
+	return "--admin " + r.Admin
+}

@@ -1,0 +1,362 @@
+package kafkacmd
+
+// This file has the commands by which an administrator of Kafka learns what a region needs there, and checks it.
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/federation"
+	"gongji/federation/kafkabus"
+	"gongji/federation/root"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/support/textfile"
+)
+
+// Commands are the commands about the Kafka that a configuration names.
+type Commands struct {
+	Needs kafkaNeeds `cmd:"" help:"Print or create the region's topics, ACLs and quota."`
+	Check kafkaCheck `cmd:"" help:"Log in to Kafka as the region, and report problems."`
+}
+
+// Timeout bounds the time for making topics and rights.
+const Timeout = 30 * time.Second
+
+// fetchWait is short, because a command reads the directory topic until a fetch returns nothing.
+const fetchWait = 200 * time.Millisecond
+
+// ChangeoverWait is how long regions keep reading their pair topics after they have changed to inboxes.
+const ChangeoverWait = 24 * time.Hour
+
+// needsFlags are the flags that gateway kafka needs and gateway office needs share.
+type needsFlags struct {
+	Principal string `placeholder:"USER" help:"Principal for the ACLs, as User:NAME. Default: the login user."`
+	Make      bool   `help:"Create the missing topics and ACLs instead of printing them."`
+	AdminUser string `placeholder:"NAME" help:"With --make, a Kafka user who can create topics and ACLs."`
+}
+
+// principalForm is how Kafka writes a principal: a type, a colon and a name.
+var principalForm = regexp.MustCompile(`^\w+:.`)
+
+// resolve checks the flags, and derives the principal from the login of the user whom the ACLs are for.
+func (f *needsFlags) resolve(user config.Kafka, replicas int, passwordFile string) error {
+	if replicas < 1 || f.AdminUser != "" && (!f.Make || passwordFile == "") {
+		return cli.UsageErrorf("--replicas must be at least 1, and --admin-user requires --make and a password file " +
+			"/ --replicas 至少为 1；--admin-user 须与 --make 和密码文件同用")
+	}
+	var err error
+	if f.Principal == "" {
+		f.Principal, err = principalOf(user)
+	} else if !principalForm.MatchString(f.Principal) {
+		f.Principal = "User:" + f.Principal // Kafka rejects a name without a type
+	}
+	return err
+}
+
+// PrintScript prints commands for a Kafka administrator, below a line that explains their variable.
+func PrintScript(p *cli.Program, script string) error {
+	return p.Print("# ADMIN: %s\n%s", p.Out.Text("a client settings file for a Kafka administrator / 有权限的管理员用户的客户端配置文件"),
+		script)
+}
+
+// createNeeds creates topics and ACLs, and closes the bus.
+func createNeeds(ctx context.Context, p *cli.Program, needs kafkabus.Needs, bus *kafkabus.Bus) error {
+	defer func() { _ = bus.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if err := bus.Make(ctx, needs); err != nil {
+		return err
+	}
+	if needs.WritePrefix == "" {
+		return p.Print("%s: %d topics, %d to write, %d to read / 已就绪：主题 %[2]d 个，可写 %d 个，可读 %d 个\n", needs.Principal,
+			len(needs.Topics), len(needs.Write), len(needs.Read))
+	}
+	inbox := slices.IndexFunc(needs.Read, func(topic string) bool { return strings.HasPrefix(topic, needs.WritePrefix) })
+	return p.Print("%s: %d topics, reads the inbox %s, writes to all inboxes and %d pair topics / "+
+		"已就绪：主题 %[2]d 个，可读收件箱 %s，可写所有收件箱及 %d 个专用主题\n", needs.Principal, len(needs.Topics), needs.Read[inbox],
+		len(needs.Write))
+}
+
+// aheadFlags add the topics that the next version of the directory will need.
+type aheadFlags struct {
+	Inbox      bool     `help:"Include the inbox, although the directory does not list it yet."`
+	PairTopics []string `placeholder:"CODE" help:"Include the pair topics that are needed when these regions go back."`
+}
+
+type kafkaNeeds struct {
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
+	needsFlags
+	aheadFlags
+
+	Obsolete bool `help:"Print the calls that delete pair topics that inboxes have replaced."`
+	Quota    *int `placeholder:"BYTES" help:"Produce quota with an inbox, in bytes a second. Default: 1 MiB. 0: none."`
+
+	Replicas          int    `default:"3" help:"Number of replicas for each topic."`
+	AdminPasswordFile string `aliases:"password-file" placeholder:"FILE" help:"File with the password of --admin-user."`
+
+	Mechanism string `enum:"plain,scram-sha-256,scram-sha-512" default:"scram-sha-512" help:"SASL for --admin-user."`
+}
+
+func (c *kafkaNeeds) checkFlags() error {
+	if c.Obsolete && (c.Make || c.Inbox || len(c.PairTopics) > 0) {
+		return cli.UsageErrorf("--obsolete cannot be used with --make, --inbox or --pair-topics " +
+			"/ --obsolete 不能与 --make、--inbox 或 --pair-topics 同用")
+	}
+	if c.Quota != nil && *c.Quota != 0 && *c.Quota < federation.RecordMax {
+		return cli.UsageErrorf("--quota must be at least %d bytes, the size of the largest record, or 0 for no quota "+
+			"/ --quota 至少为 %[1]d 字节（最大一条记录的大小），0 表示不设配额", federation.RecordMax)
+	}
+	return nil
+}
+
+// Run prints or creates what the region needs.
+func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
+	conf, err := config.Load(c.Config)
+	if err != nil {
+		return err
+	}
+	if err = c.checkFlags(); err != nil {
+		return err
+	}
+	if c.Obsolete {
+		return printLeftovers(ctx, p, conf)
+	}
+	if err = c.resolve(conf.Kafka, c.Replicas, c.AdminPasswordFile); err != nil {
+		return err
+	}
+	if c.AdminUser != "" {
+		conf.Kafka.SASL = config.KafkaSASL{Mechanism: c.Mechanism, User: c.AdminUser, PasswordFile: c.AdminPasswordFile}
+		if err = conf.Validate(); err != nil {
+			return err
+		}
+	}
+	found := FindDirectory(ctx, p, conf)
+	lanes, err := found.lanesOf(conf, c.aheadFlags)
+	if err != nil {
+		return err
+	}
+	if found.TopicErr != nil {
+		p.Warn("%s cannot be read, and a newer directory may need more topics: run this command "+
+			"again when the topic is readable / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n",
+			federation.DirectoryTopic, found.TopicErr)
+	}
+	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
+	if c.Quota != nil && needs.WritePrefix != "" {
+		needs.Quota = *c.Quota
+	}
+	if !c.Make {
+		return PrintScript(p, needs.Script(conf.Kafka.Brokers))
+	}
+	bus, err := OpenNodeBus(conf)
+	if err != nil {
+		return err
+	}
+	return createNeeds(ctx, p, needs, bus)
+}
+
+// printLeftovers uses only a directory that the node accepts, because it decides which topics are deleted.
+func printLeftovers(ctx context.Context, p *cli.Program, conf config.Config) error {
+	found := FindDirectory(ctx, p, conf)
+	if err := errors.Join(found.TopicErr, found.Rejected); found.InForce == nil || found.TopicErr != nil {
+		return cli.RefuseWith("the current directory cannot be read (%v): run gateway check",
+			"无法读取当前目录（%v）：请执行 gateway check", err)
+	}
+	bus, err := OpenNodeBus(conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bus.Close() }()
+	leftovers, err := bus.FindLeftovers(ctx, found.InForce, conf.Kafka.PairTopics, p.Now())
+	if err != nil {
+		return err
+	}
+	if len(leftovers.Obsolete) > 0 && p.Now().Sub(found.InForce.Issued()) < ChangeoverWait {
+		p.Warn("warning: the directory is less than a day old. Delete a pair's topics only after " +
+			"it has used inboxes for one day / 警告：目录签发不满一天。开通对使用收件箱满一天后，方可删除其专用主题\n")
+	}
+	return PrintScript(p, leftovers.Script(conf.Kafka.Brokers))
+}
+
+// OfficeNeeds takes the Kafka flags of gateway office publish. It needs no directory, so it can run before the first.
+type OfficeNeeds struct {
+	Flags `set:"replicas=3"`
+	needsFlags
+
+	AdminPasswordFile string `placeholder:"FILE" help:"File with the password of --admin-user."`
+}
+
+// Run prints or creates the directory topic, the authority's inbox and its ACLs.
+func (c *OfficeNeeds) Run(ctx context.Context, p *cli.Program) error {
+	if len(c.Brokers) == 0 {
+		return cli.UsageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")
+	}
+	office := config.Kafka{SASL: config.KafkaSASL{User: c.User}, TLS: config.KafkaTLS{CertFile: c.BrokerCert}}
+	if err := c.resolve(office, c.Replicas, c.AdminPasswordFile); err != nil {
+		return err
+	}
+	needs := kafkabus.NeedsOfOffice(c.Principal, c.Replicas)
+	if !c.Make {
+		return PrintScript(p, needs.Script(c.Brokers))
+	}
+	if c.AdminUser != "" {
+		c.User, c.PasswordFile = c.AdminUser, c.AdminPasswordFile
+	}
+	bus, err := c.OpenBus()
+	if err != nil {
+		return err
+	}
+	return createNeeds(ctx, p, needs, bus)
+}
+
+type kafkaCheck struct {
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
+	aheadFlags
+}
+
+// Run checks Kafka with the login of the region.
+func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
+	conf, err := config.Load(c.Config)
+	if err != nil {
+		return err
+	}
+	lanes, err := FindDirectory(ctx, p, conf).lanesOf(conf, c.aheadFlags)
+	if err != nil {
+		return err
+	}
+	bus, err := OpenNodeBus(conf)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = bus.Close() }()
+	topics := append(slices.Clip(lanes), federation.Lane{}) // the empty lane is the directory topic
+	troubles, err := bus.Look(ctx, topics)
+	if err != nil {
+		return err
+	}
+	if unchecked := bus.Unchecked(topics); len(unchecked) > 0 {
+		p.Warn("the settings of %d topics, such as %s, are unknown: to check them, ask the Kafka administrator for the "+
+			"permission DescribeConfigs, which `gateway kafka needs` prints / 无法读取 %[1]d 个主题（如 %s）的设置：如需检查，"+
+			"请 Kafka 管理员按 `gateway kafka needs` 的输出授予 DescribeConfigs 权限\n", len(unchecked), unchecked[0])
+	}
+	failed := false
+	for _, t := range troubles {
+		failed = failed || !t.IsAboutPeers(federation.Region(conf.Region))
+		p.Warn("%s: %v\n", t.Kind, t)
+	}
+	if failed {
+		return cli.RefuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",
+			"Kafka 检查未通过：请排除上述问题")
+	}
+	if slices.ContainsFunc(troubles, func(t *kafkabus.Trouble) bool { return t.Kind == kafkabus.TroubleSetting }) {
+		return p.Print("payments with the regions above fail until their inboxes are fixed / 上述统筹区的收件箱修复之前，与其相关的支付会失败\n")
+	}
+	if len(troubles) > 0 {
+		return p.Print("Kafka works for this region, but other regions lack their inboxes / 本区的 Kafka 配置正常，但其他统筹区缺少收件箱\n")
+	}
+	all := len(lanes)
+	pairs := len(slices.DeleteFunc(lanes, federation.Lane.IsInbox))
+	if pairs == all {
+		return p.Print("Kafka is healthy: %d lanes / Kafka 正常：通道 %[1]d 条\n", pairs)
+	}
+	return p.Print("Kafka is healthy: %d inboxes, %d lanes / Kafka 正常：收件箱 %[1]d 个，通道 %d 条\n", all-pairs, pairs)
+}
+
+// findReturningPeers returns the peers with which self needs pair topics after the regions in codes have lost their
+// inboxes. It applies the change that gateway directory set-protocol makes.
+func findReturningPeers(d *federation.Directory, self federation.Region, codes []string) ([]string, error) {
+	if len(codes) == 0 {
+		return nil, nil
+	}
+	next := root.Next(d, d.Issued(), time.Time{})
+	for i := range next.Members {
+		next.Members[i].Aliases = nil // the topics come first, and the authority can still name another clearing center
+	}
+	for _, code := range slices.Compact(slices.Sorted(slices.Values(codes))) {
+		switch m, member := d.Member(federation.Region(code)); {
+		case !member:
+			return nil, cli.UsageErrorf("--pair-topics: %q is not a member; check the code / %[1]q 不是成员，请核对代码", code)
+		case m.HasInbox():
+			if err := root.SetProtocol(&next, m.Code, 1); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var peers []string
+	for _, pair := range next.Pairs {
+		a, b := string(pair.A), string(pair.B)
+		if pair.B == self {
+			a, b = b, a
+		}
+		if a == string(self) && (slices.Contains(codes, a) || slices.Contains(codes, b)) {
+			peers = append(peers, b)
+		}
+	}
+	return peers, nil
+}
+
+// lanesOf returns the lanes and inboxes that the region uses, and those that the flags add. Topics do not depend on
+// trust, so a directory that the node would reject is used if there is no other.
+func (s DirectorySearch) lanesOf(conf config.Config, ahead aheadFlags) ([]federation.Lane, error) {
+	d := cmp.Or(s.InForce, s.Newest)
+	if d == nil {
+		var err error
+		if d, err = cli.ReadDirectory(conf.Directory.File); err != nil {
+			return nil, err
+		}
+	}
+	self := federation.Region(conf.Region)
+	returning, err := findReturningPeers(d, self, ahead.PairTopics)
+	if err != nil {
+		return nil, err
+	}
+	lanes := kafkabus.RoutesOf(d, self, slices.Concat(conf.Kafka.PairTopics, returning))
+	if ahead.Inbox && !d.HasInbox(self) {
+		lanes = append(lanes, federation.Inbox(self))
+	}
+	if len(lanes) == 0 {
+		return nil, cli.RefuseWith("region %s has no pair in version %d of the directory: ask the federation authority to "+
+			"open one",
+			"统筹区 %s 在第 %d 版目录中未与任何统筹区互通：请联盟办公室开通", conf.Region, d.Version())
+	}
+	return lanes, nil
+}
+
+// OpenNodeBus returns a bus with a node's brokers and login. The caller closes it.
+func OpenNodeBus(c config.Config) (*kafkabus.Bus, error) {
+	return kafkabus.New(kafkabus.Options{
+		Brokers: c.Kafka.Brokers, Self: federation.Region(c.Region), ClientID: c.NodeID, FetchWait: fetchWait,
+		TLSFiles: kafkabus.TLSFiles(c.Kafka.TLS), Login: kafkabus.Login(c.Kafka.SASL),
+	})
+}
+
+// principalOf returns the name that Kafka gives the region: the user who logs in, or else the subject of the
+// certificate.
+func principalOf(k config.Kafka) (string, error) {
+	switch {
+	case k.SASL.User != "":
+		return "User:" + k.SASL.User, nil
+	case k.TLS.CertFile == "":
+		return "User:ANONYMOUS", nil
+	}
+	text, err := textfile.Read(k.TLS.CertFile, textfile.SmallMax)
+	if err != nil {
+		return "", err
+	}
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return "", cli.Errorf("%s contains no PEM certificate", k.TLS.CertFile)
+	}
+	cert, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return "", cli.Errorf("%s: %w", k.TLS.CertFile, err)
+	}
+	return "User:" + cert.Subject.ToRDNSequence().String(), nil
+}

@@ -1,0 +1,74 @@
+package keycmd
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+)
+
+// RotationCommands are the commands about the rotation of a running region's keys at rest.
+type RotationCommands struct {
+	Start  rotationStart  `cmd:"" help:"Start a rotation. The newest key takes effect when every node has it."`
+	Show   rotationShow   `cmd:"" help:"Show the keys in use and the progress of the latest rotation."`
+	Cancel rotationCancel `cmd:"" help:"Cancel a rotation that some node has not confirmed yet."`
+}
+
+func callRotation(ctx context.Context, p *cli.Program, r cli.Remote, method, path string, order any) error {
+	s, err := cli.FetchAnswer[admin.KeysAtRest](ctx, p, r, method, path, order)
+	if err != nil {
+		return err
+	}
+	for _, use := range slices.Sorted(maps.Keys(s.InForce)) {
+		err = errors.Join(err, p.Print("in force %s: %s\n", use, s.InForce[use]))
+	}
+	if x := s.Rotation; x != nil {
+		err = errors.Join(err, p.Print("rotation %s: %s, %s to %s, %d records checked, %d re-encrypted\n",
+			x.Use, x.Stage, x.Old,
+			x.New, x.Seen, x.Changed))
+		if len(x.Missing) > 0 {
+			err = errors.Join(err, p.Print("waiting for the key on: %s\n", strings.Join(x.Missing, " ")))
+		}
+	}
+	for _, id := range s.Destroyable {
+		err = errors.Join(err, p.Print("may be destroyed: %s\n", id))
+	}
+	return err
+}
+
+type rotationStart struct {
+	cli.Remote
+
+	Use      string `arg:"" enum:"token,data,evidence" help:"Purpose of the key: token, data or evidence."`
+	Operator string `required:"" help:"Name of the operator who orders this."`
+}
+
+// Run begins a rotation.
+func (s *rotationStart) Run(ctx context.Context, p *cli.Program) error {
+	return callRotation(ctx, p, s.Remote, http.MethodPost, "/admin/v1/keys/rotate",
+		admin.RotationOrder{Use: s.Use, Operator: s.Operator})
+}
+
+type rotationShow struct{ cli.Remote }
+
+// Run prints the progress.
+func (s *rotationShow) Run(ctx context.Context, p *cli.Program) error {
+	return callRotation(ctx, p, s.Remote, http.MethodGet, "/admin/v1/keys/rotation", nil)
+}
+
+type rotationCancel struct {
+	cli.Remote
+
+	Operator string `required:"" help:"Name of the operator who orders this."`
+}
+
+// Run cancels the rotation.
+func (c *rotationCancel) Run(ctx context.Context, p *cli.Program) error {
+	return callRotation(ctx, p, c.Remote, http.MethodPost, "/admin/v1/keys/rotation/cancel",
+		admin.RotationOrder{Operator: c.Operator})
+}

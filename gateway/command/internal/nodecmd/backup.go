@@ -1,0 +1,190 @@
+package nodecmd
+
+// This file has the commands that make and list backups.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"gongji/consensus/raftlog"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/config"
+	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
+)
+
+// BackupCommands has the commands about backups.
+type BackupCommands struct {
+	Take   backupTake   `cmd:"" default:"withargs" help:"Back up a node's state and archives."`
+	List   backupList   `cmd:"" help:"List the backups in a folder or S3 store, newest first."`
+	Verify backupVerify `cmd:"" help:"Verify every byte of a backup, and that no archive is missing."`
+}
+
+// BackupStore says how a target is reached.
+type BackupStore struct {
+	S3File string `name:"s3-file" type:"path" placeholder:"FILE" help:"Private file with the S3 endpoint and keys."`
+}
+
+// OpenTarget opens the backup target at an address, which is a folder or s3://BUCKET/PREFIX.
+func (s BackupStore) OpenTarget(p *cli.Program, address string) (*backups.Target, error) {
+	if address == "" { // an unset variable of a script
+		return nil, cli.UsageErrorf("specify a folder or s3://BUCKET/PREFIX / 请指定目录或 s3://桶/前缀")
+	}
+	if !strings.Contains(address, "://") {
+		address = kong.ExpandPath(address)
+	}
+	return backups.Open(address, s.S3File, backups.Deps{View: raftlog.ViewBackup, Hash: emm.New().Sum, Now: p.Now})
+}
+
+func describeBackup(v cli.Voice, m *backups.Manifest, now time.Time) string {
+	return v.Sprintf("%s: state up to entry %d, as of %s, age %s, %d archive files", m.Name, m.Index,
+		m.StateAt.Format(time.RFC3339), max(now.Sub(m.StateAt), 0).Round(time.Second), len(m.Archives))
+}
+
+type backupTake struct {
+	BackupStore
+	Config string        `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
+	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Use the same one each time."`
+	Now    bool          `help:"Make the running node take a snapshot first."`
+	Wait   time.Duration `default:"30s" help:"How long --now waits for the node."`
+
+	KeepLast   uint16 `default:"3" help:"Number of most recent backups to keep."`
+	KeepDays   uint16 `default:"7" help:"Number of days for which to keep a daily backup."`
+	KeepMonths uint16 `default:"6" help:"Number of months for which to keep a monthly backup."`
+	KeepAll    bool   `help:"Do not remove old backups."`
+}
+
+// Run makes a backup, and thins out the old ones.
+func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
+	c, err := config.Load(b.Config)
+	if err != nil {
+		return err
+	}
+	target, err := b.OpenTarget(p, b.Out)
+	if err == nil && b.Now {
+		err = backups.RequestSnapshot(ctx, c.DataDir, b.Wait)
+	}
+	if err != nil {
+		return err
+	}
+	trusting := *target
+	trusting.Trust, _ = backupChoice{}.readTrust(c) // without it, only the deletion order in the snapshot counts
+	m, fresh, err := trusting.Take(ctx, c, func(dir string) error {
+		if _, failed := p.Backup(c, dir); failed != nil {
+			return cli.Errorf("%w\nA backup needs a snapshot (--now) and enough disk space / 复制需要快照（--now）和足够的空间", failed)
+		}
+		return nil
+	})
+	if errors.Is(err, backups.ErrRestored) && !b.Now {
+		return cli.Errorf("%w\nIf the recovery has begun, the newest snapshot is from before it. Run gateway backup --now"+
+			" / 如果恢复处理已经开始，则最新的快照早于恢复处理，请执行 gateway backup --now", err)
+	}
+	if err != nil {
+		return err
+	}
+	err = p.Print("%s: %s, %d of them new\nThe backup contains no keys. Back them up with gateway keys backup.\n", b.Out,
+		describeBackup(p.Out, m, p.Now()), fresh)
+	err = errors.Join(err, printBackupWarnings(p, m))
+	if err = errors.Join(err, b.thinTarget(ctx, p, target, m)); errors.Is(err, backups.ErrDamaged) {
+		return err
+	}
+	if failed := target.Record(c, m); failed != nil { // a data folder that can only be read is backed up all the same
+		err = errors.Join(err, p.Print("Status and metrics will not show this backup / 状态和指标不会显示此备份: %v\n", failed))
+	}
+	return err
+}
+
+func (b *backupTake) thinTarget(
+	ctx context.Context, p *cli.Program, target *backups.Target, m *backups.Manifest,
+) error {
+	if b.KeepAll {
+		return nil
+	}
+	keep := backups.Keep{Last: int(b.KeepLast), Days: int(b.KeepDays), Months: int(b.KeepMonths)}
+	removed, err := target.Thin(ctx, m, keep)
+	if err != nil {
+		err = cli.Errorf("failed to remove old backups / 旧备份未清理: %w", err)
+	}
+	for _, name := range removed {
+		err = errors.Join(err, p.Print("removed %s\n", name))
+	}
+	return err
+}
+
+// backupSource names a target that is read.
+type backupSource struct {
+	BackupStore
+	From   *string `placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Default: backup.target."`
+	Config string  `default:"gateway.yaml" placeholder:"FILE" help:"Configuration file of a node of the region."`
+}
+
+// loadOptionalConfig returns the zero value if --from is given, and the file has the default name and does not exist.
+func (s backupSource) loadOptionalConfig() (config.Config, error) {
+	if _, err := os.Stat(s.Config); errors.Is(err, fs.ErrNotExist) && s.From != nil && s.Config == "gateway.yaml" {
+		return config.Config{}, nil
+	}
+	return config.Load(s.Config)
+}
+
+func (s backupSource) openSource(p *cli.Program, c config.Config) (*backups.Target, error) {
+	from, store := c.Backup.Target, BackupStore{cmp.Or(s.S3File, c.Backup.S3File)}
+	if s.From != nil && *s.From != from {
+		from, store = *s.From, s.BackupStore
+	}
+	if _, err := os.Stat(kong.ExpandPath(from)); err != nil && !strings.Contains(from, "://") {
+		return nil, cli.UsageErrorf("--from: %w: specify the folder that contains the backups / 请指定备份所在的目录", err)
+	}
+	return store.OpenTarget(p, from)
+}
+
+type backupList struct{ backupSource }
+
+// Run prints a line for each backup.
+func (b *backupList) Run(ctx context.Context, p *cli.Program) error {
+	var c config.Config
+	if b.From == nil {
+		var err error
+		if c, err = config.Load(b.Config); err != nil {
+			return err
+		}
+	}
+	target, err := b.openSource(p, c)
+	if err != nil {
+		return err
+	}
+	names, err := target.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		m, failed := target.ReadManifest(ctx, name)
+		if failed == nil {
+			failed = p.Print("%s, %d missing, node %s, generation %d\n", describeBackup(p.Out, m, p.Now()), len(m.Missing),
+				m.Node,
+				m.Generation)
+		}
+		err = errors.Join(err, failed)
+	}
+	return errors.Join(err, p.Print("%d backups\n", len(names)))
+}
+
+func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Finding {
+	lag := time.Duration(c.LagMS) * time.Millisecond
+	seen := v.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
+	if c.Problem == "" && lag <= threshold.BackupLag {
+		return finding.Pass("持续备份", "continuous backup").Show(seen)
+	}
+	return finding.Warn("持续备份滞后或失败", "continuous backup is behind or failing").
+		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
+		Fix("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
+}

@@ -1,0 +1,350 @@
+package nodecmd
+
+// This file has the command gateway check, and its steps about the region and the federation. Those about the node's
+// machine are in checkmachine.go.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"gongji/crypto"
+	"gongji/crypto/hsm"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/kafkabus"
+	wire "gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/config"
+	"gongji/gateway/core"
+	"gongji/gateway/internal/formats/rulebook"
+	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/trust"
+)
+
+// Check is the command gateway check.
+type Check struct {
+	Config string `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a node of this machine."`
+}
+
+// Checker is one run of gateway check. The setup of a region runs some of its steps.
+type Checker struct {
+	findingPrinter
+
+	conf      config.Config
+	directory *federation.Directory // nil if there is none that the node would take
+	newest    *federation.Directory // correctly signed, but possibly rejected; may be nil
+}
+
+// NewChecker returns a checker for a configuration. The directory in force may be nil.
+func NewChecker(p *cli.Program, conf config.Config, inForce *federation.Directory) *Checker {
+	return &Checker{findingPrinter: findingPrinter{p: p}, conf: conf, directory: inForce}
+}
+
+// Run goes on after a failure, so that one run finds all. It leaves nothing behind, on the disk or at the brokers.
+func (k *Check) Run(ctx context.Context, p *cli.Program) error {
+	conf, err := config.Load(k.Config)
+	c := NewChecker(p, conf, nil)
+	if err != nil {
+		f := finding.Fail("配置不可用", "the configuration is invalid").
+			Show(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")).
+			Fix("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
+		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
+			f = f.Fix("联盟办公室答复后，请执行 gateway region join。",
+				"Run gateway region join after the federation authority has replied.")
+		}
+		c.Report("config", f)
+		return c.Outcome()
+	}
+	for _, m := range conf.ListMisleading() {
+		c.Report("config", finding.Fail("取值的实际含义与字面不符", "a value does not mean what it appears to mean").
+			Show(p.Out.Sprintf("line %d: %s", m.Line, m.Key)).Fix(m.ZH, m.EN))
+	}
+	if f := c.CheckSettings(); c.failed == 0 || f.Verdict == finding.Failed {
+		c.Report("config", f)
+	}
+	c.checkFiles(k.Config)
+	c.checkTLS()
+	c.checkAddresses(ctx)
+	c.checkSites()
+	c.checkDirectory(ctx)
+	c.Report("keys", c.checkKeys())
+	c.Report("officers", c.checkOfficers())
+	c.CheckKafka(ctx)
+	c.Report("rules", c.CheckRules())
+	c.Report("core", c.CheckCore(ctx))
+	c.CheckBackup(ctx, conf.Backup.Target, conf.Backup.S3File)
+	c.CheckBackup(ctx, conf.Backup.SecondTarget, conf.Backup.SecondS3File)
+	c.Report("clock", c.checkClock())
+	c.Report("disk", c.checkDisk(conf.DataDir))
+	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir, conf.Payments.ArchiveDir} {
+		if dir != "" {
+			c.Report("disk", c.checkDisk(dir))
+		}
+	}
+	return c.Outcome()
+}
+
+// nodesLeast is the smallest region that survives the loss of a node.
+const nodesLeast = 3
+
+// CheckSettings checks a valid configuration for unsafe settings.
+func (c *Checker) CheckSettings() finding.Finding {
+	switch slow := emm.CheckPlatform(); {
+	case slow != nil && !c.conf.Crypto.VariableTime:
+		return finding.Fail("此处理器的运算时间可能泄露密钥", "timing on this processor may leak keys").Show(slow).
+			Fix("请换用有 AES 指令的机器，或设置 crypto.variable_time。",
+				"Use a processor with AES instructions, or set crypto.variable_time.")
+	case c.conf.Unsigned:
+		return finding.Warn("接受未签名的请求", "unsigned requests are accepted").
+			Fix("生产环境请删除 unsigned。", "Remove the setting unsigned in production.")
+	case len(c.conf.Peers) < nodesLeast:
+		return finding.Warn("任一节点故障即停止服务", "losing one node would stop the region").
+			Fix("请部署三个节点。", "Run three nodes.")
+	}
+	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
+}
+
+func (c *Checker) checkDirectory(ctx context.Context) {
+	found := kafkacmd.FindDirectory(ctx, c.p, c.conf) // CheckKafka reports a topic that cannot be read
+	c.Report("roots", kafkacmd.JudgeRoots(c.p.Out, c.conf, found.InForce))
+	c.directory, c.newest = found.InForce, found.Newest
+	const (
+		zh = "请向联盟办公室索取最新的 directory.json，并按其 roots.yaml 核对 directory.roots。"
+		en = "Get the newest directory.json from the federation authority, and compare directory.roots with its roots.yaml."
+	)
+	if c.directory == nil {
+		c.Report("directory", finding.Fail("成员目录不可用", "the directory is rejected").Show(found.Rejected).Fix(zh, en))
+		return
+	}
+	if found.Rejected != nil {
+		c.Report("directory", finding.Warn("节点不会接受另一份目录", "the node rejects another directory").
+			Show(found.Rejected).Fix(zh, en))
+	}
+	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
+	self, open := federation.Region(c.conf.Region), false
+	for _, peer := range c.directory.Peers(self) {
+		open = open || c.directory.PairOpen(self, peer, c.p.Now())
+	}
+	if m, member := c.directory.Member(self); !member {
+		c.Report("directory", finding.Fail("本统筹区不是成员", "this region is not a member").Show(self).
+			Fix("请联盟办公室执行 gateway office admit。", "Ask the federation authority to run gateway office admit."))
+	} else if !open || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
+		c.Report("directory", finding.Warn("今日未与任何统筹区互通", "no pair with a peer region is open today").
+			Fix("请联盟办公室执行 gateway directory open-pair 或 resume。",
+				"Ask the federation authority to run gateway directory open-pair or resume."))
+	}
+}
+
+// WithKeys opens the node's keys, in a folder or in a module.
+func (c *Checker) withKeys(work func(crypto.KeyKeeper) error) error {
+	k := c.conf.Keys
+	if k.Module == "" {
+		flags := keycmd.KeysFlags{Dir: k.Dir, KEKFlags: keycmd.KEKFlags{KEK: k.KEKFile, Passphrase: k.PassphraseFile}}
+		return flags.WithRing(c.p, keycmd.OrderFor("check"), func(ring *keyfile.Ring) error { return work(ring) })
+	}
+	pin, err := keyfile.ReadPassphrase(k.PINFile)
+	if err != nil {
+		return err
+	}
+	module, err := hsm.Open(hsm.Options{Socket: k.Socket(), PIN: pin, Suite: emm.New()})
+	if err != nil {
+		return err
+	}
+	return errors.Join(work(module), module.Close())
+}
+
+func (c *Checker) checkKeys() finding.Finding {
+	f := finding.Pass("密钥可以打开", "the keys can be unlocked")
+	err := c.withKeys(func(ring crypto.KeyKeeper) error {
+		for _, use := range []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseEvidence} {
+			if _, err := ring.Current(use); err != nil {
+				return cli.Errorf("%s: %w", use, err)
+			}
+		}
+		if c.directory != nil {
+			f = c.compareKeys(ring)
+		}
+		return nil
+	})
+	if err != nil {
+		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Fix(
+			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。",
+			"Copy keys and kek from another node of the region (cp -a), or start the key module. Do not generate new keys.")
+	}
+	return f
+}
+
+func (c *Checker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
+	sign, _ := c.directory.SignKey(federation.Region(c.conf.Region), c.p.Now())
+	seal, _ := c.directory.SealKey(federation.Region(c.conf.Region), c.p.Now())
+	first := sign
+	for _, k := range []federation.Key{sign, seal} {
+		if public, err := ring.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
+			return finding.Fail("密钥与目录中的有效密钥不符", "the keys do not match the valid keys in the directory").Show(k.ID).Fix(
+				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。",
+				"Copy the keys from another node, or ask the federation authority to list these keys.")
+		}
+		if k.NotAfter.Before(first.NotAfter) {
+			first = k
+		}
+	}
+	return c.judgeEnd(first.ID, first.NotAfter, renewKeyZH, renewKeyEN)
+}
+
+// What to do about a key or a certificate of the federation that ends.
+const (
+	renewKeyZH = "请其持有方按 docs/operations/keys.md 更新。"
+	renewKeyEN = "Its owner must renew it. See docs/operations/keys.md."
+)
+
+func (c *Checker) checkOfficers() finding.Finding {
+	if c.conf.Operators.None {
+		return finding.Warn("运维接口无需登录", "the admin API requires no login").
+			Fix("生产环境请改用 operators.file。", "In production, set operators.file instead.")
+	}
+	officers, err := admin.ReadOfficers(c.conf, emm.New())
+	if err == nil {
+		err = RequireTwoOfficers(officers)
+	}
+	if err != nil {
+		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Fix(
+			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
+			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
+	}
+	tokens, err := trust.OpenOperators(c.conf.Operators, emm.New(), nil)
+	if err != nil {
+		return finding.Fail("操作员 CA 文件不可用", "the file of the operators' CAs is invalid").Show(err).Fix(
+			"请在 operators.ca_file 中列出根 CA 和各中间 CA。", "List the root and each intermediate CA in operators.ca_file.")
+	}
+	for _, f := range tokens.Findings(c.p.Now()) { // None of them stops the node.
+		c.Report(f.Step, finding.Warn(f.What.ZH, f.What.EN).Show(f.Seen).Fix(f.Fix.ZH, f.Fix.EN))
+	}
+	names := make([]string, len(officers))
+	for i, o := range officers {
+		names[i] = o.Registration.Name
+	}
+	return finding.Pass("首批安全管理员", "initial security officers").Show(strings.Join(names, ", "))
+}
+
+// RequireTwoOfficers returns an error unless there are at least two officers, all with different names and keys.
+func RequireTwoOfficers(officers []wire.Enrollment) error {
+	names, publics := map[string]bool{}, map[string]bool{}
+	for _, o := range officers {
+		names[o.Registration.Name], publics[string(o.Registration.Public)] = true, true
+	}
+	if min(len(names), len(publics)) < max(cli.TwoPersons, len(officers)) {
+		return cli.RefuseWith("specify at least two security officers with different names and keys",
+			"请指定至少两名安全管理员，姓名和密钥各不相同")
+	}
+	return nil
+}
+
+func (c *Checker) checkPairTopics(peers []federation.Region) {
+	for _, code := range c.conf.Kafka.PairTopics {
+		if !slices.Contains(peers, federation.Region(code)) {
+			c.Report("kafka", finding.Warn("kafka.pair_topics 中的代码不是目录中的对端",
+				"a code in kafka.pair_topics is not a peer in the directory").Show(code).
+				Fix("请更正或删除该代码。", "Correct or remove the code."))
+		}
+	}
+}
+
+// CheckKafka reports whether the node can use its topics.
+func (c *Checker) CheckKafka(ctx context.Context) {
+	self := federation.Region(c.conf.Region)
+	lanes := []federation.Lane{{}} // the topic of directories
+	if c.directory != nil {
+		lanes = append(lanes, kafkabus.RoutesOf(c.directory, self, c.conf.Kafka.PairTopics)...)
+		c.checkPairTopics(c.directory.Peers(self))
+	}
+	var troubles kafkabus.Troubles
+	bus, err := kafkacmd.OpenNodeBus(c.conf)
+	if err == nil {
+		troubles, err = bus.Look(ctx, lanes)
+		err = errors.Join(err, bus.Close())
+	}
+	if err != nil {
+		c.Report("kafka", finding.Fail("无法访问 Kafka", "cannot connect to Kafka").Show(err).
+			Fix("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the kafka section and its files. See docs/kafka.md."))
+	} else if len(troubles) == 0 {
+		c.Report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
+	}
+	for _, t := range troubles {
+		en, zh := t.Describe()
+		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Fix(zh, en)
+		if t.Cause != nil {
+			f.Seen += ": " + t.Cause.Error()
+		}
+		if t.Kind == kafkabus.TroubleQuota || t.IsAboutPeers(self) ||
+			t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics {
+			f.Verdict = finding.Warning
+		}
+		c.Report("kafka", f)
+	}
+}
+
+// CheckRules checks the region's payment rules.
+func (c *Checker) CheckRules() finding.Finding {
+	const (
+		zh = "请在 rules_file 中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"
+		en = "Set rules_file to the region's current rules (docs/rules.md), and test them with gateway rules check."
+	)
+	read, from := rulebook.LoadBuiltIn, c.conf.Region
+	if c.conf.RulesFile != "" {
+		read, from = rulebook.ReadFile, c.conf.RulesFile
+	}
+	switch r, err := read(from); {
+	case err != nil:
+		return finding.Fail("没有可用的规则", "there are no initial rules").Show(err).Fix(zh, en)
+	case r.Region != c.conf.Region:
+		return finding.Fail("规则属于其他统筹区", "the rules belong to another region").Show(r.Region).Fix(zh, en)
+	case r.EffectiveFrom.String() > c.p.ChinaDay(0):
+		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Fix(zh, en)
+	case rulebook.IsSample(r):
+		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
+			"the initial rules are a sample: the shares, limits and institutions are invented test data, not the region's "+
+				"policy").
+			Show(cmp.Or(c.conf.RulesFile, c.p.Out.Text("built-in"))).Fix(zh+"已运行的统筹区还须执行 gateway rules apply。",
+			en+" If the region has already run, also run gateway rules apply.")
+	}
+	return finding.Pass("规则有效", "valid").Show(from)
+}
+
+// CheckCore checks the core system, or the people file of a region that has none.
+func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
+	system, closer, err := core.Open(ctx, c.conf, core.Deps{
+		Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry(),
+	})
+	if errors.Is(err, core.ErrNone) {
+		return checkPeopleFile(c.conf.Adapter.PeopleFile)
+	}
+	if err != nil {
+		return failCore(err)
+	}
+	defer func() { _ = closer.Close() }() // it was only asked
+	return judgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))
+}
+
+func checkPeopleFile(file string) finding.Finding {
+	if file == "" {
+		return finding.Pass("内置账本", "embedded account store")
+	}
+	list, err := config.LoadPeople(file)
+	if err != nil {
+		return finding.Fail("人员文件不可用", "the people file cannot be used").Show(err).
+			Fix("请清空 adapter.people_file，改用 gateway people import。",
+				"Clear adapter.people_file, and use gateway people import.")
+	}
+	return finding.Pass("内置账本，初始人数", "embedded account store, initial number of persons").Show(len(list.People))
+}

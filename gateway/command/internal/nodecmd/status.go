@@ -1,0 +1,437 @@
+package nodecmd
+
+// This file has the command gateway status, which says on one screen how a running region is.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
+	trusted "gongji/gateway/trust"
+)
+
+// Status is the command gateway status.
+type Status struct {
+	cli.Remote
+
+	Output string `short:"o" enum:"table,json,raw" default:"table" help:"table, json, or raw for the unchecked response."`
+	JSON   bool   `hidden:"" replacedby:"--output raw"`
+
+	IgnoreMoney bool `help:"Report money alarms and overdue work as warnings, which do not affect the exit status."`
+
+	Config   string `placeholder:"FILE" help:"Query this machine's node without a login. Default: gateway.yaml."`
+	Calendar bool   `xor:"report" help:"List everything that expires within a year instead."`
+	Bundle   string `xor:"report" placeholder:"FILE" help:"Write all nodes' support bundle into a new ZIP file instead."`
+}
+
+const (
+	statusPath    = "/admin/v1/status?core=ask"
+	memberTimeout = 10 * time.Second // longer than a node waits for its core system
+
+	seePauses   = "See gateway pause list."
+	seePausesZH = "请执行 gateway pause list。"
+)
+
+// nodeStatus is a node's answer. Those of older nodes lack members of it.
+type nodeStatus struct{ admin.Status }
+
+func (s *nodeStatus) isLeader() bool { return s.Log.State == "leader" }
+
+// statusPrinter is one run of gateway status.
+type statusPrinter struct {
+	findingPrinter
+
+	nodes []*nodeStatus // all that have answered
+	best  *nodeStatus   // the leader, which alone knows lag and links; else the node that was named
+	first *nodeStatus   // the node that was named
+
+	address     string // of first
+	ignoreMoney bool
+}
+
+// Run prints the findings. The error is ErrRefused if one has failed.
+func (c *Status) Run(ctx context.Context, p *cli.Program) error {
+	if c.Config != "" || c.Admin == "" && c.IsNodeOptional() {
+		return c.runLocally(ctx, p)
+	}
+	return c.query(ctx, p)
+}
+
+func (c *Status) query(ctx context.Context, p *cli.Program) error {
+	if c.Bundle != "" {
+		return c.writeBundle(ctx, p)
+	}
+	path, raw := statusPath, c.JSON || c.Output == "raw"
+	if !raw || c.Calendar {
+		path += "&nodes=all"
+	}
+	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	if raw {
+		return p.Print("%s\n", bytes.TrimSpace(data))
+	}
+	first, err := cli.ParseJSON[nodeStatus](data)
+	if err != nil || first.Log.ID == "" {
+		return cli.RefuseWith("%s returned no status: set --admin to a node's listen.admin address",
+			"%s 未返回状态：请指定节点的 listen.admin", c.Admin)
+	}
+	if c.Calendar {
+		return c.printCalendar(p, &first)
+	}
+	if first.Readiness == nil { // an older node
+		first.Readiness = c.fetchReadiness(ctx)
+	}
+	s := newStatusPrinter(p, &first, c.askMembers(ctx, &first))
+	s.address, s.ignoreMoney = c.Admin, c.IgnoreMoney
+	if c.Output == "json" { // judged as for people, for the exit status
+		shown := *s.best
+		if h := first.Health; h != nil {
+			shown.Health = &admin.Health{Kafka: h.Kafka, Troubles: h.Troubles, Ends: h.Ends}
+		}
+		if err = p.EncodeJSON(shown); err != nil {
+			return err
+		}
+		s.p = s.p.RedirectOutput(io.Discard)
+	}
+	return s.reportAll()
+}
+
+// ReportStatus prints what gateway status prints for the responses of a region's nodes to
+// GET /admin/v1/status?core=ask. The error is ErrRefused if a check has failed.
+func ReportStatus(p *cli.Program, first admin.Status, others ...admin.Status) error {
+	nodes := []*nodeStatus{{first}}
+	for i := range others {
+		nodes = append(nodes, &nodeStatus{others[i]})
+	}
+	return newStatusPrinter(p, nodes[0], nodes).reportAll()
+}
+
+func newStatusPrinter(p *cli.Program, first *nodeStatus, all []*nodeStatus) *statusPrinter {
+	s := &statusPrinter{findingPrinter: findingPrinter{p: new(*p)}, nodes: all, best: first, first: first}
+	for _, n := range all {
+		if n.isLeader() && n.Log.Term >= s.best.Log.Term {
+			s.best = n
+		}
+	}
+	if p.Clock == nil && !s.best.Now.IsZero() { // the leader's clock decides what has expired
+		s.p.Clock = func() time.Time { return s.best.Now }
+	}
+	return s
+}
+
+func (s *statusPrinter) reportAll() error {
+	s.reportRecovery()
+	s.reportReadiness()
+	s.reportFindings()
+	if s.best.Paused {
+		s.Report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Fix(seePausesZH, seePauses))
+	}
+	s.Report("leader", s.judgeLeader())
+	s.reportNodes()
+	s.reportSites(s.first.Members) // a leader of an older release knows no sites
+	s.reportThresholds()
+	s.reportLinks()
+	if s.best.Core.State != "" {
+		s.Report("core", judgeCore(s.best.Core))
+	}
+	s.Report("backup", s.judgeBackup())
+	s.reportOwnKeys()
+	s.reportEnds()
+	s.reportTroubles()
+	return s.Outcome()
+}
+
+// askMembers returns the answers of first and of the other members. It calls only those whom first could not ask over
+// the protocol between the nodes. A session holds on all nodes of a region.
+func (c *Status) askMembers(ctx context.Context, first *nodeStatus) []*nodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	const membersMax = 15 // as the log has it
+	answers := make([]*nodeStatus, min(len(first.Members), membersMax))
+	var asking sync.WaitGroup
+	for i, m := range first.Members[:len(answers)] {
+		if h := first.Health; h != nil && !slices.Contains(h.Older, m.ID) {
+			if at := slices.IndexFunc(h.Others, func(s admin.Status) bool { return s.Log.ID == m.ID }); at >= 0 {
+				answers[i] = &nodeStatus{h.Others[at]}
+			}
+			continue
+		}
+		if m.ID == first.Log.ID || !c.maySendToken(m.Admin) {
+			continue
+		}
+		other := c.Remote
+		other.Admin = m.Admin
+		other.Session, _ = c.TokenFile() // without one the first node has asked for none
+		asking.Go(func() {
+			quiet := &cli.Program{Stdout: io.Discard, Stderr: io.Discard} // the leader tells who is away
+			s, err := cli.FetchAnswer[nodeStatus](ctx, quiet, other, http.MethodGet, statusPath, nil)
+			if err == nil && s.Log.ID == m.ID {
+				answers[i] = &s
+			}
+		})
+	}
+	asking.Wait()
+	return append(slices.DeleteFunc(answers, func(s *nodeStatus) bool { return s == nil }), first)
+}
+
+// maySendToken lets the session travel in clear only to the host to which the user has sent it so. An
+// observer token goes to no other node.
+func (c *Status) maySendToken(address string) bool {
+	to, err := url.Parse(address)
+	named, failed := url.Parse(c.Admin)
+	return !c.IsLocal() && err == nil && failed == nil &&
+		(to.Scheme == "https" || to.Scheme == named.Scheme && to.Hostname() == named.Hostname())
+}
+
+func (c *Status) fetchReadiness(ctx context.Context) *admin.Readiness {
+	a, err := c.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
+	state, unread := cli.ParseJSON[admin.Readiness](a.Body)
+	if err = cmp.Or(err, unread); err != nil {
+		state.Reasons = []string{err.Error()}
+	}
+	return &state
+}
+
+// reportReadiness fails if the named node or the leader is not ready. It reports each warning once.
+func (s *statusPrinter) reportReadiness() {
+	const zh, en = "请查阅 docs/operations/README.md。", "See docs/operations/README.md."
+	own := cmp.Or(s.first.Readiness, &admin.Readiness{})
+	if own.Ready {
+		s.Report("ready", finding.Pass("已就绪", "ready").Show(s.address))
+	} else {
+		s.Report("ready", finding.Fail("未就绪", "not ready").Show(s.p.Out.SayReadiness(own.Reasons)).Fix(zh, en))
+	}
+	if r := s.best.Readiness; own.Ready && r != nil && !r.Ready {
+		s.Report("ready", finding.Fail("主节点未就绪", "the leader is not ready").
+			Show(s.p.Out.SayReadiness(r.Reasons)).Fix(zh, en))
+	}
+	for _, w := range own.Warnings {
+		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
+	}
+	for _, n := range s.nodes {
+		for _, w := range cmp.Or(n.Readiness, own).Warnings {
+			if !slices.Contains(own.Warnings, w) {
+				s.Report("ready", finding.Warn("节点提示", "node warning").Show(n.Log.ID+": "+w).Fix(zh, en))
+			}
+		}
+	}
+}
+
+// reportFindings reports the leader's findings, and those that only another node has. Money is judged by one node,
+// because a follower's state may be old.
+func (s *statusPrinter) reportFindings() {
+	judge := s.best
+	if judge.Now.IsZero() { // the leader runs an older release
+		judge = s.first
+	}
+	for _, f := range judge.Findings {
+		s.reportFinding(f)
+	}
+	isMoney := func(f admin.Finding) bool { return f.Step == admin.StepMoney }
+	if !judge.Now.IsZero() && !slices.ContainsFunc(judge.Findings, isMoney) {
+		s.Report(admin.StepMoney, finding.Pass("没有告警或逾期业务", "no alarm is open and no work is overdue"))
+	}
+	for _, n := range s.nodes {
+		for _, f := range n.Findings {
+			if !isMoney(f) && !slices.ContainsFunc(judge.Findings, func(o admin.Finding) bool { return o.What == f.What }) {
+				f.Seen = strings.TrimSuffix(n.Log.ID+": "+f.Seen, ": ")
+				s.reportFinding(f)
+			}
+		}
+	}
+}
+
+func (s *statusPrinter) reportFinding(f admin.Finding) {
+	out := finding.Warn(cli.DropControls(f.What.ZH), cli.DropControls(f.What.EN))
+	if f.Failed && (f.Step != admin.StepMoney || !s.ignoreMoney) {
+		out.Verdict = finding.Failed
+	}
+	s.Report(cli.DropControls(f.Step), out.Show(f.Seen).Fix(cli.DropControls(f.Fix.ZH), cli.DropControls(f.Fix.EN)))
+}
+
+func (s *statusPrinter) judgeLeader() finding.Finding {
+	switch b := s.best; {
+	case b.isLeader():
+		return finding.Pass("主节点", "leader").Show(s.p.Out.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
+	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
+		return finding.Warn("未能询问主节点", "the leader could not be queried").Show(b.Leader).
+			Fix("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
+	}
+	return finding.Fail("没有主节点", "there is no leader").
+		Fix("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
+}
+
+func (s *statusPrinter) reportNodes() {
+	members := s.best.Members
+	if len(members) == 0 {
+		for _, id := range s.best.Log.Peers {
+			members = append(members, admin.Member{ID: id, Voter: true})
+		}
+	}
+	for _, m := range members {
+		s.Report("node", s.judgeNode(m))
+	}
+	for _, n := range s.nodes {
+		s.reportMissingKeys(n)
+	}
+}
+
+func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
+	const zh, en = "请用 gateway keys backup 和 restore 复制密钥，见 docs/operations/keys.md。",
+		"Copy the keys with gateway keys backup and restore. See docs/operations/keys.md."
+	if ids := strings.Join(n.MissingKeys.Current, " "); ids != "" {
+		s.Report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
+	}
+	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
+		s.Report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
+	}
+}
+
+// reportThresholds warns of each node that accepts a directory with one signature. Older nodes report no threshold.
+func (s *statusPrinter) reportThresholds() {
+	for _, n := range s.nodes {
+		if d := n.Directory; d.Threshold > 0 && d.Threshold < cli.TwoPersons {
+			s.Report("roots", kafkacmd.JudgeThreshold(s.p.Out, n.Log.ID, d.Threshold, d.Roots))
+		}
+	}
+}
+
+func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
+	seen, refused := strings.TrimSpace(m.ID+" "+m.Peer), ""
+	at := slices.IndexFunc(s.nodes, func(n *nodeStatus) bool { return n.Log.ID == m.ID })
+	var notReady []string
+	if at >= 0 {
+		n := s.nodes[at]
+		if n.Readiness != nil {
+			notReady = n.Readiness.Reasons
+		}
+		seen += s.p.Out.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
+		refused = n.Log.Refused
+	}
+	lag, heard := s.best.Log.Lag[m.ID]
+	if heard {
+		seen += s.p.Out.Sprintf(", lag %d", lag)
+	}
+	const zh, en = "请查看其进程、日志和网络。", "Check its process, its log and the network."
+	switch {
+	case refused != "":
+		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
+	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
+		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
+	case lag > threshold.FollowerLag:
+		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
+	case len(notReady) > 0:
+		return finding.Warn("未就绪", "not ready").Show(seen+", "+s.p.Out.SayReadiness(notReady)).
+			Fix("请查阅 docs/operations/README.md。", "See docs/operations/README.md.")
+	case !m.Voter:
+		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
+	case at < 0 && !heard:
+		return finding.Warn("状态未知", "status unknown").Show(seen)
+	}
+	return finding.Pass("运行中", "running").Show(seen)
+}
+
+func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
+	seen := s.p.Out.Sprintf("%s, %d waiting", l.Region, l.Waiting)
+	switch {
+	case l.Retired:
+		return finding.Pass("已关闭，没有未结事项", "closed, and nothing waits for it").Show(seen)
+	case l.Stopped != "":
+		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
+			Fix("请执行 gateway links list，并查阅 docs/operations/recovery.md。",
+				"See gateway links list and docs/operations/recovery.md.")
+	case l.Paused:
+		return finding.Warn("已暂停", "paused").Show(seen).Fix(seePausesZH, seePauses)
+	case !s.best.isLeader():
+		return finding.Warn("是否连通未知", "reachability is unknown on this node").Show(seen)
+	case !l.Reachable:
+		return finding.Warn("无法连通", "unreachable").Show(seen).
+			Fix("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check. If it passes, contact that region.")
+	}
+	return finding.Pass("连通", "reachable").Show(seen)
+}
+
+func judgeCore(c admin.Core) finding.Finding {
+	if c.State != admin.CoreAnswers {
+		return failCore(c.Cause)
+	}
+	return finding.Pass("响应正常", "responding").Show(c.Kind)
+}
+
+func failCore(cause any) finding.Finding {
+	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Fix(
+		"请核对 adapter 配置及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。",
+		"Check the adapter section and that the system is running. If tables are missing, run gateway core migrate.")
+}
+
+// judgeBackup judges the backup with the newest state that any node knows of.
+func (s *statusPrinter) judgeBackup() finding.Finding {
+	if r := s.best.Recovery; r != nil && r.Practice {
+		return finding.Pass("恢复演练不做备份", "a practice restore is not backed up")
+	}
+	if c := s.best.ContinuousBackup; c != nil {
+		return judgeContinuousBackup(s.p.Out, c)
+	}
+	const zh, en = "请配置 backup.target，或定时执行 gateway backup。", "Set backup.target, or run gateway backup on a schedule."
+	last := s.best.Backup
+	for _, n := range s.nodes {
+		if n.Backup != nil && (last == nil || n.Backup.StateAt.After(last.StateAt)) {
+			last = n.Backup
+		}
+	}
+	if last == nil {
+		return finding.Warn("没有已知的备份", "no backup is known").Fix(zh, en)
+	}
+	seen := s.p.Out.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
+		s.p.Now().Sub(last.StateAt).Round(time.Second), last.Target)
+	if last.EndedKey != "" {
+		return finding.Warn("最近的备份由已过期或被吊销的密钥签名", "the last backup is signed with an expired or revoked key").
+			Show(seen+", "+last.EndedKey).
+			Fix("请换发统筹区密钥，再执行 gateway backup。", "Renew the region's keys, and then run gateway backup.")
+	}
+	if s.p.Now().Sub(last.StateAt) > threshold.BackupAge {
+		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)
+	}
+	return finding.Pass("最近的备份", "last backup").Show(seen)
+}
+
+// reportEnds reports what ends soon, or else what ends first.
+func (s *statusPrinter) reportEnds() {
+	if d := s.best.Directory; d.Version > 0 { // without one the node is not ready, and says so
+		s.reportDirectoryEnd(d.Version, d.Expires)
+	}
+	ends := slices.Clone(s.best.Expiries)
+	for _, n := range s.nodes { // each node alone knows its own certificates
+		for _, e := range n.Expiries {
+			if !trusted.Kind(e.Kind).IsReplicated() && !slices.ContainsFunc(ends, func(o admin.Expiry) bool {
+				return o.Kind == e.Kind && o.Name == e.Name && o.NotAfter.Equal(e.NotAfter)
+			}) {
+				ends = append(ends, e)
+			}
+		}
+	}
+	slices.SortStableFunc(ends, func(a, b admin.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
+	s.reportExpiries(ends, func(e admin.Expiry) finding.Finding {
+		do := overview.DescribeExpiry(trusted.Kind(e.Kind)).Do
+		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, do.ZH, do.EN)
+		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
+			f.Verdict = finding.Warning
+		}
+		return f
+	})
+}

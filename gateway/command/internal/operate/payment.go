@@ -1,0 +1,266 @@
+package operate
+
+// This file has the commands that find payments and list open work.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/serving/search"
+)
+
+// PaymentCommands are the commands of gateway payment.
+type PaymentCommands struct {
+	Find  paymentFind  `cmd:"" help:"Search for payments across regions. Exits with 1 if none is found."`
+	Show  paymentShow  `cmd:"" help:"Show one payment with its timeline across all regions."`
+	Stuck paymentStuck `cmd:"" help:"List unfinished work. Exits with 3 for overdue work or a money alarm."`
+}
+
+type paymentFind struct {
+	cli.RemoteAct
+
+	Word string `arg:"" optional:"" help:"Identity number, or ID of a bill, visit, payment, hold or refund. - prompts."`
+
+	Institution string `placeholder:"CODE" help:"Filter by institution. With --day, no search term is needed."`
+	Day         string `placeholder:"YYYY-MM-DD" help:"Filter by the day of creation."`
+	Amount      string `placeholder:"YUAN" help:"Filter by amount."`
+	Region      string `placeholder:"CODE" help:"Visit region to query, or the two digits of its province."`
+}
+
+// Run prints the payments, newest first.
+func (f *paymentFind) Run(ctx context.Context, p *cli.Program) error {
+	if f.Word == "-" && p.Ask != nil { // keeps the number out of the shell's history
+		var err error
+		if f.Word, err = p.Ask(p.Err.Text("查询内容 / search for: ")); err != nil {
+			return err
+		}
+	}
+	if f.Word == "" && (f.Institution == "" || f.Day == "") {
+		return cli.UsageErrorf("specify a search term, or both --institution and --day / 请提供查询内容，或 --institution 和 --day")
+	}
+	found, err := cli.FetchAnswer[admin.Findings](ctx, p, f.WithReason(f.Reason), http.MethodPost,
+		"/admin/v1/payments/search",
+		admin.Search{Word: f.Word, Institution: f.Institution, Day: f.Day, Amount: f.Amount, Region: f.Region})
+	if err != nil {
+		return err
+	}
+	return printFindings(p, f.OutputFlag, &found, f.NodeFlag())
+}
+
+type paymentShow struct {
+	cli.RemoteAct
+
+	ID   string `arg:"" help:"ID of the payment, or of one of its holds or refunds."`
+	Open bool   `help:"Show unmasked the identities that this region stores. This is audited."`
+}
+
+// Run prints the payment.
+func (s *paymentShow) Run(ctx context.Context, p *cli.Program) error {
+	if search.PaymentOf(s.ID) == "" { // it may be an identity number, which stands in no address
+		return cli.UsageErrorf("this is not a payment ID: search with gateway payment find / 这不是支付号，请用 gateway payment find")
+	}
+	node, path := s.WithReason(s.Reason), "/admin/v1/payments/"+url.PathEscape(s.ID)
+	found, err := cli.FetchAnswer[admin.Findings](ctx, p, node, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	if s.Open && len(found.Payments) == 1 {
+		opened, failed := cli.FetchAnswer[admin.Persons](ctx, p, node, http.MethodGet, path+"/persons", nil)
+		if failed != nil {
+			return failed
+		}
+		unmaskCase(&found.Payments[0], opened.Persons)
+	}
+	return printFindings(p, s.OutputFlag, &found, s.NodeFlag())
+}
+
+func unmaskCase(c *admin.Case, persons []admin.Person) {
+	for _, who := range persons {
+		if who.HoldID == "" {
+			c.Patient.IDNumber, c.Patient.Name = who.IDNumber, who.Name
+		}
+		for i := range c.Payers {
+			if payer := &c.Payers[i]; payer.HoldID == who.HoldID {
+				payer.Person.IDNumber, payer.Person.Name = who.IDNumber, who.Name
+			}
+		}
+	}
+}
+
+func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node string) error {
+	var verdict error
+	switch {
+	case len(found.Payments) > 0:
+	case found.Invalid != nil && len(found.Missing) == 0 && !found.Stale:
+		verdict = cli.RefuseWith("%[1]s", "%[2]s", found.Invalid.EN, found.Invalid.ZH)
+	case len(found.Missing) > 0 || found.Stale:
+		verdict = cli.DoubtErrorf("no payment was found, but the search was incomplete / 未找到，但查询不完整")
+	default:
+		verdict = cli.RefusedErrorf("no payment was found: check the search term, or ask the visit region " +
+			"/ 未找到支付，请核对输入或向就医地查询")
+	}
+	if o.WantsJSON() {
+		return errors.Join(p.EncodeJSON(found), verdict)
+	}
+	var b strings.Builder
+	for i := range found.Payments {
+		b.WriteString(formatCase(p.Out, &found.Payments[i], node) + "\n")
+	}
+	notes := noteStale(p.Out, found.Stale, found.AsOf)
+	if found.Invalid != nil && errors.Is(verdict, cli.ErrDoubtful) {
+		notes = append(notes, []string{"!", p.Out.SayBoth(*found.Invalid)})
+	}
+	for _, g := range found.Missing {
+		notes = append(notes, []string{"!", p.Out.SayBoth(g.Why)})
+	}
+	if found.More {
+		notes = append(notes,
+			[]string{"!", p.Out.Text("仅显示最新的支付，请用 --day 缩小范围 / only the newest are shown: filter with --day")})
+	}
+	return errors.Join(p.Print("%s%s", b.String(), cli.FormatTable(notes)), verdict)
+}
+
+func noteStale(v cli.Voice, stale bool, at time.Time) [][]string {
+	if !stale {
+		return nil
+	}
+	return [][]string{{"!", v.Text("没有主节点，本节点数据截至 / no leader, showing this node's state as of ") + cli.BeijingTime(at)}}
+}
+
+func formatDeadline(v cli.Voice, s *admin.Step) string {
+	if s.By.IsZero() {
+		return "-"
+	}
+	if s.Overdue {
+		return cli.BeijingTime(s.By) + v.Text(" 已逾期 overdue")
+	}
+	return cli.BeijingTime(s.By)
+}
+
+// explainStep lists cause, remedy and commands. The commands have the flags that they require, and call the same node.
+// node is the result of cli.Remote.NodeFlag.
+func explainStep(v cli.Voice, s *admin.Step, node string) [][]string {
+	rows := v.SayRows("", s.Cause.ZH+" → "+s.What.ZH, s.Cause.EN+" → "+s.What.EN)
+	for _, command := range []string{s.Settle, s.Command} {
+		if command != "" {
+			rows = append(rows, []string{"", "$ " + command + " " + node})
+		}
+	}
+	for _, o := range s.Offers {
+		if !strings.HasPrefix(o.Command, "gateway acts ") { // scripts read these lines, which end with the digest
+			o.Command += " --reason TEXT " + node
+		}
+		rows = append(rows, []string{"", "$ " + o.Command})
+	}
+	return rows
+}
+
+func listTrailRows(v cli.Voice, t *admin.Trail) [][]string {
+	if t == nil {
+		return nil
+	}
+	var rows [][]string
+	for _, m := range t.Movements {
+		rows = append(rows, v.SayRows(v.Text("业务日 day"), m.What.ZH, m.What.EN)...)
+	}
+	for _, r := range t.Rounds {
+		rows = append(rows, v.SayRows(v.Text("清算 clearing"), r.What.ZH, r.What.EN)...)
+		for _, step := range r.Steps {
+			rows = append(rows, v.SayRows("", step.ZH, step.EN)...)
+		}
+	}
+	return rows
+}
+
+func formatCase(v cli.Voice, c *admin.Case, node string) string {
+	rows := [][]string{
+		{v.Text("支付 payment"), fmt.Sprintf("%s  %s  ¥%s  %s", c.PaymentID, c.Status, c.Amount, cli.BeijingTime(c.Created))},
+		{v.Text("单据 bill"), v.Sprintf("%s  visit %s  at %s (%s)", cmp.Or(c.BillID, "?"), c.VisitID, c.Institution, c.Origin)},
+		{v.Text("患者 patient"), fmt.Sprintf("%s %s (%s)", c.Patient.Name, c.Patient.IDNumber, c.Patient.Region)},
+	}
+	for _, x := range c.Payers {
+		rows = append(rows,
+			[]string{v.Text("共济人 payer"), strings.TrimSpace(v.Sprintf("%s %s (%s)  %s  origin: %s, home: %s %s",
+				x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
+				x.Code))})
+	}
+	rows = slices.Concat(rows, v.SayRows(v.Text("资金 money"), c.Summary.ZH, c.Summary.EN),
+		v.SayRows(v.Text("医院 hospital"), c.Told.Words.ZH, c.Told.Words.EN))
+	if c.Next == nil {
+		rows = append(rows, []string{v.Text("下一步 next"), v.Text("无已知待办 / no known action is needed")})
+	} else {
+		rows = append(rows,
+			[]string{v.Text("下一步 next"), v.SayBoth(c.Next.Who) + v.Text(", 期限 by ") + formatDeadline(v, c.Next)})
+		rows = append(rows, explainStep(v, c.Next, node)...)
+	}
+	rows = append(rows, listTrailRows(v, c.Trail)...)
+	for _, g := range c.Missing {
+		rows = append(rows, []string{v.Text("缺失 missing"), v.SayBoth(g.Why)})
+	}
+	var events [][]string
+	for _, e := range c.Timeline {
+		if e.ToState != "" {
+			e.What += " → " + e.ToState
+		}
+		if e.Verified != nil && !*e.Verified {
+			e.What += v.Text(" (签名无效 / invalid signature)")
+		}
+		events = append(events, []string{"", e.Time, e.Region, e.What})
+	}
+	return cli.FormatTable(rows) + cli.FormatTable(events)
+}
+
+type paymentStuck struct {
+	cli.RemoteList
+	cli.ReasonFlag
+
+	Overdue bool `help:"Leave out what is still within its time, except money alarms."`
+}
+
+// Run prints the open work.
+func (s *paymentStuck) Run(ctx context.Context, p *cli.Program) error {
+	work, err := cli.FetchAnswer[admin.Work](ctx, p, s.WithReason(s.Reason), http.MethodGet,
+		fmt.Sprintf("/admin/v1/work?overdue=%t", s.Overdue), nil)
+	if err != nil {
+		return err
+	}
+	return printWork(p, s.OutputFlag, &work, s.NodeFlag())
+}
+
+func printWork(p *cli.Program, o cli.OutputFlag, work *admin.Work, node string) error {
+	var verdict error
+	switch {
+	case work.Alarms > 0:
+		verdict = cli.DoubtErrorf("open money alarms: %d / 有 %[1]d 项资金告警未处理", work.Alarms)
+	case work.Overdue > 0:
+		verdict = cli.DoubtErrorf("some work is overdue / 有事项已逾期")
+	}
+	if o.WantsJSON() {
+		return errors.Join(p.EncodeJSON(work), verdict)
+	}
+	var rows [][]string
+	for i, x := range work.Items {
+		if i == 0 {
+			rows = append(rows, p.Out.Headings("类别 KIND", "编号 ID", "状态 STATE", "金额 YUAN", "开始 SINCE", "期限 BY"))
+		}
+		rows = append(rows,
+			[]string{x.Kind, x.ID, x.State, x.Amount, cli.BeijingTime(x.Since), formatDeadline(p.Out, &x.Next)},
+			[]string{"", p.Out.Text("责任方 owner: ") + p.Out.SayBoth(x.Next.Who)})
+		rows = append(append(rows, explainStep(p.Out, &x.Next, node)...), p.Out.ExplainSummary(x.Summary)...)
+	}
+	notes := noteStale(p.Out, work.Stale, work.AsOf)
+	if work.More {
+		notes = append(notes, []string{"!", p.Out.Text("列表未显示全部，可用 --overdue / the list is incomplete: try --overdue")})
+	}
+	return errors.Join(p.Print("%s%s未办结 %d 项，逾期 %d 项 / %[3]d open, %[4]d overdue\n",
+		cli.FormatTable(rows), cli.FormatTable(notes), work.Total, work.Overdue), verdict)
+}

@@ -1,0 +1,220 @@
+package setupcmd
+
+// This file has gateway region approve, by which each of two people approves a new or a restored region.
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"gongji/crypto"
+	"gongji/crypto/sm/emm"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/command/internal/nodecmd"
+	"gongji/gateway/internal/cluster/setup"
+	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/support/bilingual"
+)
+
+type regionApprove struct {
+	Admin       string   `placeholder:"URL" help:"Admin API of the first node. Default: the one in your profile."`
+	Profile     string   `placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
+	Fingerprint []string `placeholder:"HEX" help:"Fingerprints of the invitation and of each node. Default: prompts."`
+	RecoveryKey string   `placeholder:"FILE" help:"Approve a restore with the offline recovery key."`
+}
+
+// Run shows the plan, and approves it if every typed fingerprint matches. It never prints those fingerprints.
+func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
+	who := cli.Remote{Profile: cmp.Or(c.Profile, p.Getenv(cli.EnvProfile))}
+	profile, err := p.LoadProfileFor(&who, "", "")
+	if err != nil {
+		return err
+	}
+	url := strings.TrimSuffix(cmp.Or(c.Admin, profile.Admin), "/")
+	if !strings.HasPrefix(url, "https://") || c.RecoveryKey == "" && profile.Key == "" {
+		return cli.UsageErrorf("enroll with gateway operators enroll --officer --admin https://HOST:18001 first, or use " +
+			"--recovery-key and --admin / 请先用 gateway operators enroll --officer --admin 登记，或使用 --recovery-key 和 --admin")
+	}
+	progress, err := setup.FetchPlan(ctx, url)
+	if err != nil {
+		return err
+	}
+	plan := &progress.Plan
+	if len(plan.Missing()) > 0 {
+		return cli.RefusedErrorf("%s",
+			p.Err.SayPair(cli.DropControls(progress.Waiting.EN), cli.DropControls(progress.Waiting.ZH)))
+	}
+	a := setup.Approval{Name: profile.Name, Plan: plan.Digest(emm.New())}
+	if err = p.Print("%s", cli.FormatTable(describePlan(p.Out, plan))); err != nil {
+		return err
+	}
+	if a.Typed, err = c.askFingerprints(p, plan); err != nil {
+		return err
+	}
+	if err = plan.Compare(emm.New(), a.Typed); err != nil {
+		_, _ = setup.SendApproval(ctx, url, plan, a) // unsigned, so that the node rejects and audits it
+		return cli.WithStatus(cli.ErrRefused, err)
+	}
+	if err = c.fillApproval(ctx, p, profile, plan, &a); err != nil {
+		return err
+	}
+	if progress, err = setup.SendApproval(ctx, url, plan, a); err != nil {
+		return err
+	}
+	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
+		err = followPlan(p, who.Profile, url, plan.CA)
+	} else if progress.Waiting.EN == "" {
+		progress.Waiting = bilingual.Text{
+			EN: "The first node now checks the backup and restores it. Run gateway status there to see the result.",
+			ZH: "第一个节点现在会检查并还原备份。请在该节点执行 gateway status 查看结果。",
+		}
+	}
+	return errors.Join(err, p.Print("Your approval is recorded. / 您的批准已记录。\n"), nodecmd.PrintWaiting(p, progress.Waiting))
+}
+
+func (c *regionApprove) askFingerprints(p *cli.Program, plan *setup.Plan) ([]string, error) {
+	typed := c.Fingerprint
+	if len(typed) > 0 {
+		return typed, nil
+	}
+	if p.Ask == nil {
+		return nil, cli.UsageErrorf("type the fingerprints with --fingerprint / 请用 --fingerprint 输入各指纹")
+	}
+	for _, check := range plan.Checks(emm.New()) {
+		line, err := p.Ask(cli.DropControls(p.Err.SayPair(check.Of.EN, check.Of.ZH)) + ", " + p.Err.Text("fingerprint / 指纹") +
+			": ")
+		if err != nil {
+			return nil, err
+		}
+		typed = append(typed, line)
+	}
+	return typed, nil
+}
+
+// fillApproval signs the plan of a new region, or decrypts the approver's share for a restore.
+func (c *regionApprove) fillApproval(
+	ctx context.Context, p *cli.Program, profile cli.Connection, plan *setup.Plan, a *setup.Approval,
+) error {
+	if c.RecoveryKey != "" {
+		key, err := keycmd.OpenRecoveryKey(c.RecoveryKey, false)
+		if err != nil {
+			return err
+		}
+		return addShare(plan, a, key.Public(), key.Unwrap)
+	}
+	if plan.Restore != nil { // Nothing is signed, so a lost token does not prevent a restore.
+		profile.Certificate, profile.Signer = "", ""
+	}
+	own, err := profile.Factors().OpenKeys(p, false)
+	if err != nil {
+		return err
+	}
+	return errors.Join(approveWith(ctx, own, plan, a), own.Close())
+}
+
+func approveWith(ctx context.Context, own cli.PersonalKeys, plan *setup.Plan, a *setup.Approval) error {
+	recovery, _ := own.Ring.Current(crypto.UseDecrypt) // a missing key matches nothing in the plan
+	recoveryPublic, _ := own.Ring.Public(recovery)
+	if plan.Restore != nil {
+		return addShare(plan, a, recoveryPublic, func(wrapped []byte) ([]byte, error) {
+			return own.Ring.Unwrap(recovery, wrapped)
+		})
+	}
+	for _, who := range plan.People {
+		if who.Name == a.Name && who.Role == operator.RoleSecurity && bytes.Equal(who.Public, own.Public()) &&
+			bytes.Equal(who.Recovery, recoveryPublic) {
+			var err error
+			a.Signature, err = own.Sign(ctx, plan.Message(emm.New()))
+			return err
+		}
+	}
+	return cli.RefuseWith(
+		"the plan does not list your keys as those of the officer %s: send your card to the engineer again",
+		"方案中安全管理员 %s 的密钥不是您的密钥：请将登记文件重新交给工程师", a.Name)
+}
+
+func addShare(plan *setup.Plan, a *setup.Approval, public []byte, unwrap papers.Unwrap) error {
+	for _, h := range plan.Holders {
+		if len(public) == 0 || !bytes.Equal(h.Public, public) {
+			continue
+		}
+		share, err := unwrap(h.Wrapped)
+		if err != nil {
+			return err
+		}
+		a.Name = h.Name
+		a.Share, err = papers.Enclose(emm.New(), plan.Keys[0].Seal, setup.SharePurpose, share)
+		clear(share)
+		return err
+	}
+	return cli.RefuseWith("this recovery key does not open the backup: ask one of the holders that the plan lists",
+		"该恢复密钥无法打开此备份：请由方案中列出的持有人批准")
+}
+
+// followPlan points a profile to the node whose fingerprint its owner has just checked, and stores the region's CA.
+func followPlan(p *cli.Program, name, admin string, ca []byte) error {
+	file := filepath.Join(filepath.Dir(p.ProfilePath()), name+"-ca.crt")
+	if err := cli.ReplaceFile(file, ca, cli.PublicMode); err != nil {
+		return err
+	}
+	return p.ChangeProfile(name, func(c *cli.Connection) { c.Admin, c.CA = admin, file })
+}
+
+// describePlan omits the fingerprints that the approver must get from other people.
+func describePlan(v cli.Voice, p *setup.Plan) [][]string {
+	rows := [][]string{{v.Text("region / 统筹区"), p.Region}}
+	for _, n := range p.Nodes {
+		rows = append(rows, []string{v.Text("node / 节点"), n.ID, n.Reach().Admin, n.Site})
+	}
+	for _, name := range p.Names {
+		rows = append(rows, []string{v.Text("host name / 主机名"), name})
+	}
+	if r := p.Restore; r != nil {
+		return append(rows, describeRestore(v, p, r)...)
+	}
+	for _, who := range p.People {
+		rows = append(rows, []string{
+			v.Text("staff / 人员"), who.Name, string(who.Role), papers.Fingerprint(emm.New(), who.Public),
+		})
+	}
+	for _, x := range p.Platforms {
+		rows = append(rows, []string{v.Text("platform / 平台"), x.Name, strings.Join(x.Roles, ","), x.Fingerprint})
+	}
+	return append(rows, []string{v.Text("core / 核心系统"), p.Core}, []string{v.Text("backup / 备份"), p.Backup},
+		[]string{v.Text("request / 申请"), p.Request})
+}
+
+func describeRestore(v cli.Voice, p *setup.Plan, r *setup.Restore) [][]string {
+	flags := r.From
+	if r.Name != "" {
+		flags += " --name " + r.Name
+	}
+	if r.Index != 0 {
+		flags += " --index " + strconv.FormatUint(r.Index, 10)
+	}
+	if r.Before != "" {
+		flags += " --before " + r.Before
+	}
+	if r.Unsigned {
+		flags += " --unsigned"
+	}
+	if r.Incomplete {
+		flags += " --incomplete"
+	}
+	rows := [][]string{{v.Text("backup / 备份"), flags}}
+	for _, h := range p.Holders {
+		rows = append(rows, []string{v.Text("holder / 持有人"), cmp.Or(h.Name, keycmd.RecoveryKeyName)})
+	}
+	if r.Practice {
+		return append(rows, []string{"!", v.Text("These nodes get the region's keys for a practice. / 这些节点将取得统筹区密钥，用于演练。")})
+	}
+	return append(rows, []string{"!", v.Text("These nodes replace the old ones permanently. Confirm that those are " +
+		"stopped, and that the core system has no call from them in progress. / " +
+		"这些节点将永久取代旧节点。请确认旧节点已停止，且核心系统中没有它们尚未完成的调用。")})
+}

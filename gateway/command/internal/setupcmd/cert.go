@@ -1,0 +1,92 @@
+package setupcmd
+
+// This file has a region's two authorities for TLS. They are two because every holder of a certificate of the nodes'
+// authority may read and write the region's log.
+
+import (
+	"errors"
+	"path/filepath"
+	"time"
+
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/command/internal/keycmd"
+	"gongji/gateway/internal/formats/tlsca"
+	"gongji/gateway/internal/support/textfile"
+)
+
+const (
+	authorityFolder = "authority"
+	platformsCA     = "platforms-ca"
+
+	nodeDays = tlsca.LeafDays
+)
+
+// makeAuthority writes an authority into a region's folder, and returns its certificate.
+func makeAuthority(folder, name, code string, now time.Time) ([]byte, error) {
+	ca, err := tlsca.NewLoneRoot(code+" "+name, now)
+	if err != nil {
+		return nil, err
+	}
+	pair := folderContent{name + ".crt": ca.Root, name + ".key": ca.Key}
+	return ca.Root, pair.writeInto(filepath.Join(folder, authorityFolder))
+}
+
+type regionCert struct {
+	Folder   string   `arg:"" help:"Folder that gateway region init created."`
+	Name     string   `arg:"" help:"Node ID, or platform name."`
+	Host     []string `xor:"whose" required:"" help:"For a node: its host names and addresses."`
+	Platform bool     `xor:"whose" required:"" help:"For a platform: valid only for the platform API."`
+	Days     int      `default:"730" help:"Validity in days."`
+	Out      string   `required:"" placeholder:"DIR" help:"New folder for the certificate and its key."`
+}
+
+// Run writes a new key and its certificate.
+func (c *regionCert) Run(p *cli.Program) error {
+	pair, err := c.issuePair(p)
+	if err == nil {
+		err = cli.FillNewFolder(c.Out, func() error { return pair.writeInto(c.Out) })
+	}
+	if err != nil {
+		return err
+	}
+	return p.Print("%s: created the certificate and its key / 证书和私钥已生成\n", c.Out)
+}
+
+func (c *regionCert) issuePair(p *cli.Program) (folderContent, error) {
+	terms, err := keycmd.ValidityOf(p, c.Days)
+	if err != nil {
+		return nil, err
+	}
+	name, file := "client", platformsCA
+	if !c.Platform {
+		name, file = "node", cli.NodesCA
+	}
+	for _, host := range c.Host {
+		if !isHost(host) {
+			return nil, cli.RefuseWith("--host %q: specify a name or an address without a port", "--host %q：应为不带端口的主机名或地址", host)
+		}
+	}
+	file = filepath.Join(c.Folder, authorityFolder, file)
+	issuer, err := textfile.ReadKeyPair(file+".crt", file+".key")
+	if err != nil {
+		return nil, errors.Join(err, refuseRegionFolder(c.Folder))
+	}
+	if terms.NotAfter.After(issuer.Leaf.NotAfter) {
+		return nil, cli.RefuseWith("the CA certificate expires on %s: reduce --days", "签发机构于 %s 到期：请减小 --days",
+			issuer.Leaf.NotAfter.Format(time.DateOnly))
+	}
+	root, err := textfile.Read(file+".crt", textfile.SmallMax)
+	rootKey, unread := textfile.Read(file+".key", textfile.SmallMax)
+	key, public, failed := tlsca.NewKey()
+	if err = errors.Join(err, unread, failed); err != nil {
+		return nil, err
+	}
+	ca := tlsca.CA{Root: root, Certificate: root, Key: rootKey}
+	certificate, err := ca.Issue(tlsca.Leaf{Name: c.Name, Hosts: c.Host, Public: public, Days: c.Days}, p.Now())
+	return folderContent{name + ".crt": certificate, name + ".key": key}, err
+}
+
+func refuseRegionFolder(folder string) error {
+	return cli.RefuseWith("%s was not created by gateway region init, or was changed: specify that folder",
+		"%s 与 gateway region init 生成的目录不符：请指定该目录", folder)
+}
