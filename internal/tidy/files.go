@@ -1,6 +1,7 @@
 package tidy
 
-// This file has the rules for single files: length, package comments, to-dos, the changelog, tests that skip or sleep.
+// This file has the rules for single files and packages: length, package comments, to-dos, the changelog, tests that
+// skip or sleep.
 
 import (
 	"bytes"
@@ -32,6 +33,37 @@ func checkLength(t *Tree) []Finding {
 		if lines > most {
 			text := "is longer than " + formatInt(most) + " lines: split it by what changes together"
 			found = append(found, Finding{f.Path, lines, text})
+		}
+	}
+	return found
+}
+
+// Lengths of a package in handwritten lines, without its tests.
+const (
+	packageLinesMax = 11000
+	ledgerLinesMax  = 15000 // it declares the records and commands of every feature
+	commandLinesMax = 4500  // commands share little, so they are easy to divide
+)
+
+func checkPackageLength(t *Tree) []Finding {
+	lines := map[string]int{}
+	for _, f := range t.GoFiles() {
+		if !f.IsTest() && !f.IsGenerated() {
+			lines[f.Dir()] += bytes.Count(f.Data, []byte("\n"))
+		}
+	}
+	var found []Finding
+	for _, dir := range slices.Sorted(maps.Keys(lines)) {
+		most := packageLinesMax
+		switch {
+		case dir == "gateway/internal/fsm/ledger":
+			most = ledgerLinesMax
+		case isWithin(dir, "gateway/command"), isWithin(dir, "testnet/command"):
+			most = commandLinesMax
+		}
+		if lines[dir] > most {
+			text := "has " + formatInt(lines[dir]) + " lines, more than " + formatInt(most) + ": split it by subject"
+			found = append(found, Finding{dir, 0, text})
 		}
 	}
 	return found

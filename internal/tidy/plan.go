@@ -38,6 +38,26 @@ func writerPlan() map[string]string {
 	}
 }
 
+// commands is the folder of the packages that implement the command line.
+const commands = "gateway/command/internal"
+
+// commandPlan says which packages in commands each one may import. The plan holds for test files too. A helper that two
+// of them need belongs in the highest package that both import.
+func commandPlan() map[string][]string {
+	return map[string][]string{
+		"cli":       {},
+		"keycmd":    {"cli"},
+		"kafkacmd":  {"cli"},
+		"auditcmd":  {"cli"},
+		"operate":   {"cli"},
+		"accounts":  {"cli"},
+		"accesscmd": {"cli", "keycmd"},
+		"authority": {"cli", "keycmd", "kafkacmd"},
+		"nodecmd":   {"cli", "keycmd", "kafkacmd", "operate", "auditcmd"},
+		"setupcmd":  {"cli", "keycmd", "kafkacmd", "operate", "auditcmd", "accounts", "accesscmd", "authority", "nodecmd"},
+	}
+}
+
 // The packages that tests of all folders may import. fences says which.
 const (
 	freeport = "internal/freeport"
@@ -174,6 +194,9 @@ func FoldersInPlan() []string {
 	for _, list := range allowLists() {
 		named = append(named, list.in...)
 	}
+	for name := range commandPlan() {
+		named = append(named, commands+"/"+name)
+	}
 	slices.Sort(named)
 	return slices.Compact(named)
 }
@@ -185,7 +208,7 @@ func checkImports(t *Tree) []Finding {
 		for _, spec := range f.Syntax.Imports {
 			imported := importPath(spec)
 			for _, why := range slices.Concat(checkFolderImport(f, imported, allowed), checkRestricted(f, imported),
-				checkForbidden(f, imported), checkLayers(f, imported), checkWriters(f, imported)) {
+				checkForbidden(f, imported), checkLayers(f, imported), checkWriters(f, imported), checkCommands(f, imported)) {
 				found = append(found, t.newFinding(f, spec.Pos(), "imports %s: %s", imported, why))
 			}
 		}
@@ -246,6 +269,21 @@ func checkWriters(f *File, imported string) []string {
 		}
 	}
 	return []string{from + " may import only the packages that it builds on: see package machine"}
+}
+
+func checkCommands(f *File, imported string) []string {
+	from, inside := strings.CutPrefix(f.Dir(), commands+"/")
+	if !inside {
+		return nil
+	}
+	if imported == Module+"/gateway/command" {
+		return []string{"a test that runs the program belongs in gateway/command, so that the program is linked once"}
+	}
+	target, ours := strings.CutPrefix(imported, Module+"/"+commands+"/")
+	if !ours || target == from || slices.Contains(commandPlan()[from], target) {
+		return nil
+	}
+	return []string{from + " may import only the packages that commandPlan lists for it: see internal/tidy/plan.go"}
 }
 
 func checkRestricted(f *File, imported string) []string {

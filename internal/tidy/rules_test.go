@@ -120,6 +120,7 @@ type faultCase struct {
 func importFaults() []faultCase {
 	const raft, kafka = "github.com/hashicorp/raft-wal", "github.com/segmentio/kafka-go/protocol"
 	const writers = "gongji/gateway/internal/fsm/apply/"
+	const commands = "gateway/command/internal/"
 	plan := []faultCase{
 		{file: "consensus/x.go", text: fileWithImport("consensus", "gongji/federation")},
 		{file: "consensus/x_test.go", text: fileWithImport("consensus", "gongji/crypto")},
@@ -156,6 +157,11 @@ func importFaults() []faultCase {
 		{file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", writers+"journal")},
 		{file: "gateway/internal/ops/admin/x.go", text: fileWithImport("admin", writers+"machine")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", writers+"payer")},
+		{file: commands + "cli/x.go", text: fileWithImport("cli", "gongji/"+commands+"keycmd")},
+		{file: commands + "accounts/x.go", text: fileWithImport("accounts", "gongji/"+commands+"operate")},
+		{file: commands + "nodecmd/x.go", text: fileWithImport("nodecmd", "gongji/"+commands+"setupcmd")},
+		{file: commands + "unplanned/x.go", text: fileWithImport("unplanned", "gongji/"+commands+"cli")},
+		{file: commands + "cli/x_test.go", text: fileWithImport("cli_test", "gongji/gateway/command")},
 		{file: "gateway/internal/serving/api/y.go", text: fileWithImport("api", "gongji/gateway/internal/serving/exchange")},
 		{file: "gateway/internal/serving/api/y_test.go", text: fileWithImport("api", "gongji/gateway/internal/formats/wire")},
 	}
@@ -218,6 +224,7 @@ func otherFaults() []faultCase {
 		{rule: "source-parses", file: "gateway/x.go", text: "package"},
 		{rule: "file-length", file: "gateway/internal/serving/exchange/x.go", text: doc + strings.Repeat("// a\n", 500)},
 		{rule: "file-length", file: "gateway/main.go", text: "package main\n" + strings.Repeat("// a\n", 60)},
+		{rule: "package-length", file: audit + "/x.go", text: doc + strings.Repeat("\n", 11000), at: audit},
 		{rule: "package-doc", file: audit + "/x.go", text: "package audit\n", at: audit},
 		{rule: "package-doc", file: audit + "/x.go", text: "// Audits.\npackage audit\n", at: audit},
 		{rule: "package-doc", file: "gateway/main.go", text: "package main\n", at: "gateway"},
@@ -350,6 +357,28 @@ func TestAllowed(t *testing.T) {
 	for _, rule := range tidy.Rules() {
 		if found := rule.Check(tree); len(found) > 0 {
 			t.Errorf("%s:\n%s", rule.Name, joinFindings(found))
+		}
+	}
+}
+
+// TestPackageLength: each limit is exact, and counts all files of a package except tests and generated code.
+func TestPackageLength(t *testing.T) {
+	t.Parallel()
+	rules := tidy.Rules()
+	rule := rules[slices.IndexFunc(rules, func(r tidy.Rule) bool { return r.Name == "package-length" })]
+	file := func(lines int) string { return "package x" + strings.Repeat("\n", lines) }
+	for dir, most := range map[string]int{
+		"gateway/node": 11000, "gateway/internal/fsm/ledger": 15000, "gateway/command": 4500,
+		"gateway/command/internal/cli": 4500, "testnet/command": 4500,
+	} {
+		for excess := range 2 {
+			found := rule.Check(loadTree(t, map[string]string{
+				".gitignore": "", dir + "/a.go": file(most - 1), dir + "/b.go": file(1 + excess),
+				dir + "/a_test.go": file(1), dir + "/a_gen.go": file(1), dir + "/below/a.go": file(1),
+			}))
+			if len(found) != excess {
+				t.Errorf("%s with %d lines: %v", dir, most+excess, found)
+			}
 		}
 	}
 }

@@ -194,6 +194,7 @@ func Rules() []Rule {
 		{"secrets-in-constant-time", checkSecrets},
 		{"big-numbers", checkBigNumbers},
 		{"file-length", checkLength},
+		{"package-length", checkPackageLength},
 		{"package-doc", checkPackageDoc},
 		{"comments-name-their-own", checkCommentNames},
 		{"todo-form", checkTodo},
