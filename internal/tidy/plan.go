@@ -58,6 +58,9 @@ func commandPlan() map[string][]string {
 	}
 }
 
+// rounds is the package that clears a month without a center.
+const rounds = "gateway/internal/settlement/rounds"
+
 // The packages that tests of all folders may import. fences says which.
 const (
 	freeport = "internal/freeport"
@@ -140,6 +143,10 @@ func importLimits() []importLimit {
 		{
 			path: Module + "/" + midnight, only: []string{midnight}, tests: []string{"gateway", "testnet"},
 			why: "it makes tests wait",
+		},
+		{
+			path: Module + "/" + rounds, only: []string{rounds, "gateway/internal/settlement/clearing"},
+			tests: []string{"gateway"}, why: "rounds exist only for compatibility, and are reached through package clearing",
 		},
 		{
 			path: Module + "/testnet", only: []string{"testnet"}, tests: []string{simulator},

@@ -117,6 +117,8 @@ type faultCase struct {
 	at               string
 }
 
+const rounds = "gongji/gateway/internal/settlement/rounds"
+
 func importFaults() []faultCase {
 	const raft, kafka = "github.com/hashicorp/raft-wal", "github.com/segmentio/kafka-go/protocol"
 	const writers = "gongji/gateway/internal/fsm/apply/"
@@ -157,6 +159,8 @@ func importFaults() []faultCase {
 		{file: "gateway/internal/fsm/ledger/x.go", text: fileWithImport("ledger", writers+"journal")},
 		{file: "gateway/internal/ops/admin/x.go", text: fileWithImport("admin", writers+"machine")},
 		{file: "gateway/node/x.go", text: fileWithImport("node", writers+"payer")},
+		{file: "gateway/node/x.go", text: fileWithImport("node", rounds)},
+		{file: "gateway/internal/settlement/center/x.go", text: fileWithImport("center", rounds)},
 		{file: commands + "cli/x.go", text: fileWithImport("cli", "gongji/"+commands+"keycmd")},
 		{file: commands + "accounts/x.go", text: fileWithImport("accounts", "gongji/"+commands+"operate")},
 		{file: commands + "nodecmd/x.go", text: fileWithImport("nodecmd", "gongji/"+commands+"setupcmd")},
@@ -346,6 +350,8 @@ func TestAllowed(t *testing.T) {
 		"gateway/internal/fsm/ledger/ledgerpb/x.pb.go": fileWithImport("ledgerpb", "reflect"),
 		"gateway/internal/serving/exchange/x.go":       fileWithImport("exchange", "gongji/adapters"),
 		"gateway/internal/simtest/x_test.go":           fileWithImport("simtest", "gongji/gateway/node"),
+		"gateway/internal/settlement/clearing/x.go":    fileWithImport("clearing", rounds),
+		"gateway/node/x_test.go":                       fileWithImport("node", rounds),
 		"testnet/runner/x.go":                          fileWithImport("runner", "gongji/gateway/node"),
 		"testnet/runner/y.go":                          fileWithImport("runner", "gongji/consensus/raftlog"),
 		"gateway/internal/serving/exchange/sleep_test.go": fileWithImport("exchange",
