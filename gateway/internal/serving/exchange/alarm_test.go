@@ -111,14 +111,14 @@ func TestOverdue(t *testing.T) {
 	t.Parallel()
 	withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 		p := c.payBill(t)
-		c.rec.answerWith(func(string, string) error { return adapters.ErrUnknown })
+		c.rec.AnswerWith(func(string, string) error { return adapters.ErrUnknown })
 		c.decidePayment(t, p, "")
 		passTime(20 * time.Minute)
 		const labels = "releasing hold"
 		if got := gauges(t, c.fz.Registry, "gongji_open_overdue_seconds")[labels]; got < 280 || got > 310 {
 			t.Errorf("overdue by %v", got)
 		}
-		c.rec.answerWith(nil)
+		c.rec.AnswerWith(nil)
 		passTime(5 * time.Minute)
 		if got := gauges(t, c.fz.Registry, "gongji_open")[labels]; got != 0 {
 			t.Errorf("%v still open", got)
@@ -133,7 +133,7 @@ func TestAlarms(t *testing.T) {
 		t.Parallel()
 		withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 			p := c.payBill(t)
-			c.rec.answerWith(func(kind, _ string) error {
+			c.rec.AnswerWith(func(kind, _ string) error {
 				if kind == "capture" {
 					return &adapters.RefusedError{Reason: adapters.ReasonClosed}
 				}
@@ -150,7 +150,7 @@ func TestAlarms(t *testing.T) {
 		withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 			p := c.payBill(t)
 			id := p.Legs[0].HoldID
-			c.rec.answerWith(func(kind, _ string) error {
+			c.rec.AnswerWith(func(kind, _ string) error {
 				if kind != "release" {
 					return nil
 				}

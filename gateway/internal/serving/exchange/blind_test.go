@@ -7,12 +7,13 @@ import (
 
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // TestBlindVault: a region that cannot seal a person now, because its key module is away, loses no message for it. The
 // message is not taken, and comes again until the module is back.
 func TestBlindVault(t *testing.T) {
-	withThreeRegions(t, func(t *testing.T, w *threeRegions) {
+	withThreeRegions(t, func(t *testing.T, w *restoretest.ThreeRegions) {
 		home := w.Regions[fuzhou]
 		var away atomic.Bool
 		home.Vault.SetKeySource(func() ledger.KeysRecord {
@@ -23,13 +24,13 @@ func TestBlindVault(t *testing.T) {
 			return keys
 		})
 		other := regiontest.NewResident(string(fuzhou), "王小红", 5)
-		w.must(home.OpenAccounts(t.Context(), other))
+		w.Must(home.OpenAccounts(t.Context(), other))
 		away.Store(true)
-		w.createGrant(beijing, w.father, other) // told to the beneficiary's home, which keeps the index
+		w.CreateGrant(beijing, w.Father, other) // told to the beneficiary's home, which keeps the index
 		passTime(5 * time.Second)
 		away.Store(false)
 		passTime(5 * time.Second)
-		if w.holdState(beijing, w.payAndHold(shanghai, other)) != "placed" {
+		if holdState(w, beijing, w.PayAndHold(shanghai, other)) != "placed" {
 			t.Error("the home does not know the grant")
 		}
 	})

@@ -27,18 +27,18 @@ func (w *days) clearAt(r federation.Region) *clearing.Clearer { return w.Regions
 
 // oweOn lets both regions count a capture, or only some, and closes the day if they agree.
 func (w *days) oweOn(day date.Date, home, origin federation.Region, amount money.Amount, only ...federation.Region) {
-	w.t.Helper()
+	w.T.Helper()
 	m := ledger.PairMovement{ID: fmt.Sprintf("h-%s-%d-1", origin, day), Day: day, Of: day, Amount: amount}
 	for at, peer := range map[federation.Region]federation.Region{home: origin, origin: home} {
 		if only == nil || only[0] == at {
-			_, err := w.Regions[at].Put(w.t.Context(), &ledger.AmendDays{
+			_, err := w.Regions[at].Put(w.T.Context(), &ledger.AmendDays{
 				Peer: peer, Amendments: []ledger.Amendment{{Old: ledger.PairMovement{ID: m.ID}, New: m}},
 			})
-			w.must(err)
+			w.Must(err)
 		}
 	}
-	_, err := w.at(home).CloseDay(w.t.Context(), origin, day)
-	w.must(err)
+	_, err := w.at(home).CloseDay(w.T.Context(), origin, day)
+	w.Must(err)
 }
 
 // oweInChain has Beijing owe Shanghai, and Shanghai Fuzhou, 10.00 for the last day of last month.
@@ -48,21 +48,21 @@ func (w *days) oweInChain() {
 }
 
 func (w *days) clearNow(c *clearing.Clearer) clearing.Absent {
-	w.t.Helper()
+	w.T.Helper()
 	passTime(time.Second)
-	absent, err := c.ClearNow(w.t.Context())
-	w.must(err)
+	absent, err := c.ClearNow(w.T.Context())
+	w.Must(err)
 	return absent
 }
 
 // wantTransfers returns the statement of the last of the regions.
 func (w *days) wantTransfers(want string, regions ...federation.Region) *admin.Clearing {
-	w.t.Helper()
+	w.T.Helper()
 	var s *admin.Clearing
 	for _, region := range regions {
 		var err error
-		s, err = w.clearAt(region).MakeStatement(w.t.Context(), w.clearAt(region).FindLastMonth(), true)
-		w.must(err)
+		s, err = w.clearAt(region).MakeStatement(w.T.Context(), w.clearAt(region).FindLastMonth(), true)
+		w.Must(err)
 		var got []string
 		for _, r := range s.Rounds {
 			for _, x := range r.Transfers {
@@ -70,7 +70,7 @@ func (w *days) wantTransfers(want string, regions ...federation.Region) *admin.C
 			}
 		}
 		if strings.Join(got, ", ") != want {
-			w.t.Fatalf("%s has %q, want %q", region, got, want)
+			w.T.Fatalf("%s has %q, want %q", region, got, want)
 		}
 	}
 	return s
@@ -94,15 +94,15 @@ func (w *days) loseQueries(lose func(federation.Region, *ledger.ClearingAsk) boo
 func TestClearingByItself(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, kin := t.Context(), regiontest.NewResident(string(shanghai), "王小华", 5)
-		w.must(w.Regions[shanghai].OpenAccounts(ctx, kin))
-		_, err := w.Regions[beijing].MakeGrant(ctx, w.father, kin, func(g *client.GrantRequest) {
+		w.Must(w.Regions[shanghai].OpenAccounts(ctx, kin))
+		_, err := w.Regions[beijing].MakeGrant(ctx, w.Father, kin, func(g *client.GrantRequest) {
 			g.Funding, g.Limit = "virtual_limit", "50.00"
 		})
-		w.must(err)
+		w.Must(err)
 		passTime(time.Second)
 		p, err := w.Regions[shanghai].MakePayment(ctx, kin, "limit", "10.00")
-		w.must(err)
-		w.confirmPayment(shanghai, p.PaymentID)
+		w.Must(err)
+		w.ConfirmPayment(shanghai, p.PaymentID)
 		w.jumpHours(33 * 24)
 		w.closeDay(w.first)
 		w.oweOn(w.first+30, shanghai, fuzhou, 10_00)
@@ -118,13 +118,13 @@ func TestClearingByItself(t *testing.T) {
 		}
 		w.oweOn(w.first+1, beijing, shanghai, 7_00, beijing)
 		booked, err := w.clearAt(beijing).PlanConfirmation(ctx, s.Rounds[0].ID, fuzhou, 10_00, "bank")
-		w.must(err)
+		w.Must(err)
 		paid := &booked.(*ledger.BookBank).Rounds[0]
 		forged := paid.Marks[0] // the payer cannot speak for the payee
 		forged.Received = true
 		paid.Marks = append(paid.Marks, forged)
 		_, err = w.clearAt(beijing).Ask(ctx, shanghai, record.Encode(&ledger.ClearingAsk{Marks: paid}))
-		w.must(err)
+		w.Must(err)
 		passTime(10 * time.Minute)
 		w.wantTransfers("11>35 10.00 paid", allThree...)
 		w.jumpHours(30 * 24)
@@ -172,7 +172,7 @@ func TestClearingOnce(t *testing.T) {
 				}
 				for r, want := range map[federation.Region]int{beijing: 1, shanghai: 2, fuzhou: 1} {
 					s, err := w.clearAt(r).MakeStatement(t.Context(), w.clearAt(r).FindLastMonth(), true)
-					w.must(err)
+					w.Must(err)
 					for _, round := range s.Rounds {
 						want -= len(round.Pairs)
 					}
@@ -214,7 +214,7 @@ func TestClearingRefusals(t *testing.T) {
 		} {
 			var tell ledger.ClearingTell
 			data, err := w.clearAt(beijing).Ask(t.Context(), fuzhou, record.Encode(ask))
-			if w.must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(want) {
+			if w.Must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(want) {
 				t.Errorf("%+v, want %s", tell, want)
 			}
 		}
@@ -238,7 +238,7 @@ func TestClearingAfterRestores(t *testing.T) {
 		for _, lane := range append(w.Directory.Lanes(beijing), w.Directory.Lanes(shanghai)...) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
-		w.must(errors.Join(w.Restore(t.Context(), beijing, bj), w.Restore(t.Context(), shanghai, sh)))
+		w.Must(errors.Join(w.Restore(t.Context(), beijing, bj), w.Restore(t.Context(), shanghai, sh)))
 		passTime(joining)
 		w.wantTransfers("", beijing, shanghai)
 		w.oweOn(w.first-1, beijing, shanghai, 8_00)

@@ -1,11 +1,8 @@
 package exchange_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,70 +19,11 @@ import (
 
 const fuzhou = regiontest.Fuzhou
 
-// recorder remembers the changing calls that reach a core, and lets a test answer in the core's place.
-type recorder struct {
-	adapters.Core
-
-	mu     sync.Mutex
-	calls  []string // kind, reference
-	answer func(kind, ref string) error
-}
-
-func (r *recorder) recordCall(kind, ref string) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.calls = append(r.calls, kind+" "+ref)
-	if r.answer == nil {
-		return nil
-	}
-	return r.answer(kind, ref)
-}
-
-func (r *recorder) answerWith(by func(kind, ref string) error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.answer = by
-}
-
-func (r *recorder) Hold(ctx context.Context, c adapters.Call, p adapters.Person, amount, floor int64) (int64, error) {
-	if err := r.recordCall("hold", c.Ref); err != nil {
-		return 0, err
-	}
-	return r.Core.Hold(ctx, c, p, amount, floor)
-}
-
-func (r *recorder) Capture(ctx context.Context, c adapters.Call, hold string, amount int64) error {
-	if err := r.recordCall("capture", c.Ref); err != nil {
-		return err
-	}
-	return r.Core.Capture(ctx, c, hold, amount)
-}
-
-func (r *recorder) Release(ctx context.Context, c adapters.Call, hold string) error {
-	if err := r.recordCall("release", c.Ref); err != nil {
-		return err
-	}
-	return r.Core.Release(ctx, c, hold)
-}
-
-// callsOf is what was called, each kind with its reference, without the id of the hold.
-func (r *recorder) callsOf(hold string) []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := make([]string, 0, len(r.calls))
-	for _, c := range r.calls {
-		if kind, ref, _ := strings.Cut(c, " "); strings.HasPrefix(ref, hold) {
-			out = append(out, kind+strings.TrimPrefix(ref, hold))
-		}
-	}
-	return out
-}
-
 // coreRegion is one region with a simulated core, a payer with 5,000.00 and a beneficiary.
 type coreRegion struct {
 	fz    *regiontest.Region
 	sim   *adaptertest.SimCore
-	rec   *recorder
+	rec   *regiontest.Recorder
 	payer regiontest.Person
 	kin   regiontest.Person
 	next  int
@@ -114,7 +52,7 @@ func withCoreAfter(
 		c := new(coreRegion)
 		clock := func() time.Time { return time.Now().Add(time.Duration(c.coreAhead.Load())) }
 		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 7, Clock: clock, Claims: claims})
-		rec := &recorder{Core: sim}
+		rec := &regiontest.Recorder{Core: sim}
 		f, err := regiontest.New(regiontest.Config{
 			Codes: []federation.Region{fuzhou}, Nodes: nodes, Cores: map[federation.Region]adapters.Core{fuzhou: rec},
 		})

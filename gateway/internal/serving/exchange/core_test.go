@@ -30,13 +30,13 @@ func TestCoreCalls(t *testing.T) {
 		if p = c.decidePayment(t, p, "60.00"); p.Status != client.PaymentCaptured || p.Captured != "60.00" {
 			t.Errorf("%+v", p)
 		}
-		wantList(t, "captured", c.rec.callsOf(id), []string{"hold", "capture/c"})
+		wantList(t, "captured", c.rec.CallsOf(id), []string{"hold", "capture/c"})
 		p = c.payBill(t)
 		id = p.Legs[0].HoldID
 		if p = c.decidePayment(t, p, ""); p.Status != client.PaymentReleased {
 			t.Errorf("%+v", p)
 		}
-		wantList(t, "released", c.rec.callsOf(id), []string{"hold", "release/r"})
+		wantList(t, "released", c.rec.CallsOf(id), []string{"hold", "release/r"})
 	})
 }
 
@@ -61,10 +61,10 @@ func (c *coreRegion) repeatUnknownCall(t *testing.T, faults adaptertest.Faults, 
 	t.Helper()
 	before := len(c.sim.Holds())
 	// Only changing calls meet the faults: a look-up that is not answered is a payment that does not exist.
-	c.rec.answerWith(func(string, string) error { c.sim.SetFaults(faults); return nil })
+	c.rec.AnswerWith(func(string, string) error { c.sim.SetFaults(faults); return nil })
 	go func() {
 		<-time.After(1900 * time.Millisecond)
-		c.rec.answerWith(nil)
+		c.rec.AnswerWith(nil)
 		c.sim.SetFaults(adaptertest.Faults{})
 	}()
 	p := c.payBill(t)
@@ -72,7 +72,7 @@ func (c *coreRegion) repeatUnknownCall(t *testing.T, faults adaptertest.Faults, 
 		t.Fatalf("%s after the second call", p.Status)
 	}
 	id := p.Legs[0].HoldID
-	wantList(t, "holds", c.rec.callsOf(id), []string{"hold", "hold"})
+	wantList(t, "holds", c.rec.CallsOf(id), []string{"hold", "hold"})
 	c.sim.SetFaults(faults)
 	p = c.decidePayment(t, p, amount)
 	passTime(time.Minute)
@@ -86,7 +86,7 @@ func (c *coreRegion) repeatUnknownCall(t *testing.T, faults adaptertest.Faults, 
 	if p.Status != end {
 		t.Errorf("%s, want %s", p.Status, end)
 	}
-	calls := c.rec.callsOf(id)[2:]
+	calls := c.rec.CallsOf(id)[2:]
 	if len(calls) < 3 || slices.ContainsFunc(calls, func(s string) bool { return s != call }) {
 		t.Errorf("calls %v, want several of %s", calls, call)
 	}
@@ -115,12 +115,12 @@ func TestRefusedHold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withCore(t, tc.claims, 1, func(t *testing.T, c *coreRegion) {
-				c.rec.answerWith(refuse)
+				c.rec.AnswerWith(refuse)
 				p := c.payBill(t)
 				if p.Status != client.PaymentDeclined || p.Declines[0].Code != "balance_insufficient" {
 					t.Fatalf("%+v", p)
 				}
-				wantList(t, "calls", c.rec.callsOf(c.lastHoldID(t)), tc.calls)
+				wantList(t, "calls", c.rec.CallsOf(c.lastHoldID(t)), tc.calls)
 			})
 		})
 	}
@@ -132,7 +132,7 @@ func TestRefusalNotConfirmed(t *testing.T) {
 	t.Parallel()
 	withCore(t, twoOnly, 1, func(t *testing.T, c *coreRegion) {
 		n := 0
-		c.rec.answerWith(func(string, string) error {
+		c.rec.AnswerWith(func(string, string) error {
 			n++
 			switch n {
 			case 1:
@@ -146,7 +146,7 @@ func TestRefusalNotConfirmed(t *testing.T) {
 		if p.Status != client.PaymentHeld {
 			t.Fatalf("%+v", p)
 		}
-		wantList(t, "calls", c.rec.callsOf(p.Legs[0].HoldID), []string{"hold", "release/r", "hold"})
+		wantList(t, "calls", c.rec.CallsOf(p.Legs[0].HoldID), []string{"hold", "release/r", "hold"})
 	})
 }
 
@@ -158,7 +158,7 @@ func TestAbandoned(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
-				c.rec.answerWith(func(kind, _ string) error {
+				c.rec.AnswerWith(func(kind, _ string) error {
 					if kind == "hold" {
 						return adapters.ErrUnknown
 					}
@@ -170,19 +170,19 @@ func TestAbandoned(t *testing.T) {
 				}
 				id := c.lastHoldID(t)
 				passTime(3 * time.Second)
-				unanswered := c.rec.callsOf(id)
-				c.rec.answerWith(nil)
+				unanswered := c.rec.CallsOf(id)
+				c.rec.AnswerWith(nil)
 				passTime(time.Minute)
 				if got := c.holdState(t, id); got != "released" {
 					t.Errorf("the hold is %s", got)
 				}
 				if claims.ReleaseIsFinal {
-					wantList(t, "calls", c.rec.callsOf(id), []string{"hold", "hold", "release/r"})
+					wantList(t, "calls", c.rec.CallsOf(id), []string{"hold", "hold", "release/r"})
 				} else {
 					if slices.Contains(unanswered, "release/r") {
 						t.Errorf("released before the hold was answered: %v", unanswered)
 					}
-					wantList(t, "then", c.rec.callsOf(id)[len(unanswered):], []string{"hold", "release/r"})
+					wantList(t, "then", c.rec.CallsOf(id)[len(unanswered):], []string{"hold", "release/r"})
 				}
 				if p = c.readPayment(t, p); p.Status != client.PaymentDeclined {
 					t.Errorf("the payment is %s", p.Status)
@@ -198,10 +198,10 @@ func TestReleaseAfterMoreThanAYear(t *testing.T) {
 	t.Parallel()
 	withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 		p := c.payBill(t)
-		c.rec.answerWith(func(string, string) error { return adapters.ErrUnavailable })
+		c.rec.AnswerWith(func(string, string) error { return adapters.ErrUnavailable })
 		c.decidePayment(t, p, "")
 		c.coreAhead.Store(int64(400 * 24 * time.Hour))
-		c.rec.answerWith(nil)
+		c.rec.AnswerWith(nil)
 		passTime(time.Minute)
 		if got := c.holdState(t, p.Legs[0].HoldID); got != "released" {
 			t.Errorf("the hold is %s", got)
@@ -217,7 +217,7 @@ func TestRefusedCapture(t *testing.T) {
 		withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 			p := c.payBill(t)
 			releases := 0
-			c.rec.answerWith(func(kind, _ string) error {
+			c.rec.AnswerWith(func(kind, _ string) error {
 				switch kind {
 				case "capture":
 					return &adapters.RefusedError{Reason: adapters.ReasonClosed}
@@ -243,7 +243,7 @@ func TestRefusedCapture(t *testing.T) {
 		t.Parallel()
 		withCore(t, both, 1, func(t *testing.T, c *coreRegion) {
 			p := c.payBill(t)
-			c.rec.answerWith(func(kind, ref string) error {
+			c.rec.AnswerWith(func(kind, ref string) error {
 				if kind != "capture" {
 					return nil
 				}
@@ -265,11 +265,11 @@ func TestNextLeaderTakesUpCalls(t *testing.T) {
 	withCore(t, both, 2, func(t *testing.T, c *coreRegion) {
 		p := c.payBill(t)
 		id := p.Legs[0].HoldID
-		c.rec.answerWith(func(string, string) error { return adapters.ErrUnknown })
+		c.rec.AnswerWith(func(string, string) error { return adapters.ErrUnknown })
 		c.decidePayment(t, p, "100.00")
 		passTime(50 * time.Second) // the waits between two calls have grown by now
-		c.rec.answerWith(nil)
-		before := len(c.rec.callsOf(id))
+		c.rec.AnswerWith(nil)
+		before := len(c.rec.CallsOf(id))
 		lead, _ := c.fz.Log.Leadership()
 		next := 1
 		if !lead.Leader {
@@ -277,7 +277,7 @@ func TestNextLeaderTakesUpCalls(t *testing.T) {
 		}
 		c.fz.Group.SetLeader(next)
 		passTime(time.Second)
-		wantList(t, "the next leader's calls", c.rec.callsOf(id)[before:], []string{"capture/c"})
+		wantList(t, "the next leader's calls", c.rec.CallsOf(id)[before:], []string{"capture/c"})
 		c.fz.Node = c.fz.Nodes[next]
 		if p = c.readPayment(t, p); p.Status != client.PaymentCaptured {
 			t.Errorf("%+v", p)

@@ -44,7 +44,7 @@ func TestUnknownRefundIsRepeated(t *testing.T) {
 					if r = c.readRefund(t, r); r.Status != client.RefundDone || r.Code != "" {
 						t.Errorf("%+v", r)
 					}
-					calls := c.rec.callsOf(id)[2:]
+					calls := c.rec.CallsOf(id)[2:]
 					other := slices.ContainsFunc(calls, func(s string) bool { return s != "refund/1" })
 					if len(calls) < 10 || len(calls) > 60 || other {
 						t.Errorf("%d calls %v", len(calls), calls[:min(len(calls), 5)])
@@ -105,14 +105,14 @@ func TestFaultyCore(t *testing.T) {
 			t.Parallel()
 			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
 				var wg sync.WaitGroup
-				c.rec.answerWith(func(string, string) error { c.sim.SetFaults(adaptertest.Some(120)); return nil })
+				c.rec.AnswerWith(func(string, string) error { c.sim.SetFaults(adaptertest.Some(120)); return nil })
 				for i := range 40 {
 					wg.Go(func() { c.payAtRandom(t, i) })
 					passTime(200 * time.Millisecond)
 				}
 				wg.Wait()
 				passTime(30 * time.Minute)
-				c.rec.answerWith(nil)
+				c.rec.AnswerWith(nil)
 				c.sim.SetFaults(adaptertest.Faults{})
 				passTime(2 * time.Hour)
 				c.checkHolds(t)

@@ -17,13 +17,8 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
-
-func withLimit(amount string) func(*client.GrantRequest) {
-	return func(g *client.GrantRequest) { g.Funding, g.Limit = client.FundingVirtualLimit, amount }
-}
-
-func corePersonOf(p regiontest.Person) adapters.Person { return ledger.CorePerson(p.Identity()) }
 
 // limitRegion is a coreRegion whose bills are paid from a virtual limit of 1,000.00.
 type limitRegion struct {
@@ -45,13 +40,13 @@ func withCoveredLimitAfter(
 	t.Helper()
 	withCoreAfter(t, delay, claims, nodes, func(t *testing.T, c *coreRegion) {
 		c.kin = regiontest.NewResident(string(fuzhou), "陈小弟", 3)
-		c.sim.AddPerson(corePersonOf(c.kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
-		_, err := c.fz.MakeGrant(t.Context(), c.payer, c.kin, withLimit("5000.01"))
+		c.sim.AddPerson(regiontest.CorePersonOf(c.kin), adapters.Account{Scheme: adapters.SchemeResident, Status: 1})
+		_, err := c.fz.MakeGrant(t.Context(), c.payer, c.kin, regiontest.WithLimit("5000.01"))
 		if err == nil || len(c.sim.Holds()) > 0 {
 			t.Fatal("a limit above the balance was granted")
 		}
 		w := &limitRegion{coreRegion: c, t: t}
-		w.grant, err = c.fz.MakeGrant(t.Context(), c.payer, c.kin, withLimit("1000.00"))
+		w.grant, err = c.fz.MakeGrant(t.Context(), c.payer, c.kin, regiontest.WithLimit("1000.00"))
 		if w.must(err); w.readAccount().Held != 1000_00 {
 			t.Fatal("the grant was answered before its limit was held")
 		}
@@ -72,7 +67,7 @@ func (w *limitRegion) readAccount() adapters.Account { return w.sim.Accounts()[0
 func (w *limitRegion) spendAllBut(rest int64) {
 	ref := fmt.Sprint("own-", rest)
 	ctx, call := w.t.Context(), adapters.Call{Ref: ref}
-	held, err := w.sim.Hold(ctx, call, corePersonOf(w.payer), adapters.AmountMax, rest)
+	held, err := w.sim.Hold(ctx, call, regiontest.CorePersonOf(w.payer), adapters.AmountMax, rest)
 	if err != nil || w.sim.Capture(ctx, call, ref, held) != nil {
 		w.t.Error("the owner cannot spend:", err)
 	}
@@ -128,7 +123,7 @@ func TestLimitInCore(t *testing.T) {
 		w.wantAmounts(0, 0, 950_00)
 		w.wantAlarms(0)
 		found, err := w.fz.Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
-		wantKinds(w.t, found, err)
+		regiontest.WantKinds(w.t, found, err)
 	})
 }
 
@@ -157,7 +152,7 @@ func TestLimitInCoreAtOnce(t *testing.T) {
 func TestLimitSpentMeanwhile(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
 		w.spendAllBut(0) // with free money, the rest would be held before the release
-		w.rec.answerWith(func(kind, ref string) error {
+		w.rec.AnswerWith(func(kind, ref string) error {
 			if kind == "hold" && strings.HasSuffix(ref, "/v3") {
 				w.spendAllBut(30_00)
 			}
@@ -167,7 +162,7 @@ func TestLimitSpentMeanwhile(t *testing.T) {
 		w.wantAmounts(900_00, 30_00, 30_00)
 		w.decidePayment(w.t, w.payBill(w.t), "30.00")
 		w.wantAmounts(870_00, 0, 0)
-		w.sim.Credit(corePersonOf(w.payer), "wage", 2000_00)
+		w.sim.Credit(regiontest.CorePersonOf(w.payer), "wage", 2000_00)
 		passTime(time.Hour)
 		w.wantAmounts(870_00, 870_00, 2000_00)
 		w.wantAlarms(1)
@@ -177,7 +172,7 @@ func TestLimitSpentMeanwhile(t *testing.T) {
 // TestLimitMeetsLostHolds: references that a lost history has used are released and passed over.
 func TestLimitMeetsLostHolds(t *testing.T) {
 	withCoveredLimit(t, both, 1, func(w *limitRegion) {
-		_, err := w.sim.Hold(w.t.Context(), adapters.Call{Ref: w.grant + "/v2"}, corePersonOf(w.payer), 7, 0)
+		_, err := w.sim.Hold(w.t.Context(), adapters.Call{Ref: w.grant + "/v2"}, regiontest.CorePersonOf(w.payer), 7, 0)
 		w.must(err)
 		w.decidePayment(w.t, w.payBill(w.t), "100.00")
 		passTime(5 * time.Second)
@@ -242,20 +237,21 @@ func TestLimitInCoreIsCleared(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.threeRegions = &threeRegions{Federation: f, t: t}
+		w.ThreeRegions = &restoretest.ThreeRegions{Federation: f, T: t}
 		f.Start(t)
 		payer, kin := regiontest.NewEmployee(string(fuzhou), "陈国强", 1, 0), regiontest.NewResident(string(shanghai), "陈小华", 5)
-		sim.AddPerson(corePersonOf(payer), adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
-		w.must(f.Regions[shanghai].OpenAccounts(t.Context(), kin))
+		sim.AddPerson(regiontest.CorePersonOf(payer),
+			adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
+		w.Must(f.Regions[shanghai].OpenAccounts(t.Context(), kin))
 		passTime(2 * time.Second)
-		_, err = f.Regions[fuzhou].MakeGrant(t.Context(), payer, kin, withLimit("50.00"))
-		w.must(err)
+		_, err = f.Regions[fuzhou].MakeGrant(t.Context(), payer, kin, regiontest.WithLimit("50.00"))
+		w.Must(err)
 		p, err := f.Regions[shanghai].MakePayment(t.Context(), kin, "limit", "10.00")
-		w.must(err)
-		w.confirmPayment(shanghai, p.PaymentID)
+		w.Must(err)
+		w.ConfirmPayment(shanghai, p.PaymentID)
 		w.jumpHours(33 * 24)
 		found, err := w.at(fuzhou).CloseDay(t.Context(), shanghai, w.first)
-		wantKinds(t, found, err)
+		regiontest.WantKinds(t, found, err)
 		w.clearNow(w.clearAt(shanghai))
 		w.wantTransfers("35>31 10.00 due", fuzhou, shanghai)
 	})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,13 +19,14 @@ import (
 	"gongji/gateway/internal/serving/exchange"
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 	"gongji/gateway/internal/support/record"
 	"gongji/gateway/internal/support/telemetry"
 )
 
 // days are the three regions with a clock that jumps.
 type days struct {
-	*threeRegions
+	*restoretest.ThreeRegions
 
 	first date.Date
 	ahead atomic.Int64
@@ -46,7 +46,7 @@ func withDays(t *testing.T, act func(t *testing.T, w *days)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.threeRegions = startThreeRegions(t, f)
+		w.ThreeRegions = restoretest.StartThreeRegions(t, f)
 		act(t, w)
 	})
 }
@@ -61,38 +61,27 @@ func (w *days) at(r federation.Region) *reconcile.Reconciler {
 }
 
 func (w *days) payInShanghai() string {
-	return w.confirmPayment(shanghai, w.payAndHold(shanghai, w.child)).PaymentID
-}
-
-func wantKinds(t *testing.T, found []ledger.DayDifference, err error, want ...string) {
-	t.Helper()
-	var got []string
-	for _, d := range found {
-		got = append(got, d.Kind)
-	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
-		t.Fatalf("%+v, %v; want %q", found, err, want)
-	}
+	return w.ConfirmPayment(shanghai, w.PayAndHold(shanghai, w.Child)).PaymentID
 }
 
 func (w *days) closeDay(day date.Date, left ...string) {
-	w.t.Helper()
-	found, err := w.at(beijing).CloseDay(w.t.Context(), shanghai, day)
-	wantKinds(w.t, found, err, left...)
+	w.T.Helper()
+	found, err := w.at(beijing).CloseDay(w.T.Context(), shanghai, day)
+	regiontest.WantKinds(w.T, found, err, left...)
 }
 
 // wantClosed expects both regions to have both signatures under what Beijing owes, and under nothing else.
 func (w *days) wantClosed(day date.Date, want ledger.DayTotals) {
-	w.t.Helper()
+	w.T.Helper()
 	for at, peer := range map[federation.Region]federation.Region{beijing: shanghai, shanghai: beijing} {
-		w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+		w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 			d, err := v.PairDay(peer, day)
 			if d.Closed == nil || d.Closed.Sum.AToB != want {
 				return fmt.Errorf("%s has %+v, want %+v", at, d.Closed, want)
 			}
 			changed := *d.Closed
 			if changed.Sum.BToA.Corrections++; changed.Verify(w.Directory, w.Root) == nil {
-				w.t.Error("other totals verify")
+				w.T.Error("other totals verify")
 			}
 			return errors.Join(err, d.Closed.Verify(w.Directory, w.Root))
 		}))
@@ -105,27 +94,27 @@ func TestDaysClose(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, sh := t.Context(), w.Regions[shanghai]
 		kin := regiontest.NewResident(string(shanghai), "王小华", 5)
-		w.must(sh.OpenAccounts(ctx, kin))
-		_, err := w.Regions[beijing].MakeGrant(ctx, w.father, kin, func(g *client.GrantRequest) {
+		w.Must(sh.OpenAccounts(ctx, kin))
+		_, err := w.Regions[beijing].MakeGrant(ctx, w.Father, kin, func(g *client.GrantRequest) {
 			g.Funding, g.Limit = "virtual_limit", "50.00"
 		})
-		w.must(err)
+		w.Must(err)
 		passTime(time.Second)
 		p, err := sh.MakePayment(ctx, kin, "limit", "10.00")
-		w.must(err)
-		w.confirmPayment(shanghai, p.PaymentID)
+		w.Must(err)
+		w.ConfirmPayment(shanghai, p.PaymentID)
 		paid := w.payInShanghai()
-		w.confirmPayment(beijing, w.payAndHold(beijing, w.niece))
+		w.ConfirmPayment(beijing, w.PayAndHold(beijing, w.Niece))
 		if _, err = w.at(beijing).CloseDay(ctx, shanghai, w.first); !errors.Is(err, reconcile.ErrNotOver) {
 			t.Error(err)
 		}
 		w.jumpHours(30)
 		cut := ledger.Amendment{
-			Old: ledger.PairMovement{ID: holdOf(paid), Day: w.first, Of: w.first, Amount: 10_00},
-			New: ledger.PairMovement{ID: holdOf(paid), Day: w.first + 1, Of: w.first + 1, Amount: 10_00},
+			Old: ledger.PairMovement{ID: regiontest.HoldOf(paid), Day: w.first, Of: w.first, Amount: 10_00},
+			New: ledger.PairMovement{ID: regiontest.HoldOf(paid), Day: w.first + 1, Of: w.first + 1, Amount: 10_00},
 		}
 		_, err = sh.Put(ctx, &ledger.AmendDays{Peer: beijing, Amendments: []ledger.Amendment{cut}})
-		w.must(err)
+		w.Must(err)
 
 		registry := prometheus.NewRegistry()
 		running, stop := context.WithCancel(ctx)
@@ -142,7 +131,7 @@ func TestDaysClose(t *testing.T) {
 			t.Error("a closed day was changed")
 		}
 		_, _, err = sh.Service.CreateRefund(ctx, regiontest.RequestKey("r"), paid, client.RefundRequest{}, 3_00)
-		w.must(err)
+		w.Must(err)
 		passTime(time.Second)
 		w.jumpHours(24)
 		w.closeDay(w.first + 1)
@@ -157,9 +146,9 @@ func TestDaysAfterRestores(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx := t.Context()
 		w.payInShanghai()
-		decided := w.payAndHold(shanghai, w.child)
+		decided := w.PayAndHold(shanghai, w.Child)
 		older := w.Regions[beijing].Group.Backup()
-		w.confirmPayment(shanghai, decided)
+		w.ConfirmPayment(shanghai, decided)
 		forgotten := w.payInShanghai()
 		passTime(2 * time.Second)
 		newer := w.Regions[shanghai].Group.Backup()
@@ -168,15 +157,15 @@ func TestDaysAfterRestores(t *testing.T) {
 		for _, lane := range w.Directory.Lanes(beijing) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
-		w.must(w.Restore(ctx, beijing, older))
-		w.must(w.Restore(ctx, shanghai, newer))
+		w.Must(w.Restore(ctx, beijing, older))
+		w.Must(w.Restore(ctx, shanghai, newer))
 		passTime(joining)
-		w.beginNewEpochs()
+		w.BeginNewEpochs()
 		w.closeDay(w.first, reconcile.MissingHere)
-		accept, err := w.at(beijing).PlanAcceptance(ctx, shanghai, holdOf(forgotten))
-		w.must(err)
+		accept, err := w.at(beijing).PlanAcceptance(ctx, shanghai, regiontest.HoldOf(forgotten))
+		w.Must(err)
 		_, err = w.Regions[beijing].Put(ctx, accept)
-		w.must(err)
+		w.Must(err)
 		w.closeDay(w.first)
 		w.jumpHours(24)
 		w.closeDay(w.first + 1)
@@ -188,20 +177,20 @@ func TestDaysAfterRestores(t *testing.T) {
 // TestDayHealsByMessages: a comparison brings a lost capture back long before the hold is in doubt.
 func TestDayHealsByMessages(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
-		decided := w.payAndHold(shanghai, w.child)
+		decided := w.PayAndHold(shanghai, w.Child)
 		backup := w.Regions[beijing].Group.Backup()
-		w.confirmPayment(shanghai, decided)
+		w.ConfirmPayment(shanghai, decided)
 		passTime(2 * time.Second)
 		for _, lane := range w.Directory.Lanes(beijing) {
 			w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 		}
-		w.must(w.Restore(t.Context(), beijing, backup))
+		w.Must(w.Restore(t.Context(), beijing, backup))
 		passTime(joining)
-		w.beginNewEpochs()
-		found, _, err := w.at(beijing).ExplainMovements(t.Context(), shanghai, holdOf(decided))
-		wantKinds(t, found, err, reconcile.State)
+		w.BeginNewEpochs()
+		found, _, err := w.at(beijing).ExplainMovements(t.Context(), shanghai, regiontest.HoldOf(decided))
+		regiontest.WantKinds(t, found, err, reconcile.State)
 		found, err = w.at(beijing).CompareDay(t.Context(), shanghai, w.first)
-		wantKinds(t, found, err)
+		regiontest.WantKinds(t, found, err)
 	})
 }
 
@@ -212,11 +201,11 @@ func TestDayRefusals(t *testing.T) {
 		ctx, r := t.Context(), w.at(beijing)
 		data, _, err := r.Ask(ctx, shanghai, record.Encode(&ledger.DayAsk{Day: w.first - 1, Close: &ledger.ClosedDay{}}))
 		var tell ledger.DayTell
-		if w.must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(reconcile.ErrSignature) {
+		if w.Must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(reconcile.ErrSignature) {
 			t.Errorf("%+v", tell)
 		}
-		named, _, err := w.at(fuzhou).ExplainMovements(ctx, shanghai, holdOf(w.payInShanghai()))
-		if w.must(err); named[0].There != named[0].Here {
+		named, _, err := w.at(fuzhou).ExplainMovements(ctx, shanghai, regiontest.HoldOf(w.payInShanghai()))
+		if w.Must(err); named[0].There != named[0].Here {
 			t.Errorf("%+v", named)
 		}
 		ask := r.Ask
@@ -243,11 +232,13 @@ func TestDayWithCore(t *testing.T) {
 		var file []adapters.Movement
 		for range 4 {
 			p := c.decidePayment(t, c.payBill(t), "60.00")
-			file = append(file, adapters.Movement{Kind: adapters.KindCapture, Ref: holdOf(p.PaymentID), Amount: 60_00})
+			file = append(file, adapters.Movement{
+				Kind: adapters.KindCapture, Ref: regiontest.HoldOf(p.PaymentID), Amount: 60_00,
+			})
 			if len(file) == 1 {
 				_, _, err := c.fz.Service.CreateRefund(t.Context(), regiontest.RequestKey("r"), p.PaymentID,
 					client.RefundRequest{}, 3_00)
-				wantKinds(t, nil, err)
+				regiontest.WantKinds(t, nil, err)
 			}
 		}
 		passTime(time.Second)
@@ -255,7 +246,7 @@ func TestDayWithCore(t *testing.T) {
 		for _, r.Core = range []adapters.Core{c.sim, earlyCore{c.sim}} {
 			for _, day := range []date.Date{today - 1, today} {
 				found, err := r.CompareCore(t.Context(), day, nil)
-				wantKinds(t, found, err)
+				regiontest.WantKinds(t, found, err)
 			}
 		}
 		file[1].Amount++
@@ -264,6 +255,6 @@ func TestDayWithCore(t *testing.T) {
 		found, err := r.CompareCore(t.Context(), today, func(take func([]adapters.Movement) error) error {
 			return take(file)
 		})
-		wantKinds(t, found, err, "amount", "amount", "missing_here", "missing_there", "refund")
+		regiontest.WantKinds(t, found, err, "amount", "amount", "missing_here", "missing_there", "refund")
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/settlement/rounds"
+	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -32,10 +33,10 @@ func (w *days) makeRound(lines ...ledger.ClearingLine) *ledger.Round {
 func (w *days) readDuties(at federation.Region) (money.Amount, []string, int) {
 	var pays money.Amount
 	var alarms []string
-	w.must(w.clearAt(at).RaiseAlarms(w.t.Context()))
-	s, err := w.clearAt(at).MakeStatement(w.t.Context(), w.clearAt(at).FindLastMonth(), true)
-	w.must(err)
-	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+	w.Must(w.clearAt(at).RaiseAlarms(w.T.Context()))
+	s, err := w.clearAt(at).MakeStatement(w.T.Context(), w.clearAt(at).FindLastMonth(), true)
+	w.Must(err)
+	w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 		v.VisitOpenAlarms(func(a ledger.Alarm) bool { alarms = append(alarms, a.What); return true })
 		return v.JudgedRounds("", func(r *ledger.Round, d ledger.RoundVerdict) error {
 			for _, x := range r.Transfers {
@@ -50,10 +51,10 @@ func (w *days) readDuties(at federation.Region) (money.Amount, []string, int) {
 }
 
 func (w *days) confirmTransfer(at, peer federation.Region, id string) {
-	c, err := w.clearAt(at).PlanConfirmation(w.t.Context(), id, peer, 10_00, "bank")
-	w.must(err)
-	_, err = w.Regions[at].Put(w.t.Context(), c)
-	w.must(err)
+	c, err := w.clearAt(at).PlanConfirmation(w.T.Context(), id, peer, 10_00, "bank")
+	w.Must(err)
+	_, err = w.Regions[at].Put(w.T.Context(), c)
+	w.Must(err)
 }
 
 // catchUpWithFalseDispute lets a region catch up while Fuzhou says that it will not pay a round.
@@ -67,8 +68,8 @@ func (w *days) catchUpWithFalseDispute(at federation.Region, id string) {
 		}
 		return data, err
 	}
-	_, err := c.CatchUp(w.t.Context())
-	w.must(err)
+	_, err := c.CatchUp(w.T.Context())
+	w.Must(err)
 }
 
 // TestRegionCodeCannotHideLines: a region code with line feeds would give two different rounds one text and
@@ -81,7 +82,7 @@ func TestRegionCodeCannotHideLines(t *testing.T) {
 		oct := ledger.FindMonth(nov - 1)
 		w.oweOn(oct-1, beijing, fuzhou, 10_00)
 		_, err := w.at(fuzhou).CloseDay(t.Context(), beijing, oct) // an empty day
-		w.must(err)
+		w.Must(err)
 		passTime(time.Second)
 		due := w.askAsFuzhou(beijing, &ledger.ClearingAsk{Offer: dec}).Lines[0]
 		code := fmt.Sprintf("%s owes 0, %s owes %d\n1999-11 days 00000000: %s owes %d, %s owes 0\n"+
@@ -127,11 +128,11 @@ func TestConfirmationReopensRejectedRound(t *testing.T) {
 		w.clearNow(w.clearAt(beijing))
 		id := w.wantTransfers("11>35 10.00 due", beijing).Rounds[0].ID
 		paid, err := w.clearAt(beijing).PlanConfirmation(t.Context(), id, fuzhou, 10_00, "bank")
-		w.must(err)
+		w.Must(err)
 		w.catchUpWithFalseDispute(beijing, id)
-		w.must(w.judgeRound(beijing, id, ledger.RoundRejected))
+		w.Must(w.judgeRound(beijing, id, ledger.RoundRejected))
 		_, err = w.Regions[beijing].Put(t.Context(), paid)
-		w.must(err)
+		w.Must(err)
 		w.wantOpenAlarms(beijing, "", "round_disputed "+id)
 		if pays, _, uncleared := w.readDuties(beijing); pays != 0 || uncleared != 0 {
 			t.Errorf("Beijing has paid, and is to pay %s with %d uncleared rows", pays, uncleared)
@@ -150,7 +151,7 @@ func TestObjectionBeyondStoredRounds(t *testing.T) {
 			r := w.makeRound(lines[len(lines)-1])
 			tell := w.askAsFuzhou(shanghai, &ledger.ClearingAsk{Sign: r})
 			id, value, err := w.Regions[fuzhou].Sealer.Sign([]byte(roundText(r)))
-			w.must(err)
+			w.Must(err)
 			r.Signatures = []ledger.DaySignature{tell.Signature, {KeyID: id, At: r.At, Value: value}}
 			return r
 		}
@@ -166,7 +167,7 @@ func TestObjectionBeyondStoredRounds(t *testing.T) {
 		c := w.clearAt(beijing)
 		for range 3 {
 			_, err := c.CatchUp(t.Context())
-			w.must(err)
+			w.Must(err)
 		}
 		bj, alarms, _ := w.readDuties(beijing)
 		if sh, _, _ := w.readDuties(shanghai); bj+sh > 10_00 {
@@ -185,7 +186,7 @@ func TestDisputedRoundBecomesLate(t *testing.T) {
 		_, err := w.Regions[beijing].Put(t.Context(), &ledger.ResolveAlarm{
 			What: ledger.AlarmRoundDisputed, ID: id, Reason: "asked Fuzhou", By: "li",
 		})
-		w.must(err)
+		w.Must(err)
 		w.jumpHours(90 * 24)
 		if _, alarms, uncleared := w.readDuties(beijing); len(alarms) == 0 {
 			t.Errorf("10.00 is unpaid after 90 days: no alarm, %d uncleared rows", uncleared)
@@ -236,7 +237,7 @@ func TestEqualAdjustmentsAreCleared(t *testing.T) {
 		for i, r := range rounds {
 			w.askAsFuzhou(beijing, &ledger.ClearingAsk{Keep: r})
 			_, err := w.Regions[fuzhou].Put(t.Context(), &ledger.KeepRound{Round: *r})
-			w.must(errors.Join(err, w.judgeRound(beijing, r.ID, ledger.RoundAccepted),
+			w.Must(errors.Join(err, w.judgeRound(beijing, r.ID, ledger.RoundAccepted),
 				w.judgeRound(fuzhou, r.ID, ledger.RoundAccepted)))
 			w.oweOn(w.first.AddDays(-2-i), beijing, shanghai, 7_00)
 			w.clearNow(w.clearAt(beijing))
@@ -253,7 +254,7 @@ func TestAcceptedExcessStaysVisible(t *testing.T) {
 		r := w.makeRound(ledger.ClearingLine{A: beijing, B: fuzhou, Month: ledger.FindMonth(w.first - 1), AToB: 5000_00})
 		r.Signatures = slices.Repeat([]ledger.DaySignature{{KeyID: "x", At: r.At, Value: []byte{1}}}, 2)
 		w.askAsFuzhou(beijing, &ledger.ClearingAsk{Keep: r})
-		w.must(w.judgeRound(beijing, r.ID, ledger.RoundAccepted))
+		w.Must(w.judgeRound(beijing, r.ID, ledger.RoundAccepted))
 		w.jumpHours(15 * 24)
 		if pays, alarms, uncleared := w.readDuties(beijing); len(alarms) == 0 || uncleared == 0 {
 			t.Errorf("Beijing owes nothing and is told to pay %s; alarms %q, no uncleared row", pays, alarms)
@@ -263,15 +264,15 @@ func TestAcceptedExcessStaysVisible(t *testing.T) {
 
 func (w *days) askToHeal(side ledger.MovementSide) {
 	ask := &ledger.DayAsk{Sides: []ledger.MovementSide{side}, Heal: true}
-	_, _, err := w.at(beijing).Ask(w.t.Context(), shanghai, record.Encode(ask))
-	w.must(err)
+	_, _, err := w.at(beijing).Ask(w.T.Context(), shanghai, record.Encode(ask))
+	w.Must(err)
 	passTime(2 * time.Second)
 }
 
 // TestRepeatedCaptureKeepsItsDay: a debtor cannot move a capture by claiming that it still waits for it.
 func TestRepeatedCaptureKeepsItsDay(t *testing.T) {
 	withDays(t, func(_ *testing.T, w *days) {
-		m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
+		m := ledger.PairMovement{ID: regiontest.HoldOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
 		passTime(time.Second)
 		w.jumpHours(24 * 45)
 		w.askToHeal(ledger.MovementSide{Movement: ledger.PairMovement{ID: m.ID}, State: "placed"})
@@ -283,13 +284,13 @@ func TestRepeatedCaptureKeepsItsDay(t *testing.T) {
 // TestMovementKeepsTheDayItBelongsTo: a peer cannot turn a capture into a correction of an earlier month.
 func TestMovementKeepsTheDayItBelongsTo(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
-		m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
+		m := ledger.PairMovement{ID: regiontest.HoldOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
 		passTime(time.Second)
 		for range 40 {
 			m.Of--
 			w.askToHeal(ledger.MovementSide{Movement: m})
 		}
-		w.must(w.Regions[shanghai].ReadState(func(v ledger.View) error {
+		w.Must(w.Regions[shanghai].ReadState(func(v ledger.View) error {
 			got, err := v.PairMovement(beijing, m.ID)
 			if got.Of < w.first-1 {
 				t.Errorf("a capture of %s now belongs to %s", w.first, got.Of)

@@ -17,13 +17,14 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/reconcile"
+	"gongji/gateway/internal/simtest/restoretest"
 	"gongji/gateway/internal/support/record"
 	"gongji/gateway/internal/support/telemetry"
 )
 
 // runDays runs reconcilers for one attempt to close days, and for one count of the overdue days after it.
 func (w *days) runDays(reconcilers ...*reconcile.Reconciler) {
-	ctx, stop := context.WithCancel(w.t.Context())
+	ctx, stop := context.WithCancel(w.T.Context())
 	defer stop()
 	for _, r := range reconcilers {
 		gauge := telemetry.NewMetricSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
@@ -34,9 +35,9 @@ func (w *days) runDays(reconcilers ...*reconcile.Reconciler) {
 
 // wantDays expects all of a region's day records, each as "peer day state". The first day of the test is day 0.
 func (w *days) wantDays(at federation.Region, want ...string) {
-	w.t.Helper()
+	w.T.Helper()
 	var got []string
-	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+	w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 		for _, peer := range v.ListPastPeers(at) {
 			all, err := v.PairDays(peer, 1, date.Of(w.at(at).Now()))
 			if err != nil {
@@ -49,13 +50,13 @@ func (w *days) wantDays(at federation.Region, want ...string) {
 		return nil
 	}))
 	if !slices.Equal(got, want) {
-		w.t.Fatalf("%s has the days %q, want %q", at, got, want)
+		w.T.Fatalf("%s has the days %q, want %q", at, got, want)
 	}
 }
 
 func (w *days) wantDisputed(at, peer federation.Region, day date.Date) {
-	w.t.Helper()
-	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+	w.T.Helper()
+	w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 		alarm, err := v.Alarm(ledger.AlarmDayDisputed, string(peer)+"/"+day.String())
 		if alarm == nil {
 			return errors.Join(err, fmt.Errorf("%s has no alarm for %s", at, day))
@@ -66,12 +67,12 @@ func (w *days) wantDisputed(at, peer federation.Region, day date.Date) {
 
 // countAt has only one region count a capture of 5.00 that Beijing owes Shanghai. It returns the movement's ID.
 func (w *days) countAt(at, peer federation.Region, day date.Date) string {
-	w.t.Helper()
+	w.T.Helper()
 	m := ledger.PairMovement{ID: fmt.Sprintf("h-%s-%d-2", shanghai, day), Day: day, Of: day, Amount: 5_00}
-	_, err := w.Regions[at].Put(w.t.Context(), &ledger.AmendDays{
+	_, err := w.Regions[at].Put(w.T.Context(), &ledger.AmendDays{
 		Peer: peer, Amendments: []ledger.Amendment{{Old: ledger.PairMovement{ID: m.ID}, New: m}},
 	})
-	w.must(err)
+	w.Must(err)
 	return m.ID
 }
 
@@ -124,9 +125,9 @@ func TestLateMovementOfEmptyDay(t *testing.T) {
 		}
 
 		accept, err := w.at(shanghai).PlanAcceptance(t.Context(), beijing, id)
-		w.must(err)
+		w.Must(err)
 		_, err = w.Regions[shanghai].Put(t.Context(), accept)
-		w.must(err)
+		w.Must(err)
 		w.runDays(w.at(shanghai))
 		for range 2 {
 			w.clearNow(w.clearAt(beijing))
@@ -141,11 +142,11 @@ func TestLateMovementOfEmptyDay(t *testing.T) {
 // them again. The restored region asks for them once, and an idle peer leaves no day behind.
 func TestRestoredRegionFetchesDays(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
-		lost := &lostRegion{threeRegions: w.threeRegions}
-		lost.takeBackup()
+		lost := &restoretest.LostRegion{ThreeRegions: w.ThreeRegions}
+		lost.TakeBackup()
 		w.oweOn(w.first-3, shanghai, beijing, 10_00) // no message carries it, so the recovery cannot rebuild it
 		w.closeDay(w.first - 2)
-		lost.recoverFully()
+		lost.RecoverFully()
 		w.wantDays(beijing)
 		r, lists := w.at(beijing), atomic.Int32{}
 		r.Ask = func(ctx context.Context, peer federation.Region, data []byte) ([]byte, []byte, error) {
@@ -172,7 +173,7 @@ func TestReportedDaysAreChecked(t *testing.T) {
 		} {
 			data, _, err := w.at(fuzhou).Ask(t.Context(), beijing, record.Encode(&ledger.DayAsk{Day: day, Differs: true}))
 			var tell ledger.DayTell
-			if w.must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(want) {
+			if w.Must(errors.Join(err, record.Decode(data, &tell))); tell.Refusal != string(want) {
 				t.Errorf("day %d: %+v, want %q", day, tell, want)
 			}
 		}

@@ -32,7 +32,7 @@ func TestEvidenceBeginsBeforeTheHold(t *testing.T) {
 		for _, body := range []*wirepb.Body{
 			{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{PaymentId: id}}},
 			{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
-				HoldId: holdOf(id), PaymentId: id, Amount: 100, DecideBy: decideBy.UnixMicro(),
+				HoldId: regiontest.HoldOf(id), PaymentId: id, Amount: 100, DecideBy: decideBy.UnixMicro(),
 			}}},
 		} {
 			p.sendMany(1, func(int) *wirepb.Body { return body })

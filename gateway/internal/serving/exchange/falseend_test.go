@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // blindBus gives Beijing the records of Shanghai's lane before an offset, then some empty results, then some errors,
@@ -72,35 +73,35 @@ type blindScan struct {
 // retryAfterBlindScan is TestPaymentMadeTwiceRaisesAlarm, except that Kafka loses nothing.
 func retryAfterBlindScan(t *testing.T, scan blindScan) {
 	t.Helper()
-	withLostRegion(t, true, true, func(w *lostRegion) {
-		ctx, lane := w.t.Context(), federation.Lane{From: shanghai, To: beijing}
+	restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
+		ctx, lane := w.T.Context(), federation.Lane{From: shanghai, To: beijing}
 		bus := &blindBus{Bus: w.Bus, empty: scan.empty, failed: scan.failed}
-		_, err := w.Regions[beijing].MakeGrant(ctx, w.father, w.niece)
-		w.must(err)
-		w.takeBackup()
+		_, err := w.Regions[beijing].MakeGrant(ctx, w.Father, w.Niece)
+		w.Must(err)
+		w.TakeBackup()
 		if scan.ahead > 0 {
 			var heartbeat []byte
 			heartbeat, err = w.PackParcel(shanghai, federation.Content{To: beijing, Epoch: 1, Time: time.Now().Add(scan.ahead)})
-			w.must(err)
+			w.Must(err)
 			w.Bus.Inject(lane, heartbeat)
 			bus.from = int64(len(w.Bus.Records(lane)))
 		}
-		paid := w.pay(beijing, w.niece, "lost", "70.00")
+		paid := w.Pay(beijing, w.Niece, "lost", "70.00")
 		_, _, err = w.Regions[shanghai].Service.RevokeGrant(ctx, regiontest.RequestKey("revoke"),
-			w.readPayment(paid).Legs[0].GrantID)
-		w.must(err)
+			w.ReadPayment(paid).Legs[0].GrantID)
+		w.Must(err)
 		passTime(3 * time.Second)
 		w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-		w.restore() // no lane is read until the recovery begins
+		w.RestoreBeijing() // no lane is read until the recovery begins
 		bus.hangsFrom = time.Now().Add(scan.publishesFor)
 		bus.hangsUntil = bus.hangsFrom.Add(cmp.Or(scan.hangsFor, time.Hour))
 		x := w.Regions[beijing].Exchange
 		x.Bus, x.Timing.Resend = bus, cmp.Or(scan.resend, x.Timing.Resend)
-		w.begin()
-		w.finish()
+		w.Begin()
+		w.Finish()
 		for range 10 {
-			_, err = w.request(beijing, w.niece, "lost", "70.00")
-			w.wantCode(err, code.RegionRecovering)
+			_, err = w.Request(beijing, w.Niece, "lost", "70.00")
+			w.WantCode(err, code.RegionRecovering)
 			passTime(3 * time.Second)
 		}
 	})
@@ -126,30 +127,30 @@ func TestBlindScanDoesNotEnd(t *testing.T) {
 // that, or it may be impossible to send it anything.
 func TestPeerIsScannedAfterAChangeover(t *testing.T) {
 	for _, hasKey := range []bool{true, false} {
-		withLostRegion(t, true, true, func(w *lostRegion) {
-			w.pay(beijing, w.niece, "on the pair topic", "1.00")
+		restoretest.With(t, true, true, func(w *restoretest.LostRegion) {
+			w.Pay(beijing, w.Niece, "on the pair topic", "1.00")
 			for i := range w.Data.Members {
 				w.Data.Members[i].Protocol = federation.ProtocolInbox
 			}
-			w.must(w.UpdateDirectory(w.t.Context()))
+			w.Must(w.UpdateDirectory(w.T.Context()))
 			passTime(10 * time.Second)
 			for _, m := range w.Data.Members {
 				for k := range m.Keys {
 					m.Keys[k].Revoked = !hasKey && m.Code == shanghai && m.Keys[k].Use == federation.UseSeal
 				}
 			}
-			w.must(w.UpdateDirectory(w.t.Context()))
-			w.takeBackup()
-			w.restore()
-			w.begin()
+			w.Must(w.UpdateDirectory(w.T.Context()))
+			w.TakeBackup()
+			w.RestoreBeijing()
+			w.Begin()
 			passTime(10 * time.Second)
 			x := w.Regions[beijing].Exchange
 			s, err := leader.ReadOwnState(x.Log, x.Ledger, func(v ledger.View) (ledger.Source, error) {
 				return v.Source(shanghai)
 			})
-			w.must(err)
+			w.Must(err)
 			if isRead := !s.Rebuilt.IsZero(); !s.Scanned || isRead != hasKey {
-				w.t.Errorf("the peer has a key: %v, is read: %v, is scanned: %v", hasKey, isRead, s.Scanned)
+				w.T.Errorf("the peer has a key: %v, is read: %v, is scanned: %v", hasKey, isRead, s.Scanned)
 			}
 		})
 	}

@@ -30,6 +30,10 @@ const (
 	shanghai = regiontest.Shanghai
 )
 
+const joining = regiontest.Joining
+
+func passTime(d time.Duration) { regiontest.PassTime(d) }
+
 // fakePeer is a federation of Shanghai, which runs, and Beijing, which the test plays on their pair topics.
 type fakePeer struct {
 	*regiontest.Federation
@@ -60,9 +64,6 @@ func withFakePeer(t *testing.T, c regiontest.Config, act func(t *testing.T, p *f
 	})
 }
 
-// joining is how long a leader may take until it has seen the directory and works with every peer.
-const joining = 1100 * time.Millisecond
-
 func (p *fakePeer) waitForLeader() {
 	passTime(joining)
 	p.sentParcels()
@@ -70,13 +71,6 @@ func (p *fakePeer) waitForLeader() {
 
 func outLane() federation.Lane { return federation.Lane{From: shanghai, To: beijing} }
 func inLane() federation.Lane  { return federation.Lane{From: beijing, To: shanghai} }
-
-// passTime lets time pass and everything be done that is due by then.
-func passTime(d time.Duration) {
-	synctest.Wait()
-	<-time.After(d)
-	synctest.Wait()
-}
 
 // beneficiary is Shanghai's own.
 func beneficiary() regiontest.Person { return regiontest.NewResident(string(shanghai), "王小明", 1) }

@@ -10,6 +10,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/restoretest"
 	"gongji/gateway/internal/support/record"
 )
 
@@ -21,11 +22,11 @@ func TestDebtorCannotHideASignedDay(t *testing.T) {
 	for _, hides := range []bool{false, true} {
 		t.Run(fmt.Sprint("hides=", hides), func(t *testing.T) {
 			withDays(t, func(t *testing.T, w *days) {
-				lost := &lostRegion{threeRegions: w.threeRegions}
-				lost.takeBackup()
+				lost := &restoretest.LostRegion{ThreeRegions: w.ThreeRegions}
+				lost.TakeBackup()
 				w.jumpHours(2 * 24)
 				w.oweOn(w.first+1, shanghai, beijing, 50_000_00)
-				lost.recoverFully()
+				lost.RecoverFully()
 				r, c := w.at(beijing), w.clearAt(beijing)
 				r.Ask = func(ctx context.Context, peer federation.Region, data []byte) ([]byte, []byte, error) {
 					if ask := new(ledger.DayAsk); hides && peer == shanghai && record.Decode(data, ask) == nil && ask.Days {
@@ -37,9 +38,9 @@ func TestDebtorCannotHideASignedDay(t *testing.T) {
 				w.jumpHours(45 * 24)
 				w.runDays(r)
 				w.clearNow(w.clearAt(fuzhou))
-				w.must(c.RaiseAlarms(t.Context()))
+				w.Must(c.RaiseAlarms(t.Context()))
 				s, err := c.MakeStatement(t.Context(), c.FindLastMonth(), false)
-				if w.must(err); len(s.Rounds) == 0 && len(lost.openAlarms()) == 0 {
+				if w.Must(err); len(s.Rounds) == 0 && len(lost.OpenAlarms()) == 0 {
 					t.Errorf("after the month's deadline, the creditor has no round, no alarm and %d uncleared peers",
 						len(s.Uncleared))
 				}
@@ -55,13 +56,13 @@ func TestOnlyAnEndedDayNeedsChecking(t *testing.T) {
 	for _, hours := range []time.Duration{15, 17} { // the clock begins at 08:00 in Beijing
 		t.Run(fmt.Sprint(int(hours)), func(t *testing.T) {
 			withDays(t, func(_ *testing.T, w *days) {
-				lost := &lostRegion{threeRegions: w.threeRegions}
-				lost.takeBackup()
+				lost := &restoretest.LostRegion{ThreeRegions: w.ThreeRegions}
+				lost.TakeBackup()
 				w.jumpHours(hours)
-				if lost.recoverFully(); hours == 15 {
-					lost.wantAlarms()
+				if lost.RecoverFully(); hours == 15 {
+					lost.WantAlarms()
 				} else {
-					lost.wantAlarms(fmt.Sprintf("days_unchecked %s/%s/1", w.first, w.first))
+					lost.WantAlarms(fmt.Sprintf("days_unchecked %s/%s/1", w.first, w.first))
 				}
 			})
 		})

@@ -16,38 +16,39 @@ import (
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // oddOrigin is a visit region that chooses the IDs of its holds freely. The father's account is in a core system.
 type oddOrigin struct {
 	*attacker
 
-	region *lostRegion
+	region *restoretest.LostRegion
 }
 
 func withOddOrigin(t *testing.T, act func(w *oddOrigin)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := &lostRegion{
-			son: regiontest.NewResident(string(beijing), "王小刚", 5),
-			sim: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both}),
+		w := &restoretest.LostRegion{
+			Son: regiontest.NewResident(string(beijing), "王小刚", 5),
+			Sim: adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: time.Now, Claims: both}),
 		}
 		f, err := regiontest.New(regiontest.Config{
 			NoInboxes: true,
 			Codes:     []federation.Region{beijing, shanghai, fuzhou}, Absent: []federation.Region{guangzhou},
-			Cores: map[federation.Region]adapters.Core{beijing: w.sim},
+			Cores: map[federation.Region]adapters.Core{beijing: w.Sim},
 		})
-		w.threeRegions = &threeRegions{
-			Federation: f, t: t, father: regiontest.NewEmployee(string(beijing), "王建国", 1, openingBalance),
-			aunt:  regiontest.NewEmployee(string(shanghai), "李美华", 2, openingBalance),
-			child: regiontest.NewResident(string(fuzhou), "王小明", 3), niece: regiontest.NewResident(string(fuzhou), "李小红", 4),
+		w.ThreeRegions = &restoretest.ThreeRegions{
+			Federation: f, T: t, Father: regiontest.NewEmployee(string(beijing), "王建国", 1, restoretest.OpeningBalance),
+			Aunt:  regiontest.NewEmployee(string(shanghai), "李美华", 2, restoretest.OpeningBalance),
+			Child: regiontest.NewResident(string(fuzhou), "王小明", 3), Niece: regiontest.NewResident(string(fuzhou), "李小红", 4),
 		}
-		w.must(err)
+		w.Must(err)
 		f.Start(t)
 		passTime(joining)
-		w.addPeople()
-		act(&oddOrigin{&attacker{threeRegions: w.threeRegions, out: map[federation.Region]federation.Out{}}, w})
+		w.AddPeople()
+		act(&oddOrigin{&attacker{ThreeRegions: w.ThreeRegions, out: map[federation.Region]federation.Out{}}, w})
 	})
 }
 
@@ -56,20 +57,20 @@ func (w *oddOrigin) makeTicket(payment string, amount money.Amount) []byte {
 	body := &wirepb.Body{Kind: &wirepb.Body_Ticket{Ticket: &wirepb.Ticket{
 		PaymentId: payment, VisitRegion: string(guangzhou), Amount: amount.Fen(),
 		Expires: time.Now().Add(time.Hour).UnixMicro(),
-		Offers:  []*wirepb.Offer{{GrantId: w.region.toChild, Region: string(beijing)}},
+		Offers:  []*wirepb.Offer{{GrantId: w.region.ToChild, Region: string(beijing)}},
 	}}}
 	c := federation.Content{
 		To: guangzhou, Time: time.Now(), Protocol: federation.Version,
-		Messages: []federation.Message{w.newMessage(guangzhou, federation.Answer, body, new(w.child.Identity()))},
+		Messages: []federation.Message{w.newMessage(guangzhou, federation.Answer, body, new(w.Child.Identity()))},
 	}
 	c.ParcelID[0] = w.ids
 	p, err := federation.SignSingle(w.Directory, w.Regions[fuzhou].Sealer, fuzhou, c)
-	w.must(err)
+	w.Must(err)
 	return federation.EncodeProof(p)
 }
 
 func (w *oddOrigin) sendBody(body *wirepb.Body) {
-	who := new(w.child.Identity())
+	who := new(w.Child.Identity())
 	if body.GetHoldRequest() == nil {
 		who = nil
 	}
@@ -79,7 +80,7 @@ func (w *oddOrigin) sendBody(body *wirepb.Body) {
 
 func (w *oddOrigin) askHold(hold, payment string, amount money.Amount) {
 	w.sendBody(&wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
-		HoldId: hold, PaymentId: payment, GrantId: w.region.toChild, Amount: amount.Fen(), Purpose: "outpatient",
+		HoldId: hold, PaymentId: payment, GrantId: w.region.ToChild, Amount: amount.Fen(), Purpose: "outpatient",
 		DecideBy: time.Now().Add(time.Minute).UnixMicro(), Institution: "H44010000001", VisitId: payment,
 		Ticket: w.makeTicket(payment, amount),
 	}}})
@@ -94,12 +95,12 @@ func (w *oddOrigin) take(hold, payment string, amount money.Amount) {
 
 // wantOwedAsCharged compares the day's sum, which clearing pays, with the core system's account.
 func (w *oddOrigin) wantOwedAsCharged() {
-	w.t.Helper()
-	charged := openingBalance - money.Amount(w.region.sim.Accounts()[0].Account.Balance)
-	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+	w.T.Helper()
+	charged := restoretest.OpeningBalance - money.Amount(w.region.Sim.Accounts()[0].Account.Balance)
+	w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
 		sum, err := v.SumDay(guangzhou, date.Of(time.Now()), "")
 		if owed := sum.AToB.Captured - sum.AToB.Refunded; owed != charged {
-			w.t.Errorf("Beijing owes %s, and its payer was charged %s; alarms %q", owed, charged, w.region.openAlarms())
+			w.T.Errorf("Beijing owes %s, and its payer was charged %s; alarms %q", owed, charged, w.region.OpenAlarms())
 		}
 		return err
 	}))
@@ -110,7 +111,7 @@ func (w *oddOrigin) wantOwedAsCharged() {
 func TestHoldNamedLikeARefundHidesNoRefund(t *testing.T) {
 	withOddOrigin(t, func(w *oddOrigin) {
 		w.take("h-440100-a-1", "p-440100-a", 400_00)
-		w.region.wantSpent(beijing, 400_00, 0)
+		w.region.WantSpent(beijing, 400_00, 0)
 		w.wantOwedAsCharged()
 		w.take("h-440100-a-1/1", "p-440100-b", 1)
 		w.sendBody(&wirepb.Body{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{
@@ -133,11 +134,11 @@ func TestHoldWithTheLongestIDCanBeReleased(t *testing.T) {
 					HoldId: hold, PaymentId: payment, ActId: "a",
 				}}})
 				passTime(10 * time.Minute)
-				out, err := w.Regions[beijing].Put(w.t.Context(),
+				out, err := w.Regions[beijing].Put(w.T.Context(),
 					&ledger.ForceRelease{HoldID: hold, Operator: "li", Second: "wang", Reason: "stuck"})
-				w.t.Logf("forced release: %q, %v", out.Code, err)
+				w.T.Logf("forced release: %q, %v", out.Code, err)
 				passTime(time.Minute)
-				w.region.wantSpent(beijing, 0, 0)
+				w.region.WantSpent(beijing, 0, 0)
 			})
 		})
 	}

@@ -17,12 +17,13 @@ import (
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // tianjin is a member without nodes, which the tests play.
 const tianjin federation.Region = "120000"
 
-func withInboxes(t *testing.T, c regiontest.Config, act func(w *threeRegions)) {
+func withInboxes(t *testing.T, c regiontest.Config, act func(w *restoretest.ThreeRegions)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -31,7 +32,7 @@ func withInboxes(t *testing.T, c regiontest.Config, act func(w *threeRegions)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		act(startThreeRegions(t, f))
+		act(restoretest.StartThreeRegions(t, f))
 	})
 }
 
@@ -92,28 +93,28 @@ func writeAs(t *testing.T, f *regiontest.Federation, member federation.Region, s
 }
 
 // payWithoutDelay makes a payment that involves Fuzhou and Beijing, and fails if anything had to be sent again.
-func (w *threeRegions) payWithoutDelay() {
-	w.t.Helper()
+func payWithoutDelay(w *restoretest.ThreeRegions) {
+	w.T.Helper()
 	began := time.Now()
-	if p := w.payVisit(fuzhou, w.child); p.Status != client.PaymentHeld || time.Since(began) >= time.Second {
-		w.t.Fatalf("after %s of virtual time: %+v", time.Since(began), p)
+	if p := w.PayVisit(fuzhou, w.Child); p.Status != client.PaymentHeld || time.Since(began) >= time.Second {
+		w.T.Fatalf("after %s of virtual time: %+v", time.Since(began), p)
 	}
 }
 
 // wantNoBlame checks that a region has reported nothing under a peer's name.
-func (w *threeRegions) wantNoBlame(at, peer federation.Region) {
-	w.t.Helper()
+func wantNoBlame(w *restoretest.ThreeRegions, at, peer federation.Region) {
+	w.T.Helper()
 	for _, line := range w.Regions[at].Audits.List() {
 		if strings.Contains(line, "refused") && strings.Contains(line, "peer="+string(peer)) {
-			w.t.Fatalf("%s blames %s: %s", at, peer, line)
+			w.T.Fatalf("%s blames %s: %s", at, peer, line)
 		}
 	}
 }
 
 // TestIdleInboxesAreQuiet: idle peers exchange one probe and one response in ten minutes, and use no pair topic.
 func TestIdleInboxesAreQuiet(t *testing.T) {
-	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
-		w.payWithoutDelay()
+	withInboxes(t, regiontest.Config{}, func(w *restoretest.ThreeRegions) {
+		payWithoutDelay(w)
 		passTime(10 * time.Minute) // the payment expires
 		count := func() int {
 			return len(recordsFrom(w.Federation, beijing, shanghai)) + len(recordsFrom(w.Federation, shanghai, beijing))
@@ -135,14 +136,14 @@ func TestIdleInboxesAreQuiet(t *testing.T) {
 // TestDeadPeerIsFoundOnDemand: a peer is unreachable 3 s after an unanswered message, or after the idle probe.
 // One response makes it reachable again.
 func TestDeadPeerIsFoundOnDemand(t *testing.T) {
-	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *restoretest.ThreeRegions) {
 		reachable := func(at federation.Region) bool { return w.Regions[at].Exchange.IsReachable(beijing) }
 		w.Regions[beijing].Group.SetLeader(-1)
 		passTime(time.Minute)
 		if !reachable(fuzhou) {
 			t.Fatal("unreachable before anything was asked")
 		}
-		if p := w.payVisit(fuzhou, w.child); p.Status != client.PaymentDeclined {
+		if p := w.PayVisit(fuzhou, w.Child); p.Status != client.PaymentDeclined {
 			t.Fatalf("%+v", p)
 		}
 		passTime(100 * time.Millisecond)
@@ -158,15 +159,15 @@ func TestDeadPeerIsFoundOnDemand(t *testing.T) {
 		if !reachable(fuzhou) || !reachable(shanghai) {
 			t.Fatal("still unreachable")
 		}
-		w.payWithoutDelay()
+		payWithoutDelay(w)
 	})
 }
 
 // TestUnansweredQueryIsNotADeadPeer: a peer that drops a query responds to the probe, and stays reachable.
 func TestUnansweredQueryIsNotADeadPeer(t *testing.T) {
-	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *restoretest.ThreeRegions) {
 		x := w.Regions[fuzhou].Exchange
-		if _, err := x.Ask(w.t.Context(), beijing, &wirepb.Body{}, w.father.Identity()); err == nil {
+		if _, err := x.Ask(w.T.Context(), beijing, &wirepb.Body{}, w.Father.Identity()); err == nil {
 			t.Fatal("an empty query got a response")
 		}
 		if !x.IsReachable(beijing) {
@@ -178,11 +179,11 @@ func TestUnansweredQueryIsNotADeadPeer(t *testing.T) {
 // TestForgedRecordsDelayNobody: records in an honest peer's name, without its tag, get 5% of a processor and are
 // never reported under that name. The same holds for replays of the peer's own records.
 func TestForgedRecordsDelayNobody(t *testing.T) {
-	withInboxes(t, regiontest.Config{}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{}, func(w *restoretest.ThreeRegions) {
 		sent := recordsFrom(w.Federation, fuzhou, beijing)
 		last := sent[len(sent)-1].Value
 		r, err := federation.ReadInboxRecord(last)
-		w.must(err)
+		w.Must(err)
 		id := bytes.Index(last, r.Header.ParcelID[:])
 		for range 4 {
 			for range 2500 {
@@ -192,7 +193,7 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 			}
 			w.Bus.Inject(federation.Inbox(beijing), last)
 			w.Bus.Inject(federation.Inbox(beijing), []byte("junk"))
-			w.payWithoutDelay()
+			payWithoutDelay(w)
 		}
 		passTime(time.Minute)
 		bj := w.Regions[beijing]
@@ -201,7 +202,7 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 				t.Errorf("%s: %d, want %d", result, got, want)
 			}
 		}
-		w.wantNoBlame(beijing, fuzhou)
+		wantNoBlame(w, beijing, fuzhou)
 		if n := sumMetric(t, bj.Registry, "gongji_lane_delays_total"); n > 0 {
 			t.Errorf("a peer was delayed %v times", n)
 		}
@@ -211,29 +212,29 @@ func TestForgedRecordsDelayNobody(t *testing.T) {
 // TestTaggedFloodCostsOnlyItsSender: a member's own flood is charged to it and dropped. It does not hold back
 // the stored offset, so a new leader does not read it again.
 func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
-	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *restoretest.ThreeRegions) {
 		secret := secretFor(t, w.Federation, tianjin)
 		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
-		w.must(err)
+		w.Must(err)
 		r, err := federation.ReadInboxRecord(federation.TagRecord(nil, nil, parcel))
-		w.must(err)
+		w.Must(err)
 		id := bytes.Index(parcel, r.Header.ParcelID[:])
 		for range 8 {
 			for range 1500 {
 				_, _ = rand.Read(parcel[id : id+federation.IDSize])
 				w.Bus.Inject(federation.Inbox(beijing), federation.TagRecord(w.Root.MAC, secret, parcel))
 			}
-			w.payWithoutDelay()
+			payWithoutDelay(w)
 			passTime(100 * time.Millisecond)
 		}
 		passTime(10 * time.Second)
 		bj := w.Regions[beijing]
 		dropped, delays := inboxCount(t, bj, "dropped"), sumMetric(t, bj.Registry, "gongji_lane_delays_total")
-		if !w.hasAudit(beijing, "parcel_refused peer="+string(tianjin)) || dropped == 0 || delays == 0 {
+		if !w.HasAudit(beijing, "parcel_refused peer="+string(tianjin)) || dropped == 0 || delays == 0 {
 			t.Errorf("the flood was not audited, or %d records were dropped after %v delays", dropped, delays)
 		}
-		w.wantNoBlame(beijing, fuzhou)
-		w.must(bj.ReadState(func(v ledger.View) error {
+		wantNoBlame(w, beijing, fuzhou)
+		w.Must(bj.ReadState(func(v ledger.View) error {
 			stored, err := v.Inbox()
 			if stored.NextOffset < 12_000 {
 				t.Errorf("the stored offset is %d", stored.NextOffset)
@@ -246,7 +247,7 @@ func TestTaggedFloodCostsOnlyItsSender(t *testing.T) {
 // TestTagDoesNotAuthenticate: a member's valid tag does not make another's parcel count, and a stolen secret
 // does not make a wrong signature count.
 func TestTagDoesNotAuthenticate(t *testing.T) {
-	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(w *restoretest.ThreeRegions) {
 		secret := secretFor(t, w.Federation, tianjin)
 		hash, body := w.Root.Hash, []byte("message")
 		chain := federation.Out{}.Next(hash, federation.ContentDigest(hash, body, [federation.HashSize]byte{})).Chain
@@ -254,21 +255,21 @@ func TestTagDoesNotAuthenticate(t *testing.T) {
 			{Class: federation.Numbered, Number: 1, Chain: chain, Body: body},
 		}}
 		parcel, err := w.PackParcel(shanghai, c)
-		w.must(err)
+		w.Must(err)
 		renamed := bytes.Replace(parcel, []byte(shanghai), []byte(tianjin), 1)
 		w.Bus.Inject(federation.Inbox(beijing), federation.TagRecord(w.Root.MAC, secret, renamed))
 		parcel, err = w.PackParcel(tianjin, c)
-		w.must(err)
+		w.Must(err)
 		renamed = bytes.Replace(parcel, []byte(tianjin), []byte(shanghai), 1)
 		w.Bus.Inject(federation.Inbox(beijing), federation.TagRecord(w.Root.MAC, secret, renamed))
 		passTime(time.Second)
-		if w.linkRecord(beijing, tianjin).In.Applied+w.linkRecord(beijing, shanghai).In.Applied != 0 {
+		if w.LinkRecord(beijing, tianjin).In.Applied+w.LinkRecord(beijing, shanghai).In.Applied != 0 {
 			t.Fatal("a forged message was applied")
 		}
-		w.wantNoBlame(beijing, shanghai)
+		wantNoBlame(w, beijing, shanghai)
 		writeAs(t, w.Federation, tianjin, nil, c) // a first contact needs no tag
 		passTime(time.Second)
-		if w.linkRecord(beijing, tianjin).In.Applied != 1 {
+		if w.LinkRecord(beijing, tianjin).In.Applied != 1 {
 			t.Error("an authentic message without a tag was not applied")
 		}
 	})
@@ -278,7 +279,7 @@ func TestTagDoesNotAuthenticate(t *testing.T) {
 // piled up. A peer whose clock is far behind still gets a message through.
 func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 	c := regiontest.Config{Nodes: 2, Absent: []federation.Region{tianjin}}
-	withInboxes(t, c, func(w *threeRegions) {
+	withInboxes(t, c, func(w *restoretest.ThreeRegions) {
 		secret, bj := secretFor(t, w.Federation, tianjin), w.Regions[beijing]
 		untagged := inboxCount(t, w.Regions[fuzhou], "untagged")
 		bj.Group.SetLeader(-1)
@@ -289,7 +290,7 @@ func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 		passTime(time.Minute)
 		bj.Group.SetLeader(1)
 		passTime(100 * time.Millisecond)
-		w.payWithoutDelay()
+		payWithoutDelay(w)
 		if n := inboxCount(t, bj, "stale"); n < 90 {
 			t.Errorf("%d stale records were skipped", n)
 		}
@@ -304,7 +305,7 @@ func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 			Messages: []federation.Message{{Class: federation.Numbered, Number: 1, Chain: chain, Body: body}},
 		})
 		passTime(time.Second)
-		if w.linkRecord(beijing, tianjin).In.Applied != 1 {
+		if w.LinkRecord(beijing, tianjin).In.Applied != 1 {
 			t.Error("the message of a peer with a wrong clock was not applied")
 		}
 	})
@@ -313,23 +314,23 @@ func TestNewLeaderSkipsTheBacklog(t *testing.T) {
 // TestSecretsFollowKeyRotations: after the evidence key and the data key are rotated, no record lacks a
 // valid tag, and the state has the secrets only under the new data key.
 func TestSecretsFollowKeyRotations(t *testing.T) {
-	withInboxes(t, regiontest.Config{Nodes: 2, OwnRings: true}, func(w *threeRegions) {
+	withInboxes(t, regiontest.Config{Nodes: 2, OwnRings: true}, func(w *restoretest.ThreeRegions) {
 		bj, fz := w.Regions[beijing], w.Regions[fuzhou]
 		untagged := func() int { return inboxCount(t, bj, "untagged") + inboxCount(t, fz, "untagged") }
 		before := untagged()
 		for _, use := range []crypto.Use{crypto.UseEvidence, crypto.UseData} {
-			w.must(bj.Rotator.Start(w.t.Context(), ledger.KeyUse(use), "li"))
+			w.Must(bj.Rotator.Start(w.T.Context(), ledger.KeyUse(use), "li"))
 			id := bj.Ledger.InForce().Keys.Rotation.New
-			w.must(regiontest.CopyKeys(bj.Nodes[1].Ring, bj.Nodes[0].Ring))
+			w.Must(regiontest.CopyKeys(bj.Nodes[1].Ring, bj.Nodes[0].Ring))
 			for range 10 {
-				w.payWithoutDelay()
+				payWithoutDelay(w)
 				passTime(3 * time.Second)
 			}
 			if keys := bj.Ledger.InForce().Keys; keys.InForce(ledger.KeyUse(use)) != id {
 				t.Fatalf("the %s key was not rotated", use)
 			}
 		}
-		w.must(bj.ReadState(func(v ledger.View) error {
+		w.Must(bj.ReadState(func(v ledger.View) error {
 			s, err := v.PeerSecret(fuzhou)
 			if s.Secret.Key != bj.Ledger.InForce().Keys.Data || bytes.Contains(s.Secret.Sealed, bj.Vault.OpenSecret(&s)) {
 				t.Errorf("the secret is stored under %q, or in the clear", s.Secret.Key)
@@ -338,7 +339,7 @@ func TestSecretsFollowKeyRotations(t *testing.T) {
 		}))
 		bj.Group.SetLeader(1)
 		passTime(time.Second)
-		w.payWithoutDelay()
+		payWithoutDelay(w)
 		if n := untagged() - before; n > 0 {
 			t.Errorf("%d records had no valid tag", n)
 		}

@@ -11,11 +11,12 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // setProtocol gives every member a protocol in the next directory. A pair has an entry only if it needs one.
-func (w *lostRegion) setProtocol(protocol uint16) {
-	w.t.Helper()
+func setProtocol(w *restoretest.LostRegion, protocol uint16) {
+	w.T.Helper()
 	w.Data.Pairs = nil
 	for i := range w.Data.Members {
 		a := &w.Data.Members[i]
@@ -26,46 +27,46 @@ func (w *lostRegion) setProtocol(protocol uint16) {
 			}
 		}
 	}
-	w.must(w.UpdateDirectory(w.t.Context()))
+	w.Must(w.UpdateDirectory(w.T.Context()))
 	passTime(10 * time.Second)
 }
 
 // loseShanghaisPayment takes a backup. Shanghai then pays a request, and its payer revokes her grant, so that a retry
 // would be offered only the father's.
-func (w *lostRegion) loseShanghaisPayment() {
-	w.t.Helper()
-	_, err := w.Regions[beijing].MakeGrant(w.t.Context(), w.father, w.niece)
-	w.must(err)
-	w.takeBackup()
-	paid := w.pay(beijing, w.niece, "lost", "70.00")
-	_, _, err = w.Regions[shanghai].Service.RevokeGrant(w.t.Context(), regiontest.RequestKey("revoke"),
-		w.readPayment(paid).Legs[0].GrantID)
-	w.must(err)
+func loseShanghaisPayment(w *restoretest.LostRegion) {
+	w.T.Helper()
+	_, err := w.Regions[beijing].MakeGrant(w.T.Context(), w.Father, w.Niece)
+	w.Must(err)
+	w.TakeBackup()
+	paid := w.Pay(beijing, w.Niece, "lost", "70.00")
+	_, _, err = w.Regions[shanghai].Service.RevokeGrant(w.T.Context(), regiontest.RequestKey("revoke"),
+		w.ReadPayment(paid).Legs[0].GrantID)
+	w.Must(err)
 	passTime(3 * time.Second)
 }
 
 // wantRetryToWait recovers Beijing with the newest directory while Shanghai does not respond, and retries the request.
-func (w *lostRegion) wantRetryToWait() {
-	w.t.Helper()
+func wantRetryToWait(w *restoretest.LostRegion) {
+	w.T.Helper()
 	w.Bus.Cut(federation.Lane{From: beijing, To: shanghai})
-	w.restore()
-	w.put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
-	w.begin()
-	w.finish()
-	_, err := w.request(beijing, w.niece, "lost", "70.00")
-	w.wantSpent(shanghai, 70_00, 0)
-	w.wantSpent(beijing, 0, 0)
-	w.wantCode(err, code.RegionRecovering)
+	w.RestoreBeijing()
+	w.Put(beijing, &ledger.SetDirectory{Signed: w.Directory.Signed()})
+	w.Begin()
+	w.Finish()
+	_, err := w.Request(beijing, w.Niece, "lost", "70.00")
+	w.WantSpent(shanghai, 70_00, 0)
+	w.WantSpent(beijing, 0, 0)
+	w.WantCode(err, code.RegionRecovering)
 }
 
 // TestBackupFromBeforeGoingBack: Shanghai has paid through the inbox, and the office has returned the pair
 // to its topics since. Those topics are not a complete record of what Shanghai has paid.
 func TestBackupFromBeforeGoingBack(t *testing.T) {
 	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
-		w.loseShanghaisPayment()
-		w.setProtocol(federation.ProtocolWallet)
-		w.wantRetryToWait()
+	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
+		loseShanghaisPayment(w)
+		setProtocol(w, federation.ProtocolWallet)
+		wantRetryToWait(w)
 	})
 }
 
@@ -73,7 +74,7 @@ func TestBackupFromBeforeGoingBack(t *testing.T) {
 // used the inboxes at the time of the backup.
 func TestBackupFromBeforeASecondChangeover(t *testing.T) {
 	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
+	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
 		for _, r := range w.Regions {
 			r.Group.SetLeader(-1) // an idle day is cheap without leaders
 		}
@@ -82,27 +83,27 @@ func TestBackupFromBeforeASecondChangeover(t *testing.T) {
 			r.Group.SetLeader(0)
 		}
 		passTime(joining)
-		w.setProtocol(federation.ProtocolWallet)
-		w.wantRefunded(beijing, w.pay(beijing, w.niece, "on the pair topics", "1.00"), "back", 1_00)
-		w.loseShanghaisPayment()
-		w.setProtocol(federation.ProtocolInbox)
-		w.wantRetryToWait()
+		setProtocol(w, federation.ProtocolWallet)
+		w.WantRefunded(beijing, w.Pay(beijing, w.Niece, "on the pair topics", "1.00"), "back", 1_00)
+		loseShanghaisPayment(w)
+		setProtocol(w, federation.ProtocolInbox)
+		wantRetryToWait(w)
 	})
 }
 
 // TestScanCountsParcelsOfAnExpiredKey: Shanghai's signing key expires between its payment and the recovery.
 func TestScanCountsParcelsOfAnExpiredKey(t *testing.T) {
 	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
+	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
 		for _, m := range w.Data.Members {
 			if m.Code == shanghai {
 				m.Keys[0].NotAfter = time.Now().UTC().Add(time.Minute).Truncate(time.Second)
 			}
 		}
-		w.must(w.UpdateDirectory(w.t.Context()))
-		w.loseShanghaisPayment()
+		w.Must(w.UpdateDirectory(w.T.Context()))
+		loseShanghaisPayment(w)
 		passTime(time.Minute)
-		w.wantRetryToWait()
+		wantRetryToWait(w)
 	})
 }
 
@@ -110,18 +111,18 @@ func TestScanCountsParcelsOfAnExpiredKey(t *testing.T) {
 // returns, the responses that announce its successor are old records behind other old records.
 func TestOldClusterFindsItsSuccessorInTheBacklog(t *testing.T) {
 	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
-		w.takeBackup()
+	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
+		w.TakeBackup()
 		w.Regions[beijing].Group.SetLeader(-1)
-		w.payVisit(shanghai, w.child) // both peers now probe Beijing
-		w.payVisit(fuzhou, w.child)
+		w.PayVisit(shanghai, w.Child) // both peers now probe Beijing
+		w.PayVisit(fuzhou, w.Child)
 		passTime(time.Minute)
-		w.recoverFully()
+		w.RecoverFully()
 		passTime(time.Minute)
-		w.must(w.Restore(w.t.Context(), beijing, w.backup)) // the old cluster's state, not marked as restored
+		w.Must(w.Restore(w.T.Context(), beijing, w.Backup)) // the old cluster's state, not marked as restored
 		passTime(10 * time.Second)
 		if w.Regions[beijing].Ledger.InForce().History.Superseded == nil {
-			w.t.Error("the old cluster keeps running")
+			w.T.Error("the old cluster keeps running")
 		}
 	})
 }
@@ -130,22 +131,22 @@ func TestOldClusterFindsItsSuccessorInTheBacklog(t *testing.T) {
 // new leader does not read the inbox from the backup again, which would delay every peer.
 func TestIgnoredPeerEndsTheScans(t *testing.T) {
 	t.Parallel()
-	withLostRegion(t, false, true, func(w *lostRegion) {
-		w.loseShanghaisPayment()
+	restoretest.With(t, false, true, func(w *restoretest.LostRegion) {
+		loseShanghaisPayment(w)
 		forged := recordsFrom(w.Federation, shanghai, beijing)[0].Value
 		w.Bus.Inject(federation.Inbox(beijing), append(forged[:len(forged)-1:len(forged)-1], ^forged[len(forged)-1]))
 		for range 40 {
 			w.Bus.Inject(federation.Inbox(beijing), []byte("junk"))
 		}
-		w.wantRetryToWait()
-		w.put(beijing, &ledger.IgnorePeer{Generation: 1, Peer: shanghai})
-		before := inboxCount(w.t, w.Regions[beijing], "malformed")
+		wantRetryToWait(w)
+		w.Put(beijing, &ledger.IgnorePeer{Generation: 1, Peer: shanghai})
+		before := inboxCount(w.T, w.Regions[beijing], "malformed")
 		w.Regions[beijing].Group.SetLeader(-1)
 		passTime(time.Second)
 		w.Regions[beijing].Group.SetLeader(0)
 		passTime(5 * time.Second)
-		if n := inboxCount(w.t, w.Regions[beijing], "malformed") - before; n >= 40 {
-			w.t.Errorf("%d old records were read again", n)
+		if n := inboxCount(w.T, w.Regions[beijing], "malformed") - before; n >= 40 {
+			w.T.Errorf("%d old records were read again", n)
 		}
 	})
 }
@@ -153,24 +154,24 @@ func TestIgnoredPeerEndsTheScans(t *testing.T) {
 // TestFloodInAScanDelaysNobody: a member has flooded the inbox under its own tag since the backup. The
 // reader does not wait for its queue, so the other peers are heard and compared.
 func TestFloodInAScanDelaysNobody(t *testing.T) {
-	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(three *threeRegions) {
-		w := &lostRegion{threeRegions: three}
-		w.takeBackup()
-		secret := secretFor(three.t, w.Federation, tianjin)
+	withInboxes(t, regiontest.Config{Absent: []federation.Region{tianjin}}, func(three *restoretest.ThreeRegions) {
+		w := &restoretest.LostRegion{ThreeRegions: three}
+		w.TakeBackup()
+		secret := secretFor(three.T, w.Federation, tianjin)
 		parcel, err := w.PackParcel(tianjin, federation.Content{To: beijing, Epoch: 1})
-		w.must(err)
+		w.Must(err)
 		r, err := federation.ReadInboxRecord(federation.TagRecord(nil, nil, parcel))
-		w.must(err)
+		w.Must(err)
 		id := bytes.Index(parcel, r.Header.ParcelID[:])
 		for i := range 8000 {
 			parcel[id], parcel[id+1] = byte(i), byte(i>>8)
 			w.Bus.Inject(federation.Inbox(beijing), federation.TagRecord(w.Root.MAC, secret, parcel))
 		}
-		w.restore()
-		w.put(beijing, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
+		w.RestoreBeijing()
+		w.Put(beijing, &ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()})
 		passTime(15 * time.Second)
 		if w.Regions[beijing].Ledger.InForce().History.IsPending(shanghai) {
-			w.t.Error("Shanghai has not been read")
+			w.T.Error("Shanghai has not been read")
 		}
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // withForeignCore holds 10.00 in Fuzhou's core system for a payment in Shanghai.
@@ -29,30 +30,31 @@ func withForeignCore(t *testing.T, act func(t *testing.T, w *days, core *adapter
 		clock := func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
 		sim := adaptertest.NewCoreWith(adaptertest.SimOptions{Clock: clock, Claims: both})
 		f, err := regiontest.New(regiontest.Config{Clock: clock, Cores: map[federation.Region]adapters.Core{fuzhou: sim}})
-		w.threeRegions = &threeRegions{Federation: f, t: t}
-		w.must(err)
+		w.ThreeRegions = &restoretest.ThreeRegions{Federation: f, T: t}
+		w.Must(err)
 		f.Start(t)
 		payer, kin := regiontest.NewEmployee(string(fuzhou), "陈国强", 1, 0), regiontest.NewResident(string(shanghai), "陈小华", 5)
-		sim.AddPerson(corePersonOf(payer), adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
-		w.must(f.Regions[shanghai].OpenAccounts(t.Context(), kin))
+		sim.AddPerson(regiontest.CorePersonOf(payer),
+			adapters.Account{Scheme: adapters.SchemeEmployee, Status: 1, Balance: 5000_00})
+		w.Must(f.Regions[shanghai].OpenAccounts(t.Context(), kin))
 		passTime(2 * time.Second)
 		_, err = f.Regions[fuzhou].MakeGrant(t.Context(), payer, kin)
-		w.must(err)
+		w.Must(err)
 		passTime(2 * time.Second)
-		act(t, w, sim, w.payAndHold(shanghai, kin))
+		act(t, w, sim, w.PayAndHold(shanghai, kin))
 	})
 }
 
 // wantIrregular compares the one irregular item of the first month in both regions' statements.
 func (w *days) wantIrregular(want string) {
-	w.t.Helper()
+	w.T.Helper()
 	for _, at := range []federation.Region{shanghai, fuzhou} {
-		s, err := w.clearAt(at).MakeStatement(w.t.Context(), ledger.FindMonth(w.first), false)
-		if w.must(err); len(s.Irregular) != 1 {
-			w.t.Fatalf("%s lists %+v", at, s.Irregular)
+		s, err := w.clearAt(at).MakeStatement(w.T.Context(), ledger.FindMonth(w.first), false)
+		if w.Must(err); len(s.Irregular) != 1 {
+			w.T.Fatalf("%s lists %+v", at, s.Irregular)
 		}
 		if i := s.Irregular[0]; i.Kind+" "+i.Amount+" "+i.State != want || i.Day != w.first.String() {
-			w.t.Errorf("%s lists %+v, want %s", at, i, want)
+			w.T.Errorf("%s lists %+v, want %s", at, i, want)
 		}
 	}
 }
@@ -62,14 +64,15 @@ func (w *days) wantIrregular(want string) {
 func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
 		ctx := t.Context()
-		w.must(core.Capture(ctx, adapters.Call{Ref: holdOf(id) + "/c"}, holdOf(id), 10_00))
+		w.Must(core.Capture(ctx, adapters.Call{Ref: regiontest.HoldOf(id) + "/c"}, regiontest.HoldOf(id), 10_00))
 		_, err := w.Regions[shanghai].Put(ctx, &ledger.Cancel{Request: regiontest.RequestKey("x"), PaymentID: id})
-		w.must(err)
+		w.Must(err)
 		passTime(5 * time.Second)
 		w.wantOpenAlarms(shanghai, "", "core_won "+id)
-		w.wantOpenAlarms(fuzhou, "", "core_won "+holdOf(id))
+		w.wantOpenAlarms(fuzhou, "", "core_won "+regiontest.HoldOf(id))
 		w.wantIrregular("cancelled_capture 10.00 open")
-		if _, err = w.clearAt(shanghai).PlanSettlement(ctx, holdOf(id), "paid", "B-1"); !errors.Is(err, clearing.ErrEnd) {
+		_, err = w.clearAt(shanghai).PlanSettlement(ctx, regiontest.HoldOf(id), "paid", "B-1")
+		if !errors.Is(err, clearing.ErrEnd) {
 			t.Error(err)
 		}
 		refund := func(key string) error {
@@ -78,7 +81,7 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 			passTime(5 * time.Second)
 			return failed
 		}
-		if w.must(refund("first")); refund("second") == nil {
+		if w.Must(refund("first")); refund("second") == nil {
 			t.Error("it was refunded twice")
 		}
 		if balance := core.Accounts()[0].Account.Balance; balance != 5000_00 {
@@ -87,7 +90,7 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 		w.wantIrregular("cancelled_capture 10.00 refunded")
 		w.jumpHours(33 * 24)
 		_, err = w.at(fuzhou).CloseDay(ctx, shanghai, w.first)
-		w.must(err)
+		w.Must(err)
 		w.clearNow(w.clearAt(shanghai))
 		if s := w.wantTransfers("", fuzhou, shanghai); len(s.Rounds) != 1 {
 			t.Errorf("%+v", s)
@@ -99,18 +102,18 @@ func TestCaptureOfCancelledPaymentIsRefunded(t *testing.T) {
 // the command that settles it. The item is overdue ten days after its day.
 func TestShortfallStaysOpenWorkAfterItsAlarm(t *testing.T) {
 	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
-		w.must(core.Release(t.Context(), adapters.Call{Ref: holdOf(id) + "/r"}, holdOf(id)))
-		w.confirmPayment(shanghai, id)
+		w.Must(core.Release(t.Context(), adapters.Call{Ref: regiontest.HoldOf(id) + "/r"}, regiontest.HoldOf(id)))
+		w.ConfirmPayment(shanghai, id)
 		passTime(5 * time.Second)
 		want := func(at federation.Region, now time.Time, kind string, overdue int) admin.WorkItem {
 			var work admin.Work
-			w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+			w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 				var err error
 				work, err = search.Judge{Self: string(at), Now: now}.ListWork(v, false, nil)
 				return err
 			}))
 			if len(work.Items) != 1 || work.Items[0].Kind != kind || work.Overdue != overdue ||
-				work.Items[0].Next.Settle != "gateway clearing settle "+holdOf(id)+" --as paid --reference TEXT" {
+				work.Items[0].Next.Settle != "gateway clearing settle "+regiontest.HoldOf(id)+" --as paid --reference TEXT" {
 				t.Fatalf("%s lists %+v", at, work)
 			}
 			return work.Items[0]
@@ -118,7 +121,7 @@ func TestShortfallStaysOpenWorkAfterItsAlarm(t *testing.T) {
 		for _, at := range []federation.Region{shanghai, fuzhou} {
 			alarm, due := want(at, time.Now(), admin.KindAlarm, 0), w.first.AddDays(11).Start()
 			_, err := w.Regions[at].Put(t.Context(), &ledger.ResolveAlarm{What: alarm.State, ID: alarm.ID, Reason: "x"})
-			w.must(err)
+			w.Must(err)
 			want(at, due, admin.KindIrregular, 0)
 			want(at, due.Add(time.Second), admin.KindIrregular, 1)
 		}
@@ -130,22 +133,22 @@ func TestShortfallStaysOpenWorkAfterItsAlarm(t *testing.T) {
 func TestShortfallIsListedUntilSettled(t *testing.T) {
 	withForeignCore(t, func(t *testing.T, w *days, core *adaptertest.SimCore, id string) {
 		ctx := t.Context()
-		w.must(core.Release(ctx, adapters.Call{Ref: holdOf(id) + "/r"}, holdOf(id)))
-		w.confirmPayment(shanghai, id)
+		w.Must(core.Release(ctx, adapters.Call{Ref: regiontest.HoldOf(id) + "/r"}, regiontest.HoldOf(id)))
+		w.ConfirmPayment(shanghai, id)
 		passTime(5 * time.Second)
 		w.wantIrregular("shortfall 10.00 open")
 		settle := func(at federation.Region, end string) {
-			c, err := w.clearAt(at).PlanSettlement(ctx, holdOf(id), end, "2000-17")
-			w.must(err)
+			c, err := w.clearAt(at).PlanSettlement(ctx, regiontest.HoldOf(id), end, "2000-17")
+			w.Must(err)
 			_, err = w.Regions[at].Put(ctx, c)
-			w.must(err)
+			w.Must(err)
 			w.wantOpenAlarms(at, "")
 		}
 		settle(shanghai, "paid")
 		settle(fuzhou, "written_off")
 		for at, peer := range map[federation.Region]federation.Region{shanghai: fuzhou, fuzhou: shanghai} {
 			w.clearNow(w.clearAt(at))
-			w.wantOpenAlarms(peer, "", "settlement_differs "+holdOf(id))
+			w.wantOpenAlarms(peer, "", "settlement_differs "+regiontest.HoldOf(id))
 		}
 		settle(shanghai, "written_off")
 		w.wantIrregular("shortfall 10.00 written_off")

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // renumber changes a person's number in their core system, and returns a function that enters the event.
@@ -20,7 +21,9 @@ func (w *walletFamily) renumber(p *regiontest.Person, n int) func() {
 	old, home := *p, federation.Region(p.Region)
 	p.IDNumber = regiontest.IdentityNumber(p.Region, n)
 	core, next, number := w.cores[home], *p, w.key().ID
-	core.change(func() { core.old, core.now = cmp.Or(core.old, corePersonOf(old)), corePersonOf(next) })
+	core.change(func() {
+		core.old, core.now = cmp.Or(core.old, regiontest.CorePersonOf(old)), regiontest.CorePersonOf(next)
+	})
 	return func() {
 		w.t.Helper()
 		w.must(w.Regions[home].EnterLifeEvent(w.t.Context(), number, ledger.LifeNewNumber, old, &next))
@@ -51,7 +54,7 @@ func TestPayerBindsBeforeTheNewNumberIsEntered(t *testing.T) {
 			if !isLate {
 				enter()
 			}
-			wallet := w.bind(w.father, withLimit("500.00"))
+			wallet := w.bind(w.father, regiontest.WithLimit("500.00"))
 			paid := w.spend(w.father, "70.00")
 			open, err := w.Regions[shanghai].MakePayment(ctx, w.father, "open", "20.00")
 			w.must(err)
@@ -89,14 +92,14 @@ func TestMandateBeforeTheNewNumberIsEntered(t *testing.T) {
 			second := w.bind(w.mother)
 			w.orderPremium(second)
 			enter()
-			w.skipDays(1)
+			w.SkipDays(1)
 			if w.wantCharged(w.son, 400_00); w.isPremiumPaid(second) == isPaidBefore {
 				w.t.Error("the result of the second mandate has changed")
 			}
 			w.wantWork(fuzhou, "")
 			_, _, err := w.Regions[beijing].Service.RevokeGrant(w.t.Context(), w.key(), first)
 			w.must(err)
-			w.skipDays(250)
+			w.SkipDays(250)
 			w.wantCharged(w.son, 800_00)
 		})
 	}
@@ -127,7 +130,7 @@ func TestNewNumberOfAnotherPersonIsRejected(t *testing.T) {
 func TestQuotaUsedUnderTwoNumbersRaisesAnAlarm(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		w.bind(w.mother, withLimit("2900.00"))
+		w.bind(w.mother, regiontest.WithLimit("2900.00"))
 		passTime(time.Second)
 		enter := w.renumber(&w.son, 77)
 		id := w.bind(w.father)
@@ -136,6 +139,34 @@ func TestQuotaUsedUnderTwoNumbersRaisesAnAlarm(t *testing.T) {
 		w.wantWork(beijing, ledger.AlarmQuotaExceeded)
 		if p := w.spend(w.father, "1.00"); p.Status != client.PaymentDeclined {
 			w.t.Errorf("%s still pays: %+v", id, p)
+		}
+	})
+}
+
+// TestLostNumberThatHasChangedAgain: the core system confirms only the second of two lost events.
+func TestLostNumberThatHasChangedAgain(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
+		lost := &restoretest.LostRegion{ThreeRegions: &restoretest.ThreeRegions{Federation: w.Federation, T: w.t}}
+		w.bind(w.mother)
+		lost.TakeBackup()
+		first := w.renumber(&w.son, 77)
+		first()
+		second := w.renumber(&w.son, 78)
+		second()
+		lost.RestoreBeijing()
+		lost.Begin()
+		first()
+		second()
+		lost.Finish()
+		w.wantPaid(w.mother, "1.00")
+
+		w.SkipDays(2)
+		old, mistyped := w.son, w.son
+		mistyped.IDNumber = regiontest.IdentityNumber(old.Region, 80)
+		w.renumber(&w.son, 79)
+		if w.Regions[beijing].EnterLifeEvent(w.t.Context(), "3", ledger.LifeNewNumber, old, &mistyped) == nil {
+			w.t.Error("an unconfirmed number is accepted long after the recovery")
 		}
 	})
 }

@@ -17,13 +17,14 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 const guangzhou federation.Region = "440100"
 
 // attacker is a member of the federation with good keys and bad intentions, which the test plays.
 type attacker struct {
-	*threeRegions
+	*restoretest.ThreeRegions
 
 	out map[federation.Region]federation.Out
 	ids byte
@@ -34,13 +35,13 @@ func (x *attacker) laneTo(to federation.Region) federation.Lane {
 }
 
 func (x *attacker) packParcel(to federation.Region, c federation.Content) []byte {
-	x.t.Helper()
+	x.T.Helper()
 	c.To = to
 	if c.Epoch == 0 {
 		c.Epoch = 1
 	}
 	data, err := x.PackParcel(guangzhou, c)
-	x.must(err)
+	x.Must(err)
 	return data
 }
 
@@ -69,13 +70,13 @@ func (x *attacker) newMessage(
 }
 
 func (x *attacker) record(to federation.Region, class federation.Class, body *wirepb.Body, who *person.Person) []byte {
-	x.t.Helper()
+	x.T.Helper()
 	return x.packParcel(to, federation.Content{Messages: []federation.Message{x.newMessage(to, class, body, who)}})
 }
 
 // ownTicket is a ticket for a visit that never was, signed by the visit region itself.
 func (x *attacker) ownTicket(payment, grant string, who person.Person) []byte {
-	x.t.Helper()
+	x.T.Helper()
 	body := &wirepb.Body{Kind: &wirepb.Body_Ticket{Ticket: &wirepb.Ticket{
 		PaymentId: payment, VisitRegion: string(guangzhou), Amount: 500, Expires: time.Now().Add(time.Hour).UnixMicro(),
 		Offers: []*wirepb.Offer{{GrantId: grant, Region: string(beijing)}},
@@ -86,7 +87,7 @@ func (x *attacker) ownTicket(payment, grant string, who person.Person) []byte {
 	}
 	c.ParcelID[0] = 7
 	p, err := federation.SignSingle(x.Directory, x.Regions[guangzhou].Sealer, guangzhou, c)
-	x.must(err)
+	x.Must(err)
 	return federation.EncodeProof(p)
 }
 
@@ -100,11 +101,11 @@ type attack struct {
 }
 
 // dumpBooks are the accounts of every region, to the fen, and the states of all holds and payments.
-func (w *threeRegions) dumpBooks() string {
-	w.t.Helper()
+func dumpBooks(w *restoretest.ThreeRegions) string {
+	w.T.Helper()
 	var b strings.Builder
 	for _, code := range []federation.Region{beijing, shanghai, fuzhou} {
-		w.must(w.Regions[code].ReadState(func(v ledger.View) error {
+		w.Must(w.Regions[code].ReadState(func(v ledger.View) error {
 			err := v.Accounts(func(no string, a adapters.Account, opening money.Amount) error {
 				fmt.Fprintln(&b, code, no, a.Balance, a.Held, opening)
 				return nil
@@ -129,11 +130,11 @@ func (w *threeRegions) dumpBooks() string {
 	return b.String()
 }
 
-func (w *threeRegions) grantOf(payment string) string {
-	w.t.Helper()
+func grantOf(w *restoretest.ThreeRegions, payment string) string {
+	w.T.Helper()
 	grant := ""
-	w.must(w.Regions[beijing].ReadState(func(v ledger.View) error {
-		h, err := v.Hold(holdOf(payment))
+	w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
+		h, err := v.Hold(regiontest.HoldOf(payment))
 		if h != nil {
 			grant = h.GrantID
 		}
@@ -151,8 +152,8 @@ func captureOf(hold, payment string) *wirepb.Body {
 // forgedMessages are messages in the member's own lanes about what is not its own, each with the audit line that it
 // must cause.
 func (x *attacker) forgedMessages(open, taken string) []attack {
-	child := x.child.Identity()
-	grant := x.grantOf(open)
+	child := x.Child.Identity()
+	grant := grantOf(x.ThreeRegions, open)
 	decide := time.Now().Add(10 * time.Minute).UnixMicro()
 	request := func(id string, ticket []byte) *wirepb.Body {
 		return &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
@@ -163,16 +164,20 @@ func (x *attacker) forgedMessages(open, taken string) []attack {
 	home := func(name string, body *wirepb.Body, who *person.Person, audit string) attack {
 		return attack{name, beijing, x.laneTo(beijing), x.record(beijing, federation.Numbered, body, who), audit}
 	}
-	release := &wirepb.Body{Kind: &wirepb.Body_Release{Release: &wirepb.Release{HoldId: holdOf(open), PaymentId: open}}}
+	release := &wirepb.Body{
+		Kind: &wirepb.Body_Release{Release: &wirepb.Release{HoldId: regiontest.HoldOf(open), PaymentId: open}},
+	}
 	back := &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: &wirepb.Refund{
-		RefundId: "r-440100-x-1", HoldId: holdOf(taken), PaymentId: taken, Amount: 500,
+		RefundId: "r-440100-x-1", HoldId: regiontest.HoldOf(taken), PaymentId: taken, Amount: 500,
 	}}}
 	notice := &wirepb.Body{Kind: &wirepb.Body_GrantNotice{GrantNotice: &wirepb.GrantNotice{
 		GrantId: grant, Revision: 99, Status: "revoked", ValidFrom: "2000-01-01",
 	}}}
-	placed := &wirepb.Body{Kind: &wirepb.Body_HoldAnswer{HoldAnswer: &wirepb.HoldAnswer{HoldId: holdOf(open), Amount: 1}}}
+	placed := &wirepb.Body{
+		Kind: &wirepb.Body_HoldAnswer{HoldAnswer: &wirepb.HoldAnswer{HoldId: regiontest.HoldOf(open), Amount: 1}},
+	}
 	failed := &wirepb.Body{Kind: &wirepb.Body_Outcome{Outcome: &wirepb.Outcome{
-		HoldId: holdOf(open), State: "capture_failed",
+		HoldId: regiontest.HoldOf(open), State: "capture_failed",
 	}}}
 	nosy := &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: &wirepb.LookUp{
 		Amount: 100, SelfBorne: 100, Credential: "none",
@@ -182,7 +187,7 @@ func (x *attacker) forgedMessages(open, taken string) []attack {
 			"ticket_refused peer=440100 hold=h-440100-a-1 reason=evidence: ticket refused: there is none"),
 		home("the same with a ticket of its own", request("b", x.ownTicket("p-440100-b", grant, child)), &child,
 			"ticket_refused peer=440100 hold=h-440100-b-1 reason=evidence: ticket refused: not signed by the home"),
-		home("a capture of another's hold", captureOf(holdOf(open), open), nil,
+		home("a capture of another's hold", captureOf(regiontest.HoldOf(open), open), nil,
 			"message_refused peer=440100 reason=hold_not_own"),
 		home("a release of another's hold", release, nil, "message_refused peer=440100 reason=hold_not_own"),
 		home("a refund of what another took", back, nil, "message_refused peer=440100 reason=refund_not_own"),
@@ -250,12 +255,12 @@ func TestHostileMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := startThreeRegions(t, f)
-		x := &attacker{threeRegions: w, out: map[federation.Region]federation.Out{}}
-		open, taken := w.payAndHold(shanghai, w.child), w.payAndHold(shanghai, w.child)
-		w.confirmPayment(shanghai, taken)
+		w := restoretest.StartThreeRegions(t, f)
+		x := &attacker{ThreeRegions: w, out: map[federation.Region]federation.Out{}}
+		open, taken := w.PayAndHold(shanghai, w.Child), w.PayAndHold(shanghai, w.Child)
+		w.ConfirmPayment(shanghai, taken)
 		passTime(time.Second)
-		before := w.dumpBooks()
+		before := dumpBooks(w)
 		attacks := append(x.forgedMessages(open, taken), x.forgedRecords()...)
 		for _, a := range attacks {
 			w.Bus.Inject(a.lane, a.record)
@@ -274,17 +279,17 @@ func TestHostileMember(t *testing.T) {
 		w.Bus.Inject(x.laneTo(fuzhou), x.packParcel(fuzhou, federation.Content{Messages: []federation.Message{fork}}))
 		w.Bus.Inject(x.laneTo(beijing), x.packParcel(beijing, federation.Content{Epoch: 77}))
 		passTime(3 * time.Second)
-		if !w.hasAudit(fuzhou, "link_stopped peer=440100 reason=forked") ||
-			!w.hasAudit(beijing, "link_stopped peer=440100 reason=new_epoch") {
+		if !w.HasAudit(fuzhou, "link_stopped peer=440100 reason=forked") ||
+			!w.HasAudit(beijing, "link_stopped peer=440100 reason=new_epoch") {
 			t.Errorf("a fork and a new epoch do not stop the links: %q", w.Regions[beijing].Audits.List())
 		}
-		if after := w.dumpBooks(); after != before {
+		if after := dumpBooks(w); after != before {
 			t.Errorf("the books have changed:\nbefore\n%s\nafter\n%s", before, after)
 		}
-		if p := w.confirmPayment(shanghai, open); p.Status != "captured" {
+		if p := w.ConfirmPayment(shanghai, open); p.Status != "captured" {
 			t.Errorf("the others' payment: %+v", p)
 		}
-		w.confirmPayment(beijing, w.payAndHold(beijing, w.niece))
+		w.ConfirmPayment(beijing, w.PayAndHold(beijing, w.Niece))
 	})
 }
 

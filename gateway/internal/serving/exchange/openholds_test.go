@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
 )
 
 // staleListCore lists the holds that were open earlier, and reports one that has ended as still open.
@@ -46,14 +47,14 @@ func TestDayWithForgottenHolds(t *testing.T) {
 			}
 		}
 		early, _, err := w.sim.OpenHolds(t.Context(), "")
-		wantKinds(t, nil, err)
+		regiontest.WantKinds(t, nil, err)
 		w.decidePayment(t, ending, "60.00")
 		w.decidePayment(t, lost, "")
 		passTime(time.Second)
 		r := w.fz.Exchange.Reconciler()
-		for _, r.Core = range []adapters.Core{w.sim, staleListCore{w.sim, early, holdOf(lost.PaymentID)}} {
+		for _, r.Core = range []adapters.Core{w.sim, staleListCore{w.sim, early, regiontest.HoldOf(lost.PaymentID)}} {
 			found, failed := r.CompareCore(t.Context(), date.Of(time.Now()), nil)
-			wantKinds(t, found, failed)
+			regiontest.WantKinds(t, found, failed)
 		}
 		alarms, err := leader.ReadState(t.Context(), r.Log, r.Ledger, func(v ledger.View) ([]*ledger.AlarmRecord, error) {
 			return v.OpenAlarms(10)
@@ -64,7 +65,7 @@ func TestDayWithForgottenHolds(t *testing.T) {
 		}
 		want := []string{
 			"hold_forgotten g-350100-unknown/v1 1.00", "hold_forgotten h-350100-unknown-1 1.00",
-			"hold_forgotten " + holdOf(lost.PaymentID) + " 100.00",
+			"hold_forgotten " + regiontest.HoldOf(lost.PaymentID) + " 100.00",
 		}
 		if !slices.Equal(got, want) || err != nil {
 			t.Errorf("got %q, %v, want %q", got, err, want)

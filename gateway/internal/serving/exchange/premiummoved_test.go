@@ -3,6 +3,7 @@
 package exchange_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
 )
 
 // movingFamily is a mother whose son has paid her premium in Fuzhou, and a daughter in Shanghai.
@@ -67,7 +69,7 @@ func (w *movingFamily) refund(at federation.Region, id string) {
 // wantCharged checks what a payer's core system has taken of 5,000.00.
 func (w *walletFamily) wantCharged(p regiontest.Person, want int64) {
 	w.t.Helper()
-	a, err := w.cores[federation.Region(p.Region)].Person(w.t.Context(), corePersonOf(p))
+	a, err := w.cores[federation.Region(p.Region)].Person(w.t.Context(), regiontest.CorePersonOf(p))
 	if w.must(err); 5000_00-a.Balance != want {
 		w.t.Fatalf("%s is charged %d fen, want %d", p.Name, 5000_00-a.Balance, want)
 	}
@@ -83,7 +85,7 @@ func TestNewHomeAsksTheFormerHome(t *testing.T) {
 		w.Regions[fuzhou].Group.SetLeader(-1)
 		w.orderByDaughter(moved)
 		w.wantCharged(w.daughter, 0)
-		w.skipDays(1)
+		w.SkipDays(1)
 		_, err := w.Regions[beijing].MakePayment(w.t.Context(), moved, "tax", "400.00", func(f *client.PaymentRequest) {
 			f.Institution = client.Institution{Code: "T" + string(beijing) + "00001", Kind: "tax"}
 			f.Purpose, f.Confirm = "resident_premium", client.ConfirmAuto
@@ -94,7 +96,7 @@ func TestNewHomeAsksTheFormerHome(t *testing.T) {
 		w.wantCharged(w.daughter, 0)
 		w.wantWork(shanghai, ledger.AlarmPremiumClaimed)
 		w.refund(fuzhou, w.paid)
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantCharged(w.daughter, 400_00)
 	})
 }
@@ -148,8 +150,8 @@ func TestDisprovedClaimBlocksNoOtherPayer(t *testing.T) {
 		w.orderByDaughter(moved)
 		w.wantCharged(w.daughter, 0)
 		w.refund(fuzhou, w.paid)
-		w.skipDays(1)
-		w.skipDays(1)
+		w.SkipDays(1)
+		w.SkipDays(1)
 		w.wantCharged(w.son, 100_00)
 		w.wantCharged(w.daughter, 300_00)
 	})
@@ -159,16 +161,55 @@ func TestDisprovedClaimBlocksNoOtherPayer(t *testing.T) {
 func TestRestoredNewHomeLearnsOfTheMoveAgain(t *testing.T) {
 	t.Parallel()
 	withMovingFamily(t, func(w *movingFamily) {
-		lost := &lostRegion{threeRegions: &threeRegions{Federation: w.Federation, t: w.t}}
+		lost := &restoretest.LostRegion{ThreeRegions: &restoretest.ThreeRegions{Federation: w.Federation, T: w.t}}
 		w.orderByDaughter(w.father)
-		lost.takeBackup()
+		lost.TakeBackup()
 		w.must(w.Regions[fuzhou].EnterLifeEvent(w.t.Context(), "1", ledger.LifeMovedOut, w.father, nil))
-		lost.recoverFully()
+		lost.RecoverFully()
 		passTime(10 * time.Second)
 		w.father.Region = string(beijing)
 		w.insure(w.father)
 		w.orderPremium(w.bind(w.father))
 		w.wantCharged(w.son, 400_00)
 		w.wantWork(beijing, ledger.AlarmPremiumClaimed)
+	})
+}
+
+// TestMoveTakesNoSecondPremiumFromASibling: the son's region tells the new home that the year is paid.
+func TestMoveTakesNoSecondPremiumFromASibling(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing, shanghai}, func(w *walletFamily) {
+		ctx, first := w.t.Context(), w.bind(w.mother)
+		if w.orderPremium(first); !w.isPremiumPaid(first) {
+			w.t.Fatal("the first premium is not paid")
+		}
+		w.must(w.Regions[fuzhou].EnterLifeEvent(ctx, "1", ledger.LifeMovedOut, w.mother, nil))
+		passTime(10 * time.Second)
+		daughter := regiontest.NewEmployee(string(shanghai), "王建华", 7, 5000_00)
+		w.mother.Region = string(beijing)
+		w.insure(w.mother, daughter)
+		again := w.bind(w.mother)
+		w.orderPremium(again)
+		list, err := w.Regions[beijing].Service.Mandates(ctx, again)
+		if w.must(err); len(list.Mandates[0].Results) != 1 || list.Mandates[0].Results[0].Status != "skipped" {
+			w.t.Fatalf("the son's new mandate: %+v", list)
+		}
+		id, err := w.Regions[shanghai].MakeGrant(ctx, daughter, w.mother)
+		w.must(err)
+		_, _, err = w.Regions[shanghai].Service.CreateMandate(ctx, w.key(), id,
+			client.MandateRequest{Purpose: "resident_premium"})
+		w.must(err)
+		passTime(10 * time.Second)
+		w.SkipDays(1)
+		if left := w.cores[shanghai].Accounts()[0].Account.Balance; left != 5000_00 {
+			w.t.Errorf("the daughter has paid %d fen for the same year; open work %q", 5000_00-left, w.listWork(beijing))
+		}
+		_, _, err = w.Regions[beijing].Service.RevokeGrant(ctx, w.key(), again)
+		w.must(err)
+		w.SkipDays(1)
+		left, work := w.cores[shanghai].Accounts()[0].Account.Balance, w.listWork(beijing)
+		if left != 5000_00 || strings.Count(fmt.Sprint(work), ledger.AlarmPremiumClaimed) != 1 {
+			w.t.Errorf("without the son's grant, the daughter has %d fen; open work %q", left, work)
+		}
 	})
 }

@@ -18,27 +18,28 @@ import (
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/reconcile"
+	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/support/record"
 	"gongji/gateway/internal/support/telemetry"
 )
 
 // redate has Beijing move a movement in its own log.
 func (w *days) redate(m ledger.PairMovement, day date.Date) ledger.PairMovement {
-	w.t.Helper()
+	w.T.Helper()
 	to := m
 	to.Day, to.Of = day, day
-	_, err := w.Regions[beijing].Put(w.t.Context(), &ledger.AmendDays{
+	_, err := w.Regions[beijing].Put(w.T.Context(), &ledger.AmendDays{
 		Peer: shanghai, Amendments: []ledger.Amendment{{Old: m, New: to}},
 	})
-	w.must(err)
+	w.Must(err)
 	return to
 }
 
 // wantOpenAlarms compares a region's open alarms of the kinds that begin with prefix.
 func (w *days) wantOpenAlarms(at federation.Region, prefix string, want ...string) {
-	w.t.Helper()
+	w.T.Helper()
 	var got []string
-	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+	w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 		v.VisitOpenAlarms(func(a ledger.Alarm) bool {
 			if strings.HasPrefix(a.What, prefix) {
 				got = append(got, a.What+" "+a.ID)
@@ -48,13 +49,13 @@ func (w *days) wantOpenAlarms(at federation.Region, prefix string, want ...strin
 		return nil
 	}))
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		w.t.Errorf("%s has the open alarms %q, want %q", at, got, want)
+		w.T.Errorf("%s has the open alarms %q, want %q", at, got, want)
 	}
 }
 
 func (w *days) countMoves(at federation.Region, id string) int {
 	moves := 0
-	w.must(w.Regions[at].ReadState(func(v ledger.View) error {
+	w.Must(w.Regions[at].ReadState(func(v ledger.View) error {
 		return v.AuditLines(1, func(e *auditlog.Entry) bool {
 			if e.Line.Event == "movement_moved" && e.Line.Object == id {
 				moves++
@@ -72,13 +73,13 @@ func TestDebtorCannotMoveItsDebtAway(t *testing.T) {
 	for _, by := range []date.Date{-500, -1, 1, 20} {
 		t.Run(fmt.Sprint(int(by), " days"), func(t *testing.T) {
 			withDays(t, func(t *testing.T, w *days) {
-				m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
+				m := ledger.PairMovement{ID: regiontest.HoldOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
 				passTime(time.Second)
 				w.jumpHours(24 * 45)
 				w.redate(m, w.first+by)
 				w.closeDay(w.first, reconcile.Timing)
 				found, err := w.at(shanghai).CloseDay(t.Context(), beijing, w.first)
-				wantKinds(t, found, err, reconcile.Timing)
+				regiontest.WantKinds(t, found, err, reconcile.Timing)
 
 				running, stop := context.WithCancel(t.Context())
 				gauge := telemetry.NewMetricSet(prometheus.NewRegistry()).GaugeVec("overdue", "Days.", "peer")
@@ -102,14 +103,14 @@ func TestMoveAtCutOffIsAuditedAndLimited(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.ahead.Add(int64(time.Until((w.first + 1).Start()) - 10*time.Minute))
 		passTime(25 * time.Second)
-		m := ledger.PairMovement{ID: holdOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
+		m := ledger.PairMovement{ID: regiontest.HoldOf(w.payInShanghai()), Day: w.first, Of: w.first, Amount: 10_00}
 		passTime(time.Second)
 		w.jumpHours(24 * 3)
 		m = w.redate(m, w.first+1)
 		w.closeDay(w.first)
 		w.redate(m, w.first+2)
 		w.closeDay(w.first+1, reconcile.Timing)
-		if w.countMoves(shanghai, m.ID) != 1 || !w.hasAudit(shanghai, "cut_off_corrected") {
+		if w.countMoves(shanghai, m.ID) != 1 || !w.HasAudit(shanghai, "cut_off_corrected") {
 			t.Errorf("%d moves, %q", w.countMoves(shanghai, m.ID), w.Regions[shanghai].Audits.List())
 		}
 	})
@@ -129,7 +130,7 @@ func (w *days) changeChains(chain []byte) *reconcile.Reconciler {
 
 func (w *days) signedText(day date.Date) string {
 	var text string
-	w.must(w.Regions[shanghai].ReadState(func(v ledger.View) error {
+	w.Must(w.Regions[shanghai].ReadState(func(v ledger.View) error {
 		d, err := v.PairDay(beijing, day)
 		text = d.Closed.Text()
 		return errors.Join(err, d.Closed.Verify(w.Directory, w.Root))
@@ -143,7 +144,7 @@ func TestSignedDayCommitsToItsMovements(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		ctx, day := t.Context(), w.first-1
 		_, err := w.changeChains(nil).CloseDay(ctx, shanghai, day-1)
-		if w.must(err); !strings.HasPrefix(w.signedText(day-1), "gongji closed day 1\n") {
+		if w.Must(err); !strings.HasPrefix(w.signedText(day-1), "gongji closed day 1\n") {
 			t.Error(w.signedText(day - 1))
 		}
 		var lines []string
@@ -156,7 +157,7 @@ func TestSignedDayCommitsToItsMovements(t *testing.T) {
 			}
 			for at, peer := range map[federation.Region]federation.Region{beijing: shanghai, shanghai: beijing} {
 				_, err = w.Regions[at].Put(ctx, &ledger.AmendDays{Peer: peer, Amendments: some})
-				w.must(err)
+				w.Must(err)
 			}
 		}
 		var want [32]byte

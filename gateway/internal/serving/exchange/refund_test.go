@@ -14,20 +14,6 @@ import (
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
-func (r *recorder) Refund(ctx context.Context, c adapters.Call, hold string, amount int64) error {
-	if err := r.recordCall("refund", c.Ref); err != nil {
-		return err
-	}
-	return r.Core.Refund(ctx, c, hold, amount)
-}
-
-func (r *recorder) Void(ctx context.Context, c adapters.Call, ref string) error {
-	if err := r.recordCall("void", c.Ref); err != nil {
-		return err
-	}
-	return r.Core.Void(ctx, c, ref)
-}
-
 // requestRefund asks for a refund, which waits a while for its end.
 func (c *coreRegion) requestRefund(t *testing.T, p client.Payment, amount string) client.Refund {
 	t.Helper()
@@ -87,7 +73,7 @@ func TestRefundCalls(t *testing.T) {
 				t.Errorf("%+v", r)
 			}
 		}
-		wantList(t, "calls", c.rec.callsOf(id)[2:], []string{"refund/1", "refund/2"})
+		wantList(t, "calls", c.rec.CallsOf(id)[2:], []string{"refund/1", "refund/2"})
 		if p = c.readPayment(t, p); p.Refunded != "100.00" || p.Legs[0].Refunded != "100.00" || p.CashDue != "0.00" {
 			t.Errorf("%+v", p)
 		}
@@ -109,7 +95,7 @@ func TestRefusedRefund(t *testing.T) {
 			withCore(t, profiles()[name], 1, func(t *testing.T, c *coreRegion) {
 				p, id := c.payAndCapture(t)
 				voids := 0
-				c.rec.answerWith(func(kind, _ string) error {
+				c.rec.AnswerWith(func(kind, _ string) error {
 					switch kind {
 					case "refund":
 						return &adapters.RefusedError{Reason: adapters.ReasonIdentity}
@@ -125,8 +111,8 @@ func TestRefusedRefund(t *testing.T) {
 				if r = c.readRefund(t, r); r.Status != client.RefundFailed || r.Code != "identity_mismatch" {
 					t.Errorf("%+v", r)
 				}
-				wantList(t, "calls", c.rec.callsOf(id)[2:], calls)
-				c.rec.answerWith(nil)
+				wantList(t, "calls", c.rec.CallsOf(id)[2:], calls)
+				c.rec.AnswerWith(nil)
 				if r = c.requestRefund(t, p, "100.00"); r.Status != client.RefundDone {
 					t.Errorf("what failed cannot be asked for again: %+v", r)
 				}
@@ -141,7 +127,7 @@ func TestRefundCameThroughAfterAll(t *testing.T) {
 	t.Parallel()
 	withCore(t, twoOnly, 1, func(t *testing.T, c *coreRegion) {
 		p, id := c.payAndCapture(t)
-		c.rec.answerWith(func(kind, ref string) error {
+		c.rec.AnswerWith(func(kind, ref string) error {
 			if kind != "refund" {
 				return nil
 			}
@@ -186,14 +172,14 @@ func TestNextLeaderTakesUpRefunds(t *testing.T) {
 	t.Parallel()
 	withCore(t, both, 2, func(t *testing.T, c *coreRegion) {
 		p, id := c.payAndCapture(t)
-		c.rec.answerWith(func(string, string) error { return adapters.ErrUnknown })
+		c.rec.AnswerWith(func(string, string) error { return adapters.ErrUnknown })
 		r := c.requestRefund(t, p, "100.00")
 		passTime(50 * time.Second) // the waits between two calls have grown by now
-		c.rec.answerWith(nil)
-		before := len(c.rec.callsOf(id))
+		c.rec.AnswerWith(nil)
+		before := len(c.rec.CallsOf(id))
 		c.fz.Group.SetLeader(1)
 		passTime(time.Second)
-		wantList(t, "the next leader's calls", c.rec.callsOf(id)[before:], []string{"refund/1"})
+		wantList(t, "the next leader's calls", c.rec.CallsOf(id)[before:], []string{"refund/1"})
 		c.fz.Node = c.fz.Nodes[1]
 		if r = c.readRefund(t, r); r.Status != client.RefundDone {
 			t.Errorf("%+v", r)

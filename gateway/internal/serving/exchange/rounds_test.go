@@ -22,10 +22,10 @@ import (
 
 // askAsFuzhou sends a query that Fuzhou's own gateway would not send.
 func (w *days) askAsFuzhou(to federation.Region, ask *ledger.ClearingAsk) *ledger.ClearingTell {
-	w.t.Helper()
+	w.T.Helper()
 	tell := new(ledger.ClearingTell)
-	data, err := w.clearAt(fuzhou).Ask(w.t.Context(), to, record.Encode(ask))
-	w.must(errors.Join(err, record.Decode(data, tell)))
+	data, err := w.clearAt(fuzhou).Ask(w.T.Context(), to, record.Encode(ask))
+	w.Must(errors.Join(err, record.Decode(data, tell)))
 	return tell
 }
 
@@ -45,7 +45,7 @@ func roundText(r *ledger.Round) string {
 
 // signAsFuzhou has Fuzhou collect all signatures under what the other parties offer, without deciding the round.
 func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
-	w.t.Helper()
+	w.T.Helper()
 	passTime(time.Second)
 	var lines []ledger.ClearingLine
 	for _, party := range parties {
@@ -56,12 +56,12 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 	for _, party := range parties {
 		tell := w.askAsFuzhou(party, &ledger.ClearingAsk{Sign: r})
 		if tell.Refusal != "" {
-			w.t.Fatalf("%s does not sign: %s", party, tell.Refusal)
+			w.T.Fatalf("%s does not sign: %s", party, tell.Refusal)
 		}
 		signatures = append(signatures, tell.Signature)
 	}
 	id, value, err := w.Regions[fuzhou].Sealer.Sign([]byte(roundText(r)))
-	w.must(err)
+	w.Must(err)
 	signatures = append(signatures, ledger.DaySignature{KeyID: id, At: r.At, Value: value})
 	r.Signatures = signatures
 	return r
@@ -69,24 +69,24 @@ func (w *days) signAsFuzhou(parties ...federation.Region) *ledger.Round {
 
 // wantStopped compares the reasons of a region's rounds that must not be paid.
 func (w *days) wantStopped(at federation.Region, want ...string) {
-	w.t.Helper()
-	s, err := w.clearAt(at).MakeStatement(w.t.Context(), w.clearAt(at).FindLastMonth(), true)
-	w.must(err)
+	w.T.Helper()
+	s, err := w.clearAt(at).MakeStatement(w.T.Context(), w.clearAt(at).FindLastMonth(), true)
+	w.Must(err)
 	var got []string
 	for _, r := range s.DoNotPay {
 		if got = append(got, r.Why); r.Transfers[0].State != "do_not_pay" {
-			w.t.Errorf("%+v", r)
+			w.T.Errorf("%+v", r)
 		}
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
-		w.t.Fatalf("%s does not pay %q, want %q", at, got, want)
+		w.T.Fatalf("%s does not pay %q, want %q", at, got, want)
 	}
 }
 
 func (w *days) judgeRound(at federation.Region, id, why string) error {
-	c, err := w.clearAt(at).PlanVerdict(w.t.Context(), id, why)
+	c, err := w.clearAt(at).PlanVerdict(w.T.Context(), id, why)
 	if err == nil {
-		_, err = w.Regions[at].Put(w.t.Context(), c)
+		_, err = w.Regions[at].Put(w.T.Context(), c)
 	}
 	return err
 }
@@ -95,7 +95,7 @@ func (w *days) restoreAlone(region federation.Region, backup consensustest.Backu
 	for _, lane := range w.Directory.Lanes(region) {
 		w.Bus.Trim(lane, len(w.Bus.Records(lane)))
 	}
-	w.must(w.Restore(w.t.Context(), region, backup))
+	w.Must(w.Restore(w.T.Context(), region, backup))
 	passTime(joining)
 }
 
@@ -163,7 +163,7 @@ func TestRoundDroppedForOnePartyStopsAll(t *testing.T) {
 				w.wantStopped(shanghai, "disputed")
 				w.wantOpenAlarms(shanghai, "", "round_disputed "+r.ID)
 				for _, at := range allThree {
-					w.must(w.judgeRound(at, r.ID, why))
+					w.Must(w.judgeRound(at, r.ID, why))
 					w.wantOpenAlarms(at, "")
 				}
 				for _, at := range allThree {
@@ -173,9 +173,9 @@ func TestRoundDroppedForOnePartyStopsAll(t *testing.T) {
 				}
 				s := w.wantTransfers("11>35 10.00 due", fuzhou, shanghai, beijing)
 				paid, err := w.clearAt(beijing).PlanConfirmation(t.Context(), s.Rounds[0].ID, fuzhou, 10_00, "bank")
-				w.must(err)
+				w.Must(err)
 				_, err = w.Regions[beijing].Put(t.Context(), paid)
-				if w.must(err); w.judgeRound(beijing, s.Rounds[0].ID, ledger.RoundRejected) == nil {
+				if w.Must(err); w.judgeRound(beijing, s.Rounds[0].ID, ledger.RoundRejected) == nil {
 					t.Error("a round that was paid is rejected")
 				}
 			})
@@ -189,7 +189,7 @@ func TestUndecidedRoundLapses(t *testing.T) {
 		w.oweOn(w.first-1, beijing, shanghai, 10_00)
 		r := w.signAsFuzhou(beijing, shanghai)
 		_, err := w.Regions[fuzhou].Put(t.Context(), &ledger.PledgeRound{Round: *r})
-		w.must(err)
+		w.Must(err)
 		if _, err = w.clearAt(beijing).ClearNow(t.Context()); !errors.Is(err, clearing.ErrBusy) {
 			t.Error(err)
 		}
@@ -207,9 +207,9 @@ func (w *days) replaceSignKey(region federation.Region, how string) {
 	ring := w.Regions[region].Ring
 	passTime(time.Minute)
 	id, err := ring.Generate(crypto.UseSign)
-	w.must(err)
+	w.Must(err)
 	public, err := ring.Public(id)
-	w.must(err)
+	w.Must(err)
 	now := w.clearAt(region).Now().UTC().Truncate(time.Second)
 	m := &w.Data.Members[slices.IndexFunc(w.Data.Members, func(m federation.Member) bool { return m.Code == region })]
 	old := slices.IndexFunc(m.Keys, func(k federation.Key) bool { return k.Use == federation.UseSign })
@@ -220,15 +220,15 @@ func (w *days) replaceSignKey(region federation.Region, how string) {
 		ID: id, Use: federation.UseSign, Public: public, NotBefore: now.AddDate(0, 0, -1), NotAfter: now.AddDate(1, 0, 0),
 	})
 	oldID := m.Keys[old].ID
-	w.must(w.UpdateDirectory(w.t.Context()))
+	w.Must(w.UpdateDirectory(w.T.Context()))
 	if passTime(time.Minute); how == "removed" {
 		m.Keys = slices.DeleteFunc(m.Keys, func(k federation.Key) bool { return k.ID == oldID })
-		w.must(w.UpdateDirectory(w.t.Context()))
+		w.Must(w.UpdateDirectory(w.T.Context()))
 	}
 }
 
 func (w *days) clearNextMonth(want string) {
-	w.t.Helper()
+	w.T.Helper()
 	w.jumpHours(31 * 24)
 	w.oweOn(w.clearAt(beijing).FindLastMonth()+3, shanghai, fuzhou, 5_00)
 	w.clearNow(w.clearAt(shanghai))
@@ -275,7 +275,7 @@ func TestUnverifiableRoundExcludesNobody(t *testing.T) {
 		w.wantStopped(fuzhou, "unverified")
 		w.wantStopped(shanghai)
 		w.wantOpenAlarms(fuzhou, "round", "round_unverified "+id)
-		w.must(w.judgeRound(fuzhou, id, ledger.RoundAccepted))
+		w.Must(w.judgeRound(fuzhou, id, ledger.RoundAccepted))
 		if s := w.wantTransfers("31>35 5.00 due", fuzhou); len(s.Uncleared) != 0 || len(s.Unconfirmed) != 1 {
 			t.Errorf("%+v", s)
 		}
@@ -288,7 +288,7 @@ func TestRevokedKeySignsNoNewRound(t *testing.T) {
 	withDays(t, func(t *testing.T, w *days) {
 		w.oweOn(w.first-1, beijing, fuzhou, 10_00)
 		stolen, err := w.Regions[fuzhou].Ring.Current(crypto.UseSign)
-		w.must(err)
+		w.Must(err)
 		w.replaceSignKey(fuzhou, "revoked")
 		r := w.signAsFuzhou(beijing)
 		early := *r
@@ -300,7 +300,7 @@ func TestRevokedKeySignsNoNewRound(t *testing.T) {
 			t.Errorf("a round that is dated back: %q", refusal)
 		}
 		value, err := w.Regions[fuzhou].Ring.Sign(stolen, []byte(roundText(r)))
-		w.must(err)
+		w.Must(err)
 		forged := *r
 		forged.Signatures = []ledger.DaySignature{r.Signatures[0], {KeyID: stolen, At: early.At, Value: value}}
 		w.askAsFuzhou(beijing, &ledger.ClearingAsk{Keep: &forged})
@@ -314,7 +314,7 @@ func TestRevokedKeySignsNoNewRound(t *testing.T) {
 func (w *days) removeFuzhouFromShanghai() {
 	w.Data.Pairs = slices.DeleteFunc(w.Data.Pairs, func(p federation.Pair) bool { return p.A == shanghai })
 	passTime(time.Minute)
-	w.must(w.UpdateDirectory(w.t.Context()))
+	w.Must(w.UpdateDirectory(w.T.Context()))
 }
 
 // TestDebtOfRemovedPairIsCleared: the debt stays in the statement and raises an alarm when it is late. A common
@@ -331,10 +331,10 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 				}
 				w.removeFuzhouFromShanghai()
 				w.jumpHours(9 * 24)
-				w.must(w.clearAt(shanghai).RaiseAlarms(ctx))
+				w.Must(w.clearAt(shanghai).RaiseAlarms(ctx))
 				w.wantOpenAlarms(shanghai, "")
 				w.jumpHours(24)
-				w.must(w.clearAt(shanghai).RaiseAlarms(ctx))
+				w.Must(w.clearAt(shanghai).RaiseAlarms(ctx))
 				w.wantOpenAlarms(shanghai, "", "clearing_late 350100/1999-12")
 				if u := w.wantTransfers("", shanghai).Uncleared; len(u) != 1 || !u[0].Removed || u[0].Sums.Net != "10.00" {
 					t.Fatalf("%+v", u)
@@ -342,16 +342,16 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 				if how == "alone" {
 					for at, peer := range map[federation.Region]federation.Region{shanghai: fuzhou, fuzhou: shanghai} {
 						c, err := w.clearAt(at).PlanCloseOut(ctx, peer)
-						w.must(err)
+						w.Must(err)
 						_, err = w.Regions[at].Put(ctx, c)
-						w.must(err)
+						w.Must(err)
 					}
 				}
 				go func() { _ = w.clearAt(beijing).Run(ctx) }()
 				passTime(11 * time.Minute)
 				s := w.wantTransfers("35>31 10.00 due", fuzhou, shanghai)
 				w.jumpHours(31 * 24)
-				w.must(w.clearAt(shanghai).RaiseAlarms(ctx))
+				w.Must(w.clearAt(shanghai).RaiseAlarms(ctx))
 				if w.wantOpenAlarms(shanghai, "", "transfer_late "+s.Rounds[0].ID+"/350100"); s.Uncleared != nil {
 					t.Errorf("%+v", s.Uncleared)
 				}
@@ -360,7 +360,7 @@ func TestDebtOfRemovedPairIsCleared(t *testing.T) {
 
 				_, err := w.Regions[shanghai].Put(ctx, // as if the month were late again
 					&ledger.RaiseAlarm{What: ledger.AlarmClearingLate, ID: "350100/1999-12", Peer: fuzhou, Amount: 10_00})
-				w.must(err)
+				w.Must(err)
 				w.wantOpenAlarms(shanghai, "", "clearing_late 350100/1999-12")
 			})
 		})
@@ -377,10 +377,10 @@ func TestClosedPairIsCleared(t *testing.T) {
 			w.Data.Pairs[i].Until = (w.first + 5).String()
 			w.Data.Members[i].State = federation.MemberClosed
 		}
-		w.must(w.UpdateDirectory(t.Context()))
+		w.Must(w.UpdateDirectory(t.Context()))
 		_, _, err := w.Regions[shanghai].Service.CreateRefund(t.Context(), regiontest.RequestKey("r"), paid,
 			client.RefundRequest{}, 3_00)
-		w.must(err)
+		w.Must(err)
 		passTime(2 * time.Second)
 		w.jumpHours(24 * 25)
 		w.closeDay(w.first + 10)

@@ -33,7 +33,7 @@ func (w *walletFamily) bindFamilies(n int, home federation.Region) ([]string, []
 		w.son = regiontest.NewEmployee(string(beijing), "王建国", 100+i, 5000_00)
 		w.mother = regiontest.NewResident(string(fuzhou), "李秀英", 100+i)
 		w.insure(w.son, w.mother)
-		if ids[i], people[i] = w.bind(w.mother, withLimit("100.00")), w.mother; home == beijing {
+		if ids[i], people[i] = w.bind(w.mother, regiontest.WithLimit("100.00")), w.mother; home == beijing {
 			people[i] = w.son
 		}
 	}
@@ -76,11 +76,11 @@ func (w *walletFamily) wantUnpaid(who regiontest.Person) {
 func TestNightlyReloadEndsNoGrant(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing, fuzhou}, func(w *walletFamily) {
-		id := w.bind(w.mother, withLimit("100.00"))
+		id := w.bind(w.mother, regiontest.WithLimit("100.00"))
 		for range 32 {
 			w.cores[beijing].setEmpty(true)
 			w.cores[fuzhou].setEmpty(true)
-			w.skipDays(1)
+			w.SkipDays(1)
 			w.wantUnpaid(w.mother)
 			w.cores[fuzhou].setEmpty(false)
 			w.wantUnpaid(w.mother)
@@ -96,14 +96,14 @@ func TestNightlyReloadEndsNoGrant(t *testing.T) {
 func TestUnknownPersonEndsGrantsAfterThirtyChecks(t *testing.T) {
 	t.Parallel()
 	forEachHome(t, func(w *walletFamily, home federation.Region) {
-		ids := []string{w.bind(w.mother, withLimit("100.00")), w.bind(w.father)}
+		ids := []string{w.bind(w.mother, regiontest.WithLimit("100.00")), w.bind(w.father)}
 		for day := -2; day < 30; day++ {
 			w.cores[home].setEmpty(day != 0)
-			w.skipDays(1)
+			w.SkipDays(1)
 		}
 		w.wantGrants("active", ids...)
 		w.wantOverdue(home, "unknown_person")
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantGrants("ended", ids...)
 	})
 }
@@ -116,9 +116,9 @@ func TestManyEndsWaitForAnOperator(t *testing.T) {
 		for _, p := range people {
 			w.setStatus(p, policy.StatusTerminated)
 		}
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantUnpaid(w.mother)
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantGrants("active", ids...)
 		w.wantWork(home, "alarm grants_ending 2000-12-29/8")
 		w.setStatus(people[7], policy.StatusNormal)
@@ -141,7 +141,7 @@ func TestApprovalDoesNotApplyToEarlierFindings(t *testing.T) {
 		for _, p := range people {
 			w.setStatus(p, policy.StatusTerminated)
 		}
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantWork(beijing, "alarm grants_ending 2000-12-29/8")
 		core, asked := w.cores[beijing], make(chan struct{}, 1)
 		core.change(func() {
@@ -163,7 +163,7 @@ func TestApprovalDoesNotApplyToEarlierFindings(t *testing.T) {
 				&ledger.ResolveAlarm{What: ledger.AlarmGrantsEnding, ID: "2000-12-29/8", Reason: "corrected", By: "li"})
 			resolved <- err
 		}()
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.must(<-resolved)
 		passTime(30 * time.Second)
 		w.wantGrants("active", ids...)
@@ -179,10 +179,10 @@ func TestCorrectedStatusesClearTheAlarm(t *testing.T) {
 		for _, p := range people {
 			w.setStatus(p, policy.StatusTerminated)
 		}
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantWork(beijing, "grants_ending")
 		w.insure(people...)
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantWork(beijing, "")
 		w.wantGrants("active", ids...)
 	})
@@ -192,10 +192,10 @@ func TestCorrectedStatusesClearTheAlarm(t *testing.T) {
 func TestNewNumberInNextMorningsFile(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{fuzhou}, func(w *walletFamily) {
-		id, next, core := w.bind(w.mother, withLimit("1000.00")), w.mother, w.cores[fuzhou]
+		id, next, core := w.bind(w.mother, regiontest.WithLimit("1000.00")), w.mother, w.cores[fuzhou]
 		next.IDNumber = regiontest.IdentityNumber(next.Region, 77)
-		core.change(func() { core.old, core.now = corePersonOf(w.mother), corePersonOf(next) })
-		w.skipDays(1)
+		core.change(func() { core.old, core.now = regiontest.CorePersonOf(w.mother), regiontest.CorePersonOf(next) })
+		w.SkipDays(1)
 		w.must(w.Regions[fuzhou].EnterLifeEvent(w.t.Context(), "1", ledger.LifeNewNumber, w.mother, &next))
 		w.wantGrants("active", id)
 		w.wantWork(fuzhou, "")
@@ -213,7 +213,7 @@ func TestPaymentsEndFewGrants(t *testing.T) {
 			w.wantUnpaid(regiontest.NewResident(string(fuzhou), "李秀英", 100+i))
 			passTime(time.Second)
 		}
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantGrants("active", ids[5:]...)
 		w.wantWork(home, "grants_ending")
 	})
@@ -240,7 +240,7 @@ func TestFailingAccountIsOpenWork(t *testing.T) {
 		ids, people := w.bindFamilies(2, home)
 		core := w.cores[home]
 		core.change(func() { core.failsFor = people[0].IDNumber })
-		w.skipDays(1)
+		w.SkipDays(1)
 		passTime(2 * time.Minute)
 		w.wantWork(home, "lookup_fails "+ids[0])
 		core.change(func() { core.failsFor = "" })

@@ -1,7 +1,6 @@
 package exchange_test
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -51,7 +50,7 @@ func (w *limitRegion) sumTopUps() money.Amount {
 
 // silenceHolds makes the core system give no response to holds.
 func (w *limitRegion) silenceHolds() {
-	w.rec.answerWith(func(kind, _ string) error {
+	w.rec.AnswerWith(func(kind, _ string) error {
 		if kind == "hold" {
 			return adapters.ErrUnknown
 		}
@@ -77,7 +76,7 @@ func TestTopUpsInCore(t *testing.T) {
 		w.wantAmounts(0, 0, 4940_00)
 		w.wantAlarms(0)
 		found, err := w.fz.Exchange.Reconciler().CompareCore(w.t.Context(), date.Of(time.Now()), nil)
-		wantKinds(w.t, found, err)
+		regiontest.WantKinds(w.t, found, err)
 	})
 }
 
@@ -89,7 +88,7 @@ func TestRequestedTopUp(t *testing.T) {
 		w.wantTopUp("slow", 500_00, "requested")
 		w.wantAmounts(1000_00, 1000_00, 5000_00)
 		w.fz.Group.SetLeader(1)
-		w.rec.answerWith(nil)
+		w.rec.AnswerWith(nil)
 		passTime(time.Minute)
 		w.fz.Group.SetLeader(0)
 		w.wantAmounts(1500_00, 1500_00, 5000_00)
@@ -98,7 +97,7 @@ func TestRequestedTopUp(t *testing.T) {
 		w.silenceHolds()
 		w.wantTopUp("partial", 500_00, "requested")
 		w.spendAllBut(2100_00)
-		w.rec.answerWith(nil)
+		w.rec.AnswerWith(nil)
 		passTime(time.Minute)
 		w.wantTopUp("partial", 500_00, "failed"+"balance_insufficient")
 		w.wantAmounts(1500_00, 1500_00, 3600_00)
@@ -106,7 +105,7 @@ func TestRequestedTopUp(t *testing.T) {
 		w.silenceHolds()
 		w.wantTopUp("revoked", 100_00, "requested")
 		w.revoke()
-		w.rec.answerWith(nil)
+		w.rec.AnswerWith(nil)
 		passTime(time.Minute)
 		w.wantTopUp("revoked", 100_00, "failed"+"grant_not_active")
 		w.wantAmounts(0, 0, 3600_00)
@@ -145,37 +144,5 @@ func TestTopUpsUnderFaults(t *testing.T) {
 		if w.wantAmounts(sum-paid, sum-paid, 5000_00-paid); sum == 1000_00 || paid == 0 {
 			w.t.Errorf("top-ups of %s, payments of %s", sum, paid)
 		}
-	})
-}
-
-// TestTopUpAfterRecovery: a restore loses a top-up of which a part was spent. The payment stands, nothing
-// stays held, and the retried top-up adds only the unspent part.
-func TestTopUpAfterRecovery(t *testing.T) {
-	withBothLostRegions(t, func(w *lostRegion) {
-		ctx := w.t.Context()
-		id, err := w.Regions[beijing].MakeGrant(ctx, w.father, w.niece, withLimit(""))
-		_, _, ordered := w.Regions[fuzhou].Service.SetOrder(ctx, regiontest.RequestKey("order"),
-			client.OrderRequest{Beneficiary: w.niece.Person, Grants: []string{id}})
-		w.must(errors.Join(err, ordered))
-		topUp := func(request string, amount money.Amount, limit, left string) {
-			w.t.Helper()
-			t, _, err := w.Regions[beijing].Service.CreateTopUp(ctx, regiontest.RequestKey(request), id, amount)
-			g, failed := w.Regions[beijing].Service.Grant(ctx, id)
-			if err != nil || failed != nil || t.Status != client.TopUpDone || g.Limit != limit || g.LimitLeft != left {
-				w.t.Fatalf("%+v, %v; %s left of %s, %v", t, err, g.LimitLeft, g.Limit, failed)
-			}
-		}
-		topUp("kept", 100_00, "100.00", "100.00")
-		w.takeBackup()
-		topUp("lost", 200_00, "300.00", "300.00")
-		w.pay(shanghai, w.niece, "spent", "150.00")
-		w.recoverFully()
-		passTime(5 * time.Second)
-		w.wantSpent(beijing, 150_00, 0)
-		topUp("kept", 100_00, "100.00", "0.00")
-		topUp("lost", 200_00, "300.00", "150.00")
-		topUp("lost", 200_00, "300.00", "150.00")
-		w.wantSpent(beijing, 150_00, 150_00)
-		w.wantAlarms()
 	})
 }

@@ -22,7 +22,7 @@ func TestRequestedTopUpExpires(t *testing.T) {
 		w.silenceHolds()
 		w.wantTopUp("late", 100_00, "requested")
 		passTime(time.Minute)
-		w.rec.answerWith(nil)
+		w.rec.AnswerWith(nil)
 		passTime(3 * time.Minute)
 		w.wantAmounts(0, 0, 5000_00)
 		if sum := w.sumTopUps(); sum != 1000_00 {

@@ -26,7 +26,7 @@ func TestUnsecured(t *testing.T) {
 		if p.Status != client.PaymentHeld || !p.Legs[0].Unsecured {
 			t.Errorf("the answer hides the weaker promise: %+v", p.Legs[0])
 		}
-		c.rec.answerWith(func(kind, _ string) error {
+		c.rec.AnswerWith(func(kind, _ string) error {
 			if kind == "capture" {
 				return &adapters.RefusedError{Reason: adapters.ReasonBalance}
 			}

@@ -154,7 +154,7 @@ func (w *walletFamily) insure(people ...regiontest.Person) {
 	for _, p := range people {
 		home := federation.Region(p.Region)
 		if core := w.cores[home]; core != nil {
-			core.AddPerson(corePersonOf(p),
+			core.AddPerson(regiontest.CorePersonOf(p),
 				adapters.Account{Scheme: p.Facts.Scheme, Status: p.Facts.Status, Balance: p.Facts.Balance.Fen()})
 		} else {
 			w.must(w.Regions[home].OpenAccounts(w.t.Context(), p))
@@ -200,20 +200,6 @@ func (w *walletFamily) giveBack(p client.Payment, amount money.Amount) {
 		w.t.Fatalf("%+v, %v", r, err)
 	}
 }
-
-// skip lets a long time pass without leaders, and then 30 seconds with them.
-func (w *walletFamily) skip(d time.Duration) {
-	for _, r := range w.Regions {
-		r.Group.SetLeader(-1)
-	}
-	passTime(d)
-	for _, r := range w.Regions {
-		r.Group.SetLeader(0)
-	}
-	passTime(30 * time.Second)
-}
-
-func (w *walletFamily) skipDays(n int) { w.skip(time.Until(date.Of(time.Now()).AddDays(n).Start())) }
 
 // listWork returns a region's open work, including its money alarms.
 func (w *walletFamily) listWork(at federation.Region) []string {

@@ -45,11 +45,11 @@ func (w *walletFamily) wantAccount(used, held string) {
 func TestWalletPaysAfterNewYear(t *testing.T) {
 	t.Parallel()
 	forEachStore(t, func(w *walletFamily) {
-		id, home := w.bind(w.mother, withLimit("2000.00")), w.Regions[beijing].Service
-		w.skipDays(5)
+		id, home := w.bind(w.mother, regiontest.WithLimit("2000.00")), w.Regions[beijing].Service
+		w.SkipDays(5)
 		w.wantPaid(w.mother, "50.00")
 		w.wantAccount("0.00", "1950.00")
-		w.bind(w.father, withLimit("2900.00"))
+		w.bind(w.father, regiontest.WithLimit("2900.00"))
 		_, _, err := home.CreateTopUp(w.t.Context(), w.key(), id, 100_00)
 		w.must(err)
 		paid := w.spend(w.mother, "300.00")
@@ -68,13 +68,13 @@ func TestWalletPaysAfterNewYear(t *testing.T) {
 func TestRefundReachesTheWalletOfASuspendedPayer(t *testing.T) {
 	t.Parallel()
 	forEachStore(t, func(w *walletFamily) {
-		id := w.bind(w.mother, withLimit("1000.00"))
+		id := w.bind(w.mother, regiontest.WithLimit("1000.00"))
 		paid := w.spend(w.mother, "400.00")
 		w.setStatus(w.son, policy.StatusSuspended)
 		w.giveBack(paid, 400_00)
 		w.wantUnpaid(w.mother)
 		w.setStatus(w.son, policy.StatusNormal)
-		w.skipDays(1)
+		w.SkipDays(1)
 		if g := w.readGrant(id); g.LimitLeft != "1000.00" {
 			w.t.Errorf("nothing of %s is spent, but %s is left", g.Limit, g.LimitLeft)
 		}
@@ -127,7 +127,7 @@ func TestFirstAmountIsDoneOnlyWhenHeld(t *testing.T) {
 	} {
 		withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
 			w.cores[beijing].failCalls(adapters.ErrUnknown, "hold")
-			id := w.bind(w.mother, withLimit("1000.00"))
+			id := w.bind(w.mother, regiontest.WithLimit("1000.00"))
 			want := func(want string) {
 				list, err := w.Regions[beijing].Service.TopUps(w.t.Context(), id)
 				w.must(err)
@@ -136,10 +136,10 @@ func TestFirstAmountIsDoneOnlyWhenHeld(t *testing.T) {
 				}
 			}
 			want(client.TopUpRequested + " 0.00")
-			w.skip(time.Hour)
+			w.SkipTime(time.Hour)
 			w.wantOverdue(beijing, "top_up")
 			w.cores[beijing].failCalls(response, "hold")
-			w.skip(time.Hour)
+			w.SkipTime(time.Hour)
 			want(end)
 			w.wantWork(beijing, "")
 		})
@@ -150,15 +150,15 @@ func TestFirstAmountIsDoneOnlyWhenHeld(t *testing.T) {
 func TestStuckReturnIsOpenWork(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		id := w.bind(w.mother, withLimit("1000.00"))
+		id := w.bind(w.mother, regiontest.WithLimit("1000.00"))
 		w.cores[beijing].failCalls(adapters.ErrUnknown, "release")
 		w.must(w.Regions[beijing].EnterLifeEvent(w.t.Context(), "1", ledger.LifeMovedOut, w.son, nil))
-		w.skip(time.Hour)
+		w.SkipTime(time.Hour)
 		w.wantWork(beijing, id+" 1000.00")
 		w.wantOverdue(beijing, "wallet_return")
 		early := w.listMoved("wallet_return")
 		w.cores[beijing].failCalls(nil)
-		w.skip(time.Hour)
+		w.SkipTime(time.Hour)
 		w.wantWork(beijing, "")
 		if late := w.listMoved("wallet_return"); len(early) > 0 || !slices.Equal(late, []string{"1000.00"}) {
 			w.t.Errorf("the returns are %v before the release, and %v after it", early, late)
@@ -171,7 +171,7 @@ func TestStuckReturnIsOpenWork(t *testing.T) {
 func TestWalletStaysHeldDuringAPayment(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		w.bind(w.mother, withLimit("1000.00"))
+		w.bind(w.mother, regiontest.WithLimit("1000.00"))
 		core := w.cores[beijing]
 		core.change(func() {
 			core.before = func(kind, ref string) error {
@@ -195,18 +195,18 @@ func TestWalletStaysHeldDuringAPayment(t *testing.T) {
 func TestSummaryOffersOnlyWhatTheAccountHas(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		w.bind(w.mother, withLimit("1000.00"))
+		w.bind(w.mother, regiontest.WithLimit("1000.00"))
 		paid, core, own := w.spend(w.mother, "400.00"), w.cores[beijing], adapters.Call{Ref: "own"}
 		core.setEmpty(true)
 		w.giveBack(paid, 400_00)
 		passTime(time.Second)
 		core.setEmpty(false)
 		w.wantOffer("1000.00", "")
-		_, err := core.Hold(w.t.Context(), own, corePersonOf(w.son), adapters.AmountMax, 7_00)
+		_, err := core.Hold(w.t.Context(), own, regiontest.CorePersonOf(w.son), adapters.AmountMax, 7_00)
 		w.must(err)
 		w.wantOffer("600.00", "")
 		w.must(core.Release(w.t.Context(), own, own.Ref))
-		w.skip(time.Minute)
+		w.SkipTime(time.Minute)
 		w.wantWork(beijing, "")
 	})
 }
@@ -242,7 +242,7 @@ func TestWalletOfAClosedAccountGoesIntoSuspense(t *testing.T) {
 		w.Start(t)
 		passTime(joining)
 		w.insure(w.son, w.mother)
-		ref, home := w.bind(w.mother, withLimit("1000.00"))+"/v1", w.Regions[beijing]
+		ref, home := w.bind(w.mother, regiontest.WithLimit("1000.00"))+"/v1", w.Regions[beijing]
 		w.must(home.EnterLifeEvent(t.Context(), "1", ledger.LifeDied, w.son, nil))
 		passTime(10 * time.Second)
 		w.wantWork(beijing, "irregular suspense "+ref+"/r 1000.00")
@@ -263,7 +263,7 @@ func TestWalletOfAClosedAccountGoesIntoSuspense(t *testing.T) {
 func TestRejectedMergeKeepsTheBackingHolds(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		id, core := w.bind(w.mother, withLimit("10.00")), w.cores[beijing]
+		id, core := w.bind(w.mother, regiontest.WithLimit("10.00")), w.cores[beijing]
 		for range ledger.CoverHoldsMax - 1 {
 			_, _, err := w.Regions[beijing].Service.CreateTopUp(w.t.Context(), w.key(), id, 10_00)
 			w.must(err)

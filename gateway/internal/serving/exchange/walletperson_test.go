@@ -19,7 +19,7 @@ func (w *walletFamily) rename(p *regiontest.Person, name string) regiontest.Pers
 	old := *p
 	p.Name = name
 	if core := w.cores[federation.Region(p.Region)]; core != nil {
-		core.change(func() { core.old, core.now = corePersonOf(old), corePersonOf(*p) })
+		core.change(func() { core.old, core.now = regiontest.CorePersonOf(old), regiontest.CorePersonOf(*p) })
 	}
 	return old
 }
@@ -62,15 +62,15 @@ func (w *walletFamily) isPremiumPaid(id string) bool {
 func TestRenamedPayerCanPay(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{beijing}, func(w *walletFamily) {
-		id := w.bind(w.mother, withLimit("100.00"))
+		id := w.bind(w.mother, regiontest.WithLimit("100.00"))
 		w.rename(&w.son, "王建军")
 		if why := w.spend(w.mother, "50.00").DeclineReason; why == nil || why.Code != "identity_mismatch" {
 			w.t.Errorf("the reason is %+v", why)
 		}
 		w.wantOffer("0.00", "identity_mismatch")
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantWork(beijing, "grant other_name "+id)
-		w.bind(w.father, withLimit("1000.00"))
+		w.bind(w.father, regiontest.WithLimit("1000.00"))
 		w.wantWork(beijing, "")
 		w.wantPaid(w.father, "50.00")
 		w.wantPaid(w.mother, "50.00")
@@ -81,7 +81,7 @@ func TestRenamedPayerCanPay(t *testing.T) {
 func TestNewNameIsALifeEvent(t *testing.T) {
 	t.Parallel()
 	forEachStore(t, func(w *walletFamily) {
-		w.bind(w.mother, withLimit("100.00"))
+		w.bind(w.mother, regiontest.WithLimit("100.00"))
 		home, wrong := w.Regions[beijing], w.son
 		wrong.Name = "赵无名"
 		if w.cores[beijing] != nil && home.EnterLifeEvent(w.t.Context(), "0", ledger.LifeNewName, w.son, &wrong) == nil {
@@ -119,7 +119,7 @@ func TestPremiumOutlastsANightlyReload(t *testing.T) {
 		w.orderPremium(id)
 		w.setStatus(w.son, policy.StatusNormal)
 		w.cores[home].setEmpty(true)
-		w.skipDays(1)
+		w.SkipDays(1)
 		passTime(time.Minute)
 		list, err := w.Regions[beijing].Service.Mandates(w.t.Context(), id)
 		w.must(err)
@@ -127,7 +127,7 @@ func TestPremiumOutlastsANightlyReload(t *testing.T) {
 			w.t.Errorf("during the reload, the result is %+v", result)
 		}
 		w.cores[home].setEmpty(false)
-		w.skip(8*time.Hour - 2*time.Minute)
+		w.SkipTime(8*time.Hour - 2*time.Minute)
 		if passTime(10 * time.Second); !w.isPremiumPaid(id) {
 			w.t.Error("the premium is not paid")
 		}
@@ -138,7 +138,7 @@ func TestPremiumOutlastsANightlyReload(t *testing.T) {
 func TestSummaryKnowsThePatientsStatus(t *testing.T) {
 	t.Parallel()
 	forEachHome(t, func(w *walletFamily, home federation.Region) {
-		w.bind(w.mother, withLimit("400.00"))
+		w.bind(w.mother, regiontest.WithLimit("400.00"))
 		w.cores[home].setEmpty(true)
 		w.wantOffer("0.00", "identity_mismatch")
 		w.cores[home].setEmpty(false)
@@ -152,7 +152,7 @@ func TestSummaryKnowsThePatientsStatus(t *testing.T) {
 func TestGrantSearchChecksTheName(t *testing.T) {
 	t.Parallel()
 	forEachHome(t, func(w *walletFamily, _ federation.Region) {
-		w.bind(w.mother, withLimit("400.00"))
+		w.bind(w.mother, regiontest.WithLimit("400.00"))
 		for _, n := range []int{1, 0} {
 			w.wantFound(beijing, w.son, client.RolePayer, n)
 			w.wantFound(beijing, w.mother, client.RoleBeneficiary, n)
@@ -167,21 +167,21 @@ func TestBindingBeforeTheNewNumberIsEntered(t *testing.T) {
 	t.Parallel()
 	withWalletFamily(t, []federation.Region{fuzhou}, func(w *walletFamily) {
 		ctx, home, core, next := w.t.Context(), w.Regions[fuzhou], w.cores[fuzhou], w.mother
-		w.bind(w.mother, withLimit("100.00"))
+		w.bind(w.mother, regiontest.WithLimit("100.00"))
 		w.bind(w.father)
 		if home.EnterLifeEvent(ctx, "0", ledger.LifeNewNumber, w.mother, &w.father) == nil {
 			w.t.Fatal("two insured people were merged")
 		}
 		next.IDNumber = regiontest.IdentityNumber(next.Region, 77)
-		core.change(func() { core.old, core.now = corePersonOf(w.mother), corePersonOf(next) })
-		w.bind(next, withLimit("20.00"))
+		core.change(func() { core.old, core.now = regiontest.CorePersonOf(w.mother), regiontest.CorePersonOf(next) })
+		w.bind(next, regiontest.WithLimit("20.00"))
 		daughter := regiontest.NewEmployee(string(fuzhou), "王小红", 9, 5000_00)
 		w.insure(daughter)
-		_, err := home.MakeGrant(ctx, daughter, next, withLimit("4.00"))
+		_, err := home.MakeGrant(ctx, daughter, next, regiontest.WithLimit("4.00"))
 		w.must(err)
 		w.wantPaid(next, "1.00")
 		w.must(home.EnterLifeEvent(ctx, "1", ledger.LifeNewNumber, w.mother, &next))
-		w.skipDays(1)
+		w.SkipDays(1)
 		w.wantFound(fuzhou, next, client.RoleBeneficiary, 3)
 		w.wantPaid(next, "123.00")
 		w.wantWork(fuzhou, "")
@@ -199,7 +199,8 @@ func TestRenameStrandsNoHold(t *testing.T) {
 				if kind != "hold" {
 					return nil
 				}
-				if _, err := core.SimCore.Hold(w.t.Context(), adapters.Call{Ref: ref}, corePersonOf(w.son), 50_00, 0); err != nil {
+				_, err := core.SimCore.Hold(w.t.Context(), adapters.Call{Ref: ref}, regiontest.CorePersonOf(w.son), 50_00, 0)
+				if err != nil {
 					w.t.Error("the first attempt has failed:", err)
 				}
 				return &adapters.RefusedError{Reason: adapters.ReasonIdentity}

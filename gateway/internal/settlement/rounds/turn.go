@@ -1,6 +1,6 @@
 package rounds
 
-// This file is the leader's periodic work: it chooses the peers to compare with, and organizes in this region's turn.
+// This file is the periodic work on rounds: it chooses the peers to compare with, and organizes in this region's turn.
 
 import (
 	"cmp"

@@ -1,0 +1,73 @@
+//go:build integration
+
+package recovery_test
+
+import (
+	"testing"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+	"gongji/gateway/internal/simtest/restoretest"
+)
+
+// TestOverdraftIsDeductedOnce: a wallet of 200.00 has an open hold of 150.00, and a lost top-up has paid
+// for a part of a payment of 170.00. It returns 30.00, whenever and however it ends.
+func TestOverdraftIsDeductedOnce(t *testing.T) {
+	t.Parallel()
+	for _, story := range []string{"revoked", "revoked in the interval", "restored again", "end lost", "expired"} {
+		t.Run(story, func(t *testing.T) {
+			withLostAccounts(t, func(w *restoretest.LostRegion, _ string) {
+				ctx := w.T.Context()
+				_, _, err := w.Regions[beijing].Service.SetNoticeKinds(ctx, regiontest.RequestKey("kinds"),
+					ledger.OptionalNotices())
+				w.Must(err)
+				id, err := w.Regions[beijing].MakeGrant(ctx, w.Father, w.Niece, regiontest.WithLimit("200.00"),
+					func(g *client.GrantRequest) { g.ValidUntil = date.Of(time.Now()).AddDays(2).String() })
+				w.Must(err)
+				putFirst(w, w.Niece, id)
+				revoke := func() {
+					_, _, failed := w.Regions[beijing].Service.RevokeGrant(ctx, regiontest.RequestKey("revoke"), id)
+					w.Must(failed)
+				}
+				jump := func(d time.Duration) { w.Skipped.Add(int64(d)); passTime(time.Minute) }
+				held := sendPayment(w, "held", w.Regions[beijing].PaymentRequest(w.Niece, "visit", "150.00")).PaymentID
+				w.TakeBackup()
+				_, _, err = w.Regions[beijing].Service.CreateTopUp(ctx, regiontest.RequestKey("more"), id, 120_00)
+				w.Must(err)
+				w.Pay(shanghai, w.Niece, "lost", "170.00")
+				if story == "revoked in the interval" {
+					revoke()
+				}
+				w.RecoverFully()
+				switch story {
+				case "expired":
+					jump(96 * time.Hour)
+				case "restored again", "end lost":
+					if story == "end lost" {
+						w.TakeBackup()
+					}
+					revoke()
+					if story == "restored again" {
+						w.TakeBackup()
+					}
+					w.Must(cancelPayment(w, held))
+					jump(25 * time.Hour)
+					w.RecoverFully()
+					passTime(time.Minute)
+				case "revoked in the interval":
+					w.Must(cancelPayment(w, held))
+				default:
+					revoke()
+					w.Must(cancelPayment(w, held))
+				}
+				w.WantSpent(beijing, 170_00, 0)
+				if returned := sumNotices(w, ledger.NoticeWalletReturn); returned != 30_00 {
+					w.T.Errorf("the wallet has returned %s; alarms %q", returned, w.OpenAlarms())
+				}
+			}, restoretest.InBook, restoretest.InPlainCore, restoretest.InCoreWithNotes)
+		})
+	}
+}

@@ -1,0 +1,13 @@
+package rounds_test
+
+import "gongji/gateway/internal/simtest/countrytest"
+
+const (
+	beijing = countrytest.Beijing
+	fujian  = countrytest.Fujian
+	fuzhou  = countrytest.Fuzhou
+	xiamen  = countrytest.Xiamen
+	chengdu = countrytest.Chengdu
+)
+
+var five = countrytest.Five
