@@ -52,7 +52,8 @@ func TestEffectsOfRelease(t *testing.T) {
 	t.Parallel()
 	for release, format := range map[string]int{
 		"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers, "3f32f0cd": ledger.FormatHistory,
-		"3f32f0cd-recovery": ledger.FormatHistory,
+		"3f32f0cd-recovery": ledger.FormatHistory, "3dad299d": ledger.FormatUpkeep,
+		"3dad299d-recovery": ledger.FormatUpkeep, "3dad299d-clearing": ledger.FormatUpkeep,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
