@@ -3,6 +3,7 @@ package tidy_test
 import (
 	"flag"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -80,6 +81,33 @@ func TestContributingSaysLimits(t *testing.T) {
 	for _, m := range settings {
 		if !strings.Contains(pages[1], m[1]) && !strings.Contains(pages[2], m[1]) {
 			t.Errorf("%q is not set so", m[1])
+		}
+	}
+}
+
+// TestArchitectureIsAMap: ARCHITECTURE.md can be read in ten minutes, and the files and folders that it names exist.
+func TestArchitectureIsAMap(t *testing.T) {
+	page := loadHouse(t).Find("ARCHITECTURE.md")
+	if page == nil {
+		t.Fatal("there is no ARCHITECTURE.md")
+	}
+	if words := len(strings.Fields(string(page.Data))); words > 1500 {
+		t.Errorf("the page has %d words: move details to a design page", words)
+	}
+	paths := regexp.MustCompile("`([a-z_/*]+(?:\\.go)?)`").FindAllStringSubmatch(string(page.Data), -1)
+	if len(paths) < 100 {
+		t.Fatalf("found only %d paths: the search is broken", len(paths))
+	}
+	folders := []string{
+		".", "gateway/internal", "gateway/internal/fsm/ledger", "gateway/internal/fsm/apply", "gateway/internal/serving",
+		"gateway/internal/ops", "gateway/command/internal",
+	}
+	for _, m := range paths {
+		if !slices.ContainsFunc(folders, func(folder string) bool {
+			found, err := filepath.Glob(filepath.Join("../..", folder, m[1]))
+			return err == nil && len(found) > 0
+		}) {
+			t.Errorf("%s does not exist", m[1])
 		}
 	}
 }
