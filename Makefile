@@ -1,5 +1,6 @@
 # Development tasks. "make help" prints the lines that begin with "#?".
-# Most targets need only Go. "integration" and "check" install what they need as root on Debian, and "proto" needs protoc.
+# Most targets need only Go. "integration", "check" and "release-check" install what they need as root on Debian, and
+# "proto" needs protoc.
 
 GO       ?= go
 TIME     ?= 10m
@@ -7,7 +8,7 @@ FUZZTIME ?= 5s
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 .DEFAULT_GOAL := help
-.PHONY: help build packages test race cover fuzz soak sim scenario integration mutants lint fmt golden vuln tidy-check check proto
+.PHONY: help build packages test race cover fuzz soak sim scenario integration mutants lint fmt golden vuln tidy-check check release-check proto
 
 #? help: list the targets
 help:
@@ -90,3 +91,7 @@ proto:
 #? check: run what CI runs (needs root on Debian)
 check:
 	bash .ci/run
+
+#? release-check: build the packages for arm64 and loong64, and run them under emulation (needs root on Debian)
+release-check:
+	bash .ci/run emulation
