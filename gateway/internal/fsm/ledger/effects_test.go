@@ -54,6 +54,7 @@ func TestEffectsOfRelease(t *testing.T) {
 		"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers, "3f32f0cd": ledger.FormatHistory,
 		"3f32f0cd-recovery": ledger.FormatHistory, "3dad299d": ledger.FormatUpkeep,
 		"3dad299d-recovery": ledger.FormatUpkeep, "3dad299d-clearing": ledger.FormatUpkeep,
+		"3dad299d-operators": ledger.FormatUpkeep,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
