@@ -15,7 +15,7 @@ func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
 		_, section, _ := strings.Cut(help, "\nExamples:\n")
 		lines := commandLines(section)
 		if len(lines) == 0 {
-			t.Errorf("the help of %s has no example:\n%s", n.Path(), help)
+			t.Errorf("%[1]s has no example: add a line that begins with \"gateway %[1]s\" to examples.txt", n.Path())
 		}
 		for _, args := range lines {
 			if line := strings.Join(args, " "); !parsed[line] {
