@@ -105,7 +105,8 @@ func TestCommandsOverrideIsOffline(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, ok := parsed.Selected().Target.Addr().Interface().(cli.RemoteCommand); !ok || !c.IsOffline() {
+		selected := parsed.Selected().Target.Addr().Interface()
+		if c, ok := selected.(cli.RemoteCommand); !ok || !c.IsOffline() {
 			t.Errorf("gateway %s needs a node", line)
 		}
 	}

@@ -82,7 +82,9 @@ type importLimit struct {
 	why   string
 }
 
-func importLimits() []importLimit {
+func importLimits() []importLimit { return slices.Concat(dependencyLimits(), ownLimits()) }
+
+func dependencyLimits() []importLimit {
 	return []importLimit{
 		{path: "github.com/hashicorp/raft", only: []string{"consensus/raftlog"}, why: "only consensus/raftlog may"},
 		{
@@ -132,6 +134,11 @@ func importLimits() []importLimit {
 			tests: []string{"gateway/command"},
 			why:   "tables of offices are read by gateway/internal/formats/spreadsheet",
 		},
+	}
+}
+
+func ownLimits() []importLimit {
+	return []importLimit{
 		{
 			path: Module + "/" + freeport, only: []string{freeport, "federation/federationtest"},
 			tests: []string{"consensus", "federation", "adapters", "gateway", "testnet"}, why: "it lends ports to tests",
