@@ -12,15 +12,24 @@ import (
 	"gongji/gateway/client"
 )
 
-// TestChangedAccountTable: the agency reloads its table in PostgreSQL with other keys, garbles the names, and
-// freezes the balances.
-func TestChangedAccountTable(t *testing.T) {
+// TestPostgresProcedures runs the procedures for wrong clocks, a changed account table
+// and the daily check, with Beijing's accounts in PostgreSQL.
+func TestPostgresProcedures(t *testing.T) {
 	f := newFederation(t)
 	f.startTrialBroker()
-	server := f.startPostgres()
-	f.stopAtEnd()
-	f.setUp(func() { f.connectPostgres(server) })
-	f.addPeople()
+	f.connectPostgres()
+	f.setUp()
+	f.runProcedures([]procedure{
+		{"wrong clocks at the start", (*federation).repairWrongClocks},
+		{"changed account table", (*federation).changeAccountTable},
+		{"daily check waits for operators", (*federation).continueDailyCheck}, // Its nodes end with it.
+	})
+}
+
+// changeAccountTable: the agency reloads its table in PostgreSQL with other keys, garbles the names, and
+// freezes the balances.
+func (f *federation) changeAccountTable() {
+	t := f.t
 	change := func(sql string) { must(t, pgtest.Exec(t.Context(), f.database.Postgres, sql)) }
 	sibling := person{"310101195001010030", "林老", f.shanghai.code}
 	f.importPeople(f.shanghai, sibling.name+","+sibling.number+",390,1,\n")
@@ -53,7 +62,6 @@ func TestChangedAccountTable(t *testing.T) {
 	f.awaitCoreFailure("failed to place the last holds")
 	change("ALTER TABLE insured DROP CONSTRAINT frozen")
 	f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "10.00", "auto"), "captured")
-	f.verify("repairing the account table")
 }
 
 func (f *federation) awaitBalance(account, yuan int) {

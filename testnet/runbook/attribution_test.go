@@ -19,21 +19,14 @@ import (
 func TestLocalPaymentsAfterRestore(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
 	t.Parallel()
 	for name, connect := range map[string]func(*federation){
-		"postgres": func(f *federation) { f.connectPostgres(f.startPostgres()) },
-		"mariadb": func(f *federation) {
-			f.followMySQLGuide()
-			f.setAdapter(readFile(f.t, f.path("guide", "core.yaml")), readFile(f.t, f.path("guide", "core.connection")))
-		},
+		"postgres": (*federation).connectPostgres,
+		"mariadb":  func(f *federation) { f.followMySQLGuide("go build", "ln -s $(command -v gateway) . #") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFederation(t)
 			f.startTrialBroker()
-			f.stopAtEnd()
-			f.setUp(func() {
-				connect(f)
-				f.configureBackup()
-			})
-			f.addPeople()
+			connect(f)
+			f.setUp()
 			f.recoverLocalPayments()
 			f.verify("recovering local payments")
 			f.acceptLostCommit()
@@ -112,8 +105,7 @@ func (f *federation) recoverLocalPayments() {
 	f.openWallet(stranger, aunt)
 	lost := f.pay(f.shanghai, f.bill(f.shanghai, aunt, "90.00", "auto"), "captured")
 	f.awaitPayerBalance(before - 166_00)
-	f.killRegion(bj)
-	f.run("", "rm -r 110000/*/data 110000/bj3/keys backup; mv older-backup backup")
+	f.loseSinceBackup()
 	f.restoreBeijing()
 
 	out, err := f.try("", f.as(operator, bj.nodes[0], "gateway recovery show --admin URL"))

@@ -268,7 +268,7 @@ func (c *calendar) mergeFuzhou() {
 func (f *federation) publish(changes string) {
 	f.t.Helper()
 	f.run("", changes+"\nfor who in wang li; do gateway office sign --keys $who --kek-file $who.kek; done")
-	f.retry("", "gateway office publish $(kafka office)")
+	f.retry("", "gateway office publish $kafka")
 	f.awaitVersion()
 }
 

@@ -4,7 +4,6 @@ package runbook_test
 
 import (
 	"os/exec"
-	"testing"
 	"time"
 
 	"gongji/testnet/runner"
@@ -12,19 +11,10 @@ import (
 
 const clockPage = "operations/nodes.md"
 
-// TestWrongClocksAtTheStart: PostgreSQL and a peer hold back a region whose clocks are months ahead. An
+// repairWrongClocks: PostgreSQL and a peer hold back a region whose clocks are months ahead. An
 // operator confirms the wrong time anyway. The status then fails, and the manual's repair loses no payment.
-func TestWrongClocksAtTheStart(t *testing.T) {
-	f := newFederation(t)
-	f.startTrialBroker()
-	server := f.startPostgres()
-	f.stopAtEnd()
-	f.setUp(func() {
-		f.connectPostgres(server)
-		f.configureBackup()
-	})
-	bj, first := f.beijing, f.beijing.nodes[0]
-	f.addPeople()
+func (f *federation) repairWrongClocks() {
+	t, bj, first := f.t, f.beijing, f.beijing.nodes[0]
 	paid := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "30.00", "auto"), "captured")
 	f.awaitCenter()
 	f.backUp()
@@ -52,14 +42,10 @@ func TestWrongClocksAtTheStart(t *testing.T) {
 	}
 	f.startBeijing()
 	f.awaitReady(bj)
-	f.logIn(bj, operator, secondOperator, auditor)
-	steps := readSection(t, "operations/recovery.md", "Recover a region").blocks(5)
-	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
-	f.run("", f.as(operator, first, steps[2]))
-	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
-	f.renewCenter()
+	f.logIn(bj, operator, secondOperator, auditor, "chen", "lin")
+	f.beginRecovery()
+	f.finishRecovery()
 	f.refund(f.shanghai, paid)
-	f.verify("repairing the log's time")
 }
 
 // startWithWrongClocks runs a region's nodes in the testnet's program, and returns a function that kills them.

@@ -35,7 +35,7 @@ var coveredElsewhere = map[string]string{
 	"core-postgres.md, Connect MySQL or MariaDB":           "the same commands as Try MariaDB",
 	"core-postgres.md, After a failover that lost commits": "a list of other procedures",
 
-	"After a start":                "a description, which TestWrongClocksAtTheStart checks",
+	"After a start":                "a description, which repairWrongClocks checks",
 	"A lost or stolen key":         "a table of other procedures",
 	"Performance":                  "a measurement",
 	"Search among many peers":      "a description",

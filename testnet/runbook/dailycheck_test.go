@@ -9,27 +9,20 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"testing"
 
 	"gongji/adapters/postgres/pgtest"
 	"gongji/gateway/client"
 )
 
-// TestDailyCheckWaitsForOperators (R-30, R-32, R-37): a batch job terminates everybody in PostgreSQL. Only one payer
+// continueDailyCheck (R-30, R-32, R-37): a batch job terminates everybody in PostgreSQL. Only one payer
 // has really left, and the money of his wallet becomes a suspense item.
-func TestDailyCheckWaitsForOperators(t *testing.T) {
-	f := newFederation(t)
-	bj := f.beijing
-	f.startTrialBroker()
-	server := f.startPostgres()
-	f.stopAtEnd()
-	f.setUp(func() { f.connectPostgres(server) })
-	f.addPeople()
+func (f *federation) continueDailyCheck() {
+	t, bj := f.t, f.beijing
 	var wallet string
 	for i, number := range []string{
-		"110101198001019015", "110101198001019023", "110101198001019031", "11010119800101904X", "110101198001019058",
+		"110101198101019012", "110101198101019020", "110101198101019039", "110101198101019047", "110101198101019055",
 	} {
-		wallet = f.addWalletPayer(10+i, person{number, "测试员", bj.code}, f.shanghai.payer)
+		wallet = f.addWalletPayer(20+i, person{number, "测试员", bj.code}, f.shanghai.payer)
 	}
 	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '4'"))
 	f.passMidnight(f.today())
@@ -40,7 +33,7 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	if out, err := f.try("", as("gateway status --admin URL")); err == nil || !strings.Contains(out, "grants_ending") {
 		t.Fatalf("the status does not fail: %v\n%s", err, out)
 	}
-	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> 14"))
+	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> 24"))
 	id := regexp.MustCompile(`\d{4}-\d\d-\d\d/\d+`).FindString(listed)
 	f.run("", as(fill(t, page.command("alarms resolve"), "DAY/COUNT", id)))
 
@@ -52,7 +45,6 @@ func TestDailyCheckWaitsForOperators(t *testing.T) {
 	f.logIn(bj, secondOperator)
 	f.withApproval(bj, operator, secondOperator, fill(t, payout[2], "ITEM", wallet+"/v1/r"), payout[3])
 	f.retry("", as("gateway status --admin URL"))
-	f.verify("continuing the daily check")
 }
 
 // addWalletPayer insures a payer in Beijing, and returns a wallet of 1000.00 for a beneficiary.

@@ -15,7 +15,7 @@ const directoryPage = "operations/directory.md"
 // TestMemberProcedures (R-25, R-35, R-37) runs the procedures for routes, clearing, root keys, external CAs and
 // apps.
 func TestMemberProcedures(t *testing.T) {
-	runProcedures(t, []procedure{
+	newTrial(t).runProcedures([]procedure{
 		{"pair topics", (*federation).goBackToPairTopics},
 		{"inboxes", (*federation).changeOverToInboxes},
 		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},
@@ -67,18 +67,18 @@ func (f *federation) repairThreshold() {
 	f.run("", "mkdir other; cd other\nfor who in wang li zhao; do "+
 		fill(f.t, page.command("office key"), "wang", "$who")+" --kek-file $who.kek; done\n"+
 		page.command("office init")+" --kek-file authority.kek\ncat office/roots.yaml", "threshold: 2")
-	f.configure(`^  threshold:.*\n`, "", n)
+	f.configure(`^ +threshold:.*\n`, "", n)
 	f.whileStopped(n, page.command("gateway check")+" | grep 'warn .*roots'")
 	f.awaitOutput(operator, page.command("gateway status")+" --admin URL", "warn +roots")
 	threshold := f.run("", "grep ^threshold: office/roots.yaml")
-	f.configure(`^directory:\n`, "directory:\n  "+threshold, n)
+	f.addSettings("directory:\n  "+threshold, n)
 	f.whileStopped(n, page.command("gateway check")+" | grep 'ok .*roots'")
 }
 
 // addRegionByFiles lists Fuzhou in the directory without the commands of gateway office. Fuzhou starts no node.
 func (f *federation) addRegionByFiles() {
 	page := f.page("directory.md", "Use an external CA")
-	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $(kafka 350100) --host 127.0.0.1 --port 19300
+	f.run("", `gateway region init 350100 --name 福州市 --nodes fz1 $kafka --host 127.0.0.1 --port 19300
 		cp office/directory.json live.json; cp office/roots.yaml .; cp -a 350100/fz1/{keys,kek} .`)
 	f.run("", `gateway cert csr --keys keys --kek-file kek --region 350100 --organization 福州市医疗保障局 --out region.csr
 		gateway cert issue --ca office/authority.pem --keys authority --kek-file authority.kek --region 350100 --out . \
@@ -88,7 +88,7 @@ func (f *federation) addRegionByFiles() {
 	sign := page.command("directory sign")
 	f.run("", fill(f.t, sign, "root --kek-file root", "wang --kek-file wang")+"\n"+
 		fill(f.t, sign, "next.json", "signed.json", "root --kek-file root", "li --kek-file li"))
-	f.run("", fill(f.t, page.command("directory publish"), "--brokers kafka-1.example:9093", "$(kafka office)")+
+	f.run("", fill(f.t, page.command("directory publish"), "--brokers kafka-1.example:9093", "$kafka")+
 		"\ncp live.json office/directory.json")
 	f.awaitVersion()
 }
@@ -110,7 +110,7 @@ func (f *federation) replaceRootHolder() {
 		"ROOT KEYS CHANGE", `version \d+ is published`)
 	f.run("", `gateway office renew --keys authority --kek-file authority.kek
 		for who in sun wang; do gateway office sign --keys $who --kek-file $who.kek; done
-		gateway office publish $(kafka office) --without-old-roots`)
+		gateway office publish $kafka --without-old-roots`)
 	f.awaitVersion()
 	f.whileStopped(n, "gateway check | grep 'ok .*roots.*2 of 3'")
 
@@ -156,22 +156,12 @@ func (f *federation) leaveAndRejoinInboxes() {
 	f.awaitVersion()
 }
 
-// awaitVersion waits until every node uses the published directory.
-func (f *federation) awaitVersion() {
-	f.t.Helper()
-	for _, r := range f.regions {
-		for _, n := range r.nodes {
-			f.retry(n.folder, "cmp data/directory-in-force.json ../../office/directory.json")
-		}
-	}
-}
-
 // isolatePair (R-35) restarts the nodes of Beijing and Shanghai with pair topics between them.
 func (f *federation) isolatePair() {
 	page := f.page("upgrade.md", "Keep pair topics for isolation")
 	for r, peer := range map[*region]*region{f.beijing: f.shanghai, f.shanghai: f.beijing} {
-		f.configure(`^kafka:\n`, fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
-		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml --make $kafka_admin")
+		f.addSettings(fill(f.t, page.blocks(1)[0], "310000", peer.code), r.nodes...)
+		f.run(r.nodes[0].folder, page.command("kafka needs")+" --config gateway.yaml $make")
 		for _, n := range r.nodes {
 			f.stopNodes(n)
 			f.startNodes(n)

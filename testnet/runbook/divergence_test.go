@@ -46,13 +46,13 @@ func (f *federation) investigateDivergence() {
 		f.stopNodes(n)
 		f.run(n.folder, "cp -a data saved")
 		f.startNodes(n)
-		f.retry("", "curl -s --fail "+n.admin+"/readyz")
+		f.awaitResponse("", n, "/readyz", isOK)
 	}
 	faulty = f.startDisturbed(odd, memory)
 	var fetch strings.Builder
 	for _, n := range r.nodes {
 		for _, what := range []string{"digest", "audit"} {
-			fmt.Fprintf(&fetch, "curl -s --fail -H \"Authorization: Bearer $(cat %s)\" -o %s.%s %s\n",
+			fmt.Fprintf(&fetch, "curl -s --fail --cacert ca.crt -H \"Authorization: Bearer $(cat %s)\" -o %s.%s %s\n",
 				f.sessionFile(auditor, n), n.id, what, fill(f.t, page.command("/v1/"+what), "GET ", n.admin))
 		}
 	}
@@ -78,6 +78,6 @@ func (f *federation) removeForeignFolder() {
 	f.run(n.folder, "rm -r data; mv earlier data")
 	f.startNodes(n)
 	f.awaitOutput(operator, page.command("gateway status")+" --admin URL", "FAIL.*another history: "+n.id)
-	f.retry("", "curl -s "+n.admin+"/readyz | grep 'another history'")
+	f.awaitText(n, "/readyz", "another history")
 	f.whileStopped(n, "mv data earlier")
 }

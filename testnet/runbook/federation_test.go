@@ -5,9 +5,7 @@ package runbook_test
 // This file has the servers, nodes and operators of the federation that the manual sets up.
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,24 +17,20 @@ import (
 	"time"
 
 	"gongji/adapters/postgres/pgtest"
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
 	"gongji/federation/federationtest/realkafka"
-	"gongji/gateway/client/admin"
 	"gongji/internal/freeport"
 	"gongji/testnet/check"
-	"gongji/testnet/poll"
 	"gongji/testnet/topology"
 )
 
-// bringUp has the commands of release 0.3.0, which set up most federations of this package. Its path is relative to
-// docs.
-const bringUp = "../testnet/runbook/testdata/released-setup.md"
-
-// node is a node as bringUp creates it.
+// node is a node on loopback. Its folder is inside that of its region.
 type node struct{ id, folder, api, admin string }
 
-// region is a region as bringUp creates it, with two of its insured persons.
+// region is a region with two of its insured persons. Its folder has the name of its code, and is also its safe.
 type region struct {
-	code         string
+	code, name   string
 	nodes        []node
 	payer, child person
 }
@@ -51,32 +45,18 @@ type federation struct {
 	journal                   *check.Journal
 	requests                  int           // numbers the platforms' requests
 	ahead                     time.Duration // of the nodes' clocks
-}
-
-// places limits the federations that run at the same time. They mostly wait for the timers of the default tuning.
-var places = make(chan struct{}, 2)
-
-// takePlace makes a test parallel. The longest test gets the first place, so that it does not run alone at the end.
-func takePlace(t *testing.T) {
-	t.Helper()
-	if t.Name() == "TestRunbooks" {
-		places <- struct{}{}
-		t.Parallel()
-	} else {
-		t.Parallel()
-		places <- struct{}{}
-	}
-	t.Cleanup(func() { <-places })
+	server                    string        // the command with which startNodes runs a node
+	isOld                     bool          // see newOldFederation
 }
 
 func newFederation(t *testing.T) *federation {
 	t.Helper()
-	takePlace(t)
+	used := takePlace(t)
 	searchPath(t) // It builds the programs before the patience of any command begins.
-	f := &federation{shell: &shell{t: t, dir: t.TempDir(), base: freeport.Base(t)}}
-	f.beijing = f.newRegion("110000", "bj", 100, "350102198506140014 林晓峰 350102201509010025 林小雨")
-	f.shanghai = f.newRegion("310000", "sh", 200, "310101198001010018 沈一 310101201501010027 沈小一")
-	f.fuzhou = f.newRegion("350100", "fz", 300, "350103198001010018 傅一 350103201501010027 傅小一")
+	f := &federation{shell: &shell{t: t, dir: t.TempDir(), base: freeport.Base(t), used: used}, server: "gateway"}
+	f.beijing = f.newRegion("110000", "北京市", "bj", 100, "350102198506140014 林晓峰 350102201509010025 林小雨")
+	f.shanghai = f.newRegion("310000", "上海市", "sh", 200, "310101198001010018 沈一 310101201501010027 沈小一")
+	f.fuzhou = f.newRegion("350100", "福州市", "fz", 300, "350103198001010018 傅一 350103201501010027 傅小一")
 	var err error
 	f.journal, err = check.OpenJournal(f.path("responses.jsonl"))
 	must(t, err)
@@ -84,23 +64,40 @@ func newFederation(t *testing.T) *federation {
 	return f
 }
 
-func (f *federation) newRegion(code, prefix string, port int, family string) *region {
+func (f *federation) newRegion(code, name, prefix string, port int, family string) *region {
 	words := strings.Fields(family)
-	r := &region{code: code, payer: person{words[0], words[1], code}, child: person{words[2], words[3], code}}
+	r := &region{code: code, name: name, payer: person{words[0], words[1], code}, child: person{words[2], words[3], code}}
 	for i := range 3 {
-		id, api := fmt.Sprint(prefix, i+1), f.base+port+10*i
-		r.nodes = append(r.nodes, node{
-			id, filepath.Join(code, id), fmt.Sprint("http://127.0.0.1:", api), fmt.Sprint("http://127.0.0.1:", api+1),
-		})
+		r.nodes = append(r.nodes, f.nodeAt(r, fmt.Sprint(prefix, i+1), port+10*i))
 	}
 	return r
 }
 
+// nodeAt returns a node whose three ports begin at an offset.
+func (f *federation) nodeAt(r *region, id string, offset int) node {
+	host := "https://127.0.0.1:"
+	if f.isOld {
+		host = "http://127.0.0.1:"
+	}
+	return node{id, filepath.Join(r.code, id), fmt.Sprint(host, f.base+offset), fmt.Sprint(host, f.base+offset+1)}
+}
+
+// port returns the first of a node's three ports.
+func (n node) port() int {
+	port, _ := strconv.Atoi(n.api[strings.LastIndex(n.api, ":")+1:])
+	return port
+}
+
+func (n node) peer() string { return fmt.Sprint("127.0.0.1:", n.port()+2) }
+
 // stopAtEnd ends the nodes before the servers that were started earlier, and shows their last warnings after a failure.
 func (f *federation) stopAtEnd() {
 	f.t.Cleanup(func() {
+		files, _ := filepath.Glob(f.path("*", "*", "*.pid")) // Procedures start further processes.
+		for _, file := range files {
+			f.kill(strings.TrimPrefix(file, f.dir))
+		}
 		for _, r := range []*region{f.beijing, f.shanghai, f.fuzhou} {
-			f.killRegion(r)
 			for _, n := range r.nodes {
 				if log, err := os.ReadFile(f.path(n.folder, "gateway.log")); err == nil && f.t.Failed() {
 					lines := regexp.MustCompile(`(?m)^(.*"(WARN|ERROR)"|[^{\n]).*$`).FindAllString(string(log), -1)
@@ -131,6 +128,9 @@ func (f *federation) end(pidFile string, signal syscall.Signal) {
 			dir, _ := os.Readlink(thread)
 			running = running || strings.HasPrefix(dir, f.dir)
 		}
+		if running && signal != 0 {
+			f.used.addRunning(pid)
+		}
 		if !running || syscall.Kill(pid, signal) != nil {
 			return
 		}
@@ -138,14 +138,15 @@ func (f *federation) end(pidFile string, signal syscall.Signal) {
 	}
 }
 
-// startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has users, but no topic and no ACL.
-func (f *federation) startKafka() {
+// startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has no topic and no ACL, and users only for
+// the authority and the given regions.
+func (f *federation) startKafka(codes ...string) {
 	f.t.Helper()
 	f.run("", `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 7 -subj /CN=kafka \
 		-addext subjectAltName=IP:127.0.0.1 -keyout kafka.key -out kafka-ca.pem; cat kafka.key kafka-ca.pem > kafka.pem`)
 	users := map[string]string{realkafka.Admin: "secret-of-admin"}
 	f.write("admin.password", users[realkafka.Admin])
-	for _, who := range []string{"office", f.beijing.code, f.shanghai.code, f.fuzhou.code} {
+	for _, who := range append(codes, "office") {
 		users["gongji-"+who] = "secret-of-" + who
 		f.write(who+".password", users["gongji-"+who])
 	}
@@ -155,9 +156,8 @@ func (f *federation) startKafka() {
 	must(f.t, err)
 	f.t.Cleanup(func() { must(f.t, broker.Kill()) })
 	f.kafka = broker
-	f.definitions = fill(f.t, readSection(f.t, bringUp, "Kafka with ACLs").blocks(1)[0],
-		"kafka-1.example:9093,kafka-2.example:9093,kafka-3.example:9093", broker.Addr(),
-		"--replicas 3", "--replicas 1")
+	f.definitions = fill(f.t, readSection(f.t, setupPage, "Kafka with ACLs").blocks(1)[0],
+		"kafka-1.example:9093", broker.Addr(), "--replicas 3", "--replicas 1")
 }
 
 // startPostgres starts an empty PostgreSQL.
@@ -180,7 +180,8 @@ func (f *federation) as(who string, n node, script string) string {
 	if !example.MatchString(script) {
 		f.t.Fatalf("no --admin in %s", script)
 	}
-	return example.ReplaceAllLiteralString(script, "--admin "+n.admin+" --session "+f.sessionFile(who, n))
+	return example.ReplaceAllLiteralString(script,
+		"--admin "+n.admin+" --ca "+f.path(trustedCAs)+" --session "+f.sessionFile(who, n))
 }
 
 func (f *federation) sessionFile(who string, n node) string {
@@ -208,64 +209,43 @@ func (f *federation) withApproval(r *region, first, second, command, approve str
 	f.run("", f.as(second, r.nodes[0], fill(f.t, approve, "ACT", act[1], "DIGEST", act[2])))
 }
 
-// The staff of every region, in addition to the security officers chen and lin of bringUp.
+// The staff of every region, in addition to the security officers chen and lin.
 const operator, secondOperator, auditor = "gao", "he", "shen"
 
 // enrolling happens once for all federations, because deriving keys from passphrases takes seconds.
 var enrolling sync.Once
 
-// enrollStaff gives each person a folder with the files that docs/operations/operators.md names.
+// enrollStaff gives each person a folder with the files that docs/operations/operators.md names. The same people serve
+// all regions.
 func (f *federation) enrollStaff() {
 	f.t.Helper()
-	const enroll = "gateway operators enroll --name chen.jing --key key --key-passphrase-file wrap.txt " +
-		"--passphrase-file word.txt --out card.json"
+	const files = " --key key --key-passphrase-file wrap.txt --passphrase-file word.txt --out card.json"
 	enrolling.Do(func() {
-		shared := shell{t: f.t, dir: filepath.Join(scratch, "staff")}
-		for _, who := range []string{operator, secondOperator, auditor} {
-			shared.write(filepath.Join(who, "wrap.txt"), "the key's passphrase of "+who)
+		shared := shell{t: f.t, dir: filepath.Join(scratch, "staff"), used: f.used}
+		for _, who := range []string{"chen", "lin", operator, secondOperator, auditor} {
+			enroll := "gateway operators enroll --name " + who
+			if who == "chen" || who == "lin" {
+				enroll = fill(f.t, readSection(f.t, setupPage, "1 and 2: The officers enroll").command("enroll"), "chen", who)
+			}
+			shared.write(filepath.Join(who, "wrap.txt"), keyPassphrase)
 			shared.write(filepath.Join(who, "word.txt"), "the login passphrase of "+who)
-			shared.run(who, fill(f.t, enroll, "chen.jing", who))
+			shared.run(who, ownProfile+enroll+files)
+			lowerKeyCost(f.t, shared.path(who, "key"))
 		}
 	})
 	f.run("", "cp -a "+filepath.Join(scratch, "staff")+" .")
-	f.run("", `for who in chen lin; do
-		mkdir staff/$who; cp -a $who staff/$who/key; cp -a $who.wrap staff/$who/wrap.txt; cp -a $who.word staff/$who/word.txt
-	done`)
 }
 
-// addStaff has a region's officers add the staff, who then log in.
-func (f *federation) addStaff(r *region) {
-	f.t.Helper()
-	f.logIn(r, "chen", "lin")
-	add := readSection(f.t, "operations/operators.md", "Add, lock and remove operators").
-		command("gateway operators add")
-	for who, role := range map[string]string{operator: "operator", secondOperator: "operator", auditor: "auditor"} {
-		f.withApproval(r, "chen", "lin",
-			fill(f.t, add, "card.json", filepath.Join("staff", who, "card.json"), "--role operator", "--role "+role),
-			"gateway acts approve ACT --digest DIGEST --admin URL")
-	}
-	f.logIn(r, operator, secondOperator, auditor)
-	f.regions = append(f.regions, r)
-}
+// ownProfile begins a script that uses the profile in a person's folder.
+const ownProfile = "export GONGJI_PROFILE_FILE=$PWD/profiles.yaml\n"
 
-func (f *federation) awaitReady(r *region) {
-	f.t.Helper()
-	for _, n := range r.nodes {
-		await(f.t, n.id+" is not ready", func() error {
-			body, err := poll.Get(f.t.Context(), http.DefaultClient, n.admin+"/readyz")
-			if err != nil {
-				return err
-			}
-			return body.Close()
-		})
-	}
-}
-
-func (f *federation) status(n node) admin.Status {
-	f.t.Helper()
-	var s admin.Status
-	must(f.t, json.Unmarshal([]byte(f.retry("", f.as(operator, n, "gateway status --output raw --admin URL"))), &s))
-	return s
+// lowerKeyCost encrypts a key folder again with keyPassphrase, at the lowest cost that its format allows. The tests
+// open such folders hundreds of times.
+func lowerKeyCost(t *testing.T, folder string) {
+	t.Helper()
+	kek, err := keyfile.PassphraseKEK([]byte(keyPassphrase), keyfile.Cost{Time: 1, MemoryKiB: 8 << 10, Threads: 1})
+	must(t, err)
+	must(t, keyfile.Rewrap(folder, kek, kek, emm.New()))
 }
 
 // changeLeader hands a region's leadership to its next node.

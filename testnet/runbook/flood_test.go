@@ -20,12 +20,12 @@ import (
 	"gongji/federation/kafkabus"
 )
 
-// openBus connects to Kafka as a user whose password is in the file name.password.
-func (f *federation) openBus(user, name string) *kafkabus.Bus {
+// openBus connects to Kafka as a user whose password is in a file.
+func (f *federation) openBus(user, file string) *kafkabus.Bus {
 	f.t.Helper()
 	bus, err := kafkabus.New(kafkabus.Options{
 		Brokers: []string{f.kafka.Addr()}, TLSFiles: kafkabus.TLSFiles{CAFile: f.path("kafka-ca.pem")},
-		Login: kafkabus.Login{Mechanism: kafkabus.MechanismSCRAM512, User: user, PasswordFile: f.path(name + ".password")},
+		Login: kafkabus.Login{Mechanism: kafkabus.MechanismSCRAM512, User: user, PasswordFile: f.path(file)},
 	})
 	must(f.t, err)
 	f.t.Cleanup(func() { _ = bus.Close() })
@@ -35,7 +35,7 @@ func (f *federation) openBus(user, name string) *kafkabus.Bus {
 // fillCountry creates the inboxes, ACLs and quotas of further regions, up to a total of 400.
 func (f *federation) fillCountry() []fed.Lane {
 	f.t.Helper()
-	admin := f.openBus(realkafka.Admin, "admin")
+	admin := f.openBus(realkafka.Admin, "admin.password")
 	var inboxes []fed.Lane
 	for _, r := range f.regions {
 		inboxes = append(inboxes, fed.Inbox(fed.Region(r.code)))
@@ -63,7 +63,8 @@ func isDenied(err error) bool {
 func (f *federation) stopFlood() {
 	f.t.Helper()
 	inboxes := f.fillCountry()
-	member, target := f.openBus("gongji-"+f.fuzhou.code, f.fuzhou.code), fed.Inbox(fed.Region(f.beijing.code))
+	member := f.openBus("gongji-"+f.fuzhou.code, filepath.Join(f.fuzhou.nodes[0].folder, "kafka-password"))
+	target := fed.Inbox(fed.Region(f.beijing.code))
 	await(f.t, "400 inboxes", func() error { return member.Ready(f.t.Context(), inboxes) })
 	if _, _, err := member.Fetch(f.t.Context(), target, 0); !isDenied(err) {
 		f.t.Fatalf("Fuzhou read the inbox of Beijing: %v", err)

@@ -26,7 +26,7 @@ func (f *federation) openFront() (string, string) {
 	example := readSection(f.t, "national.md", "Example: NGINX").blocks(2)[0]
 	address := func(i int) string { return fmt.Sprint("127.0.0.1:", f.base+103+10*i) }
 	for i, n := range f.beijing.nodes {
-		f.configure(`^listen:`, fill(f.t, listen, "10.0.0.1:18003", address(i)), n)
+		f.addSettings(fill(f.t, listen, "10.0.0.1:18003", address(i)), n)
 		f.configure(`\z`, "front:"+front, n)
 		f.whileStopped(n, "cp ../../front/front-{listener.*,ca.crt} .; gateway check")
 		example = fill(f.t, example, fmt.Sprintf("10.0.0.%d:18003", i+1), address(i))
@@ -59,8 +59,8 @@ func (f *federation) changeOverToFront() {
 		`gateway platforms register his-1 --public "$PUBLIC" --platform his --role payments --admin URL`)
 	front, behind := f.openFront()
 	f.byOfficers(newPlatformKey("his-2") + fill(f.t, page.command("platforms register"), "DIGEST", f.digestOf("platform")))
-	direct := "gateway platforms call POST /v1/payments bill.json --key ../his-1.pem --url " + f.beijing.nodes[0].api
-	fronted := fill(f.t, direct, "his-1", "his-2", f.beijing.nodes[0].api, "https://"+front) +
+	direct := f.callWithKey("../his-1.pem", f.beijing.nodes[0]) + " POST /v1/payments bill.json"
+	fronted := "gateway platforms call POST /v1/payments bill.json --key ../his-2.pem --url https://" + front +
 		" --ca gateway-ca.crt --tls-cert platform.crt --tls-key platform.key"
 	pay := func(command string) string {
 		var p client.Payment

@@ -8,10 +8,9 @@ import (
 	"testing"
 )
 
-// TestKeyProcedures (R-28, R-37) runs the procedures for keys and certificates. All need the first one.
+// TestKeyProcedures (R-28, R-37) runs the procedures for keys and certificates.
 func TestKeyProcedures(t *testing.T) {
-	runProcedures(t, []procedure{
-		{"upkeep", (*federation).switchUpkeepOn},
+	newTrial(t).runProcedures([]procedure{
 		{"keys at rest", (*federation).replaceKeysAtRest},
 		{"key ring", (*federation).changeKEK},
 		{"node certificates", (*federation).replaceNodeCertificates},
@@ -22,30 +21,6 @@ func TestKeyProcedures(t *testing.T) {
 }
 
 const ownKeys = " --keys keys --kek-file kek"
-
-// switchUpkeepOn gives Beijing a backup target, and then opts in without a restart.
-func (f *federation) switchUpkeepOn() {
-	f.addBackupTarget()
-	for _, n := range f.beijing.nodes {
-		f.whileStopped(n, "")
-	}
-	f.optIn()
-}
-
-func (f *federation) addBackupTarget() {
-	f.run("", "mkdir backup")
-	f.configure(`\z`, "backup: {target: "+f.path("backup")+"}\n", f.beijing.nodes...)
-}
-
-func (f *federation) optIn() {
-	page := f.page("upgrade.md", "Switch the upkeep on")
-	for _, who := range []string{"chen", "lin"} {
-		f.run(filepath.Join("staff", who), page.command("operators enroll")+" "+page.command("--officer")+" --name "+who+
-			" --key key --key-passphrase-file wrap.txt --passphrase-file word.txt --out ../../"+who+".card")
-	}
-	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000"))
-	f.retry("", "test -f 110000/recovery.key; ls backup/kits/*")
-}
 
 func (f *federation) replaceKeysAtRest() {
 	page, destroy := f.page("keys.md", "Replace keys at rest"), f.page("keys.md", "Destroy a key")
@@ -77,19 +52,30 @@ func (f *federation) changeKEK() {
 	f.whileStopped(n, "mv new.kek kek; "+page.command("keys verify"))
 }
 
-// replaceNodeCertificates replaces the CA, which includes the renewal of every certificate.
-func (f *federation) replaceNodeCertificates() {
-	f.run("110000", `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=next \
-		-keyout next.key -out next.crt`)
-	renew := fill(f.t, f.page("keys.md", "Node certificates").blocks(1)[0],
+// newRoot generates a root CA for Beijing's nodes.
+const newRoot = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \
+	-subj '/CN=110000 next' -keyout next.key -out next.crt`
+
+// issueFromNewRoot returns the script that gives the node in its folder a certificate.
+func (f *federation) issueFromNewRoot() string {
+	return fill(f.t, f.page("keys.md", "Node certificates").blocks(1)[0],
 		"ca.crt", "../next.crt", "ca.key", "../next.key", "node-1", "node", "350100-1", "${PWD##*/}")
-	for _, step := range []string{"cat ../next.crt >> ca.crt", renew, "cp ../next.crt ca.crt"} {
-		for _, n := range f.beijing.nodes {
-			f.run(n.folder, step)
-		}
-		f.awaitReady(f.beijing)
+}
+
+// replaceNodeCertificates replaces the root and the online CA.
+func (f *federation) replaceNodeCertificates() {
+	bj := f.beijing
+	f.run(bj.code, newRoot+"\ntee -a bj?/ca.crt hospital/ca.crt "+f.path(trustedCAs)+` < next.crt
+		cp next.crt authority/ca.crt; cp next.key authority/ca.key`)
+	f.awaitReady(bj)
+	f.byOfficers(f.page("keys.md", "Node certificates").command("gateway region upkeep") + " 110000 --admin URL")
+	for _, n := range bj.nodes {
+		f.run(n.folder, f.issueFromNewRoot())
 	}
-	f.whileStopped(f.beijing.nodes[0], "gateway check") // The other nodes must have reloaded their files.
+	f.awaitReady(bj)
+	f.run(bj.code, "tee bj?/ca.crt hospital/ca.crt < next.crt")
+	f.awaitReady(bj)
+	f.whileStopped(bj.nodes[0], "gateway check") // The other nodes must have reloaded their files.
 }
 
 // revokeSigningKey revokes Beijing's only signing key, renews the directory, and then replaces the key.
@@ -114,7 +100,7 @@ func (f *federation) revokeSigningKey() {
 	fingerprint := regexp.MustCompile(`Fingerprint: (\S+)`).FindStringSubmatch(f.run("", fetch, "chen, lin"))[1]
 	f.run("", fill(f.t, page.command("office renew"), "FP", fingerprint)+` --kek-file authority.kek
 		for who in wang li; do gateway office sign --keys $who --kek-file $who.kek; done
-		gateway office publish $(kafka office)`)
+		gateway office publish $kafka`)
 	f.awaitVersion()
 }
 
@@ -127,8 +113,8 @@ func (f *federation) runKeyModule() {
 			fill(f.t, page.command("keys serve"), "/run/gongji/keys", socket, "-u gongji", "-u")+
 			" > module.log 2>&1 & echo $! > module.pid")
 		f.retry("", "test -S "+socket)
-		f.configure(`^keys:.*\n`, fill(f.t, page.blocks(2)[1], "/run/gongji/keys", socket), n)
+		f.configure(`^keys:.*\n( .*\n)*`, fill(f.t, page.blocks(2)[1], "/run/gongji/keys", socket), n)
 		f.whileStopped(n, "gateway check")
 	}
-	f.run("", "mv backup/kits old-kits")
+	f.run("", "mv backup/110000/kits old-kits")
 }

@@ -39,7 +39,7 @@ func isolate(t *testing.T) bool {
 	if os.Getenv(isolatedEnv) != "" {
 		return true
 	}
-	takePlace(t)
+	used := takePlace(t)
 	libs, err := realkafka.Libs(t.Context())
 	must(t, err)
 	programs.Testnet(t)
@@ -48,6 +48,7 @@ func isolate(t *testing.T) bool {
 		"GONGJI_PROGRAMS="+filepath.Dir(programs.Gateway(t)))
 	inner.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
 	inner.Stdout, inner.Stderr, inner.WaitDelay = t.Output(), t.Output(), time.Second
+	defer used.addExited(inner)
 	must(t, inner.Run())
 	return false
 }
@@ -98,7 +99,9 @@ type machine struct {
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	n := &network{shell: &shell{t: t, dir: t.TempDir()}, binaries: searchPath(t), testnet: programs.Testnet(t)}
+	n := &network{
+		shell: &shell{t: t, dir: t.TempDir(), used: new(cpuTime)}, binaries: searchPath(t), testnet: programs.Testnet(t),
+	}
 	n.write("hosts", "127.0.0.1 localhost\n192.0.2.1 kafka-1.example\n")
 	n.run("", `mount -t tmpfs none /run; mount --bind hosts /etc/hosts; ip link set lo up
 		ip link add bridge0 type bridge; ip address add 192.0.2.1/24 dev bridge0; ip link set bridge0 up`)

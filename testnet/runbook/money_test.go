@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -46,13 +47,27 @@ func (f *federation) newRequestID() string {
 	return fmt.Sprint("request-", f.requests)
 }
 
+// hospitalKey returns the key of a region's first platform.
+func (f *federation) hospitalKey(r *region) string {
+	if f.isOld {
+		return f.path("hospital.pem")
+	}
+	return f.path(r.code, "hospital")
+}
+
+// callWithKey begins a call to Beijing that is signed with another key, over the hospital's TLS connection.
+func (f *federation) callWithKey(key string, n node) string {
+	return fmt.Sprintf("gateway platforms call --key %s --url %s --ca %s --tls-cert %s.crt --tls-key %[4]s.key",
+		key, n.api, f.path(trustedCAs), filepath.Join(f.hospitalKey(f.beijing), "hospital"))
+}
+
 // call is gateway platforms call. It runs in this process, so that it signs by the nodes' clock.
 func (f *federation) call(r *region, method, path, body string, response any) error {
 	return f.callWithin(f.t.Context(), r, method, path, body, response)
 }
 
 func (f *federation) callWithin(ctx context.Context, r *region, method, path, body string, response any) error {
-	args := []string{"platform", "call", "--key", f.path("hospital.pem"), method, path}
+	args := []string{"platform", "call", "--key", f.hospitalKey(r), method, path}
 	if body != "" {
 		f.write("body.json", body)
 		args = append(args, f.path("body.json"))
@@ -189,14 +204,15 @@ func (f *federation) checkInvariants() {
 	if f.database.Postgres+f.database.MySQL != "" {
 		books.Cores = map[string]func(context.Context) (*check.CoreBook, error){f.beijing.code: f.readCore}
 	}
-	addresses := map[string]string{}
+	addresses, transport := map[string]string{}, f.newTransport()
+	defer transport.CloseIdleConnections()
 	for _, r := range f.regions {
 		listed := check.Region{Code: r.code}
 		for _, n := range r.nodes {
 			target, err := url.Parse(n.admin)
 			must(f.t, err)
 			token := strings.TrimSpace(readFile(f.t, f.sessionFile(auditor, n)))
-			proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(q *httputil.ProxyRequest) {
+			proxy := httptest.NewServer(&httputil.ReverseProxy{Transport: transport, Rewrite: func(q *httputil.ProxyRequest) {
 				q.SetURL(target)
 				q.Out.Header.Set("Authorization", "Bearer "+token)
 			}})

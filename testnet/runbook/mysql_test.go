@@ -22,11 +22,7 @@ func TestMySQLGuide(t *testing.T) {
 	f := newFederation(t)
 	f.startTrialBroker()
 	f.followMySQLGuide()
-	f.stopAtEnd()
-	f.setUp(func() {
-		f.setAdapter(readFile(t, f.path("guide", "core.yaml")), readFile(t, f.path("guide", "core.connection")))
-	})
-	f.addPeople()
+	f.setUp()
 	importAgain := f.importBindings()
 	f.verify("connecting MariaDB, and importing bindings")
 	f.payUnderImportedBindings(importAgain)
@@ -35,19 +31,20 @@ func TestMySQLGuide(t *testing.T) {
 	f.changeCore()
 }
 
-// followMySQLGuide leaves the guide's server running, and adds Beijing's family to its table.
-func (f *federation) followMySQLGuide() {
+// followMySQLGuide leaves the guide's server running, and adds Beijing's family to its table. The replacements
+// are pairs of old and new text.
+func (f *federation) followMySQLGuide(replacements ...string) {
 	f.t.Helper()
 	script := strings.Join(readSection(f.t, "core-postgres.md", "Try MariaDB").blocks(4), "")
-	f.write(filepath.Join("guide", "output"), "")
-	f.t.Cleanup(func() { f.kill(filepath.Join("guide", "db.pid")) })
-	_, err := f.try("guide", "exec > output 2>&1\n"+fill(f.t, script, "gongji=$HOME/gongji", "",
+	f.write(filepath.Join("core", "output"), "")
+	f.t.Cleanup(func() { f.kill(filepath.Join("core", "db.pid")) })
+	_, err := f.try("core", "exec > output 2>&1\n"+fill(f.t, fill(f.t, script, replacements...), "gongji=$HOME/gongji", "",
 		"server=$!", "server=$!; echo $server > db.pid", "kill $server", ""))
-	out := readFile(f.t, f.path("guide", "output"))
+	out := readFile(f.t, f.path("core", "output"))
 	if err != nil || !regexp.MustCompile(`(?s)\nconforms: it can be connected.*\n50\.00\n$`).MatchString(out) {
 		f.t.Fatalf("%v\n%s", err, out)
 	}
-	f.database.MySQL = "root@unix(" + f.path("guide", "db.sock") + ")/region"
+	f.database.MySQL = "root@unix(" + f.path("core", "db.sock") + ")/region"
 	payer, child := f.beijing.payer, f.beijing.child
 	// The check of the books needs the two opening balances. A production system has no traces of gateway core check.
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, fmt.Sprintf(`DELETE FROM flow; DELETE FROM insured;
@@ -60,7 +57,7 @@ func (f *federation) followMySQLGuide() {
 func (f *federation) recreateGatewayTables() {
 	f.t.Helper()
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, "DROP DATABASE gongji"))
-	f.run("guide", readSection(f.t, "core-postgres.md", "Try MariaDB").command("core migrate"))
+	f.run("core", readSection(f.t, "core-postgres.md", "Try MariaDB").command("core migrate"))
 }
 
 func (f *federation) readPayerBalance() int64 {

@@ -38,7 +38,8 @@ func (f *federation) acceptNationalApp() {
 	for _, n := range bj.nodes {
 		await(f.t, "an envelope to "+n.id, func() error {
 			f.writeEnvelope(dataKey, "getPayment", `{"payment_id":"`+id+`"}`)
-			out := f.run("", "curl -sS --json @envelope.json "+n.api+"/national/v1/getPayment")
+			out := f.run("110000/hospital", "curl -sS --cacert ca.crt --cert hospital.crt --key hospital.key "+
+				"--json @../../envelope.json "+n.api+"/national/v1/getPayment")
 			var response map[string]any
 			must(f.t, json.Unmarshal([]byte(out), &response))
 			encrypted, err := hex.DecodeString(fmt.Sprint(response["encData"]))

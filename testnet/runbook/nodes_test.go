@@ -6,18 +6,19 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
+
+	"gongji/gateway/client"
+	"gongji/gateway/config"
 )
 
 // TestNodeProcedures (R-24, R-33, R-37) runs the procedures for nodes, disks and sites.
 func TestNodeProcedures(t *testing.T) {
-	runProcedures(t, []procedure{
+	newTrial(t).runProcedures([]procedure{
 		{"restart", (*federation).restartRegion},
 		{"disks", (*federation).replaceDisks},
 		{"divergence", (*federation).investigateDivergence},
@@ -44,7 +45,7 @@ func (f *federation) restartRegion() {
 	f.pay(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto"), "captured")
 	page, n := f.page("nodes.md", "Hand over and drain"), f.beijing.nodes[0]
 	f.retry("", f.as(operator, n, page.command("gateway drain --admin")))
-	f.run("", "curl -s "+n.admin+"/readyz", "the node is drained")
+	f.run("", "curl -s --cacert ca.crt "+n.admin+"/readyz", "the node is drained")
 	f.do(operator, page.command("--undo"))
 	f.retry("", "grep /v1/traces traced")
 	f.configure(`^traces:\n(  .*\n)+`, "", f.beijing.nodes...)
@@ -64,18 +65,6 @@ func (f *federation) replaceDisks() {
 	f.whileStopped(n, "mkdir large; mv data/{evidence,audit,payments} large")
 }
 
-// nodeAt returns a node of Beijing whose three ports begin at an offset.
-func (f *federation) nodeAt(id string, offset int) node {
-	const host = "http://127.0.0.1:"
-	return node{id, filepath.Join("110000", id), fmt.Sprint(host, f.base+offset), fmt.Sprint(host, f.base+offset+1)}
-}
-
-func (n node) peer() string {
-	address, _ := url.Parse(n.admin)
-	port, _ := strconv.Atoi(address.Port())
-	return fmt.Sprint("127.0.0.1:", port+1)
-}
-
 // setMembers writes node_id, listen and peers for all the nodes. Five nodes get three sites.
 func (f *federation) setMembers(nodes ...node) {
 	var peers strings.Builder
@@ -86,25 +75,16 @@ func (f *federation) setMembers(nodes ...node) {
 		}
 		fmt.Fprintf(&peers, "  - {id: %s, addr: %q, api: %q%s}\n", n.id, n.peer(), n.api, site)
 		f.configure(`^node_id:.*`, "node_id: "+n.id, n)
-		f.configure(`^listen:\n(  .*\n)+`, strings.ReplaceAll(
-			fmt.Sprintf("listen:\n  api: %q\n  admin: %q\n  peer: %q\n", n.api, n.admin, n.peer()), "http://", ""), n)
+		f.configure(`^listen:\n(  .*\n)+`, fmt.Sprintf("listen:\n  api: 127.0.0.1:%d\n  admin: 127.0.0.1:%d\n  peer: %s\n",
+			n.port(), n.port()+1, n.peer()), n)
 	}
 	f.configure(`^peers:\n(  .*\n)+`, "peers:\n"+peers.String(), nodes...)
 }
 
-// prepareNode gives a new node the region's keys, a certificate and a copy of a member's configuration.
-func (f *federation) prepareNode(id string, offset int) node {
-	n := f.nodeAt(id, offset)
-	f.run("", fill(f.t, readSection(f.t, bringUp, "The region's folder").command("region cert 110000 bj4"),
-		"bj4,10.0.0.4", "127.0.0.1", "bj4", id)+fmt.Sprintf(`
-		mkdir %[1]s; tar -C 110000/bj1 -c --exclude=./data --exclude='*.log' --exclude='*.pid' . | tar -C %[1]s -x
-		cp %[2]s-tls/node.* %[1]s`, n.folder, id))
-	return n
-}
-
 // changeMembers runs a membership command for a node that has just started, and waits for its end.
 func (f *federation) changeMembers(command string, started node) {
-	f.retry("", "curl -s --fail "+started.admin+"/healthz; : < /dev/tcp/"+strings.Replace(started.peer(), ":", "/", 1))
+	f.awaitResponse("", started, "/healthz", isOK)
+	f.retry("", ": < /dev/tcp/"+strings.Replace(started.peer(), ":", "/", 1))
 	f.byOfficers(strings.NewReplacer("10.0.0.4:18002", started.peer(), "10.0.1.2:18002", started.peer()).Replace(command))
 	f.do("lin", f.page("nodes.md", "Members").command("list --wait"))
 }
@@ -112,7 +92,7 @@ func (f *federation) changeMembers(command string, started node) {
 func (f *federation) moveNodes() {
 	page, nodes := f.page("nodes.md", "Move a node"), f.beijing.nodes
 	f.stopNodes(nodes[1])
-	nodes[1] = f.nodeAt("bj2", 113)
+	nodes[1] = f.nodeAt(f.beijing, "bj2", 113)
 	f.setMembers(nodes...)
 	f.startNodes(nodes[1])
 	f.changeMembers(page.command("move bj2"), nodes[1])
@@ -120,7 +100,7 @@ func (f *federation) moveNodes() {
 
 	f.stopNodes(nodes...)
 	for i, n := range nodes {
-		nodes[i] = f.nodeAt(n.id, 106+10*i)
+		nodes[i] = f.nodeAt(f.beijing, n.id, 106+10*i)
 	}
 	f.setMembers(nodes...)
 	for _, n := range nodes {
@@ -130,18 +110,42 @@ func (f *federation) moveNodes() {
 	f.awaitReady(f.beijing)
 }
 
+// inviteNode lets a new node join with a token. The officers then admit it with a command of the manual.
+func (f *federation) inviteNode(id string, offset int, admit string) node {
+	n := f.nodeAt(f.beijing, id, offset)
+	invite := fill(f.t, f.page("nodes.md", "Add a node").command("members invite"),
+		"bj4.example:18002", n.peer(), "bj4", id)
+	printed := f.retry("", f.as("chen", f.beijing.nodes[0], invite+" --admin URL"))
+	f.byOfficers(fill(f.t, admit, "bj4", id, "FINGERPRINT", f.join(n, printed)))
+	f.do("lin", f.page("nodes.md", "Members").command("list --wait"))
+	return n
+}
+
+// awaitPeers waits until the upkeep has written exactly these members into the configuration of each.
+func (f *federation) awaitPeers(nodes ...node) {
+	for _, n := range nodes {
+		await(f.t, "the peers of "+n.id, func() error {
+			c, err := config.Load(f.path(n.folder, "gateway.yaml"))
+			isUnlisted := func(member node) bool { p, _ := c.Peer(member.id); return p.Addr != member.peer() }
+			if err == nil && (len(c.Peers) != len(nodes) || slices.ContainsFunc(nodes, isUnlisted)) {
+				return fmt.Errorf("they are %+v", c.Peers)
+			}
+			return err
+		})
+	}
+}
+
 // growAndLoseSite grows Beijing to five nodes and loses a site. It replaces one lost node, and shrinks to three again.
 func (f *federation) growAndLoseSite() {
 	r := f.beijing
 	f.page("../capacity.md", "Five nodes in three sites (两地三中心)").command("site: east")
 	for i, id := range []string{"bj4", "bj5"} {
-		n := f.prepareNode(id, 130+10*i)
-		r.nodes = append(r.nodes, n)
-		f.setMembers(r.nodes...)
-		f.startNodes(n)
-		f.changeMembers(fill(f.t, f.page("nodes.md", "With an outside CA").command("members add"), "bj4", id), n)
+		r.nodes = append(r.nodes, f.inviteNode(id, 130+10*i, f.page("nodes.md", "Add a node").command("members add")+
+			" --admin URL"))
 	}
-	for _, n := range r.nodes[:4] {
+	f.awaitPeers(r.nodes...)
+	f.setMembers(r.nodes...)
+	for _, n := range r.nodes {
 		f.whileStopped(n, "")
 	}
 	for _, n := range r.nodes[2:4] {
@@ -152,30 +156,36 @@ func (f *federation) growAndLoseSite() {
 		`ok +leader .*: bj[125]`)
 	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
 
-	n, remote := f.prepareNode("bj6", 150), r.nodes[2]
-	f.setMembers(append(slices.Clone(r.nodes), n)...)
-	f.startNodes(n)
-	f.changeMembers(fill(f.t, f.page("nodes.md", "Replace a node").command("members replace"), "bj4", n.id,
-		"--fingerprint FINGERPRINT", "--peer "+n.peer()), n)
+	n, remote := f.inviteNode("bj6", 150, f.page("nodes.md", "Replace a node").command("members replace")), r.nodes[2]
 	for _, id := range []string{"bj4", remote.id} {
 		f.changeMembers(fill(f.t, f.page("nodes.md", "Remove a node").command("members remove"), "bj4", id), n)
 	}
 	f.stopNodes(remote)
 	r.nodes[2] = n
+	f.awaitPeers(r.nodes...)
 	f.setMembers(r.nodes...)
 }
 
+// practiceRestore restores the continuous backup on another node, and then a manual one.
 func (f *federation) practiceRestore() {
 	paid := f.pay(f.beijing, f.bill(f.beijing, f.beijing.child, "1.00", "auto"), "captured")
 	f.run(f.beijing.nodes[0].folder,
 		fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0], "/backup/110000", f.path("manual")))
-	n := f.prepareNode("practice", 160)
-	f.setMembers(n)
+	n := f.nodeAt(f.beijing, "practice", 160)
+	f.awaitBackup()
+	f.restoreWithTokens("backup/110000 "+f.page("backup.md", "Practice a restore").command("--practice"), n)
+	f.endPractice(n, paid)
+
 	restore := f.page("backup.md", "Restore each node").command("gateway restore")
-	f.run(n.folder, restore+" --practice --from "+f.path("manual"))
+	f.run(n.folder, "rm -r data\n"+restore+" --practice --from "+f.path("manual"))
 	f.startNodes(n)
-	f.retry("", "gateway platforms call --key hospital.pem --url "+n.api+" GET /v1/payments/"+paid.PaymentID+
-		` | grep '"status":"captured"'`)
+	f.endPractice(n, paid)
+}
+
+// endPractice reads a payment from the node of a practice restore, and stops it.
+func (f *federation) endPractice(n node, paid client.Payment) {
+	f.retry("", "gateway platforms call --key "+f.hospitalKey(f.beijing)+" --url "+n.api+
+		" GET /v1/payments/"+paid.PaymentID+` | grep '"status":"captured"'`)
 	f.stopNodes(n)
 }
 

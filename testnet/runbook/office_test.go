@@ -16,7 +16,8 @@ import (
 
 // TestOfficeProcedures (R-27, R-28, R-37) runs the procedures of operators, security officers and auditors.
 func TestOfficeProcedures(t *testing.T) {
-	f := runProcedures(t, []procedure{
+	f := newTrial(t)
+	f.runProcedures([]procedure{
 		{"access", (*federation).manageAccess},
 		{"tokens", (*federation).changeOverToTokens},
 		{"rules and entries", (*federation).changeRulesAndAccounts},
@@ -35,6 +36,8 @@ func TestOfficeProcedures(t *testing.T) {
 
 func (f *federation) manageAccess() {
 	staff := f.page("operators.md", "Add, lock and remove operators")
+	f.byOfficers(fill(f.t, staff.command("operators add"), "card.json", "staff/he/card.json"))
+	f.logIn(f.beijing, secondOperator)
 	f.do("lin", fill(f.t, staff.command("operators lock"), "NAME", auditor))
 	f.do("lin", staff.command("operators list"), auditor+".*locked")
 	f.byOfficers(fill(f.t, staff.command("operators unlock"), "NAME", auditor))
@@ -44,7 +47,7 @@ func (f *federation) manageAccess() {
 	keys := f.page("operators.md", "Register, list and revoke keys")
 	f.byOfficers(newPlatformKey("office-1") + keys.command("register office-1"))
 	f.do("lin", keys.command("platforms list"), "office-1")
-	call := "gateway platforms call --key office-1.pem --url " + f.beijing.nodes[0].api + " GET /v1/info"
+	call := f.callWithKey("office-1.pem", f.beijing.nodes[0]) + " GET /v1/info"
 	f.retry("", call)
 	f.do("lin", fill(f.t, keys.command("platforms revoke"), "hospital-1", "office-1"))
 	f.retry("", "! "+call)
@@ -147,12 +150,12 @@ func (f *federation) resolveAlarms() {
 func (f *federation) startFromScratch() {
 	r := f.beijing
 	f.stopNodes(r.nodes...)
-	f.run("", "mv 110000/bj3/{data,earlier}; rm -r 110000/*/data")
+	f.run("", "mv 110000/bj3/{data,earlier}; rm -r 110000/*/data; mkdir backup/fresh")
+	f.configure("backup/110000", "backup/fresh", r.nodes...)
 	setting := f.page("recovery.md", "Start a region from scratch").command("fresh_start")
 	f.configure(`\z`, fill(f.t, setting, "2026-12-01", f.findLastingDay())+"\n", r.nodes...)
 	f.startNodes(r.nodes...)
-	f.regions = []*region{f.shanghai}
-	f.addStaff(r)
+	f.logIn(r, operator, secondOperator, auditor)
 	f.restartLink()
 	page := f.page("recovery.md", "Differences")
 	for _, pair := range [][2]*region{{r, f.shanghai}, {f.shanghai, r}} {

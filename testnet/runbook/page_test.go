@@ -44,6 +44,7 @@ func TestMain(m *testing.M) {
 	}
 	defer func() { _ = os.RemoveAll(scratch) }()
 	defer programs.Remove()
+	flag.Parse()
 	if err = flag.Set("test.parallel", "64"); err != nil { // takePlace sets the limit
 		panic(err)
 	}
@@ -158,6 +159,7 @@ type shell struct {
 	dir         string
 	base        int    // replaces port 19000 of the manual
 	definitions string // of the Kafka flags; they precede each script
+	used        *cpuTime
 }
 
 func (s *shell) path(names ...string) string {
@@ -170,9 +172,10 @@ func (s *shell) write(name, text string) {
 	must(s.t, os.WriteFile(s.path(name), []byte(text), 0o600))
 }
 
-// addKEKFiles does what the manual says for the keys of the released setup, which have no passphrases.
+// addKEKFiles protects the authority's keys with files instead of passphrases, as the manual's trial does.
 func addKEKFiles(script string) string {
-	return regexp.MustCompile(`gateway office (key|sign|renew) .*`).ReplaceAllStringFunc(script, func(line string) string {
+	office := regexp.MustCompile(`gateway office (key|init|invite|admit|sign|renew) (.*\\\n)*.*`)
+	return office.ReplaceAllStringFunc(script, func(line string) string {
 		if strings.Contains(line, "--kek-file") {
 			return line
 		}
@@ -202,6 +205,7 @@ func (s *shell) try(folder, script string) (string, error) {
 	bash.Dir, bash.WaitDelay = s.path(folder), time.Second
 	bash.Env = append(os.Environ(), "gongji="+repository, "PATH="+searchPath(s.t), "XDG_CONFIG_HOME="+s.dir)
 	out, err := bash.CombinedOutput()
+	s.used.addExited(bash)
 	if err != nil {
 		err = fmt.Errorf("in ./%s:\n%s\n%w:\n%s", folder, script, err, out)
 	}

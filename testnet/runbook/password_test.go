@@ -13,10 +13,11 @@ import (
 func (f *federation) changePassword() {
 	f.t.Helper()
 	page := readSection(f.t, "operations/keys.md", "Change a password or another credential")
-	next := strings.Replace(readFile(f.t, f.path("guide", "core.connection")), ":trial@", ":changed@", 1)
-	f.write(filepath.Join("guide", "core.connection"), next)
+	next := strings.Replace(readFile(f.t, f.path("core", "core.connection")), ":trial@", ":changed@", 1)
+	f.write(filepath.Join("core", "core.connection"), next)
 	for _, n := range f.beijing.nodes {
-		f.write(filepath.Join(n.folder, "core.connection"), next)
+		file := find(f.t, `connection_file: (\S+)`, readFile(f.t, f.path(n.folder, "gateway.yaml")))
+		f.write(filepath.Join(n.folder, file), next)
 	}
 	f.logIn(f.beijing, operator)
 	status := f.as(operator, f.beijing.nodes[0], page.command("gateway status --admin")+" > status.txt && ")

@@ -2,15 +2,18 @@
 
 package runbook_test
 
-// This file runs independent procedures on the federation of the trial setup, which has the default configuration.
+// This file runs independent procedures on one federation.
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 )
 
 type procedure struct {
@@ -19,37 +22,28 @@ type procedure struct {
 }
 
 // runProcedures verifies the federation after each procedure. The flag -run can select single procedures.
-func runProcedures(t *testing.T, procedures []procedure) *federation {
-	t.Helper()
-	f := newFederation(t)
-	f.startTrialBroker()
-	t.Cleanup(func() { // Procedures start further processes.
-		files, _ := filepath.Glob(f.path("*", "*", "*.pid"))
-		for _, file := range files {
-			f.kill(strings.TrimPrefix(file, f.dir))
-		}
-	})
-	f.stopAtEnd()
-	f.setUp(func() {})
-	f.addPeople()
+func (f *federation) runProcedures(procedures []procedure) {
+	parent := f.t
 	for _, p := range procedures {
-		t.Run(p.name, func(t *testing.T) {
+		passed := parent.Run(p.name, func(t *testing.T) {
 			f.t = t
 			f.keepSessions()
 			p.run(f)
 			f.verify(p.name)
 		})
-		f.t = t
+		if f.t = parent; !passed {
+			parent.FailNow() // The next procedure would only wait for a broken federation.
+		}
 	}
-	return f
 }
 
 // keepSessions uses the sessions that verify does not use, so that they do not expire on a slow machine.
 func (f *federation) keepSessions() {
+	for _, who := range []string{"chen", "lin"} {
+		f.awaitResponse(who, f.beijing.nodes[0], "/admin/v1/whoami", isOK)
+	}
 	for _, r := range f.regions {
-		for _, who := range []string{"chen", "lin", secondOperator} {
-			f.retry("", f.as(who, r.nodes[0], "gateway whoami --admin URL"))
-		}
+		f.retry("", f.as(secondOperator, r.nodes[0], "gateway whoami --admin URL"))
 	}
 }
 
@@ -93,7 +87,7 @@ func (f *federation) byOperators(r *region, command string) {
 // curlAs runs a curl command of the manual against a node, with a person's session.
 func (f *federation) curlAs(who string, n node, command string) {
 	f.t.Helper()
-	f.retry("", fill(f.t, command, "curl", "curl --fail-with-body", "http://127.0.0.1:18001", n.admin,
+	f.retry("", fill(f.t, command, "curl", "curl --fail-with-body", "https://bj1.example:18001", n.admin,
 		"cat session", "cat "+f.sessionFile(who, n)))
 }
 
@@ -106,7 +100,7 @@ func (f *federation) stopNodes(nodes ...node) {
 func (f *federation) startNodes(nodes ...node) {
 	f.t.Helper()
 	for _, n := range nodes {
-		f.run(n.folder, "gateway --config gateway.yaml >> gateway.log 2>&1 & echo $! > gateway.pid")
+		f.run(n.folder, f.server+" --config gateway.yaml >> gateway.log 2>&1 & echo $! > gateway.pid")
 	}
 }
 
@@ -129,6 +123,24 @@ func (f *federation) configure(pattern, text string, nodes ...node) {
 			f.t.Fatalf("%s has no %s", file, pattern)
 		}
 		f.write(file, match.ReplaceAllLiteralString(before, text))
+	}
+}
+
+// addSettings merges a block of settings into the sections that the configuration of nodes already has.
+func (f *federation) addSettings(block string, nodes ...node) {
+	f.t.Helper()
+	var added map[string]map[string]any
+	must(f.t, yaml.Unmarshal([]byte(block), &added))
+	for _, n := range nodes {
+		var all map[string]any
+		file := filepath.Join(n.folder, "gateway.yaml")
+		must(f.t, yaml.Unmarshal([]byte(readFile(f.t, f.path(file))), &all))
+		for name, settings := range added {
+			maps.Copy(all[name].(map[string]any), settings)
+		}
+		text, err := yaml.Marshal(all)
+		must(f.t, err)
+		f.write(file, string(text))
 	}
 }
 

@@ -20,17 +20,6 @@ import (
 
 const backupPage = "operations/backup.md"
 
-// configureBackup turns on Beijing's continuous backup.
-func (f *federation) configureBackup() {
-	f.t.Helper()
-	example := readSection(f.t, backupPage, "Continuous backup").blocks(1)[0]
-	settings := fill(f.t, example, "/backup/110000", f.path("backup"))
-	for _, n := range f.beijing.nodes {
-		file := filepath.Join(n.folder, "gateway.yaml")
-		f.write(file, readFile(f.t, f.path(file))+settings)
-	}
-}
-
 // lostWork is what Beijing did after its last backup.
 type lostWork struct {
 	grant                      string // for a parent in Shanghai: created before the backup, and revoked after it
@@ -61,8 +50,7 @@ func (f *federation) loseBeijing() lostWork {
 	must(f.t, f.call(bj, http.MethodDelete, "/v1/grants/"+w.grant+"?request_id=revocation", "", &g))
 	f.pay(sh, f.bill(sh, w.parent, "5.00", "auto"), "declined")
 
-	f.killRegion(bj)
-	f.run("", "rm -r 110000/*/data 110000/bj3/keys backup; mv older-backup backup")
+	f.loseSinceBackup()
 	return w
 }
 
@@ -73,7 +61,7 @@ func (f *federation) backUp() {
 	f.write(filepath.Join(first.folder, "phrase"), "the passphrase of the key backup")
 	f.run(first.folder, "gateway keys backup"+ownKeys+" --backup-passphrase-file phrase --out keys.backup")
 	f.awaitBackup()
-	f.retry("", "rm -rf older-backup; cp -a backup older-backup")
+	f.retry("", "rm -rf older-backup; cp -a backup/110000 older-backup")
 }
 
 // awaitBackup waits until the target has all that Beijing has applied, and verifies it.
@@ -94,9 +82,36 @@ func (f *federation) awaitBackup() {
 	f.run(f.beijing.nodes[0].folder, readSection(f.t, backupPage, "Verify").blocks(1)[0])
 }
 
-func (f *federation) startBeijing() {
+func (f *federation) startBeijing() { f.startNodes(f.beijing.nodes...) }
+
+// loseSinceBackup loses Beijing's data folders, one node's keys, and all that the target has received since backUp.
+func (f *federation) loseSinceBackup() {
 	f.t.Helper()
-	f.run("", fill(f.t, readSection(f.t, bringUp, "Add a region").command("gateway --config"), "350100", "110000"))
+	f.killRegion(f.beijing)
+	f.run("", "rm -r 110000/*/data 110000/bj3/keys backup/110000; mv older-backup backup/110000")
+}
+
+// restoreWithTokens runs steps 1 to 5 of a restore. The nodes' folders must not exist.
+func (f *federation) restoreWithTokens(from string, nodes ...node) {
+	f.t.Helper()
+	restore := fill(f.t, f.page("backup.md", "Restore").command("region restore"),
+		"/backup/110000", from, "bj7.example,bj8.example,bj9.example", listNodes(nodes))
+	f.joinAndApprove(nodes, f.run("", fmt.Sprint(restore, " --dir ", nodes[0].folder, " --port ", nodes[0].port())))
+}
+
+func (f *federation) beginRecovery() {
+	f.t.Helper()
+	steps := f.page("recovery.md", "Recover a region").blocks(5)
+	f.withApproval(f.beijing, operator, secondOperator, steps[0], steps[1])
+}
+
+// finishRecovery waits for the comparison, and returns Beijing to service.
+func (f *federation) finishRecovery() {
+	f.t.Helper()
+	steps := f.page("recovery.md", "Recover a region").blocks(5)
+	f.retry("", f.as(operator, f.beijing.nodes[0], steps[2]))
+	f.withApproval(f.beijing, operator, secondOperator, steps[3], steps[4])
+	f.renewCenter()
 }
 
 // restoreBeijing restores the nodes, which a supervisor has meanwhile restarted with empty folders.
@@ -106,7 +121,7 @@ func (f *federation) restoreBeijing() {
 	f.run("110000/bj3", readSection(f.t, backupPage, "Restore each node").command("keys restore"))
 	f.startBeijing()
 	for _, n := range f.beijing.nodes {
-		f.retry("", "curl -s "+n.admin+"/readyz | grep 'gateway restore'")
+		f.awaitText(n, "/readyz", "gateway restore")
 	}
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {

@@ -28,10 +28,9 @@ const firstPayments = "data/payments/payments-00000001.gpa"
 // renew the expired directory, and verify and repair a payment archive. The archived bill is not paid again with other
 // spaces around its ID. Beijing, which the release's own commands have set up, then opts in to the upkeep.
 func TestUpgradeOfAnOldRegion(t *testing.T) {
-	f := newFederation(t)
+	f := newOldFederation(t)
 	release := programs.Release(t, "3f32f0cd")
-	f.startTrialBroker()
-	f.stopAtEnd()
+	f.startOldTrialBroker()
 	f.createRegionsWith(programs.ReleaseCommands(t, "3f32f0cd"))
 	f.addBackupTarget()
 	bj, running := f.beijing, map[node]*exec.Cmd{}

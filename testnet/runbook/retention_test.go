@@ -3,21 +3,17 @@
 package runbook_test
 
 import (
-	"path/filepath"
 	"strings"
 )
 
 const retentionPage = "operations/evidence.md"
 
-// configureRetention sets Beijing's retention period, and gives it a second store.
+// configureRetention sets Beijing's retention period, and gives it a second store. It precedes setUp.
 func (f *federation) configureRetention() {
 	f.t.Helper()
 	offload := readSection(f.t, backupPage, "Keep old payment archives only in the stores").blocks(1)[0]
-	_, second, _ := strings.Cut(fill(f.t, offload, "/second/110000", f.path("second")), "  target: /backup/110000\n")
-	for _, n := range f.beijing.nodes { // the file ends with the section backup
-		file := filepath.Join(n.folder, "gateway.yaml")
-		f.write(file, readFile(f.t, f.path(file))+second+readSection(f.t, retentionPage, "Set the period").blocks(1)[0])
-	}
+	f.write(coreFile, readFile(f.t, f.path(coreFile))+readSection(f.t, retentionPage, "Set the period").blocks(1)[0]+
+		fill(f.t, offload, "/second/110000", f.path("second"), "/backup", f.path("backup")))
 }
 
 // deleteExpiredData (R-36) has two officers order a deletion in Beijing. Nothing is old enough, so all of it stays.
@@ -39,5 +35,5 @@ func (f *federation) awaitDeletion() {
 	f.t.Helper()
 	status := f.as(operator, f.beijing.nodes[0], readSection(f.t, retentionPage, "Delete expired data").blocks(4)[3])
 	f.retry("", status+"("+status+") | grep 'last order.*chen'")
-	f.run("", status, "30 years", `bj3 +done`, `backup +done`, `second +done`)
+	f.run("", status, "30 years", `bj3 +done`, `backup/110000 +done`, `second +done`)
 }

@@ -79,6 +79,9 @@ func (c *country) createFederation() {
 	for line := range strings.Lines(c.page("Create the federation").blocks(1)[0]) {
 		c.office.run(line, keyPassphrase, keyPassphrase)
 	}
+	for _, who := range []string{"wang", "li", "authority"} {
+		lowerKeyCost(c.t, c.office.path(who))
+	}
 }
 
 // startKafka starts Apache Kafka with TLS, SCRAM and an authorizer. It has no user of a region.

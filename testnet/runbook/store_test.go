@@ -15,18 +15,24 @@ import (
 
 // TestStoreProcedures (R-33, R-37) runs the procedures for backups in SeaweedFS, and for a recovery without a peer.
 func TestStoreProcedures(t *testing.T) {
-	runProcedures(t, []procedure{
+	newTrial(t).runProcedures([]procedure{
 		{"restore from S3", (*federation).restoreFromStore},
 		{"ignore a peer", (*federation).recoverWithoutPeer},
 	})
 }
 
+const (
+	storeSecret = "synthetic"
+	storeCurl   = "curl -sS --fail-with-body --aws-sigv4 aws:amz:cn-north-1:s3 --user backup-110000:" + storeSecret +
+		" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'"
+)
+
 // useStore starts SeaweedFS with the bucket "backups", and gives each node of Beijing the manual's settings file.
 func (f *federation) useStore() {
 	f.t.Helper()
-	const folder, secret = "store/seaweed", "synthetic"
+	const folder = "store/seaweed"
 	f.write(filepath.Join(folder, "s3.json"), `{"identities": [{"name": "backup", "actions": ["Admin", "Read", "Write",
-		"List"], "credentials": [{"accessKey": "backup-110000", "secretKey": "`+secret+`"}]}]}`)
+		"List"], "credentials": [{"accessKey": "backup-110000", "secretKey": "`+storeSecret+`"}]}]}`)
 	server := "weed server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -s3 -s3.config=s3.json " +
 		"-s3.port.iceberg=0 -s3.localSocket=s3.sock -filer.localSocket=filer.sock -master.volumeSizeLimitMB=64 " +
 		"-volume.max=32 -volume.minFreeSpace=0 -master.raftHashicorp -master.electionTimeout=1s"
@@ -35,8 +41,7 @@ func (f *federation) useStore() {
 	}
 	endpoint := fmt.Sprint("http://127.0.0.1:", f.base+180)
 	f.run(folder, "command -v weed # .ci/integration installs it\n"+server+" > weed.log 2>&1 & echo $! > weed.pid")
-	f.retry("", "curl -sS --fail-with-body -X PUT --aws-sigv4 aws:amz:cn-north-1:s3 --user backup-110000:"+secret+
-		" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "+endpoint+"/backups")
+	f.retry("", storeCurl+" -X PUT "+endpoint+"/backups")
 
 	var settings strings.Builder
 	for line := range strings.Lines(f.page("backup.md", "Use an S3-compatible store").text) {
@@ -46,7 +51,7 @@ func (f *federation) useStore() {
 	}
 	for _, n := range f.beijing.nodes {
 		f.write(filepath.Join(n.folder, "s3.yaml"),
-			fill(f.t, settings.String(), "https://s3.example.org:9000", endpoint, "…", secret, "ca_file", "# ca_file"))
+			fill(f.t, settings.String(), "https://s3.example.org:9000", endpoint, "…", storeSecret, "ca_file", "# ca_file"))
 	}
 }
 
@@ -74,19 +79,21 @@ func (f *federation) restoreFromStore() {
 	bj := f.beijing
 	f.awaitCenter()
 	f.useStore()
-	f.configure(`\z`, fill(f.t, f.page("backup.md", "Continuous backup").blocks(1)[0],
+	f.addSettings(fill(f.t, f.page("backup.md", "Continuous backup").blocks(1)[0],
 		"/backup/110000", f.storeTarget("110000")+"\n  s3_file: s3.yaml"), bj.nodes...)
 	for _, n := range bj.nodes {
 		f.whileStopped(n, "")
 	}
 	paid := f.pay(bj, f.bill(bj, bj.child, "8.00", "auto"), "captured")
 	f.awaitBackup()
-	f.loseAndRestore("")
-	steps := f.page("recovery.md", "Recover a region").blocks(5)
-	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
-	f.do(operator, steps[2])
-	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
-	f.renewCenter()
+	f.retry("", storeCurl+fmt.Sprintf(" 'http://127.0.0.1:%d/backups?prefix=110000%%2Fkits%%2F'", f.base+180)+
+		" | grep '<Key>'")
+	f.killRegion(bj)
+	f.run("", "mv 110000/bj1/s3.yaml .; rm -r 110000/bj?")
+	f.restoreWithTokens(f.storeTarget("110000")+" --s3-file s3.yaml", bj.nodes...)
+	f.awaitReady(bj)
+	f.logIn(bj, operator, secondOperator, auditor, "chen", "lin")
+	f.finishRecovery()
 	f.refund(bj, paid)
 	f.awaitBackup()
 }
@@ -94,7 +101,7 @@ func (f *federation) restoreFromStore() {
 // recoverWithoutPeer restores a manual backup while Kafka is down, so Shanghai may have paid any request. The backup is
 // older than a payment in Shanghai, and than the revocation of a platform's key. It needs restoreFromStore.
 func (f *federation) recoverWithoutPeer() {
-	bj, manual := f.beijing, f.storeTarget("manual")+" --s3-file s3.yaml"
+	bj, manual := f.beijing, f.storeTarget("manual")+" --s3-file "+f.path("s3.yaml")
 	keys := f.page("operators.md", "Register, list and revoke keys")
 	f.byOfficers(newPlatformKey("office-1") + keys.command("register office-1"))
 	f.run(bj.nodes[0].folder, fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0],
@@ -106,7 +113,7 @@ func (f *federation) recoverWithoutPeer() {
 	f.end("broker.pid", syscall.SIGTERM)
 	f.loseAndRestore(" --from " + manual)
 
-	call := "gateway platforms call --key office-1.pem --url " + bj.nodes[0].api + " GET /v1/info"
+	call := f.callWithKey("office-1.pem", bj.nodes[0]) + " GET /v1/info"
 	f.retry("", call)
 	f.do("lin", revocation)
 	f.retry("", "! "+call)

@@ -48,11 +48,12 @@ func (f *federation) changeOverToTokens() {
 	settings := strings.ReplaceAll("\n"+steps.blocks(1)[0], "\n   ", "\n")
 	configure(settings)
 
-	const profile, word = "export GONGJI_PROFILE_FILE=$PWD/profiles.yaml\n", " --passphrase-file word.txt"
+	const word = " --passphrase-file word.txt"
 	const add = "gateway operators add staff/wu/wu.card --role security_officer --admin URL"
-	f.run(home, profile+fill(f.t, use.command("enroll"), "URL", nodes[0].admin)+word+" --key-passphrase-file wrap.txt")
+	f.run(home, ownProfile+fill(f.t, use.command("enroll"), "URL", nodes[0].admin)+word+
+		" --ca "+f.path(trustedCAs)+" --key-passphrase-file wrap.txt")
 	f.byOfficers(add)
-	f.run(home, profile+"cd ..; gateway console; gateway operators list", `"wu".*UKey`)
+	f.run(home, ownProfile+"cd ..; gateway console; gateway operators list", `"wu".*UKey`)
 	f.awaitOutput(operator, steps.command("gateway status"), "have no token.*chen, gao, he, lin, shen\n")
 	f.logIn(f.beijing, auditor)
 

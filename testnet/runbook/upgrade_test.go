@@ -3,24 +3,70 @@
 package runbook_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 )
 
-// TestUpgradeProcedures (R-24, R-37): one node of each region holds the effects version back. Shanghai finishes its
-// upgrade. Beijing loses that node, and finishes without it. Two procedures that need a restart follow.
-func TestUpgradeProcedures(t *testing.T) {
+// TestUpgradeProcedures (R-24, R-37) upgrades the regions of release 0.4.0 one node at a time, and finishes upgrades
+// that a node holds back.
+func TestUpgradeProcedures(t *testing.T) { //nolint:tparallel // newFederation makes the subtests parallel
+	t.Parallel()
+	t.Run("from 0.4.0", upgradeFromRelease)
+	t.Run("held back", finishHeldUpgrades)
+}
+
+// upgradeFromRelease lets the release's nodes write all data. Two procedures that need a restart follow the upgrade.
+func upgradeFromRelease(t *testing.T) {
 	f := newFederation(t)
+	self, err := os.Executable()
+	must(t, err)
+	// The release's testnet cannot complete a setup, so runAsGateway does that. Its node ends with its input.
+	f.run("", "mkfifo input; ln -s "+self+" gateway")
+	f.server = fmt.Sprintf("%s=%s %s=%s %[4]s/gateway <> %[4]s/input",
+		testnetEnv, programs.Release(t, "3dad299d"), clockEnv, f.dir)
 	f.startTrialBroker()
-	f.stopAtEnd()
+	f.setUp()
+	f.server = "gateway"
+	f.runProcedures([]procedure{
+		{"rolling upgrade", (*federation).upgradeNodes},
+		{"pair topics and webhook", func(f *federation) {
+			f.configure(`\z`, "notices: {allow_local: true}\n", f.beijing.nodes...)
+			f.isolatePair()
+			f.skipRejectedNotice()
+		}},
+	})
+}
+
+// upgradeNodes pays between the regions after each node.
+func (f *federation) upgradeNodes() {
+	f.page("upgrade.md", "Upgrade and roll back").blocks(0)
+	for _, r := range f.regions {
+		for _, n := range r.nodes {
+			f.stopNodes(n)
+			f.startNodes(n)
+			f.awaitReady(r)
+			f.awaitLinks(r)
+			f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "1.00", "auto"), "captured")
+		}
+		f.awaitEffects(r, "==")
+	}
+}
+
+// finishHeldUpgrades: one node of each region holds the effects version back. Shanghai finishes its upgrade. Beijing
+// loses that node, and finishes without it.
+func finishHeldUpgrades(t *testing.T) {
+	f := newOldFederation(t)
+	f.startOldTrialBroker()
 	bj, sh := f.beijing, f.shanghai
 	f.createRegions()
 	f.configure(`\z`, f.page("upgrade.md", "Keep the option to roll back").blocks(1)[0], bj.nodes[2], sh.nodes[2])
 	f.startNodes(slices.Concat(bj.nodes, sh.nodes)...)
 	for _, r := range []*region{bj, sh} {
-		f.retry("", "curl -s "+r.nodes[2].admin+"/metrics | grep '^consensus_commands_total [1-9]'")
-		f.retry("", "curl -s "+r.nodes[0].admin+"/readyz | grep 'start "+r.nodes[2].id+" with'")
+		f.awaitText(r.nodes[2], "/metrics", "^consensus_commands_total [1-9]")
+		f.awaitText(r.nodes[0], "/readyz", "start "+r.nodes[2].id+" with")
 	}
 	f.kill(filepath.Join(bj.nodes[2].folder, "gateway.pid"))
 	bj.nodes = bj.nodes[:2]
@@ -48,16 +94,12 @@ func TestUpgradeProcedures(t *testing.T) {
 	f.configure(`^upgrade:.*\n`, "", bj.nodes...)
 	f.grant(bj, "child", bj.child)
 	f.verify("upgrading without a member")
-
-	f.configure(`\z`, "notices: {allow_local: true}\n", bj.nodes...)
-	f.isolatePair()
-	f.skipRejectedNotice()
-	f.verify("isolating a pair and repairing a webhook")
 }
 
 // awaitEffects waits until a comparison of a region's effects version with the newest known one is true.
 func (f *federation) awaitEffects(r *region, comparison string) {
 	f.t.Helper()
-	f.retry("", "curl -s "+r.nodes[0].admin+`/metrics | awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
+	f.retry("", "CURL_CA_BUNDLE="+trustedCAs+" curl -s "+r.nodes[0].admin+`/metrics |
+		awk '{v[$1] = $2} END {known = v["gongji_effects_version_known"]
 		exit !(known && v["gongji_effects_version"] `+comparison+` known)}'`)
 }

@@ -239,6 +239,9 @@ func (c *country) runInOffice(block string) {
 func (c *country) replaceRootHolder() {
 	c.runInOffice(readSection(c.t, "operations/directory.md", "Replace a root key holder").blocks(1)[0])
 	c.signers = []string{"sun", "zhao"} // The configured roots have only one of them.
+	for _, who := range c.signers {
+		lowerKeyCost(c.t, c.office.path(who))
+	}
 }
 
 // replaceNode replaces a region's third node, which is lost.

@@ -1,0 +1,147 @@
+//go:build integration && linux
+
+package runbook_test
+
+// This file follows docs/operations/bring-up.md on one machine, with the default configuration.
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"gongji/adapters/postgres/pgtest"
+)
+
+// coreFile has Beijing's adapter. Without it, Beijing uses the embedded account store.
+const coreFile = "core/core.yaml"
+
+// newTrial returns a running federation on the broker of the manual's trial.
+func newTrial(t *testing.T) *federation {
+	t.Helper()
+	f := newFederation(t)
+	f.startTrialBroker()
+	f.setUp()
+	return f
+}
+
+func (f *federation) setupStep(heading string) section { return readSection(f.t, setupPage, heading) }
+
+func (f *federation) startTrialBroker() {
+	f.t.Helper()
+	f.definitions = f.setupStep("Try it on one machine").command("kafka=") + "\n"
+	f.t.Cleanup(func() { f.kill("broker.pid") })
+	f.runTrialBroker()
+}
+
+func (f *federation) runTrialBroker() {
+	f.t.Helper()
+	f.run("", f.setupStep("Try it on one machine").command("testnet broker")+" echo $! > broker.pid")
+	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
+}
+
+// connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-postgres.md says. It precedes setUp.
+func (f *federation) connectPostgres() {
+	f.t.Helper()
+	server := f.startPostgres()
+	blocks := readSection(f.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)
+	payer, child := f.beijing.payer, f.beijing.child
+	// The check of the books needs the two opening balances.
+	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, blocks[0]+blocks[1]+fmt.Sprintf(`
+		ALTER TABLE insured ADD opened numeric, ADD year_balc numeric;
+		INSERT INTO insured VALUES (1, '%s', '%s', '310', '1', 5000, 5000, 5000), (2, '%s', '%s', '390', '1', 0, 0, 0)`,
+		payer.number, payer.name, child.number, child.name)))
+	f.write(coreFile, blocks[2])
+	f.write("core/core.connection", server.Connection("gateway", "postgres"))
+	f.write("core/owner.connection", f.database.Postgres)
+}
+
+// setUp creates the federation with Beijing and Shanghai, and a family in each. It needs a running broker.
+func (f *federation) setUp() {
+	f.t.Helper()
+	f.stopAtEnd()
+	f.enrollStaff()
+	f.run("", f.setupStep("Create the federation").blocks(1)[0])
+	accounts := "core: " + coreFile + "\ncore_owner: core/owner.connection\n"
+	if f.database.Postgres+f.database.MySQL == "" {
+		f.write("people.csv", readFile(f.t, "../../docs/people.csv"))
+		accounts = "people: people.csv\n"
+	}
+	f.setUpRegion(f.beijing, accounts)
+	f.setUpRegion(f.shanghai, "")
+	f.logIn(f.beijing, "chen", "lin")
+	if f.database.Postgres != "" { // The page repeats this after each upgrade.
+		migrate := readSection(f.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)[3]
+		f.run(f.beijing.nodes[0].folder, fill(f.t, migrate, "owner.connection", f.path("core", "owner.connection")))
+	}
+	f.awaitVersion()
+	for _, r := range f.regions {
+		f.run(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
+		f.awaitLinks(r)
+	}
+	f.run("", fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/"),
+		`"status":"captur(ed|ing)".*"held":"0.01"`)
+	f.awaitOutput("lin", "gateway status --admin URL", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
+	f.addFamily(f.shanghai)
+}
+
+// setUpRegion runs steps 3 to 8 and the authority's part, and logs the staff in. The settings extend region.yaml.
+func (f *federation) setUpRegion(r *region, settings string) {
+	f.t.Helper()
+	first, localize := r.nodes[0], strings.NewReplacer("110000", r.code, "北京市", r.name).Replace
+	authority, create := f.setupStep("Add a region").blocks(2), f.setupStep("3: The engineer creates the region")
+	invitation := find(f.t, fingerprintOf, f.run("", localize(authority[0])))
+	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital"))
+	text := fill(f.t, create.blocks(2)[0], "bj1.example, bj2.example, bj3.example", listNodes(r.nodes),
+		"/media/usb/", "", "/backup", "backup", "hospital.request", "110000/hospital/hospital.request")
+	text = regexp.MustCompile(`(?m)^(core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
+	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")
+	f.write("region.yaml", localize(text)+settings+fmt.Sprintln("port:", first.port()))
+
+	printed := f.run("", create.command("region create")+" --dir "+first.folder)
+	f.joinAndApprove(r.nodes, printed, invitation)
+	f.run("", fill(f.t, authority[1], "110000.request",
+		filepath.Join(first.folder, r.code)+".request --fingerprint "+find(f.t, `\.request`+fingerprintOf, printed)),
+		"2 of 2 signatures", `version \d+ is published`)
+	f.run(first.folder, fill(f.t, f.setupStep("8: The engineer installs the reply").blocks(1)[0],
+		"110000", f.path("office", r.code)), "The region is ready")
+	f.run(first.folder, "cp ca.crt platforms/hospital.crt ../hospital; cat ca.crt >> "+f.path(trustedCAs))
+	f.awaitReady(r)
+	f.logIn(r, operator, secondOperator, auditor)
+	f.regions = append(f.regions, r)
+}
+
+func listNodes(nodes []node) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.id+"=127.0.0.1")
+	}
+	return strings.Join(all, ",")
+}
+
+// join uses a node's token from a command's output, starts the node, and returns its fingerprint.
+func (f *federation) join(n node, printed string) string {
+	f.t.Helper()
+	out := f.run("", fill(f.t, f.setupStep("4 and 5: The other nodes join").command("region join"),
+		"TOKEN", find(f.t, `region join (\S+/`+n.id+`/\S+)`, printed))+" --dir "+n.folder)
+	f.startNodes(n)
+	return find(f.t, fingerprintOf, out)
+}
+
+// joinAndApprove continues the setup or restore that the first node has printed. The officers type the given
+// fingerprints, and then those of the nodes.
+func (f *federation) joinAndApprove(nodes []node, printed string, fingerprints ...string) {
+	f.t.Helper()
+	f.startNodes(nodes[0])
+	f.retry("", fmt.Sprint(": < /dev/tcp/127.0.0.1/", nodes[0].port()+1))
+	fingerprints = append(fingerprints, find(f.t, nodes[0].id+fingerprintOf, printed))
+	for _, n := range nodes[1:] {
+		fingerprints = append(fingerprints, f.join(n, printed))
+	}
+	for _, who := range []string{"chen", "lin"} {
+		f.run(filepath.Join("staff", who), ownProfile+f.setupStep("6 and 7: The officers approve").command("approve")+
+			" --admin "+nodes[0].admin+" --fingerprint "+strings.Join(fingerprints, ","))
+	}
+}
