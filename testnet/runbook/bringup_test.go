@@ -78,7 +78,7 @@ func (f *federation) setUp() {
 	}
 	f.awaitVersion()
 	for _, r := range f.regions {
-		f.run(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
+		f.retry(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
 		f.awaitLinks(r)
 	}
 	f.run("", fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/"),
@@ -102,10 +102,12 @@ func (f *federation) setUpRegion(r *region, settings string) {
 
 	printed := f.run("", create.command("region create")+" --dir "+first.folder)
 	f.joinAndApprove(r.nodes, printed, invitation)
-	f.run("", fill(f.t, authority[1], "110000.request",
+	admit, _, _ := strings.Cut(authority[1], "gateway office publish")
+	f.run("", fill(f.t, admit, "110000.request",
 		filepath.Join(first.folder, r.code)+".request --fingerprint "+find(f.t, `\.request`+fingerprintOf, printed)),
-		"2 of 2 signatures", `version \d+ is published`)
-	f.run(first.folder, fill(f.t, f.setupStep("8: The engineer installs the reply").blocks(1)[0],
+		"2 of 2 signatures")
+	f.retry("", strings.TrimPrefix(authority[1], admit), `version \d+ is published`)
+	f.retry(first.folder, fill(f.t, f.setupStep("8: The engineer installs the reply").blocks(1)[0],
 		"110000", f.path("office", r.code)), "The region is ready")
 	f.run(first.folder, "cp ca.crt platforms/hospital.crt ../hospital; cat ca.crt >> "+f.path(trustedCAs))
 	f.awaitReady(r)

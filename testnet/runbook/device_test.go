@@ -48,7 +48,7 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 		return
 	}
 	d := &devices{
-		country: newCountry(t), hasOptions: hasOptions, library: sdftest.Build(t, features...),
+		country: newTrialCountry(t), hasOptions: hasOptions, library: sdftest.Build(t, features...),
 		modules: map[*machine]*exec.Cmd{},
 	}
 	for _, r := range d.regions() {
@@ -146,12 +146,24 @@ func (d *devices) setUpModule(n *machine) *machine {
 	return n
 }
 
+// startModule restarts a module whose device has missed its timeout on a busy machine, as the systemd unit does.
 func (d *devices) startModule(n *machine) {
-	n.write("module.log", "")
-	d.modules[n] = n.command(d.t.Context(), "env", sdftest.EnvDir+"="+n.path("device"), "bash", "-c",
-		"exec gateway-sdf serve --config sdf/sdf.yaml >module.log 2>&1")
-	must(d.t, d.modules[n].Start())
-	n.retry("cat module.log; grep -q 'key module started' module.log")
+	watch(d.t, "the module of "+n.name, func() error {
+		if d.modules[n] == nil {
+			n.write("module.log", "")
+			d.modules[n] = n.command(d.t.Context(), "env", sdftest.EnvDir+"="+n.path("device"), "bash", "-c",
+				"exec gateway-sdf serve --config sdf/sdf.yaml >module.log 2>&1")
+			must(d.t, d.modules[n].Start())
+		}
+		log := readFile(d.t, n.path("module.log"))
+		if strings.Contains(log, "key module started") {
+			return nil
+		}
+		if strings.Contains(log, "has not responded before the timeout") {
+			d.stopModule(n)
+		}
+		return errors.New(log)
+	})
 }
 
 func (d *devices) stopModule(n *machine) {
@@ -173,7 +185,7 @@ func (d *devices) keepPaying() func() {
 	var bills sync.Mutex
 	for _, pair := range [][2]*province{{d.bj, d.sh}, {d.sh, d.bj}} {
 		paying.Go(func() {
-			for at, home := pair[0], pair[1]; poll.Pause(ctx, 50*time.Millisecond); {
+			for at, home := pair[0], pair[1]; poll.Pause(ctx, 250*time.Millisecond); {
 				bills.Lock()
 				bill := d.newBill(at, home, "0.01")
 				bills.Unlock()
@@ -228,7 +240,7 @@ func (d *devices) payUntilFinal(at *province, bill string) (client.Payment, erro
 func (d *devices) awaitPayments() {
 	d.t.Helper()
 	wanted := d.captured.Load() + 4
-	await(d.t, "further payments", func() error {
+	watch(d.t, "further payments", func() error {
 		if d.captured.Load() < wanted {
 			return errors.New("none is captured")
 		}

@@ -6,14 +6,11 @@ package runbook_test
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kfake"
 )
 
 // hostRoot is removed from the page's paths, because the machines of a test share one file system.
@@ -25,7 +22,7 @@ func TestHostedRegions(t *testing.T) {
 	if !isolate(t) {
 		return
 	}
-	c := newHostedCountry(t)
+	c := newTrialCountry(t)
 	hosts := []*machine{c.startHost("gw1"), c.startHost("gw2"), c.startHost("gw3"), c.startHost("gw4")}
 	c.bj.nodes, c.sh.nodes = hosts[:3], hosts[:1]
 	for _, r := range c.regions() {
@@ -41,20 +38,6 @@ func TestHostedRegions(t *testing.T) {
 	c.payBothWays()
 	c.replaceHostedNode(c.bj, hosts[3])
 	c.restoreHosted(c.sh, hosts[:2])
-}
-
-// newHostedCountry creates the federation on the embedded broker.
-func newHostedCountry(t *testing.T) *country {
-	t.Helper()
-	c := newEmptyCountry(t)
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(func(network, _ string) (net.Listener, error) {
-		return new(net.ListenConfig).Listen(t.Context(), network, "192.0.2.1:9092")
-	}))
-	must(t, err)
-	t.Cleanup(broker.Close)
-	c.definitions = "kafka='--brokers kafka-1.example:9092'; make='--make --replicas 1'\n"
-	c.createFederation()
-	return c
 }
 
 func (c *country) startHost(name string) *machine {

@@ -52,9 +52,10 @@ func (f *federation) changeKEK() {
 	f.whileStopped(n, "mv new.kek kek; "+page.command("keys verify"))
 }
 
-// newRoot generates a root CA for Beijing's nodes.
+// newRoot generates a root CA for Beijing's nodes, and puts it into the safe.
 const newRoot = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \
-	-subj '/CN=110000 next' -keyout next.key -out next.crt`
+	-subj '/CN=110000 next' -keyout next.key -out next.crt
+	cp next.crt authority/ca.crt; cp next.key authority/ca.key`
 
 // issueFromNewRoot returns the script that gives the node in its folder a certificate.
 func (f *federation) issueFromNewRoot() string {
@@ -65,8 +66,7 @@ func (f *federation) issueFromNewRoot() string {
 // replaceNodeCertificates replaces the root and the online CA.
 func (f *federation) replaceNodeCertificates() {
 	bj := f.beijing
-	f.run(bj.code, newRoot+"\ntee -a bj?/ca.crt hospital/ca.crt "+f.path(trustedCAs)+` < next.crt
-		cp next.crt authority/ca.crt; cp next.key authority/ca.key`)
+	f.run(bj.code, newRoot+"\ntee -a bj?/ca.crt hospital/ca.crt "+f.path(trustedCAs)+" < next.crt")
 	f.awaitReady(bj)
 	f.byOfficers(f.page("keys.md", "Node certificates").command("gateway region upkeep") + " 110000 --admin URL")
 	for _, n := range bj.nodes {

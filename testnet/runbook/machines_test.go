@@ -281,7 +281,7 @@ func (n *network) advance(by time.Duration) {
 		_, err := n.callNodes(method)
 		must(n.t, err)
 	}
-	await(n.t, "the work of "+n.today(), func() error {
+	watch(n.t, "the work of "+n.today(), func() error {
 		leaders, err := n.callNodes("CatchUp")
 		if err == nil && leaders != 2 {
 			err = fmt.Errorf("%d regions have a leader", leaders)

@@ -124,7 +124,7 @@ func (f *federation) inviteNode(id string, offset int, admit string) node {
 // awaitPeers waits until the upkeep has written exactly these members into the configuration of each.
 func (f *federation) awaitPeers(nodes ...node) {
 	for _, n := range nodes {
-		await(f.t, "the peers of "+n.id, func() error {
+		watch(f.t, "the peers of "+n.id, func() error {
 			c, err := config.Load(f.path(n.folder, "gateway.yaml"))
 			isUnlisted := func(member node) bool { p, _ := c.Peer(member.id); return p.Addr != member.peer() }
 			if err == nil && (len(c.Peers) != len(nodes) || slices.ContainsFunc(nodes, isUnlisted)) {

@@ -48,6 +48,10 @@ func TestMain(m *testing.M) {
 	if err = flag.Set("test.parallel", "64"); err != nil { // takePlace sets the limit
 		panic(err)
 	}
+	// Dozens of mostly idle programs share the cores. With one processor each, they wake fewer threads.
+	if err = os.Setenv("GOMAXPROCS", "1"); err != nil {
+		panic(err)
+	}
 	m.Run()
 }
 
@@ -72,14 +76,26 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// await retries a step until it succeeds. The pauses grow, because most steps start a program.
+// await retries a step until it succeeds. The pauses grow, because most steps start a program, which costs as much CPU
+// time as half a second of an idle federation.
 func await(t *testing.T, what string, step func() error) {
+	t.Helper()
+	awaitWithPauses(t, what, 200*time.Millisecond, step)
+}
+
+// watch is await for a step that starts no program.
+func watch(t *testing.T, what string, step func() error) {
+	t.Helper()
+	awaitWithPauses(t, what, 30*time.Millisecond, step)
+}
+
+func awaitWithPauses(t *testing.T, what string, first time.Duration, step func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	began := time.Now()
 	for err := step(); err != nil; err = step() {
-		if !poll.Pause(ctx, min(100*time.Millisecond+time.Since(began)/10, time.Second)) {
+		if !poll.Pause(ctx, min(first+time.Since(began)/4, 10*first)) {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
@@ -217,6 +233,11 @@ func (s *shell) run(folder, script string, patterns ...string) string {
 	s.t.Helper()
 	out, err := s.try(folder, script)
 	must(s.t, err)
+	return s.requireMatches(script, out, patterns)
+}
+
+func (s *shell) requireMatches(script, out string, patterns []string) string {
+	s.t.Helper()
 	for _, pattern := range patterns {
 		if !regexp.MustCompile(pattern).MatchString(out) {
 			s.t.Fatalf("%s\nprinted no %s:\n%s", script, pattern, out)
@@ -225,8 +246,8 @@ func (s *shell) run(folder, script string, patterns ...string) string {
 	return out
 }
 
-// retry runs a script until it succeeds. It is for commands that rightly fail during an election.
-func (s *shell) retry(folder, script string) string {
+// retry is run for commands that rightly fail during an election, or while a busy broker does not respond in time.
+func (s *shell) retry(folder, script string, patterns ...string) string {
 	s.t.Helper()
 	var out string
 	await(s.t, "a command", func() error {
@@ -234,5 +255,5 @@ func (s *shell) retry(folder, script string) string {
 		out, err = s.try(folder, script)
 		return err
 	})
-	return out
+	return s.requireMatches(script, out, patterns)
 }

@@ -20,11 +20,12 @@ import (
 // places limits the federations that run at the same time. They mostly wait for the timers of the default tuning.
 const places = 4
 
-// longestFirst lists the tests that must not run alone at the end. The others follow them.
+// longestFirst lists the tests that must not run alone at the end. The others follow them. The tests with devices need
+// the most CPU time each second, so they start apart.
 var longestFirst = []string{
-	"TestRunbooks", "TestThreeYears", "TestDeviceProcedures", "TestDeviceProceduresWithOptions", "TestKeyProcedures",
-	"TestNodeProcedures", "TestOfficeProcedures", "TestPostgresProcedures", "TestUpgradeOfAnOldRegion",
-	"TestStoreProcedures", "TestRestoreWithoutOnlyPairs", "TestMemberProcedures", "TestManualProceduresOfAnOldRegion",
+	"TestThreeYears", "TestNodeProcedures", "TestOfficeProcedures", "TestRunbooks", "TestDeviceProcedures",
+	"TestPostgresProcedures", "TestStoreProcedures", "TestKeyProcedures", "TestDeviceProceduresWithOptions",
+	"TestManualProceduresOfAnOldRegion", "TestUpgradeOfAnOldRegion", "TestRestoreWithoutOnlyPairs", "TestMemberProcedures",
 }
 
 // queue has the tests that have not ended, in the order of their turns. The first ones have the places.

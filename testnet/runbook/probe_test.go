@@ -41,7 +41,7 @@ func (f *federation) awaitResponse(who string, n node, path string, accept func(
 		q.Header.Set("Authorization", "Bearer "+strings.TrimSpace(readFile(f.t, f.sessionFile(who, n))))
 	}
 	var body []byte
-	await(f.t, path+" of "+n.id, func() error {
+	watch(f.t, path+" of "+n.id, func() error {
 		response, failed := web.Do(q)
 		if failed != nil {
 			return failed
@@ -84,7 +84,7 @@ func (f *federation) awaitVersion() {
 	published := readFile(f.t, f.path("office", "directory.json"))
 	for _, r := range f.regions {
 		for _, n := range r.nodes {
-			await(f.t, "the directory of "+n.id, func() error {
+			watch(f.t, "the directory of "+n.id, func() error {
 				text, err := os.ReadFile(f.path(n.folder, "data", "directory-in-force.json"))
 				if err == nil && string(text) != published {
 					return errors.New("another version is in force")

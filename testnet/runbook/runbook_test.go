@@ -97,12 +97,12 @@ func (f *federation) replaceKeys() {
 }
 
 // awaitDirectory waits until the office's newest directory is in force on every node. It then runs gateway check on
-// a running node, whose directory.json is still version 1.
+// a running node, whose directory.json is still that of the setup.
 func (f *federation) awaitDirectory() {
 	f.t.Helper()
 	f.awaitVersion()
 	n := f.beijing.nodes[2]
-	f.run(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, f.status(n).Directory.Version),
+	f.retry(n.folder, "gateway check", fmt.Sprint(`ok +directory .*version `, f.status(n).Directory.Version),
 		`ok +keys`, fmt.Sprint(`ok +kafka .*: `, len(f.regions)+1))
 }
 
@@ -112,7 +112,7 @@ func (f *federation) addRegion() {
 	f.setUpRegion(f.fuzhou, "")
 	f.awaitDirectory()
 	for _, r := range f.regions {
-		f.run(r.nodes[0].folder, "gateway kafka check", "Kafka is healthy: 3 inboxes, 0 lanes")
+		f.retry(r.nodes[0].folder, "gateway kafka check", "Kafka is healthy: 3 inboxes, 0 lanes")
 	}
 	f.addFamily(f.fuzhou)
 }

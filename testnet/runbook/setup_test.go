@@ -7,11 +7,14 @@ package runbook_test
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"gongji/adapters/mysql/mysqltest"
 	"gongji/adapters/postgres/pgtest"
@@ -56,6 +59,20 @@ func newCountry(t *testing.T) *country {
 	t.Helper()
 	c := newEmptyCountry(t)
 	c.startKafka()
+	c.createFederation()
+	return c
+}
+
+// newTrialCountry creates the federation on the embedded broker.
+func newTrialCountry(t *testing.T) *country {
+	t.Helper()
+	c := newEmptyCountry(t)
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(func(network, _ string) (net.Listener, error) {
+		return new(net.ListenConfig).Listen(t.Context(), network, "192.0.2.1:9092")
+	}))
+	must(t, err)
+	t.Cleanup(broker.Close)
+	c.definitions = "kafka='--brokers kafka-1.example:9092'; make='--make --replicas 1'\n"
 	c.createFederation()
 	return c
 }

@@ -157,7 +157,7 @@ func (c *country) payBothWays() {
 		at, home := pair[0], pair[1]
 		var p client.Payment
 		c.post(at, "/v1/payments", c.newBill(at, home, "1.00"), &p)
-		await(c.t, "a payment on "+c.today(), func() error {
+		watch(c.t, "a payment on "+c.today(), func() error {
 			if p.Status == "captured" {
 				return nil
 			}
@@ -224,7 +224,7 @@ func (c *country) runInOffice(block string) {
 	c.office.run(block, slices.Repeat([]string{keyPassphrase}, prompts)...)
 	published := readFile(c.t, c.office.path("office/directory.json"))
 	for _, r := range c.regions() {
-		await(c.t, "the directory in "+r.code, func() error {
+		watch(c.t, "the directory in "+r.code, func() error {
 			for _, n := range r.nodes {
 				if text, _ := os.ReadFile(n.path("data/directory-in-force.json")); string(text) == published {
 					return nil
