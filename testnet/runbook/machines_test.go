@@ -228,6 +228,9 @@ func (m *machine) start() {
 	defer func() { _ = log.Close() }()
 	m.process = m.command(t.Context(), "env", "gateway", "--config", m.path("gateway.yaml"))
 	m.process.Stdout, m.process.Stderr = log, log
+	if m.keyFlags == "" { // The login to a key module hashes its PIN.
+		m.process.Env = append(m.process.Env, oneProcessor)
+	}
 	if strings.HasPrefix(m.net.binaries, m.net.dir) {
 		m.process.Stdout = nil
 		in, failed := m.process.StdinPipe()

@@ -48,10 +48,6 @@ func TestMain(m *testing.M) {
 	if err = flag.Set("test.parallel", "64"); err != nil { // takePlace sets the limit
 		panic(err)
 	}
-	// Dozens of mostly idle programs share the cores. With one processor each, they wake fewer threads.
-	if err = os.Setenv("GOMAXPROCS", "1"); err != nil {
-		panic(err)
-	}
 	m.Run()
 }
 

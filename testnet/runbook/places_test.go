@@ -17,13 +17,17 @@ import (
 	"time"
 )
 
-// places limits the federations that run at the same time. They mostly wait for the timers of the default tuning.
-const places = 4
+// places limits the federations that run at the same time. They mostly wait for the timers of the default tuning. With
+// four beside other work on two cores, Kafka and the devices miss their timeouts of two seconds.
+const places = 3
+
+// oneProcessor makes a mostly idle node wake fewer threads. It is not for commands, which hash passphrases in parallel.
+const oneProcessor = "GOMAXPROCS=1"
 
 // longestFirst lists the tests that must not run alone at the end. The others follow them. The tests with devices need
 // the most CPU time each second, so they start apart.
 var longestFirst = []string{
-	"TestThreeYears", "TestNodeProcedures", "TestOfficeProcedures", "TestRunbooks", "TestDeviceProcedures",
+	"TestThreeYears", "TestNodeProcedures", "TestRunbooks", "TestOfficeProcedures", "TestDeviceProcedures",
 	"TestPostgresProcedures", "TestStoreProcedures", "TestKeyProcedures", "TestDeviceProceduresWithOptions",
 	"TestManualProceduresOfAnOldRegion", "TestUpgradeOfAnOldRegion", "TestRestoreWithoutOnlyPairs", "TestMemberProcedures",
 }

@@ -100,7 +100,7 @@ func (f *federation) stopNodes(nodes ...node) {
 func (f *federation) startNodes(nodes ...node) {
 	f.t.Helper()
 	for _, n := range nodes {
-		f.run(n.folder, f.server+" --config gateway.yaml >> gateway.log 2>&1 & echo $! > gateway.pid")
+		f.run(n.folder, oneProcessor+" "+f.server+" --config gateway.yaml >> gateway.log 2>&1 & echo $! > gateway.pid")
 	}
 }
 

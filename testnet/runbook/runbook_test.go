@@ -170,7 +170,7 @@ func (f *federation) startProgram(program string, n node, d runner.Disturbance) 
 	must(f.t, err)
 	defer func() { _ = log.Close() }()
 	process := exec.CommandContext(f.t.Context(), program, "node", "--hooks", "--config", f.path(n.folder, "gateway.yaml"))
-	process.Stderr = log
+	process.Stderr, process.Env = log, append(os.Environ(), oneProcessor)
 	var input io.Writer
 	input, err = process.StdinPipe()
 	must(f.t, err)

@@ -219,7 +219,11 @@ func (c *country) admit(r *province, folder, printed string) {
 	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
 	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), keyPassphrase)
 	for line := range strings.Lines(rest) {
-		c.office.run(line, keyPassphrase)
+		if strings.Contains(line, "office publish") { // A broker that has just started may not respond in time.
+			c.office.retry(line)
+		} else {
+			c.office.run(line, keyPassphrase)
+		}
 	}
 	first.receive(c.office, "office/"+r.code+".reply")
 }

@@ -221,7 +221,9 @@ func (c *country) runInOffice(block string) {
 	if m := regexp.MustCompile(`for who in ([^;]+)`).FindStringSubmatch(block); m != nil {
 		prompts += len(strings.Fields(m[1]))
 	}
-	c.office.run(block, slices.Repeat([]string{keyPassphrase}, prompts)...)
+	changes, _, _ := strings.Cut(block, "gateway office publish")
+	c.office.run(changes, slices.Repeat([]string{keyPassphrase}, prompts)...)
+	c.office.retry(block[len(changes):]) // A busy broker may not respond in time.
 	published := readFile(c.t, c.office.path("office/directory.json"))
 	for _, r := range c.regions() {
 		watch(c.t, "the directory in "+r.code, func() error {
