@@ -20,7 +20,7 @@ var coveredElsewhere = map[string]string{
 
 	"upgrade.md, Hosted regions with a shared CA": "TestProvince of package host",
 
-	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in package clearing",
+	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in packages center and rounds",
 	"clearing.md, Disputes":        "TestDishonestCenterIsCaught and TestWrongSettlementIsReplaced, which forge a center",
 	"clearing.md, Correct a day":   "TestSecondVersionNeedsApproval",
 	"clearing.md, Irregular items": "TestClearingRunbook",

@@ -48,7 +48,7 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 		return
 	}
 	d := &devices{
-		country: newTrialCountry(t), hasOptions: hasOptions, library: sdftest.Build(t, features...),
+		country: newCountry(t), hasOptions: hasOptions, library: sdftest.Build(t, features...),
 		modules: map[*machine]*exec.Cmd{},
 	}
 	for _, r := range d.regions() {
@@ -185,7 +185,7 @@ func (d *devices) keepPaying() func() {
 	var bills sync.Mutex
 	for _, pair := range [][2]*province{{d.bj, d.sh}, {d.sh, d.bj}} {
 		paying.Go(func() {
-			for at, home := pair[0], pair[1]; poll.Pause(ctx, 250*time.Millisecond); {
+			for at, home := pair[0], pair[1]; poll.Pause(ctx, 50*time.Millisecond); {
 				bills.Lock()
 				bill := d.newBill(at, home, "0.01")
 				bills.Unlock()
