@@ -33,13 +33,30 @@ func (f *federation) openFront() (string, string) {
 	}
 	f.write("front/tlcp.conf",
 		"ssl_protocols TLSv1.3; ssl_certificate front-listener.crt; ssl_certificate_key front-listener.key;")
-	f.write("front/nginx.conf", `daemon off; master_process off; pid own-pid; events {} http { access_log off;
-		client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
-		`+fill(f.t, example, "/etc/gongji", f.path("front"), "listen 443", "listen "+address(3))+"}")
-	const nginx = `PATH=$PATH:/usr/sbin nginx -p "$PWD" -c nginx.conf -e stderr`
-	f.t.Cleanup(func() { f.kill("front/nginx.pid") })
-	f.run("front", nginx+" -t\n"+nginx+" > log 2>&1 & echo $! > nginx.pid")
+	f.startNginx("front", fill(f.t, example, "/etc/gongji", f.path("front"), "listen 443", "listen "+address(3)))
 	return address(3), address(0)
+}
+
+// startNginx runs NGINX in a folder until the procedure ends.
+func (f *federation) startNginx(folder, servers string) {
+	f.write(folder+"/nginx.conf", `daemon off; master_process off; pid own-pid; events {} http { access_log off;
+		client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
+		`+servers+"}")
+	const nginx = `PATH=$PATH:/usr/sbin nginx -p "$PWD" -c nginx.conf -e stderr`
+	f.t.Cleanup(func() { f.kill(folder + "/nginx.pid") })
+	f.run(folder, nginx+" -t\n"+nginx+" > log 2>&1 & echo $! > nginx.pid")
+}
+
+// useReverseProxy reaches a node's console and admin API through NGINX.
+func (f *federation) useReverseProxy() {
+	n, address := f.beijing.nodes[0], fmt.Sprint("127.0.0.1:", f.base+190)
+	name := find(f.t, `CN ?= ?(.+)`, f.run(n.folder, "openssl x509 -in node.crt -noout -subject")) // It has no host name.
+	f.startNginx("proxy", "server { listen "+address+";"+
+		fill(f.t, f.page("console.md", "Behind a reverse proxy").blocks(1)[0],
+			"https://10.0.0.1:18001", n.admin, "bj1.example", `"`+name+`"`, "/etc/nginx", f.dir)+"}")
+	proxied := "http://" + address + "/gongji/110000-1"
+	f.retry("proxy", "curl -fsS "+proxied+"/console/ || { cat log; false; }", "<html")
+	f.retry("", "gateway whoami --admin "+proxied+" --session "+f.sessionFile(operator, n), operator)
 }
 
 func (f *federation) digestOf(name string) string {

@@ -19,6 +19,7 @@ func TestOfficeProcedures(t *testing.T) {
 	f := newTrial(t)
 	f.runProcedures([]procedure{
 		{"access", (*federation).manageAccess},
+		{"reverse proxy", (*federation).useReverseProxy},
 		{"tokens", (*federation).changeOverToTokens},
 		{"rules and entries", (*federation).changeRulesAndAccounts},
 		{"complaint", (*federation).investigatePayment},
