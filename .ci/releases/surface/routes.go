@@ -39,8 +39,9 @@ func (s *source) findFacts() facts {
 		return w
 	}
 	guard := newWalk(everyRoute) // It rejects calls, stores approval requests and applies changes.
+	server := findServer(routes)
 	for f, declaration := range s.bodies {
-		if len(routes) > 0 && f.Pkg() == routes[0].in.Pkg() && s.makesServeMux(declaration) {
+		if f.Pkg() == server && s.makesServeMux(declaration) {
 			guard.visitFunction(f)
 		}
 	}
@@ -56,6 +57,18 @@ func (s *source) findFacts() facts {
 	return all
 }
 
+// findServer returns the package with the most routes. The setup has a few of its own, which have no guard.
+func findServer(routes []route) *types.Package {
+	var server *types.Package
+	counts := map[*types.Package]int{}
+	for _, r := range routes {
+		if counts[r.in.Pkg()]++; counts[r.in.Pkg()] > counts[server] {
+			server = r.in.Pkg()
+		}
+	}
+	return server
+}
+
 func (s *source) makesServeMux(declaration *ast.FuncDecl) bool {
 	for n := range ast.Preorder(declaration) {
 		if name, ok := n.(*ast.Ident); ok && name.Name == "NewServeMux" {
@@ -65,7 +78,7 @@ func (s *source) makesServeMux(declaration *ast.FuncDecl) bool {
 	return false
 }
 
-// findAdminRoutes returns all routes of the package that has those below /admin/.
+// findAdminRoutes returns all routes of the packages that have some below /admin/.
 func (s *source) findAdminRoutes() []route {
 	var routes []route
 	admin := map[*types.Package]bool{}

@@ -19,8 +19,11 @@ type Config struct {
 	Peers []Peer 'yaml:"peers"'
 	Drain time.Duration 'yaml:"drain,omitempty"'
 }`,
+	"gateway/setup/setup.go": `package setup
+import "net/http"
+func Serve() { http.NewServeMux().HandleFunc("GET /admin/v1/plan", func(http.ResponseWriter, *http.Request) {}) }`,
 	"gateway/node/node.go": `package node
-import ("encoding/json"; "net/http"; _ "gongji/gateway/config")
+import ("encoding/json"; "net/http"; _ "gongji/gateway/config"; _ "gongji/gateway/setup")
 type route struct { pattern, summary string; handler func(http.ResponseWriter, *http.Request) (any, error) }
 type Link struct { Peer string 'json:"peer"'; Next *Link 'json:"next"' }
 type Status struct { Link; Applied uint64 'json:"applied"' }
