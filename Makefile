@@ -94,4 +94,4 @@ check:
 
 #? release-check: build the packages for arm64 and loong64, and run them under emulation (needs root on Debian)
 release-check:
-	bash .ci/run emulation
+	bash .ci/run architectures emulation
