@@ -50,11 +50,10 @@ func (f *federation) startNginx(folder, servers string) {
 // useReverseProxy reaches a node's console and admin API through NGINX.
 func (f *federation) useReverseProxy() {
 	n, address := f.beijing.nodes[0], fmt.Sprint("127.0.0.1:", f.base+190)
-	name := find(f.t, `CN ?= ?(.+)`, f.run(n.folder, "openssl x509 -in node.crt -noout -subject")) // It has no host name.
 	f.startNginx("proxy", "server { listen "+address+";"+
 		fill(f.t, f.page("console.md", "Behind a reverse proxy").blocks(1)[0],
-			"https://10.0.0.1:18001", n.admin, "bj1.example", `"`+name+`"`, "/etc/nginx", f.dir)+"}")
-	proxied := "http://" + address + "/gongji/110000-1"
+			"https://10.0.0.1:18001", n.admin, "bj1.example", n.id, "/etc/nginx", f.dir)+"}")
+	proxied := "http://" + address + "/gongji/bj1"
 	f.retry("proxy", "curl -fsS "+proxied+"/console/ || { cat log; false; }", "<html")
 	f.retry("", "gateway whoami --admin "+proxied+" --session "+f.sessionFile(operator, n), operator)
 }
