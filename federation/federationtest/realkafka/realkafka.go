@@ -6,7 +6,6 @@
 package realkafka
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -16,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,12 +25,8 @@ import (
 // Version is the Apache Kafka that is run.
 const Version = "4.1.0"
 
-// LibsEnv names the folder of the jars; without it they are kept under the user's cache folder.
-const LibsEnv = "GONGJI_KAFKA_LIBS"
-
 // Times: how long each step may take on a slow machine. listenEvery is the pause between two looks.
 const (
-	fetchMax    = 10 * time.Minute
 	formatMax   = 2 * time.Minute
 	listenMax   = 2 * time.Minute
 	listenEvery = 20 * time.Millisecond
@@ -45,6 +41,7 @@ type Broker struct {
 	port, controller int
 	jmx              int
 	replace          []string // settings instead of the default ones
+	options          []string // further options of Java
 	guard            *Guard   // nil: open to all
 	cluster          string
 	id, joined       int   // the node id, and the number of brokers that have joined this one
@@ -70,8 +67,13 @@ func newBroker(ctx context.Context, dir string) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newBrokerWithLibs(ctx, libs, dir)
+}
+
+func newBrokerWithLibs(ctx context.Context, libs, dir string) (*Broker, error) {
 	b := &Broker{libs: libs, dir: dir, id: 1}
 	for _, port := range []*int{&b.port, &b.controller, &b.jmx} {
+		var err error
 		if *port, err = freeport.Port(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrKafka, err)
 		}
@@ -166,13 +168,7 @@ func (b *Broker) Wipe(ctx context.Context) error {
 func (b *Broker) filePath(name string) string { return filepath.Join(b.dir, name) }
 
 func (b *Broker) javaCommand(ctx context.Context, args ...string) *exec.Cmd {
-	// A broker lives for seconds, so its start counts: no optimising compiler, no heap that has to grow, and no
-	// verifier of byte code.
-	all := append([]string{
-		"-Xmx400m", "-Xms400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+UnlockDiagnosticVMOptions",
-		"-XX:-BytecodeVerificationRemote",
-		"-cp", filepath.Join(b.libs, "*"),
-	}, args...)
+	all := slices.Concat([]string{"-Xmx400m", "-Xms400m"}, javaOptions(b.libs), b.options, args)
 	cmd := exec.CommandContext(ctx, "java", all...) //nolint:gosec // the arguments are this package's
 	cmd.Dir = b.dir
 	return cmd
@@ -252,75 +248,4 @@ func (b *Broker) logTail() string {
 		return err.Error()
 	}
 	return string(out[max(0, len(out)-2000):])
-}
-
-// pom asks Maven for Kafka with its dependencies, and for its command-line tools.
-const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
-  <modelVersion>4.0.0</modelVersion>
-  <groupId>gongji</groupId><artifactId>kafka-for-tests</artifactId><version>1</version>
-  <dependencies>
-    <dependency>
-      <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>` + Version + `</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>` + Version + `</version>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
-  </dependencies>
-</project>
-`
-
-// Libs returns the folder of Kafka's jars: that of LibsEnv, or one under the user's cache folder.
-// It is filled by Maven if it is not there; programs that do so at the same time do not harm each
-// other. Error: ErrKafka.
-func Libs(ctx context.Context) (string, error) {
-	dir := os.Getenv(LibsEnv)
-	if dir == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			return "", fmt.Errorf("%w: %w", ErrKafka, err)
-		}
-		dir = filepath.Join(cache, "gongji", "kafka-with-tools-"+Version)
-	}
-	if hasJars(dir) {
-		return dir, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, fetchMax)
-	defer cancel()
-	if err := os.MkdirAll(filepath.Dir(dir), 0o750); err != nil {
-		return "", fmt.Errorf("%w: %w", ErrKafka, err)
-	}
-	work, err := os.MkdirTemp(filepath.Dir(dir), "fetch-")
-	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrKafka, err)
-	}
-	defer func() { _ = os.RemoveAll(work) }()
-	if err := fetchJars(ctx, work); err != nil {
-		return "", err
-	}
-	// An empty folder may stand there; one that somebody else has filled meanwhile is as good as ours.
-	_ = os.Remove(dir)
-	if err := os.Rename(filepath.Join(work, "libs"), dir); err != nil && !hasJars(dir) {
-		return "", fmt.Errorf("%w: %w", ErrKafka, err)
-	}
-	return dir, nil
-}
-
-func hasJars(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "kafka_2.13-"+Version+".jar"))
-	return err == nil
-}
-
-func fetchJars(ctx context.Context, work string) error {
-	if err := os.WriteFile(filepath.Join(work, "pom.xml"), []byte(pom), 0o600); err != nil {
-		return fmt.Errorf("%w: %w", ErrKafka, err)
-	}
-	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs")
-	cmd.Dir = work
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%w: mvn: %w: %s", ErrKafka, err, out.Bytes()[max(0, out.Len()-2000):])
-	}
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 var toolClasses = map[string]string{
@@ -27,8 +28,7 @@ ssl.keystore.type=PEM
 ssl.keystore.location=%s
 `, Admin, b.guard.Users[Admin], b.guard.Trusted, b.guard.KeyStore)}
 	for name, class := range toolClasses {
-		files[name] = fmt.Sprintf("#!/bin/sh\nexec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '%s' %s \"$@\"\n",
-			filepath.Join(b.libs, "*"), class)
+		files[name] = fmt.Sprintf("#!/bin/sh\nexec java '%s' %s \"$@\"\n", strings.Join(javaOptions(b.libs), "' '"), class)
 	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
