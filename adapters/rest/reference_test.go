@@ -33,17 +33,22 @@ import (
 const examples = "../../examples/core/"
 
 // referenceServers are the commands that start the reference servers; that of Java is compiled for it, since it is
-// started often.
+// started often. The manual runs its source directly, which must work too.
 func referenceServers(t *testing.T) map[string][]string {
 	t.Helper()
 	classes := t.TempDir()
-	compile := exec.CommandContext(t.Context(), "javac", "-encoding", "UTF-8", "-d", classes, examples+"java/Core.java")
+	const quickCompiler, source = "-XX:TieredStopAtLevel=1", examples + "java/Core.java"
+	compile := exec.CommandContext(t.Context(), "javac", "-J"+quickCompiler, "-encoding", "UTF-8", "-d", classes, source)
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	usage, err := exec.CommandContext(t.Context(), "java", quickCompiler, source).CombinedOutput()
+	if !bytes.Contains(usage, []byte("java Core.java serve")) {
+		t.Fatalf("java does not run the source: %v: %s", err, usage)
+	}
 	return map[string][]string{
 		"python": {"python3", examples + "python/core.py"},
-		"java":   {"java", "-XX:TieredStopAtLevel=1", "-Xmx128m", "-cp", classes, "Core"},
+		"java":   {"java", quickCompiler, "-Xmx128m", "-cp", classes, "Core"},
 	}
 }
 

@@ -60,7 +60,7 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 	if err != nil {
 		return err
 	}
-	s.server, err = startServer(l, plan)
+	s.server, err = startServer(ctx, l, plan)
 	return err
 }
 

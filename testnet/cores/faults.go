@@ -15,9 +15,9 @@ import (
 
 // CheckServer returns what is missing for the reference server.
 func CheckServer() error {
-	command, err := serverCommand()
+	_, err := findSource()
 	if err == nil {
-		_, err = exec.LookPath(command[0])
+		_, err = exec.LookPath("java")
 	}
 	return err
 }

@@ -23,19 +23,36 @@ import (
 // serverSource is the source of the reference server, from the top of the repository.
 const serverSource = "examples/core/java/Core.java"
 
-// serverCommand is the command line of the reference server, without its sub-command.
-func serverCommand() ([]string, error) {
+// findSource returns the path of the reference server's source.
+func findSource() (string, error) {
 	for _, root := range []string{".", ".."} {
-		path, err := filepath.Abs(filepath.Join(root, serverSource))
-		if err != nil {
-			return nil, fmt.Errorf("cores: %w", err)
-		}
-		if _, err = os.Stat(path); err == nil {
-			// Java compiles the source at each start. Its optimizing compiler would cost more than it gains in that time.
-			return []string{"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", path}, nil
+		path := filepath.Join(root, serverSource)
+		if _, err := os.Stat(path); err == nil {
+			return path, nil
 		}
 	}
-	return nil, fmt.Errorf("cores: %s was not found: start the testnet in the root of the repository", serverSource)
+	return "", fmt.Errorf("cores: %s was not found: start the testnet in the root of the repository", serverSource)
+}
+
+// compileServer returns the command line of the reference server, without its sub-command. Running the source directly
+// would compile it again for each restart and each check, which takes seconds.
+func compileServer(ctx context.Context, l topology.Layout) ([]string, error) {
+	source, err := findSource()
+	if err != nil {
+		return nil, err
+	}
+	classes, err := filepath.Abs(filepath.Join(l.Cores(), "classes"))
+	if err != nil {
+		return nil, fmt.Errorf("cores: %w", err)
+	}
+	// Java's optimizing compiler would cost more than it gains in the time that these programs run.
+	const quickCompiler, smallCollector = "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"
+	compile := exec.CommandContext(ctx, "java", quickCompiler, smallCollector, //nolint:gosec // the repository's example
+		"--module", "jdk.compiler/com.sun.tools.javac.Main", "-encoding", "UTF-8", "-d", classes, source)
+	if out, err := compile.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("cores: failed to compile %s, which needs JDK 17 or later: %w\n%s", serverSource, err, out)
+	}
+	return []string{"java", quickCompiler, smallCollector, "-cp", classes, "Core"}, nil
 }
 
 // server is the running reference server.
@@ -57,8 +74,8 @@ trap exit INT TERM HUP
 cat >/dev/null`
 
 // startServer starts the reference server.
-func startServer(l topology.Layout, plan topology.Plan) (*server, error) {
-	run, err := serverCommand()
+func startServer(ctx context.Context, l topology.Layout, plan topology.Plan) (*server, error) {
+	run, err := compileServer(ctx, l)
 	if err != nil {
 		return nil, err
 	}
