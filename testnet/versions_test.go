@@ -202,6 +202,8 @@ func (f *mixedFederation) restartNode(n *topology.SessionNode, path, settings st
 	f.must(err)
 	// With so short a log, a node without state gets a snapshot.
 	config = regexp.MustCompile(`(snapshot|trailing)_entries: \d+`).ReplaceAll(config, []byte("${1}_entries: 256"))
+	// No balancer takes a stopping node out, so it would serve for the whole time. Its first stop has the default.
+	config = bytes.Replace(config, []byte("drain: 5s"), []byte("drain: 500ms"), 1)
 	config, _, _ = bytes.Cut(config, []byte("upgrade:"))
 	f.must(os.WriteFile(layout.Config(n.ID), append(config, settings...), 0o600))
 	start := "exec '" + path + "' \"$@\"\n"
