@@ -33,12 +33,13 @@ import (
 const examples = "../../examples/core/"
 
 // referenceServers are the commands that start the reference servers; that of Java is compiled for it, since it is
-// started often. The manual runs its source directly, which must work too.
+// started often. The manual runs its source directly, and Java 17 then reads it in the locale's character set. The test
+// therefore compiles it in a wrong one.
 func referenceServers(t *testing.T) map[string][]string {
 	t.Helper()
 	classes := t.TempDir()
 	const quickCompiler, source = "-XX:TieredStopAtLevel=1", examples + "java/Core.java"
-	compile := exec.CommandContext(t.Context(), "javac", "-J"+quickCompiler, "-encoding", "UTF-8", "-d", classes, source)
+	compile := exec.CommandContext(t.Context(), "javac", "-J"+quickCompiler, "-encoding", "latin1", "-d", classes, source)
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -658,7 +658,9 @@ public final class Core {
     /** Normalizes the spaces and separators of a name, so that 买买提•吐尔逊 equals 买买提·吐尔逊. */
     static String spelling(String person) {
         return java.text.Normalizer.normalize(person, java.text.Normalizer.Form.NFKC)
-            .replaceAll("[\\s\\x{fe00}-\\x{fe0f}\\x{e0100}-\\x{e01ef}]", "").replaceAll("[•・‧∙⋅.]", "·")
+            .replaceAll("[\\s\\x{fe00}-\\x{fe0f}\\x{e0100}-\\x{e01ef}]", "")
+            // Java 17 reads the source in the locale's character set, so strings spell the dots •・‧∙⋅ and · as escapes.
+            .replaceAll("[\u2022\u30fb\u2027\u2219\u22c5.]", "\u00b7")
             .toUpperCase(java.util.Locale.ROOT);
     }
 
@@ -787,7 +789,7 @@ public final class Core {
     }
 
     static final String USAGE = """
-        A small core system behind a Gongji Gateway. 共济网关核心系统示例。
+        A small core system behind a Gongji Gateway. \u5171\u6d4e\u7f51\u5173\u6838\u5fc3\u7cfb\u7edf\u793a\u4f8b\u3002
           java Core.java serve --accounts FILE --data DIR [--listen HOST:PORT] [--without-holds] [--tif-token-file FILE]
                                [--cert PEM --key PEM --client-ca PEM]
           java Core.java book --data DIR""";
