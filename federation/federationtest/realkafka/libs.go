@@ -36,7 +36,7 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 
 // Libs returns the folder of Kafka's jars: that of LibsEnv, or one under the user's cache folder.
 // It is filled by Maven if it is not there; programs that do so at the same time do not harm each
-// other. Error: ErrKafka.
+// other. The first call also runs a broker for some seconds, to archive its classes. Error: ErrKafka.
 func Libs(ctx context.Context) (string, error) {
 	if dir := os.Getenv(LibsEnv); dir != "" {
 		return dir, provideJars(ctx, dir)
