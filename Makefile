@@ -72,6 +72,7 @@ fmt:
 golden:
 	grep -rl --include='*_test.go' '"rewrite"' . | grep -v internal/simtest/ | xargs -r -n1 dirname | sort -u | xargs -r -I{} $(GO) test {} -count=1 -rewrite
 	$(GO) test ./gateway/internal/simtest -count=1 -run TestGolden -rewrite
+	$(GO) generate ./testnet/command
 
 #? vuln: check the dependencies for known vulnerabilities (needs access to the Go vulnerability database)
 vuln:
