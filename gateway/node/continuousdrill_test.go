@@ -7,11 +7,15 @@ package node_test
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"testing"
+	"time"
 
 	"gongji/consensus/raftlog"
 	"gongji/gateway/internal/cluster/backup"
@@ -69,5 +73,41 @@ func TestNodeRestoredToAnotherIndexDoesNotStart(t *testing.T) {
 	r.must(err)
 	if err = n.Run(t.Context()); !errors.Is(err, raftlog.ErrRestoreDiffers) {
 		t.Errorf("the node ended with %v", err)
+	}
+}
+
+// A key rotation under wrong clocks can leave a gap in the part of the log that the repair discards.
+func TestRestoreBeforeATimeIgnoresOnlyALaterGap(t *testing.T) {
+	t.Parallel()
+	r := newShippingRegion(t, 1, (*backupDrill).useFolder)
+	payAndShip := func() (uint64, []string) {
+		r.pay(r.nodes)
+		applied := r.nodes[0].node.Log().Status().AppliedIndex
+		awaitShipped(t, r.nodes)
+		var segments []string
+		r.must(filepath.WalkDir(r.dir, func(path string, _ fs.DirEntry, _ error) error {
+			if regexp.MustCompile(`\d{20}-\d{20}-[0-9a-f]{16}$`).MatchString(path) {
+				segments = append(segments, path)
+			}
+			return nil
+		}))
+		return applied, segments
+	}
+	wanted, _ := payAndShip()
+	limit := time.Now().Format(time.RFC3339Nano)
+	unwanted, kept := payAndShip()
+	_, lost := payAndShip()
+	payAndShip()
+	r.loseAll()
+	for _, path := range lost {
+		if !slices.Contains(kept, path) {
+			r.must(os.Remove(path))
+		}
+	}
+	r.restoreNode(r.nodes[0], backup.ErrGap, "--before", "now")
+	said := r.restoreNode(r.nodes[0], nil, "--before", limit)
+	reached, err := strconv.ParseUint(regexp.MustCompile(`--index (\d+)`).FindStringSubmatch(said)[1], 10, 64)
+	if err != nil || reached < wanted || reached >= unwanted {
+		t.Errorf("want an entry from %d and before %d: %s", wanted, unwanted, said)
 	}
 }

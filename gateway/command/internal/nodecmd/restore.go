@@ -211,7 +211,8 @@ func (r *Restore) RestoreNode(
 		return nil, reached, err
 	}
 	log, err := target.OpenLog(ctx, m, r.Index, r.Incomplete)
-	if err != nil {
+	// Only the entries show whether a gap comes before the limit. Reading them fails if it does.
+	if mayEndEarlier := !limit.IsZero() && errors.Is(err, backups.ErrGap); err != nil && !mayEndEarlier {
 		return nil, reached, err
 	}
 	fill := func(dir string) error {

@@ -176,7 +176,7 @@ type ShippedLog struct {
 
 // OpenLog finds the entries after a backup up to an index, or with 0 up to the last one. Only the backup's own
 // generation counts. If incomplete is set, the log ends at a gap, with a warning in m. Errors: ErrGap,
-// ErrBeyondEnd, the store's.
+// ErrBeyondEnd, the store's. With ErrGap it also returns the log, whose entries can be read until they reach the gap.
 func (t *Target) OpenLog(ctx context.Context, m *Manifest, index uint64, incomplete bool) (*ShippedLog, error) {
 	l := &ShippedLog{Last: m.Index, target: t, m: m, until: index, incomplete: incomplete, seed: maphash.MakeSeed()}
 	if m.Version == 0 { // a bare snapshot, whose index is not known yet
