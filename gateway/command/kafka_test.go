@@ -122,6 +122,29 @@ func TestPublishWithLogin(t *testing.T) {
 	o.must(login + " --user admin --password-file @admin")
 }
 
+// TestCommandsWaitForABusyBroker: a node repeats a request that has had no response for two seconds. A command asks only
+// once, so it must wait longer, both with the authority's flags and with a node's configuration.
+func TestCommandsWaitForABusyBroker(t *testing.T) {
+	t.Parallel()
+	o, cluster := kafkaRegion(t)
+	r := &trial{t: t, dir: o.dir}
+	delayNext := func(key kmsg.Key) {
+		cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.DropControl()
+			<-time.After(3100 * time.Millisecond)
+			return nil, nil, false
+		})
+	}
+	r.must("kafka needs --config @gateway.yaml --make --replicas 1 --admin-user admin --admin-password-file @admin")
+	delayNext(kmsg.Fetch)
+	o.must("publish @d.signed --roots @roots.yaml --mechanism scram-sha-512 --user admin --password-file @admin " +
+		"--brokers " + cluster.ListenAddrs()[0])
+	delayNext(kmsg.DescribeConfigs)
+	if said := r.must("kafka check --config @gateway.yaml", "Kafka is healthy"); strings.Contains(said, "unknown") {
+		t.Errorf("the check has not waited for the settings:\n%s", said)
+	}
+}
+
 // TestOfficeNeedsBeforeFirstDirectory: the office prints and creates its topic and ACLs without any region, and
 // can then publish with its own login.
 func TestOfficeNeedsBeforeFirstDirectory(t *testing.T) {

@@ -3,8 +3,17 @@ package kafkacmd
 // This file connects to the brokers that a command line names.
 
 import (
+	"time"
+
 	"gongji/federation/kafkabus"
 	"gongji/gateway/command/internal/cli"
+)
+
+const (
+	// fetchWait is short, because a command reads the directory topic until a fetch returns nothing.
+	fetchWait = 200 * time.Millisecond
+	// requestTimeout is longer than a node's, because a command asks only once, and each request may need a new login.
+	requestTimeout = 8 * time.Second
 )
 
 // Flags name the brokers and how to log in to them.
@@ -37,5 +46,11 @@ func (f *Flags) OpenBus() (*kafkabus.Bus, error) {
 		}
 		o.Login = kafkabus.Login{Mechanism: f.Mechanism, User: f.User, PasswordFile: f.PasswordFile}
 	}
+	return openBus(o)
+}
+
+// openBus returns a bus with the timeouts of a command.
+func openBus(o kafkabus.Options) (*kafkabus.Bus, error) {
+	o.FetchWait, o.RequestTimeout = fetchWait, requestTimeout
 	return kafkabus.New(o)
 }

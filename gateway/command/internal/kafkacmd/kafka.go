@@ -30,9 +30,6 @@ type Commands struct {
 // Timeout bounds the time for making topics and rights.
 const Timeout = 30 * time.Second
 
-// fetchWait is short, because a command reads the directory topic until a fetch returns nothing.
-const fetchWait = 200 * time.Millisecond
-
 // ChangeoverWait is how long regions keep reading their pair topics after they have changed to inboxes.
 const ChangeoverWait = 24 * time.Hour
 
@@ -331,8 +328,8 @@ func (s DirectorySearch) lanesOf(conf config.Config, ahead aheadFlags) ([]federa
 
 // OpenNodeBus returns a bus with a node's brokers and login. The caller closes it.
 func OpenNodeBus(c config.Config) (*kafkabus.Bus, error) {
-	return kafkabus.New(kafkabus.Options{
-		Brokers: c.Kafka.Brokers, Self: federation.Region(c.Region), ClientID: c.NodeID, FetchWait: fetchWait,
+	return openBus(kafkabus.Options{
+		Brokers: c.Kafka.Brokers, Self: federation.Region(c.Region), ClientID: c.NodeID,
 		TLSFiles: kafkabus.TLSFiles(c.Kafka.TLS), Login: kafkabus.Login(c.Kafka.SASL),
 	})
 }
