@@ -56,6 +56,8 @@ func (g *Guard) properties(port, controller int) []string {
 		"listener.name.guarded.scram-sha-256.sasl.jaas.config=" + login + " required;",
 		fmt.Sprintf("listener.name.guarded.scram-sha-512.sasl.jaas.config=%s required username=%q password=%q;",
 			login, Admin, g.Users[Admin]),
+		// Without its optimizing compiler, Java needs seven times as long for AES-GCM, and a flood may not reach its quota.
+		"ssl.cipher.suites=TLS_CHACHA20_POLY1305_SHA256",
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + g.KeyStore,
 		"ssl.truststore.type=PEM", "ssl.truststore.location=" + g.Trusted,
 		"listener.name.guarded.ssl.client.auth=" + clientAuth,

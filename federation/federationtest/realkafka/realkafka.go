@@ -212,6 +212,7 @@ func (b *Broker) properties() []byte {
 		"share.coordinator.state.topic.min.isr=1",
 		"auto.create.topics.enable=false",
 		"log.cleaner.dedupe.buffer.size=4194304", // The default takes a third of the heap.
+		"metadata.max.idle.interval.ms=0",        // By default, an idle controller writes two empty records a second.
 	}
 	if b.guard != nil {
 		lines = replaceSettings(lines, b.guard.properties(b.port, b.controller))
