@@ -86,7 +86,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	for id, visit := range f.captured.Range {
-		p, err := newClient(t, apiAddresses(f.session, fmt.Sprint(visit), "")...).Payment(t.Context(), fmt.Sprint(id))
+		p, err := visit.(*client.Client).Payment(t.Context(), fmt.Sprint(id))
 		if err != nil || p.Status != client.PaymentCaptured {
 			t.Errorf("%s was confirmed and is %s, %v", id, p.Status, err)
 		}
@@ -102,9 +102,10 @@ type mixedFederation struct {
 
 	t              *testing.T
 	session        topology.Session // with the process ids that the test expects
-	captured       sync.Map         // payment id → visit region
+	captured       sync.Map         // payment id → client of the visit region
 	paid, declined atomic.Int64
 	lastDeclined   atomic.Int64 // when the most recently declined payment was requested, in Unix nanoseconds
+	busyUntil      atomic.Int64 // All pairs pay until paid has this value.
 }
 
 // startRelease also returns the release's program.
@@ -172,6 +173,7 @@ func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path,
 		orders = append(orders, order)
 	}
 	for step := range topology.NodesPerRegion {
+		f.busyUntil.Store(f.paid.Load() + seriesLength/2) // The nodes stop and hand over under the full load.
 		for i, order := range orders {
 			f.restartNode(order[step], path, settings, regions[i].Code == f.session.Regions[2].Code && step == 0)
 		}
@@ -189,9 +191,13 @@ func (f *mixedFederation) awaitRestart(n *topology.SessionNode) {
 	f.awaitPage(n.API+"/readyz", "")
 }
 
+// seriesLength is a number of payments that make more entries than lie between two digests that the nodes compare.
+const seriesLength = 60
+
 // awaitPayments waits for a series of payments, and checks that no node has stopped.
 func (f *mixedFederation) awaitPayments() {
-	enough := f.paid.Load() + 60 // more entries than lie between two digests that the nodes compare
+	enough := f.paid.Load() + seriesLength
+	f.busyUntil.Store(enough)
 	f.await("payments continue", func() bool { return f.paid.Load() >= enough })
 	f.checkProcesses()
 }
@@ -247,8 +253,8 @@ func (f *mixedFederation) failWithLogs(why string) {
 func (f *mixedFederation) await(what string, done func() bool) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
 	defer cancel()
-	for !done() {
-		if !poll.Pause(ctx, 50*time.Millisecond) {
+	for began := time.Now(); !done(); {
+		if !poll.Pause(ctx, min(50*time.Millisecond+time.Since(began)/10, time.Second)) {
 			f.failWithLogs("in vain: " + what)
 		}
 	}
@@ -265,7 +271,8 @@ func (f *mixedFederation) awaitPage(url, text string) {
 	})
 }
 
-// startPayments pays until the returned function is called, which lets the last payments end.
+// startPayments pays until the returned function is called, which lets the last payments end. While the test only waits,
+// such as for a node's start, each pair takes one turn in twelve.
 func (f *mixedFederation) startPayments() func() {
 	pairs, err := topology.ReadLoadPairs(f.dir)
 	f.must(err)
@@ -273,11 +280,14 @@ func (f *mixedFederation) startPayments() func() {
 	var group sync.WaitGroup
 	stop := func() { cancel(); group.Wait() }
 	f.t.Cleanup(stop)
-	for _, pair := range pairs {
+	for i, pair := range pairs {
 		makeGrant(f.t, f.session, pair)
 		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
 		group.Go(func() {
-			for poll.Pause(ctx, 200*time.Millisecond) {
+			for turn := 0; poll.Pause(ctx, 200*time.Millisecond); turn++ {
+				if turn%len(pairs) != i && f.paid.Load() >= f.busyUntil.Load() {
+					continue
+				}
 				if err := f.payAndRefund(context.WithoutCancel(ctx), c, pair); err != nil && ctx.Err() == nil {
 					f.t.Error(err)
 				}
@@ -303,7 +313,7 @@ func (f *mixedFederation) payAndRefund(ctx context.Context, c *client.Client, pa
 	if err != nil {
 		return err
 	}
-	f.captured.Store(p.PaymentID, pair.Visit)
+	f.captured.Store(p.PaymentID, c)
 	if f.paid.Add(1)%10 == 0 && p.Status == client.PaymentCaptured {
 		_, err = c.CreateRefund(ctx, p.PaymentID,
 			client.RefundRequest{RequestID: client.NewRequestID(), Amount: "0.01", Reason: "test"})
