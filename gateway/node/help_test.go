@@ -63,11 +63,9 @@ func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for !holds() {
+	for began := time.Now(); !holds(); { // The pauses grow, because many conditions run a command or a login.
 		select {
-		case <-ticker.C:
+		case <-time.After(min(10*time.Millisecond+time.Since(began)/10, 200*time.Millisecond)):
 		case <-ctx.Done():
 			t.Fatalf("waited in vain until %s", what)
 		}

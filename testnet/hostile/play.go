@@ -17,7 +17,7 @@ import (
 // How refusals are waited for.
 const (
 	foundWait  = 20 * time.Second       // for an audit line; it is written after a second or two
-	foundPause = 100 * time.Millisecond // between two looks
+	foundPause = 500 * time.Millisecond // between two looks, each of which reads the metrics of up to nine nodes
 )
 
 // Attacker is the fourth member, in this process or in its own.

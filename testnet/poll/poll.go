@@ -16,6 +16,7 @@ func Get(ctx context.Context, client *http.Client, url string) (io.ReadCloser, e
 	if err != nil {
 		return nil, err
 	}
+	request.Header.Set("Accept-Encoding", "identity") // On loopback, compression only costs CPU time.
 	answer, err := client.Do(request)
 	if err != nil {
 		return nil, err

@@ -72,13 +72,10 @@ func awaitCondition(t *testing.T, what string, done func(ctx context.Context) bo
 	}
 }
 
+// pollUntil pauses for longer and longer, because reading the metrics of nine nodes without a pause occupies a core.
 func pollUntil(ctx context.Context, done func(ctx context.Context) bool) bool {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !done(ctx) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+	for began := time.Now(); !done(ctx); {
+		if !poll.Pause(ctx, min(max(20*time.Millisecond, time.Since(began)/6), time.Second)) {
 			return false
 		}
 	}

@@ -136,7 +136,7 @@ func (f *testFederation) countRefusals(ctx context.Context, at, from string) flo
 	return f.sumMetric(ctx, at, fmt.Sprintf(`gongji_parcels_refused_total{peer="%s",reason="key_revoked"}`, from))
 }
 
-// sendUntilRefused sends a parcel every 20 ms until the region refuses one.
+// sendUntilRefused sends parcels until the region refuses one.
 func (w *revocationTest) sendUntilRefused(t *testing.T, thief *hostile.Insider, to federation.Region, before float64) {
 	ctx, cancel := context.WithTimeout(t.Context(), waitMax)
 	defer cancel()
