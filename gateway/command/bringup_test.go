@@ -200,12 +200,7 @@ func (r *trial) joinRegion() {
 	r.check(err)
 	r.t.Cleanup(brokers.Close)
 	r.brokers = brokers.ListenAddrs()[0]
-	r.write("one", "the first passphrase")
-	r.write("two", "the second passphrase")
-	for _, who := range []string{"chen", "lin"} {
-		r.must(fmt.Sprintf("operators enroll --name %s --key @%[1]s --out @%[1]s.card", who) +
-			" --key-passphrase @one --passphrase-file @two")
-	}
+	r.copyOfficers(&officersOfOldRegion)
 	r.must(fmt.Sprintf("region init 110000 --name B --nodes n1=127.0.0.1 --port %d --brokers %s", freeport.Base(r.t),
 		brokers.ListenAddrs()[0]) + " --user bj --password-file @two --out @110000")
 	r.mustRefuse("check --config @110000/n1/gateway.yaml", "Run gateway region join")

@@ -63,11 +63,10 @@ func newFoundingWith(t *testing.T, login string, options ...kfake.Opt) *founding
 	f.write("secret", "secret")
 	f.must("office needs --make --replicas 1" + f.brokers)
 	f.invitation = lastFingerprint(f.must("office invite 110000 --name 北京市 --out @invite" + asAuthority + f.brokers))
-	f.write("one", "the first passphrase")
-	f.write("two", "the second passphrase")
+	f.copyOfficers(&officersOfSetup)
 	for _, who := range []string{"chen", "lin"} {
-		f.mustAs(who, fmt.Sprintf("operators enroll --name %s --officer --key @%[1]s --out @%[1]s.card --admin "+
-			"https://127.0.0.1:%d --key-passphrase-file @one --passphrase-file @two", who, f.port+1))
+		profiles := "home-" + who + "/gongji/profiles.yaml"
+		f.copyChanged(profiles, profiles, enrolledAdmin, fmt.Sprint("https://127.0.0.1:", f.port+1))
 	}
 	f.must("platforms request hospital --out @hospital")
 	f.check(os.Mkdir(f.path("backup"), 0o700))
@@ -189,6 +188,8 @@ func TestSetupReleasesKeysOnlyAfterApproval(t *testing.T) {
 
 	f.admit(request)
 	other := newFounding(t)
+	other.mustAs("chen", "operators enroll --name chen --key @namesake --out @chen.card --passphrase-file @two "+
+		officersOfSetup.flags) // All regions of the tests begin with the same officers.
 	other.admit(printedFingerprint.FindStringSubmatch(other.must(create))[1])
 	f.mustRefuse("region install --dir @n1 "+other.path("office/110000.reply"), "not the reply")
 	f.must("region install --dir @n1 @office/110000.reply", "0 of 2 approvals")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command"
 	"gongji/gateway/internal/domain/operator"
@@ -60,6 +61,12 @@ func newConsole(t testing.TB, name string) *console {
 		}
 	}
 	c.must(nil, append([]string{"operators", "enroll", "--out", filepath.Join(c.home, "card.json")}, c.keyFlags()...)...)
+	// A test repeats a login until its region is ready, and each attempt opens the key.
+	cheap := must(keyfile.PassphraseKEK([]byte("the wrapping of "+name),
+		keyfile.Cost{Time: 1, MemoryKiB: 8 << 10, Threads: 1}))
+	if err := keyfile.Rewrap(filepath.Join(c.home, "key"), cheap, cheap, emm.New()); err != nil {
+		t.Fatal(err)
+	}
 	return c
 }
 

@@ -185,6 +185,9 @@ func (c *country) enroll(r *province) {
 			}
 			m.run(r.localize(fill(c.t, line, operator, who)), answers...)
 		}
+		if who == "chen" || who == "lin" { // They log in and approve most often.
+			lowerKeyCost(c.t, m.path(who))
+		}
 		r.nodes[0].receive(m, who+".card")
 	}
 	r.hospital = c.newComputer(r.prefix + "-hospital")
