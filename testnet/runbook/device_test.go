@@ -100,6 +100,8 @@ func runDeviceProcedures(t *testing.T, hasOptions bool, features ...string) {
 const (
 	verifySetting = "verify_in_module: true"
 	deviceSeed    = "the backup of Beijing's device"
+	// ownProcessor precedes a program with the test library. A real device does not compete with the nodes for CPU time.
+	ownProcessor = "nice -n -10"
 )
 
 // payWithout revokes the listed key pairs, so that the parcels need the renewed ones without the usual delay.
@@ -125,8 +127,8 @@ func (m *machine) relocate(text string) string {
 // runOn runs commands of the page. The test has only one user, and .ci/packages tests the separate ones.
 func (d *devices) runOn(n *machine, script string) string {
 	d.t.Helper()
-	return n.run(n.relocate(`chown() { :; }; runuser() { "${@:4}"; }; export ` + sdftest.EnvDir + "=$PWD/device\n" +
-		d.section("Set up the module").blocks(2)[0] + script))
+	return n.run(n.relocate(`chown() { :; }; runuser() { ` + ownProcessor + ` "${@:4}"; }; export ` +
+		sdftest.EnvDir + "=$PWD/device\n" + d.section("Set up the module").blocks(2)[0] + script))
 }
 
 // setUpModule gives a machine a device with the region's keys, and starts its module with an empty key folder.
@@ -152,7 +154,7 @@ func (d *devices) startModule(n *machine) {
 		if d.modules[n] == nil {
 			n.write("module.log", "")
 			d.modules[n] = n.command(d.t.Context(), "env", sdftest.EnvDir+"="+n.path("device"), "bash", "-c",
-				"exec gateway-sdf serve --config sdf/sdf.yaml >module.log 2>&1")
+				"exec "+ownProcessor+" gateway-sdf serve --config sdf/sdf.yaml >module.log 2>&1")
 			must(d.t, d.modules[n].Start())
 		}
 		log := readFile(d.t, n.path("module.log"))
