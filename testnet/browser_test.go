@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
 
@@ -58,12 +60,12 @@ func must(t *testing.T, err error) {
 // retryStep repeats a step until it succeeds.
 func retryStep(t *testing.T, step func() error) {
 	t.Helper()
-	end := time.After(browserPatience)
+	began, end := time.Now(), time.After(browserPatience)
 	for err := step(); err != nil; err = step() {
 		select {
 		case <-end:
 			t.Fatal(err)
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(min(50*time.Millisecond+time.Since(began)/10, 250*time.Millisecond)):
 		}
 	}
 }
@@ -87,9 +89,9 @@ func (b *browser) await(format string, args ...any) {
 	script := `(async $ => (` + expression + `) ? "" : "the page says: " + document.body.innerText)` +
 		`(s => document.querySelector(s))`
 	retryStep(b.t, func() error {
-		page, err := runAction(b, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
-		if err != nil || page != "" {
-			return fmt.Errorf("waited for %s: %s", expression, fmt.Sprint(err, page))
+		shown, err := runAction(b, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
+		if err != nil || shown != "" {
+			return fmt.Errorf("waited for %s: %s", expression, fmt.Sprint(err, shown))
 		}
 		return nil
 	})
@@ -113,10 +115,10 @@ func (b *browser) open(address string) {
 	b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(address))
 }
 
-func (b *browser) visit(page string) {
+func (b *browser) visit(name string) {
 	b.t.Helper()
-	b.click(`nav a[href="#/` + page + `"]`)
-	b.await(`$("main#%s")`, page)
+	b.click(`nav a[href="#/` + name + `"]`)
+	b.await(`$("main#%s")`, name)
 }
 
 // fillForm pastes texts into the first fields of a form, and moves on and sends it by the keyboard.
@@ -190,7 +192,18 @@ func (b *browser) takePicture(name string) {
 		`!/undefined|NaN|\[object/.test(document.body.innerText)`,
 		`[...document.querySelectorAll("a, button, input")].every(e => e.textContent || e.labels[0].textContent)`,
 	}, " && "))
-	picture, err := runAction(b, chromedp.FullScreenshot(100))
+	picture, err := runAction(b, captureWholePage)
 	must(b.t, err)
 	must(b.t, os.WriteFile(filepath.Join(b.pictures, name+".png"), picture, 0o644))
+}
+
+// captureWholePage is chromedp.FullScreenshot with a quicker compression.
+func captureWholePage(ctx context.Context, tab *chromedp.Target) ([]byte, error) {
+	picture, err := cdp.Call(ctx, tab, page.CaptureScreenshot, page.CaptureScreenshotParams{
+		CaptureBeyondViewport: new(true), OptimizeForSpeed: new(true),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return picture.Data, nil
 }
