@@ -271,8 +271,8 @@ func (f *mixedFederation) awaitPage(url, text string) {
 	})
 }
 
-// startPayments pays until the returned function is called, which lets the last payments end. While the test only waits,
-// such as for a node's start, each pair takes one turn in twelve.
+// startPayments pays until the returned function is called, which lets the last payments end. While the test only
+// waits, such as for a node's start, each pair takes one turn in twelve.
 func (f *mixedFederation) startPayments() func() {
 	pairs, err := topology.ReadLoadPairs(f.dir)
 	f.must(err)

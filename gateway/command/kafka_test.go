@@ -122,8 +122,8 @@ func TestPublishWithLogin(t *testing.T) {
 	o.must(login + " --user admin --password-file @admin")
 }
 
-// TestCommandsWaitForABusyBroker: a node repeats a request that has had no response for two seconds. A command asks only
-// once, so it must wait longer, both with the authority's flags and with a node's configuration.
+// TestCommandsWaitForABusyBroker: a node repeats a request that has had no response for two seconds. A command asks
+// only once, so it must wait longer, both with the authority's flags and with a node's configuration.
 func TestCommandsWaitForABusyBroker(t *testing.T) {
 	t.Parallel()
 	o, cluster := kafkaRegion(t)
@@ -132,7 +132,7 @@ func TestCommandsWaitForABusyBroker(t *testing.T) {
 		cluster.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.DropControl()
 			<-time.After(3100 * time.Millisecond)
-			return nil, nil, false
+			return nil, nil, false //nolint:nilnil // The broker responds as usual.
 		})
 	}
 	r.must("kafka needs --config @gateway.yaml --make --replicas 1 --admin-user admin --admin-password-file @admin")
