@@ -40,6 +40,9 @@ func Newest(
 	history := federation.NewRootHistory(s, roots)
 	for offset, empty := int64(0), 0; empty < emptyReadsMax; {
 		records, next, err := b.Posted(ctx, offset)
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // A broker that hangs is now asked last.
+			records, next, err = b.Posted(ctx, offset)
+		}
 		switch {
 		case errors.Is(err, federation.ErrRewound):
 			offset = 0

@@ -21,8 +21,8 @@ import (
 	trusted "gongji/gateway/trust"
 )
 
-// topicTimeout limits the time for reading the directory topic, which has at most 64 versions.
-const topicTimeout = 10 * time.Second
+// topicTimeout limits the time for reading the directory topic, which has at most 64 versions. One broker may hang.
+const topicTimeout = requestTimeout + 10*time.Second
 
 // DirectorySearch is the result of FindDirectory.
 type DirectorySearch struct {

@@ -12,7 +12,7 @@ import (
 const (
 	// fetchWait is short, because a command reads the directory topic until a fetch returns nothing.
 	fetchWait = 200 * time.Millisecond
-	// requestTimeout is longer than a node's, because a command asks only once, and each request may need a new login.
+	// requestTimeout is longer than a node's, because a command repeats few requests, and each may need a new login.
 	requestTimeout = 8 * time.Second
 )
 
@@ -52,5 +52,6 @@ func (f *Flags) OpenBus() (*kafkabus.Bus, error) {
 // openBus returns a bus with the timeouts of a command.
 func openBus(o kafkabus.Options) (*kafkabus.Bus, error) {
 	o.FetchWait, o.RequestTimeout = fetchWait, requestTimeout
+	o.PublishTimeout = 3 * requestTimeout // The bus looks for a topic's new leader only after each requestTimeout.
 	return kafkabus.New(o)
 }
