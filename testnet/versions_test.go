@@ -105,7 +105,7 @@ type mixedFederation struct {
 	captured       sync.Map         // payment id → client of the visit region
 	paid, declined atomic.Int64
 	lastDeclined   atomic.Int64 // when the most recently declined payment was requested, in Unix nanoseconds
-	busyUntil      atomic.Int64 // All pairs pay until paid has this value.
+	nodesAreDown   atomic.Bool  // Each pair then takes only one turn in twelve, which saves much CPU time.
 }
 
 // startRelease also returns the release's program.
@@ -164,24 +164,73 @@ func (f *mixedFederation) replaceAll(path, settings string) {
 
 func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path, settings string) {
 	var orders [][]*topology.SessionNode
+	var needsSnapshot *topology.SessionNode
 	for _, r := range regions {
 		leader := slices.Index(r.Nodes, findLeader(f.t, f.session, r.Code))
 		order := []*topology.SessionNode{&r.Nodes[(leader+1)%3], &r.Nodes[(leader+2)%3], &r.Nodes[leader]}
 		if r.Code == f.session.Regions[1].Code {
 			slices.Reverse(order)
 		}
+		if r.Code == f.session.Regions[2].Code && f.hasShortLog(order[2]) {
+			f.dropOldEntries(order[1:])
+			needsSnapshot = order[0]
+		}
 		orders = append(orders, order)
 	}
 	for step := range topology.NodesPerRegion {
-		f.busyUntil.Store(f.paid.Load() + seriesLength/2) // The nodes stop and hand over under the full load.
 		for i, order := range orders {
 			f.restartNode(order[step], path, settings, regions[i].Code == f.session.Regions[2].Code && step == 0)
 		}
 		for _, order := range orders {
+			f.await(order[step].ID+" stops", func() bool { return syscall.Kill(order[step].PID, 0) != nil })
+		}
+		f.nodesAreDown.Store(true)
+		for _, order := range orders {
 			f.awaitRestart(order[step])
 		}
+		f.nodesAreDown.Store(false)
 		f.awaitPayments()
 	}
+	if needsSnapshot != nil {
+		f.awaitCount(needsSnapshot, "consensus_snapshots_installed_total")
+	}
+}
+
+// wipeCommand begins the start script of a node that loses its disk.
+const wipeCommand = "rm -r data && "
+
+func (f *mixedFederation) startScript(n *topology.SessionNode) string {
+	return filepath.Join(topology.Layout{Dir: f.dir}.Node(n.ID), "start")
+}
+
+// dropOldEntries leaves nodes only a snapshot to send to an empty one. Until it restarts, a node still sends the
+// deleted entries of its newest log file.
+func (f *mixedFederation) dropOldEntries(nodes []*topology.SessionNode) {
+	for _, n := range nodes {
+		f.awaitCount(n, "consensus_snapshot_cut_seconds_count")
+	}
+	f.awaitPayments() // The entries are deleted after the snapshot is stored.
+	f.nodesAreDown.Store(true)
+	for _, n := range nodes {
+		start, err := os.ReadFile(f.startScript(n))
+		f.must(err)
+		f.must(os.WriteFile(f.startScript(n), bytes.TrimPrefix(start, []byte(wipeCommand)), 0o600))
+		f.must(syscall.Kill(n.PID, syscall.SIGTERM))
+		f.awaitRestart(n)
+	}
+	f.nodesAreDown.Store(false)
+	f.awaitPayments()
+}
+
+// hasShortLog reports whether restartNode has configured a node.
+func (f *mixedFederation) hasShortLog(n *topology.SessionNode) bool {
+	_, err := os.Stat(f.startScript(n))
+	return err == nil
+}
+
+// awaitCount waits until a node's counter is above zero.
+func (f *mixedFederation) awaitCount(n *topology.SessionNode, name string) {
+	f.awaitMatch(n.Admin+"/metrics", regexp.MustCompile(`\n`+name+` [1-9]`))
 }
 
 // awaitRestart waits until a stopped node is ready again, and notes its new process ID.
@@ -191,13 +240,9 @@ func (f *mixedFederation) awaitRestart(n *topology.SessionNode) {
 	f.awaitPage(n.API+"/readyz", "")
 }
 
-// seriesLength is a number of payments that make more entries than lie between two digests that the nodes compare.
-const seriesLength = 60
-
 // awaitPayments waits for a series of payments, and checks that no node has stopped.
 func (f *mixedFederation) awaitPayments() {
-	enough := f.paid.Load() + seriesLength
-	f.busyUntil.Store(enough)
+	enough := f.paid.Load() + 60 // more entries than lie between two digests that the nodes compare
 	f.await("payments continue", func() bool { return f.paid.Load() >= enough })
 	f.checkProcesses()
 }
@@ -214,9 +259,9 @@ func (f *mixedFederation) restartNode(n *topology.SessionNode, path, settings st
 	f.must(os.WriteFile(layout.Config(n.ID), append(config, settings...), 0o600))
 	start := "exec '" + path + "' \"$@\"\n"
 	if wipe {
-		start = "rm -r data && " + start
+		start = wipeCommand + start
 	}
-	f.must(os.WriteFile(filepath.Join(layout.Node(n.ID), "start"), []byte(start), 0o600))
+	f.must(os.WriteFile(f.startScript(n), []byte(start), 0o600))
 	f.must(syscall.Kill(n.PID, syscall.SIGTERM))
 }
 
@@ -254,25 +299,28 @@ func (f *mixedFederation) await(what string, done func() bool) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
 	defer cancel()
 	for began := time.Now(); !done(); {
-		if !poll.Pause(ctx, min(50*time.Millisecond+time.Since(began)/10, time.Second)) {
+		if !poll.Pause(ctx, min(50*time.Millisecond+time.Since(began)/10, 250*time.Millisecond)) {
 			f.failWithLogs("in vain: " + what)
 		}
 	}
 }
 
 func (f *mixedFederation) awaitPage(url, text string) {
-	f.await(url+" says "+text, func() bool {
+	f.awaitMatch(url, regexp.MustCompile(regexp.QuoteMeta(text)))
+}
+
+func (f *mixedFederation) awaitMatch(url string, pattern *regexp.Regexp) {
+	f.await(url+" matches "+pattern.String(), func() bool {
 		body, err := poll.Get(f.t.Context(), http.DefaultClient, url)
 		if err != nil {
 			return false
 		}
 		page, err := io.ReadAll(body)
-		return body.Close() == nil && err == nil && strings.Contains(string(page), text)
+		return body.Close() == nil && err == nil && pattern.Match(page)
 	})
 }
 
-// startPayments pays until the returned function is called, which lets the last payments end. While the test only
-// waits, such as for a node's start, each pair takes one turn in twelve.
+// startPayments pays until the returned function is called, which lets the last payments end.
 func (f *mixedFederation) startPayments() func() {
 	pairs, err := topology.ReadLoadPairs(f.dir)
 	f.must(err)
@@ -285,7 +333,7 @@ func (f *mixedFederation) startPayments() func() {
 		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
 		group.Go(func() {
 			for turn := 0; poll.Pause(ctx, 200*time.Millisecond); turn++ {
-				if turn%len(pairs) != i && f.paid.Load() >= f.busyUntil.Load() {
+				if f.nodesAreDown.Load() && turn%len(pairs) != i {
 					continue
 				}
 				if err := f.payAndRefund(context.WithoutCancel(ctx), c, pair); err != nil && ctx.Err() == nil {
