@@ -230,7 +230,7 @@ func (f *mixedFederation) hasShortLog(n *topology.SessionNode) bool {
 
 // awaitCount waits until a node's counter is above zero.
 func (f *mixedFederation) awaitCount(n *topology.SessionNode, name string) {
-	f.awaitMatch(n.Admin+"/metrics", regexp.MustCompile(`\n`+name+` [1-9]`))
+	f.awaitMatch(n.API+"/metrics", regexp.MustCompile(`\n`+name+` [1-9]`))
 }
 
 // awaitRestart waits until a stopped node is ready again, and notes its new process ID.
