@@ -122,8 +122,8 @@ func TestPublishWithLogin(t *testing.T) {
 	o.must(login + " --user admin --password-file @admin")
 }
 
-// TestCommandsWaitForABusyBroker: a node repeats a request that has had no response for two seconds. A command asks
-// only once, so it must wait longer, both with the authority's flags and with a node's configuration.
+// TestCommandsWaitForABusyBroker: a node repeats a request that has had no response for two seconds. A command
+// repeats few requests, so it must wait longer, both with the authority's flags and with a node's configuration.
 func TestCommandsWaitForABusyBroker(t *testing.T) {
 	t.Parallel()
 	o, cluster := kafkaRegion(t)

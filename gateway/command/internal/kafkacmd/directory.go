@@ -21,7 +21,8 @@ import (
 	trusted "gongji/gateway/trust"
 )
 
-// topicTimeout limits the time for reading the directory topic, which has at most 64 versions. One broker may hang.
+// topicTimeout limits the time for reading the directory topic, which has at most 64 versions. It leaves room for
+// one request without a response.
 const topicTimeout = requestTimeout + 10*time.Second
 
 // DirectorySearch is the result of FindDirectory.

@@ -52,6 +52,5 @@ func (f *Flags) OpenBus() (*kafkabus.Bus, error) {
 // openBus returns a bus with the timeouts of a command.
 func openBus(o kafkabus.Options) (*kafkabus.Bus, error) {
 	o.FetchWait, o.RequestTimeout = fetchWait, requestTimeout
-	o.PublishTimeout = 3 * requestTimeout // The bus looks for a topic's new leader only after each requestTimeout.
 	return kafkabus.New(o)
 }
