@@ -190,9 +190,9 @@ func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path,
 		}
 		f.nodesAreDown.Store(false)
 		f.awaitPayments()
-	}
-	if needsSnapshot != nil {
-		f.awaitCount(needsSnapshot, "consensus_snapshots_installed_total")
+		if needsSnapshot != nil && step == 0 { // The other two nodes still have the other version.
+			f.awaitCount(needsSnapshot, "consensus_snapshots_installed_total")
+		}
 	}
 }
 
