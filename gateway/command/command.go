@@ -10,10 +10,12 @@ package command
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -100,17 +102,28 @@ const description = "Gongji Gateway lets a medical-insurance account pay relativ
 //go:embed examples.txt
 var examples string
 
-//go:embed zh/help.txt
-var helpTranslations string
+// catalogs has the Chinese help and messages, in one file for each package. cli.txt also has the texts that several
+// packages use. usage.ParseCatalog describes the format.
+//
+//go:embed zh
+var catalogs embed.FS
 
-//go:embed zh/messages.txt
-var messageTranslations string
+// readCatalogs joins the files in one folder of catalogs.
+func readCatalogs(folder string) string {
+	var all strings.Builder
+	names, _ := fs.Glob(catalogs, "zh/"+folder+"/*.txt") // embedded files cannot fail
+	for _, name := range names {
+		text, _ := catalogs.ReadFile(name)
+		all.Write(text)
+	}
+	return all.String()
+}
 
 // describe returns the program for the parser, which passes ctx and p to the selected command.
 func describe(ctx context.Context, p *cli.Program) usage.Program {
 	return usage.Program{
 		Name: "gateway", Description: description, Examples: examples, Stdout: p.Stdout, Stderr: p.Stderr,
-		Translations: helpTranslations + messageTranslations, LookupEnv: p.LookupEnv,
+		Translations: readCatalogs("help") + readCatalogs("messages"), LookupEnv: p.LookupEnv,
 		Options: []kong.Option{
 			kong.ExplicitGroups(groups),
 			kong.Vars{"reasons": keycmd.ReasonNames()},

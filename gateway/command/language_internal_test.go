@@ -123,7 +123,7 @@ var verbatim = []string{
 
 // findUntranslated returns a line for each literal that a user would see in only one language.
 func findUntranslated(literals []literal) []string {
-	catalog := usage.ParseCatalog(helpTranslations + messageTranslations)
+	catalog := usage.ParseCatalog(readCatalogs("help") + readCatalogs("messages"))
 	var problems []string
 	for _, l := range literals {
 		bare := verbs.ReplaceAllString(l.text, "")
@@ -136,7 +136,7 @@ func findUntranslated(literals []literal) []string {
 			problems = append(problems,
 				fmt.Sprintf("%s: %s does not translate %q: use Print, Warn, cli.Errorf or a Voice", l.place, l.call, l.text))
 		} else if _, found := catalog.Find(l.text); !found {
-			problems = append(problems, fmt.Sprintf("%s: zh/messages.txt lacks %q", l.place, strings.TrimSpace(l.text)))
+			problems = append(problems, fmt.Sprintf("%s: zh/messages lacks %q", l.place, strings.TrimSpace(l.text)))
 		}
 	}
 	return problems
@@ -174,14 +174,14 @@ func TestTranslationsCoverAllHelpAndAreAllUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	help := usage.ParseCatalog(helpTranslations)
+	help := usage.ParseCatalog(readCatalogs("help"))
 	for _, text := range texts {
 		if !usage.HasChinese(help[text].ZH) {
-			t.Errorf("zh/help.txt lacks %q", text)
+			t.Errorf("zh/help lacks %q", text)
 		}
 		delete(help, text)
 	}
-	messages := usage.ParseCatalog(messageTranslations)
+	messages := usage.ParseCatalog(readCatalogs("messages"))
 	for _, l := range listLiterals(t) {
 		delete(messages, strings.TrimSpace(l.text))
 	}
@@ -194,7 +194,7 @@ func TestTranslationsCoverAllHelpAndAreAllUsed(t *testing.T) {
 
 func TestTranslationsKeepTheFormatVerbs(t *testing.T) {
 	t.Parallel()
-	for text, to := range usage.ParseCatalog(messageTranslations) {
+	for text, to := range usage.ParseCatalog(readCatalogs("messages")) {
 		want, en, zh := usage.ListVerbs(text), usage.ListVerbs(to.EN), usage.ListVerbs(to.ZH)
 		good := slices.Equal(en, want) && slices.Equal(zh, want)
 		if !good && usage.HasChinese(text) { // the source may pass an argument once for each language
@@ -212,7 +212,7 @@ func TestTranslationsCiteChinesePagesThatExist(t *testing.T) {
 	t.Parallel()
 	v := cli.Voice{Translator: usage.Translator{Language: usage.Chinese}}
 	var texts []string
-	for _, to := range usage.ParseCatalog(helpTranslations + messageTranslations) {
+	for _, to := range usage.ParseCatalog(readCatalogs("help") + readCatalogs("messages")) {
 		if texts = append(texts, to.ZH); v.CitePages(to.ZH) != to.ZH {
 			t.Errorf("%q cites an English page", to.ZH)
 		}

@@ -7,10 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/domain/date"
@@ -185,37 +183,17 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 func askAbout(ctx context.Context, p *cli.Program, d doubt) (mapping.Answer, error) {
 	_, _ = fmt.Fprintf(p.Stderr, "\n%s\n", d.cause)
 	for {
-		_, _ = io.WriteString(p.Stderr, d.Prompt(p.Err.SayPair))
-		typed := make(chan string, 1)
-		go func() { typed <- readTyped(p.Terminal) }()
-		select {
-		case <-ctx.Done():
-			_, _ = fmt.Fprintln(p.Stderr)
-			return mapping.Answer{}, ctx.Err()
-		case line := <-typed:
-			if line == "q" {
-				return mapping.Answer{}, cli.RefuseWith("a question was not answered", "有问题未回答")
-			}
-			if answer, ok := d.Find(line); ok {
-				return answer, nil
-			}
+		line, err := p.AskLine(ctx, d.Prompt(p.Err.SayPair))
+		if err != nil {
+			return mapping.Answer{}, err
+		}
+		if line == "q" {
+			return mapping.Answer{}, cli.RefuseWith("a question was not answered", "有问题未回答")
+		}
+		if answer, ok := d.Find(line); ok {
+			return answer, nil
 		}
 	}
-}
-
-// readTyped reads one line and nothing after it. The end of the input and an endless line count as "q".
-func readTyped(terminal io.Reader) string {
-	const lineMax = 4096
-	var line []byte
-	for next := make([]byte, 1); len(line) < lineMax; line = append(line, next[0]) {
-		if _, err := io.ReadFull(terminal, next); err != nil {
-			break
-		}
-		if next[0] == '\n' {
-			return strings.ToLower(strings.TrimSpace(string(line)))
-		}
-	}
-	return "q"
 }
 
 // propose prints a mapping with the likely answers, and saves it for review. While the header is in doubt, it reads on
