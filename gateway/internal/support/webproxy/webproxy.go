@@ -1,0 +1,40 @@
+// Package webproxy connects commands to nodes, through the proxy that https_proxy, http_proxy and no_proxy select.
+package webproxy
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net/http"
+)
+
+// Error is the failure of a request that was sent to a proxy.
+type Error struct {
+	Proxy string // host and port, without the proxy's password
+	Host  string // of the node
+	Cause error
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("%[1]v (the request used the proxy %[2]s: to connect directly, add %[3]s to no_proxy / "+
+		"该请求使用了代理 %[2]s：如需直接连接，请将 %[3]s 加入 no_proxy)", e.Cause, e.Proxy, e.Host)
+}
+
+func (e *Error) Unwrap() error { return e.Cause }
+
+// Transport opens a new connection for each request, so net/http never sends a request twice.
+type Transport struct{ TLS *tls.Config }
+
+// RoundTrip implements http.RoundTripper. If the request used a proxy, its error is an *Error.
+func (t Transport) RoundTrip(q *http.Request) (*http.Response, error) {
+	web := http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t.TLS, DisableKeepAlives: true}
+	response, err := web.RoundTrip(q)
+	return response, Explain(q, err)
+}
+
+// Explain wraps err in an *Error if the request used a proxy. It returns nil for nil.
+func Explain(q *http.Request, err error) error {
+	if proxy, _ := http.ProxyFromEnvironment(q); err != nil && proxy != nil {
+		return &Error{Proxy: proxy.Host, Host: q.URL.Hostname(), Cause: err}
+	}
+	return err
+}
