@@ -74,10 +74,11 @@ func (x *Office) BothHaveRight(one, two string, d operator.Duty) bool {
 
 // PutOperator adds or changes an operator. Two security officers must agree, nobody can change their own rights, and
 // one key belongs to one person. The first operators come from the configuration, which can only add unknown names.
-func (x *Office) PutOperator(now time.Time, c *PutOperator) state.Outcome {
+// With allowOwn, the first officer may be the card's owner if the role stays the same.
+func (x *Office) PutOperator(now time.Time, c *PutOperator, allowOwn bool) state.Outcome {
 	name := c.Registration.Name
 	known := x.operators.Get(name)
-	if code := x.putOperatorRefusal(c, known); code != "" {
+	if code := x.putOperatorRefusal(c, known, allowOwn); code != "" {
 		return state.Refuse(code)
 	}
 	n, taken := 0, false
@@ -110,7 +111,8 @@ func (x *Office) PutOperator(now time.Time, c *PutOperator) state.Outcome {
 	return state.Outcome{ID: name}
 }
 
-func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord) code.Code {
+func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord, allowOwn bool) code.Code {
+	mayPropose := allowOwn && known != nil && known.Role == c.Role
 	name := c.Registration.Name
 	switch {
 	case !operator.ValidName(name) || !c.Role.Valid():
@@ -121,7 +123,7 @@ func (x *Office) putOperatorRefusal(c *PutOperator, known *OperatorRecord) code.
 		return ""
 	case known != nil && known.State == OperatorRemoved:
 		return code.WrongState
-	case c.By == name || c.Second == name || c.By == c.Second:
+	case c.By == name && !mayPropose || c.Second == name || c.By == c.Second:
 		return code.Forbidden
 	case !x.hasRight(c.By, operator.Secure) || !x.hasRight(c.Second, operator.Secure):
 		return code.Forbidden

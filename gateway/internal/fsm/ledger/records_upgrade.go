@@ -38,8 +38,10 @@ const (
 	// It also changes which holds an expired directory or key stops: see ExpiryStops and KeyStops.
 	// Persons are deleted while a rotation waits: see MayDeletePersons. New index records can have Imported.
 	FormatUpkeep = 14
+	// FormatOwnCard lets a security officer propose their own new card. No older record changes.
+	FormatOwnCard = 15
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatUpkeep
+	FormatNewest = FormatOwnCard
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -64,6 +64,9 @@ func encodeRequest(request any) ([]byte, error) {
 func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (any, error) {
 	anonymous := callerOf(q.Context()).anonymous
 	c, err := r.change(w, q)
+	if err == nil && !anonymous && r.needs == dutySecure {
+		err = s.checkApprovable(q.Context(), c.command)
+	}
 	if err != nil {
 		if !anonymous { // else performCall audits it
 			s.auditCall(q, "operator_act", auditlog.ResultRefused, statusOf(documentOf(err)))
@@ -303,9 +306,10 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 		return nil, err
 	}
 	pending := a != nil && a.State == access.ActPending
-	if pending && a.By == c.By {
-		return nil, refuseWith(code.Forbidden, "You cannot approve your own request. A second person must approve it.",
-			"不能批准本人发起的操作，须由另一人批准。")
+	if pending {
+		if err = checkApprover(a, c.By); err != nil {
+			return nil, err
+		}
 	}
 	if pending && a.Change == nil {
 		if c.Change, err = s.changeOf(w, q, a); c.Change == nil {

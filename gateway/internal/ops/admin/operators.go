@@ -5,6 +5,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,7 +61,7 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 		return nil, refuseWith(code.InvalidRequest, why.EN, why.ZH)
 	}
 	in.Certificate = nil // The request is stored, and a subject can contain an identity number.
-	recovery, err := s.checkRecoveryKey(q, &in)
+	recovery, err := s.checkRecoveryKey(q.Context(), &in)
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +84,23 @@ func (s *Server) unlockOperator(_ http.ResponseWriter, q *http.Request) (*change
 	}}, nil
 }
 
+// listedOfficer is an entry of the operators' file. It is either a card, or has a card and a role.
+type listedOfficer struct {
+	operator.Card
+
+	Nested *operator.Card `json:"registration"`
+	Role   operator.Role  `json:"role"`
+}
+
+func (o *listedOfficer) toEnrollment() admin.Enrollment {
+	if c := o.Nested; c != nil {
+		return admin.Enrollment{Registration: c.Registration, Role: o.Role, Recovery: cmp.Or(c.Recovery, o.Recovery)}
+	}
+	return admin.Enrollment{
+		Registration: o.Registration, Role: cmp.Or(o.Role, operator.RoleSecurity), Recovery: o.Recovery,
+	}
+}
+
 // readOfficers reads the operators' file: the first security officers, two at least, each with a valid registration.
 func (s *Server) readOfficers() ([]admin.Enrollment, error) {
 	data, err := textfile.Read(s.Config.Operators.File, operatorsFileMax)
@@ -90,7 +108,7 @@ func (s *Server) readOfficers() ([]admin.Enrollment, error) {
 		return nil, fmt.Errorf("admin: operators: %w", err)
 	}
 	var in struct {
-		Officers []admin.Enrollment `json:"officers"`
+		Officers []listedOfficer `json:"officers"`
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
@@ -100,17 +118,23 @@ func (s *Server) readOfficers() ([]admin.Enrollment, error) {
 	if len(in.Officers) < 2 { //nolint:mnd // the rule of two persons
 		return nil, errors.New("admin: operators: the file must list at least two security officers")
 	}
-	for _, o := range in.Officers {
+	var officers []admin.Enrollment
+	for i := range in.Officers {
+		o := in.Officers[i].toEnrollment()
 		if o.Role != operator.RoleSecurity {
 			return nil, fmt.Errorf("admin: operators: %q is not a security officer: list only security officers, who then "+
 				"enroll the other operators",
 				o.Registration.Name)
 		}
-		if err = o.Registration.Check(s.Suite); err != nil {
+		if err = o.Registration.Check(s.Suite); err == nil && o.Recovery != nil {
+			err = o.Recovery.Check(s.Suite, &o.Registration)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("admin: operators: %q: %w", o.Registration.Name, err)
 		}
+		officers = append(officers, o)
 	}
-	return in.Officers, nil
+	return officers, nil
 }
 
 // importOfficers adds officers of the file while the region has fewer than two active ones. It skips every name that
@@ -119,24 +143,20 @@ func (s *Server) importOfficers(ctx context.Context) error {
 	if len(s.officers) == 0 {
 		return nil
 	}
-	active, known := 0, map[string]bool{}
-	err := s.readState(ctx, func(v ledger.View) error {
-		return v.Operators(func(o *access.OperatorRecord) bool {
-			known[o.Registration.Name] = true
-			if o.Role == operator.RoleSecurity && o.State == access.OperatorActive {
-				active++
-			}
-			return true
-		})
-	})
+	known, err := s.readStaff(ctx)
+	active := known.countOfficers()
 	for _, o := range s.officers {
 		if err != nil || active >= 2 {
 			return err
 		}
-		if known[o.Registration.Name] {
+		if known[o.Registration.Name] != nil {
 			continue
 		}
-		err = s.applyCommand(ctx, &access.PutOperator{Registration: o.Registration, Role: o.Role, First: true})
+		c := &access.PutOperator{Registration: o.Registration, Role: o.Role, First: true}
+		if c.Recovery, err = s.checkRecoveryKey(ctx, &o); err != nil {
+			return fmt.Errorf("admin: operators: %q needs a recovery key that nobody else has: %w", o.Registration.Name, err)
+		}
+		err = s.applyCommand(ctx, c)
 		active++
 	}
 	return err

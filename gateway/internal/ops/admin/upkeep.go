@@ -4,6 +4,7 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -190,11 +191,11 @@ func (s *Server) checkCA(ca tlsca.CA, file string) error {
 }
 
 // checkRecoveryKey returns the recovery key to store with an operator. Only a region with upkeep stores one.
-func (s *Server) checkRecoveryKey(q *http.Request, in *admin.Enrollment) ([]byte, error) {
+func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]byte, error) {
 	if in.Recovery == nil {
 		return nil, nil
 	}
-	u, err := leader.ReadState(q.Context(), s.Log, s.Ledger, ledger.View.Upkeep)
+	u, err := leader.ReadState(ctx, s.Log, s.Ledger, ledger.View.Upkeep)
 	isTaken := u != nil && slices.ContainsFunc(u.Recovery, func(k access.RecoveryKey) bool {
 		return k.Holder != in.Registration.Name && bytes.Equal(k.Public, in.Recovery.Public)
 	})

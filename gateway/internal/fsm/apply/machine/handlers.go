@@ -83,7 +83,7 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).ForgetAudit),
 	state.On((*tx).ConfirmAudit),
 	state.On((*tx).DropAudit),
-	state.On((*tx).PutOperator),
+	state.On((*tx).putOperator),
 	state.On((*tx).SetOperatorState),
 	state.On((*tx).ApplyLogin),
 	state.On((*tx).UseSession),

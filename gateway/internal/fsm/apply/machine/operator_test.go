@@ -61,6 +61,31 @@ func TestEscalation(t *testing.T) {
 	f.Refuses(beijing, ledgertest.Put("li", operator.RoleOperator), code.WrongState)
 }
 
+// TestOwnCard: after the upgrade, an officer may propose their own card with the same role.
+func TestOwnCard(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.Staff(t)
+	own := ledgertest.Put("officer.one", operator.RoleSecurity)
+	own.Registration.Public = []byte("a new key")
+	f.UpgradeTo(ledger.FormatUpkeep)
+	f.Refuses(beijing, own, code.Forbidden)
+	f.UpgradeTo(ledger.FormatOwnCard)
+	f.Refuses(beijing, ledgertest.Put("officer.one", operator.RoleAuditor), code.Forbidden)
+	f.Refuses(beijing, ledgertest.Put("officer.two", operator.RoleSecurity), code.Forbidden)
+	for _, second := range []string{"", "officer.one", "li"} {
+		alone := *own
+		alone.Second = second
+		f.Refuses(beijing, &alone, code.Forbidden)
+	}
+	other := ledgertest.Put("li", operator.RoleOperator)
+	other.By = "li"
+	f.Refuses(beijing, other, code.Forbidden)
+	f.Must(beijing, own)
+	if key := f.Operator("officer.one").Registration.Public; string(key) != "a new key" {
+		t.Errorf("the key is %q", key)
+	}
+}
+
 // TestLockOut: five wrong passphrases lock the operator out for half an hour, the right one does not help meanwhile,
 // and nobody else is locked out.
 func TestLockOut(t *testing.T) {

@@ -20,6 +20,10 @@ func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.O
 	return x.RegisterPlatform(now, c)
 }
 
+func (x *tx) putOperator(now time.Time, c *access.PutOperator) state.Outcome {
+	return x.PutOperator(now, c, x.Format >= ledger.FormatOwnCard)
+}
+
 // upgradeFormat goes through the requests, since only they say which platform has made a grant.
 func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
 	f, err := ledger.ReadFormat(x.Txn)
