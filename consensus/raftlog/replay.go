@@ -9,6 +9,7 @@ import (
 	"iter"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -135,7 +136,8 @@ func CheckRestorable(fs vfs.FS, dir string) error {
 }
 
 func survivesRestore(name string) bool {
-	return name == lockName || name == volumeName || name == replacedName || name == AwaitsRestoreName
+	return name == lockName || name == volumeName || name == replacedName || name == AwaitsRestoreName ||
+		strings.HasPrefix(name, TemporaryPrefix)
 }
 
 func awaitsRestore(fs vfs.FS, dir string) bool {

@@ -5,7 +5,6 @@ package node
 import (
 	"context"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
@@ -16,9 +15,13 @@ import (
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/scratch"
 )
 
 func (n *Node) openUpkeep() error {
+	if n.deps.FS == nil { // a simulation has no files on the real disk
+		scratch.Space(n.cfg.DataDir).Clean()
+	}
 	var err error
 	n.upkeep, err = upkeep.New(upkeep.Deps{
 		Config: n.cfg, ConfigFile: n.deps.ConfigFile, Log: n.log, Group: n.log, Members: n.members, Ledger: n.ledger,
@@ -99,16 +102,15 @@ func (n *Node) verifyKeyFolder() (string, error) {
 // verifyBackup does what gateway backup verify does.
 func (n *Node) verifyBackup(ctx context.Context) (string, error) {
 	target := *n.backupTarget
-	target.View = raftlog.ViewBackup
+	if n.deps.FS == nil {
+		target.Scratch = scratch.Space(n.cfg.DataDir)
+	}
+	target.View = raftlog.Scratch(target.Scratch.Use).ViewBackup
 	target.Trust = &backup.Trust{Region: n.cfg.Region, Roots: n.roots, Checker: n.sealer, NeedsSignature: true}
 	if d := n.ledger.InForce().Directory; d != nil {
 		target.Trust.Directories = [][]byte{d.Signed()}
 	}
-	room, err := raftlog.MeasureRoom(os.TempDir(), 0)
-	if err != nil {
-		return "", &os.PathError{Op: "measure TMPDIR", Path: os.TempDir(), Err: err}
-	}
-	return target.VerifyNewest(ctx, room.Free)
+	return target.VerifyNewest(ctx, target.Scratch.MeasureFree())
 }
 
 // signForPlatforms signs in the national convention. With upkeep, the newest key may not be listed yet.

@@ -10,7 +10,7 @@ kekSecret: ""
 # If true, the pods start without a node, so that you can work on their volumes. This stops the region.
 maintenance: false
 
-# The volume source of /tmp. A restore needs space there for two copies of the state. The default is an emptyDir.
+# The volume source of /tmp. Copies of the state go there if the data volume is too full. The default is an emptyDir.
 tmpVolume: {}
 extraVolumes: []       # Additional pod volumes, for example a claim that all nodes share for the backup target.
 extraVolumeMounts: []  # The mount points of those volumes in the pod's containers.

@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/threshold"
 )
 
@@ -144,7 +145,12 @@ func (s backupSource) openSource(p *cli.Program, c config.Config) (*backups.Targ
 	if _, err := os.Stat(kong.ExpandPath(from)); err != nil && !strings.Contains(from, "://") {
 		return nil, cli.UsageErrorf("--from: %w: specify the folder that contains the backups / 请指定备份所在的目录", err)
 	}
-	return store.OpenTarget(p, from)
+	target, err := store.OpenTarget(p, from)
+	if err == nil {
+		target.Scratch = scratch.Space(c.DataDir)
+		target.View = raftlog.Scratch(target.Scratch.Use).ViewBackup
+	}
+	return target, err
 }
 
 type backupList struct{ backupSource }

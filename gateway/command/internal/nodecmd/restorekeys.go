@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"gongji/gateway/internal/fsm/apply/machine"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/scratch"
 )
 
 func newMachine(c config.Config) (*machine.Machine, error) {
@@ -66,7 +66,8 @@ func (k *keyCheck) readRing(p *cli.Program, c config.Config) {
 func (k *keyCheck) readSnapshot(c config.Config, dir string) {
 	m, err := newMachine(c)
 	if err == nil {
-		err = raftlog.ViewBackup(dir, func(r consensus.Reader, _ uint64, _ time.Time) error { return m.Reset(r) })
+		space := raftlog.Scratch(scratch.Space(c.DataDir).Use)
+		err = space.ViewBackup(dir, func(r consensus.Reader, _ uint64, _ time.Time) error { return m.Reset(r) })
 		k.state = m.InForce()
 	}
 	k.skipped = errors.Join(k.skipped, err)
@@ -81,13 +82,13 @@ func (k *keyCheck) readRestored(
 		k.readSnapshot(c, dir) //nolint:contextcheck // local files are read without a context
 		return
 	}
-	work, err := os.MkdirTemp("", "gongji-verify-")
-	if err == nil {
+	err := scratch.Space(c.DataDir).UseForCopy(dir, func(work string) error {
 		var trial Restore
 		c.DataDir = filepath.Join(work, "data")
-		_, err = trial.fillNode(p, c, dir, entries) //nolint:contextcheck // entries has the context
-		k.state, err = trial.keys.state, errors.Join(err, os.RemoveAll(work))
-	}
+		_, failed := trial.fillNode(p, c, dir, entries) //nolint:contextcheck // entries has the context
+		k.state = trial.keys.state
+		return failed
+	})
 	k.skipped = errors.Join(k.skipped, err)
 }
 

@@ -45,6 +45,7 @@ import (
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -252,6 +253,8 @@ type Deps struct {
 	Trust *Trust
 	// Files is optional. With it, the settings of an S3 store are read again when they change.
 	Files *textfile.Watch
+	// Scratch is optional. Verify and Restore download the state there.
+	Scratch scratch.Space
 }
 
 // Target is where the backups of a region stand.

@@ -155,6 +155,7 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		}
 	}
 	m.Archives = good
+	defer t.provideScratch()()
 	return t.useState(ctx, m, func(dir string) error {
 		if err := m.checkComplete(); err != nil && !incomplete && !bare {
 			return err
@@ -164,6 +165,16 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		}
 		return t.restoreArchives(ctx, m, c)
 	})
+}
+
+// provideScratch creates a missing data folder, so that the download can use its disk. If that fails, the restore
+// reports the cause later. The result removes the new folder if it is still empty.
+func (t *Target) provideScratch() func() {
+	dir := string(t.Scratch)
+	if _, err := os.Lstat(dir); err == nil || dir == "" || makeFolder(dir) != nil {
+		return func() {}
+	}
+	return func() { _ = os.Remove(dir) }
 }
 
 // checkArchive reads an archive, and checks that it has the digests by which the signed state refers to it. The
@@ -246,16 +257,18 @@ func (t *Target) checkState(ctx context.Context, m *Manifest, dir string) error 
 
 // downloadState calls use with a temporary copy of the state.
 func (t *Target) downloadState(ctx context.Context, m *Manifest, use Mover) error {
-	work, err := os.MkdirTemp("", temporaryPrefix)
-	if err != nil {
-		return explainDisk("TMPDIR", err)
-	}
+	var size int64
 	for _, f := range m.State {
-		if err = t.saveFile(ctx, m, f, filepath.Join(work, f.Name)); err != nil {
-			return errors.Join(err, os.RemoveAll(work))
-		}
+		size += f.Size
 	}
-	return errors.Join(use(filepath.Join(work, stateFolder)), os.RemoveAll(work))
+	return t.Scratch.Use(size, func(work string) error {
+		for _, f := range m.State {
+			if err := t.saveFile(ctx, m, f, filepath.Join(work, f.Name)); err != nil {
+				return err
+			}
+		}
+		return use(filepath.Join(work, stateFolder))
+	})
 }
 
 func (t *Target) saveFile(ctx context.Context, m *Manifest, f File, place string) error {
