@@ -7,15 +7,18 @@ import (
 	"io"
 	"log/slog"
 	"runtime/debug"
+	"sync"
 
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/gateway/node/host"
 	"gongji/gateway/version"
+	"gongji/internal/daemon"
 )
 
 func serve(ctx context.Context, path string, stdout io.Writer) error {
+	daemon.IgnoreHangup()
 	c, err := config.Load(path)
 	if err != nil {
 		return err
@@ -34,16 +37,26 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err = level.UnmarshalText([]byte(c.Log.Level)); err != nil {
 		return err
 	}
-	n, err := node.New(c, node.Deps{
-		Logger: slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level})), ConfigFile: path,
-	})
+	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))
+	n, err := node.New(c, node.Deps{Logger: logger, ConfigFile: path})
 	if err != nil {
 		return err
+	}
+	var reporter sync.WaitGroup
+	defer reporter.Wait()
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	if daemon.IsAwaited() {
+		reporter.Go(func() {
+			n.AwaitStart(running)
+			daemon.ReportStarted(running, logger)
+		})
 	}
 	return n.RunGracefully(ctx)
 }
 
 func serveHost(ctx context.Context, c config.Host, stdout io.Writer, setUp host.Setup) error {
+	daemon.IgnoreHangup()
 	version.LogStart(stdout, "", "")
 	if err := command.NoCoreDumps(); err != nil {
 		return err

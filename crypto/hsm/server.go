@@ -27,6 +27,8 @@ type Module struct {
 	Logger *slog.Logger
 	// UIDs are the users whose processes may connect; none: only those of the module's own user.
 	UIDs []int
+	// Started is optional. Run calls it with Logger when the socket accepts connections.
+	Started func(context.Context, *slog.Logger)
 }
 
 // Server is the process that has the keys.
@@ -70,6 +72,9 @@ func (m Module) Run(ctx context.Context, socket string) error {
 		}
 	}
 	s.m.Logger.LogAttrs(ctx, slog.LevelInfo, "key module started", slog.String("socket", socket))
+	if m.Started != nil {
+		m.Started(ctx, s.m.Logger)
+	}
 	return s.Serve(ctx, l)
 }
 

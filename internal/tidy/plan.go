@@ -68,6 +68,9 @@ const (
 	midnight = "internal/midnight"
 )
 
+// daemon is the package that programs use to talk to systemd.
+const daemon = "internal/daemon"
+
 // The simulator's tests may import the testnet's check, so that both judge money by the same rules.
 const (
 	simulator    = "gateway/internal/simtest"
@@ -150,6 +153,10 @@ func ownLimits() []importLimit {
 		{
 			path: Module + "/" + midnight, only: []string{midnight}, tests: []string{"gateway", "testnet"},
 			why: "it makes tests wait",
+		},
+		{
+			path: Module + "/" + daemon, only: []string{daemon, "gateway", "crypto/cmd"},
+			why: "a library must not act for the whole process",
 		},
 		{
 			path: Module + "/" + rounds, only: []string{rounds, "gateway/internal/settlement/clearing"},
@@ -237,7 +244,7 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	if slices.Contains(allowed[from], to) || slices.Contains([]string{freeport, leaktest, midnight}, target) {
+	if slices.Contains(allowed[from], to) || slices.Contains([]string{freeport, leaktest, midnight, daemon}, target) {
 		return nil
 	}
 	if target == testnetCheck && f.IsIn(simulator) {

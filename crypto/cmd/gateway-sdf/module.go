@@ -20,6 +20,7 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sdf"
 	"gongji/crypto/sm/emm"
+	"gongji/internal/daemon"
 )
 
 // module is a device that has passed its checks.
@@ -86,6 +87,7 @@ type serve struct{}
 
 // Run serves until ctx ends or all sessions hang.
 func (serve) Run(ctx context.Context, m *module) error {
+	daemon.IgnoreHangup()
 	s := m.settings
 	if s.Socket == "" {
 		return errors.New("set socket to the path that the nodes have in keys.module / 请将 socket 设为节点 keys.module 中的路径")
@@ -114,7 +116,9 @@ func (serve) Run(ctx context.Context, m *module) error {
 		group, running := errgroup.WithContext(ctx)
 		group.Go(func() error { return m.device.Watch(running, logger) })
 		group.Go(func() error {
-			return hsm.Module{Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: s.UIDs}.Run(running, s.Socket)
+			return hsm.Module{
+				Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: s.UIDs, Started: daemon.ReportStarted,
+			}.Run(running, s.Socket)
 		})
 		return group.Wait()
 	})

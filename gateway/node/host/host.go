@@ -74,6 +74,7 @@ func RunWithSetup(ctx context.Context, cfg config.Host, output io.Writer, setUp 
 	if err := h.addRegions(ctx, &nodes); err != nil {
 		return err
 	}
+	h.work.Go(func() { h.reportStart(ctx) })
 	h.work.Go(func() { h.spreadLeaders(ctx) })
 	for failed := false; pause(ctx, cfg.Interval); {
 		err := h.addRegions(ctx, &nodes)

@@ -15,6 +15,7 @@ import (
 	"gongji/crypto/keyfile"
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command/internal/cli"
+	"gongji/internal/daemon"
 )
 
 type keysPIN struct {
@@ -79,6 +80,9 @@ func (c *keysServe) Run(ctx context.Context, p *cli.Program) error {
 			return cli.RefusedErrorf("no role has a PIN: run gateway keys pin --role user --keys %s", c.Dir)
 		}
 		logger := slog.New(slog.NewJSONHandler(p.Stdout, nil))
-		return hsm.Module{Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: c.UID}.Run(ctx, c.Socket)
+		daemon.IgnoreHangup()
+		return hsm.Module{
+			Keys: ring, Access: access, Now: time.Now, Logger: logger, UIDs: c.UID, Started: daemon.ReportStarted,
+		}.Run(ctx, c.Socket)
 	})
 }

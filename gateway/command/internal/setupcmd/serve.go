@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/setup"
+	"gongji/internal/daemon"
 )
 
 // Serve is the command gateway serve.
@@ -53,6 +54,8 @@ func (s *Serve) awaitSetup(ctx context.Context, p *cli.Program) error {
 	r.listen = func(ctx context.Context, addr string) (net.Listener, error) {
 		return new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	}
+	daemon.IgnoreHangup()
+	daemon.ReportStarted(ctx, r.log) // A setup can take weeks.
 	return r.complete(ctx)
 }
 
