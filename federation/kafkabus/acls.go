@@ -3,6 +3,7 @@ package kafkabus
 // This file creates a principal's ACLs, and waits until they take effect.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,9 @@ import (
 
 // aclWait limits the wait for the brokers. By default, a dead broker leaves the metadata within 9 seconds.
 const aclWait = 20 * time.Second
+
+// ErrNoAuthorizer means that the brokers enforce no ACLs, so none can be created.
+var ErrNoAuthorizer = errors.New("the brokers need an authorizer: set authorizer.class.name")
 
 var errACLMissing = errors.New("it does not list them yet")
 
@@ -46,7 +50,10 @@ func (n Needs) listACLs() []kafka.ACLEntry {
 func (b *Bus) createACLs(ctx context.Context, n Needs) error {
 	res, err := b.transport.admin().CreateACLs(ctx, &kafka.CreateACLsRequest{ACLs: n.listACLs()})
 	if err == nil {
-		err = errors.Join(res.Errors...)
+		err = cmp.Or(res.Errors...) // The ACLs usually fail for the same reason.
+	}
+	if errors.Is(err, kafka.SecurityDisabled) {
+		return fmt.Errorf("%w (%w)", ErrNoAuthorizer, err)
 	}
 	if err != nil {
 		return fmt.Errorf("create ACLs: %w", err)

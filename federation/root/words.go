@@ -103,6 +103,12 @@ func memberChanges(before, after federation.Member) []Line {
 	out = append(out, aliasChanges(after.Code, before.Aliases, after.Aliases)...)
 	out = append(out, subjectChanges(before, after)...)
 	out = append(out, agentChanges(before, after)...)
+	usable := slices.DeleteFunc(slices.Clone(after.Keys), func(k federation.Key) bool { return k.Revoked })
+	if len(before.Keys) > 0 && len(usable) > 0 &&
+		!slices.ContainsFunc(usable, func(k federation.Key) bool { return hasKey(before.Keys, k.ID) }) {
+		out = append(out, line("%s: ALL KEYS ARE REPLACED. Confirm this with the member before you sign",
+			"%s：全部密钥被替换。签名前请与该成员核实", after.Code))
+	}
 	for _, k := range after.Keys {
 		i := slices.IndexFunc(before.Keys, func(o federation.Key) bool { return o.ID == k.ID })
 		if i < 0 {

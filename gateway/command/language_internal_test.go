@@ -42,7 +42,7 @@ func readLiteral(n ast.Node) (string, bool) {
 var (
 	translating = regexp.MustCompile(`(^|\.)(Print|Warn|\w*Errorf|Text|Sprintf|Headings|NewProgressBar)$`)
 	bypassing   = regexp.MustCompile(`^(fmt|errors|io)\.`)
-	pairing     = regexp.MustCompile(`^finding\.|(^|\.)(Fix|printRefusals|PrintPair|judgeEnd|RefuseWith)$`)
+	pairing     = regexp.MustCompile(`^finding\.|(^|\.)(Confirm|Fix|printRefusals|PrintPair|judgeEnd|RefuseWith)$`)
 	verbs       = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
 	word        = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
 	prose       = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)

@@ -60,10 +60,14 @@ type dirSign struct {
 
 	// summarize prints the changes instead of a line for each.
 	summarize func(before, after federation.DirectoryData) error
+	// unlock returns the KeeperFlags, and may ask for a passphrase.
+	unlock func(*cli.Program) (keycmd.KeeperFlags, error)
+	// allFollow means that no member needs the signatures of earlier root keys.
+	allFollow bool
 }
 
-// Run signs, and prints how many signatures there are.
-func (c *dirSign) Run(p *cli.Program) error {
+// Run shows the changes, asks, signs, and prints how many signatures there are.
+func (c *dirSign) Run(ctx context.Context, p *cli.Program) error {
 	roots, err := cli.ParseFile(c.Roots, config.FileMax, ParseRoots)
 	if err != nil {
 		return err
@@ -95,7 +99,7 @@ func (c *dirSign) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return c.withSigner(p, func(sign federation.SignFunc) error {
+	return c.withSigner(ctx, p, envelope, func(sign federation.SignFunc) error {
 		if len(root.AwaitedSigners(s, d.RootChain())) > 0 {
 			if envelope, err = c.signSuccession(p, sign); err != nil || envelope == nil {
 				return err
@@ -138,7 +142,7 @@ func (c *dirSign) signVersion(
 	if len(sets) == 1 {
 		return err
 	}
-	return errors.Join(err, showMissingSigners(p, sets, signed))
+	return errors.Join(err, showMissingSigners(p, sets, signed, c.allFollow))
 }
 
 func signaturesLeft(v cli.Voice, good, threshold int) string {
@@ -213,10 +217,25 @@ func checkNextVersion(d, previous *federation.Directory) error {
 	return nil
 }
 
-// withSigner unlocks the root key, and sets c.Key to its ID.
-func (c *dirSign) withSigner(p *cli.Program, work func(federation.SignFunc) error) error {
+// withSigner asks the holder, unlocks the root key, and sets c.Key to its ID. The file must still be the one shown.
+func (c *dirSign) withSigner(
+	ctx context.Context, p *cli.Program, shown []byte, work func(federation.SignFunc) error,
+) error {
+	err := p.Confirm(ctx, "Sign these changes?", "是否签署以上变更？")
+	if err == nil && c.unlock != nil {
+		c.KeeperFlags, err = c.unlock(p)
+	}
+	if err != nil {
+		return err
+	}
 	return c.WithKeys(p, func(ring crypto.KeyKeeper) error {
-		var err error
+		if now, _ := c.readEnvelope(); !bytes.Equal(now, shown) {
+			return cli.RefuseWith("%s has changed meanwhile, so nothing was signed: repeat the command",
+				"%s 在此期间已被修改，未作签名：请重新执行命令", c.File)
+		}
+		if err = checkInterrupt(ctx); err != nil {
+			return err
+		}
 		if c.Key == "" {
 			if c.Key, err = ring.Current(crypto.UseSign); err != nil {
 				return cli.Errorf("the key folder has no signing key (create one with gateway directory root-key): %w", err)
@@ -364,7 +383,7 @@ func (c *dirPublish) publishTo(
 		return nil
 	}
 	if err := root.Post(ctx, board, d); err != nil {
-		return err
+		return kafkacmd.Explain(err, c.Brokers)
 	}
 	return p.Print("%s: version %d is published / 第 %d 版已发布\n", federation.DirectoryTopic, d.Version(), d.Version())
 }
@@ -396,7 +415,7 @@ func (c *dirPublish) findPrevious(
 	if board != nil {
 		o, err := root.Newest(ctx, board, s, roots)
 		if err != nil {
-			return nil, err
+			return nil, kafkacmd.Explain(err, c.Brokers)
 		}
 		take(o)
 	}

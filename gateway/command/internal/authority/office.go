@@ -5,6 +5,7 @@ package authority
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,25 +14,23 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/support/textfile"
 )
 
 // OfficeCommands are the commands of gateway office.
 type OfficeCommands struct {
-	Key     officeKey            `cmd:"" help:"Create one root key. Each key holder does this on their own machine."`
-	Init    officeInit           `cmd:"" help:"Create the federation authority's folder, its CA and the first draft."`
-	Needs   kafkacmd.OfficeNeeds `cmd:"" help:"Print or create the federation authority's Kafka topics and ACLs."`
-	Invite  officeInvite         `cmd:"" help:"Write the invitation with which a region sets itself up."`
-	Admit   officeAdmit          `cmd:"" help:"Issue certificates to regions, and add the regions to the draft."`
-	Renew   officeRenew          `cmd:"" help:"Extend the directory, and add the keys that the regions have renewed."`
-	Roots   officeRoots          `cmd:"" help:"Replace, add or remove root keys in the draft."`
-	Status  officeStatus         `cmd:"" help:"Show what is due, what waits for signatures, and the members' releases."`
-	Sign    officeSign           `cmd:"" help:"Print the changes in the draft, and sign it with one root key."`
-	Publish officePublish        `cmd:"" help:"Publish the signed draft to the folder and to Kafka."`
+	Key     officeKey     `cmd:"" help:"Create one root key. Each key holder does this on their own machine."`
+	Init    officeInit    `cmd:"" help:"Create the federation authority's folder, its CA and the first draft."`
+	Needs   officeNeeds   `cmd:"" help:"Print or create the federation authority's Kafka topics and ACLs."`
+	Invite  officeInvite  `cmd:"" help:"Write the invitation with which a region sets itself up."`
+	Admit   officeAdmit   `cmd:"" help:"Issue certificates to regions, and add the regions to the draft."`
+	Renew   officeRenew   `cmd:"" help:"Extend the directory, and add the keys that the regions have renewed."`
+	Roots   officeRoots   `cmd:"" help:"Replace, add or remove root keys in the draft."`
+	Status  officeStatus  `cmd:"" help:"Show what is due, what waits for signatures, and the members' releases."`
+	Sign    officeSign    `cmd:"" help:"Print the changes in the draft, and sign it with one root key."`
+	Publish officePublish `cmd:"" help:"Publish the signed draft to the folder and to Kafka."`
 }
 
 // Files of the office's folder, beside rootsName and directoryName.
@@ -142,7 +141,7 @@ func (c *officeInit) Run(p *cli.Program) error {
 	}
 	text := fmt.Appendf(nil, "threshold: %d\nroots:\n", c.Threshold)
 	for _, file := range c.Roots {
-		half, err := textfile.Read(file, config.FileMax)
+		half, err := ReadMailed(file, config.FileMax)
 		if err != nil {
 			return err
 		}
@@ -161,7 +160,8 @@ func (c *officeInit) Run(p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(PrintFingerprint(p, c.Path(RootsName), roots), p.Print("next / 下一步: gateway office invite\n"))
+	return errors.Join(PrintFingerprint(p, c.Path(RootsName), roots),
+		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT --make --remember\n"))
 }
 
 func (c *officeInit) fillOffice(p *cli.Program, ring keycmd.KeeperFlags, roots []byte) error {
@@ -186,7 +186,7 @@ type officeSign struct {
 }
 
 // Run adds a signature. Those under an earlier state of the draft do not count.
-func (c *officeSign) Run(p *cli.Program) error {
+func (c *officeSign) Run(ctx context.Context, p *cli.Program) error {
 	if err := c.requireOffice(); err != nil {
 		return err
 	}
@@ -197,8 +197,13 @@ func (c *officeSign) Run(p *cli.Program) error {
 	if _, err := c.readRoots(); err != nil {
 		return err
 	}
+	r, unread := c.readRenewals(p)
+	if unread != nil {
+		return unread
+	}
 	sign := dirSign{File: c.Path(draftName), Roots: c.Path(RootsName), Previous: c.PreviousFile(), Out: c.Path(signedName)}
-	sign.summarize = func(before, after federation.DirectoryData) error { return c.summarize(p, before, after) }
+	sign.summarize = func(before, after federation.DirectoryData) error { return r.summarize(p, before, after) }
+	sign.unlock, sign.allFollow = c.UnlockRing, r.allFollowRoots()
 	switch begun, err := c.hasSignedDraft(); {
 	case err != nil:
 		return err
@@ -207,9 +212,5 @@ func (c *officeSign) Run(p *cli.Program) error {
 	case !cli.IsMissing(sign.Out):
 		p.Warn("the draft has changed, so all key holders must sign again / 草稿已修改，须全部重新签名\n")
 	}
-	var err error
-	if sign.KeeperFlags, err = c.UnlockRing(p); err != nil {
-		return err
-	}
-	return sign.Run(p)
+	return sign.Run(ctx, p)
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"gongji/crypto/cert"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -18,7 +20,6 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/support/textfile"
 )
 
 type officeAdmit struct {
@@ -47,6 +48,7 @@ type applicant struct {
 	invitation papers.Invitation
 	record     string           // the file of its admission
 	earlier    papers.Admission // what that file has from an earlier run
+	version    uint64           // likewise
 
 	published *federation.Directory // the current one, if it lists the keys and this request was admitted before
 }
@@ -65,7 +67,10 @@ func (c *officeAdmit) checkFlags() error {
 }
 
 // Run admits all regions or none. It changes Kafka only after every check has passed.
-func (c *officeAdmit) Run(ctx context.Context, p *cli.Program) error {
+func (c *officeAdmit) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
+	if err := c.recallKafka(line); err != nil {
+		return err
+	}
 	if err := c.checkFlags(); err != nil {
 		return err
 	}
@@ -81,19 +86,41 @@ func (c *officeAdmit) Run(ctx context.Context, p *cli.Program) error {
 			}
 		}
 	}
-	return withAuthority(p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
-		planned, err := c.plan(p, ca, all)
-		for i := 0; i < len(all) && err == nil; i++ {
-			err = c.storeAdmission(ctx, p, ca, all[i], planned)
-		}
-		if err == nil && slices.ContainsFunc(all, func(a *applicant) bool { return a.published == nil }) {
-			err = c.draft().changeDraft(p, func(d *federation.DirectoryData) error { return c.addMembers(p, d, all) })
-		}
-		for i := 0; i < len(all) && err == nil; i++ {
-			err = c.finish(p, all[i], planned)
-		}
+	if err := c.confirm(ctx, p, all); err != nil {
 		return err
+	}
+	if c.AdminUser != "" {
+		c.User, c.PasswordFile = c.AdminUser, c.AdminPasswordFile
+	}
+	return withAuthority(ctx, p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
+		return c.admit(ctx, p, ca, all)
 	})
+}
+
+func (c *officeAdmit) confirm(ctx context.Context, p *cli.Program, all []*applicant) error {
+	for i, a := range all {
+		if err := c.checkNeverRan(ctx, p, c.Flags, &a.invitation, a.member); err != nil {
+			return c.auditRejection(p, c.Requests[i], err)
+		}
+		p.Warn("request of %s, bank account %s / %[1]s 的申请，银行账户 %s\n",
+			cli.DropControls(a.csr.Region+" "+a.member.Name), DescribeBank(p.Err, a.request.Bank))
+		warnOfReplacement(p, &a.invitation)
+	}
+	return p.Confirm(ctx, "Issue the certificates, and add this to the draft?", "是否签发证书并列入草稿？")
+}
+
+func (c *officeAdmit) admit(ctx context.Context, p *cli.Program, ca authority, all []*applicant) error {
+	planned, err := c.plan(p, ca, all)
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = c.storeAdmission(ctx, p, ca, all[i], planned)
+	}
+	if err == nil && slices.ContainsFunc(all, func(a *applicant) bool { return a.published == nil }) {
+		err = c.draft().changeDraft(p, func(d *federation.DirectoryData) error { return c.addMembers(p, d, all) })
+	}
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = c.finish(p, all[i], planned)
+	}
+	return err
 }
 
 // plan issues the certificates, and returns the directory that the draft will become.
@@ -121,6 +148,7 @@ func (c *officeAdmit) finish(p *cli.Program, a *applicant, planned *federation.D
 		return c.writeReply(p, a.record, a.published, nil)
 	}
 	listed, _ := findMember(planned.Members(), a.member.Code)
+	listed.Keys = slices.DeleteFunc(slices.Clone(listed.Keys), func(k federation.Key) bool { return k.Revoked })
 	return errors.Join(writeOfficeJSON(c.requestPath(listed.Code), json.RawMessage(a.text)), // for the signers
 		c.writeCertificates(listed.Code, listed.Keys), c.audit(p, officeEvent{
 			Event: eventAdmitted, Region: string(listed.Code), Fingerprint: a.fingerprint, Version: planned.Version(),
@@ -129,7 +157,7 @@ func (c *officeAdmit) finish(p *cli.Program, a *applicant, planned *federation.D
 
 func (c *officeAdmit) readRequest(p *cli.Program, i int) (*applicant, error) {
 	file := c.Requests[i]
-	text, err := textfile.Read(file, DraftMax)
+	text, err := ReadMailed(file, DraftMax)
 	if err != nil {
 		return nil, err
 	}
@@ -187,6 +215,15 @@ func isListed(members []federation.Member, offer federation.Member) bool {
 	})
 }
 
+// isRevoked reports whether a member lists a key of an offer as revoked.
+func isRevoked(m, offer federation.Member) bool {
+	return slices.ContainsFunc(m.Keys, func(k federation.Key) bool {
+		return k.Revoked && slices.ContainsFunc(offer.Keys, func(o federation.Key) bool {
+			return bytes.Equal(o.Public, k.Public)
+		})
+	})
+}
+
 // isOfferOf reports whether an offer has exactly the code and the keys that the region has signed for.
 func isOfferOf(m federation.Member, csr *cert.Request) bool {
 	signed := []federation.Key{{Use: federation.UseSign, Public: csr.Public}, {Use: federation.UseSeal, Public: csr.Seal}}
@@ -201,8 +238,14 @@ func (c *officeAdmit) addMembers(p *cli.Program, d *federation.DirectoryData, al
 	for _, a := range all {
 		var err error
 		isNew := a.record == "" || !isListed(d.Members, a.member)
-		if isNew {
+		switch at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == a.member.Code }); {
+		case at < 0 || a.record == "":
 			added, err = append(added, string(a.member.Code)), c.addMember(d, a.member)
+		case isNew:
+			err = c.replaceKeys(p, d, at, a)
+		case isRevoked(d.Members[at], a.member):
+			err = cli.RefuseWith("the keys in this request of %s are revoked: admit its newest request",
+				"%s 这份申请中的密钥已吊销：请受理其最新的申请", a.member.Code)
 		}
 		listed, _ := findMember(d.Members, a.member.Code)
 		if bank := a.request.Bank; err == nil && bank != (federation.BankAccount{}) && bank != listed.BankAccount() &&

@@ -4,6 +4,8 @@ package authority
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -94,20 +96,30 @@ type authority struct {
 	sign federation.SignFunc
 }
 
-func withAuthority(p *cli.Program, r keycmd.OfficeRing, o OfficeFolder, work func(authority) error) error {
+func withAuthority(
+	ctx context.Context, p *cli.Program, r keycmd.OfficeRing, o OfficeFolder, work func(authority) error,
+) error {
 	flags, err := r.UnlockRing(p)
 	if err != nil {
 		return err
 	}
 	return flags.WithKeys(p, func(ring crypto.KeyKeeper) error {
 		issuer, err := keycmd.IssuerFlags{CA: o.Path(authorityName)}.FindIssuer(ring)
-		if err != nil {
+		if err = cmp.Or(err, checkInterrupt(ctx)); err != nil {
 			return err
 		}
 		return work(authority{issuer, func(message []byte) (string, []byte, error) {
 			return signWithPublic(ring, issuer.Certificate().Public, message)
 		}})
 	})
+}
+
+// checkInterrupt follows the opening of a key, which takes long enough for a person to press Ctrl-C.
+func checkInterrupt(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return cli.RefuseWith("the command was interrupted, so nothing was signed", "命令已中断，未作任何签名")
+	}
+	return nil
 }
 
 func signWithPublic(ring crypto.KeyKeeper, public, message []byte) (string, []byte, error) {

@@ -13,7 +13,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"gongji/crypto/cert"
 	"gongji/crypto/sm/emm"
@@ -34,6 +37,7 @@ const admissionsName = "admissions"
 type admissionRecord struct {
 	Offer     federation.Member `json:"offer"`
 	Admission json.RawMessage   `json:"admission"`
+	Version   uint64            `json:"version,omitempty"` // of the draft that has the admission
 }
 
 // requestPath is the copy of the request with which a region was admitted.
@@ -50,17 +54,32 @@ type officeInvite struct {
 	Days int    `default:"30" help:"Days until the invitation expires."`
 	Out  string `placeholder:"FILE" help:"Output file. Default: CODE.invite."`
 
+	Replace        bool `help:"Invite a member again, if it has never run. The admission revokes its keys."`
+	DiscardHistory bool `help:"With --replace, also if it has run. The new region lacks all its payments."`
+
 	kafkacmd.Flags
 }
 
-// Run writes an invitation. It does not connect to Kafka.
-func (c *officeInvite) Run(p *cli.Program) error {
+// Run writes an invitation. It connects to Kafka only for --replace.
+func (c *officeInvite) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
+	if err := c.recallKafka(line); err != nil {
+		return err
+	}
 	body, err := c.prepare(p)
+	if err == nil {
+		err = c.checkNeverRan(ctx, p, c.Flags, &body, federation.Member{})
+	}
+	if err == nil {
+		p.Warn("invitation for %s %s, with Kafka at %s / 邀请 %[1]s %s，Kafka 地址为 %s\n", c.Code, c.Name,
+			cli.DropControls(strings.Join(c.Brokers, ", ")))
+		warnOfReplacement(p, &body)
+		err = p.Confirm(ctx, "Sign this invitation?", "是否签发此邀请函？")
+	}
 	if err != nil {
 		return err
 	}
 	var text []byte
-	err = withAuthority(p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
+	err = withAuthority(ctx, p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
 		body.Authority = ca.Certificate().Raw
 		text, err = papers.Sign(body, ca.sign)
 		return err
@@ -73,7 +92,14 @@ func (c *officeInvite) Run(p *cli.Program) error {
 		return err
 	}
 	out, fingerprint := cmp.Or(c.Out, c.Code+".invite"), paper.Fingerprint(emm.New())
-	if err = c.audit(p, officeEvent{Event: "invited", Region: c.Code, Fingerprint: fingerprint}); err != nil {
+	event := officeEvent{Event: "invited", Region: c.Code, Fingerprint: fingerprint}
+	if c.Replace {
+		event.Detail = "--replace"
+	}
+	if c.DiscardHistory {
+		event.Detail += " --discard-history"
+	}
+	if err = c.audit(p, event); err != nil {
 		return err
 	}
 	if err = cli.ReplaceFile(out, text, cli.PublicMode); err != nil {
@@ -89,17 +115,14 @@ func (c *officeInvite) prepare(p *cli.Program) (papers.Invitation, error) {
 	code := federation.Region(c.Code)
 	body := papers.Invitation{
 		Region: c.Code, Name: c.Name, Issued: p.Now().UTC().Truncate(time.Second),
-		Kafka: papers.Kafka{Brokers: c.Brokers, ServerName: c.BrokerName},
+		Kafka: papers.Kafka{Brokers: c.Brokers, ServerName: c.BrokerName}, DiscardsHistory: c.DiscardHistory,
 	}
 	if !code.Valid() || code == federation.OfficeInbox().To || c.Name == "" || len(c.Name) > nameMax {
 		return body, cli.UsageErrorf("specify a region code of six digits, and a --name of at most %d bytes "+
 			"/ 请指定六位数字的统筹区代码，--name 最多 %[1]d 字节", nameMax)
 	}
-	if len(c.Brokers) == 0 {
-		return body, cli.UsageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")
-	}
 	end, err := p.DaysFromNow(c.Days, cli.YearDays)
-	if err = cmp.Or(err, c.requireOffice()); err != nil {
+	if err = cmp.Or(c.CheckBrokers(), err, c.requireOffice()); err != nil {
 		return body, err
 	}
 	body.Expires = end.UTC().Truncate(time.Second)
@@ -107,9 +130,16 @@ func (c *officeInvite) prepare(p *cli.Program) (papers.Invitation, error) {
 	if err != nil {
 		return body, err
 	}
-	if _, listed := findMember(d.Members, code); listed {
-		return body, cli.RefuseWith("%s is already a member and needs no invitation: check the code",
-			"%s 已是成员，无需邀请函：请核对代码", code)
+	m, listed := findMember(d.Members, code)
+	if listed && !c.Replace {
+		return body, refuseMember(code)
+	}
+	if (c.Replace || c.DiscardHistory) && (!listed || m.State == federation.MemberClosed) {
+		return body, cli.RefuseWith("%s is closed or is not a member, so it cannot be replaced: check the code",
+			"%s 已关闭或不是成员，不能替换：请核对代码", code)
+	}
+	for _, k := range m.Keys {
+		body.Replaces = append(body.Replaces, k.ID)
 	}
 	if body.Roots, err = c.readRoots(); err != nil || c.BrokerCA == "" {
 		return body, err
@@ -163,11 +193,12 @@ func (a *applicant) checkUse(file string, now time.Time) error {
 	case err != nil:
 		return err
 	case !isOfferOf(record.Offer, a.csr):
-		return cli.RefuseWith("the invitation in %s was already used for other keys: find out who has sent the two requests",
-			"%s 中的邀请函已用于其他密钥：请查明两份申请分别由谁提交", file)
+		return cli.RefuseWith("the invitation in %s was already used for other keys: find out who has sent the two "+
+			"requests. If the region has begun its setup again, run gateway office invite --replace",
+			"%s 中的邀请函已用于其他密钥：请查明两份申请分别由谁提交。如果该统筹区已重新开始设置，请执行 gateway office invite --replace", file)
 	}
 	earlier, err := papers.Read[papers.Admission](record.Admission)
-	a.earlier = earlier.Body
+	a.earlier, a.version = earlier.Body, record.Version
 	return err
 }
 
@@ -184,15 +215,13 @@ type loginFlags struct {
 func (f *loginFlags) check(requests int) error {
 	switch {
 	case f.Make && len(f.Brokers) == 0:
-		return cli.UsageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")
+		return f.CheckBrokers()
 	case f.Replicas < 1 || f.AdminUser != "" && (!f.Make || f.AdminPasswordFile == ""):
 		return cli.UsageErrorf("--replicas must be at least 1, and --admin-user requires --make and a password file " +
 			"/ --replicas 至少为 1；--admin-user 须与 --make 和密码文件同用")
 	case f.RegionPasswordFile != "" && requests > 1:
 		return cli.UsageErrorf("each region needs its own password: admit one request with each --region-password-file " +
 			"/ 各统筹区须使用不同的密码：每个 --region-password-file 只能受理一份申请")
-	case f.AdminUser != "":
-		f.User, f.PasswordFile = f.AdminUser, f.AdminPasswordFile
 	}
 	return nil
 }
@@ -259,7 +288,7 @@ func (f *loginFlags) provide(
 		err = bus.Make(ctx, needs)
 	}
 	if err != nil {
-		return err
+		return kafkacmd.Explain(err, f.Brokers)
 	}
 	return p.PrintPair("%s: Kafka is ready, with %d topics", "%s：Kafka 已就绪，主题 %d 个",
 		cmp.Or(login.User, login.Region), len(needs.Topics))
@@ -286,10 +315,13 @@ func (c *officeAdmit) storeAdmission(
 	if err != nil {
 		return err
 	}
-	return writeOfficeJSON(a.record, admissionRecord{Offer: a.member, Admission: text})
+	if a.published == nil {
+		a.version = planned.Version()
+	}
+	return writeOfficeJSON(a.record, admissionRecord{Offer: a.member, Admission: text, Version: a.version})
 }
 
-// writeReplies writes the reply of each invited region that the current version is the first to list.
+// writeReplies writes the reply of each invited region whose admission the current version publishes.
 func (o OfficeFolder) writeReplies(p *cli.Program) error {
 	records, _ := fs.Glob(os.DirFS(o.Path(admissionsName)), "*.json") // the pattern is valid
 	if len(records) == 0 {
@@ -309,12 +341,19 @@ func (o OfficeFolder) writeReplies(p *cli.Program) error {
 	return err
 }
 
-// writeReply writes nothing unless d lists the keys of the admission, and the members of before do not.
+// writeReply writes nothing unless d lists the keys of the admission, and that is the region's latest one. If the
+// members of before list them too, d must publish a corrected request.
 func (o OfficeFolder) writeReply(
 	p *cli.Program, path string, d *federation.Directory, before []federation.Member,
 ) error {
 	record, err := cli.ParseFile(path, config.FileMax, cli.ParseJSON[admissionRecord])
-	if err != nil || !isListed(d.Members(), record.Offer) || isListed(before, record.Offer) {
+	if err != nil || !isListed(d.Members(), record.Offer) ||
+		isListed(before, record.Offer) && record.Version != d.Version() {
+		return err
+	}
+	admission, err := papers.Read[papers.Admission](record.Admission)
+	if latest, _ := o.readAdmitted(record.Offer.Code); err != nil ||
+		isListed(d.Members(), latest.Body.Offer) && latest.Fingerprint(emm.New()) != admission.Body.Request {
 		return err
 	}
 	file := o.Path(string(record.Offer.Code) + ".reply")

@@ -3,11 +3,14 @@ package authority
 // This file has gateway office publish.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+
+	"github.com/alecthomas/kong"
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -19,14 +22,20 @@ import (
 type officePublish struct {
 	OfficeFolder
 	kafkacmd.Flags
+	offlineFlag
 
 	WithoutOldRoots bool `help:"Publish although members that cannot follow the new root keys will reject this version."`
 }
 
 // Run publishes the draft and removes it. Without a draft, it publishes the current directory again.
-func (c *officePublish) Run(ctx context.Context, p *cli.Program) error {
-	if err := c.requireOffice(); err != nil {
+func (c *officePublish) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
+	if err := cmp.Or(c.requireOffice(), c.recallKafka(line)); err != nil {
 		return err
+	}
+	if len(c.Brokers) == 0 && !c.Offline {
+		p.Warn("warning: without Kafka settings, NO REGION RECEIVES this version. Repeat this command with --brokers, or " +
+			"after gateway office needs --remember / 警告：没有 Kafka 设置，各统筹区不会收到此版本。请加 --brokers 重新执行，" +
+			"或先执行 gateway office needs --remember\n")
 	}
 	roots, err := c.readRoots()
 	if err != nil {
@@ -41,6 +50,9 @@ func (c *officePublish) Run(ctx context.Context, p *cli.Program) error {
 		return c.finish(p, roots, false)
 	}
 	if err = c.checkDraft(p, roots); err != nil {
+		return err
+	}
+	if err = c.checkReplacements(ctx, p); err != nil {
 		return err
 	}
 	publish.File = c.Path(signedName)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"gongji/crypto/cert"
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -19,7 +21,6 @@ import (
 	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/support/textfile"
 )
 
 // listName is the CA's newest revocation list in the authority's folder.
@@ -35,16 +36,20 @@ type officeRenew struct {
 	NotBefore   string `placeholder:"WHEN" help:"When confirmed keys become valid, such as 0s. Default: in 21 days."`
 
 	kafkacmd.Flags
+	offlineFlag
 }
 
 func (c *officeRenew) isManual() bool { return c.File+c.Fingerprint != "" }
 
 // Run extends the directory even if the inbox cannot be read, because an expired directory stops payments.
-func (c *officeRenew) Run(ctx context.Context, p *cli.Program) error {
+func (c *officeRenew) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
 	if c.NotBefore != "" && !c.isManual() {
 		return cli.UsageErrorf("--not-before requires a file or --fingerprint / --not-before 须与文件或 --fingerprint 同用")
 	}
 	r, d, err := c.readState(p)
+	if err == nil && !c.isManual() { // An urgent renewal must not depend on Kafka.
+		err = c.recallKafka(line)
+	}
 	if err != nil {
 		return err
 	}
@@ -62,7 +67,7 @@ func (c *officeRenew) Run(ctx context.Context, p *cli.Program) error {
 	if r.room, err = root.RoomForRotations(d); err != nil {
 		return err
 	}
-	err = withAuthority(p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
+	err = withAuthority(ctx, p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
 		r.certify = func(csr *cert.Request, keys []federation.Key) error { return ca.certify(p, csr, keys) }
 		return c.draft().changeDraft(p.RedirectOutput(io.Discard), func(draft *federation.DirectoryData) error {
 			return c.change(p, r, ca, draft)
@@ -141,7 +146,7 @@ func (c *officeRenew) findRequest(p *cli.Program, r *renewals) ([]byte, error) {
 		return nil, cli.RefuseWith("no stored request has this fingerprint: compare it again, or ask the region for the file",
 			"已保存的申请中没有该指纹：请重新核对，或请该统筹区提交申请文件")
 	}
-	text, err := textfile.Read(c.File, reportMax)
+	text, err := ReadMailed(c.File, reportMax)
 	if err != nil {
 		return nil, err
 	}

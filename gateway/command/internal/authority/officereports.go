@@ -51,7 +51,11 @@ type memberReports struct {
 	Vetoes   map[string]storedVeto `json:"vetoes,omitempty"`  // by the ID of the vetoed key
 	Overflow time.Time             `json:"overflow,omitzero"` // when a request was last dropped for lack of room
 	Digests  []string              `json:"digests,omitempty"` // of the last reports that had a request
+
+	Ran bool `json:"ran,omitempty"` // a published key has signed a report that does not count otherwise
 }
+
+func (m *memberReports) hasRun() bool { return m.Ran || !m.Newest.Made.IsZero() }
 
 type storedRequest struct {
 	Paper     json.RawMessage `json:"paper"`
@@ -240,12 +244,13 @@ func (r *renewals) collect(ctx context.Context, p *cli.Program, f kafkacmd.Flags
 				taken++
 			} else {
 				skipped++
+				r.noteRunning(record.Value)
 			}
 		}
 	}
 	if err != nil {
-		err = cli.RefuseWith("the inbox was not read to its end: repeat the command, which continues there (%v)",
-			"收件箱未读完：请重新执行命令，它会从中断处继续（%v）", err)
+		err = cli.Errorf("%w (%w)", cli.RefuseWith("the inbox was not read to its end: repeat the command, which continues "+
+			"there", "收件箱未读完：请重新执行命令，它会从中断处继续"), kafkacmd.Explain(err, f.Brokers))
 	} else {
 		s.Read = r.now
 	}
@@ -253,7 +258,21 @@ func (r *renewals) collect(ctx context.Context, p *cli.Program, f kafkacmd.Flags
 		"已读取报告 %d 份，跳过无效或过时的记录 %d 条", taken, skipped))
 }
 
+// noteRunning recognizes a report that is outdated, or whose key the draft revokes.
+func (r *renewals) noteRunning(record []byte) {
+	if r.live == nil || len(record) > reportMax {
+		return
+	}
+	paper, _ := papers.Read[papers.Report](record) // an unreadable one names no member
+	m, listed := findMember(r.live.Members(), federation.Region(paper.Body.Region))
+	if k, _ := findKey(m, paper.KeyID); listed && !r.store.of(m.Code).hasRun() {
+		r.store.of(m.Code).Ran = paper.Verify(emm.New(), k.Public) == nil
+	}
+}
+
 func (r *renewals) save() error { return writeOfficeJSON(r.office.Path(reportsName), r.store) }
+
+func (r *renewals) allFollowRoots() bool { return r.live == nil || len(r.listNotFollowing()) == 0 }
 
 // listNotFollowing returns the members that are not closed, and not known to follow a succession of root keys.
 func (r *renewals) listNotFollowing() []string {

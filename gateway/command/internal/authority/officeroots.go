@@ -18,7 +18,6 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/support/textfile"
 )
 
 func encodeRoots(roots federation.Roots) []byte {
@@ -31,7 +30,7 @@ func encodeRoots(roots federation.Roots) []byte {
 
 // readRootKey reads a file of gateway office key. Its error does not quote the file, which may be a secret by mistake.
 func readRootKey(path string) (federation.RootKey, error) {
-	half, err := textfile.Read(path, config.FileMax)
+	half, err := ReadMailed(path, config.FileMax)
 	if err != nil {
 		return federation.RootKey{}, err
 	}
@@ -222,15 +221,15 @@ func findMissing(set federation.Roots, signed []byte) (int, string) {
 	return set.Threshold - len(good), root.ListOthers(set, good)
 }
 
-// showMissingSigners says who must sign next.
-func showMissingSigners(p *cli.Program, sets []federation.Roots, signed []byte) error {
+// showMissingSigners says who must sign next. If all members follow new root keys, only the newest set matters.
+func showMissingSigners(p *cli.Program, sets []federation.Roots, signed []byte, allFollow bool) error {
 	var err error
 	for i, set := range slices.Backward(sets) {
 		switch count, ids := findMissing(set, signed); {
 		case count <= 0:
 		case i == len(sets)-1:
 			err = p.PrintPair("%d more of these must sign the draft: %s", "还须以下密钥中的 %d 个签署草稿：%s", count, ids)
-		default:
+		case !allFollow:
 			err = errors.Join(err, p.PrintPair("members of earlier releases need %d more of these earlier root keys: %s",
 				"运行较早版本的成员还需要以下旧根密钥中的 %d 个签名：%s", count, ids))
 		}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/federation/root"
@@ -27,6 +29,7 @@ const silentAfter = 7 * oneDay
 type officeStatus struct {
 	OfficeFolder
 	kafkacmd.Flags
+	offlineFlag
 }
 
 // officeReport prints findings, and remembers whether one needs action.
@@ -42,7 +45,10 @@ func (o *officeReport) add(step string, all ...finding.Finding) {
 }
 
 // Run stores new reports, and changes nothing else. It needs no secret key.
-func (c *officeStatus) Run(ctx context.Context, p *cli.Program) error {
+func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Context) error {
+	if err := c.recallKafka(line); err != nil {
+		return err
+	}
 	r, d, err := c.readState(p)
 	if err != nil {
 		return err
@@ -60,7 +66,7 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program) error {
 	out.add("roots", finding.Pass("目录所需的根签名数", "root signatures required for a directory").
 		Show(fmt.Sprintf("%d/%d: %s", roots.Threshold, len(roots.Keys), root.ListOthers(roots, nil))))
 	if !cli.IsMissing(c.Path(draftName)) {
-		err = c.reportDraft(out, roots)
+		err = c.reportDraft(out, r, roots)
 	}
 	if r.live == nil {
 		out.add("directory", finding.Fail("尚未发布目录", "no directory is published yet").
@@ -77,17 +83,24 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program) error {
 	return err
 }
 
-func (c *officeStatus) reportDraft(out *officeReport, roots federation.Roots) error {
+func (c *officeStatus) reportDraft(out *officeReport, r *renewals, roots federation.Roots) error {
 	d, err := c.readSignedDraft()
 	if err != nil {
 		return err
 	}
 	out.add("draft", finding.Warn("有草稿尚未发布", "a draft is not published yet").Show(d.Version()).
 		Fix("请执行 gateway office sign 和 gateway office publish。", "Run gateway office sign and gateway office publish."))
+	var before federation.DirectoryData
+	if r.live != nil {
+		before = r.live.Data()
+	}
+	if err = r.printChanges(out.p, before, d.Data()); err != nil {
+		return err
+	}
 	if waiting := root.AwaitedSigners(cli.SignatureChecker{Suite: emm.New()}, d.RootChain()); len(waiting) > 0 {
 		return printLines(out.p, waiting)
 	}
-	return showMissingSigners(out.p, listRootSets(roots, d), d.Signed())
+	return showMissingSigners(out.p, listRootSets(roots, d), d.Signed(), r.allFollowRoots())
 }
 
 // judgeOfficeEnds reports when the directory, the last CA and the revocation lists end.

@@ -30,13 +30,11 @@ func joinSome(names []string) string {
 	return fmt.Sprintf("%s (+%d)", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
-func (o OfficeFolder) summarize(p *cli.Program, before, after federation.DirectoryData) error {
-	r, err := o.readRenewals(p)
-	if err == nil && r.live != nil {
-		err = r.rehearse(after)
-	}
-	if err != nil {
-		return err
+func (r *renewals) summarize(p *cli.Program, before, after federation.DirectoryData) error {
+	if r.live != nil {
+		if err := r.rehearse(after); err != nil {
+			return err
+		}
 	}
 	for _, e := range r.events {
 		if e.Event != eventRenewed {
@@ -58,6 +56,12 @@ func judgeOutdated(e officeEvent) finding.Finding {
 }
 
 func (r *renewals) printSummary(p *cli.Program, before, after federation.DirectoryData) error {
+	return errors.Join(r.printChanges(p, before, after),
+		printOfficeFindings(p, "keys", judgeKeyEnds(after.Members, r.now)...),
+		printOfficeFindings(p, "EXCEPTION", r.exceptions...))
+}
+
+func (r *renewals) printChanges(p *cli.Program, before, after federation.DirectoryData) error {
 	before.Members = slices.Clone(before.Members)
 	dropped, routine := hideExpiredKeys(&before, after, r.now), 0
 	var fingerprints []finding.Finding
@@ -67,6 +71,7 @@ func (r *renewals) printSummary(p *cli.Program, before, after federation.Directo
 			fingerprints = append(fingerprints, r.office.describeAdmission(m))
 			continue
 		}
+		fingerprints = append(fingerprints, r.describeReplacement(before.Members[at], m)...)
 		switch q, found := r.findRenewal(&before.Members[at], &m); {
 		case !found:
 		case r.isRoutine(q, before.Members[at]):
@@ -82,9 +87,7 @@ func (r *renewals) printSummary(p *cli.Program, before, after federation.Directo
 		err = errors.Join(err, p.PrintPair("routine renewals, each signed by its member: %d; expired keys removed: %d",
 			"经成员本身签名的例行换发 %d 项；移除过期密钥 %d 个", routine, dropped))
 	}
-	return errors.Join(err, printOfficeFindings(p, "request", fingerprints...),
-		printOfficeFindings(p, "keys", judgeKeyEnds(after.Members, r.now)...),
-		printOfficeFindings(p, "EXCEPTION", r.exceptions...))
+	return errors.Join(err, printOfficeFindings(p, "request", fingerprints...))
 }
 
 func printOfficeFindings(p *cli.Program, step string, all ...finding.Finding) error {

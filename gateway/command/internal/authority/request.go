@@ -3,11 +3,13 @@ package authority
 // This file has the files that pass between a region and the federation authority.
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/support/textfile"
 )
 
 // Files that a region and the office hand each other.
@@ -40,4 +42,24 @@ func PrintFingerprint(p *cli.Program, file string, content any) error {
 	}
 	sum := emm.New().Sum(text)
 	return p.Print("%s: fingerprint / 指纹 %x-%x-%x-%x\n", file, sum[:4], sum[4:8], sum[8:12], sum[12:16])
+}
+
+// ReadMailed reads a text that a person has saved, perhaps with a byte order mark or in another encoding.
+func ReadMailed(path string, limit int64) ([]byte, error) {
+	return cli.ParseFile(path, limit, textfile.DecodeText)
+}
+
+// ParseMailed is cli.ParseJSON for such a text.
+func ParseMailed[T any](text []byte) (T, error) {
+	text, undecoded := textfile.DecodeText(text)
+	out, err := cli.ParseJSON[T](text)
+	return out, cmp.Or(undecoded, err)
+}
+
+// DescribeBank returns the account of a request as one line.
+func DescribeBank(v cli.Voice, a federation.BankAccount) string {
+	if a == (federation.BankAccount{}) {
+		return v.Text("none / 无")
+	}
+	return cli.DropControls(a.Number + ", " + a.Holder + ", " + a.Bank)
 }

@@ -3,6 +3,7 @@ package kafkacmd
 import (
 	"context"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,5 +42,26 @@ func TestTopicIsReadAlthoughABrokerHangs(t *testing.T) {
 	defer func() { _ = bus.Close() }()
 	if _, err = root.Newest(t.Context(), bus, cli.SignatureChecker{Suite: emm.New()}, federation.Roots{}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestSilentPortHasItsOwnAdvice(t *testing.T) {
+	t.Parallel()
+	brokers := []string{"127.0.0.1:1"}
+	bus, err := kafkabus.New(kafkabus.Options{
+		Brokers: brokers, RequestTimeout: 10 * time.Millisecond,
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			silent, _ := net.Pipe()
+			return silent, nil
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = bus.Close() }()
+	for _, cause := range []error{bus.Make(t.Context(), kafkabus.Needs{}), context.DeadlineExceeded} {
+		if err = Explain(cause, brokers); err == nil || !strings.Contains(err.Error(), "check the firewall") {
+			t.Error(err)
+		}
 	}
 }

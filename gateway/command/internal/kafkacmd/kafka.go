@@ -143,7 +143,7 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
 	if found.TopicErr != nil {
 		p.Warn("%s cannot be read, and a newer directory may need more topics: run this command "+
 			"again when the topic is readable / 无法读取 %[1]s，更新的目录可能需要更多主题：请在可读取后重新执行 (%v)\n",
-			federation.DirectoryTopic, found.TopicErr)
+			federation.DirectoryTopic, Explain(found.TopicErr, conf.Kafka.Brokers))
 	}
 	needs := kafkabus.NeedsOf(federation.Region(conf.Region), lanes, c.Principal, c.Replicas)
 	if c.Quota != nil && needs.WritePrefix != "" {
@@ -156,15 +156,15 @@ func (c *kafkaNeeds) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return createNeeds(ctx, p, needs, bus)
+	return Explain(createNeeds(ctx, p, needs, bus), conf.Kafka.Brokers)
 }
 
 // printLeftovers uses only a directory that the node accepts, because it decides which topics are deleted.
 func printLeftovers(ctx context.Context, p *cli.Program, conf config.Config) error {
 	found := FindDirectory(ctx, p, conf)
-	if err := errors.Join(found.TopicErr, found.Rejected); found.InForce == nil || found.TopicErr != nil {
-		return cli.RefuseWith("the current directory cannot be read (%v): run gateway check",
-			"无法读取当前目录（%v）：请执行 gateway check", err)
+	if found.InForce == nil || found.TopicErr != nil {
+		return errors.Join(Explain(found.TopicErr, conf.Kafka.Brokers), found.Rejected,
+			cli.RefuseWith("the current directory cannot be read: run gateway check", "无法读取当前目录：请执行 gateway check"))
 	}
 	bus, err := OpenNodeBus(conf)
 	if err != nil {
@@ -173,7 +173,7 @@ func printLeftovers(ctx context.Context, p *cli.Program, conf config.Config) err
 	defer func() { _ = bus.Close() }()
 	leftovers, err := bus.FindLeftovers(ctx, found.InForce, conf.Kafka.PairTopics, p.Now())
 	if err != nil {
-		return err
+		return Explain(err, conf.Kafka.Brokers)
 	}
 	if len(leftovers.Obsolete) > 0 && p.Now().Sub(found.InForce.Issued()) < ChangeoverWait {
 		p.Warn("warning: the directory is less than a day old. Delete a pair's topics only after " +
@@ -192,8 +192,8 @@ type OfficeNeeds struct {
 
 // Run prints or creates the directory topic, the authority's inbox and its ACLs.
 func (c *OfficeNeeds) Run(ctx context.Context, p *cli.Program) error {
-	if len(c.Brokers) == 0 {
-		return cli.UsageErrorf("specify the Kafka brokers with --brokers / 请用 --brokers 指定 Kafka 地址")
+	if err := c.CheckBrokers(); err != nil {
+		return err
 	}
 	office := config.Kafka{SASL: config.KafkaSASL{User: c.User}, TLS: config.KafkaTLS{CertFile: c.BrokerCert}}
 	if err := c.resolve(office, c.Replicas, c.AdminPasswordFile); err != nil {
@@ -210,7 +210,7 @@ func (c *OfficeNeeds) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return createNeeds(ctx, p, needs, bus)
+	return Explain(createNeeds(ctx, p, needs, bus), c.Brokers)
 }
 
 type kafkaCheck struct {
@@ -236,7 +236,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	topics := append(slices.Clip(lanes), federation.Lane{}) // the empty lane is the directory topic
 	troubles, err := bus.Look(ctx, topics)
 	if err != nil {
-		return err
+		return Explain(err, conf.Kafka.Brokers)
 	}
 	if unchecked := bus.Unchecked(topics); len(unchecked) > 0 {
 		p.Warn("the settings of %d topics, such as %s, are unknown: to check them, ask the Kafka administrator for the "+
@@ -246,7 +246,7 @@ func (c *kafkaCheck) Run(ctx context.Context, p *cli.Program) error {
 	failed := false
 	for _, t := range troubles {
 		failed = failed || !t.IsAboutPeers(federation.Region(conf.Region))
-		p.Warn("%s: %v\n", t.Kind, t)
+		p.Warn("%s: %v\n", t.Kind, Explain(t, nil))
 	}
 	if failed {
 		return cli.RefuseWith("the Kafka check failed: fix the problems above (docs/kafka.md)",

@@ -18,6 +18,10 @@ type Invitation struct {
 	Roots     federation.Roots `json:"roots"`
 	Authority []byte           `json:"authority"` // the CA's certificate, DER
 	Kafka     Kafka            `json:"kafka"`
+
+	// Replaces has the IDs of all keys of a member that is invited again. DiscardsHistory allows that even if it has run.
+	Replaces        []string `json:"replaces,omitempty"`
+	DiscardsHistory bool     `json:"discards_history,omitempty"`
 }
 
 // Kind implements Body.

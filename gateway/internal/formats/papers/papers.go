@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 
 	"gongji/crypto"
 	"gongji/federation"
@@ -102,9 +103,25 @@ func FormatFingerprint(sum [crypto.HashSize]byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x", sum[:4], sum[4:8], sum[8:12], sum[12:16])
 }
 
+// TidyPasted undoes what mail, chat programs and Chinese input methods do to one word. It removes white space,
+// invisible characters, quotation marks and a final period, and converts full-width characters and dashes to ASCII.
+func TidyPasted(text string) string {
+	return strings.TrimRight(strings.Map(func(r rune) rune {
+		switch {
+		case r == '`' || unicode.In(r, unicode.White_Space, unicode.Cf, unicode.Quotation_Mark):
+			return -1
+		case unicode.Is(unicode.Dash, r):
+			return '-'
+		case r >= '！' && r <= '～':
+			return r - '！' + '!'
+		}
+		return r
+	}, text), ".。")
+}
+
 // TidyFingerprint returns a typed fingerprint in the printed form. Case, spaces and hyphens do not matter.
 func TidyFingerprint(typed string) string {
-	s := strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(typed, "-", " ")), ""))
+	s := strings.ToLower(strings.ReplaceAll(TidyPasted(typed), "-", ""))
 	const digits = 32
 	if len(s) != digits {
 		return s

@@ -1,0 +1,168 @@
+package command_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gongji/crypto/keyfile"
+	"gongji/crypto/sm/emm"
+	"gongji/federation"
+	"gongji/federation/kafkabus"
+	"gongji/gateway/internal/formats/papers"
+	"gongji/internal/freeport"
+)
+
+const rememberLine = "office needs --office @office --remember --make --replicas 1 --brokers "
+
+func (r *trial) startBroker(options ...kfake.Opt) *kfake.Cluster {
+	r.t.Helper()
+	brokers, err := kfake.NewCluster(append(options, kfake.NumBrokers(1))...)
+	r.check(err)
+	r.t.Cleanup(brokers.Close)
+	return brokers
+}
+
+// TestMemberIsInvitedAgain (R-28, R-37): new keys replace those of a member, but not silently once it has run, even if
+// it starts only after the holders have signed.
+func TestMemberIsInvitedAgain(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	brokers := r.startBroker().ListenAddrs()
+	r.must(rememberLine + brokers[0])
+	const invite = "office invite 110000 --name R --out @invite" + asAuthority
+	begin := func(flags string) (memberKeys, string) {
+		r.ahead += time.Second
+		r.must(invite + flags)
+		keys := r.newKeys(keyfile.NewMemory(emm.New()), "110000")
+		return keys, keys.writeRequest("invite")
+	}
+	r.mustRefuse(invite+" --replace", "not a member")
+	_, unpublished := begin("")
+	r.must(unpublished)
+	r.mustRefuse(invite, "--replace")
+	_, first := begin(" --replace")
+	r.must(first, "is removed")
+	r.mustRefuse(unpublished, "already a member")
+	r.publish()
+
+	_, stale := begin(" --replace")
+	running, second := begin(" --replace")
+	r.must(second, "REVOKED")
+	r.mustRefuse("office status --office @office", "ALL KEYS ARE REPLACED", "revocation in the draft is not published")
+	r.must(signAs("a"), "ALL KEYS ARE REPLACED", "EMPTY REGION")
+	r.must(signAs("b"))
+	r.must(publishLine, "110000.reply", "version 2 is published")
+	r.mustRefuse(first, "are revoked")
+	r.mustRefuse(stale, "already a member")
+	r.ahead += 46 * 24 * time.Hour
+	r.mustRefuse(invite+" --replace", "cannot rule that out")
+	r.ahead -= 46 * 24 * time.Hour
+
+	_, third := begin(" --replace")
+	r.must(third)
+	r.must(signAs("a"))
+	r.must(signAs("b"))
+	bus, err := kafkabus.New(kafkabus.Options{Brokers: brokers})
+	r.check(err)
+	report := running.sign(papers.Report{Region: "110000", Made: time.Now()})
+	r.check(errors.Join(bus.Publish(t.Context(), federation.OfficeInbox(), report), bus.Close()))
+	r.mustRefuse(publishLine+" --offline", "--brokers")
+	for _, line := range []string{publishLine, third, invite + " --replace"} {
+		r.mustRefuse(line, "has run.*restore its backup")
+	}
+	_, fourth := begin(" --replace --discard-history")
+	r.must(fourth)
+	r.must(signAs("a"), "ITS PAYMENTS ARE DISCARDED")
+	r.must(signAs("b"))
+	r.must(publishLine, "110000.reply")
+}
+
+// TestFolderRemembersKafka (R-37): it does so only on request, without a password, and never for other brokers.
+func TestFolderRemembersKafka(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	const password = "not-in-the-folder"
+	address := r.startBroker(kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("SCRAM-SHA-512", "admin", password),
+		kfake.User("SCRAM-SHA-512", "office", password)).ListenAddrs()[0]
+	r.write("secret", password)
+	remember := rememberLine + address + " --mechanism scram-sha-512 --user office --password-file @secret " +
+		"--admin-user admin --admin-password-file @secret"
+	const invite = "office invite 110000 --name R --out @invite" + asAuthority
+	r.must(strings.Replace(remember, "--remember", "", 1))
+	r.mustRefuse(strings.Replace(remember, "@secret", password, 1))
+	r.mustRefuse(invite, "--remember")
+	r.must(remember)
+	if bytes.Contains(r.readFile("office/kafka.json"), []byte(password)) {
+		t.Error("the folder has the password")
+	}
+	r.must("office needs --office @office --replicas 3", "User:office", "factor 3")
+	r.must("office needs --office @office --brokers "+address, "User:ANONYMOUS")
+	r.must(invite, address)
+	r.must(r.newKeys(keyfile.NewMemory(emm.New()), "110000").writeRequest("invite")+" --make", "Kafka is ready")
+	r.publish()
+	r.must("office renew"+asAuthority, "reports read")
+	r.publish()
+	r.check(os.Rename(r.path("secret"), r.path("moved")))
+	r.mustRefuse(publishLine, "secret")
+	r.must(publishLine + " --offline")
+	r.must(publishLine+" --password-file @moved", "version 2 is published")
+	r.check(os.Remove(r.path("office/kafka.json")))
+	r.must(publishLine, "NO REGION RECEIVES")
+
+	r.must("office roots --office @office --remove @b.root --add @stranger.root")
+	for _, who := range []string{"b", "a", "stranger", "a"} {
+		if said := r.must(signAs(who)); strings.Contains(said, "earlier releases") {
+			t.Errorf("a new federation has no such members: %s", said)
+		}
+	}
+}
+
+// TestKafkaErrorsNameTheirCause (R-37): each mistake has its own advice, in the selected language only.
+func TestKafkaErrorsNameTheirCause(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	open := r.startBroker()
+	open.ControlKey(kmsg.CreateACLs.Int16(), func(q kmsg.Request) (kmsg.Response, error, bool) {
+		open.KeepControl()
+		results := []kmsg.CreateACLsResponseResult{{ErrorCode: kerr.SecurityDisabled.Code}}
+		return &kmsg.CreateACLsResponse{Version: q.GetVersion(), Results: results}, nil, true
+	})
+	for _, c := range [][3]string{
+		{"127.0.0.1:9o92", "HOST:PORT", "主机:端口"},
+		{"SASL_SSL://127.0.0.1:9092", "HOST:PORT", "主机:端口"},
+		{freeport.Addr(t), "the port is closed", "端口未开放"},
+		{open.ListenAddrs()[0], "^the brokers need an authorizer[^\n]*$", "授权器"},
+	} {
+		r.mustRefuse(rememberLine+c[0]+" --lang en", c[1], `^\P{Han}*$`)
+		if said, _ := r.want(rememberLine+c[0]+" --lang zh", c[2]); strings.Contains(said, " / ") {
+			t.Errorf("both languages: %s", said)
+		}
+	}
+}
+
+// TestRejectedPasswordIsSentOnce: repeated logins could lock the authority's Kafka account.
+func TestRejectedPasswordIsSentOnce(t *testing.T) {
+	t.Parallel()
+	o, cluster := kafkaRegion(t)
+	var logins atomic.Int32
+	cluster.ControlKey(kmsg.SASLHandshake.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		logins.Add(1)
+		return nil, nil, false //nolint:nilnil // The broker responds as usual.
+	})
+	(&trial{t: t, dir: o.dir}).mustRefuse(fmt.Sprint("directory publish @d.signed --roots @roots.yaml --lang en ",
+		"--mechanism scram-sha-512 --user admin --password-file @password --brokers ", cluster.ListenAddrs()[0]),
+		"rejected the login", `^\P{Han}*$`)
+	if logins.Load() != 1 {
+		t.Errorf("%d logins", logins.Load())
+	}
+}
