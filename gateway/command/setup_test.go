@@ -253,10 +253,14 @@ func TestNodesGetTheApprovedConfiguration(t *testing.T) {
 	said := f.must(create)
 	founder := f.start("n1", 0)
 	joined := lastFingerprint(f.must("region join --dir @n2 " + printedToken.FindStringSubmatch(said)[1]))
-	f.approve(f.invitation, lastFingerprint(said), joined)
-	for tick := time.Tick(10 * time.Millisecond); !strings.Contains(f.read("n1/setup-audit.jsonl"), "released"); <-tick {
-		f.mustRefuse("status --config @n2/gateway.yaml")
+	f.approve(f.invitation, lastFingerprint(said), joined) // A script may start a node only afterward.
+	f.mustRefuse("status --config @n2/gateway.yaml", "not tested the addresses yet")
+	f.check(os.Mkdir(f.path("n2/node.crt"), 0o700))
+	if err := <-f.start("n2", 0).ended; err == nil {
+		t.Fatal("the node has stored its release")
 	}
+	f.check(os.Remove(f.path("n2/node.crt")))
+	f.mustRefuse("status --config @n2/gateway.yaml")
 	f.check(<-f.start("n2", 0).ended)
 	f.check(<-founder.ended)
 	for _, n := range []string{"n1", "n2"} {
@@ -268,6 +272,43 @@ func TestNodesGetTheApprovedConfiguration(t *testing.T) {
 	if audit := f.read("n1/setup-audit.jsonl"); strings.Count(audit, "keys_released") != 1 {
 		t.Errorf("each fetch is audited:\n%s", audit)
 	}
+}
+
+// TestSetupIsCorrected (R-28, R-37): an occupied port prevents the approval. The engineer moves that node and corrects
+// the bank account, although the authority has already published it. The files have come by mail.
+func TestSetupIsCorrected(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	const create, mark = "region create @region.yaml --dir @n1", "\ufeff"
+	for _, name := range []string{"invite", "lin.card"} {
+		f.write(name, mark+strings.ReplaceAll(f.read(name), "\n", "\r\n"))
+	}
+	f.write("region.yaml", f.read("region.yaml")+`bank: {account: "62001111", holder: Fund, name: Bank}`)
+	said := f.must(create, "only two officers")
+	f.write("n1/110000.request", mark+f.read("n1/110000.request"))
+	f.admit(printedFingerprint.FindStringSubmatch(said)[1])
+	occupied, err := new(net.ListenConfig).Listen(t.Context(), "tcp", fmt.Sprint("127.0.0.1:", f.port+10))
+	f.check(err)
+	defer func() { _ = occupied.Close() }()
+	founder, node := f.start("n1", 0), f.start("n2", 0)
+	joined := lastFingerprint(f.must("region join --dir @n2 " + printedToken.FindStringSubmatch(said)[1]))
+	approve := "region approve --fingerprint " + strings.Join([]string{f.invitation, lastFingerprint(said), joined}, ",")
+	if said, err = f.as("chen", approve); !strings.Contains(fmt.Sprint(err), "n2 cannot open its ports") {
+		t.Fatal(said)
+	}
+	f.mustRefuse("status --config @n1/gateway.yaml", "n2 cannot open its ports.*0 of 2 approvals")
+
+	f.copyChanged("region.yaml", "region.yaml", "n2=127.0.0.1", "n2=127.0.0.2")
+	f.copyChanged("region.yaml", "region.yaml", "62001111", "62002222")
+	f.admit(printedFingerprint.FindStringSubmatch(f.must(create))[1])
+	f.write("reply", mark+f.read("office/110000.reply"))
+	f.must("region install --dir @n1 @reply")
+	for _, who := range []string{"chen", "lin"} {
+		if said = f.mustAs(who, approve); !strings.Contains(said, "62002222, Fund, Bank") {
+			t.Errorf("the officer does not see the account: %s", said)
+		}
+	}
+	f.check(errors.Join(<-founder.ended, <-node.ended))
 }
 
 // TestKafkaLoginFromTheRegion (R-37): if the reply has no login, the one in the region's own settings is tried.

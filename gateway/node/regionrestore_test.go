@@ -229,16 +229,24 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 	y.write("n1/gateway.yaml", string(must(c.EncodeChanges())))
 	old, port := y.start("n1"), freeport.Base(t)
 	y.awaitStatus(old, "n1", `"leader": ?"n1"`)
-	restore := func(from string) typedNode {
-		own := y.run(fmt.Sprintf("region restore --from @%s --dir @of-%[1]s --nodes r1=127.0.0.1 --port %d", from, port))
+	restore := func(from, flags string) typedNode {
+		own := y.run(fmt.Sprintf("region restore --from @%s --dir @of-%[1]s --nodes r1=127.0.0.1 --port %d %s",
+			from, port, flags))
 		n := y.start("of-" + from)
 		y.approve(n, port, own...)
 		return n
 	}
-	y.awaitStatus(restore("copy"), "of-copy", "the old nodes may be running")
+	y.awaitStatus(restore("copy", ""), "of-copy", "the old nodes may be running")
+
+	port = freeport.Base(t) // A copy that becomes the new target proves nothing about the old nodes either.
+	must(0, os.CopyFS(y.dir+"/moved", os.DirFS(y.dir+"/copy")))
+	y.awaitStatus(restore("moved", "--backup-target @moved"), "of-moved", "the old nodes may be running")
+	if target := must(config.Load(y.dir + "/of-moved/gateway.yaml")).Backup.Target; target != y.dir+"/moved" {
+		t.Errorf("the restored region backs up to %s", target)
+	}
 
 	port = freeport.Base(t)
-	y.awaitEnd(restore("backup"), "still writing to the backup target")
+	y.awaitEnd(restore("backup", ""), "still writing to the backup target")
 	y.awaitStatus(old, "n1", `"ready": ?true`)
 	if y.has("of-backup/keys") || len(must(os.ReadDir(y.dir+"/backup/generations"))) != 1 {
 		t.Error("a rejected restore has the keys, or the running region is fenced")

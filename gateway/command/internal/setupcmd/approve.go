@@ -10,15 +10,18 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"gongji/crypto"
 	"gongji/crypto/sm/emm"
+	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/command/internal/nodecmd"
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -41,17 +44,13 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 		return cli.UsageErrorf("enroll with gateway operators enroll --officer --admin https://HOST:18001 first, or use " +
 			"--recovery-key and --admin / 请先用 gateway operators enroll --officer --admin 登记，或使用 --recovery-key 和 --admin")
 	}
-	progress, err := setup.FetchPlan(ctx, url)
+	progress, err := awaitAddresses(ctx, p, url)
 	if err != nil {
 		return err
 	}
 	plan := &progress.Plan
-	if len(plan.Missing()) > 0 {
-		return cli.RefusedErrorf("%s",
-			p.Err.SayPair(cli.DropControls(progress.Waiting.EN), cli.DropControls(progress.Waiting.ZH)))
-	}
 	a := setup.Approval{Name: profile.Name, Plan: plan.Digest(emm.New())}
-	if err = p.Print("%s", cli.FormatTable(describePlan(p.Out, plan))); err != nil {
+	if err = p.Print("%s", cli.FormatTable(describePlan(p.Out, plan, progress.Request))); err != nil {
 		return err
 	}
 	if a.Typed, err = c.askFingerprints(p, plan); err != nil {
@@ -60,6 +59,9 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 	if err = plan.Compare(emm.New(), a.Typed); err != nil {
 		_, _ = setup.SendApproval(ctx, url, plan, a) // unsigned, so that the node rejects and audits it
 		return cli.WithStatus(cli.ErrRefused, err)
+	}
+	if err = p.Confirm(ctx, "Approve this plan?", "是否批准此方案？"); err != nil {
+		return err
 	}
 	if err = c.fillApproval(ctx, p, profile, plan, &a); err != nil {
 		return err
@@ -76,6 +78,41 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 		}
 	}
 	return errors.Join(err, p.Print("Your approval is recorded. / 您的批准已记录。\n"), nodecmd.PrintWaiting(p, progress.Waiting))
+}
+
+// How long an approval waits for the test of the addresses.
+const (
+	untestedPatience = 16 * time.Second // A blocked port shows only after a timeout.
+	faultPatience    = 40 * time.Second // Kubernetes remembers for 30 s that a name did not exist.
+)
+
+// awaitAddresses returns a complete plan without a known wrong address. A script may start its nodes only after the
+// approval, so untested nodes cause only a warning.
+func awaitAddresses(ctx context.Context, p *cli.Program, url string) (setup.Progress, error) {
+	say := func(t bilingual.Text) string { return cli.DropControls(p.Err.SayPair(t.EN, t.ZH)) }
+	var told bilingual.Text
+	for began := time.Now(); ; leader.Pause(ctx, setup.LookEvery) {
+		progress, err := setup.FetchPlan(ctx, url)
+		switch a := progress.Addresses; {
+		case err != nil:
+			return progress, err
+		case len(progress.Plan.Missing()) > 0:
+			return progress, cli.RefusedErrorf("%s", say(progress.Waiting))
+		case a.Fault.EN != "" && time.Since(began) > faultPatience:
+			return progress, cli.RefusedErrorf("nothing was approved / 未作批准: %s", say(a.Fault))
+		case a.Fault.EN != "":
+			if a.Fault != told {
+				p.Warn("Waiting until the nodes reach each other / 正在等待各节点互相连通: %s\n", say(a.Fault))
+			}
+			told = a.Fault
+		case len(a.Untested) == 0:
+			return progress, nil
+		case time.Since(began) > untestedPatience:
+			p.Warn("warning: the addresses of these nodes are untested until the gateway runs there / "+
+				"警告：以下节点启动网关之后，才能测试其地址: %s\n", cli.DropControls(strings.Join(a.Untested, ", ")))
+			return progress, nil
+		}
+	}
 }
 
 func (c *regionApprove) askFingerprints(p *cli.Program, plan *setup.Plan) ([]string, error) {
@@ -167,7 +204,7 @@ func followPlan(p *cli.Program, name, admin string, ca []byte) error {
 }
 
 // describePlan omits the fingerprints that the approver must get from other people.
-func describePlan(v cli.Voice, p *setup.Plan) [][]string {
+func describePlan(v cli.Voice, p *setup.Plan, request []byte) [][]string {
 	rows := [][]string{{v.Text("region / 统筹区"), p.Region}}
 	for _, n := range p.Nodes {
 		rows = append(rows, []string{v.Text("node / 节点"), n.ID, n.Reach().Admin, n.Site})
@@ -187,7 +224,16 @@ func describePlan(v cli.Voice, p *setup.Plan) [][]string {
 		rows = append(rows, []string{v.Text("platform / 平台"), x.Name, strings.Join(x.Roles, ","), x.Fingerprint})
 	}
 	return append(rows, []string{v.Text("core / 核心系统"), p.Core}, []string{v.Text("backup / 备份"), p.Backup},
-		[]string{v.Text("request / 申请"), p.Request})
+		[]string{v.Text("request / 申请"), p.Request}, []string{v.Text("bank account / 银行账户"), describeBank(v, p, request)})
+}
+
+// describeBank believes only the request whose fingerprint the officer signs as part of the plan.
+func describeBank(v cli.Voice, p *setup.Plan, text []byte) string {
+	request, err := papers.Read[papers.JoinRequest](text)
+	if err != nil || request.Fingerprint(emm.New()) != p.Request {
+		return v.Text("UNKNOWN, so ask the federation authority / 未知，请向联盟办公室核实")
+	}
+	return authority.DescribeBank(v, request.Body.Bank)
 }
 
 func describeRestore(v cli.Voice, p *setup.Plan, r *setup.Restore) [][]string {
@@ -208,6 +254,9 @@ func describeRestore(v cli.Voice, p *setup.Plan, r *setup.Restore) [][]string {
 		flags += " --incomplete"
 	}
 	rows := [][]string{{v.Text("backup / 备份"), flags}}
+	if r.Target != "" {
+		rows = append(rows, []string{v.Text("new backup target / 新的备份位置"), r.Target})
+	}
 	for _, h := range p.Holders {
 		rows = append(rows, []string{v.Text("holder / 持有人"), cmp.Or(h.Name, keycmd.RecoveryKeyName)})
 	}

@@ -130,7 +130,13 @@ func (c *regionCreate) Run(ctx context.Context, p *cli.Program) error {
 	}
 	if before.IsReleased() && !isSameRegion(old.Plan, r.draft.Plan) {
 		return cli.RefuseWith("another node already has the region's files, so they cannot change now: undo your change, "+
-			"and make it after the start", "其他节点已取得统筹区的文件，现在不能更改：请撤销改动，启动后再改")
+			"and make it after the start, or see docs/operations/bring-up.md#start-again",
+			"其他节点已取得统筹区的文件，现在不能更改：请撤销改动，启动后再改，或参阅 docs/operations/bring-up.md 的“重新开始”")
+	}
+	if len(r.Officers) == cli.TwoPersons {
+		p.Warn("warning: if one of only two officers leaves or forgets a passphrase, nobody can approve a successor. Add a " +
+			"third card to officers, and repeat this command / 警告：只有两名安全管理员时，如有一人离职或忘记口令，就无人能批准继任者。" +
+			"请在 officers 中加入第三人的登记文件，并重新执行本命令\n")
 	}
 	state.Draft = &r.draft
 	return errors.Join(r.writeRequest(), printTokens(p, r.folder, state))
@@ -138,7 +144,8 @@ func (c *regionCreate) Run(ctx context.Context, p *cli.Program) error {
 
 func refuseOccupied(dir string) error {
 	return cli.RefuseWith("%s already has a node or another setup, which will not be overwritten: choose an empty folder "+
-		"with --dir", "%s 中已有节点或另一项设置，不会覆盖：请用 --dir 另选空目录", dir)
+		"with --dir, and see docs/operations/bring-up.md#start-again",
+		"%s 中已有节点或另一项设置，不会覆盖：请用 --dir 另选空目录，并参阅 docs/operations/bring-up.md 的“重新开始”", dir)
 }
 
 func isSameRegion(a, b setup.Plan) bool { return bytes.Equal(a.Digest(emm.New()), b.Digest(emm.New())) }
@@ -180,7 +187,7 @@ func (r *newRegion) readInputs(ctx context.Context, old *setup.Draft) error {
 // readInvitation returns the invitation's fingerprint. An invitation that the folder already uses may have expired.
 func (r *newRegion) readInvitation(old *setup.Draft) (string, error) {
 	var err error
-	if r.paper, err = textfile.Read(r.Invitation, papers.SizeMax); err != nil {
+	if r.paper, err = authority.ReadMailed(r.Invitation, papers.SizeMax); err != nil {
 		return "", err
 	}
 	paper, err := papers.Read[papers.Invitation](r.paper)

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"time"
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
@@ -58,7 +59,7 @@ func (c *regionInstall) Run(ctx context.Context, p *cli.Program) error {
 			return err
 		}
 	}
-	if err = p.Print("The reply is installed. / 答复已安装。\n"); err != nil || g.Waiting().EN != "" {
+	if err = p.Print("The reply is installed. / 答复已安装。\n"); err != nil || g.NextStep().EN != "" {
 		return errors.Join(err, nodecmd.PrintWaiting(p, g.Waiting()))
 	}
 	return awaitNewNode(ctx, p, f)
@@ -66,7 +67,7 @@ func (c *regionInstall) Run(ctx context.Context, p *cli.Program) error {
 
 // readOwnReply rejects the reply to another request. It verifies no signature.
 func (c *regionInstall) readOwnReply(p *cli.Program, plan *setup.Plan) ([]byte, papers.Paper[papers.Admission], error) {
-	reply, err := cli.ParseFile(c.File, papers.SizeMax, cli.ParseJSON[papers.Reply])
+	reply, err := cli.ParseFile(c.File, papers.SizeMax, authority.ParseMailed[papers.Reply])
 	if err != nil {
 		return nil, papers.Paper[papers.Admission]{}, errors.Join(err, cli.RefuseWith(
 			"specify the file that gateway office publish has written for this region",
@@ -167,19 +168,42 @@ func (c *regionInstall) tryLogin(
 func awaitNewNode(ctx context.Context, p *cli.Program, f setup.Folder) error {
 	ctx, cancel := context.WithTimeout(ctx, cli.RetryFor)
 	defer cancel()
-	for ; ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
-		c, err := config.Load(f.Path(nodecmd.ConfigName))
-		if err != nil {
-			continue
+	const tellEvery = 15 * time.Second // A correct region is usually ready sooner.
+	var cause error
+	for told := time.Now(); ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
+		ready, err := checkNewNode(ctx, f)
+		if ctx.Err() == nil {
+			cause = err
 		}
-		own, _ := c.Peer(c.NodeID)
-		node := cli.Remote{Admin: "https://" + setup.NodeAt(own.ID, own.Addr).Reach().Admin, CA: c.TLS.CAFile}
-		a, err := node.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
-		if err == nil && a.Code == http.StatusOK {
+		if cause != nil && time.Since(told) > tellEvery {
+			p.Warn("Waiting for the region / 正在等待统筹区就绪: %v\n", cause)
+			told = time.Now()
+		}
+		if ready {
 			return p.Print("The region is ready. Give each platform ca.crt and its own certificate from %s. / "+
 				"统筹区已就绪。请将 ca.crt 和 %[1]s 中各平台的证书交给相应平台。\n", f.Path(platformsFolder))
 		}
 	}
-	return cli.RefuseWith("the region is not ready yet: check that the gateway runs on every node, and run gateway status",
-		"统筹区尚未就绪：请确认每个节点都已启动网关，并执行 gateway status")
+	return errors.Join(cause, cli.RefuseWith(
+		"the region is not ready yet: check that the gateway runs on every node, and run gateway status",
+		"统筹区尚未就绪：请确认每个节点都已启动网关，并执行 gateway status"))
+}
+
+// checkNewNode reports whether the node is ready. The error says why it cannot be asked.
+func checkNewNode(ctx context.Context, f setup.Folder) (bool, error) {
+	if !f.Has(nodecmd.ConfigName) {
+		g, err := f.ReadFounding(emm.New())
+		if err == nil && g.Draft != nil && g.Waiting().EN != "" {
+			err = cli.RefuseWith("%[1]s", "%[2]s", cli.DropControls(g.Waiting().EN), cli.DropControls(g.Waiting().ZH))
+		}
+		return false, err
+	}
+	c, err := config.Load(f.Path(nodecmd.ConfigName))
+	if err != nil {
+		return false, err
+	}
+	own, _ := c.Peer(c.NodeID)
+	node := cli.Remote{Admin: "https://" + setup.NodeAt(own.ID, own.Addr).Reach().Admin, CA: c.TLS.CAFile}
+	a, err := node.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
+	return err == nil && a.Code == http.StatusOK, err
 }

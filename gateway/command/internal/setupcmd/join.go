@@ -116,7 +116,7 @@ func (c *regionJoin) readAnswer(p *cli.Program) (federation.Roots, *federation.D
 func (c *regionJoin) encodeOfficers() ([]byte, error) {
 	var officers []admin.Enrollment
 	for _, file := range c.Officers {
-		card, err := cli.ParseFile(file, config.FileMax, cli.ParseJSON[operator.Registration])
+		card, err := cli.ParseFile(file, config.FileMax, authority.ParseMailed[operator.Registration])
 		if err != nil || card.Check(emm.New()) != nil {
 			return nil, errors.Join(err, cli.RefuseWith("%s is not a valid registration: create one with gateway operators "+
 				"enroll",

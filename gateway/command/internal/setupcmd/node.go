@@ -44,6 +44,7 @@ type setupRun struct {
 	listen  func(ctx context.Context, addr string) (net.Listener, error)
 	waiting func(reason string) // may be nil
 	told    string              // the last reason for waiting
+	test    setup.AddressTest
 }
 
 func (s *setupRun) complete(ctx context.Context) error {
@@ -52,6 +53,8 @@ func (s *setupRun) complete(ctx context.Context) error {
 			return err
 		}
 	}
+	s.test = setup.AddressTest{Folder: s.folder, Listen: s.listen}
+	defer s.test.Close()
 	for ; ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
 		if done, err := s.advance(ctx); err != nil || done {
 			return err
@@ -72,12 +75,15 @@ func (s *setupRun) wait(ctx context.Context, reason string) {
 // advance does the next step, and reports whether the setup has ended.
 func (s *setupRun) advance(ctx context.Context) (bool, error) {
 	state, err := s.folder.ReadState()
+	if state.Token == "" {
+		s.test.Close()
+	}
 	switch complete := s.folder.Has(nodecmd.ConfigName); {
 	case err != nil:
 		return false, err
 	case complete && state.Token != "":
 		// The first node waits for this call. It has ended its own setup if it rejects the call.
-		_, _, err = state.Join(ctx, emm.New(), s.p.Now(), true)
+		_, _, err = s.test.Join(ctx, state, emm.New(), s.p.Now(), true)
 		if _, rejected := errors.AsType[*setup.RefusalError](err); err != nil && !rejected {
 			s.wait(ctx, err.Error())
 			return false, nil
@@ -107,10 +113,11 @@ func removeIfThere(path string) error {
 }
 
 func (s *setupRun) fetchRelease(ctx context.Context, state setup.State) error {
-	release, waiting, err := state.Join(ctx, emm.New(), s.p.Now(), false)
+	release, waiting, err := s.test.Join(ctx, state, emm.New(), s.p.Now(), false)
 	if err != nil {
 		s.wait(ctx, err.Error())
 		if _, rejected := errors.AsType[*setup.RefusalError](err); rejected {
+			s.test.Close()
 			s.awaitToken(ctx, state.Token)
 		}
 		return nil

@@ -211,7 +211,7 @@ func (f *regionFile) readStaff(plan *setup.Plan, content *setup.Content, c confi
 }
 
 func readStaffCard(e staffEntry, tokens *trust.Operators, now time.Time) (operator.Card, error) {
-	card, err := cli.ParseFile(e.Card, config.FileMax, cli.ParseJSON[operator.Card])
+	card, err := cli.ParseFile(e.Card, config.FileMax, authority.ParseMailed[operator.Card])
 	switch {
 	case err != nil || card.Check(emm.New()) != nil:
 		return card, errors.Join(err, cli.RefuseWith(

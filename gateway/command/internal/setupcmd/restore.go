@@ -30,6 +30,7 @@ import (
 
 const (
 	sourceName    = "source.yaml" // the settings of the S3 store that a restore reads
+	targetName    = "s3.yaml"     // those of backup.target, as a kit names them
 	restoringName = "restoring"   // names the data_dir that the setup has begun to fill
 )
 
@@ -45,6 +46,9 @@ type regionRestore struct {
 	Unsigned   bool   `help:"Accept a backup that is not signed, or whose key is not trusted."`
 	Incomplete bool   `help:"Continue without lost archives or device key pairs, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
+
+	BackupTarget string `placeholder:"DIR" help:"Where the restored region backs up. Default: its old backup.target."`
+	BackupS3File string `name:"backup-s3-file" placeholder:"FILE" help:"S3 settings for --backup-target."`
 }
 
 // Run prepares the first node. The restore itself runs in the waiting nodes, after two approvals.
@@ -111,10 +115,56 @@ func (c *regionRestore) newDraft(ctx context.Context, p *cli.Program) (*setup.Dr
 		From: c.From, Name: c.Name, Index: c.Index, Before: c.Before,
 		Unsigned: c.Unsigned, Incomplete: c.Incomplete, Practice: c.Practice,
 	}
+	if err = c.addTarget(ctx, p, d); err != nil {
+		return nil, err
+	}
 	if _, err = nodecmd.NewRestore(d.Plan.Restore).ParseBefore(p); err != nil || c.S3File == "" {
 		return d, err
 	}
 	return d, kit.AddFile(d.Files, sourceName, c.S3File)
+}
+
+// addTarget tests the new backup target, and adds it to the plan.
+func (c *regionRestore) addTarget(ctx context.Context, p *cli.Program, d *setup.Draft) error {
+	target := c.BackupTarget
+	if strings.Contains(target, "://") != (c.BackupS3File != "") {
+		return cli.UsageErrorf("--backup-s3-file and an S3 address in --backup-target require each other / " +
+			"--backup-s3-file 须与 --backup-target 的 S3 地址同用")
+	}
+	var err error
+	switch {
+	case target == "":
+		return nil
+	case c.BackupS3File != "":
+		err = kit.AddFile(d.Files, targetName, c.BackupS3File)
+	case cli.IsMissing(target):
+		err = cli.RefuseWith("%s does not exist: mount the shared storage on every node, and create this folder",
+			"%s 不存在：请在每个节点上挂载共享存储，并创建该目录", target)
+	default:
+		target, err = filepath.Abs(target)
+	}
+	if err != nil {
+		return err
+	}
+	d.Plan.Restore.Target = target
+	check := nodecmd.NewChecker(p, config.Config{Region: d.Plan.Region, DataDir: c.folder().Path(kit.DataFolder)}, nil)
+	check.CheckBackup(ctx, target, c.BackupS3File)
+	return check.Outcome()
+}
+
+// changeTarget writes the plan's backup target into a kit that checkKit has staged. Old nodes do not write to another
+// target, so it cannot show that they have stopped. Without the mark, two operators must begin the recovery.
+func (s *setupRun) changeTarget(k *kit.Kit, chosen *setup.Restore) error {
+	c, err := config.Read(s.folder.Path(setup.StagedConfig))
+	if err != nil || chosen.Target == "" {
+		return err
+	}
+	chosen.Quiet = backups.Mark{}
+	if c.Backup.Target, c.Backup.S3File = chosen.Target, ""; strings.Contains(chosen.Target, "://") {
+		c.Backup.S3File = targetName
+	}
+	k.Files[nodecmd.ConfigName], err = c.EncodeChanges()
+	return err
 }
 
 // prepareRestore opens the kit and restores the founder. The online CA is part of the restored state.
@@ -131,6 +181,9 @@ func (s *setupRun) prepareRestore(ctx context.Context, g *setup.Founding) (*setu
 	}
 	chosen := new(g.Restore())
 	if err = s.checkKit(ctx, g, opened, chosen); err != nil {
+		return nil, err
+	}
+	if err = s.changeTarget(opened, chosen); err != nil {
 		return nil, err
 	}
 	maps.Copy(opened.Files, g.Draft.Files)

@@ -16,11 +16,18 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/internal/support/bilingual"
+	"gongji/gateway/internal/support/webproxy"
 )
 
-// call sends one request. No CA is known yet, so verify decides whether the server is the right one. A rejection is a
-// *RefusalError, and any other error is worth a retry.
-func call(ctx context.Context, url string, verify func(tls.ConnectionState) error, body, result any) error {
+// pinTLS lets verify decide whether a server is the right one, because no CA is known yet.
+func pinTLS(verify func(tls.ConnectionState) error) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, VerifyConnection: verify, InsecureSkipVerify: true, //nolint:gosec // see verify
+	}
+}
+
+// call sends one request. A rejection is a *RefusalError, and any other error is worth a retry.
+func call(ctx context.Context, url string, web http.RoundTripper, body, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	method, text := http.MethodGet, []byte(nil)
@@ -33,13 +40,11 @@ func call(ctx context.Context, url string, verify func(tls.ConnectionState) erro
 		return err
 	}
 	q.Header.Set("Content-Type", "application/json")
-	web := http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
-		MinVersion: tls.VersionTLS13, VerifyConnection: verify, InsecureSkipVerify: true, //nolint:gosec // see verify
-	}}
+	q.Header.Set(testsHeader, "1")
 	response, err := web.RoundTrip(q)
 	if err != nil {
-		return fmt.Errorf("cannot reach %[1]s: check that the gateway runs there / 无法访问 %[1]s：请确认网关已在该处启动: %[2]w",
-			q.URL.Host, err)
+		return fmt.Errorf("cannot reach %[1]s: check this address, and that the gateway runs there / "+
+			"无法访问 %[1]s：请核对该地址，并确认网关已在该处启动: %[2]w", q.URL.Host, err)
 	}
 	text, err = io.ReadAll(io.LimitReader(response.Body, FileMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
@@ -63,13 +68,52 @@ func call(ctx context.Context, url string, verify func(tls.ConnectionState) erro
 func (s State) Join(
 	ctx context.Context, suite crypto.Suite, now time.Time, done bool,
 ) (*Release, bilingual.Text, error) {
+	a, err := s.callIssuer(ctx, webproxy.Transport{TLS: s.pinIssuer(now)}, done, addressReport{})
+	if err != nil {
+		return nil, a.Waiting, err
+	}
+	return s.openRelease(suite, a.JoinAnswer)
+}
+
+// Join is State.Join for the waiting node itself, which also tests the addresses. Nodes never use a proxy to reach
+// each other.
+func (t *AddressTest) Join(
+	ctx context.Context, s State, suite crypto.Suite, now time.Time, done bool,
+) (*Release, bilingual.Text, error) {
+	direct := &http.Transport{DisableKeepAlives: true, TLSClientConfig: s.pinIssuer(now)}
+	a, err := s.callIssuer(ctx, direct, done, t.report)
+	if err != nil {
+		t.report.List = ""
+		return nil, a.Waiting, err
+	}
+	if t.run(ctx, s.Keys, a.Addresses); len(a.Addresses.Nodes) == 0 {
+		t.Close()
+	}
+	return s.openRelease(suite, a.JoinAnswer)
+}
+
+func (s State) pinIssuer(now time.Time) *tls.Config {
 	t, _ := ParseToken(s.Token)
 	host, _, _ := net.SplitHostPort(t.Addr)
-	var a JoinAnswer
-	err := call(ctx, "https://"+t.Addr+JoinPath, func(c tls.ConnectionState) error { return t.verifyServer(c, host, now) },
-		JoinCall{Secret: t.Secret, Keys: s.Keys, Done: done}, &a)
-	if err != nil || len(a.Release.Sealed) == 0 {
-		return nil, a.Waiting, err
+	return pinTLS(func(c tls.ConnectionState) error { return t.verifyServer(c, host, now) })
+}
+
+func (s State) callIssuer(
+	ctx context.Context, web http.RoundTripper, done bool, report addressReport,
+) (founderAnswer, error) {
+	t, _ := ParseToken(s.Token)
+	c := founderCall{JoinCall: JoinCall{Secret: t.Secret, Keys: s.Keys, Done: done}}
+	if report.List != "" {
+		c.Report = report
+	}
+	var a founderAnswer
+	err := call(ctx, "https://"+t.Addr+JoinPath, web, c, &a)
+	return a, err
+}
+
+func (s State) openRelease(suite crypto.Suite, a JoinAnswer) (*Release, bilingual.Text, error) {
+	if len(a.Release.Sealed) == 0 {
+		return nil, a.Waiting, nil
 	}
 	key, err := suite.Private(s.SealKey)
 	if err != nil {
@@ -89,10 +133,10 @@ func (s State) Join(
 func FetchPlan(ctx context.Context, url string) (Progress, error) {
 	var p Progress
 	var presented []byte
-	err := call(ctx, url+PlanPath, func(c tls.ConnectionState) error {
+	err := call(ctx, url+PlanPath, webproxy.Transport{TLS: pinTLS(func(c tls.ConnectionState) error {
 		presented = c.PeerCertificates[0].RawSubjectPublicKeyInfo
 		return nil
-	}, nil, &p)
+	})}, nil, &p)
 	if err == nil && (len(p.Plan.Keys) == 0 || len(p.Plan.Keys) != len(p.Plan.Nodes) ||
 		!bytes.Equal(presented, p.Plan.Keys[0].TLS)) {
 		err = errImpostor
@@ -106,11 +150,6 @@ var errImpostor = refuse(WrongFingerprint, "The server does not have the key of 
 // SendApproval sends an approval to the plan's first node.
 func SendApproval(ctx context.Context, url string, plan *Plan, a Approval) (Progress, error) {
 	var p Progress
-	err := call(ctx, url+PlanPath, func(c tls.ConnectionState) error {
-		if !bytes.Equal(c.PeerCertificates[0].RawSubjectPublicKeyInfo, plan.Keys[0].TLS) {
-			return errImpostor
-		}
-		return nil
-	}, a, &p)
+	err := call(ctx, url+PlanPath, webproxy.Transport{TLS: pinTLS(requireKey(plan.Keys[0].TLS))}, a, &p)
 	return p, err
 }

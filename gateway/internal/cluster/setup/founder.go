@@ -69,7 +69,7 @@ type Founder struct {
 	Suite  crypto.Suite
 	Now    func() time.Time
 	Logger *slog.Logger
-	// Listen opens the admin port.
+	// Listen opens one of the node's ports.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
 	// Waiting is called repeatedly with what the setup waits for.
 	Waiting func(ctx context.Context, reason string)
@@ -81,7 +81,8 @@ type Founder struct {
 	prepared *Prepared
 }
 
-// Run serves until every other node has stored its release, and then commits the founder's own configuration.
+// Run serves until every other node has stored its release, and then commits the founder's own configuration. It
+// returns nil without a commit if the founder's address changes, and must then be called again.
 func (f *Founder) Run(ctx context.Context) error {
 	g, err := f.read()
 	if err != nil {
@@ -128,14 +129,16 @@ func (f *Founder) readCertificate(*tls.ClientHelloInfo) (*tls.Certificate, error
 }
 
 func (f *Founder) await(ctx context.Context, addr string) error {
+	test := AddressTest{Folder: f.Folder, Listen: f.Listen}
+	defer test.Close()
 	for ; ctx.Err() == nil; leader.Pause(ctx, LookEvery) {
-		g, err := f.read()
+		g, err := f.testAddresses(ctx, &test)
 		if err != nil {
 			return err
 		}
 		plan := g.Plan()
 		if plan.Nodes[0].Listen().Admin != addr {
-			return errors.New("the node's address has changed: start the node again / 节点地址已变更：请重新启动节点")
+			return nil
 		}
 		if waiting := g.Waiting().Join(); waiting != "" {
 			f.Waiting(ctx, waiting)
@@ -155,6 +158,34 @@ func (f *Founder) await(ctx context.Context, addr string) error {
 			missing).Join())
 	}
 	return ctx.Err()
+}
+
+// testAddresses stores the founder's own report, and returns the current state.
+func (f *Founder) testAddresses(ctx context.Context, test *AddressTest) (*Founding, error) {
+	g, err := f.read()
+	if err != nil || g.IsReleased() {
+		test.Close()
+		return g, err
+	}
+	test.run(ctx, g.Keys, g.listAddresses())
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if g, err = f.read(); err != nil || ctx.Err() != nil {
+		return nil, cmp.Or(err, ctx.Err())
+	}
+	return g, f.storeReport(g, g.Keys.ID, test.report, true)
+}
+
+// storeReport keeps the earlier report if the new one is empty, as that of a command is. The caller holds mu.
+func (f *Founder) storeReport(g *Founding, id string, report addressReport, tests bool) error {
+	old, known := g.got.Reports[id]
+	if report = cmp.Or(report, old); known == tests && report == old {
+		return nil
+	}
+	if g.got.Reports[id] = report; !tests {
+		delete(g.got.Reports, id)
+	}
+	return f.Folder.writeJSON(progressFile, g.got)
 }
 
 func tellPreparing() bilingual.Text {
@@ -192,7 +223,7 @@ func (f *Founder) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("GET "+PlanPath, func(w http.ResponseWriter, q *http.Request) {
-		f.serve(w, q, nil, func(g *Founding) (any, error) { return Progress{g.Plan(), g.Waiting()}, nil })
+		f.serve(w, q, nil, func(g *Founding) (any, error) { return g.progress(), nil })
 	})
 	mux.HandleFunc("POST "+PlanPath, func(w http.ResponseWriter, q *http.Request) {
 		var a Approval
@@ -200,9 +231,15 @@ func (f *Founder) newHandler() http.Handler {
 		f.serve(w, q, &a, func(g *Founding) (any, error) { return f.answerApproval(ctx, g, &a) })
 	})
 	mux.HandleFunc("POST "+JoinPath, func(w http.ResponseWriter, q *http.Request) {
-		var c JoinCall
+		var c founderCall
 		ctx := q.Context()
-		f.serve(w, q, &c, func(g *Founding) (any, error) { return f.answerJoin(ctx, g, &c) })
+		f.serve(w, q, &c, func(g *Founding) (any, error) {
+			a, err := f.answerJoin(ctx, g, &c, q.Header.Get(testsHeader) != "")
+			if g.IsReleased() {
+				return a, err
+			}
+			return founderAnswer{a, g.listAddresses()}, err
+		})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		writeProblem(w, http.StatusServiceUnavailable, tell(
@@ -269,18 +306,21 @@ func (f *Founder) record(ctx context.Context, g *Founding, e Event, rejection er
 
 func (f *Founder) answerApproval(ctx context.Context, g *Founding, a *Approval) (Progress, error) {
 	err := f.record(ctx, g, Event{What: planApproved, Object: cmp.Or(a.Name, "offline key")}, g.approve(a))
-	return Progress{g.Plan(), g.Waiting()}, err
+	return g.progress(), err
 }
 
-func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *JoinCall) (JoinAnswer, error) {
+func (f *Founder) answerJoin(ctx context.Context, g *Founding, c *founderCall, tests bool) (JoinAnswer, error) {
 	fingerprint, isNew := c.Keys.Fingerprint(f.Suite), false
 	e := Event{What: "node_joined", Object: c.Keys.ID + " " + fingerprint}
 	err := c.Keys.Check(f.Suite)
 	if err == nil {
-		isNew, err = g.claim(f.Now(), c)
+		isNew, err = g.claim(f.Now(), &c.JoinCall)
 	}
 	if isNew || err != nil {
 		err = f.record(ctx, g, e, err)
+	}
+	if err == nil {
+		err = f.storeReport(g, c.Keys.ID, c.Report, tests)
 	}
 	plan := g.Plan()
 	switch waiting := g.Waiting(); {

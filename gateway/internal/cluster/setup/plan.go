@@ -73,6 +73,7 @@ type Restore struct {
 	Unsigned   bool   `json:"unsigned,omitempty"`
 	Incomplete bool   `json:"incomplete,omitempty"`
 	Practice   bool   `json:"practice,omitempty"`
+	Target     string `json:"target,omitempty"` // replaces backup.target
 
 	Quiet backup.Mark `json:"quiet,omitzero"` // from AwaitQuiet; a plan does not have it
 }
@@ -176,6 +177,9 @@ func (p *Plan) isSignedBy(suite crypto.Suite, a *Approval, public []byte) bool {
 type Progress struct {
 	Plan    Plan           `json:"plan"`
 	Waiting bilingual.Text `json:"waiting,omitzero"`
+
+	Addresses AddressResult `json:"addresses,omitzero"`
+	Request   []byte        `json:"request,omitempty"` // the join request; the plan has only its fingerprint
 }
 
 // Content is what a new region imports. It is not public, because a registration has the hash of a passphrase.

@@ -26,6 +26,8 @@ type received struct {
 	Restored  *Restore                `json:"restored"` // exactly what the founder has restored
 
 	Rejected bilingual.Text `json:"rejected,omitzero"` // why the approvals were voided
+
+	Reports map[string]addressReport `json:"reports,omitempty"` // of the nodes that test addresses, by ID
 }
 
 // Founding is the founder's state together with what it has received.
@@ -42,7 +44,7 @@ func (f Folder) ReadFounding(suite crypto.Suite) (*Founding, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Founding{State: s, suite: suite}
+	g := &Founding{State: s, suite: suite, got: received{Reports: map[string]addressReport{}}}
 	return g, f.readJSON(progressFile, &g.got)
 }
 
@@ -69,8 +71,27 @@ func (g *Founding) Approvals() []Approval {
 	return slices.DeleteFunc(slices.Clone(g.got.Approvals), func(a Approval) bool { return !bytes.Equal(a.Plan, digest) })
 }
 
-// Waiting says which step is next. It is empty when the nodes can get their releases.
+// Waiting says what is wrong or missing. It is empty when the nodes can get their releases.
 func (g *Founding) Waiting() bilingual.Text {
+	step, addresses := g.NextStep(), g.judgeAddresses()
+	switch {
+	case addresses.Fault.EN != "" && step.EN != "":
+		return bilingual.Concat(addresses.Fault, tell(" ", ""), step)
+	case addresses.Fault.EN != "":
+		return addresses.Fault
+	case step.EN == "" && len(addresses.Untested) > 0:
+		return bilingual.Format("These nodes have not tested the addresses yet, so start the gateway there: %s.",
+			"以下节点尚未测试地址，请在这些节点上启动网关：%s。", strings.Join(addresses.Untested, ", "))
+	}
+	return step
+}
+
+func (g *Founding) progress() Progress {
+	return Progress{Plan: g.Plan(), Waiting: g.Waiting(), Addresses: g.judgeAddresses(), Request: g.Draft.Request}
+}
+
+// NextStep says which command is missing. It is empty if none is.
+func (g *Founding) NextStep() bilingual.Text {
 	missing, approvals := new(g.Plan()).Missing(), len(g.Approvals())
 	switch {
 	case len(missing) > 0:
@@ -106,6 +127,7 @@ func (g *Founding) claim(now time.Time, c *JoinCall) (bool, error) {
 	}
 	others := slices.DeleteFunc(g.got.Claims, func(n access.NodeInvitation) bool { return n.ID == c.Keys.ID })
 	g.got.Claims = append(others, all[at])
+	delete(g.got.Reports, c.Keys.ID)
 	return true, nil
 }
 

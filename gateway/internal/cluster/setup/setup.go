@@ -6,6 +6,7 @@
 // to its own key. It writes the release into its folder (folder.go), and starts. A running region admits a further node
 // with the same calls, which package admin serves.
 //
+// No node gets its release until all reach each other (addresses.go).
 // Every step stores its result before it is acknowledged, and can be repeated.
 package setup
 
@@ -126,6 +127,19 @@ type JoinCall struct {
 type JoinAnswer struct {
 	Waiting bilingual.Text  `json:"waiting,omitzero"`
 	Release papers.Envelope `json:"release,omitzero"`
+}
+
+// founderCall has a report only after a founder has sent the addresses.
+type founderCall struct {
+	JoinCall
+
+	Report addressReport `json:"report,omitzero"`
+}
+
+type founderAnswer struct {
+	JoinAnswer
+
+	Addresses addressList `json:"addresses,omitzero"`
 }
 
 // Release is everything that an approved node needs.

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"gongji/crypto"
@@ -34,9 +35,13 @@ func NewToken(addr, node string, chain []*x509.Certificate) Token {
 	return Token{addr, node, anchorOf(chain[len(chain)-1]), hex.EncodeToString(papers.NewSecret(tokenBytes))}
 }
 
-// ParseToken reports whether a text is a token.
+// ParseToken reports whether a text is a token. It accepts what copying adds: white space, line breaks, quotation
+// marks, and the printed command before the token.
 func ParseToken(text string) (Token, bool) {
-	m := tokenForm.FindStringSubmatch(text)
+	if _, token, found := strings.Cut(text, "region join "); found {
+		text = token
+	}
+	m := tokenForm.FindStringSubmatch(papers.TidyPasted(text))
 	if m == nil {
 		return Token{}, false
 	}
