@@ -94,7 +94,8 @@ func (f *federation) setUpRegion(r *region, settings string) {
 	authority, create := f.setupStep("Add a region").blocks(2), f.setupStep("3: The engineer creates the region")
 	invitation := find(f.t, fingerprintOf, f.run("", localize(authority[0])))
 	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital"))
-	text := fill(f.t, create.blocks(2)[0], "bj1.example, bj2.example, bj3.example", listNodes(r.nodes),
+	text := fill(f.t, create.blocks(2)[0], "bj1=bj1.example, bj2=bj2.example, bj3=bj3.example", listNodes(r.nodes),
+		", zhou.card", "", // The procedures must also work with two officers. A country has all three.
 		"/media/usb/", "", "/backup", "backup", "hospital.request", "110000/hospital/hospital.request")
 	text = regexp.MustCompile(`(?m)^(core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")

@@ -361,7 +361,7 @@ func (d *devices) replaceWithDevice() {
 	fingerprint := find(d.t, fingerprintOf, n.run(fill(d.t, add[1], "TOKEN", token+n.keyFlags)))
 	n.start()
 	replace := readSection(d.t, "operations/nodes.md", "Replace a node").command("members replace")
-	d.byTwo(d.bj, "chen", "lin", fill(d.t, replace, old.name, old.name+".example", "FINGERPRINT", fingerprint))
+	d.byTwo(d.bj, "chen", "lin", fill(d.t, replace, "FINGERPRINT", fingerprint))
 	d.mustAs(d.bj, "lin", "gateway members list --wait")
 	d.bj.nodes[2] = n
 	d.connectPlatform(d.bj)

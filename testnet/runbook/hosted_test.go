@@ -94,6 +94,16 @@ func (c *country) createUnreachable(r *province) {
 	c.awaitHosted(r, first, "failed[^}]*ID="+r.code+".HOST")
 }
 
+// abandonSetup loses the first node's folder after the admission, and returns the fingerprint of the next invitation.
+func (c *country) abandonSetup(r *province) string {
+	first := r.nodes[0]
+	c.admit(r, "abandoned/", first.run("gateway region create region.yaml --dir abandoned"))
+	first.run("mv " + c.path("safe", r.code) + " abandoned/safe")
+	out := c.office.run(r.localize(c.page("Start again").blocks(1)[0]), c.agree())
+	first.receive(c.office, r.code+".invite")
+	return find(c.t, fingerprintOf, out)
+}
+
 // joinHosted uses the printed tokens on the hosts, and returns the fingerprints of their nodes.
 func (c *country) joinHosted(r *province, printed string, hosts ...*machine) []string {
 	var fingerprints []string
@@ -111,10 +121,17 @@ func (c *country) setUpHosted(r *province) {
 	c.describeHosted(r)
 	if r == c.bj {
 		c.createUnreachable(r)
+	} else {
+		invitation = c.abandonSetup(r)
 	}
+	first.run("cp region.yaml right.yaml; sed -i s/gw3.example/gw4.example/ region.yaml")
 	printed := first.run(c.hostedLine(r, "region create"))
 	answers := slices.Concat([]string{invitation, find(c.t, first.name+fingerprintOf, printed)},
-		c.joinHosted(r, printed, r.nodes[1:]...), []string{keyPassphrase})
+		c.joinHosted(r, printed, r.nodes[1:]...), []string{c.agree()})
+	if r == c.bj {
+		c.awaitHosted(r, first, "cannot reach node gw3 at 110000.gw4.example:18002")
+		first.run("mv right.yaml region.yaml; " + c.hostedLine(r, "region create"))
+	}
 	const waiting = "starting[^}]*waiting[^}]*0 of 2 approvals"
 	c.awaitHosted(r, r.nodes[len(r.nodes)-1], waiting)
 	first.run("touch " + folder + "stop")
@@ -177,7 +194,7 @@ func (c *country) restoreHosted(r *province, hosts []*machine) {
 		"bj7.example,bj8.example,bj9.example", "gw1=bj1.example,gw2=bj2.example",
 		"/backup", "../../backup")) + " --dir " + folder)
 	answers := slices.Concat([]string{find(c.t, first.name+fingerprintOf, printed)},
-		c.joinHosted(r, printed, hosts[1:]...), []string{keyPassphrase})
+		c.joinHosted(r, printed, hosts[1:]...), []string{c.agree()})
 	for _, who := range []string{"chen", "lin"} {
 		r.staff[who].run(r.localize(fill(c.t, blocks[2], "bj7", "bj1")), answers...)
 	}

@@ -90,6 +90,7 @@ func (f *federation) createRegions() string {
 		"2 of 2 signatures", "version 1 is published")
 	join, start, _ := strings.Cut(block("Start the regions"), "# 11.")
 	f.run("", join+"cat */authority/ca.crt > "+trustedCAs)
+	f.run("", "gateway office needs $kafka --remember") // for the commands of today's manual
 	return start
 }
 

@@ -144,7 +144,7 @@ func (f *federation) renewExpiredDirectory() {
 	for _, who := range []string{"wang", "zhao"} {
 		f.run("", fill(f.t, publish.command("office sign"), "wang", who+" --kek-file "+who+".kek"))
 	}
-	f.run("", "gateway office publish")
+	f.run("", "gateway office publish --offline")
 	for _, n := range bj.nodes {
 		f.run(n.folder, "cp ../../office/directory.json next; mv next directory.json")
 	}

@@ -174,10 +174,12 @@ func (c *country) step(r *province, m *machine, line string, answers ...string) 
 func (c *country) enroll(r *province) {
 	r.staff = map[string]*machine{}
 	answers := []string{keyPassphrase, keyPassphrase, loginPassphrase, loginPassphrase}
-	for _, who := range []string{"chen", "lin", operator, secondOperator, auditor} {
+	for _, who := range []string{"chen", "lin", "zhou", operator, secondOperator, auditor} {
 		m := c.newComputer(r.prefix + "-" + who)
 		if r.staff[who] = m; who == "chen" || who == "lin" {
 			c.step(r, m, fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who), answers...)
+		} else if who == "zhou" { // Like the staff, the third officer takes no part in the ten steps.
+			m.run(r.localize(fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who)), answers...)
 		} else {
 			line := readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll")
 			if who == operator { // The region has no CA yet, so the flag is optional.
@@ -198,9 +200,9 @@ func (c *country) enroll(r *province) {
 // joinNodes runs the printed lines on all nodes but the first, starts all, and returns their fingerprints.
 func (c *country) joinNodes(r *province, printed, line string) []string {
 	r.nodes[0].start()
-	fingerprints := []string{find(c.t, r.nodes[0].name+".example"+fingerprintOf, printed)}
+	fingerprints := []string{find(c.t, r.nodes[0].name+`[.\w]*`+fingerprintOf, printed)}
 	for _, n := range r.nodes[1:] {
-		token := find(c.t, `region join (\S+/`+n.name+`\.example/\S+)`, printed)
+		token := find(c.t, `region join (\S+/`+n.name+`[.\w]*/\S+)`, printed)
 		r.commands++
 		fingerprints = append(fingerprints, find(c.t, fingerprintOf, n.run(fill(c.t, line, "TOKEN", token+n.keyFlags))))
 		n.start()
@@ -208,9 +210,17 @@ func (c *country) joinNodes(r *province, printed, line string) []string {
 	return fingerprints
 }
 
+// agree returns what a signer types after the summary.
+func (c *country) agree() string {
+	if strings.HasPrefix(c.binaries, c.dir) { // runAsGateway asks only for secrets and fingerprints.
+		return keyPassphrase
+	}
+	return "y\n" + keyPassphrase
+}
+
 // invite returns the fingerprint of the region's invitation.
 func (c *country) invite(r *province) string {
-	out := c.office.run(r.localize(c.page("Add a region").blocks(2)[0]), keyPassphrase)
+	out := c.office.run(r.localize(c.page("Add a region").blocks(2)[0]), c.agree())
 	r.nodes[0].receive(c.office, r.code+".invite")
 	return find(c.t, fingerprintOf, out)
 }
@@ -220,12 +230,12 @@ func (c *country) admit(r *province, folder, printed string) {
 	first, authority := r.nodes[0], readSection(c.t, "operations/bring-up.md", "Add a region").blocks(2)
 	c.office.receive(first, folder+r.code+".request")
 	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
-	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), keyPassphrase)
+	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), c.agree())
 	for line := range strings.Lines(rest) {
 		if strings.Contains(line, "office publish") { // A broker that has just started may not respond in time.
 			c.office.retry(line)
 		} else {
-			c.office.run(line, keyPassphrase)
+			c.office.run(line, c.agree())
 		}
 	}
 	first.receive(c.office, "office/"+r.code+".reply")
@@ -258,7 +268,7 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	fingerprints := c.joinNodes(r, printed, c.page("4 and 5: The other nodes join").blocks(1)[0])
 	for _, who := range []string{"chen", "lin"} {
 		c.step(r, r.staff[who], c.page("6 and 7: The officers approve").blocks(1)[0],
-			append(append([]string{invitation}, fingerprints...), keyPassphrase)...)
+			append(append([]string{invitation}, fingerprints...), c.agree())...)
 	}
 	c.admit(r, "", printed)
 	find(c.t, "The region is ready", c.step(r, first, c.page("8: The engineer installs the reply").blocks(1)[0]))

@@ -209,7 +209,7 @@ func (c *country) renew() {
 func (c *country) publish(signers ...string) {
 	c.t.Helper()
 	for _, who := range signers {
-		c.office.run("gateway office sign --keys "+who, keyPassphrase)
+		c.office.run("gateway office sign --keys "+who, c.agree())
 	}
 	c.runInOffice("gateway office publish $kafka")
 }
@@ -218,11 +218,12 @@ func (c *country) publish(signers ...string) {
 func (c *country) runInOffice(block string) {
 	c.t.Helper()
 	prompts := strings.Count(block, "office renew") + 2*strings.Count(block, "office key")
+	answers := slices.Repeat([]string{keyPassphrase}, prompts)
 	if m := regexp.MustCompile(`for who in ([^;]+)`).FindStringSubmatch(block); m != nil {
-		prompts += len(strings.Fields(m[1]))
+		answers = append(answers, slices.Repeat([]string{c.agree()}, len(strings.Fields(m[1])))...)
 	}
 	changes, _, _ := strings.Cut(block, "gateway office publish")
-	c.office.run(changes, slices.Repeat([]string{keyPassphrase}, prompts)...)
+	c.office.run(changes, answers...)
 	c.office.retry(block[len(changes):]) // A busy broker may not respond in time.
 	published := readFile(c.t, c.office.path("office/directory.json"))
 	for _, r := range c.regions() {
@@ -264,7 +265,7 @@ func (c *country) replaceNode(r *province) {
 		c.t.Fatal("the new node has keys before the approval")
 	}
 	replace := r.localize(readSection(c.t, "operations/nodes.md", "Replace a node").command("members replace"))
-	c.byTwo(r, "chen", "lin", fill(c.t, replace, old.name, old.name+".example", "FINGERPRINT", fingerprint))
+	c.byTwo(r, "chen", "lin", fill(c.t, replace, "FINGERPRINT", fingerprint))
 	c.mustAs(r, "lin", "gateway members list --wait")
 	r.nodes[2] = n
 	c.connectPlatform(r)
@@ -361,10 +362,10 @@ func (c *country) restoreNodes(r *province, newServer func(name string) *machine
 	printed := c.step(r, r.nodes[0], fill(c.t, blocks[0], "/backup", c.path("backup"),
 		"\n", r.nodes[0].keyFlags+" "+flags))
 	fingerprints := c.joinNodes(r, printed, blocks[1])
-	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, keyPassphrase)...)
+	c.step(r, r.staff["chen"], blocks[2], append(fingerprints, c.agree())...)
 	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code,
 		"recovery.key"),
-		fingerprints...)
+		append(fingerprints, "y")...)
 	for _, who := range []string{operator, secondOperator, auditor} {
 		r.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
 	}
