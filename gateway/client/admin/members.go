@@ -51,3 +51,18 @@ type NodeToken struct {
 type MemberMove struct {
 	Peer string `json:"peer"`
 }
+
+// Headers of the admin API's responses. Older nodes send neither.
+const (
+	// RosterHeader has a Roster as JSON. Only an operator who is logged in receives it.
+	RosterHeader = "Gongji-Roster"
+	// UnappliedHeader is "true" if a call that failed with no_leader has certainly changed nothing.
+	UnappliedHeader = "Gongji-Unapplied"
+)
+
+// Roster tells a client where the other nodes of a region are.
+type Roster struct {
+	Region     string   `json:"region"`
+	Generation uint64   `json:"generation"` // rises with each recovery
+	Nodes      []string `json:"nodes"`      // each member's admin URL, which is empty if it is unknown
+}

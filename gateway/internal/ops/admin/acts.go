@@ -71,7 +71,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 		if !anonymous { // else performCall audits it
 			s.auditCall(q, "operator_act", auditlog.ResultRefused, statusOf(documentOf(err)))
 		}
-		return nil, err
+		return nil, markUnapplied(w, err)
 	}
 	if anonymous {
 		return s.applyChange(q.Context(), c)
@@ -82,9 +82,10 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 			"请求内容超过双人操作的上限。")
 	}
 	path := url.URL{Path: q.URL.Path} // written anew too, and without a query, which no such call reads
-	return s.storeAct(q.Context(), r.needs, c, operator.Act{
+	act, err := s.storeAct(q.Context(), r.needs, c, operator.Act{
 		Method: q.Method, Target: path.EscapedPath(), ContentType: q.Header.Get("Content-Type"), Body: body,
 	})
+	return act, markUnapplied(w, err)
 }
 
 // storeAct stores a call with its change.
@@ -303,7 +304,7 @@ func (s *Server) approveAct(w http.ResponseWriter, q *http.Request) (any, error)
 	c := &access.ApproveAct{ID: q.PathValue("id"), Digest: digest, By: callerOf(q.Context()).name}
 	a, err := s.findAct(q)
 	if err != nil {
-		return nil, err
+		return nil, markUnapplied(w, err)
 	}
 	pending := a != nil && a.State == access.ActPending
 	if pending {

@@ -88,6 +88,15 @@ func documentOf(err error) any {
 	return problemOf(code.NoLeader, "", "")
 }
 
+// markUnapplied returns err, and lets the client retry if the region had no leader. err must come from a step up to the
+// call's first proposal, because a later step can fail in the same way after the change was applied.
+func markUnapplied(w http.ResponseWriter, err error) error {
+	if errors.Is(err, consensus.ErrNoLeader) && !errors.Is(err, consensus.ErrUnknown) {
+		w.Header().Set(admin.UnappliedHeader, "true")
+	}
+	return err
+}
+
 // statusOf is the HTTP status of an answer.
 func statusOf(answer any) int {
 	switch a := answer.(type) {

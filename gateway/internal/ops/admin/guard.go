@@ -18,6 +18,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
@@ -73,6 +74,9 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 		}
 		q = q.WithContext(context.WithValue(q.Context(), callerKey{}, who))
 		s.resolvePath(q)
+		if !who.anonymous {
+			s.sendRoster(w)
+		}
 		if noReason != nil {
 			s.auditCall(q, "operator_refused", auditlog.ResultRefused, http.StatusBadRequest)
 			s.sendAnswer(w, q, documentOf(noReason))
@@ -127,8 +131,8 @@ func (s *Server) authorizeCaller(q *http.Request, r *route) (caller, code.Code) 
 	if !o.Role.Has(r.needs) {
 		return who, code.Forbidden
 	}
-	if session.NeedsUpdate(in.now) && !s.touchSession(q.Context(), who.session, r.leaderless) {
-		return caller{}, code.Unauthenticated
+	if session.NeedsUpdate(in.now) {
+		return who, s.touchSession(q.Context(), who.session, r.leaderless)
 	}
 	return who, ""
 }
@@ -168,9 +172,12 @@ func (s *Server) readSession(ctx context.Context, digest [32]byte, stale bool) (
 
 // touchSession records that a session is in use. Without a leader that is impossible, and only calls that must work
 // alone go on.
-func (s *Server) touchSession(ctx context.Context, digest [32]byte, alone bool) bool {
+func (s *Server) touchSession(ctx context.Context, digest [32]byte, alone bool) code.Code {
 	o, err := s.proposeCommand(ctx, &access.UseSession{Session: digest})
-	return err == nil && o.Code == "" || err != nil && alone
+	if err != nil && !alone {
+		return code.NoLeader
+	}
+	return o.Code
 }
 
 // proposeCommand proposes a command and returns its outcome.
@@ -213,7 +220,7 @@ func (s *Server) performCall(w http.ResponseWriter, q *http.Request, r *route) {
 	who := callerOf(q.Context())
 	changes := q.Method != http.MethodGet && q.Method != http.MethodHead && !r.reads
 	if changes && !r.decides && !who.anonymous && s.auditIntent(q) != nil && !r.leaderless {
-		s.sendAnswer(w, q, problemOf(code.NoLeader, "", ""))
+		s.sendAnswer(w, q, documentOf(markUnapplied(w, consensus.ErrNoLeader)))
 		return
 	}
 	seen := &statusWriter{ResponseWriter: w, status: http.StatusOK}
@@ -269,6 +276,9 @@ func (s *Server) refuseOperator(
 	s.queueLine(q.Context(), l)
 	if errCode == code.Unauthenticated {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="gongji"`)
+	}
+	if errCode == code.NoLeader {
+		w.Header().Set(admin.UnappliedHeader, "true")
 	}
 	detail, zh := "", ""
 	if errCode == code.Forbidden {

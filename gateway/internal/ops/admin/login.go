@@ -141,7 +141,7 @@ func (s *Server) logIn(w http.ResponseWriter, q *http.Request) (any, error) {
 	if !ok {
 		return nil, s.refuseLogin(q, in.Name, "rate", code.RateLimited)
 	}
-	return s.beginSession(q, o, good)
+	return s.beginSession(w, q, o, good)
 }
 
 // readOperator falls back to this node's own state while an elected leader waits for its clock to be confirmed. The log
@@ -187,7 +187,9 @@ func (s *Server) checkPassphrase(q *http.Request, o *access.OperatorRecord, pass
 }
 
 // beginSession proposes the login to the log, which decides: it counts the wrong passphrases of all nodes.
-func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bool) (any, error) {
+func (s *Server) beginSession(
+	w http.ResponseWriter, q *http.Request, o *access.OperatorRecord, good bool,
+) (any, error) {
 	token := make([]byte, operator.TokenSize)
 	s.Random(token)
 	out, err := s.proposeCommand(q.Context(), &access.Login{
@@ -197,6 +199,7 @@ func (s *Server) beginSession(q *http.Request, o *access.OperatorRecord, good bo
 		return nil, err
 	}
 	s.awaitSession(q.Context(), s.Suite.Sum(token))
+	s.sendRoster(w)
 	return admin.Session{
 		Token: base64.RawURLEncoding.EncodeToString(token), Operator: out.ID, Role: string(o.Role),
 		IdleSeconds: int(access.SessionIdle / time.Second), EndsInSeconds: int(access.SessionLifetime / time.Second),

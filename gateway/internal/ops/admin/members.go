@@ -4,8 +4,10 @@ package admin
 // change takes two security officers.
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
@@ -23,8 +25,31 @@ const (
 	eventMembersCancelled = "members_cancelled"
 )
 
+// listMembers omits the advice to edit peers if the upkeep does that. The status still reports a difference that lasts.
 func (s *Server) listMembers(_ http.ResponseWriter, q *http.Request) (any, error) {
-	return s.Members.DescribeMembers(q.Context())
+	all, err := s.Members.DescribeMembers(q.Context())
+	self, _ := s.Config.Peer(s.Config.NodeID)
+	stays := slices.ContainsFunc(all.Members, func(m admin.Member) bool { return m.ID == self.ID && m.Peer == self.Addr })
+	if stays && all.Change != nil && s.Ledger.InForce().Upkeep != nil && s.Upkeep.ConfigFile != "" {
+		all.Warnings = nil
+	}
+	return all, err
+}
+
+// sendRoster lets profiles follow the members. A node sends none if its list may be outdated, or is not the real
+// region's.
+func (s *Server) sendRoster(w http.ResponseWriter) {
+	h := s.Ledger.InForce().History
+	if lead, _ := s.Log.Leadership(); lead.LeaderID == "" || h.Practice || h.Superseded != nil {
+		return
+	}
+	roster := admin.Roster{Region: s.Config.Region, Generation: h.Generation}
+	for _, m := range s.Members.ListMembers() {
+		roster.Nodes = append(roster.Nodes, m.Admin)
+	}
+	if text, err := json.Marshal(roster); err == nil {
+		w.Header().Set(admin.RosterHeader, string(text))
+	}
 }
 
 // addMember adds a member, in the place of the one that the path names if it names one.

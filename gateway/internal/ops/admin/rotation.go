@@ -29,13 +29,13 @@ func (s *Server) orderRotation(
 ) (any, error) {
 	var o admin.RotationOrder
 	err := decodeBody(w, r, rotationMax, &o)
-	if err == nil && (o.Operator == "" || len(o.Operator) > orderedByMax) {
+	by := cmp.Or(callerOf(r.Context()).name, o.Operator)
+	if err == nil && (by == "" || len(o.Operator) > orderedByMax) {
 		err = errors.New("the field operator must be 1 to 64 bytes long")
 	}
 	if err != nil {
 		return nil, refuseRotation(http.StatusBadRequest, "invalid_request", err, "请求格式不正确")
 	}
-	by := cmp.Or(callerOf(r.Context()).name, o.Operator)
 	return s.answerRotation(r, order(r.Context(), ledger.KeyUse(o.Use), by))
 }
 

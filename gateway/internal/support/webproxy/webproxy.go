@@ -4,7 +4,10 @@ package webproxy
 import (
 	"crypto/tls"
 	"fmt"
+	"net"
 	"net/http"
+	"strings"
+	"time"
 )
 
 // Error is the failure of a request that was sent to a proxy.
@@ -22,11 +25,18 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Transport opens a new connection for each request, so net/http never sends a request twice.
-type Transport struct{ TLS *tls.Config }
+type Transport struct {
+	TLS *tls.Config
+	// ConnectTimeout limits the connection and the handshake separately. With 0, only the request's context does.
+	ConnectTimeout time.Duration
+}
 
 // RoundTrip implements http.RoundTripper. If the request used a proxy, its error is an *Error.
 func (t Transport) RoundTrip(q *http.Request) (*http.Response, error) {
-	web := http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t.TLS, DisableKeepAlives: true}
+	web := http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: t.TLS, DisableKeepAlives: true,
+		DialContext: (&net.Dialer{Timeout: t.ConnectTimeout}).DialContext, TLSHandshakeTimeout: t.ConnectTimeout,
+	}
 	response, err := web.RoundTrip(q)
 	return response, Explain(q, err)
 }
@@ -37,4 +47,11 @@ func Explain(q *http.Request, err error) error {
 		return &Error{Proxy: proxy.Host, Host: q.URL.Hostname(), Cause: err}
 	}
 	return err
+}
+
+// IsRejection reports whether a response is a proxy's error page. Without TLS, that arrives like a node's response.
+func IsRejection(r *http.Response) bool {
+	proxy, _ := http.ProxyFromEnvironment(r.Request)
+	return proxy != nil && r.TLS == nil && r.StatusCode >= http.StatusBadRequest && r.StatusCode != http.StatusNotFound &&
+		!strings.Contains(r.Header.Get("Content-Type"), "json")
 }
