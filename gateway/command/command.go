@@ -70,7 +70,7 @@ func (p *Program) Run(ctx context.Context, args []string) error {
 	if !run {
 		return nil
 	}
-	return own.Execute(parsed)
+	return own.Execute(ctx, parsed)
 }
 
 // ReportStatus prints what gateway status prints for the responses of a region's nodes to

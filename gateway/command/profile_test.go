@@ -91,6 +91,7 @@ func TestConnectionComesFromFlagThenEnvironmentThenProfile(t *testing.T) {
 	const session = "GONGJI_SESSION=$DIR/env.session "
 	for line, want := range map[string]string{
 		"":                             `0 profile / 连接配置 a: $A\n"a:a"`,
+		"--admin $A":                   `0 profile.*"a:a"`,
 		"--profile b":                  `0 profile / 连接配置 b: $B\n"b:b"`,
 		"GONGJI_PROFILE=b":             `0 profile.*"b:b"`,
 		"GONGJI_PROFILE=b --profile a": `0 profile.*"a:a"`,
@@ -104,7 +105,6 @@ func TestConnectionComesFromFlagThenEnvironmentThenProfile(t *testing.T) {
 
 		// Settings of one node are never used with the address of another.
 		"--admin $B":                            `0 "b:"`,
-		"--admin $A":                            `1 cannot reach the node.*certificate`,
 		"GONGJI_ADMIN=$B":                       `0 "b:"`,
 		"GONGJI_PROFILE=a --admin $B":           `0 "b:"`,
 		session + "GONGJI_ADMIN=$A --admin $B":  `0 "b:"`,
@@ -162,7 +162,7 @@ func TestDocumentedProfileFileIsValid(t *testing.T) {
 	}
 	h := newProfileHome(t)
 	h.write("profiles.yaml", regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(page))[1], 0o600)
-	h.expect("whoami --profile none", `2 .*choose one of \[beijing, beijing-2\]`) // so no node is called
+	h.expect("whoami --profile none", `2 .*choose one of \[beijing\]`) // so no node is called
 }
 
 func TestSuggestedCommandsUseTheSameProfile(t *testing.T) {

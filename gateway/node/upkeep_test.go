@@ -350,7 +350,7 @@ func (r *upkeptRegion) rotateOnSchedule() {
 func (r *upkeptRegion) holdBackRotation() {
 	kits := filepath.Join(r.target, "kits")
 	r.f.require(os.Rename(kits, kits+".away"), os.WriteFile(kits, nil, 0o600))
-	r.run(nil, "", "keys", "rotation", "start", "evidence", "--operator", "one")
+	r.run(nil, "", "keys", "rotation", "start", "evidence")
 	until(r.t, "all nodes have the key", func() bool {
 		keys, _ := r.readState()
 		return len(keys.Rotation.Confirmed) == len(r.nodes)
@@ -519,6 +519,9 @@ func (r *upkeptRegion) removeNode() {
 	gone.stop()
 	r.catchUp(r.nodes[:2]...)
 	r.byOfficers("members", "remove", gone.cfg.NodeID)
+	if out := r.run(nil, "done", "members", "list", "--wait"); strings.Contains(out, "peers:") {
+		r.t.Errorf("the command asks for an edit that the upkeep makes:\n%s", out)
+	}
 	for _, p := range r.nodes[:2] {
 		until(r.t, p.cfg.NodeID+" has corrected its peers", func() bool {
 			text := string(must(os.ReadFile(p.deps.ConfigFile)))

@@ -48,9 +48,7 @@ func (d *devices) replaceLostPair() {
 	n.retry("gateway status --lang en >status.txt || true; grep 'ok  *leader' status.txt")
 	kits := d.path("backup", d.bj.code, d.section(lostPairHeading).command("kits"))
 	n.run("mv " + kits + " old-kits")
-	for _, who := range []string{"chen", "lin"} {
-		d.bj.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
-	}
+	d.followRestore(d.bj, "chen", "lin")
 	d.awaitAsOfficer("gateway whoami")
 	d.requestPair("4")
 	n.run("ls " + kits + "/*")

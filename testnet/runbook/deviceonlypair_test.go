@@ -83,9 +83,7 @@ func (d *devices) recordSpares(index string) {
 
 // replaceOnlyPairs records the spare and orders the renewal in the page's order.
 func (d *devices) replaceOnlyPairs() {
-	for _, who := range []string{"chen", "lin"} {
-		d.bj.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
-	}
+	d.followRestore(d.bj, "chen", "lin")
 	n, lost := d.bj.nodes[0], d.section(lostPairHeading)
 	n.retry("gateway status --lang en >status.txt || true; grep 'did not request' status.txt")
 	n.run("mv " + d.path("backup", d.bj.code, lost.command("kits")) + " old-kits")

@@ -319,8 +319,25 @@ func (c *country) checkOwnKeys() {
 
 // as runs a command of the manual on a person's machine, whose profile names the node and logs in.
 func (c *country) as(r *province, who, line string) (string, error) {
-	return r.staff[who].try(regexp.MustCompile(` --admin (URL|http://\S+)`).ReplaceAllString(line, ""),
-		keyPassphrase, loginPassphrase)
+	line = regexp.MustCompile(` --admin (URL|http://\S+)`).ReplaceAllString(line, "")
+	if !strings.Contains(line, "gateway acts approve") {
+		return r.staff[who].try(line, keyPassphrase, loginPassphrase)
+	}
+	// The answers are typed ahead, so it must be known whether the command logs in.
+	if out, err := c.as(r, who, "gateway whoami"); err != nil {
+		return out, err
+	}
+	return r.staff[who].try(line, "y")
+}
+
+// followRestore lets people run one command with the restored region's new address.
+func (c *country) followRestore(r *province, staff ...string) {
+	for _, who := range staff {
+		await(c.t, "the restored region", func() error {
+			_, err := c.as(r, who, "gateway whoami --admin https://"+r.nodes[0].name+".example:18001")
+			return err
+		})
+	}
 }
 
 func (c *country) mustAs(r *province, who, line string) string {

@@ -284,10 +284,7 @@ func (c *country) changeLeader(r *province, to string) {
 		if leader == to {
 			return nil
 		}
-		host := strings.TrimSuffix(leader, ".example") + ".example"
-		c.mustAs(r, operator, "gateway whoami")
-		_, err := r.staff[operator].try(fmt.Sprintf("gateway leadership hand-over --reason test --to %s --ca ca.crt "+
-			"--admin https://%s:18001 --session .config/gongji/%s.session", to, host, operator))
+		_, err := c.as(r, operator, "gateway leadership hand-over --reason test --to "+to)
 		return fmt.Errorf("%s leads: %w", leader, err)
 	})
 	c.awaitLinks()
@@ -366,9 +363,7 @@ func (c *country) restoreNodes(r *province, newServer func(name string) *machine
 	c.step(r, c.newComputer("safe"), strings.TrimSpace(blocks[2])+" --recovery-key "+c.path("safe", r.code,
 		"recovery.key"),
 		append(fingerprints, "y")...)
-	for _, who := range []string{operator, secondOperator, auditor} {
-		r.staff[who].run("sed -i s/bj1/bj7/ .config/gongji/profiles.yaml")
-	}
+	c.followRestore(r, operator, secondOperator, auditor)
 }
 
 func (c *country) finishRecovery(r *province) {

@@ -67,7 +67,7 @@ type opAdd struct {
 
 // Run proposes the operator.
 func (a *opAdd) Run(ctx context.Context, p *cli.Program) error {
-	data, err := textfile.Read(a.File, textfile.SmallMax)
+	data, err := cli.ParseFile(a.File, textfile.SmallMax, textfile.DecodeText)
 	if err != nil {
 		return cli.UsageErrorf("%w", err)
 	}
@@ -87,8 +87,15 @@ func (a *opAdd) Run(ctx context.Context, p *cli.Program) error {
 	}
 	p.Warn("Fingerprint, to compare with the card's owner / 登记文件的指纹，请与本人核对: %s\n",
 		papers.Fingerprint(emm.New(), card.Public))
+	if err = confirmFingerprint(ctx, p); err != nil {
+		return err
+	}
 	_, err = a.DoJSON(ctx, p, http.MethodPost, "/admin/v1/operators", in)
 	return err
+}
+
+func confirmFingerprint(ctx context.Context, p *cli.Program) error {
+	return p.Confirm(ctx, "Has the owner confirmed this fingerprint?", "持有人是否已确认该指纹？")
 }
 
 // addCertificate shows whose certificate a card has, and adds it for a node that checks it.

@@ -43,7 +43,7 @@ func isPlatformName(name string) bool {
 
 // ReadPlatformRequest reads a file of gateway platforms request, and verifies both signatures.
 func ReadPlatformRequest(file string) (PlatformRequest, error) {
-	text, err := textfile.Read(file, textfile.SmallMax)
+	text, err := cli.ParseFile(file, textfile.SmallMax, textfile.DecodeText)
 	if err != nil {
 		return PlatformRequest{}, err
 	}

@@ -102,6 +102,11 @@ func (r *platformRegister) Run(ctx context.Context, p *cli.Program) error {
 		k.NationalSwitches = r.Switch
 		k.National = &client.PlatformDialect{Scalars: r.Scalars, Timestamp: r.Timestamp}
 	}
+	if r.Request != "" {
+		if err := confirmFingerprint(ctx, p); err != nil {
+			return err
+		}
+	}
 	return postChange(ctx, p, r.Remote, "/admin/v1/platforms", k, "registered")
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"gongji/gateway/usage"
@@ -14,14 +15,25 @@ import (
 // Confirm asks whether to go on with what the command has just printed, and returns ErrRefused unless the answer is
 // yes. It asks nothing if the input or the output is redirected, so scripts keep working.
 func (p *Program) Confirm(ctx context.Context, en, zh string) error {
-	if p.Terminal == nil || !usage.IsTerminal(p.Stdout) {
+	if p.Terminal == nil || !usage.IsTerminal(p.Stdout) || isNullDevice(p.Stdout) {
 		return ctx.Err()
 	}
 	answer, err := p.AskLine(ctx, p.Err.SayPair(en, zh)+" [y/N] ")
-	if err != nil || answer != "y" && answer != "yes" && answer != "是" {
+	if err != nil || ctx.Err() != nil || answer != "y" && answer != "yes" && answer != "是" {
 		return RefuseWith("nothing was signed or approved, because you did not answer yes", "您没有回答 yes，因此未作任何签名或批准")
 	}
 	return nil
+}
+
+// isNullDevice recognizes the one character device to which scripts redirect their output.
+func isNullDevice(w io.Writer) bool {
+	f, isFile := w.(*os.File)
+	null, err := os.Stat(os.DevNull)
+	if !isFile || err != nil {
+		return false
+	}
+	own, err := f.Stat()
+	return err == nil && os.SameFile(own, null)
 }
 
 // AskLine prints a prompt, and returns the next line of Terminal in lower case. It fails only if ctx ends.

@@ -22,6 +22,7 @@ const (
 		"该复核申请已结束，请用 gateway acts show 查看结果。"
 	hintLinkState = "Run gateway links list to see the state of the link. An active link does not need this command. / " +
 		"请用 gateway links list 查看链路状态。正常的链路无需执行此命令。"
+	hintUnknown     = "A change may have been carried out. Check that before you repeat it. / 变更可能已经执行，请先核实再重试。"
 	hintPlatformKey = "Run gateway platforms list to see the key IDs. / 请用 gateway platforms list 查看密钥编号。"
 )
 
@@ -55,6 +56,9 @@ func chooseHint(command string, c code.Code) string {
 	hint := hints[hintKey{command, c}]
 	if hint == "" && c == code.Unauthenticated {
 		return hintSession
+	}
+	if c == code.Timeout {
+		return hintUnknown
 	}
 	return hint
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -19,6 +20,11 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+)
+
+const (
+	challengesPath = "/admin/v1/challenges"
+	sessionsPath   = "/admin/v1/sessions"
 )
 
 // LoginFactors are what an operator logs in with: a key in an encrypted file or in a token, and a passphrase.
@@ -214,7 +220,7 @@ func (l *Login) openSession(ctx context.Context, p *Program) (admin.Session, err
 	if err != nil {
 		return admin.Session{}, err
 	}
-	in, err := l.answerChallenge(ctx, p, own, word)
+	in, err := l.requestSession(ctx, p, own, word)
 	if err = errors.Join(err, own.Close()); err != nil {
 		return in, err
 	}
@@ -228,24 +234,53 @@ func (l *Login) openSession(ctx context.Context, p *Program) (admin.Session, err
 	return in, err
 }
 
-func (l *Login) answerChallenge(
-	ctx context.Context, p *Program, own PersonalKeys, word []byte,
-) (admin.Session, error) {
-	c, err := FetchAnswer[admin.Challenge](ctx, p, l.Remote, http.MethodPost, "/admin/v1/challenges", nil)
-	if err != nil {
-		return admin.Session{}, err
-	}
+// requestSession retries the whole login, because a challenge is valid only once and at one node.
+func (l *Login) requestSession(ctx context.Context, p *Program, own PersonalKeys, word []byte) (admin.Session, error) {
 	if own.Public() == nil {
 		return admin.Session{}, UsageErrorf("%s contains no key: create one with gateway operators enroll", l.Key)
 	}
+	ctx, cancel := context.WithTimeout(ctx, AdminTimeout+leaderWait+signerTimeout)
+	defer cancel()
+	//nolint:bodyclose // readResponse closes it
+	a, err := readResponse(l.tryNodes(ctx, func(at Remote) attempt {
+		a := at.tryCall(ctx, Call{Method: http.MethodPost, Path: challengesPath})
+		if a.err != nil || a.response.StatusCode != http.StatusOK {
+			return a
+		}
+		body, err := l.answerChallenge(ctx, p, own, word, a.response)
+		if err != nil {
+			return attempt{err: err}
+		}
+		if a = at.tryCall(ctx, Call{http.MethodPost, sessionsPath, "application/json", body}); own.token != nil {
+			a.obstacle = nil // Each retry would ask for the PIN.
+		}
+		return a
+	}))
+	if err != nil {
+		return admin.Session{}, err
+	}
+	if a.Code != http.StatusOK {
+		return admin.Session{}, p.PrintRefusal(a.Status, a.Body)
+	}
+	return decodeAnswer[admin.Session](a.Body, nil)
+}
+
+func (l *Login) answerChallenge(
+	ctx context.Context, p *Program, own PersonalKeys, word []byte, challenge *http.Response,
+) ([]byte, error) {
+	a, err := readResponse(challenge, nil)
+	c, err := decodeAnswer[admin.Challenge](a.Body, err)
+	if err != nil {
+		return nil, err
+	}
 	in := admin.Login{Name: l.Name, Challenge: c.Challenge, Passphrase: string(word)}
 	if in.Signature, err = own.Sign(ctx, operator.LoginMessage(c.Region, c.Node, l.Name, c.Challenge)); err != nil {
-		return admin.Session{}, err
+		return nil, err
 	}
 	if own.token != nil && c.ChecksCertificates {
 		in.Certificate = own.token.certificate.Raw
 	} else if own.token != nil {
 		p.WarnUncheckedCertificate()
 	}
-	return FetchAnswer[admin.Session](ctx, p, l.Remote, http.MethodPost, "/admin/v1/sessions", in)
+	return json.Marshal(in)
 }

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"os"
 	"path/filepath"
@@ -27,7 +28,7 @@ const (
 // NodesCA is the file name, without its extension, of the CA that issues the nodes' TLS certificates.
 const NodesCA = "ca"
 
-// Connection says how to reach one node. All fields but Admin, Name and Signer are paths.
+// Connection says how to reach a region. All fields but Admin, Name and Signer are paths.
 type Connection struct {
 	Admin   string `yaml:"admin"`
 	CA      string `yaml:"ca,omitempty"`
@@ -74,16 +75,23 @@ type OptionalRemote interface {
 	IsNodeOptional() bool
 }
 
+// NodeCommand is a RemoteCommand that changes the node that it calls, so no other member may respond instead.
+type NodeCommand interface {
+	RemoteCommand
+	// ChangesNode only marks the command.
+	ChangesNode()
+}
+
 // ConnectionFlags implements RemoteCommand.
 func (r *Remote) ConnectionFlags() *Remote { return r }
 
 // IsOffline implements RemoteCommand. A command that can run without a node overrides it.
 func (*Remote) IsOffline() bool { return false }
 
-func isSameNode(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
+func isSameNode(a, b string) bool { return trimAddress(a) == trimAddress(b) }
 
 // fillConnection completes the connection flags of the selected command, if it has any.
-func (p *Program) fillConnection(parsed *kong.Context) error {
+func (p *Program) fillConnection(ctx context.Context, parsed *kong.Context) error {
 	selected := parsed.Selected().Target.Addr().Interface()
 	command, ok := selected.(RemoteCommand)
 	if !ok || command.IsOffline() {
@@ -95,9 +103,13 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 			given[step.Flag.Name] = true
 		}
 	}
+	return p.completeFlags(ctx, command, given)
+}
+
+func (p *Program) completeFlags(ctx context.Context, command RemoteCommand, given map[string]bool) error {
 	r := command.ConnectionFlags()
 	r.now = p.Clock
-	profile, err := p.chooseProfile(r, given)
+	profile, err := p.chooseProfile(ctx, command, given)
 	if err != nil {
 		return err
 	}
@@ -105,9 +117,14 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 		Admin: p.Getenv(EnvAdmin), CA: p.Getenv(EnvCA), TLSCert: p.Getenv(EnvTLSCert), TLSKey: p.Getenv(EnvTLSKey),
 		Session: p.Getenv(EnvSession),
 	}
+	if !given["admin"] && !given["profile"] {
+		r.Admin = env.Admin
+	}
+	_, pinned := command.(NodeCommand)
+	pinned = pinned || given["admin"] || r.Admin != ""
 	if !given["admin"] {
-		if r.Admin = cmp.Or(profile.Admin, env.Admin); r.Admin == "" {
-			if optional, is := selected.(OptionalRemote); is && optional.IsNodeOptional() {
+		if r.Admin = cmp.Or(r.Admin, profile.Admin); r.Admin == "" {
+			if optional, is := command.(OptionalRemote); is && optional.IsNodeOptional() {
 				return nil
 			}
 			return UsageErrorf("no node is specified: use --admin URL, %s or a profile (docs/reference/commands.md) / "+
@@ -118,14 +135,27 @@ func (p *Program) fillConnection(parsed *kong.Context) error {
 		env = Connection{} // these variables may describe another node
 	}
 	r.fillPaths(given, env, profile)
+	r.prepareRoute(p, profile, pinned)
 	r.prepareLogin(p, profile)
-	if r.Profile != "" {
-		p.Warn("profile / 连接配置 %s: %s\n", r.Profile, DropControls(r.Admin))
-	}
 	if given["session"] || given["admin"] && r.Session == "" {
 		return nil // as in the releases that had only flags
 	}
 	return r.checkSessionFile()
+}
+
+// prepareRoute chooses the first node, and prints the profile.
+func (r *Remote) prepareRoute(p *Program, profile Connection, pinned bool) {
+	if r.Profile != "" && !isSameNode(r.Admin, profile.Admin) {
+		r.CA = profile.CA // No other CA may certify a receiver of the profile's credentials.
+	}
+	r.route = p.newRoute(*r, profile)
+	if r.route.pinned = pinned; r.MeansRegion() {
+		r.Admin = r.route.known.listNodes()[0]
+		r.route.first, r.route.current = r.Admin, r.Admin
+	}
+	if r.Profile != "" {
+		p.Warn("profile / 连接配置 %s: %s\n", r.Profile, DropControls(r.Admin))
+	}
 }
 
 // fillPaths sets the flags that were not given.
@@ -158,16 +188,17 @@ func (r Remote) checkSessionFile() error {
 }
 
 // chooseProfile returns the profile that the command uses, and sets r.Profile to its name. It returns the zero value if
-// no profile applies. A profile is used only together with its own address.
-func (p *Program) chooseProfile(r *Remote, given map[string]bool) (Connection, error) {
-	fromEnv := p.Getenv(EnvAdmin)
+// no profile applies.
+func (p *Program) chooseProfile(ctx context.Context, command RemoteCommand, given map[string]bool) (Connection, error) {
+	r, fromEnv := command.ConnectionFlags(), p.Getenv(EnvAdmin)
 	switch {
 	case given["profile"] && r.Profile == "":
 		return Connection{}, UsageErrorf("--profile is empty: specify a profile / --profile 为空：请指定连接配置")
 	case given["profile"]:
 		return p.LoadProfileFor(r, r.Admin, "--admin")
 	case given["admin"]:
-		return Connection{}, nil
+		_, isLogin := command.(*Login)
+		return p.matchProfile(ctx, r, isLogin && given["name"]), nil
 	}
 	for _, name := range []string{EnvAdmin, EnvProfile} { // a script's unset variable must not select the default region
 		if value, set := p.lookupEnv(name); set && value == "" {
@@ -181,8 +212,8 @@ func (p *Program) chooseProfile(r *Remote, given map[string]bool) (Connection, e
 	return p.LoadProfileFor(r, fromEnv, EnvAdmin)
 }
 
-// LoadProfileFor loads the profile r.Profile, or the default one. address, which comes from source, must be empty or
-// the profile's own.
+// LoadProfileFor loads the profile r.Profile, or the default one. address, which comes from source, must be empty,
+// the profile's own, or one that the profile's CA can certify.
 func (p *Program) LoadProfileFor(r *Remote, address, source string) (Connection, error) {
 	path := p.ProfilePath()
 	if r.Profile == "" && p.Getenv(EnvProfileFile) == "" && IsMissing(path) {
@@ -200,10 +231,16 @@ func (p *Program) LoadProfileFor(r *Remote, address, source string) (Connection,
 		return c, UsageErrorf("%s has no profile %q: choose one of [%s] / %[1]s 中没有连接配置 %[2]q：请从 [%[3]s] 中选择",
 			path, r.Profile, strings.Join(slices.Sorted(maps.Keys(file.Profiles)), ", "))
 	}
-	if address != "" && !isSameNode(address, c.Admin) {
+	p.resolvePaths(&c, path)
+	if address != "" && !isSameNode(address, c.Admin) && (c.CA == "" || !isHTTPS(address)) {
 		return c, UsageErrorf("profile %q is for %s, but %s is %s: use only one of them / "+
 			"连接配置 %[1]q 指向 %[2]s，而 %[3]s 为 %[4]s：请只使用其一", r.Profile, c.Admin, source, address)
 	}
+	return c, nil
+}
+
+// resolvePaths completes the paths of a profile from the file at path.
+func (p *Program) resolvePaths(c *Connection, path string) {
 	for _, field := range c.ListPaths() {
 		if rest, inHome := strings.CutPrefix(*field, "~/"); inHome {
 			*field = filepath.Join(p.Getenv("HOME"), rest)
@@ -216,13 +253,16 @@ func (p *Program) LoadProfileFor(r *Remote, address, source string) (Connection,
 	if beside := filepath.Join(filepath.Dir(own), NodesCA+".crt"); c.CA == "" && own != "" && !IsMissing(beside) {
 		c.CA = beside
 	}
-	return c, nil
+	c.Session, _ = Remote{Admin: c.Admin, Session: c.Session}.TokenFile() // the same file for all nodes
 }
 
-// NodeFlag returns the flag that makes a suggested command call the same node.
+// NodeFlag returns the flags that make a suggested command call the same node or region.
 func (r Remote) NodeFlag() string {
-	if r.Profile != "" {
-		return "--profile " + r.Profile
+	switch {
+	case r.Profile == "" || r.isMatched:
+		return "--admin " + r.Admin
+	case r.route != nil && r.route.pinned:
+		return "--profile " + r.Profile + " --admin " + r.Admin
 	}
-	return "--admin " + r.Admin
+	return "--profile " + r.Profile
 }

@@ -33,9 +33,9 @@ type Program struct {
 }
 
 // Execute completes the connection flags of the selected command, runs it, and translates its error.
-func (p *Program) Execute(parsed *kong.Context) error {
+func (p *Program) Execute(ctx context.Context, parsed *kong.Context) error {
 	p.Command = parsed.Selected().Path()
-	err := p.fillConnection(parsed)
+	err := p.fillConnection(ctx, parsed)
 	if err == nil {
 		err = parsed.Run()
 	}

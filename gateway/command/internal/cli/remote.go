@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/gateway/internal/support/webproxy"
 )
 
 const (
@@ -47,6 +48,9 @@ type Remote struct { //nolint:recvcheck // calls take a copy, and only fillConne
 	Session string `group:"connection" placeholder:"FILE" help:"Session file, if not the default one (GONGJI_SESSION)."`
 	Profile string `group:"connection" placeholder:"NAME" help:"Profile that has these settings (GONGJI_PROFILE)."`
 
+	route        *route           // nil unless the command line has filled in the fields
+	isMatched    bool             // --admin alone has selected the profile
+	hasOthers    bool             // another node could respond instead
 	reason       string           // goes with every call
 	local        *http.Client     // set for the node of this machine
 	profileLogin *automaticLogin  // set if the profile has the factors
@@ -77,8 +81,11 @@ func (r Remote) IsLocal() bool { return r.local != nil }
 // FetchAnswer makes a call and reads its JSON answer. body is sent as JSON; nil: none. A refusal is printed and is
 // ErrRefused.
 func FetchAnswer[T any](ctx context.Context, p *Program, r Remote, method, path string, body any) (T, error) {
+	return decodeAnswer[T](r.DoJSON(ctx, p, method, path, body))
+}
+
+func decodeAnswer[T any](data []byte, err error) (T, error) {
 	var out T
-	data, err := r.DoJSON(ctx, p, method, path, body)
 	if err != nil {
 		return out, err
 	}
@@ -111,7 +118,7 @@ func (r Remote) RetryPost(ctx context.Context, p *Program, path string, document
 		return nil, err
 	}
 	wait := backoff.NewExponentialBackOff(backoff.WithMaxElapsedTime(RetryFor))
-	return backoff.RetryWithData(func() ([]byte, error) {
+	return backoff.RetryNotifyWithData(func() ([]byte, error) {
 		a, err := r.ExchangeCall(ctx, Call{http.MethodPost, path, "application/json", data})
 		switch {
 		case errors.Is(err, ErrUsage):
@@ -124,7 +131,7 @@ func (r Remote) RetryPost(ctx context.Context, p *Program, path string, document
 			return nil, RefusedErrorf("the region is unavailable (%s): check it with gateway status, and retry", a.Status)
 		}
 		return nil, backoff.Permanent(p.PrintRefusal(a.Status, a.Body))
-	}, backoff.WithContext(wait, ctx))
+	}, backoff.WithContext(wait, ctx), func(why error, _ time.Duration) { r.ReportRetry(why) })
 }
 
 // Call is one request to the operators' listener.
@@ -159,7 +166,7 @@ type Answer struct {
 
 // ExchangeCall makes a call and reads the whole answer. After an error it is unknown whether the call had an effect.
 func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
-	limit := AdminTimeout
+	limit := AdminTimeout + leaderWait
 	if c.Path == ClearingPath+"/run" {
 		limit = clearingTimeout
 	}
@@ -168,7 +175,10 @@ func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	response, err := r.StartCall(ctx, c)
+	return readResponse(r.StartCall(ctx, c)) //nolint:bodyclose // readResponse closes it
+}
+
+func readResponse(response *http.Response, err error) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
@@ -182,17 +192,18 @@ func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
 // StartCall makes a call and returns the response, whose body the caller reads and closes. If the node asks for a
 // session, it logs in with the profile's factors and repeats the call, which has had no effect.
 func (r Remote) StartCall(ctx context.Context, c Call) (*http.Response, error) {
-	response, err := r.sendRequest(ctx, c)
+	try := func(at Remote) attempt { return at.tryCall(ctx, c) }
+	response, err := r.tryNodes(ctx, try)
 	if err != nil || response.StatusCode != http.StatusUnauthorized || !r.logsInAutomatically() {
 		return response, err
 	}
 	if err = errors.Join(response.Body.Close(), r.profileLogin.run(ctx, r)); err != nil {
 		return nil, err
 	}
-	return r.sendRequest(ctx, c)
+	return r.tryNodes(ctx, try)
 }
 
-func (r Remote) sendRequest(ctx context.Context, c Call) (*http.Response, error) {
+func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, c.Method, strings.TrimSuffix(r.Admin, "/")+c.Path, bytes.NewReader(c.Body))
 	if err != nil {
 		return nil, UsageErrorf("%w", r.adviseScheme(err))
@@ -203,7 +214,7 @@ func (r Remote) sendRequest(ctx context.Context, c Call) (*http.Response, error)
 	if r.reason != "" {
 		q.Header.Set(admin.ReasonHeader, url.PathEscape(r.reason))
 	}
-	if token := r.readToken(); token != "" {
+	if token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
 	}
 	if r.local != nil {
@@ -214,6 +225,13 @@ func (r Remote) sendRequest(ctx context.Context, c Call) (*http.Response, error)
 		return nil, err
 	}
 	response, err := listener.Do(q)
+	if err == nil && webproxy.IsRejection(response) {
+		err = webproxy.Explain(q, errors.Join(errors.New(response.Status), response.Body.Close()))
+	}
+	if proxied, is := errors.AsType[*webproxy.Error](err); is {
+		return nil, Errorf("cannot reach the node %s through the proxy %s: %w\nCheck the node and the proxy. To connect "+
+			"directly, add %s to no_proxy.", r.Admin, proxied.Proxy, proxied.Cause, proxied.Host)
+	}
 	if err != nil {
 		return nil,
 			r.adviseScheme(Errorf("cannot reach the node: %w\nCheck that the node is running, and check --admin and --ca. "+
@@ -241,9 +259,11 @@ func (r Remote) HTTPClient() (*http.Client, error) {
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
-	return &http.Client{Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true, // a command makes one call
-	}}, nil
+	transport := webproxy.Transport{TLS: config}
+	if r.hasOthers {
+		transport.ConnectTimeout = connectTimeout
+	}
+	return &http.Client{Transport: transport}, nil
 }
 
 // ErrRejected follows the reasons that a node gave.

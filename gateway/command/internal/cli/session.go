@@ -48,7 +48,7 @@ type Logout struct{ Remote }
 // Run ends the session, and removes its token in any case.
 func (l *Logout) Run(ctx context.Context, p *Program) error {
 	l.profileLogin = nil
-	_, err := l.DoJSON(ctx, p, http.MethodDelete, "/admin/v1/sessions", nil)
+	_, err := l.DoJSON(ctx, p, http.MethodDelete, sessionsPath, nil)
 	if path, none := l.TokenFile(); none == nil {
 		if gone := os.Remove(path); gone != nil && !errors.Is(gone, os.ErrNotExist) {
 			err = errors.Join(err, gone)

@@ -5,6 +5,7 @@ package keycmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -135,6 +136,25 @@ func (i IssuerFlags) FindIssuer(ring crypto.KeyKeeper) (*cert.Issuer, error) {
 	return nil, cli.Errorf("the key folder does not contain the private key for %s: check --keys and --ca", i.CA)
 }
 
+// signAfterConfirming shows what the CA will sign, asks, and only then opens its key.
+func (i IssuerFlags) signAfterConfirming(
+	ctx context.Context, p *cli.Program, summary string, sign func(*cert.Issuer) error,
+) error {
+	if p.Terminal != nil {
+		p.Warn("%s\n", summary)
+	}
+	if err := p.Confirm(ctx, "Sign this with the CA's key?", "是否用 CA 的密钥签名？"); err != nil {
+		return err
+	}
+	return i.WithKeys(p, func(ring crypto.KeyKeeper) error {
+		issuer, err := i.FindIssuer(ring)
+		if err = cmp.Or(err, ctx.Err()); err != nil { // Opening the key takes long enough for Ctrl-C.
+			return err
+		}
+		return sign(issuer)
+	})
+}
+
 type certIssue struct {
 	IssuerFlags
 
@@ -147,7 +167,7 @@ type certIssue struct {
 }
 
 // Run issues. Of the request it takes only the subject and the keys: the authority decides what they may be used for.
-func (c *certIssue) Run(p *cli.Program) error {
+func (c *certIssue) Run(ctx context.Context, p *cli.Program) error {
 	terms, err := ValidityOf(p, c.Days)
 	if err != nil {
 		return err
@@ -163,11 +183,11 @@ func (c *certIssue) Run(p *cli.Program) error {
 	if !c.Authority && (c.Region == "" || r.Region != c.Region) {
 		return cli.UsageErrorf("the request is for region %q, and --region must match it", r.Region)
 	}
-	return c.WithKeys(p, func(ring crypto.KeyKeeper) error {
-		issuer, err := c.FindIssuer(ring)
-		if err != nil {
-			return err
-		}
+	summary := p.Err.Sprintf("%q gets a region's certificates for %d days.", r.Subject, c.Days)
+	if c.Authority {
+		summary = p.Err.Sprintf("%q becomes a CA for %d days, and can then certify any region.", r.Subject, c.Days)
+	}
+	return c.signAfterConfirming(ctx, p, summary, func(issuer *cert.Issuer) error {
 		if c.Authority {
 			made, err := issuer.Authority(r, terms, 0)
 			if err != nil {
@@ -215,7 +235,7 @@ type listFlags struct {
 type certCRL struct{ listFlags }
 
 // Run signs the list again, with the next number.
-func (c *certCRL) Run(p *cli.Program) error { return c.signNextList(p, nil) }
+func (c *certCRL) Run(ctx context.Context, p *cli.Program) error { return c.signNextList(ctx, p, nil) }
 
 type certRevoke struct {
 	listFlags
@@ -236,7 +256,7 @@ func reasonCodes() map[string]int {
 func ReasonNames() string { return strings.Join(slices.Sorted(maps.Keys(reasonCodes())), ", ") }
 
 // Run adds one certificate to the list. The directory must revoke the key, too: that is what the nodes check.
-func (c *certRevoke) Run(p *cli.Program) error {
+func (c *certRevoke) Run(ctx context.Context, p *cli.Program) error {
 	code, known := reasonCodes()[c.Reason]
 	if !known {
 		return cli.UsageErrorf("--reason must be one of %s", ReasonNames())
@@ -254,7 +274,7 @@ func (c *certRevoke) Run(p *cli.Program) error {
 	if entry.Serial == "" {
 		return cli.UsageErrorf("specify the certificate to revoke with --certificate or --serial")
 	}
-	if err := c.signNextList(p, &entry); err != nil {
+	if err := c.signNextList(ctx, p, &entry); err != nil {
 		return err
 	}
 	return p.Print("serial number %s is now on the revocation list. Publish the list in the federation's directory, "+
@@ -262,16 +282,16 @@ func (c *certRevoke) Run(p *cli.Program) error {
 }
 
 // signNextList signs the list that follows the one in the file, with one more entry if entry is set.
-func (l listFlags) signNextList(p *cli.Program, entry *cert.Entry) error {
+func (l listFlags) signNextList(ctx context.Context, p *cli.Program, entry *cert.Entry) error {
 	next, err := p.DaysFromNow(l.Days, cli.YearDays)
 	if err != nil {
 		return err
 	}
-	return l.WithKeys(p, func(ring crypto.KeyKeeper) error {
-		issuer, err := l.FindIssuer(ring)
-		if err != nil {
-			return err
-		}
+	summary := p.Err.Sprintf("The revocation list %s is renewed for %d days.", l.List, l.Days)
+	if entry != nil {
+		summary += "\n" + p.Err.Sprintf("The certificate with the serial number %s is revoked permanently.", entry.Serial)
+	}
+	return l.signAfterConfirming(ctx, p, summary, func(issuer *cert.Issuer) error {
 		number, entries, err := l.readList(issuer)
 		if err != nil {
 			return err

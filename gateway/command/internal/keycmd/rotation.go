@@ -41,17 +41,36 @@ func callRotation(ctx context.Context, p *cli.Program, r cli.Remote, method, pat
 	return err
 }
 
-type rotationStart struct {
+// rotationOrder has what the commands that change a rotation share.
+type rotationOrder struct {
 	cli.Remote
 
-	Use      string `arg:"" enum:"token,data,evidence" help:"Purpose of the key: token, data or evidence."`
-	Operator string `required:"" help:"Name of the operator who orders this."`
+	Operator string `help:"Your name. Only a node without operators needs it."`
+}
+
+// send fills in the name, because an older node requires it even with a session.
+func (o *rotationOrder) send(ctx context.Context, p *cli.Program, path, use string) error {
+	if o.Operator == "" {
+		who, err := cli.FetchAnswer[admin.Caller](ctx, p, o.Remote, http.MethodGet, "/admin/v1/whoami", nil)
+		if err != nil {
+			return err
+		}
+		if o.Operator = who.Operator; o.Operator == "" {
+			return cli.UsageErrorf("this node runs without operators: specify your name with --operator")
+		}
+	}
+	return callRotation(ctx, p, o.Remote, http.MethodPost, path, admin.RotationOrder{Use: use, Operator: o.Operator})
+}
+
+type rotationStart struct {
+	rotationOrder
+
+	Use string `arg:"" enum:"token,data,evidence" help:"Purpose of the key: token, data or evidence."`
 }
 
 // Run begins a rotation.
 func (s *rotationStart) Run(ctx context.Context, p *cli.Program) error {
-	return callRotation(ctx, p, s.Remote, http.MethodPost, "/admin/v1/keys/rotate",
-		admin.RotationOrder{Use: s.Use, Operator: s.Operator})
+	return s.send(ctx, p, "/admin/v1/keys/rotate", s.Use)
 }
 
 type rotationShow struct{ cli.Remote }
@@ -61,14 +80,9 @@ func (s *rotationShow) Run(ctx context.Context, p *cli.Program) error {
 	return callRotation(ctx, p, s.Remote, http.MethodGet, "/admin/v1/keys/rotation", nil)
 }
 
-type rotationCancel struct {
-	cli.Remote
-
-	Operator string `required:"" help:"Name of the operator who orders this."`
-}
+type rotationCancel struct{ rotationOrder }
 
 // Run cancels the rotation.
 func (c *rotationCancel) Run(ctx context.Context, p *cli.Program) error {
-	return callRotation(ctx, p, c.Remote, http.MethodPost, "/admin/v1/keys/rotation/cancel",
-		admin.RotationOrder{Operator: c.Operator})
+	return c.send(ctx, p, "/admin/v1/keys/rotation/cancel", "")
 }

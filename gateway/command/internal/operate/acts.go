@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -99,7 +100,7 @@ type actDecision struct {
 	Digest string `required:"" help:"Digest of the request, from gateway acts show or from the requester."`
 }
 
-// Run prints the summary and sends the decision. The node's call has the same name as the command.
+// Run prints the summary, asks, and sends the decision. The node's call has the same name as the command.
 func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Context) error {
 	path := cli.ActsPath + "/" + url.PathEscape(d.ID)
 	a, err := cli.FetchAnswer[admin.Act](ctx, p, d.Remote, http.MethodGet, path, nil)
@@ -109,6 +110,12 @@ func (d *actDecision) Run(ctx context.Context, p *cli.Program, command *kong.Con
 	a.Summary = approval.Shorten(a.Summary)
 	if err = p.PrintForPeople(p.PeopleVoice().ExplainAct(&a)); err != nil {
 		return err
+	}
+	// The node rejects a closed request or another digest, and says why.
+	if command.Selected().Name == "approve" && a.State == "pending" && strings.EqualFold(a.Digest, d.Digest) {
+		if err = p.Confirm(ctx, "Approve this request, and carry it out?", "是否批准并执行该申请？"); err != nil {
+			return err
+		}
 	}
 	a, err = cli.FetchAnswer[admin.Act](ctx, p, d.WithReason(d.Reason), http.MethodPost, path+"/"+command.Selected().Name,
 		admin.Decision{Digest: d.Digest})

@@ -146,9 +146,17 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 			break // the call below reports it
 		}
 		var r admin.Recovery
-		if a.Code == http.StatusOK && json.Unmarshal(a.Body, &r) == nil && !isAdvancing(&r) {
+		switch {
+		case err != nil:
+		case a.Code != http.StatusOK || json.Unmarshal(a.Body, &r) != nil:
+			err = cli.RefuseWith("the node cannot report on the recovery yet (%s)", "节点尚无法报告恢复情况（%s）", a.Status)
+		case isAdvancing(&r):
+			err = cli.RefuseWith("the comparison with the core system and the peers is not complete",
+				"与核心系统和对端的比对尚未完成")
+		default:
 			return r, nil
 		}
+		s.ReportRetry(err)
 	}
 	return cli.FetchAnswer[admin.Recovery](ctx, p, s.Remote, http.MethodGet, recoveryPath, nil)
 }

@@ -1,6 +1,6 @@
 package operate
 
-// This file has gateway leadership and gateway drain, which take work off the node at --admin.
+// This file has gateway leadership and gateway drain, which take work off one node.
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 
 // LeadershipCommands are the commands of gateway leadership.
 type LeadershipCommands struct {
-	HandOver handOver `cmd:"" help:"Let the leader at --admin finish its requests and hand over to another node."`
+	HandOver handOver `cmd:"" help:"Let the leader finish its requests and hand over to another node."`
 }
 
 type nodeAct struct {
@@ -30,8 +30,31 @@ type handOver struct {
 	To string `placeholder:"ID" help:"Member that becomes the leader. Default: the most suitable one."`
 }
 
+const drainPath = "/admin/v1/drain"
+
+// findLeader directs the next call to the leader, unless the user has named a node.
+func (h *handOver) findLeader(ctx context.Context, p *cli.Program) error {
+	if !h.MeansRegion() {
+		return nil
+	}
+	role, err := cli.FetchAnswer[admin.NodeRole](ctx, p, h.Remote, http.MethodGet, drainPath, nil)
+	if err != nil || role.Node == role.Leader {
+		return err
+	}
+	all, err := cli.FetchAnswer[admin.Members](ctx, p, h.Remote, http.MethodGet, membersPath, nil)
+	for _, m := range all.Members {
+		if m.ID == role.Leader {
+			h.PreferNode(m.Admin)
+		}
+	}
+	return err
+}
+
 // Run hands leadership over.
 func (h *handOver) Run(ctx context.Context, p *cli.Program) error {
+	if err := h.findLeader(ctx, p); err != nil {
+		return err
+	}
 	return h.changeRole(ctx, p, http.MethodPost, "/admin/v1/leadership/hand-over", admin.HandOver{To: h.To})
 }
 
@@ -42,13 +65,18 @@ type Drain struct {
 	Undo bool `help:"Put the node back into service."`
 }
 
+var _ cli.NodeCommand = (*Drain)(nil)
+
+// ChangesNode implements cli.NodeCommand.
+func (*Drain) ChangesNode() {}
+
 // Run drains the node, or puts it back.
 func (d *Drain) Run(ctx context.Context, p *cli.Program) error {
 	method := http.MethodPost
 	if d.Undo {
 		method = http.MethodDelete
 	}
-	return d.changeRole(ctx, p, method, "/admin/v1/drain", nil)
+	return d.changeRole(ctx, p, method, drainPath, nil)
 }
 
 func (a *nodeAct) changeRole(ctx context.Context, p *cli.Program, method, path string, body any) error {

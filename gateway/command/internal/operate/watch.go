@@ -38,7 +38,7 @@ func (c *Console) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	address := strings.TrimSuffix(c.Admin, "/") + "/console/"
+	address := strings.TrimSuffix(c.Address(), "/") + "/console/"
 	if got.Code != "" {
 		address += "#code=" + got.Code
 		p.Warn("请在一分钟内用浏览器打开；仅可使用一次，勿转发。 / " +
