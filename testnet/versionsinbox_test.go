@@ -127,7 +127,7 @@ func (c *changeover) runInRegions(text string) string {
 	for _, r := range c.regions {
 		n := findLeader(c.t, c.session, r.Code)
 		places := strings.NewReplacer("gateway.yaml", topology.Layout{Dir: c.dir}.Config(n.ID), "URL", n.Admin)
-		out = c.run(places.Replace(block), text)
+		out = c.run("export GONGJI_ADMIN="+n.Admin+"\n"+places.Replace(block), text)
 	}
 	return out
 }

@@ -54,6 +54,7 @@ func TestProfileOutlivesItsNode(t *testing.T) { //nolint:paralleltest // newCons
 		known, _ := os.ReadFile(filepath.Join(one.home, "a.nodes"))
 		return strings.Count(string(known), "https") == 1+len(nodes)
 	})
+	renewCard := "operators add --role security_officer " + filepath.Join(one.home, "card.json")
 	nodes[0].stop()
 	for _, hasSession := range []bool{true, false} {
 		nodes[1].stop()
@@ -64,7 +65,7 @@ func TestProfileOutlivesItsNode(t *testing.T) { //nolint:paralleltest // newCons
 		if !hasSession {
 			f.require(os.Remove(filepath.Join(one.home, "session")))
 		}
-		if !approvalPattern.MatchString(run("notices allow hospital https://his.example/gongji", nodes[1].start)) {
+		if !approvalPattern.MatchString(run(renewCard, nodes[1].start)) {
 			t.Fatal("the command did not wait for the leader")
 		}
 	}

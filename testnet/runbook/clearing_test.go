@@ -63,7 +63,7 @@ func (c *calendar) readFolder() {
 // in makes a script's commands go to a region's first node.
 func (c *calendar) in(code, script string) string {
 	r, _ := c.session.Region(code)
-	return fill(c.t, script, "--admin URL", "--admin "+r.Nodes[0].Admin)
+	return setVariable(c.t, script, "GONGJI_ADMIN="+r.Nodes[0].Admin)
 }
 
 func (c *calendar) connect(code string) *client.Client {
@@ -193,7 +193,8 @@ func TestMonthOnTheTestnet(t *testing.T) {
 	for _, r := range c.session.Regions {
 		var attempts []string // Only the leader accepts it.
 		for _, n := range r.Nodes {
-			attempts = append(attempts, fill(t, c.page("nodes.md", "Hand over and drain").command("hand-over"), "URL", n.Admin))
+			handOver := c.page("nodes.md", "Hand over and drain").command("hand-over")
+			attempts = append(attempts, setVariable(t, handOver, "GONGJI_ADMIN="+n.Admin))
 		}
 		c.retry("", strings.Join(attempts, " || "))
 	}

@@ -173,15 +173,27 @@ func (f *federation) startPostgres() *pgtest.Server {
 	return server
 }
 
-// as makes a script's commands go to a node, with a person's session of that region.
+// as runs a script's commands with a profile that has a node and a person's session of that region. An example address
+// becomes that node's.
 func (f *federation) as(who string, n node, script string) string {
 	f.t.Helper()
-	example := regexp.MustCompile(`--admin (URL|http\S+)`)
-	if !example.MatchString(script) {
-		f.t.Fatalf("no --admin in %s", script)
+	home, err := os.MkdirTemp(scratch, "profile")
+	must(f.t, err)
+	file := filepath.Join(home, "profiles.yaml")
+	must(f.t, os.WriteFile(file, fmt.Appendf(nil, "default: own\nprofiles: {own: {admin: %q, ca: %q, session: %q}}",
+		n.admin, f.path(trustedCAs), f.sessionFile(who, n)), 0o600))
+	script = regexp.MustCompile(`--admin http\S+`).ReplaceAllLiteralString(script, "--admin "+n.admin)
+	return setVariable(f.t, script, "GONGJI_PROFILE_FILE="+file)
+}
+
+// setVariable connects each gateway command of a script through an environment variable, and not through a flag.
+func setVariable(t *testing.T, script, variable string) string {
+	t.Helper()
+	command := regexp.MustCompile(`(?m)((?:^|[;&|({!]|-qec ')\s*)gateway `)
+	if !command.MatchString(script) {
+		t.Fatalf("no gateway command in %s", script)
 	}
-	return example.ReplaceAllLiteralString(script,
-		"--admin "+n.admin+" --ca "+f.path(trustedCAs)+" --session "+f.sessionFile(who, n))
+	return command.ReplaceAllString(strings.ReplaceAll(script, ` --admin URL`, ""), "${1}"+variable+" gateway ")
 }
 
 func (f *federation) sessionFile(who string, n node) string {

@@ -50,7 +50,7 @@ func (f *federation) changeOverToTokens() {
 
 	const word = " --passphrase-file word.txt"
 	const add = "gateway operators add staff/wu/wu.card --role security_officer --admin URL"
-	f.run(home, ownProfile+fill(f.t, use.command("enroll"), "URL", nodes[0].admin)+word+
+	f.run(home, ownProfile+fill(f.t, use.command("enroll"), "https://bj1.example:18001", nodes[0].admin)+word+
 		" --ca "+f.path(trustedCAs)+" --key-passphrase-file wrap.txt")
 	f.byOfficers(add)
 	f.run(home, ownProfile+"cd ..; gateway console; gateway operators list", `"wu".*UKey`)
