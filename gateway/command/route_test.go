@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -45,7 +44,6 @@ func newFakeMember(t *testing.T, region, name string, certificates ...tls.Certif
 		_ = json.NewEncoder(w).Encode(admin.Caller{Node: name, Region: region, Operator: q.Header.Get("Authorization")})
 	}))
 	m.TLS = &tls.Config{Certificates: certificates, MinVersion: tls.VersionTLS13}
-	m.Config.ErrorLog = log.New(io.Discard, "", 0)
 	m.StartTLS()
 	t.Cleanup(m.Close)
 	return m

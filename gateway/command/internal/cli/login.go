@@ -241,7 +241,6 @@ func (l *Login) requestSession(ctx context.Context, p *Program, own PersonalKeys
 	}
 	ctx, cancel := context.WithTimeout(ctx, AdminTimeout+leaderWait+signerTimeout)
 	defer cancel()
-	//nolint:bodyclose // readResponse closes it
 	a, err := readResponse(l.tryNodes(ctx, func(at Remote) attempt {
 		a := at.tryCall(ctx, Call{Method: http.MethodPost, Path: challengesPath})
 		if a.err != nil || a.response.StatusCode != http.StatusOK {

@@ -175,7 +175,7 @@ func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return readResponse(r.StartCall(ctx, c)) //nolint:bodyclose // readResponse closes it
+	return readResponse(r.StartCall(ctx, c))
 }
 
 func readResponse(response *http.Response, err error) (Answer, error) {

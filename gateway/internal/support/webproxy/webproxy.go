@@ -17,11 +17,13 @@ type Error struct {
 	Cause error
 }
 
+// Error names the cause, the proxy and the fix.
 func (e *Error) Error() string {
 	return fmt.Sprintf("%[1]v (the request used the proxy %[2]s: to connect directly, add %[3]s to no_proxy / "+
 		"该请求使用了代理 %[2]s：如需直接连接，请将 %[3]s 加入 no_proxy)", e.Cause, e.Proxy, e.Host)
 }
 
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Transport opens a new connection for each request, so net/http never sends a request twice.
