@@ -65,8 +65,8 @@ func (p *Program) writeRoster(profile string, k roster) error {
 }
 
 // RememberNodes tells the profile that has the admin URL address about its region, before any node has responded.
-func (p *Program) RememberNodes(profile, address string, region admin.Roster) error {
-	return p.writeRoster(profile, roster{Roster: region, Admin: trimAddress(address)})
+func (p *Program) RememberNodes(profile, address, region string, nodes []string) error {
+	return p.writeRoster(profile, roster{Roster: admin.Roster{Region: region, Nodes: nodes}, Admin: trimAddress(address)})
 }
 
 // learnRoster stores the members that a node has reported. Entirely new nodes replace the known ones only after a

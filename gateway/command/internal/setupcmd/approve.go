@@ -70,7 +70,7 @@ func (c *regionApprove) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	if plan.Restore == nil { // A restore may be a practice, or may still be rejected.
-		err = followPlan(p, who.Profile, url, plan.CA)
+		err = followPlan(p, who.Profile, url, plan)
 	} else if progress.Waiting.EN == "" {
 		progress.Waiting = bilingual.Text{
 			EN: "The first node now checks the backup and restores it. Run gateway status there to see the result.",
@@ -194,13 +194,19 @@ func addShare(plan *setup.Plan, a *setup.Approval, public []byte, unwrap papers.
 		"该恢复密钥无法打开此备份：请由方案中列出的持有人批准")
 }
 
-// followPlan points a profile to the node whose fingerprint its owner has just checked, and stores the region's CA.
-func followPlan(p *cli.Program, name, admin string, ca []byte) error {
+// followPlan points a profile to the node whose fingerprint its owner has just checked, and stores the region's CA
+// and its other nodes.
+func followPlan(p *cli.Program, name, admin string, plan *setup.Plan) error {
 	file := filepath.Join(filepath.Dir(p.ProfilePath()), name+"-ca.crt")
-	if err := cli.ReplaceFile(file, ca, cli.PublicMode); err != nil {
+	if err := cli.ReplaceFile(file, plan.CA, cli.PublicMode); err != nil {
 		return err
 	}
-	return p.ChangeProfile(name, func(c *cli.Connection) { c.Admin, c.CA = admin, file })
+	var nodes []string
+	for _, n := range plan.Nodes {
+		nodes = append(nodes, "https://"+n.Reach().Admin)
+	}
+	return errors.Join(p.ChangeProfile(name, func(c *cli.Connection) { c.Admin, c.CA = admin, file }),
+		p.RememberNodes(name, admin, plan.Region, nodes))
 }
 
 // describePlan omits the fingerprints that the approver must get from other people.
