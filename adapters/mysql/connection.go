@@ -16,6 +16,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/loginpace"
 )
 
 const (
@@ -42,7 +43,8 @@ const variablesSQL = `show global variables where variable_name in
 type connector struct {
 	servers  []*mysqldriver.Config
 	timeout  time.Duration
-	watching bool // a read-only server is accepted too
+	watching bool            // a read-only server is accepted too
+	logins   *loginpace.Gate // may be nil
 }
 
 // removedOption matches an option of older drivers, which makes this driver panic.
@@ -130,6 +132,9 @@ type session struct {
 }
 
 func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*session, error) {
+	if err := c.logins.Enter(); err != nil {
+		return nil, err
+	}
 	limit := cfg.Timeout
 	if limit == 0 {
 		limit = c.timeout / 2 // leaves time for a second server
@@ -148,9 +153,13 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 		return nil, err
 	}
 	conn, err := server.Connect(ctx)
+	if isOneOf(err, numberLoginDenied) {
+		c.logins.Reject(err)
+	}
 	if err != nil {
 		return nil, err
 	}
+	c.logins.Accept()
 	complete, ok := conn.(driverConn)
 	if !ok {
 		return nil, errors.Join(errors.New("the MySQL driver lacks a method"), conn.Close())

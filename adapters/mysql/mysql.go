@@ -42,6 +42,9 @@ type Options struct {
 	// PrimaryFile is optional. The adapter notes in it how often the primary has changed, so that it also recognizes a
 	// former primary after its own restart, while the other servers are down.
 	PrimaryFile string
+	// AwaitLogin makes Open treat a rejected login as an unavailable database. A service that failed to start would
+	// be restarted, and would repeat the password until the server locks the account.
+	AwaitLogin bool
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is a whole number of fen. The statements name
@@ -90,6 +93,7 @@ func OpenOutside(ctx context.Context, o Options, core adapters.Accounts) (*Core,
 func openCore(ctx context.Context, d *serverSource, o sqlcore.Options) (*Core, error) {
 	o.ReadServers, o.Timeout, o.Logger, o.SameName = d.read, d.o.Timeout, d.o.Logger, d.o.SameName
 	o.OnLostCommits, o.PrimaryFile, o.Premiums = d.o.OnLostCommits, d.o.PrimaryFile, hasPremiums(d.region)
+	o.AwaitLogin = d.o.AwaitLogin
 	o.Dialect = sqlcore.Dialect{
 		Name: "mysql", ErrSetup: ErrSetup, Schema: quoteName(d.o.Schema),
 		Now: "utc_timestamp(6)", IgnoreAccount: "on duplicate key update account = account",

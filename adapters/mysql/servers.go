@@ -15,6 +15,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/loginpace"
 )
 
 // serverSource implements sqlcore.Options.ReadServers.
@@ -54,8 +55,9 @@ func (s *serverSource) read() ([]sqlcore.Server, error) {
 		if usesSystemRoots(cfg) {
 			cfg.TLS.RootCAs = roots
 		}
-		servers[i] = sqlcore.Server{Address: cfg.Addr, Open: func(watching bool) (sqlcore.Database, error) {
-			return s.openPool(cfg, watching), nil
+		logins := new(loginpace.Gate)
+		servers[i] = sqlcore.Server{Address: cfg.Addr, Logins: logins, Open: func(watching bool) (sqlcore.Database, error) {
+			return s.openPool(cfg, logins, watching), nil
 		}}
 	}
 	return servers, nil
@@ -82,12 +84,14 @@ func readRoots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-func (s *serverSource) openPool(cfg *mysqldriver.Config, watching bool) *database {
+func (s *serverSource) openPool(cfg *mysqldriver.Config, logins *loginpace.Gate, watching bool) *database {
 	d := &database{o: s.o, schema: quoteName(s.o.Schema), region: s.region, cannotUndo: &s.cannotUndo}
 	if watching {
 		d.o.Connections = 1
 	}
-	d.pool = sql.OpenDB(&connector{servers: []*mysqldriver.Config{cfg}, timeout: s.o.Timeout, watching: watching})
+	d.pool = sql.OpenDB(&connector{
+		servers: []*mysqldriver.Config{cfg}, timeout: s.o.Timeout, watching: watching, logins: logins,
+	})
 	d.pool.SetMaxOpenConns(max(d.o.Connections, 1))
 	d.pool.SetConnMaxLifetime(connectionAgeMax)
 	d.Reset()

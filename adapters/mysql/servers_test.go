@@ -114,3 +114,22 @@ func TestChangedConnection(t *testing.T) {
 	waitUntil(t, "no warning", func() bool { return len(core.ListWarnings()) == 0 })
 	r.wantBalance(t, 4600)
 }
+
+// TestOldPasswordLocksNoAccount: a new login finds what open connections hide, and is not repeated at once.
+func TestOldPasswordLocksNoAccount(t *testing.T) {
+	t.Parallel()
+	r := newRegion(t, servers[1])
+	core := r.openCore(t, testStatements())
+	must(t, core.TryLogin(t.Context()))
+	r.execSQL(t, "set global max_password_errors = 10; alter user "+r.name+"@localhost identified by 'synthetic'")
+	must(t, core.Probe(t.Context()))
+	r.options.AwaitLogin, r.options.Connection = true, r.server.Connection(r.name+":old", r.name)
+	restarted := r.openCore(t, testStatements())
+	for range 30 {
+		if core.TryLogin(t.Context()) == nil || holdFen(t.Context(), restarted, "h", 100) == nil {
+			t.Fatal("an old password works")
+		}
+	}
+	r.options.Connection = r.server.Connection(r.name+":synthetic", r.name)
+	must(t, holdFen(t.Context(), r.openCore(t, testStatements()), "h", 100))
+}

@@ -24,6 +24,7 @@ const (
 	codeUnique         = "23505"
 	codeCheck          = "23514"
 	codeReadOnly       = "25006"
+	codeLoginDenied    = "28P01"
 	codeSerialization  = "40001"
 	codeDeadlock       = "40P01"
 	codeRights         = "42501"
@@ -39,7 +40,8 @@ func (*database) Explain(err error) sqlcore.Fault {
 		return sqlcore.Fault{}
 	}
 	fault := sqlcore.Fault{Text: describeError(err)}
-	if _, connecting := errors.AsType[*pgconn.ConnectError](err); connecting && !isTransient(response.Code) {
+	_, connecting := errors.AsType[*pgconn.ConnectError](err)
+	if connecting && !isTransient(response.Code) || response.Code == codeLoginDenied {
 		fault.Login = fmt.Sprintf("%s (SQLSTATE %s)", response.Message, response.Code)
 	}
 	switch code := response.Code; {

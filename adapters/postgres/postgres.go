@@ -29,6 +29,9 @@ type Options struct {
 	// PrimaryFile is optional. The adapter notes in it how often the primary has changed, so that it also recognizes a
 	// former primary after its own restart, while the other servers are down.
 	PrimaryFile string
+	// AwaitLogin makes Open treat a rejected login as an unavailable database. A service that failed to start would
+	// be restarted, and would repeat the password until the server locks the account.
+	AwaitLogin bool
 }
 
 // Statements are the region's own SQL over its accounts. Every amount is whole fen as a bigint.
@@ -75,6 +78,7 @@ func openCore(ctx context.Context, o Options, region *accounts, outside adapters
 		Dialect: newDialect(o.Schema), Timeout: o.Timeout, Logger: o.Logger, SameName: o.SameName,
 		OnLostCommits: o.OnLostCommits, AtCapture: region != nil && region.statements.AtCapture, Outside: outside,
 		ReadServers: source.read, PrimaryFile: o.PrimaryFile, Premiums: region != nil && region.hasPremiums(),
+		AwaitLogin: o.AwaitLogin,
 	})
 	if err != nil {
 		return nil, err

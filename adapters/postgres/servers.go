@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/loginpace"
 )
 
 // serverSource implements sqlcore.Options.ReadServers.
@@ -51,12 +52,32 @@ func (s *serverSource) read() ([]sqlcore.Server, error) {
 	for _, route := range listRoutes(cfg.ConnConfig) {
 		address := addressOf(route)
 		if !slices.ContainsFunc(servers, func(known sqlcore.Server) bool { return known.Address == address }) {
-			servers = append(servers, sqlcore.Server{Address: address, Open: func(watching bool) (sqlcore.Database, error) {
-				return s.openPool(cfg.Copy(), address, watching)
-			}})
+			logins := new(loginpace.Gate)
+			open := func(watching bool) (sqlcore.Database, error) {
+				return s.openPool(paceLogins(cfg.Copy(), logins), address, watching)
+			}
+			servers = append(servers, sqlcore.Server{Address: address, Logins: logins, Open: open})
 		}
 	}
 	return servers, nil
+}
+
+// paceLogins makes a pool's connections pass a gate. During a pause, they fail with the server's last rejection.
+func paceLogins(cfg *pgxpool.Config, logins *loginpace.Gate) *pgxpool.Config {
+	c := cfg.ConnConfig
+	onError := c.OnPgError
+	cfg.BeforeConnect = func(context.Context, *pgx.ConnConfig) error { return logins.Enter() }
+	cfg.AfterConnect = func(context.Context, *pgx.Conn) error {
+		logins.Accept()
+		return nil
+	}
+	c.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
+		if e.Code == codeLoginDenied && conn.PID() == 0 { // Only a session that has logged in has a process ID.
+			logins.Reject(e)
+		}
+		return onError(conn, e)
+	}
+	return cfg
 }
 
 // listRoutes returns the ways to connect. A server has two if TLS is optional.

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -43,6 +44,10 @@ type Bus struct {
 	conns connSet
 	quota quota
 	tls   *reloader[*tls.Config] // nil: none
+
+	logins   loginGates
+	trials   loginGates // of TryLogins, whose rejections must not delay real connections
+	failedAt atomic.Pointer[time.Time]
 
 	transport *transport
 	layout    *layout
@@ -117,6 +122,9 @@ func (b *Bus) callError(ctx context.Context, err error) error {
 // handleFault prepares the next attempt after err: it creates a missing topic, or has the topic's leader looked up
 // again. It returns err as a Trouble, marked permanent if no further attempt can succeed.
 func (b *Bus) handleFault(ctx context.Context, topic string, err error) error {
+	if !errors.Is(err, context.Canceled) {
+		b.failedAt.Store(new(time.Now()))
+	}
 	switch code, ok := errors.AsType[kafka.Error](err); {
 	case errors.Is(err, context.Canceled):
 	case !ok, code == kafka.RequestTimedOut: // an error without a Kafka code comes from the connection

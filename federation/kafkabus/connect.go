@@ -4,6 +4,7 @@ package kafkabus
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"maps"
 	"net"
@@ -26,10 +27,12 @@ type connection struct {
 
 	versions map[protocol.ApiKey]int16
 	expiry   *time.Timer // runs while the connection is idle
+
+	certified time.Time // when the broker's certificate expires
 }
 
 // setUp starts TLS on a new connection, negotiates the versions of the requests, and logs in.
-func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string) (*connection, error) {
+func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string, gates *loginGates) (*connection, error) {
 	var err error
 	if raw, err = b.conns.addConn(raw); err != nil {
 		return nil, err
@@ -40,8 +43,11 @@ func (b *Bus) setUp(ctx context.Context, raw net.Conn, address string) (*connect
 		return nil, err
 	}
 	conn := &connection{Conn: protocol.NewConn(b.watchHandshake(raw, address), b.o.ClientID)}
+	if secured, ok := raw.(*tls.Conn); ok {
+		conn.certified = secured.ConnectionState().PeerCertificates[0].NotAfter
+	}
 	if err = b.negotiate(conn); err == nil && b.o.SASL != nil {
-		err = b.logIn(ctx, conn.Conn, address)
+		err = b.logIn(ctx, conn.Conn, address, gates)
 	}
 	if err != nil {
 		_ = conn.Close()
@@ -98,7 +104,7 @@ func (b *Bus) negotiate(conn *connection) error {
 	return codeError(supported.ErrorCode, "")
 }
 
-func (b *Bus) logIn(ctx context.Context, conn *protocol.Conn, address string) error {
+func (b *Bus) logIn(ctx context.Context, conn *protocol.Conn, address string, gates *loginGates) error {
 	offer, err := handshakeStep[*saslhandshake.Response](b, conn, &saslhandshake.Request{Mechanism: b.o.SASL.Name()})
 	if err != nil {
 		return err
@@ -109,7 +115,24 @@ func (b *Bus) logIn(ctx context.Context, conn *protocol.Conn, address string) er
 	host, port, _ := net.SplitHostPort(address)
 	number, _ := strconv.Atoi(port)
 	ctx = sasl.WithMetadata(ctx, &sasl.Metadata{Host: host, Port: number})
+	gate := gates.find(address, b.o.Login) // first, so that an old password closes no new gate
 	session, message, err := b.o.SASL.Start(ctx)
+	if err == nil {
+		err = gate.Enter()
+	}
+	if err != nil {
+		return err
+	}
+	if err = b.authenticate(ctx, conn, session, message); isRejection(err) {
+		gate.Reject(err)
+	} else if err == nil {
+		gate.Accept()
+	}
+	return err
+}
+
+func (b *Bus) authenticate(ctx context.Context, conn *protocol.Conn, session sasl.StateMachine, message []byte) error {
+	var err error
 	for done := false; err == nil && !done; {
 		var reply *saslauthenticate.Response
 		reply, err = handshakeStep[*saslauthenticate.Response](b, conn, &saslauthenticate.Request{AuthBytes: message})

@@ -315,7 +315,7 @@ func (p *pool) open(life context.Context, pause time.Duration) {
 		p.mu.Unlock()
 		fallthrough
 	case err == nil:
-		p.endOpening(bus.setUp(life, raw, p.address))
+		p.endOpening(bus.setUp(life, raw, p.address, &bus.logins))
 	case !inTime:
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		p.endOpening(nil, slow)

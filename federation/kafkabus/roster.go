@@ -76,6 +76,15 @@ func (r *roster) noteResult(address string, err error) {
 	}
 }
 
+// list returns the addresses that a request may try, in alphabetical order, and all learned ones.
+func (r *roster) list() ([]string, []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := slices.Concat(r.configured, r.learned[:min(len(r.learned), askedMax)])
+	slices.Sort(all)
+	return slices.Compact(all), slices.Clone(r.learned)
+}
+
 // nextOrder returns the addresses in the order in which the next request tries them.
 func (r *roster) nextOrder() []string {
 	r.mu.Lock()
@@ -118,7 +127,7 @@ func (r *roster) mayBeResolving() bool {
 // new bus also waits for a slow name lookup, because a command asks only once.
 func (t *transport) askAny(ctx context.Context, request protocol.Message) (protocol.Message, error) {
 	for {
-		var err error
+		var err, rejection error
 		slow := false
 		for _, address := range t.roster.nextOrder() {
 			var response protocol.Message
@@ -129,9 +138,12 @@ func (t *transport) askAny(ctx context.Context, request protocol.Message) (proto
 				return response, nil
 			}
 			slow = slow || errors.Is(err, errSlowDial)
+			if isRejection(err) { // A dead broker must not hide it.
+				rejection = err
+			}
 		}
-		if !slow || !t.roster.mayBeResolving() {
-			return nil, err
+		if rejection != nil || !slow || !t.roster.mayBeResolving() {
+			return nil, cmp.Or(rejection, err)
 		}
 	}
 }

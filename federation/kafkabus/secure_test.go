@@ -61,13 +61,13 @@ type loginBroker struct {
 	dir, ca, password string // files that a good client is given
 }
 
-func newLoginBroker(t *testing.T, mechanism string, options ...kfake.Opt) *loginBroker {
+func newLoginBroker(t *testing.T, mechanism string) *loginBroker {
 	t.Helper()
 	cert := newCertificate(t)
-	c, err := kfake.NewCluster(append(options,
+	c, err := kfake.NewCluster(
 		kfake.NumBrokers(1), kfake.Ports(0), kfake.EnableSASL(),
 		kfake.Superuser(strings.ToUpper(mechanism), "gongji", "right"),
-		kfake.TLS(&tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}))...)
+		kfake.TLS(&tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}))
 	if err != nil {
 		t.Fatal(err)
 	}

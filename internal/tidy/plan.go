@@ -68,6 +68,9 @@ const (
 	midnight = "internal/midnight"
 )
 
+// loginpace is the package that the Kafka bus and the database adapters share.
+const loginpace = "internal/loginpace"
+
 // daemon is the package that programs use to talk to systemd.
 const daemon = "internal/daemon"
 
@@ -244,7 +247,8 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	if slices.Contains(allowed[from], to) || slices.Contains([]string{freeport, leaktest, midnight, daemon}, target) {
+	shared := []string{freeport, leaktest, midnight, daemon, loginpace}
+	if slices.Contains(allowed[from], to) || slices.Contains(shared, target) {
 		return nil
 	}
 	if target == testnetCheck && f.IsIn(simulator) {

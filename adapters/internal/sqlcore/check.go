@@ -19,6 +19,10 @@ func (c *Core) Probe(ctx context.Context) error {
 	if fault := c.statementsFault.Load(); err == nil && fault != nil && !c.statementsTested.Load() {
 		err = fault
 	}
+	return c.asUnavailable(err)
+}
+
+func (c *Core) asUnavailable(err error) error {
 	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
 		return err
 	}
@@ -37,6 +41,8 @@ func (c *Core) ensureReady(ctx context.Context) error {
 	return err
 }
 
+var errLogin = errors.New("rejected the connection")
+
 // checkDatabase checks tables and statements. An error that is not ErrSetup may be temporary.
 func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 	err := c.transact(ctx, kind, func(t *tx) error {
@@ -47,7 +53,7 @@ func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 		return failed
 	})
 	if why := c.o.Explain(err).Login; why != "" {
-		return fmt.Errorf("%w rejected the connection: %s", c.o.ErrSetup, why)
+		return fmt.Errorf("%w %w: %s", c.o.ErrSetup, errLogin, why)
 	}
 	return withoutEffect(err)
 }

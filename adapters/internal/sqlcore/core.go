@@ -21,6 +21,7 @@ type Options struct {
 	// ReadServers returns the servers of the connection. Later calls return none unless the connection has changed.
 	ReadServers func() ([]Server, error)
 	PrimaryFile string // stores the number of the last takeover; may be empty
+	AwaitLogin  bool   // a rejected login does not fail Open
 	Premiums    bool   // the region has the statements for premiums
 
 	Timeout       time.Duration
@@ -66,7 +67,7 @@ func Open(ctx context.Context, o Options) (*Core, error) {
 		return nil, err
 	}
 	err := c.ensureReady(ctx)
-	if errors.Is(err, o.ErrSetup) {
+	if errors.Is(err, o.ErrSetup) && (!o.AwaitLogin || !errors.Is(err, errLogin)) {
 		return nil, errors.Join(err, c.Close())
 	}
 	if err != nil {

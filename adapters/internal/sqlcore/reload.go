@@ -27,6 +27,7 @@ type reloader struct {
 	c        *Core
 	list     atomic.Pointer[serverList]
 	rejected atomic.Bool
+	denied   atomic.Bool // The server has rejected the login in use since the last reload.
 	work     *background
 
 	mu      sync.Mutex
@@ -52,6 +53,7 @@ func (r *reloader) Begin(ctx context.Context, kind TxKind, limit time.Duration) 
 	list := r.list.Load()
 	begun, err := list.Begin(ctx, kind, limit)
 	if err != nil && !errors.Is(err, ErrRetry) {
+		r.denied.CompareAndSwap(false, list.Explain(err).Login != "")
 		r.refresh(ctx, true)
 	}
 	if err != nil && r.list.Load() != list {
@@ -99,6 +101,11 @@ func (r *reloader) reload(ctx context.Context, failing bool, done chan<- struct{
 	if changed != nil {
 		r.waiting = changed
 	}
+	if r.denied.Swap(false) { // The server may have changed to the waiting password.
+		for _, s := range r.waiting {
+			s.Logins.Hurry()
+		}
+	}
 	if err == nil && r.waiting != nil && (changed != nil || failing || time.Since(r.triedAt) > retrialEvery) {
 		err = r.tryWaiting(ctx)
 	}
@@ -123,6 +130,22 @@ func (r *reloader) tryWaiting(ctx context.Context) error {
 		r.list.Store(list)
 	}
 	return err
+}
+
+// TryLogin repeats the check of the start on new connections, because open ones outlive a changed password. Unlike
+// Probe, it writes nothing.
+func (c *Core) TryLogin(ctx context.Context) error {
+	c.connection.refresh(ctx, false)
+	list := c.connection.list.Load()
+	err := c.tryServers(ctx, list.sources)
+	if err == nil {
+		return nil
+	}
+	c.connection.denied.CompareAndSwap(false, errors.Is(err, errLogin))
+	if c.connection.refresh(ctx, true); c.connection.list.Load() != list {
+		return nil // The changed connection has just passed the same check.
+	}
+	return c.asUnavailable(err)
 }
 
 // tryServers checks servers with a separate Core, so that nothing is learned from a wrong database.

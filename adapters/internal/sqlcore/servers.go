@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gongji/internal/loginpace"
 )
 
 const (
@@ -26,6 +28,7 @@ const (
 // Server is one server of a connection.
 type Server struct {
 	Address string
+	Logins  *loginpace.Gate // is shared by all its pools
 	// Open returns a pool, and connects to nothing. A pool for watching has one connection, and also accepts a standby.
 	Open func(watching bool) (Database, error)
 }
@@ -58,6 +61,7 @@ type choice struct {
 // serverList is a Database that uses one of its servers.
 type serverList struct {
 	c       *Core
+	sources []Server
 	servers []*server
 	turn    chan struct{} // allows one comparison at a time
 	chosen  atomic.Pointer[choice]
@@ -66,7 +70,7 @@ type serverList struct {
 }
 
 func (c *Core) openServers(servers []Server) (*serverList, error) {
-	l := &serverList{c: c, turn: make(chan struct{}, 1), looks: newBackground()}
+	l := &serverList{c: c, sources: servers, turn: make(chan struct{}, 1), looks: newBackground()}
 	for _, s := range servers {
 		pool, err := s.Open(false)
 		if err != nil {
