@@ -3,6 +3,8 @@ package raftlog
 // This file has the calls to one certain node, which need not lead and need not be a member yet.
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,6 +28,31 @@ func (n *Node) ProbeNode(ctx context.Context, addr string) (consensus.Presence, 
 		err = json.Unmarshal(data, &out)
 	}
 	return out, err
+}
+
+// TryAddress calls the node at an address on a new connection, because open ones outlive a changed name, certificate
+// or firewall. It also works while the cluster is forming. The error is consensus.ErrStopped unless this node listens.
+func (n *Node) TryAddress(ctx context.Context, addr string) error {
+	m := n.dialer.Load()
+	if m == nil {
+		return consensus.ErrStopped
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
+	defer cancel()
+	conn, err := m.connect(ctx, addr, streamRPC)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stop()
+	if _, err = conn.Write(encodeFrame(frame{id: 1, kind: callStatus})); err == nil {
+		_, err = readFrame(bufio.NewReader(conn))
+	}
+	if err != nil {
+		return cmp.Or(ctx.Err(), err)
+	}
+	return nil
 }
 
 // AskNode carries a request to Config.NodeHandler of the node at an address. Request and answer have at most

@@ -30,6 +30,7 @@ type Node struct {
 	fatal    chan error // buffered 1: the reason for which Run ends
 	askSlots chan struct{}
 	leaving  atomic.Bool
+	dialer   atomic.Pointer[mux]   // is set before the cluster has formed
 	failure  atomic.Pointer[error] // the first error that no restart repairs
 	lineages lineages
 	diverged atomic.Pointer[error]

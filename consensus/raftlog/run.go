@@ -220,6 +220,8 @@ func (n *Node) withPeerClient(ctx context.Context, do func(*mux, *client) error)
 	}
 	c := &client{connect: m.connect, peers: make(map[string]*peerConn)}
 	m.client = c
+	n.dialer.Store(m)
+	defer n.dialer.Store(nil)
 	var listener sync.WaitGroup
 	listener.Go(m.run)
 	defer func() {
