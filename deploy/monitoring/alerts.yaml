@@ -99,6 +99,11 @@ groups:
         expr: increase(consensus_restarts_total[10m]) > 1.5
         labels: {severity: warning, cause: restarts}
         annotations: *node-unfit
+      - alert: GongjiNodeUnfit
+        expr: gongji_checks_failed > 0
+        for: 2m
+        labels: {severity: warning, cause: check}
+        annotations: *node-unfit
 
       - alert: GongjiDiskFills
         expr: consensus_disk_used_ratio >= 0.8 unless consensus_disk_full == 1

@@ -31,7 +31,7 @@ func newFakeMember(t *testing.T, region, name string, certificates ...tls.Certif
 	t.Helper()
 	m := &fakeMember{}
 	m.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if q.Header.Get("Authorization") != "" {
+		if q.Header.Get("Authorization") != "" && q.URL.Path != "/readyz" {
 			m.calls.Add(1)
 			if fault := m.fault.Swap(nil); fault != nil {
 				(*fault)(w)

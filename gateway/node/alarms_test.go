@@ -53,6 +53,8 @@ func TestAlarmIsOpenWorkUntilAnOperatorResolvesIt(t *testing.T) {
 	n.await("olga", 3, "gateway clearing show --month 2026-11", "payment", "stuck")
 	n.await("olga", 3, "与对方的该月清算未按时完成", "payment", "stuck", "--overdue")
 	n.await("olga", 3, `gateway alarms resolve a_later_kind 'x'\''; y' --reason TEXT --admin `+n.url, "alarms", "list")
+	n.await("olga", 1, "does not respond to the leader", "status", "--ignore-money")
+	startAll(t, nodes[at])
 	n.await("olga", 1, "money alarms are open: 1 a_later_kind, 1 clearing_late", "status")
 	n.await("olga", 0, "money alarms are open", "status", "--ignore-money")
 	out := n.await("olga", 0, "Open money alarms: 2", "watch", "--once")

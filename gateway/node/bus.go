@@ -1,6 +1,6 @@
 package node
 
-// This file checks the bus between the regions, for the warnings of /readyz and for the metrics.
+// This file opens and checks the bus between the regions.
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/trust"
 )
 
 // busEvery is how often a node checks the bus.
@@ -24,6 +26,8 @@ const busEvery = 2 * time.Second
 type busWatch struct {
 	warnings  atomic.Pointer[[]string]
 	blocks    atomic.Pointer[[]admin.Finding] // the settings of this region's topics that stop payments
+	last      atomic.Pointer[kafkabus.Troubles]
+	expiries  atomic.Pointer[[]trust.Expiry] // of the brokers' certificates
 	troubles  *prometheus.GaugeVec
 	reachable prometheus.Gauge
 	declared  *federation.Directory // whose peers have their series
@@ -39,7 +43,31 @@ func newBusWatch(registry prometheus.Registerer) (*busWatch, error) {
 			"setting stops payments) or quota (the brokers throttle this node).",
 	}, []string{"trouble"})}
 	w.setTroubles(nil, nil, nil)
+	w.last.Store(new(kafkabus.Troubles))
+	w.expiries.Store(new([]trust.Expiry))
 	return w, errors.Join(registry.Register(w.troubles), w.registerReachable(registry))
+}
+
+func (n *Node) openBus() error {
+	var err error
+	if n.busWatch, err = newBusWatch(n.registry); err != nil {
+		return err
+	}
+	n.bus = n.deps.Bus
+	if n.bus != nil {
+		return nil
+	}
+	bus, err := kafkabus.New(kafkabus.Options{
+		Brokers: n.cfg.Kafka.Brokers, Dial: n.deps.KafkaDial, CreateTopics: n.cfg.Kafka.CreateTopics,
+		Replication: n.cfg.Kafka.Replicas, Self: n.self, ClientID: n.cfg.NodeID, Logger: n.deps.Logger,
+		TLSFiles: kafkabus.TLSFiles(n.cfg.Kafka.TLS), Login: kafkabus.Login(n.cfg.Kafka.SASL),
+	})
+	if err != nil {
+		return err
+	}
+	n.bus = bus
+	n.closers = append(n.closers, bus)
+	return nil
 }
 
 // setTroubles stores the result of a check.
@@ -110,9 +138,45 @@ func (n *Node) checkBus(ctx context.Context) bool {
 	if err != nil {
 		warnings = append(warnings, "Kafka is unreachable, but payments within the region continue / 统筹区之间的消息总线不可用：区内支付照常")
 	}
+	n.busWatch.last.Store(&troubles)
 	n.busWatch.setTroubles(warnings, blocks, standing)
 	n.busWatch.setReachable(standing, err)
 	return err == nil && !slices.ContainsFunc(troubles, func(t *kafkabus.Trouble) bool {
 		return t.Kind != kafkabus.TroubleSetting
 	})
+}
+
+// testableBus is a bus with connections and logins.
+type testableBus interface {
+	TryLogins(ctx context.Context) []kafkabus.Attempt
+	HasFailedWithin(d time.Duration) bool
+}
+
+func (w *busWatch) listExpiries() []trust.Expiry { return *w.expiries.Load() }
+
+// probeKafka logs in again, and adds what checkBus has found. A broker that has left its cluster is only a warning.
+func (n *Node) probeKafka(ctx context.Context, report fitness.Report) {
+	bus, ok := n.bus.(testableBus)
+	if !ok {
+		return
+	}
+	attempts := bus.TryLogins(ctx)
+	works := slices.ContainsFunc(attempts, func(a kafkabus.Attempt) bool { return a.Trouble == nil })
+	var expiries []trust.Expiry
+	for _, a := range attempts {
+		if t := a.Trouble; t != nil {
+			report(stepKafka, fitness.JudgeKafka(string(t.Kind), t, works && !a.Live))
+		} else if !a.Expires.IsZero() {
+			expiries = append(expiries, trust.Expiry{Kind: trust.KindTLS, Name: "Kafka " + a.Address, At: a.Expires})
+		}
+	}
+	if !works {
+		return
+	}
+	n.busWatch.expiries.Store(&expiries)
+	for _, t := range *n.busWatch.last.Load() {
+		if (t.Kind == kafkabus.TroubleRight || t.Kind == kafkabus.TroubleTopic) && !t.IsAboutPeers(n.self) {
+			report(stepKafka, fitness.JudgeKafka(string(t.Kind), t, false))
+		}
+	}
 }

@@ -26,6 +26,7 @@ func (n *Node) openTrust() error {
 			return slices.Concat(
 				n.listPeerExpiries(),
 				files(),
+				n.busWatch.listExpiries(),
 				overview.ListExpiries(n.ledger.InForce(), n.deps.Clock()),
 			)
 		}),

@@ -31,6 +31,7 @@ type relief struct {
 	readsAsked atomic.Uint64 // the term whose reads a new leader has asked for
 	drained    atomic.Bool   // by an operator
 	stopping   atomic.Bool
+	yieldedAt  atomic.Pointer[time.Time] // when a leader of the region last left because its calls failed
 
 	mu    sync.Mutex
 	doors []net.Listener    // of platforms and fronts

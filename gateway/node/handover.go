@@ -29,11 +29,8 @@ const (
 	lookEvery = 5 * time.Millisecond
 )
 
-// Questions to another node. An answer begins with its question, which no refusal of another version does.
-const (
-	askReads = "reads of term "
-	askFit   = "fit to lead"
-)
+// askReads is a question to another node. An answer begins with its question, which no refusal of another version does.
+const askReads = "reads of term "
 
 // HandOver gives leadership to the member to, or to the fittest if that is empty, and returns when another node serves.
 // Requests under way end first, and new ones wait. Nothing is disturbed if this node does not lead, or no such member
@@ -65,21 +62,6 @@ func (n *Node) HandOver(ctx context.Context, to string) error {
 	n.deps.Logger.InfoContext(ctx, "transferred leadership", slog.String("leader", now.LeaderID),
 		slog.Float64("took_seconds", time.Since(began).Seconds()))
 	return nil
-}
-
-// listHeirs puts first those that are ready and reach Kafka. The others are still better than an election.
-func (n *Node) listHeirs(ctx context.Context, only string) []consensus.Member {
-	var fit, others []consensus.Member
-	for _, m := range n.log.ListHeirs(ctx) {
-		switch {
-		case only != "" && m.ID != only:
-		case n.askMember(ctx, m, askFit) != nil:
-			fit = append(fit, m)
-		default:
-			others = append(others, m)
-		}
-	}
-	return slices.Concat(fit, others)
 }
 
 func (n *Node) awaitRequests(ended <-chan struct{}) {
@@ -175,13 +157,7 @@ func (n *Node) askMember(ctx context.Context, m consensus.Member, question strin
 }
 
 // answerHandOver returns false for questions that are not of this file.
-func (n *Node) answerHandOver(ctx context.Context, question []byte) ([]byte, bool) {
-	if string(question) == askFit {
-		if len(n.busWatch.lastWarnings()) > 0 || len(n.notReady(ctx)) > 0 {
-			return nil, true
-		}
-		return question, true
-	}
+func (n *Node) answerHandOver(question []byte) ([]byte, bool) {
 	digits, ok := bytes.CutPrefix(question, []byte(askReads))
 	term, err := strconv.ParseUint(string(digits), 10, 64)
 	if !ok || err != nil {

@@ -1,11 +1,10 @@
 package node
 
 // This file has what gateway status needs of a node's machine: the observer token, the parts of the support bundle,
-// the backup folder and the expiry of the certificates in its files.
+// and the expiry of the certificates in its files.
 
 import (
 	"bytes"
-	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -54,20 +53,6 @@ func (n *Node) readBundlePart(name string) ([]byte, error) {
 		return stacks.Bytes(), err
 	}
 	return nil, fmt.Errorf("node: this release has no bundle part %q", name)
-}
-
-// listMissingBackupFolder matters most on a follower, whose folder nothing else uses before it becomes the leader.
-func (n *Node) listMissingBackupFolder() []wire.Finding {
-	if n.practice || !n.backupTarget.IsFolderMissing(context.Background()) {
-		return nil
-	}
-	return []wire.Finding{{
-		Step: "backup", Seen: n.cfg.Backup.Target,
-		What: wire.Words{ZH: "backup.target 目录不存在", EN: "the folder of backup.target does not exist"},
-		Fix: wire.Words{
-			ZH: "请在该节点上挂载共享存储，或更正 backup.target。", EN: "Mount the shared storage on that node, or correct backup.target.",
-		},
-	}}
 }
 
 // ownAuthoritiesMax is how many CAs a file may have before it counts as a public list, whose entries expire unused.

@@ -131,23 +131,108 @@ func TestOneHealthCommand(t *testing.T) {
 	awaitLocalStatus(t, 1, `set.?up|setup`, filepath.Join(f.dir, "gateway.yaml"))
 }
 
-// TestStatusReportsMissingBackupFolder (R-27): only the leader creates the folder, so the other node's is not shared.
+// awaitHealth waits until gateway status matches a pattern, and returns the console's problems.
+func (p *testNode) awaitHealth(passes bool, pattern string) string {
+	p.f.t.Helper()
+	var s admin.Status
+	var out strings.Builder
+	defer func() { p.f.t.Log(&out) }()
+	until(p.f.t, "the status says "+pattern, func() bool {
+		out.Reset()
+		s = admin.Status{}
+		_, body := p.askAdmin(http.MethodGet, "/admin/v1/status?core=ask&nodes=all")
+		p.f.require(json.Unmarshal(body, &s))
+		err := (&command.Program{Stdout: &out}).ReportStatus(s, s.Health.Others...)
+		return (err == nil) == passes && regexp.MustCompile(pattern).MatchString(out.String())
+	})
+	return fmt.Sprint(s.Health.Troubles)
+}
+
+// TestStatusReportsMissingBackupFolder (R-27): only the leader creates the folder, so the other nodes' is not shared.
+// Their equal findings are one line.
 func TestStatusReportsMissingBackupFolder(t *testing.T) {
 	t.Parallel()
 	f := newTestbed(t, shanghai)
 	nodes := f.newNodes(shanghai, 3)
 	for _, p := range nodes {
-		p.cfg.Backup.Target = filepath.Join(f.dir, "backup-"+p.cfg.NodeID)
+		p.cfg.Backup.Target, p.deps.ChecksHealth = filepath.Join(f.dir, "backup-"+p.cfg.NodeID), true
 	}
 	startAll(t, nodes...)
-	until(t, "the status and the console name the folder", func() bool {
-		var s admin.Status
-		_, body := nodes[0].askAdmin(http.MethodGet, "/admin/v1/status?core=ask&nodes=all")
-		f.require(json.Unmarshal(body, &s))
-		var out strings.Builder
-		const missing = "folder of backup.target does not exist"
-		return (&command.Program{Stdout: &out}).ReportStatus(s, s.Health.Others...) == nil &&
-			strings.Contains(out.String(), missing) && strings.Contains(fmt.Sprint(s.Health.Troubles), missing) &&
-			!strings.Contains(out.String(), "upkeep")
+	const missing = "backup target is empty"
+	until(t, "the console names the folder", func() bool {
+		troubles := nodes[0].awaitHealth(false, missing+`.*: 310000-\d: \S+; 310000-\d: \S+\n`)
+		return strings.Count(troubles, missing) == 1 && !strings.Contains(troubles, "upkeep")
+	})
+}
+
+// TestBackupBeginsOnlyOnPurpose (R-24, R-42): an empty target stays empty until all nodes name it, or until an operator
+// backs up to it. Payments continue meanwhile.
+func TestBackupBeginsOnlyOnPurpose(t *testing.T) {
+	t.Parallel()
+	r := newShippingRegion(t, 3, (*backupDrill).useFolder)
+	old, next := r.target, filepath.Join(r.f.dir, "next")
+	restart := func(p *testNode, target string) {
+		p.stop()
+		p.cfg.Backup.Target, p.deps.ChecksHealth = target, true
+		startAll(t, p)
+	}
+	refuses := func(cause string, running ...*testNode) {
+		until(t, "the first node leads, and does not begin", func() bool {
+			leads, status := readShipping(running)
+			if leads != nil && leads != r.testNode {
+				_ = leads.node.HandOver(t.Context(), r.cfg.NodeID)
+			}
+			return leads == r.testNode && strings.Contains(status.Problem, cause)
+		})
+		r.pay(running)
+	}
+	staysEmpty := func(cause string, running ...*testNode) {
+		refuses(cause, running...)
+		if _, err := os.Stat(filepath.Join(next, "generations")); !errors.Is(err, os.ErrNotExist) {
+			t.Fatalf("the backup has begun: %v", err)
+		}
+	}
+	restart(r.nodes[0], next)
+	restart(r.nodes[1], next)
+	staysEmpty("already has a backup", r.nodes...)
+	r.nodes[2].stop()
+	staysEmpty("all nodes respond", r.nodes[:2]...)
+	restart(r.nodes[2], next)
+	awaitShipped(t, r.nodes)
+	r.awaitHealth(true, "")
+
+	r.must(os.Rename(next, next+".lost"))
+	staysEmpty("already has a backup", r.nodes...)
+	r.awaitHealth(false, "target is empty.*310000-1, 310000-2, 310000-3")
+	r.run(command.ErrRefused, "backup", "--now", "--config", r.saveConfig(), "--out", next)
+	r.run(nil, "backup", "--now", "--begin", "--config", r.saveConfig(), "--out", next)
+	until(t, "a snapshot is uploaded", func() bool { return len(must(filepath.Glob(next+"/snapshots/*.json"))) > 0 })
+	r.pay(r.nodes)
+	awaitShipped(t, r.nodes)
+	r.awaitHealth(true, "")
+
+	restart(r.nodes[0], old) // An old copy lies under its mount point.
+	refuses("lacks the region's recent log", r.nodes...)
+	restart(r.nodes[0], next)
+	awaitShipped(t, r.nodes)
+	r.loseAll()
+	r.checkRestore()
+}
+
+// TestStatusOfAFormingCluster (R-42): the status, the log and /readyz name the member for which the others wait.
+func TestStatusOfAFormingCluster(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, shanghai)
+	nodes := f.newNodes(shanghai, 3)
+	f.require(nodes[2].listener.Close())
+	for _, p := range nodes[:2] {
+		p.deps.ChecksHealth = true
+		p.start()
+	}
+	nodes[0].awaitHealth(false, `(?s)FAIL +peers[^\n]*: 310000-1: → 310000-3 [^\n]*refused\n.*FAIL +leader`)
+	until(t, "the log and /readyz name the member", func() bool {
+		_, ready := nodes[1].askAdmin(http.MethodGet, "/readyz")
+		return regexp.MustCompile(`health check failed.*310000-3`).Match(f.log.bytes()) &&
+			bytes.Contains(ready, []byte("310000-3"))
 	})
 }

@@ -39,7 +39,7 @@ func (n *Node) AskOffer(ctx context.Context, addr string) (int, bool) {
 // offerToLead offers nothing while this node might serve worse than the present leader does.
 func (n *Node) offerToLead(ctx context.Context) []byte {
 	leaders, ok := n.deps.Host.OfferToLead()
-	if !ok || len(n.busWatch.lastWarnings()) > 0 || len(n.notReady(ctx)) > 0 {
+	if !ok || n.rankSelf(ctx).Rank > rankUnknown {
 		return nil
 	}
 	return []byte(strconv.Itoa(leaders))

@@ -134,7 +134,7 @@ func (n *Node) watchListedKeys(ctx context.Context) error {
 		lead, changed := n.log.Leadership()
 		better := n.checkListedKeys(ctx)
 		if lead.Leader && len(better) > 0 && (time.Since(failedAt) >= shedEvery || n.guard.findOutage() != nil) {
-			err := n.HandOver(ctx, better[0])
+			err := n.HandOver(ctx, n.chooseFittest(ctx, better))
 			if err != nil && !errors.Is(err, admin.ErrNoHeir) && !errors.Is(err, admin.ErrNotLeader) {
 				failedAt = time.Now()
 			}

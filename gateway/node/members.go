@@ -45,7 +45,10 @@ func (n *Node) answerGuest(ctx context.Context, request []byte) []byte {
 
 // answerNode is for the log, which is made before n.members.
 func (n *Node) answerNode(ctx context.Context, request []byte) []byte {
-	if answer, ok := n.answerHandOver(ctx, request); ok {
+	if answer, ok := n.answerHandOver(request); ok {
+		return answer
+	}
+	if answer, ok := n.answerFitness(ctx, request); ok {
 		return answer
 	}
 	if answer, ok := n.answerKeys(request); ok {

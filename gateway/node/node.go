@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -35,7 +36,6 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/crypto/sm/gmsm"
 	"gongji/federation"
-	"gongji/federation/kafkabus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/auditwriter"
@@ -44,6 +44,7 @@ import (
 	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/clockcheck"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/cluster/retention"
@@ -99,6 +100,8 @@ type Deps struct {
 	SelfTested bool
 	// Silent opens no sockets for the API: requests go to Handler.
 	Silent bool
+	// ChecksHealth makes a silent node run the health check, as every other node does.
+	ChecksHealth bool
 	// ClockJumps says that the caller moves Clock forward on purpose. Tuning overrides it for the log. The node then
 	// verifies the TLS certificates of nodes, platforms and operators by Clock. See also Node.CatchUp.
 	ClockJumps bool
@@ -126,7 +129,12 @@ type Node struct {
 	ledger           *ledger.Ledger // the read handle of machine
 	exchange         *exchange.Exchange
 	auditor          *auditwriter.Writer
-	backupTarget     *backup.Target // nil without backup.target
+	backupTarget     *backup.Target   // nil without backup.target
+	anchors          [2]backup.Anchor // of the target and the second target
+	fitness          *fitness.Monitor
+	coreWatch        coreWatch
+	shared           fitness.Settings
+	silent           atomic.Pointer[[]string] // the voters that the last probe has not reached
 	shipper          *backup.Shipper
 	archives         []*archive.Archivist   // of evidence, the audit log and payments, if hasArchives
 	payments         *archive.PaymentFolder // nil without payment archives
@@ -185,10 +193,10 @@ func New(cfg config.Config, deps Deps) (*Node, error) {
 		n.openGenerations, n.openAudit, n.openArchives, n.openTrust, n.openRotator,
 		n.openExchange, n.openDirectoryWatch, n.openNotices, n.openMembers, n.openUpkeep, n.openAPI, n.openAdmin,
 		n.openBackups, n.registerVersion, n.registerDays, n.registerCoreFault, n.registerRecovery, n.openRetention,
-		n.openUpgrade,
+		n.openUpgrade, n.anchorTargets, n.openFitness,
 	} {
 		if err := step(); err != nil {
-			return nil, errors.Join(err, n.close())
+			return nil, errors.Join(n.explainOwner(err), n.close())
 		}
 	}
 	return n, nil
@@ -256,28 +264,6 @@ func (n *Node) openCrypto() error {
 	}
 	n.roots, err = n.cfg.Directory.TrustedRoots()
 	return err
-}
-
-func (n *Node) openBus() error {
-	var err error
-	if n.busWatch, err = newBusWatch(n.registry); err != nil {
-		return err
-	}
-	n.bus = n.deps.Bus
-	if n.bus != nil {
-		return nil
-	}
-	bus, err := kafkabus.New(kafkabus.Options{
-		Brokers: n.cfg.Kafka.Brokers, Dial: n.deps.KafkaDial, CreateTopics: n.cfg.Kafka.CreateTopics,
-		Replication: n.cfg.Kafka.Replicas, Self: n.self, ClientID: n.cfg.NodeID, Logger: n.deps.Logger,
-		TLSFiles: kafkabus.TLSFiles(n.cfg.Kafka.TLS), Login: kafkabus.Login(n.cfg.Kafka.SASL),
-	})
-	if err != nil {
-		return err
-	}
-	n.bus = bus
-	n.closers = append(n.closers, bus)
-	return nil
 }
 
 func (n *Node) openLog() error {
@@ -380,7 +366,7 @@ func (n *Node) openAdmin() error {
 		Audit: n.writeAudit, Now: n.deps.Clock, Random: n.deps.Random, Logger: n.deps.Logger, Members: n.members,
 		HighestGeneration: func(ctx context.Context) (uint64, error) { return n.generations.Highest(ctx) },
 		Relief:            n, NodeKeys: n.listNodeKeys, MissingKeys: n.missingKeys, Shipper: n.shipper,
-		Findings: n.listFindings, Upkeep: n.upkeep, AcknowledgeClock: n.acknowledgeClock,
+		Findings: n.listFindings, CheckHealth: n.checkHealth, Upkeep: n.upkeep, AcknowledgeClock: n.acknowledgeClock,
 		AskNode: n.log.AskNode, BundlePart: n.readBundlePart, ObserverToken: rand.Text(), Files: &n.files,
 	})
 	return err
@@ -471,13 +457,16 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchReadiness(gctx) })
 	g.Go(func() error { return n.api.WatchLeadership(gctx) })
 	g.Go(func() error { return n.runDrain(gctx) })
+	if n.isChecked() {
+		g.Go(func() error { return n.runChecks(gctx) })
+	}
 	if !n.deps.Silent {
 		g.Go(func() error { return n.serveListeners(gctx) })
 		g.Go(func() error { return n.overview.Run(gctx) })
 	}
 	err := g.Wait()
 	stopLog()
-	err = errors.Join(err, logGroup.Wait(), n.close())
+	err = n.explainOwner(errors.Join(err, logGroup.Wait(), n.close()))
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = nil
 	}

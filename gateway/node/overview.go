@@ -3,27 +3,21 @@ package node
 // This file tells the overview what only the node knows.
 
 import (
-	"cmp"
-	"context"
 	"math"
 
-	"gongji/adapters"
 	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/backup"
 	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/version"
 )
 
 func (n *Node) openOverview() *overview.Watch {
-	_, canProbe := n.deps.Core.(adapters.Prober)
 	n.overview = overview.New(overview.Deps{
 		Config: n.cfg, Log: n.log, Ledger: n.ledger, Vault: n.vault, Members: n.members.ListMembers,
-		Report: n.makeReport, Signs: n.readSigns, ProbeCore: n.tryCore, Now: n.deps.Clock, Logger: n.deps.Logger,
-		ProbeAlways: canProbe,
+		Report: n.makeReport, Signs: n.readSigns, Now: n.deps.Clock, Logger: n.deps.Logger,
 	})
 	return n.overview
 }
@@ -37,7 +31,7 @@ func (n *Node) registerCoreFault() error {
 		"On the leader: 1 while the probe finds that the core system cannot debit accounts. A database may be a standby "+
 			"or read-only, lack its synchronous standby, or have a problem with tables, privileges or SQL statements.",
 		func() float64 {
-			if n.overview.HasCoreFault() {
+			if n.hasCoreFault() {
 				return 1
 			}
 			return 0
@@ -60,6 +54,7 @@ func (n *Node) makeReport() overview.Report {
 	}
 	unavailable := append(n.payments.ListUnavailable(), n.evidenceFaults.ListUnavailable()...)
 	r.LostArchives = unavailable[:min(len(unavailable), overview.LostArchivesMax)]
+	r.Core = n.glanceAtCore()
 	r.NotReady, _ = n.service.Ready()
 	if n.practice { // it is ready for reads, but nobody can pay
 		r.NotReady = append(r.NotReady, generation.PracticeNotice)
@@ -75,15 +70,6 @@ func (n *Node) readSigns() overview.Signs {
 	room := n.log.Room()
 	return overview.Signs{
 		Kafka: n.busWatch.lastWarnings(), DiskFree: room.Free, DiskLow: room.Low, NoRoom: n.log.GroupLacksRoom(),
-		AwaitsClock: n.clockGuard.IsWaiting(),
+		AwaitsClock: n.clockGuard.IsWaiting(), CoreAway: n.hasCoreFault(),
 	}
-}
-
-func (n *Node) tryCore(ctx context.Context) wire.Core {
-	if n.deps.Core == nil {
-		return wire.Core{Kind: n.cfg.Adapter.Kind, State: wire.CoreAnswers}
-	}
-	return admin.ProbeCore(ctx, n.cfg.Adapter, n.deps.Core, func(ctx context.Context) error {
-		return cmp.Or(n.generations.CheckCore(ctx), n.exchange.CheckHolds())
-	})
 }

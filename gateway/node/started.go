@@ -35,7 +35,8 @@ func (n *Node) AwaitStart(ctx context.Context) {
 			busy = time.Now()
 		}
 	}
-	n.logMilestone(ctx, slog.LevelWarn, "the node has started but is not ready; run gateway status before you stop another",
+	n.logMilestone(ctx, slog.LevelWarn,
+		"the node has started but is not ready; run gateway status before you stop another",
 		slog.Duration("waited", time.Since(began)))
 }
 
@@ -46,5 +47,5 @@ func (n *Node) isLoading(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	return n.log.Node.Read(ctx, func(consensus.Reader) error { return nil }) != nil
+	return n.log.Read(ctx, func(consensus.Reader) error { return nil }) != nil
 }

@@ -17,7 +17,7 @@ import (
 func (n *Node) listWarnings() []string {
 	return slices.Concat(n.listClockWarnings(), n.listRecoveryWarnings(),
 		n.linkWarnings(), n.busWatch.lastWarnings(), n.listDiskWarnings(), n.listCertificateWarnings(),
-		n.listKeyWarnings(), n.listOtherWarnings())
+		n.listKeyWarnings(), n.listSilentMembers(), n.listOtherWarnings())
 }
 
 // listOtherWarnings returns the warnings for which the console has no problem of its own.
@@ -37,7 +37,8 @@ func (n *Node) listFindings() []admin.Finding {
 		n.certificates.ListFindings(),
 		n.upkeep.ListFindings(),
 		n.clockGuard.ListFindings(),
-		n.listMissingBackupFolder(),
+		n.fitness.ListFindings(),
+		n.listSampleRules(),
 	)
 }
 

@@ -18,7 +18,7 @@ const sendWithin = 30 * time.Second
 func IgnoreHangup() { signal.Ignore(syscall.SIGHUP) }
 
 // IsAwaited reports whether systemd waits for ReportStarted.
-func IsAwaited() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
+func IsAwaited() bool { return socket() != "" }
 
 // ReportStarted lets systemctl start or restart succeed. It does nothing without systemd, or if ctx has ended. It may
 // be repeated.
@@ -32,7 +32,7 @@ func ReportStarted(ctx context.Context, logger *slog.Logger) {
 }
 
 func send(ctx context.Context, message string) error {
-	c, err := new(net.Dialer).DialContext(ctx, "unixgram", os.Getenv("NOTIFY_SOCKET"))
+	c, err := new(net.Dialer).DialContext(ctx, "unixgram", socket())
 	if err != nil {
 		return err
 	}
@@ -42,3 +42,5 @@ func send(ctx context.Context, message string) error {
 	}
 	return err
 }
+
+func socket() string { return os.Getenv("NOTIFY_SOCKET") } //nolint:forbidigo // systemd sets it

@@ -38,6 +38,8 @@ type Status struct {
 
 	// Only a request with nodes=all returns this. Older nodes do not.
 	Health *Health `json:"health,omitempty"`
+	// HasHealthCheck says that Findings includes the test of whether the node could lead. Release 0.4.0 has none.
+	HasHealthCheck bool `json:"has_health_check,omitempty"`
 }
 
 // OwnKey is a key that the directory lists for the region, and that has neither expired nor been revoked.
@@ -75,6 +77,7 @@ type Finding struct {
 	What   Words  `json:"what"`
 	Seen   string `json:"seen,omitempty"` // details, which are the same in both languages
 	Fix    Words  `json:"fix"`
+	Node   string `json:"node,omitempty"` // is set if the finding is from that node's own health check
 }
 
 // StepMoney is the Step of the findings about money alarms and overdue work.

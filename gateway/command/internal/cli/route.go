@@ -156,6 +156,9 @@ func (r Remote) tryEachNode(ctx context.Context, try func(at Remote) attempt) at
 			r.ReportRetry(a.obstacle)
 		}
 	}
+	if best.err != nil && len(nodes) == 1 && r.MeansRegion() {
+		best.err = Errorf("%w\nThe profile knows no other node yet. Pass another node's address with --admin once.", best.err)
+	}
 	return best
 }
 

@@ -57,6 +57,7 @@ type backupTake struct {
 	Config string        `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Use the same one each time."`
 	Now    bool          `help:"Make the running node take a snapshot first."`
+	Begin  bool          `help:"Begin again in an empty backup.target, because its backup is permanently lost."`
 	Wait   time.Duration `default:"30s" help:"How long --now waits for the node."`
 
 	KeepLast   uint16 `default:"3" help:"Number of most recent backups to keep."`
@@ -72,6 +73,9 @@ func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	target, err := b.OpenTarget(p, b.Out)
+	if err == nil && !b.Begin {
+		err = b.checkMounted(ctx, p, c)
+	}
 	if err == nil && b.Now {
 		err = backups.RequestSnapshot(ctx, c.DataDir, b.Wait)
 	}
@@ -103,6 +107,22 @@ func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
 		err = errors.Join(err, p.Print("Status and metrics will not show this backup / 状态和指标不会显示此备份: %v\n", failed))
 	}
 	return err
+}
+
+// checkMounted keeps a scheduled job from marking an empty mount point, in which the leader would then continue.
+func (b *backupTake) checkMounted(ctx context.Context, p *cli.Program, c config.Config) error {
+	for i, address := range []string{c.Backup.Target, c.Backup.SecondTarget} {
+		target, err := b.OpenTarget(p, address)
+		if err != nil || !backups.IsInside(b.Out, address) {
+			continue
+		}
+		anchor := backups.Anchor{Target: target, DataDir: c.DataDir, Second: i > 0}
+		if errors.Is(anchor.CheckNoted(ctx), backups.ErrVanished) {
+			return cli.RefuseWith("%s is empty, although the region has a backup there: mount it. Only if that backup is "+
+				"permanently lost, add --begin", "本统筹区在 %s 已有备份，但该位置是空的：请挂载它。仅当该备份已永久丢失时，才可加 --begin", address)
+		}
+	}
+	return nil
 }
 
 func (b *backupTake) thinTarget(
@@ -190,7 +210,11 @@ func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Findi
 	if c.Problem == "" && lag <= threshold.BackupLag {
 		return finding.Pass("持续备份", "continuous backup").Show(seen)
 	}
-	return finding.Warn("持续备份滞后或失败", "continuous backup is behind or failing").
+	unfit := finding.Warn
+	if c.Problem != "" && lag > threshold.BackupLag {
+		unfit = finding.Fail
+	}
+	return unfit("持续备份滞后或失败", "continuous backup is behind or failing").
 		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
 		Fix("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
 }

@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/command/internal/keycmd"
 	"gongji/gateway/config"
 	"gongji/gateway/core"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
@@ -73,8 +74,9 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	if f := c.CheckSettings(); c.failed == 0 || f.Verdict == finding.Failed {
 		c.Report("config", f)
 	}
-	c.checkFiles(k.Config)
-	c.checkTLS()
+	machine := fitness.Machine{Config: conf, Now: p.Now(), Report: c.Report}
+	machine.CheckFiles(k.Config)
+	machine.CheckTLS()
 	c.checkAddresses(ctx)
 	c.checkSites()
 	c.checkDirectory(ctx)
@@ -86,11 +88,8 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	c.CheckBackup(ctx, conf.Backup.Target, conf.Backup.S3File)
 	c.CheckBackup(ctx, conf.Backup.SecondTarget, conf.Backup.SecondS3File)
 	c.Report("clock", c.checkClock())
-	c.Report("disk", c.checkDisk(conf.DataDir))
-	for _, dir := range []string{conf.Audit.ArchiveDir, conf.Evidence.ArchiveDir, conf.Payments.ArchiveDir} {
-		if dir != "" {
-			c.Report("disk", c.checkDisk(dir))
-		}
+	for _, dir := range fitness.ListFolders(conf) {
+		c.Report("disk", c.checkDisk(dir))
 	}
 	return c.Outcome()
 }
@@ -271,7 +270,9 @@ func (c *Checker) CheckKafka(ctx context.Context) {
 	var troubles kafkabus.Troubles
 	bus, err := kafkacmd.OpenNodeBus(c.conf)
 	if err == nil {
-		troubles, err = bus.Look(ctx, lanes)
+		if troubles, err = bus.Look(ctx, lanes); err == nil && len(troubles) == 0 {
+			c.checkBrokerEnds(bus.TryLogins(ctx))
+		}
 		err = errors.Join(err, bus.Close())
 	}
 	if err != nil {
@@ -281,16 +282,18 @@ func (c *Checker) CheckKafka(ctx context.Context) {
 		c.Report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
 	}
 	for _, t := range troubles {
-		en, zh := t.Describe()
-		f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(t.Kind).Fix(zh, en)
-		if t.Cause != nil {
-			f.Seen += ": " + t.Cause.Error()
+		c.Report("kafka", fitness.JudgeKafka(string(t.Kind), t, t.Kind == kafkabus.TroubleQuota || t.IsAboutPeers(self) ||
+			t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics))
+	}
+}
+
+// checkBrokerEnds reports the brokers' certificates that expire soon.
+func (c *Checker) checkBrokerEnds(attempts []kafkabus.Attempt) {
+	for _, a := range attempts {
+		f := c.judgeEnd("Kafka "+a.Address, a.Expires, "请 Kafka 管理员更新其证书。", "Ask the Kafka administrator to renew it.")
+		if !a.Expires.IsZero() && f.Verdict != finding.Good {
+			c.Report("expiry", f)
 		}
-		if t.Kind == kafkabus.TroubleQuota || t.IsAboutPeers(self) ||
-			t.Kind == kafkabus.TroubleTopic && c.conf.Kafka.CreateTopics {
-			f.Verdict = finding.Warning
-		}
-		c.Report("kafka", f)
 	}
 }
 
@@ -330,10 +333,10 @@ func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
 		return checkPeopleFile(c.conf.Adapter.PeopleFile)
 	}
 	if err != nil {
-		return failCore(err)
+		return fitness.JudgeCore(wire.Core{Cause: err.Error()})
 	}
 	defer func() { _ = closer.Close() }() // it was only asked
-	return judgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))
+	return fitness.JudgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))
 }
 
 func checkPeopleFile(file string) finding.Finding {

@@ -1,18 +1,11 @@
 package nodecmd
 
-// This file has the steps of gateway check about the node's machine: files, certificates, addresses, clock and disk.
+// This file has the steps of gateway check about the node's machine: addresses, clock, backup target and disk.
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
-	"fmt"
-	"io/fs"
 	"net"
-	"net/url"
-	"os"
-	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -21,125 +14,9 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	backups "gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/support/finding"
-	"gongji/gateway/internal/support/textfile"
 )
-
-func (c *Checker) checkFiles(configFile string) {
-	k, before := c.conf, c.failed
-	secrets := []string{
-		k.Keys.Dir, k.Keys.KEKFile, k.Keys.PassphraseFile, k.Keys.PINFile, k.Keys.OfficerPINFile, k.TLS.KeyFile,
-		k.APITLS.KeyFile, k.AdminTLS.KeyFile, k.Front.KeyFile, k.National.SecretsFile, k.Kafka.TLS.KeyFile,
-		k.Kafka.SASL.PasswordFile, k.Adapter.PeopleFile, k.Adapter.Postgres.ConnectionFile, k.Adapter.REST.KeyFile,
-		k.Adapter.REST.Sign.SecretFile, k.Adapter.MySQL.ConnectionFile, k.Backup.S3File, k.Backup.SecondS3File,
-	}
-	all := append([]string{
-		configFile, k.Directory.File, k.RulesFile, k.Operators.File, k.TLS.CertFile, k.TLS.CAFile, k.APITLS.CertFile,
-		k.APITLS.ClientCAFile, k.AdminTLS.CertFile, k.AdminTLS.ClientCAFile, k.Front.CertFile, k.Front.ClientCAFile,
-		k.Kafka.TLS.CAFile, k.Kafka.TLS.CertFile, k.Adapter.REST.CAFile, k.Adapter.REST.CertFile, k.Notices.CAFile,
-		k.Traces.CAFile, k.Operators.CAFile,
-	}, secrets...)
-	slices.Sort(all)
-	all = slices.DeleteFunc(slices.Compact(all), func(path string) bool { return path == "" })
-	for _, path := range all {
-		switch mode, err := readMode(path); {
-		case err != nil:
-			c.Report("files", finding.Fail("无法读取", "cannot be read").Show(err).
-				Fix("请放入该文件，并使其属于节点的用户（chown）。", "Create the file, and make the node's user its owner (chown)."))
-		case mode&0o077 != 0 && slices.Contains(secrets, path):
-			c.Report("files", finding.Fail("他人可访问机密文件", "other users can access a secret file").Show(path).
-				Fix("请执行 chmod go= "+path, "Run chmod go= "+path))
-		case mode&0o002 != 0:
-			c.Report("files", finding.Fail("任何人均可修改", "any user can modify the file").Show(path).
-				Fix("请执行 chmod go-w "+path, "Run chmod go-w "+path))
-		}
-	}
-	if c.failed == before {
-		c.Report("files", finding.Pass("文件齐全，权限正确", "all files exist and secrets are private").Show(len(all)))
-	}
-}
-
-// readMode opens the file, since only that tells whether this user may.
-func readMode(path string) (fs.FileMode, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	info, err := f.Stat()
-	if err = errors.Join(err, f.Close()); err != nil {
-		return 0, err
-	}
-	return info.Mode(), nil
-}
-
-func (c *Checker) checkTLS() {
-	self, _ := c.conf.Peer(c.conf.NodeID)
-	host, _, _ := net.SplitHostPort(self.Addr) // the configuration is valid
-	issue := fmt.Sprintf("gateway region cert FOLDER %s --host %s --out DIR", self.ID, host)
-	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue a new certificate: "+issue
-	if end, err := c.verifyNodeCertificate(host); err != nil {
-		c.Report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would reject the certificate").Show(err).Fix(zh, en))
-	} else {
-		c.Report("tls", c.judgeEnd(host, end, zh, en))
-	}
-	apiHost := ""
-	if u, err := url.Parse(self.API); err == nil && !c.conf.ListenAnywhere { // else it may be a proxy's
-		apiHost = u.Hostname()
-	}
-	f := c.conf.Front
-	c.checkListenerTLS("api_tls", c.conf.APITLS, apiHost)
-	c.checkListenerTLS("admin_tls", c.conf.AdminTLS, "")
-	c.checkListenerTLS("front", config.APITLS{CertFile: f.CertFile, KeyFile: f.KeyFile, ClientCAFile: f.ClientCAFile}, "")
-}
-
-// verifyNodeCertificate checks as the other nodes do, in both directions, and returns the first end in the chain.
-func (c *Checker) verifyNodeCertificate(host string) (time.Time, error) {
-	pair, err := textfile.ReadKeyPair(c.conf.TLS.CertFile, c.conf.TLS.KeyFile)
-	roots, noRoots := textfile.ReadCertPool(c.conf.TLS.CAFile)
-	between, noChain := textfile.ReadCertPool(c.conf.TLS.CertFile)
-	if err = errors.Join(err, noRoots, noChain); err != nil {
-		return time.Time{}, err
-	}
-	if err = c.conf.CheckNodeNames(pair.Leaf.DNSNames); err != nil {
-		return time.Time{}, err
-	}
-	var chains [][]*x509.Certificate
-	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		chains, err = pair.Leaf.Verify(x509.VerifyOptions{ // of several uses in one call any would do
-			DNSName: host, Roots: roots, Intermediates: between, CurrentTime: c.p.Now(), KeyUsages: []x509.ExtKeyUsage{use},
-		})
-		if err != nil {
-			return time.Time{}, err
-		}
-	}
-	first := slices.MinFunc(chains[0], func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-	return first.NotAfter, nil
-}
-
-// checkListenerTLS checks no chain: whom the listener's clients trust is not known here.
-func (c *Checker) checkListenerTLS(section string, t config.APITLS, host string) {
-	if t.CertFile == "" {
-		return
-	}
-	pair, err := textfile.ReadKeyPair(t.CertFile, t.KeyFile)
-	if err == nil && host != "" {
-		err = pair.Leaf.VerifyHostname(host)
-	}
-	var clients *x509.CertPool
-	if err == nil && t.ClientCAFile != "" {
-		clients, err = textfile.ReadCertPool(t.ClientCAFile)
-	}
-	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Set a valid certificate for this host, and its key, in "+section+"."
-	if err != nil {
-		c.Report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Fix(zh, en))
-		return
-	}
-	c.Report(section, c.judgeEnd(t.CertFile, pair.Leaf.NotAfter, zh, en))
-	if nodes, failed := textfile.ReadCertPool(c.conf.TLS.CAFile); failed == nil && nodes.Equal(clients) {
-		c.Report(section, finding.Fail("客户端可冒充节点", "clients could impersonate nodes").Show(t.ClientCAFile).
-			Fix("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Use different CAs for client_ca_file and tls.ca_file."))
-	}
-}
 
 // lookupTimeout bounds the wait for the names of all nodes.
 const lookupTimeout = 10 * time.Second
@@ -202,10 +79,15 @@ func (c *Checker) CheckBackup(ctx context.Context, address, s3File string) {
 	if address == "" {
 		return
 	}
-	if s3File == "" && backups.IsInside(address, c.conf.DataDir) {
-		c.Report("backup", finding.Fail("备份目录位于 data_dir 内，会随之一同丢失",
-			"the backup folder is inside data_dir, and would be lost with it").Show(address).
-			Fix("请把 backup.target 设为其他存储上的目录。", "Set backup.target to a folder on other storage."))
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+	defer cancel()
+	target, err := BackupStore{s3File}.OpenTarget(c.p, address)
+	if err == nil {
+		anchor := backups.Anchor{Target: target, DataDir: c.conf.DataDir, Second: address == c.conf.Backup.SecondTarget}
+		err = anchor.CheckNoted(ctx)
+	}
+	if f := fitness.JudgeBackup(c.conf, address, err); f.Verdict == finding.Failed {
+		c.Report("backup", f)
 		return
 	}
 	if s3File == "" && cli.IsMissing(address) { // the test would create it
@@ -218,36 +100,22 @@ func (c *Checker) CheckBackup(ctx context.Context, address, s3File string) {
 		c.Report("backup", f)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	target, err := BackupStore{s3File}.OpenTarget(c.p, address)
-	versions := false
-	if err == nil {
-		versions, err = target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
+	versions, err := target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
+	f := fitness.JudgeBackup(c.conf, address, err)
+	if err == nil && versions {
+		f = finding.Pass("可以写入和读取，已删除的文件会保留为历史版本", "can be written and read, and keeps deleted files as versions").
+			Show(address)
 	}
-	if err != nil {
-		c.Report("backup", finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).
-			Fix("请按 docs/operations/backup.md 核对 backup 配置。", "Check the backup section. See docs/operations/backup.md."))
-		return
-	}
-	f := finding.Pass("可以写入和读取", "can be written and read")
-	if versions {
-		f = finding.Pass("可以写入和读取，已删除的文件会保留为历史版本", "can be written and read, and keeps deleted files as versions")
-	}
-	c.Report("backup", f.Show(address))
+	c.Report("backup", f)
 }
 
 // syncSlow is when a disk is too slow: a payment waits for several writes in a row.
 const syncSlow = 100 * time.Millisecond
 
 func (c *Checker) checkDisk(dir string) finding.Finding {
-	for cli.IsMissing(dir) && dir != filepath.Dir(dir) { // the node makes what is missing
-		dir = filepath.Dir(dir)
-	}
-	took, err := timeSync(dir)
-	if err != nil {
-		return finding.Fail("无法写入", "cannot be written").Show(err).
-			Fix("请创建该目录，并使其属于节点的用户（chown）。", "Create the folder, and make the node's user its owner (chown).")
+	dir, took, f := fitness.TryFolder(c.conf, dir)
+	if f.Verdict == finding.Failed {
+		return f
 	}
 	room, err := raftlog.MeasureRoom(dir, uint64(c.conf.Tuning.DiskReserveMiB)<<20)
 	if err != nil {
@@ -265,15 +133,4 @@ func (c *Checker) checkDisk(dir string) finding.Finding {
 		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Fix("请为节点配备独占的 SSD。", "Use a dedicated SSD.")
 	}
 	return finding.Pass("可以写入", "writable").Show(seen)
-}
-
-func timeSync(dir string) (time.Duration, error) {
-	f, err := os.CreateTemp(dir, ".check-*")
-	if err != nil {
-		return 0, err
-	}
-	began := time.Now()
-	_, err = f.WriteString("gateway check\n")
-	err = errors.Join(err, f.Sync())
-	return time.Since(began), errors.Join(err, f.Close(), os.Remove(f.Name()))
 }

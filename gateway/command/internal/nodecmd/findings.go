@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/support/finding"
-	"gongji/gateway/internal/support/threshold"
 )
 
 // findingPrinter prints findings as they come.
@@ -46,16 +45,8 @@ func (r *findingPrinter) Outcome() error {
 	return r.err
 }
 
-// judgeEnd judges something that expires; zh and en say how it is renewed.
 func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {
-	seen := date.Of(end).String() + ", " + what
-	switch left := end.Sub(r.p.Now()); {
-	case left <= 0:
-		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
-	case left < threshold.Expiry:
-		return finding.Warn("即将到期", "expires soon").Show(seen).Fix(zh, en)
-	}
-	return finding.Pass("有效期至", "valid until").Show(seen)
+	return fitness.JudgeEnd(r.p.Now(), what, end, zh, en)
 }
 
 func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {

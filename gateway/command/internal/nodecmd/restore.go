@@ -120,7 +120,13 @@ func (b *backupVerify) Run(ctx context.Context, p *cli.Program) error {
 	if err = errors.Join(printBackupWarnings(p, m), keys.report(p)); err != nil {
 		return err
 	}
-	return p.Print("verified: %s\nA restore reaches entry %d.\n", describeBackup(p.Out, m, p.Now()), last)
+	err = p.Print("verified: %s\nA restore reaches entry %d.\n", describeBackup(p.Out, m, p.Now()), last)
+	if err == nil && b.Name == "" && b.Index == 0 {
+		if err = (&backups.Anchor{Target: target, DataDir: c.DataDir}).CheckNoted(ctx); err != nil {
+			return cli.Errorf("%w\nCheck this machine's mount, and run gateway status / 请核对本机的挂载，并执行 gateway status", err)
+		}
+	}
+	return err
 }
 
 // Restore fills the folders of a node with a backup.
@@ -130,13 +136,14 @@ type Restore struct {
 	Incomplete bool   `help:"Continue without missing or corrupted archives, and stop at a gap in the log."`
 	Practice   bool   `help:"Practice restore: contact no peer or core system, and write no backups."`
 
-	restored setup.Restore // selects the same backup and entries again
-	keys     keyCheck      // fillNode sets its state
+	restored     setup.Restore // selects the same backup and entries again
+	hasNewTarget bool          // The officers have approved a new backup target.
+	keys         keyCheck      // fillNode sets its state
 }
 
 // NewRestore returns the restore that a setup has chosen.
 func NewRestore(o *setup.Restore) *Restore {
-	r := &Restore{Before: o.Before, Incomplete: o.Incomplete, Practice: o.Practice}
+	r := &Restore{Before: o.Before, Incomplete: o.Incomplete, Practice: o.Practice, hasNewTarget: o.Target != ""}
 	r.From, r.Name, r.Index, r.Unsigned = &o.From, o.Name, o.Index, o.Unsigned
 	return r
 }
@@ -232,6 +239,9 @@ func (r *Restore) RestoreNode(
 	}
 	r.keys.readRing(p, c)
 	err = errors.Join(printBackupWarnings(p, m), r.keys.report(p))
+	if !r.hasNewTarget {
+		err = errors.Join(err, backups.ExpectAfterRestore(c.DataDir, c.Backup.Target, m))
+	}
 	for _, name := range m.Missing {
 		err = errors.Join(err, p.Print("missing, copy it manually / 缺失，请手工复制: %s\n", name))
 	}

@@ -82,10 +82,11 @@ func (k *keyCheck) readRestored(
 		k.readSnapshot(c, dir) //nolint:contextcheck // local files are read without a context
 		return
 	}
+	//nolint:contextcheck // entries has the context
 	err := scratch.Space(c.DataDir).UseForCopy(dir, func(work string) error {
 		var trial Restore
 		c.DataDir = filepath.Join(work, "data")
-		_, failed := trial.fillNode(p, c, dir, entries) //nolint:contextcheck // entries has the context
+		_, failed := trial.fillNode(p, c, dir, entries)
 		k.state = trial.keys.state
 		return failed
 	})

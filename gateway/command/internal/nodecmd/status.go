@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -17,6 +18,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/threshold"
@@ -40,6 +42,8 @@ type Status struct {
 const (
 	statusPath    = "/admin/v1/status?core=ask"
 	memberTimeout = 10 * time.Second // longer than a node waits for its core system
+
+	drainedEN = "the node is drained"
 
 	seePauses   = "See gateway pause list."
 	seePausesZH = "请执行 gateway pause list。"
@@ -79,6 +83,9 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 		path += "&nodes=all"
 	}
 	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
+	if err != nil && !raw && c.Output == "table" && errors.Is(err, cli.ErrRejected) {
+		return errors.Join(err, c.reportWithoutLogin(ctx, p))
+	}
 	if err != nil {
 		return err
 	}
@@ -97,7 +104,7 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 		first.Readiness = c.fetchReadiness(ctx)
 	}
 	s := newStatusPrinter(p, &first, c.askMembers(ctx, &first))
-	s.address, s.ignoreMoney = c.Admin, c.IgnoreMoney
+	s.address, s.ignoreMoney = c.Address(), c.IgnoreMoney
 	if c.Output == "json" { // judged as for people, for the exit status
 		shown := *s.best
 		if h := first.Health; h != nil {
@@ -146,10 +153,12 @@ func (s *statusPrinter) reportAll() error {
 	s.reportSites(s.first.Members) // a leader of an older release knows no sites
 	s.reportThresholds()
 	s.reportLinks()
-	if s.best.Core.State != "" {
-		s.Report("core", judgeCore(s.best.Core))
+	if s.best.Core.State == admin.CoreAnswers && !s.found["core"] {
+		s.Report("core", fitness.JudgeCore(s.best.Core))
 	}
-	s.Report("backup", s.judgeBackup())
+	if f := s.judgeBackup(); f.Verdict != finding.Good || !s.found["backup"] {
+		s.Report("backup", f)
+	}
 	s.reportOwnKeys()
 	s.reportEnds()
 	s.reportTroubles()
@@ -220,15 +229,20 @@ func (s *statusPrinter) reportReadiness() {
 		s.Report("ready", finding.Fail("主节点未就绪", "the leader is not ready").
 			Show(s.p.Out.SayReadiness(r.Reasons)).Fix(zh, en))
 	}
-	for _, w := range own.Warnings {
-		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
-	}
+	var warnings []string
+	nodes := map[string][]string{}
 	for _, n := range s.nodes {
-		for _, w := range cmp.Or(n.Readiness, own).Warnings {
-			if !slices.Contains(own.Warnings, w) {
-				s.Report("ready", finding.Warn("节点提示", "node warning").Show(n.Log.ID+": "+w).Fix(zh, en))
+		for _, w := range cmp.Or(n.Readiness, &admin.Readiness{}).Warnings {
+			if nodes[w] = append(nodes[w], n.Log.ID); len(nodes[w]) == 1 {
+				warnings = append(warnings, w)
 			}
 		}
+	}
+	for _, w := range warnings {
+		if len(nodes[w]) < len(s.nodes) {
+			w = strings.Join(nodes[w], ", ") + ": " + w
+		}
+		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
 	}
 }
 
@@ -239,20 +253,19 @@ func (s *statusPrinter) reportFindings() {
 	if judge.Now.IsZero() { // the leader runs an older release
 		judge = s.first
 	}
-	for _, f := range judge.Findings {
-		s.reportFinding(f)
+	all := slices.Clone(judge.Findings)
+	if r := s.best.Recovery; s.best.Core.State == admin.CoreAway && (r == nil || !r.Practice) {
+		all = append(all, fitness.Export(s.best.Log.ID, "core", fitness.JudgeCore(s.best.Core)))
 	}
 	isMoney := func(f admin.Finding) bool { return f.Step == admin.StepMoney }
+	for _, n := range s.nodes {
+		all = append(all, slices.DeleteFunc(fitness.ListOwn(n.Log.ID, n.Findings, judge.Findings), isMoney)...)
+	}
+	for _, f := range fitness.Merge(all) {
+		s.reportFinding(f)
+	}
 	if !judge.Now.IsZero() && !slices.ContainsFunc(judge.Findings, isMoney) {
 		s.Report(admin.StepMoney, finding.Pass("没有告警或逾期业务", "no alarm is open and no work is overdue"))
-	}
-	for _, n := range s.nodes {
-		for _, f := range n.Findings {
-			if !isMoney(f) && !slices.ContainsFunc(judge.Findings, func(o admin.Finding) bool { return o.What == f.What }) {
-				f.Seen = strings.TrimSuffix(n.Log.ID+": "+f.Seen, ": ")
-				s.reportFinding(f)
-			}
-		}
 	}
 }
 
@@ -304,10 +317,14 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 
 // reportThresholds warns of each node that accepts a directory with one signature. Older nodes report no threshold.
 func (s *statusPrinter) reportThresholds() {
+	var all []admin.Finding
 	for _, n := range s.nodes {
 		if d := n.Directory; d.Threshold > 0 && d.Threshold < cli.TwoPersons {
-			s.Report("roots", kafkacmd.JudgeThreshold(s.p.Out, n.Log.ID, d.Threshold, d.Roots))
+			all = append(all, fitness.Export("", "roots", kafkacmd.JudgeThreshold(s.p.Out, n.Log.ID, d.Threshold, d.Roots)))
 		}
+	}
+	for _, f := range fitness.Merge(all) {
+		s.reportFinding(f)
 	}
 }
 
@@ -328,20 +345,27 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 		seen += s.p.Out.Sprintf(", lag %d", lag)
 	}
 	const zh, en = "请查看其进程、日志和网络。", "Check its process, its log and the network."
+	unfit := finding.Warn
+	if m.Voter && !slices.Contains(notReady, drainedEN) {
+		unfit = finding.Fail
+	}
 	switch {
 	case refused != "":
-		return finding.Warn("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
-	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID:
-		return finding.Warn("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
+		return unfit("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
+	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID && (at < 0 || len(notReady) > 0): // A leader may be new.
+		return unfit("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
 	case lag > threshold.FollowerLag:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
 	case len(notReady) > 0:
-		return finding.Warn("未就绪", "not ready").Show(seen+", "+s.p.Out.SayReadiness(notReady)).
+		return unfit("未就绪", "not ready").Show(seen+", "+s.p.Out.SayReadiness(notReady)).
 			Fix("请查阅 docs/operations/README.md。", "See docs/operations/README.md.")
 	case !m.Voter:
 		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
 	case at < 0 && !heard:
 		return finding.Warn("状态未知", "status unknown").Show(seen)
+	case s.first.HasHealthCheck && (at < 0 || !s.nodes[at].HasHealthCheck):
+		return finding.Warn("运行中，但能否担任主节点未知", "running, but its fitness to lead is unknown").Show(seen).
+			Fix("请在该节点上执行 gateway check。旧版本不做自检。", "Run gateway check on that node. Earlier releases do not test themselves.")
 	}
 	return finding.Pass("运行中", "running").Show(seen)
 }
@@ -366,19 +390,6 @@ func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	return finding.Pass("连通", "reachable").Show(seen)
 }
 
-func judgeCore(c admin.Core) finding.Finding {
-	if c.State != admin.CoreAnswers {
-		return failCore(c.Cause)
-	}
-	return finding.Pass("响应正常", "responding").Show(c.Kind)
-}
-
-func failCore(cause any) finding.Finding {
-	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(cause).Fix(
-		"请核对 adapter 配置及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。",
-		"Check the adapter section and that the system is running. If tables are missing, run gateway core migrate.")
-}
-
 // judgeBackup judges the backup with the newest state that any node knows of.
 func (s *statusPrinter) judgeBackup() finding.Finding {
 	if r := s.best.Recovery; r != nil && r.Practice {
@@ -393,6 +404,9 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 		if n.Backup != nil && (last == nil || n.Backup.StateAt.After(last.StateAt)) {
 			last = n.Backup
 		}
+	}
+	if last == nil && s.best.HasHealthCheck && !s.best.isLeader() {
+		return finding.Warn("没有主节点的响应，备份状态未知", "the state of the backup is unknown without a leader")
 	}
 	if last == nil {
 		return finding.Warn("没有已知的备份", "no backup is known").Fix(zh, en)

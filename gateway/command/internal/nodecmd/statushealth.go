@@ -29,7 +29,7 @@ var troubleSteps = map[string][]string{
 	"recovery_practice": {"recovery"}, "recovery_restored": {"recovery"}, "recovery_comparing": {"recovery"},
 	"recovery_peers": {"recovery"}, "directory_expired": {"directory"}, "directory_grace": {"directory"},
 	"core": {"core"}, "key_missing_at_leader": {"keys"}, "key_missing": {"keys"}, "key_upcoming": {"keys"},
-	"kafka": {"ready"}, "kafka_at_leader": {"ready"},
+	"kafka": {"ready", "kafka"}, "kafka_at_leader": {"ready", "kafka"},
 	"link_stopped": {"link"}, "all_away": {"link"}, "peer_away": {"link"}, "pair_paused": {"link"},
 	"node_away": {"node"}, "node_behind": {"node"}, "node_not_ready": {"node", "ready"}, "draining": {"node", "ready"},
 	"site_critical": {"sites"}, "site_unknown": {"sites"}, "ended": {"expiry"}, "ends": {"expiry", "directory"},
@@ -60,7 +60,7 @@ func (s *statusPrinter) reportTroubles() {
 	if h == nil { // an older node
 		return
 	}
-	if r := s.first.Recovery; h.Kafka.Level == admin.LevelGood && (r == nil || !r.Practice) {
+	if r := s.first.Recovery; h.Kafka.Level == admin.LevelGood && !s.found["kafka"] && (r == nil || !r.Practice) {
 		s.Report("kafka", finding.Pass("主题及其设置正常", "the topics and their settings work"))
 	}
 	hasClock := slices.ContainsFunc(h.Troubles, func(t admin.Trouble) bool { return t.Code == "clock" })
@@ -158,4 +158,19 @@ func (c *Status) writeBundle(ctx context.Context, p *cli.Program) error {
 	}
 	r.Report("bundle", finding.Pass("已写入", "written").Show(c.Bundle))
 	return r.Outcome()
+}
+
+// reportWithoutLogin prints what a node tells everybody, if it has no leader. A login needs one.
+func (c *Status) reportWithoutLogin(ctx context.Context, p *cli.Program) error {
+	const noLeaderEN = "no leader"
+	n := &nodeStatus{admin.Status{Readiness: c.fetchReadiness(ctx)}}
+	if !slices.Contains(n.Readiness.Reasons, noLeaderEN) {
+		return nil
+	}
+	s := newStatusPrinter(p, n, []*nodeStatus{n})
+	s.reportReadiness()
+	s.Report("leader", finding.Fail("没有主节点，因此无法登录", "there is no leader, so nobody can log in").Fix(
+		"请在某个节点的目录中执行 gateway status --config gateway.yaml，它无需登录。",
+		"Run gateway status --config gateway.yaml in a node's folder. It needs no login."))
+	return s.err
 }

@@ -156,7 +156,9 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 		default:
 			return r, nil
 		}
-		s.ReportRetry(err)
+		if !s.chooseOutput().WantsJSON() { // A script may parse both output streams.
+			s.ReportRetry(err)
+		}
 	}
 	return cli.FetchAnswer[admin.Recovery](ctx, p, s.Remote, http.MethodGet, recoveryPath, nil)
 }

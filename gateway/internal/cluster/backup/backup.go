@@ -261,6 +261,8 @@ type Deps struct {
 type Target struct {
 	Deps
 
+	Anchor *Anchor // is set in a node; without it, an empty target is always claimed
+
 	address  string
 	dir      string // empty for S3
 	store    store

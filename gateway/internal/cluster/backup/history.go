@@ -112,7 +112,7 @@ func callDetached[T any](ctx context.Context, t *Target, call func() (T, error))
 }
 
 // claimTarget checks that a generation may write to the target, and records it. Errors: ErrOtherHistory,
-// ErrSuperseded, the store's.
+// ErrSuperseded, ErrVanished, ErrUndecided, the store's.
 func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) error {
 	all, err := t.listGenerations(ctx)
 	switch {
@@ -124,6 +124,10 @@ func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) error {
 		return fmt.Errorf("%s has generation %d: %w", t.address, all[len(all)-1].Number, ErrSuperseded)
 	case g.History == "" || slices.Contains(all, g):
 		return nil
+	case len(all) == 0 && t.Anchor != nil:
+		if err = t.Anchor.AllowBeginning(ctx); err != nil {
+			return fmt.Errorf("%s: %w", t.address, err)
+		}
 	}
 	key, text := fmt.Sprintf("%s/%020d-%x", generationsFolder, g.Number, g.History), g.History+"\n"
 	return t.store.putFile(ctx, key, strings.NewReader(text), int64(len(text)))

@@ -1,6 +1,6 @@
 package backup
 
-// This file tests a target for gateway check.
+// This file tests a target by writing a small file.
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"strings"
-	"time"
 )
 
 // Probe checks that a target has no other region's backups, and that a file can be written, read and deleted. If
@@ -31,18 +30,9 @@ func (t *Target) Probe(ctx context.Context, region string, keepAll bool) (bool, 
 	})
 }
 
-// folderWithin limits IsFolderMissing, because a share that hangs must not delay the status.
-const folderWithin = 500 * time.Millisecond
-
-// IsFolderMissing reports whether the target is a folder that this machine does not have.
-func (t *Target) IsFolderMissing(ctx context.Context) bool {
-	if t == nil || t.dir == "" || len(t.detached) > 0 { // calls that hang must not pile up
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, folderWithin)
-	defer cancel()
-	_, err := callDetached(ctx, t, func() (fs.FileInfo, error) { return os.Stat(t.dir) })
-	return errors.Is(err, fs.ErrNotExist)
+func (t *Target) isFolderMissing() bool {
+	_, err := os.Stat(t.dir)
+	return t.dir != "" && errors.Is(err, fs.ErrNotExist)
 }
 
 func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {

@@ -155,7 +155,8 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		}
 	}
 	m.Archives = good
-	defer t.provideScratch()()
+	removeIfEmpty := t.provideScratch()
+	defer removeIfEmpty()
 	return t.useState(ctx, m, func(dir string) error {
 		if err := m.checkComplete(); err != nil && !incomplete && !bare {
 			return err

@@ -40,9 +40,9 @@ var (
 		"finish upgrading all nodes, or check why they are not ready " +
 		"/ 本统筹区尚无历史标识：新统筹区会在一分钟内取得；否则请完成所有节点的升级，或查看节点未就绪的原因")
 
-	errTargetLost = errors.New("within the last hour, backups have disappeared from the target or were corrupted, and " +
-		"the leader uploads them again: check that it is still mounted, and that nothing else changes its files " +
-		"/ 最近一小时内，备份位置中的备份已消失或损坏，主节点会重新写入：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
+	errTargetLost = errors.New("within the last hour, backups have disappeared from the target or were corrupted: " +
+		"check that it is still mounted, and that nothing else changes its files " +
+		"/ 最近一小时内，备份位置中的备份已消失或损坏：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be scanned again")
@@ -208,8 +208,7 @@ func (s *Shipper) report(ctx context.Context, of int, err error) {
 	}
 }
 
-// reportLoss raises the alert, because a folder whose share is no longer mounted accepts writes as before. Findings
-// within a minute count as one.
+// reportLoss raises the alert. Findings within a minute count as one.
 func (s *Shipper) reportLoss(ctx context.Context) {
 	now := s.Target.Now()
 	s.mu.Lock()
@@ -319,6 +318,9 @@ func (x *session) surveyTarget(ctx context.Context) error {
 		return err
 	}
 	reach, end := findReach(newest.Index, segments)
+	if err = x.Target.Anchor.checkCurrent(ctx, x.place.Generation, reach); err != nil {
+		return err
+	}
 	x.stored.Store(newest.Index)
 	if x.due = newest.At.Add(x.snapshotEvery()); reach < end {
 		x.needed.Store(end)

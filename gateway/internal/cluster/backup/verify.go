@@ -46,6 +46,11 @@ func checkRoom(m *Manifest, free uint64) error {
 
 // VerifyNewest verifies the newest backup and its log, and returns its name. TMPDIR has free bytes left.
 func (t *Target) VerifyNewest(ctx context.Context, free uint64) (string, error) {
+	if t.Anchor != nil {
+		if err := t.Anchor.CheckNoted(ctx); err != nil {
+			return "", err
+		}
+	}
 	return callDetached(ctx, t, func() (string, error) {
 		var name string
 		var failed error

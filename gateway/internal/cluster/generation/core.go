@@ -38,6 +38,7 @@ type occasion struct {
 type coreFinding struct {
 	occasion
 
+	isOld    bool         // RecheckCore has asked for another check
 	mismatch error        // nil if the core system is accepted
 	holds    *knownHolds  // kept after a mismatch, because reading them visits every hold
 	expected *expectation // kept too, because calls that were under way can still change the mark
@@ -77,7 +78,7 @@ func (k *Keeper) currentFinding() (*coreFinding, occasion) {
 // success it returns immediately, until the leader changes or the core system may have been replaced.
 func (k *Keeper) CheckCore(ctx context.Context) error {
 	at := slices.IndexFunc(k.fences, func(f *fence) bool { return f.Records != nil })
-	if last, _ := k.currentFinding(); at < 0 || last != nil && last.mismatch == nil {
+	if last, _ := k.currentFinding(); at < 0 || last != nil && last.mismatch == nil && !last.isOld {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
@@ -96,11 +97,22 @@ func (k *Keeper) CheckCore(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", adapters.ErrUnavailable, err)
 }
 
+// RecheckCore is CheckCore, but a follower does not rely on an earlier success. It makes no calls of its own, so a copy
+// of the core system shows only when the leader has placed further holds.
+func (k *Keeper) RecheckCore(ctx context.Context) error {
+	if last, now := k.currentFinding(); last != nil && !now.lead.Leader {
+		old := *last
+		old.isOld = true
+		k.core.last.CompareAndSwap(last, &old)
+	}
+	return k.CheckCore(ctx)
+}
+
 func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
 	last, now := k.currentFinding()
 	next := &coreFinding{occasion: now}
 	if last != nil {
-		if last.mismatch == nil {
+		if last.mismatch == nil && !last.isOld {
 			return nil
 		}
 		next.holds, next.expected = last.holds, last.expected

@@ -56,8 +56,9 @@ var advice = map[string]admin.Finding{
 	troubleHolders: {
 		What: words{EN: "the region has fewer than three recovery keys", ZH: "本统筹区的恢复密钥少于三把"},
 		Fix: words{
-			EN: "Add a security officer's card from gateway operators enroll --officer with gateway operators add.",
-			ZH: "请用 gateway operators add 添加由 gateway operators enroll --officer 生成的安全管理员登记卡。",
+			EN: "Add a third officer, or let an officer without a recovery key run gateway operators enroll --officer and " +
+				"propose that card with gateway operators add.",
+			ZH: "请添加第三名安全管理员，或由没有恢复密钥的安全管理员执行 gateway operators enroll --officer，再用 gateway operators add 提交该登记卡。",
 		},
 	},
 	troubleSharing: {

@@ -27,7 +27,8 @@ import (
 
 const (
 	kitCheckEvery = 5 * time.Minute // of the shared files and of the stored kit
-	kitsTried     = 4               // to find one that is not corrupted
+	kitListEvery  = 10 * time.Second
+	kitsTried     = 4 // to find one that is not corrupted
 	proofPurpose  = "gongji kit proof v1"
 )
 
@@ -96,7 +97,7 @@ func (k *Keeper) keepKit(ctx context.Context, thorough bool) error {
 	k.mu.Lock()
 	known := k.stored
 	k.mu.Unlock()
-	if situation == known.situation && !thorough && !k.hasPassed(kitCheckEvery, known.at) {
+	if situation == known.situation && !thorough && !k.hasPassed(kitCheckEvery, known.at) && k.hasKit(ctx) {
 		return nil
 	}
 	found := storedKit{}
@@ -115,6 +116,16 @@ func (k *Keeper) keepKit(ctx context.Context, thorough bool) error {
 	defer k.mu.Unlock()
 	k.stored = found
 	return err
+}
+
+// hasKit is false soon after the backup has begun again in an empty target.
+func (k *Keeper) hasKit(ctx context.Context) bool {
+	if !k.hasPassed(kitListEvery, k.kitListed) {
+		return true
+	}
+	k.kitListed = k.Now()
+	names, err := k.Target.ListKits(ctx)
+	return err != nil || len(names) > 0 // The health check reports a target that cannot be read.
 }
 
 // awaitTarget returns nil if the target belongs to this cluster. The continuous backup claims it.

@@ -114,7 +114,8 @@ type Keeper struct {
 	sharing      sharing
 	watching     watching
 	reported     reported
-	checkpointed string    // the name of the newest stored checkpoint
+	checkpointed string // the name of the newest stored checkpoint
+	kitListed    time.Time
 	ringVerified time.Time // when the key ring last passed
 
 	mu          sync.Mutex

@@ -22,6 +22,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"gongji/gateway/internal/domain/policy"
 )
@@ -126,13 +127,20 @@ func LoadBuiltIn(region string) (policy.Rules, error) {
 // IsSample reports whether rules are a built-in document or an unfinished copy of one: they list one of its invented
 // institutions.
 func IsSample(r policy.Rules) bool {
+	invented := inventedNames()
+	return slices.ContainsFunc(r.Institutions, func(i policy.Institution) bool { return invented[i.Name] })
+}
+
+// inventedNames is the table of the institutions in the built-in documents.
+//
+//nolint:gochecknoglobals // it never changes, and the console reads it every second
+var inventedNames = sync.OnceValue(func() map[string]bool {
+	names := map[string]bool{}
 	for _, region := range append(Regions(), National) {
 		sample, _ := LoadBuiltIn(region) // the tests read every built-in document
-		for _, invented := range sample.Institutions {
-			if slices.ContainsFunc(r.Institutions, func(i policy.Institution) bool { return i.Name == invented.Name }) {
-				return true
-			}
+		for _, i := range sample.Institutions {
+			names[i.Name] = true
 		}
 	}
-	return false
-}
+	return names
+})

@@ -26,6 +26,7 @@ func isThorough(q *http.Request) bool { return q.URL.Query().Get("core") == "ask
 func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	reasons, warnings := s.Service.Ready()
 	out.Readiness = &admin.Readiness{Ready: len(reasons) == 0, Reasons: reasons, Warnings: warnings}
+	out.HasHealthCheck = true
 	out.Keys = listOwnKeys(s.Ledger.InForce(), s.Now())
 	var work admin.Work
 	_, _, err := s.Service.ReadAnyState(ctx, func(v ledger.View) error {
@@ -42,7 +43,9 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 		})
 	}
 	out.Readiness.Warnings = slices.DeleteFunc(warnings, func(w string) bool { // /readyz repeats some findings
-		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool { return strings.HasPrefix(w, f.What.EN) })
+		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool {
+			return strings.HasPrefix(w, f.What.EN) || f.Step == "kafka" && strings.HasPrefix(w, f.Fix.EN)
+		})
 	})
 }
 
@@ -117,13 +120,17 @@ func (s *Server) judgeStaff() []admin.Finding {
 	out := s.adviseTokens(tokenless)
 	need := func(role operator.Role, least int, zh, en string) {
 		if active[role] < least {
-			out = append(out, admin.Finding{
+			f := admin.Finding{
 				Step: "staff", Failed: role == operator.RoleSecurity, What: admin.Words{ZH: zh, EN: en},
 				Seen: fmt.Sprintf("%s: %d", role, active[role]), Fix: admin.Words{
 					ZH: "请添加或解锁该角色的人员，见 docs/operations/operators.md。",
 					EN: "Add or unlock a person with that role. See docs/operations/operators.md.",
 				},
-			})
+			}
+			if f.Failed {
+				f.Fix = admin.Words{ZH: adviceOfficerZH, EN: adviceOfficer}
+			}
+			out = append(out, f)
 		}
 	}
 	need(operator.RoleSecurity, 2, "在任的安全管理员不足两人", "fewer than two security officers are active")

@@ -3,7 +3,6 @@ package admin
 // This file tries the core system and the operators' file, for the status and for a check before a node's start.
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -48,15 +47,10 @@ func ProbeCore(
 // describeCore calls a core system only when asked to: programs poll the status, and must not load it or wait for it.
 func (s *Server) describeCore(ctx context.Context, thorough bool) admin.Core {
 	switch {
+	case thorough:
+		return s.CheckHealth(ctx)
 	case s.Exchange.Core == nil:
 		return admin.Core{Kind: config.AdapterEmbedded, State: admin.CoreAnswers}
-	case thorough:
-		return ProbeCore(ctx, s.Config.Adapter, s.Exchange.Core, func(ctx context.Context) error {
-			if err := cmp.Or(s.Exchange.CheckCore(ctx), s.Exchange.CheckHolds()); err != nil {
-				return err
-			}
-			return s.Exchange.CheckPeople(ctx)
-		})
 	}
 	return admin.Core{Kind: s.Config.Adapter.Kind}
 }

@@ -85,6 +85,8 @@ type Deps struct {
 	IssueCertificate func(keyID string, public []byte) (client.PlatformCertificate, error)
 	// Findings returns the problems that only the node knows, for the status.
 	Findings func() []admin.Finding
+	// CheckHealth renews those findings, and probes the core system.
+	CheckHealth func(ctx context.Context) admin.Core
 	// AskNode sends a question to another node, whose AnswerNode responds. BundlePart returns a part of this node's
 	// support bundle, other than its status and its metrics.
 	AskNode    func(ctx context.Context, addr string, request []byte) ([]byte, error)
@@ -257,7 +259,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 
 func (s *Server) describeStatus(ctx context.Context, thorough bool) (admin.Status, error) {
 	links, err := s.describeLinks()
-	if err != nil {
+	if err != nil && !errors.Is(err, consensus.ErrNoLeader) { // A node has no state while its cluster is forming.
 		return admin.Status{}, err
 	}
 	out := admin.Status{Version: version.String(), Log: s.Log.Status(), Peers: links.Links, Expiries: []admin.Expiry{}}

@@ -69,6 +69,7 @@ type Signs struct {
 	NoRoom   bool     `json:"no_room"` // on any node that could lead
 
 	AwaitsClock bool `json:"awaits_clock,omitempty"` // it is elected, but its clock is not confirmed
+	CoreAway    bool `json:"-"`                      // Other nodes read Report.Core.
 }
 
 // Counts are read from the state of the node that asks. The maps are by region.

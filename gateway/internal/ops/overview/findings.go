@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
 )
 
 // The codes of the problems that repeat a finding.
@@ -23,27 +24,27 @@ var twinFindings = map[string][]string{
 	"the disks of all nodes are full":      {"no_room"},
 	"the log's time is in the future":      {"log_ahead"},
 	"a Kafka topic setting stops payments": {"kafka", "kafka_at_leader"},
+	"Kafka has a problem":                  {"kafka", "kafka_at_leader"},
+	"the core system is unavailable":       {"core"},
+	"a member cannot be reached":           {"node_away"},
 }
 
 var citedRunbook = regexp.MustCompile(`docs/operations/([\w/-]+\.md)`)
 
 // reportFindings adds the leader's findings, and those that only other nodes have. It runs after all other steps.
 func (j *judge) reportFindings() {
-	for _, f := range j.best.Findings {
-		j.addFinding(f, f.Seen)
-	}
+	all := slices.Clone(j.best.Findings)
 	for _, m := range j.Members {
 		if m.Report == nil {
 			continue
 		}
-		for _, f := range m.Report.Findings {
-			if !slices.ContainsFunc(j.best.Findings, func(o admin.Finding) bool { return o.What == f.What }) {
-				j.addFinding(f, strings.TrimSuffix(m.ID+": "+f.Seen, ": "))
-			}
-		}
+		all = append(all, fitness.ListOwn(m.ID, m.Report.Findings, j.best.Findings)...)
 		if len(m.Report.Warnings) > 0 {
 			j.report("node_warning", m.ID, strings.Join(m.Report.Warnings, "; "), time.Time{})
 		}
+	}
+	for _, f := range fitness.Merge(all) {
+		j.addFinding(f)
 	}
 }
 
@@ -51,7 +52,7 @@ func (j *judge) hasTrouble(codes ...string) bool {
 	return slices.ContainsFunc(j.out.Troubles, func(t admin.Trouble) bool { return slices.Contains(codes, t.Code) })
 }
 
-func (j *judge) addFinding(f admin.Finding, seen string) {
+func (j *judge) addFinding(f admin.Finding) {
 	for beginning, codes := range twinFindings {
 		if strings.HasPrefix(f.What.EN, beginning) && j.hasTrouble(codes...) {
 			return
@@ -66,12 +67,12 @@ func (j *judge) addFinding(f admin.Finding, seen string) {
 	}
 	title := []rune(f.What.EN)
 	title[0] = unicode.ToUpper(title[0])
-	t.Title, t.Do, t.Seen = say(f.What.ZH, string(title)), f.Fix, seen
+	t.Title, t.Do, t.Seen = say(f.What.ZH, string(title)), f.Fix, f.Seen
 	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
 		t.Manual = cited[1]
 	}
 	if at := slices.IndexFunc(j.out.Troubles, func(o admin.Trouble) bool { return o.Title == t.Title }); at >= 0 {
-		j.out.Troubles[at].Seen += "; " + seen
+		j.out.Troubles[at].Seen += "; " + f.Seen
 		return
 	}
 	j.out.Troubles = append(j.out.Troubles, t)

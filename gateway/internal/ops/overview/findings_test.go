@@ -45,7 +45,7 @@ func TestFindingsOfAllNodesAreShownOnce(t *testing.T) {
 	for _, x := range overview.Judge(f).Troubles[1:] {
 		got = append(got, fmt.Sprint(x.Level, " ", x.Title.EN, " ", x.Seen, " ", x.Manual))
 	}
-	if fmt.Sprint(got) != "[down Own b; c keys.md warn Common x README.md]" {
+	if fmt.Sprint(got) != "[down Own b, c keys.md warn Common x README.md]" {
 		t.Error(got)
 	}
 }

@@ -41,31 +41,24 @@ type Log interface {
 
 // Deps are what a Watch works with; all are needed.
 type Deps struct {
-	Config    config.Config
-	Log       Log
-	Ledger    *ledger.Ledger
-	Vault     *vault.Vault
-	Members   func() []admin.Member
-	Report    func() Report // all but what the Watch keeps itself
-	Signs     func() Signs  // must be cheap
-	ProbeCore func(ctx context.Context) admin.Core
-	// ProbeAlways makes the leader probe the core system also while nobody looks, for the metrics.
-	ProbeAlways bool
-	Now         func() time.Time
-	Logger      *slog.Logger
+	Config  config.Config
+	Log     Log
+	Ledger  *ledger.Ledger
+	Vault   *vault.Vault
+	Members func() []admin.Member
+	Report  func() Report // all but what the Watch keeps itself
+	Signs   func() Signs  // must be cheap
+	Now     func() time.Time
+	Logger  *slog.Logger
 }
 
 // Watch is one node's view of its region. Safe for concurrent use.
 type Watch struct {
 	Deps
 
-	coreWanted chan struct{} // buffered 1
-
-	mu     sync.Mutex
-	since  map[string]time.Time // see Report.Since
-	core   admin.Core
-	probed chan struct{} // closed and replaced whenever core is set; nil before Run
-	diary  Diary
+	mu    sync.Mutex
+	since map[string]time.Time // see Report.Since
+	diary Diary
 
 	rejections rejectionCounter
 
@@ -84,7 +77,7 @@ type Watch struct {
 
 // New makes a watch, and starts nothing.
 func New(d Deps) *Watch {
-	return &Watch{Deps: d, coreWanted: make(chan struct{}, 1), reports: map[string]keptReport{}}
+	return &Watch{Deps: d, reports: map[string]keptReport{}}
 }
 
 // DescribeRegion returns the overview, which callers share and do not change.
@@ -162,13 +155,11 @@ func (w *Watch) makeReport() *Report {
 	r := w.Report()
 	lead, _ := w.Log.Leadership()
 	r.Leads, r.Leader, r.Log, r.Signs = lead.Leader, lead.LeaderID, w.Log.Status(), w.Signs()
-	if r.Rejections = w.copyRejections(false); r.Leads {
-		w.awaitProbe()
-	}
+	r.Rejections = w.copyRejections(false)
 	w.noteSigns()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.Since, r.Core = w.since, w.core
+	r.Since = w.since
 	r.Facts.Started, r.Facts.StartCause = w.diary.Started, w.diary.Cause
 	r.Facts.DiskFreeBytes, r.Facts.DiskDays = r.Signs.DiskFree, w.diary.EstimateDays(w.Now(), r.Signs.DiskFree)
 	r.Facts.ClockOffsetMS = r.Log.ClockOffset.Milliseconds()

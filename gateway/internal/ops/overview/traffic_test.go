@@ -91,7 +91,7 @@ func (r *watchedRegion) start(i int) {
 		Config: config.Config{Region: string(r.Code), NodeID: id, DataDir: r.dirs[i]}, Log: watchedLog{n.Log, r},
 		Ledger: n.Ledger, Vault: n.Vault, Members: func() []admin.Member { return members }, Now: time.Now,
 		Report: func() overview.Report { return overview.Report{} }, Signs: func() overview.Signs { return overview.Signs{} },
-		ProbeCore: func(context.Context) admin.Core { return admin.Core{} }, Logger: n.Logger(),
+		Logger: n.Logger(),
 	})
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup

@@ -18,6 +18,7 @@ const Prefix = "gongji-tmp-"
 // The system's temporary folder is used otherwise.
 type Space string
 
+//nolint:forbidigo // TMPDIR is a setting of the system, which os.TempDir reads too
 func (s Space) isPreferred() bool { return s != "" && os.Getenv("TMPDIR") == "" }
 
 // MeasureFree returns the free bytes in the largest place that Use can choose.

@@ -51,15 +51,24 @@ func (w *Watch) Check() {
 	}
 }
 
-// ListWarnings names the settings whose files were invalid at their last check. It reads no file.
-func (w *Watch) ListWarnings() []string {
-	var warnings []string
+// ListFailing returns the settings whose files were invalid at their last check. It reads no file.
+func (w *Watch) ListFailing() []string {
+	var settings []string
 	for _, c := range w.list() {
 		if c.failing.Load() {
-			warnings = append(warnings, "credentials: a changed file of "+c.setting+" cannot be used, so its previous "+
-				"contents remain in use: see this node's log, and correct it before the next restart / "+c.setting+
-				" 修改后的文件不可用，仍在使用原内容：请查看本节点日志，并在下次重启前更正")
+			settings = append(settings, c.setting)
 		}
+	}
+	return settings
+}
+
+// ListWarnings describes the result of ListFailing.
+func (w *Watch) ListWarnings() []string {
+	var warnings []string
+	for _, setting := range w.ListFailing() {
+		warnings = append(warnings, "credentials: a changed file of "+setting+" cannot be used, so its previous "+
+			"contents remain in use: see this node's log, and correct it before the next restart / "+setting+
+			" 修改后的文件不可用，仍在使用原内容：请查看本节点日志，并在下次重启前更正")
 	}
 	return warnings
 }

@@ -1,0 +1,70 @@
+package backup_test
+
+import (
+	"errors"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/cluster/backup"
+)
+
+// TestStaleTargetIsFound: a copy of the target has the region's marker, but its log stands still. The node, the
+// commands and the weekly verification all notice that.
+func TestStaleTargetIsFound(t *testing.T) {
+	withSite(t, func(s *site) {
+		ctx, n := s.t.Context(), s.newNode("a", 10, generation(0)).start().advance(2)
+		a := &backup.Anchor{Target: s.Target, DataDir: s.t.TempDir()}
+		for _, applied := range []uint64{12, 12, 12, 20, 30} {
+			must(s.t, a.Check(ctx, generation(0), applied, false))
+			<-time.After(time.Minute)
+		}
+		running := a.Check(ctx, generation(0), 40, false)
+		restarted := *s.Target
+		restarted.Anchor = &backup.Anchor{Target: s.Target, DataDir: a.DataDir}
+		_, weekly := restarted.VerifyNewest(ctx, 1<<30)
+		for i, err := range []error{running, weekly, restarted.Anchor.Check(ctx, generation(0), 40, false)} {
+			if !errors.Is(err, backup.ErrStale) {
+				s.t.Errorf("%d: %v", i, err)
+			}
+		}
+		n.advance(8)
+		must(s.t, a.CheckNoted(ctx))
+	})
+}
+
+// TestRestoredNodeCreatesNoTarget: the restore has read a copy, and the configured path does not exist.
+func TestRestoredNodeCreatesNoTarget(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.newNode("a", 10, generation(0)).start().stop()
+		m, err := s.Find(s.t.Context(), "")
+		s.Anchor = &backup.Anchor{Target: s.Target, DataDir: s.t.TempDir()}
+		must(s.t, errors.Join(err, backup.ExpectAfterRestore(s.Anchor.DataDir, s.dir, m), os.RemoveAll(s.dir)))
+		s.newNode("b", 20, generation(1)).start().wantProblem("already has a backup")
+		if _, err = os.Stat(s.dir); !errors.Is(err, os.ErrNotExist) {
+			s.t.Errorf("the target was created: %v", err)
+		}
+	})
+}
+
+// TestProbesDoNotCollide: gateway status makes all nodes probe at once.
+func TestProbesDoNotCollide(t *testing.T) {
+	s := newSite(t, t.TempDir(), "")
+	must(t, s.RaiseGeneration(t.Context(), adapters.Generation{History: "one"}))
+	var failed atomic.Int64
+	var nodes sync.WaitGroup
+	for range 3 {
+		a := &backup.Anchor{Target: s.Target, DataDir: t.TempDir(), Second: true}
+		nodes.Go(func() {
+			for range 100 {
+				if err := a.Check(t.Context(), generation(0), 1, false); err != nil && failed.Add(1) == 1 {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	nodes.Wait()
+}

@@ -1,0 +1,138 @@
+package fitness
+
+// This file describes the results of the checks, in the same words for a command and for a running node.
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+	"gongji/gateway/internal/cluster/backup"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/support/finding"
+	"gongji/gateway/internal/support/threshold"
+)
+
+// JudgeEnd judges something that expires. zh and en say how it is renewed.
+func JudgeEnd(now time.Time, what string, end time.Time, zh, en string) finding.Finding {
+	seen := date.Of(end).String() + ", " + what
+	switch left := end.Sub(now); {
+	case left <= 0:
+		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
+	case left < threshold.Expiry:
+		return finding.Warn("即将到期", "expires soon").Show(seen).Fix(zh, en)
+	}
+	return finding.Pass("有效期至", "valid until").Show(seen)
+}
+
+// JudgeCore judges the result of a probe of the core system.
+func JudgeCore(c admin.Core) finding.Finding {
+	if c.State == admin.CoreAnswers {
+		return finding.Pass("响应正常", "responding").Show(c.Kind)
+	}
+	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(c.Cause).Fix(
+		"请核对 adapter 配置及其所指的文件，以及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。",
+		"Check the adapter section, the files that it names, and that the system is running. If tables are missing, "+
+			"run gateway core migrate.")
+}
+
+// KafkaTrouble is a problem of the bus.
+type KafkaTrouble interface {
+	Describe() (en, zh string)
+	Unwrap() error
+}
+
+// JudgeKafka describes a problem of the bus. A mild one is only a warning.
+func JudgeKafka(kind string, t KafkaTrouble, mild bool) finding.Finding {
+	en, zh := t.Describe()
+	f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(kind).Fix(zh, en)
+	if cause := t.Unwrap(); cause != nil {
+		f.Seen += ": " + cause.Error()
+	}
+	if mild {
+		f.Verdict = finding.Warning
+	}
+	return f
+}
+
+// JudgeBackup judges the result of a test of a backup target.
+func JudgeBackup(c config.Config, address string, err error) finding.Finding {
+	switch {
+	case !strings.Contains(address, "://") && backup.IsInside(address, c.DataDir):
+		return finding.Fail("备份目录位于 data_dir 内，会随之一同丢失",
+			"the backup folder is inside data_dir, and would be lost with it").Show(address).
+			Fix("请把 backup.target 设为其他存储上的目录。", "Set backup.target to a folder on other storage.")
+	case errors.Is(err, backup.ErrVanished):
+		return finding.Fail("本统筹区已有备份，但该备份位置是空的", "the backup target is empty, although the region has a backup").
+			Show(address).Fix(
+			"请在所有节点上挂载同一共享存储，并设置相同的备份位置。更换位置时，最后一个节点重启后即开始备份。"+
+				"仅当备份已永久丢失时，才用 gateway backup --now --begin --out TARGET 重新开始。",
+			"Mount the same storage and set the same target on all nodes. A changed target begins after the last "+
+				"restart. Only if the backup is permanently lost, begin "+
+				"again with gateway backup --now --begin --out TARGET.")
+	case errors.Is(err, backup.ErrOtherHistory):
+		return finding.Fail("备份位置属于其他统筹区或另一段历史", "the backup target belongs to another region or history").
+			Show(address).Fix("请核对该节点的挂载和 backup 配置。不要清空该位置。",
+			"Check that node's mount and its backup section. Do not empty the target.")
+	case errors.Is(err, backup.ErrStale):
+		return finding.Fail("备份位置缺少最近的日志", "the backup target lacks the recent log").Show(address).Fix(
+			"请核对该节点与主节点挂载的是同一共享存储，并参阅 docs/operations/alerts/backup-lags.md。",
+			"Check that this node and the leader mount the same storage. See docs/operations/alerts/backup-lags.md.")
+	case err != nil:
+		return finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).Fix(
+			"请按 docs/operations/backup.md 核对 backup 配置。共享目录要求节点的用户在各机器上有相同的 ID。",
+			"Check the backup section. A shared folder needs the same user ID on all nodes. See docs/operations/backup.md.")
+	}
+	return finding.Pass("可以写入和读取", "can be written and read").Show(address)
+}
+
+// Export returns a node's finding as the admin API has it.
+func Export(node, step string, f finding.Finding) admin.Finding {
+	return admin.Finding{
+		Node: node, Step: step, Failed: f.Verdict == finding.Failed, Seen: f.Seen,
+		What: admin.Words{ZH: f.ZH, EN: f.EN}, Fix: admin.Words{ZH: f.FixZH, EN: f.FixEN},
+	}
+}
+
+// ListOwn returns a node's findings with its name, except those about the whole region that the leader has too.
+func ListOwn(node string, findings, leaders []admin.Finding) []admin.Finding {
+	var own []admin.Finding
+	for _, f := range findings {
+		if f.Node != "" || !slices.ContainsFunc(leaders, func(o admin.Finding) bool { return o.What == f.What }) {
+			f.Node = node
+			own = append(own, f)
+		}
+	}
+	return own
+}
+
+// Merge makes one finding of those that differ only in their nodes and details. It moves the nodes into the details.
+func Merge(all []admin.Finding) []admin.Finding {
+	var out []admin.Finding
+	details, nodes := map[admin.Finding][]string{}, map[admin.Finding][]string{}
+	for _, f := range all {
+		node := f.Node
+		f.Node = ""
+		group := f
+		if group.Seen = ""; details[group] == nil {
+			out = append(out, group)
+		}
+		if nodes[f] == nil {
+			details[group] = append(details[group], f.Seen)
+		}
+		nodes[f] = append(nodes[f], node)
+	}
+	for i, group := range out {
+		var parts []string
+		for _, seen := range details[group] {
+			group.Seen = seen
+			names := strings.Join(slices.Compact(slices.Sorted(slices.Values(nodes[group]))), ", ")
+			parts = append(parts, strings.Trim(names+": "+seen, ":, "))
+		}
+		out[i].Seen = strings.Join(parts, "; ")
+	}
+	return out
+}

@@ -1,0 +1,9 @@
+//go:build !unix
+
+package fitness
+
+// This file is for systems without user IDs.
+
+import "io/fs"
+
+func ownerOf(fs.FileInfo) int { return -1 }

@@ -1,0 +1,189 @@
+package node
+
+// This file ranks the nodes by their health checks, for the choice of the next leader.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/support/threshold"
+)
+
+const (
+	// failingFor is how long a leader's real calls must fail before it yields to a fitter node.
+	failingFor = 30 * time.Second
+	// yieldEvery is the least time between two such handovers in a region.
+	yieldEvery = 10 * time.Minute
+)
+
+// Questions to another node. Release 0.4.0 knows only askFit.
+const (
+	askFit      = "fit to lead"
+	askRank     = "rank as leader"
+	askSettings = "shared settings"
+	tellYield   = "the leader yields"
+)
+
+// rank orders the candidates, the best first. Nodes exchange the numbers, so they never change.
+type rank int
+
+const (
+	rankFit     rank = iota
+	rankUnknown      // It is ready, but has not finished a health check, or its release has none.
+	rankFlawed       // A check has failed, but payments and the backup would work.
+	rankNoBackup
+	rankUnfit // Payments would fail.
+)
+
+// candidate is a member's response to askRank.
+type candidate struct {
+	member consensus.Member
+
+	Rank  rank `json:"rank"`
+	Waits bool `json:"waits"` // A leader has yielded within yieldEvery.
+}
+
+func (n *Node) rankSelf(ctx context.Context) candidate {
+	at := n.relief.yieldedAt.Load()
+	own := candidate{Waits: at != nil && time.Since(*at) < yieldEvery}
+	switch failed := n.listFailedSteps(); {
+	case slices.Contains(failed, stepCore), slices.Contains(failed, stepKafka), len(n.notReady(ctx)) > 0:
+		own.Rank = rankUnfit
+	case slices.Contains(failed, stepBackup):
+		own.Rank = rankNoBackup
+	case len(failed) > 0, len(n.busWatch.lastWarnings()) > 0:
+		own.Rank = rankFlawed
+	case !n.fitness.IsComplete():
+		own.Rank = rankUnknown
+	}
+	return own
+}
+
+// rankHeirs returns the members that could take over, the fittest first.
+func (n *Node) rankHeirs(ctx context.Context) []candidate {
+	heirs := n.log.ListHeirs(ctx)
+	all := make([]candidate, len(heirs))
+	var asking sync.WaitGroup
+	for i, m := range heirs {
+		all[i] = candidate{member: m, Rank: rankUnfit}
+		asking.Go(func() {
+			if json.Unmarshal(n.askMember(ctx, m, askRank), &all[i]) != nil && n.askMember(ctx, m, askFit) != nil {
+				all[i].Rank = rankUnknown
+			}
+		})
+	}
+	asking.Wait()
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.Rank, b.Rank) })
+	return all
+}
+
+// listHeirs returns the member only, or else those of the best rank. Even an unfit one is better than an election.
+func (n *Node) listHeirs(ctx context.Context, only string) []consensus.Member {
+	if only != "" {
+		return slices.DeleteFunc(n.log.ListHeirs(ctx), func(m consensus.Member) bool { return m.ID != only })
+	}
+	var best []consensus.Member
+	all := n.rankHeirs(ctx)
+	for _, c := range all {
+		if c.Rank == all[0].Rank {
+			best = append(best, c.member)
+		}
+	}
+	return best
+}
+
+// chooseFittest returns one of some members.
+func (n *Node) chooseFittest(ctx context.Context, ids []string) string {
+	for _, c := range n.rankHeirs(ctx) {
+		if slices.Contains(ids, c.member.ID) {
+			return c.member.ID
+		}
+	}
+	return ids[0]
+}
+
+// answerFitness returns false for questions that are not about the health check.
+func (n *Node) answerFitness(ctx context.Context, question []byte) ([]byte, bool) {
+	ctx, stop := context.WithTimeout(ctx, n.cfg.Timing.Election) // The caller waits no longer.
+	defer stop()
+	var answer any
+	switch string(question) {
+	case askFit:
+		if n.rankSelf(ctx).Rank > rankUnknown {
+			return nil, true
+		}
+	case askRank:
+		brief, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election/2)
+		defer cancel()
+		n.fitness.Refresh(brief, fitness.Fresh, 0)
+		answer = n.rankSelf(ctx)
+	case askSettings:
+		answer = n.listShared()
+	case tellYield:
+		n.relief.yieldedAt.Store(new(time.Now()))
+	case askFirstTarget:
+		answer = n.anchors[0].Expects(ctx)
+	case askSecondTarget:
+		answer = n.anchors[1].Expects(ctx)
+	default:
+		return n.answerEntry(ctx, question)
+	}
+	data, err := json.Marshal(answer)
+	return slices.Concat(question, data), err == nil
+}
+
+// rankRealCalls returns the rank that the leader's own work shows.
+func (n *Node) rankRealCalls() rank {
+	bus, ok := n.bus.(testableBus)
+	if n.hasCoreFault() || ok && bus.HasFailedWithin(failingFor/2) {
+		return rankUnfit
+	}
+	if s := n.shipper.Status(); s != nil && s.Problem != "" && s.LagMS > threshold.BackupLag.Milliseconds() {
+		return rankNoBackup
+	}
+	return rankFit
+}
+
+// yieldWhenFailing is the leader's work.
+func (n *Node) yieldWhenFailing(ctx context.Context) error {
+	for workedAt := time.Now(); ctx.Err() == nil; leader.Pause(ctx, fitness.Again) {
+		if shown := n.rankRealCalls(); shown == rankFit {
+			workedAt = time.Now()
+		} else if time.Since(workedAt) >= failingFor {
+			workedAt = time.Now()
+			n.yield(ctx, shown)
+		}
+	}
+	return nil
+}
+
+// yield hands over only to a node that passes a test which this one fails. A fault that all nodes share, or that no
+// test finds, would follow the leadership.
+func (n *Node) yield(ctx context.Context, shown rank) {
+	brief, cancel := context.WithTimeout(ctx, refreshWithin)
+	defer cancel()
+	n.fitness.Refresh(brief, fitness.Fresh, 0)
+	own := n.rankSelf(ctx)
+	if own.Waits || own.Rank < rankNoBackup {
+		return
+	}
+	all := n.rankHeirs(ctx)
+	at := slices.IndexFunc(all, func(c candidate) bool { return c.Rank != rankUnknown && c.Rank < min(own.Rank, shown) })
+	if at < 0 || slices.ContainsFunc(all, func(c candidate) bool { return c.Waits }) {
+		return
+	}
+	n.relief.yieldedAt.Store(new(time.Now()))
+	n.askVoters(ctx, tellYield)
+	n.deps.Logger.WarnContext(ctx, "this leader's calls keep failing; handing over to a node whose health check passes",
+		slog.String("leader", all[at].member.ID), slog.String("reason", strings.Join(n.listFailedSteps(), " ")))
+	_ = n.HandOver(ctx, all[at].member.ID) // It logs a failure.
+}
