@@ -72,7 +72,7 @@ func TestRunbooksBehindProxyInBrowser(t *testing.T) {
 	b.see("[data-trouble=peer_away] .contact", contact)
 	b.takePictures("contact")
 	b.click("[data-trouble=peer_away] .runbook")
-	b.see(".prose[lang=zh-CN]", "GongjiPeerUnreachable", "--admin "+n.desk.Admin)
+	b.see(".prose[lang=zh-CN]", "GongjiPeerUnreachable", "gateway links list")
 	b.takePictures("runbook")
 	if out := n.watchOnce("li"); !strings.Contains(out, contact) {
 		t.Errorf("gateway watch does not show the contact:\n%s", out)

@@ -79,7 +79,7 @@ func (f *federation) awaitCoreFailure(cause string) {
 	f.t.Helper()
 	for _, n := range f.beijing.nodes {
 		await(f.t, "a failing status", func() error {
-			if out, err := f.try("", f.as(operator, n, "gateway status --admin URL")); err == nil ||
+			if out, err := f.try("", f.as(operator, n, "gateway status")); err == nil ||
 				!strings.Contains(out, cause) {
 				return fmt.Errorf("no failure with %q:\n%s", cause, out)
 			}

@@ -108,13 +108,13 @@ func (f *federation) recoverLocalPayments() {
 	f.loseSinceBackup()
 	f.restoreBeijing()
 
-	out, err := f.try("", f.as(operator, bj.nodes[0], "gateway recovery show --admin URL"))
+	out, err := f.try("", f.as(operator, bj.nodes[0], "gateway recovery show"))
 	if err != nil || !strings.Contains(out, "Call the platforms") {
 		f.t.Errorf("%v\n%s", err, out)
 	}
 	f.recoverBeijing(older...)
 	f.replaceLostWallet(stranger, aunt, lost.Legs[0].HoldID)
-	out, _ = f.try("", f.as(operator, bj.nodes[0], "gateway recovery attribute "+older[0].HoldID+" "+wrong+" --admin URL"))
+	out, _ = f.try("", f.as(operator, bj.nodes[0], "gateway recovery attribute "+older[0].HoldID+" "+wrong))
 	if !strings.Contains(out, "not on the account") {
 		f.t.Errorf("a stranger's grant is not rejected:\n%s", out)
 	}
@@ -146,9 +146,9 @@ func (f *federation) replaceLostWallet(payer, beneficiary person, hold string) {
 	if rest := f.pay(f.shanghai, f.bill(f.shanghai, beneficiary, "50.00", "auto"), "captured"); rest.Captured != "10.00" {
 		f.t.Errorf("the lost wallet had 10.00 left, and its replacement has paid %s", rest.Captured)
 	}
-	f.run("", f.as(operator, bj.nodes[0], fill(f.t, page.command("payment show"), "HOLD", hold)+" --admin URL"),
+	f.run("", f.as(operator, bj.nodes[0], fill(f.t, page.command("payment show"), "HOLD", hold)),
 		payer.number[len(payer.number)-4:])
-	f.byOperators(bj, fill(f.t, page.command("recovery attribute"), "HOLD GRANT", hold+" "+wallet)+" --admin URL")
+	f.byOperators(bj, fill(f.t, page.command("recovery attribute"), "HOLD GRANT", hold+" "+wallet))
 }
 
 // acceptLostCommit removes the newest hold from the running database, as a failover can.

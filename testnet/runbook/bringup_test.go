@@ -83,7 +83,7 @@ func (f *federation) setUp() {
 	}
 	f.run("", fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/"),
 		`"status":"captur(ed|ing)".*"held":"0.01"`)
-	f.awaitOutput("lin", "gateway status --admin URL", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
+	f.awaitOutput("lin", "gateway status", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
 	f.addFamily(f.shanghai)
 }
 

@@ -135,13 +135,13 @@ func (c *changeover) payAndClose(month, day int) {
 	c.moveTo(month, day+1)
 	for _, r := range c.session.Regions {
 		c.retry("", c.in(r.Code,
-			"gateway reconcile close --admin URL --day "+c.first.AddDate(0, month, day-1).Format(time.DateOnly)))
+			"gateway reconcile close --day "+c.first.AddDate(0, month, day-1).Format(time.DateOnly)))
 	}
 }
 
 func (c *changeover) runClearing(codes ...string) {
 	for _, code := range codes {
-		c.retry("", c.in(code, "gateway clearing run --admin URL"))
+		c.retry("", c.in(code, "gateway clearing run"))
 	}
 }
 

@@ -179,12 +179,12 @@ func TestMonthOnTheTestnet(t *testing.T) {
 	c.payList("350100", c.beijing.code)
 	c.payList(c.beijing.code, "310000")
 	for _, r := range c.session.Regions {
-		c.run("", c.in(r.Code, "gateway clearing run --admin URL"))
+		c.run("", c.in(r.Code, "gateway clearing run"))
 	}
 	for _, r := range c.session.Regions {
 		c.wantSettled(r.Code)
 	}
-	c.run("", c.in("310000", "gateway payment show "+paid.PaymentID+" --reason drill --admin URL"), `GJ\d{18}`, "TN000002")
+	c.run("", c.in("310000", "gateway payment show "+paid.PaymentID+" --reason drill"), `GJ\d{18}`, "TN000002")
 	c.run("", c.in("310000", c.page(clearingPage, "The statement").blocks(1)[0])+"cat movements.csv", paid.PaymentID)
 	c.run("", c.in("310000", fill(t, c.page(clearingPage, "Split a month's claim by institution").blocks(1)[0],
 		"2026-11", c.first.Format("2006-01"))), `gross receivable [4-9]\d{3}\.`)
@@ -250,7 +250,7 @@ func (c *calendar) mergeFuzhou() {
 	c.advance("--days 1")
 	c.write("people.csv", fmt.Sprintf("name,id_number,scheme,status,balance\n%s,%s,310,1,20000.00\n",
 		pair.Payer.Name, pair.Payer.IDNumber))
-	c.run("", c.in("310000", "gateway people import people.csv --admin URL"))
+	c.run("", c.in("310000", "gateway people import people.csv"))
 	c.run("", c.in("350100", steps.command("grants export")))
 	c.write("grants.csv", strings.Join(
 		regexp.MustCompile(`(?m)^.*(payer_name|`+pair.Payer.IDNumber+`).*\n`).
@@ -261,7 +261,7 @@ func (c *calendar) mergeFuzhou() {
 		c.t.Errorf("the successor has not paid: %+v", p)
 	}
 	for _, code := range []string{"110000", "310000"} {
-		c.retry("", c.in(code, "gateway clearing run --admin URL\ngateway status --admin URL"))
+		c.retry("", c.in(code, "gateway clearing run\ngateway status"))
 	}
 }
 
@@ -276,18 +276,18 @@ func (f *federation) publish(changes string) {
 // awaitCenter waits until the center's epoch has begun. Before that, a restore would not halt it.
 func (f *federation) awaitCenter() {
 	f.t.Helper()
-	f.retry("", f.as(operator, f.beijing.nodes[0], "gateway clearing run --admin URL"))
+	f.retry("", f.as(operator, f.beijing.nodes[0], "gateway clearing run"))
 }
 
 // renewCenter (R-39) follows each recovery of Beijing, which is the center.
 func (f *federation) renewCenter() {
 	f.t.Helper()
 	page := f.page(clearingPage, "A restored or new center")
-	run := f.page(clearingPage, "Clearing after a restore").command("gateway clearing run") + " --admin URL"
+	run := f.page(clearingPage, "Clearing after a restore").command("gateway clearing run")
 	f.awaitOutput(operator, run, "The center was restored")
-	f.awaitOutput(operator, "gateway alarms list --admin URL", "center_halted")
+	f.awaitOutput(operator, "gateway alarms list", "center_halted")
 	f.publish(page.blocks(1)[0])
-	f.retry("", f.as(operator, f.beijing.nodes[0], page.command("gateway clearing run")+" --admin URL"))
+	f.retry("", f.as(operator, f.beijing.nodes[0], page.command("gateway clearing run")))
 }
 
 // matchUnderDualControl (R-39) matches a statement whose only entry has no reference, and takes that entry out.
@@ -298,7 +298,7 @@ func (f *federation) matchUnderDualControl() {
 	entry := f.awaitOutput(operator, steps.command("clearing show"), `(b-\w+) .* no_reference`)
 	f.byOperators(f.beijing,
 		fill(f.t, f.page(clearingPage, "Bank entries that need work").command("clearing reverse"), "REFERENCE", entry))
-	f.do(operator, "gateway clearing run --admin URL")
+	f.do(operator, "gateway clearing run")
 }
 
 // nameAgent routes the transfers of Shanghai's province through it.

@@ -20,7 +20,7 @@ func (f *federation) repairWrongClocks() {
 	f.backUp()
 	awaitFailure := func(text string) {
 		f.logIn(bj, operator)
-		f.retry("", f.as(operator, first, "{ gateway status --admin URL || true; } | grep -E 'FAIL +clock.*"+text+"'"))
+		f.retry("", f.as(operator, first, "{ gateway status || true; } | grep -E 'FAIL +clock.*"+text+"'"))
 	}
 
 	f.killRegion(bj)

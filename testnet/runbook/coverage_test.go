@@ -15,9 +15,10 @@ import (
 var coveredElsewhere = map[string]string{
 	"rounds.md":  "TestClearingRunbook",
 	"console.md": "the browser tests of package testnet",
-	"install.md": ".ci/packages, and Kubernetes without a cluster",
+	"install.md": ".ci/packages",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
+	"upgrade.md, Upgrading from 0.4.0":            "the upgrade in .ci/packages, and the setup's own use of --remember",
 	"upgrade.md, Hosted regions with a shared CA": "TestProvince of package host",
 
 	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in packages center and rounds",

@@ -30,7 +30,7 @@ func (f *federation) continueDailyCheck() {
 	page := readSection(t, "rules.md", "The daily check")
 	as := func(command string) string { return f.as(operator, bj.nodes[0], command) }
 	listed := f.retry("", "("+as(page.command("alarms list"))+" || true) | grep grants_ending")
-	if out, err := f.try("", as("gateway status --admin URL")); err == nil || !strings.Contains(out, "grants_ending") {
+	if out, err := f.try("", as("gateway status")); err == nil || !strings.Contains(out, "grants_ending") {
 		t.Fatalf("the status does not fail: %v\n%s", err, out)
 	}
 	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1' WHERE psn_no <> 24"))
@@ -44,7 +44,7 @@ func (f *federation) continueDailyCheck() {
 	}
 	f.logIn(bj, secondOperator)
 	f.withApproval(bj, operator, secondOperator, fill(t, payout[2], "ITEM", wallet+"/v1/r"), payout[3])
-	f.retry("", as("gateway status --admin URL"))
+	f.retry("", as("gateway status"))
 }
 
 // addWalletPayer insures a payer in Beijing, and returns a wallet of 1000.00 for a beneficiary.

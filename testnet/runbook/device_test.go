@@ -303,7 +303,7 @@ func (d *devices) rotateInDevice() {
 	page := readSection(d.t, "operations/keys.md", "Replace keys at rest")
 	var old string
 	for _, use := range []string{"data", "evidence", "token"} {
-		d.mustAs(d.bj, "lin", fill(d.t, page.command("rotation start"), "token", use, "NAME", "lin"))
+		d.mustAs(d.bj, "lin", fill(d.t, page.command("rotation start"), "token", use))
 		old = find(d.t, use+`-[\w-]+`,
 			d.awaitAsOfficer(page.command("gateway keys rotation show")+" | grep 'may be destroyed: "+use+"'"))
 	}

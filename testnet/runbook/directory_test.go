@@ -41,7 +41,7 @@ func (f *federation) goBackToPairTopics() {
 	f.inRegions(blocks[0])
 	f.run("", blocks[1])
 	f.awaitVersion()
-	f.awaitOutput(operator, "gateway links list --admin URL", "310000.*pair_topics")
+	f.awaitOutput(operator, "gateway links list", "310000.*pair_topics")
 }
 
 // changeOverToInboxes needs goBackToPairTopics. It does not wait a day before step 5, which the command only warns of.
@@ -69,7 +69,7 @@ func (f *federation) repairThreshold() {
 		page.command("office init")+" --kek-file authority.kek\ncat office/roots.yaml", "threshold: 2")
 	f.configure(`^ +threshold:.*\n`, "", n)
 	f.whileStopped(n, page.command("gateway check")+" | grep 'warn .*roots'")
-	f.awaitOutput(operator, page.command("gateway status")+" --admin URL", "warn +roots")
+	f.awaitOutput(operator, page.command("gateway status"), "warn +roots")
 	threshold := f.run("", "grep ^threshold: office/roots.yaml")
 	f.addSettings("directory:\n  "+threshold, n)
 	f.whileStopped(n, page.command("gateway check")+" | grep 'ok .*roots'")
@@ -168,5 +168,5 @@ func (f *federation) isolatePair() {
 			f.awaitReady(r)
 		}
 	}
-	f.awaitOutput(operator, page.command("links list")+" --admin URL", "310000.*pair_topics")
+	f.awaitOutput(operator, page.command("links list"), "310000.*pair_topics")
 }

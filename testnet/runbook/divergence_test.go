@@ -16,7 +16,7 @@ func (f *federation) investigateDivergence() {
 	page := readSection(f.t, "operations/nodes.md", "A node stopped: its state differs from the majority's")
 	r, odd := f.beijing, f.beijing.nodes[2]
 	f.stopNodes(odd)
-	f.awaitOutput(operator, "gateway status --admin URL", `ok +link`)
+	f.awaitOutput(operator, "gateway status", `ok +link`)
 	// The regular comparison must not stop the node again before the test has read its audit.
 	for f.status(r.nodes[0]).Log.AppliedIndex%256 > 64 {
 		for range 4 {
@@ -31,12 +31,12 @@ func (f *federation) investigateDivergence() {
 		_, err := f.try(odd.folder, "grep -E 'at index [0-9]+: bj3 has' gateway.log")
 		for _, n := range r.nodes[:2] { // A new leader compares its state at once. The hand-over itself may fail.
 			if err != nil {
-				_, _ = f.try("", f.as(operator, n, "gateway leadership hand-over --to bj3 --reason test --admin URL"))
+				_, _ = f.try("", f.as(operator, n, "gateway leadership hand-over --to bj3 --reason test"))
 			}
 		}
 		return err
 	})
-	f.awaitOutput(operator, "gateway status --admin URL", "FAIL.*"+page.command("node_diverged"))
+	f.awaitOutput(operator, "gateway status", "FAIL.*"+page.command("node_diverged"))
 
 	if faulty.Wait() == nil {
 		f.t.Error("the node has exited without an error")
@@ -77,7 +77,7 @@ func (f *federation) removeForeignFolder() {
 	f.stopNodes(n)
 	f.run(n.folder, "rm -r data; mv earlier data")
 	f.startNodes(n)
-	f.awaitOutput(operator, page.command("gateway status")+" --admin URL", "FAIL.*another history: "+n.id)
+	f.awaitOutput(operator, page.command("gateway status"), "FAIL.*another history: "+n.id)
 	f.awaitText(n, "/readyz", "another history")
 	f.whileStopped(n, "mv data earlier")
 }

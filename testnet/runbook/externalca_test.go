@@ -47,8 +47,8 @@ func (f *federation) useExternalCA() {
 
 // requestNewKeys makes the upkeep request keys, as it does every year, and returns the request's fingerprint.
 func (f *federation) requestNewKeys() string {
-	f.byOfficers("gateway keys renew --reason yearly --admin URL")
-	return f.awaitOutput("lin", "gateway keys renew --out renewal.json --admin URL", `Fingerprint: (\S+)`)
+	f.byOfficers("gateway keys renew --reason yearly")
+	return f.awaitOutput("lin", "gateway keys renew --out renewal.json", `Fingerprint: (\S+)`)
 }
 
 func (f *federation) replaceByExternalKeys(serial string, isRequested bool) {

@@ -24,10 +24,10 @@ const ownKeys = " --keys keys --kek-file kek"
 
 func (f *federation) replaceKeysAtRest() {
 	page, destroy := f.page("keys.md", "Replace keys at rest"), f.page("keys.md", "Destroy a key")
-	start := fill(f.t, page.command("rotation start"), "NAME", "lin")
+	start := page.command("rotation start")
 	f.stopNodes(f.beijing.nodes[2]) // The rotation waits for it.
 	f.awaitOutput("lin", start+" || "+page.command("gateway keys rotation show"), "preparing")
-	f.do("lin", page.command("rotation cancel")+" --operator lin --admin URL")
+	f.do("lin", page.command("rotation cancel"))
 	f.startNodes(f.beijing.nodes[2])
 	f.awaitReady(f.beijing)
 	for _, use := range []string{"token", "data", "evidence"} {
@@ -68,7 +68,7 @@ func (f *federation) replaceNodeCertificates() {
 	bj := f.beijing
 	f.run(bj.code, newRoot+"\ntee -a bj?/ca.crt hospital/ca.crt "+f.path(trustedCAs)+" < next.crt")
 	f.awaitReady(bj)
-	f.byOfficers(f.page("keys.md", "Node certificates").command("gateway region upkeep") + " 110000 --admin URL")
+	f.byOfficers(f.page("keys.md", "Node certificates").command("gateway region upkeep") + " 110000")
 	for _, n := range bj.nodes {
 		f.run(n.folder, f.issueFromNewRoot())
 	}

@@ -183,7 +183,7 @@ func (f *federation) verify(procedure string) {
 func (f *federation) awaitLinks(r *region) {
 	f.t.Helper()
 	await(f.t, "the links of "+r.code, func() error {
-		out, err := f.try("", f.as(operator, r.nodes[0], "gateway status --admin URL"))
+		out, err := f.try("", f.as(operator, r.nodes[0], "gateway status"))
 		if err == nil && strings.Count(out, "/ reachable") != len(f.regions)-1 {
 			err = fmt.Errorf("not all are reachable:\n%s", out)
 		}

@@ -96,7 +96,7 @@ func (f *federation) changeCore() {
 	f.logIn(f.beijing, operator, secondOperator)
 	f.retry("", status+"'ok +core'")
 	f.withApproval(f.beijing, operator, secondOperator, page.command("pause reopen"),
-		"gateway acts approve ACT --digest DIGEST --admin URL")
+		"gateway acts approve ACT --digest DIGEST")
 	f.changeLeader(f.beijing)
 	f.awaitLinks(f.beijing)
 	f.pay(f.shanghai, f.bill(f.shanghai, f.beijing.child, "0.01", "auto"), "captured")

@@ -115,7 +115,7 @@ func (f *federation) inviteNode(id string, offset int, admit string) node {
 	n := f.nodeAt(f.beijing, id, offset)
 	invite := fill(f.t, f.page("nodes.md", "Add a node").command("members invite"),
 		"bj4.example:18002", n.peer(), "bj4", id)
-	printed := f.retry("", f.as("chen", f.beijing.nodes[0], invite+" --admin URL"))
+	printed := f.retry("", f.as("chen", f.beijing.nodes[0], invite))
 	f.byOfficers(fill(f.t, admit, "bj4", id, "FINGERPRINT", f.join(n, printed)))
 	f.do("lin", f.page("nodes.md", "Members").command("list --wait"))
 	return n
@@ -140,8 +140,7 @@ func (f *federation) growAndLoseSite() {
 	r := f.beijing
 	f.page("../capacity.md", "Five nodes in three sites (两地三中心)").command("site: east")
 	for i, id := range []string{"bj4", "bj5"} {
-		r.nodes = append(r.nodes, f.inviteNode(id, 130+10*i, f.page("nodes.md", "Add a node").command("members add")+
-			" --admin URL"))
+		r.nodes = append(r.nodes, f.inviteNode(id, 130+10*i, f.page("nodes.md", "Add a node").command("members add")))
 	}
 	f.awaitPeers(r.nodes...)
 	f.setMembers(r.nodes...)
@@ -152,7 +151,7 @@ func (f *federation) growAndLoseSite() {
 		f.kill(filepath.Join(n.folder, "gateway.pid"))
 	}
 	r.nodes = slices.Delete(r.nodes, 2, 4)
-	f.awaitOutput(operator, f.page("../capacity.md", "When a site is lost").command("gateway status")+" --admin URL",
+	f.awaitOutput(operator, f.page("../capacity.md", "When a site is lost").command("gateway status"),
 		`ok +leader .*: bj[125]`)
 	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
 

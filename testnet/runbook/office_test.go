@@ -42,7 +42,7 @@ func (f *federation) manageAccess() {
 	f.do("lin", fill(f.t, staff.command("operators lock"), "NAME", auditor))
 	f.do("lin", staff.command("operators list"), auditor+".*locked")
 	f.byOfficers(fill(f.t, staff.command("operators unlock"), "NAME", auditor))
-	f.do("lin", f.page("operators.md", "Dual control").command("gateway acts list")+" --admin URL")
+	f.do("lin", f.page("operators.md", "Dual control").command("gateway acts list"))
 	f.logIn(f.beijing, auditor)
 
 	keys := f.page("operators.md", "Register, list and revoke keys")
@@ -110,8 +110,8 @@ func (f *federation) pauseAndRestartLink() {
 
 func (f *federation) restartLink() {
 	page := f.page("recovery.md", "Restart a single link")
-	f.byOperators(f.beijing, page.command("links begin")+" --admin URL")
-	f.retry("", f.as(operator, f.shanghai.nodes[0], "{ gateway status --admin URL || true; } | grep 'FAIL *link'"))
+	f.byOperators(f.beijing, page.command("links begin"))
+	f.retry("", f.as(operator, f.shanghai.nodes[0], "{ gateway status || true; } | grep 'FAIL *link'"))
 	resume := f.page("recovery.md", "Another region was restored").command(page.command("links resume"))
 	f.byOperators(f.shanghai, resume)
 }
@@ -171,7 +171,7 @@ func (f *federation) startFromScratch() {
 func (f *federation) payWithNextLeader() {
 	r := f.beijing
 	f.changeLeader(r)
-	f.awaitOutput(operator, "gateway status --admin URL", `ok +link`)
+	f.awaitOutput(operator, "gateway status", `ok +link`)
 	f.pay(f.shanghai, f.bill(f.shanghai, r.child, "1.00", "auto"), "captured")
 }
 
@@ -180,7 +180,7 @@ func (f *federation) resolveDifferences(day string) {
 	f.passMidnight(f.today())
 	f.logIn(f.beijing, secondOperator)
 	page := f.page("reconcile.md", "Resolve a difference manually")
-	closeDay := page.command("reconcile close") + " --day " + day + " --admin URL"
+	closeDay := page.command("reconcile close") + " --day " + day
 	listed := f.awaitOutput(operator, closeDay, `(?s)differing.*`)
 	var ids []string
 	for _, m := range regexp.MustCompile(`"(h-.*?)": here`).FindAllStringSubmatch(listed, -1) {

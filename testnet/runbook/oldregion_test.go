@@ -123,7 +123,7 @@ func (f *federation) addStaff(r *region) {
 	for who, role := range map[string]string{operator: "operator", secondOperator: "operator", auditor: "auditor"} {
 		f.withApproval(r, "chen", "lin",
 			fill(f.t, add, "card.json", filepath.Join("staff", who, "card.json"), "--role operator", "--role "+role),
-			"gateway acts approve ACT --digest DIGEST --admin URL")
+			"gateway acts approve ACT --digest DIGEST")
 	}
 	f.logIn(r, operator, secondOperator, auditor)
 	f.regions = append(f.regions, r)
@@ -158,7 +158,7 @@ func (f *federation) replaceKeysManually() {
 	f.run("", manualRenewal, "version 2 is published")
 	f.run("", "gateway cert check --ca office/authority.pem --region 110000 rotation/110000-{sign,seal}.pem")
 	f.awaitDirectory()
-	f.do("lin", "gateway keys cluster nodes --admin URL; gateway status --admin URL", `ok +directory .*version 2`)
+	f.do("lin", "gateway keys cluster nodes; gateway status", `ok +directory .*version 2`)
 }
 
 // prepareNode gives a new node the region's keys, a certificate and a copy of a member's configuration.

@@ -20,7 +20,7 @@ func (f *federation) changePassword() {
 		f.write(filepath.Join(n.folder, file), next)
 	}
 	f.logIn(f.beijing, operator)
-	status := f.as(operator, f.beijing.nodes[0], page.command("gateway status --admin")+" > status.txt && ")
+	status := f.as(operator, f.beijing.nodes[0], page.command("gateway status")+" > status.txt && ")
 	f.retry("", status+"grep credentials: status.txt")
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL,
 		"ALTER USER gateway@localhost IDENTIFIED BY 'changed'; KILL USER gateway"))

@@ -43,7 +43,7 @@ func (f *federation) keepSessions() {
 		f.awaitResponse(who, f.beijing.nodes[0], "/admin/v1/whoami", isOK)
 	}
 	for _, r := range f.regions {
-		f.retry("", f.as(secondOperator, r.nodes[0], "gateway whoami --admin URL"))
+		f.retry("", f.as(secondOperator, r.nodes[0], "gateway whoami"))
 	}
 }
 
@@ -72,7 +72,7 @@ func (f *federation) awaitOutput(who, command, pattern string) string {
 	return found[len(found)-1]
 }
 
-const approveAct = "gateway acts approve ACT --digest DIGEST --admin URL"
+const approveAct = "gateway acts approve ACT --digest DIGEST"
 
 func (f *federation) byOfficers(command string) {
 	f.t.Helper()

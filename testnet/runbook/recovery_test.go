@@ -141,14 +141,14 @@ func (f *federation) recoverBeijing(legs ...client.Leg) {
 	f.run("", f.as(operator, f.beijing.nodes[0], blocks[2]), "hold_unattributed "+legs[0].HoldID)
 	f.withApproval(f.beijing, operator, secondOperator, blocks[3], blocks[4])
 	f.renewCenter()
-	f.run("", f.as(operator, f.beijing.nodes[0], steps.command("gateway clearing run")+" --admin URL"))
+	f.run("", f.as(operator, f.beijing.nodes[0], steps.command("gateway clearing run")))
 	attribute := readSection(f.t, "operations/recovery.md", "Alarms").command("gateway recovery attribute")
 	var pairs []string
 	for _, l := range legs {
 		pairs = append(pairs, l.HoldID, l.GrantID)
 	}
 	f.withApproval(f.beijing, operator, secondOperator,
-		fill(f.t, attribute, "HOLD GRANT", strings.Join(pairs, " "))+" --admin URL", blocks[4])
+		fill(f.t, attribute, "HOLD GRANT", strings.Join(pairs, " ")), blocks[4])
 }
 
 // queryCore returns the number that a query of Beijing's core system selects.

@@ -93,7 +93,7 @@ func (f *federation) replaceKeys() {
 	renew := f.page("keys.md", "Replace signing and encryption keys").command("office renew")
 	f.run("", fill(f.t, renew, "FP", f.requestNewKeys())+signAndPublish, "version 3 is published")
 	f.awaitDirectory()
-	f.do("lin", "gateway keys cluster nodes --admin URL; gateway status --admin URL", `ok +directory .*version 3`)
+	f.do("lin", "gateway keys cluster nodes; gateway status", `ok +directory .*version 3`)
 }
 
 // awaitDirectory waits until the office's newest directory is in force on every node. It then runs gateway check on

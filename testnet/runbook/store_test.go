@@ -107,7 +107,7 @@ func (f *federation) recoverWithoutPeer() {
 	f.run(bj.nodes[0].folder, fill(f.t, f.page("backup.md", "Take a backup manually").blocks(1)[0],
 		"/backup/110000", manual))
 	revocation := f.page("recovery.md", "Changes that you must re-enter").command("platforms revoke") +
-		" office-1 --reason lost --admin URL"
+		" office-1 --reason lost"
 	f.do("lin", revocation)
 	lost := f.pay(f.shanghai, f.bill(f.shanghai, bj.child, "9.00", "auto"), "captured")
 	f.end("broker.pid", syscall.SIGTERM)
@@ -121,16 +121,16 @@ func (f *federation) recoverWithoutPeer() {
 	steps := f.page("recovery.md", "Recover a region").blocks(5)
 	ignore := fill(f.t, f.page("recovery.md", "Pending peer regions").command("recovery ignore"), "PEER", "310000")
 	f.withApproval(bj, operator, secondOperator, steps[0], steps[1])
-	f.awaitOutput(operator, "gateway recovery show --admin URL", "gateway recovery ignore 310000")
+	f.awaitOutput(operator, "gateway recovery show", "gateway recovery ignore 310000")
 	f.withApproval(bj, operator, secondOperator, steps[3], steps[4])
 	bill := f.bill(bj, bj.child, "6.00", "auto")
 	f.awaitError(bj, http.MethodPost, "/v1/payments", bill, "region_recovering")
-	f.byOperators(bj, ignore+" --admin URL")
+	f.byOperators(bj, ignore)
 	f.pay(bj, bill, "captured")
 
 	f.runTrialBroker()
 	// This is Beijing's second recovery within a day, so Shanghai does not resume the link automatically.
-	f.awaitOutput(operator, "gateway recovery show --admin URL", "gateway links resume 110000")
+	f.awaitOutput(operator, "gateway recovery show", "gateway links resume 110000")
 	f.byOperators(f.shanghai, f.page("recovery.md", "Another region was restored").command("links resume"))
 	f.do(operator, steps[2])
 	f.renewCenter()

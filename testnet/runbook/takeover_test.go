@@ -58,7 +58,7 @@ func (f *federation) payUnderImportedBindings(run string) {
 	f.run("", f.as(auditor, r.nodes[0], export+"mv grants.csv before.csv"), "wallet_left=180.00")
 	f.run("", f.as(operator, r.nodes[2], run), "unchanged.*: 2", "ended.*: 1")
 	f.run("", f.as(auditor, r.nodes[0], export+"cmp grants.csv before.csv"))
-	f.run("", f.as(operator, r.nodes[2], "gateway grants import grants.csv --dry-run --admin URL"), "unchanged.*: 3")
+	f.run("", f.as(operator, r.nodes[2], "gateway grants import grants.csv --dry-run"), "unchanged.*: 3")
 
 	var g client.Grant
 	must(f.t, f.call(r, http.MethodGet, "/v1/grants/"+wallet, "", &g))

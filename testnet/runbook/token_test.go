@@ -49,7 +49,7 @@ func (f *federation) changeOverToTokens() {
 	configure(settings)
 
 	const word = " --passphrase-file word.txt"
-	const add = "gateway operators add staff/wu/wu.card --role security_officer --admin URL"
+	const add = "gateway operators add staff/wu/wu.card --role security_officer"
 	f.run(home, ownProfile+fill(f.t, use.command("enroll"), "https://bj1.example:18001", nodes[0].admin)+word+
 		" --ca "+f.path(trustedCAs)+" --key-passphrase-file wrap.txt")
 	f.byOfficers(add)
@@ -67,9 +67,9 @@ func (f *federation) changeOverToTokens() {
 	f.retry(home, login)
 	withKey := fill(f.t, f.page("operators.md", "Log in").command("gateway login"), "chen.jing", auditor)
 	f.run(filepath.Join("staff", auditor), "! "+f.as(auditor, nodes[0], withKey), "needs a token")
-	f.do("chen", "! gateway operators add staff/he/card.json --role operator --admin URL", "needs a token")
+	f.do("chen", "! gateway operators add staff/he/card.json --role operator", "needs a token")
 	for _, event := range []string{"login_refused", "operator_refused"} {
-		f.awaitOutput(auditor, "rm -f tokens.jsonl; gateway audit export --out tokens.jsonl --admin URL; grep "+event+
+		f.awaitOutput(auditor, "rm -f tokens.jsonl; gateway audit export --out tokens.jsonl; grep "+event+
 			" tokens.jsonl", "(?s)certificate_revoked.*certificate_missing")
 	}
 
