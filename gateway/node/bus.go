@@ -162,10 +162,14 @@ func (n *Node) probeKafka(ctx context.Context, report fitness.Report) {
 	}
 	attempts := bus.TryLogins(ctx)
 	works := slices.ContainsFunc(attempts, func(a kafkabus.Attempt) bool { return a.Trouble == nil })
+	step := stepKafka
+	if works {
+		step = stepBrokers
+	}
 	var expiries []trust.Expiry
 	for _, a := range attempts {
 		if t := a.Trouble; t != nil {
-			report(stepKafka, fitness.JudgeKafka(string(t.Kind), t, works && !a.Live))
+			report(step, fitness.JudgeKafka(string(t.Kind), t, works && !a.Live))
 		} else if !a.Expires.IsZero() {
 			expiries = append(expiries, trust.Expiry{Kind: trust.KindTLS, Name: "Kafka " + a.Address, At: a.Expires})
 		}

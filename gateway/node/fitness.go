@@ -31,10 +31,12 @@ import (
 
 // The steps of the health check that other code refers to.
 const (
-	stepCore   = "core"
-	stepKafka  = "kafka"
-	stepBackup = "backup"
-	stepPeers  = "peers"
+	stepCore    = "core"
+	stepKafka   = "kafka"
+	stepBrokers = "brokers" // Some brokers work, and others do not.
+	stepClients = "clients"
+	stepBackup  = "backup"
+	stepPeers   = "peers"
 )
 
 // refreshWithin is how long the status waits for new results. It then reports the previous ones.
@@ -201,7 +203,11 @@ func (n *Node) probePeers(ctx context.Context, report fitness.Report) {
 			settings = append(settings, s)
 		}
 	}
-	report("config", n.listShared().Compare(settings))
+	if f := n.listShared().Compare(settings); f.Verdict == finding.Failed {
+		report(stepClients, f)
+	} else {
+		report("config", f)
+	}
 	trying.Wait()
 	var silent []string
 	for i, m := range others {

@@ -195,6 +195,7 @@ func TestBackupBeginsOnlyOnPurpose(t *testing.T) {
 	restart(r.nodes[0], next)
 	restart(r.nodes[1], next)
 	staysEmpty("already has a backup", r.nodes...)
+	r.run(command.ErrRefused, "backup", "--now", "--config", r.saveConfig(), "--out", next)
 	r.nodes[2].stop()
 	staysEmpty("all nodes respond", r.nodes[:2]...)
 	restart(r.nodes[2], next)

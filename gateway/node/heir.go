@@ -37,35 +37,55 @@ const (
 type rank int
 
 const (
-	rankFit     rank = iota
-	rankUnknown      // It is ready, but has not finished a health check, or its release has none.
-	rankFlawed       // A check has failed, but payments and the backup would work.
-	rankNoBackup
-	rankUnfit // Payments would fail.
+	rankFit      rank = iota
+	rankUnknown       // It is ready, but has not finished a health check, or its release has none.
+	rankFlawed        // A check has failed, but payments and the backup would work.
+	rankImpaired      // The backup or some brokers would fail.
+	rankUnfit         // Payments would fail.
 )
 
 // candidate is a member's response to askRank.
 type candidate struct {
 	member consensus.Member
 
-	Rank  rank `json:"rank"`
-	Waits bool `json:"waits"` // A leader has yielded within yieldEvery.
+	Rank   rank `json:"rank"`
+	Tested bool `json:"tested"` // Every probe has a result.
+	Waits  bool `json:"waits"`  // A leader has yielded within yieldEvery.
 }
 
 func (n *Node) rankSelf(ctx context.Context) candidate {
 	at := n.relief.yieldedAt.Load()
-	own := candidate{Waits: at != nil && time.Since(*at) < yieldEvery}
-	switch failed := n.listFailedSteps(); {
-	case slices.Contains(failed, stepCore), slices.Contains(failed, stepKafka), len(n.notReady(ctx)) > 0:
+	own := candidate{Tested: n.fitness.IsComplete(), Waits: at != nil && time.Since(*at) < yieldEvery}
+	for _, step := range n.listFailedSteps() {
+		own.Rank = max(own.Rank, rankFailure(step))
+	}
+	switch {
+	case len(n.notReady(ctx)) > 0:
 		own.Rank = rankUnfit
-	case slices.Contains(failed, stepBackup):
-		own.Rank = rankNoBackup
-	case len(failed) > 0, len(n.busWatch.lastWarnings()) > 0:
-		own.Rank = rankFlawed
-	case !n.fitness.IsComplete():
-		own.Rank = rankUnknown
+	case len(n.busWatch.lastWarnings()) > 0:
+		own.Rank = max(own.Rank, rankFlawed)
+	case !own.Tested:
+		own.Rank = max(own.Rank, rankUnknown)
 	}
 	return own
+}
+
+func rankFailure(step string) rank {
+	switch step {
+	case stepCore, stepKafka, stepClients:
+		return rankUnfit
+	case stepBackup, stepBrokers:
+		return rankImpaired
+	}
+	return rankFlawed
+}
+
+// renewRank is rankSelf with new results, as far as they arrive while another node waits.
+func (n *Node) renewRank(ctx context.Context) candidate {
+	brief, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election/2)
+	defer cancel()
+	n.fitness.Refresh(brief, fitness.Fresh, 0)
+	return n.rankSelf(ctx)
 }
 
 // rankHeirs returns the members that could take over, the fittest first.
@@ -118,14 +138,11 @@ func (n *Node) answerFitness(ctx context.Context, question []byte) ([]byte, bool
 	var answer any
 	switch string(question) {
 	case askFit:
-		if n.rankSelf(ctx).Rank > rankUnknown {
+		if n.renewRank(ctx).Rank != rankFit {
 			return nil, true
 		}
 	case askRank:
-		brief, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election/2)
-		defer cancel()
-		n.fitness.Refresh(brief, fitness.Fresh, 0)
-		answer = n.rankSelf(ctx)
+		answer = n.renewRank(ctx)
 	case askSettings:
 		answer = n.listShared()
 	case tellYield:
@@ -148,7 +165,7 @@ func (n *Node) rankRealCalls() rank {
 		return rankUnfit
 	}
 	if s := n.shipper.Status(); s != nil && s.Problem != "" && s.LagMS > threshold.BackupLag.Milliseconds() {
-		return rankNoBackup
+		return rankImpaired
 	}
 	return rankFit
 }
@@ -169,15 +186,12 @@ func (n *Node) yieldWhenFailing(ctx context.Context) error {
 // yield hands over only to a node that passes a test which this one fails. A fault that all nodes share, or that no
 // test finds, would follow the leadership.
 func (n *Node) yield(ctx context.Context, shown rank) {
-	brief, cancel := context.WithTimeout(ctx, refreshWithin)
-	defer cancel()
-	n.fitness.Refresh(brief, fitness.Fresh, 0)
-	own := n.rankSelf(ctx)
-	if own.Waits || own.Rank < rankNoBackup {
+	own := n.renewRank(ctx)
+	if own.Waits || own.Rank < rankImpaired {
 		return
 	}
 	all := n.rankHeirs(ctx)
-	at := slices.IndexFunc(all, func(c candidate) bool { return c.Rank != rankUnknown && c.Rank < min(own.Rank, shown) })
+	at := slices.IndexFunc(all, func(c candidate) bool { return c.Tested && c.Rank < min(own.Rank, shown) })
 	if at < 0 || slices.ContainsFunc(all, func(c candidate) bool { return c.Waits }) {
 		return
 	}

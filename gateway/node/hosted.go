@@ -39,7 +39,7 @@ func (n *Node) AskOffer(ctx context.Context, addr string) (int, bool) {
 // offerToLead offers nothing while this node might serve worse than the present leader does.
 func (n *Node) offerToLead(ctx context.Context) []byte {
 	leaders, ok := n.deps.Host.OfferToLead()
-	if !ok || n.rankSelf(ctx).Rank > rankUnknown {
+	if !ok || n.rankSelf(ctx).Rank != rankFit {
 		return nil
 	}
 	return []byte(strconv.Itoa(leaders))

@@ -117,9 +117,13 @@ func (b *backupTake) checkMounted(ctx context.Context, p *cli.Program, c config.
 			continue
 		}
 		anchor := backups.Anchor{Target: target, DataDir: c.DataDir, Second: i > 0}
-		if errors.Is(anchor.CheckNoted(ctx), backups.ErrVanished) {
-			return cli.RefuseWith("%s is empty, although the region has a backup there: mount it. Only if that backup is "+
-				"permanently lost, add --begin", "本统筹区在 %s 已有备份，但该位置是空的：请挂载它。仅当该备份已永久丢失时，才可加 --begin", address)
+		g, err := target.Generation(ctx)
+		if !anchor.Second { // A new node has noted nothing yet, and only a leader can ask the others.
+			anchor.AskOthers = func(context.Context) error { return backups.ErrVanished }
+		}
+		if err == nil && g.History == "" && errors.Is(anchor.AllowBeginning(ctx), backups.ErrVanished) {
+			return cli.RefuseWith("the configured target %s is empty: mount it. To begin a new backup there, add --begin",
+				"配置的备份位置 %s 是空的：请挂载它。如要在该位置开始新的备份，请加 --begin", address)
 		}
 	}
 	return nil

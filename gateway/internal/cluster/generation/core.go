@@ -121,7 +121,7 @@ func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
 	if err != nil && !errors.Is(err, errOtherCore) {
 		return err
 	}
-	if next.mismatch = err; err != nil && last == nil {
+	if next.mismatch = err; err != nil && (last == nil || last.mismatch == nil) {
 		k.Logger.ErrorContext(ctx, "this node is not using the core system", slog.String("reason", err.Error()),
 			slog.String("unfinished", strings.Join(cmp.Or(next.holds, new(knownHolds)).examples, " ")))
 	}
