@@ -4,8 +4,10 @@ package command_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -222,4 +224,21 @@ func TestKafkaLeftovers(t *testing.T) {
 	r.must("kafka needs --obsolete"+plain, "Keep gongji.110000.310000", "No pair topics can be deleted")
 	r.ahead = 25 * time.Hour
 	r.must("kafka needs --obsolete"+plain, "--delete")
+}
+
+// TestRejectedPasswordIsSentOnce: repeated logins could lock the authority's Kafka account.
+func TestRejectedPasswordIsSentOnce(t *testing.T) {
+	t.Parallel()
+	o, cluster := kafkaRegion(t)
+	var logins atomic.Int32
+	cluster.ControlKey(kmsg.SASLHandshake.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		logins.Add(1)
+		return nil, nil, false //nolint:nilnil // The broker responds as usual.
+	})
+	(&trial{t: t, dir: o.dir}).mustRefuse(fmt.Sprint("directory publish @d.signed --roots @roots.yaml --lang en ",
+		"--mechanism scram-sha-512 --user admin --password-file @password --brokers ", cluster.ListenAddrs()[0]),
+		"rejected the login", `^\P{Han}*$`)
+	if logins.Load() != 1 {
+		t.Errorf("%d logins", logins.Load())
+	}
 }

@@ -3,10 +3,8 @@ package command_test
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -147,22 +145,5 @@ func TestKafkaErrorsNameTheirCause(t *testing.T) {
 		if said, _ := r.want(rememberLine+c[0]+" --lang zh", c[2]); strings.Contains(said, " / ") {
 			t.Errorf("both languages: %s", said)
 		}
-	}
-}
-
-// TestRejectedPasswordIsSentOnce: repeated logins could lock the authority's Kafka account.
-func TestRejectedPasswordIsSentOnce(t *testing.T) {
-	t.Parallel()
-	o, cluster := kafkaRegion(t)
-	var logins atomic.Int32
-	cluster.ControlKey(kmsg.SASLHandshake.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		logins.Add(1)
-		return nil, nil, false //nolint:nilnil // The broker responds as usual.
-	})
-	(&trial{t: t, dir: o.dir}).mustRefuse(fmt.Sprint("directory publish @d.signed --roots @roots.yaml --lang en ",
-		"--mechanism scram-sha-512 --user admin --password-file @password --brokers ", cluster.ListenAddrs()[0]),
-		"rejected the login", `^\P{Han}*$`)
-	if logins.Load() != 1 {
-		t.Errorf("%d logins", logins.Load())
 	}
 }

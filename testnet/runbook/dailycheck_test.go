@@ -39,7 +39,7 @@ func (f *federation) continueDailyCheck() {
 
 	payout := readSection(t, "operations/payments.md", "Pay out a suspense item").blocks(4)
 	items := f.retry("", "("+as(payout[0])+"\n) | grep -E 'suspense .*open .*1,?000.00'")
-	if strings.Count(items, "\n") != 1 {
+	if strings.Count(items, " suspense ") != 1 {
 		t.Fatalf("exactly one wallet must have ended:\n%s", items)
 	}
 	f.logIn(bj, secondOperator)

@@ -11,6 +11,7 @@ const retentionPage = "operations/evidence.md"
 // configureRetention sets Beijing's retention period, and gives it a second store. It precedes setUp.
 func (f *federation) configureRetention() {
 	f.t.Helper()
+	f.run("", "mkdir second")
 	offload := readSection(f.t, backupPage, "Keep old payment archives only in the stores").blocks(1)[0]
 	f.write(coreFile, readFile(f.t, f.path(coreFile))+readSection(f.t, retentionPage, "Set the period").blocks(1)[0]+
 		fill(f.t, offload, "/second/110000", f.path("second"), "/backup", f.path("backup")))

@@ -37,8 +37,9 @@ func TestTrialOnOneMachine(t *testing.T) {
 		f.retry("", `gateway status --output raw --profile bj-gao | grep -E '"leader": ?"bj'`))
 	f.kill(leader + ".pid")
 	other := map[bool]string{true: "bj2", false: "bj1"}[leader == "bj1"]
-	f.retry("", "gateway status --config "+other+`/gateway.yaml | tee status.txt; grep -E 'ok +link' status.txt
-		grep -E 'ok +keys .*sign-' status.txt; if grep -E 'warn +backup' status.txt; then exit 1; fi`)
+	f.retry("", "gateway status --config "+other+`/gateway.yaml >status.txt && exit 1; cat status.txt
+		grep -E 'FAIL +node .*: `+leader+`' status.txt; grep -E 'ok +link' status.txt
+		grep -E 'ok +keys .*sign-' status.txt; if grep -E '(warn|FAIL) +backup' status.txt; then exit 1; fi`)
 	// A payment may be declined until Shanghai has reached the new leader, and a repeated request gets the same result.
 	again := fill(t, blocks[2], "first-payment", "second-payment-$$", "bill-1", "second-bill-$$")
 	again = again[:strings.Index(again, "digest=")] + again[strings.LastIndex(again, "gateway platforms"):]
