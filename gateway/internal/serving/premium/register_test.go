@@ -359,6 +359,7 @@ func TestMandateForAnUnreachableHomeIsCheckedLater(t *testing.T) {
 			core.AddPerson(corePerson(mother), adapters.Account{Scheme: adapters.SchemeResident, Status: adapters.StatusNormal})
 			id := w.makeGrant(son, mother)
 			w.Regions[home].Group.SetLeader(-1)
+			synctest.Wait() // The former leader answers queries until it notices.
 			w.makeMandate(id)
 			time.Sleep(20 * time.Second)
 			w.Regions[home].Group.SetLeader(0)
