@@ -93,6 +93,6 @@ proto:
 check:
 	bash .ci/run
 
-#? release-check: build the packages for arm64 and loong64, and run them under emulation (needs root on Debian)
+#? release-check: run the image with Compose and Kubernetes, and the arm64 and loong64 packages under emulation (needs root on Debian)
 release-check:
-	bash .ci/run architectures emulation
+	bash .ci/run containers architectures emulation

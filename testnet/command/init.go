@@ -1,6 +1,6 @@
 package command
 
-// This file has the command that makes a federation whose nodes somebody else starts, as deploy/compose.yaml does.
+// This file has the command that makes a federation whose nodes somebody else starts.
 
 import (
 	"fmt"
