@@ -115,7 +115,7 @@ func TestChangedConnection(t *testing.T) {
 	r.wantBalance(t, 4600)
 }
 
-// TestOldPasswordLocksNoAccount: a new login finds what open connections hide, and is not repeated at once.
+// TestOldPasswordLocksNoAccount: a new login finds what open connections hide, and is not repeated soon.
 func TestOldPasswordLocksNoAccount(t *testing.T) {
 	t.Parallel()
 	r := newRegion(t, servers[1])

@@ -15,7 +15,7 @@ import (
 )
 
 // TestWrongPasswordIsFoundAndPaced: open connections hide no wrong password, the broker sees it only rarely, and
-// a corrected file is tried at once.
+// a corrected file is tried immediately.
 func TestWrongPasswordIsFoundAndPaced(t *testing.T) {
 	t.Parallel()
 	g := newLoginBroker(t, kafkabus.MechanismPlain)

@@ -223,7 +223,7 @@ func (c *country) verifyRealTarget() {
 }
 
 // leadUnfit gives bj3 no share and an old password. Planned handovers avoid it, but an operator can choose it. It then
-// writes no backup to its own disk, and hands over by itself.
+// writes no backup to its own disk, and hands over automatically.
 func (c *country) leadUnfit() {
 	repair := c.makeMistake(mistake{make: noMount + ";" + oldPassword, restarts: true, named: isCore})
 	for _, next := range []string{"bj2", "bj1"} {
@@ -241,7 +241,7 @@ func (c *country) leadUnfit() {
 	c.verifyRealTarget()
 }
 
-// beginAgain loses the backup, and runs the command that the status suggests. The keys must follow at once.
+// beginAgain loses the backup, and runs the command that the status suggests. The keys must follow immediately.
 func (c *country) beginAgain() {
 	target, n := c.path("backup", c.bj.code), c.bj.nodes[0]
 	c.run("", fmt.Sprintf("mv %s backup/lost; install -d -o 990 %[1]s", target))

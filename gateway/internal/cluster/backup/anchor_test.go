@@ -50,7 +50,7 @@ func TestRestoredNodeCreatesNoTarget(t *testing.T) {
 	})
 }
 
-// TestProbesDoNotCollide: gateway status makes all nodes probe at once.
+// TestProbesDoNotCollide: gateway status makes all nodes probe simultaneously.
 func TestProbesDoNotCollide(t *testing.T) {
 	s := newSite(t, t.TempDir(), "")
 	must(t, s.RaiseGeneration(t.Context(), adapters.Generation{History: "one"}))
