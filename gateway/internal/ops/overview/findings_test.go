@@ -91,3 +91,17 @@ func TestPairsPlatformKeysAndGapsExpire(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// TestLastFitNodeIsNotRestarted: both followers have an old password, so only they may restart.
+func TestLastFitNodeIsNotRestarted(t *testing.T) {
+	t.Parallel()
+	f := makeFacts(newDirectory(t, func(*federation.DirectoryData) {}))
+	for i, want := range []string{"good/good/good", "down/good/good"} {
+		m := f.Members[i+1]
+		m.Report.Findings = []admin.Finding{{Node: m.ID, Step: "core", Failed: true}}
+		n := overview.Judge(f).Nodes
+		if got := fmt.Sprint(n[0].Restart.Level, "/", n[1].Restart.Level, "/", n[2].Restart.Level); got != want {
+			t.Errorf("%d followers fail: %s, want %s", i+1, got, want)
+		}
+	}
+}

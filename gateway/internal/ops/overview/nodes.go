@@ -3,6 +3,7 @@ package overview
 // This file judges the nodes of the region.
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -105,8 +106,23 @@ func (j *judge) judgeRestart(m Member) admin.Judgement {
 	switch {
 	case m.Report == nil && !m.Older:
 		return rate(admin.LevelUnknown, "如已停止，请启动它", "Start this node if it is stopped")
+	case others > voters/2 && j.isOnlyOneToPass(m):
+		return rate(admin.LevelDown, "请勿重启：其余节点均未通过健康检查", "Do not restart: all other nodes fail their health checks")
 	case others > voters/2:
 		return rate(admin.LevelGood, "可以重启：其余节点仍过半数", "Safe to restart: the other nodes form a quorum")
 	}
 	return rate(admin.LevelDown, "请勿重启：不能确保其余节点过半数", "Do not restart: the other nodes may not form a quorum")
+}
+
+// isOnlyOneToPass reports whether a restart would leave only nodes that may be unable to lead.
+func (j *judge) isOnlyOneToPass(m Member) bool {
+	return !m.failsCheck() &&
+		!slices.ContainsFunc(j.Members, func(o Member) bool { return o.ID != m.ID && o.Voter && !o.failsCheck() })
+}
+
+// failsCheck ignores an unreachable member, which judgeRestart counts itself.
+func (m Member) failsCheck() bool {
+	return m.Report != nil && slices.ContainsFunc(m.Report.Findings, func(f admin.Finding) bool {
+		return f.Failed && f.Node != "" && f.Step != "peers"
+	})
 }
