@@ -99,6 +99,7 @@ func listDrills() []drillKind {
 		{"months", 4, 2, nil, nil}, // playMonths builds its world
 		{"center", 4, 2, nil, nil}, // so does playCenter
 		{"keys", 4, 2, (*drill).separateRings, (*drill).playKeyChanges},
+		{"unfit", 2, 1, func(*drill) error { return nil }, (*drill).playUnfitLeader},
 	}
 }
 

@@ -62,6 +62,9 @@ func (d *drill) chooseSubject() {
 	if d.plan.hasDrill("upgrade") || d.plan.hasDrill("flood") && d.routes == routesIsolated {
 		d.subject = d.oddRegion
 	}
+	if d.plan.hasDrill("unfit") {
+		d.subject = d.regions[len(d.regions)-1] // It has a core system.
+	}
 	for _, r := range d.regions {
 		if r != d.subject {
 			r.machines = r.machines[:1]

@@ -149,7 +149,7 @@ func (m *machine) start() error {
 		},
 		Bus: bus, Ring: m.connectKeys(), Directory: m.w.directory.Load().Signed(), Tuning: raftTuning(),
 		Settle: exchangeTiming(), Silent: true, ConfirmedClock: time.Now, SelfTested: m.w.selfTested.Swap(true),
-		NoticeTransport: m.w.webhooks,
+		NoticeTransport: m.w.webhooks, ChecksHealth: m.w.plan.hasDrill("unfit"),
 	}
 	if m.w.plan.defaultTuning {
 		deps.Tuning, deps.Settle, deps.Cache = raftlog.Tuning{}, exchange.Timing{}, nil
