@@ -37,12 +37,12 @@ func (n *Node) anchorTargets() error {
 // askEntry asks whether a node sees an entry in backup.target.
 const askEntry = "backup has generation %d entry %d?"
 
-func (n *Node) othersHaveEntry(ctx context.Context, generation, index uint64) bool {
+func (n *Node) othersHaveEntry(ctx context.Context, generation, index uint64) (bool, bool) {
 	votes := map[string]int{"false": 1}
 	for _, answer := range n.askVoters(ctx, fmt.Sprintf(askEntry, generation, index)) {
 		votes[string(answer)]++
 	}
-	return votes["true"] >= votes["false"]
+	return votes["true"] >= votes["false"], votes["true"]+votes["false"] > 1
 }
 
 // answerEntry returns false for other questions, and if the node cannot read its target.

@@ -244,6 +244,10 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 	if target := must(config.Load(y.dir + "/of-moved/gateway.yaml")).Backup.Target; target != y.dir+"/moved" {
 		t.Errorf("the restored region backs up to %s", target)
 	}
+	if note := must(os.ReadFile(y.dir + "/of-moved/data/backup-former-targets.json")); !strings.Contains(string(note),
+		y.dir+"/backup") {
+		t.Errorf("the recovery would fence only %s", note)
+	}
 
 	port = freeport.Base(t)
 	y.awaitEnd(restore("backup", ""), "still writing to the backup target")
@@ -251,6 +255,11 @@ func TestRestoreSparesAnUnreachableRegion(t *testing.T) {
 	if y.has("of-backup/keys") || len(must(os.ReadDir(y.dir+"/backup/generations"))) != 1 {
 		t.Error("a rejected restore has the keys, or the running region is fenced")
 	}
+
+	old.stop() // A region that has moved to another target leaves only its new generation behind.
+	y.write("backup/generations/1"+must(os.ReadDir(y.dir + "/backup/generations"))[0].Name()[1:], "")
+	must(0, os.RemoveAll(y.dir+"/of-backup"))
+	y.awaitStatus(restore("backup", ""), "of-backup", "running with another target")
 }
 
 // TestRestoreFromS3IsRepeated: a region whose keys are only in an S3 store is restored, after a failed

@@ -143,6 +143,8 @@ func TestMistakesOnAFollower(t *testing.T) {
 	c.byTwo(c.bj, operator, secondOperator,
 		readSection(t, "operations/recovery.md", "Recover a region").command("recovery begin"))
 	c.finishRecovery(c.bj)
+	c.bj.nodes[0].retry(fmt.Sprintf("diff <(ls %s | tail -1) <(ls %s)", // The former target is fenced.
+		c.path("backup", c.bj.code, "generations"), c.path("backup", "new", "generations")))
 	c.verifyRealTarget()
 	for _, r := range c.regions() {
 		c.checkBalance(r)

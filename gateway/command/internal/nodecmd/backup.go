@@ -73,7 +73,7 @@ func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	target, err := b.OpenTarget(p, b.Out)
-	if err == nil && !b.Begin {
+	if err == nil {
 		err = b.checkMounted(ctx, p, c)
 	}
 	if err == nil && b.Now {
@@ -110,6 +110,7 @@ func (b *backupTake) Run(ctx context.Context, p *cli.Program) error {
 }
 
 // checkMounted keeps a scheduled job from marking an empty mount point, in which the leader would then continue.
+// --begin accepts an empty or outdated target.
 func (b *backupTake) checkMounted(ctx context.Context, p *cli.Program, c config.Config) error {
 	for i, address := range []string{c.Backup.Target, c.Backup.SecondTarget} {
 		target, err := b.OpenTarget(p, address)
@@ -117,6 +118,13 @@ func (b *backupTake) checkMounted(ctx context.Context, p *cli.Program, c config.
 			continue
 		}
 		anchor := backups.Anchor{Target: target, DataDir: c.DataDir, Second: i > 0}
+		if b.Begin {
+			return anchor.AcceptCopy()
+		}
+		if errors.Is(anchor.CheckNoted(ctx), backups.ErrStale) {
+			p.Warn("%[1]s lacks the region's recent log, so it may be an old copy: check the mount, and run gateway status"+
+				" / %[1]s 缺少本统筹区最近的日志，可能是旧副本：请核对挂载，并执行 gateway status\n", address)
+		}
 		g, err := target.Generation(ctx)
 		if !anchor.Second { // A new node has noted nothing yet, and only a leader can ask the others.
 			anchor.AskOthers = func(context.Context) error { return backups.ErrVanished }

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gongji/consensus/raftlog"
@@ -31,6 +32,7 @@ import (
 const (
 	sourceName    = "source.yaml" // the settings of the S3 store that a restore reads
 	targetName    = "s3.yaml"     // those of backup.target, as a kit names them
+	formerName    = "former.yaml" // those of the target that --backup-target replaces
 	restoringName = "restoring"   // names the data_dir that the setup has begun to fill
 )
 
@@ -160,6 +162,15 @@ func (s *setupRun) changeTarget(k *kit.Kit, chosen *setup.Restore) error {
 		return err
 	}
 	chosen.Quiet = backups.Mark{}
+	chosen.Former = []backups.Former{{Address: chosen.From, S3File: sourceName}}
+	if old := c.Backup.Target; old != "" && old != chosen.From {
+		chosen.Former = append(chosen.Former, backups.Former{Address: old, S3File: formerName})
+		for _, suffix := range []string{"", ".ca"} {
+			if content, has := k.Files[targetName+suffix]; has {
+				k.Files[formerName+suffix] = bytes.ReplaceAll(content, []byte(targetName+".ca"), []byte(formerName+".ca"))
+			}
+		}
+	}
 	if c.Backup.Target, c.Backup.S3File = chosen.Target, ""; strings.Contains(chosen.Target, "://") {
 		c.Backup.S3File = targetName
 	}
@@ -307,5 +318,20 @@ func (s *setupRun) restore(
 	if err != nil {
 		return nil, err
 	}
-	return r, setup.Folder(c.DataDir).Write(setup.RestoredFile, approved)
+	return r, errors.Join(s.noteFormer(c, o), setup.Folder(c.DataDir).Write(setup.RestoredFile, approved))
+}
+
+// noteFormer tells the node which targets it must fence when the recovery begins.
+func (s *setupRun) noteFormer(c config.Config, o *setup.Restore) error {
+	dir, err := filepath.Abs(string(s.folder))
+	if err != nil || len(o.Former) == 0 {
+		return err
+	}
+	all := slices.Clone(o.Former)
+	for i, f := range all {
+		if all[i].S3File = ""; strings.Contains(f.Address, "://") {
+			all[i].S3File = filepath.Join(dir, f.S3File)
+		}
+	}
+	return backups.NoteFormer(c.DataDir, all)
 }

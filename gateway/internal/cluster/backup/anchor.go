@@ -6,6 +6,7 @@ package backup
 // configuration, and because they must also work during an upgrade.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ type sighting struct {
 	Target     string `json:"target"`
 	Generation uint64 `json:"generation,omitempty"`
 	Index      uint64 `json:"index,omitempty"`
+	Reached    uint64 `json:"reached,omitempty"` // The node has seen this entry there.
 }
 
 // Anchor is what one node knows about one target. It is safe for concurrent use, with one Check at a time.
@@ -51,8 +53,9 @@ type Anchor struct {
 	// AskOthers returns ErrVanished if another voter expects the backup, and ErrUndecided if one has not said.
 	// It and OthersHave are nil in a command.
 	AskOthers func(ctx context.Context) error
-	// OthersHave reports whether at least half of the responding voters see an entry that this node does not see.
-	OthersHave func(ctx context.Context, generation, index uint64) bool
+	// OthersHave reports whether at least half of the responding voters see an entry that this node does not see,
+	// and whether any other voter has responded.
+	OthersHave func(ctx context.Context, generation, index uint64) (have, responded bool)
 
 	mu         sync.Mutex
 	pending    []progress // what this node has applied within visibleWithin, the oldest first
@@ -135,18 +138,28 @@ func (a *Anchor) Check(ctx context.Context, h ledger.History, applied uint64, ke
 	case g.Number > h.Generation:
 		return ErrSuperseded
 	}
-	seen := sighting{a.Target.address, h.Generation, due}
+	seen := sighting{Target: a.Target.address, Generation: h.Generation, Index: due}
 	before, _ := a.recall()
 	if before.Target == seen.Target && before.Generation == seen.Generation {
-		seen.Index = max(due, before.Index)
+		seen.Index, seen.Reached = max(due, before.Index), before.Reached
 	}
-	if seen != before {
+	if err = a.checkReach(ctx, seen); err == nil {
+		seen.Reached = seen.Index
+	}
+	if now, _ := a.recall(); seen != before && now == before { // AcceptCopy may have run meanwhile.
 		_ = writeNote(a.DataDir, a.noteName(), seen) // The check of the data folder reports a failure.
 	}
-	if err = a.tryWriting(ctx, keepAll); err != nil {
-		return err
+	return cmp.Or(a.tryWriting(ctx, keepAll), err)
+}
+
+// AcceptCopy is an operator's order to continue a target that lacks entries which the node has seen there.
+func (a *Anchor) AcceptCopy() error {
+	seen, expects := a.recall()
+	if !expects || seen.Reached == 0 {
+		return nil
 	}
-	return a.checkReach(ctx, seen)
+	seen.Reached = 0
+	return writeNote(a.DataDir, a.noteName(), seen)
 }
 
 // judgeUnused gives a new backup the time to begin.
@@ -190,7 +203,14 @@ func (t *Target) HasEntry(ctx context.Context, generation, index uint64) (bool, 
 
 // checkCurrent keeps a new leader from continuing an old copy, such as one that lies under the mount point.
 func (a *Anchor) checkCurrent(ctx context.Context, generation, reach uint64) error {
-	if a == nil || a.OthersHave == nil || !a.OthersHave(ctx, generation, reach+1) {
+	if a == nil || a.OthersHave == nil {
+		return nil
+	}
+	have, responded := a.OthersHave(ctx, generation, reach+1)
+	if seen, expects := a.recall(); !responded && expects && seen.Generation == generation {
+		return a.checkReach(ctx, sighting{Generation: generation, Index: seen.Reached})
+	}
+	if !have {
 		return nil
 	}
 	if arrived, _ := a.Target.HasEntry(ctx, generation, reach+1); arrived { // The last leader was still uploading.

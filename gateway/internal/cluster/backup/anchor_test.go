@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"sync"
@@ -67,4 +68,43 @@ func TestProbesDoNotCollide(t *testing.T) {
 		})
 	}
 	nodes.Wait()
+}
+
+// TestLoneNodeContinuesNoOldCopy: the node restarts with an old copy under its mount point.
+func TestLoneNodeContinuesNoOldCopy(t *testing.T) {
+	withSite(t, func(s *site) {
+		n, old := s.newNode("a", 10, generation(0)).start(), s.t.TempDir()+"/old"
+		must(s.t, os.CopyFS(old, os.DirFS(s.dir)))
+		n.advance(5).stop()
+		s.Anchor = &backup.Anchor{
+			Target: s.Target, DataDir: s.t.TempDir(),
+			OthersHave: func(context.Context, uint64, uint64) (bool, bool) { return false, false },
+		}
+		for range 3 {
+			must(s.t, s.Anchor.Check(s.t.Context(), generation(0), 15, false))
+			<-time.After(time.Minute)
+		}
+		must(s.t, errors.Join(os.RemoveAll(s.dir), os.Rename(old, s.dir)))
+		n.start().wantProblem("lacks the region's recent log")
+		s.wantRestore("snapshot 10")
+		must(s.t, s.Anchor.AcceptCopy())
+		<-time.After(time.Minute)
+		s.wantRestore("a 15")
+	})
+}
+
+// TestFormerTargetIsFenced: the old site's share returns after the region was restored with another target.
+func TestFormerTargetIsFenced(t *testing.T) {
+	withSite(t, func(s *site) {
+		old, away := s.newNode("a", 10, generation(0)).start(), s.t.TempDir()+"/away"
+		old.stop()
+		must(s.t, os.Rename(s.dir, away))
+		restored := newSite(s.t, s.t.TempDir(), "").newNode("b", 20, generation(1))
+		must(s.t, backup.NoteFormer(restored.shipper.Config.DataDir, []backup.Former{{Address: s.dir}}))
+		restored.start()
+		<-time.After(time.Minute)
+		must(s.t, os.Rename(away, s.dir)) // This fails if the node has written under the mount point.
+		<-time.After(time.Minute)
+		old.start().wantProblem("restored on other nodes")
+	})
 }

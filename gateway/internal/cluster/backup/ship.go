@@ -142,6 +142,9 @@ func (s *Shipper) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.safeAt = s.Target.Now()
 	s.mu.Unlock()
+	var fencing sync.WaitGroup
+	defer fencing.Wait()
+	fencing.Go(func() { s.fenceFormer(ctx) })
 	done := make(chan error, 1)
 	go func() { done <- leader.Run(ctx, s.Log, s.lead) }()
 	<-ctx.Done()

@@ -76,6 +76,8 @@ type Restore struct {
 	Target     string `json:"target,omitempty"` // replaces backup.target
 
 	Quiet backup.Mark `json:"quiet,omitzero"` // from AwaitQuiet; a plan does not have it
+	// Former has the targets that Target replaces, with S3 settings in the node's folder. A plan does not have it.
+	Former []backup.Former `json:"former,omitempty"`
 }
 
 // RestoredFile is the file with Restored in the data_dir of a node whose restore two people have approved.

@@ -126,6 +126,11 @@ func (s *Server) findObstacle(ctx context.Context, approved *setup.Restored, unr
 			EN: "backup.target is empty or unavailable, so it cannot show that the old nodes have stopped",
 			ZH: "backup.target 为空或不可用，无法据此确认旧节点已停止",
 		}
+	case mark.Index == 0:
+		f.What = admin.Words{
+			EN: "backup.target has no backup of its newest generation, so the region may be running with another target",
+			ZH: "backup.target 中没有其最新一代的备份，本统筹区可能正使用其他备份位置运行",
+		}
 	case unread == nil && mark != approved.Quiet:
 		f.What = admin.Words{
 			EN: "backup.target differs from what the restore has read, so the old nodes may be running",
