@@ -102,6 +102,20 @@ func TestProfileFollowsItsRegion(t *testing.T) {
 	h.expect("whoami", `0 .* at n3`)
 }
 
+// TestNewProfileKnowsItsNodes (R-27): the first node is down when the profile is first used.
+func TestNewProfileKnowsItsNodes(t *testing.T) {
+	h, r := newProfileHome(t), &trial{t: t, dir: t.TempDir()}
+	r.copyOfficers(&officersOfSetup)
+	down, up := newFakeMember(t, "110000", "down"), newFakeMember(t, "110000", "up")
+	down.Close()
+	enroll := "operators enroll --name chen --out $DIR/card --ca $DIR/ca.crt --key " + r.path("chen") +
+		" --key-passphrase-file " + r.path("one") + " --passphrase-file " + r.path("two") + " --admin " + down.URL
+	h.expect(enroll+",127.0.0.1:1", `2 .*write each node as https`)
+	h.expect(enroll+"，"+up.URL+"/", `0 `)
+	h.write("chen.session", "chen", 0o600)
+	h.expect("whoami --profile chen", `0 .*retrying.*Bearer chen, .* at up`)
+}
+
 // TestProfileKeepsItsSessionInItsRegion (R-28): neither a mistyped address nor a reused one receives the session.
 func TestProfileKeepsItsSessionInItsRegion(t *testing.T) {
 	h := newProfileHome(t)

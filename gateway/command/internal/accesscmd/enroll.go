@@ -8,8 +8,10 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
@@ -23,7 +25,7 @@ type opEnroll struct {
 	cli.LoginFactors
 
 	Officer bool   `help:"Also create a recovery key, which a security officer needs."`
-	Admin   string `placeholder:"URL" help:"Admin API of a node. Writes a profile that logs in automatically."`
+	Admin   string `placeholder:"URL" help:"Admin API of each node, with commas. Writes a profile that logs in."`
 	CA      string `placeholder:"FILE" help:"The region's ca.crt, for the profile. Default: next to the key folder."`
 	Out     string `placeholder:"FILE" help:"Output file for the registration. Default: NAME.card."`
 }
@@ -100,8 +102,9 @@ func (e *opEnroll) newCard(ctx context.Context, own cli.PersonalKeys, word []byt
 
 // writeProfile writes the profile with the operator's name. The first profile becomes the default.
 func (e *opEnroll) writeProfile(p *cli.Program) error {
+	nodes := strings.Split(papers.TidyPasted(e.Admin), ",")
 	c := cli.Connection{
-		Admin: e.Admin, CA: e.CA, Name: e.Name, Key: e.Key, KeyPassphraseFile: e.KeyPassphraseFile,
+		Admin: nodes[0], CA: e.CA, Name: e.Name, Key: e.Key, KeyPassphraseFile: e.KeyPassphraseFile,
 		PassphraseFile: e.PassphraseFile, Certificate: e.Certificate, Signer: e.Signer,
 	}
 	var err error
@@ -113,9 +116,21 @@ func (e *opEnroll) writeProfile(p *cli.Program) error {
 	if err = cmp.Or(err, cli.CheckProfile(p.ProfilePath(), e.Name, c)); err != nil {
 		return err
 	}
-	return p.ChangeProfile(e.Name, func(old *cli.Connection) {
+	others := nodes[1:]
+	for i, n := range others {
+		if u, failed := url.Parse(n); failed != nil || u.Scheme != "https" || u.Host == "" {
+			return cli.UsageErrorf("--admin lists %q: write each node as https://HOST:18001", n)
+		}
+		others[i] = strings.TrimSuffix(n, "/")
+	}
+	err = p.ChangeProfile(e.Name, func(old *cli.Connection) {
 		c.CA, c.Session = cmp.Or(c.CA, old.CA), cmp.Or(old.Session, e.Name+".session")
 		c.TLSCert, c.TLSKey = old.TLSCert, old.TLSKey
 		*old = c
 	})
+	if err != nil || len(others) == 0 {
+		return err
+	}
+	// The region may not exist yet, and it names its members only to those who have logged in.
+	return p.RememberNodes(e.Name, c.Admin, "", others)
 }
