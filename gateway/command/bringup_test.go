@@ -230,7 +230,14 @@ func TestNodeCheck(t *testing.T) {
 		"warn +rules .*invented test data.*built-in")
 	r.write("copied.yaml", builtInRules(t, "110000", `"0.60"`, `"0.55"`))
 	r.write("own.yaml", strings.ReplaceAll(builtInRules(t, "110000", "", ""), "北京示例", "第一"))
+	officers := string(r.readFile("110000/n1/operators.json"))
+	r.write("notepad.json", "\ufeff"+strings.ReplaceAll(officers, "\n", "\r\n"))
+	r.write("appended.json", officers+string(r.readFile("lin.card")))
+	r.write("comma.json", strings.Replace(officers, "[", "[,", 1))
 	for _, c := range [][3]string{
+		{"file: operators.json", "file: ../../notepad.json", "ok +officers .*chen, lin"},
+		{"file: operators.json", "file: ../../appended.json", "(?s)warn +officers .*is ignored.*ok +officers"},
+		{"file: operators.json", "file: ../../comma.json", "FAIL +officers .*comma.json: line 2"},
 		{"  threshold: 2\n", "", "warn +roots .*a single root key.*1 of 2\n.*roots.yaml"},
 		{`rules_file: ""`, "rules_file: ../../copied.yaml", "warn +rules .*invented test data.*copied.yaml"},
 		{`rules_file: ""`, "rules_file: ../../own.yaml", "ok +rules"},

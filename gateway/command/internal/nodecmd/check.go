@@ -213,13 +213,18 @@ func (c *Checker) checkOfficers() finding.Finding {
 			Fix("生产环境请改用 operators.file。", "In production, set operators.file instead.")
 	}
 	officers, err := admin.ReadOfficers(c.conf, emm.New())
+	if errors.Is(err, admin.ErrTextAfterOfficers) {
+		c.Report("officers", finding.Warn("右花括号之后的内容被忽略", "the text after the closing brace is ignored").
+			Show(c.conf.Operators.File).Fix("请将每份登记文件放入 officers 列表。", "Move each card into the list of officers."))
+		err = nil
+	}
 	if err == nil {
 		err = RequireTwoOfficers(officers)
 	}
 	if err != nil {
 		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Fix(
-			"两人各自执行 gateway operators enroll，再执行 gateway region join --officers。",
-			"Two people must run gateway operators enroll. Then run gateway region join --officers.")
+			"请在 operators.file 中列出至少两份由 gateway operators enroll 生成且未经改动的登记文件。",
+			"List at least two unchanged cards from gateway operators enroll in operators.file.")
 	}
 	tokens, err := trust.OpenOperators(c.conf.Operators, emm.New(), nil)
 	if err != nil {

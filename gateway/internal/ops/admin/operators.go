@@ -101,26 +101,47 @@ func (o *listedOfficer) toEnrollment() admin.Enrollment {
 	}
 }
 
-// readOfficers reads the operators' file: the first security officers, two at least, each with a valid registration.
-func (s *Server) readOfficers() ([]admin.Enrollment, error) {
-	data, err := textfile.Read(s.Config.Operators.File, operatorsFileMax)
-	if err != nil {
-		return nil, fmt.Errorf("admin: operators: %w", err)
+// ErrTextAfterOfficers accompanies valid officers. It stops no node, because every release has started with such a
+// file.
+var ErrTextAfterOfficers = errors.New("operators.file has text after its closing brace, which is ignored")
+
+// parseOfficers reads a file that people edit by hand, and reports whether more text follows the document.
+func parseOfficers(data []byte) ([]listedOfficer, bool, error) {
+	if text, err := textfile.DecodeText(data); err == nil { // Otherwise the decoder names the line.
+		data = text
 	}
 	var in struct {
 		Officers []listedOfficer `json:"officers"`
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
-	if err = d.Decode(&in); err != nil {
+	err := d.Decode(&in)
+	if err == nil {
+		return in.Officers, len(bytes.TrimSpace(data[d.InputOffset():])) > 0, nil
+	}
+	if syntax, is := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); is {
+		err = fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), syntax)
+	}
+	return nil, false, fmt.Errorf(`%w: write {"officers": [CARD, CARD]} with unchanged cards / `+
+		`请写成 {"officers": [登记文件, 登记文件]}，且不要改动登记文件的内容`, err)
+}
+
+// readOfficers reads the operators' file: the first security officers, two at least, each with a valid registration.
+func (s *Server) readOfficers() ([]admin.Enrollment, error) {
+	data, err := textfile.Read(s.Config.Operators.File, operatorsFileMax)
+	if err != nil {
 		return nil, fmt.Errorf("admin: operators: %w", err)
 	}
-	if len(in.Officers) < 2 { //nolint:mnd // the rule of two persons
+	listed, hasMore, err := parseOfficers(data)
+	if err != nil {
+		return nil, fmt.Errorf("admin: operators: %s: %w", s.Config.Operators.File, err)
+	}
+	if len(listed) < 2 { //nolint:mnd // the rule of two persons
 		return nil, errors.New("admin: operators: the file must list at least two security officers")
 	}
 	var officers []admin.Enrollment
-	for i := range in.Officers {
-		o := in.Officers[i].toEnrollment()
+	for i := range listed {
+		o := listed[i].toEnrollment()
 		if o.Role != operator.RoleSecurity {
 			return nil, fmt.Errorf("admin: operators: %q is not a security officer: list only security officers, who then "+
 				"enroll the other operators",
@@ -133,6 +154,9 @@ func (s *Server) readOfficers() ([]admin.Enrollment, error) {
 			return nil, fmt.Errorf("admin: operators: %q: %w", o.Registration.Name, err)
 		}
 		officers = append(officers, o)
+	}
+	if hasMore {
+		return officers, ErrTextAfterOfficers
 	}
 	return officers, nil
 }

@@ -139,7 +139,10 @@ func New(d Deps) (*Server, error) {
 	if s.tokens, err = trust.OpenOperators(d.Config.Operators, d.Suite, d.Files); err != nil || d.Config.Operators.None {
 		return s, err
 	}
-	s.officers, err = s.readOfficers()
+	if s.officers, err = s.readOfficers(); errors.Is(err, ErrTextAfterOfficers) {
+		s.Logger.WarnContext(context.Background(), "ignoring the text after the closing brace of operators.file")
+		return s, nil
+	}
 	return s, err
 }
 
