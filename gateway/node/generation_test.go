@@ -152,6 +152,7 @@ func TestEmptyNodeAndHoldsWithoutGeneration(t *testing.T) {
 	nodes[0].awaitReason("the core system cannot be checked")
 	core.SetFaults(adaptertest.Faults{})
 	nodes[0].awaitReason("the core system shows an earlier history")
+	nodes[0].awaitReason("--discard-history. In that case, do not restore, but set fresh_start")
 	if err := core.Release(t.Context(), adapters.Call{Ref: "r"}, "h-old"); err != nil {
 		t.Fatal(err)
 	}
@@ -200,6 +201,7 @@ func TestEmptyNodeKnownByPeer(t *testing.T) {
 	bj.deps.PeerWait, bj.cfg.FreshStart = patience, (date.Of(time.Now()) - 1).String()
 	bj.start()
 	bj.awaitReason("the peer 310000 shows an earlier history")
+	bj.awaitReason("--discard-history. In that case, do not restore, but set fresh_start")
 	select {
 	case <-bj.node.Ready():
 		t.Error("the empty region was ready before it heard its peer")

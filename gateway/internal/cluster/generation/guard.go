@@ -108,7 +108,7 @@ func (k *Keeper) findObjection(ctx context.Context, s facts) verdict {
 	}
 	if knownByPeer {
 		peer := bilingual.Format("the peer %s", "统筹区 %s ", s.knownBy)
-		return verdict{reason: describeEarlierHistory(peer), alarm: true}
+		return verdict{reason: describeDiscardable(peer), alarm: true}
 	}
 	name, objection := k.survey(ctx)
 	switch {
@@ -139,8 +139,10 @@ func (k *Keeper) survey(ctx context.Context) (*ledger.NameHistory, bilingual.Tex
 				k.logFailure(ctx, p, err)
 			}
 			objection = p.describeUnchecked()
-		case used && (p.IsTarget || !fresh):
+		case used && p.IsTarget:
 			return nil, describeEarlierHistory(p.name())
+		case used && !fresh:
+			return nil, describeDiscardable(p.name())
 		case g.History != "":
 			name = &ledger.NameHistory{ID: g.History, Generation: g.Number + 1}
 		}

@@ -63,6 +63,16 @@ func describeEarlierHistory(witness bilingual.Text) bilingual.Text {
 		"节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore", witness)
 }
 
+// describeDiscardable is for a witness that a fresh start overrides. The operator must choose, because a region that
+// was once invited again can also lose its disks later.
+func describeDiscardable(witness bilingual.Text) bilingual.Text {
+	return bilingual.Format("the nodes started with empty folders, but %s shows an earlier history of this region: "+
+		"stop them and run gateway restore on each, unless the region has just been set up again with --discard-history. "+
+		"In that case, do not restore, but set fresh_start (see docs/operations/recovery.md#start-a-region-from-scratch)",
+		"节点以空目录启动，但%s表明本统筹区已有历史：请停止各节点，并在每个节点上执行 gateway restore。"+
+			"但如果本统筹区刚通过 --discard-history 重新设置，则不要还原，请按手册的“从零开始运行统筹区”设置 fresh_start", witness)
+}
+
 func (p Place) describeUnchecked() bilingual.Text {
 	return bilingual.Format("the nodes started with empty folders, and %s cannot be checked for an earlier history: "+
 		"make it available (the node's log gives the cause)",
