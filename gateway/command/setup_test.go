@@ -300,7 +300,7 @@ func TestSetupIsCorrected(t *testing.T) {
 
 	f.copyChanged("region.yaml", "region.yaml", "n2=127.0.0.1", "n2=127.0.0.2")
 	f.copyChanged("region.yaml", "region.yaml", "62001111", "62002222")
-	f.admit(printedFingerprint.FindStringSubmatch(f.must(create))[1])
+	f.admit(printedFingerprint.FindStringSubmatch(f.must(create, "n2 has already joined"))[1])
 	f.write("reply", mark+f.read("office/110000.reply"))
 	f.must("region install --dir @n1 @reply")
 	for _, who := range []string{"chen", "lin"} {
@@ -309,6 +309,50 @@ func TestSetupIsCorrected(t *testing.T) {
 		}
 	}
 	f.check(errors.Join(<-founder.ended, <-node.ended))
+	f.checkInstallSaysWhy()
+}
+
+// checkInstallSaysWhy interrupts gateway region install after the first node has responded that it is not ready.
+func (f *founding) checkInstallSaysWhy() {
+	const reason = "the nodes started with empty folders"
+	ctx, interrupt := context.WithCancel(f.t.Context())
+	defer interrupt()
+	var calls atomic.Int32
+	server := &http.Server{ReadTimeout: time.Minute}
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if calls.Add(1) > 1 {
+			interrupt()
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = fmt.Fprintf(w, `{"reasons":[%q]}`, reason)
+	})
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", fmt.Sprint("127.0.0.1:", f.port+1))
+	f.check(err)
+	go func() { _ = server.ServeTLS(l, f.path("n1/node.crt"), f.path("n1/node.key")) }()
+	defer func() { _ = server.Close() }()
+	p := command.Program{Stdout: io.Discard, Stderr: io.Discard}
+	err = p.Run(ctx, []string{"region", "install", "--dir", f.path("n1"), f.path("reply")})
+	if !strings.Contains(fmt.Sprint(err), reason) {
+		f.t.Errorf("the reason is missing: %v", err)
+	}
+}
+
+// TestNodeJoinsAgainOnlyIfItMust (R-37): a token names the first node's address, so a new address needs a new token.
+func TestNodeJoinsAgainOnlyIfItMust(t *testing.T) {
+	t.Parallel()
+	f := newFounding(t)
+	const create, asked = "region create @region.yaml --dir @n1", "On node n2, run"
+	for range 2 {
+		f.must(create, asked)
+		token := printedToken.FindStringSubmatch(f.must(create, asked))[1]
+		founder := f.start("n1", 0)
+		f.must("region join --dir @n2 " + token)
+		founder.stop()
+		if said := f.must(create, "n2 has already joined", printedToken.String()); strings.Contains(said, asked) {
+			t.Error(said)
+		}
+		f.write("region.yaml", strings.Replace(f.read("region.yaml"), "n1=127.0.0.1", "n1=127.0.0.2", 1))
+	}
 }
 
 // TestKafkaLoginFromTheRegion (R-37): if the reply has no login, the one in the region's own settings is tried.

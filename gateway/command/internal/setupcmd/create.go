@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -399,19 +400,27 @@ func (r *newRegion) writeRequest() error {
 }
 
 // printTokens stores the founder's state with a new token for each other node, and then prints what people pass on.
+// A node that has joined gets a token too, because its folder may be lost, and because scripts count the tokens.
 func printTokens(p *cli.Program, f setup.Folder, s setup.State) error {
 	d := s.Draft
+	before, unread := f.ReadFounding(emm.New())
 	chain, err := tlsca.ParseChain(d.Chain)
-	if err != nil {
+	if err = cmp.Or(unread, err); err != nil {
 		return err
 	}
 	var lines strings.Builder
+	joined := before.CarryOver(d)
 	for _, n := range d.Plan.Nodes[1:] {
 		t := setup.NewToken(d.Plan.Nodes[0].Reach().Admin, n.ID, chain)
 		d.Tokens = append(d.Tokens, access.NodeInvitation{
 			ID: n.ID, Token: setup.DigestOf(emm.New(), n.ID, t.Secret), Expires: p.Now().Add(access.TokenLife),
 		})
-		lines.WriteString(operate.SayToken(p.Out, t.Node, t.String()))
+		if slices.Contains(joined, n.ID) {
+			lines.WriteString(p.Out.Sprintf("Node %s has already joined. It needs this only if its folder is lost:\n", n.ID))
+			lines.WriteString("  gateway region join " + t.String() + "\n")
+		} else {
+			lines.WriteString(operate.SayToken(p.Out, t.Node, t.String()))
+		}
 	}
 	if err = f.WriteState(s); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"gongji/crypto/sm/emm"
 	"gongji/federation"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/authority"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/command/internal/kafkacmd"
@@ -84,8 +85,10 @@ func (c *regionInstall) readOwnReply(p *cli.Program, plan *setup.Plan) ([]byte, 
 func (c *regionInstall) rejectReply(p *cli.Program, plan *setup.Plan, admission papers.Paper[papers.Admission]) error {
 	e := setup.Event{At: p.Now(), What: setup.ForeignInvitation, Object: admission.Fingerprint(emm.New()), Refused: true}
 	return errors.Join(c.folder().Note(e), cli.RefuseWith("%s is not the reply to this region's current request "+
-		"from the authority that invited it: send %s.request to the federation authority again",
-		"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复：请将 %s.request 重新交给联盟办公室", c.File, plan.Region))
+		"from the authority that invited it, or it was edited: use the unchanged file, or send %s.request to the "+
+		"federation authority again",
+		"%s 不是发出邀请的联盟办公室对本统筹区当前申请的答复，或已被改动：请使用未经改动的文件，或将 %s.request 重新交给联盟办公室",
+		c.File, plan.Region))
 }
 
 // readReply returns the files that the reply adds to the draft.
@@ -171,7 +174,7 @@ func awaitNewNode(ctx context.Context, p *cli.Program, f setup.Folder) error {
 	const tellEvery = 15 * time.Second // A correct region is usually ready sooner.
 	var cause error
 	for told := time.Now(); ctx.Err() == nil; leader.Pause(ctx, setup.LookEvery) {
-		ready, err := checkNewNode(ctx, f)
+		ready, err := checkNewNode(ctx, p, f)
 		if ctx.Err() == nil {
 			cause = err
 		}
@@ -189,8 +192,8 @@ func awaitNewNode(ctx context.Context, p *cli.Program, f setup.Folder) error {
 		"统筹区尚未就绪：请确认每个节点都已启动网关，并执行 gateway status"))
 }
 
-// checkNewNode reports whether the node is ready. The error says why it cannot be asked.
-func checkNewNode(ctx context.Context, f setup.Folder) (bool, error) {
+// checkNewNode reports whether the node is ready. The error says why it is not.
+func checkNewNode(ctx context.Context, p *cli.Program, f setup.Folder) (bool, error) {
 	if !f.Has(nodecmd.ConfigName) {
 		g, err := f.ReadFounding(emm.New())
 		if err == nil && g.Draft != nil && g.Waiting().EN != "" {
@@ -205,5 +208,9 @@ func checkNewNode(ctx context.Context, f setup.Folder) (bool, error) {
 	own, _ := c.Peer(c.NodeID)
 	node := cli.Remote{Admin: "https://" + setup.NodeAt(own.ID, own.Addr).Reach().Admin, CA: c.TLS.CAFile}
 	a, err := node.ExchangeCall(ctx, cli.Call{Method: http.MethodGet, Path: "/readyz"})
-	return err == nil && a.Code == http.StatusOK, err
+	if err != nil || a.Code == http.StatusOK {
+		return err == nil, err
+	}
+	state, _ := cli.ParseJSON[admin.Readiness](a.Body) // Any other response has only its status.
+	return false, cli.RefusedErrorf("%s", cli.DropControls(cmp.Or(p.Err.SayReadiness(state.Reasons), a.Status)))
 }

@@ -91,6 +91,9 @@ type Draft struct {
 	Login config.KafkaSASL  `json:"login,omitzero"` // from the reply
 
 	Locked *kit.Locked `json:"locked,omitempty"` // of a restore
+
+	// Outdated has the digests of the used tokens that name an earlier address or CA of the founder.
+	Outdated []string `json:"outdated,omitempty"`
 }
 
 // Write replaces a file atomically and durably. Only the owner can read it.

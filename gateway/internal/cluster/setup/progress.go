@@ -4,6 +4,7 @@ package setup
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -63,6 +64,23 @@ func (g *Founding) Plan() Plan {
 		p.Keys = append(p.Keys, keys)
 	}
 	return p
+}
+
+// CarryOver returns the nodes that have joined, and whose tokens still reach the founder of the next draft. It notes
+// the other tokens in that draft. Each draft of a restore has a new CA.
+func (g *Founding) CarryOver(next *Draft) []string {
+	old := g.Draft
+	isSame := old != nil && next.Locked == nil && bytes.Equal(old.Plan.CA, next.Plan.CA) &&
+		old.Plan.Nodes[0].Reach().Admin == next.Plan.Nodes[0].Reach().Admin
+	var joined []string
+	for _, c := range g.got.Claims {
+		if digest := hex.EncodeToString(c.Token[:]); !isSame || slices.Contains(old.Outdated, digest) {
+			next.Outdated = append(next.Outdated, digest)
+		} else {
+			joined = append(joined, c.ID)
+		}
+	}
+	return joined
 }
 
 // Approvals returns the approvals of the plan as it is now.
