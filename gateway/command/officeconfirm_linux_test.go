@@ -57,6 +57,7 @@ func TestSignersSeeAndAgreeFirst(t *testing.T) {
 		want        string
 	}{
 		{"office invite 310000 --name R --brokers k.example:1 --out @x" + asAuthority, "n", wait, "k.example" + declined},
+		{"region cert @r n4 --host n4.example --out @x", "n", wait, "n4.example.*730" + declined},
 		{admit, "", wait, "6200110000" + declined},
 		{
 			"directory sign @office/draft.json --roots @office/roots.yaml --keys @a --kek-file @a.kek " +
@@ -73,5 +74,28 @@ func TestSignersSeeAndAgreeFirst(t *testing.T) {
 		if shown := r.answer(c.line, c.typed, c.meanwhile); !regexp.MustCompile("(?s)" + c.want).MatchString(shown) {
 			t.Errorf("%s: no %s in:\n%s", c.line, c.want, shown)
 		}
+	}
+}
+
+// TestRenewalIsShownFirst (R-28): a no leaves no draft, and does not confirm the request.
+func TestRenewalIsShownFirst(t *testing.T) {
+	t.Parallel()
+	o := newOfficeTrial(t, 1)
+	next, request := o.request(o.members[0])
+	o.write("renewal", string(request))
+	urgent := "office renew @renewal --not-before 0s --fingerprint " + o.fingerprintOf(request) + asAuthority
+	for _, c := range [][3]string{
+		{urgent, "n", next.keys[0].ID + `.*\[y/N\] nothing was signed`},
+		{o.renew, "n", `routine renewals[^\n]*: 1;.*\[y/N\] nothing was signed`},
+		{urgent, "y", `\[y/N\] .*next: gateway office sign\s+<nil>`},
+	} {
+		shown := o.answer(c[0], c[1], func(func()) {})
+		_, err := os.Stat(o.path("office/draft.json"))
+		if !regexp.MustCompile("(?s)"+c[2]).MatchString(shown) || (err == nil) != (c[1] == "y") {
+			t.Errorf("%s, then %s: %v\n%s", c[0], c[1], err, shown)
+		}
+	}
+	if o.publish(); len(o.listed(next).Certificate) == 0 {
+		t.Error("the new key has no certificate")
 	}
 }

@@ -100,6 +100,6 @@ func (d *devices) replaceOnlyPairs() {
 	}
 	fingerprint := find(d.t, `(?:[0-9a-f]{8}-){3}[0-9a-f]{8}`, d.awaitAsOfficer(page.command("--out")))
 	d.office.receive(d.bj.staff["lin"], "renewal.json")
-	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint), keyPassphrase)
+	d.office.run(fill(d.t, page.command("office renew"), "FP", fingerprint), d.agree())
 	d.publish(d.signers...)
 }

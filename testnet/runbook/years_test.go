@@ -217,8 +217,8 @@ func (c *country) publish(signers ...string) {
 // runInOffice runs commands that end with a publication, and waits until both regions have the new directory.
 func (c *country) runInOffice(block string) {
 	c.t.Helper()
-	prompts := strings.Count(block, "office renew") + 2*strings.Count(block, "office key")
-	answers := slices.Repeat([]string{keyPassphrase}, prompts)
+	answers := slices.Concat(slices.Repeat([]string{keyPassphrase}, 2*strings.Count(block, "office key")),
+		slices.Repeat([]string{c.agree()}, strings.Count(block, "office renew")))
 	if m := regexp.MustCompile(`for who in ([^;]+)`).FindStringSubmatch(block); m != nil {
 		answers = append(answers, slices.Repeat([]string{c.agree()}, len(strings.Fields(m[1])))...)
 	}

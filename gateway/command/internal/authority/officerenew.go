@@ -64,15 +64,13 @@ func (c *officeRenew) Run(ctx context.Context, p *cli.Program, line *kong.Contex
 		p.Warn("warning: without --brokers, no new requests or vetoes are read / 警告：未指定 --brokers，不会读取新的申请和否决\n")
 	}
 	r.paused = unread != nil
-	if r.room, err = root.RoomForRotations(d); err != nil {
+	if r.room, err = root.RoomForRotations(d); err == nil && p.IsAttended() { // A script sees only the result.
+		err = c.showAndAsk(ctx, p, unread)
+	}
+	if err != nil {
 		return err
 	}
-	err = withAuthority(ctx, p, c.OfficeRing, c.OfficeFolder, func(ca authority) error {
-		r.certify = func(csr *cert.Request, keys []federation.Key) error { return ca.certify(p, csr, keys) }
-		return c.draft().changeDraft(p.RedirectOutput(io.Discard), func(draft *federation.DirectoryData) error {
-			return c.change(p, r, ca, draft)
-		})
-	})
+	err = withAuthority(ctx, p, c.OfficeRing, c.OfficeFolder, func(ca authority) error { return c.renewDraft(p, r, ca) })
 	if err == nil {
 		err = c.finish(p, r)
 	}
@@ -80,6 +78,25 @@ func (c *officeRenew) Run(ctx context.Context, p *cli.Program, line *kong.Contex
 		return cli.DoubtErrorf("the draft is ready, but the exceptions above were not applied / 草稿已就绪，但上述异常申请未予处理")
 	}
 	return err
+}
+
+// showAndAsk rehearses the renewal on its own copy of the state, without the CA's key.
+func (c *officeRenew) showAndAsk(ctx context.Context, p *cli.Program, unread error) error {
+	r, d, err := c.readState(p)
+	if err = cmp.Or(err, c.draft().renewIfNew(&d)); err != nil {
+		return err
+	}
+	if r.paused = unread != nil; r.paused {
+		p.Warn("%v\n", p.Err.Translate(unread))
+	}
+	if err = c.change(p, r, &d); err != nil {
+		return err
+	}
+	if err = errors.Join(printLines(p, root.Head(d, r.now)), r.printSummary(p, r.live.Data(), d)); err != nil {
+		return err
+	}
+	return p.Confirm(ctx, "Sign any new certificates and the revocation list, and update the draft?",
+		"是否签发所需的证书和吊销列表，并更新草稿？")
 }
 
 // readState returns the stored reports, and the draft or else the version that would become it.
@@ -92,7 +109,17 @@ func (o OfficeFolder) readState(p *cli.Program) (*renewals, federation.Directory
 	return r, d, cmp.Or(err, failed)
 }
 
-func (c *officeRenew) change(p *cli.Program, r *renewals, ca authority, d *federation.DirectoryData) error {
+func (c *officeRenew) renewDraft(p *cli.Program, r *renewals, ca authority) error {
+	r.certify = func(csr *cert.Request, keys []federation.Key) error { return ca.certify(p, csr, keys) }
+	return c.draft().changeDraft(p.RedirectOutput(io.Discard), func(d *federation.DirectoryData) error {
+		if err := c.change(p, r, d); err != nil {
+			return err
+		}
+		return c.extendList(ca, d, r.now)
+	})
+}
+
+func (c *officeRenew) change(p *cli.Program, r *renewals, d *federation.DirectoryData) error {
 	if r.now.Sub(d.Issued) > signingTime { // a recent draft keeps its dates, and so its signatures
 		d.Issued = r.now
 		d.Expires = slices.MaxFunc([]time.Time{d.Expires, r.now.Add(r.live.Validity())}, time.Time.Compare)
@@ -102,10 +129,7 @@ func (c *officeRenew) change(p *cli.Program, r *renewals, ca authority, d *feder
 			return c.auditRejection(p, c.File, err)
 		}
 	}
-	if err := r.apply(d); err != nil {
-		return err
-	}
-	return c.extendList(ca, d, r.now)
+	return r.apply(d)
 }
 
 // finish stores and prints what has changed.
@@ -158,7 +182,10 @@ func (c *officeRenew) findRequest(p *cli.Program, r *renewals) ([]byte, error) {
 	if c.Fingerprint != "" {
 		typed = []string{c.Fingerprint}
 	}
-	return text, confirmFingerprint(p, c.File, paper.Fingerprint(emm.New()), typed)
+	if err = confirmFingerprint(p, c.File, paper.Fingerprint(emm.New()), typed); err == nil {
+		c.Fingerprint = paper.Fingerprint(emm.New()) // It is typed once, and the file must not change after the question.
+	}
+	return text, err
 }
 
 // confirm lists the keys of the request whose fingerprint was typed.

@@ -15,7 +15,7 @@ import (
 // Confirm asks whether to go on with what the command has just printed, and returns ErrRefused unless the answer is
 // yes. It asks nothing if the input or the output is redirected, so scripts keep working.
 func (p *Program) Confirm(ctx context.Context, en, zh string) error {
-	if p.Terminal == nil || !usage.IsTerminal(p.Stdout) || isNullDevice(p.Stdout) {
+	if !p.IsAttended() {
 		return ctx.Err()
 	}
 	answer, err := p.AskLine(ctx, p.Err.SayPair(en, zh)+" [y/N] ")
@@ -23,6 +23,11 @@ func (p *Program) Confirm(ctx context.Context, en, zh string) error {
 		return RefuseWith("nothing was signed or approved, because you did not answer yes", "您没有回答 yes，因此未作任何签名或批准")
 	}
 	return nil
+}
+
+// IsAttended reports whether Confirm asks.
+func (p *Program) IsAttended() bool {
+	return p.Terminal != nil && usage.IsTerminal(p.Stdout) && !isNullDevice(p.Stdout)
 }
 
 // isNullDevice recognizes the one character device to which scripts redirect their output.

@@ -4,8 +4,10 @@ package setupcmd
 // authority may read and write the region's log.
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"gongji/gateway/command/internal/cli"
@@ -41,7 +43,13 @@ type regionCert struct {
 }
 
 // Run writes a new key and its certificate.
-func (c *regionCert) Run(p *cli.Program) error {
+func (c *regionCert) Run(ctx context.Context, p *cli.Program) error {
+	if p.IsAttended() {
+		p.Warn("certificate for %s, valid for %d days\n", strings.Join(append([]string{c.Name}, c.Host...), " "), c.Days)
+	}
+	if err := p.Confirm(ctx, "Sign this with the CA's key?", "是否用 CA 的密钥签名？"); err != nil {
+		return err
+	}
 	pair, err := c.issuePair(p)
 	if err == nil {
 		err = cli.FillNewFolder(c.Out, func() error { return pair.writeInto(c.Out) })
