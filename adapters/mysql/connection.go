@@ -132,15 +132,17 @@ type session struct {
 }
 
 func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*session, error) {
-	if err := c.logins.Enter(); err != nil {
-		return nil, err
-	}
 	limit := cfg.Timeout
 	if limit == 0 {
 		limit = c.timeout / 2 // leaves time for a second server
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	leave, err := c.logins.Enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	s := &session{timeLimit: "max_execution_time = %d"}
 	cfg = cfg.Clone()
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {

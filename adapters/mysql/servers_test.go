@@ -8,6 +8,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -123,6 +124,11 @@ func TestOldPasswordLocksNoAccount(t *testing.T) {
 	must(t, core.TryLogin(t.Context()))
 	r.execSQL(t, "set global max_password_errors = 10; alter user "+r.name+"@localhost identified by 'synthetic'")
 	must(t, core.Probe(t.Context()))
+	var burst sync.WaitGroup
+	for range 30 {
+		burst.Go(func() { _ = core.TryLogin(t.Context()) })
+	}
+	burst.Wait()
 	r.options.AwaitLogin, r.options.Connection = true, r.server.Connection(r.name+":old", r.name)
 	restarted := r.openCore(t, testStatements())
 	for range 30 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,10 +23,15 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 	must(t, err)
 	defer func() { _ = listener.Close() }()
 	var logins atomic.Int64
+	var running atomic.Bool
 	go func() {
 		for conn, failed := listener.Accept(); failed == nil; conn, failed = listener.Accept() {
 			backend := pgproto3.NewBackend(conn, conn)
 			_, _ = backend.ReceiveStartupMessage()
+			if !running.Load() {
+				_ = conn.Close()
+				continue
+			}
 			logins.Add(1)
 			backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01", Message: "password authentication failed"})
 			_, _ = backend.Flush(), conn.Close()
@@ -34,6 +40,13 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 	r, began := newRegion(t), time.Now()
 	r.options.Connection, r.options.AwaitLogin = "postgres://a:b@"+listener.Addr().String()+"/c?sslmode=disable", true
 	core := r.openCore(t, testStatements())
+	running.Store(true)
+	var burst sync.WaitGroup
+	for range 20 {
+		burst.Go(func() { _ = core.TryLogin(t.Context()) })
+	}
+	burst.Wait()
+	slow := int64(time.Since(began) / loginpace.TurnMax)
 	for range 10 {
 		for _, failed := range []error{core.TryLogin(t.Context()), holdFen(t.Context(), core, "h", 100)} {
 			if !strings.Contains(fmt.Sprint(failed), "password authentication failed") {
@@ -41,7 +54,7 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 			}
 		}
 	}
-	if n := logins.Load(); n > 1+int64(time.Since(began)/loginpace.PauseMin) {
+	if n := logins.Load(); n > 1+slow+int64(time.Since(began)/loginpace.PauseMin) {
 		t.Errorf("%d logins", n)
 	}
 }

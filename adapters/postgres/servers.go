@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -66,10 +67,13 @@ func (s *serverSource) read() ([]sqlcore.Server, error) {
 func paceLogins(cfg *pgxpool.Config, logins *loginpace.Gate) *pgxpool.Config {
 	c := cfg.ConnConfig
 	onError := c.OnPgError
-	cfg.BeforeConnect = func(context.Context, *pgx.ConnConfig) error { return logins.Enter() }
-	cfg.AfterConnect = func(context.Context, *pgx.Conn) error {
-		logins.Accept()
-		return nil
+	cfg.BeforeConnect = func(ctx context.Context, own *pgx.ConnConfig) error {
+		deadline := time.Now().Add(own.ConnectTimeout) // The wait and the login share this limit.
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		leave, err := logins.Enter(ctx)
+		own.Tracer, own.ConnectTimeout = loginTracer{logins, leave}, max(time.Until(deadline), time.Millisecond)
+		return err
 	}
 	c.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
 		if e.Code == codeLoginDenied && conn.PID() == 0 { // Only a session that has logged in has a process ID.
@@ -79,6 +83,29 @@ func paceLogins(cfg *pgxpool.Config, logins *loginpace.Gate) *pgxpool.Config {
 	}
 	return cfg
 }
+
+// loginTracer reports the end of a login. The library has no other hook that also runs after a failure.
+type loginTracer struct {
+	logins *loginpace.Gate
+	leave  func()
+}
+
+func (l loginTracer) TraceConnectEnd(_ context.Context, end pgx.TraceConnectEndData) {
+	if end.Err == nil || errors.Is(end.Err, sqlcore.ErrReadOnly) {
+		l.logins.Accept()
+	}
+	l.leave()
+}
+
+func (loginTracer) TraceConnectStart(ctx context.Context, _ pgx.TraceConnectStartData) context.Context {
+	return ctx
+}
+
+func (loginTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return ctx
+}
+
+func (loginTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // listRoutes returns the ways to connect. A server has two if TLS is optional.
 func listRoutes(c *pgx.ConnConfig) []*pgconn.FallbackConfig {

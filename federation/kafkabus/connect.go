@@ -117,12 +117,16 @@ func (b *Bus) logIn(ctx context.Context, conn *protocol.Conn, address string, ga
 	ctx = sasl.WithMetadata(ctx, &sasl.Metadata{Host: host, Port: number})
 	gate := gates.find(address, b.o.Login) // first, so that an old password closes no new gate
 	session, message, err := b.o.SASL.Start(ctx)
-	if err == nil {
-		err = gate.Enter()
-	}
 	if err != nil {
 		return err
 	}
+	waiting, cancel := context.WithTimeout(ctx, b.o.RequestTimeout+slackMax)
+	defer cancel()
+	leave, err := gate.Enter(waiting)
+	if err != nil {
+		return err
+	}
+	defer leave()
 	if err = b.authenticate(ctx, conn, session, message); isRejection(err) {
 		gate.Reject(err)
 	} else if err == nil {

@@ -2,6 +2,7 @@ package kafkabus_test
 
 import (
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,12 +31,18 @@ func TestWrongPasswordIsFoundAndPaced(t *testing.T) {
 	})
 	g.writeFile(t, "password", "old")
 	began := time.Now()
+	var burst sync.WaitGroup
+	for range 10 {
+		burst.Go(func() { bus.TryLogins(t.Context()) })
+	}
+	burst.Wait()
+	slow := int64(time.Since(began) / loginpace.TurnMax)
 	for range 20 {
 		if a := bus.TryLogins(t.Context())[0]; a.Trouble == nil || a.Trouble.Kind != kafkabus.TroublePassword {
 			t.Fatalf("%+v", a)
 		}
 	}
-	if n := wrong.Load(); n == 0 || n > 1+int64(time.Since(began)/loginpace.PauseMin) {
+	if n := wrong.Load(); n == 0 || n > 1+slow+int64(time.Since(began)/loginpace.PauseMin) {
 		t.Errorf("the broker has seen the wrong password %d times", n)
 	}
 	g.writeFile(t, "password", "right")

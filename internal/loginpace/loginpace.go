@@ -3,6 +3,8 @@ package loginpace
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -12,6 +14,9 @@ const (
 	PauseMin = 10 * time.Second
 	PauseMax = 5 * time.Minute
 )
+
+// TurnMax is how long one login keeps the next one waiting, so that a lost connection does not block its server.
+const TurnMax = 2 * time.Second
 
 // Gate paces the logins with one password at one server. The zero value is open, and nil never closes. It is safe for
 // concurrent use.
@@ -24,16 +29,54 @@ type Gate struct {
 	next      time.Time
 	hurried   bool // the present pause has had its extra attempt
 	extra     bool // that attempt may begin
+
+	accepted uint64          // counts the successful logins
+	turn     <-chan struct{} // is closed when the login that goes first has ended
+	endTurn  func()
 }
 
-// Enter returns the last rejection during a pause. Otherwise the caller may log in, and reports the result with
-// Reject or Accept. Only one caller enters at the end of a pause.
-func (g *Gate) Enter() error {
+// Enter returns the last rejection during a pause. Otherwise the caller may log in, reports the result with Reject or
+// Accept if it gets one, and always calls the returned function afterward.
+//
+// Of concurrent callers, one goes first, and the others wait until ctx ends. They all enter as soon as the server has
+// accepted the password. An earlier success does not count, because the password may have changed since then.
+func (g *Gate) Enter(ctx context.Context) (func(), error) {
 	if g == nil {
-		return nil
+		return func() {}, nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	for before := g.accepted; g.rejection == nil && g.accepted == before; {
+		if g.turn == nil {
+			turn, end := context.WithTimeout(context.WithoutCancel(ctx), TurnMax)
+			g.turn, g.endTurn = turn.Done(), end
+			return end, nil
+		}
+		if err := g.awaitTurn(ctx); err != nil {
+			return nil, fmt.Errorf("waiting for the server to respond to an earlier login: %w", err)
+		}
+	}
+	return func() {}, g.checkPause()
+}
+
+// awaitTurn releases g.mu while it waits.
+func (g *Gate) awaitTurn(ctx context.Context) error {
+	turn := g.turn
+	g.mu.Unlock()
+	select {
+	case <-turn:
+	case <-ctx.Done():
+	}
+	g.mu.Lock()
+	err := ctx.Err()
+	if err == nil && g.turn == turn {
+		g.turn = nil
+	}
+	return err
+}
+
+// checkPause lets only one caller enter at the end of a pause.
+func (g *Gate) checkPause() error {
 	switch now := time.Now(); {
 	case g.rejection == nil:
 	case !now.Before(g.next):
@@ -68,6 +111,10 @@ func (g *Gate) Accept() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.rejection = nil
+	g.accepted++
+	if g.endTurn != nil {
+		g.endTurn()
+	}
 }
 
 // Hurry allows one extra attempt in each pause, for a caller that has a reason to expect another result.
