@@ -66,7 +66,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.click("#persons")
 	b.see(".case", child.IDNumber)
 
-	t.Log("a killed node goes red and comes back")
+	t.Log("a killed node goes red, comes back unfit, and is repaired")
 	b.visit("cluster")
 	victim := n.listOthers()[0]
 	n.kill[victim]()
@@ -74,7 +74,15 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.see("#node-"+n.desk.ID, "请勿重启")
 	b.takePictures("cluster")
 	b.checkExport("无响应")
+	must(t, os.Chmod(n.layout.Config(victim), 0o666))
 	n.startNode(victim)
+	b.see("#node-"+victim+".warn", "未通过健康检查（files）")
+	b.takePicture("cluster-unfit")
+	b.visit("now")
+	b.see("main", "未通过健康检查（files）")
+	b.takePicture("now-unfit")
+	b.visit("cluster")
+	must(t, os.Chmod(n.layout.Config(victim), 0o600))
 	b.see("#node-"+victim+".good", "未正常停止")
 	b.see("#node-"+n.desk.ID, "可以重启")
 

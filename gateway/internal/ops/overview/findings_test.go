@@ -45,7 +45,7 @@ func TestFindingsOfAllNodesAreShownOnce(t *testing.T) {
 	for _, x := range overview.Judge(f).Troubles[1:] {
 		got = append(got, fmt.Sprint(x.Level, " ", x.Title.EN, " ", x.Seen, " ", x.Manual))
 	}
-	if fmt.Sprint(got) != "[down Own b, c keys.md warn Common x README.md]" {
+	if fmt.Sprint(got) != "[down Own b, c keys.md warn Common x health.md]" {
 		t.Error(got)
 	}
 }
@@ -102,6 +102,21 @@ func TestLastFitNodeIsNotRestarted(t *testing.T) {
 		n := overview.Judge(f).Nodes
 		if got := fmt.Sprint(n[0].Restart.Level, "/", n[1].Restart.Level, "/", n[2].Restart.Level); got != want {
 			t.Errorf("%d followers fail: %s, want %s", i+1, got, want)
+		}
+	}
+}
+
+// TestTileShowsFailedCheck: only a node's own failure changes its tile.
+func TestTileShowsFailedCheck(t *testing.T) {
+	t.Parallel()
+	f := makeFacts(newDirectory(t, func(*federation.DirectoryData) {}))
+	own := []admin.Finding{{Node: "a", Step: "core", Failed: true, What: admin.Words{EN: "why"}}}
+	f.Members[0].Report.Findings, f.Members[1].Report.Findings = own, own
+	f.Members[2].Report.Findings = []admin.Finding{{Node: "c", Step: "peers", Failed: true}, {Node: "c"}, {Failed: true}}
+	const fails = " that fails its health check (core): why"
+	for i, want := range []string{"warn Leader" + fails, "warn Follower" + fails, "good Follower"} {
+		if s := overview.Judge(f).Nodes[i].State; fmt.Sprint(s.Level, " ", s.Why.EN) != want {
+			t.Errorf("%v, want %s", s, want)
 		}
 	}
 }

@@ -78,9 +78,20 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 	case !m.Voter || j.findLag(m) > threshold.FollowerLag:
 		return j.report("node_behind", m.ID, "", time.Time{})
 	case r.Leads:
-		return rate(admin.LevelGood, "主节点", "Leader")
+		return m.judgeCheck("主节点", "Leader")
 	}
-	return rate(admin.LevelGood, "从节点", "Follower")
+	return m.judgeCheck("从节点", "Follower")
+}
+
+// judgeCheck adds the first failed check to a role. The node is not down, because it votes and may be chosen to lead.
+func (m Member) judgeCheck(zh, en string) admin.Judgement {
+	at := slices.IndexFunc(m.Report.Findings, isOwnFailure)
+	if at < 0 {
+		return rate(admin.LevelGood, zh, en)
+	}
+	f := m.Report.Findings[at]
+	return rate(admin.LevelWarn, zh+"，未通过健康检查（"+f.Step+"）："+f.What.ZH,
+		en+" that fails its health check ("+f.Step+"): "+f.What.EN)
 }
 
 // isFit says whether a node can be counted on. A drained one is about to be stopped.
@@ -120,9 +131,9 @@ func (j *judge) isOnlyOneToPass(m Member) bool {
 		!slices.ContainsFunc(j.Members, func(o Member) bool { return o.ID != m.ID && o.Voter && !o.failsCheck() })
 }
 
-// failsCheck ignores an unreachable member, which judgeRestart counts itself.
 func (m Member) failsCheck() bool {
-	return m.Report != nil && slices.ContainsFunc(m.Report.Findings, func(f admin.Finding) bool {
-		return f.Failed && f.Node != "" && f.Step != "peers"
-	})
+	return m.Report != nil && slices.ContainsFunc(m.Report.Findings, isOwnFailure)
 }
+
+// isOwnFailure ignores an unreachable member, which is judged itself.
+func isOwnFailure(f admin.Finding) bool { return f.Failed && f.Node != "" && f.Step != "peers" }

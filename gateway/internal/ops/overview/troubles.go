@@ -231,7 +231,7 @@ var troubles = []admin.Trouble{
 		Do:     say("立即更换。", "Replace them now."),
 	},
 	{
-		Code: CodeFailedCheck, Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "README.md",
+		Code: CodeFailedCheck, Level: admin.LevelDown, Who: owners["us"], Page: "cluster", Manual: "health.md",
 		Means: say("处理之前，gateway status 不会通过。", "gateway status fails until this is fixed."),
 	},
 	{
@@ -392,7 +392,7 @@ var troubles = []admin.Trouble{
 		Do: say("排除所示原因，主节点会自动重试。", "Fix the cause shown. The leader retries automatically."),
 	},
 	{
-		Code: CodeCheckWarning, Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "README.md",
+		Code: CodeCheckWarning, Level: admin.LevelWarn, Who: owners["us"], Page: "cluster", Manual: "health.md",
 		Means: say("支付照常进行。", "Payments continue."),
 	},
 	{
