@@ -60,6 +60,9 @@ func (c Machine) CheckFiles(configFile string) {
 	if good == len(all) {
 		c.Report("files", finding.Pass("文件齐全，权限正确", "all files exist and secrets are private").Show(len(all)))
 	}
+	if IsServiceConfig("/", configFile) {
+		c.CheckServicePaths()
+	}
 }
 
 // readMode opens the file, since only that tells whether this user may.
