@@ -175,6 +175,7 @@ func (n *Node) listShared() fitness.Settings {
 	maps.Copy(all, n.shared)
 	for key, path := range map[string]string{
 		"api_tls.client_ca_file": n.cfg.APITLS.ClientCAFile, "admin_tls.client_ca_file": n.cfg.AdminTLS.ClientCAFile,
+		"front.client_ca_file": n.cfg.Front.ClientCAFile,
 	} {
 		authorities, err := readAuthorities(path)
 		if err != nil { // It is not set, or the check of the files reports it.
