@@ -108,6 +108,9 @@ func (v Voice) FormatFinding(f finding.Finding) string {
 		return f.String()
 	}
 	line := fmt.Sprintf("%-4s  %-9s  %s", f.Verdict, f.Step, v.Choose(f.EN, f.ZH, f.EN))
+	if f.Cause != nil {
+		f.Seen = v.Translate(f.Cause).Error()
+	}
 	if f.Seen != "" {
 		line += ": " + DropControls(f.Seen)
 	}

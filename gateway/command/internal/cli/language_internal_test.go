@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
+	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/usage"
 )
 
@@ -17,6 +19,18 @@ func TestShortenedClearingTableKeepsItsName(t *testing.T) {
 		usage.Chinese: "不得付款 (仅列本区，全部见导出文件)",
 	} {
 		if got := (Voice{usage.Translator{Language: language}}).NameTable(name); got != want {
+			t.Errorf("%q: got %q, want %q", language, got, want)
+		}
+	}
+}
+
+func TestCauseOfFindingIsTranslated(t *testing.T) {
+	t.Parallel()
+	f := finding.Fail("失败", "failed").Show(&pairError{en: "cause", zh: "原因"})
+	for language, want := range map[usage.Language]string{
+		"": "failed: cause / 原因", usage.English: "failed: cause", usage.Chinese: "失败: 原因",
+	} {
+		if got := (Voice{usage.Translator{Language: language}}).FormatFinding(f); !strings.HasSuffix(got, want) {
 			t.Errorf("%q: got %q, want %q", language, got, want)
 		}
 	}

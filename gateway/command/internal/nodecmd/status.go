@@ -45,8 +45,8 @@ const (
 
 	drainedEN = "the node is drained"
 
-	seePauses   = "See gateway pause list."
-	seePausesZH = "请执行 gateway pause list。"
+	seePauses   = "Find the reason with gateway pause list. To end your own pause, run gateway pause reopen."
+	seePausesZH = "请用 gateway pause list 查看原因。本区发起的暂停可用 gateway pause reopen 解除。"
 )
 
 // nodeStatus is a node's answer. Those of older nodes lack members of it.
@@ -218,16 +218,16 @@ func (c *Status) fetchReadiness(ctx context.Context) *admin.Readiness {
 
 // reportReadiness fails if the named node or the leader is not ready. It reports each warning once.
 func (s *statusPrinter) reportReadiness() {
-	const zh, en = "请查阅 docs/operations/README.md。", "See docs/operations/README.md."
 	own := cmp.Or(s.first.Readiness, &admin.Readiness{})
 	if own.Ready {
 		s.Report("ready", finding.Pass("已就绪", "ready").Show(s.address))
 	} else {
-		s.Report("ready", finding.Fail("未就绪", "not ready").Show(s.p.Out.SayReadiness(own.Reasons)).Fix(zh, en))
+		s.Report("ready", finding.Fail("未就绪", "not ready").Show(s.p.Out.SayReadiness(own.Reasons)).
+			Fix(cli.AdviseReadiness(own.Reasons)))
 	}
 	if r := s.best.Readiness; own.Ready && r != nil && !r.Ready {
 		s.Report("ready", finding.Fail("主节点未就绪", "the leader is not ready").
-			Show(s.p.Out.SayReadiness(r.Reasons)).Fix(zh, en))
+			Show(s.p.Out.SayReadiness(r.Reasons)).Fix(cli.AdviseReadiness(r.Reasons)))
 	}
 	var warnings []string
 	nodes := map[string][]string{}
@@ -242,7 +242,8 @@ func (s *statusPrinter) reportReadiness() {
 		if len(nodes[w]) < len(s.nodes) {
 			w = strings.Join(nodes[w], ", ") + ": " + w
 		}
-		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(zh, en))
+		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(
+			"请按提示处理。详情见该节点的日志和 gateway check。", "Do what the warning says. That node's log and gateway check have details."))
 	}
 }
 
@@ -337,7 +338,8 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 		if n.Readiness != nil {
 			notReady = n.Readiness.Reasons
 		}
-		seen += s.p.Out.Sprintf(", %s, version %s, applied %d", n.Log.State, cmp.Or(n.Version, "unknown"), n.Log.AppliedIndex)
+		seen += s.p.Out.Sprintf(", %s, version %s, applied %d", n.Log.State,
+			cmp.Or(n.Version, s.p.Out.Text("unknown")), n.Log.AppliedIndex)
 		refused = n.Log.Refused
 	}
 	lag, heard := s.best.Log.Lag[m.ID]
@@ -357,8 +359,8 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	case lag > threshold.FollowerLag:
 		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
 	case len(notReady) > 0:
-		return unfit("未就绪", "not ready").Show(seen+", "+s.p.Out.SayReadiness(notReady)).
-			Fix("请查阅 docs/operations/README.md。", "See docs/operations/README.md.")
+		return unfit("未就绪", "not ready").Show(seen + ", " + s.p.Out.SayReadiness(notReady)).
+			Fix(cli.AdviseReadiness(notReady))
 	case !m.Voter:
 		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
 	case at < 0 && !heard:

@@ -63,7 +63,10 @@ var advice = map[string]admin.Finding{
 	},
 	troubleSharing: {
 		What: words{EN: "keys cannot be sent to a node", ZH: "无法向节点分发密钥"},
-		Fix:  words{EN: "See docs/operations/keys.md.", ZH: "请参阅 docs/operations/keys.zh-CN.md。"},
+		Fix: words{
+			EN: "Check that the node is running and can write to its key folder or module. See docs/operations/keys.md.",
+			ZH: "请确认该节点正在运行，且能写入其密钥目录或密钥模块。见 docs/operations/keys.zh-CN.md。",
+		},
 	},
 	troubleVerification: {
 		Failed: true,

@@ -25,6 +25,7 @@ type Finding struct {
 	ZH, EN       string
 	Seen         string // the same in both languages; may come from the server
 	FixZH, FixEN string
+	Cause        error // is set if Seen is the text of an error, which a command may translate
 }
 
 // Pass says that something is well.
@@ -39,6 +40,7 @@ func Fail(zh, en string) Finding { return Finding{Verdict: Failed, ZH: zh, EN: e
 // Show adds what was seen.
 func (f Finding) Show(what any) Finding {
 	f.Seen = fmt.Sprint(what)
+	f.Cause, _ = what.(error)
 	return f
 }
 
