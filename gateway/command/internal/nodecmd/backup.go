@@ -57,7 +57,7 @@ type backupTake struct {
 	Config string        `default:"gateway.yaml" placeholder:"FILE" help:"Configuration of a running or stopped node."`
 	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Use the same one each time."`
 	Now    bool          `help:"Make the running node take a snapshot first."`
-	Begin  bool          `help:"Begin again in an empty backup.target, because its backup is permanently lost."`
+	Begin  bool          `help:"Begin again in an empty or outdated backup.target, whose backup is lost."`
 	Wait   time.Duration `default:"30s" help:"How long --now waits for the node."`
 
 	KeepLast   uint16 `default:"3" help:"Number of most recent backups to keep."`
@@ -228,5 +228,6 @@ func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Findi
 	}
 	return unfit("持续备份滞后或失败", "continuous backup is behind or failing").
 		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
-		Fix("请参阅 docs/operations/alerts/backup-lags.md。", "See docs/operations/alerts/backup-lags.md.")
+		Fix("请检查主节点上备份位置的挂载、剩余空间和权限，见 docs/operations/alerts/backup-lags.md。",
+			"Check the target's mount, free space and permissions on the leader. See docs/operations/alerts/backup-lags.md.")
 }

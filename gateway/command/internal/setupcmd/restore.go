@@ -163,7 +163,7 @@ func (s *setupRun) changeTarget(k *kit.Kit, chosen *setup.Restore) error {
 	}
 	chosen.Quiet = backups.Mark{}
 	chosen.Former = []backups.Former{{Address: chosen.From, S3File: sourceName}}
-	if old := c.Backup.Target; old != "" && old != chosen.From {
+	if old := c.Backup.Target; old != "" { // The restore may have read a copy, or have used a key that cannot write.
 		chosen.Former = append(chosen.Former, backups.Former{Address: old, S3File: formerName})
 		for _, suffix := range []string{"", ".ca"} {
 			if content, has := k.Files[targetName+suffix]; has {

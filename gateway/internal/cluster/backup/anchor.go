@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -217,6 +219,17 @@ func (a *Anchor) checkCurrent(ctx context.Context, generation, reach uint64) err
 		return errBeginAgain
 	}
 	return fmt.Errorf("%s: %w", a.Target.address, ErrStale)
+}
+
+// hasLostLastSegment notices a share that was unmounted from above an old copy, before the leader writes into that.
+func (x *session) hasLostLastSegment(ctx context.Context) bool {
+	t := x.Target
+	if t.Anchor == nil || t.dir == "" || x.written.key == "" {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(t.dir, x.written.key))
+	return errors.Is(err, fs.ErrNotExist) && // A snapshot may have replaced it.
+		errors.Is(t.Anchor.checkReach(ctx, sighting{Generation: x.place.Generation, Index: x.written.last}), ErrStale)
 }
 
 // advance returns the entry that the target must have by now, or 0.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gongji/adapters"
@@ -70,26 +71,28 @@ func TestProbesDoNotCollide(t *testing.T) {
 	nodes.Wait()
 }
 
-// TestLoneNodeContinuesNoOldCopy: the node restarts with an old copy under its mount point.
+// TestLoneNodeContinuesNoOldCopy: an old copy lies under the mount point, also after a restart.
 func TestLoneNodeContinuesNoOldCopy(t *testing.T) {
 	withSite(t, func(s *site) {
-		n, old := s.newNode("a", 10, generation(0)).start(), s.t.TempDir()+"/old"
-		must(s.t, os.CopyFS(old, os.DirFS(s.dir)))
-		n.advance(5).stop()
 		s.Anchor = &backup.Anchor{
 			Target: s.Target, DataDir: s.t.TempDir(),
 			OthersHave: func(context.Context, uint64, uint64) (bool, bool) { return false, false },
 		}
+		n, old := s.newNode("a", 10, generation(0)).start(), s.t.TempDir()+"/old"
+		must(s.t, os.CopyFS(old, os.DirFS(s.dir)))
+		n.advance(5)
 		for range 3 {
 			must(s.t, s.Anchor.Check(s.t.Context(), generation(0), 15, false))
 			<-time.After(time.Minute)
 		}
+		synctest.Wait()
 		must(s.t, errors.Join(os.RemoveAll(s.dir), os.Rename(old, s.dir)))
+		n.advance(5).stop()
 		n.start().wantProblem("lacks the region's recent log")
 		s.wantRestore("snapshot 10")
 		must(s.t, s.Anchor.AcceptCopy())
 		<-time.After(time.Minute)
-		s.wantRestore("a 15")
+		s.wantRestore("a 20")
 	})
 }
 
@@ -103,8 +106,12 @@ func TestFormerTargetIsFenced(t *testing.T) {
 		must(s.t, backup.NoteFormer(restored.shipper.Config.DataDir, []backup.Former{{Address: s.dir}}))
 		restored.start()
 		<-time.After(time.Minute)
+		if restored.shipper.CheckFormer() == nil {
+			s.t.Error("nothing shows that the target is not fenced")
+		}
 		must(s.t, os.Rename(away, s.dir)) // This fails if the node has written under the mount point.
 		<-time.After(time.Minute)
+		must(s.t, restored.shipper.CheckFormer())
 		old.start().wantProblem("restored on other nodes")
 	})
 }

@@ -70,7 +70,9 @@ func segmentMessage(m *Manifest, s segment, bodySum [sha256.Size]byte) []byte {
 }
 
 // storeSegment signs and stores consecutive entries for the region, history and generation of m.
-func (t *Target) storeSegment(ctx context.Context, m *Manifest, all []consensus.Entry, sign federation.SignFunc) error {
+func (t *Target) storeSegment(
+	ctx context.Context, m *Manifest, all []consensus.Entry, sign federation.SignFunc,
+) (segment, error) {
 	size := 0
 	for _, e := range all {
 		size += entryHead + len(e.Data)
@@ -84,12 +86,13 @@ func (t *Target) storeSegment(ctx context.Context, m *Manifest, all []consensus.
 	s, sum := segment{first: all[0].Index, last: all[len(all)-1].Index}, sha256.Sum256(body)
 	keyID, signature, err := sign(segmentMessage(m, s, sum))
 	if err != nil {
-		return fmt.Errorf("sign the log: %w", err)
+		return s, fmt.Errorf("sign the log: %w", err)
 	}
 	//nolint:gosec // ids have at most 64 bytes, and SM2 signatures 72
 	head := slices.Concat([]byte{byte(len(keyID))}, []byte(keyID), []byte{byte(len(signature))}, signature)
 	text := slices.Concat(head, body)
-	return t.store.putFile(ctx, segmentKey(m.Generation, s, head, sum), bytes.NewReader(text), int64(len(text)))
+	s.key = segmentKey(m.Generation, s, head, sum)
+	return s, t.store.putFile(ctx, s.key, bytes.NewReader(text), int64(len(text)))
 }
 
 // listSegments returns the segments of a generation that have entries from an index on, by their first index.

@@ -68,6 +68,7 @@ type Shipper struct {
 	Logger   *slog.Logger
 
 	gaps     prometheus.Counter
+	unfenced atomic.Pointer[error]
 	newest   atomic.Pointer[Manifest] // of the newest snapshot in the target
 	diverged string                   // the key of the marker, in case the target cannot store it
 
@@ -233,6 +234,7 @@ type session struct {
 	next      uint64   // the first entry that is not shipped
 	directory uint64   // the newest version that was stored
 	due       time.Time
+	written   segment // the last one of this session
 
 	awaitsSnapshot bool // the next segment would join a log that could not be compared
 
@@ -376,6 +378,10 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 	if err := x.claim(ctx); err != nil || x.awaitsSnapshot && x.stored.Load() == 0 {
 		return false, err
 	}
+	if x.hasLostLastSegment(ctx) {
+		x.reportLoss(ctx)
+		return false, errBeginAgain
+	}
 	entries, err := x.Log.ReadCommitted(x.next, segmentBytes)
 	if errors.Is(err, consensus.ErrCompacted) {
 		x.skipGap(ctx)
@@ -390,9 +396,11 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 		}
 		x.directory = d.Version()
 	}
-	if err = x.Target.storeSegment(ctx, &x.place, entries, x.Signer.Sign); err != nil {
+	written, err := x.Target.storeSegment(ctx, &x.place, entries, x.Signer.Sign)
+	if err != nil {
 		return false, err
 	}
+	x.written = written
 	x.next += uint64(len(entries))
 	x.shipped.Store(x.next - 1)
 	size := 0

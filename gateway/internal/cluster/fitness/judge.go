@@ -79,8 +79,9 @@ func JudgeBackup(c config.Config, address string, err error) finding.Finding {
 			"Check that node's mount and its backup section. Do not empty the target.")
 	case errors.Is(err, backup.ErrStale):
 		return finding.Fail("备份位置缺少最近的日志", "the backup target lacks the recent log").Show(address).Fix(
-			"请核对该节点与主节点挂载的是同一共享存储，并参阅 docs/operations/alerts/backup-lags.md。",
-			"Check that this node and the leader mount the same storage. See docs/operations/alerts/backup-lags.md.")
+			"请核对该节点与主节点挂载的是同一共享存储。如果存储已回滚，请在主节点上执行 gateway backup --now --begin --out 备份位置。",
+			"Check that this node and the leader mount the same storage. If it was rolled back, run "+
+				"gateway backup --now --begin --out TARGET on the leader.")
 	case err != nil:
 		return finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).Fix(
 			"请按 docs/operations/backup.md 核对 backup 配置。共享目录要求节点的用户在各机器上有相同的 ID。",
