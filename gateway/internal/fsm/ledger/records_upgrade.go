@@ -40,6 +40,9 @@ const (
 	FormatUpkeep = 14
 	// FormatOwnCard lets a security officer propose their own new card. No older record changes.
 	FormatOwnCard = 15
+	// FormatCorrections is the same version. It adds corrections of imports, returns of suspense items and premiums
+	// by person and year. A status from the core system ends a grant only if it lasts.
+	FormatCorrections = FormatOwnCard
 	// FormatNewest is the one that this program writes.
 	FormatNewest = FormatOwnCard
 )
