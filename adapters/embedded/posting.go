@@ -139,14 +139,16 @@ func (a *account) applyPosting(p adapters.Posting, wrong *posting) int64 {
 	}
 	change := balanceChange(p.Kind, p.Amount)
 	a.Balance += change
-	// Credited is what came in since the year began: credits and their corrections upwards, and a correction downwards
-	// only if the credit was of this year too. Spending and its corrections leave it as it is.
-	credited := p.Kind == adapters.KindCredit ||
-		wrong.Kind == adapters.KindCredit && (change > 0 || wrong.year == a.Year)
-	if credited {
+	countCredited(&a.Account, p.Kind, change, wrong)
+	return p.Amount
+}
+
+// countCredited counts what came in since the year began: credits and their corrections upwards, and a correction
+// downwards only if the credit was of this year too. Spending and its corrections do not count.
+func countCredited(a *adapters.Account, kind adapters.Kind, change int64, wrong *posting) {
+	if kind == adapters.KindCredit || wrong.Kind == adapters.KindCredit && (change > 0 || wrong.year == a.Year) {
 		a.Credited = min(max(a.Credited+change, 0), adapters.AmountMax)
 	}
-	return p.Amount
 }
 
 // Posted reads the entry of a reference; see adapters.Postings.

@@ -48,6 +48,10 @@ type AuditAccount struct {
 	Held        int64  `json:"held"`    // in open holds
 	YearOpening int64  `json:"year_opening"`
 	Year        int    `json:"year"` // that YearOpening belongs to
+
+	// FormerOpening is the highest opening balance that was in force in the year of CorrectedAt, until then.
+	FormerOpening int64     `json:"former_opening,omitempty"`
+	CorrectedAt   time.Time `json:"corrected_at,omitzero"`
 }
 
 // AuditMovement is one change of one account.

@@ -71,6 +71,14 @@ func (f *federation) changeRulesAndAccounts() {
 		"110105199412083943,张国庆", f.beijing.payer.number+","+f.beijing.payer.name)
 	post, _, _ := strings.Cut(entries, "gateway book export")
 	f.byOperators(f.beijing, post)
+	list := "name,id_number,scheme,status,balance,year_opening\n王九,110101197707070096,310,1,9000.00,"
+	correct := readSection(f.t, "book.md", "Correct opening balances").blocks(1)[0]
+	f.write("people.csv", list+"900.00")
+	f.do(operator, "gateway people import people.csv")
+	f.write("people.csv", list+"9000.00")
+	f.do(operator, strings.TrimSpace(correct)+" --dry-run", "900.00 to 9000.00")
+	f.byOperators(f.beijing, correct)
+	f.do(operator, correct, "opening balances to correct: 0")
 	export := readSection(f.t, "book.md", "Export balances and movements").command("export balances")
 	f.do(auditor, fill(f.t, export, "go run ./", "")+"; cat balances.csv", f.beijing.payer.number)
 }

@@ -248,6 +248,28 @@ type ExistingPeople struct {
 	OtherBalance  []int `json:"other_balance,omitempty"`  // an import keeps the stored balance
 	OtherOpening  []int `json:"other_opening,omitempty"`  // an import keeps this year's published opening balance
 	OtherStanding []int `json:"other_standing,omitempty"` // an import changes the scheme or the status
+
+	Corrections []OpeningCorrection `json:"corrections,omitempty"` // one for each item of OtherOpening
+}
+
+// OpeningsPath takes Openings, and needs two operators.
+const OpeningsPath = "/admin/v1/book/openings"
+
+// Openings has up to 2,000 corrections, as the check of a people file has returned them.
+type Openings struct {
+	List []OpeningCorrection `json:"openings"`
+}
+
+// OpeningCorrection replaces an account's opening balance of the present benefit year. Amounts are in yuan.
+type OpeningCorrection struct {
+	Account string `json:"account"`
+	Year    int    `json:"year"`
+	Old     string `json:"old"`
+	New     string `json:"new"`
+
+	// The node fills these two, and ignores them in a request.
+	Person string `json:"person"` // masked
+	Excess string `json:"excess"` // what has already been used above the new quota
 }
 
 // Standing sets scheme and insured status of one person. The codes are those of the people file.

@@ -49,6 +49,7 @@ func listActions() []action {
 		{"creditAccount", 0, 3, (*swarm).creditAccount},
 		{"importGrant", 0, 3, (*swarm).importGrant},
 		{"suspendPerson", 0, 4, (*swarm).suspendPerson},
+		{"wrongOpening", 0, 2, (*swarm).enterWrongOpening},
 		{"renamePerson", 0, 2, (*swarm).renamePerson},
 		{"renumberPerson", 0, 2, (*swarm).renumberPerson},
 		{"closeAccount", 0, 1, (*swarm).closeAccount},

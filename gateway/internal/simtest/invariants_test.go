@@ -286,7 +286,7 @@ func (b *bookChecker) checkLimits(p *regionAudit) {
 		}
 		rules := ruleAt(p.rules, e.at)
 		if a := p.accounts[h.Account]; a != nil && a.Year == h.Year && accounts[account] > quotaOf(rules.AnnualShare,
-			a.YearOpening) {
+			max(a.YearOpening, a.FormerOpening)) {
 			b.w.events.reportFailure("I-7 hold %s: account %s gave %d fen in a year, more than its quota", h.ID, h.Account,
 				accounts[account])
 		}

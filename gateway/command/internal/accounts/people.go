@@ -41,15 +41,21 @@ type peopleImport struct {
 	DryRun bool   `help:"Only check the file. No node is contacted."`
 	Scheme string `enum:",310,390" default:"" help:"Scheme of all persons if the file has none: 310 or 390."`
 	Status string `enum:",1,2,4" default:"" help:"Insurance status of all persons if the file has none: 1, 2 or 4."`
+
+	Correct bool   `help:"Only replace wrong opening balances. Needs a second operator. --dry-run shows them."`
+	Reason  string `placeholder:"TEXT" help:"Why the opening balances were wrong. Required with --correct."`
 }
 
 // IsOffline implements cli.RemoteCommand.
-func (i *peopleImport) IsOffline() bool { return i.DryRun }
+func (i *peopleImport) IsOffline() bool { return i.DryRun && !i.Correct }
 
 // Run reads the whole file first, and checks all persons with the region: if one row is wrong, nobody is imported.
 // Persons who are there already keep their balance, so a file that was sent in part can be sent again.
 func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
-	if !i.DryRun && i.Admin == "" {
+	if !i.DryRun && i.Correct == (i.Reason == "") {
+		return cli.UsageErrorf("--correct and --reason require each other / --correct 须与 --reason 同用")
+	}
+	if !i.IsOffline() && i.Admin == "" {
 		return cli.UsageErrorf("specify the node with --admin URL, or use --dry-run to check the file without a node")
 	}
 	file := peoplefile.File{Path: i.File, Scheme: i.Scheme, Status: i.Status}
@@ -71,7 +77,7 @@ func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
 	if sum.People == 0 {
 		return errors.Join(p.Print("the file has no persons / 文件中没有人员\n"), errEmptyFile)
 	}
-	if i.DryRun {
+	if i.IsOffline() {
 		return p.Print("all rows are valid, and nobody was imported (dry run) / 全部正确，未导入\n")
 	}
 	return i.importPeople(ctx, p, file, sum.People)
@@ -129,6 +135,7 @@ type peopleComparison struct {
 	refusals                     spreadsheet.Refusals
 	balances, openings, standing spreadsheet.Rows
 	existing                     int
+	corrections                  []openingRow
 	unsupported                  bool // the node is of a version that compares only names
 }
 
@@ -155,7 +162,12 @@ func (c *peopleComparison) add(rows []int, answer []byte) error {
 	if c.unsupported = c.unsupported || out.Existing == nil; out.Existing != nil {
 		c.existing += out.Existing.Count
 		each(out.Existing.OtherBalance, c.balances.Add)
-		each(out.Existing.OtherOpening, c.openings.Add)
+		shown := out.Existing.Corrections
+		each(out.Existing.OtherOpening, func(row int) {
+			if c.openings.Add(row); len(shown) > 0 {
+				c.corrections, shown = append(c.corrections, openingRow{shown[0], row}), shown[1:]
+			}
+		})
 		each(out.Existing.OtherStanding, c.standing.Add)
 	}
 	return nil
@@ -176,8 +188,8 @@ func (c *peopleComparison) summary(v cli.Voice) string {
 	}{
 		{&c.balances, "balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s). To change a " +
 			"balance, use gateway book post / %[1]d人的余额与已存余额不同，不予更新（第%[2]s行）；如需调整请用gateway book post\n"},
-		{&c.openings, "opening balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s) / " +
-			"%[1]d人的年初余额与已存数据不同，不予更新（第%[2]s行）\n"},
+		{&c.openings, "opening balances that differ from the stored ones and are NOT changed: %[1]d (rows %[2]s). To " +
+			"replace them, add --correct / %[1]d人的年初余额与已存数据不同，不予更新（第%[2]s行）；如需替换请加--correct\n"},
 		{&c.standing, "persons whose scheme or status changes: %[1]d (rows %[2]s) / %[1]d人的险种或参保状态将更新（第%[2]s行）\n"},
 	} {
 		if d.rows.Count > 0 {
@@ -206,6 +218,9 @@ func (i *peopleImport) importPeople(ctx context.Context, p *cli.Program, file pe
 	}
 	if compared.refusals.All > 0 {
 		return printRefusals(p, &compared.refusals, nobodyImported, nobodyImportedZH)
+	}
+	if i.Correct {
+		return i.correctOpenings(ctx, p, &compared)
 	}
 	if err = p.Print("%s", compared.summary(p.Out)); err != nil {
 		return err

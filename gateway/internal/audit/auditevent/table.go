@@ -85,6 +85,8 @@ var Groups = []Group{
 			row("impersonation", "A payment used a credential that does not belong to the beneficiary {beneficiary}.",
 				"一笔支付使用了不属于使用人 {beneficiary} 的就医凭证。"),
 			row("standing_set", "{operator} set the insurance status of {object}.", "{operator} 修改了 {object} 的参保状态。"),
+			row("openings_corrected", "{operator} corrected opening balances ({object}).",
+				"{operator} 更正了年初余额（{object}）。"),
 			row("people_imported", "{operator} imported insured persons ({object}).", "{operator} 导入了参保人（{object}）。"),
 			row("grant_import_approved", "The import of grants {object} by {operator} was approved.",
 				"{operator} 申请的授权导入 {object} 已获批准。"),

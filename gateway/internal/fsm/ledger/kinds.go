@@ -54,6 +54,7 @@ var commands = state.Kinds{
 	state.Number[SetInstitutions](250).Since(FormatWallet),
 	state.Number[SetDirectory](13),
 	state.Number[OpenAccounts](14),
+	state.Number[CorrectOpenings](97).Since(FormatCorrections),
 	state.Number[SetStanding](23),
 	state.Number[PostEntries](90).Since(FormatNotices),
 

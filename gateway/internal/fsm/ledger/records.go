@@ -205,13 +205,14 @@ type RequestRecord struct {
 
 // PersonRecord is a person that the region knows by number.
 type PersonRecord struct {
-	Name         [32]byte // token of number and name
-	Sealed       []byte
-	MaskedNumber string
-	MaskedName   string
-	Region       string
-	InBook       bool         // has an account in the region's Book
-	Renumbered   *Renumbering `record:"rare"`
+	Name          [32]byte // token of number and name
+	Sealed        []byte
+	MaskedNumber  string
+	MaskedName    string
+	Region        string
+	InBook        bool           // has an account in the region's Book
+	Renumbered    *Renumbering   `record:"rare"`
+	FormerOpening *FormerOpening `record:"rare"`
 }
 
 // TokenRecord names the person of a token.

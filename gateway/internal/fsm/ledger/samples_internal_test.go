@@ -184,6 +184,7 @@ func sampleCommands() []state.Command {
 		&access.RevokePlatform{KeyID: "k-1", Reason: "lost"},
 		&access.SpendNonce{Auth: sampleSigned()},
 		sampleEntries(),
+		&CorrectOpenings{[]OpeningCorrection{{"p1", 2026, 900, 9000}}},
 		sampleLifeEvents(),
 		&MakeTopUp{sampleRequest(), "t-1", "g-1", 9, &facts},
 		&ReportDay{"310000", 2, 3, []DayDifference{{"amount", sampleSide(4), sampleSide(5)}}},
@@ -322,6 +323,7 @@ func sampleRecords() []sample {
 		of("request", RequestRecord{sampleHash(1), RequestResultGrant, "g-1", sampleTime(1), &ResolvedDigest{sampleHash(2)}}),
 		of("person", PersonRecord{
 			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true, &Renumbering{sampleTime(1), sampleBundle()},
+			&FormerOpening{900, sampleTime(2)},
 		}),
 		of("token", TokenRecord{"n-1"}),
 		of("pair", PairRecord{"g-1"}),

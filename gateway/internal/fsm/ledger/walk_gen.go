@@ -797,6 +797,25 @@ func (r *AcceptDifferences) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *CorrectOpenings) Walk(c *record.Coder) {
+	record.List(c, &r.List)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *OpeningCorrection) Walk(c *record.Coder) {
+	record.Str(c, &r.Account)
+	record.Int(c, &r.Year)
+	record.Int(c, &r.Old)
+	record.Int(c, &r.New)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *FormerOpening) Walk(c *record.Coder) {
+	record.Int(c, &r.Highest)
+	c.Time(&r.Until)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *MakeMandate) Walk(c *record.Coder) {
 	c.Sub(&r.Request)
 	record.Str(c, &r.MandateID)
@@ -930,8 +949,11 @@ func (r *PersonRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.MaskedName)
 	record.Str(c, &r.Region)
 	c.Bool(&r.InBook)
-	if r.Renumbered != nil || c.IsReading() {
+	if r.Renumbered != nil || r.FormerOpening != nil || c.IsReading() {
 		record.Opt(c, &r.Renumbered)
+	}
+	if r.FormerOpening != nil || c.IsReading() {
+		record.Opt(c, &r.FormerOpening)
 	}
 }
 

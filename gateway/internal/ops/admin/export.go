@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 
 	"gongji/adapters"
 	"gongji/consensus"
@@ -17,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/clearing"
 )
@@ -82,7 +84,7 @@ func (a *StateExport) WriteAll(r consensus.Reader, write func(client.AuditLine) 
 }
 
 func (a *StateExport) writeRecords(v ledger.View) error {
-	a.writeRules()
+	a.writeRules(v)
 	for _, step := range []func(ledger.View) error{
 		a.writeAccounts, a.writeGrants, a.writeHolds, a.writePayments, a.writeBills, a.writeRefunds, a.writeClearing,
 		a.writeRecoveries, a.writeInherited,
@@ -94,8 +96,12 @@ func (a *StateExport) writeRecords(v ledger.View) error {
 	return nil
 }
 
-func (a *StateExport) writeRules() {
-	for _, rules := range a.c.Ledger.InForce().Rules.Versions() {
+// writeRules writes a version that was replaced on its first day before its replacement.
+func (a *StateExport) writeRules(v ledger.View) {
+	all, err := v.RulesHistory()
+	a.err, all = cmp.Or(a.err, err), append(all, a.c.Ledger.InForce().Rules.Versions()...)
+	slices.SortStableFunc(all, func(x, y policy.Rules) int { return cmp.Compare(x.EffectiveFrom, y.EffectiveFrom) })
+	for _, rules := range all {
 		limits := map[string]int64{}
 		for _, l := range rules.VisitLimits {
 			limits[string(l.Purpose)] = l.Limit.Fen()
@@ -116,7 +122,14 @@ func (a *StateExport) writeAccounts(v ledger.View) error {
 			Region: string(a.c.Self), Account: no, Opening: opening.Fen(), Balance: acc.Balance, Held: acc.Held,
 			YearOpening: acc.Opening, Year: acc.Year,
 		}
-		err := v.Movements(no, func(m adapters.Movement) bool {
+		who, err := v.Person(no)
+		if err != nil {
+			return err
+		}
+		if who != nil && who.FormerOpening != nil {
+			line.FormerOpening, line.CorrectedAt = who.FormerOpening.Highest.Fen(), who.FormerOpening.Until
+		}
+		err = v.Movements(no, func(m adapters.Movement) bool {
 			change, _ := m.Change()
 			switch {
 			case m.Kind == adapters.KindCapture:

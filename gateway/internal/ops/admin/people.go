@@ -121,7 +121,10 @@ func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *a
 		e.OtherBalance = append(e.OtherBalance, place)
 	}
 	if !stored.Provisional && !listed.Provisional && stored.Year == listed.Year && stored.Opening != listed.Opening {
-		e.OtherOpening = append(e.OtherOpening, place)
+		var shown admin.OpeningCorrection
+		shown, err = s.describeOpening(v,
+			ledger.OpeningCorrection{Account: found.No, Year: stored.Year, Old: stored.Opening, New: listed.Opening})
+		e.OtherOpening, e.Corrections = append(e.OtherOpening, place), append(e.Corrections, shown)
 	}
 	if stored.Scheme != listed.Scheme || stored.Status != listed.Status {
 		e.OtherStanding = append(e.OtherStanding, place)

@@ -313,6 +313,10 @@ func (s *Server) listBookRoutes() []route {
 			summary: words{EN: "Imports a people file.", ZH: "导入参保人文件。"},
 		},
 		{
+			pattern: "POST " + admin.OpeningsPath, needs: dutyOperate, reason: true, change: s.correctOpenings,
+			summary: words{EN: "Corrects opening balances of the year.", ZH: "更正年初余额。"},
+		},
+		{
 			pattern: "POST /admin/v1/people/check", needs: dutyOperate, handler: s.checkPeople,
 			summary: words{
 				EN: "Reports which people in a file have an account under a different name, and changes nothing.",

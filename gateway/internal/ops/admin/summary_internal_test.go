@@ -65,6 +65,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"holds/{id}/attribute":     {&ledger.AttributeHold{HoldID: "h-1", GrantID: "g-2"}, "hold h-1 to grant g-2"},
 		"recovery/attribute":       {&ledger.AttributeHolds{List: make([]ledger.AttributeHold, 2)}, "attribute 2 holds"},
 		"book/reviewed-entries":    {&ledger.PostEntries{Entries: entries}, "count 2, sum ¥3.50"},
+		"book/openings":            {&ledger.CorrectOpenings{List: []ledger.OpeningCorrection{{Old: 9}}}, "¥0.09 to ¥0.00"},
 		"members":                  {&access.OrderMembers{ID: "n4", Peer: "d:1"}, "add the node n4 at d:1"},
 		"members/{id}/replace":     {&access.OrderMembers{ID: "n4", Peer: "d:1", Leaves: "n3"}, "n3 with n4 at d:1"},
 		"members/{id}/move":        {&access.OrderMembers{ID: "n3", Peer: "d:1", From: "c:1"}, "n3 from c:1 to d:1"},

@@ -104,6 +104,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 // summarizeClearing handles the commands of the finance office.
 func (r Reader) summarizeClearing(command state.Command) (*admin.ActSummary, error) {
 	switch c := command.(type) {
+	case *ledger.CorrectOpenings:
+		return r.summarizeOpenings(c)
 	case *ledger.MarkTransfers:
 		return r.summarizeTransfers(c)
 	case *ledger.JudgeRound:

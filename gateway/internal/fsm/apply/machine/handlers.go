@@ -49,6 +49,7 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).SetInstitutions),
 	state.On((*tx).setDirectory),
 	state.On((*tx).OpenAccounts),
+	state.On((*tx).CorrectOpenings),
 	state.On((*tx).SetStanding),
 	state.On((*tx).PostEntries),
 

@@ -1,10 +1,11 @@
 package people
 
-// This file opens accounts in the region's Book.
+// This file opens accounts in the region's Book, and corrects their opening balances.
 
 import (
 	"time"
 
+	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
@@ -40,4 +41,43 @@ func (x *Tx) OpenAccounts(now time.Time, c *ledger.OpenAccounts) state.Outcome {
 		x.Set(state.Key(state.KeyMeta, ledger.MetaImport+c.EndsImport), nil)
 	}
 	return state.Outcome{}
+}
+
+// openingCorrector is a Book that can replace a published opening balance.
+type openingCorrector interface {
+	CorrectOpening(t adapters.Txn, at time.Time, name string, opening int64, hasYear bool) error
+}
+
+// CorrectOpenings changes only the basis of the quota. Payments, holds and wallets stay.
+func (x *Tx) CorrectOpenings(now time.Time, c *ledger.CorrectOpenings) state.Outcome {
+	book, ok := x.Config.Book.(openingCorrector)
+	if !ok {
+		return state.Refuse(code.NotSupported)
+	}
+	year := x.BenefitYear(now)
+	var changes []ledger.OpeningCorrection
+	for _, o := range c.List {
+		a, known, err := x.Config.Book.Account(x, o.Account)
+		x.BookRefusal(err)
+		if err = o.Check(ledger.FactsOf(a, known), year); err != nil {
+			return journal.RefusalOf(err)
+		}
+		if a.Opening != o.New.Fen() {
+			changes = append(changes, o)
+		}
+	}
+	hasYear := x.ArchivedBefore.IsZero() || x.BenefitYear(x.ArchivedBefore) < year
+	for _, o := range changes {
+		p := x.Persons.Get(o.Account)
+		if p == nil || x.BookRefusal(book.CorrectOpening(x, now, o.Account, o.New.Fen(), hasYear)) != "" {
+			return state.Refuse(code.InvalidRequest)
+		}
+		former := &ledger.FormerOpening{Highest: o.Old, Until: now}
+		if f := p.FormerOpening; f != nil && x.BenefitYear(f.Until) == year {
+			former.Highest = max(o.Old, f.Highest)
+		}
+		p.FormerOpening = former
+		x.Persons.Put(o.Account, p)
+	}
+	return state.Outcome{Replay: len(changes) == 0}
 }

@@ -1,0 +1,51 @@
+package simtest_test
+
+// This file has the agency enter a wrong opening balance, and correct it some steps later.
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
+)
+
+func (s *swarm) enterWrongOpening() error {
+	isEmbedded := func(c *citizen) bool { return c.home.core == nil && c.isPayer() && c.isHealthy() }
+	return s.withCitizen(isEmbedded, func(c *citizen) error {
+		right, err := s.sendOpening(c, "900000.00")
+		if err != nil {
+			return err
+		}
+		s.later("correctOpening", func() error {
+			_, failed := s.sendOpening(c, right)
+			return failed
+		})
+		return s.stir(s.createPayment, s.createTopUp)
+	})
+}
+
+// sendOpening does what gateway people import --correct does, and returns the replaced value.
+func (s *swarm) sendOpening(c *citizen, opening string) (string, error) {
+	list := s.encode(config.People{People: []config.Person{{
+		IDNumber: c.identity().IDNumber, Name: c.identity().Name, Scheme: "310", Status: "1", Balance: "0.00",
+		YearOpening: opening,
+	}}})
+	old := ""
+	err := s.eventually(func() error {
+		var got admin.RenamedPeople
+		failed := c.home.askAnyAdmin(http.MethodPost, "/people/check", list, &got)
+		if failed != nil || len(got.Existing.Corrections) == 0 {
+			return failed
+		}
+		old = got.Existing.Corrections[0].Old
+		failed = c.home.askAnyAdmin(http.MethodPost, "/book/openings",
+			s.encode(admin.Openings{List: got.Existing.Corrections}), nil)
+		return cmp.Or(failed, fmt.Errorf("R-42 the opening balance of %s is still %s", c, old))
+	})
+	if s.tell("the opening balance of %s changes from %q to %s", c, old, opening); old == "" {
+		return "", cmp.Or(err, errNoEffect)
+	}
+	return old, err
+}
