@@ -5,10 +5,13 @@ package main_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,30 +145,77 @@ func (a *agingTestnet) makeWallets() []string {
 	return ids
 }
 
+func (a *agingTestnet) operateFuzhou(args ...string) {
+	a.t.Helper()
+	var out bytes.Buffer
+	program := gateway.Program{Stdout: &out, Stderr: &out}
+	if err := program.Run(a.t.Context(), append(args, "--admin", a.s.Regions[2].Nodes[0].Admin)); err != nil {
+		a.t.Fatalf("%v: %v\n%s", args, err, &out)
+	}
+}
+
+// contribute credits a month's contribution in Beijing's table and in Fuzhou's embedded store. Another account in the
+// table pays its owner's own bill.
+func (a *agingTestnet) contribute() {
+	db, err := cores.OpenDatabase(a.s.Cores[0])
+	must(a.t, err)
+	for _, pair := range a.pairs {
+		_, err = db.ExecContext(a.t.Context(), "UPDATE insured SET balc = balc + 412.30 WHERE certno = $1",
+			pair.Payer.IDNumber)
+		if must(a.t, err); pair.Payer.Region == a.s.Regions[2].Code {
+			file := filepath.Join(a.t.TempDir(), "month.csv")
+			must(a.t, os.WriteFile(file, fmt.Appendf(nil, "number,kind,id_number,name,amount\nm%s,credit,%s,%s,412.30\n",
+				a.s.Today, pair.Payer.IDNumber, pair.Payer.Name), 0o600))
+			a.operateFuzhou("book", "post", file)
+		}
+	}
+	_, err = db.ExecContext(a.t.Context(), "UPDATE insured SET balc = balc - 1 WHERE psn_name = '林建国'")
+	must(a.t, errors.Join(err, db.Close()))
+}
+
+// changeFloor changes Fuzhou's minimum balance in the middle of the day.
+func (a *agingTestnet) changeFloor(floor string) {
+	var sample strings.Builder
+	must(a.t, (&gateway.Program{Stdout: &sample}).Run(a.t.Context(), []string{"rules", "show", a.s.Regions[2].Code}))
+	text, file := sample.String(), filepath.Join(a.t.TempDir(), "rules.yaml")
+	for key, value := range map[string]string{"effective_from": a.s.Today, "retained_floor": floor} {
+		text = regexp.MustCompile(`(?m)^`+key+`:.*`).ReplaceAllString(text, "") + fmt.Sprintf("%s: %q\n", key, value)
+	}
+	must(a.t, os.WriteFile(file, []byte(text), 0o600))
+	a.operateFuzhou("rules", "apply", file)
+}
+
 // wantOpenings expects that Beijing's agency has carried its balances over into the present year.
 func (a *agingTestnet) wantOpenings() {
 	book, err := cores.ReadBook(a.t.Context(), a.s.Cores[0])
 	must(a.t, err)
 	for _, account := range book.Accounts() {
-		if account.Year != a.today().Year() || account.Captured == 0 && account.YearOpening != account.Balance {
+		if account.Year != a.today().Year() || account.Captured == 0 && account.Credits == 0 &&
+			account.YearOpening != account.Balance {
 			a.t.Fatalf("%s: %+v", a.s.Today, account)
 		}
 	}
 }
 
 // TestFederationStillPaysAfter400Days (R-20, R-29, R-34, R-36) passes New Year, a premium season, thirteen months of
-// clearing and a renewal of the directory, with real core systems. It continues until payments are archived.
+// clearing and contributions, changed rules and a renewal of the directory, with real core systems.
+// It continues until payments are archived.
 func TestFederationStillPaysAfter400Days(t *testing.T) {
 	t.Parallel()
 	a := startAging(t, playWithCores(t).Dir, "--cores")
 	a.pairs = a.pairs[:3]
 	wallets := a.makeWallets()
-	for _, days := range []string{"1", "99", "150", "150"} {
-		a.run("advance", "--days", days)
+	a.changeFloor("3000000.00") // It is above the balance that backs the wallet.
+	for _, days := range []int{1, 99, 150, 150} {
+		for ; days > 0; days -= 30 {
+			a.contribute()
+			a.run("advance", "--days", strconv.Itoa(min(days, 30)))
+		}
 		for i, pair := range a.pairs {
 			a.pay(pair, wallets[i])
 		}
 		a.wantHealthy()
+		a.changeFloor("2000.00")
 	}
 	a.wantOpenings()
 	season := a.today().AddDate(0, -8, -3).Year() + 1 // the last one that has begun

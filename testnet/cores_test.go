@@ -83,7 +83,7 @@ func awaitInvariants(t *testing.T, dir string, s topology.Session, captured map[
 	}
 }
 
-// checkMissingFen takes a fen out of the region's own table without the gateway: the check must find that.
+// checkMissingFen takes a fen as the gateway's statement does, but without a record. The check must find that.
 func checkMissingFen(t *testing.T, dir string, s topology.Session) {
 	t.Helper()
 	db, err := cores.OpenDatabase(s.Cores[0])
@@ -92,7 +92,8 @@ func checkMissingFen(t *testing.T, dir string, s topology.Session) {
 	}
 	defer func() { _ = db.Close() }()
 	move := func(by string) {
-		_, err = db.ExecContext(t.Context(), "UPDATE insured SET balc = balc + "+by+" WHERE psn_name = '林建国'")
+		_, err = db.ExecContext(t.Context(), "UPDATE insured SET balc = balc + "+by+", shared = shared - "+by+
+			" WHERE psn_name = '林建国'")
 		must(t, err)
 	}
 	move("-0.01")

@@ -27,6 +27,7 @@ const (
 	kindPayout      = "payout"
 
 	refOpening = "opening" // the credit that an account is opened with
+	refOwn     = "(own)"   // what an outside core system has credited or paid without the gateway
 
 	coreOpen = "open"
 	coreNone = "none"
@@ -141,8 +142,9 @@ func (b *regionBooks) checkBalance(a *account) {
 // checkOpenHolds checks I-2: the held amount is the sum of the open holds and of what virtual limits have left.
 func (b *regionBooks) checkOpenHolds(a *account) {
 	var open int64
+	var subjects []string
 	for _, g := range a.reserves {
-		open += g.Reserved
+		open, subjects = open+g.Reserved, append(subjects, g.ID)
 		if g.Reserve != g.Reserved || g.Status == client.GrantRevoked && g.Reserve != 0 {
 			b.report.addFailure(OpenHolds, "grant %s is %s with %d fen reserved, but the core system holds %d",
 				g.ID, g.Status,
@@ -151,7 +153,7 @@ func (b *regionBooks) checkOpenHolds(a *account) {
 	}
 	for _, h := range a.holds {
 		if h.CoreState == coreOpen {
-			open += h.CoreHeld
+			open, subjects = open+h.CoreHeld, append(subjects, h.ID)
 		}
 	}
 	if open != a.Held {
@@ -159,7 +161,7 @@ func (b *regionBooks) checkOpenHolds(a *account) {
 			a.Account, b.region, a.Held,
 			open)
 	}
-	if most := max(0, a.Balance-rulesAt(b.rules, b.end.Stamp).Floor); a.Held > most {
+	if most := max(0, a.Balance-b.findFloorSince(a, subjects, len(a.movements), b.end.Stamp)); a.Held > most {
 		b.report.addFailure(OpenHolds, "account %s of %s has %d fen held, but only %d are above the minimum balance",
 			a.Account, b.region,
 			a.Held, most)
@@ -249,24 +251,17 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 		if !e.begin || b.isCheckLost(h) {
 			continue
 		}
-		rules := rulesAt(b.rules, e.at)
 		paid := years[h.Year] + a.sumImported(imported, h)
 		if quota, ok := b.quotaFor(a, h); h.Year == a.Year && (!ok || paid > quota) {
 			b.report.addFailure(Limits, "hold %s: account %s paid %d fen in year %d, but its quota is %d", h.ID, a.Account,
 				paid, h.Year, quota)
 		}
-		if limit, ok := rules.VisitLimits[h.Purpose]; ok && visits[visit] > limit {
+		if limit, ok := b.findVisitLimit(h); ok && visits[visit] > limit {
 			b.report.addFailure(Limits, "hold %s: account %s paid %d fen for one visit, but the limit is %d", h.ID, a.Account,
 				visits[visit], limit)
 		}
 	}
-	for i, m := range a.movements {
-		most := max(0, m.Balance-rulesAt(b.rules, m.At).Floor)
-		if m.Kind == kindHold && m.Held > most && m.Held-sumHeldTwice(a.movements, i) > most {
-			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen with hold %s",
-				m.Seq, a.Account, rulesAt(b.rules, m.At).Floor, m.Ref)
-		}
-	}
+	b.checkFloor(a)
 	for _, h := range a.holds {
 		if h.Amount > 0 && (!h.Checked || h.CheckedAt.IsZero()) {
 			b.report.addFailure(Limits, "hold %s was placed, but its limits were never checked", h.ID)
@@ -274,20 +269,22 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 	}
 }
 
-// quotaFor returns the quota that a hold must respect. A wallet's money is checked when it is topped up, so it keeps a
-// higher share that was in force in the twelve months before.
-func (b *regionBooks) quotaFor(a *account, h *client.AuditHold) (int64, bool) {
-	quota, ok := quotaOf(rulesAt(b.rules, h.CheckedAt).AnnualShare, a.YearOpening)
-	if !a.isWallet(h.GrantID) {
-		return quota, ok
-	}
-	for _, r := range b.rules {
-		if r.From.After(h.CheckedAt.AddDate(-1, 0, 0)) && !r.From.After(h.CheckedAt) {
-			earlier, _ := quotaOf(rulesAt(b.rules, r.From.Add(-time.Nanosecond)).AnnualShare, a.YearOpening)
-			quota = max(quota, earlier)
+// checkFloor checks each placed hold. A wallet's payment moves money that the wallet already holds.
+func (b *regionBooks) checkFloor(a *account) {
+	for i, m := range a.movements {
+		if m.Kind != kindHold || m.Held <= m.Balance-b.findFloor(m.At, m.At) {
+			continue
+		}
+		subjects := []string{subjectOf(m.Ref)}
+		if at := slices.IndexFunc(a.holds, func(h *client.AuditHold) bool { return h.ID == subjects[0] }); at >= 0 {
+			subjects = append(subjects, a.holds[at].GrantID)
+		}
+		floor := b.findFloorSince(a, subjects, i+1, m.At)
+		if m.Held-sumHeldTwice(a.movements, i) > max(0, m.Balance-floor) {
+			b.report.addFailure(Limits, "movement %d of account %s went below the minimum balance of %d fen with hold %s",
+				m.Seq, a.Account, floor, m.Ref)
 		}
 	}
-	return quota, ok
 }
 
 // quotaOf is ⌊share × opening⌋ in fen, computed with whole numbers; false if share is no decimal number.

@@ -32,7 +32,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -358,19 +357,4 @@ func (p *checkRun) compareReplicas(ctx context.Context, region Region) bool {
 		}
 	}
 	return false
-}
-
-// rulesAt returns the rules in force at a time. Before the first rules it returns empty ones, which allow nothing.
-func rulesAt(rules []client.AuditRules, t time.Time) client.AuditRules {
-	var in client.AuditRules
-	for _, r := range rules {
-		if !r.From.After(t) {
-			in = r
-		}
-	}
-	return in
-}
-
-func sortRules(rules []client.AuditRules) {
-	slices.SortStableFunc(rules, func(a, b client.AuditRules) int { return a.From.Compare(b.From) })
 }

@@ -44,7 +44,7 @@ type CoreBook struct {
 	accounts  []*client.AuditAccount
 	byName    map[string]*client.AuditAccount
 	movements []client.AuditMovement
-	seq       map[string]uint64
+	last      map[string]client.AuditMovement
 	holds     map[string]*holdSums
 	numbers   map[string]string // identity number by account
 }
@@ -52,8 +52,8 @@ type CoreBook struct {
 // NewCoreBook returns an empty book.
 func NewCoreBook() *CoreBook {
 	return &CoreBook{
-		byName: map[string]*client.AuditAccount{}, seq: map[string]uint64{}, holds: map[string]*holdSums{},
-		numbers: map[string]string{},
+		byName: map[string]*client.AuditAccount{}, last: map[string]client.AuditMovement{},
+		holds: map[string]*holdSums{}, numbers: map[string]string{},
 	}
 }
 
@@ -73,8 +73,8 @@ func (b *CoreBook) AddAccount(a CoreAccount) {
 }
 
 func (b *CoreBook) appendMovement(m client.AuditMovement) {
-	b.seq[m.Account]++
-	m.Seq = b.seq[m.Account]
+	m.Seq = b.last[m.Account].Seq + 1
+	b.last[m.Account] = m
 	b.movements = append(b.movements, m)
 }
 
@@ -106,6 +106,34 @@ func (b *CoreBook) AddMovement(m CoreMovement) error {
 		a.Refunded += m.Amount
 	}
 	return nil
+}
+
+// AddOwnChange adds what a core system has credited or paid without the gateway, after an account's movements so far.
+func (b *CoreBook) AddOwnChange(account string, change int64) {
+	last := b.last[account]
+	if a := b.byName[account]; a != nil && change != 0 {
+		m := client.AuditMovement{
+			Account: account, At: last.At, Kind: kindCredit, Ref: refOwn, Amount: change, Balance: last.Balance + change,
+			Held: last.Held,
+		}
+		if change < 0 {
+			m.Kind, m.Amount = kindSpend, -change
+		}
+		a.Credits += change
+		b.appendMovement(m)
+	}
+}
+
+// MeasureGap returns by how much an account's balance has changed between its last movement and the next one.
+func (b *CoreBook) MeasureGap(next CoreMovement) int64 {
+	gap := next.Balance - b.last[next.Account].Balance
+	switch next.Kind {
+	case kindCapture:
+		return gap + next.Amount
+	case kindRefund, kindCredit:
+		return gap - next.Amount
+	}
+	return gap
 }
 
 // subjectOf returns the hold or grant that a movement's reference belongs to.

@@ -27,17 +27,23 @@ const (
 
 func yearOf(at time.Time) int { return at.In(topology.Beijing()).Year() }
 
-// addYearColumn adds the year of the opening balances to the region's table, which may be of an earlier release.
-func addYearColumn(ctx context.Context, c topology.SessionCore) error {
-	if hasYearColumn(ctx, c) {
-		return nil
+// addColumns completes the region's table, which may be of an earlier release. balc_year is the year of the opening
+// balance, and shared is what the gateway's statements have taken, less what they have given.
+func addColumns(ctx context.Context, c topology.SessionCore) error {
+	var statements []string
+	if !hasColumn(ctx, c, "balc_year") {
+		statements = append(statements,
+			fmt.Sprintf("ALTER TABLE insured ADD balc_year integer NOT NULL DEFAULT %d", yearOf(time.Now())))
 	}
-	return execute(ctx, c,
-		fmt.Sprintf("ALTER TABLE insured ADD balc_year integer NOT NULL DEFAULT %d", yearOf(time.Now())))
+	if !hasColumn(ctx, c, "shared") {
+		statements = append(statements, "ALTER TABLE insured ADD shared numeric(16,2) NOT NULL DEFAULT 0",
+			"UPDATE insured SET shared = opened - balc")
+	}
+	return execute(ctx, c, statements...)
 }
 
-func hasYearColumn(ctx context.Context, c topology.SessionCore) bool {
-	return execute(ctx, c, "SELECT balc_year FROM insured LIMIT 0") == nil
+func hasColumn(ctx context.Context, c topology.SessionCore, name string) bool {
+	return execute(ctx, c, "SELECT "+name+" FROM insured LIMIT 0") == nil
 }
 
 // SetClock sets the time of the database, and carries the balances over if a new year has begun. Calls must not

@@ -54,7 +54,7 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 	}
 	if fresh {
 		err = s.makeDatabase(ctx, l, plan, gateway)
-	} else if err = addYearColumn(ctx, s.tables); err == nil {
+	} else if err = addColumns(ctx, s.tables); err == nil {
 		err = topology.UseYearColumn(l, plan)
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Systems) startAll(ctx context.Context, l topology.Layout, plan topology
 
 // makeDatabase makes the region's table with its people, and has the gateway add the adapter's tables.
 func (s *Systems) makeDatabase(ctx context.Context, l topology.Layout, plan topology.Plan, gateway Gateway) error {
-	if err := errors.Join(fillDatabase(ctx, s.tables, l), addYearColumn(ctx, s.tables)); err != nil {
+	if err := errors.Join(fillDatabase(ctx, s.tables, l), addColumns(ctx, s.tables)); err != nil {
 		return fmt.Errorf("cores: filling the database: %w", err)
 	}
 	if err := os.WriteFile(l.CoreConnection(), []byte(s.tables.Connection()+"\n"), 0o600); err != nil {

@@ -119,7 +119,7 @@ func fillDatabase(ctx context.Context, c topology.SessionCore, l topology.Layout
 const (
 	selectAccounts = `SELECT concat(i.psn_no), i.certno, floor(i.opened * 100),
 		floor(i.balc * 100) + coalesce(a.taken, 0) + coalesce(u.fen, 0),
-		coalesce(a.held, 0), floor(i.year_balc * 100), %s
+		coalesce(a.held, 0), floor(i.year_balc * 100), %s, %s
 		FROM insured i LEFT JOIN gongji.account a ON a.account = concat(i.psn_no)
 		LEFT JOIN (SELECT h.account, sum(x.amount) AS fen FROM gongji.act x JOIN gongji.hold h ON h.ref = x.ref
 			WHERE x.kind = 'unreturned' GROUP BY h.account) u ON u.account = a.account
@@ -127,22 +127,29 @@ const (
 	selectMovements = "SELECT account, at, kind, ref, amount, balance, held FROM gongji.movement ORDER BY id"
 )
 
-// readDatabase reads balances from the region's own table, and holds and movements from the adapter's.
+// readDatabase reads balances from the region's own table, and holds and movements from the adapter's. The gaps
+// between the movements show when the agency has changed a balance, but the sum of its changes comes from the table.
+// A gap that the gateway has caused therefore still fails the check.
 func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook, error) {
 	b, a := check.NewCoreBook(), check.CoreAccount{}
 	year := "i.balc_year"
-	if !hasYearColumn(ctx, c) { // a testnet of an earlier release is running
+	if !hasColumn(ctx, c, "balc_year") { // a testnet of an earlier release is running
 		year = strconv.Itoa(yearOf(time.Now()))
 	}
+	ownChange := "0"
+	if hasColumn(ctx, c, "shared") {
+		ownChange = "floor((i.balc + i.shared - i.opened) * 100)"
+	}
 	var m check.CoreMovement
-	years, heldAtNewYear := map[string]int{}, map[string]int64{}
+	var own int64
+	years, heldAtNewYear, owns := map[string]int{}, map[string]int64{}, map[string]int64{}
 	err := inTransaction(ctx, c, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true},
 		func(tx *sql.Tx) error {
-			failed := forEachRow(ctx, tx, fmt.Sprintf(selectAccounts, year), func() error {
+			failed := forEachRow(ctx, tx, fmt.Sprintf(selectAccounts, year, ownChange), func() error {
 				b.AddAccount(a)
-				years[a.Name] = a.Year
+				years[a.Name], owns[a.Name] = a.Year, own
 				return nil
-			}, &a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening, &a.Year)
+			}, &a.Name, &a.IDNumber, &a.Opening, &a.Balance, &a.Held, &a.YearOpening, &a.Year, &own)
 			if failed != nil {
 				return failed
 			}
@@ -150,6 +157,7 @@ func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook,
 				if yearOf(m.At) < years[m.Account] {
 					heldAtNewYear[m.Account] = m.Held
 				}
+				b.AddOwnChange(m.Account, b.MeasureGap(m))
 				return b.AddMovement(m)
 			}, &m.Account, &m.At, &m.Kind, &m.Ref, &m.Amount, &m.Balance, &m.Held)
 		})
@@ -158,6 +166,7 @@ func readDatabase(ctx context.Context, c topology.SessionCore) (*check.CoreBook,
 	}
 	for _, account := range b.Accounts() {
 		account.YearOpening += heldAtNewYear[account.Account]
+		b.AddOwnChange(account.Account, owns[account.Account]-account.Credits)
 	}
 	return b, nil
 }

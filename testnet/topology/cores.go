@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
@@ -164,9 +165,11 @@ const (
 	sqlAccount = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
   (balc * 100)::bigint AS balance, (year_balc * 100)::bigint AS opening, balc_year AS year
 FROM insured WHERE certno = $1`
-	sqlTake = `UPDATE insured SET balc = balc - $2::bigint / 100.0 WHERE psn_no = $1 AND balc >= $2::bigint / 100.0
+	sqlTake = `UPDATE insured SET shared = shared + $2::bigint / 100.0, balc = balc - $2::bigint / 100.0
+WHERE psn_no = $1 AND balc >= $2::bigint / 100.0
 RETURNING (balc * 100)::bigint AS balance, psn_name AS owner_name`
-	sqlGive = `UPDATE insured SET balc = balc + $2::bigint / 100.0 WHERE psn_no = $1
+	sqlGive = `UPDATE insured SET shared = shared - $2::bigint / 100.0, balc = balc + $2::bigint / 100.0
+WHERE psn_no = $1
 RETURNING (balc * 100)::bigint AS balance, psn_name AS owner_name, stas AS status`
 	sqlPremiumPaid = "SELECT 1 FROM premium WHERE psn_no = $1 AND insu_year = $2 AND purpose = $3"
 	sqlPayPremium  = "INSERT INTO premium VALUES ($1, $2, $3, $4::bigint / 100.0, $5)"
@@ -177,20 +180,24 @@ const (
 	mysqlAccount = `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,
   FLOOR(balc * 100) AS balance, FLOOR(year_balc * 100) AS opening, balc_year AS year
 FROM insured WHERE certno = $1`
-	mysqlTake    = "UPDATE insured SET balc = balc - $2 / 100 WHERE psn_no = $1 AND balc >= $2 / 100"
-	mysqlGive    = "UPDATE insured SET balc = balc + $2 / 100 WHERE psn_no = $1"
+	mysqlTake = "UPDATE insured SET shared = shared + $2 / 100, balc = balc - $2 / 100 " +
+		"WHERE psn_no = $1 AND balc >= $2 / 100"
+	mysqlGive    = "UPDATE insured SET shared = shared - $2 / 100, balc = balc + $2 / 100 WHERE psn_no = $1"
 	mysqlPremium = "INSERT INTO premium VALUES ($1, $2, $3, $4 / 100, $5)"
 	mysqlBalance = "SELECT FLOOR(balc * 100) AS balance, psn_name AS owner_name, stas AS status " +
 		"FROM insured WHERE psn_no = $1"
 )
 
-// UseYearColumn updates the configurations of an earlier release, which took the year from the database's clock.
+// UseYearColumn updates the configurations of an earlier release, which took the year from the database's clock, and
+// did not count the gateway's changes in the column shared.
 func UseYearColumn(l Layout, plan Plan) error {
 	update := strings.NewReplacer("extract(year FROM now())::int", "balc_year",
 		"YEAR(UTC_TIMESTAMP() + INTERVAL 8 HOUR)", "balc_year")
+	move := regexp.MustCompile(`SET balc = balc ([-+] \$2\S* / [\d.]+)`)
 	for _, n := range plan.Nodes() {
 		old, err := os.ReadFile(l.Config(n.ID))
-		if text := update.Replace(string(old)); err == nil && text != string(old) {
+		text := move.ReplaceAllString(update.Replace(string(old)), "SET shared = shared - (0 $1), balc = balc $1")
+		if err == nil && text != string(old) {
 			err = WriteFile(l.Config(n.ID), []byte(text))
 		}
 		if err != nil {
