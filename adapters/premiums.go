@@ -1,6 +1,9 @@
 package adapters
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // Premiums is an optional extension of a Core, declared in Capabilities.Premiums. The core system knows which premiums
 // of the region's insured persons are paid, and it registers a payment that the gateway reports. It does not move the
@@ -27,6 +30,46 @@ type Premiums interface {
 	//   - ReasonStatus, if the person is not insured, so that no premium is due
 	//   - ReasonScheme, for a resident_premium of a person in another scheme
 	PayPremium(ctx context.Context, c Call, p Person, purpose string, year int, amount int64) error
+}
+
+// PremiumFinder is an optional extension of Premiums, for a core system that knows what each person owes. The gateway
+// calls it in place of PremiumPaid.
+type PremiumFinder interface {
+	// FindPremium changes nothing, and has the rejections of PremiumPaid. It returns ErrPremiumDue if the core system
+	// responds with an amount that cannot be used.
+	FindPremium(ctx context.Context, p Person, purpose string, year int) (Premium, error)
+}
+
+// Premium is what a core system knows about the premium of one person, purpose and insured year.
+type Premium struct {
+	Paid bool
+	// HasDue is false if the core system states no amount, so that the region's rules apply.
+	HasDue bool
+	// Due is what the person owes after subsidies, from 0 to AmountMax fen. It is ignored if the premium is paid.
+	Due int64
+}
+
+// ErrPremiumDue is an ErrUnavailable that concerns only one person's premium.
+var ErrPremiumDue = fmt.Errorf("%w: the amount of a premium is not valid / 应缴保费金额无效", ErrUnavailable)
+
+// FindPremium reads a premium from a core system, which need not be a PremiumFinder. The result has an amount only if
+// the premium is unpaid and the amount is valid.
+func FindPremium(ctx context.Context, core Premiums, p Person, purpose string, year int) (Premium, error) {
+	finder, ok := core.(PremiumFinder)
+	if !ok {
+		paid, err := core.PremiumPaid(ctx, p, purpose, year)
+		return Premium{Paid: paid}, err
+	}
+	found, err := finder.FindPremium(ctx, p, purpose, year)
+	switch {
+	case err != nil:
+		return Premium{}, err
+	case found.Paid || !found.HasDue:
+		return Premium{Paid: found.Paid}, nil
+	case found.Due < 0 || found.Due > AmountMax:
+		return Premium{}, fmt.Errorf("%w: return 0 to %d fen / 请返回 0 至 %[2]d 分", ErrPremiumDue, int64(AmountMax))
+	}
+	return found, nil
 }
 
 // The purposes of premiums.

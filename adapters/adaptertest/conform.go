@@ -32,6 +32,8 @@ type ConformOptions struct {
 	// PremiumYear is the first of twelve years for which no premium of Resident counts, for a core that claims
 	// Capabilities.Premiums: what the run registers there stays. 0: premiums are not checked, and the report says so.
 	PremiumYear int
+	// PremiumDue, if given, is the amount in fen that the core must state as Resident's premium for PremiumYear.
+	PremiumDue *int64
 	// RefPrefix begins every reference of the run, 1 to 32 bytes; another one for each run, since the
 	// core remembers.
 	RefPrefix string

@@ -1,6 +1,7 @@
 package adaptertest
 
 import (
+	"cmp"
 	"fmt"
 
 	"gongji/adapters"
@@ -9,6 +10,7 @@ import (
 // premiumChecks are those of adapters.Premiums. Each has a year of its own, since nothing takes a registration back.
 func premiumChecks() []conformCheck {
 	return []conformCheck{
+		{"premium", "the amount of a premium is correct, if the core system states one", needsPremiums, checkPremiumDue},
 		{"premium", "a premium is paid once, and a retry gets the same response", needsPremiums, checkPremiumOnce},
 		{"premium", "eight concurrent copies of a premium are paid once", needsPremiums, checkPremiumTogether},
 		{"premium", "a rejected premium stays rejected", needsPremiums, checkPremiumRefused},
@@ -63,20 +65,44 @@ func (r *conformRun) premiumCall(p adapters.Person, year int, amount int64) func
 	}
 }
 
-// expectPaid checks what PremiumPaid answers.
-func (r *conformRun) expectPaid(p adapters.Person, year int, want bool) {
+// expectPaid reads a premium as the gateway does, and checks whether it is paid.
+func (r *conformRun) expectPaid(p adapters.Person, year int, want bool) adapters.Premium {
+	var found adapters.Premium
 	core, _ := r.premiumCore()
 	if r.err != nil {
-		return
+		return found
 	}
-	paid := false
 	r.err = r.repeatCall(func() error {
 		var err error
-		paid, err = core.PremiumPaid(r.ctx, p, adapters.PremiumResident, year)
+		found, err = adapters.FindPremium(r.ctx, core, p, adapters.PremiumResident, year)
 		return err
 	})
-	if r.err == nil && paid != want {
-		r.err = newPhrase("the premium for %d is reported as paid: %v, expected %v", "%d 年度保费已缴：%v，应为 %v", year, paid, want)
+	if r.err == nil && found.Paid != want {
+		r.err = newPhrase("the premium for %d is reported as paid: %v, expected %v", "%d 年度保费已缴：%v，应为 %v",
+			year, found.Paid, want)
+	}
+	return found
+}
+
+// payableAmount is what to register for an unpaid year. A core that states an amount may reject any other.
+func (r *conformRun) payableAmount(p adapters.Person, year int) int64 {
+	return cmp.Or(r.expectPaid(p, year, false).Due, premiumFen)
+}
+
+// checkPremiumDue needs the expected amount, because nothing else shows that a core confuses yuan and fen.
+func checkPremiumDue(r *conformRun) {
+	_, who := r.premiumCore()
+	year, want := r.o.PremiumYear, r.o.PremiumDue
+	switch found := r.expectPaid(who, year, false); {
+	case r.err != nil, want == nil && !found.HasDue:
+	case want == nil:
+		r.err = newPhrase("the premium for %d is stated as %d fen: set premium_due to what the test resident owes",
+			"%d 年度应缴保费为 %d 分：请将 premium_due 设为测试居民的应缴金额", year, found.Due)
+	case !found.HasDue:
+		r.err = newPhrase("no premium is stated for %d, expected %d fen", "未返回 %d 年度应缴保费，应为 %d 分", year, *want)
+	case found.Due != *want:
+		r.err = newPhrase("the premium for %d is stated as %d fen, expected %d fen", "%d 年度应缴保费为 %d 分，应为 %d 分",
+			year, found.Due, *want)
 	}
 }
 
@@ -86,13 +112,13 @@ func checkPremiumOnce(r *conformRun) {
 		return
 	}
 	year := r.premiumYear(0)
-	r.expectPaid(who, year, false)
-	r.payPremium(who, "t", year, premiumFen, success(0))
-	r.payPremium(who, "t", year, premiumFen, success(0))
+	amount := r.payableAmount(who, year)
+	r.payPremium(who, "t", year, amount, success(0))
+	r.payPremium(who, "t", year, amount, success(0))
 	r.expectPaid(who, year, true)
-	r.payPremium(who, "t", year, premiumFen+1, refusal(adapters.ReasonConflict))
-	r.payPremium(who, "t2", year, premiumFen, refusal(adapters.ReasonPaid))
-	r.payPremium(who, "t", year, premiumFen, success(0))
+	r.payPremium(who, "t", year, amount+1, refusal(adapters.ReasonConflict))
+	r.payPremium(who, "t2", year, amount, refusal(adapters.ReasonPaid))
+	r.payPremium(who, "t", year, amount, success(0))
 	r.expectPaid(who, r.premiumYear(1), false)
 }
 
@@ -102,15 +128,17 @@ func checkPremiumTogether(r *conformRun) {
 		return
 	}
 	year := r.premiumYear(0)
+	amount := r.payableAmount(who, year)
 	r.expectSame(newPhrase("one of eight concurrent premiums",
 		"八次同时代缴之一"), r.callTogether(sameCalls(func(r *conformRun) answer {
-		return r.tryCall(r.premiumCall(who, year, premiumFen), r.ref("t"))
+		return r.tryCall(r.premiumCall(who, year, amount), r.ref("t"))
 	})...), success(0))
 	year = r.premiumYear(1)
+	amount = r.payableAmount(who, year)
 	calls := make([]func(r *conformRun) answer, parallelCalls)
 	for i := range calls {
 		calls[i] = func(r *conformRun) answer {
-			return r.tryCall(r.premiumCall(who, year, premiumFen), r.ref(fmt.Sprintf("o%d", i)))
+			return r.tryCall(r.premiumCall(who, year, amount), r.ref(fmt.Sprintf("o%d", i)))
 		}
 	}
 	times := 0

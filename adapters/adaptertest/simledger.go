@@ -73,7 +73,9 @@ type simLedger struct {
 	refunds  map[string]*simRefund
 	answered map[simRef]simAnswer
 	premiums map[simPremium]string // the reference that paid
-	entries  []adapters.Movement
+
+	premiumsDue map[simPremium]int64
+	entries     []adapters.Movement
 }
 
 type simPerson struct {
@@ -106,6 +108,7 @@ func newSimLedger(claims adapters.Capabilities, flaws Flaw) *simLedger {
 	return &simLedger{
 		claims: claims, flaws: flaws, persons: map[string]*simPerson{}, holds: map[string]*simHold{},
 		refunds: map[string]*simRefund{}, answered: map[simRef]simAnswer{}, premiums: map[simPremium]string{},
+		premiumsDue: map[simPremium]int64{},
 	}
 }
 

@@ -20,7 +20,15 @@ type simPremium struct {
 
 // PremiumPaid reports whether a premium is paid.
 func (s *SimCore) PremiumPaid(ctx context.Context, p adapters.Person, purpose string, year int) (bool, error) {
-	paid := false
+	found, err := s.FindPremium(ctx, p, purpose, year)
+	return found.Paid, err
+}
+
+// FindPremium is PremiumPaid with the amount of SetPremiumDue.
+func (s *SimCore) FindPremium(
+	ctx context.Context, p adapters.Person, purpose string, year int,
+) (adapters.Premium, error) {
+	var found adapters.Premium
 	err := s.queryWithFaults(ctx, func(time.Time) error {
 		if !adapters.ValidPremium(purpose, year) {
 			return newRefusal(adapters.ReasonInvalid)
@@ -28,10 +36,19 @@ func (s *SimCore) PremiumPaid(ctx context.Context, p adapters.Person, purpose st
 		if _, refused := s.ledger.findPerson(p); refused != nil {
 			return refused
 		}
-		paid = s.ledger.premiums[simPremium{p.Number, purpose, year}] != ""
+		key := simPremium{p.Number, purpose, year}
+		found.Paid = s.ledger.premiums[key] != ""
+		found.Due, found.HasDue = s.ledger.premiumsDue[key]
 		return nil
 	})
-	return paid, err
+	return found, err
+}
+
+// SetPremiumDue states what a person owes for an insured year, in fen.
+func (s *SimCore) SetPremiumDue(p adapters.Person, purpose string, year int, amount int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ledger.premiumsDue[simPremium{p.Number, purpose, year}] = amount
 }
 
 // PayPremium registers a premium as paid.

@@ -84,7 +84,7 @@ func toRow(columns []*sql.ColumnType, values []sql.NullString) sqlcore.Row {
 		if name != "account" { // without its spaces, a key could be that of another account
 			value.String = strings.Trim(value.String, " \t\r\n")
 		}
-		if value.Valid {
+		if value.Valid || name == sqlcore.ColumnDue {
 			row[name] = value.String
 		}
 	}

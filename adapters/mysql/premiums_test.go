@@ -3,6 +3,10 @@
 package mysql_test
 
 import (
+	"errors"
+	"os"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +55,7 @@ func TestPremiums(t *testing.T) {
 		r.execSQL(t, "delete from premium")
 		pay("after a refund", 2027, "")
 		pay("rejected by the table", 2030, adapters.ReasonClosed)
+		checkPremiumDue(t, r)
 		blind := premiumStatements()
 		blind.PremiumPaid += " AND amt = 0"
 		core = r.openCore(t, blind)
@@ -61,4 +66,44 @@ func TestPremiums(t *testing.T) {
 			t.Errorf("the region's table has %d premiums, want 1", n)
 		}
 	})
+}
+
+// checkPremiumDue runs the manual's statement for amounts, and some mistakes in it.
+func checkPremiumDue(t *testing.T, r *region) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/core-postgres.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.execSQL(t, `create table assessment (psn_no bigint, insu_year integer,
+		purpose varchar(16) default 'resident_premium', fen bigint);
+		insert into assessment (psn_no, insu_year, fen) values (3, 2040, 75000), (3, 2041, 0), (3, 2042, -1);
+		grant select on assessment to `+r.name+"@localhost")
+	s, manual := premiumStatements(), string(regexp.MustCompile("SELECT EXISTS[^`]+").Find(page))
+	s.PremiumPaid = manual
+	core := r.openCore(t, s)
+	expect := func(year int, want adapters.Premium, wantErr error) {
+		t.Helper()
+		got, failed := adapters.FindPremium(t.Context(), core, celia, adapters.PremiumResident, year)
+		if got != want || !errors.Is(failed, wantErr) {
+			t.Errorf("%d: got %+v, %v, want %+v, %v", year, got, failed, want, wantErr)
+		}
+	}
+	expect(2040, adapters.Premium{HasDue: true, Due: 750_00}, nil)
+	expect(2041, adapters.Premium{HasDue: true}, nil)
+	expect(2042, adapters.Premium{}, adapters.ErrPremiumDue)
+	expect(2043, adapters.Premium{}, nil)
+	err = core.PayPremium(t.Context(), adapters.Call{Ref: "due"}, celia, adapters.PremiumResident, 2040, 750_00)
+	if err != nil {
+		t.Error(err)
+	}
+	expect(2040, adapters.Premium{Paid: true}, nil)
+	for _, wrong := range []string{strings.Replace(manual, "AS paid", "AS other", 1), manual + " UNION ALL " + manual} {
+		s.PremiumPaid = wrong
+		core = r.openCore(t, s)
+		expect(2043, adapters.Premium{}, adapters.ErrPremiumDue)
+	}
+	s.PremiumPaid = strings.Replace(manual, "SELECT fen", "SELECT fen / 100.0", 1)
+	_, err = mysql.Open(t.Context(), r.options, s)
+	wantError(t, err, mysql.ErrSetup, "due_fen")
 }

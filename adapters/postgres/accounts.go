@@ -57,8 +57,8 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 		}
 		one := sqlcore.Row{}
 		for i, value := range rows.RawValues() {
-			if value != nil {
-				one[rows.FieldDescriptions()[i].Name] = strings.Trim(string(value), " \t\r\n") // the bytes may be GBK
+			if name := rows.FieldDescriptions()[i].Name; value != nil || name == sqlcore.ColumnDue {
+				one[name] = strings.Trim(string(value), " \t\r\n") // the bytes may be GBK
 			}
 		}
 		all = append(all, one)

@@ -49,7 +49,7 @@ type Statements struct {
 	// AtCapture takes the money at the capture and leaves it in the account until then.
 	AtCapture bool
 	// PremiumPaid returns a row if a premium is paid: $1 is the account, $2 the insured year, and $3 the purpose. It is
-	// optional, together with PayPremium.
+	// optional, together with PayPremium. With the columns paid and due_fen, it also states what a person owes.
 	PremiumPaid string
 	// PayPremium registers a premium. It also receives the amount as $4, and the reference as $5.
 	PayPremium string

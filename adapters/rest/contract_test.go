@@ -207,7 +207,7 @@ func exampleCalls() map[string]func(ctx context.Context, c *rest.Client) (any, e
 			return rest.NewAccounts(c).Transferred(ctx, adapters.Taken, "t-1")
 		},
 		"/premiums/find ask": func(ctx context.Context, c client) (any, error) {
-			return core(c).PremiumPaid(ctx, payer, adapters.PremiumResident, 2027)
+			return core(c).FindPremium(ctx, payer, adapters.PremiumResident, 2027)
 		},
 		"/premiums/pay ask": func(ctx context.Context, c client) (any, error) {
 			return nil, core(c).PayPremium(ctx, newCall("p-1"), payer, adapters.PremiumResident, 2027, 40000)
@@ -261,8 +261,9 @@ func exampleAnswers() map[string]playResult {
 		"/transfer carried":   {value: adapters.TransferDone},
 		"/transfer refused":   {value: adapters.TransferRefused},
 		"/transfer none":      {value: adapters.TransferNone},
-		"/premiums/find paid": {value: true},
-		"/premiums/find open": {value: false},
+		"/premiums/find paid": {value: adapters.Premium{Paid: true}},
+		"/premiums/find open": {value: adapters.Premium{}},
+		"/premiums/find due":  {value: adapters.Premium{HasDue: true, Due: 430_00}},
 		"/premiums/pay done":  {},
 		"/premiums/pay twice": {reason: adapters.ReasonPaid},
 
@@ -381,6 +382,25 @@ func TestOptionalCallsOfACoreWithoutThem(t *testing.T) {
 	for _, got := range []error{listing, reading, core.RaiseGeneration(t.Context(), adapters.Generation{History: "h"})} {
 		if !errors.Is(got, adapters.ErrUnsupported) {
 			t.Errorf("got %v, want ErrUnsupported", got)
+		}
+	}
+}
+
+// TestPremiumDueIsNeverGuessed (R-20): a number could be yuan or fen.
+func TestPremiumDueIsNeverGuessed(t *testing.T) {
+	t.Parallel()
+	for _, due := range []string{`43000`, `430.00`, `"430"`, `"-1.00"`, `""`, `false`} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"result":"done","paid":false,"premium_due":`+due+`}`)
+		}))
+		t.Cleanup(server.Close)
+		client, err := rest.NewClient(rest.Options{URL: server.URL, AttemptsMax: 1})
+		if err == nil {
+			_, err = exampleCalls()["/premiums/find ask"](t.Context(), client)
+		}
+		if !errors.Is(err, adapters.ErrPremiumDue) {
+			t.Errorf("%s: %v", due, err)
 		}
 	}
 }

@@ -21,8 +21,9 @@ type Core struct {
 }
 
 var (
-	_ adapters.Core     = (*Core)(nil)
-	_ adapters.Premiums = (*Core)(nil)
+	_ adapters.Core          = (*Core)(nil)
+	_ adapters.Premiums      = (*Core)(nil)
+	_ adapters.PremiumFinder = (*Core)(nil)
 )
 
 // NewCore returns the Core that can do what can says, so that a gateway starts while its core system is away. Before
@@ -211,11 +212,18 @@ func isKnownKind(k adapters.Kind) bool {
 
 // PremiumPaid reports whether a premium is paid.
 func (c *Core) PremiumPaid(ctx context.Context, p adapters.Person, purpose string, year int) (bool, error) {
+	found, err := c.FindPremium(ctx, p, purpose, year)
+	return found.Paid, err
+}
+
+// FindPremium is PremiumPaid with the amount that the core system returns in premium_due.
+func (c *Core) FindPremium(ctx context.Context, p adapters.Person, purpose string, year int) (adapters.Premium, error) {
 	if !adapters.ValidPremium(purpose, year) {
-		return false, invalidRefusal()
+		return adapters.Premium{}, invalidRefusal()
 	}
 	var a struct {
 		Paid *bool `json:"paid"`
+		Due  any   `json:"premium_due"` // parsed below, so that one person's amount does not count as an outage
 	}
 	q := question{Person: bodyOf(p), Purpose: purpose, Year: year}
 	err := c.client.callContract(ctx, "premiums/find", q, &a, func() error {
@@ -224,7 +232,15 @@ func (c *Core) PremiumPaid(ctx context.Context, p adapters.Person, purpose strin
 		}
 		return nil
 	})
-	return err == nil && *a.Paid, err
+	if err != nil || *a.Paid || a.Due == nil {
+		return adapters.Premium{Paid: err == nil && *a.Paid}, err
+	}
+	var due yuan
+	if text, _ := a.Due.(string); due.UnmarshalText([]byte(text)) != nil {
+		return adapters.Premium{}, fmt.Errorf(`%w: return premium_due as a string in yuan, such as "430.00" / `+
+			`premium_due 应为以元为单位的字符串，如 "430.00"`, adapters.ErrPremiumDue)
+	}
+	return adapters.Premium{HasDue: true, Due: int64(due)}, nil
 }
 
 // PayPremium registers a premium as paid.

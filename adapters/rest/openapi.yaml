@@ -325,6 +325,8 @@ paths:
                   value: {result: done, paid: true}
                 open:
                   value: {result: done, paid: false}
+                due:
+                  value: {result: done, paid: false, premium_due: "430.00"}
         '503': {$ref: '#/components/responses/Busy'}
         default: {$ref: '#/components/responses/Unknown'}
   /premiums/pay:
@@ -771,7 +773,15 @@ components:
     PremiumState:
       type: object
       required: [result, paid]
-      properties: {result: {const: done}, paid: {type: boolean}}
+      properties:
+        result: {const: done}
+        paid: {type: boolean}
+        premium_due:
+          $ref: '#/components/schemas/Amount'
+          description: >-
+            What the person owes for the insured year after subsidies. 0.00 collects nothing. If it is missing, the
+            region's rules state the amount. It is ignored if the premium is paid. /
+            此人该参保年度扣除资助后的应缴金额。0.00 表示不扣款；缺省时按统筹区规则的金额；已缴时忽略。
     PremiumPayment:
       type: object
       required: [ref, person, purpose, year, amount]

@@ -290,3 +290,34 @@ func TestReadPeople(t *testing.T) {
 		}
 	}
 }
+
+// TestPremiumDue: a stated premium must be the expected one.
+func TestPremiumDue(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		stated   *int64
+		expected string
+		isKept   bool
+	}{
+		{new(int64(430_00)), "430.00", true},
+		{new(int64(0)), "0.00", true},
+		{new(int64(430)), "430.00", false},
+		{new(int64(-1)), "430.00", false},
+		{new(int64(430_00)), "", false},
+		{nil, "430.00", false},
+	} {
+		who := readTestPeople(t)
+		who.PremiumDue = c.expected
+		synctest.Test(t, func(t *testing.T) {
+			core := newSimCore(who, 0)
+			if c.stated != nil {
+				core.SetPremiumDue(personOf(*who.Resident), adapters.PremiumResident, who.PremiumYear, *c.stated)
+			}
+			r := run(t, core, newOptions(who))
+			broken := r.Of(corecheck.Broken)
+			if c.isKept != (len(broken) == 0) || !c.isKept && broken[0].ID != "premium-due" {
+				t.Errorf("%+v: broken are %+v", c, broken)
+			}
+		})
+	}
+}

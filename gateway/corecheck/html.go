@@ -140,6 +140,9 @@ func (a Answer) String() string {
 	if a.Paid != nil {
 		p.addText("paid", strconv.FormatBool(*a.Paid))
 	}
+	if a.Due != nil {
+		p.addText("due", strconv.FormatInt(*a.Due, 10))
+	}
 	p.addText("error", a.Error)
 	return strings.Join(p, "  ")
 }

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/adapters"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
 )
@@ -48,6 +49,8 @@ type People struct {
 	PremiumYear int     `yaml:"premium_year"` // the first of twelve years whose premiums of Resident mean nothing
 	// Balance is what Account must have in yuan, such as 50.00. If it is empty, the balance is only shown.
 	Balance string `yaml:"balance"`
+	// PremiumDue is what Resident owes for PremiumYear in yuan. It is empty if the core system states no amounts.
+	PremiumDue string `yaml:"premium_due"`
 }
 
 // PeopleExample is a template for the file of test persons. Its value is part of the released Go API.
@@ -143,4 +146,17 @@ func (p People) newMasker() *strings.Replacer {
 		}
 	}
 	return strings.NewReplacer(pairs...)
+}
+
+// parsePremiumDue returns PremiumDue in fen, or nil if it is empty.
+func (p People) parsePremiumDue() (*int64, error) {
+	if p.PremiumDue == "" {
+		return nil, nil //nolint:nilnil // the amount is optional
+	}
+	due, err := money.Parse(p.PremiumDue)
+	if err != nil {
+		return nil, fmt.Errorf("%w: write premium_due in yuan with two decimals, such as 430.00 / "+
+			"premium_due 应以元为单位并带两位小数，如 430.00", ErrPeople)
+	}
+	return new(due.Fen()), nil
 }

@@ -172,6 +172,7 @@ var promises = []struct {
 		"entries", "a day's entries list every movement once, in order",
 		"当日明细按顺序列出每笔变动，不重不漏", "The day's entries list every movement once, in order",
 	},
+	{"premium-due", "the amount of a premium is correct, if the core system states one", "如返回应缴保费，其金额正确", ""},
 	{"premium-once", "a premium is paid once, and a retry gets the same response", "保费只缴一次，重发得到同样的响应", ""},
 	{
 		"premium-together", "eight concurrent copies of a premium are paid once",

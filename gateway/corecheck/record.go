@@ -62,6 +62,7 @@ type Answer struct {
 	Entries  *int           `json:"entries,omitempty"` // how many
 	Next     string         `json:"next,omitempty"`
 	Paid     *bool          `json:"paid,omitempty"`
+	Due      *int64         `json:"due,omitempty"` // of a premium
 	// Generation is the history and the number, with a slash between them.
 	Generation string `json:"generation,omitempty"`
 }
@@ -289,9 +290,20 @@ type premiumRecorder struct {
 var _ adapters.Premiums = premiumRecorder{}
 
 func (r premiumRecorder) PremiumPaid(ctx context.Context, p adapters.Person, purpose string, year int) (bool, error) {
+	found, err := r.FindPremium(ctx, p, purpose, year)
+	return found.Paid, err
+}
+
+func (r premiumRecorder) FindPremium(
+	ctx context.Context, p adapters.Person, purpose string, year int,
+) (adapters.Premium, error) {
 	end := r.beginCall("premium_paid", Request{Person: maskPerson(p), Purpose: purpose, Year: year})
-	paid, err := r.premiums.PremiumPaid(ctx, p, purpose, year)
-	return paid, end(err, Answer{Paid: &paid})
+	found, err := adapters.FindPremium(ctx, r.premiums, p, purpose, year)
+	a := Answer{Paid: &found.Paid}
+	if found.HasDue {
+		a.Due = &found.Due
+	}
+	return found, end(err, a)
 }
 
 func (r premiumRecorder) PayPremium(

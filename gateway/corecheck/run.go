@@ -62,10 +62,14 @@ type Options struct {
 // prevents that.
 func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 	r := newRecorder(core, o.Clock, o.People.newMasker())
-	if err := probe(ctx, core); err != nil {
+	due, err := o.People.parsePremiumDue()
+	if err != nil {
 		return Report{}, err
 	}
-	if err := o.checkPeople(ctx, r); err != nil {
+	if err = probe(ctx, core); err != nil {
+		return Report{}, err
+	}
+	if err = o.checkPeople(ctx, r); err != nil {
 		return Report{}, err
 	}
 	ctx, abort := context.WithCancelCause(ctx)
@@ -79,7 +83,7 @@ func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 	found, err := adaptertest.Conform(ctx, recording, adaptertest.ConformOptions{
 		Person: o.People.Account.person(), Unknown: o.People.Unknown.person(),
 		Suspended: optionalPerson(o.People.Suspended), Resident: optionalPerson(o.People.Resident),
-		PremiumYear: o.People.PremiumYear, RefPrefix: refPrefix(began), Clock: o.Clock,
+		PremiumYear: o.People.PremiumYear, PremiumDue: due, RefPrefix: refPrefix(began), Clock: o.Clock,
 		DelayMax: o.Delay, Attempts: o.Attempts, Pause: o.Pause,
 		Watch: func(number, of int, c adaptertest.Check) {
 			if c.Verdict == "" {

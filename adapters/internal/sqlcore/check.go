@@ -108,5 +108,5 @@ func StatementForms(premiums bool) []StatementForm {
 
 // IsFenColumn reports whether a column must be a whole number in the database too: fen, and never yuan with a point.
 func IsFenColumn(name string) bool {
-	return name == "balance" || name == "held" || name == "opening" || name == "credited"
+	return name == "balance" || name == "held" || name == "opening" || name == "credited" || name == ColumnDue
 }

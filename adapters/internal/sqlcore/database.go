@@ -151,7 +151,7 @@ const (
 	FieldPayPremium  = "pay_premium"
 )
 
-// Row is one row of a statement of the region, as text by column. It has no NULL columns.
+// Row is one row of a statement of the region, as text by column. It has no NULL columns, except ColumnDue.
 type Row map[string]string
 
 // StatementError is something that a statement of the region must not do. It contains no stored value.

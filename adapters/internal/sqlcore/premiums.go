@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -14,7 +15,14 @@ import (
 	"gongji/adapters"
 )
 
-var _ adapters.Premiums = (*Core)(nil)
+var (
+	_ adapters.Premiums      = (*Core)(nil)
+	_ adapters.PremiumFinder = (*Core)(nil)
+)
+
+// ColumnDue is the optional column of premium_paid with what a person owes. A statement that has it also returns
+// unpaid premiums, and needs the column paid. A Row therefore has it even if it is NULL, as an empty text.
+const ColumnDue = "due_fen"
 
 // actPremium has the purpose, the year and the digest of the account as its subject.
 const actPremium actKind = "premium"
@@ -31,19 +39,45 @@ func (p premium) subject() string {
 
 func (t *tx) isPaid(ctx context.Context, p premium) (bool, error) {
 	rows, err := t.RunStatement(ctx, FieldPremiumPaid, p.account, p.year, p.purpose)
-	return len(rows) > 0, err
+	if err != nil {
+		return false, err
+	}
+	return hasPaidRow(rows)
+}
+
+func hasPaidRow(rows []Row) (bool, error) {
+	for _, row := range rows {
+		if _, hasDue := row[ColumnDue]; !hasDue {
+			return true, nil
+		}
+		paid, err := strconv.ParseBool(row["paid"])
+		if err != nil {
+			return false, &StatementError{FieldPremiumPaid, "returns due_fen, so it must also return paid as true or " +
+				"false / 返回 due_fen 时，还须返回取值为真或假的 paid 列"}
+		}
+		if paid {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // PremiumPaid reports whether the region's tables have a premium as paid. Without the statements for premiums, it
 // returns adapters.ErrUnsupported.
 func (c *Core) PremiumPaid(ctx context.Context, p adapters.Person, purpose string, year int) (bool, error) {
+	found, err := c.FindPremium(ctx, p, purpose, year)
+	return found.Paid, err
+}
+
+// FindPremium is PremiumPaid with the amount that the region's statement returns in ColumnDue.
+func (c *Core) FindPremium(ctx context.Context, p adapters.Person, purpose string, year int) (adapters.Premium, error) {
 	if !c.o.Premiums {
-		return false, adapters.ErrUnsupported
+		return adapters.Premium{}, adapters.ErrUnsupported
 	}
 	if !adapters.ValidPremium(purpose, year) {
-		return false, refuse(adapters.ReasonInvalid)
+		return adapters.Premium{}, refuse(adapters.ReasonInvalid)
 	}
-	var paid bool
+	var rows []Row
 	var refused error
 	err := c.runRead(ctx, TxLookup, func(t *tx) error {
 		f, failed := t.findPerson(ctx, p)
@@ -51,11 +85,34 @@ func (c *Core) PremiumPaid(ctx context.Context, p adapters.Person, purpose strin
 			return nil
 		}
 		if failed == nil {
-			paid, failed = t.isPaid(ctx, premium{f.name, strconv.Itoa(year), purpose})
+			rows, failed = t.RunStatement(ctx, FieldPremiumPaid, f.name, strconv.Itoa(year), purpose)
 		}
 		return failed
 	})
-	return paid, cmp.Or(err, refused)
+	if err = cmp.Or(err, refused); err != nil {
+		return adapters.Premium{}, err
+	}
+	found, err := parsePremium(rows)
+	if err != nil {
+		return adapters.Premium{}, fmt.Errorf("%w: %s", adapters.ErrPremiumDue, c.describe(err))
+	}
+	return found, nil
+}
+
+func parsePremium(rows []Row) (adapters.Premium, error) {
+	paid, err := hasPaidRow(rows)
+	switch {
+	case err != nil, paid, len(rows) == 0:
+		return adapters.Premium{Paid: paid}, err
+	case len(rows) > 1:
+		return adapters.Premium{}, &StatementError{
+			FieldPremiumPaid, "returned several amounts for one premium: return one row / 同一笔保费返回了多个金额：请只返回一行",
+		}
+	case rows[0][ColumnDue] == "":
+		return adapters.Premium{}, nil
+	}
+	due, err := rows[0].number(FieldPremiumPaid, ColumnDue, true)
+	return adapters.Premium{HasDue: true, Due: due}, err
 }
 
 // PayPremium registers a premium in the region's tables. If they do not accept it, the reason is adapters.ReasonClosed.

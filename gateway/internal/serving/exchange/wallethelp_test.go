@@ -214,12 +214,14 @@ func (w *walletFamily) listWork(at federation.Region) []string {
 	return items
 }
 
-func (c *agencyCore) PremiumPaid(ctx context.Context, p adapters.Person, purpose string, year int) (bool, error) {
+func (c *agencyCore) FindPremium(
+	ctx context.Context, p adapters.Person, purpose string, year int,
+) (adapters.Premium, error) {
 	p, err := c.find(p)
 	if err != nil {
-		return false, err
+		return adapters.Premium{}, err
 	}
-	return c.SimCore.PremiumPaid(ctx, p, purpose, year)
+	return c.SimCore.FindPremium(ctx, p, purpose, year)
 }
 
 func (c *agencyCore) PayPremium(
