@@ -113,8 +113,9 @@ func (p Platform) validate(out *problems, field string) {
 		fmt.Sprintf("must list at most %d platforms (use all for every platform)", worksForMax))
 	alone := !slices.Contains(p.For, "all") && !slices.Contains(p.For, "own") || len(p.For) == 1
 	out.check(alone, field+".for", "all and own cannot be combined with other values")
-	out.check(!slices.ContainsFunc(p.For, func(s string) bool { return !nameForm.MatchString(s) }), field+".for",
-		"must contain valid platform names")
+	const mandates = "gongji/premium" // the reserved platform of the payments that mandates make
+	isInvalid := func(s string) bool { return s != mandates && !nameForm.MatchString(s) }
+	out.check(!slices.ContainsFunc(p.For, isInvalid), field+".for", "must contain valid platform names")
 	checkRange(out, field+".rate_per_second", p.RatePerSecond, 0, 1_000_000)
 	out.check(p.CertDigest == "" || isDigest(p.CertDigest), field+".certificate_digest",
 		"must be 64 lower-case hex digits")

@@ -81,6 +81,7 @@ func (f *federation) changeRulesAndAccounts() {
 	f.do(operator, correct, "opening balances to correct: 0")
 	export := readSection(f.t, "book.md", "Export balances and movements").command("export balances")
 	f.do(auditor, fill(f.t, export, "go run ./", "")+"; cat balances.csv", f.beijing.payer.number)
+	f.connectTaxOffice()
 }
 
 func (f *federation) investigatePayment() {

@@ -70,6 +70,7 @@ func listActions() []action {
 		{"replaceRootKey", 0, 1, (*swarm).replaceRootKey},
 		{"renewKeys", 0, 1, (*swarm).renewKeys},
 		{"changeRules", 0, 2, (*swarm).changeRules},
+		{"misstatePremium", 0, 1, (*swarm).misstatePremium},
 		{"pauseRegion", 0, 1, (*swarm).pauseRegion},
 		{"restoreRegion", 0, 2, (*swarm).backUpAndLose},
 

@@ -75,6 +75,10 @@ func printSeasons(p *cli.Program, path string, r *policy.Rules) error {
 		}
 		err = errors.Join(err, p.Print("%s: %s: the season that ends on %s collects for the insured year %d\n", path,
 			premium.Purpose, day+date.Date(premium.DaysLeft(day)-1), premium.CollectsFor(day))) //nolint:gosec // days of a year
+		if !premium.MandatesOff && !premium.HasAmountFor(premium.CollectsFor(day)) {
+			p.Warn("%s: %s: mandates will not collect this amount in that season, because insured_year is %d\n", path,
+				premium.Purpose, premium.InsuredYear)
+		}
 	}
 	return err
 }

@@ -57,11 +57,7 @@ func EncodeRules(r Rules) ([]byte, error) {
 	if len(r.Premiums) > 0 {
 		w.key("premiums").open('{')
 		for _, p := range r.Premiums {
-			w.key(string(p.Purpose)).open('{')
-			w.key("amount").text(p.Amount.String())
-			w.key("season_from").text(date.FormatMonthDay(p.SeasonFrom))
-			w.key("season_to").text(date.FormatMonthDay(p.SeasonTo))
-			w.close('}')
+			p.write(w)
 		}
 		w.close('}')
 	}
@@ -124,6 +120,23 @@ func (r *Rules) writeScopes(w *writer) {
 		}
 		w.close('}')
 	}
+}
+
+func (p Premium) write(w *writer) {
+	w.key(string(p.Purpose)).open('{')
+	w.key("amount").text(p.Amount.String())
+	if p.InsuredYear != 0 {
+		w.key("insured_year").integer(p.InsuredYear)
+	}
+	if p.AmountMax != 0 {
+		w.key("amount_max").text(p.AmountMax.String())
+	}
+	w.key("season_from").text(date.FormatMonthDay(p.SeasonFrom))
+	w.key("season_to").text(date.FormatMonthDay(p.SeasonTo))
+	if p.MandatesOff {
+		w.key("mandates_off").setTrue()
+	}
+	w.close('}')
 }
 
 func writeWords[T ~string](w *writer, words []T) {
@@ -230,6 +243,9 @@ func (s *reader) premiums() []Premium {
 		p := Premium{Purpose: Purpose(key)}
 		s.object([]field{
 			{"amount", true, func() { parseText(s, &p.Amount, money.Parse) }},
+			{"insured_year", false, func() { p.InsuredYear = s.integer() }},
+			{"amount_max", false, func() { parseText(s, &p.AmountMax, money.Parse) }},
+			{"mandates_off", false, func() { p.MandatesOff = s.boolean() }},
 			{"season_from", true, func() { parseText(s, &p.SeasonFrom, date.ParseMonthDay) }},
 			{"season_to", true, func() { parseText(s, &p.SeasonTo, date.ParseMonthDay) }},
 		})

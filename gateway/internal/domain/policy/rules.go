@@ -67,6 +67,29 @@ type Premium struct {
 	Amount     money.Amount // above 0, for one person and year
 	SeasonFrom int          // the first day of the season
 	SeasonTo   int          // the last day, which is in the next year if it is before the first
+
+	InsuredYear int          // the year that Amount is for, or 0 for every year
+	AmountMax   money.Amount // 0, or at least Amount; see Ceiling
+	MandatesOff bool         // only tax offices collect this premium
+}
+
+// Limits for Premium.InsuredYear.
+const (
+	InsuredYearMin = 1990
+	InsuredYearMax = 2999
+)
+
+// Ceiling is the most that a core system can state, and the most that a tax office can request.
+func (p Premium) Ceiling() money.Amount { return max(p.Amount, p.AmountMax) }
+
+// HasAmountFor reports whether mandates may collect Amount for an insured year.
+func (p Premium) HasAmountFor(year int) bool { return p.InsuredYear == 0 || p.InsuredYear == year }
+
+// UsesPremiumKeys reports whether the premiums contain anything that nodes before effects version 15 cannot read.
+func (r *Rules) UsesPremiumKeys() bool {
+	return slices.ContainsFunc(r.Premiums, func(p Premium) bool {
+		return p.InsuredYear != 0 || p.AmountMax != 0 || p.MandatesOff
+	})
 }
 
 // InSeason tells whether the premium is collected on a Beijing day.
@@ -173,6 +196,15 @@ func (r *Rules) Premium(p Purpose) (Premium, bool) {
 		}
 	}
 	return Premium{}, false
+}
+
+// PremiumAt finds the premium of a purpose in the rules that are in force on a day.
+func (b RuleBook) PremiumAt(day date.Date, p Purpose) (Premium, bool) {
+	rules, err := b.At(day)
+	if err != nil {
+		return Premium{}, false
+	}
+	return rules.Premium(p)
 }
 
 // AllowsRelation tells whether the region allows the relation; false for nil.
@@ -341,7 +373,9 @@ func (r *Rules) validVisitLimits() bool {
 func (r *Rules) validPremiums() bool {
 	words := make([]Purpose, 0, len(r.Premiums))
 	for _, p := range r.Premiums {
-		if !p.Purpose.Premium() || p.Amount <= 0 || p.Amount > money.Max ||
+		validYear := p.InsuredYear == 0 || p.InsuredYear >= InsuredYearMin && p.InsuredYear <= InsuredYearMax
+		validMax := p.AmountMax == 0 || p.AmountMax >= p.Amount
+		if !p.Purpose.Premium() || p.Amount <= 0 || p.Ceiling() > money.Max || !validYear || !validMax ||
 			!date.ValidMonthDay(p.SeasonFrom) || !date.ValidMonthDay(p.SeasonTo) {
 			return false
 		}

@@ -239,6 +239,15 @@ func (d *document) readPremiums(at string, n *yaml.Node) {
 		}
 		d.readMapping(joinPath(at, string(purpose)), v, []field{
 			{"amount", true, func(at string, n *yaml.Node) { p.Amount = d.positive(at, n) }},
+			{"insured_year", false, func(at string, n *yaml.Node) {
+				p.InsuredYear = d.integer(at, n, policy.InsuredYearMin, policy.InsuredYearMax)
+			}},
+			{"amount_max", false, func(at string, n *yaml.Node) {
+				if p.AmountMax = d.positive(at, n); p.AmountMax > 0 && p.AmountMax < p.Amount {
+					d.addProblem(n, at, "must not be less than amount", "不得小于 amount")
+				}
+			}},
+			{"mandates_off", false, func(at string, n *yaml.Node) { p.MandatesOff = d.boolean(at, n) }},
 			{"season_from", true, day(&p.SeasonFrom)},
 			{"season_to", true, day(&p.SeasonTo)},
 		})

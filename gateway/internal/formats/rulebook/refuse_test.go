@@ -69,6 +69,8 @@ var spoils = []spoil{
 	},
 	{"emergency of a year", "emergency_days: 14", "emergency_days: 365", "emergency_days", true},
 	{"premium of nothing", `amount: "400.00"`, `amount: "0.00"`, "premiums.resident_premium.amount", true},
+	{"year of two digits", `"400.00",`, `"400.00", insured_year: 28,`, "premiums.resident_premium.insured_year", true},
+	{"low ceiling", `"400.00",`, `"400.00", amount_max: "399.99",`, "premiums.resident_premium.amount_max", false},
 	{"premium for a drug", "resident_premium: {", "drug: {", "premiums.drug", true},
 	{"season that does not exist", `"09-01"`, `"02-30"`, "premiums.resident_premium.season_from", false},
 	{"season over the year", `"09-01"`, `"12-32"`, "premiums.resident_premium.season_from", true},

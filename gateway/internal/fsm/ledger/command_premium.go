@@ -50,6 +50,7 @@ const (
 	PremiumPaidBefore PremiumFinding = 2 // the premium is paid already, by whomever
 	PremiumRegistered PremiumFinding = 3 // the core has registered it as paid by this payment
 	PremiumDenied     PremiumFinding = 4 // the core will never register it under this payment
+	PremiumNotDue     PremiumFinding = 5 // the core states that the person owes nothing; from FormatCorrections on
 )
 
 // PremiumReport brings such a finding to the log. It counts only if the premium still waits for it, in that attempt.

@@ -107,7 +107,7 @@ type PremiumRecord struct {
 	Purpose    policy.Purpose
 	Year       int
 	Person     string       // number
-	Amount     money.Amount // of the attempt: as the rules were when it began
+	Amount     money.Amount // of the attempt's payment, and that of the rules until it has one
 	State      PremiumState
 	Code       code.Code // why it waits, was skipped, or failed
 	Attempt    int

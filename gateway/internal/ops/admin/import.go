@@ -70,8 +70,8 @@ func refusalOf(o state.Outcome, err error) error {
 	return err
 }
 
-var errRulesWait = errors.New("admin: the rules need effects version 7: start every node of the region with this " +
-	"release / 规则需要效果版本 7：请以本版本启动本统筹区所有节点")
+var errRulesWait = errors.New("admin: the rules need a newer effects version: start every node of the region " +
+	"with this release / 规则需要更高的效果版本：请以本版本启动本统筹区所有节点")
 
 func (s *Server) importRules(ctx context.Context) error {
 	if len(s.Ledger.InForce().Rules.Versions()) > 0 {

@@ -115,6 +115,11 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 
 // checkRulesFormat rejects rules that a node of an older release could not read.
 func (s *Server) checkRulesFormat(rules *policy.Rules) error {
+	if s.Ledger.InForce().Format < ledger.FormatCorrections && rules.UsesPremiumKeys() {
+		return refuseWith(code.WrongState, "Premiums with insured_year, amount_max or mandates_off need effects version 15. "+
+			"Finish the upgrade of every node of the region, or remove those settings.",
+			"保费含 insured_year、amount_max 或 mandates_off 时需要效果版本 15。请完成本统筹区所有节点的升级，或删除这些设置。")
+	}
 	if s.Ledger.InForce().Format >= ledger.FormatWallet || !rules.UsesWalletKeys() {
 		return nil
 	}

@@ -97,6 +97,9 @@ func (j *judge) addEnds() {
 		})
 	}
 	j.addRuleEnds()
+	for _, purpose := range policy.PremiumPurposes() {
+		j.reportPremiumYear(purpose)
+	}
 	if n := j.countEnds(admin.LevelWarn); n > 0 {
 		j.report("ends", strconv.Itoa(n), "", time.Time{})
 	}
@@ -163,5 +166,22 @@ func (j *judge) addRuleEnds() {
 				Do: say("此前处理完未结事项中的代缴", "Resolve the premiums on the Open work page before this date."),
 			})
 		}
+	}
+}
+
+// reportPremiumYear warns if the rules of a coming day of a season do not state the amount for its insured year.
+func (j *judge) reportPremiumYear(purpose policy.Purpose) {
+	for ahead := range threshold.PremiumDays + 1 {
+		day := date.Of(j.Now).AddDays(ahead)
+		p, ok := j.InForce.Rules.PremiumAt(day, purpose)
+		if !ok || p.MandatesOff || !p.InSeason(day) || p.InsuredYear == p.CollectsFor(day) {
+			continue
+		}
+		code := "premium_other_year"
+		if p.InsuredYear == 0 {
+			code = "premium_no_year"
+		}
+		j.report(code, string(purpose)+" "+strconv.Itoa(p.CollectsFor(day)), p.Amount.String(), time.Time{})
+		return
 	}
 }

@@ -376,6 +376,20 @@ var troubles = []admin.Trouble{
 		Do:     say("在工作时间安排更换。", "Schedule their renewal during business hours."),
 	},
 	{
+		Code: "premium_other_year", Level: admin.LevelWarn, Who: owners["two"], Page: "ends", Manual: "payments.md#premiums",
+		Title:   say("{}：规则中的保费属于其他年度", "{}: the rules state the premium for another year"),
+		Means:   say("除非核心系统返回应缴金额，否则代缴委托将等待。", "Mandates wait, unless the core system states what a person owes."),
+		Do:      say("请在规则中更新 amount 和 insured_year。", "Update amount and insured_year in the rules."),
+		Command: "gateway rules apply --help",
+	},
+	{
+		Code: "premium_no_year", Level: admin.LevelWarn, Who: owners["two"], Page: "ends", Manual: "payments.md#premiums",
+		Title:   say("{}：规则中的保费未注明年度", "{}: the rules state the premium without its year"),
+		Means:   say("即使该金额已过时，代缴委托也会照此扣款。", "Mandates collect this amount even if it is outdated."),
+		Do:      say("请核对规则中的 amount，并加上 insured_year。", "Check amount in the rules, and add insured_year."),
+		Command: "gateway rules apply --help",
+	},
+	{
 		Code: "backup", Level: admin.LevelWarn, Who: owners["us"], Page: "cluster",
 		Manual: "alerts/backup-old.md",
 		Title:  say("没有近期的备份", "There is no recent backup"),

@@ -335,7 +335,7 @@ func (t *term) checkPerson(
 	}
 	a := &wirepb.CheckPersonAnswer{}
 	if q.GetForMandate() {
-		a.NoPremiums = t.s.Core != nil && !t.s.Core.Capabilities().Premiums
+		a.NoPremiums = t.rejectsMandates()
 		return a, nil
 	}
 	if who.Region != string(t.s.Self) {

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
@@ -50,8 +51,17 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 		ticket.PremiumPayment = status.PaymentID
 	case status.PaymentID != "":
 		ticket.Code = string(code.PremiumPaid)
-	case !status.RegistrationRefunded:
-		err = t.checkPremiumAtCore(ctx, purpose, year, i, ticket)
+	}
+	if ticket.GetCode() != "" {
+		return nil
+	}
+	found, err := t.findPremiumAtCore(ctx, purpose, year, i)
+	switch {
+	case err != nil:
+	case found.Paid && ticket.GetPremiumPayment() == "" && !status.RegistrationRefunded: // for example, in cash
+		ticket.Code = string(code.PremiumPaid)
+	case found.HasDue && q.GetAmount() > found.Due:
+		ticket.Code, ticket.PremiumAmount = string(code.InvalidAmount), found.Due
 	}
 	if err != nil || ticket.GetCode() != "" {
 		return err
@@ -59,7 +69,7 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 	return t.checkFormerHomes(ctx, purpose, year, i, ticket)
 }
 
-// checkPremiumTerms writes the insured year into the ticket, and refuses more than the premium of the rules. A lower
+// checkPremiumTerms writes the insured year into the ticket, and refuses more than the ceiling of the rules. A lower
 // amount is a reduced premium.
 func (t *term) checkPremiumTerms(q *wirepb.LookUp, year int, ticket *wirepb.Ticket) {
 	day := date.Of(t.s.Now())
@@ -68,39 +78,44 @@ func (t *term) checkPremiumTerms(q *wirepb.LookUp, year int, ticket *wirepb.Tick
 		return
 	}
 	ticket.InsuredYear = ledger.WireYear(year)
-	rules, err := t.s.Ledger.InForce().Rules.At(day)
-	if err != nil {
-		return
-	}
-	if full, ok := rules.Premium(policy.Purpose(q.GetPremium())); ok && q.GetAmount() > full.Amount.Fen() {
-		ticket.Code, ticket.PremiumAmount = string(code.InvalidAmount), full.Amount.Fen()
+	rule, ok := t.s.Ledger.InForce().Rules.PremiumAt(day, policy.Purpose(q.GetPremium()))
+	if ok && q.GetAmount() > rule.Ceiling().Fen() {
+		ticket.Code, ticket.PremiumAmount = string(code.InvalidAmount), rule.Ceiling().Fen()
 	}
 }
 
-// checkPremiumAtCore refuses a premium that the core system has as paid, for example in cash.
-func (t *term) checkPremiumAtCore(
-	ctx context.Context, purpose policy.Purpose, year int, i InsuredPerson, ticket *wirepb.Ticket,
-) error {
+// findPremiumAtCore reads a premium from the core system, if that registers premiums.
+func (t *term) findPremiumAtCore(
+	ctx context.Context, purpose policy.Purpose, year int, i InsuredPerson,
+) (adapters.Premium, error) {
+	var found adapters.Premium
 	register, ok := t.s.Core.(adapters.Premiums)
 	if !ok || !t.s.Core.Capabilities().Premiums {
-		return nil
+		return found, nil
 	}
 	who, err := t.s.Ledger.InForce().Rules.NameDocument(i.Who, date.Of(t.s.Now()))
 	if err != nil {
-		return fmt.Errorf("exchange: check a premium in the core system: %w", err)
+		return found, fmt.Errorf("exchange: check a premium in the core system: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
 	defer cancel()
-	var paid bool
 	if err = t.s.CheckCore(ctx); err == nil {
-		paid, err = register.PremiumPaid(ctx, ledger.CorePerson(who), string(purpose), year)
+		found, err = adapters.FindPremium(ctx, register, ledger.CorePerson(who), string(purpose), year)
 	}
 	t.s.Metrics.countCoreCall(ctx, err)
 	if err != nil {
-		return fmt.Errorf("exchange: check a premium in the core system: %w", err)
+		return found, fmt.Errorf("exchange: check a premium in the core system: %w", err)
 	}
-	if paid {
-		ticket.Code = string(code.PremiumPaid)
+	return found, nil
+}
+
+// rejectsMandates reports whether no mandate could pay a premium here. The payer's home does not name the purpose, so
+// the rules must turn off the mandates of all their premiums.
+func (t *term) rejectsMandates() bool {
+	if t.s.Core != nil && !t.s.Core.Capabilities().Premiums {
+		return true
 	}
-	return nil
+	rules, err := t.s.Ledger.InForce().Rules.At(date.Of(t.s.Now()))
+	return err == nil && len(rules.Premiums) > 0 &&
+		!slices.ContainsFunc(rules.Premiums, func(p policy.Premium) bool { return !p.MandatesOff })
 }

@@ -22,11 +22,14 @@ import (
 // setSeason adds a version of the home's rules, and reports whether it was accepted.
 func (o *taxOffices) setSeason(day string, from, to int) bool {
 	o.t.Helper()
+	return o.putPremium(date.Of(beijingTime(o.t, day, "12:00:00")),
+		policy.Premium{Purpose: policy.PurposeResidentPremium, Amount: 400_00, SeasonFrom: from, SeasonTo: to})
+}
+
+func (o *taxOffices) putPremium(from date.Date, p policy.Premium) bool {
+	o.t.Helper()
 	rules := o.Regions[home].Ledger.InForce().Rules.Versions()[0]
-	rules.EffectiveFrom = date.Of(beijingTime(o.t, day, "12:00:00"))
-	rules.Premiums = []policy.Premium{
-		{Purpose: policy.PurposeResidentPremium, Amount: 400_00, SeasonFrom: from, SeasonTo: to},
-	}
+	rules.EffectiveFrom, rules.Premiums = from, []policy.Premium{p}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {
 		o.t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -36,13 +37,18 @@ type registry struct {
 
 func newRegistry(t *testing.T) *registry {
 	t.Helper()
+	return newRegistryWith(t, nil)
+}
+
+func newRegistryWith(t *testing.T, log func(federation.Region, consensus.Log) consensus.Log) *registry {
+	t.Helper()
 	r := &registry{
 		core: newCore(7), bank: newCore(8),
 		son:    regiontest.NewEmployee(string(payers), "张建国", 1, 5000_00),
 		mother: regiontest.NewResident(string(home), "王秀英", 2),
 	}
 	r.testFederation = newTestFederation(t, regiontest.Config{
-		Codes: []federation.Region{payers, home},
+		Codes: []federation.Region{payers, home}, Log: log,
 		Cores: map[federation.Region]adapters.Core{payers: r.bank, home: r.core},
 	})
 	r.passUntil("2000-11-05", "10:00:00", time.Second)

@@ -12,6 +12,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -124,7 +125,7 @@ func readIdentity(v ledger.View, rec *ledger.PremiumRecord) ([]byte, error) {
 // needs no command.
 func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
 	if t.c.Core != nil && t.c.register == nil {
-		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: code.NotSupported}, nil
+		return blockedBy(code.NotSupported), nil
 	}
 	if t.c.CheckCore != nil {
 		if err := t.c.CheckCore(ctx); err != nil {
@@ -134,33 +135,65 @@ func (t *term) resolvePremium(ctx context.Context, o *service.PremiumOrder) (*le
 	if o.Premium.State == ledger.StatePaying {
 		return t.registerPaid(ctx, o)
 	}
-	if t.c.register != nil {
-		report, err := t.checkPaid(ctx, o)
-		if err != nil || report != nil {
-			return report, err
-		}
+	found, err := t.findPremium(ctx, o)
+	switch reason := adapters.ReasonOf(err); {
+	case reason != "":
+		return blockedBy(codeOf(reason)), nil
+	case errors.Is(err, adapters.ErrPremiumDue): // It waits for the next day, and leaves its place to other persons.
+		t.c.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the amount of a premium; retrying tomorrow",
+			slog.String("error", err.Error()))
+		return blockedBy(code.InvalidAmount), nil
+	case err != nil:
+		return nil, err
+	case found.Paid:
+		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: code.PremiumPaid}, nil
+	}
+	if report := t.chooseAmount(&o.Premium, found); report != nil {
+		return report, nil
 	}
 	code, err := t.c.Service.BeginPremium(ctx, *o)
 	if err != nil || code == "" {
 		return nil, err
 	}
-	return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: code}, nil
+	return blockedBy(code), nil
 }
 
-// checkPaid asks the core whether the premium is paid already; nil if it is not.
-func (t *term) checkPaid(ctx context.Context, o *service.PremiumOrder) (*ledger.PremiumReport, error) {
+func blockedBy(c code.Code) *ledger.PremiumReport {
+	return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: c}
+}
+
+// findPremium reads a premium from the core system, if the region has one.
+func (t *term) findPremium(ctx context.Context, o *service.PremiumOrder) (adapters.Premium, error) {
+	if t.c.register == nil {
+		return adapters.Premium{}, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, coreCall)
 	defer cancel()
-	paid, err := t.c.register.PremiumPaid(ctx, ledger.CorePerson(o.Who), string(o.Premium.Purpose), o.Premium.Year)
-	switch reason := adapters.ReasonOf(err); {
-	case reason != "":
-		return &ledger.PremiumReport{Finding: ledger.PremiumBlocked, Code: codeOf(reason)}, nil
-	case err != nil:
-		return nil, err
-	case paid:
-		return &ledger.PremiumReport{Finding: ledger.PremiumPaidBefore, Code: code.PremiumPaid}, nil
+	return adapters.FindPremium(ctx, t.c.register, ledger.CorePerson(o.Who), string(o.Premium.Purpose), o.Premium.Year)
+}
+
+// chooseAmount sets the amount of an unpaid premium, or reports why nothing is collected. It never lowers an amount to
+// the ceiling, because any payment counts as the whole premium. Payers' homes of every release know its codes.
+func (t *term) chooseAmount(p *ledger.PremiumRecord, found adapters.Premium) *ledger.PremiumReport {
+	in, due := t.c.Ledger.InForce(), money.Amount(found.Due)
+	rule, isOpen := in.Rules.PremiumAt(date.Of(t.c.Now()), p.Purpose)
+	switch {
+	case in.Format < ledger.FormatCorrections: // The state can register only the amount that it already has.
+		if found.HasDue && due != p.Amount {
+			return blockedBy(code.NotSupported)
+		}
+	case found.HasDue && due == 0:
+		return &ledger.PremiumReport{Finding: ledger.PremiumNotDue}
+	case !isOpen || rule.MandatesOff:
+		return blockedBy(code.NotSupported)
+	case found.HasDue && due <= rule.Ceiling():
+		p.Amount = due
+	case !found.HasDue && rule.HasAmountFor(p.Year):
+		p.Amount = rule.Amount
+	default:
+		return blockedBy(code.InvalidAmount)
 	}
-	return nil, nil //nolint:nilnil // it is not paid
+	return nil
 }
 
 // registerPaid registers the premium as paid. The reference is the payment's, the same for every leader; an unknown

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
@@ -134,6 +135,8 @@ func (w *workList) addPremiums(purpose policy.Purpose) error {
 
 func (j Judge) judgePremium(p *ledger.PremiumRecord, season *ledger.SeasonRecord) *admin.Step {
 	switch {
+	case p.State == ledger.StateWaiting && p.Code == code.InvalidAmount:
+		return j.newStep("premium_amount", j.Self, season.Day.AddDays(2).Start())
 	case p.State == ledger.StateWaiting:
 		return addCode(j.newStep("premium_waits", j.Self, season.Day.AddDays(2).Start()), p.Code)
 	case p.State == ledger.StatePaying:

@@ -33,9 +33,9 @@ func (s *Service) CreateMandate(
 	}
 	if lacks {
 		return client.Mandate{}, false, code.RefuseWith(code.PurposeNotOpen, "/purpose",
-			"The core system of the beneficiary's region cannot register premiums, so a mandate would never pay. Pay the "+
+			"The beneficiary's region has turned off mandates, or its core system cannot register premiums. Pay the "+
 				"premium through that region's tax office.",
-			"使用人参保地的核心系统不能登记保费，代缴委托无法扣款。请通过当地税务部门缴费。")
+			"使用人参保地已停用代缴委托，或其核心系统不能登记保费。请通过当地税务部门缴费。")
 	}
 	o, err := s.propose(ctx, &ledger.MakeMandate{
 		Request: key, MandateID: s.Vault.ID("m-" + string(s.Self)), GrantID: grantID, Purpose: purpose, MaxAmount: most,

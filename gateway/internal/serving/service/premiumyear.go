@@ -23,11 +23,16 @@ func (s *Service) checkPremiumTicket(o *payment.Order, ticket *wirepb.Ticket) er
 			"This region supports insured_year only after its upgrade to data format 7. Omit the field to pay for the "+
 				"year that the season collects for.",
 			"本统筹区升级到数据格式 7 后才支持 insured_year。删去该字段即可缴纳缴费期对应年度的保费。")
+	case refusal == code.InvalidAmount && ticket.GetPremiumAmount() == 0:
+		return code.RefuseWith(code.InvalidAmount, "/amount",
+			"The person's home region states that no premium is due for this insured year. Collect nothing.",
+			"参保地核定此人该参保年度无需缴费，请勿收取。")
 	case refusal == code.InvalidAmount:
 		full := money.Amount(min(max(ticket.GetPremiumAmount(), 0), money.Max.Fen())).String()
 		return code.RefuseWith(code.InvalidAmount, "/amount",
-			"The amount exceeds the premium of the person's home region. Request at most "+full+".",
-			"金额超过参保地规定的保费，最多可申请 "+full+" 元。")
+			"The amount exceeds the premium of the person's home region. Request at most "+full+". If the person owes "+
+				"more, have that region correct its amount first, because a premium can be paid only once.",
+			"金额超过参保地规定的保费，最多可申请 "+full+" 元。保费只能缴纳一次，如应缴金额更高，请先由参保地更正。")
 	case refusal != "" && refusal != code.PremiumPaid:
 	case o.InsuredYear != 0 && year != o.InsuredYear:
 		return code.RefuseWith(code.NotSupported, "/insured_year",

@@ -24,6 +24,8 @@ const (
 	LogAhead = 5 * time.Second
 	// DiskDays is for how many days the free disk space must last at the current growth.
 	DiskDays = 14
+	// PremiumDays is how many days before a season the rules must state the premium for its insured year.
+	PremiumDays = 60
 	// Expiry is how long before its end a key, a certificate or the directory is reported.
 	Expiry = federation.ExpiryWarning
 )

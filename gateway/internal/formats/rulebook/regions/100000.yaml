@@ -24,7 +24,7 @@ binding_checks: {one_spouse: true, ages: true, beneficiaries_max: 30}
 purposes_by_scope:         # in place of purposes, for payments in another province
   cross_province: [outpatient, inpatient, emergency, chronic, drug, device, consumable, resident_premium, ltc_premium]
 emergency_days: 0          # an emergency cannot be completed afterwards until the region says how long
-premiums:
+premiums:                  # add insured_year to each amount, so that no later season collects it
   resident_premium: {amount: "400.00", season_from: "09-01", season_to: "12-31"}
 
 commitment:                # the digest that a consent cites is the SM3 of text_zh

@@ -37,7 +37,8 @@ func (x *Tx) SetRules(now time.Time, c *ledger.SetRules) state.Outcome {
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 	}
-	if x.Format < ledger.FormatWallet && rules.UsesWalletKeys() { // an older node cannot decode them
+	if x.Format < ledger.FormatWallet && rules.UsesWalletKeys() ||
+		x.Format < ledger.FormatCorrections && rules.UsesPremiumKeys() { // an older node cannot decode them
 		return state.Refuse(code.InvalidRequest)
 	}
 	if rules.Region != string(x.Self) {
@@ -73,9 +74,25 @@ func (x *Tx) SetRules(now time.Time, c *ledger.SetRules) state.Outcome {
 			return state.Refuse(code.RateLimited)
 		}
 	}
+	x.restartPremiumPasses(&rules, today)
 	x.Rules, x.InForceChanged = book, true
 	x.Set(key, data)
 	return state.Outcome{ID: day}
+}
+
+// restartPremiumPasses retries the premiums that new rules for today change, because the season may end tonight.
+func (x *Tx) restartPremiumPasses(next *policy.Rules, today date.Date) {
+	before, none := x.Rules.At(today)
+	if x.Format < ledger.FormatCorrections || none != nil || next.EffectiveFrom != today {
+		return
+	}
+	for _, p := range next.Premiums {
+		key := ledger.SeasonKey(p.Purpose)
+		if s := x.Seasons.Get(key); s != nil && !s.Closing && !s.Closed && !slices.Contains(before.Premiums, p) {
+			s.After, s.Done = "", false
+			x.Seasons.Put(key, s)
+		}
+	}
 }
 
 func refusePastRules(err error) state.Outcome {

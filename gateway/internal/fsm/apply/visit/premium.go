@@ -236,6 +236,8 @@ func (x *Tx) ApplyPremiumReport(now time.Time, c *ledger.PremiumReport) state.Ou
 		default: // the other payment has ended since the leader saw it
 			x.failPremiumAttempt(now, rec, "")
 		}
+	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumNotDue && x.Format >= ledger.FormatCorrections:
+		x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid) // with a code, it is tried daily: the zero may be wrong
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumBlocked:
 		x.failPremiumAttempt(now, rec, c.Code)
 	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && x.Format >= ledger.FormatAlarms:
@@ -258,6 +260,9 @@ func (x *Tx) bindPremiumPayment(c *ledger.CreatePayment) code.Code {
 		return code.WrongState
 	}
 	rec.PaymentID = c.PaymentID
+	if x.Format >= ledger.FormatCorrections {
+		rec.Amount = c.Amount
+	}
 	x.setPremiumState(rec, ledger.StateHolding)
 	return ""
 }
