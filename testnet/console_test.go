@@ -161,6 +161,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.takeDialogPictures("approve", "approve")
 	b.click("[data-act=approve]")
 	b.see("dialog .summary", "¥100.00 更正增加，流水号 C-100", "其余 95 项", "无法删除")
+	b.see("dialog .summary", "十二月<b>明细</b>", "窗口", "×100")
 	b.await(`!$("dialog").textContent.includes('{"')`)
 	b.fillForm("dialog", "已核对")
 	b.see("main", "已登记 100 笔")
@@ -346,9 +347,9 @@ func (n *night) runGateway(who string, args ...string) string {
 // postCorrections sends corrections of 1.00, 2.00 and so on, which need a second person.
 func (n *night) postCorrections(who string, to topology.Person, count int) {
 	n.t.Helper()
-	text := []byte("业务流水号,业务类型,证件号码,姓名,金额,原流水号,事由\n")
+	text := []byte("十二月<b>明细</b>\n业务流水号,业务类型,证件号码,姓名,金额,原流水号,事由,来源\n")
 	for i := 1; i <= count; i++ {
-		text = fmt.Appendf(text, "C-%d,更正增加,%s,%s,%[1]d.00,opening,基数有误\n", i, to.IDNumber, to.Name)
+		text = fmt.Appendf(text, "C-%d,更正增加,%s,%s,%[1]d.00,opening,基数有误,窗口\n", i, to.IDNumber, to.Name)
 	}
 	path := filepath.Join(n.staff, "corrections.csv")
 	must(n.t, os.WriteFile(path, text, 0o600))

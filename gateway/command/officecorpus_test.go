@@ -39,6 +39,8 @@ func checkArgs(text, path string) []string {
 	switch {
 	case strings.Contains(text, "E-1"):
 		return []string{"people", "events", "--kind=died", "--dry-run", path}
+	case strings.Contains(text, "G-1"):
+		return []string{"grants", "import", "--dry-run", path}
 	case strings.Contains(text, "A-1"):
 		return []string{"book", "post", "--dry-run", path}
 	case strings.Contains(text, "试一医院"):
@@ -178,7 +180,7 @@ func doubtfulFiles() [][2]string {
 		{entryList + "注：陈试二已作废\n", "作废#"},
 		{"=11月\n" + entryList + "=12月\n单号,对象,数额\nA-3,林试一,5.00", "12月: '?'"},
 		{"单位：分\n" + replace(personList, ".", ""), "unit: 分"},
-		{widen(personList, "是否激活医保码", "是", "否"), "否: read"},
+		{widen(personList, "是否已确认", "是", "否"), "否: read"},
 		{widen(personList, "卡状态", "已激活", "未激活"), "已激活: read"},
 		{widen(personList, "社会保障号码", "350102198001010011", "350102199001010040"), "社会保障号码: "},
 		{replace(personList, "310", "城镇职工医保"), `城镇职工医保: "310"`},

@@ -199,7 +199,7 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 		"甲类: debit\n    乙类: skip", 1)
 	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping))
 	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no_reference") ||
-		!strings.Contains(act, `rows_left_out\":1`) ||
+		!strings.Contains(act, `rows_left_out\":1`) || !strings.Contains(act, "未处理的行: 4") ||
 		strings.Contains(get("li", "clearing"), "=B1") {
 		t.Errorf("before the approval: %s", act)
 	}

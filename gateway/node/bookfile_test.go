@@ -152,7 +152,8 @@ func TestBookFileOfTwo(t *testing.T) {
 		return out.String()
 	}
 	file := filepath.Join(dir, "day.csv")
-	text := "流水号,类型,身份证号,姓名,金额\n1,划入," + them.IDNumber + ",郑一,20\n2,销户," + them.IDNumber + ",郑一,\n"
+	text := "郑一的业务（2026-06-30，20260701）\n流水号,类型,身份证号,姓名,金额,来源\n1,划入," + them.IDNumber +
+		",郑一,20,窗口\n2,销户," + them.IDNumber + ",郑一,,补录\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -160,6 +161,10 @@ func TestBookFileOfTwo(t *testing.T) {
 	m := approvalPattern.FindStringSubmatch(out)
 	if m == nil || !strings.Contains(out, "posted 1, already posted 0, rejected 0, waiting 1, of 2") {
 		t.Fatalf("%s", out)
+	}
+	out = by("wang", nil, "acts", "show", m[1], "-o", "table")
+	if !strings.Contains(out, `[1] "郑*的业务（2026-06-30，20260701）"`) || !strings.Contains(out, `来源: "窗口" ×1, "补录" ×1`) {
+		t.Errorf("the approver does not see what was skipped: %s", out)
 	}
 	by("li", command.ErrRefused, "acts", "approve", m[1], "--digest", m[2])
 	if out = by("wang", nil, "acts", "approve", m[1], "--digest", m[2]); !strings.Contains(out, `120.00`) {

@@ -21,6 +21,13 @@ const ReasonHeader = "Gongji-Reason"
 // ReasonMax is how many characters a reason may have.
 const ReasonMax = 200
 
+// SkippedHeader lists the titles and unused columns of the file from which a call was made, as lines of UTF-8 in
+// base64. If the call creates an approval request, the approver sees them. The caller must mask names.
+const SkippedHeader = "Gongji-Skipped"
+
+// SkippedMax is how many bytes these lines may have, so that the header fits into the 8 KiB that proxies accept.
+const SkippedMax = 5600
+
 // Words are one statement for people, in both languages.
 type Words struct {
 	ZH string `json:"zh"`

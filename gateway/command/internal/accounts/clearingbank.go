@@ -121,6 +121,7 @@ func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
+	layout.Settle()
 	decisions, err := layout.Encode(nil)
 	content, unread := textfile.Read(c.File, admin.StatementMax)
 	if err = errors.Join(err, unread); err != nil {

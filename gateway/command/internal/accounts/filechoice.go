@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
@@ -77,10 +78,11 @@ func (c *FileChoice) CheckFile(ctx context.Context, p *cli.Program, undone bilin
 		return errors.Join(err, cli.RefuseWith(undone.EN, undone.ZH))
 	}
 	if err = r.err; err == nil {
+		p.Skipped = r.about.ListForApproval(admin.SkippedMax)
 		err = p.Print("%s", r.about.Summary())
 	}
 	if err == nil && r.refusals.All > 0 {
-		err = printRefusals(p, &r.refusals, undone.EN, undone.ZH)
+		err = printProblems(p, &r.refusals, undone)
 	}
 	switch {
 	case len(r.doubts) > 0:
@@ -98,6 +100,17 @@ func (c *FileChoice) CheckFile(ctx context.Context, p *cli.Program, undone bilin
 		})
 	}
 	return err
+}
+
+// printProblems calls no row invalid that only raises a question.
+func printProblems(p *cli.Program, refusals *spreadsheet.Refusals, undone bilingual.Text) error {
+	if refusals.Rows > 0 {
+		return printRefusals(p, refusals, undone.EN, undone.ZH)
+	}
+	for _, r := range refusals.Kept {
+		_, _ = fmt.Fprintln(p.Stderr, r)
+	}
+	return errors.Join(errInvalidRows, p.PrintPair("the file raises questions: "+undone.EN, "文件有待确认的问题，"+undone.ZH))
 }
 
 func tell(p *cli.Program, t bilingual.Text) { _, _ = fmt.Fprintln(p.Stderr, p.Err.SayPair(t.EN, t.ZH)) }

@@ -30,6 +30,8 @@ type Program struct {
 
 	Command  string // the running command, such as "acts show"
 	Out, Err Voice  // for Stdout and for Stderr
+
+	Skipped []string // what the command has skipped in its office file; its calls pass this on to an approval request
 }
 
 // Execute completes the connection flags of the selected command, runs it, and translates its error.

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ type Remote struct { //nolint:recvcheck // calls take a copy, and only fillConne
 	isMatched    bool             // --admin alone has selected the profile
 	hasOthers    bool             // another node could respond instead
 	reason       string           // goes with every call
+	skipped      []string         // see Program.Skipped
 	local        *http.Client     // set for the node of this machine
 	profileLogin *automaticLogin  // set if the profile has the factors
 	now          func() time.Time // judges the node's certificate; nil: the system's clock
@@ -117,6 +119,7 @@ func (r Remote) RetryPost(ctx context.Context, p *Program, path string, document
 	if err != nil {
 		return nil, err
 	}
+	r.skipped = p.Skipped
 	wait := backoff.NewExponentialBackOff(backoff.WithMaxElapsedTime(RetryFor))
 	return backoff.RetryNotifyWithData(func() ([]byte, error) {
 		a, err := r.ExchangeCall(ctx, Call{http.MethodPost, path, "application/json", data})
@@ -144,6 +147,7 @@ type Call struct {
 // SendCall makes a call and returns the body of the answer. If an act now waits for a second person, it prints that
 // and returns ErrWaits.
 func (r Remote) SendCall(ctx context.Context, p *Program, c Call) ([]byte, error) {
+	r.skipped = p.Skipped
 	a, err := r.ExchangeCall(ctx, c)
 	if err != nil {
 		return nil, err
@@ -213,6 +217,9 @@ func (r Remote) sendRequest(ctx context.Context, c Call, token string) (*http.Re
 	}
 	if r.reason != "" {
 		q.Header.Set(admin.ReasonHeader, url.PathEscape(r.reason))
+	}
+	if len(r.skipped) > 0 {
+		q.Header.Set(admin.SkippedHeader, base64.StdEncoding.EncodeToString([]byte(strings.Join(r.skipped, "\n"))))
 	}
 	if token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)

@@ -20,6 +20,7 @@ const FileMax = 256 << 10
 // The decisions that are not the name of a field, a code or a unit.
 const (
 	Ignore   = "ignore"   // the column or note has no effect
+	ByValue  = "by_value" // each value of the column needs a decision
 	Read     = "read"     // the sheet is read, or the rows with the value are
 	Skip     = "skip"     // the sheet is left out, or the rows with the value are
 	Empty    = "empty"    // the value counts as an empty cell
@@ -36,6 +37,7 @@ const (
 	Outflow     = "outflow"
 	Values      = "values"
 	Notes       = "notes"
+	Seen        = "seen"
 )
 
 // ErrInvalid is returned for a mapping that cannot be used.
@@ -54,12 +56,15 @@ type Mapping struct {
 	Outflow     string                       `yaml:"outflow,omitempty"`
 	Values      map[string]map[string]string `yaml:"values,omitempty"` // by heading
 	Notes       map[string]string            `yaml:"notes,omitempty"`
+
+	// Seen has the values of unused columns, by heading. Unlike Values, it exempts no value from a check.
+	Seen map[string][]string `yaml:"seen,omitempty"`
 }
 
 // Decision is one entry of a mapping.
 type Decision struct {
 	Section string
-	Column  string // only in the section Values
+	Column  string // only in the sections Values and Seen
 	Key     string // empty in the sections that have a single value or a list
 	Value   string
 }
@@ -80,6 +85,10 @@ func (m *Mapping) Apply(decisions ...Decision) {
 			m.Notes = with(m.Notes, d.Key, d.Value)
 		case Values:
 			m.Values = with(m.Values, d.Column, with(m.Values[d.Column], d.Key, d.Value))
+		case Seen:
+			if !slices.Contains(m.Seen[d.Column], d.Key) {
+				m.Seen = with(m.Seen, d.Column, append(m.Seen[d.Column], d.Key))
+			}
 		case Unit:
 			m.Unit = d.Value
 		case Outflow:
@@ -118,7 +127,24 @@ func (m *Mapping) Decisions() []Decision {
 	for _, column := range slices.Sorted(maps.Keys(m.Values)) {
 		add(Values, column, m.Values[column])
 	}
+	for _, column := range slices.Sorted(maps.Keys(m.Seen)) {
+		for _, key := range m.Seen[column] {
+			all = append(all, Decision{Section: Seen, Column: column, Key: key})
+		}
+	}
 	return all
+}
+
+// Settle rewrites the mapping of a file that has passed its checks, so that a node of any release reads that file
+// without a question.
+func (m *Mapping) Settle() {
+	maps.DeleteFunc(m.Columns, func(_, decision string) bool { return decision == ByValue })
+	for column := range m.Seen {
+		if len(m.Values[column]) == 0 && m.Columns[column] == "" {
+			m.Columns = with(m.Columns, column, Ignore)
+		}
+	}
+	m.Seen = nil
 }
 
 // Clone returns a copy that shares nothing with m.
@@ -171,7 +197,7 @@ func (m *Mapping) check() error {
 	accepted := map[string][]string{Sheets: {Read, Skip}, Notes: {Ignore}, Outflow: {Negative}}
 	var err error
 	for _, d := range m.Decisions() {
-		if d.Value == Open || strings.HasPrefix(d.Key, Open+" ") {
+		if d.Value == Open || d.Section != Seen && strings.HasPrefix(d.Key, Open+" ") {
 			err = errors.Join(err, d.Reject("replace ? with your decision", "请把 ? 改为您的决定"))
 		} else if values := accepted[d.Section]; values != nil {
 			err = errors.Join(err, d.Expect(values...))

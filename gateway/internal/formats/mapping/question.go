@@ -69,11 +69,12 @@ func (q *Question) Proposal() []Decision {
 // listAnswers lists what can be written at the place of the subject, or else in the section of the columns.
 func (q *Question) listAnswers() string {
 	var words []string
+	section := q.Open[0].Section
 	for _, a := range q.Answers {
-		if d := a.Decisions[0]; d.Section == q.Open[0].Section {
+		if d := a.Decisions[0]; d.Section == section {
 			words = append(words, a.Word)
 		} else {
-			words = append(words, "or in "+strings.Join(d.path(), " → ")+": "+d.Value)
+			words, section = append(words, "or in "+strings.Join(d.path(), " → ")+": "+d.Value), d.Section
 		}
 	}
 	return strings.Join(words, ", ")

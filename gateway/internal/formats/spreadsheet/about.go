@@ -21,6 +21,7 @@ type About struct {
 	UnusedSheets  []string
 	Columns       []string // each with its letters, its heading and its meaning
 	UnusedColumns []string
+	Skipped       []string // the titles, and the unused columns with their values; identities are masked
 
 	Notes     Rows // titles, notes, signatures and repeated headers
 	Totals    Rows // totals that agree with the list
@@ -116,6 +117,7 @@ func formatList(items []string, count int, hasMore bool) string {
 func (a *About) noteCell(c *Cell, u *usedColumn) {
 	if u.Default != "" && c.Empty() {
 		a.Defaults.Add(c.Row)
+		u.hasGaps = true
 	}
 	if u.Kind == Amounts && c.raw.is(flagRed) {
 		a.Red.Add(c.Row)
@@ -125,7 +127,10 @@ func (a *About) noteCell(c *Cell, u *usedColumn) {
 // About says how the file is read. It is complete once Next has returned io.EOF.
 func (t *Table) About() About {
 	a := t.about
-	a.Mapping = t.makeMapping()
+	a.Mapping, a.Skipped = t.makeMapping(), t.listSkipped()
+	for _, q := range a.quotes {
+		q.text = t.layout.mask(q.text, len(q.text))
+	}
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		name := c.letters + " " + printable(c.heading)
@@ -170,6 +175,10 @@ func (a *About) Summary() string {
 			_, _ = fmt.Fprintf(&b, "%s: %s\n", line[0], line[1])
 		}
 	}
+	if len(a.Skipped) > 0 {
+		_, _ = fmt.Fprintf(&b, "skipped titles and columns (value ×rows) / 已跳过的标题和列（取值 ×行数）:\n  %s\n",
+			strings.Join(a.Skipped, "\n  "))
+	}
 	if len(a.quotes) > 0 {
 		b.WriteString("remarks and notes that had no effect, please check / 以下备注和说明未影响处理，请核对:\n")
 	}
@@ -189,8 +198,11 @@ var (
 )
 
 // printable makes a heading or the name of a sheet safe to print: one short line without an identity number.
-func printable(s string) string {
-	const runesMax = 40
+func printable(s string) string { return shorten(s, printedMax) }
+
+const printedMax = 40 // characters
+
+func shorten(s string, runesMax int) string {
 	runes := []rune(longNumber.ReplaceAllString(s, "…"))
 	if len(runes) > runesMax {
 		runes = append(runes[:runesMax], '…')

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/support/bilingual"
 )
 
@@ -82,14 +83,15 @@ func (l *layout) refuseAsField(c Cell, fields []*usedColumn) *RowError {
 			(len(fields) == 1 || fields[0].resemblance(c.Heading) > fields[1].resemblance(c.Heading)) {
 			proposed = fields[0].Name
 		}
-		isTaken := func(u *usedColumn) bool { return u.at >= 0 && u != column.rivalEnd }
-		l.askColumn(column, proposed, slices.DeleteFunc(fields, isTaken)...)
+		isUnlikely := func(u *usedColumn) bool {
+			return u != column.rivalEnd && (u.at >= 0 || u.Sought && u.Kind != Dates)
+		}
+		l.askColumn(column, proposed, slices.DeleteFunc(fields, isUnlikely)...)
 	}
-	const namedMax = 3
-	var names []string
-	for _, a := range column.question.Answers[:min(namedMax, len(column.question.Answers)-1)] { // the last is "ignore"
-		names = append(names, a.Word)
+	field := bilingual.Text{EN: "a limit, an amount, a mandate or a status", ZH: "限额、金额、代缴委托或状态"}
+	if first := column.question.Answers[0].Word; first != mapping.Ignore {
+		field = bilingual.Text{EN: first, ZH: " " + first}
 	}
 	return column.rowError(c.Row, bilingual.Format("the column may be %s, but its heading is not known",
-		"该列可能是 %s，但表头无法识别", strings.Join(names, " / ")), column.fixMeaning()).asking(column.question)
+		"该列可能是%s，但表头无法识别", field), column.fixMeaning()).asking(column.question)
 }

@@ -109,7 +109,7 @@ func (l *layout) applyMapping(m *mapping.Mapping) error {
 	if err := compareHeaders(m.Header, l.header()); err != nil {
 		return err
 	}
-	fields := []string{mapping.Ignore}
+	fields := []string{mapping.Ignore, mapping.ByValue}
 	for _, u := range l.used {
 		fields = append(fields, u.Name)
 	}
@@ -122,12 +122,12 @@ func (l *layout) applyMapping(m *mapping.Mapping) error {
 		case mapping.Columns:
 			same.Key = headingKey(d.Key)
 			err = cmp.Or(d.Expect(fields...), l.applyTo(places, d.Key, d))
-		case mapping.Values:
+		case mapping.Values, mapping.Seen:
 			err = l.applyTo(places, d.Column, d)
 		default:
 			continue
 		}
-		if seen[same] {
+		if seen[same] && d.Section != mapping.Seen {
 			err = d.Reject("the mapping has this entry twice: remove one", "该项重复：请删除其一")
 		}
 		if seen[same] = true; err != nil {
@@ -148,6 +148,14 @@ func (l *layout) applyTo(places map[string]int, key string, d mapping.Decision) 
 			"文件中没有该列：请更正表头，或重新保存映射")
 	}
 	c := l.column(at)
+	if d.Section == mapping.Seen {
+		if c.known == nil {
+			c.known = map[string]bool{}
+		}
+		c.known[d.Key], c.known[fold(d.Key)] = true, true
+		return nil
+	}
+	c.byValue = c.byValue || d.Section == mapping.Columns && d.Value == mapping.ByValue
 	if c.ignored = c.ignored || d.Section == mapping.Columns && d.Value == mapping.Ignore; c.ignored ||
 		d.Section == mapping.Columns {
 		return nil
@@ -246,6 +254,7 @@ func (t *Table) makeMapping() mapping.Mapping {
 				m.Apply(mapping.Decision{Section: mapping.Values, Column: c.key, Key: key, Value: mapping.Read})
 			}
 		}
+		m.Apply(l.listSeen(&l.columns[at])...)
 	}
 	return m
 }

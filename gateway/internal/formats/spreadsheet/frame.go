@@ -29,7 +29,8 @@ func (t *Table) readFrame(raw rawRow, isTitle bool) bool {
 			r.cells[i] = l.makeCell(raw, u.at)
 		}
 	}
-	switch part, err := t.options.Frame(r, isTitle); {
+	part, err := t.options.Frame(r, isTitle)
+	switch {
 	case err != nil:
 		t.report(err)
 		return true
@@ -41,6 +42,9 @@ func (t *Table) readFrame(raw rawRow, isTitle bool) bool {
 		t.about.Unchecked.Add(raw.number)
 	default:
 		t.about.Notes.Add(raw.number)
+	}
+	if isTitle || part == PartNote {
+		t.addTitle(raw)
 	}
 	for _, c := range r.Cells() {
 		t.reportAt(c.column, raw.number, t.judgeUnit(noteUnit(c.Text, t.options.Mapping.Unit)))

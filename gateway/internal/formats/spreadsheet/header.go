@@ -214,6 +214,8 @@ func (t *Table) readTitle(title, header []readRow) {
 			t.known[r.join()] = true
 			t.readNote(r.rawRow)
 			t.checkGroupHeadings(r.rawRow)
+		default:
+			t.addTitle(r.rawRow)
 		}
 	}
 	for _, r := range header {

@@ -24,6 +24,8 @@ type usedColumn struct {
 	again []int // further columns with such a heading
 	more  []int // further columns of Remarks that are in several
 
+	hasGaps bool // an empty cell got the default
+
 	question *mapping.Question // asks for the column, if the file does not have it
 }
 
@@ -58,6 +60,12 @@ type column struct {
 	seen       map[string]int    // the first row of each value that raised no doubt, up to answersMax values
 	isStatus   bool              // the values have shown that the column tells valid rows from others
 
+	counted   []countedValue   // up to one more than fewValues
+	known     map[string]bool  // the values that the mapping has seen; nil if it does not watch the column
+	byValue   bool             // the mapping must decide each value
+	isTrait   bool             // the heading is not known to void rows, so yes and no only describe them
+	askStatus func() *RowError // about the first row's unknown status, which matters if another row differs
+
 	echo struct{ equal, lower, firstLower int } // rows in which a number repeats the amount, or is lower
 
 	question *mapping.Question            // about the column
@@ -74,7 +82,7 @@ type layout struct {
 	columns []column
 	amount  *usedColumn // the field that has Rivals, if the file has it
 
-	names, rivals, confirming, decided []int // places of the columns that are examined for each row
+	names, rivals, confirming, decided, watched []int // places of the columns that are examined for each row
 
 	width   int // columns up to the last one that has a heading
 	cells   int // cells of the header row, empty ones too
@@ -85,6 +93,9 @@ type layout struct {
 	commas  bool // commas separate the cells
 
 	listsEvents bool // each row ends something
+	asksAll     bool // the rows are grants or life events, so any flag or status raises a question
+
+	people map[uint64]struct{} // hashes of the names in the rows
 }
 
 // headingMatch is what a heading means.
@@ -224,7 +235,7 @@ func (v *vocabulary) countHeadings(cells []string) int {
 
 // makeLayout looks for the caller's columns among the headings.
 func (v *vocabulary) makeLayout(headings []string) layout {
-	l := layout{cells: len(headings)}
+	l := layout{cells: len(headings), people: map[uint64]struct{}{}}
 	for i := range v.Columns {
 		u := &usedColumn{Column: v.Columns[i], codes: v.codes[i], at: -1}
 		if l.used = append(l.used, u); len(u.Codes) > 0 && !u.Several {

@@ -105,6 +105,28 @@ func voidReason() bilingual.Text {
 	return bilingual.Text{EN: "the row is marked as void or as not final", ZH: "本行被标记为作废或未生效"}
 }
 
+func unknownStatus() bilingual.Text {
+	return bilingual.Text{EN: "this status is not known to mean that the row is valid", ZH: "无法确定该状态是否表示本行有效"}
+}
+
+var (
+	flagFrame = regexp.MustCompile(`是否|与否|标[志识记]`)
+	// voiding and validating find the stems of the words that void or confirm a row.
+	voiding    = regexp.MustCompile(`[反退撤冲红废删停]|待[^遇]|` + troubles + `|` + endings)
+	validating = regexp.MustCompile(`有效|成功|入账|到账|[审复]核|^已?[核划]|划入|发放|确认`)
+)
+
+// narrowRole lets a yes-or-no column pass if its heading is not known to void or confirm rows. An abbreviation such as
+// TFBZ tells the reader of the summary nothing, so it may still be a status.
+func (c *column) narrowRole(heading string) {
+	subject := flagFrame.ReplaceAllString(heading, "")
+	c.isTrait = strings.ContainsFunc(subject, isHan) && !voiding.MatchString(subject) && !doubtWord.MatchString(subject) &&
+		!validating.MatchString(subject) && !saysCount.MatchString(subject)
+	if c.isTrait && c.role == roleValidFlag && (len(c.values) == 0 || c.known != nil) {
+		c.role = roleOther
+	}
+}
+
 // routineRemark is a remark that only names a period or an everyday transaction.
 var routineRemark = regexp.MustCompile(`^([0-9一二三四五六七八九十]+(年度?|月份?|季度)|[本当][月年]|月度|按月|个人|账户|个账|医保|单位|职工|` +
 	`在职|退休|缴费|划入|利息|本人|支出|消费|药店|购药|门诊|住院|正常|无)*$`)
@@ -157,7 +179,7 @@ func (r Row) judgeText(role columnRole, text string) bilingual.Text {
 		}
 	case role == roleState && !saysCount.MatchString(word),
 		role == roleResult && !saysCount.MatchString(strings.TrimLeft(word, "0")):
-		return bilingual.Text{EN: "this status is not known to mean that the row is valid", ZH: "无法确定该状态是否表示本行有效"}
+		return unknownStatus()
 	case r.contradictsSign(role, text, word):
 		return bilingual.Text{EN: "this direction is unknown or contradicts the row's kind", ZH: "该收支方向无法识别，或与本行的业务类型不一致"}
 	}

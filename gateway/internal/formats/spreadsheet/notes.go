@@ -32,6 +32,7 @@ var (
 // rows follow it.
 func (t *Table) readNote(raw rawRow) {
 	t.about.Notes.Add(raw.number)
+	t.addTitle(raw)
 	if errs := t.checkNote(raw, raw.number < t.about.HeaderRow); len(errs) > 0 {
 		t.report(errs...)
 		return
@@ -171,6 +172,46 @@ func (l *layout) compareDefaults(text string) bilingual.Text {
 		}
 	}
 	return bilingual.Text{}
+}
+
+var (
+	dayInHeading = regexp.MustCompile(`[0-9]{4}([-/.年][0-9]{1,2}[-/.月][0-9]{1,2}|[0-9]{4})`)
+	amountSuffix = regexp.MustCompile(`(金额|发生额|额|amount).*`)
+)
+
+// compareFlags reports a heading that contradicts what a flag says about the rows.
+func (t *Table) compareFlags(c *column) {
+	l := &t.layout
+	if c.use == nil && (!l.listsEvents || c.filled == 0 || c.ignored) {
+		return
+	}
+	report := func(name, value string) {
+		t.reportAt(c, t.about.HeaderRow, t.doubtNote(c.heading+" "+value,
+			bilingual.Format("the heading contradicts --%s %s", "表头与 --%s %s 不一致", name, value)))
+	}
+	if day := parseYearFirst(dayInHeading.FindString(fold(c.heading))); day.Valid() && t.options.AsOf != "" &&
+		day.String() != t.options.AsOf {
+		report("as-of", t.options.AsOf)
+	}
+	for _, u := range l.coded {
+		if u.Default != "" && (u.at < 0 || u.hasGaps) && c.use != u && c.contradictsDefault(u) {
+			report(u.Name, u.Default)
+		}
+	}
+}
+
+func (c *column) contradictsDefault(u *usedColumn) bool {
+	heading, own := normalize(c.heading), u.codes[normalize(u.Default)]
+	said := cmp.Or(u.mentioned(heading, own), own)
+	switch {
+	case own == nil:
+		return false
+	case own.Sign != 0:
+		return c.use.Kind == Amounts && (said != own || direction(amountSuffix.ReplaceAllString(heading, "")) == -own.Sign)
+	case u.Name == "scheme":
+		return said != own && c.use.Kind != Identifier // employees have a 居民身份证 too
+	}
+	return said != own && u.Name == "kind" // the words of other codes occur in any heading, as in 参保人姓名
 }
 
 // judgeTitle returns a reason if a title restricts the list to rows that have ended or are not final. An ending is

@@ -78,8 +78,26 @@ func (l *layout) askColumn(c *column, proposed string, fields ...*usedColumn) *m
 			old.decide(mapping.Ignore))
 	}
 	q.Add(mapping.Ignore, noEffect())
+	if c.use == nil && !c.byValue {
+		q.Add(mapping.ByValue, bilingual.Text{
+			EN: "decide for each value whether its rows are read or left out", ZH: "按取值逐一决定读取还是跳过相应的行",
+		})
+	}
+	l.offerFields(q, c)
 	q.Proposed, c.question = proposed, q
 	return q
+}
+
+// offerFields adds an answer for each field that has no column and is not offered yet.
+func (l *layout) offerFields(q *mapping.Question, c *column) {
+	for _, u := range l.used {
+		if _, isOffered := q.Find(u.Name); u.at < 0 && !isOffered && c.heading != "" && c.use == nil {
+			q.Answers = append(q.Answers, mapping.Answer{
+				Word: u.Name, Meaning: bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()),
+				Decisions: []mapping.Decision{c.decide(u.Name)},
+			})
+		}
+	}
 }
 
 // askField asks which column is a field that the header lacks. It returns nil if all columns are in use.
@@ -182,20 +200,16 @@ func (c *column) askValue(key string, offer func(*mapping.Question)) *mapping.Qu
 
 // askEffect asks whether the rows with a value in a remark or an unused column count.
 func (l *layout) askEffect(c *column, key, proposed string) *mapping.Question {
+	isNew := c.asked[key] == nil
 	q := c.askValue(key, func(q *mapping.Question) {
 		q.Add(mapping.Read, bilingual.Text{EN: "these rows are valid: read them", ZH: "这些行有效：照常读取"})
 		q.Proposed = proposed
-		for _, u := range l.coded {
-			if u.at < 0 && !isDigits(key) && u.codes.find(key) != nil && c.heading != "" {
-				q.Answers = append(q.Answers, mapping.Answer{
-					Word: u.Name, Meaning: bilingual.Format("read the column as %s", "把该列作为%s读取", u.title()),
-					Decisions: []mapping.Decision{c.decide(u.Name)},
-				})
-			}
-		}
 	})
 	if q == nil {
 		return l.askColumn(c, "")
+	}
+	if isNew {
+		l.offerFields(q, c)
 	}
 	return q
 }

@@ -63,7 +63,7 @@ const RefusalsMax = 1000
 type Refusals struct {
 	Kept []*RowError // the first RefusalsMax in the order of the file; equal errors of several rows are one
 	All  int
-	Rows int // rows with at least one
+	Rows int // rows with at least one that is not a question
 
 	last   int // the row of the newest one
 	rest   int
@@ -83,7 +83,7 @@ func (r *Refusals) Add(err error) bool {
 		return false
 	}
 	r.All++
-	if one.Row != r.last {
+	if one.Row != r.last && one.Question == nil {
 		r.Rows++
 		r.last = one.Row
 	}

@@ -102,11 +102,17 @@ func (l *layout) makeCell(raw rawRow, at int) Cell {
 	if !isNull(text) {
 		c.Text = text
 	}
+	isAmount := column.rivalOf != nil || column.use != nil && column.use.Kind == Amounts
+	if isAmount && strings.HasSuffix(text, "-") && accountingZero.MatchString(c.raw.text) {
+		c.Text = "0.00"
+	}
 	c.raw.flags.set(flagText, forced)
 	return c
 }
 
 var (
+	// accountingZero is how the accounting number format writes 0 into a text file: a dash with padding or a currency.
+	accountingZero = regexp.MustCompile(`^\p{Zs}*([¥￥]\p{Zs}*-|-\p{Zs})\p{Zs}*$`)
 	// noteLabel begins a signature, a date, a page number or a note.
 	noteLabel = regexp.MustCompile(`^[(*※\s]*((制表|填表|填报|编制|录入|审核|复核|审批|审定|经办|负责|主管|领导|会计|出纳|财务|单位|部门|科室|` +
 		`分管|机构|操作|联系|电话|打印|导出|报送|签字|签名|签章|盖章|公章|日期|时间|备注|附注|注|说明|注意|事项|数据来源|金额|币种|名称|人|员|\s)+` +
@@ -251,6 +257,7 @@ func (t *Table) doubtRow(raw rawRow, text string) bool {
 	})
 	if e == nil {
 		t.about.Notes.Add(raw.number)
+		t.addTitle(raw)
 		return true
 	}
 	c := &l.columns[l.used[key].at]

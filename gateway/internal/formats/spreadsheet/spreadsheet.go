@@ -85,6 +85,8 @@ type Options struct {
 	// PeopleMax rejects a text with more rows that have an identity number, before any is read. 0 is no limit.
 	PeopleMax int
 
+	AsOf string // the day that --as-of gives the amounts, or ""
+
 	Columns []Column
 	Foreign func(Row) bool // reports rows that do not concern the caller: they are only added to totals; may be nil
 
@@ -116,12 +118,14 @@ type Table struct {
 	problem   error    // why the table cannot be read
 	otherUnit unitNote // the first unit other than yuan in the first rows
 
-	above   []readRow       // the title and the header
-	ahead   []readRow       // rows that were read while looking for the header
-	known   map[string]bool // the rows of title and header, which a printed list repeats on each page
-	totals  totals
-	waiting []error // problems that Next has yet to return
-	ended   bool
+	above      []readRow       // the title and the header
+	ahead      []readRow       // rows that were read while looking for the header
+	known      map[string]bool // the rows of title and header, which a printed list repeats on each page
+	titles     []title
+	moreTitles Rows
+	totals     totals
+	waiting    []error // problems that Next has yet to return
+	ended      bool
 
 	learned       []mapping.Decision // the sheets that were chosen, and the units that notes state
 	sectionDoubts []error            // of notes that are section headings if rows follow them
@@ -202,6 +206,7 @@ func (t *Table) Next() (Row, error) {
 func (t *Table) readRecord(raw rawRow) (Row, bool, error) {
 	t.report(t.sectionDoubts...)
 	t.sectionDoubts = nil
+	t.layout.notePeople(raw)
 	misshapen := cmp.Or(t.layout.checkShape(raw), t.layout.checkCutOff(raw))
 	if misshapen == nil && t.layout.isLeftOut(raw) {
 		t.about.LeftOut.Add(raw.number)
@@ -261,6 +266,7 @@ func (t *Table) finish() {
 	for i := range t.layout.columns {
 		c := &t.layout.columns[i]
 		t.checkColumn(c)
+		t.compareFlags(c)
 		if c.rounded.Row > 0 && !c.hasExact && !t.isExactByChance(c) {
 			t.report(c.rounded.Refuse(bilingual.Text{
 				EN: "all long numbers in this column have only zeros after the 15th digit, as if a spreadsheet had rounded them",

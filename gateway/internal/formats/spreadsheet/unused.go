@@ -34,6 +34,7 @@ func (v *vocabulary) examineUnused(l *layout) {
 	l.listsEvents = slices.ContainsFunc(l.coded, func(u *usedColumn) bool {
 		return !slices.ContainsFunc(u.Codes, func(c Code) bool { return !c.Reverses })
 	})
+	l.asksAll = seeks || l.listsEvents
 	for at := range l.columns {
 		c := &l.columns[at]
 		heading := normalize(c.heading)
@@ -43,17 +44,32 @@ func (v *vocabulary) examineUnused(l *layout) {
 		if c.role = roleOf(c.heading); c.role == roleEarlier && seeks { // 被共济人 and 原钱包 describe the row itself
 			c.role = roleOf(strings.TrimPrefix(strings.TrimLeft(heading, "原被"), "original"))
 		}
-		if c.use != nil || c.ignored {
-			continue
+		if c.use == nil && !c.ignored {
+			v.watchColumn(l, at, heading)
 		}
-		v.findSecondList(l, at, heading)
-		l.relate(c, heading, v.Frame != nil)
-		if c.rivalOf != nil {
-			l.rivals = append(l.rivals, at)
-		}
-		if c.role == roleValidFlag || c.isFinal || len(v.Mapping.Header) > 0 && c.hasListedValues() {
-			l.confirming = append(l.confirming, at)
-		}
+	}
+}
+
+// watchColumn chooses the checks of an unused column.
+func (v *vocabulary) watchColumn(l *layout, at int, heading string) {
+	c := &l.columns[at]
+	if c.byValue {
+		c.known, l.watched = map[string]bool{}, append(l.watched, at)
+		return
+	}
+	if c.known != nil {
+		l.watched = append(l.watched, at)
+	}
+	if !l.asksAll {
+		c.narrowRole(heading)
+	}
+	v.findSecondList(l, at, heading)
+	l.relate(c, heading, v.Frame != nil)
+	if c.rivalOf != nil {
+		l.rivals = append(l.rivals, at)
+	}
+	if c.role == roleValidFlag || c.isFinal || len(v.Mapping.Header) > 0 && c.known == nil && c.hasListedValues() {
+		l.confirming = append(l.confirming, at)
 	}
 }
 
@@ -107,10 +123,21 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 		}
 		column := l.column(at)
 		column.hasValues = true
-		if !column.ignored && (column.use == nil || column.use.Kind == Remarks) {
+		if column.use == nil || column.use.Kind == Remarks {
 			keep(t.checkOtherCell(raw, r, l.makeCell(raw, at), codes, addsUp))
 		}
 	}
+	if first == nil { // otherwise one cell could raise two questions
+		for _, at := range l.watched {
+			keep(l.checkSeen(r, l.makeCell(raw, at)))
+		}
+	}
+	l.noteUnconfirmed(raw, r, addsUp)
+	return first
+}
+
+// noteUnconfirmed remembers the first row that each confirming column leaves empty.
+func (l *layout) noteUnconfirmed(raw rawRow, r Row, addsUp bool) {
 	for _, at := range l.confirming {
 		c := l.makeCell(raw, at)
 		if c.Empty() && c.column.firstEmpty == 0 && c.decision() == "" &&
@@ -118,7 +145,6 @@ func (t *Table) checkOtherCells(raw rawRow, r Row) error {
 			c.column.firstEmpty = raw.number
 		}
 	}
-	return first
 }
 
 func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp bool) *RowError {
@@ -126,9 +152,10 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 	if c.Empty() && !c.Lost() {
 		return nil
 	}
+	column.countValue(c)
 	column.filled++
 	switch {
-	case c.decision() != "":
+	case column.ignored, column.byValue, c.decision() != "":
 		return nil
 	case column.twinOf != nil:
 		return l.compareTwin(raw, c)
@@ -208,12 +235,12 @@ func (t *Table) judgeValue(r Row, c Cell) *RowError {
 	isListed := !column.role.isFree() || column.hasListedValues()
 	switch {
 	case reason.EN != "":
-	case len(t.options.Mapping.Header) > 0 && len(column.values) > 0 && column.hasListedValues():
-		reason = bilingual.Text{EN: "the mapping does not have this value", ZH: "映射中没有该值"}
+	case len(t.options.Mapping.Header) > 0 && column.known == nil && len(column.values) > 0 && column.hasListedValues():
+		reason = newValueReason()
 	case column.role == roleRemark, column.role == roleOther, len(column.seen) > answersMax, column.seen[c.Text] > 0:
 		return nil
 	case column.role == roleUnknown && r.sign() != 0 && !r.reverses() && saysYes.MatchString(fold(c.Text)) &&
-		flagName.MatchString(normalize(c.Heading)):
+		!column.isTrait && flagName.MatchString(normalize(c.Heading)):
 		reason, isListed, column.isStatus = markedReason(), true, true
 	default:
 		column.remember(valueKey(c, r.mayShow(c.Text)), c.Row)
@@ -225,7 +252,22 @@ func (t *Table) judgeValue(r Row, c Cell) *RowError {
 		!doubtWord.MatchString(c.Heading+c.Text) && !strings.Contains(c.Heading, "有效") && !isDigits(c.Text) {
 		proposed = mapping.Read
 	}
-	return l.refuseValue(column, c.Row, valueKey(c, isListed && r.mayShow(c.Text)), proposed, reason)
+	key, row := valueKey(c, isListed && r.mayShow(c.Text)), c.Row
+	ask := func() *RowError { return l.refuseValue(column, row, key, proposed, reason) }
+	if reason == unknownStatus() && t.mayBeUniform(c) {
+		column.askStatus = ask
+		return nil
+	}
+	return ask()
+}
+
+// mayBeUniform reports whether an unknown status is harmless if all rows have it. That is not so with a saved mapping
+// that cannot tell whether the status is new.
+func (t *Table) mayBeUniform(c Cell) bool {
+	column, text := c.column, fold(c.Text)
+	return !t.layout.asksAll && column.role == roleState && len(column.counted) == 1 &&
+		(column.known != nil || len(t.options.Mapping.Header)+len(column.values) == 0) &&
+		!saysNo.MatchString(text) && !voiding.MatchString(text) && !doubtWord.MatchString(text)
 }
 
 func (c *column) remember(key string, row int) {
@@ -242,6 +284,9 @@ func markedReason() bilingual.Text {
 // checkColumn makes the checks of an unused column that need all its rows.
 func (t *Table) checkColumn(c *column) {
 	l := &t.layout
+	if c.askStatus != nil && c.known == nil && (len(l.listValues(c)) != 1 || l.records == 1) {
+		t.report(c.askStatus())
+	}
 	if c.firstEmpty > 0 && (c.hasValues || len(c.values) > 0) {
 		t.report(l.refuseValue(c, c.firstEmpty, emptyKey, "",
 			bilingual.Text{EN: "the cell is empty, although the column confirms other rows", ZH: "该列确认了其他行，本行却为空"}))
@@ -271,6 +316,9 @@ func (l *layout) marksRows(c *column) bool {
 	}
 	yes, hasBlanks := 0, c.filled < l.records
 	for value := range c.seen {
+		if c.onlyDescribes(value) {
+			continue
+		}
 		if c.hasOpposite(value) {
 			return true
 		}
@@ -286,6 +334,11 @@ func (l *layout) marksRows(c *column) bool {
 		return l.movesMoney()
 	}
 	return yes > 0 && (yes < len(c.seen) || hasBlanks)
+}
+
+// onlyDescribes reports whether a value is a bare mark under a heading that is not known to void rows.
+func (c *column) onlyDescribes(value string) bool {
+	return c.isTrait && (utf8.RuneCountInString(value) == 1 || value == "yes" || value == "true")
 }
 
 // hasOpposite reports whether a value negates or reverses another one of the column, as 反交易 does 正交易.

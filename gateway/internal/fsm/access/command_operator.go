@@ -59,6 +59,8 @@ type ActChange struct {
 	Line    auditlog.Line // without an event: the command writes its own
 	Command []byte        // as EncodeCommand writes it
 	Outcome state.Outcome // in the record of an act that is done
+
+	Skipped []string `record:"rare"` // the titles and unused columns of the act's file; since effects version 15
 }
 
 // ProposeChange proposes an act together with the command that its approval applies.

@@ -133,6 +133,9 @@ func (r *ActChange) Walk(c *record.Coder) {
 	c.Sub(&r.Line)
 	c.Bytes(&r.Command)
 	c.Sub(&r.Outcome)
+	if len(r.Skipped) > 0 || c.IsReading() {
+		record.Strs(c, &r.Skipped)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

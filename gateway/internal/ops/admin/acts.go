@@ -100,7 +100,11 @@ func (s *Server) storeAct(ctx context.Context, needs duty, c *change, call opera
 		Change: *changeRecord(c, who),
 	}
 	p.Change.Line.Attrs = reasonOfChange(ctx, c)
-	if err := s.proposeAct(ctx, p); err != nil {
+	var err error
+	if p.Change.Skipped, err = s.listSkipped(ctx, c); err != nil {
+		return nil, err
+	}
+	if err = s.proposeAct(ctx, p); err != nil {
 		return nil, err
 	}
 	return &admin.PendingAct{

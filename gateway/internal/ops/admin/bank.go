@@ -63,6 +63,8 @@ type matchRequest struct {
 	Bytes int    `json:"file_bytes"`
 	// LeftOut counts the rows that the mapping has skipped.
 	LeftOut int `json:"rows_left_out,omitempty"`
+
+	skipped []string // see listSkipped
 }
 
 func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change, error) {
@@ -79,7 +81,7 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	if err != nil {
 		return nil, err
 	}
-	statement, leftOut, err := parseStatement(ctx, in)
+	statement, about, err := parseStatement(ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +92,10 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	sum := s.Suite.Sum(in.File)
 	return &change{
 		event: "statement_matched", object: c.From.String() + "/" + c.Until.String(), command: c,
-		request: matchRequest{SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File), LeftOut: leftOut},
+		request: matchRequest{
+			SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File), LeftOut: about.LeftOut.Count,
+			skipped: about.ListForApproval(admin.SkippedMax),
+		},
 	}, nil
 }
 
@@ -116,20 +121,20 @@ func readUpload(w http.ResponseWriter, q *http.Request) (*admin.StatementUpload,
 	return in, nil
 }
 
-// parseStatement also returns how many rows the mapping has left out.
-func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.Statement, int, error) {
+// parseStatement also returns how the file was read.
+func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.Statement, *spreadsheet.About, error) {
 	m, err := mapping.Parse([]byte(cmp.Or(in.Mapping, "command: "+matchCommand)), matchCommand)
 	if err != nil {
-		return bankfile.Statement{}, 0, refuseFields(admin.FieldProblem{
+		return bankfile.Statement{}, nil, refuseFields(admin.FieldProblem{
 			Field: "mapping", Reason: err.Error(), ReasonZH: err.Error(),
 		})
 	}
 	statement, about, err := bankfile.Parse(ctx, in.File, m)
 	switch {
 	case err == nil:
-		return statement, about.LeftOut.Count, nil
+		return statement, &about, nil
 	case ctx.Err() != nil:
-		return statement, 0, refuseWith(code.InvalidRequest,
+		return statement, nil, refuseWith(code.InvalidRequest,
 			"The statement took too long to read. Export a shorter period.",
 			"读取对账单用时过长，请缩短导出期间。")
 	}
@@ -140,10 +145,10 @@ func parseStatement(ctx context.Context, in *admin.StatementUpload) (bankfile.St
 	// One answer can settle the other questions, so only the first is asked.
 	if questions := bankfile.Questions(err); len(questions) > 0 {
 		if out.Question, err = describeQuestion(questions[0], &layout); err != nil {
-			return statement, 0, err
+			return statement, nil, err
 		}
 	}
-	return statement, 0, refusalError{out}
+	return statement, nil, refusalError{out}
 }
 
 func listFileProblems(err error) []admin.FieldProblem {
@@ -168,6 +173,7 @@ func describeQuestion(q *mapping.Question, layout *mapping.Mapping) (*admin.File
 	for _, a := range q.Answers {
 		m := layout.Clone()
 		m.Command, m.Reviewed = matchCommand, true
+		m.Seen = nil // the console is never unattended, and the next upload may reach an older node
 		m.Apply(a.Decisions...)
 		text, err := m.Encode(nil)
 		if err != nil {

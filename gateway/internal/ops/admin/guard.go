@@ -42,6 +42,7 @@ type caller struct {
 	role      operator.Role
 	session   [32]byte
 	reason    string // why the call is made; may be empty
+	skipped   string // the value of admin.SkippedHeader
 	anonymous bool   // the node runs without operators, as in a testnet
 }
 
@@ -66,6 +67,7 @@ func (s *Server) guardRoute(r *route) http.HandlerFunc {
 			return
 		}
 		who, code := s.authorizeCaller(q, r)
+		who.skipped = q.Header.Get(admin.SkippedHeader)
 		var noReason error
 		who.reason, noReason = readReason(q, r.reason)
 		if code != "" {

@@ -4,6 +4,7 @@ package admin
 
 import (
 	"context"
+	"encoding/base64"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -12,9 +13,11 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
 
@@ -55,6 +58,27 @@ func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
 		return splitReason(attrReason, in.Reason)
 	}
 	return splitReason(attrReason, callerOf(ctx).reason)
+}
+
+// listSkipped returns what an act keeps of the skipped parts of its file. That is nothing until all nodes can store it.
+func (s *Server) listSkipped(ctx context.Context, c *change) ([]string, error) {
+	text, err := base64.StdEncoding.DecodeString(callerOf(ctx).skipped)
+	if err != nil || len(text) > admin.SkippedMax || !utf8.Valid(text) {
+		return nil, refuseWith(code.InvalidRequest,
+			"The header Gongji-Skipped must contain at most 5,600 bytes of UTF-8, encoded in base64.",
+			"请求头 Gongji-Skipped 应为经 base64 编码的 UTF-8 文本，最多 5,600 字节。")
+	}
+	lines := strings.FieldsFunc(maskNumbers(string(text)), func(r rune) bool { return !unicode.IsPrint(r) })
+	if upload, ok := c.request.(matchRequest); ok { // the node has read this file itself
+		lines = upload.skipped
+	}
+	if len(lines) == 0 {
+		return nil, nil
+	}
+	if ok, failed := upgrade.HasVersion(ctx, s.Log, s.Ledger, ledger.FormatCorrections); !ok {
+		return nil, failed
+	}
+	return lines, nil
 }
 
 // reasonOfAct is why the first person wants an act.

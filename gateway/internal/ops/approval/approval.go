@@ -1,6 +1,7 @@
 // Package approval summarizes an approval request for the second approver. A summary gives the number of items, their
 // sum, the largest items, and the effects that cannot be undone. It is derived from the region's state and from the
-// command that the approval applies, and never from the proposer's HTTP request.
+// command that the approval applies, and never from the proposer's HTTP request. The only exception is the list of what
+// was skipped in a file, which is labeled as the requester's.
 //
 // A new kind of approval request needs a case in Reader.Summarize. A test in package admin fails for an endpoint that
 // has none.
@@ -57,6 +58,10 @@ func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	}
 	if events, ok := c.(*ledger.EnterLifeEvents); ok && len(a.Change.Outcome.Parts) > 0 {
 		summary.Result = describeLifeResults(events, a.Change.Outcome.Parts)
+	}
+	for i := 0; r.WithPersons && i < len(a.Change.Skipped); i++ {
+		summary.Facts = append(summary.Facts,
+			say("申请人文件中未使用的文字：%s", "Unused text in the requester's file: %s", a.Change.Skipped[i]))
 	}
 	return summary
 }

@@ -50,7 +50,7 @@ type fileReader struct {
 func (f File) Read(refusals *spreadsheet.Refusals) (*List, spreadsheet.About, error) {
 	fr := &fileReader{File: f, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, rowOf: map[digest]int{}}
 	fr.list = &List{paid: map[paidKey]int{}}
-	options := spreadsheet.Options{Columns: listColumns(f.Funding), Choice: f.Choice, PeopleMax: RowsMax}
+	options := spreadsheet.Options{Columns: listColumns(f.Funding), Choice: f.Choice, PeopleMax: RowsMax, AsOf: f.AsOf}
 	about, err := spreadsheet.Each(f.Path, options, refusals,
 		func(row spreadsheet.Row) error {
 			if fr.list.Totals.Rows == RowsMax {
@@ -187,17 +187,29 @@ func (r *rowReader) readFunding(row *admin.GrantRow) string {
 		return string(grant.FundingVirtualLimit)
 	case row.WalletLeft != "" && r.file.Funding == "" && !isOver:
 		r.RefuseCell("wallet_left", bilingual.Text{
-			EN: "0 may mean an empty wallet, or a binding that pays directly from the account: add the column funding, " +
-				"or --funding virtual_limit for the first and --funding balance for the second",
-			ZH: "0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列，或分别用 --funding virtual_limit、--funding balance 指明",
+			EN: "a dash or 0 may mean an empty wallet, or a binding that pays directly from the account: add the column " +
+				"funding, or --funding virtual_limit for the first and --funding balance for the second",
+			ZH: "横线或0可能表示钱包已用完，也可能表示直接从个人账户扣款：请增加“共济方式”列，或分别用 --funding virtual_limit、--funding balance 指明",
 		})
 	}
 	return cmp.Or(r.file.Funding, string(grant.FundingBalance))
 }
 
+// readAmount reads a dash as 0, which is how the accounting format shows it. The checks of an ambiguous 0 then apply.
 func (r *rowReader) readAmount(column string) string {
 	c := r.Cell(column)
-	if c.Omitted() {
+	switch isDash := strings.Trim(c.Text, "-—–－") == ""; {
+	case c.Empty():
+		return ""
+	case isDash && column == "quota_used" && !r.Cell("used_year").Omitted():
+		r.RefuseCell(column, bilingual.Text{
+			EN: "a dash may mean 0, or the same amount as used_year: write 0.00, or leave the cell empty",
+			ZH: "横线可能表示0，也可能表示与本年已用金额相同：请填0.00或留空",
+		})
+		return ""
+	case isDash, c.Omitted() && column == "wallet_left":
+		return "0.00"
+	case c.Omitted():
 		return ""
 	}
 	a, err := c.Amount()
