@@ -48,3 +48,14 @@ func OwnerOf(ctx context.Context) (Person, bool) {
 	p, ok := ctx.Value(ownerKey{}).(Person)
 	return p, ok
 }
+
+// Returner is implemented by a Core that reports money through WithUnreturned, and can give it back later.
+type Returner interface {
+	// Return credits a hold's account with the whole amount that it has not taken back. That happens at most once: a call
+	// with another reference then succeeds without moving money, and the amount is no longer reported as unreturned.
+	// Entries has no movement for it, because it lists the release. Rejections are remembered: ReasonClosed, and
+	// ReasonAbove for any other amount.
+	Return(ctx context.Context, c Call, hold string, amount int64) error
+	// IsReturned reports whether Return has succeeded for a hold.
+	IsReturned(ctx context.Context, hold string) (bool, error)
+}

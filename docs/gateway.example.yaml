@@ -250,7 +250,7 @@ sweep:                      # The leader's daily check of the insurance status o
   from_hour: 0              # The hour at which the check starts, in Beijing time.
   grants_per_second: 700    # Rate limit. Ten million grants, checked from both sides, take eight hours.
   unknown_checks: 30        # Grants end after this many consecutive checks in which the core system does not know
-                            # the person.
+                            # the person, or reports that their insurance has ended.
 
 rotation:                   # The leader's scan of records while a key for data at rest is rotated.
   records_per_second: 1000  # Rate limit. Ten million people take three hours.

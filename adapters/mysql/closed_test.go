@@ -31,6 +31,7 @@ func TestClosedAccountGetsNothingBack(t *testing.T) {
 		if fen := r.queryNumber(t, "select floor(balc * 100) from insured where psn_no = 1"); fen != 0 {
 			t.Errorf("the account has %d fen", fen)
 		}
+		wantReturnedOnce(t, r, core)
 	})
 }
 
@@ -99,5 +100,32 @@ func TestMoneyFollowsItsOwner(t *testing.T) {
 				t.Errorf("the owner has %d fen, and the other person %d", owner, other)
 			}
 		})
+	}
+}
+
+// wantReturnedOnce reopens the account, and returns the 1000 fen that it has not taken back.
+func wantReturnedOnce(t *testing.T, r *region, core adapters.Returner) {
+	t.Helper()
+	for _, c := range []struct {
+		ref  string
+		fen  int64
+		want adapters.Reason
+	}{
+		{"1", 1000, adapters.ReasonClosed},
+		{"1", 1000, adapters.ReasonClosed},
+		{"2", 1001, adapters.ReasonAbove},
+		{"3", 1000, ""},
+		{"3", 1000, ""},
+		{"4", 1000, ""},
+	} {
+		err := core.Return(t.Context(), adapters.Call{Ref: c.ref}, "wallet", c.fen)
+		done, failed := core.IsReturned(t.Context(), "wallet")
+		if must(t, failed); adapters.ReasonOf(err) != c.want || done != (err == nil) {
+			t.Errorf("%+v: %v, returned: %v", c, err, done)
+		}
+		r.execSQL(t, "update insured set stas = '1' where psn_no = 1")
+	}
+	if fen := r.queryNumber(t, "select floor(balc * 100) from insured where psn_no = 1"); fen != 1000 {
+		t.Errorf("the account has %d fen", fen)
 	}
 }

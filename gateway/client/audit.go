@@ -112,13 +112,25 @@ type AuditReturn struct {
 	State    string    `json:"state"`              // requested, voiding, done, failed
 	EndedAt  time.Time `json:"ended_at,omitzero"`  // what is done counts no more from here on
 	Suspense bool      `json:"suspense,omitempty"` // it is done, and its money went to a suspense item
+	Returned bool      `json:"returned,omitempty"` // operators have returned that item to the account
 }
 
 // Suspense returns the part of Refunded that went to suspense items, and not to the account.
 func (h *AuditHold) Suspense() int64 {
 	var sum int64
 	for _, r := range h.Returns {
-		if r.Suspense {
+		if r.Suspense && !r.Returned {
+			sum += r.Amount
+		}
+	}
+	return sum
+}
+
+// ReturnedSuspense returns the part of Refunded that reached the account through suspense items. No wallet gets it.
+func (h *AuditHold) ReturnedSuspense() int64 {
+	var sum int64
+	for _, r := range h.Returns {
+		if r.Returned {
 			sum += r.Amount
 		}
 	}

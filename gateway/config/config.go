@@ -229,7 +229,7 @@ type Timing struct {
 type Sweep struct {
 	FromHour        int `yaml:"from_hour"`         // it begins at this hour in Beijing
 	GrantsPerSecond int `yaml:"grants_per_second"` // at most; each grant is seen from both sides
-	// UnknownChecks is the number of consecutive daily checks after which the grants of an unknown person end.
+	// UnknownChecks is how many consecutive daily checks end the grants of an unknown or uninsured person.
 	UnknownChecks int `yaml:"unknown_checks"`
 }
 

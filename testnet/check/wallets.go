@@ -62,12 +62,12 @@ func (b *regionBooks) addStrayHold(h *client.AuditHold) error {
 }
 
 // walletUse returns what a hold has taken from its wallet: the amount that is still held, and the amount that is spent.
-// A refund into suspense never reaches the account, so it stays spent.
+// A refund into suspense never reaches the wallet, so it stays spent.
 func walletUse(h *client.AuditHold) (int64, int64) {
 	if h.Checked && !slices.Contains([]string{captured, released, declined, captureFailed}, h.State) {
 		return h.Amount, 0
 	}
-	return 0, h.CoreCaptured - h.CoreRefunded
+	return 0, h.CoreCaptured - h.CoreRefunded + h.ReturnedSuspense()
 }
 
 func (b *regionBooks) checkWallet(g *client.AuditGrant, holds, strays []*client.AuditHold) {

@@ -14,8 +14,8 @@ import (
 	"gongji/gateway/client"
 )
 
-// continueDailyCheck (R-30, R-32, R-37): a batch job terminates everybody in PostgreSQL. Only one payer
-// has really left, and the money of his wallet becomes a suspense item.
+// continueDailyCheck (R-30, R-32, R-37): a batch job terminates everybody in PostgreSQL. That ends no grant. One
+// payer revokes his wallet meanwhile, and operators return its money from suspense.
 func (f *federation) continueDailyCheck() {
 	t, bj := f.t, f.beijing
 	var wallet string
@@ -24,7 +24,13 @@ func (f *federation) continueDailyCheck() {
 	} {
 		wallet = f.addWalletPayer(20+i, person{number, "测试员", bj.code}, f.shanghai.payer)
 	}
+	f.awaitBalance(24, 4000)
 	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '4'"))
+	for _, patient := range []person{f.shanghai.payer, bj.child} {
+		if p, err := f.send(f.shanghai, f.bill(f.shanghai, patient, "10.00", "auto")); err == nil && p.Captured != "0.00" {
+			t.Fatalf("a terminated account has paid: %+v", p)
+		}
+	}
 	f.passMidnight(f.today())
 
 	page := readSection(t, "rules.md", "The daily check")
@@ -37,13 +43,25 @@ func (f *federation) continueDailyCheck() {
 	id := regexp.MustCompile(`\d{4}-\d\d-\d\d/\d+`).FindString(listed)
 	f.run("", as(fill(t, page.command("alarms resolve"), "DAY/COUNT", id)))
 
+	var g client.Grant
+	if must(t, f.call(bj, http.MethodGet, "/v1/grants/"+wallet, "", &g)); g.Status != client.GrantActive {
+		t.Fatalf("the status has ended the wallet: %+v", g)
+	}
+	must(t, f.call(bj, http.MethodDelete, "/v1/grants/"+wallet+"?request_id="+f.newRequestID(), "", &g))
 	payout := readSection(t, "operations/payments.md", "Pay out a suspense item").blocks(4)
 	items := f.retry("", "("+as(payout[0])+"\n) | grep -E 'suspense .*open .*1,?000.00'")
 	if strings.Count(items, " suspense ") != 1 {
 		t.Fatalf("exactly one wallet must have ended:\n%s", items)
 	}
 	f.logIn(bj, secondOperator)
-	f.withApproval(bj, operator, secondOperator, fill(t, payout[2], "ITEM", wallet+"/v1/r"), payout[3])
+	must(t, pgtest.Exec(t.Context(), f.database.Postgres, "UPDATE insured SET stas = '1'"))
+	f.awaitBalance(24, 4000)
+	back := readSection(t, "operations/payments.md", "Return a suspense item")
+	settle := fill(t, back.command("clearing settle"), "ITEM", wallet+"/v1/r")
+	f.withApproval(bj, operator, secondOperator, settle, payout[3])
+	f.awaitBalance(24, 5000)
+	show := fill(t, back.command("clearing show"), "MONTH", id[:len("2006-01")])
+	f.retry("", "("+as(show)+"\n) | grep -E 'suspense .*returned .*1,?000.00'")
 	f.retry("", as("gateway status"))
 }
 

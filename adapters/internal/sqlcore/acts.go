@@ -144,6 +144,8 @@ func (t *tx) carryOutOnHold(ctx context.Context, h *holdRow, a *act) (*act, erro
 		err = t.release(ctx, h, a)
 	case actRefund:
 		err = t.refund(ctx, h, a)
+	case actReturn:
+		err = t.returnKept(ctx, h, a)
 	case actVoid, actUnreturned, actGeneration, actPremium, actTakeover:
 	}
 	if err == nil && a.state != actRefused && h.State != adapters.HoldNone {

@@ -76,6 +76,49 @@ func (t *tx) reportUnreturned(ctx context.Context, hold string) error {
 	return err
 }
 
+var _ adapters.Returner = (*Core)(nil)
+
+// Return gives a reopened account what it has not taken back from a hold. See adapters.Returner.
+func (c *Core) Return(ctx context.Context, call adapters.Call, hold string, amount int64) error {
+	if !adapters.ValidAmount(amount) {
+		return refuse(adapters.ReasonInvalid)
+	}
+	return c.carryOut(ctx, act{kind: actReturn, subject: hold, amount: amount}, call)
+}
+
+// IsReturned reports whether Return has succeeded for a hold.
+func (c *Core) IsReturned(ctx context.Context, hold string) (bool, error) {
+	var kept *act
+	err := c.runRead(ctx, TxDurable, func(t *tx) error {
+		var failed error
+		kept, failed = t.readAct(ctx, actUnreturned, hold)
+		return failed
+	})
+	return err == nil && kept.captured > 0, err
+}
+
+func (t *tx) returnKept(ctx context.Context, h *holdRow, a *act) error {
+	kept, err := t.readAct(ctx, actUnreturned, a.subject)
+	if a.state = actDone; err != nil || kept.captured == a.amount {
+		return err
+	}
+	if kept.amount != a.amount {
+		a.refuse(adapters.ReasonAbove)
+		return nil
+	}
+	err = t.onOwnersAccount(ctx, h, func(account string) error {
+		return t.giveUnlessClosed(ctx, transfer{account, a.amount, a.ref, adapters.KindRelease})
+	})
+	if errors.Is(err, errNone) {
+		a.refuse(adapters.ReasonClosed)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return t.Exec(ctx, t.c.sql.putReturned, string(actUnreturned), a.subject, a.amount)
+}
+
 // checkAccountExists tells a missing account from an empty one after a debit has changed no row. Only the account's key
 // is known, so it tries a credit and undoes it.
 func (t *tx) checkAccountExists(ctx context.Context, m transfer) error {

@@ -16,7 +16,7 @@ type queries struct {
 	account, newAccount, putAccount, held, heldAt        string
 	newMovement, entries, clock, barrier, lockGeneration string
 
-	putTakeover, lastMoved string
+	putTakeover, lastMoved, putReturned string
 }
 
 func newQueries(d Dialect) queries {
@@ -40,6 +40,7 @@ func newQueries(d Dialect) queries {
 		finishAct: fill(`update {schema}.act set state = $5, reason = $6, captured = $7
 			where kind = $1 and ref = $2 and subject = $3 and amount = $4 and state = 1`),
 		hasAct:        fill("select 1 from {schema}.act where kind = $1 and ref = $2"),
+		putReturned:   fill("update {schema}.act set amount = 0, captured = $3 where kind = $1 and ref = $2"),
 		putGeneration: fill("update {schema}.act set amount = $3, asked = {now} where kind = $1 and ref = $2"),
 
 		account: fill(`select held, taken, balance, movements, changed, year, opening from {schema}.account

@@ -55,6 +55,8 @@ const (
 	actVoid    actKind = "void"
 	// actUnreturned has the reference of a hold, and the amount that its closed account has not taken back.
 	actUnreturned actKind = "unreturned"
+	// actReturn gives that amount back. It moves from the column amount of the actUnreturned to the column captured.
+	actReturn actKind = "return"
 	// actGeneration is the one row whose subject is the region's history and whose amount is its generation.
 	actGeneration actKind = "generation"
 )

@@ -179,12 +179,12 @@ type Irregular struct {
 	Day       string    `json:"day"`
 	Amount    string    `json:"amount"`
 	Refunded  string    `json:"refunded"`
-	State     string    `json:"state"` // open, refunded, paid or written_off
+	State     string    `json:"state"` // open, refunded, paid, written_off or returned
 	Ended     time.Time `json:"ended,omitzero"`
 	Reference string    `json:"reference,omitempty"`
 }
 
-// Settlement ends an Irregular as paid or written_off.
+// Settlement ends an Irregular as paid, written_off or returned.
 type Settlement struct {
 	ID        string `json:"id"`
 	As        string `json:"as"`

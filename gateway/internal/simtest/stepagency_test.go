@@ -95,6 +95,9 @@ func (s *swarm) creditAccount() error {
 
 func (s *swarm) suspendPerson() error {
 	return s.withCitizen((*citizen).isHealthy, func(c *citizen) error {
+		if c.home.core != nil && s.number%2 == 0 {
+			return s.terminateByMistake(c)
+		}
 		c.isSuspended = true
 		s.later("endSuspension", func() error {
 			c.isSuspended = false
@@ -140,7 +143,7 @@ func (s *swarm) closeAccount() error {
 		comeBack := func() error {
 			return s.enterLifeEvent(c, c.identity(), admin.LifeEvent{Kind: kinds[1]}, func() error {
 				c.hasLeft = false
-				return s.setStatus(c, adapters.StatusNormal)
+				return s.reopenAccount(c)
 			})
 		}
 		leave := func() error {

@@ -102,6 +102,9 @@ func (s *swarm) verifyStatuses(people []*citizen) error {
 		return err
 	}
 	for _, b := range s.batch {
+		if r.core != nil { // No plan has enough midnights for a core system's status to end a grant.
+			break
+		}
 		byPayer, byPatient := slices.Contains(gone, b.payer), slices.Contains(gone, b.patient)
 		b.reasons[client.EndPayerInsurance], b.reasons[client.EndBeneficiaryInsurance] = byPayer, byPatient
 		b.mustEnd = byPayer || byPatient

@@ -198,13 +198,17 @@ type clearingSettle struct {
 	cli.ReasonFlag
 
 	Hold      string `arg:"" help:"ID that gateway clearing show lists under irregular."`
-	As        string `required:"" enum:"paid,written_off" placeholder:"END" help:"How the item was settled: ${enum}."`
+	As        string `required:"" enum:"paid,written_off,returned" placeholder:"END" help:"How it is settled: ${enum}."`
 	Reference string `required:"" placeholder:"TEXT" help:"The reference of the transfer, payout or written decision."`
 }
 
 // Run ends an irregular item in this region.
 func (c *clearingSettle) Run(ctx context.Context, p *cli.Program) error {
 	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
+	done := p.Out.Text("本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed")
+	if c.As == "returned" {
+		done = p.Out.Sprintf("The return is ordered. Check its result with gateway clearing show.")
+	}
 	return act.PostAct(ctx, p, cli.ClearingPath+"/settle", admin.Settlement{ID: c.Hold, As: c.As, Reference: c.Reference},
-		p.Out.Text("本统筹区已了结该项，账户未变动 / the item is settled in this region, and no account was changed"))
+		done)
 }

@@ -135,6 +135,8 @@ var Groups = []Group{
 			row("match_reversed", "{operator} reversed the match of {object}.", "{operator} 冲正了 {object} 的匹配。"),
 			row("irregular_paid", "{operator} recorded the irregular item {object} as paid.",
 				"{operator} 将异常项 {object} 记为已付。"),
+			row("suspense_returned", "{operator} ordered the return of the suspense item {object} to its account.",
+				"{operator} 指示将挂账款项 {object} 退回账户。"),
 			row("irregular_written_off", "{operator} wrote off the irregular item {object}.", "{operator} 核销了异常项 {object}。"),
 		},
 	},

@@ -45,6 +45,7 @@ type coreReading struct {
 	found   *facts
 	refs    map[string]*holdTimes // the references to look at
 	entries []adapters.Movement
+	returns []*ledger.SuspenseResult
 	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
 	orphans []string                      // the references of the backing holds of lost wallets
 	// unreleased has the open backing holds of lost wallets, by grant.
@@ -96,6 +97,9 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 		}
 	}
 	if err = c.releaseOrphans(ctx); err != nil {
+		return err
+	}
+	if err = c.readSuspenseReturns(ctx); err != nil {
 		return err
 	}
 	return c.readNotes(ctx)
@@ -170,7 +174,8 @@ func (c *coreReading) readEntries(ctx context.Context, day date.Date, since time
 
 func (c *coreReading) readEntry(e *adapters.Movement) {
 	c.entries = append(c.entries, *e)
-	holdID, number, _ := strings.Cut(e.Ref, "/")
+	ref, attempt := ledger.ParseReturnRef(e.Ref)
+	holdID, number, _ := strings.Cut(ref, "/")
 	n, err := strconv.Atoi(number)
 	paymentID, isHold := payment.OfHold(holdID)
 	switch {
@@ -180,6 +185,10 @@ func (c *coreReading) readEntry(e *adapters.Movement) {
 		c.note(e.Ref).ended = e.At
 	case e.Kind == adapters.KindRefund && isHold && err == nil:
 		c.note(holdID)
+		if attempt > 0 {
+			c.noteSuspenseReturn(e, refund.ID(paymentID, n), holdID)
+			return
+		}
 		f := c.found.refund(refund.ID(paymentID, n), holdID)
 		f.Amount, f.State, f.At = money.Amount(e.Amount), refund.Done.String(), e.At
 	}

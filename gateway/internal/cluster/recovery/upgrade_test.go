@@ -50,6 +50,7 @@ type terminatingCore struct {
 	*adaptertest.SimCore
 
 	closed   atomic.Bool
+	silent   atomic.Bool
 	credited atomic.Int64
 }
 

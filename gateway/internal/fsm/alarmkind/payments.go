@@ -103,10 +103,10 @@ var paymentKinds = []Kind{
 			ZH: "告知共济人该授权下的支付可能不足额。网关至少每小时重试冻结一次。",
 		},
 		Notes: text{
-			EN: "The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is suspended. " +
-				"No money is lost. The alarm closes when all of the money is held again.",
-			ZH: "原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或已暂停参保。资金不会丢失。" +
-				"全额冻结后告警自动关闭。",
+			EN: "The payer has spent the money of the [virtual limit](../protocol.md#13-virtual-limits) or is unknown. " +
+				"No money is lost. The alarm closes when all of the money is held again, or the payer is not insured.",
+			ZH: "原因是共济人已花掉[虚拟额度](../protocol.md#13-virtual-limits)对应的资金，或查无此人。资金不会丢失。" +
+				"全额冻结或共济人不在保时，告警自动关闭。",
 		},
 	},
 	{
@@ -120,8 +120,8 @@ var paymentKinds = []Kind{
 		},
 		Action: text{
 			EN: "First verify the insurance statuses in the core system, and correct them. When you resolve this alarm, " +
-				"the check runs again and permanently ends the grants of those who are still not insured.",
-			ZH: "请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止仍未参保人员的共济关系。",
+				"the check runs again and permanently ends the grants of those who have been uninsured long enough.",
+			ZH: "请先核实并更正核心系统中的参保状态。处理本告警后网关将重新核查，并永久终止未参保已达规定时长人员的共济关系。",
 		},
 		Notes: text{
 			EN: "See [the daily check](../rules.md#the-daily-check).",

@@ -39,7 +39,7 @@ type SweepGrants struct {
 	// Unknown and Misnamed are the grants whose person the core system does not know, or knows under another name.
 	Unknown  []string `record:"rare"`
 	Misnamed []string `record:"rare"`
-	// UnknownMax is the number of consecutive passes after which the grants of an unknown person end.
+	// UnknownMax is the number of consecutive passes after which the grants of an unknown or uninsured person end.
 	UnknownMax int `record:"rare"`
 	// Failing are the grants whose person cannot be looked up, although other people can.
 	Failing []string `record:"rare"`
@@ -47,7 +47,8 @@ type SweepGrants struct {
 	Approved int64 `record:"rare"`
 }
 
-// MissingPerson is a person with an open grant whom the daily check has not found in the core system.
+// MissingPerson is a person with an open grant whom the daily check has not found in the core system, or has
+// found uninsured.
 type MissingPerson struct {
 	Person   string    // number
 	GrantID  string    // one of the person's grants, by which operators can find them
@@ -56,10 +57,15 @@ type MissingPerson struct {
 	Checks   int       // consecutive passes with this result
 	Day      date.Date // of the last of them
 	Since    time.Time
+	// Admitted means that an uninsured person was not one of unusually many, or that operators have verified them.
+	Admitted bool `record:"rare"`
 }
 
 // ForgetMissing deletes the MissingPerson records of people who were found again, or who have no open grant.
-type ForgetMissing struct{ Persons []string }
+type ForgetMissing struct {
+	Persons []string
+	Side    SweepSide `record:"rare"` // see MissingPart
+}
 
 // SweepRecord is how far the sweep has come.
 type SweepRecord struct {
@@ -77,4 +83,6 @@ type SweepRecord struct {
 	Reported   int64     `record:"rare"`
 	// Approved is how many more grants than usual may end. While it is set, a pass is due or under way.
 	Approved int64 `record:"rare"`
+	// Admitted is how many grants this pass has allowed to wait for their end. See MissingPerson.Admitted.
+	Admitted int64 `record:"rare"`
 }

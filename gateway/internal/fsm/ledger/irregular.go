@@ -4,6 +4,8 @@ package ledger
 
 import (
 	"errors"
+	"strconv"
+	"strings"
 	"time"
 
 	"gongji/gateway/internal/fsm/state"
@@ -18,6 +20,7 @@ const (
 	EndRefunded   = "refunded"
 	EndPaid       = "paid" // through the bank, outside the clearing rounds
 	EndWrittenOff = "written_off"
+	EndReturned   = "returned" // a suspense item, to its account
 )
 
 // The parts of state.KeyClearing that hold irregular items.
@@ -92,4 +95,43 @@ func (v View) MayBePaidOut(i *Irregular) (bool, error) {
 		return !doubtful
 	})
 	return doubtful, err
+}
+
+// The parts of the names of suspense items and their returns.
+const (
+	ReleaseSuffix      = "/r" // ends the ID of an item that comes from a hold and not from a refund
+	SuspenseCallPrefix = "s-" // precedes the item's ID among the calls to the core system
+	attemptSeparator   = "/b"
+)
+
+// SuspenseReturn reads the latest attempt to return an item, or nil.
+func (v View) SuspenseReturn(item string) (*SuspenseReturn, error) {
+	return state.Read[SuspenseReturn](v.State, state.KeyLife, PartReturned+item)
+}
+
+// IsPending reports whether the core system may still credit the account. The receiver may be nil.
+func (r *SuspenseReturn) IsPending() bool { return r != nil && !r.Due.IsZero() }
+
+// FormatReturnRef returns the core system's reference for an attempt to return a suspense item.
+func FormatReturnRef(item string, attempt int) string {
+	return item + attemptSeparator + strconv.Itoa(attempt)
+}
+
+// ParseReturnRef reverses FormatReturnRef. Any other reference is returned unchanged, with the attempt 0.
+func ParseReturnRef(ref string) (string, int) {
+	item, number, _ := strings.Cut(ref, attemptSeparator)
+	if attempt, err := strconv.Atoi(number); err == nil && attempt > 0 {
+		return item, attempt
+	}
+	return ref, 0
+}
+
+// IsSuspenseReturn reports whether an entry of the core system is a return that operators have approved.
+func (v View) IsSuspenseReturn(m PairMovement) (bool, error) {
+	item, attempt := ParseReturnRef(m.ID)
+	if attempt == 0 {
+		return false, nil
+	}
+	r, err := v.SuspenseReturn(item)
+	return r != nil && (r.Done || r.IsPending()) && r.Attempt == attempt && r.Amount == m.Amount, err
 }

@@ -26,6 +26,7 @@ var commands = state.Kinds{
 	state.Number[ReturnResult](18),
 	state.Number[CoverResult](180).Since(FormatCovers),
 	state.Number[KeepUnreturned](222).Since(FormatRoutine),
+	state.Number[SuspenseResult](225).Since(FormatCorrections),
 	state.Number[ForceRelease](15),
 	state.Number[UpdateInbox](240).Since(FormatInbox),
 

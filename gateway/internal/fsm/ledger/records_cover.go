@@ -32,6 +32,8 @@ type Cover struct {
 	Asked int64 `record:"rare"`
 	// Retry is the last wait before the core system was asked for what is missing.
 	Retry time.Duration `record:"rare"`
+	// Uninsured means that the cover is Short because of the payer's insurance status, which raises no alarm.
+	Uninsured bool `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.
@@ -47,7 +49,7 @@ type CoverResult struct {
 	Call    hold.Action
 	Held    money.Amount // of CallHold; 0: refused, and the reference is dead
 	Stale   bool         // refused since the reference had been used, in a history that a restore has lost
-	// Uninsured is set if the core has refused because of the payer's insurance. Only top-ups and merges use it.
+	// Uninsured is set if the core has refused because of the payer's insurance.
 	Uninsured bool `record:"rare"`
 	Unknown   bool `record:"rare"` // likewise, if it has not found the payer under the stored number and name
 }

@@ -20,7 +20,7 @@ const (
 	MovedTopUp        = "top_up"
 	MovedWalletReturn = "wallet_return"
 	MovedSuspense     = "suspense"      // a refund that went to a suspense item instead of the account
-	MovedSuspensePaid = "suspense_paid" // the payout of such an item
+	MovedSuspensePaid = "suspense_paid" // the payout of such an item, or its return to the account
 )
 
 // FeedEntry is one movement. It cannot be derived, because no other key has the order of the log.

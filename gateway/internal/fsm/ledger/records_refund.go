@@ -29,6 +29,8 @@ type ReturnRecord struct {
 	// another region may have executed the refund before.
 	Home    string `record:"rare"`
 	InDoubt bool   `record:"rare"`
+	// Credited means that operators have returned its suspense item to the account.
+	Credited bool `record:"rare"`
 }
 
 // Key is the return's place in the state, and its name among the calls to a core: no hold's id begins as it does.

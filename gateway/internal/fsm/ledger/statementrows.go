@@ -54,7 +54,7 @@ type StatementRow struct {
 
 // Progress is the status of a refund as the payer sees it.
 func (r *ReturnRecord) Progress() string {
-	if r.InSuspense() {
+	if r.InSuspense() && !r.Credited {
 		return StatusSuspense
 	}
 	return r.State.ReportedState().String()

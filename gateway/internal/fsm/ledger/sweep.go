@@ -28,7 +28,7 @@ func (s *SweepRecord) PassOf(day date.Date) SweepRecord {
 	begun := *s
 	if s.Side == 0 {
 		begun.Day, begun.Side, begun.After, begun.Seen, begun.Ended = day, SweepPayers, nil, 0, 0
-		begun.Withheld = 0
+		begun.Withheld, begun.Admitted = 0, 0
 	}
 	return begun
 }
@@ -107,6 +107,7 @@ func (v View) grantEntry(side SweepSide, key, id string) (*grant.Entry, error) {
 // The further keys under state.KeySweep.
 const (
 	PartMissing     = "m" // person → MissingPerson
+	partUninsured   = "u" // side, person → MissingPerson
 	PartPaymentEnds = "p" // a SweepRecord that counts the grants that payments have ended on its day
 )
 
@@ -122,10 +123,20 @@ func (s *SweepRecord) UsualEnds() int64 { return max(UsualEndsMin, s.Seen/usualE
 // AlarmID is the ID of the alarm about the grants that the check would end.
 func (s *SweepRecord) AlarmID() string { return fmt.Sprintf("%s/%d", s.ReportedOn, s.Reported) }
 
+// MissingPart is the key prefix of the people who are uninsured for one side of their grants. Each side has its own
+// count, because a resident can receive but cannot pay. Side 0 has the people who were not found.
+func MissingPart(side SweepSide) string {
+	if side == 0 {
+		return PartMissing
+	}
+	return fmt.Sprintf("%s%d", partUninsured, side)
+}
+
 // MissingPersons reads up to limit records that follow a person number.
-func (v View) MissingPersons(after string, limit int) ([]*MissingPerson, error) {
+func (v View) MissingPersons(side SweepSide, after string, limit int) ([]*MissingPerson, error) {
 	var page []*MissingPerson
-	lo, hi := state.Key(state.KeySweep, PartMissing+after+"\x00"), state.PrefixEnd(state.Key(state.KeySweep, PartMissing))
+	part := MissingPart(side)
+	lo, hi := state.Key(state.KeySweep, part+after+"\x00"), state.PrefixEnd(state.Key(state.KeySweep, part))
 	err := state.EachBetween(v.State, lo, hi, func(m *MissingPerson) bool {
 		page = append(page, m)
 		return len(page) < limit

@@ -23,6 +23,7 @@ const LifeGrantsMax = 512
 const (
 	PartDeparture  = "d" // person number → Departure
 	PartLifeNumber = "e" // the agency's number → LifeEventRecord
+	PartReturned   = "b" // suspense item → SuspenseReturn
 	PartUnreturned = "u" // reference of a hold → nothing: KeepUnreturned has opened its item
 )
 

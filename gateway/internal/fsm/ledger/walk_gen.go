@@ -401,11 +401,17 @@ func (r *MissingPerson) Walk(c *record.Coder) {
 	record.Int(c, &r.Checks)
 	record.Int(c, &r.Day)
 	c.Time(&r.Since)
+	if r.Admitted || c.IsReading() {
+		c.Bool(&r.Admitted)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
 func (r *ForgetMissing) Walk(c *record.Coder) {
 	record.Strs(c, &r.Persons)
+	if r.Side != 0 || c.IsReading() {
+		record.Int(c, &r.Side)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -417,17 +423,20 @@ func (r *SweepRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Ended)
 	record.Int(c, &r.Finished)
 	c.Time(&r.FinishedAt)
-	if r.Withheld != 0 || r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+	if r.Withheld != 0 || r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || r.Admitted != 0 || c.IsReading() {
 		record.Int(c, &r.Withheld)
 	}
-	if r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+	if r.ReportedOn != 0 || r.Reported != 0 || r.Approved != 0 || r.Admitted != 0 || c.IsReading() {
 		record.Int(c, &r.ReportedOn)
 	}
-	if r.Reported != 0 || r.Approved != 0 || c.IsReading() {
+	if r.Reported != 0 || r.Approved != 0 || r.Admitted != 0 || c.IsReading() {
 		record.Int(c, &r.Reported)
 	}
-	if r.Approved != 0 || c.IsReading() {
+	if r.Approved != 0 || r.Admitted != 0 || c.IsReading() {
 		record.Int(c, &r.Approved)
+	}
+	if r.Admitted != 0 || c.IsReading() {
+		record.Int(c, &r.Admitted)
 	}
 }
 
@@ -1537,26 +1546,29 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.List(c, &r.TopUps)
 	}
-	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		c.Bool(&r.ForTopUp)
 	}
-	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.Int(c, &r.Floor)
 	}
-	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.Int(c, &r.Replaced)
 	}
-	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.Int(c, &r.Returning)
 	}
-	if r.Asked != 0 || r.Retry != 0 || c.IsReading() {
+	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.Int(c, &r.Asked)
 	}
-	if r.Retry != 0 || c.IsReading() {
+	if r.Retry != 0 || r.Uninsured || c.IsReading() {
 		record.Int(c, &r.Retry)
+	}
+	if r.Uninsured || c.IsReading() {
+		c.Bool(&r.Uninsured)
 	}
 }
 
@@ -2423,11 +2435,14 @@ func (r *ReturnRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.BackInHold)
 	c.Time(&r.Due)
 	record.List(c, &r.StateChanges)
-	if r.Home != "" || r.InDoubt || c.IsReading() {
+	if r.Home != "" || r.InDoubt || r.Credited || c.IsReading() {
 		record.Str(c, &r.Home)
 	}
-	if r.InDoubt || c.IsReading() {
+	if r.InDoubt || r.Credited || c.IsReading() {
 		c.Bool(&r.InDoubt)
+	}
+	if r.Credited || c.IsReading() {
+		c.Bool(&r.Credited)
 	}
 }
 
@@ -2717,6 +2732,25 @@ func (r *AcceptSettlement) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *KeepDispute) Walk(c *record.Coder) {
 	c.Sub(&r.Dispute)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SuspenseReturn) Walk(c *record.Coder) {
+	record.Str(c, &r.Item)
+	record.Int(c, &r.Attempt)
+	record.Int(c, &r.Amount)
+	record.Str(c, &r.Reference)
+	c.Bool(&r.Done)
+	c.Time(&r.Asked)
+	c.Time(&r.Due)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *SuspenseResult) Walk(c *record.Coder) {
+	record.Str(c, &r.Item)
+	record.Int(c, &r.Attempt)
+	record.Int(c, &r.Amount)
+	c.Bool(&r.Done)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -97,6 +97,7 @@ const (
 	DueReturn       byte = 'f'
 	DueGrant        byte = 'g'
 	DueCover        byte = '#'
+	DueSuspense     byte = 's' // the return of a suspense item
 	DueDoubt        byte = 'L'
 	DueUnattributed byte = '&' // a recovered hold without an account
 	DueNotices      byte = 'X' // the oldest notices of a platform

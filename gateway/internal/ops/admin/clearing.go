@@ -207,8 +207,15 @@ func (s *Server) settleIrregular(w http.ResponseWriter, q *http.Request) (*chang
 	}
 	c.Operator = callerOf(q.Context()).name
 	event := "irregular_paid"
-	if in.As == ledger.EndWrittenOff {
+	switch in.As {
+	case ledger.EndWrittenOff:
 		event = "irregular_written_off"
+	case ledger.EndReturned:
+		if s.Ledger.InForce().Format < ledger.FormatCorrections {
+			return nil, refuseWith(code.WrongState, "A return needs the current effects version. Finish the upgrade first.",
+				"退回账户需要当前的效果版本，请先完成升级。")
+		}
+		event = "suspense_returned"
 	}
 	return &change{event: event, object: in.ID, command: c, request: in}, nil
 }

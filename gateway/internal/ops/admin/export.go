@@ -291,7 +291,7 @@ func returnsOf(v ledger.View, holdID string) ([]client.AuditReturn, error) {
 	for _, r := range list {
 		out = append(out, client.AuditReturn{
 			RefundID: r.RefundID, Amount: r.Amount.Fen(), State: r.State.String(), EndedAt: r.Ended,
-			Suspense: r.InSuspense(),
+			Suspense: r.InSuspense(), Returned: r.Credited,
 		})
 	}
 	return out, err

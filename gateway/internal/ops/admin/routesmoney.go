@@ -201,9 +201,9 @@ func (s *Server) listClearingRoutes() []route {
 		{
 			pattern: "POST /admin/v1/clearing/settle", needs: dutyOperate, change: s.settleIrregular,
 			summary: words{
-				EN: "Settles an [irregular item](clearing.md#irregular-items), or records the payout of a [suspense " +
+				EN: "Settles an [irregular item](clearing.md#irregular-items), or pays out or returns a [suspense " +
 					"item](payments.md#suspense-items). The fields are `id`, `as` and `reference`.",
-				ZH: "了结一个[异常项](clearing.zh-CN.md#异常项)，或登记一笔[挂账款项](payments.zh-CN.md#挂账款项)的支付。字段为 " +
+				ZH: "了结一个[异常项](clearing.zh-CN.md#异常项)，或登记一笔[挂账款项](payments.zh-CN.md#挂账款项)的清退或退回。字段为 " +
 					"`id`、`as` 和 `reference`。",
 			},
 		},

@@ -1,6 +1,6 @@
 package approval
 
-// This file summarizes the act that records the payout of a suspense item.
+// This file summarizes the act that records the payout of a suspense item, or returns it.
 
 import (
 	"errors"
@@ -14,6 +14,14 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 		"清退只能登记一次，且无法更正。网关不会划转资金，请先与付款凭证核对。",
 		"A payout is recorded only once and cannot be corrected. The gateway moves no money, so compare it with the "+
 			"record of the payout first."))
+	line := say("¥%s，日期 %s，付款凭证号 %q", "¥%s of %s, payout reference %q", c.Item.Amount, c.Item.Day, c.Reference)
+	if c.End == ledger.EndReturned {
+		s = newSummary(say("将挂账款项 %s 退回账户", "return suspense item %s to its account", c.Item.ID), say(
+			"网关将把该款项记入共济人的账户，且无法撤回。请先向财务部门确认该款项尚未清退。",
+			"The gateway credits the payer's account, which cannot be undone. First confirm that the finance office has "+
+				"not paid the item out."))
+		line = say("¥%s，日期 %s，决定文号 %q", "¥%s of %s, decision %q", c.Item.Amount, c.Item.Day, c.Reference)
+	}
 	no, _, err := r.View.SuspenseOwner(&c.Item)
 	p, failed := r.View.Person(no)
 	if p != nil && r.WithPersons {
@@ -35,6 +43,5 @@ func (r Reader) summarizePayout(c *ledger.SettleIrregular) (*admin.ActSummary, e
 		s.Facts = append(s.Facts, say("注意：该统筹区可能已经执行过这笔退费。请确认没有重复付款。",
 			"WARNING: that region may already have executed this refund. Check that it is not paid twice."))
 	}
-	return addItems(s, []item{{c.Item.Amount, say("¥%s，日期 %s，付款凭证号 %q", "¥%s of %s, payout reference %q",
-		c.Item.Amount, c.Item.Day, c.Reference)}}), errors.Join(err, failed, unread, unknown)
+	return addItems(s, []item{{c.Item.Amount, line}}), errors.Join(err, failed, unread, unknown)
 }

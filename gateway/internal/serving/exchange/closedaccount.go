@@ -4,9 +4,12 @@ package exchange
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"time"
 
 	"gongji/adapters"
+	"gongji/crypto"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -39,4 +42,53 @@ func (t *term) keepUnreturned(hold string, call coreCall) coreCall {
 		}
 		return result, err
 	}
+}
+
+// returnSuspense is makeCall for the return of a suspense item.
+func (t *term) returnSuspense(ctx context.Context, account, item string) (bool, error) {
+	var r *ledger.SuspenseReturn
+	var h *ledger.HoldRecord
+	var payer *ledger.PersonRecord
+	err := t.s.readOwnState(func(v ledger.View) error {
+		var ofReturn, ofHold, ofPayer error
+		r, ofReturn = v.SuspenseReturn(item)
+		h, ofHold = v.Hold((&ledger.Irregular{ID: item}).HoldID())
+		payer, ofPayer = v.Person(account)
+		return errors.Join(ofReturn, ofHold, ofPayer)
+	})
+	who, opening := t.openPayer(ctx, item, payer)
+	if err != nil || !r.IsPending() || errors.Is(opening, crypto.ErrAway) {
+		return false, err
+	}
+	return t.callAndPropose(withOwner(ctx, who, h), func(ctx context.Context) (state.Command, error) {
+		failed := t.creditSuspense(ctx, r)
+		result := &ledger.SuspenseResult{Item: item, Attempt: r.Attempt, Amount: r.Amount, Done: failed == nil}
+		if isRefusal(failed) {
+			return result, nil
+		}
+		return result, failed
+	}), nil
+}
+
+// creditSuspense returns a rejection only if no delayed call with the attempt's reference can succeed.
+func (t *term) creditSuspense(ctx context.Context, r *ledger.SuspenseReturn) error {
+	call := adapters.Call{Ref: ledger.FormatReturnRef(r.Item, r.Attempt)}
+	if hold, isRelease := strings.CutSuffix(r.Item, ledger.ReleaseSuffix); isRelease {
+		if core, ok := t.s.Core.(adapters.Returner); ok {
+			return core.Return(ctx, call, hold, r.Amount.Fen())
+		}
+		return &adapters.RefusedError{Reason: adapters.ReasonInvalid}
+	}
+	call.NotAfter = r.Asked.AddDate(1, 0, 0) // as for any refund
+	err := t.s.Core.Refund(ctx, call, (&ledger.Irregular{ID: r.Item}).HoldID(), r.Amount.Fen())
+	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals {
+		return err
+	}
+	switch voiding := t.s.Core.Void(ctx, adapters.Call{Ref: call.Ref + "/v"}, call.Ref); {
+	case voiding == nil:
+		return err
+	case adapters.ReasonOf(voiding) == adapters.ReasonCaptured: // An earlier call has succeeded.
+		return nil
+	}
+	return adapters.ErrUnknown
 }

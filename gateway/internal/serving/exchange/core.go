@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	"gongji/adapters"
@@ -48,6 +49,9 @@ func (t *term) queueOpenCalls(ctx context.Context) error {
 // unknown nothing is written, and the ledger later has the same call repeated with the same reference. It reports
 // whether the core gave no answer.
 func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
+	if item, ok := strings.CutPrefix(id, ledger.SuspenseCallPrefix); ok {
+		return t.returnSuspense(ctx, account, item)
+	}
 	var h *ledger.HoldRecord
 	var back *ledger.ReturnRecord
 	var payer *ledger.PersonRecord
@@ -71,9 +75,7 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if errors.Is(opening, crypto.ErrAway) { // A refund waits too, or the account's owner would not be checked.
 		return false, nil
 	}
-	if who.IDType != "" && (h == nil || h.WasCheckedHere()) {
-		ctx = adapters.WithOwner(ctx, ledger.CorePerson(who))
-	}
+	ctx = withOwner(ctx, who, h)
 	if back != nil {
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
 		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
@@ -90,6 +92,14 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 		return !free, failed
 	}
 	return c != nil && t.makeCoverCall(ctx, c, who), err
+}
+
+// withOwner names the payer to the adapter, unless that is uncertain. The hold is nil for a wallet.
+func withOwner(ctx context.Context, who person.Person, h *ledger.HoldRecord) context.Context {
+	if who.IDType != "" && (h == nil || h.WasCheckedHere()) {
+		return adapters.WithOwner(ctx, ledger.CorePerson(who))
+	}
+	return ctx
 }
 
 // openPayer returns no person if the state has none.

@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"context"
+	"strings"
 
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -143,6 +144,9 @@ func (t *term) forgetCall(id string) {
 // accountOf is the account that a hold, the hold of a return, or a grant's cover is on; empty if there is none.
 func (t *term) accountOf(id string) (string, error) {
 	return leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (string, error) {
+		if item, ok := strings.CutPrefix(id, ledger.SuspenseCallPrefix); ok {
+			id = (&ledger.Irregular{ID: item}).HoldID()
+		}
 		if isGrantID(id) {
 			g, err := v.Grant(id)
 			if g == nil {

@@ -52,7 +52,8 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 				result.Held = money.Amount(held)
 				return result, err
 			}
-			result.Uninsured = (len(c.TopUps) > 0 || c.Replaced > 0) &&
+			isReported := len(c.TopUps) > 0 || c.Replaced > 0 || t.s.Ledger.InForce().Format >= ledger.FormatCorrections
+			result.Uninsured = isReported &&
 				(reason == adapters.ReasonStatus || reason == adapters.ReasonScheme || reason == adapters.ReasonUnknownPerson)
 			result.Unknown = t.s.Ledger.InForce().Format >= ledger.FormatRoutine &&
 				(reason == adapters.ReasonUnknownPerson || reason == adapters.ReasonIdentity)

@@ -55,7 +55,7 @@ type Timing struct {
 	CoreCall    time.Duration // one call to a core system outside
 	SweepFrom   time.Duration // the daily sweep of grants begins so long after midnight in Beijing
 	SweepRate   int           // grants that the sweep looks at in a second
-	UnknownMax  int           // consecutive sweeps after which the grants of an unknown person end
+	UnknownMax  int           // consecutive sweeps after which the grants of an unknown or uninsured person end
 }
 
 // DefaultTiming fits regions a country apart.

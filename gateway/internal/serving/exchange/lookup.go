@@ -105,6 +105,9 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 // writes nothing if there is nothing to end. If it cannot write, the next look-up or the daily sweep does.
 func (t *term) endInsurance(ctx context.Context, no string) error {
 	ends, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (bool, error) {
+		if left, failed := v.Departure(no); failed != nil || left == nil && t.s.Core != nil {
+			return false, failed // Only the daily check acts on a status from the core system.
+		}
 		return v.HasGrantsToEnd(no, t.s.Now())
 	})
 	if err != nil || !ends {

@@ -167,6 +167,42 @@ func TestClosedAccountAtACore(t *testing.T) {
 	}
 }
 
+// TestSuspenseReturnAtACore: in every profile, a rejected attempt cannot succeed later, and the next leader
+// completes the second one.
+func TestSuspenseReturnAtACore(t *testing.T) {
+	t.Parallel()
+	for name, claims := range profiles() {
+		withCore(t, claims, 2, func(t *testing.T, c *coreRegion) {
+			p, id := c.payAndCapture(t)
+			setStatus := func(status int) {
+				c.sim.AddPerson(regiontest.CorePersonOf(c.payer), adapters.Account{Scheme: adapters.SchemeEmployee, Status: status})
+			}
+			order := func() {
+				command, err := c.fz.Exchange.Clearer().PlanSettlement(t.Context(), id+"/1", ledger.EndReturned, "D-1")
+				if err == nil {
+					_, err = c.fz.Put(t.Context(), command)
+				}
+				if passTime(time.Second); err != nil {
+					t.Fatal(name, err)
+				}
+			}
+			setStatus(adapters.StatusTerminated)
+			c.requestRefund(t, p, "30.00")
+			order()
+			setStatus(adapters.StatusNormal)
+			late := c.sim.Refund(t.Context(), adapters.Call{Ref: id + "/1/b1"}, id, 30_00)
+			c.rec.AnswerWith(func(string, string) error { return adapters.ErrUnknown })
+			order()
+			c.rec.AnswerWith(nil)
+			c.fz.Group.SetLeader(1)
+			passTime(time.Second)
+			if got := c.refundedByCore(t, id); late == nil || got != 30_00 {
+				t.Errorf("%s: the account has got %d fen, and the delayed call returned %v", name, got, late)
+			}
+		})
+	}
+}
+
 // TestNextLeaderTakesUpRefunds: a call that the last leader did not bring back is made again under the same reference.
 func TestNextLeaderTakesUpRefunds(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,6 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -34,8 +33,10 @@ func (t *term) sweepGrants(ctx context.Context) error {
 			return err
 		}
 		if now := t.s.Now(); !now.Before(recheckAt) || now.Sub(at.FinishedAt) < time.Minute {
-			if err = t.recheckMissing(ctx, at.Finished); err != nil {
-				return err
+			for side := range ledger.SweepBeneficiaries + 1 {
+				if err = t.recheckMissing(ctx, side, at.Finished); err != nil {
+					return err
+				}
 			}
 			recheckAt = t.s.Now().Add(min(now.Sub(at.FinishedAt)/2, recheckWaitMax))
 		}
@@ -130,16 +131,15 @@ func (t *term) describePage(
 	if t.s.Ledger.InForce().Format >= ledger.FormatTakeover {
 		c.Approved = at.Approved
 	}
-	hasEnded := policy.Standing.PayerInsuranceEnded
-	if at.Side == ledger.SweepBeneficiaries {
-		hasEnded = policy.Standing.BeneficiaryInsuranceEnded
+	if t.s.Ledger.InForce().Format >= ledger.FormatCorrections {
+		c.UnknownMax = t.s.Timing.UnknownMax
 	}
 	for _, i := range page.Items {
 		switch f := found[i.Person]; {
 		case i.Lapsed, i.Over && at.Side == ledger.SweepBeneficiaries:
 			c.Over = append(c.Over, i.GrantID)
 		case i.Over:
-		case f.standing.Known && hasEnded(f.standing):
+		case f.isUninsured(at.Side):
 			c.Ends = append(c.Ends, i.GrantID)
 		case t.s.Ledger.InForce().Format < ledger.FormatRoutine: // older formats cannot count missing persons
 		case f.reason == adapters.ReasonUnknownPerson:
@@ -154,12 +154,12 @@ func (t *term) describePage(
 }
 
 // recheckMissing looks missing persons up between two passes. Otherwise a table that is reloaded every night at the
-// hour of the check would make everybody unknown in every pass. finished is the day of the last pass.
-func (t *term) recheckMissing(ctx context.Context, finished date.Date) error {
+// hour of the check would make everybody unknown or uninsured in every pass. finished is the day of the last pass.
+func (t *term) recheckMissing(ctx context.Context, side ledger.SweepSide, finished date.Date) error {
 	for after := ""; ctx.Err() == nil; {
 		began := t.s.Now()
 		page, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]*ledger.MissingPerson, error) {
-			return v.MissingPersons(after, ledger.PageMax)
+			return v.MissingPersons(side, after, ledger.PageMax)
 		})
 		if err != nil || len(page) == 0 {
 			return err
@@ -172,10 +172,9 @@ func (t *term) recheckMissing(ctx context.Context, finished date.Date) error {
 		if err != nil || len(found) == 0 && len(page) > failingMax { // the core system is unavailable
 			return err
 		}
-		c := new(ledger.ForgetMissing)
+		c := &ledger.ForgetMissing{Side: side}
 		for _, m := range page {
-			f := found[m.Person]
-			if m.Day < finished || f.standing.Known || !m.Misnamed && f.reason == adapters.ReasonIdentity {
+			if m.Day < finished || found[m.Person].contradicts(m, side) {
 				c.Persons = append(c.Persons, m.Person)
 			}
 		}

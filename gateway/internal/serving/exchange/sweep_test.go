@@ -52,13 +52,14 @@ func (r *personRegister) setPerson(p regiontest.Person, status int, err error) {
 	}
 }
 
-// TestSweepAsksTheCore: a termination ends grants. An unknown person, another name and a missing response end
-// none. The pass waits for an unavailable core system, longer than a day if need be, with an alarm.
+// TestSweepAsksTheCore: a lasting termination ends grants. A newly unknown person, another name and a missing
+// response end none. The pass waits for an unavailable core system, even past midnight, with an alarm.
 func TestSweepAsksTheCore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		timing := exchange.DefaultTiming()
 		timing.SweepFrom = 8*time.Hour + 20*time.Second
+		timing.UnknownMax = 2 // the late pass and the next day's
 		core := &personRegister{says: map[string]func() (adapters.Account, error){}}
 		f, err := regiontest.New(regiontest.Config{
 			Codes: []federation.Region{fuzhou}, Cores: map[federation.Region]adapters.Core{fuzhou: core}, Timing: timing,
@@ -82,7 +83,6 @@ func TestSweepAsksTheCore(t *testing.T) {
 		}
 		core.setPerson(payers[0], adapters.StatusTerminated, nil)
 		core.setPerson(payers[1], adapters.StatusSuspended, nil)
-		core.setPerson(payers[2], 0, &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson})
 		core.setPerson(payers[3], 0, &adapters.RefusedError{Reason: adapters.ReasonIdentity})
 		core.setPerson(payers[4], 0, adapters.ErrUnknown)
 		want := func(words ...string) {
@@ -104,6 +104,10 @@ func TestSweepAsksTheCore(t *testing.T) {
 		want("active", "active", "active", "active", "active")
 		passTime(16 * time.Hour) // the day is over
 		core.down.Store(false)   // the last payer still fails, which must not hold up the others
+		passTime(2 * time.Minute)
+		want("active", "active", "active", "active", "active")
+		core.setPerson(payers[2], 0, &adapters.RefusedError{Reason: adapters.ReasonUnknownPerson})
+		f.SkipTime(8 * time.Hour)
 		passTime(2 * time.Minute)
 		want("ended", "active", "active", "active", "active")
 		if list := strings.Join(fz.Audits.List(), "\n"); !strings.Contains(list, "sweep_late") {

@@ -35,6 +35,17 @@ type personFinding struct {
 	failing  bool            // the core system responds for other people only
 }
 
+// isUninsured reports whether a known person's insurance has ended for one side of their grants.
+func (f personFinding) isUninsured(side ledger.SweepSide) bool {
+	return f.standing.Known && (side == ledger.SweepPayers && f.standing.PayerInsuranceEnded() ||
+		side == ledger.SweepBeneficiaries && f.standing.BeneficiaryInsuranceEnded())
+}
+
+// contradicts reports whether the count of a missing or uninsured person has to restart.
+func (f personFinding) contradicts(m *ledger.MissingPerson, side ledger.SweepSide) bool {
+	return f.standing.Known && !f.isUninsured(side) || !m.Misnamed && f.reason == adapters.ReasonIdentity
+}
+
 // awaitFindings retries until the core system has responded for everybody. If it has responded for others in this
 // page or an earlier one, a few people are given up, so that a broken account does not block the check.
 func (t *term) awaitFindings(ctx context.Context, persons []string, begun bool) (map[string]personFinding, error) {

@@ -108,7 +108,8 @@ func TestUnknownPersonEndsGrantsAfterThirtyChecks(t *testing.T) {
 	})
 }
 
-// TestManyEndsWaitForAnOperator: eight people are terminated, one of them by mistake.
+// TestManyEndsWaitForAnOperator: eight people are terminated, one of them by mistake. Operators are
+// asked when the wait begins, and again before the grants end.
 func TestManyEndsWaitForAnOperator(t *testing.T) {
 	t.Parallel()
 	forEachHome(t, func(w *walletFamily, home federation.Region) {
@@ -124,6 +125,17 @@ func TestManyEndsWaitForAnOperator(t *testing.T) {
 		w.setStatus(people[7], policy.StatusNormal)
 		_, err := w.Regions[home].Put(w.t.Context(),
 			&ledger.ResolveAlarm{What: ledger.AlarmGrantsEnding, ID: "2000-12-29/8", Reason: "verified", By: "li"})
+		w.must(err)
+		passTime(15 * time.Second)
+		w.wantWork(home, "")
+		for range 27 {
+			w.SkipDays(1)
+		}
+		w.wantWork(home, "")
+		w.SkipDays(1)
+		w.wantGrants("active", ids...)
+		_, err = w.Regions[home].Put(w.t.Context(),
+			&ledger.ResolveAlarm{What: ledger.AlarmGrantsEnding, ID: "2001-01-27/7", Reason: "verified", By: "li"})
 		w.must(err)
 		passTime(15 * time.Second)
 		w.wantGrants("ended", ids[:7]...)
@@ -203,8 +215,8 @@ func TestNewNumberInNextMorningsFile(t *testing.T) {
 	})
 }
 
-// TestPaymentsEndFewGrants: a wrong table is loaded by day, and every family tries to pay.
-func TestPaymentsEndFewGrants(t *testing.T) {
+// TestPaymentsEndNoGrants: a wrong table is loaded by day, and every family tries to pay.
+func TestPaymentsEndNoGrants(t *testing.T) {
 	t.Parallel()
 	forEachHome(t, func(w *walletFamily, home federation.Region) {
 		ids, people := w.bindFamilies(11, home)
@@ -214,7 +226,7 @@ func TestPaymentsEndFewGrants(t *testing.T) {
 			passTime(time.Second)
 		}
 		w.SkipDays(1)
-		w.wantGrants("active", ids[5:]...)
+		w.wantGrants("active", ids...)
 		w.wantWork(home, "grants_ending")
 	})
 }

@@ -111,8 +111,9 @@ var causes = map[string]cause{
 	causeSuspense: {
 		admin.OwnerOperators, "共济人账户已注销，应退回的款项已挂账。",
 		"The payer's account is closed, so the money that was to return to it is kept as a suspense item.",
-		"向共济人或其继承人清退该款项，再登记付款凭证号。",
-		"Pay the money to the payer or the heirs, then record the payout reference.",
+		"向共济人或其继承人清退该款项，再登记付款凭证号。如账户已恢复，可改用 --as returned 退回账户。",
+		"Pay the money to the payer or the heirs, then record the payout reference. If the account is open again, " +
+			"you can use --as returned instead.",
 	},
 	causeSuspenseRestored: {
 		admin.OwnerOperators, "该挂账款项可能已清退，清退记录可能在恢复时丢失。",

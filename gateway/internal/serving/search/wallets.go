@@ -25,7 +25,7 @@ const (
 )
 
 func (w *workList) addCover(c *ledger.Cover) bool {
-	if c.Call == 0 { // it waits for money, and has an alarm
+	if c.Call == 0 { // It has an alarm, or its payer is not insured and cannot pay.
 		return true
 	}
 	called, _ := c.FindCalledHold()
@@ -50,7 +50,7 @@ func (w *workList) addMissingPersons() error {
 	if err != nil {
 		return err
 	}
-	missing, err := w.view.MissingPersons("", missingReadMax)
+	missing, err := w.view.MissingPersons(0, "", missingReadMax)
 	within := missingWithin
 	if len(missing) == missingReadMax || int64(len(missing)) > sweep.UsualEnds() && sweep.Side == 0 {
 		within = 0

@@ -62,7 +62,7 @@ func (c *Clearer) listIrregular(ctx context.Context, matches func(*ledger.Irregu
 }
 
 // PlanSettlement returns the command that ends a shortfall, a claim or the capture of a cancelled payment, or that
-// corrects how operators have ended it. For a suspense item, the command records the payout.
+// corrects how operators have ended it. For a suspense item, the command records the payout or returns the money.
 func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference string) (*ledger.SettleIrregular, error) {
 	items, err := c.listIrregular(ctx, func(i *ledger.Irregular) bool {
 		return i.ID == holdID && i.End != ledger.EndRefunded && i.End != end
@@ -70,15 +70,21 @@ func (c *Clearer) PlanSettlement(ctx context.Context, holdID, end, reference str
 	switch {
 	case err != nil:
 		return nil, err
-	case len(items) == 0:
+	case len(items) == 0 || items[0].Kind == ledger.IrregularSuspense && items[0].End != "":
 		return nil, ErrItem
-	case items[0].Kind == ledger.IrregularSuspense && end != ledger.EndPaid,
-		end != ledger.EndWrittenOff && (end != ledger.EndPaid || items[0].Kind == ledger.IrregularCancelled):
+	case !canEndAs(items[0].Kind, end):
 		return nil, ErrEnd
 	case !ledger.IsSerial(reference):
 		return nil, ErrReference
 	}
 	return &ledger.SettleIrregular{Item: items[0], End: end, Reference: reference}, nil
+}
+
+func canEndAs(kind, end string) bool {
+	if kind == ledger.IrregularSuspense {
+		return end == ledger.EndPaid || end == ledger.EndReturned
+	}
+	return end == ledger.EndWrittenOff || end == ledger.EndPaid && kind != ledger.IrregularCancelled
 }
 
 // listSettled lists by peer the items that operators have ended recently. Suspense items concern no peer.

@@ -45,6 +45,8 @@ type coreComparison struct {
 	seed  maphash.Seed
 	seen  []uint64 // hashes of the core's references
 	found map[string]ledger.DayDifference
+	// returns has the references of the suspense items that the core system has credited.
+	returns map[string]bool
 }
 
 // CompareCore compares a day with a file's entries, or without one with the adapter's. It stores the differences and
@@ -56,6 +58,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 	ctx, cancel := context.WithTimeout(ctx, CoreRunMax)
 	defer cancel()
 	c := &coreComparison{Reconciler: r, day: day, seed: maphash.MakeSeed(), found: map[string]ledger.DayDifference{}}
+	c.returns = map[string]bool{}
 	entries := file
 	if file == nil {
 		entries = r.fetchEntries(ctx, day)
@@ -132,6 +135,14 @@ func (c *coreComparison) checkEntries(v ledger.View, page []adapters.Movement) e
 		}
 		here, err := v.PairMovement(m.Origin(), m.ID)
 		if err == nil && here.Day == m.Day && here.Amount == m.Amount {
+			continue
+		}
+		isReturn, err := v.IsSuspenseReturn(m)
+		if err != nil {
+			return err
+		}
+		if isReturn && !c.returns[m.ID] { // A second entry is a difference.
+			c.returns[m.ID] = true
 			continue
 		}
 		side, err := v.FindSide(m.Origin(), m)

@@ -102,8 +102,8 @@ var errorWords = map[Error][2]string{
 	},
 	ErrEnd: {
 		"Resolve a shortfall or claim as paid or written_off. For the capture of a cancelled payment, have the platform " +
-			"refund it, or resolve it as written_off. Resolve a suspense item as paid.",
-		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结；挂账款项以 paid 了结。",
+			"refund it, or resolve it as written_off. Resolve a suspense item as paid or returned.",
+		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结；挂账款项以 paid 或 returned 了结。",
 	},
 }
 

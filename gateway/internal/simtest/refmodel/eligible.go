@@ -89,7 +89,7 @@ func (w *World) MayUse(g *Grant, visitRegion, purpose string) string {
 }
 
 // hasLostInsurance reports whether a person's insurance has ended, and is not only suspended: then the person's grants
-// end too.
+// end too. The model's statuses are entries in the embedded account store, so they need not last.
 func (p *Person) hasLostInsurance() bool { return p.Scheme != 310 && p.Scheme != 390 || p.Status == 4 }
 
 // selectGrants sorts the grants for a payment: those that are asked, in order, and those that are declined without a

@@ -129,6 +129,9 @@ func (c *cutter) bundleHold(r ledger.Row) (ledger.Bundle, time.Time) {
 		if book != nil && adapters.ValidRef(back.Ref()) {
 			s.take(book.RefundKey(back.Ref()))
 		}
+		if book != nil && back.Credited {
+			s.take(book.RefundKey(ledger.FormatReturnRef(back.Ref(), 1)))
+		}
 	}
 	return s.finish(h.ID)
 }

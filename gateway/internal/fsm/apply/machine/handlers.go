@@ -21,6 +21,7 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).ApplyReturnResult),
 	state.On((*tx).ApplyCoverResult),
 	state.On((*tx).KeepUnreturned),
+	state.On((*tx).ApplySuspenseResult),
 	state.On((*tx).ForceRelease),
 	state.On((*tx).updateInbox),
 
@@ -187,6 +188,7 @@ var deadlines = state.Deadlines[*tx]{
 	state.DueReturn:       unlessFrozen((*tx).ExpireReturn),
 	state.DueGrant:        unlessFrozen((*tx).ExpireGrant),
 	state.DueCover:        unlessFrozen((*tx).ExpireCover),
+	state.DueSuspense:     unlessFrozen((*tx).RetrySuspenseReturn),
 	state.DueDoubt:        unlessFrozen((*tx).expireDoubt),
 	state.DueUnattributed: unlessFrozen((*tx).RaiseUnattributed),
 	state.DueNotices:      (*tx).ForgetNotices,

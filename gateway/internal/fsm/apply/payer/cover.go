@@ -120,13 +120,16 @@ func (x *Tx) markCovered(c *ledger.Cover) {
 	if c.Returning > 0 {
 		x.PostWalletReturn(x.Grants.Get(c.GrantID), c.GrantID, c.Returning)
 	}
-	c.Short, c.Retry, c.Returning = false, 0, 0
+	c.Short, c.Uninsured, c.Retry, c.Returning = false, false, 0, 0
 }
 
 // markShort is called when the core system has held too little. The first retries come soon, because the core system
-// may have lost sight of the payer only briefly.
-func (x *Tx) markShort(c *ledger.Cover) {
-	if !c.Short {
+// may have lost sight of the payer only briefly. The wallet of an uninsured payer cannot pay, so it needs no alarm.
+func (x *Tx) markShort(c *ledger.Cover, r *ledger.CoverResult) {
+	wasReported := c.Short && !c.Uninsured
+	if c.Uninsured = x.Format >= ledger.FormatCorrections && r.Uninsured && !r.Unknown; c.Uninsured {
+		x.closeAlarm(ledger.AlarmLimitUncovered, c.GrantID, "the payer is not insured, so the wallet cannot pay")
+	} else if !wasReported {
 		x.RaiseAlarm(ledger.AlarmLimitUncovered, c.GrantID)
 	}
 	if c.Short = true; x.Format >= ledger.FormatRoutine {
@@ -186,7 +189,7 @@ func (x *Tx) ApplyCoverResult(_ time.Time, r *ledger.CoverResult) state.Outcome 
 		x.keepCover(c, 0, hold.CallWait)
 	default:
 		if x.Format < ledger.FormatRoutine || c.SumHolds() < g.Reserve.Left { // An abandoned merge leaves everything held.
-			x.markShort(c)
+			x.markShort(c, r)
 		}
 		x.failTopUps(c, g, len(c.TopUps), topUpRefusalCode(r))
 		x.keepCover(c, 0, cmp.Or(c.Retry, coverRetry))

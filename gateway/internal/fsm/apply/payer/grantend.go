@@ -151,7 +151,7 @@ func (x *Tx) isStillInsured(person string, hasEnded func(policy.Standing) bool) 
 
 // endIfPayerUninsured ends a grant when its payer's insurance has ended. A suspension does not end it, since the
 // payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only
-// the daily check ends the grants of an unknown person.
+// the daily check ends the grants of an unknown person, or of one whose status must last.
 func (x *Tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Standing) {
 	if !payer.PayerInsuranceEnded() || x.Format >= ledger.FormatRoutine && !payer.Known || x.areEndsWithheld() {
 		return

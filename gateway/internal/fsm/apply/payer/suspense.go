@@ -1,7 +1,7 @@
 package payer
 
 // This file keeps refunds and released money that a closed account cannot take. Each is an irregular
-// item of the payer's region, which stays open until two operators have recorded its payout.
+// item of the payer's region, which stays open until two operators have recorded its payout or returned it.
 
 import (
 	"strings"
@@ -33,11 +33,9 @@ func (x *Tx) openSuspense(h *ledger.HoldRecord, r *ledger.ReturnRecord) {
 	h.Verdict = nil // the verdict says that the hold was drawn from a wallet
 	x.updateHoldUse(h)
 	h.Verdict = verdict
-	x.correctWalletReturn(h, r.Amount) // reverses the correction that updateHoldUse has made
+	x.correctWalletReturn(h, r.Amount)    // reverses the correction that updateHoldUse has made
+	r.Credited = x.endIfReturned(r.Ref()) // A recovery can find the return before the refund.
 }
-
-// releaseSuffix ends the ID of a suspense item that comes from a hold and not from a refund.
-const releaseSuffix = "/r"
 
 // KeepUnreturned opens a suspense item once for released money that the account could not take.
 func (x *Tx) KeepUnreturned(_ time.Time, c *ledger.KeepUnreturned) state.Outcome {
@@ -45,27 +43,36 @@ func (x *Tx) KeepUnreturned(_ time.Time, c *ledger.KeepUnreturned) state.Outcome
 	_, known := x.Get(key)
 	if !known {
 		x.Set(key, nil)
-		x.OpenIrregular(c.Ref+releaseSuffix, ledger.IrregularSuspense, string(x.Self), c.Amount)
+		x.OpenIrregular(c.Ref+ledger.ReleaseSuffix, ledger.IrregularSuspense, string(x.Self), c.Amount)
 	}
 	return state.Outcome{Replay: known}
 }
 
-// SettleSuspense records the payout of a suspense item. Unlike other ends, a payout cannot be corrected.
+// SettleSuspense records the payout of a suspense item, or returns it. Unlike other ends, these cannot be corrected.
 func (x *Tx) SettleSuspense(now time.Time, i *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
 	switch {
 	case x.History.InRecovery():
 		return state.Refuse(code.RegionRecovering)
+	case x.findSuspenseReturn(i.ID).IsPending():
+		return journal.RefuseState("The item is being returned to the account. Do not pay it out. See gateway payment stuck.",
+			"该款项正在退回账户，请勿清退。请查看 gateway payment stuck。")
+	case i.End == "" && c.End == ledger.EndReturned && x.Format >= ledger.FormatCorrections:
+		return x.returnSuspense(i, c.Reference)
 	case i.End != "" || c.End != ledger.EndPaid:
 		return journal.RefuseState("A suspense item is settled only once, as paid. See gateway clearing show.",
 			"挂账款项只能以 paid 了结一次，请查看 gateway clearing show。")
 	}
-	i.End, i.Ended, i.Reference = ledger.EndPaid, now, c.Reference
-	if !strings.HasSuffix(i.ID, releaseSuffix) { // the feed has reported that money as released or returned
+	x.endSuspense(now, i, ledger.EndPaid, c.Reference)
+	return state.Outcome{ID: i.ID}
+}
+
+func (x *Tx) endSuspense(now time.Time, i *ledger.Irregular, end, reference string) {
+	i.End, i.Ended, i.Reference = end, now, reference
+	if !strings.HasSuffix(i.ID, ledger.ReleaseSuffix) { // the feed has reported that money as released or returned
 		x.AppendToFeed(ledger.FeedEntry{
 			At: now, Kind: ledger.MovedSuspensePaid, ID: i.HoldID(), Part: (&ledger.PairMovement{ID: i.ID}).RefundID(),
 			Amount: i.Amount,
 		})
 	}
 	x.StoreIrregular(i)
-	return state.Outcome{ID: i.ID}
 }

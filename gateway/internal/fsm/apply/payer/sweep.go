@@ -36,7 +36,7 @@ func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
 	s.Seen += c.Seen
 	ends := c.Ends[:min(len(c.Ends), ledger.PageMax)]
 	if x.Format >= ledger.FormatRoutine {
-		ends = x.withholdUnusualEnds(&s, append(x.countMissing(&s, c), ends...))
+		ends = x.selectEnds(&s, c, ends)
 	}
 	for _, id := range ends {
 		if x.endGrantOfSweep(now, c.Side, id) {

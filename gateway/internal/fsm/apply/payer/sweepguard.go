@@ -1,8 +1,8 @@
 package payer
 
-// This file keeps a fault in the agency's data from ending grants, which cannot be undone. An unknown
-// person must stay unknown for many passes of the daily check. A pass that would end unusually many grants only counts
-// them, and an operator decides.
+// This file keeps a fault in the agency's data from ending grants, which cannot be undone. A person
+// must stay unknown or uninsured in the core system for many passes of the daily check. A pass that would end unusually
+// many grants only counts them, and an operator decides.
 
 import (
 	"slices"
@@ -30,50 +30,98 @@ func (x *Tx) personOfSweep(side ledger.SweepSide, grantID string) string {
 // countMissing records the missing persons of a page. It returns the grants of those who were unknown long enough.
 func (x *Tx) countMissing(s *ledger.SweepRecord, c *ledger.SweepGrants) []string {
 	for _, id := range c.Misnamed[:min(len(c.Misnamed), ledger.PageMax)] {
-		x.noteMissing(s, id, ledger.MissingPerson{Misnamed: true})
+		x.noteMissing(s, 0, id, ledger.MissingPerson{Misnamed: true})
 	}
 	for _, id := range c.Failing[:min(len(c.Failing), ledger.PageMax)] {
-		x.noteMissing(s, id, ledger.MissingPerson{Failing: true})
+		x.noteMissing(s, 0, id, ledger.MissingPerson{Failing: true})
 	}
 	var ends []string
 	for _, id := range c.Unknown[:min(len(c.Unknown), ledger.PageMax)] {
-		if checks := x.noteMissing(s, id, ledger.MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
+		if checks := x.noteMissing(s, 0, id, ledger.MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
 			ends = append(ends, id)
 		}
 	}
 	return ends
 }
 
+// mustStatusLast reports whether only an external core system says that a person's insurance has ended. The statuses of
+// the Book and life events are the operators' own entries.
+func (x *Tx) mustStatusLast(no string) bool {
+	return x.Format >= ledger.FormatCorrections && x.Config.Book == nil && x.Departure(no) == nil
+}
+
+// selectEnds returns the grants of a page that end now. The guard also sees a grant when its wait begins, so that
+// operators learn of a faulty batch job on the first day.
+func (x *Tx) selectEnds(s *ledger.SweepRecord, c *ledger.SweepGrants, uninsured []string) []string {
+	guarded, waiting := x.countMissing(s, c), map[string]*ledger.MissingPerson{}
+	for _, id := range uninsured {
+		no := x.personOfSweep(s.Side, id)
+		if no == "" || !x.mustStatusLast(no) || x.isEndDecided(s.Side, id) {
+			guarded = append(guarded, id)
+			continue
+		}
+		if s.Side == ledger.SweepBeneficiaries { // A new home may collect the premium long before the grant ends.
+			x.AnnouncePremiums(no, x.Self, "")
+		}
+		if passes := x.noteMissing(s, s.Side, id, ledger.MissingPerson{}); c.UnknownMax > 0 && passes >= c.UnknownMax {
+			guarded = append(guarded, id)
+		} else if m := x.findMissing(s.Side, no); m != nil && !m.Admitted {
+			guarded, waiting[id] = append(guarded, id), m
+		}
+	}
+	var ends []string
+	for _, id := range x.withholdUnusualEnds(s, guarded) {
+		if m := waiting[id]; m != nil {
+			m.Admitted = true
+			s.Admitted++
+			x.Store(state.KeySweep, ledger.MissingPart(s.Side)+m.Person, m)
+		} else {
+			ends = append(ends, id)
+		}
+	}
+	return ends
+}
+
+func (x *Tx) findMissing(side ledger.SweepSide, no string) *ledger.MissingPerson {
+	return state.Load[ledger.MissingPerson](x.State, state.KeySweep, ledger.MissingPart(side)+no)
+}
+
 // noteMissing returns the number of consecutive passes with the same result. Each day counts once.
-func (x *Tx) noteMissing(s *ledger.SweepRecord, grantID string, result ledger.MissingPerson) int {
+func (x *Tx) noteMissing(
+	s *ledger.SweepRecord, side ledger.SweepSide, grantID string, result ledger.MissingPerson,
+) int {
 	no := x.personOfSweep(s.Side, grantID)
 	if no == "" {
 		return 0
 	}
-	m := state.Load[ledger.MissingPerson](x.State, state.KeySweep, ledger.PartMissing+no)
+	m := x.findMissing(side, no)
 	if m == nil || m.Day < s.Finished || m.Misnamed != result.Misnamed || m.Failing != result.Failing {
 		m = &result
 		m.Person, m.Since = no, x.Now
 	}
 	if m.Day != s.Day {
 		m.GrantID, m.Day, m.Checks = grantID, s.Day, m.Checks+1
-		x.Store(state.KeySweep, ledger.PartMissing+no, m)
+		x.Store(state.KeySweep, ledger.MissingPart(side)+no, m)
 	}
 	return m.Checks
 }
 
-// ForgetMissing forgets that the core system did not know some persons.
+// ForgetMissing forgets that the core system did not know some persons, or reported them as uninsured.
 func (x *Tx) ForgetMissing(_ time.Time, c *ledger.ForgetMissing) state.Outcome {
 	for _, no := range c.Persons[:min(len(c.Persons), ledger.PageMax)] {
-		x.MarkFound(no)
+		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(c.Side)+no))
 	}
 	return state.Outcome{}
 }
 
-// MarkFound deletes a person's MissingPerson record, if there is one.
+// MarkFound deletes a person's MissingPerson records, if there are any.
 func (x *Tx) MarkFound(no string) {
 	if x.Format >= ledger.FormatRoutine {
 		x.Delete(state.Key(state.KeySweep, ledger.PartMissing+no))
+	}
+	if x.Format >= ledger.FormatCorrections {
+		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(ledger.SweepPayers)+no))
+		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(ledger.SweepBeneficiaries)+no))
 	}
 }
 
@@ -82,7 +130,7 @@ func (x *Tx) MarkFound(no string) {
 func (x *Tx) withholdUnusualEnds(s *ledger.SweepRecord, ends []string) []string {
 	decided := slices.DeleteFunc(slices.Clone(ends), func(id string) bool { return !x.isEndDecided(s.Side, id) })
 	n := int64(len(ends) - len(decided))
-	if s.Withheld+s.Reported == 0 && s.Ended+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
+	if s.Withheld+s.Reported == 0 && s.Ended+s.Admitted+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
 		return ends
 	}
 	s.Withheld += n
@@ -127,6 +175,9 @@ func (x *Tx) areEndsWithheld() bool {
 func (x *Tx) admitEnds(person string, grants int) bool {
 	if x.Format < ledger.FormatRoutine || grants == 0 || x.Departure(person) != nil {
 		return true
+	}
+	if x.mustStatusLast(person) {
+		return false
 	}
 	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ledger.PartPaymentEnds)
 	if today := date.Of(x.Now); s == nil || s.Day != today {

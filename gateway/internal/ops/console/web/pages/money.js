@@ -161,6 +161,7 @@ function tabulateIrregular(c) {
     ["open", t("未了结", "Open")],
     ["refunded", t("已退费", "Refunded")],
     ["paid", t("已付", "Paid")],
+    ["returned", t("已退回账户", "Returned to the account")],
     ["written_off", t("已核销", "Written off")],
   ]);
   const next = c.irregular?.find((i) => i.state === "open" && i.kind !== "cancelled_capture");
