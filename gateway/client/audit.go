@@ -224,6 +224,9 @@ type AuditImported struct {
 	UsedMonth   int64     `json:"used_month"`
 	BenefitYear int       `json:"benefit_year"`
 	QuotaUsed   int64     `json:"quota_used"` // without the wallet's remainder
+	// Excess is what payments had taken beyond a corrected remainder. Money that enters the wallet later settles it.
+	// After a correction, At is the time of that correction.
+	Excess int64 `json:"excess,omitempty"`
 }
 
 // AuditBill is what the payments of one bill hold or took together.

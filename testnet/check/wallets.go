@@ -125,6 +125,9 @@ func (b *regionBooks) checkWalletSum(g *client.AuditGrant, holds []*client.Audit
 			least, most = -recovered, missing
 		}
 	}
+	if g.Imported != nil {
+		most += g.Imported.Excess
+	}
 	if missing < least || missing > most {
 		b.report.addFailure(Wallets, "wallet %s has top-ups of %d fen, but %d left, %d held, %d spent and %d returned",
 			g.ID, g.ToppedUp, left, onHold, spent, returned+most)

@@ -66,10 +66,41 @@ func (f *federation) payUnderImportedBindings(run string) {
 		f.t.Errorf("the imported wallet is %+v", g)
 	}
 	f.awaitImportedBalances("4900.00,0.00") // The adapter takes held money out of the account.
+	f.correctBindings(g)
 	must(f.t, f.call(r, http.MethodDelete, "/v1/grants/"+wallet+"?request_id="+f.newRequestID(), "", &g))
 	f.awaitImportedBalances("4900.00,180.00")
 	f.run("", f.as(operator, r.nodes[2], run), "unchanged.*: 1", "ended.*: 2")
 	f.awaitImportedBalances("4900.00,180.00")
+}
+
+// correctBindings exports the wallet's row with the guide's query. Its remainder was 250.00, and 120.00 are spent.
+func (f *federation) correctBindings(g client.Grant) {
+	f.t.Helper()
+	r := f.beijing
+	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, `CREATE TABLE old_binding (id BIGINT, consent_no TEXT,
+		payer_name TEXT, payer_certno TEXT, user_name TEXT, user_certno TEXT, user_admdvs TEXT, relation TEXT,
+		begin_time DATETIME, deleted INT, remainder DECIMAL(16,2), used DECIMAL(16,2));
+		INSERT INTO old_binding VALUES (1, 'GJ2025000342', '刘晓东', '110106199802027767', '刘丽', '110106194807300563',
+		'110000', '`+g.Relation+`', '`+g.ValidFrom+` 08:30:00', 0, 250, 40)`))
+	f.write("export.sql", readSection(f.t, "takeover.md", "Columns").blocks(1)[0])
+	f.run("",
+		"mariadb --no-defaults -u root -S core/db.sock --default-character-set=utf8mb4 region <export.sql >final.tsv")
+	steps := readSection(f.t, "takeover.md", "Correct an import").blocks(2)
+	check, run := fill(f.t, steps[0], "2026-12-01", f.today()), fill(f.t, steps[1], "2026-12-01", f.today())
+	const change = "wallet_left 300.00 → 250.00"
+	f.run("", f.as(operator, r.nodes[1], "! "+fill(f.t, check, "final.tsv", "grants.csv")), "export of the gateway")
+	f.run("", f.as(operator, r.nodes[1], "! "+fill(f.t, check, " --dry-run", "")), "add --reason")
+	f.run("", f.as(operator, r.nodes[1], check), change)
+	f.withApproval(r, operator, secondOperator, run,
+		"gateway acts show ACT > shown\ngateway acts approve ACT --digest DIGEST")
+	f.run("", "cat shown", "GJ2025000342: "+change, "too early")
+	for _, want := range []string{"corrected.*: 1", "unchanged.*: 1"} {
+		f.run("", f.as(operator, r.nodes[1], run), want)
+		f.awaitImportedBalances("4900.00,50.00")
+	}
+	if must(f.t, f.call(r, http.MethodGet, "/v1/grants/"+g.GrantID, "", &g)); g.LimitLeft != "130.00" {
+		f.t.Errorf("the corrected wallet is %+v", g)
+	}
 }
 
 func (f *federation) awaitImportedBalances(want string) {

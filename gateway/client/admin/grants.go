@@ -37,6 +37,8 @@ type GrantRow struct {
 	UsedMonth        string         `json:"used_month,omitempty"`
 	QuotaUsed        string         `json:"quota_used,omitempty"` // of the payer's annual quota; default: UsedYear
 	Premiums         []GrantPremium `json:"premiums,omitempty"`
+	// Absent names the columns that the file of a correction does not have. They keep their imported values.
+	Absent []string `json:"absent,omitempty"`
 }
 
 // GrantPremium is what a row says about one kind of premium.
@@ -51,6 +53,16 @@ type GrantPremium struct {
 type GrantImport struct {
 	Platform string            `json:"platform,omitempty"`
 	Parts    []GrantImportPart `json:"parts"`
+	// Correct lets the file change imported rows as Changes lists, which has up to 1,000 results of a dry run.
+	Correct bool          `json:"correct,omitempty"`
+	Changes []GrantChange `json:"changes,omitempty"`
+}
+
+// GrantChange is the correction of one row.
+type GrantChange struct {
+	Key       string `json:"key"`
+	Reference string `json:"consent_reference"`
+	Values    string `json:"values"` // such as "used_year 11500.00 → 115.00"
 }
 
 // GrantImportPart has the digest and the control totals of up to 250 rows. Amounts are in fen.
@@ -77,7 +89,8 @@ type GrantRows struct {
 	ImportID string          `json:"import_id,omitempty"`
 	Part     int             `json:"part"` // from 0
 	DryRun   bool            `json:"dry_run,omitempty"`
-	Rows     json.RawMessage `json:"rows"` // a list of GrantRow
+	Correct  bool            `json:"correct,omitempty"` // in a dry run; otherwise the approval decides
+	Rows     json.RawMessage `json:"rows"`              // a list of GrantRow
 	// Unavailable lists regions that are not asked, because they have just failed to respond. Their rows wait.
 	Unavailable []string `json:"unavailable,omitempty"`
 }
@@ -85,6 +98,7 @@ type GrantRows struct {
 // The states of a GrantResult.
 const (
 	GrantImported  = "imported"
+	GrantCorrected = "corrected"
 	GrantUnchanged = "unchanged" // it was imported before
 	GrantEnded     = "ended"     // the binding or its grant is over
 	GrantWaiting   = "waiting"
@@ -104,4 +118,8 @@ type GrantResult struct {
 	GrantID string `json:"grant_id,omitempty"`
 	Code    string `json:"code,omitempty"`
 	Reason  *Words `json:"reason,omitempty"`
+	// Change is what a correction has replaced, or would replace.
+	Change *GrantChange `json:"change,omitempty"`
+	// Excess lists what is already used beyond each limit, such as "annual_quota 80.00, wallet_left 20.00".
+	Excess string `json:"excess,omitempty"`
 }

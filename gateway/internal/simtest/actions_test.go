@@ -48,6 +48,7 @@ func listActions() []action {
 		// The agency.
 		{"creditAccount", 0, 3, (*swarm).creditAccount},
 		{"importGrant", 0, 3, (*swarm).importGrant},
+		{"correctImport", 0, 3, (*swarm).correctImport},
 		{"suspendPerson", 0, 4, (*swarm).suspendPerson},
 		{"wrongOpening", 0, 2, (*swarm).enterWrongOpening},
 		{"renamePerson", 0, 2, (*swarm).renamePerson},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 )
 
@@ -23,6 +24,7 @@ type binding struct {
 	lastDay        date.Date          // the earliest end of its validity that was ever requested, or 0
 	mustEnd        bool
 	created        *request
+	imported       *admin.GrantRow // until the agency corrects it
 }
 
 func (b *binding) id() string { return b.ids[len(b.ids)-1] }

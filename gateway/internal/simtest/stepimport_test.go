@@ -36,14 +36,18 @@ func (s *swarm) sendImport(b *binding, left int64) error {
 		row.Funding, row.WalletLeft = client.FundingVirtualLimit, formatYuan(left)
 		form.Funding, form.Limit = row.Funding, row.WalletLeft
 	}
+	if newNamedStream(s.seed, row.ConsentReference).IntN(3) == 0 {
+		s.importRejectedRow(b, row)
+	}
 	s.newGrantRequest(b, form, left)
 	r := b.created
+	b.imported = &row
 	r.once = func(m *machine, _, _, _ string) (int, string, error) { return s.importOnce(m, row) }
 	return s.sendPrepared(r)
 }
 
 // importOnce runs the calls of an import, and responds as the platforms' API would to the request of that grant.
-func (s *swarm) importOnce(m *machine, row admin.GrantRow) (int, string, error) {
+func (s *swarm) importOnce(m *machine, row admin.GrantRow, changes ...admin.GrantChange) (int, string, error) {
 	rows := []admin.GrantRow{row}
 	data, t := s.encode(rows), grantimport.SumRows(rows)
 	digest := emm.New().Sum([]byte(data))
@@ -52,7 +56,7 @@ func (s *swarm) importOnce(m *machine, row admin.GrantRow) (int, string, error) 
 	err := m.askAdmin(http.MethodPost, admin.GrantImportsPath, s.encode(admin.GrantImport{Parts: []admin.GrantImportPart{{
 		Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
 		WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(),
-	}}}), &state)
+	}}, Correct: len(changes) > 0, Changes: changes}), &state)
 	if err == nil {
 		err = m.askAdmin(http.MethodPost, admin.GrantRowsPath,
 			s.encode(admin.GrantRows{ImportID: state.ImportID, Rows: json.RawMessage(data)}), &out)

@@ -39,8 +39,9 @@ type grantsImport struct {
 	cli.ReasonFlag
 	FileChoice
 
-	File   string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
-	DryRun bool   `help:"Only check the file, and its people if a node is specified."`
+	File    string `arg:"" help:"CSV, TSV, XLSX or XLS file."`
+	DryRun  bool   `help:"Only check the file, and its people if a node is specified."`
+	Correct bool   `help:"Replace the values of rows that are already imported. Needs --reason."`
 
 	AsOf            string `placeholder:"DAY" help:"Last day that the used amounts include, YYYY-MM-DD."`
 	Funding         string `enum:",balance,virtual_limit" default:"" help:"Default for the rows without a remainder."`
@@ -62,12 +63,15 @@ func (i *grantsImport) Run(ctx context.Context, p *cli.Program) error {
 	if _, err := date.Parse(i.AsOf); i.AsOf != "" && err != nil {
 		return cli.UsageErrorf("--%s: %w", "as-of", err)
 	}
+	if i.Correct && !i.DryRun && strings.TrimSpace(i.Reason) == "" {
+		return cli.UsageErrorf("say why the imported values are wrong: add --reason")
+	}
 	var list *grantimport.List
 	err := i.CheckFile(ctx, p, bilingual.Text{EN: "nothing was imported", ZH: "未导入任何内容"},
 		func(choice spreadsheet.Choice, refusals *spreadsheet.Refusals) (spreadsheet.About, error) {
 			file := grantimport.File{
 				Choice: choice, Path: i.File, AsOf: i.AsOf, Funding: i.Funding,
-				ZeroIsUnlimited: i.ZeroIsUnlimited,
+				ZeroIsUnlimited: i.ZeroIsUnlimited, Correct: i.Correct,
 			}
 			read, about, err := file.Read(refusals)
 			list = read

@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/support/bilingual"
 )
@@ -43,6 +44,8 @@ type grantSender struct {
 	to       cli.Remote
 	list     *grantimport.List
 	importID string // empty in a dry run
+	correct  bool
+	changes  []admin.GrantChange // of a correction, for its approval
 	results  [][]admin.GrantResult
 	reasons  map[admin.Words]*admin.Words // equal reasons share their memory
 }
@@ -51,10 +54,13 @@ type grantSender struct {
 func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimport.List) error {
 	s := &grantSender{
 		p: p, to: i.WithReason(i.Reason), list: list, results: make([][]admin.GrantResult, len(list.Parts)),
-		reasons: map[admin.Words]*admin.Words{},
+		reasons: map[admin.Words]*admin.Words{}, correct: i.Correct,
 	}
 	path, deadline := cmp.Or(i.Result, i.File+".result.csv"), time.Now().Add(i.Wait)
 	err := checkResultFile(path)
+	if err == nil && !i.DryRun && i.Correct {
+		err = s.findChanges(ctx)
+	}
 	if err == nil && !i.DryRun {
 		err = s.awaitApproval(ctx, i.Platform, deadline)
 	}
@@ -78,9 +84,28 @@ func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimpo
 	return errors.Join(err, s.report(path))
 }
 
+// findChanges makes a dry run of a correction, and prints the changes that one approval can cover.
+func (s *grantSender) findChanges(ctx context.Context) error {
+	err := s.sendParts(ctx)
+	left := 0
+	for _, r := range slices.Concat(s.results...) {
+		if r.Change != nil && len(s.changes) < ledger.ImportChangesMax {
+			s.changes = append(s.changes, *r.Change)
+			err = errors.Join(err, s.p.Print("%s: %s\n", r.Change.Reference, r.Change.Values))
+		} else if r.Change != nil || r.State == admin.GrantRejected || r.State == admin.GrantWaiting {
+			left++
+		}
+	}
+	if clear(s.results); left > 0 {
+		tell(s.p, bilingual.Format("rows that are rejected, waiting or beyond the 1,000 changes of one approval: %d. "+
+			"Add --dry-run to see them.", "被拒绝、等待中或超出单次批准 1000 项上限的行数：%d。加 --dry-run 可查看。", left))
+	}
+	return err
+}
+
 // awaitApproval requests the approval of the file, unless it has one.
 func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadline time.Time) error {
-	request := admin.GrantImport{Platform: platform}
+	request := admin.GrantImport{Platform: platform, Correct: s.correct, Changes: s.changes}
 	for _, part := range s.list.Parts {
 		rows, err := part.JSON()
 		if err != nil {
@@ -166,7 +191,7 @@ func (s *grantSender) sendPart(ctx context.Context, at int, unavailable []string
 		return nil, err
 	}
 	out, err := postRetrying[admin.GrantResults](ctx, s, admin.GrantRowsPath, admin.GrantRows{
-		ImportID: s.importID, Part: at, DryRun: s.importID == "", Rows: rows, Unavailable: unavailable,
+		ImportID: s.importID, Part: at, DryRun: s.importID == "", Rows: rows, Unavailable: unavailable, Correct: s.correct,
 	})
 	if err == nil && len(out.Results) != s.list.Parts[at].Totals.Rows {
 		err = cli.RefuseWith("the node's response lacks rows", "节点的响应缺少部分行")
@@ -176,8 +201,11 @@ func (s *grantSender) sendPart(ctx context.Context, at int, unavailable []string
 	}
 	for i := range out.Results {
 		r := &out.Results[i]
-		if earlier := s.results[at]; earlier != nil && r.State == admin.GrantUnchanged &&
-			earlier[i].State != admin.GrantUnchanged {
+		switch earlier := s.results[at]; {
+		case earlier == nil:
+		case earlier[i].State == admin.GrantCorrected || earlier[i].Excess != "":
+			*r = earlier[i]
+		case r.State == admin.GrantUnchanged && earlier[i].State != admin.GrantUnchanged:
 			r.State = admin.GrantImported // by an earlier pass of this run
 		}
 		if r.Reason != nil {
@@ -225,17 +253,21 @@ func (s *grantSender) report(path string) error {
 	var file bytes.Buffer
 	states, reasons := map[string]*resultSum{}, map[*admin.Words]*resultSum{}
 	var order []*admin.Words
+	var exceeding spreadsheet.Rows
 	out, err := spreadsheet.NewCSVWriter(&file, resultHeader...)
 	for at := 0; at < len(s.results) && err == nil; at++ {
 		err = s.visitPart(at, func(number int, row *admin.GrantRow, r admin.GrantResult) error {
 			left, _ := money.Parse(row.WalletLeft) // an empty cell is zero
 			states[r.State] = cmp.Or(states[r.State], new(resultSum))
 			states[r.State].rows.Add(number)
-			if states[r.State].wallets += left; r.State == admin.GrantWaiting || r.State == admin.GrantRejected {
+			if states[r.State].wallets += left; r.Code != "" || r.Change != nil || r.Excess != "" {
 				if reasons[r.Reason] == nil {
 					reasons[r.Reason], order = new(resultSum), append(order, r.Reason)
 				}
 				reasons[r.Reason].rows.Add(number)
+			}
+			if r.Excess != "" {
+				exceeding.Add(number)
 			}
 			return out.Write(listResultCells(number, row, r)...)
 		})
@@ -246,6 +278,9 @@ func (s *grantSender) report(path string) error {
 	for _, reason := range order[:min(len(order), reasonsMax)] {
 		rows, why := reasons[reason].rows.String(), cmp.Or(reason, new(admin.Words))
 		tell(s.p, bilingual.Text{EN: "rows " + rows + ": " + why.EN, ZH: "第" + rows + "行：" + why.ZH})
+	}
+	if exceeding.Count > 0 {
+		tell(s.p, bilingual.Format("rows that have used more than a limit allows: %s", "已用金额超出限额的行：%s", exceeding.String()))
 	}
 	if err = cli.ReplaceFile(path, file.Bytes(), 0o600); err == nil {
 		err = s.p.PrintPair("the result of each row is in %s", "各行的结果见 %s", path)
@@ -280,6 +315,7 @@ func (s *grantSender) printStates(states map[string]*resultSum) error {
 	for _, state := range [][2]string{
 		{admin.GrantValid, "可导入"},
 		{admin.GrantImported, "已导入"},
+		{admin.GrantCorrected, "已更正"},
 		{admin.GrantUnchanged, "此前已导入"},
 		{admin.GrantEnded, "已终止"},
 		{admin.GrantWaiting, "等待中"},

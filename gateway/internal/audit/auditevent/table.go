@@ -92,6 +92,8 @@ var Groups = []Group{
 				"{operator} 申请的授权导入 {object} 已获批准。"),
 			row("grants_imported", "{operator} imported a part of the grants of {object}.",
 				"{operator} 导入了 {object} 的一批授权。"),
+			row("grant_import_corrected", "{operator} corrected the imported values of {object}.",
+				"{operator} 更正了 {object} 的导入数据。"),
 			row("book_entries", "{operator} posted account entries, starting with {object}.",
 				"{operator} 登记了自 {object} 起的一批账务。"),
 			row("book_entry", "{operator} posted the account entry {object}.", "{operator} 登记了账务 {object}。"),

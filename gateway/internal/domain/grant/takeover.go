@@ -5,6 +5,7 @@ package grant
 import (
 	"time"
 
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 )
 
@@ -23,6 +24,22 @@ func TakeOver(t Terms, status Status, f Facts) (Grant, error) {
 	}
 	g.Terms, g.Status = t, status
 	return g, nil
+}
+
+// IgnoreSuspension returns the standing by which an existing binding is checked. A suspension only declines payments.
+func IgnoreSuspension(s policy.Standing) policy.Standing {
+	if s.Status == policy.StatusSuspended {
+		s.Status = policy.StatusNormal
+	}
+	return s
+}
+
+// RefuseUnproven rejects the correction of a column whose imported value is not known.
+func RefuseUnproven(column string) error {
+	return code.RefuseWith(code.Conflict, "",
+		"An earlier release has imported this row, and its value of "+column+" cannot be established. Omit that column, "+
+			"or end the grant with the status ended.",
+		"本行由较早的版本导入，无法确定当时 "+column+" 的值。请去掉该列，或把状态改为已终止以终止授权。")
 }
 
 // RankMax is the last position in the order of use that an imported grant can have.

@@ -18,6 +18,24 @@ type ApproveImport struct {
 	Parts    []ImportPart
 	By       string
 	Second   string
+	// IsCorrection lets the file change imported rows, but only as Changes lists. ID does not depend on that list.
+	IsCorrection bool           `record:"rare"`
+	Changes      []ImportChange `record:"rare"`
+}
+
+// ImportChange is the correction of one row, as the operators see it.
+type ImportChange struct {
+	Key       string // the row's key and revision, so that an approval applies once
+	Reference string // of the consent
+	Values    string // each column with its old and its new value
+}
+
+// RowCorrection replaces the imported values of a row. Only New has people.
+type RowCorrection struct {
+	Change     ImportChange
+	Old        ImportRow
+	New        ImportRow
+	IsUnproven bool // as in ImportedRow
 }
 
 // SetSecond names the operator who has approved the import.
@@ -53,6 +71,8 @@ type ImportGrants struct {
 	Part     int
 	By       string
 	Rows     []ImportRow
+	// Corrections are applied first, because they may free money. Their results follow those of Rows.
+	Corrections []RowCorrection `record:"rare"`
 }
 
 // ImportRow is one binding. The ID of its request is the row's key, which is the same in every file.
@@ -77,9 +97,21 @@ type GrantOrigin struct {
 	Rank             int // the position in the order of use; 0 for none
 	Paid             []PaidYear
 	Used             ImportedUse
+	// OwnLimits names the limits that the payer has set since, which no correction replaces.
+	OwnLimits []string         `record:"rare"`
+	Corrected *CorrectedOrigin `record:"rare"`
 }
 
-// ImportedUse is what the old system had paid under a binding. Only audits read it, to check the limits independently.
+// CorrectedOrigin is what corrections have done to an imported grant.
+type CorrectedOrigin struct {
+	At       time.Time    // of the latest one
+	Returned money.Amount // from the wallet to the account
+	Excess   money.Amount // that the wallet could not return, because payments had taken it
+	// Unmoved is money that had left the wallet when it was to move into the year's quota, or out of it if negative.
+	Unmoved money.Amount
+}
+
+// ImportedUse is what the old system had paid under a binding. Audits read it, to check the limits independently.
 type ImportedUse struct {
 	AsOf        date.Date
 	Year        money.Amount
@@ -99,12 +131,20 @@ type ImportedRow struct {
 	GrantID string // empty if the binding had already ended
 	Values  string
 	Spent   []YearAmount // its parts of ImportedSpending.Final, by benefit year
+	// Row has the imported values, without people. It is nil if they were imported before FormatCorrections.
+	Row *ImportRow `record:"rare"`
+	// Revision counts the corrections. IsUnproven says that Row was rebuilt from a grant that had changed since.
+	Revision   int  `record:"rare"`
+	IsUnproven bool `record:"rare"`
 }
 
 // CountedRow marks a row that counts in its payer's quota, but is not imported yet.
 type CountedRow struct {
 	ImportID string       // the latest import with the row
 	Unspent  money.Amount // its part of ImportedSpending.Reserved
+	// Spent is its part of ImportedSpending.Counted in the benefit year Year. Both are 0 before FormatCorrections.
+	Year  int          `record:"rare"`
+	Spent money.Amount `record:"rare"`
 }
 
 // ImportedSpending is what the rows of one payer and one consent have used of a year's quota. A row that is not
@@ -115,6 +155,8 @@ type ImportedSpending struct {
 	Open     money.Amount // spent by the other rows of that import
 	Unspent  money.Amount // in the wallets of those rows
 	// The quota counts these two.
-	Counted  money.Amount // the highest sum of Final and Open so far
+	Counted  money.Amount // the highest sum of Final and Open so far, less the rows that were replaced
 	Reserved money.Amount // the highest Unspent so far, less the wallets that have been imported
+	// Unidentified has the keys of that import's rows whose beneficiary is unknown, up to ImportRowsMax.
+	Unidentified []string `record:"rare"`
 }

@@ -9,15 +9,17 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // The limits of an import.
 const (
-	ImportRowsMax  = 250                // in one part, which is one log entry
-	ImportPartsMax = 4000               // in one file
-	ImportLife     = 7 * 24 * time.Hour // of an approval
+	ImportRowsMax    = 250                // in one part, which is one log entry
+	ImportPartsMax   = 4000               // in one file
+	ImportLife       = 7 * 24 * time.Hour // of an approval
+	ImportChangesMax = 1000               // corrected rows in one approval, which lists them all
 )
 
 // ImportPlatform is the platform in the request of an imported grant. No platform can have this name.
@@ -31,6 +33,7 @@ const (
 	PartCountedRow  = "c" // key of a row → CountedRow
 	PartSpending    = "s" // payer, benefit year, digest of a consent's reference → ImportedSpending
 	partPaidYear    = "p" // beneficiary, purpose → PaidYear
+	PartPaidRow     = "q" // beneficiary, purpose, key of a row → the PaidYear that the row states
 )
 
 // SpendingKey is the key of an ImportedSpending under state.KeyImport.
@@ -43,11 +46,13 @@ func PaidYearKey(no string, p policy.Purpose) string {
 	return partPaidYear + state.JoinKey(no, string(p))
 }
 
-// HasCountedRow reports whether an import has counted what a row has paid, although the row is not imported.
-func (v View) HasCountedRow(key, importID string) (bool, error) {
-	last, err := state.Read[CountedRow](v.State, state.KeyImport, PartCountedRow+key)
-	return last != nil && last.ImportID == importID, err
+// CountedRow reads what was counted for a row that is not imported. It returns nil if there is nothing.
+func (v View) CountedRow(key string) (*CountedRow, error) {
+	return state.Read[CountedRow](v.State, state.KeyImport, PartCountedRow+key)
 }
+
+// ChangeKey is the key of the row's next ImportChange.
+func (m *ImportedRow) ChangeKey(rowKey string) string { return rowKey + "/" + strconv.Itoa(m.Revision) }
 
 // LostEndKey marks a grant that was revoked before a restore lost it. An imported row gives the same tag again.
 func LostEndKey(home federation.Region, grantID string) []byte {
@@ -73,6 +78,26 @@ func (v View) ImportedRow(key string) (*ImportedRow, error) {
 func (r *ImportRow) IsOver(today date.Date) bool {
 	until := r.Grant.Terms.ValidUntil
 	return r.Status.Final() || until != 0 && until < today
+}
+
+// Unspent returns the part of a row's QuotaUsed that is still in its wallet. If the benefit year is not the
+// calendar year, UsedYear does not show that part, and all counts as spent.
+func (r *ImportRow) Unspent(rules *policy.Rules) money.Amount {
+	first, _ := date.New(r.AsOf.Year(), time.January, 1) // the year is valid
+	if rules.BenefitYear(first) != first.Year() {
+		return 0
+	}
+	return min(r.Grant.Terms.Limit, r.QuotaUsed.Less(r.UsedYear))
+}
+
+// Spent returns the rest of a row's QuotaUsed.
+func (r *ImportRow) Spent(rules *policy.Rules) money.Amount { return r.QuotaUsed - r.Unspent(rules) }
+
+// WithoutPeople returns a copy that has only the row's values.
+func (r *ImportRow) WithoutPeople() *ImportRow {
+	values := *r
+	values.Grant, values.Origin.ConsentReference = MakeGrant{Terms: r.Grant.Terms}, ""
+	return &values
 }
 
 // HasRecentPremium reports whether the row has paid a premium that could still be requested on a day.
@@ -108,14 +133,19 @@ func (t *ImportTotals) Add(other ImportTotals) {
 func (c *ImportGrants) persons() ([]*Person, []*PersonBundle) {
 	var persons []*Person
 	var bundles []*PersonBundle
-	for i := range c.Rows {
-		g := &c.Rows[i].Grant
+	add := func(g *MakeGrant) {
 		for _, p := range []*Person{&g.Payer, &g.Beneficiary} {
 			if len(p.Sealed) > 0 { // a binding that is over needs no beneficiary
 				persons = append(persons, p)
 			}
 		}
 		bundles = append(bundles, &g.Persons)
+	}
+	for i := range c.Rows {
+		add(&c.Rows[i].Grant)
+	}
+	for i := range c.Corrections {
+		add(&c.Corrections[i].New.Grant)
 	}
 	return persons, bundles
 }

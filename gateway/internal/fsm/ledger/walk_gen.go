@@ -447,6 +447,27 @@ func (r *ApproveImport) Walk(c *record.Coder) {
 	record.List(c, &r.Parts)
 	record.Str(c, &r.By)
 	record.Str(c, &r.Second)
+	if r.IsCorrection || len(r.Changes) > 0 || c.IsReading() {
+		c.Bool(&r.IsCorrection)
+	}
+	if len(r.Changes) > 0 || c.IsReading() {
+		record.List(c, &r.Changes)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ImportChange) Walk(c *record.Coder) {
+	record.Str(c, &r.Key)
+	record.Str(c, &r.Reference)
+	record.Str(c, &r.Values)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RowCorrection) Walk(c *record.Coder) {
+	c.Sub(&r.Change)
+	c.Sub(&r.Old)
+	c.Sub(&r.New)
+	c.Bool(&r.IsUnproven)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -479,6 +500,9 @@ func (r *ImportGrants) Walk(c *record.Coder) {
 	record.Int(c, &r.Part)
 	record.Str(c, &r.By)
 	record.List(c, &r.Rows)
+	if len(r.Corrections) > 0 || c.IsReading() {
+		record.List(c, &r.Corrections)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -503,6 +527,20 @@ func (r *GrantOrigin) Walk(c *record.Coder) {
 	record.Int(c, &r.Rank)
 	record.List(c, &r.Paid)
 	c.Sub(&r.Used)
+	if len(r.OwnLimits) > 0 || r.Corrected != nil || c.IsReading() {
+		record.Strs(c, &r.OwnLimits)
+	}
+	if r.Corrected != nil || c.IsReading() {
+		record.Opt(c, &r.Corrected)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CorrectedOrigin) Walk(c *record.Coder) {
+	c.Time(&r.At)
+	record.Int(c, &r.Returned)
+	record.Int(c, &r.Excess)
+	record.Int(c, &r.Unmoved)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -525,12 +563,27 @@ func (r *ImportedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.GrantID)
 	record.Str(c, &r.Values)
 	record.List(c, &r.Spent)
+	if r.Row != nil || r.Revision != 0 || r.IsUnproven || c.IsReading() {
+		record.Opt(c, &r.Row)
+	}
+	if r.Revision != 0 || r.IsUnproven || c.IsReading() {
+		record.Int(c, &r.Revision)
+	}
+	if r.IsUnproven || c.IsReading() {
+		c.Bool(&r.IsUnproven)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
 func (r *CountedRow) Walk(c *record.Coder) {
 	record.Str(c, &r.ImportID)
 	record.Int(c, &r.Unspent)
+	if r.Year != 0 || r.Spent != 0 || c.IsReading() {
+		record.Int(c, &r.Year)
+	}
+	if r.Spent != 0 || c.IsReading() {
+		record.Int(c, &r.Spent)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -541,6 +594,9 @@ func (r *ImportedSpending) Walk(c *record.Coder) {
 	record.Int(c, &r.Unspent)
 	record.Int(c, &r.Counted)
 	record.Int(c, &r.Reserved)
+	if len(r.Unidentified) > 0 || c.IsReading() {
+		record.Strs(c, &r.Unidentified)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

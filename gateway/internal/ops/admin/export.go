@@ -164,6 +164,9 @@ func (a *StateExport) writeGrants(v ledger.View) error {
 				At: g.CreatedAt, Month: ledger.MonthOf(used.AsOf), UsedYear: used.Year.Fen(), UsedMonth: used.Month.Fen(),
 				BenefitYear: used.BenefitYear, QuotaUsed: used.Quota.Fen(),
 			}
+			if c := g.Origin.Corrected; c != nil { // The wallet has had the money that a correction has removed.
+				line.Imported.At, line.Imported.Excess, line.ToppedUp = c.At, c.Excess.Fen(), (c.Returned + c.Excess).Fen()
+			}
 		}
 		failed = errors.Join(a.describeReserve(v, g, &line), describeTopUps(v, g, &line), a.describeReturns(v, g, &line))
 		return failed == nil && a.writeLine(client.AuditLine{Grant: &line})

@@ -5,6 +5,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -12,6 +13,8 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
+	"unicode"
 
 	"gongji/consensus"
 	"gongji/federation"
@@ -22,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/support/record"
 )
@@ -29,6 +33,7 @@ import (
 const (
 	grantImportMax = 2 << 20   // bytes of the digests and totals of all parts
 	grantRowsMax   = 512 << 10 // bytes of one part
+	grantChangeMax = 672       // bytes of the correction of one row
 	importIDBytes  = 12
 )
 
@@ -41,6 +46,15 @@ func (s *Server) checkImportFormat() error {
 		"导入授权需要数据格式 12。请先完成本统筹区所有节点的升级。")
 }
 
+func (s *Server) checkCorrectionFormat(isCorrection bool) error {
+	if !isCorrection || s.Ledger.InForce().Format >= ledger.FormatCorrections {
+		return nil
+	}
+	return refuseWith(code.NotSupported,
+		"A correction needs effects version 15. Finish the upgrade of all nodes of this region first.",
+		"更正需要效果版本 15。请先完成本统筹区所有节点的升级。")
+}
+
 // requestImport returns an approved import, or else its approval request, which it creates if there is none.
 func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, error) {
 	ctx := q.Context()
@@ -50,13 +64,19 @@ func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, err
 	}
 	out := admin.GrantImportState{ImportID: c.ID}
 	approved, err := s.findImport(ctx, c.ID)
-	if err != nil || approved.IsValid(s.Now()) {
+	isNew := func(change ledger.ImportChange) bool { return !slices.Contains(approved.Order.Changes, change) }
+	if err != nil || approved.IsValid(s.Now()) && !slices.ContainsFunc(c.Changes, isNew) {
 		return out, err
+	}
+	request := map[string]string{"import_id": c.ID, "platform": c.Platform}
+	if c.IsCorrection {
+		sum := s.Suite.Sum(record.Encode(c))
+		request["changes"] = hex.EncodeToString(sum[:])
 	}
 	if c.By = callerOf(ctx).name; callerOf(ctx).anonymous {
 		return out, checkOutcome(s.proposeCommand(ctx, c))
 	}
-	act, err := s.proposeOnce(ctx, admin.GrantImportsPath, map[string]string{"import_id": c.ID, "platform": c.Platform},
+	act, err := s.proposeOnce(ctx, admin.GrantImportsPath, request,
 		func() (*change, error) { return &change{command: c}, nil })
 	if err != nil {
 		return nil, err
@@ -85,7 +105,7 @@ func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.App
 	if err := s.checkImportPlatform(in.Platform); err != nil {
 		return nil, err
 	}
-	c := &ledger.ApproveImport{Platform: in.Platform}
+	c := &ledger.ApproveImport{Platform: in.Platform, IsCorrection: in.Correct}
 	for _, p := range in.Parts {
 		digest, err := hex.DecodeString(p.Digest)
 		amounts := []int64{p.WalletLeft, p.UsedYear, p.UsedMonth, p.QuotaUsed, int64(p.Open), int64(p.Mandates)}
@@ -107,7 +127,23 @@ func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.App
 	}
 	sum := s.Suite.Sum(record.Encode(c))
 	c.ID = "i-" + hex.EncodeToString(sum[:importIDBytes])
-	return c, nil
+	return c, s.addGrantChanges(q, in.Changes, c)
+}
+
+// addGrantChanges adds what the second operator sees of a correction. A row that would change otherwise is rejected.
+func (s *Server) addGrantChanges(q *http.Request, changes []admin.GrantChange, c *ledger.ApproveImport) error {
+	for i, change := range changes {
+		text := change.Key + " " + change.Reference + " " + change.Values
+		if !c.IsCorrection || i == ledger.ImportChangesMax || len(text) > grantChangeMax ||
+			strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) ||
+			bookentry.HoldsIdentity(change.Reference) {
+			return refuseWith(code.InvalidRequest, "Send correct with at most 1,000 changes, as a dry run has returned them.",
+				"请填写 correct，并按试运行返回的内容提交至多 1000 项更正。")
+		}
+		c.Changes = append(c.Changes, ledger.ImportChange(change))
+	}
+	_, err := readReason(q, c.IsCorrection && !callerOf(q.Context()).anonymous)
+	return cmp.Or(s.checkCorrectionFormat(c.IsCorrection), err)
 }
 
 // checkImportPlatform rejects a platform without a key, because no payer could revoke its grants.
@@ -162,7 +198,8 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 			"请提交 1 至 250 行，并填写 import_id 或 dry_run 之一，见 docs/takeover.zh-CN.md。")
 	}
 	if in.DryRun {
-		return o, nil
+		o.Correct = in.Correct
+		return o, s.checkCorrectionFormat(in.Correct)
 	}
 	approved, err := s.findImport(q.Context(), in.ImportID)
 	if err != nil {
@@ -180,7 +217,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 				"import again to request a new one.",
 			"这些行未获批准。批准在七天后或令牌密钥轮换后失效。请重新执行导入以再次申请。")
 	}
-	o.Platform = approved.Order.Platform
+	o.Platform, o.Correct = approved.Order.Platform, approved.Order.IsCorrection
 	return o, nil
 }
 

@@ -24,12 +24,22 @@ func summarizeImport(c *ledger.ApproveImport) *admin.ActSummary {
 	}
 	s := newSummary(say("导入原系统的绑定（%d 行，钱包余额合计 ¥%s）", "import an old system's bindings (count %d, in wallets ¥%s)",
 		t.Rows, t.WalletLeft),
-		say("导入后使用人即可付款，钱包资金随即冻结，已用金额无法更正。请先确认原系统已停用并已退回钱包资金，再核对其控制总数。",
-			"The beneficiaries can pay immediately, the wallets are held, and used amounts cannot be corrected. First confirm "+
+		say("导入后使用人即可付款，钱包资金随即冻结。请先确认原系统已停用并已退回钱包资金，再核对其控制总数。",
+			"The beneficiaries can pay immediately, and the wallets are held. First confirm "+
 				"that the old system has stopped and has released the wallets, and compare its control totals."),
 		say("导入编号：%s", "Import: %s", c.ID),
 		say("未终止的绑定 %d 个，代缴委托 %d 个", "Bindings that have not ended: %d, mandates: %d", t.Open, t.Mandates),
 		used, manager)
 	s.Count, s.Sum = t.Rows, t.WalletLeft.String()
+	if c.IsCorrection {
+		s.Title = say("更正已导入的绑定（文件共 %d 行，更正 %d 行）", "correct imported bindings (rows in the file: %d, corrected: %d)",
+			t.Rows, len(c.Changes))
+		s.Irreversible = say("新数据立即生效，但共济人自行设定的限额不变。被终止的授权无法恢复。文件中尚未导入的行会一并导入。",
+			"The new values apply immediately, but limits that a payer has set stay. A grant that ends cannot be revived. "+
+				"Rows of the file that are not imported yet are imported too.")
+	}
+	for _, change := range c.Changes {
+		s.Items = append(s.Items, say("%s：%s", "%s: %s", change.Reference, change.Values))
+	}
 	return s
 }

@@ -164,6 +164,13 @@ func findLastPaid(mandates []ledger.Mandate, p policy.Purpose) int {
 	return year
 }
 
+func formatNumber(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return strconv.Itoa(n)
+}
+
 func formatLimit(a money.Amount) string {
 	if a == 0 {
 		return ""
@@ -209,26 +216,20 @@ func (e *Exporter) findOrder(g *ledger.GrantRecord) (int, error) {
 
 // listCells returns a row's cells by the names of their columns.
 func listCells(r *admin.GrantRow) map[string]string {
-	number := func(n int) string {
-		if n == 0 {
-			return ""
-		}
-		return strconv.Itoa(n)
-	}
 	text := spreadsheet.EscapeText
 	cells := map[string]string{
 		"payer_name": text(r.Payer.Name), "payer_id_type": text(r.Payer.IDType), "payer_id_number": text(r.Payer.IDNumber),
 		"beneficiary_name": text(r.Beneficiary.Name), "beneficiary_id_type": text(r.Beneficiary.IDType),
 		"beneficiary_id_number": text(r.Beneficiary.IDNumber), "beneficiary_region": r.Beneficiary.Region,
 		"relation": r.Relation, "consent_reference": text(r.ConsentReference), "channel": r.Channel, "status": r.Status,
-		"order": number(r.Order), "valid_from": r.ValidFrom, "valid_until": r.ValidUntil,
+		"order": formatNumber(r.Order), "valid_from": r.ValidFrom, "valid_until": r.ValidUntil,
 		"per_payment_limit": r.PerPaymentLimit, "monthly_limit": r.MonthlyLimit, "annual_limit": r.AnnualLimit,
 		"funding": r.Funding, "wallet_left": r.WalletLeft, "as_of": r.AsOf, "used_year": r.UsedYear,
 		"used_month": r.UsedMonth, "quota_used": r.QuotaUsed, "grant_id": r.GrantID,
 	}
 	for _, p := range r.Premiums {
 		prefix := columnPrefix(policy.Purpose(p.Purpose))
-		if cells[prefix+"paid_year"] = number(p.PaidYear); p.Mandate {
+		if cells[prefix+"paid_year"] = formatNumber(p.PaidYear); p.Mandate {
 			cells[prefix+"mandate"], cells[prefix+"max_amount"] = yes, p.MaxAmount
 		}
 	}

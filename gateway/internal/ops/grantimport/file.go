@@ -32,6 +32,7 @@ type File struct {
 	AsOf            string // of the rows that have no such day
 	Funding         string // likewise
 	ZeroIsUnlimited bool
+	Correct         bool // the rows name the columns that the file does not have
 }
 
 // digest identifies people or rows within one run of the program.
@@ -73,6 +74,9 @@ func (f *fileReader) addRow(r *rowReader) error {
 	row := r.readRow()
 	if r.Refused {
 		return nil
+	}
+	if f.Correct {
+		row.Absent = listAbsent(&r.Row)
 	}
 	b, problems := parseRow(&row)
 	for _, p := range problems {

@@ -58,6 +58,11 @@ func inBothStores(t *testing.T, test func(w *world)) {
 
 func newWorld(t *testing.T, hasCore bool, rules func(federation.Region, *policy.Rules)) *world {
 	t.Helper()
+	return newWorldAt(t, 0, hasCore, rules)
+}
+
+func newWorldAt(t *testing.T, format int, hasCore bool, rules func(federation.Region, *policy.Rules)) *world {
+	t.Helper()
 	time.Sleep(69 * 24 * time.Hour)
 	w := &world{
 		t: t, payer: regiontest.NewEmployee("110000", "张建国", 1, 10_000_00),
@@ -65,7 +70,7 @@ func newWorld(t *testing.T, hasCore bool, rules func(federation.Region, *policy.
 		mother: regiontest.NewResident("310000", "王秀英", 3), child: regiontest.NewResident("110000", "张小雨", 4),
 	}
 	c := regiontest.Config{Codes: []federation.Region{beijing, shanghai}, RotationLook: 24 * time.Hour, Rules: rules}
-	if hasCore {
+	if c.Format = format; hasCore {
 		w.core = adaptertest.NewCoreWith(adaptertest.SimOptions{Seed: 1, Clock: time.Now, Claims: adapters.Capabilities{
 			NativeHolds: true, RemembersRefusals: true, ReleaseIsFinal: true, Premiums: true,
 		}})
@@ -185,31 +190,45 @@ func (w *world) wantResults(want string, results []admin.GrantResult) {
 // wantPaid pays a bill at Shanghai's hospital as far as the grants allow, and returns the payment.
 func (w *world) wantPaid(patient regiontest.Person, bill, want string) client.Payment {
 	w.t.Helper()
+	p := w.pay(patient, bill)
+	if p.Captured != want {
+		w.t.Fatalf("%s of %s were paid, want %s: %+v", p.Captured, bill, want, p)
+	}
+	return p
+}
+
+func (w *world) pay(patient regiontest.Person, bill string) client.Payment {
+	w.t.Helper()
 	p, err := w.Regions[shanghai].MakePayment(w.t.Context(), patient, w.newKey().ID, bill, func(r *client.PaymentRequest) {
 		r.Confirm, r.DecideWithinSeconds, r.Purpose = client.ConfirmAuto, nil, "inpatient"
 	})
 	w.must(err)
 	time.Sleep(time.Second)
 	p, err = w.Regions[shanghai].Service.Payment(w.t.Context(), p.PaymentID)
-	if w.must(err); p.Captured != want {
-		w.t.Fatalf("%s of %s were paid, want %s: %+v", p.Captured, bill, want, p)
-	}
+	w.must(err)
 	return p
 }
 
 // wantAccount checks a payer's balance and held amount in the account store, and what is used of this year's quota.
 func (w *world) wantAccount(payer regiontest.Person, want string) {
 	w.t.Helper()
+	if got := w.describeAccount(payer); got != want {
+		w.t.Errorf("the account has %s, want %s", got, want)
+	}
+}
+
+func (w *world) describeAccount(payer regiontest.Person) string {
+	w.t.Helper()
 	time.Sleep(time.Second)
+	var got string
 	no, facts, err := w.home.Exchange.PersonFacts(w.t.Context(), payer.Identity())
 	w.must(err)
 	w.must(w.home.ReadState(func(v ledger.View) error {
 		used, failed := v.UsedYear(no, date.YearOf(time.Now()))
-		if got := fmt.Sprintf("balance %s, held %s, quota %s", facts.Balance, facts.Held, used); got != want {
-			w.t.Errorf("the account has %s, want %s", got, want)
-		}
+		got = fmt.Sprintf("balance %s, held %s, quota %s", facts.Balance, facts.Held, used)
 		return failed
 	}))
+	return got
 }
 
 func (w *world) revoke(id string) {

@@ -130,7 +130,7 @@ func TestRowsAreCheckedLikeBindings(t *testing.T) {
 		w.wantImport("imported,rejected balance_insufficient", newRow(w.payer, w.mother, used, wallet("6000.00")),
 			newRow(w.payer, w.child, wallet("6000.00")))
 		w.wantImport("rejected conflict", newRow(w.payer, w.mother, used, wallet("5999.00")))
-		w.wantAccount(w.payer, "balance 10000.00, held 6000.00, quota 200.00")
+		w.wantAccount(w.payer, "balance 10000.00, held 6000.00, quota 100.00") // the rejected row now has none
 	})
 }
 

@@ -38,6 +38,7 @@ type Order struct {
 	By          string           `json:"by"`
 	Rows        []admin.GrantRow `json:"rows"`
 	Unavailable []string         `json:"unavailable"`
+	Correct     bool             `json:"correct,omitempty"`
 }
 
 // importer imports one Order. Each row has its own item, so rows can be checked concurrently.
@@ -57,8 +58,10 @@ type importer struct {
 type item struct {
 	binding
 
-	result    admin.GrantResult
-	isCounted bool // an earlier pass of this import has counted what the row has paid
+	result     admin.GrantResult
+	isCounted  bool                  // an earlier pass of this import has counted what the row has paid
+	wasCounted bool                  // any import has done so
+	correction *ledger.RowCorrection // binding then has the new values
 }
 
 // Import imports one part on the leader. After an error, the part must be sent again.
@@ -90,15 +93,22 @@ func (im *importer) parseItem(in *admin.GrantRow, it *item) {
 		it.result = rejectForm(problems[0])
 		return
 	}
-	hash := func(parts []string) string { return ledger.TagPart(im.Vault.Hash, keyLetters, parts...) }
-	b.Grant.Request = ledger.Request{Platform: ledger.ImportPlatform, ID: "import-" + hash(b.keyParts())}
-	values := b.valueParts()
-	if b.AsOf = cmp.Or(b.AsOf, im.today); b.QuotaUsed > 0 {
-		values = append(values, strconv.Itoa(im.rules.BenefitYear(b.AsOf)))
-	}
-	b.Values = hash(values)
-	b.Consent = hash(b.keyParts()[:1])
+	b.Grant.Request = ledger.Request{Platform: ledger.ImportPlatform, ID: "import-" + im.hash(b.keyParts())}
+	b.AsOf = cmp.Or(b.AsOf, im.today)
+	b.Values, b.Consent = im.hashValues(&b.ImportRow), im.hash(b.keyParts()[:1])
 	it.binding = b
+}
+
+func (im *importer) hash(parts []string) string {
+	return ledger.TagPart(im.Vault.Hash, keyLetters, parts...)
+}
+
+func (im *importer) hashValues(row *ledger.ImportRow) string {
+	values := (&binding{ImportRow: *row}).valueParts()
+	if row.QuotaUsed > 0 {
+		values = append(values, strconv.Itoa(im.rules.BenefitYear(row.AsOf)))
+	}
+	return im.hash(values)
 }
 
 // describeEarlier gives a result to the rows that were imported before, so that nobody is asked about them.
@@ -109,9 +119,14 @@ func (im *importer) describeEarlier(ctx context.Context) error {
 			if it.result.State != "" {
 				continue
 			}
-			var err error
-			it.isCounted, err = v.HasCountedRow(it.Grant.Request.ID, im.order.ImportID)
-			if err = cmp.Or(err, describeImported(v, it, im.order.Rows[i].GrantID, im.today)); err != nil {
+			last, err := v.CountedRow(it.Grant.Request.ID)
+			it.wasCounted, it.isCounted = last != nil, last != nil && last.ImportID == im.order.ImportID
+			if in := &im.order.Rows[i]; im.order.Correct {
+				err = cmp.Or(err, im.keepRefusal(it, im.planCorrection(v, in, it)))
+			} else {
+				err = cmp.Or(err, describeImported(v, it, in.GrantID, im.today))
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -127,13 +142,17 @@ func (im *importer) readState(ctx context.Context, read func(ledger.View) error)
 // propose writes the rows that are still in progress as one log entry.
 func (im *importer) propose(ctx context.Context) error {
 	c := &ledger.ImportGrants{ImportID: im.order.ImportID, Part: im.order.Part, By: im.order.By}
-	var sent []*item
+	var sent, corrected []*item
 	for i := range im.items {
-		if it := &im.items[i]; it.result.State == "" || it.IsPartial {
+		switch it := &im.items[i]; {
+		case it.result.State == "" && it.correction != nil:
+			it.correction.New = it.ImportRow
+			c.Corrections, corrected = append(c.Corrections, *it.correction), append(corrected, it)
+		case it.result.State == "" || it.IsPartial:
 			c.Rows, sent = append(c.Rows, it.ImportRow), append(sent, it)
 		}
 	}
-	if len(sent) == 0 {
+	if sent = append(sent, corrected...); len(sent) == 0 {
 		return nil
 	}
 	out, err := im.Vault.Propose(ctx, im.Log, c)
@@ -149,6 +168,7 @@ func (im *importer) propose(ctx context.Context) error {
 			if err = im.describePart(v, it, part); err != nil {
 				return err
 			}
+			addExcess(it, part)
 		}
 		return nil
 	})
@@ -163,6 +183,9 @@ func (im *importer) describePart(v ledger.View, it *item, p state.Part) error {
 		it.result = resultOf(
 			code.Refusal{Code: code.Code(p.Refused), Field: why.Field, Detail: why.Detail, DetailZH: why.DetailZH},
 			it.beneficiary.Region)
+		return nil
+	case it.correction != nil:
+		im.describeCorrected(it)
 		return nil
 	case im.order.ImportID == "" && !p.Replay:
 		it.result = describeValid(it.Status.Final())
@@ -183,7 +206,8 @@ func (im *importer) settle(ctx context.Context) error {
 	var homes []string
 	for i := range im.items {
 		it := &im.items[i]
-		if it.result.State == admin.GrantImported && !slices.Contains(homes, it.beneficiary.Region) {
+		isSent := it.result.State == admin.GrantImported || it.result.State == admin.GrantCorrected && it.result.GrantID != ""
+		if isSent && !slices.Contains(homes, it.beneficiary.Region) {
 			homes = append(homes, it.beneficiary.Region)
 		}
 		if it.Grant.Terms.Limit == 0 || it.result.State != admin.GrantImported && it.result.State != admin.GrantUnchanged {

@@ -80,7 +80,10 @@ func (im *importer) isUnavailable(region string) bool {
 // prepareItem completes the command of a row with what the people's homes say. If the row is refused a grant, the
 // command still counts what it has paid.
 func (im *importer) prepareItem(ctx context.Context, in *admin.GrantRow, it *item) error {
-	err := im.checkPeriods(&it.binding)
+	var err error
+	if it.correction == nil {
+		err = im.checkPeriods(&it.binding)
+	}
 	if err == nil {
 		it.payer, err = im.placePerson("payer", it.payer, in.Payer.Region)
 	}
@@ -96,6 +99,8 @@ func (im *importer) prepareItem(ctx context.Context, in *admin.GrantRow, it *ite
 		it.Origin.Paid = nil
 		it.result = newResult(admin.GrantRejected, code.InvalidRequest,
 			"The last year paid is later than next year. Correct it.", "已缴年度晚于明年，请更正。")
+	case it.correction != nil:
+		return im.keepRefusal(it, im.prepareCorrection(ctx, in, it))
 	case it.IsOver(im.today):
 		it.Status = grant.StatusEnded
 	default:
@@ -103,7 +108,7 @@ func (im *importer) prepareItem(ctx context.Context, in *admin.GrantRow, it *ite
 			return err
 		}
 	}
-	if it.result.State != "" && (im.order.ImportID == "" || im.isUnavailable(string(im.Self)) ||
+	if it.result.State != "" && (im.order.ImportID == "" || it.correction != nil || im.isUnavailable(string(im.Self)) ||
 		it.isCounted && !it.HasRecentPremium(im.today)) {
 		return nil
 	}
@@ -113,7 +118,8 @@ func (im *importer) prepareItem(ctx context.Context, in *admin.GrantRow, it *ite
 // preparePaid adds the people for whom a row without a grant has paid something.
 func (im *importer) preparePaid(ctx context.Context, in *admin.GrantRow, it *item) error {
 	var err error
-	if it.QuotaUsed > 0 {
+	counts := it.QuotaUsed > 0 || it.wasCounted
+	if counts {
 		if err = im.PrepareFormerPayer(ctx, &it.Grant, it.payer); err != nil {
 			return im.keepRefusal(it, err)
 		}
@@ -121,8 +127,10 @@ func (im *importer) preparePaid(ctx context.Context, in *admin.GrantRow, it *ite
 	hasPremium := it.HasRecentPremium(im.today)
 	if hasPremium || it.QuotaUsed > 0 && !it.IsOver(im.today) {
 		err = im.keepRefusal(it, im.prepareFormerBeneficiary(ctx, in, it, hasPremium))
+	} else if who, unknown := im.placePerson("beneficiary", it.beneficiary, in.Beneficiary.Region); unknown == nil {
+		err = im.PrepareFormerBeneficiary(ctx, &it.Grant, who, false) // a rejected row may have left a paid year
 	}
-	it.IsPartial = it.result.State != "" && (it.Grant.Standing.Known || it.QuotaUsed > 0 && !it.isCounted)
+	it.IsPartial = it.result.State != "" && (it.Grant.Standing.Known || counts && !it.isCounted)
 	return err
 }
 

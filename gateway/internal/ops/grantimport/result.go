@@ -5,6 +5,7 @@ package grantimport
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
@@ -12,10 +13,11 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
-func newResult(state string, c code.Code, en, zh string) admin.GrantResult {
-	return admin.GrantResult{State: state, Code: string(c), Reason: &admin.Words{EN: en, ZH: zh}}
+func newResult(name string, c code.Code, en, zh string) admin.GrantResult {
+	return admin.GrantResult{State: name, Code: string(c), Reason: &admin.Words{EN: en, ZH: zh}}
 }
 
 func rejectForm(p problem) admin.GrantResult {
@@ -65,15 +67,36 @@ func describeValid(isOver bool) admin.GrantResult {
 
 func describeOver() admin.GrantResult {
 	return newResult(admin.GrantEnded, "",
-		"The binding has ended. It gets no grant and no wallet, and only its spending and paid premiums count.",
-		"该绑定已终止，不建立授权和钱包，只计入其占用的年度额度和已缴保费。")
+		"The binding has ended. It gets no grant and no wallet, and only its spending and paid premiums count. "+
+			"Only --correct lowers them later.",
+		"该绑定已终止，不建立授权和钱包，只计入其占用的年度额度和已缴保费。此后只能用 --correct 调低。")
+}
+
+func (im *importer) describeCorrected(it *item) {
+	change := admin.GrantChange(it.correction.Change)
+	it.result = newResult(admin.GrantCorrected, "", "Correction: "+change.Values+".", "更正："+change.Values+"。")
+	if it.result.GrantID, it.result.Change = it.Grant.GrantID, &change; im.order.ImportID == "" {
+		it.result.State = admin.GrantValid
+	}
+}
+
+// addExcess adds what the log has reported about an accepted row.
+func addExcess(it *item, p state.Part) {
+	if p.Refused != "" || p.Why == nil || it.IsPartial {
+		return
+	}
+	why := cmp.Or(it.result.Reason, new(admin.Words))
+	it.result.Excess, it.result.Reason = p.Why.Detail, &admin.Words{
+		EN: strings.TrimSpace(why.EN + " Already used beyond the limits: " + p.Why.Detail + ". Check the row's amounts."),
+		ZH: why.ZH + "已超出限额的金额：" + p.Why.Detail + "。请核对本行金额。",
+	}
 }
 
 func describeUnheld(grantID string) admin.GrantResult {
 	r := newResult(admin.GrantWaiting, code.CoreUnavailable,
 		"The grant is imported, but the core system does not hold its wallet yet. The gateway keeps retrying. Check "+
-			"that the old system has returned this money to the account.",
-		"授权已导入，但核心系统尚未冻结其钱包资金，网关会持续重试。请核实原系统已把这笔资金退回个人账户。")
+			"that the old system has returned this money to the account, and whether the payer's insurance is suspended.",
+		"授权已导入，但核心系统尚未冻结其钱包资金，网关会持续重试。请核实原系统已把这笔资金退回个人账户，以及共济人是否暂停参保。")
 	r.GrantID = grantID
 	return r
 }
@@ -104,22 +127,23 @@ func describeImported(v ledger.View, it *item, exportedID string, today date.Dat
 	switch {
 	case g == nil && mark.GrantID == "" && isSame:
 		it.result = describeOver()
-	case g == nil && mark.GrantID == "" && it.IsOver(today): // its amounts are corrected
-	case g == nil && mark.GrantID == "":
+	case g == nil && mark.GrantID == "" && it.IsOver(today) && mark.Revision == 0: // its amounts may be raised
+	case g == nil && mark.GrantID == "" && !it.IsOver(today):
 		it.result = newResult(admin.GrantRejected, code.Conflict,
 			"This binding was imported as ended, and an import never revives one. The payer can bind again.",
 			"该绑定已按终止状态导入，导入不会恢复它。共济人可重新绑定。")
 	case g == nil && mark.GrantID != "", g != nil && g.EffectiveStatus(today).Final():
 		it.result = newResult(admin.GrantEnded, "",
-			"The grant was revoked or has ended in the gateway, and stays so. The payer can bind again.",
-			"该授权已在网关中撤销或终止，不予恢复。共济人可重新绑定。")
+			"The grant was revoked or has ended in the gateway, and stays so. The payer can bind again. "+
+				"Only --correct changes its used amounts.",
+			"该授权已在网关中撤销或终止，不予恢复。共济人可重新绑定。其已用金额只能用 --correct 更正。")
 	case isSame:
 		it.result = admin.GrantResult{State: admin.GrantUnchanged}
 	default:
 		it.result = newResult(admin.GrantRejected, code.Conflict,
-			"The gateway already has this binding with other values, and an import never changes it. Check whether the "+
-				"old system is still in use. Change or revoke the grant through a platform.",
-			"网关中已有该绑定且数据不同，导入不会修改它。请核实原系统是否仍在使用；如需变更或撤销，请通过平台办理。")
+			"The gateway already has this binding with other values. Check whether the old system is still in use. "+
+				"If this file is the right one, import it with --correct.",
+			"网关中已有该绑定且数据不同。请核实原系统是否仍在使用；如本文件才是正确的，请加 --correct 导入。")
 	}
 	if g != nil {
 		it.result.GrantID = g.ID

@@ -116,6 +116,9 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 		Known: known.Facts.Known, Scheme: policy.Scheme(known.Facts.Scheme),
 		Status: policy.InsuredStatus(known.Facts.Status),
 	}
+	if key.Platform == ledger.ImportPlatform { // the log decides, by its format
+		standing = grant.IgnoreSuspension(standing)
+	}
 	if err = grant.CheckPayer(standing); err != nil {
 		return nil, err
 	}

@@ -202,7 +202,11 @@ func (x *Tx) TransitionGrant(
 // ChangeGrant applies the payer's change to a grant.
 func (x *Tx) ChangeGrant(now time.Time, c *ledger.ChangeGrant) state.Outcome {
 	return x.TransitionGrant(now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) {
-		return g.Change(c.Patch, now)
+		next, err := g.Change(c.Patch, now)
+		if err == nil {
+			x.noteOwnLimits(c)
+		}
+		return next, err
 	})
 }
 

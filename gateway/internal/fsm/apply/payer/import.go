@@ -24,7 +24,7 @@ import (
 
 // ApproveImport stores an approved import, and deletes those that have expired.
 func (x *Tx) ApproveImport(now time.Time, c *ledger.ApproveImport) state.Outcome {
-	if len(c.Parts) == 0 || len(c.Parts) > ledger.ImportPartsMax {
+	if len(c.Parts) == 0 || len(c.Parts) > ledger.ImportPartsMax || len(c.Changes) > ledger.ImportChangesMax {
 		return state.Refuse(code.InvalidRequest)
 	}
 	if !x.BothHaveRight(c.By, c.Second, operator.Operate) {
@@ -56,7 +56,7 @@ func describeTotals(t *ledger.ImportTotals) []auditlog.Attr {
 // ImportGrants imports the rows of one part, and audits what has changed.
 func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
 	rules, err := x.Rules.At(date.Of(now))
-	if err != nil || len(c.Rows) > ledger.ImportRowsMax {
+	if err != nil || len(c.Rows)+len(c.Corrections) > ledger.ImportRowsMax {
 		return state.Refuse(code.InvalidRequest)
 	}
 	var order *ledger.ApproveImport // nil in a dry run
@@ -67,26 +67,47 @@ func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
 		}
 		order = &approved.Order
 	}
-	out := state.Outcome{Parts: make([]state.Part, len(c.Rows))}
-	var done ledger.ImportTotals
-	for i := range c.Rows {
-		out.Parts[i] = x.importRow(&c.Rows[i], order, rules, &done)
+	out := state.Outcome{Parts: make([]state.Part, len(c.Rows)+len(c.Corrections))}
+	run := &importRun{order: order, id: c.ImportID, by: c.By, rules: rules, planned: map[string]money.Amount{}}
+	for i := range c.Corrections {
+		out.Parts[len(c.Rows)+i] = x.correctRow(&c.Corrections[i], run)
 		x.DeliverLocal(now)
 	}
-	if done.Rows > 0 || done.QuotaUsed > 0 {
+	for i := range c.Rows {
+		out.Parts[i] = x.importRow(&c.Rows[i], run)
+		x.DeliverLocal(now)
+	}
+	if done := run.done; done.Rows > 0 || done.QuotaUsed > 0 || run.hasLowered {
 		x.WriteAudit(now, access.AuditLine("grants_imported", c.By, c.ImportID, auditlog.ResultDone,
 			append(describeTotals(&done), access.Attr("part", strconv.Itoa(c.Part)))...))
 	}
 	return out
 }
 
-// importRow checks a row, and imports it unless order is nil.
-func (x *Tx) importRow(
-	row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules, done *ledger.ImportTotals,
-) state.Part {
+// importRun is what the rows of one part share.
+type importRun struct {
+	order      *ledger.ApproveImport // nil in a dry run
+	id, by     string
+	rules      *policy.Rules
+	done       ledger.ImportTotals
+	hasLowered bool                    // a row has replaced what it had left in a quota
+	planned    map[string]money.Amount // what the earlier rows of a dry run would add to each quota
+}
+
+func rejectRow(err error) state.Part {
+	o := journal.RefusalOf(err)
+	return state.Part{
+		Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
+	}
+}
+
+// importRow checks a row, and imports it unless this is a dry run.
+func (x *Tx) importRow(row *ledger.ImportRow, run *importRun) state.Part {
+	order, rules, done := run.order, run.rules, &run.done
 	key := ledger.PartImportedRow + row.Grant.Request.ID
 	earlier := state.Load[ledger.ImportedRow](x.State, state.KeyImport, key)
-	if earlier != nil && (earlier.GrantID != "" || earlier.Values == row.Values || !row.IsOver(date.Of(x.Now))) {
+	if earlier != nil && (earlier.GrantID != "" || earlier.Values == row.Values || earlier.Revision > 0 ||
+		!row.IsOver(date.Of(x.Now))) {
 		return state.Part{Replay: true}
 	}
 	g, err := x.checkImport(row, rules)
@@ -94,27 +115,41 @@ func (x *Tx) importRow(
 	if mark.Values = row.Values; isFinal && g != nil {
 		mark.GrantID = g.ID
 	}
+	forgotten := x.forgetRejected(row, run.id, rules)
 	if order != nil {
+		run.hasLowered = run.hasLowered || forgotten > 0
 		done.QuotaUsed += max(0, x.countSpending(row, mark, isFinal, order.ID, rules))
-		x.keepPaidYears(row)
+		x.keepPaidYears(row, earlier != nil)
 	}
 	if err != nil {
-		o := journal.RefusalOf(err)
-		return state.Part{
-			Refused: string(o.Code), Why: &state.Explanation{Field: o.Field, Detail: o.Detail, DetailZH: o.DetailZH},
-		}
+		return rejectRow(err)
 	}
 	if order == nil || !isFinal {
-		return state.Part{}
+		return x.findQuotaExcess(row, row.QuotaUsed.Less(ledger.SumYears(mark.Spent))-forgotten, run).report()
 	}
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
 	if g != nil {
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
 		x.addImportedGrant(g, row, order, rules)
 	}
+	if x.Format >= ledger.FormatCorrections {
+		keepValues(mark, row, rules)
+	}
 	x.Store(state.KeyImport, key, mark)
 	x.Delete(state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID))
-	return state.Part{}
+	return x.findQuotaExcess(row, 0, run).report()
+}
+
+// keepValues remembers what counts of a row. A row that is over can be imported again, which lowers nothing.
+func keepValues(mark *ledger.ImportedRow, row *ledger.ImportRow, rules *policy.Rules) {
+	isLowered := func(p ledger.PaidYear) bool { return row.Origin.LastPaid(p.Purpose) < p.Year }
+	old := mark.Row
+	if row.Spent(rules) >= ledger.SumYears(mark.Spent) {
+		mark.Row = row.WithoutPeople()
+	}
+	if old != nil && slices.ContainsFunc(old.Origin.Paid, isLowered) {
+		mark.Row.Origin.Paid = old.Origin.Paid
+	}
 }
 
 // checkImport makes the checks of any binding. Two people who have ever had a grant here get none from an import,
@@ -129,6 +164,10 @@ func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Gra
 	}
 	facts := x.gatherGrantFacts(c, rules)
 	facts.Duplicate = x.Pairs.Get(state.JoinKey(string(facts.Payer), string(facts.Beneficiary))) != nil
+	if x.Format >= ledger.FormatCorrections {
+		facts.PayerStanding = grant.IgnoreSuspension(facts.PayerStanding)
+		facts.BeneficiaryStanding = grant.IgnoreSuspension(facts.BeneficiaryStanding)
+	}
 	g, err := grant.TakeOver(c.Terms, row.Status, facts)
 	if err == nil {
 		err = x.checkBinding(&g, c.ImplausibleAges, rules)
@@ -156,7 +195,11 @@ func (x *Tx) checkRemainder(payer string, c *ledger.MakeGrant, rules *policy.Rul
 	if err != nil {
 		return err
 	}
-	facts.Amount, facts.QuotaCounted = c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)), true
+	return checkBalance(facts, c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)))
+}
+
+func checkBalance(facts policy.LimitFacts, remainder money.Amount) error {
+	facts.Amount, facts.QuotaCounted = remainder, true
 	if d := policy.Decide(facts); d.Given < facts.Amount {
 		return code.Refuse(d.LimitedBy, "/wallet_left")
 	}
@@ -193,17 +236,8 @@ func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledg
 // importAmounts counts what the binding has used of its own limits, and holds its wallet's remainder. The remainder
 // counts in the quota of the year before, except for the part that QuotaUsed already includes.
 func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
-	year, counted := rules.BenefitYear(row.AsOf), findUnspent(row, rules)
-	add := func(key string, amount money.Amount) {
-		if amount > 0 {
-			x.AddUse(key, amount)
-		}
-	}
-	g.Origin.Used = ledger.ImportedUse{
-		AsOf: row.AsOf, Year: row.UsedYear, Month: row.UsedMonth, BenefitYear: year, Quota: row.QuotaUsed - counted,
-	}
-	add(ledger.GrantUseKey(g.ID, row.AsOf.Year()), row.UsedYear)
-	add(ledger.MonthUseKey(g.ID, ledger.MonthOf(row.AsOf)), row.UsedMonth)
+	year, counted := rules.BenefitYear(row.AsOf), row.Unspent(rules)
+	x.replaceImportedUse(g, row, rules)
 	if !g.HasReserve() {
 		return
 	}
@@ -220,6 +254,21 @@ func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *
 		})
 		x.announceTopUp(g, g.FirstTopUp(g.Terms.Limit))
 	}
+}
+
+// replaceImportedUse counts a row in its grant's own limits, instead of what was imported before.
+func (x *Tx) replaceImportedUse(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
+	used := &g.Origin.Used
+	count := func(sign money.Amount) {
+		x.changeImportedUse(ledger.GrantUseKey(g.ID, used.AsOf.Year()), sign*used.Year)
+		x.changeImportedUse(ledger.MonthUseKey(g.ID, ledger.MonthOf(used.AsOf)), sign*used.Month)
+	}
+	count(-1)
+	*used = ledger.ImportedUse{
+		AsOf: row.AsOf, Year: row.UsedYear, Month: row.UsedMonth, BenefitYear: rules.BenefitYear(row.AsOf),
+		Quota: row.Spent(rules),
+	}
+	count(1)
 }
 
 // NoteLostEnd remembers that a grant which a restore has lost had been revoked, so that its import cannot revive it.

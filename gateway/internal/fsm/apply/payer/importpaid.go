@@ -5,8 +5,8 @@ package payer
 
 import (
 	"cmp"
+	"math"
 	"slices"
-	"time"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
@@ -15,16 +15,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
-
-// findUnspent returns the part of a row's QuotaUsed that is still in its wallet. If the benefit year is not the
-// calendar year, UsedYear does not show that part, and all counts as spent.
-func findUnspent(row *ledger.ImportRow, rules *policy.Rules) money.Amount {
-	first, _ := date.New(row.AsOf.Year(), time.January, 1) // the year is valid
-	if rules.BenefitYear(first) != first.Year() {
-		return 0
-	}
-	return min(row.Grant.Terms.Limit, row.QuotaUsed.Less(row.UsedYear))
-}
 
 // checkFormerPeople checks those people of a binding that is over for whom it has paid something.
 func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
@@ -50,11 +40,11 @@ func (x *Tx) countSpending(
 		!x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
 		return 0
 	}
-	payer, year, unspent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), findUnspent(row, rules)
+	payer, year, unspent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), row.Unspent(rules)
 	final := findOrAddYear(&mark.Spent, year)
 	spent := (row.QuotaUsed - unspent).Less(final.Amount)
 	key, use := ledger.SpendingKey(payer, year, row.Consent), ledger.YearUseKey(payer, year)
-	sum := cmp.Or(state.Load[ledger.ImportedSpending](x.State, state.KeyImport, key), new(ledger.ImportedSpending))
+	sum := x.loadSpending(payer, year, row)
 	before := sum.Counted + sum.Reserved
 	if sum.ImportID != importID {
 		sum.ImportID, sum.Open, sum.Unspent = importID, 0, 0
@@ -66,10 +56,13 @@ func (x *Tx) countSpending(
 	} else if isFinal { // It may have waited under another key.
 		sum.Reserved = sum.Reserved.Less(unspent)
 	}
+	if x.Format >= ledger.FormatCorrections && last != nil && !isRepeated {
+		recount(sum, spent, unspent, isFinal)
+	}
 	switch {
 	case !isFinal:
 		sum.Open, sum.Unspent = sum.Open+spent, sum.Unspent+unspent
-		x.Store(state.KeyImport, counted, &ledger.CountedRow{ImportID: importID, Unspent: unspent})
+		x.markCounted(row, sum, ledger.CountedRow{ImportID: importID, Unspent: unspent, Year: year, Spent: spent})
 	case mark.GrantID == "" && last != nil && !isRepeated: // It was given up, and may yet return corrected.
 		sum.Open += spent
 	default:
@@ -81,6 +74,72 @@ func (x *Tx) countSpending(
 	x.AddUse(use, change)
 	x.TouchPerson(payer)
 	return change
+}
+
+// recount adds a row that forgetRejected has taken out, so that it does not replace another row as well.
+func recount(sum *ledger.ImportedSpending, spent, unspent money.Amount, isFinal bool) {
+	if sum.Counted += spent; !isFinal {
+		sum.Reserved += unspent
+	}
+}
+
+// markCounted remembers what a row without a grant has added to a sum.
+func (x *Tx) markCounted(row *ledger.ImportRow, sum *ledger.ImportedSpending, counted ledger.CountedRow) {
+	key := row.Grant.Request.ID
+	if x.Format < ledger.FormatCorrections {
+		counted.Year, counted.Spent = 0, 0
+	} else if !row.IsPartial && !row.Grant.Standing.Known && len(sum.Unidentified) < ledger.ImportRowsMax {
+		sum.Unidentified = ledger.AppendOnce(sum.Unidentified, key)
+	}
+	x.Store(state.KeyImport, ledger.PartCountedRow+key, &counted)
+}
+
+// forgetRejected takes out of the quota what an earlier import has counted for a row without importing it, and
+// returns that amount. A row with an unknown beneficiary returns under another key, so any row of its payer and its
+// consent replaces it. A dry run has no importID, and changes nothing.
+func (x *Tx) forgetRejected(row *ledger.ImportRow, importID string, rules *policy.Rules) money.Amount {
+	c := &row.Grant
+	if x.Format < ledger.FormatCorrections || !x.PersonStanding(&c.Payer, c.PayerFacts).Known {
+		return 0
+	}
+	payer, year := x.PersonNumber(&c.Payer), rules.BenefitYear(row.AsOf)
+	var forgotten money.Amount
+	for _, key := range ledger.AppendOnce(x.loadSpending(payer, year, row).Unidentified, c.Request.ID) {
+		last := state.Load[ledger.CountedRow](x.State, state.KeyImport, ledger.PartCountedRow+key)
+		if last == nil || last.ImportID == importID {
+			continue
+		}
+		if last.Year == 0 { // Older formats have kept only the sum.
+			last.Year, last.Spent = year, money.Max
+		}
+		sum := x.loadSpending(payer, last.Year, row)
+		if sum.ImportID != importID {
+			sum.Open, sum.Unspent = sum.Open.Less(last.Spent), sum.Unspent.Less(last.Unspent)
+		}
+		spent := min(last.Spent, sum.Counted.Less(sum.Final+sum.Open))
+		unspent := min(last.Unspent, sum.Reserved.Less(sum.Unspent))
+		if forgotten += spent + unspent; importID == "" {
+			continue
+		}
+		sum.Counted, sum.Reserved = sum.Counted-spent, sum.Reserved-unspent
+		sum.Unidentified = slices.DeleteFunc(sum.Unidentified, func(k string) bool { return k == key })
+		x.Store(state.KeyImport, ledger.SpendingKey(payer, last.Year, row.Consent), sum)
+		x.Store(state.KeyImport, ledger.PartCountedRow+key, &ledger.CountedRow{ImportID: last.ImportID, Year: last.Year})
+		x.changeImportedUse(ledger.YearUseKey(payer, last.Year), -spent-unspent)
+	}
+	return forgotten
+}
+
+func (x *Tx) loadSpending(payer string, year int, row *ledger.ImportRow) *ledger.ImportedSpending {
+	sum := state.Load[ledger.ImportedSpending](x.State, state.KeyImport, ledger.SpendingKey(payer, year, row.Consent))
+	return cmp.Or(sum, new(ledger.ImportedSpending))
+}
+
+// changeImportedUse is AddUse for a period whose record may have expired.
+func (x *Tx) changeImportedUse(key string, by money.Amount) {
+	if by = max(by, -x.AmountUsed(key)); by != 0 {
+		x.AddUse(key, by)
+	}
 }
 
 func findOrAddYear(list *[]ledger.YearAmount, year int) *ledger.YearAmount {
@@ -105,15 +164,69 @@ func (x *Tx) repeatsImportedPair(row *ledger.ImportRow) bool {
 	return g != nil && g.Origin != nil
 }
 
-// keepPaidYears stores the paid years of a beneficiary whose home has confirmed the identity.
-func (x *Tx) keepPaidYears(row *ledger.ImportRow) {
+// keepPaidYears stores the paid years of a beneficiary whose home has confirmed the identity. A row that is
+// not imported yet replaces the years that it has stated before.
+func (x *Tx) keepPaidYears(row *ledger.ImportRow, isImported bool) {
+	if x.Format >= ledger.FormatCorrections && !isImported && len(row.Grant.Beneficiary.Sealed) > 0 &&
+		(row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now))) {
+		x.lowerPaidYears(x.PersonNumber(&row.Grant.Beneficiary), row, nil)
+	}
 	if !row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now)) {
 		return
 	}
 	no := x.FindOrAddPerson(&row.Grant.Beneficiary)
 	x.TouchPerson(no)
+	x.raisePaidYears(no, row)
+}
+
+func paidRowsKey(no string, p policy.Purpose) string {
+	return ledger.PartPaidRow + state.JoinKey(no, string(p))
+}
+
+// listPaidRows returns the keys of the rows that have stated a paid year for a person.
+func (x *Tx) listPaidRows(no string, p policy.Purpose) []string {
+	return state.Keys(x.Txn, state.Key(state.KeyImport, paidRowsKey(no, p)), "", math.MaxInt)
+}
+
+func (x *Tx) loadPaidYear(key string) *ledger.PaidYear {
+	return cmp.Or(state.Load[ledger.PaidYear](x.State, state.KeyImport, key), new(ledger.PaidYear))
+}
+
+func (x *Tx) raisePaidYears(no string, row *ledger.ImportRow) {
 	for _, paid := range row.Origin.Paid {
 		x.keepPaidYear(no, paid)
+		key := paidRowsKey(no, paid.Purpose) + row.Grant.Request.ID
+		if x.Format >= ledger.FormatCorrections && paid.Year > x.loadPaidYear(key).Year {
+			x.Store(state.KeyImport, key, &paid)
+		}
+	}
+}
+
+// lowerPaidYears withdraws the years that a row no longer states. What the person's other rows state stays.
+func (x *Tx) lowerPaidYears(no string, row *ledger.ImportRow, old *ledger.GrantOrigin) {
+	for _, p := range policy.PremiumPurposes() {
+		key := paidRowsKey(no, p) + row.Grant.Request.ID
+		stated, year := max(x.loadPaidYear(key).Year, old.LastPaid(p)), row.Origin.LastPaid(p)
+		if stated <= year {
+			continue
+		}
+		if x.Delete(state.Key(state.KeyImport, key)); stated < x.LastPaidBeforeImport(no, p) {
+			continue
+		}
+		for _, other := range x.listPaidRows(no, p) {
+			year = max(year, x.loadPaidYear(other).Year)
+		}
+		x.visitGrantsTo(no, func(g *ledger.GrantRecord) { year = max(year, g.Origin.LastPaid(p)) })
+		x.Store(state.KeyImport, ledger.PaidYearKey(no, p), &ledger.PaidYear{Purpose: p, Year: year})
+		x.visitGrantsTo(no, x.sendMandateNotices)
+	}
+}
+
+func (x *Tx) visitGrantsTo(beneficiary string, visit func(*ledger.GrantRecord)) {
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary)), "", math.MaxInt) {
+		if g := x.Grants.Get(ledger.LastPart(key)); g != nil {
+			visit(g)
+		}
 	}
 }
 
@@ -127,6 +240,9 @@ func (x *Tx) keepPaidYear(no string, paid ledger.PaidYear) {
 func (x *Tx) CopyPaidYears(from, to string) {
 	for _, p := range policy.PremiumPurposes() {
 		x.keepPaidYear(to, ledger.PaidYear{Purpose: p, Year: x.LastPaidBeforeImport(from, p)})
+		for _, key := range x.listPaidRows(from, p) {
+			x.Store(state.KeyImport, paidRowsKey(to, p)+key[len(paidRowsKey(from, p)):], x.loadPaidYear(key))
+		}
 	}
 }
 
@@ -135,8 +251,5 @@ func (x *Tx) LastPaidBeforeImport(no string, p policy.Purpose) int {
 	if x.Format < ledger.FormatTakeover {
 		return 0
 	}
-	if paid := state.Load[ledger.PaidYear](x.State, state.KeyImport, ledger.PaidYearKey(no, p)); paid != nil {
-		return paid.Year
-	}
-	return 0
+	return x.loadPaidYear(ledger.PaidYearKey(no, p)).Year
 }

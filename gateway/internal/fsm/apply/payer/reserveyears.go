@@ -101,8 +101,13 @@ func (x *Tx) returnToReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount
 
 // growReserve adds money to a wallet. Each part counts in its own year.
 func (x *Tx) growReserve(g *ledger.GrantRecord, parts []ledger.YearAmount) {
+	x.resizeReserve(x.Now, g, g.Reserve.Left+ledger.SumYears(parts))
+	x.assignYears(g, parts)
+}
+
+// assignYears moves parts of a wallet from its first year to their own years.
+func (x *Tx) assignYears(g *ledger.GrantRecord, parts []ledger.YearAmount) {
 	r := &g.Reserve
-	x.resizeReserve(x.Now, g, r.Left+ledger.SumYears(parts))
 	for _, p := range parts {
 		amount := min(p.Amount, r.CountedIn(r.Year)) // less only if the Book has not held everything
 		if p.Year == r.Year || amount <= 0 {

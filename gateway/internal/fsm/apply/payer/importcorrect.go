@@ -1,0 +1,306 @@
+package payer
+
+// This file replaces what a row has imported, and keeps what has happened since (R-38, ADR 29). It applies only the
+// difference from the values in the row's mark. A restore loses the mark together with the effects.
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"gongji/federation"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// correction is a row's correction with what it applies to.
+type correction struct {
+	*ledger.RowCorrection
+
+	rules              *policy.Rules
+	mark               *ledger.ImportedRow
+	grant              *ledger.GrantRecord // nil if the row was imported as ended
+	payer, beneficiary string
+	continues          bool // the grant is in force before and after the correction
+}
+
+// addedToWallet is negative if the remainder falls.
+func (c *correction) addedToWallet() money.Amount {
+	return c.New.Grant.Terms.Limit - c.Old.Grant.Terms.Limit
+}
+
+// addedUnspent is the change of the wallet's part in the quota.
+func (c *correction) addedUnspent() money.Amount {
+	return c.New.Unspent(c.rules) - c.Old.Unspent(c.rules)
+}
+
+// correctRow checks a correction, and applies it unless this is a dry run.
+func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
+	key := in.New.Grant.Request.ID
+	mark := state.Load[ledger.ImportedRow](x.State, state.KeyImport, ledger.PartImportedRow+key)
+	if x.Format < ledger.FormatCorrections || mark == nil || mark.ChangeKey(key) != in.Change.Key ||
+		mark.Values != in.Old.Values {
+		return state.Part{Refused: string(code.Timeout)} // Another entry came first, so the row is compared again.
+	}
+	c := &correction{RowCorrection: in, rules: run.rules, mark: mark, grant: x.Grants.Get(mark.GrantID)}
+	if err := x.checkCorrection(c); err != nil {
+		return rejectRow(err)
+	}
+	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) {
+		return rejectRow(code.RefuseWith(code.Forbidden, "",
+			"The approval does not list this correction. Run the command again to request another approval.",
+			"本次批准不包含该项更正。请再次执行命令，另行申请批准。"))
+	}
+	over := x.findGrantExcess(c)
+	if run.order == nil {
+		return append(over, x.findQuotaExcess(&c.New, c.addedToQuota(), run)...).report()
+	}
+	x.replaceSpending(c)
+	if c.grant != nil {
+		x.correctGrant(c)
+	}
+	if !slices.Equal(c.Old.Origin.Paid, c.New.Origin.Paid) {
+		x.replacePaidYears(c)
+	}
+	mark.Row, mark.Values, mark.IsUnproven = c.New.WithoutPeople(), c.New.Values, c.IsUnproven
+	mark.Revision++
+	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
+	over = append(over, x.findQuotaExcess(&c.New, 0, run)...)
+	attrs := []auditlog.Attr{
+		access.Attr("import", run.id), access.Attr("second", run.order.Second), access.Attr("excess", over.String()),
+	}
+	for change := range strings.SplitSeq(c.Change.Values, ", ") { // One attribute could be too short for all.
+		column, values, _ := strings.Cut(change, " ")
+		attrs = append(attrs, access.Attr(column, values))
+	}
+	x.WriteAudit(x.Now,
+		access.AuditLine("grant_import_corrected", run.by, cmp.Or(mark.GrantID, key), auditlog.ResultDone, attrs...))
+	return over.report()
+}
+
+// checkCorrection finds the people of a correction, and checks that all of it can be applied.
+func (x *Tx) checkCorrection(c *correction) error {
+	g, row, today := c.grant, &c.New.Grant, date.Of(x.Now)
+	c.payer = x.CurrentPerson(x.PersonNumber(&row.Payer))
+	isKnown := x.PersonStanding(&row.Payer, row.PayerFacts).Known
+	switch {
+	case g == nil && !isKnown, g != nil && isKnown && c.payer != string(g.Payer):
+		return code.Refuse(code.IdentityMismatch, "/payer")
+	case g == nil:
+		return x.checkFormerPremiums(c)
+	case x.History.IsUnsettled(federation.Region(g.BeneficiaryRegion)) || x.IsGrantPending(g.ID):
+		return code.Refuse(code.RegionRecovering, "")
+	}
+	c.payer, c.beneficiary = string(g.Payer), string(g.Beneficiary)
+	if c.continues = g.Blocks(today) && !c.New.Status.Final(); !c.continues || !g.HasReserve() {
+		return nil
+	}
+	return x.checkCorrectedWallet(c)
+}
+
+// checkFormerPremiums checks the paid years of a row without a grant.
+func (x *Tx) checkFormerPremiums(c *correction) error {
+	if slices.Equal(c.Old.Origin.Paid, c.New.Origin.Paid) {
+		return nil
+	}
+	if !c.New.Grant.Standing.Known {
+		return code.Refuse(code.IdentityMismatch, "/beneficiary")
+	}
+	c.beneficiary = x.CurrentPerson(x.PersonNumber(&c.New.Grant.Beneficiary))
+	isLower := func(p ledger.PaidYear) bool { return p.Year < x.LastPaidBeforeImport(c.beneficiary, p.Purpose) }
+	if c.IsUnproven && slices.ContainsFunc(c.New.Origin.Paid, isLower) {
+		return grant.RefuseUnproven("paid_year")
+	}
+	return nil
+}
+
+func (x *Tx) checkCorrectedWallet(c *correction) error {
+	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0
+	if earlier := g.Origin.Corrected; earlier != nil && earlier.Unmoved != 0 {
+		isCounted = true
+	}
+	switch {
+	case isCounted && g.Origin.Used.BenefitYear != c.rules.BenefitYear(c.New.AsOf),
+		(x.Config.Book == nil) != (x.Covers.Get(g.ID) != nil):
+		return code.RefuseWith(code.NotSupported, "",
+			"The wallet belongs to another year's quota, or to an earlier core system. Set the row's status to ended, and "+
+				"let the payer bind again.", "该钱包属于其他年度的额度或更换前的核心系统。请把本行状态改为已终止，再由共济人重新绑定。")
+	case c.addedToWallet() <= 0:
+		return nil
+	case x.mayHaveSpentTopUp(g) || x.View().AwaitsPeer(&x.History, g):
+		return code.Refuse(code.RegionRecovering, "")
+	}
+	x.rememberBalance(c.payer, c.New.Grant.PayerFacts)
+	facts, err := x.gatherReserveFacts(c.payer, c.New.Grant.PayerFacts, c.rules, "")
+	if err != nil {
+		return err
+	}
+	return checkBalance(facts, c.addedToWallet().Less(g.Reserve.Overdrawn))
+}
+
+// replaceSpending replaces the row's part of its payer's quota, apart from the wallet.
+func (x *Tx) replaceSpending(c *correction) {
+	if c.grant == nil {
+		c.payer = x.CurrentPerson(x.FindOrAddPerson(&c.New.Grant.Payer))
+	}
+	spent := ledger.YearAmount{Year: c.rules.BenefitYear(c.New.AsOf), Amount: c.New.Spent(c.rules)}
+	add := func(year int, final, open money.Amount) {
+		sum := x.loadSpending(c.payer, year, &c.New)
+		final, open = max(final, -sum.Final), max(open, sum.Final-sum.Counted)
+		sum.Final, sum.Open, sum.Counted = sum.Final+final, max(0, sum.Open+open), sum.Counted+final+open
+		x.Store(state.KeyImport, ledger.SpendingKey(c.payer, year, c.New.Consent), sum)
+		x.changeImportedUse(ledger.YearUseKey(c.payer, year), final+open)
+	}
+	for _, old := range c.mark.Spent { // A row that was rejected and then set to ended counts among the open rows.
+		add(old.Year, -old.Amount, -c.Old.Spent(c.rules).Less(ledger.SumYears(c.mark.Spent)))
+	}
+	add(spent.Year, spent.Amount, 0)
+	c.mark.Spent = []ledger.YearAmount{spent}
+	x.TouchPerson(c.payer)
+}
+
+func (x *Tx) replacePaidYears(c *correction) {
+	if c.grant == nil {
+		x.TouchPerson(x.FindOrAddPerson(&c.New.Grant.Beneficiary))
+	}
+	x.lowerPaidYears(c.beneficiary, &c.New, &c.Old.Origin)
+	x.raisePaidYears(c.beneficiary, &c.New)
+	x.visitGrantsTo(c.beneficiary, x.sendMandateNotices)
+}
+
+// correctGrant ends a grant as revoked, because a recovery remembers that even if it has lost the grant.
+func (x *Tx) correctGrant(c *correction) {
+	g := c.grant
+	g.Origin.Corrected = cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin))
+	g.Origin.Corrected.At, g.Origin.Paid = x.Now, c.New.Origin.Paid
+	x.replaceImportedUse(g, &c.New, c.rules)
+	if c.continues && (c.addedToWallet() != 0 || c.addedUnspent() != 0) {
+		x.correctWallet(c)
+	}
+	if x.Grants.Put(g.ID, g); g.Status.Final() {
+		return
+	}
+	x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(next grant.Grant) (grant.Grant, error) {
+		if !c.continues && next.Blocks(date.Of(x.Now)) {
+			return next.Revoke(x.Now)
+		}
+		next.Terms = c.mergeLimits()
+		return next.NextVersion(x.Now), nil
+	})
+}
+
+// The names in GrantOrigin.OwnLimits.
+const (
+	perPaymentLimit = "per_payment_limit"
+	monthlyLimit    = "monthly_limit"
+	annualLimit     = "annual_limit"
+)
+
+// noteOwnLimits remembers which limits of an imported grant its payer sets.
+func (x *Tx) noteOwnLimits(c *ledger.ChangeGrant) {
+	origin := x.Grants.Get(c.GrantID).Origin
+	note := func(name string, limit *money.Amount) {
+		if x.Format >= ledger.FormatCorrections && origin != nil && limit != nil {
+			origin.OwnLimits = ledger.AppendOnce(origin.OwnLimits, name)
+		}
+	}
+	note(perPaymentLimit, c.Patch.PerPaymentLimit)
+	note(monthlyLimit, c.Patch.MonthlyLimit)
+	note(annualLimit, c.Patch.AnnualLimit)
+}
+
+// mergeLimits returns the grant's terms with the new limits, except those of the payer. OwnLimits lacks changes from
+// older formats and those that a recovery has rebuilt, so a limit must also still have its imported value.
+func (c *correction) mergeLimits() grant.Terms {
+	t, old, next := c.grant.Terms, &c.Old.Grant.Terms, &c.New.Grant.Terms
+	merge := func(name string, limit *money.Amount, from, to money.Amount) {
+		if *limit == from && !slices.Contains(c.grant.Origin.OwnLimits, name) {
+			*limit = to
+		}
+	}
+	merge(perPaymentLimit, &t.PerPaymentLimit, old.PerPaymentLimit, next.PerPaymentLimit)
+	merge(monthlyLimit, &t.MonthlyLimit, old.MonthlyLimit, next.MonthlyLimit)
+	merge(annualLimit, &t.AnnualLimit, old.AnnualLimit, next.AnnualLimit)
+	return t
+}
+
+// correctWallet changes a wallet by the difference of its remainders. What payments have already taken of a decrease
+// becomes an overdraft, so that a release or a refund does not offer it again.
+func (x *Tx) correctWallet(c *correction) {
+	g, by := c.grant, c.addedToWallet()
+	r, done := &g.Reserve, g.Origin.Corrected
+	g.Terms.Limit += by
+	if by <= 0 {
+		returned := min(-by, r.Left)
+		over := -by - returned
+		r.Overdrawn, done.Excess, done.Returned = r.Overdrawn+over, done.Excess+over, done.Returned+returned
+		x.resizeImportedWallet(c, r.Left-returned)
+		x.PublishWalletReturn(g, g.ID, returned)
+		return
+	}
+	settled := min(by, r.Overdrawn)
+	undone := min(settled, done.Excess) // The statement has never shown this money as returned.
+	r.Overdrawn, done.Excess = r.Overdrawn-settled, done.Excess-undone
+	x.moveRecoveredUse(g, settled-undone)
+	if cover := x.Covers.Get(g.ID); cover != nil && cover.Call == 0 && by > settled {
+		x.protectFloor(cover)
+	}
+	x.resizeImportedWallet(c, r.Left+by-settled)
+	if d := x.FindWalletDoubt(g.ID); d != nil { // This may repeat a lost correction, whose money was spent.
+		d.Gap += by
+		x.Withhold(g, d)
+	}
+	if by > undone {
+		x.announceTopUp(g, g.FirstTopUp(by-undone))
+	}
+}
+
+// moveRecoveredUse moves what recovered payments have spent of a lost correction to the remainder's year. With a core
+// system, the recovery has counted that money like a lost top-up.
+func (x *Tx) moveRecoveredUse(g *ledger.GrantRecord, amount money.Amount) {
+	if amount == 0 {
+		return
+	}
+	payer := state.JoinKey(string(g.Payer))
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyStatement, payer), "", math.MaxInt) {
+		ref, _ := ledger.ParseMovementKey(key[len(payer):])
+		h := x.Holds.Get(ref.HoldID)
+		if h == nil || h.GrantID != g.ID || !h.InCore || h.Placed.Before(x.History.LostFrom) {
+			continue
+		}
+		if part := min(amount, h.Counted-ledger.SumYears(h.QuotaYears)); part > 0 {
+			x.addQuotaYears(h, []ledger.YearAmount{{Year: g.Origin.Used.BenefitYear - 1, Amount: part}})
+			x.Holds.Put(h.ID, h)
+			amount -= part
+		}
+	}
+}
+
+// resizeImportedWallet also divides the money among the years' quotas again. Money that a payment has drawn from the
+// quota stays in it, because a refund will take it out.
+func (x *Tx) resizeImportedWallet(c *correction, left money.Amount) {
+	g, year := c.grant, c.grant.Origin.Used.BenefitYear
+	r, done := &g.Reserve, g.Origin.Corrected
+	var parts []ledger.YearAmount
+	rest := left
+	for later := x.BenefitYear(x.Now); later > year; later-- {
+		parts = append(parts, ledger.YearAmount{Year: later, Amount: min(rest, r.CountedIn(later))})
+		rest = left - ledger.SumYears(parts)
+	}
+	due := r.CountedIn(year) + done.Unmoved + c.addedUnspent()
+	counted := min(max(due, 0), rest)
+	x.changeImportedUse(ledger.YearUseKey(c.payer, year), due.Less(counted)-max(done.Unmoved, 0))
+	done.Unmoved = due - counted
+	x.takeLaterYears(g, r.Left)
+	x.resizeReserve(x.Now, g, left)
+	x.assignYears(g, append(parts,
+		ledger.YearAmount{Year: year, Amount: counted}, ledger.YearAmount{Year: year - 1, Amount: rest - counted}))
+}
