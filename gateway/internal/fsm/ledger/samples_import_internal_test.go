@@ -20,8 +20,11 @@ func sampleExplanation() *state.Explanation {
 
 func sampleOrigin() GrantOrigin {
 	return GrantOrigin{
-		"i-1", "CN-7", 2, []PaidYear{{"resident_premium", 2027}}, ImportedUse{20_000, 1, 2, 2026, 3},
-		[]string{"annual_limit"}, &CorrectedOrigin{sampleTime(1), 1, 2, -3},
+		"i-1", "CN-7", 2,
+		[]PaidYear{{"resident_premium", 2027}},
+		ImportedUse{20_000, 1, 2, 2026, 3},
+		[]string{"annual_limit"},
+		&CorrectedOrigin{sampleTime(1), 1, 2, -3},
 	}
 }
 
