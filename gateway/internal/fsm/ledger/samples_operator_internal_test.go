@@ -95,7 +95,7 @@ func sampleChange() access.ActChange {
 	return access.ActChange{Line: sampleLine(), Command: []byte("command"), Outcome: state.Outcome{
 		Code: "code", Replay: true, ID: "h-1", Field: "/field", Detail: "detail", DetailZH: "详情",
 		Parts: []state.Part{{Refused: "reason", Replay: true, Moved: 5, Why: sampleExplanation()}},
-	}}
+	}, Skipped: []string{"title"}}
 }
 
 func sampleAct() operator.Act {
