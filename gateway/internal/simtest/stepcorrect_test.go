@@ -37,7 +37,11 @@ func (s *swarm) correctImport() error {
 		if row.QuotaUsed = formatYuan(s.drawAmount()); b.isWallet {
 			row.WalletLeft = formatYuan(int64(s.dice.IntN(4)) * s.drawAmount())
 		}
-		if s.oneIn(4) {
+		wasEmptyWallet := b.imported.AnnualLimit == ""
+		if wasEmptyWallet { // Its funding cannot be corrected, so the grant is ended.
+			row.Funding, row.WalletLeft = client.FundingVirtualLimit, "0.00"
+		}
+		if s.oneIn(4) || wasEmptyWallet {
 			row.Status, b.reasons[client.EndPayerRevoked] = client.GrantRevoked, true
 		}
 		r := newRequest(b.payer.home, http.MethodPost, admin.GrantRowsPath, row, func(g *client.Grant) {

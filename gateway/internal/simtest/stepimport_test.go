@@ -35,6 +35,8 @@ func (s *swarm) sendImport(b *binding, left int64) error {
 	if b.isWallet {
 		row.Funding, row.WalletLeft = client.FundingVirtualLimit, formatYuan(left)
 		form.Funding, form.Limit = row.Funding, row.WalletLeft
+	} else if used%2 == 0 {
+		row.AnnualLimit = "" // An empty wallet is mistaken for a grant without a limit.
 	}
 	if newNamedStream(s.seed, row.ConsentReference).IntN(3) == 0 {
 		s.importRejectedRow(b, row)
