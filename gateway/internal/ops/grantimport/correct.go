@@ -12,6 +12,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
@@ -93,15 +94,47 @@ func refuseExport() error {
 			"instead.", "本行来自网关导出的文件，其金额包含导入之后的支付。请改用原系统的文件进行更正。")
 }
 
+// checkExportForm rejects a row that may be from an export without its IDs. Later payments hide whether it has ever
+// matched the grant, so its columns and its day suffice. A restore can make the grant newer than the export.
+func (im *importer) checkExportForm(
+	v ledger.View, in *admin.GrantRow, it *item, old *ledger.ImportRow, g *ledger.GrantRecord,
+) error {
+	if g == nil || len(in.Absent) > 0 || !it.hasQuota || in.UsedMonth == "" ||
+		it.UsedYear == old.UsedYear && it.QuotaUsed == old.QuotaUsed && it.Grant.Terms.Limit == old.Grant.Terms.Limit {
+		return nil
+	}
+	matches, err := matchesGrant(v, &it.binding, g, im.today)
+	if err != nil || it.AsOf < date.Of(g.CreatedAt) && (!matches || it.UsedYear == old.UsedYear) {
+		return err
+	}
+	return code.RefuseWith(code.InvalidRequest, "",
+		"This row looks like an export of the gateway, whose amounts include later payments. Correct the old system's file "+
+			"instead. If this is that file, remove its column channel.",
+		"本行疑似来自网关导出的文件，其金额包含导入之后的支付。请改用原系统的文件进行更正；如本文件确属原系统，请去掉“办理渠道”列。")
+}
+
+// checkNewRow rejects a row that is not imported yet if its file may have only the corrected columns. It could
+// otherwise lose its spending, or become a grant without a wallet or limits.
+func checkNewRow(in *admin.GrantRow) error {
+	has := func(column string) bool { return !slices.Contains(in.Absent, column) }
+	if has("wallet_left") && has("used_year") && (has("annual_limit") || has("monthly_limit") || has("per_payment_limit")) {
+		return nil
+	}
+	return code.RefuseWith(code.InvalidRequest, "",
+		"This row is not imported yet, and the file lacks wallet_left, used_year or the limits. Import the complete file "+
+			"without --correct.", "本行尚未导入，而文件缺少钱包余额、本年已用或限额列。请不加 --correct 导入完整的文件。")
+}
+
 // planCorrection gives an imported row its correction or its result, or returns a refusal. Other rows stay in progress.
 func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) error {
-	if in.GrantID != "" {
-		return refuseExport()
+	// The export of a grant that was made in the gateway has its ID as the reference.
+	if own, err := v.Grant(in.ConsentReference); err != nil || own != nil || in.GrantID != "" {
+		return cmp.Or(err, refuseExport())
 	}
 	key := it.Grant.Request.ID
 	mark, err := v.ImportedRow(key)
 	if err != nil || mark == nil {
-		return err
+		return cmp.Or(err, checkNewRow(in))
 	}
 	g, err := v.Grant(mark.GrantID)
 	if err != nil || g == nil && (mark.GrantID != "" || !it.IsOver(im.today) && !slices.Contains(in.Absent, "status")) {
@@ -111,12 +144,7 @@ func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) 
 	if err != nil {
 		return err
 	}
-	if g != nil && len(in.Absent) == 0 && it.hasQuota && it.UsedYear != c.Old.UsedYear { // an export without its IDs
-		if isExport, failed := matchesGrant(v, &it.binding, g, im.today); isExport || failed != nil {
-			return cmp.Or(failed, refuseExport())
-		}
-	}
-	if err = im.mergeRow(c, in, it, g); err != nil {
+	if err = cmp.Or(im.checkExportForm(v, in, it, &c.Old, g), im.mergeRow(c, in, it, g)); err != nil {
 		return err
 	}
 	c.Old.Values, c.Change = mark.Values, ledger.ImportChange{

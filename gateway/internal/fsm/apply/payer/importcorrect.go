@@ -29,7 +29,8 @@ type correction struct {
 	mark               *ledger.ImportedRow
 	grant              *ledger.GrantRecord // nil if the row was imported as ended
 	payer, beneficiary string
-	continues          bool // the grant is in force before and after the correction
+	continues          bool         // the grant is in force before and after the correction
+	drawn              money.Amount // from the remainder of a wallet that has ended in the gateway, but not in the file
 }
 
 // addedToWallet is negative if the remainder falls.
@@ -37,9 +38,18 @@ func (c *correction) addedToWallet() money.Amount {
 	return c.New.Grant.Terms.Limit - c.Old.Grant.Terms.Limit
 }
 
-// addedUnspent is the change of the wallet's part in the quota.
+// addedUnspent is the change of the wallet's part in the quota. Of an ended wallet, only what was drawn counts.
 func (c *correction) addedUnspent() money.Amount {
+	if !c.continues {
+		return min(c.drawn, c.New.Unspent(c.rules)) - min(c.drawn, c.Old.Unspent(c.rules))
+	}
 	return c.New.Unspent(c.rules) - c.Old.Unspent(c.rules)
+}
+
+// addedByEndedWallet is addedUnspent without the money that stays in the quota, as in resizeImportedWallet.
+func (c *correction) addedByEndedWallet() money.Amount {
+	unmoved := cmp.Or(c.grant.Origin.Corrected, new(ledger.CorrectedOrigin)).Unmoved
+	return max(unmoved+c.addedUnspent(), 0) - max(unmoved, 0)
 }
 
 // correctRow checks a correction, and applies it unless this is a dry run.
@@ -100,10 +110,25 @@ func (x *Tx) checkCorrection(c *correction) error {
 		return code.Refuse(code.RegionRecovering, "")
 	}
 	c.payer, c.beneficiary = string(g.Payer), string(g.Beneficiary)
-	if c.continues = g.Blocks(today) && !c.New.Status.Final(); !c.continues || !g.HasReserve() {
+	if c.continues = g.Blocks(today) && !c.New.Status.Final(); c.New.Status.Final() || !g.HasReserve() {
 		return nil
 	}
+	if !c.continues {
+		c.drawn = x.sumDrawnRemainder(g)
+	}
 	return x.checkCorrectedWallet(c)
+}
+
+// sumDrawnRemainder returns what payments have taken of an ended wallet, beyond its payer's top-ups.
+func (x *Tx) sumDrawnRemainder(g *ledger.GrantRecord) money.Amount {
+	topUps, err := x.View().TopUps(g)
+	returned, failed := x.View().SumWalletReturns(g)
+	x.Fail(cmp.Or(err, failed))
+	given := cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin)).Returned
+	if len(topUps) > 0 && topUps[0].ID == g.FirstTopUp(0).ID {
+		given += topUps[0].Amount
+	}
+	return max(0, given+g.Reserve.Overdrawn-g.Reserve.Left-g.Reserve.Unreported-returned)
 }
 
 // checkFormerPremiums checks the paid years of a row without a grant.
@@ -129,11 +154,11 @@ func (x *Tx) checkCorrectedWallet(c *correction) error {
 	}
 	switch {
 	case isCounted && g.Origin.Used.BenefitYear != c.rules.BenefitYear(c.New.AsOf),
-		(x.Config.Book == nil) != (x.Covers.Get(g.ID) != nil):
+		c.continues && (x.Config.Book == nil) != (x.Covers.Get(g.ID) != nil):
 		return code.RefuseWith(code.NotSupported, "",
 			"The wallet belongs to another year's quota, or to an earlier core system. Set the row's status to ended, and "+
 				"let the payer bind again.", "该钱包属于其他年度的额度或更换前的核心系统。请把本行状态改为已终止，再由共济人重新绑定。")
-	case c.addedToWallet() <= 0:
+	case !c.continues || c.addedToWallet() <= 0:
 		return nil
 	case x.mayHaveSpentTopUp(g) || x.View().AwaitsPeer(&x.History, g):
 		return code.Refuse(code.RegionRecovering, "")
@@ -184,6 +209,9 @@ func (x *Tx) correctGrant(c *correction) {
 	x.replaceImportedUse(g, &c.New, c.rules)
 	if c.continues && (c.addedToWallet() != 0 || c.addedUnspent() != 0) {
 		x.correctWallet(c)
+	} else if !c.continues {
+		x.changeImportedUse(ledger.YearUseKey(c.payer, g.Origin.Used.BenefitYear), c.addedByEndedWallet())
+		g.Origin.Corrected.Unmoved += c.addedUnspent()
 	}
 	if x.Grants.Put(g.ID, g); g.Status.Final() {
 		return

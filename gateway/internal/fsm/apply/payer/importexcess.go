@@ -59,7 +59,7 @@ func (c *correction) addedToQuota() money.Amount {
 	case c.continues:
 		return added + max(c.addedUnspent(), -c.grant.Reserve.CountedIn(year))
 	case c.grant != nil:
-		return added - c.grant.Reserve.CountedIn(year)
+		return added + c.addedByEndedWallet() - c.grant.Reserve.CountedIn(year)
 	}
 	return added
 }
@@ -88,9 +88,9 @@ func (x *Tx) findGrantExcess(c *correction) excess {
 	t := c.mergeLimits()
 	over = over.with(monthlyLimit, month-cmp.Or(t.MonthlyLimit, month)).with(annualLimit, year-cmp.Or(t.AnnualLimit, year))
 	if c.continues {
-		over = over.with("wallet_left", g.Reserve.Overdrawn-g.Reserve.Left-c.addedToWallet())
+		return over.with("wallet_left", g.Reserve.Overdrawn-g.Reserve.Left-c.addedToWallet())
 	}
-	return over
+	return over.with("wallet_left", c.drawn-c.New.Grant.Terms.Limit)
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.

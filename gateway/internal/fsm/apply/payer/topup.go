@@ -51,7 +51,8 @@ func (x *Tx) MakeTopUp(now time.Time, c *ledger.MakeTopUp) state.Outcome {
 	if err = x.checkTopUp(g, t, c.PayerFacts, rules); err != nil {
 		return journal.RefusalOf(err)
 	}
-	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 {
+	// An imported wallet keeps the year of its remainder, which a correction may raise.
+	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 && (g.Origin == nil || x.Format < ledger.FormatCorrections) {
 		g.Reserve.Year = t.Year
 	}
 	x.addTopUp(g, t)
