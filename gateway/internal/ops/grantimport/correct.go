@@ -117,7 +117,8 @@ func (im *importer) checkExportForm(
 // otherwise lose its spending, or become a grant without a wallet or limits.
 func checkNewRow(in *admin.GrantRow) error {
 	has := func(column string) bool { return !slices.Contains(in.Absent, column) }
-	if has("wallet_left") && has("used_year") && (has("annual_limit") || has("monthly_limit") || has("per_payment_limit")) {
+	hasLimit := has("annual_limit") || has("monthly_limit") || has("per_payment_limit")
+	if hasLimit && has("wallet_left") && has("used_year") {
 		return nil
 	}
 	return code.RefuseWith(code.InvalidRequest, "",

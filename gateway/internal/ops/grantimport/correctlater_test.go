@@ -36,8 +36,9 @@ func TestOutdatedExportIsNoCorrection(t *testing.T) {
 		w.wantPaid(w.child, "10.00", "10.00")
 		own := paid // A grant that was made in the gateway has its ID as the reference.
 		own.ConsentReference, own.Status = id, "revoked"
-		w.wantResults("rejected invalid_request,rejected invalid_request,rejected invalid_request",
-			w.sendCorrection("", toppedUp, paid, own))
+		for _, row := range []admin.GrantRow{toppedUp, paid, own} {
+			w.wantCorrection("rejected invalid_request", "", row)
+		}
 	})
 }
 
@@ -62,6 +63,10 @@ func TestRevokedWalletIsCorrected(t *testing.T) {
 		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 400.00")
 		w.wantCorrection("corrected", "wallet_left 300.00", newRow(w.payer, w.mother, wallet("100.00")))
 		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 0.00")
+		w.wait(time.Minute)
+		w.put(&ledger.CutPayments{No: 1, Age: time.Second})
+		w.wantCorrection("rejected not_supported", "", newRow(w.payer, w.mother, wallet("200.00")))
+		w.wantCorrection("corrected", "status 400.00", newRow(w.payer, w.mother, usedInYear("5.00"), revoked))
 	})
 }
 

@@ -114,7 +114,20 @@ func (x *Tx) checkCorrection(c *correction) error {
 		return nil
 	}
 	if !c.continues {
-		c.drawn = x.sumDrawnRemainder(g)
+		return x.checkEndedWallet(c)
+	}
+	return x.checkCorrectedWallet(c)
+}
+
+// checkEndedWallet finds what was drawn. That needs the wallet's movements, which the log cannot read from an archive.
+func (x *Tx) checkEndedWallet(c *correction) error {
+	archived, err := x.View().ArchivedBefore()
+	if x.Fail(err); !c.grant.CreatedAt.Before(archived) {
+		c.drawn = x.sumDrawnRemainder(c.grant)
+	} else if c.addedToWallet() != 0 || c.New.Unspent(c.rules) != c.Old.Unspent(c.rules) {
+		return code.RefuseWith(code.NotSupported, "",
+			"The wallet has ended, and its movements are archived. Set the row's status to ended to correct its used amounts.",
+			"该钱包已终止，其明细已归档。如需更正已用金额，请把本行状态改为已终止。")
 	}
 	return x.checkCorrectedWallet(c)
 }
