@@ -261,6 +261,40 @@ func keepGeneration(t *testing.T, command []string) {
 	}
 }
 
+// TestSuspenseReturnOverHTTP makes the gateway's calls for a refund that a closed account rejects, and for its
+// return. Only the attempt after the reopening credits the account, and only once.
+func TestSuspenseReturnOverHTTP(t *testing.T) {
+	t.Parallel()
+	p, ctx := startServer(t, []string{"python3", examples + "python/core.py"}, 0), t.Context()
+	core := rest.NewCore(p.newClient(rest.Options{}), allPromises())
+	_, err := core.Hold(ctx, adapters.Call{Ref: "h-1"}, payer, 100_00, 0)
+	if err = errors.Join(err, core.Capture(ctx, adapters.Call{Ref: "h-1/c"}, "h-1", 100_00)); err != nil {
+		t.Fatal(err)
+	}
+	for _, status := range []string{"4", "1"} {
+		const script = "import sqlite3, sys; sqlite3.connect(sys.argv[1], isolation_level=None)" +
+			".execute('UPDATE accounts SET status = ?', sys.argv[2:])"
+		//nolint:gosec // the test's own database
+		if err = exec.CommandContext(ctx, "python3", "-c", script, p.data+"/core.db", status).Run(); err != nil {
+			t.Fatal(err)
+		}
+		for _, ref := range []string{"h-1/1", "h-1/1/b1"} {
+			if err = core.Refund(ctx, adapters.Call{Ref: ref}, "h-1", 30_00); adapters.ReasonOf(err) != adapters.ReasonClosed {
+				t.Fatalf("%s with status %s: %v", ref, status, err)
+			}
+		}
+	}
+	for days := range 2 { // A restored region repeats the reference with a later deadline.
+		call := adapters.Call{Ref: "h-1/1/b2", NotAfter: time.Now().AddDate(1, 0, days)}
+		if err = core.Refund(ctx, call, "h-1", 30_00); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if b := p.readBook(); b.Accounts[0].Balance != "4014.00" {
+		t.Errorf("the book ends with %+v", b)
+	}
+}
+
 // playAccounts plays the profile without holds.
 func playAccounts(t *testing.T, command []string) {
 	t.Helper()

@@ -199,7 +199,22 @@ func TestSuspenseReturnAtACore(t *testing.T) {
 			if got := c.refundedByCore(t, id); late == nil || got != 30_00 {
 				t.Errorf("%s: the account has got %d fen, and the delayed call returned %v", name, got, late)
 			}
+			c.wantMarkedRefund(t, id, 30_00)
 		})
+	}
+}
+
+// wantMarkedRefund checks that a copy of the core system without a hold's refund would count as outdated.
+func (c *coreRegion) wantMarkedRefund(t *testing.T, id string, amount money.Amount) {
+	t.Helper()
+	if err := c.fz.ReadState(func(v ledger.View) error {
+		mark, err := v.CoreMark()
+		if mark.Ended != id || mark.Refunded != amount {
+			t.Errorf("the core system's mark is %+v", mark)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
 	}
 }
 

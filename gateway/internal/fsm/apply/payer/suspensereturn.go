@@ -90,6 +90,9 @@ func (x *Tx) completeSuspenseReturn(r *ledger.SuspenseReturn) {
 	if back := x.Returns.Get(ledger.ReturnKey(m.HoldID(), m.RefundID())); back != nil {
 		back.Credited = true
 		x.Returns.Put(back.Key(), back)
+		if h := x.Holds.Get(back.HoldID); h != nil && h.InCore {
+			x.markEnded(h, r.Amount)
+		}
 	}
 }
 
