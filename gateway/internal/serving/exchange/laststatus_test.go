@@ -95,6 +95,40 @@ func TestPremiumOutlastsAWrongStatus(t *testing.T) {
 	}
 }
 
+// TestBriefStatusAfterAPaidPremium: the hints about a person who has not moved raise no alarm.
+func TestBriefStatusAfterAPaidPremium(t *testing.T) {
+	t.Parallel()
+	withWalletFamily(t, []federation.Region{beijing, fuzhou}, func(w *walletFamily) {
+		w.orderPremium(w.bind(w.mother))
+		for _, status := range []policy.InsuredStatus{policy.StatusTerminated, policy.StatusNormal} {
+			w.setStatus(w.mother, status)
+			w.SkipDays(1)
+		}
+		w.wantCharged(w.son, 400_00)
+		w.wantWork(beijing, "")
+		w.wantWork(fuzhou, "")
+	})
+}
+
+// TestPremiumOutlastsAWrongAmount: at midnight, a nightly job has left the amount invalid, zero or too high.
+func TestPremiumOutlastsAWrongAmount(t *testing.T) {
+	t.Parallel()
+	for _, atNight := range []int64{-1, 0, 400_01} {
+		withWalletFamily(t, []federation.Region{beijing, fuzhou}, func(w *walletFamily) {
+			setDue := func(fen int64) {
+				w.cores[fuzhou].SetPremiumDue(regiontest.CorePersonOf(w.mother), adapters.PremiumResident, 2001, fen)
+			}
+			setDue(atNight)
+			w.orderPremium(w.bind(w.mother))
+			w.SkipDays(1)
+			w.wantCharged(w.son, 0)
+			setDue(380_00)
+			w.SkipTime(8 * time.Hour)
+			w.wantCharged(w.son, 380_00)
+		})
+	}
+}
+
 // TestSuspendedPayerRaisesNoAlarm: the alarm is open only while the wallet could pay and money is missing.
 func TestSuspendedPayerRaisesNoAlarm(t *testing.T) {
 	t.Parallel()

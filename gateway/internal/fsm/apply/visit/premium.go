@@ -238,6 +238,7 @@ func (x *Tx) ApplyPremiumReport(now time.Time, c *ledger.PremiumReport) state.Ou
 		}
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumNotDue && x.Format >= ledger.FormatCorrections:
 		x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid) // with a code, it is tried daily: the zero may be wrong
+		x.planRetryByDay(rec)
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumBlocked:
 		x.failPremiumAttempt(now, rec, c.Code)
 	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && x.Format >= ledger.FormatAlarms:

@@ -44,8 +44,8 @@ func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
 	rec.Outages = 0 // endPremium has stored the record
 	morning := date.Of(x.Now).Start().Add(nightEnds)
 	missing := []code.Code{code.BeneficiaryNotInsured, code.IdentityMismatch, code.NotFound}
-	if x.Format >= ledger.FormatCorrections { // A nightly job can also change the payer's status.
-		missing = append(missing, code.PayerNotInsured, code.PayerScheme)
+	if x.Format >= ledger.FormatCorrections { // A nightly job can also change the payer's status, or the amount due.
+		missing = append(missing, code.PayerNotInsured, code.PayerScheme, code.InvalidAmount, code.PremiumPaid)
 	}
 	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
 		x.setPremiumDeadline(rec, morning.UTC())
