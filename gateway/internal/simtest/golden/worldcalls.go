@@ -39,9 +39,19 @@ func (w *world) worldCommands() map[string]func([]string) ([]string, error) {
 	}
 }
 
-// moveClock plays a time in Beijing, or a wait such as +90s or +36h.
+// moveClock plays a time in Beijing, or a wait such as +90s or +36h. A wait such as +30d has a daily check on each day.
 func (w *world) moveClock(words []string) ([]string, error) {
 	text := firstWord(words)
+	var days int
+	if _, err := fmt.Sscanf(text, "+%dd", &days); err == nil {
+		const check = 15 * time.Second
+		for ; days > 0 && err == nil; days-- {
+			if err = w.advanceClock(w.now().Add(24*time.Hour - check)); err == nil {
+				err = w.advanceClock(w.now().Add(check))
+			}
+		}
+		return nil, err
+	}
 	if rest, ok := strings.CutPrefix(text, "+"); ok {
 		d, err := time.ParseDuration(rest)
 		if err != nil {
