@@ -29,9 +29,6 @@ func (c *coreReading) noteSuspenseReturn(e *adapters.Movement, refundID, holdID 
 
 // readSuspenseReturns queries the items of released money, whose returns have no entry, and records all returns.
 func (c *coreReading) readSuspenseReturns(ctx context.Context) error {
-	if c.Ledger.InForce().Format < ledger.FormatCorrections {
-		return nil // The items stay open with a warning. A repeated return uses the same references.
-	}
 	core, canReturn := c.Core.(adapters.Returner)
 	err := c.Log.ReadStale(func(s consensus.Reader) error {
 		return c.Ledger.View(s).OpenIrregulars(func(i *ledger.Irregular) bool {
@@ -50,8 +47,17 @@ func (c *coreReading) readSuspenseReturns(ctx context.Context) error {
 			})
 		}
 		if err == nil && r.Done {
-			err = c.propose(ctx, r)
+			err = c.recordSuspenseReturn(ctx, r)
 		}
 	}
 	return err
+}
+
+// recordSuspenseReturn raises an alarm if the restore has lost the upgrade too. The item then stays open until
+// operators repeat the return, which uses the same references.
+func (c *coreReading) recordSuspenseReturn(ctx context.Context, r *ledger.SuspenseResult) error {
+	if c.Ledger.InForce().Format < ledger.FormatCorrections {
+		return c.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmRecoveryIncomplete, ID: r.Item, Amount: r.Amount})
+	}
+	return c.propose(ctx, r)
 }

@@ -117,3 +117,26 @@ func TestReturnOfReleasedMoney(t *testing.T) {
 		wantSuspense(w, "")
 	})
 }
+
+// TestReturnLostWithTheUpgrade: the backup's format cannot record the return, so an alarm warns against a
+// payout. Returning the item again ends it without another credit.
+func TestReturnLostWithTheUpgrade(t *testing.T) {
+	withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
+		paid := w.Pay(shanghai, w.Child, "v1", "100.00")
+		setFatherStatus(w, policy.StatusTerminated, 100_00)
+		w.WantRefunded(shanghai, paid, "r1", 40_00)
+		setFatherStatus(w, policy.StatusNormal, 100_00)
+		w.TakeBackup()
+		upgrade()
+		settleItem(w, wantSuspense(w, "suspense"), ledger.EndReturned)
+		w.WantSpent(beijing, 60_00, 0)
+		w.HoldBack()
+		w.RecoverFully()
+		upgrade()
+		id := wantSuspense(w, "suspense_restored")
+		w.WantAlarms(ledger.AlarmRecoveryIncomplete + " " + id)
+		settleItem(w, id, ledger.EndReturned)
+		wantSuspense(w, "")
+		w.WantSpent(beijing, 60_00, 0)
+	})
+}

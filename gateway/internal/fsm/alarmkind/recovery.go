@@ -51,8 +51,8 @@ var recoveryKinds = []Kind{
 		},
 		Action: text{
 			EN: "Compare it with the hospital's record. Ask the platform to refund any excess, and agree with the other " +
-				"region how to settle any missing amount.",
-			ZH: "与医院的记录核对。多扣的款项由医院平台发起退费，不足部分与对方统筹区商定。",
+				"region how to settle any missing amount. If the ID is a suspense item, return it again and do not pay it out.",
+			ZH: "与医院的记录核对。多扣的款项由医院平台发起退费，不足部分与对方统筹区商定。如果该编号是挂账款项，请再次退回，不要清退。",
 		},
 	},
 	{
