@@ -144,3 +144,17 @@ func TestAccountingDashIsZero(t *testing.T) {
 		}
 	}
 }
+
+// neither the summary nor a mapping has a diagnosis, a transcribed name or the digest of a passport's number.
+func TestHealthDataIsHidden(t *testing.T) {
+	t.Parallel()
+	saved := filepath.Join(t.TempDir(), "mapping.yaml")
+	text := widen(entryList, "诊断,拼音,旧证", "哮喘,LIN SHI,E1234567", "哮喘,LIN SHI,E1234568")
+	out, err := checkOfficeText(t, text, "--save-mapping", saved)
+	kept, _ := os.ReadFile(saved)
+	for _, secret := range []string{"哮", "lin shi", "'#"} {
+		if err != nil || strings.Contains(strings.ToLower(out+string(kept)), secret) {
+			t.Errorf("%q is shown: %s%s", secret, out, kept)
+		}
+	}
+}

@@ -71,6 +71,9 @@ func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	file.Choice = i.choice()
+	if i.Correct {
+		sum.NoYear = 0 // A correction leaves these persons as they are.
+	}
 	if err = printPeopleSummary(p, &sum); err != nil {
 		return err
 	}

@@ -18,10 +18,12 @@ var (
 	// personalHeading is above names, addresses or the numbers of documents.
 	personalHeading = regexp.MustCompile(
 		`([人员者名长师主属偶]|经办|[审复]核|xm|by)[0-9]*$|姓名|对方|址|证件?号|护照|name|addr|mail|user|operator|opter`)
+	// secretHeading is above health data or a transcribed name, of which not even a character or a digest is kept.
+	secretHeading = regexp.MustCompile(`(?i)诊断|病[种名情]|疾病|药品|手术|拼音|diag|dise|icd|pinyin`)
 	// signer is a label and the name after it.
 	signer = regexp.MustCompile(`((?:[人员长名]|制表|[审复]核|经办|会计|出纳|签字[)）]?|\bby)[:：\s]+)(\p{Han}{2,4}|[A-Za-z][A-Za-z .]+)`)
 	// documentNumber also finds passports and email addresses.
-	documentNumber = regexp.MustCompile(personalNumber.String() + `|[A-Z]\p{Nd}{6,}[Xx]?|\S+@\S+`)
+	documentNumber = regexp.MustCompile(personalNumber.String() + `|[A-Z]{1,2}\p{Nd}{6,}[Xx]?|\S+@\S+`)
 	dateRange      = regexp.MustCompile(`^(20[0-9]{2}-?[01][0-9]-?[0-3][0-9]([ -]|$))+[0-9]{0,2}$`)
 	hanRun         = regexp.MustCompile(`[\p{Han}·•]+`)
 )
@@ -69,6 +71,9 @@ func (l *layout) mask(text string, most int) string {
 }
 
 func (l *layout) maskValue(c *column, text string) string {
+	if secretHeading.MatchString(c.heading) {
+		return "…"
+	}
 	text = l.mask(text, printedMax)
 	heading, _ := splitBrackets(fold(c.heading))
 	if personalHeading.MatchString(heading) && !strings.HasPrefix(heading, "是否") {

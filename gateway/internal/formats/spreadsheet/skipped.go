@@ -62,7 +62,10 @@ func (c Cell) seenKey() string {
 	switch text := fold(c.Text); {
 	case c.Empty(), c.isDateLike():
 		return valueKey(c, true)
-	case changingNumber.MatchString(text), hasNumbers && digitRuns.MatchString(text):
+	case secretHeading.MatchString(c.Heading):
+		return nameKey
+	case changingNumber.MatchString(text), hasNumbers && digitRuns.MatchString(text),
+		documentNumber.FindString(c.Text) == c.Text: // The digest of a short number could be guessed.
 		return numberKey
 	case strings.HasSuffix(c.Heading, "名"), likelyName.FindString(text) == text:
 		return nameKey
