@@ -97,8 +97,8 @@ func (s *grantSender) findChanges(ctx context.Context) error {
 		}
 	}
 	if clear(s.results); left > 0 {
-		tell(s.p, bilingual.Format("rows that are rejected, waiting or beyond the 1,000 changes of one approval: %d. "+
-			"Add --dry-run to see them.", "被拒绝、等待中或超出单次批准 1000 项上限的行数：%d。加 --dry-run 可查看。", left))
+		s.p.Warn("%[1]d rows are rejected, waiting or beyond the 1,000 changes of one approval: add --dry-run to see them"+
+			" / 有 %[1]d 行被拒绝、等待中或超出单次批准 1000 项的上限：加 --dry-run 可查看\n", left)
 	}
 	return err
 }
@@ -280,7 +280,7 @@ func (s *grantSender) report(path string) error {
 		tell(s.p, bilingual.Text{EN: "rows " + rows + ": " + why.EN, ZH: "第" + rows + "行：" + why.ZH})
 	}
 	if exceeding.Count > 0 {
-		tell(s.p, bilingual.Format("rows that have used more than a limit allows: %s", "已用金额超出限额的行：%s", exceeding.String()))
+		s.p.Warn("check rows %[1]s: they have used more than a limit allows / 请核对第%[1]s行：已用金额超出限额\n", &exceeding)
 	}
 	if err = cli.ReplaceFile(path, file.Bytes(), 0o600); err == nil {
 		err = s.p.PrintPair("the result of each row is in %s", "各行的结果见 %s", path)

@@ -126,6 +126,30 @@ func checkNewRow(in *admin.GrantRow) error {
 			"without --correct.", "本行尚未导入，而文件缺少钱包余额、本年已用或限额列。请不加 --correct 导入完整的文件。")
 }
 
+// checkReferenceIsFree rejects a new row that may correct one of the two people of a grant, and so would double it.
+func (im *importer) checkReferenceIsFree(v ledger.View, in *admin.GrantRow, it *item) error {
+	payer, noPayer := im.placePerson("payer", it.payer, in.Payer.Region)
+	beneficiary, noBeneficiary := im.placePerson("beneficiary", it.beneficiary, in.Beneficiary.Region)
+	if err := cmp.Or(noPayer, noBeneficiary); err != nil {
+		return err
+	}
+	from, noPayer := im.Vault.Find(v, payer)
+	to, noBeneficiary := im.Vault.Find(v, beneficiary)
+	given, err := v.GrantsOfPayer(from.No, ledger.PageMax)
+	received, failed := v.GrantsOfBeneficiary(to.No, ledger.PageMax)
+	hasReference := func(g *ledger.GrantRecord) bool {
+		return g.Origin != nil && g.Origin.ConsentReference == in.ConsentReference && g.Blocks(im.today)
+	}
+	if err = cmp.Or(noPayer, noBeneficiary, err, failed); err != nil ||
+		!slices.ContainsFunc(append(given, received...), hasReference) {
+		return err
+	}
+	return code.RefuseWith(code.Conflict, "",
+		"A grant with this reference has another payer or beneficiary. If that row is wrong, first correct it to ended, "+
+			"with used amounts of 0. If both rows are right, import this one without --correct.",
+		"同一承诺书编号的授权有另一位共济人或使用人。如原行有误，请先把它更正为已终止且已用金额为 0；如两行都正确，请不加 --correct 导入本行。")
+}
+
 // planCorrection gives an imported row its correction or its result, or returns a refusal. Other rows stay in progress.
 func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) error {
 	// The export of a grant that was made in the gateway has its ID as the reference.
@@ -135,7 +159,7 @@ func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) 
 	key := it.Grant.Request.ID
 	mark, err := v.ImportedRow(key)
 	if err != nil || mark == nil {
-		return cmp.Or(err, checkNewRow(in))
+		return cmp.Or(err, checkNewRow(in), im.checkReferenceIsFree(v, in, it))
 	}
 	g, err := v.Grant(mark.GrantID)
 	if err != nil || g == nil && (mark.GrantID != "" || !it.IsOver(im.today) && !slices.Contains(in.Absent, "status")) {
@@ -202,9 +226,9 @@ func (im *importer) mergeRow(c *ledger.RowCorrection, in *admin.GrantRow, it *it
 		return nil
 	}
 	return code.RefuseWith(code.Conflict, "",
-		"A correction cannot make this change: "+fixed+". Keep the first value, and change the grant through a platform. "+
-			"Or set the status to ended, and let the payer bind again.",
-		"更正不能作此变更："+fixed+"。请保留原值并通过平台变更授权；或把状态改为已终止，再由共济人重新绑定。")
+		"A correction cannot make this change: "+fixed+". Set the status to ended, and let the payer bind again. "+
+			"Or keep the first value: a platform can change the validity, order, mandates and suspension.",
+		"更正不能作此变更："+fixed+"。请把状态改为已终止，再由共济人重新绑定；或保留原值，有效期、使用顺序、代缴委托和暂停状态可通过平台变更。")
 }
 
 func mergePaidYears(old, file *ledger.GrantOrigin, absent []string) []ledger.PaidYear {

@@ -119,3 +119,17 @@ func TestLostDecreaseAppliesOnce(t *testing.T) {
 		w.wantPaid(w.child, "800.00", want)
 	})
 }
+
+// TestCorrectedPersonDoublesNoGrant: the wrong row must end before the right one is imported.
+func TestCorrectedPersonDoublesNoGrant(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		wrong, right := newRow(w.payer, w.child, wallet("200.00")), newRow(w.payer, w.mother, wallet("200.00"))
+		right.ConsentReference = wrong.ConsentReference
+		w.wantImport("imported", wrong)
+		w.wantCorrection("rejected conflict", "", right)
+		revoked(&wrong)
+		w.wantCorrection("corrected", "", wrong)
+		w.wantCorrection("imported", "", right)
+		w.wantAccount(w.payer, "balance 10000.00, held 200.00, quota 0.00")
+	})
+}

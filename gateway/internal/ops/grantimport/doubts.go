@@ -29,6 +29,9 @@ func (d *Doubts) note(r *spreadsheet.Row, b *binding, today date.Date) {
 	}
 }
 
+// ForgetAbsent is for a correction, in which an absent column keeps its imported values.
+func (d *Doubts) ForgetAbsent() { d.restarted, d.unlimited = spreadsheet.Rows{}, spreadsheet.Rows{} }
+
 // List returns one sentence for each cause that some rows have.
 func (d *Doubts) List() []bilingual.Text {
 	var list []bilingual.Text
