@@ -58,4 +58,7 @@ type CoverResult struct {
 type KeepUnreturned struct {
 	Ref    string // of a payment's hold or a backing hold
 	Amount money.Amount
+	// Returnable means that the core system can return the money later. A continuing wallet then keeps it instead.
+	// A recovery never sets it, because a lost item may have been paid out.
+	Returnable bool `record:"rare"`
 }

@@ -18,6 +18,8 @@ type SuspenseReturn struct {
 	Done      bool
 	Asked     time.Time
 	Due       time.Time // of the next retry, or zero if the core system has responded
+	// Wallet is the grant that the money still belongs to. No item is open then, and the attempts are automatic.
+	Wallet string `record:"rare"`
 }
 
 // SuspenseResult is the core system's final response to a SuspenseReturn. A recovery also reports a lost one with it.

@@ -23,8 +23,9 @@ const LifeGrantsMax = 512
 const (
 	PartDeparture  = "d" // person number → Departure
 	PartLifeNumber = "e" // the agency's number → LifeEventRecord
+	PartKept       = "k" // see KeptKey
 	PartReturned   = "b" // suspense item → SuspenseReturn
-	PartUnreturned = "u" // reference of a hold → nothing: KeepUnreturned has opened its item
+	PartUnreturned = "u" // reference of a hold → nothing: its KeepUnreturned has been applied
 )
 
 // Departure returns the mark of a person who has moved away or died, or of a replaced identity number.

@@ -1653,6 +1653,9 @@ func (r *CoverResult) Walk(c *record.Coder) {
 func (r *KeepUnreturned) Walk(c *record.Coder) {
 	record.Str(c, &r.Ref)
 	record.Int(c, &r.Amount)
+	if r.Returnable || c.IsReading() {
+		c.Bool(&r.Returnable)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -2799,6 +2802,9 @@ func (r *SuspenseReturn) Walk(c *record.Coder) {
 	c.Bool(&r.Done)
 	c.Time(&r.Asked)
 	c.Time(&r.Due)
+	if r.Wallet != "" || c.IsReading() {
+		record.Str(c, &r.Wallet)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

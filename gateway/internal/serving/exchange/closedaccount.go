@@ -38,7 +38,7 @@ func (t *term) keepUnreturned(hold string, call coreCall) coreCall {
 		ctx, unreturned := adapters.WithUnreturned(ctx)
 		result, err := call(ctx)
 		if fen := unreturned.Load(); err == nil && fen > 0 {
-			err = t.propose(ctx, &ledger.KeepUnreturned{Ref: hold, Amount: money.Amount(fen)})
+			err = t.propose(ctx, &ledger.KeepUnreturned{Ref: hold, Amount: money.Amount(fen), Returnable: t.canReturn()})
 		}
 		return result, err
 	}
@@ -75,7 +75,7 @@ func (t *term) creditSuspense(ctx context.Context, r *ledger.SuspenseReturn) err
 	call := adapters.Call{Ref: ledger.FormatReturnRef(r.Item, r.Attempt)}
 	if hold, isRelease := strings.CutSuffix(r.Item, ledger.ReleaseSuffix); isRelease {
 		if core, ok := t.s.Core.(adapters.Returner); ok {
-			return core.Return(ctx, call, hold, r.Amount.Fen())
+			return returnReleased(ctx, core, call, hold, r.Amount)
 		}
 		return &adapters.RefusedError{Reason: adapters.ReasonInvalid}
 	}

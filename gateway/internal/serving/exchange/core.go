@@ -116,8 +116,11 @@ func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRec
 }
 
 func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
+	if h.PendingCall() == hold.CallPerson && !t.returnKeptMoney(ctx, h.GrantID) {
+		return true, nil
+	}
 	if h.PendingCall() == hold.CallHold && h.IsDrawn() {
-		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free {
+		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free || !t.returnKeptMoney(ctx, h.GrantID) {
 			t.s.noteHoldCall(ctx, who, errWalletNotFreed)
 			return true, err
 		}

@@ -42,6 +42,9 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 	if c.Call == 0 {
 		return false
 	}
+	if c.Call == hold.CallHold && !t.returnKeptMoney(ctx, c.GrantID) {
+		return true
+	}
 	h, ref := c.FindCalledHold()
 	return t.callAndPropose(ctx, t.keepUnreturned(ref, func(ctx context.Context) (state.Command, error) {
 		result := &ledger.CoverResult{GrantID: c.GrantID, Number: h.Number, Call: c.Call}
@@ -61,4 +64,46 @@ func (t *term) makeCoverCall(ctx context.Context, c *ledger.Cover, who person.Pe
 		}
 		return result, t.s.Core.Release(ctx, adapters.Call{Ref: ref + "/r"}, ref)
 	}))
+}
+
+// canReturn reports whether a wallet can keep the money that a terminated account does not take back.
+func (t *term) canReturn() bool {
+	_, ok := t.s.Core.(adapters.Returner)
+	return ok && t.s.Ledger.InForce().Format >= ledger.FormatCorrections
+}
+
+// returnKeptMoney offers such money to the account, so that the wallet's next hold does not take it a second time.
+// It reports whether the core system has responded to every call.
+func (t *term) returnKeptMoney(ctx context.Context, grantID string) bool {
+	if !t.canReturn() {
+		return true
+	}
+	items, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]string, error) {
+		return v.ListKept(grantID), nil
+	})
+	if len(items) == 0 {
+		return err == nil
+	}
+	account, err := t.accountOf(grantID)
+	if err != nil {
+		return false
+	}
+	for _, item := range items {
+		if silent, failed := t.returnSuspense(ctx, account, item); silent || failed != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// returnReleased ignores a remembered rejection if a later attempt, which a restore has lost, has succeeded.
+func returnReleased(ctx context.Context, core adapters.Returner, c adapters.Call, ref string, sum money.Amount) error {
+	err := core.Return(ctx, c, ref, sum.Fen())
+	if !isRefusal(err) {
+		return err
+	}
+	if done, failed := core.IsReturned(ctx, ref); done || failed != nil {
+		return failed
+	}
+	return err
 }

@@ -20,8 +20,8 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).ApplyCoreResult),
 	state.On((*tx).ApplyReturnResult),
 	state.On((*tx).ApplyCoverResult),
-	state.On((*tx).KeepUnreturned),
-	state.On((*tx).ApplySuspenseResult),
+	state.On((*tx).ApplyUnreturned),
+	state.On((*tx).ApplyReturnAttempt),
 	state.On((*tx).ForceRelease),
 	state.On((*tx).updateInbox),
 

@@ -220,6 +220,7 @@ func (x *Tx) keepGrant(now time.Time, g *ledger.GrantRecord) {
 func (x *Tx) closeWallet(now time.Time, g *ledger.GrantRecord) time.Time {
 	if c := x.Covers.Get(g.ID); c != nil {
 		x.failTopUps(c, g, len(c.TopUps), code.GrantNotActive)
+		x.beginLastReturns(g.ID)
 	}
 	left := g.Reserve.Left
 	x.resizeReserve(now, g, 0)
