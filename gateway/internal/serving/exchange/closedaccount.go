@@ -60,6 +60,9 @@ func (t *term) returnSuspense(ctx context.Context, account, item string) (bool, 
 	if err != nil || !r.IsPending() || errors.Is(opening, crypto.ErrAway) {
 		return false, err
 	}
+	if r.Wallet != "" && t.s.Ledger.InForce().History.Stage == ledger.StageRestored { // See payer.OpenKeptItems.
+		return false, nil
+	}
 	return t.callAndPropose(withOwner(ctx, who, h), func(ctx context.Context) (state.Command, error) {
 		failed := t.creditSuspense(ctx, r)
 		result := &ledger.SuspenseResult{Item: item, Attempt: r.Attempt, Amount: r.Amount, Done: failed == nil}

@@ -4,6 +4,8 @@ package exchange_test
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -125,7 +128,7 @@ func withKeepingCore(t *testing.T, act func(w *walletFamily, core *keepingCore))
 	})
 }
 
-// TestWalletIsTakenOnceDespiteAWrongStatus: the money returns with the next payment, or else by itself.
+// TestWalletIsTakenOnceDespiteAWrongStatus: the money returns with the next payment, or an hour later.
 func TestWalletIsTakenOnceDespiteAWrongStatus(t *testing.T) {
 	t.Parallel()
 	for way, left := range map[string]string{
@@ -171,5 +174,32 @@ func TestKeptMoneyGoesIntoSuspenseWithItsWallet(t *testing.T) {
 		if len(work) != 2 || !strings.Contains(all, "/r 50.00") || !strings.Contains(all, "/r 950.00") {
 			w.t.Errorf("the open work is %v", work)
 		}
+	})
+}
+
+// TestRestoreEndsAutomaticReturns, because the finance office may have paid the money out in the lost interval.
+func TestRestoreEndsAutomaticReturns(t *testing.T) {
+	t.Parallel()
+	withKeepingCore(t, func(w *walletFamily, core *keepingCore) {
+		w.bind(w.mother, regiontest.WithLimit("1000.00"))
+		w.freeWhileTerminated("cancellation")
+		backup := w.Regions[beijing].Group.Backup()
+		w.must(w.Restore(w.t.Context(), beijing, backup.Then(ledger.EncodeCommand(&ledger.Restored{}))))
+		w.setStatus(w.son, policy.StatusNormal)
+		for _, c := range []state.Command{
+			&ledger.BeginRecovery{Generation: 1, Epoch: w.Regions[beijing].Exchange.NewEpoch()},
+			&ledger.FinishRecovery{Generation: 1},
+		} {
+			passTime(30 * time.Second)
+			_, err := w.Regions[beijing].Put(w.t.Context(), c)
+			w.must(err)
+		}
+		w.SkipDays(1)
+		work := strings.Join(w.listWork(beijing), ",")
+		core.change(func() {
+			if !strings.Contains(work, "/r 50.00") || !slices.Contains(slices.Collect(maps.Values(core.kept)), 50_00) {
+				w.t.Errorf("the core system keeps %v, and the open work is %s", core.kept, work)
+			}
+		})
 	})
 }

@@ -180,6 +180,10 @@ func (c *cutter) isNeeded(id string) bool {
 		for _, key := range state.Keys(c.x.Txn, state.Key(state.KeyClearing, ledger.PartUnsettled), "", math.MaxInt) {
 			c.needed[paymentOfAny(key[len(ledger.PartUnsettled):])] = true
 		}
+		for _, key := range state.Keys(c.x.Txn, state.Key(state.KeyLife, ledger.PartKept), "", math.MaxInt) {
+			_, item, _ := strings.Cut(key, " ")
+			c.needed[paymentOfAny(item)] = true
+		}
 	}
 	return c.needed[paymentOfAny(id)]
 }

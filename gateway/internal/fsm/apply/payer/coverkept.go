@@ -5,6 +5,8 @@ package payer
 // account takes it, or until the wallet has ended. Only then does it become an item.
 
 import (
+	"math"
+	"strings"
 	"time"
 
 	"gongji/adapters"
@@ -73,6 +75,19 @@ func (x *Tx) beginLastReturns(wallet string) {
 	for _, item := range x.View().ListKept(wallet) {
 		if r := x.findSuspenseReturn(item); r != nil {
 			x.keepSuspenseReturn(r, x.Now.Add(refund.CallWait))
+		}
+	}
+}
+
+// OpenKeptItems leaves all such money to the operators after a restore, which may have lost its item and a payout.
+func (x *Tx) OpenKeptItems() {
+	for _, key := range state.Keys(x.Txn, state.Key(state.KeyLife, ledger.PartKept), "", math.MaxInt) {
+		_, item, _ := strings.Cut(key, " ")
+		if r := x.findSuspenseReturn(item); r != nil {
+			x.Delete(ledger.KeptKey(r.Wallet, item))
+			x.OpenIrregular(item, ledger.IrregularSuspense, string(x.Self), r.Amount)
+			r.Wallet = ""
+			x.keepSuspenseReturn(r, time.Time{})
 		}
 	}
 }

@@ -50,6 +50,7 @@ func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome
 		epoch = max(epoch, x.PeerLink(peer).Out.Epoch+1)
 	}
 	x.resetSources(peers)
+	x.OpenKeptItems()
 	for _, peer := range peers {
 		x.beginLink(now, peer, epoch)
 	}
