@@ -80,6 +80,7 @@ func drawAmounts(dice *rand.Rand, isWallet bool) amounts {
 	a.monthly, a.annual = a.month+draw(2500_00), a.year+draw(2500_00)
 	if isWallet {
 		a.wallet = draw(1000_00)
+		a.counted = []money.Amount{0, draw(a.wallet), a.wallet}[dice.IntN(3)]
 	}
 	return a
 }
@@ -93,7 +94,7 @@ func (a amounts) fill(r *admin.GrantRow) {
 }
 
 // describeExcess returns what is used beyond the limits after some payments, and the use of the quota.
-func (a amounts) describeExcess(paid money.Amount) (string, money.Amount) {
+func (a amounts) describeExcess(paid money.Amount, wrong amounts) (string, money.Amount) {
 	var list []string
 	add := func(name string, over money.Amount) {
 		if over > 0 {
@@ -104,10 +105,8 @@ func (a amounts) describeExcess(paid money.Amount) (string, money.Amount) {
 	add("annual_limit", a.year+paid-a.annual)
 	quota := a.year + paid
 	if a.wallet > 0 {
-		if add("wallet_left", paid-a.wallet); a.counted == 0 {
-			quota = a.year
-		}
-		quota = max(quota, a.year+a.counted)
+		add("wallet_left", paid-a.wallet)
+		quota = a.year + a.counted + min(paid.Less(a.wallet), min(paid, wrong.counted).Less(a.counted))
 	}
 	add("annual_quota", quota-6000_00)
 	return strings.Join(list, ", "), quota
@@ -117,7 +116,7 @@ func (a amounts) describeExcess(paid money.Amount) (string, money.Amount) {
 // has the right row and the same payments. If these exceed the right limits, the correction reports by how much.
 func TestCorrectionEqualsTheRightFile(t *testing.T) {
 	inBothStores(t, func(w *world) {
-		const seeds = 30
+		const seeds = 45
 		compared := 0
 		for seed := range seeds {
 			if w.t.Log("seed", seed); w.compareWithRightFile(seed) {
@@ -135,9 +134,6 @@ func (w *world) compareWithRightFile(seed int) bool {
 	w.t.Helper()
 	dice := rand.New(rand.NewPCG(uint64(seed), 42))
 	wrong, right := drawAmounts(dice, seed%3 > 0), drawAmounts(dice, seed%3 > 0)
-	if seed%3 == 2 {
-		wrong.counted, right.counted = wrong.wallet, right.wallet
-	}
 	var payers, kin [2]regiontest.Person
 	for i, a := range []amounts{wrong, right} {
 		payers[i] = w.addPerson(regiontest.NewEmployee("110000", "张建民", 100+2*seed+i, 10_000_00))
@@ -152,7 +148,7 @@ func (w *world) compareWithRightFile(seed int) bool {
 			w.pay(kin[1], got.String())
 		}
 	}
-	excess, quota := right.describeExcess(paid)
+	excess, quota := right.describeExcess(paid, wrong)
 	row := newRow(payers[0], kin[0], right.fill)
 	if got := w.sendCorrection("", row)[0].Excess; got != excess {
 		w.t.Errorf("the dry run reports %q, want %q", got, excess)

@@ -84,16 +84,34 @@ func TestRemainderOfAnEmptyWalletIsSpentLast(t *testing.T) {
 	})
 }
 
-// TestSpentWalletMoneyStaysInTheQuota when a correction takes the remainder out of it, and never counts twice.
-func TestSpentWalletMoneyStaysInTheQuota(t *testing.T) {
+// TestSpentWalletMoneyLeavesTheQuota when a correction takes the remainder out of it, and never counts twice.
+func TestSpentWalletMoneyLeavesTheQuota(t *testing.T) {
 	inBothStores(t, func(w *world) {
 		counted := newRow(w.payer, w.mother, wallet("500.00"), quotaUsed("500.00"))
 		w.wantImport("imported", counted)
 		w.wantPaid(w.mother, "100.00", "100.00")
 		w.wantCorrection("corrected", "", newRow(w.payer, w.mother, wallet("500.00")))
-		w.wantAccount(w.payer, "balance 9900.00, held 400.00, quota 100.00")
+		w.wantAccount(w.payer, "balance 9900.00, held 400.00, quota 0.00")
 		w.wantCorrection("corrected", "", counted)
 		w.wantAccount(w.payer, "balance 9900.00, held 400.00, quota 500.00")
+	})
+}
+
+// TestReleasedMoneyStaysOutsideTheQuota: the hold was open during the correction. Another grant has used 700.00.
+func TestReleasedMoneyStaysOutsideTheQuota(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.wantImport("imported,imported",
+			newRow(w.payer, w.mother, wallet("500.00"), quotaUsed("500.00")), newRow(w.payer, w.child, usedInYear("700.00")))
+		open, err := w.Regions[shanghai].MakePayment(w.t.Context(), w.mother, "open", "400.00")
+		w.must(err)
+		right := newRow(w.payer, w.mother, wallet("500.00"), quotaUsed("150.00"))
+		w.wantCorrection("corrected", "", right)
+		w.wantAccount(w.payer, "balance 10000.00, held 500.00, quota 850.00")
+		_, _, err = w.Regions[shanghai].Service.Cancel(w.t.Context(), w.newKey(), open.PaymentID)
+		w.must(err)
+		w.wantAccount(w.payer, "balance 10000.00, held 500.00, quota 850.00")
+		w.wantPaid(w.mother, "800.00", "500.00")
+		w.wantAccount(w.payer, "balance 9500.00, held 0.00, quota 850.00")
 	})
 }
 

@@ -5,7 +5,6 @@ package payer
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -220,12 +219,14 @@ func (x *Tx) correctGrant(c *correction) {
 	g.Origin.Corrected = cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin))
 	g.Origin.Corrected.At, g.Origin.Paid = x.Now, c.New.Origin.Paid
 	x.replaceImportedUse(g, &c.New, c.rules)
+	spent := c.spentOutsideQuota()
 	if c.continues && (c.addedToWallet() != 0 || c.addedUnspent() != 0) {
 		x.correctWallet(c)
 	} else if !c.continues {
 		x.changeImportedUse(ledger.YearUseKey(c.payer, g.Origin.Used.BenefitYear), c.addedByEndedWallet())
 		g.Origin.Corrected.Unmoved += c.addedUnspent()
 	}
+	g.Origin.Corrected.Unmoved += x.uncountPayments(g, spent)
 	if x.Grants.Put(g.ID, g); g.Status.Final() {
 		return
 	}
@@ -302,46 +303,4 @@ func (x *Tx) correctWallet(c *correction) {
 	if by > undone {
 		x.announceTopUp(g, g.FirstTopUp(by-undone))
 	}
-}
-
-// moveRecoveredUse moves what recovered payments have spent of a lost correction to the remainder's year. With a core
-// system, the recovery has counted that money like a lost top-up.
-func (x *Tx) moveRecoveredUse(g *ledger.GrantRecord, amount money.Amount) {
-	if amount == 0 {
-		return
-	}
-	payer := state.JoinKey(string(g.Payer))
-	for _, key := range state.Keys(x.Txn, state.Key(state.KeyStatement, payer), "", math.MaxInt) {
-		ref, _ := ledger.ParseMovementKey(key[len(payer):])
-		h := x.Holds.Get(ref.HoldID)
-		if h == nil || h.GrantID != g.ID || !h.InCore || h.Placed.Before(x.History.LostFrom) {
-			continue
-		}
-		if part := min(amount, h.Counted-ledger.SumYears(h.QuotaYears)); part > 0 {
-			x.addQuotaYears(h, []ledger.YearAmount{{Year: g.Origin.Used.BenefitYear - 1, Amount: part}})
-			x.Holds.Put(h.ID, h)
-			amount -= part
-		}
-	}
-}
-
-// resizeImportedWallet also divides the money among the years' quotas again. Money that a payment has drawn from the
-// quota stays in it, because a refund will take it out.
-func (x *Tx) resizeImportedWallet(c *correction, left money.Amount) {
-	g, year := c.grant, c.grant.Origin.Used.BenefitYear
-	r, done := &g.Reserve, g.Origin.Corrected
-	var parts []ledger.YearAmount
-	rest := left
-	for later := x.BenefitYear(x.Now); later > year; later-- {
-		parts = append(parts, ledger.YearAmount{Year: later, Amount: min(rest, r.CountedIn(later))})
-		rest = left - ledger.SumYears(parts)
-	}
-	due := r.CountedIn(year) + done.Unmoved + c.addedUnspent()
-	counted := min(max(due, 0), rest)
-	x.changeImportedUse(ledger.YearUseKey(c.payer, year), due.Less(counted)-max(done.Unmoved, 0))
-	done.Unmoved = due - counted
-	x.takeLaterYears(g, r.Left)
-	x.resizeReserve(x.Now, g, left)
-	x.assignYears(g, append(parts,
-		ledger.YearAmount{Year: year, Amount: counted}, ledger.YearAmount{Year: year - 1, Amount: rest - counted}))
 }

@@ -57,9 +57,9 @@ func (c *correction) addedToQuota() money.Amount {
 	}
 	switch {
 	case c.continues:
-		return added + max(c.addedUnspent(), -c.grant.Reserve.CountedIn(year))
+		return added + max(c.addedUnspent(), -c.grant.Reserve.CountedIn(year)) - c.spentOutsideQuota()
 	case c.grant != nil:
-		return added + c.addedByEndedWallet() - c.grant.Reserve.CountedIn(year)
+		return added + c.addedByEndedWallet() - c.grant.Reserve.CountedIn(year) - c.spentOutsideQuota()
 	}
 	return added
 }
@@ -87,10 +87,7 @@ func (x *Tx) findGrantExcess(c *correction) excess {
 	count(&c.New, 1)
 	t := c.mergeLimits()
 	over = over.with(monthlyLimit, month-cmp.Or(t.MonthlyLimit, month)).with(annualLimit, year-cmp.Or(t.AnnualLimit, year))
-	if c.continues {
-		return over.with("wallet_left", g.Reserve.Overdrawn-g.Reserve.Left-c.addedToWallet())
-	}
-	return over.with("wallet_left", c.drawn-c.New.Grant.Terms.Limit)
+	return over.with("wallet_left", c.walletExcess())
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.
