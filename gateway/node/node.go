@@ -52,6 +52,7 @@ import (
 	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/cluster/upkeep"
 	"gongji/gateway/internal/fsm/apply/machine"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
@@ -180,7 +181,7 @@ type Node struct {
 func New(cfg config.Config, deps Deps) (*Node, error) {
 	n := &Node{
 		cfg: cfg, deps: deps.withDefaults(cfg), self: federation.Region(cfg.Region),
-		registry: prometheus.NewRegistry(), ready: make(chan struct{}),
+		registry: prometheus.NewRegistry(), ready: make(chan struct{}), log: versionedLog{jobs: new(leader.Jobs)},
 		relief: relief{turn: make(chan struct{}, 1), busy: map[net.Conn]bool{}},
 	}
 	if deps.Host == nil { // a host measures its process itself, once
@@ -275,6 +276,7 @@ func (n *Node) openLog() error {
 	n.machine, err = machine.New(ledger.Config{
 		Self: n.self, Hash: n.sealer.Hash, Book: book, Archives: n.openPaymentFolder(),
 		Notify: func(e ledger.Effects) {
+			n.log.jobs.Notify(e)
 			n.exchange.Notify(e)
 			n.premiums.Notify(e)
 			n.notices.Notify(e)

@@ -9,6 +9,7 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/gateway/internal/cluster/upgrade"
 	"gongji/gateway/internal/fsm/apply/machine"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 )
@@ -19,7 +20,11 @@ type versionedLog struct {
 
 	ledger *ledger.Ledger
 	serves func() bool // see generation.Keeper.Serves
+	jobs   *leader.Jobs
 }
+
+// Jobs is for leader.JobsOf.
+func (l versionedLog) Jobs() *leader.Jobs { return l.jobs }
 
 // Propose refuses a command that not every member knows. It also refuses new business while the node does not serve,
 // because an empty region with a first grant would pass for an old one.

@@ -40,6 +40,7 @@ type Effects struct {
 	Notified   []string            // platforms that have new notices
 	Subscribed bool                // addresses for notices have changed, or are to be tried again
 	Recalls    bool                // a payment or hold waits to be recalled
+	Paying     bool                // a payment or a hold has changed, outside a recovery
 	Alarms     []Alarm
 	Audited    []string          // events of the audit lines that no node has counted yet
 	Untrusted  []UntrustedParcel // parcels that were signed with a key that is not valid any more

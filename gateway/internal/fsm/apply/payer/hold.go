@@ -158,6 +158,7 @@ func (x *Tx) RunHoldActions(now time.Time, h *ledger.HoldRecord, actions []hold.
 	if h.InCore {
 		x.keepCall(h.ID, h.PendingCall() != 0)
 	}
+	x.Effects.Paying = !x.History.InRecovery()
 	x.SetDeadline(state.DueHold, h.ID, &h.Due, h.WakeAt)
 	x.Holds.Put(h.ID, h)
 	if wasOpen && h.State == hold.Captured && h.Placed.Before(x.History.Began) {

@@ -159,6 +159,7 @@ func (x *Tx) ActOnPayment(p *ledger.PaymentRecord, effects []payment.Effect) {
 		}
 	}
 	wake := p.NextDeadline()
+	x.Effects.Paying = !x.History.InRecovery()
 	x.SetDeadline(state.DuePayment, p.ID, &p.Due, wake)
 	before := payment.State(journal.LastState(p.StateChanges))
 	p.StateChanges = ledger.AddStateChange(p.StateChanges, x.Now, uint8(p.State))
