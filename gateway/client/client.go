@@ -43,6 +43,9 @@ type Options struct {
 	// Certificate names the files of the client certificate, which the client then keeps renewed. It may be nil. The
 	// client uses a copy of the transport of HTTP, and verifies the nodes by Clock unless that has a tls.Config.Time.
 	Certificate *CertificateFiles
+	// Connections limits the requests in progress, of which three quarters can be new payments and quotes. The others
+	// wait. The default is 256. Your own transport should keep as many idle connections.
+	Connections int
 }
 
 // Standard times. One try of a payment takes up to 10 s for its holds, a confirm up to 30 s if told to wait.
@@ -81,6 +84,7 @@ var (
 // use.
 type Client struct {
 	nodes    *nodeList
+	pool     pool
 	http     *http.Client
 	sign     Signer
 	hash     func([]byte) [32]byte
@@ -125,6 +129,10 @@ func New(o Options) (*Client, error) {
 	if c.patience <= 0 {
 		c.patience = PatienceStandard
 	}
+	if o.Connections <= 0 {
+		o.Connections = connectionsStandard
+	}
+	c.pool = newPool(o.Connections)
 	if o.Certificate != nil {
 		if err := c.useCertificate(*o.Certificate); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrOptions, err)
@@ -192,9 +200,12 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, body []byte) 
 	var last error
 	renewed, inDoubt, redirects := false, false, 0
 	for n := range attemptsMax {
-		answer, err := c.sendOnce(ctx, r, body)
+		answer, err := c.sendInTurn(ctx, r, body)
 		if err == nil {
 			return answer, nil
+		}
+		if errors.Is(err, errPoolFull) {
+			return Answer{}, errors.Join(ErrUnanswered, err)
 		}
 		if !renewed && c.sign != nil && isStale(err) {
 			renewed = true // signed before the new leader's term, or by a clock that is wrong

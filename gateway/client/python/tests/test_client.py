@@ -9,6 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from datetime import date
 from decimal import Decimal
 from email.message import Message
@@ -22,6 +23,8 @@ from test_signing import KEY
 
 from gongji_client import CertificateFiles, Client, RefusedError, UnknownOutcomeError
 from gongji_client._match import ForeignResponseError, check_response
+from gongji_client._places import PoolFullError
+from gongji_client._transport import Request, Transport
 from gongji_client.model import Credential, Person
 from gongji_client.signing import request_text, verify
 
@@ -336,3 +339,22 @@ def test_persons_are_not_printed() -> None:
     person = Person(id_type="01", id_number="310105195112103577", name="张海燕", region="310000")
     credential = Credential(type="id_card", holder_id_number=person.id_number)
     assert f"{person} {[credential]}" == "Person(***) [Credential(***)]"
+
+
+def test_new_payments_leave_connections_free(start: Start) -> None:
+    node = start(*[answer(200, "{}")] * 3)
+    transport = Transport([node.url], None, None, 2, 2)
+
+    def send(path: str) -> bytes:
+        return transport.send(Request("POST", path, b"{}"), lambda body, _: body)
+
+    with ExitStack() as busy:
+        for path, count in ("/v1/quotes", 192), ("/v1/payments/search", 64):
+            assert send(path) == b"{}"
+            for _ in range(count):
+                busy.enter_context(transport._places[os.getpid()].take("POST", path, 0))
+            with pytest.raises(UnknownOutcomeError) as failure:
+                send(path)
+            assert isinstance(failure.value.__cause__, PoolFullError)
+    assert send("/v1/quotes") == b"{}"
+    assert len(node.seen) == 3

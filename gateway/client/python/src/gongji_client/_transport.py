@@ -7,6 +7,7 @@ import ssl
 import time
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
@@ -18,6 +19,7 @@ import urllib3
 from urllib3.exceptions import ConnectTimeoutError, HTTPError
 
 from ._match import ForeignResponseError, check_response
+from ._places import CONNECTIONS, Places, PoolFullError
 from .errors import RefusedError, UnknownOutcomeError
 from .model import Problem
 from .signing import BEIJING, Signer, request_text
@@ -28,7 +30,6 @@ _TRIES_MAX = 64  # about 90 s of pauses
 _PAUSE_FIRST, _PAUSE_MAX = 0.02, 2.0
 _CONNECT_MAX = 5.0  # a dead node leaves time for the others
 _SKEW_IGNORED = 30  # Date has whole seconds, and answers take time
-_IDLE_PER_NODE = 32
 _AVOID_FOR = 60  # a leader that has not responded is left to the other nodes, which forward to it
 
 
@@ -54,6 +55,7 @@ class Transport:
         self._signer, self._attempt, self._patience = signer, attempt, patience
         self._tls = tls
         self._pools: dict[int, urllib3.PoolManager] = {}  # by process
+        self._places = {os.getpid(): Places()}  # a child process has none of the requests in progress
         # Hints without a lock: a thread that reads an old one loses a try at most.
         self._preferred = self._nodes[0]
         self._avoided_until: dict[str, float] = {}
@@ -75,7 +77,7 @@ class Transport:
         """
         pool, tls = self._pools.get(os.getpid()), self._tls
         if pool is None or pool.connection_pool_kw["ssl_context"] is not tls:
-            pool = urllib3.PoolManager(len(self._nodes), maxsize=_IDLE_PER_NODE, ssl_context=tls, retries=False)
+            pool = urllib3.PoolManager(len(self._nodes), maxsize=CONNECTIONS, ssl_context=tls, retries=False)
             self._pools[os.getpid()] = pool
         return pool
 
@@ -89,13 +91,14 @@ class Transport:
         for tries in range(_TRIES_MAX):
             pause = min(_PAUSE_FIRST * 2**tries, _PAUSE_MAX) * random.uniform(0.5, 1)
             try:
-                headers = self._sign(request)
+                headers, place = self._sign_in_turn(request, deadline)
             except Exception as error:  # of a device: it must not hide that an earlier try may have arrived
-                if in_doubt:
+                if in_doubt or isinstance(error, PoolFullError):
                     raise UnknownOutcomeError(request.request_id, problem) from error
                 raise
             try:
-                answer, body = self._send_once(node, request, headers, deadline)
+                with place:
+                    answer, body = self._send_once(node, request, headers, deadline)
                 if 200 <= answer.status < 300:
                     return read(body, answer.headers)
                 pause = max(pause, _retry_after(answer.headers))
@@ -124,6 +127,13 @@ class Transport:
         if problem and not in_doubt:
             raise RefusedError(problem)
         raise UnknownOutcomeError(request.request_id, problem) from cause
+
+    def _sign_in_turn(self, request: Request, deadline: float) -> tuple[dict[str, str], ExitStack]:
+        """Sign only when a connection is free, because a signature expires. The caller releases the place."""
+        places = self._places.get(os.getpid()) or self._places.setdefault(os.getpid(), Places())
+        with ExitStack() as place:
+            place.enter_context(places.take(request.method, request.path, deadline))
+            return self._sign(request), place.pop_all()
 
     def _send_once(
         self, node: str, request: Request, headers: dict[str, str], deadline: float

@@ -48,6 +48,7 @@ final class Transport {
 
   private record Response(int status, HttpHeaders headers, byte[] body) {}
 
+  final Places places = new Places();
   private final List<String> nodes;
   private final Signer signer;
   private final Client.Options options;
@@ -113,6 +114,10 @@ final class Transport {
     String node = preferred;
     for (int tries = 0; tries < TRIES_MAX; tries++) {
       long pause = pauseMillis(tries);
+      if (!places.take(call, deadline)) {
+        throw new GatewayException.UnknownOutcome(call.requestId, problem,
+            new TimeoutException("All connections are busy. Send fewer requests. 连接已满，请减少并发请求。"));
+      }
       try {
         var answer = sendOnce(node, call, answerMax, deadline);
         if (answer.status() / 100 == 2) {
@@ -141,6 +146,8 @@ final class Transport {
         inDoubt |= !(e instanceof ConnectException || e instanceof HttpConnectTimeoutException);
       } catch (RuntimeException e) { // of a device that signs: it must not hide that an earlier try may have arrived
         throw inDoubt ? new GatewayException.UnknownOutcome(call.requestId, problem, e) : e;
+      } finally {
+        places.release(call);
       }
       node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
       preferred = node;

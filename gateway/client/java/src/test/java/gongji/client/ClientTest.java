@@ -122,6 +122,23 @@ class ClientTest {
   }
 
   @Test
+  void newPaymentsLeaveConnectionsFree() throws IOException, InterruptedException {
+    String empty = answer(200, "{}", "");
+    var options = new Client.Options(null, Duration.ofSeconds(6), Duration.ofSeconds(6));
+    var transport = new Transport(List.of(node(empty, empty)), null, options);
+    for (var limit : List.of(Map.entry("/v1/quotes", 192), Map.entry("/v1/payments/search", 64))) {
+      var call = new Call("POST", limit.getKey());
+      assertEquals("{}", transport.send(call, 100, (body, headers) -> new String(body, UTF_8)));
+      for (int i = 0; i < limit.getValue(); i++) {
+        assertTrue(transport.places.take(call, System.nanoTime()));
+      }
+      var failure = assertThrows(GatewayException.UnknownOutcome.class, () -> transport.send(call, 100, (b, h) -> b));
+      assertTrue(failure.getCause().getMessage().contains("connections are busy"));
+    }
+    assertEquals(2, seen.size());
+  }
+
+  @Test
   void theSameRequestGoesToTheNextNodeSignedAnew() throws IOException {
     for (String first : List.of(LOST, DONE.substring(0, DONE.length() - 5), answer(502, "<html>", ""),
         answer(200, "{}", ""), TIMEOUT, answer(200, REFUND + " ".repeat(16 << 20), ""),
