@@ -501,7 +501,7 @@ func TestBenchScenarios(t *testing.T) {
 			}
 		}
 	}
-	if s, d := side.Season, side.Distance; len(side.Floods) != 2 || s.Paid == 0 || s.Patients == 0 || d.Silent.Near == 0 {
+	if s, d := side.Season, side.Distance; len(side.Floods) != 3 || s.Paid == 0 || s.Patients == 0 || d.Silent.Near == 0 {
 		t.Errorf("a scenario had no effect:\n%s", table)
 	}
 	if _, err := os.Stat(filepath.Join(profiles, "tree-flood-5.pprof")); err != nil {

@@ -122,7 +122,11 @@ func floodCells(f *load.FloodReport) []cell {
 		{"captures in the regions' records", strconv.FormatInt(f.CapturedInBooks, 10)},
 		{"invariants", formatInvariants(f.Invariants)},
 	}
-	return addPrefix(fmt.Sprintf("%g× load", f.Factor), cells)
+	name := fmt.Sprintf("%g× load", f.Factor)
+	if f.FewConnections {
+		name += " from few connections"
+	}
+	return addPrefix(name, cells)
 }
 
 func formatShare(part, whole int) string {

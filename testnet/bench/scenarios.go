@@ -5,7 +5,6 @@ package bench
 
 import (
 	"context"
-	"strconv"
 
 	"gongji/testnet/load"
 	"gongji/testnet/probe"
@@ -25,8 +24,12 @@ const (
 	recoveryWindows  = 12
 )
 
-// floodFactors are the offered rates, as multiples of the capacity.
-var floodFactors = []int{2, 5}
+// floods are the overloads of each side. Their factors are multiples of the capacity.
+var floods = []struct {
+	profile        string
+	factor         float64
+	fewConnections bool
+}{{"flood-2", 2, false}, {"flood-5", 5, false}, {"flood-5-few", 5, true}}
 
 func (o *Options) hasScenarios() bool { return o.Overload || o.Season || o.Delay > 0 }
 
@@ -45,14 +48,14 @@ func (b *benchmark) runScenarios(ctx context.Context, s side, result *Side) erro
 }
 
 func (b *benchmark) measureFloods(ctx context.Context, s side, result *Side) error {
-	for _, factor := range floodFactors {
-		b.say("Offering %s %d times its capacity.", s.name, factor)
+	for _, kind := range floods {
+		b.say("Offering %s %g times its capacity.", s.name, kind.factor)
 		capacity := b.busyLoad("capacity", clientsFull)
 		capacity.WarmUp = b.Window // The limits of admission are still low after a start.
 		flood := load.Flood{
-			Capacity: capacity, Factor: float64(factor),
+			Capacity: capacity, Factor: kind.factor, FewConnections: kind.fewConnections,
 			Window: b.Window * floodHalfWindows / 2, RecoveryMax: b.Window * recoveryWindows,
-			Profile: b.profileFile(s, "flood-"+strconv.Itoa(factor)),
+			Profile: b.profileFile(s, kind.profile),
 		}
 		err := b.useSeed(ctx, s, func(f *federation) error {
 			// One node reports the memory of the whole process, at a ninth of the cost.

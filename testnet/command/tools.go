@@ -183,24 +183,27 @@ func loadOptions(dir string, s outputStreams) (load.Options, func(), error) {
 		}
 		return apis
 	}
-	var second map[string]load.API
+	var second, pooled map[string]load.API
+	var fresh client.Options
 	quiet, err := topology.QuietPlatformOptions(topology.Layout{Dir: dir})
 	if err == nil { // Only the benchmark's federations have that platform.
-		second = connect(quiet)
+		fresh, _ = topology.PlatformOptions(topology.Layout{Dir: dir}) // It was read above.
+		second, pooled = connect(quiet), connect(fresh)
 	}
+	platform.Connections = load.InFlightMax
 	done := func() {
 		p.Close()
 		from.Close()
 		journal.Close()
-		for _, web := range []*http.Client{platform.HTTP, quiet.HTTP} {
+		for _, web := range []*http.Client{platform.HTTP, quiet.HTTP, fresh.HTTP} {
 			if web != nil {
 				web.CloseIdleConnections()
 			}
 		}
 	}
 	return load.Options{
-		Regions: connect(platform), Quiet: second, Pairs: pairs, Clients: load.ClientsStandard, Probe: p,
-		Books: checkFederation(dir, session, from), Progress: s.err,
+		Regions: connect(platform), Quiet: second, Pooled: pooled, Pairs: pairs, Clients: load.ClientsStandard,
+		Probe: p, Books: checkFederation(dir, session, from), Progress: s.err,
 	}, done, nil
 }
 

@@ -13,13 +13,14 @@ import (
 )
 
 const (
-	// floodInFlight limits the flood's payments in progress, each of which has a connection. A payment that is due
+	// InFlightMax limits the flood's payments in progress, each of which has a connection. A payment that is due
 	// above the limit is not sent, and the report counts it.
-	floodInFlight = 8192
+	InFlightMax = 8192
 	// Before a flood, each platform opens a connection for each payment of poolSeconds, but at most connectionsMax. An
 	// admitted payment and its confirmation take about that long.
 	poolSeconds    = 3
 	connectionsMax = 3000
+	connectionsFew = 64
 	handshakesMax  = 16 // at the same time
 
 	floodPause = 250 * time.Millisecond // between queries, which must not become a second flood
@@ -44,6 +45,8 @@ type Flood struct {
 	Window      time.Duration // of the flood
 	RecoveryMax time.Duration // of the wait for normal latency
 	Profile     string        // the file for a CPU profile of the flood; "": none
+	// FewConnections sends the flood through Options.Pooled, which starts with 64 open connections.
+	FewConnections bool
 }
 
 // FloodReport is the result of an overload.
@@ -53,6 +56,8 @@ type FloodReport struct {
 	Offered  float64 `json:"offered_per_second"`
 	Paid     float64 `json:"paid_per_second"`
 	Unsent   int     `json:"unsent"` // were due, but the generator was late or had too many in progress
+
+	FewConnections bool `json:"few_connections,omitempty"`
 
 	Flood Counts `json:"flood"`
 	Quiet Counts `json:"quiet_platform"` // during the flood
@@ -72,8 +77,9 @@ type FloodReport struct {
 // exist, and all clients need a Witness as their transport. A payment that fails is counted, and is not an error. After
 // an error, the report has what was measured before it. Errors: as Run.
 func RunFlood(ctx context.Context, o Options, f Flood) (FloodReport, error) {
-	report := FloodReport{Factor: f.Factor}
-	if len(o.Pairs) < 2 || len(o.Quiet) < len(o.Regions) || f.Factor <= 0 || f.Window < time.Second {
+	report := FloodReport{Factor: f.Factor, FewConnections: f.FewConnections}
+	if len(o.Pairs) < 2 || len(o.Quiet) < len(o.Regions) || f.Factor <= 0 || f.Window < time.Second ||
+		f.FewConnections && len(o.Pooled) < len(o.Regions) {
 		return report, ErrOptions
 	}
 	d, err := newDriver(o)
@@ -110,7 +116,11 @@ type floodRun struct {
 // measure returns when no payment is in progress.
 func (r *floodRun) measure(ctx context.Context) error {
 	rate := max(int(math.Round(r.plan.Factor*r.report.Capacity)), 1)
-	r.openConnections(ctx, r.o.Regions, min(poolSeconds*rate, connectionsMax))
+	connections := min(poolSeconds*rate, connectionsMax)
+	if r.plan.FewConnections {
+		r.o.Regions, connections = r.o.Pooled, min(connections, connectionsFew)
+	}
+	r.openConnections(ctx, r.o.Regions, connections)
 	r.openConnections(ctx, r.o.Quiet, poolSeconds*quietRate)
 	paying, giveUp := context.WithCancel(ctx)
 	defer giveUp()
@@ -183,7 +193,7 @@ func (r *floodRun) flood(ctx context.Context, rate int) (*stream, *stream) {
 func (r *floodRun) offer(ctx context.Context, s *stream, rate int, length time.Duration) int {
 	offering, stop := context.WithTimeout(ctx, length)
 	defer stop()
-	places, unsent := make(chan struct{}, floodInFlight), int(math.Ceil(float64(rate)*length.Seconds()))
+	places, unsent := make(chan struct{}, InFlightMax), int(math.Ceil(float64(rate)*length.Seconds()))
 	tick(offering, nil, rate, func(int, time.Time) {
 		if unsent == 0 || len(places) == cap(places) {
 			return

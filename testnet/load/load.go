@@ -60,6 +60,7 @@ var _ API = (*client.Client)(nil)
 type Options struct {
 	Regions      map[string]API  // by code
 	Quiet        map[string]API  // the clients of a second platform, for RunFlood
+	Pooled       map[string]API  // like Regions, with their own connections and the default pool, for RunFlood
 	Amount       string          // of each payment; "": 1.00
 	Pairs        []topology.Pair // who pays for whom
 	Rate         int             // payments a second; 0: as many as possible
