@@ -47,8 +47,7 @@ func (c *correction) addedUnspent() money.Amount {
 
 // addedByEndedWallet is addedUnspent without the money that stays in the quota, as in resizeImportedWallet.
 func (c *correction) addedByEndedWallet() money.Amount {
-	unmoved := cmp.Or(c.grant.Origin.Corrected, new(ledger.CorrectedOrigin)).Unmoved
-	return max(unmoved+c.addedUnspent(), 0) - max(unmoved, 0)
+	return max(c.unmoved()+c.addedUnspent(), 0) - max(c.unmoved(), 0)
 }
 
 // correctRow checks a correction, and applies it unless this is a dry run.
@@ -136,11 +135,13 @@ func (x *Tx) sumDrawnRemainder(g *ledger.GrantRecord) money.Amount {
 	topUps, err := x.View().TopUps(g)
 	returned, failed := x.View().SumWalletReturns(g)
 	x.Fail(cmp.Or(err, failed))
-	given := cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin)).Returned
+	unused := g.Reserve.Left + g.Reserve.Unreported + returned -
+		cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin)).Returned
+	given := x.sumUnspentTopUps(g, max(unused, 0))
 	if len(topUps) > 0 && topUps[0].ID == g.FirstTopUp(0).ID {
 		given += topUps[0].Amount
 	}
-	return max(0, given+g.Reserve.Overdrawn-g.Reserve.Left-g.Reserve.Unreported-returned)
+	return max(0, given+g.Reserve.Overdrawn-unused)
 }
 
 // checkFormerPremiums checks the paid years of a row without a grant.
@@ -160,10 +161,7 @@ func (x *Tx) checkFormerPremiums(c *correction) error {
 }
 
 func (x *Tx) checkCorrectedWallet(c *correction) error {
-	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0
-	if earlier := g.Origin.Corrected; earlier != nil && earlier.Unmoved != 0 {
-		isCounted = true
-	}
+	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0 || c.unmoved() != 0
 	switch {
 	case isCounted && g.Origin.Used.BenefitYear != c.rules.BenefitYear(c.New.AsOf),
 		c.continues && (x.Config.Book == nil) != (x.Covers.Get(g.ID) != nil):
@@ -219,6 +217,7 @@ func (x *Tx) correctGrant(c *correction) {
 	g.Origin.Corrected = cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin))
 	g.Origin.Corrected.At, g.Origin.Paid = x.Now, c.New.Origin.Paid
 	x.replaceImportedUse(g, &c.New, c.rules)
+	g.Origin.Corrected.Unmoved = c.unmoved()
 	spent := c.spentOutsideQuota()
 	if c.continues && (c.addedToWallet() != 0 || c.addedUnspent() != 0) {
 		x.correctWallet(c)

@@ -20,13 +20,20 @@ func (c *correction) walletExcess() money.Amount {
 	return c.drawn - c.New.Grant.Terms.Limit
 }
 
+// unmoved returns CorrectedOrigin.Unmoved, without an excess that a refund or a top-up has settled since.
+func (c *correction) unmoved() money.Amount {
+	unsettled := max(c.grant.Reserve.Overdrawn, c.drawn-c.Old.Grant.Terms.Limit)
+	return max(cmp.Or(c.grant.Origin.Corrected, new(ledger.CorrectedOrigin)).Unmoved, -unsettled)
+}
+
 // spentOutsideQuota returns what payments have drawn of the money that the correction takes out of the quota. An excess
 // stays counted, because it was no earlier year's money.
 func (c *correction) spentOutsideQuota() money.Amount {
-	g := c.grant
-	spent := (-c.addedUnspent()).Less(cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin)).Unmoved)
+	g, spent := c.grant, -c.addedUnspent()-c.unmoved()
 	if c.continues {
 		spent = spent.Less(g.Reserve.CountedIn(g.Origin.Used.BenefitYear))
+	} else if c.New.Status.Final() {
+		return 0
 	}
 	return spent.Less(c.walletExcess())
 }
@@ -45,6 +52,24 @@ func (x *Tx) listHolds(g *ledger.GrantRecord, toMove money.Amount) []*ledger.Hol
 		}
 	}
 	return holds
+}
+
+// sumUnspentTopUps returns what later payments have left of the payer's own top-ups, up to a limit.
+func (x *Tx) sumUnspentTopUps(g *ledger.GrantRecord, limit money.Amount) money.Amount {
+	topUps, err := x.View().TopUps(g)
+	x.Fail(err)
+	holds := x.listHolds(g, limit)
+	var unspent, since money.Amount
+	for _, t := range slices.Backward(topUps) {
+		for last := len(holds) - 1; last >= 0 && !holds[last].Placed.Before(t.Created); last-- {
+			since, holds = since-holds[last].Counted, holds[:last]
+		}
+		if t.Status == ledger.TopUpDone && t.ID != g.FirstTopUp(0).ID {
+			since += t.Amount
+		}
+		unspent = max(unspent, since)
+	}
+	return min(unspent, limit)
 }
 
 // uncountPayments moves up to amount of a wallet's latest payments to the year before its import, and returns how much.
@@ -98,8 +123,7 @@ func (x *Tx) moveRecoveredUse(g *ledger.GrantRecord, amount money.Amount) {
 	}
 }
 
-// resizeImportedWallet also divides the money among the years' quotas again. Money that a payment has drawn from the
-// quota is left to uncountPayments.
+// resizeImportedWallet also divides the money among the years' quotas again.
 func (x *Tx) resizeImportedWallet(c *correction, left money.Amount) {
 	g, year := c.grant, c.grant.Origin.Used.BenefitYear
 	r, done := &g.Reserve, g.Origin.Corrected
@@ -117,4 +141,7 @@ func (x *Tx) resizeImportedWallet(c *correction, left money.Amount) {
 	x.resizeReserve(x.Now, g, left)
 	x.assignYears(g, append(parts,
 		ledger.YearAmount{Year: year, Amount: counted}, ledger.YearAmount{Year: year - 1, Amount: rest - counted}))
+	// A top-up keeps its year, so the payments before it have spent the remainder instead.
+	swapped := x.uncountPayments(g, x.sumUnspentTopUps(g, r.Left).Less(ledger.SumYears(r.Later)))
+	x.assignYears(g, []ledger.YearAmount{{Year: year, Amount: swapped}})
 }
