@@ -118,7 +118,7 @@ func TestReturnOfReleasedMoney(t *testing.T) {
 	})
 }
 
-// TestReturnLostWithTheUpgrade: the backup's format cannot record the return, so an alarm warns against a
+// TestReturnLostWithTheUpgrade: the backup's format cannot record the return, so an alarm blocks a
 // payout. Returning the item again ends it without another credit.
 func TestReturnLostWithTheUpgrade(t *testing.T) {
 	withOlderRegion(t, func(w *restoretest.LostRegion, _ *terminatingCore, upgrade func()) {
@@ -135,6 +135,9 @@ func TestReturnLostWithTheUpgrade(t *testing.T) {
 		upgrade()
 		id := wantSuspense(w, "suspense_restored")
 		w.WantAlarms(ledger.AlarmRecoveryIncomplete + " " + id)
+		if settleItem(w, id, ledger.EndPaid) {
+			w.T.Fatal("the payout of a returned item was accepted")
+		}
 		settleItem(w, id, ledger.EndReturned)
 		wantSuspense(w, "")
 		w.WantSpent(beijing, 60_00, 0)

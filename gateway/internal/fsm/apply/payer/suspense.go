@@ -50,6 +50,7 @@ func (x *Tx) KeepUnreturned(_ time.Time, c *ledger.KeepUnreturned) state.Outcome
 
 // SettleSuspense records the payout of a suspense item, or returns it. Unlike other ends, these cannot be corrected.
 func (x *Tx) SettleSuspense(now time.Time, i *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
+	alarm := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, i.ID))
 	switch {
 	case x.History.InRecovery():
 		return state.Refuse(code.RegionRecovering)
@@ -61,6 +62,9 @@ func (x *Tx) SettleSuspense(now time.Time, i *ledger.Irregular, c *ledger.Settle
 	case i.End != "" || c.End != ledger.EndPaid:
 		return journal.RefuseState("A suspense item is settled only once, as paid. See gateway clearing show.",
 			"挂账款项只能以 paid 了结一次，请查看 gateway clearing show。")
+	case x.Format >= ledger.FormatCorrections && alarm != nil && alarm.IsOpen() && alarm.Peer == "": // not a peer's claim
+		return journal.RefuseState("The alarm recovery_incomplete says that this item was returned. Settle it as returned.",
+			"告警 recovery_incomplete 表明该款项已退回账户，请以 returned 了结。")
 	}
 	x.endSuspense(now, i, ledger.EndPaid, c.Reference)
 	return state.Outcome{ID: i.ID}
