@@ -198,3 +198,24 @@ func TestArchivedEntryIsNotPostedAgain(t *testing.T) {
 	}
 	f.WantAccount(f.Son, "10045.00", "0.00")
 }
+
+// TestHoldOfKeptMoneyStays until the account takes the money, because only the hold names its owner.
+func TestHoldOfKeptMoneyStays(t *testing.T) {
+	t.Parallel()
+	f := ledgertest.NewAgingFederation(t)
+	aunt := f.Live("Aunt", shanghai, ledgertest.Resident())
+	wallet := f.GrantsWith(f.Son, aunt, ledgertest.Virtual(300_00))
+	p := f.Pay(f.NewOrder(aunt, "100.00"))
+	id := p.Legs[0].HoldID
+	f.Must(beijing, &ledger.KeepUnreturned{Ref: id, Amount: 40_00, Returnable: true})
+	f.Age(440)
+	kept := f.View(beijing).ListKept(wallet)
+	if h, err := f.View(beijing).Hold(id); h == nil || len(kept) != 1 {
+		t.Fatalf("the hold is %v, and the wallet keeps %v: %v", h, kept, err)
+	}
+	f.Must(beijing, &ledger.SuspenseResult{Item: kept[0], Amount: 40_00, Done: true})
+	f.Age(110)
+	if h, err := f.View(beijing).Hold(id); h != nil || err != nil {
+		t.Errorf("the hold stays after the return: %v", err)
+	}
+}

@@ -5,10 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
+	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -340,4 +342,54 @@ func TestConsentByScope(t *testing.T) {
 	if g := f.Grant(f.Grants(son, far)); g.Status != grant.StatusPending {
 		t.Errorf("in another province: %s", g.Status)
 	}
+}
+
+// TestPaymentsEndFiveGrantsADay where a status counts at once. The rest is left to the daily check.
+func TestPaymentsEndFiveGrantsADay(t *testing.T) {
+	t.Parallel()
+	for home, format := range map[federation.Region]int{
+		beijing: ledger.FormatNewest, "core:" + beijing: ledger.FormatCorrections - 1,
+	} {
+		t.Run(string(home), func(t *testing.T) {
+			t.Parallel()
+			f := ledgertest.New(t, home, shanghai, fuzhou)
+			f.UpgradeTo(format)
+			for i := range 7 {
+				want := grant.StatusEnded
+				switch i {
+				case 5:
+					want = grant.StatusActive
+				case 6:
+					f.Pass(24 * time.Hour)
+				}
+				if got := f.Grant(payWithUninsuredPayer(f, i, home != beijing)).Status; got != want {
+					t.Errorf("grant %d is %s, want %s", i+1, got, want)
+				}
+			}
+		})
+	}
+}
+
+// payWithUninsuredPayer makes a new family and returns its grant.
+func payWithUninsuredPayer(f *ledgertest.Federation, family int, hasCore bool) string {
+	name, facts := fmt.Sprint("Son", family), ledgertest.Employee(100000, 100000)
+	f.Mother = f.Live(fmt.Sprint("Mother", family), fuzhou, ledgertest.Resident())
+	if !hasCore {
+		son := f.Live(name, beijing, facts)
+		id := f.Grants(son, f.Mother)
+		f.SetStanding(son, policy.SchemeEmployee, policy.StatusTerminated)
+		f.Pays(shanghai, f.Mother, "10.00")
+		return id
+	}
+	son := ledgertest.Someone{Number: fmt.Sprint("11010119900307001", family), Name: name, Home: beijing}
+	c := f.GrantCommand(son, f.Mother, f.Terms(beijing))
+	c.PayerFacts = &facts
+	f.Must(beijing, c)
+	f.Flow()
+	_, leg := f.Asks("10.00")
+	f.Answers(leg, hold.CallPerson, func(c *ledger.CoreResult) {
+		ledgertest.Facts(100000, 0)(c)
+		c.Facts.Status = adapters.StatusTerminated
+	})
+	return leg.GrantID
 }
