@@ -107,8 +107,6 @@ type CorrectedOrigin struct {
 	At       time.Time    // of the latest one
 	Returned money.Amount // from the wallet to the account
 	Excess   money.Amount // that the wallet could not return, because payments had taken it
-	// Unmoved is money that had left the wallet when it was to move into the year's quota, or out of it if negative.
-	Unmoved money.Amount
 }
 
 // ImportedUse is what the old system had paid under a binding. Audits read it, to check the limits independently.

@@ -24,7 +24,7 @@ func sampleOrigin() GrantOrigin {
 		[]PaidYear{{"resident_premium", 2027}},
 		ImportedUse{20_000, 1, 2, 2026, 3},
 		[]string{"annual_limit"},
-		&CorrectedOrigin{sampleTime(1), 1, 2, -3},
+		&CorrectedOrigin{sampleTime(1), 1, 2},
 	}
 }
 

@@ -540,7 +540,6 @@ func (r *CorrectedOrigin) Walk(c *record.Coder) {
 	c.Time(&r.At)
 	record.Int(c, &r.Returned)
 	record.Int(c, &r.Excess)
-	record.Int(c, &r.Unmoved)
 }
 
 // Walk encodes and decodes the fields in their order.

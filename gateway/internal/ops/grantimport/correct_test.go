@@ -94,7 +94,7 @@ func (a amounts) fill(r *admin.GrantRow) {
 }
 
 // describeExcess returns what is used beyond the limits after some payments, and the use of the quota.
-func (a amounts) describeExcess(paid money.Amount, wrong amounts) (string, money.Amount) {
+func (a amounts) describeExcess(paid money.Amount) (string, money.Amount) {
 	var list []string
 	add := func(name string, over money.Amount) {
 		if over > 0 {
@@ -106,7 +106,7 @@ func (a amounts) describeExcess(paid money.Amount, wrong amounts) (string, money
 	quota := a.year + paid
 	if a.wallet > 0 {
 		add("wallet_left", paid-a.wallet)
-		quota = a.year + a.counted + min(paid.Less(a.wallet), min(paid, wrong.counted).Less(a.counted))
+		quota = a.year + a.counted + paid.Less(a.wallet)
 	}
 	add("annual_quota", quota-6000_00)
 	return strings.Join(list, ", "), quota
@@ -148,7 +148,7 @@ func (w *world) compareWithRightFile(seed int) bool {
 			w.pay(kin[1], got.String())
 		}
 	}
-	excess, quota := right.describeExcess(paid, wrong)
+	excess, quota := right.describeExcess(paid)
 	row := newRow(payers[0], kin[0], right.fill)
 	if got := w.sendCorrection("", row)[0].Excess; got != excess {
 		w.t.Errorf("the dry run reports %q, want %q", got, excess)
@@ -241,7 +241,7 @@ func TestCorrectionKeepsWhatHappenedSince(t *testing.T) {
 		w.wantCorrection("rejected balance_insufficient", "", newRow(w.payer, w.mother, wallet("50000.00")))
 		w.wantCorrection("rejected conflict", "", newRow(w.payer, w.mother))
 		w.wantCorrection("corrected", "wallet_left 250.00", newRow(w.payer, w.mother, wallet("100.00"), annualLimit("9.00")))
-		w.wantAccount(w.payer, "balance 10000.00, held 400.00, quota 50.00")
+		w.wantAccount(w.payer, "balance 10000.00, held 400.00, quota 300.00")
 		_, _, err = there.Service.Cancel(ctx, w.newKey(), open.PaymentID)
 		w.must(err)
 		w.wantAccount(w.payer, "balance 10000.00, held 150.00, quota 50.00")

@@ -62,7 +62,7 @@ func TestRevokedWalletIsCorrected(t *testing.T) {
 		w.wantCorrection("corrected", "", newRow(w.payer, w.mother, wallet("500.00"), quotaUsed("500.00")))
 		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 400.00")
 		w.wantCorrection("corrected", "wallet_left 300.00", newRow(w.payer, w.mother, wallet("100.00")))
-		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 0.00")
+		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 300.00")
 		w.wait(time.Minute)
 		w.put(&ledger.CutPayments{No: 1, Age: time.Second})
 		w.wantCorrection("rejected not_supported", "", newRow(w.payer, w.mother, wallet("200.00")))

@@ -28,8 +28,8 @@ type correction struct {
 	mark               *ledger.ImportedRow
 	grant              *ledger.GrantRecord // nil if the row was imported as ended
 	payer, beneficiary string
-	continues          bool         // the grant is in force before and after the correction
-	drawn              money.Amount // from the remainder of a wallet that has ended in the gateway, but not in the file
+	continues          bool          // the grant is in force before and after the correction
+	replay             *walletReplay // nil unless the file has a wallet in force, and its movements can be read
 }
 
 // addedToWallet is negative if the remainder falls.
@@ -37,18 +37,11 @@ func (c *correction) addedToWallet() money.Amount {
 	return c.New.Grant.Terms.Limit - c.Old.Grant.Terms.Limit
 }
 
-// addedUnspent is the change of the wallet's part in the quota. Of an ended wallet, only what was drawn counts.
-func (c *correction) addedUnspent() money.Amount {
-	if !c.continues {
-		return min(c.drawn, c.New.Unspent(c.rules)) - min(c.drawn, c.Old.Unspent(c.rules))
-	}
-	return c.New.Unspent(c.rules) - c.Old.Unspent(c.rules)
+func (c *correction) changesWallet() bool {
+	return c.addedToWallet() != 0 || c.New.Unspent(c.rules) != c.Old.Unspent(c.rules)
 }
 
-// addedByEndedWallet is addedUnspent without the money that stays in the quota, as in resizeImportedWallet.
-func (c *correction) addedByEndedWallet() money.Amount {
-	return max(c.unmoved()+c.addedUnspent(), 0) - max(c.unmoved(), 0)
-}
+func (c *correction) isReplayed() bool { return c.replay != nil && c.changesWallet() }
 
 // correctRow checks a correction, and applies it unless this is a dry run.
 func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
@@ -111,37 +104,12 @@ func (x *Tx) checkCorrection(c *correction) error {
 	if c.continues = g.Blocks(today) && !c.New.Status.Final(); c.New.Status.Final() || !g.HasReserve() {
 		return nil
 	}
-	if !c.continues {
-		return x.checkEndedWallet(c)
-	}
-	return x.checkCorrectedWallet(c)
-}
-
-// checkEndedWallet finds what was drawn. That needs the wallet's movements, which the log cannot read from an archive.
-func (x *Tx) checkEndedWallet(c *correction) error {
-	archived, err := x.View().ArchivedBefore()
-	if x.Fail(err); !c.grant.CreatedAt.Before(archived) {
-		c.drawn = x.sumDrawnRemainder(c.grant)
-	} else if c.addedToWallet() != 0 || c.New.Unspent(c.rules) != c.Old.Unspent(c.rules) {
+	if c.replay = x.replayWallet(c); c.replay == nil && !c.continues && c.changesWallet() {
 		return code.RefuseWith(code.NotSupported, "",
 			"The wallet has ended, and its movements are archived. Set the row's status to ended to correct its used amounts.",
 			"该钱包已终止，其明细已归档。如需更正已用金额，请把本行状态改为已终止。")
 	}
 	return x.checkCorrectedWallet(c)
-}
-
-// sumDrawnRemainder returns what payments have taken of an ended wallet, beyond its payer's top-ups.
-func (x *Tx) sumDrawnRemainder(g *ledger.GrantRecord) money.Amount {
-	topUps, err := x.View().TopUps(g)
-	returned, failed := x.View().SumWalletReturns(g)
-	x.Fail(cmp.Or(err, failed))
-	unused := g.Reserve.Left + g.Reserve.Unreported + returned -
-		cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin)).Returned
-	given := x.sumUnspentTopUps(g, max(unused, 0))
-	if len(topUps) > 0 && topUps[0].ID == g.FirstTopUp(0).ID {
-		given += topUps[0].Amount
-	}
-	return max(0, given+g.Reserve.Overdrawn-unused)
 }
 
 // checkFormerPremiums checks the paid years of a row without a grant.
@@ -161,7 +129,7 @@ func (x *Tx) checkFormerPremiums(c *correction) error {
 }
 
 func (x *Tx) checkCorrectedWallet(c *correction) error {
-	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0 || c.unmoved() != 0
+	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0
 	switch {
 	case isCounted && g.Origin.Used.BenefitYear != c.rules.BenefitYear(c.New.AsOf),
 		c.continues && (x.Config.Book == nil) != (x.Covers.Get(g.ID) != nil):
@@ -217,15 +185,12 @@ func (x *Tx) correctGrant(c *correction) {
 	g.Origin.Corrected = cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin))
 	g.Origin.Corrected.At, g.Origin.Paid = x.Now, c.New.Origin.Paid
 	x.replaceImportedUse(g, &c.New, c.rules)
-	g.Origin.Corrected.Unmoved = c.unmoved()
-	spent := c.spentOutsideQuota()
-	if c.continues && (c.addedToWallet() != 0 || c.addedUnspent() != 0) {
+	if c.continues && c.addedToWallet() != 0 {
 		x.correctWallet(c)
-	} else if !c.continues {
-		x.changeImportedUse(ledger.YearUseKey(c.payer, g.Origin.Used.BenefitYear), c.addedByEndedWallet())
-		g.Origin.Corrected.Unmoved += c.addedUnspent()
 	}
-	g.Origin.Corrected.Unmoved += x.uncountPayments(g, spent)
+	if c.isReplayed() {
+		x.applyReplay(g, c.replay)
+	}
 	if x.Grants.Put(g.ID, g); g.Status.Final() {
 		return
 	}
@@ -283,18 +248,17 @@ func (x *Tx) correctWallet(c *correction) {
 		returned := min(-by, r.Left)
 		over := -by - returned
 		r.Overdrawn, done.Excess, done.Returned = r.Overdrawn+over, done.Excess+over, done.Returned+returned
-		x.resizeImportedWallet(c, r.Left-returned)
+		x.resizeReserve(x.Now, g, r.Left-returned)
 		x.PublishWalletReturn(g, g.ID, returned)
 		return
 	}
 	settled := min(by, r.Overdrawn)
 	undone := min(settled, done.Excess) // The statement has never shown this money as returned.
 	r.Overdrawn, done.Excess = r.Overdrawn-settled, done.Excess-undone
-	x.moveRecoveredUse(g, settled-undone)
 	if cover := x.Covers.Get(g.ID); cover != nil && cover.Call == 0 && by > settled {
 		x.protectFloor(cover)
 	}
-	x.resizeImportedWallet(c, r.Left+by-settled)
+	x.resizeReserve(x.Now, g, r.Left+by-settled)
 	if d := x.FindWalletDoubt(g.ID); d != nil { // This may repeat a lost correction, whose money was spent.
 		d.Gap += by
 		x.Withhold(g, d)

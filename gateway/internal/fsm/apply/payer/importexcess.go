@@ -55,13 +55,7 @@ func (c *correction) addedToQuota() money.Amount {
 	if c.rules.BenefitYear(c.Old.AsOf) == year {
 		added -= c.Old.Spent(c.rules)
 	}
-	switch {
-	case c.continues:
-		return added + max(c.addedUnspent(), -c.grant.Reserve.CountedIn(year)) - c.spentOutsideQuota()
-	case c.grant != nil:
-		return added + c.addedByEndedWallet() - c.grant.Reserve.CountedIn(year) - c.spentOutsideQuota()
-	}
-	return added
+	return added + c.addedByWallet(year)
 }
 
 // findGrantExcess is called before a correction is applied. It checks this year and this month.
@@ -87,7 +81,10 @@ func (x *Tx) findGrantExcess(c *correction) excess {
 	count(&c.New, 1)
 	t := c.mergeLimits()
 	over = over.with(monthlyLimit, month-cmp.Or(t.MonthlyLimit, month)).with(annualLimit, year-cmp.Or(t.AnnualLimit, year))
-	return over.with("wallet_left", c.walletExcess())
+	if c.continues {
+		return over.with("wallet_left", g.Reserve.Overdrawn-g.Reserve.Left-c.addedToWallet())
+	}
+	return over.with("wallet_left", cmp.Or(c.replay, new(walletReplay)).excess)
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.
