@@ -5,21 +5,37 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"strconv"
 	"strings"
 
 	"gongji/adapters/internal/sqlcore"
 )
 
-// RunStatement runs the statements of a field in order. It stops without a row as soon as one of them matches none.
-func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sqlcore.Row, error) {
+// QueueStatement runs the statements of a field in order. Only a final SELECT is delayed, because each other statement
+// decides whether the next one runs.
+func (t *tx) QueueStatement(ctx context.Context, field string, args ...any) sqlcore.PendingRows {
+	list := t.d.region[field]
+	last := list[len(list)-1]
+	if field != sqlcore.FieldPayPremium { // it needs no SELECT
+		list = list[:len(list)-1]
+	}
+	rows, err := t.runList(ctx, field, list, args)
+	if len(rows) == 0 || field == sqlcore.FieldPayPremium {
+		return func(context.Context) ([]sqlcore.Row, error) { return rows, err }
+	}
+	return t.queueRegion(last, args, new([]*sql.ColumnType))
+}
+
+// runList returns one empty row if every statement has matched a row. It stops as soon as one matches none.
+func (t *tx) runList(ctx context.Context, field string, list []statement, args []any) ([]sqlcore.Row, error) {
 	var rows []sqlcore.Row
-	for _, s := range t.d.region[field] {
+	for _, s := range list {
 		var matched int64
 		var err error
 		if s.writes() {
 			matched, err = t.execute(ctx, s.sql, s.arrange(args))
 		} else {
-			rows, _, err = t.readRegion(ctx, s, args)
+			rows, err = t.queueRegion(s, args, new([]*sql.ColumnType))(ctx)
 			matched = int64(len(rows))
 		}
 		switch {
@@ -29,37 +45,33 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 			return nil, &sqlcore.StatementError{Field: field, What: sqlcore.ChangedSeveralRows}
 		}
 	}
-	if field == sqlcore.FieldPayPremium { // it needs no SELECT
-		return []sqlcore.Row{{}}, nil
-	}
-	return rows, nil
+	return []sqlcore.Row{{}}, nil
 }
 
 // ReadBalance runs only the last statement of a list, which is a SELECT. It is undone, because it may call a
 // function that moves money. If such a function rejects the call, there is no balance to compare.
 func (t *tx) ReadBalance(ctx context.Context, field string, args ...any) ([]sqlcore.Row, error) {
 	list := t.d.region[field]
-	const savepoint = "gongji_read"
-	if err := t.Exec(ctx, "savepoint "+savepoint); err != nil {
-		return nil, err
-	}
-	rows, _, err := t.readRegion(ctx, list[len(list)-1], args)
+	t.reads++
+	savepoint := "gongji_read_" + strconv.Itoa(t.reads)
+	t.Exec("savepoint " + savepoint)
+	rows, err := t.queueRegion(list[len(list)-1], args, new([]*sql.ColumnType))(ctx)
 	switch {
 	case err == nil:
-		return rows, t.Exec(ctx, "rollback to savepoint "+savepoint)
+		t.Exec("rollback to savepoint " + savepoint)
+		return rows, nil
 	case isTransient(err):
 		return nil, err
 	}
 	return nil, t.Undo(ctx, savepoint)
 }
 
-// readRegion returns at most two rows of a SELECT, and the types of its columns.
-func (t *tx) readRegion(ctx context.Context, s statement, args []any) ([]sqlcore.Row, []*sql.ColumnType, error) {
+// queueRegion reads at most two rows of a SELECT, and stores the types of its columns.
+func (t *tx) queueRegion(s statement, args []any, types *[]*sql.ColumnType) sqlcore.PendingRows {
 	var all []sqlcore.Row
-	var columns []*sql.ColumnType
-	err := t.read(ctx, s.sql, s.arrange(args), func(rows *sql.Rows) error {
-		var err error
-		if columns, err = rows.ColumnTypes(); err != nil {
+	return sqlcore.Await(&all, t.queue(s.sql, s.arrange(args), func(rows *sql.Rows) error {
+		columns, err := rows.ColumnTypes()
+		if *types = columns; err != nil {
 			return err
 		}
 		values, into := make([]sql.NullString, len(columns)), make([]any, len(columns))
@@ -73,8 +85,7 @@ func (t *tx) readRegion(ctx context.Context, s statement, args []any) ([]sqlcore
 			all = append(all, toRow(columns, values))
 		}
 		return nil
-	})
-	return all, columns, err
+	}))
 }
 
 func toRow(columns []*sql.ColumnType, values []sql.NullString) sqlcore.Row {

@@ -39,7 +39,7 @@ func (b *batch) query(ctx context.Context, conn *sql.Conn) error {
 		if i > 0 && !rows.NextResultSet() {
 			err = cmp.Or(rows.Err(), errors.New("the server has returned too few results"))
 		} else {
-			err = cmp.Or(b.readers[i](rows), rows.Err())
+			err = b.readers[i](rows)
 		}
 	}
 	return errors.Join(err, rows.Close()) //nolint:sqlclosecheck // it reports the statements after the last result
@@ -86,9 +86,15 @@ func (t *tx) execute(ctx context.Context, text string, args []any) (int64, error
 	return matched, err
 }
 
-func (t *tx) read(ctx context.Context, text string, args []any, reader func(*sql.Rows) error) error {
-	t.delayed.add(text, args, reader)
-	return t.flush(ctx)
+// queue returns a function that waits for a statement with rows.
+func (t *tx) queue(text string, args []any, reader func(*sql.Rows) error) func(context.Context) error {
+	done := false
+	t.delayed.add(text, args, func(rows *sql.Rows) error {
+		err := cmp.Or(reader(rows), rows.Err())
+		done = err == nil
+		return err
+	})
+	return sqlcore.AwaitBatch(&done, t.flush)
 }
 
 // bind converts one of the adapter's own statements. Its strings are bytes, so that no collation applies to them.
@@ -111,45 +117,30 @@ func bind(text string, args []any) (string, []any) {
 
 var ownParameter = regexp.MustCompile(`\$\d+`)
 
-// Exec delays every statement that returns no rows.
-func (t *tx) Exec(ctx context.Context, text string, args ...any) error {
+func (t *tx) Exec(text string, args ...any) {
 	text, args = bind(text, args)
 	switch {
 	case strings.HasPrefix(text, "release savepoint"): // an unused savepoint costs nothing
 	case strings.HasPrefix(text, "select"):
-		_, err := t.execute(ctx, text, args)
-		return err
+		t.queue(text, args, (*sql.Rows).Err) // the driver skips the rows, and reports an error among them
 	default:
 		t.delayed.add(text, args, nil)
 	}
-	return t.failed
 }
 
 func (t *tx) Queue(text string, args, into []any, each func()) func(context.Context) error {
-	done := false
 	text, args = bind(text, args)
-	t.delayed.add(text, args, func(rows *sql.Rows) error {
+	return t.queue(text, args, func(rows *sql.Rows) error {
 		for rows.Next() {
 			if err := rows.Scan(into...); err != nil {
 				return err
 			}
 			each()
 		}
-		done = rows.Err() == nil
 		return nil
 	})
-	return func(ctx context.Context) error {
-		if !done && t.flush(ctx) == nil && !done { // it was lost with a failed batch, which Undo has cleared since
-			return sqlcore.ErrRetry
-		}
-		return t.failed
-	}
-}
-
-func (t *tx) Query(ctx context.Context, text string, args, into []any, each func()) error {
-	return t.Queue(text, args, into, each)(ctx)
 }
 
 func (t *tx) queryRow(ctx context.Context, text string, into ...any) error {
-	return t.Query(ctx, text, nil, into, func() {})
+	return t.Queue(text, nil, into, func() {})(ctx)
 }

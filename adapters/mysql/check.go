@@ -123,7 +123,7 @@ const enginesSQL = `select t.table_schema, t.table_name, t.engine, coalesce(data
 func (t *tx) checkEngines(ctx context.Context) ([]string, error) {
 	var wrong []string
 	var schema, table, engine, current string
-	err := t.Query(ctx, enginesSQL, nil, []any{&schema, &table, &engine, &current}, func() {
+	err := t.Queue(enginesSQL, nil, []any{&schema, &table, &engine, &current}, func() {
 		who := ""
 		if strings.EqualFold(schema, t.d.o.Schema) && isOwnTable(table) {
 			who = "the adapter"
@@ -141,7 +141,7 @@ func (t *tx) checkEngines(ctx context.Context) ([]string, error) {
 				"be rolled back: run ALTER TABLE %[2]s.%[3]s ENGINE = InnoDB / 该表不支持事务，变更无法回滚：请改为 InnoDB",
 				who, schema, table, engine))
 		}
-	})
+	})(ctx)
 	return wrong, err
 }
 
@@ -160,7 +160,7 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 		matched, err = t.execute(ctx, s.sql, s.arrange(args))
 	} else {
 		var rows []sqlcore.Row
-		rows, columns, err = t.readRegion(ctx, s, args)
+		rows, err = t.queueRegion(s, args, &columns)(ctx)
 		matched = int64(len(rows))
 	}
 	class := t.d.Explain(err).Class

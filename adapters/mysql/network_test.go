@@ -27,6 +27,8 @@ const (
 type proxy struct {
 	target atomic.Pointer[string]
 	fault  atomic.Int32
+
+	requests atomic.Int64 // how often the adapter has sent something
 }
 
 // responseWriter discards the server's responses when it is muted.
@@ -75,6 +77,7 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 	})
 	buffer := make([]byte, 1<<16)
 	for n, failed := client.Read(buffer); failed == nil; n, failed = client.Read(buffer) {
+		p.requests.Add(1)
 		fault := forward
 		if bytes.Contains(buffer[:n], []byte("; commit")) {
 			fault = p.fault.Swap(forward)

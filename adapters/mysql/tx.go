@@ -51,6 +51,7 @@ type tx struct {
 	d       *database
 	conn    *sql.Conn
 	session *session
+	kind    sqlcore.TxKind
 	// failed is the last error. After a deadlock, the server has ended the transaction and would commit each further
 	// statement separately.
 	failed    error
@@ -60,6 +61,7 @@ type tx struct {
 	interrupted bool // a context has ended during a statement, which closes the connection
 
 	delayed batch // is sent with the next statement
+	reads   int   // numbers the savepoints of ReadBalance
 }
 
 // Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE,
@@ -72,7 +74,7 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if err != nil {
 		return nil, err
 	}
-	t := &tx{d: d, conn: conn}
+	t := &tx{d: d, conn: conn, kind: kind}
 	err = conn.Raw(func(s any) error {
 		t.session, _ = s.(*session) // the connector returns nothing else
 		return nil
@@ -105,15 +107,15 @@ var errCannotUndo = errors.New("a statement in adapter.mysql has changed a non-t
 
 // Undo fails if the server has already rolled back the whole transaction, because the savepoint is then gone.
 func (t *tx) Undo(ctx context.Context, savepoint string) error {
-	cause := t.failed
+	cause := t.flush(ctx) // after a failure, it drops the delayed statements
 	t.failed = nil
 	var number int
-	err := t.Query(ctx, "rollback to savepoint "+savepoint+"; show warnings", nil,
+	err := t.Queue("rollback to savepoint "+savepoint+"; show warnings", nil,
 		[]any{new(string), &number, new(string)}, func() {
 			if number == numberIncompleteRollback {
 				t.d.cannotUndo.Store(true)
 			}
-		})
+		})(ctx)
 	switch {
 	case err != nil && cause != nil && (isTransient(cause) || t.d.Explain(cause).Class == sqlcore.ClassLostRace):
 		t.failed = cause
@@ -123,29 +125,26 @@ func (t *tx) Undo(ctx context.Context, savepoint string) error {
 	return t.failed
 }
 
-func (t *tx) Lock(_ context.Context, ref string) error {
+func (t *tx) Lock(ref string) {
 	row := int64(crc32.ChecksumIEEE([]byte(ref)) % referenceRows)
-	t.delayed.add("select id from "+t.d.schema+".row_lock where id = ? for update", []any{row},
+	t.queue("select id from "+t.d.schema+".row_lock where id = ? for update", []any{row},
 		func(rows *sql.Rows) error {
 			if !rows.Next() && rows.Err() == nil {
 				return errors.New(explainLockRows(t.d.o.Schema))
 			}
 			return nil
 		})
-	return t.failed
 }
 
-// ReadServer reads read_only itself, because the setting does not stop a user with administrative privileges.
-func (t *tx) ReadServer(ctx context.Context) (bool, error) {
-	readOnly, semiSync, variable := "", "0", "0"
+// QueueServer reads read_only itself, because the setting does not stop a user with administrative privileges.
+func (t *tx) QueueServer(readOnly, standby *bool) func(context.Context) error {
+	setting, semiSync, variable := "", "0", "0"
 	if t.session.semiSync != "" {
 		variable = "@@global." + t.session.semiSync + "_enabled"
 	}
-	err := t.queryRow(ctx, "select @@global.read_only, "+variable, &readOnly, &semiSync)
-	if err == nil && isOn(readOnly) {
-		err = sqlcore.ErrReadOnly
-	}
-	return isOn(semiSync), err
+	return t.Queue("select @@global.read_only, "+variable, nil, []any{&setting, &semiSync}, func() {
+		*readOnly, *standby = isOn(setting), isOn(semiSync)
+	})
 }
 
 // Commit does not trust a successful COMMIT alone. When no replica responds in time, the server continues
@@ -154,6 +153,11 @@ func (t *tx) ReadServer(ctx context.Context) (bool, error) {
 func (t *tx) Commit(ctx context.Context, standby bool) error {
 	const noReplica = "no semi-synchronous replica has confirmed the commit: start the replica, or turn " +
 		"semi-synchronous replication off / 半同步备库未确认提交：请启动备库，或关闭半同步复制"
+	if t.kind == sqlcore.TxLookup {
+		t.Exec("commit")
+		t.ended = t.flush(ctx) == nil
+		return t.failed
+	}
 	var before, after replication
 	if standby {
 		before = t.readReplication(ctx)
@@ -191,14 +195,14 @@ func (t *tx) readReplication(ctx context.Context) replication {
 	var r replication
 	var name, value string
 	prefix := t.session.semiSync
-	err := t.Query(ctx, "show global status where variable_name in ('"+prefix+"_status', '"+prefix+"_no_tx')", nil,
+	err := t.Queue("show global status where variable_name in ('"+prefix+"_status', '"+prefix+"_no_tx')", nil,
 		[]any{&name, &value}, func() {
 			if strings.HasSuffix(name, "_status") {
 				r.active = isOn(value)
 			} else {
 				r.unconfirmed = value
 			}
-		})
+		})(ctx)
 	if err != nil {
 		return replication{}
 	}

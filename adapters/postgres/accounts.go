@@ -3,6 +3,7 @@ package postgres
 // This file runs the region's own SQL statements over its accounts, whose tables this adapter does not know.
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync/atomic"
@@ -37,19 +38,19 @@ func (a *accounts) statement(field string) (string, *atomic.Int64) {
 	return a.statements.Account, &a.find
 }
 
-// RunStatement runs a statement of the region with the arguments that it takes, and returns its rows, at most two.
-func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sqlcore.Row, error) {
+// QueueStatement gives a statement of the region only the arguments that it takes.
+func (t *tx) QueueStatement(_ context.Context, field string, args ...any) sqlcore.PendingRows {
 	sql, parameters := t.d.accounts.statement(field)
 	sql, err := t.encodeStatement(sql)
-	if err != nil {
-		return nil, err
-	}
-	args = append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, args[:parameters.Load()]...)
-	rows, err := t.pg.Query(ctx, sql, t.withMode(args)...)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
+	t.failed = cmp.Or(t.failed, err)
+	var all []sqlcore.Row
+	return sqlcore.Await(&all, t.queue(&statement{sql: sql, format: pgx.TextFormatCode, read: func(rows pgx.Rows) error {
+		all = readRegion(field, rows)
+		return rows.Err()
+	}}, args[:parameters.Load()]))
+}
+
+func readRegion(field string, rows pgx.Rows) []sqlcore.Row {
 	var all []sqlcore.Row
 	for rows.Next() {
 		if len(all) > 1 {
@@ -66,7 +67,7 @@ func (t *tx) RunStatement(ctx context.Context, field string, args ...any) ([]sql
 	if field == sqlcore.FieldPayPremium { // it needs no RETURNING
 		all = make([]sqlcore.Row, min(rows.CommandTag().RowsAffected(), 2))
 	}
-	return all, rows.Err()
+	return all
 }
 
 // ReadBalance returns no row, because one statement both moves the money and returns the balance.

@@ -3,10 +3,12 @@ package postgres
 // This file checks the adapter's tables, the rights and the region's statements.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -41,7 +43,7 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	const noSchema = "3F000"
 	schema := t.d.o.Schema
 	var at int
-	err := t.queryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration")).Scan(&at)
+	err := t.queryRow(ctx, fillIn(schema, "select coalesce(max(version), 0) from {schema}.migration"), nil, &at)
 	code := codeOf(err)
 	switch {
 	case code == noSchema, code == codeNoTable:
@@ -60,8 +62,8 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	err = t.queryRow(ctx, `select count(*), bool_and(has_table_privilege(oid, 'select') and
 		has_table_privilege(oid, 'insert') and has_table_privilege(oid, 'update')),
 		coalesce(string_agg(oid::regclass::text, ', ') filter (where relpersistence <> 'p'), '')
-		from pg_class where relnamespace = to_regnamespace($1) and relname = any($2::text[])`,
-		schema, tables).Scan(&found, &may, &unlogged)
+		from pg_class where relnamespace = to_regnamespace($1) and relname = any(string_to_array($2, ','))`,
+		[]any{schema, strings.Join(tables, ",")}, &found, &may, &unlogged)
 	switch {
 	case err != nil:
 		return nil, err
@@ -89,10 +91,10 @@ func (d *database) missingRights() string {
 func (t *tx) checkStatement(ctx context.Context, form sqlcore.StatementForm) ([]string, error) {
 	sql, parameters := t.d.accounts.statement(form.Field)
 	encoded, err := t.encodeStatement(sql)
-	if err != nil {
+	if err = cmp.Or(err, t.flush(ctx)); err != nil { // the trial's savepoint must exist
 		return nil, err
 	}
-	description, err := t.pg.Prepare(ctx, "", encoded)
+	description, err := t.pg.Prepare(ctx, "", encoded, nil)
 	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
 		return []string{explainError(form.Field, sql, refused)}, nil
 	}
@@ -172,7 +174,7 @@ func checkForm(form sqlcore.StatementForm, d *pgconn.StatementDescription) []str
 // tryWithoutAccount runs a statement for no account. It has to find and change nothing.
 func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, sql string) ([]string, error) {
 	field := form.Field
-	rows, err := t.RunStatement(ctx, field, form.Trial...)
+	rows, err := t.QueueStatement(ctx, field, form.Trial...)(ctx)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
@@ -192,7 +194,7 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 		return nil, err
 	}
 	var unsafe string
-	if err = t.queryRow(ctx, notDurableSQL).Scan(&unsafe); err != nil || unsafe == "" {
+	if err = t.queryRow(ctx, notDurableSQL, nil, &unsafe); err != nil || unsafe == "" {
 		return nil, err
 	}
 	return []string{"adapter.postgres." + field + " " + notDurable(unsafe)}, nil

@@ -31,12 +31,11 @@ const keepAliveSQL = `select set_config(name, value, false) from (values ('tcp_k
 
 // Notes on a connection.
 const (
-	keyDirect       = "direct"        // no pooler is in between
+	// keyPrepared has the names of the prepared statements by their SQL, of which the adapter has a fixed set. It is
+	// missing behind a pooler.
+	keyPrepared     = "prepared"
 	keyCanceledWait = "canceled wait" // its last commit did not wait for the synchronous standby
 )
-
-// descriptionsMax is how many statements a connection remembers the types of. The adapter has about twenty.
-const descriptionsMax = 64
 
 // configureConnection sets what every connection needs, whatever the connection string and the database's defaults are.
 func configureConnection(cfg *pgx.ConnConfig) {
@@ -44,8 +43,8 @@ func configureConnection(cfg *pgx.ConnConfig) {
 	if cfg.RuntimeParams["application_name"] == "" {
 		cfg.RuntimeParams["application_name"] = "gongji"
 	}
-	// Named statements do not survive a pooler in transaction mode. Binary values do not depend on DateStyle.
-	cfg.DefaultQueryExecMode, cfg.DescriptionCacheCapacity = pgx.QueryExecModeCacheDescribe, descriptionsMax
+	// Named statements do not survive a pooler in transaction mode.
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
 	cfg.ValidateConnect, cfg.OnNotice = validateConnection, noteCanceledWait
 }
 
@@ -69,17 +68,10 @@ func validateConnection(ctx context.Context, conn *pgconn.PgConn) error {
 	if len(results) < 3 || len(results[1].Rows) != 1 || string(results[1].Rows[0][0]) != "f" {
 		return sqlcore.ErrReadOnly
 	}
-	conn.CustomData()[keyDirect] = len(results[2].Rows) > 0
-	return nil
-}
-
-// withMode adds to a statement's arguments that it is prepared under a name, where that is safe. This saves planning
-// it for every call.
-func (t *tx) withMode(args []any) []any {
-	if direct, _ := t.pg.Conn().PgConn().CustomData()[keyDirect].(bool); direct && t.d.prepares {
-		return append([]any{pgx.QueryExecModeCacheStatement}, args...)
+	if len(results[2].Rows) > 0 {
+		conn.CustomData()[keyPrepared] = map[string]string{}
 	}
-	return args
+	return nil
 }
 
 // noteCanceledWait notes that somebody canceled a commit's wait for the synchronous standby. PostgreSQL then sends a

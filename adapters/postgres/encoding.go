@@ -15,8 +15,7 @@ import (
 
 // plainBytesSQL turns conversion off for one transaction in a database whose encoding has no Chinese characters. Such
 // a database holds whatever bytes the region's programs sent, usually GBK or UTF-8.
-const plainBytesSQL = `select set_config('client_encoding', 'SQL_ASCII', true)
-	where current_setting('server_encoding') in ('SQL_ASCII', 'LATIN1')`
+const plainBytesSQL = "set local client_encoding = 'SQL_ASCII'"
 
 // isGBK reports whether a client_encoding names GBK, or an encoding that is a part or an extension of it.
 func isGBK(encoding string) bool {
@@ -25,7 +24,7 @@ func isGBK(encoding string) bool {
 
 // hasPlainBytes reports whether the database converts no text.
 func (t *tx) hasPlainBytes() bool {
-	encoding := t.pg.Conn().PgConn().ParameterStatus("server_encoding")
+	encoding := t.pg.ParameterStatus("server_encoding")
 	return encoding == "SQL_ASCII" || encoding == "LATIN1"
 }
 

@@ -28,6 +28,7 @@ type address struct {
 	dropAt     atomic.Pointer[string] // a new generation begins when the adapter sends this text
 	dropAfter  atomic.Bool            // that text still reaches the server
 	shut       atomic.Bool            // new connections lose all bytes too
+	requests   atomic.Int64           // how often the adapter has sent something
 }
 
 func newAddress(t *testing.T, r *region, target string) *address {
@@ -66,15 +67,16 @@ func (a *address) serve(ctx context.Context, client net.Conn) {
 		return
 	}
 	defer func() { _ = backend.Close() }()
-	go a.forward(backend, client, generation)
-	go a.forward(client, backend, generation)
+	go a.forward(backend, client, generation, &a.requests)
+	go a.forward(client, backend, generation, new(atomic.Int64))
 	<-ctx.Done()
 }
 
-func (a *address) forward(to, from net.Conn, generation int64) {
+func (a *address) forward(to, from net.Conn, generation int64, reads *atomic.Int64) {
 	buffer := make([]byte, 1<<16)
 	for {
 		n, err := from.Read(buffer)
+		reads.Add(1)
 		if a.generation.Load() != generation {
 			return
 		}

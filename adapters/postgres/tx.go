@@ -1,14 +1,13 @@
 package postgres
 
-// This file begins and commits transactions, and runs their statements.
+// This file begins, undoes and commits transactions.
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters/internal/sqlcore"
@@ -32,112 +31,98 @@ func (d *database) Close() error {
 
 // tx implements sqlcore.Tx.
 type tx struct {
-	pg   pgx.Tx
+	pg   *pgconn.PgConn
 	conn *pgxpool.Conn
 	d    *database
+	kind sqlcore.TxKind
+
+	prepared map[string]string // see keyPrepared
+	begin    *statement
+	beginMax time.Duration
+	delayed  []*statement
+	failed   error
 }
 
-// beginStatement begins a transaction. Its timeouts free the locks of a node that crashed or lost its connection. Each
-// commit is flushed to disk and warnings reach the adapter, whatever the database's defaults are. It never says READ
-// WRITE, which would override the setting that protects a former primary.
-func (d *database) beginStatement(kind sqlcore.TxKind) string {
-	mode := "read committed"
-	if kind == sqlcore.TxLookup {
-		mode = "repeatable read, read only"
-	}
-	lock := ""
-	if kind == sqlcore.TxDurable {
-		lock = fillIn(d.o.Schema, "select pg_advisory_xact_lock_shared("+generationLock+"); ")
-	}
-	ms := max(d.o.Timeout.Milliseconds(), 1)
-	return fmt.Sprintf("begin isolation level %s; set local statement_timeout = %d; "+
-		"set local idle_in_transaction_session_timeout = %d; set local client_min_messages = warning; "+
-		"select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'; %s",
-		mode, ms, 2*ms, lock+plainBytesSQL)
-}
+// settingsSQL sets timeouts that free the locks of a node that crashed or lost its connection. Each commit is flushed
+// to disk and warnings reach the adapter, whatever the database's defaults are.
+const settingsSQL = `select set_config('statement_timeout', $1, true),
+	set_config('idle_in_transaction_session_timeout', $2, true), set_config('client_min_messages', 'warning', true),
+	case current_setting('synchronous_commit') when 'off' then set_config('synchronous_commit', 'on', true) end`
 
-// Begin replaces all connections if one has broken while it was idle, because that rarely happens to only one.
+// Begin sends nothing yet. It never says READ WRITE, which would override the setting that protects a former primary.
 func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Duration) (sqlcore.Tx, error) {
 	conn, err := d.pool.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
-	beginning, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	begun, err := conn.BeginTx(beginning, pgx.TxOptions{BeginQuery: d.beginStatement(kind)})
-	if err == nil {
-		return &tx{pg: begun, conn: conn, d: d}, nil
+	t := &tx{pg: conn.Conn().PgConn(), conn: conn, d: d, kind: kind, beginMax: limit}
+	t.prepared, _ = t.pg.CustomData()[keyPrepared].(map[string]string)
+	t.begin = &statement{sql: "begin isolation level read committed"}
+	if kind == sqlcore.TxLookup {
+		t.begin.sql = "begin isolation level repeatable read, read only"
 	}
-	defer releaseConnection(conn)
-	if !conn.Conn().IsClosed() || errors.Is(ctx.Err(), context.Canceled) {
-		return nil, err
+	t.queue(t.begin, nil)
+	ms := max(d.o.Timeout.Milliseconds(), 1)
+	t.Exec(settingsSQL, ms, 2*ms)
+	if t.hasPlainBytes() {
+		t.Exec(plainBytesSQL)
 	}
-	d.pool.Reset()
-	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
-}
-
-func (t *tx) Exec(ctx context.Context, sql string, args ...any) error {
-	_, err := t.pg.Exec(ctx, sql, t.withMode(args)...)
-	return err
-}
-
-func (t *tx) Query(ctx context.Context, sql string, args, into []any, each func()) error {
-	rows, err := t.pg.Query(ctx, sql, t.withMode(args)...)
-	if err == nil {
-		_, err = pgx.ForEachRow(rows, into, func() error {
-			each()
-			return nil
-		})
+	if kind == sqlcore.TxDurable {
+		t.Exec(fillIn(d.o.Schema, "select pg_advisory_xact_lock_shared("+generationLock+")"))
 	}
-	return err
+	return t, nil
 }
 
-func (t *tx) Queue(sql string, args, into []any, each func()) func(context.Context) error {
-	return func(ctx context.Context) error { return t.Query(ctx, sql, args, into, each) }
-}
-
-func (t *tx) queryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return t.pg.QueryRow(ctx, sql, t.withMode(args)...)
-}
-
+// Undo waits for the rollback only after a failure, which may have come before the savepoint.
 func (t *tx) Undo(ctx context.Context, savepoint string) error {
-	_, err := t.pg.Exec(ctx, "rollback to savepoint "+savepoint)
-	return err
+	cause := t.flush(ctx)
+	t.failed = nil
+	undone := t.queue(&statement{sql: "rollback to savepoint " + savepoint}, nil)
+	if cause != nil && undone(ctx) != nil {
+		t.failed = cause
+	}
+	return t.failed
 }
 
-func (t *tx) Lock(ctx context.Context, ref string) error {
-	return t.Exec(ctx, "select pg_advisory_xact_lock(hashtextextended($1, 1735355495))", ref)
+func (t *tx) Lock(ref string) {
+	t.Exec("select pg_advisory_xact_lock(hashtextextended($1, 1735355495))", ref)
 }
 
 // serverStateSQL returns whether the server is read-only, and whether a commit waits for a synchronous standby.
 const serverStateSQL = "select " + isReadOnlySQL + `,
 	current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') <> 'local'`
 
-func (t *tx) ReadServer(ctx context.Context) (bool, error) {
-	var readOnly, standby bool
-	err := t.queryRow(ctx, serverStateSQL).Scan(&readOnly, &standby)
-	if err == nil && readOnly {
-		err = sqlcore.ErrReadOnly
-	}
-	return standby, err
+func (t *tx) QueueServer(readOnly, standby *bool) func(context.Context) error {
+	return t.Queue(serverStateSQL, nil, []any{readOnly, standby}, func() {})
 }
 
 func (t *tx) Commit(ctx context.Context, standby bool) error {
 	const noStandby = "no synchronous standby has confirmed the commit: start the standby, or correct " +
 		"synchronous_standby_names / 同步备库未确认提交：请启动备库，或修改 synchronous_standby_names"
-	notes := t.pg.Conn().PgConn().CustomData()
+	if t.kind == sqlcore.TxLookup {
+		t.Exec("commit")
+		return t.flush(ctx)
+	}
+	if err := t.flush(ctx); err != nil { // this failure must not look like an unknown outcome
+		return err
+	}
+	notes := t.pg.CustomData()
 	delete(notes, keyCanceledWait)
-	err := t.pg.Commit(ctx)
+	tag, err := t.conn.Exec(ctx, "commit")
 	switch {
 	case notes[keyCanceledWait] != nil, err != nil && standby && ctx.Err() != nil:
 		return &sqlcore.CommitError{Cause: noStandby}
-	case err == nil, errors.Is(err, pgx.ErrTxCommitRollback), isLostRace(err), isClass(codeOf(err), classIntegrity):
+	case tag.String() == "ROLLBACK":
+		return pgx.ErrTxCommitRollback
+	case err == nil, isLostRace(err), isClass(codeOf(err), classIntegrity):
 		return err
 	}
 	return &sqlcore.CommitError{Cause: "the database did not confirm a commit: " + describeError(err)}
 }
 
 func (t *tx) Close(ctx context.Context) {
-	_ = t.pg.Rollback(ctx) // without a response the connection is closed, which rolls back too
+	if t.pg.TxStatus() != 'I' {
+		_, _ = t.conn.Exec(ctx, "rollback") // without a response the connection is closed, which rolls back too
+	}
 	releaseConnection(t.conn)
 }

@@ -37,17 +37,29 @@ func (r Row) number(field, column string, needed bool) (int64, error) {
 
 // findPerson finds an account and checks the name.
 func (t *tx) findPerson(ctx context.Context, p adapters.Person) (coreAccount, error) {
-	rows, err := t.RunStatement(ctx, FieldAccount, p.Number, p.IDType)
-	if digits, ok := strings.CutSuffix(p.Number, "X"); ok && err == nil { // tables have this check digit in both cases
-		var lower []Row
-		lower, err = t.RunStatement(ctx, FieldAccount, digits+"x", p.IDType)
-		if len(rows) != 1 || len(lower) != 1 || rows[0]["account"] != lower[0]["account"] {
-			rows = append(rows, lower...)
+	return t.queuePerson(ctx, p)(ctx)
+}
+
+func (t *tx) queuePerson(ctx context.Context, p adapters.Person) pending[coreAccount] {
+	reads := []PendingRows{t.QueueStatement(ctx, FieldAccount, p.Number, p.IDType)}
+	if digits, ok := strings.CutSuffix(p.Number, "X"); ok { // tables have this check digit in both cases
+		reads = append(reads, t.QueueStatement(ctx, FieldAccount, digits+"x", p.IDType))
+	}
+	return func(ctx context.Context) (coreAccount, error) { return t.readPerson(ctx, p, reads) }
+}
+
+func (t *tx) readPerson(ctx context.Context, p adapters.Person, reads []PendingRows) (coreAccount, error) {
+	var rows []Row
+	for _, read := range reads {
+		more, err := read(ctx)
+		if err != nil {
+			return coreAccount{}, err
+		}
+		if len(rows) != 1 || len(more) != 1 || rows[0]["account"] != more[0]["account"] {
+			rows = append(rows, more...)
 		}
 	}
 	switch {
-	case err != nil:
-		return coreAccount{}, err
 	case len(rows) == 0:
 		return coreAccount{}, refuse(adapters.ReasonUnknownPerson)
 	case len(rows) > 1:

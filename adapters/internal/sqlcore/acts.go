@@ -67,9 +67,7 @@ func (c *Core) carryOut(ctx context.Context, a act, call adapters.Call) error {
 
 // carryOut answers an act, or returns what has to be settled before.
 func (t *tx) carryOut(ctx context.Context, a *act) (*act, error) {
-	if err := t.Lock(ctx, a.subject); err != nil {
-		return nil, err
-	}
+	t.Lock(a.subject)
 	readKnown, isLate, readHold := t.queueAct(a.kind, a.ref), t.queueIsLate(a.notAfter), t.queueHold(a.subject)
 	known, err := readKnown(ctx)
 	if err != nil {
@@ -195,7 +193,7 @@ func (t *tx) takeCaptured(ctx context.Context, h *holdRow, a *act) error {
 	var m transfer
 	err := t.onOwnersAccount(ctx, h, func(account string) error {
 		m = transfer{account, a.amount, a.ref, adapters.KindCapture}
-		return t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor) })
+		return t.moveVerified(ctx, FieldTake, m, func() (int64, error) { return t.takeAbove(ctx, m, h.floor, func() {}) })
 	})
 	if errors.Is(err, errNone) {
 		a.refuse(adapters.ReasonBalance) // the region's other programs spent it meanwhile
@@ -214,10 +212,11 @@ func (t *tx) enterCapture(ctx context.Context, h *holdRow, a *act) error {
 		return err
 	}
 	a.state, h.State, h.Captured, h.capture = actDone, adapters.HoldCaptured, a.amount, ""
-	if err = t.writeMovement(ctx, s, h.taken, adapters.KindCapture, h.ref, a.amount); err == nil && h.Held > a.amount {
-		err = t.writeMovement(ctx, s, h.taken, adapters.KindRelease, h.ref, h.Held-a.amount)
+	t.writeMovement(s, h.taken, adapters.KindCapture, h.ref, a.amount)
+	if h.Held > a.amount {
+		t.writeMovement(s, h.taken, adapters.KindRelease, h.ref, h.Held-a.amount)
 	}
-	return err
+	return nil
 }
 
 func (t *tx) release(ctx context.Context, h *holdRow, a *act) error {
@@ -239,7 +238,7 @@ func (t *tx) release(ctx context.Context, h *holdRow, a *act) error {
 			return err
 		}
 		h.State = adapters.HoldReleased
-		return t.writeMovement(ctx, s, h.taken, adapters.KindRelease, h.ref, h.Held)
+		t.writeMovement(s, h.taken, adapters.KindRelease, h.ref, h.Held)
 	case adapters.HoldReleased, adapters.HoldRefused:
 	}
 	return nil
@@ -280,10 +279,10 @@ func (t *tx) refund(ctx context.Context, h *holdRow, a *act) error {
 func (t *tx) enterRefund(ctx context.Context, h *holdRow, a *act) error {
 	a.state = actDone
 	s, err := t.lockAccountRow(ctx, h.account)
-	if err != nil {
-		return err
+	if err == nil {
+		t.writeMovement(s, false, adapters.KindRefund, a.ref, a.amount)
 	}
-	return t.writeMovement(ctx, s, false, adapters.KindRefund, a.ref, a.amount)
+	return err
 }
 
 func (t *tx) void(ctx context.Context, a *act) (*act, error) {

@@ -113,10 +113,10 @@ func (t *tx) returnKept(ctx context.Context, h *holdRow, a *act) error {
 		a.refuse(adapters.ReasonClosed)
 		return nil
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		t.Exec(t.c.sql.putReturned, string(actUnreturned), a.subject, a.amount)
 	}
-	return t.Exec(ctx, t.c.sql.putReturned, string(actUnreturned), a.subject, a.amount)
+	return err
 }
 
 // checkAccountExists tells a missing account from an empty one after a debit has changed no row. Only the account's key

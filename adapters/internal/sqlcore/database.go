@@ -13,7 +13,7 @@ import (
 // Database is a pool of connections to the primary server.
 type Database interface {
 	// Begin starts a transaction. If a pooled connection is broken, or silent for longer than limit, it resets the pool
-	// and returns ErrRetry.
+	// and returns ErrRetry. It may leave all that to the transaction's first round trip.
 	Begin(ctx context.Context, kind TxKind, limit time.Duration) (Tx, error)
 	// Explain classifies an error of the database. It returns the zero Fault for any other error.
 	Explain(err error) Fault
@@ -30,14 +30,13 @@ type Tx interface {
 
 	// Undo rolls back to a savepoint.
 	Undo(ctx context.Context, savepoint string) error
-	// Lock waits for the transactions that have locked the same reference, and holds the lock until the end. It may be
+	// Lock waits for the transactions that have locked the same reference, and holds the lock until the end. It is
 	// delayed as Exec is.
-	Lock(ctx context.Context, ref string) error
-	// ReadServer reports whether a commit waits for a synchronous standby. It returns ErrReadOnly unless the server is
-	// the primary.
-	ReadServer(ctx context.Context) (standby bool, err error)
+	Lock(ref string)
+	// QueueServer is a Queue that reads whether the server is read-only, and whether a commit waits for a standby.
+	QueueServer(readOnly, standby *bool) func(ctx context.Context) error
 	// Commit returns a *CommitError unless it is certain whether the transaction was committed. If standby is set, it
-	// also does so unless a standby has confirmed the commit.
+	// also does so unless a standby has confirmed the commit. It first runs all queued statements.
 	Commit(ctx context.Context, standby bool) error
 	// Close rolls back an open transaction and releases its connection.
 	Close(ctx context.Context)
@@ -45,20 +44,18 @@ type Tx interface {
 
 // Statements is the part of a transaction that runs the adapter's own SQL.
 type Statements interface {
-	// Exec may delay the statement and send it with the next one, which then returns its error.
-	Exec(ctx context.Context, sql string, args ...any) error
-	// Query stores each row's columns in the pointers of into, and then calls each.
-	Query(ctx context.Context, sql string, args, into []any, each func()) error
-	// Queue announces a Query, so that it can share a round trip with other statements. It runs after all earlier
-	// statements, and at the latest in the returned function, which must be called at most once.
+	// Exec delays the statement until the next query or the commit, which then returns its error.
+	Exec(sql string, args ...any)
+	// Queue announces a query, which stores each row's columns in the pointers of into, and then calls each. It runs
+	// after all earlier statements, and at the latest in the returned function.
 	Queue(sql string, args, into []any, each func()) func(ctx context.Context) error
 }
 
 // Region is the part of a transaction that depends on the region's own statements and tables.
 type Region interface {
-	// RunStatement runs the region's SQL of a field, and returns at most two rows. If Take or Give returns no row, the
-	// caller undoes its changes. PayPremium returns one row if it has written one.
-	RunStatement(ctx context.Context, field string, args ...any) ([]Row, error)
+	// QueueStatement is a Queue for the region's SQL of a field, which returns at most two rows. If Take or Give returns
+	// no row, the caller undoes its changes. PayPremium returns one row if it has written one.
+	QueueStatement(ctx context.Context, field string, args ...any) PendingRows
 	// ReadBalance returns the rows that Take or Give would return, but without moving money. It returns none if the
 	// statement cannot be run in that way.
 	ReadBalance(ctx context.Context, field string, args ...any) ([]Row, error)

@@ -31,7 +31,7 @@ func (c *Core) Entries(ctx context.Context, day time.Time, cursor string) ([]ada
 		var last int64
 		args := []any{from, from.AddDate(0, 0, 1), after, id, adapters.EntriesMax}
 		columns := []any{&last, &e.Seq, &e.At, &e.Kind, &e.Ref, &e.Amount, &e.Balance, &e.Held}
-		err := t.Query(ctx, c.sql.entries, args, columns, func() { all = append(all, e) })
+		err := t.Queue(c.sql.entries, args, columns, func() { all = append(all, e) })(ctx)
 		if len(all) == adapters.EntriesMax {
 			next = fmt.Sprintf("%d-%d", e.At.UnixMicro(), last)
 		}

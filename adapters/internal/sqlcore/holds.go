@@ -44,11 +44,8 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 		if refused != nil && adapters.ReasonOf(refused) == "" {
 			return refused
 		}
-		_, failed := t.readRow(ctx, c.sql.held, []any{f.name}, &s.held, &s.taken, &s.year, &s.opening)
-		if failed != nil || s.year == 0 { // the account never had a hold
-			return failed
-		}
-		return t.completeOpening(ctx, &f)
+		t.queueHeld(ctx, &f, &s) // the commit waits for it
+		return nil
 	})
 	if err = cmp.Or(err, refused); err != nil {
 		return adapters.Account{}, err
@@ -61,15 +58,15 @@ func (c *Core) Person(ctx context.Context, p adapters.Person) (adapters.Account,
 	return f.Account, nil
 }
 
-// completeOpening adds to the region's own opening balance what holds had taken out of the account at that time.
-func (t *tx) completeOpening(ctx context.Context, f *coreAccount) error {
-	if f.Year == 0 || f.Provisional || !t.c.Capabilities().NativeHolds {
-		return nil
+// queueHeld reads the adapter's row of an account. It also adds to the region's own opening balance what holds had
+// taken out of the account at that time.
+func (t *tx) queueHeld(ctx context.Context, f *coreAccount, s *accountRow) {
+	sql, args := t.c.sql.held, []any{f.name}
+	if f.Year != 0 && !f.Provisional && t.c.Capabilities().NativeHolds {
+		sql, args = t.c.sql.heldAt, append(args, adapters.YearStartOf(ctx, f.Year).UTC())
 	}
 	var taken int64
-	_, err := t.readRow(ctx, t.c.sql.heldAt, []any{f.name, adapters.YearStartOf(ctx, f.Year).UTC()}, &taken)
-	f.Opening += taken
-	return err
+	t.Queue(sql, args, []any{&s.held, &s.taken, &s.year, &s.opening, &taken}, func() { f.Opening += taken })
 }
 
 // Hold keeps money back: out of the account at once, or, with AtCapture and for a core system outside, in the
@@ -81,12 +78,10 @@ func (c *Core) Hold(ctx context.Context, call adapters.Call, p adapters.Person, 
 	var h *holdRow
 	var refused error
 	err := c.run(ctx, TxDurable, func(t *tx) error {
-		err := t.Lock(ctx, call.Ref)
+		t.Lock(call.Ref)
 		readHold, isLate := t.queueHold(call.Ref), t.queueIsLate(call.NotAfter)
-		if err == nil {
-			h, err = readHold(ctx)
-		}
-		if err != nil {
+		var err error
+		if h, err = readHold(ctx); err != nil {
 			return err
 		}
 		if h.State != adapters.HoldNone {
@@ -177,10 +172,9 @@ func (t *tx) placeHold(ctx context.Context, h *holdRow, isLate pending[bool], p 
 		}
 		s.balance = left + s.taken + h.Held
 	}
-	if err = t.writeNote(ctx, adapters.KindHold, h.ref); err != nil {
-		return err
-	}
-	return t.writeMovement(ctx, s, h.taken, adapters.KindHold, h.ref, h.Held)
+	t.writeNote(ctx, adapters.KindHold, h.ref)
+	t.writeMovement(s, h.taken, adapters.KindHold, h.ref, h.Held)
+	return nil
 }
 
 // findAndLock finds an account and locks the adapter's own row of it. The balance is read again under the lock; one
@@ -197,11 +191,16 @@ func (t *tx) findAndLock(ctx context.Context, p adapters.Person) (coreAccount, *
 	if err != nil {
 		return f, nil, err
 	}
-	s, err := t.lockAccountRow(ctx, f.name)
+	findAgain := func(ctx context.Context) (coreAccount, error) { return t.c.findOutside(ctx, p) }
+	s, err := t.lockAndQueue(ctx, f.name, func() {
+		if t.c.outside == nil {
+			findAgain = t.queuePerson(ctx, p)
+		}
+	})
 	if err != nil || t.c.outside != nil && s.changed.Before(asked) {
 		return f, s, err
 	}
-	current, err := t.findAccount(ctx, p)
+	current, err := findAgain(ctx)
 	if err == nil && current.name != f.name {
 		err = ErrRetry
 	}

@@ -30,7 +30,15 @@ const ChangedSeveralRows = "changed more than one row: its WHERE must select exa
 
 // moveMoney runs Take or Give, and returns the row and its balance. Errors: errNone.
 func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (Row, int64, error) {
-	rows, err := t.RunStatement(ctx, field, m.account, m.amount, m.ref, string(m.kind))
+	return t.readMove(ctx, field, t.queueMove(ctx, field, m))
+}
+
+func (t *tx) queueMove(ctx context.Context, field string, m transfer) PendingRows {
+	return t.QueueStatement(ctx, field, m.account, m.amount, m.ref, string(m.kind))
+}
+
+func (t *tx) readMove(ctx context.Context, field string, moved PendingRows) (Row, int64, error) {
+	rows, err := moved(ctx)
 	switch {
 	case err != nil:
 		return nil, 0, err
@@ -50,12 +58,11 @@ func (t *tx) moveMoney(ctx context.Context, field string, m transfer) (Row, int6
 func (t *tx) withSavepoint(ctx context.Context, do func() error) error {
 	t.savepoints++
 	name := "gongji_" + strconv.Itoa(t.savepoints)
-	err := t.Exec(ctx, "savepoint "+name)
-	if err != nil {
-		return err
-	}
-	if err = do(); err == nil {
-		return t.Exec(ctx, "release savepoint "+name)
+	t.Exec("savepoint " + name)
+	err := do()
+	if err == nil {
+		t.Exec("release savepoint " + name)
+		return nil
 	}
 	if failed := t.Undo(ctx, name); failed != nil {
 		return fmt.Errorf("rolling back a statement: %w", failed) // not err, which a caller may take for a refusal
@@ -81,19 +88,19 @@ func (t *tx) withTrial(ctx context.Context, do func() error) error {
 }
 
 // takeAbove takes money if the balance afterwards is at least least. Errors: errNone, also when the account has less.
-func (t *tx) takeAbove(ctx context.Context, m transfer, least int64) (int64, error) {
+// The statements that next queues share the round trip, and are undone with the movement.
+func (t *tx) takeAbove(ctx context.Context, m transfer, least int64, next func()) (int64, error) {
 	var balance int64
 	err := t.withSavepoint(ctx, func() error {
+		moved := t.queueMove(ctx, FieldTake, m)
+		next()
 		var err error
-		_, balance, err = t.moveMoney(ctx, FieldTake, m)
-		if err == nil && balance < least {
+		_, balance, err = t.readMove(ctx, FieldTake, moved)
+		if err == nil && balance < least || t.c.classify(err) == ClassCheck { // or the region's own table forbids it
 			return errNone
 		}
 		return err
 	})
-	if t.c.classify(err) == ClassCheck { // the region's own table forbids it
-		err = errNone
-	}
 	return balance, err
 }
 
@@ -119,10 +126,13 @@ func (t *tx) rehearse(ctx context.Context, field string, m transfer) (int64, err
 	}
 	var before int64
 	err := t.withTrial(ctx, func() error {
+		moved := make([]PendingRows, len(steps))
+		for i, s := range steps {
+			moved[i] = t.queueMove(ctx, s.field, transfer{m.account, max(s.by, -s.by), trialRef(strconv.Itoa(i), m.ref), s.kind})
+		}
 		var last int64
 		for i, s := range steps {
-			ref := trialRef(strconv.Itoa(i), m.ref)
-			_, balance, err := t.moveMoney(ctx, s.field, transfer{m.account, max(s.by, -s.by), ref, s.kind})
+			_, balance, err := t.readMove(ctx, s.field, moved[i])
 			if err != nil {
 				return err
 			}
@@ -243,13 +253,24 @@ func (t *tx) testStatements(ctx context.Context, h *holdRow, p adapters.Person, 
 	return err
 }
 
+func (t *tx) queueTriggers() {
+	if t.c.o.RunTriggers != "" {
+		t.Exec(t.c.o.RunTriggers)
+	}
+}
+
 // takeHeld takes the money of a hold, and reads the account again to see that it has left. It returns the new balance.
 func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before, least int64) (int64, error) {
 	m := transfer{h.account, h.Held, h.ref, adapters.KindHold}
-	left, err := t.takeAbove(ctx, m, least)
+	var findAgain pending[coreAccount]
+	verify := func() {
+		t.queueTriggers()
+		findAgain = t.queuePerson(ctx, p)
+	}
+	left, err := t.takeAbove(ctx, m, least, verify)
 	if errors.Is(err, errNone) && m.amount == before && m.amount > 1 {
 		m.amount-- // a column with fractions of a fen has less than its rounded balance
-		left, err = t.takeAbove(ctx, m, least)
+		left, err = t.takeAbove(ctx, m, least, verify)
 	}
 	if errors.Is(err, errNone) { // usually another program of the region was quicker
 		return 0, fmt.Errorf("%w: %w", ErrRetry, &StatementError{
@@ -258,14 +279,11 @@ func (t *tx) takeHeld(ctx context.Context, h *holdRow, p adapters.Person, before
 				"/ 余额充足却未扣款：请检查 WHERE 条件和触发器",
 		})
 	}
-	if err == nil && t.c.o.RunTriggers != "" {
-		err = t.Exec(ctx, t.c.o.RunTriggers)
-	}
 	if err != nil {
 		return 0, err
 	}
 	h.taken, h.Held = true, m.amount
-	after, err := t.findPerson(ctx, p)
+	after, err := findAgain(ctx)
 	switch {
 	case adapters.ReasonOf(err) != "" && left == 0: // the statement leaves empty accounts out
 		after.Balance = 0

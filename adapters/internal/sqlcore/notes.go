@@ -15,12 +15,10 @@ var _ adapters.NoteKeeper = (*Core)(nil)
 func noteKind(of adapters.Kind) actKind { return actKind(of + "_note") }
 
 // writeNote stores the call's note, if it has one. The reference must not have a note yet.
-func (t *tx) writeNote(ctx context.Context, of adapters.Kind, ref string) error {
-	n, ok := adapters.NoteOf(ctx)
-	if !ok {
-		return nil
+func (t *tx) writeNote(ctx context.Context, of adapters.Kind, ref string) {
+	if n, ok := adapters.NoteOf(ctx); ok {
+		t.Exec(t.c.sql.newAct, string(noteKind(of)), ref, n.Grant, 0, actDone, n.Digest, 0)
 	}
-	return t.Exec(ctx, t.c.sql.newAct, string(noteKind(of)), ref, n.Grant, 0, actDone, n.Digest, 0)
 }
 
 // Note implements adapters.NoteKeeper.

@@ -54,9 +54,7 @@ func (t *tx) recoverTransfer(ctx context.Context, a *act) error {
 
 // enterAnswer writes what the core system outside said, unless somebody else has done so.
 func (t *tx) enterAnswer(ctx context.Context, a act, refused adapters.Reason) error {
-	if err := t.Lock(ctx, a.subject); err != nil {
-		return err
-	}
+	t.Lock(a.subject)
 	known, err := t.readAct(ctx, a.kind, a.ref)
 	if err != nil || known.state != actUnderWay {
 		return err

@@ -38,7 +38,7 @@ func (p premium) subject() string {
 }
 
 func (t *tx) isPaid(ctx context.Context, p premium) (bool, error) {
-	rows, err := t.RunStatement(ctx, FieldPremiumPaid, p.account, p.year, p.purpose)
+	rows, err := t.QueueStatement(ctx, FieldPremiumPaid, p.account, p.year, p.purpose)(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -85,7 +85,7 @@ func (c *Core) FindPremium(ctx context.Context, p adapters.Person, purpose strin
 			return nil
 		}
 		if failed == nil {
-			rows, failed = t.RunStatement(ctx, FieldPremiumPaid, f.name, strconv.Itoa(year), purpose)
+			rows, failed = t.QueueStatement(ctx, FieldPremiumPaid, f.name, strconv.Itoa(year), purpose)(ctx)
 		}
 		return failed
 	})
@@ -136,9 +136,7 @@ func (c *Core) PayPremium(
 
 // payPremium writes the response into a. In a retry, a person who cannot be found is not compared.
 func (t *tx) payPremium(ctx context.Context, a *act, who adapters.Person, p premium) error {
-	if err := t.Lock(ctx, a.ref); err != nil {
-		return err
-	}
+	t.Lock(a.ref)
 	known, err := t.readAct(ctx, a.kind, a.ref)
 	if err != nil {
 		return err
@@ -200,10 +198,8 @@ func (t *tx) registerPremium(ctx context.Context, a *act, f coreAccount, p premi
 
 // storePremium runs the region's statement, and verifies that it was this statement that registered the premium.
 func (t *tx) storePremium(ctx context.Context, a *act, p premium) error {
-	rows, err := t.RunStatement(ctx, FieldPayPremium, p.account, p.year, p.purpose, a.amount, a.ref)
-	if err == nil && t.c.o.RunTriggers != "" {
-		err = t.Exec(ctx, t.c.o.RunTriggers)
-	}
+	rows, err := t.QueueStatement(ctx, FieldPayPremium, p.account, p.year, p.purpose, a.amount, a.ref)(ctx)
+	t.queueTriggers()
 	paid := false
 	if err == nil && len(rows) == 1 {
 		paid, err = t.isPaid(ctx, p)

@@ -48,8 +48,9 @@ func newQueries(d Dialect) queries {
 		newAccount: fill("insert into {schema}.account (account) values ($1) " + d.IgnoreAccount),
 		putAccount: fill(`update {schema}.account set held = $2, taken = $3, balance = $4, movements = $5,
 			changed = $6, year = $7, opening = $8 where account = $1`),
-		held:   fill("select held, taken, year, opening from {schema}.account where account = $1"),
-		heldAt: fill("select held from {schema}.movement where account = $1 and at < $2 order by seq desc limit 1"),
+		held: fill("select held, taken, year, opening, 0 from {schema}.account where account = $1"),
+		heldAt: fill(`select held, taken, year, opening, coalesce((select m.held from {schema}.movement m
+			where m.account = $1 and m.at < $2 order by m.seq desc limit 1), 0) from {schema}.account where account = $1`),
 
 		newMovement: fill(`insert into {schema}.movement (account, seq, at, kind, ref, amount, balance, held)
 			values ($1, $2, $3, $4, $5, $6, $7, $8)`),

@@ -37,7 +37,8 @@ func (t *tx) write(ctx context.Context, row receipt, sql string, args ...any) er
 		return err
 	}
 	t.receipt = row
-	return t.Exec(ctx, sql, args...)
+	t.Exec(sql, args...)
+	return nil
 }
 
 // checkReceipt ends the search of expectRow. A loss is reported once and stops no call.
@@ -50,7 +51,7 @@ func (t *tx) checkReceipt(ctx context.Context) error {
 	if found, err := t.expected.found(ctx); found || err != nil {
 		return err
 	}
-	if _, err := t.ReadServer(ctx); err != nil { // a standby may only be lagging
+	if _, err := t.queueServer()(ctx); err != nil { // a standby may only be lagging
 		return err
 	}
 	if t.c.lastReceipt.CompareAndSwap(last, nil) {

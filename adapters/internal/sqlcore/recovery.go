@@ -27,8 +27,8 @@ func (c *Core) OpenHolds(ctx context.Context, cursor string) ([]adapters.OpenHol
 	err := c.runRead(ctx, TxDurable, func(t *tx) error {
 		var h adapters.OpenHold
 		page = nil
-		return t.Query(ctx, c.sql.openHolds, []any{cursor, adapters.EntriesMax}, []any{&h.Ref, &h.Held, &h.At},
-			func() { page = append(page, h) })
+		return t.Queue(c.sql.openHolds, []any{cursor, adapters.EntriesMax}, []any{&h.Ref, &h.Held, &h.At},
+			func() { page = append(page, h) })(ctx)
 	})
 	switch {
 	case err != nil:
@@ -58,14 +58,10 @@ func (c *Core) Generation(ctx context.Context) (adapters.Generation, error) {
 	var g adapters.Generation
 	err := c.runRead(ctx, TxLookup, func(t *tx) error {
 		var failed error
-		g, failed = t.readGeneration(ctx)
+		g, failed = t.queueGeneration()(ctx)
 		return failed
 	})
 	return g, err
-}
-
-func (t *tx) readGeneration(ctx context.Context) (adapters.Generation, error) {
-	return t.queueGeneration()(ctx)
 }
 
 func (t *tx) queueGeneration() pending[adapters.Generation] {
@@ -84,17 +80,16 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 	}
 	var known adapters.Generation
 	err := c.run(ctx, TxProbe, func(t *tx) error {
-		failed := t.Exec(ctx, c.sql.lockGeneration)
-		if failed == nil {
-			known, failed = t.readGeneration(ctx)
-		}
+		t.Exec(c.sql.lockGeneration)
+		var failed error
+		known, failed = t.queueGeneration()(ctx)
 		kind, number := string(actGeneration), int64(g.Number) //nolint:gosec // Valid limits the number
 		switch {
 		case failed != nil:
 		case known.History == "":
-			failed = t.Exec(ctx, c.sql.newAct, kind, generationRef, g.History, number, actDone, "", 0)
+			t.Exec(c.sql.newAct, kind, generationRef, g.History, number, actDone, "", 0)
 		case known.History == g.History && known.Number < g.Number:
-			failed = t.Exec(ctx, c.sql.putGeneration, kind, generationRef, number)
+			t.Exec(c.sql.putGeneration, kind, generationRef, number)
 		}
 		return failed
 	})

@@ -239,7 +239,7 @@ func (l *serverList) readSighting(ctx context.Context, pool Database) *sighting 
 	defer cancel()
 	defer begun.Close(ctx)
 	t, seen := &tx{Tx: begun, c: l.c}, &sighting{}
-	_, seen.err = t.ReadServer(ctx)
+	_, seen.err = t.queueServer()(ctx)
 	if _, err = t.readRow(ctx, l.c.o.Instance, nil, &seen.instance); err == nil {
 		seen.takeover, err = t.readTakeover(ctx)
 	}

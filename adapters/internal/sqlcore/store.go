@@ -27,13 +27,10 @@ func (t *tx) readHold(ctx context.Context, ref string) (*holdRow, error) {
 
 func (t *tx) queueHold(ref string) pending[*holdRow] {
 	h := &holdRow{ref: ref}
-	read := t.queueRow(t.c.sql.hold, []any{ref}, &h.account, &h.asked, &h.floor, &h.State, &h.Reason, &h.Held, &h.taken,
-		&h.capture, &h.Captured, &h.Refunded)
-	return func(ctx context.Context) (*holdRow, error) {
-		var err error
-		h.stored, err = read(ctx)
-		return h, err // HoldNone if there is no row
+	columns := []any{
+		&h.account, &h.asked, &h.floor, &h.State, &h.Reason, &h.Held, &h.taken, &h.capture, &h.Captured, &h.Refunded,
 	}
+	return Await(&h, t.Queue(t.c.sql.hold, []any{ref}, columns, func() { h.stored = true })) // HoldNone without a row
 }
 
 // writeHold needs the lock of the hold's reference.
@@ -107,19 +104,17 @@ func (t *tx) readAct(ctx context.Context, kind actKind, ref string) (*act, error
 
 func (t *tx) queueAct(kind actKind, ref string) pending[*act] {
 	s := &act{kind: kind, ref: ref}
-	read := t.queueRow(t.c.sql.act, []any{string(kind), ref}, &s.subject, &s.amount, &s.state, &s.reason, &s.captured)
-	return func(ctx context.Context) (*act, error) {
-		_, err := read(ctx)
-		return s, err
-	}
+	columns := []any{&s.subject, &s.amount, &s.state, &s.reason, &s.captured}
+	return Await(&s, t.Queue(t.c.sql.act, []any{string(kind), ref}, columns, func() {}))
 }
 
 // writeAct stores a new act. If a call for another hold has used the reference meanwhile, the transaction restarts.
 func (t *tx) writeAct(ctx context.Context, a *act) error {
-	if err := t.storeAct(ctx, t.c.sql.newAct, a); err != nil || a.kind != actRefund || a.subject == "" {
-		return err
+	err := t.storeAct(ctx, t.c.sql.newAct, a)
+	if a.kind == actRefund && a.subject != "" {
+		t.writeNote(ctx, adapters.KindRefund, a.ref)
 	}
-	return t.writeNote(ctx, adapters.KindRefund, a.ref)
+	return err
 }
 
 // finishAct stores the outcome of an act that was under way. It needs the lock of the act's subject.
@@ -139,45 +134,41 @@ type accountRow struct {
 	balance     int64 // as last seen, with what is taken
 	movements   int64
 	changed     time.Time
-	year        int // of opening; 0: none yet
+	locked      time.Time // the server's clock after the lock
+	year        int       // of opening; 0: none yet
 	opening     int64
-	clock       pending[time.Time] // follows the lock; nil after changed was set from it
 }
 
 func (t *tx) lockAccountRow(ctx context.Context, account string) (*accountRow, error) {
 	if t.account != nil && t.account.account == account {
 		return t.account, nil
 	}
+	return t.lockAndQueue(ctx, account, func() {})
+}
+
+// lockAndQueue lets next queue the statements that follow each attempt to lock the row.
+func (t *tx) lockAndQueue(ctx context.Context, account string, next func()) (*accountRow, error) {
 	p := &accountRow{account: account}
 	var changed *time.Time // null before the first movement
-	lock := func() (bool, error) {
-		read := t.queueRow(t.c.sql.account, []any{account}, &p.held, &p.taken, &p.balance, &p.movements, &changed,
-			&p.year, &p.opening)
-		p.clock = t.queueClock()
-		return read(ctx)
-	}
-	found, err := lock()
-	if err == nil && !found {
-		if err = t.Exec(ctx, t.c.sql.newAccount, account); err == nil {
-			found, err = lock()
+	columns := []any{&p.held, &p.taken, &p.balance, &p.movements, &changed, &p.year, &p.opening}
+	for range 2 {
+		t.Queue(t.c.sql.account, []any{account}, columns, func() {
+			if t.account = p; changed != nil {
+				p.changed = *changed
+			}
+		})
+		readClock := t.queueRow(t.c.sql.clock, nil, &p.locked)
+		next()
+		if _, err := readClock(ctx); err != nil || t.account == p {
+			return p, err
 		}
+		t.Exec(t.c.sql.newAccount, account)
 	}
-	if err == nil && !found {
-		err = ErrRetry
-	}
-	if changed != nil {
-		p.changed = *changed
-	}
-	if err == nil {
-		t.account = p
-	}
-	return p, err
+	return nil, ErrRetry
 }
 
 // writeMovement applies a movement to the account's row, and writes both.
-func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind adapters.Kind, ref string,
-	amount int64,
-) error {
+func (t *tx) writeMovement(p *accountRow, taken bool, kind adapters.Kind, ref string, amount int64) {
 	balance, held := adapters.Movement{Kind: kind, Amount: amount}.Change()
 	p.balance += balance
 	p.held += held
@@ -185,22 +176,11 @@ func (t *tx) writeMovement(ctx context.Context, p *accountRow, taken bool, kind 
 		p.taken += held
 	}
 	p.movements++
-	if p.clock != nil {
-		now, err := p.clock(ctx)
-		if err != nil {
-			return err
-		}
-		if p.clock = nil; now.After(p.changed) { // a clock that was set back does not turn the order round
-			p.changed = now
-		}
+	if p.locked.After(p.changed) { // a clock that was set back does not turn the order round
+		p.changed = p.locked
 	}
-	err := t.Exec(ctx, t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount,
-		p.balance, p.held)
-	if err == nil {
-		err = t.Exec(ctx, t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed,
-			p.year, p.opening)
-	}
-	return err
+	t.Exec(t.c.sql.newMovement, p.account, p.movements, p.changed, string(kind), ref, amount, p.balance, p.held)
+	t.Exec(t.c.sql.putAccount, p.account, p.held, p.taken, p.balance, p.movements, p.changed, p.year, p.opening)
 }
 
 // queueIsLate reports whether the database's clock is past a time.
@@ -217,9 +197,5 @@ func (t *tx) queueIsLate(notAfter time.Time) pending[bool] {
 
 func (t *tx) queueClock() pending[time.Time] {
 	var now time.Time
-	read := t.queueRow(t.c.sql.clock, nil, &now)
-	return func(ctx context.Context) (time.Time, error) {
-		_, err := read(ctx)
-		return now, err
-	}
+	return Await(&now, t.Queue(t.c.sql.clock, nil, []any{&now}, func() {}))
 }

@@ -76,10 +76,8 @@ func (t *tx) commitTakeover(ctx context.Context, last, next takeover) error {
 	if last.number == 0 {
 		sql, args = t.c.sql.newAct, append(args, actDone, "", 0)
 	}
-	if err := t.Exec(ctx, sql, args...); err != nil {
-		return err
-	}
-	standby, err := t.ReadServer(ctx)
+	t.Exec(sql, args...)
+	standby, err := t.queueServer()(ctx)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ package sqlcore
 // as the database is configured to make it.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,20 +39,51 @@ type tx struct {
 // pending returns the result of a queued query.
 type pending[T any] func(ctx context.Context) (T, error)
 
+// PendingRows returns the result of a queued statement of the region.
+type PendingRows = pending[[]Row]
+
+// Await returns a function that waits for a queued statement, and returns what that has stored in result.
+func Await[T any](result *T, wait func(context.Context) error) func(context.Context) (T, error) {
+	return func(ctx context.Context) (T, error) {
+		err := wait(ctx)
+		return *result, err
+	}
+}
+
+// AwaitBatch returns the function of Tx.Queue for a statement that sets done when it has succeeded. The function
+// ignores the failure of a later statement in the same batch.
+func AwaitBatch(done *bool, flush func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if !*done {
+			if err := flush(ctx); !*done {
+				return cmp.Or(err, ErrRetry) // Undo may have cleared the error
+			}
+		}
+		return nil
+	}
+}
+
 // readRow stores the columns of a query's only row in the pointers of into, and reports whether there was a row.
 func (t *tx) readRow(ctx context.Context, sql string, args []any, into ...any) (bool, error) {
-	found := false
-	err := t.Query(ctx, sql, args, into, func() { found = true })
-	return found, err
+	return t.queueRow(sql, args, into...)(ctx)
 }
 
 // queueRow is a readRow that may be sent together with other statements.
 func (t *tx) queueRow(sql string, args []any, into ...any) pending[bool] {
 	found := false
-	wait := t.Queue(sql, args, into, func() { found = true })
+	return Await(&found, t.Queue(sql, args, into, func() { found = true }))
+}
+
+// queueServer reports whether a commit waits for a synchronous standby. It returns ErrReadOnly unless the server is the
+// primary.
+func (t *tx) queueServer() pending[bool] {
+	var readOnly, standby bool
+	wait := t.QueueServer(&readOnly, &standby)
 	return func(ctx context.Context) (bool, error) {
-		err := wait(ctx)
-		return found, err
+		if err := wait(ctx); err != nil || !readOnly {
+			return standby, err
+		}
+		return false, ErrReadOnly
 	}
 }
 
@@ -125,6 +157,12 @@ func (t *tx) runAndCommit(ctx context.Context, kind TxKind, last *receipt, do fu
 	if err := t.checkReceipt(ctx); err != nil {
 		return err
 	}
+	if kind == TxLookup { // it has changed nothing, so its commit need not wait for the server's state
+		readServer := t.queueServer()
+		committing := t.Commit(ctx, false)
+		_, err := readServer(ctx)
+		return cmp.Or(err, committing)
+	}
 	checkGeneration := t.queueGenerationCheck()
 	standby, err := t.prepareCommit(ctx, kind)
 	if err == nil {
@@ -145,14 +183,12 @@ func (t *tx) runAndCommit(ctx context.Context, kind TxKind, last *receipt, do fu
 // A commit whose wait was interrupted is visible on the primary although no standby has it, and only a transaction that
 // wrote waits. So a transaction that only read runs the barrier, which is written to the log after what it has seen.
 func (t *tx) prepareCommit(ctx context.Context, kind TxKind) (bool, error) {
-	standby, err := t.ReadServer(ctx)
+	standby, err := t.queueServer()(ctx)
 	if err != nil {
 		return false, err
 	}
 	if kind == TxProbe || kind == TxDurable && standby && t.receipt.ref == "" {
-		if err = t.Exec(ctx, t.c.sql.barrier); err != nil {
-			return false, err
-		}
+		t.Exec(t.c.sql.barrier)
 	}
 	return standby && (kind == TxDurable || kind == TxProbe), ctx.Err()
 }
