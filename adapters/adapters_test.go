@@ -2,9 +2,11 @@ package adapters_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -107,5 +109,34 @@ func TestPersonHides(t *testing.T) {
 	slog.New(slog.NewTextHandler(&out, nil)).Info("x", slog.Any("person", p))
 	if strings.Contains(out.String(), p.Number) || strings.Contains(out.String(), p.Name) {
 		t.Errorf("an identity was shown: %s", out.String())
+	}
+}
+
+// pagedCore has a number of empty pages of open holds, and then returns the cursor last.
+type pagedCore struct {
+	adapters.Core
+
+	pages int
+	last  string
+}
+
+func (c pagedCore) OpenHolds(_ context.Context, cursor string) ([]adapters.OpenHold, string, error) {
+	if page, _ := strconv.Atoi(cursor); page+1 < c.pages {
+		return nil, strconv.Itoa(page + 1), nil
+	}
+	return nil, c.last, nil
+}
+
+func TestWalkOpenHoldsReadsALongListAndEndsALoop(t *testing.T) {
+	t.Parallel()
+	for _, core := range []pagedCore{{pages: 50_000}, {pages: 5, last: "2"}} {
+		pages := 0
+		err := adapters.WalkOpenHolds(t.Context(), core, func([]adapters.OpenHold) error {
+			pages++
+			return nil
+		})
+		if pages != core.pages || (err == nil) != (core.last == "") {
+			t.Errorf("read %d of %d pages: %v", pages, core.pages, err)
+		}
 	}
 }

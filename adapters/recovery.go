@@ -72,13 +72,14 @@ func (g Generation) Valid() bool { return ValidRef(g.History) && g.Number < 1<<5
 // WalkOpenHolds calls visit with each page of a core's open holds, and stops at the first error. It returns
 // ErrUnsupported for a core that cannot list them.
 func WalkOpenHolds(ctx context.Context, core Core, visit func(page []OpenHold) error) error {
-	const pagesMax = 10_000 // ends a list whose cursors form a loop
+	const pagesMax = 1_000_000
 	lister, ok := core.(HoldLister)
 	if !ok {
 		return ErrUnsupported
 	}
-	cursor := ""
-	for range pagesMax {
+	cursor, seen := "", map[string]bool{}
+	for len(seen) < pagesMax && !seen[cursor] {
+		seen[cursor] = true
 		page, next, err := lister.OpenHolds(ctx, cursor)
 		if err == nil {
 			err = visit(page)
