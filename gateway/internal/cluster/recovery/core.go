@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
+	"golang.org/x/sync/errgroup"
 
 	"gongji/adapters"
 	"gongji/consensus"
@@ -25,6 +26,7 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/record"
 )
 
 // coreClockSlack is how far the core system's clock may differ from the log's.
@@ -36,14 +38,17 @@ const (
 	coreRetryFirst = 50 * time.Millisecond
 )
 
-var errCursor = errors.New("recovery: the core system returned the same cursor twice when listing entries")
+const pagesMax = 1 << 20 // of one list
+
+var errCursor = errors.New("recovery: the core system returned the same cursor twice, or a list without an end")
 
 // coreReading is one reading of the core system.
 type coreReading struct {
 	*Rebuilder
 
+	job     *leader.Job
 	found   *facts
-	refs    map[string]*holdTimes // the references to look at
+	refs    map[string]*holdClues // the references to look at
 	entries []adapters.Movement
 	returns []*ledger.SuspenseResult
 	placed  map[string][]ledger.CoverHold // the backing holds of the lost interval, by grant
@@ -52,7 +57,11 @@ type coreReading struct {
 	unreleased map[string][]ledger.CoverHold
 }
 
-type holdTimes struct{ placed, ended time.Time }
+// holdClues is what the entries, the list of open holds and the backup say about a reference.
+type holdClues struct {
+	placed, ended  time.Time
+	listed, stored money.Amount // of a backing hold, in the list and in the backup
+}
 
 func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found *facts) error {
 	if r.Core == nil {
@@ -67,9 +76,11 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 	}
 	leader.Pause(ctx, wait)
 	c := &coreReading{
-		Rebuilder: r, found: found, refs: map[string]*holdTimes{}, placed: map[string][]ledger.CoverHold{},
+		Rebuilder: r, found: found, refs: map[string]*holdClues{}, placed: map[string][]ledger.CoverHold{},
 		unreleased: map[string][]ledger.CoverHold{},
+		job:        leader.BeginJob(r.Log, "recovery from the core system", "从核心系统恢复"),
 	}
+	defer c.job.End()
 	since := history.LostFrom.Add(-coreClockSlack)
 	for day := date.Of(since); day <= date.Of(r.Now().Add(coreClockSlack)); day++ {
 		err = c.readEntries(ctx, day, since)
@@ -77,23 +88,15 @@ func (r *Rebuilder) readCore(ctx context.Context, history *ledger.History, found
 			return err
 		}
 	}
-	within, cancel := context.WithTimeout(ctx, readMax)
-	defer cancel()
-	err = adapters.WalkOpenHolds(within, r.Core, func(page []adapters.OpenHold) error {
-		for _, h := range page {
-			c.note(h.Ref).placed = h.At
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, adapters.ErrUnsupported) {
+	if err = c.readOpenHolds(ctx); err != nil && !errors.Is(err, adapters.ErrUnsupported) {
 		return err
 	}
 	if err = r.Log.ReadStale(func(s consensus.Reader) error { return c.selectRefs(r.Ledger.View(s)) }); err != nil {
 		return err
 	}
-	for _, ref := range slices.Sorted(maps.Keys(c.refs)) {
-		if err = c.callCore(ctx, func(ctx context.Context) error { return c.readStatus(ctx, ref) }); err != nil {
-			return fmt.Errorf("recovery: %s: %w", ref, err)
+	for refs := range slices.Chunk(slices.Sorted(maps.Keys(c.refs)), pageMax) {
+		if err = c.readStatuses(ctx, refs); err != nil {
+			return err
 		}
 	}
 	if err = c.releaseOrphans(ctx); err != nil {
@@ -139,37 +142,47 @@ func (c *coreReading) callCore(ctx context.Context, call func(ctx context.Contex
 	}, backoff.WithContext(backoff.WithMaxRetries(wait, coreRetries), ctx))
 }
 
-func (c *coreReading) note(ref string) *holdTimes {
+func (c *coreReading) note(ref string) *holdClues {
 	if c.refs[ref] == nil {
-		c.refs[ref] = new(holdTimes)
+		c.refs[ref] = new(holdClues)
 	}
 	return c.refs[ref]
 }
 
-func (c *coreReading) readEntries(ctx context.Context, day date.Date, since time.Time) error {
-	for cursor := ""; ; {
-		var page []adapters.Movement
-		var next string
+// readPages visits a list of the core system. It retries a page that fails, so that a long list does not begin again.
+func readPages[T any](
+	ctx context.Context, c *coreReading, fetch func(context.Context, string) ([]T, string, error), visit func([]T) error,
+) error {
+	for cursor, next, seen := "", "", map[string]bool{}; !seen[cursor] && len(seen) < pagesMax; cursor = next {
+		var page []T
+		seen[cursor] = true
 		if err := c.callCore(ctx, func(ctx context.Context) error {
 			var failed error
-			page, next, failed = c.Core.Entries(ctx, day.Start(), cursor)
+			if page, next, failed = fetch(ctx, cursor); errors.Is(failed, adapters.ErrUnsupported) {
+				return backoff.Permanent(failed)
+			}
 			return failed
 		}); err != nil {
 			return err
 		}
+		if err := cmp.Or(visit(page), c.job.Yield(ctx, len(page))); err != nil || next == "" {
+			return err
+		}
+	}
+	return errCursor
+}
+
+func (c *coreReading) readEntries(ctx context.Context, day date.Date, since time.Time) error {
+	return readPages(ctx, c, func(ctx context.Context, cursor string) ([]adapters.Movement, string, error) {
+		return c.Core.Entries(ctx, day.Start(), cursor)
+	}, func(page []adapters.Movement) error {
 		for i := range page {
 			if !page[i].At.Before(since) {
 				c.readEntry(&page[i])
 			}
 		}
-		switch next {
-		case "":
-			return nil
-		case cursor:
-			return errCursor
-		}
-		cursor = next
-	}
+		return nil
+	})
 }
 
 func (c *coreReading) readEntry(e *adapters.Movement) {
@@ -194,6 +207,57 @@ func (c *coreReading) readEntry(e *adapters.Movement) {
 	}
 }
 
+// readOpenHolds reads the list that has every wallet of the region. It replaces the status of a backing hold
+// only if the backup has the same amount and no entry has ended the hold, so it may lag behind the entries or be
+// unordered. A SQL core system waits for its synchronous standbys once for each page.
+func (c *coreReading) readOpenHolds(ctx context.Context) error {
+	lister, ok := c.Core.(adapters.HoldLister)
+	if !ok {
+		return nil
+	}
+	fetch := func(_ context.Context, cursor string) ([]adapters.OpenHold, string, error) {
+		within, cancel := context.WithTimeout(ctx, readMax) // Without its index, a page takes longer than other calls.
+		defer cancel()
+		return lister.OpenHolds(within, cursor)
+	}
+	return readPages(ctx, c, fetch, func(page []adapters.OpenHold) error {
+		return c.Log.ReadStale(func(s consensus.Reader) error { return c.addOpenHolds(c.Ledger.View(s), page) })
+	})
+}
+
+// addOpenHolds sets the wallets aside that a page shows as they are in the backup, and notes all other references.
+func (c *coreReading) addOpenHolds(v ledger.View, page []adapters.OpenHold) error {
+	wallets := map[string][]ledger.CoverHold{}
+	for _, h := range page {
+		if id, number, isCover := ledger.ParseReserveRef(h.Ref); isCover {
+			wallets[id] = append(wallets[id], ledger.CoverHold{Number: number, Amount: money.Amount(h.Held)})
+		} else {
+			c.note(h.Ref).placed = h.At
+		}
+	}
+	var same ledger.Rebuild
+	for _, id := range slices.Sorted(maps.Keys(wallets)) {
+		cover, err := v.Cover(id)
+		if err != nil {
+			return err
+		}
+		open := wallets[id]
+		slices.SortFunc(open, func(a, b ledger.CoverHold) int { return a.Number - b.Number })
+		if cover != nil && cover.Call == 0 && slices.Equal(cover.Holds, open) && // A lost grant's cover always has a call.
+			!slices.ContainsFunc(cover.ListRefs(), func(ref string) bool { return c.refs[ref] != nil }) {
+			same.Covers = append(same.Covers, ledger.CoverFacts{GrantID: id, Number: open[len(open)-1].Number, Open: open})
+			continue
+		}
+		for _, h := range open {
+			c.note(ledger.FormatReserveRef(id, h.Number)).listed = h.Amount
+		}
+	}
+	if len(same.Covers) > 0 {
+		c.found.sameCovers = append(c.found.sameCovers, record.Encode(&same))
+	}
+	return nil
+}
+
 // selectRefs adds the holds that are open in the backup, and drops what is not the gateway's or has ended in the
 // backup.
 func (c *coreReading) selectRefs(v ledger.View) error {
@@ -206,7 +270,7 @@ func (c *coreReading) selectRefs(v ledger.View) error {
 		if isCover && ledger.RegionOfID(grantID) == c.Self {
 			cover, err := v.Cover(grantID)
 			for i := 0; cover != nil && i < len(cover.Holds); i++ {
-				c.note(ledger.FormatReserveRef(grantID, cover.Holds[i].Number))
+				c.note(ledger.FormatReserveRef(grantID, cover.Holds[i].Number)).stored = cover.Holds[i].Amount
 			}
 			failed = errors.Join(failed, err)
 			continue
@@ -232,16 +296,35 @@ func (c *coreReading) keepUnreturned(ctx context.Context, ref string, call func(
 	return c.propose(ctx, &ledger.KeepUnreturned{Ref: ref, Amount: money.Amount(unreturned.Load())})
 }
 
-func (c *coreReading) readStatus(ctx context.Context, ref string) error {
-	var status adapters.Hold
-	err := c.keepUnreturned(ctx, ref, func(ctx context.Context) error {
-		var failed error
-		status, failed = c.Core.Status(ctx, ref)
-		return failed
-	})
-	if err != nil {
-		return err
+// readStatuses queries a page of references concurrently, and adds the results in order.
+func (c *coreReading) readStatuses(ctx context.Context, refs []string) error {
+	statuses := make([]adapters.Hold, len(refs))
+	calls, calling := errgroup.WithContext(ctx)
+	calls.SetLimit(max(c.CoreCalls, 1))
+	for i, ref := range refs {
+		if h := c.refs[ref]; h.listed > 0 && h.listed == h.stored && h.ended.IsZero() {
+			statuses[i] = adapters.Hold{State: adapters.HoldOpen, Held: h.listed.Fen()}
+			continue
+		}
+		query := func(ctx context.Context) error {
+			var err error
+			if statuses[i], err = c.Core.Status(ctx, ref); err != nil {
+				return fmt.Errorf("recovery: %s: %w", ref, err)
+			}
+			return nil
+		}
+		calls.Go(func() error {
+			return c.callCore(calling, func(ctx context.Context) error { return c.keepUnreturned(ctx, ref, query) })
+		})
 	}
+	err := calls.Wait()
+	for i := 0; i < len(refs) && err == nil; i++ {
+		err = c.addStatus(refs[i], statuses[i])
+	}
+	return cmp.Or(err, c.job.Yield(ctx, len(refs)))
+}
+
+func (c *coreReading) addStatus(ref string, status adapters.Hold) error {
 	if grantID, number, isCover := ledger.ParseReserveRef(ref); isCover {
 		return c.addCoverHold(grantID, number, status)
 	}

@@ -40,6 +40,10 @@ type facts struct {
 	years   ordered[ledger.PremiumYearFacts]
 	grants  ordered[string] // the last notice of each grant and mandate
 
+	// sameCovers has an encoded ledger.Rebuild for each page of open holds, which takes about 50 bytes for a wallet. These
+	// wallets only skip the references that the core system may have rejected. Facts in covers take precedence.
+	sameCovers [][]byte
+
 	walletNotes []ledger.WalletNote
 	holdNotes   []ledger.HoldNote
 	payerNotes  ordered[ledger.HoldNote] // from this region's responses to a peer

@@ -11,6 +11,7 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -129,7 +130,7 @@ func (f *facts) addRefundTag(refundID, tag string) {
 	}
 }
 
-func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *facts) error {
+func (r *Rebuilder) proposeNotes(ctx context.Context, job *leader.Job, generation uint64, found *facts) error {
 	if r.Ledger.InForce().Format < ledger.FormatRoutine {
 		return nil
 	}
@@ -137,23 +138,21 @@ func (r *Rebuilder) proposeNotes(ctx context.Context, generation uint64, found *
 	for _, n := range found.payerNotes.list {
 		holdNotes = append(holdNotes, *n)
 	}
+	var pages []*ledger.RebuildNotes
 	for some := range slices.Chunk(holdNotes, pageMax) {
-		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Holds: some}); err != nil {
-			return err
-		}
+		pages = append(pages, &ledger.RebuildNotes{Generation: generation, Holds: some})
 	}
 	for some := range slices.Chunk(found.walletNotes, walletNotesMax) {
-		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Wallets: some}); err != nil {
-			return err
-		}
+		pages = append(pages, &ledger.RebuildNotes{Generation: generation, Wallets: some})
 	}
 	for some := range slices.Chunk(found.endNotes, pageMax) {
-		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Ends: some}); err != nil {
-			return err
-		}
+		pages = append(pages, &ledger.RebuildNotes{Generation: generation, Ends: some})
 	}
 	for some := range slices.Chunk(found.refundNotes, pageMax) {
-		if err := r.propose(ctx, &ledger.RebuildNotes{Generation: generation, Refunds: some}); err != nil {
+		pages = append(pages, &ledger.RebuildNotes{Generation: generation, Refunds: some})
+	}
+	for _, page := range pages {
+		if err := errors.Join(r.propose(ctx, page), job.Yield(ctx, 0)); err != nil {
 			return err
 		}
 	}

@@ -27,8 +27,8 @@ const (
 	bytesMax    = 512 << 20
 )
 
-// readMax bounds one attempt, so that a peer that responds slowly cannot keep the others waiting.
-const readMax = 20 * time.Minute
+// An attempt ends if progressBytes take longer than readMax, so that a slow peer cannot keep the others waiting.
+const readMax, progressBytes = 20 * time.Minute, 8 << 20
 
 // askAttempts is how often a page is requested before the whole attempt is given up.
 const askAttempts = 3
@@ -47,6 +47,7 @@ type peerReading struct {
 	acks     map[federation.Ack]bool          // that this region has signed
 	rejected int
 	slot     *largeSlot
+	stalled  *time.Timer // ends the attempt
 }
 
 // largeSlot is one attempt's claim on the slots for large readings.
@@ -76,7 +77,7 @@ func (s *largeSlot) release() {
 func (r *Rebuilder) readPeer(
 	ctx context.Context, history *ledger.History, source *ledger.Source, found *facts, slot *largeSlot,
 ) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, readMax)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keyID, signature, err := r.Sealer.Sign(r.announcementText(history.Epoch))
 	if err != nil {
@@ -85,11 +86,13 @@ func (r *Rebuilder) readPeer(
 	p := &peerReading{
 		Rebuilder: r, source: source, found: found, slot: slot, roots: federation.NewRootCache(r.Sealer, 1),
 		keys: map[string]*federation.Directory{}, acks: map[federation.Ack]bool{},
+		stalled: time.AfterFunc(readMax, cancel),
 		ask: ledger.RecoveryAsk{
 			Announcement: ledger.Announcement{Epoch: history.Epoch, KeyID: keyID, Signature: signature},
 			LostFrom:     history.LostFrom,
 		},
 	}
+	defer p.stalled.Stop()
 	if err = p.readOwnMessages(ctx); err == nil {
 		err = p.readPeerMessages(ctx)
 	}
@@ -138,6 +141,9 @@ func (p *peerReading) fetchPage(ctx context.Context) ([]ledger.KeptMessage, erro
 		return nil, ErrNotResumed
 	case tell.Waits != "":
 		return nil, errWaits
+	}
+	if p.slot.read%progressBytes+len(data) >= progressBytes {
+		p.stalled.Reset(readMax)
 	}
 	return tell.Messages, p.slot.add(ctx, len(data))
 }

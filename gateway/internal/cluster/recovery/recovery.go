@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/gateway/internal/support/record"
 )
 
 const (
@@ -68,6 +69,7 @@ type Rebuilder struct {
 	Now       func() time.Time
 	NewEpoch  func() uint64
 	CoreCall  time.Duration // the time limit of one call to the core system
+	CoreCalls int           // how many statuses are queried at the same time
 	Logger    *slog.Logger
 }
 
@@ -178,13 +180,29 @@ func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSourc
 }
 
 func (r *Rebuilder) proposeFacts(ctx context.Context, report *ledger.ReportSource, found *facts) error {
-	for _, page := range found.makePages() {
+	job := leader.BeginJob(r.Log, "storing of recovered records", "写入恢复的记录")
+	defer job.End()
+	store := func(page *ledger.Rebuild) error {
 		page.Generation, page.Source = report.Generation, report.Source
-		if err := r.propose(ctx, page); err != nil {
+		count := len(page.Covers) + len(page.Holds) + len(page.Legs) + len(page.Refunds) + len(page.Grants)
+		return errors.Join(r.propose(ctx, page), job.Yield(ctx, count))
+	}
+	hasChanged := func(f ledger.CoverFacts) bool { return found.covers.byID[f.GrantID] != nil }
+	for _, data := range found.sameCovers {
+		var page ledger.Rebuild
+		if err := record.Decode(data, &page); err != nil {
+			return err
+		}
+		if err := store(&ledger.Rebuild{Covers: slices.DeleteFunc(page.Covers, hasChanged)}); err != nil {
 			return err
 		}
 	}
-	return r.proposeNotes(ctx, report.Generation, found)
+	for _, page := range found.makePages() {
+		if err := store(page); err != nil {
+			return err
+		}
+	}
+	return r.proposeNotes(ctx, job, report.Generation, found)
 }
 
 func (r *Rebuilder) propose(ctx context.Context, c state.Command) error {

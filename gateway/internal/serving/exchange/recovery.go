@@ -36,7 +36,7 @@ func (s *Exchange) makeRebuilder() *recovery.Rebuilder {
 	return &recovery.Rebuilder{
 		Self: s.Self, Log: s.Log, Ledger: s.Ledger, Sealer: s.Sealer, Core: s.Core, Ask: s.askRecovery, Now: s.Now,
 		NewEpoch: s.NewEpoch, CoreCall: s.Timing.CoreCall, Logger: s.Logger, Leftovers: s.listLeftovers,
-		Archives: s.Archives, CheckCore: s.CheckCore, FindAccount: s.findAccount,
+		Archives: s.Archives, CheckCore: s.CheckCore, FindAccount: s.findAccount, CoreCalls: s.CoreCalls,
 	}
 }
 
