@@ -15,9 +15,10 @@ import (
 	"gongji/consensus/raftlog/internal/kv"
 )
 
-// ViewSnapshot checks this node's newest snapshot and calls view with it. The snapshot is not removed meanwhile, but
-// the log is truncated as usual. Errors: ErrNoBackup if the newest snapshot is not one that this node took itself,
-// ErrSnapshot, consensus.ErrNoLeader before raft runs, those of view.
+// ViewSnapshot calls view with this node's newest snapshot. A table is checked when view opens it, so an incremental
+// backup reads only new tables. The other files are checked first. The snapshot is not removed meanwhile, but the log
+// is truncated as usual. Errors: ErrNoBackup if the newest snapshot is not one that this node took itself, ErrSnapshot
+// (also from Open), consensus.ErrNoLeader before raft runs, those of view.
 func (n *Node) ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) error) error {
 	p, err := n.activeParts()
 	if err != nil {
@@ -31,12 +32,23 @@ func (n *Node) ViewSnapshot(ctx context.Context, view func(consensus.Snapshot) e
 	s.holdSnapshot(meta.ID)
 	defer s.releaseSnapshot(meta.ID)
 	dir := s.fs.PathJoin(s.dir, meta.ID)
-	if err = checkSnapshot(s.fs, dir, meta, func(int64) error { return ctx.Err() }); err != nil {
+	if err = checkSums(s.fs, dir, meta, func(int64) error { return ctx.Err() }); err != nil {
 		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	files, err := listSnapshotFiles(ctx, s.fs, dir, meta.Tar)
 	if err != nil {
 		return err
+	}
+	for i, f := range files {
+		if path.Ext(f.Name) != kv.TableSuffix {
+			continue
+		}
+		files[i].Open = func() (io.ReadCloser, error) {
+			if failed := kv.CheckTable(s.fs, s.fs.PathJoin(dir, f.Name)); failed != nil {
+				return nil, fmt.Errorf("%w: %w", ErrSnapshot, failed)
+			}
+			return f.Open()
+		}
 	}
 	return kv.ViewCheckpoint(s.fs, s.fs.PathJoin(dir, dbName), func(shown consensus.Snapshot) error {
 		shown.Files = files

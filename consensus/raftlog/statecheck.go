@@ -50,6 +50,14 @@ func fileChecksums(fs vfs.FS, db string) (map[string]uint32, error) {
 // checkSnapshot reads a whole snapshot and compares sizes and checksums. Snapshots of the first
 // release have checksums in their tables only. Before each file it calls pace with the file's size.
 func checkSnapshot(fs vfs.FS, dir string, meta snapMeta, pace func(size int64) error) error {
+	if err := checkSums(fs, dir, meta, pace); err != nil || meta.Tar {
+		return err
+	}
+	return checkTables(fs, fs.PathJoin(dir, dbName), pace)
+}
+
+// checkSums checks a snapshot's size, and the content of all files except the tables.
+func checkSums(fs vfs.FS, dir string, meta snapMeta, pace func(size int64) error) error {
 	size, err := contentSize(fs, dir, meta.Tar)
 	if err != nil {
 		return fmt.Errorf("%w: snapshot %s: %w", fault.ErrDamaged, dir, err)
@@ -74,10 +82,7 @@ func checkSnapshot(fs vfs.FS, dir string, meta snapMeta, pace func(size int64) e
 			return fmt.Errorf("%w: snapshot %s: %s has a wrong checksum", fault.ErrDamaged, dir, name)
 		}
 	}
-	if meta.Tar {
-		return nil
-	}
-	return checkTables(fs, content, pace)
+	return nil
 }
 
 // paceFile calls pace with the size of a file. A missing file is found when it is read.
