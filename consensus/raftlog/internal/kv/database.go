@@ -9,6 +9,7 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -27,6 +28,7 @@ type database struct {
 
 	closing   chan struct{} // closed by beginClose
 	closeOnce sync.Once
+	replaced  atomic.Bool // set when ReplaceLive begins to wait for the views
 
 	lock    chan struct{} // buffered 1; guards the next fields. No mutex, since its holder may wait for the disk
 	applied Mark          // of the last whole entry in the buffer

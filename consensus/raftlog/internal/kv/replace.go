@@ -27,6 +27,9 @@ func (s *Store) ReplaceLive(ctx context.Context, moveFiles func() error) error {
 	}
 	db, swap := s.db, make(chan struct{})
 	s.db, s.replaceDone = nil, swap
+	if db != nil {
+		db.replaced.Store(true)
+	}
 	idle := s.noReadersLocked()
 	s.mu.Unlock()
 	var err error

@@ -122,6 +122,9 @@ func (r *stateReader) Get(key []byte) ([]byte, bool) {
 	return value, ok
 }
 
+// IsReplaced reports whether the node waits for this view to end, in order to replace its state.
+func (r *stateReader) IsReplaced() bool { return r.db.replaced.Load() }
+
 // panicOn panics if there is an error, which ends the view.
 func (r *stateReader) panicOn(err error) {
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	exportTimeout = 10 * time.Minute
+	exportSilence = time.Hour        // A node may read millions of records before it has the next row.
 	exportSummary = "Gongji-Summary" // the HTTP trailer that ends a complete file
 )
 
@@ -60,11 +60,22 @@ func (b *bookMovements) Run(ctx context.Context, p *cli.Program) error {
 	return b.downloadTo(ctx, p, "/admin/v1/book/movements?"+asked.Encode())
 }
 
+// progressWriter restarts a timer whenever data arrives.
+type progressWriter struct{ silent *time.Timer }
+
+func (w progressWriter) Write(p []byte) (int, error) {
+	w.silent.Reset(exportSilence)
+	return len(p), nil
+}
+
 // downloadTo writes the answer into a file that only its owner may read, because it has identities in it. An incomplete
 // file is removed.
 func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	interrupted := cli.Errorf("the export was interrupted: run the command again / 导出中断，请重试")
+	silent := time.AfterFunc(exportSilence, func() { cancel(interrupted) })
+	defer silent.Stop()
 	response, err := e.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return err
@@ -77,11 +88,11 @@ func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path stri
 	if err != nil {
 		return errors.Join(cli.UsageErrorf("%w", err), response.Body.Close())
 	}
-	_, err = io.Copy(f, response.Body)
+	_, err = io.Copy(io.MultiWriter(f, progressWriter{silent}), response.Body)
 	err = errors.Join(err, response.Body.Close(), f.Close())
 	summary := response.Trailer.Get(exportSummary)
 	if err == nil && summary == "" {
-		err = cli.Errorf("the export was interrupted: run the command again / 导出中断，请重试")
+		err = interrupted
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(e.Out))

@@ -49,7 +49,7 @@ func (c *clearingExport) exportClaim(ctx context.Context, p *cli.Program) error 
 
 // fetchClaim waits as long as an export, because the node reads every payment of the month.
 func (c *clearingExport) fetchClaim(ctx context.Context, p *cli.Program, claim *admin.Claim) error {
-	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
+	ctx, cancel := context.WithTimeout(ctx, exportSilence)
 	defer cancel()
 	path := cli.ClearingPath + "/institutions?month=" + url.QueryEscape(c.Month)
 	response, err := c.StartCall(ctx, cli.Call{Method: http.MethodGet, Path: path})

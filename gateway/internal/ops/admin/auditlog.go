@@ -6,6 +6,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"io"
 	"net/http"
 	"strconv"
 
@@ -25,7 +26,7 @@ func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 			"from 为记录编号，从 1 开始。")
 	}
 	begun := false
-	err = s.exportView(w, q, auditTimeout, func(_ context.Context, r consensus.Reader) error {
+	err = s.exportView(w, q, exportStall, func(_ context.Context, r consensus.Reader, out io.Writer) error {
 		v := s.Ledger.View(r)
 		head, failed := v.AuditHead()
 		if failed != nil {
@@ -33,7 +34,7 @@ func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, er
 		}
 		begun = true
 		w.Header().Set("Content-Type", "application/x-ndjson")
-		return archive.WriteAudit(w, s.Config.Region, v, max(from, head.Forgotten+1), head.Number)
+		return archive.WriteAudit(out, s.Config.Region, v, max(from, head.Forgotten+1), head.Number)
 	})
 	if err != nil && !begun {
 		return nil, refuse(code.NoLeader)

@@ -7,11 +7,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
@@ -23,11 +23,8 @@ import (
 	"gongji/gateway/internal/ops/bookentry"
 )
 
-const (
-	exportTimeout = 9 * time.Minute
-	// exportSummary is the HTTP trailer that ends a complete file.
-	exportSummary = "Gongji-Summary"
-)
+// exportSummary is the HTTP trailer that ends a complete file.
+const exportSummary = "Gongji-Summary"
 
 // bookExport is one export in progress.
 type bookExport struct {
@@ -54,12 +51,12 @@ func (s *Server) exportBook(
 			"from 和 to 须为日期 YYYY-MM-DD。")
 	}
 	e := &bookExport{s: s, from: from, to: to}
-	err := s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View) error {
+	err := s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View, out io.Writer) error {
 		e.v = v
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
 		var failed error
-		if e.sheet, failed = spreadsheet.NewCSVWriter(w, header...); failed != nil {
+		if e.sheet, failed = spreadsheet.NewCSVWriter(out, header...); failed != nil {
 			return failed
 		}
 		failed = e.v.Accounts(func(no string, a adapters.Account, _ money.Amount) error {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -88,10 +89,10 @@ func (s *Server) exportClearing(w http.ResponseWriter, q *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	err = s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View) error {
+	err = s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View, out io.Writer) error {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
-		rows, net, failed := clearing.WriteMovements(ctx, w, v, statement, peer)
+		rows, net, failed := clearing.WriteMovements(ctx, out, v, statement, peer)
 		if begun, failed = true, cmp.Or(v.TakeArchiveError(), failed); failed == nil {
 			w.Header().Set(exportSummary, fmt.Sprintf("rows %d, sum %s", rows, net))
 		}

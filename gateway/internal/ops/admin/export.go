@@ -3,10 +3,12 @@ package admin
 // This file exports the state for checking its invariants.
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 
@@ -31,15 +33,18 @@ func (s *Server) exportState(w http.ResponseWriter, r *http.Request) (any, error
 	if err != nil {
 		return nil, err
 	}
-	out, lines := json.NewEncoder(w), 0
-	err = s.exportView(w, r, auditTimeout, func(_ context.Context, r consensus.Reader) error {
-		return export.WriteAll(r, func(l client.AuditLine) error {
+	lines := 0
+	err = s.exportView(w, r, exportStall, func(_ context.Context, r consensus.Reader, out io.Writer) error {
+		buffer := bufio.NewWriter(out)
+		encoder := json.NewEncoder(buffer)
+		failed := export.WriteAll(r, func(l client.AuditLine) error {
 			if lines++; l.End != nil {
 				st := s.Log.Status()
 				l.End.Index, l.End.Digest, l.End.Stamp = st.AppliedIndex, st.Digest, st.LastStamp
 			}
-			return out.Encode(l)
+			return encoder.Encode(l)
 		})
+		return cmp.Or(failed, buffer.Flush())
 	})
 	if err != nil && lines == 0 {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -224,7 +225,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 // exportGrants writes the grants of one consistent state. A file without the trailer is incomplete.
 func (s *Server) exportGrants(w http.ResponseWriter, q *http.Request) (any, error) {
 	began := false
-	err := s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
+	err := s.exportView(w, q, exportStall, func(ctx context.Context, r consensus.Reader, out io.Writer) error {
 		began = true
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		w.Header().Set("Trailer", exportSummary)
@@ -232,7 +233,7 @@ func (s *Server) exportGrants(w http.ResponseWriter, q *http.Request) (any, erro
 			View: s.Ledger.View(r), Vault: s.Vault, Today: date.Of(s.Now()),
 			BenefitYear: s.Ledger.InForce().BenefitYear(s.Now()),
 		}
-		sum, failed := e.Export(ctx, w)
+		sum, failed := e.Export(ctx, out)
 		if failed == nil {
 			w.Header().Set(exportSummary, fmt.Sprintf("rows=%d,wallet_left=%s,used_year=%s,used_month=%s",
 				sum.Rows, sum.WalletLeft, sum.UsedYear, sum.UsedMonth))

@@ -6,8 +6,11 @@
 package admin
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -32,6 +35,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/ops/overview"
@@ -47,7 +51,8 @@ import (
 const (
 	headerTimeout = 5 * time.Second
 	headerMax     = 16 << 10
-	auditTimeout  = 2 * time.Minute
+	exportStall   = 2 * time.Minute // for one write, because a client that stops reading holds the view
+	exportPage    = 1024            // records that are scanned, and lines that are written, between two yields
 )
 
 // Log is the region's log, with what operators do to the node itself.
@@ -158,26 +163,77 @@ func (s *Server) readState(ctx context.Context, read func(ledger.View) error) er
 	return s.Log.Read(ctx, func(r consensus.Reader) error { return s.Ledger.ReadWithArchives(r, read) })
 }
 
-// exportView calls write with the region's newest state and a limit of time. The limit counts for the client too: one
-// that stops reading would otherwise hold the view, and with it a snapshot from another node or a repair of this one.
-func (s *Server) exportView(
-	w http.ResponseWriter, q *http.Request, limit time.Duration, write func(context.Context, consensus.Reader) error,
-) error {
-	err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(limit))
-	if err != nil && !errors.Is(err, http.ErrNotSupported) { // without a connection nobody can stop reading
-		return err
+// pacedExport is the state that an export reads, and the response that it writes.
+type pacedExport struct {
+	consensus.Reader
+
+	w     http.ResponseWriter
+	stall time.Duration
+	yield func() error
+
+	reads, lines, yielded int64
+	err                   error
+}
+
+func (e *pacedExport) count(reads, lines int64) {
+	if e.reads, e.lines = e.reads+reads, e.lines+lines; e.reads+e.lines >= e.yielded+exportPage {
+		e.yielded, e.err = e.reads+e.lines, e.yield()
 	}
-	ctx, cancel := context.WithTimeout(q.Context(), limit)
+}
+
+func (e *pacedExport) Scan(lo, hi []byte, visit func(key, value []byte) bool) {
+	e.Reader.Scan(lo, hi, func(key, value []byte) bool {
+		e.count(1, 0)
+		return visit(key, value)
+	})
+}
+
+func (e *pacedExport) Write(p []byte) (int, error) {
+	if e.count(0, int64(bytes.Count(p, []byte{'\n'}))); e.err != nil {
+		return 0, e.err
+	}
+	e.setDeadline(time.Now().Add(e.stall))
+	defer e.setDeadline(time.Time{}) // HTTP/2 also enforces a deadline between writes.
+	return e.w.Write(p)
+}
+
+func (e *pacedExport) setDeadline(at time.Time) {
+	_ = http.NewResponseController(e.w).SetWriteDeadline(at) // It fails only without a connection.
+}
+
+// exportView calls write with the region's newest state. The export ends early if a write takes longer than stall, or
+// if its view keeps the node from installing a snapshot.
+func (s *Server) exportView(
+	w http.ResponseWriter, q *http.Request, stall time.Duration,
+	write func(context.Context, consensus.Reader, io.Writer) error,
+) error {
+	ctx, cancel := context.WithCancel(q.Context())
 	defer cancel()
-	return s.Log.Read(ctx, func(r consensus.Reader) error { return write(ctx, r) })
+	waiting := time.AfterFunc(stall, cancel)
+	defer waiting.Stop()
+	return s.Log.Read(ctx, func(r consensus.Reader) error {
+		waiting.Stop()
+		job := leader.BeginJob(s.Log, "export "+q.URL.Path, "导出 "+q.URL.Path)
+		defer job.End()
+		e := &pacedExport{Reader: r, w: w, stall: stall}
+		e.yield = func() error {
+			if view, ok := r.(interface{ IsReplaced() bool }); ok && view.IsReplaced() {
+				cancel()
+			}
+			job.SetProgress(cmp.Or(e.lines, e.reads), 0)
+			return job.Yield(ctx, 0)
+		}
+		defer func() { e.setDeadline(time.Now().Add(stall)) }() // for the rest of the response
+		return write(ctx, e, e)
+	})
 }
 
 // exportWithArchives is exportView for exports that also read payment archives.
 func (s *Server) exportWithArchives(
-	w http.ResponseWriter, q *http.Request, write func(context.Context, ledger.View) error,
+	w http.ResponseWriter, q *http.Request, write func(context.Context, ledger.View, io.Writer) error,
 ) error {
-	return s.exportView(w, q, exportTimeout, func(ctx context.Context, r consensus.Reader) error {
-		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error { return write(ctx, v) })
+	return s.exportView(w, q, exportStall, func(ctx context.Context, r consensus.Reader, out io.Writer) error {
+		return s.Ledger.ReadWithArchives(r, func(v ledger.View) error { return write(ctx, v, out) })
 	})
 }
 

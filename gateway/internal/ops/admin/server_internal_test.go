@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -22,9 +23,9 @@ func TestExportToSlowClient(t *testing.T) {
 	ended := make(chan error, 1)
 	s := &Server{Deps: Deps{Log: emptyLog{}}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		ended <- s.exportView(w, q, 100*time.Millisecond, func(context.Context, consensus.Reader) error {
+		ended <- s.exportView(w, q, 100*time.Millisecond, func(_ context.Context, _ consensus.Reader, out io.Writer) error {
 			for page := make([]byte, 1<<16); ; {
-				if _, err := w.Write(page); err != nil {
+				if _, err := out.Write(page); err != nil {
 					return err
 				}
 			}

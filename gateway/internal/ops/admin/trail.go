@@ -4,6 +4,7 @@ package admin
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 
@@ -47,7 +48,7 @@ func (s *Server) splitClaim(w http.ResponseWriter, q *http.Request) (any, error)
 		return nil, err
 	}
 	var out *admin.Claim
-	err = s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View) error {
+	err = s.exportWithArchives(w, q, func(ctx context.Context, v ledger.View, _ io.Writer) error {
 		split, failed := s.Exchange.Clearer().SplitClaim(ctx, v, month)
 		for i := 0; failed == nil && i < len(split.Rows); i++ {
 			if row := &split.Rows[i]; row.Institution != "" {

@@ -39,13 +39,12 @@ func (e *Exporter) Export(ctx context.Context, w io.Writer) (ledger.ImportTotals
 		cells[i] = columns[i].Name
 	}
 	out, err := spreadsheet.NewCSVWriter(w, cells...)
-	for after := ""; err == nil; err = ctx.Err() {
-		next := state.Keys(e.View.State, []byte{state.KeyByPayer}, after, 1)
-		if len(next) == 0 {
-			return sum, out.Flush()
+	last := ""
+	e.View.State.Scan([]byte{state.KeyByPayer}, []byte{state.KeyByPayer + 1}, func(key, _ []byte) bool {
+		payer := state.SplitKey(key[1:])[0]
+		if payer == last || err != nil {
+			return err == nil
 		}
-		payer := state.SplitKey([]byte(next[0]))[0]
-		after = state.JoinKey(payer) + "\xff" // behind the length of any ID
 		rows, failed := e.describePayer(payer)
 		for i := 0; i < len(rows) && failed == nil; i++ {
 			values := listCells(&rows[i])
@@ -54,12 +53,14 @@ func (e *Exporter) Export(ctx context.Context, w io.Writer) (ledger.ImportTotals
 			}
 			failed = out.Write(cells...)
 		}
-		if failed != nil {
-			return sum, failed
-		}
 		sum.Add(SumRows(rows))
+		last, err = payer, cmp.Or(failed, ctx.Err())
+		return true
+	})
+	if err != nil {
+		return sum, err
 	}
-	return sum, err
+	return sum, out.Flush()
 }
 
 // describePayer returns the rows of one payer. The state has only the account's use of its quota, so that sum is
@@ -120,36 +121,44 @@ func describeGrant(v ledger.View, g *ledger.GrantRecord, day date.Date) (admin.G
 		}
 		*into = use.Used.String()
 	}
-	for _, purpose := range policy.PremiumPurposes() {
-		p, err := describePremium(v, g, purpose)
-		if err != nil {
-			return row, err
-		}
-		if p.Mandate || p.PaidYear > 0 {
-			row.Premiums = append(row.Premiums, p)
-		}
-	}
-	return row, nil
+	var err error
+	row.Premiums, err = describePremiums(v, g)
+	return row, err
 }
 
-// describePremium returns a grant's mandate, and the last year that any payer of this region has paid for its
+// describePremiums returns a grant's mandates, and the last years that any payer of this region has paid for its
 // beneficiary.
-func describePremium(v ledger.View, g *ledger.GrantRecord, p policy.Purpose) (admin.GrantPremium, error) {
-	imported, err := state.Value[ledger.PaidYear](v.State, state.KeyImport, ledger.PaidYearKey(string(g.Beneficiary), p))
-	out := admin.GrantPremium{Purpose: string(p), PaidYear: max(g.Origin.LastPaid(p), imported.Year)}
+func describePremiums(v ledger.View, g *ledger.GrantRecord) ([]admin.GrantPremium, error) {
+	var all []ledger.Mandate
+	own := new(ledger.MandatesRecord)
 	ofBeneficiary := state.Key(state.KeyByBeneficiary, state.JoinKey(string(g.Beneficiary)))
 	for _, key := range state.Keys(v.State, ofBeneficiary, "", math.MaxInt) {
-		id := ledger.LastPart(key)
-		mandates, failed := v.Mandates(id)
-		if err = cmp.Or(err, failed); mandates == nil {
+		mandates, err := v.Mandates(ledger.LastPart(key))
+		if err != nil {
+			return nil, err
+		}
+		if mandates == nil {
 			continue
 		}
-		if m := mandates.ActiveMandate(p); m != nil && id == g.ID {
+		if all = append(all, mandates.List...); ledger.LastPart(key) == g.ID {
+			own = mandates
+		}
+	}
+	var list []admin.GrantPremium
+	for _, p := range policy.PremiumPurposes() {
+		imported, err := state.Value[ledger.PaidYear](v.State, state.KeyImport, ledger.PaidYearKey(string(g.Beneficiary), p))
+		if err != nil {
+			return nil, err
+		}
+		out := admin.GrantPremium{Purpose: string(p)}
+		if m := own.ActiveMandate(p); m != nil {
 			out.Mandate, out.MaxAmount = true, formatLimit(m.MaxAmount)
 		}
-		out.PaidYear = max(out.PaidYear, findLastPaid(mandates.List, p))
+		if out.PaidYear = max(g.Origin.LastPaid(p), imported.Year, findLastPaid(all, p)); out.Mandate || out.PaidYear > 0 {
+			list = append(list, out)
+		}
 	}
-	return out, err
+	return list, nil
 }
 
 func findLastPaid(mandates []ledger.Mandate, p policy.Purpose) int {
