@@ -8,7 +8,7 @@
 // This limits the size of the state, and tolerates the loss of a minority of disks. After a crash at any point,
 // the whole file is written again.
 //
-// For evidence, evidence.go decides when a file is closed, and pace.go limits the write rate. evidencefile.go defines
+// For evidence, evidence.go decides when a file is closed, and limits the write rate. evidencefile.go defines
 // the file format, and evidenceindex.go defines its index. evidencereader.go reads archives for bundles and traces, and
 // evidenceverify.go verifies a folder. evidencecheck.go finds missing and corrupted files. The code for the audit log
 // is in audit.go, auditfile.go and auditverify.go.
@@ -21,6 +21,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -325,6 +326,8 @@ func (a *Archivist) confirmFiles(ctx context.Context) error {
 
 // dropOldest deletes the content of the oldest files from the state, as far as it is due.
 func (a *Archivist) dropOldest(ctx context.Context, root *os.Root) error {
+	job := leader.BeginJob(a.Log, "removal of archived records", "清理已归档记录")
+	defer job.End()
 	for left := dropsAtOnce; left > 0; {
 		due, need, err := a.findDue()
 		if err != nil || due == nil {
@@ -335,7 +338,7 @@ func (a *Archivist) dropOldest(ctx context.Context, root *os.Root) error {
 		}
 		for before := left; left > 0; left-- {
 			o, err := leader.Propose(ctx, a.Log, a.series.drop(due.number, need))
-			if err != nil || o.Code != "" && left == before {
+			if err = cmp.Or(err, job.Yield(ctx, 0)); err != nil || o.Code != "" && left == before {
 				return err
 			}
 			if o.Code != "" { // nothing is left of it

@@ -163,9 +163,11 @@ func (s *evidenceSeries) writeLines(
 	}
 	w, err := newEvidenceWriter(newContentWriter(out, s.isCompressing()), s.Sealer.Hash, s.Region, a.No, previous.Digest)
 	var cursor ledger.ArchiveCursor
-	for pace := newPace(a); err == nil && !cursor.IsAtEnd(a); {
-		if err = pace.awaitPage(ctx); err == nil {
-			err = s.writePage(w, a, &cursor)
+	job := leader.BeginJob(s.Log, "archiving of evidence", "证据归档")
+	defer job.End()
+	for job.Rate = chooseRate(a); err == nil && !cursor.IsAtEnd(a); {
+		if err = s.writePage(w, a, &cursor); err == nil && !cursor.IsAtEnd(a) {
+			err = job.Yield(ctx, pageMessages)
 		}
 	}
 	if err != nil {
@@ -173,6 +175,15 @@ func (s *evidenceSeries) writeLines(
 	}
 	s.fresh = w
 	return w.writeEnd()
+}
+
+const pageMessages = 256 // a few milliseconds of work
+
+// chooseRate returns how many messages are written in a second. All nodes write at the same time, so the rate is low,
+// but the archive is finished long before the next one is due.
+func chooseRate(a *ledger.ArchiveRecord) int {
+	const rateMin, lead = 2000, 3
+	return max(rateMin, int(lead*float64(a.CountMessages())/max(a.Cut.Sub(a.Since).Seconds(), 1)))
 }
 
 // writePage writes about pageMessages, from a view of their own: what was cut never changes until it is dropped.

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// cutStepsMax limits the commands of a cut in one look, so that archiving leaves most of the log to payments.
+	// cutStepsMax limits the commands of a cut in one look, so that earlier files are written and dropped too.
 	cutStepsMax = 256
 	// paymentsKeepMax is how long a sealed archive stays in the state, so that a restarting node can still write it.
 	paymentsKeepMax = time.Hour
@@ -71,11 +71,14 @@ func (s *paymentSeries) closeNext(ctx context.Context, _ *os.Root) error {
 	no, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (uint64, error) {
 		return v.NextPaymentCut(s.Now(), s.age)
 	})
+	job := leader.BeginJob(s.Log, "archiving of payments", "支付归档")
+	defer job.End()
 	for step := 0; err == nil && no > 0 && step < cutStepsMax; step++ {
 		var o state.Outcome
 		if o, err = leader.Propose(ctx, s.Log, &ledger.CutPayments{No: no, Age: s.age}); o.Replay || o.Code != "" {
 			break
 		}
+		err = cmp.Or(err, job.Yield(ctx, 0))
 	}
 	if err != nil {
 		return err
@@ -115,11 +118,13 @@ func (s *paymentSeries) visitFiles(v ledger.View, behind uint64, visit func(*fil
 func (s *paymentSeries) writePages(ctx context.Context, out io.Writer, a *ledger.PaymentArchive) error {
 	w, roots := table.NewWriter(out), make([]digest, a.Pages)
 	var data []byte
+	job := leader.BeginJob(s.Log, "archiving of payments", "支付归档")
+	defer job.End()
 	for page := range a.Pages {
 		p, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (*ledger.BundlePage, error) {
 			return v.BundlePage(a.No, page)
 		})
-		if err = cmp.Or(err, ctx.Err(), w.Err()); err != nil || p == nil {
+		if err = cmp.Or(err, job.Yield(ctx, ledger.PageBundles), w.Err()); err != nil || p == nil {
 			return cmp.Or(err, errDropped)
 		}
 		roots[page], data = p.Root(s.Sealer.Hash), record.Append(data[:0], p)

@@ -175,12 +175,14 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 			return err
 		}
 		m.Name = newShippedName(m)
-		return j.storeSnapshot(ctx, s.Files, x.Signer)
+		pace := leader.BeginJob(x.Log, "backup of the state's files", "备份状态文件")
+		defer pace.End()
+		return j.storeSnapshot(ctx, s.Files, x.Signer, pace)
 	})
 }
 
-func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, signer *Signer) error {
-	state, signature, err := signer.signFiles(files)
+func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, s *Signer, pace *leader.Job) error {
+	state, signature, err := s.signFiles(files)
 	if err != nil {
 		return err
 	}
@@ -194,7 +196,8 @@ func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile,
 		if j.isStored(f) && j.vouched[f.SHA256] {
 			continue
 		}
-		if err = j.storeFile(ctx, f, files[i].Open); err != nil {
+		pace.SetProgress(int64(i), int64(len(files)))
+		if err = cmp.Or(j.storeFile(ctx, f, files[i].Open), pace.Yield(ctx, 1)); err != nil {
 			return err
 		}
 	}

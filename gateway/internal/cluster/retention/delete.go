@@ -22,10 +22,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-const (
-	pagePause  = 20 * time.Millisecond // between two pages of persons, which leaves time for payments
-	problemMax = 1024                  // bytes of a report's error text
-)
+const problemMax = 1024 // bytes of a report's error text
 
 // cleanNode removes this node's expired files. It first applies an order that a restore has left in the folder.
 func (k *Keeper) cleanNode(ctx context.Context, d *ledger.Deletion) error {
@@ -112,7 +109,9 @@ func (k *Keeper) advanceOrder(ctx context.Context, d *ledger.Deletion) error {
 	if d.KeyID == "" {
 		return k.signOrder(ctx, d)
 	}
-	for ; k.Ledger.InForce().MayDeletePersons(); leader.Pause(ctx, pagePause) {
+	job := leader.BeginJob(k.Log, "deletion of expired identities", "删除到期身份信息")
+	defer job.End()
+	for k.Ledger.InForce().MayDeletePersons() {
 		page, err := leader.ReadState(ctx, k.Log, k.Ledger, func(v ledger.View) (*ledger.DeletePersons, error) {
 			current, err := v.Deletion()
 			page, _, failed := v.FindExpiredPersons(&current)
@@ -122,6 +121,9 @@ func (k *Keeper) advanceOrder(ctx context.Context, d *ledger.Deletion) error {
 			return err
 		}
 		if out, err := leader.Propose(ctx, k.Log, page); err != nil || out.Code != "" || page.Last {
+			return err
+		}
+		if err = job.Yield(ctx, len(page.Tokens)); err != nil {
 			return err
 		}
 	}

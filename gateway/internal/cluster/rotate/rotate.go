@@ -183,7 +183,7 @@ func (r *Rotator) confirmKey(ctx context.Context, under *ledger.RotationRecord) 
 // the records.
 func (r *Rotator) advanceRotation(ctx context.Context, under *ledger.RotationRecord) error {
 	if under.Stage == ledger.RotationMoving {
-		return r.walkRecords(ctx)
+		return r.walkRecords(ctx, under)
 	}
 	members := r.members()
 	if r.explainWait(members, under) != "" {

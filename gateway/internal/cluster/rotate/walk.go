@@ -6,17 +6,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// walkRecords goes through as many records as the rate allows until the next look.
-func (r *Rotator) walkRecords(ctx context.Context) error {
-	left := max(int(float64(r.Timing.Rate)*r.Timing.Look.Seconds()), 1)
-	for left > 0 && ctx.Err() == nil {
-		c, err := r.makePage(left)
+// walkRecords goes through the records until the next look.
+func (r *Rotator) walkRecords(ctx context.Context, under *ledger.RotationRecord) error {
+	job := leader.BeginJob(r.Log, "key rotation", "密钥轮换")
+	defer job.End()
+	job.Rate = r.Timing.Rate
+	job.SetProgress(under.Seen, 0)
+	for began := time.Now(); time.Since(began) < r.Timing.Look && ctx.Err() == nil; {
+		c, err := r.makePage(int(float64(r.Timing.Rate) * r.Timing.Look.Seconds()))
 		if err != nil || c == nil {
 			r.pageError = err
 			return err
@@ -29,7 +33,7 @@ func (r *Rotator) walkRecords(ctx context.Context) error {
 			return nil // another leader was faster: the next look sees where the walk stands
 		}
 		r.Metrics.records.WithLabelValues(c.Step.String()).Add(float64(len(c.Tokens) + len(c.Sealed)))
-		left -= max(int(c.Seen), 1)
+		_ = job.Yield(ctx, max(int(c.Seen), 1)) // The loop checks the context.
 	}
 	return nil
 }

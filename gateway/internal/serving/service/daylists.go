@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/api"
 )
@@ -40,7 +41,9 @@ func (s *Service) RefundsOfDay(ctx context.Context, q ledger.DayQuery, limit int
 
 // BillOfDay returns one page. It may be asked on any node.
 func (s *Service) BillOfDay(ctx context.Context, q ledger.DayQuery, limit int) (api.DayPage[api.BillRow], error) {
-	return readDayPage(ctx, s, q, limit, func(v ledger.View, e *ledger.DayEntry) (api.BillRow, error) {
+	job := leader.BeginJob(s.Log, "daily bill", "日账单")
+	defer job.End()
+	page, err := readDayPage(ctx, s, q, limit, func(v ledger.View, e *ledger.DayEntry) (api.BillRow, error) {
 		row, id := api.BillRow{Entry: e}, e.ID
 		var err error
 		if e.Refunded > 0 {
@@ -52,6 +55,10 @@ func (s *Service) BillOfDay(ctx context.Context, q ledger.DayQuery, limit int) (
 		row.Payment, err = orNotFound(v.Payment(id))
 		return row, err
 	})
+	if page.More {
+		_ = job.Yield(ctx, 0) // The page is valid even if its time limit ends the pause.
+	}
+	return page, err
 }
 
 // readDayPage reads a page of a list. For the first one of payments or refunds it goes on through the day's entries, to

@@ -3,6 +3,7 @@ package reconcile
 // This file compares the captures and refunds of a day with those that the region's core system has made.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -14,6 +15,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -59,29 +61,33 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 	defer cancel()
 	c := &coreComparison{Reconciler: r, day: day, seed: maphash.MakeSeed(), found: map[string]ledger.DayDifference{}}
 	c.returns = map[string]bool{}
+	job := leader.BeginJob(r.Log, "reconciliation with the core system", "与核心系统对账")
+	defer job.End()
 	entries := file
 	if file == nil {
 		entries = r.fetchEntries(ctx, day)
 	}
 	err := entries(func(page []adapters.Movement) error {
-		return r.readGently(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
+		failed := r.readState(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
+		return cmp.Or(failed, job.Yield(ctx, len(page)))
 	})
 	slices.Sort(c.seen)
 	origins, unread := c.listOrigins(ctx)
 	err = errors.Join(err, unread)
 	for _, origin := range origins {
 		for i := 0; i < parts && err == nil; i++ {
-			err = r.readGently(ctx, func(v ledger.View) error { return c.checkLog(v, origin, ledger.PlaceDigits[i:i+1]) })
+			err = r.readState(ctx, func(v ledger.View) error { return c.checkLog(v, origin, ledger.PlaceDigits[i:i+1]) })
+			err = cmp.Or(err, job.Yield(ctx, 0))
 		}
 	}
 	if err == nil && file == nil {
-		err = c.excuseCut(ctx)
+		err = c.excuseCut(ctx, job)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if file == nil && day >= date.Of(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
-		r.compareOpenHolds(ctx)
+		r.compareOpenHolds(ctx, job)
 	}
 	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
 		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)
@@ -176,7 +182,7 @@ func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, withi
 }
 
 // excuseCut drops the differences of movements that the core has made once, but on the other side of a midnight.
-func (c *coreComparison) excuseCut(ctx context.Context) error {
+func (c *coreComparison) excuseCut(ctx context.Context, job *leader.Job) error {
 	beside := map[string]money.Amount{}
 	for _, day := range []date.Date{c.day - 1, c.day + 1} {
 		if len(c.found) == 0 || day > date.Of(c.Now()) {
@@ -188,7 +194,7 @@ func (c *coreComparison) excuseCut(ctx context.Context) error {
 					beside[m.ID] += m.Amount
 				}
 			}
-			return ctx.Err()
+			return job.Yield(ctx, len(page))
 		}); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ const (
 	closeEvery = 10 * time.Minute // also how long after midnight late messages and slow clocks are waited for
 	countEvery = time.Minute
 	peersMax   = 32 // at the same time, so that peers that do not respond delay the others very little
-	largeMax   = 4  // days of more than chainPage movements at the same time, because each takes a tenth of a core
+	largeMax   = 4  // days of more than chainPage movements at the same time, because each is read completely
 	// DaysMax is how far back days are looked after.
 	DaysMax = ledger.RequestDays
 )

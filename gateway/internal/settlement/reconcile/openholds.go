@@ -11,6 +11,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -18,7 +19,7 @@ var errTooManyOrphans = errors.New("reconcile: more forgotten holds remain; the 
 
 // compareOpenHolds raises an alarm for each forgotten hold. A failure does not keep the day open, because the next
 // comparison reads the whole list again.
-func (r *Reconciler) compareOpenHolds(ctx context.Context) {
+func (r *Reconciler) compareOpenHolds(ctx context.Context, job *leader.Job) {
 	if in := r.Ledger.InForce(); in.Format < ledger.FormatAlarms || in.History.InRecovery() {
 		return // a recovery compares the holds itself
 	}
@@ -31,7 +32,7 @@ func (r *Reconciler) compareOpenHolds(ctx context.Context) {
 			}
 			err = r.reportIfOpen(ctx, suspects[i])
 		}
-		return err
+		return errors.Join(err, job.Yield(ctx, len(page)))
 	})
 	if err != nil && !errors.Is(err, adapters.ErrUnsupported) && ctx.Err() == nil {
 		r.Logger.LogAttrs(ctx, slog.LevelError, "failed to compare the core system's open holds",
@@ -42,7 +43,7 @@ func (r *Reconciler) compareOpenHolds(ctx context.Context) {
 // listSuspects returns the gateway's holds that the log does not expect to be open, and that have no alarm yet.
 func (r *Reconciler) listSuspects(ctx context.Context, page []adapters.OpenHold) ([]string, error) {
 	var suspects []string
-	err := r.readGently(ctx, func(v ledger.View) error {
+	err := r.readState(ctx, func(v ledger.View) error {
 		for _, h := range page {
 			forgotten, err := isForgotten(v, h.Ref)
 			var alarm *ledger.AlarmRecord

@@ -7,6 +7,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -48,8 +49,6 @@ const (
 	healRounds = 2                // a repeated message may bring a movement on another day, which the second round moves
 	healWait   = time.Second      // for repeated messages and their answers
 	stateMax   = 32               // bytes of a state's word
-	// restFactor is how many times as long as it has read a comparison rests, so that payments keep the processor.
-	restFactor = 9
 )
 
 func (r *Reconciler) readState(ctx context.Context, read func(ledger.View) error) error {
@@ -59,18 +58,6 @@ func (r *Reconciler) readState(ctx context.Context, read func(ledger.View) error
 		}
 		return r.Ledger.ReadWithArchives(s, read) // a peer or an operator can ask about an archived day
 	})
-}
-
-// readGently is readState for long work.
-func (r *Reconciler) readGently(ctx context.Context, read func(ledger.View) error) error {
-	var took time.Duration
-	err := r.readState(ctx, func(v ledger.View) error {
-		began := time.Now()
-		defer func() { took = time.Since(began) }()
-		return read(v)
-	})
-	leader.Pause(ctx, restFactor*took)
-	return err
 }
 
 func (r *Reconciler) propose(ctx context.Context, c state.Command) error {
@@ -89,14 +76,20 @@ type pair struct {
 	proof []byte // of its last answer
 }
 
+func (p *pair) beginJob() *leader.Job {
+	return leader.BeginJob(p.Log, "reconciliation with "+string(p.peer), "与 "+string(p.peer)+" 对账")
+}
+
 func (p *pair) askHere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {
 	var tell *ledger.DayTell
-	err := p.readGently(ctx, func(v ledger.View) error {
+	job := p.beginJob()
+	defer job.End()
+	err := p.readState(ctx, func(v ledger.View) error {
 		var failed error
 		tell, failed = Describe(v, p.Sealer.Hash, p.peer, ask)
 		return failed
 	})
-	return tell, err
+	return tell, cmp.Or(err, job.Yield(ctx, 0))
 }
 
 func (p *pair) askThere(ctx context.Context, ask *ledger.DayAsk) (*ledger.DayTell, error) {

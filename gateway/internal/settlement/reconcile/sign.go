@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
-	"time"
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
@@ -21,7 +20,7 @@ import (
 const (
 	// chainPage is how many movements are hashed for one query, which must be answered within seconds.
 	chainPage = 20_000
-	chainRest = 100 * time.Millisecond // at least, between two pages
+	chainRate = 10 * chainPage // movements a second, which also limits the queries to the peer
 	chainsMax = 4 * federation.MembersMax
 )
 
@@ -85,10 +84,10 @@ func (p *pair) compareChains(ctx context.Context, day date.Date) (dayForm, error
 	if err != nil {
 		return none, err
 	}
-	for p.signsChains() && ctx.Err() == nil {
-		began := time.Now()
+	job := p.beginJob()
+	defer job.End()
+	for job.Rate = chainRate; p.signsChains() && ctx.Err() == nil; {
 		ours, err := p.extendChain(ctx, day)
-		took := time.Since(began)
 		if err != nil && !errors.Is(err, ErrHashing) {
 			return none, err
 		}
@@ -99,7 +98,7 @@ func (p *pair) compareChains(ctx context.Context, day date.Date) (dayForm, error
 		case failed == nil && len(theirs.Chain) == 0:
 			return none, nil
 		case failed != nil || err != nil:
-			leader.Pause(ctx, max(restFactor*took, chainRest))
+			_ = job.Yield(ctx, chainPage) // The loop checks the context.
 		case !bytes.Equal(theirs.Chain, ours.Digest[:]):
 			return none, ErrDigest
 		default:
