@@ -206,6 +206,7 @@ tuning:                     # Sizes and limits. There is no setting that disable
                             # While several requests wait for peer regions, the wait grows with the load, up to 32 ms.
   entries_in_flight: 64     # Maximum number of unacknowledged entries for each follower.
   gc_percent: 400           # Garbage collection target of the Go runtime.
+                            # Above 100, it counts only the first 256 MiB of live data, but the heap may always double.
   memory_limit_bytes: 0     # Soft memory limit of the Go runtime. 0 means no limit.
 
 timing:                     # This node's timeouts. The protocol fixes the timeouts of holds and payments.
@@ -253,7 +254,9 @@ sweep:                      # The leader's daily check of the insurance status o
                             # the person, or reports that their insurance has ended.
 
 rotation:                   # The leader's scan of records while a key for data at rest is rotated.
-  records_per_second: 1000  # Rate limit. Ten million people take three hours.
+  records_per_second: 1000  # Rate limit. A token key walks all people, and a data key also all grants
+                            # and 411 days of payments. Ten million records take three hours,
+                            # and 300,000 payments a day add 34 hours.
 
 backup:                     # Continuous backup by the leader (docs/operations/backup.md#continuous-backup). Use the
                             # same settings on all nodes.

@@ -29,7 +29,6 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 			return err
 		}
 	}
-	debug.SetGCPercent(c.Tuning.GCPercent)
 	if c.Tuning.MemoryLimit > 0 {
 		debug.SetMemoryLimit(int64(c.Tuning.MemoryLimit))
 	}
@@ -42,12 +41,13 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var reporter sync.WaitGroup
-	defer reporter.Wait()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
+	tasks.Go(func() { daemon.TuneCollector(running, c.Tuning.GCPercent) })
 	if daemon.IsAwaited() {
-		reporter.Go(func() {
+		tasks.Go(func() {
 			n.AwaitStart(running)
 			daemon.ReportStarted(running, logger)
 		})

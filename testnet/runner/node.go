@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/node"
 	"gongji/gateway/version"
+	"gongji/internal/daemon"
 	"gongji/testnet/topology"
 )
 
@@ -78,7 +79,7 @@ func RunNode(ctx context.Context, path string, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	debug.SetGCPercent(c.Tuning.GCPercent)
+	go daemon.TuneCollector(ctx, c.Tuning.GCPercent) // ends with ctx
 	return control.openAndRun(ctx, path, log, node.Deps{}, (*node.Node).RunGracefully)
 }
 
@@ -104,7 +105,7 @@ func RunNodeWithHooks(ctx context.Context, path string, log io.Writer) error {
 		h.followInput(os.Stdin)
 		stop()
 	}()
-	debug.SetGCPercent(c.Tuning.GCPercent)
+	go daemon.TuneCollector(ctx, c.Tuning.GCPercent) // ends with ctx
 	return control.openAndRun(ctx, path, log, deps, (*node.Node).Run)
 }
 
