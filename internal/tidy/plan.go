@@ -71,7 +71,7 @@ const (
 // loginpace is the package that the Kafka bus and the database adapters share.
 const loginpace = "internal/loginpace"
 
-// daemon is the package that programs use to talk to systemd.
+// daemon is the package that programs use to talk to systemd, and to tune their process.
 const daemon = "internal/daemon"
 
 // The simulator's tests may import the testnet's check, so that both judge money by the same rules.
@@ -158,7 +158,7 @@ func ownLimits() []importLimit {
 			why: "it makes tests wait",
 		},
 		{
-			path: Module + "/" + daemon, only: []string{daemon, "gateway", "crypto/cmd"},
+			path: Module + "/" + daemon, only: []string{daemon, "gateway", "crypto/cmd", "testnet/runner"},
 			why: "a library must not act for the whole process",
 		},
 		{
