@@ -1,4 +1,4 @@
-// Package daemon has what a long-running program does for its service manager.
+// Package daemon has what a long-running program does for its service manager and its own process.
 package daemon
 
 import (

@@ -12,7 +12,6 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/federation"
-	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 	"gongji/gateway/internal/simtest/restoretest"
@@ -128,7 +127,7 @@ func wantBacked(w *restoretest.LostRegion, want int64) {
 	}
 	w.Must(w.Regions[beijing].ReadState(func(v ledger.View) error {
 		return v.Covers(func(c *ledger.Cover) bool {
-			if covered += c.SumHolds().Fen(); c.Number < payer.CoverNumberSkip {
+			if covered += c.SumHolds().Fen(); c.Number < 1000 {
 				w.T.Errorf("%s may reuse a rejected reference", c.GrantID)
 			}
 			return true

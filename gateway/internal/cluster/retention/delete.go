@@ -120,7 +120,8 @@ func (k *Keeper) advanceOrder(ctx context.Context, d *ledger.Deletion) error {
 		if err != nil {
 			return err
 		}
-		if out, err := leader.Propose(ctx, k.Log, page); err != nil || out.Code != "" || page.Last {
+		out, err := leader.Propose(ctx, k.Log, page)
+		if err != nil || out.Code != "" || page.Last {
 			return err
 		}
 		if err = job.Yield(ctx, len(page.Tokens)); err != nil {

@@ -27,8 +27,10 @@ type exportedLog struct {
 }
 
 func (l *exportedLog) Read(_ context.Context, see func(consensus.Reader) error) error { return see(l) }
-func (l *exportedLog) Jobs() *leader.Jobs                                             { return &l.jobs }
-func (l *exportedLog) IsReplaced() bool                                               { return l.replaced }
+
+func (l *exportedLog) Jobs() *leader.Jobs { return &l.jobs }
+
+func (l *exportedLog) IsReplaced() bool { return l.replaced }
 
 // slowResponse takes a minute for each write.
 type slowResponse struct {
