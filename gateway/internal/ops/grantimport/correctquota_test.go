@@ -26,6 +26,11 @@ func TestQuotaFollowsTheLastCorrection(t *testing.T) {
 			{"correct 500.00 0.00, correct 500.00 500.00, refund 400.00, revoke", "0.00"},
 			{"revoke, correct 100.00 0.00, refund 300.00, correct 500.00 500.00", "100.00"},
 			{"correct 100.00 0.00, end", "300.00"},
+			{"correct 100.00 0.00, refund 400.00", "0.00"},
+			{"correct 100.00 0.00, top-up 300.00, refund 400.00", "300.00"},
+			{"correct 100.00 100.00, top-up 300.00, refund 400.00", "400.00"},
+			{"correct 100.00 0.00, top-up 100.00, refund 300.00", "100.00"},
+			{"pay 100.00, correct 400.00 400.00, refund 400.00, refund-last 100.00", "400.00"},
 			{"correct 100.00 0.00, refund 400.00, correct 500.00 500.00", "500.00"},
 			{"correct 100.00 0.00, top-up 300.00, correct 500.00 500.00", "800.00"},
 			{"correct 100.00 0.00, top-up 300.00, correct 500.00 0.00", "300.00"},
@@ -54,6 +59,7 @@ func (w *world) runWalletSteps(family int, steps string) string {
 	row := newRow(payer, kin, wallet("500.00"), quotaUsed("500.00"))
 	id := w.wantImport("imported", row)
 	paid := w.wantPaid(kin, "400.00", "400.00")
+	payments := map[string]string{"refund": paid.PaymentID}
 	for step := range strings.SplitSeq(steps, ", ") {
 		w.wait(time.Second)
 		words := append(strings.Fields(step), "0.00")
@@ -66,10 +72,10 @@ func (w *world) runWalletSteps(family int, steps string) string {
 			revoked(&row)
 			w.wantResults("corrected", w.sendCorrection(w.approveCorrection(row), row))
 		case "pay":
-			w.wantPaid(kin, words[1], words[1])
-		case "refund":
+			payments["refund-last"] = w.wantPaid(kin, words[1], words[1]).PaymentID
+		case "refund", "refund-last":
 			_, _, err = w.Regions[shanghai].Service.CreateRefund(
-				w.t.Context(), w.newKey(), paid.PaymentID, client.RefundRequest{}, amount)
+				w.t.Context(), w.newKey(), payments[words[0]], client.RefundRequest{}, amount)
 		case "top-up":
 			_, _, err = w.home.Service.CreateTopUp(w.t.Context(), w.newKey(), id, amount)
 		case "revoke":

@@ -74,7 +74,7 @@ func (x *Tx) listHolds(g *ledger.GrantRecord) []*ledger.HoldRecord {
 func (x *Tx) applyReplay(g *ledger.GrantRecord, w *walletReplay) {
 	for i, h := range w.holds {
 		x.countInQuota(h, h.Counted, 0)
-		h.QuotaYears, h.DrawnYears = w.drawn[i], slices.Clone(w.drawn[i])
+		h.QuotaYears, h.DrawnYears = w.drawn[i], fitYears(w.drawn[i], h.Counted, h.Year)
 		x.countInQuota(h, 0, h.Counted)
 		x.Holds.Put(h.ID, h)
 	}

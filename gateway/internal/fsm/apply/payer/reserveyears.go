@@ -94,6 +94,9 @@ func (x *Tx) returnToReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount
 	settled := min(amount, g.Reserve.Overdrawn)
 	g.Reserve.Overdrawn -= settled
 	amount -= settled
+	if g.Origin != nil && g.Origin.Corrected != nil { // applyReplay has given the excess a year too
+		h.DrawnYears, _ = cutYears(h.DrawnYears, settled)
+	}
 	var parts []ledger.YearAmount
 	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
 	x.growReserve(g, append(parts, ledger.YearAmount{Year: g.Reserve.Year, Amount: amount - ledger.SumYears(parts)}))
