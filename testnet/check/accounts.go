@@ -245,6 +245,9 @@ func (b *regionBooks) checkAccountLimits(a *account) {
 		h := e.hold
 		visit := h.VisitRegion + " " + h.VisitID
 		ofYear := max(0, h.Amount-h.CarriedOver) // a hold uses this year's money first
+		if h.CheckedAt.Before(b.imported.wallets[h.GrantID]) {
+			ofYear = 0 // A correction may have replaced the years with which the hold was checked.
+		}
 		years[h.Year] += min(used[h.ID]+e.gain, ofYear) - min(used[h.ID], ofYear)
 		used[h.ID] += e.gain
 		visits[visit] += e.gain

@@ -4,22 +4,31 @@ package check
 
 import (
 	"slices"
+	"time"
 
 	"gongji/gateway/client"
 )
 
-// importedUse has the imported grants that had used some of their payer's quota.
+// importedUse has the imported wallets, and the imported grants that had used some of their payer's quota.
 type importedUse struct {
 	byGrant map[string]*client.AuditImported
 	byPayer map[string][]*client.AuditImported // empty for a core system, which has other names for accounts
+	wallets map[string]time.Time               // when each was imported or last corrected
 }
 
 func (u *importedUse) addGrant(g *client.AuditGrant) {
-	if g.Imported == nil || g.Imported.QuotaUsed == 0 {
+	if g.Imported == nil {
 		return
 	}
 	if u.byGrant == nil {
 		u.byGrant, u.byPayer = map[string]*client.AuditImported{}, map[string][]*client.AuditImported{}
+		u.wallets = map[string]time.Time{}
+	}
+	if g.Wallet {
+		u.wallets[g.ID] = g.Imported.At
+	}
+	if g.Imported.QuotaUsed == 0 {
+		return
 	}
 	if u.byGrant[g.ID] = g.Imported; g.Payer != "" {
 		u.byPayer[g.Payer] = append(u.byPayer[g.Payer], g.Imported)

@@ -132,6 +132,24 @@ func TestEarlierTopUpsUseNoQuota(t *testing.T) {
 	}
 }
 
+// TestCorrectionChangesNoEarlierCheck (R-38, I-7) spends 150.00 with a quota of 120.00. A wallet's payments were right
+// if a later correction has moved their money into this year.
+func TestCorrectionChangesNoEarlierCheck(t *testing.T) {
+	for _, tc := range []struct {
+		corrected  time.Time
+		wallet, ok bool
+	}{{afterNoon(8), true, true}, {afterNoon(0), true, false}, {afterNoon(8), false, false}} {
+		p := goodParts()
+		p.account.YearOpening, p.grant.Imported = 20000, &client.AuditImported{At: tc.corrected, BenefitYear: 2026}
+		if tc.wallet {
+			p.grant.Account, p.grant.Wallet, p.grant.ToppedUp = "a1", true, 15000
+		}
+		if r, err := check.Once(t.Context(), p.federation(t)); err != nil || r.OK() != tc.ok {
+			t.Errorf("%+v: %+v, %v", tc, r, err)
+		}
+	}
+}
+
 // TestImportedAmountsCount (R-38, I-7) spends 150.00 under a grant for 200.00 a year, with a quota of 540.00.
 func TestImportedAmountsCount(t *testing.T) {
 	month := noon.Year()*100 + int(noon.Month())
