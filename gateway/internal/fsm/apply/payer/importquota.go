@@ -30,7 +30,8 @@ func (x *Tx) replayWallet(c *correction) *walletReplay {
 	topUps, err := x.View().TopUps(g)
 	x.Fail(err)
 	w := &walletReplay{holds: x.listHolds(g)}
-	w.left = []ledger.YearAmount{{Year: year - 1, Amount: c.New.Grant.Terms.Limit - counted}, {Year: year, Amount: counted}}
+	carried := c.New.Grant.Terms.Limit - counted
+	w.left = []ledger.YearAmount{{Year: year - 1, Amount: carried}, {Year: year, Amount: counted}}
 	w.drawn = make([][]ledger.YearAmount, len(w.holds))
 	paid := 0 // A hold that the wallet cannot pay in full takes the rest from the next top-up.
 	for _, t := range topUps {
