@@ -360,6 +360,17 @@ func TestStatusShowsContinuousBackup(t *testing.T) {
 	}
 }
 
+// TestStatusShowsJobs: a long job is listed with its progress, and is no failure.
+func TestStatusShowsJobs(t *testing.T) {
+	t.Parallel()
+	r := &trial{t: t, dir: t.TempDir()}
+	r.write("session", "token")
+	r.must("status --session @session --admin "+serveStatus(t, `{"leader":"a","log":{"id":"a","state":"leader"},
+		"core":{"kind":"rest","state":"answers"},
+		"jobs":[{"name":{"en":"export"},"done":5,"total":9},{"name":{"en":"import"},"done":7}]}`),
+		"(?s)ok +job .*export.*a, 5 of 9 done.*ok +job .*import.*a, 7 done")
+}
+
 // TestRegionStatus: asked at a follower, the status tells what the leader knows, and guesses nothing without it.
 func TestRegionStatus(t *testing.T) {
 	t.Parallel()

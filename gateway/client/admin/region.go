@@ -31,15 +31,23 @@ type Status struct {
 
 	Now time.Time `json:"now,omitzero"` // the node's clock
 
-	// Only a request with core=ask returns these three. Older nodes report none.
+	// Only a request with core=ask returns these four. Older nodes report none.
 	Readiness *Readiness `json:"readiness,omitempty"`
 	Findings  []Finding  `json:"findings,omitempty"`
 	Keys      []OwnKey   `json:"keys,omitempty"`
+	Jobs      []Job      `json:"jobs,omitempty"`
 
 	// Only a request with nodes=all returns this. Older nodes do not.
 	Health *Health `json:"health,omitempty"`
 	// HasHealthCheck says that Findings includes the test of whether the node could lead. Release 0.4.0 has none.
 	HasHealthCheck bool `json:"has_health_check,omitempty"`
+}
+
+// Job is long work that a node is doing, and how many records it has handled.
+type Job struct {
+	Name  Words `json:"name"`
+	Done  int64 `json:"done"`
+	Total int64 `json:"total,omitempty"` // 0 if it is unknown
 }
 
 // OwnKey is a key that the directory lists for the region, and that has neither expired nor been revoked.

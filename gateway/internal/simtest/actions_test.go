@@ -23,6 +23,7 @@ func listActions() []action {
 		// Citizens and platforms.
 		{"createGrant", 2, 4, (*swarm).createGrant},
 		{"patchGrant", 0, 3, (*swarm).patchGrant},
+		{"expireWallet", 0, 2, (*swarm).expireWallet},
 		{"revokeGrant", 0, 2, (*swarm).revokeGrant},
 		{"renounceGrant", 0, 1, (*swarm).renounceGrant},
 		{"suspendGrant", 0, 2, (*swarm).suspendGrant},

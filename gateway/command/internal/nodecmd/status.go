@@ -159,6 +159,7 @@ func (s *statusPrinter) reportAll() error {
 	if f := s.judgeBackup(); f.Verdict != finding.Good || !s.found["backup"] {
 		s.Report("backup", f)
 	}
+	s.reportJobs()
 	s.reportOwnKeys()
 	s.reportEnds()
 	s.reportTroubles()

@@ -174,3 +174,15 @@ func (c *Status) reportWithoutLogin(ctx context.Context, p *cli.Program) error {
 		"Run gateway status --config gateway.yaml in a node's folder. It needs no login."))
 	return s.err
 }
+
+func (s *statusPrinter) reportJobs() {
+	for _, n := range s.nodes {
+		for _, j := range n.Jobs {
+			seen := s.p.Out.Sprintf("%s, %d done", n.Log.ID, j.Done)
+			if j.Total > 0 {
+				seen = s.p.Out.Sprintf("%s, %d of %d done", n.Log.ID, j.Done, j.Total)
+			}
+			s.Report("job", finding.Pass(cli.DropControls(j.Name.ZH), cli.DropControls(j.Name.EN)).Show(seen))
+		}
+	}
+}

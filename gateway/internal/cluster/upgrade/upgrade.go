@@ -22,9 +22,8 @@ import (
 )
 
 const (
-	// pagePause lies between two pages of a conversion, so that payments keep most of the log.
-	pagePause = 20 * time.Millisecond
-	askEvery  = 200 * time.Millisecond
+	pagesPerSecond = 50
+	askEvery       = 200 * time.Millisecond
 	// startGrace is how long a node waits for members that start with it, before it serves at the older version.
 	startGrace = 5 * time.Second
 )
@@ -55,6 +54,9 @@ func (u *Upgrader) Version() int { return max(u.Ledger.InForce().Format, ledger.
 
 // Run works until the state has the newest format, or ctx ends.
 func (u *Upgrader) Run(ctx context.Context) error {
+	job := leader.BeginJob(u.Log, "conversion of stored data", "转换存量数据")
+	defer job.End()
+	job.Rate = pagesPerSecond * ledger.PageMax
 	for began := time.Now(); ctx.Err() == nil; {
 		before := u.Version()
 		done, err := leader.ReadOwnState(u.Log, u.Ledger, isConverted)
@@ -63,14 +65,14 @@ func (u *Upgrader) Run(ctx context.Context) error {
 		}
 		agreed := before == ledger.FormatNewest || u.askMembers(ctx, began)
 		lead, changed := u.Log.Leadership()
-		pause := askEvery
 		if agreed && lead.Leader {
 			u.proposePage(ctx, before)
-			pause = pagePause
+			_ = job.Yield(ctx, ledger.PageMax) // The loop checks the context.
+			continue
 		}
 		select {
 		case <-changed:
-		case <-time.After(pause):
+		case <-time.After(askEvery):
 		case <-ctx.Done():
 		}
 	}
@@ -90,15 +92,10 @@ func (u *Upgrader) proposePage(ctx context.Context, before int) {
 
 // isConverted reports whether no older record is left to convert.
 func isConverted(v ledger.View) (bool, error) {
-	done, err := v.IsUpgraded()
-	if !done || err != nil {
-		return false, err
-	}
-	if done, err = v.HasPremiumRegister(); !done || err != nil {
-		return false, err
-	}
-	if done, err = v.HasRoutineRecords(); !done || err != nil {
-		return false, err
+	for _, check := range []func() (bool, error){v.IsUpgraded, v.HasPremiumRegister, v.HasRoutineRecords} {
+		if done, err := check(); !done || err != nil {
+			return false, err
+		}
 	}
 	return v.HasNewKeys()
 }

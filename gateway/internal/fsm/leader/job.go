@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
 )
 
 const (
@@ -26,18 +26,12 @@ type Jobs struct {
 	paid    time.Time
 }
 
-// Progress says how many records a job has handled. Total is 0 if it is unknown.
-type Progress struct {
-	Name        bilingual.Text
-	Done, Total int64
-}
-
 // Job is one run of work that has many pages. It belongs to one goroutine.
 type Job struct {
 	Rate int // the most records in a second, or 0 for no limit
 
 	jobs      *Jobs
-	progress  Progress // protected by jobs.mu
+	progress  admin.Job // protected by jobs.mu
 	pageBegan time.Time
 }
 
@@ -59,10 +53,10 @@ func (s *Jobs) Notify(e ledger.Effects) {
 }
 
 // List returns the progress of the jobs that have any, the oldest first.
-func (s *Jobs) List() []Progress {
+func (s *Jobs) List() []admin.Job {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var all []Progress
+	var all []admin.Job
 	for _, j := range s.running {
 		if j.progress.Done+j.progress.Total > 0 {
 			all = append(all, j.progress)
@@ -73,7 +67,7 @@ func (s *Jobs) List() []Progress {
 
 // BeginJob begins the first page of a job, which has a name in English and in Chinese. The caller must call End.
 func BeginJob(log consensus.Log, en, zh string) *Job {
-	j := &Job{jobs: JobsOf(log), progress: Progress{Name: bilingual.Text{EN: en, ZH: zh}}, pageBegan: time.Now()}
+	j := &Job{jobs: JobsOf(log), progress: admin.Job{Name: admin.Words{EN: en, ZH: zh}}, pageBegan: time.Now()}
 	j.jobs.mu.Lock()
 	defer j.jobs.mu.Unlock()
 	j.jobs.running = append(j.jobs.running, j)
@@ -98,8 +92,7 @@ func (j *Job) SetProgress(done, total int64) {
 // long as the page took, once for each running job. All jobs together then work less than all of the time, and slow
 // down with the node, but none starves. The caller must not hold a lock. The error is that of the context.
 func (j *Job) Yield(ctx context.Context, records int) error {
-	var pause time.Duration
-	took := time.Since(j.pageBegan)
+	took, pause := time.Since(j.pageBegan), time.Duration(0)
 	j.jobs.mu.Lock()
 	j.progress.Done += int64(records)
 	if time.Since(j.jobs.paid) < payingLasts {
@@ -109,9 +102,7 @@ func (j *Job) Yield(ctx context.Context, records int) error {
 	if j.Rate > 0 {
 		pause = max(pause, time.Duration(records)*time.Second/time.Duration(j.Rate)-took)
 	}
-	if pause > 0 {
-		Pause(ctx, pause)
-	}
+	Pause(ctx, pause)
 	j.pageBegan = time.Now()
 	return ctx.Err()
 }

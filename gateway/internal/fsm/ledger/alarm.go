@@ -31,7 +31,7 @@ type OpenVisitors struct {
 // false: payments and refunds that are not over, holds and returns that wait for somebody.
 func (v View) VisitOpen(o OpenVisitors) error {
 	var failed error
-	err := state.EachDeadline(v.State, func(d state.Deadline) bool {
+	err := state.EachDeadline(v.State, false, func(d state.Deadline) bool {
 		more := true
 		switch d.Kind {
 		case state.DuePayment:

@@ -86,3 +86,6 @@ type SweepRecord struct {
 	// Admitted is how many grants this pass has allowed to wait for their end. See MissingPerson.Admitted.
 	Admitted int64 `record:"rare"`
 }
+
+// EndWallets ends those of up to PageMax wallets that are due.
+type EndWallets struct{ Grants []string }

@@ -41,6 +41,7 @@ var commands = state.Kinds{
 	state.Number[SetOrder](11),
 	state.Number[EndInsurance](25),
 	state.Number[SweepGrants](26),
+	state.Number[EndWallets](226).Since(FormatCorrections),
 	state.Number[ForgetMissing](221).Since(FormatRoutine),
 	state.Number[RebuildIndex](27),
 	state.Number[MakeMandate](29),

@@ -79,7 +79,7 @@ const (
 	StatePaying    PremiumState = 3 // the money is held; the core is to register the premium as paid
 	StateTaking    PremiumState = 4 // registered; the money is being captured
 	StateReturning PremiumState = 5 // the core will not register it; the money is being released
-	StateWaiting   PremiumState = 6 // nothing came of the attempt; the next day has another
+	StateWaiting   PremiumState = 6 // nothing came of the attempt; a later day has another
 	StatePaid      PremiumState = 7
 	StateSkipped   PremiumState = 8
 	StateFailed    PremiumState = 9 // the season is over
@@ -150,6 +150,7 @@ type SeasonRecord struct {
 	Closed  bool
 	// How many premiums of the year there are in each kind of state.
 	Open, Waiting, Paid, Skipped, Failed int
+	Carried                              bool `record:"rare"` // the pass began before Day, so another follows
 }
 
 // CounterOf is where premiums of a state are counted; nil for a premium that has just begun.

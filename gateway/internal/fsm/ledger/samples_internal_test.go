@@ -179,6 +179,7 @@ func sampleCommands() []state.Command {
 			[]string{"g-5"},
 			4,
 		},
+		&EndWallets{[]string{"g-1"}},
 		&ForgetMissing{[]string{"n-1"}, SweepPayers},
 		&access.RegisterPlatform{Platform: samplePlatform(), Operator: "li", Second: "wang", KeepsFor: true},
 		&access.RevokePlatform{KeyID: "k-1", Reason: "lost"},
@@ -406,7 +407,7 @@ func samplePremiums() []sample {
 			"resident_premium", 2027, "n-1", 400, StatePaying, "core_unavailable", 2, "p-1", true, true, sampleTime(4),
 			time.Second, sampleTime(5), &PremiumClaim{"310000", "p-1"}, 3,
 		}),
-		of("season", SeasonRecord{2027, 20_001, "after", true, true, true, 1, 2, 3, 4, 5}),
+		of("season", SeasonRecord{2027, 20_001, "after", true, true, true, 1, 2, 3, 4, 5, true}),
 	}
 }
 

@@ -67,14 +67,16 @@ func InsuredYear(rules policy.RuleBook, p policy.Purpose, at time.Time) int {
 	return day.Year() + 1
 }
 
-// BeginPass prepares the season for going through the persons on a day.
-func (s *SeasonRecord) BeginPass(premium policy.Premium, day date.Date) {
+// BeginPass prepares the season for going through the persons on a day. An unfinished pass continues.
+func (s *SeasonRecord) BeginPass(premium policy.Premium, day date.Date, format int) {
 	if year := premium.CollectsFor(day); s.Year != year {
 		*s = SeasonRecord{Year: year}
 	}
 	if s.Day != day || s.Closing || s.Closed { // the rules may have reopened a season
-		s.Day, s.After, s.Done = day, "", false
-		s.Closing, s.Closed = false, false
+		if s.Carried = format >= FormatCorrections && s.After != "" && !s.Closing; !s.Carried {
+			s.After = ""
+		}
+		s.Day, s.Done, s.Closing, s.Closed = day, false, false, false
 	}
 }
 
@@ -96,7 +98,7 @@ func (s *SeasonRecord) AdvancePass(after string, end bool) {
 		s.Closing, s.Closed = false, true
 		return
 	}
-	s.Done = true
+	s.Done, s.Carried = !s.Carried, false
 }
 
 // YearsAhead is how far an insured year can be after the present one. The API allows one year, and the clocks of two

@@ -143,3 +143,13 @@ func (v View) MissingPersons(side SweepSide, after string, limit int) ([]*Missin
 	})
 	return page, err
 }
+
+// MayEndWallets reports whether EndWallets has an effect. A recovery must first rebuild what the wallets have paid.
+func (f InForce) MayEndWallets() bool {
+	return f.Format >= FormatCorrections && !f.History.InRecovery() && !f.History.IsPending(f.Self)
+}
+
+// IsDue reports whether the deadline of a wallet has passed.
+func (g *GrantRecord) IsDue(now time.Time) bool {
+	return !g.Reserve.Due.IsZero() && !g.Reserve.Due.After(now)
+}

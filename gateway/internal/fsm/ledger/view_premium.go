@@ -97,7 +97,7 @@ func (v View) PremiumGrants(p policy.Purpose, no string, now time.Time) ([]strin
 // DuePremiums lists the premiums that wait for the leader, at most as many as can be under way.
 func (v View) DuePremiums() []string {
 	var keys []string
-	_ = state.EachDeadline(v.State, func(d state.Deadline) bool { // a damaged one stops the node when it is applied
+	_ = state.EachDeadline(v.State, false, func(d state.Deadline) bool { // a damaged one stops the node elsewhere
 		if d.Kind == state.DuePremium {
 			keys = append(keys, d.ID)
 		}

@@ -441,6 +441,11 @@ func (r *SweepRecord) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *EndWallets) Walk(c *record.Coder) {
+	record.Strs(c, &r.Grants)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *ApproveImport) Walk(c *record.Coder) {
 	record.Str(c, &r.ID)
 	record.Str(c, &r.Platform)
@@ -2232,6 +2237,9 @@ func (r *SeasonRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Paid)
 	record.Int(c, &r.Skipped)
 	record.Int(c, &r.Failed)
+	if r.Carried || c.IsReading() {
+		c.Bool(&r.Carried)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/domain/date"
 )
 
 // Deadlines says what a machine does when a deadline has passed, by the kind of record that has it. Each function
@@ -86,11 +87,14 @@ func (x *Tx) SetDeadline(kind byte, id string, due *time.Time, at time.Time) {
 		x.buf = next.appendKey(x.buf[:0])
 		x.Set(x.buf, nil)
 	}
-	if !at.IsZero() {
+	if !at.IsZero() && (!x.PacesEnds || !next.isWalletEnd()) {
 		x.addDeadline(next)
 	}
 	*due = at
 }
+
+// isWalletEnd reports whether a deadline is a grant's and at midnight. A region can have millions of these.
+func (d Deadline) isWalletEnd() bool { return d.Kind == DueGrant && d.At.Equal(date.Of(d.At).Start()) }
 
 func (d Deadline) hasOpenKey() bool { return d.Kind == DuePayment || d.Kind == DueHold }
 
@@ -130,10 +134,11 @@ func (x *Tx) NextDue() time.Time {
 	return x.deadlines[0].At
 }
 
-// EachDeadline visits the deadlines of the state, the nearest first, until visit returns false.
-func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
+// EachDeadline visits the deadlines of the state, the nearest first, until visit returns false. It reads the ends
+// of wallets only if ends is true.
+func EachDeadline(r consensus.Reader, ends bool, visit func(d Deadline) bool) error {
 	var open []Deadline // the payments and holds under way, which every node also has in memory
-	err := scanDeadlines(r, []byte(OpenDeadlines), []byte{KeyDeadline + 1}, func(d Deadline) bool {
+	err := scanDeadlines(r, []byte(OpenDeadlines), []byte{KeyDeadline + 1}, ends, func(d Deadline) bool {
 		open = append(open, d)
 		return true
 	})
@@ -142,7 +147,7 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 	}
 	slices.SortFunc(open, Deadline.compare)
 	more := true
-	err = scanDeadlines(r, []byte{KeyDeadline}, []byte(OpenDeadlines), func(d Deadline) bool {
+	err = scanDeadlines(r, []byte{KeyDeadline}, []byte(OpenDeadlines), ends, func(d Deadline) bool {
 		for ; more && len(open) > 0 && open[0].compare(d) < 0; open = open[1:] {
 			more = visit(open[0])
 		}
@@ -155,13 +160,34 @@ func EachDeadline(r consensus.Reader, visit func(d Deadline) bool) error {
 	return err
 }
 
-func scanDeadlines(r consensus.Reader, lo, hi []byte, visit func(d Deadline) bool) error {
-	var failed error
-	r.Scan(lo, hi, func(key, value []byte) bool {
-		var d Deadline
-		d, failed = parseDeadline(key, value)
-		return failed == nil && visit(d)
+// ListWalletEnds returns the next wallets whose end has passed, and advances the cursor, which is zero at first.
+func ListWalletEnds(r consensus.Reader, cursor *Deadline, now time.Time, limit int) ([]string, error) {
+	var page []string
+	lo := []byte{KeyDeadline}
+	if cursor.ID != "" && !cursor.At.After(now) {
+		lo = append(cursor.appendKey(nil), 0)
+	}
+	err := scanDeadlines(r, lo, Deadline{At: now, Kind: DueGrant + 1}.appendKey(nil), true, func(d Deadline) bool {
+		if d.isWalletEnd() {
+			page, *cursor = append(page, d.ID), d
+		}
+		return len(page) < limit
 	})
+	return page, err
+}
+
+func scanDeadlines(r consensus.Reader, lo, hi []byte, ends bool, visit func(d Deadline) bool) error {
+	var failed error
+	for more := true; more; {
+		more = false
+		r.Scan(lo, hi, func(key, value []byte) bool {
+			var d Deadline
+			if d, failed = parseDeadline(key, value); !ends && d.isWalletEnd() { // The scan continues behind that day's ends.
+				lo, more = Deadline{At: d.At, Kind: DueGrant + 1}.appendKey(nil), true
+			}
+			return failed == nil && !more && visit(d)
+		})
+	}
 	return failed
 }
 
@@ -191,7 +217,7 @@ func (x *Tx) ReloadDeadlines() { x.Fail(x.readDeadlines(x.Txn)) }
 // readDeadlines replaces the deadlines in memory by those of a state.
 func (x *Tx) readDeadlines(r consensus.Reader) error {
 	x.deadlines, x.deadlineItems = nil, nil
-	return EachDeadline(r, func(d Deadline) bool {
+	return EachDeadline(r, !x.PacesEnds, func(d Deadline) bool {
 		x.addDeadline(d)
 		return true
 	})

@@ -21,6 +21,8 @@ type Tx struct {
 	Err error     // the state is damaged, and the node must stop
 
 	Layout Layout
+	// PacesEnds keeps the ends of wallets out of the deadlines in memory, so that only a command makes them pass.
+	PacesEnds bool
 
 	used          []usedTable
 	changed       []changedRow

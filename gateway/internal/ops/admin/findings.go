@@ -15,6 +15,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/operator"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
@@ -28,8 +29,15 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	out.Readiness = &admin.Readiness{Ready: len(reasons) == 0, Reasons: reasons, Warnings: warnings}
 	out.HasHealthCheck = true
 	out.Keys = listOwnKeys(s.Ledger.InForce(), s.Now())
+	out.Jobs = leader.JobsOf(s.Log).List()
 	var work admin.Work
 	_, _, err := s.Service.ReadAnyState(ctx, func(v ledger.View) error {
+		for _, p := range policy.PremiumPurposes() {
+			if r, _ := v.Season(p); r != nil && r.After != "" && out.Log.State == "leader" {
+				name := admin.Words{EN: "collection of " + string(p), ZH: "代缴 " + string(p)}
+				out.Jobs = append(out.Jobs, admin.Job{Name: name, Done: int64(r.Waiting + r.Paid + r.Skipped + r.Failed)})
+			}
+		}
 		var failed error
 		work, failed = s.newJudge().ListWork(v, true,
 			func(*access.ActRecord) (admin.Words, *admin.ActSummary) { return admin.Words{}, nil })

@@ -45,6 +45,7 @@ type Order struct {
 type importer struct {
 	*service.Service
 
+	job   *leader.Job
 	order *Order
 	rules *policy.Rules
 	today date.Date
@@ -67,6 +68,9 @@ type item struct {
 // Import imports one part on the leader. After an error, the part must be sent again.
 func Import(ctx context.Context, s *service.Service, o *Order) (admin.GrantResults, error) {
 	im := &importer{Service: s, order: o, today: date.Of(s.Now()), items: make([]item, len(o.Rows))}
+	im.job = leader.BeginJob(s.Log, "import of grants", "导入授权")
+	defer im.job.End()
+	im.job.SetProgress(int64(o.Part)*ledger.ImportRowsMax, 0)
 	var err error
 	if im.rules, err = s.Ledger.InForce().Rules.At(im.today); err != nil {
 		return admin.GrantResults{}, err
@@ -226,5 +230,6 @@ func (im *importer) settle(ctx context.Context) error {
 			_ = im.Exchange.WaitForAcks(wait, federation.Region(home)) // the notices are sent until they arrive
 		}
 	}
+	_ = im.job.Yield(wait, len(im.items)) // The part is imported, even if its time is over.
 	return nil
 }

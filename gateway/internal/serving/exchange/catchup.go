@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -24,24 +23,12 @@ func (s *Exchange) CatchUp(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.Join(s.Reconciler().CloseDays(ctx), s.Clearer().ClearIfDue(ctx), t.sweepToday(ctx),
-		s.readOwnState(t.checkIdle))
-}
-
-// sweepToday ignores sweep.from_hour, which a clock that moves by whole days might never reach, and the rate.
-func (t *term) sweepToday(ctx context.Context) error {
-	for today := date.Of(t.s.Now()); ctx.Err() == nil; {
-		at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
-		if err != nil || at.Side == 0 && !at.IsDue(today) {
-			return err
-		}
-		t.unpaced.Store(true)
-		err = t.sweepPage(ctx, at.PassOf(today))
-		if t.unpaced.Store(false); err != nil {
-			return err
-		}
+	err := errors.Join(t.endWallets(ctx), s.Reconciler().CloseDays(ctx), s.Clearer().ClearIfDue(ctx))
+	at, failed := t.finishPass(ctx, 0, 0) // A clock that moves by whole days might never reach sweep.from_hour.
+	if failed == nil && (at.Side != 0 || at.IsDue(date.Of(s.Now()))) {
+		failed = errors.New("the daily check of the grants is not finished")
 	}
-	return errors.New("the daily check of the grants is not finished")
+	return errors.Join(err, failed, s.readOwnState(t.checkIdle))
 }
 
 // checkIdle returns an error while deadlines, calls or messages are in progress.

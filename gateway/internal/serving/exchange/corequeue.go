@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"gongji/gateway/internal/fsm/leader"
@@ -12,15 +13,17 @@ import (
 // which they came. So an account that is locked in the core, or a part of the core that hangs, holds up only itself.
 // It belongs to one goroutine.
 type coreQueue struct {
-	accounts    map[string]*accountQueue // by account
-	ready       []*accountQueue          // with a call waiting and none under way
-	readySilent []*accountQueue          // the same, but the core did not answer their last call
+	accounts     map[string]*accountQueue // by account
+	ready        []*accountQueue          // with a call waiting and none under way
+	readySilent  []*accountQueue          // the same, but the core did not answer their last call
+	readyWallets []*accountQueue          // the same, but only wallets wait, which yield to payments
 	// callersMax limits the calls in progress. At most half of them are for accounts whose last call the core did not
 	// answer, so that the others find a place.
-	callersMax int
-	waiting    int
-	busy       int
-	busySilent int // calls under way for accounts whose last call was not answered
+	callersMax  int
+	waiting     int
+	busy        int
+	busySilent  int // calls under way for accounts whose last call was not answered
+	busyWallets int // calls under way from readyWallets
 }
 
 // accountQueue is one account's calls.
@@ -29,11 +32,12 @@ type accountQueue struct {
 	ids     []string // holds and returns that wait for their call
 	busy    bool
 	silent  bool // the core did not answer the last call
+	yields  bool // it is in readyWallets, or its call came from there
 }
 
-// addCall queues a call; it reports false when the queue is full.
+// addCall queues a call; it reports false when the queue is full. Wallets may fill half of it.
 func (q *coreQueue) addCall(account, id string) bool {
-	if q.waiting >= callsMax {
+	if q.waiting >= callsMax || isGrantID(id) && q.waiting >= callsMax/2 {
 		return false
 	}
 	l := q.accounts[account]
@@ -45,15 +49,22 @@ func (q *coreQueue) addCall(account, id string) bool {
 	q.waiting++
 	if !l.busy && len(l.ids) == 1 {
 		q.enqueueAccount(l)
+	} else if !l.busy && l.yields && !isGrantID(id) {
+		q.readyWallets = slices.DeleteFunc(q.readyWallets, func(other *accountQueue) bool { return other == l })
+		q.enqueueAccount(l)
 	}
 	return true
 }
 
 // enqueueAccount puts an account at the end of its queue.
 func (q *coreQueue) enqueueAccount(l *accountQueue) {
-	if l.silent {
+	l.yields = !l.silent && !slices.ContainsFunc(l.ids, func(id string) bool { return !isGrantID(id) })
+	switch {
+	case l.silent:
 		q.readySilent = append(q.readySilent, l)
-	} else {
+	case l.yields:
+		q.readyWallets = append(q.readyWallets, l)
+	default:
 		q.ready = append(q.ready, l)
 	}
 }
@@ -67,6 +78,10 @@ func (q *coreQueue) nextCall() (*accountQueue, string) {
 	case len(q.readySilent) > 0 && q.busySilent < q.callersMax/2:
 		l, q.readySilent = q.readySilent[0], q.readySilent[1:]
 		q.busySilent++
+	case len(q.readyWallets) > 0 &&
+		(q.busyWallets < q.callersMax/8 || len(q.ready) == 0 && q.busyWallets+q.busySilent < q.callersMax/2):
+		l, q.readyWallets = q.readyWallets[0], q.readyWallets[1:]
+		q.busyWallets++
 	case len(q.ready) > 0:
 		l, q.ready = q.ready[0], q.ready[1:]
 	default:
@@ -84,6 +99,8 @@ func (q *coreQueue) nextCall() (*accountQueue, string) {
 func (q *coreQueue) endCall(l *accountQueue, silent bool) {
 	if l.silent {
 		q.busySilent--
+	} else if l.yields {
+		q.busyWallets--
 	}
 	q.busy--
 	l.busy, l.silent = false, silent
@@ -103,7 +120,7 @@ type callEnd struct {
 
 // callCore makes the calls that holds and returns wait for, each in a goroutine of its own.
 func (t *term) callCore(ctx context.Context) error {
-	q := coreQueue{accounts: map[string]*accountQueue{}, callersMax: max(t.s.CoreCalls, callersMin)}
+	q := coreQueue{accounts: map[string]*accountQueue{}, callersMax: t.s.CoreCalls}
 	ended := make(chan callEnd, q.callersMax)
 	for {
 		for l, id := q.nextCall(); l != nil; l, id = q.nextCall() {
@@ -111,10 +128,7 @@ func (t *term) callCore(ctx context.Context) error {
 			t.spawn(func(context.Context) error {
 				silent, err := t.makeCall(ctx, l.account, id)
 				ended <- callEnd{l, silent}
-				if err != nil && ctx.Err() == nil {
-					return err
-				}
-				return nil
+				return err // leader.Run ignores it once the term has ended
 			})
 		}
 		select {

@@ -14,7 +14,7 @@
 //   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
 //   - Core system calls: core.go, corequeue.go, cover.go, refund.go, sweep.go.
-//   - Deadlines: tick.go.
+//   - Deadlines: tick.go, expiry.go.
 //   - Requests that wait for a change: waitlist.go.
 //   - Monitoring: alarm.go, metrics.go.
 package exchange
@@ -118,8 +118,9 @@ type Exchange struct {
 
 // term is the work of one leadership, and what it has to remember.
 type term struct {
-	searching sync.Mutex  // held while a day is searched for a peer
-	unpaced   atomic.Bool // the daily check ignores its rate; see sweepToday
+	searching sync.Mutex   // held while a day is searched for a peer
+	ending    atomic.Bool  // tickLedger has started endWallets
+	lateOn    atomic.Int64 // the last day on which a late check was audited
 
 	s           *Exchange
 	spawn       func(run func(context.Context) error) bool // starts a goroutine, unless the term has ended
@@ -164,6 +165,7 @@ func New(d Deps) (*Exchange, error) {
 		d.Audit == nil {
 		return nil, errors.New("exchange: a required field of Deps is missing")
 	}
+	d.CoreCalls = max(d.CoreCalls, callersMin)
 	if d.HadKeyOutage == nil {
 		d.HadKeyOutage = func(time.Duration) bool { return false }
 	}

@@ -301,27 +301,27 @@ func (t *term) findHoldBlock(v ledger.View, from federation.Region) (code.Cause,
 	return "", err
 }
 
-// PayerFacts asks a core outside about the payer of a grant; nil with a Book.
+// PayerFacts returns the due wallets of a grant's payer, and asks a core outside about the payer; nil with a Book.
 func (s *Exchange) PayerFacts(ctx context.Context, grantID string) (*ledger.Facts, error) {
-	if s.Core == nil {
-		return nil, nil //nolint:nilnil // the Book is in the state
-	}
-	var sealed []byte
+	var g *ledger.GrantRecord
+	var p *ledger.PersonRecord
 	err := s.readState(ctx, func(v ledger.View) error {
-		g, err := v.Grant(grantID)
-		if err != nil || g == nil {
-			return err
+		var failed error
+		if g, failed = v.Grant(grantID); g != nil {
+			p, failed = v.Person(string(g.Payer))
 		}
-		p, err := v.Person(string(g.Payer))
-		if p != nil {
-			sealed = p.Sealed
-		}
-		return err
+		return failed
 	})
-	if err != nil || sealed == nil {
+	if g != nil {
+		s.endWalletsOf(ctx, string(g.Payer))
+	}
+	if s.Core == nil {
+		return nil, err // the Book is in the state
+	}
+	if err != nil || p == nil || p.Sealed == nil {
 		return &ledger.Facts{}, err
 	}
-	who, err := s.Vault.Open(sealed)
+	who, err := s.Vault.Open(p.Sealed)
 	if err != nil {
 		return nil, err
 	}

@@ -131,7 +131,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 	m.sweepEnd = set.Gauge("gongji_sweep_finished_timestamp_seconds",
 		"On the leader: Unix time at which the last complete daily insurance status check finished. 0 before the first.")
 	m.sweepDue = set.Gauge("gongji_sweep_late",
-		"On the leader: 1 while the insurance status check of a past day is unfinished.")
+		"On the leader: 1 while the insurance status check of a past day has stalled, or is over a week old.")
 	m.undecidedCalls = set.Counter("gongji_core_undecided_total",
 		"Calls to the core system that ended without a known outcome. They are retried with the same reference.")
 	m.coreCalls = set.CounterVec("gongji_core_calls_total",

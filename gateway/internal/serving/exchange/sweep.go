@@ -17,7 +17,7 @@ import (
 // Waits and bounds of the daily sweep.
 const (
 	sweepCheckEvery = 10 * time.Second // how often the leader looks whether a pass is due
-	pagePauseMin    = time.Millisecond // the least pause behind a page
+	sweepDaysMax    = 7                // a pass is late after so many days, even if it makes progress
 	recheckWaitMax  = 2 * time.Hour    // the longest wait before missing persons are looked up again
 )
 
@@ -25,10 +25,9 @@ const (
 // no more. An unfinished pass goes on where the log says, also on the next day.
 func (t *term) sweepGrants(ctx context.Context) error {
 	defer t.s.Metrics.setSweep(ledger.SweepRecord{}, false)
-	var told date.Date // the day whose delay was audited
 	var recheckAt time.Time
 	for ticks := time.Tick(sweepCheckEvery); awaitTick(ctx, ticks); {
-		at, err := t.finishPass(ctx, &told)
+		at, err := t.finishPass(ctx, t.s.Timing.SweepFrom, max(t.s.Timing.SweepRate, 1))
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -44,43 +43,46 @@ func (t *term) sweepGrants(ctx context.Context) error {
 	return nil
 }
 
-// finishPass checks pages until no pass is under way or due.
-func (t *term) finishPass(ctx context.Context, told *date.Date) (ledger.SweepRecord, error) {
-	for {
+// finishPass checks pages until the pass that is under way or due is finished. from is a time of day.
+func (t *term) finishPass(ctx context.Context, from time.Duration, rate int) (ledger.SweepRecord, error) {
+	job := leader.BeginJob(t.s.Log, "check of insurance status", "参保状态巡检")
+	job.Rate = rate
+	defer job.End()
+	for begun := false; ; begun = true {
 		at, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, ledger.View.Sweep)
 		if err != nil || ctx.Err() != nil {
 			return at, err
 		}
-		if *told = t.reportLateSweep(at, *told); t.s.Ledger.InForce().History.InRecovery() {
+		recovers := t.s.Ledger.InForce().History.InRecovery()
+		if t.reportLateSweep(at, recovers); recovers {
 			return at, nil // the log would reject the same page again and again
 		}
 		now := t.s.Now()
 		today := date.Of(now)
-		early := at.Approved == 0 && now.Before(today.Start().Add(t.s.Timing.SweepFrom))
-		if at.Side == 0 && (!at.IsDue(today) || early) {
+		early := at.Approved == 0 && now.Before(today.Start().Add(from))
+		if at.Side == 0 && (!at.IsDue(today) || early || begun) {
 			return at, nil
 		}
-		if err = t.sweepPage(ctx, at.PassOf(today)); err != nil {
+		if err = t.sweepPage(ctx, job, at.PassOf(today)); err != nil {
 			return at, err
 		}
 	}
 }
 
-// reportLateSweep shows how far the sweep is, and reports to operators, once a day, that one was not finished in time.
-func (t *term) reportLateSweep(at ledger.SweepRecord, told date.Date) date.Date {
+// reportLateSweep shows how far the sweep is, and reports to operators, once a day, that it is late.
+func (t *term) reportLateSweep(at ledger.SweepRecord, stalled bool) {
 	today := date.Of(t.s.Now())
-	late := at.Side != 0 && at.Day < today || at.Finished != 0 && at.Finished.AddDays(1) < today
-	t.s.Metrics.setSweep(at, late)
-	if !late || told == today {
-		return told
+	late := at.Side != 0 && (stalled && at.Day < today || at.Day.AddDays(sweepDaysMax) < today) ||
+		stalled && at.Finished != 0 && date.Of(at.FinishedAt).AddDays(1) < today
+	if t.s.Metrics.setSweep(at, late); late && t.lateOn.Swap(int64(today)) != int64(today) {
+		t.s.Audit("sweep_late", slog.String("finished", at.Finished.String()))
 	}
-	t.s.Audit("sweep_late", slog.String("finished", at.Finished.String()))
-	return today
 }
 
-// sweepPage checks one page and writes the result into the log, no faster than the rate. No grant ends because a core
+// sweepPage checks one page, writes the result into the log, and yields. No grant ends because a core
 // does not answer: the page is then tried again.
-func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
+func (t *term) sweepPage(ctx context.Context, job *leader.Job, at ledger.SweepRecord) error {
+	job.SetProgress(at.Seen, 0)
 	began := t.s.Now()
 	page, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.SweepPage, error) {
 		return v.SweepPage(at, began)
@@ -94,7 +96,7 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 			persons = append(persons, i.Person)
 		}
 	}
-	found, err := t.awaitFindings(ctx, slices.Compact(persons), at.Seen > 0)
+	found, err := t.awaitFindings(ctx, slices.Compact(persons), at)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -111,15 +113,9 @@ func (t *term) sweepPage(ctx context.Context, at ledger.SweepRecord) error {
 		t.s.Metrics.sweeps.WithLabelValues("seen").Add(float64(len(page.Items)))
 		t.s.Metrics.sweeps.WithLabelValues("ended").Add(float64(max(after.Ended-at.Ended, 0)))
 	}
-	if !t.unpaced.Load() {
-		t.keepSweepRate(ctx, began, len(page.Items))
-	}
+	t.s.awaitEnds(ctx, slices.Concat(c.Ends, c.Over, c.Unknown))
+	_ = job.Yield(ctx, max(len(page.Items), 1)) // The caller checks the context.
 	return nil
-}
-
-func (t *term) keepSweepRate(ctx context.Context, began time.Time, checked int) {
-	rate := time.Duration(max(t.s.Timing.SweepRate, 1))
-	leader.Pause(ctx, max(time.Duration(checked)*time.Second/rate-t.s.Now().Sub(began), pagePauseMin))
 }
 
 func (t *term) describePage(
@@ -156,8 +152,10 @@ func (t *term) describePage(
 // recheckMissing looks missing persons up between two passes. Otherwise a table that is reloaded every night at the
 // hour of the check would make everybody unknown or uninsured in every pass. finished is the day of the last pass.
 func (t *term) recheckMissing(ctx context.Context, side ledger.SweepSide, finished date.Date) error {
+	job := leader.BeginJob(t.s.Log, "check of missing people", "复查缺失人员")
+	job.Rate = t.s.Timing.SweepRate
+	defer job.End()
 	for after := ""; ctx.Err() == nil; {
-		began := t.s.Now()
 		page, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]*ledger.MissingPerson, error) {
 			return v.MissingPersons(side, after, ledger.PageMax)
 		})
@@ -181,7 +179,7 @@ func (t *term) recheckMissing(ctx context.Context, side ledger.SweepSide, finish
 		if len(c.Persons) > 0 {
 			_ = t.propose(ctx, c) // it fails only when leadership ends; the next leader looks again
 		}
-		t.keepSweepRate(ctx, began, len(page))
+		_ = job.Yield(ctx, len(page)) // The loop checks the context.
 	}
 	return nil
 }

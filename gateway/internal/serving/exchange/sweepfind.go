@@ -23,7 +23,6 @@ import (
 const (
 	sweepRetryMin = time.Second // first wait before a page that lacks answers is tried again; it doubles
 	sweepRetryMax = time.Minute // the longest such wait
-	sweepCallsMax = 8           // calls to a core at the same time
 	failingMax    = 8           // if more lookups of a page fail, the fault is not in single accounts
 	sampleMax     = 8           // people whom CheckPeople looks up
 )
@@ -48,7 +47,9 @@ func (f personFinding) contradicts(m *ledger.MissingPerson, side ledger.SweepSid
 
 // awaitFindings retries until the core system has responded for everybody. If it has responded for others in this
 // page or an earlier one, a few people are given up, so that a broken account does not block the check.
-func (t *term) awaitFindings(ctx context.Context, persons []string, begun bool) (map[string]personFinding, error) {
+func (t *term) awaitFindings(
+	ctx context.Context, persons []string, at ledger.SweepRecord,
+) (map[string]personFinding, error) {
 	all := map[string]personFinding{}
 	for wait := sweepRetryMin; ; wait = min(2*wait, sweepRetryMax) {
 		found, err := t.findPersons(ctx, persons)
@@ -57,12 +58,13 @@ func (t *term) awaitFindings(ctx context.Context, persons []string, begun bool) 
 		if err != nil || len(persons) == 0 || ctx.Err() != nil {
 			return all, err
 		}
+		t.reportLateSweep(at, len(all) == 0 || len(persons) > failingMax)
 		if t.s.lacksKeys() { // Neither the core system nor an account is at fault.
 			wait = sweepRetryMin
 			leader.Pause(ctx, wait)
 			continue
 		}
-		if wait == sweepRetryMax && len(persons) <= failingMax && (begun || len(all) > 0) &&
+		if wait == sweepRetryMax && len(persons) <= failingMax && (at.Seen > 0 || len(all) > 0) &&
 			t.s.Ledger.InForce().Format >= ledger.FormatRoutine {
 			for _, no := range persons {
 				all[no] = personFinding{failing: true}
@@ -96,7 +98,9 @@ func (t *term) findPersons(ctx context.Context, persons []string) (map[string]pe
 	}
 	var mu sync.Mutex
 	var g errgroup.Group
-	g.SetLimit(sweepCallsMax)
+	if g.SetLimit(t.s.CoreCalls / 2); t.ending.Load() { // The wallets use the half that patients can spare.
+		g.SetLimit(t.s.CoreCalls / 8)
+	}
 	for no, s := range sealed {
 		g.Go(func() error {
 			if f, failed := t.s.findInCore(ctx, s); failed == nil {

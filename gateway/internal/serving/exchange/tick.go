@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -21,12 +22,17 @@ const (
 const tickChanges = 64
 
 // tickLedger has the ledger handle what is due, by a command without content. Any command does the same; this is for a
-// region where nothing else happens.
+// region where nothing else happens. It also starts the return of expired wallets.
 func (t *term) tickLedger(ctx context.Context) error {
 	data := ledger.EncodeCommand(&ledger.Tick{})
-	var last time.Time
+	var last, looked time.Time
 	for ticks := time.Tick(tickEvery); awaitTick(ctx, ticks); {
 		now := t.s.Now()
+		if (now.Sub(looked).Abs() >= idleTickEvery || date.Of(now) != date.Of(looked)) &&
+			t.s.Ledger.InForce().MayEndWallets() && t.ending.CompareAndSwap(false, true) {
+			looked = now
+			t.spawn(t.endWallets)
+		}
 		due := t.s.Ledger.NextDue()
 		if (due.IsZero() || due.After(now)) && now.Sub(last) < idleTickEvery && t.changes.Load() < tickChanges {
 			continue

@@ -175,10 +175,8 @@ func (t *term) queueOpenPremiums() error {
 
 // collectSeasons proposes the steps of the collection, for each purpose, while the log has something to do.
 func (t *term) collectSeasons(ctx context.Context) error {
-	ticker := time.NewTicker(lookInterval)
-	defer ticker.Stop()
 	defer t.c.Metrics.clearSeasons()
-	for {
+	for ; ctx.Err() == nil; leader.Pause(ctx, lookInterval) {
 		for _, p := range policy.PremiumPurposes() {
 			if err := t.collectSeason(ctx, p); err != nil {
 				return err
@@ -187,12 +185,8 @@ func (t *term) collectSeasons(ctx context.Context) error {
 		if err := t.reportPremiums(ctx); err != nil {
 			return err
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // checkPeers works through the queued questions, one page at a time, until ctx ends.
@@ -234,7 +228,9 @@ func (t *term) reportPremiums(ctx context.Context) error {
 
 func (t *term) collectSeason(ctx context.Context, p policy.Purpose) error {
 	data := ledger.EncodeCommand(&ledger.CollectPremiums{Purpose: p})
-	for n := 0; n < stepsMost && ctx.Err() == nil; n++ {
+	job := leader.BeginJob(t.c.Log, "collection of premiums", "代缴保费") // The status reads its progress from the state.
+	defer job.End()
+	for n := 0; n < stepsMost && job.Yield(ctx, 0) == nil; n++ {
 		s, err := leader.ReadOwnState(t.c.Log, t.c.Ledger, func(v ledger.View) (*ledger.SeasonRecord, error) {
 			return v.Season(p)
 		})

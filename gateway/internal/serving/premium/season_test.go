@@ -70,7 +70,7 @@ func TestSeason(t *testing.T) {
 		w.wantResults(late, "2001 waiting 400.00 balance_insufficient;")
 		core.Credit(corePerson(poor), "salary", 500_00)
 		w.endMandates(dropped)
-		w.passUntil("2000-10-11", "08:00:00", 30*time.Second)
+		w.passUntil("2000-10-17", "08:00:00", 30*time.Second)
 		w.wantResults(late, "2001 paid 400.00 ;")
 		w.wantResults(dropped, "2001 skipped 0.00 grant_not_active;")
 		w.passUntil("2000-12-31", "23:59:00", 59*time.Second)

@@ -108,7 +108,7 @@ func (s *Service) grantCommand(ctx context.Context, key ledger.Request, r grant.
 	}
 	beneficiary := r.Beneficiary
 	c := &ledger.MakeGrant{Request: key, GrantID: s.newGrantID(key, key.Platform), Terms: r.Terms}
-	known, err := s.Exchange.FindInsured(ctx, r.Payer)
+	known, err := s.Exchange.FindPayer(ctx, r.Payer)
 	if err != nil {
 		return nil, s.queryError(err, s.Self)
 	}

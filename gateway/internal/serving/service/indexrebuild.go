@@ -10,6 +10,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -17,6 +18,8 @@ import (
 // . It returns when all have been asked; IndexRebuilds tells how far each has come. A region of which a rebuild
 // is under way is not asked twice.
 func (s *Service) RebuildIndex(ctx context.Context) error {
+	job := leader.BeginJob(s.Log, "rebuild of the index", "重建索引")
+	defer job.End()
 	for after := ""; ; {
 		o, err := s.propose(ctx, &ledger.RebuildIndex{Peer: s.Self, After: after})
 		if err != nil {
@@ -25,6 +28,7 @@ func (s *Service) RebuildIndex(ctx context.Context) error {
 		if after = o.ID; after == "" {
 			break
 		}
+		_ = job.Yield(ctx, ledger.PageMax) // The next proposal reports an ended context.
 	}
 	var failed error
 	for _, peer := range s.Ledger.InForce().Peers() {

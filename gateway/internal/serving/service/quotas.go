@@ -20,7 +20,8 @@ func (s *Service) Quota(ctx context.Context, who person.Person, limit int, curso
 	if err := s.checkHome(who.Region, "/person/region"); err != nil {
 		return client.Quota{}, err
 	}
-	no, facts, err := s.Exchange.PersonFacts(ctx, who)
+	payer, err := s.Exchange.FindPayer(ctx, who)
+	no, facts := payer.No, payer.Facts
 	if err != nil {
 		return client.Quota{}, s.queryError(err, s.Self)
 	}

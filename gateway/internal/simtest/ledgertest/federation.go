@@ -299,6 +299,19 @@ func (f *Federation) Pass(d time.Duration) {
 	f.Now = f.Now.Add(d)
 	for _, r := range f.Order {
 		f.Must(r, &ledger.Tick{})
+		f.endWallets(r)
+	}
+}
+
+// endWallets does what the leader does after midnight.
+func (f *Federation) endWallets(r federation.Region) {
+	f.T.Helper()
+	page, err := state.ListWalletEnds(f.Stored(r), new(state.Deadline), f.Now, ledger.PageMax)
+	if err != nil {
+		f.T.Fatal(err)
+	}
+	if len(page) > 0 && f.Regions[r].Nodes[0].Machine.InForce().MayEndWallets() {
+		f.Must(r, &ledger.EndWallets{Grants: page})
 	}
 }
 

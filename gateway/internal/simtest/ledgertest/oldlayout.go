@@ -161,7 +161,7 @@ func (o OldLayout) checkDeadlines() {
 			want = append(want, fmt.Sprint(binary.BigEndian.Uint64([]byte(key)), key[8:]))
 		}
 	})
-	err := state.EachDeadline(o.V.State, func(d state.Deadline) bool {
+	err := state.EachDeadline(o.V.State, false, func(d state.Deadline) bool {
 		if strings.Contains(kinds, string(d.Kind)) {
 			got = append(got, fmt.Sprint(d.At.UnixMicro(), string(d.Kind)+d.ID))
 		}

@@ -37,6 +37,7 @@ var handlers = state.Handlers[*tx]{
 	state.On((*tx).EndInsurance),
 	state.On((*tx).SweepGrants),
 	state.On((*tx).ForgetMissing),
+	state.On((*tx).EndWallets),
 	state.On((*tx).RebuildIndex),
 	state.On((*tx).MakeMandate),
 	state.On((*tx).EndMandates),

@@ -57,8 +57,12 @@ func newTx(cfg ledger.Config) *tx {
 
 // reset reads what is kept in memory from another state.
 func (x *tx) reset(r consensus.Reader) error {
-	err := x.Reset(r)
+	format, err := ledger.ReadFormat(r)
 	if err != nil {
+		return err
+	}
+	x.Format, x.PacesEnds = format.Format, format.Format >= ledger.FormatCorrections
+	if err = x.Reset(r); err != nil {
 		return err
 	}
 	if x.Rules, err = people.ReadRules(r); err != nil {
@@ -70,11 +74,6 @@ func (x *tx) reset(r consensus.Reader) error {
 	if x.Keys, err = state.Value[ledger.KeysRecord](r, state.KeyKeysRecord, ""); err != nil {
 		return err
 	}
-	format, err := ledger.ReadFormat(r)
-	if err != nil {
-		return err
-	}
-	x.Format = format.Format
 	if x.Layout, err = ledger.ReadLayout(r); err != nil {
 		return err
 	}

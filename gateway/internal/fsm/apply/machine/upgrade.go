@@ -70,6 +70,10 @@ func (x *tx) prepareFormats(from, to int) {
 	if reaches(ledger.FormatCenter) {
 		x.AwaitFirstList()
 	}
+	if reaches(ledger.FormatCorrections) {
+		x.PacesEnds = true
+		x.ReloadDeadlines()
+	}
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.

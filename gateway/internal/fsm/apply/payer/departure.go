@@ -58,6 +58,7 @@ func (x *Tx) OpenGrantsOfPayer(no string) []string {
 
 // EndGrantsOfDeparted ends the grants that a person gives and receives, after a move or a death.
 func (x *Tx) EndGrantsOfDeparted(now time.Time, no string) {
+	x.EndWalletsOf(no)
 	x.AnnouncePremiums(no, x.Self, x.DepartureEvent(no))
 	for _, id := range x.OpenGrantsOfPayer(no) {
 		x.endForPayer(now, id)

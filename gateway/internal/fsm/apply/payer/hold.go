@@ -84,6 +84,9 @@ func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 		return
 	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
+	if !g.HasReserve() {
+		x.EndWalletsOf(h.Account)
+	}
 	x.TrimVisit(h, x.AmountUsed)
 	if p := x.Persons.Get(h.Account); p != nil {
 		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName

@@ -226,6 +226,9 @@ func (x *Tx) closeWallet(now time.Time, g *ledger.GrantRecord) time.Time {
 	x.resizeReserve(now, g, 0)
 	switch {
 	case !x.reportWalletEnd(g, left-g.Reserve.Left):
+		if x.PacesEnds && g.Cause == grant.CauseValidity { // All wallets of the region may be waiting.
+			return now.Add(min(max(now.Sub(g.ChangedAt), returnWait), reserveWait))
+		}
 		return now.Add(returnWait)
 	case g.Reserve.Left > 0:
 		return now.Add(reserveWait)
@@ -247,4 +250,26 @@ func (x *Tx) ExpireGrant(now time.Time, item state.Deadline) bool {
 	}
 	x.TransitionGrant(now, ledger.Request{}, item.ID, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
 	return true
+}
+
+// EndWallets makes the deadlines of wallets pass. Until then, an expired wallet keeps its money, but cannot pay.
+func (x *Tx) EndWallets(now time.Time, c *ledger.EndWallets) state.Outcome {
+	for _, id := range c.Grants[:min(len(c.Grants), ledger.PageMax)] {
+		if g := x.Grants.Get(id); g != nil && g.IsDue(now) && x.MayEndWallets() {
+			x.ExpireGrant(now, state.Deadline{At: g.Reserve.Due, ID: id})
+		}
+	}
+	return state.Outcome{}
+}
+
+// EndWalletsOf ends a payer's due wallets before their turn, because the account needs the money.
+func (x *Tx) EndWalletsOf(payer string) {
+	held := x.Config.Book == nil && x.AmountUsed(ledger.OpenUseKey(payer)) > 0
+	if x.Config.Book != nil {
+		account, _ := x.BookAccount(payer)
+		held = account.Held > 0
+	}
+	if held {
+		x.EndWallets(x.Now, &ledger.EndWallets{Grants: x.OpenGrantsOfPayer(payer)})
+	}
 }

@@ -62,6 +62,9 @@ func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
 // markGrantOver records that a grant's last day has passed. At the payer's home that tells its platform.
 func (x *Tx) markGrantOver(now time.Time, side ledger.SweepSide, id string) {
 	if side == ledger.SweepPayers {
+		if g := x.Grants.Get(id); x.PacesEnds && g != nil && g.IsDue(now) { // EndWallets has smaller pages.
+			return
+		}
 		x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
 	} else if rec := x.IndexRecord(id); rec != nil && rec.Entry.EffectiveStatus(date.Of(now)).Final() {
 		rec.Over = true

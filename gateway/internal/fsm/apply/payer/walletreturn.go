@@ -51,10 +51,10 @@ func (x *Tx) ReportLateReturn(g *ledger.GrantRecord, amount money.Amount) {
 	x.Grants.Put(g.ID, g)
 }
 
-// isWalletClosed reports whether a wallet moves no more money. One whose last day has passed stays open during
-// a recovery, because it has not returned its money yet and must first account for the rebuilt payments.
+// isWalletClosed reports whether a wallet moves no more money. One whose last day has passed stays open until it
+// has returned its money, so that it accounts for refunds and for the payments that a recovery rebuilds.
 func (x *Tx) isWalletClosed(now time.Time, g *ledger.GrantRecord) bool {
-	if x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
+	if x.PacesEnds || x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
 		return g.Status.Final()
 	}
 	return g.EffectiveStatus(date.Of(now)).Final()

@@ -107,6 +107,7 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	case !p.twoPersons && (e.Kind.NeedsTwo(e.Amount) || p.yearAmount(e.Kind, no)+e.Amount > ledger.OneOperatorYearMax):
 		return state.Part{Refused: string(ledger.ReasonTwoNeeded)}
 	}
+	p.x.EndWalletsOf(no)
 	if reason := p.x.refuseForDebts(e, no); reason != "" {
 		return state.Part{Refused: string(reason)}
 	}

@@ -89,7 +89,7 @@ func (x *Tx) restartPremiumPasses(next *policy.Rules, today date.Date) {
 	for _, p := range next.Premiums {
 		key := ledger.SeasonKey(p.Purpose)
 		if s := x.Seasons.Get(key); s != nil && !s.Closing && !s.Closed && !slices.Contains(before.Premiums, p) {
-			s.After, s.Done = "", false
+			s.Carried, s.Done = s.After != "", false
 			x.Seasons.Put(key, s)
 		}
 	}

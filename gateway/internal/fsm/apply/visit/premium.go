@@ -5,6 +5,7 @@ package visit
 // that neither is done twice. captureUndecidedPremium says what happens when the registration is late.
 
 import (
+	"slices"
 	"time"
 
 	"gongji/gateway/internal/domain/code"
@@ -45,7 +46,7 @@ func (x *Tx) CollectPremiums(now time.Time, c *ledger.CollectPremiums) state.Out
 	if step == ledger.SeasonClose {
 		s.BeginClosing()
 	} else {
-		s.BeginPass(premium, date.Of(now))
+		s.BeginPass(premium, date.Of(now), x.Format)
 		most = min(most, ledger.PremiumsOpenMax-s.Open)
 	}
 	if most <= 0 {
@@ -95,7 +96,7 @@ func (x *Tx) personsWithMandate(p policy.Purpose, after string, most int) ([]str
 // startPremiumAttempt begins an attempt, if one is due.
 func (x *Tx) startPremiumAttempt(now time.Time, s *ledger.SeasonRecord, premium policy.Premium, no string) {
 	rec := x.Premiums.Get(ledger.PremiumKey(premium.Purpose, s.Year, no))
-	if rec != nil && !rec.CanRetry() {
+	if rec != nil && (!rec.CanRetry() || x.waitsForMoney(rec, premium)) {
 		return
 	}
 	if rec == nil {
@@ -142,12 +143,8 @@ func (x *Tx) closePremium(now time.Time, s *ledger.SeasonRecord, premium policy.
 
 // hadMandate reports whether a person had a mandate in the season, though no attempt was ever begun.
 func (x *Tx) hadMandate(now time.Time, s *ledger.SeasonRecord, p policy.Purpose, no string) bool {
-	for _, d := range x.usableMandates(now, p, no) {
-		if date.Of(d.Since) <= s.Day {
-			return true
-		}
-	}
-	return false
+	isOld := func(d *ledger.MandateNoticeRecord) bool { return date.Of(d.Since) <= s.Day }
+	return slices.ContainsFunc(x.usableMandates(now, p, no), isOld)
 }
 
 // setPremiumState changes the state of a premium, and the season's count of premiums in each state.

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -48,7 +49,7 @@ func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
 		missing = append(missing, code.PayerNotInsured, code.PayerScheme, code.InvalidAmount, code.PremiumPaid)
 	}
 	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
-		x.setPremiumDeadline(rec, morning.UTC())
+		x.setPremiumDeadline(rec, morning.UTC().Add(x.spreadRetry(rec)))
 	}
 }
 
@@ -60,8 +61,40 @@ func (x *Tx) retryByDay(rec *ledger.PremiumRecord) {
 	case s == nil || s.Year != rec.Year || s.Day != date.Of(x.Now) || s.Closing || s.Closed || step == ledger.SeasonClose:
 	case s.Open >= ledger.PremiumsOpenMax: // the person's number spreads the waiting ones over some minutes
 		spread := time.Duration(x.Config.Hash([]byte(rec.Person))[0]) * time.Second
-		x.setPremiumDeadline(rec, x.Now.Add(time.Minute+spread))
+		x.setPremiumDeadline(rec, x.Now.Add(time.Minute+spread+x.spreadRetry(rec)))
 	case len(x.usableMandates(x.Now, rec.Purpose, rec.Person)) > 0:
 		x.startPremiumAttempt(x.Now, s, premium, rec.Person)
 	}
+}
+
+// spreadRetry delays a retry so that about 50 are due in a second, but by four hours at most.
+func (x *Tx) spreadRetry(rec *ledger.PremiumRecord) time.Duration {
+	s, h := x.Seasons.Get(ledger.SeasonKey(rec.Purpose)), x.Config.Hash([]byte(rec.Person))
+	if x.Format < ledger.FormatCorrections || s == nil {
+		return 0
+	}
+	return time.Duration((int(h[1])<<8|int(h[2]))%min((s.Waiting+s.Skipped)/50+1, 4*60*60)) * time.Second
+}
+
+// waitsForMoney reports whether all payers lacked the money within the last week. Every attempt stores a payment, so
+// the next one waits, except in the season's last week, under new rules or with a new mandate.
+func (x *Tx) waitsForMoney(rec *ledger.PremiumRecord, premium policy.Premium) bool {
+	const week = 7
+	today := date.Of(x.Now)
+	rules, none := x.Rules.At(today)
+	if x.Format < ledger.FormatCorrections || none != nil || rec.State != ledger.StateWaiting ||
+		premium.DaysLeft(today) <= week {
+		return false
+	}
+	p := x.Payments.Get(rec.PaymentID)
+	if p == nil || p.Status() != payment.Declined || date.Of(p.Created) <= max(today.AddDays(-week), rules.EffectiveFrom) {
+		return false
+	}
+	lacks := []code.Code{code.BalanceInsufficient, code.RetainedFloor, code.AnnualQuota}
+	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
+	return !slices.ContainsFunc(mandates, func(m *ledger.MandateNoticeRecord) bool {
+		return m.Since.After(p.Created) || !slices.ContainsFunc(p.Declines, func(d payment.Decline) bool {
+			return d.GrantID == m.GrantID && slices.Contains(lacks, d.Code)
+		})
+	})
 }

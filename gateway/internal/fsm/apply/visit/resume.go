@@ -16,7 +16,7 @@ const resumeMax = 8192
 // ResumePayments gives more time to the payments whose deadlines came close while the region had no leader.
 func (x *Tx) ResumePayments(now time.Time, _ *ledger.ResumePayments) state.Outcome {
 	var near []state.Deadline
-	err := state.EachDeadline(x.Txn, func(d state.Deadline) bool {
+	err := state.EachDeadline(x.Txn, !x.PacesEnds, func(d state.Deadline) bool {
 		near = append(near, d)
 		return len(near) < resumeMax && d.At.Before(now.Add(payment.LegWait))
 	})
