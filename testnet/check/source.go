@@ -22,7 +22,7 @@ const (
 	lineMax     = 1 << 20          // bytes of one line of an audit
 	digestMax   = 4 << 20          // bytes of an answer with digests
 	digestWait  = 5 * time.Second  // for one node's digests
-	auditWait   = 10 * time.Minute // for one region's whole audit
+	auditWait   = 10 * time.Minute // for the next line of an audit
 	firstByteIn = 30 * time.Second // for the first byte; then the next node is asked
 )
 
@@ -52,8 +52,14 @@ func (h *HTTP) Close() { h.client.CloseIdleConnections() }
 
 // Audit reads the audit from the first node that answers. Any node will do: each answers with the newest state.
 func (h *HTTP) Audit(ctx context.Context, region string, visit func(line client.AuditLine) error) error {
-	ctx, cancel := context.WithTimeout(ctx, auditWait)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	stalled := time.AfterFunc(auditWait, cancel)
+	defer stalled.Stop()
+	next := func(line client.AuditLine) error {
+		stalled.Reset(auditWait)
+		return visit(line)
+	}
 	var failed error
 	for _, node := range h.nodes[region] {
 		body, err := poll.Get(ctx, h.client, h.admin[node]+"/admin/v1/audit")
@@ -62,7 +68,7 @@ func (h *HTTP) Audit(ctx context.Context, region string, visit func(line client.
 			continue
 		}
 		// Lines have been visited from here on, so another node cannot begin again.
-		return errors.Join(readLines(body, visit), body.Close())
+		return errors.Join(readLines(body, next), body.Close())
 	}
 	return failed
 }
