@@ -126,7 +126,7 @@ func BenchmarkBackupCPU(b *testing.B) {
 	for turn := range 1 + turns {
 		for i, h := range regions {
 			before := readProcessorTime(b)
-			h.timePayments(b, payments, loadFamilies)
+			h.makePayments(b, payments, loadFamilies)
 			if i == 1 {
 				awaitShipped(b, []*testNode{h.testNode})
 			}
@@ -194,7 +194,7 @@ func BenchmarkBackupSize(b *testing.B) {
 		each       []string
 	)
 	for range rounds {
-		h.timePayments(b, len(h.grants)*paymentsOfGrant/100, len(h.grants))
+		h.makePayments(b, len(h.grants)*paymentsOfGrant/100, len(h.grants))
 		_, after := shipSnapshot()
 		percent := 100 * float64(after-before) / float64(state)
 		worst, sum, before = max(worst, percent), sum+percent, after

@@ -1,14 +1,15 @@
+//go:build unix && !race
+
 package node_test
+
+// This file builds the regions of the backup benchmarks.
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"runtime/debug"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,8 +23,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/regiontest"
 )
-
-var grantsFlag = flag.Int("grants", 333_334, "of the larger region of BenchmarkHistory: a third of a million")
 
 const (
 	paymentsOfGrant = 10
@@ -109,59 +108,13 @@ func (h *history) writePayment(ctx context.Context, n int) error {
 	return errors.Join(unsealed, err)
 }
 
-// timePayments pays through the API for so many of the families, which are spread over all of them.
-func (h *history) timePayments(b *testing.B, n, families int) float64 {
+// makePayments pays through the API for so many of the families, which are spread over all of them.
+func (h *history) makePayments(b *testing.B, n, families int) {
 	b.Helper()
-	api, began := dial(b, h.testNode), time.Now()
+	api := dial(b, h.testNode)
 	repeatWork(b, benchPayers, n, func(context.Context, int) error {
 		_, child := makeFamily(rand.IntN(families) * len(h.grants) / families)
 		(&household{sh: api, child: child.Person}).payBill(b) //nolint:contextcheck // it takes b's
 		return nil
 	})
-	return time.Since(began).Seconds()
-}
-
-// measureResident returns the bytes of the records that the node keeps in memory.
-func (h *history) measureResident(b *testing.B) float64 {
-	b.Helper()
-	var used float64
-	_, line, _ := strings.Cut(string(h.askAPI("/metrics")), "\nconsensus_resident_used_ratio ")
-	if _, err := fmt.Sscan(line, &used); err != nil {
-		b.Fatal(err)
-	}
-	return used * float64(h.cfg.Tuning.ResidentMiB<<20)
-}
-
-// comparePayments lets both regions pay in turns. The first turn only fills the caches.
-func comparePayments(b *testing.B, name string, small, large *history, countFamilies func(*history) int) {
-	b.Helper()
-	const turns, payments = 16, 6000
-	var took [2]float64
-	for turn := range 1 + turns {
-		for i, h := range []*history{small, large} {
-			if seconds := h.timePayments(b, payments, countFamilies(h)); turn > 0 {
-				took[i] += seconds
-			}
-		}
-	}
-	b.ReportMetric(turns*payments/took[0], name+"-small/s")
-	b.ReportMetric(turns*payments/took[1], name+"-large/s")
-}
-
-// BenchmarkHistory compares a region that has many grants and payments with one that has a tenth of them: when any
-// family may pay, so that no cache has it, and when the same number of families pay in both.
-// Each payment leaves the records of its origin and of its payer's home, but no evidence.
-func BenchmarkHistory(b *testing.B) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // as the program has it
-	small, large := makeHistory(b, *grantsFlag/10), makeHistory(b, *grantsFlag)
-	for b.Loop() {
-		comparePayments(b, "all", small, large, func(h *history) int { return len(h.grants) })
-		comparePayments(b, "same", small, large, func(*history) int { return loadFamilies })
-		b.ReportMetric(large.measureResident(b)/float64(len(large.grants)), "resident-B/grant")
-		large.stop()
-		began := time.Now()
-		startAll(b, large.testNode)
-		large.timePayments(b, 1, 1)
-		b.ReportMetric(time.Since(began).Seconds(), "start-s")
-	}
 }

@@ -1,8 +1,9 @@
 package command
 
-// This file has the command that measures the gateway against a release, or with many peers.
+// This file has the command that measures the gateway against a release, with many peers, or with many grants.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,10 +11,12 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"gongji/gateway/usage"
 	"gongji/testnet/bench"
+	"gongji/testnet/internal/large"
 	"gongji/testnet/load"
 	"gongji/testnet/scale"
 	"gongji/testnet/topology"
@@ -50,12 +53,15 @@ type benchCommand struct {
 
 	Peers      int           `help:"Measure one region with N light peers, instead of comparing." placeholder:"N"`
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
-	Phase      time.Duration `help:"With --peers: duration of each load." default:"20s"`
+	Phase      time.Duration `help:"With --peers or --grants: duration of each load or watched job." default:"20s"`
+
+	Grants int    `help:"Measure one region with N grants and a PostgreSQL core system." placeholder:"N"`
+	Data   string `help:"With --grants: keep the built state here, and reuse it." type:"path" placeholder:"DIR"`
 }
 
 // Run prints the table and its JSON, also what there is of them after a failure.
 func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
-	if err := b.checkFlags(); err != nil {
+	if err := cmp.Or(b.checkLargeFlags(), b.checkFlags()); err != nil {
 		return err
 	}
 	sdf, err := b.Device.options(b.SDF)
@@ -70,6 +76,9 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 		if err = os.MkdirAll(b.Profiles, 0o700); err != nil {
 			return err
 		}
+	}
+	if b.Grants != 0 {
+		return b.runLarge(ctx, s)
 	}
 	if b.Peers != 0 {
 		return b.runWithPeers(ctx, s, self)
@@ -139,6 +148,37 @@ func (b *benchCommand) runWithPeers(ctx context.Context, s outputStreams, self s
 		return err
 	}
 	return errors.Join(report.Print(s.out), b.writeJSON(s.out, report))
+}
+
+func (b *benchCommand) checkLargeFlags() error {
+	switch {
+	case b.Grants == 0 && b.Data != "":
+		return usage.Errorf("%w: --data needs --grants", ErrUsage)
+	case b.Grants == 0:
+	case b.Grants < 0 || b.Grants > large.GrantsMax || b.Grants%large.GrantsStep != 0:
+		return usage.Errorf("%w: --grants must be a multiple of %d, up to %d", ErrUsage, large.GrantsStep, large.GrantsMax)
+	case b.Phase < time.Second || b.Phase > 3*time.Minute: // Later, the leader would close the day before the benchmark.
+		return usage.Errorf("%w: out of range (超出范围): %s", ErrUsage, "--phase 1s..3m")
+	case b.Peers != 0 || b.SDF != "" || b.Overload || b.Season || b.Delay != 0:
+		return usage.Errorf("%w: --grants cannot be combined with --peers, --sdf or another scenario", ErrUsage)
+	case runtime.GOOS != "linux":
+		return usage.Errorf("%w: --grants needs Linux", ErrUsage)
+	}
+	return nil
+}
+
+func (b *benchCommand) runLarge(ctx context.Context, s outputStreams) error {
+	if b.Against == defaultAgainst { // That release cannot build the state.
+		b.Against = ""
+	}
+	report, err := large.Run(ctx, large.Options{
+		Grants: b.Grants, Against: b.Against, Data: b.Data, Profiles: b.Profiles, BasePort: b.BasePort,
+		ClientsMax: max(b.ClientsMax, 1), Window: b.Window, Phase: b.Phase, Long: b.Long, Progress: s.err,
+	})
+	if len(report.Rows) == 0 {
+		return err
+	}
+	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
 }
 
 func (b *benchCommand) writeJSON(w io.Writer, report any) error {

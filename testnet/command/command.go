@@ -45,6 +45,7 @@ testnet load --rate 200 --duration 1m --report load.json
 testnet bench --runs 3 --long 30m
 testnet bench --runs 1 --overload --season --delay 30ms
 testnet bench --peers 399
+testnet bench --grants 200000
 testnet chaos --faults all --report faults.json
 testnet sites --rounds 1
 `
