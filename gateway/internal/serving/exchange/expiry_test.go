@@ -279,3 +279,27 @@ func TestLongSweep(t *testing.T) {
 		}
 	})
 }
+
+// TestBillAfterManyTopUps: a bill does not fail because its payer's expired wallet needs many releases.
+func TestBillAfterManyTopUps(t *testing.T) {
+	t.Parallel()
+	for _, balance := range []int64{5000_01, 9000_00} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWalletCrowd(t, 0)
+			payer, patient := w.addPayer(1), w.addKin(1)
+			w.sim.Credit(regiontest.CorePersonOf(payer), "salary", balance-5000_00)
+			w.bind(payer, patient)
+			id := w.bind(payer, w.addKin(2), regiontest.WithLimit("4300.00"),
+				func(g *client.GrantRequest) { g.ValidUntil = date.Of(time.Now()).String() })
+			for i := range 7 {
+				_, _, err := w.fz.Service.CreateTopUp(t.Context(), regiontest.RequestKey(fmt.Sprint("t", i)), id, 100_00)
+				w.must(err)
+			}
+			w.core.Delay.Store(int64(200 * time.Millisecond))
+			passTime(time.Until(date.Of(time.Now()).AddDays(1).Start()))
+			w.wantPaid(patient, 1)
+			passTime(time.Minute)
+			w.wantHeld(1_00)
+		})
+	}
+}

@@ -237,6 +237,9 @@ func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
 		free = g.Reserve.Left
 	}
 	amount := h.Amount
+	if free < amount && x.PacesEnds {
+		free += x.repeatLostReturns(h)
+	}
 	if free < amount {
 		amount = h.Captured
 	}
@@ -259,6 +262,18 @@ func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
 	h.DrawnYears = fresh.DrawnYears
 	x.addQuotaYears(h, fresh.QuotaYears)
 	return fresh.Amount
+}
+
+// repeatLostReturns ends the payer's other wallets that had expired before a recovered hold, and returns their sum.
+func (x *Tx) repeatLostReturns(h *ledger.HoldRecord) money.Amount {
+	var freed money.Amount
+	for _, id := range x.OpenGrantsOfPayer(h.Account) {
+		if g := x.Grants.Get(id); id != h.GrantID && g.IsDue(h.Placed) && g.IsDue(x.Now) {
+			freed += g.Reserve.Left
+			x.ExpireGrant(x.Now, state.Deadline{At: g.Reserve.Due, ID: id})
+		}
+	}
+	return freed
 }
 
 // bookReturn credits the Book with a recovered refund. The Book ignores one that it already has.
