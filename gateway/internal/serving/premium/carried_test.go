@@ -5,7 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gongji/adapters"
 	"gongji/federation"
+	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
@@ -69,5 +71,31 @@ func TestLackOfMoneyWaits(t *testing.T) {
 		wantAttempts("12-24", 4)
 		wantAttempts("12-25", 5)
 		wantAttempts("12-26", 6)
+	})
+}
+
+// TestPremiumBeforeGrantEnds: the weekly retry would come after the grant's last day, so it does not wait.
+func TestPremiumBeforeGrantEnds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		core := newCore(1)
+		w := newTestFederation(t, regiontest.Config{
+			Codes: []federation.Region{payers, home}, Cores: map[federation.Region]adapters.Core{payers: core},
+		})
+		w.passUntil("2000-08-31", "09:00:00", 2*time.Second)
+		poor, kin := regiontest.NewEmployee(string(payers), "张贫", 1, 0), regiontest.NewResident(string(home), "王亲", 1)
+		addEmployee(core, poor, 100_00)
+		w.openAccounts(home, kin)
+		id, err := w.Regions[payers].MakeGrant(t.Context(), poor, kin,
+			func(g *client.GrantRequest) { g.ValidUntil = "2000-09-07" })
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.makeMandate(id)
+		w.passUntil("2000-09-01", "09:00:00", 20*time.Second)
+		w.wantResults(id, "2001 waiting 400.00 balance_insufficient;")
+		core.Credit(corePerson(poor), "salary", 500_00)
+		w.passUntil("2000-09-07", "09:00:00", 20*time.Second)
+		w.wantResults(id, "2001 paid 400.00 ;")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 )
 
 // nightEnds is the time of day by which an agency's batch jobs are over.
@@ -77,7 +78,7 @@ func (x *Tx) spreadRetry(rec *ledger.PremiumRecord) time.Duration {
 }
 
 // waitsForMoney reports whether all payers lacked the money within the last week. Every attempt stores a payment, so
-// the next one waits, except in the season's last week, under new rules or with a new mandate.
+// the next one waits, except in the last week of the season or a grant, under new rules or with a new mandate.
 func (x *Tx) waitsForMoney(rec *ledger.PremiumRecord, premium policy.Premium) bool {
 	const week = 7
 	today := date.Of(x.Now)
@@ -93,7 +94,8 @@ func (x *Tx) waitsForMoney(rec *ledger.PremiumRecord, premium policy.Premium) bo
 	lacks := []code.Code{code.BalanceInsufficient, code.RetainedFloor, code.AnnualQuota}
 	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
 	return !slices.ContainsFunc(mandates, func(m *ledger.MandateNoticeRecord) bool {
-		return m.Since.After(p.Created) || !slices.ContainsFunc(p.Declines, func(d payment.Decline) bool {
+		ends := x.Index.Get(state.JoinKey(rec.Person, m.GrantID)).Entry.EffectiveStatus(today.AddDays(week)).Final()
+		return ends || m.Since.After(p.Created) || !slices.ContainsFunc(p.Declines, func(d payment.Decline) bool {
 			return d.GrantID == m.GrantID && slices.Contains(lacks, d.Code)
 		})
 	})
