@@ -74,6 +74,11 @@ func (e *Exporter) describePayer(payer string) ([]admin.GrantRow, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, g := range grants {
+		if !g.Blocks(e.Today) { // An expired wallet may still wait for its return.
+			quota, g.Reserve.Left, g.Reserve.Later = quota.Less(g.Reserve.CountedIn(e.BenefitYear)), 0, nil
+		}
+	}
 	var rows []admin.GrantRow
 	for i, g := range grants {
 		row, err := describeGrant(e.View, g, e.Today)

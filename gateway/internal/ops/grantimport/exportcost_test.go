@@ -2,11 +2,13 @@ package grantimport_test
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
@@ -39,5 +41,24 @@ func TestExportScansLittle(t *testing.T) {
 			}
 			return err
 		}))
+	})
+}
+
+// TestExportBeforeAWalletReturns: an expired wallet that waits for its turn is exported as returned.
+func TestExportBeforeAWalletReturns(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.wantImport("imported,imported", newRow(w.payer, w.mother, wallet("500.00"), func(r *admin.GrantRow) {
+			r.UsedYear, r.QuotaUsed, r.ValidUntil = "200.00", "700.00", "2000-03-20"
+		}), newRow(w.payer, w.child))
+		var early strings.Builder
+		w.must(w.home.ReadState(func(v ledger.View) error {
+			day, _ := date.Parse("2000-03-21")
+			e := grantimport.Exporter{View: v, Vault: w.home.Vault, Today: day, BenefitYear: 2000}
+			_, err := e.Export(w.t.Context(), &early)
+			return err
+		}))
+		if w.passUntil("2000-03-21"); w.export() != early.String() {
+			w.t.Errorf("the return has changed the export from\n%s\nto\n%s", early.String(), w.export())
+		}
 	})
 }
