@@ -72,3 +72,23 @@ func TestDayWithForgottenHolds(t *testing.T) {
 		}
 	})
 }
+
+// endlessListCore lists its open holds until the time is over.
+type endlessListCore struct{ *adaptertest.SimCore }
+
+func (endlessListCore) OpenHolds(ctx context.Context, _ string) ([]adapters.OpenHold, string, error) {
+	<-ctx.Done()
+	return nil, "", ctx.Err()
+}
+
+// TestLongListKeepsNoDayOpen: a day's result is stored even if the open holds use up the time.
+func TestLongListKeepsNoDayOpen(t *testing.T) {
+	withCoveredLimit(t, both, 1, func(w *limitRegion) {
+		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+		defer cancel()
+		r := w.fz.Exchange.Reconciler()
+		r.Core = endlessListCore{w.sim}
+		found, err := r.CompareCore(ctx, date.Of(time.Now()), nil)
+		regiontest.WantKinds(w.t, found, err)
+	})
+}

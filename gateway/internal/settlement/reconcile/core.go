@@ -87,7 +87,7 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 		return nil, err
 	}
 	if file == nil && day >= date.Of(r.Now())-1 { // the list is not that of a day, so older days do not repeat it
-		r.compareOpenHolds(ctx, job)
+		defer r.compareOpenHolds(ctx, job) // It may use up the time, so the day's result is stored first.
 	}
 	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
 		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)
