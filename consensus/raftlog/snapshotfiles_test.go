@@ -39,7 +39,7 @@ func (f rottenFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// TestSnapshotViewChecksOnlyOpenedTables: a backup does not read the tables that it already has, and cannot
+// TestSnapshotViewChecksOnlyOpenedTables: a backup does not read the tables that it already has, and cannot
 // upload a corrupted one.
 func TestSnapshotViewChecksOnlyOpenedTables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,6 @@
 package daemon
 
-// This file keeps a large heap from growing to several times its size. Without cgo, the state store's cache and
+// This file keeps a large heap from growing to several times its size. Without cgo, the state store's cache and
 // memtables are part of the heap. A fixed memory limit would collect continuously once the live data reached it.
 
 import (

@@ -207,7 +207,7 @@ func (c *coreReading) readEntry(e *adapters.Movement) {
 	}
 }
 
-// readOpenHolds reads the list that has every wallet of the region. It replaces the status of a backing hold
+// readOpenHolds reads the list that has every wallet of the region. It replaces the status of a backing hold
 // only if the backup has the same amount and no entry has ended the hold, so it may lag behind the entries or be
 // unordered. A SQL core system waits for its synchronous standbys once for each page.
 func (c *coreReading) readOpenHolds(ctx context.Context) error {

@@ -72,7 +72,7 @@ func startWithWallets(t *testing.T) (*restoretest.LostRegion, *listingCore, []re
 	return w, core, relatives
 }
 
-// TestListedWalletsNeedNoStatus: only the holds on which the list, the entries and the backup disagree are
+// TestListedWalletsNeedNoStatus: only the holds on which the list, the entries and the backup disagree are
 // queried. A page that fails is retried, and a wallet may span two pages.
 func TestListedWalletsNeedNoStatus(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,6 @@
 package leader
 
-// This file paces all long work of a node, so that it yields to payments, and keeps its progress for the status.
+// This file paces all long work of a node, so that it yields to payments, and keeps its progress for the status.
 
 import (
 	"context"

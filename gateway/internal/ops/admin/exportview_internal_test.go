@@ -51,7 +51,7 @@ func (w *slowResponse) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestLongExport: an export runs for hours and shows its progress, until the node has to replace its state.
+// TestLongExport: an export runs for hours and shows its progress, until the node has to replace its state.
 func TestLongExport(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,6 @@
 package exchange
 
-// This file returns the wallets whose last day has passed. Millions of wallets can have the same one.
+// This file returns the wallets whose last day has passed. Millions of wallets can have the same one.
 
 import (
 	"context"

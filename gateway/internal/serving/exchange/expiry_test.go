@@ -171,7 +171,7 @@ func (w *walletCrowd) wantPaid(kin regiontest.Person, visit int) {
 	}
 }
 
-// TestManyWalletsEnd: patients are paid while wallets end in a slow core system, either at midnight or by
+// TestManyWalletsEnd: patients are paid while wallets end in a slow core system, either at midnight or by
 // a burst of commands. Neither a dead peer, a locked account nor a change of leader stops the return.
 func TestManyWalletsEnd(t *testing.T) {
 	t.Parallel()
@@ -236,7 +236,7 @@ func TestWalletBeforeItsTurn(t *testing.T) {
 	})
 }
 
-// TestWalletsWaitForCore: calls do not pile up while the core system is unavailable.
+// TestWalletsWaitForCore: calls do not pile up while the core system is unavailable.
 func TestWalletsWaitForCore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
