@@ -78,7 +78,7 @@ func (s *paymentSeries) closeNext(ctx context.Context, _ *os.Root) error {
 		if o, err = leader.Propose(ctx, s.Log, &ledger.CutPayments{No: no, Age: s.age}); o.Replay || o.Code != "" {
 			break
 		}
-		err = cmp.Or(err, job.Yield(ctx, 0))
+		err = cmp.Or(err, job.Yield(ctx, ledger.PageBundles))
 	}
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
@@ -61,8 +62,10 @@ func (s *Server) enterLifeEvents(w http.ResponseWriter, q *http.Request) (any, e
 			"The event new_name needs data format 10. Finish the upgrade of all nodes of this region first.",
 			"姓名变更需要数据格式 10。请先完成本统筹区所有节点的升级。")
 	}
+	job := leader.BeginJob(s.Log, "life events", "参保人员变动")
+	defer job.End()
 	events, err := s.prepareLifeEvents(ctx, in.Events)
-	if err != nil {
+	if err = cmp.Or(err, job.Yield(ctx, len(events))); err != nil {
 		return nil, err
 	}
 	c, answer, err := s.previewLifeEvents(ctx, events)
