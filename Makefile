@@ -62,11 +62,11 @@ mutants:
 
 #? lint: run golangci-lint with .golangci.yml
 lint:
-	$(TOOL) golangci-lint run ./... ./.ci/releases/surface
+	$(TOOL) golangci-lint run ./... ./.ci/releases/surface ./gateway/testdata/region ./testnet/internal/large/testdata/daemon
 
 #? fmt: format all Go files
 fmt:
-	$(TOOL) golangci-lint fmt ./... ./.ci/releases/surface
+	$(TOOL) golangci-lint fmt ./... ./.ci/releases/surface ./gateway/testdata/region ./testnet/internal/large/testdata/daemon
 
 #? golden: regenerate the golden files of the tests (review the diff before you commit)
 golden:

@@ -12,7 +12,7 @@ import (
 )
 
 // TestBenchLargeRegion runs the scenario of a large region at its smallest size. The command itself fails if a bill is
-// declined outside the restore, or if the core system's tables disagree.
+// declined outside the restore, or if the core system's tables disagree.
 func TestBenchLargeRegion(t *testing.T) {
 	dir := t.TempDir()
 	table, report := runBench(t, "--grants", "1000", "--phase", "1s", "--clients-max", "2", "--data", dir,

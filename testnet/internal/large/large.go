@@ -122,12 +122,13 @@ func (s *side) run(ctx context.Context, root, source string) error {
 	return os.RemoveAll(s.dir)
 }
 
-// compile builds testdata/region as if it were in the source's gateway folder. The source is not changed.
+// compile builds gateway/testdata/region as if the source had it. The source is not changed.
 func (s *side) compile(ctx context.Context, root, source string) error {
 	own, overlay := filepath.Join(root, "testnet", "internal", "large"), filepath.Join(s.dir, "overlay.json")
-	files := map[string]string{"gateway/region/family/family.go": filepath.Join(own, "family", "family.go")}
-	for _, name := range []string{"main.go", "seed.go", "core.go"} {
-		files["gateway/region/"+name] = filepath.Join(own, "testdata", "region", name)
+	const region = "gateway/testdata/region/"
+	files := map[string]string{}
+	for _, name := range []string{"main.go", "seed.go", "core.go", "family/family.go"} {
+		files[region+name] = filepath.Join(root, region, name)
 	}
 	const collector = "internal/daemon/heap.go"
 	if _, err := os.Stat(filepath.Join(source, collector)); err != nil {
@@ -136,7 +137,7 @@ func (s *side) compile(ctx context.Context, root, source string) error {
 	raw, err := json.Marshal(map[string]any{"Replace": files})
 	if err = errors.Join(err, os.WriteFile(overlay, raw, 0o600)); err == nil {
 		_, err = runCommand(ctx, "go", "build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay,
-			"-o", s.program(), "./gateway/region")
+			"-o", s.program(), "./"+region)
 	}
 	if err != nil {
 		return fmt.Errorf("bench: failed to build %s; --grants needs revision 3dad299d or a later one "+

@@ -23,7 +23,7 @@ const (
 	ticksPerSecond = 100     // of the CPU times in /proc
 )
 
-// process is a running program of testdata/region.
+// process is a running program of gateway/testdata/region.
 type process struct {
 	pid    int
 	input  io.Writer

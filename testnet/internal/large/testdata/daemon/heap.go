@@ -1,3 +1,4 @@
+// Package daemon adds a function that earlier revisions lack.
 package daemon
 
 // The benchmark adds this file to a revision that does not have it.

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"gongji/adapters"
-	"gongji/gateway/region/family"
+	"gongji/gateway/testdata/region/family"
 )
 
 const (

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/service"
 	"gongji/gateway/node"
-	"gongji/gateway/region/family"
+	"gongji/gateway/testdata/region/family"
 	"gongji/testnet/load"
 	"gongji/testnet/topology"
 )
@@ -44,7 +45,7 @@ type seeder struct {
 
 func (f *folder) seed(grants int) {
 	core := &memoryCore{now: f.now, holds: map[string]*hold{}}
-	defer f.startBroker()()
+	stops := []func(){f.startBroker()}
 	var nodes []*node.Node
 	for i, outside := range []adapters.Core{core, nil, nil} {
 		c := f.loadConfig(topology.Regions()[i].Code)
@@ -55,8 +56,7 @@ func (f *folder) seed(grants int) {
 		n := f.newNode(c, outside)
 		// Nearly every key that an import reads is new, so the filter of missing keys covers all prefixes.
 		findField[raftlog.Config](n.Log(), "cfg").NewKeys = []string{""}
-		defer background(n.Run)()
-		nodes = append(nodes, n)
+		nodes, stops = append(nodes, n), append(stops, background(n.Run))
 	}
 	catchUp(nodes) // Today's daily check ends while there is nothing to check.
 	s := seeder{home: findService(nodes[0]), away: findService(nodes[1]), today: date.Of(f.now())}
@@ -70,17 +70,24 @@ func (f *folder) seed(grants int) {
 		s.pay(ctx, api, family.Grant(n*family.GrantsPerPayment+6+n%4)) // These grants have no wallet.
 	})
 	catchUp(nodes)
-	fmt.Println("  Filling the database.")
+	say("Filling the database.")
 	core.fillDatabase(string(must(os.ReadFile(f.CoreConnection()))), grants)
 	for _, n := range nodes {
 		check(n.Log().Snapshot())
+	}
+	for _, stop := range slices.Backward(stops) {
+		stop()
 	}
 }
 
 // findField returns a private field, so that the gateway needs no entry point that bypasses its checks.
 func findField[T any](owner any, name string) *T {
 	field := reflect.ValueOf(owner).Elem().FieldByName(name)
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
+	found, ok := reflect.TypeAssert[*T](reflect.NewAt(field.Type(), field.Addr().UnsafePointer()))
+	if !ok {
+		check(fmt.Errorf("the field %s has the type %s", name, field.Type()))
+	}
+	return found
 }
 
 func findService(n *node.Node) *service.Service { return *findField[*service.Service](n, "service") }
@@ -115,7 +122,7 @@ func repeat(what string, workers, total, step int, work func(ctx context.Context
 				work(ctx, end-step)
 				cancel()
 				if end%25_000 == 0 || end == total {
-					fmt.Printf("  %d of %d %s after %.0f s.\n", end, total, what, time.Since(began).Seconds())
+					say("%d of %d %s after %.0f s.", end, total, what, time.Since(began).Seconds())
 				}
 			}
 		})
@@ -130,7 +137,7 @@ func digest(values ...any) string {
 func propose(ctx context.Context, s *service.Service, c state.Command) {
 	out, err := leader.Propose(ctx, s.Log, c)
 	for ; err != nil && ctx.Err() == nil; out, err = leader.Propose(ctx, s.Log, c) {
-		fmt.Printf("  The log did not accept a command; retrying: %v\n", err)
+		say("The log did not accept a command; retrying: %v", err)
 		leader.Pause(ctx, time.Second)
 	}
 	if check(err); out.Code != "" {
@@ -221,7 +228,7 @@ func (s seeder) pay(ctx context.Context, api *client.Client, g family.Grant) {
 			p = must(api.Payment(ctx, p.PaymentID))
 		}
 		if p.Status == client.PaymentDeclined {
-			fmt.Printf("  A payment was declined; retrying: %v\n", p.Declines)
+			say("A payment was declined; retrying: %v", p.Declines)
 			leader.Pause(ctx, 10*time.Second)
 		}
 	}

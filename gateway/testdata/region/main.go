@@ -1,4 +1,4 @@
-// Command region is one side of testnet bench --grants. The benchmark compiles it as gateway/region in each side's
+// Command region is one side of testnet bench --grants. The benchmark compiles it in each side's
 // source, because it needs the gateway's internal packages to build a large state quickly.
 //
 //	region DIR make PORT          creates the data folder
@@ -32,7 +32,7 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
-	"gongji/gateway/region/family"
+	"gongji/gateway/testdata/region/family"
 	"gongji/internal/daemon"
 	"gongji/testnet/broker"
 	"gongji/testnet/topology"
@@ -155,6 +155,8 @@ func background(run func(context.Context) error) func() {
 		<-done
 	}
 }
+
+func say(format string, args ...any) { fmt.Printf("  "+format+"\n", args...) }
 
 func must[T any](v T, err error) T {
 	check(err)

@@ -1,0 +1,1 @@
+../../../../testnet/internal/large/family/family.go
