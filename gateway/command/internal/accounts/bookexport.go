@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"time"
 
 	"gongji/gateway/command/internal/cli"
@@ -68,9 +69,12 @@ func (w progressWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// downloadTo writes the answer into a file that only its owner may read, because it has identities in it. An incomplete
-// file is removed.
+// downloadTo writes the answer into a file that only its owner may read, because it has identities in it. The file gets
+// its name when it is complete, so that a killed command leaves nothing that looks like a whole export.
 func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path string) error {
+	if err := e.checkFreeName(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	interrupted := cli.Errorf("the export was interrupted: run the command again / 导出中断，请重试")
@@ -84,18 +88,27 @@ func (e *bookDownload) downloadTo(ctx context.Context, p *cli.Program, path stri
 		data, failed := io.ReadAll(io.LimitReader(response.Body, cli.AnswerMax))
 		return errors.Join(failed, response.Body.Close(), p.PrintRefusal(response.Status, data))
 	}
-	f, err := os.OpenFile(e.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := os.CreateTemp(filepath.Dir(e.Out), filepath.Base(e.Out)+".*.partial")
 	if err != nil {
 		return errors.Join(cli.UsageErrorf("%w", err), response.Body.Close())
 	}
 	_, err = io.Copy(io.MultiWriter(f, progressWriter{silent}), response.Body)
-	err = errors.Join(err, response.Body.Close(), f.Close())
+	err = errors.Join(err, response.Body.Close(), f.Sync(), f.Close(), e.checkFreeName())
 	summary := response.Trailer.Get(exportSummary)
-	if err == nil && summary == "" {
-		err = interrupted
+	if summary == "" {
+		err = errors.Join(interrupted, err)
+	} else if err == nil {
+		err = os.Rename(f.Name(), e.Out)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(e.Out))
+		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return p.Print("%s: %s\n", e.Out, summary)
+}
+
+func (e *bookDownload) checkFreeName() error {
+	if _, err := os.Lstat(e.Out); err == nil {
+		return cli.UsageErrorf("%s: file exists; choose another name / 文件已存在，请另选文件名", e.Out)
+	}
+	return nil
 }
