@@ -52,13 +52,14 @@ func (s *Jobs) Notify(e ledger.Effects) {
 	}
 }
 
-// List returns the progress of the jobs that have any, the oldest first.
+// List returns the progress of the jobs that have any, the oldest first, and each name once.
 func (s *Jobs) List() []admin.Job {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var all []admin.Job
 	for _, j := range s.running {
-		if j.progress.Done+j.progress.Total > 0 {
+		isSame := func(listed admin.Job) bool { return listed.Name == j.progress.Name }
+		if j.progress.Done+j.progress.Total > 0 && !slices.ContainsFunc(all, isSame) {
 			all = append(all, j.progress)
 		}
 	}

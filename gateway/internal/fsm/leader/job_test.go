@@ -47,9 +47,12 @@ func TestJobYields(t *testing.T) {
 			if err := job.Yield(t.Context(), 100); err != nil || time.Since(began) != c.pause {
 				t.Errorf("%s: paused for %s: %v", name, time.Since(began), err)
 			}
+			twin := leader.BeginJob(log, "export", "导出")
+			twin.SetProgress(1, 0)
 			if got := log.jobs.List(); len(got) != 1 || got[0].Done != 150 || got[0].Total != 900 {
 				t.Errorf("%s: the progress is %v", name, got)
 			}
+			twin.End()
 			if job.End(); len(log.jobs.List()) != 0 {
 				t.Errorf("%s: an ended job is listed", name)
 			}
