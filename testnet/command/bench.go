@@ -22,8 +22,8 @@ import (
 	"gongji/testnet/topology"
 )
 
-// defaultAgainst repeats the default of --against.
-const defaultAgainst = "3f32f0cd"
+// These repeat the defaults of the flags.
+const defaultAgainst, defaultRuns, defaultAccounts = "3f32f0cd", 3, 3000
 
 // benchCommand is the command that starts both sides itself and compares them.
 type benchCommand struct {
@@ -55,7 +55,7 @@ type benchCommand struct {
 	PairTopics bool          `help:"With --peers: use pair topics and heartbeats instead of inboxes."`
 	Phase      time.Duration `help:"With --peers or --grants: duration of each load or watched job." default:"20s"`
 
-	Grants int    `help:"Measure one region with N grants and a PostgreSQL core system." placeholder:"N"`
+	Grants int    `help:"Measure a region with N grants (a multiple of 1000). Needs PostgreSQL." placeholder:"N"`
 	Data   string `help:"With --grants: keep the built state here, and reuse it." type:"path" placeholder:"DIR"`
 }
 
@@ -76,6 +76,10 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 		if err = os.MkdirAll(b.Profiles, 0o700); err != nil {
 			return err
 		}
+	}
+	err = errors.Join(os.MkdirAll(filepath.Dir(b.Report), 0o700), os.MkdirAll(cmp.Or(b.Data, "."), 0o700))
+	if err != nil {
+		return usage.Errorf("%w: --report and --data need a folder that can be written: %w", ErrUsage, err)
 	}
 	if b.Grants != 0 {
 		return b.runLarge(ctx, s)
@@ -161,6 +165,8 @@ func (b *benchCommand) checkLargeFlags() error {
 		return usage.Errorf("%w: out of range (超出范围): %s", ErrUsage, "--phase 1s..3m")
 	case b.Peers != 0 || b.SDF != "" || b.Overload || b.Season || b.Delay != 0:
 		return usage.Errorf("%w: --grants cannot be combined with --peers, --sdf or another scenario", ErrUsage)
+	case b.Runs != 1 && b.Runs != defaultRuns || b.LoadAccounts != defaultAccounts:
+		return usage.Errorf("%w: --grants runs once with its own accounts: omit --runs and --load-accounts", ErrUsage)
 	case runtime.GOOS != "linux":
 		return usage.Errorf("%w: --grants needs Linux", ErrUsage)
 	}

@@ -74,7 +74,7 @@ type commandLine struct {
 	Books booksCommand `cmd:"" group:"check" help:"Print the account balances that the core systems report, as JSON."`
 
 	Load  loadCommand  `cmd:"" group:"measure" help:"Send two-phase payments between the regions, and report throughput."`
-	Bench benchCommand `cmd:"" group:"measure" help:"Compare this version with a release, or measure many peers."`
+	Bench benchCommand `cmd:"" group:"measure" help:"Compare with a release, or measure many peers or many grants."`
 	Chaos chaosCommand `cmd:"" group:"measure" help:"Send payments while injecting faults or running a hostile member."`
 	Sites sitesCommand `cmd:"" group:"measure" help:"Measure the cost of the distance between a region's sites."`
 

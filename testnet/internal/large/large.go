@@ -75,6 +75,10 @@ func Run(ctx context.Context, o Options) (Report, error) {
 			"(请在源码仓库中运行，并安装 Go): %w", err)
 	}
 	base := o.Against
+	if base == "" {
+		_, _ = fmt.Fprintln(o.Progress, "Only the working tree runs. To compare, use --against with 3dad299d or a later "+
+			"revision (只运行当前源码；如需比较，请用 --against 指定 3dad299d 或更新的版本).")
+	}
 	if _, missing := os.Stat(filepath.Join(base, "go.mod")); base != "" && missing != nil {
 		if base, err = runCommand(ctx, "bash", filepath.Join(root, ".ci", "releases", "build"), base); err != nil {
 			return report, fmt.Errorf("bench: --against needs a source folder or a revision in the git history "+
@@ -84,6 +88,13 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	err = (&side{Options: o, name: "tree", report: &report}).run(ctx, root, root)
 	if base != "" && len(report.Rows) > 0 && ctx.Err() == nil {
 		err = errors.Join(err, (&side{Options: o, name: "base", report: &report}).run(ctx, root, base))
+	}
+	if ctx.Err() != nil {
+		return Report{}, fmt.Errorf("bench: interrupted (已中断): %w", ctx.Err())
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(o.Progress, "The working tree has declined no bill outside the restore, and the core "+
+			"system's tables agree (除还原期间外，当前源码没有拒付账单，核心系统的表核对一致).")
 	}
 	return report, err
 }
@@ -106,6 +117,7 @@ func (s *side) run(ctx context.Context, root, source string) error {
 	if s.dir, err = os.MkdirTemp("", "gongji-bench-"); err != nil {
 		return fmt.Errorf("bench: %w", err)
 	}
+	interrupted := ctx.Err
 	ctx, s.abort = context.WithCancelCause(ctx)
 	defer s.abort(nil)
 	s.say("Compiling %s into %s.", source, s.dir)
@@ -115,7 +127,7 @@ func (s *side) run(ctx context.Context, root, source string) error {
 	if err = s.provideState(ctx, source); err == nil {
 		err = s.withDatabase(ctx, runLead, s.runScenario)
 	}
-	if err = errors.Join(s.failed, err, context.Cause(ctx)); err != nil {
+	if err = errors.Join(s.failed, err, context.Cause(ctx)); err != nil && interrupted() == nil {
 		return fmt.Errorf("bench: %s failed; read the logs in %s, and then delete that folder "+
 			"(运行失败；请查看该目录中的日志，然后删除该目录):\n%w", s.name, s.dir, err)
 	}

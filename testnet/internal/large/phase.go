@@ -101,6 +101,9 @@ func (s *side) measurePhase(ctx context.Context, name string, work func() error)
 			}
 		}
 	})
+	if ctx.Err() != nil {
+		return
+	}
 	s.recordBills(name, told)
 	s.recordMemory(name)
 	if err != nil {
@@ -144,6 +147,8 @@ func (s *side) measureLoad(ctx context.Context, name string, clients int, wallet
 		s.record(name, "CPU of a payment, ms", node+database)
 		s.record(name, "of which the node, ms", node)
 	}
-	s.recordBills(name, p.told[first:])
+	if ctx.Err() == nil {
+		s.recordBills(name, p.told[first:])
+	}
 	return errors.Join(err, s.profile("save", name))
 }
