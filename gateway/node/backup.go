@@ -111,7 +111,7 @@ func (n *Node) openBackupTarget() error {
 		History:  func() ledger.History { return n.ledger.InForce().History },
 		MayWrite: func() bool { return n.generations.MayWrite() },
 		Signer: &backup.Signer{
-			Region: n.cfg.Region, Sign: n.sealer.Sign, Logger: n.deps.Logger,
+			Region: n.cfg.Region, Sign: n.sealer.Sign, Logger: n.deps.Logger, Log: n.log,
 			Directory: func() *federation.Directory { return n.ledger.InForce().Directory },
 		},
 	}

@@ -161,6 +161,8 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 		return nil, err
 	}
 	return m, x.Log.ViewSnapshot(ctx, func(s consensus.Snapshot) error {
+		j.pace = leader.BeginJob(x.Log, "backup of the state's files", "备份状态文件")
+		defer j.pace.End()
 		err := j.collectArchives(ctx, s)
 		if err == nil && (s.Index < applied || m.Generation != x.place.Generation) {
 			err = fmt.Errorf("the snapshot is at entry %d, but the state is at entry %d", s.Index, applied)
@@ -175,14 +177,12 @@ func (x *session) shipSnapshot(ctx context.Context) (*Manifest, error) {
 			return err
 		}
 		m.Name = newShippedName(m)
-		pace := leader.BeginJob(x.Log, "backup of the state's files", "备份状态文件")
-		defer pace.End()
-		return j.storeSnapshot(ctx, s.Files, x.Signer, pace)
+		return j.storeSnapshot(ctx, s.Files, x.Signer)
 	})
 }
 
-func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, s *Signer, pace *leader.Job) error {
-	state, signature, err := s.signFiles(files)
+func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile, s *Signer) error {
+	state, signature, err := s.signFiles(ctx, files)
 	if err != nil {
 		return err
 	}
@@ -196,8 +196,8 @@ func (j *job) storeSnapshot(ctx context.Context, files []consensus.SnapshotFile,
 		if j.isStored(f) && j.vouched[f.SHA256] {
 			continue
 		}
-		pace.SetProgress(int64(i), int64(len(files)))
-		if err = cmp.Or(j.storeFile(ctx, f, files[i].Open), pace.Yield(ctx, 1)); err != nil {
+		j.pace.SetProgress(int64(i), int64(len(files)))
+		if err = cmp.Or(j.storeFile(ctx, f, files[i].Open), j.yield(ctx)); err != nil {
 			return err
 		}
 	}

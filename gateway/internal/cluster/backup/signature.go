@@ -23,6 +23,7 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/textfile"
 )
 
@@ -74,6 +75,7 @@ type Signer struct {
 	Sign      federation.SignFunc
 	Directory func() *federation.Directory // in force; nil before the first
 	Logger    *slog.Logger
+	Log       consensus.Log // only paces the hashing, which reads the whole state after a restart
 
 	mu   sync.Mutex
 	sums map[fileVersion]string // of the last snapshot: most of its tables are also in the next one
@@ -87,15 +89,15 @@ type fileVersion struct {
 // SignSnapshot returns the signature file for a snapshot. If that fails it returns nil, because a node needs its
 // snapshots even while its keys are unavailable.
 func (s *Signer) SignSnapshot(snapshot []consensus.SnapshotFile) []byte {
-	_, signature, err := s.signFiles(snapshot)
+	_, signature, err := s.signFiles(context.Background(), snapshot)
 	if err != nil && !errors.Is(err, context.Canceled) {
 		s.Logger.Warn("failed to sign a snapshot", slog.String("error", err.Error()))
 	}
 	return signature
 }
 
-func (s *Signer) signFiles(snapshot []consensus.SnapshotFile) ([]File, []byte, error) {
-	state, err := s.hashFiles(snapshot)
+func (s *Signer) signFiles(ctx context.Context, snapshot []consensus.SnapshotFile) ([]File, []byte, error) {
+	state, err := s.hashFiles(ctx, snapshot)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -151,11 +153,13 @@ func (x *session) watchKeys(ctx context.Context, now time.Time) error {
 	return err
 }
 
-func (s *Signer) hashFiles(snapshot []consensus.SnapshotFile) ([]File, error) {
+func (s *Signer) hashFiles(ctx context.Context, snapshot []consensus.SnapshotFile) ([]File, error) {
 	s.mu.Lock()
 	known := s.sums
 	s.mu.Unlock()
 	state, sums := make([]File, 0, len(snapshot)), make(map[fileVersion]string, len(snapshot))
+	pace := leader.BeginJob(s.Log, "signing of the state's files", "签署状态文件")
+	defer pace.End()
 	for _, f := range snapshot {
 		version := fileVersion{f.Name, f.Size, f.Modified.UnixNano()}
 		sum, ok := known[version]
@@ -166,7 +170,7 @@ func (s *Signer) hashFiles(snapshot []consensus.SnapshotFile) ([]File, error) {
 			}
 			hash := sha256.New()
 			_, err = io.Copy(hash, in)
-			if err = errors.Join(err, in.Close()); err != nil {
+			if err = errors.Join(err, in.Close(), pace.Yield(ctx, 1)); err != nil {
 				return nil, err
 			}
 			sum = hex.EncodeToString(hash.Sum(nil))

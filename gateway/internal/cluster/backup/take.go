@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 // inDataDir is only a warning, because earlier releases accepted such a folder.
@@ -45,6 +46,15 @@ type job struct {
 	vouched map[string]bool  // checksums of the files that a shipped snapshot has read back
 	known   map[string]File  // archives of the backup before, which the target still has
 	fresh   []File           // archives that come from the node
+	pace    *leader.Job      // nil outside a node
+}
+
+// yield is called after each file.
+func (j *job) yield(ctx context.Context) error {
+	if j.pace == nil {
+		return ctx.Err()
+	}
+	return j.pace.Yield(ctx, 0)
 }
 
 // Take adds a backup of a node to the target, and reads back all that it has written. It returns how many files of
@@ -208,7 +218,7 @@ func (j *job) collectArchives(ctx context.Context, s consensus.Snapshot) error {
 		names = append(names, path.Join(archive.KindAudit, e.Name()))
 	}
 	err = j.m.inspectState(s, names, func(name, digest string) (archive.Identity, bool) {
-		if ctx.Err() != nil || archive.IsDeleted(name, j.m.deletion.Marks()) {
+		if j.yield(ctx) != nil || archive.IsDeleted(name, j.m.deletion.Marks()) {
 			return archive.Identity{}, false
 		}
 		return j.addArchive(name, digest)
@@ -281,7 +291,7 @@ func (j *job) storeFiles(ctx context.Context, work string) error {
 
 func (j *job) storeArchives(ctx context.Context) error {
 	for _, f := range j.fresh {
-		if err := j.storeFile(ctx, f, openLater(archivePath(j.node, f.Name))); err != nil {
+		if err := errors.Join(j.storeFile(ctx, f, openLater(archivePath(j.node, f.Name))), j.yield(ctx)); err != nil {
 			return err
 		}
 	}
