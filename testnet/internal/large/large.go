@@ -124,7 +124,10 @@ func (s *side) run(ctx context.Context, root, source string) error {
 	if err = s.compile(ctx, root, source); err != nil {
 		return errors.Join(err, os.RemoveAll(s.dir))
 	}
-	if err = s.provideState(ctx, source); err == nil {
+	if err = s.provideState(ctx, source); err == nil { // Otherwise the copy would be written while the node starts.
+		_, err = runCommand(ctx, "sync", "-f", s.dir)
+	}
+	if err == nil {
 		err = s.withDatabase(ctx, runLead, s.runScenario)
 	}
 	if err = errors.Join(s.failed, err, context.Cause(ctx)); err != nil && interrupted() == nil {
