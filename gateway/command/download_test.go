@@ -25,7 +25,7 @@ func TestExportIsNamedWhenComplete(t *testing.T) {
 		w.Header().Set("Trailer", "Gongji-Summary")
 		_, _ = w.Write([]byte("row\n"))
 		for w.(http.Flusher).Flush(); list() == "" && q.Context().Err() == nil; {
-			time.Sleep(time.Millisecond)
+			<-time.After(time.Millisecond)
 		}
 		if _, err := os.Stat(out); err == nil {
 			t.Error("an incomplete export has its final name")

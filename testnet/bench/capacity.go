@@ -26,6 +26,7 @@ const (
 	grantsPerDay  = 10   // grants for each daily payment
 	grantBytes    = 1400 // in memory, with its two persons
 	residentMax   = gib  // the default of tuning.resident_mib
+	largeHeap     = 2.2  // memory for each byte of that table, including the heap of a large state
 	stateCopies   = 3    // on a node: the live state, a snapshot, and room for compaction
 	logBytes      = 4 * gib
 	diskFull      = 0.8
@@ -47,7 +48,7 @@ func (u *Units) hasMoved() bool { return u.Moved.PaymentArchives > 0 }
 func (u *Units) needFor(daily float64) need {
 	n := need{
 		peak:     daily * peakHourShare / 3600 * burst,
-		memory:   2 * (u.NodeMemory*mib + min(daily*grantsPerDay*grantBytes, residentMax)),
+		memory:   2 * (u.NodeMemory*mib + largeHeap*min(daily*grantsPerDay*grantBytes, residentMax)),
 		state:    daily * horizonDays * u.Kept.State,
 		archives: daily * horizonDays * u.Kept.Evidence,
 	}
