@@ -58,7 +58,7 @@ type backupTake struct {
 	Out    string        `required:"" placeholder:"DIR" help:"Folder, or s3://BUCKET/PREFIX. Use the same one each time."`
 	Now    bool          `help:"Make the running node take a snapshot first."`
 	Begin  bool          `help:"Begin again in an empty or outdated backup.target, whose backup is lost."`
-	Wait   time.Duration `default:"30s" help:"How long --now waits for the node."`
+	Wait   time.Duration `default:"2m" help:"How long --now waits for the node."`
 
 	KeepLast   uint16 `default:"3" help:"Number of most recent backups to keep."`
 	KeepDays   uint16 `default:"7" help:"Number of days for which to keep a daily backup."`
