@@ -88,6 +88,9 @@ func ReadOwnState[T any](log consensus.Log, l *ledger.Ledger, find func(ledger.V
 
 // Pause waits for a time, or until ctx ends.
 func Pause(ctx context.Context, d time.Duration) {
+	if d <= 0 { // In virtual time, timers that are already due can crash the race detector (golang/go#78156).
+		return
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
