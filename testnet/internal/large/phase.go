@@ -21,7 +21,7 @@ const (
 	pollRest  = 20
 )
 
-// The jobs that the region starts by itself. They overlap, so each phase records the progress of all.
+// The jobs that the region starts automatically. They overlap, so each phase records the progress of all.
 const (
 	walletsJob  = "wallets returned"
 	checkJob    = "grants checked" // once for the payer, and once for a local beneficiary

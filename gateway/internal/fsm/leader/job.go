@@ -43,7 +43,7 @@ func JobsOf(log consensus.Log) *Jobs {
 	return new(Jobs)
 }
 
-// Notify is told on every node what was applied.
+// Notify receives the effects of applied commands on every node.
 func (s *Jobs) Notify(e ledger.Effects) {
 	if e.Paying {
 		s.mu.Lock()
