@@ -74,13 +74,33 @@ func (x *Tx) listHolds(g *ledger.GrantRecord) []*ledger.HoldRecord {
 // amount than the replay, as after a restore, the newest years count.
 func (x *Tx) applyReplay(g *ledger.GrantRecord, w *walletReplay) {
 	for i, h := range w.holds {
-		x.countInQuota(h, h.Counted, 0)
-		h.QuotaYears, h.DrawnYears = w.drawn[i], fitYears(w.drawn[i], h.Counted, h.Year)
-		x.countInQuota(h, 0, h.Counted)
-		x.Holds.Put(h.ID, h)
+		x.replaceYears(h, w.drawn[i])
 	}
 	x.takeLaterYears(g, g.Reserve.Left)
 	x.assignYears(g, fitYears(w.left, g.Reserve.Left, x.BenefitYear(x.Now)))
+}
+
+func (x *Tx) replaceYears(h *ledger.HoldRecord, drawn []ledger.YearAmount) {
+	x.countInQuota(h, h.Counted, 0)
+	h.QuotaYears, h.DrawnYears = drawn, fitYears(drawn, h.Counted, h.Year)
+	x.countInQuota(h, 0, h.Counted)
+	x.Holds.Put(h.ID, h)
+}
+
+// settleExcess uses an amount that a hold returns for the hold's own excess, and then for that of the other holds.
+func (x *Tx) settleExcess(g *ledger.GrantRecord, from *ledger.HoldRecord, amount money.Amount) {
+	own := min(amount, ledger.SumYears(from.DrawnYears).Less(ledger.SumYears(from.QuotaYears)))
+	rest, _ := cutYears(from.DrawnYears, own)
+	var freed, taken []ledger.YearAmount
+	if from.DrawnYears, freed = cutYears(rest, amount-own); len(freed) == 0 {
+		return
+	}
+	for _, h := range x.listHolds(g) {
+		if lacks := h.Counted.Less(ledger.SumYears(h.QuotaYears)); h.ID != from.ID && lacks > 0 && len(freed) > 0 {
+			freed, taken = cutYears(freed, lacks)
+			x.replaceYears(h, append(taken, h.QuotaYears...))
+		}
+	}
 }
 
 // fitYears returns a copy of a list that adds up to total. What the list lacks belongs to year.

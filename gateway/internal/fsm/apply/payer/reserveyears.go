@@ -94,8 +94,8 @@ func (x *Tx) returnToReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount
 	settled := min(amount, g.Reserve.Overdrawn)
 	g.Reserve.Overdrawn -= settled
 	amount -= settled
-	if g.Origin != nil && g.Origin.Corrected != nil { // applyReplay has given the excess a year too
-		h.DrawnYears, _ = cutYears(h.DrawnYears, settled)
+	if g.Origin != nil && g.Origin.Corrected != nil {
+		x.settleExcess(g, h, settled)
 	}
 	var parts []ledger.YearAmount
 	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
