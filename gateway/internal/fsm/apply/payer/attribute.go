@@ -264,18 +264,6 @@ func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
 	return fresh.Amount
 }
 
-// repeatLostReturns ends the payer's other wallets that had expired before a recovered hold, and returns their sum.
-func (x *Tx) repeatLostReturns(h *ledger.HoldRecord) money.Amount {
-	var freed money.Amount
-	for _, id := range x.OpenGrantsOfPayer(h.Account) {
-		if g := x.Grants.Get(id); id != h.GrantID && g.IsDue(h.Placed) && g.IsDue(x.Now) {
-			freed += g.Reserve.Left
-			x.ExpireGrant(x.Now, state.Deadline{At: g.Reserve.Due, ID: id})
-		}
-	}
-	return freed
-}
-
 // bookReturn credits the Book with a recovered refund. The Book ignores one that it already has.
 func (x *Tx) bookReturn(h *ledger.HoldRecord, r *ledger.ReturnRecord) {
 	if h.InCore || x.Config.Book == nil || h.Account == "" || r.State != refund.ReturnDone || r.InSuspense() {

@@ -153,6 +153,7 @@ func (x *Tx) ReportSource(now time.Time, c *ledger.ReportSource) state.Outcome {
 		x.measureGaps()
 	}
 	x.Thaw()
+	x.BookPostponedHolds()
 	x.endDelayedGrants(now)
 	return state.Outcome{}
 }
@@ -172,6 +173,7 @@ func (x *Tx) FinishRecovery(now time.Time, c *ledger.FinishRecovery) state.Outco
 	}
 	h.Stage, h.Finished = ledger.StageOpen, now
 	x.Thaw()
+	x.BookPostponedHolds()
 	x.endDelayedGrants(now)
 	return state.Outcome{}
 }
