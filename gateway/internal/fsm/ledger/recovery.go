@@ -40,7 +40,7 @@ const (
 	partGrantByTag    = "m" // region and tag of a grant that was made after a recovery → its id
 	PartSharedLoss    = "l" // TimeRecord: earlier payments may have legs that a peer has lost too
 	PartRequesting    = "q" // payment id → nothing: checkRequestedLegs waits for a peer
-	PartPostponed     = "x" // grant id → nothing: its recovered holds wait for the end of another wallet
+	PartPostponed     = "x" // account, time and id of a recovered hold → its id: it waits for the end of a wallet
 )
 
 // followEvery is how often a peer's recovery is followed without operators.

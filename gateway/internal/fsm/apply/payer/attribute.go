@@ -223,6 +223,9 @@ func (x *Tx) BookHold(h *ledger.HoldRecord) bool {
 
 // placeInBook places the whole hold, or at least what was captured of it. It returns what it has placed.
 func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
+	if x.postponeBehindEarlier(h) {
+		return 0
+	}
 	closeAgain := x.reopenDeparted(h.Account)
 	defer closeAgain()
 	restore := x.allowBackingHold(h.Account) // The payer was insured when the hold was placed.

@@ -18,7 +18,7 @@ func (x *Tx) repeatLostReturns(h *ledger.HoldRecord) money.Amount {
 		switch g := x.Grants.Get(id); {
 		case id == h.GrantID || !g.IsDue(h.Placed) || !g.IsDue(x.Now):
 		case x.History.InRecovery() && g.BeneficiaryRegion != string(x.Self) && x.IsGrantPending(id):
-			x.Set(state.Key(state.KeyRecovery, ledger.PartPostponed+h.GrantID), nil)
+			x.Set(state.Key(state.KeyRecovery, postponedKey(h)), []byte(h.ID))
 		default:
 			freed += g.Reserve.Left
 			x.ExpireGrant(x.Now, state.Deadline{At: g.Reserve.Due, ID: id})
@@ -27,12 +27,27 @@ func (x *Tx) repeatLostReturns(h *ledger.HoldRecord) money.Amount {
 	return freed
 }
 
-// BookPostponedHolds retries the holds that need the money of a postponed wallet.
+func postponedKey(h *ledger.HoldRecord) string {
+	return ledger.PartPostponed + state.JoinKey(h.Account) + ledger.IDWithTime(h.Placed, h.ID)
+}
+
+// postponeBehindEarlier makes a hold wait if an earlier one of its account does. It may have spent that one's refund.
+func (x *Tx) postponeBehindEarlier(h *ledger.HoldRecord) bool {
+	first := state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed+state.JoinKey(h.Account)), "", 1)
+	waits := len(first) > 0 && first[0] < postponedKey(h)
+	if waits {
+		x.Set(state.Key(state.KeyRecovery, postponedKey(h)), []byte(h.ID))
+	}
+	return waits
+}
+
+// BookPostponedHolds retries the postponed holds of each account, oldest first.
 func (x *Tx) BookPostponedHolds() {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed), "", math.MaxInt) {
+		id, _ := x.Get(state.Key(state.KeyRecovery, key))
 		x.Delete(state.Key(state.KeyRecovery, key))
-		if g := x.Grants.Get(key[len(ledger.PartPostponed):]); g != nil {
-			x.BookNamedHolds(g)
+		if h := x.Holds.Get(string(id)); h != nil && h.IsUnattributed() {
+			x.AttributeAndStore(h, h.GrantID)
 			x.DeliverLocal(x.Now) // The queue stays short.
 		}
 	}
