@@ -31,7 +31,7 @@ type benchCommand struct {
 
 	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
-	Long         time.Duration `help:"Duration of a last full load with production's memory sizes. 0: none." default:"0"`
+	Long         time.Duration `help:"Duration of a last full load, or limit on the wallets' end with --grants." default:"0"`
 	BasePort     int           `help:"First port." default:"19000"`
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
@@ -72,14 +72,8 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 	if err != nil {
 		return err
 	}
-	if b.Profiles != "" {
-		if err = os.MkdirAll(b.Profiles, 0o700); err != nil {
-			return err
-		}
-	}
-	err = errors.Join(os.MkdirAll(filepath.Dir(b.Report), 0o700), os.MkdirAll(cmp.Or(b.Data, "."), 0o700))
-	if err != nil {
-		return usage.Errorf("%w: --report and --data need a folder that can be written: %w", ErrUsage, err)
+	if err = b.prepareOutput(); err != nil {
+		return err
 	}
 	if b.Grants != 0 {
 		return b.runLarge(ctx, s)
@@ -100,6 +94,28 @@ func (b *benchCommand) Run(ctx context.Context, s outputStreams) error {
 		return err
 	}
 	return errors.Join(err, report.Print(s.out), b.writeJSON(s.out, report))
+}
+
+// prepareOutput finds a wrong path before a run, which can take hours.
+func (b *benchCommand) prepareOutput() error {
+	if _, err := os.Stat(topology.Layout{Dir: b.Data}.State()); b.Data != "" && err == nil {
+		return usage.Errorf("%w: --data names the folder of a testnet: choose a new folder", ErrUsage)
+	}
+	if info, err := os.Stat(b.Report); err == nil && !info.Mode().IsRegular() {
+		return usage.Errorf("%w: --report needs the name of a regular file", ErrUsage)
+	}
+	reports, _ := filepath.Split(b.Report) // The flag's type has made the path absolute.
+	for _, dir := range []string{reports, b.Data, b.Profiles} {
+		if dir == "" {
+			continue
+		}
+		failed := os.MkdirAll(dir, 0o700)
+		probe, err := os.MkdirTemp(dir, "")
+		if err = cmp.Or(failed, err, os.Remove(probe)); err != nil {
+			return usage.Errorf("%w: --report, --data and --profiles need a folder that can be written: %w", ErrUsage, err)
+		}
+	}
+	return nil
 }
 
 func (b *benchCommand) hasScenario() bool {

@@ -41,6 +41,10 @@ func TestHelp(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
+	taken := t.TempDir()
+	if err := os.WriteFile(filepath.Join(taken, "testnet.json"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for _, args := range [][]string{
 		{"--no-such-flag"},
 		{"dance"},
@@ -65,6 +69,9 @@ func TestUsage(t *testing.T) {
 		{"bench", "--grants", "1000", "--runs", "2"},
 		{"bench", "--grants", "1000", "--data", "bench.go"},
 		{"bench", "--report", "bench.go/report.json"},
+		{"bench", "--report", "."},
+		{"bench", "--profiles", "bench.go"},
+		{"bench", "--grants", "1000", "--data", taken},
 		{"bench", "--runs", "0"},
 		{"bench", "--delay", "1s"},
 		{"bench", "--kafka", "127.0.0.1:9"},
