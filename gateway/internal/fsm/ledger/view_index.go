@@ -90,6 +90,9 @@ func (v View) UsedYear(no string, year int) (money.Amount, error) {
 // MetaIndex and a region are the name of a rebuild's record under state.KeyMeta.
 const MetaIndex = "index/"
 
+// MetaOwnIndex is the name of a RebuildRecord with the time and the end of the last page of this region's own grants.
+const MetaOwnIndex = "ownindex"
+
 // Rebuilds are the rebuilds of the index, by region, those that have ended included.
 func (v View) Rebuilds() ([]RebuildRecord, error) {
 	var out []RebuildRecord

@@ -21,8 +21,7 @@ const rebuildTimeout = time.Hour
 // RebuildIndex requests the grants of a payer's home again, or sends one page of this region's own.
 func (x *Tx) RebuildIndex(now time.Time, c *ledger.RebuildIndex) state.Outcome {
 	if c.Peer == x.Self {
-		next, _ := x.sendGrantPage(c.Peer, c.After)
-		return state.Outcome{ID: next}
+		return state.Outcome{ID: x.rebuildOwnPage(now, c.After)}
 	}
 	if x.Directory == nil {
 		return state.Refuse(code.InvalidRegion)
@@ -36,6 +35,19 @@ func (x *Tx) RebuildIndex(now time.Time, c *ledger.RebuildIndex) state.Outcome {
 	}
 	x.RequestIndexPage(&ledger.RebuildRecord{Peer: c.Peer, Began: now})
 	return state.Outcome{}
+}
+
+// rebuildOwnPage returns where the next page begins. A first page continues a rebuild that has stopped recently.
+func (x *Tx) rebuildOwnPage(now time.Time, after string) string {
+	last := state.Load[ledger.RebuildRecord](x.State, state.KeyMeta, ledger.MetaOwnIndex)
+	if after == "" && last != nil && now.Sub(last.Began) < rebuildTimeout {
+		after = last.After
+	}
+	next, _ := x.sendGrantPage(x.Self, after)
+	if x.Format >= ledger.FormatCorrections {
+		x.Store(state.KeyMeta, ledger.MetaOwnIndex, &ledger.RebuildRecord{Peer: x.Self, Began: now, After: next})
+	}
+	return next
 }
 
 func (x *Tx) rebuildRecord(peer federation.Region) *ledger.RebuildRecord {

@@ -137,3 +137,30 @@ func TestRebuildRefused(t *testing.T) {
 		t.Errorf("%+v, %v", list, err)
 	}
 }
+
+// TestInterruptedRebuildContinues: a new request skips the finished pages, unless they are an hour old.
+func TestInterruptedRebuildContinues(t *testing.T) {
+	t.Parallel()
+	f, _ := newGrantPair(t)
+	f.Upgrade()
+	last := ""
+	for n := range ledger.PageMax + 20 {
+		kin := f.Live(fmt.Sprintf("K%d", n), beijing, ledgertest.Resident())
+		last = max(last, f.Must(beijing, f.GrantCommand(f.Son, kin, f.Terms(beijing))).ID)
+	}
+	forgets(f, beijing)
+	request := func() string { return f.Must(beijing, &ledger.RebuildIndex{Peer: beijing}).ID }
+	first := request()
+	if second := request(); first == "" || second != "" {
+		t.Fatalf("the pages end at %q and %q", first, second)
+	}
+	if rec, err := f.View(beijing).IndexRecord(last); rec == nil || err != nil {
+		t.Fatalf("the index lacks the last grant: %v", err)
+	}
+	if request() != first {
+		t.Error("a finished rebuild did not start again")
+	}
+	if f.Pass(time.Hour); request() != first {
+		t.Error("an abandoned rebuild did not start again")
+	}
+}
