@@ -10,6 +10,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
@@ -26,6 +27,7 @@ func TestPostponedBillsAreDebitedOnce(t *testing.T) {
 		"first 500.00, refund 200.00, restore, mend":                700_00,
 		"first 500.00, restore, refund 200.00, mend":                700_00,
 		"first 500.00, restore, refund 500.00":                      1000_00,
+		"first 500.00, restore, attribute, mend":                    500_00,
 		"hold 500.00, restore, confirm, mend":                       500_00,
 		"hold 500.00, restore, mend, confirm":                       500_00,
 		"first 500.00, restore, backup, restore, mend":              500_00,
@@ -82,6 +84,8 @@ func runPostponedSteps(w *restoretest.LostRegion, payer regiontest.Person, steps
 			w.ConfirmPayment(shanghai, paid)
 		case "refund":
 			_, err = w.Refund(shanghai, paid, id, amount)
+		case "attribute":
+			wantAttributionPostponed(w, paid)
 		case "backup":
 			w.TakeBackup()
 		case "restore":
@@ -100,5 +104,16 @@ func runPostponedSteps(w *restoretest.LostRegion, payer regiontest.Person, steps
 		}
 		w.Must(err)
 		passTime(time.Second)
+	}
+}
+
+// wantAttributionPostponed checks that operators get no advice to collect money that will still be debited.
+func wantAttributionPostponed(w *restoretest.LostRegion, payment string) {
+	p, err := w.Regions[shanghai].Service.Payment(w.T.Context(), payment)
+	w.Must(err)
+	named := &ledger.AttributeHold{HoldID: p.Legs[0].HoldID, GrantID: p.Legs[0].GrantID}
+	out, err := w.Regions[beijing].Put(w.T.Context(), named)
+	if out.Code != code.WrongState || !strings.Contains(out.Detail, "Do not collect") {
+		w.T.Errorf("the attribution gives %+v, %v", out, err)
 	}
 }

@@ -3,6 +3,7 @@ package payer
 // This file repeats the returns of expired wallets whose money a recovered hold has spent from the Book.
 
 import (
+	"cmp"
 	"math"
 
 	"gongji/gateway/internal/domain/money"
@@ -31,10 +32,15 @@ func postponedKey(h *ledger.HoldRecord) string {
 	return ledger.PartPostponed + state.JoinKey(h.Account) + ledger.IDWithTime(h.Placed, h.ID)
 }
 
+// FindFirstPostponed returns the key of an account's oldest postponed hold, or "".
+func (x *Tx) FindFirstPostponed(account string) string {
+	return cmp.Or(state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed+state.JoinKey(account)), "", 1)...)
+}
+
 // postponeBehindEarlier makes a hold wait if an earlier one of its account does. It may have spent that one's refund.
 func (x *Tx) postponeBehindEarlier(h *ledger.HoldRecord) bool {
-	first := state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartPostponed+state.JoinKey(h.Account)), "", 1)
-	waits := len(first) > 0 && first[0] < postponedKey(h)
+	first := x.FindFirstPostponed(h.Account)
+	waits := first != "" && first < postponedKey(h)
 	if waits {
 		x.Set(state.Key(state.KeyRecovery, postponedKey(h)), []byte(h.ID))
 	}

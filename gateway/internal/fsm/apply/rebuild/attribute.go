@@ -156,17 +156,27 @@ func (x *Tx) AttributeHold(_ time.Time, named *ledger.AttributeHold) state.Outco
 		x.detach(h)
 	}
 	if !x.AttributeAndStore(h, c.GrantID) {
-		return state.Outcome{
-			Code: code.BalanceInsufficient,
-			Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
-				"Otherwise have the payment refunded, or collect the money from the payer.",
-			DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",
-		}
+		return x.refuseDebit(string(x.Grants.Get(c.GrantID).Payer))
 	}
 	if x.Format >= ledger.FormatRoutine {
 		x.Set(payer.UnprovenKey(h.ID), nil)
 	}
 	return state.Outcome{ID: h.ID}
+}
+
+// refuseDebit explains why the Book has not debited a payer. Nobody may collect what the recovery can still debit.
+func (x *Tx) refuseDebit(account string) state.Outcome {
+	if x.FindFirstPostponed(account) != "" {
+		return journal.RefuseState("The payer's money is in an expired wallet until its beneficiary's region has been read. "+
+			"Do not collect it. If the alarm remains after gateway recovery finish, try again.",
+			"共济人的资金在到期的钱包中，须等待读取该钱包使用人所在统筹区。请勿追缴。如执行 gateway recovery finish 后告警仍在，请重试。")
+	}
+	return state.Outcome{
+		Code: code.BalanceInsufficient,
+		Detail: "The payer's account has too little for this hold. If credits were lost, post them and try again. " +
+			"Otherwise have the payment refunded, or collect the money from the payer.",
+		DetailZH: "共济人账户不足以承担该笔冻结，如有入账丢失，请补记后重试；否则请办理退费或向共济人追缴。",
+	}
 }
 
 // AttributeHolds stops at the first hold that is rejected. Those before it stay attributed, and can be named again.
