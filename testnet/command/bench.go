@@ -31,7 +31,7 @@ type benchCommand struct {
 
 	Runs         int           `help:"Number of runs of each side, alternating. 0: no comparison of costs." default:"3"`
 	Window       time.Duration `help:"Duration of each load." default:"8s"`
-	Long         time.Duration `help:"Duration of a last full load, or limit on the wallets' end with --grants." default:"0"`
+	Long         time.Duration `help:"Duration of a last full load. With --grants: maximum wait for wallets." default:"0"`
 	BasePort     int           `help:"First port." default:"19000"`
 	LoadAccounts int           `help:"Number of payer accounts." default:"3000"`
 	Report       string        `help:"Write the JSON to this file instead of printing it." type:"path" placeholder:"FILE"`
