@@ -107,6 +107,10 @@ type AuditBankEntry struct {
 	Remark   string `json:"remark,omitempty"`   // only the references in it
 	Accepted bool   `json:"accepted,omitempty"` // it is a return, and operators have reversed the transfer
 	Void     bool   `json:"void,omitempty"`     // operators have taken it out
+
+	// Whole is the amount in the statement, if Amount is only the part that counts for this transfer or for none.
+	Whole int64 `json:"whole,omitempty"`
+	Fee   int64 `json:"fee,omitempty"` // what the bank has kept of a return; the transfer lacks that too
 }
 
 // AuditBalance is what a counterparty owes this region according to the statement of AuditEnd.BalanceMonth.

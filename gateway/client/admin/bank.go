@@ -14,10 +14,67 @@ type BankEntry struct {
 	Account  string `json:"account,omitempty"`  // of the other side
 	Remark   string `json:"remark,omitempty"`   // only the references that it has
 	Transfer string `json:"transfer,omitempty"` // the reference of the transfer for which it counts
-	// Why is no_reference, unknown_reference, wrong_account, do_not_pay, serial_used or too_many for an unidentified
-	// entry, and reversed or returned for one of a reversed transfer. More values may be added.
+	// Why says why an entry is open: no_reference, unknown_reference, several_references, wrong_account, wrong_amount,
+	// opposite, repeated, do_not_pay, serial_used, too_many, reversed or rest. It is returned for a payment and its
+	// return that release 0.4.0 has taken out. More values may be added.
 	Why  string `json:"why,omitempty"`
-	Void bool   `json:"void,omitempty"` // two operators have taken it out
+	Void bool   `json:"void,omitempty"` // two operators have decided that it is other business
+
+	// Whole is the amount in the statement, if Amount is only the part that counts for Transfer or is still open.
+	Whole string `json:"whole,omitempty"`
+	Fee   string `json:"fee,omitempty"` // what the bank has kept of a return
+}
+
+// The states of an order.
+const (
+	OrderUnpaid   = "unpaid" // no matched statement shows that the bank has debited all of it
+	OrderPaid     = "paid"
+	OrderCanceled = "canceled"
+)
+
+// BankOrder is a row of a payment list, or a payment that was on no list.
+type BankOrder struct {
+	ID      string    `json:"id"`             // the transfer's reference, a hyphen and a number
+	List    string    `json:"list,omitempty"` // the number of its payment list
+	At      time.Time `json:"at,omitzero"`
+	Account string    `json:"account,omitempty"` // the payee's
+	Amount  string    `json:"amount"`
+	Paid    string    `json:"paid"` // its debits, less its returns and their fees
+	State   string    `json:"state"`
+	// Assumed marks the order number 0. It stands for the lists of which this region may have no record.
+	Assumed bool `json:"assumed,omitempty"`
+}
+
+// What operators can decide.
+const (
+	AsPayment = "payment" // the entry pays one or more transfers
+	AsReturn  = "return"  // the entry returns a payment, which cancels its order
+	AsOther   = "other"   // the entry, or its open rest, does not concern clearing
+	AsCancel  = "cancel"  // the bank will never debit the order, or its unpaid rest
+)
+
+// DecisionsMax is how many decisions one Assignment can have.
+const DecisionsMax = 1000
+
+// Assignment has decisions that take effect together, in their order.
+type Assignment struct {
+	Decisions []BankDecision `json:"decisions"`
+}
+
+// BankDecision says what an open bank entry is, or cancels an order.
+type BankDecision struct {
+	ID string `json:"id"` // of the entry; for AsCancel, of the order
+	As string `json:"as"`
+	// Of is what a payment pays, or the one thing that a return returns.
+	Of []BankShare `json:"of,omitempty"`
+	// Fee is what the bank has kept. A return that is smaller than its order's debits needs it, even if it is zero.
+	Fee string `json:"fee,omitempty"`
+}
+
+// BankShare is the part of an entry that belongs to one transfer.
+type BankShare struct {
+	ID     string `json:"id"`               // a transfer's reference, an order's ID, or a payment list's number
+	Amount string `json:"amount,omitempty"` // by default, what it lacks
 }
 
 // ClearingBalance is what a counterparty owes this region: Opening + Settlements - Bank = Closing. Settlements has the
@@ -35,11 +92,14 @@ type PaymentList struct {
 	Region   string          `json:"region"`
 	Account  string          `json:"account"` // from which it pays
 	At       time.Time       `json:"at"`
-	Copy     bool            `json:"copy"` // all its rows may already have been paid
+	Copy     bool            `json:"copy"` // it reprints unpaid orders, which the bank may already have
 	Payments []ListedPayment `json:"payments,omitempty"`
 	Total    string          `json:"total"`
 	LeftOut  []Words         `json:"left_out,omitempty"` // the unpaid transfers that are not listed in full, and why
 	File     []byte          `json:"file,omitempty"`     // the list in the requested format, if it has rows
+
+	Number   string  `json:"number,omitempty"`   // empty for a copy, whose rows name their lists
+	Warnings []Words `json:"warnings,omitempty"` // about listed payees that owe this region for an earlier month
 }
 
 // ListedPayment is a row of a payment list.
@@ -53,6 +113,10 @@ type ListedPayment struct {
 	Amount         string `json:"amount"`
 	Part           bool   `json:"part,omitempty"` // it is less than the whole transfer
 	AccountChanged bool   `json:"account_changed,omitempty"`
+
+	Order string `json:"order,omitempty"` // its ID
+	List  string `json:"list,omitempty"`  // the number of the list that has ordered it
+	Day   string `json:"day,omitempty"`   // of that list
 }
 
 // ClearingDispute is what this region has found wrong with the center's settlements.
@@ -75,6 +139,7 @@ const StatementMax = 8 << 20
 type StatementUpload struct {
 	File    []byte `json:"file"`
 	Mapping string `json:"mapping,omitempty"` // the text of a mapping file of the command clearing match
+	Keep    []int  `json:"keep,omitempty"`    // rows that become open entries although they do not seem to concern clearing
 }
 
 // FileQuestion is a doubt about the meaning of an uploaded file.
@@ -92,5 +157,5 @@ type FileAnswer struct {
 
 // Reversal names the transfer or the bank entry whose match operators take back.
 type Reversal struct {
-	ID string `json:"id"` // a transfer's reference, or the ID of a bank entry
+	ID string `json:"id"` // a transfer's reference, or the ID of a bank entry or of a canceled order
 }

@@ -23,7 +23,12 @@ type Clearing struct {
 	ClearedLater []ClearingPair    `json:"cleared_later,omitempty"`
 	Disputes     []ClearingDispute `json:"disputes,omitempty"` // of this month, or with an open alarm
 	Balances     []ClearingBalance `json:"balances,omitempty"`
-	Unidentified []BankEntry       `json:"unidentified,omitempty"`
+	Unidentified []BankEntry       `json:"unidentified,omitempty"` // the open entries
+	// OtherBusiness has the newest entries since the start of this month that operators have taken out.
+	OtherBusiness []BankEntry `json:"other_business,omitempty"`
+	// Returnable lists, by the ID of an open entry, the 20 most similar payments that it can return. Each is a debited
+	// order or a received transfer, with the amount that has moved.
+	Returnable map[string][]BankShare `json:"returnable,omitempty"`
 }
 
 // ClearingRound is one netting: a round, or a settlement of the center, which is then its Organizer. All its parties
@@ -131,10 +136,12 @@ type ClearingTransfer struct {
 	// Instructed is the time of the last payment list that had it, and InstructedAmount is the sum on all lists.
 	Instructed       time.Time   `json:"instructed,omitzero"`
 	InstructedAmount string      `json:"instructed_amount,omitempty"`
-	PossiblyPaid     bool        `json:"possibly_paid,omitempty"` // before a restore, or by a region that has left
+	PossiblyPaid     bool        `json:"possibly_paid,omitempty"` // it has an assumed order
 	Settled          string      `json:"settled,omitempty"`       // by bank entries, or else by a confirmation
 	Issue            string      `json:"issue,omitempty"`         // partial, double or returned; more may be added
 	Entries          []BankEntry `json:"entries,omitempty"`
+	Orders           []BankOrder `json:"orders,omitempty"`
+	Listable         string      `json:"listable,omitempty"` // what the next payment list will order
 }
 
 // ClearingMark is one side's word about a transfer.
