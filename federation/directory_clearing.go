@@ -76,7 +76,7 @@ func (d *Directory) Successors(left Region) iter.Seq[Region] {
 // HasLeft reports whether a successor acts for a region.
 func (d *Directory) HasLeft(r Region) bool { return d.Successor(r) != r }
 
-// BankAccount is the account from which a member pays its clearing transfers, and into which it collects them.
+// BankAccount is the account in which a member collects its clearing transfers. It may also pay from it.
 type BankAccount struct {
 	Number string
 	Holder string // 户名
@@ -101,4 +101,27 @@ func (m Member) BankAccount() BankAccount {
 		}
 	}
 	return BankAccount{Number: parts[0], Holder: parts[1], Bank: parts[2]}
+}
+
+// FurtherAccountPrefix returns the beginning of the aliases with a member's other account numbers. A member may pay
+// from these accounts, but payment lists never name them.
+func FurtherAccountPrefix(r Region) string { return bankPrefix + string(r) + ":f:" }
+
+// FurtherAccounts returns the numbers of the member's accounts besides its BankAccount.
+func (m Member) FurtherAccounts() []string {
+	var numbers []string
+	for _, alias := range m.Aliases {
+		if number, found := strings.CutPrefix(alias, FurtherAccountPrefix(m.Code)); found && number != "" {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// BankAccountNumbers returns the number of the member's BankAccount, if it has one, and then its FurtherAccounts.
+func (m Member) BankAccountNumbers() []string {
+	if number := m.BankAccount().Number; number != "" {
+		return append([]string{number}, m.FurtherAccounts()...)
+	}
+	return m.FurtherAccounts()
 }

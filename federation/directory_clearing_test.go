@@ -61,7 +61,7 @@ func TestSuccessorActsOnlyForRegionsThatLeft(t *testing.T) {
 func TestClearingFactsAreNoRegionNames(t *testing.T) {
 	t.Parallel()
 	const facts = "clearing:center:1 successor:350100 bank:110000:n:990011 bank:110000:h:甲:乙 " +
-		"bank:110000:b:丙 bank:310000:n:9"
+		"bank:110000:b:丙 bank:310000:n:9 bank:110000:f:880011 bank:110000:f: bank:310000:f:8"
 	d := loadAliases(t, "110000 open "+facts, "310000 open")
 	for alias := range strings.FieldsSeq(facts) {
 		if region, ok := d.Resolve(alias); ok {
@@ -71,6 +71,11 @@ func TestClearingFactsAreNoRegionNames(t *testing.T) {
 	own, other := d.Members()[0].BankAccount(), d.Members()[1].BankAccount()
 	if own != (federation.BankAccount{Number: "990011", Holder: "甲:乙", Bank: "丙"}) || other.Number != "" {
 		t.Errorf("the accounts are %v and %v", own, other)
+	}
+	for i, want := range [][]string{{"990011", "880011"}, nil} {
+		if got := d.Members()[i].BankAccountNumbers(); !slices.Equal(got, want) {
+			t.Errorf("the numbers are %q, want %q", got, want)
+		}
 	}
 }
 
