@@ -144,7 +144,8 @@ type reader struct {
 	from, until date.Date
 	month       [2]date.Date // the first and the last day of a month in the title
 	rows        []booking
-	others      int // rows that are no entries
+	others      int               // rows that are no entries
+	labels      map[string]string // the previous row by column, if it has no digit
 	totals      []total
 	openings    []balance
 	closings    []balance

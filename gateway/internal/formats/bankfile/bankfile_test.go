@@ -63,7 +63,7 @@ func TestCorpus(t *testing.T) {
 // TestEachMissingOrRepeatedRowIsFound uses the files that state a total, or both balances.
 func TestEachMissingOrRepeatedRowIsFound(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"two-columns.csv", "payer-and-payee.csv", "pages.csv"} {
+	for _, name := range []string{"two-columns.csv", "payer-and-payee.csv", "pages.csv", "totals-in-two-rows.csv"} {
 		text := load(t, name)
 		s, _, err := bankfile.Parse(t.Context(), []byte(text), mapping.Mapping{})
 		if err != nil {
@@ -115,6 +115,66 @@ func TestDamagedStatements(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "请") ||
 			strings.Contains(got, "|") {
 			t.Errorf("%s with %q: want %q, got %v\n%s", c.file, c.changed, c.want, err, got)
+		}
+	}
+}
+
+const (
+	plainHeader = "交易日期,收入金额,支出金额,余额,流水号\n"
+	plainRows   = "20270105,46000.50,,46010.50,A1\n20270106,,30.00,45980.50,A2\n"
+)
+
+// TestFiguresBelowTheirLabels puts each block above and below the rows, and changes each figure that is marked with #.
+func TestFiguresBelowTheirLabels(t *testing.T) {
+	t.Parallel()
+	for _, block := range []string{
+		"总收入笔数,总收入金额,总支出笔数,总支出金额\n#1,#46000.50,#1,#30.00\n",
+		"贷方发生额（元）,借方发生额（元）,总笔数（笔）\n\n#46000.50,#30,#2\n",
+		",收入金额,支出金额,,借方笔数：\n合计,￥#46000.50,#30.00元,,#1笔\n",
+		"期初余额,收入合计,支出合计,期末余额,币种\n#10.00,#46000.50,-#30.00,#45980.50,人民币\n",
+		"收入总额,笔数,支出总额,笔数\n#46000.50,1,#30.00,1\n",
+		"借方笔数,借方合计,贷方笔数,贷方合计\n,--,#1,#46000.50\n",
+		",,,,,总收入 [ Total Credit ]\n,,,,,#46000.50\n",
+		"总收入金额,#46000.50,总支出金额,#30.00\n",
+	} {
+		right := strings.ReplaceAll(block, "#", "")
+		const list = plainHeader + plainRows
+		for _, text := range []string{block + list, list + block, right + list + block} {
+			if got, err := parse(t, strings.ReplaceAll(text, "#", ""), mapping.Mapping{}); strings.Count(got, "|A") != 2 {
+				t.Errorf("%s%v\n%s", text, err, got)
+			}
+			for i := range strings.Count(text, "#") {
+				wrong := strings.ReplaceAll(strings.Replace(strings.Replace(text, "#", "", i), "#", "1", 1), "#", "")
+				if _, err := parse(t, wrong, mapping.Mapping{}); err == nil || !strings.Contains(err.Error(), ", but ") {
+					t.Errorf("%s%v", wrong, err)
+				}
+			}
+		}
+	}
+}
+
+func TestLabelsHideNoEntry(t *testing.T) {
+	t.Parallel()
+	const labels, last = "总收入笔数,总收入金额,总支出笔数,总支出金额\n", "20270107,46000.50,,91981.00,A3\n"
+	for _, c := range []struct{ text, want string }{
+		{plainHeader + plainRows + labels + last, "|A3|"},
+		{plainHeader + plainRows + "日期,收入,支出,余额,流水号\n" + last, "|A3|"},
+		{plainHeader + plainRows + labels + "1,46000.50,1,30.00\n" + last + labels + "1,46000.50,0,0\n", "|A3|"},
+		{"2027年1月\n" + plainHeader + labels + "0,0.00,0,0.00\n", "2027-01-31"},
+		{"账号,起始日期,截止日期,总笔数\n990011,20270101,20270131,2\n" + plainHeader + plainRows, "990011 2027-01-01 2027-01-31"},
+	} {
+		if got, err := parse(t, c.text, mapping.Mapping{}); !strings.Contains(got, c.want) {
+			t.Errorf("%s%v\n%s", c.text, err, got)
+		}
+	}
+}
+
+func TestRemarkColumns(t *testing.T) {
+	t.Parallel()
+	for heading := range strings.FieldsSeq("个性化信息 回单个性化信息 附加信息 交易附言 其它摘要 附注 注释 说明 付款说明 付款事由 Narrative") {
+		got, err := parse(t, "日期,流水号,金额,摘要,"+heading+"\n20270105,A1,-5.00,转出,GJ2701A7\n", mapping.Mapping{})
+		if !strings.Contains(got, "|转出 GJ2701A7") {
+			t.Errorf("%s: %v\n%s", heading, err, got)
 		}
 	}
 }

@@ -75,7 +75,8 @@ func columns() []spreadsheet.Column {
 		optional(fieldPayee, spreadsheet.Identifier, "收款人账号 收款账号 收款方账号 收方账号 payee's_account_number", "", ""),
 		{
 			Name: fieldRemark, Kind: spreadsheet.Remarks, Optional: true, Several: true,
-			Headings: words("附言 摘要 用途 备注 交易说明 交易描述 remarks memo purpose description"), Hints: words("附言 摘要 用途 备注 留言"),
+			Headings: words("附言 摘要 用途 备注 交易说明 交易描述 说明 remarks memo purpose description narrative"),
+			Hints:    words("附言 摘要 用途 备注 留言 附注 注释 事由 个性化信息 附加信息 补充信息 扩展信息 汇款信息 款说明 remark postscript"),
 		},
 		{
 			Name: fieldCurrency, Optional: true, Headings: words("币种 币别 货币 交易币种 交易货币 trade_currency"),

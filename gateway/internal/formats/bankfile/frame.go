@@ -17,6 +17,7 @@ import (
 
 // The parts of the patterns, which apply to the folded cells of a row with tabs between them.
 const (
+	digits   = "0123456789"
 	gap      = `[\s:=¥]*`
 	number   = `([-+]?[0-9][0-9,]*(?:\.[0-9]+)?(?:e[-+]?[0-9]+)?)`
 	anyDay   = `((?:19|20)[0-9]{2}(?:[0-9]{4}|[-/.年] ?[0-9]{1,2}[-/.月] ?[0-9]{1,2}日?))(?: +[0-9:]{4,8})?`
@@ -27,7 +28,9 @@ const (
 
 var (
 	// decoration is a translation or a unit after a label.
-	decoration   = regexp.MustCompile(`\[[^\]\t0-9]*\]|\((人民币)?元\)|/元`)
+	decoration   = regexp.MustCompile(`\[[^\]\t0-9]*\]|\((人民币)?元\)|\(笔\)|/元`)
+	figureLabel  = regexp.MustCompile(`([笔条录总]数|额|计|结[余转]|收入|支出|[借贷]方|balance)[ :]*$`)
+	onlyFigure   = regexp.MustCompile(`^` + gap + number + ` *[元笔条]?$`)
 	dayCount     = regexp.MustCompile(`^[0-9]{5}(\.[0-9]+)?$`)
 	onlyLabel    = regexp.MustCompile(`(^|\t)(` + opening + `|` + closing + `|` + sumWords + `):?(\t|$)`)
 	balanceLabel = regexp.MustCompile(`(?:(` + opening + `)|` + closing + `)(?:` + gap + number + `)?`)
@@ -72,19 +75,45 @@ func joinCells(row spreadsheet.Row) string {
 		}
 		texts = append(texts, c.Text)
 	}
-	return decoration.ReplaceAllString(fold(strings.Join(texts, "\t")), "")
+	return foldLabel(strings.Join(texts, "\t"))
+}
+
+func foldLabel(text string) string { return decoration.ReplaceAllString(fold(text), "") }
+
+// joinLabeled returns the text of a row with each cell after the label above it, and whether these are stated figures.
+// Below the header, every number needs the label of a figure. A date has none, so no entry is taken for a total.
+func joinLabeled(labels map[string]string, row spreadsheet.Row, isTitle bool) (string, bool) {
+	var texts []string
+	isStated := false
+	for _, c := range row.Cells() {
+		label, text := labels[c.Column], fold(c.Text)
+		isFigure := figureLabel.MatchString(label) && onlyFigure.MatchString(text)
+		if !isFigure && !isTitle && strings.ContainsAny(text, digits) {
+			return "", false
+		}
+		if isStated = isStated || isFigure; label != "笔数" { // this may count only the side that is next to it
+			texts = append(texts, label+":"+text)
+		}
+	}
+	return strings.Join(texts, "\t"), isStated
 }
 
 // hasFigure reports whether one of these cells has digits and no Chinese text.
 func hasFigure(row spreadsheet.Row, fields ...string) bool {
 	return slices.ContainsFunc(fields, func(field string) bool {
 		text := strings.TrimSuffix(row.Cell(field).Text, "元")
-		return strings.ContainsAny(text, "0123456789") && !strings.ContainsFunc(text, isHan)
+		return strings.ContainsAny(text, digits) && !strings.ContainsFunc(text, isHan)
 	})
 }
 
 // readFrame reads a row unless it is an entry. A payer writes the remark, so no text makes an entry anything else.
 func (r *reader) readFrame(row spreadsheet.Row, isTitle bool) (spreadsheet.Part, error) {
+	if r.labels != nil {
+		text, isStated := joinLabeled(r.labels, row, isTitle)
+		if r.labels = nil; isStated {
+			return r.readStated(row, text, true, false) // as in a title, the header does not apply to these cells
+		}
+	}
 	_, _, undated := readMoment(row)
 	if undated == nil && !isTitle && hasFigure(row, fieldSerial, fieldCounterparty, fieldPayer, fieldPayee) {
 		return spreadsheet.PartList, nil
@@ -93,6 +122,21 @@ func (r *reader) readFrame(row spreadsheet.Row, isTitle bool) (spreadsheet.Part,
 	if undated == nil && !isTitle && hasAmount && !onlyLabel.MatchString(text) {
 		return spreadsheet.PartList, nil
 	}
+	if !strings.ContainsAny(text, digits) {
+		r.labels = map[string]string{}
+		for _, c := range row.Cells() {
+			r.labels[c.Column] = foldLabel(c.Text)
+		}
+	}
+	mayBeEntry := hasFigure(row, fieldDate, fieldTime, fieldSerial, fieldDebit, fieldCredit, fieldAmount, fieldBalance) &&
+		!ownLabel.MatchString(text) || hasAmount && hasFigure(row, fieldSerial)
+	if isTitle {
+		mayBeEntry = undated == nil && hasAmount && !firstDay.MatchString(text) && !lastDay.MatchString(text)
+	}
+	return r.readStated(row, text, isTitle, mayBeEntry)
+}
+
+func (r *reader) readStated(row spreadsheet.Row, text string, isTitle, mayBeEntry bool) (spreadsheet.Part, error) {
 	stated := len(r.totals) + len(r.openings) + len(r.closings)
 	if r.others++; max(r.others, stated) > RowsMax {
 		return spreadsheet.PartNote, tooLong()
@@ -102,12 +146,9 @@ func (r *reader) readFrame(row spreadsheet.Row, isTitle bool) (spreadsheet.Part,
 	}
 	err := cmp.Or(r.readBalances(row, text, isTitle), r.readTotals(row, text, isTitle))
 	part := spreadsheet.PartNote
-	switch {
-	case len(r.totals)+len(r.openings)+len(r.closings) > stated:
+	if len(r.totals)+len(r.openings)+len(r.closings) > stated {
 		part = spreadsheet.PartTotal
-	case isTitle && (undated != nil || !hasAmount || firstDay.MatchString(text) || lastDay.MatchString(text)):
-	case isTitle, hasFigure(row, fieldDate, fieldTime, fieldSerial, fieldDebit, fieldCredit, fieldAmount, fieldBalance) &&
-		!ownLabel.MatchString(text), hasAmount && hasFigure(row, fieldSerial):
+	} else if mayBeEntry {
 		return spreadsheet.PartList, err
 	}
 	return part, cmp.Or(err, r.readOwnAccount(row, text), checkStatedCurrency(row, text), r.readPeriod(row, text, isTitle))

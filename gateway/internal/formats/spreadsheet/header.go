@@ -203,7 +203,7 @@ func (t *Table) readTitle(title, header []readRow) {
 	for _, r := range title {
 		switch {
 		case t.options.Frame != nil && t.readFrame(r.rawRow, true):
-			t.known[r.join()] = true
+			t.known[r.join()] = strings.ContainsAny(fold(r.join()), "0123456789") // repeated labels may have new figures
 			t.checkGroupHeadings(r.rawRow)
 		case r.hasRecord(), t.options.Frame != nil:
 			t.report(&RowError{
