@@ -111,7 +111,7 @@ func FurtherAccountPrefix(r Region) string { return bankPrefix + string(r) + ":f
 func (m Member) FurtherAccounts() []string {
 	var numbers []string
 	for _, alias := range m.Aliases {
-		if number, found := strings.CutPrefix(alias, FurtherAccountPrefix(m.Code)); found && number != "" {
+		if number, found := strings.CutPrefix(alias, FurtherAccountPrefix(m.Code)); found {
 			numbers = append(numbers, number)
 		}
 	}
@@ -120,8 +120,5 @@ func (m Member) FurtherAccounts() []string {
 
 // BankAccountNumbers returns the number of the member's BankAccount, if it has one, and then its FurtherAccounts.
 func (m Member) BankAccountNumbers() []string {
-	if number := m.BankAccount().Number; number != "" {
-		return append([]string{number}, m.FurtherAccounts()...)
-	}
-	return m.FurtherAccounts()
+	return append(strings.Fields(m.BankAccount().Number), m.FurtherAccounts()...)
 }

@@ -61,7 +61,7 @@ func TestSuccessorActsOnlyForRegionsThatLeft(t *testing.T) {
 func TestClearingFactsAreNoRegionNames(t *testing.T) {
 	t.Parallel()
 	const facts = "clearing:center:1 successor:350100 bank:110000:n:990011 bank:110000:h:甲:乙 " +
-		"bank:110000:b:丙 bank:310000:n:9 bank:110000:f:880011 bank:110000:f: bank:310000:f:8"
+		"bank:110000:b:丙 bank:310000:n:9 bank:110000:f:880011 bank:310000:f:8"
 	d := loadAliases(t, "110000 open "+facts, "310000 open")
 	for alias := range strings.FieldsSeq(facts) {
 		if region, ok := d.Resolve(alias); ok {

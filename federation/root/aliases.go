@@ -35,8 +35,8 @@ func ChangeAliases(d *federation.DirectoryData, code federation.Region, add, rem
 				"%q 不是 %s 的别名；请查看 gateway directory show --json", alias, code)
 		}
 		if isClearingAlias(code, alias) {
-			return refuse("%q cannot be removed; use --center or --bank-account to name another center or account",
-				"%q 不能移除；如需更换清算中心或银行账户，请使用 --center 或 --bank-account", alias)
+			return refuse("%q cannot be removed; use --center, --bank-account or --remove-account instead",
+				"%q 不能移除；请改用 --center、--bank-account 或 --remove-account", alias)
 		}
 		list = slices.DeleteFunc(list, func(a string) bool { return a == alias })
 	}

@@ -17,6 +17,9 @@ import (
 // BankTextMax is the longest name of a bank or an account holder, in bytes. With its prefix, it fits into an alias.
 const BankTextMax = 114
 
+// FurtherAccountsMax limits a member's accounts besides the one in which it collects.
+const FurtherAccountsMax = 8
+
 var (
 	accountNumber = regexp.MustCompile(`^[0-9A-Z]{6,32}$`)
 	// damagedNumber is what remains of 6.22202E+18 without its signs, or has no digit.
@@ -45,7 +48,8 @@ func isBankAlias(owner federation.Region, alias string) bool {
 }
 
 func isClearingAlias(owner federation.Region, alias string) bool {
-	return isCenterAlias(alias) || parseSuccessorAlias(alias) != "" || isBankAlias(owner, alias)
+	return isCenterAlias(alias) || parseSuccessorAlias(alias) != "" || isBankAlias(owner, alias) ||
+		strings.HasPrefix(alias, federation.FurtherAccountPrefix(owner))
 }
 
 func checkNotClearingAlias(alias string) error {
@@ -205,17 +209,47 @@ func checkSuccessor(d *federation.DirectoryData, code, successor federation.Regi
 // SetBankAccount replaces a member's bank account. Blanks and hyphens in the number are dropped. It returns ErrDraft
 // and leaves the draft unchanged if the account is invalid or unchanged, or if the member has no room for it.
 func SetBankAccount(d *federation.DirectoryData, code federation.Region, a federation.BankAccount) error {
-	a.Number = strings.ToUpper(strings.Join(strings.Fields(strings.ReplaceAll(a.Number, "-", "")), ""))
-	a.Holder, a.Bank = strings.TrimSpace(a.Holder), strings.TrimSpace(a.Bank)
+	a.Number, a.Holder, a.Bank = normalizeAccount(a.Number), strings.TrimSpace(a.Holder), strings.TrimSpace(a.Bank)
 	m, err := findMember(d, code)
 	if err = cmp.Or(err, checkBankAccount(code, a)); err != nil {
 		return err
 	}
-	list := slices.DeleteFunc(slices.Clone(m.Aliases), func(alias string) bool { return isBankAlias(code, alias) })
+	promoted := federation.FurtherAccountPrefix(code) + a.Number
+	list := slices.DeleteFunc(slices.Clone(m.Aliases), func(s string) bool { return isBankAlias(code, s) || s == promoted })
 	if m.BankAccount() == a && len(m.Aliases) == len(list)+len(bankAliases(code, a)) {
 		return refuse("%s already has this bank account", "%s 的银行账户已是该账户", code)
 	}
 	return setAliases(m, append(list, bankAliases(code, a)...))
+}
+
+func normalizeAccount(number string) string {
+	return strings.ToUpper(strings.Join(strings.Fields(strings.ReplaceAll(number, "-", "")), ""))
+}
+
+// ChangeFurtherAccounts removes further accounts from a member and then adds others. It returns ErrDraft and leaves the
+// draft unchanged if a number is invalid, if there are too many, or if the member has no collecting account.
+func ChangeFurtherAccounts(d *federation.DirectoryData, code federation.Region, add, remove []string) error {
+	m, err := findMember(d, code)
+	if err != nil || len(add)+len(remove) == 0 {
+		return err
+	}
+	list, prefix := slices.Clone(m.Aliases), federation.FurtherAccountPrefix(code)
+	for _, number := range remove {
+		at := slices.Index(list, prefix+normalizeAccount(number))
+		if at < 0 {
+			return refuse("%q is not a further account of %s; choose one of %q",
+				"%q 不是 %s 的其他账户；请从 %q 中选择", number, code, m.FurtherAccounts())
+		}
+		list = slices.Delete(list, at, at+1)
+	}
+	for _, number := range add {
+		list = append(list, prefix+normalizeAccount(number))
+	}
+	further := federation.Member{Code: code, Aliases: list}.FurtherAccounts()
+	if err = checkBankAccount(code, m.BankAccount(), further...); err != nil {
+		return err
+	}
+	return setAliases(m, list)
 }
 
 func bankAliases(code federation.Region, a federation.BankAccount) []string {
@@ -223,8 +257,13 @@ func bankAliases(code federation.Region, a federation.BankAccount) []string {
 	return []string{prefixes[0] + a.Number, prefixes[1] + a.Holder, prefixes[2] + a.Bank}
 }
 
-func checkBankAccount(code federation.Region, a federation.BankAccount) error {
-	if !accountNumber.MatchString(a.Number) || damagedNumber.MatchString(a.Number) {
+func checkBankAccount(code federation.Region, a federation.BankAccount, further ...string) error {
+	if len(further) > 0 && a.Number == "" || len(further) > FurtherAccountsMax || slices.Contains(further, a.Number) {
+		return refuse("%s needs a collecting account, and may have %d others; use --bank-account, or add fewer accounts",
+			"%s 须有一个收款账户，此外最多可有 %d 个不同的账户；请使用 --bank-account，或减少添加的账户", code, FurtherAccountsMax)
+	}
+	isInvalid := func(n string) bool { return !accountNumber.MatchString(n) || damagedNumber.MatchString(n) }
+	if isInvalid(a.Number) || slices.ContainsFunc(further, isInvalid) {
 		return refuse("the bank account of %s must be a number of 6 to 32 digits and letters; copy it from the bank's "+
 			"documents", "%s 的银行账号须为 6 至 32 位数字或字母；请按银行的开户资料填写", code)
 	}

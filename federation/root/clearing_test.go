@@ -20,7 +20,8 @@ func withRoles() clearingDraft {
 	}
 	d := clearingDraft{Version: 2, Members: []federation.Member{
 		member("110000", "clearing:center:1"), member("120000", "clearing:center:2"), member("310000", "clearing:31"),
-		member("350000", "bank:350000:b:乙银行", "bank:350000:h:甲", "bank:350000:n:990011", "successor:350100"),
+		member("350000", "bank:350000:b:乙银行", "bank:350000:f:880011", "bank:350000:h:甲", "bank:350000:n:990011",
+			"successor:350100"),
 		member("350100"), member("440000"),
 	}}
 	d.Members[4].State, d.Members[5].Protocol = federation.MemberClosed, 1
@@ -33,6 +34,32 @@ func setAccount(number, holder string) func(*clearingDraft) error {
 	}
 }
 
+func changeFurther(code federation.Region, add, remove string) func(*clearingDraft) error {
+	return func(d *clearingDraft) error {
+		return root.ChangeFurtherAccounts(d, code, strings.Fields(add), strings.Fields(remove))
+	}
+}
+
+func TestFurtherAccountsOutlastOtherChanges(t *testing.T) {
+	t.Parallel()
+	d := withRoles()
+	for _, step := range []struct {
+		want   string
+		change func(*clearingDraft) error
+	}{
+		{"990011 770011 880011", changeFurther("350000", "7700-11 880011", "")},
+		{"990022 770011 880011", setAccount("990022", "甲")},
+		{"880011 770011", setAccount("880011", "甲")},
+		{"880011 990022", changeFurther("350000", "990022", "77-0011")},
+		{"880011", changeFurther("350000", "", "990022")},
+	} {
+		err := errors.Join(step.change(&d), root.CheckClearing(withRoles(), d))
+		if got := strings.Join(d.Members[3].BankAccountNumbers(), " "); err != nil || got != step.want {
+			t.Fatalf("the accounts are %s, want %s: %v", got, step.want, err)
+		}
+	}
+}
+
 // TestClearingChangesAreCalledOut (R-35): signers read in words who calculates, and where the money goes.
 func TestClearingChangesAreCalledOut(t *testing.T) {
 	t.Parallel()
@@ -40,6 +67,8 @@ func TestClearingChangesAreCalledOut(t *testing.T) {
 		"CENTER CHANGES from 120000 to 110000 (epoch 3)": func(d *clearingDraft) error {
 			return errors.Join(root.NameCenter(d, "110000"), root.SetState(d, "120000", federation.MemberClosed))
 		},
+		`ACCOUNTS CHANGED from ["880011"] to ["770011"]`: changeFurther("350000", "770011", "880011"),
+
 		"NEW EPOCH 3": func(d *clearingDraft) error { return root.NameCenter(d, "120000") },
 		`CHANGED from "990011" (holder "甲", bank "乙银行") to "99002200" (holder "丙"`: setAccount("9900 22-00", " 丙"),
 		"110000 is the SUCCESSOR of 350000": func(d *clearingDraft) error {
@@ -98,6 +127,13 @@ func TestRefusedClearingChangesLeaveTheDraft(t *testing.T) {
 		{"6 to 32", setAccount("9900****0011", "甲")},
 		{"one line", setAccount("990022", "甲\n乙")},
 		{"one line", setAccount("990022", strings.Repeat("a", root.BankTextMax+1))},
+		{"8 others", changeFurther("350000", "990011", "")},
+		{"6 to 32", changeFurther("350000", "6.22202E+18", "880011")},
+		{"6 to 32", changeFurther("350000", "-", "")},
+		{"not a further account", changeFurther("350000", "", "990011")},
+		{"a collecting account", changeFurther("110000", "770011", "")},
+		{"8 others", changeFurther("350000", "770001 770002 770003 770004 770005 770006 770007 770008", "")},
+		{"--remove-account", alias("350000", "", "bank:350000:f:880011")},
 		{"already has", setAccount("990011", "甲")},
 	} {
 		d := withRoles()
@@ -123,6 +159,8 @@ func TestEditedDraftsAreChecked(t *testing.T) {
 		"reopened":          func(d *clearingDraft) { d.Members[4].State = federation.MemberOpen },
 		"not closed":        add(0, "successor:440000"),
 		"cycle":             func(d *clearingDraft) { d.Members[3].State = "closed"; add(4, "successor:350000")(d) },
+		"masked account":    add(3, "bank:350000:f:99**99"),
+		"only further":      add(0, "bank:110000:f:990099"),
 		"second number":     add(3, "bank:350000:n:990099"),
 	} {
 		d := withRoles()

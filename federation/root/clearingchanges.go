@@ -72,17 +72,17 @@ func checkSuccessors(before, after *federation.DirectoryData) error {
 func checkBankAccounts(before, after *federation.DirectoryData) error {
 	listed := func(m *federation.Member) []string {
 		others := func(alias string) bool { return !isBankAlias(m.Code, alias) }
-		return slices.DeleteFunc(slices.Clone(m.Aliases), others)
+		return append(slices.DeleteFunc(slices.Clone(m.Aliases), others), m.FurtherAccounts()...)
 	}
 	for _, m := range after.Members {
 		now := listed(&m)
 		if old, err := findMember(before, m.Code); len(now) == 0 || err == nil && slices.Equal(listed(old), now) {
 			continue
 		}
-		if prefixes := federation.BankAliasPrefixes(m.Code); len(now) != len(prefixes[:]) {
+		if prefixes := federation.BankAliasPrefixes(m.Code); len(now) > len(prefixes[:])+len(m.FurtherAccounts()) {
 			return checkNotClearingAlias(now[0])
 		}
-		if err := checkBankAccount(m.Code, m.BankAccount()); err != nil {
+		if err := checkBankAccount(m.Code, m.BankAccount(), m.FurtherAccounts()...); err != nil {
 			return err
 		}
 	}
@@ -104,11 +104,14 @@ func clearingChanges(before, after *federation.DirectoryData) []Line {
 		}
 	}
 	for _, m := range after.Members {
-		var was federation.BankAccount
+		var was federation.Member
 		if listed, err := findMember(before, m.Code); err == nil {
-			was = listed.BankAccount()
+			was = *listed
 		}
-		out = append(out, bankChanges(m.Code, was, m.BankAccount())...)
+		out = append(out, bankChanges(m.Code, was.BankAccount(), m.BankAccount())...)
+		if from, to := was.FurtherAccounts(), m.FurtherAccounts(); !slices.Equal(from, to) {
+			out = append(out, line("%s: FURTHER BANK ACCOUNTS CHANGED from %q to %q", "%s：其他银行账户由 %q 改为 %q", m.Code, from, to))
+		}
 	}
 	return out
 }

@@ -25,7 +25,7 @@ func TestClearingRolesFromDraftToSignature(t *testing.T) {
 		"set-protocol 310000 110000 --protocol 5 --draft @v1.json")
 	holder := " --bank-holder " + strings.Repeat("甲", root.BankTextMax/len("甲")) + " --bank 测试银行"
 	expect("310000 is the CLEARING CENTER (epoch 1)",
-		"alias 310000 --draft @v1.json --center --bank-account 990011"+holder,
+		"alias 310000 --draft @v1.json --center --add-account 770011,880011 --bank-account 990011"+holder,
 		o.signLine("v1.json", "a", "v1.signed", ""), o.signLine("v1.signed", "b", "v1.signed", ""), "show @v1.signed")
 
 	const next = " --draft @v2.json --previous @v1.signed"
@@ -33,6 +33,7 @@ func TestClearingRolesFromDraftToSignature(t *testing.T) {
 		"alias 310000 --bank-account 990022"+next, "alias 310000"+next)
 	sign := o.signLine("v2.json", "a", "v2.signed", " --previous @v1.signed")
 	expect(`BANK ACCOUNT CHANGED from "990011"`, "alias 310000 --bank-account 990022"+holder+next, sign)
+	expect(`from ["770011" "880011"] to ["880011"]`, "alias 310000 --remove-account 770011"+next, sign)
 	expect("310000 is the SUCCESSOR of 110000", "close-region 110000 --successor 310000"+next, sign)
 	o.mustRefuse("resume 110000" + next)
 

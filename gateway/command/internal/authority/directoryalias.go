@@ -22,6 +22,9 @@ type dirAlias struct {
 	BankHolder  string `placeholder:"NAME" help:"Name of that account's holder."`
 	Bank        string `placeholder:"NAME" help:"Bank and branch of that account."`
 
+	AddAccount    []string `placeholder:"NUMBER" help:"Further accounts from which the region pays."`
+	RemoveAccount []string `placeholder:"NUMBER" help:"Further accounts to remove."`
+
 	Subject  string   `placeholder:"NAME" help:"Common name that an external CA puts into the region's certificates."`
 	Upgraded []string `placeholder:"CODE" help:"With --subject: members without a report whose upgrade you confirmed."`
 }
@@ -42,7 +45,7 @@ func (c *dirAlias) Run(p *cli.Program) error {
 			"请同时指定 --bank-account、--bank-holder 和 --bank")
 	case len(c.Upgraded) > 0 && c.Subject == "":
 		return cli.UsageErrorf("--upgraded requires --subject")
-	case len(c.Add)+len(c.Remove) == 0 && !c.Center && !hasAccount && c.Subject == "":
+	case len(c.Add)+len(c.Remove)+len(c.AddAccount)+len(c.RemoveAccount) == 0 && !c.Center && !hasAccount && c.Subject == "":
 		return cli.UsageErrorf("specify the aliases with --add or --remove, or use --center, --subject or --bank-account / " +
 			"请用 --add 或 --remove 指定别名，或使用 --center、--subject 或 --bank-account")
 	}
@@ -58,7 +61,7 @@ func (c *dirAlias) Run(p *cli.Program) error {
 		if hasAccount {
 			err = cmp.Or(err, root.SetBankAccount(d, code, account))
 		}
-		return err
+		return cmp.Or(err, root.ChangeFurtherAccounts(d, code, c.AddAccount, c.RemoveAccount))
 	})
 }
 

@@ -15,7 +15,7 @@ func describeClearingChanges(old, next *federation.Directory) []admin.Words {
 	if old == nil {
 		old = &federation.Directory{}
 	}
-	var changed, added, successors []admin.Words
+	var changed, further, added, successors []admin.Words
 	for _, m := range next.Members() {
 		before, listed := old.Member(m.Code)
 		if !listed {
@@ -29,6 +29,9 @@ func describeClearingChanges(old, next *federation.Directory) []admin.Words {
 			changed = append(changed, say("%s 由 %s 改为 %s", "%s from %s to %s", m.Code, describeAccount(was),
 				describeAccount(is)))
 		}
+		if was, is := before.FurtherAccounts(), m.FurtherAccounts(); !slices.Equal(was, is) {
+			further = append(further, say("%s 由 %q 改为 %q", "%s from %q to %q", m.Code, was, is))
+		}
 		for _, alias := range m.Aliases {
 			left, isSuccessor := strings.CutPrefix(alias, federation.SuccessorAlias(""))
 			if isSuccessor && !slices.Contains(before.Aliases, alias) {
@@ -38,6 +41,7 @@ func describeClearingChanges(old, next *federation.Directory) []admin.Words {
 	}
 	return slices.Concat(describeCenterChange(old, next),
 		listMissing(say("银行账户变更", "BANK ACCOUNT CHANGED"), changed, nil),
+		listMissing(say("其他银行账户变更", "FURTHER BANK ACCOUNTS CHANGED"), further, nil),
 		listMissing(say("承继方", "SUCCESSOR"), successors, nil), listMissing(say("新增银行账户", "New bank account"), added, nil))
 }
 

@@ -39,6 +39,7 @@ func TestDirectorySummaryNamesClearingChanges(t *testing.T) {
 		"CHANGES from 110000 to 310000 (epoch 2)": sign(first, "clearing:center:2"),
 		"ROOT KEYS CHANGE: 1 of 1":                sign(first, strings.Join(chain.Aliases(), " ")),
 		"NEW EPOCH 2":                             sign(first+" clearing:center:2", ""),
+		`FURTHER BANK ACCOUNTS CHANGED: 110000 from [] to ["880011"]`:    sign(first+" bank:110000:f:880011", ""),
 		"SUCCESSOR: 310000 takes over the debts and claims of 350100":    sign(first, "successor:350100"),
 		`CHANGED: 110000 from "990011" (holder "", bank "") to "990022"`: sign("clearing:center:1 bank:110000:n:990022", ""),
 	} {
