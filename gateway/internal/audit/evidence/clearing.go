@@ -220,7 +220,7 @@ func (c *clearingCollector) addTransfers(s *Settlement, r *ledger.Clearing, peer
 				s.Marks = append(s.Marks, *newSigned(m.Text(t.Transfer), m.Signer, m.By))
 			}
 		}
-		for _, e := range t.Entries {
+		for _, e := range t.ListShares() {
 			if !e.Void {
 				s.Entries = append(s.Entries, BankEntry{t.Reference, e.Serial, e.Day.String(), e.Incoming, e.Amount.Fen()})
 			}

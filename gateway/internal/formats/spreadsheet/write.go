@@ -15,6 +15,12 @@ type Page struct {
 	Name    string
 	Rows    [][]string // the headings first; all of one length, at most 26
 	Amounts int        // so many last columns are yuan; all else is text, whatever it looks like
+	Texts   int        // so many further columns follow the amounts
+}
+
+func (p Page) isAmount(column int) bool {
+	end := len(p.Rows[0]) - p.Texts
+	return end-p.Amounts <= column && column < end
 }
 
 // WriteWorkbook writes an XLSX file.
@@ -45,8 +51,10 @@ func WriteCSV(w io.Writer, page Page) error {
 	}
 	for _, row := range page.Rows[1:] {
 		cells := slices.Clone(row)
-		for i := range len(row) - page.Amounts {
-			cells[i] = EscapeText(row[i])
+		for i := range row {
+			if !page.isAmount(i) {
+				cells[i] = EscapeText(row[i])
+			}
 		}
 		err = cmp.Or(err, out.Write(cells...))
 	}
@@ -58,7 +66,7 @@ func writePage(book *excelize.File, page Page) error {
 	err := book.SetPanes(page.Name, &excelize.Panes{Freeze: true, YSplit: 1, TopLeftCell: "A2", ActivePane: "bottomLeft"})
 	for x := range page.Rows[0] {
 		column, width, format, set := string(rune('A'+x)), 0, textFormat, book.SetCellStr
-		if x >= len(page.Rows[0])-page.Amounts {
+		if page.isAmount(x) {
 			format, set = yuanFormat, book.SetCellDefault // stores the digits as they are
 		}
 		style, failed := book.NewStyle(&excelize.Style{NumFmt: format})

@@ -15,7 +15,6 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
 )
 
@@ -36,6 +35,7 @@ const (
 // The kinds of BookBank.
 const (
 	BookMatch   = "match"
+	BookAssign  = "assign"
 	BookConfirm = "confirm"
 	BookReverse = "reverse"
 )
@@ -137,19 +137,6 @@ func (v View) BankEntry(id string) (*BankEntry, error) {
 	return state.Read[BankEntry](v.State, state.KeyBank, PartBankEntry+id)
 }
 
-// ListUnidentified lists the first entries that belong to no transfer and that no operators have taken out.
-func (v View) ListUnidentified(limit int) ([]BankEntry, error) {
-	var all []BankEntry
-	for _, key := range state.Keys(v.State, state.Key(state.KeyBank, PartUnidentified), "", limit) {
-		e, err := v.BankEntry(key[len(PartUnidentified):])
-		if e == nil {
-			return all, err
-		}
-		all = append(all, *e)
-	}
-	return all, nil
-}
-
 // VisitBankEntries visits all stored entries.
 func (v View) VisitBankEntries(visit func(*BankEntry) bool) error {
 	return state.Each(v.State, state.Key(state.KeyBank, PartBankEntry), visit)
@@ -184,9 +171,8 @@ type OwnTransfer struct {
 	// Paid and Received are the newest marks, or nil. A mark that only a round has is given revision 0.
 	Paid, Received *BankMark
 	Book           BankTransfer
-	Entries        []BankEntry
+	Entries        []BankEntry // those of Book.Entries
 	Instruction    Instruction
-	Check          BankCheck
 }
 
 // ListOwnTransfers lists this region's transfers of some rounds and settlements.
@@ -216,12 +202,11 @@ func (v View) ListOwnTransfers(f InForce, clearings []Clearing) ([]*OwnTransfer,
 
 func (v View) readOwnTransfer(t *OwnTransfer, marks []TransferMark) error {
 	t.Reference = t.Of.NameTransfer(t.Transfer)
-	var errs [5]error
+	var errs [4]error
 	t.Paid, errs[0] = v.BankMark(t.Reference, false)
 	t.Received, errs[1] = v.BankMark(t.Reference, true)
 	t.Book, errs[2] = state.Value[BankTransfer](v.State, state.KeyBank, PartBankTransfer+t.Reference)
 	t.Instruction, errs[3] = state.Value[Instruction](v.State, state.KeyBank, PartInstruction+t.Reference)
-	t.Check, errs[4] = state.Value[BankCheck](v.State, state.KeyBank, PartBankCheck+t.Reference)
 	t.Book.Reference = t.Reference
 	if m := FindMark(marks, t.Index, false); m != nil && t.Paid == nil {
 		t.Paid = &BankMark{Transfer: t.Reference, Serial: m.Reference, Signer: t.From, By: m.By}
@@ -234,8 +219,12 @@ func (v View) readOwnTransfer(t *OwnTransfer, marks []TransferMark) error {
 		if e == nil {
 			return cmp.Or(err, errors.Join(errs[:]...))
 		}
-		if e.Transfer == t.Reference { // operators can give an entry to another transfer after they have taken it out
-			t.Entries = append(t.Entries, *e)
+		if t.Entries = append(t.Entries, *e); !t.Book.Converted && e.Transfer == t.Reference && !e.Void {
+			a := Allocation{Entry: id, Amount: e.Amount}
+			if e.Incoming != t.Incoming {
+				a.Amount, a.Undecided = -e.Amount, !e.Accepted
+			}
+			t.Book.Allocations = append(t.Book.Allocations, a)
 		}
 	}
 	return errors.Join(errs[:]...)
@@ -273,56 +262,3 @@ func (t *OwnTransfer) IsPayable() bool {
 	}
 	return s.Head.FindRoute(other).Via == own && s.Fault != FaultRoute
 }
-
-// BankSums is what the bank has moved for a transfer.
-type BankSums struct {
-	Moved    money.Amount // in the transfer's direction
-	Returned money.Amount // in the other one
-	Reversed money.Amount // the part of Returned that two operators have accepted
-}
-
-// Net is what has stayed with the payee.
-func (s BankSums) Net() money.Amount { return s.Moved - s.Returned }
-
-// SumEntries sums the entries that count.
-func (t *OwnTransfer) SumEntries() BankSums {
-	var s BankSums
-	for _, e := range t.Entries {
-		switch {
-		case e.Void:
-		case e.Incoming == t.Incoming:
-			s.Moved += e.Amount
-		case e.Accepted:
-			s.Returned, s.Reversed = s.Returned+e.Amount, s.Reversed+e.Amount
-		default:
-			s.Returned += e.Amount
-		}
-	}
-	return s
-}
-
-// FindIssue returns what operators must look into and its amount, or nothing.
-func (t *OwnTransfer) FindIssue() (string, money.Amount) {
-	switch s := t.SumEntries(); {
-	case s.Net() > t.Amount:
-		return IssueDouble, s.Net() - t.Amount
-	case s.Net() == t.Amount:
-	case s.Returned > s.Reversed:
-		return IssueReturned, s.Returned - s.Reversed
-	case s.Net() > 0:
-		return IssuePartial, t.Amount - s.Net()
-	}
-	return "", 0
-}
-
-// SumByHand returns what this region has confirmed beyond the entries that it has matched. A bank entry takes the
-// place of that confirmation, so the two never both count.
-func (t *OwnTransfer) SumByHand() money.Amount {
-	if s := t.SumEntries(); t.Mark(t.Incoming).Stands() {
-		return max(t.Amount-s.Moved+s.Reversed, 0)
-	}
-	return 0
-}
-
-// SumSettled returns how much of the transfer has moved, according to this region's own books.
-func (t *OwnTransfer) SumSettled() money.Amount { return t.SumEntries().Net() + t.SumByHand() }

@@ -20,18 +20,64 @@ type BankEntry struct {
 	Amount   money.Amount
 	Account  string // of the other side
 	Remark   string
-	Transfer string // the reference of the transfer for which it counts; empty if it is unidentified
-	Why      string // it is unidentified
-	Accepted bool   // it is a return, and two operators have reversed the transfer
-	Void     bool   // two operators have taken it out
+	Transfer string // the reference of a transfer for which it counts, or empty
+	Why      string // it is open
+	Accepted bool   // release 0.4.0 has accepted it as a return
+	Void     bool   // two operators have decided that all of it is other business
 	Version  int    // rises with each change
+
+	Rest money.Amount `record:"rare"` // the part that is open although the entry counts for a transfer
+	// After lists entries of the same day that precede it in its statement, and so cannot be its return.
+	After []string `record:"rare"`
 }
 
-// BankTransfer lists the entries of a transfer.
+// BankTransfer is what this region has ordered for a transfer, and what the bank has moved.
 type BankTransfer struct {
 	Reference string
-	Entries   []string
-	Version   int // rises with each change of its entries or of this region's mark
+	Entries   []string // all that have ever counted for it
+	Version   int      // rises with each change, and with each of this region's marks
+
+	Converted   bool         `record:"rare"` // otherwise the following fields are derived from the records of release 0.4.0
+	Orders      []BankOrder  `record:"rare"` // their numbers begin with 1
+	Allocations []Allocation `record:"rare"`
+	Doubt       bool         `record:"rare"` // the transfer may have been paid beyond its orders
+	// Cleared names the restore, merger or upgrade after which operators have canceled an assumed order of Waived.
+	Cleared string       `record:"rare"`
+	Waived  money.Amount `record:"rare"`
+}
+
+// BankOrder is a row of a payment list, or a payment that was on no list.
+type BankOrder struct {
+	List    string // its number
+	At      time.Time
+	Account string // the payee's number
+	Changed bool   // that account was new
+	Amount  money.Amount
+	// CanceledAfter is how many orders the transfer had when operators canceled this one, or zero.
+	CanceledAfter int
+}
+
+// Allocation gives a part of a bank entry to a transfer.
+type Allocation struct {
+	Entry  string
+	Order  int          // zero at the payee
+	Amount money.Amount // negative for a return
+	Fee    money.Amount // what the bank has kept of a return
+	// Undecided marks a return that release 0.4.0 has counted without a decision. It belongs to no order.
+	Undecided bool
+}
+
+// BankStep describes one decision to its approver.
+type BankStep struct {
+	Kind        string
+	Entry       string
+	Transfer    string
+	Order       int
+	Amount, Fee money.Amount
+	Freed       money.Amount // what a cancellation takes off the transfer's orders
+	Assumed     bool         // that amount enters the assumed order
+	Foreign     bool         // the entry's account is not that of the other region
+	Repeated    bool         // the entry may be another export of a row that counts already
 }
 
 // BankMark is a region's signed statement that it has paid a transfer or received it, or that it takes this back. The
@@ -46,7 +92,7 @@ type BankMark struct {
 	By       DaySignature
 }
 
-// Instruction says how much of a transfer has been on payment lists.
+// Instruction is a transfer's row on its last payment list. Release 0.4.0 kept nothing else about the lists.
 type Instruction struct {
 	Transfer string
 	Amount   money.Amount // on all lists
@@ -66,9 +112,12 @@ type FormerAccounts struct{ Numbers []string }
 type ListsBegan struct{ At time.Time }
 
 // Instruct records a payment list, unless another one has had one of its transfers in the meantime.
-type Instruct struct{ Instructions []Instruction }
+type Instruct struct {
+	Instructions []Instruction
+	Transfers    []BankTransfer `record:"rare"` // with the new orders
+}
 
-// BankCheck says that a bank statement has covered the time in which a transfer may have been paid unnoticed.
+// BankCheck is only in commands of release 0.4.0. A statement has covered the time of a possible unnoticed payment.
 type BankCheck struct {
 	Transfer string
 	Doubt    string // what had made this possible
@@ -76,7 +125,7 @@ type BankCheck struct {
 
 // BookBank changes entries and transfers, all or nothing. Each record has the version that was read.
 type BookBank struct {
-	Kind      string // BookMatch, BookConfirm or BookReverse
+	Kind      string // BookMatch, BookAssign, BookConfirm or BookReverse
 	Entries   []BankEntry
 	Transfers []BankTransfer
 	Marks     []BankMark
@@ -85,8 +134,9 @@ type BookBank struct {
 	// Rows, Known and Other count a statement's rows: all, those that were stored before, and those of other business.
 	Rows, Known, Other int
 	From, Until        date.Date
-	Instructions       []Instruction // what remains instructed after a reversal
+	Instructions       []Instruction // only in reversals of release 0.4.0
 	Alarms             []RaiseAlarm
+	Steps              []BankStep `record:"rare"`
 }
 
 // KeepBankMarks stores verified marks that a peer has sent.

@@ -43,7 +43,12 @@ func sampleBankMarks() []BankMark {
 }
 
 func sampleBankEntry() BankEntry {
-	return BankEntry{"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3}
+	return BankEntry{"b-1", "serial", 1, true, 2, "622", "remark", "GJ", "why", true, true, 3, 1, []string{"b-0"}}
+}
+
+func sampleBankTransfers() []BankTransfer {
+	orders, allocations := []BankOrder{{"list", sampleTime(1), "622", true, 2, 1}}, []Allocation{{"b-1", 1, -2, 3, true}}
+	return []BankTransfer{{"GJ", []string{"b-1"}, 1, true, orders, allocations, true, "left", 4}}
 }
 
 func sampleInstruction() Instruction {
@@ -83,17 +88,18 @@ func sampleCenterCommands() []state.Command {
 		&CheckSettlement{1, [32]byte{2}, sampleRound().Lines, true, new(sampleDispute()), sampleRegions()},
 		&AcceptSettlement{"s", 1, FaultDays, "li"},
 		&KeepDispute{sampleDispute()},
-		&Instruct{[]Instruction{sampleInstruction()}},
+		&Instruct{[]Instruction{sampleInstruction()}, sampleBankTransfers()},
 		&BookBank{
 			BookMatch,
 			[]BankEntry{sampleBankEntry()},
-			[]BankTransfer{{"GJ", []string{"b-1"}, 1}},
+			sampleBankTransfers(),
 			sampleBankMarks(),
 			[]MarkTransfers{*sampleMarks()},
 			[]BankCheck{{"GJ", "left"}},
 			1, 2, 3, 4, 5,
 			[]Instruction{sampleInstruction()},
 			[]RaiseAlarm{{AlarmBankDiffers, "b-1", "310000", 1}},
+			[]BankStep{{"return", "b-1", "GJ", 1, 2, 3, 4, true, true, true}},
 		},
 		&KeepBankMarks{sampleBankMarks()},
 	}

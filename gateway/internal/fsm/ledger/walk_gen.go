@@ -1114,6 +1114,12 @@ func (r *BankEntry) Walk(c *record.Coder) {
 	c.Bool(&r.Accepted)
 	c.Bool(&r.Void)
 	record.Int(c, &r.Version)
+	if r.Rest != 0 || len(r.After) > 0 || c.IsReading() {
+		record.Int(c, &r.Rest)
+	}
+	if len(r.After) > 0 || c.IsReading() {
+		record.Strs(c, &r.After)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1121,6 +1127,57 @@ func (r *BankTransfer) Walk(c *record.Coder) {
 	record.Str(c, &r.Reference)
 	record.Strs(c, &r.Entries)
 	record.Int(c, &r.Version)
+	if r.Converted || len(r.Orders) > 0 || len(r.Allocations) > 0 || r.Doubt || r.Cleared != "" || r.Waived != 0 || c.IsReading() {
+		c.Bool(&r.Converted)
+	}
+	if len(r.Orders) > 0 || len(r.Allocations) > 0 || r.Doubt || r.Cleared != "" || r.Waived != 0 || c.IsReading() {
+		record.List(c, &r.Orders)
+	}
+	if len(r.Allocations) > 0 || r.Doubt || r.Cleared != "" || r.Waived != 0 || c.IsReading() {
+		record.List(c, &r.Allocations)
+	}
+	if r.Doubt || r.Cleared != "" || r.Waived != 0 || c.IsReading() {
+		c.Bool(&r.Doubt)
+	}
+	if r.Cleared != "" || r.Waived != 0 || c.IsReading() {
+		record.Str(c, &r.Cleared)
+	}
+	if r.Waived != 0 || c.IsReading() {
+		record.Int(c, &r.Waived)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BankOrder) Walk(c *record.Coder) {
+	record.Str(c, &r.List)
+	c.Time(&r.At)
+	record.Str(c, &r.Account)
+	c.Bool(&r.Changed)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.CanceledAfter)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Allocation) Walk(c *record.Coder) {
+	record.Str(c, &r.Entry)
+	record.Int(c, &r.Order)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Fee)
+	c.Bool(&r.Undecided)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *BankStep) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.Str(c, &r.Entry)
+	record.Str(c, &r.Transfer)
+	record.Int(c, &r.Order)
+	record.Int(c, &r.Amount)
+	record.Int(c, &r.Fee)
+	record.Int(c, &r.Freed)
+	c.Bool(&r.Assumed)
+	c.Bool(&r.Foreign)
+	c.Bool(&r.Repeated)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1159,6 +1216,9 @@ func (r *ListsBegan) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *Instruct) Walk(c *record.Coder) {
 	record.List(c, &r.Instructions)
+	if len(r.Transfers) > 0 || c.IsReading() {
+		record.List(c, &r.Transfers)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1182,6 +1242,9 @@ func (r *BookBank) Walk(c *record.Coder) {
 	record.Int(c, &r.Until)
 	record.List(c, &r.Instructions)
 	record.List(c, &r.Alarms)
+	if len(r.Steps) > 0 || c.IsReading() {
+		record.List(c, &r.Steps)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.

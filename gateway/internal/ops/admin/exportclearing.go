@@ -97,12 +97,18 @@ func (a *StateExport) writeRounds(v ledger.View, format int) error {
 		return err
 	}
 	transfers, err := v.ListOwnTransfers(a.c.Ledger.InForce(), clearings)
+	shared := map[string]money.Amount{}
 	for _, t := range transfers {
+		for _, s := range t.ListShares() {
+			shared[s.ID] += s.Amount
+		}
 		a.writeLine(client.AuditLine{Transfer: describeAuditTransfer(t)})
 	}
 	a.end.BalanceMonth = a.statement.Month
 	return errors.Join(err, v.VisitBankEntries(func(e *ledger.BankEntry) bool {
-		return e.Transfer != "" || a.writeLine(client.AuditLine{Unidentified: new(describeAuditEntry(e))})
+		rest := e.Share("", e.Amount-shared[e.ID])
+		rest.Void = e.SumOpen() == 0
+		return rest.Amount == 0 || a.writeLine(client.AuditLine{Unidentified: new(describeAuditEntry(&rest))})
 	}))
 }
 
@@ -159,8 +165,8 @@ func describeAuditTransfer(t *ledger.OwnTransfer) *client.AuditTransfer {
 	out := &client.AuditTransfer{
 		Reference: t.Reference, Round: t.Of.ID, Month: ledger.FormatMonth(t.Of.Month), At: t.Of.At, From: string(t.From),
 		To: string(t.To), Peer: string(t.Peer), Incoming: t.Incoming, Amount: t.Amount.Fen(), Payable: t.IsPayable(),
-		Alone: t.Of.Verdict.Why == ledger.RoundAlone, Instructed: t.Instruction.Amount.Fen(),
-		LastInstructed: t.Instruction.Last.Fen(),
+		Alone: t.Of.Verdict.Why == ledger.RoundAlone, Instructed: t.SumInstructed().Fen(),
+		LastInstructed: min(t.Instruction.Last, t.SumInstructed()).Fen(),
 	}
 	if t.Paid.Stands() {
 		out.PaidAt = t.Paid.By.At
@@ -171,19 +177,19 @@ func describeAuditTransfer(t *ledger.OwnTransfer) *client.AuditTransfer {
 	if own := t.Mark(t.Incoming); own.Stands() && own.Revision > 0 {
 		out.Serial = own.Serial
 	}
-	for i := range t.Entries {
-		out.Entries = append(out.Entries, describeAuditEntry(&t.Entries[i]))
+	for _, s := range t.ListShares() {
+		out.Entries = append(out.Entries, describeAuditEntry(&s))
 	}
 	return out
 }
 
-func describeAuditEntry(e *ledger.BankEntry) client.AuditBankEntry {
+func describeAuditEntry(e *ledger.BankShare) client.AuditBankEntry {
 	out := client.AuditBankEntry{
 		ID: e.ID, Serial: e.Serial, Day: e.Day.String(), Amount: e.Amount.Fen(), Remark: e.Remark, Accepted: e.Accepted,
-		Void: e.Void,
+		Void: e.Void, Whole: e.Whole.Fen(), Fee: e.Fee.Fen(),
 	}
 	if !e.Incoming {
-		out.Amount = -out.Amount
+		out.Amount, out.Whole = -out.Amount, -out.Whole
 	}
 	return out
 }

@@ -12,15 +12,19 @@ import (
 	"gongji/gateway/internal/settlement/bank"
 )
 
-func describeEntry(e *ledger.BankEntry) admin.Words {
-	direction, end := say("支出", "paid"), say("计入划款 %s", "counts for transfer %s", e.Transfer)
+func describeRow(e *ledger.BankEntry) admin.Words {
+	direction := say("支出", "paid")
 	if e.Incoming {
 		direction = say("收入", "received")
 	}
+	return say("%s ¥%s，日期 %s，流水号 %q，对方账号 %q", "%s ¥%s on %s, serial %q, account %q",
+		direction, e.Amount, e.Day, e.Serial, e.Account)
+}
+
+func describeEntry(e *ledger.BankEntry) admin.Words {
+	end := say("计入划款 %s", "counts for transfer %s", e.Transfer)
 	switch {
-	case e.Void && e.Why == bank.WhyReturned:
-		end = say("作为被退回的付款或其退回而剔除，不能再次计入", "is taken out as a returned payment or its return, and can never count again")
-	case e.Void:
+	case e.Void: // this and the next are in requests of release 0.4.0
 		end = say("不再计入", "no longer counts")
 	case e.Accepted:
 		end = say("确认为划款 %s 的退回", "is accepted as the return of transfer %s", e.Transfer)
@@ -30,8 +34,54 @@ func describeEntry(e *ledger.BankEntry) admin.Words {
 	case e.Transfer == "":
 		end = say("注意：无法识别（%s）", "WARNING: it is unidentified (%s)", e.Why)
 	}
-	return say("%s ¥%s，日期 %s，流水号 %q，对方账号 %q：%s", "%s ¥%s on %s, serial %q, account %q: %s",
-		direction, e.Amount, e.Day, e.Serial, e.Account, end)
+	return say("%s：%s", "%s: %s", describeRow(e), end)
+}
+
+// describeStep says what a decision does. t is nil if it concerns no transfer.
+func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
+	of, row := s.Transfer, describeRow(e)
+	if t != nil && !t.Incoming {
+		of = bank.NameOrder(of, s.Order)
+	}
+	return map[string]admin.Words{
+		admin.AsPayment:  say("%s：其中 ¥%s 计入 %s", "%s: ¥%s pays %s", row, s.Amount, of),
+		admin.AsReturn:   say("%s：其中 ¥%s 是 %s 的退回", "%s: ¥%s is the return of %s", row, s.Amount, of),
+		admin.AsOther:    say("%s：其中 ¥%s 属于其他业务", "%s: ¥%s is other business", row, s.Amount),
+		bank.StepReopen:  say("%s：其中 ¥%s 重新列为待处理", "%s: ¥%s is open again", row, s.Amount),
+		admin.AsCancel:   say("撤销指令 %s 未扣款的 ¥%s", "order %s is canceled for its unpaid ¥%s", of, s.Amount),
+		bank.StepRestore: say("恢复指令 %s（¥%s）", "order %s of ¥%s is no longer canceled", of, s.Amount),
+	}[s.Kind]
+}
+
+// listRisks lists what the approver must know about a decision that concerns a transfer.
+func listRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) []admin.Words {
+	var all []admin.Words
+	add := func(applies bool, zh, en string, args ...any) {
+		if applies {
+			all = append(all, say(zh, en, args...))
+		}
+	}
+	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
+	if cancels && s.Order > 0 {
+		add(true, "撤销指令 %s，其收款账号为 %q。", "The order %s to account %q is canceled.", order, t.Book.Orders[s.Order-1].Account)
+	}
+	add(cancels && s.Order == 0, "撤销推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
+		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.", order)
+	add(cancels && !s.Assumed, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
+	add(cancels && s.Assumed, "¥%s 转入推定指令，因为可能已被再次列入清单。",
+		"¥%s enters the assumed order, because it may already have been ordered again.", s.Freed)
+	add(cancels && !t.Received.Stands(), "收款方 %s 尚未确认到账。", "The payee %s has not confirmed the transfer.", t.Peer)
+	add(cancels && t.Received.Stands(), "注意：收款方 %s 已确认到账。", "WARNING: the payee %s has confirmed the transfer.", t.Peer)
+	add(cancels && e.ID != "" && !s.Foreign, "退回来自收款方账户 %q。", "The return comes from the payee's account %q.", e.Account)
+	add(s.Foreign && (cancels || e.Amount == s.Amount || e.Incoming), "注意：流水 %q 的对方账号 %q 不属于 %s。",
+		"WARNING: the entry %q has the account %q, which does not belong to %s.", e.Serial, e.Account, t.Peer)
+	add(s.Foreign && cancels, "财政拨款不是退回。", "Funding from a third party is no return.")
+	add(s.Fee > 0, "注意：¥%s 记为银行手续费，视为收款方未收到。",
+		"WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.", s.Fee)
+	add(s.Repeated, "注意：划款 %s 已有与流水 %q 相似的流水。请确认不是同一笔的重复导出。",
+		"WARNING: transfer %s has had an entry like %q. Check that this is not another export of the same row.",
+		s.Transfer, e.Serial)
+	return all
 }
 
 func describeMark(m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
@@ -53,11 +103,26 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 			"确认经签名后发送给对方，只能由两名操作员冲正。请先与银行回单核对。",
 			"The confirmation is signed and sent to the other region, and only two operators can reverse it. "+
 				"Compare it with the bank's record first."))
-	case ledger.BookReverse:
-		return newSummary(say("冲正银行流水的匹配", "reverse a match"), say(
-			"被冲正的划款将重新列入付款清单。请先向银行核实款项确未到账或已退回。",
-			"A reversed transfer can appear on a payment list again. Check with the bank first that the money has not "+
-				"moved or was returned."))
+	case ledger.BookReverse, ledger.BookAssign:
+		title := say("冲正银行流水的匹配", "reverse a match")
+		if c.Kind == ledger.BookAssign {
+			title = say("认定银行流水和付款指令", "decide about bank entries and orders")
+		}
+		if len(c.Instructions) == 0 && !slices.ContainsFunc(c.Steps, func(s ledger.BankStep) bool { return s.Freed > 0 }) {
+			return newSummary(title, say("划款状态的变化经签名后通知对方，只能由两名操作员冲正。",
+				"Each changed confirmation is signed and sent to the other region, and only two operators can reverse it."))
+		}
+		return newSummary(title, say(
+			"相应金额将重新列入付款清单，此后不可恢复。请先向银行核实款项未付出或已退回，且银行不会再执行或重发。",
+			"The amount can appear on a payment list again, and then this cannot be undone. Check with the bank first that "+
+				"the money has not moved or was returned, and that the bank will not execute or resend the order."))
+	}
+	if len(c.Entries)+len(c.Checks) == 0 {
+		return newSummary(say("匹配 %s 至 %s 的银行对账单", "match the bank statement from %s to %s", c.From, c.Until),
+			say("未作任何更改。", "Nothing has changed."), say(
+				"对账单没有新的内容：共 %d 笔流水，此前已匹配 %d 笔，与清算无关 %d 笔。如缺少某笔付款，请核对期间，并确认导出内容包含附言。",
+				"The statement has nothing new: of %d entries, %d were matched before, and %d do not concern clearing. If a "+
+					"payment is missing, check the period, and that the export has the remarks.", c.Rows, c.Known, c.Other))
 	}
 	return newSummary(say("匹配 %s 至 %s 的银行对账单", "match the bank statement from %s to %s", c.From, c.Until), say(
 		"已付足的划款经签名后通知对方，只能由两名操作员冲正。请先确认该文件来自银行且未经修改。",
@@ -76,53 +141,57 @@ func describeDirections(entries []ledger.BankEntry) admin.Words {
 	return say("所列流水共支出 ¥%s，收入 ¥%s。", "The listed entries pay ¥%s and receive ¥%s.", sums[false], sums[true])
 }
 
-// summarizeBank lists the entries. Its facts say what becomes of each transfer that is not simply paid.
-func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
-	book, err := bank.ReadBook(r.View, r.InForce)
+// describeSteps returns an item for each decision, and a fact for each one with a risk, since items can be cut off.
+func describeSteps(c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer) ([]item, []admin.Words) {
 	var items []item
 	var facts []admin.Words
-	round := ""
+	entries := map[string]*ledger.BankEntry{"": {}}
 	for i := range c.Entries {
-		items = append(items, item{c.Entries[i].Amount, describeEntry(&c.Entries[i])})
+		e := &c.Entries[i]
+		if entries[e.ID] = e; len(c.Steps) == 0 {
+			items = append(items, item{e.Amount, describeEntry(e)})
+		} else if e.Why == bank.WhyRest && e.Rest > 0 {
+			facts = append(facts, say("流水 %q 尚余 ¥%s 待处理。", "The entry %q stays open with ¥%s.", e.Serial, e.Rest))
+		}
 	}
+	for _, s := range c.Steps {
+		e, t := entries[s.Entry], transfers[s.Transfer]
+		if items = append(items, item{s.Amount, describeStep(s, e, t)}); t != nil {
+			facts = append(facts, listRisks(s, e, t)...)
+		}
+	}
+	return items, facts
+}
+
+// summarizeBank lists the decisions, or else the entries. Its facts name each transfer that is not simply paid.
+func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
+	book, err := bank.ReadBook(r.View, r.InForce)
+	transfers, round := map[string]*ledger.OwnTransfer{}, ""
+	var sums []admin.Words
 	for _, t := range book.Transfers {
-		if !slices.ContainsFunc(c.Transfers, func(b ledger.BankTransfer) bool { return b.Reference == t.Reference }) {
+		at := slices.IndexFunc(c.Transfers, func(b ledger.BankTransfer) bool { return b.Reference == t.Reference })
+		if at < 0 {
 			continue
 		}
-		round = t.Of.ID
-		for i := range c.Marks {
-			if m := &c.Marks[i]; m.Transfer == t.Reference && len(c.Entries) == 0 {
-				items = append(items, item{t.Amount, describeMark(m, t)})
-			} else if m.Transfer == t.Reference && c.Kind != ledger.BookMatch {
-				facts = append(facts, describeMark(m, t))
-			}
+		transfers[t.Reference], t.Book, round = t, c.Transfers[at], t.Of.ID
+		if sum := t.Book.SumAllocated(); sum > t.Amount {
+			sums = append(sums, say("注意：划款 %s 多付 ¥%s。", "WARNING: transfer %s is overpaid by ¥%s.", t.Reference, sum-t.Amount))
+		} else if sum > 0 && sum < t.Amount {
+			sums = append(sums, say("划款 %s 未付足，尚差 ¥%s。", "The transfer %s is paid in part, and lacks ¥%s.", t.Reference,
+				t.Amount-sum))
 		}
-		if issue, amount := findIssueAfter(t, c); issue != "" {
-			what := map[string]admin.Words{
-				ledger.IssuePartial: say("未付足，尚差", "is paid in part, and lacks"), ledger.IssueDouble: say("多付", "is overpaid by"),
-				ledger.IssueReturned: say("被退回", "has a return of"),
-			}[issue]
-			facts = append(facts, say("注意：划款 %s %s ¥%s。", "WARNING: transfer %s %s ¥%s.", t.Reference, what, amount))
+	}
+	items, facts := describeSteps(c, transfers)
+	for _, m := range c.Marks {
+		if t := transfers[m.Transfer]; t != nil && len(items) == 0 {
+			items = append(items, item{t.Amount, describeMark(&m, t)})
+		} else if t != nil && c.Kind != ledger.BookMatch {
+			sums = append(sums, describeMark(&m, t))
 		}
 	}
 	s := beginBankSummary(c, round)
-	if s.Facts = append(s.Facts, facts...); len(c.Checks) > 0 {
-		s.Facts = append(s.Facts, say("%d 笔划款将不再标记为“可能已付”，其中未匹配的可列入副本清单。按副本付款前须先向银行核实。",
-			"%d transfers are no longer marked as possibly paid, and the unmatched ones can be listed as a copy. "+
-				"Ask the bank before you pay them.", len(c.Checks)))
-	}
+	s.Facts = slices.Concat(s.Facts, facts, sums)
 	return addItems(s, items), err
-}
-
-// findIssueAfter returns what will be wrong with a transfer after a command.
-func findIssueAfter(t *ledger.OwnTransfer, c *ledger.BookBank) (string, money.Amount) {
-	for _, e := range c.Entries {
-		t.Entries = slices.DeleteFunc(t.Entries, func(old ledger.BankEntry) bool { return old.ID == e.ID })
-		if e.Transfer == t.Reference {
-			t.Entries = append(t.Entries, e)
-		}
-	}
-	return t.FindIssue()
 }
 
 func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary, error) {

@@ -1,13 +1,15 @@
 // Package bank ties this region's clearing transfers to its bank account. It makes payment lists, and matches
 // bank statements with the transfers of settlements and rounds alike. The gateway has no connection to a bank.
 //
-// An entry counts for the transfer whose reference it has, if its other account belongs to that transfer's other
-// region. Everything else follows from the sum of a transfer's entries, so the order of the statements does not matter.
+// An order records each payment that the bank may make, and an allocation gives a part of a bank entry to a transfer.
+// A statement allocates only what is certain, and operators decide about the rest. Nothing but their cancellation of an
+// order makes money payable again.
 package bank
 
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/bilingual"
@@ -56,24 +59,41 @@ type Book struct {
 	view      ledger.View
 	in        ledger.InForce
 	available map[*ledger.OwnTransfer]money.Amount
-	loose     []ledger.BankEntry // the unidentified entries
 	began     *ledger.ListsBegan
+
+	transfers map[string]*ledger.OwnTransfer // by reference
+	entries   map[string]*ledger.BankEntry   // by ID
+	naming    map[string][]*ledger.BankEntry // by their remark
+	open      []*ledger.BankEntry            // the oldest first
+	accounts  map[federation.Region][]string // present and former
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.
 func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
-	b := &Book{view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{}}
-	var err, unread, unlisted, undated error
+	b := &Book{
+		view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{},
+		transfers: map[string]*ledger.OwnTransfer{}, entries: map[string]*ledger.BankEntry{},
+		naming: map[string][]*ledger.BankEntry{}, accounts: map[federation.Region][]string{},
+	}
+	var err, unread, undated error
 	b.began, undated = b.view.ListsBegan()
-	b.loose, unlisted = b.view.ListUnidentified(UnidentifiedMax)
 	b.Clearings, err = b.view.ListClearings(0)
 	b.Transfers, unread = b.view.ListOwnTransfers(in, b.Clearings)
+	unlisted := b.view.VisitBankEntries(func(e *ledger.BankEntry) bool {
+		b.addEntry(e)
+		return true
+	})
+	if unlisted = cmp.Or(unlisted, b.readAccounts()); unlisted != nil {
+		return new(Book), unlisted
+	}
 	type party struct {
 		of     *ledger.Clearing
 		region federation.Region
 	}
 	groups := map[party][]*ledger.OwnTransfer{}
 	for _, t := range b.Transfers {
+		b.transfers[t.Reference] = t
+		b.convert(t)
 		p := party{t.Of, t.From}
 		if t.Incoming {
 			p.region = t.To
@@ -83,14 +103,28 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, transfers := range groups {
 		b.shareFunds(transfers)
 	}
-	return b, cmp.Or(err, unread, unlisted, undated)
+	b.open = b.listEntries(func(e *ledger.BankEntry) bool { return e.SumOpen() > 0 })
+	return b, cmp.Or(err, unread, undated)
+}
+
+func (b *Book) addEntry(e *ledger.BankEntry) {
+	b.entries[e.ID], b.naming[e.Remark] = e, append(b.naming[e.Remark], e)
+}
+
+// listEntries lists the oldest first.
+func (b *Book) listEntries(keep func(*ledger.BankEntry) bool) []*ledger.BankEntry {
+	all := slices.DeleteFunc(slices.Collect(maps.Values(b.entries)), func(e *ledger.BankEntry) bool { return !keep(e) })
+	slices.SortFunc(all, func(x, y *ledger.BankEntry) int {
+		return cmp.Or(cmp.Compare(x.Day, y.Day), cmp.Compare(x.Serial, y.Serial), cmp.Compare(x.ID, y.ID))
+	})
+	return all
 }
 
 func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)) (T, error) {
 	return leader.ReadState(ctx, o.Log, o.Ledger, func(v ledger.View) (T, error) {
 		var none T
 		in := o.Ledger.InForce()
-		if in.Format < ledger.FormatCenter || in.Directory == nil {
+		if in.Format < ledger.FormatCorrections || in.Directory == nil {
 			return none, refuse("This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。")
 		}
 		b, err := ReadBook(v, in)
@@ -104,111 +138,6 @@ func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)
 // IsInternal reports whether this region has taken over the other side of a transfer, so that no money has to move.
 func (b *Book) IsInternal(t *ledger.OwnTransfer) bool { return t.Peer == b.in.Self }
 
-// sumCommitted returns the part of a transfer that this region has received, or that it must not pay again.
-func (b *Book) sumCommitted(t *ledger.OwnTransfer) money.Amount {
-	switch settled := min(max(t.SumSettled(), 0), t.Amount); {
-	case b.IsInternal(t), !t.Incoming && t.Received.Stands() && t.Paid == nil:
-		return t.Amount
-	case t.Incoming:
-		return settled
-	default:
-		return max(settled, t.Instruction.Amount)
-	}
-}
-
-// shareFunds decides how much of each outgoing transfer of one party may be paid. An agent or the center cannot check
-// what other regions owe, so it passes on only what it has received, and its own debt. The smallest transfers go first.
-func (b *Book) shareFunds(transfers []*ledger.OwnTransfer) {
-	var funds, ownDebt money.Amount
-	var outgoing []*ledger.OwnTransfer
-	for _, t := range transfers {
-		if t.Incoming {
-			funds, ownDebt = funds+b.sumCommitted(t), ownDebt-t.Amount
-			continue
-		}
-		b.available[t] = b.sumCommitted(t)
-		if funds, ownDebt = funds-b.available[t], ownDebt+t.Amount; t.IsPayable() {
-			outgoing = append(outgoing, t)
-		}
-	}
-	if transfers[0].Of.Verdict.IsPayable() {
-		funds += max(ownDebt, 0)
-	}
-	slices.SortStableFunc(outgoing, func(x, y *ledger.OwnTransfer) int { return cmp.Compare(x.Amount, y.Amount) })
-	for _, t := range outgoing {
-		more := min(max(funds, 0), t.Amount-b.available[t])
-		b.available[t], funds = b.available[t]+more, funds-more
-	}
-}
-
-// The reasons for which a transfer may have been paid without a record here.
-const (
-	doubtRestore = "restore@"
-	doubtLeft    = "left"
-	doubtBetween = "left@" // followed by a successor that has left in turn
-)
-
-func (b *Book) nameRestore() string {
-	return doubtRestore + b.in.History.Began.UTC().Format(time.RFC3339Nano)
-}
-
-// listDoubts lists why a transfer may have been paid although this region has no record of that. A restore may have
-// lost the record, and a region that has left may have paid before it did.
-func (b *Book) listDoubts(t *ledger.OwnTransfer) []string {
-	var doubts []string
-	if b.IsInternal(t) || t.Mark(t.Incoming).Stands() {
-		return nil
-	}
-	if h := b.in.History; h.InRecovery() || t.Of.At.Before(h.Began) {
-		doubts = append(doubts, b.nameRestore())
-	}
-	if t.TakenOver && !t.Incoming {
-		doubts = append(doubts, doubtLeft)
-		for r := range b.in.Directory.Successors(t.From) {
-			if r != b.in.Self {
-				doubts = append(doubts, doubtBetween+string(r))
-			}
-		}
-	}
-	return slices.DeleteFunc(doubts, func(d string) bool {
-		return !b.in.History.InRecovery() && slices.Contains(strings.Fields(t.Check.Doubt), d)
-	})
-}
-
-// makeCheck removes some doubts about a transfer. Those that were removed before stay so.
-func (b *Book) makeCheck(t *ledger.OwnTransfer, removed []string) ledger.BankCheck {
-	earlier := slices.DeleteFunc(strings.Fields(t.Check.Doubt), func(old string) bool {
-		return slices.Contains(removed, old) || strings.HasPrefix(old, doubtRestore) && old != b.nameRestore()
-	})
-	return ledger.BankCheck{Transfer: t.Reference, Doubt: strings.Join(slices.Concat(removed, earlier), " ")}
-}
-
-// mayLackRecords reports whether a transfer is older than this region's records of its payment lists. No statement can
-// prove that it is unpaid, because an order may be pending, part of a batch, or on another account.
-func (b *Book) mayLackRecords(t *ledger.OwnTransfer) bool {
-	return t.TakenOver || t.Of.At.Before(b.in.History.Began) ||
-		b.began != nil && (b.began.At.IsZero() || t.Of.At.Before(b.began.At))
-}
-
-// findPayer returns the region whose account may have paid a transfer, according to a doubt.
-func (b *Book) findPayer(t *ledger.OwnTransfer, doubt string) federation.Region {
-	switch between, found := strings.CutPrefix(doubt, doubtBetween); {
-	case found:
-		return federation.Region(between)
-	case doubt == doubtLeft:
-		return t.From
-	}
-	return b.in.Self
-}
-
-func (b *Book) findTransfer(reference string) *ledger.OwnTransfer {
-	// A settlement that was replaced has left nothing, so a reference names at most one transfer.
-	if at := slices.IndexFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return t.Reference == reference }); at >= 0 {
-		return b.Transfers[at]
-	}
-	return nil
-}
-
 func (b *Book) findAccount(region federation.Region) federation.BankAccount {
 	if b.in.Directory != nil {
 		if m, listed := b.in.Directory.Member(region); listed {
@@ -218,23 +147,49 @@ func (b *Book) findAccount(region federation.Region) federation.BankAccount {
 	return federation.BankAccount{}
 }
 
-// addMark adds this region's next mark of a transfer to a command.
-func (o *Office) addMark(c *ledger.BookBank, t *ledger.OwnTransfer, serial string, reversed bool) error {
-	now, old := o.Now().Truncate(time.Microsecond), t.Mark(t.Incoming)
-	m := ledger.BankMark{
-		Transfer: t.Reference, Received: t.Incoming, Reversed: reversed, Serial: serial, Signer: o.Ledger.InForce().Self,
-		Revision: max(now.Unix(), cmp.Or(old, new(ledger.BankMark)).Revision+1), By: ledger.DaySignature{At: now},
+func (b *Book) readAccounts() error {
+	if b.in.Directory == nil {
+		return nil
 	}
-	var err error
-	if m.By.KeyID, m.By.Value, err = o.Sealer.Sign([]byte(m.Text(t.Transfer))); err != nil {
-		return err
-	}
-	if c.Marks = append(c.Marks, m); t.Of.Settlement == nil && old == nil && !reversed && !t.TakenOver {
-		first, failed := o.MarkRound(t, serial)
-		if failed != nil {
-			return failed
+	b.accounts[b.in.Self] = nil
+	for _, t := range b.Transfers {
+		for _, side := range []federation.Region{t.From, t.To} {
+			b.accounts[side] = nil
+			for r := range b.in.Directory.Successors(side) {
+				b.accounts[r] = nil
+			}
 		}
-		c.Rounds = append(c.Rounds, *first)
+	}
+	for region := range b.accounts {
+		former, err := b.view.FormerAccounts(region)
+		if err != nil {
+			return err
+		}
+		member, _ := b.in.Directory.Member(region)
+		b.accounts[region] = append(member.BankAccountNumbers(), former...)
 	}
 	return nil
+}
+
+// visibleMin is how many digits of a masked account number must be visible to identify it.
+const visibleMin = 4
+
+// isAccountOf reports whether an account number of a statement, which may be masked, belongs to one of some regions.
+func (b *Book) isAccountOf(shown string, regions ...federation.Region) bool {
+	visible := len(shown) - strings.Count(shown, "*")
+	return visible >= visibleMin && slices.ContainsFunc(regions, func(r federation.Region) bool {
+		return slices.ContainsFunc(b.accounts[r], func(number string) bool { return bankfile.SameAccount(shown, number) })
+	})
+}
+
+func findOtherSide(t *ledger.OwnTransfer) federation.Region {
+	if t.Incoming {
+		return t.From
+	}
+	return t.To
+}
+
+// isWithPeer reports whether an entry has the account of a transfer's other region.
+func (b *Book) isWithPeer(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
+	return b.isAccountOf(e.Account, findOtherSide(t), t.Peer)
 }

@@ -1,12 +1,11 @@
 package bank
 
-// This file describes transfers, entries and balances for the statement, and finds those that need an alarm.
+// This file describes transfers, entries and balances for the statement.
 
 import (
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -15,21 +14,49 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-const (
-	// PayWithin is how long after a round or settlement each side has to match or confirm its transfer.
-	PayWithin = 30 * 24 * time.Hour
-	// unpaidAfter is how long a payer has to record a payment that its payee has confirmed and that was on no list.
-	unpaidAfter = 3 * 24 * time.Hour
-	// UnidentifiedMax is how many unidentified entries a statement lists, and how many have an alarm at a time.
-	UnidentifiedMax = 1000
-)
+// UnidentifiedMax is how many open entries a statement lists, and how many have an alarm at a time.
+const UnidentifiedMax = 1000
 
-// DescribeEntry converts a bank entry for the operators' API.
-func DescribeEntry(e *ledger.BankEntry) admin.BankEntry {
+// formatOptional leaves out zero.
+func formatOptional(a money.Amount) string {
+	if a == 0 {
+		return ""
+	}
+	return a.String()
+}
+
+func describeEntry(e ledger.BankShare) admin.BankEntry {
 	return admin.BankEntry{
 		ID: e.ID, Serial: e.Serial, Day: e.Day.String(), Incoming: e.Incoming, Amount: e.Amount.String(), Account: e.Account,
-		Remark: e.Remark, Transfer: e.Transfer, Why: e.Why, Void: e.Void,
+		Remark: e.Remark, Transfer: e.Transfer, Why: e.Why, Void: e.Void, Whole: formatOptional(e.Whole),
+		Fee: formatOptional(e.Fee),
 	}
+}
+
+func (b *Book) describeOrders(t *ledger.OwnTransfer) []admin.BankOrder {
+	var all []admin.BankOrder
+	for i, o := range t.Book.Orders {
+		state := admin.OrderPaid
+		if isCanceled(t, i+1) {
+			state = admin.OrderCanceled
+		} else if t.Book.SumUnpaid(i+1) > 0 {
+			state = admin.OrderUnpaid
+		}
+		all = append(all, admin.BankOrder{
+			ID: NameOrder(t.Reference, i+1), List: o.List, At: o.At, Account: o.Account, Amount: o.Amount.String(),
+			Paid: t.Book.SumPaid(i + 1).String(), State: state,
+		})
+	}
+	amount, state := t.Book.Waived, admin.OrderCanceled
+	if b.isOwed(t) && b.sumAssumed(t) > 0 {
+		amount, state = b.sumAssumed(t), admin.OrderUnpaid
+	}
+	if amount > 0 {
+		all = append(all, admin.BankOrder{
+			ID: NameOrder(t.Reference, 0), Amount: amount.String(), Paid: "0.00", State: state, Assumed: true,
+		})
+	}
+	return all
 }
 
 // describeMark returns what a mark says. A mark that only a round has keeps the description that it has already.
@@ -53,13 +80,14 @@ func (b *Book) Describe(t *ledger.OwnTransfer, out *admin.ClearingTransfer) {
 	out.Round, out.From, out.To, out.Amount = t.Of.ID, string(t.From), string(t.To), t.Amount.String()
 	out.Paid, out.Received = describeMark(t, t.Paid, out.Paid), describeMark(t, t.Received, out.Received)
 	out.Reference, out.Peer, out.Incoming = t.Reference, string(t.Peer), t.Incoming
-	out.Settled, out.PossiblyPaid = t.SumSettled().String(), len(b.listDoubts(t)) > 0 && t.IsPayable()
-	out.Issue, _ = t.FindIssue()
-	if t.Instruction.Amount > 0 {
-		out.Instructed, out.InstructedAmount = t.Instruction.At, t.Instruction.Amount.String()
+	out.Settled, out.PossiblyPaid = t.SumSettled().String(), b.isOwed(t) && b.sumAssumed(t) > 0
+	out.Orders, out.Listable = b.describeOrders(t), formatOptional(b.sumListable(t))
+	out.Issue, _ = b.findIssue(t)
+	if listed := t.SumInstructed(); listed > 0 {
+		out.Instructed, out.InstructedAmount = t.Instruction.At, listed.String()
 	}
-	for i := range t.Entries {
-		out.Entries = append(out.Entries, DescribeEntry(&t.Entries[i]))
+	for _, s := range t.ListShares() {
+		out.Entries = append(out.Entries, describeEntry(s))
 	}
 	switch {
 	case !t.IsPayable():
@@ -77,11 +105,13 @@ func (b *Book) Describe(t *ledger.OwnTransfer, out *admin.ClearingTransfer) {
 
 // IsOpen reports whether this region still has something to do or to wait for with a transfer.
 func (b *Book) IsOpen(t *ledger.OwnTransfer) bool {
-	issue, _ := t.FindIssue()
+	issue, _ := b.findIssue(t)
+	return issue != "" || b.lacksMark(t)
+}
+
+func (b *Book) lacksMark(t *ledger.OwnTransfer) bool {
 	own, alone := t.Mark(t.Incoming), t.Of.Verdict.Why == ledger.RoundAlone
 	switch {
-	case issue != "":
-		return true
 	case !t.IsPayable() || b.IsInternal(t):
 		return false
 	case own == nil && t.Of.Settlement == nil: // in a round, the payee's confirmation is enough
@@ -90,15 +120,52 @@ func (b *Book) IsOpen(t *ledger.OwnTransfer) bool {
 	return !own.Stands() || !alone && !t.Received.Stands()
 }
 
-// ListUnidentified lists the entries that operators must assign or take out.
-func (b *Book) ListUnidentified() ([]admin.BankEntry, error) {
-	entries, err := b.view.ListUnidentified(UnidentifiedMax)
-	var all []admin.BankEntry
-	for i := range entries {
-		all = append(all, DescribeEntry(&entries[i]))
+// returnable is a payment that an entry can return.
+type returnable struct {
+	id   string // of its order, or the reference at the payee
+	paid money.Amount
+}
+
+func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []returnable {
+	var all []returnable
+	for n := range len(t.Book.Orders) + 1 {
+		if paid := b.sumReturnable(t, n, e); paid > 0 && t.Incoming {
+			all = append(all, returnable{t.Reference, paid})
+		} else if paid > 0 {
+			all = append(all, returnable{NameOrder(t.Reference, n), paid})
+		}
 	}
-	slices.SortStableFunc(all, func(x, y admin.BankEntry) int { return cmp.Compare(x.Day, y.Day) })
-	return all, err
+	return all
+}
+
+// DescribeEntries adds the open entries with what they can return, and the other business since the start of a month.
+func (b *Book) DescribeEntries(month date.Date, out *admin.Clearing) {
+	const choicesMax = 20
+	recent := slices.DeleteFunc(slices.Clone(b.Transfers), func(t *ledger.OwnTransfer) bool {
+		return t.Of.Month != month && !b.IsOpen(t)
+	})
+	out.Returnable = map[string][]admin.BankShare{}
+	for _, e := range b.open[:min(len(b.open), UnidentifiedMax)] {
+		out.Unidentified = append(out.Unidentified, describeEntry(e.Share("", e.SumOpen())))
+		var named, others []returnable
+		if t := b.transfers[e.Remark]; t != nil {
+			named = b.listReturnable(t, e)
+		}
+		for _, t := range recent {
+			if t.Reference != e.Remark {
+				others = append(others, b.listReturnable(t, e)...)
+			}
+		}
+		distance := func(r returnable) money.Amount { return max(r.paid-e.SumOpen(), e.SumOpen()-r.paid) }
+		slices.SortStableFunc(others, func(x, y returnable) int { return cmp.Compare(distance(x), distance(y)) })
+		for _, r := range slices.Concat(named, others)[:min(len(named)+len(others), choicesMax)] {
+			out.Returnable[e.ID] = append(out.Returnable[e.ID], admin.BankShare{ID: r.id, Amount: r.paid.String()})
+		}
+	}
+	other := b.listEntries(func(e *ledger.BankEntry) bool { return e.Void && e.Why != WhyReturned && e.Day >= month })
+	for _, e := range other[max(len(other)-UnidentifiedMax, 0):] {
+		out.OtherBusiness = append(out.OtherBusiness, describeEntry(e.Share("", e.Amount)))
+	}
 }
 
 // balance is what a counterparty owes this region.
@@ -126,8 +193,8 @@ func (s *balance) addTransfer(month date.Date, t *ledger.OwnTransfer) {
 	case t.Of.Month == month:
 		s.settled += sign * t.Amount
 	}
-	for _, e := range t.Entries {
-		if !e.Incoming {
+	for _, e := range t.ListShares() {
+		if e.Amount += e.Fee; !e.Incoming {
 			e.Amount = -e.Amount
 		}
 		if !e.Void {
@@ -159,71 +226,4 @@ func (b *Book) ListBalances(month date.Date) []admin.ClearingBalance {
 		}
 	}
 	return all
-}
-
-// isReceiptUnpaid reports whether the payee has confirmed a transfer of which the payer has no record. The payer knows
-// this soon. The payee can only doubt a confirmation that no bank entry backs.
-func isReceiptUnpaid(t *ledger.OwnTransfer, now time.Time) bool {
-	if !t.Received.Stands() || t.Paid.Stands() || t.Of.Verdict.Why == ledger.RoundAlone {
-		return false
-	}
-	age := now.Sub(t.Received.By.At)
-	if t.Received.Revision == 0 && age > 2*PayWithin { // from before the upgrade, when the receipt alone was enough
-		return false
-	}
-	if t.Incoming {
-		return t.SumByHand() > 0 && (age >= PayWithin || t.Paid != nil)
-	}
-	return age >= unpaidAfter && t.Instruction.Amount == 0 && t.SumEntries().Net() < t.Amount
-}
-
-// ListAlarms returns the alarms of the kinds transfer_late, receipt_unpaid and bank_differs that should be open.
-func (b *Book) ListAlarms(now time.Time) []ledger.RaiseAlarm {
-	var alarms []ledger.RaiseAlarm
-	for _, t := range b.Transfers {
-		id := t.Of.ID + "/" + string(t.To)
-		if t.Incoming {
-			id = t.Of.ID + "/" + string(t.From)
-		}
-		add := func(what, id string, amount money.Amount) {
-			alarms = append(alarms, ledger.RaiseAlarm{What: what, ID: id, Peer: t.Peer, Amount: amount})
-		}
-		if b.IsOpen(t) && t.IsPayable() && !t.Mark(t.Incoming).Stands() && now.Sub(t.Of.At) >= PayWithin {
-			late := id
-			if t.Mark(t.Incoming) != nil { // the alarm from before the reversal may have been resolved
-				late += "/reversed"
-			}
-			add(ledger.AlarmTransferLate, late, t.Amount)
-		}
-		alarms = append(alarms, b.listIssueAlarms(t, now)...)
-		if !b.IsInternal(t) && t.IsPayable() && isReceiptUnpaid(t, now) {
-			add(ledger.AlarmReceiptUnpaid, id, t.Amount)
-		}
-	}
-	for i := range b.loose {
-		alarms = append(alarms, makeEntryAlarm(&b.loose[i]))
-	}
-	return alarms
-}
-
-func makeEntryAlarm(e *ledger.BankEntry) ledger.RaiseAlarm {
-	return ledger.RaiseAlarm{What: ledger.AlarmBankDiffers, ID: e.ID + "/" + ledger.IssueUnidentified, Amount: e.Amount}
-}
-
-func (b *Book) listIssueAlarms(t *ledger.OwnTransfer, now time.Time) []ledger.RaiseAlarm {
-	issue, amount := t.FindIssue()
-	if issue == "" || issue == ledger.IssuePartial && b.isPlannedPart(t, now) {
-		return nil
-	}
-	return []ledger.RaiseAlarm{{
-		What: ledger.AlarmBankDiffers, ID: t.Reference + "/" + issue, Peer: t.Peer,
-		Amount: amount,
-	}}
-}
-
-// isPlannedPart reports whether this region has paid exactly the parts of a transfer that it has listed. The last one
-// may still be at the bank.
-func (b *Book) isPlannedPart(t *ledger.OwnTransfer, now time.Time) bool {
-	open := t.Instruction.Amount - t.SumEntries().Net()
-	return !t.Incoming && !t.Paid.Stands() && (open == 0 || open == t.Instruction.Last) && now.Sub(t.Of.At) < PayWithin
 }

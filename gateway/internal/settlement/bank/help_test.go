@@ -1,6 +1,11 @@
 package bank_test
 
-import "gongji/gateway/internal/simtest/countrytest"
+import (
+	"testing"
+
+	"gongji/federation"
+	"gongji/gateway/internal/simtest/countrytest"
+)
 
 const (
 	beijing = countrytest.Beijing
@@ -8,9 +13,21 @@ const (
 	fuzhou  = countrytest.Fuzhou
 	xiamen  = countrytest.Xiamen
 	chengdu = countrytest.Chengdu
+
+	stranger federation.Region = "999999"
 )
 
 var (
 	five  = countrytest.Five
 	entry = countrytest.NewEntry
 )
+
+// withDebt lets Fuzhou owe Chengdu 400.00 for December, through the center Beijing. reference is Fuzhou's.
+func withDebt(t *testing.T, test func(w *countrytest.Country, reference string)) {
+	t.Helper()
+	countrytest.WithCenter(t, five, func(w *countrytest.Country) {
+		w.Owe(w.Day, fuzhou, chengdu, 400_00)
+		w.Settle(five...)
+		test(w, w.FindTransfer(fuzhou, beijing).Reference)
+	})
+}

@@ -7,225 +7,207 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/bilingual"
 )
 
-// PlanList returns the transfers that can be paid now and cannot have been paid before, and the command that records
-// this. If there are none, it returns a copy with the other rows that are not matched yet. A list is never both, so
-// that nobody pays a row again by mistake. The command is nil if there is nothing to record.
+// notesMax is how many notes a list's file has. They share one cell.
+const notesMax = 40
+
+// PlanList orders what can be paid now, and returns the command that records this. If there is nothing, it returns a
+// copy of the unpaid orders and no command. A list is never both, so that nobody pays a row again by mistake.
 func (o *Office) PlanList(ctx context.Context) (*admin.PaymentList, *ledger.Instruct, error) {
-	var c *ledger.Instruct
-	list, err := withBook(ctx, o, func(b *Book) (*admin.PaymentList, error) {
-		if b.in.Directory.HasLeft(b.in.Self) {
-			return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
-				"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
-		}
-		l := &listing{Book: b, list: &admin.PaymentList{
-			Region: string(b.in.Self), Account: b.findAccount(b.in.Self).Number, At: o.Now(),
-		}}
-		for _, t := range b.Transfers {
-			if err := l.addTransfer(t); err != nil {
-				return nil, err
-			}
-		}
-		if records := l.finish(); len(records) > 0 {
-			c = &ledger.Instruct{Instructions: records}
-		}
-		return l.list, nil
-	})
-	return list, c, err
+	l := &listing{list: &admin.PaymentList{At: o.Now()}}
+	c, err := withBook(ctx, o, l.plan)
+	return l.list, c, err
 }
 
 // listing is the work on one payment list.
 type listing struct {
 	*Book
 
-	list          *admin.PaymentList
-	fresh, copies []ledger.Instruction
-	copied        []ledger.Instruction // what a copy records
-	unlisted      int                  // the copies with an amount that has been on no list
+	list  *admin.PaymentList
+	c     *ledger.Instruct // nil for a copy
+	total money.Amount
 }
 
-func (l *listing) leaveOut(why bilingual.Text) {
+// nameList uses the time, because a restore would set back a counter.
+func (b *Book) nameList(at time.Time) string {
+	const beijingOffset = 8 * time.Hour
+	return string(b.in.Self) + at.UTC().Add(beijingOffset).Format("-20060102-150405")
+}
+
+func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
+	if b.in.Directory.HasLeft(b.in.Self) {
+		return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
+			"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
+	}
+	l.Book, l.list.Region, l.list.Account = b, string(b.in.Self), b.findAccount(b.in.Self).Number
+	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return b.sumListable(t) > 0 }) {
+		at := l.list.At
+		for len(b.listOrders(b.nameList(at))) > 0 {
+			at = at.Add(time.Second)
+		}
+		l.c, l.list.Number = new(ledger.Instruct), b.nameList(at)
+	}
+	for _, t := range b.Transfers {
+		if err := l.addTransfer(t); err != nil {
+			return nil, err
+		}
+	}
+	l.list.Total, l.list.Copy = l.total.String(), l.c == nil && l.total > 0
+	return l.c, nil
+}
+
+// listOrders returns the orders of a payment list.
+func (b *Book) listOrders(list string) []admin.BankShare {
+	var all []admin.BankShare
+	for _, t := range b.Transfers {
+		for i, o := range t.Book.Orders {
+			if o.List == list && list != "" {
+				all = append(all, admin.BankShare{ID: NameOrder(t.Reference, i+1), Amount: o.Amount.String()})
+			}
+		}
+	}
+	return all
+}
+
+func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {
+	why := bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方 %s：%s", t.Reference, t.Amount, t.Peer,
+		bilingual.Format(en, zh, args...))
 	l.list.LeftOut = append(l.list.LeftOut, admin.Words{EN: why.EN, ZH: why.ZH})
 }
 
-func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
-	switch issue, lacking := t.FindIssue(); {
-	case t.Incoming || l.IsInternal(t):
-		return nil
-	case t.Paid.Stands() && issue == ledger.IssuePartial:
-		l.leaveOut(bilingual.Format("%s was confirmed by hand, but its bank entries lack %s. Match a current statement. "+
-			"If that amount has not arrived, run gateway clearing reverse.",
-			"%s 已手工确认，但其银行流水尚差 %s 元。请匹配最新的对账单。如该金额并未到账，请执行 gateway clearing reverse。",
-			t.Reference, lacking))
-		return nil
-	case t.Paid.Stands() && issue != ledger.IssueReturned:
-		return nil
-	}
-	if why := l.explainOmission(t); why.EN != "" {
-		l.leaveOut(why)
-	}
-	next, err := l.planInstruction(t)
-	switch {
-	case err != nil || !l.mayPay(t):
-		return err
-	case next.Last > 0 && !l.mayLackRecords(t) && !hasReversedPayment(t) && !mayBeResent(t):
-		l.fresh = append(l.fresh, next)
-		return nil
-	}
-	return l.addCopy(t, next)
-}
-
-// hasReversedPayment reports whether operators have taken out a payment that may be real, and may have been on no list.
-func hasReversedPayment(t *ledger.OwnTransfer) bool {
-	return slices.ContainsFunc(t.Entries, func(e ledger.BankEntry) bool { return !e.Incoming && e.Why == WhyReversed })
-}
-
-// addCopy records a transfer's first copy. Operators may pay it, so no later return makes the transfer new again.
-func (l *listing) addCopy(t *ledger.OwnTransfer, next ledger.Instruction) error {
-	record, sums := t.Instruction, t.SumEntries()
-	if next.Last > 0 {
-		record, l.unlisted = next, l.unlisted+1
-	}
-	last, err := l.view.LastInstruction(t.Peer)
-	if err != nil {
-		return err
-	}
-	record.Payee, record.Account = t.Peer, last.Account // a copy does not count as having shown a changed account
-	open := record.Amount - max(sums.Moved-sums.Reversed, 0)
-	if next.Last > 0 { // an earlier part may have been paid, so it does not share a row with this one
-		open = min(open, next.Last)
-	}
-	if open <= 0 {
-		return nil
-	}
-	if record.Copied = true; next.Last > 0 || !t.Instruction.Copied {
-		l.copied = append(l.copied, record)
-	}
-	next.Last, next.Changed = open, next.Changed || t.Instruction.Changed
-	l.copies = append(l.copies, next)
-	return nil
-}
-
-// finish adds the rows to the list, and returns what must be recorded.
-func (l *listing) finish() []ledger.Instruction {
-	if l.list.Copy = len(l.fresh) == 0 && len(l.copies) > 0; l.list.Copy {
-		l.addPayments(l.list, l.copies)
-		return l.copied
-	}
-	if l.addPayments(l.list, l.fresh); l.unlisted > 0 {
-		l.leaveOut(bilingual.Format("Transfers that may already have been paid (%d) are on the next list, as a copy.",
-			"另有 %d 笔划款可能已经支付，下一份清单会以副本的形式列出。", l.unlisted))
-	}
-	return l.fresh
-}
-
-func (b *Book) mayPay(t *ledger.OwnTransfer) bool {
-	issue, _ := t.FindIssue()
-	return issue != ledger.IssueReturned && t.IsPayable() && len(b.listDoubts(t)) == 0 &&
-		b.findAccount(t.Peer).Number != "" && !t.Received.Stands() && !b.mayHaveEntry(t)
-}
-
-// mayHaveEntry reports whether an unidentified payment has a transfer's reference or amount, or may have gone to
-// its payee.
-func (b *Book) mayHaveEntry(t *ledger.OwnTransfer) bool {
-	return len(b.loose) == UnidentifiedMax || slices.ContainsFunc(b.loose, func(e ledger.BankEntry) bool {
-		return !e.Incoming && (strings.Contains(e.Remark, t.Reference) || e.Amount == t.Amount ||
-			e.Account == "" && !ledger.IsReference(e.Remark) ||
-			isAccount(e.Account, b.findAccount(t.Peer).Number) || isAccount(e.Account, b.findAccount(t.To).Number))
-	})
-}
-
-// explainOmission says why a transfer that is not paid yet, or a part of it, is not on the list.
-func (b *Book) explainOmission(t *ledger.OwnTransfer) bilingual.Text {
-	var why bilingual.Text
-	switch issue, _ := t.FindIssue(); {
-	case t.Of.Verdict.Why == ledger.RoundRejected:
-		return why
+// explainHold says why nothing of an unpaid transfer may be on a list or a copy. It is empty if there is no reason.
+func (b *Book) explainHold(t *ledger.OwnTransfer) bilingual.Text {
+	switch debit := b.findOpenDebit(t); {
 	case !t.IsPayable():
-		why = bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
+		return bilingual.Format("It must not be paid yet. See gateway clearing show.", "暂不得付款，请查看 gateway clearing show。")
 	case t.Received.Stands():
-		why = bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, "+
+		return bilingual.Format("The payee has already confirmed it. Match a bank statement. If the money has not arrived, "+
 			"the payee must run gateway clearing reverse.",
 			"收款方已确认到账，请匹配银行对账单。如款项并未到账，须由收款方执行 gateway clearing reverse。")
-	case len(b.listDoubts(t)) > 0:
-		why = bilingual.Format("It may already have been paid. First match a statement of the account of %s, from %s "+
-			"until today. If the bank cannot export that, run gateway clearing reverse.",
-			"可能已经支付。请先匹配 %s 的账户自 %s 至今的对账单。如银行无法导出，请执行 gateway clearing reverse。",
-			b.findPayer(t, b.listDoubts(t)[0]), findFirstDay(t))
-	case b.mayHaveEntry(t):
-		why = bilingual.Format("An unidentified bank entry may be its payment. Assign that entry with gateway clearing "+
-			"confirm, or take it out with gateway clearing reverse.",
-			"有一笔无法识别的银行流水可能就是该划款。请用 gateway clearing confirm 认领，或用 gateway clearing reverse 剔除。")
+	case debit != "":
+		return bilingual.Format("The open entry %s may be its payment. Say what it is with gateway clearing assign.",
+			"待处理流水 %s 可能就是该划款。请用 gateway clearing assign 说明其性质。", debit)
+	case b.sumAssumed(t) > 0:
+		return bilingual.Format("It may already have been paid. Match the statements of all paying accounts since %s. If "+
+			"the bank has no other debit and no pending order for it, cancel the assumed order %s.",
+			"可能已经支付。请匹配各付款账户自 %s 以来的对账单。如银行确认该划款没有其他扣款，也没有待执行的指令，请撤销推定指令 %s。",
+			date.Of(t.Of.At), NameOrder(t.Reference, 0))
 	case b.findAccount(t.Peer).Number == "":
-		why = bilingual.Format("The directory has no bank account for the payee. Ask the federation authority to add it.",
+		return bilingual.Format("The directory has no bank account for the payee. Ask the federation authority to add it.",
 			"目录中没有收款方的银行账户，请联盟办公室补录。")
-	case issue == ledger.IssueReturned:
-		why = bilingual.Format("The bank has returned it. Run gateway clearing reverse to pay it again.",
-			"已被银行退回。如需重新支付，请先执行 gateway clearing reverse。")
-	case b.available[t] < t.Amount:
-		why = bilingual.Format("%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。",
-			t.Amount-b.available[t])
-	default:
-		return why
+	case len(t.Book.Orders) >= recordsMax:
+		return explainTooMany(t)
 	}
-	return bilingual.Format("%s, %s to %s: %s", "%s，%s 元，收款方 %s：%s", t.Reference, t.Amount, t.Peer, why)
+	return bilingual.Text{}
 }
 
-func describeAccount(a federation.BankAccount) string {
-	return strings.Join([]string{a.Number, a.Holder, a.Bank}, "\n")
+func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
+	if t.Incoming || l.IsInternal(t) || !l.IsOpen(t) && t.IsPayable() || t.Of.Verdict.Why == ledger.RoundRejected {
+		return nil
+	}
+	if t.Paid.Stands() {
+		if issue, _ := l.findIssue(t); issue != "" || l.isLate(t, l.list.At) {
+			l.leaveOut(t, "It counts as paid, but its entries differ or the payee has not confirmed it in time. Ask the bank, "+
+				"and see gateway clearing show.", "已记为已付，但其流水不符，或收款方未按时确认。请向银行核实，并查看 gateway clearing show。")
+		}
+		return nil
+	}
+	hold := l.explainHold(t)
+	if hold.EN != "" {
+		l.leaveOut(t, "%s", "%s", hold)
+	} else if waiting := t.Amount - l.available[t]; waiting > 0 {
+		l.leaveOut(t, "%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。", waiting)
+	}
+	l.addUnpaid(t, l.c == nil && hold.EN == "" && !l.isInDoubt(t))
+	return l.addOrder(t, l.sumListable(t))
 }
 
-// planInstruction returns the next row of a transfer. Its At is that of the instruction that it replaces.
-func (b *Book) planInstruction(t *ledger.OwnTransfer) (ledger.Instruction, error) {
-	next := ledger.Instruction{
-		Transfer: t.Reference, Amount: b.available[t], Last: b.available[t] - b.sumCommitted(t), At: t.Instruction.At,
-		Payee: t.Peer, Account: describeAccount(b.findAccount(t.Peer)), Copied: t.Instruction.Copied,
+// addUnpaid reprints or names the older orders. A copy has only those that the bank could still execute as they are.
+func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
+	unpaid, _ := listUnpaid(t)
+	for _, n := range unpaid {
+		o := t.Book.Orders[n-1]
+		if reprint && o.List != "" && t.Book.SumPaid(n) == 0 && o.Account == l.findAccount(t.Peer).Number {
+			l.addRow(t, n)
+			continue
+		}
+		l.leaveOut(t, "The order %s of %s lacks a debit of %s. Match a current statement. Cancel the order only if the bank "+
+			"will never execute it.", "指令 %s（%s）尚有 %s 元未见扣款。请匹配最新的对账单。仅在银行确认不会执行时才可撤销该指令。",
+			NameOrder(t.Reference, n), date.Of(o.At), t.Book.SumUnpaid(n))
 	}
-	last, err := b.view.LastInstruction(t.Peer)
-	if err != nil || last.Account != "" {
-		next.Changed = last.Account != next.Account
-		return next, err
-	}
-	former, err := b.view.FormerAccounts(t.Peer)
-	next.Changed = len(former) > 0 || t.Peer != t.To
-	return next, err
 }
 
-func (b *Book) addPayments(list *admin.PaymentList, rows []ledger.Instruction) {
-	var total money.Amount
-	for _, row := range rows {
-		t, account := b.findTransfer(row.Transfer), b.findAccount(row.Payee)
-		list.Payments = append(list.Payments, admin.ListedPayment{
-			Reference: t.Reference, Round: t.Of.ID, Payee: string(row.Payee), Account: account.Number, Holder: account.Holder,
-			Bank: account.Bank, Amount: row.Last.String(), Part: row.Last < t.Amount, AccountChanged: row.Changed,
-		})
-		total += row.Last
+func (l *listing) addOrder(t *ledger.OwnTransfer, amount money.Amount) error {
+	last, err := l.view.LastInstruction(t.Peer)
+	if err != nil || amount == 0 {
+		return err
 	}
-	list.Total = total.String()
+	former, err := l.view.FormerAccounts(t.Peer)
+	account := l.findAccount(t.Peer)
+	next := ledger.Instruction{ // its At is that of the instruction that it replaces
+		Transfer: t.Reference, Amount: l.available[t], Last: amount, At: t.Instruction.At, Payee: t.Peer,
+		Account: strings.Join([]string{account.Number, account.Holder, account.Bank}, "\n"),
+	}
+	if next.Changed = last.Account != next.Account; last.Account == "" {
+		next.Changed = len(former) > 0 || t.Peer != t.To
+	}
+	// Nobody may have verified the account of an order that was never paid.
+	next.Changed = next.Changed || t.Instruction.Changed && t.Book.SumAllocated() == 0
+	t.Book.Orders = append(t.Book.Orders, ledger.BankOrder{
+		List: l.list.Number, At: l.list.At, Account: account.Number, Changed: next.Changed, Amount: amount,
+	})
+	l.c.Instructions, l.c.Transfers = append(l.c.Instructions, next), append(l.c.Transfers, t.Book)
+	l.addRow(t, len(t.Book.Orders))
+	return err
 }
 
-// MakeListTable returns a payment list as a table. Each row of a copy says so, because rows are pasted into other
-// files.
+func (l *listing) addRow(t *ledger.OwnTransfer, number int) {
+	o, account := t.Book.Orders[number-1], l.findAccount(t.Peer)
+	l.total += o.Amount
+	l.list.Payments = append(l.list.Payments, admin.ListedPayment{
+		Reference: t.Reference, Round: t.Of.ID, Payee: string(t.Peer), Account: o.Account, Holder: account.Holder,
+		Bank: account.Bank, Amount: o.Amount.String(), Part: o.Amount < t.Amount, AccountChanged: o.Changed,
+		Order: NameOrder(t.Reference, number), List: o.List, Day: date.Of(o.At).String(),
+	})
+	for _, debt := range l.Transfers {
+		if debt.Incoming && debt.Peer == t.Peer && debt.IsPayable() && debt.SumSettled() < debt.Amount &&
+			(debt.Of.Month < t.Of.Month || l.isLate(debt, l.list.At)) {
+			text := bilingual.Format("The payee %s of order %s still owes this region %s for %s (%s).",
+				"收款方 %s（指令 %s）尚欠本统筹区 %s 元，属于 %s（%s）。", t.Peer, NameOrder(t.Reference, number),
+				debt.Amount-debt.SumSettled(), ledger.FormatMonth(debt.Of.Month), debt.Reference)
+			l.list.Warnings = append(l.list.Warnings, admin.Words{EN: text.EN, ZH: text.ZH})
+		}
+	}
+}
+
+// MakeListTable returns a payment list as a table. Programs pay every row, so the total and the list's notes are
+// columns of the first row. Each row of a copy says so, because rows are pasted into other files.
 func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
-	page := spreadsheet.Page{Name: "付款清单 payment list", Amounts: 1, Rows: [][]string{{
+	page := spreadsheet.Page{Name: "付款清单 payment list", Amounts: 2, Texts: 4, Rows: [][]string{{
 		"注意 note", "付款账号 from account", "收款方 payee", "收款账号 account", "收款户名 holder", "开户行 bank", "附言 reference",
-		"金额 amount",
+		"金额 amount", "清单合计 list total", "清单编号 list number", "清单日期 list date", "指令 order", "清单说明 list notes",
 	}}}
-	if list.Copy {
-		page.Name = "副本 COPY"
+	total, about := list.Total, []string{}
+	for i, w := range slices.Concat(list.Warnings, list.LeftOut) {
+		if i == notesMax {
+			about = append(about, "其余说明见命令输出或控制台。 The command and the console show further notes.")
+			break
+		}
+		about = append(about, w.ZH+" "+w.EN)
 	}
 	for _, p := range list.Payments {
 		var notes []string
 		if list.Copy {
-			notes = append(notes, "副本，勿重复支付 COPY: do not pay twice")
+			page.Name, notes = "副本 COPY", append(notes, "副本，勿重复支付 COPY: do not pay twice")
 		}
 		if p.AccountChanged {
 			notes = append(notes, "【账户已变更，请电话核实】 ACCOUNT CHANGED: verify it by phone")
@@ -235,12 +217,15 @@ func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
 		}
 		page.Rows = append(page.Rows, []string{
 			strings.Join(notes, "; "), list.Account, p.Payee, p.Account, p.Holder, p.Bank, p.Reference, p.Amount,
+			total, p.List, p.Day, p.Order, strings.Join(about, " "),
 		})
+		total, about = "", nil
 	}
 	return page
 }
 
 // DescribeList names a payment list in the audit log.
 func DescribeList(list *admin.PaymentList) string {
-	return fmt.Sprintf("%d transfers, %s, copy %t", len(list.Payments), list.Total, list.Copy)
+	return strings.TrimSpace(fmt.Sprintf("%d transfers, %s, copy %t %s", len(list.Payments), list.Total, list.Copy,
+		list.Number))
 }

@@ -26,7 +26,7 @@ func (c *Clearer) PlanConfirmation(
 		found := slices.DeleteFunc(slices.Clone(named), func(t *ledger.OwnTransfer) bool { return t.Amount != amount })
 		at := slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return !t.Mark(t.Incoming).Stands() })
 		if at < 0 && b.HasUnidentified(reference) { // A confirmed transfer can still lack its entry.
-			at = slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return t.SumEntries().Net() < t.Amount })
+			at = slices.IndexFunc(found, func(t *ledger.OwnTransfer) bool { return t.Book.SumAllocated() < t.Amount })
 		}
 		switch {
 		case len(named) == 0:

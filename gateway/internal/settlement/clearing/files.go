@@ -43,6 +43,8 @@ const (
 	tableEntries
 	tableUnidentified
 	tableBalances
+	tableOrders
+	tableOther
 )
 
 type tables []spreadsheet.Page
@@ -213,6 +215,8 @@ func fillTables(s *admin.Clearing) tables {
 		tableLater:         begin("以后月份清算 cleared later", 3, round+"对方 peer|日期 day"+sums),
 		tableOwn:           begin("本区划款 own transfers", 3, "附言 reference|"+round+"划款 transfer|说明 note"+progress),
 		tableEntries:       begin("银行流水 bank entries", 2, entry+"附言 reference"+moved),
+		tableOther:         begin("其他业务 other business", 2, entry+"附言 reference"+moved),
+		tableOrders:        begin("付款指令 orders", 2, "指令 order|清单编号 list|收款账号 account|状态 state|已扣款 debited|金额 amount"),
 		tableUnidentified:  begin("无法识别的流水 unidentified", 2, entry+"原因 why"+moved),
 		tableBalances:      begin("往来余额 balances", 4, "对方 peer|期初 opening|本期清算 cleared|银行收付 bank|期末 closing"),
 	}

@@ -17,7 +17,9 @@ import (
 var bankWords = map[string]string{
 	ledger.IssuePartial: "未付足", ledger.IssueDouble: "多付", ledger.IssueReturned: "已退回",
 	bank.WhyNoReference: "无参考码", bank.WhyUnknown: "参考码不明", bank.WhyAccount: "对方账号不符", bank.WhyDoNotPay: "不得付款",
-	bank.WhySerial: "流水号已使用", bank.WhyTooMany: "流水过多",
+	bank.WhySerial: "流水号已使用", bank.WhyTooMany: "流水过多", bank.WhySeveral: "多个参考码", bank.WhyAmount: "金额不符",
+	bank.WhyOpposite: "方向相反", bank.WhyRepeated: "金额重复", bank.WhyRest: "剩余部分", bank.WhyReversed: "已冲正",
+	admin.OrderUnpaid: "未扣款", admin.OrderPaid: "已扣款", admin.OrderCanceled: "已撤销",
 }
 
 // listOwnTransfers lists this region's transfers of the month, and its open ones of other months.
@@ -52,7 +54,13 @@ func (t tables) addEntry(table int, e *admin.BankEntry, note string) {
 	if e.Incoming {
 		in, out = out, in
 	}
-	if e.Void {
+	if e.Whole != "" {
+		note += " 整笔 part of " + e.Whole
+	}
+	if e.Fee != "" {
+		note += " 手续费 fee " + e.Fee
+	}
+	if e.Void && table == tableEntries {
 		note += " 已冲正 reversed"
 	}
 	t.addRow(table, e.ID, e.Day, e.Serial, e.Account, strings.TrimSpace(note), in, out)
@@ -65,6 +73,15 @@ func (t tables) addBank(s *admin.Clearing) {
 		for i := range x.Entries {
 			t.addEntry(tableEntries, &x.Entries[i], x.Reference)
 		}
+		for _, o := range x.Orders {
+			if o.Assumed {
+				o.List = "推定 assumed"
+			}
+			t.addRow(tableOrders, o.ID, o.List, o.Account, bankWords[o.State]+" "+o.State, o.Paid, o.Amount)
+		}
+	}
+	for _, e := range s.OtherBusiness {
+		t.addEntry(tableOther, &e, e.Remark)
 	}
 	for _, e := range s.Unidentified {
 		t.addEntry(tableUnidentified, &e, bankWords[e.Why]+" "+e.Why+" "+e.Remark)

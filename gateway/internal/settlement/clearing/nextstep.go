@@ -3,7 +3,6 @@ package clearing
 // This file tells the finance office what to do next.
 
 import (
-	"cmp"
 	"slices"
 
 	"gongji/gateway/client/admin"
@@ -25,31 +24,31 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 			"请用 gateway clearing export 保存争议的证据，并联系联盟办公室。",
 		},
 		{
-			has(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid }),
-			"Some transfers may already have been paid. Run gateway clearing match FILE with a current bank statement.",
-			"部分划款可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。",
-		},
-		{
-			has(isListable), "Run gateway clearing instruct --out FILE, and pay the list.",
+			has(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
+			"Run gateway clearing instruct --out FILE, and pay the list.",
 			"请执行 gateway clearing instruct --out FILE，并按清单付款。",
 		},
 		{
-			has(isReturned) && !slices.ContainsFunc(s.Unidentified, func(e admin.BankEntry) bool { return !e.Incoming }),
-			"The bank has returned a transfer. Run gateway clearing reverse with its reference, so that it can be paid again.",
-			"有划款被银行退回。请用其参考码执行 gateway clearing reverse，以便重新支付。",
+			len(s.Unidentified) > 0,
+			"Ask the bank what each unidentified entry is. Record that with gateway clearing assign, or on the Money page.",
+			"请向银行核实每笔无法识别的流水，然后用 gateway clearing assign 或在“资金”页面登记其性质。",
 		},
 		{
-			len(s.Unidentified) > 0 || has(needsInquiry),
-			"Ask the bank about the unidentified or differing entries. Then run gateway clearing match, confirm or reverse.",
-			"请向银行核实无法识别或金额不符的流水，然后执行 gateway clearing match、confirm 或 reverse。",
+			has(func(x admin.ClearingTransfer) bool { return x.PossiblyPaid }),
+			"Some transfers may already have been paid. Run gateway clearing match FILE with a current bank statement. If " +
+				"the bank has no other debit and no pending order for one, cancel its assumed order with gateway clearing assign.",
+			"部分划款可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行确认某笔划款没有其他扣款，" +
+				"也没有待执行的指令，请用 gateway clearing assign 撤销其推定指令。",
 		},
 		{
-			has(mayNeedCopy),
-			"A payment was returned or reversed. Run gateway clearing instruct --out FILE, and ask the bank about each row. " +
-				"Then pay the copy, but only the rows of which nothing has arrived or is in a pending order. Afterward, run " +
+			has(needsInquiry),
+			"A transfer's entries differ from its amount. Ask the bank, and have any excess returned. Then run " +
 				"gateway clearing match FILE.",
-			"有付款被退回或冲正。请执行 gateway clearing instruct --out FILE，并向银行逐行核实。副本中只支付完全未到账、" +
-				"也没有待执行指令的行，然后执行 gateway clearing match FILE。",
+			"有划款的流水与其金额不符。请向银行核实，多付的款项须退回，然后执行 gateway clearing match FILE。",
+		},
+		{
+			has(isHeldBack), "Run gateway clearing instruct --out FILE. It says why a transfer cannot be paid yet.",
+			"请执行 gateway clearing instruct --out FILE，查看划款暂不能支付的原因。",
 		},
 		{
 			has(lacksEntry), "When the bank has moved the money, run gateway clearing match FILE with its statement.",
@@ -62,7 +61,8 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 		},
 		{
 			has(func(x admin.ClearingTransfer) bool { return x.State == admin.TransferPaid }),
-			"Wait for the payee to confirm the transfer.", "请等待收款方确认到账。",
+			"Wait for the payee to confirm the transfer. If it does not, ask the payee and the bank where the money is.",
+			"请等待收款方确认到账。如迟迟未确认，请向收款方和银行查询款项去向。",
 		},
 		{
 			len(s.Rounds)+len(s.ClearedLater) == 0,
@@ -77,25 +77,15 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 	return bilingual.Text{EN: "No transfer is open.", ZH: "没有未了结的划款。"}
 }
 
-// isListable reports whether a transfer, or a further part of it, can go on a payment list.
-func isListable(x admin.ClearingTransfer) bool {
-	payable := cmp.Or(x.Available, x.Amount)
-	return !x.Incoming && (x.State == admin.TransferDue || x.State == admin.TransferWaiting) &&
-		x.Issue != ledger.IssueReturned && payable != cmp.Or(x.InstructedAmount, "0.00") && payable != x.Settled
+// isHeldBack reports whether a transfer is due, although no order for it is at the bank.
+func isHeldBack(x admin.ClearingTransfer) bool {
+	return !x.Incoming && x.State == admin.TransferDue &&
+		!slices.ContainsFunc(x.Orders, func(o admin.BankOrder) bool { return o.State == admin.OrderUnpaid })
 }
 
-func isReturned(x admin.ClearingTransfer) bool { return !x.Incoming && x.Issue == ledger.IssueReturned }
-
-// mayNeedCopy reports whether a transfer counts as listed, although its payment has come back or was taken out.
-func mayNeedCopy(x admin.ClearingTransfer) bool {
-	return !x.Incoming && (x.State == admin.TransferDue || x.State == admin.TransferWaiting) &&
-		x.InstructedAmount != "" && x.InstructedAmount != x.Settled &&
-		slices.ContainsFunc(x.Entries, func(e admin.BankEntry) bool { return e.Incoming || e.Void })
-}
-
-// needsInquiry leaves out a transfer of which an agent has paid the part that it could.
+// needsInquiry leaves out a transfer that is paid in parts, unless this region has confirmed all of it.
 func needsInquiry(x admin.ClearingTransfer) bool {
-	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled != x.InstructedAmount && !mayNeedCopy(x))
+	return x.Issue != "" && (x.Issue != ledger.IssuePartial || x.Settled == x.Amount)
 }
 
 // lacksEntry reports whether this region has yet to match its side of a transfer with another region.

@@ -50,9 +50,8 @@ func (c *Clearer) MakeStatement(ctx context.Context, month date.Date, detail boo
 			err = errors.Join(err, s.addClearing(&book.Clearings[i]))
 		}
 		slices.SortStableFunc(out.Rounds, func(a, b admin.ClearingRound) int { return a.At.Compare(b.At) })
-		var unlisted error
-		out.Unidentified, unlisted = book.ListUnidentified()
-		return out, errors.Join(err, unread, unlisted, c.addUncleared(v, out), s.addDisputes(), c.addIrregular(v, out))
+		book.DescribeEntries(month, out)
+		return out, errors.Join(err, unread, c.addUncleared(v, out), s.addDisputes(), c.addIrregular(v, out))
 	})
 }
 

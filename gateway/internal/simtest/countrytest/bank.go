@@ -13,7 +13,9 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/settlement/bank"
 )
 
 // Confirm lets a region confirm its side of a transfer.
@@ -33,8 +35,8 @@ func NewEntry(serial string, other federation.Region, amount money.Amount, remar
 	}
 }
 
-// Match lets a region match a statement of an owner's account, which covers the last two months.
-func (w *Country) Match(at, owner federation.Region, entries ...bankfile.Entry) error {
+// NewStatement returns a statement of an owner's account, for the last two months. Its first entry is in row 2.
+func NewStatement(owner federation.Region, entries ...bankfile.Entry) *bankfile.Statement {
 	today := date.Of(time.Now())
 	s := &bankfile.Statement{
 		Account: AccountOf(owner), AccountRow: 1, From: today - 62, Until: today, Entries: slices.Clone(entries),
@@ -42,7 +44,12 @@ func (w *Country) Match(at, owner federation.Region, entries ...bankfile.Entry) 
 	for i := range s.Entries {
 		s.Entries[i].Row = i + 2
 	}
-	c, err := w.Regions[at].Bank().PlanMatch(w.T.Context(), s)
+	return s
+}
+
+// Match lets a region match a statement of an owner's account.
+func (w *Country) Match(at, owner federation.Region, entries ...bankfile.Entry) error {
+	c, err := w.Regions[at].Bank().PlanMatch(w.T.Context(), NewStatement(owner, entries...))
 	if err != nil {
 		return err
 	}
@@ -57,8 +64,41 @@ func (w *Country) Reverse(at federation.Region, id string) {
 	w.Put(at, c)
 }
 
-// WantList exports a payment list, and compares its amounts.
-func (w *Country) WantList(at federation.Region, want string) *admin.PaymentList {
+// Decide lets a region's operators decide about an order, or about the open entry whose serial is id. Each of the
+// targets can have a colon and an amount, which is the fee of a return.
+func (w *Country) Decide(at federation.Region, id, as string, targets ...string) error {
+	d := admin.BankDecision{ID: id, As: as}
+	for _, e := range w.ReadStatement(at).Unidentified {
+		if e.Serial == id {
+			d.ID = e.ID
+		}
+	}
+	for _, target := range targets {
+		of, amount, _ := strings.Cut(target, ":")
+		if as == admin.AsReturn {
+			d.Fee, amount = amount, ""
+		}
+		d.Of = append(d.Of, admin.BankShare{ID: of, Amount: amount})
+	}
+	c, err := w.Regions[at].Bank().PlanDecisions(w.T.Context(), []admin.BankDecision{d})
+	if err != nil {
+		return err
+	}
+	return w.Try(at, c)
+}
+
+// ReadBook returns a region's transfers with their orders and allocations.
+func (w *Country) ReadBook(at federation.Region) *bank.Book {
+	o := w.Regions[at].Bank()
+	b, err := leader.ReadState(w.T.Context(), o.Log, o.Ledger, func(v ledger.View) (*bank.Book, error) {
+		return bank.ReadBook(v, o.Ledger.InForce())
+	})
+	w.Must(err)
+	return b
+}
+
+// TakeList exports a payment list.
+func (w *Country) TakeList(at federation.Region) *admin.PaymentList {
 	w.T.Helper()
 	PassTime(time.Second)
 	list, c, err := w.Regions[at].Bank().PlanList(w.T.Context())
@@ -68,6 +108,13 @@ func (w *Country) WantList(at federation.Region, want string) *admin.PaymentList
 			w.T.Error("two concurrent lists have the same transfer")
 		}
 	}
+	return list
+}
+
+// WantList exports a payment list, and compares its amounts.
+func (w *Country) WantList(at federation.Region, want string) *admin.PaymentList {
+	w.T.Helper()
+	list := w.TakeList(at)
 	var got []string
 	for _, p := range list.Payments {
 		got = append(got, p.Amount)

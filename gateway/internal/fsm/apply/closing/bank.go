@@ -30,13 +30,19 @@ func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 		return
 	}
 	for _, m := range old.Members() {
-		was := m.BankAccount().Number
-		if now, listed := next.Member(m.Code); was == "" || listed && now.BankAccount().Number == was {
+		now, _ := next.Member(m.Code)
+		gone, kept := []string{m.BankAccount().Number}, []string{now.BankAccount().Number}
+		if x.Format >= ledger.FormatCorrections {
+			gone, kept = m.BankAccountNumbers(), now.BankAccountNumbers()
+		}
+		gone = slices.DeleteFunc(gone, func(n string) bool { return n == "" || slices.Contains(kept, n) })
+		if len(gone) == 0 {
 			continue
 		}
 		numbers, err := x.View().FormerAccounts(m.Code)
 		x.Fail(err)
-		numbers = append(numbers[max(len(numbers)+1-formerAccountsMax, 0):], was)
+		numbers = append(numbers, gone...)
+		numbers = numbers[max(len(numbers)-formerAccountsMax, 0):]
 		x.Store(state.KeyBank, ledger.PartFormer+string(m.Code), &ledger.FormerAccounts{Numbers: numbers})
 	}
 }
@@ -54,11 +60,25 @@ func (x *Tx) isInstructionStale(next ledger.Instruction) bool {
 	return !old.At.Equal(next.At)
 }
 
+func (x *Tx) isTransferStale(t ledger.BankTransfer) bool {
+	old, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+t.Reference)
+	x.Fail(err)
+	return old.Version != t.Version
+}
+
+func (x *Tx) storeTransfers(all []ledger.BankTransfer) {
+	for _, t := range all {
+		t.Version++
+		x.Store(state.KeyBank, ledger.PartBankTransfer+t.Reference, &t)
+	}
+}
+
 // Instruct lets only one of two concurrent payment lists have a transfer.
 func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
-	if slices.ContainsFunc(c.Instructions, x.isInstructionStale) {
+	if slices.ContainsFunc(c.Instructions, x.isInstructionStale) || slices.ContainsFunc(c.Transfers, x.isTransferStale) {
 		return refuseChangedBank()
 	}
+	x.storeTransfers(c.Transfers)
 	for _, next := range c.Instructions {
 		next.At = now
 		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
@@ -77,12 +97,7 @@ func (x *Tx) isBankCurrent(c *ledger.BookBank) bool {
 		x.Fail(err)
 		return old.Version != e.Version
 	}
-	changedTransfer := func(t ledger.BankTransfer) bool {
-		old, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+t.Reference)
-		x.Fail(err)
-		return old.Version != t.Version
-	}
-	return !slices.ContainsFunc(c.Entries, changedEntry) && !slices.ContainsFunc(c.Transfers, changedTransfer) &&
+	return !slices.ContainsFunc(c.Entries, changedEntry) && !slices.ContainsFunc(c.Transfers, x.isTransferStale) &&
 		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return x.isSerialTaken(c, &m) }) &&
 		!slices.ContainsFunc(c.Instructions, x.isInstructionStale)
 }
@@ -106,7 +121,7 @@ func (x *Tx) isSerialTaken(c *ledger.BookBank, m *ledger.BankMark) bool {
 	return current.Stands() && current.Serial == m.Serial
 }
 
-// BookBank applies a matched statement, a confirmation by hand or a reversal.
+// BookBank applies a matched statement or the operators' decisions.
 func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 	if !x.isBankCurrent(c) {
 		return refuseChangedBank()
@@ -114,16 +129,13 @@ func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 	for _, e := range c.Entries {
 		e.Version++
 		x.Store(state.KeyBank, ledger.PartBankEntry+e.ID, &e)
-		if open := state.Key(state.KeyBank, ledger.PartUnidentified+e.ID); e.Transfer == "" && !e.Void {
+		if open := state.Key(state.KeyBank, ledger.PartUnidentified+e.ID); e.SumOpen() > 0 {
 			x.Set(open, nil)
 		} else {
 			x.Delete(open)
 		}
 	}
-	for _, t := range c.Transfers {
-		t.Version++
-		x.Store(state.KeyBank, ledger.PartBankTransfer+t.Reference, &t)
-	}
+	x.storeTransfers(c.Transfers)
 	for _, next := range c.Instructions {
 		next.At = now
 		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)

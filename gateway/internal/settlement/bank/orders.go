@@ -1,0 +1,155 @@
+package bank
+
+// This file decides how much of each transfer may still be ordered.
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// NameOrder returns an order's ID. The number 0 is that of the assumed order.
+func NameOrder(reference string, number int) string { return reference + "-" + strconv.Itoa(number) }
+
+// findOrder returns the transfer and the number of an order's ID, or nil.
+func (b *Book) findOrder(id string) (*ledger.OwnTransfer, int) {
+	reference, text, _ := strings.Cut(id, "-")
+	number, err := strconv.Atoi(text)
+	if t := b.transfers[reference]; t != nil && !t.Incoming && err == nil && number >= 0 && number <= len(t.Book.Orders) {
+		return t, number
+	}
+	return nil, 0
+}
+
+// nameGap names the events in which this region may have missed orders of a transfer. It is empty if there are none.
+func (b *Book) nameGap(t *ledger.OwnTransfer) string {
+	var events []string
+	if began := b.in.History.Began; t.Of.At.Before(began) {
+		events = append(events, began.UTC().Format(time.RFC3339Nano))
+	}
+	if t.TakenOver {
+		events = append(events, "merger")
+	}
+	if b.began != nil && (b.began.At.IsZero() || t.Of.At.Before(b.began.At)) {
+		events = append(events, "upgrade")
+	}
+	return strings.Join(events, " ")
+}
+
+// isInDoubt reports whether the bank may have orders of which this region has no record. No statement can rule that
+// out, because an order may be pending, part of a batch, or on another account.
+func (b *Book) isInDoubt(t *ledger.OwnTransfer) bool {
+	return !t.Incoming && (t.Book.Doubt || t.Book.Cleared != b.nameGap(t) || b.in.History.InRecovery())
+}
+
+func sumUnordered(t *ledger.OwnTransfer) money.Amount { return max(t.Amount-t.Book.SumOrdered(), 0) }
+
+// sumAssumed returns the amount of the assumed order. It grows when another order is canceled, because a lost list may
+// already have replaced that one.
+func (b *Book) sumAssumed(t *ledger.OwnTransfer) money.Amount {
+	if !b.isInDoubt(t) || !t.IsPayable() {
+		return 0
+	}
+	return sumUnordered(t)
+}
+
+// listUnpaid returns the numbers of the stored orders that the bank may still debit, and what they lack.
+func listUnpaid(t *ledger.OwnTransfer) ([]int, money.Amount) {
+	var numbers []int
+	var sum money.Amount
+	for i := range t.Book.Orders {
+		if unpaid := t.Book.SumUnpaid(i + 1); unpaid > 0 {
+			numbers, sum = append(numbers, i+1), sum+unpaid
+		}
+	}
+	return numbers, sum
+}
+
+// findUnpaid returns the number of the oldest order that lacks exactly an amount, or zero.
+func findUnpaid(t *ledger.OwnTransfer, amount money.Amount) int {
+	for i := range t.Book.Orders {
+		if t.Book.SumUnpaid(i+1) == amount {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// isOwed reports whether this region must pay a transfer that neither side has confirmed.
+func (b *Book) isOwed(t *ledger.OwnTransfer) bool {
+	return !t.Incoming && !b.IsInternal(t) && !t.Paid.Stands() && !t.Received.Stands()
+}
+
+// sumCommitted returns the part of a transfer that this region has received, or that it must not order again.
+func (b *Book) sumCommitted(t *ledger.OwnTransfer) money.Amount {
+	switch {
+	case t.Incoming && !b.IsInternal(t):
+		return min(max(t.Book.SumPaid(0)+t.SumByHand()-b.sumReturned(t), 0), t.Amount)
+	case !b.isOwed(t):
+		return t.Amount
+	}
+	return t.Amount - sumUnordered(t) + b.sumAssumed(t)
+}
+
+// shareFunds decides how much of each outgoing transfer of one party may be paid. An agent or the center cannot check
+// what other regions owe, so it passes on only what it has received, and its own debt. The smallest transfers go first.
+func (b *Book) shareFunds(transfers []*ledger.OwnTransfer) {
+	var funds, ownDebt money.Amount
+	var outgoing []*ledger.OwnTransfer
+	for _, t := range transfers {
+		if t.Incoming {
+			funds, ownDebt = funds+b.sumCommitted(t), ownDebt-t.Amount
+			continue
+		}
+		b.available[t] = b.sumCommitted(t)
+		if funds, ownDebt = funds-b.available[t], ownDebt+t.Amount; t.IsPayable() {
+			outgoing = append(outgoing, t)
+		}
+	}
+	if transfers[0].Of.Verdict.IsPayable() {
+		funds += max(ownDebt, 0)
+	}
+	slices.SortStableFunc(outgoing, func(x, y *ledger.OwnTransfer) int { return cmp.Compare(x.Amount, y.Amount) })
+	for _, t := range outgoing {
+		more := min(max(funds, 0), t.Amount-b.available[t])
+		b.available[t], funds = b.available[t]+more, funds-more
+	}
+}
+
+// names reports whether an entry has a transfer's reference, even a cut one.
+func names(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
+	return slices.ContainsFunc(strings.Fields(e.Remark), func(r string) bool { return strings.HasPrefix(t.Reference, r) })
+}
+
+// hasAmount reports whether an entry has exactly the amount of a transfer, of its rest or of one of its orders.
+func (b *Book) hasAmount(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
+	amounts := []money.Amount{t.Amount, t.Amount - t.Book.SumAllocated(), b.available[t] - t.Book.SumOrdered()}
+	for i, o := range t.Book.Orders {
+		amounts = append(amounts, o.Amount, t.Book.SumUnpaid(i+1))
+	}
+	return slices.Contains(amounts, e.SumOpen()) && e.Day >= date.Of(t.Of.At)
+}
+
+// findOpenDebit returns the ID of an open entry that may have paid a transfer, or nothing.
+func (b *Book) findOpenDebit(t *ledger.OwnTransfer) string {
+	for _, e := range b.open {
+		if !e.Incoming && e.SumOpen() > 0 && (names(e, t) || b.hasAmount(e, t)) {
+			return e.ID
+		}
+	}
+	return ""
+}
+
+// sumListable returns what the next payment list will order.
+func (b *Book) sumListable(t *ledger.OwnTransfer) money.Amount {
+	if !b.isOwed(t) || b.explainHold(t).EN != "" {
+		return 0
+	}
+	return b.available[t] - b.sumCommitted(t)
+}
