@@ -214,8 +214,8 @@ func SetBankAccount(d *federation.DirectoryData, code federation.Region, a feder
 	if err = cmp.Or(err, checkBankAccount(code, a)); err != nil {
 		return err
 	}
-	promoted := federation.FurtherAccountPrefix(code) + a.Number
-	list := slices.DeleteFunc(slices.Clone(m.Aliases), func(s string) bool { return isBankAlias(code, s) || s == promoted })
+	twin := federation.FurtherAccountPrefix(code) + a.Number
+	list := slices.DeleteFunc(slices.Clone(m.Aliases), func(s string) bool { return isBankAlias(code, s) || s == twin })
 	if m.BankAccount() == a && len(m.Aliases) == len(list)+len(bankAliases(code, a)) {
 		return refuse("%s already has this bank account", "%s 的银行账户已是该账户", code)
 	}

@@ -39,13 +39,13 @@ func (*dirAlias) Help() string {
 func (c *dirAlias) Run(p *cli.Program) error {
 	account := federation.BankAccount{Number: c.BankAccount, Holder: c.BankHolder, Bank: c.Bank}
 	hasAccount := account != federation.BankAccount{}
-	switch {
+	switch changes := len(c.Add) + len(c.Remove) + len(c.AddAccount) + len(c.RemoveAccount); {
 	case hasAccount && (c.BankAccount == "" || c.BankHolder == "" || c.Bank == ""):
 		return cli.UsageErrorf("specify --bank-account, --bank-holder and --bank together / " +
 			"请同时指定 --bank-account、--bank-holder 和 --bank")
 	case len(c.Upgraded) > 0 && c.Subject == "":
 		return cli.UsageErrorf("--upgraded requires --subject")
-	case len(c.Add)+len(c.Remove)+len(c.AddAccount)+len(c.RemoveAccount) == 0 && !c.Center && !hasAccount && c.Subject == "":
+	case changes == 0 && !c.Center && !hasAccount && c.Subject == "":
 		return cli.UsageErrorf("specify the aliases with --add or --remove, or use --center, --subject or --bank-account / " +
 			"请用 --add 或 --remove 指定别名，或使用 --center、--subject 或 --bank-account")
 	}
