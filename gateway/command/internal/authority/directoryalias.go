@@ -17,11 +17,10 @@ type dirAlias struct {
 	Add    []string `placeholder:"CODE" help:"District codes, patterns such as 5101** and 51****, or clearing:NN."`
 	Remove []string `placeholder:"CODE" help:"Aliases to remove."`
 
-	Center      bool   `help:"Make the region the clearing center in a new epoch, also after the center was restored."`
-	BankAccount string `placeholder:"NUMBER" help:"Number of the region's bank account for clearing transfers."`
-	BankHolder  string `placeholder:"NAME" help:"Name of that account's holder."`
-	Bank        string `placeholder:"NAME" help:"Bank and branch of that account."`
-
+	Center        bool     `help:"Make the region the clearing center in a new epoch, also after the center was restored."`
+	BankAccount   string   `placeholder:"NUMBER" help:"Number of the region's bank account for clearing transfers."`
+	BankHolder    string   `placeholder:"NAME" help:"Name of that account's holder."`
+	Bank          string   `placeholder:"NAME" help:"Bank and branch of that account."`
 	AddAccount    []string `placeholder:"NUMBER" help:"Further accounts from which the region pays."`
 	RemoveAccount []string `placeholder:"NUMBER" help:"Further accounts to remove."`
 

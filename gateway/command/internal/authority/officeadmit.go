@@ -210,18 +210,16 @@ func findMember(members []federation.Member, code federation.Region) (federation
 // isListed reports whether one of the members has the code and all keys of an offer.
 func isListed(members []federation.Member, offer federation.Member) bool {
 	m, found := findMember(members, offer.Code)
-	return found && !slices.ContainsFunc(offer.Keys, func(k federation.Key) bool {
-		return !slices.ContainsFunc(m.Keys, func(o federation.Key) bool { return bytes.Equal(o.Public, k.Public) })
-	})
+	return found && !slices.ContainsFunc(offer.Keys, func(k federation.Key) bool { return !hasPublicKey(m, k) })
 }
 
 // isRevoked reports whether a member lists a key of an offer as revoked.
 func isRevoked(m, offer federation.Member) bool {
-	return slices.ContainsFunc(m.Keys, func(k federation.Key) bool {
-		return k.Revoked && slices.ContainsFunc(offer.Keys, func(o federation.Key) bool {
-			return bytes.Equal(o.Public, k.Public)
-		})
-	})
+	return slices.ContainsFunc(m.Keys, func(k federation.Key) bool { return k.Revoked && hasPublicKey(offer, k) })
+}
+
+func hasPublicKey(m federation.Member, k federation.Key) bool {
+	return slices.ContainsFunc(m.Keys, func(o federation.Key) bool { return bytes.Equal(o.Public, k.Public) })
 }
 
 // isOfferOf reports whether an offer has exactly the code and the keys that the region has signed for.
