@@ -34,10 +34,10 @@ var clearingKinds = []Kind{
 		Name: "transfer_late", Money: true, Command: showClearing,
 		Label: text{EN: "transfer late", ZH: "清算转账逾期"},
 		ID:    text{EN: "round and peer", ZH: "清算批次和对端"},
-		Cause: text{EN: "A transfer of this clearing round was not confirmed in time.", ZH: "该清算批次的转账未按时确认。"},
+		Cause: text{EN: "This region or the payee has not confirmed a transfer in time.", ZH: "本统筹区或收款方未按时确认某笔划款。"},
 		Action: text{
-			EN: "Ask the finance office and the other region whether it was paid, then match a bank statement.",
-			ZH: "向财务部门及对方核实是否已付款，再匹配银行对账单。",
+			EN: "Ask the finance office and the other region whether it was paid or returned, then match a bank statement.",
+			ZH: "向财务部门及对方核实是否已付款或被退回，再匹配银行对账单。",
 		},
 		Notes: text{EN: "The confirmation also resolves the alarm.", ZH: "确认后告警随之关闭。"},
 	},
@@ -114,14 +114,13 @@ var clearingKinds = []Kind{
 		Label: text{EN: "bank entry differs", ZH: "银行流水不符"},
 		ID:    text{EN: "reference or bank entry, and what is wrong", ZH: "划款参考码或银行流水，以及问题类型"},
 		Cause: text{
-			EN: "A transfer was paid in part, paid twice or returned, or a bank entry belongs to no transfer.",
-			ZH: "某笔划款未付足、重复支付或被退回，或者某笔银行流水无法对应到划款。",
+			EN: "A bank entry needs a decision, or a transfer is underpaid, overpaid or possibly returned.",
+			ZH: "某笔银行流水待处理，或者某笔划款未付足、多付或可能被退回。",
 		},
 		Action: text{
-			EN: "Have the rest paid or the excess returned, and match the next statement. For a returned transfer or a " +
-				"wrong entry, run gateway clearing reverse. For an entry without a reference, run gateway clearing confirm.",
-			ZH: "请补足差额或退回多付款项，再匹配下一份对账单。划款被退回或流水有误时执行 gateway clearing reverse；" +
-				"流水缺少参考码时执行 gateway clearing confirm。",
+			EN: "Ask the bank what each open entry is, and record that on the Money page or with gateway clearing assign. " +
+				"Have any rest paid or excess returned, and match the next statement.",
+			ZH: "请向银行核实每笔待处理流水，并在“资金”页面或用 gateway clearing assign 登记。如有差额，请补足或退回，再匹配下一份对账单。",
 		},
 		Notes: text{EN: "The gateway resolves the alarm when the entries add up.", ZH: "流水核对无误后，网关会关闭该告警。"},
 	},
