@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"gongji/federation"
-	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
@@ -50,48 +49,43 @@ func TestBadStatementChangesNothing(t *testing.T) {
 	countrytest.WithTransfers(t, func(w *countrytest.Country, reference string) {
 		good, other := entry("1", fuzhou, 100_00, reference), entry("2", fuzhou, 300_00, reference)
 		w.Must(w.Match(beijing, beijing, good))
-		changed, future := good, other
-		changed.Amount, future.Day = 400_00, future.Day+1
+		future := other
+		future.Day++
+		_, unkept := w.Regions[beijing].Bank().PlanMatch(w.T.Context(), countrytest.NewStatement(beijing, other), 3)
 		before := fmt.Sprintf("%+v", w.ReadStatement(beijing))
 		for want, err := range map[string]error{
-			"Row 2: the entry 1 was matched before":       w.Match(beijing, beijing, good),
-			"Row 1: the statement is for account":         w.Match(beijing, xiamen, other),
-			"Row 3: the entry 1 has the amount 400.00":    w.Match(beijing, beijing, other, changed),
-			"Row 3: the entry 2 is already in row 2":      w.Match(beijing, beijing, other, other),
-			"Row 2: the date " + future.Day.String():      w.Match(beijing, beijing, future),
-			"None of the statement's 1 entries has a tra": w.Match(beijing, beijing, entry("3", "999999", 1, "利息")),
+			"Row 3 has no entry to keep":             unkept,
+			"Row 1: the statement is for account":    w.Match(beijing, xiamen, other),
+			"Row 3: the entry 2 is already in row 2": w.Match(beijing, beijing, other, other),
+			"Row 2: the date " + future.Day.String(): w.Match(beijing, beijing, future),
 		} {
 			if e, ok := errors.AsType[*bank.Error](err); !ok || !strings.HasPrefix(e.Text.EN, want) || e.Text.ZH == "" {
 				w.T.Errorf("%v, want %s", err, want)
 			}
 		}
+		w.Must(w.Match(beijing, beijing, good, entry("3", stranger, 1, "利息"))) // it has nothing new
 		if after := fmt.Sprintf("%+v", w.ReadStatement(beijing)); after != before {
 			w.T.Errorf("the statement has changed:\n%s\n%s", before, after)
 		}
 	})
 }
 
-// TestIrregularEntriesAreOpenWork: partial, double, returned and unidentified transfers keep an alarm open.
+// TestIrregularEntriesAreOpenWork: double, returned and unidentified transfers keep an alarm open.
 func TestIrregularEntriesAreOpenWork(t *testing.T) {
 	t.Parallel()
 	countrytest.WithTransfers(t, func(w *countrytest.Country, reference string) {
-		for i, step := range []struct {
-			amount money.Amount
-			want   string
-		}{
-			{100_00, "due 100.00 partial"},
-			{300_00, "confirmed 400.00"},
-			{400_00, "confirmed 800.00 double"},
-			{-400_00, "confirmed 400.00"},
-			{-400_00, "confirmed 0.00 returned"},
-		} {
-			w.Must(w.Match(beijing, beijing, entry(fmt.Sprint(i), fuzhou, step.amount, reference)))
-			if w.WantState(beijing, fuzhou, step.want); strings.HasSuffix(step.want, ".00") {
-				w.WantAlarms(beijing)
-			} else {
-				w.WantAlarms(beijing, ledger.AlarmBankDiffers)
-			}
-		}
+		w.Must(w.Match(beijing, beijing, entry("1", fuzhou, 400_00, reference), entry("2", fuzhou, 400_00, reference)))
+		w.WantState(beijing, fuzhou, "confirmed 400.00 double")
+		w.Must(w.Decide(beijing, "2", admin.AsPayment, reference))
+		w.WantState(beijing, fuzhou, "confirmed 800.00 double")
+		w.WantAlarms(beijing, ledger.AlarmBankDiffers)
+		w.Must(w.Match(beijing, beijing, entry("3", fuzhou, -400_00, reference)))
+		w.Must(w.Decide(beijing, "3", admin.AsReturn, reference))
+		w.WantState(beijing, fuzhou, "confirmed 400.00")
+		w.WantAlarms(beijing)
+		w.Must(w.Match(beijing, beijing, entry("4", fuzhou, -400_00, reference)))
+		w.WantState(beijing, fuzhou, "confirmed 400.00 returned")
+		w.WantAlarms(beijing, ledger.AlarmBankDiffers)
 		w.Reverse(beijing, reference)
 		w.Work(beijing)
 		w.WantState(fuzhou, beijing, "due 0.00")
@@ -127,6 +121,8 @@ func TestReturnedTransferIsListedAgain(t *testing.T) {
 			w.T.Errorf("%+v", p)
 		}
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", beijing, -400_00, reference))) // to the former account
+		wantOpen(w, fuzhou, "3 repeated")
+		w.Must(w.Decide(fuzhou, "3", admin.AsPayment, reference))
 		w.WantState(fuzhou, beijing, "paid 400.00")
 	})
 }
@@ -199,18 +195,21 @@ func TestStatementCorrectsAConfirmation(t *testing.T) {
 		part, early := entry("1", beijing, -100_00, reference), entry("0", beijing, -300_00, reference)
 		early.Day = w.Day
 		w.Must(w.Match(fuzhou, fuzhou, early, part))
+		w.Must(w.Decide(fuzhou, "1", admin.AsPayment, reference))
 		if err := w.Try(fuzhou, &ledger.ResolveAlarm{
 			What: ledger.AlarmBankDiffers, ID: reference + "/partial",
 			Reason: "seen",
 		}); err != nil {
 			w.T.Error("there is no alarm:", err)
 		}
-		if part.Serial = part.Day.String() + "T10:00:00/5.00"; w.Match(fuzhou, fuzhou, part) == nil {
-			w.T.Error("an export without serial numbers counts again")
-		}
-		w.Reverse(fuzhou, w.ReadStatement(fuzhou).Unidentified[0].ID)
+		part.Serial = "10:00/5.00"
+		w.Must(w.Match(fuzhou, fuzhou, part))
+		wantOpen(w, fuzhou, "0 unknown_reference", "10:00/5.00 repeated")
+		w.Must(errors.Join(w.Decide(fuzhou, "0", admin.AsOther), w.Decide(fuzhou, part.Serial, admin.AsOther)))
 		w.Reverse(fuzhou, reference)
-		w.WantList(fuzhou, "300.00 copy") // the rest may be missing only from the statement
+		w.WantList(fuzhou, "") // the rest may be missing only from the statement
+		w.Reverse(fuzhou, reference)
+		w.WantList(fuzhou, "300.00")
 	})
 }
 
@@ -226,15 +225,16 @@ func TestRestoredPayerListsNothingTwice(t *testing.T) {
 				w.T.Error("the transfer is not marked")
 			}
 		}
-		today := date.Of(time.Now())
-		if _, err := w.Regions[xiamen].Bank().PlanMatch(w.T.Context(),
-			&bankfile.Statement{From: today - 9, Until: today - 1}); err == nil {
-			w.T.Error("a statement from before the restore is enough")
-		}
 		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
 		w.WantList(fuzhou, "")
 		w.Must(w.Match(xiamen, xiamen))
-		w.WantList(xiamen, "400.00 copy")
+		w.WantList(xiamen, "")
+		assumed := w.FindTransfer(xiamen, beijing).Orders[0].ID
+		w.Must(w.Decide(xiamen, assumed, admin.AsCancel))
+		w.Reverse(xiamen, assumed)
+		w.WantList(xiamen, "")
+		w.Must(w.Decide(xiamen, assumed, admin.AsCancel))
+		w.WantList(xiamen, "400.00")
 	})
 }
 

@@ -1,9 +1,16 @@
 package bank_test
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"gongji/federation"
+	"gongji/federation/federationtest"
+	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/approval"
 	"gongji/gateway/internal/simtest/countrytest"
 )
 
@@ -29,5 +36,37 @@ func withDebt(t *testing.T, test func(w *countrytest.Country, reference string))
 		w.Owe(w.Day, fuzhou, chengdu, 400_00)
 		w.Settle(five...)
 		test(w, w.FindTransfer(fuzhou, beijing).Reference)
+	})
+}
+
+// wantOpen compares the serials and reasons of a region's open entries.
+func wantOpen(w *countrytest.Country, at federation.Region, want ...string) {
+	w.T.Helper()
+	var got []string
+	for _, e := range w.ReadStatement(at).Unidentified {
+		got = append(got, e.Serial+" "+e.Why)
+	}
+	if !slices.Equal(got, want) {
+		w.T.Fatalf("%s has the open entries %q, want %q", at, got, want)
+	}
+}
+
+func wantText(w *countrytest.Country, got any, want ...string) {
+	w.T.Helper()
+	for _, part := range want {
+		if text := fmt.Sprint(got); !strings.Contains(text, part) || strings.Contains(text, "%!") {
+			w.T.Fatalf("%q is not in %s", part, text)
+		}
+	}
+}
+
+// previewReversal returns what the approver would see, or the error.
+func previewReversal(w *countrytest.Country, at federation.Region, id string) any {
+	c, err := w.Regions[at].Bank().PlanReversal(w.T.Context(), id)
+	if err != nil {
+		return err
+	}
+	return countrytest.ReadView(w, at, func(v ledger.View) (*admin.ActSummary, error) {
+		return approval.Reader{View: v, InForce: w.Regions[at].Ledger.InForce(), Hash: federationtest.Hash}.Summarize(c)
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
-	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
 )
@@ -89,12 +88,8 @@ func (w *Country) Decide(at federation.Region, id, as string, targets ...string)
 
 // ReadBook returns a region's transfers with their orders and allocations.
 func (w *Country) ReadBook(at federation.Region) *bank.Book {
-	o := w.Regions[at].Bank()
-	b, err := leader.ReadState(w.T.Context(), o.Log, o.Ledger, func(v ledger.View) (*bank.Book, error) {
-		return bank.ReadBook(v, o.Ledger.InForce())
-	})
-	w.Must(err)
-	return b
+	in := w.Regions[at].Ledger.InForce()
+	return ReadView(w, at, func(v ledger.View) (*bank.Book, error) { return bank.ReadBook(v, in) })
 }
 
 // TakeList exports a payment list.
