@@ -48,7 +48,7 @@ func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer)
 		admin.AsReturn:   say("%s：其中 ¥%s 是 %s 的退回", "%s: ¥%s is the return of %s", row, s.Amount, of),
 		admin.AsOther:    say("%s：其中 ¥%s 属于其他业务", "%s: ¥%s is other business", row, s.Amount),
 		bank.StepReopen:  say("%s：其中 ¥%s 重新列为待处理", "%s: ¥%s is open again", row, s.Amount),
-		admin.AsCancel:   say("撤销指令 %s 未扣款的 ¥%s", "order %s is canceled for its unpaid ¥%s", of, s.Amount),
+		admin.AsCancel:   say("取消指令 %s 未扣款的 ¥%s", "order %s is canceled for its unpaid ¥%s", of, s.Amount),
 		bank.StepRestore: say("恢复指令 %s（¥%s）", "order %s of ¥%s is no longer canceled", of, s.Amount),
 	}[s.Kind]
 }
@@ -63,9 +63,9 @@ func listRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) []
 	}
 	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
 	if cancels && s.Order > 0 {
-		add(true, "撤销指令 %s，其收款账号为 %q。", "The order %s to account %q is canceled.", order, t.Book.Orders[s.Order-1].Account)
+		add(true, "取消指令 %s，其收款账号为 %q。", "The order %s to account %q is canceled.", order, t.Book.Orders[s.Order-1].Account)
 	}
-	add(cancels && s.Order == 0, "撤销推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
+	add(cancels && s.Order == 0, "取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
 		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.", order)
 	add(cancels && !s.Assumed, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
 	add(cancels && s.Assumed, "¥%s 转入推定指令，因为可能已被再次列入清单。",

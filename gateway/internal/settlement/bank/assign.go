@@ -138,7 +138,7 @@ func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 	switch {
 	case t.Book.SumUnpaid(number) > 0:
 		return refuse("The bank may still debit %s for the order %s. First match that debit, or cancel the unpaid rest.",
-			"银行仍可能扣款 %s 元（指令 %s）。请先匹配该笔扣款，或撤销未付的部分。", t.Book.SumUnpaid(number), id)
+			"银行仍可能扣款 %s 元（指令 %s）。请先匹配该笔扣款，或取消未付的部分。", t.Book.SumUnpaid(number), id)
 	case err != nil || fee < 0 || fee > paid-amount || stated == "" && amount < paid && !t.Incoming:
 		return reject("The entry %s is %s less than the payment of %s. State how much of that the bank has kept as a fee. "+
 			"State 0 if the payee has kept all of it.",
@@ -164,7 +164,7 @@ func (k *booking) cancel(id string) error {
 	if unpaid == 0 {
 		return reject("%.64q is no unpaid order. Give an order's ID from gateway clearing show. An order that was debited "+
 			"is canceled by assigning its return.",
-			"%.64q 不是未付的指令。请填写 gateway clearing show 所列的指令编号。已扣款的指令须通过认定其退回流水来撤销。", id)
+			"%.64q 不是未付的指令。请填写 gateway clearing show 所列的指令编号。已扣款的指令须通过认定其退回流水来取消。", id)
 	}
 	if debit := k.findOpenDebit(t); debit != "" {
 		return refuse("The open entry %s may have paid the order %s. First say what that entry is.",

@@ -124,8 +124,8 @@ func withBook[T any](ctx context.Context, o *Office, work func(*Book) (T, error)
 	return leader.ReadState(ctx, o.Log, o.Ledger, func(v ledger.View) (T, error) {
 		var none T
 		in := o.Ledger.InForce()
-		if in.Format < ledger.FormatCorrections || in.Directory == nil {
-			return none, refuse("This region's upgrade is not finished. Upgrade all its nodes.", "本统筹区尚未完成升级，请升级全部节点。")
+		if in.Directory == nil {
+			return none, refuseUpgrade()
 		}
 		b, err := ReadBook(v, in)
 		if err != nil {
@@ -165,8 +165,10 @@ func (b *Book) readAccounts() error {
 		if err != nil {
 			return err
 		}
-		member, _ := b.in.Directory.Member(region)
-		b.accounts[region] = append(member.BankAccountNumbers(), former...)
+		if member, listed := b.in.Directory.Member(region); listed {
+			former = append(member.BankAccountNumbers(), former...)
+		}
+		b.accounts[region] = former
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func (k *booking) finish() error {
 		k.c.Transfers = append(k.c.Transfers, t.Book)
 		k.c.Alarms = append(k.c.Alarms, k.listIssueAlarms(t, k.office.Now())...)
 	}
-	return nil
+	return k.fitFormat()
 }
 
 // updateMark signs that a transfer is complete, or that it no longer is.

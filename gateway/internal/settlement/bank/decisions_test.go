@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/simtest/countrytest"
 )
 
@@ -50,7 +51,7 @@ func TestCancellationWaitsForTheDebits(t *testing.T) {
 		wantText(w, w.Decide(fuzhou, "2", admin.AsReturn, order), "may still debit 300.00")
 		wantText(w, previewReversal(w, fuzhou, reference), "several unpaid orders or possible returns")
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", beijing, -300_00, reference)))
-		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, order))
+		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, order+":0"))
 		w.WantList(fuzhou, "100.00")
 	})
 }
@@ -135,12 +136,22 @@ func TestTransferFromBeforeTheListsIsAssumed(t *testing.T) {
 		}
 		w.PublishDirectory()
 		w.Owe(w.Day, fuzhou, beijing, 400_00)
+		w.Owe(w.Day, xiamen, beijing, 300_00)
 		countrytest.PassTime(10 * time.Minute)
 		w.ClearEverywhere()
 		x := w.FindTransfer(fuzhou, beijing)
+		w.Put(fuzhou, &ledger.Upgrade{Format: ledger.FormatCorrections - 1})
+		wantText(w, w.Match(fuzhou, fuzhou), "upgrade is not finished")
+		if w.Confirm(x.From, x.To, x); countrytest.ReadView(w, fuzhou, func(v ledger.View) (ledger.BankTransfer, error) {
+			return state.Value[ledger.BankTransfer](v.State, state.KeyBank, ledger.PartBankTransfer+x.Reference)
+		}).Converted {
+			w.T.Error("a node of release 0.4.0 would store another record")
+		}
 		for _, code := range five {
 			w.Put(code, &ledger.Upgrade{Format: ledger.FormatNewest})
 		}
+		wantText(w, w.WantList(xiamen, "").LeftOut, "assumed order")
+		w.Reverse(fuzhou, x.Reference)
 		w.WantList(fuzhou, "")
 		w.Reverse(fuzhou, x.Reference)
 		w.WantList(fuzhou, "400.00")

@@ -44,6 +44,9 @@ func (b *Book) nameList(at time.Time) string {
 }
 
 func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
+	if b.in.Format < ledger.FormatCorrections {
+		return nil, refuseUpgrade()
+	}
 	if b.in.Directory.HasLeft(b.in.Self) {
 		return nil, refuse("This region has left the federation. Its successor %s pays its transfers.",
 			"本统筹区已退出联盟，其划款由承继方 %s 支付。", b.in.Directory.Successor(b.in.Self))
@@ -99,7 +102,7 @@ func (b *Book) explainHold(t *ledger.OwnTransfer) bilingual.Text {
 	case b.sumAssumed(t) > 0:
 		return bilingual.Format("It may already have been paid. Match the statements of all paying accounts since %s. If "+
 			"the bank has no other debit and no pending order for it, cancel the assumed order %s.",
-			"可能已经支付。请匹配各付款账户自 %s 以来的对账单。如银行确认该划款没有其他扣款，也没有待执行的指令，请撤销推定指令 %s。",
+			"可能已经支付。请匹配各付款账户自 %s 以来的对账单。如银行确认该划款没有其他扣款，也没有待执行的指令，请取消推定指令 %s。",
 			date.Of(t.Of.At), NameOrder(t.Reference, 0))
 	case b.findAccount(t.Peer).Number == "":
 		return bilingual.Format("The directory has no bank account for the payee. Ask the federation authority to add it.",
@@ -141,7 +144,7 @@ func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 			continue
 		}
 		l.leaveOut(t, "The order %s of %s lacks a debit of %s. Match a current statement. Cancel the order only if the bank "+
-			"will never execute it.", "指令 %s（%s）尚有 %s 元未见扣款。请匹配最新的对账单。仅在银行确认不会执行时才可撤销该指令。",
+			"will never execute it.", "指令 %s（%s）尚有 %s 元未见扣款。请匹配最新的对账单。仅在银行确认不会执行时才可取消该指令。",
 			NameOrder(t.Reference, n), date.Of(o.At), t.Book.SumUnpaid(n))
 	}
 }

@@ -186,3 +186,15 @@ func TestListWarnsOfThePayeesDebt(t *testing.T) {
 		wantText(w, bank.MakeListTable(w.WantList(beijing, "500.00")), "still owes this region 400.00", reference)
 	})
 }
+
+// TestRemovedMemberStillPays: its account is recognized after it has left the directory.
+func TestRemovedMemberStillPays(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		w.Data.Members = slices.DeleteFunc(w.Data.Members, func(m federation.Member) bool { return m.Code == fuzhou })
+		w.Data.Pairs, w.Codes = nil, []federation.Region{beijing}
+		w.PublishDirectory()
+		w.Must(w.Match(beijing, beijing, entry("1", fuzhou, 400_00, reference)))
+		w.WantState(beijing, fuzhou, "confirmed 400.00")
+	})
+}

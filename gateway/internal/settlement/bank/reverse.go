@@ -33,8 +33,8 @@ func (o *Office) PlanReversal(ctx context.Context, id string) (*ledger.BookBank,
 			return reject("Nothing can be reversed for %.64q. Give a transfer's reference, the ID of a bank entry (b-…) or "+
 				"that of a canceled order, as gateway clearing show lists them. A payment stays as long as its return or its "+
 				"order's cancellation does.",
-				"%.64q 没有可冲正的内容。请按 gateway clearing show 所列，填写划款参考码、银行流水编号（b-…）或已撤销指令的编号。"+
-					"付款已被退回或其指令已撤销的，须先冲正该退回或撤销。", id)
+				"%.64q 没有可冲正的内容。请按 gateway clearing show 所列，填写划款参考码、银行流水编号（b-…）或已取消指令的编号。"+
+					"付款已被退回或其指令已取消的，须先冲正该退回或取消。", id)
 		}
 		return err
 	})
@@ -60,7 +60,7 @@ func (k *booking) restoreOrder(t *ledger.OwnTransfer, number int) error {
 	case reordered:
 		return refuse("The amount of the order %s has been ordered again. Stop the newer order at the bank, and cancel it "+
 			"first. If both were paid, ask the payee to return the excess.",
-			"指令 %s 的金额已再次列入清单。请先通知银行停止执行新指令，并将其撤销。如两笔均已支付，请收款方退回多付的款项。", NameOrder(t.Reference, number))
+			"指令 %s 的金额已再次列入清单。请先通知银行停止执行新指令，并将其取消。如两笔均已支付，请收款方退回多付的款项。", NameOrder(t.Reference, number))
 	case number == 0:
 		t.Book.Doubt, t.Book.Waived = true, 0
 	default:

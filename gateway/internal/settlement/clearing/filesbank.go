@@ -19,7 +19,7 @@ var bankWords = map[string]string{
 	bank.WhyNoReference: "无参考码", bank.WhyUnknown: "参考码不明", bank.WhyAccount: "对方账号不符", bank.WhyDoNotPay: "不得付款",
 	bank.WhySerial: "流水号已使用", bank.WhyTooMany: "流水过多", bank.WhySeveral: "多个参考码", bank.WhyAmount: "金额不符",
 	bank.WhyOpposite: "方向相反", bank.WhyRepeated: "金额重复", bank.WhyRest: "剩余部分", bank.WhyReversed: "已冲正",
-	admin.OrderUnpaid: "未扣款", admin.OrderPaid: "已扣款", admin.OrderCanceled: "已撤销",
+	admin.OrderUnpaid: "未扣款", admin.OrderPaid: "已扣款", admin.OrderCanceled: "已取消",
 }
 
 // listOwnTransfers lists this region's transfers of the month, and its open ones of other months.

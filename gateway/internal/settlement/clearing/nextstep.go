@@ -38,7 +38,7 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 			"Some transfers may already have been paid. Run gateway clearing match FILE with a current bank statement. If " +
 				"the bank has no other debit and no pending order for one, cancel its assumed order with gateway clearing assign.",
 			"部分划款可能已经支付。请用最新的银行对账单执行 gateway clearing match FILE。如银行确认某笔划款没有其他扣款，" +
-				"也没有待执行的指令，请用 gateway clearing assign 撤销其推定指令。",
+				"也没有待执行的指令，请用 gateway clearing assign 取消其推定指令。",
 		},
 		{
 			has(needsInquiry),

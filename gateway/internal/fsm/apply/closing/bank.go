@@ -24,18 +24,23 @@ func refuseChangedBank() state.Outcome {
 	}
 }
 
+// listAccounts leaves out the further accounts as long as a node may not know them.
+func (x *Tx) listAccounts(m *federation.Member) []string {
+	return slices.DeleteFunc(m.BankAccountNumbers(), func(number string) bool {
+		return x.Format < ledger.FormatCorrections && number != m.BankAccount().Number
+	})
+}
+
 // KeepFormerAccounts remembers each bank account that the next directory replaces.
 func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatCenter {
 		return
 	}
 	for _, m := range old.Members() {
-		now, _ := next.Member(m.Code)
-		gone, kept := []string{m.BankAccount().Number}, []string{now.BankAccount().Number}
-		if x.Format >= ledger.FormatCorrections {
-			gone, kept = m.BankAccountNumbers(), now.BankAccountNumbers()
+		gone := x.listAccounts(&m)
+		if now, listed := next.Member(m.Code); listed {
+			gone = slices.DeleteFunc(gone, func(number string) bool { return slices.Contains(x.listAccounts(now), number) })
 		}
-		gone = slices.DeleteFunc(gone, func(n string) bool { return n == "" || slices.Contains(kept, n) })
 		if len(gone) == 0 {
 			continue
 		}
