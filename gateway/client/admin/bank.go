@@ -139,7 +139,7 @@ const StatementMax = 8 << 20
 type StatementUpload struct {
 	File    []byte `json:"file"`
 	Mapping string `json:"mapping,omitempty"` // the text of a mapping file of the command clearing match
-	Keep    []int  `json:"keep,omitempty"`    // rows that become open entries although they do not seem to concern clearing
+	Keep    []int  `json:"keep,omitempty"`    // rows that become open entries although a match would skip them
 }
 
 // FileQuestion is a doubt about the meaning of an uploaded file.

@@ -37,7 +37,7 @@ type BankTransfer struct {
 	Entries   []string // all that have ever counted for it
 	Version   int      // rises with each change, and with each of this region's marks
 
-	Converted   bool         `record:"rare"` // otherwise the following fields are derived from the records of release 0.4.0
+	Converted   bool         `record:"rare"` // otherwise the other fields are derived from the records of release 0.4.0
 	Orders      []BankOrder  `record:"rare"` // their numbers begin with 1
 	Allocations []Allocation `record:"rare"`
 	Doubt       bool         `record:"rare"` // the transfer may have been paid beyond its orders

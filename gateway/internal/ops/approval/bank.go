@@ -5,6 +5,7 @@ package approval
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/money"
@@ -53,20 +54,28 @@ func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer)
 	}[s.Kind]
 }
 
-// listRisks lists what the approver must know about a decision that concerns a transfer.
-func listRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) []admin.Words {
-	var all []admin.Words
+// describeRisks says what the approver must know about a decision. t is nil if the request changes no such transfer.
+func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
+	var all admin.Words
 	add := func(applies bool, zh, en string, args ...any) {
 		if applies {
-			all = append(all, say(zh, en, args...))
+			w := say(zh, en, args...)
+			all = admin.Words{ZH: all.ZH + w.ZH, EN: strings.TrimSpace(all.EN + " " + w.EN)}
 		}
+	}
+	add(s.Kind == admin.AsOther && s.Transfer != "", "注意：流水 %q 可能是划款 %s 的付款或退回。如认定有误，该划款可能重复支付或漏付。",
+		"WARNING: the entry %q may pay or return transfer %s, which could then be paid twice or stay unpaid.",
+		e.Serial, s.Transfer)
+	if t == nil {
+		return all
 	}
 	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
 	if cancels && s.Order > 0 {
 		add(true, "取消指令 %s，其收款账号为 %q。", "The order %s to account %q is canceled.", order, t.Book.Orders[s.Order-1].Account)
 	}
 	add(cancels && s.Order == 0, "取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
-		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.", order)
+		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.",
+		order)
 	add(cancels && !s.Assumed, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
 	add(cancels && s.Assumed, "¥%s 转入推定指令，因为可能已被再次列入清单。",
 		"¥%s enters the assumed order, because it may already have been ordered again.", s.Freed)
@@ -134,11 +143,14 @@ func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 }
 
 func describeDirections(entries []ledger.BankEntry) admin.Words {
-	sums := map[bool]money.Amount{}
+	sums, open := map[bool]money.Amount{}, 0
 	for _, e := range entries {
-		sums[e.Incoming] += e.Amount
+		if sums[e.Incoming] += e.Amount; e.SumOpen() > 0 {
+			open++
+		}
 	}
-	return say("所列流水共支出 ¥%s，收入 ¥%s。", "The listed entries pay ¥%s and receive ¥%s.", sums[false], sums[true])
+	return say("所列流水共支出 ¥%s，收入 ¥%s。其中 %d 笔待处理。", "The listed entries pay ¥%s and receive ¥%s. Open entries: %d.",
+		sums[false], sums[true], open)
 }
 
 // describeSteps returns an item for each decision, and a fact for each one with a risk, since items can be cut off.
@@ -156,8 +168,9 @@ func describeSteps(c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer)
 	}
 	for _, s := range c.Steps {
 		e, t := entries[s.Entry], transfers[s.Transfer]
-		if items = append(items, item{s.Amount, describeStep(s, e, t)}); t != nil {
-			facts = append(facts, listRisks(s, e, t)...)
+		items = append(items, item{s.Amount, describeStep(s, e, t)})
+		if risks := describeRisks(s, e, t); risks.EN != "" {
+			facts = append(facts, risks)
 		}
 	}
 	return items, facts

@@ -41,7 +41,12 @@ func (k *booking) decide(d admin.BankDecision) error {
 			"its fee, other, or cancel.", "关于 %.64q 的决定无效。请选择 payment 并指明划款、return 并指明一条指令及手续费、other 或 cancel。", d.ID)
 	case d.As == admin.AsCancel:
 		return k.cancel(d.ID)
-	case e == nil || e.SumOpen() == 0:
+	case d.As == admin.AsReturn && d.Fee != "": // operators can state the fee again
+		if t, number := k.findOrder(d.Of[0].ID); t != nil {
+			k.release(t, func(a ledger.Allocation) bool { return a.Entry == d.ID && a.Order == number && a.Amount < 0 })
+		}
+	}
+	if e == nil || e.SumOpen() == 0 {
 		return reject("%.64q is no open bank entry. Give an ID (b-…) that gateway clearing show lists as unidentified. To "+
 			"change a decision, first reverse the entry.",
 			"%.64q 不是待处理的银行流水。请填写 gateway clearing show 中无法识别的流水编号（b-…）。如需更改决定，请先冲正该流水。", d.ID)
@@ -52,9 +57,28 @@ func (k *booking) decide(d admin.BankDecision) error {
 	case admin.AsReturn:
 		return k.assignReturn(e, d.Of[0].ID, d.Fee)
 	}
-	k.c.Steps = append(k.c.Steps, ledger.BankStep{Kind: admin.AsOther, Entry: e.ID, Amount: e.SumOpen()})
+	step := ledger.BankStep{Kind: admin.AsOther, Entry: e.ID, Amount: e.SumOpen()}
+	for _, t := range k.Transfers { // the approver is warned about the transfer that the entry resembles
+		if k.isOwed(t) && k.mayHavePaid(e, t) || e.Incoming != t.Incoming && k.isWithPeer(t, e) && k.mayReturn(e, t) {
+			step.Transfer = t.Reference
+		}
+	}
+	k.c.Steps = append(k.c.Steps, step)
 	k.changed[e.ID], e.Rest, e.Void = true, 0, e.Transfer == ""
 	return nil
+}
+
+// listOrders returns the unpaid orders of a payment list.
+func (b *Book) listOrders(list string) []admin.BankShare {
+	var all []admin.BankShare
+	for _, t := range b.Transfers {
+		for i, o := range t.Book.Orders {
+			if o.List == list && list != "" && t.Book.SumUnpaid(i+1) > 0 {
+				all = append(all, admin.BankShare{ID: NameOrder(t.Reference, i+1), Amount: t.Book.SumUnpaid(i + 1).String()})
+			}
+		}
+	}
+	return all
 }
 
 func (k *booking) assignPayment(e *ledger.BankEntry, shares []admin.BankShare) error {
@@ -95,7 +119,7 @@ func (k *booking) assignShare(e *ledger.BankEntry, s admin.BankShare, alone bool
 	}
 	switch exact := findUnpaid(t, amount); {
 	case err != nil || amount <= 0 || amount > e.SumOpen():
-		return reject("The entry %s has %s left, so it cannot give %.32s to %s. State each transfer's amount, such as 250.00.",
+		return reject("The entry %s has %s left, so it cannot give %.32s to %s. State each amount, such as 250.00.",
 			"流水 %s 尚余 %s 元，不能把 %.32s 元计入 %s。请写明每笔划款的金额，如 250.00。",
 			e.ID, e.SumOpen(), cmp.Or(s.Amount, amount.String()), s.ID)
 	case ordered != nil:

@@ -66,6 +66,7 @@ type Book struct {
 	naming    map[string][]*ledger.BankEntry // by their remark
 	open      []*ledger.BankEntry            // the oldest first
 	accounts  map[federation.Region][]string // present and former
+	lists     map[string]money.Amount        // what is unpaid of each, by its number
 }
 
 // ReadBook reads no archive. The Book is valid as long as v.
@@ -74,6 +75,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 		view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{},
 		transfers: map[string]*ledger.OwnTransfer{}, entries: map[string]*ledger.BankEntry{},
 		naming: map[string][]*ledger.BankEntry{}, accounts: map[federation.Region][]string{},
+		lists: map[string]money.Amount{},
 	}
 	var err, unread, undated error
 	b.began, undated = b.view.ListsBegan()
@@ -94,6 +96,9 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, t := range b.Transfers {
 		b.transfers[t.Reference] = t
 		b.convert(t)
+		for i, o := range t.Book.Orders {
+			b.lists[o.List] += t.Book.SumUnpaid(i + 1)
+		}
 		p := party{t.Of, t.From}
 		if t.Incoming {
 			p.region = t.To

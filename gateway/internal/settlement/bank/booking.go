@@ -54,6 +54,8 @@ func (b *Book) isRepeated(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
 	return slices.ContainsFunc(similar, func(old *ledger.BankEntry) bool {
 		edited := old.Transfer == t.Reference && old.Day == e.Day && old.Serial == e.Serial
 		return old.ID != e.ID && old.Incoming == e.Incoming && (old.Amount == e.Amount || edited)
+	}) || slices.ContainsFunc(t.Book.Allocations, func(a ledger.Allocation) bool { // a share of a batch
+		return a.Entry != e.ID && e.Incoming == t.Incoming && a.Amount == e.Amount
 	})
 }
 

@@ -26,11 +26,11 @@ func TestOperatorsStateTheFee(t *testing.T) {
 		for _, fee := range []string{"", ":5.01", ":-1", ":five"} {
 			wantText(w, w.Decide(fuzhou, "2", admin.AsReturn, order+fee), "is 5.00 less")
 		}
-		wantText(w, previewReversal(w, fuzhou, reference), "¥5.00 is recorded as the bank's fee")
+		wantText(w, previewReversal(w, reference), "¥5.00 is recorded as the bank's fee")
 		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, order+":0"))
-		wantText(w, previewReversal(w, fuzhou, w.FindTransfer(fuzhou, beijing).Entries[0].ID), "Nothing can be reversed")
+		wantText(w, previewReversal(w, w.FindTransfer(fuzhou, beijing).Entries[0].ID), "Nothing can be reversed")
 		second := w.WantList(fuzhou, "395.00").Payments[0].Order
-		wantText(w, previewReversal(w, fuzhou, order), "has been ordered again")
+		wantText(w, previewReversal(w, order), "has been ordered again")
 		w.Must(w.Decide(fuzhou, second, admin.AsCancel))
 		w.Reverse(fuzhou, order)
 		w.WantList(fuzhou, "")
@@ -49,7 +49,7 @@ func TestCancellationWaitsForTheDebits(t *testing.T) {
 		wantText(w, w.Decide(fuzhou, order, admin.AsCancel), "may have paid")
 		w.Must(w.Decide(fuzhou, "1", admin.AsPayment, reference))
 		wantText(w, w.Decide(fuzhou, "2", admin.AsReturn, order), "may still debit 300.00")
-		wantText(w, previewReversal(w, fuzhou, reference), "several unpaid orders or possible returns")
+		wantText(w, previewReversal(w, reference), "several unpaid orders or possible returns")
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", beijing, -300_00, reference)))
 		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, order+":0"))
 		w.WantList(fuzhou, "100.00")

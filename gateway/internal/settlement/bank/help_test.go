@@ -60,8 +60,9 @@ func wantText(w *countrytest.Country, got any, want ...string) {
 	}
 }
 
-// previewReversal returns what the approver would see, or the error.
-func previewReversal(w *countrytest.Country, at federation.Region, id string) any {
+// previewReversal returns what Fuzhou's approver would see, or the error.
+func previewReversal(w *countrytest.Country, id string) any {
+	const at = fuzhou
 	c, err := w.Regions[at].Bank().PlanReversal(w.T.Context(), id)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -53,11 +54,10 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 	}
 	l.Book, l.list.Region, l.list.Account = b, string(b.in.Self), b.findAccount(b.in.Self).Number
 	if slices.ContainsFunc(b.Transfers, func(t *ledger.OwnTransfer) bool { return b.sumListable(t) > 0 }) {
-		at := l.list.At
-		for len(b.listOrders(b.nameList(at))) > 0 {
-			at = at.Add(time.Second)
+		l.c, l.list.Number = new(ledger.Instruct), b.nameList(l.list.At)
+		if _, taken := b.lists[l.list.Number]; taken {
+			l.list.Number += "-" + strconv.Itoa(len(b.lists))
 		}
-		l.c, l.list.Number = new(ledger.Instruct), b.nameList(at)
 	}
 	for _, t := range b.Transfers {
 		if err := l.addTransfer(t); err != nil {
@@ -66,19 +66,6 @@ func (l *listing) plan(b *Book) (*ledger.Instruct, error) {
 	}
 	l.list.Total, l.list.Copy = l.total.String(), l.c == nil && l.total > 0
 	return l.c, nil
-}
-
-// listOrders returns the orders of a payment list.
-func (b *Book) listOrders(list string) []admin.BankShare {
-	var all []admin.BankShare
-	for _, t := range b.Transfers {
-		for i, o := range t.Book.Orders {
-			if o.List == list && list != "" {
-				all = append(all, admin.BankShare{ID: NameOrder(t.Reference, i+1), Amount: o.Amount.String()})
-			}
-		}
-	}
-	return all
 }
 
 func (l *listing) leaveOut(t *ledger.OwnTransfer, en, zh string, args ...any) {

@@ -53,12 +53,11 @@ type matching struct {
 	*booking
 
 	s           *bankfile.Statement
-	own, others []federation.Region     // own has this region and those that it has taken over
-	unconfirmed []*ledger.OwnTransfer   // by the payee or by bank entries
-	totals      map[string]money.Amount // of the lists with unpaid orders
-	beginnings  map[string]bool         // of the transfers' references
-	seen        map[string]int          // the rows by the IDs of their entries
-	loose       []*ledger.BankEntry     // the rows so far that count for no transfer
+	own, others []federation.Region // own has this region and those that it has taken over
+	byAmount    map[money.Amount][]*ledger.OwnTransfer
+	beginnings  map[string]bool     // of the transfers' references
+	seen        map[string]int      // the rows by the IDs of their entries
+	loose       []*ledger.BankEntry // the rows so far that count for no transfer
 }
 
 // PlanMatch returns the command that records a statement's entries about clearing, and the rows in keep. It has no
@@ -78,7 +77,8 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement, keep ...i
 
 func newMatching(k *booking, s *bankfile.Statement) *matching {
 	m := &matching{
-		booking: k, s: s, totals: map[string]money.Amount{}, beginnings: map[string]bool{}, seen: map[string]int{},
+		booking: k, s: s, byAmount: make(map[money.Amount][]*ledger.OwnTransfer), beginnings: map[string]bool{},
+		seen: map[string]int{},
 	}
 	for r := range k.accounts {
 		if r == k.in.Self || k.in.Successor(r) == k.in.Self {
@@ -88,13 +88,8 @@ func newMatching(k *booking, s *bankfile.Statement) *matching {
 		}
 	}
 	for _, t := range k.Transfers {
-		if k.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() {
-			m.unconfirmed = append(m.unconfirmed, t)
-		}
-		for i, o := range t.Book.Orders {
-			if unpaid := t.Book.SumUnpaid(i + 1); unpaid > 0 {
-				m.totals[o.List] += unpaid
-			}
+		for _, amount := range k.listAmounts(t) {
+			m.byAmount[amount] = append(m.byAmount[amount], t)
 		}
 		for n := monthLength; n < len(t.Reference); n++ {
 			m.beginnings[t.Reference[:n]] = true
@@ -182,7 +177,8 @@ func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	return "b-" + hex.EncodeToString(sum[:8])
 }
 
-// concernsClearing reports whether a row has a reference, or exactly an amount that this region waits for.
+// concernsClearing reports whether a row has a reference, or exactly one of a transfer's amounts. For a confirmed
+// transfer, it also needs the other region's account.
 func (m *matching) concernsClearing(e *ledger.BankEntry) bool {
 	t, named := m.transfers[e.Remark], m.s.Account != ""
 	switch {
@@ -191,11 +187,11 @@ func (m *matching) concernsClearing(e *ledger.BankEntry) bool {
 	case named && t != nil && m.IsInternal(t) && !m.isAccountOf(m.s.Account, m.in.Self):
 		return false // the other side's view of a transfer with a region that this one has taken over
 	}
-	return e.Remark != "" || !e.Incoming && slices.Contains(slices.Collect(maps.Values(m.totals)), e.Amount) ||
-		slices.ContainsFunc(m.unconfirmed, func(t *ledger.OwnTransfer) bool {
-			return m.hasAmount(e, t) && // nothing can come back before it may have been paid
-				(e.Incoming == t.Incoming || max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t))
-		})
+	return e.Remark != "" || slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
+		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
+		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
+			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))
+	})
 }
 
 func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
@@ -204,6 +200,9 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	id := m.nameEntry(row, whole)
 	if bare := m.nameEntry(row, nil); m.entries[id] == nil && m.entries[bare] != nil && m.seen[bare] == 0 {
 		id = bare // an earlier export lacked the remark
+	}
+	for n, first := 2, id; len(whole) == 0 && m.seen[id] != 0; n++ { // the fees of a batch can look alike
+		id = fmt.Sprintf("%s-%d", first, n)
 	}
 	e := cmp.Or(m.entries[id], &ledger.BankEntry{
 		ID: id, Serial: row.Serial, Day: row.Day, Incoming: row.Incoming, Amount: row.Amount, Account: row.Account,
@@ -229,12 +228,13 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 // matchEntry also looks at an open entry again, because the export or the directory may have lacked its account.
 func (m *matching) matchEntry(e *ledger.BankEntry) {
 	t, why := m.identify(e)
-	if m.entries[e.ID] == nil {
-		for _, earlier := range slices.Backward(m.loose) {
-			if earlier.Day == e.Day && earlier.Incoming != e.Incoming && len(e.After) < linksMax {
-				e.After = append(e.After, earlier.ID)
-			}
+	for _, earlier := range slices.Backward(m.loose) {
+		if earlier.Day == e.Day && earlier.Incoming != e.Incoming && len(e.After) < linksMax &&
+			!slices.Contains(e.After, earlier.ID) && !slices.Contains(earlier.After, e.ID) {
+			m.changed[e.ID], e.After = true, append(e.After, earlier.ID)
 		}
+	}
+	if m.entries[e.ID] == nil {
 		m.addEntry(e)
 		m.changed[e.ID], e.Why = true, why
 	}

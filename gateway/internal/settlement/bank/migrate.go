@@ -13,12 +13,9 @@ import (
 
 // convert gives each debit and each listed amount an order. The allocations stay as they are, and so do the balances.
 func (b *Book) convert(t *ledger.OwnTransfer) {
-	for _, a := range t.Book.Allocations {
-		if e := b.entries[a.Entry]; a.Undecided { // it is open work, although it counts until operators decide
-			e.Rest, e.Why = e.Amount, WhyAccount
-			if b.isWithPeer(t, e) {
-				e.Why = WhyOpposite
-			}
+	for i, a := range t.Book.Allocations {
+		if a.Undecided {
+			b.openUndecided(t, b.entries[a.Entry], t.Book.Allocations[i+1:])
 		}
 	}
 	if !t.Book.Converted && !t.Incoming {
@@ -27,6 +24,20 @@ func (b *Book) convert(t *ledger.OwnTransfer) {
 		b.convertLists(t)
 	}
 	t.Book.Converted = true
+}
+
+// openUndecided makes a return open work, although it counts until operators decide. A third party's credit that was
+// matched before a payment is its funding.
+func (b *Book) openUndecided(t *ledger.OwnTransfer, e *ledger.BankEntry, later []ledger.Allocation) {
+	if e.Rest, e.Why = e.Amount, WhyOpposite; b.isWithPeer(t, e) {
+		return
+	}
+	e.Why = WhyAccount
+	for _, a := range later {
+		if paid := b.entries[a.Entry]; paid.Day == e.Day && !slices.Contains(paid.After, e.ID) {
+			paid.After = append(paid.After, e.ID)
+		}
+	}
 }
 
 func refuseUpgrade() error {

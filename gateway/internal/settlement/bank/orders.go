@@ -127,21 +127,27 @@ func names(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
 	return slices.ContainsFunc(strings.Fields(e.Remark), func(r string) bool { return strings.HasPrefix(t.Reference, r) })
 }
 
-// hasAmount reports whether an entry has exactly the amount of a transfer, of its rest or of one of its orders.
-func (b *Book) hasAmount(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
+// listAmounts lists the amounts of a transfer, of its rest, of its orders, and of their lists as batches.
+func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 	amounts := []money.Amount{t.Amount, t.Amount - t.Book.SumAllocated(), b.available[t] - t.Book.SumOrdered()}
 	for i, o := range t.Book.Orders {
-		amounts = append(amounts, o.Amount, t.Book.SumUnpaid(i+1))
+		if amounts = append(amounts, o.Amount, t.Book.SumUnpaid(i+1)); o.List != "" && t.Book.SumUnpaid(i+1) > 0 {
+			amounts = append(amounts, b.lists[o.List])
+		}
 	}
-	return slices.Contains(amounts, e.SumOpen()) && e.Day >= date.Of(t.Of.At)
+	return amounts
+}
+
+// mayHavePaid reports whether an entry is an open debit with a transfer's reference or exactly one of its amounts.
+func (b *Book) mayHavePaid(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
+	return !e.Incoming && e.SumOpen() > 0 &&
+		(names(e, t) || slices.Contains(b.listAmounts(t), e.SumOpen()) && e.Day >= date.Of(t.Of.At))
 }
 
 // findOpenDebit returns the ID of an open entry that may have paid a transfer, or nothing.
 func (b *Book) findOpenDebit(t *ledger.OwnTransfer) string {
-	for _, e := range b.open {
-		if !e.Incoming && e.SumOpen() > 0 && (names(e, t) || b.hasAmount(e, t)) {
-			return e.ID
-		}
+	if at := slices.IndexFunc(b.open, func(e *ledger.BankEntry) bool { return b.mayHavePaid(e, t) }); at >= 0 {
+		return b.open[at].ID
 	}
 	return ""
 }

@@ -74,7 +74,7 @@ func TestUnnoticedReturnAlarmsBothRegions(t *testing.T) {
 		w.WantAlarms(beijing, ledger.AlarmTransferLate)
 		w.Reverse(fuzhou, w.ReadStatement(fuzhou).OtherBusiness[0].ID)
 		wantText(w, w.ReadStatement(fuzhou).Returnable, reference+"-1 400.00")
-		wantText(w, previewReversal(w, fuzhou, reference), countrytest.AccountOf(beijing), "has not confirmed",
+		wantText(w, previewReversal(w, reference), countrytest.AccountOf(beijing), "has not confirmed",
 			countrytest.AccountOf(stranger)+`", which does not belong`)
 		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, reference+"-1"))
 		w.WantList(fuzhou, "400.00")

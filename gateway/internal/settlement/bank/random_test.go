@@ -134,7 +134,7 @@ func (o *office) payList() {
 	for _, row := range list.Payments {
 		o.tell("list %s has %s over %s, copy %t", row.List, row.Order, row.Amount, list.Copy)
 		known := o.withdrawn[row.List] || o.sum(func(p *payment) bool { return p.list == row.List }) > 0
-		if !(list.Copy && known) && !o.oneIn(8) {
+		if (!list.Copy || !known) && !o.oneIn(8) {
 			o.payments = append(o.payments, &payment{order: row.Order, list: row.List, amount: o.ParseAmount(row.Amount)})
 		}
 	}
@@ -163,7 +163,8 @@ func (o *office) execute() {
 }
 
 func (o *office) sendBack() {
-	if p := pick(o, o.filter(func(p *payment) bool { return p.debit != "" && !p.arrived && p.credit == "" })...); p != nil {
+	p := pick(o, o.filter(func(p *payment) bool { return p.debit != "" && !p.arrived && p.credit == "" })...)
+	if p != nil {
 		p.credit = o.book(o.payer, pick(o, o.payee, stranger), p.amount-pick[money.Amount](o, 0, 0, 5_00),
 			pick(o, "退汇", "退汇"+o.reference))
 	}

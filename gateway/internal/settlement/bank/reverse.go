@@ -4,6 +4,7 @@ package bank
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"gongji/gateway/client/admin"
@@ -100,6 +101,14 @@ func (k *booking) reverseEntry(e *ledger.BankEntry) error {
 	return nil
 }
 
+// mayReturn reports whether an entry follows a transfer's payment, and has its reference or else its amount. What
+// another member sends is no return.
+func (b *Book) mayReturn(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
+	return slices.ContainsFunc(b.listReturnable(t, e), func(p returnable) bool {
+		return names(e, t) || e.Remark == "" && e.SumOpen() == p.paid
+	}) && (b.isWithPeer(t, e) || !b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...))
+}
+
 // listCancellations lists the decisions that reversing a transfer can mean.
 func (k *booking) listCancellations(t *ledger.OwnTransfer) []admin.BankDecision {
 	var all []admin.BankDecision
@@ -110,7 +119,7 @@ func (k *booking) listCancellations(t *ledger.OwnTransfer) []admin.BankDecision 
 			if fee := p.paid - e.SumOpen(); fee > 0 && fee <= p.paid/10 && !t.Incoming {
 				d.Fee = fee.String()
 			}
-			if names(e, t) || e.SumOpen() == p.paid {
+			if k.mayReturn(e, t) {
 				all = append(all, d)
 			}
 		}
