@@ -245,13 +245,7 @@ func startNight(t *testing.T) *night {
 			t.Error(err)
 		}
 	})
-	for _, name := range []string{"wrap", "word"} {
-		must(t, os.WriteFile(filepath.Join(n.staff, name), []byte("a synthetic passphrase: "+name), 0o600))
-	}
-	const officer = `{"registration": %s, "role": "security_officer"}`
-	officers := filepath.Join(n.staff, "officers.json")
-	list := fmt.Appendf(nil, `{"officers": [`+officer+`,`+officer+`]}`, n.enroll("chen"), n.enroll("zhou"))
-	must(t, os.WriteFile(officers, list, 0o600))
+	officers := n.writeOfficers()
 	n.session = topology.NewSession(plan, func(string) int { return 0 })
 	var all []topology.SessionNode
 	for i := range n.session.Regions {
@@ -277,6 +271,18 @@ func startNight(t *testing.T) *night {
 	}
 	n.desk = findLeader(t, n.session, "110000")
 	return n
+}
+
+// writeOfficers enrolls the first security officers, and returns the path of their file.
+func (n *night) writeOfficers() string {
+	for _, name := range []string{"wrap", "word"} {
+		must(n.t, os.WriteFile(filepath.Join(n.staff, name), []byte("a synthetic passphrase: "+name), 0o600))
+	}
+	const officer = `{"registration": %s, "role": "security_officer"}`
+	path := filepath.Join(n.staff, "officers.json")
+	list := fmt.Appendf(nil, `{"officers": [`+officer+`,`+officer+`]}`, n.enroll("chen"), n.enroll("zhou"))
+	must(n.t, os.WriteFile(path, list, 0o600))
+	return path
 }
 
 func (n *night) awaitReady(node topology.SessionNode) {

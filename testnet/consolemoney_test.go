@@ -4,13 +4,17 @@ package main_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
-	"net/http"
-	"slices"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+
 	"gongji/gateway/client/admin"
+	"gongji/gateway/config"
 	"gongji/testnet/topology"
 )
 
@@ -22,76 +26,209 @@ func (b *browser) uploadStatement(text string) {
 	b.click("#match")
 }
 
-// checkApprovalStep gives the page two waiting requests, because a testnet has no operators who could make them.
-func (b *browser) checkApprovalStep() {
-	b.t.Helper()
-	words := admin.Words{ZH: "li 申请匹配银行对账单。", EN: "li wants to match a bank statement."}
-	item := admin.WorkItem{Kind: "act", ID: "a-1", Target: "/admin/v1/clearing/match", Next: admin.Step{
-		Cause: words, Offers: []admin.Offer{{Act: "approve", Label: admin.Words{ZH: "批准", EN: "Approve"}}},
-	}}
-	other := item
-	other.ID, other.Target = "a-2", "/admin/v1/operators"
-	work, err := json.Marshal(admin.Work{Items: []admin.WorkItem{item, other}})
-	must(b.t, err)
-	b.await(`window.fetch = (real => (to, how) => to.endsWith("/work") ? Promise.resolve(new Response(%q)) : `+
-		`real(to, how))(fetch)`, work)
-	b.await(`dispatchEvent(new Event("refresh"))`)
-	b.await(`$("#step-approve #a-1 [data-act=approve]:enabled") && !$("#a-2")`)
+// clerk is the operator li on Beijing's Money page. The operator wang approves on the same page.
+type clerk struct {
+	*browser
+
+	wang              *browser
+	n                 *night
+	today, statement  string
+	january, february admin.ClearingTransfer // of 80.00 and 160.00, to the same region
 }
 
-// TestBankStatementInBrowser (R-39) follows a payment to its settlement, the payment list and a matched bank statement.
-func TestBankStatementInBrowser(t *testing.T) {
-	t.Parallel()
+// startClerk lets two months pass in which Beijing pays nothing. It then restarts only Beijing, with operators.
+func startClerk(t *testing.T) *clerk {
+	t.Helper()
 	start := noonNextYear(time.January, 31)
 	a := startAging(t, makeFolder(t, topology.Plan{}, start))
-	pair := a.pairs[slices.IndexFunc(a.pairs, func(p topology.Pair) bool { return p.Payer.Region != p.Visit })]
-	makeGrant(t, a.s, pair)
-	a.pay(pair)
-	a.run("advance", "--to", fmt.Sprint(start.Year(), "-02-03"))
-	at := slices.IndexFunc(a.s.Regions, func(r topology.SessionRegion) bool { return r.Code == pair.Payer.Region })
-	node, b := a.s.Regions[at].Nodes[0].Admin, startBrowser(t)
-	b.open(node + "/console/#/money")
-	b.see("#step-review", "应付：1 笔，¥80.00", "清算中心：北京")
-
-	b.await(`URL.createObjectURL = file => { window.saved = file; return "#/money" }`)
-	b.await(`document.createElement = (create => tag => Object.assign(create(tag), tag == "a" && ` +
-		`{ click() { window.savedAs = this.download } }))(document.createElement.bind(document))`)
-	b.click("#instruct")
-	b.await(`(await saved.text()).includes("sheet1.xml") && /^payments-\d+-\d+\.xlsx$/.test(savedAs)`)
-	b.see("main", "已下载 1 笔，合计 ¥80.00", "已列入清单")
-	b.click("#instruct")
-	b.see("#step-list", "副本")
-	b.await(`savedAs.endsWith("-COPY.xlsx")`)
-
-	var list admin.PaymentList
-	response, err := http.Post(node+"/admin/v1/clearing/instruct", "", nil)
-	must(t, err)
-	must(t, json.NewDecoder(response.Body).Decode(&list))
-	must(t, response.Body.Close())
-	paid := list.Payments[0]
-	row := func(serial, amount, remark string) string {
-		return fmt.Sprintf("%s,%s,甲类,%s,%s,%s,%s\n", list.Account, a.s.Today, amount, serial, paid.Account, remark)
-	}
-	const header, markup = "账号,记账日期,借贷标志,交易金额,流水号,对方账号,用途\n", "<marquee>B2</marquee>"
-	statement := header + row("B1", "80.00", paid.Reference) + row(markup, "5.00", "")
-	b.uploadStatement(statement)
-	b.see("#step-upload", "甲类")
-	b.takePictures("money-question")
-	b.await(`!![...document.querySelectorAll("#answers button")].find(e => /借|支出|debit/.test(e.innerText) && !e.click())`)
-	b.see("#step-upload", "已完成", "新增 2 笔")
-	b.see("main", "已匹配的银行流水", paid.Reference, "已付，待收款方确认", "无法识别的银行流水", markup, "往来余额")
-	b.see("#step-review", "尚未匹配完毕：0 笔")
-	b.await(`!$("marquee")`)
-	b.takePictures("money-matched")
-
-	b.open(node + "/console/#/money") // the browser remembers the answer
-	b.uploadStatement(statement)
-	b.see("#step-upload", "第 2 行", "此前已匹配")
-	b.act(`table:has(.mark.down)`, "reverse", "与清算无关")
-	b.await(`!$("main").innerText.includes("无法识别的银行流水")`)
-	b.click("#forget")
-	b.uploadStatement(statement)
-	b.await(`$("#answers")`)
-	b.checkApprovalStep()
+	makeGrant(t, a.s, a.pairs[0])
+	a.pay(a.pairs[0])
+	a.run("advance", "--no-upkeep", "--days", "1")
+	a.pay(a.pairs[0])
+	a.pay(a.pairs[0])
+	a.run("advance", "--no-upkeep", "--to", fmt.Sprint(start.Year(), "-03-03"))
 	a.interruptTestnet(t)
+	n := &night{t: t, layout: topology.Layout{Dir: a.dir}, staff: t.TempDir(), kill: map[string]func(){}}
+	officers := n.writeOfficers()
+	for _, id := range n.listOthers() {
+		c, err := config.Load(n.layout.Config(id))
+		must(t, err)
+		c.Operators.None, c.Operators.File = false, officers
+		c.Timing.Election = time.Second // no election only because the browser is busy
+		text, err := c.Encode()
+		must(t, errors.Join(err, os.WriteFile(n.layout.Config(id), text, 0o600)))
+		n.startNode(id)
+	}
+	for _, node := range a.s.Regions[0].Nodes {
+		n.awaitReady(node)
+	}
+	n.desk = findLeader(t, a.s, "110000")
+	n.admitStaff()
+	c := &clerk{browser: startBrowser(t), n: n, today: a.s.Today, statement: "账号,记账日期,借贷标志,交易金额,流水号,对方账号,用途\n"}
+	var s admin.Clearing
+	must(t, json.Unmarshal([]byte(n.runGateway("li", "clearing", "show", "-o", "json")), &s))
+	c.january, c.february = s.Unconfirmed[0], s.Rounds[0].Transfers[0]
+	c.wang = startBrowser(t)
+	for name, b := range map[string]*browser{"li": c.browser, "wang": c.wang} {
+		n.enter(b, name)
+		b.visit("money")
+	}
+	return c
+}
+
+func (b *browser) refresh() {
+	b.t.Helper()
+	b.await(`dispatchEvent(new Event("refresh"))`)
+}
+
+// book adds a row to the bank's statement.
+func (c *clerk) book(direction, amount, serial, account, remark string) {
+	own := topology.BankAccount("110000").Number
+	c.statement += strings.Join([]string{own, c.today, direction, amount, serial, account, remark}, ",") + "\n"
+}
+
+// approve has the second operator read the only waiting request, and approve it.
+func (c *clerk) approve(texts ...string) {
+	c.t.Helper()
+	c.await(`$("#step-approve [data-act=approve]:disabled")`)
+	c.wang.refresh()
+	c.wang.see("#step-approve", texts...)
+	c.wang.act("#step-approve", "approve", "已核对")
+	c.wang.see("#step-approve", "没有待复核")
+	c.refresh()
+	c.see("#step-approve", "没有待复核")
+}
+
+// decide presses one of an open entry's choices, adds its targets, and returns the selector of its controls.
+func (c *clerk) decide(serial, as string, targets ...string) string {
+	c.t.Helper()
+	c.await(`window.found = [...document.querySelectorAll(".decision")].find(e => `+
+		`e.closest("tr").cells[1].innerText == %q)?.id`, serial)
+	id, err := runAction(c.browser, chromedp.Evaluate[string]("found"))
+	must(c.t, err)
+	within := fmt.Sprintf("[id=%q] ", id)
+	c.click(within + "button[id^=" + as + "]")
+	for _, target := range targets {
+		c.enterValue(within+"select", "change", target)
+	}
+	return within
+}
+
+func (c *clerk) enterValue(selector, event, value string) {
+	c.t.Helper()
+	c.await(`(e => (e.value = %q, e.value && e.dispatchEvent(new Event(%q))))($(%q))`, value, event, selector)
+}
+
+func (c *clerk) submit(texts ...string) {
+	c.t.Helper()
+	c.act("main", "assign", "已向银行核实")
+	c.await(`!$("[aria-pressed=true]")`)
+	c.approve(texts...)
+}
+
+// undo reverses the first row that has a text.
+func (c *clerk) undo(text string) {
+	c.t.Helper()
+	c.await(`[...document.querySelectorAll("[data-act=reverse]:enabled")].find(e => `+
+		`e.closest("tr").innerText.includes(%q) && !e.click())`, text)
+	c.fillForm("dialog", "有误")
+	c.approve()
+}
+
+// wantList downloads the next payment list. An empty total means that there is none.
+func (c *clerk) wantList(total string, isCopy bool) {
+	c.t.Helper()
+	c.await(`window.savedAs = "", URL.createObjectURL = file => { window.saved = file; return "#/money" }`)
+	c.await(`HTMLAnchorElement.prototype.click = function () { window.savedAs = this.download }`)
+	c.click("#instruct")
+	c.await(`$("#instruct:enabled")`)
+	if total == "" {
+		c.see("#step-list", "未生成文件")
+		return
+	}
+	c.await(`/^payments-\d+-\d+(-COPY)?\.xlsx$/.test(savedAs) && (await saved.text()).includes("sheet1.xml")`)
+	c.await(`savedAs.includes("COPY") == %t`, isCopy)
+	c.see("#step-list", "合计 ¥"+total, map[bool]string{true: "副本：", false: "清单编号"}[isCopy])
+}
+
+// TestBankStatementInBrowser (R-34, R-39, R-42): two operators settle two months on the Money page alone, from an
+// account that has other business too. The payment lists order each amount once, and again only after its return.
+func TestBankStatementInBrowser(t *testing.T) {
+	t.Parallel()
+	const debit, credit, markup, bureau = "甲类", "贷", "<marquee>B4</marquee>", "7700000000000001"
+	c := startClerk(t)
+	january, february, payee := c.january.Reference, c.february.Reference, topology.BankAccount(c.january.Peer).Number
+	c.see("#step-review", "应付：2 笔，¥240.00", "清算中心：北京")
+
+	t.Log("an unrelated debit to the payee needs no approval, and blocks nothing")
+	c.book(debit, "987654.32", "B1", payee, "异地就医清算")
+	c.uploadStatement(c.statement)
+	c.see("#step-upload", debit)
+	c.await(`!![...document.querySelectorAll("#answers button")].find(e => /借|支出|debit/.test(e.innerText) && !e.click())`)
+	c.see("#step-upload", "已完成", "与清算无关 1 笔")
+	c.wantList("240.00", false)
+	c.wantList("240.00", true)
+
+	t.Log("the finance bureau's funding is no return, and one entry pays two months")
+	c.book(credit, "80.00", "B2", bureau, "财政拨款 "+january)
+	c.book(debit, "240.00", "B3", payee, january+" "+february)
+	c.book(debit, "5.00", markup, bureau, "")
+	c.enterValue("[name=keep]", "input", "5")
+	c.uploadStatement(c.statement) // the browser remembers the answer
+	c.approve("新增 3 笔")
+	c.await(`$(".decision") && !$("[aria-pressed=true], [data-act=assign]:enabled, marquee")`)
+	c.decide("B2", "other")
+	c.decide(markup, "other")
+	amount := c.decide("B3", "payment", january, february) + "input"
+	c.enterValue(amount, "input", "80.00")
+	c.see(".decision select", "整份付款清单")
+	c.do(chromedp.Reload())
+	c.await(`$(%q)?.value == "80.00"`, amount)
+	c.refresh()
+	c.takePictures("money-open")
+	c.submit(january, february, bureau)
+	c.see("#step-review", "尚未匹配完毕：0 笔")
+	c.see("main", "已匹配的银行流水", "已付，待收款方确认", "其他业务", "往来余额")
+	c.await(`!$(".decision") && !$("main").innerText.includes("撤回确认")`)
+	c.wantList("", false)
+
+	t.Log("one return has no reference, and is first taken for other business; another lacks a fee")
+	c.book(credit, "80.00", "B5", payee, "退汇 户名不符")
+	c.book(credit, "155.00", "B6", payee, "退汇 "+february)
+	c.uploadStatement(c.statement)
+	c.approve("新增 2 笔")
+	c.wantList("", false)
+	c.see(c.decide("B5", "other"), "对方账号属于收款方", "请先向银行核实")
+	c.enterValue(c.decide("B6", "return", february+"-1")+"input", "input", "5.00")
+	c.takePicture("money-return")
+	c.submit(payee, "¥5.00")
+	c.wantList("160.00", false)
+	c.undo("B5")
+	c.decide("B5", "return", january+"-1")
+	c.submit(january)
+	c.wantList("80.00", false)
+	c.see("#step-list", february)
+
+	c.cancelAndUndo()
+	c.click("#forget")
+	c.uploadStatement(c.statement)
+	c.await(`$("#answers")`)
+}
+
+// cancelAndUndo cancels both new orders and restores one. It then withdraws a confirmation by hand.
+func (c *clerk) cancelAndUndo() {
+	x := c.january
+	c.click("#cancel-" + x.Reference + "-2")
+	c.click("#cancel-" + c.february.Reference + "-2")
+	c.submit()
+	c.undo(x.Reference + "-2")
+	c.wantList("160.00", false)
+
+	c.n.runGateway("li", "clearing", "confirm", x.Round, "--peer", x.Peer, "--amount", x.Amount, "--reference", "B7")
+	c.n.postCorrections("li", topology.People()[2], 1) // the Money page must not show this request
+	c.refresh()
+	c.approve()
+	c.takePicture("money-orders")
+	c.undo("撤回确认")
+	c.wantList("240.00", true)
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -104,10 +105,10 @@ func TestBankCommands(t *testing.T) {
 	f.publishDirectory(addBankAccounts, home, origin)
 	bj.want("must end in", "clearing instruct --out", path("list.pdf"))
 	bj.want("specify a new file", "clearing instruct --out", path("missing/list.csv"))
-	bj.want(`total ¥1234.50.*field.\n$`, "clearing instruct --out", path("list.csv"))
+	bj.want(`total ¥1234.50.*field.\n(.*\n)?The list has the number .*\n$`, "clearing instruct --out", path("list.csv"))
 	reference := bj.want(`GR\d{18}`, "clearing show")
 	wantFile("list.csv", "\n,"+nameAccount(beijing)+"\t,310000\t,"+nameAccount(shanghai)+"\t,'=测试医保中心,测试银行,"+
-		reference+",1234.50\r\n")
+		reference+",1234.50,")
 	bj.want("! COPY", "clearing instruct --out", path("copy.xlsx"))
 	wantFile("copy.xlsx", "sheet1.xml")
 	bj.want("(?s)instructed 2.*Next step: When the bank", "clearing show")
@@ -120,7 +121,7 @@ func TestBankCommands(t *testing.T) {
 		bytes.Replace(makeBankStatement("甲类", reference), []byte("7.00"), []byte("7.O0"), 1), 0o600))
 	bj.want("export it from the bank again", "clearing match", path("damaged.csv"), "--mapping", path("bank.yaml"))
 	bj.want("(?s)Done: match.*1 are new.*counts for transfer "+reference, "clearing match", match...)
-	bj.want("Row 2: the entry =B1 was matched before", "clearing match", match...)
+	bj.want("nothing new.*1 were matched before", "clearing match", match...)
 	bj.want("(?s)bank entries.*=B1.*balances.*Wait for the payee", "clearing show")
 	bj.want("statement of", "clearing export --out", path("month.csv"))
 	wantFile("month.csv", ",'=B1,"+nameAccount(shanghai)+"\t,"+reference+",0.00,1234.50\r\n")
@@ -128,6 +129,12 @@ func TestBankCommands(t *testing.T) {
 	bj.want("--reason", "clearing reverse "+reference)
 	bj.want("Nothing can be reversed", "clearing reverse b-0 --reason wrong")
 	bj.want("Done: reverse a match", "clearing reverse --reason wrong "+reference)
+	entry := bj.want(`b-\w+`, "clearing show")
+	bj.want("no file was written|! COPY", "clearing instruct --out", path("open.csv"))
+	bj.want("Done", "clearing assign --reason checked "+entry+"=other "+reference+"-1=cancel")
+	bj.want("(?s)orders.*"+reference+"-1 [^\n]*canceled", "clearing show")
+	bj.want("(?s)other business.*"+entry, "clearing show")
+	bj.want("1 are new", "clearing match --keep 2 --keep 3", match...)
 	f.publishDirectory(func(d *federation.DirectoryData) {
 		for _, m := range d.Members {
 			for i, alias := range m.Aliases {
@@ -174,13 +181,13 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 		return string(home.want(staff[who], http.MethodGet, "/admin/v1/"+path, "", http.StatusOK))
 	}
 	until(t, "the accounts are in force", func() bool { return strings.Contains(get("li", "status"), `"version":2`) })
-	upload := func(file []byte, mapping string) string {
-		body, err := json.Marshal(admin.StatementUpload{File: file, Mapping: mapping})
+	upload := func(file []byte, mapping string, keep ...int) string {
+		body, err := json.Marshal(admin.StatementUpload{File: file, Mapping: mapping, Keep: keep})
 		f.require(err)
 		return string(body)
 	}
 	file := makeBankStatement("甲类", "")
-	for _, verb := range []string{"instruct", "match", "reverse"} {
+	for _, verb := range []string{"instruct", "match", "assign", "reverse"} {
 		home.want(staff["olga"], http.MethodPost, "/admin/v1/clearing/"+verb, upload(file, ""), http.StatusForbidden)
 	}
 	home.want(staff["li"], http.MethodPost, path, upload(make([]byte, admin.StatementMax+1), ""), 413)
@@ -197,7 +204,8 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 	file = append(file, nameAccount(beijing)+",20200101,乙类,1.00,B3,,\n"...)
 	asked.Question.Answers[at].Mapping = strings.Replace(asked.Question.Answers[at].Mapping, "甲类: debit",
 		"甲类: debit\n    乙类: skip", 1)
-	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping))
+	home.want(staff["li"], http.MethodPost, path, upload(file, asked.Question.Answers[at].Mapping), http.StatusOK)
+	id, digest := home.propose(staff["li"], path, upload(file, asked.Question.Answers[at].Mapping, 2))
 	if act := get("wang", "acts/"+id); !strings.Contains(act, "file_sm3") || !strings.Contains(act, "no_reference") ||
 		!strings.Contains(act, `rows_left_out\":1`) || !strings.Contains(act, "未处理的行: 4") ||
 		strings.Contains(get("li", "clearing"), "=B1") {
@@ -212,6 +220,45 @@ func TestUploadedStatementNeedsTwo(t *testing.T) {
 		if strings.Contains(kept, private) {
 			t.Errorf("the node keeps %s", private)
 		}
+	}
+	assignMost(t, home, staff)
+}
+
+// assignMost has one approval cover as many decisions as a request can have.
+func assignMost(t *testing.T, home *testNode, staff map[string]*member) {
+	t.Helper()
+	const path = "/admin/v1/clearing"
+	change := func(verb string, request any) {
+		body, err := json.Marshal(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		id, digest := home.propose(staff["li"], path+verb, string(body))
+		home.approve(staff["wang"], id, digest)
+	}
+	listOpen := func() []admin.BankEntry {
+		var s admin.Clearing
+		if err := json.Unmarshal(home.want(staff["li"], http.MethodGet, path, "", http.StatusOK), &s); err != nil {
+			t.Fatal(err)
+		}
+		return s.Unidentified
+	}
+	upload := admin.StatementUpload{File: []byte("记账日期,交易流水号,支出,收入,对方账号,附言\n")}
+	for row := 2; row <= admin.DecisionsMax; row++ {
+		upload.File = fmt.Appendf(upload.File, "%s,S%d,,%[2]d.00,7700000001,往来款\n", date.Of(time.Now()), row)
+		upload.Keep = append(upload.Keep, row)
+	}
+	change("/match", upload)
+	staff["li"].reason = "checked"
+	var all admin.Assignment
+	for _, e := range listOpen() {
+		all.Decisions = append(all.Decisions, admin.BankDecision{ID: e.ID, As: admin.AsOther})
+	}
+	home.want(staff["li"], http.MethodPost, path+"/assign", "{}", http.StatusBadRequest)
+	change("/assign", all)
+	log := home.want(staff["audrey"], http.MethodGet, "/admin/v1/audit/log", "", http.StatusOK)
+	if left := len(listOpen()); left > 0 || !regexp.MustCompile(`entries_assigned.*=other \+999`).Match(log) {
+		t.Errorf("%d entries are open, and the audit log has %s", left, log)
 	}
 }
 

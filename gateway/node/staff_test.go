@@ -33,6 +33,7 @@ type member struct {
 	passphrase string
 	card       operator.Registration
 	token      string
+	reason     string // sent with each call
 }
 
 // enrolled keeps each member for all tests, because hashing a passphrase takes long.
@@ -65,6 +66,7 @@ func (p *testNode) callAs(who *member, method, path, body string) (int, []byte) 
 	q := httptest.NewRequestWithContext(p.f.t.Context(), method, path, strings.NewReader(body))
 	if who != nil {
 		q.Header.Set("Authorization", "Bearer "+who.token)
+		q.Header.Set("Gongji-Reason", who.reason)
 	}
 	if body != "" {
 		q.Header.Set("Content-Type", "application/json")

@@ -229,11 +229,15 @@ func (c *calendar) wantSettled(code string) admin.ClearingTransfer {
 	return s.Rounds[0].Transfers[0]
 }
 
-// reverseAndConfirm takes back Shanghai's match, and assigns the bank entry again by its serial number.
+// reverseAndConfirm takes back Shanghai's match twice. It assigns the entry by its ID, and then by its serial number.
 func (c *calendar) reverseAndConfirm() {
 	const code = "310000"
 	page, x := c.page(clearingPage, "Bank entries that need work"), c.wantSettled(code)
-	c.run("", c.in(code, fill(c.t, page.command("clearing reverse"), "REFERENCE", x.Reference)))
+	reverse := c.in(code, fill(c.t, page.command("clearing reverse"), "ENTRY", x.Entries[0].ID))
+	c.run("", reverse)
+	c.run("", c.in(code, fill(c.t, page.command("clearing assign"), "ENTRY", x.Entries[0].ID, "REFERENCE", x.Reference)))
+	c.wantSettled(code)
+	c.run("", reverse)
 	if now := c.readStatement(code, 0).Rounds[0].Transfers[0]; now.State != admin.TransferPaid || now.Settled != "0.00" {
 		c.t.Errorf("after the reversal: %+v", now)
 	}
@@ -290,14 +294,16 @@ func (f *federation) renewCenter() {
 	f.retry("", f.as(operator, f.beijing.nodes[0], page.command("gateway clearing run")))
 }
 
-// matchUnderDualControl (R-39) matches a statement whose only entry has no reference, and takes that entry out.
+// matchUnderDualControl (R-39) keeps a row that a match has skipped, and then calls it other business.
 func (f *federation) matchUnderDualControl() {
-	steps := f.page(clearingPage, "Monthly procedure")
+	steps, work := f.page(clearingPage, "Monthly procedure"), f.page(clearingPage, "Bank entries that need work")
 	f.write("bank-statement.csv", "记账日期,交易流水号,支出,收入,对方账号,附言\n"+f.today()+",S1,,12.00,9999000000310000,往来款\n")
-	f.withApproval(f.beijing, operator, secondOperator, steps.command("clearing match"), steps.command("acts approve"))
+	f.awaitOutput(operator, steps.command("clearing match"), "nothing new")
+	f.withApproval(f.beijing, operator, secondOperator, fill(f.t, work.command("--keep"), "12", "2"),
+		steps.command("acts approve"))
 	entry := f.awaitOutput(operator, steps.command("clearing show"), `(b-\w+) .* no_reference`)
-	f.byOperators(f.beijing,
-		fill(f.t, f.page(clearingPage, "Bank entries that need work").command("clearing reverse"), "REFERENCE", entry))
+	f.byOperators(f.beijing, fill(f.t, work.command("clearing assign"), "ENTRY=payment:REFERENCE", entry+"=other"))
+	f.awaitOutput(operator, steps.command("clearing show"), "(?s)other business.*"+entry)
 	f.do(operator, "gateway clearing run")
 }
 

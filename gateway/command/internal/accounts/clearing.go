@@ -25,10 +25,11 @@ import (
 type ClearingCommands struct {
 	Show     clearingShow     `cmd:"" help:"Show a month's positions, transfers and uncleared items."`
 	Export   clearingExport   `cmd:"" help:"Export a month's signed statement, or its movements."`
-	Instruct clearingInstruct `cmd:"" help:"Write the payment list, or a copy with the rows that may have been paid."`
+	Instruct clearingInstruct `cmd:"" help:"Write the next payment list, or else a copy of the unpaid orders."`
 	Match    clearingMatch    `cmd:"" help:"Match a bank statement with this region's transfers (dual control)."`
-	Reverse  clearingReverse  `cmd:"" help:"Reverse a wrong match or a returned transfer (dual control)."`
-	Confirm  clearingConfirm  `cmd:"" help:"Confirm that this region paid or received a transfer (dual control)."`
+	Assign   clearingAssign   `cmd:"" help:"Say what open bank entries are, or cancel orders (dual control)."`
+	Reverse  clearingReverse  `cmd:"" help:"Undo a match, a decision or a confirmation (dual control)."`
+	Confirm  clearingConfirm  `cmd:"" help:"Confirm by hand that a transfer was paid or received (dual control)."`
 	Clear    clearingRun      `cmd:"" name:"run" help:"Clear the closed days of past months now."`
 	Accept   clearingAccept   `cmd:"" help:"Accept a do-not-pay round or settlement, or a correction (dual control)."`
 	Reject   clearingReject   `cmd:"" help:"Discard a do-not-pay round. Its days become due again (dual control)."`

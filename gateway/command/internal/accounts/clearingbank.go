@@ -47,8 +47,8 @@ func (c *clearingInstruct) Run(ctx context.Context, p *cli.Program) error {
 	_, err = f.Write(list.File)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(c.Out), cli.RefuseWith(
-			"the list was recorded, but not saved: run the command again with another file, and pay from that copy",
-			"清单已登记但未能保存：请换一个文件重新执行，并按该副本付款"))
+			"the list was not saved: run the command again with another file, and pay only rows that the bank has never had",
+			"清单未能保存：请换一个文件重新执行，并只支付从未提交给银行的各行"))
 	}
 	return printList(p, &list, c.Out)
 }
@@ -68,6 +68,9 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 			ZH: "本统筹区没有待付划款，未生成文件。请查看 gateway clearing show。",
 		})
 	}
+	if list.Number != "" && len(list.Payments) > 0 {
+		say(bilingual.Format(listNumberEN, listNumberZH, list.Number, list.Payments[0].Day))
+	}
 	if list.Copy {
 		say(bilingual.Text{
 			EN: "! COPY: these transfers may already have been paid. Ask the bank before you pay any of them.",
@@ -78,6 +81,9 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 		if x.AccountChanged {
 			say(bilingual.Format(accountChangedEN, accountChangedZH, x.Payee, x.Account))
 		}
+	}
+	for _, why := range list.Warnings {
+		say(bilingual.Text{EN: "! " + why.EN, ZH: "! " + why.ZH})
 	}
 	for _, why := range list.LeftOut {
 		say(bilingual.Text{EN: "! LEFT OUT: " + why.EN, ZH: "! 未列入：" + why.ZH})
@@ -91,6 +97,8 @@ func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 const (
 	listSavedEN      = "%s: transfers %d, total ¥%s. Put each reference in the bank's remark field."
 	listSavedZH      = "%s：划款 %d 笔，合计 ¥%s。请将每笔的参考码填入银行附言。"
+	listNumberEN     = "The list has the number %s and the date %s."
+	listNumberZH     = "清单编号为 %s，日期为 %s。"
 	accountChangedEN = "! ACCOUNT CHANGED: region %s now has the account %s. Verify it by phone before you pay."
 	accountChangedZH = "! 账户已变更：统筹区 %s 的账号现为 %s。付款前请电话核实。"
 )
@@ -101,6 +109,7 @@ type clearingMatch struct {
 	FileChoice
 
 	File string `arg:"" help:"Statement of the region's bank account, as the bank exported it."`
+	Keep []int  `placeholder:"ROW" help:"Also keep this row of the file as an open entry. Repeatable."`
 }
 
 // Run settles the questions about the file here. The node then reads the file with the same decisions.
@@ -128,16 +137,57 @@ func (c *clearingMatch) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	act := cli.RemoteAct{Remote: c.Remote, OutputFlag: c.OutputFlag, Reason: c.Reason}
-	return postBooking(ctx, p, &act, "/match", admin.StatementUpload{File: content, Mapping: string(decisions)})
+	upload := admin.StatementUpload{File: content, Mapping: string(decisions), Keep: c.Keep}
+	return postBooking(ctx, p, &act, "/match", upload)
+}
+
+type clearingAssign struct {
+	cli.RemoteAct
+
+	Decision []string `arg:"" help:"ENTRY=payment:TARGET[:AMOUNT],…, ENTRY=return:ORDER[:FEE], ENTRY=other, ORDER=cancel."`
+}
+
+// Run submits all decisions for one approval.
+func (c *clearingAssign) Run(ctx context.Context, p *cli.Program) error {
+	var all admin.Assignment
+	for _, text := range c.Decision {
+		d, ok := parseDecision(text)
+		if !ok {
+			return cli.UsageErrorf("%q is not a decision: see the forms in gateway help clearing assign", text)
+		}
+		all.Decisions = append(all.Decisions, d)
+	}
+	return postBooking(ctx, p, &c.RemoteAct, "/assign", all)
+}
+
+// parseDecision checks only the form. The node checks the IDs and amounts.
+func parseDecision(text string) (admin.BankDecision, bool) {
+	id, rest, _ := strings.Cut(text, "=")
+	as, targets, hasTargets := strings.Cut(rest, ":")
+	d := admin.BankDecision{ID: id, As: as}
+	if !hasTargets {
+		return d, as == admin.AsOther || as == admin.AsCancel
+	}
+	for share := range strings.SplitSeq(targets, ",") {
+		target, amount, hasAmount := strings.Cut(share, ":")
+		if target == "" || hasAmount && amount == "" {
+			return d, false
+		}
+		if as == admin.AsReturn {
+			d.Fee, amount = amount, ""
+		}
+		d.Of = append(d.Of, admin.BankShare{ID: target, Amount: amount})
+	}
+	return d, as == admin.AsPayment || as == admin.AsReturn && len(d.Of) == 1
 }
 
 type clearingReverse struct {
 	cli.RemoteAct
 
-	ID string `arg:"" help:"Reference of a transfer, or ID of a bank entry (b-…), from gateway clearing show."`
+	ID string `arg:"" help:"Bank entry (b-…), canceled order or transfer's reference, from gateway clearing show."`
 }
 
-// Run takes back a match or a confirmation.
+// Run takes back a match, a decision or a confirmation.
 func (c *clearingReverse) Run(ctx context.Context, p *cli.Program) error {
 	return postBooking(ctx, p, &c.RemoteAct, "/reverse", admin.Reversal{ID: c.ID})
 }

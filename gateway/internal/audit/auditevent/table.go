@@ -134,6 +134,8 @@ var Groups = []Group{
 			row("day_corrected", "{operator} approved the correction of day {object}.", "{operator} 批准了业务日 {object} 的更正。"),
 			row("transfers_instructed", "{operator} exported a payment list: {object}.", "{operator} 导出了付款清单：{object}。"),
 			row("statement_matched", "{operator} matched the bank statement of {object}.", "{operator} 匹配了 {object} 的银行对账单。"),
+			row("entries_assigned", "{operator} assigned bank entries or canceled orders: {object}.",
+				"{operator} 认定了银行流水或取消了付款指令：{object}。"),
 			row("match_reversed", "{operator} reversed the match of {object}.", "{operator} 冲正了 {object} 的匹配。"),
 			row("irregular_paid", "{operator} recorded the irregular item {object} as paid.",
 				"{operator} 将异常项 {object} 记为已付。"),

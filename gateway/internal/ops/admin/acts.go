@@ -44,6 +44,12 @@ type change struct {
 	request any
 }
 
+// isEmpty reports whether a change is a statement with nothing new, which needs no log entry and no approval.
+func (c *change) isEmpty() bool {
+	b, ok := c.command.(*ledger.BookBank)
+	return ok && b.Kind == ledger.BookMatch && len(b.Entries) == 0
+}
+
 // encodeRequest writes what a change has read from its call's body.
 func encodeRequest(request any) ([]byte, error) {
 	if request == nil {
@@ -73,7 +79,7 @@ func (s *Server) makeChange(w http.ResponseWriter, q *http.Request, r *route) (a
 		}
 		return nil, markUnapplied(w, err)
 	}
-	if anonymous {
+	if anonymous || c.isEmpty() {
 		return s.applyChange(q.Context(), c)
 	}
 	body, err := encodeRequest(c.request)

@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"strconv"
 	"time"
 
 	"gongji/gateway/client/admin"
@@ -30,6 +31,8 @@ const (
 	// rowErrorsMax is how many errors of a statement a response lists.
 	rowErrorsMax = 20
 	matchCommand = "clearing match"
+	// assignmentMax allows several shares in each decision, and fits into an approval request.
+	assignmentMax = admin.DecisionsMax * 512
 )
 
 // instructTransfers writes the file before it records the list, so that no failure in between uses up the original.
@@ -62,7 +65,8 @@ type matchRequest struct {
 	SM3   string `json:"file_sm3"`
 	Bytes int    `json:"file_bytes"`
 	// LeftOut counts the rows that the mapping has skipped.
-	LeftOut int `json:"rows_left_out,omitempty"`
+	LeftOut int   `json:"rows_left_out,omitempty"`
+	Keep    []int `json:"rows_kept,omitempty"`
 
 	skipped []string // see listSkipped
 }
@@ -85,7 +89,7 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.Exchange.Clearer().Bank().PlanMatch(q.Context(), &statement)
+	c, err := s.Exchange.Clearer().Bank().PlanMatch(q.Context(), &statement, in.Keep...)
 	if err != nil {
 		return nil, refuseClearing(err)
 	}
@@ -93,7 +97,7 @@ func (s *Server) matchStatement(w http.ResponseWriter, q *http.Request) (*change
 	return &change{
 		event: "statement_matched", object: c.From.String() + "/" + c.Until.String(), command: c,
 		request: matchRequest{
-			SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File), LeftOut: about.LeftOut.Count,
+			SM3: hex.EncodeToString(sum[:]), Bytes: len(in.File), LeftOut: about.LeftOut.Count, Keep: in.Keep,
 			skipped: about.ListForApproval(admin.SkippedMax),
 		},
 	}, nil
@@ -197,4 +201,25 @@ func (s *Server) reverseMatch(w http.ResponseWriter, q *http.Request) (*change, 
 		return nil, refuseClearing(err)
 	}
 	return &change{event: "match_reversed", object: in.ID, command: c, request: in}, nil
+}
+
+func (s *Server) assignEntries(w http.ResponseWriter, q *http.Request) (*change, error) {
+	if err := requireType(q, "application/json"); err != nil {
+		return nil, err
+	}
+	var in admin.Assignment
+	if decodeBody(w, q, assignmentMax, &in) != nil || len(in.Decisions) == 0 {
+		return nil, refuseWith(code.InvalidRequest,
+			"The request is invalid or larger than 500 KiB. Send a JSON object with 1 to 1,000 items in the field decisions.",
+			"请求无效或超过 500 KiB。请发送 JSON 对象，并在 decisions 字段中提供 1 至 1000 项决定。")
+	}
+	c, err := s.Exchange.Clearer().Bank().PlanDecisions(q.Context(), in.Decisions)
+	if err != nil {
+		return nil, refuseClearing(err)
+	}
+	object := in.Decisions[0].ID + "=" + in.Decisions[0].As
+	if more := len(in.Decisions) - 1; more > 0 {
+		object += " +" + strconv.Itoa(more)
+	}
+	return &change{event: "entries_assigned", object: object, command: c, request: in}, nil
 }

@@ -310,9 +310,12 @@ func listRoles(d operator.Duty) []string {
 func (s *Server) applyChange(ctx context.Context, c *change) (any, error) {
 	var out state.Outcome
 	var err error
-	if c.event == "" {
+	switch {
+	case c.isEmpty():
+		s.queueLine(ctx, s.newLine(ctx, c.event, c.object, auditlog.ResultDone))
+	case c.event == "":
 		out, err = s.proposeCommand(ctx, c.command)
-	} else {
+	default:
 		out, err = s.proposeAudited(ctx, c.event, c.object, c.command)
 	}
 	if err != nil {

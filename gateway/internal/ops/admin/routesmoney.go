@@ -223,9 +223,9 @@ func (s *Server) listBankRoutes() []route {
 		{
 			pattern: "POST /admin/v1/clearing/instruct", needs: dutyOperate, handler: s.instructTransfers,
 			summary: words{
-				EN: "Returns the payment list and marks its transfers as instructed. Rows that may have been paid " +
-					"are in a `copy`. `?format=xlsx` or `?format=csv` adds the `file` in base64.",
-				ZH: "返回付款清单，并将其中的划款标记为已列入清单。可能已经支付的行是副本（`copy`）。`?format=xlsx` 或 `?format=csv` " +
+				EN: "Returns the payment list and records its rows as orders. If nothing is new, it returns the " +
+					"unpaid orders as a `copy`. `?format=xlsx` or `?format=csv` adds the `file` in base64.",
+				ZH: "返回付款清单，并将各行登记为付款指令。没有新款项时，返回未付指令的副本（`copy`）。`?format=xlsx` 或 `?format=csv` " +
 					"会附上 base64 编码的文件（`file`）。",
 			},
 		},
@@ -233,16 +233,27 @@ func (s *Server) listBankRoutes() []route {
 			pattern: "POST /admin/v1/clearing/match", needs: dutyOperate, change: s.matchStatement, bodyMax: uploadMax,
 			summary: words{
 				EN: "Matches a bank statement (`file`, in base64) with the transfers. Status 422 lists the file's `problems` " +
-					"and may have a `question`. To answer it, repeat the call with that answer's `mapping`.",
+					"and may have a `question`. To answer it, repeat the call with that answer's `mapping`. `keep` lists " +
+					"other rows to keep as open entries. If nothing is new, the status is 200 and no approval is needed.",
 				ZH: "将银行对账单（`file`，base64 编码）与划款匹配。状态码 422 会列出文件的问题（`problems`），并可能附带提问（`question`）。" +
-					"回答时，请带上所选答案的 `mapping` 再次调用。",
+					"回答时，请带上所选答案的 `mapping` 再次调用。`keep` 列出另需处理的行号。没有新流水时返回 200，无须复核。",
+			},
+		},
+		{
+			pattern: "POST /admin/v1/clearing/assign", needs: dutyOperate, reason: true, change: s.assignEntries,
+			summary: words{
+				EN: "Applies up to 1,000 `decisions` together. Each has the `id` of an open entry or an order, and `as` " +
+					"(`payment`, `return`, `other` or `cancel`). `of` lists what is paid or returned (`id`, optional " +
+					"`amount`). `fee` is what the bank has kept of a return.",
+				ZH: "一并执行至多 1000 项决定（`decisions`）。每项包含待处理流水或付款指令的 `id`，以及 `as`（`payment`、`return`、" +
+					"`other` 或 `cancel`）。`of` 列出所付或所退的对象（`id`，可选的 `amount`）。`fee` 是银行从退回款中扣收的手续费。",
 			},
 		},
 		{
 			pattern: "POST /admin/v1/clearing/reverse", needs: dutyOperate, reason: true, change: s.reverseMatch,
 			summary: words{
-				EN: "Reverses a match or a confirmation. `id` is a transfer's reference or the ID of a bank entry.",
-				ZH: "冲正一次匹配或确认。`id` 为划款的参考码或银行流水编号。",
+				EN: "Undoes a match, a decision or a confirmation. `id` names a bank entry, a canceled order or a transfer.",
+				ZH: "冲正一次匹配、决定或确认。`id` 为银行流水、已取消的付款指令或划款。",
 			},
 		},
 	}

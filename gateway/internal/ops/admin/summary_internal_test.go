@@ -74,6 +74,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"retention/delete":         {&ledger.OrderDeletion{Through: ledger.ArchiveMarks{Payments: 7}}, "archives: 1 to 7"},
 		"clearing/confirm":         {&ledger.MarkTransfers{ID: "r1"}, "transfer of clearing round r1"},
 		"clearing/match":           {book(ledger.BookMatch), "WARNING: it is unidentified (wrong_account). Export"},
+		"clearing/assign":          {book(ledger.BookAssign), "(count 1, sum ¥9.00)"},
 		"clearing/reverse":         {book(ledger.BookReverse), "reverse a match (count 1, sum ¥9.00)"},
 		"clearing/accept":          {judge(ledger.RoundAccepted), "accept clearing round r1 (count 1, sum ¥7.00)"},
 		"clearing/reject":          {judge(ledger.RoundRejected), "reject clearing round r1"},

@@ -50,6 +50,12 @@ declare namespace api {
     archived?: number;
     partial?: boolean;
   }
+  interface BankDecision {
+    id: string;
+    as: string;
+    of?: BankShare[];
+    fee?: string;
+  }
   interface BankEntry {
     id: string;
     serial: string;
@@ -61,6 +67,22 @@ declare namespace api {
     transfer?: string;
     why?: string;
     void?: boolean;
+    whole?: string;
+    fee?: string;
+  }
+  interface BankOrder {
+    id: string;
+    list?: string;
+    at?: string;
+    account?: string;
+    amount: string;
+    paid: string;
+    state: string;
+    assumed?: boolean;
+  }
+  interface BankShare {
+    id: string;
+    amount?: string;
   }
   interface Caller {
     node: string;
@@ -144,6 +166,8 @@ declare namespace api {
     disputes?: ClearingDispute[];
     balances?: ClearingBalance[];
     unidentified?: BankEntry[];
+    other_business?: BankEntry[];
+    returnable?: Record<string, BankShare[]>;
   }
   interface ClearingBalance {
     peer: string;
@@ -250,6 +274,8 @@ declare namespace api {
     settled?: string;
     issue?: string;
     entries?: BankEntry[];
+    orders?: BankOrder[];
+    listable?: string;
   }
   interface Contact {
     region: string;
@@ -380,6 +406,9 @@ declare namespace api {
     amount: string;
     part?: boolean;
     account_changed?: boolean;
+    order?: string;
+    list?: string;
+    day?: string;
   }
   interface MaskedPerson {
     id_number: string;
@@ -492,6 +521,8 @@ declare namespace api {
     total: string;
     left_out?: Words[];
     file?: unknown[];
+    number?: string;
+    warnings?: Words[];
   }
   interface PeerTotals {
     movements: number;

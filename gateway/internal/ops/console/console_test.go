@@ -27,7 +27,7 @@ func TestTypes(t *testing.T) {
 	known, all := readTypes(t, "../../../client", "../../../client/admin"), map[string]string{}
 	for _, name := range []string{
 		"Overview", "Caller", "Findings", "Persons", "Work", "AuditLines", "Act", "Days", "Clearing", "Recovery",
-		"Citizen", "PaymentList", "Problems",
+		"Citizen", "PaymentList", "Problems", "BankDecision",
 		"TrafficReport",
 	} {
 		known.declareType(ast.NewIdent(name), all)

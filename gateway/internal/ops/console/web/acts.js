@@ -18,6 +18,7 @@ import { formatTime, say, t } from "./words.js";
  * @property {boolean} [two] a second person must approve it
  * @property {string} [role] that it requires; without: operator
  * @property {boolean} [leaderless] it works without a leader
+ * @property {() => void} [done] is called when the node has accepted it
  * @property {string} [obstacle] why it is unavailable, apart from the role and the leader
  */
 
@@ -140,10 +141,7 @@ async function confirmAct(act) {
       act.two &&
         drawNote(
           "unknown",
-          t(
-            "另一名操作员在“未结事项”中批准后才生效。",
-            "The action takes effect when another operator approves it on the Open work page.",
-          ),
+          t("另一名操作员批准后才生效。", "The action takes effect when another operator approves it."),
         ),
       drawReason(""),
       failure,
@@ -168,6 +166,7 @@ async function performAct(act, reason) {
   const answer = await callNode(act.method ?? "POST", act.path, reason, act.body && JSON.parse(act.body));
   // An approval succeeds even if what was approved is then refused.
   if (isDecision(act) && answer.status >= 400) throw new Error(explainRefusal(answer.result));
+  act.done?.();
   state.notice =
     act.label +
     (answer?.expires_in_seconds

@@ -1,6 +1,5 @@
 // Money: whether the days agree, who pays whom for the month, and what is held now.
 
-import { drawAct } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import {
@@ -26,7 +25,7 @@ const attendedFor = 120e3; // each call counts as a use of the session, so a pag
 const answer = new Answer();
 let loaded = 0;
 
-/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { act: import("../acts.js").Act }} Cell */
+/** @typedef {string | { yuan: string | undefined } | { level: string, text: string } | { id: string } | { control: HTMLElement }} Cell */
 /** @typedef {{ title: string, header: string[], rows: Cell[][], empty?: string, below?: import("../dom.js").Child }} Table */
 
 const isAttended = () => (state.caller?.role || "observer") === "observer" || Date.now() - state.used < attendedFor;
@@ -269,7 +268,7 @@ function putProblemsFirst(rows) {
 /** @param {Cell} cell */
 function drawCell(cell) {
   if (typeof cell === "string") return cell;
-  if ("act" in cell) return drawAct(cell.act);
+  if ("control" in cell) return cell.control;
   if ("id" in cell) return h("span.id", {}, cell.id);
   return "yuan" in cell
     ? h("span.time", {}, formatMoney(cell.yuan))
@@ -279,7 +278,7 @@ function drawCell(cell) {
 /** A negative amount goes as a number, or it would be taken for a formula. @param {Cell} cell */
 function exportCell(cell) {
   if (typeof cell === "string") return cell;
-  if ("act" in cell) return "";
+  if ("control" in cell) return "";
   if ("id" in cell) return cell.id;
   if ("text" in cell) return cell.text;
   return cell.yuan?.startsWith("-") ? Number(cell.yuan) : cell.yuan;

@@ -1,8 +1,10 @@
 // The tables of the Money page that follow a transfer to the bank, and those about the clearing center.
 
+import { drawAct } from "../acts.js";
 import { h } from "../dom.js";
 import { drawCommand } from "../parts.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
+import { drawChoice, drawChoices, drawSubmission } from "./moneydecide.js";
 
 /** @typedef {import("./money.js").Cell} Cell */
 /** @typedef {import("./money.js").Table} Table */
@@ -16,28 +18,39 @@ export const listSums = (s) => [{ yuan: s.payable }, { yuan: s.receivable }, { y
 export const listOwnTransfers = (c) =>
   [...(c.unconfirmed ?? []), ...(c.rounds ?? []).flatMap((r) => r.transfers)].filter((x) => x.reference);
 
-/** @type {(id: string, effect: string) => Cell} */
-const offerReversal = (id, effect) => ({
-  act: {
+/** @type {(id: string, effect: string, label?: string) => Cell} */
+const offerReversal = (id, effect, label = t("冲正", "Undo")) => ({
+  control: drawAct({
     name: "reverse",
-    label: t("冲正", "Reverse"),
+    label,
     subject: id,
     effect,
     path: "/admin/v1/clearing/reverse",
     body: JSON.stringify({ id }),
     two: true,
-  },
+  }),
 });
+
+/** Amounts are added in fen, so that no rounding occurs. */
+export const parseFen = (yuan = "0") => BigInt(yuan.replace(".", ""));
+
+/** Only a confirmation by hand settles more than the bank entries do. @param {api.ClearingTransfer} x */
+function isConfirmedByHand(x) {
+  const moved = (x.entries ?? [])
+    .filter((e) => !e.void)
+    .reduce((sum, e) => sum + (parseFen(e.amount) + parseFen(e.fee)) * (e.incoming === !!x.incoming ? 1n : -1n), 0n);
+  return !!(x.incoming ? x.received : x.paid) && moved < parseFen(x.settled);
+}
 
 /** @type {(x: api.ClearingTransfer) => Cell} */
 function judgeTransfer(x) {
   const problem = new Map([
     ["partial", t("未付足", "Paid in part")],
     ["double", t("多付", "Overpaid")],
-    ["returned", t("已被退回", "Returned")],
+    ["returned", t("可能被退回", "Possibly returned")],
   ]).get(x.issue ?? "");
   if (x.state === "do_not_pay") return { level: "down", text: t("不得付款", "Do not pay") };
-  if (x.issue) return { level: "down", text: problem ?? x.issue };
+  if (x.issue) return { level: x.issue === "partial" ? "warn" : "down", text: problem ?? x.issue };
   if (x.possibly_paid)
     return { level: "down", text: t("可能已付，请先匹配对账单", "Possibly paid: match a statement") };
   const [day, part] = [formatTime(x.instructed).slice(0, 10), formatMoney(x.available)];
@@ -65,8 +78,8 @@ export function tabulateTransfers(c) {
       ? t(`${nameRegion(x.peer)}（承继 ${region}）`, `${nameRegion(x.peer)} (for ${region})`)
       : nameRegion(region);
   const effect = t(
-    "撤回本统筹区对该笔划款的匹配或确认。请先向银行核实，因为该划款可能再次列入付款清单。",
-    "This takes back this region's match or confirmation. Ask the bank first, because the transfer can go on a payment list again.",
+    "撤回本统筹区的手工确认。请先向银行核实款项确未划转。",
+    "This withdraws the confirmation by hand. Check with the bank first that the money has not moved.",
   );
   return {
     title: t(
@@ -91,7 +104,7 @@ export function tabulateTransfers(c) {
       { id: x.round },
       { id: x.reference ?? "" },
       { yuan: x.settled },
-      x.issue || x.settled !== "0.00" ? offerReversal(x.reference ?? "", effect) : "—",
+      isConfirmedByHand(x) ? offerReversal(x.reference ?? "", effect, t("撤回确认", "Withdraw")) : "—",
     ]),
     empty: c.rounds
       ? t("本区无须划款。", "This region has no transfer to make or receive.")
@@ -109,9 +122,8 @@ export function tabulateTransfers(c) {
   };
 }
 
-/** @type {(title: string, about: string, entries: api.BankEntry[], judge: (e: api.BankEntry) => Cell) => Table} */
-function tabulateEntries(title, about, entries, judge) {
-  const effect = t("该笔银行流水将不再计入。", "This bank entry will no longer count.");
+/** @type {(title: string, about: string, entries: api.BankEntry[], describe: (e: api.BankEntry) => Cell[]) => Table} */
+function tabulateEntries(title, about, entries, describe) {
   return {
     title,
     header: [
@@ -129,9 +141,47 @@ function tabulateEntries(title, about, entries, judge) {
       { id: e.account ?? "—" },
       { yuan: e.incoming ? e.amount : undefined },
       { yuan: e.incoming ? undefined : e.amount },
-      judge(e),
-      e.void ? t("已冲正", "Reversed") : offerReversal(e.id, effect),
+      ...describe(e),
     ]),
+  };
+}
+
+/** @type {(own: api.ClearingTransfer[]) => Table} */
+function tabulateOrders(own) {
+  const effect = t(
+    "该指令将恢复有效，其退回流水（如有）将重新待处理。",
+    "The order will count again. If it has a return, that entry will be open again.",
+  );
+  /** @type {(o: api.BankOrder) => Cell[]} */
+  const describe = (o) => {
+    if (o.state === "canceled") return [{ level: "off", text: t("已取消", "Canceled") }, offerReversal(o.id, effect)];
+    if (o.state === "paid") return [{ level: "good", text: t("已付", "Paid") }, "—"];
+    const text = o.assumed
+      ? t("推定指令，可能已付", "Assumed, possibly paid")
+      : t("尚未匹配到全额扣款", "Not fully matched");
+    return [{ level: "warn", text }, { control: drawChoice(o, "cancel", t("取消", "Cancel")) }];
+  };
+  return {
+    title: t("付款指令", "Orders"),
+    header: [
+      t("指令", "Order"),
+      t("清单", "List"),
+      t("收款方", "To"),
+      t("金额", "Amount"),
+      t("已付", "Paid"),
+      t("状态", "Status"),
+      t("操作", "Action"),
+    ],
+    rows: own.flatMap((x) =>
+      (x.orders ?? []).map((o) => [
+        { id: o.id },
+        { id: o.list ?? "—" },
+        nameRegion(x.peer ?? x.to),
+        { yuan: o.amount },
+        { yuan: o.paid },
+        ...describe(o),
+      ]),
+    ),
   };
 }
 
@@ -144,27 +194,33 @@ export function tabulateBank(c) {
     ["do_not_pay", t("该划款不得付款", "The transfer must not be paid")],
     ["serial_used", t("流水号已用于其他划款", "Serial number used for another transfer")],
     ["too_many", t("该划款的流水过多", "Too many entries for the transfer")],
+    ["several_references", t("有多个参考码", "Several references")],
+    ["wrong_amount", t("金额不符", "Different amount")],
+    ["opposite", t("与划款方向相反", "Opposite direction")],
+    ["repeated", t("该金额已出现过", "Repeated amount")],
+    ["reversed", t("已冲正", "Undone")],
+    ["rest", t("尚未分配的余额", "Unallocated rest")],
   ]);
-  const unidentified = tabulateEntries(
-    t("无法识别的银行流水", "Unidentified bank entries"),
-    t("原因", "Reason"),
-    c.unidentified ?? [],
-    (e) => ({ level: "down", text: `${reasons.get(e.why ?? "") ?? e.why} ${e.remark ?? ""}`.trim() }),
-  );
-  unidentified.below = h(
-    "p.muted",
-    {},
-    t(
-      "属于某笔划款的，请用其流水号执行 gateway clearing confirm；与清算无关的，请冲正。",
-      "If an entry belongs to a transfer, run gateway clearing confirm with its serial number. Otherwise, reverse it.",
-    ),
-  );
-  const matched = tabulateEntries(
-    t("已匹配的银行流水", "Matched bank entries"),
-    t("附言参考码", "Reference"),
-    listOwnTransfers(c).flatMap((x) => x.entries ?? []),
-    (e) => ({ id: e.transfer ?? "" }),
-  );
+  const own = listOwnTransfers(c);
+  const entries = [...(c.unidentified ?? [])].sort((a, b) => a.day.localeCompare(b.day));
+  const unpaid = own.flatMap((x) => x.orders ?? []).filter((o) => o.state === "unpaid");
+  const open = tabulateEntries(t("待处理的银行流水", "Open bank entries"), t("原因", "Reason"), entries, (e) => [
+    { level: "down", text: `${reasons.get(e.why ?? "") ?? e.why} ${e.remark ?? ""}`.trim() },
+    { control: drawChoices(e, c, own) },
+  ]);
+  open.below = drawSubmission([...entries, ...unpaid]);
+  const orders = { ...tabulateOrders(own), below: unpaid.length > 0 && drawSubmission([...entries, ...unpaid]) };
+  const effect = t("整笔银行流水将重新待处理。", "The whole bank entry will be open again.");
+  /** @type {(e: api.BankEntry) => Cell[]} */
+  const describe = (e) => [
+    { id: (e.transfer ?? e.remark ?? "—") + (e.fee ? t(`，手续费 ¥${e.fee}`, `, fee ¥${e.fee}`) : "") },
+    e.why === "returned" ? t("已退回", "Returned") : offerReversal(e.id, effect),
+  ];
+  const reference = t("附言参考码", "Reference");
+  // An undecided return of release 0.4.0 is also open. Reversing it would call it other business.
+  const allocated = own.flatMap((x) => x.entries ?? []).filter((e) => !entries.some((o) => o.id === e.id && !o.whole));
+  const matched = tabulateEntries(t("已匹配的银行流水", "Matched bank entries"), reference, allocated, describe);
+  const other = tabulateEntries(t("其他业务", "Other business"), reference, c.other_business ?? [], describe);
   const balances = {
     title: t("往来余额（正数为对方应付）", "Balances (positive if the counterparty owes this region)"),
     header: [
@@ -184,7 +240,7 @@ export function tabulateBank(c) {
     header: [t("对方", "Peer"), t("批次", "Round"), ...nameSums()],
     rows: (c.cleared_later ?? []).map((p) => [nameRegion(p.peer), { id: p.round ?? "" }, ...listSums(p.sums)]),
   };
-  return [unidentified, matched, balances, later].filter((table) => table.rows.length > 0);
+  return [open, orders, matched, other, balances, later].filter((table) => table.rows.length > 0);
 }
 
 /** @type {(c: api.Clearing) => Table[]} */

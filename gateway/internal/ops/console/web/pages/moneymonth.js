@@ -3,11 +3,11 @@
 import { drawOffers, drawSummary } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
-import { drawForm, drawGuarded, drawNote, drawSection, explainObstacle } from "../parts.js";
+import { drawField, drawForm, drawGuarded, drawNote, drawSection, explainObstacle } from "../parts.js";
 import { saveFile } from "../sheet.js";
 import { nodeAddress, redraw } from "../state.js";
 import { formatMoney, formatTime, nameRegion, say, t } from "../words.js";
-import { listOwnTransfers } from "./moneybank.js";
+import { listOwnTransfers, parseFen } from "./moneybank.js";
 
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {{ refused?: api.Problems, done?: api.ActSummary }} Match Without either, it waits for approval. */
@@ -21,15 +21,17 @@ const list = new Answer();
 const match = new Answer();
 /** The statement in base64, for as long as it has a question. It may name persons, so it is never stored. */
 let statement = "";
+/** The rows of that statement to keep as open entries. @type {number[] | undefined} */
+let keep;
 
 const refresh = () => dispatchEvent(new Event("refresh"));
 const findInput = () => /** @type {HTMLInputElement | null} */ (document.getElementById("statement"));
 /** @param {{ busy: boolean }} call */
 const explainWait = (call) => explainObstacle({ roles: ["operator"] }) || (call.busy ? t("处理中…", "Working…") : "");
 
-/** Adds amounts in fen, so that no rounding occurs. @param {api.ClearingTransfer[]} transfers */
+/** @param {api.ClearingTransfer[]} transfers */
 function describeSum(transfers) {
-  const fen = String(transfers.reduce((sum, x) => sum + BigInt(x.amount.replace(".", "")), 0n)).padStart(3, "0");
+  const fen = String(transfers.reduce((sum, x) => sum + parseFen(x.amount), 0n)).padStart(3, "0");
   const sum = formatMoney(`${fen.slice(0, -2)}.${fen.slice(-2)}`);
   return t(`${transfers.length} 笔，${sum}`, `${sum} (transfers: ${transfers.length})`);
 }
@@ -76,6 +78,7 @@ function drawList(l) {
           "p",
           {},
           t(`已下载 ${payments.length} 笔，合计 ${total}。`, `Downloaded ${total} (transfers: ${payments.length}).`),
+          l.number && h("small", {}, t("清单编号：", "List number: "), `${l.number} · ${formatTime(l.at)}`),
         ),
     l.copy &&
       drawNote(
@@ -96,6 +99,7 @@ function drawList(l) {
           ),
         ),
       ),
+    l.warnings?.map((why) => drawNote("warn", say(why))),
     l.left_out?.map((why) => drawNote("warn", t("未列入：", "Left out: "), say(why))),
   ];
 }
@@ -106,8 +110,8 @@ function drawDownload() {
       "p.muted",
       {},
       t(
-        "按清单付款，并将参考码填入银行附言。可能已付的款项只会出现在副本中。",
-        "Pay the list, and put each reference in the bank's remark field. Rows that may be paid come as a copy.",
+        "按清单付款，并将参考码填入银行附言。没有新款项时，下载的是未付指令的副本。",
+        "Pay the list, and put each reference in the bank's remark field. If nothing is new, you get a copy of the unpaid orders.",
       ),
     ),
     drawGuarded(
@@ -138,7 +142,7 @@ function readFile(file) {
 /** The answers are remembered only once the node has accepted a file with them. @type {(mapping: string) => Promise<Match>} */
 async function sendStatement(mapping) {
   try {
-    const answer = await callNode("POST", "/admin/v1/clearing/match", "", { file: statement, mapping });
+    const answer = await callNode("POST", "/admin/v1/clearing/match", "", { file: statement, mapping, keep });
     if (mapping) localStorage.setItem(mappingKey, mapping);
     statement = "";
     findInput()?.form?.reset();
@@ -158,12 +162,14 @@ async function awaitMatch(call) {
   refresh();
 }
 
-function uploadStatement() {
+/** @param {Record<string, string>} values */
+function uploadStatement(values) {
   const file = findInput()?.files?.[0];
   if (!file || explainWait(match)) return;
   awaitMatch(
     readFile(file).then((content) => {
       statement = content;
+      keep = values.keep?.match(/\d+/g)?.map(Number);
       return sendStatement(localStorage.getItem(mappingKey) ?? "");
     }),
   );
@@ -219,6 +225,11 @@ function drawUpload() {
         t("银行导出的原始对账单", "The statement as the bank exported it"),
         h("input", { id: "statement", type: "file", required: true }),
       ),
+      drawField(
+        t("另需处理的行号，如批量付款或退回（可选）", "Other rows to keep, such as a batch or a return (optional)"),
+        "keep",
+        { placeholder: "12, 15", pattern: "[0-9,，、 ]*" },
+      ),
       h(
         "div.buttons",
         {},
@@ -249,8 +260,8 @@ function drawApprovals(work) {
         "p.muted",
         {},
         t(
-          "没有待复核的清算申请。上传的对账单须由另一名操作员批准。",
-          "No clearing request is waiting. Another operator must approve each uploaded statement.",
+          "没有待复核的清算申请。新的流水和决定须由另一名操作员批准。",
+          "No clearing request is waiting. Another operator must approve new entries and decisions.",
         ),
       ),
     acts.map((item) =>
