@@ -22,6 +22,9 @@ func (o *Office) PlanDecisions(ctx context.Context, decisions []admin.BankDecisi
 			if err := k.decide(d); err != nil {
 				return err
 			}
+			if d.As == admin.AsPayment { // the rest of a batch still equals the rest of its list
+				k.sumLists()
+			}
 		}
 		return nil
 	})
@@ -41,9 +44,12 @@ func (k *booking) decide(d admin.BankDecision) error {
 			"its fee, other, or cancel.", "关于 %.64q 的决定无效。请选择 payment 并指明划款、return 并指明一条指令及手续费、other 或 cancel。", d.ID)
 	case d.As == admin.AsCancel:
 		return k.cancel(d.ID)
-	case d.As == admin.AsReturn && d.Fee != "": // operators can state the fee again
-		if t, number := k.findOrder(d.Of[0].ID); t != nil {
-			k.release(t, func(a ledger.Allocation) bool { return a.Entry == d.ID && a.Order == number && a.Amount < 0 })
+	case d.As == admin.AsReturn: // operators can state a higher fee later
+		t, number := k.findOrder(d.Of[0].ID)
+		if fee, err := money.ParseOffice(d.Fee); t != nil && err == nil {
+			k.release(t, func(a ledger.Allocation) bool {
+				return a.Entry == d.ID && a.Order == number && a.Amount < 0 && a.Fee < fee
+			})
 		}
 	}
 	if e == nil || e.SumOpen() == 0 {
@@ -57,15 +63,19 @@ func (k *booking) decide(d admin.BankDecision) error {
 	case admin.AsReturn:
 		return k.assignReturn(e, d.Of[0].ID, d.Fee)
 	}
+	k.assignOther(e)
+	return nil
+}
+
+func (k *booking) assignOther(e *ledger.BankEntry) {
 	step := ledger.BankStep{Kind: admin.AsOther, Entry: e.ID, Amount: e.SumOpen()}
 	for _, t := range k.Transfers { // the approver is warned about the transfer that the entry resembles
-		if k.isOwed(t) && k.mayHavePaid(e, t) || e.Incoming != t.Incoming && k.isWithPeer(t, e) && k.mayReturn(e, t) {
+		if !t.Incoming && t.Book.SumAllocated() < t.Amount && k.mayHavePaid(e, t) || k.mayReturn(e, t) {
 			step.Transfer = t.Reference
 		}
 	}
 	k.c.Steps = append(k.c.Steps, step)
 	k.changed[e.ID], e.Rest, e.Void = true, 0, e.Transfer == ""
-	return nil
 }
 
 // listOrders returns the unpaid orders of a payment list.
@@ -117,17 +127,18 @@ func (k *booking) assignShare(e *ledger.BankEntry, s admin.BankShare, alone bool
 	} else if alone && (amount <= 0 || amount > e.SumOpen()) {
 		amount = e.SumOpen()
 	}
-	switch exact := findUnpaid(t, amount); {
+	switch exact, isCut := findUnpaid(t, amount), alone && s.Amount == "" && amount < e.SumOpen(); {
 	case err != nil || amount <= 0 || amount > e.SumOpen():
 		return reject("The entry %s has %s left, so it cannot give %.32s to %s. State each amount, such as 250.00.",
 			"流水 %s 尚余 %s 元，不能把 %.32s 元计入 %s。请写明每笔划款的金额，如 250.00。",
 			e.ID, e.SumOpen(), cmp.Or(s.Amount, amount.String()), s.ID)
-	case ordered != nil:
+	case ordered != nil || unpaid == 0 || len(t.Book.Orders) == 1:
+	case isCut || exact == 0 && amount != unpaid:
+		return reject("The transfer %s has several orders, and the entry %s fits no unpaid one. Name its order. For a "+
+			"payment that was sent twice, name the original order.",
+			"划款 %s 有多条指令，流水 %s 与未付指令的金额均不符。请指明其指令；重复发出的付款，请指明原指令。", s.ID, e.ID)
 	case exact > 0:
 		orders = []int{exact}
-	case len(orders) > 1 && amount < unpaid:
-		return reject("The transfer %s has several unpaid orders, and none has %s. Name the order that the entry %s pays.",
-			"划款 %s 有多条未付指令，金额均不是 %s 元。请指明流水 %s 支付的是哪一条。", s.ID, amount, e.ID)
 	}
 	k.pay(t, e, amount, orders...)
 	return nil

@@ -75,7 +75,6 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 		view: v.Live(), in: in, available: map[*ledger.OwnTransfer]money.Amount{},
 		transfers: map[string]*ledger.OwnTransfer{}, entries: map[string]*ledger.BankEntry{},
 		naming: map[string][]*ledger.BankEntry{}, accounts: map[federation.Region][]string{},
-		lists: map[string]money.Amount{},
 	}
 	var err, unread, undated error
 	b.began, undated = b.view.ListsBegan()
@@ -96,9 +95,6 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, t := range b.Transfers {
 		b.transfers[t.Reference] = t
 		b.convert(t)
-		for i, o := range t.Book.Orders {
-			b.lists[o.List] += t.Book.SumUnpaid(i + 1)
-		}
 		p := party{t.Of, t.From}
 		if t.Incoming {
 			p.region = t.To
@@ -108,6 +104,7 @@ func ReadBook(v ledger.View, in ledger.InForce) (*Book, error) {
 	for _, transfers := range groups {
 		b.shareFunds(transfers)
 	}
+	b.sumLists()
 	b.open = b.listEntries(func(e *ledger.BankEntry) bool { return e.SumOpen() > 0 })
 	return b, cmp.Or(err, unread, undated)
 }
@@ -156,13 +153,13 @@ func (b *Book) readAccounts() error {
 	if b.in.Directory == nil {
 		return nil
 	}
-	b.accounts[b.in.Self] = nil
+	for _, m := range b.in.Directory.Members() {
+		b.accounts[m.Code] = nil
+	}
 	for _, t := range b.Transfers {
-		for _, side := range []federation.Region{t.From, t.To} {
-			b.accounts[side] = nil
-			for r := range b.in.Directory.Successors(side) {
-				b.accounts[r] = nil
-			}
+		b.accounts[t.From], b.accounts[t.To] = nil, nil
+		for r := range b.in.Directory.Successors(t.From) {
+			b.accounts[r] = nil
 		}
 	}
 	for region := range b.accounts {

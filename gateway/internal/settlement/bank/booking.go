@@ -43,22 +43,6 @@ func (o *Office) planBooking(ctx context.Context, kind string, work func(*bookin
 	})
 }
 
-// isRepeated reports whether a transfer has had an entry's amount or row before. An entry's ID depends on the export's
-// columns, so only a person can tell a second payment from a second export.
-func (b *Book) isRepeated(t *ledger.OwnTransfer, e *ledger.BankEntry) bool {
-	similar := slices.Concat(b.naming[t.Reference], slices.DeleteFunc(slices.Clone(b.naming[""]),
-		func(old *ledger.BankEntry) bool { return old.Day != e.Day || old.Transfer == "" }))
-	for _, id := range t.Book.Entries {
-		similar = append(similar, b.entries[id])
-	}
-	return slices.ContainsFunc(similar, func(old *ledger.BankEntry) bool {
-		edited := old.Transfer == t.Reference && old.Day == e.Day && old.Serial == e.Serial
-		return old.ID != e.ID && old.Incoming == e.Incoming && (old.Amount == e.Amount || edited)
-	}) || slices.ContainsFunc(t.Book.Allocations, func(a ledger.Allocation) bool { // a share of a batch
-		return a.Entry != e.ID && e.Incoming == t.Incoming && a.Amount == e.Amount
-	})
-}
-
 // allocate gives a part of an entry's open amount to a transfer.
 func (k *booking) allocate(t *ledger.OwnTransfer, e *ledger.BankEntry, a ledger.Allocation) {
 	step := ledger.BankStep{

@@ -122,17 +122,18 @@ func (b *Book) lacksMark(t *ledger.OwnTransfer) bool {
 
 // returnable is a payment that an entry can return.
 type returnable struct {
-	id   string // of its order, or the reference at the payee
-	paid money.Amount
+	id     string // of its order, or the reference at the payee
+	paid   money.Amount
+	listed bool // its order was recorded first, so a match has kept the credits that precede it
 }
 
 func (b *Book) listReturnable(t *ledger.OwnTransfer, e *ledger.BankEntry) []returnable {
 	var all []returnable
 	for n := range len(t.Book.Orders) + 1 {
 		if paid := b.sumReturnable(t, n, e); paid > 0 && t.Incoming {
-			all = append(all, returnable{t.Reference, paid})
+			all = append(all, returnable{t.Reference, paid, false})
 		} else if paid > 0 {
-			all = append(all, returnable{NameOrder(t.Reference, n), paid})
+			all = append(all, returnable{NameOrder(t.Reference, n), paid, t.Book.Orders[n-1].List != ""})
 		}
 	}
 	return all

@@ -21,23 +21,6 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// Why an entry is open. The words are part of the operators' API.
-const (
-	WhyNoReference = "no_reference"
-	WhyUnknown     = "unknown_reference"
-	WhySeveral     = "several_references"
-	WhyAccount     = "wrong_account" // the other account is not that of the transfer's other region
-	WhyAmount      = "wrong_amount"
-	WhyOpposite    = "opposite" // the other region has moved it against the transfer's direction
-	WhyRepeated    = "repeated"
-	WhyDoNotPay    = "do_not_pay"
-	WhySerial      = "serial_used" // operators have confirmed another transfer with this entry
-	WhyTooMany     = "too_many"
-	WhyRest        = "rest"     // only a part of it is allocated
-	WhyReversed    = "reversed" // operators have undone its match or their decision
-	WhyReturned    = "returned" // release 0.4.0 has taken it out as a payment or its return less a fee
-)
-
 const (
 	// monthLength is the length of a reference's prefix and month. Less of a cut reference is not recognized.
 	monthLength = len(ledger.SettlementPrefix + "2611")
@@ -177,23 +160,6 @@ func (m *matching) nameEntry(row *bankfile.Entry, references []string) string {
 	return "b-" + hex.EncodeToString(sum[:8])
 }
 
-// concernsClearing reports whether a row has a reference, or exactly one of a transfer's amounts. For a confirmed
-// transfer, it also needs the other region's account.
-func (m *matching) concernsClearing(e *ledger.BankEntry) bool {
-	t, named := m.transfers[e.Remark], m.s.Account != ""
-	switch {
-	case named && m.isOwnAccount(e.Account) && !bankfile.SameAccount(e.Account, m.s.Account):
-		return false // one of this region's accounts funds another
-	case named && t != nil && m.IsInternal(t) && !m.isAccountOf(m.s.Account, m.in.Self):
-		return false // the other side's view of a transfer with a region that this one has taken over
-	}
-	return e.Remark != "" || slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
-		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
-		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
-			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))
-	})
-}
-
 func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	whole, cut := m.findReferences(row.Remark)
 	references := slices.Concat(whole, cut)
@@ -209,15 +175,16 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	})
 	// The rest of a remark may name a person.
 	e.Remark = cmp.Or(strings.Join(references[:min(len(references), linksMax)], " "), e.Remark)
-	if m.entries[id] == nil && !keep && !m.concernsClearing(e) {
+	first := m.seen[id]
+	if m.seen[id] = row.Row; m.entries[id] == nil && !keep && !m.concernsClearing(e) && !m.isLabeledReturn(row) {
 		m.c.Other++
 		return nil
 	}
-	if first := m.seen[id]; first != 0 {
+	if first != 0 {
 		return reject("Row %d: the entry %s is already in row %d. Export the statement again.",
 			"第 %d 行：流水 %s 已出现在第 %d 行，请重新导出对账单。", row.Row, row.Serial, first)
 	}
-	m.seen[id], e.Account = row.Row, cmp.Or(row.Account, e.Account)
+	e.Account = cmp.Or(row.Account, e.Account)
 	if m.matchEntry(e); len(m.changed) > EntriesMax {
 		return reject("Row %d: the statement has more than %d new entries about clearing. Export a shorter period.",
 			"第 %d 行：对账单中与清算有关的新流水超过 %d 笔，请缩短导出期间。", row.Row, EntriesMax)
@@ -230,7 +197,7 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 	t, why := m.identify(e)
 	for _, earlier := range slices.Backward(m.loose) {
 		if earlier.Day == e.Day && earlier.Incoming != e.Incoming && len(e.After) < linksMax &&
-			!slices.Contains(e.After, earlier.ID) && !slices.Contains(earlier.After, e.ID) {
+			min(e.Version, earlier.Version) == 0 { // one of them is new
 			m.changed[e.ID], e.After = true, append(e.After, earlier.ID)
 		}
 	}
@@ -238,7 +205,7 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 		m.addEntry(e)
 		m.changed[e.ID], e.Why = true, why
 	}
-	if t != nil && e.Transfer == "" && !e.Void && e.Why != WhyReversed {
+	if t != nil && !e.Void && e.Why != WhyReversed {
 		m.pay(t, e, e.Amount, findUnpaid(t, e.Amount))
 	}
 	if e.Transfer == "" {
@@ -247,37 +214,4 @@ func (m *matching) matchEntry(e *ledger.BankEntry) {
 	if !m.changed[e.ID] {
 		m.c.Known++
 	}
-}
-
-// identify returns the transfer that an entry certainly pays, or else why the entry is open.
-func (m *matching) identify(e *ledger.BankEntry) (*ledger.OwnTransfer, string) {
-	t := m.transfers[e.Remark]
-	confirmed := m.findSerialUser(&ledger.OwnTransfer{Incoming: e.Incoming}, e.Serial, true)
-	if t == nil && confirmed != nil && confirmed.Amount == e.Amount {
-		t = confirmed
-	}
-	switch {
-	case t == nil && strings.Contains(e.Remark, " "):
-		return nil, WhySeveral
-	case t == nil && !ledger.IsReference(e.Remark):
-		return nil, WhyNoReference
-	case t == nil || e.Day <= ledger.FindMonthEnd(t.Of.Month): // the transfer did not exist then
-		return nil, WhyUnknown
-	case confirmed != nil && confirmed != t:
-		return nil, WhySerial
-	case !t.IsPayable():
-		return nil, WhyDoNotPay
-	case t != confirmed && !m.isWithPeer(t, e):
-		return nil, WhyAccount
-	case e.Incoming != t.Incoming:
-		return nil, WhyOpposite
-	case m.isRepeated(t, e):
-		return nil, WhyRepeated
-	case e.Amount > t.Amount-t.Book.SumAllocated(),
-		!t.Incoming && findUnpaid(t, e.Amount) == 0 && e.Amount != sumUnordered(t):
-		return nil, WhyAmount
-	case len(t.Book.Entries) >= recordsMax/2:
-		return nil, WhyTooMany
-	}
-	return t, ""
 }

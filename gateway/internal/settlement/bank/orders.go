@@ -127,6 +127,15 @@ func names(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
 	return slices.ContainsFunc(strings.Fields(e.Remark), func(r string) bool { return strings.HasPrefix(t.Reference, r) })
 }
 
+func (b *Book) sumLists() {
+	b.lists = map[string]money.Amount{}
+	for _, t := range b.Transfers {
+		for i, o := range t.Book.Orders {
+			b.lists[o.List] += t.Book.SumUnpaid(i + 1)
+		}
+	}
+}
+
 // listAmounts lists the amounts of a transfer, of its rest, of its orders, and of their lists as batches.
 func (b *Book) listAmounts(t *ledger.OwnTransfer) []money.Amount {
 	amounts := []money.Amount{t.Amount, t.Amount - t.Book.SumAllocated(), b.available[t] - t.Book.SumOrdered()}

@@ -105,7 +105,7 @@ func (k *booking) reverseEntry(e *ledger.BankEntry) error {
 // another member sends is no return.
 func (b *Book) mayReturn(e *ledger.BankEntry, t *ledger.OwnTransfer) bool {
 	return slices.ContainsFunc(b.listReturnable(t, e), func(p returnable) bool {
-		return names(e, t) || e.Remark == "" && e.SumOpen() == p.paid
+		return names(e, t) || e.Remark == "" && e.SumOpen() == p.paid && (p.listed || b.isWithPeer(t, e))
 	}) && (b.isWithPeer(t, e) || !b.isAccountOf(e.Account, slices.Collect(maps.Keys(b.accounts))...))
 }
 
