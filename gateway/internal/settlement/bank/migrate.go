@@ -13,9 +13,9 @@ import (
 
 // convert gives each debit and each listed amount an order. The allocations stay as they are, and so do the balances.
 func (b *Book) convert(t *ledger.OwnTransfer) {
-	for i, a := range t.Book.Allocations {
+	for _, a := range t.Book.Allocations {
 		if a.Undecided {
-			b.openUndecided(t, b.entries[a.Entry], t.Book.Allocations[i+1:])
+			b.openUndecided(t, b.entries[a.Entry])
 		}
 	}
 	if !t.Book.Converted && !t.Incoming {
@@ -27,14 +27,15 @@ func (b *Book) convert(t *ledger.OwnTransfer) {
 }
 
 // openUndecided makes a return open work, although it counts until operators decide. A third party's credit that was
-// matched before a payment is its funding.
-func (b *Book) openUndecided(t *ledger.OwnTransfer, e *ledger.BankEntry, later []ledger.Allocation) {
+// matched before a payment is its funding. That order says nothing about a payment that operators had to assign.
+func (b *Book) openUndecided(t *ledger.OwnTransfer, e *ledger.BankEntry) {
 	if e.Rest, e.Why = e.Amount, WhyOpposite; b.isWithPeer(t, e) {
 		return
 	}
 	e.Why = WhyAccount
-	for _, a := range later {
-		if paid := b.entries[a.Entry]; paid.Day == e.Day && !slices.Contains(paid.After, e.ID) {
+	for _, id := range t.Book.Entries[slices.Index(t.Book.Entries, e.ID)+1:] {
+		paid := b.entries[id]
+		if paid.Day == e.Day && paid.Remark == t.Reference && b.isWithPeer(t, paid) && !slices.Contains(paid.After, e.ID) {
 			paid.After = append(paid.After, e.ID)
 		}
 	}
