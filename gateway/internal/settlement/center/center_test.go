@@ -442,7 +442,9 @@ func TestSuccessorTakesOver(t *testing.T) {
 		}
 		w.Must(w.Match(xiamen, chengdu))
 		w.WantList(xiamen, "30.00")
-		w.WantList(xiamen, "500.00 30.00 copy")
+		w.WantList(xiamen, "30.00 copy")
+		cancelAssumed(w)
+		w.WantList(xiamen, "500.00")
 		if absent := w.ClearNow(fuzhou); len(absent) > 0 {
 			w.T.Error(absent)
 		}

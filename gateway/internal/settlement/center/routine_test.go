@@ -132,11 +132,13 @@ func TestLastSuccessorChecksEachAccount(t *testing.T) {
 		w.Settle(beijing, fujian, xiamen)
 		w.Must(w.Match(xiamen, chengdu))
 		why := w.WantList(xiamen, "").LeftOut
-		if len(why) != 1 || !strings.Contains(why[0].EN, "account of "+string(fuzhou)) {
+		if len(why) != 1 || !strings.Contains(why[0].EN, "all paying accounts") {
 			w.T.Errorf("%+v", why)
 		}
 		w.Must(w.Match(xiamen, fuzhou))
-		w.WantList(xiamen, "500.00 copy")
+		w.WantList(xiamen, "")
+		cancelAssumed(w)
+		w.WantList(xiamen, "500.00")
 	})
 }
 
@@ -153,7 +155,7 @@ func TestReturnedPartListsOnlyThatPart(t *testing.T) {
 		w.WantList(beijing, "300.00")
 		w.Must(w.Match(beijing, beijing, countrytest.NewEntry("1", chengdu, -100_00, reference),
 			countrytest.NewEntry("2", chengdu, 100_00, reference)))
-		w.Reverse(beijing, reference)
+		w.Must(w.Decide(beijing, "2", "return", reference+"-1"))
 		w.WantList(beijing, "100.00")
 	})
 }
@@ -188,7 +190,7 @@ func TestCenterInventsNoDebtOfALeftRegion(t *testing.T) {
 		w.Leave(xiamen, chengdu)
 		forgeHead(w, chengdu, 1_000_000_00)
 		w.Settle(five[:4]...)
-		_ = w.Match(xiamen, chengdu) // the account shows no payment
+		cancelAssumed(w)
 		w.WantList(xiamen, "")
 		w.WantAlarms(xiamen, ledger.AlarmExtractWrong)
 	})
