@@ -291,4 +291,6 @@ type AuditEnd struct {
 	// BalanceMonth is the month of the balances, as 2026-12. It is empty if transfers and balances are missing: the node
 	// runs release 0.3.0 or older, or its region has not finished the upgrade from such a release.
 	BalanceMonth string `json:"balance_month,omitempty"`
+	// Allocations is true once the upgrade from release 0.4.0 is finished. A payer then has alarms for late receipts.
+	Allocations bool `json:"allocations,omitempty"`
 }

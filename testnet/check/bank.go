@@ -3,6 +3,7 @@ package check
 // This file follows each transfer to its bank entries and balances, and to the payments that the bank has made (I-10).
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,19 +23,61 @@ type BankPayment struct {
 	Day       string // as 2026-12-31
 	From, To  string // the regions that own the accounts
 	Amount    int64
-	Reference string // of the transfer for which it was meant, even if its remark lacks that
+	Reference string // of the transfer for which it was meant, even if its remark lacks that; empty for other business
+	Fee       int64  // what the bank has kept of a return's Amount
+	// Batch is the serial of the payer's debit, if it differs. Payments with one serial and day are one row.
+	Batch string
 	// Mistake marks a payment that no payment list has asked for, and its return.
 	Mistake bool
 	// MatchedBy lists the regions that have matched a statement with this payment.
 	MatchedBy []string
 }
 
+// FindSerial returns the serial of the payment's credit or debit.
+func (b *BankPayment) FindSerial(credit bool) string {
+	if credit {
+		return b.Serial
+	}
+	return cmp.Or(b.Batch, b.Serial)
+}
+
 // regionBank has a region's transfers and bank entries.
 type regionBank struct {
 	month        string // of the balances; empty if the region exports none of this
+	allocates    bool   // false if release 0.4.0 may still raise the region's alarms
 	transfers    []*client.AuditTransfer
 	unidentified []client.AuditBankEntry
 	balances     []client.AuditBalance
+}
+
+// entryShare is the part of a bank entry that one transfer has. The reference is empty for the part that none has.
+type entryShare struct {
+	client.AuditBankEntry
+
+	reference string
+}
+
+// listEntries returns the shares of each entry.
+func (b *regionBank) listEntries() [][]entryShare {
+	var all [][]entryShare
+	split := map[string]int{} // the indexes of the entries with several shares, by ID
+	add := func(e client.AuditBankEntry, reference string) {
+		at, found := split[e.ID]
+		if !found || e.Whole == 0 {
+			at, split[e.ID], all = len(all), len(all), append(all, nil)
+		}
+		e.Whole = cmp.Or(e.Whole, e.Amount)
+		all[at] = append(all[at], entryShare{e, reference})
+	}
+	for _, t := range b.transfers {
+		for _, e := range t.Entries {
+			add(e, t.Reference)
+		}
+	}
+	for _, e := range b.unidentified {
+		add(e, "")
+	}
+	return all
 }
 
 // transferBooks is a transfer with the sums of its entries. They are positive in the transfer's direction.
@@ -59,7 +102,7 @@ func sumTransfer(t *client.AuditTransfer) *transferBooks {
 		if e.Void {
 			continue
 		}
-		if b.net, b.lastDay = b.net+b.sign*e.Amount, max(b.lastDay, e.Day); b.sign*e.Amount < 0 && !e.Accepted {
+		if b.net, b.lastDay = b.net+b.sign*e.Amount-e.Fee, max(b.lastDay, e.Day); b.sign*e.Amount < 0 && !e.Accepted {
 			b.returned -= b.sign * e.Amount
 		}
 	}
@@ -84,6 +127,21 @@ func (b *transferBooks) findIssue() string {
 }
 
 func (c *regionClearing) hasAlarm(what, id string) bool { return c.raised[[2]string{what, id}] }
+
+func (c *regionClearing) hasLateAlarm(t *transferBooks) bool {
+	if !t.confirmed.IsZero() { // Resolving the alarm of an unpaid transfer says nothing about its later payment.
+		return c.hasAlarm("transfer_late", t.alarmID+"/unconfirmed")
+	}
+	return c.hasAlarm("transfer_late", t.alarmID) || c.hasAlarm("transfer_late", t.alarmID+"/reversed")
+}
+
+// hasIssueAlarm also accepts the more urgent issue that an open entry with the transfer's reference can cause.
+func (c *regionClearing) hasIssueAlarm(t *transferBooks) bool {
+	has := func(issue string) bool { return c.hasAlarm("bank_differs", t.Reference+"/"+issue) }
+	return has(t.findIssue()) || slices.ContainsFunc(c.bank.unidentified, func(e client.AuditBankEntry) bool {
+		return !e.Void && e.Remark == t.Reference && (has("double") || has("returned") && t.net <= t.Amount)
+	})
+}
 
 // isDayOver reports whether the leaders have had time for the alarms about a bank entry of a day.
 func (p *checkRun) isDayOver(day string) bool {
@@ -136,19 +194,8 @@ func (p *checkRun) checkRoundTransfers(c *regionClearing) {
 
 // checkEntries checks that each bank entry counts once, also if operators have only typed its serial.
 func (p *checkRun) checkEntries(c *regionClearing, transfers []*transferBooks) {
-	counted := map[client.AuditBankEntry]string{}
-	count := func(e client.AuditBankEntry, reference string) {
-		row := client.AuditBankEntry{Serial: e.Serial, Day: e.Day, Amount: e.Amount, Remark: e.Remark}
-		if first := counted[row]; first != "" && !e.Void {
-			p.report.addFailure(Clearing, "%s: bank entry %s counts twice, for %s and %s", c.Code, e.Serial, first, reference)
-		} else if !e.Void {
-			counted[row] = reference
-		}
-	}
+	p.checkShares(c)
 	for _, t := range transfers {
-		for _, e := range t.Entries {
-			count(e, t.Reference)
-		}
 		if t.byHand > 0 && t.Serial != "" && slices.ContainsFunc(transfers, func(o *transferBooks) bool {
 			return o != t && o.Incoming == t.Incoming && o.Serial == t.Serial
 		}) {
@@ -156,8 +203,29 @@ func (p *checkRun) checkEntries(c *regionClearing, transfers []*transferBooks) {
 		}
 	}
 	for _, e := range c.bank.unidentified {
-		if count(e, "no transfer"); !e.Void && p.isDayOver(e.Day) && !c.hasAlarm("bank_differs", e.ID+"/unidentified") {
+		if !e.Void && p.isDayOver(e.Day) && !c.hasAlarm("bank_differs", e.ID+"/unidentified") {
 			p.report.addFailure(Clearing, "%s: bank entry %s is unidentified, and has no alarm event", c.Code, e.Serial)
+		}
+	}
+}
+
+// checkShares checks that an entry's shares add up to it, and that no other entry has the same row.
+func (p *checkRun) checkShares(c *regionClearing) {
+	counted := map[client.AuditBankEntry]string{}
+	for _, shares := range c.bank.listEntries() {
+		e, reference := shares[0], cmp.Or(shares[0].reference, "no transfer")
+		row := client.AuditBankEntry{Serial: e.Serial, Day: e.Day, Amount: e.Whole, Remark: e.Remark}
+		if first := counted[row]; first != "" && !e.Void {
+			p.report.addFailure(Clearing, "%s: bank entry %s counts twice, for %s and %s", c.Code, e.Serial, first, reference)
+		} else if !e.Void {
+			counted[row] = reference
+		}
+		var sum int64
+		for _, s := range shares {
+			sum += max(s.Amount, -s.Amount) // An excess must not cancel out with a negative rest.
+		}
+		if sum != max(e.Whole, -e.Whole) {
+			p.report.addFailure(Clearing, "%s: bank entry %s has %d fen, but its shares have %d", c.Code, e.Serial, e.Whole, sum)
 		}
 	}
 }
@@ -170,10 +238,8 @@ func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	}
 	late := p.hasPassed(t.At.Add(payTime))
 	issue := t.findIssue()
-	// An agent passes on what it has. It may not have matched a statement since its newest list.
-	planned := issue == "partial" && !t.Incoming && !late &&
-		(t.net == t.Instructed || t.PaidAt.IsZero() && t.net == t.Instructed-t.LastInstructed)
-	if issue != "" && !planned && p.isDayOver(t.lastDay) && !c.hasAlarm("bank_differs", t.Reference+"/"+issue) {
+	planned := issue == "partial" && !late && t.confirmed.IsZero() // An agent passes on what it has.
+	if issue != "" && !planned && p.isDayOver(t.lastDay) && !c.hasIssueAlarm(t) {
 		fail(issue)
 	}
 	if t.Instructed > t.Amount {
@@ -186,9 +252,12 @@ func (p *checkRun) checkTransfer(c *regionClearing, t *transferBooks) {
 	inRound := slices.ContainsFunc(c.rounds, func(r *client.AuditRound) bool {
 		return r.ID == t.Round && r.Settlement == nil
 	})
-	if late && t.confirmed.IsZero() && (!inRound || t.ReceivedAt.IsZero()) && // in a round, the payee's word is enough
-		!c.hasAlarm("transfer_late", t.alarmID) && !c.hasAlarm("transfer_late", t.alarmID+"/reversed") {
+	switch {
+	case !late || c.hasLateAlarm(t):
+	case t.confirmed.IsZero() && (!inRound || t.ReceivedAt.IsZero()): // in a round, the payee's word is enough
 		fail("unpaid")
+	case t.ReceivedAt.IsZero() && c.bank.allocates && !t.Alone && p.isDayOver(formatDay(t.confirmed)):
+		fail("not confirmed by its payee")
 	}
 	if p.isReceiptUnpaid(t, inRound) && !c.hasAlarm("receipt_unpaid", t.alarmID) {
 		fail("received without a payment")
@@ -221,7 +290,7 @@ func (p *checkRun) checkBalances(c *regionClearing, transfers []*transferBooks) 
 		}
 		byHand := client.AuditBankEntry{Day: formatDay(t.confirmed), Amount: t.sign * t.byHand}
 		for _, e := range append(slices.Clone(t.Entries), byHand) {
-			if !e.Void && e.Day < next {
+			if e.Amount -= t.sign * e.Fee; !e.Void && e.Day < next {
 				b.Opening -= e.Amount
 			} else if !e.Void {
 				b.Bank += e.Amount
@@ -249,31 +318,46 @@ func (p *checkRun) checkStatements(c *regionClearing, payments []BankPayment) {
 	rest := slices.DeleteFunc(slices.Clone(payments), func(b BankPayment) bool {
 		return !slices.Contains(b.MatchedBy, c.Code)
 	})
-	take := func(e client.AuditBankEntry, reference string) {
-		at := slices.IndexFunc(rest, func(b BankPayment) bool {
-			return b.Serial == e.Serial && b.Day == e.Day && b.Amount == max(e.Amount, -e.Amount) &&
-				(b.From != c.Code || e.Amount < 0) && (b.To != c.Code || e.Amount > 0)
+	for _, shares := range c.bank.listEntries() {
+		var row []BankPayment
+		e := shares[0]
+		rest = slices.DeleteFunc(rest, func(b BankPayment) bool {
+			found := b.FindSerial(e.Whole > 0) == e.Serial && b.Day == e.Day &&
+				(b.From != c.Code || e.Whole < 0) && (b.To != c.Code || e.Whole > 0)
+			if found {
+				row = append(row, b)
+			}
+			return found
 		})
-		switch {
-		case at < 0:
-			p.report.addFailure(Clearing, "%s: the bank has no payment for entry %s of %d fen", c.Code, e.Serial, e.Amount)
-			return
-		case !e.Void && reference != "" && reference != rest[at].Reference:
-			p.report.addFailure(Clearing, "%s: bank entry %s counts for %s, but was paid for %s", c.Code, e.Serial, reference,
-				rest[at].Reference)
-		}
-		rest = slices.Delete(rest, at, at+1)
-	}
-	for _, t := range c.bank.transfers {
-		for _, e := range t.Entries {
-			take(e, t.Reference)
-		}
-	}
-	for _, e := range c.bank.unidentified {
-		take(e, "")
+		p.checkRow(c, shares, row)
 	}
 	for _, b := range rest {
-		p.report.addFailure(Clearing, "%s: payment %s of a matched statement has no bank entry", c.Code, b.Serial)
+		if b.Reference != "" {
+			p.report.addFailure(Clearing, "%s: payment %s of a matched statement has no bank entry", c.Code, b.Serial)
+		}
+	}
+}
+
+// checkRow compares an entry's shares with the payments that the bank has booked in its row.
+func (p *checkRun) checkRow(c *regionClearing, shares []entryShare, row []BankPayment) {
+	var sum int64
+	e, meant := shares[0], map[string]int64{}
+	for _, b := range row {
+		if meant[b.Reference] += b.Amount; e.Whole > 0 {
+			sum += b.Amount - b.Fee
+		} else {
+			sum -= b.Amount
+		}
+	}
+	if sum != e.Whole {
+		p.report.addFailure(Clearing, "%s: the bank has no payment for entry %s of %d fen", c.Code, e.Serial, e.Whole)
+		return
+	}
+	for _, s := range shares {
+		if counted := max(s.Amount, -s.Amount) + s.Fee; !s.Void && s.reference != "" && counted != meant[s.reference] {
+			p.report.addFailure(Clearing, "%s: bank entry %s counts %d fen for %s, but was paid for %v", c.Code, e.Serial,
+				counted, s.reference, meant)
+		}
 	}
 }
 
@@ -281,7 +365,7 @@ func (p *checkRun) checkStatements(c *regionClearing, payments []BankPayment) {
 func (p *checkRun) checkPayments(c *regionClearing, transfers []*transferBooks, payments []BankPayment) {
 	overpaid := map[string]int64{} // what this region has paid as its lists said, beyond what it owed
 	for _, b := range payments {
-		if !b.Mistake && b.From == c.Code {
+		if !b.Mistake && b.Reference != "" && b.From == c.Code {
 			overpaid[b.Reference] += b.Amount
 		}
 	}
@@ -333,8 +417,7 @@ func sumPayments(t *transferBooks, region string, payments []BankPayment) (int64
 func (c *regionClearing) isDoubted(reference string) bool {
 	return slices.ContainsFunc(c.bank.transfers, func(t *client.AuditTransfer) bool {
 		b := sumTransfer(t)
-		return t.Reference == reference && (c.hasAlarm("bank_differs", reference+"/"+b.findIssue()) ||
-			c.hasAlarm("receipt_unpaid", b.alarmID) || c.hasAlarm("transfer_late", b.alarmID) ||
-			c.hasAlarm("transfer_late", b.alarmID+"/reversed"))
+		return t.Reference == reference &&
+			(c.hasIssueAlarm(b) || c.hasAlarm("receipt_unpaid", b.alarmID) || c.hasLateAlarm(b))
 	})
 }

@@ -212,15 +212,68 @@ func TestTransfersReachTheBank(t *testing.T) {
 				s.raise("bank_differs", reference+"/"+issue, true)
 			})})
 	}
-	for last, want := range map[int64]string{4000: "", 3000: "is partial"} { // only the newest list may be unmatched
-		all = append(all, tampering{"a part is at the bank " + want, want, settle(func(s *settled) {
+	for confirmed, want := range map[bool]string{false: "", true: "is partial"} {
+		all = append(all, tampering{"a part before the deadline " + want, want, settle(func(s *settled) {
 			own := s.transfers[home]
-			own.Instructed, own.LastInstructed, own.Entries[0].Amount, own.Serial = 10000, last, -6000, ""
-			own.At, own.PaidAt, own.ReceivedAt = own.At.AddDate(1, 0, 0), time.Time{}, time.Time{}
-			s.add(home, client.AuditLine{Balance: &client.AuditBalance{Peer: origin, Opening: -4000, Closing: -4000}})
+			if own.At, own.Entries[0].Amount = own.At.AddDate(1, 0, 0), -6000; !confirmed {
+				own.PaidAt, own.ReceivedAt, own.Serial = time.Time{}, time.Time{}, ""
+				s.add(home, client.AuditLine{Balance: &client.AuditBalance{Peer: origin, Opening: -4000, Closing: -4000}})
+			}
 		})})
 	}
 	runTamperings(t, check.Clearing, all)
+}
+
+// TestBothRegionsMissLateMoney (R-39, I-10): the payer has paid, and nothing has arrived.
+func TestBothRegionsMissLateMoney(t *testing.T) {
+	lose := func(upgraded bool, alarm string) func(*cleared) {
+		return settle(func(s *settled) {
+			s.receive()
+			s.transfers[home].ReceivedAt = time.Time{}
+			s.world.lines[home][len(s.world.lines[home])-1].End.Allocations = upgraded
+			s.add(home, client.AuditLine{Alarm: &client.AuditAlarm{What: "transfer_late", ID: "r1/" + origin + alarm}})
+		})
+	}
+	runTamperings(t, check.Clearing, []tampering{
+		{"both have an alarm", "", lose(true, "/unconfirmed")},
+		{"the payer had one only before it paid", "is not confirmed by its payee", lose(true, "")},
+		{"the payer has release 0.4.0", "", lose(false, "")},
+	})
+}
+
+// TestSharesAndFeesAgreeWithTheBank (R-39, I-10) changes the shares of a batch, and the fee of a return.
+func TestSharesAndFeesAgreeWithTheBank(t *testing.T) {
+	batch := func(share, rest int64) func(*cleared) {
+		return withBank(func(s *settled) {
+			s.payments[0].Batch = "B"
+			s.payments = append(s.payments,
+				check.BankPayment{Batch: "B", Day: bankDay, From: home, Amount: 500, MatchedBy: []string{home}},
+				check.BankPayment{Serial: "skipped", Day: bankDay, From: home, To: origin, Amount: 7, MatchedBy: []string{home}})
+			e := client.AuditBankEntry{ID: "b-1", Serial: "B", Day: bankDay, Amount: -share, Whole: -10500}
+			s.transfers[home].Entries[0] = e
+			e.Amount, e.Void = -rest, true
+			s.add(home, client.AuditLine{Unidentified: &e})
+		})
+	}
+	repay := func(fee int64) func(*cleared) {
+		return withBank(func(s *settled) {
+			back, again, own := s.payments[0], s.payments[0], s.transfers[home]
+			back.Serial, back.From, back.To, back.Fee, back.MatchedBy = "2", origin, home, 500, []string{home}
+			again.Serial, again.MatchedBy = "3", []string{home}
+			s.payments = append(s.payments, back, again)
+			own.Entries = append(own.Entries,
+				client.AuditBankEntry{ID: "b-2", Serial: "2", Day: bankDay, Amount: 9500, Fee: fee, Accepted: true},
+				client.AuditBankEntry{ID: "b-3", Serial: "3", Day: bankDay, Amount: -10000})
+		})
+	}
+	runTamperings(t, check.Clearing, []tampering{
+		{"batch", "", batch(10000, 500)},
+		{"shares exceed the entry", "its shares have", batch(10000, 600)},
+		{"negative rest", "its shares have", batch(11000, -500)},
+		{"other business counts", "but was paid for", batch(10100, 400)},
+		{"return less a fee", "", repay(500)},
+		{"the fee counts as paid", "but was paid for", repay(0)},
+	})
 }
 
 // TestBankAgreesWithTheBooks (R-39, I-10) changes what the bank has really moved.

@@ -48,37 +48,53 @@ func parseFen(yuan string) (int64, error) {
 	return strconv.ParseInt(strings.Replace(yuan, ".", "", 1), 10, 64)
 }
 
-// sumLeftToBank returns a transfer's listed amount, less what the user's own statements and confirmations have settled.
-func sumLeftToBank(t *admin.ClearingTransfer) (int64, error) {
-	listed, err := parseFen(t.InstructedAmount)
-	elsewhere, failed := parseFen(t.Settled)
-	err = errors.Join(err, failed)
-	for _, e := range t.Entries {
-		if strings.HasPrefix(e.Serial, serialPrefix) && !e.Void {
-			paid, unread := parseFen(e.Amount)
-			elsewhere, err = elsewhere-paid, errors.Join(err, unread)
+// listLeftToBank returns what each listed order of a transfer lacks, beyond the bank's unmatched payments.
+// The user's own statements may have paid an order too.
+func listLeftToBank(t *admin.ClearingTransfer, book []bankPayment) ([]int64, error) {
+	var unmatched int64
+	for _, p := range book {
+		if p.Reference == t.Reference {
+			unmatched += p.Fen
 		}
 	}
-	return listed - max(elsewhere, 0), err
+	var err error
+	parse := func(yuan string) int64 {
+		fen, failed := parseFen(yuan)
+		err = errors.Join(err, failed)
+		return fen
+	}
+	for _, e := range t.Entries {
+		if strings.HasPrefix(e.Serial, serialPrefix) && !e.Void {
+			unmatched -= parse(e.Amount)
+		}
+	}
+	var left []int64
+	for _, o := range t.Orders {
+		if o.State != admin.OrderUnpaid || o.List == "" {
+			continue
+		}
+		lacking := parse(o.Amount) - parse(o.Paid)
+		if unmatched = max(unmatched, 0) - lacking; unmatched < 0 {
+			left = append(left, -unmatched)
+		}
+	}
+	return left, err
 }
 
-// executeLists pays the part of each outgoing transfer that has been on a payment list and is not paid yet.
+// executeLists pays each unpaid order in a row of its own, unless the payer has confirmed its transfer.
 func (f *Federation) executeLists(transfers []admin.ClearingTransfer) error {
 	book, err := f.readBankBook()
 	before := len(book)
 	for _, t := range transfers {
-		if err != nil || t.Incoming || t.InstructedAmount == "" {
+		if err != nil || t.Paid.Reference != "" {
 			continue
 		}
-		p := bankPayment{Day: f.Clock().Today(), From: t.From, To: t.Peer, Reference: t.Reference}
-		p.Fen, err = sumLeftToBank(&t)
-		for _, earlier := range book {
-			if earlier.Reference == p.Reference {
-				p.Fen -= earlier.Fen
-			}
-		}
-		if p.Fen > 0 {
-			book = append(book, p)
+		var left []int64
+		left, err = listLeftToBank(&t, book)
+		for _, fen := range left {
+			book = append(book, bankPayment{
+				Day: f.Clock().Today(), From: t.From, To: t.Peer, Reference: t.Reference, Fen: fen,
+			})
 		}
 	}
 	if err != nil || len(book) == before {

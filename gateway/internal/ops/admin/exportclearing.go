@@ -104,7 +104,7 @@ func (a *StateExport) writeRounds(v ledger.View, format int) error {
 		}
 		a.writeLine(client.AuditLine{Transfer: describeAuditTransfer(t)})
 	}
-	a.end.BalanceMonth = a.statement.Month
+	a.end.BalanceMonth, a.end.Allocations = a.statement.Month, format >= ledger.FormatCorrections
 	return errors.Join(err, v.VisitBankEntries(func(e *ledger.BankEntry) bool {
 		rest := e.Share("", e.Amount-shared[e.ID])
 		rest.Void = e.SumOpen() == 0
