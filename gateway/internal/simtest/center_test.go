@@ -70,7 +70,10 @@ func playCenter(t *testing.T, p plan) *eventLog {
 	c.bank = newSimBank(c)
 	c.outside.federation.Bank = c.bank.listPayments
 	c.makeFamilies()
-	days, kinds := c.planDays(), []string{"settlement", "absent", "confirmed by hand", "reversed"}
+	days, kinds := c.planDays(), []string{
+		"settlement", "absent", "confirmed by hand", "reversed", "batch", "kept", "funding", "decided payment",
+		"decided return", "decided other", "decided cancel", "cancellation undone",
+	}
 	if p.seed%4 < 2 {
 		c.nameCenter(hubs[0])
 	} else {

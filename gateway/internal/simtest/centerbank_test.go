@@ -3,11 +3,10 @@ package simtest_test
 // This file plays the bank and the finance offices of the center drill.
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"gongji/federation"
 	"gongji/gateway/client"
@@ -15,8 +14,6 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/bankfile"
-	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/settlement/bank"
 	"gongji/testnet/check"
 )
 
@@ -26,10 +23,18 @@ const (
 	paidTwice        = "paid twice"
 	paidAndReturned  = "returned"
 	paidWithoutLabel = "paid without a reference"
+	returnedLessFee  = "returned less a fee"
+	neverPaid        = "lost"
+)
+
+const (
+	outsider     = "999999"   // owns the accounts of the finance bureau and of the bank itself
+	unrelatedFen = 987_654_32 // is more than any transfer
+	noLabel      = "清算款"
 )
 
 func listMishaps() []string {
-	return []string{paidPartly, paidTwice, paidAndReturned, paidWithoutLabel}
+	return []string{neverPaid, paidPartly, paidTwice, paidAndReturned, paidWithoutLabel, returnedLessFee}
 }
 
 func findAccount(region string) string { return "6222000000" + region }
@@ -89,7 +94,7 @@ func (b *simBank) sumMoved(t *client.AuditTransfer) int64 {
 
 func (b *simBank) execute(p check.BankPayment, remark string) {
 	today := date.Of(b.now())
-	p.Serial, p.Day = fmt.Sprint("S", len(b.payments)+1), today.String()
+	p.Serial, p.Day = cmp.Or(p.Serial, fmt.Sprint("S", len(b.payments)+1)), today.String()
 	b.payments = append(b.payments, bankPayment{p, today, remark})
 	b.note("bank payment", p.Reference, "%+v", p)
 }
@@ -104,7 +109,8 @@ func (b *simBank) pay(from federation.Region, row admin.ListedPayment, mishaps b
 	p := check.BankPayment{From: string(from), To: row.Payee, Amount: parseFen(row.Amount), Reference: row.Reference}
 	back, remark, mishap := p, "清算款 "+row.Reference, ""
 	back.From, back.To = p.To, p.From
-	if mishaps && !b.troubled[p.Reference] && !row.Part && p.Amount > 1 && b.rng.IntN(2) == 0 {
+	if mishaps && !b.troubled[p.Reference] && !row.Part && p.Amount > 1 &&
+		(b.rng.IntN(2) == 0 || len(b.troubled) < len(listMishaps())) {
 		mishap = listMishaps()[len(b.troubled)%len(listMishaps())]
 		b.troubled[p.Reference] = true
 		b.note(mishap, p.Reference, "%s", p.Reference)
@@ -122,10 +128,46 @@ func (b *simBank) pay(from federation.Region, row admin.ListedPayment, mishaps b
 		fallthrough
 	case paidAndReturned:
 		b.pending = append(b.pending, func() { b.execute(back, "退汇 "+row.Reference) })
+	case returnedLessFee:
+		back.Fee = 1 + p.Amount/50
+		b.pending = append(b.pending, func() { b.execute(back, "退汇 户名不符") })
 	case paidWithoutLabel:
-		remark = "清算款"
+		remark = noLabel
+	case neverPaid:
+		return
 	}
 	b.execute(p, remark)
+}
+
+// addOtherBusiness books what resembles a row of a payment list: its funding, and other payments to the same member.
+func (b *simBank) addOtherBusiness(from federation.Region, row admin.ListedPayment) {
+	p := check.BankPayment{From: string(from), To: row.Payee, Amount: parseFen(row.Amount)}
+	switch b.seen["other business"]++; b.seen["other business"] % 4 {
+	case 0:
+		p.From, p.To = outsider, p.From
+		b.execute(p, "财政拨款 "+row.Reference)
+		b.note("funding", row.Reference, "%s", row.Reference)
+	case 1:
+		b.execute(p, "往来款")
+	default:
+		p.Amount = unrelatedFen
+		b.execute(p, "异地就医")
+	}
+}
+
+// payBatch books a list as one debit, and every other time together with a hospital's bill. Each payee gets one credit
+// for all its transfers.
+func (b *simBank) payBatch(from federation.Region, list *admin.PaymentList) {
+	batch := fmt.Sprint("B", len(b.payments)+1)
+	for _, row := range list.Payments {
+		b.execute(check.BankPayment{
+			Serial: batch + "-" + row.Payee, Batch: batch, From: string(from), To: row.Payee, Amount: parseFen(row.Amount),
+			Reference: row.Reference,
+		}, row.Reference)
+	}
+	if b.note("batch", "", "%s", batch); b.seen["batch"]%2 == 1 {
+		b.execute(check.BankPayment{Batch: batch, From: string(from), To: outsider, Amount: unrelatedFen}, "医院结算")
+	}
 }
 
 // playOffices plays a working day of each finance office. With mishaps, some take the day off.
@@ -145,7 +187,8 @@ func (b *simBank) playOffices(mishaps bool) {
 				b.matchStatement(code, left)
 			}
 		}
-		b.finishOpenWork(code)
+		b.finishOpenWork(code, mishaps)
+		b.cancelOrders(code, mishaps)
 		if mishaps && code != b.careful {
 			b.makeMistake(code)
 		}
@@ -158,8 +201,13 @@ func (b *simBank) payList(code federation.Region, mishaps bool) {
 	if b.must(err); instruct != nil {
 		b.put(code, instruct)
 	}
+	// Guangzhou's successor would see both sides of a batch, and the checker expects one entry for each payment.
+	if instruct != nil && code != guangzhou && (b.rng.IntN(6) < len(list.Payments) || b.seen["batch"] == 0) {
+		b.payBatch(code, list)
+		return
+	}
 	for _, row := range list.Payments {
-		if !list.Copy || b.isMissing(code, row) {
+		if b.addOtherBusiness(code, row); !list.Copy || b.isMissing(code, row) {
 			b.pay(code, row, mishaps)
 		}
 	}
@@ -205,26 +253,67 @@ func (b *simBank) matchStatement(code, owner federation.Region) {
 		s.From = min(s.From, own[at].day)
 	}
 	serials := map[string]bool{}
+	var keep []int
 	for _, p := range slices.DeleteFunc(own, func(p bankPayment) bool { return p.day < s.From }) {
-		e := bankfile.Entry{
-			Row: len(s.Entries) + 2, Serial: p.Serial, Day: p.day, Incoming: p.To == string(owner),
-			Amount:  money.Amount(p.Amount),
-			Account: findAccount(p.To), Remark: p.remark,
+		if row := addRow(s, p.describeRow(owner)); !b.matched[code][p.Serial] && b.mustKeep(code, owner, &p) {
+			keep = append(keep, row)
 		}
-		if e.Incoming {
-			e.Account = findAccount(p.From)
-		}
-		s.Entries, serials[p.Serial] = append(s.Entries, e), true
+		serials[p.Serial] = true
 	}
-	command, err := b.Regions[code].Exchange.Clearer().Bank().PlanMatch(b.t.Context(), s)
-	refusal, refused := errors.AsType[*bank.Error](err)
-	if refused && slices.ContainsFunc([]string{"was matched before", "None of the statement's", "has no new entry"},
-		func(text string) bool { return strings.Contains(refusal.Text.EN, text) }) {
-		maps.Copy(b.matched[code], serials)
-	} else if b.outside.expectNoError(err); err == nil {
+	if b.match(code, s, "matched"); len(keep) > 0 {
+		b.match(code, s, "kept", keep...)
+	}
+	maps.Copy(b.matched[code], serials)
+}
+
+// describeRow returns a payment as the statement of one of its two accounts shows it.
+func (p *bankPayment) describeRow(owner federation.Region) bankfile.Entry {
+	e := bankfile.Entry{
+		Serial: p.Serial, Day: p.day, Incoming: p.To == string(owner), Amount: money.Amount(p.Amount),
+		Account: findAccount(p.To), Remark: p.remark,
+	}
+	switch {
+	case e.Incoming && p.Fee > 0:
+		e.Account, e.Amount = findAccount(outsider), money.Amount(p.Amount-p.Fee)
+	case e.Incoming:
+		e.Account = findAccount(p.From)
+	case p.Batch != "":
+		e.Serial, e.Account, e.Remark = p.Batch, "", "批量转账"
+	}
+	return e
+}
+
+// addRow joins the payments that share a serial, and returns the number of the row.
+func addRow(s *bankfile.Statement, e bankfile.Entry) int {
+	for i := range s.Entries {
+		if row := &s.Entries[i]; row.Serial == e.Serial {
+			row.Amount, row.Remark = row.Amount+e.Amount, row.Remark+" "+e.Remark
+			return row.Row
+		}
+	}
+	e.Row = len(s.Entries) + 2
+	s.Entries = append(s.Entries, e)
+	return e.Row
+}
+
+// mustKeep reports whether a payment concerns clearing although its row may have neither a reference nor an amount that
+// the region waits for.
+func (b *simBank) mustKeep(code, owner federation.Region, p *bankPayment) bool {
+	if p.Reference == "" || owner != code && (p.From == string(code) || p.To == string(code)) {
+		return false
+	}
+	if p.remark == noLabel {
+		t := b.findTransfer(code, p.Reference)
+		return t.Reference == "" || t.Peer == string(code)
+	}
+	return p.Fee > 0 || p.Batch != "" && p.From == string(owner)
+}
+
+func (b *simBank) match(code federation.Region, s *bankfile.Statement, event string, keep ...int) {
+	command, err := b.Regions[code].Exchange.Clearer().Bank().PlanMatch(b.t.Context(), s, keep...)
+	if b.outside.expectNoError(err); err == nil && len(command.Entries) > 0 {
 		b.put(code, command)
-		maps.Copy(b.matched[code], serials)
-		b.note("matched", "", "at %s, for %s: %d new entries of %d", code, owner, len(command.Entries), len(s.Entries))
+		b.note(event, "", "at %s, for %s: %d new entries of %d", code, s.Account, len(command.Entries), len(s.Entries))
 	}
 }
 
@@ -245,10 +334,10 @@ func (b *simBank) reverse(code federation.Region, id string) {
 	}
 }
 
-// findOnlyPayment returns a transfer's payment if it has exactly one, and that is complete.
+// findOnlyPayment returns a transfer's payment if it has exactly one, and that is complete and has its own row.
 func (b *simBank) findOnlyPayment(t *admin.ClearingTransfer) (bankPayment, bool) {
 	found := slices.DeleteFunc(slices.Clone(b.payments), func(p bankPayment) bool { return p.Reference != t.Reference })
-	if len(found) != 1 {
+	if len(found) != 1 || found[0].Batch != "" {
 		return bankPayment{}, false
 	}
 	return found[0], found[0].Amount == parseFen(t.Amount)
@@ -263,38 +352,8 @@ func (b *simBank) confirmEarly(code federation.Region) {
 	}
 }
 
-// isForeign reports whether a payment belongs to a round that a successor does not know, because it took no part in it.
-func (b *simBank) isForeign(code federation.Region, serial string) bool {
-	p := b.payments[slices.IndexFunc(b.payments, func(p bankPayment) bool { return p.Serial == serial })]
-	return strings.HasPrefix(p.Reference, ledger.RoundPrefix) && p.From != string(code) && p.To != string(code) &&
-		!slices.ContainsFunc(b.readAll(code), func(l client.AuditLine) bool {
-			return l.Transfer != nil && l.Transfer.Reference == p.Reference
-		})
-}
-
-// finishOpenWork assigns or takes out the unidentified entries, and reverses the returned transfers.
-func (b *simBank) finishOpenWork(code federation.Region) {
-	loose := b.readStatement(code).Unidentified
-	for _, e := range loose {
-		if b.isForeign(code, e.Serial) {
-			b.reverse(code, e.ID)
-		}
-	}
-	for _, t := range b.listTransfers(code) {
-		p, complete := b.findOnlyPayment(&t)
-		switch {
-		case t.Issue == ledger.IssueReturned:
-			b.reverse(code, t.Reference)
-		case complete && !isConfirmedHere(&t) && slices.ContainsFunc(loose, func(e admin.BankEntry) bool {
-			return e.Serial == p.Serial
-		}):
-			b.confirm(code, &t, p.Serial)
-		}
-	}
-}
-
 // makeMistake lets a payee confirm money that has not arrived until the next working day, or lets either side reverse
-// a right match and confirm it again. A payer writes a payment list in between.
+// a right match and confirm or assign it again. A payer writes a payment list in between.
 func (b *simBank) makeMistake(code federation.Region) {
 	for _, t := range b.listTransfers(code) {
 		p, complete := b.findOnlyPayment(&t)
@@ -307,6 +366,10 @@ func (b *simBank) makeMistake(code federation.Region) {
 			b.reverse(code, t.Reference)
 			b.payList(code, false)
 			b.confirm(code, &t, p.Serial)
+		case len(t.Entries) > 0:
+			b.reverse(code, t.Entries[0].ID)
+			b.payList(code, false)
+			b.finishOpenWork(code, false)
 		}
 	}
 }

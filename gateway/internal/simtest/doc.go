@@ -132,8 +132,9 @@
 // With even seeds, a dishonest center takes over. It repeats a day, omits one, invents one and signs two histories.
 // Each time, an honest region must raise an alarm and hold the center's signature. An honest center then replaces it.
 //
-// A simulated bank executes the payment lists. Some payments are partial, double, returned or without a reference.
-// Finance offices match overlapping statements, confirm transfers by hand, make mistakes and reverse them. I-10
+// A simulated bank executes the payment lists. Some payments are partial, double, lost, returned, in a batch or without
+// a reference. The accounts also have funding and other business with members. Finance offices match overlapping
+// statements, keep rows, assign entries, cancel orders, confirm transfers by hand, make mistakes and undo them. I-10
 // compares the books with the bank's own list. At the end, every day must be cleared. With an honest center, the bank
 // must also have moved exactly the amount of each transfer.
 //
