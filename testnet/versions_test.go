@@ -30,7 +30,7 @@ import (
 // TestTwoVersions: under load, the nodes of each release are upgraded one after the other, taken back, and
 // upgraded for good. One region begins with its followers, one with its leader, and in the third a node also loses its
 // disk and gets the state from the other version. No node stops itself, and the books agree. Before the last region
-// leaves release 0.2.0, the other two change over to inboxes.
+// leaves release 0.2.0, the other two change over to inboxes. Release 0.4.0 leaves unfinished bank work.
 func TestTwoVersions(t *testing.T) {
 	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
 	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
@@ -46,7 +46,12 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	t.Helper()
 	newer := programs.Testnet(t)
 	f, older := startRelease(t, release)
-	stop := f.startPayments()
+	pairs := f.makeGrants()
+	var bank *mixedBank
+	if effects == 14 {
+		bank = f.startBankWork(pairs)
+	}
+	stop := f.startPayments(pairs)
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
 	for _, r := range f.session.Regions {
 		held := fmt.Sprintf("\ngongji_effects_version %d\n", effects)
@@ -55,6 +60,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 			f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
 		}
 	}
+	bank.wantSameBalances()
 	f.replaceAll(older, "")
 	switch effects {
 	case 1: // release 0.1.0 closes no days
@@ -67,7 +73,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(f.session.Regions[1].Nodes[0].Admin+"/metrics", newestEffects)
 		f.changeOver()
 		f.replaceRegions(f.session.Regions[2:], newer, "")
-	default: // Later releases sign no empty days, and this federation has no past day with a payment.
+	default: // Later releases sign no empty days, and this federation has no unsigned past day with a payment.
 		f.replaceRegions(f.session.Regions[:1], newer, "")
 		f.awaitPage(f.session.Regions[0].Nodes[0].Admin+"/metrics", newestEffects)
 		for _, homes := range [][2]string{{upgradedRegion, "350100"}, {"350100", upgradedRegion}} {
@@ -76,12 +82,14 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 				Visit: "310000",
 			})
 		}
+		bank.finish()
 		f.replaceRegions(f.session.Regions[1:], newer, "")
 	}
 	for _, r := range f.session.Regions {
 		f.awaitPage(r.Nodes[0].Admin+"/metrics", newestEffects)
 	}
 	stop()
+	bank.wantSameBalances()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -320,16 +328,22 @@ func (f *mixedFederation) awaitMatch(url string, pattern *regexp.Regexp) {
 	})
 }
 
-// startPayments pays until the returned function is called, which lets the last payments end.
-func (f *mixedFederation) startPayments() func() {
+func (f *mixedFederation) makeGrants() []topology.Pair {
 	pairs, err := topology.ReadLoadPairs(f.dir)
 	f.must(err)
+	for _, pair := range pairs {
+		makeGrant(f.t, f.session, pair)
+	}
+	return pairs
+}
+
+// startPayments pays until the returned function is called, which lets the last payments end.
+func (f *mixedFederation) startPayments(pairs []topology.Pair) func() {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var group sync.WaitGroup
 	stop := func() { cancel(); group.Wait() }
 	f.t.Cleanup(stop)
 	for i, pair := range pairs {
-		makeGrant(f.t, f.session, pair)
 		c := newClient(f.t, apiAddresses(f.session, pair.Visit, "")...)
 		group.Go(func() {
 			for turn := 0; poll.Pause(ctx, 200*time.Millisecond); turn++ {
