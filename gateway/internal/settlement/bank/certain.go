@@ -31,15 +31,17 @@ const (
 
 // concernsClearing reports whether a row has a reference, or exactly one of a transfer's amounts. For a confirmed
 // transfer, it also needs the other region's account.
-func (m *matching) concernsClearing(e *ledger.BankEntry) bool {
+func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bool {
 	t, named := m.transfers[e.Remark], m.s.Account != ""
 	switch {
 	case named && m.isOwnAccount(e.Account) && !bankfile.SameAccount(e.Account, m.s.Account):
 		return false // one of this region's accounts funds another
 	case named && t != nil && m.IsInternal(t) && !m.isAccountOf(m.s.Account, m.in.Self):
 		return false // the other side's view of a transfer with a region that this one has taken over
+	case e.Remark != "" || m.isLabeledReturn(row):
+		return true
 	}
-	return e.Remark != "" || slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
+	return slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
 		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
 		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
 			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))

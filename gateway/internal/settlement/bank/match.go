@@ -176,7 +176,7 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	// The rest of a remark may name a person.
 	e.Remark = cmp.Or(strings.Join(references[:min(len(references), linksMax)], " "), e.Remark)
 	first := m.seen[id]
-	if m.seen[id] = row.Row; m.entries[id] == nil && !keep && !m.concernsClearing(e) && !m.isLabeledReturn(row) {
+	if m.seen[id] = row.Row; m.entries[id] == nil && !keep && !m.concernsClearing(row, e) {
 		m.c.Other++
 		return nil
 	}

@@ -155,3 +155,16 @@ func TestUnnoticedReturnBecomesLate(t *testing.T) {
 		w.WantAlarms(beijing, ledger.AlarmTransferLate)
 	})
 }
+
+// TestSuccessorSkipsItsOwnReturn: the payee has returned a payment, and then takes over the payer and its account.
+func TestSuccessorSkipsItsOwnReturn(t *testing.T) {
+	t.Parallel()
+	countrytest.WithTransfers(t, func(w *countrytest.Country, reference string) {
+		w.Leave(beijing, fuzhou)
+		w.Must(w.Match(beijing, fuzhou, countrytest.NewEntry("1", beijing, -400_00, reference),
+			countrytest.NewEntry("2", beijing, 400_00, "退汇 "+reference)))
+		if open := w.ReadStatement(beijing).Unidentified; len(open) > 0 {
+			w.T.Errorf("the other side's rows are open work: %+v", open)
+		}
+	})
+}
