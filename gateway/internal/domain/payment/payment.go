@@ -11,6 +11,7 @@
 package payment
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -76,13 +77,6 @@ const (
 	LegReleased      LegState = 7
 	LegCaptureFailed LegState = 8 // the capture failed: a shortfall
 )
-
-// LegStates are all the states of a leg.
-func LegStates() []LegState {
-	return []LegState{
-		LegRequested, LegPlaced, LegDeclined, LegCapturing, LegCaptured, LegReleasing, LegReleased, LegCaptureFailed,
-	}
-}
 
 // Final reports whether the leg moves no more.
 func (s LegState) Final() bool {
@@ -293,10 +287,7 @@ func (p *Payment) declineUnderfunded() {
 		if l.State != LegPlaced {
 			continue
 		}
-		errCode := l.LimitedBy
-		if errCode == "" {
-			errCode = code.BalanceInsufficient
-		}
+		errCode := cmp.Or(l.LimitedBy, code.BalanceInsufficient)
 		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, errCode})
 	}
 }

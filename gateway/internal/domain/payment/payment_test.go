@@ -18,7 +18,7 @@ func TestWords(t *testing.T) {
 	for _, s := range payment.States() {
 		states = append(states, s.String())
 	}
-	for _, s := range payment.LegStates() {
+	for _, s := range legStates() {
 		legs = append(legs, s.String())
 	}
 	if got := strings.Join(states, " "); got != "requested held declined capturing captured releasing released expired" {
@@ -151,7 +151,7 @@ func TestEnquiries(t *testing.T) {
 		payment.LegCapturing: "capture 2", payment.LegCaptured: "capture 2", payment.LegReleasing: "release 2",
 		payment.LegReleased: "release 2", payment.LegCaptureFailed: "release 2",
 	}
-	for _, s := range payment.LegStates() {
+	for _, s := range legStates() {
 		p := legIn(t, s)
 		e, undecided := p.OnEnquiry(start, testHoldID(2))
 		if effectsText(e) != want[s] || undecided != (want[s] == "-") {
@@ -167,5 +167,13 @@ func TestEnquiries(t *testing.T) {
 	p.OnLegReleased(start, testHoldID(1), false)
 	if p.State != payment.Released || p.UsedAmount() != 4000 {
 		t.Errorf("%s: the bill counts %s: what was taken against the decision was paid", p.State, p.UsedAmount())
+	}
+}
+
+// legStates are all the states of a leg.
+func legStates() []payment.LegState {
+	return []payment.LegState{
+		payment.LegRequested, payment.LegPlaced, payment.LegDeclined, payment.LegCapturing, payment.LegCaptured,
+		payment.LegReleasing, payment.LegReleased, payment.LegCaptureFailed,
 	}
 }

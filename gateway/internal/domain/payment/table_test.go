@@ -327,7 +327,7 @@ func legIn(t *testing.T, s payment.LegState) *payment.Payment {
 func TestLegTransitions(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	for _, s := range payment.LegStates() {
+	for _, s := range legStates() {
 		if got := legIn(t, s).Legs[1].State; got != s {
 			t.Fatalf("%s came out as %s", s, got)
 		}

@@ -96,13 +96,13 @@ type Source struct {
 // figures are the keys that a Source may name, and whether a purpose or a scope may follow.
 var figures = map[string][]string{
 	"annual_share":              nil,
-	"purpose_shares":            wordsOf(purposes),
+	"purpose_shares":            WordsOf(purposes),
 	"carried_over_only":         nil,
 	"retained_floor":            nil,
-	"visit_limits":              wordsOf(purposes),
-	"purposes":                  wordsOf(purposes),
-	"purposes_by_scope":         wordsOf(scopes),
-	"relations":                 wordsOf(relations),
+	"visit_limits":              WordsOf(purposes),
+	"purposes":                  WordsOf(purposes),
+	"purposes_by_scope":         WordsOf(scopes),
+	"relations":                 WordsOf(relations),
 	"own_account":               nil,
 	"consent":                   nil,
 	"commitment":                nil,
@@ -111,10 +111,11 @@ var figures = map[string][]string{
 	"decide_within_seconds_max": nil,
 	"institutions":              nil,
 	"emergency_days":            nil,
-	"premiums":                  wordsOf(purposes),
+	"premiums":                  WordsOf(purposes),
 }
 
-func wordsOf[T ~string](table []T) []string {
+// WordsOf converts words to strings. It never returns nil, so that an empty list is [] in JSON.
+func WordsOf[T ~string](table []T) []string {
 	out := make([]string, 0, len(table))
 	for _, w := range table {
 		out = append(out, string(w))

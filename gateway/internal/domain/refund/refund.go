@@ -25,7 +25,6 @@ import (
 // Times and bounds.
 const (
 	Max         = 256              // refunds of one payment, failed ones included
-	ReasonMax   = 200              // characters of the platform's reason
 	ResendFirst = 10 * time.Second // a request that a home has not answered is repeated, doubling
 	ResendMax   = 5 * time.Minute  // the longest wait between two such messages
 	CallWait    = 2 * time.Second  // a call to the core that was not answered is repeated, doubling
@@ -211,9 +210,7 @@ func (r *Refund) Expire(now time.Time) ([]int, bool) {
 		if l.State != Requested || now.Before(l.Resend) {
 			continue
 		}
-		if l.Code == "" {
-			l.Code = code.RegionUnreachable
-		}
+		l.Code = cmp.Or(l.Code, code.RegionUnreachable)
 		l.Wait = min(2*l.Wait, ResendMax)
 		l.Resend = now.Add(l.Wait)
 		tell = append(tell, i)

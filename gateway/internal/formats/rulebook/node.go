@@ -316,11 +316,7 @@ func readWords[T ~string](r *reader, at string, n *yaml.Node, table []T) []T {
 }
 
 func joinWords[T ~string](table []T) string {
-	all := make([]string, 0, len(table))
-	for _, w := range table {
-		all = append(all, string(w))
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(policy.WordsOf(table), ", ")
 }
 
 // joinPath is the name of a key below a field.

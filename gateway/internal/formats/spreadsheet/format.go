@@ -3,6 +3,7 @@ package spreadsheet
 // This file interprets the number formats of a workbook, to find out whether a cell shows the value that it stores.
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,9 +61,7 @@ func namedFormat(name string) string {
 var formatToken = regexp.MustCompile(`(?is)"[^"]*"|[\\!_*].|\[[^\]]*\]|general|g/通用格式|e[+-]|.`)
 
 func parseFormat(code string) *numberFormat {
-	if code == "" {
-		code = "General"
-	}
+	code = cmp.Or(code, "General")
 	f := &numberFormat{sections: make([]formatSection, 1)}
 	for _, token := range formatToken.FindAllString(code, CellMax) {
 		if token == ";" {

@@ -4,6 +4,7 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -127,9 +128,7 @@ func readNonces(r consensus.Reader) (nonceIndex, error) {
 			failed = record.ErrDamaged
 			return false
 		}
-		if n.first == 0 {
-			n.first = until
-		}
+		n.first = cmp.Or(n.first, until)
 		n.attempts[nonce] = rec.Attempt
 		n.perKey[rec.Key]++
 		return true

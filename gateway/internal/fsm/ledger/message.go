@@ -3,6 +3,7 @@ package ledger
 // This file checks the form and the size of messages from other regions.
 
 import (
+	"slices"
 	"strings"
 
 	"gongji/federation"
@@ -87,12 +88,7 @@ func IsWellFormed(b *wirepb.Body) bool {
 
 // AreWithin reports whether no text has more than so many bytes.
 func AreWithin(most int, texts ...string) bool {
-	for _, s := range texts {
-		if len(s) > most {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(texts, func(s string) bool { return len(s) > most })
 }
 
 // IsIDOf reports whether a region made an id: ids name their region, so that none can act on another's payments.

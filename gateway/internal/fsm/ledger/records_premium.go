@@ -85,14 +85,6 @@ const (
 	StateFailed    PremiumState = 9 // the season is over
 )
 
-// PremiumStates are all the states, for tests and tables.
-func PremiumStates() []PremiumState {
-	return []PremiumState{
-		StateAsking, StateHolding, StatePaying, StateTaking, StateReturning, StateWaiting, StatePaid, StateSkipped,
-		StateFailed,
-	}
-}
-
 // IsOpen reports whether an attempt is under way.
 func (s PremiumState) IsOpen() bool { return s >= StateAsking && s <= StateReturning }
 

@@ -206,11 +206,6 @@ func (v View) SentMessage(peer federation.Region, epoch, number uint64) (*OutMes
 	return state.Read[OutMessage](v.State, state.KeyOut, PeerKey(peer, epoch, number))
 }
 
-// Evidence visits what a peer has signed, oldest first.
-func (v View) Evidence(peer federation.Region, visit func(*Evidence) bool) error {
-	return state.Each(v.State, state.Key(state.KeyEvidence, string(peer)), visit)
-}
-
 // QuoteRequest is a hold that a quote asks about.
 type QuoteRequest struct {
 	Origin      federation.Region

@@ -3,6 +3,7 @@
 package console
 
 import (
+	"cmp"
 	"embed"
 	"net/http"
 	"path"
@@ -35,9 +36,7 @@ func Redirect(w http.ResponseWriter, _ *http.Request) {
 // ServeFile answers a request below Path.
 func ServeFile(w http.ResponseWriter, q *http.Request) {
 	name := strings.TrimPrefix(q.URL.Path, Path)
-	if name == "" {
-		name = "index.html"
-	}
+	name = cmp.Or(name, "index.html")
 	data, err := web.ReadFile("web/" + name)
 	kind, known := mediaTypes[path.Ext(name)]
 	if err != nil || !known {

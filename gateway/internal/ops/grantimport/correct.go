@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/service"
 )
 
 // value is one column of a row, as operators see it.
@@ -27,9 +28,9 @@ type value struct{ column, text string }
 func listCorrectable(r *ledger.ImportRow) []value {
 	t := &r.Grant.Terms
 	list := []value{
-		{"per_payment_limit", formatLimit(t.PerPaymentLimit)},
-		{"monthly_limit", formatLimit(t.MonthlyLimit)},
-		{"annual_limit", formatLimit(t.AnnualLimit)},
+		{"per_payment_limit", service.LimitText(t.PerPaymentLimit)},
+		{"monthly_limit", service.LimitText(t.MonthlyLimit)},
+		{"annual_limit", service.LimitText(t.AnnualLimit)},
 		{"wallet_left", t.Limit.String()},
 		{"used_year", r.UsedYear.String()},
 		{"used_month", r.UsedMonth.String()},
@@ -58,7 +59,7 @@ func listFixed(r *ledger.ImportRow) []value {
 	for _, p := range policy.PremiumPurposes() {
 		has, most := no, ""
 		if at := slices.IndexFunc(r.Mandates, func(m ledger.Mandate) bool { return m.Purpose == p }); at >= 0 {
-			has, most = yes, formatLimit(r.Mandates[at].MaxAmount)
+			has, most = yes, service.LimitText(r.Mandates[at].MaxAmount)
 		}
 		list = append(list, value{columnPrefix(p) + "mandate", has}, value{columnPrefix(p) + "max_amount", most})
 	}

@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
+	"gongji/gateway/internal/serving/service"
 )
 
 // Exporter writes the grants of one consistent state.
@@ -108,8 +109,8 @@ func describeGrant(v ledger.View, g *ledger.GrantRecord, day date.Date) (admin.G
 	row := admin.GrantRow{
 		GrantID: g.ID, Relation: string(t.Relation), Channel: string(t.Channel), ConsentReference: g.ID,
 		Status: string(g.EffectiveStatus(day)), ValidFrom: t.ValidFrom.String(), ValidUntil: t.ValidUntil.String(),
-		PerPaymentLimit: formatLimit(t.PerPaymentLimit), MonthlyLimit: formatLimit(t.MonthlyLimit),
-		AnnualLimit: formatLimit(t.AnnualLimit), Funding: string(t.Funding), AsOf: day.String(),
+		PerPaymentLimit: service.LimitText(t.PerPaymentLimit), MonthlyLimit: service.LimitText(t.MonthlyLimit),
+		AnnualLimit: service.LimitText(t.AnnualLimit), Funding: string(t.Funding), AsOf: day.String(),
 	}
 	if g.Origin != nil {
 		row.ConsentReference = g.Origin.ConsentReference
@@ -157,7 +158,7 @@ func describePremiums(v ledger.View, g *ledger.GrantRecord) ([]admin.GrantPremiu
 		}
 		out := admin.GrantPremium{Purpose: string(p)}
 		if m := own.ActiveMandate(p); m != nil {
-			out.Mandate, out.MaxAmount = true, formatLimit(m.MaxAmount)
+			out.Mandate, out.MaxAmount = true, service.LimitText(m.MaxAmount)
 		}
 		if out.PaidYear = max(g.Origin.LastPaid(p), imported.Year, findLastPaid(all, p)); out.Mandate || out.PaidYear > 0 {
 			list = append(list, out)
@@ -183,13 +184,6 @@ func formatNumber(n int) string {
 		return ""
 	}
 	return strconv.Itoa(n)
-}
-
-func formatLimit(a money.Amount) string {
-	if a == 0 {
-		return ""
-	}
-	return a.String()
 }
 
 func (e *Exporter) addPeople(row *admin.GrantRow, g *ledger.GrantRecord) error {

@@ -244,15 +244,7 @@ func requestTarget(r *http.Request) string {
 }
 
 func validNonce(s string) bool {
-	if len(s) < nonceMin || len(s) > nonceMax {
-		return false
-	}
-	for i := range len(s) {
-		if c := s[i]; !isAlphanumeric(c) && c != '_' && c != '-' {
-			return false
-		}
-	}
-	return true
+	return len(s) >= nonceMin && len(s) <= nonceMax && isAlphanumericOr(s, "_-")
 }
 
 // auditRefusal counts a refusal and writes it to the audit log, with a reason that holds nothing of the request.

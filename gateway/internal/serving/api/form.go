@@ -321,19 +321,15 @@ func (o *object) person(key string, m presence) person.Person {
 
 // validID is the form of a request id, and of the ids that the gateway makes.
 func validID(s string) bool {
-	if s == "" || len(s) > idMax {
-		return false
-	}
-	for i := range len(s) {
-		c := s[i]
-		if !isAlphanumeric(c) && c != '.' && c != '_' && c != '-' {
-			return false
-		}
-	}
-	return true
+	return s != "" && len(s) <= idMax && isAlphanumericOr(s, "._-")
 }
 
-func isAlphanumeric(c byte) bool {
+// isAlphanumericOr reports whether a text has only ASCII letters, digits and the given signs.
+func isAlphanumericOr(s, signs string) bool {
+	return !strings.ContainsFunc(s, func(c rune) bool { return !isAlphanumeric(c) && !strings.ContainsRune(signs, c) })
+}
+
+func isAlphanumeric(c rune) bool {
 	return c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z' || c >= '0' && c <= '9'
 }
 

@@ -3,6 +3,7 @@ package api
 // This file turns errors into problem documents (RFC 9457) and writes answers.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -105,18 +106,10 @@ func (s *Server) completeProblem(e *Error) client.Problem {
 	if a, ok := recoveryAdvice[e.Code]; ok && p.Detail == "" {
 		p.Detail, p.DetailZH = a.EN, a.ZH
 	}
-	if p.Detail == "" {
-		p.Detail = p.Title
-	}
-	if p.DetailZH == "" {
-		p.DetailZH = p.TitleZH
-	}
-	if p.Origin == "" {
-		p.Origin = s.region
-	}
-	if p.Outcome == "" {
-		p.Outcome = client.OutcomeNone
-	}
+	p.Detail = cmp.Or(p.Detail, p.Title)
+	p.DetailZH = cmp.Or(p.DetailZH, p.TitleZH)
+	p.Origin = cmp.Or(p.Origin, s.region)
+	p.Outcome = cmp.Or(p.Outcome, client.OutcomeNone)
 	return p
 }
 

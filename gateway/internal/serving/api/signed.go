@@ -5,7 +5,6 @@ package api
 import (
 	"log/slog"
 	"net/http"
-	"strings"
 
 	"gongji/gateway/internal/fsm/access"
 )
@@ -34,12 +33,7 @@ func evidenceOf(r *http.Request, body [32]byte, signature []byte) *access.Signed
 // isPlainTarget reports whether a target has only the characters of the API's own paths and queries. No Chinese name
 // can be written with them, not even percent-encoded.
 func isPlainTarget(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; !isAlphanumeric(c) && !strings.ContainsRune("/?=&._-", rune(c)) {
-			return false
-		}
-	}
-	return true
+	return isAlphanumericOr(s, "/?=&._-")
 }
 
 // auditMissingEvidence audits a signed write whose request cannot be kept as evidence.

@@ -139,7 +139,10 @@ func (w *testFederation) changeSeason(last int, fen money.Amount) {
 func TestStates(t *testing.T) {
 	t.Parallel()
 	open := ""
-	for _, s := range ledger.PremiumStates() {
+	for _, s := range []ledger.PremiumState{
+		ledger.StateAsking, ledger.StateHolding, ledger.StatePaying, ledger.StateTaking, ledger.StateReturning,
+		ledger.StateWaiting, ledger.StatePaid, ledger.StateSkipped, ledger.StateFailed,
+	} {
 		if s.IsOpen() {
 			open += s.String() + " "
 		}

@@ -223,7 +223,8 @@ func readPerson(v ledger.View, no string) (client.MaskedPerson, error) {
 	return client.MaskedPerson{IDNumber: p.MaskedNumber, Name: p.MaskedName, Region: p.Region}, nil
 }
 
-func limitText(a money.Amount) string {
+// LimitText formats a limit. It is empty for 0, which means no limit.
+func LimitText(a money.Amount) string {
 	if a == 0 {
 		return ""
 	}
@@ -247,8 +248,8 @@ func (s *Service) clientGrant(v ledger.View, g *ledger.GrantRecord) (client.Gran
 		Payer: payer, Beneficiary: beneficiary, Relation: string(t.Relation), Channel: string(t.Channel),
 		ClerkID: t.ClerkID, ScanDigest: t.ScanDigest, Consent: client.Consent(t.Consent), Proofs: []client.Proof{},
 		ValidFrom: t.ValidFrom.String(), ValidUntil: t.ValidUntil.String(),
-		PerPaymentLimit: limitText(t.PerPaymentLimit), AnnualLimit: limitText(t.AnnualLimit), Funding: string(t.Funding),
-		MonthlyLimit: limitText(t.MonthlyLimit),
+		PerPaymentLimit: LimitText(t.PerPaymentLimit), AnnualLimit: LimitText(t.AnnualLimit), Funding: string(t.Funding),
+		MonthlyLimit: LimitText(t.MonthlyLimit),
 	}
 	if t.Funding == grant.FundingVirtualLimit {
 		out.Limit, out.LimitLeft = t.Limit.String(), g.Reserve.Left.String()

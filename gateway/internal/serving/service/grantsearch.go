@@ -132,7 +132,7 @@ func (s *Service) clientIndexedGrant(v ledger.View, x *ledger.IndexRecord) (clie
 		Payer:       client.MaskedPerson{IDNumber: x.Payer, Name: x.PayerName, Region: x.PayerRegion},
 		Beneficiary: beneficiary, Relation: x.Relation, Channel: x.Channel, Proofs: []client.Proof{},
 		ValidFrom: x.Entry.ValidFrom.String(), ValidUntil: x.Entry.ValidUntil.String(),
-		PerPaymentLimit: limitText(x.PerPayment), AnnualLimit: limitText(x.Annual), Funding: x.Funding,
-		Limit: walletText(x.Funding, x.Limit), MonthlyLimit: limitText(x.Monthly),
+		PerPaymentLimit: LimitText(x.PerPayment), AnnualLimit: LimitText(x.Annual), Funding: x.Funding,
+		Limit: walletText(x.Funding, x.Limit), MonthlyLimit: LimitText(x.Monthly),
 	}, x.Entry.Status, x.Cause), nil
 }

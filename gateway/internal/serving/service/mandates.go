@@ -133,7 +133,7 @@ func (s *Service) readMandates(v ledger.View, grantID string) (client.MandateLis
 	for i := range rec.List {
 		m := &rec.List[i]
 		shown := client.Mandate{
-			MandateID: m.ID, GrantID: grantID, Purpose: string(m.Purpose), Status: m.Status, MaxAmount: limitText(m.MaxAmount),
+			MandateID: m.ID, GrantID: grantID, Purpose: string(m.Purpose), Status: m.Status, MaxAmount: LimitText(m.MaxAmount),
 			Results: []client.PremiumResult{},
 		}
 		if over {

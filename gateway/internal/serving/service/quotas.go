@@ -77,7 +77,7 @@ func clientQuota(q *ledger.AccountQuota) client.Quota {
 		quota := p.LimitFacts.Terms.Share.Of(p.LimitFacts.Opening)
 		shown := client.PurposeQuota{
 			Purpose: string(p.Purpose), Share: p.LimitFacts.Terms.Share.String(), Quota: quota.String(),
-			Left: quota.Less(p.LimitFacts.UsedYear).String(), VisitLimit: limitText(p.LimitFacts.Terms.VisitLimit),
+			Left: quota.Less(p.LimitFacts.UsedYear).String(), VisitLimit: LimitText(p.LimitFacts.Terms.VisitLimit),
 			Available: p.Decision.Given.String(), DecidedBy: string(p.Decision.LimitedBy),
 		}
 		if q.Refused != "" {
@@ -99,9 +99,9 @@ func (s *Service) clientGrantQuotas(v ledger.View, q *ledger.AccountQuota) ([]cl
 		g := client.GrantQuota{
 			GrantID: x.Grant.ID, Beneficiary: to, Relation: string(x.Grant.Terms.Relation),
 			Status:          string(x.Grant.EffectiveStatus(day)),
-			PerPaymentLimit: limitText(x.Grant.Terms.PerPaymentLimit),
-			AnnualLimit:     limitText(x.Grant.Terms.AnnualLimit), Used: x.Used.String(),
-			MonthlyLimit: limitText(x.Grant.Terms.MonthlyLimit),
+			PerPaymentLimit: LimitText(x.Grant.Terms.PerPaymentLimit),
+			AnnualLimit:     LimitText(x.Grant.Terms.AnnualLimit), Used: x.Used.String(),
+			MonthlyLimit: LimitText(x.Grant.Terms.MonthlyLimit),
 			Available:    x.Available.String(), LimitedBy: string(x.LimitedBy),
 		}
 		if x.Grant.Terms.AnnualLimit > 0 {

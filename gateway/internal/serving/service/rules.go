@@ -23,8 +23,8 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 	}
 	out := client.Rules{
 		AnnualShare: r.AnnualShare.String(), RetainedFloor: r.RetainedFloor.String(), VisitLimits: map[string]string{},
-		DecideWithinSecondsMax: r.DecideWithinSecondsMax, Purposes: toStrings(r.Purposes),
-		Relations: toStrings(r.Relations), Hotline: r.Hotline, Premiums: map[string]client.PremiumRule{},
+		DecideWithinSecondsMax: r.DecideWithinSecondsMax, Purposes: policy.WordsOf(r.Purposes),
+		Relations: policy.WordsOf(r.Relations), Hotline: r.Hotline, Premiums: map[string]client.PremiumRule{},
 		EmergencyDays: r.EmergencyDays, Consent: string(r.Consent), OwnAccount: string(r.OwnAccount),
 		PurposesByScope: map[string][]string{},
 	}
@@ -32,7 +32,7 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 		out.VisitLimits[string(l.Purpose)] = l.Limit.String()
 	}
 	for _, x := range r.ScopePurposes {
-		out.PurposesByScope[string(x.Scope)] = toStrings(x.Purposes)
+		out.PurposesByScope[string(x.Scope)] = policy.WordsOf(x.Purposes)
 	}
 	for _, p := range r.Premiums {
 		out.Premiums[string(p.Purpose)] = client.PremiumRule{
@@ -46,7 +46,7 @@ func (s *Service) Rules(_ context.Context) (client.Rules, error) {
 
 func addWalletRules(out *client.Rules, w *policy.WalletRules) {
 	out.WalletFirst, out.BirthCertificateIDType = w.WalletFirst, w.BirthCertificateType
-	out.TopUps = client.TopUpRules{AmountMax: limitText(w.TopUps.AmountMax), PerDayMax: w.TopUps.PerDayMax}
+	out.TopUps = client.TopUpRules{AmountMax: LimitText(w.TopUps.AmountMax), PerDayMax: w.TopUps.PerDayMax}
 	out.BindingChecks = client.BindingRules(w.BindingChecks)
 	out.KinAccountCode, out.YearStarts = policy.KinRefuse, "01-01"
 	if w.AcceptsKinCode {
@@ -69,15 +69,6 @@ func (s *Service) acceptsKinCode() bool {
 
 // isName reports whether an alias is a name. Requests accept only codes, which may contain the wildcard *.
 func isName(alias string) bool { return strings.Trim(alias, "0123456789*") != "" }
-
-// toStrings never returns nil, so that an empty list is [] in JSON.
-func toStrings[T ~string](words []T) []string {
-	out := make([]string, len(words))
-	for i, w := range words {
-		out[i] = string(w)
-	}
-	return out
-}
 
 // Regions lists the members of the directory. A region is open if this region would begin a payment with it now. Open
 // does not say whether the region is reachable, or what its own rules allow.

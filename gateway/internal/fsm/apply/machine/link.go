@@ -50,9 +50,7 @@ func (x *tx) deliverParcels(now time.Time, c *ledger.Deliver) state.Outcome {
 			continue
 		}
 		receipt := x.ApplyAck(now, c.Peer, link, p)
-		if p.Protocol > link.Protocol {
-			link.Protocol = p.Protocol
-		}
+		link.Protocol = max(link.Protocol, p.Protocol)
 		first := x.applyParcel(now, c.Peer, link, p)
 		newest = x.NewerReceipt(c.Peer, newest, journal.NewReceipt(receipt, p, first))
 	}

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/simtest/ledgertest"
 )
 
@@ -252,7 +253,8 @@ func TestEvidence(t *testing.T) {
 	f.Deliver(p)
 	f.Deliver(p)
 	var got []ledger.Evidence
-	err := f.View(beijing).Evidence(shanghai, func(e *ledger.Evidence) bool { got = append(got, *e); return true })
+	err := state.Each(f.View(beijing).State, state.Key(state.KeyEvidence, string(shanghai)),
+		func(e *ledger.Evidence) bool { got = append(got, *e); return true })
 	if err != nil || len(got) != 2 {
 		t.Fatalf("%d pieces, %v", len(got), err)
 	}
