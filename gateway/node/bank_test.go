@@ -255,6 +255,8 @@ func assignMost(t *testing.T, home *testNode, staff map[string]*member) {
 		all.Decisions = append(all.Decisions, admin.BankDecision{ID: e.ID, As: admin.AsOther})
 	}
 	home.want(staff["li"], http.MethodPost, path+"/assign", "{}", http.StatusBadRequest)
+	undo := `{"only_undo":true,"id":"` + all.Decisions[0].ID + `"}`
+	home.want(staff["li"], http.MethodPost, path+"/reverse", undo, http.StatusConflict)
 	change("/assign", all)
 	log := home.want(staff["audrey"], http.MethodGet, "/admin/v1/audit/log", "", http.StatusOK)
 	if left := len(listOpen()); left > 0 || !regexp.MustCompile(`entries_assigned.*=other \+999`).Match(log) {

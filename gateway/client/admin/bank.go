@@ -15,8 +15,8 @@ type BankEntry struct {
 	Remark   string `json:"remark,omitempty"`   // only the references that it has
 	Transfer string `json:"transfer,omitempty"` // the reference of the transfer for which it counts
 	// Why says why an entry is open: no_reference, unknown_reference, several_references, wrong_account, wrong_amount,
-	// opposite, repeated, do_not_pay, serial_used, too_many, reversed or rest. It is returned for a payment and its
-	// return that release 0.4.0 has taken out. More values may be added.
+	// opposite, repeated, before_order, do_not_pay, serial_used, too_many, reversed or rest. It is returned for a
+	// payment and its return that release 0.4.0 has taken out. More values may be added.
 	Why  string `json:"why,omitempty"`
 	Void bool   `json:"void,omitempty"` // two operators have decided that it is other business
 
@@ -158,4 +158,6 @@ type FileAnswer struct {
 // Reversal names the transfer or the bank entry whose match operators take back.
 type Reversal struct {
 	ID string `json:"id"` // a transfer's reference, or the ID of a bank entry or of a canceled order
+	// OnlyUndo rejects the request if it would cancel an order or make an entry other business, as a repeated one can.
+	OnlyUndo bool `json:"only_undo,omitempty"`
 }

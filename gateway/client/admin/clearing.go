@@ -138,7 +138,7 @@ type ClearingTransfer struct {
 	InstructedAmount string      `json:"instructed_amount,omitempty"`
 	PossiblyPaid     bool        `json:"possibly_paid,omitempty"` // it has an assumed order
 	Settled          string      `json:"settled,omitempty"`       // by bank entries, or else by a confirmation
-	Issue            string      `json:"issue,omitempty"`         // partial, double or returned; more may be added
+	Issue            string      `json:"issue,omitempty"`         // partial, double, returned, overordered, or a new value
 	Entries          []BankEntry `json:"entries,omitempty"`
 	Orders           []BankOrder `json:"orders,omitempty"`
 	Listable         string      `json:"listable,omitempty"` // what the next payment list will order

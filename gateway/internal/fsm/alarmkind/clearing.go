@@ -114,8 +114,8 @@ var clearingKinds = []Kind{
 		Label: text{EN: "bank entry differs", ZH: "银行流水不符"},
 		ID:    text{EN: "reference or bank entry, and what is wrong", ZH: "划款参考码或银行流水，以及问题类型"},
 		Cause: text{
-			EN: "A bank entry needs a decision, or a transfer is underpaid, overpaid or possibly returned.",
-			ZH: "某笔银行流水待处理，或者某笔划款未付足、多付或可能被退回。",
+			EN: "A bank entry needs a decision, or a transfer is underpaid, overpaid, ordered twice or possibly returned.",
+			ZH: "某笔银行流水待处理，或者某笔划款未付足、多付、指令超额或可能被退回。",
 		},
 		Action: text{
 			EN: "Ask the bank what each open entry is, and record that on the Money page or with gateway clearing assign. " +

@@ -45,6 +45,7 @@ const (
 	IssuePartial      = "partial"
 	IssueDouble       = "double"
 	IssueReturned     = "returned"
+	IssueOverordered  = "overordered"
 	IssueUnidentified = "unidentified"
 )
 

@@ -78,6 +78,7 @@ type BankStep struct {
 	Assumed     bool         // that amount enters the assumed order
 	Foreign     bool         // the entry's account is not that of the other region
 	Repeated    bool         // the entry may be another export of a row that counts already
+	Dismissed   string       // an entry that resembles the debit of a canceled order, and is other business
 }
 
 // BankMark is a region's signed statement that it has paid a transfer or received it, or that it takes this back. The

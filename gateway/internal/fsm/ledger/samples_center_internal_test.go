@@ -99,7 +99,7 @@ func sampleCenterCommands() []state.Command {
 			1, 2, 3, 4, 5,
 			[]Instruction{sampleInstruction()},
 			[]RaiseAlarm{{AlarmBankDiffers, "b-1", "310000", 1}},
-			[]BankStep{{"return", "b-1", "GJ", 1, 2, 3, 4, true, true, true}},
+			[]BankStep{{"return", "b-1", "GJ", 1, 2, 3, 4, true, true, true, "b-2"}},
 		},
 		&KeepBankMarks{sampleBankMarks()},
 	}

@@ -1178,6 +1178,7 @@ func (r *BankStep) Walk(c *record.Coder) {
 	c.Bool(&r.Assumed)
 	c.Bool(&r.Foreign)
 	c.Bool(&r.Repeated)
+	record.Str(c, &r.Dismissed)
 }
 
 // Walk encodes and decodes the fields in their order.

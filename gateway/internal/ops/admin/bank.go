@@ -10,6 +10,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
 	"gongji/gateway/internal/support/bilingual"
 )
@@ -199,6 +201,11 @@ func (s *Server) reverseMatch(w http.ResponseWriter, q *http.Request) (*change, 
 	c, err := s.Exchange.Clearer().Bank().PlanReversal(q.Context(), in.ID)
 	if err != nil {
 		return nil, refuseClearing(err)
+	}
+	decides := func(s ledger.BankStep) bool { return s.Freed > 0 || s.Kind == admin.AsOther }
+	if in.OnlyUndo && slices.ContainsFunc(c.Steps, decides) {
+		return nil, refuseWith(code.WrongState, "This has already been undone. Read the clearing statement again.",
+			"该项已被冲正。请重新查看清算单。")
 	}
 	return &change{event: "match_reversed", object: in.ID, command: c, request: in}, nil
 }

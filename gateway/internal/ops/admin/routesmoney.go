@@ -252,8 +252,10 @@ func (s *Server) listBankRoutes() []route {
 		{
 			pattern: "POST /admin/v1/clearing/reverse", needs: dutyOperate, reason: true, change: s.reverseMatch,
 			summary: words{
-				EN: "Undoes a match, a decision or a confirmation. `id` names a bank entry, a canceled order or a transfer.",
-				ZH: "冲正一次匹配、决定或确认。`id` 为银行流水、已取消的付款指令或划款。",
+				EN: "Undoes a match, a decision or a confirmation. `id` names a bank entry, a canceled order or a transfer. " +
+					"With `only_undo`, it never cancels an order or makes an entry other business.",
+				ZH: "冲正一次匹配、决定或确认。`id` 为银行流水、已取消的付款指令或划款。" +
+					"指定 `only_undo` 时，不会取消指令，也不会把流水认定为其他业务。",
 			},
 		},
 	}

@@ -76,7 +76,9 @@ func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer
 	add(cancels && s.Order == 0, "取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
 		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.",
 		order)
-	add(cancels && !s.Assumed, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
+	add(s.Dismissed != "", "注意：已认定为其他业务的流水 %s 可能就是该指令的扣款。",
+		"WARNING: the entry %s, which counts as other business, may be this order's debit.", s.Dismissed)
+	add(cancels && !s.Assumed && t.Book.SumOrdered() < t.Amount, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
 	add(cancels && s.Assumed, "¥%s 转入推定指令，因为可能已被再次列入清单。",
 		"¥%s enters the assumed order, because it may already have been ordered again.", s.Freed)
 	add(cancels && !t.Received.Stands(), "收款方 %s 尚未确认到账。", "The payee %s has not confirmed the transfer.", t.Peer)
@@ -189,6 +191,10 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 		transfers[t.Reference], t.Book, round = t, c.Transfers[at], t.Of.ID
 		if sum := t.Book.SumAllocated(); sum > t.Amount {
 			sums = append(sums, say("注意：划款 %s 多付 ¥%s。", "WARNING: transfer %s is overpaid by ¥%s.", t.Reference, sum-t.Amount))
+		} else if t.Book.SumOrdered() > t.Amount {
+			sums = append(sums, say("注意：划款 %s 的指令超过其金额。请通知银行停止执行未付的指令，并将其取消。",
+				"WARNING: the orders of transfer %s exceed its amount. Stop the unpaid one at the bank, and cancel it.",
+				t.Reference))
 		} else if sum > 0 && sum < t.Amount {
 			sums = append(sums, say("划款 %s 未付足，尚差 ¥%s。", "The transfer %s is paid in part, and lacks ¥%s.", t.Reference,
 				t.Amount-sum))

@@ -44,6 +44,8 @@ func (b *Book) findIssue(t *ledger.OwnTransfer) (string, money.Amount) {
 	switch returned := b.sumReturned(t); {
 	case excess > 0:
 		return ledger.IssueDouble, excess
+	case t.Book.SumOrdered() > t.Amount && returned == 0:
+		return ledger.IssueOverordered, t.Book.SumOrdered() - t.Amount
 	case returned > 0:
 		return ledger.IssueReturned, returned
 	case allocated > 0 && allocated < t.Amount:

@@ -140,7 +140,7 @@ func (k *booking) assignShare(e *ledger.BankEntry, s admin.BankShare, alone bool
 	case exact > 0:
 		orders = []int{exact}
 	}
-	k.pay(t, e, amount, orders...)
+	k.pay(t, e, amount, slices.DeleteFunc(orders, func(n int) bool { return ordered == nil && precedes(e, t, n) })...)
 	return nil
 }
 
@@ -174,6 +174,8 @@ func (k *booking) assignReturn(e *ledger.BankEntry, id, stated string) error {
 	case t.Book.SumUnpaid(number) > 0:
 		return refuse("The bank may still debit %s for the order %s. First match that debit, or cancel the unpaid rest.",
 			"银行仍可能扣款 %s 元（指令 %s）。请先匹配该笔扣款，或取消未付的部分。", t.Book.SumUnpaid(number), id)
+	case amount == paid && fee != 0:
+		return reject("The entry %s returns the whole payment. Leave out the fee.", "流水 %s 退回了全部付款，请勿填写手续费。", e.ID)
 	case err != nil || fee < 0 || fee > paid-amount || stated == "" && amount < paid && !t.Incoming:
 		return reject("The entry %s is %s less than the payment of %s. State how much of that the bank has kept as a fee. "+
 			"State 0 if the payee has kept all of it.",
@@ -210,9 +212,15 @@ func (k *booking) cancel(id string) error {
 	} else {
 		t.Book.Doubt, t.Book.Cleared, t.Book.Waived = false, k.nameGap(t), unpaid
 	}
-	k.c.Steps = append(k.c.Steps, ledger.BankStep{
+	step := ledger.BankStep{
 		Kind: admin.AsCancel, Transfer: t.Reference, Order: number, Amount: unpaid, Freed: unpaid, Assumed: k.isInDoubt(t),
-	})
+	}
+	for _, e := range k.entries {
+		if e.Void && !e.Incoming && e.Amount == unpaid && (names(e, t) || k.isWithPeer(t, e)) {
+			step.Dismissed = max(step.Dismissed, e.ID)
+		}
+	}
+	k.c.Steps = append(k.c.Steps, step)
 	return nil
 }
 

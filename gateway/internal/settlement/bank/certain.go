@@ -21,6 +21,7 @@ const (
 	WhyAmount      = "wrong_amount"
 	WhyOpposite    = "opposite" // the other region has moved it against the transfer's direction
 	WhyRepeated    = "repeated"
+	WhyEarly       = "before_order"
 	WhyDoNotPay    = "do_not_pay"
 	WhySerial      = "serial_used" // operators have confirmed another transfer with this entry
 	WhyTooMany     = "too_many"
@@ -43,8 +44,11 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 	}
 	return slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
 		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
-		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
-			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))
+		expected := m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable()
+		if e.Incoming == t.Incoming {
+			mayHaveMoved, expected = true, expected && (t.Book.SumAllocated() < t.Amount || e.Account == "")
+		}
+		return e.Day >= date.Of(t.Of.At) && mayHaveMoved && (expected || m.isWithPeer(t, e))
 	})
 }
 
@@ -117,6 +121,8 @@ func (m *matching) identify(e *ledger.BankEntry) (*ledger.OwnTransfer, string) {
 	case e.Amount > t.Amount-t.Book.SumAllocated(),
 		!t.Incoming && findUnpaid(t, e.Amount) == 0 && e.Amount != sumUnordered(t):
 		return nil, WhyAmount
+	case precedes(e, t, findUnpaid(t, e.Amount)):
+		return nil, WhyEarly
 	case len(t.Book.Entries) >= recordsMax/2:
 		return nil, WhyTooMany
 	}

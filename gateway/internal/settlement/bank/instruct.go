@@ -106,8 +106,8 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	}
 	if t.Paid.Stands() {
 		if issue, _ := l.findIssue(t); issue != "" || l.isLate(t, l.list.At) {
-			l.leaveOut(t, "It counts as paid, but its entries differ or the payee has not confirmed it in time. Ask the bank, "+
-				"and see gateway clearing show.", "已记为已付，但其流水不符，或收款方未按时确认。请向银行核实，并查看 gateway clearing show。")
+			l.leaveOut(t, "It counts as paid, but its entries or orders differ, or the payee has not confirmed it in time. "+
+				"Ask the bank, and see gateway clearing show.", "已记为已付，但其流水或指令不符，或收款方未按时确认。请向银行核实，并查看 gateway clearing show。")
 		}
 		return nil
 	}
@@ -128,6 +128,11 @@ func (l *listing) addUnpaid(t *ledger.OwnTransfer, reprint bool) {
 		o := t.Book.Orders[n-1]
 		if reprint && o.List != "" && t.Book.SumPaid(n) == 0 && o.Account == l.findAccount(t.Peer).Number {
 			l.addRow(t, n)
+			continue
+		}
+		if o.List == "" {
+			l.leaveOut(t, "The order %s has no list, and %s of it is not matched. Cancel it if the bank has no such payment.",
+				"指令 %s 没有对应的清单，尚有 %s 元未匹配。如银行确无此笔付款，请取消该指令。", NameOrder(t.Reference, n), t.Book.SumUnpaid(n))
 			continue
 		}
 		l.leaveOut(t, "The order %s of %s lacks a debit of %s. Match a current statement. Cancel the order only if the bank "+
@@ -187,6 +192,9 @@ func MakeListTable(list *admin.PaymentList) spreadsheet.Page {
 		"金额 amount", "清单合计 list total", "清单编号 list number", "清单日期 list date", "指令 order", "清单说明 list notes",
 	}}}
 	total, about := list.Total, []string{}
+	if list.Copy {
+		about = append(about, "合计为本副本各行之和。 The total is that of this copy's rows.")
+	}
 	for i, w := range slices.Concat(list.Warnings, list.LeftOut) {
 		if i == notesMax {
 			about = append(about, "其余说明见命令输出或控制台。 The command and the console show further notes.")

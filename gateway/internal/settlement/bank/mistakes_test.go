@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
+	"gongji/gateway/internal/settlement/clearing"
 	"gongji/gateway/internal/simtest/countrytest"
 )
 
@@ -218,5 +219,37 @@ func TestEqualFeesRejectNoStatement(t *testing.T) {
 			rows = append(rows, paid, fee)
 		}
 		w.Must(w.Match(beijing, beijing, rows...))
+	})
+}
+
+// TestDebitOfACanceledOrderStopsTheNextOne: operators can still stop the second order at the bank.
+func TestDebitOfACanceledOrderStopsTheNextOne(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		debit := entry("1", beijing, -400_00, reference)
+		w.Must(w.Decide(fuzhou, w.WantList(fuzhou, "400.00").Payments[0].Order, admin.AsCancel))
+		countrytest.PassTime(48 * time.Hour)
+		second := w.WantList(fuzhou, "400.00").Payments[0].Order
+		w.Must(w.Match(fuzhou, fuzhou, debit))
+		wantOpen(w, fuzhou, "1 before_order")
+		w.Must(w.Decide(fuzhou, "1", admin.AsPayment, reference))
+		w.WantAlarms(fuzhou, ledger.AlarmBankDiffers)
+		wantText(w, clearing.FindNextStep(w.ReadStatement(fuzhou)), "Stop the unpaid one")
+		w.Must(w.Decide(fuzhou, second, admin.AsCancel))
+		w.WantAlarms(fuzhou)
+		w.WantList(fuzhou, "")
+	})
+}
+
+// TestCancellationNamesADismissedDebit: operators have reversed a real payment twice.
+func TestCancellationNamesADismissedDebit(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference)))
+		id := w.FindTransfer(fuzhou, beijing).Entries[0].ID
+		w.Reverse(fuzhou, id)
+		w.Reverse(fuzhou, id)
+		wantText(w, w.WantList(fuzhou, "").LeftOut, "has no list")
+		wantText(w, previewReversal(w, reference), "WARNING: the entry "+id)
 	})
 }

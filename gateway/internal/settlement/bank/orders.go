@@ -81,6 +81,11 @@ func findUnpaid(t *ledger.OwnTransfer, amount money.Amount) int {
 	return 0
 }
 
+// precedes reports whether a debit is older than the list of an order, which the bank may then still execute.
+func precedes(e *ledger.BankEntry, t *ledger.OwnTransfer, order int) bool {
+	return order > 0 && t.Book.Orders[order-1].List != "" && e.Day < date.Of(t.Book.Orders[order-1].At)
+}
+
 // isOwed reports whether this region must pay a transfer that neither side has confirmed.
 func (b *Book) isOwed(t *ledger.OwnTransfer) bool {
 	return !t.Incoming && !b.IsInternal(t) && !t.Paid.Stands() && !t.Received.Stands()

@@ -24,6 +24,12 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 			"请用 gateway clearing export 保存争议的证据，并联系联盟办公室。",
 		},
 		{
+			has(func(x admin.ClearingTransfer) bool { return x.Issue == ledger.IssueOverordered }),
+			"A transfer's orders exceed its amount. Stop the unpaid one at the bank, and cancel it with " +
+				"gateway clearing assign.",
+			"有划款的指令超过其金额。请通知银行停止执行未付的指令，再用 gateway clearing assign 将其取消。",
+		},
+		{
 			has(func(x admin.ClearingTransfer) bool { return x.Listable != "" }),
 			"Run gateway clearing instruct --out FILE, and pay the list.",
 			"请执行 gateway clearing instruct --out FILE，并按清单付款。",
@@ -80,7 +86,7 @@ func FindNextStep(s *admin.Clearing) bilingual.Text {
 // isHeldBack reports whether a transfer is due, although no order for it is at the bank.
 func isHeldBack(x admin.ClearingTransfer) bool {
 	return !x.Incoming && x.State == admin.TransferDue &&
-		!slices.ContainsFunc(x.Orders, func(o admin.BankOrder) bool { return o.State == admin.OrderUnpaid })
+		!slices.ContainsFunc(x.Orders, func(o admin.BankOrder) bool { return o.State == admin.OrderUnpaid && o.List != "" })
 }
 
 // needsInquiry leaves out a transfer that is paid in parts, unless this region has confirmed all of it.

@@ -26,7 +26,7 @@ const offerReversal = (id, effect, label = t("冲正", "Undo")) => ({
     subject: id,
     effect,
     path: "/admin/v1/clearing/reverse",
-    body: JSON.stringify({ id }),
+    body: JSON.stringify({ id, only_undo: true }),
     two: true,
   }),
 });
@@ -47,6 +47,7 @@ function judgeTransfer(x) {
   const problem = new Map([
     ["partial", t("未付足", "Paid in part")],
     ["double", t("多付", "Overpaid")],
+    ["overordered", t("指令超额，请止付并取消", "Ordered twice: stop and cancel an order")],
     ["returned", t("可能被退回", "Possibly returned")],
   ]).get(x.issue ?? "");
   if (x.state === "do_not_pay") return { level: "down", text: t("不得付款", "Do not pay") };
@@ -198,7 +199,8 @@ export function tabulateBank(c) {
     ["wrong_amount", t("金额不符", "Different amount")],
     ["opposite", t("与划款方向相反", "Opposite direction")],
     ["repeated", t("该金额已出现过", "Repeated amount")],
-    ["reversed", t("已冲正", "Undone")],
+    ["before_order", t("早于其指令", "Older than its order")],
+    ["reversed", t("操作员已撤回", "Undone")],
     ["rest", t("尚未分配的余额", "Unallocated rest")],
   ]);
   const own = listOwnTransfers(c);

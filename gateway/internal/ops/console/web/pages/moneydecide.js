@@ -33,13 +33,13 @@ export function drawChoice(item, as, label) {
 /** @type {(e: api.BankEntry, own: api.ClearingTransfer[]) => Target[]} */
 function listPayable(e, own) {
   const transfers = own.filter((x) => !!x.incoming === e.incoming && x.state !== "do_not_pay");
-  const unpaid = transfers.map((x) => x.orders?.filter((o) => o.state === "unpaid") ?? []);
-  const lists = new Set(unpaid.flat().flatMap((o) => o.list ?? []));
+  const unpaid = transfers.flatMap((x) => x.orders?.filter((o) => o.state === "unpaid") ?? []);
+  const lists = new Set(unpaid.flatMap((o) => o.list ?? []));
   return [
     ...[...lists].map((id) => ({ id, label: t("整份付款清单", "The whole payment list") })),
-    ...transfers.flatMap((x, i) => [
+    ...transfers.flatMap((x) => [
       { id: x.reference ?? "", label: `${nameRegion(x.peer ?? "")} ${x.round}`, amount: x.amount },
-      ...(unpaid[i]?.[1] ? unpaid[i] : []).map((o) => ({ ...o, label: t("付款指令", "Order") })),
+      ...(x.orders?.[1] ? x.orders : []).map((o) => ({ ...o, label: t("付款指令", "Order") })),
     ]),
   ];
 }
@@ -109,8 +109,8 @@ export function drawChoices(e, c, own) {
   const payee = e.account && own.find((x) => x.orders?.some((o) => o.account === e.account))?.peer;
   const caution = {
     return: t(
-      "该款项将再次支付。仅当收款方或银行退回款项时才选此项，财政拨款不是退回。",
-      "The amount will be paid again. Choose this only if the payee or the bank sent the money back. Funding is not a return.",
+      "付款方将再次支付所欠的款项。仅当收款方或银行退回款项时才选此项，财政拨款不是退回。",
+      "The payer will pay what it owes again. Choose this only if the payee or the bank sent the money back. Funding is not a return.",
     ),
     other: t(
       "该流水将不计入清算。如它可能是某笔划款的付款或退回，请先向银行核实。",
@@ -123,11 +123,11 @@ export function drawChoices(e, c, own) {
     h(
       "div.buttons",
       {},
-      drawChoice(e, "payment", t("付款", "Payment")),
+      drawChoice(e, "payment", t(e.incoming ? "收款" : "付款", "Payment")),
       drawChoice(e, "return", t("退回", "Return")),
       drawChoice(e, "other", t("其他业务", "Other business")),
     ),
-    payee && h("small", {}, t("对方账号属于收款方：", "The other account belongs to a payee: "), nameRegion(payee)),
+    payee && h("small", {}, t("对方账号属于：", "The other account belongs to: "), nameRegion(payee)),
     caution && drawNote("warn", caution),
     d && d.as !== "other" && drawTargets(e, d, d.as === "return" ? listReturnable() : listPayable(e, own)),
   );

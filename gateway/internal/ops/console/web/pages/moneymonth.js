@@ -46,8 +46,8 @@ function drawReview(c) {
     (c.disputes ?? []).filter((d) => d.open).length +
     (c.do_not_pay ?? []).filter((r) => r.why !== "rejected").length;
   return [
-    h("p", {}, t("应付：", "To pay: "), describeSum(own.filter((x) => !x.incoming))),
-    h("p", {}, t("应收：", "To receive: "), describeSum(own.filter((x) => x.incoming))),
+    h("p", {}, t("应付：", "Outgoing: "), describeSum(own.filter((x) => !x.incoming))),
+    h("p", {}, t("应收：", "Incoming: "), describeSum(own.filter((x) => x.incoming))),
     h("p", {}, t("尚未匹配完毕：", "Not fully matched: "), describeSum(open)),
     c.center && h("small", {}, t("清算中心：", "Clearing center: "), nameRegion(c.center)),
     problems > 0 &&
