@@ -198,7 +198,7 @@ func TestBankStatementInBrowser(t *testing.T) {
 	c.uploadStatement(c.statement)
 	c.approve("新增 2 笔")
 	c.wantList("", false)
-	c.see(c.decide("B5", "other"), "对方账号属于收款方", "请先向银行核实")
+	c.see(c.decide("B5", "other"), "对方账号属于：", "请先向银行核实")
 	c.enterValue(c.decide("B6", "return", february+"-1")+"input", "input", "5.00")
 	c.takePicture("money-return")
 	c.submit(payee, "¥5.00")

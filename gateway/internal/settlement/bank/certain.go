@@ -44,11 +44,8 @@ func (m *matching) concernsClearing(row *bankfile.Entry, e *ledger.BankEntry) bo
 	}
 	return slices.ContainsFunc(m.byAmount[e.Amount], func(t *ledger.OwnTransfer) bool {
 		mayHaveMoved := max(t.SumSettled(), t.Book.SumOrdered()) > 0 || m.isInDoubt(t)
-		expected := m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable()
-		if e.Incoming == t.Incoming {
-			mayHaveMoved, expected = true, expected && (t.Book.SumAllocated() < t.Amount || e.Account == "")
-		}
-		return e.Day >= date.Of(t.Of.At) && mayHaveMoved && (expected || m.isWithPeer(t, e))
+		return e.Day >= date.Of(t.Of.At) && (e.Incoming == t.Incoming || mayHaveMoved) &&
+			(m.IsOpen(t) || t.SumByHand() > 0 || !t.IsPayable() || m.isWithPeer(t, e))
 	})
 }
 

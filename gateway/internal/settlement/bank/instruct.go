@@ -117,7 +117,7 @@ func (l *listing) addTransfer(t *ledger.OwnTransfer) error {
 	} else if waiting := t.Amount - l.available[t]; waiting > 0 {
 		l.leaveOut(t, "%s waits for money that this region has not received yet.", "其中 %s 元须待本统筹区收到款项后再付。", waiting)
 	}
-	l.addUnpaid(t, l.c == nil && hold.EN == "" && !l.isInDoubt(t))
+	l.addUnpaid(t, l.c == nil && hold.EN == "" && !l.isInDoubt(t) && t.Book.SumOrdered() <= t.Amount)
 	return l.addOrder(t, l.sumListable(t))
 }
 

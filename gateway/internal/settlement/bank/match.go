@@ -38,10 +38,9 @@ type matching struct {
 	s           *bankfile.Statement
 	own, others []federation.Region // own has this region and those that it has taken over
 	byAmount    map[money.Amount][]*ledger.OwnTransfer
-	beginnings  map[string]bool                       // of the transfers' references
-	seen        map[string]int                        // the rows by the IDs of their entries
-	loose       []*ledger.BankEntry                   // the rows so far that count for no transfer
-	optional    map[*bankfile.Entry]*ledger.BankEntry // the new entries that nobody has asked to keep
+	beginnings  map[string]bool     // of the transfers' references
+	seen        map[string]int      // the rows by the IDs of their entries
+	loose       []*ledger.BankEntry // the rows so far that count for no transfer
 }
 
 // PlanMatch returns the command that records a statement's entries about clearing, and the rows in keep. It has no
@@ -54,12 +53,6 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement, keep ...i
 		for i := 0; i < len(s.Entries) && err == nil; i++ {
 			err = m.addRow(&s.Entries[i], slices.Contains(keep, s.Entries[i].Row))
 		}
-		for row, e := range m.optional { // a later row may have paid the transfer whose amount it has
-			if e.Transfer == "" && !m.concernsClearing(row, e) {
-				delete(k.changed, e.ID)
-				k.c.Other++
-			}
-		}
 		k.c.Steps = nil // nobody has decided anything
 		return err
 	})
@@ -68,7 +61,7 @@ func (o *Office) PlanMatch(ctx context.Context, s *bankfile.Statement, keep ...i
 func newMatching(k *booking, s *bankfile.Statement) *matching {
 	m := &matching{
 		booking: k, s: s, byAmount: make(map[money.Amount][]*ledger.OwnTransfer), beginnings: map[string]bool{},
-		seen: map[string]int{}, optional: map[*bankfile.Entry]*ledger.BankEntry{},
+		seen: map[string]int{},
 	}
 	for r := range k.accounts {
 		if r == k.in.Self || k.in.Successor(r) == k.in.Self {
@@ -183,12 +176,9 @@ func (m *matching) addRow(row *bankfile.Entry, keep bool) error {
 	// The rest of a remark may name a person.
 	e.Remark = cmp.Or(strings.Join(references[:min(len(references), linksMax)], " "), e.Remark)
 	first := m.seen[id]
-	if m.seen[id] = row.Row; m.entries[id] == nil && !keep {
-		if !m.concernsClearing(row, e) {
-			m.c.Other++
-			return nil
-		}
-		m.optional[row] = e
+	if m.seen[id] = row.Row; m.entries[id] == nil && !keep && !m.concernsClearing(row, e) {
+		m.c.Other++
+		return nil
 	}
 	if first != 0 {
 		return reject("Row %d: the entry %s is already in row %d. Export the statement again.",

@@ -38,8 +38,7 @@ func TestOrdinaryMonthNeedsOneApproval(t *testing.T) {
 		}
 		w.Must(w.Match(fuzhou, fuzhou, rows...))
 		w.WantList(fuzhou, "400.00")
-		w.Must(w.Match(fuzhou, fuzhou, append(rows, entry("equal", stranger, -400_00, "医院结算"),
-			entry("paid", beijing, -400_00, reference))...))
+		w.Must(w.Match(fuzhou, fuzhou, append(rows, entry("paid", beijing, -400_00, reference))...))
 		wantOpen(w, fuzhou)
 		w.WantAlarms(fuzhou)
 		w.WantState(fuzhou, beijing, "paid 400.00")

@@ -202,3 +202,51 @@ func TestSameStatementAddsNothing(t *testing.T) {
 		}
 	})
 }
+
+// TestCopyOfAnOverorderedTransfer: the first part was sent twice, so the second order is too large.
+func TestCopyOfAnOverorderedTransfer(t *testing.T) {
+	t.Parallel()
+	countrytest.WithCenter(t, five, func(w *countrytest.Country) {
+		w.Owe(w.Day, beijing, chengdu, 100_00)
+		w.Owe(w.Day, xiamen, chengdu, 300_00)
+		w.Settle(five...)
+		first := w.WantList(beijing, "100.00").Payments[0]
+		w.Confirm(string(beijing), string(xiamen), w.FindTransfer(beijing, xiamen))
+		w.WantList(beijing, "300.00")
+		w.Must(w.Match(beijing, beijing, entry("1", chengdu, -100_00, first.Reference),
+			entry("2", chengdu, -100_00, first.Reference)))
+		if w.Decide(beijing, "2", admin.AsPayment, first.Reference) != nil {
+			w.Must(w.Decide(beijing, "2", admin.AsPayment, first.Order))
+		}
+		if list := w.TakeList(beijing); len(list.Payments) > 0 {
+			w.T.Errorf("200.00 of 400.00 is paid, and the copy has %s", list.Total)
+		}
+	})
+}
+
+// TestCopyAfterAnEarlyPart: 100.00 was paid on the day before the list.
+func TestCopyAfterAnEarlyPart(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		early := entry("1", beijing, -100_00, reference)
+		countrytest.PassTime(24 * time.Hour)
+		w.WantList(fuzhou, "400.00")
+		w.Must(w.Match(fuzhou, fuzhou, early))
+		w.Must(w.Decide(fuzhou, "1", admin.AsPayment, reference))
+		if list := w.TakeList(fuzhou); len(list.Payments) > 0 {
+			w.T.Errorf("100.00 of 400.00 is paid, and the copy has %s", list.Total)
+		}
+	})
+}
+
+// TestResentThroughTheBanksAccount: the second debit has neither the reference nor the payee's account.
+func TestResentThroughTheBanksAccount(t *testing.T) {
+	t.Parallel()
+	withDebt(t, func(w *countrytest.Country, reference string) {
+		order := w.WantList(fuzhou, "400.00").Payments[0].Order
+		w.Must(w.Match(fuzhou, fuzhou, entry("1", beijing, -400_00, reference), entry("2", stranger, 400_00, "退汇"),
+			entry("3", stranger, -400_00, "重汇")))
+		w.Must(w.Decide(fuzhou, "2", admin.AsReturn, order))
+		wantNothingNew(w, fuzhou, "the matched statement shows the resent debit")
+	})
+}
