@@ -120,6 +120,11 @@ func TestReturnedTransferIsListedAgain(t *testing.T) {
 		if p := w.WantList(fuzhou, "400.00").Payments[0]; !p.AccountChanged || p.Account != "9555500001" {
 			w.T.Errorf("%+v", p)
 		}
+		copied := w.WantList(fuzhou, "400.00 copy").Payments[0]
+		w.Must(w.Decide(fuzhou, copied.Order, admin.AsCancel))
+		if !copied.AccountChanged || !w.WantList(fuzhou, "400.00").Payments[0].AccountChanged {
+			w.T.Error("an order that was never paid hides the changed account")
+		}
 		w.Must(w.Match(fuzhou, fuzhou, entry("3", beijing, -400_00, reference))) // to the former account
 		wantOpen(w, fuzhou, "3 repeated")
 		w.Must(w.Decide(fuzhou, "3", admin.AsPayment, reference))

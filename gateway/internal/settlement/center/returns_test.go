@@ -125,7 +125,12 @@ func TestReturnsInAnyOrderMatchTheBank(t *testing.T) {
 		"a payment without a list":      "debit 400, reverse, list nothing, other 1, list nothing",
 		"an assigned payment": "debit 400 bare, confirm 1, reverse, list nothing, debit 400, credit 400, payment 2, " +
 			"reverse, list nothing, payment 1" + complete,
-		"an assigned part": "debit 100 bare kept, confirm 1, due 100.00 partial, list 300.00",
+		"a confirmed batch": "list 400.00, confirm typo, credit 395, no-return 1 of 1:5, alarm, reverse, other 1, " +
+			"reverse" + unpaid,
+		"confirmed, with two fees": "list 400.00, confirm typo, debit 210, debit 190, credit 185, credit 205, payment 1, " +
+			"payment 2, return 3 of 1:5, due 210.00 returned, return 4 of 1:5" + unpaid,
+		"confirmed, with an unlisted part": "confirm typo, debit 100, credit 100, payment 1, return 2 of 1, list nothing",
+		"an assigned part":                 "debit 100 bare kept, confirm 1, due 100.00 partial, list 300.00",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -143,7 +143,7 @@ export function drawSubmission(items) {
     subject: "",
     effect: t(
       "所选决定将一并生效。被退回或取消的指令会再次列入付款清单，因此只有银行确认不会执行的指令才可取消。",
-      "The decisions take effect together. A returned or canceled order goes on the next payment list, so cancel an order only if the bank confirms that it will never execute it.",
+      "The decisions take effect together. A returned or canceled order appears on the next payment list, so cancel an order only if the bank confirms that it will never execute it.",
     ),
     path: "/admin/v1/clearing/assign",
     body: JSON.stringify({ decisions }),
