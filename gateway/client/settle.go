@@ -124,7 +124,8 @@ func isUnpaid(p *Payment) bool {
 		p.Captured == "0.00"
 }
 
-// checkUnpaid returns s unless the payments of all platforms leave less of the bill than the cashier would collect.
+// checkUnpaid returns s unless the payments of all platforms leave less of the bill than the cashier would collect, or
+// one of them belongs to this request.
 func (c *Client) checkUnpaid(ctx context.Context, bill PaymentRequest, s Settlement) Settlement {
 	found, err := c.SearchPayments(ctx, PaymentSearch{BillID: bill.Bill.ID, Institution: bill.Institution.Code, Limit: 1})
 	if err != nil || found.BillUsed == "" {
@@ -133,6 +134,17 @@ func (c *Client) checkUnpaid(ctx context.Context, bill PaymentRequest, s Settlem
 	used := fen(found.BillUsed)
 	if used > 0 && used+fen(bill.Amount) > fen(bill.Bill.SelfBorne)-fen(bill.Bill.OwnAccountPaid) {
 		return s.pending("amount_exceeds_self_borne")
+	}
+	if used == 0 {
+		return s
+	}
+	if found, err = c.SearchPayments(ctx, PaymentSearch{RequestID: bill.RequestID}); err != nil {
+		return s.pendingAfter(err)
+	}
+	for i := range found.Payments {
+		if p := &found.Payments[i]; !isUnpaid(p) {
+			return Settlement{Payment: p}.pending(p.Status)
+		}
 	}
 	return s
 }

@@ -40,19 +40,16 @@ func TestDoubtedRejectionCanBeCleared(t *testing.T) {
 		bill := w.Regions[beijing].PaymentRequest(regiontest.NewResident(string(fuzhou), "陈小华", 77), "other", "100.00")
 		bill.RequestID = "uninsured"
 		s := connectCashier(w).Settle(w.T.Context(), bill)
-		isDoubt := func(alarm string) bool { return strings.HasPrefix(alarm, ledger.AlarmPossibleDuplicate) }
-		if s.State == client.Pending && !slices.ContainsFunc(w.OpenAlarms(), isDoubt) {
-			w.T.Errorf("the bill is pending (%s), but the open alarms are %q", s.Reason, w.OpenAlarms())
-		}
-		// A request that reaches the log raises the alarm, so that there is one to resolve.
-		_, err := w.Request(beijing, w.Son, "similar", "100.00")
-		if !slices.ContainsFunc(w.OpenAlarms(), isDoubt) {
-			w.T.Fatal("no alarm after", err)
+		isDoubt := func(alarm string) bool { return strings.HasPrefix(alarm, ledger.AlarmBillsUnknown) }
+		if s.State != client.Pending || !slices.ContainsFunc(w.OpenAlarms(), isDoubt) {
+			w.T.Errorf("the bill is %s (%s), and the open alarms are %q", s.State, s.Reason, w.OpenAlarms())
 		}
 		resolveOpenAlarms(w)
 		regiontest.PassTime(time.Minute)
-		bill.RequestID = "later"
 		wantSettlement(w, bill, client.NotPaid)
+		if open := w.OpenAlarms(); len(open) > 0 {
+			w.T.Errorf("the alarms %q are open again", open)
+		}
 	}
 	t.Run("no history ID", func(t *testing.T) { restoretest.Run(t, restoretest.InCoreWithNotes, false, story) })
 	t.Run("format 9", func(t *testing.T) { withOlderPayments(t, story) })

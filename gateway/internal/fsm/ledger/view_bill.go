@@ -5,7 +5,6 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/state"
@@ -73,15 +72,18 @@ func (v View) ListLostOfBill(f InForce, institution, bill string) []string {
 	return ids
 }
 
-// HasUnknownBill reports whether a recovered payment that names no bill could be that of a request.
-func (v View) HasUnknownBill(visitID string, amount money.Amount) (bool, error) {
-	for _, visit := range []string{strings.TrimSpace(visitID), UnknownUntagged, UnknownWithAmount(amount)} {
-		for _, key := range state.Keys(v.State, state.Key(state.KeyRecovery, PartLost+state.JoinKey(visit)), "", PageMax) {
-			p, err := v.Payment(LastPart(key[len(PartLost):]))
-			if err != nil || p != nil && p.Recovery.Lost && !p.Recovery.BillKnown && p.UsedAmount() > 0 && p.Amount <= amount {
+// HasUnknownBill reports whether a recovered payment that names no bill still awaits its retry.
+func (v View) HasUnknownBill() (bool, error) {
+	for after := ""; ; {
+		keys := state.Keys(v.State, state.Key(state.KeyRecovery, PartLost), after, PageMax)
+		for _, after = range keys {
+			p, err := v.Payment(LastPart(after[len(PartLost):]))
+			if err != nil || p != nil && p.Recovery.Lost && !p.Recovery.BillKnown && p.UsedAmount() > 0 {
 				return err == nil, err
 			}
 		}
+		if len(keys) < PageMax {
+			return false, nil
+		}
 	}
-	return false, nil
 }

@@ -17,7 +17,7 @@ const recoveryAlarmsMax = 50
 
 var recoveryAlarms = []string{
 	ledger.AlarmUnattributed, ledger.AlarmRecoveryIncomplete, ledger.AlarmPossibleDuplicate, ledger.AlarmPaidTwice,
-	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten, ledger.AlarmDaysUnchecked,
+	ledger.AlarmEvidenceRejected, ledger.AlarmHoldForgotten, ledger.AlarmDaysUnchecked, ledger.AlarmBillsUnknown,
 }
 
 type sourceText struct {
@@ -188,9 +188,11 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 			"gateway status")
 	}
 	tasks = append(tasks, listPeerTasks(r)...)
-	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销，以及对操作员的锁定和移除。网关无法重建或核实这些操作。",
-		"Security officers must repeat every revocation of a platform key or an operator from the lost interval. The "+
-			"gateway cannot rebuild or check these revocations."), "gateway platforms list", "gateway operators list")
+	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销、对其角色或机构的限制，以及对操作员的锁定和移除。"+
+		"网关无法重建或核实这些操作。",
+		"Security officers must repeat every revocation of a platform key or an operator from the lost interval, and "+
+			"every change of a key's roles or institutions. The gateway cannot rebuild or check these changes."),
+		"gateway platforms list", "gateway operators list")
 	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停、账务登记、参保人员变动和定点机构。",
 		"Operators must enter the rule changes, pauses, account entries, life events and institutions of the lost "+
 			"interval again."),

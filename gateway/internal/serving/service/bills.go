@@ -5,6 +5,8 @@ package service
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
@@ -73,14 +75,27 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 	})
 }
 
-// doubtUnknownBill replaces a final rejection if a recovered payment of an unknown bill may have paid the request. The
-// log would notice that, but a rejected request never reaches it.
+// doubtUnknownBill replaces a final rejection while a recovered payment names no bill, because that payment may have
+// paid this one. It compares nothing with the request. One alarm for each restore lets operators end the doubt.
 func (s *Service) doubtUnknownBill(ctx context.Context, o *payment.Order, refusal error) error {
-	if !isFinalRefusal(refusal) || !s.Ledger.InForce().History.MayBeRetry(o.VisitDate) {
+	history := s.Ledger.InForce().History
+	allowsNoCash := []code.Code{code.AmountExceedsSelfBorne, code.Conflict, code.PossibleDuplicate}
+	if !isFinalRefusal(refusal) || slices.Contains(allowsNoCash, codeOf(refusal)) || !history.MayBeRetry(o.VisitDate) {
 		return refusal
 	}
-	found, err := read(ctx, s, func(v ledger.View) (bool, error) { return v.HasUnknownBill(o.VisitID, o.Amount) })
-	if found {
+	alarm := &ledger.RaiseAlarm{What: ledger.AlarmBillsUnknown, ID: strconv.FormatUint(history.Generation, 10)}
+	isRaised := false
+	found, err := read(ctx, s, func(v ledger.View) (bool, error) {
+		a, err := v.Alarm(alarm.What, alarm.ID)
+		if isRaised = a != nil; err != nil || isRaised && !a.IsOpen() {
+			return false, err
+		}
+		return v.HasUnknownBill()
+	})
+	if found && !isRaised {
+		_, err = s.Vault.Propose(ctx, s.Log, alarm)
+	}
+	if found && err == nil {
 		return s.newRefusal(code.PossibleDuplicate)
 	}
 	return cmp.Or(err, refusal)

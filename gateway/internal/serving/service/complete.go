@@ -37,8 +37,8 @@ func (s *Service) Complete(
 	return out, made.Replay, err
 }
 
-// completeCommand makes the command of a completion: it asks the beneficiary's home for the grants of now. Bill,
-// institution and credential, with its remote use, were judged when the payment was made and are not judged again.
+// completeCommand makes the command of a completion: it asks the beneficiary's home for the grants of now. The
+// institution and the credential, with its remote use, were judged when the payment was made and are not judged again.
 func (s *Service) completeCommand(
 	ctx context.Context, in *pass, key ledger.Request, p *ledger.PaymentRecord, change payment.OrderChange,
 ) (*ledger.Complete, error) {
@@ -58,6 +58,9 @@ func (s *Service) completeCommand(
 		return nil, err
 	}
 	if err = s.checkMayBegin(federation.Region(o.Beneficiary.Region)); err != nil {
+		return nil, err
+	}
+	if err = s.checkBill(ctx, &payment.Order{Institution: p.Institution, Bill: p.Bill, Amount: p.Amount}); err != nil {
 		return nil, err
 	}
 	ticket, proof, err := s.lookUp(ctx, in, &o, p.ID)

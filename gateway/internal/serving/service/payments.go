@@ -144,11 +144,12 @@ func (s *Service) CreatePayment(
 	c, err := s.paymentCommand(ctx, in, key, &o)
 	if err != nil {
 		in.leave()
-		return s.replayOrRefuse(ctx, key, err)
+		earlier, replay, refusal := s.replayOrRefuse(ctx, key, err)
+		return earlier, replay, s.doubtUnknownBill(ctx, &o, refusal)
 	}
 	made, err := in.propose(ctx, c)
 	if err != nil {
-		return client.Payment{}, false, err
+		return client.Payment{}, false, s.doubtUnknownBill(ctx, &o, err)
 	}
 	if made.Replay {
 		earlier, failed := s.Payment(ctx, made.ID)
@@ -199,11 +200,15 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 
 // isFinalRefusal reports whether an error tells the platform not to retry.
 func isFinalRefusal(err error) bool {
-	c := code.Of(err)
-	if e, ok := errors.AsType[*api.Error](err); ok {
-		c = e.Code
-	}
+	c := codeOf(err)
 	return c != "" && !c.Retryable()
+}
+
+func codeOf(err error) code.Code {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return e.Code
+	}
+	return code.Of(err)
 }
 
 // paymentCommand checks an order, asks the beneficiary's home who may pay, and makes the command that creates the
@@ -223,12 +228,12 @@ func (s *Service) paymentCommand(
 		return nil, err
 	}
 	if err := s.checkOrder(ctx, o); err != nil {
-		return nil, s.doubtUnknownBill(ctx, o, err)
+		return nil, err
 	}
 	c := newPaymentCommand(key, id, o)
 	ticket, proof, err := s.lookUp(ctx, in, o, c.PaymentID)
 	if err != nil {
-		return nil, s.doubtUnknownBill(ctx, o, s.doubtRefusal(o, err))
+		return nil, s.doubtRefusal(o, err)
 	}
 	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
 	if err = s.checkOwnPayers(ctx, key, o.VisitDate, c.Offers); err != nil {

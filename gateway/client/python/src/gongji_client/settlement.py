@@ -60,7 +60,7 @@ def settle(client: "Client", bill: PaymentRequest, request_id: str) -> Settlemen
             return _pending("region_recovering", result.payment)
         if may_be_lost:  # The recovery may have found the payment since the first try.
             result = _try_bill(client, bill, request_id)
-        return _check_unpaid(client, bill, result) if result.state == "not_paid" else result
+        return _check_unpaid(client, bill, request_id, result) if result.state == "not_paid" else result
     except GatewayError as error:
         return _pending_after(error, result.payment)
 
@@ -114,13 +114,17 @@ def _is_unpaid(payment: Payment) -> bool:
     return payment.status in ("declined", "releasing", "released", "expired") and payment.captured == 0
 
 
-def _check_unpaid(client: "Client", bill: PaymentRequest, result: Settlement) -> Settlement:
-    """Return the result unless the payments of all platforms leave less of the bill than the cashier would collect."""
+def _check_unpaid(client: "Client", bill: PaymentRequest, request_id: str, result: Settlement) -> Settlement:
+    """Return the result unless the payments of all platforms leave too little of the bill, or one is this request's."""
     used = client.search_payments(bill_id=bill.bill.id, institution=bill.institution.code, limit=1).bill_used
     if used is None:
         return _pending("no_response", result.payment)
     if used > 0 and used + bill.amount > bill.bill.self_borne - (bill.bill.own_account_paid or 0):
         return _pending("amount_exceeds_self_borne", result.payment)
+    if used > 0:
+        for payment in client.search_payments(request_id=request_id).payments:
+            if not _is_unpaid(payment):
+                return _pending(payment.status, payment)
     return result
 
 

@@ -107,15 +107,25 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
     return Set.of("declined", "releasing", "released", "expired").contains(p.status()) && p.captured().signum() == 0;
   }
 
-  /** Returns the result unless the payments of all platforms leave less of the bill than the cashier would collect. */
+  /** Returns the result unless the payments of all platforms leave too little of the bill, or one is this request's. */
   private Settlement checkUnpaid(Settlement result) {
     BigDecimal used = client.paymentsOfBill(bill.bill.id(), bill.institution.code(), new Page(1, null)).billUsed();
     if (used == null) {
       return pending("no_response", result.payment());
     }
     BigDecimal share = bill.bill.selfBorne().subtract(requireNonNullElse(bill.bill.ownAccountPaid(), BigDecimal.ZERO));
-    boolean exceeds = used.signum() > 0 && used.add(bill.amount).compareTo(share) > 0;
-    return exceeds ? pending("amount_exceeds_self_borne", result.payment()) : result;
+    if (used.signum() == 0) {
+      return result;
+    }
+    if (used.add(bill.amount).compareTo(share) > 0) {
+      return pending("amount_exceeds_self_borne", result.payment());
+    }
+    for (Payment p : client.paymentsOfRequest(requestId).payments()) {
+      if (!isUnpaid(p)) {
+        return pending(p.status(), p);
+      }
+    }
+    return result;
   }
 
   private static Settlement pending(String reason, Payment payment) {
