@@ -55,8 +55,8 @@ func TestDeclineHidesNoUnknownBill(t *testing.T) {
 	t.Run("format 9 and a new request ID", func(t *testing.T) { withOlderPayments(t, story) })
 }
 
-// TestLatePeerRenewsTheDoubt: operators resolve the alarm while Shanghai is down. Its payment is found
-// only afterward, so it was on no daily bill that the hospitals have matched.
+// TestLatePeerRenewsTheDoubt: operators resolve all alarms while Shanghai is down. Its payment is found
+// only afterward, so it was on no daily bill that the hospitals could match.
 func TestLatePeerRenewsTheDoubt(t *testing.T) {
 	withOlderPayments(t, func(w *restoretest.LostRegion) {
 		w.TakeBackup()
@@ -67,10 +67,11 @@ func TestLatePeerRenewsTheDoubt(t *testing.T) {
 		w.RestoreBeijing()
 		w.BeginUnheard()
 		w.Finish()
-		if s := connectCashier(w).Settle(w.T.Context(), newRejectedBill(w)); !hasUnknownBillsAlarm(w) {
-			w.T.Fatalf("the open alarms are %q: %v", w.OpenAlarms(), s.Cause)
-		}
-		if _, err := connectCashier(w).Payment(w.T.Context(), paid.Payment.PaymentID); err == nil {
+		wantSettlement(w, newRejectedBill(w), client.Pending)
+		search := client.PaymentSearch{BillID: bill.Bill.ID, Institution: bill.Institution.Code}
+		_, err := connectCashier(w).SearchPayments(w.T.Context(), search)
+		w.Must(err)
+		if _, err = connectCashier(w).Payment(w.T.Context(), paid.Payment.PaymentID); err == nil {
 			w.T.Fatal("the payment is already known")
 		}
 		resolveOpenAlarms(w)
@@ -84,9 +85,9 @@ func TestLatePeerRenewsTheDoubt(t *testing.T) {
 	})
 }
 
-// TestMatchedBillsAreNotDoubtedAgain: operators have matched the unknown bills of one restore. A later
-// restore loses nothing.
-func TestMatchedBillsAreNotDoubtedAgain(t *testing.T) {
+// TestEachRestoreHasItsOwnDoubt: a payment still names no bill after a second restore. The earlier decision
+// does not cover what that restore may have lost, so operators decide again.
+func TestEachRestoreHasItsOwnDoubt(t *testing.T) {
 	withOlderPayments(t, func(w *restoretest.LostRegion) {
 		w.TakeBackup()
 		wantSettlement(w, newCashierBill(w, w.Son), client.Paid)
@@ -98,9 +99,18 @@ func TestMatchedBillsAreNotDoubtedAgain(t *testing.T) {
 		w.TakeBackup()
 		w.RestoreBeijing()
 		w.Begin()
+		for _, peer := range []federation.Region{shanghai, fuzhou} { // They accept only one recovery a day automatically.
+			w.Put(peer, &ledger.ResumeLink{
+				Peer: beijing, Epoch: w.LinkRecord(peer, beijing).NewEpoch, OwnEpoch: w.Regions[peer].Exchange.NewEpoch(),
+			})
+		}
+		regiontest.PassTime(time.Minute)
 		w.Finish()
-		if s := connectCashier(w).Settle(w.T.Context(), newRejectedBill(w)); hasUnknownBillsAlarm(w) {
+		w.WantSettled()
+		if s := connectCashier(w).Settle(w.T.Context(), newRejectedBill(w)); !hasUnknownBillsAlarm(w) {
 			w.T.Errorf("the bill is %s (%s), and the open alarms are %q", s.State, s.Reason, w.OpenAlarms())
 		}
+		resolveOpenAlarms(w)
+		wantSettlement(w, newRejectedBill(w), client.NotPaid)
 	})
 }

@@ -77,15 +77,14 @@ var recoveryKinds = []Kind{
 		ID:    text{EN: "generation", ZH: "代次"},
 		Cause: text{
 			EN: "Some recovered payments do not name their bills. So that no cashier collects such a bill again, " +
-				"requests for visits up to the day of the recovery get possible_duplicate instead of a rejection.",
-			ZH: "部分重建的支付没有注明账单。为避免收费员重复收取这类账单，就诊日期不晚于恢复处理当天的请求本应被拒绝时，" +
-				"会改为得到 possible_duplicate。",
+				"every bill that is not paid stays pending with possible_duplicate.",
+			ZH: "部分重建的支付没有注明账单。为避免收费员重复收取这类账单，所有未支付的账单都以 possible_duplicate 保持待定。",
 		},
 		Action: text{
-			EN: "Have the hospitals match each payment of the lost interval on their daily bills to a bill, and mark " +
-				"those bills as paid. Only then resolve this alarm, because the other rejected bills are then paid in cash.",
-			ZH: "请各医院把日对账单中丢失时段内的每笔支付对应到账单，并将这些账单标记为已支付。完成之后才可关闭本告警，" +
-				"因为其余被拒绝的账单随后会改收现金。",
+			EN: "Have the hospitals match each payment of the lost intervals on their daily bills to a bill, and mark " +
+				"those bills as paid. Only then resolve this alarm, because the pending bills are then paid in cash.",
+			ZH: "请各医院把日对账单中各丢失时段内的每笔支付对应到账单，并将这些账单标记为已支付。完成之后才可关闭本告警，" +
+				"因为待定的账单随后会改收现金。",
 		},
 	},
 	{

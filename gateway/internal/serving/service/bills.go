@@ -5,7 +5,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strconv"
 
 	"gongji/gateway/internal/domain/code"
@@ -75,13 +74,12 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 	})
 }
 
-// doubtUnknownBill replaces a final rejection while a recovered payment names no bill, because that payment may have
-// paid this one. It compares nothing with the request. One alarm for each restore lets operators end the doubt.
-func (s *Service) doubtUnknownBill(ctx context.Context, o *payment.Order, refusal error) error {
+// checkBillsKnown refuses to say that any bill is unpaid while a recovered payment names no bill. One alarm for each
+// restore lets operators end that. Until all peers are compared, Info already keeps cashiers from collecting cash.
+func (s *Service) checkBillsKnown(ctx context.Context) error {
 	history := s.Ledger.InForce().History
-	allowsNoCash := []code.Code{code.AmountExceedsSelfBorne, code.Conflict, code.PossibleDuplicate}
-	if !isFinalRefusal(refusal) || slices.Contains(allowsNoCash, codeOf(refusal)) || !history.MayBeRetry(o.VisitDate) {
-		return refusal
+	if history.Began.IsZero() || isIncomplete(history) || s.billsKnownIn.Load() == history.Generation {
+		return nil
 	}
 	alarm := &ledger.RaiseAlarm{What: ledger.AlarmBillsUnknown, ID: strconv.FormatUint(history.Generation, 10)}
 	isRaised := false
@@ -92,11 +90,15 @@ func (s *Service) doubtUnknownBill(ctx context.Context, o *payment.Order, refusa
 		}
 		return v.HasUnknownBill()
 	})
-	if found && !isRaised {
+	if err == nil && !found {
+		s.billsKnownIn.Store(history.Generation)
+		return nil
+	}
+	if err == nil && !isRaised {
 		_, err = s.Vault.Propose(ctx, s.Log, alarm)
 	}
-	if found && err == nil {
-		return s.newRefusal(code.PossibleDuplicate)
+	if err != nil {
+		return err
 	}
-	return cmp.Or(err, refusal)
+	return s.newRefusal(code.PossibleDuplicate)
 }

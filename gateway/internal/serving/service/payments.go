@@ -144,12 +144,11 @@ func (s *Service) CreatePayment(
 	c, err := s.paymentCommand(ctx, in, key, &o)
 	if err != nil {
 		in.leave()
-		earlier, replay, refusal := s.replayOrRefuse(ctx, key, err)
-		return earlier, replay, s.doubtUnknownBill(ctx, &o, refusal)
+		return s.replayOrRefuse(ctx, key, err)
 	}
 	made, err := in.propose(ctx, c)
 	if err != nil {
-		return client.Payment{}, false, s.doubtUnknownBill(ctx, &o, err)
+		return client.Payment{}, false, err
 	}
 	if made.Replay {
 		earlier, failed := s.Payment(ctx, made.ID)
@@ -200,15 +199,11 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 
 // isFinalRefusal reports whether an error tells the platform not to retry.
 func isFinalRefusal(err error) bool {
-	c := codeOf(err)
-	return c != "" && !c.Retryable()
-}
-
-func codeOf(err error) code.Code {
+	c := code.Of(err)
 	if e, ok := errors.AsType[*api.Error](err); ok {
-		return e.Code
+		c = e.Code
 	}
-	return code.Of(err)
+	return c != "" && !c.Retryable()
 }
 
 // paymentCommand checks an order, asks the beneficiary's home who may pay, and makes the command that creates the

@@ -21,6 +21,11 @@ func defaultSearchLimits() searchLimits { return searchLimits{atOnce: 200, all: 
 func (s *Service) SearchPayments(
 	ctx context.Context, who api.Searcher, f client.PaymentSearch,
 ) ([]client.Payment, string, error) {
+	if f.Institution != "" { // The response will have bill_used.
+		if err := s.checkBillsKnown(ctx); err != nil {
+			return nil, "", err
+		}
+	}
 	out := []client.Payment{}
 	next := ""
 	err := s.readState(ctx, func(v ledger.View) error {

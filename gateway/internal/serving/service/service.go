@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"gongji/consensus"
@@ -62,6 +63,8 @@ type Service struct {
 
 	gate admission.Gate
 	seed maphash.Seed // of the digests by which the gate tells persons apart
+
+	billsKnownIn atomic.Uint64 // the generation in which checkBillsKnown has nothing left to find
 }
 
 var _ api.Service = (*Service)(nil)
