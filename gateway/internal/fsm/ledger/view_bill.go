@@ -78,7 +78,7 @@ func (v View) HasUnknownBill() (bool, error) {
 		keys := state.Keys(v.State, state.Key(state.KeyRecovery, PartLost), after, PageMax)
 		for _, after = range keys {
 			p, err := v.Payment(LastPart(after[len(PartLost):]))
-			if err != nil || p != nil && p.Recovery.Lost && !p.Recovery.BillKnown && p.UsedAmount() > 0 {
+			if err != nil || p != nil && p.Recovery.Lost && !p.Recovery.BillKnown && p.UsedAmount()+p.Shortfall() > 0 {
 				return err == nil, err
 			}
 		}

@@ -19,12 +19,9 @@ type BillPayment struct {
 }
 
 // sumBill returns what is open or paid of the bill that a search names, or "" if it names no institution.
-func (s *Server) sumBill(ctx context.Context, c *call, search *client.PaymentSearch) (string, error) {
+func (s *Server) sumBill(ctx context.Context, search *client.PaymentSearch) (string, error) {
 	if search.Institution == "" {
 		return "", nil
-	}
-	if err := s.checkInstitution(c, search.Institution); err != nil {
-		return "", err
 	}
 	payments, err := s.service.PaymentsOfBill(ctx, search.Institution, search.BillID)
 	var sum money.Amount

@@ -147,14 +147,19 @@ func searchPayments(ctx context.Context, s *Server, c *call) (answer, error) {
 	if err := s.readQuestion(c, func(o *object) { search = o.paymentSearch() }); err != nil {
 		return answer{}, err
 	}
-	used, err := s.sumBill(ctx, c, &search)
-	if err != nil {
-		return answer{}, err
+	if search.Institution != "" {
+		if err := s.checkInstitution(c, search.Institution); err != nil {
+			return answer{}, err
+		}
 	}
 	who := Searcher{c.caller.Platform, func(maker string) bool { return s.mayReach(c.caller, maker, reachPayments) }}
 	return answerPage(search.Limit, func(limit int) (any, error) {
 		search.Limit = limit
-		payments, next, failed := s.service.SearchPayments(ctx, who, search)
-		return client.PaymentList{Payments: payments, NextCursor: next, BillUsed: used}, failed
+		payments, next, err := s.service.SearchPayments(ctx, who, search)
+		if err != nil {
+			return nil, err
+		}
+		used, err := s.sumBill(ctx, &search) // The search has just checked that the sum can be trusted.
+		return client.PaymentList{Payments: payments, NextCursor: next, BillUsed: used}, err
 	})
 }

@@ -77,16 +77,16 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 // checkBillsKnown refuses to say that any bill is unpaid while a recovered payment names no bill. One alarm for each
 // restore lets operators end that. Until all peers are compared, Info already keeps cashiers from collecting cash.
 func (s *Service) checkBillsKnown(ctx context.Context) error {
-	history := s.Ledger.InForce().History
-	if history.Began.IsZero() || isIncomplete(history) || s.billsKnownIn.Load() == history.Generation {
-		return nil
+	history, err := read(ctx, s, ledger.View.History)
+	if err != nil || history.Began.IsZero() || isIncomplete(history) || s.billsKnownIn.Load() == history.Generation {
+		return err
 	}
 	alarm := &ledger.RaiseAlarm{What: ledger.AlarmBillsUnknown, ID: strconv.FormatUint(history.Generation, 10)}
 	isRaised := false
 	found, err := read(ctx, s, func(v ledger.View) (bool, error) {
-		a, err := v.Alarm(alarm.What, alarm.ID)
-		if isRaised = a != nil; err != nil || isRaised && !a.IsOpen() {
-			return false, err
+		a, failed := v.Alarm(alarm.What, alarm.ID)
+		if isRaised = a != nil; failed != nil || isRaised && !a.IsOpen() {
+			return false, failed
 		}
 		return v.HasUnknownBill()
 	})
