@@ -145,7 +145,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
     remembers_refusals: true # The core system rejects a retry of a rejected call again (contract rule 1).
     release_is_final: true  # The core system rejects a hold that arrives after its release (contract rule 2).
     premiums: false         # Set to true if the core system registers premiums.
-  postgres:                 # Accounts in a PostgreSQL database (docs/core-postgres.md).
+  postgres:                 # Accounts in a PostgreSQL database (docs/core-sql.md).
     connection_file: ""     # Contains the connection string. Must be readable only by its owner.
     schema: gongji          # The schema of the adapter's own tables.
     connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.
@@ -156,7 +156,7 @@ adapter:                    # The system that keeps the accounts (docs/connect.m
     give: ""                # The region's SQL statement that returns money to an account.
     premium_paid: ""        # The region's SQL statement that finds a paid premium. If empty, mandates are rejected.
     pay_premium: ""         # The region's SQL statement that registers a premium. Set it together with premium_paid.
-  mysql:                    # Accounts in MySQL or MariaDB (docs/core-postgres.md#connect-mysql-or-mariadb).
+  mysql:                    # Accounts in MySQL or MariaDB (docs/core-sql.md#connect-mysql-or-mariadb).
     connection_file: ""     # Contains one connection string for each server. Must be readable only by its owner.
     schema: gongji          # The database of the adapter's own tables.
     connections: 16         # Maximum connections from each node. Above 16, it also allows more concurrent holds.

@@ -71,7 +71,7 @@ func TestPremiums(t *testing.T) {
 // checkPremiumDue runs the manual's statement for amounts, and some mistakes in it.
 func checkPremiumDue(t *testing.T, r *region) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/core-postgres.md")
+	page, err := os.ReadFile("../../docs/core-sql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,7 +57,7 @@ insert into insured values (1, '110101199003070017', '安娜', '310', '1', 50.00
 	(2, '110101198507150025', '伯仁', '310', '2', 50),
 	(3, '110101201012120033', '赛丽', '390', '1', 0);`
 
-// testStatements are those of docs/core-postgres.md, without the column owner_name.
+// testStatements are those of docs/core-sql.md, without the column owner_name.
 func testStatements() postgres.Statements {
 	return postgres.Statements{
 		Account: `SELECT psn_no AS account, psn_name AS name, insutype AS scheme, stas AS status,

@@ -15,7 +15,7 @@ func changeScheme(t *testing.T, atCapture bool) (*region, adapters.Core, func(ba
 	r, s := newRegion(t), namedStatements()
 	execSQL(t, r.conn, "alter table insured drop constraint insured_certno_key, alter balc drop not null")
 	s.AtCapture = atCapture
-	s.Account += " ORDER BY psn_no DESC LIMIT 1" // the current row, as docs/core-postgres.md advises
+	s.Account += " ORDER BY psn_no DESC LIMIT 1" // the current row, as docs/core-sql.md advises
 	return r, r.openCore(t, s), func(balance string) {
 		execSQL(t, r.conn, "update insured set stas = '2' where psn_no = 1; insert into insured "+
 			"select 4, certno, psn_name, '390', '1', "+balance+" from insured where psn_no = 1")

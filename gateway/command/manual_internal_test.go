@@ -22,7 +22,7 @@ func TestTypedCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	typed := 0
-	for _, name := range []string{"rules", "kafka", "book", "capacity", "connect", "reference/commands"} {
+	for _, name := range []string{"rules", "kafka", "embedded-store", "capacity", "connect", "reference/commands"} {
 		pages = append(pages, "../../docs/"+name+".md")
 	}
 	for _, page := range pages {
@@ -45,7 +45,7 @@ func TestTypedCommands(t *testing.T) {
 }
 
 // commandLines finds the calls of the gateway in a piece of shell, split into words. The output of another command is
-// replaced by a 1, and the Kafka flags of docs/operations/bring-up.md by an example.
+// replaced by a 1, and the Kafka flags of docs/operations/setup.md by an example.
 func commandLines(text string) [][]string {
 	text = regexp.MustCompile(`\\\n\s*`).ReplaceAllString(text, "")
 	text = strings.NewReplacer("$kafka", "--brokers kafka:9093", "$make", "--make", "$authority", "--keys a").Replace(text)

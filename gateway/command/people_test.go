@@ -75,7 +75,7 @@ func TestPeopleSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile("../../docs/book.md")
+	manual, err := os.ReadFile("../../docs/embedded-store.md")
 	if err != nil || !strings.Contains(string(manual), "```csv\n"+string(list)+"```") {
 		t.Errorf("the manual shows another list: %v", err)
 	}

@@ -60,7 +60,7 @@ type Postgres struct {
 
 	// TakeAt is when money leaves the account: at the hold, or at the capture.
 	TakeAt string `yaml:"take_at"`
-	// Account, Take and Give are the region's own SQL; docs/core-postgres.md says what each is given and has to return.
+	// Account, Take and Give are the region's own SQL; docs/core-sql.md says what each is given and has to return.
 	Account string `yaml:"account"`
 	Take    string `yaml:"take"`
 	Give    string `yaml:"give"`
@@ -70,7 +70,7 @@ type Postgres struct {
 	PayPremium  string `yaml:"pay_premium,omitempty"`
 }
 
-// MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-postgres.md.
+// MySQL is a MySQL or MariaDB server. Its fields mean the same as those of Postgres. See docs/core-sql.md.
 type MySQL struct {
 	// ConnectionFile has one line for each server, such as user:password@tcp(host:3306)/database.
 	ConnectionFile string        `yaml:"connection_file"`
@@ -170,9 +170,9 @@ func (s Postgres) validateTables(p *problems, section string) {
 }
 
 func (s Postgres) validateStatements(p *problems, section string) {
-	key, page := "adapter."+section+".", "docs/core-postgres.md"
+	key, page := "adapter."+section+".", "docs/core-sql.md"
 	if section == AdapterMySQL {
-		page = "docs/core-postgres.md"
+		page = "docs/core-sql.md"
 	}
 	p.check(slices.Contains([]string{TakeAtHold, TakeAtCapture}, s.TakeAt), key+"take_at", "must be hold or capture")
 	type statement struct{ field, text string }

@@ -34,10 +34,10 @@ func codeBlocks(t *testing.T, page, language string) []string {
 	return all
 }
 
-// TestManual: the commands of docs/core-postgres.md, run on an empty database, make a core system that conforms.
+// TestManual: the commands of docs/core-sql.md, run on an empty database, make a core system that conforms.
 func TestManual(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/core-postgres.md"
+	const page = "../../docs/core-sql.md"
 	home, err := os.MkdirTemp("", "pg") //nolint:usetesting // a socket needs a short name
 	if err != nil {
 		t.Fatal(err)

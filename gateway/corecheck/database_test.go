@@ -33,7 +33,7 @@ func require(t *testing.T, err error) {
 // findBlocks returns the texts between two markers in a section of the guide to the databases.
 func findBlocks(t *testing.T, heading, begin, end string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "core-postgres.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "core-sql.md"))
 	require(t, err)
 	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")

@@ -9,7 +9,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-// brokerCommand is the Kafka for the trial of docs/operations/bring-up.md.
+// brokerCommand is the Kafka for the trial of docs/operations/setup.md.
 type brokerCommand struct {
 	Port int    `default:"19092" placeholder:"N" help:"Port on the loopback interface."`
 	Data string `required:"" type:"path" placeholder:"DIR" help:"Folder for the topics."`

@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file follows docs/operations/bring-up.md on one machine, with the default configuration.
+// This file follows docs/operations/setup.md on one machine, with the default configuration.
 
 import (
 	"fmt"
@@ -42,11 +42,11 @@ func (f *federation) runTrialBroker() {
 	f.retry("", ": < /dev/tcp/127.0.0.1/"+strconv.Itoa(f.base+92))
 }
 
-// connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-postgres.md says. It precedes setUp.
+// connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-sql.md says. It precedes setUp.
 func (f *federation) connectPostgres() {
 	f.t.Helper()
 	server := f.startPostgres()
-	blocks := readSection(f.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)
+	blocks := readSection(f.t, "core-sql.md", "Connect PostgreSQL").blocks(4)
 	payer, child := f.beijing.payer, f.beijing.child
 	// The check of the books needs the two opening balances.
 	must(f.t, pgtest.Exec(f.t.Context(), f.database.Postgres, blocks[0]+blocks[1]+fmt.Sprintf(`
@@ -73,7 +73,7 @@ func (f *federation) setUp() {
 	f.setUpRegion(f.shanghai, "")
 	f.logIn(f.beijing, "chen", "lin")
 	if f.database.Postgres != "" { // The page repeats this after each upgrade.
-		migrate := readSection(f.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)[3]
+		migrate := readSection(f.t, "core-sql.md", "Connect PostgreSQL").blocks(4)[3]
 		f.run(f.beijing.nodes[0].folder, fill(f.t, migrate, "owner.connection", f.path("core", "owner.connection")))
 	}
 	f.awaitVersion()

@@ -29,12 +29,12 @@ var coveredElsewhere = map[string]string{
 	"directory.md, Invite and admit a region": "TestInvitationsAreChecked and TestAdmissionCreatesKafkaLogin",
 	"directory.md, Exceptions":                "TestRenewalExceptions and TestRenewalFromFile, which forge requests",
 
-	"connect.md, Try the example core system":              "TestConnect",
-	"connect.md, Check your own system":                    "TestConnect, with the example core system",
-	"connect.md, Connect the production system":            "connectPostgres, before the first payment of TestRunbooks",
-	"connect.md, The five rules":                           "a description",
-	"core-postgres.md, Connect MySQL or MariaDB":           "the same commands as Try MariaDB",
-	"core-postgres.md, After a failover that lost commits": "a list of other procedures",
+	"connect.md, Try the example core system":         "TestConnect",
+	"connect.md, Check your own system":               "TestConnect, with the example core system",
+	"connect.md, Connect the production system":       "connectPostgres, before the first payment of TestRunbooks",
+	"connect.md, The five rules":                      "a description",
+	"core-sql.md, Connect MySQL or MariaDB":           "the same commands as Try MariaDB",
+	"core-sql.md, After a failover that lost commits": "a list of other procedures",
 
 	"After a start":                "a description, which repairWrongClocks checks",
 	"A lost or stolen key":         "a table of other procedures",
@@ -53,7 +53,7 @@ func TestEveryProcedureHasATest(t *testing.T) {
 		tests.WriteString(text)
 	}
 	pages := readFiles(t, "../../docs/operations/*.md")
-	for _, page := range []string{"book", "capacity", "connect", "core-postgres", "kafka", "rules", "takeover"} {
+	for _, page := range []string{"capacity", "connect", "core-sql", "embedded-store", "kafka", "rules", "takeover"} {
 		maps.Copy(pages, readFiles(t, "../../docs/"+page+".md"))
 	}
 	pagesOf := map[string][]string{}

@@ -2,6 +2,6 @@
 // would, against gateway processes, Apache Kafka and PostgreSQL. The package contains only tests. All but the check
 // that every procedure has a test need the build tag "integration".
 //
-// A new procedure joins a list of runProcedures, whose federation is set up as docs/operations/bring-up.md says. Only
+// A new procedure joins a list of runProcedures, whose federation is set up as docs/operations/setup.md says. Only
 // the three tests in oldSetupTests may use the setup of release 0.3.0. With -v, each test logs its time and CPU time.
 package runbook

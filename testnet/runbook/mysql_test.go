@@ -15,7 +15,7 @@ import (
 	"gongji/testnet/cores"
 )
 
-// TestMySQLGuide runs the commands of docs/core-postgres.md in an empty folder, and gives the result to
+// TestMySQLGuide runs the commands of docs/core-sql.md in an empty folder, and gives the result to
 // Beijing's nodes. Then it imports an old system's bindings, and changes the core system. After each procedure it
 // changes every leader, and pays between the regions.
 func TestMySQLGuide(t *testing.T) {
@@ -35,7 +35,7 @@ func TestMySQLGuide(t *testing.T) {
 // are pairs of old and new text.
 func (f *federation) followMySQLGuide(replacements ...string) {
 	f.t.Helper()
-	script := strings.Join(readSection(f.t, "core-postgres.md", "Try MariaDB").blocks(4), "")
+	script := strings.Join(readSection(f.t, "core-sql.md", "Try MariaDB").blocks(4), "")
 	f.write(filepath.Join("core", "output"), "")
 	f.t.Cleanup(func() { f.kill(filepath.Join("core", "db.pid")) })
 	_, err := f.try("core", "exec > output 2>&1\n"+fill(f.t, fill(f.t, script, replacements...), "gongji=$HOME/gongji", "",
@@ -57,7 +57,7 @@ func (f *federation) followMySQLGuide(replacements ...string) {
 func (f *federation) recreateGatewayTables() {
 	f.t.Helper()
 	must(f.t, mysqltest.Exec(f.t.Context(), f.database.MySQL, "DROP DATABASE gongji"))
-	f.run("core", readSection(f.t, "core-postgres.md", "Try MariaDB").command("core migrate"))
+	f.run("core", readSection(f.t, "core-sql.md", "Try MariaDB").command("core migrate"))
 }
 
 func (f *federation) readPayerBalance() int64 { return f.readBalance(1) }

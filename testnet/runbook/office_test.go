@@ -67,19 +67,19 @@ func (f *federation) changeRulesAndAccounts() {
 		sed -i 's/^effective_from:.*/effective_from: `+day+`/' rules.yaml; `+write.command("rules check"))
 	f.importAs(f.beijing, f.beijing.nodes[0], fill(f.t, apply.blocks(1)[0], "2027-01-01", day), "waits", day+".*to_come")
 
-	entries := fill(f.t, readSection(f.t, "book.md", "Post entries").blocks(1)[0], "go run ./gateway", "gateway",
+	entries := fill(f.t, readSection(f.t, "embedded-store.md", "Post entries").blocks(1)[0], "go run ./gateway", "gateway",
 		"110105199412083943,张国庆", f.beijing.payer.number+","+f.beijing.payer.name)
 	post, _, _ := strings.Cut(entries, "gateway book export")
 	f.byOperators(f.beijing, post)
 	list := "name,id_number,scheme,status,balance,year_opening\n王九,110101197707070096,310,1,9000.00,"
-	correct := readSection(f.t, "book.md", "Correct opening balances").blocks(1)[0]
+	correct := readSection(f.t, "embedded-store.md", "Correct opening balances").blocks(1)[0]
 	f.write("people.csv", list+"900.00")
 	f.importAs(f.beijing, f.beijing.nodes[0], "gateway people import people.csv", "waits", "imported 1 persons")
 	f.write("people.csv", list+"9000.00")
 	f.do(operator, strings.TrimSpace(correct)+" --dry-run", "900.00 to 9000.00")
 	f.byOperators(f.beijing, correct)
 	f.do(operator, correct, "opening balances to correct: 0")
-	export := readSection(f.t, "book.md", "Export balances and movements").command("export balances")
+	export := readSection(f.t, "embedded-store.md", "Export balances and movements").command("export balances")
 	f.do(auditor, fill(f.t, export, "go run ./", "")+"; cat balances.csv", f.beijing.payer.number)
 	f.connectTaxOffice()
 }

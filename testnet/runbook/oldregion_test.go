@@ -223,7 +223,7 @@ func (f *federation) optIn() {
 	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000"))
 	f.retry("", "test -f 110000/recovery.key; ls backup/110000/kits/*")
 	f.write("safe.phrase", safePassphrase)
-	f.byOfficers(fill(f.t, f.page("bring-up.md", "The safe").command("gateway region upkeep"),
+	f.byOfficers(fill(f.t, f.page("setup.md", "The safe").command("gateway region upkeep"),
 		"SAFE", "110000", "prompt", "safe.phrase"))
 }
 

@@ -82,7 +82,7 @@ func (f *federation) addFamily(r *region) {
 func (f *federation) importPeople(r *region, rows string) {
 	f.t.Helper()
 	f.write("people.csv", "name,id_number,scheme,status,balance\n"+rows)
-	page := readSection(f.t, "book.md", "Import people")
+	page := readSection(f.t, "embedded-store.md", "Import people")
 	f.importAs(r, r.nodes[0], page.blocks(2)[0])
 }
 

@@ -2,7 +2,7 @@
 
 package runbook_test
 
-// This file follows docs/operations/bring-up.md, with each person and each node on a machine of its own.
+// This file follows docs/operations/setup.md, with each person and each node on a machine of its own.
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	setupPage       = "operations/bring-up.md"
+	setupPage       = "operations/setup.md"
 	keyPassphrase   = "the passphrase of the key"
 	loginPassphrase = "the passphrase of the login"
 	fingerprintOf   = `: fingerprint\D* ([0-9a-f-]{35})`
@@ -142,7 +142,7 @@ func (c *country) connectPostgres(r *province) {
 	must(c.t, err)
 	c.t.Cleanup(func() { must(c.t, server.Stop()) })
 	r.core.Postgres = server.Connection(pgtest.User, "postgres")
-	blocks := readSection(c.t, "core-postgres.md", "Connect PostgreSQL").blocks(4)
+	blocks := readSection(c.t, "core-sql.md", "Connect PostgreSQL").blocks(4)
 	must(c.t, pgtest.Exec(c.t.Context(), r.core.Postgres, blocks[0]+blocks[1]+r.insertFamily()))
 	r.nodes[0].write("core.yaml", blocks[2])
 	r.nodes[0].write("core.connection", server.Connection("gateway", "postgres"))
@@ -153,7 +153,7 @@ func (c *country) connectMariaDB(r *province) {
 	server, err := mysqltest.Start(c.t.Context(), mysqltest.MariaDB, c.newSocketFolder())
 	must(c.t, err)
 	c.t.Cleanup(func() { must(c.t, server.Stop()) })
-	blocks := readSection(c.t, "core-postgres.md", "Try MariaDB").blocks(4)
+	blocks := readSection(c.t, "core-sql.md", "Try MariaDB").blocks(4)
 	const document = `(?s)<<'END'\n(.*)\nEND`
 	owner := "root@unix(" + server.Socket() + ")/"
 	r.core.MySQL = owner + "region"
@@ -229,7 +229,7 @@ func (c *country) invite(r *province) string {
 
 // admit has the authority reply to the request. folder is the prefix of the node's files on the first machine.
 func (c *country) admit(r *province, folder, printed string) {
-	first, authority := r.nodes[0], readSection(c.t, "operations/bring-up.md", "Add a region").blocks(2)
+	first, authority := r.nodes[0], readSection(c.t, "operations/setup.md", "Add a region").blocks(2)
 	c.office.receive(first, folder+r.code+".request")
 	admit, rest, _ := strings.Cut(r.localize(authority[1]), "\n")
 	c.office.run(admit, find(c.t, `\.request`+fingerprintOf, printed), c.agree())

@@ -12,7 +12,7 @@ import (
 // TestTrialOnOneMachine (R-37) runs the setup page's trial, loses Beijing's leader, and pays between the regions again.
 func TestTrialOnOneMachine(t *testing.T) {
 	f := newFederation(t)
-	blocks := readSection(t, "operations/bring-up.md", "Try it on one machine").blocks(3)
+	blocks := readSection(t, "operations/setup.md", "Try it on one machine").blocks(3)
 	f.write("people.csv", readFile(t, "../../docs/people.csv"))
 	f.definitions = `trap 'for pid in $(jobs -p); do echo $pid > $pid.pid; done' EXIT; ` +
 		fill(t, blocks[0], "& done", "& echo $! > $node.pid; done")

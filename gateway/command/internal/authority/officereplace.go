@@ -51,8 +51,8 @@ func (o OfficeFolder) checkNeverRan(
 	if r.store.of(m.Code).hasRun() || admitted.Region == "" || admitted.DiscardsHistory || isOld {
 		return cli.RefuseWith("%s has run, or the reports cannot rule that out, and an empty region would lack its "+
 			"payments: let it restore its backup. To give up those payments, invite it with --replace --discard-history "+
-			"(docs/operations/bring-up.md#start-again)", "%s 已运行过，或无法根据报告排除这种可能，而空的统筹区没有它的支付记录："+
-			"请其从备份还原。如确要放弃这些记录，请加 --replace --discard-history 重新邀请（docs/operations/bring-up.md）", m.Code)
+			"(docs/operations/setup.md#start-again)", "%s 已运行过，或无法根据报告排除这种可能，而空的统筹区没有它的支付记录："+
+			"请其从备份还原。如确要放弃这些记录，请加 --replace --discard-history 重新邀请（docs/operations/setup.md）", m.Code)
 	}
 	return nil
 }

@@ -135,8 +135,8 @@ func (c *regionCreate) Run(ctx context.Context, p *cli.Program) error {
 	}
 	if before.IsReleased() && !isSameRegion(old.Plan, r.draft.Plan) {
 		return cli.RefuseWith("another node already has the region's files, so they cannot change now: undo your change, "+
-			"and make it after the start, or see docs/operations/bring-up.md#start-again",
-			"其他节点已取得统筹区的文件，现在不能更改：请撤销改动，启动后再改，或参阅 docs/operations/bring-up.md 的“重新开始”")
+			"and make it after the start, or see docs/operations/setup.md#start-again",
+			"其他节点已取得统筹区的文件，现在不能更改：请撤销改动，启动后再改，或参阅 docs/operations/setup.md 的“重新开始”")
 	}
 	if len(r.Officers) == cli.TwoPersons {
 		p.Warn("warning: if one of only two officers leaves or forgets a passphrase, nobody can approve a successor. Add a " +
@@ -149,8 +149,8 @@ func (c *regionCreate) Run(ctx context.Context, p *cli.Program) error {
 
 func refuseOccupied(dir string) error {
 	return cli.RefuseWith("%s already has a node or another setup, which will not be overwritten: choose an empty folder "+
-		"with --dir, and see docs/operations/bring-up.md#start-again",
-		"%s 中已有节点或另一项设置，不会覆盖：请用 --dir 另选空目录，并参阅 docs/operations/bring-up.md 的“重新开始”", dir)
+		"with --dir, and see docs/operations/setup.md#start-again",
+		"%s 中已有节点或另一项设置，不会覆盖：请用 --dir 另选空目录，并参阅 docs/operations/setup.md 的“重新开始”", dir)
 }
 
 func isSameRegion(a, b setup.Plan) bool { return bytes.Equal(a.Digest(emm.New()), b.Digest(emm.New())) }

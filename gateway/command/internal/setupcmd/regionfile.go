@@ -130,12 +130,12 @@ func readRegionFile(path string) (*regionFile, error) {
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
-		return nil, cli.RefusedErrorf("%s: %s\nCompare the file with docs/operations/bring-up.md. / 请对照该页更正。",
+		return nil, cli.RefusedErrorf("%s: %s\nCompare the file with docs/operations/setup.md. / 请对照该页更正。",
 			path, cli.UnknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1"))
 	}
 	if f.Invitation == "" || f.Safe == "" || f.Backup.Target == "" {
-		return nil, cli.RefuseWith("%s must set invitation, safe and backup.target: see docs/operations/bring-up.md",
-			"%s 须填写 invitation、safe 和 backup.target：见 docs/operations/bring-up.md", path)
+		return nil, cli.RefuseWith("%s must set invitation, safe and backup.target: see docs/operations/setup.md",
+			"%s 须填写 invitation、safe 和 backup.target：见 docs/operations/setup.md", path)
 	}
 	dir, err := filepath.Abs(filepath.Dir(path))
 	f.resolvePaths(dir)

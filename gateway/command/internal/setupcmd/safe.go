@@ -122,8 +122,8 @@ func (s *safe) write(path string, key []byte) error {
 // lock encrypts the keys that are not encrypted yet, and opens all files again with nothing but the passphrase.
 func (s *safe) lock(p *cli.Program) error {
 	if !s.isEncrypted() {
-		p.Warn("warning: the keys in the safe are not encrypted. See docs/operations/bring-up.md#the-safe / " +
-			"警告：离线目录中的密钥未加密，见 docs/operations/bring-up.zh-CN.md 的“离线目录”\n")
+		p.Warn("warning: the keys in the safe are not encrypted. See docs/operations/setup.md#the-safe / " +
+			"警告：离线目录中的密钥未加密，见 docs/operations/setup.zh-CN.md 的“离线目录”\n")
 		return nil
 	}
 	fresh, err := keyfile.PassphraseKEK(s.passphrase, keyfile.DefaultCost())

@@ -157,8 +157,8 @@ func (f Folder) WriteState(s State) error { return f.writeJSON(stateFile, s) }
 func (f Folder) Begin(suite crypto.Suite, id string) (State, error) {
 	if f.Has(kit.ConfigFile) {
 		return State{}, refuse("", "%s already has a node, which will not be overwritten. Choose an empty folder with "+
-			"--dir, and see docs/operations/bring-up.md#start-again.",
-			"%s 中已有节点，不会覆盖。请用 --dir 另选空目录，并参阅 docs/operations/bring-up.zh-CN.md#重新开始。", string(f))
+			"--dir, and see docs/operations/setup.md#start-again.",
+			"%s 中已有节点，不会覆盖。请用 --dir 另选空目录，并参阅 docs/operations/setup.zh-CN.md#重新开始。", string(f))
 	}
 	s, err := f.ReadState()
 	if s.Keys.ID = id; err != nil || len(s.SealKey) > 0 {

@@ -1,5 +1,5 @@
 // Package bankfile reads a bank statement (银行对账单, 账户交易明细) with package spreadsheet. It knows the headings that
-// banks commonly use, and no format of a particular bank. docs/office-files.md lists the columns.
+// banks commonly use, and no format of a particular bank. docs/csv-excel.md lists the columns.
 //
 // A command calls File.Read in its loop of questions and answers, as it does for any other office file.
 //

@@ -1,5 +1,5 @@
 // Package mapping keeps an operator's decisions about the layout of an office file, and the questions that lead to
-// them. Package spreadsheet raises the questions and applies the decisions. docs/office-files.md describes the file.
+// them. Package spreadsheet raises the questions and applies the decisions. docs/csv-excel.md describes the file.
 package mapping
 
 import (
@@ -177,7 +177,7 @@ func Parse(text []byte, command string) (Mapping, error) {
 	var err error
 	switch wrong := decoder.Decode(&m); {
 	case wrong != nil && !errors.Is(wrong, io.EOF):
-		err = fmt.Errorf("%w\ncorrect the line as docs/office-files.md describes / 请按 docs/office-files.zh-CN.md 更正该行",
+		err = fmt.Errorf("%w\ncorrect the line as docs/csv-excel.md describes / 请按 docs/csv-excel.zh-CN.md 更正该行",
 			wrong)
 	case !errors.Is(decoder.Decode(&yaml.Node{}), io.EOF):
 		err = errors.New("it has several documents: remove the line --- / 含有多个文档：请删除 --- 所在行")

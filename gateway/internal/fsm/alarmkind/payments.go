@@ -35,9 +35,9 @@ var paymentKinds = []Kind{
 			EN: "This happens if the core system does not support holds, or the account was closed. " +
 				"If you pay that region's " +
 				"claim, collect the money from the payer. See [when the money leaves the " +
-				"account](../core-postgres.md#when-the-money-leaves-the-account).",
+				"account](../core-sql.md#when-the-money-leaves-the-account).",
 			ZH: "原因是核心系统不支持冻结，或账户已注销。向该统筹区支付其追索的款项后，再向共济人追回。" +
-				"参见[资金何时离开账户](../core-postgres.zh-CN.md#资金何时离开账户)。",
+				"参见[资金何时离开账户](../core-sql.zh-CN.md#资金何时离开账户)。",
 		},
 	},
 	{

@@ -17,8 +17,8 @@ func (s *Server) adviseSafe(in ledger.InForce) []admin.Finding {
 		return nil
 	}
 	fix := admin.Words{
-		ZH: "请执行 gateway region upkeep SAFE --safe-passphrase-file prompt，见 docs/operations/bring-up.md。",
-		EN: "Run gateway region upkeep SAFE --safe-passphrase-file prompt. See docs/operations/bring-up.md.",
+		ZH: "请执行 gateway region upkeep SAFE --safe-passphrase-file prompt，见 docs/operations/setup.md。",
+		EN: "Run gateway region upkeep SAFE --safe-passphrase-file prompt. See docs/operations/setup.md.",
 	}
 	if !canRecordSafe(in) {
 		fix = admin.Words{ZH: "请先完成升级。" + fix.ZH, EN: "Finish the upgrade first. " + fix.EN}

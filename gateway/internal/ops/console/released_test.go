@@ -14,13 +14,14 @@ import (
 // of the page or of its new section must have. A path that ends with "*" is also cited in Chinese.
 var releasedPages = map[string]string{
 	"api": "API", "capacity": "capacity", "commands*": "command", "connect": "core system", "core-api*": "HTTP",
-	"core-mysql": "MySQL", "core-postgres": "PostgreSQL", "damaged-disk": "corrupt", "glossary": "glossary",
+	"core-mysql": "MySQL", "core-postgres*": "PostgreSQL", "damaged-disk": "corrupt", "glossary": "glossary",
 	"kafka*": "Kafka", "national*": "national", "onboarding": "key", "operations": "operate",
 	"performance": "performance", "platforms": "platform", "protocol": "protocol", "reliability": "reliability",
 	"rules*": "rules", "sandbox": "sandbox", "signing": "sign", "tlcp*": "TLCP",
+	"book*": "account store", "office-files*": "Excel",
 
 	"operations/alarms*": "alert", "operations/archives*": "archive", "operations/backup": "back",
-	"operations/bring-up": "region", "operations/console": "console", "operations/directory": "directory",
+	"operations/bring-up*": "region", "operations/console": "console", "operations/directory": "directory",
 	"operations/disks": "disk", "operations/generations": "old nodes", "operations/health*": "health",
 	"operations/hosts": "many regions", "operations/install": "install", "operations/institutions*": "institution",
 	"operations/keys*": "keys", "operations/kubernetes": "Kubernetes", "operations/logs": "log",
