@@ -85,7 +85,7 @@ func (t *Tree) linkExists(from *File, link string) bool {
 		if strings.HasPrefix(line, "```") {
 			code = !code
 		}
-		if !code && strings.HasPrefix(line, "#") && headingAnchor(line) == heading {
+		if !code && strings.HasPrefix(line, "#") && HeadingAnchor(line) == heading {
 			return true
 		}
 	}
@@ -101,8 +101,8 @@ func (t *Tree) hasFolder(name string) bool {
 	return false
 }
 
-// headingAnchor is the anchor that GitHub makes of a heading: lower case letters, digits, and hyphens for spaces.
-func headingAnchor(heading string) string {
+// HeadingAnchor is the anchor that GitHub makes of a heading: lower case letters, digits, and hyphens for spaces.
+func HeadingAnchor(heading string) string {
 	text := linkInTitle.ReplaceAllString(strings.TrimLeft(heading, "#"), "$1")
 	return strings.Map(func(r rune) rune {
 		switch {

@@ -87,11 +87,11 @@ func (f *federation) setUp() {
 	f.addFamily(f.shanghai)
 }
 
-// setUpRegion runs steps 3 to 8 and the authority's part, and logs the staff in. The settings extend region.yaml.
+// setUpRegion runs steps 2 to 5 and the authority's part, and logs the staff in. The settings extend region.yaml.
 func (f *federation) setUpRegion(r *region, settings string) {
 	f.t.Helper()
 	first, localize := r.nodes[0], strings.NewReplacer("110000", r.code, "北京市", r.name).Replace
-	authority, create := f.setupStep("Add a region").blocks(2), f.setupStep("3: The engineer creates the region")
+	authority, create := f.setupStep("Add a region").blocks(2), f.setupStep("2. The engineer creates the region")
 	invitation := find(f.t, fingerprintOf, f.run("", localize(authority[0])))
 	f.run("", localize("mkdir -p backup/110000 110000; cd 110000; gateway platforms request hospital")+
 		"; gateway platforms request app")
@@ -99,7 +99,7 @@ func (f *federation) setUpRegion(r *region, settings string) {
 		", zhou.card", "", // The procedures must also work with two officers. A country has all three.
 		"prompt", "safe.phrase", "/media/usb/", "", "/backup", "backup",
 		"hospital.request", "110000/hospital/hospital.request", "app.request", "110000/app/app.request")
-	text = regexp.MustCompile(`(?m)^(core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
+	text = regexp.MustCompile(`(?m)^(sites|core|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`(\w+)\.card`).ReplaceAllString(text, "staff/$1/card.json")
 	if f.isReleased {
 		text = regexp.MustCompile(`(approve_imports|safe_passphrase_file):.*\n|, institutions: \[\w+]`).
@@ -115,7 +115,7 @@ func (f *federation) setUpRegion(r *region, settings string) {
 		filepath.Join(first.folder, r.code)+".request --fingerprint "+find(f.t, `\.request`+fingerprintOf, printed)),
 		"2 of 2 signatures")
 	f.retry("", strings.TrimPrefix(authority[1], admit), `version \d+ is published`)
-	f.retry(first.folder, fill(f.t, f.setupStep("8: The engineer installs the reply").blocks(1)[0],
+	f.retry(first.folder, fill(f.t, f.setupStep("5. The engineer installs the reply").blocks(1)[0],
 		"110000", f.path("office", r.code)), "The region is ready")
 	f.run(first.folder, "for p in hospital app; do cp ca.crt platforms/$p.crt ../$p; done; cat ca.crt >> "+
 		f.path(trustedCAs))
@@ -135,7 +135,7 @@ func listNodes(nodes []node) string {
 // join uses a node's token from a command's output, starts the node, and returns its fingerprint.
 func (f *federation) join(n node, printed string) string {
 	f.t.Helper()
-	out := f.run("", fill(f.t, f.setupStep("4 and 5: The other nodes join").command("region join"),
+	out := f.run("", fill(f.t, f.setupStep("3. The other nodes join").command("region join"),
 		"TOKEN", find(f.t, `region join (\S+/`+n.id+`/\S+)`, printed))+" --dir "+n.folder)
 	f.startNodes(n)
 	return find(f.t, fingerprintOf, out)
@@ -152,7 +152,7 @@ func (f *federation) joinAndApprove(nodes []node, printed string, fingerprints .
 		fingerprints = append(fingerprints, f.join(n, printed))
 	}
 	for _, who := range []string{"chen", "lin"} {
-		f.run(filepath.Join("staff", who), ownProfile+f.setupStep("6 and 7: The officers approve").command("approve")+
+		f.run(filepath.Join("staff", who), ownProfile+f.setupStep("4. The officers approve").command("approve")+
 			" --admin "+nodes[0].admin+" --fingerprint "+strings.Join(fingerprints, ","))
 	}
 }

@@ -238,7 +238,7 @@ func (f *federation) enrollStaff() {
 		for _, who := range []string{"chen", "lin", operator, secondOperator, auditor} {
 			enroll := "gateway operators enroll --name " + who
 			if who == "chen" || who == "lin" {
-				enroll = fill(f.t, readSection(f.t, setupPage, "1 and 2: The officers enroll").command("enroll"), "chen", who)
+				enroll = fill(f.t, readSection(f.t, setupPage, "1. Everyone enrolls").command("enroll"), "chen", who)
 			}
 			shared.write(filepath.Join(who, "wrap.txt"), keyPassphrase)
 			shared.write(filepath.Join(who, "word.txt"), "the login passphrase of "+who)

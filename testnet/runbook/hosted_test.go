@@ -74,10 +74,10 @@ func (c *country) describeHosted(r *province) {
 	r.prefix = r.code + ".gw" // The staff's profiles then name CODE.gw1.example.
 	c.enroll(r)
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	text := fill(c.t, r.localize(c.page("3: The engineer creates the region").blocks(2)[0]),
+	text := fill(c.t, r.localize(c.page("2. The engineer creates the region").blocks(2)[0]),
 		"/media/usb", c.path("safe"), "/backup", c.path("backup"), "prompt", "safe.phrase")
 	first.write("safe.phrase", safePassphrase)
-	text = regexp.MustCompile(`(?m)^(nodes|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
+	text = regexp.MustCompile(`(?m)^(nodes|sites|core_owner|rules|institutions):.*\n`).ReplaceAllString(text, "")
 	nodes := strings.Split(strings.TrimSuffix(c.hostedLine(r, "nodes:"), "]"), ",")[:len(r.nodes)]
 	first.write("region.yaml", text+"people: people.csv\n"+strings.Join(nodes, ",")+"]\n")
 	first.write("core.yaml", c.hostedLine(r, "tuning:"))
@@ -142,7 +142,7 @@ func (c *country) setUpHosted(r *province) {
 	out, _ := first.try(c.hostedLine(r, "gateway status"))
 	find(c.t, "0 of 2 approvals", out)
 	for _, who := range []string{"chen", "lin"} {
-		r.staff[who].run(c.page("6 and 7: The officers approve").blocks(1)[0], answers...)
+		r.staff[who].run(c.page("4. The officers approve").blocks(1)[0], answers...)
 	}
 	c.admit(r, folder, printed)
 	find(c.t, "The region is ready", first.run(c.hostedLine(r, "region install")))

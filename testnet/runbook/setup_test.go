@@ -176,17 +176,15 @@ func (c *country) enroll(r *province) {
 	answers := []string{keyPassphrase, keyPassphrase, loginPassphrase, loginPassphrase}
 	for _, who := range []string{"chen", "lin", "zhou", operator, secondOperator, auditor} {
 		m := c.newComputer(r.prefix + "-" + who)
-		if r.staff[who] = m; who == "chen" || who == "lin" {
-			c.step(r, m, fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who), answers...)
-		} else if who == "zhou" { // Like the staff, the third officer takes no part in the ten steps.
-			m.run(r.localize(fill(c.t, c.page("1 and 2: The officers enroll").blocks(1)[0], "chen", who)), answers...)
-		} else {
-			line := readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll")
-			if who == operator { // The region has no CA yet, so the flag is optional.
-				line = fill(c.t, line, " --ca ca.crt", "")
-			}
-			m.run(r.localize(fill(c.t, line, operator, who)), answers...)
+		r.staff[who] = m
+		line := fill(c.t, c.page("1. Everyone enrolls").blocks(1)[0], "chen", who)
+		switch who {
+		case operator:
+			line = fill(c.t, line, " --officer", "")
+		case secondOperator, auditor:
+			line = fill(c.t, readSection(c.t, "operations/operators.md", "Enroll").command("operators enroll"), operator, who)
 		}
+		c.step(r, m, line, answers...)
 		if who == "chen" || who == "lin" { // They log in and approve most often.
 			lowerKeyCost(c.t, m.path(who))
 		}
@@ -194,7 +192,7 @@ func (c *country) enroll(r *province) {
 	}
 	r.hospital = c.newComputer(r.prefix + "-hospital")
 	for _, name := range []string{"hospital", "app"} {
-		r.hospital.run("gateway platforms request " + name)
+		c.step(r, r.hospital, "gateway platforms request "+name)
 		r.nodes[0].receive(r.hospital, name+"/"+name+".request")
 	}
 }
@@ -257,7 +255,7 @@ func (c *country) handOutCertificates(r *province, folder string) {
 
 const safePassphrase = "the words in the envelope"
 
-// setUp runs the first nine commands.
+// setUp runs all steps before the payment.
 func (c *country) setUp(r *province, connect func(*province)) {
 	for i := len(r.nodes); i < 3; i++ {
 		r.nodes = append(r.nodes, c.newServer(fmt.Sprint(r.prefix, i+1)))
@@ -265,21 +263,23 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	first, invitation := r.nodes[0], c.invite(r)
 	connect(r)
 	c.enroll(r)
-	first.write("rules.yaml", readFile(c.t, "../../gateway/internal/formats/rulebook/regions/"+r.code+".yaml"))
+	rules := readSection(c.t, "rules.md", "Write a version")
+	c.step(r, first, fill(c.t, rules.command("rules show"), "100000", r.code))
+	c.step(r, first, rules.command("rules check"))
 	first.write("institutions.csv", readSection(c.t, "rules.md", "The file of institutions").blocks(1)[0])
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
-	create := c.page("3: The engineer creates the region").blocks(2)
+	create := c.page("2. The engineer creates the region").blocks(2)
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
 	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags, safePassphrase, safePassphrase)
-	fingerprints := c.joinNodes(r, printed, c.page("4 and 5: The other nodes join").blocks(1)[0])
+	fingerprints := c.joinNodes(r, printed, c.page("3. The other nodes join").blocks(1)[0])
 	for _, who := range []string{"chen", "lin"} {
-		c.step(r, r.staff[who], c.page("6 and 7: The officers approve").blocks(1)[0],
+		c.step(r, r.staff[who], c.page("4. The officers approve").blocks(1)[0],
 			append(append([]string{invitation}, fingerprints...), c.agree())...)
 	}
 	c.admit(r, "", printed)
-	find(c.t, "The region is ready", c.step(r, first, c.page("8: The engineer installs the reply").blocks(1)[0]))
+	find(c.t, "The region is ready", c.step(r, first, c.page("5. The engineer installs the reply").blocks(1)[0]))
 	c.handOutCertificates(r, "")
-	status := c.page("9: The engineer checks the region").blocks(1)[0]
+	status := c.page("6. The engineer checks the region").blocks(1)[0]
 	r.commands++
 	await(c.t, "a healthy region", func() error { // The first backup and the first heartbeats take a moment.
 		out, err := first.try(status)
@@ -293,13 +293,15 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	}
 }
 
-// payFirst runs the tenth command, and refunds the payment. It returns the payment's ID.
+// payFirst runs the last step, and refunds the payment. It returns the payment's ID.
 func (c *country) payFirst(at, home *province) string {
 	at.hospital.write("payment.json", c.newBill(at, home, "0.01"))
-	out := c.step(at, at.hospital, c.page("10: A platform pays").blocks(1)[0])
+	out := c.step(at, at.hospital, c.page("7. A platform pays").blocks(1)[0])
 	id := find(c.t, `"payment_id":"([^"]+)".*"status":"captur`, out)
-	if at.commands > 10 {
-		c.t.Errorf("%s has needed %d commands", at.code, at.commands)
+	const coreChecks = 2 // TestConnect runs them.
+	claimed := find(c.t, `types (\d+) .gateway. commands`, readSection(c.t, "pilot.md", "The recommended deployment").text)
+	if typed := fmt.Sprint(at.commands + coreChecks); typed != claimed {
+		c.t.Errorf("%s has needed %s commands, but the pilot's path says %s", at.code, typed, claimed)
 	}
 	await(c.t, "the refund", func() error {
 		refund, err := at.platform.CreateRefund(c.t.Context(), id,
