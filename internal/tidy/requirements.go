@@ -29,7 +29,7 @@ var (
 )
 
 // checkRequirements: docs/requirements.md has one row for each requirement, whose last column lists the tests that
-// name it. A requirement that is met is named by at least one test.
+// name it. A requirement that is met is named by at least one test, and one that a test names lists its packages.
 func checkRequirements(t *Tree) []Finding {
 	page := t.Find(requirementsPage)
 	if page == nil {
@@ -50,6 +50,10 @@ func checkRequirements(t *Tree) []Finding {
 		}
 		if proofs[id] == "" && where != notYet {
 			text := fmt.Sprintf("%s is named by no test: a doc comment or a scenario's title has to, or write %q", id, notYet)
+			found = append(found, Finding{page.Path, i + 1, text})
+		}
+		if proofs[id] != "" && (where == "" || strings.Contains(strings.ToLower(where), notYet)) {
+			text := fmt.Sprintf("%s has tests: name the packages that implement it, without %q", id, notYet)
 			found = append(found, Finding{page.Path, i + 1, text})
 		}
 		if tests != proofs[id] {

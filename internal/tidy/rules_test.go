@@ -255,6 +255,9 @@ func otherFaults() []faultCase {
 		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "`TestPlain`", "", 1)},
 		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "`TestPlain`", "`TestOther`", 1)},
 		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "not yet", "where", 1)},
+		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "where", "not yet", 1)},
+		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "where", "a. Not yet: b", 1)},
+		{rule: "requirements-table", file: table, text: strings.Replace(cleanTree()[table], "where", "", 1)},
 		{
 			rule: "requirements-table", file: "federation/x_test.go", at: table,
 			text: "package federation\n\n// TestNew proves R-07.\nfunc TestNew(t *testing.T) {}\n",
