@@ -212,6 +212,9 @@ func TestOnce(t *testing.T) {
 		if err != nil || !strings.Contains(out, allOK) || !strings.Contains(out, "session: ") {
 			t.Fatalf("%v\n%s", err, out)
 		}
+		if !strings.Contains(out, "registers the premium") {
+			t.Errorf("the premium must be paid on any date:\n%s", out)
+		}
 		var told struct {
 			OK         bool              `json:"ok"`
 			Invariants map[string]string `json:"invariants"`

@@ -1,14 +1,12 @@
 package story
 
-// This file plays what comes after a bill: a refund, and next year's premium.
+// This file plays what comes after a bill: a refund, and the annual premium.
 
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"gongji/gateway/client"
-	"gongji/testnet/topology"
 )
 
 // returned is the amount that the hospital refunds.
@@ -54,19 +52,25 @@ func (t *player) playRefund(ctx context.Context) error {
 	return nil
 }
 
-// seasonOpens is the month from which all pilot regions collect premiums.
-const seasonOpens = time.September
+const premiumPurpose = "resident_premium"
+
+// isInSeason reports whether a premium is collected on a day, which is written as MM-DD.
+func isInSeason(p client.PremiumRule, day string) bool {
+	if p.SeasonTo < p.SeasonFrom {
+		return day >= p.SeasonFrom || day <= p.SeasonTo
+	}
+	return day >= p.SeasonFrom && day <= p.SeasonTo
+}
 
 // playPremium plays a mandate on the son's grant, under which the mother's premium is paid each year.
 func (t *player) playPremium(ctx context.Context) error {
-	t.out.printTitle("5. Next year's premium 居民医保缴费")
+	t.out.printTitle("5. The annual premium 居民医保缴费")
 	grant := itemAt(t.outcome.Grants, 1)
 	home := t.regions[t.family.son.Region]
-	t.out.printLine("%s must stay insured. %s authorizes paying her premium under his grant (代缴), once a year from "+
-		"September.",
+	t.out.printLine("%s must stay insured. %s authorizes paying her premium under his grant (代缴), once a year.",
 		t.family.mother.Name, t.family.son.Name)
 	m, err := home.CreateMandate(ctx, grant, client.MandateRequest{
-		RequestID: "story-mandate-" + t.run, Purpose: "resident_premium",
+		RequestID: "story-mandate-" + t.run, Purpose: premiumPurpose,
 	})
 	earlier := codeOf(err) == "conflict" // the mandate was made by an earlier run
 	if err != nil && !earlier {
@@ -75,8 +79,13 @@ func (t *player) playPremium(ctx context.Context) error {
 	if !earlier {
 		t.out.printLine("  → mandate %s is %s.", m.MandateID, m.Status)
 	}
-	if t.now.In(topology.Beijing()).Month() < seasonOpens {
-		t.out.printLine("The collection period has not started. No premium is collected before September.")
+	rules, err := t.regions[t.family.mother.Region].Rules(ctx)
+	if err != nil {
+		return fmt.Errorf("demo scenario: read the premium season: %w", err)
+	}
+	// A new testnet collects all year, but an older data folder or changed rules may not.
+	if !isInSeason(rules.Premiums[premiumPurpose], t.today[len("YYYY-"):]) {
+		t.out.printLine("This testnet's rules collect no premium today. To see one, start with a new --data folder.")
 		return nil
 	}
 	var result *client.PremiumResult

@@ -22,6 +22,7 @@ type region struct {
 	bound     bool   // the child has a grant already
 	mandated  bool   // the mandate exists
 	premium   string // status of the premium
+	seasonTo  string // the last day of a season that begins on September 1
 	refused   bool   // the refund fails
 	later     bool   // refund and premium take a while
 	forgiving bool   // a revoked grant pays on
@@ -46,6 +47,7 @@ func (r *region) CreateGrant(_ context.Context, q client.GrantRequest) (client.G
 func (r *region) Rules(context.Context) (client.Rules, error) {
 	return client.Rules{
 		AnnualShare: "0.70", RetainedFloor: "2000.00", VisitLimits: map[string]string{"outpatient": "500.00"},
+		Premiums: map[string]client.PremiumRule{"resident_premium": {SeasonFrom: "09-01", SeasonTo: r.seasonTo}},
 	}, nil
 }
 
@@ -161,39 +163,39 @@ func problem(code string) error {
 	return &client.ProblemError{Problem: client.Problem{Code: code, Origin: "310000", Title: "no", TitleZH: "不"}}
 }
 
-func playStory(t *testing.T, month time.Month, spoil func(r *region)) (story.Outcome, string, error) {
+func november() time.Time { return time.Date(2026, time.November, 20, 4, 0, 0, 0, time.UTC) }
+
+func playStory(t *testing.T, now time.Time, spoil func(r *region)) (story.Outcome, string, error) {
 	t.Helper()
 	regions := story.Regions{}
 	var listed []client.Grant
 	for _, code := range []string{"110000", "310000", "350100"} {
 		r := &region{code: code, capture: client.PaymentCaptured, premium: client.PremiumPaid, listed: &listed}
+		r.seasonTo = "08-31"
 		spoil(r)
 		regions[code] = r
 	}
 	var out bytes.Buffer
-	told, err := story.Play(t.Context(), regions, &out, time.Date(2026, month, 20, 4, 0, 0, 0, time.UTC))
+	told, err := story.Play(t.Context(), regions, &out, now)
 	return told, out.String(), err
 }
 
 // TestTell: the story comes to its end, also when it is played again on the same data.
 func TestTell(t *testing.T) {
-	november := time.November
 	for name, c := range map[string]struct {
 		spoil func(r *region)
-		month time.Month
 		says  string
 	}{
-		"first telling":   {func(*region) {}, november, "taken from 林建国's account (payment p-350100-1)"},
-		"told again":      {func(r *region) { r.duplicate, r.mandated = true, true }, november, "already exists"},
-		"still bound":     {func(r *region) { r.bound = true }, november, "under an existing grant"},
-		"capture later":   {func(r *region) { r.capture = client.PaymentCapturing }, november, "captured"},
-		"all of it later": {func(r *region) { r.later = true }, november, "refund r-1 of 86.50 is done"},
-		"premium waits":   {func(r *region) { r.premium = client.PremiumWaiting }, november, "for 2027 is waiting"},
-		"out of season":   {func(r *region) { r.premium = "" }, time.May, "No premium is collected before September"},
-		"all is used up":  {func(r *region) { r.declined = true }, november, "there is nothing to refund"},
+		"first telling":   {func(*region) {}, "taken from 林建国's account (payment p-350100-1)"},
+		"told again":      {func(r *region) { r.duplicate, r.mandated = true, true }, "already exists"},
+		"still bound":     {func(r *region) { r.bound = true }, "under an existing grant"},
+		"capture later":   {func(r *region) { r.capture = client.PaymentCapturing }, "captured"},
+		"all of it later": {func(r *region) { r.later = true }, "refund r-1 of 86.50 is done"},
+		"premium waits":   {func(r *region) { r.premium = client.PremiumWaiting }, "for 2027 is waiting"},
+		"all is used up":  {func(r *region) { r.declined = true }, "there is nothing to refund"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			told, text, err := playStory(t, c.month, c.spoil)
+			told, text, err := playStory(t, november(), c.spoil)
 			if err != nil {
 				t.Fatalf("%v\n%s", err, text)
 			}
@@ -214,6 +216,26 @@ func TestTell(t *testing.T) {
 	}
 }
 
+// TestPremiumFollowsTheSeason: the scenario shows the premium on each Beijing day of the season, and otherwise says how
+// to see it.
+func TestPremiumFollowsTheSeason(t *testing.T) {
+	for at, inAutumn := range map[string]bool{
+		"2026-08-31T15:59:59Z": false, "2026-08-31T16:00:00Z": true, "2026-12-31T15:59:59Z": true,
+		"2026-12-31T16:00:00Z": false, "2028-02-29T04:00:00Z": false,
+	} {
+		now, err := time.Parse(time.RFC3339, at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for seasonTo, want := range map[string]bool{"08-31": true, "12-31": inAutumn} {
+			told, text, err := playStory(t, now, func(r *region) { r.seasonTo = seasonTo })
+			if err != nil || (len(told.Premiums) == 1) != want || strings.Contains(text, "a new --data folder") == want {
+				t.Errorf("%s, season to %s: error %v\n%s", at, seasonTo, err, text)
+			}
+		}
+	}
+}
+
 func TestTellNoticesWhatIsOtherwise(t *testing.T) {
 	for name, spoil := range map[string]func(r *region){
 		"nobody refuses":          func(r *region) { r.generous = true },
@@ -223,7 +245,7 @@ func TestTellNoticesWhatIsOtherwise(t *testing.T) {
 		"a revoked grant pays on": func(r *region) { r.forgiving = true },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, text, err := playStory(t, time.November, spoil); !errors.Is(err, story.ErrOther) {
+			if _, text, err := playStory(t, november(), spoil); !errors.Is(err, story.ErrOther) {
 				t.Errorf("err %v\n%s", err, text)
 			}
 		})

@@ -302,7 +302,7 @@ func (m *folderMaker) writeRules() error {
 			Region: r.Code, EffectiveFrom: rulesFrom, Rules: r.Rules, Consent: "payer",
 			Commitment:    commitment{Version: "2026-01", Text: commitmentText, TextZH: commitmentTextZH},
 			EmergencyDays: emergencyDays,
-			Premiums:      map[string]premium{"resident_premium": {"400.00", "09-01", "12-31"}},
+			Premiums:      map[string]premium{"resident_premium": {"400.00", "09-01", chooseSeasonEnd(r.Code)}},
 			Sources:       map[string]string{},
 		}
 		for _, figure := range []string{

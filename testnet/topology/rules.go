@@ -24,6 +24,15 @@ func (p Plan) walletRules(region string) map[string]any {
 	return keys
 }
 
+// chooseSeasonEnd returns the last day of a region's premium season. The demo scenario's premium is collected in
+// Fuzhou, so that season lasts until the next one begins.
+func chooseSeasonEnd(region string) string {
+	if region == "350100" {
+		return "08-31"
+	}
+	return "12-31"
+}
+
 // BirthCertificateType is the id_type of a birth certificate in the sandbox's Shanghai.
 const BirthCertificateType = "14"
 

@@ -118,6 +118,24 @@ func TestLoadPairs(t *testing.T) {
 	}
 }
 
+// TestDemoPremiumHasNoClosedSeason: Fuzhou collects the demo scenario's premium on every day of the year.
+func TestDemoPremiumHasNoClosedSeason(t *testing.T) {
+	layout := topology.Layout{Dir: filepath.Join(t.TempDir(), "net")}
+	if err := topology.Make(layout.Dir, topology.Plan{BasePort: 21000, LoadAccounts: 3}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	var rules struct {
+		Premiums map[string]map[string]string `json:"premiums"`
+	}
+	raw, err := os.ReadFile(filepath.Join(layout.Region("350100"), "rules.json"))
+	if err = errors.Join(err, json.Unmarshal(raw, &rules)); err != nil {
+		t.Fatal(err)
+	}
+	if p := rules.Premiums["resident_premium"]; p["season_from"] != "09-01" || p["season_to"] != "08-31" {
+		t.Errorf("the season is %v", p)
+	}
+}
+
 func TestMake(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "net")
 	plan := topology.Plan{BasePort: 21000, LoadAccounts: 9}
