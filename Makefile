@@ -20,7 +20,7 @@ build:
 	mkdir -p bin
 	$(GO) build -o bin/ ./gateway ./crypto/cmd/gateway-sdf ./testnet
 
-#? packages: build the deb, rpm and tar.gz packages for ARCHS (default: amd64 arm64 loong64) in dist/ (see docs/operations/install.md)
+#? packages: build the deb, rpm and tar.gz packages for ARCHS (default: amd64 arm64 loong64) in dist/, and sign their checksums if SIGN_KEY is set (see docs/operations/install.md)
 packages:
 	GO=$(GO) bash deploy/build packages
 

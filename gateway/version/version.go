@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// next is the release that this source leads to. deploy/build reads this line.
-const next = "0.5.0"
+// source is the version of this source code. Between releases, it is the next release followed by "-dev".
+// deploy/build reads this line, and TestOneVersion lists the other files that state it.
+const source = "0.5.0"
 
 // stamp is set by the linker, in deploy/build.
 var stamp string //nolint:gochecknoglobals // the linker can set nothing but a package variable
@@ -24,15 +25,20 @@ func String() string {
 	return Describe(info)
 }
 
-// Describe returns the version of a build by the go command: the tag of a release, or else the next release with time
-// and name of the commit, as far as they are known. info may be nil.
-func Describe(info *debug.BuildInfo) string {
+// Describe returns the version of a build by the go command, which is the commit's tag or else the source's version.
+// A version between releases also has the commit's time and hash, as far as they are known. info may be nil.
+func Describe(info *debug.BuildInfo) string { return describeBuild(source, info) }
+
+func describeBuild(base string, info *debug.BuildInfo) string {
 	// A program that embeds the gateway has tags and commits of its own.
 	if info == nil || info.Main.Path != "gongji" {
-		return next + "-dev"
+		return base
 	}
 	if tag, ok := strings.CutPrefix(info.Main.Version, "v"); ok && !strings.ContainsAny(tag, "-+") {
 		return tag
+	}
+	if !strings.HasSuffix(base, "-dev") {
+		return base
 	}
 	var at, commit, dirty string
 	for _, s := range info.Settings {
@@ -45,7 +51,7 @@ func Describe(info *debug.BuildInfo) string {
 			dirty = ".dirty"
 		}
 	}
-	return next + "-dev" + at + commit + dirty
+	return base + at + commit + dirty
 }
 
 // commitDigits is how much of a commit's name stands in a version.

@@ -40,7 +40,7 @@ func addLicenses(ctx context.Context, goCommand string, components []component) 
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Name, err)
 		}
-		c.Licenses = []license{{expression}}
+		c.Licenses, c.dir = []license{{expression}}, dirs[i]
 	}
 	return nil
 }

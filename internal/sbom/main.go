@@ -1,7 +1,8 @@
 // Command sbom prints a CycloneDX software bill of materials for Go programs, from their build information.
+// It also writes the license texts and notices of everything that they contain to the file NOTICES.
 // deploy/build runs it in the repository, where the go command can find the license of each module.
 //
-//	sbom VERSION PROGRAM…
+//	sbom NOTICES VERSION PROGRAM…
 package main
 
 import (
@@ -42,7 +43,12 @@ type component struct {
 	Hashes     []hash     `json:"hashes,omitempty"`
 	Licenses   []license  `json:"licenses"`
 	Properties []property `json:"properties,omitempty"`
+
+	dir string // a module's source code, which addLicenses finds
 }
+
+// standardLibrary is the name of Go's own component.
+const standardLibrary = "stdlib"
 
 type hash struct {
 	Algorithm string `json:"alg"`
@@ -71,15 +77,16 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	if len(args) < 2 {
-		return errors.New("usage: sbom VERSION PROGRAM…")
+	if len(args) < 3 {
+		return errors.New("usage: sbom NOTICES VERSION PROGRAM…")
 	}
+	notices, version, goCommand := args[0], args[1], cmp.Or(os.Getenv("GO"), "go")
 	doc := document{Format: "CycloneDX", Spec: "1.5", Version: 1}
-	doc.Metadata.Component = newApplication("gongji-gateway", args[0])
+	doc.Metadata.Component = newApplication("gongji-gateway", version)
 	product := dependency{Ref: doc.Metadata.Component.Ref}
 	libraries := map[string]component{}
-	for _, path := range args[1:] {
-		program, linked, err := readProgram(path, args[0])
+	for _, path := range args[2:] {
+		program, linked, err := readProgram(path, version)
 		if err != nil {
 			return err
 		}
@@ -92,7 +99,10 @@ func run(ctx context.Context, args []string) error {
 	for _, ref := range slices.Sorted(maps.Keys(libraries)) {
 		doc.Components = append(doc.Components, libraries[ref])
 	}
-	if err := addLicenses(ctx, cmp.Or(os.Getenv("GO"), "go"), doc.Components); err != nil {
+	if err := addLicenses(ctx, goCommand, doc.Components); err != nil {
+		return err
+	}
+	if err := writeNotices(ctx, goCommand, notices, doc.Components); err != nil {
 		return err
 	}
 	out := json.NewEncoder(os.Stdout)
@@ -125,7 +135,7 @@ func readProgram(path, version string) (component, map[string]component, error) 
 	for _, s := range info.Settings {
 		program.Properties = append(program.Properties, property{"go:build:" + s.Key, s.Value})
 	}
-	standard := newLibrary("stdlib", strings.TrimPrefix(info.GoVersion, "go"))
+	standard := newLibrary(standardLibrary, strings.TrimPrefix(info.GoVersion, "go"))
 	standard.Licenses = []license{{"BSD-3-Clause"}}
 	linked := map[string]component{standard.Ref: standard}
 	for _, module := range info.Deps {

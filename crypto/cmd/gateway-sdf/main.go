@@ -17,8 +17,8 @@ import (
 	"gongji/crypto/sdf"
 )
 
-// version is set by the release build.
-var version = "development"
+// version repeats that of the gateway, whose packages this folder must not import. deploy/build can replace it.
+var version = "0.5.0"
 
 // Exit statuses.
 const (
