@@ -28,6 +28,8 @@ type pinAttempt struct {
 }
 
 // beginAttempt counts an attempt for its key pair, and for all pairs if that is its scope.
+// A PIN gets a second attempt if the device hangs at the first, or if the connection ends and the current pin_file has
+// worked before. The attempts for a spare or new key pair are counted separately from those for the pairs in use.
 func (g *pinGuard) beginAttempt(index, scope uint32, version string) (pinAttempt, error) {
 	var a pinAttempt
 	if g.conf.PINFile == "" { // A typed PIN ends with its process.

@@ -125,6 +125,7 @@ func (n *Node) RunGracefully(ctx context.Context) error {
 	return err
 }
 
+// prepareStop does not wait for the load balancer on an idle node or on the last running one.
 func (n *Node) prepareStop(ctx context.Context) {
 	n.setLeaving(&n.relief.stopping, true)
 	err := n.HandOver(ctx, "")

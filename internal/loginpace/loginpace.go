@@ -20,6 +20,7 @@ const TurnMax = 2 * time.Second
 
 // Gate paces the logins with one password at one server. The zero value is open, and nil never closes. It is safe for
 // concurrent use.
+// Concurrent logins at one server begin TurnMax apart until the server has responded to one of them.
 type Gate struct {
 	Max time.Duration // replaces PauseMax unless it is 0
 

@@ -118,14 +118,14 @@ func (f *federation) finishRecovery() {
 func (f *federation) restoreBeijing() {
 	f.t.Helper()
 	f.run("110000", "cp -a bj1/phrase bj1/keys.backup bj3")
-	f.run("110000/bj3", readSection(f.t, backupPage, "Restore each node").command("keys restore"))
+	f.run("110000/bj3", f.page("upgrade.md", "Restore each node").command("keys restore"))
 	f.startBeijing()
 	for _, n := range f.beijing.nodes {
 		f.awaitText(n, "/readyz", "gateway restore")
 	}
 	f.killRegion(f.beijing)
 	for _, n := range f.beijing.nodes {
-		f.run(n.folder, readSection(f.t, backupPage, "Restore each node").command("gateway restore"))
+		f.run(n.folder, f.page("upgrade.md", "Restore each node").command("gateway restore"))
 	}
 	f.startBeijing()
 	f.logIn(f.beijing, operator, secondOperator, auditor)

@@ -103,6 +103,7 @@ type Neighbour struct {
 }
 
 // Traffic is what became of this region's requests for holds at a neighbour in the last hour.
+// The mean covers payments with one payer, from their creation to the response of the payer's region.
 type Traffic struct {
 	AnswerMS   int64     `json:"answer_ms"`    // the mean; 0 without an answer
 	LastWeekMS int64     `json:"last_week_ms"` // in the same hour a week ago

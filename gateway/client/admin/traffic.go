@@ -100,6 +100,7 @@ type InstitutionTraffic struct {
 }
 
 // TrafficChart covers the last hour, day or week.
+// The charts of an hour, a day and a week have a point every 1, 5 and 30 minutes.
 type TrafficChart struct {
 	Span        string         `json:"span"`
 	StepMinutes int            `json:"step_minutes"`

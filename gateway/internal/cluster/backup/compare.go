@@ -17,7 +17,7 @@ var ErrNotOfTarget = errors.New("the backup and backup.target belong to differen
 	"correct backup.target / 该备份与 backup.target 不属于同一段历史：请检查 --from，或更正 backup.target")
 
 // CompareWith adds a warning to the backup if the configured target reaches further than this log, or cannot be read.
-// Error: ErrNotOfTarget.
+// A practice restore skips this comparison. Error: ErrNotOfTarget.
 func (l *ShippedLog) CompareWith(ctx context.Context, configured *Target) error {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()

@@ -10,6 +10,8 @@ import (
 )
 
 // ErrSuperseded means that the region was restored on other nodes.
+// A node reads the fences at its start, and every second while it is the leader or has none. A superseded leader stops
+// its followers too.
 var ErrSuperseded error = &stopError{
 	EN: "this node is superseded: the region was restored on other nodes. Do not start it again, and keep its " +
 		"data_dir for the investigation. See docs/operations/recovery.md",

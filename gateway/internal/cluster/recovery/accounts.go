@@ -58,6 +58,8 @@ func (c *coreReading) findAccounts(ctx context.Context, balances map[string][]le
 }
 
 // markUnknownPayers handles the holds whose balances fit too many payers, or only the payer of a lost wallet.
+// If no account fits and the hold's account had a wallet that was lost, the hold counts only against grants that were
+// created after it.
 func (c *coreReading) markUnknownPayers(balances map[string][]ledger.LastBalance) {
 	ofLostWallet := map[ledger.LastBalance]bool{}
 	for _, ref := range c.orphans {

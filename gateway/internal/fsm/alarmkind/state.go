@@ -82,7 +82,7 @@ var stateKinds = []Kind{
 			ZH: "请确定保留哪条记录，然后注销另一条记录的内置账户，或登记 new_number 变动将两者合并。",
 		},
 		Notes: text{
-			EN: "See [duplicate people](../embedded-store.md#duplicate-people).", ZH: "参见[重复的人员](../embedded-store.zh-CN.md#重复的人员)。",
+			EN: "See [duplicate people](upgrade.md#duplicate-people).", ZH: "参见[重复的人员](upgrade.zh-CN.md#重复的人员)。",
 		},
 	},
 	{

@@ -204,6 +204,7 @@ const (
 
 // KeyNeededFor returns what the region still needs one of its keys for; empty: nothing in its state. Persons in old
 // evidence do not count: making them unreadable is the purpose of destroying an old data key.
+// Once a key has been destroyed, its ID can never become active again.
 func (f InForce) KeyNeededFor(use, id string, now time.Time) string {
 	under, on := f.Keys.ActiveRotation()
 	switch {

@@ -46,6 +46,7 @@ func (v *Vault) tokensIn(view ledger.View, who person.Person) (ledger.Tokens, er
 
 // findForm returns the tokens of the first form that is in the index, or nil. It passes over a form that a life event
 // has replaced by another form of the same permit.
+// A permit that the region does not store needs about 200 keyed digests for each lookup.
 func (v *Vault) findForm(view ledger.View, k *ledger.KeysRecord, who person.Person) (ledger.Tokens, error) {
 	var passed []indexedForm
 	tried := 0

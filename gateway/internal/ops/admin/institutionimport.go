@@ -25,7 +25,8 @@ const (
 	// auditedBatch is the number of changes whose codes fit into one line of the audit log. An import of at most
 	// auditedMax changes uses such batches, so that the audit log names every institution of a daily change.
 	auditedBatch = 50
-	auditedMax   = 2000
+	// For a larger import, the audit log has each batch's size and its first and last code.
+	auditedMax = 2000
 )
 
 // institutionPlan is the difference between an import and the table.

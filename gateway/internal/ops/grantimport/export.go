@@ -32,6 +32,8 @@ type Exporter struct {
 }
 
 // Export writes every grant that is not over, and those that are over but have paid this year. It returns the totals.
+// In the job lines of gateway status, an export counts the records that it has read until it sends rows, and then
+// those rows.
 func (e *Exporter) Export(ctx context.Context, w io.Writer) (ledger.ImportTotals, error) {
 	var sum ledger.ImportTotals
 	columns := listColumns("")

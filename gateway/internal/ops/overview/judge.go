@@ -235,6 +235,8 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 
 // judgeSilence says why a neighbour is not heard. The fault is theirs only if the peer that was heard last is still
 // reachable. An idle peer proves nothing, because it counts as reachable until it fails to respond.
+// The source is reported as not clear if the link has stopped or is slow, or if no other peer was heard since the
+// silence began. It is this region if the region itself cannot pay.
 func (j *judge) judgeSilence(n *admin.Neighbour) (admin.Judgement, string) {
 	since := n.Heard
 	if since.IsZero() {

@@ -47,6 +47,8 @@ func (f personFinding) contradicts(m *ledger.MissingPerson, side ledger.SweepSid
 
 // awaitFindings retries until the core system has responded for everybody. If it has responded for others in this
 // page or an earlier one, a few people are given up, so that a broken account does not block the check.
+// After a minute without a response, the check skips up to failingMax people of a page. If more look-ups fail, it
+// waits.
 func (t *term) awaitFindings(
 	ctx context.Context, persons []string, at ledger.SweepRecord,
 ) (map[string]personFinding, error) {

@@ -31,6 +31,8 @@ func areAdjacent(a, b date.Date) bool { return max(a-b, b-a) <= 1 }
 
 // canHaveHappenedOn reports whether this region's own record of a movement allows a day. The record does not change
 // when the movement is moved, so a peer cannot push a debt away one day at a time.
+// The record must have a time within one hour of the day. After a link restart, the day on which a lost capture was
+// repeated qualifies too.
 func canHaveHappenedOn(s ledger.MovementTimes, day date.Date) bool {
 	within := day >= date.Of(s.From.Add(-cutOffSlack)) && day <= date.Of(s.Ended.Add(cutOffSlack))
 	return !s.Ended.IsZero() && areAdjacent(day, date.Of(s.Ended)) &&

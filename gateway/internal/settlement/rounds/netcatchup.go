@@ -320,6 +320,9 @@ func (c *Clearer) listEmptyDays(
 
 // addEmptyDays adds empty days and the missing amounts to one line if that makes the lines match this region's
 // position. This finds days of which both regions have lost every movement, and which are therefore in no due line.
+// The round stays unverified if both regions have lost lines of more than one pair or month, or a whole day of a month
+// before the round's. It can also stay so if they have lost several whole days, and have closed other days of that
+// month without movements.
 func (c *Clearer) addEmptyDays(r *ledger.Round, lines, empty []ledger.ClearingLine) []ledger.ClearingLine {
 	payable, receivable := c.sumMissing(r, lines)
 	for _, e := range empty {

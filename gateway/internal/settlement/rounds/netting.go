@@ -36,6 +36,8 @@ func sumPositions(lines []ledger.ClearingLine) map[federation.Region]money.Amoun
 
 // PlanTransfers returns transfers that settle the lines, whatever their order, and whether they are provably the
 // fewest. No region both pays and receives.
+// Their number is proven minimal for up to exactMax regions, and for up to searchMax if no subset nets to zero. No
+// minimum is sought with agents.
 func PlanTransfers(lines []ledger.ClearingLine) ([]ledger.Transfer, bool) {
 	return planNets(sumPositions(lines))
 }

@@ -169,6 +169,8 @@ func (x *Tx) awaitRetryUntil(p *ledger.PaymentRecord) time.Time {
 }
 
 // raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.
+// In a payment that allowed a partial amount, a later payer's open hold is released if an earlier payer's capture is
+// known. If the backup has a request with automatic confirmation and no capture is known, all its holds are released.
 func (x *Tx) raiseDoubts(p *ledger.PaymentRecord, released money.Amount) {
 	// A missing leg in a Book may have been captured. A core system would have shown it.
 	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.canLoseLegs(p) || x.mayLackRefundLeg(p) {

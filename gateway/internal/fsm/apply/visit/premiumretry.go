@@ -17,6 +17,7 @@ import (
 )
 
 // nightEnds is the time of day by which an agency's batch jobs are over.
+// A premium that finds no insured person or no amount to collect at night is retried at this time.
 const nightEnds = 8 * time.Hour
 
 // After an outage of a payer's region or core system, the next attempt waits for outageWait. The wait doubles with each
