@@ -13,6 +13,7 @@ import (
 func TestTrialOnOneMachine(t *testing.T) {
 	f := newFederation(t)
 	blocks := readSection(t, "operations/setup.md", "Try it on one machine").blocks(3)
+	find(t, `for who in lin zhou; do\s+gateway region approve`, blocks[0]) // Other tests take the first two officers.
 	f.write("people.csv", readFile(t, "../../docs/people.csv"))
 	f.definitions = `trap 'for pid in $(jobs -p); do echo $pid > $pid.pid; done' EXIT; ` +
 		fill(t, blocks[0], "& done", "& echo $! > $node.pid; done")

@@ -306,8 +306,9 @@ func (c *Checker) checkBrokerEnds(attempts []kafkabus.Attempt) {
 // CheckRules checks the region's payment rules.
 func (c *Checker) CheckRules() finding.Finding {
 	const (
-		zh = "请在 rules_file 中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"
-		en = "Set rules_file to the region's current rules (docs/rules.md), and test them with gateway rules check."
+		zh = "请在 rules_file（region.yaml 中为 rules）中指定本区今日有效的规则（docs/rules.md），并用 gateway rules check 检查。"
+		en = "Set rules_file (rules in region.yaml) to the region's current rules (docs/rules.md), and test them with " +
+			"gateway rules check."
 	)
 	read, from := rulebook.LoadBuiltIn, c.conf.Region
 	if c.conf.RulesFile != "" {

@@ -172,7 +172,11 @@ func approveWith(ctx context.Context, own cli.PersonalKeys, plan *setup.Plan, a 
 		})
 	}
 	for _, who := range plan.People {
-		if who.Name == a.Name && who.Role == operator.RoleSecurity && bytes.Equal(who.Public, own.Public()) &&
+		if who.Name == a.Name && who.Role != operator.RoleSecurity {
+			return cli.RefuseWith("%s is not a security officer in this plan: let two officers approve",
+				"%s 在本方案中不是安全管理员：请由两名安全管理员批准", a.Name)
+		}
+		if who.Name == a.Name && bytes.Equal(who.Public, own.Public()) &&
 			bytes.Equal(who.Recovery, recoveryPublic) {
 			var err error
 			a.Signature, err = own.Sign(ctx, plan.Message(emm.New()))

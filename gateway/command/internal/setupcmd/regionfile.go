@@ -305,6 +305,18 @@ func (f *regionFile) newConfig(invitation *papers.Invitation, plan *setup.Plan) 
 	return c, cmp.Or(err, c.Validate())
 }
 
+// warnOfUnlisted finds mistyped codes. It only warns, because the rules can list institutions too.
+func (f *regionFile) warnOfUnlisted(p *cli.Program, list []admin.Institution) {
+	for _, e := range f.Platforms {
+		for _, code := range e.Institutions {
+			if !slices.ContainsFunc(list, func(i admin.Institution) bool { return i.Code == code }) {
+				p.Warn("warning: %[1]s lacks the institution %[2]s of %[3]s. Check the code, unless the rules list it / "+
+					"警告：%[1]s 中没有 %[3]s 的机构 %[2]s。除非规则中已列出，请核对该代码\n", f.Institutions, code, e.Request)
+			}
+		}
+	}
+}
+
 // readTables reads the institutions into the content, and the insured people into the files.
 func (f *regionFile) readTables(
 	ctx context.Context, p *cli.Program, content *setup.Content, files folderContent,
@@ -316,6 +328,7 @@ func (f *regionFile) readTables(
 				"请更正 %s，或先删去该项，启动后再执行 gateway institutions import", f.Institutions))
 		}
 		content.Institutions = list.Put
+		f.warnOfUnlisted(p, list.Put)
 	}
 	if f.People == "" {
 		return nil

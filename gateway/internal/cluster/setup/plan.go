@@ -206,8 +206,9 @@ type File struct {
 	Events    []Event    `json:"events"`
 }
 
-var errUnapproved = errors.New("setup_file is not approved by two security officers of this region: remove the " +
-	"setting / setup_file 未经本统筹区两名安全管理员批准：请删除该配置项")
+var errUnapproved = errors.New("setup_file is not approved by two security officers of this region: add an " +
+	"approver who is missing with gateway operators add, or see docs/operations/setup.md#start-again / " +
+	"setup_file 未经本统筹区两名安全管理员批准：请用 gateway operators add 添加缺少的批准人，或参阅 docs/operations/setup.md 的“重新开始”")
 
 // Verify returns the content and the names of two approvers, if two of the region's officers have approved it. officers
 // has their public keys by name.

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gongji/gateway/client/admin"
@@ -22,6 +23,24 @@ import (
 // awaitsSetup reports whether the plan is not imported yet. Its last step creates the record of the upkeep.
 func (s *Server) awaitsSetup() bool {
 	return s.Config.SetupFile != "" && s.Ledger.InForce().Upkeep == nil
+}
+
+// orderOfficers returns the officers of the configuration, beginning with those who have approved the plan. Only two of
+// them are imported before the plan, and it needs the approvals of those two.
+func (s *Server) orderOfficers() []admin.Enrollment {
+	var file setup.File
+	if !s.awaitsSetup() || readJSONFile(s.Config.SetupFile, &file) != nil { // importSetup reports the error.
+		return s.officers
+	}
+	var approvers, others []admin.Enrollment
+	for _, o := range s.officers {
+		if slices.ContainsFunc(file.Approvals, func(a setup.Approval) bool { return a.Name == o.Registration.Name }) {
+			approvers = append(approvers, o)
+		} else {
+			others = append(others, o)
+		}
+	}
+	return append(approvers, others...)
 }
 
 func (s *Server) importSetup(ctx context.Context) error {

@@ -169,7 +169,7 @@ func (s *Server) importOfficers(ctx context.Context) error {
 	}
 	known, err := s.readStaff(ctx)
 	active := known.countOfficers()
-	for _, o := range s.officers {
+	for _, o := range s.orderOfficers() {
 		if err != nil || active >= 2 {
 			return err
 		}

@@ -131,8 +131,8 @@ func (s *Server) checkInstitution(c *call, institution string) error {
 	return &Error{
 		Code: code.Forbidden, Field: "/institution/code",
 		Detail: "This key is not registered for that institution. Check the code, or ask the regional agency to add it " +
-			"with --institution.",
-		DetailZH: "本密钥未登记该机构。请核对机构代码，或请经办机构用 --institution 添加。",
+			"with gateway platforms register --institution.",
+		DetailZH: "本密钥未登记该机构。请核对机构代码，或请经办机构用 gateway platforms register --institution 添加。",
 	}
 }
 
