@@ -266,11 +266,14 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	rules := readSection(c.t, "rules.md", "Write a version")
 	c.step(r, first, fill(c.t, rules.command("rules show"), "100000", r.code))
 	c.step(r, first, rules.command("rules check"))
-	first.write("institutions.csv", readSection(c.t, "rules.md", "The file of institutions").blocks(1)[0])
+	institutions := readSection(c.t, "rules.md", "The file of institutions")
+	first.write("institutions.csv", institutions.blocks(1)[0])
+	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
 	create := c.page("2. The engineer creates the region").blocks(2)
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
 	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags, safePassphrase, safePassphrase)
+	find(c.t, "lacks the institution H"+r.code, printed) // Only the sample rules list it.
 	fingerprints := c.joinNodes(r, printed, c.page("3. The other nodes join").blocks(1)[0])
 	for _, who := range []string{"chen", "lin"} {
 		c.step(r, r.staff[who], c.page("4. The officers approve").blocks(1)[0],
@@ -288,6 +291,9 @@ func (c *country) setUp(r *province, connect func(*province)) {
 		}
 		return err
 	})
+	scrape := readFile(c.t, "../../deploy/monitoring/prometheus.yaml")
+	first.run(fmt.Sprintf("curl -fs --cacert %s %s://%s.example:18001/metrics | grep -c ^gongji_",
+		find(c.t, `(?m)^ +tls_config: {ca_file: (\S+)}`, scrape), find(c.t, `(?m)^ +scheme: (\w+)`, scrape), first.name))
 	if out := first.retry(status); strings.Contains(out, "--safe-passphrase-file") {
 		c.t.Errorf("the status does not know that the safe is encrypted:\n%s", out)
 	}
@@ -298,7 +304,7 @@ func (c *country) payFirst(at, home *province) string {
 	at.hospital.write("payment.json", c.newBill(at, home, "0.01"))
 	out := c.step(at, at.hospital, c.page("7. A platform pays").blocks(1)[0])
 	id := find(c.t, `"payment_id":"([^"]+)".*"status":"captur`, out)
-	const coreChecks = 2 // TestConnect runs them.
+	coreChecks := strings.Count(readSection(c.t, "connect.md", "Check your own system").text, "`gateway ")
 	claimed := find(c.t, `types (\d+) .gateway. commands`, readSection(c.t, "pilot.md", "The recommended deployment").text)
 	if typed := fmt.Sprint(at.commands + coreChecks); typed != claimed {
 		c.t.Errorf("%s has needed %s commands, but the pilot's path says %s", at.code, typed, claimed)
