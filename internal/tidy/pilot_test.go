@@ -9,8 +9,8 @@ import (
 	"gongji/internal/tidy"
 )
 
-// TestPilotReadsLittle: until its first real payment, a pilot reads that part of the pilot's path and each section
-// that it links, as far as the next heading. A link without a heading leads to the page's introduction.
+// TestPilotReadsLittle: until its first real payment, a pilot reads that part of the pilot's path and each
+// section that it links, as far as the next heading. A link without a heading leads to the introduction.
 func TestPilotReadsLittle(t *testing.T) {
 	tree := loadHouse(t)
 	checklist, _, found := strings.Cut(string(tree.Find("docs/pilot.md").Data), "\n## The first month\n")

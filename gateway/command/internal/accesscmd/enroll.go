@@ -61,7 +61,7 @@ func (e *opEnroll) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Print("%s: send this file to the security officers, or to the engineer for a new region\n", e.Out),
+	return errors.Join(p.Print("%s: send this file to the security officers, or to a new region's engineer\n", e.Out),
 		p.ShowFingerprint(e.Out, papers.Fingerprint(emm.New(), card.Public)))
 }
 

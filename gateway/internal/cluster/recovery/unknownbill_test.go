@@ -85,8 +85,8 @@ func TestLatePeerRenewsTheDoubt(t *testing.T) {
 	})
 }
 
-// TestEachRestoreHasItsOwnDoubt: a payment still names no bill after a second restore. The earlier decision
-// does not cover what that restore may have lost, so operators decide again.
+// TestEachRestoreHasItsOwnDoubt: a payment still names no bill after a second restore. The earlier
+// decision does not cover what that restore may have lost, so operators decide again.
 func TestEachRestoreHasItsOwnDoubt(t *testing.T) {
 	withOlderPayments(t, func(w *restoretest.LostRegion) {
 		w.TakeBackup()
