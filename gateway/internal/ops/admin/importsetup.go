@@ -25,22 +25,22 @@ func (s *Server) awaitsSetup() bool {
 	return s.Config.SetupFile != "" && s.Ledger.InForce().Upkeep == nil
 }
 
-// orderOfficers returns the officers of the configuration, beginning with those who have approved the plan. Only two of
-// them are imported before the plan, and it needs the approvals of those two.
-func (s *Server) orderOfficers() []admin.Enrollment {
+// putApproversFirst returns the officers, beginning with those who have approved the plan. Only two of them are
+// imported before the plan, and it needs the approvals of those two.
+func putApproversFirst(officers []admin.Enrollment, setupFile string) ([]admin.Enrollment, error) {
 	var file setup.File
-	if !s.awaitsSetup() || readJSONFile(s.Config.SetupFile, &file) != nil { // importSetup reports the error.
-		return s.officers
+	if err := readJSONFile(setupFile, &file); err != nil {
+		return nil, fmt.Errorf("admin: setup_file: %w", err)
 	}
 	var approvers, others []admin.Enrollment
-	for _, o := range s.officers {
+	for _, o := range officers {
 		if slices.ContainsFunc(file.Approvals, func(a setup.Approval) bool { return a.Name == o.Registration.Name }) {
 			approvers = append(approvers, o)
 		} else {
 			others = append(others, o)
 		}
 	}
-	return append(approvers, others...)
+	return append(approvers, others...), nil
 }
 
 func (s *Server) importSetup(ctx context.Context) error {

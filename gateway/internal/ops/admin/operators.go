@@ -169,7 +169,11 @@ func (s *Server) importOfficers(ctx context.Context) error {
 	}
 	known, err := s.readStaff(ctx)
 	active := known.countOfficers()
-	for _, o := range s.orderOfficers() {
+	officers := s.officers
+	if err == nil && active < 2 && s.awaitsSetup() {
+		officers, err = putApproversFirst(officers, s.Config.SetupFile)
+	}
+	for _, o := range officers {
 		if err != nil || active >= 2 {
 			return err
 		}
