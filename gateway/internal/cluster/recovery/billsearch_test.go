@@ -110,3 +110,23 @@ func TestLostShortfallIsNotCollectedInCash(t *testing.T) {
 		})
 	}
 }
+
+// TestLostShortfallIsNotChargedAgain: no other relative pays what a recovered payment's region owes.
+func TestLostShortfallIsNotChargedAgain(t *testing.T) {
+	withRecordedShanghai(t, func(w *restoretest.LostRegion) {
+		w.Put(beijing, &ledger.NameHistory{ID: "history"})
+		w.TakeBackup()
+		bill := newCashierBill(w, w.Niece)
+		confirmWithShortfall(w, bill, "100.00")
+		w.RecoverFully()
+		uncle := regiontest.NewEmployee(string(beijing), "王建国", 1, restoretest.OpeningBalance)
+		w.Must(w.Regions[beijing].OpenAccounts(w.T.Context(), uncle))
+		w.CreateGrant(beijing, uncle, w.Niece)
+		regiontest.PassTime(2 * time.Second)
+		bill.RequestID, bill.VisitID = "again", "another"
+		if _, err := connectCashier(w).Quote(w.T.Context(), bill); codeOf(err) != "amount_exceeds_self_borne" {
+			w.T.Errorf("the quote gets %v", err)
+		}
+		wantSettlement(w, bill, client.Pending)
+	})
+}

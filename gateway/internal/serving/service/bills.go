@@ -15,16 +15,36 @@ import (
 	"gongji/gateway/internal/serving/api"
 )
 
+// sumClaims returns what other payments claim of an order's bill, and the bill's recovered payments. It counts only the
+// shortfalls of those, because the log counts the rest.
+func (s *Service) sumClaims(v ledger.View, o *payment.Order) (money.Amount, []*ledger.PaymentRecord, error) {
+	sum, err := v.BillClaimed(o.Institution, o.Bill.ID)
+	var lost []*ledger.PaymentRecord
+	for _, id := range v.ListLostOfBill(s.Ledger.InForce(), o.Institution, o.Bill.ID) {
+		p, failed := v.Payment(id)
+		if err = cmp.Or(err, failed); p != nil && p.Recovery.Lost {
+			if lost = append(lost, p); p.State.Final() {
+				sum += p.Shortfall()
+			}
+		}
+	}
+	return sum, lost, err
+}
+
 // checkBill checks a payment's amounts against its bill, as the newest state has it.
 func (s *Service) checkBill(ctx context.Context, o *payment.Order) error {
-	used, err := read(ctx, s, func(v ledger.View) (money.Amount, error) { return v.BillClaimed(o.Institution, o.Bill.ID) })
+	used, err := read(ctx, s, func(v ledger.View) (money.Amount, error) {
+		sum, _, err := s.sumClaims(v, o)
+		return sum, err
+	})
 	return cmp.Or(err, o.Check(used))
 }
 
 // checkBillBeforeLog is checkBill for a payment that the log checks again: only a refusal needs the newest state.
 func (s *Service) checkBillBeforeLog(ctx context.Context, o *payment.Order) error {
 	used, err := leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (money.Amount, error) {
-		return v.BillClaimed(o.Institution, o.Bill.ID)
+		sum, _, err := s.sumClaims(v, o)
+		return sum, err
 	})
 	if err == nil && o.Check(used) == nil {
 		return nil
@@ -35,12 +55,9 @@ func (s *Service) checkBillBeforeLog(ctx context.Context, o *payment.Order) erro
 // checkQuotedBill is checkBill with the recovered payments, which the log would count too.
 func (s *Service) checkQuotedBill(ctx context.Context, o *payment.Order) error {
 	used, err := read(ctx, s, func(v ledger.View) (money.Amount, error) {
-		sum, err := v.BillClaimed(o.Institution, o.Bill.ID)
-		for _, id := range v.ListLostOfBill(s.Ledger.InForce(), o.Institution, o.Bill.ID) {
-			p, failed := v.Payment(id)
-			if err = cmp.Or(err, failed); p != nil && p.Recovery.Lost {
-				sum += p.UsedAmount()
-			}
+		sum, lost, err := s.sumClaims(v, o)
+		for _, p := range lost {
+			sum += p.UsedAmount()
 		}
 		return sum, err
 	})
