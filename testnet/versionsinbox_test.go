@@ -79,7 +79,7 @@ func (f *mixedFederation) prepareChangeover() *changeover {
 	c := &changeover{mixedFederation: f, folder: f.t.TempDir(), regions: f.session.Regions[:2]}
 	page, err := os.ReadFile(filepath.Join("..", "docs", "operations", "upgrade.md"))
 	f.must(err)
-	_, steps, _ := strings.Cut(string(page), "\n## Change over to inboxes\n")
+	_, steps, _ := strings.Cut(string(page), "\n### Change over to inboxes\n")
 	steps, _, _ = strings.Cut(steps, "\n## ")
 	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(steps, -1) {
 		c.blocks = append(c.blocks, m[1])
