@@ -113,20 +113,26 @@ func TestLostShortfallIsNotCollectedInCash(t *testing.T) {
 
 // TestLostShortfallIsNotChargedAgain: no other relative pays what a recovered payment's region owes.
 func TestLostShortfallIsNotChargedAgain(t *testing.T) {
-	withRecordedShanghai(t, func(w *restoretest.LostRegion) {
-		w.Put(beijing, &ledger.NameHistory{ID: "history"})
-		w.TakeBackup()
-		bill := newCashierBill(w, w.Niece)
-		confirmWithShortfall(w, bill, "100.00")
-		w.RecoverFully()
-		uncle := regiontest.NewEmployee(string(beijing), "王建国", 1, restoretest.OpeningBalance)
-		w.Must(w.Regions[beijing].OpenAccounts(w.T.Context(), uncle))
-		w.CreateGrant(beijing, uncle, w.Niece)
-		regiontest.PassTime(2 * time.Second)
-		bill.RequestID, bill.VisitID = "again", "another"
-		if _, err := connectCashier(w).Quote(w.T.Context(), bill); codeOf(err) != "amount_exceeds_self_borne" {
-			w.T.Errorf("the quote gets %v", err)
-		}
-		wantSettlement(w, bill, client.Pending)
-	})
+	for _, shortfall := range []string{"100.00", "40.00"} {
+		withRecordedShanghai(t, func(w *restoretest.LostRegion) {
+			w.Put(beijing, &ledger.NameHistory{ID: "history"})
+			kin := regiontest.NewResident(string(fuzhou), "陈小华", 77)
+			cousin := regiontest.NewEmployee(string(fuzhou), "李小军", 6, restoretest.OpeningBalance)
+			w.Must(w.Regions[fuzhou].OpenAccounts(w.T.Context(), kin, cousin))
+			_, err := w.Regions[shanghai].MakeGrant(w.T.Context(), w.Aunt, kin,
+				func(g *client.GrantRequest) { g.AnnualLimit = shortfall })
+			w.Must(err)
+			regiontest.PassTime(2 * time.Second)
+			w.CreateGrant(fuzhou, cousin, kin)
+			w.TakeBackup()
+			bill := newCashierBill(w, kin)
+			confirmWithShortfall(w, bill, shortfall)
+			w.RecoverFully()
+			bill.RequestID, bill.VisitID, bill.Amount = "again", "another", shortfall
+			if _, err = connectCashier(w).Quote(w.T.Context(), bill); codeOf(err) != "amount_exceeds_self_borne" {
+				w.T.Errorf("the quote gets %v", err)
+			}
+			wantSettlement(w, bill, client.Pending)
+		})
+	}
 }

@@ -15,16 +15,18 @@ import (
 	"gongji/gateway/internal/serving/api"
 )
 
-// sumClaims returns what other payments claim of an order's bill, and the bill's recovered payments. It counts only the
-// shortfalls of those, because the log counts the rest.
+// sumClaims returns what other payments claim of an order's bill, and the recovered payments that it leaves to the log.
+// The log counts no shortfall, so a recovered payment that has one is counted here in full.
 func (s *Service) sumClaims(v ledger.View, o *payment.Order) (money.Amount, []*ledger.PaymentRecord, error) {
 	sum, err := v.BillClaimed(o.Institution, o.Bill.ID)
 	var lost []*ledger.PaymentRecord
 	for _, id := range v.ListLostOfBill(s.Ledger.InForce(), o.Institution, o.Bill.ID) {
 		p, failed := v.Payment(id)
 		if err = cmp.Or(err, failed); p != nil && p.Recovery.Lost {
-			if lost = append(lost, p); p.State.Final() {
-				sum += p.Shortfall()
+			if p.State.Final() && p.Shortfall() > 0 {
+				sum += p.UsedAmount() + p.Shortfall()
+			} else {
+				lost = append(lost, p)
 			}
 		}
 	}
