@@ -17,8 +17,8 @@ import (
 
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 // listNodes returns every command of the program, including the old forms.

@@ -14,8 +14,8 @@ import (
 
 	"gongji/gateway/config"
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the reference of the configuration")

@@ -21,10 +21,10 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/node/host"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the reference of the metrics")

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"gongji/crypto/cert"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 func fileError(path, en, zh string, args ...any) error {

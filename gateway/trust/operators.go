@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/domain/operator"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // OperatorNotice is how long before the expiry of an operator's certificate, or of its CA, warnings begin.

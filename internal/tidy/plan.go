@@ -71,6 +71,9 @@ const (
 // loginpace is the package that the Kafka bus and the database adapters share.
 const loginpace = "internal/loginpace"
 
+// bilingual is the package for texts and errors in both languages, which every folder may import.
+const bilingual = "internal/bilingual"
+
 // daemon is the package that programs use to talk to systemd, and to tune their process.
 const daemon = "internal/daemon"
 
@@ -247,7 +250,7 @@ func checkFolderImport(f *File, imported string, allowed map[string][]string) []
 	}
 	from, _, _ := strings.Cut(f.Path, "/")
 	to, _, _ := strings.Cut(target, "/")
-	shared := []string{freeport, leaktest, midnight, daemon, loginpace}
+	shared := []string{freeport, leaktest, midnight, daemon, loginpace, bilingual}
 	if slices.Contains(allowed[from], to) || slices.Contains(shared, target) {
 		return nil
 	}
@@ -400,7 +403,7 @@ func allowLists() []allowList {
 			exact: []string{
 				"bytes", "cmp", "container/heap", "errors", "fmt", "io", "iter", "maps", "math", "math/bits", "slices",
 				"strconv", "strings", "sync/atomic", "time", "unicode/utf8",
-				Module + "/consensus", Module + "/federation", Module + "/adapters",
+				Module + "/consensus", Module + "/federation", Module + "/adapters", Module + "/" + bilingual,
 			},
 			under: []string{"encoding", "hash", "google.golang.org/protobuf", Module + "/gateway/internal"},
 			why:   "the state machine is deterministic and reads nothing but its state and its command",

@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/bookentry"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // BookCommands are the commands about the embedded book of a region without a core system.

@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/settlement/clearing"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // ClearingCommands are the commands about the monthly clearing.

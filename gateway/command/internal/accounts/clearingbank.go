@@ -16,8 +16,8 @@ import (
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 type clearingInstruct struct {

@@ -15,8 +15,8 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // FileChoice is embedded by each command that reads an office file. The command checks its file with one call:

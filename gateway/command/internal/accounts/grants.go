@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/grantimport"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // GrantCommands are the commands of gateway grants.

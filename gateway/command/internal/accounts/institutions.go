@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/institutionfile"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 const institutionsPath = "/admin/v1/institutions"

@@ -13,7 +13,7 @@ import (
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/lifeevent"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 type peopleEvent struct {

@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/peoplefile"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // PeopleCommands are the commands about the insured persons of a region.

@@ -13,7 +13,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // coreColumns are the only columns that are sent, so that the persons in any others never leave this machine.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 // Voice writes texts for one output stream. The zero value keeps them as the source has them.

@@ -10,7 +10,7 @@ import (
 	"gongji/crypto/sm/emm"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/cluster/setup"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // reportSetup prints the node's fingerprint and the next step. It always fails, because the region cannot pay yet.

@@ -22,7 +22,7 @@ import (
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/ops/approval"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 type regionApprove struct {

@@ -37,8 +37,8 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/ops/platformcheck"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 //go:embed region.yaml.tmpl

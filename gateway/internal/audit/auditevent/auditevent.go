@@ -16,7 +16,7 @@ import (
 	"regexp"
 	"slices"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 type text = bilingual.Text

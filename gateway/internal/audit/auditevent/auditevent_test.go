@@ -7,7 +7,7 @@ import (
 
 	"gongji/gateway/internal/audit/auditevent"
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the console's groups and the manual's tables of audit events")

@@ -11,7 +11,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Subject is the id of what a message is about.

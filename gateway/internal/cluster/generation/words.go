@@ -6,7 +6,7 @@ import (
 	"errors"
 	"strings"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // ErrSuperseded means that the region was restored on other nodes.

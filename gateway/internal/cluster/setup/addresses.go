@@ -22,8 +22,8 @@ import (
 
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/formats/tlsca"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"gongji/crypto"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/webproxy"
+	"gongji/internal/bilingual"
 )
 
 // pinTLS lets verify decide whether a server is the right one, because no CA is known yet.

@@ -16,7 +16,7 @@ import (
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Approvers is the number of people who must approve a plan.

@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // received is the file progressFile.

@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/kit"
 	"gongji/gateway/internal/formats/papers"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // The calls, on the admin port.

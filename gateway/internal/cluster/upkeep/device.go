@@ -10,7 +10,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/gateway/internal/cluster/kit"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // sampler is a key module with a device.

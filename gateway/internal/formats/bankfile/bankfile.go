@@ -23,7 +23,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Limits of a statement.

@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // reading is one way to understand the rows, and how well the balances agree with it.

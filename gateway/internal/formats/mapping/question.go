@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Question is a doubt about the meaning of a file.

@@ -16,7 +16,7 @@ import (
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // exactDigits is how many digits of a number a spreadsheet keeps.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // sheetsMax is how many sheets are open at a time.

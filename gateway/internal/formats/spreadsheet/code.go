@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Code is one value of a dictionary and the words that stand for it.

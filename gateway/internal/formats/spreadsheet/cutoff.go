@@ -7,7 +7,7 @@ import (
 	"cmp"
 	"strings"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // recordEnds describes how the records so far have ended.

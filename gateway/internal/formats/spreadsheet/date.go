@@ -12,7 +12,7 @@ import (
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // yearFirst is a date that begins with its year, so that month and day cannot be confused. A time may follow.

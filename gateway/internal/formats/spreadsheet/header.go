@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // readRow is a row that was read ahead, or the error in its place.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // oldNumber is the number of a first-generation identity card: region, YYMMDD, and three digits.

@@ -12,7 +12,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // usedColumn is a column of the caller and its place in the file.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // columnRole is what the heading of an unused column says about its values.

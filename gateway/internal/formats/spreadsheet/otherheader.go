@@ -3,7 +3,7 @@ package spreadsheet
 // This file rejects a header below the first one that differs from it. The rows below it may have other columns or
 // units, so no mapping can ignore it.
 
-import "gongji/gateway/internal/support/bilingual"
+import "gongji/internal/bilingual"
 
 // isOtherHeader reports whether a row without data has several known headings, or that of an amount with a unit.
 func (t *Table) isOtherHeader(raw rawRow) bool {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // answersMax is how many columns a question offers, and how many values of a column are asked about or remembered.

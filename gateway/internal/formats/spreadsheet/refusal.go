@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // RowError is one thing that cannot be taken. It quotes only short values of a dictionary, never a person.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // rawRow is a row as the file stores it, from column A on.

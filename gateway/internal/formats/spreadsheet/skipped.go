@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 const (

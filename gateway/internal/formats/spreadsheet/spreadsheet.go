@@ -22,7 +22,7 @@ import (
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Bounds of one file. A spreadsheet itself ends at 1,048,576 rows.

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/text/transform"
 
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (

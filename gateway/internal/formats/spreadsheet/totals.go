@@ -14,7 +14,7 @@ import (
 	"github.com/shopspring/decimal"
 
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // sum adds up one column of amounts, by the direction of the rows.

@@ -14,7 +14,7 @@ import (
 
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/mapping"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"github.com/shopspring/decimal"
 	"golang.org/x/text/unicode/norm"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 const openBrackets, closeBrackets = "([{【〔〖<〈《", ")]}】〕〗>〉》"

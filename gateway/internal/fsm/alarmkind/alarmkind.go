@@ -16,7 +16,7 @@ package alarmkind
 
 //go:generate go test . -count=1 -run ^TestGeneratedFilesAreCurrent$ -rewrite
 
-import "gongji/gateway/internal/support/bilingual"
+import "gongji/internal/bilingual"
 
 type text = bilingual.Text
 

@@ -11,7 +11,7 @@ import (
 
 	"gongji/gateway/internal/fsm/alarmkind"
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the ledger's constants, the console's labels and the manual's lists")

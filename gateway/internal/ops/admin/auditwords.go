@@ -9,7 +9,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/auditevent"
 	"gongji/gateway/internal/fsm/auditlog"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 func describeLine(l *admin.AuditLine) *admin.Words {

@@ -17,7 +17,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 const keyOrderMax = 1 << 10 // bytes of a body

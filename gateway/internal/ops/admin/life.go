@@ -24,7 +24,7 @@ import (
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/ops/lifeevent"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 const (

@@ -5,7 +5,7 @@ package admin
 
 //go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
-import "gongji/gateway/internal/support/bilingual"
+import "gongji/internal/bilingual"
 
 type words = bilingual.Text
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gongji/gateway/internal/simtest/gentest"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the reference of the admin API")

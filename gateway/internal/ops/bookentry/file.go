@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // anyRegion stands for the region when only the form of a person is checked: a file is checked without a node.

@@ -5,7 +5,7 @@ package grantimport
 import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Doubts are such rows, by cause.

@@ -18,7 +18,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // RowsMax is how many rows a file may have.

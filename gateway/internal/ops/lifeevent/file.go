@@ -7,7 +7,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/spreadsheet"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // FileMax is how many events a file may have. They make 32 approval requests, which two people can still review.

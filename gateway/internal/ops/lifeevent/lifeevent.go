@@ -16,7 +16,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/ops/bookentry"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Kinds returns all kinds of events with the words that agencies use, the usual one first.

@@ -13,8 +13,8 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/domain/policy"
-	"gongji/gateway/internal/support/bilingual"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 func advisef(en, zh string, args ...any) bilingual.Text {

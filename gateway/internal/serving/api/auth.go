@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // The headers of a signed request, and of every answer.

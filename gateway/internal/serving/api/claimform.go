@@ -16,7 +16,7 @@ import (
 	"gongji/crypto"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // readClaim reads time, nonce and signature of a request. What it refuses follows from the headers and the clock alone.

@@ -8,7 +8,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // BillPayment is a payment that uses a part of a bill, or is still releasing it.

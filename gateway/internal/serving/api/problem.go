@@ -14,7 +14,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/notice"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // codeInternal is a fault of the gateway itself. It is not among the published codes, which are refusals; the outcome

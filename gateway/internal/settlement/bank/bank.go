@@ -20,7 +20,7 @@ import (
 	"gongji/gateway/internal/formats/bankfile"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Office works for one node. Safe for concurrent use.

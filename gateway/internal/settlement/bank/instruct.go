@@ -15,7 +15,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // notesMax is how many notes a list's file has. They share one cell.

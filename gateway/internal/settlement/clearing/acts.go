@@ -11,7 +11,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/settlement/bank"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // PlanConfirmation returns the command by which this region says that it has paid a transfer, or received it. peer is

@@ -7,7 +7,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // FindNextStep says what the finance office should do next about a statement.

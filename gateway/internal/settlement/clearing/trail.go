@@ -11,7 +11,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/settlement/bank"
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // DescribeTrail returns nil if a payment has moved no money between this region and another one.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 // Generator checks or rewrites the files that are generated from one table.

@@ -3,7 +3,7 @@ package bilingual_test
 import (
 	"testing"
 
-	"gongji/gateway/internal/support/bilingual"
+	"gongji/internal/bilingual"
 )
 
 func TestFormatInsertsEachTextInItsLanguage(t *testing.T) {
