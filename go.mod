@@ -114,3 +114,6 @@ require (
 	golang.org/x/exp v0.0.0-20230626212559-97b1e661b5df // indirect
 	gopkg.in/ini.v1 v1.67.3 // indirect
 )
+
+// This avoids compiling a C library that the gateway never runs (docs/adr/0006-dependencies.md).
+replace github.com/DataDog/zstd => ./consensus/raftlog/internal/gozstd

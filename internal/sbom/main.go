@@ -50,6 +50,9 @@ type component struct {
 // standardLibrary is the name of Go's own component.
 const standardLibrary = "stdlib"
 
+// localZstd replaces a C library in builds with cgo. It is the gateway's own code, so it is no component.
+const localZstd = "./consensus/raftlog/internal/gozstd"
+
 type hash struct {
 	Algorithm string `json:"alg"`
 	Content   string `json:"content"`
@@ -139,6 +142,9 @@ func readProgram(path, version string) (component, map[string]component, error) 
 	standard.Licenses = []license{{"BSD-3-Clause"}}
 	linked := map[string]component{standard.Ref: standard}
 	for _, module := range info.Deps {
+		if module.Replace != nil && module.Replace.Path == localZstd {
+			continue
+		}
 		// The checksum in go.sum is a SHA-256 hash over the list of the module's files and their hashes.
 		sum, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(module.Sum, "h1:"))
 		if err != nil || len(sum) != sha256.Size || module.Replace != nil {
