@@ -5,10 +5,3 @@
 // evidence, payments, holds, refunds, returns, premiums and the rows that list them once an archive has them, and
 // expired persons with their ended grants.
 package aging
-
-import "gongji/gateway/internal/fsm/apply/visit"
-
-// Tx is the transaction of one command, with the methods of this package added to those of package visit.
-type Tx struct {
-	*visit.Tx
-}

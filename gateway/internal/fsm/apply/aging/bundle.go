@@ -13,6 +13,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -34,7 +35,7 @@ const (
 
 // cutter selects the records of one command.
 type cutter struct {
-	x       *Tx
+	x       *journal.Tx
 	cut     *ledger.PaymentCut
 	page    ledger.BundlePage // the last page of the open archive
 	changed bool              // the page has to be stored
@@ -42,7 +43,7 @@ type cutter struct {
 }
 
 // beginBundles writes the tables first, because bundles are read and written as raw rows.
-func (x *Tx) beginBundles() *cutter {
+func beginBundles(x *journal.Tx) *cutter {
 	x.Fail(x.End())
 	cut, err := x.View().PaymentCut()
 	x.Fail(err)
@@ -50,11 +51,11 @@ func (x *Tx) beginBundles() *cutter {
 }
 
 // CutPayments copies the next page of old records into the archive that is being cut.
-func (x *Tx) CutPayments(now time.Time, cmd *ledger.CutPayments) state.Outcome {
+func CutPayments(x *journal.Tx, now time.Time, cmd *ledger.CutPayments) state.Outcome {
 	if x.History.InRecovery() || len(x.History.Unsettled) > 0 {
 		return state.Refuse(code.RegionRecovering)
 	}
-	c := x.beginBundles()
+	c := beginBundles(x)
 	due, err := x.View().NextPaymentCut(now, cmd.Age)
 	if x.Fail(err); due == 0 || due != cmd.No {
 		return state.Refuse(code.WrongState)
@@ -77,11 +78,11 @@ func (x *Tx) CutPayments(now time.Time, cmd *ledger.CutPayments) state.Outcome {
 	if n := len(c.page.Bundles); n == ledger.PageBundles || complete && n > 0 {
 		root := c.page.Root(x.Config.Hash)
 		cut.Open.Pages++
-		cut.Roots = x.addRoot(cut.Roots, root, cut.Open.Pages)
+		cut.Roots = addRoot(x, cut.Roots, root, cut.Open.Pages)
 	}
 	if complete && cut.Open.Bundles > 0 {
 		a := cut.Open
-		a.No, a.Before, a.Cut, a.Root = cmd.No, cut.Before, now, x.joinRoots(cut.Roots)
+		a.No, a.Before, a.Cut, a.Root = cmd.No, cut.Before, now, joinRoots(x, cut.Roots)
 		x.Store(state.KeyPaymentArchive, ledger.PaymentArchiveKey(a.No), &a)
 		cut.Last, cut.Open, cut.Roots, cut.Size = a.No, ledger.PaymentArchive{}, nil, 0
 	}
@@ -91,18 +92,18 @@ func (x *Tx) CutPayments(now time.Time, cmd *ledger.CutPayments) state.Outcome {
 
 // addRoot adds the root of a page to those of the complete subtrees. Subtrees of equal size are joined, so there is
 // one root for each set bit in the number of pages.
-func (x *Tx) addRoot(roots []byte, root [federation.HashSize]byte, pages int) []byte {
+func addRoot(x *journal.Tx, roots []byte, root [federation.HashSize]byte, pages int) []byte {
 	roots = append(roots, root[:]...)
 	for ; pages%2 == 0; pages /= 2 {
 		at := len(roots) - 2*federation.HashSize
-		root = x.joinRoots(roots[at:])
+		root = joinRoots(x, roots[at:])
 		roots = append(roots[:at], root[:]...)
 	}
 	return roots
 }
 
 // joinRoots returns the root over subtrees that are ordered from the largest to the smallest.
-func (x *Tx) joinRoots(roots []byte) [federation.HashSize]byte {
+func joinRoots(x *journal.Tx, roots []byte) [federation.HashSize]byte {
 	hashes := ledger.SplitHashes(roots)
 	for n := len(hashes); n > 1; n-- {
 		hashes[n-2] = federation.Root(x.Config.Hash, hashes[n-2:n])
@@ -137,10 +138,10 @@ func (c *cutter) readBatch(prefix []byte) []ledger.Row {
 	if len(prefix) == 0 || lo >= string(hi) {
 		return nil
 	}
-	return c.x.scanRows([]byte(lo), hi, cutBatch)
+	return scanRows(c.x, []byte(lo), hi, cutBatch)
 }
 
-func (x *Tx) scanRows(lo, hi []byte, limit int) []ledger.Row {
+func scanRows(x *journal.Tx, lo, hi []byte, limit int) []ledger.Row {
 	var rows []ledger.Row
 	x.Scan(lo, hi, func(key, value []byte) bool {
 		rows = append(rows, ledger.Row{Key: slices.Clone(key), Value: slices.Clone(value)})
@@ -150,7 +151,7 @@ func (x *Tx) scanRows(lo, hi []byte, limit int) []ledger.Row {
 }
 
 // findRows returns the rows of those keys that exist.
-func (x *Tx) findRows(keys ...[]byte) []ledger.Row {
+func findRows(x *journal.Tx, keys ...[]byte) []ledger.Row {
 	var rows []ledger.Row
 	for _, key := range keys {
 		if value, has := x.Get(key); has {
@@ -190,7 +191,7 @@ func (c *cutter) add(b ledger.Bundle, made, changed time.Time) {
 }
 
 // SealPayments stores the signed digest of a payment archive.
-func (x *Tx) SealPayments(_ time.Time, c *ledger.SealPayments) state.Outcome {
+func SealPayments(x *journal.Tx, _ time.Time, c *ledger.SealPayments) state.Outcome {
 	a := state.Load[ledger.PaymentArchive](x.State, state.KeyPaymentArchive, ledger.PaymentArchiveKey(c.No))
 	if a == nil || a.IsSealed() || c.KeyID == "" {
 		return state.Refuse(code.WrongState)
@@ -201,12 +202,12 @@ func (x *Tx) SealPayments(_ time.Time, c *ledger.SealPayments) state.Outcome {
 }
 
 // ConfirmPayments records up to which payment archive a node has the files.
-func (x *Tx) ConfirmPayments(_ time.Time, c *ledger.ConfirmPayments) state.Outcome {
+func ConfirmPayments(x *journal.Tx, _ time.Time, c *ledger.ConfirmPayments) state.Outcome {
 	return x.ConfirmFiles(state.KeyPaymentArchive, c.Node, c.Through)
 }
 
 // DropPayments deletes archived records from the state, once enough nodes have the archive's file.
-func (x *Tx) DropPayments(_ time.Time, cmd *ledger.DropPayments) state.Outcome {
+func DropPayments(x *journal.Tx, _ time.Time, cmd *ledger.DropPayments) state.Outcome {
 	if x.History.InRecovery() {
 		return state.Refuse(code.RegionRecovering)
 	}
@@ -214,7 +215,7 @@ func (x *Tx) DropPayments(_ time.Time, cmd *ledger.DropPayments) state.Outcome {
 	if a == nil || !a.IsSealed() || a.Gone || x.CountFiles(state.KeyPaymentArchive, a.No) < max(cmd.Need, 1) {
 		return state.Refuse(code.WrongState)
 	}
-	c, key := x.beginBundles(), ledger.PageKey(a.No, a.Dropped)
+	c, key := beginBundles(x), ledger.PageKey(a.No, a.Dropped)
 	page, err := state.Value[ledger.BundlePage](x.Txn, state.KeyPaymentArchive, key)
 	x.Fail(err)
 	for i := range page.Bundles {
@@ -233,33 +234,33 @@ func (x *Tx) DropPayments(_ time.Time, cmd *ledger.DropPayments) state.Outcome {
 func (c *cutter) dropBundle(no uint64, b *ledger.Bundle) {
 	if b.ID == "" {
 		for _, r := range b.Rows {
-			if c.x.hasRow(r) {
+			if hasRow(c.x, r) {
 				c.x.Delete(r.Key)
 			}
 		}
 		return
 	}
 	if !c.isUnchanged(b) {
-		c.x.Outdate(b, no)
+		Outdate(c.x, b, no)
 		return
 	}
 	for _, r := range b.Rows {
 		c.x.Delete(r.Key)
 	}
-	c.x.CountBundle(b, -1)
+	CountBundle(c.x, b, -1)
 	if strings.HasPrefix(b.ID, entryBundle) {
 		c.cut.EntryDrops++
 		c.x.KeepEntryMark(b.Rows[0])
 	}
 }
 
-func (x *Tx) hasRow(r ledger.Row) bool {
+func hasRow(x *journal.Tx, r ledger.Row) bool {
 	value, has := x.Get(r.Key)
 	return has && bytes.Equal(value, r.Value)
 }
 
 func (c *cutter) isUnchanged(b *ledger.Bundle) bool {
-	anchor := c.x.findRows(b.Rows[0].Key)
+	anchor := findRows(c.x, b.Rows[0].Key)
 	var now ledger.Bundle
 	switch {
 	case len(anchor) == 0:
@@ -269,12 +270,12 @@ func (c *cutter) isUnchanged(b *ledger.Bundle) bool {
 	case anchor[0].Key[0] == state.KeyHold:
 		now, _ = c.bundleHold(anchor[0])
 	default:
-		return !slices.ContainsFunc(b.Rows, func(r ledger.Row) bool { return !c.x.hasRow(r) })
+		return !slices.ContainsFunc(b.Rows, func(r ledger.Row) bool { return !hasRow(c.x, r) })
 	}
 	return bytes.Equal(record.Encode(&now), record.Encode(b))
 }
 
 // Outdate makes the versions of a bundle up to an archive invalid.
-func (x *Tx) Outdate(b *ledger.Bundle, through uint64) {
+func Outdate(x *journal.Tx, b *ledger.Bundle, through uint64) {
 	x.Store(state.KeyPaymentArchive, ledger.PartRecalled+string(b.Rows[0].Key), &ledger.RecalledRecord{Through: through})
 }

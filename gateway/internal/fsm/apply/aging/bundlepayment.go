@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -64,8 +65,10 @@ func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 		s.stays = s.stays || rec != nil && rec.State.IsOpen()
 	}
 	// A home that has no register yet must still learn of the premium, until nobody can pay for that year any more.
-	unreported := c.x.findRows(ledger.RegisterKey(ledger.KeyUnreported, p.Beneficiary.Region, p.ID))
-	s.stays = s.stays || len(unreported) > 0 && !visit.IsPremiumBefore(c.x.LocalPremium(&p, p.Created), c.cut.Before)
+	unreported := findRows(c.x, ledger.RegisterKey(ledger.KeyUnreported, p.Beneficiary.Region, p.ID))
+	if !s.stays && len(unreported) > 0 {
+		s.stays = !visit.IsPremiumBefore(visit.LocalPremium(c.x, &p, p.Created), c.cut.Before)
+	}
 	// Nothing reads the identities of a finished payment. Without them, no archive depends on a key at rest.
 	p.Beneficiary.Sealed, p.Persons = nil, ledger.PersonBundle{}
 	entry := ledger.IDWithTime(p.Created, p.ID)
@@ -140,7 +143,7 @@ func (s *collection) takeStatementRow(h *ledger.HoldRecord, at time.Time, kind h
 	s.take(state.Key(state.KeyStatement, state.JoinKey(h.Account)+journal.MovementKey(at, h.ID, kind, n)))
 }
 
-func (s *collection) take(keys ...[]byte) { s.rows = append(s.rows, s.x.findRows(keys...)...) }
+func (s *collection) take(keys ...[]byte) { s.rows = append(s.rows, findRows(s.x, keys...)...) }
 
 // require keeps the bundle in the state unless one of its records has ended and waits for nothing.
 func (s *collection) require(ended bool, due time.Time, changes []ledger.StateChange) {
@@ -158,7 +161,7 @@ func (s *collection) takeMovement(region, id string) {
 	s.take(state.Key(state.KeyPairMovement, id+region))
 	if m.Amount > 0 {
 		s.take(state.Key(state.KeyPairDay, s.x.View().KeyInDay(peer, m.Day, id)))
-		s.stays = s.stays || !s.x.isDayCleared(peer, m.Day)
+		s.stays = s.stays || !isDayCleared(s.x, peer, m.Day)
 	}
 }
 
@@ -199,24 +202,24 @@ func paymentOfAny(id string) string {
 
 // CountBundle takes a payment out of its bill's record, or a hold out of its visit's use, with sign -1. With sign 1 it
 // counts a recalled one again. These records therefore cover only the state, and go when their last payment does.
-func (x *Tx) CountBundle(b *ledger.Bundle, sign money.Amount) {
+func CountBundle(x *journal.Tx, b *ledger.Bundle, sign money.Amount) {
 	switch anchor := b.Rows[0]; anchor.Key[0] {
 	case state.KeyPayment:
 		var p ledger.PaymentRecord
 		x.Fail(record.Decode(anchor.Value, &p))
-		bill := x.FindBill(p.Institution, p.Bill.ID)
+		bill := visit.FindBill(x, p.Institution, p.Bill.ID)
 		if bill.Used += sign * p.Counted; bill.First == ledger.IDWithTime(p.Created, p.ID) {
 			bill.First = "" // the bundle has an index row in its place
 		}
 		if bill.IsEmpty() {
 			bill = nil
 		}
-		x.KeepBill(p.Institution, p.Bill.ID, bill)
+		visit.KeepBill(x, p.Institution, p.Bill.ID, bill)
 	case state.KeyHold:
 		var h ledger.HoldRecord
 		x.Fail(record.Decode(anchor.Value, &h))
 		key := ledger.VisitUseKey(h.Account, h.Origin, h.VisitID)
-		if x.AddUse(key, sign*h.Counted); x.AmountUsed(key) == 0 {
+		if payer.AddUse(x, key, sign*h.Counted); payer.AmountUsed(x, key) == 0 {
 			x.Uses.Put(key, nil)
 		}
 	}

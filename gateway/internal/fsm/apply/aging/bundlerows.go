@@ -12,6 +12,7 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
@@ -90,7 +91,7 @@ func (c *cutter) takeWalletRow(r ledger.Row) {
 func (c *cutter) takeTopUp(r ledger.Row) {
 	key := ledger.TopUpKey(string(r.Value))
 	if t := state.Load[ledger.TopUp](c.x.State, state.KeyTopUp, key); t != nil && t.Status != ledger.TopUpRequested {
-		c.takeIfOld(t.Ended, groupOf(r.Key), append(c.x.findRows(state.Key(state.KeyTopUp, key)), r)...)
+		c.takeIfOld(t.Ended, groupOf(r.Key), append(findRows(c.x, state.Key(state.KeyTopUp, key)), r)...)
 	}
 }
 
@@ -104,22 +105,22 @@ func (c *cutter) takeBookMovement(r ledger.Row) {
 	rows := []ledger.Row{r}
 	if m.Kind.Posting() && m.At.Before(c.cut.Before) {
 		if entry := c.findEntryRows(m.Ref); len(entry) > 0 {
-			c.add(ledger.Bundle{ID: entryBundle + m.Ref, Rows: slices.Concat(entry, c.x.findRows(book.PostingKey(m.Ref)), rows)},
-				m.At, m.At)
+			posting := findRows(c.x, book.PostingKey(m.Ref))
+			c.add(ledger.Bundle{ID: entryBundle + m.Ref, Rows: slices.Concat(entry, posting, rows)}, m.At, m.At)
 			return
 		}
 	}
 	if _, _, reserve := ledger.ParseReserveRef(m.Ref); reserve && m.Kind == adapters.KindRelease {
-		rows = append(rows, c.x.findRows(book.HoldKey(m.Ref))...) // a wallet never uses a number again
+		rows = append(rows, findRows(c.x, book.HoldKey(m.Ref))...) // a wallet never uses a number again
 	}
 	c.takeIfOld(m.At, r.Key[:len(r.Key)-8], rows...)
 }
 
 // findEntryRows returns the record of an office entry, and its copy under the number without leading zeros.
 func (c *cutter) findEntryRows(number string) []ledger.Row {
-	rows := c.x.findRows(state.Key(state.KeyEntry, number))
+	rows := findRows(c.x, state.Key(state.KeyEntry, number))
 	if trimmed := ledger.TrimZeros(number); len(rows) > 0 && trimmed != "" && trimmed != number {
-		if padded := c.x.findRows(state.Key(state.KeyEntry, ledger.PaddedEntry+trimmed)); len(padded) > 0 &&
+		if padded := findRows(c.x, state.Key(state.KeyEntry, ledger.PaddedEntry+trimmed)); len(padded) > 0 &&
 			bytes.Equal(padded[0].Value, rows[0].Value) {
 			rows = append(rows, padded...)
 		}
@@ -140,11 +141,11 @@ func (c *cutter) takePairDay(r ledger.Row) {
 		return
 	}
 	key := func(part string) []byte { return state.Key(state.KeyPairDay, ledger.PairDayKey(part, d.Peer, d.Day)) }
-	sums := c.x.scanRows(key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
-	rows := slices.Concat([]ledger.Row{r}, sums, c.x.findRows(key(ledger.PartRevision), key(ledger.PartReport)))
+	sums := scanRows(c.x, key(ledger.PartSum), state.PrefixEnd(key(ledger.PartSum)), record.ListMax-2*looseRowsMax)
+	rows := slices.Concat([]ledger.Row{r}, sums, findRows(c.x, key(ledger.PartRevision), key(ledger.PartReport)))
 	for _, id := range []ledger.DepositID{{Day: d.Day}, {Day: d.Day, Correction: true}} {
 		if d.ViaCenter {
-			rows = append(rows, c.x.findRows(state.Key(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id)))...)
+			rows = append(rows, findRows(c.x, state.Key(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id)))...)
 		}
 	}
 	c.add(ledger.Bundle{Rows: rows}, d.Day.Start().UTC(), d.Compared)
@@ -188,7 +189,7 @@ func (c *cutter) awaitsCorrection(d *ledger.PairDay) bool {
 }
 
 // isDayCleared reports whether a day is closed and cleared. A day with the core system only has to be compared.
-func (x *Tx) isDayCleared(peer federation.Region, day date.Date) bool {
+func isDayCleared(x *journal.Tx, peer federation.Region, day date.Date) bool {
 	if x.IsMonthArchived(peer, day) {
 		return true
 	}

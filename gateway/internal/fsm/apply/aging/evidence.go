@@ -9,12 +9,13 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // CutArchive cuts archive No, only if the one before is sealed, so that at most one is being written.
-func (x *Tx) CutArchive(now time.Time, c *ledger.CutArchive) state.Outcome {
+func CutArchive(x *journal.Tx, now time.Time, c *ledger.CutArchive) state.Outcome {
 	last := state.Load[ledger.CutRecord](x.State, state.KeyArchive, ledger.ArchiveCutKey)
 	if last == nil {
 		last = new(ledger.CutRecord)
@@ -28,7 +29,7 @@ func (x *Tx) CutArchive(now time.Time, c *ledger.CutArchive) state.Outcome {
 			return state.Refuse(code.WrongState)
 		}
 	}
-	spans, next := x.nextSpans(last.Spans)
+	spans, next := nextSpans(x, last.Spans)
 	if x.Err != nil || len(spans) == 0 {
 		return state.Refuse(code.WrongState)
 	}
@@ -45,7 +46,7 @@ func (x *Tx) CutArchive(now time.Time, c *ledger.CutArchive) state.Outcome {
 
 // nextSpans returns what every link has carried since the last cut, received before sent, peers in the order of their
 // codes; and where the next cut begins.
-func (x *Tx) nextSpans(last []ledger.Span) ([]ledger.Span, []ledger.Span) {
+func nextSpans(x *journal.Tx, last []ledger.Span) ([]ledger.Span, []ledger.Span) {
 	begin := map[string]ledger.Span{}
 	for _, s := range last {
 		begin[ledger.SpanName(&s)] = s
@@ -85,7 +86,7 @@ func (x *Tx) nextSpans(last []ledger.Span) ([]ledger.Span, []ledger.Span) {
 }
 
 // SealArchive stores the digest of an archive that the leader has signed, once.
-func (x *Tx) SealArchive(_ time.Time, c *ledger.SealArchive) state.Outcome {
+func SealArchive(x *journal.Tx, _ time.Time, c *ledger.SealArchive) state.Outcome {
 	a := state.Load[ledger.ArchiveRecord](x.State, state.KeyArchive, ledger.ArchiveKey(c.No))
 	if x.Err != nil || a == nil || a.IsSealed() || c.KeyID == "" {
 		return state.Refuse(code.WrongState)
@@ -96,6 +97,6 @@ func (x *Tx) SealArchive(_ time.Time, c *ledger.SealArchive) state.Outcome {
 }
 
 // ConfirmArchives records up to which archive a node has the files on its disk.
-func (x *Tx) ConfirmArchives(_ time.Time, c *ledger.ConfirmArchives) state.Outcome {
+func ConfirmArchives(x *journal.Tx, _ time.Time, c *ledger.ConfirmArchives) state.Outcome {
 	return x.ConfirmFiles(state.KeyArchive, c.Node, c.Through)
 }

@@ -11,6 +11,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -20,7 +21,7 @@ const dropMax = 1024
 
 // archiveDrop is the work of one DropArchive.
 type archiveDrop struct {
-	x         *Tx
+	x         *journal.Tx
 	archive   *ledger.ArchiveRecord
 	keepSalts bool
 	left      int // records that may still be deleted
@@ -35,9 +36,9 @@ type archiveDrop struct {
 
 // DropArchive deletes up to dropMax records of a sealed archive from the state. From FormatHistory on, it continues
 // where the previous command stopped, because a scan over deleted keys is slow.
-func (x *Tx) DropArchive(_ time.Time, c *ledger.DropArchive) state.Outcome {
+func DropArchive(x *journal.Tx, _ time.Time, c *ledger.DropArchive) state.Outcome {
 	if c.OnlySalts {
-		return x.dropSalts(c.No)
+		return dropSalts(x, c.No)
 	}
 	a := state.Load[ledger.ArchiveRecord](x.State, state.KeyArchive, ledger.ArchiveKey(c.No))
 	if x.Err != nil || a == nil || !a.IsSealed() || a.Gone || x.CountFiles(state.KeyArchive, a.No) < c.Need {
@@ -143,7 +144,7 @@ func (d *archiveDrop) deleteCollected(peer federation.Region) {
 }
 
 // dropSalts deletes salts that were kept when an archive left the state.
-func (x *Tx) dropSalts(archive uint64) state.Outcome {
+func dropSalts(x *journal.Tx, archive uint64) state.Outcome {
 	var keys [][]byte
 	lo := ledger.SaltsPrefix(archive)
 	x.Scan(lo, state.PrefixEnd(lo), func(key, _ []byte) bool {

@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
@@ -18,7 +19,7 @@ import (
 )
 
 // DeletePersons deletes the expired persons of one page, and advances the cursor of the deletion.
-func (x *Tx) DeletePersons(now time.Time, c *ledger.DeletePersons) state.Outcome {
+func DeletePersons(x *journal.Tx, now time.Time, c *ledger.DeletePersons) state.Outcome {
 	d := x.Deletion()
 	if d.Generation != x.Keys.Generation {
 		d.Generation, d.After = x.Keys.Generation, nil
@@ -31,7 +32,7 @@ func (x *Tx) DeletePersons(now time.Time, c *ledger.DeletePersons) state.Outcome
 	for _, token := range c.Tokens {
 		table, key := x.TokenIndex(d.Generation, token.Token)
 		if t := table.Get(key); t != nil && e.IsExpired(t.Person) {
-			d.Grants += x.deletePerson(e, t.Person)
+			d.Grants += deletePerson(x, e, t.Person)
 			d.Persons++
 			table.Put(key, nil)
 		}
@@ -39,24 +40,24 @@ func (x *Tx) DeletePersons(now time.Time, c *ledger.DeletePersons) state.Outcome
 	x.Fail(e.Err)
 	if d.After = c.Next; c.Last {
 		d.After, d.Finished = nil, now
-		x.auditDeletion(&d, "identities_deleted", auditlog.ResultDone, access.Attr("persons", strconv.Itoa(d.Persons)),
+		auditDeletion(x, &d, "identities_deleted", auditlog.ResultDone, access.Attr("persons", strconv.Itoa(d.Persons)),
 			access.Attr("grants", strconv.Itoa(d.Grants)))
 	}
-	x.keepDeletion(&d)
+	keepDeletion(x, &d)
 	return state.Outcome{}
 }
 
 // deletePerson returns how many grants it has deleted. Records that have only the random person number stay.
-func (x *Tx) deletePerson(e *ledger.Expiry, no string) int {
+func deletePerson(x *journal.Tx, e *ledger.Expiry, no string) int {
 	n := 0
 	for _, letter := range []byte{state.KeyByPayer, state.KeyByBeneficiary, state.KeyEndedIndex} {
 		for _, id := range e.ListGrants(letter, no) {
-			g, rec := x.Grants.Get(id), x.IndexRecord(id)
+			g, rec := x.Grants.Get(id), payer.IndexRecord(x, id)
 			if g != nil {
-				x.deleteGrant(g)
+				deleteGrant(x, g)
 			}
 			if rec != nil {
-				x.deleteIndexRecord(rec)
+				deleteIndexRecord(x, rec)
 			}
 			if g != nil || rec != nil {
 				n++
@@ -71,7 +72,7 @@ func (x *Tx) deletePerson(e *ledger.Expiry, no string) int {
 	return n
 }
 
-func (x *Tx) deleteGrant(g *ledger.GrantRecord) {
+func deleteGrant(x *journal.Tx, g *ledger.GrantRecord) {
 	payer, beneficiary := string(g.Payer), string(g.Beneficiary)
 	if p := x.Pairs.Get(state.JoinKey(payer, beneficiary)); p != nil && p.GrantID == g.ID {
 		x.Pairs.Put(state.JoinKey(payer, beneficiary), nil)
@@ -94,7 +95,7 @@ func (x *Tx) deleteGrant(g *ledger.GrantRecord) {
 	x.Grants.Put(g.ID, nil)
 }
 
-func (x *Tx) deleteIndexRecord(rec *ledger.IndexRecord) {
+func deleteIndexRecord(x *journal.Tx, rec *ledger.IndexRecord) {
 	id := rec.Entry.ID
 	for _, purpose := range policy.PremiumPurposes() {
 		x.MandateNotices.Put(ledger.MandateNoticeKey(purpose, rec.Beneficiary, id), nil)

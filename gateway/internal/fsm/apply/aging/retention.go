@@ -11,15 +11,16 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) keepDeletion(d *ledger.Deletion) { x.Store(state.KeyMeta, ledger.MetaDeletion, d) }
+func keepDeletion(x *journal.Tx, d *ledger.Deletion) { x.Store(state.KeyMeta, ledger.MetaDeletion, d) }
 
 // OrderDeletion records the order of two operators to delete archives, or repeats an order after a restore.
-func (x *Tx) OrderDeletion(now time.Time, c *ledger.OrderDeletion) state.Outcome {
+func OrderDeletion(x *journal.Tx, now time.Time, c *ledger.OrderDeletion) state.Outcome {
 	event, ordered := "deletion_repeated", c.Ordered
 	if ordered.IsZero() {
 		event, ordered = "deletion_ordered", now
@@ -42,34 +43,34 @@ func (x *Tx) OrderDeletion(now time.Time, c *ledger.OrderDeletion) state.Outcome
 	}
 	d.Ordered, d.Operator, d.Second, d.KeyID, d.Signature = ordered, c.Operator, c.Second, "", nil
 	d.After, d.Persons, d.Grants, d.Finished = nil, 0, 0, time.Time{}
-	x.keepDeletion(&d)
+	keepDeletion(x, &d)
 	x.Delete(state.Key(state.KeyMeta, ledger.MetaDeletionReports))
 	x.BeginLastUsed()
-	x.auditDeletion(&d, event, auditlog.ResultDone,
+	auditDeletion(x, &d, event, auditlog.ResultDone,
 		access.Attr("evidence", strconv.FormatUint(d.Through.Evidence, 10)),
 		access.Attr("audit", strconv.FormatUint(d.Through.Audit, 10)),
 		access.Attr("payments", strconv.FormatUint(d.Through.Payments, 10)))
 	return state.Outcome{}
 }
 
-func (x *Tx) auditDeletion(d *ledger.Deletion, event, result string, attrs ...auditlog.Attr) {
+func auditDeletion(x *journal.Tx, d *ledger.Deletion, event, result string, attrs ...auditlog.Attr) {
 	attrs = append(attrs, access.Attr("second", d.Second))
 	x.WriteAudit(x.Now, access.AuditLine(event, d.Operator, d.Before.UTC().Format(time.RFC3339), result, attrs...))
 }
 
 // SignDeletion stores the region's signature of the current order.
-func (x *Tx) SignDeletion(_ time.Time, c *ledger.SignDeletion) state.Outcome {
+func SignDeletion(x *journal.Tx, _ time.Time, c *ledger.SignDeletion) state.Outcome {
 	d := x.Deletion()
 	if d.Ordered.IsZero() || !d.Ordered.Equal(c.Ordered) || d.KeyID != "" || c.KeyID == "" {
 		return state.Refuse(code.WrongState)
 	}
 	d.Signed, d.KeyID, d.Signature = c.Signed, c.KeyID, c.Signature
-	x.keepDeletion(&d)
+	keepDeletion(x, &d)
 	return state.Outcome{}
 }
 
 // ReportDeletion replaces the report of a place. Only a change in the expired files is audited.
-func (x *Tx) ReportDeletion(_ time.Time, c *ledger.DeletionReport) state.Outcome {
+func ReportDeletion(x *journal.Tx, _ time.Time, c *ledger.DeletionReport) state.Outcome {
 	d := x.Deletion()
 	if d.KeyID == "" || !d.Ordered.Equal(c.Ordered) {
 		return state.Refuse(code.WrongState)
@@ -85,7 +86,7 @@ func (x *Tx) ReportDeletion(_ time.Time, c *ledger.DeletionReport) state.Outcome
 		if !c.IsDone() {
 			result = auditlog.ResultRefused
 		}
-		x.auditDeletion(&d, "archives_deleted", result, access.Attr("place", c.Place),
+		auditDeletion(x, &d, "archives_deleted", result, access.Attr("place", c.Place),
 			access.Attr("left", strconv.Itoa(c.Left)))
 	}
 	if at < 0 {
@@ -98,13 +99,13 @@ func (x *Tx) ReportDeletion(_ time.Time, c *ledger.DeletionReport) state.Outcome
 }
 
 // OffloadArchives records up to which archive the files have been offloaded.
-func (x *Tx) OffloadArchives(now time.Time, c *ledger.OffloadArchives) state.Outcome {
+func OffloadArchives(x *journal.Tx, now time.Time, c *ledger.OffloadArchives) state.Outcome {
 	d := x.Deletion()
 	if c.Through <= d.Offloaded {
 		return state.Outcome{Replay: true}
 	}
 	d.Offloaded = c.Through
-	x.keepDeletion(&d)
+	keepDeletion(x, &d)
 	x.WriteAudit(now, access.AuditLine("archives_offloaded", "", strconv.FormatUint(c.Through, 10), auditlog.ResultDone))
 	return state.Outcome{}
 }

@@ -9,6 +9,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -25,21 +26,21 @@ func refuseChangedBank() state.Outcome {
 }
 
 // listAccounts leaves out the further accounts as long as a node may not know them.
-func (x *Tx) listAccounts(m *federation.Member) []string {
+func listAccounts(x *journal.Tx, m *federation.Member) []string {
 	return slices.DeleteFunc(m.BankAccountNumbers(), func(number string) bool {
 		return x.Format < ledger.FormatCorrections && number != m.BankAccount().Number
 	})
 }
 
 // KeepFormerAccounts remembers each bank account that the next directory replaces.
-func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
+func KeepFormerAccounts(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatCenter {
 		return
 	}
 	for _, m := range old.Members() {
-		gone := x.listAccounts(&m)
+		gone := listAccounts(x, &m)
 		if now, listed := next.Member(m.Code); listed {
-			gone = slices.DeleteFunc(gone, func(number string) bool { return slices.Contains(x.listAccounts(now), number) })
+			gone = slices.DeleteFunc(gone, func(number string) bool { return slices.Contains(listAccounts(x, now), number) })
 		}
 		if len(gone) == 0 {
 			continue
@@ -53,25 +54,29 @@ func (x *Tx) KeepFormerAccounts(old, next *federation.Directory) {
 }
 
 // AwaitFirstList notes that this region has had rounds before the upgrade that brings payment lists.
-func (x *Tx) AwaitFirstList() {
+func AwaitFirstList(x *journal.Tx) {
 	if len(state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartRound), "", 1)) > 0 {
 		x.Store(state.KeyBank, ledger.PartListsBegan, new(ledger.ListsBegan))
 	}
 }
 
-func (x *Tx) isInstructionStale(next ledger.Instruction) bool {
-	old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
-	x.Fail(err)
-	return !old.At.Equal(next.At)
+func hasStaleInstruction(x *journal.Tx, all []ledger.Instruction) bool {
+	return slices.ContainsFunc(all, func(next ledger.Instruction) bool {
+		old, err := state.Value[ledger.Instruction](x.Txn, state.KeyBank, ledger.PartInstruction+next.Transfer)
+		x.Fail(err)
+		return !old.At.Equal(next.At)
+	})
 }
 
-func (x *Tx) isTransferStale(t ledger.BankTransfer) bool {
-	old, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+t.Reference)
-	x.Fail(err)
-	return old.Version != t.Version
+func hasStaleTransfer(x *journal.Tx, all []ledger.BankTransfer) bool {
+	return slices.ContainsFunc(all, func(t ledger.BankTransfer) bool {
+		old, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+t.Reference)
+		x.Fail(err)
+		return old.Version != t.Version
+	})
 }
 
-func (x *Tx) storeTransfers(all []ledger.BankTransfer) {
+func storeTransfers(x *journal.Tx, all []ledger.BankTransfer) {
 	for _, t := range all {
 		t.Version++
 		x.Store(state.KeyBank, ledger.PartBankTransfer+t.Reference, &t)
@@ -79,11 +84,11 @@ func (x *Tx) storeTransfers(all []ledger.BankTransfer) {
 }
 
 // Instruct lets only one of two concurrent payment lists have a transfer.
-func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
-	if slices.ContainsFunc(c.Instructions, x.isInstructionStale) || slices.ContainsFunc(c.Transfers, x.isTransferStale) {
+func Instruct(x *journal.Tx, now time.Time, c *ledger.Instruct) state.Outcome {
+	if hasStaleInstruction(x, c.Instructions) || hasStaleTransfer(x, c.Transfers) {
 		return refuseChangedBank()
 	}
-	x.storeTransfers(c.Transfers)
+	storeTransfers(x, c.Transfers)
 	for _, next := range c.Instructions {
 		next.At = now
 		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
@@ -96,20 +101,20 @@ func (x *Tx) Instruct(now time.Time, c *ledger.Instruct) state.Outcome {
 	return state.Outcome{}
 }
 
-func (x *Tx) isBankCurrent(c *ledger.BookBank) bool {
+func isBankCurrent(x *journal.Tx, c *ledger.BookBank) bool {
 	changedEntry := func(e ledger.BankEntry) bool {
 		old, err := state.Value[ledger.BankEntry](x.Txn, state.KeyBank, ledger.PartBankEntry+e.ID)
 		x.Fail(err)
 		return old.Version != e.Version
 	}
-	return !slices.ContainsFunc(c.Entries, changedEntry) && !slices.ContainsFunc(c.Transfers, x.isTransferStale) &&
-		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return x.isSerialTaken(c, &m) }) &&
-		!slices.ContainsFunc(c.Instructions, x.isInstructionStale)
+	return !slices.ContainsFunc(c.Entries, changedEntry) && !hasStaleTransfer(x, c.Transfers) &&
+		!slices.ContainsFunc(c.Marks, func(m ledger.BankMark) bool { return isSerialTaken(x, c, &m) }) &&
+		!hasStaleInstruction(x, c.Instructions)
 }
 
 // isSerialTaken reports whether a mark would use the serial with which another transfer is confirmed. The entries of
 // one batch can share a serial, so that is allowed if both transfers have entries.
-func (x *Tx) isSerialTaken(c *ledger.BookBank, m *ledger.BankMark) bool {
+func isSerialTaken(x *journal.Tx, c *ledger.BookBank, m *ledger.BankMark) bool {
 	hasEntries := func(reference string) bool {
 		stored, err := state.Value[ledger.BankTransfer](x.Txn, state.KeyBank, ledger.PartBankTransfer+reference)
 		x.Fail(err)
@@ -127,8 +132,8 @@ func (x *Tx) isSerialTaken(c *ledger.BookBank, m *ledger.BankMark) bool {
 }
 
 // BookBank applies a matched statement or the operators' decisions.
-func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
-	if !x.isBankCurrent(c) {
+func BookBank(x *journal.Tx, now time.Time, c *ledger.BookBank) state.Outcome {
+	if !isBankCurrent(x, c) {
 		return refuseChangedBank()
 	}
 	for _, e := range c.Entries {
@@ -140,19 +145,19 @@ func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 			x.Delete(open)
 		}
 	}
-	x.storeTransfers(c.Transfers)
+	storeTransfers(x, c.Transfers)
 	for _, next := range c.Instructions {
 		next.At = now
 		x.Store(state.KeyBank, ledger.PartInstruction+next.Transfer, &next)
 	}
 	for _, m := range c.Marks {
-		x.storeBankMark(&m)
+		storeBankMark(x, &m)
 		if !m.Reversed {
 			x.Store(state.KeyBank, ledger.PartSerial+ledger.SideKey(m.Received)+m.Serial, &m)
 		}
 	}
 	for i := range c.Rounds {
-		x.MarkTransfers(now, &c.Rounds[i])
+		MarkTransfers(x, now, &c.Rounds[i])
 	}
 	for i := range c.Alarms {
 		x.RaiseFoundAlarm(now, &c.Alarms[i])
@@ -163,7 +168,7 @@ func (x *Tx) BookBank(now time.Time, c *ledger.BookBank) state.Outcome {
 	return state.Outcome{}
 }
 
-func (x *Tx) storeBankMark(m *ledger.BankMark) {
+func storeBankMark(x *journal.Tx, m *ledger.BankMark) {
 	old, err := x.View().BankMark(m.Transfer, m.Received)
 	if x.Fail(err); old == nil || old.Revision < m.Revision {
 		x.Store(state.KeyBank, ledger.PartBankMark+m.Transfer+ledger.SideKey(m.Received), m)
@@ -171,9 +176,9 @@ func (x *Tx) storeBankMark(m *ledger.BankMark) {
 }
 
 // KeepBankMarks keeps the newest mark of each side.
-func (x *Tx) KeepBankMarks(_ time.Time, c *ledger.KeepBankMarks) state.Outcome {
+func KeepBankMarks(x *journal.Tx, _ time.Time, c *ledger.KeepBankMarks) state.Outcome {
 	for i := range c.Marks {
-		x.storeBankMark(&c.Marks[i])
+		storeBankMark(x, &c.Marks[i])
 	}
 	return state.Outcome{}
 }

@@ -11,12 +11,13 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // loadBook returns the center's book if it is current in an epoch, and has begun or not as wanted. Otherwise it is nil.
-func (x *Tx) loadBook(epoch int, began bool) *ledger.CenterBook {
+func loadBook(x *journal.Tx, epoch int, began bool) *ledger.CenterBook {
 	book, err := x.View().CenterBook()
 	if x.Fail(err); book.Epoch != epoch || book.Began != began || !book.IsCurrent(x.InForce) {
 		return nil
@@ -25,7 +26,7 @@ func (x *Tx) loadBook(epoch int, began bool) *ledger.CenterBook {
 }
 
 // StartCenter starts an epoch once. A center that is restored within it needs the next one.
-func (x *Tx) StartCenter(now time.Time, c *ledger.StartCenter) state.Outcome {
+func StartCenter(x *journal.Tx, now time.Time, c *ledger.StartCenter) state.Outcome {
 	book, err := x.View().CenterBook()
 	x.Fail(err)
 	if center, epoch := x.Center(); center != x.Self || epoch != c.Epoch || book.Epoch >= epoch {
@@ -37,17 +38,17 @@ func (x *Tx) StartCenter(now time.Time, c *ledger.StartCenter) state.Outcome {
 }
 
 // BeginCenter makes the book agree with the federation's chain of settlements.
-func (x *Tx) BeginCenter(_ time.Time, c *ledger.BeginCenter) state.Outcome {
-	book, m := x.loadBook(c.Epoch, false), x.loadMembership()
-	if book == nil || c.Last.Number < m.Certified || x.loadHead(c.Last.Number).Digest != c.Last.Digest {
+func BeginCenter(x *journal.Tx, _ time.Time, c *ledger.BeginCenter) state.Outcome {
+	book, m := loadBook(x, c.Epoch, false), loadMembership(x)
+	if book == nil || c.Last.Number < m.Certified || loadHead(x, c.Last.Number).Digest != c.Last.Digest {
 		return state.Refuse(code.WrongState)
 	}
-	x.dropHeadsAfter(m, c.Last.Number)
+	dropHeadsAfter(x, m, c.Last.Number)
 	if c.Last.Number > 0 {
 		x.Store(state.KeySettlement, ledger.PartHead+ledger.NumberKey(c.Last.Number), &c.Last)
 	}
-	if x.adoptChain() {
-		x.dropLateLines(c.Last.Month)
+	if adoptChain(x) {
+		dropLateLines(x, c.Last.Month)
 	}
 	book.Began, book.Closed = true, c.Last.Month
 	x.Store(state.KeyCenter, ledger.PartCenterBook, book)
@@ -56,7 +57,7 @@ func (x *Tx) BeginCenter(_ time.Time, c *ledger.BeginCenter) state.Outcome {
 
 // adoptChain leaves a CenterMonth for exactly the stored settlements. It reports whether one of them is new to the
 // book.
-func (x *Tx) adoptChain() bool {
+func adoptChain(x *journal.Tx) bool {
 	heads, err := x.View().ListSignedHeads()
 	x.Fail(err)
 	var keys []string
@@ -64,7 +65,7 @@ func (x *Tx) adoptChain() bool {
 	for _, h := range heads {
 		key := ledger.PartCenterMonth + ledger.DateKey(h.Month)
 		keys = append(keys, key)
-		m, s := state.Load[ledger.CenterMonth](x.State, state.KeyCenter, key), x.loadSettlement(h.Number)
+		m, s := state.Load[ledger.CenterMonth](x.State, state.KeyCenter, key), loadSettlement(x, h.Number)
 		if m == nil || m.Digest != h.Digest && (s.Head.Center != x.Self || s.Head.Epoch != m.Epoch) {
 			x.Store(state.KeyCenter, key, &ledger.CenterMonth{Month: h.Month, CutOff: s.Head.CutOff, Digest: h.Digest})
 			adopted = true
@@ -80,7 +81,7 @@ func (x *Tx) adoptChain() bool {
 
 // dropLateLines takes the days of closed months out of the open settlements, because another center may have settled
 // them. The members deposit them again in the new epoch.
-func (x *Tx) dropLateLines(closed date.Date) {
+func dropLateLines(x *journal.Tx, closed date.Date) {
 	v := x.View()
 	for month := v.FindNextSettlement(closed); month != 0; month = v.FindNextSettlement(month) {
 		for _, party := range v.ListCenterParties(month) {
@@ -96,8 +97,8 @@ func (x *Tx) dropLateLines(closed date.Date) {
 }
 
 // AddDeposits skips a deposit that has a settlement or may have one, and a correction of a day that has none.
-func (x *Tx) AddDeposits(now time.Time, c *ledger.AddDeposits) state.Outcome {
-	book := x.loadBook(c.Epoch, true)
+func AddDeposits(x *journal.Tx, now time.Time, c *ledger.AddDeposits) state.Outcome {
+	book := loadBook(x, c.Epoch, true)
 	if book == nil {
 		return state.Refuse(code.WrongState)
 	}
@@ -106,7 +107,7 @@ func (x *Tx) AddDeposits(now time.Time, c *ledger.AddDeposits) state.Outcome {
 		d := &c.Deposits[i]
 		line := d.Line()
 		in, known, err := v.FindSettlementOf(book, line, last)
-		if x.Fail(err); in != 0 || !known || d.Day.Day >= date.Of(now) || d.Correction != nil && !x.mayCorrect(book, d) {
+		if x.Fail(err); in != 0 || !known || d.Day.Day >= date.Of(now) || d.Correction != nil && !mayCorrect(x, book, d) {
 			continue
 		}
 		month := line.Month
@@ -124,7 +125,7 @@ func (x *Tx) AddDeposits(now time.Time, c *ledger.AddDeposits) state.Outcome {
 }
 
 // mayCorrect reports whether the day of a correction was deposited in the version that the correction replaces.
-func (x *Tx) mayCorrect(book *ledger.CenterBook, d *ledger.Deposit) bool {
+func mayCorrect(x *journal.Tx, book *ledger.CenterBook, d *ledger.Deposit) bool {
 	first := ledger.Deposit{Day: d.Correction.Replaces}
 	in, _, err := x.View().FindSettlementOf(book, first.Line(), ledger.FindMonth(date.Of(x.Now)))
 	stored, unread := x.View().CenterDeposit(d.Day.A, d.Day.B, first.ID())
@@ -134,9 +135,9 @@ func (x *Tx) mayCorrect(book *ledger.CenterBook, d *ledger.Deposit) bool {
 }
 
 // CutOff closes a settlement only when the one before it is final.
-func (x *Tx) CutOff(now time.Time, c *ledger.CutOff) state.Outcome {
-	book, m := x.loadBook(c.Epoch, true), x.loadMembership()
-	if book == nil || m.Certified != m.Last || x.loadHead(m.Last).Month != book.Closed {
+func CutOff(x *journal.Tx, now time.Time, c *ledger.CutOff) state.Outcome {
+	book, m := loadBook(x, c.Epoch, true), loadMembership(x)
+	if book == nil || m.Certified != m.Last || loadHead(x, m.Last).Month != book.Closed {
 		return state.Refuse(code.WrongState)
 	}
 	month := x.View().FindNextSettlement(book.Closed)
@@ -152,9 +153,9 @@ func (x *Tx) CutOff(now time.Time, c *ledger.CutOff) state.Outcome {
 }
 
 // RestoreLines also gives each line to the peer whose own lines have not arrived, which may need it to find them.
-func (x *Tx) RestoreLines(_ time.Time, c *ledger.RestoreLines) state.Outcome {
+func RestoreLines(x *journal.Tx, _ time.Time, c *ledger.RestoreLines) state.Outcome {
 	m, err := x.View().CenterMonth(c.Settlement)
-	if x.Fail(err); x.loadBook(c.Epoch, true) == nil || m == nil {
+	if x.Fail(err); loadBook(x, c.Epoch, true) == nil || m == nil {
 		return state.Refuse(code.WrongState)
 	}
 	if m.Knows(c.Party) {

@@ -9,22 +9,24 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // PledgeRound records the clearing round that this region has signed.
-func (x *Tx) PledgeRound(now time.Time, c *ledger.PledgeRound) state.Outcome {
+func PledgeRound(x *journal.Tx, now time.Time, c *ledger.PledgeRound) state.Outcome {
 	old := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge)
 	if old != nil && c.Round.Narrows(old) {
 		// Days that have closed since the first attempt wait for a later round.
 		if slices.ContainsFunc(c.Round.Lines, func(l ledger.ClearingLine) bool { return !slices.Contains(old.Lines, l) }) {
 			return state.Refuse(code.WrongState)
 		}
-	} else if old != nil && old.ID != c.Round.ID || !x.areDue(c.Round.Lines) || x.isDropped(&c.Round) {
+	} else if old != nil && old.ID != c.Round.ID || !areDue(x, c.Round.Lines) || isDropped(x, &c.Round) {
 		return state.Refuse(code.WrongState)
 	}
-	if old == nil && x.Format >= ledger.FormatAlarms && !x.beginWait(now, c.Round.Organizer) {
+	if old == nil && x.Format >= ledger.FormatAlarms && !beginWait(x, now, c.Round.Organizer) {
 		return state.Refuse(code.WrongState)
 	}
 	x.Store(state.KeyClearing, ledger.PartPledge, &c.Round)
@@ -32,7 +34,7 @@ func (x *Tx) PledgeRound(now time.Time, c *ledger.PledgeRound) state.Outcome {
 }
 
 // areDue reports whether each line of this region is exactly what is due for its pair and month.
-func (x *Tx) areDue(lines []ledger.ClearingLine) bool {
+func areDue(x *journal.Tx, lines []ledger.ClearingLine) bool {
 	for _, l := range lines {
 		if peer := l.FindPeer(x.Self); peer != "" {
 			due, err := x.View().ListDue(x.Self, peer, l.Month, l.Month)
@@ -48,7 +50,7 @@ func (x *Tx) areDue(lines []ledger.ClearingLine) bool {
 }
 
 // endPledge ends the pledge to a round and returns that round, or nil if this region is not pledged to it.
-func (x *Tx) endPledge(id string, organizer federation.Region) *ledger.Round {
+func endPledge(x *journal.Tx, id string, organizer federation.Region) *ledger.Round {
 	old := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge)
 	if old == nil || old.ID != id || old.Organizer != organizer {
 		return nil
@@ -58,43 +60,43 @@ func (x *Tx) endPledge(id string, organizer federation.Region) *ledger.Round {
 }
 
 // DropRound remembers the round, because its organizer still has this region's signature.
-func (x *Tx) DropRound(now time.Time, c *ledger.DropRound) state.Outcome {
-	old := x.endPledge(c.ID, c.Organizer)
+func DropRound(x *journal.Tx, now time.Time, c *ledger.DropRound) state.Outcome {
+	old := endPledge(x, c.ID, c.Organizer)
 	if old != nil && x.Format >= ledger.FormatAlarms {
 		if old.Net == nil { // the signature of a position does not make a net round payable
 			x.Set(state.Key(state.KeyClearing, ledger.PartDropped+old.ID), nil)
 		} else if x.Format >= ledger.FormatCenter && old.Organizer != x.Self { // it may have been decided meanwhile
 			x.Store(state.KeyClearing, ledger.PartLapsed+string(old.Organizer), old)
 		}
-		x.chargeWait(now, old)
+		chargeWait(x, now, old)
 	}
 	return state.Outcome{Replay: old == nil}
 }
 
 // KeepRound names its objection to a round in the outcome's Detail.
-func (x *Tx) KeepRound(now time.Time, c *ledger.KeepRound) state.Outcome {
+func KeepRound(x *journal.Tx, now time.Time, c *ledger.KeepRound) state.Outcome {
 	r := &c.Round
-	pledged := x.endPledge(r.ID, r.Organizer) != nil
+	pledged := endPledge(x, r.ID, r.Organizer) != nil
 	if old := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+r.ID); old != nil &&
 		old.Why == ledger.RoundUnverified { // this copy does verify
 		x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
 		x.Delete(state.Key(state.KeyClearing, ledger.PartRound+r.ID))
-		x.ResolveAlarm(now, &ledger.ResolveAlarm{
+		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 			What: ledger.AlarmRoundUnverified, ID: r.ID, Reason: "its signatures now verify",
 		})
 	}
 	if state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+r.ID) != nil {
 		return state.Outcome{Replay: true}
 	}
-	why := x.findObjection(r)
+	why := findObjection(x, r)
 	if c.Decides && (!pledged || why != "") {
 		return state.Refuse(code.WrongState)
 	}
 	if why != "" {
-		return x.stopRound(r, ledger.RoundVerdict{Why: why, By: r.Organizer})
+		return stopRound(x, r, ledger.RoundVerdict{Why: why, By: r.Organizer})
 	}
 	for _, l := range r.Lines {
-		x.addCleared(l)
+		addCleared(x, l)
 	}
 	x.Store(state.KeyClearing, ledger.PartRound+r.ID, r)
 	return state.Outcome{}
@@ -102,7 +104,7 @@ func (x *Tx) KeepRound(now time.Time, c *ledger.KeepRound) state.Outcome {
 
 // addCleared counts a line of this region as cleared. Days that a restore has lost become open days, so that they are
 // compared again and do not hold up their month unseen.
-func (x *Tx) addCleared(l ledger.ClearingLine) {
+func addCleared(x *journal.Tx, l ledger.ClearingLine) {
 	peer := l.FindPeer(x.Self)
 	if peer == "" {
 		return
@@ -123,7 +125,7 @@ func (x *Tx) addCleared(l ledger.ClearingLine) {
 }
 
 // MarkTransfers adds the marks that say which transfers of a round were sent or received.
-func (x *Tx) MarkTransfers(_ time.Time, c *ledger.MarkTransfers) state.Outcome {
+func MarkTransfers(x *journal.Tx, _ time.Time, c *ledger.MarkTransfers) state.Outcome {
 	all := state.Load[ledger.MarkTransfers](x.State, state.KeyClearing, ledger.PartMarks+c.ID)
 	if all == nil {
 		all = &ledger.MarkTransfers{ID: c.ID}
@@ -136,13 +138,13 @@ func (x *Tx) MarkTransfers(_ time.Time, c *ledger.MarkTransfers) state.Outcome {
 	}
 	x.Store(state.KeyClearing, ledger.PartMarks+c.ID, all)
 	if len(all.Marks) > before {
-		x.reopenRejected(c.ID)
-		x.resolveLateTransfers(all)
+		reopenRejected(x, c.ID)
+		resolveLateTransfers(x, all)
 	}
 	return state.Outcome{ID: c.ID}
 }
 
-func (x *Tx) resolveLateTransfers(all *ledger.MarkTransfers) {
+func resolveLateTransfers(x *journal.Tx, all *ledger.MarkTransfers) {
 	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+all.ID)
 	if x.Format < ledger.FormatRoutine || r == nil {
 		return
@@ -150,7 +152,7 @@ func (x *Tx) resolveLateTransfers(all *ledger.MarkTransfers) {
 	for i, t := range r.Transfers {
 		peer := (&ledger.ClearingLine{A: t.From, B: t.To}).FindPeer(x.Self)
 		if peer != "" && r.IsConfirmedFor(x.Self, i, all.Marks) {
-			x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{
+			payer.ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 				What: ledger.AlarmTransferLate, ID: r.ID + "/" + string(peer), Reason: "confirmed", By: ledger.ByGateway,
 			})
 		}

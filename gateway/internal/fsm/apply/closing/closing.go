@@ -5,10 +5,3 @@
 // the center's book, bank entries, pledges, rounds, verdicts, transfer marks, cleared amounts and the ends of irregular
 // items. It also notes in a link that the days are compared, and stores a payment whose capture it sends again.
 package closing
-
-import "gongji/gateway/internal/fsm/apply/visit"
-
-// Tx is the transaction of one command, with the methods of this package added to those of package visit.
-type Tx struct {
-	*visit.Tx
-}

@@ -11,13 +11,16 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // IndexOpenDays runs once, before the format rises to FormatInbox. It reads one small record for each peer and day.
-func (x *Tx) IndexOpenDays() {
+func IndexOpenDays(x *journal.Tx) {
 	days, err := x.View().ListOpenDays(x.Self, math.MaxInt32)
 	if err != nil {
 		x.Fail(err)
@@ -29,7 +32,7 @@ func (x *Tx) IndexOpenDays() {
 
 // openReportedDays opens the days that a peer has reported, so that this region closes them or raises an alarm even if
 // it knows none of their movements.
-func (x *Tx) openReportedDays(c *ledger.AmendDays) {
+func openReportedDays(x *journal.Tx, c *ledger.AmendDays) {
 	for _, r := range c.Reported {
 		if d := x.FindPairDay(c.Peer, r.Day); d.Closed == nil && !d.Moved {
 			d.Moved = true
@@ -50,7 +53,7 @@ func refuseChangedDay() state.Outcome {
 }
 
 // ReportDay keeps the result of a comparison. A closed day stays closed, whatever the peer has lost of it.
-func (x *Tx) ReportDay(now time.Time, c *ledger.ReportDay) state.Outcome {
+func ReportDay(x *journal.Tx, now time.Time, c *ledger.ReportDay) state.Outcome {
 	if x.IsMonthArchived(c.Peer, c.Day) {
 		return state.Outcome{Replay: true}
 	}
@@ -62,7 +65,7 @@ func (x *Tx) ReportDay(now time.Time, c *ledger.ReportDay) state.Outcome {
 }
 
 // CloseDay stores the signed totals of a day, unless the day has changed since they were computed.
-func (x *Tx) CloseDay(now time.Time, c *ledger.CloseDay) state.Outcome {
+func CloseDay(x *journal.Tx, now time.Time, c *ledger.CloseDay) state.Outcome {
 	peer := c.Closed.A
 	if peer == x.Self {
 		peer = c.Closed.B
@@ -82,13 +85,13 @@ func (x *Tx) CloseDay(now time.Time, c *ledger.CloseDay) state.Outcome {
 		c.Closed.Chain = nil // nodes of older formats do not see the field
 	}
 	if len(c.Closed.Chain) > 0 {
-		if c.Revision == nil || *c.Revision != x.readRevision(peer, d.Day) {
+		if c.Revision == nil || *c.Revision != readRevision(x, peer, d.Day) {
 			return refuseChangedDay()
 		}
 		x.Set(state.Key(state.KeyPairDay, ledger.PartChains+string(peer)), nil)
 	}
 	switch {
-	case c.Closed.ViaCenter && !x.routeToCenter(d), !c.Closed.ViaCenter && d.ViaCenter:
+	case c.Closed.ViaCenter && !routeToCenter(x, d), !c.Closed.ViaCenter && d.ViaCenter:
 		return refuseChangedDay()
 	case d.Closed != nil && d.Closed.ViaCenter == c.Closed.ViaCenter:
 		return state.Outcome{Replay: true}
@@ -96,7 +99,7 @@ func (x *Tx) CloseDay(now time.Time, c *ledger.CloseDay) state.Outcome {
 	d.Closed, d.Compared, d.Differences = &c.Closed, now, 0
 	x.KeepPairDay(d)
 	if d.ViaCenter {
-		x.depositClosedDay(d)
+		depositClosedDay(x, d)
 	}
 	x.FoldSums(d)
 	x.Delete(state.Key(state.KeyPairDay, ledger.PairDayKey(ledger.PartReport, peer, d.Day)))
@@ -104,37 +107,37 @@ func (x *Tx) CloseDay(now time.Time, c *ledger.CloseDay) state.Outcome {
 }
 
 // AmendDays corrects movements in the days with a peer. It applies all amendments or none.
-func (x *Tx) AmendDays(now time.Time, c *ledger.AmendDays) state.Outcome {
+func AmendDays(x *journal.Tx, now time.Time, c *ledger.AmendDays) state.Outcome {
 	seen := map[string]bool{}
 	for _, a := range c.Amendments {
 		if !a.New.IsValid(x.Self, c.Peer) || a.New.Day > date.Of(now) || seen[a.New.ID] {
 			return state.Refuse(code.InvalidRequest)
 		}
 		seen[a.New.ID] = true
-		if !x.mayAmend(c.Peer, a) {
+		if !mayAmend(x, c.Peer, a) {
 			return refuseChangedDay()
 		}
 	}
 	for _, a := range c.Amendments {
-		x.amendMovement(now, c.Peer, a)
+		amendMovement(x, now, c.Peer, a)
 	}
 	if x.Format >= ledger.FormatInbox {
-		x.openReportedDays(c)
+		openReportedDays(x, c)
 	}
 	return state.Outcome{ID: string(c.Peer)}
 }
 
 // mayAmend reports whether a movement is still as it was seen, and can change.
-func (x *Tx) mayAmend(peer federation.Region, a ledger.Amendment) bool {
+func mayAmend(x *journal.Tx, peer federation.Region, a ledger.Amendment) bool {
 	old := x.FindMovement(peer, a.New.ID)
 	if old == nil {
 		old = &ledger.PairMovement{ID: a.New.ID}
 	}
 	return *old == a.Old && (old.Amount <= 0 || x.FindPairDay(peer, old.Day).Closed == nil) &&
-		!x.concernsArchive(peer, &a.New)
+		!concernsArchive(x, peer, &a.New)
 }
 
-func (x *Tx) amendMovement(now time.Time, peer federation.Region, a ledger.Amendment) {
+func amendMovement(x *journal.Tx, now time.Time, peer federation.Region, a ledger.Amendment) {
 	if a.Old.Amount > 0 {
 		x.Delete(state.Key(state.KeyPairDay, x.SumMovement(peer, a.Old, -1)))
 	}
@@ -143,11 +146,11 @@ func (x *Tx) amendMovement(now time.Time, peer federation.Region, a ledger.Amend
 	}
 	a.New.Day = x.PlaceMovement(peer, a.New)
 	if a.Old.Amount > 0 && x.Format >= ledger.FormatAlarms {
-		x.recordMove(now, peer, a)
+		recordMove(x, now, peer, a)
 	}
 }
 
-func (x *Tx) readRevision(peer federation.Region, day date.Date) ledger.DayRevision {
+func readRevision(x *journal.Tx, peer federation.Region, day date.Date) ledger.DayRevision {
 	if r := state.Load[ledger.DayRevision](x.State, state.KeyPairDay,
 		ledger.PairDayKey(ledger.PartRevision, peer, day)); r != nil {
 		return *r
@@ -156,9 +159,9 @@ func (x *Tx) readRevision(peer federation.Region, day date.Date) ledger.DayRevis
 }
 
 // recordMove audits that a movement has left its day, in the same log entry as the move.
-func (x *Tx) recordMove(now time.Time, peer federation.Region, a ledger.Amendment) {
+func recordMove(x *journal.Tx, now time.Time, peer federation.Region, a ledger.Amendment) {
 	x.Store(state.KeyPairDay, ledger.PairDayKey(ledger.PartRevision, peer, a.Old.Day),
-		&ledger.DayRevision{Removals: x.readRevision(peer, a.Old.Day).Removals + 1})
+		&ledger.DayRevision{Removals: readRevision(x, peer, a.Old.Day).Removals + 1})
 	x.WriteAudit(now, auditlog.Line{Event: "movement_moved", Object: a.Old.ID, Attrs: []auditlog.Attr{
 		{Name: "peer", Value: string(peer)},
 		{Name: "from", Value: a.Old.Day.String()},
@@ -170,14 +173,14 @@ func (x *Tx) recordMove(now time.Time, peer federation.Region, a ledger.Amendmen
 
 // RepeatMovements says again what this region has said before. It does not ask again for a refund that the home has
 // forgotten: operators may have made up for that in the account.
-func (x *Tx) RepeatMovements(_ time.Time, c *ledger.RepeatMovements) state.Outcome {
+func RepeatMovements(x *journal.Tx, _ time.Time, c *ledger.RepeatMovements) state.Outcome {
 	for _, id := range c.IDs {
 		switch m := (ledger.PairMovement{ID: id}); {
 		case m.Origin() != c.Peer:
-			x.repeatCapture(c.Peer, m)
+			repeatCapture(x, c.Peer, m)
 		case m.IsRefund():
 			if r := x.Returns.Get(ledger.ReturnKey(m.HoldID(), m.RefundID())); r != nil {
-				x.SendRefundAnswer(&r.Return)
+				payer.SendRefundAnswer(x, &r.Return)
 			}
 		default:
 			if h := x.Holds.Get(id); h != nil && h.State.Final() {
@@ -188,11 +191,11 @@ func (x *Tx) RepeatMovements(_ time.Time, c *ledger.RepeatMovements) state.Outco
 	return state.Outcome{}
 }
 
-func (x *Tx) repeatCapture(peer federation.Region, m ledger.PairMovement) {
+func repeatCapture(x *journal.Tx, peer federation.Region, m ledger.PairMovement) {
 	p := x.Payments.Get(m.PaymentID())
 	for i := 0; p != nil && i < len(p.Legs); i++ {
 		if l := &p.Legs[i]; l.HoldID == m.ID && l.Region == string(peer) && l.Captured > 0 && l.Share > 0 {
-			x.SendLegMessage(p, payment.Effect{Do: payment.SendCapture, Leg: i})
+			visit.SendLegMessage(x, p, payment.Effect{Do: payment.SendCapture, Leg: i})
 			if x.Format >= ledger.FormatAlarms {
 				x.Payments.Put(p.ID, p)
 			}
@@ -202,7 +205,7 @@ func (x *Tx) repeatCapture(peer federation.Region, m ledger.PairMovement) {
 
 // CountOldMovements counts a page of the records that an older format has left, and reports whether that was the last.
 // Captures come first, since a refund belongs to the day of its capture.
-func (x *Tx) CountOldMovements() bool {
+func CountOldMovements(x *journal.Tx) bool {
 	letters, after := string([]byte{state.KeyHold, state.KeyPayment, state.KeyReturn, state.KeyRefund}), ""
 	cursor := state.Key(state.KeyMeta, "counted")
 	if last, has := x.Get(cursor); has {
@@ -211,7 +214,7 @@ func (x *Tx) CountOldMovements() bool {
 	for _, letter := range []byte(letters) {
 		keys := state.Keys(x.Txn, []byte{letter}, after, ledger.PageMax)
 		for _, key := range keys {
-			x.countOldRecord(letter, key)
+			countOldRecord(x, letter, key)
 			after = key
 		}
 		if x.Set(cursor, state.Key(letter, after)); len(keys) == ledger.PageMax {
@@ -223,7 +226,7 @@ func (x *Tx) CountOldMovements() bool {
 }
 
 // countOldRecord dates a leg by the end of its payment or refund. Where the home has another day, that heals.
-func (x *Tx) countOldRecord(letter byte, key string) {
+func countOldRecord(x *journal.Tx, letter byte, key string) {
 	switch letter {
 	case state.KeyHold:
 		if h := x.Holds.Get(key); h != nil {
@@ -246,10 +249,10 @@ func (x *Tx) countOldRecord(letter byte, key string) {
 
 // concernsArchive reports whether an amendment would change an archived day, or a movement that may be archived. The
 // state cannot tell such a movement from an unknown one, and would count it a second time.
-func (x *Tx) concernsArchive(peer federation.Region, m *ledger.PairMovement) bool {
+func concernsArchive(x *journal.Tx, peer federation.Region, m *ledger.PairMovement) bool {
 	if m.Amount > 0 && x.IsMonthArchived(peer, m.Day) {
 		return true
 	}
 	key := m.RecordKey(peer)
-	return x.MayHaveLeft(key[0], string(key[1:]))
+	return visit.MayHaveLeft(x, key[0], string(key[1:]))
 }

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // routeToCenter takes a day away from the rounds. It reports false if a round has it already.
-func (x *Tx) routeToCenter(d *ledger.PairDay) bool {
+func routeToCenter(x *journal.Tx, d *ledger.PairDay) bool {
 	if d.ViaCenter {
 		return true
 	}
@@ -27,8 +29,8 @@ func (x *Tx) routeToCenter(d *ledger.PairDay) bool {
 }
 
 // hasCenterDay reports whether the lines of a round have a day that this region settles through the center.
-func (x *Tx) hasCenterDay(lines []ledger.ClearingLine) bool {
-	return x.Format >= ledger.FormatCenter && x.loadMembership().Epoch != 0 &&
+func hasCenterDay(x *journal.Tx, lines []ledger.ClearingLine) bool {
+	return x.Format >= ledger.FormatCenter && loadMembership(x).Epoch != 0 &&
 		slices.ContainsFunc(lines, func(l ledger.ClearingLine) bool {
 			peer := l.FindPeer(x.Self)
 			days, err := x.View().PairDays(peer, l.Month, ledger.FindMonthEnd(l.Month))
@@ -40,33 +42,33 @@ func (x *Tx) hasCenterDay(lines []ledger.ClearingLine) bool {
 }
 
 // RouteDay keeps a peer from collecting this region's signature for the center, and then closing the day for a round.
-func (x *Tx) RouteDay(_ time.Time, c *ledger.RouteDay) state.Outcome {
-	if !x.routeToCenter(x.FindPairDay(c.Peer, c.Day)) {
+func RouteDay(x *journal.Tx, _ time.Time, c *ledger.RouteDay) state.Outcome {
+	if !routeToCenter(x, x.FindPairDay(c.Peer, c.Day)) {
 		return refuseChangedDay()
 	}
 	return state.Outcome{}
 }
 
-func (x *Tx) loadDeposit(d *ledger.PairDay, correction bool) *ledger.OwnDeposit {
+func loadDeposit(x *journal.Tx, d *ledger.PairDay, correction bool) *ledger.OwnDeposit {
 	stored, err := x.View().OwnDeposit(d.Peer, ledger.DepositID{Day: d.Day, Correction: correction})
 	x.Fail(err)
 	return stored
 }
 
 // depositClosedDay lets a day that has just been closed wait for the center, unless it is empty or the center has it.
-func (x *Tx) depositClosedDay(d *ledger.PairDay) {
-	if x.loadDeposit(d, false) == nil && d.Closed.Sum.Count() > 0 {
-		x.storeDeposit(d, &ledger.OwnDeposit{Deposit: ledger.Deposit{Day: *d.Closed}})
+func depositClosedDay(x *journal.Tx, d *ledger.PairDay) {
+	if loadDeposit(x, d, false) == nil && d.Closed.Sum.Count() > 0 {
+		storeDeposit(x, d, &ledger.OwnDeposit{Deposit: ledger.Deposit{Day: *d.Closed}})
 	}
-	x.compareVersions(d)
+	compareVersions(x, d)
 }
 
-func (x *Tx) storeDeposit(d *ledger.PairDay, own *ledger.OwnDeposit) {
+func storeDeposit(x *journal.Tx, d *ledger.PairDay, own *ledger.OwnDeposit) {
 	id := own.Deposit.ID()
 	own.Deposit.Day.Sum.Digest = [32]byte{} // nobody has signed it
 	w, err := x.View().WaitingDays(d.Peer, ledger.FindMonth(d.Day))
 	x.Fail(err)
-	switch old := x.loadDeposit(d, id.Correction); {
+	switch old := loadDeposit(x, d, id.Correction); {
 	case old == nil:
 		w.Days |= id.Bit()
 	case own.Receipt.Epoch == 0 && old.Deposit.Text() == own.Deposit.Text():
@@ -78,10 +80,10 @@ func (x *Tx) storeDeposit(d *ledger.PairDay, own *ledger.OwnDeposit) {
 		w.Receipts |= id.Bit()
 	}
 	x.Store(state.KeySettlement, ledger.OwnDepositKey(d.Peer, id), own)
-	x.storeWaiting(&w)
+	storeWaiting(x, &w)
 }
 
-func (x *Tx) storeWaiting(w *ledger.WaitingDays) {
+func storeWaiting(x *journal.Tx, w *ledger.WaitingDays) {
 	if key := ledger.PairDayKey(ledger.PartWaitingDays, w.Peer, w.Month); w.Days == 0 {
 		x.Delete(state.Key(state.KeySettlement, key))
 	} else {
@@ -90,17 +92,17 @@ func (x *Tx) storeWaiting(w *ledger.WaitingDays) {
 }
 
 // compareVersions keeps an alarm open while the center settles another version of a day than this region has closed.
-func (x *Tx) compareVersions(d *ledger.PairDay) {
-	settled := x.loadDeposit(d, true)
+func compareVersions(x *journal.Tx, d *ledger.PairDay) {
+	settled := loadDeposit(x, d, true)
 	if settled == nil {
-		settled = x.loadDeposit(d, false)
+		settled = loadDeposit(x, d, false)
 	}
 	if settled == nil || d.Closed == nil {
 		return
 	}
 	closed, id := *d.Closed, string(d.Peer)+"/"+d.Day.String()
 	if closed.ViaCenter = true; closed.Text() == settled.Deposit.Day.Text() {
-		x.ResolveAlarm(x.Now, ledger.NewResolveCleared(ledger.AlarmDayDiffers, id))
+		payer.ResolveAlarm(x, x.Now, ledger.NewResolveCleared(ledger.AlarmDayDiffers, id))
 		return
 	}
 	difference := (&ledger.Deposit{Day: closed, Correction: &ledger.Correction{Replaces: settled.Deposit.Day}}).Line()
@@ -110,27 +112,27 @@ func (x *Tx) compareVersions(d *ledger.PairDay) {
 }
 
 // KeepDeposits skips a day that a round has cleared. A day that a restore has lost becomes an open day again.
-func (x *Tx) KeepDeposits(_ time.Time, c *ledger.KeepDeposits) state.Outcome {
+func KeepDeposits(x *journal.Tx, _ time.Time, c *ledger.KeepDeposits) state.Outcome {
 	for i := range c.Deposits {
 		own := &c.Deposits[i]
 		d := x.FindPairDay(own.Deposit.FindPeer(x.Self), own.Deposit.Day.Day)
-		first, correction := x.loadDeposit(d, false), own.Deposit.Correction
+		first, correction := loadDeposit(x, d, false), own.Deposit.Correction
 		fits := correction == nil || first != nil && first.Deposit.Text() == correction.Replaces.Text()
-		if c.Operator != "" && (!fits || x.loadDeposit(d, true) != nil) {
+		if c.Operator != "" && (!fits || loadDeposit(x, d, true) != nil) {
 			return state.Outcome{
 				Code: code.WrongState, Detail: "The day has been corrected in the meantime. See gateway clearing show.",
 				DetailZH: "该业务日已被更正，请查看 gateway clearing show。",
 			}
 		}
-		if !fits || !x.routeToCenter(d) {
+		if !fits || !routeToCenter(x, d) {
 			continue
 		}
 		if d.Closed == nil && !d.Moved {
 			d.Moved = true
 			x.KeepPairDay(d)
 		}
-		x.storeDeposit(d, own)
-		x.compareVersions(d)
+		storeDeposit(x, d, own)
+		compareVersions(x, d)
 	}
 	for i := range c.Inherited {
 		d := &c.Inherited[i]

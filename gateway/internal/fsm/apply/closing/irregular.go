@@ -10,12 +10,14 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // SettleIrregular ends an irregular item, unless it has changed since the operators saw it.
-func (x *Tx) SettleIrregular(now time.Time, c *ledger.SettleIrregular) state.Outcome {
+func SettleIrregular(x *journal.Tx, now time.Time, c *ledger.SettleIrregular) state.Outcome {
 	i := state.Load[ledger.Irregular](x.State, state.KeyClearing, ledger.PartIrregular+c.Item.Day.String()+c.Item.ID)
 	if i == nil || *i != c.Item || c.End == "" {
 		return state.Outcome{
@@ -24,7 +26,7 @@ func (x *Tx) SettleIrregular(now time.Time, c *ledger.SettleIrregular) state.Out
 		}
 	}
 	if i.Kind == ledger.IrregularSuspense {
-		return x.SettleSuspense(now, i, c)
+		return payer.SettleSuspense(x, now, i, c)
 	}
 	i.End, i.Ended, i.Reference = c.End, now, c.Reference
 	x.StoreIrregular(i)
@@ -40,7 +42,9 @@ func (x *Tx) SettleIrregular(now time.Time, c *ledger.SettleIrregular) state.Out
 			ledger.AlarmShortfall, ledger.AlarmCaptureFailed, ledger.AlarmClaim, ledger.AlarmCoreWon,
 			ledger.AlarmSettlementDiffers,
 		} {
-			x.ResolveAlarm(now, &ledger.ResolveAlarm{What: what, ID: id, Reason: c.End + ": " + c.Reference, By: c.Operator})
+			payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
+				What: what, ID: id, Reason: c.End + ": " + c.Reference, By: c.Operator,
+			})
 		}
 	}
 	return state.Outcome{ID: i.ID}

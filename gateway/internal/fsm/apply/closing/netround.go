@@ -7,33 +7,36 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // isAcceptable reports whether operators may make a round payable. A net round needs all confirmations, and lines that
 // add up to this region's position, because those lines then count as cleared.
-func (x *Tx) isAcceptable(r *ledger.Round) bool {
+func isAcceptable(x *journal.Tx, r *ledger.Round) bool {
 	p, sum := r.FindPosition(x.Self), ledger.SumPosition(x.Self, r.Lines)
 	return p == nil || len(r.ListMissing()) == 0 && p.Payable == sum.Payable && p.Receivable == sum.Receivable
 }
 
 // admitUnpledged reports whether this region may confirm a round to which it is not pledged. If its pledge has lapsed,
 // further days may have closed since then, and the organizer has already been charged for the wait.
-func (x *Tx) admitUnpledged(now time.Time, r *ledger.Round) bool {
+func admitUnpledged(x *journal.Tx, now time.Time, r *ledger.Round) bool {
 	if x.Format >= ledger.FormatCenter {
 		key := ledger.PartLapsed + string(r.Organizer)
-		if old := state.Load[ledger.Round](x.State, state.KeyClearing, key); old != nil && old.ID == r.ID &&
-			slices.Equal(old.Lines, r.Lines) && !slices.ContainsFunc(r.Lines, x.isOutdated) {
+		old := state.Load[ledger.Round](x.State, state.KeyClearing, key)
+		outdated := func(l ledger.ClearingLine) bool { return isOutdated(x, l) }
+		if old != nil && old.ID == r.ID && slices.Equal(old.Lines, r.Lines) && !slices.ContainsFunc(r.Lines, outdated) {
 			x.Delete(state.Key(state.KeyClearing, key))
 			return true
 		}
 	}
-	return r.Organizer != x.Self && x.areDue(r.Lines) && x.beginWait(now, r.Organizer)
+	return r.Organizer != x.Self && areDue(x, r.Lines) && beginWait(x, now, r.Organizer)
 }
 
 // isOutdated reports whether a part of a line is no longer due. An adjustment has no days, so it must be unchanged.
-func (x *Tx) isOutdated(l ledger.ClearingLine) bool {
+func isOutdated(x *journal.Tx, l ledger.ClearingLine) bool {
 	due, err := x.View().ListDue(x.Self, l.FindPeer(x.Self), l.Month, l.Month)
 	x.Fail(err)
 	return !slices.ContainsFunc(due, func(d ledger.ClearingLine) bool {
@@ -42,7 +45,7 @@ func (x *Tx) isOutdated(l ledger.ClearingLine) bool {
 }
 
 // ConfirmRound records that this region confirms a net round.
-func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
+func ConfirmRound(x *journal.Tx, now time.Time, c *ledger.ConfirmRound) state.Outcome {
 	r := &c.Round
 	if r.FindPosition(x.Self) == nil || len(r.Signatures) != len(r.Net.Positions) || len(r.ListMissing()) == 0 {
 		return state.Refuse(code.InvalidRequest)
@@ -58,20 +61,20 @@ func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
 	}
 	// A party may have lost its pledge, or been released from it. An organizer without one has given the round up.
 	pledge := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge)
-	if pledge != nil && (pledge.ID != r.ID || !slices.Equal(pledge.Lines, r.Lines)) || x.findObjection(r) != "" ||
-		pledge == nil && !x.admitUnpledged(now, r) {
+	if pledge != nil && (pledge.ID != r.ID || !slices.Equal(pledge.Lines, r.Lines)) || findObjection(x, r) != "" ||
+		pledge == nil && !admitUnpledged(x, now, r) {
 		return state.Refuse(code.WrongState)
 	}
 	if replaces {
 		x.Delete(state.Key(state.KeyClearing, ledger.PartMarks+r.ID)) // an unconfirmed round has none
-		x.ResolveAlarm(now, &ledger.ResolveAlarm{
+		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 			What: ledger.AlarmRoundUnverified, ID: r.ID, Reason: "the genuine round has arrived",
 		})
 	}
-	x.endPledge(r.ID, r.Organizer)
-	x.addWait(now, r.Organizer, waitMax/confirmedMax)
+	endPledge(x, r.ID, r.Organizer)
+	addWait(x, now, r.Organizer, waitMax/confirmedMax)
 	for _, l := range r.Lines {
-		x.addCleared(l)
+		addCleared(x, l)
 	}
 	x.Store(state.KeyClearing, ledger.PartRound+r.ID, r)
 	x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, &ledger.RoundVerdict{
@@ -81,7 +84,7 @@ func (x *Tx) ConfirmRound(now time.Time, c *ledger.ConfirmRound) state.Outcome {
 }
 
 // AddConfirmations returns the round's id in the outcome if the round has just become payable.
-func (x *Tx) AddConfirmations(now time.Time, c *ledger.AddConfirmations) state.Outcome {
+func AddConfirmations(x *journal.Tx, now time.Time, c *ledger.AddConfirmations) state.Outcome {
 	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+c.ID)
 	if r == nil || r.Net == nil || c.First < 0 || c.First > len(r.Signatures)-len(c.Signatures) {
 		return state.Refuse(code.InvalidRequest)
@@ -100,26 +103,26 @@ func (x *Tx) AddConfirmations(now time.Time, c *ledger.AddConfirmations) state.O
 		return state.Outcome{}
 	}
 	if verdict.Why != ledger.RoundUnconfirmed { // operators have rejected it, and other parties may be about to pay it
-		return state.Outcome{Detail: x.stopRound(r, ledger.RoundVerdict{Why: ledger.RoundDropped, By: r.Organizer}).Detail}
+		return state.Outcome{Detail: stopRound(x, r, ledger.RoundVerdict{Why: ledger.RoundDropped, By: r.Organizer}).Detail}
 	}
 	x.Delete(state.Key(state.KeyClearing, ledger.PartVerdict+r.ID))
-	x.resolveStall(now, r, "all parties have now confirmed it", "")
+	resolveStall(x, now, r, "all parties have now confirmed it", "")
 	if verdict.Objector != "" { // its lines may be in another round by now
 		disputed := ledger.RoundVerdict{Why: ledger.RoundDisputed, By: verdict.Objector}
-		return state.Outcome{Detail: x.stopRound(r, disputed).Detail}
+		return state.Outcome{Detail: stopRound(x, r, disputed).Detail}
 	}
 	return state.Outcome{ID: r.ID}
 }
 
 // endStall follows the rejection of an unconfirmed round. Two of them use up the organizer's time for the month.
-func (x *Tx) endStall(now time.Time, r *ledger.Round, operator string) {
-	x.addWait(now, r.Organizer, waitMax/2)
-	x.resolveStall(now, r, ledger.RoundRejected, operator)
+func endStall(x *journal.Tx, now time.Time, r *ledger.Round, operator string) {
+	addWait(x, now, r.Organizer, waitMax/2)
+	resolveStall(x, now, r, ledger.RoundRejected, operator)
 }
 
 // resolveStall resolves the alarm that names a missing party, and the one that names the organizer.
-func (x *Tx) resolveStall(now time.Time, r *ledger.Round, reason, operator string) {
+func resolveStall(x *journal.Tx, now time.Time, r *ledger.Round, reason, operator string) {
 	for _, id := range []string{r.ID, r.ID + "/" + string(r.Organizer)} {
-		x.ResolveAlarm(now, &ledger.ResolveAlarm{What: ledger.AlarmRoundStalled, ID: id, Reason: reason, By: operator})
+		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{What: ledger.AlarmRoundStalled, ID: id, Reason: reason, By: operator})
 	}
 }

@@ -8,35 +8,37 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) loadMembership() *ledger.Membership {
+func loadMembership(x *journal.Tx) *ledger.Membership {
 	m, err := x.View().Membership()
 	x.Fail(err)
 	return &m
 }
 
-func (x *Tx) loadHead(number int) ledger.SignedHead {
+func loadHead(x *journal.Tx, number int) ledger.SignedHead {
 	h, err := x.View().SignedHead(number)
 	x.Fail(err)
 	return h
 }
 
 // loadSettlement returns an empty settlement if there is none with that number.
-func (x *Tx) loadSettlement(number int) *ledger.Settlement {
+func loadSettlement(x *journal.Tx, number int) *ledger.Settlement {
 	s, err := x.View().Settlement(number)
 	x.Fail(err)
 	return cmp.Or(s, new(ledger.Settlement))
 }
 
-func (x *Tx) storeSettlement(s *ledger.Settlement) {
+func storeSettlement(x *journal.Tx, s *ledger.Settlement) {
 	x.Store(state.KeySettlement, ledger.PartSettlement+ledger.NumberKey(s.Head.Number), s)
 }
 
 // dropHeadsAfter makes a number the last one, and stores m.
-func (x *Tx) dropHeadsAfter(m *ledger.Membership, number int) {
+func dropHeadsAfter(x *journal.Tx, m *ledger.Membership, number int) {
 	for ; m.Last > number; m.Last-- {
 		x.Delete(state.Key(state.KeySettlement, ledger.PartHead+ledger.NumberKey(m.Last)))
 		x.Delete(state.Key(state.KeySettlement, ledger.PartSettlement+ledger.NumberKey(m.Last)))
@@ -46,8 +48,8 @@ func (x *Tx) dropHeadsAfter(m *ledger.Membership, number int) {
 }
 
 // JoinEpoch rejects a second start of the same epoch, which means that the center was restored.
-func (x *Tx) JoinEpoch(_ time.Time, c *ledger.JoinEpoch) state.Outcome {
-	m := x.loadMembership()
+func JoinEpoch(x *journal.Tx, _ time.Time, c *ledger.JoinEpoch) state.Outcome {
+	m := loadMembership(x)
 	if _, epoch := x.Center(); c.Epoch != epoch || c.Epoch < m.Epoch || c.Epoch == m.Epoch && c.Token != m.Token {
 		return state.Refuse(code.WrongState)
 	}
@@ -59,19 +61,19 @@ func (x *Tx) JoinEpoch(_ time.Time, c *ledger.JoinEpoch) state.Outcome {
 }
 
 // KeepHead stores one settlement of a chain. The caller sends them in their order.
-func (x *Tx) KeepHead(_ time.Time, c *ledger.KeepHead) state.Outcome {
-	m, number := x.loadMembership(), c.Head.Number
-	stored, newest := x.loadHead(number), x.loadHead(m.Last).Epoch
+func KeepHead(x *journal.Tx, _ time.Time, c *ledger.KeepHead) state.Outcome {
+	m, number := loadMembership(x), c.Head.Number
+	stored, newest := loadHead(x, number), loadHead(x, m.Last).Epoch
 	same, prevails := stored.Digest == c.Signed.Digest, c.Forced || c.Epoch > newest
 	switch {
-	case number < 1 || number > m.Last+1 || x.loadHead(number-1).Digest != c.Head.Previous,
+	case number < 1 || number > m.Last+1 || loadHead(x, number-1).Digest != c.Head.Previous,
 		!same && (number <= m.Certified || !prevails && (number <= m.Last || c.Epoch < newest)):
 		return state.Refuse(code.WrongState)
 	case !same:
-		x.dropHeadsAfter(m, number)
-		x.storeSettlement(&ledger.Settlement{Head: c.Head, Digest: c.Signed.Digest})
+		dropHeadsAfter(x, m, number)
+		storeSettlement(x, &ledger.Settlement{Head: c.Head, Digest: c.Signed.Digest})
 	case c.Last && c.Epoch > newest && number >= m.Certified:
-		x.dropHeadsAfter(m, number)
+		dropHeadsAfter(x, m, number)
 	}
 	if !same || c.Signed.Epoch > stored.Epoch {
 		x.Store(state.KeySettlement, ledger.PartHead+ledger.NumberKey(number), &c.Signed)
@@ -80,14 +82,14 @@ func (x *Tx) KeepHead(_ time.Time, c *ledger.KeepHead) state.Outcome {
 }
 
 // Certify makes settlements final. Their days no longer wait.
-func (x *Tx) Certify(_ time.Time, c *ledger.Certify) state.Outcome {
-	m, number := x.loadMembership(), c.Certificate.Number
-	if number < max(m.Certified, 1) || number > m.Last || x.loadHead(number).Digest != c.Certificate.Digest {
+func Certify(x *journal.Tx, _ time.Time, c *ledger.Certify) state.Outcome {
+	m, number := loadMembership(x), c.Certificate.Number
+	if number < max(m.Certified, 1) || number > m.Last || loadHead(x, number).Digest != c.Certificate.Digest {
 		return state.Refuse(code.WrongState)
 	}
 	for m.Certified < number {
 		m.Certified++
-		x.settleDays(x.loadSettlement(m.Certified))
+		settleDays(x, loadSettlement(x, m.Certified))
 	}
 	x.Store(state.KeySettlement, ledger.PartMembership, m)
 	x.Store(state.KeySettlement, ledger.PartCertificate, &c.Certificate)
@@ -96,7 +98,7 @@ func (x *Tx) Certify(_ time.Time, c *ledger.Certify) state.Outcome {
 
 // settleDays ends the wait of a final settlement's days. The other days of its months are deposited again, in case the
 // center has left them out.
-func (x *Tx) settleDays(s *ledger.Settlement) {
+func settleDays(x *journal.Tx, s *ledger.Settlement) {
 	if !s.Checked || !s.Matched && !s.Accepted {
 		return
 	}
@@ -104,21 +106,21 @@ func (x *Tx) settleDays(s *ledger.Settlement) {
 		w, err := x.View().WaitingDays(l.FindPeer(x.Self), l.Month)
 		x.Fail(err)
 		w.Days &^= l.Days
-		x.storeWaiting(&w)
+		storeWaiting(x, &w)
 	}
 	rest, err := x.View().ListWaitingDays("")
 	x.Fail(err)
 	for i := range rest {
 		if w := &rest[i]; w.Month <= s.Head.Month {
 			w.Receipts = 0
-			x.storeWaiting(w)
+			storeWaiting(x, w)
 		}
 	}
 }
 
 // CheckSettlement raises the alarm of a wrong extract, and resolves it if a later check passes.
-func (x *Tx) CheckSettlement(now time.Time, c *ledger.CheckSettlement) state.Outcome {
-	s := x.loadSettlement(c.Number)
+func CheckSettlement(x *journal.Tx, now time.Time, c *ledger.CheckSettlement) state.Outcome {
+	s := loadSettlement(x, c.Number)
 	switch {
 	case s.Head.Number == 0 || s.Digest != c.Digest:
 		return state.Refuse(code.WrongState)
@@ -135,35 +137,35 @@ func (x *Tx) CheckSettlement(now time.Time, c *ledger.CheckSettlement) state.Out
 		x.RaiseMoneyAlarm(ledger.AlarmExtractWrong, d.ID, d.Center, s.AsRound().SumTransfers(x.Self))
 	} else {
 		x.Delete(state.Key(state.KeySettlement, ledger.PartDispute+s.ID()))
-		x.ResolveAlarm(now, ledger.NewResolveCleared(ledger.AlarmExtractWrong, s.ID()))
+		payer.ResolveAlarm(x, now, ledger.NewResolveCleared(ledger.AlarmExtractWrong, s.ID()))
 	}
-	x.storeSettlement(s)
-	if c.Number <= x.loadMembership().Certified {
-		x.settleDays(s)
+	storeSettlement(x, s)
+	if c.Number <= loadMembership(x).Certified {
+		settleDays(x, s)
 	}
 	return state.Outcome{}
 }
 
 // AcceptSettlement keeps the proof against the center.
-func (x *Tx) AcceptSettlement(now time.Time, c *ledger.AcceptSettlement) state.Outcome {
-	s := x.loadSettlement(c.Number)
-	if s.ID() != c.ID || s.Fault == "" || s.Fault != c.Fault || c.Number > x.loadMembership().Certified {
+func AcceptSettlement(x *journal.Tx, now time.Time, c *ledger.AcceptSettlement) state.Outcome {
+	s := loadSettlement(x, c.Number)
+	if s.ID() != c.ID || s.Fault == "" || s.Fault != c.Fault || c.Number > loadMembership(x).Certified {
 		return state.Outcome{
 			Code: code.WrongState, Detail: "The settlement has changed in the meantime. See gateway clearing show.",
 			DetailZH: "该结算单已有变动，请查看 gateway clearing show。",
 		}
 	}
 	s.Accepted = true
-	x.storeSettlement(s)
-	x.settleDays(s)
-	x.ResolveAlarm(now, &ledger.ResolveAlarm{
+	storeSettlement(x, s)
+	settleDays(x, s)
+	payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 		What: ledger.AlarmExtractWrong, ID: c.ID, Reason: ledger.RoundAccepted, By: c.Operator,
 	})
 	return state.Outcome{ID: c.ID}
 }
 
 // KeepDispute keeps the first proof for each ID.
-func (x *Tx) KeepDispute(_ time.Time, c *ledger.KeepDispute) state.Outcome {
+func KeepDispute(x *journal.Tx, _ time.Time, c *ledger.KeepDispute) state.Outcome {
 	key := ledger.PartDispute + c.Dispute.ID
 	if state.Load[ledger.Dispute](x.State, state.KeySettlement, key) != nil {
 		return state.Outcome{Replay: true}

@@ -10,6 +10,8 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -29,7 +31,7 @@ const (
 )
 
 // listClearing lists the rounds whose days count as cleared.
-func (x *Tx) listClearing() []*ledger.Round {
+func listClearing(x *journal.Tx) []*ledger.Round {
 	var all []*ledger.Round
 	err := x.View().JudgedRounds("", func(r *ledger.Round, verdict ledger.RoundVerdict) error {
 		if verdict.Clears() {
@@ -43,12 +45,12 @@ func (x *Tx) listClearing() []*ledger.Round {
 	return all
 }
 
-func (x *Tx) isDropped(r *ledger.Round) bool {
+func isDropped(x *journal.Tx, r *ledger.Round) bool {
 	_, has := x.Get(state.Key(state.KeyClearing, ledger.PartDropped+r.ID))
 	return has
 }
 
-func (x *Tx) readWait(now time.Time, organizer federation.Region) *ledger.WaitRecord {
+func readWait(x *journal.Tx, now time.Time, organizer federation.Region) *ledger.WaitRecord {
 	w := cmp.Or(state.Load[ledger.WaitRecord](x.State, state.KeyClearing, ledger.PartWaited+string(organizer)),
 		&ledger.WaitRecord{Pledged: now})
 	if month := ledger.FindMonth(date.Of(now)); w.Month != month {
@@ -58,30 +60,30 @@ func (x *Tx) readWait(now time.Time, organizer federation.Region) *ledger.WaitRe
 }
 
 // beginWait reports false for an organizer that has used up its time. Other regions can then organize undisturbed.
-func (x *Tx) beginWait(now time.Time, organizer federation.Region) bool {
-	w := x.readWait(now, organizer)
+func beginWait(x *journal.Tx, now time.Time, organizer federation.Region) bool {
+	w := readWait(x, now, organizer)
 	w.Pledged = now
 	x.Store(state.KeyClearing, ledger.PartWaited+string(organizer), w)
 	return w.Waited < waitMax || organizer == x.Self
 }
 
-func (x *Tx) addWait(now time.Time, organizer federation.Region, d time.Duration) {
-	w := x.readWait(now, organizer)
+func addWait(x *journal.Tx, now time.Time, organizer federation.Region, d time.Duration) {
+	w := readWait(x, now, organizer)
 	w.Waited += d
 	x.Store(state.KeyClearing, ledger.PartWaited+string(organizer), w)
 }
 
-func (x *Tx) chargeWait(now time.Time, dropped *ledger.Round) {
+func chargeWait(x *journal.Tx, now time.Time, dropped *ledger.Round) {
 	least := waitMin
 	if dropped.Net != nil {
 		least = waitMax / abandonedMax
 	}
-	x.addWait(now, dropped.Organizer, max(now.Sub(x.readWait(now, dropped.Organizer).Pledged), least))
+	addWait(x, now, dropped.Organizer, max(now.Sub(readWait(x, now, dropped.Organizer).Pledged), least))
 }
 
 // findObjection returns the verdict against a round that all parties have signed, or nothing if it is payable. A round
 // that is not exactly what is due may still be genuine, because a restore can have lost its days.
-func (x *Tx) findObjection(r *ledger.Round) string {
+func findObjection(x *journal.Tx, r *ledger.Round) string {
 	repeats := func(other *ledger.Round) bool { // an adjustment has no days
 		return r.Overlaps(other, x.Self) || slices.ContainsFunc(r.Lines, func(l ledger.ClearingLine) bool {
 			return l.FindPeer(x.Self) != "" && slices.Contains(other.Lines, l)
@@ -89,9 +91,9 @@ func (x *Tx) findObjection(r *ledger.Round) string {
 	}
 	switch {
 	case x.Format < ledger.FormatAlarms:
-	case x.isDropped(r):
+	case isDropped(x, r):
 		return ledger.RoundDropped
-	case !x.areDue(r.Lines) && slices.ContainsFunc(x.listClearing(), repeats), x.hasCenterDay(r.Lines):
+	case !areDue(x, r.Lines) && slices.ContainsFunc(listClearing(x), repeats), hasCenterDay(x, r.Lines):
 		return ledger.RoundOverlaps
 	}
 	return ""
@@ -104,7 +106,7 @@ var roundAlarms = map[string]string{
 }
 
 // stopRound stores a round as "do not pay" and raises its alarm. Beyond unpaidMax it only returns the objection.
-func (x *Tx) stopRound(r *ledger.Round, verdict ledger.RoundVerdict) state.Outcome {
+func stopRound(x *journal.Tx, r *ledger.Round, verdict ledger.RoundVerdict) state.Outcome {
 	same, month := 0, r.ID[:min(len(r.ID), len("2026-01"))]
 	if err := state.Each(x.Txn, state.Key(state.KeyClearing, ledger.PartVerdict+month), func(d *ledger.RoundVerdict) bool {
 		if *d == verdict {
@@ -124,31 +126,31 @@ func (x *Tx) stopRound(r *ledger.Round, verdict ledger.RoundVerdict) state.Outco
 }
 
 // JudgeRound stores a verdict on whether a round may be paid.
-func (x *Tx) JudgeRound(now time.Time, c *ledger.JudgeRound) state.Outcome {
+func JudgeRound(x *journal.Tx, now time.Time, c *ledger.JudgeRound) state.Outcome {
 	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+c.Round.ID)
 	old := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+c.Round.ID)
 	switch why := c.Verdict.Why; {
-	case why == ledger.RoundUnverified && (r == nil || x.replacesUnverified(c, old)):
-		return x.stopRound(&c.Round, c.Verdict)
+	case why == ledger.RoundUnverified && (r == nil || replacesUnverified(x, c, old)):
+		return stopRound(x, &c.Round, c.Verdict)
 	case why == ledger.RoundDisputed && r != nil && old == nil:
-		return x.stopRound(r, c.Verdict)
+		return stopRound(x, r, c.Verdict)
 	case why == ledger.RoundDisputed && old.TakesObjection(x.Format):
 		old.Objector = c.Verdict.By
 		x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, old)
 		return state.Outcome{ID: r.ID}
 	case why == ledger.RoundUnverified || why == ledger.RoundDisputed || old != nil && old.Why == why:
 		return state.Outcome{ID: c.Round.ID, Replay: true}
-	case why == ledger.RoundAlone && r == nil && x.areDue(c.Round.Lines) &&
+	case why == ledger.RoundAlone && r == nil && areDue(x, c.Round.Lines) &&
 		state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartPledge) == nil:
 		r = &c.Round
 		x.Store(state.KeyClearing, ledger.PartRound+r.ID, r)
-	case why == ledger.RoundRejected && old != nil && x.hasMovedMoney(r, old.Clears()):
+	case why == ledger.RoundRejected && old != nil && hasMovedMoney(x, r, old.Clears()):
 		return state.Outcome{
 			Code: code.WrongState, Detail: "A transfer of the round has been confirmed, so rejecting it " +
 				"would clear the days twice. Accept it in all its regions: the next round corrects any overlap.",
 			DetailZH: "该批次已有划款被确认，作废会导致重复清算。请各方均接受该批次，重叠部分由下一批次调整。",
 		}
-	case why == ledger.RoundAccepted && r != nil && !x.isAcceptable(r):
+	case why == ledger.RoundAccepted && r != nil && !isAcceptable(x, r):
 		return state.Outcome{
 			Code: code.WrongState, Detail: "The round lacks confirmations, or this region has not found its lines of the " +
 				"round. Run gateway clearing run when the other parties are available.",
@@ -161,33 +163,35 @@ func (x *Tx) JudgeRound(now time.Time, c *ledger.JudgeRound) state.Outcome {
 		}
 	}
 	x.Store(state.KeyClearing, ledger.PartVerdict+r.ID, &c.Verdict)
-	x.recountCleared(r)
+	recountCleared(x, r)
 	if old != nil && old.Why == ledger.RoundUnconfirmed {
-		x.endStall(now, r, c.Operator)
+		endStall(x, now, r, c.Operator)
 	}
 	for _, why := range []string{ledger.RoundDropped, ledger.RoundOverlaps, ledger.RoundUnverified, ledger.RoundDisputed} {
-		x.ResolveAlarm(now, &ledger.ResolveAlarm{What: roundAlarms[why], ID: r.ID, Reason: c.Verdict.Why, By: c.Operator})
+		payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
+			What: roundAlarms[why], ID: r.ID, Reason: c.Verdict.Why, By: c.Operator,
+		})
 	}
 	return state.Outcome{ID: r.ID}
 }
 
 // replacesUnverified reports whether a net round with trusted signatures but unknown lines replaces an unverified copy.
-func (x *Tx) replacesUnverified(c *ledger.JudgeRound, old *ledger.RoundVerdict) bool {
+func replacesUnverified(x *journal.Tx, c *ledger.JudgeRound, old *ledger.RoundVerdict) bool {
 	return c.Round.Net != nil && c.Verdict.By == x.Self && old != nil && old.Why == ledger.RoundUnverified &&
 		old.By != x.Self
 }
 
 // reopenRejected raises the alarm of a rejected round again when one of its transfers is confirmed after all. If this
 // region has confirmed it, the round's days count as cleared again.
-func (x *Tx) reopenRejected(id string) {
+func reopenRejected(x *journal.Tx, id string) {
 	verdict := state.Load[ledger.RoundVerdict](x.State, state.KeyClearing, ledger.PartVerdict+id)
 	if verdict == nil || verdict.Why != ledger.RoundRejected {
 		return
 	}
 	r := state.Load[ledger.Round](x.State, state.KeyClearing, ledger.PartRound+id)
-	if x.hasMovedMoney(r, false) {
+	if hasMovedMoney(x, r, false) {
 		x.Store(state.KeyClearing, ledger.PartVerdict+id, &ledger.RoundVerdict{Why: ledger.RoundDisputed, By: x.Self})
-		x.recountCleared(r)
+		recountCleared(x, r)
 	}
 	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
 		ledger.AlarmKey(ledger.AlarmRoundDisputed, id)); a == nil || !a.IsOpen() {
@@ -198,7 +202,7 @@ func (x *Tx) reopenRejected(id string) {
 
 // hasMovedMoney reports whether this region has confirmed a transfer of a round, or with byAny whether any party has.
 // In a netted round, a transfer between two other regions can settle this region's debt.
-func (x *Tx) hasMovedMoney(r *ledger.Round, byAny bool) bool {
+func hasMovedMoney(x *journal.Tx, r *ledger.Round, byAny bool) bool {
 	all := state.Load[ledger.MarkTransfers](x.State, state.KeyClearing, ledger.PartMarks+r.ID)
 	return all != nil && slices.ContainsFunc(all.Marks, func(m ledger.TransferMark) bool {
 		t := r.Transfers[m.Transfer]
@@ -207,8 +211,8 @@ func (x *Tx) hasMovedMoney(r *ledger.Round, byAny bool) bool {
 }
 
 // recountCleared computes again what is cleared of the pairs and months of a round.
-func (x *Tx) recountCleared(r *ledger.Round) {
-	all := x.listClearing()
+func recountCleared(x *journal.Tx, r *ledger.Round) {
+	all := listClearing(x)
 	for _, l := range r.Lines {
 		peer := l.FindPeer(x.Self)
 		if peer == "" {
@@ -218,7 +222,7 @@ func (x *Tx) recountCleared(r *ledger.Round) {
 		for _, round := range all {
 			for _, other := range round.Lines {
 				if other.FindPeer(x.Self) == peer && other.Month == l.Month {
-					x.addCleared(other)
+					addCleared(x, other)
 				}
 			}
 		}

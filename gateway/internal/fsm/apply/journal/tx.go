@@ -50,8 +50,10 @@ type Tx struct {
 	Effects ledger.Effects
 	NoRoom  bool // inside a DeliverWithoutHolds
 
-	// DeliverLocal applies the messages in Local. Package machine sets it.
-	DeliverLocal func(now time.Time)
+	// These are the only calls from a package to one that it does not build on. Package machine sets them.
+	DeliverLocal         func(now time.Time)           // applies the messages in Local
+	RegisterLostPremiums func(rec *ledger.IndexRecord) // calls rebuild.RegisterLostPremiums
+	MergePremiums        func(from, to string)         // calls visit.MergePremiums
 }
 
 // New makes the transaction of a region. apply carries out any command, and is used for those that an operator's

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -24,7 +25,7 @@ func TestResolvedAlarmOpensOnlyForANewEvent(t *testing.T) {
 		x := m.begin()
 		x.Format = ledger.FormatAlarms
 		x.RaiseMoneyAlarm(c.what, "id", "110000", 100)
-		x.ResolveAlarm(testStart, &ledger.ResolveAlarm{What: c.what, ID: "id", Reason: "why", By: "li"})
+		payer.ResolveAlarm(x, testStart, &ledger.ResolveAlarm{What: c.what, ID: "id", Reason: "why", By: "li"})
 		x.RaiseMoneyAlarm(c.what, "id", "110000", c.amount)
 		x.RaiseAlarm(ledger.AlarmLinkAnew, "110000")
 		open, err := m.l.View(m.txn).OpenAlarms(10)

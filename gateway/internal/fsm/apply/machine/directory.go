@@ -10,6 +10,8 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/closing"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -25,7 +27,7 @@ func readDirectory(r consensus.Reader, h federation.Hash) (*federation.Directory
 // setDirectory puts a newer directory in force. The leader has verified the root's signatures. What depends on the time
 // is checked here, by the entry's time stamp and against the directory in force: an older one changes nothing, a forked
 // or expired one is refused, with the reason in Detail.
-func (x *tx) setDirectory(now time.Time, c *ledger.SetDirectory) state.Outcome {
+func setDirectory(x *journal.Tx, now time.Time, c *ledger.SetDirectory) state.Outcome {
 	d, err := federation.LoadDirectory(x.Config.Hash, c.Signed)
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
@@ -41,10 +43,10 @@ func (x *tx) setDirectory(now time.Time, c *ledger.SetDirectory) state.Outcome {
 	case d.Expired(now):
 		return state.Outcome{Code: code.Expired, Detail: string(federation.RefusedDirExpired)}
 	}
-	x.putHoldsInDoubt(now, x.Directory, d)
-	x.keepDirectory(x.Directory, d)
-	x.forgetSecrets(x.Directory, d)
-	x.KeepFormerAccounts(x.Directory, d)
+	putHoldsInDoubt(x, now, x.Directory, d)
+	keepDirectory(x, x.Directory, d)
+	forgetSecrets(x, x.Directory, d)
+	closing.KeepFormerAccounts(x, x.Directory, d)
 	x.Directory, x.InForceChanged = d, true
 	x.Set(state.Key(state.KeyMeta, ledger.MetaDirectory), c.Signed)
 	return state.Outcome{}
@@ -59,7 +61,7 @@ func refusalReason(err error) string {
 
 // rejectUntrusted reports whether a parcel is refused for its key. Old log entries do not name the key: then only the
 // leader has checked it.
-func (x *tx) rejectUntrusted(peer federation.Region, p *ledger.Parcel) bool {
+func rejectUntrusted(x *journal.Tx, peer federation.Region, p *ledger.Parcel) bool {
 	if p.SignKey == "" {
 		return false
 	}
@@ -72,7 +74,7 @@ func (x *tx) rejectUntrusted(peer federation.Region, p *ledger.Parcel) bool {
 }
 
 // keepDirectory stores the version that next replaces, and notes each signing key that ends with it.
-func (x *tx) keepDirectory(old, next *federation.Directory) {
+func keepDirectory(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatAlarms {
 		return
 	}
@@ -84,14 +86,14 @@ func (x *tx) keepDirectory(old, next *federation.Directory) {
 		for _, m := range d.Members() {
 			for _, k := range m.Keys {
 				if k.Use == federation.UseSign {
-					x.noteKey(old, next, m.Code, k.ID)
+					noteKey(x, old, next, m.Code, k.ID)
 				}
 			}
 		}
 	}
 }
 
-func (x *tx) noteKey(old, next *federation.Directory, region federation.Region, id string) {
+func noteKey(x *journal.Tx, old, next *federation.Directory, region federation.Region, id string) {
 	before, was := old.Key(region, id)
 	after, is := next.Key(region, id)
 	if is && !after.Revoked {

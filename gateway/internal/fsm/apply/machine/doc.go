@@ -17,8 +17,9 @@
 //
 // # The packages that write
 //
-// There is one transaction for each command. The Tx of each package embeds the Tx of the package that it builds on, so
-// code can call only its own package and those below it. newTx lists the three exceptions.
+// A writer is a function that takes the command's transaction, a journal.Tx. The methods of that type are shared by all
+// features. Any other call names its package, as in payer.HandleCapture(x, …). A package may import only those that it
+// builds on, which are to its right in the diagram. newTx lists the three exceptions.
 //
 //	machine
 //	├── closing ─┐

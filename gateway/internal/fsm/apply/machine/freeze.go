@@ -8,12 +8,15 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // isHeldBack reports whether a command has to wait for the recovery.
-func (x *tx) isHeldBack(c state.Command) bool {
+func isHeldBack(x *journal.Tx, c state.Command) bool {
 	h := &x.History
 	if h.Superseded != nil {
 		_, restored := c.(*ledger.Restored)
@@ -32,12 +35,12 @@ func (x *tx) isHeldBack(c state.Command) bool {
 		*ledger.CutArchive, *ledger.Instruct, *ledger.BookBank, *ledger.StartCenter, *ledger.AcceptSettlement:
 		return h.InRecovery()
 	case *ledger.ChangeGrant:
-		return h.InRecovery() || x.IsGrantPending(c.GrantID)
+		return h.InRecovery() || payer.IsGrantPending(x, c.GrantID)
 	case *ledger.MakeMandate:
-		return h.InRecovery() || x.IsGrantPending(c.GrantID)
+		return h.InRecovery() || payer.IsGrantPending(x, c.GrantID)
 	case *ledger.MakeTopUp:
 		g := x.Grants.Get(c.GrantID)
-		return h.InRecovery() || x.IsGrantPending(c.GrantID) || g != nil && x.View().MayHaveSpent(h, string(g.Payer))
+		return h.InRecovery() || payer.IsGrantPending(x, c.GrantID) || g != nil && x.View().MayHaveSpent(h, string(g.Payer))
 	case *ledger.EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
 		return h.Stage == ledger.StageRestored || h.InRecovery() && len(h.Pending) > 0
 	case *ledger.EndMandates, *ledger.EndPeerCheck, *ledger.ImportGrants:
@@ -59,7 +62,7 @@ func (x *tx) isHeldBack(c state.Command) bool {
 	return false
 }
 
-func (x *tx) isDeadlineFrozen(d state.Deadline) bool {
+func isDeadlineFrozen(x *journal.Tx, d state.Deadline) bool {
 	h := &x.History
 	if h.IsPending(x.Self) {
 		return true
@@ -67,7 +70,7 @@ func (x *tx) isDeadlineFrozen(d state.Deadline) bool {
 	switch d.Kind {
 	case state.DuePayment:
 		p := x.Payments.Get(d.ID)
-		return p != nil && x.IsFrozen(p)
+		return p != nil && visit.IsFrozen(x, p)
 	case state.DueHold:
 		return h.IsPending(ledger.RegionOfID(d.ID))
 	case state.DueReturn:
@@ -79,15 +82,17 @@ func (x *tx) isDeadlineFrozen(d state.Deadline) bool {
 		return r != nil &&
 			slices.ContainsFunc(r.Legs, func(l refund.Leg) bool { return h.IsPending(federation.Region(l.Receiver())) })
 	case state.DuePremium:
-		return h.InRecovery() || x.IsPremiumFrozen(x.Premiums.Get(d.ID))
+		return h.InRecovery() || visit.IsPremiumFrozen(x, x.Premiums.Get(d.ID))
 	}
 	return h.InRecovery()
 }
 
 // unlessFrozen parks a deadline that has to wait. A parked deadline leaves the memory and stays in the state, so a node
 // that restarts sees it again. The mark makes that node leave it parked too, until the next thaw.
-func unlessFrozen(pass func(*tx, time.Time, state.Deadline) bool) func(*tx, time.Time, state.Deadline) bool {
-	return func(x *tx, now time.Time, d state.Deadline) bool {
+func unlessFrozen(
+	pass func(*journal.Tx, time.Time, state.Deadline) bool,
+) func(*journal.Tx, time.Time, state.Deadline) bool {
+	return func(x *journal.Tx, now time.Time, d state.Deadline) bool {
 		if !x.History.InRecovery() && len(x.History.Unsettled) == 0 {
 			return pass(x, now, d)
 		}
@@ -95,7 +100,7 @@ func unlessFrozen(pass func(*tx, time.Time, state.Deadline) bool) func(*tx, time
 		if _, parked := x.Get(mark); parked { // only a restarted node gets here, and a write would change its digest
 			return false
 		}
-		if x.isDeadlineFrozen(d) {
+		if isDeadlineFrozen(x, d) {
 			x.Set(mark, nil)
 			return false
 		}

@@ -6,6 +6,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -20,7 +21,7 @@ func TestParkedDeadlineIsTheSameAfterARestart(t *testing.T) {
 		x := m.begin()
 		m.placeRecord(x, 1, due)
 		x.History = ledger.History{Began: due, LostFrom: testStart, Unsettled: []federation.Region{"110000"}}
-		x.StoreHistory()
+		visit.StoreHistory(x)
 		if err := x.End(); err != nil {
 			t.Fatal(err)
 		}
@@ -28,8 +29,8 @@ func TestParkedDeadlineIsTheSameAfterARestart(t *testing.T) {
 		x = m.begin()
 		p := x.Payments.Get(id)
 		p.OnLegReleased(due, p.Legs[0].HoldID, true)
-		x.ActOnPayment(p, nil)
-		if err := x.End(); err != nil || x.IsFrozen(p) {
+		visit.ActOnPayment(x, p, nil)
+		if err := x.End(); err != nil || visit.IsFrozen(x, p) {
 			t.Fatal("the payment should no longer look frozen", err)
 		}
 	}
@@ -40,7 +41,7 @@ func TestParkedDeadlineIsTheSameAfterARestart(t *testing.T) {
 			if got := m.begin().Payments.Get(id).State; got != want {
 				t.Errorf("the payment is %s, want %s", got, want)
 			}
-			m.begin().Thaw()
+			visit.Thaw(m.begin())
 		}
 		if !running.txn.Equal(restarted.txn) {
 			t.Fatal("the replicas differ")

@@ -11,6 +11,9 @@ import (
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/people"
+	"gongji/gateway/internal/fsm/apply/rebuild"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -22,16 +25,16 @@ import (
 const unackedMax = 10 * visit.OutboxMax
 
 // deliverLocal handles the messages that the command sent to its own region, and those that they send.
-func (x *tx) deliverLocal(now time.Time) {
+func deliverLocal(x *journal.Tx, now time.Time) {
 	for i := 0; i < len(x.Local) && x.Err == nil; i++ {
 		m := x.Local[i]
-		x.handleMessage(now, x.Self, m.Body, &ledger.InMessage{Person: m.Persons})
+		handleMessage(x, now, x.Self, m.Body, &ledger.InMessage{Person: m.Persons})
 	}
 	x.Local = nil
 }
 
 // deliverParcels applies the numbered messages of a peer's parcels, each exactly once, and their acks.
-func (x *tx) deliverParcels(now time.Time, c *ledger.Deliver) state.Outcome {
+func deliverParcels(x *journal.Tx, now time.Time, c *ledger.Deliver) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if c.NextOffset != 0 {
 		link.NextOffset = c.NextOffset
@@ -39,19 +42,19 @@ func (x *tx) deliverParcels(now time.Time, c *ledger.Deliver) state.Outcome {
 	var newest *journal.ReceiptEntry
 	for i := range c.Parcels {
 		p := &c.Parcels[i]
-		if x.rejectUntrusted(c.Peer, p) {
+		if rejectUntrusted(x, c.Peer, p) {
 			continue // an ack under a stolen key would make this region forget what the peer does not have
 		}
-		if x.OvertakeOldNodes(now, c.Peer, link, p) {
+		if rebuild.OvertakeOldNodes(x, now, c.Peer, link, p) {
 			continue
 		}
 		if x.History.IsPending(c.Peer) { // the peer repeats what is still needed, once the lost messages are rebuilt
-			x.RecordNewEpoch(link, p.Epoch)
+			rebuild.RecordNewEpoch(x, link, p.Epoch)
 			continue
 		}
 		receipt := x.ApplyAck(now, c.Peer, link, p)
 		link.Protocol = max(link.Protocol, p.Protocol)
-		first := x.applyParcel(now, c.Peer, link, p)
+		first := applyParcel(x, now, c.Peer, link, p)
 		newest = x.NewerReceipt(c.Peer, newest, journal.NewReceipt(receipt, p, first))
 	}
 	x.KeepReceipt(c.Peer, newest)
@@ -61,9 +64,11 @@ func (x *tx) deliverParcels(now time.Time, c *ledger.Deliver) state.Outcome {
 
 // applyParcel applies the messages of one parcel and stores it as evidence under the first number that was applied,
 // which it returns: 0 for none.
-func (x *tx) applyParcel(now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel) uint64 {
+func applyParcel(
+	x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel,
+) uint64 {
 	var first uint64
-	x.RecordNewEpoch(link, p.Epoch)
+	rebuild.RecordNewEpoch(x, link, p.Epoch)
 	applied := make([]ledger.InMessage, 0, len(p.Messages))
 	for i := range p.Messages {
 		m := &p.Messages[i]
@@ -83,7 +88,7 @@ func (x *tx) applyParcel(now time.Time, peer federation.Region, link *ledger.Lin
 				first = m.Number
 			}
 			x.Links.Put(string(peer), link)
-			x.receiveMessage(now, peer, m, first)
+			receiveMessage(x, now, peer, m, first)
 			applied = append(applied, m.ForEvidence())
 		case federation.NewEpoch: // RecordNewEpoch has recorded it
 		case federation.Fork:
@@ -102,9 +107,9 @@ func (x *tx) applyParcel(now time.Time, peer federation.Region, link *ledger.Lin
 
 // receiveMessage decodes a numbered message and handles it. One that cannot be understood is stored apart and rejected,
 // and does not hold up the messages behind it.
-func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *ledger.InMessage, first uint64) {
+func receiveMessage(x *journal.Tx, now time.Time, peer federation.Region, m *ledger.InMessage, first uint64) {
 	body, err := wire.Decode(m.Body)
-	if err != nil || !ledger.IsWellFormed(body) && !x.IsPremiumMessage(body) && !x.IsLifeMessage(body) {
+	if err != nil || !ledger.IsWellFormed(body) && !visit.IsPremiumMessage(x, body) && !people.IsLifeMessage(x, body) {
 		x.ReportViolation(peer, ledger.ViolationNotUnderstood, strconv.FormatUint(m.Number, 10))
 		x.Set(state.Key(state.KeyRejected, ledger.PeerKey(peer, x.PeerLink(peer).In.Epoch, m.Number)), m.Body)
 		x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: &wirepb.Rejected{
@@ -113,64 +118,64 @@ func (x *tx) receiveMessage(now time.Time, peer federation.Region, m *ledger.InM
 		return
 	}
 	x.IndexMessage(body, ledger.MessagePlace{Peer: peer, Epoch: x.PeerLink(peer).In.Epoch, Number: m.Number}, first)
-	x.handleMessage(now, peer, body, m)
+	handleMessage(x, now, peer, body, m)
 }
 
-func (x *tx) handleMessage(now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
-	if !x.deferMessage(peer, body) {
-		x.dispatchMessage(now, peer, body, m)
+func handleMessage(x *journal.Tx, now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
+	if !deferMessage(x, peer, body) {
+		dispatchMessage(x, now, peer, body, m)
 	}
 }
 
-func (x *tx) dispatchMessage(now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
+func dispatchMessage(x *journal.Tx, now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
-		x.HandleHoldRequest(now, peer, k.HoldRequest, m)
+		payer.HandleHoldRequest(x, now, peer, k.HoldRequest, m)
 	case *wirepb.Body_HoldAnswer:
-		x.HandleHoldAnswer(now, peer, k.HoldAnswer)
+		visit.HandleHoldAnswer(x, now, peer, k.HoldAnswer)
 	case *wirepb.Body_Capture:
-		x.HandleCapture(now, peer, k.Capture)
+		payer.HandleCapture(x, now, peer, k.Capture)
 	case *wirepb.Body_Release:
-		x.HandleRelease(now, peer, k.Release)
+		payer.HandleRelease(x, now, peer, k.Release)
 	case *wirepb.Body_Outcome:
-		x.HandleOutcome(now, peer, k.Outcome)
+		visit.HandleOutcome(x, now, peer, k.Outcome)
 	case *wirepb.Body_Enquiry:
-		x.HandleEnquiry(now, peer, k.Enquiry)
+		visit.HandleEnquiry(x, now, peer, k.Enquiry)
 	case *wirepb.Body_Refund:
-		x.HandleRefund(now, peer, k.Refund)
+		payer.HandleRefund(x, now, peer, k.Refund)
 	case *wirepb.Body_RefundAnswer:
-		x.HandleRefundAnswer(peer, k.RefundAnswer)
+		visit.HandleRefundAnswer(x, peer, k.RefundAnswer)
 	case *wirepb.Body_GrantNotice:
-		x.HandleGrantNotice(peer, k.GrantNotice, m)
+		payer.HandleGrantNotice(x, peer, k.GrantNotice, m)
 	case *wirepb.Body_GrantConsent:
-		x.HandleGrantConsent(now, peer, k.GrantConsent)
+		payer.HandleGrantConsent(x, now, peer, k.GrantConsent)
 	case *wirepb.Body_MandateNotice:
-		x.HandleMandateNotice(now, peer, k.MandateNotice)
+		visit.HandleMandateNotice(x, now, peer, k.MandateNotice)
 	case *wirepb.Body_MandateResult:
-		x.HandleMandateResult(now, peer, k.MandateResult)
+		payer.HandleMandateResult(x, now, peer, k.MandateResult)
 	case *wirepb.Body_PremiumUse:
-		x.HandlePremiumUse(now, peer, k.PremiumUse)
+		visit.HandlePremiumUse(x, now, peer, k.PremiumUse)
 	case *wirepb.Body_PremiumAnswer:
-		x.HandlePremiumAnswer(now, peer, k.PremiumAnswer)
+		visit.HandlePremiumAnswer(x, now, peer, k.PremiumAnswer)
 	case *wirepb.Body_IndexWanted:
-		x.HandleIndexWanted(peer, k.IndexWanted)
+		payer.HandleIndexWanted(x, peer, k.IndexWanted)
 	case *wirepb.Body_IndexPage:
-		x.HandleIndexPage(now, peer, k.IndexPage)
+		payer.HandleIndexPage(x, now, peer, k.IndexPage)
 	case *wirepb.Body_GrantRenounced:
-		x.HandleGrantRenounced(now, peer, k.GrantRenounced.GetGrantId())
+		payer.HandleGrantRenounced(x, now, peer, k.GrantRenounced.GetGrantId())
 	case *wirepb.Body_InsuranceEnded:
-		x.HandleInsuranceEnded(now, peer, k.InsuranceEnded.GetGrantId(), k.InsuranceEnded.GetEvent())
+		payer.HandleInsuranceEnded(x, now, peer, k.InsuranceEnded.GetGrantId(), k.InsuranceEnded.GetEvent())
 	case *wirepb.Body_NewNumber:
-		x.HandleNewNumber(now, peer, k.NewNumber, m)
+		people.HandleNewNumber(x, now, peer, k.NewNumber, m)
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:
 		// An answer that decides nothing. The hold stays in doubt and asks again; a decision that the peer could not
 		// understand is sent again when the payment wakes. Both are in the evidence and in the counters.
-		x.HandleHint(peer, body.GetEnquiryAnswer().GetMoved())
+		visit.HandleHint(x, peer, body.GetEnquiryAnswer().GetMoved())
 	}
 }
 
 // resumeLink accepts a peer's new epoch, in which its numbers begin at 1 again.
-func (x *tx) resumeLink(now time.Time, c *ledger.ResumeLink) state.Outcome {
+func resumeLink(x *journal.Tx, now time.Time, c *ledger.ResumeLink) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if link.NewEpoch == 0 && link.Recovery != nil && link.Recovery.Auto != nil && link.Recovery.Auto.Followed != 0 {
 		return state.Outcome{Replay: true}
@@ -179,7 +184,7 @@ func (x *tx) resumeLink(now time.Time, c *ledger.ResumeLink) state.Outcome {
 		return state.Refuse(code.WrongState)
 	}
 	if c.OwnEpoch > link.Out.Epoch {
-		x.RestartLink(now, c.Peer, link, c.OwnEpoch)
+		rebuild.RestartLink(x, now, c.Peer, link, c.OwnEpoch)
 	}
 	link.In = federation.In{Epoch: c.Epoch}
 	link.NewEpoch = 0
@@ -188,13 +193,13 @@ func (x *tx) resumeLink(now time.Time, c *ledger.ResumeLink) state.Outcome {
 }
 
 // deliverWithoutHolds applies a peer's parcels, and declines the new holds that they ask for.
-func (x *tx) deliverWithoutHolds(now time.Time, c *ledger.DeliverWithoutHolds) state.Outcome {
+func deliverWithoutHolds(x *journal.Tx, now time.Time, c *ledger.DeliverWithoutHolds) state.Outcome {
 	x.NoRoom = true
 	defer func() { x.NoRoom = false }()
-	return x.deliverParcels(now, &c.Deliver)
+	return deliverParcels(x, now, &c.Deliver)
 }
 
-func (x *tx) updateInbox(now time.Time, c *ledger.UpdateInbox) state.Outcome {
+func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outcome {
 	if c.NextOffset < 0 || len(c.Secrets) > federation.MembersMax {
 		return state.Refuse(code.InvalidRequest)
 	}
@@ -211,7 +216,7 @@ func (x *tx) updateInbox(now time.Time, c *ledger.UpdateInbox) state.Outcome {
 
 // forgetSecrets deletes the secrets of the peers with which a changeover begins. A pair that went back has one from its
 // earlier changeover, whose date would make the new one count as finished.
-func (x *tx) forgetSecrets(old, next *federation.Directory) {
+func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatInbox {
 		return
 	}

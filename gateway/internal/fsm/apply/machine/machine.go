@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/record"
 )
@@ -14,7 +15,7 @@ import (
 type Machine struct {
 	*ledger.Ledger
 
-	x         *tx
+	x         *journal.Tx
 	publisher ledger.Publisher
 }
 
@@ -51,8 +52,8 @@ func (m *Machine) Apply(txn consensus.Txn, c consensus.Command) ([]byte, error) 
 	default:
 		deadlines.Fire(x.State, x)
 	}
-	out := x.applyCommand(c.Stamp, cmd)
-	x.deliverLocal(c.Stamp)
+	out := applyCommand(x, c.Stamp, cmd)
+	deliverLocal(x, c.Stamp)
 	if err := x.End(); err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (m *Machine) Applied(index uint64) {
 // Reset reads from the state again what is kept in memory. It returns ledger.ErrOtherAccounts if the
 // region's accounts are not where this node, by its configuration, looks for them.
 func (m *Machine) Reset(r consensus.Reader) error {
-	if err := m.x.reset(r); err != nil {
+	if err := reset(m.x, r); err != nil {
 		return err
 	}
 	m.publishInForce()

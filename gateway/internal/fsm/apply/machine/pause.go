@@ -10,18 +10,21 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // storePauses takes a list that nobody else has: the one before is still read through InForce.
-func (x *tx) storePauses(list []ledger.Pause) state.Outcome {
+func storePauses(x *journal.Tx, list []ledger.Pause) state.Outcome {
 	x.Pauses, x.InForceChanged = list, true
 	x.Store(state.KeyMeta, ledger.MetaPauses, &ledger.PausesRecord{List: list})
 	return state.Outcome{}
 }
 
-func (x *tx) pauseRegion(now time.Time, c *ledger.Pause) state.Outcome {
+func pauseRegion(x *journal.Tx, now time.Time, c *ledger.Pause) state.Outcome {
 	if slices.ContainsFunc(x.Pauses, func(p ledger.Pause) bool { return p.Region == c.Region }) {
 		return state.Outcome{Replay: true}
 	}
@@ -36,10 +39,10 @@ func (x *tx) pauseRegion(now time.Time, c *ledger.Pause) state.Outcome {
 		}
 	}
 	c.Since = now
-	return x.storePauses(append(slices.Clone(x.Pauses), *c))
+	return storePauses(x, append(slices.Clone(x.Pauses), *c))
 }
 
-func (x *tx) reopenRegion(_ time.Time, c *ledger.Reopen) state.Outcome {
+func reopenRegion(x *journal.Tx, _ time.Time, c *ledger.Reopen) state.Outcome {
 	at := slices.IndexFunc(x.Pauses, func(p ledger.Pause) bool { return p.Region == c.Region && p.Since.Equal(c.Since) })
 	if at < 0 {
 		return state.Outcome{
@@ -47,10 +50,10 @@ func (x *tx) reopenRegion(_ time.Time, c *ledger.Reopen) state.Outcome {
 			DetailZH: "该次暂停已结束，请用 gateway pause list 查看。",
 		}
 	}
-	return x.storePauses(slices.Delete(slices.Clone(x.Pauses), at, at+1))
+	return storePauses(x, slices.Delete(slices.Clone(x.Pauses), at, at+1))
 }
 
-func (x *tx) askAgain(now time.Time, c *ledger.AskAgain) state.Outcome {
+func askAgain(x *journal.Tx, now time.Time, c *ledger.AskAgain) state.Outcome {
 	h := x.Holds.Get(c.HoldID)
 	if h == nil {
 		return state.Outcome{
@@ -65,12 +68,12 @@ func (x *tx) askAgain(now time.Time, c *ledger.AskAgain) state.Outcome {
 		}
 	}
 	h.WakeAt, h.Wait = now, hold.EnquiryWait
-	x.RunHoldActions(now, h, h.Expire(now))
+	payer.RunHoldActions(x, now, h, h.Expire(now))
 	return state.Outcome{ID: h.ID}
 }
 
 // retryRefund never revives a refund that has failed: its platform was told so, and may have paid in cash.
-func (x *tx) retryRefund(now time.Time, c *ledger.RetryRefund) state.Outcome {
+func retryRefund(x *journal.Tx, now time.Time, c *ledger.RetryRefund) state.Outcome {
 	var tell []int
 	if r := x.Refunds.Get(c.RefundID); r != nil && !r.State().Final() {
 		for i := range r.Legs {
@@ -78,7 +81,7 @@ func (x *tx) retryRefund(now time.Time, c *ledger.RetryRefund) state.Outcome {
 				tell = append(tell, i)
 			}
 		}
-		x.ActOnRefund(r, tell)
+		visit.ActOnRefund(x, r, tell)
 	}
 	open := len(tell) > 0
 	holds, err := x.View().HoldsOf(ledger.PaymentOfRefund(c.RefundID))
@@ -86,7 +89,7 @@ func (x *tx) retryRefund(now time.Time, c *ledger.RetryRefund) state.Outcome {
 	for _, h := range holds {
 		if r := x.Returns.Get(ledger.ReturnKey(h.ID, c.RefundID)); r != nil && !r.State.Final() {
 			r.WakeAt, r.Wait, open = now, refund.CallWait, true
-			x.RunReturnActions(now, x.Holds.Get(h.ID), r, r.Expire(now))
+			payer.RunReturnActions(x, now, x.Holds.Get(h.ID), r, r.Expire(now))
 		}
 	}
 	if !open {

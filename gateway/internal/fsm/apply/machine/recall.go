@@ -14,6 +14,12 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/aging"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/people"
+	"gongji/gateway/internal/fsm/apply/rebuild"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -22,7 +28,7 @@ const waitingBodyMax = 2 << 10 // bytes of one message, which is more than its k
 
 // findNeededRecord returns the letter and id of the record that a message's handler reads. The id is empty if there is
 // none, or if the peer may not name it.
-func (x *tx) findNeededRecord(peer federation.Region, body *wirepb.Body) (byte, string) {
+func findNeededRecord(x *journal.Tx, peer federation.Region, body *wirepb.Body) (byte, string) {
 	switch body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest, *wirepb.Body_Capture, *wirepb.Body_Release, *wirepb.Body_Refund:
 		id := body.GetHoldRequest().GetHoldId() + body.GetCapture().GetHoldId() + body.GetRelease().GetHoldId() +
@@ -41,12 +47,12 @@ func (x *tx) findNeededRecord(peer federation.Region, body *wirepb.Body) (byte, 
 
 // deferMessage makes a message wait if its record may be archived, and reports whether it has. It stores the message
 // encoded again, so a new field in one of these kinds would change what older nodes store: see wire.SetRefundTag.
-func (x *tx) deferMessage(peer federation.Region, body *wirepb.Body) bool {
+func deferMessage(x *journal.Tx, peer federation.Region, body *wirepb.Body) bool {
 	if x.ArchivedBefore.IsZero() {
 		return false
 	}
-	letter, id := x.findNeededRecord(peer, body)
-	if !x.MayHaveLeft(letter, id) {
+	letter, id := findNeededRecord(x, peer, body)
+	if !visit.MayHaveLeft(x, letter, id) {
 		return false
 	}
 	if body.GetPremiumAnswer() != nil { // a restore repeats one for each premium, and a finished payment ignores it
@@ -58,13 +64,13 @@ func (x *tx) deferMessage(peer federation.Region, body *wirepb.Body) bool {
 		}}}
 	}
 	if data := wire.Encode(body); len(data) > waitingBodyMax ||
-		!x.AddWaiting(letter, id, ledger.WaitingItem{Peer: peer, Body: data}) {
+		!rebuild.AddWaiting(x, letter, id, ledger.WaitingItem{Peer: peer, Body: data}) {
 		x.CountPeerCost(peer)
 	}
 	return true
 }
 
-func (x *tx) recall(now time.Time, c *ledger.Recall) state.Outcome {
+func recall(x *journal.Tx, now time.Time, c *ledger.Recall) state.Outcome {
 	if x.History.Stage == ledger.StageRestored { // like a delivery, it can send messages
 		return state.Refuse(code.RegionRecovering)
 	}
@@ -77,17 +83,17 @@ func (x *tx) recall(now time.Time, c *ledger.Recall) state.Outcome {
 		if c.Proof.Archive <= x.Deletion().Through.Payments { // its persons may be deleted too
 			return state.Refuse(code.PaymentDeleted)
 		}
-		if why := x.checkProof(c.Key, c.Proof); why != "" {
+		if why := checkProof(x, c.Key, c.Proof); why != "" {
 			return state.Refuse(why)
 		}
-		x.restoreBundle(c.Proof)
+		restoreBundle(x, c.Proof)
 	}
-	x.handleWaiting(now, c.Key, present || c.Proof != nil)
+	handleWaiting(x, now, c.Key, present || c.Proof != nil)
 	return state.Outcome{Replay: present}
 }
 
 // checkProof returns why a bundle may not enter the state. Only its newest version may, so that no refund is forgotten.
-func (x *tx) checkProof(key []byte, p *ledger.BundleProof) code.Code {
+func checkProof(x *journal.Tx, key []byte, p *ledger.BundleProof) code.Code {
 	a := state.Load[ledger.PaymentArchive](x.State, state.KeyPaymentArchive, ledger.PaymentArchiveKey(p.Archive))
 	if a == nil || !p.IsIn(x.Config.Hash, a) ||
 		!slices.ContainsFunc(p.Bundle.RecallKeys(), func(k []byte) bool { return bytes.Equal(k, key) }) {
@@ -103,37 +109,37 @@ func (x *tx) checkProof(key []byte, p *ledger.BundleProof) code.Code {
 	return ""
 }
 
-func (x *tx) restoreBundle(p *ledger.BundleProof) {
+func restoreBundle(x *journal.Tx, p *ledger.BundleProof) {
 	for _, r := range p.Bundle.Rows {
 		x.Set(r.Key, r.Value)
 	}
-	x.CountBundle(&p.Bundle, 1)
-	x.Outdate(&p.Bundle, p.Archive)
-	x.FollowMerge(p.Bundle.Rows[0].Key)
+	aging.CountBundle(x, &p.Bundle, 1)
+	aging.Outdate(x, &p.Bundle, p.Archive)
+	people.FollowMerge(x, p.Bundle.Rows[0].Key)
 }
 
 // handleWaiting handles what has waited for a record. If no archive has the record, the peer gets the response for an
 // unknown one. Nothing of that is stored, so that it can never hide an archived record.
-func (x *tx) handleWaiting(now time.Time, key []byte, found bool) {
+func handleWaiting(x *journal.Tx, now time.Time, key []byte, found bool) {
 	w := state.Load[ledger.WaitingRecord](x.State, state.KeyPaymentArchive, ledger.PartWaiting+string(key))
 	if w == nil {
 		return
 	}
 	x.Delete(state.Key(state.KeyPaymentArchive, ledger.PartWaiting+string(key)))
 	id := string(key[1:])
-	x.ResolveAlarm(now, &ledger.ResolveAlarm{
+	payer.ResolveAlarm(x, now, &ledger.ResolveAlarm{
 		What: ledger.AlarmArchiveNeeded, ID: id, Reason: "the archive was read", By: ledger.ByGateway,
 	})
 	for _, item := range w.Items {
 		switch body, err := wire.Decode(item.Body); {
 		case item.Refund != nil && key[0] == state.KeyHold:
-			x.RebuildReturn(item.Peer, item.Refund)
+			payer.RebuildReturn(x, item.Peer, item.Refund)
 		case item.Refund != nil:
-			x.RebuildRefund(item.Peer, item.Refund)
+			rebuild.RebuildRefund(x, item.Peer, item.Refund)
 		case item.Claim != nil:
-			x.AcceptRefundClaim(item.Peer, item.Claim)
+			rebuild.AcceptRefundClaim(x, item.Peer, item.Claim)
 		case err == nil:
-			x.dispatchMessage(now, item.Peer, body, new(ledger.InMessage))
+			dispatchMessage(x, now, item.Peer, body, new(ledger.InMessage))
 		}
 		if !found && key[0] == state.KeyHold {
 			x.Holds.Put(id, nil)

@@ -7,6 +7,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -33,7 +35,7 @@ func canSign(d *federation.Directory, r federation.Region) bool {
 
 // putHoldsInDoubt begins to put the open holds of members in doubt that had a valid signing key in the old
 // directory and have none in the new one: they cannot decide any more.
-func (x *tx) putHoldsInDoubt(now time.Time, before, after *federation.Directory) {
+func putHoldsInDoubt(x *journal.Tx, now time.Time, before, after *federation.Directory) {
 	if before == nil {
 		return
 	}
@@ -52,14 +54,14 @@ func (x *tx) putHoldsInDoubt(now time.Time, before, after *federation.Directory)
 }
 
 // expireDoubt checks the next page of holds, and reports whether the deadline was still the record's own.
-func (x *tx) expireDoubt(now time.Time, item state.Deadline) bool {
+func expireDoubt(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	d := state.Load[ledger.DoubtRecord](x.State, state.KeyDoubt, item.ID)
 	if d == nil || !d.Due.Equal(item.At) {
 		return false
 	}
 	x.SetDeadline(state.DueDoubt, item.ID, &d.Due, time.Time{})
 	if x.Directory == nil || !canSign(x.Directory, federation.Region(item.ID)) {
-		if x.putHoldPageInDoubt(now, item.ID, d) {
+		if putHoldPageInDoubt(x, now, item.ID, d) {
 			x.SetDeadline(state.DueDoubt, item.ID, &d.Due, now.Add(doubtPageWait))
 		}
 	}
@@ -68,7 +70,7 @@ func (x *tx) expireDoubt(now time.Time, item state.Deadline) bool {
 }
 
 // putHoldPageInDoubt puts the open holds of one page in doubt, and reports whether there are more pages.
-func (x *tx) putHoldPageInDoubt(now time.Time, origin string, d *ledger.DoubtRecord) bool {
+func putHoldPageInDoubt(x *journal.Tx, now time.Time, origin string, d *ledger.DoubtRecord) bool {
 	page := state.Keys(x.Txn, state.Key(state.KeyHold, "h-"+origin+"-"), d.After, doubtPage)
 	for _, id := range page {
 		d.After = id
@@ -77,7 +79,7 @@ func (x *tx) putHoldPageInDoubt(now time.Time, origin string, d *ledger.DoubtRec
 			continue
 		}
 		h.OnOriginRevoked(now)
-		x.RunHoldActions(now, h, nil)
+		payer.RunHoldActions(x, now, h, nil)
 		d.Found++
 	}
 	return len(page) == doubtPage

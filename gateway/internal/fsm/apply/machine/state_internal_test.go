@@ -14,6 +14,9 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -54,7 +57,7 @@ func (m *machine) reset() {
 }
 
 // begin returns the ledger with its state, for a command that a test makes by hand.
-func (m *machine) begin() *tx {
+func (m *machine) begin() *journal.Tx {
 	m.l.x.Begin(m.txn, testStart)
 	return m.l.x
 }
@@ -77,14 +80,14 @@ func newPayment(n int, within time.Duration, offers ...ledger.Offer) *ledger.Cre
 }
 
 // placeRecord puts a payment with a placed leg into the state, due at a time.
-func (m *machine) placeRecord(x *tx, n int, due time.Time) {
+func (m *machine) placeRecord(x *journal.Tx, n int, due time.Time) {
 	p := &ledger.PaymentRecord{Payment: payment.Payment{
 		ID: fmt.Sprintf("p-310000-%04d", n), State: payment.Held, Amount: 100, Held: 100, DecideBy: due,
 		Legs: []payment.Leg{{
 			HoldID: fmt.Sprintf("h-310000-%04d-1", n), Region: "110000", State: payment.LegPlaced, Asked: 100, Amount: 100,
 		}},
 	}}
-	x.ActOnPayment(p, nil)
+	visit.ActOnPayment(x, p, nil)
 }
 
 // TestPassedOverDoNotCount: a node with a long memory has deadlines in it that no longer stand. It fires what a
@@ -105,9 +108,9 @@ func TestPassedOverDoNotCount(t *testing.T) {
 			if code != "" {
 				t.Fatal(code)
 			}
-			x.ActOnPayment(p, effects)
+			visit.ActOnPayment(x, p, effects)
 			p.OnLegCaptured(p.Legs[0].HoldID, 100)
-			x.ActOnPayment(p, nil)
+			visit.ActOnPayment(x, p, nil)
 		}
 		if err := x.End(); err != nil {
 			t.Fatal(err)
@@ -196,8 +199,8 @@ func TestLimitsUnderflow(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	x := m.begin()
-	x.AddUse("key", 5)
-	x.AddUse("key", -6)
+	payer.AddUse(x, "key", 5)
+	payer.AddUse(x, "key", -6)
 	if x.End() == nil {
 		t.Error("a limit's use is below zero")
 	}

@@ -1,6 +1,6 @@
 package machine
 
-// This file joins the packages that write into one transaction.
+// This file creates the transaction, loads what it keeps in memory, and passes each command to its handler.
 
 import (
 	"time"
@@ -8,10 +8,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
-	"gongji/gateway/internal/fsm/apply/aging"
-	"gongji/gateway/internal/fsm/apply/closing"
 	"gongji/gateway/internal/fsm/apply/journal"
-	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/people"
 	"gongji/gateway/internal/fsm/apply/rebuild"
 	"gongji/gateway/internal/fsm/apply/visit"
@@ -19,44 +16,18 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// Each package calls its transaction Tx. These names let one struct embed them all.
-type (
-	payerTx   = payer.Tx
-	peopleTx  = people.Tx
-	visitTx   = visit.Tx
-	closingTx = closing.Tx
-	agingTx   = aging.Tx
-	rebuildTx = rebuild.Tx
-)
-
-// tx is the ledger with the command that is being applied to it. All of its parts share one journal.Tx.
-type tx struct {
-	*payerTx
-	*peopleTx
-	*visitTx
-	*closingTx
-	*agingTx
-	*rebuildTx
-}
-
-func newTx(cfg ledger.Config) *tx {
-	x := new(tx)
-	x.payerTx = &payer.Tx{Tx: journal.New(cfg, x.applyCommand)}
-	x.peopleTx = &people.Tx{Tx: x.payerTx}
-	x.visitTx = &visit.Tx{Tx: x.payerTx}
-	x.closingTx = &closing.Tx{Tx: x.visitTx}
-	x.agingTx = &aging.Tx{Tx: x.visitTx}
-	x.rebuildTx = &rebuild.Tx{Tx: x.visitTx}
-
-	// These are the only calls from a package to one that it does not build on.
-	x.DeliverLocal = x.deliverLocal
-	x.payerTx.RegisterLostPremiums = x.rebuildTx.RegisterLostPremiums
-	x.peopleTx.MergePremiums = x.visitTx.MergePremiums
+// newTx creates the transaction that all commands of a region use, one after another.
+func newTx(cfg ledger.Config) *journal.Tx {
+	var x *journal.Tx
+	x = journal.New(cfg, func(now time.Time, c state.Command) state.Outcome { return applyCommand(x, now, c) })
+	x.DeliverLocal = func(now time.Time) { deliverLocal(x, now) }
+	x.RegisterLostPremiums = func(rec *ledger.IndexRecord) { rebuild.RegisterLostPremiums(x, rec) }
+	x.MergePremiums = func(from, to string) { visit.MergePremiums(x, from, to) }
 	return x
 }
 
 // reset reads what is kept in memory from another state.
-func (x *tx) reset(r consensus.Reader) error {
+func reset(x *journal.Tx, r consensus.Reader) error {
 	format, err := ledger.ReadFormat(r)
 	if err != nil {
 		return err
@@ -91,24 +62,24 @@ func (x *tx) reset(r consensus.Reader) error {
 	return err
 }
 
-func (x *tx) applyCommand(now time.Time, c state.Command) state.Outcome {
+func applyCommand(x *journal.Tx, now time.Time, c state.Command) state.Outcome {
 	if x.HasStaleKeys(c) {
 		return state.Refuse(ledger.CodeStaleKeys)
 	}
-	if x.isHeldBack(c) {
+	if isHeldBack(x, c) {
 		return state.Refuse(code.RegionRecovering)
 	}
 	return handlers.Apply(x, now, c)
 }
 
 // tick deletes a few old requests; the deadlines that have passed were handled before it.
-func (x *tx) tick(now time.Time, _ *ledger.Tick) state.Outcome {
-	x.ForgetOldRequests(now)
+func tick(x *journal.Tx, now time.Time, _ *ledger.Tick) state.Outcome {
+	people.ForgetOldRequests(x, now)
 	return state.Outcome{}
 }
 
 // recordLeader records who leads, and deletes the oldest such record beyond LeadersMax.
-func (x *tx) recordLeader(now time.Time, c *ledger.LeaderNote) state.Outcome {
+func recordLeader(x *journal.Tx, now time.Time, c *ledger.LeaderNote) state.Outcome {
 	if c.Node == "" || len(c.Node) > ledger.TextMax {
 		return state.Refuse(code.InvalidRequest)
 	}

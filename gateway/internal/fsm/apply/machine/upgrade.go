@@ -8,11 +8,14 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/closing"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.Outcome {
+func registerPlatform(x *journal.Tx, now time.Time, c *access.RegisterPlatform) state.Outcome {
 	c.KeepsFor = x.MaskNewFlag(c.KeepsFor)
 	if d := c.Platform.National; d != nil && x.Format < ledger.FormatWallet {
 		d.Switches = nil // An older node does not see them.
@@ -20,12 +23,12 @@ func (x *tx) registerPlatform(now time.Time, c *access.RegisterPlatform) state.O
 	return x.RegisterPlatform(now, c)
 }
 
-func (x *tx) putOperator(now time.Time, c *access.PutOperator) state.Outcome {
+func putOperator(x *journal.Tx, now time.Time, c *access.PutOperator) state.Outcome {
 	return x.PutOperator(now, c, x.Format >= ledger.FormatOwnCard)
 }
 
 // upgradeFormat goes through the requests, since only they say which platform has made a grant.
-func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
+func upgradeFormat(x *journal.Tx, _ time.Time, c *ledger.Upgrade) state.Outcome {
 	f, err := ledger.ReadFormat(x.Txn)
 	if err = errors.Join(err, ledger.CheckFormat(c.Format)); err != nil {
 		x.Fail(err)
@@ -35,9 +38,9 @@ func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
 		return state.Refuse(code.InvalidRequest)
 	}
 	if f.Done && f.Format >= c.Format {
-		return state.Outcome{Replay: x.convertForRoutine() && x.RegisterOldPremiums() && x.convertKeys()}
+		return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && convertKeys(x)}
 	}
-	x.prepareFormats(f.Format, c.Format)
+	prepareFormats(x, f.Format, c.Format)
 	f.Format = max(f.Format, c.Format)
 	x.Format, x.InForceChanged = f.Format, true
 	if x.Format >= ledger.FormatHistory {
@@ -48,27 +51,27 @@ func (x *tx) upgradeFormat(_ time.Time, c *ledger.Upgrade) state.Outcome {
 		keys := state.Keys(x.Txn, []byte{state.KeyRequest}, f.After, ledger.PageMax)
 		for _, key := range keys {
 			if r := x.Requests.Get(key); r != nil {
-				x.convertResult(state.SplitKey([]byte(key))[0], r)
+				convertResult(x, state.SplitKey([]byte(key))[0], r)
 			}
 			f.After = key
 		}
-		f.Done = len(keys) < ledger.PageMax && x.CountOldMovements()
+		f.Done = len(keys) < ledger.PageMax && closing.CountOldMovements(x)
 	}
 	x.Store(state.KeyMeta, ledger.MetaFormat, &f)
-	return state.Outcome{Replay: x.convertForRoutine() && x.RegisterOldPremiums() && f.Done && x.convertKeys()}
+	return state.Outcome{Replay: convertForRoutine(x) && visit.RegisterOldPremiums(x) && f.Done && convertKeys(x)}
 }
 
 // prepareFormats runs the first step of each format that an upgrade reaches.
-func (x *tx) prepareFormats(from, to int) {
+func prepareFormats(x *journal.Tx, from, to int) {
 	reaches := func(format int) bool { return from < format && to >= format }
 	if reaches(ledger.FormatInbox) {
-		x.IndexOpenDays()
+		closing.IndexOpenDays(x)
 	}
 	if reaches(ledger.FormatRoutine) {
 		x.RestartGrouping()
 	}
 	if reaches(ledger.FormatCenter) {
-		x.AwaitFirstList()
+		closing.AwaitFirstList(x)
 	}
 	if reaches(ledger.FormatCorrections) {
 		x.PacesEnds = true
@@ -77,7 +80,7 @@ func (x *tx) prepareFormats(from, to int) {
 }
 
 // convertResult converts what a request has made or changed. A second time it changes nothing.
-func (x *tx) convertResult(platform string, r *ledger.RequestRecord) {
+func convertResult(x *journal.Tx, platform string, r *ledger.RequestRecord) {
 	switch r.Result {
 	case ledger.RequestResultPayment:
 		if p := x.Payments.Get(r.ID); p != nil && p.Listing == nil {

@@ -6,6 +6,8 @@ package machine
 
 import (
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -13,10 +15,10 @@ import (
 // oldKeys is a range of keys, and the conversion of one of them. The key is handed over without its letter.
 type oldKeys struct {
 	lo, hi  string
-	convert func(x *tx, key string)
+	convert func(x *journal.Tx, key string)
 }
 
-func keysUnder(letter byte, part string, convert func(*tx, string)) oldKeys {
+func keysUnder(letter byte, part string, convert func(*journal.Tx, string)) oldKeys {
 	prefix := state.Key(letter, part)
 	return oldKeys{string(prefix), string(state.PrefixEnd(prefix)), convert}
 }
@@ -24,17 +26,17 @@ func keysUnder(letter byte, part string, convert func(*tx, string)) oldKeys {
 // listOldKeys lists the ranges in ascending order.
 func listOldKeys() []oldKeys {
 	return []oldKeys{
-		keysUnder(state.KeyPairMovement, "", (*tx).convertMovement),
-		keysUnder(state.KeyPairDay, ledger.PartSum, (*tx).FoldSum),
-		keysUnder(state.KeyDayList, string(ledger.ListPayments), (*tx).convertDayEntry),
-		{string(state.KeyBill), string(state.KeyBill) + ledger.BillMark, (*tx).convertBill},
-		{string(state.KeyDeadline), state.OpenDeadlines, (*tx).ConvertDeadline},
-		keysUnder(state.KeyByBill, "", (*tx).convertBillIndex),
+		keysUnder(state.KeyPairMovement, "", convertMovement),
+		keysUnder(state.KeyPairDay, ledger.PartSum, (*journal.Tx).FoldSum),
+		keysUnder(state.KeyDayList, string(ledger.ListPayments), convertDayEntry),
+		{string(state.KeyBill), string(state.KeyBill) + ledger.BillMark, convertBill},
+		{string(state.KeyDeadline), state.OpenDeadlines, (*journal.Tx).ConvertDeadline},
+		keysUnder(state.KeyByBill, "", convertBillIndex),
 	}
 }
 
 // convertKeys looks at no more than PageMax keys, and reports whether none is left.
-func (x *tx) convertKeys() bool {
+func convertKeys(x *journal.Tx) bool {
 	if x.Layout != state.LayoutMixed {
 		return true
 	}
@@ -44,7 +46,7 @@ func (x *tx) convertKeys() bool {
 	left := ledger.PageMax
 	for _, old := range listOldKeys() {
 		old.lo = max(old.lo, f.After+"\x00")
-		left -= x.convertRange(old, left, &f)
+		left -= convertRange(x, old, left, &f)
 	}
 	if f.Done = left > 0; f.Done {
 		x.Layout, f.After = state.LayoutNew, ""
@@ -54,7 +56,7 @@ func (x *tx) convertKeys() bool {
 }
 
 // convertRange converts up to limit keys, moves the cursor past them, and returns their number.
-func (x *tx) convertRange(old oldKeys, limit int, f *ledger.FormatRecord) int {
+func convertRange(x *journal.Tx, old oldKeys, limit int, f *ledger.FormatRecord) int {
 	var keys []string
 	if old.lo < old.hi && limit > 0 {
 		x.Scan([]byte(old.lo), []byte(old.hi), func(key, _ []byte) bool {
@@ -70,7 +72,7 @@ func (x *tx) convertRange(old oldKeys, limit int, f *ledger.FormatRecord) int {
 }
 
 // convertMovement deletes a key only if the movement is really found without it.
-func (x *tx) convertMovement(key string) {
+func convertMovement(x *journal.Tx, key string) {
 	m := state.Load[ledger.PairMovement](x.State, state.KeyPairMovement, key)
 	cut := len(key) - len(x.Self)
 	if m == nil || cut < 0 {
@@ -84,25 +86,26 @@ func (x *tx) convertMovement(key string) {
 	}
 }
 
-func (x *tx) convertDayEntry(key string) {
+func convertDayEntry(x *journal.Tx, key string) {
 	if e := state.Load[ledger.DayEntry](x.State, state.KeyDayList, key); e != nil &&
 		ledger.IsListedByID(x.Self, e.ID, e.At) {
 		x.Delete(state.Key(state.KeyDayList, key))
 	}
 }
 
-func (x *tx) convertBill(key string) {
+func convertBill(x *journal.Tx, key string) {
 	if parts := state.SplitKey([]byte(key)); len(parts) == 2 {
-		x.KeepBill(parts[0], parts[1], x.FindBill(parts[0], parts[1]))
+		visit.KeepBill(x, parts[0], parts[1], visit.FindBill(x, parts[0], parts[1]))
 	}
 }
 
-func (x *tx) convertBillIndex(key string) {
+func convertBillIndex(x *journal.Tx, key string) {
 	parts := state.SplitKey([]byte(key))
 	if len(parts) != 2 || len(parts[1]) <= ledger.DateBytes {
 		return
 	}
-	if p := x.Payments.Get(parts[1][ledger.DateBytes:]); p != nil && p.Bill.ID == parts[0] && x.NameInBill(p, parts[1]) {
+	p := x.Payments.Get(parts[1][ledger.DateBytes:])
+	if p != nil && p.Bill.ID == parts[0] && visit.NameInBill(x, p, parts[1]) {
 		x.Delete(state.Key(state.KeyByBill, key))
 	}
 }

@@ -7,19 +7,21 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // listRoutineSteps lists the ranges that are left after a key. Each range has its own letter.
-func (x *tx) listRoutineSteps(after string) []oldKeys {
+func listRoutineSteps(x *journal.Tx, after string) []oldKeys {
 	steps := []oldKeys{
-		keysUnder(state.KeyHold, "", (*tx).doubtOldHold),
-		keysUnder(state.KeyCover, "", (*tx).doubtOldWallet),
-		keysUnder(state.KeyGrant, "", (*tx).continueOldGrant),
-		keysUnder(state.KeyRecovery, ledger.PartLost, (*tx).relistLostPayment),
-		keysUnder(state.KeyBill, ledger.BillMark, (*tx).listOldPadding), // convertBill lists those with older keys
+		keysUnder(state.KeyHold, "", doubtOldHold),
+		keysUnder(state.KeyCover, "", doubtOldWallet),
+		keysUnder(state.KeyGrant, "", continueOldGrant),
+		keysUnder(state.KeyRecovery, ledger.PartLost, relistLostPayment),
+		keysUnder(state.KeyBill, ledger.BillMark, listOldPadding), // convertBill lists those with older keys
 	}
 	switch {
 	case after != "":
@@ -32,14 +34,14 @@ func (x *tx) listRoutineSteps(after string) []oldKeys {
 }
 
 // convertForRoutine looks at no more than PageMax keys, and reports whether none is left.
-func (x *tx) convertForRoutine() bool {
+func convertForRoutine(x *journal.Tx) bool {
 	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaRoutine)
 	if x.Fail(err); x.Format < ledger.FormatRoutine || f.Done {
 		return true
 	}
 	left := ledger.PageMax
-	for _, step := range x.listRoutineSteps(f.After) {
-		left -= x.convertRange(step, left, &f)
+	for _, step := range listRoutineSteps(x, f.After) {
+		left -= convertRange(x, step, left, &f)
 	}
 	if f.Done = left > 0; f.Done {
 		f.After = ""
@@ -49,40 +51,41 @@ func (x *tx) convertForRoutine() bool {
 }
 
 // doubtOldHold also opens a resolved alarm again, because wallets now withhold money for the hold.
-func (x *tx) doubtOldHold(id string) {
+func doubtOldHold(x *journal.Tx, id string) {
 	h := x.Holds.Get(id)
 	if h == nil || !h.IsUnattributed() {
 		return
 	}
 	var d ledger.HoldDoubt
-	if x.CountDoubt(h, &d); d.Counted.Used > d.Counted.Open {
+	if payer.CountDoubt(x, h, &d); d.Counted.Used > d.Counted.Open {
 		x.OpenAlarm(&ledger.AlarmRecord{
 			What: ledger.AlarmUnattributed, ID: id, Peer: ledger.RegionOfID(id), Amount: d.Counted.Used,
 		})
 	}
-	x.TrackDoubt(h, nil)
+	payer.TrackDoubt(x, h, nil)
 }
 
 // doubtOldWallet doubts all that is left, because an older format has not kept what the core system held. A wallet that
 // has needed no new backing hold since its first recovery had no gap.
-func (x *tx) doubtOldWallet(id string) {
+func doubtOldWallet(x *journal.Tx, id string) {
 	c, g := x.Covers.Get(id), x.Grants.Get(id)
-	if c == nil || g == nil || g.Status.Final() || !g.CreatedAt.Before(x.History.Began) || x.FindWalletDoubt(id) != nil {
+	if c == nil || g == nil || g.Status.Final() || !g.CreatedAt.Before(x.History.Began) ||
+		payer.FindWalletDoubt(x, id) != nil {
 		return
 	}
 	isNew := func(h ledger.CoverHold) bool { return h.Number > payer.CoverNumberSkip }
 	switch d := (&ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: id}, Gap: g.Reserve.Left}); {
 	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):
-	case x.ReadDoubtTotal().Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
+	case payer.ReadDoubtTotal(x).Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
 	case x.History.IsPending(x.Self): // measureGaps withholds the money
-		x.KeepWalletDoubt(d)
+		payer.KeepWalletDoubt(x, d)
 	default:
-		x.Withhold(g, d)
+		payer.Withhold(x, g, d)
 	}
 }
 
 // continueOldGrant handles a grant that may repeat a lost one, and that was created before the upgrade.
-func (x *tx) continueOldGrant(id string) {
+func continueOldGrant(x *journal.Tx, id string) {
 	g := x.Grants.Get(id)
 	if g == nil {
 		return
@@ -90,21 +93,21 @@ func (x *tx) continueOldGrant(id string) {
 	if len(x.History.Unsettled) > 0 && g.CreatedAt.After(x.History.LostFrom) {
 		x.Set(payer.RemadeKey(id), []byte(id))
 	}
-	x.BookNamedHolds(g)
-	x.DoubtLaterWallet(g)
+	payer.BookNamedHolds(x, g)
+	payer.DoubtLaterWallet(x, g)
 }
 
-func (x *tx) relistLostPayment(key string) {
+func relistLostPayment(x *journal.Tx, key string) {
 	if p := x.Payments.Get(ledger.LastPart(key[len(ledger.PartLost):])); p != nil && p.Recovery != nil && p.Recovery.Lost {
-		x.Set(x.LostKey(p), nil)
-		x.NoteLostBill(p, ledger.BillTagOf(p.ID))
-		x.ListByAmount(p)
+		x.Set(visit.LostKey(x, p), nil)
+		visit.NoteLostBill(x, p, ledger.BillTagOf(p.ID))
+		visit.ListByAmount(x, p)
 	}
 }
 
-func (x *tx) listOldPadding(key string) {
+func listOldPadding(x *journal.Tx, key string) {
 	if parts := state.SplitKey([]byte(key[len(ledger.BillMark):])); len(parts) == 2 &&
 		parts[0] != strings.TrimSpace(parts[0]) {
-		x.ListPaddedBill(parts[1], parts[0], x.FindBill(parts[1], parts[0]).Used > 0)
+		visit.ListPaddedBill(x, parts[1], parts[0], visit.FindBill(x, parts[1], parts[0]).Used > 0)
 	}
 }

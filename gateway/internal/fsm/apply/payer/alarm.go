@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -19,7 +20,7 @@ func ReportedAlarmKey(parts ...string) []byte {
 }
 
 // ResolveAlarm closes an open money alarm with the operator's reason.
-func (x *Tx) ResolveAlarm(now time.Time, c *ledger.ResolveAlarm) state.Outcome {
+func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Outcome {
 	if strings.TrimSpace(c.Reason) == "" {
 		return state.Outcome{
 			Code: code.InvalidRequest, Field: "reason", Detail: "Give a reason that describes what was done about the money.",
@@ -41,15 +42,15 @@ func (x *Tx) ResolveAlarm(now time.Time, c *ledger.ResolveAlarm) state.Outcome {
 			DetailZH: "该告警已由 " + a.By + " 处理，请用 gateway alarms show 查看。",
 		}
 	}
-	x.markResolved(now, a, c.By, c.Reason)
+	markResolved(x, now, a, c.By, c.Reason)
 	if a.What == ledger.AlarmGrantsEnding {
-		x.approveWithheldEnds()
+		approveWithheldEnds(x)
 	}
-	x.noteResolved(a)
+	noteResolved(x, a)
 	return state.Outcome{ID: a.ID}
 }
 
-func (x *Tx) markResolved(now time.Time, a *ledger.AlarmRecord, by, reason string) {
+func markResolved(x *journal.Tx, now time.Time, a *ledger.AlarmRecord, by, reason string) {
 	x.Delete(a.OpenKey())
 	if x.Format >= ledger.FormatRoutine {
 		x.Delete(ReportedAlarmKey(string(a.Peer), a.What, a.ID))
@@ -59,8 +60,8 @@ func (x *Tx) markResolved(now time.Time, a *ledger.AlarmRecord, by, reason strin
 }
 
 // closeAlarm resolves an open alarm whose cause has gone. It approves nothing.
-func (x *Tx) closeAlarm(what, id, reason string) {
+func closeAlarm(x *journal.Tx, what, id, reason string) {
 	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, id)); a != nil && a.IsOpen() {
-		x.markResolved(x.Now, a, ledger.ByGateway, reason)
+		markResolved(x, x.Now, a, ledger.ByGateway, reason)
 	}
 }

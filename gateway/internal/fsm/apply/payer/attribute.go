@@ -14,12 +14,13 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // FindNamedGrant returns a grant, or the one that its request has made again after a restore, or nil.
-func (x *Tx) FindNamedGrant(id string) *ledger.GrantRecord {
+func FindNamedGrant(x *journal.Tx, id string) *ledger.GrantRecord {
 	if g := x.Grants.Get(id); g != nil || !x.TracksDoubts() {
 		return g
 	}
@@ -33,7 +34,7 @@ func RemadeKey(grantID string) []byte {
 }
 
 // ListHoldsByClue returns the unattributed holds that have a clue.
-func (x *Tx) ListHoldsByClue(clue, value string) []*ledger.HoldRecord {
+func ListHoldsByClue(x *journal.Tx, clue, value string) []*ledger.HoldRecord {
 	var list []*ledger.HoldRecord
 	for _, id := range x.View().ListByClue(clue, value) {
 		if h := x.Holds.Get(id); h != nil {
@@ -44,11 +45,11 @@ func (x *Tx) ListHoldsByClue(clue, value string) []*ledger.HoldRecord {
 }
 
 // AttributeAndStore also names the grant in the hold's payment. It reports whether the attribution was possible.
-func (x *Tx) AttributeAndStore(h *ledger.HoldRecord, grantID string) bool {
-	if !x.Attribute(h, grantID) {
+func AttributeAndStore(x *journal.Tx, h *ledger.HoldRecord, grantID string) bool {
+	if !Attribute(x, h, grantID) {
 		return false
 	}
-	x.RunHoldActions(x.Now, h, nil)
+	RunHoldActions(x, x.Now, h, nil)
 	if p := x.Payments.Get(h.PaymentID); p != nil && p.Leg(h.ID) != nil {
 		l := p.Leg(h.ID)
 		l.GrantID, l.Payer, l.PayerName = h.GrantID, h.Payer, h.PayerName
@@ -62,48 +63,48 @@ func (x *Tx) AttributeAndStore(h *ledger.HoldRecord, grantID string) bool {
 
 // BookNamedHolds attributes the holds that name a grant, and reports whether none of them is left. The Book may lack
 // the money for one, or its payer may be suspended.
-func (x *Tx) BookNamedHolds(g *ledger.GrantRecord) bool {
+func BookNamedHolds(x *journal.Tx, g *ledger.GrantRecord) bool {
 	if !x.TracksDoubts() {
 		return true
 	}
 	all := true
-	for _, h := range x.ListHoldsByClue(ledger.ClueGrant, ledger.GrantTagOf(g.ID)) {
-		all = (x.AttributeAndStore(h, g.ID) || h.UsedAmount() == 0) && all
+	for _, h := range ListHoldsByClue(x, ledger.ClueGrant, ledger.GrantTagOf(g.ID)) {
+		all = (AttributeAndStore(x, h, g.ID) || h.UsedAmount() == 0) && all
 	}
 	return all
 }
 
 // continueLostGrant gives a new grant the holds of a lost one that had the same request.
-func (x *Tx) continueLostGrant(g *ledger.GrantRecord) {
+func continueLostGrant(x *journal.Tx, g *ledger.GrantRecord) {
 	if !x.TracksDoubts() {
 		return
 	}
 	if len(x.History.Unsettled) > 0 {
 		x.Set(RemadeKey(g.ID), []byte(g.ID))
 	}
-	if d := x.FindWalletDoubt(g.ID); d != nil && x.Grants.Get(d.Cover.GrantID) == nil {
+	if d := FindWalletDoubt(x, g.ID); d != nil && x.Grants.Get(d.Cover.GrantID) == nil {
 		d.Cover.GrantID, d.Gap = g.ID, d.Gap+g.Terms.Limit
-		x.Withhold(g, d)
+		Withhold(x, g, d)
 	}
-	x.BookNamedHolds(g)
-	x.DoubtLaterWallet(g)
-	x.InferGrants(string(g.Beneficiary))
+	BookNamedHolds(x, g)
+	DoubtLaterWallet(x, g)
+	InferGrants(x, string(g.Beneficiary))
 	if c := x.Covers.Get(g.ID); c != nil && g.Reserve.Left < g.Terms.Limit {
 		c.Drawn = 0
-		x.ResetCover(c, g, new(ledger.CoverFacts)) // the core system has not been called yet
+		ResetCover(x, c, g, new(ledger.CoverFacts)) // the core system has not been called yet
 	}
 }
 
 // InferGrants attributes each hold of a patient that only one grant can have paid.
-func (x *Tx) InferGrants(patient string) {
-	for _, h := range x.ListHoldsByClue(ledger.CluePatient, patient) {
-		if g := x.findOnlyGrant(h, patient); g != nil && x.AttributeAndStore(h, g.ID) {
+func InferGrants(x *journal.Tx, patient string) {
+	for _, h := range ListHoldsByClue(x, ledger.CluePatient, patient) {
+		if g := findOnlyGrant(x, h, patient); g != nil && AttributeAndStore(x, h, g.ID) {
 			x.Set(UnprovenKey(h.ID), nil)
 		}
 	}
 }
 
-func (x *Tx) findOnlyGrant(h *ledger.HoldRecord, patient string) *ledger.GrantRecord {
+func findOnlyGrant(x *journal.Tx, h *ledger.HoldRecord, patient string) *ledger.GrantRecord {
 	p := x.Payments.Get(h.PaymentID)
 	if h.GrantID != "" || p == nil || slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
 		return l.HoldID != h.ID && l.Region == string(x.Self) && l.GrantID == "" // another grant was asked too
@@ -113,7 +114,7 @@ func (x *Tx) findOnlyGrant(h *ledger.HoldRecord, patient string) *ledger.GrantRe
 	var only *ledger.GrantRecord
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "", ledger.PageMax) {
 		g := x.Grants.Get(state.SplitKey([]byte(key))[1])
-		if g == nil || !x.MayHavePaid(g, p) {
+		if g == nil || !MayHavePaid(x, g, p) {
 			continue
 		}
 		if only != nil {
@@ -124,21 +125,21 @@ func (x *Tx) findOnlyGrant(h *ledger.HoldRecord, patient string) *ledger.GrantRe
 	if only == nil {
 		return nil
 	}
-	if d := x.FindWalletDoubt(only.ID); d != nil && d.Gap >= h.UsedAmount() {
+	if d := FindWalletDoubt(x, only.ID); d != nil && d.Gap >= h.UsedAmount() {
 		return only
 	}
 	isLost := func(d *ledger.WalletDoubt) bool { return x.Grants.Get(d.Cover.GrantID) == nil }
-	if !only.HasReserve() && only.CreatedAt.After(h.Placed) || slices.ContainsFunc(x.ListWalletDoubts(), isLost) {
+	if !only.HasReserve() && only.CreatedAt.After(h.Placed) || slices.ContainsFunc(ListWalletDoubts(x), isLost) {
 		return nil // a grant that is still lost may have paid
 	}
 	return only
 }
 
 // MayHavePaid reports whether a grant can be that of an unattributed leg of a payment.
-func (x *Tx) MayHavePaid(g *ledger.GrantRecord, p *ledger.PaymentRecord) bool {
+func MayHavePaid(x *journal.Tx, g *ledger.GrantRecord, p *ledger.PaymentRecord) bool {
 	ended := g.Status.Final() && g.ChangedAt.Before(p.Created) ||
 		g.Terms.ValidUntil != 0 && g.Terms.ValidUntil < date.Of(x.History.LostFrom)
-	return !ended && (!g.HasReserve() || x.FindWalletDoubt(g.ID) != nil) &&
+	return !ended && (!g.HasReserve() || FindWalletDoubt(x, g.ID) != nil) &&
 		!slices.ContainsFunc(p.Legs, func(l payment.Leg) bool { return l.GrantID == g.ID })
 }
 
@@ -148,42 +149,42 @@ func UnprovenKey(holdID string) []byte {
 }
 
 // Attribute gives a recovered hold the account of a grant, and reports whether that was possible.
-func (x *Tx) Attribute(h *ledger.HoldRecord, grantID string) bool {
-	g := x.FindNamedGrant(grantID)
+func Attribute(x *journal.Tx, h *ledger.HoldRecord, grantID string) bool {
+	g := FindNamedGrant(x, grantID)
 	if g == nil || !h.Checked {
 		return false
 	}
 	named := *h
 	named.GrantID, named.Account, named.Beneficiary = g.ID, string(g.Payer), string(g.Beneficiary)
-	if !h.InCore && !x.BookHold(&named) {
+	if !h.InCore && !BookHold(x, &named) {
 		return false
 	}
 	if p := x.Persons.Get(named.Account); p != nil {
 		named.Payer, named.PayerName = p.MaskedNumber, p.MaskedName
 	}
 	*h = named
-	x.ReportPostedDebt(h, h.UsedAmount())
-	x.MarkDrawn(h)
+	ReportPostedDebt(x, h, h.UsedAmount())
+	MarkDrawn(x, h)
 	returns, err := x.View().ReturnsOf(h.ID)
 	x.Fail(err)
 	for _, r := range returns {
-		x.bookReturn(h, r)
+		bookReturn(x, h, r)
 		x.PostReturn(h, r)
 	}
 	if x.Format >= ledger.FormatRoutine {
 		if !h.InCore {
-			x.refillReserve(x.Now, h, h.Refunded)
+			refillReserve(x, x.Now, h, h.Refunded)
 		}
-		x.CountAttributed(g, h)
+		CountAttributed(x, g, h)
 	}
-	x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{
+	ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 		What: ledger.AlarmUnattributed, ID: h.ID, Reason: "attributed to " + g.ID, By: ledger.ByGateway,
 	})
 	return true
 }
 
 // MarkDrawn makes a recovered hold count against the virtual limit of its grant in a core system.
-func (x *Tx) MarkDrawn(h *ledger.HoldRecord) {
+func MarkDrawn(x *journal.Tx, h *ledger.HoldRecord) {
 	if g := x.Grants.Get(h.GrantID); h.InCore && h.Checked && h.Verdict == nil && g != nil && g.HasReserve() {
 		h.Verdict = &ledger.Verdict{Given: h.Amount, LimitFacts: policy.LimitFacts{Reserved: true}}
 	}
@@ -191,7 +192,7 @@ func (x *Tx) MarkDrawn(h *ledger.HoldRecord) {
 
 // BookHold makes the Book agree with a recovered hold. It returns false, and takes nothing, if the account lacks the
 // money.
-func (x *Tx) BookHold(h *ledger.HoldRecord) bool {
+func BookHold(x *journal.Tx, h *ledger.HoldRecord) bool {
 	book := x.Config.Book
 	if book == nil {
 		return false
@@ -199,7 +200,7 @@ func (x *Tx) BookHold(h *ledger.HoldRecord) bool {
 	found, err := book.Find(x, h.ID)
 	x.Fail(err)
 	if found.State == adapters.HoldNone && (h.Captured > 0 || !h.State.Final() && !h.Placed.IsZero()) {
-		if found.Held = x.placeInBook(h).Fen(); found.Held == 0 {
+		if found.Held = placeInBook(x, h).Fen(); found.Held == 0 {
 			return false
 		}
 		found.State = adapters.HoldOpen
@@ -214,21 +215,21 @@ func (x *Tx) BookHold(h *ledger.HoldRecord) bool {
 	default:
 		err = book.Release(x, x.Now, h.ID)
 	}
-	if x.BookRefusal(err) != "" {
+	if BookRefusal(x, err) != "" {
 		return false
 	}
-	x.refillReserve(x.Now, h, money.Amount(found.Held)-h.Captured)
+	refillReserve(x, x.Now, h, money.Amount(found.Held)-h.Captured)
 	return true
 }
 
 // placeInBook places the whole hold, or at least what was captured of it. It returns what it has placed.
-func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
-	if x.postponeBehindEarlier(h) {
+func placeInBook(x *journal.Tx, h *ledger.HoldRecord) money.Amount {
+	if postponeBehindEarlier(x, h) {
 		return 0
 	}
-	closeAgain := x.reopenDeparted(h.Account)
+	closeAgain := reopenDeparted(x, h.Account)
 	defer closeAgain()
-	restore := x.allowBackingHold(h.Account) // The payer was insured when the hold was placed.
+	restore := allowBackingHold(x, h.Account) // The payer was insured when the hold was placed.
 	defer restore()
 	account, known := x.BookAccount(h.Account)
 	free := money.Amount(account.Balance - account.Held)
@@ -241,7 +242,7 @@ func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
 	}
 	amount := h.Amount
 	if free < amount && x.PacesEnds {
-		free += x.repeatLostReturns(h)
+		free += repeatLostReturns(x, h)
 	}
 	if free < amount {
 		amount = h.Captured
@@ -255,26 +256,26 @@ func (x *Tx) placeInBook(h *ledger.HoldRecord) money.Amount {
 		if x.Format < ledger.FormatRoutine || !g.Status.Final() {
 			g.Reserve.Overdrawn += amount - g.Reserve.Left
 		}
-		x.resizeReserve(x.Now, g, amount)
+		resizeReserve(x, x.Now, g, amount)
 	}
 	fresh := &ledger.HoldRecord{
 		Hold:    hold.Hold{ID: h.ID, GrantID: h.GrantID, State: hold.Requested, Checked: true, Amount: amount},
 		Account: h.Account, Verdict: new(ledger.Verdict),
 	}
-	x.holdInBook(x.Now, fresh)
+	holdInBook(x, x.Now, fresh)
 	h.DrawnYears = fresh.DrawnYears
-	x.addQuotaYears(h, fresh.QuotaYears)
+	addQuotaYears(x, h, fresh.QuotaYears)
 	return fresh.Amount
 }
 
 // bookReturn credits the Book with a recovered refund. The Book ignores one that it already has.
-func (x *Tx) bookReturn(h *ledger.HoldRecord, r *ledger.ReturnRecord) {
+func bookReturn(x *journal.Tx, h *ledger.HoldRecord, r *ledger.ReturnRecord) {
 	if h.InCore || x.Config.Book == nil || h.Account == "" || r.State != refund.ReturnDone || r.InSuspense() {
 		return
 	}
-	closeAgain := x.reopenDeparted(h.Account)
+	closeAgain := reopenDeparted(x, h.Account)
 	defer closeAgain()
-	if x.BookRefusal(x.Config.Book.Refund(x, x.Now, r.Ref(), h.ID, r.Amount.Fen())) != "" {
+	if BookRefusal(x, x.Config.Book.Refund(x, x.Now, r.Ref(), h.ID, r.Amount.Fen())) != "" {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), r.Amount)
 	}
 }

@@ -9,11 +9,12 @@ import (
 
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) changeCoreMark(change func(*ledger.CoreMark)) {
+func changeCoreMark(x *journal.Tx, change func(*ledger.CoreMark)) {
 	if x.Format >= ledger.FormatRoutine {
 		m := cmp.Or(state.Load[ledger.CoreMark](x.State, state.KeyMeta, ledger.MetaCoreMark), new(ledger.CoreMark))
 		change(m)
@@ -21,26 +22,28 @@ func (x *Tx) changeCoreMark(change func(*ledger.CoreMark)) {
 	}
 }
 
-func (x *Tx) markPlaced(ref string) { x.changeCoreMark(func(m *ledger.CoreMark) { m.Placed = ref }) }
+func markPlaced(x *journal.Tx, ref string) {
+	changeCoreMark(x, func(m *ledger.CoreMark) { m.Placed = ref })
+}
 
-func (x *Tx) markEnded(h *ledger.HoldRecord, refunded money.Amount) {
-	x.changeCoreMark(func(m *ledger.CoreMark) { m.Ended, m.Captured, m.Refunded = h.ID, h.Captured, refunded })
+func markEnded(x *journal.Tx, h *ledger.HoldRecord, refunded money.Amount) {
+	changeCoreMark(x, func(m *ledger.CoreMark) { m.Ended, m.Captured, m.Refunded = h.ID, h.Captured, refunded })
 }
 
 // markCoreResult is called after a response was applied to its hold.
-func (x *Tx) markCoreResult(h *ledger.HoldRecord, c *ledger.CoreResult) {
+func markCoreResult(x *journal.Tx, h *ledger.HoldRecord, c *ledger.CoreResult) {
 	switch {
 	case c.Refused != "" || h.Placed.IsZero():
 	case c.Call == hold.CallHold:
-		x.markPlaced(h.ID)
+		markPlaced(x, h.ID)
 	case h.State == hold.Captured || h.State == hold.Released:
-		x.markEnded(h, 0)
+		markEnded(x, h, 0)
 	}
 }
 
 // MarkCore fences the core system's mark, or forgets the mark that the command names.
-func (x *Tx) MarkCore(_ time.Time, c *ledger.MarkCore) state.Outcome {
-	x.changeCoreMark(func(m *ledger.CoreMark) {
+func MarkCore(x *journal.Tx, _ time.Time, c *ledger.MarkCore) state.Outcome {
+	changeCoreMark(x, func(m *ledger.CoreMark) {
 		if c.Forget != nil && *c.Forget == *m {
 			*m = ledger.CoreMark{Reset: true}
 		}

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -20,75 +21,75 @@ import (
 const coverRetry = time.Hour
 
 // drawFromCover takes an amount from what is left of a virtual limit, or with a negative one gives it back.
-func (x *Tx) drawFromCover(h *ledger.HoldRecord, amount money.Amount) {
+func drawFromCover(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
 	g := x.Grants.Get(h.GrantID)
 	if g == nil {
 		return
 	}
-	if x.isWalletClosed(x.Now, g) {
+	if isWalletClosed(x, x.Now, g) {
 		if h.Placed.IsZero() { // it will have no release, with which publishHoldEnd would report the money
 			x.PublishWalletReturn(g, h.ID, -amount)
 		}
 		return
 	}
 	if amount < 0 {
-		x.returnToReserve(g, h, -amount)
+		returnToReserve(x, g, h, -amount)
 	} else {
 		if x.Format >= ledger.FormatWallet {
 			g.Reserve.Overdrawn += amount.Less(g.Reserve.Left)
 		}
-		x.drawReserve(g, h, min(amount, g.Reserve.Left))
+		drawReserve(x, g, h, min(amount, g.Reserve.Left))
 	}
 	x.Grants.Put(g.ID, g)
 }
 
 // resizeCover counts what is to be left among the account's open holds, so that no other payment takes it while the
 // core does not hold it.
-func (x *Tx) resizeCover(g *ledger.GrantRecord, left money.Amount) {
+func resizeCover(x *journal.Tx, g *ledger.GrantRecord, left money.Amount) {
 	c, by := x.Covers.Get(g.ID), left-g.Reserve.Left
 	if c == nil || by == 0 {
 		return
 	}
 	g.Reserve.Left = left
 	c.Drawn += max(0, -by)
-	x.countReserve(g, by)
-	x.AddUse(ledger.OpenUseKey(string(g.Payer)), by)
+	countReserve(x, g, by)
+	AddUse(x, ledger.OpenUseKey(string(g.Payer)), by)
 	if c.Call == 0 {
-		x.planCoverCall(c, left)
+		planCoverCall(x, c, left)
 	}
 	x.Covers.Put(g.ID, c)
 }
 
 // planCoverCall begins the call that brings a cover nearer to what is left, if it needs one.
-func (x *Tx) planCoverCall(c *ledger.Cover, left money.Amount) {
+func planCoverCall(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 	held := c.SumHolds()
 	switch c.Drawn = min(c.Drawn, held); {
 	case c.Replaced > 0:
-		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		keepCover(x, c, hold.CallRelease, hold.CallWait)
 	case x.Format >= ledger.FormatRoutine &&
 		(c.Drawn > 0 || len(c.Holds) >= ledger.CoverHoldsMax && (held < left || len(c.TopUps) > 0)):
-		x.replaceHolds(c, left)
+		replaceHolds(x, c, left)
 	case c.Drawn > 0 || held < left && len(c.Holds) == ledger.CoverHoldsMax:
-		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		keepCover(x, c, hold.CallRelease, hold.CallWait)
 	case held >= left && len(c.TopUps) > 0:
-		x.markCovered(c)
-		x.askForTopUp(c)
+		markCovered(x, c)
+		askForTopUp(x, c)
 	case held >= left:
-		x.markCovered(c)
-		x.keepCover(c, 0, 0)
+		markCovered(x, c)
+		keepCover(x, c, 0, 0)
 	default:
 		if x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
-			x.protectFloor(c) // The core system may still hold this money for a lost top-up of another wallet.
+			protectFloor(x, c) // The core system may still hold this money for a lost top-up of another wallet.
 		}
 		c.Number++
 		c.Holds = append(c.Holds, ledger.CoverHold{Number: c.Number, Amount: left - held})
-		x.keepCover(c, hold.CallHold, hold.CallWait)
+		keepCover(x, c, hold.CallHold, hold.CallWait)
 	}
 }
 
 // replaceHolds begins to release the newest holds: as many as free what is drawn, or else two, to make room. Their
 // rest is held first, so that the owner cannot spend it between two calls.
-func (x *Tx) replaceHolds(c *ledger.Cover, left money.Amount) {
+func replaceHolds(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 	var freed money.Amount
 	for freed < c.Drawn || c.Drawn == 0 && c.Replaced < 2 {
 		c.Replaced++
@@ -96,26 +97,26 @@ func (x *Tx) replaceHolds(c *ledger.Cover, left money.Amount) {
 	}
 	rest := min(freed-c.Drawn, left-(c.SumHolds()-freed))
 	if rest <= 0 {
-		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		keepCover(x, c, hold.CallRelease, hold.CallWait)
 		return
 	}
-	x.protectFloor(c) // The rest is briefly held twice.
+	protectFloor(x, c) // The rest is briefly held twice.
 	c.Number++
 	c.Holds = append(c.Holds, ledger.CoverHold{Number: c.Number, Amount: rest})
-	x.keepCover(c, hold.CallHold, hold.CallWait)
+	keepCover(x, c, hold.CallHold, hold.CallWait)
 }
 
 // protectFloor keeps a cover's next hold from taking the account's minimum balance.
-func (x *Tx) protectFloor(c *ledger.Cover) {
+func protectFloor(x *journal.Tx, c *ledger.Cover) {
 	if rules, err := x.Rules.At(date.Of(x.Now)); err == nil {
 		c.Floor = rules.RetainedFloor
 	}
 }
 
 // markCovered is called when the core system holds exactly what is left.
-func (x *Tx) markCovered(c *ledger.Cover) {
+func markCovered(x *journal.Tx, c *ledger.Cover) {
 	if c.Short && x.Format >= ledger.FormatRoutine {
-		x.closeAlarm(ledger.AlarmLimitUncovered, c.GrantID, "the core system holds all that is left")
+		closeAlarm(x, ledger.AlarmLimitUncovered, c.GrantID, "the core system holds all that is left")
 	}
 	if c.Returning > 0 {
 		x.PostWalletReturn(x.Grants.Get(c.GrantID), c.GrantID, c.Returning)
@@ -125,10 +126,10 @@ func (x *Tx) markCovered(c *ledger.Cover) {
 
 // markShort is called when the core system has held too little. The first retries come soon, because the core system
 // may have lost sight of the payer only briefly. The wallet of an uninsured payer cannot pay, so it needs no alarm.
-func (x *Tx) markShort(c *ledger.Cover, r *ledger.CoverResult) {
+func markShort(x *journal.Tx, c *ledger.Cover, r *ledger.CoverResult) {
 	wasReported := c.Short && !c.Uninsured
 	if c.Uninsured = x.Format >= ledger.FormatCorrections && r.Uninsured && !r.Unknown; c.Uninsured {
-		x.closeAlarm(ledger.AlarmLimitUncovered, c.GrantID, "the payer is not insured, so the wallet cannot pay")
+		closeAlarm(x, ledger.AlarmLimitUncovered, c.GrantID, "the payer is not insured, so the wallet cannot pay")
 	} else if !wasReported {
 		x.RaiseAlarm(ledger.AlarmLimitUncovered, c.GrantID)
 	}
@@ -138,7 +139,7 @@ func (x *Tx) markShort(c *ledger.Cover, r *ledger.CoverResult) {
 }
 
 // keepCover stores a cover with its call, and wakes it after a wait; with none, never.
-func (x *Tx) keepCover(c *ledger.Cover, call hold.Action, wait time.Duration) {
+func keepCover(x *journal.Tx, c *ledger.Cover, call hold.Action, wait time.Duration) {
 	var due time.Time
 	if c.Call, c.Wait = call, wait; wait > 0 {
 		due = x.Now.Add(wait)
@@ -148,7 +149,7 @@ func (x *Tx) keepCover(c *ledger.Cover, call hold.Action, wait time.Duration) {
 	} else if x.Format >= ledger.FormatRoutine {
 		c.Asked = cmp.Or(c.Asked, x.Now.Unix())
 	}
-	x.keepCall(c.GrantID, call != 0)
+	keepCall(x, c.GrantID, call != 0)
 	x.SetDeadline(state.DueCover, c.GrantID, &c.Due, due)
 	x.Covers.Put(c.GrantID, c)
 	x.Effects.Grants = ledger.AppendOnce(x.Effects.Grants, c.GrantID)
@@ -156,9 +157,9 @@ func (x *Tx) keepCover(c *ledger.Cover, call hold.Action, wait time.Duration) {
 
 // ApplyCoverResult applies the core's answer, if the cover still waits for that call. A limit that the core does not
 // hold in full stays granted: its payments get what the account has.
-func (x *Tx) ApplyCoverResult(_ time.Time, r *ledger.CoverResult) state.Outcome {
+func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.Outcome {
 	c, g := x.Covers.Get(r.GrantID), x.Grants.Get(r.GrantID)
-	if c == nil || g == nil && !x.IsLostCover(c, g) || c.Call == 0 || c.Call != r.Call {
+	if c == nil || g == nil && !IsLostCover(x, c, g) || c.Call == 0 || c.Call != r.Call {
 		return state.Outcome{}
 	}
 	asked, _ := c.FindCalledHold()
@@ -167,13 +168,13 @@ func (x *Tx) ApplyCoverResult(_ time.Time, r *ledger.CoverResult) state.Outcome 
 	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
 	if g == nil {
-		x.ReleaseLostCover(c)
+		ReleaseLostCover(x, c)
 		return state.Outcome{}
 	}
 	if r.Call == hold.CallRelease {
 		c.Drawn, c.Replaced = c.Drawn.Less(asked.Amount), max(c.Replaced-1, 0)
 	} else if r.Held > 0 {
-		x.markPlaced(ledger.FormatReserveRef(c.GrantID, asked.Number))
+		markPlaced(x, ledger.FormatReserveRef(c.GrantID, asked.Number))
 		c.Holds = append(c.Holds, ledger.CoverHold{Number: asked.Number, Amount: min(r.Held, asked.Amount)})
 		if c.Replaced > 0 {
 			c.KeepReplacement(asked.Amount)
@@ -182,31 +183,31 @@ func (x *Tx) ApplyCoverResult(_ time.Time, r *ledger.CoverResult) state.Outcome 
 	c.AbandonMerge(r)
 	switch {
 	case c.ForTopUp:
-		x.applyTopUpResult(c, g, asked.Amount, r)
+		applyTopUpResult(x, c, g, asked.Amount, r)
 	case r.Call == hold.CallRelease || r.Held >= asked.Amount || c.Drawn > 0 || c.Replaced > 0:
-		x.planCoverCall(c, g.Reserve.Left)
+		planCoverCall(x, c, g.Reserve.Left)
 	case r.Stale:
-		x.keepCover(c, 0, hold.CallWait)
+		keepCover(x, c, 0, hold.CallWait)
 	default:
 		if x.Format < ledger.FormatRoutine || c.SumHolds() < g.Reserve.Left { // An abandoned merge leaves everything held.
-			x.markShort(c, r)
+			markShort(x, c, r)
 		}
-		x.failTopUps(c, g, len(c.TopUps), topUpRefusalCode(r))
-		x.keepCover(c, 0, cmp.Or(c.Retry, coverRetry))
+		failTopUps(x, c, g, len(c.TopUps), topUpRefusalCode(r))
+		keepCover(x, c, 0, cmp.Or(c.Retry, coverRetry))
 	}
 	return state.Outcome{}
 }
 
 // ExpireCover repeats a call or asks for what is missing, and reports whether the deadline was still the cover's own.
-func (x *Tx) ExpireCover(_ time.Time, item state.Deadline) bool {
+func ExpireCover(x *journal.Tx, _ time.Time, item state.Deadline) bool {
 	c, g := x.Covers.Get(item.ID), x.Grants.Get(item.ID)
 	switch {
-	case c == nil || g == nil && !x.IsLostCover(c, g) || !c.Due.Equal(item.At):
+	case c == nil || g == nil && !IsLostCover(x, c, g) || !c.Due.Equal(item.At):
 		return false
 	case c.Call == 0:
-		x.planCoverCall(c, g.Reserve.Left)
+		planCoverCall(x, c, g.Reserve.Left)
 	default:
-		x.keepCover(c, c.Call, min(2*c.Wait, hold.CallMax))
+		keepCover(x, c, c.Call, min(2*c.Wait, hold.CallMax))
 	}
 	return true
 }
@@ -215,24 +216,24 @@ func (x *Tx) ExpireCover(_ time.Time, item state.Deadline) bool {
 const CoverNumberSkip = 1000
 
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
-func (x *Tx) ResetCover(c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
+func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
 	c.Holds, c.Number = slices.Clone(f.Open), max(c.Number, f.Number)+CoverNumberSkip
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Replaced, c.Drawn = 0, max(c.Drawn, c.SumHolds().Less(g.Reserve.Left))
-	x.planCoverCall(c, g.Reserve.Left)
+	planCoverCall(x, c, g.Reserve.Left)
 }
 
 // IsLostCover reports whether a cover belongs to a grant that a restore has lost.
-func (x *Tx) IsLostCover(c *ledger.Cover, g *ledger.GrantRecord) bool {
+func IsLostCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord) bool {
 	return c != nil && g == nil && x.Format >= ledger.FormatRoutine
 }
 
 // ReleaseLostCover releases the next hold of a lost wallet, or deletes the cover if none is left.
-func (x *Tx) ReleaseLostCover(c *ledger.Cover) {
+func ReleaseLostCover(x *journal.Tx, c *ledger.Cover) {
 	if len(c.Holds) > 0 {
-		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		keepCover(x, c, hold.CallRelease, hold.CallWait)
 		return
 	}
-	x.keepCover(c, 0, 0)
+	keepCover(x, c, 0, 0)
 	x.Covers.Put(c.GrantID, nil)
 }

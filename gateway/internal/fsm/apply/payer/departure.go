@@ -9,35 +9,36 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // SetBookStatus sets the status of an account in the Book, if there is one, and returns the previous status.
-func (x *Tx) SetBookStatus(now time.Time, no string, status int) int {
+func SetBookStatus(x *journal.Tx, now time.Time, no string, status int) int {
 	if x.Config.Book == nil {
 		return adapters.StatusNormal
 	}
 	a, known := x.BookAccount(no)
 	if known {
-		x.BookRefusal(x.Config.Book.Open(x, now, no, adapters.Account{Scheme: a.Scheme, Status: status, Provisional: true}))
+		BookRefusal(x, x.Config.Book.Open(x, now, no, adapters.Account{Scheme: a.Scheme, Status: status, Provisional: true}))
 	}
 	return a.Status
 }
 
 // reopenDeparted gives an account the status that it had before a move or a death, until the returned function is
 // called. A recovery can then book what happened before the event.
-func (x *Tx) reopenDeparted(no string) func() {
+func reopenDeparted(x *journal.Tx, no string) func() {
 	d := x.Departure(no)
 	if d == nil {
 		return func() {}
 	}
-	status := x.SetBookStatus(x.Now, no, d.Status)
-	return func() { x.SetBookStatus(x.Now, no, status) }
+	status := SetBookStatus(x, x.Now, no, d.Status)
+	return func() { SetBookStatus(x, x.Now, no, status) }
 }
 
 // GrantIDsOf lists the first grants under a person in one of the tables whose keys are a person and a grant.
-func (x *Tx) GrantIDsOf(letter byte, no string, limit int) []string {
+func GrantIDsOf(x *journal.Tx, letter byte, no string, limit int) []string {
 	ids := state.Keys(x.Txn, state.Key(letter, state.JoinKey(no)), "", limit)
 	for i := range ids {
 		ids[i] = ledger.LastPart(ids[i])
@@ -46,9 +47,9 @@ func (x *Tx) GrantIDsOf(letter byte, no string, limit int) []string {
 }
 
 // OpenGrantsOfPayer lists the first LifeGrantsMax grants of a payer that are not stored as over.
-func (x *Tx) OpenGrantsOfPayer(no string) []string {
+func OpenGrantsOfPayer(x *journal.Tx, no string) []string {
 	var open []string
-	for _, id := range x.GrantIDsOf(state.KeyByPayer, no, ledger.HistoryMax) {
+	for _, id := range GrantIDsOf(x, state.KeyByPayer, no, ledger.HistoryMax) {
 		if g := x.Grants.Get(id); g != nil && !g.Status.Final() && len(open) < ledger.LifeGrantsMax {
 			open = append(open, id)
 		}
@@ -57,19 +58,19 @@ func (x *Tx) OpenGrantsOfPayer(no string) []string {
 }
 
 // EndGrantsOfDeparted ends the grants that a person gives and receives, after a move or a death.
-func (x *Tx) EndGrantsOfDeparted(now time.Time, no string) {
-	x.EndWalletsOf(no)
-	x.AnnouncePremiums(no, x.Self, x.DepartureEvent(no))
-	for _, id := range x.OpenGrantsOfPayer(no) {
-		x.endForPayer(now, id)
+func EndGrantsOfDeparted(x *journal.Tx, now time.Time, no string) {
+	EndWalletsOf(x, no)
+	AnnouncePremiums(x, no, x.Self, DepartureEvent(x, no))
+	for _, id := range OpenGrantsOfPayer(x, no) {
+		endForPayer(x, now, id)
 	}
-	for _, id := range x.GrantIDsOf(state.KeyIndex, no, ledger.LifeGrantsMax) {
-		x.sendInsuranceEnd(now, id)
+	for _, id := range GrantIDsOf(x, state.KeyIndex, no, ledger.LifeGrantsMax) {
+		sendInsuranceEnd(x, now, id)
 	}
 }
 
 // DepartureEvent returns the event after which a person's grants end. It is empty if there is none.
-func (x *Tx) DepartureEvent(no string) grant.Event {
+func DepartureEvent(x *journal.Tx, no string) grant.Event {
 	if d := x.Departure(no); d != nil && !d.IsReplaced() {
 		return grant.Event(d.Kind)
 	}
@@ -77,7 +78,7 @@ func (x *Tx) DepartureEvent(no string) grant.Event {
 }
 
 // CauseWithEvent reads a cause and its life event from a message.
-func (x *Tx) CauseWithEvent(cause grant.Cause, event string) grant.Cause {
+func CauseWithEvent(x *journal.Tx, cause grant.Cause, event string) grant.Cause {
 	if x.Format < ledger.FormatWallet {
 		return cause
 	}
@@ -85,31 +86,31 @@ func (x *Tx) CauseWithEvent(cause grant.Cause, event string) grant.Cause {
 }
 
 // standingAfterEvents corrects what was reported about one of this region's people by their life events.
-func (x *Tx) standingAfterEvents(no string, s policy.Standing) policy.Standing {
+func standingAfterEvents(x *journal.Tx, no string, s policy.Standing) policy.Standing {
 	f := x.Departure(no).Correct(ledger.Facts{Known: s.Known, Scheme: int(s.Scheme), Status: int(s.Status)})
 	return f.Standing()
 }
 
 // followLifeEvents handles a notice from a payer's home that does not know about an event yet. The grant was on its
 // way when the event was entered, or that region was restored and has lost the message.
-func (x *Tx) followLifeEvents(rec *ledger.IndexRecord, named *ledger.Person) {
+func followLifeEvents(x *journal.Tx, rec *ledger.IndexRecord, named *ledger.Person) {
 	if x.Format < ledger.FormatWallet || rec.Entry.ID == "" {
 		return
 	}
-	if x.DepartureEvent(rec.Beneficiary) != "" && !rec.Entry.EffectiveStatus(date.Of(x.Now)).Final() {
-		x.sendInsuranceEnd(x.Now, rec.Entry.ID)
+	if DepartureEvent(x, rec.Beneficiary) != "" && !rec.Entry.EffectiveStatus(date.Of(x.Now)).Final() {
+		sendInsuranceEnd(x, x.Now, rec.Entry.ID)
 	}
 	if named == nil {
 		return
 	}
 	if no, _ := x.FindPerson(named); no != rec.Beneficiary && x.CurrentPerson(no) == rec.Beneficiary {
-		x.SendNewNumber(rec)
+		SendNewNumber(x, rec)
 	}
 }
 
 // RebuildDeparture marks a payer again whose move or death was lost in a restore, but is named by a rebuilt grant.
 // The account stays open in the Book until the event is entered again, because lost holds are still being rebuilt.
-func (x *Tx) RebuildDeparture(g *ledger.GrantRecord) {
+func RebuildDeparture(x *journal.Tx, g *ledger.GrantRecord) {
 	if e := g.Cause.Event(); e != "" && g.Cause.General() == grant.CausePayerInsurance &&
 		!g.ChangedAt.Before(x.History.Began) && x.Departure(string(g.Payer)) == nil {
 		x.Store(state.KeyLife, ledger.PartDeparture+string(g.Payer), &ledger.Departure{

@@ -24,7 +24,7 @@ import (
 )
 
 // MakeGrant makes a grant. The first check that fails gives the answer, in the order of grant.New.
-func (x *Tx) MakeGrant(now time.Time, c *ledger.MakeGrant) state.Outcome {
+func MakeGrant(x *journal.Tx, now time.Time, c *ledger.MakeGrant) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
@@ -32,30 +32,30 @@ func (x *Tx) MakeGrant(now time.Time, c *ledger.MakeGrant) state.Outcome {
 	if err != nil {
 		return state.Refuse(code.RelationNotAllowed)
 	}
-	g, err := grant.New(c.Terms, x.gatherGrantFacts(c, rules))
+	g, err := grant.New(c.Terms, gatherGrantFacts(x, c, rules))
 	if err == nil {
-		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+		err = checkBinding(x, &g, c.ImplausibleAges, rules)
 	}
 	if err == nil {
-		err = x.checkFirstAmount(string(g.Payer), c, rules)
+		err = checkFirstAmount(x, string(g.Payer), c, rules)
 	}
 	if err != nil {
 		return journal.RefusalOf(err)
 	}
-	rec := x.newGrantRecord(&g, c)
+	rec := newGrantRecord(x, &g, c)
 	if x.Format >= ledger.FormatNotices {
 		rec.Platform = c.Request.Platform
 	}
 	x.PublishGrant(rec)
-	x.createReserve(now, rec, rules)
-	x.addGrant(rec)
+	createReserve(x, now, rec, rules)
+	addGrant(x, rec)
 	x.RememberRequest(now, c.Request, ledger.RequestResultGrant, g.ID)
-	x.startGrant(rec, &c.Beneficiary)
+	startGrant(x, rec, &c.Beneficiary)
 	return state.Outcome{ID: g.ID}
 }
 
 // gatherGrantFacts collects what the checks of a new grant need to know.
-func (x *Tx) gatherGrantFacts(c *ledger.MakeGrant, rules *policy.Rules) grant.Facts {
+func gatherGrantFacts(x *journal.Tx, c *ledger.MakeGrant, rules *policy.Rules) grant.Facts {
 	payer := x.PersonStanding(&c.Payer, c.PayerFacts)
 	beneficiary := c.Standing
 	home := federation.Region(c.Beneficiary.Region)
@@ -63,8 +63,8 @@ func (x *Tx) gatherGrantFacts(c *ledger.MakeGrant, rules *policy.Rules) grant.Fa
 		beneficiary = x.PersonStanding(&c.Beneficiary, nil)
 	}
 	payerNo, beneficiaryNo := x.PersonNumber(&c.Payer), x.PersonNumber(&c.Beneficiary)
-	if payer = x.standingAfterEvents(payerNo, payer); home == x.Self {
-		beneficiary = x.standingAfterEvents(beneficiaryNo, beneficiary)
+	if payer = standingAfterEvents(x, payerNo, payer); home == x.Self {
+		beneficiary = standingAfterEvents(x, beneficiaryNo, beneficiary)
 	}
 	if c.Payer.Token == c.Beneficiary.Token {
 		beneficiaryNo = payerNo
@@ -75,23 +75,23 @@ func (x *Tx) gatherGrantFacts(c *ledger.MakeGrant, rules *policy.Rules) grant.Fa
 		PayerRegion: string(x.Self), BeneficiaryRegion: c.Beneficiary.Region,
 		PayerStanding: payer, BeneficiaryStanding: beneficiary, Rules: rules,
 		CommitmentDigest: hex.EncodeToString(digest[:]), PairOpen: x.PairForGrant(x.Now, home, c.Terms),
-		Duplicate: x.HasBlockingGrant(state.JoinKey(payerNo, beneficiaryNo), date.Of(x.Now)), At: x.Now,
+		Duplicate: HasBlockingGrant(x, state.JoinKey(payerNo, beneficiaryNo), date.Of(x.Now)), At: x.Now,
 		BothConsents: rules.Consent.Both(policy.ScopeOf(string(x.Self), c.Beneficiary.Region)),
 	}
 }
 
 // newGrantRecord registers the people of a grant that has passed its checks. A rejected grant registers nobody.
-func (x *Tx) newGrantRecord(g *grant.Grant, c *ledger.MakeGrant) *ledger.GrantRecord {
+func newGrantRecord(x *journal.Tx, g *grant.Grant, c *ledger.MakeGrant) *ledger.GrantRecord {
 	x.FindOrAddPerson(&c.Payer)
 	x.FindOrAddPerson(&c.Beneficiary)
-	x.RenameVisitor(&c.Beneficiary)
+	RenameVisitor(x, &c.Beneficiary)
 	return &ledger.GrantRecord{Grant: *g, Persons: c.Persons, Request: c.Request.ID}
 }
 
 // addGrant stores a new grant with its indexes.
-func (x *Tx) addGrant(g *ledger.GrantRecord) {
+func addGrant(x *journal.Tx, g *ledger.GrantRecord) {
 	payer, beneficiary := string(g.Payer), string(g.Beneficiary)
-	x.keepGrant(x.Now, g)
+	keepGrant(x, x.Now, g)
 	x.Pairs.Put(state.JoinKey(payer, beneficiary), &ledger.PairRecord{GrantID: g.ID})
 	x.Set(state.Key(state.KeyByPayer, state.JoinKey(payer, g.ID)), nil)
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary, g.ID)), nil)
@@ -99,14 +99,14 @@ func (x *Tx) addGrant(g *ledger.GrantRecord) {
 }
 
 // startGrant sends a new grant to the beneficiary's home, and lets it continue a grant that a restore has lost.
-func (x *Tx) startGrant(g *ledger.GrantRecord, who *ledger.Person) {
-	x.sendGrantNotice(g, who)
-	x.keepGrantTag(g.ID)
-	x.continueLostGrant(g)
+func startGrant(x *journal.Tx, g *ledger.GrantRecord, who *ledger.Person) {
+	sendGrantNotice(x, g, who)
+	keepGrantTag(x, g.ID)
+	continueLostGrant(x, g)
 }
 
 // HasBlockingGrant reports whether the two persons have a grant that excludes another one.
-func (x *Tx) HasBlockingGrant(pair string, day date.Date) bool {
+func HasBlockingGrant(x *journal.Tx, pair string, day date.Date) bool {
 	p := x.Pairs.Get(pair)
 	if p == nil {
 		return false
@@ -117,7 +117,7 @@ func (x *Tx) HasBlockingGrant(pair string, day date.Date) bool {
 
 // sendGrantNotice sends the beneficiary's home the present state of a grant; who may be nil for a beneficiary on
 // record.
-func (x *Tx) sendGrantNotice(g *ledger.GrantRecord, who *ledger.Person) {
+func sendGrantNotice(x *journal.Tx, g *ledger.GrantRecord, who *ledger.Person) {
 	p := x.Persons.Get(string(g.Payer))
 	if p == nil {
 		x.Fail(fmt.Errorf("ledger: the payer of a grant is missing from the state"))
@@ -163,15 +163,15 @@ func (x *Tx) sendGrantNotice(g *ledger.GrantRecord, who *ledger.Person) {
 	x.SendTo(federation.Region(g.BeneficiaryRegion),
 		&wirepb.Body{Kind: &wirepb.Body_GrantNotice{GrantNotice: n}}, &g.Persons, who)
 	if g.Status.Final() {
-		x.EndMandatesOf(x.Now, g, "")
+		EndMandatesOf(x, x.Now, g, "")
 	} else {
-		x.sendMandateNotices(g)
+		sendMandateNotices(x, g)
 	}
 }
 
 // TransitionGrant applies a transition to a grant and sends the beneficiary's home the new state.
-func (x *Tx) TransitionGrant(
-	now time.Time, r ledger.Request, id string, by func(grant.Grant) (grant.Grant, error),
+func TransitionGrant(
+	x *journal.Tx, now time.Time, r ledger.Request, id string, by func(grant.Grant) (grant.Grant, error),
 ) state.Outcome {
 	if r.ID != "" {
 		if out, done := x.CheckRequest(r); done {
@@ -188,37 +188,37 @@ func (x *Tx) TransitionGrant(
 	}
 	changed := next.Version != g.Version
 	g.Grant = next
-	x.keepGrant(now, g)
+	keepGrant(x, now, g)
 	if r.ID != "" {
 		x.RememberRequest(now, r, ledger.RequestResultGrant, id)
 	}
 	if changed {
 		x.PublishGrant(g)
-		x.sendGrantNotice(g, nil)
+		sendGrantNotice(x, g, nil)
 	}
 	return state.Outcome{ID: id}
 }
 
 // ChangeGrant applies the payer's change to a grant.
-func (x *Tx) ChangeGrant(now time.Time, c *ledger.ChangeGrant) state.Outcome {
-	return x.TransitionGrant(now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) {
+func ChangeGrant(x *journal.Tx, now time.Time, c *ledger.ChangeGrant) state.Outcome {
+	return TransitionGrant(x, now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) {
 		next, err := g.Change(c.Patch, now)
 		if err == nil {
-			x.noteOwnLimits(c)
+			noteOwnLimits(x, c)
 		}
 		return next, err
 	})
 }
 
 // RevokeGrant ends a grant at the payer's request.
-func (x *Tx) RevokeGrant(now time.Time, c *ledger.RevokeGrant) state.Outcome {
-	return x.TransitionGrant(now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) { return g.Revoke(now) })
+func RevokeGrant(x *journal.Tx, now time.Time, c *ledger.RevokeGrant) state.Outcome {
+	return TransitionGrant(x, now, c.Request, c.GrantID, func(g grant.Grant) (grant.Grant, error) { return g.Revoke(now) })
 }
 
 // AcceptGrant records the beneficiary's consent, and sends it to the payer's home.
-func (x *Tx) AcceptGrant(now time.Time, c *ledger.AcceptGrant) state.Outcome {
+func AcceptGrant(x *journal.Tx, now time.Time, c *ledger.AcceptGrant) state.Outcome {
 	message := &wirepb.Body{Kind: &wirepb.Body_GrantConsent{GrantConsent: &wirepb.GrantConsent{GrantId: c.GrantID}}}
-	return x.decideForBeneficiary(now, c.Request, c.GrantID, message, func(rec *ledger.IndexRecord) bool {
+	return decideForBeneficiary(x, now, c.Request, c.GrantID, message, func(rec *ledger.IndexRecord) bool {
 		first := rec.Accepted == ""
 		rec.Accepted = c.Request.ID
 		return first && rec.Entry.EffectiveStatus(date.Of(now)) == grant.StatusPending
@@ -226,17 +226,17 @@ func (x *Tx) AcceptGrant(now time.Time, c *ledger.AcceptGrant) state.Outcome {
 }
 
 // HandleGrantConsent applies the beneficiary's consent at the payer's home. Only the beneficiary's home can send it.
-func (x *Tx) HandleGrantConsent(now time.Time, peer federation.Region, m *wirepb.GrantConsent) {
+func HandleGrantConsent(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.GrantConsent) {
 	g := x.Grants.Get(m.GetGrantId())
 	if g == nil || g.BeneficiaryRegion != string(peer) {
 		x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
 		return
 	}
-	x.TransitionGrant(now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return g.Accept(now) })
+	TransitionGrant(x, now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return g.Accept(now) })
 }
 
 // IndexRecord finds a grant in the index, also one that is over.
-func (x *Tx) IndexRecord(grantID string) *ledger.IndexRecord {
+func IndexRecord(x *journal.Tx, grantID string) *ledger.IndexRecord {
 	no, ok := x.Get(state.Key(state.KeyIndexID, grantID))
 	if !ok {
 		return nil
@@ -250,10 +250,10 @@ func (x *Tx) IndexRecord(grantID string) *ledger.IndexRecord {
 
 // HandleGrantNotice adds a grant to the beneficiary's index, or updates it. Only the payer's home can send it: the id
 // names that region.
-func (x *Tx) HandleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in *ledger.InMessage) {
+func HandleGrantNotice(x *journal.Tx, peer federation.Region, m *wirepb.GrantNotice, in *ledger.InMessage) {
 	// A home that has lost a grant cannot name its beneficiary any more, and still has to end it.
 	lost := x.Format >= ledger.FormatRecovery && grant.Status(m.GetStatus()).Final() &&
-		x.IndexRecord(m.GetGrantId()) != nil
+		IndexRecord(x, m.GetGrantId()) != nil
 	if !ledger.IsIDOf("g", m.GetGrantId(), peer) || in.Person == nil && !lost {
 		x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
 		return
@@ -268,7 +268,7 @@ func (x *Tx) HandleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 			return
 		}
 	}
-	rec := x.IndexRecord(m.GetGrantId())
+	rec := IndexRecord(x, m.GetGrantId())
 	if rec == nil {
 		no := in.Person.Number
 		if in.Person.Tokens() != nil { // a message of this region to itself names the person by number
@@ -277,15 +277,15 @@ func (x *Tx) HandleGrantNotice(peer federation.Region, m *wirepb.GrantNotice, in
 		rec = &ledger.IndexRecord{Beneficiary: no, PayerRegion: string(peer)}
 		x.Set(state.Key(state.KeyIndexID, m.GetGrantId()), []byte(no))
 	}
-	defer x.followLifeEvents(rec, in.Person) // also after a revision that is already known
+	defer followLifeEvents(x, rec, in.Person) // also after a revision that is already known
 	if m.GetRevision() <= rec.Revision ||
 		x.Format >= ledger.FormatRecovery && rec.Entry.Status.Final() && !grant.Status(m.GetStatus()).Final() {
 		return
 	}
-	x.updateIndexRecord(rec, m, from, until)
+	updateIndexRecord(x, rec, m, from, until)
 }
 
-func (x *Tx) updateIndexRecord(rec *ledger.IndexRecord, m *wirepb.GrantNotice, from, until date.Date) {
+func updateIndexRecord(x *journal.Tx, rec *ledger.IndexRecord, m *wirepb.GrantNotice, from, until date.Date) {
 	rec.Entry = grant.Entry{
 		ID: m.GetGrantId(), Status: grant.Status(m.GetStatus()), ValidFrom: from, ValidUntil: until,
 		CreatedAt: time.UnixMicro(m.GetCreated()).UTC(),
@@ -304,9 +304,9 @@ func (x *Tx) updateIndexRecord(rec *ledger.IndexRecord, m *wirepb.GrantNotice, f
 	}
 	rec.Limit, rec.Cause = ParseLimit(m.GetLimit()), ""
 	if cause := grant.Cause(m.GetEndCause()); cause.Valid() {
-		rec.Cause = x.CauseWithEvent(cause, m.GetEndEvent())
+		rec.Cause = CauseWithEvent(x, cause, m.GetEndEvent())
 	}
-	x.KeepIndexRecord(rec)
+	KeepIndexRecord(x, rec)
 	if !x.History.Began.IsZero() {
 		x.RegisterLostPremiums(rec)
 	}
@@ -323,7 +323,7 @@ func ParseLimit(s string) money.Amount {
 }
 
 // SetOrder sets the order of use.
-func (x *Tx) SetOrder(now time.Time, c *ledger.SetOrder) state.Outcome {
+func SetOrder(x *journal.Tx, now time.Time, c *ledger.SetOrder) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
@@ -337,8 +337,8 @@ func (x *Tx) SetOrder(now time.Time, c *ledger.SetOrder) state.Outcome {
 	var own []grant.Entry
 	ids := slices.Clone(c.Grants)
 	for i, id := range ids[:min(len(ids), grant.OrderMax)] {
-		ids[i] = x.CurrentGrantID(id)
-		if rec := x.IndexRecord(ids[i]); rec != nil && rec.Beneficiary == no {
+		ids[i] = CurrentGrantID(x, id)
+		if rec := IndexRecord(x, ids[i]); rec != nil && rec.Beneficiary == no {
 			own = append(own, rec.Entry)
 		}
 	}
@@ -356,7 +356,7 @@ func (x *Tx) SetOrder(now time.Time, c *ledger.SetOrder) state.Outcome {
 }
 
 // checkBinding needs no format check, because rules with these keys cannot be set before FormatWallet.
-func (x *Tx) checkBinding(g *grant.Grant, implausibleAges bool, rules *policy.Rules) error {
+func checkBinding(x *journal.Tx, g *grant.Grant, implausibleAges bool, rules *policy.Rules) error {
 	err := rules.CheckFunding(policy.ScopeOf(g.PayerRegion, g.BeneficiaryRegion), string(g.Terms.Funding))
 	if err != nil {
 		return err
@@ -364,14 +364,14 @@ func (x *Tx) checkBinding(g *grant.Grant, implausibleAges bool, rules *policy.Ru
 	checks := rules.BindingChecks
 	b := policy.Binding{Relation: g.Terms.Relation, ImplausibleAges: implausibleAges}
 	if checks.BeneficiariesMax > 0 || checks.OneSpouse && b.Relation == policy.RelationSpouse {
-		b.Existing = x.boundRelations(string(g.Payer), date.Of(g.CreatedAt))
+		b.Existing = boundRelations(x, string(g.Payer), date.Of(g.CreatedAt))
 	}
 	return checks.Check(b)
 }
 
 // boundRelations returns the relation of each of a payer's grants that is neither revoked nor ended. It must read all
 // of the payer's grants, because the oldest may still be in force.
-func (x *Tx) boundRelations(payer string, day date.Date) []policy.Relation {
+func boundRelations(x *journal.Tx, payer string, day date.Date) []policy.Relation {
 	var relations []policy.Relation
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByPayer, state.JoinKey(payer)), "", math.MaxInt) {
 		if g := x.Grants.Get(state.SplitKey([]byte(key))[1]); g != nil && g.Blocks(day) {

@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -20,27 +21,27 @@ const endGrantsMax = 256 // grants in one command; the next one has the rest
 
 // EndForBeneficiary ends a grant when the beneficiary's home says so; no other region can. A grant that is over
 // stays as it is.
-func (x *Tx) EndForBeneficiary(
-	now time.Time, peer federation.Region, id string, by func(grant.Grant, time.Time) (grant.Grant, error),
+func EndForBeneficiary(
+	x *journal.Tx, now time.Time, peer federation.Region, id string, by func(grant.Grant, time.Time) (grant.Grant, error),
 ) {
 	g := x.Grants.Get(id)
 	if g == nil || g.BeneficiaryRegion != string(peer) {
 		x.ReportViolation(peer, ledger.ViolationGrant, id)
 		return
 	}
-	x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return by(g, now) })
+	TransitionGrant(x, now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return by(g, now) })
 }
 
 // HandleGrantRenounced ends a grant that its beneficiary no longer wants.
-func (x *Tx) HandleGrantRenounced(now time.Time, peer federation.Region, id string) {
+func HandleGrantRenounced(x *journal.Tx, now time.Time, peer federation.Region, id string) {
 	if x.Grants.Get(id) == nil {
-		x.NoteLostEnd(peer, id, grant.CauseBeneficiary)
+		NoteLostEnd(x, peer, id, grant.CauseBeneficiary)
 	}
-	x.EndForBeneficiary(now, peer, id, grant.Grant.Renounce)
+	EndForBeneficiary(x, now, peer, id, grant.Grant.Renounce)
 }
 
 // SetStanding sets scheme and status of a person who has an account here.
-func (x *Tx) SetStanding(now time.Time, c *ledger.SetStanding) state.Outcome {
+func SetStanding(x *journal.Tx, now time.Time, c *ledger.SetStanding) state.Outcome {
 	book := x.Config.Book
 	if book == nil {
 		return state.Refuse(code.NotSupported)
@@ -50,7 +51,7 @@ func (x *Tx) SetStanding(now time.Time, c *ledger.SetStanding) state.Outcome {
 		return state.Refuse(code.IdentityMismatch)
 	}
 	mark := x.Departure(no)
-	if mark != nil && !x.isDepartureRebuilt(no) {
+	if mark != nil && !isDepartureRebuilt(x, no) {
 		return state.Outcome{
 			Code:     code.WrongState,
 			Detail:   "A move or a death is on record for this person. Enter moved_back or death_withdrawn first.",
@@ -58,7 +59,7 @@ func (x *Tx) SetStanding(now time.Time, c *ledger.SetStanding) state.Outcome {
 		}
 	}
 	account := adapters.Account{Scheme: int(c.Scheme), Status: int(c.Status), Provisional: true}
-	if x.BookRefusal(book.Open(x, now, no, account)) != "" {
+	if BookRefusal(x, book.Open(x, now, no, account)) != "" {
 		return state.Refuse(code.InvalidRequest)
 	}
 	if mark != nil {
@@ -70,9 +71,9 @@ func (x *Tx) SetStanding(now time.Time, c *ledger.SetStanding) state.Outcome {
 
 // RenounceGrant ends a grant for the beneficiary, and sends that to the payer's home. From this entry on no look-up
 // offers the grant.
-func (x *Tx) RenounceGrant(now time.Time, c *ledger.RenounceGrant) state.Outcome {
+func RenounceGrant(x *journal.Tx, now time.Time, c *ledger.RenounceGrant) state.Outcome {
 	message := &wirepb.Body{Kind: &wirepb.Body_GrantRenounced{GrantRenounced: &wirepb.GrantRenounced{GrantId: c.GrantID}}}
-	return x.decideForBeneficiary(now, c.Request, c.GrantID, message, func(rec *ledger.IndexRecord) bool {
+	return decideForBeneficiary(x, now, c.Request, c.GrantID, message, func(rec *ledger.IndexRecord) bool {
 		rec.Renounced = c.Request.ID
 		return !rec.Entry.EffectiveStatus(date.Of(now)).Final()
 	})
@@ -80,13 +81,14 @@ func (x *Tx) RenounceGrant(now time.Time, c *ledger.RenounceGrant) state.Outcome
 
 // decideForBeneficiary records what a beneficiary has decided about a grant, and sends it to the payer's home. decide
 // changes the grant in the index, and reports whether it may be decided so.
-func (x *Tx) decideForBeneficiary(
-	now time.Time, r ledger.Request, grantID string, message *wirepb.Body, decide func(rec *ledger.IndexRecord) bool,
+func decideForBeneficiary(
+	x *journal.Tx, now time.Time, r ledger.Request, grantID string, message *wirepb.Body,
+	decide func(rec *ledger.IndexRecord) bool,
 ) state.Outcome {
 	if out, done := x.CheckRequest(r); done {
 		return out
 	}
-	rec := x.IndexRecord(grantID)
+	rec := IndexRecord(x, grantID)
 	if rec == nil {
 		return state.Refuse(code.NotFound)
 	}
@@ -95,15 +97,15 @@ func (x *Tx) decideForBeneficiary(
 		return state.Refuse(code.WrongState)
 	}
 	*rec = decided
-	x.KeepIndexRecord(rec)
+	KeepIndexRecord(x, rec)
 	x.RememberRequest(now, r, ledger.RequestResultGrant, grantID)
 	x.SendTo(federation.Region(rec.PayerRegion), message, nil, nil)
 	return state.Outcome{ID: grantID}
 }
 
 // EndInsurance sends the payers' homes that a beneficiary's insurance here has ended.
-func (x *Tx) EndInsurance(now time.Time, c *ledger.EndInsurance) state.Outcome {
-	if x.isStillInsured(c.Person, policy.Standing.BeneficiaryInsuranceEnded) || x.areEndsWithheld() {
+func EndInsurance(x *journal.Tx, now time.Time, c *ledger.EndInsurance) state.Outcome {
+	if isStillInsured(x, c.Person, policy.Standing.BeneficiaryInsuranceEnded) || areEndsWithheld(x) {
 		return state.Refuse(code.WrongState)
 	}
 	var list []string
@@ -118,33 +120,33 @@ func (x *Tx) EndInsurance(now time.Time, c *ledger.EndInsurance) state.Outcome {
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	if !x.admitEnds(c.Person, len(list)) {
+	if !admitEnds(x, c.Person, len(list)) {
 		return state.Refuse(code.WrongState)
 	}
 	for _, id := range list {
-		x.sendInsuranceEnd(now, id)
+		sendInsuranceEnd(x, now, id)
 	}
 	return state.Outcome{}
 }
 
-func (x *Tx) sendInsuranceEnd(now time.Time, grantID string) {
-	rec := x.IndexRecord(grantID)
-	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) || x.delaysBeneficiaryEnd(rec) {
+func sendInsuranceEnd(x *journal.Tx, now time.Time, grantID string) {
+	rec := IndexRecord(x, grantID)
+	if rec == nil || !rec.NeedsEndNotice(now, date.Of(now)) || delaysBeneficiaryEnd(x, rec) {
 		return
 	}
-	x.AnnouncePremiums(rec.Beneficiary, x.Self, x.DepartureEvent(rec.Beneficiary))
+	AnnouncePremiums(x, rec.Beneficiary, x.Self, DepartureEvent(x, rec.Beneficiary))
 	rec.EndSent = now
-	x.KeepIndexRecord(rec)
+	KeepIndexRecord(x, rec)
 	x.SendTo(federation.Region(rec.PayerRegion), &wirepb.Body{Kind: &wirepb.Body_InsuranceEnded{
-		InsuranceEnded: &wirepb.InsuranceEnded{GrantId: grantID, Event: string(x.DepartureEvent(rec.Beneficiary))},
+		InsuranceEnded: &wirepb.InsuranceEnded{GrantId: grantID, Event: string(DepartureEvent(x, rec.Beneficiary))},
 	}}, nil, nil)
 }
 
 // isStillInsured reports whether the state contradicts the leader's finding that a person's insurance has ended. With
 // an external core the finding counts, unless it may be about a number that has just been replaced.
-func (x *Tx) isStillInsured(person string, hasEnded func(policy.Standing) bool) bool {
+func isStillInsured(x *journal.Tx, person string, hasEnded func(policy.Standing) bool) bool {
 	if x.Config.Book == nil {
-		return x.Departure(person) == nil && x.wasRenumberedSince(person, x.Now.Add(-renumberGrace))
+		return x.Departure(person) == nil && wasRenumberedSince(x, person, x.Now.Add(-renumberGrace))
 	}
 	return !hasEnded(x.BookStanding(person))
 }
@@ -152,28 +154,28 @@ func (x *Tx) isStillInsured(person string, hasEnded func(policy.Standing) bool) 
 // endIfPayerUninsured ends a grant when its payer's insurance has ended. A suspension does not end it, since the
 // payer may come back. What counts is the answer of the core or the Book; without one the grant stays as it is. Only
 // the daily check ends the grants of an unknown person, or of one whose status must last.
-func (x *Tx) endIfPayerUninsured(now time.Time, grantID string, payer policy.Standing) {
-	if !payer.PayerInsuranceEnded() || x.Format >= ledger.FormatRoutine && !payer.Known || x.areEndsWithheld() {
+func endIfPayerUninsured(x *journal.Tx, now time.Time, grantID string, payer policy.Standing) {
+	if !payer.PayerInsuranceEnded() || x.Format >= ledger.FormatRoutine && !payer.Known || areEndsWithheld(x) {
 		return
 	}
-	if g := x.Grants.Get(grantID); g == nil || g.Status.Final() || x.admitEnds(string(g.Payer), 1) {
-		x.endForPayer(now, grantID)
+	if g := x.Grants.Get(grantID); g == nil || g.Status.Final() || admitEnds(x, string(g.Payer), 1) {
+		endForPayer(x, now, grantID)
 	}
 }
 
-func (x *Tx) endForPayer(now time.Time, grantID string) {
-	if x.AwaitsLostEvents() && x.delaysPayerEnd(x.Grants.Get(grantID)) {
+func endForPayer(x *journal.Tx, now time.Time, grantID string) {
+	if AwaitsLostEvents(x) && delaysPayerEnd(x, x.Grants.Get(grantID)) {
 		return
 	}
-	x.TransitionGrant(now, ledger.Request{}, grantID, func(g grant.Grant) (grant.Grant, error) {
-		return g.End(now, grant.CausePayerInsurance.WithEvent(x.DepartureEvent(string(g.Payer))))
+	TransitionGrant(x, now, ledger.Request{}, grantID, func(g grant.Grant) (grant.Grant, error) {
+		return g.End(now, grant.CausePayerInsurance.WithEvent(DepartureEvent(x, string(g.Payer))))
 	})
 }
 
 // KeepIndexRecord stores a grant of the index. Grants that are over have a table of their own, so that a look-up never
 // reads through them. A grant that the beneficiary has renounced is over here, even if its payer's home does not know
 // yet.
-func (x *Tx) KeepIndexRecord(rec *ledger.IndexRecord) {
+func KeepIndexRecord(x *journal.Tx, rec *ledger.IndexRecord) {
 	if rec.Renounced != "" && !rec.Entry.Status.Final() {
 		rec.Entry.Status, rec.Cause = grant.StatusRevoked, grant.CauseBeneficiary
 	}
@@ -188,9 +190,9 @@ func (x *Tx) KeepIndexRecord(rec *ledger.IndexRecord) {
 }
 
 // HandleInsuranceEnded ends a grant because the beneficiary's home reports the end of their insurance.
-func (x *Tx) HandleInsuranceEnded(now time.Time, peer federation.Region, id, event string) {
-	x.EndForBeneficiary(now, peer, id, func(g grant.Grant, at time.Time) (grant.Grant, error) {
-		x.AnnouncePremiums(string(g.Beneficiary), peer, grant.Event(event))
-		return g.End(at, x.CauseWithEvent(grant.CauseBeneficiaryInsurance, event))
+func HandleInsuranceEnded(x *journal.Tx, now time.Time, peer federation.Region, id, event string) {
+	EndForBeneficiary(x, now, peer, id, func(g grant.Grant, at time.Time) (grant.Grant, error) {
+		AnnouncePremiums(x, string(g.Beneficiary), peer, grant.Event(event))
+		return g.End(at, CauseWithEvent(x, grant.CauseBeneficiaryInsurance, event))
 	})
 }

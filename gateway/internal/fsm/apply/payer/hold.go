@@ -28,7 +28,9 @@ func isUsableHoldID(id string) bool {
 }
 
 // HandleHoldRequest begins a hold or refuses it; the peer gets an answer in any case.
-func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *ledger.InMessage) {
+func HandleHoldRequest(
+	x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *ledger.InMessage,
+) {
 	latest := now.Add(hold.DecideMax).UnixMicro()
 	if !ledger.IsIDOf("h", m.GetHoldId(), peer) || !ledger.IsIDOf("p", m.GetPaymentId(), peer) ||
 		x.Format >= ledger.FormatRoutine && !isUsableHoldID(m.GetHoldId()) ||
@@ -51,63 +53,63 @@ func (x *Tx) HandleHoldRequest(now time.Time, peer federation.Region, m *wirepb.
 	}
 	if !now.Before(h.DecideBy) {
 		x.CountPeerCost(peer)
-		x.RunHoldActions(now, h, h.DeclineLate(now))
+		RunHoldActions(x, now, h, h.DeclineLate(now))
 		return
 	}
 	if link := x.Links.Get(string(peer)); link != nil && link.IsRecovering() {
 		x.ReportViolation(peer, ledger.ViolationBeforeReconciling, h.ID)
-		x.declineForNow(now, h, code.CauseRecovery)
+		declineForNow(x, now, h, code.CauseRecovery)
 		return
 	}
 	g := x.Grants.Get(m.GetGrantId())
-	if code := x.holdRefusal(g, in, m.GetTicket()); code != "" {
+	if code := holdRefusal(x, g, in, m.GetTicket()); code != "" {
 		if in.Ticket == "" { // a ticket that was refused is audited as such
 			x.ReportViolation(peer, ledger.ViolationHoldRefused, h.ID)
 		} else {
 			x.CountPeerCost(peer)
 		}
 		h.State = hold.Requested
-		x.RunHoldActions(now, h, h.Check(now, 0, "", code))
+		RunHoldActions(x, now, h, h.Check(now, 0, "", code))
 		return
 	}
 	if x.NoRoom {
-		x.declineForNow(now, h, code.CauseDisk)
+		declineForNow(x, now, h, code.CauseDisk)
 		return
 	}
-	if !x.catchUpGrant(g) {
-		x.declineForNow(now, h, code.CauseRecovery)
+	if !catchUpGrant(x, g) {
+		declineForNow(x, now, h, code.CauseRecovery)
 		return
 	}
-	if !x.admitPremiumHold(h, g, int(m.GetInsuredYear())) {
+	if !admitPremiumHold(x, h, g, int(m.GetInsuredYear())) {
 		h.State = hold.Requested
-		x.RunHoldActions(now, h, h.Check(now, 0, "", code.PremiumPaid))
+		RunHoldActions(x, now, h, h.Check(now, 0, "", code.PremiumPaid))
 		return
 	}
 	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
 	if !g.HasReserve() {
-		x.EndWalletsOf(h.Account)
+		EndWalletsOf(x, h.Account)
 	}
-	x.TrimVisit(h, x.AmountUsed)
+	x.TrimVisit(h, func(key string) money.Amount { return AmountUsed(x, key) })
 	if p := x.Persons.Get(h.Account); p != nil {
 		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName
 	}
-	x.RunHoldActions(now, h, h.Request(now))
+	RunHoldActions(x, now, h, h.Request(now))
 }
 
 // declineForNow declines a hold with region_unreachable. The response has the cause in limited_by, which older regions
 // ignore in a decline.
-func (x *Tx) declineForNow(now time.Time, h *ledger.HoldRecord, cause code.Cause) {
+func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
 	if h.State = hold.Requested; x.Format >= ledger.FormatCauses {
 		h.LimitedBy = code.Code(cause)
 	}
-	x.RunHoldActions(now, h, h.Check(now, 0, "", code.RegionUnreachable))
+	RunHoldActions(x, now, h, h.Check(now, 0, "", code.RegionUnreachable))
 	h.LimitedBy = "" // no limit has decided
 	x.Holds.Put(h.ID, h)
 }
 
 // holdRefusal returns why a hold is refused before any rule is checked: no such grant, another person's, or no valid
 // ticket. All get the same code, so that nobody learns of other people's grants by asking.
-func (x *Tx) holdRefusal(g *ledger.GrantRecord, in *ledger.InMessage, ticket []byte) code.Code {
+func holdRefusal(x *journal.Tx, g *ledger.GrantRecord, in *ledger.InMessage, ticket []byte) code.Code {
 	if g == nil || in.Person == nil || in.Ticket != "" || x.IsTicketUntrusted(ticket) {
 		return code.NotFound
 	}
@@ -125,7 +127,7 @@ func (x *Tx) holdRefusal(g *ledger.GrantRecord, in *ledger.InMessage, ticket []b
 
 // RunHoldActions carries out a hold's actions: in this entry with a Book, by a call that the leader makes with a core
 // outside. It stores the hold and what follows from its state: limits used, deadline, call under way.
-func (x *Tx) RunHoldActions(now time.Time, h *ledger.HoldRecord, actions []hold.Action) {
+func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions []hold.Action) {
 	wasOpen := !hold.State(journal.LastState(h.StateChanges)).Final()
 	for len(actions) > 0 && x.Err == nil {
 		a := actions[0]
@@ -133,7 +135,7 @@ func (x *Tx) RunHoldActions(now time.Time, h *ledger.HoldRecord, actions []hold.
 		switch a {
 		case hold.CallPerson, hold.CallHold, hold.CallCapture, hold.CallRelease:
 			if !h.InCore {
-				actions = append(actions, x.callBook(now, h, a)...)
+				actions = append(actions, callBook(x, now, h, a)...)
 			}
 		case hold.SendAnswer:
 			x.SendHoldAnswer(h)
@@ -147,30 +149,30 @@ func (x *Tx) RunHoldActions(now time.Time, h *ledger.HoldRecord, actions []hold.
 			}}}, nil, nil)
 		case hold.Free:
 		}
-		x.updateHoldUse(h)
+		updateHoldUse(x, h)
 		h.StateChanges = ledger.AddStateChange(h.StateChanges, now, uint8(h.State))
 	}
 	h.StateChanges = ledger.AddStateChange(h.StateChanges, now, uint8(h.State))
-	x.updateHoldUse(h)
+	updateHoldUse(x, h)
 	x.PostMovements(h)
 	x.PublishHold(h)
 	x.CountHold(h)
 	if wasOpen && h.State.Final() {
-		x.NoteHoldEnd(h)
+		NoteHoldEnd(x, h)
 	}
 	if h.InCore {
-		x.keepCall(h.ID, h.PendingCall() != 0)
+		keepCall(x, h.ID, h.PendingCall() != 0)
 	}
 	x.Effects.Paying = !x.History.InRecovery()
 	x.SetDeadline(state.DueHold, h.ID, &h.Due, h.WakeAt)
 	x.Holds.Put(h.ID, h)
 	if wasOpen && h.State == hold.Captured && h.Placed.Before(x.History.Began) {
-		x.acceptReturnClaims(h)
+		acceptReturnClaims(x, h)
 	}
 }
 
 // keepCall records whether a call to a core outside is under way, so that this leader or the next one makes it.
-func (x *Tx) keepCall(key string, pending bool) {
+func keepCall(x *journal.Tx, key string, pending bool) {
 	if !pending {
 		x.Delete(state.Key(state.KeyCall, key))
 		return
@@ -181,7 +183,7 @@ func (x *Tx) keepCall(key string, pending bool) {
 
 // callBook calls the region's own Book, which answers at once. If the region has no Book any more, the hold waits: the
 // call is repeated when it wakes.
-func (x *Tx) callBook(now time.Time, h *ledger.HoldRecord, a hold.Action) []hold.Action {
+func callBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord, a hold.Action) []hold.Action {
 	book := x.Config.Book
 	if book == nil {
 		return nil
@@ -189,31 +191,31 @@ func (x *Tx) callBook(now time.Time, h *ledger.HoldRecord, a hold.Action) []hold
 	switch a {
 	case hold.CallPerson:
 		facts := ledger.FactsOf(x.BookAccount(h.Account))
-		return x.checkHold(now, h, &facts)
+		return checkHold(x, now, h, &facts)
 	case hold.CallHold:
-		return x.holdInBook(now, h)
+		return holdInBook(x, now, h)
 	case hold.CallCapture:
 		if x.Format >= ledger.FormatRoutine && h.IsUnattributed() { // The Book has lost it. The attribution debits the payer.
-			x.ReportPostedDebt(h, h.Amount-h.Take)
+			ReportPostedDebt(x, h, h.Amount-h.Take)
 			return h.OnCoreCaptured(now, h.Take)
 		}
 		err := book.Capture(x, now, h.ID, h.Take.Fen())
-		if reason := x.BookRefusal(err); reason != "" {
+		if reason := BookRefusal(x, err); reason != "" {
 			return h.OnCoreRefusedCapture(now)
 		}
-		x.refillReserve(now, h, h.Amount-h.Take)
+		refillReserve(x, now, h, h.Amount-h.Take)
 		return h.OnCoreCaptured(now, h.Take)
 	case hold.CallRelease:
 		if h.IsUnattributed() {
-			x.ReportPostedDebt(h, h.Amount)
+			ReportPostedDebt(x, h, h.Amount)
 		}
 		err := book.Release(x, now, h.ID)
 		if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok && refusal.Reason == adapters.ReasonCaptured {
 			x.RaiseCoreWon(h, money.Amount(refusal.Captured))
 			return h.OnCoreCaptured(now, money.Amount(refusal.Captured))
 		}
-		if x.BookRefusal(err) == "" && !h.Placed.IsZero() {
-			x.refillReserve(now, h, h.Amount)
+		if BookRefusal(x, err) == "" && !h.Placed.IsZero() {
+			refillReserve(x, now, h, h.Amount)
 		}
 		return h.OnCoreReleased(now)
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
@@ -222,7 +224,7 @@ func (x *Tx) callBook(now time.Time, h *ledger.HoldRecord, a hold.Action) []hold
 }
 
 // BookRefusal is the Book's refusal in an error; any other error means that the state is damaged.
-func (x *Tx) BookRefusal(err error) adapters.Reason {
+func BookRefusal(x *journal.Tx, err error) adapters.Reason {
 	if err == nil {
 		return ""
 	}
@@ -251,11 +253,19 @@ func holdRefusalCode(r adapters.Reason) code.Code {
 	return code.CoreUnavailable
 }
 
+// decision has the fields that a capture and a release share.
+type decision interface {
+	GetHoldId() string
+	GetPaymentId() string
+	GetActId() string
+}
+
 // findHoldForDecision finds the hold that an origin decides on. An unknown one is recorded as ended, so that a hold
 // request that arrives later changes nothing.
-func (x *Tx) findHoldForDecision(
-	now time.Time, peer federation.Region, holdID, paymentID, act string, end hold.State,
+func findHoldForDecision(
+	x *journal.Tx, now time.Time, peer federation.Region, m decision, end hold.State,
 ) *ledger.HoldRecord {
+	holdID, paymentID := m.GetHoldId(), m.GetPaymentId()
 	if !ledger.IsIDOf("h", holdID, peer) || !ledger.IsIDOf("p", paymentID, peer) {
 		x.ReportViolation(peer, ledger.ViolationHold, holdID)
 		return nil
@@ -266,15 +276,15 @@ func (x *Tx) findHoldForDecision(
 	}
 	if h == nil {
 		h = &ledger.HoldRecord{Hold: hold.Hold{
-			ID: holdID, PaymentID: paymentID, Origin: string(peer), State: end, Act: act, Ended: now,
+			ID: holdID, PaymentID: paymentID, Origin: string(peer), State: end, Act: m.GetActId(), Ended: now,
 		}}
 	}
 	return h
 }
 
 // HandleCapture applies an origin's decision to capture a hold.
-func (x *Tx) HandleCapture(now time.Time, peer federation.Region, m *wirepb.Capture) {
-	h := x.findHoldForDecision(now, peer, m.GetHoldId(), m.GetPaymentId(), m.GetActId(), hold.CaptureFailed)
+func HandleCapture(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Capture) {
+	h := findHoldForDecision(x, now, peer, m, hold.CaptureFailed)
 	if h == nil {
 		return
 	}
@@ -283,49 +293,49 @@ func (x *Tx) HandleCapture(now time.Time, peer federation.Region, m *wirepb.Capt
 		return
 	}
 	x.NoteClaim(h, m.GetActId(), money.Amount(m.GetAmount()))
-	x.RunHoldActions(now, h, h.Capture(now, m.GetActId(), money.Amount(m.GetAmount())))
+	RunHoldActions(x, now, h, h.Capture(now, m.GetActId(), money.Amount(m.GetAmount())))
 }
 
 // HandleRelease applies an origin's decision to release a hold.
-func (x *Tx) HandleRelease(now time.Time, peer federation.Region, m *wirepb.Release) {
-	h := x.findHoldForDecision(now, peer, m.GetHoldId(), m.GetPaymentId(), m.GetActId(), hold.Released)
+func HandleRelease(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Release) {
+	h := findHoldForDecision(x, now, peer, m, hold.Released)
 	if h == nil {
 		return
 	}
 	h.Void = h.Void || m.GetDeclined()
-	x.RunHoldActions(now, h, h.Release(now, m.GetActId()))
+	RunHoldActions(x, now, h, h.Release(now, m.GetActId()))
 }
 
 // ExpireHold acts on a hold's deadline, and reports whether the deadline was still the hold's own.
-func (x *Tx) ExpireHold(now time.Time, item state.Deadline) bool {
+func ExpireHold(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	h := x.Holds.Get(item.ID)
 	if h == nil || !h.Due.Equal(item.At) {
 		return false
 	}
-	x.RunHoldActions(now, h, h.Expire(now))
+	RunHoldActions(x, now, h, h.Expire(now))
 	return true
 }
 
-func (x *Tx) applyPersonResult(now time.Time, h *ledger.HoldRecord, c *ledger.CoreResult) []hold.Action {
+func applyPersonResult(x *journal.Tx, now time.Time, h *ledger.HoldRecord, c *ledger.CoreResult) []hold.Action {
 	if c.Refused == "" {
-		return x.checkHold(now, h, &c.Facts)
+		return checkHold(x, now, h, &c.Facts)
 	}
 	if x.Format < ledger.FormatRoutine && adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
-		x.endForPayer(now, h.GrantID)
+		endForPayer(x, now, h.GrantID)
 	}
 	return h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))
 }
 
 // ApplyCoreResult applies the answer of a core outside, if the hold still waits for that call.
-func (x *Tx) ApplyCoreResult(now time.Time, c *ledger.CoreResult) state.Outcome {
+func ApplyCoreResult(x *journal.Tx, now time.Time, c *ledger.CoreResult) state.Outcome {
 	h := x.Holds.Get(c.HoldID)
-	if h == nil || !h.InCore || h.PendingCall() != c.Call || x.mayConcernOldNumber(h, c) {
+	if h == nil || !h.InCore || h.PendingCall() != c.Call || mayConcernOldNumber(x, h, c) {
 		return state.Outcome{}
 	}
 	var next []hold.Action
 	switch c.Call {
 	case hold.CallPerson:
-		next = x.applyPersonResult(now, h, c)
+		next = applyPersonResult(x, now, h, c)
 	case hold.CallHold:
 		if c.Refused != "" {
 			next = h.OnCoreRefusedHold(now, holdRefusalCode(adapters.Reason(c.Refused)))
@@ -355,16 +365,16 @@ func (x *Tx) ApplyCoreResult(now time.Time, c *ledger.CoreResult) state.Outcome 
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
 		return state.Outcome{}
 	}
-	x.markCoreResult(h, c)
-	x.RunHoldActions(now, h, next)
+	markCoreResult(x, h, c)
+	RunHoldActions(x, now, h, next)
 	return state.Outcome{}
 }
 
 // ForceRelease releases a hold in doubt, whose origin does not decide any more, when two operators agree.
-func (x *Tx) ForceRelease(now time.Time, c *ledger.ForceRelease) state.Outcome {
+func ForceRelease(x *journal.Tx, now time.Time, c *ledger.ForceRelease) state.Outcome {
 	h := x.Holds.Get(c.HoldID)
 	if h == nil {
-		h = x.adoptForgottenHold(c.HoldID)
+		h = adoptForgottenHold(x, c.HoldID)
 	}
 	if h == nil {
 		return state.Refuse(code.NotFound)
@@ -379,6 +389,6 @@ func (x *Tx) ForceRelease(now time.Time, c *ledger.ForceRelease) state.Outcome {
 	if code != "" {
 		return state.Refuse(code)
 	}
-	x.RunHoldActions(now, h, actions)
+	RunHoldActions(x, now, h, actions)
 	return state.Outcome{ID: h.ID}
 }

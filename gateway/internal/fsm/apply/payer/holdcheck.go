@@ -12,12 +12,13 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // checkHold checks a hold against the rules: who may pay, and how much.
-func (x *Tx) checkHold(now time.Time, h *ledger.HoldRecord, f *ledger.Facts) []hold.Action {
+func checkHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, f *ledger.Facts) []hold.Action {
 	if h.State != hold.Requested || h.Checked {
 		return nil
 	}
@@ -25,21 +26,21 @@ func (x *Tx) checkHold(now time.Time, h *ledger.HoldRecord, f *ledger.Facts) []h
 	x.SetPeriod(h, now)
 	g := x.Grants.Get(h.GrantID)
 	if g == nil || !f.Known {
-		x.endIfPayerUninsured(now, h.GrantID, f.Standing())
+		endIfPayerUninsured(x, now, h.GrantID, f.Standing())
 		return h.Check(now, 0, "", code.NotFound)
 	}
-	g, f = x.limitByMandate(g, h.Purpose), new(x.Departure(h.Account).Correct(*f))
+	g, f = limitByMandate(x, g, h.Purpose), new(x.Departure(h.Account).Correct(*f))
 	var failed error
 	rest, f := x.View().DeductLostUse(now, x.InForce, g, f, &failed)
 	x.Fail(failed)
-	used := x.usesWithDoubts(h, f)
+	used := usesWithDoubts(x, h, f)
 	verdict, refused := ledger.JudgeHold(now, h, rest, f, x.InForce, used)
 	if h.Verdict = verdict; verdict != nil && rest.Reserve.Left < g.Reserve.Left {
 		if full, _ := ledger.JudgeHold(now, h, g, f, x.InForce, used); full.Given > verdict.Given {
-			x.reportShortRetry(h, full.Given-verdict.Given)
+			reportShortRetry(x, h, full.Given-verdict.Given)
 		}
 	}
-	x.endIfPayerUninsured(now, h.GrantID, f.Standing())
+	endIfPayerUninsured(x, now, h.GrantID, f.Standing())
 	if refused != "" {
 		return h.Check(now, 0, "", refused)
 	}
@@ -47,7 +48,7 @@ func (x *Tx) checkHold(now time.Time, h *ledger.HoldRecord, f *ledger.Facts) []h
 }
 
 // MayDecline reports whether all nodes of this region know a decline code that a peer has sent.
-func (x *Tx) MayDecline(c code.Code) bool {
+func MayDecline(x *journal.Tx, c code.Code) bool {
 	return c.MayDecline() && (x.Format >= ledger.FormatWallet || c == c.ForOlderPeer())
 }
 
@@ -57,7 +58,7 @@ func SpendUseKey(account string, year int) string {
 }
 
 // AmountUsed returns how much of a limit is used.
-func (x *Tx) AmountUsed(key string) money.Amount {
+func AmountUsed(x *journal.Tx, key string) money.Amount {
 	if u := x.Uses.Get(key); u != nil {
 		return u.Used
 	}
@@ -65,13 +66,13 @@ func (x *Tx) AmountUsed(key string) money.Amount {
 }
 
 // AddUse changes how much of a limit is used. A negative result stops the node, unless the limit may have expired.
-func (x *Tx) AddUse(key string, by money.Amount) {
+func AddUse(x *journal.Tx, key string, by money.Amount) {
 	u := x.Uses.Get(key)
 	if u == nil {
 		u = new(ledger.UseRecord)
 	}
 	u.Used += by
-	if u.Used < 0 && x.mayBeExpired(key) {
+	if u.Used < 0 && mayBeExpired(x, key) {
 		x.Uses.Put(key, nil)
 		return
 	}
@@ -83,22 +84,22 @@ func (x *Tx) AddUse(key string, by money.Amount) {
 }
 
 // updateHoldUse updates the records of use to what the hold counts now.
-func (x *Tx) updateHoldUse(h *ledger.HoldRecord) {
+func updateHoldUse(x *journal.Tx, h *ledger.HoldRecord) {
 	if h.Account == "" {
-		x.TrackDoubt(h, nil)
+		TrackDoubt(x, h, nil)
 		return
 	}
 	if by := h.UsedAmount() - h.Counted; by != 0 {
-		x.countInQuota(h, h.Counted, h.UsedAmount())
-		x.AddUse(ledger.VisitUseKey(h.Account, h.Origin, h.VisitID), by)
-		x.AddUse(ledger.GrantUseKey(h.GrantID, h.CalendarYear()), by)
+		countInQuota(x, h, h.Counted, h.UsedAmount())
+		AddUse(x, ledger.VisitUseKey(h.Account, h.Origin, h.VisitID), by)
+		AddUse(x, ledger.GrantUseKey(h.GrantID, h.CalendarYear()), by)
 		if h.Month != 0 {
-			x.AddUse(ledger.MonthUseKey(h.GrantID, h.Month), by)
+			AddUse(x, ledger.MonthUseKey(h.GrantID, h.Month), by)
 		}
 		h.Counted = h.UsedAmount()
-		x.correctWalletReturn(h, by)
+		correctWalletReturn(x, h, by)
 		if h.InCore && h.IsDrawn() {
-			x.drawFromCover(h, by)
+			drawFromCover(x, h, by)
 		}
 	}
 	if !h.InCore {
@@ -109,7 +110,7 @@ func (x *Tx) updateHoldUse(h *ledger.HoldRecord) {
 		open = 0
 	}
 	if by := open - h.Open; by != 0 {
-		x.AddUse(ledger.OpenUseKey(h.Account), by)
+		AddUse(x, ledger.OpenUseKey(h.Account), by)
 		h.Open = open
 	}
 }
@@ -129,12 +130,12 @@ func IsUseBefore(key string, at time.Time, benefitYear int) bool {
 }
 
 // mayBeExpired reports whether a pass can have deleted a UseRecord. No benefit year is later than the calendar year.
-func (x *Tx) mayBeExpired(useKey string) bool {
+func mayBeExpired(x *journal.Tx, useKey string) bool {
 	return !x.ArchivedBefore.IsZero() && IsUseBefore(useKey, x.ArchivedBefore, date.Of(x.ArchivedBefore).Year())
 }
 
 // mayBeDeleted reports whether an id is from the period whose payments retention has deleted.
-func (x *Tx) mayBeDeleted(id string) bool {
+func mayBeDeleted(x *journal.Tx, id string) bool {
 	if x.Format < ledger.FormatRoutine {
 		return false
 	}

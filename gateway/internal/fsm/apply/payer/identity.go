@@ -9,12 +9,15 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // RenamePerson gives a person another name. If a rotation of the token key has not reached the person yet, it also
 // moves them to the new index, so that the rotation does not bring the old name back.
-func (x *Tx) RenamePerson(no string, rec *ledger.PersonRecord, found *ledger.PersonToken, renamed *ledger.Person) bool {
+func RenamePerson(
+	x *journal.Tx, no string, rec *ledger.PersonRecord, found *ledger.PersonToken, renamed *ledger.Person,
+) bool {
 	k := &x.Keys
 	now, before := renamed.Tokens().ForKey(k.Token), renamed.Tokens().ForKey(found.Key)
 	if now == nil || before == nil || before.Token != found.Token {
@@ -28,9 +31,9 @@ func (x *Tx) RenamePerson(no string, rec *ledger.PersonRecord, found *ledger.Per
 			old.Put(oldKey, nil)
 		}
 	}
-	x.RememberMasks(no)
+	RememberMasks(x, no)
 	rec.Name, rec.Sealed, rec.MaskedName = now.Name, renamed.Sealed, renamed.MaskedName
-	if x.isRenewed(rec, renamed) {
+	if isRenewed(x, rec, renamed) {
 		rec.MaskedNumber = renamed.MaskedNumber
 	}
 	x.Persons.Put(no, rec)
@@ -38,15 +41,15 @@ func (x *Tx) RenamePerson(no string, rec *ledger.PersonRecord, found *ledger.Per
 }
 
 // isRenewed reports whether a person's travel permit has other renewal digits than the stored one.
-func (x *Tx) isRenewed(rec *ledger.PersonRecord, p *ledger.Person) bool {
+func isRenewed(x *journal.Tx, rec *ledger.PersonRecord, p *ledger.Person) bool {
 	return x.Format >= ledger.FormatTakeover && rec.MaskedNumber != p.MaskedNumber
 }
 
 // StoreName returns the person's number if the name or the renewal digits have changed, and otherwise "".
-func (x *Tx) StoreName(p *ledger.Person) string {
+func StoreName(x *journal.Tx, p *ledger.Person) string {
 	no, found := x.FindPerson(p)
 	rec := x.Persons.Get(no)
-	if rec == nil || rec.Name == found.Name && !x.isRenewed(rec, p) || !x.RenamePerson(no, rec, found, p) {
+	if rec == nil || rec.Name == found.Name && !isRenewed(x, rec, p) || !RenamePerson(x, no, rec, found, p) {
 		return ""
 	}
 	return no
@@ -54,34 +57,34 @@ func (x *Tx) StoreName(p *ledger.Person) string {
 
 // RenameVisitor stores a name that a beneficiary's home has confirmed, and reports whether it is new. No region can
 // rename the people of this region, or those of a third one.
-func (x *Tx) RenameVisitor(p *ledger.Person) bool {
+func RenameVisitor(x *journal.Tx, p *ledger.Person) bool {
 	no, rec, named := x.FindPersonRecord(p)
-	if x.Format < ledger.FormatRoutine || rec == nil || named && !x.isRenewed(rec, p) || rec.InBook ||
+	if x.Format < ledger.FormatRoutine || rec == nil || named && !isRenewed(x, rec, p) || rec.InBook ||
 		rec.Region != p.Region {
 		return false
 	}
 	judge := ledger.LifeJudge{State: x.Txn, Self: x.Self}
 	return !judge.IsKnownResident(ledger.LifeSubject{PersonMatch: ledger.PersonMatch{No: no, Person: rec}}) &&
-		x.StoreName(p) != ""
+		StoreName(x, p) != ""
 }
 
 // renumberGrace is how long after a change of number a finding of the leader may still be about the old number.
 const renumberGrace = time.Hour
 
 // AnnounceGrant makes a new revision of a grant, which the platform and the beneficiary's home are notified of.
-func (x *Tx) AnnounceGrant(now time.Time, id string) {
-	x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) {
+func AnnounceGrant(x *journal.Tx, now time.Time, id string) {
+	TransitionGrant(x, now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) {
 		g.Version, g.ChangedAt = g.Version+1, now
 		return g, nil
 	})
 }
 
 // SendNewNumber tells the payer's home of a grant the beneficiary's present identity.
-func (x *Tx) SendNewNumber(rec *ledger.IndexRecord) {
+func SendNewNumber(x *journal.Tx, rec *ledger.IndexRecord) {
 	home, p := federation.Region(rec.PayerRegion), x.Persons.Get(rec.Beneficiary)
 	switch {
 	case home == x.Self && !rec.Entry.Status.Final():
-		x.AnnounceGrant(x.Now, rec.Entry.ID)
+		AnnounceGrant(x, x.Now, rec.Entry.ID)
 	case home != x.Self && p != nil && p.Renumbered != nil && x.IsActivePeer(home):
 		x.SendTo(home, &wirepb.Body{Kind: &wirepb.Body_NewNumber{NewNumber: &wirepb.NewNumber{GrantId: rec.Entry.ID}}},
 			&p.Renumbered.Persons, nil)
@@ -89,7 +92,7 @@ func (x *Tx) SendNewNumber(rec *ledger.IndexRecord) {
 }
 
 // wasRenumberedSince reports whether a person's identity number has changed at or after a time.
-func (x *Tx) wasRenumberedSince(no string, since time.Time) bool {
+func wasRenumberedSince(x *journal.Tx, no string, since time.Time) bool {
 	p := x.Persons.Get(no)
 	return p != nil && p.Renumbered != nil && !p.Renumbered.At.Before(since)
 }
@@ -97,7 +100,7 @@ func (x *Tx) wasRenumberedSince(no string, since time.Time) bool {
 // mayConcernOldNumber reports whether a core system's rejection may be due to a change of the payer's number during
 // the hold. The core no longer knows the old number, and an earlier attempt may have placed the hold under it. Such a
 // rejection decides nothing: the call is repeated, and the hold is released if it never succeeds.
-func (x *Tx) mayConcernOldNumber(h *ledger.HoldRecord, c *ledger.CoreResult) bool {
+func mayConcernOldNumber(x *journal.Tx, h *ledger.HoldRecord, c *ledger.CoreResult) bool {
 	return c.Refused != "" && (c.Call == hold.CallPerson || c.Call == hold.CallHold) && len(h.StateChanges) > 0 &&
-		x.wasRenumberedSince(h.Account, h.StateChanges[0].At)
+		wasRenumberedSince(x, h.Account, h.StateChanges[0].At)
 }

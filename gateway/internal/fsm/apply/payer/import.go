@@ -23,7 +23,7 @@ import (
 )
 
 // ApproveImport stores an approved import, and deletes those that have expired.
-func (x *Tx) ApproveImport(now time.Time, c *ledger.ApproveImport) state.Outcome {
+func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.Outcome {
 	if len(c.Parts) == 0 || len(c.Parts) > ledger.ImportPartsMax || len(c.Changes) > ledger.ImportChangesMax {
 		return state.Refuse(code.InvalidRequest)
 	}
@@ -57,7 +57,7 @@ func describeTotals(t *ledger.ImportTotals) []auditlog.Attr {
 }
 
 // ImportGrants imports the rows of one part, and audits what has changed.
-func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
+func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Outcome {
 	rules, err := x.Rules.At(date.Of(now))
 	if err != nil || len(c.Rows)+len(c.Corrections) > ledger.ImportRowsMax {
 		return state.Refuse(code.InvalidRequest)
@@ -73,11 +73,11 @@ func (x *Tx) ImportGrants(now time.Time, c *ledger.ImportGrants) state.Outcome {
 	out := state.Outcome{Parts: make([]state.Part, len(c.Rows)+len(c.Corrections))}
 	run := &importRun{order: order, id: c.ImportID, by: c.By, rules: rules, planned: map[string]money.Amount{}}
 	for i := range c.Corrections {
-		out.Parts[len(c.Rows)+i] = x.correctRow(&c.Corrections[i], run)
+		out.Parts[len(c.Rows)+i] = correctRow(x, &c.Corrections[i], run)
 		x.DeliverLocal(now)
 	}
 	for i := range c.Rows {
-		out.Parts[i] = x.importRow(&c.Rows[i], run)
+		out.Parts[i] = importRow(x, &c.Rows[i], run)
 		x.DeliverLocal(now)
 	}
 	if done := run.done; done.Rows > 0 || done.QuotaUsed > 0 || run.hasLowered {
@@ -105,7 +105,7 @@ func rejectRow(err error) state.Part {
 }
 
 // importRow checks a row, and imports it unless this is a dry run.
-func (x *Tx) importRow(row *ledger.ImportRow, run *importRun) state.Part {
+func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part {
 	order, rules, done := run.order, run.rules, &run.done
 	key := ledger.PartImportedRow + row.Grant.Request.ID
 	earlier := state.Load[ledger.ImportedRow](x.State, state.KeyImport, key)
@@ -113,34 +113,34 @@ func (x *Tx) importRow(row *ledger.ImportRow, run *importRun) state.Part {
 		!row.IsOver(date.Of(x.Now))) {
 		return state.Part{Replay: true}
 	}
-	g, err := x.checkImport(row, rules)
+	g, err := checkImport(x, row, rules)
 	mark, isFinal := cmp.Or(earlier, new(ledger.ImportedRow)), err == nil && !row.IsPartial
 	if mark.Values = row.Values; isFinal && g != nil {
 		mark.GrantID = g.ID
 	}
-	forgotten := x.forgetRejected(row, run.id, rules)
+	forgotten := forgetRejected(x, row, run.id, rules)
 	if order != nil {
 		run.hasLowered = run.hasLowered || forgotten > 0
-		done.QuotaUsed += max(0, x.countSpending(row, mark, isFinal, order.ID, rules))
-		x.keepPaidYears(row, earlier != nil)
+		done.QuotaUsed += max(0, countSpending(x, row, mark, isFinal, order.ID, rules))
+		keepPaidYears(x, row, earlier != nil)
 	}
 	if err != nil {
 		return rejectRow(err)
 	}
 	if order == nil || !isFinal {
-		return x.findQuotaExcess(row, row.QuotaUsed.Less(ledger.SumYears(mark.Spent))-forgotten, run).report()
+		return findQuotaExcess(x, row, row.QuotaUsed.Less(ledger.SumYears(mark.Spent))-forgotten, run).report()
 	}
 	done.Add(ledger.ImportTotals{Rows: 1, UsedYear: row.UsedYear})
 	if g != nil {
 		done.Add(ledger.ImportTotals{Open: 1, WalletLeft: g.Terms.Limit})
-		x.addImportedGrant(g, row, order, rules)
+		addImportedGrant(x, g, row, order, rules)
 	}
 	if x.Format >= ledger.FormatCorrections {
 		keepValues(mark, row, rules)
 	}
 	x.Store(state.KeyImport, key, mark)
 	x.Delete(state.Key(state.KeyImport, ledger.PartCountedRow+row.Grant.Request.ID))
-	return x.findQuotaExcess(row, 0, run).report()
+	return findQuotaExcess(x, row, 0, run).report()
 }
 
 // keepValues remembers what counts of a row. A row that is over can be imported again, which lowers nothing.
@@ -157,15 +157,15 @@ func keepValues(mark *ledger.ImportedRow, row *ledger.ImportRow, rules *policy.R
 
 // checkImport makes the checks of any binding. Two people who have ever had a grant here get none from an import,
 // because what they did here is newer than the old system's data. A row that is partial or over gives no grant.
-func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Grant, error) {
+func checkImport(x *journal.Tx, row *ledger.ImportRow, rules *policy.Rules) (*grant.Grant, error) {
 	c := &row.Grant
 	if row.IsPartial || row.IsOver(date.Of(x.Now)) {
-		return nil, x.checkFormerPeople(row)
+		return nil, checkFormerPeople(x, row)
 	}
 	if x.History.IsUnsettled(federation.Region(c.Beneficiary.Region)) { // it may yet show that the grant was revoked
 		return nil, code.Refuse(code.RegionRecovering, "")
 	}
-	facts := x.gatherGrantFacts(c, rules)
+	facts := gatherGrantFacts(x, c, rules)
 	facts.Duplicate = x.Pairs.Get(state.JoinKey(string(facts.Payer), string(facts.Beneficiary))) != nil
 	if x.Format >= ledger.FormatCorrections {
 		facts.PayerStanding = grant.IgnoreSuspension(facts.PayerStanding)
@@ -173,7 +173,7 @@ func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Gra
 	}
 	g, err := grant.TakeOver(c.Terms, row.Status, facts)
 	if err == nil {
-		err = x.checkBinding(&g, c.ImplausibleAges, rules)
+		err = checkBinding(x, &g, c.ImplausibleAges, rules)
 	}
 	if err != nil {
 		return nil, err
@@ -184,21 +184,21 @@ func (x *Tx) checkImport(row *ledger.ImportRow, rules *policy.Rules) (*grant.Gra
 	if slices.ContainsFunc(row.Mandates, isClosed) {
 		return nil, code.Refuse(code.PurposeNotOpen, "/premiums")
 	}
-	return &g, x.checkRemainder(string(g.Payer), c, rules)
+	return &g, checkRemainder(x, string(g.Payer), c, rules)
 }
 
 // checkRemainder checks that the account has a wallet's remainder above its minimum balance. The quota and the rules
 // for top-ups were checked when the payer added that money.
-func (x *Tx) checkRemainder(payer string, c *ledger.MakeGrant, rules *policy.Rules) error {
+func checkRemainder(x *journal.Tx, payer string, c *ledger.MakeGrant, rules *policy.Rules) error {
 	if c.Terms.Limit == 0 {
 		return nil
 	}
-	x.rememberBalance(payer, c.PayerFacts)
-	facts, err := x.gatherReserveFacts(payer, c.PayerFacts, rules, c.GrantID)
+	rememberBalance(x, payer, c.PayerFacts)
+	facts, err := gatherReserveFacts(x, payer, c.PayerFacts, rules, c.GrantID)
 	if err != nil {
 		return err
 	}
-	return checkBalance(facts, c.Terms.Limit.Less(x.spentBeforeRestore(payer, c)))
+	return checkBalance(facts, c.Terms.Limit.Less(spentBeforeRestore(x, payer, c)))
 }
 
 func checkBalance(facts policy.LimitFacts, remainder money.Amount) error {
@@ -211,10 +211,12 @@ func checkBalance(facts policy.LimitFacts, remainder money.Amount) error {
 
 // addImportedGrant stores a checked grant. Its platform gets no notice of that, because the notices of a whole region's
 // grants would delay those of payments.
-func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules) {
-	rec, origin := x.newGrantRecord(g, &row.Grant), row.Origin
+func addImportedGrant(
+	x *journal.Tx, g *grant.Grant, row *ledger.ImportRow, order *ledger.ApproveImport, rules *policy.Rules,
+) {
+	rec, origin := newGrantRecord(x, g, &row.Grant), row.Origin
 	origin.ImportID, rec.Origin = order.ID, &origin
-	x.importAmounts(rec, row, rules)
+	importAmounts(x, rec, row, rules)
 	if len(row.Mandates) > 0 {
 		list := slices.Clone(row.Mandates)
 		for i := range list {
@@ -224,23 +226,23 @@ func (x *Tx) addImportedGrant(g *grant.Grant, row *ledger.ImportRow, order *ledg
 		x.Mandates.Put(ledger.GrantMandatesKey(g.ID), &ledger.MandatesRecord{List: list})
 	}
 	rec.Platform = order.Platform
-	x.addGrant(rec)
-	x.startGrant(rec, &row.Grant.Beneficiary)
+	addGrant(x, rec)
+	startGrant(x, rec, &row.Grant.Beneficiary)
 	if cause, ended := x.Get(ledger.LostEndKey(federation.Region(g.BeneficiaryRegion), g.ID)); ended {
 		by := grant.Grant.Renounce
 		if grant.Cause(cause) == grant.CausePayer {
 			by = grant.Grant.Revoke
 		}
 		// It was needed only to take over what the lost grant has paid.
-		x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return by(g, x.Now) })
+		TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) { return by(g, x.Now) })
 	}
 }
 
 // importAmounts counts what the binding has used of its own limits, and holds its wallet's remainder. The remainder
 // counts in the quota of the year before, except for the part that QuotaUsed already includes.
-func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
+func importAmounts(x *journal.Tx, g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
 	year, counted := rules.BenefitYear(row.AsOf), row.Unspent(rules)
-	x.replaceImportedUse(g, row, rules)
+	replaceImportedUse(x, g, row, rules)
 	if !g.HasReserve() {
 		return
 	}
@@ -252,19 +254,19 @@ func (x *Tx) importAmounts(g *ledger.GrantRecord, row *ledger.ImportRow, rules *
 		x.Covers.Put(g.ID, cover)
 	}
 	if g.Terms.Limit > 0 {
-		x.growReserve(g, []ledger.YearAmount{
+		growReserve(x, g, []ledger.YearAmount{
 			{Year: year - 1, Amount: g.Terms.Limit - counted}, {Year: year, Amount: counted},
 		})
-		x.announceTopUp(g, g.FirstTopUp(g.Terms.Limit))
+		announceTopUp(x, g, g.FirstTopUp(g.Terms.Limit))
 	}
 }
 
 // replaceImportedUse counts a row in its grant's own limits, instead of what was imported before.
-func (x *Tx) replaceImportedUse(g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
+func replaceImportedUse(x *journal.Tx, g *ledger.GrantRecord, row *ledger.ImportRow, rules *policy.Rules) {
 	used := &g.Origin.Used
 	count := func(sign money.Amount) {
-		x.changeImportedUse(ledger.GrantUseKey(g.ID, used.AsOf.Year()), sign*used.Year)
-		x.changeImportedUse(ledger.MonthUseKey(g.ID, ledger.MonthOf(used.AsOf)), sign*used.Month)
+		changeImportedUse(x, ledger.GrantUseKey(g.ID, used.AsOf.Year()), sign*used.Year)
+		changeImportedUse(x, ledger.MonthUseKey(g.ID, ledger.MonthOf(used.AsOf)), sign*used.Month)
 	}
 	count(-1)
 	*used = ledger.ImportedUse{
@@ -275,7 +277,7 @@ func (x *Tx) replaceImportedUse(g *ledger.GrantRecord, row *ledger.ImportRow, ru
 }
 
 // NoteLostEnd remembers that a grant which a restore has lost had been revoked, so that its import cannot revive it.
-func (x *Tx) NoteLostEnd(home federation.Region, grantID string, cause grant.Cause) {
+func NoteLostEnd(x *journal.Tx, home federation.Region, grantID string, cause grant.Cause) {
 	if x.Format >= ledger.FormatTakeover && x.MayHaveLostGrant(x.Now, x.Self, grantID) {
 		x.Set(ledger.LostEndKey(home, grantID), []byte(cause))
 	}

@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -44,7 +45,7 @@ func (c *correction) changesWallet() bool {
 func (c *correction) isReplayed() bool { return c.replay != nil && c.changesWallet() }
 
 // correctRow checks a correction, and applies it unless this is a dry run.
-func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
+func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.Part {
 	key := in.New.Grant.Request.ID
 	mark := state.Load[ledger.ImportedRow](x.State, state.KeyImport, ledger.PartImportedRow+key)
 	if x.Format < ledger.FormatCorrections || mark == nil || mark.ChangeKey(key) != in.Change.Key ||
@@ -52,7 +53,7 @@ func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
 		return state.Part{Refused: string(code.Timeout)} // Another entry came first, so the row is compared again.
 	}
 	c := &correction{RowCorrection: in, rules: run.rules, mark: mark, grant: x.Grants.Get(mark.GrantID)}
-	if err := x.checkCorrection(c); err != nil {
+	if err := checkCorrection(x, c); err != nil {
 		return rejectRow(err)
 	}
 	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) {
@@ -60,21 +61,21 @@ func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
 			"The approval does not list this correction. Run the command again to request another approval.",
 			"本次批准不包含该项更正。请再次执行命令，另行申请批准。"))
 	}
-	over := x.findGrantExcess(c)
+	over := findGrantExcess(x, c)
 	if run.order == nil {
-		return append(over, x.findQuotaExcess(&c.New, c.addedToQuota(), run)...).report()
+		return append(over, findQuotaExcess(x, &c.New, c.addedToQuota(), run)...).report()
 	}
-	x.replaceSpending(c)
+	replaceSpending(x, c)
 	if c.grant != nil {
-		x.correctGrant(c)
+		correctGrant(x, c)
 	}
 	if !slices.Equal(c.Old.Origin.Paid, c.New.Origin.Paid) {
-		x.replacePaidYears(c)
+		replacePaidYears(x, c)
 	}
 	mark.Row, mark.Values, mark.IsUnproven = c.New.WithoutPeople(), c.New.Values, c.IsUnproven
 	mark.Revision++
 	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
-	over = append(over, x.findQuotaExcess(&c.New, 0, run)...)
+	over = append(over, findQuotaExcess(x, &c.New, 0, run)...)
 	attrs := []auditlog.Attr{
 		access.Attr("import", run.id), access.Attr("second", run.order.Second), access.Attr("excess", over.String()),
 	}
@@ -88,7 +89,7 @@ func (x *Tx) correctRow(in *ledger.RowCorrection, run *importRun) state.Part {
 }
 
 // checkCorrection finds the people of a correction, and checks that all of it can be applied.
-func (x *Tx) checkCorrection(c *correction) error {
+func checkCorrection(x *journal.Tx, c *correction) error {
 	g, row, today := c.grant, &c.New.Grant, date.Of(x.Now)
 	c.payer = x.CurrentPerson(x.PersonNumber(&row.Payer))
 	isKnown := x.PersonStanding(&row.Payer, row.PayerFacts).Known
@@ -96,24 +97,24 @@ func (x *Tx) checkCorrection(c *correction) error {
 	case g == nil && !isKnown, g != nil && isKnown && c.payer != string(g.Payer):
 		return code.Refuse(code.IdentityMismatch, "/payer")
 	case g == nil:
-		return x.checkFormerPremiums(c)
-	case x.History.IsUnsettled(federation.Region(g.BeneficiaryRegion)) || x.IsGrantPending(g.ID):
+		return checkFormerPremiums(x, c)
+	case x.History.IsUnsettled(federation.Region(g.BeneficiaryRegion)) || IsGrantPending(x, g.ID):
 		return code.Refuse(code.RegionRecovering, "")
 	}
 	c.payer, c.beneficiary = string(g.Payer), string(g.Beneficiary)
 	if c.continues = g.Blocks(today) && !c.New.Status.Final(); c.New.Status.Final() || !g.HasReserve() {
 		return nil
 	}
-	if c.replay = x.replayWallet(c); c.replay == nil && !c.continues && c.changesWallet() {
+	if c.replay = replayWallet(x, c); c.replay == nil && !c.continues && c.changesWallet() {
 		return code.RefuseWith(code.NotSupported, "",
 			"The wallet has ended, and its movements are archived. Set the row's status to ended to correct its used amounts.",
 			"该钱包已终止，其明细已归档。如需更正已用金额，请把本行状态改为已终止。")
 	}
-	return x.checkCorrectedWallet(c)
+	return checkCorrectedWallet(x, c)
 }
 
 // checkFormerPremiums checks the paid years of a row without a grant.
-func (x *Tx) checkFormerPremiums(c *correction) error {
+func checkFormerPremiums(x *journal.Tx, c *correction) error {
 	if slices.Equal(c.Old.Origin.Paid, c.New.Origin.Paid) {
 		return nil
 	}
@@ -121,14 +122,14 @@ func (x *Tx) checkFormerPremiums(c *correction) error {
 		return code.Refuse(code.IdentityMismatch, "/beneficiary")
 	}
 	c.beneficiary = x.CurrentPerson(x.PersonNumber(&c.New.Grant.Beneficiary))
-	isLower := func(p ledger.PaidYear) bool { return p.Year < x.LastPaidBeforeImport(c.beneficiary, p.Purpose) }
+	isLower := func(p ledger.PaidYear) bool { return p.Year < LastPaidBeforeImport(x, c.beneficiary, p.Purpose) }
 	if c.IsUnproven && slices.ContainsFunc(c.New.Origin.Paid, isLower) {
 		return grant.RefuseUnproven("paid_year")
 	}
 	return nil
 }
 
-func (x *Tx) checkCorrectedWallet(c *correction) error {
+func checkCorrectedWallet(x *journal.Tx, c *correction) error {
 	g, isCounted := c.grant, c.Old.Unspent(c.rules)+c.New.Unspent(c.rules) > 0
 	switch {
 	case isCounted && g.Origin.Used.BenefitYear != c.rules.BenefitYear(c.New.AsOf),
@@ -138,11 +139,11 @@ func (x *Tx) checkCorrectedWallet(c *correction) error {
 				"let the payer bind again.", "该钱包属于其他年度的额度或更换前的核心系统。请把本行状态改为已终止，再由共济人重新绑定。")
 	case !c.continues || c.addedToWallet() <= 0:
 		return nil
-	case x.mayHaveSpentTopUp(g) || x.View().AwaitsPeer(&x.History, g):
+	case mayHaveSpentTopUp(x, g) || x.View().AwaitsPeer(&x.History, g):
 		return code.Refuse(code.RegionRecovering, "")
 	}
-	x.rememberBalance(c.payer, c.New.Grant.PayerFacts)
-	facts, err := x.gatherReserveFacts(c.payer, c.New.Grant.PayerFacts, c.rules, "")
+	rememberBalance(x, c.payer, c.New.Grant.PayerFacts)
+	facts, err := gatherReserveFacts(x, c.payer, c.New.Grant.PayerFacts, c.rules, "")
 	if err != nil {
 		return err
 	}
@@ -150,17 +151,17 @@ func (x *Tx) checkCorrectedWallet(c *correction) error {
 }
 
 // replaceSpending replaces the row's part of its payer's quota, apart from the wallet.
-func (x *Tx) replaceSpending(c *correction) {
+func replaceSpending(x *journal.Tx, c *correction) {
 	if c.grant == nil {
 		c.payer = x.CurrentPerson(x.FindOrAddPerson(&c.New.Grant.Payer))
 	}
 	spent := ledger.YearAmount{Year: c.rules.BenefitYear(c.New.AsOf), Amount: c.New.Spent(c.rules)}
 	add := func(year int, final, open money.Amount) {
-		sum := x.loadSpending(c.payer, year, &c.New)
+		sum := loadSpending(x, c.payer, year, &c.New)
 		final, open = max(final, -sum.Final), max(open, sum.Final-sum.Counted)
 		sum.Final, sum.Open, sum.Counted = sum.Final+final, max(0, sum.Open+open), sum.Counted+final+open
 		x.Store(state.KeyImport, ledger.SpendingKey(c.payer, year, c.New.Consent), sum)
-		x.changeImportedUse(ledger.YearUseKey(c.payer, year), final+open)
+		changeImportedUse(x, ledger.YearUseKey(c.payer, year), final+open)
 	}
 	for _, old := range c.mark.Spent { // A row that was rejected and then set to ended counts among the open rows.
 		add(old.Year, -old.Amount, -c.Old.Spent(c.rules).Less(ledger.SumYears(c.mark.Spent)))
@@ -170,31 +171,31 @@ func (x *Tx) replaceSpending(c *correction) {
 	x.TouchPerson(c.payer)
 }
 
-func (x *Tx) replacePaidYears(c *correction) {
+func replacePaidYears(x *journal.Tx, c *correction) {
 	if c.grant == nil {
 		x.TouchPerson(x.FindOrAddPerson(&c.New.Grant.Beneficiary))
 	}
-	x.lowerPaidYears(c.beneficiary, &c.New, &c.Old.Origin)
-	x.raisePaidYears(c.beneficiary, &c.New)
-	x.visitGrantsTo(c.beneficiary, x.sendMandateNotices)
+	lowerPaidYears(x, c.beneficiary, &c.New, &c.Old.Origin)
+	raisePaidYears(x, c.beneficiary, &c.New)
+	visitGrantsTo(x, c.beneficiary, func(g *ledger.GrantRecord) { sendMandateNotices(x, g) })
 }
 
 // correctGrant ends a grant as revoked, because a recovery remembers that even if it has lost the grant.
-func (x *Tx) correctGrant(c *correction) {
+func correctGrant(x *journal.Tx, c *correction) {
 	g := c.grant
 	g.Origin.Corrected = cmp.Or(g.Origin.Corrected, new(ledger.CorrectedOrigin))
 	g.Origin.Corrected.At, g.Origin.Paid = x.Now, c.New.Origin.Paid
-	x.replaceImportedUse(g, &c.New, c.rules)
+	replaceImportedUse(x, g, &c.New, c.rules)
 	if c.continues && c.addedToWallet() != 0 {
-		x.correctWallet(c)
+		correctWallet(x, c)
 	}
 	if c.isReplayed() {
-		x.applyReplay(g, c.replay)
+		applyReplay(x, g, c.replay)
 	}
 	if x.Grants.Put(g.ID, g); g.Status.Final() {
 		return
 	}
-	x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(next grant.Grant) (grant.Grant, error) {
+	TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(next grant.Grant) (grant.Grant, error) {
 		if !c.continues && next.Blocks(date.Of(x.Now)) {
 			return next.Revoke(x.Now)
 		}
@@ -211,7 +212,7 @@ const (
 )
 
 // noteOwnLimits remembers which limits of an imported grant its payer sets.
-func (x *Tx) noteOwnLimits(c *ledger.ChangeGrant) {
+func noteOwnLimits(x *journal.Tx, c *ledger.ChangeGrant) {
 	origin := x.Grants.Get(c.GrantID).Origin
 	note := func(name string, limit *money.Amount) {
 		if x.Format >= ledger.FormatCorrections && origin != nil && limit != nil {
@@ -240,7 +241,7 @@ func (c *correction) mergeLimits() grant.Terms {
 
 // correctWallet changes a wallet by the difference of its remainders. What payments have already taken of a decrease
 // becomes an overdraft, so that a release or a refund does not offer it again.
-func (x *Tx) correctWallet(c *correction) {
+func correctWallet(x *journal.Tx, c *correction) {
 	g, by := c.grant, c.addedToWallet()
 	r, done := &g.Reserve, g.Origin.Corrected
 	g.Terms.Limit += by
@@ -248,7 +249,7 @@ func (x *Tx) correctWallet(c *correction) {
 		returned := min(-by, r.Left)
 		over := -by - returned
 		r.Overdrawn, done.Excess, done.Returned = r.Overdrawn+over, done.Excess+over, done.Returned+returned
-		x.resizeReserve(x.Now, g, r.Left-returned)
+		resizeReserve(x, x.Now, g, r.Left-returned)
 		x.PublishWalletReturn(g, g.ID, returned)
 		return
 	}
@@ -256,14 +257,14 @@ func (x *Tx) correctWallet(c *correction) {
 	undone := min(settled, done.Excess) // The statement has never shown this money as returned.
 	r.Overdrawn, done.Excess = r.Overdrawn-settled, done.Excess-undone
 	if cover := x.Covers.Get(g.ID); cover != nil && cover.Call == 0 && by > settled {
-		x.protectFloor(cover)
+		protectFloor(x, cover)
 	}
-	x.resizeReserve(x.Now, g, r.Left+by-settled)
-	if d := x.FindWalletDoubt(g.ID); d != nil { // This may repeat a lost correction, whose money was spent.
+	resizeReserve(x, x.Now, g, r.Left+by-settled)
+	if d := FindWalletDoubt(x, g.ID); d != nil { // This may repeat a lost correction, whose money was spent.
 		d.Gap += by
-		x.Withhold(g, d)
+		Withhold(x, g, d)
 	}
 	if by > undone {
-		x.announceTopUp(g, g.FirstTopUp(by-undone))
+		announceTopUp(x, g, g.FirstTopUp(by-undone))
 	}
 }

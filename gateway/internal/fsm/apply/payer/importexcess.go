@@ -9,6 +9,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -34,7 +35,7 @@ func (e excess) report() state.Part {
 }
 
 // findQuotaExcess checks this year's quota of a row's payer. planned is what the row of a dry run would add.
-func (x *Tx) findQuotaExcess(row *ledger.ImportRow, planned money.Amount, run *importRun) excess {
+func findQuotaExcess(x *journal.Tx, row *ledger.ImportRow, planned money.Amount, run *importRun) excess {
 	c, year := &row.Grant, x.BenefitYear(x.Now)
 	if x.Format < ledger.FormatCorrections || c.PayerFacts == nil || !c.PayerFacts.Known ||
 		run.rules.BenefitYear(row.AsOf) != year {
@@ -45,7 +46,7 @@ func (x *Tx) findQuotaExcess(row *ledger.ImportRow, planned money.Amount, run *i
 		run.planned[payer] += planned
 	}
 	quota := run.rules.Terms("").Share.Of(money.Amount(c.PayerFacts.Account().InYear(year).Opening))
-	used := x.AmountUsed(ledger.YearUseKey(x.PersonNumber(&c.Payer), year)) + run.planned[payer]
+	used := AmountUsed(x, ledger.YearUseKey(x.PersonNumber(&c.Payer), year)) + run.planned[payer]
 	return excess{}.with(string(code.AnnualQuota), used-quota)
 }
 
@@ -59,14 +60,14 @@ func (c *correction) addedToQuota() money.Amount {
 }
 
 // findGrantExcess is called before a correction is applied. It checks this year and this month.
-func (x *Tx) findGrantExcess(c *correction) excess {
+func findGrantExcess(x *journal.Tx, c *correction) excess {
 	g, today := c.grant, date.Of(x.Now)
-	over := excess{}.with("paid_year", x.sumPaidTwice(c))
+	over := excess{}.with("paid_year", sumPaidTwice(x, c))
 	if g == nil {
 		return over
 	}
-	year := x.AmountUsed(ledger.GrantUseKey(g.ID, today.Year()))
-	month := x.AmountUsed(ledger.MonthUseKey(g.ID, ledger.MonthOf(today)))
+	year := AmountUsed(x, ledger.GrantUseKey(g.ID, today.Year()))
+	month := AmountUsed(x, ledger.MonthUseKey(g.ID, ledger.MonthOf(today)))
 	count := func(row *ledger.ImportRow, sign money.Amount) {
 		if row.AsOf.Year() == today.Year() {
 			year += sign * row.UsedYear
@@ -88,9 +89,9 @@ func (x *Tx) findGrantExcess(c *correction) excess {
 }
 
 // sumPaidTwice returns what this region's mandates have paid for the years that a correction adds as paid.
-func (x *Tx) sumPaidTwice(c *correction) money.Amount {
+func sumPaidTwice(x *journal.Tx, c *correction) money.Amount {
 	var sum money.Amount
-	x.visitGrantsTo(c.beneficiary, func(g *ledger.GrantRecord) {
+	visitGrantsTo(x, c.beneficiary, func(g *ledger.GrantRecord) {
 		for _, m := range cmp.Or(x.Mandates.Get(ledger.GrantMandatesKey(g.ID)), new(ledger.MandatesRecord)).List {
 			for _, r := range m.Results {
 				if r.Status == ledger.PremiumPaid && r.Year > c.Old.Origin.LastPaid(m.Purpose) &&

@@ -12,12 +12,13 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // checkFormerPeople checks those people of a binding that is over for whom it has paid something.
-func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
+func checkFormerPeople(x *journal.Tx, row *ledger.ImportRow) error {
 	switch c := &row.Grant; {
 	case row.IsPartial:
 	case row.QuotaUsed > 0 && !x.PersonStanding(&c.Payer, c.PayerFacts).Known:
@@ -30,21 +31,21 @@ func (x *Tx) checkFormerPeople(row *ledger.ImportRow) error {
 
 // countSpending counts a row in its payer's quota, and returns by how much that has changed the use. mark is the row's
 // mark, which may be new. isFinal says that the row is imported now.
-func (x *Tx) countSpending(
-	row *ledger.ImportRow, mark *ledger.ImportedRow, isFinal bool, importID string, rules *policy.Rules,
+func countSpending(
+	x *journal.Tx, row *ledger.ImportRow, mark *ledger.ImportedRow, isFinal bool, importID string, rules *policy.Rules,
 ) money.Amount {
 	c, counted := &row.Grant, ledger.PartCountedRow+row.Grant.Request.ID
 	last := state.Load[ledger.CountedRow](x.State, state.KeyImport, counted)
 	isRepeated := last != nil && last.ImportID == importID
 	if row.QuotaUsed == 0 && last == nil || isRepeated && !isFinal ||
-		!x.PersonStanding(&c.Payer, c.PayerFacts).Known || x.repeatsImportedPair(row) {
+		!x.PersonStanding(&c.Payer, c.PayerFacts).Known || repeatsImportedPair(x, row) {
 		return 0
 	}
 	payer, year, unspent := x.FindOrAddPerson(&c.Payer), rules.BenefitYear(row.AsOf), row.Unspent(rules)
 	final := findOrAddYear(&mark.Spent, year)
 	spent := (row.QuotaUsed - unspent).Less(final.Amount)
 	key, use := ledger.SpendingKey(payer, year, row.Consent), ledger.YearUseKey(payer, year)
-	sum := x.loadSpending(payer, year, row)
+	sum := loadSpending(x, payer, year, row)
 	before := sum.Counted + sum.Reserved
 	if sum.ImportID != importID {
 		sum.ImportID, sum.Open, sum.Unspent = importID, 0, 0
@@ -62,16 +63,16 @@ func (x *Tx) countSpending(
 	switch {
 	case !isFinal:
 		sum.Open, sum.Unspent = sum.Open+spent, sum.Unspent+unspent
-		x.markCounted(row, sum, ledger.CountedRow{ImportID: importID, Unspent: unspent, Year: year, Spent: spent})
+		markCounted(x, row, sum, ledger.CountedRow{ImportID: importID, Unspent: unspent, Year: year, Spent: spent})
 	case mark.GrantID == "" && last != nil && !isRepeated: // It was given up, and may yet return corrected.
 		sum.Open += spent
 	default:
 		sum.Final, final.Amount = sum.Final+spent, final.Amount+spent
 	}
 	sum.Counted, sum.Reserved = max(sum.Counted, sum.Final+sum.Open), max(sum.Reserved, sum.Unspent)
-	change := max(sum.Counted+sum.Reserved-before, -x.AmountUsed(use))
+	change := max(sum.Counted+sum.Reserved-before, -AmountUsed(x, use))
 	x.Store(state.KeyImport, key, sum)
-	x.AddUse(use, change)
+	AddUse(x, use, change)
 	x.TouchPerson(payer)
 	return change
 }
@@ -84,7 +85,7 @@ func recount(sum *ledger.ImportedSpending, spent, unspent money.Amount, isFinal 
 }
 
 // markCounted remembers what a row without a grant has added to a sum.
-func (x *Tx) markCounted(row *ledger.ImportRow, sum *ledger.ImportedSpending, counted ledger.CountedRow) {
+func markCounted(x *journal.Tx, row *ledger.ImportRow, sum *ledger.ImportedSpending, counted ledger.CountedRow) {
 	key := row.Grant.Request.ID
 	if x.Format < ledger.FormatCorrections {
 		counted.Year, counted.Spent = 0, 0
@@ -97,14 +98,14 @@ func (x *Tx) markCounted(row *ledger.ImportRow, sum *ledger.ImportedSpending, co
 // forgetRejected takes out of the quota what an earlier import has counted for a row without importing it, and
 // returns that amount. A row with an unknown beneficiary returns under another key, so any row of its payer and its
 // consent replaces it. A dry run has no importID, and changes nothing.
-func (x *Tx) forgetRejected(row *ledger.ImportRow, importID string, rules *policy.Rules) money.Amount {
+func forgetRejected(x *journal.Tx, row *ledger.ImportRow, importID string, rules *policy.Rules) money.Amount {
 	c := &row.Grant
 	if x.Format < ledger.FormatCorrections || !x.PersonStanding(&c.Payer, c.PayerFacts).Known {
 		return 0
 	}
 	payer, year := x.PersonNumber(&c.Payer), rules.BenefitYear(row.AsOf)
 	var forgotten money.Amount
-	for _, key := range ledger.AppendOnce(x.loadSpending(payer, year, row).Unidentified, c.Request.ID) {
+	for _, key := range ledger.AppendOnce(loadSpending(x, payer, year, row).Unidentified, c.Request.ID) {
 		last := state.Load[ledger.CountedRow](x.State, state.KeyImport, ledger.PartCountedRow+key)
 		if last == nil || last.ImportID == importID {
 			continue
@@ -112,7 +113,7 @@ func (x *Tx) forgetRejected(row *ledger.ImportRow, importID string, rules *polic
 		if last.Year == 0 { // Older formats have kept only the sum.
 			last.Year, last.Spent = year, money.Max
 		}
-		sum := x.loadSpending(payer, last.Year, row)
+		sum := loadSpending(x, payer, last.Year, row)
 		if sum.ImportID != importID {
 			sum.Open, sum.Unspent = sum.Open.Less(last.Spent), sum.Unspent.Less(last.Unspent)
 		}
@@ -125,20 +126,20 @@ func (x *Tx) forgetRejected(row *ledger.ImportRow, importID string, rules *polic
 		sum.Unidentified = slices.DeleteFunc(sum.Unidentified, func(k string) bool { return k == key })
 		x.Store(state.KeyImport, ledger.SpendingKey(payer, last.Year, row.Consent), sum)
 		x.Store(state.KeyImport, ledger.PartCountedRow+key, &ledger.CountedRow{ImportID: last.ImportID, Year: last.Year})
-		x.changeImportedUse(ledger.YearUseKey(payer, last.Year), -spent-unspent)
+		changeImportedUse(x, ledger.YearUseKey(payer, last.Year), -spent-unspent)
 	}
 	return forgotten
 }
 
-func (x *Tx) loadSpending(payer string, year int, row *ledger.ImportRow) *ledger.ImportedSpending {
+func loadSpending(x *journal.Tx, payer string, year int, row *ledger.ImportRow) *ledger.ImportedSpending {
 	sum := state.Load[ledger.ImportedSpending](x.State, state.KeyImport, ledger.SpendingKey(payer, year, row.Consent))
 	return cmp.Or(sum, new(ledger.ImportedSpending))
 }
 
 // changeImportedUse is AddUse for a period whose record may have expired.
-func (x *Tx) changeImportedUse(key string, by money.Amount) {
-	if by = max(by, -x.AmountUsed(key)); by != 0 {
-		x.AddUse(key, by)
+func changeImportedUse(x *journal.Tx, key string, by money.Amount) {
+	if by = max(by, -AmountUsed(x, key)); by != 0 {
+		AddUse(x, key, by)
 	}
 }
 
@@ -151,7 +152,7 @@ func findOrAddYear(list *[]ledger.YearAmount, year int) *ledger.YearAmount {
 }
 
 // repeatsImportedPair reports whether a binding that is in force has been imported before, under another reference.
-func (x *Tx) repeatsImportedPair(row *ledger.ImportRow) bool {
+func repeatsImportedPair(x *journal.Tx, row *ledger.ImportRow) bool {
 	c := &row.Grant
 	if row.IsOver(date.Of(x.Now)) || len(c.Beneficiary.Sealed) == 0 {
 		return false
@@ -166,17 +167,17 @@ func (x *Tx) repeatsImportedPair(row *ledger.ImportRow) bool {
 
 // keepPaidYears stores the paid years of a beneficiary whose home has confirmed the identity. A row that is
 // not imported yet replaces the years that it has stated before.
-func (x *Tx) keepPaidYears(row *ledger.ImportRow, isImported bool) {
+func keepPaidYears(x *journal.Tx, row *ledger.ImportRow, isImported bool) {
 	if x.Format >= ledger.FormatCorrections && !isImported && len(row.Grant.Beneficiary.Sealed) > 0 &&
 		(row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now))) {
-		x.lowerPaidYears(x.PersonNumber(&row.Grant.Beneficiary), row, nil)
+		lowerPaidYears(x, x.PersonNumber(&row.Grant.Beneficiary), row, nil)
 	}
 	if !row.Grant.Standing.Known || !row.HasRecentPremium(date.Of(x.Now)) {
 		return
 	}
 	no := x.FindOrAddPerson(&row.Grant.Beneficiary)
 	x.TouchPerson(no)
-	x.raisePaidYears(no, row)
+	raisePaidYears(x, no, row)
 }
 
 func paidRowsKey(no string, p policy.Purpose) string {
@@ -184,45 +185,45 @@ func paidRowsKey(no string, p policy.Purpose) string {
 }
 
 // listPaidRows returns the keys of the rows that have stated a paid year for a person.
-func (x *Tx) listPaidRows(no string, p policy.Purpose) []string {
+func listPaidRows(x *journal.Tx, no string, p policy.Purpose) []string {
 	return state.Keys(x.Txn, state.Key(state.KeyImport, paidRowsKey(no, p)), "", math.MaxInt)
 }
 
-func (x *Tx) loadPaidYear(key string) *ledger.PaidYear {
+func loadPaidYear(x *journal.Tx, key string) *ledger.PaidYear {
 	return cmp.Or(state.Load[ledger.PaidYear](x.State, state.KeyImport, key), new(ledger.PaidYear))
 }
 
-func (x *Tx) raisePaidYears(no string, row *ledger.ImportRow) {
+func raisePaidYears(x *journal.Tx, no string, row *ledger.ImportRow) {
 	for _, paid := range row.Origin.Paid {
-		x.keepPaidYear(no, paid)
+		keepPaidYear(x, no, paid)
 		key := paidRowsKey(no, paid.Purpose) + row.Grant.Request.ID
-		if x.Format >= ledger.FormatCorrections && paid.Year > x.loadPaidYear(key).Year {
+		if x.Format >= ledger.FormatCorrections && paid.Year > loadPaidYear(x, key).Year {
 			x.Store(state.KeyImport, key, &paid)
 		}
 	}
 }
 
 // lowerPaidYears withdraws the years that a row no longer states. What the person's other rows state stays.
-func (x *Tx) lowerPaidYears(no string, row *ledger.ImportRow, old *ledger.GrantOrigin) {
+func lowerPaidYears(x *journal.Tx, no string, row *ledger.ImportRow, old *ledger.GrantOrigin) {
 	for _, p := range policy.PremiumPurposes() {
 		key := paidRowsKey(no, p) + row.Grant.Request.ID
-		stated, year := max(x.loadPaidYear(key).Year, old.LastPaid(p)), row.Origin.LastPaid(p)
+		stated, year := max(loadPaidYear(x, key).Year, old.LastPaid(p)), row.Origin.LastPaid(p)
 		if stated <= year {
 			continue
 		}
-		if x.Delete(state.Key(state.KeyImport, key)); stated < x.LastPaidBeforeImport(no, p) {
+		if x.Delete(state.Key(state.KeyImport, key)); stated < LastPaidBeforeImport(x, no, p) {
 			continue
 		}
-		for _, other := range x.listPaidRows(no, p) {
-			year = max(year, x.loadPaidYear(other).Year)
+		for _, other := range listPaidRows(x, no, p) {
+			year = max(year, loadPaidYear(x, other).Year)
 		}
-		x.visitGrantsTo(no, func(g *ledger.GrantRecord) { year = max(year, g.Origin.LastPaid(p)) })
+		visitGrantsTo(x, no, func(g *ledger.GrantRecord) { year = max(year, g.Origin.LastPaid(p)) })
 		x.Store(state.KeyImport, ledger.PaidYearKey(no, p), &ledger.PaidYear{Purpose: p, Year: year})
-		x.visitGrantsTo(no, x.sendMandateNotices)
+		visitGrantsTo(x, no, func(g *ledger.GrantRecord) { sendMandateNotices(x, g) })
 	}
 }
 
-func (x *Tx) visitGrantsTo(beneficiary string, visit func(*ledger.GrantRecord)) {
+func visitGrantsTo(x *journal.Tx, beneficiary string, visit func(*ledger.GrantRecord)) {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(beneficiary)), "", math.MaxInt) {
 		if g := x.Grants.Get(ledger.LastPart(key)); g != nil {
 			visit(g)
@@ -230,26 +231,26 @@ func (x *Tx) visitGrantsTo(beneficiary string, visit func(*ledger.GrantRecord)) 
 	}
 }
 
-func (x *Tx) keepPaidYear(no string, paid ledger.PaidYear) {
-	if paid.Year > x.LastPaidBeforeImport(no, paid.Purpose) {
+func keepPaidYear(x *journal.Tx, no string, paid ledger.PaidYear) {
+	if paid.Year > LastPaidBeforeImport(x, no, paid.Purpose) {
 		x.Store(state.KeyImport, ledger.PaidYearKey(no, paid.Purpose), &paid)
 	}
 }
 
 // CopyPaidYears gives a person's new record the paid years of the old one.
-func (x *Tx) CopyPaidYears(from, to string) {
+func CopyPaidYears(x *journal.Tx, from, to string) {
 	for _, p := range policy.PremiumPurposes() {
-		x.keepPaidYear(to, ledger.PaidYear{Purpose: p, Year: x.LastPaidBeforeImport(from, p)})
-		for _, key := range x.listPaidRows(from, p) {
-			x.Store(state.KeyImport, paidRowsKey(to, p)+key[len(paidRowsKey(from, p)):], x.loadPaidYear(key))
+		keepPaidYear(x, to, ledger.PaidYear{Purpose: p, Year: LastPaidBeforeImport(x, from, p)})
+		for _, key := range listPaidRows(x, from, p) {
+			x.Store(state.KeyImport, paidRowsKey(to, p)+key[len(paidRowsKey(from, p)):], loadPaidYear(x, key))
 		}
 	}
 }
 
 // LastPaidBeforeImport returns the last year for which this region's old system has paid a person's premium, or 0.
-func (x *Tx) LastPaidBeforeImport(no string, p policy.Purpose) int {
+func LastPaidBeforeImport(x *journal.Tx, no string, p policy.Purpose) int {
 	if x.Format < ledger.FormatTakeover {
 		return 0
 	}
-	return x.loadPaidYear(ledger.PaidYearKey(no, p)).Year
+	return loadPaidYear(x, ledger.PaidYearKey(no, p)).Year
 }

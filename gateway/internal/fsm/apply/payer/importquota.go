@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -21,7 +22,7 @@ type walletReplay struct {
 }
 
 // replayWallet returns nil if movements may be archived. The year of the import is then over.
-func (x *Tx) replayWallet(c *correction) *walletReplay {
+func replayWallet(x *journal.Tx, c *correction) *walletReplay {
 	g, year, counted := c.grant, c.grant.Origin.Used.BenefitYear, c.New.Unspent(c.rules)
 	archived, err := x.View().ArchivedBefore()
 	if x.Fail(err); g.CreatedAt.Before(archived) {
@@ -29,7 +30,7 @@ func (x *Tx) replayWallet(c *correction) *walletReplay {
 	}
 	topUps, err := x.View().TopUps(g)
 	x.Fail(err)
-	w := &walletReplay{holds: x.listHolds(g)}
+	w := &walletReplay{holds: listHolds(x, g)}
 	carried := c.New.Grant.Terms.Limit - counted
 	w.left = []ledger.YearAmount{{Year: year - 1, Amount: carried}, {Year: year, Amount: counted}}
 	w.drawn = make([][]ledger.YearAmount, len(w.holds))
@@ -58,7 +59,7 @@ func (w *walletReplay) draw(i int) money.Amount {
 }
 
 // listHolds returns the holds of a grant that use any money, oldest first.
-func (x *Tx) listHolds(g *ledger.GrantRecord) []*ledger.HoldRecord {
+func listHolds(x *journal.Tx, g *ledger.GrantRecord) []*ledger.HoldRecord {
 	var holds []*ledger.HoldRecord
 	payer, seen := state.JoinKey(string(g.Payer)), map[string]bool{}
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyStatement, payer), "", math.MaxInt) {
@@ -72,33 +73,33 @@ func (x *Tx) listHolds(g *ledger.GrantRecord) []*ledger.HoldRecord {
 
 // applyReplay records the years in the holds too, so that a refund frees the right quota. If the wallet has another
 // amount than the replay, as after a restore, the newest years count.
-func (x *Tx) applyReplay(g *ledger.GrantRecord, w *walletReplay) {
+func applyReplay(x *journal.Tx, g *ledger.GrantRecord, w *walletReplay) {
 	for i, h := range w.holds {
-		x.replaceYears(h, w.drawn[i])
+		replaceYears(x, h, w.drawn[i])
 	}
-	x.takeLaterYears(g, g.Reserve.Left)
-	x.assignYears(g, fitYears(w.left, g.Reserve.Left, x.BenefitYear(x.Now)))
+	takeLaterYears(x, g, g.Reserve.Left)
+	assignYears(x, g, fitYears(w.left, g.Reserve.Left, x.BenefitYear(x.Now)))
 }
 
-func (x *Tx) replaceYears(h *ledger.HoldRecord, drawn []ledger.YearAmount) {
-	x.countInQuota(h, h.Counted, 0)
+func replaceYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmount) {
+	countInQuota(x, h, h.Counted, 0)
 	h.QuotaYears, h.DrawnYears = drawn, fitYears(drawn, h.Counted, h.Year)
-	x.countInQuota(h, 0, h.Counted)
+	countInQuota(x, h, 0, h.Counted)
 	x.Holds.Put(h.ID, h)
 }
 
 // settleExcess uses an amount that a hold returns for the hold's own excess, and then for that of the other holds.
-func (x *Tx) settleExcess(g *ledger.GrantRecord, from *ledger.HoldRecord, amount money.Amount) {
+func settleExcess(x *journal.Tx, g *ledger.GrantRecord, from *ledger.HoldRecord, amount money.Amount) {
 	own := min(amount, ledger.SumYears(from.DrawnYears).Less(ledger.SumYears(from.QuotaYears)))
 	rest, _ := cutYears(from.DrawnYears, own)
 	var freed, taken []ledger.YearAmount
 	if from.DrawnYears, freed = cutYears(rest, amount-own); len(freed) == 0 {
 		return
 	}
-	for _, h := range x.listHolds(g) {
+	for _, h := range listHolds(x, g) {
 		if lacks := h.Counted.Less(ledger.SumYears(h.QuotaYears)); h.ID != from.ID && lacks > 0 && len(freed) > 0 {
 			freed, taken = cutYears(freed, lacks)
-			x.replaceYears(h, append(taken, h.QuotaYears...))
+			replaceYears(x, h, append(taken, h.QuotaYears...))
 		}
 	}
 }

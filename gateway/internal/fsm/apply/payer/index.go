@@ -10,6 +10,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -19,9 +20,9 @@ import (
 const rebuildTimeout = time.Hour
 
 // RebuildIndex requests the grants of a payer's home again, or sends one page of this region's own.
-func (x *Tx) RebuildIndex(now time.Time, c *ledger.RebuildIndex) state.Outcome {
+func RebuildIndex(x *journal.Tx, now time.Time, c *ledger.RebuildIndex) state.Outcome {
 	if c.Peer == x.Self {
-		return state.Outcome{ID: x.rebuildOwnPage(now, c.After)}
+		return state.Outcome{ID: rebuildOwnPage(x, now, c.After)}
 	}
 	if x.Directory == nil {
 		return state.Refuse(code.InvalidRegion)
@@ -29,33 +30,33 @@ func (x *Tx) RebuildIndex(now time.Time, c *ledger.RebuildIndex) state.Outcome {
 	if _, ok := x.Directory.Member(c.Peer); !ok {
 		return state.Refuse(code.InvalidRegion)
 	}
-	r := x.rebuildRecord(c.Peer)
+	r := rebuildRecord(x, c.Peer)
 	if r != nil && r.Ended.IsZero() && now.Sub(r.Began) < rebuildTimeout {
 		return state.Refuse(code.WrongState)
 	}
-	x.RequestIndexPage(&ledger.RebuildRecord{Peer: c.Peer, Began: now})
+	RequestIndexPage(x, &ledger.RebuildRecord{Peer: c.Peer, Began: now})
 	return state.Outcome{}
 }
 
 // rebuildOwnPage returns where the next page begins. A first page continues a rebuild that has stopped recently.
-func (x *Tx) rebuildOwnPage(now time.Time, after string) string {
+func rebuildOwnPage(x *journal.Tx, now time.Time, after string) string {
 	last := state.Load[ledger.RebuildRecord](x.State, state.KeyMeta, ledger.MetaOwnIndex)
 	if after == "" && last != nil && now.Sub(last.Began) < rebuildTimeout {
 		after = last.After
 	}
-	next, _ := x.sendGrantPage(x.Self, after)
+	next, _ := sendGrantPage(x, x.Self, after)
 	if x.Format >= ledger.FormatCorrections {
 		x.Store(state.KeyMeta, ledger.MetaOwnIndex, &ledger.RebuildRecord{Peer: x.Self, Began: now, After: next})
 	}
 	return next
 }
 
-func (x *Tx) rebuildRecord(peer federation.Region) *ledger.RebuildRecord {
+func rebuildRecord(x *journal.Tx, peer federation.Region) *ledger.RebuildRecord {
 	return state.Load[ledger.RebuildRecord](x.State, state.KeyMeta, ledger.MetaIndex+string(peer))
 }
 
 // RequestIndexPage asks for the page behind the last grant received.
-func (x *Tx) RequestIndexPage(r *ledger.RebuildRecord) {
+func RequestIndexPage(x *journal.Tx, r *ledger.RebuildRecord) {
 	x.Store(state.KeyMeta, ledger.MetaIndex+string(r.Peer), r)
 	x.SendTo(r.Peer, &wirepb.Body{Kind: &wirepb.Body_IndexWanted{
 		IndexWanted: &wirepb.IndexWanted{After: r.After},
@@ -63,8 +64,8 @@ func (x *Tx) RequestIndexPage(r *ledger.RebuildRecord) {
 }
 
 // HandleIndexWanted sends a beneficiary's home one page of the grants to its own persons.
-func (x *Tx) HandleIndexWanted(peer federation.Region, m *wirepb.IndexWanted) {
-	next, n := x.sendGrantPage(peer, m.GetAfter())
+func HandleIndexWanted(x *journal.Tx, peer federation.Region, m *wirepb.IndexWanted) {
+	next, n := sendGrantPage(x, peer, m.GetAfter())
 	x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_IndexPage{
 		IndexPage: &wirepb.IndexPage{Next: next, Count: n},
 	}}, nil, nil)
@@ -72,7 +73,7 @@ func (x *Tx) HandleIndexWanted(peer federation.Region, m *wirepb.IndexWanted) {
 
 // sendGrantPage sends the notices of a page. It returns where the next page begins ("" at the end) and how many notices
 // there were.
-func (x *Tx) sendGrantPage(home federation.Region, after string) (string, uint32) {
+func sendGrantPage(x *journal.Tx, home federation.Region, after string) (string, uint32) {
 	prefix := state.Key(state.KeyByHome, state.JoinKey(string(home)))
 	next, n := "", uint32(0)
 	for i, key := range state.Keys(x.Txn, prefix, state.JoinKey(string(home), after), ledger.PageMax+1) {
@@ -81,7 +82,7 @@ func (x *Tx) sendGrantPage(home federation.Region, after string) (string, uint32
 		}
 		next = state.SplitKey([]byte(key))[1]
 		if g := x.Grants.Get(next); g != nil {
-			x.sendGrantNotice(g, nil)
+			sendGrantNotice(x, g, nil)
 			n++
 		}
 	}
@@ -90,8 +91,8 @@ func (x *Tx) sendGrantPage(home federation.Region, after string) (string, uint32
 
 // HandleIndexPage records the end of a page and asks for the next one. Pages that nobody asked for, or that lead back,
 // are ignored.
-func (x *Tx) HandleIndexPage(now time.Time, peer federation.Region, m *wirepb.IndexPage) {
-	r := x.rebuildRecord(peer)
+func HandleIndexPage(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.IndexPage) {
+	r := rebuildRecord(x, peer)
 	if r == nil || !r.Ended.IsZero() {
 		return
 	}
@@ -106,5 +107,5 @@ func (x *Tx) HandleIndexPage(now time.Time, peer federation.Region, m *wirepb.In
 		return
 	}
 	r.After = next
-	x.RequestIndexPage(r)
+	RequestIndexPage(x, r)
 }

@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -22,7 +23,7 @@ import (
 // inheritedMax is how many irregular items of one visit region may be open before its refunds have to wait.
 const inheritedMax = 1000
 
-func (x *Tx) readRefundHome(m *wirepb.Refund) (string, bool) {
+func readRefundHome(x *journal.Tx, m *wirepb.Refund) (string, bool) {
 	if home, inDoubt := wire.ReadRefundHome(m); home != "" && x.Format >= ledger.FormatCenter {
 		return home, inDoubt
 	}
@@ -38,17 +39,17 @@ func isInheritable(r *ledger.ReturnRecord) bool {
 }
 
 // inheritRefund takes a new refund, or responds that it waits. The sender's directory may be newer than this region's.
-func (x *Tx) inheritRefund(now time.Time, r *ledger.ReturnRecord) {
+func inheritRefund(x *journal.Tx, now time.Time, r *ledger.ReturnRecord) {
 	home := federation.Region(r.Home)
 	open := state.Keys(x.Txn, state.Key(state.KeyClearing, ledger.PartUnsettled+"h-"+r.Origin+"-"), "", inheritedMax)
 	if x.HasLeft(home) && x.Successor(home) == x.Self && len(open) < inheritedMax {
-		x.keepInherited(now, r)
+		keepInherited(x, now, r)
 	}
-	x.SendRefundAnswer(&r.Return)
+	SendRefundAnswer(x, &r.Return)
 }
 
 // keepInherited puts a refund into suspense, and counts it in the day with its visit region.
-func (x *Tx) keepInherited(at time.Time, r *ledger.ReturnRecord) {
+func keepInherited(x *journal.Tx, at time.Time, r *ledger.ReturnRecord) {
 	r.Asked = at
 	r.RecoverEnd(at, refund.Failed, code.AccountClosed)
 	r.Suspend()
@@ -63,7 +64,7 @@ func (x *Tx) keepInherited(at time.Time, r *ledger.ReturnRecord) {
 }
 
 // rebuildInherited restores a refund that this region has taken in the lost interval, and reports whether it has.
-func (x *Tx) rebuildInherited(origin federation.Region, f *ledger.RefundFacts) bool {
+func rebuildInherited(x *journal.Tx, origin federation.Region, f *ledger.RefundFacts) bool {
 	r := &ledger.ReturnRecord{
 		Return: refund.Return{RefundID: f.RefundID, HoldID: f.HoldID, Origin: string(origin), Amount: f.Amount},
 		Home:   f.Home, InDoubt: f.InDoubt,
@@ -71,6 +72,6 @@ func (x *Tx) rebuildInherited(origin federation.Region, f *ledger.RefundFacts) b
 	if f.State != refund.Done.String() || code.Code(f.Code) != code.AccountClosed || !isInheritable(r) {
 		return false
 	}
-	x.keepInherited(x.LostTime(f.At), r)
+	keepInherited(x, LostTime(x, f.At), r)
 	return true
 }

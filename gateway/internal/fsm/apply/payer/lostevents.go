@@ -7,43 +7,44 @@ package payer
 
 import (
 	"gongji/adapters"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // AwaitsLostEvents is true after the recovery only while a peer has not been read, because the events are rejected
 // until such a recovery is finished. If that peer does not return, the daily check ends the grants.
-func (x *Tx) AwaitsLostEvents() bool {
+func AwaitsLostEvents(x *journal.Tx) bool {
 	h := &x.History
 	return x.Format >= ledger.FormatRoutine && (h.InRecovery() || len(h.Pending) > 0) && h.MayLackEvents(x.Now)
 }
 
 // delaysEnd reports whether the end of a person's grant has to wait, and notes the person for endDelayedGrants.
-func (x *Tx) delaysEnd(no string, isAfterBackup bool) bool {
-	if !isAfterBackup || !x.AwaitsLostEvents() || x.DepartureEvent(no) == "" {
+func delaysEnd(x *journal.Tx, no string, isAfterBackup bool) bool {
+	if !isAfterBackup || !AwaitsLostEvents(x) || DepartureEvent(x, no) == "" {
 		return false
 	}
 	x.Set(state.Key(state.KeyRecovery, ledger.PartDelayedEnd+no), nil)
 	return true
 }
 
-func (x *Tx) delaysPayerEnd(g *ledger.GrantRecord) bool {
-	return g != nil && !g.Status.Final() && x.delaysEnd(string(g.Payer), g.CreatedAt.After(x.History.LostFrom))
+func delaysPayerEnd(x *journal.Tx, g *ledger.GrantRecord) bool {
+	return g != nil && !g.Status.Final() && delaysEnd(x, string(g.Payer), g.CreatedAt.After(x.History.LostFrom))
 }
 
-func (x *Tx) delaysBeneficiaryEnd(rec *ledger.IndexRecord) bool {
+func delaysBeneficiaryEnd(x *journal.Tx, rec *ledger.IndexRecord) bool {
 	backupEnd := x.History.LostFrom
 	if rec.PayerRegion != string(x.Self) { // another clock has dated the grant
 		backupEnd = x.History.EarliestLoss(x.Format)
 	}
-	return x.delaysEnd(rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) ||
+	return delaysEnd(x, rec.Beneficiary, rec.Entry.CreatedAt.After(backupEnd) ||
 		x.Format >= ledger.FormatTakeover && rec.Entry.Rank() > 0) // a grant with a rank has no known time
 }
 
 // isDepartureRebuilt reports whether a recovery has marked a person of the Book whose move or death has not been
 // entered again yet. The changes of status that came before that event can then still be entered again.
-func (x *Tx) isDepartureRebuilt(no string) bool {
-	if x.Format < ledger.FormatRoutine || !x.History.MayLackEvents(x.Now) || x.DepartureEvent(no) == "" {
+func isDepartureRebuilt(x *journal.Tx, no string) bool {
+	if x.Format < ledger.FormatRoutine || !x.History.MayLackEvents(x.Now) || DepartureEvent(x, no) == "" {
 		return false
 	}
 	account, known := x.BookAccount(no)

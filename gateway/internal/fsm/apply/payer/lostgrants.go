@@ -13,19 +13,20 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // keepGrantTag lets CurrentGrantID find a new grant, which may repeat a lost one.
-func (x *Tx) keepGrantTag(id string) {
+func keepGrantTag(x *journal.Tx, id string) {
 	if x.MayHaveLostGrant(x.Now, x.Self, id) {
 		x.Set(ledger.GrantByTagKey(id), []byte(id))
 	}
 }
 
 // CurrentGrantID returns the ID that a grant has now, which differs if it was made again after a restore.
-func (x *Tx) CurrentGrantID(id string) string {
+func CurrentGrantID(x *journal.Tx, id string) string {
 	if !x.TracksDoubts() {
 		return id
 	}
@@ -34,19 +35,19 @@ func (x *Tx) CurrentGrantID(id string) string {
 	return current
 }
 
-func (x *Tx) isLostWithoutTag(grantID string) bool {
+func isLostWithoutTag(x *journal.Tx, grantID string) bool {
 	return grantID != "" && !x.History.HasGrantTag(grantID) && x.Grants.Get(grantID) == nil
 }
 
 // isLostWallet reports whether the core system has shown a wallet that has not been created again.
-func (x *Tx) isLostWallet(grantID string) bool {
-	d := x.FindWalletDoubt(grantID)
+func isLostWallet(x *journal.Tx, grantID string) bool {
+	d := FindWalletDoubt(x, grantID)
 	return d != nil && x.Grants.Get(d.Cover.GrantID) == nil
 }
 
 // sumLostWalletUse returns what unattributed holds may have taken from a lost wallet without a tag, which a wallet that
 // a payer has created at a time may repeat.
-func (x *Tx) sumLostWalletUse(payer string, created time.Time) money.Amount {
+func sumLostWalletUse(x *journal.Tx, payer string, created time.Time) money.Amount {
 	if !x.TracksDoubts() {
 		return 0
 	}
@@ -54,8 +55,8 @@ func (x *Tx) sumLostWalletUse(payer string, created time.Time) money.Amount {
 	if x.Fail(err); len(holds) == 0 {
 		return 0
 	}
-	anyLost := slices.ContainsFunc(x.ListWalletDoubts(), func(d *ledger.WalletDoubt) bool {
-		return x.isLostWithoutTag(d.Cover.GrantID)
+	anyLost := slices.ContainsFunc(ListWalletDoubts(x), func(d *ledger.WalletDoubt) bool {
+		return isLostWithoutTag(x, d.Cover.GrantID)
 	})
 	var sum money.Amount
 	for _, h := range holds {
@@ -69,38 +70,38 @@ func (x *Tx) sumLostWalletUse(payer string, created time.Time) money.Amount {
 }
 
 // DoubtLaterWallet withholds what a wallet may have spent under a lost ID.
-func (x *Tx) DoubtLaterWallet(g *ledger.GrantRecord) {
+func DoubtLaterWallet(x *journal.Tx, g *ledger.GrantRecord) {
 	if g == nil || !g.HasReserve() || g.Status.Final() {
 		return
 	}
-	used := x.sumLostWalletUse(string(g.Payer), g.CreatedAt)
+	used := sumLostWalletUse(x, string(g.Payer), g.CreatedAt)
 	if used == 0 {
 		return
 	}
-	d := cmp.Or(x.FindWalletDoubt(g.ID), &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: g.ID}})
+	d := cmp.Or(FindWalletDoubt(x, g.ID), &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: g.ID}})
 	if d.Gap = max(d.Gap, used); x.History.IsPending(x.Self) { // measureGaps withholds the money
-		x.KeepWalletDoubt(d)
+		KeepWalletDoubt(x, d)
 	} else {
-		x.Withhold(g, d)
+		Withhold(x, g, d)
 	}
 }
 
 // reportShortRetry is called when unattributed holds limit a wallet's hold. The Book has lost its own region's
 // payments, so the hold may repeat one that had received more.
-func (x *Tx) reportShortRetry(h *ledger.HoldRecord, missing money.Amount) {
+func reportShortRetry(x *journal.Tx, h *ledger.HoldRecord, missing money.Amount) {
 	if p := x.Payments.Get(h.PaymentID); p != nil && !h.InCore && x.History.MayBeRetry(p.VisitDate) {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", missing)
 	}
 }
 
 // IsGrantPending reports whether the beneficiary's home may still return a newer revision of a grant.
-func (x *Tx) IsGrantPending(id string) bool {
+func IsGrantPending(x *journal.Tx, id string) bool {
 	g := x.Grants.Get(id)
 	return g != nil && x.History.IsPending(federation.Region(g.BeneficiaryRegion))
 }
 
 // LostTime limits a time that a source has reported to the lost interval and what has followed it.
-func (x *Tx) LostTime(at time.Time) time.Time {
+func LostTime(x *journal.Tx, at time.Time) time.Time {
 	switch at = at.Truncate(time.Microsecond).UTC(); {
 	case at.Before(x.History.LostFrom):
 		return x.History.LostFrom
@@ -111,9 +112,9 @@ func (x *Tx) LostTime(at time.Time) time.Time {
 }
 
 // catchUpGrant books what a grant is known to have paid before a restore, and reports whether it can take new holds.
-func (x *Tx) catchUpGrant(g *ledger.GrantRecord) bool {
+func catchUpGrant(x *journal.Tx, g *ledger.GrantRecord) bool {
 	if x.History.InRecovery() || x.View().AwaitsPeer(&x.History, g) {
 		return false
 	}
-	return x.Config.Book == nil || x.BookNamedHolds(g)
+	return x.Config.Book == nil || BookNamedHolds(x, g)
 }

@@ -11,12 +11,13 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // LongestDecision is the latest deadline that a payment made at a time can have had.
-func (x *Tx) LongestDecision(made time.Time) time.Time {
+func LongestDecision(x *journal.Tx, made time.Time) time.Time {
 	if rules, err := x.Rules.At(date.Of(made)); err == nil {
 		return made.Add(time.Duration(rules.DecideWithinSecondsMax) * time.Second)
 	}
@@ -24,7 +25,7 @@ func (x *Tx) LongestDecision(made time.Time) time.Time {
 }
 
 // FindOrAddHold returns nil if the source cannot speak about the hold, or if an unknown one was only declined.
-func (x *Tx) FindOrAddHold(source federation.Region, f *ledger.HoldFacts) *ledger.HoldRecord {
+func FindOrAddHold(x *journal.Tx, source federation.Region, f *ledger.HoldFacts) *ledger.HoldRecord {
 	origin := ledger.RegionOfID(f.ID)
 	paymentID, ok := payment.OfHold(f.ID)
 	if !ok || !origin.Valid() || source != x.Self && source != origin {
@@ -42,24 +43,24 @@ func (x *Tx) FindOrAddHold(source federation.Region, f *ledger.HoldFacts) *ledge
 	return &ledger.HoldRecord{
 		Hold: hold.Hold{
 			ID: f.ID, PaymentID: paymentID, Origin: string(origin), State: hold.Requested,
-			DecideBy: x.LongestDecision(x.LostTime(f.PlacedAt)),
+			DecideBy: LongestDecision(x, LostTime(x, f.PlacedAt)),
 		},
 		InCore: x.Config.Book == nil,
 	}
 }
 
 // RebuildReturn records how the refund of one of this region's holds has ended, and reports whether that was new.
-func (x *Tx) RebuildReturn(source federation.Region, f *ledger.RefundFacts) bool {
+func RebuildReturn(x *journal.Tx, source federation.Region, f *ledger.RefundFacts) bool {
 	h, r := x.Holds.Get(f.HoldID), x.Returns.Get(ledger.ReturnKey(f.HoldID, f.RefundID))
 	if h == nil && r == nil && f.Home != "" && x.Format >= ledger.FormatCenter {
-		return x.rebuildInherited(source, f)
+		return rebuildInherited(x, source, f)
 	}
 	said, _ := refund.ParseState(f.State)
 	if h == nil || source != x.Self && string(source) != h.Origin || ledger.PaymentOfRefund(f.RefundID) != h.PaymentID ||
 		!said.Final() || r != nil && r.State.Final() {
 		return false
 	}
-	at := x.LostTime(f.At)
+	at := LostTime(x, f.At)
 	if r == nil {
 		if said == refund.Done && (f.Amount <= 0 || f.Amount > h.Captured.Less(h.Refunded)) {
 			x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, h.ID, federation.Region(h.Origin), max(f.Amount, 0))
@@ -74,44 +75,44 @@ func (x *Tx) RebuildReturn(source federation.Region, f *ledger.RefundFacts) bool
 		r.RecoverEnd(at, refund.Failed, code.AccountClosed)
 		r.Suspend()
 	case h.InCore && source != x.Self && said == refund.Done: // the core system has not shown it
-		x.RunReturnActions(x.Now, h, r, r.Request(x.Now, r.Amount))
+		RunReturnActions(x, x.Now, h, r, r.Request(x.Now, r.Amount))
 		return true
 	default:
 		r.RecoverEnd(at, said, code.Code(f.Code))
 	}
 	if r.State == refund.ReturnDone {
-		x.ReportPostedDebt(h, r.Amount)
+		ReportPostedDebt(x, h, r.Amount)
 	}
-	x.bookReturn(h, r)
-	x.RunReturnActions(x.Now, h, r, nil)
+	bookReturn(x, h, r)
+	RunReturnActions(x, x.Now, h, r, nil)
 	return true
 }
 
 // noteUnattributedEnd resolves the alarm of a hold that has ended without taking money, and opens it again for one that
 // has been captured since operators looked at it.
-func (x *Tx) noteUnattributedEnd(h *ledger.HoldRecord) {
-	x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{
+func noteUnattributedEnd(x *journal.Tx, h *ledger.HoldRecord) {
+	ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 		What: ledger.AlarmHoldForgotten, ID: h.ID, Reason: h.State.String(), By: ledger.ByGateway,
 	})
 	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, h.ID))
 	switch {
 	case a == nil:
 	case h.Captured == 0:
-		x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{What: a.What, ID: a.ID, Reason: "released", By: ledger.ByGateway})
+		ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{What: a.What, ID: a.ID, Reason: "released", By: ledger.ByGateway})
 	case !a.IsOpen():
 		x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: a.ID, Peer: a.Peer, Amount: h.Captured})
-		x.TrackDoubt(h, nil)
+		TrackDoubt(x, h, nil)
 	}
 }
 
 // adoptForgottenHold makes a hold in doubt of one that the daily comparison has found open in the core system. It
 // returns nil for any other id.
-func (x *Tx) adoptForgottenHold(id string) *ledger.HoldRecord {
+func adoptForgottenHold(x *journal.Tx, id string) *ledger.HoldRecord {
 	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmHoldForgotten, id))
 	if x.Format < ledger.FormatRecovery || a == nil || !a.IsOpen() {
 		return nil
 	}
-	h := x.FindOrAddHold(x.Self, &ledger.HoldFacts{ID: id, Placed: a.Amount, PlacedAt: x.Now})
+	h := FindOrAddHold(x, x.Self, &ledger.HoldFacts{ID: id, Placed: a.Amount, PlacedAt: x.Now})
 	if h != nil {
 		h.RecoverPlaced(x.Now, a.Amount)
 		h.State = hold.InDoubt
@@ -122,18 +123,18 @@ func (x *Tx) adoptForgottenHold(id string) *ledger.HoldRecord {
 // AcceptReturnClaim makes a refund that the origin has as done and that this region has lost. The origin could request
 // it at any time, so it needs no proof. The result is false if the refund was not made. A claim has no date, so the
 // refund gets that of its payment, as in AcceptRefundClaim.
-func (x *Tx) AcceptReturnClaim(origin federation.Region, d *ledger.Difference) bool {
+func AcceptReturnClaim(x *journal.Tx, origin federation.Region, d *ledger.Difference) bool {
 	refundID, holdID := ledger.SplitRefundLegID(d.ID)
 	if x.Format < ledger.FormatRoutine || d.Kind != ledger.ObligationReturn || d.Here != "" ||
 		d.There != refund.Done.String() {
 		return false
 	}
 	h := x.Holds.Get(holdID) // An open one is captured first, when the origin repeats its decision.
-	made := h != nil && h.State.Final() && x.RebuildReturn(origin, &ledger.RefundFacts{
+	made := h != nil && h.State.Final() && RebuildReturn(x, origin, &ledger.RefundFacts{
 		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: ledger.IDTime(holdID),
 	})
 	if made {
-		x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{
+		ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 			What: ledger.AlarmRecoveryIncomplete, ID: d.ID, Reason: "refunded", By: ledger.ByGateway,
 		})
 	}
@@ -142,7 +143,7 @@ func (x *Tx) AcceptReturnClaim(origin federation.Region, d *ledger.Difference) b
 
 // acceptReturnClaims makes the claimed refunds of a hold whose capture was not recorded until now, unless operators
 // have resolved their alarms in another way.
-func (x *Tx) acceptReturnClaims(h *ledger.HoldRecord) {
+func acceptReturnClaims(x *journal.Tx, h *ledger.HoldRecord) {
 	if x.History.IsPending(federation.Region(h.Origin)) { // Its comparison will bring the claims.
 		return
 	}
@@ -150,16 +151,16 @@ func (x *Tx) acceptReturnClaims(h *ledger.HoldRecord) {
 		id := ledger.RefundLegID(refund.ID(h.PaymentID, n), h.ID)
 		a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, id))
 		if a != nil && a.IsOpen() {
-			x.AcceptReturnClaim(a.Peer,
+			AcceptReturnClaim(x, a.Peer,
 				&ledger.Difference{Kind: ledger.ObligationReturn, ID: id, There: refund.Done.String(), AmountThere: a.Amount})
 		}
 	}
 }
 
 // NoteHoldEnd is the home's side. The hold has just ended.
-func (x *Tx) NoteHoldEnd(h *ledger.HoldRecord) {
+func NoteHoldEnd(x *journal.Tx, h *ledger.HoldRecord) {
 	if h.Account == "" && h.Checked {
-		x.noteUnattributedEnd(h)
+		noteUnattributedEnd(x, h)
 	}
 	switch {
 	case x.Format < ledger.FormatAlarms:

@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -20,7 +21,7 @@ import (
 const mandatesMax = 32 // of a grant
 
 // MakeMandate makes a mandate on an active grant, and sends it to the beneficiary's home.
-func (x *Tx) MakeMandate(now time.Time, c *ledger.MakeMandate) state.Outcome {
+func MakeMandate(x *journal.Tx, now time.Time, c *ledger.MakeMandate) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
@@ -53,20 +54,20 @@ func (x *Tx) MakeMandate(now time.Time, c *ledger.MakeMandate) state.Outcome {
 		ID: c.MandateID, Purpose: c.Purpose, MaxAmount: c.MaxAmount, Status: ledger.MandateActive, Made: now,
 	}
 	rec.List = append(rec.List, m)
-	x.forgetMandates(rec)
+	forgetMandates(x, rec)
 	x.PublishMandate(g, &m)
 	x.Set(ledger.MandateKey(m.ID), []byte(g.ID))
 	if c.Unchecked && x.Format >= ledger.FormatRoutine {
-		x.QueuePeerCheck(g.BeneficiaryRegion, m.ID)
+		QueuePeerCheck(x, g.BeneficiaryRegion, m.ID)
 	}
-	x.SendMandateNotice(g, rec, &rec.List[len(rec.List)-1])
+	SendMandateNotice(x, g, rec, &rec.List[len(rec.List)-1])
 	x.Mandates.Put(ledger.GrantMandatesKey(g.ID), rec)
 	x.RememberRequest(now, c.Request, ledger.RequestResultMandate, m.ID)
 	return state.Outcome{ID: m.ID}
 }
 
 // forgetMandates deletes the oldest ended mandates beyond mandatesMax. There are never more active ones than purposes.
-func (x *Tx) forgetMandates(r *ledger.MandatesRecord) {
+func forgetMandates(x *journal.Tx, r *ledger.MandatesRecord) {
 	for len(r.List) > mandatesMax {
 		i := slices.IndexFunc(r.List, func(m ledger.Mandate) bool { return m.Status != ledger.MandateActive })
 		if i < 0 {
@@ -78,33 +79,33 @@ func (x *Tx) forgetMandates(r *ledger.MandatesRecord) {
 }
 
 // SendMandateNotice sends the beneficiary's home the present state of a mandate.
-func (x *Tx) SendMandateNotice(g *ledger.GrantRecord, r *ledger.MandatesRecord, m *ledger.Mandate) {
+func SendMandateNotice(x *journal.Tx, g *ledger.GrantRecord, r *ledger.MandatesRecord, m *ledger.Mandate) {
 	r.Revision++
 	x.SendTo(federation.Region(g.BeneficiaryRegion), &wirepb.Body{Kind: &wirepb.Body_MandateNotice{
 		MandateNotice: &wirepb.MandateNotice{
 			MandateId: m.ID, GrantId: g.ID, Revision: r.Revision, Purpose: string(m.Purpose), Status: m.Status,
-			PaidYear: ledger.WireYear(x.LastPaidBeforeImport(string(g.Beneficiary), m.Purpose)),
+			PaidYear: ledger.WireYear(LastPaidBeforeImport(x, string(g.Beneficiary), m.Purpose)),
 		},
 	}}, nil, nil)
 }
 
 // sendMandateNotices sends the active mandates of a grant again, with the grant: so a rebuilt index has them, and a
 // premium that waits is tried at once when its payer has changed the grant.
-func (x *Tx) sendMandateNotices(g *ledger.GrantRecord) {
+func sendMandateNotices(x *journal.Tx, g *ledger.GrantRecord) {
 	rec := x.Mandates.Get(ledger.GrantMandatesKey(g.ID))
 	if rec == nil {
 		return
 	}
 	for i := range rec.List {
 		if rec.List[i].Status == ledger.MandateActive {
-			x.SendMandateNotice(g, rec, &rec.List[i])
+			SendMandateNotice(x, g, rec, &rec.List[i])
 		}
 	}
 	x.Mandates.Put(ledger.GrantMandatesKey(g.ID), rec)
 }
 
 // EndMandates ends mandates for the payer: no premium is begun any more. One whose payment is under way is finished.
-func (x *Tx) EndMandates(now time.Time, c *ledger.EndMandates) state.Outcome {
+func EndMandates(x *journal.Tx, now time.Time, c *ledger.EndMandates) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
@@ -125,13 +126,13 @@ func (x *Tx) EndMandates(now time.Time, c *ledger.EndMandates) state.Outcome {
 			return state.Refuse(code.WrongState)
 		}
 	}
-	x.EndMandatesOf(now, g, c.MandateID)
+	EndMandatesOf(x, now, g, c.MandateID)
 	x.RememberRequest(now, c.Request, ledger.RequestResultMandates, g.ID)
 	return state.Outcome{ID: g.ID}
 }
 
 // EndMandatesOf ends one mandate of a grant, or all when no id is given, as at the end of the grant.
-func (x *Tx) EndMandatesOf(now time.Time, g *ledger.GrantRecord, mandateID string) {
+func EndMandatesOf(x *journal.Tx, now time.Time, g *ledger.GrantRecord, mandateID string) {
 	rec := x.Mandates.Get(ledger.GrantMandatesKey(g.ID))
 	if rec == nil {
 		return
@@ -144,7 +145,7 @@ func (x *Tx) EndMandatesOf(now time.Time, g *ledger.GrantRecord, mandateID strin
 		}
 		m.Status, m.Ended, changed = ledger.MandateEnded, now, true
 		x.PublishMandate(g, m)
-		x.SendMandateNotice(g, rec, m)
+		SendMandateNotice(x, g, rec, m)
 	}
 	if changed {
 		x.Mandates.Put(ledger.GrantMandatesKey(g.ID), rec)
@@ -153,7 +154,7 @@ func (x *Tx) EndMandatesOf(now time.Time, g *ledger.GrantRecord, mandateID strin
 
 // limitByMandate is a grant with the limit that its mandate sets for a premium of that purpose. Like the grant's own
 // limit it bounds each payment, whoever asks for it.
-func (x *Tx) limitByMandate(g *ledger.GrantRecord, p policy.Purpose) *ledger.GrantRecord {
+func limitByMandate(x *journal.Tx, g *ledger.GrantRecord, p policy.Purpose) *ledger.GrantRecord {
 	if g == nil || !p.Premium() {
 		return g
 	}
@@ -162,7 +163,7 @@ func (x *Tx) limitByMandate(g *ledger.GrantRecord, p policy.Purpose) *ledger.Gra
 
 // HandleMandateResult stores what became of a year's premium. Only the beneficiary's home can send it, and a result
 // that says paid is final.
-func (x *Tx) HandleMandateResult(now time.Time, peer federation.Region, m *wirepb.MandateResult) {
+func HandleMandateResult(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.MandateResult) {
 	found, ok := x.Get(ledger.MandateKey(m.GetMandateId()))
 	if !ok {
 		x.ReportViolation(peer, ledger.ViolationMandate, m.GetMandateId())
@@ -191,7 +192,7 @@ func (x *Tx) HandleMandateResult(now time.Time, peer federation.Region, m *wirep
 
 // FindMandateNotices returns the mandates for one person and purpose, ended ones too, in the order of their grants'
 // ids.
-func (x *Tx) FindMandateNotices(p policy.Purpose, no string) []*ledger.MandateNoticeRecord {
+func FindMandateNotices(x *journal.Tx, p policy.Purpose, no string) []*ledger.MandateNoticeRecord {
 	var out []*ledger.MandateNoticeRecord
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyMandateNotice, state.JoinKey(string(p), no)), "",
 		ledger.GrantsMax) {

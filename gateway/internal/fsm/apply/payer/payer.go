@@ -6,16 +6,3 @@
 // alarms, renames persons, and writes the hints in the register of premiums. After a restore, it writes the doubts
 // about holds and wallets, and names the payer in the leg of a recovered payment.
 package payer
-
-import (
-	"gongji/gateway/internal/fsm/apply/journal"
-	"gongji/gateway/internal/fsm/ledger"
-)
-
-// Tx is the transaction of one command, with the methods of this package added to those of package journal.
-type Tx struct {
-	*journal.Tx
-
-	// RegisterLostPremiums is the method of package rebuild with that name. Package machine sets it.
-	RegisterLostPremiums func(rec *ledger.IndexRecord)
-}

@@ -15,12 +15,13 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // ListRecentPremiums names the premiums of a person that can still be requested.
-func (x *Tx) ListRecentPremiums(no string) []string {
+func ListRecentPremiums(x *journal.Tx, no string) []string {
 	var keys []string
 	for _, p := range policy.PremiumPurposes() {
 		for year := date.YearOf(x.Now) - 1; year <= date.YearOf(x.Now)+ledger.YearsAhead; year++ {
@@ -31,77 +32,77 @@ func (x *Tx) ListRecentPremiums(no string) []string {
 }
 
 // HintOf returns the hint for a premium of a person who is known here.
-func (x *Tx) HintOf(premium string) string {
+func HintOf(x *journal.Tx, premium string) string {
 	return x.View().HintOf(premium, x.Persons.Get(ledger.LastPart(premium)))
 }
 
 // IndexPremium lets a premium be found by its hint, which it returns.
-func (x *Tx) IndexPremium(premium string) string {
-	hint := x.HintOf(premium)
+func IndexPremium(x *journal.Tx, premium string) string {
+	hint := HintOf(x, premium)
 	x.Set(ledger.RegisterKey(ledger.KeyHintPerson, hint, ledger.LastPart(premium)), nil)
 	return hint
 }
 
 // AnnouncePremiums sends the hints of a person whose insurance at a home has ended. A payer's region does that in
 // place of a home that has sent none, because it runs an earlier release.
-func (x *Tx) AnnouncePremiums(no string, home federation.Region, e grant.Event) {
+func AnnouncePremiums(x *journal.Tx, no string, home federation.Region, e grant.Event) {
 	if x.Format < ledger.FormatRoutine || e == grant.EventDied || x.Directory == nil {
 		return
 	}
-	for _, premium := range x.ListRecentPremiums(no) {
-		if !x.IsPremiumTaken(premium) && !x.HasKey(ledger.RegisterKey(ledger.KeyPremiumHold, premium)) {
+	for _, premium := range ListRecentPremiums(x, no) {
+		if !IsPremiumTaken(x, premium) && !x.HasKey(ledger.RegisterKey(ledger.KeyPremiumHold, premium)) {
 			continue
 		}
-		hint := x.IndexPremium(premium)
+		hint := IndexPremium(x, premium)
 		if x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, hint, string(home))) ||
 			x.HasKey(ledger.RegisterKey(ledger.KeyHintSent, hint)) {
 			continue
 		}
 		x.Set(ledger.RegisterKey(ledger.KeyHintSent, hint), nil)
-		x.KeepHint(x.Self, hint)
+		KeepHint(x, x.Self, hint)
 		for _, m := range x.Directory.Members() {
 			if x.IsActivePeer(m.Code) {
-				x.SendHint(m.Code, hint)
+				SendHint(x, m.Code, hint)
 			}
 		}
 	}
 }
 
 // SendHint sends a hint to another region.
-func (x *Tx) SendHint(to federation.Region, hint string) {
+func SendHint(x *journal.Tx, to federation.Region, hint string) {
 	x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_EnquiryAnswer{
 		EnquiryAnswer: &wirepb.EnquiryAnswer{Moved: ledger.EncodeHint(hint)},
 	}}, nil, nil)
 }
 
 // KeepHint stores a hint, and queues a query to its sender for each paid premium that has the same hint.
-func (x *Tx) KeepHint(sender federation.Region, hint string) {
+func KeepHint(x *journal.Tx, sender federation.Region, hint string) {
 	x.Set(ledger.RegisterKey(ledger.KeyHintSender, hint, string(sender)), nil)
 	for _, no := range x.View().ListUnder(ledger.KeyHintPerson, hint, ledger.HintPersonsMax) {
-		if premium := ledger.WithPerson(hint, no); x.IsPremiumTaken(premium) {
-			x.QueuePeerCheck(string(sender), premium)
+		if premium := ledger.WithPerson(hint, no); IsPremiumTaken(x, premium) {
+			QueuePeerCheck(x, string(sender), premium)
 		}
 	}
 }
 
 // QueuePeerCheck takes the key of a premium, or the id of a mandate.
-func (x *Tx) QueuePeerCheck(region, subject string) {
+func QueuePeerCheck(x *journal.Tx, region, subject string) {
 	x.Set(ledger.RegisterKey(ledger.KeyPeerCheck, region, subject), nil)
 }
 
 // admitPremiumHold notes a hold for a premium, unless that year is paid at another home of the beneficiary. Between
 // payments at one home, its register decides.
-func (x *Tx) admitPremiumHold(h *ledger.HoldRecord, g *ledger.GrantRecord, year int) bool {
+func admitPremiumHold(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord, year int) bool {
 	if x.Format < ledger.FormatRoutine || !h.Purpose.Premium() {
 		return true
 	}
-	if year = x.AcceptYear(year); year == 0 { // an older release names no year
+	if year = AcceptYear(x, year); year == 0 { // an older release names no year
 		year = ledger.InsuredYear(x.Rules, h.Purpose, x.Now)
 	}
 	premium := ledger.PremiumKey(h.Purpose, year, string(g.Beneficiary))
-	if g.BeneficiaryRegion != string(x.Self) && x.IsPremiumTaken(premium) ||
-		x.hasMandatePaidElsewhere(g, h.Purpose, year) ||
-		x.Format >= ledger.FormatTakeover && year <= x.LastPaidBeforeImport(string(g.Beneficiary), h.Purpose) {
+	if g.BeneficiaryRegion != string(x.Self) && IsPremiumTaken(x, premium) ||
+		hasMandatePaidElsewhere(x, g, h.Purpose, year) ||
+		x.Format >= ledger.FormatTakeover && year <= LastPaidBeforeImport(x, string(g.Beneficiary), h.Purpose) {
 		return false
 	}
 	for _, key := range state.Keys(x.Txn, ledger.RegisterKey(ledger.KeyPremiumHold, premium), "", ledger.PageMax) {
@@ -115,16 +116,16 @@ func (x *Tx) admitPremiumHold(h *ledger.HoldRecord, g *ledger.GrantRecord, year 
 		}
 	}
 	x.Set(ledger.RegisterKey(ledger.KeyPremiumHold, premium, h.ID), []byte(g.BeneficiaryRegion))
-	x.IndexPremium(premium)
+	IndexPremium(x, premium)
 	return true
 }
 
 // hasMandatePaidElsewhere finds the premiums of older data formats, whose holds were not noted.
-func (x *Tx) hasMandatePaidElsewhere(g *ledger.GrantRecord, p policy.Purpose, year int) bool {
+func hasMandatePaidElsewhere(x *journal.Tx, g *ledger.GrantRecord, p policy.Purpose, year int) bool {
 	isPaid := func(r ledger.PremiumResult) bool {
-		return r.Year == year && r.Status == ledger.PremiumPaid && x.hasPaidFor(r.PaymentID)
+		return r.Year == year && r.Status == ledger.PremiumPaid && hasPaidFor(x, r.PaymentID)
 	}
-	return slices.ContainsFunc(x.GrantIDsOf(state.KeyByBeneficiary, string(g.Beneficiary), ledger.HistoryMax),
+	return slices.ContainsFunc(GrantIDsOf(x, state.KeyByBeneficiary, string(g.Beneficiary), ledger.HistoryMax),
 		func(id string) bool {
 			earlier, mandates := x.Grants.Get(id), x.Mandates.Get(ledger.GrantMandatesKey(id))
 			return earlier != nil && mandates != nil && earlier.BeneficiaryRegion != g.BeneficiaryRegion &&
@@ -135,7 +136,7 @@ func (x *Tx) hasMandatePaidElsewhere(g *ledger.GrantRecord, p policy.Purpose, ye
 }
 
 // hasPaidFor reports whether an account of this region has given a payment money that was not refunded.
-func (x *Tx) hasPaidFor(paymentID string) bool {
+func hasPaidFor(x *journal.Tx, paymentID string) bool {
 	holds := state.Key(state.KeyHold, "h-"+strings.TrimPrefix(paymentID, "p-")+"-")
 	return slices.ContainsFunc(state.Keys(x.Txn, holds, "", ledger.HoldsOfMax), func(id string) bool {
 		h := x.Holds.Get(id)
@@ -144,12 +145,12 @@ func (x *Tx) hasPaidFor(paymentID string) bool {
 }
 
 // IsPremiumTaken reports whether a payment counts as the premium.
-func (x *Tx) IsPremiumTaken(premium string) bool {
+func IsPremiumTaken(x *journal.Tx, premium string) bool {
 	return ledger.FindPremiumPayment(x.Txn, premium) != ""
 }
 
 // AcceptYear returns an insured year, or 0 if it is invalid or the data format has no place for it.
-func (x *Tx) AcceptYear(year int) int {
+func AcceptYear(x *journal.Tx, year int) int {
 	if x.Format < ledger.FormatWallet || !ledger.IsInsuredYear(year, date.Of(x.Now)) {
 		return 0
 	}

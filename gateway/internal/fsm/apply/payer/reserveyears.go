@@ -10,29 +10,30 @@ import (
 	"slices"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // countReserve counts a change of Reserve.Left that has just been made. A rise counts in the wallet's first year.
-func (x *Tx) countReserve(g *ledger.GrantRecord, by money.Amount) {
-	x.takeLaterYears(g, ledger.SumYears(g.Reserve.Later)-g.Reserve.Left)
-	x.AddUse(ledger.YearUseKey(string(g.Payer), g.Reserve.Year), by)
+func countReserve(x *journal.Tx, g *ledger.GrantRecord, by money.Amount) {
+	takeLaterYears(x, g, ledger.SumYears(g.Reserve.Later)-g.Reserve.Left)
+	AddUse(x, ledger.YearUseKey(string(g.Payer), g.Reserve.Year), by)
 }
 
 // moveQuota makes an amount of a wallet count in another year.
-func (x *Tx) moveQuota(g *ledger.GrantRecord, from, to int, amount money.Amount) {
-	x.AddUse(ledger.YearUseKey(string(g.Payer), from), -amount)
-	x.AddUse(ledger.YearUseKey(string(g.Payer), to), amount)
+func moveQuota(x *journal.Tx, g *ledger.GrantRecord, from, to int, amount money.Amount) {
+	AddUse(x, ledger.YearUseKey(string(g.Payer), from), -amount)
+	AddUse(x, ledger.YearUseKey(string(g.Payer), to), amount)
 }
 
 // takeLaterYears moves up to amount of the newest money to the wallet's first year. It returns the parts that it has
 // moved, newest first.
-func (x *Tx) takeLaterYears(g *ledger.GrantRecord, amount money.Amount) []ledger.YearAmount {
+func takeLaterYears(x *journal.Tx, g *ledger.GrantRecord, amount money.Amount) []ledger.YearAmount {
 	var taken []ledger.YearAmount
 	r := &g.Reserve
 	r.Later, taken = cutYears(r.Later, amount)
 	for _, p := range taken {
-		x.moveQuota(g, p.Year, r.Year, p.Amount)
+		moveQuota(x, g, p.Year, r.Year, p.Amount)
 	}
 	return taken
 }
@@ -52,8 +53,8 @@ func cutYears(parts []ledger.YearAmount, amount money.Amount) ([]ledger.YearAmou
 }
 
 // drawReserve takes an amount for a hold out of a wallet, which must have that much.
-func (x *Tx) drawReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
-	taken := x.takeLaterYears(g, amount)
+func drawReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
+	taken := takeLaterYears(x, g, amount)
 	hasLater := len(taken) > 0
 	if rest := amount - ledger.SumYears(taken); rest > 0 {
 		taken = append(taken, ledger.YearAmount{Year: g.Reserve.Year, Amount: rest})
@@ -61,55 +62,55 @@ func (x *Tx) drawReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount mon
 	if hasLater {
 		h.DrawnYears = append(h.DrawnYears, taken...)
 	}
-	x.addQuotaYears(h, taken)
-	x.resizeReserve(x.Now, g, g.Reserve.Left-amount)
+	addQuotaYears(x, h, taken)
+	resizeReserve(x, x.Now, g, g.Reserve.Left-amount)
 }
 
 // addQuotaYears makes what a hold has drawn count in the years of its top-ups.
-func (x *Tx) addQuotaYears(h *ledger.HoldRecord, drawn []ledger.YearAmount) {
+func addQuotaYears(x *journal.Tx, h *ledger.HoldRecord, drawn []ledger.YearAmount) {
 	if x.Format < ledger.FormatRoutine ||
 		!slices.ContainsFunc(drawn, func(p ledger.YearAmount) bool { return p.Year != h.Year }) {
 		return
 	}
-	x.countInQuota(h, h.Counted, 0)
+	countInQuota(x, h, h.Counted, 0)
 	h.QuotaYears = append(h.QuotaYears, drawn...)
-	x.countInQuota(h, 0, h.Counted)
+	countInQuota(x, h, 0, h.Counted)
 }
 
 // countInQuota updates the payer's quotas when the amount that a hold uses changes.
-func (x *Tx) countInQuota(h *ledger.HoldRecord, before, after money.Amount) {
+func countInQuota(x *journal.Tx, h *ledger.HoldRecord, before, after money.Amount) {
 	for _, p := range h.QuotaYears {
 		if by := min(after, p.Amount) - min(before, p.Amount); by != 0 {
-			x.AddUse(ledger.YearUseKey(h.Account, p.Year), by)
+			AddUse(x, ledger.YearUseKey(h.Account, p.Year), by)
 		}
 		before, after = before.Less(p.Amount), after.Less(p.Amount)
 	}
 	if after != before {
-		x.AddUse(ledger.YearUseKey(h.Account, h.Year), after-before)
+		AddUse(x, ledger.YearUseKey(h.Account, h.Year), after-before)
 	}
 }
 
 // returnToReserve puts an amount that a hold no longer needs back into its wallet. An overdraft is settled first.
-func (x *Tx) returnToReserve(g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
+func returnToReserve(x *journal.Tx, g *ledger.GrantRecord, h *ledger.HoldRecord, amount money.Amount) {
 	settled := min(amount, g.Reserve.Overdrawn)
 	g.Reserve.Overdrawn -= settled
 	amount -= settled
 	if g.Origin != nil && g.Origin.Corrected != nil {
-		x.settleExcess(g, h, settled)
+		settleExcess(x, g, h, settled)
 	}
 	var parts []ledger.YearAmount
 	h.DrawnYears, parts = cutYears(h.DrawnYears, amount)
-	x.growReserve(g, append(parts, ledger.YearAmount{Year: g.Reserve.Year, Amount: amount - ledger.SumYears(parts)}))
+	growReserve(x, g, append(parts, ledger.YearAmount{Year: g.Reserve.Year, Amount: amount - ledger.SumYears(parts)}))
 }
 
 // growReserve adds money to a wallet. Each part counts in its own year.
-func (x *Tx) growReserve(g *ledger.GrantRecord, parts []ledger.YearAmount) {
-	x.resizeReserve(x.Now, g, g.Reserve.Left+ledger.SumYears(parts))
-	x.assignYears(g, parts)
+func growReserve(x *journal.Tx, g *ledger.GrantRecord, parts []ledger.YearAmount) {
+	resizeReserve(x, x.Now, g, g.Reserve.Left+ledger.SumYears(parts))
+	assignYears(x, g, parts)
 }
 
 // assignYears moves parts of a wallet from its first year to their own years.
-func (x *Tx) assignYears(g *ledger.GrantRecord, parts []ledger.YearAmount) {
+func assignYears(x *journal.Tx, g *ledger.GrantRecord, parts []ledger.YearAmount) {
 	r := &g.Reserve
 	for _, p := range parts {
 		amount := min(p.Amount, r.CountedIn(r.Year)) // less only if the Book has not held everything
@@ -121,14 +122,14 @@ func (x *Tx) assignYears(g *ledger.GrantRecord, parts []ledger.YearAmount) {
 			r.Later = slices.Insert(r.Later, i, ledger.YearAmount{Year: p.Year})
 		}
 		r.Later[i].Amount += amount
-		x.moveQuota(g, r.Year, p.Year, amount)
+		moveQuota(x, g, r.Year, p.Year, amount)
 	}
 }
 
 // settleOverdraft takes out of a wallet what recovered payments have already spent.
-func (x *Tx) settleOverdraft(g *ledger.GrantRecord) {
+func settleOverdraft(x *journal.Tx, g *ledger.GrantRecord) {
 	if amount := min(g.Reserve.Overdrawn, g.Reserve.Left); amount > 0 {
 		g.Reserve.Overdrawn -= amount
-		x.drawReserve(g, new(ledger.HoldRecord), amount)
+		drawReserve(x, g, new(ledger.HoldRecord), amount)
 	}
 }

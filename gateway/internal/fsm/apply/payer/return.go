@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -18,10 +19,10 @@ import (
 // HandleRefund begins to return money that a hold captured, or answers with the state of that return. Grant, payer and
 // limits are not checked: money goes back also when the grant has ended or the payer is suspended. A refund for a hold
 // that is not the peer's, or not of that payment, is answered as failed, since the origin waits for an answer.
-func (x *Tx) HandleRefund(now time.Time, peer federation.Region, m *wirepb.Refund) {
+func HandleRefund(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Refund) {
 	r := x.Returns.Get(ledger.ReturnKey(m.GetHoldId(), m.GetRefundId()))
 	if r != nil && r.Origin == string(peer) {
-		x.repeatRefundAnswer(r, money.Amount(m.GetAmount()))
+		repeatRefundAnswer(x, r, money.Amount(m.GetAmount()))
 		return
 	}
 	paymentID, _, ok := refund.OfID(m.GetRefundId())
@@ -29,15 +30,15 @@ func (x *Tx) HandleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 	r = &ledger.ReturnRecord{Return: refund.Return{
 		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
 	}}
-	if r.Home, r.InDoubt = x.readRefundHome(m); h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
+	if r.Home, r.InDoubt = readRefundHome(x, m); h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
 		isInheritable(r) {
-		x.inheritRefund(now, r)
+		inheritRefund(x, now, r)
 		return
 	}
-	if h == nil && ledger.IsIDOf("h", r.HoldID, peer) && x.mayBeDeleted(r.HoldID) {
+	if h == nil && ledger.IsIDOf("h", r.HoldID, peer) && mayBeDeleted(x, r.HoldID) {
 		x.CountPeerCost(peer)
 		r.State, r.Code = refund.ReturnFailed, code.PaymentDeleted
-		x.SendRefundAnswer(&r.Return)
+		SendRefundAnswer(x, &r.Return)
 		return
 	}
 	if !ok || !ledger.IsIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) ||
@@ -45,46 +46,48 @@ func (x *Tx) HandleRefund(now time.Time, peer federation.Region, m *wirepb.Refun
 		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
 		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
 		r.State, r.Code = refund.ReturnFailed, code.RefundExceedsCaptured
-		x.SendRefundAnswer(&r.Return)
+		SendRefundAnswer(x, &r.Return)
 		return
 	}
-	x.RunReturnActions(now, h, r, r.Request(now, h.Refundable()))
+	RunReturnActions(x, now, h, r, r.Request(now, h.Refundable()))
 }
 
 // repeatRefundAnswer responds to a refund whose id is known. With another amount it is another refund, from an origin
 // that has lost the first one, and it fails.
-func (x *Tx) repeatRefundAnswer(r *ledger.ReturnRecord, amount money.Amount) {
+func repeatRefundAnswer(x *journal.Tx, r *ledger.ReturnRecord, amount money.Amount) {
 	answer := r.Return
 	if x.Format >= ledger.FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
 		x.ReportViolation(federation.Region(r.Origin), ledger.ViolationRefund, r.RefundID)
 		answer.State, answer.Code = refund.ReturnFailed, code.Conflict
 	}
-	x.SendRefundAnswer(&answer)
+	SendRefundAnswer(x, &answer)
 }
 
 // RunReturnActions carries out a return's actions: in this entry with a Book, by a call that the leader makes with a
 // core outside. It stores the return and what follows from its state: what its hold counts, its deadline, the call
 // under way.
-func (x *Tx) RunReturnActions(now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord, actions []refund.Action) {
+func RunReturnActions(
+	x *journal.Tx, now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord, actions []refund.Action,
+) {
 	for len(actions) > 0 && x.Err == nil {
 		a := actions[0]
 		actions = actions[1:]
 		switch a {
 		case refund.CallRefund, refund.CallVoid:
 			if !h.InCore {
-				actions = append(x.refundInBook(now, h, r), actions...)
+				actions = append(refundInBook(x, now, h, r), actions...)
 			}
 		case refund.Tell:
-			x.SendRefundAnswer(&r.Return)
+			SendRefundAnswer(x, &r.Return)
 		case refund.Alarm:
 			x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
 	if r.InSuspense() && r.BackInHold == 0 {
-		x.openSuspense(h, r)
+		openSuspense(x, h, r)
 	}
 	if !h.InCore && x.Config.Book != nil && h.Account != "" {
-		x.refillReserve(now, h, r.ReturnedAmount()-r.BackInHold)
+		refillReserve(x, now, h, r.ReturnedAmount()-r.BackInHold)
 	}
 	if r.ReturnedAmount() > r.BackInHold {
 		x.PublishReturn(h, r)
@@ -92,13 +95,13 @@ func (x *Tx) RunReturnActions(now time.Time, h *ledger.HoldRecord, r *ledger.Ret
 	h.Refunding += r.OpenAmount() - r.OpenInHold
 	h.Refunded += r.ReturnedAmount() - r.BackInHold
 	r.OpenInHold, r.BackInHold = r.OpenAmount(), r.ReturnedAmount()
-	x.updateHoldUse(h)
+	updateHoldUse(x, h)
 	x.Holds.Put(h.ID, h)
 	x.PostReturn(h, r)
 	x.CountReturn(h, r)
 	x.NoteRefunded(h.ID, h.Refunded)
 	if h.InCore {
-		x.keepCall(r.Key(), r.PendingCall() != 0)
+		keepCall(x, r.Key(), r.PendingCall() != 0)
 	}
 	x.SetDeadline(state.DueReturn, r.Key(), &r.Due, r.WakeAt)
 	r.StateChanges = ledger.AddStateChange(r.StateChanges, x.Now, uint8(r.State))
@@ -107,17 +110,17 @@ func (x *Tx) RunReturnActions(now time.Time, h *ledger.HoldRecord, r *ledger.Ret
 
 // refundInBook refunds in the region's own Book, whose refusal is final. If the region has no Book any more, the return
 // waits.
-func (x *Tx) refundInBook(now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord) []refund.Action {
+func refundInBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord) []refund.Action {
 	if x.Config.Book == nil {
 		return nil
 	}
 	if h.Account == "" { // a recovered hold that no account was debited for
-		x.ReportPostedDebt(h, r.Amount)
+		ReportPostedDebt(x, h, r.Amount)
 		return r.OnCoreRefunded(now)
 	}
 	err := x.Config.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())
-	if reason := x.BookRefusal(err); reason != "" {
-		return x.suspendRefusedReturn(r, r.OnCoreRefused(now, refundRefusalCode(reason), true))
+	if reason := BookRefusal(x, err); reason != "" {
+		return suspendRefusedReturn(x, r, r.OnCoreRefused(now, refundRefusalCode(reason), true))
 	}
 	return r.OnCoreRefunded(now)
 }
@@ -141,14 +144,14 @@ func refundRefusalCode(r adapters.Reason) code.Code {
 }
 
 // SendRefundAnswer includes the code of a return in suspense. The origin ignores it, and a recovery reads it.
-func (x *Tx) SendRefundAnswer(r *refund.Return) {
+func SendRefundAnswer(x *journal.Tx, r *refund.Return) {
 	x.SendTo(federation.Region(r.Origin), &wirepb.Body{Kind: &wirepb.Body_RefundAnswer{RefundAnswer: &wirepb.RefundAnswer{
 		RefundId: r.RefundID, HoldId: r.HoldID, State: r.State.ReportedState().String(), Code: string(r.Code),
 	}}}, nil, nil)
 }
 
 // ExpireReturn acts on a return's deadline, and reports whether the deadline was still the return's own.
-func (x *Tx) ExpireReturn(now time.Time, item state.Deadline) bool {
+func ExpireReturn(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	r := x.Returns.Get(item.ID)
 	if r == nil || !r.Due.Equal(item.At) {
 		return false
@@ -157,12 +160,12 @@ func (x *Tx) ExpireReturn(now time.Time, item state.Deadline) bool {
 	if h == nil {
 		return false
 	}
-	x.RunReturnActions(now, h, r, r.Expire(now))
+	RunReturnActions(x, now, h, r, r.Expire(now))
 	return true
 }
 
 // ApplyReturnResult applies the answer of a core outside, if the return still waits for that call.
-func (x *Tx) ApplyReturnResult(now time.Time, c *ledger.ReturnResult) state.Outcome {
+func ApplyReturnResult(x *journal.Tx, now time.Time, c *ledger.ReturnResult) state.Outcome {
 	r, h := x.Returns.Get(ledger.ReturnKey(c.HoldID, c.RefundID)), x.Holds.Get(c.HoldID)
 	if r == nil || h == nil || !h.InCore || r.PendingCall() != c.Call {
 		return state.Outcome{}
@@ -170,7 +173,7 @@ func (x *Tx) ApplyReturnResult(now time.Time, c *ledger.ReturnResult) state.Outc
 	var next []refund.Action
 	switch {
 	case c.Call == refund.CallRefund && c.Refused == "":
-		x.markEnded(h, r.Amount)
+		markEnded(x, h, r.Amount)
 		next = r.OnCoreRefunded(now)
 	case c.Call == refund.CallRefund:
 		next = r.OnCoreRefused(now, refundRefusalCode(adapters.Reason(c.Refused)), c.Final)
@@ -181,6 +184,6 @@ func (x *Tx) ApplyReturnResult(now time.Time, c *ledger.ReturnResult) state.Outc
 	default:
 		return state.Outcome{} // not confirmed: the call is repeated when the return wakes
 	}
-	x.RunReturnActions(now, h, r, x.suspendRefusedReturn(r, next))
+	RunReturnActions(x, now, h, r, suspendRefusedReturn(x, r, next))
 	return state.Outcome{}
 }

@@ -15,14 +15,14 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) findSuspenseReturn(item string) *ledger.SuspenseReturn {
+func findSuspenseReturn(x *journal.Tx, item string) *ledger.SuspenseReturn {
 	return state.Load[ledger.SuspenseReturn](x.State, state.KeyLife, ledger.PartReturned+item)
 }
 
 // returnSuspense credits the Book, or begins the call to the core system. The item stays open until that has responded.
-func (x *Tx) returnSuspense(i *ledger.Irregular, reference string) state.Outcome {
+func returnSuspense(x *journal.Tx, i *ledger.Irregular, reference string) state.Outcome {
 	r := &ledger.SuspenseReturn{Item: i.ID, Attempt: 1, Amount: i.Amount, Reference: reference, Asked: x.Now}
-	if earlier := x.findSuspenseReturn(i.ID); earlier != nil {
+	if earlier := findSuspenseReturn(x, i.ID); earlier != nil {
 		r.Attempt += earlier.Attempt
 	}
 	owner, _, err := x.View().SuspenseOwner(i)
@@ -40,9 +40,9 @@ func (x *Tx) returnSuspense(i *ledger.Irregular, reference string) state.Outcome
 			"The account is closed, or a move or death is on record. Correct that, or pay the item out.",
 			"账户仍为注销状态，或已登记转出、死亡。请先更正，或清退该款项。")
 	case inCore && adapters.ValidRef(ref+"/v"):
-		x.keepSuspenseReturn(r, x.Now.Add(refund.CallWait))
-	case inBook && x.BookRefusal(book.Refund(x, x.Now, ref, h.ID, i.Amount.Fen())) == "":
-		x.completeSuspenseReturn(r)
+		keepSuspenseReturn(x, r, x.Now.Add(refund.CallWait))
+	case inBook && BookRefusal(x, book.Refund(x, x.Now, ref, h.ID, i.Amount.Fen())) == "":
+		completeSuspenseReturn(x, r)
 	default:
 		return journal.RefuseState("This region cannot credit the account that has paid. Pay the item out instead.",
 			"本统筹区无法向原付款账户入账，请改为清退该款项。")
@@ -51,39 +51,39 @@ func (x *Tx) returnSuspense(i *ledger.Irregular, reference string) state.Outcome
 }
 
 // keepSuspenseReturn stores an attempt. Unless retryAt is zero, the leader calls the core system.
-func (x *Tx) keepSuspenseReturn(r *ledger.SuspenseReturn, retryAt time.Time) {
-	x.keepCall(ledger.SuspenseCallPrefix+r.Item, !retryAt.IsZero())
+func keepSuspenseReturn(x *journal.Tx, r *ledger.SuspenseReturn, retryAt time.Time) {
+	keepCall(x, ledger.SuspenseCallPrefix+r.Item, !retryAt.IsZero())
 	x.SetDeadline(state.DueSuspense, r.Item, &r.Due, retryAt)
 	x.Store(state.KeyLife, ledger.PartReturned+r.Item, r)
 }
 
 // RetrySuspenseReturn repeats a call, and reports whether the deadline was still the attempt's own.
-func (x *Tx) RetrySuspenseReturn(now time.Time, item state.Deadline) bool {
-	r := x.findSuspenseReturn(item.ID)
+func RetrySuspenseReturn(x *journal.Tx, now time.Time, item state.Deadline) bool {
+	r := findSuspenseReturn(x, item.ID)
 	if r == nil || !r.Due.Equal(item.At) {
 		return false
 	}
-	x.keepSuspenseReturn(r, now.Add(min(max(now.Sub(r.Asked), refund.CallWait), refund.CallMax)))
+	keepSuspenseReturn(x, r, now.Add(min(max(now.Sub(r.Asked), refund.CallWait), refund.CallMax)))
 	return true
 }
 
 // ApplySuspenseResult ends an attempt. A success counts even if a restore has lost its attempt or its item.
-func (x *Tx) ApplySuspenseResult(_ time.Time, c *ledger.SuspenseResult) state.Outcome {
-	r := cmp.Or(x.findSuspenseReturn(c.Item), &ledger.SuspenseReturn{Item: c.Item})
+func ApplySuspenseResult(x *journal.Tx, _ time.Time, c *ledger.SuspenseResult) state.Outcome {
+	r := cmp.Or(findSuspenseReturn(x, c.Item), &ledger.SuspenseReturn{Item: c.Item})
 	switch {
 	case c.Done && !r.Done:
 		r.Attempt, r.Amount = c.Attempt, c.Amount
-		x.completeSuspenseReturn(r)
+		completeSuspenseReturn(x, r)
 	case r.IsPending() && r.Attempt == c.Attempt:
-		x.keepSuspenseReturn(r, time.Time{})
+		keepSuspenseReturn(x, r, time.Time{})
 	}
 	return state.Outcome{}
 }
 
-func (x *Tx) completeSuspenseReturn(r *ledger.SuspenseReturn) {
+func completeSuspenseReturn(x *journal.Tx, r *ledger.SuspenseReturn) {
 	r.Done = true
-	x.keepSuspenseReturn(r, time.Time{})
-	if !x.endIfReturned(r.Item) {
+	keepSuspenseReturn(x, r, time.Time{})
+	if !endIfReturned(x, r.Item) {
 		return
 	}
 	m := ledger.PairMovement{ID: r.Item}
@@ -91,18 +91,18 @@ func (x *Tx) completeSuspenseReturn(r *ledger.SuspenseReturn) {
 		back.Credited = true
 		x.Returns.Put(back.Key(), back)
 		if h := x.Holds.Get(back.HoldID); h != nil && h.InCore {
-			x.markEnded(h, r.Amount)
+			markEnded(x, h, r.Amount)
 		}
 	}
 }
 
 // endIfReturned ends an open item whose money is on the account, and reports whether it has.
-func (x *Tx) endIfReturned(item string) bool {
-	r := x.findSuspenseReturn(item)
+func endIfReturned(x *journal.Tx, item string) bool {
+	r := findSuspenseReturn(x, item)
 	i := state.Load[ledger.Irregular](x.State, state.KeyClearing, ledger.PartUnsettled+item)
 	if r == nil || !r.Done || i == nil || i.Amount != r.Amount {
 		return false
 	}
-	x.endSuspense(x.Now, i, ledger.EndReturned, r.Reference)
+	endSuspense(x, x.Now, i, ledger.EndReturned, r.Reference)
 	return true
 }

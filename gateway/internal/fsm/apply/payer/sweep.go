@@ -13,12 +13,13 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // SweepGrants applies one page. A page that does not begin where the pass stands is refused.
-func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
+func SweepGrants(x *journal.Tx, now time.Time, c *ledger.SweepGrants) state.Outcome {
 	s, err := state.Value[ledger.SweepRecord](x.Txn, state.KeySweep, "")
 	if err != nil {
 		x.Fail(err)
@@ -36,15 +37,15 @@ func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
 	s.Seen += c.Seen
 	ends := c.Ends[:min(len(c.Ends), ledger.PageMax)]
 	if x.Format >= ledger.FormatRoutine {
-		ends = x.selectEnds(&s, c, ends)
+		ends = selectEnds(x, &s, c, ends)
 	}
 	for _, id := range ends {
-		if x.endGrantOfSweep(now, c.Side, id) {
+		if endGrantOfSweep(x, now, c.Side, id) {
 			s.Ended++
 		}
 	}
 	for _, id := range c.Over[:min(len(c.Over), ledger.PageMax)] {
-		x.markGrantOver(now, c.Side, id)
+		markGrantOver(x, now, c.Side, id)
 	}
 	s.After = c.Next
 	if c.Last {
@@ -53,43 +54,43 @@ func (x *Tx) SweepGrants(now time.Time, c *ledger.SweepGrants) state.Outcome {
 	}
 	if s.Side > ledger.SweepBeneficiaries {
 		s.Side, s.Finished, s.FinishedAt = 0, s.Day, now
-		x.reportWithheldEnds(&s)
+		reportWithheldEnds(x, &s)
 	}
 	x.Store(state.KeySweep, "", &s)
 	return state.Outcome{}
 }
 
 // markGrantOver records that a grant's last day has passed. At the payer's home that tells its platform.
-func (x *Tx) markGrantOver(now time.Time, side ledger.SweepSide, id string) {
+func markGrantOver(x *journal.Tx, now time.Time, side ledger.SweepSide, id string) {
 	if side == ledger.SweepPayers {
 		if g := x.Grants.Get(id); x.PacesEnds && g != nil && g.IsDue(now) { // EndWallets has smaller pages.
 			return
 		}
-		x.TransitionGrant(now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
-	} else if rec := x.IndexRecord(id); rec != nil && rec.Entry.EffectiveStatus(date.Of(now)).Final() {
+		TransitionGrant(x, now, ledger.Request{}, id, func(g grant.Grant) (grant.Grant, error) { return g.Expire(now) })
+	} else if rec := IndexRecord(x, id); rec != nil && rec.Entry.EffectiveStatus(date.Of(now)).Final() {
 		rec.Over = true
-		x.KeepIndexRecord(rec)
+		KeepIndexRecord(x, rec)
 	}
 }
 
 // endGrantOfSweep ends one grant, and reports whether there was something to end. With a Book the insurance is checked
 // once more here.
-func (x *Tx) endGrantOfSweep(now time.Time, side ledger.SweepSide, id string) bool {
+func endGrantOfSweep(x *journal.Tx, now time.Time, side ledger.SweepSide, id string) bool {
 	day := date.Of(now)
 	if side == ledger.SweepPayers {
 		g := x.Grants.Get(id)
 		if g == nil || g.EffectiveStatus(day).Final() ||
-			x.isStillInsured(string(g.Payer), policy.Standing.PayerInsuranceEnded) || x.delaysPayerEnd(g) {
+			isStillInsured(x, string(g.Payer), policy.Standing.PayerInsuranceEnded) || delaysPayerEnd(x, g) {
 			return false
 		}
-		x.endForPayer(now, id)
+		endForPayer(x, now, id)
 		return true
 	}
-	rec := x.IndexRecord(id)
-	if rec == nil || !rec.NeedsEndNotice(now, day) || x.isStillInsured(rec.Beneficiary,
-		policy.Standing.BeneficiaryInsuranceEnded) || x.delaysBeneficiaryEnd(rec) {
+	rec := IndexRecord(x, id)
+	if rec == nil || !rec.NeedsEndNotice(now, day) || isStillInsured(x, rec.Beneficiary,
+		policy.Standing.BeneficiaryInsuranceEnded) || delaysBeneficiaryEnd(x, rec) {
 		return false
 	}
-	x.sendInsuranceEnd(now, id)
+	sendInsuranceEnd(x, now, id)
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -16,28 +17,28 @@ import (
 const usualPageEnds = ledger.PageMax / 4 // catches a fault that begins late in a long pass
 
 // personOfSweep returns the person whom one side of the check concerns, or "" for an unknown grant.
-func (x *Tx) personOfSweep(side ledger.SweepSide, grantID string) string {
+func personOfSweep(x *journal.Tx, side ledger.SweepSide, grantID string) string {
 	if side == ledger.SweepPayers {
 		if g := x.Grants.Get(grantID); g != nil {
 			return string(g.Payer)
 		}
-	} else if rec := x.IndexRecord(grantID); rec != nil {
+	} else if rec := IndexRecord(x, grantID); rec != nil {
 		return rec.Beneficiary
 	}
 	return ""
 }
 
 // countMissing records the missing persons of a page. It returns the grants of those who were unknown long enough.
-func (x *Tx) countMissing(s *ledger.SweepRecord, c *ledger.SweepGrants) []string {
+func countMissing(x *journal.Tx, s *ledger.SweepRecord, c *ledger.SweepGrants) []string {
 	for _, id := range c.Misnamed[:min(len(c.Misnamed), ledger.PageMax)] {
-		x.noteMissing(s, 0, id, ledger.MissingPerson{Misnamed: true})
+		noteMissing(x, s, 0, id, ledger.MissingPerson{Misnamed: true})
 	}
 	for _, id := range c.Failing[:min(len(c.Failing), ledger.PageMax)] {
-		x.noteMissing(s, 0, id, ledger.MissingPerson{Failing: true})
+		noteMissing(x, s, 0, id, ledger.MissingPerson{Failing: true})
 	}
 	var ends []string
 	for _, id := range c.Unknown[:min(len(c.Unknown), ledger.PageMax)] {
-		if checks := x.noteMissing(s, 0, id, ledger.MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
+		if checks := noteMissing(x, s, 0, id, ledger.MissingPerson{}); c.UnknownMax > 0 && checks >= c.UnknownMax {
 			ends = append(ends, id)
 		}
 	}
@@ -46,31 +47,31 @@ func (x *Tx) countMissing(s *ledger.SweepRecord, c *ledger.SweepGrants) []string
 
 // mustStatusLast reports whether only an external core system says that a person's insurance has ended. The statuses of
 // the Book and life events are the operators' own entries.
-func (x *Tx) mustStatusLast(no string) bool {
+func mustStatusLast(x *journal.Tx, no string) bool {
 	return x.Format >= ledger.FormatCorrections && x.Config.Book == nil && x.Departure(no) == nil
 }
 
 // selectEnds returns the grants of a page that end now. The guard also sees a grant when its wait begins, so that
 // operators learn of a faulty batch job on the first day.
-func (x *Tx) selectEnds(s *ledger.SweepRecord, c *ledger.SweepGrants, uninsured []string) []string {
-	guarded, waiting := x.countMissing(s, c), map[string]*ledger.MissingPerson{}
+func selectEnds(x *journal.Tx, s *ledger.SweepRecord, c *ledger.SweepGrants, uninsured []string) []string {
+	guarded, waiting := countMissing(x, s, c), map[string]*ledger.MissingPerson{}
 	for _, id := range uninsured {
-		no := x.personOfSweep(s.Side, id)
-		if no == "" || !x.mustStatusLast(no) || x.isEndDecided(s.Side, id) {
+		no := personOfSweep(x, s.Side, id)
+		if no == "" || !mustStatusLast(x, no) || isEndDecided(x, s.Side, id) {
 			guarded = append(guarded, id)
 			continue
 		}
 		if s.Side == ledger.SweepBeneficiaries { // A new home may collect the premium long before the grant ends.
-			x.AnnouncePremiums(no, x.Self, "")
+			AnnouncePremiums(x, no, x.Self, "")
 		}
-		if passes := x.noteMissing(s, s.Side, id, ledger.MissingPerson{}); c.UnknownMax > 0 && passes >= c.UnknownMax {
+		if passes := noteMissing(x, s, s.Side, id, ledger.MissingPerson{}); c.UnknownMax > 0 && passes >= c.UnknownMax {
 			guarded = append(guarded, id)
-		} else if m := x.findMissing(s.Side, no); m != nil && !m.Admitted {
+		} else if m := findMissing(x, s.Side, no); m != nil && !m.Admitted {
 			guarded, waiting[id] = append(guarded, id), m
 		}
 	}
 	var ends []string
-	for _, id := range x.withholdUnusualEnds(s, guarded) {
+	for _, id := range withholdUnusualEnds(x, s, guarded) {
 		if m := waiting[id]; m != nil {
 			m.Admitted = true
 			s.Admitted++
@@ -82,19 +83,19 @@ func (x *Tx) selectEnds(s *ledger.SweepRecord, c *ledger.SweepGrants, uninsured 
 	return ends
 }
 
-func (x *Tx) findMissing(side ledger.SweepSide, no string) *ledger.MissingPerson {
+func findMissing(x *journal.Tx, side ledger.SweepSide, no string) *ledger.MissingPerson {
 	return state.Load[ledger.MissingPerson](x.State, state.KeySweep, ledger.MissingPart(side)+no)
 }
 
 // noteMissing returns the number of consecutive passes with the same result. Each day counts once.
-func (x *Tx) noteMissing(
-	s *ledger.SweepRecord, side ledger.SweepSide, grantID string, result ledger.MissingPerson,
+func noteMissing(
+	x *journal.Tx, s *ledger.SweepRecord, side ledger.SweepSide, grantID string, result ledger.MissingPerson,
 ) int {
-	no := x.personOfSweep(s.Side, grantID)
+	no := personOfSweep(x, s.Side, grantID)
 	if no == "" {
 		return 0
 	}
-	m := x.findMissing(side, no)
+	m := findMissing(x, side, no)
 	if m == nil || m.Day < s.Finished || m.Misnamed != result.Misnamed || m.Failing != result.Failing {
 		m = &result
 		m.Person, m.Since = no, x.Now
@@ -107,7 +108,7 @@ func (x *Tx) noteMissing(
 }
 
 // ForgetMissing forgets that the core system did not know some persons, or reported them as uninsured.
-func (x *Tx) ForgetMissing(_ time.Time, c *ledger.ForgetMissing) state.Outcome {
+func ForgetMissing(x *journal.Tx, _ time.Time, c *ledger.ForgetMissing) state.Outcome {
 	for _, no := range c.Persons[:min(len(c.Persons), ledger.PageMax)] {
 		x.Delete(state.Key(state.KeySweep, ledger.MissingPart(c.Side)+no))
 	}
@@ -115,7 +116,7 @@ func (x *Tx) ForgetMissing(_ time.Time, c *ledger.ForgetMissing) state.Outcome {
 }
 
 // MarkFound deletes a person's MissingPerson records, if there are any.
-func (x *Tx) MarkFound(no string) {
+func MarkFound(x *journal.Tx, no string) {
 	if x.Format >= ledger.FormatRoutine {
 		x.Delete(state.Key(state.KeySweep, ledger.PartMissing+no))
 	}
@@ -127,8 +128,8 @@ func (x *Tx) MarkFound(no string) {
 
 // withholdUnusualEnds returns the grants of a page that may end now. While the alarm is open, even a few wait, because
 // the agency may be in the middle of correcting the statuses.
-func (x *Tx) withholdUnusualEnds(s *ledger.SweepRecord, ends []string) []string {
-	decided := slices.DeleteFunc(slices.Clone(ends), func(id string) bool { return !x.isEndDecided(s.Side, id) })
+func withholdUnusualEnds(x *journal.Tx, s *ledger.SweepRecord, ends []string) []string {
+	decided := slices.DeleteFunc(slices.Clone(ends), func(id string) bool { return !isEndDecided(x, s.Side, id) })
 	n := int64(len(ends) - len(decided))
 	if s.Withheld+s.Reported == 0 && s.Ended+s.Admitted+n <= s.UsualEnds()+s.Approved && n <= usualPageEnds+s.Approved {
 		return ends
@@ -138,26 +139,26 @@ func (x *Tx) withholdUnusualEnds(s *ledger.SweepRecord, ends []string) []string 
 }
 
 // isEndDecided reports whether operators have entered the reason, or the payer's home has already been notified.
-func (x *Tx) isEndDecided(side ledger.SweepSide, grantID string) bool {
-	if rec := x.IndexRecord(grantID); side == ledger.SweepBeneficiaries && rec != nil && !rec.EndSent.IsZero() {
+func isEndDecided(x *journal.Tx, side ledger.SweepSide, grantID string) bool {
+	if rec := IndexRecord(x, grantID); side == ledger.SweepBeneficiaries && rec != nil && !rec.EndSent.IsZero() {
 		return true
 	}
-	return x.Departure(x.personOfSweep(side, grantID)) != nil
+	return x.Departure(personOfSweep(x, side, grantID)) != nil
 }
 
 // reportWithheldEnds makes the alarm agree with a pass that has just finished.
-func (x *Tx) reportWithheldEnds(s *ledger.SweepRecord) {
+func reportWithheldEnds(x *journal.Tx, s *ledger.SweepRecord) {
 	if s.Approved = 0; s.Withheld == s.Reported {
 		return
 	}
-	x.closeAlarm(ledger.AlarmGrantsEnding, s.AlarmID(), "a later check has another result")
+	closeAlarm(x, ledger.AlarmGrantsEnding, s.AlarmID(), "a later check has another result")
 	if s.ReportedOn, s.Reported = s.Day, s.Withheld; s.Withheld > 0 {
 		x.RaiseAlarm(ledger.AlarmGrantsEnding, s.AlarmID())
 	}
 }
 
 // approveWithheldEnds starts the check again. It queries the core system again, so corrected data ends nothing.
-func (x *Tx) approveWithheldEnds() {
+func approveWithheldEnds(x *journal.Tx) {
 	if s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ""); s != nil {
 		s.Approved, s.Reported, s.Side, s.After = s.Reported, 0, 0, nil
 		x.Store(state.KeySweep, "", s)
@@ -165,18 +166,18 @@ func (x *Tx) approveWithheldEnds() {
 }
 
 // areEndsWithheld reports whether the daily check doubts the agency's data. A payment then ends no grant either.
-func (x *Tx) areEndsWithheld() bool {
+func areEndsWithheld(x *journal.Tx) bool {
 	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, "")
 	return s != nil && s.Withheld+s.Reported > 0
 }
 
 // admitEnds counts grants that a payment is about to end, and reports whether it may. Beyond a few a day, they are left
 // to the daily check, which sees how many there are in all.
-func (x *Tx) admitEnds(person string, grants int) bool {
+func admitEnds(x *journal.Tx, person string, grants int) bool {
 	if x.Format < ledger.FormatRoutine || grants == 0 || x.Departure(person) != nil {
 		return true
 	}
-	if x.mustStatusLast(person) {
+	if mustStatusLast(x, person) {
 		return false
 	}
 	s := state.Load[ledger.SweepRecord](x.State, state.KeySweep, ledger.PartPaymentEnds)

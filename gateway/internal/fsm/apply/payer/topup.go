@@ -29,7 +29,7 @@ const (
 
 // MakeTopUp checks a platform's top-up against the limits, and adds it to the wallet or requests it from the core
 // system.
-func (x *Tx) MakeTopUp(now time.Time, c *ledger.MakeTopUp) state.Outcome {
+func MakeTopUp(x *journal.Tx, now time.Time, c *ledger.MakeTopUp) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
@@ -37,7 +37,7 @@ func (x *Tx) MakeTopUp(now time.Time, c *ledger.MakeTopUp) state.Outcome {
 	if g == nil {
 		return state.Refuse(code.NotFound)
 	}
-	if x.mayHaveSpentTopUp(g) {
+	if mayHaveSpentTopUp(x, g) {
 		return state.Refuse(code.RegionRecovering)
 	}
 	rules, err := x.Rules.At(date.Of(now))
@@ -48,36 +48,36 @@ func (x *Tx) MakeTopUp(now time.Time, c *ledger.MakeTopUp) state.Outcome {
 		ID: c.TopUpID, GrantID: g.ID, Request: c.Request.ID, Amount: c.Amount, Status: ledger.TopUpRequested,
 		Year: x.BenefitYear(now), Created: now, Settled: min(c.Amount, g.Reserve.Overdrawn), Floor: rules.RetainedFloor,
 	}
-	if err = x.checkTopUp(g, t, c.PayerFacts, rules); err != nil {
+	if err = checkTopUp(x, g, t, c.PayerFacts, rules); err != nil {
 		return journal.RefusalOf(err)
 	}
 	// An imported wallet keeps the year of its remainder, which a correction may raise.
 	if g.Terms.Limit == 0 && g.Reserve.TopUps == 0 && (g.Origin == nil || x.Format < ledger.FormatCorrections) {
 		g.Reserve.Year = t.Year
 	}
-	x.addTopUp(g, t)
+	addTopUp(x, g, t)
 	x.RememberRequest(now, c.Request, ledger.RequestResultTopUp, t.ID)
 	x.Grants.Put(g.ID, g)
 	return state.Outcome{ID: t.ID}
 }
 
-func (x *Tx) addTopUp(g *ledger.GrantRecord, t *ledger.TopUp) {
+func addTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 	g.Reserve.TopUps++
 	g.Reserve.Overdrawn -= t.Settled
 	x.Set(state.Key(state.KeyTopUp, ledger.TopUpListKey(g.ID)+fmt.Sprintf("%04d", g.Reserve.TopUps)), []byte(t.ID))
-	x.CountTopUp(g, date.Of(t.Created), 1)
-	x.holdTopUp(g, t)
+	CountTopUp(x, g, date.Of(t.Created), 1)
+	holdTopUp(x, g, t)
 }
 
 // requestFirstAmount turns the limit of a new grant into a top-up that waits for the core system.
-func (x *Tx) requestFirstAmount(g *ledger.GrantRecord, floor money.Amount) {
+func requestFirstAmount(x *journal.Tx, g *ledger.GrantRecord, floor money.Amount) {
 	t := g.FirstTopUp(g.Terms.Limit)
 	t.Status, t.Ended, t.Floor, g.Terms.Limit = ledger.TopUpRequested, time.Time{}, floor, 0
-	x.addTopUp(g, t)
+	addTopUp(x, g, t)
 }
 
 // checkTopUp checks the wallet, the payer, the rules for top-ups and the account's limits, in this order.
-func (x *Tx) checkTopUp(g *ledger.GrantRecord, t *ledger.TopUp, told *ledger.Facts, rules *policy.Rules) error {
+func checkTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp, told *ledger.Facts, rules *policy.Rules) error {
 	if err := g.CheckTopUp(t.Amount, t.Created); err != nil {
 		return err
 	}
@@ -105,14 +105,14 @@ func (x *Tx) checkTopUp(g *ledger.GrantRecord, t *ledger.TopUp, told *ledger.Fac
 		return code.RefuseWith(code.RateLimited, "",
 			"Too many top-ups of this wallet are waiting for the core system.", "该钱包等待核心业务系统处理的追加申请过多。")
 	}
-	if err := x.checkTopUpRules(payer, t.Amount, rules.TopUps, topUpField); err != nil {
+	if err := checkTopUpRules(x, payer, t.Amount, rules.TopUps, topUpField); err != nil {
 		return err
 	}
-	return x.checkReserve(payer, told, t.AmountToHold(), rules, "")
+	return checkReserve(x, payer, told, t.AmountToHold(), rules, "")
 }
 
 // checkTopUpRules applies the rule top_ups. field is where the request has the amount.
-func (x *Tx) checkTopUpRules(payer string, amount money.Amount, most policy.TopUpLimits, field string) error {
+func checkTopUpRules(x *journal.Tx, payer string, amount money.Amount, most policy.TopUpLimits, field string) error {
 	if most.AmountMax > 0 && amount > most.AmountMax {
 		return code.RefuseWith(code.TopUpLimit, field,
 			fmt.Sprintf("One top-up can be at most %s in this region. Reduce the amount.", most.AmountMax),
@@ -132,7 +132,7 @@ func (x *Tx) checkTopUpRules(payer string, amount money.Amount, most policy.TopU
 }
 
 // CountTopUp changes the number of top-ups that the payer has made on a day, unless a later day has begun.
-func (x *Tx) CountTopUp(g *ledger.GrantRecord, day date.Date, by int) {
+func CountTopUp(x *journal.Tx, g *ledger.GrantRecord, day date.Date, by int) {
 	key := TopUpDayKey(string(g.Payer))
 	made := state.Load[ledger.TopUpDay](x.State, state.KeyTopUp, key)
 	if made == nil || made.Day < day {
@@ -145,101 +145,103 @@ func (x *Tx) CountTopUp(g *ledger.GrantRecord, day date.Date, by int) {
 }
 
 // holdTopUp holds a checked top-up in the Book, or queues it for the core system.
-func (x *Tx) holdTopUp(g *ledger.GrantRecord, t *ledger.TopUp) {
+func holdTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 	c, amount := x.Covers.Get(g.ID), t.AmountToHold()
 	if c == nil || amount == 0 {
-		x.growReserve(g, []ledger.YearAmount{{Year: t.Year, Amount: amount}})
-		x.withholdFromTopUp(g, t)
-		x.finishTopUp(g, t)
+		growReserve(x, g, []ledger.YearAmount{{Year: t.Year, Amount: amount}})
+		withholdFromTopUp(x, g, t)
+		finishTopUp(x, g, t)
 		return
 	}
-	x.countRequested(g, t, amount)
-	x.keepTopUp(g, t)
+	countRequested(x, g, t, amount)
+	keepTopUp(x, g, t)
 	c.TopUps = append(c.TopUps, *t)
 	if c.Call == 0 {
-		x.planCoverCall(c, g.Reserve.Left)
+		planCoverCall(x, c, g.Reserve.Left)
 	}
 	x.Covers.Put(g.ID, c)
 }
 
 // countRequested counts a requested top-up in its year's quota and among the account's open holds.
-func (x *Tx) countRequested(g *ledger.GrantRecord, t *ledger.TopUp, by money.Amount) {
-	x.AddUse(ledger.YearUseKey(string(g.Payer), t.Year), by)
-	x.AddUse(ledger.OpenUseKey(string(g.Payer)), by)
+func countRequested(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp, by money.Amount) {
+	AddUse(x, ledger.YearUseKey(string(g.Payer), t.Year), by)
+	AddUse(x, ledger.OpenUseKey(string(g.Payer)), by)
 }
 
 // keepTopUp stores a top-up that has a new status.
-func (x *Tx) keepTopUp(g *ledger.GrantRecord, t *ledger.TopUp) {
+func keepTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 	x.Store(state.KeyTopUp, ledger.TopUpKey(t.ID), t)
 	x.Effects.Grants = ledger.AppendOnce(x.Effects.Grants, g.ID)
-	x.announceTopUp(g, t)
+	announceTopUp(x, g, t)
 }
 
 // finishTopUp records a top-up whose money is in the wallet, and sends the new sum to the beneficiary's home.
-func (x *Tx) finishTopUp(g *ledger.GrantRecord, t *ledger.TopUp) {
+func finishTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 	t.Status, t.Ended = ledger.TopUpDone, x.Now
-	x.keepTopUp(g, t)
+	keepTopUp(x, g, t)
 	g.Terms.Limit += t.Amount
-	if !x.IsGrantPending(g.ID) { // otherwise a new revision could hide one that a restore has lost
+	if !IsGrantPending(x, g.ID) { // otherwise a new revision could hide one that a restore has lost
 		g.Grant = g.NextVersion(x.Now)
-		x.sendGrantNotice(g, nil)
+		sendGrantNotice(x, g, nil)
 	}
 }
 
 // askForTopUp begins the call that holds the oldest requested top-up. A full Cover first merges its two newest holds.
-func (x *Tx) askForTopUp(c *ledger.Cover) {
+func askForTopUp(x *journal.Tx, c *ledger.Cover) {
 	if n := len(c.Holds); n >= ledger.CoverHoldsMax {
 		c.Drawn = c.Holds[n-1].Amount + c.Holds[n-2].Amount
-		x.keepCover(c, hold.CallRelease, hold.CallWait)
+		keepCover(x, c, hold.CallRelease, hold.CallWait)
 		return
 	}
 	t := &c.TopUps[0]
 	c.Number++
 	c.Holds = append(c.Holds, ledger.CoverHold{Number: c.Number, Amount: t.AmountToHold()})
 	c.ForTopUp, c.Floor = true, t.Floor
-	x.keepCover(c, hold.CallHold, hold.CallWait)
+	keepCover(x, c, hold.CallHold, hold.CallWait)
 }
 
 // applyTopUpResult applies the core system's response to askForTopUp. The Cover already lists what was held.
-func (x *Tx) applyTopUpResult(c *ledger.Cover, g *ledger.GrantRecord, asked money.Amount, r *ledger.CoverResult) {
+func applyTopUpResult(
+	x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, asked money.Amount, r *ledger.CoverResult,
+) {
 	c.ForTopUp, c.Floor = false, 0
 	held := max(0, min(r.Held, asked))
 	switch {
 	case len(c.TopUps) == 0: // the grant has ended during the call
 		c.Drawn += held
 	case r.Stale:
-		x.keepCover(c, 0, hold.CallWait)
+		keepCover(x, c, 0, hold.CallWait)
 		return
 	case held < asked:
 		c.Drawn += held
-		x.failTopUps(c, g, 1, topUpRefusalCode(r))
+		failTopUps(x, c, g, 1, topUpRefusalCode(r))
 	default:
 		t := c.TopUps[0]
 		c.TopUps = slices.Delete(c.TopUps, 0, 1)
-		x.countRequested(g, &t, -asked)
-		x.growReserve(g, []ledger.YearAmount{{Year: t.Year, Amount: asked}})
-		x.settleOverdraft(g)
-		x.withholdFromTopUp(g, &t)
-		x.finishTopUp(g, &t)
+		countRequested(x, g, &t, -asked)
+		growReserve(x, g, []ledger.YearAmount{{Year: t.Year, Amount: asked}})
+		settleOverdraft(x, g)
+		withholdFromTopUp(x, g, &t)
+		finishTopUp(x, g, &t)
 		x.Grants.Put(g.ID, g)
 	}
-	x.planCoverCall(c, g.Reserve.Left)
+	planCoverCall(x, c, g.Reserve.Left)
 }
 
 // failTopUps fails the n oldest requested top-ups of a wallet.
-func (x *Tx) failTopUps(c *ledger.Cover, g *ledger.GrantRecord, n int, why code.Code) {
+func failTopUps(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, n int, why code.Code) {
 	if n == 0 {
 		return
 	}
 	for _, t := range c.TopUps[:n] {
 		t.Status, t.Code, t.Ended = ledger.TopUpFailed, why, x.Now
-		x.countRequested(g, &t, -t.AmountToHold())
-		x.CountTopUp(g, date.Of(t.Created), -1)
+		countRequested(x, g, &t, -t.AmountToHold())
+		CountTopUp(x, g, date.Of(t.Created), -1)
 		g.Reserve.Overdrawn += t.Settled
-		x.keepTopUp(g, &t)
+		keepTopUp(x, g, &t)
 	}
 	c.TopUps = slices.Delete(c.TopUps, 0, n)
-	x.settleOverdraft(g) // money may have returned to the wallet while these top-ups stood for the overdraft
+	settleOverdraft(x, g) // money may have returned to the wallet while these top-ups stood for the overdraft
 	x.Covers.Put(g.ID, c)
 	x.Grants.Put(g.ID, g)
 }
@@ -256,7 +258,7 @@ func topUpRefusalCode(r *ledger.CoverResult) code.Code {
 }
 
 // announceTopUp is called once for each status that a top-up takes, including the limit of a new grant.
-func (x *Tx) announceTopUp(g *ledger.GrantRecord, t *ledger.TopUp) {
+func announceTopUp(x *journal.Tx, g *ledger.GrantRecord, t *ledger.TopUp) {
 	x.PublishTopUp(g, ledger.PlatformNotice{
 		ID: t.ID, RequestID: t.Request, Status: t.Status, Code: string(t.Code), Amount: t.Amount,
 	})

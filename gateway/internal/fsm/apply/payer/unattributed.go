@@ -13,21 +13,22 @@ import (
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // FindHoldDoubt returns an empty record for a hold that is not in doubt.
-func (x *Tx) FindHoldDoubt(holdID string) *ledger.HoldDoubt {
+func FindHoldDoubt(x *journal.Tx, holdID string) *ledger.HoldDoubt {
 	return cmp.Or(state.Load[ledger.HoldDoubt](x.State, state.KeyRecovery, ledger.PartDoubt+holdID), new(ledger.HoldDoubt))
 }
 
 // TrackDoubt updates the record of a hold that is or was unattributed. addClue may be nil.
-func (x *Tx) TrackDoubt(h *ledger.HoldRecord, addClue func(*ledger.HoldDoubt)) {
+func TrackDoubt(x *journal.Tx, h *ledger.HoldRecord, addClue func(*ledger.HoldDoubt)) {
 	if !x.TracksDoubts() || !h.Checked {
 		return
 	}
-	d := x.FindHoldDoubt(h.ID)
+	d := FindHoldDoubt(x, h.ID)
 	for _, key := range d.ListKeys(h.ID) {
 		x.Delete(key)
 	}
@@ -38,7 +39,7 @@ func (x *Tx) TrackDoubt(h *ledger.HoldRecord, addClue func(*ledger.HoldDoubt)) {
 	if d.GrantID, d.Taken = h.GrantID, taken; addClue != nil {
 		addClue(d)
 	}
-	x.CountDoubt(h, d)
+	CountDoubt(x, h, d)
 	if h.IsUnattributed() {
 		x.Store(state.KeyRecovery, ledger.PartDoubt+h.ID, d)
 		for _, key := range d.ListKeys(h.ID) {
@@ -48,26 +49,26 @@ func (x *Tx) TrackDoubt(h *ledger.HoldRecord, addClue func(*ledger.HoldDoubt)) {
 		x.Delete(state.Key(state.KeyRecovery, ledger.PartDoubt+h.ID))
 	}
 	if now := d.Counted; now != before {
-		x.addToDoubts(ledger.DoubtSum{
+		addToDoubts(x, ledger.DoubtSum{
 			Used: now.Used - before.Used, Open: now.Open - before.Open, Named: now.Named - before.Named,
 		})
 	}
 }
 
 // addToDoubts follows a change in what a hold counts.
-func (x *Tx) addToDoubts(by ledger.DoubtSum) {
-	total := x.ReadDoubtTotal()
+func addToDoubts(x *journal.Tx, by ledger.DoubtSum) {
+	total := ReadDoubtTotal(x)
 	total.Sum = ledger.DoubtSum{
 		Used: total.Sum.Used + by.Used, Open: total.Sum.Open + by.Open, Named: total.Sum.Named + by.Named,
 	}
 	x.Store(state.KeyRecovery, ledger.PartDoubtTotal, total)
 	if total.Sum == (ledger.DoubtSum{}) || by.Used != 0 && min(total.Sum.Used, total.Sum.Used-by.Used) <= total.GapMax {
-		x.AdjustWallets()
+		AdjustWallets(x)
 	}
 }
 
 // CountDoubt sets what a hold counts now.
-func (x *Tx) CountDoubt(h *ledger.HoldRecord, d *ledger.HoldDoubt) {
+func CountDoubt(x *journal.Tx, h *ledger.HoldRecord, d *ledger.HoldDoubt) {
 	if d.Counted = (ledger.DoubtSum{}); !h.IsUnattributed() {
 		return
 	}
@@ -75,48 +76,48 @@ func (x *Tx) CountDoubt(h *ledger.HoldRecord, d *ledger.HoldDoubt) {
 		ledger.AlarmKey(ledger.AlarmUnattributed, h.ID)), new(ledger.AlarmRecord))
 	d.Resolved, d.WasResolved = alarm.Resolved, d.WasResolved || !alarm.IsOpen()
 	switch unnamed := h.InCore && h.GrantID == ""; {
-	case (unnamed || x.isLostWithoutTag(h.GrantID)) && alarm.IsOpen():
+	case (unnamed || isLostWithoutTag(x, h.GrantID)) && alarm.IsOpen():
 		d.Counted = ledger.DoubtSum{Used: h.UsedAmount(), Open: h.UsedAmount()}
 	case unnamed:
 		d.Counted.Used = h.UsedAmount()
-	case x.isLostWithoutTag(h.GrantID): // Operators have found that its grant was not created again.
-	case x.isLostWallet(h.GrantID), d.WalletHome != "" && h.GrantID != "" && x.FindNamedGrant(h.GrantID) == nil:
+	case isLostWithoutTag(x, h.GrantID): // Operators have found that its grant was not created again.
+	case isLostWallet(x, h.GrantID), d.WalletHome != "" && h.GrantID != "" && FindNamedGrant(x, h.GrantID) == nil:
 		d.Counted.Named = h.UsedAmount()
 	}
 }
 
 // ReadDoubtTotal returns the totals of all unattributed holds. It never returns nil.
-func (x *Tx) ReadDoubtTotal() *ledger.DoubtTotal {
+func ReadDoubtTotal(x *journal.Tx) *ledger.DoubtTotal {
 	return cmp.Or(state.Load[ledger.DoubtTotal](x.State, state.KeyRecovery, ledger.PartDoubtTotal), new(ledger.DoubtTotal))
 }
 
 // noteResolved follows an operator who has resolved the alarm of a hold without attributing it.
-func (x *Tx) noteResolved(a *ledger.AlarmRecord) {
+func noteResolved(x *journal.Tx, a *ledger.AlarmRecord) {
 	if a.What != ledger.AlarmUnattributed || a.By == ledger.ByGateway {
 		return
 	}
 	if h := x.Holds.Get(a.ID); h != nil {
-		x.TrackDoubt(h, nil)
+		TrackDoubt(x, h, nil)
 	}
 }
 
 // rememberBalance notes which unattributed holds fit an account's balance, before a new payment changes it.
-func (x *Tx) rememberBalance(account string, f *ledger.Facts) {
+func rememberBalance(x *journal.Tx, account string, f *ledger.Facts) {
 	if !x.TracksDoubts() || f == nil {
 		return
 	}
 	for _, id := range x.View().ListByClue(ledger.ClueBalance, f.Balance.String()) {
 		if h := x.Holds.Get(id); h != nil {
-			x.TrackDoubt(h, func(d *ledger.HoldDoubt) { d.AddAccounts(account) })
+			TrackDoubt(x, h, func(d *ledger.HoldDoubt) { d.AddAccounts(account) })
 		}
 	}
 }
 
 // usesWithDoubts is AddDoubtfulUse inside a command.
-func (x *Tx) usesWithDoubts(h *ledger.HoldRecord, f *ledger.Facts) func(string) money.Amount {
-	x.rememberBalance(h.Account, f)
+func usesWithDoubts(x *journal.Tx, h *ledger.HoldRecord, f *ledger.Facts) func(string) money.Amount {
+	rememberBalance(x, h.Account, f)
 	var failed error
-	used := x.View().AddDoubtfulUse(x.InForce, h, f, x.AmountUsed, &failed)
+	used := x.View().AddDoubtfulUse(x.InForce, h, f, func(key string) money.Amount { return AmountUsed(x, key) }, &failed)
 	x.Fail(failed)
 	return used
 }
@@ -127,7 +128,7 @@ func FormerMasksKey(masks string) []byte {
 }
 
 // RememberMasks is called before a person's name or number changes.
-func (x *Tx) RememberMasks(no string) {
+func RememberMasks(x *journal.Tx, no string) {
 	if x.Format < ledger.FormatRoutine || !x.TracksDoubts() && !x.History.InRecovery() {
 		return
 	}
@@ -135,8 +136,8 @@ func (x *Tx) RememberMasks(no string) {
 	if x.History.InRecovery() || len(x.History.Unsettled) > 0 {
 		x.Set(append(FormerMasksKey(masks), state.JoinKey(no)...), nil)
 	}
-	for _, h := range x.ListHoldsByClue(ledger.ClueMasks, masks) {
-		x.TrackDoubt(h, func(d *ledger.HoldDoubt) { d.AddAccounts(no) })
+	for _, h := range ListHoldsByClue(x, ledger.ClueMasks, masks) {
+		TrackDoubt(x, h, func(d *ledger.HoldDoubt) { d.AddAccounts(no) })
 	}
 }
 
@@ -145,26 +146,26 @@ func (x *Tx) RememberMasks(no string) {
 //
 // A new wallet is not limited by the debts that it may continue. That is any debt of a grant without a tag. If its own
 // tag has debts, it was checked before the restore, and possibly before the other debts were made.
-func (x *Tx) reserveDebts(a *adapters.Account, payer, newGrant string) func(string) money.Amount {
+func reserveDebts(x *journal.Tx, a *adapters.Account, payer, newGrant string) func(string) money.Amount {
 	debts, err := x.View().ListDebts(x.InForce, payer)
 	x.Fail(err)
 	if len(debts) == 0 || newGrant != "" && len(x.View().ListByClue(ledger.ClueGrant, ledger.GrantTagOf(newGrant))) > 0 {
-		return x.AmountUsed
+		return func(key string) money.Amount { return AmountUsed(x, key) }
 	}
 	more := map[string]money.Amount{}
 	for _, h := range debts {
-		if newGrant == "" || !x.isLostWithoutTag(h.GrantID) {
+		if newGrant == "" || !isLostWithoutTag(x, h.GrantID) {
 			a.Held += h.UsedAmount().Fen()
 			more[ledger.YearUseKey(payer, h.Year)] += h.UsedAmount()
 		}
 	}
-	return func(key string) money.Amount { return x.AmountUsed(key) + more[key] }
+	return func(key string) money.Amount { return AmountUsed(x, key) + more[key] }
 }
 
 // ReportPostedDebt asks operators to correct their entry by an amount, if they may have debited the payer of an
 // unattributed hold. It adds to an alarm that is still open.
-func (x *Tx) ReportPostedDebt(h *ledger.HoldRecord, amount money.Amount) {
-	if amount <= 0 || !x.TracksDoubts() || h.InCore || !x.FindHoldDoubt(h.ID).WasResolved {
+func ReportPostedDebt(x *journal.Tx, h *ledger.HoldRecord, amount money.Amount) {
+	if amount <= 0 || !x.TracksDoubts() || h.InCore || !FindHoldDoubt(x, h.ID).WasResolved {
 		return
 	}
 	key := ledger.AlarmKey(ledger.AlarmRecoveryIncomplete, h.ID)

@@ -8,6 +8,7 @@ import (
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -16,7 +17,7 @@ import (
 const returnWait = 10 * time.Second
 
 // reportWalletEnd reports what a wallet has returned at its end. It returns false if the report has to wait.
-func (x *Tx) reportWalletEnd(g *ledger.GrantRecord, amount money.Amount) bool {
+func reportWalletEnd(x *journal.Tx, g *ledger.GrantRecord, amount money.Amount) bool {
 	r := &g.Reserve
 	if x.Format >= ledger.FormatRoutine { // No top-up will settle the overdraft now.
 		amount, r.Overdrawn = amount-r.Overdrawn, 0
@@ -34,7 +35,7 @@ func (x *Tx) reportWalletEnd(g *ledger.GrantRecord, amount money.Amount) bool {
 }
 
 // correctWalletReturn lowers a waiting report by what a hold has used of the wallet. A negative amount raises it.
-func (x *Tx) correctWalletReturn(h *ledger.HoldRecord, used money.Amount) {
+func correctWalletReturn(x *journal.Tx, h *ledger.HoldRecord, used money.Amount) {
 	if x.History.Began.IsZero() {
 		return
 	}
@@ -45,7 +46,7 @@ func (x *Tx) correctWalletReturn(h *ledger.HoldRecord, used money.Amount) {
 }
 
 // ReportLateReturn adds to what an ended wallet has returned. The report waits, so that correctWalletReturn applies.
-func (x *Tx) ReportLateReturn(g *ledger.GrantRecord, amount money.Amount) {
+func ReportLateReturn(x *journal.Tx, g *ledger.GrantRecord, amount money.Amount) {
 	g.Reserve.ReportWaits, g.Reserve.Unreported = true, g.Reserve.Unreported+amount
 	x.SetDeadline(state.DueGrant, g.ID, &g.Reserve.Due, x.Now.Add(returnWait))
 	x.Grants.Put(g.ID, g)
@@ -53,7 +54,7 @@ func (x *Tx) ReportLateReturn(g *ledger.GrantRecord, amount money.Amount) {
 
 // isWalletClosed reports whether a wallet moves no more money. One whose last day has passed stays open until it
 // has returned its money, so that it accounts for refunds and for the payments that a recovery rebuilds.
-func (x *Tx) isWalletClosed(now time.Time, g *ledger.GrantRecord) bool {
+func isWalletClosed(x *journal.Tx, now time.Time, g *ledger.GrantRecord) bool {
 	if x.PacesEnds || x.Format >= ledger.FormatRoutine && x.History.InRecovery() {
 		return g.Status.Final()
 	}

@@ -8,17 +8,18 @@ import (
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // OpenAccounts opens accounts in the region's Book. If a person has an account already, only scheme and status are set,
 // and the year opening if it was not published yet.
-func (x *Tx) OpenAccounts(now time.Time, c *ledger.OpenAccounts) state.Outcome {
+func OpenAccounts(x *journal.Tx, now time.Time, c *ledger.OpenAccounts) state.Outcome {
 	if x.Config.Book == nil {
 		return state.Refuse(code.NotSupported)
 	}
-	if err := x.checkReplacedNumbers(c); err != nil {
+	if err := checkReplacedNumbers(x, c); err != nil {
 		return journal.RefusalOf(err)
 	}
 	for i := range c.Accounts {
@@ -29,7 +30,7 @@ func (x *Tx) OpenAccounts(now time.Time, c *ledger.OpenAccounts) state.Outcome {
 			continue
 		}
 		facts := x.Departure(no).Correct(a.Facts) // an outdated list does not reopen the account
-		if err := x.Config.Book.Open(x, now, no, facts.Account()); x.BookRefusal(err) != "" {
+		if err := x.Config.Book.Open(x, now, no, facts.Account()); payer.BookRefusal(x, err) != "" {
 			return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
 		}
 		if !p.InBook {
@@ -49,7 +50,7 @@ type openingCorrector interface {
 }
 
 // CorrectOpenings changes only the basis of the quota. Payments, holds and wallets stay.
-func (x *Tx) CorrectOpenings(now time.Time, c *ledger.CorrectOpenings) state.Outcome {
+func CorrectOpenings(x *journal.Tx, now time.Time, c *ledger.CorrectOpenings) state.Outcome {
 	book, ok := x.Config.Book.(openingCorrector)
 	if !ok {
 		return state.Refuse(code.NotSupported)
@@ -58,7 +59,7 @@ func (x *Tx) CorrectOpenings(now time.Time, c *ledger.CorrectOpenings) state.Out
 	var changes []ledger.OpeningCorrection
 	for _, o := range c.List {
 		a, known, err := x.Config.Book.Account(x, o.Account)
-		x.BookRefusal(err)
+		payer.BookRefusal(x, err)
 		if err = o.Check(ledger.FactsOf(a, known), year); err != nil {
 			return journal.RefusalOf(err)
 		}
@@ -69,7 +70,7 @@ func (x *Tx) CorrectOpenings(now time.Time, c *ledger.CorrectOpenings) state.Out
 	hasYear := x.ArchivedBefore.IsZero() || x.BenefitYear(x.ArchivedBefore) < year
 	for _, o := range changes {
 		p := x.Persons.Get(o.Account)
-		if p == nil || x.BookRefusal(book.CorrectOpening(x, now, o.Account, o.New.Fen(), hasYear)) != "" {
+		if p == nil || payer.BookRefusal(x, book.CorrectOpening(x, now, o.Account, o.New.Fen(), hasYear)) != "" {
 			return state.Refuse(code.InvalidRequest)
 		}
 		former := &ledger.FormerOpening{Highest: o.Old, Until: now}

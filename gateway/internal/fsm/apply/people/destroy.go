@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -22,7 +23,7 @@ const (
 )
 
 // DestroyKey orders the destruction of a key, once.
-func (x *Tx) DestroyKey(now time.Time, c *ledger.DestroyKey) state.Outcome {
+func DestroyKey(x *journal.Tx, now time.Time, c *ledger.DestroyKey) state.Outcome {
 	if c.ID == "" || c.Use == "" || c.Reason == "" || !ledger.AreWithin(ledger.IDMax, c.ID, c.Use) ||
 		!ledger.AreWithin(ledger.TextMax, c.Reason) {
 		return state.Refuse(code.InvalidRequest)
@@ -41,14 +42,14 @@ func (x *Tx) DestroyKey(now time.Time, c *ledger.DestroyKey) state.Outcome {
 	if len(x.Destructions) >= ledger.DestructionsMax {
 		return state.Refuse(code.RateLimited)
 	}
-	x.keepKeyDestruction(&ledger.KeyDestruction{
+	keepKeyDestruction(x, &ledger.KeyDestruction{
 		ID: c.ID, Use: c.Use, Operator: c.Operator, Second: c.Second, Reason: c.Reason, Ordered: now,
 	})
 	return state.Outcome{ID: c.ID}
 }
 
 // ApplyDestructionReport records a node's report on the destruction of a key; the same one again changes nothing.
-func (x *Tx) ApplyDestructionReport(now time.Time, c *ledger.DestructionReport) state.Outcome {
+func ApplyDestructionReport(x *journal.Tx, now time.Time, c *ledger.DestructionReport) state.Outcome {
 	old := x.Destructions[c.ID]
 	switch {
 	case old == nil:
@@ -69,7 +70,7 @@ func (x *Tx) ApplyDestructionReport(now time.Time, c *ledger.DestructionReport) 
 	default:
 		d.Nodes = append(d.Nodes, ledger.NodeDestruction{Node: c.Node, Result: c.Result, At: now})
 	}
-	x.keepKeyDestruction(&d)
+	keepKeyDestruction(x, &d)
 	result := auditlog.ResultDone
 	if !c.Result.IsGone() {
 		result = auditlog.ResultRefused
@@ -81,7 +82,7 @@ func (x *Tx) ApplyDestructionReport(now time.Time, c *ledger.DestructionReport) 
 	return state.Outcome{ID: c.ID}
 }
 
-func (x *Tx) keepKeyDestruction(d *ledger.KeyDestruction) {
+func keepKeyDestruction(x *journal.Tx, d *ledger.KeyDestruction) {
 	x.Store(state.KeyDestruction, d.ID, d)
 	all := maps.Clone(x.Destructions)
 	if all == nil {

@@ -29,7 +29,7 @@ const (
 // PostEntries makes the entries of the region's office. Each has a number given by the office: an entry whose number is
 // known is answered as done, and changes nothing. A refused entry is not stored, so that it can be sent again when its
 // cause is gone.
-func (x *Tx) PostEntries(now time.Time, c *ledger.PostEntries) state.Outcome {
+func PostEntries(x *journal.Tx, now time.Time, c *ledger.PostEntries) state.Outcome {
 	book, ok := x.Config.Book.(adapters.Postings)
 	if !ok {
 		return state.Refuse(code.NotSupported)
@@ -37,7 +37,7 @@ func (x *Tx) PostEntries(now time.Time, c *ledger.PostEntries) state.Outcome {
 	if len(c.Entries) == 0 || len(c.Entries) > ledger.EntriesMax {
 		return state.Refuse(code.InvalidRequest)
 	}
-	if !x.checkEntryDrops(c) {
+	if !checkEntryDrops(x, c) {
 		return journal.RefuseState("Old entries were archived meanwhile, so nothing was posted. Send the entries again.",
 			"其间有历史业务被归档，本次未入账，请重新提交。")
 	}
@@ -65,7 +65,7 @@ func (x *Tx) PostEntries(now time.Time, c *ledger.PostEntries) state.Outcome {
 
 // entryPoster makes the entries of one command.
 type entryPoster struct {
-	x          *Tx
+	x          *journal.Tx
 	book       adapters.Postings
 	now        time.Time
 	by         *ledger.PostEntries
@@ -90,7 +90,7 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 		known = p.findTwin(e, no)
 	}
 	if known == nil {
-		known = p.x.findDeletedEntry(e, no)
+		known = findDeletedEntry(p.x, e, no)
 	}
 	rec := p.x.Persons.Get(no)
 	switch {
@@ -107,8 +107,8 @@ func (p *entryPoster) postEntry(e *ledger.Entry) state.Part {
 	case !p.twoPersons && (e.Kind.NeedsTwo(e.Amount) || p.yearAmount(e.Kind, no)+e.Amount > ledger.OneOperatorYearMax):
 		return state.Part{Refused: string(ledger.ReasonTwoNeeded)}
 	}
-	p.x.EndWalletsOf(no)
-	if reason := p.x.refuseForDebts(e, no); reason != "" {
+	payer.EndWalletsOf(p.x, no)
+	if reason := refuseForDebts(p.x, e, no); reason != "" {
 		return state.Part{Refused: string(reason)}
 	}
 	return p.makeEntry(e, no, rec, found)
@@ -149,7 +149,7 @@ func (p *entryPoster) makeEntry(
 		Kind: e.Kind, Person: no, Amount: e.Amount, Corrects: e.Corrects, Reason: e.Reason, By: p.by.By, Second: p.by.Second,
 	}
 	if e.Kind == ledger.EntryRename {
-		if e.Renamed == nil || found == nil || !p.x.RenamePerson(no, rec, found, e.Renamed) {
+		if e.Renamed == nil || found == nil || !payer.RenamePerson(p.x, no, rec, found, e.Renamed) {
 			return state.Part{Refused: string(adapters.ReasonInvalid)}
 		}
 	} else {
@@ -160,13 +160,13 @@ func (p *entryPoster) makeEntry(
 		moved, err := p.book.Post(p.x, p.now, e.Number, no, adapters.Posting{
 			Kind: kind, Amount: e.Amount.Fen(), Corrects: e.Corrects, Floor: p.floor.Fen(),
 		})
-		if reason := p.x.BookRefusal(err); reason != "" {
+		if reason := payer.BookRefusal(p.x, err); reason != "" {
 			return state.Part{Refused: string(p.refineRefusal(reason, e, no))}
 		}
 		made.Moved = money.Amount(moved)
 	}
 	if e.Kind == ledger.EntrySpend {
-		p.x.AddUse(payer.SpendUseKey(no, p.x.BenefitYear(p.now)), made.Moved)
+		payer.AddUse(p.x, payer.SpendUseKey(no, p.x.BenefitYear(p.now)), made.Moved)
 	}
 	p.x.Store(state.KeyEntry, e.Number, made)
 	if trimmed := ledger.TrimZeros(e.Number); p.x.Format >= ledger.FormatAlarms && trimmed != "" && trimmed != e.Number {
@@ -188,7 +188,7 @@ func (p *entryPoster) yearAmount(kind ledger.EntryKind, no string) money.Amount 
 		a, _ := p.x.BookAccount(no)
 		return money.Amount(a.InYear(p.x.BenefitYear(p.now)).Credited)
 	case ledger.EntrySpend:
-		return p.x.AmountUsed(payer.SpendUseKey(no, p.x.BenefitYear(p.now)))
+		return payer.AmountUsed(p.x, payer.SpendUseKey(no, p.x.BenefitYear(p.now)))
 	case ledger.EntryCorrectUp, ledger.EntryCorrectDown, ledger.EntryClose, ledger.EntryRename:
 	}
 	return 0
@@ -208,7 +208,7 @@ func (p *entryPoster) refineRefusal(reason adapters.Reason, e *ledger.Entry, no 
 }
 
 // checkEntryDrops reports whether no office entry has left the state since the proposer looked for earlier ones.
-func (x *Tx) checkEntryDrops(c *ledger.PostEntries) bool {
+func checkEntryDrops(x *journal.Tx, c *ledger.PostEntries) bool {
 	drops, err := x.View().EntryDrops()
 	x.Fail(err)
 	return x.Format < ledger.FormatHistory || drops == c.Drops
@@ -216,7 +216,7 @@ func (x *Tx) checkEntryDrops(c *ledger.PostEntries) bool {
 
 // findDeletedEntry returns what is known of an equal entry whose archive was deleted, or nil. The amount that a
 // closure has paid out is not known, and the reason is taken to be the same.
-func (x *Tx) findDeletedEntry(e *ledger.Entry, person string) *ledger.EntryRecord {
+func findDeletedEntry(x *journal.Tx, e *ledger.Entry, person string) *ledger.EntryRecord {
 	if x.ArchivedBefore.IsZero() || x.Deletion().Through.Payments == 0 {
 		return nil
 	}
@@ -236,7 +236,7 @@ func (x *Tx) findDeletedEntry(e *ledger.Entry, person string) *ledger.EntryRecor
 
 // refuseForDebts treats an account's debts as held money, which no entry of the region's office can take. A closure
 // also waits for the debts that a pending peer may show. Other entries do not, because they record money that is gone.
-func (x *Tx) refuseForDebts(e *ledger.Entry, account string) adapters.Reason {
+func refuseForDebts(x *journal.Tx, e *ledger.Entry, account string) adapters.Reason {
 	debts, err := x.View().ListDebts(x.InForce, account)
 	x.Fail(err)
 	switch owed := ledger.SumUsed(debts); {

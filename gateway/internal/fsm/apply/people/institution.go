@@ -8,12 +8,13 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // SetInstitutions adds, changes and removes one batch of designated institutions.
-func (x *Tx) SetInstitutions(_ time.Time, c *ledger.SetInstitutions) state.Outcome {
+func SetInstitutions(x *journal.Tx, _ time.Time, c *ledger.SetInstitutions) state.Outcome {
 	if !c.IsValid() {
 		return state.Refuse(code.InvalidRequest)
 	}
@@ -22,7 +23,7 @@ func (x *Tx) SetInstitutions(_ time.Time, c *ledger.SetInstitutions) state.Outco
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	if count += x.countNewInstitutions(c); count > policy.DesignationsMax {
+	if count += countNewInstitutions(x, c); count > policy.DesignationsMax {
 		return state.Outcome{
 			Code:     code.InvalidRequest,
 			Detail:   "The table would have more than 100,000 institutions. Remove those that are no longer designated.",
@@ -31,19 +32,19 @@ func (x *Tx) SetInstitutions(_ time.Time, c *ledger.SetInstitutions) state.Outco
 	}
 	for _, id := range c.Remove {
 		x.Delete(state.Key(state.KeyInstitution, ledger.PartInstitution+id))
-		x.indexTaxOffice(id, false)
+		indexTaxOffice(x, id, false)
 	}
 	for i := range c.Put {
 		r := &c.Put[i]
 		x.Store(state.KeyInstitution, ledger.PartInstitution+r.Code, r)
-		x.indexTaxOffice(r.Code, r.Kind == policy.KindTax)
+		indexTaxOffice(x, r.Code, r.Kind == policy.KindTax)
 	}
 	x.Store(state.KeyInstitution, ledger.PartInstitutionCount, &ledger.InstitutionCount{Entries: count})
 	return state.Outcome{}
 }
 
 // countNewInstitutions returns by how many entries a command makes the table grow. The result may be negative.
-func (x *Tx) countNewInstitutions(c *ledger.SetInstitutions) int {
+func countNewInstitutions(x *journal.Tx, c *ledger.SetInstitutions) int {
 	growth := 0
 	for _, id := range c.Remove {
 		if _, known := x.Get(state.Key(state.KeyInstitution, ledger.PartInstitution+id)); known {
@@ -58,7 +59,7 @@ func (x *Tx) countNewInstitutions(c *ledger.SetInstitutions) int {
 	return growth
 }
 
-func (x *Tx) indexTaxOffice(id string, isTaxOffice bool) {
+func indexTaxOffice(x *journal.Tx, id string, isTaxOffice bool) {
 	key := state.Key(state.KeyInstitution, ledger.PartTaxOffice+id)
 	if isTaxOffice {
 		x.Set(key, nil)

@@ -11,17 +11,18 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) keepKeys(k ledger.KeysRecord) {
+func keepKeys(x *journal.Tx, k ledger.KeysRecord) {
 	x.Keys, x.InForceChanged = k, true
 	x.Store(state.KeyKeysRecord, "", &k)
 }
 
 // NameKeys records the first key for each use. It does not replace a key that is in force.
-func (x *Tx) NameKeys(_ time.Time, c *ledger.NameKeys) state.Outcome {
+func NameKeys(x *journal.Tx, _ time.Time, c *ledger.NameKeys) state.Outcome {
 	k := x.Keys.Clone()
 	for _, n := range []struct {
 		use ledger.KeyUse
@@ -31,12 +32,12 @@ func (x *Tx) NameKeys(_ time.Time, c *ledger.NameKeys) state.Outcome {
 			*k.IDOf(n.use) = n.id
 		}
 	}
-	x.keepKeys(k)
+	keepKeys(x, k)
 	return state.Outcome{}
 }
 
 // StartRotation begins to prepare a new key. Only one rotation runs at a time.
-func (x *Tx) StartRotation(now time.Time, c *ledger.StartRotation) state.Outcome {
+func StartRotation(x *journal.Tx, now time.Time, c *ledger.StartRotation) state.Outcome {
 	k := x.Keys.Clone()
 	if _, on := k.ActiveRotation(); on {
 		return state.Refuse(code.WrongState)
@@ -50,19 +51,19 @@ func (x *Tx) StartRotation(now time.Time, c *ledger.StartRotation) state.Outcome
 		Number: k.Rotation.Number + 1, Use: c.Use, Old: old, New: c.New, Probe: c.Probe, Operator: c.Operator,
 		Stage: ledger.RotationPreparing, Started: now,
 	}
-	x.keepKeys(k)
+	keepKeys(x, k)
 	return state.Outcome{ID: c.New}
 }
 
 // rotationInStage is the rotation that a command names, if it is in that stage.
-func (x *Tx) rotationInStage(number uint64, stage ledger.RotationStage) (ledger.KeysRecord, bool) {
+func rotationInStage(x *journal.Tx, number uint64, stage ledger.RotationStage) (ledger.KeysRecord, bool) {
 	k := x.Keys.Clone()
 	return k, k.Rotation.Number == number && k.Rotation.Stage == stage
 }
 
 // ConfirmKey records that a node has the new key of a rotation.
-func (x *Tx) ConfirmKey(_ time.Time, c *ledger.ConfirmKey) state.Outcome {
-	k, ok := x.rotationInStage(c.Rotation, ledger.RotationPreparing)
+func ConfirmKey(x *journal.Tx, _ time.Time, c *ledger.ConfirmKey) state.Outcome {
+	k, ok := rotationInStage(x, c.Rotation, ledger.RotationPreparing)
 	if !ok {
 		return state.Refuse(code.WrongState)
 	}
@@ -73,20 +74,20 @@ func (x *Tx) ConfirmKey(_ time.Time, c *ledger.ConfirmKey) state.Outcome {
 		return state.Refuse(code.InvalidRequest)
 	}
 	k.Rotation.Confirmed = append(k.Rotation.Confirmed, c.Node)
-	x.keepKeys(k)
+	keepKeys(x, k)
 	return state.Outcome{}
 }
 
 // StageRotation puts the new key in force once the nodes have confirmed it, or cancels the rotation.
-func (x *Tx) StageRotation(now time.Time, c *ledger.StageRotation) state.Outcome {
-	k, ok := x.rotationInStage(c.Rotation, ledger.RotationPreparing)
+func StageRotation(x *journal.Tx, now time.Time, c *ledger.StageRotation) state.Outcome {
+	k, ok := rotationInStage(x, c.Rotation, ledger.RotationPreparing)
 	if !ok {
 		return state.Refuse(code.WrongState)
 	}
 	r := &k.Rotation
 	if c.Cancel {
 		r.Stage, r.Ended = ledger.RotationCancelled, now
-		x.keepKeys(k)
+		keepKeys(x, k)
 		return state.Outcome{}
 	}
 	if len(c.Nodes) == 0 || slices.ContainsFunc(c.Nodes, func(n string) bool { return !slices.Contains(r.Confirmed, n) }) {
@@ -104,43 +105,43 @@ func (x *Tx) StageRotation(now time.Time, c *ledger.StageRotation) state.Outcome
 	case ledger.KeyEvidence: // what was salted with the old key stays as it is
 		r.Stage, r.Ended = ledger.RotationDone, now
 	}
-	x.keepKeys(k)
+	keepKeys(x, k)
 	return state.Outcome{}
 }
 
 // RotatePage applies one page of the leader's walk through the records.
-func (x *Tx) RotatePage(now time.Time, c *ledger.RotatePage) state.Outcome {
-	k, ok := x.rotationInStage(c.Rotation, ledger.RotationMoving)
+func RotatePage(x *journal.Tx, now time.Time, c *ledger.RotatePage) state.Outcome {
+	k, ok := rotationInStage(x, c.Rotation, ledger.RotationMoving)
 	r := &k.Rotation
 	goesOn := c.Last || bytes.Compare(c.Next, c.After) > 0
 	if !ok || c.Step != r.Step || !bytes.Equal(c.After, r.After) || !goesOn {
 		return state.Refuse(code.WrongState)
 	}
 	for i := range c.Tokens {
-		if x.moveToken(&k, &c.Tokens[i]) {
+		if moveToken(x, &k, &c.Tokens[i]) {
 			r.Changed++
 		}
 	}
 	for i := range c.Sealed {
-		if x.resealPerson(r, &c.Sealed[i]) {
+		if resealPerson(x, r, &c.Sealed[i]) {
 			r.Changed++
 		}
 	}
 	r.Seen += c.Seen
 	r.Moved, r.After = now, c.Next
 	if c.Last {
-		x.advanceRotation(now, &k)
+		advanceRotation(x, now, &k)
 	}
-	x.keepKeys(k)
+	keepKeys(x, k)
 	return state.Outcome{}
 }
 
 // advanceRotation ends a step, and after the last one the rotation. The old index of tokens must be empty then; if it
 // is not, the walk through it begins again.
-func (x *Tx) advanceRotation(now time.Time, k *ledger.KeysRecord) {
+func advanceRotation(x *journal.Tx, now time.Time, k *ledger.KeysRecord) {
 	r := &k.Rotation
 	r.After = nil
-	if r.Step == ledger.StepTokens && x.hasOldTokens(k.Generation-1) {
+	if r.Step == ledger.StepTokens && hasOldTokens(x, k.Generation-1) {
 		return
 	}
 	if r.Step == ledger.StepTokens || r.Step == ledger.StepOutbox {
@@ -152,7 +153,7 @@ func (x *Tx) advanceRotation(now time.Time, k *ledger.KeysRecord) {
 }
 
 // hasOldTokens reports whether the index of a generation still has somebody.
-func (x *Tx) hasOldTokens(n uint64) bool {
+func hasOldTokens(x *journal.Tx, n uint64) bool {
 	letter, in := ledger.TokenIndexPrefix(n)
 	// Those that this very command has moved are still in the state, a page at most.
 	for _, key := range state.Keys(x.Txn, state.Key(letter, in), "", ledger.PageMax+1) {
@@ -164,7 +165,7 @@ func (x *Tx) hasOldTokens(n uint64) bool {
 }
 
 // moveToken moves one person from the old index to the new one. Somebody who was moved already stays.
-func (x *Tx) moveToken(k *ledger.KeysRecord, m *ledger.TokenReplacement) bool {
+func moveToken(x *journal.Tx, k *ledger.KeysRecord, m *ledger.TokenReplacement) bool {
 	no := x.PersonOfToken(k.Generation-1, m.Old)
 	if no == "" {
 		return false
@@ -188,7 +189,7 @@ func (x *Tx) moveToken(k *ledger.KeysRecord, m *ledger.TokenReplacement) bool {
 
 // resealPerson replaces one sealed person by the same under the new key, if the record has not changed since the leader
 // read it.
-func (x *Tx) resealPerson(r *ledger.RotationRecord, c *ledger.SealReplacement) bool {
+func resealPerson(x *journal.Tx, r *ledger.RotationRecord, c *ledger.SealReplacement) bool {
 	if ledger.EnvelopeKey(c.New) != r.New {
 		return false
 	}

@@ -11,6 +11,8 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -23,7 +25,7 @@ const (
 )
 
 // EnterLifeEvents applies a batch of life events that two operators have entered.
-func (x *Tx) EnterLifeEvents(now time.Time, c *ledger.EnterLifeEvents) state.Outcome {
+func EnterLifeEvents(x *journal.Tx, now time.Time, c *ledger.EnterLifeEvents) state.Outcome {
 	if len(c.Events) == 0 || len(c.Events) > ledger.LifeEventsMax {
 		return state.Refuse(code.InvalidRequest)
 	}
@@ -46,7 +48,7 @@ func (x *Tx) EnterLifeEvents(now time.Time, c *ledger.EnterLifeEvents) state.Out
 			part = state.Part{Refused: ledger.LifeInvalid}
 		}
 		if part == (state.Part{}) {
-			x.applyLifeEvent(now, c, &c.Events[i])
+			applyLifeEvent(x, now, c, &c.Events[i])
 			x.DeliverLocal(now) // the next event sees the result, and the queue stays short
 		}
 		out.Parts = append(out.Parts, part)
@@ -54,46 +56,46 @@ func (x *Tx) EnterLifeEvents(now time.Time, c *ledger.EnterLifeEvents) state.Out
 	return out
 }
 
-func (x *Tx) applyLifeEvent(now time.Time, c *ledger.EnterLifeEvents, e *ledger.LifeEvent) {
+func applyLifeEvent(x *journal.Tx, now time.Time, c *ledger.EnterLifeEvents, e *ledger.LifeEvent) {
 	no := x.FindOrAddPerson(&e.Person)
 	switch e.Kind {
 	case ledger.LifeMovedOut, ledger.LifeDied:
-		x.markDeparture(now, no, e.Kind)
-		x.EndGrantsOfDeparted(now, no)
+		markDeparture(x, now, no, e.Kind)
+		payer.EndGrantsOfDeparted(x, now, no)
 	case ledger.LifeMovedBack:
-		x.liftDeparture(now, no, adapters.StatusNormal)
+		liftDeparture(x, now, no, adapters.StatusNormal)
 	case ledger.LifeDeathWithdrawn:
-		x.liftDeparture(now, no, x.Departure(no).Status)
+		liftDeparture(x, now, no, x.Departure(no).Status)
 	case ledger.LifeNewNumber:
 		if e.KeepsDocument() {
-			x.announceIdentity(x.storeForm(e.New), e.Persons)
+			announceIdentity(x, storeForm(x, e.New), e.Persons)
 		} else {
-			x.renumberPerson(now, no, e)
+			renumberPerson(x, now, no, e)
 		}
 	case ledger.LifeNewName:
-		x.announceIdentity(x.StoreName(e.New), e.Persons)
+		announceIdentity(x, payer.StoreName(x, e.New), e.Persons)
 	}
 	x.TouchPerson(no)
-	x.MarkFound(no)
+	payer.MarkFound(x, no)
 	x.Store(state.KeyLife, ledger.PartLifeNumber+e.Number, &ledger.LifeEventRecord{Kind: e.Kind, Person: no, At: now})
 	x.WriteAudit(now, access.AuditLine(eventLife, c.By, e.Number, auditlog.ResultDone,
 		access.Attr("second", c.Second), access.Attr("kind", string(e.Kind)), access.Attr("person", no)))
 }
 
 // markDeparture also terminates an account in the Book, which then accepts no credits or refunds and can be paid out.
-func (x *Tx) markDeparture(now time.Time, no string, kind ledger.LifeKind) {
-	if before := x.SetBookStatus(now, no, adapters.StatusTerminated); x.Departure(no) == nil {
+func markDeparture(x *journal.Tx, now time.Time, no string, kind ledger.LifeKind) {
+	if before := payer.SetBookStatus(x, now, no, adapters.StatusTerminated); x.Departure(no) == nil {
 		x.Store(state.KeyLife, ledger.PartDeparture+no, &ledger.Departure{Kind: kind, Status: before})
 	}
 }
 
-func (x *Tx) liftDeparture(now time.Time, no string, status int) {
+func liftDeparture(x *journal.Tx, now time.Time, no string, status int) {
 	x.Delete(state.Key(state.KeyLife, ledger.PartDeparture+no))
-	x.SetBookStatus(now, no, status)
+	payer.SetBookStatus(x, now, no, status)
 }
 
 // checkReplacedNumbers rejects an import that would open a second account under a person's old identity number.
-func (x *Tx) checkReplacedNumbers(c *ledger.OpenAccounts) error {
+func checkReplacedNumbers(x *journal.Tx, c *ledger.OpenAccounts) error {
 	if x.Format < ledger.FormatWallet {
 		return nil
 	}
@@ -108,7 +110,7 @@ func (x *Tx) checkReplacedNumbers(c *ledger.OpenAccounts) error {
 }
 
 // auditNewNumber records at a payer's home that another region has changed a grant's beneficiary.
-func (x *Tx) auditNewNumber(now time.Time, peer federation.Region, grantID, no string) {
+func auditNewNumber(x *journal.Tx, now time.Time, peer federation.Region, grantID, no string) {
 	x.WriteAudit(now, access.AuditLine(eventRenumbered, "", grantID, auditlog.ResultDone,
 		access.Attr("peer", string(peer)), access.Attr("person", no)))
 }

@@ -11,26 +11,27 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) mergePerson(from, to string) {
+func mergePerson(x *journal.Tx, from, to string) {
 	x.Fail(x.End()) // scans do not see the changes in tables, here and in the next event
-	x.mergePayer(from, to)
-	x.mergeBeneficiary(from, to)
+	mergePayer(x, from, to)
+	mergeBeneficiary(x, from, to)
 	x.Fail(x.End())
 	x.MergePremiums(from, to)
-	x.CopyPaidYears(from, to)
-	x.MarkFound(from)
+	payer.CopyPaidYears(x, from, to)
+	payer.MarkFound(x, from)
 }
 
 // raiseQuotaExceeded reports what two records have used beyond one quota. A core system names no account, so nothing
 // showed before the event that they share one.
-func (x *Tx) raiseQuotaExceeded(from, to string, f *ledger.Facts) {
-	year, grants := x.BenefitYear(x.Now), x.GrantIDsOf(state.KeyByPayer, from, 1)
-	first, second := x.AmountUsed(ledger.YearUseKey(to, year)), x.AmountUsed(ledger.YearUseKey(from, year))
+func raiseQuotaExceeded(x *journal.Tx, from, to string, f *ledger.Facts) {
+	year, grants := x.BenefitYear(x.Now), payer.GrantIDsOf(x, state.KeyByPayer, from, 1)
+	first, second := payer.AmountUsed(x, ledger.YearUseKey(to, year)), payer.AmountUsed(x, ledger.YearUseKey(from, year))
 	rules, err := x.Rules.At(date.Of(x.Now))
 	if err != nil || f == nil || len(grants) == 0 {
 		return
@@ -41,7 +42,7 @@ func (x *Tx) raiseQuotaExceeded(from, to string, f *ledger.Facts) {
 	}
 }
 
-func (x *Tx) mergePayer(from, to string) {
+func mergePayer(x *journal.Tx, from, to string) {
 	old, next, day := state.JoinKey(from), state.JoinKey(to), date.Of(x.Now)
 	var g *ledger.GrantRecord
 	for _, key := range x.MoveRows(state.Key(state.KeyByPayer, old), state.Key(state.KeyByPayer, next)) {
@@ -49,7 +50,7 @@ func (x *Tx) mergePayer(from, to string) {
 			continue
 		}
 		x.Pairs.Put(state.JoinKey(from, string(g.Beneficiary)), nil)
-		if pair := state.JoinKey(to, string(g.Beneficiary)); !x.HasBlockingGrant(pair, day) {
+		if pair := state.JoinKey(to, string(g.Beneficiary)); !payer.HasBlockingGrant(x, pair, day) {
 			x.Pairs.Put(pair, &ledger.PairRecord{GrantID: g.ID})
 		}
 		g.Payer = grant.PersonRef(to)
@@ -59,26 +60,26 @@ func (x *Tx) mergePayer(from, to string) {
 		state.Key(state.KeyImport, ledger.PartSpending+old), state.Key(state.KeyImport, ledger.PartSpending+next))) > 0
 	if g == nil {
 		if hasSpending {
-			x.mergeHolds(from, to)
+			mergeHolds(x, from, to)
 		}
 		return
 	}
 	if made := state.Load[ledger.TopUpDay](x.State, state.KeyTopUp, payer.TopUpDayKey(from)); made != nil {
-		x.CountTopUp(g, made.Day, made.Count)
+		payer.CountTopUp(x, g, made.Day, made.Count)
 		x.Delete(state.Key(state.KeyTopUp, payer.TopUpDayKey(from)))
 	}
 	x.MoveRows(state.Key(state.KeyFeed, ledger.PartWalletRow+old), state.Key(state.KeyFeed, ledger.PartWalletRow+next))
 	x.MoveRows(ledger.SuspectAccountKey(from), ledger.SuspectAccountKey(to))
-	x.RememberMasks(from)
-	for _, h := range x.ListHoldsByClue(ledger.ClueAccount, from) {
-		x.TrackDoubt(h, func(d *ledger.HoldDoubt) { d.AddAccounts(to) })
+	payer.RememberMasks(x, from)
+	for _, h := range payer.ListHoldsByClue(x, ledger.ClueAccount, from) {
+		payer.TrackDoubt(x, h, func(d *ledger.HoldDoubt) { d.AddAccounts(to) })
 	}
-	x.mergeHolds(from, to)
+	mergeHolds(x, from, to)
 }
 
 // mergeHolds moves the holds, and what is used of the account's limits. A hold that counts is in the statement, or
 // waits for the core system.
-func (x *Tx) mergeHolds(from, to string) {
+func mergeHolds(x *journal.Tx, from, to string) {
 	ids := state.Keys(x.Txn, []byte{state.KeyCall}, "", math.MaxInt)
 	statement := func(no string) []byte { return state.Key(state.KeyStatement, state.JoinKey(no)) }
 	for _, key := range x.MoveRows(statement(from), statement(to)) {
@@ -94,40 +95,40 @@ func (x *Tx) mergeHolds(from, to string) {
 	for _, kind := range []string{ledger.UseOpen, ledger.UseYear, ledger.UseVisit} {
 		prefix := state.JoinKey(kind, from)
 		for _, key := range state.Keys(x.Txn, state.Key(state.KeyLimitUse, prefix), "", math.MaxInt) {
-			x.AddUse(state.JoinKey(kind, to)+key[len(prefix):], x.AmountUsed(key))
+			payer.AddUse(x, state.JoinKey(kind, to)+key[len(prefix):], payer.AmountUsed(x, key))
 			x.Uses.Put(key, nil)
 		}
 	}
 }
 
 // FollowMerge moves a recalled hold that was in an archive when its payer was merged.
-func (x *Tx) FollowMerge(anchor []byte) {
+func FollowMerge(x *journal.Tx, anchor []byte) {
 	if x.Format < ledger.FormatRoutine || anchor[0] != state.KeyHold {
 		return
 	}
 	if h := x.Holds.Get(string(anchor[1:])); h != nil && x.Departure(h.Account).IsReplaced() {
 		x.Fail(x.End())
-		x.mergeHolds(h.Account, x.CurrentPerson(h.Account))
+		mergeHolds(x, h.Account, x.CurrentPerson(h.Account))
 	}
 }
 
-func (x *Tx) mergeBeneficiary(from, to string) {
+func mergeBeneficiary(x *journal.Tx, from, to string) {
 	for _, letter := range []byte{state.KeyIndex, state.KeyEndedIndex} {
-		for _, id := range x.GrantIDsOf(letter, from, ledger.LifeGrantsMax) {
-			rec := *x.IndexRecord(id)
+		for _, id := range payer.GrantIDsOf(x, letter, from, ledger.LifeGrantsMax) {
+			rec := *payer.IndexRecord(x, id)
 			x.Index.Put(state.JoinKey(from, id), nil)
 			x.EndedIndex.Put(state.JoinKey(from, id), nil)
 			rec.Beneficiary = to
 			x.Set(state.Key(state.KeyIndexID, id), []byte(to))
-			x.KeepIndexRecord(&rec)
+			payer.KeepIndexRecord(x, &rec)
 			if g := x.Grants.Get(id); g != nil {
-				x.moveGrant(g, to)
+				moveGrant(x, g, to)
 				x.Grants.Put(id, g)
 			}
 		}
 	}
 	for _, p := range policy.PremiumPurposes() {
-		for _, d := range x.FindMandateNotices(p, from) {
+		for _, d := range payer.FindMandateNotices(x, p, from) {
 			x.MandateNotices.Put(ledger.MandateNoticeKey(p, from, d.GrantID), nil)
 			x.MandateNotices.Put(ledger.MandateNoticeKey(p, to, d.GrantID), d)
 		}
@@ -136,12 +137,12 @@ func (x *Tx) mergeBeneficiary(from, to string) {
 }
 
 // copyPremiumHolds lets a payer's region recognize a paid premium under the beneficiary's new number.
-func (x *Tx) copyPremiumHolds(from, to string) {
-	for _, premium := range x.ListRecentPremiums(from) {
+func copyPremiumHolds(x *journal.Tx, from, to string) {
+	for _, premium := range payer.ListRecentPremiums(x, from) {
 		for _, id := range x.View().ListUnder(ledger.KeyPremiumHold, premium, ledger.PageMax) {
 			home, _ := x.Get(ledger.RegisterKey(ledger.KeyPremiumHold, premium, id))
 			x.Set(ledger.RegisterKey(ledger.KeyPremiumHold, ledger.WithPerson(premium, to), id), bytes.Clone(home))
-			x.IndexPremium(ledger.WithPerson(premium, to))
+			payer.IndexPremium(x, ledger.WithPerson(premium, to))
 		}
 	}
 }

@@ -6,13 +6,3 @@
 // indexes, mandate notices, holds, statements and limits of that person. A rotation rewrites the encrypted fields of
 // persons, payments, grants and outbox messages.
 package people
-
-import "gongji/gateway/internal/fsm/apply/payer"
-
-// Tx is the transaction of one command, with the methods of this package added to those of package payer.
-type Tx struct {
-	*payer.Tx
-
-	// MergePremiums is the method of package visit with that name. Package machine sets it.
-	MergePremiums func(from, to string)
-}

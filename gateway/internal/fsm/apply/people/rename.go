@@ -8,22 +8,24 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // ConfirmName stores a resident's new name, which the core system has confirmed.
-func (x *Tx) ConfirmName(now time.Time, c *ledger.ConfirmName) state.Outcome {
+func ConfirmName(x *journal.Tx, now time.Time, c *ledger.ConfirmName) state.Outcome {
 	if x.History.InRecovery() {
 		return state.Refuse(code.RegionRecovering)
 	}
 	if c.OtherForm && x.Format >= ledger.FormatTakeover {
 		// No other region is notified, because an older one would reject the form that it has accepted so far.
-		return state.Outcome{ID: x.storeForm(&c.Person)}
+		return state.Outcome{ID: storeForm(x, &c.Person)}
 	}
-	no := x.StoreName(&c.Person)
-	if x.announceIdentity(no, c.Persons); no != "" {
+	no := payer.StoreName(x, &c.Person)
+	if announceIdentity(x, no, c.Persons); no != "" {
 		x.WriteAudit(now, access.AuditLine(eventLife, ledger.ByGateway, no, auditlog.ResultDone,
 			access.Attr("kind", string(ledger.LifeNewName)), access.Attr("person", no)))
 	}
@@ -31,33 +33,33 @@ func (x *Tx) ConfirmName(now time.Time, c *ledger.ConfirmName) state.Outcome {
 }
 
 // storeForm stores another form of a known person's identity. It returns the person's number, or "" for nobody.
-func (x *Tx) storeForm(p *ledger.Person) string {
+func storeForm(x *journal.Tx, p *ledger.Person) string {
 	no, found := x.FindPerson(p)
-	if rec := x.Persons.Get(no); rec == nil || !x.RenamePerson(no, rec, found, p) {
+	if rec := x.Persons.Get(no); rec == nil || !payer.RenamePerson(x, no, rec, found, p) {
 		return ""
 	}
-	x.MarkFound(no)
+	payer.MarkFound(x, no)
 	return no
 }
 
 // announceIdentity notifies the other regions of a resident's grants that the identity has changed. no may be empty.
-func (x *Tx) announceIdentity(no string, forPeers ledger.PersonBundle) {
+func announceIdentity(x *journal.Tx, no string, forPeers ledger.PersonBundle) {
 	if no == "" {
 		return
 	}
 	rec := x.Persons.Get(no)
 	rec.Renumbered = &ledger.Renumbering{At: x.Now, Persons: forPeers}
 	x.Persons.Put(no, rec)
-	x.MarkFound(no)
-	for _, id := range x.OpenGrantsOfPayer(no) {
-		if !x.IsGrantPending(id) { // otherwise a new revision could hide one that a restore has lost
-			x.AnnounceGrant(x.Now, id)
+	payer.MarkFound(x, no)
+	for _, id := range payer.OpenGrantsOfPayer(x, no) {
+		if !payer.IsGrantPending(x, id) { // otherwise a new revision could hide one that a restore has lost
+			payer.AnnounceGrant(x, x.Now, id)
 		}
 	}
-	for _, id := range x.GrantIDsOf(state.KeyIndex, no, ledger.LifeGrantsMax) {
-		g := x.IndexRecord(id)
+	for _, id := range payer.GrantIDsOf(x, state.KeyIndex, no, ledger.LifeGrantsMax) {
+		g := payer.IndexRecord(x, id)
 		if link := x.Links.Get(g.PayerRegion); link != nil && link.Protocol >= federation.ProtocolWallet {
-			x.SendNewNumber(g)
+			payer.SendNewNumber(x, g)
 		}
 	}
 }

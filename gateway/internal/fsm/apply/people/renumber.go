@@ -13,15 +13,17 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) renumberPerson(now time.Time, no string, e *ledger.LifeEvent) {
+func renumberPerson(x *journal.Tx, now time.Time, no string, e *ledger.LifeEvent) {
 	former := x.PersonNumber(e.New) // a return to an earlier number reuses its record
-	left := x.DepartureEvent(former)
-	x.pointTokens(e.New, no)
-	x.RememberMasks(no)
+	left := payer.DepartureEvent(x, former)
+	pointTokens(x, e.New, no)
+	payer.RememberMasks(x, no)
 	rec := x.Persons.Get(no)
 	rec.Name, rec.Sealed, rec.Region = e.New.Tokens().ForKey(x.Keys.Token).Name, e.New.Sealed, e.New.Region
 	rec.MaskedNumber, rec.MaskedName = e.New.MaskedNumber, e.New.MaskedName
@@ -29,34 +31,34 @@ func (x *Tx) renumberPerson(now time.Time, no string, e *ledger.LifeEvent) {
 	x.Persons.Put(no, rec)
 
 	old := &e.Person
-	x.pointTokens(old, former)
+	pointTokens(x, old, former)
 	x.Persons.Put(former, &ledger.PersonRecord{
 		Name: old.Tokens().ForKey(x.Keys.Token).Name, Sealed: old.Sealed, MaskedNumber: old.MaskedNumber,
 		MaskedName: old.MaskedName, Region: old.Region,
 	})
 	x.Store(state.KeyLife, ledger.PartDeparture+former, &ledger.Departure{Kind: ledger.LifeNewNumber, Successor: no})
 
-	for _, id := range x.OpenGrantsOfPayer(no) {
-		x.AnnounceGrant(now, id)
+	for _, id := range payer.OpenGrantsOfPayer(x, no) {
+		payer.AnnounceGrant(x, now, id)
 	}
 	for _, letter := range []byte{state.KeyIndex, state.KeyEndedIndex} { // statements need the grants that are over
-		for _, id := range x.GrantIDsOf(letter, no, ledger.LifeGrantsMax) {
-			x.SendNewNumber(x.IndexRecord(id))
+		for _, id := range payer.GrantIDsOf(x, letter, no, ledger.LifeGrantsMax) {
+			payer.SendNewNumber(x, payer.IndexRecord(x, id))
 		}
 	}
 	if e.Replaced {
-		x.raiseQuotaExceeded(former, no, e.Facts)
-		x.mergePerson(former, no)
+		raiseQuotaExceeded(x, former, no, e.Facts)
+		mergePerson(x, former, no)
 	}
 	if left != "" { // it was entered under the new number
-		x.markDeparture(now, no, ledger.LifeKind(left))
-		x.EndGrantsOfDeparted(now, no)
+		markDeparture(x, now, no, ledger.LifeKind(left))
+		payer.EndGrantsOfDeparted(x, now, no)
 	}
 }
 
 // pointTokens makes an identity lead to a person. During a rotation it removes the identity from the old index, so
 // that the rotation does not restore the earlier entry.
-func (x *Tx) pointTokens(p *ledger.Person, no string) {
+func pointTokens(x *journal.Tx, p *ledger.Person, no string) {
 	k := &x.Keys
 	if leaving, moving := k.OtherToken(); moving {
 		table, key := x.TokenIndex(k.Generation-1, p.Tokens().ForKey(leaving).Token)
@@ -67,13 +69,13 @@ func (x *Tx) pointTokens(p *ledger.Person, no string) {
 }
 
 // IsLifeMessage reports whether a body is a well-formed NewNumber. Older data formats do not understand it.
-func (x *Tx) IsLifeMessage(b *wirepb.Body) bool {
+func IsLifeMessage(x *journal.Tx, b *wirepb.Body) bool {
 	return x.Format >= ledger.FormatWallet && b.GetNewNumber() != nil &&
 		ledger.AreWithin(ledger.IDMax, b.GetNewNumber().GetGrantId())
 }
 
 // HandleNewNumber moves a grant to its beneficiary's new identity. Only the beneficiary's home can send it.
-func (x *Tx) HandleNewNumber(now time.Time, peer federation.Region, m *wirepb.NewNumber, in *ledger.InMessage) {
+func HandleNewNumber(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.NewNumber, in *ledger.InMessage) {
 	g := x.Grants.Get(m.GetGrantId())
 	if g == nil || g.BeneficiaryRegion != string(peer) || in.Person == nil || in.Person.Region != string(peer) ||
 		x.CurrentPerson(x.PersonNumber(in.Person)) == string(g.Payer) {
@@ -81,37 +83,37 @@ func (x *Tx) HandleNewNumber(now time.Time, peer federation.Region, m *wirepb.Ne
 		return
 	}
 	old, no := string(g.Beneficiary), x.FindOrAddPerson(in.Person)
-	if renamed := x.RenameVisitor(in.Person); no == old && !renamed {
+	if renamed := payer.RenameVisitor(x, in.Person); no == old && !renamed {
 		x.CountPeerCost(peer)
 		return
 	}
-	if x.moveGrant(g, no); x.Format >= ledger.FormatRoutine && no != old {
+	if moveGrant(x, g, no); x.Format >= ledger.FormatRoutine && no != old {
 		g.FormerBeneficiary = old
 	}
 	g.Persons = ledger.PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}
 	x.Grants.Put(g.ID, g)
 	if !g.Status.Final() {
-		x.AnnounceGrant(now, g.ID)
+		payer.AnnounceGrant(x, now, g.ID)
 	}
-	x.auditNewNumber(now, peer, g.ID, no)
+	auditNewNumber(x, now, peer, g.ID, no)
 }
 
 // moveGrant gives a grant of this region another beneficiary record. The caller stores the grant.
-func (x *Tx) moveGrant(g *ledger.GrantRecord, no string) {
-	payer, old := string(g.Payer), string(g.Beneficiary)
-	if p := x.Pairs.Get(state.JoinKey(payer, old)); p != nil && p.GrantID == g.ID {
-		x.Pairs.Put(state.JoinKey(payer, old), nil)
+func moveGrant(x *journal.Tx, g *ledger.GrantRecord, no string) {
+	account, old := string(g.Payer), string(g.Beneficiary)
+	if p := x.Pairs.Get(state.JoinKey(account, old)); p != nil && p.GrantID == g.ID {
+		x.Pairs.Put(state.JoinKey(account, old), nil)
 	}
-	if pair := state.JoinKey(payer, no); !x.HasBlockingGrant(pair, date.Of(x.Now)) {
+	if pair := state.JoinKey(account, no); !payer.HasBlockingGrant(x, pair, date.Of(x.Now)) {
 		x.Pairs.Put(pair, &ledger.PairRecord{GrantID: g.ID})
 	}
 	x.Delete(state.Key(state.KeyByBeneficiary, state.JoinKey(old, g.ID)))
 	x.Set(state.Key(state.KeyByBeneficiary, state.JoinKey(no, g.ID)), nil)
 	x.TouchPerson(old)
-	x.copyPremiumHolds(old, no)
+	copyPremiumHolds(x, old, no)
 	if x.Format >= ledger.FormatTakeover {
 		if p := x.Persons.Get(no); p != nil && p.Region == g.BeneficiaryRegion { // no home speaks for another's people
-			x.CopyPaidYears(old, no)
+			payer.CopyPaidYears(x, old, no)
 		}
 	}
 	g.Beneficiary = grant.PersonRef(no)

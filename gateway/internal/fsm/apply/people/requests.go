@@ -5,6 +5,7 @@ package people
 import (
 	"time"
 
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -15,7 +16,7 @@ import (
 const requestScanMax = 64
 
 // ForgetOldRequests deletes request ids that are older than RequestDays, a few at each tick.
-func (x *Tx) ForgetOldRequests(now time.Time) {
+func ForgetOldRequests(x *journal.Tx, now time.Time) {
 	cursorKey, from := state.Key(state.KeyMeta, ledger.MetaRequestCursor), []byte{state.KeyRequest}
 	at, begun := x.Get(cursorKey)
 	had := string(at) // a key with its letter

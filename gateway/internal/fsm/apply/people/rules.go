@@ -32,7 +32,7 @@ func ReadRules(r consensus.Reader) (policy.RuleBook, error) {
 // SetRules puts a version of the rules in force from its day. That day may not be over, except in a new region, which
 // has no rules yet. A version that was in force for a part of today and is replaced today is stored apart, so that the
 // history has no gap; the same version again changes nothing.
-func (x *Tx) SetRules(now time.Time, c *ledger.SetRules) state.Outcome {
+func SetRules(x *journal.Tx, now time.Time, c *ledger.SetRules) state.Outcome {
 	rules, err := policy.DecodeRules(c.Rules)
 	if err != nil {
 		return state.Outcome{Code: code.InvalidRequest, Detail: err.Error()}
@@ -63,25 +63,25 @@ func (x *Tx) SetRules(now time.Time, c *ledger.SetRules) state.Outcome {
 	if err != nil {
 		return refusePastRules(err)
 	}
-	if err = x.checkYearStart(book, today); err != nil {
+	if err = checkYearStart(x, book, today); err != nil {
 		return journal.RefusalOf(err)
 	}
-	if err = x.checkSeasons(&rules); err != nil {
+	if err = checkSeasons(x, &rules); err != nil {
 		return journal.RefusalOf(err)
 	}
 	if known && rules.EffectiveFrom <= today {
-		if !x.keepReplacedRules(now, day, old) {
+		if !keepReplacedRules(x, now, day, old) {
 			return state.Refuse(code.RateLimited)
 		}
 	}
-	x.restartPremiumPasses(&rules, today)
+	restartPremiumPasses(x, &rules, today)
 	x.Rules, x.InForceChanged = book, true
 	x.Set(key, data)
 	return state.Outcome{ID: day}
 }
 
 // restartPremiumPasses retries the premiums that new rules for today change, because the season may end tonight.
-func (x *Tx) restartPremiumPasses(next *policy.Rules, today date.Date) {
+func restartPremiumPasses(x *journal.Tx, next *policy.Rules, today date.Date) {
 	before, none := x.Rules.At(today)
 	if x.Format < ledger.FormatCorrections || none != nil || next.EffectiveFrom != today {
 		return
@@ -103,7 +103,7 @@ func refusePastRules(err error) state.Outcome {
 }
 
 // keepReplacedRules stores a version that was in force in the history; false if the history is full.
-func (x *Tx) keepReplacedRules(now time.Time, day string, data []byte) bool {
+func keepReplacedRules(x *journal.Tx, now time.Time, day string, data []byte) bool {
 	if len(state.Keys(x.Txn, state.Key(state.KeyMeta, ledger.MetaReplaced), "", replacedRulesMax)) == replacedRulesMax {
 		return false
 	}
@@ -112,7 +112,7 @@ func (x *Tx) keepReplacedRules(now time.Time, day string, data []byte) bool {
 }
 
 // WithdrawRules deletes a version that is not yet in force.
-func (x *Tx) WithdrawRules(now time.Time, c *ledger.WithdrawRules) state.Outcome {
+func WithdrawRules(x *journal.Tx, now time.Time, c *ledger.WithdrawRules) state.Outcome {
 	if rejected := c.Check(x.Rules, date.Of(now)); rejected != "" {
 		return state.Refuse(rejected)
 	}
@@ -129,7 +129,7 @@ func (x *Tx) WithdrawRules(now time.Time, c *ledger.WithdrawRules) state.Outcome
 
 // checkYearStart checks that a new rule book has one benefit year from today on, and that it changes that year only
 // while no quota has been used.
-func (x *Tx) checkYearStart(next policy.RuleBook, today date.Date) error {
+func checkYearStart(x *journal.Tx, next policy.RuleBook, today date.Date) error {
 	current, err := next.At(today)
 	if err != nil {
 		current = &next.Versions()[0]
@@ -140,7 +140,7 @@ func (x *Tx) checkYearStart(next policy.RuleBook, today date.Date) error {
 		return r.EffectiveFrom > today && r.YearStarts != current.YearStarts
 	})
 	switch {
-	case (changes || differs) && x.hasHolds():
+	case (changes || differs) && hasHolds(x):
 		return code.RefuseWith(code.WrongState, "/year_starts",
 			"year_starts cannot change, because this region already has holds. Keep the value of the rules in force.",
 			"本统筹区已有资金冻结记录，year_starts 不能再变更，请沿用现行规则的取值。")
@@ -159,13 +159,13 @@ func (x *Tx) checkYearStart(next policy.RuleBook, today date.Date) error {
 }
 
 // hasHolds reports whether any money was ever held for a payment or a wallet. Old records of use are deleted.
-func (x *Tx) hasHolds() bool {
+func hasHolds(x *journal.Tx) bool {
 	return !x.ArchivedBefore.IsZero() || x.HasKey(state.Key(state.KeyLimitUse, state.JoinKey(ledger.UseYear)))
 }
 
 // checkSeasons rejects a version that introduces an early season. It is usually meant to extend the last season, but it
 // would take the next premium of every mandate. A region that has always collected that early may continue.
-func (x *Tx) checkSeasons(next *policy.Rules) error {
+func checkSeasons(x *journal.Tx, next *policy.Rules) error {
 	before, none := x.Rules.At(min(next.EffectiveFrom, date.Of(x.Now)))
 	if x.Format < ledger.FormatRoutine || none != nil {
 		return nil //nolint:nilerr // a region's first rules extend nothing

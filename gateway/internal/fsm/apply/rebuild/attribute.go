@@ -19,7 +19,7 @@ import (
 )
 
 // RebuildNotes applies the notes that a core system has kept for holds, wallets, ended grants and refunds.
-func (x *Tx) RebuildNotes(_ time.Time, c *ledger.RebuildNotes) state.Outcome {
+func RebuildNotes(x *journal.Tx, _ time.Time, c *ledger.RebuildNotes) state.Outcome {
 	if h := &x.History; h.Stage == ledger.StageRestored || h.Generation != c.Generation {
 		return state.Outcome{Replay: true}
 	}
@@ -28,7 +28,7 @@ func (x *Tx) RebuildNotes(_ time.Time, c *ledger.RebuildNotes) state.Outcome {
 		if h == nil {
 			continue
 		}
-		x.NoteLostBill(x.Payments.Get(h.PaymentID), n.Bill)
+		visit.NoteLostBill(x, x.Payments.Get(h.PaymentID), n.Bill)
 		if h.Account != "" {
 			continue
 		}
@@ -36,16 +36,16 @@ func (x *Tx) RebuildNotes(_ time.Time, c *ledger.RebuildNotes) state.Outcome {
 			h.GrantID, h.Payer, h.PayerName = cmp.Or(h.GrantID, n.GrantID), n.Payer, n.PayerName
 			x.Holds.Put(h.ID, h)
 		}
-		if !x.AttributeAndStore(h, h.GrantID) {
-			x.TrackDoubt(h, func(d *ledger.HoldDoubt) { x.addNote(d, &n) })
+		if !payer.AttributeAndStore(x, h, h.GrantID) {
+			payer.TrackDoubt(x, h, func(d *ledger.HoldDoubt) { addNote(x, d, &n) })
 		}
 	}
 	for i := range c.Wallets {
-		x.noteWallet(&c.Wallets[i])
-		x.adoptLostCover(&c.Wallets[i])
+		noteWallet(x, &c.Wallets[i])
+		adoptLostCover(x, &c.Wallets[i])
 	}
 	for i := range c.Ends {
-		x.rebuildGrantEnd(&c.Ends[i])
+		rebuildGrantEnd(x, &c.Ends[i])
 	}
 	for _, n := range c.Refunds {
 		if r := x.Refunds.Get(n.ID); r != nil && r.Request.ID == "" {
@@ -55,9 +55,9 @@ func (x *Tx) RebuildNotes(_ time.Time, c *ledger.RebuildNotes) state.Outcome {
 	return state.Outcome{}
 }
 
-func (x *Tx) addNote(d *ledger.HoldDoubt, n *ledger.HoldNote) {
+func addNote(x *journal.Tx, d *ledger.HoldDoubt, n *ledger.HoldNote) {
 	if n.Payer != "" {
-		x.addMasks(d, n)
+		addMasks(x, d, n)
 		return
 	}
 	d.Balances = n.Balances
@@ -65,20 +65,20 @@ func (x *Tx) addNote(d *ledger.HoldDoubt, n *ledger.HoldNote) {
 }
 
 // mayCorrect reports whether a hold's grant was inferred or named by operators, and no money has moved because of that.
-func (x *Tx) mayCorrect(h *ledger.HoldRecord) bool {
+func mayCorrect(x *journal.Tx, h *ledger.HoldRecord) bool {
 	_, unproven := x.Get(payer.UnprovenKey(h.ID))
 	return unproven && h.InCore
 }
 
 // detach takes a wrongly attributed hold out of its payer's statement, limits and wallet.
-func (x *Tx) detach(h *ledger.HoldRecord) {
+func detach(x *journal.Tx, h *ledger.HoldRecord) {
 	unused := *h
 	unused.State = hold.Released
 	if g := x.Grants.Get(h.GrantID); g != nil {
 		if g.HasReserve() && g.Status.Final() {
-			x.ReportLateReturn(g, 0) // correctWalletReturn adds the amount
+			payer.ReportLateReturn(x, g, 0) // correctWalletReturn adds the amount
 		}
-		x.CountAttributed(g, &unused)
+		payer.CountAttributed(x, g, &unused)
 	}
 	statement := state.JoinKey(h.Account)
 	for _, m := range h.Movements() {
@@ -99,37 +99,37 @@ func (x *Tx) detach(h *ledger.HoldRecord) {
 }
 
 // isForAnotherPerson reports whether a retry has shown that a hold's patient is not the beneficiary of a grant.
-func (x *Tx) isForAnotherPerson(h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
+func isForAnotherPerson(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
 	p := x.Payments.Get(h.PaymentID)
 	if p == nil {
 		return false
 	}
-	return !x.mayBePatient(p, string(g.Beneficiary)) &&
-		(g.FormerBeneficiary == "" || !x.mayBePatient(p, g.FormerBeneficiary))
+	return !mayBePatient(x, p, string(g.Beneficiary)) &&
+		(g.FormerBeneficiary == "" || !mayBePatient(x, p, g.FormerBeneficiary))
 }
 
 // mayBePatient compares masked numbers if the patient had no record at the retry, because all grants were lost.
-func (x *Tx) mayBePatient(p *ledger.PaymentRecord, no string) bool {
+func mayBePatient(x *journal.Tx, p *ledger.PaymentRecord, no string) bool {
 	if p.Beneficiary.Number != "" {
 		return p.Beneficiary.Number == no
 	}
 	who := x.Persons.Get(no)
 	return x.Format < ledger.FormatRoutine || who == nil || p.Beneficiary.MaskedNumber == "" ||
-		x.mayBeSameNumber(who.MaskedNumber, p.Beneficiary.MaskedNumber)
+		mayBeSameNumber(x, who.MaskedNumber, p.Beneficiary.MaskedNumber)
 }
 
 // mayBeSameNumber compares two masked numbers.
-func (x *Tx) mayBeSameNumber(a, b string) bool {
+func mayBeSameNumber(x *journal.Tx, a, b string) bool {
 	return a == b || x.Format >= ledger.FormatTakeover && person.MayBeSameNumber(a, b)
 }
 
 // AttributeHold gives a recovered hold the grant that two operators name.
-func (x *Tx) AttributeHold(_ time.Time, named *ledger.AttributeHold) state.Outcome {
+func AttributeHold(x *journal.Tx, _ time.Time, named *ledger.AttributeHold) state.Outcome {
 	c := *named
-	c.GrantID = x.CurrentGrantID(c.GrantID)
+	c.GrantID = payer.CurrentGrantID(x, c.GrantID)
 	h := x.Holds.Get(c.HoldID)
 	if h == nil {
-		h = x.adoptClaimedHold(c.HoldID)
+		h = adoptClaimedHold(x, c.HoldID)
 	}
 	switch {
 	case h == nil || x.Grants.Get(c.GrantID) == nil:
@@ -139,24 +139,24 @@ func (x *Tx) AttributeHold(_ time.Time, named *ledger.AttributeHold) state.Outco
 		}
 	case !h.IsUnattributed() && h.GrantID == c.GrantID:
 		return state.Outcome{ID: h.ID, Replay: true}
-	case !h.IsUnattributed() && !x.mayCorrect(h):
+	case !h.IsUnattributed() && !mayCorrect(x, h):
 		return journal.RefuseState("The hold needs no attribution. See gateway alarms list.",
 			"该笔冻结无需指定归属，请查看 gateway alarms list。")
-	case x.isForAnotherPerson(h, x.Grants.Get(c.GrantID)):
+	case isForAnotherPerson(x, h, x.Grants.Get(c.GrantID)):
 		return state.Outcome{
 			Code: code.IdentityMismatch, Detail: "That grant is for another patient than the payment. Check its id.",
 			DetailZH: "该授权的使用人不是这笔支付的患者，请核对授权编号。",
 		}
-	case x.isOfAnotherPayer(h, x.Grants.Get(c.GrantID)):
+	case isOfAnotherPayer(x, h, x.Grants.Get(c.GrantID)):
 		return state.Outcome{
 			Code: code.IdentityMismatch, Detail: "That grant's payer did not pay this hold. See gateway payment show.",
 			DetailZH: "该授权的共济人不是这笔冻结的共济人，请用 gateway payment show 核对。",
 		}
 	case h.Account != "":
-		x.detach(h)
+		detach(x, h)
 	}
-	if !x.AttributeAndStore(h, c.GrantID) {
-		return x.refuseDebit(string(x.Grants.Get(c.GrantID).Payer))
+	if !payer.AttributeAndStore(x, h, c.GrantID) {
+		return refuseDebit(x, string(x.Grants.Get(c.GrantID).Payer))
 	}
 	if x.Format >= ledger.FormatRoutine {
 		x.Set(payer.UnprovenKey(h.ID), nil)
@@ -165,8 +165,8 @@ func (x *Tx) AttributeHold(_ time.Time, named *ledger.AttributeHold) state.Outco
 }
 
 // refuseDebit explains why the Book has not debited a payer. Nobody may collect what the recovery can still debit.
-func (x *Tx) refuseDebit(account string) state.Outcome {
-	if x.FindFirstPostponed(account) != "" {
+func refuseDebit(x *journal.Tx, account string) state.Outcome {
+	if payer.FindFirstPostponed(x, account) != "" {
 		return journal.RefuseState("The payer's money is in an expired wallet until its beneficiary's region has been read. "+
 			"Do not collect it. If the alarm remains after gateway recovery finish, try again.",
 			"共济人的资金在到期的钱包中，须等待读取该钱包使用人所在统筹区。请勿追缴。如执行 gateway recovery finish 后告警仍在，请重试。")
@@ -180,9 +180,9 @@ func (x *Tx) refuseDebit(account string) state.Outcome {
 }
 
 // AttributeHolds stops at the first hold that is rejected. Those before it stay attributed, and can be named again.
-func (x *Tx) AttributeHolds(now time.Time, c *ledger.AttributeHolds) state.Outcome {
+func AttributeHolds(x *journal.Tx, now time.Time, c *ledger.AttributeHolds) state.Outcome {
 	for i := range c.List {
-		if out := x.AttributeHold(now, &c.List[i]); out.Code != "" {
+		if out := AttributeHold(x, now, &c.List[i]); out.Code != "" {
 			out.Detail = c.List[i].HoldID + ": " + out.Detail + " Only the holds before it were attributed."
 			out.DetailZH = c.List[i].HoldID + "：" + out.DetailZH + "仅排在其前面的冻结已归入授权。"
 			return out
@@ -192,7 +192,7 @@ func (x *Tx) AttributeHolds(now time.Time, c *ledger.AttributeHolds) state.Outco
 }
 
 // addMasks adds what a peer has returned about the payer of a hold.
-func (x *Tx) addMasks(d *ledger.HoldDoubt, n *ledger.HoldNote) {
+func addMasks(x *journal.Tx, d *ledger.HoldDoubt, n *ledger.HoldNote) {
 	d.Masks = x.View().DigestMasks(&ledger.PersonRecord{MaskedNumber: n.Payer, MaskedName: n.PayerName},
 		ledger.PayerMasksBytes)
 	d.WalletHome = n.WalletHome
@@ -203,7 +203,7 @@ func (x *Tx) addMasks(d *ledger.HoldDoubt, n *ledger.HoldNote) {
 
 // isOfAnotherPayer reports whether the masks show that a hold in the Book is not on the account of a grant's payer. The
 // Book cannot undo a wrong attribution. Only the number is compared, because a lost name may not be entered again.
-func (x *Tx) isOfAnotherPayer(h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
+func isOfAnotherPayer(x *journal.Tx, h *ledger.HoldRecord, g *ledger.GrantRecord) bool {
 	if x.Format < ledger.FormatRoutine || h.InCore || h.Payer == "" {
 		return false
 	}

@@ -8,11 +8,14 @@ import (
 	"gongji/gateway/internal/domain/hold"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) acceptClaims(peer federation.Region) {
+func acceptClaims(x *journal.Tx, peer federation.Region) {
 	var list []*ledger.Difference
 	x.Fail(x.View().Differences(peer, func(d *ledger.Difference) bool {
 		list = append(list, d)
@@ -21,31 +24,31 @@ func (x *Tx) acceptClaims(peer federation.Region) {
 	for _, d := range list { // in the order of their keys, legs come before refunds
 		switch {
 		case d.AmountThere <= 0:
-		case x.isRefundOfThirdRegion(peer, d.ID): // Its alarm must not change the amount that the origin has claimed.
+		case isRefundOfThirdRegion(x, peer, d.ID): // Its alarm must not change the amount that the origin has claimed.
 			x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, string(peer)+"/"+d.ID, peer, d.AmountThere)
 		case d.Kind == ledger.ObligationLeg:
-			x.acceptLegClaim(peer, d)
+			acceptLegClaim(x, peer, d)
 		case d.Kind == ledger.ObligationRefundLeg:
-			if !x.deferRefundClaim(peer, d) {
-				x.AcceptRefundClaim(peer, d)
+			if !deferRefundClaim(x, peer, d) {
+				AcceptRefundClaim(x, peer, d)
 			}
 		case d.Here != "" && d.Here != ledger.WordReleased: // the origin repeats its decision
 		case d.Here == "" && d.There == ledger.WordCaptured && x.Config.Book != nil && ledger.IsIDOf("h", d.ID, peer):
 			x.RaiseMoneyAlarm(ledger.AlarmUnattributed, d.ID, peer, d.AmountThere)
-		case x.AcceptReturnClaim(peer, d):
+		case payer.AcceptReturnClaim(x, peer, d):
 		case d.There == ledger.WordCaptured || d.There == refund.Done.String():
 			x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, d.ID, peer, d.AmountThere)
 		}
 	}
 }
 
-func (x *Tx) isRefundOfThirdRegion(peer federation.Region, id string) bool {
+func isRefundOfThirdRegion(x *journal.Tx, peer federation.Region, id string) bool {
 	_, holdID := ledger.SplitRefundLegID(id)
 	return x.Format >= ledger.FormatRoutine && holdID != "" && !ledger.IsIDOf("h", holdID, peer) &&
 		!ledger.IsIDOf("h", holdID, x.Self)
 }
 
-func (x *Tx) acceptLegClaim(home federation.Region, d *ledger.Difference) {
+func acceptLegClaim(x *journal.Tx, home federation.Region, d *ledger.Difference) {
 	f := &ledger.LegFacts{
 		ID: d.ID, Visit: ledger.Visit{Asked: d.AmountThere}, Placed: d.AmountThere, At: ledger.IDTime(d.ID),
 	}
@@ -61,13 +64,13 @@ func (x *Tx) acceptLegClaim(home federation.Region, d *ledger.Difference) {
 	id, _ := payment.OfHold(d.ID)
 	if p := x.Payments.Get(id); p != nil && p.Leg(d.ID) == nil && !p.MayGetLegs() {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, d.ID, home, d.AmountThere)
-	} else if x.RebuildLeg(home, f) {
+	} else if visit.RebuildLeg(x, home, f) {
 		x.Payments.Get(id).Recovery.Claimed = true // RebuildLeg has marked the record as changed
 	}
 }
 
 // AcceptRefundClaim records what a payer's home claims about a refund that this region knows differently.
-func (x *Tx) AcceptRefundClaim(home federation.Region, d *ledger.Difference) {
+func AcceptRefundClaim(x *journal.Tx, home federation.Region, d *ledger.Difference) {
 	refundID, holdID := ledger.SplitRefundLegID(d.ID)
 	p := x.Payments.Get(ledger.PaymentOfRefund(refundID))
 	if d.Here == "" && (p == nil || p.Leg(holdID) == nil || d.AmountThere > p.Leg(holdID).Refundable()) {
@@ -76,20 +79,20 @@ func (x *Tx) AcceptRefundClaim(home federation.Region, d *ledger.Difference) {
 		}
 		return
 	}
-	x.RebuildRefund(home, &ledger.RefundFacts{
+	RebuildRefund(x, home, &ledger.RefundFacts{
 		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: ledger.IDTime(holdID),
 	})
 }
 
 // adoptClaimedHold makes the record of a capture from the Book that only its origin knows. It returns nil unless
 // operators have accepted that claim and its alarm is open.
-func (x *Tx) adoptClaimedHold(id string) *ledger.HoldRecord {
+func adoptClaimedHold(x *journal.Tx, id string) *ledger.HoldRecord {
 	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, id))
 	if a == nil || !a.IsOpen() || x.Config.Book == nil {
 		return nil
 	}
-	at := x.LostTime(ledger.IDTime(id))
-	h := x.FindOrAddHold(a.Peer, &ledger.HoldFacts{ID: id, Placed: a.Amount, PlacedAt: at})
+	at := payer.LostTime(x, ledger.IDTime(id))
+	h := payer.FindOrAddHold(x, a.Peer, &ledger.HoldFacts{ID: id, Placed: a.Amount, PlacedAt: at})
 	if h != nil {
 		h.RecoverPlaced(at, a.Amount)
 		h.RecoverEnd(at, hold.Captured, a.Amount, a.Amount)
@@ -100,10 +103,10 @@ func (x *Tx) adoptClaimedHold(id string) *ledger.HoldRecord {
 }
 
 // suspectClaimedLeg holds back the retry of a payment that a peer claims, even if Kafka has lost its trace.
-func (x *Tx) suspectClaimedLeg(peer federation.Region, d *ledger.Difference) {
+func suspectClaimedLeg(x *journal.Tx, peer federation.Region, d *ledger.Difference) {
 	id, isHold := payment.OfHold(d.ID)
 	if x.Format >= ledger.FormatRoutine && x.History.IsUnsettled(peer) && d.Kind == ledger.ObligationLeg && d.Here == "" &&
 		d.AmountThere > 0 && isHold && ledger.IsIDOf("p", id, x.Self) {
-		x.KeepSuspect(peer, id)
+		visit.KeepSuspect(x, peer, id)
 	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -20,27 +22,28 @@ const (
 )
 
 // deferRefundFacts makes the facts of a lost refund wait for the archived records that they change.
-func (x *Tx) deferRefundFacts(source federation.Region, f *ledger.RefundFacts) {
+func deferRefundFacts(x *journal.Tx, source federation.Region, f *ledger.RefundFacts) {
 	item := ledger.WaitingItem{Peer: source, Refund: f}
-	if (source == x.Self || ledger.IsIDOf("h", f.HoldID, source)) && x.MayHaveLeft(state.KeyHold, f.HoldID) {
-		x.AddWaiting(state.KeyHold, f.HoldID, item)
+	if (source == x.Self || ledger.IsIDOf("h", f.HoldID, source)) && visit.MayHaveLeft(x, state.KeyHold, f.HoldID) {
+		AddWaiting(x, state.KeyHold, f.HoldID, item)
 	}
-	if id := ledger.PaymentOfRefund(f.RefundID); ledger.IsIDOf("p", id, x.Self) && x.MayHaveLeft(state.KeyPayment, id) {
-		x.AddWaiting(state.KeyPayment, id, item)
+	id := ledger.PaymentOfRefund(f.RefundID)
+	if ledger.IsIDOf("p", id, x.Self) && visit.MayHaveLeft(x, state.KeyPayment, id) {
+		AddWaiting(x, state.KeyPayment, id, item)
 	}
 }
 
 // deferRefundClaim makes an accepted claim of a refund wait if its payment may be archived, and reports whether it has.
-func (x *Tx) deferRefundClaim(home federation.Region, d *ledger.Difference) bool {
+func deferRefundClaim(x *journal.Tx, home federation.Region, d *ledger.Difference) bool {
 	refundID, _ := ledger.SplitRefundLegID(d.ID)
 	id := ledger.PaymentOfRefund(refundID)
-	return ledger.IsIDOf("p", id, x.Self) && x.MayHaveLeft(state.KeyPayment, id) &&
-		x.AddWaiting(state.KeyPayment, id, ledger.WaitingItem{Peer: home, Claim: d})
+	return ledger.IsIDOf("p", id, x.Self) && visit.MayHaveLeft(x, state.KeyPayment, id) &&
+		AddWaiting(x, state.KeyPayment, id, ledger.WaitingItem{Peer: home, Claim: d})
 }
 
 // AddWaiting reports whether there was room. Each region's ids have their own room, so that a peer cannot take that of
 // another. Nobody repeats the facts and claims of a recovery, so they have more of it.
-func (x *Tx) AddWaiting(letter byte, id string, item ledger.WaitingItem) bool {
+func AddWaiting(x *journal.Tx, letter byte, id string, item ledger.WaitingItem) bool {
 	key := ledger.PartWaiting + string(state.Key(letter, id))
 	w, err := state.Value[ledger.WaitingRecord](x.Txn, state.KeyPaymentArchive, key)
 	x.Fail(err)

@@ -14,7 +14,9 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -26,49 +28,49 @@ func count(n *int, changed bool) {
 }
 
 // Rebuild applies one batch of the facts from a source.
-func (x *Tx) Rebuild(_ time.Time, c *ledger.Rebuild) state.Outcome {
-	s := x.findPendingSource(c.Generation, c.Source)
+func Rebuild(x *journal.Tx, _ time.Time, c *ledger.Rebuild) state.Outcome {
+	s := findPendingSource(x, c.Generation, c.Source)
 	if s == nil {
 		return state.Outcome{Replay: true}
 	}
 	for i := range c.Covers {
-		x.rebuildCover(&c.Covers[i])
+		rebuildCover(x, &c.Covers[i])
 	}
 	for i := range c.Holds {
-		count(&s.Counts.Holds, x.rebuildHold(c.Source, &c.Holds[i]))
+		count(&s.Counts.Holds, rebuildHold(x, c.Source, &c.Holds[i]))
 		for j := range c.Refunds { // the next hold may need the money that came back
 			if c.Refunds[j].HoldID == c.Holds[i].ID {
-				count(&s.Counts.Refunds, x.RebuildReturn(c.Source, &c.Refunds[j]))
+				count(&s.Counts.Refunds, payer.RebuildReturn(x, c.Source, &c.Refunds[j]))
 			}
 		}
 	}
 	for i := range c.Legs {
-		count(&s.Counts.Legs, x.RebuildLeg(c.Source, &c.Legs[i]))
+		count(&s.Counts.Legs, visit.RebuildLeg(x, c.Source, &c.Legs[i]))
 	}
-	x.RebuildInsuredYears(c.Years)
+	visit.RebuildInsuredYears(x, c.Years)
 	for i := range c.Refunds {
-		x.deferRefundFacts(c.Source, &c.Refunds[i])
-		returned, asked := x.RebuildReturn(c.Source, &c.Refunds[i]), x.RebuildRefund(c.Source, &c.Refunds[i])
+		deferRefundFacts(x, c.Source, &c.Refunds[i])
+		returned, asked := payer.RebuildReturn(x, c.Source, &c.Refunds[i]), RebuildRefund(x, c.Source, &c.Refunds[i])
 		count(&s.Counts.Refunds, returned || asked)
 	}
 	for _, data := range c.Grants {
 		body, _ := wire.Decode([]byte(data)) // the leader has decoded it, and a nil body has no notice
 		count(&s.Counts.Grants,
-			x.rebuildGrant(c.Source, body.GetGrantNotice()) || x.rebuildMandate(c.Source, body.GetMandateNotice()))
+			rebuildGrant(x, c.Source, body.GetGrantNotice()) || rebuildMandate(x, c.Source, body.GetMandateNotice()))
 	}
-	x.storeSource(s)
+	storeSource(x, s)
 	return state.Outcome{}
 }
 
 // rebuildGrant applies the last notice that this region had sent about a grant. A grant that was made in the lost
 // interval cannot be rebuilt, because no notice names its payer. It is ended at the beneficiary's home.
-func (x *Tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
+func rebuildGrant(x *journal.Tx, home federation.Region, n *wirepb.GrantNotice) bool {
 	if !ledger.IsIDOf("g", n.GetGrantId(), x.Self) {
 		return false
 	}
 	g, status := x.Grants.Get(n.GetGrantId()), grant.Status(n.GetStatus())
 	if g == nil && status == grant.StatusRevoked {
-		x.NoteLostEnd(home, n.GetGrantId(), grant.Cause(n.GetEndCause()))
+		payer.NoteLostEnd(x, home, n.GetGrantId(), grant.Cause(n.GetEndCause()))
 	}
 	if g == nil && !status.Final() {
 		n.Revision, n.Status = n.GetRevision()+1, string(grant.StatusEnded)
@@ -79,11 +81,11 @@ func (x *Tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		n.GetRevision() == g.Version && g.ChangedAt.Before(x.History.Began) {
 		return false
 	}
-	x.TransitionGrant(x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) {
+	payer.TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) {
 		if g.Version = n.GetRevision() + 1; g.Status.Final() {
 			return g, nil
 		}
-		g.Status, g.Cause, g.ChangedAt = status, x.CauseWithEvent(grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
+		g.Status, g.Cause, g.ChangedAt = status, payer.CauseWithEvent(x, grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
 		g.Terms.PerPaymentLimit, g.Terms.AnnualLimit = payer.ParseLimit(n.GetPerPaymentLimit()),
 			payer.ParseLimit(n.GetAnnualLimit())
 		if x.Format >= ledger.FormatWallet {
@@ -94,13 +96,13 @@ func (x *Tx) rebuildGrant(home federation.Region, n *wirepb.GrantNotice) bool {
 		g.Terms.ValidFrom, err = date.Parse(n.GetValidFrom())
 		return g, err
 	})
-	x.RebuildDeparture(x.Grants.Get(g.ID))
+	payer.RebuildDeparture(x, x.Grants.Get(g.ID))
 	return true
 }
 
 // rebuildMandate ends a mandate that was ended or made in the lost interval, and moves the revisions past the lost
 // ones.
-func (x *Tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) bool {
+func rebuildMandate(x *journal.Tx, home federation.Region, n *wirepb.MandateNotice) bool {
 	g := x.Grants.Get(n.GetGrantId())
 	if g == nil || g.BeneficiaryRegion != string(home) {
 		return false
@@ -114,10 +116,10 @@ func (x *Tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) boo
 	i := slices.IndexFunc(rec.List, func(m ledger.Mandate) bool { return m.ID == n.GetMandateId() })
 	switch active := n.GetStatus() == ledger.MandateActive; {
 	case active && (i < 0 || rec.List[i].Status != ledger.MandateActive):
-		x.SendMandateNotice(g, rec,
+		payer.SendMandateNotice(x, g, rec,
 			&ledger.Mandate{ID: n.GetMandateId(), Purpose: policy.Purpose(n.GetPurpose()), Status: ledger.MandateEnded})
 	case !active && i >= 0 && rec.List[i].Status == ledger.MandateActive:
-		x.EndMandatesOf(x.Now, g, n.GetMandateId())
+		payer.EndMandatesOf(x, x.Now, g, n.GetMandateId())
 	default:
 		return false
 	}
@@ -125,19 +127,19 @@ func (x *Tx) rebuildMandate(home federation.Region, n *wirepb.MandateNotice) boo
 }
 
 // rebuildCover makes a cover name the holds that the core system has now.
-func (x *Tx) rebuildCover(f *ledger.CoverFacts) {
+func rebuildCover(x *journal.Tx, f *ledger.CoverFacts) {
 	c, g := x.Covers.Get(f.GrantID), x.Grants.Get(f.GrantID)
-	if x.IsLostCover(c, g) {
+	if payer.IsLostCover(x, c, g) {
 		c = nil
 	}
-	if x.doubtCover(c, f); c != nil && g != nil {
-		x.ResetCover(c, g, f)
+	if doubtCover(x, c, f); c != nil && g != nil {
+		payer.ResetCover(x, c, g, f)
 	}
 }
 
 // adoptLostCover keeps the unreleased backing holds of a lost wallet in a cover without a grant. Their release is then
 // repeated, and listed as open work.
-func (x *Tx) adoptLostCover(n *ledger.WalletNote) {
+func adoptLostCover(x *journal.Tx, n *ledger.WalletNote) {
 	if len(n.Unreleased) == 0 || x.Grants.Get(n.GrantID) != nil {
 		return
 	}
@@ -145,26 +147,26 @@ func (x *Tx) adoptLostCover(n *ledger.WalletNote) {
 	for _, h := range n.Unreleased {
 		c.Holds = ledger.AppendOnce(c.Holds, h)
 	}
-	x.ReleaseLostCover(c)
+	payer.ReleaseLostCover(x, c)
 }
 
 // rebuildGrantEnd ends a grant again whose end this region had acknowledged, but not announced before its loss.
-func (x *Tx) rebuildGrantEnd(n *ledger.GrantEndNote) {
+func rebuildGrantEnd(x *journal.Tx, n *ledger.GrantEndNote) {
 	switch g := x.Grants.Get(n.GrantID); {
 	case g == nil && n.Renounced:
-		x.NoteLostEnd(n.Peer, n.GrantID, grant.CauseBeneficiary)
+		payer.NoteLostEnd(x, n.Peer, n.GrantID, grant.CauseBeneficiary)
 	case g == nil || g.Status.Final():
 	case n.Renounced:
-		x.EndForBeneficiary(x.Now, n.Peer, n.GrantID, grant.Grant.Renounce)
+		payer.EndForBeneficiary(x, x.Now, n.Peer, n.GrantID, grant.Grant.Renounce)
 	default:
-		x.HandleInsuranceEnded(x.Now, n.Peer, n.GrantID, n.Event)
+		payer.HandleInsuranceEnded(x, x.Now, n.Peer, n.GrantID, n.Event)
 	}
 }
 
 // doubtRemadeWallets applies a peer's holds to the wallets that were created before that peer was read.
-func (x *Tx) doubtRemadeWallets() {
+func doubtRemadeWallets(x *journal.Tx) {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartRemade), "", math.MaxInt) {
 		id, _ := x.Get(state.Key(state.KeyRecovery, key))
-		x.DoubtLaterWallet(x.Grants.Get(string(id)))
+		payer.DoubtLaterWallet(x, x.Grants.Get(string(id)))
 	}
 }

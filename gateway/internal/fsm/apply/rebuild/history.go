@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // NameHistory gives the region's history its ID. Only the first ID counts.
-func (x *Tx) NameHistory(now time.Time, c *ledger.NameHistory) state.Outcome {
+func NameHistory(x *journal.Tx, now time.Time, c *ledger.NameHistory) state.Outcome {
 	if x.History.ID != "" {
 		return state.Outcome{Replay: true, ID: x.History.ID}
 	}
@@ -22,23 +24,23 @@ func (x *Tx) NameHistory(now time.Time, c *ledger.NameHistory) state.Outcome {
 	if c.Generation > 0 { // announcements of the history before a fresh start must not stop it
 		x.History.Epoch = uint64(max(now.UnixMicro(), 0))
 	}
-	x.StoreHistory()
+	visit.StoreHistory(x)
 	return state.Outcome{ID: c.ID}
 }
 
 // MarkRestored records that the state comes from a backup, and from which time on entries may be lost.
-func (x *Tx) MarkRestored(now time.Time, c *ledger.Restored) state.Outcome {
+func MarkRestored(x *journal.Tx, now time.Time, c *ledger.Restored) state.Outcome {
 	h := &x.History
 	if !h.InRecovery() && len(h.Unsettled) == 0 {
 		h.LostFrom, h.Untagged = now, h.ID == ""
 	}
 	h.Stage, h.Practice, h.Superseded = ledger.StageRestored, c.Practice, nil
-	x.StoreHistory()
+	visit.StoreHistory(x)
 	return state.Outcome{}
 }
 
 // Supersede records that a newer generation of the region has replaced these nodes.
-func (x *Tx) Supersede(_ time.Time, c *ledger.Supersede) state.Outcome {
+func Supersede(x *journal.Tx, _ time.Time, c *ledger.Supersede) state.Outcome {
 	if x.History.Superseded != nil {
 		return state.Outcome{Replay: true}
 	}
@@ -46,6 +48,6 @@ func (x *Tx) Supersede(_ time.Time, c *ledger.Supersede) state.Outcome {
 		return state.Refuse(code.WrongState)
 	}
 	x.History.Superseded = c
-	x.StoreHistory()
+	visit.StoreHistory(x)
 	return state.Outcome{}
 }

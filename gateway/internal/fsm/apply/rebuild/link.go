@@ -11,18 +11,20 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
 
 // BeginEpoch begins a new epoch of the link to a peer, on this region's side.
-func (x *Tx) BeginEpoch(now time.Time, c *ledger.BeginEpoch) state.Outcome {
+func BeginEpoch(x *journal.Tx, now time.Time, c *ledger.BeginEpoch) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if c.Peer == x.Self || c.Epoch <= link.Out.Epoch {
 		return state.Refuse(code.WrongState)
 	}
-	x.RestartLink(now, c.Peer, link, c.Epoch)
+	RestartLink(x, now, c.Peer, link, c.Epoch)
 	link.Recovery.Restored = true
 	if link.NewEpoch > link.In.Epoch { // the peer has begun a new epoch too
 		link.In, link.NewEpoch = federation.In{Epoch: link.NewEpoch}, 0
@@ -33,12 +35,12 @@ func (x *Tx) BeginEpoch(now time.Time, c *ledger.BeginEpoch) state.Outcome {
 
 // RestartLink restarts the numbers of sent messages. Messages that wait for the peer get new numbers, so that none is
 // lost. One that the peer applied in the old epoch arrives once more; every act has an id, so that it changes nothing.
-func (x *Tx) RestartLink(now time.Time, peer federation.Region, link *ledger.LinkRecord, epoch uint64) {
+func RestartLink(x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, epoch uint64) {
 	old, before := link.Out, link.Recovery
 	link.Recovery = &ledger.LinkRecovery{
 		Since: now, OldOutLast: old.Last, OldOutAcked: old.Acked, OldInApplied: link.In.Applied,
 	}
-	x.carryOver(peer, before, link.Recovery)
+	carryOver(x, peer, before, link.Recovery)
 	link.Out = federation.Out{Epoch: epoch}
 	for n := old.Acked + 1; n <= old.Last; n++ {
 		m, err := state.Read[ledger.OutMessage](x.Txn, state.KeyOut, ledger.PeerKey(peer, old.Epoch, n))
@@ -57,13 +59,13 @@ func (x *Tx) RestartLink(now time.Time, peer federation.Region, link *ledger.Lin
 		m.Chain = link.Out.Chain
 		x.Store(state.KeyOut, ledger.PeerKey(peer, epoch, link.Out.Last), m)
 	}
-	x.QueuePremiumPasses(peer)
+	visit.QueuePremiumPasses(x, peer)
 	x.RaiseAlarm(ledger.AlarmLinkAnew, string(peer))
 	x.Effects.Peers = ledger.AppendOnce(x.Effects.Peers, peer)
 }
 
 // carryOver keeps what a new epoch must not clear: differences that nobody has accepted, and an unfinished recovery.
-func (x *Tx) carryOver(peer federation.Region, before, next *ledger.LinkRecovery) {
+func carryOver(x *journal.Tx, peer federation.Region, before, next *ledger.LinkRecovery) {
 	if before != nil && before.Auto != nil {
 		if next.Auto = before.Auto; before.Ended.IsZero() {
 			next.Restored = before.Restored
@@ -82,7 +84,7 @@ func (x *Tx) carryOver(peer federation.Region, before, next *ledger.LinkRecovery
 
 // RecordNewEpoch records that a peer has begun a new epoch. A region that was restored itself accepts it at once, since
 // it has asked for it.
-func (x *Tx) RecordNewEpoch(link *ledger.LinkRecord, epoch uint64) {
+func RecordNewEpoch(x *journal.Tx, link *ledger.LinkRecord, epoch uint64) {
 	if epoch <= link.In.Epoch {
 		return
 	}
@@ -94,7 +96,7 @@ func (x *Tx) RecordNewEpoch(link *ledger.LinkRecord, epoch uint64) {
 }
 
 // KeepDifferences stores the differences that one page of the comparison has found.
-func (x *Tx) KeepDifferences(now time.Time, c *ledger.ReportDifferences) state.Outcome {
+func KeepDifferences(x *journal.Tx, now time.Time, c *ledger.ReportDifferences) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	r := link.Recovery
 	if !link.IsRecovering() || c.Epoch != link.Out.Epoch || r.Compared && (len(c.Differences) > 0 || !c.Compared) {
@@ -102,7 +104,7 @@ func (x *Tx) KeepDifferences(now time.Time, c *ledger.ReportDifferences) state.O
 	}
 	r.Listed, r.After = r.Listed || c.Listed, c.After
 	for i := range c.Differences {
-		x.keepDifference(c.Peer, r, &c.Differences[i])
+		keepDifference(x, c.Peer, r, &c.Differences[i])
 	}
 	if c.Compared && !r.Compared {
 		r.Compared = true
@@ -111,12 +113,12 @@ func (x *Tx) KeepDifferences(now time.Time, c *ledger.ReportDifferences) state.O
 		}
 	}
 	r.PeerCompared = r.PeerCompared || c.PeerCompared
-	x.endLinkRecovery(now, c.Peer, r)
+	endLinkRecovery(x, now, c.Peer, r)
 	x.Links.Put(string(c.Peer), link)
 	return state.Outcome{}
 }
 
-func (x *Tx) keepDifference(peer federation.Region, r *ledger.LinkRecovery, d *ledger.Difference) {
+func keepDifference(x *journal.Tx, peer federation.Region, r *ledger.LinkRecovery, d *ledger.Difference) {
 	key := state.Key(state.KeyDifference, state.JoinKey(string(peer), d.Kind, d.ID))
 	_, twice := x.Get(key)
 	if !twice {
@@ -124,12 +126,12 @@ func (x *Tx) keepDifference(peer federation.Region, r *ledger.LinkRecovery, d *l
 	}
 	if twice && x.Format >= ledger.FormatRecovery || !twice && r.DifferenceCount <= ledger.DifferencesMax {
 		x.Set(key, record.Encode(d))
-		x.suspectClaimedLeg(peer, d)
+		suspectClaimedLeg(x, peer, d)
 	}
 }
 
 // endLinkRecovery allows new holds again when both sides have compared and operators have accepted the differences.
-func (x *Tx) endLinkRecovery(now time.Time, peer federation.Region, r *ledger.LinkRecovery) {
+func endLinkRecovery(x *journal.Tx, now time.Time, peer federation.Region, r *ledger.LinkRecovery) {
 	if !r.Compared || !r.PeerCompared || r.HasOpenDifferences() || !r.Ended.IsZero() {
 		return
 	}
@@ -137,18 +139,18 @@ func (x *Tx) endLinkRecovery(now time.Time, peer federation.Region, r *ledger.Li
 		r.Ended = now
 		return
 	}
-	x.acceptClaims(peer)
+	acceptClaims(x, peer)
 	// compare again: the stored ones are not counted twice, so the rest appear
 	if r.DifferenceCount > ledger.DifferencesMax {
 		r.Listed, r.After, r.Compared, r.DifferenceCount, r.Accepted = false, "", false, 0, false
 		return
 	}
 	r.Ended = now
-	x.SettlePeer(peer)
+	visit.SettlePeer(x, peer)
 }
 
 // AcceptDifferences ends the recovery of a link although the records of its two sides differ.
-func (x *Tx) AcceptDifferences(now time.Time, c *ledger.AcceptDifferences) state.Outcome {
+func AcceptDifferences(x *journal.Tx, now time.Time, c *ledger.AcceptDifferences) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if r := link.Recovery; r != nil && r.Auto != nil && !link.IsRecovering() && c.Epoch == link.Out.Epoch {
 		return state.Outcome{ID: string(c.Peer), Replay: true}
@@ -157,13 +159,13 @@ func (x *Tx) AcceptDifferences(now time.Time, c *ledger.AcceptDifferences) state
 		return state.Refuse(code.WrongState)
 	}
 	link.Recovery.Accepted = true
-	x.endLinkRecovery(now, c.Peer, link.Recovery)
+	endLinkRecovery(x, now, c.Peer, link.Recovery)
 	x.Links.Put(string(c.Peer), link)
 	return state.Outcome{ID: string(c.Peer)}
 }
 
 // inboxOffset is 0 before FormatInbox.
-func (x *Tx) inboxOffset() int64 {
+func inboxOffset(x *journal.Tx) int64 {
 	if r := state.Load[ledger.InboxRecord](x.State, state.KeyMeta, ledger.MetaInbox); r != nil {
 		return r.NextOffset
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -18,7 +20,7 @@ const overtakeEvery = 10 * time.Second
 
 // chooseFollowingEpoch returns this side's epoch when it follows a peer's recovery. These nodes may have been replaced
 // without knowing it. Their successors began with the time as their epoch, so the next number stays below that.
-func (x *Tx) chooseFollowingEpoch(link *ledger.LinkRecord, c *ledger.FollowRecovery) uint64 {
+func chooseFollowingEpoch(x *journal.Tx, link *ledger.LinkRecord, c *ledger.FollowRecovery) uint64 {
 	if x.Format < ledger.FormatRoutine {
 		return max(c.OwnEpoch, link.Out.Epoch+1)
 	}
@@ -27,7 +29,9 @@ func (x *Tx) chooseFollowingEpoch(link *ledger.LinkRecord, c *ledger.FollowRecov
 
 // OvertakeOldNodes restarts a link of this region's own recovery if a parcel shows that old nodes have used it. It
 // reports whether the parcel must be skipped.
-func (x *Tx) OvertakeOldNodes(now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel) bool {
+func OvertakeOldNodes(
+	x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel,
+) bool {
 	if x.Format < ledger.FormatRoutine || !link.IsRecovering() || !slices.Contains(x.History.Unsettled, peer) {
 		return false
 	}
@@ -41,11 +45,11 @@ func (x *Tx) OvertakeOldNodes(now time.Time, peer federation.Region, link *ledge
 		return false
 	}
 	if now.Sub(link.Recovery.Since) >= overtakeEvery {
-		x.RestartLink(now, peer, link, max(epoch(now), p.AckEpoch+1, link.Out.Epoch+1))
-		x.RecordNewEpoch(link, p.Epoch)
+		RestartLink(x, now, peer, link, max(epoch(now), p.AckEpoch+1, link.Out.Epoch+1))
+		RecordNewEpoch(x, link, p.Epoch)
 		if link.Recovery.OldOutAcked > 0 && !x.History.IsPending(peer) { // old nodes may have taken the request with them
 			x.Links.Put(string(peer), link)
-			x.RequestIndexPage(&ledger.RebuildRecord{Peer: peer, Began: now})
+			payer.RequestIndexPage(x, &ledger.RebuildRecord{Peer: peer, Began: now})
 		}
 	}
 	return true

@@ -5,10 +5,3 @@
 // facts that wait for a payment archive. It also writes recovered holds with their statement rows, and mandates.
 // Grants, wallets, payments and refunds are rebuilt through packages payer and visit.
 package rebuild
-
-import "gongji/gateway/internal/fsm/apply/visit"
-
-// Tx is the transaction of one command, with the methods of this package added to those of package visit.
-type Tx struct {
-	*visit.Tx
-}

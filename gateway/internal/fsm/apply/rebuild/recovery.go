@@ -13,18 +13,19 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) storeSource(s *ledger.Source) {
+func storeSource(x *journal.Tx, s *ledger.Source) {
 	x.Store(state.KeyRecovery, ledger.PartSource+string(s.Region), s)
 }
 
 // findPendingSource returns nil if a command belongs to another recovery, or if its source has been read.
-func (x *Tx) findPendingSource(generation uint64, region federation.Region) *ledger.Source {
+func findPendingSource(x *journal.Tx, generation uint64, region federation.Region) *ledger.Source {
 	if h := &x.History; h.Stage == ledger.StageRestored || h.Generation != generation || !h.IsPending(region) {
 		return nil
 	}
@@ -32,7 +33,7 @@ func (x *Tx) findPendingSource(generation uint64, region federation.Region) *led
 }
 
 // BeginRecovery begins a new generation of a restored region, and lists the sources that must be read.
-func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome {
+func BeginRecovery(x *journal.Tx, now time.Time, c *ledger.BeginRecovery) state.Outcome {
 	h := &x.History
 	switch {
 	case h.Practice:
@@ -49,18 +50,18 @@ func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome
 	for _, peer := range peers {
 		epoch = max(epoch, x.PeerLink(peer).Out.Epoch+1)
 	}
-	x.resetSources(peers)
-	x.OpenKeptItems()
+	resetSources(x, peers)
+	payer.OpenKeptItems(x)
 	for _, peer := range peers {
-		x.beginLink(now, peer, epoch)
+		beginLink(x, now, peer, epoch)
 	}
 	h.Stage, h.Generation, h.Epoch, h.Began, h.Finished = ledger.StageComparing, c.Generation, epoch, now, time.Time{}
 	h.Pending, h.Unsettled, h.Opaque = append([]federation.Region{x.Self}, peers...), peers, peers
-	x.StoreHistory()
+	visit.StoreHistory(x)
 	x.Store(state.KeyRecovery, ledger.PartPeriod+ledger.IDWithTime(now, ""),
 		&ledger.LostInterval{From: h.LostFrom, Until: now})
 	if len(peers) > 0 {
-		x.reportLostDays(now)
+		reportLostDays(x, now)
 	}
 	for _, platform := range x.ListPlatforms() {
 		x.NotifyPlatform(platform, ledger.PlatformNotice{
@@ -75,7 +76,7 @@ func (x *Tx) BeginRecovery(now time.Time, c *ledger.BeginRecovery) state.Outcome
 // signed, and all its movements may be lost, so that only its debtor knows of it. The backup has the movements of
 // earlier days, and they keep those days open. A center changes nothing here, because the backup cannot show whether a
 // lost day was deposited.
-func (x *Tx) reportLostDays(now time.Time) {
+func reportLostDays(x *journal.Tx, now time.Time) {
 	first, last := date.Of(x.History.LostFrom), date.Of(now)-1
 	if x.Format >= ledger.FormatCenter && first <= last {
 		x.RaiseAlarm(ledger.AlarmDaysUnchecked,
@@ -84,41 +85,41 @@ func (x *Tx) reportLostDays(now time.Time) {
 }
 
 // resetSources notes where each link stood. A source that an earlier recovery has not finished keeps its older place.
-func (x *Tx) resetSources(peers []federation.Region) {
+func resetSources(x *journal.Tx, peers []federation.Region) {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartSource), "", math.MaxInt) {
 		if r := federation.Region(key[len(ledger.PartSource):]); !slices.Contains(x.History.Unsettled, r) ||
 			!slices.Contains(peers, r) {
 			x.Delete(state.Key(state.KeyRecovery, key))
 		}
 	}
-	x.storeSource(&ledger.Source{Region: x.Self})
+	storeSource(x, &ledger.Source{Region: x.Self})
 	for _, peer := range peers {
 		link := x.PeerLink(peer)
-		s := &ledger.Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset, InboxOffset: x.inboxOffset()}
+		s := &ledger.Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset, InboxOffset: inboxOffset(x)}
 		if old := state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(peer)); old != nil {
 			if s.Offset, s.InboxOffset = old.Offset, old.InboxOffset; old.Rebuilt.IsZero() {
 				s.Out, s.In = old.Out, old.In
 			}
 		}
-		x.storeSource(s)
+		storeSource(x, s)
 	}
 }
 
 // beginLink restarts a link for a recovery. If the link had forked, operators still have to accept that.
-func (x *Tx) beginLink(now time.Time, peer federation.Region, epoch uint64) {
+func beginLink(x *journal.Tx, now time.Time, peer federation.Region, epoch uint64) {
 	forked := x.PeerLink(peer).In.Forked || x.PeerLink(peer).Differs()
-	x.BeginEpoch(now, &ledger.BeginEpoch{Peer: peer, Epoch: epoch})
+	BeginEpoch(x, now, &ledger.BeginEpoch{Peer: peer, Epoch: epoch})
 	link := x.PeerLink(peer)
 	link.Recovery.ReachBack(x.History.LostFrom)
 	if forked {
-		x.keepDifference(peer, link.Recovery, &ledger.Difference{Kind: "link", ID: string(peer), Here: "forked"})
+		keepDifference(x, peer, link.Recovery, &ledger.Difference{Kind: "link", ID: string(peer), Here: "forked"})
 	}
 	x.Links.Put(string(peer), link)
 }
 
 // ReportSource records the result of reading one source.
-func (x *Tx) ReportSource(now time.Time, c *ledger.ReportSource) state.Outcome {
-	s := x.findPendingSource(c.Generation, c.Source)
+func ReportSource(x *journal.Tx, now time.Time, c *ledger.ReportSource) state.Outcome {
+	s := findPendingSource(x, c.Generation, c.Source)
 	if s == nil && c.Removed && slices.Contains(x.History.Unsettled, c.Source) && c.Generation == x.History.Generation {
 		s = state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(c.Source))
 	}
@@ -127,17 +128,17 @@ func (x *Tx) ReportSource(now time.Time, c *ledger.ReportSource) state.Outcome {
 	}
 	if c.Scanned && !s.Scanned {
 		s.Scanned = true
-		x.KeepSuspects(c)
+		visit.KeepSuspects(x, c)
 	}
 	if s.Waits = c.Waits; s.Waits != "" {
-		x.storeSource(s)
+		storeSource(x, s)
 		return state.Outcome{}
 	}
 	s.Rebuilt, s.Unproven, s.Rejected = now, c.Unproven || c.Removed, c.Rejected
-	x.storeSource(s)
+	storeSource(x, s)
 	x.History.Pending = visit.Without(x.History.Pending, c.Source)
 	if c.Restarted { // What that recovery had noted is lost.
-		x.noteSharedLoss(c.Source)
+		noteSharedLoss(x, c.Source)
 	}
 	if c.Rejected > 0 || c.Removed {
 		x.RaiseMoneyAlarm(ledger.AlarmEvidenceRejected, string(c.Source)+"/"+strconv.FormatUint(c.Generation, 10), c.Source,
@@ -145,21 +146,21 @@ func (x *Tx) ReportSource(now time.Time, c *ledger.ReportSource) state.Outcome {
 	}
 	switch {
 	case c.Removed:
-		x.SettlePeer(c.Source)
+		visit.SettlePeer(x, c.Source)
 	case c.Source != x.Self:
-		x.doubtRemadeWallets()
-		x.RequestIndexPage(&ledger.RebuildRecord{Peer: c.Source, Began: now})
+		doubtRemadeWallets(x)
+		payer.RequestIndexPage(x, &ledger.RebuildRecord{Peer: c.Source, Began: now})
 	default:
-		x.measureGaps()
+		measureGaps(x)
 	}
-	x.Thaw()
-	x.BookPostponedHolds()
-	x.endDelayedGrants(now)
+	visit.Thaw(x)
+	payer.BookPostponedHolds(x)
+	endDelayedGrants(x, now)
 	return state.Outcome{}
 }
 
 // FinishRecovery opens a recovered region for new business.
-func (x *Tx) FinishRecovery(now time.Time, c *ledger.FinishRecovery) state.Outcome {
+func FinishRecovery(x *journal.Tx, now time.Time, c *ledger.FinishRecovery) state.Outcome {
 	h := &x.History
 	switch {
 	case h.Stage == ledger.StageOpen && !h.Finished.IsZero() && c.Generation == h.Generation:
@@ -172,15 +173,15 @@ func (x *Tx) FinishRecovery(now time.Time, c *ledger.FinishRecovery) state.Outco
 			"尚未与核心系统核对完毕，请稍候并查看 gateway recovery show。")
 	}
 	h.Stage, h.Finished = ledger.StageOpen, now
-	x.Thaw()
-	x.BookPostponedHolds()
-	x.endDelayedGrants(now)
+	visit.Thaw(x)
+	payer.BookPostponedHolds(x)
+	endDelayedGrants(x, now)
 	return state.Outcome{}
 }
 
 // FollowRecovery accepts the new epoch of a restored peer. This side's numbers restart too, because the peer has lost
 // what it had acknowledged.
-func (x *Tx) FollowRecovery(now time.Time, c *ledger.FollowRecovery) state.Outcome {
+func FollowRecovery(x *journal.Tx, now time.Time, c *ledger.FollowRecovery) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if link.HasFollowed(c.Began) {
 		return state.Outcome{Replay: true}
@@ -188,10 +189,10 @@ func (x *Tx) FollowRecovery(now time.Time, c *ledger.FollowRecovery) state.Outco
 	if link.CheckFollow(now, c.Began) != "" {
 		return state.Refuse(code.WrongState)
 	}
-	x.noteSharedLoss(c.Peer)
+	noteSharedLoss(x, c.Peer)
 	automatic := link.NewEpoch != 0
 	if r := link.Recovery; automatic || r.Restored && (link.Out.Acked > 0 || r.Listed || r.After != "") {
-		x.RestartLink(now, c.Peer, link, x.chooseFollowingEpoch(link, c))
+		RestartLink(x, now, c.Peer, link, chooseFollowingEpoch(x, link, c))
 	}
 	link.Recovery.ReachBack(c.LostFrom)
 	link.Recovery.Auto.Followed = c.Began
@@ -206,21 +207,21 @@ func (x *Tx) FollowRecovery(now time.Time, c *ledger.FollowRecovery) state.Outco
 }
 
 // endDelayedGrants ends the grants of the people who are still marked when no more lost events are expected.
-func (x *Tx) endDelayedGrants(now time.Time) {
-	if x.Format < ledger.FormatRoutine || x.AwaitsLostEvents() {
+func endDelayedGrants(x *journal.Tx, now time.Time) {
+	if x.Format < ledger.FormatRoutine || payer.AwaitsLostEvents(x) {
 		return
 	}
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartDelayedEnd), "", math.MaxInt) {
 		x.Delete(state.Key(state.KeyRecovery, key))
-		if no := key[len(ledger.PartDelayedEnd):]; x.DepartureEvent(no) != "" {
-			x.EndGrantsOfDeparted(now, no)
+		if no := key[len(ledger.PartDelayedEnd):]; payer.DepartureEvent(x, no) != "" {
+			payer.EndGrantsOfDeparted(x, now, no)
 			x.DeliverLocal(now) // the queue stays short
 		}
 	}
 }
 
 // noteSharedLoss records that a peer may have been restored before this region's recovery could compare their records.
-func (x *Tx) noteSharedLoss(peer federation.Region) {
+func noteSharedLoss(x *journal.Tx, peer federation.Region) {
 	if x.Format >= ledger.FormatRoutine && x.History.IsUnsettled(peer) {
 		x.Store(state.KeyRecovery, ledger.PartSharedLoss, &ledger.TimeRecord{At: x.Now})
 	}

@@ -7,18 +7,20 @@ import (
 	"slices"
 
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // doubtCover notes a wallet that may have paid in the lost interval. c is nil if the wallet itself is lost.
-func (x *Tx) doubtCover(c *ledger.Cover, f *ledger.CoverFacts) {
+func doubtCover(x *journal.Tx, c *ledger.Cover, f *ledger.CoverFacts) {
 	if x.Format < ledger.FormatRoutine {
 		return
 	}
-	d := x.FindWalletDoubt(f.GrantID)
+	d := payer.FindWalletDoubt(x, f.GrantID)
 	switch {
-	case c == nil && x.FindNamedGrant(f.GrantID) != nil: // it was made again before this backup
+	case c == nil && payer.FindNamedGrant(x, f.GrantID) != nil: // it was made again before this backup
 		return
 	case c == nil && d != nil && x.Grants.Get(d.Cover.GrantID) != nil: // likewise
 		return
@@ -34,8 +36,8 @@ func (x *Tx) doubtCover(c *ledger.Cover, f *ledger.CoverFacts) {
 	x.Store(state.KeyRecovery, ledger.WalletDoubtKey(f.GrantID), d)
 }
 
-func (x *Tx) noteWallet(n *ledger.WalletNote) {
-	d := x.FindWalletDoubt(n.GrantID)
+func noteWallet(x *journal.Tx, n *ledger.WalletNote) {
+	d := payer.FindWalletDoubt(x, n.GrantID)
 	if d == nil || !d.Fresh {
 		return
 	}
@@ -50,7 +52,7 @@ func (x *Tx) noteWallet(n *ledger.WalletNote) {
 
 // measureGaps runs when the core system has been read. No call has been made since the restore, so each wallet's calls
 // are planned again, and the core system is never asked to hold money that was spent.
-func (x *Tx) measureGaps() {
+func measureGaps(x *journal.Tx) {
 	if x.Format < ledger.FormatRoutine {
 		return
 	}
@@ -62,21 +64,21 @@ func (x *Tx) measureGaps() {
 		return true
 	}))
 	for _, c := range unbacked {
-		x.doubtCover(c, &ledger.CoverFacts{GrantID: c.GrantID})
+		doubtCover(x, c, &ledger.CoverFacts{GrantID: c.GrantID})
 	}
-	for _, d := range x.ListWalletDoubts() {
+	for _, d := range payer.ListWalletDoubts(x) {
 		if d.Fresh {
-			x.measureGap(d)
+			measureGap(x, d)
 		}
 	}
-	x.AdjustWallets()
+	payer.AdjustWallets(x)
 }
 
-func (x *Tx) measureGap(d *ledger.WalletDoubt) {
+func measureGap(x *journal.Tx, d *ledger.WalletDoubt) {
 	c, g := x.Covers.Get(d.Cover.GrantID), x.Grants.Get(d.Cover.GrantID)
 	if d.Fresh = false; c == nil || g == nil {
 		d.Gap = -d.ProvenLeft()
-		x.KeepWalletDoubt(d)
+		payer.KeepWalletDoubt(x, d)
 		return
 	}
 	gap := g.Reserve.Left + d.Withheld - g.Reserve.Overdrawn - d.ProvenLeft()
@@ -84,7 +86,7 @@ func (x *Tx) measureGap(d *ledger.WalletDoubt) {
 		gap += t.Amount
 	}
 	d.Gap = max(d.Gap, gap)
-	x.Withhold(g, d)
+	payer.Withhold(x, g, d)
 	c.Drawn = d.Drawn
-	x.ResetCover(c, g, &d.Cover)
+	payer.ResetCover(x, c, g, &d.Cover)
 }

@@ -4,6 +4,7 @@ package visit
 
 import (
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -14,7 +15,7 @@ const reportedAlarmsMax = 100
 
 // raiseReportedAlarm raises an alarm about a payment that this region cannot verify. Beyond reportedAlarmsMax, one
 // alarm with the peer's code as its id stands for the rest, so that a peer cannot bury other alarms.
-func (x *Tx) raiseReportedAlarm(what, paymentID string) {
+func raiseReportedAlarm(x *journal.Tx, what, paymentID string) {
 	peer := ledger.RegionOfID(paymentID)
 	if x.Format < ledger.FormatRoutine || peer == x.Self {
 		x.RaiseAlarm(what, paymentID)
@@ -28,12 +29,12 @@ func (x *Tx) raiseReportedAlarm(what, paymentID string) {
 		x.Set(payer.ReportedAlarmKey(string(peer), what, paymentID), nil)
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: paymentID, Peer: peer})
 	} else {
-		x.raiseAlarmForRest(what, peer)
+		raiseAlarmForRest(x, what, peer)
 	}
 }
 
 // raiseAlarmForRest opens the alarm that stands for a peer's reports beyond a limit.
-func (x *Tx) raiseAlarmForRest(what string, peer federation.Region) {
+func raiseAlarmForRest(x *journal.Tx, what string, peer federation.Region) {
 	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(what, string(peer))); a == nil ||
 		!a.IsOpen() {
 		x.OpenAlarm(&ledger.AlarmRecord{What: what, ID: string(peer), Peer: peer})

@@ -8,12 +8,13 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // noteCauses records the causes of the declines from an index on. findCause may return "".
-func (x *Tx) noteCauses(p *ledger.PaymentRecord, from int, findCause func(d payment.Decline) code.Cause) {
+func noteCauses(x *journal.Tx, p *ledger.PaymentRecord, from int, findCause func(d payment.Decline) code.Cause) {
 	if x.Format < ledger.FormatCauses {
 		return
 	}
@@ -28,9 +29,9 @@ func (x *Tx) noteCauses(p *ledger.PaymentRecord, from int, findCause func(d paym
 }
 
 // noteUnasked begins the causes of an attempt with those of the payers that it does not ask.
-func (x *Tx) noteUnasked(now time.Time, p *ledger.PaymentRecord) {
+func noteUnasked(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) {
 	p.Causes = nil
-	x.noteCauses(p, 0, func(d payment.Decline) code.Cause {
+	noteCauses(x, p, 0, func(d payment.Decline) code.Cause {
 		if x.ExpiryStops(now, federation.Region(d.Region)) {
 			return code.CauseDirectory
 		}
@@ -46,7 +47,7 @@ func (x *Tx) noteUnasked(now time.Time, p *ledger.PaymentRecord) {
 
 // expireLegs does what is due. If it gives up a leg whose request the payer's region has received, that region is
 // most likely waiting for its core system. The log does not show whether a gateway was interrupted instead.
-func (x *Tx) expireLegs(now time.Time, p *ledger.PaymentRecord) []payment.Effect {
+func expireLegs(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) []payment.Effect {
 	asked := now // or earlier, for a leg that had only the rest of the time for all legs
 	for i := range p.Legs {
 		if l := &p.Legs[i]; l.State == payment.LegRequested && l.Deadline.Before(p.LegsBy) {
@@ -55,8 +56,8 @@ func (x *Tx) expireLegs(now time.Time, p *ledger.PaymentRecord) []payment.Effect
 	}
 	before := len(p.Declines)
 	effects := p.Expire(now)
-	x.noteCauses(p, before, func(d payment.Decline) code.Cause {
-		if x.hasReceived(federation.Region(d.Region), asked) {
+	noteCauses(x, p, before, func(d payment.Decline) code.Cause {
+		if hasReceived(x, federation.Region(d.Region), asked) {
 			return code.CauseCore
 		}
 		return ""
@@ -65,7 +66,7 @@ func (x *Tx) expireLegs(now time.Time, p *ledger.PaymentRecord) []payment.Effect
 }
 
 // hasReceived reports whether a region has acknowledged all messages until a time.
-func (x *Tx) hasReceived(region federation.Region, until time.Time) bool {
+func hasReceived(x *journal.Tx, region federation.Region, until time.Time) bool {
 	link := x.Links.Get(string(region))
 	if region == x.Self || link == nil || link.Out.Waiting() == 0 {
 		return region == x.Self || link != nil

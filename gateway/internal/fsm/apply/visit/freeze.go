@@ -9,13 +9,14 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // IsFrozen reports whether a payment waits for a source. One with an undecided leg waits for the whole comparison,
 // because a peer that cannot prove a decision may still know of it.
-func (x *Tx) IsFrozen(p *ledger.PaymentRecord) bool {
+func IsFrozen(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	h := &x.History
 	if h.IsPending(x.Self) {
 		return true
@@ -36,12 +37,12 @@ func (x *Tx) IsFrozen(p *ledger.PaymentRecord) bool {
 }
 
 // awaitsRecovery reports whether nothing may be decided about a payment yet.
-func (x *Tx) awaitsRecovery(p *ledger.PaymentRecord) bool {
-	return x.History.NeedsSettling(p) || x.IsFrozen(p) || x.View().MayLackLegs(&x.History, p)
+func awaitsRecovery(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	return x.History.NeedsSettling(p) || IsFrozen(x, p) || x.View().MayLackLegs(&x.History, p)
 }
 
 // hasUnsettledLeg reports whether a peer may know of a refund of the payment that this region has lost.
-func (x *Tx) hasUnsettledLeg(p *ledger.PaymentRecord) bool {
+func hasUnsettledLeg(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	return slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
 		home := federation.Region(l.Region)
 		return x.History.IsUnsettled(home) || x.History.IsUnsettled(x.Successor(home))
@@ -49,17 +50,17 @@ func (x *Tx) hasUnsettledLeg(p *ledger.PaymentRecord) bool {
 }
 
 // IsPremiumFrozen reports whether the payment of a premium is frozen. rec may be nil.
-func (x *Tx) IsPremiumFrozen(rec *ledger.PremiumRecord) bool {
+func IsPremiumFrozen(x *journal.Tx, rec *ledger.PremiumRecord) bool {
 	if rec == nil || len(x.History.Unsettled) == 0 {
 		return false
 	}
 	p := x.Payments.Get(rec.PaymentID)
-	return p != nil && x.IsFrozen(p)
+	return p != nil && IsFrozen(x, p)
 }
 
 // Thaw stores the history after a source or a stage has ended, and has every parked deadline checked again.
-func (x *Tx) Thaw() {
-	x.StoreHistory()
+func Thaw(x *journal.Tx) {
+	StoreHistory(x)
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartParked), "", math.MaxInt) {
 		x.Delete(state.Key(state.KeyRecovery, key))
 	}
@@ -67,7 +68,7 @@ func (x *Tx) Thaw() {
 }
 
 // AtTime runs a step as if the command had an earlier stamp, so that lists and statements show when it happened.
-func (x *Tx) AtTime(at time.Time, step func()) {
+func AtTime(x *journal.Tx, at time.Time, step func()) {
 	now := x.Now
 	x.Now = at
 	step()
@@ -75,7 +76,7 @@ func (x *Tx) AtTime(at time.Time, step func()) {
 }
 
 // StoreHistory stores the changes that a command has made to x.History.
-func (x *Tx) StoreHistory() {
+func StoreHistory(x *journal.Tx) {
 	x.Store(state.KeyMeta, ledger.MetaHistory, &x.History)
 	x.InForceChanged = true
 }

@@ -5,13 +5,14 @@ package visit
 
 import (
 	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // NoteLostBill lists a recovered payment under the tag of its bill, unless it is listed already. p may be nil.
 // If the history's ID is lost too, no bill can match the tag, so the bill remains unknown.
-func (x *Tx) NoteLostBill(p *ledger.PaymentRecord, tag string) {
+func NoteLostBill(x *journal.Tx, p *ledger.PaymentRecord, tag string) {
 	if x.Format < ledger.FormatRoutine || tag == "" || p == nil || p.Recovery == nil || !p.Recovery.Lost ||
 		p.Recovery.BillKnown || p.Recovery.Untagged {
 		return
@@ -22,11 +23,11 @@ func (x *Tx) NoteLostBill(p *ledger.PaymentRecord, tag string) {
 }
 
 // sumLostShares is what recovered payments take of a bill, as long as their requests have not been retried.
-func (x *Tx) sumLostShares(institution, bill string) money.Amount {
-	return x.sumLostSharesIf(institution, bill, func(*ledger.PaymentRecord) bool { return true })
+func sumLostShares(x *journal.Tx, institution, bill string) money.Amount {
+	return sumLostSharesIf(x, institution, bill, func(*ledger.PaymentRecord) bool { return true })
 }
 
-func (x *Tx) sumLostSharesIf(institution, bill string, counts func(*ledger.PaymentRecord) bool) money.Amount {
+func sumLostSharesIf(x *journal.Tx, institution, bill string, counts func(*ledger.PaymentRecord) bool) money.Amount {
 	var sum money.Amount
 	for _, id := range x.View().ListLostOfBill(x.InForce, institution, bill) {
 		if p := x.Payments.Get(id); p != nil && p.Recovery.Lost && counts(p) {
@@ -41,28 +42,28 @@ func laterPaymentKey(paymentID string) []byte {
 	return state.Key(state.KeyRecovery, ledger.PartTag+state.JoinKey("bill "+ledger.BillTagOf(paymentID)))
 }
 
-func (x *Tx) noteLaterPayment(paymentID string) {
+func noteLaterPayment(x *journal.Tx, paymentID string) {
 	if x.Format >= ledger.FormatRoutine && ledger.BillTagOf(paymentID) != "" {
 		x.Set(laterPaymentKey(paymentID), []byte(paymentID))
 	}
 }
 
 // checkLaterPayment compares a recovered payment with one that was made before the recovery had found it.
-func (x *Tx) checkLaterPayment(lost *ledger.PaymentRecord) {
+func checkLaterPayment(x *journal.Tx, lost *ledger.PaymentRecord) {
 	id, _ := x.Get(laterPaymentKey(lost.ID))
 	if later := x.Payments.Get(string(id)); later != nil && lost.Recovery.Lost {
-		x.reportOverpaidBill(lost, later)
+		reportOverpaidBill(x, lost, later)
 	}
 }
 
 // reportOverpaidBill raises the alarm of a recovered payment if the bill of a payment has got more than it may. Other
 // lost payments count only if they were confirmed, because the others may have been declined before this one was made.
-func (x *Tx) reportOverpaidBill(lost, p *ledger.PaymentRecord) {
+func reportOverpaidBill(x *journal.Tx, lost, p *ledger.PaymentRecord) {
 	if x.Format < ledger.FormatRoutine || lost.UsedAmount() == 0 {
 		return
 	}
 	counts := func(other *ledger.PaymentRecord) bool { return other.ID == lost.ID || other.SharedSum() > 0 }
-	used := x.sumBill(p.Institution, p.Bill.ID) + x.sumLostSharesIf(p.Institution, p.Bill.ID, counts)
+	used := sumBill(x, p.Institution, p.Bill.ID) + sumLostSharesIf(x, p.Institution, p.Bill.ID, counts)
 	if excess := used - (p.Bill.SelfBorne - p.Bill.OwnPaid); excess > 0 {
 		x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, lost.ID, "", min(excess, lost.UsedAmount()))
 	}

@@ -8,44 +8,45 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // isInSharedLoss reports whether a peer may have lost its part of a recovered payment too.
-func (x *Tx) isInSharedLoss(p *ledger.PaymentRecord) bool {
+func isInSharedLoss(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	shared := state.Load[ledger.TimeRecord](x.State, state.KeyRecovery, ledger.PartSharedLoss)
 	return shared != nil && p.Created.Before(shared.At)
 }
 
 // canLoseLegs reports whether a recovered payment can have had a leg that no source knows.
-func (x *Tx) canLoseLegs(p *ledger.PaymentRecord) bool {
-	return x.Config.Book != nil || x.isInSharedLoss(p)
+func canLoseLegs(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	return x.Config.Book != nil || isInSharedLoss(x, p)
 }
 
 // mayHaveLostLeg reports whether a recovered payment may lack a leg permanently. Even one that was recovered as held
 // may have had a refund, if its other payer's region was restored too.
-func (x *Tx) mayHaveLostLeg(p *ledger.PaymentRecord) bool {
-	return x.Format >= ledger.FormatRoutine && x.canLoseLegs(p) && p.HasRoomForLeg()
+func mayHaveLostLeg(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	return x.Format >= ledger.FormatRoutine && canLoseLegs(x, p) && p.HasRoomForLeg()
 }
 
 // reportUncoveredRest raises an alarm if a lost leg may have covered the rest of a retried payment.
-func (x *Tx) reportUncoveredRest(p *ledger.PaymentRecord) {
+func reportUncoveredRest(x *journal.Tx, p *ledger.PaymentRecord) {
 	mayPay := p.Confirmed > 0 || x.Format >= ledger.FormatRoutine && p.State == payment.Held
-	if x.canLoseLegs(p) && mayPay && p.CoveredSum() < p.Amount {
+	if canLoseLegs(x, p) && mayPay && p.CoveredSum() < p.Amount {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", p.Amount-p.CoveredSum())
 	}
 }
 
 // checkRequestedLegs is reportUncoveredRest for a payment that the backup has without all of its legs, and that no
 // retry will therefore reach. It waits for the peers that may know another leg.
-func (x *Tx) checkRequestedLegs(p *ledger.PaymentRecord) {
+func checkRequestedLegs(x *journal.Tx, p *ledger.PaymentRecord) {
 	if !p.Recovery.Requesting {
 		return
 	}
 	key := state.Key(state.KeyRecovery, ledger.PartRequesting+p.ID)
 	if !x.View().IsSuspect(&x.History, p.ID) {
-		x.reportUncoveredRest(p)
+		reportUncoveredRest(x, p)
 	}
 	if len(x.History.Unsettled) > 0 { // One of them may turn out to have been restored too.
 		x.Set(key, nil)
@@ -57,12 +58,12 @@ func (x *Tx) checkRequestedLegs(p *ledger.PaymentRecord) {
 }
 
 // checkWaitingPayments repeats checkRequestedLegs when more is known about a peer. Unsettled payments get there later.
-func (x *Tx) checkWaitingPayments() {
+func checkWaitingPayments(x *journal.Tx) {
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartRequesting), "", math.MaxInt) {
 		if p := x.Payments.Get(key[len(ledger.PartRequesting):]); p == nil {
 			x.Delete(state.Key(state.KeyRecovery, key))
 		} else if !p.Recovery.Unsettled {
-			x.checkRequestedLegs(p)
+			checkRequestedLegs(x, p)
 		}
 	}
 }
@@ -70,8 +71,8 @@ func (x *Tx) checkWaitingPayments() {
 // checkRefundOfLostLeg rejects a request that may repeat the refund of a lost leg or a lost capture, until operators
 // have checked the payment. Another payer would otherwise receive that money. true means that the Outcome is the
 // response.
-func (x *Tx) checkRefundOfLostLeg(c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
-	if x.Format < ledger.FormatRoutine || !x.canLoseLegs(p) || p.CapturedSum() == 0 {
+func checkRefundOfLostLeg(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
+	if x.Format < ledger.FormatRoutine || !canLoseLegs(x, p) || p.CapturedSum() == 0 {
 		return state.Outcome{}, false
 	}
 	switch a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,

@@ -11,20 +11,22 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // RebuildLeg adds facts to the leg that a home has, and reports whether they changed it.
-func (x *Tx) RebuildLeg(home federation.Region, f *ledger.LegFacts) bool {
+func RebuildLeg(x *journal.Tx, home federation.Region, f *ledger.LegFacts) bool {
 	id, ok := payment.OfHold(f.ID)
-	if !ok || !ledger.IsIDOf("p", id, x.Self) || len(f.ID) > ledger.IDMax || x.MayHaveLeft(state.KeyPayment, id) {
+	if !ok || !ledger.IsIDOf("p", id, x.Self) || len(f.ID) > ledger.IDMax || MayHaveLeft(x, state.KeyPayment, id) {
 		return false
 	}
 	p := x.Payments.Get(id)
 	isNew := p == nil
 	if isNew {
-		p = x.newLostPayment(id)
+		p = newLostPayment(x, id)
 	}
 	wasOpen, legs := p.Leg(f.ID) == nil || !p.Leg(f.ID).State.Final() || p.Leg(f.ID).Asked == 0, len(p.Legs)
 	var before payment.Leg
@@ -35,59 +37,59 @@ func (x *Tx) RebuildLeg(home federation.Region, f *ledger.LegFacts) bool {
 		return false
 	}
 	if isNew {
-		x.keepTag(p.ID)
-		x.Set(x.LostKey(p), nil)
-		x.NoteLostBill(p, ledger.BillTagOf(p.ID))
+		keepTag(x, p.ID)
+		x.Set(LostKey(x, p), nil)
+		NoteLostBill(x, p, ledger.BillTagOf(p.ID))
 	}
-	at, l := x.MarkUnsettled(p, f.At), p.Leg(f.ID)
+	at, l := MarkUnsettled(x, p, f.At), p.Leg(f.ID)
 	if x.Format >= ledger.FormatRoutine && p.State == payment.Requested && !p.Recovery.Lost {
 		p.Recovery.Requesting = true
 	}
 	if p.Recovery.Lost {
 		p.InferAmount()
-		x.describeLostPayment(p, &f.Visit)
+		describeLostPayment(x, p, &f.Visit)
 	} else if len(p.Legs) > legs && f.Visit.DecideBy.After(p.DecideBy) {
 		p.DecideBy = f.Visit.DecideBy // of a completion
 	}
 	x.FeedLeg(&before, l, at)
 	if wasOpen && l.State.Final() {
 		x.CountLeg(l, at)
-		x.AtTime(at, func() { x.NoteLegEnd(p, l) })
+		AtTime(x, at, func() { x.NoteLegEnd(p, l) })
 	}
 	return true
 }
 
 // newLostPayment begins the record of a payment of which only its id is known.
-func (x *Tx) newLostPayment(id string) *ledger.PaymentRecord {
-	made := x.LostTime(ledger.IDTime(id))
+func newLostPayment(x *journal.Tx, id string) *ledger.PaymentRecord {
+	made := payer.LostTime(x, ledger.IDTime(id))
 	return &ledger.PaymentRecord{
 		Payment: payment.Payment{
-			ID: id, State: payment.Requested, AllowPartial: true, Created: made, DecideBy: x.LongestDecision(made),
+			ID: id, State: payment.Requested, AllowPartial: true, Created: made, DecideBy: payer.LongestDecision(x, made),
 		},
-		Request:      ledger.Request{Platform: x.findTaggedPlatform(id)},
+		Request:      ledger.Request{Platform: findTaggedPlatform(x, id)},
 		StateChanges: ledger.AddStateChange(nil, made, uint8(payment.Requested)),
 		Recovery:     &ledger.PaymentRecovery{Lost: true, Untagged: x.History.Untagged},
 	}
 }
 
 // describeLostPayment adds what a hold request says about the visit.
-func (x *Tx) describeLostPayment(p *ledger.PaymentRecord, v *ledger.Visit) {
+func describeLostPayment(x *journal.Tx, p *ledger.PaymentRecord, v *ledger.Visit) {
 	if p.Purpose != "" || v.Purpose == "" {
 		return
 	}
-	x.Delete(x.LostKey(p))
+	x.Delete(LostKey(x, p))
 	p.Purpose, p.Institution, p.VisitID, p.DecideBy = policy.Purpose(v.Purpose), v.Institution, v.VisitID, v.DecideBy
-	x.Set(x.LostKey(p), nil)
+	x.Set(LostKey(x, p), nil)
 	x.Set(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, ledger.IDWithTime(p.Created, p.ID))), nil)
-	if rec := x.IndexRecord(v.GrantID); rec != nil {
-		x.NameBeneficiary(p, rec)
+	if rec := payer.IndexRecord(x, v.GrantID); rec != nil {
+		NameBeneficiary(x, p, rec)
 	} else if p.Purpose.Premium() {
 		x.Set(state.Key(state.KeyRecovery, ledger.PartPremium+state.JoinKey(v.GrantID, p.ID)), nil)
 	}
 }
 
 // NameBeneficiary gives a recovered payment the beneficiary of a grant in the index.
-func (x *Tx) NameBeneficiary(p *ledger.PaymentRecord, rec *ledger.IndexRecord) {
+func NameBeneficiary(x *journal.Tx, p *ledger.PaymentRecord, rec *ledger.IndexRecord) {
 	p.Beneficiary = ledger.Person{Number: rec.Beneficiary, Region: string(x.Self)}
 	if who := x.Persons.Get(rec.Beneficiary); who != nil {
 		p.Beneficiary.MaskedNumber, p.Beneficiary.MaskedName = who.MaskedNumber, who.MaskedName
@@ -96,11 +98,11 @@ func (x *Tx) NameBeneficiary(p *ledger.PaymentRecord, rec *ledger.IndexRecord) {
 
 // MarkUnsettled stores a payment that has new facts, and sets the deadline that settles it once all its sources have
 // been read. It returns the time of the facts.
-func (x *Tx) MarkUnsettled(p *ledger.PaymentRecord, at time.Time) time.Time {
+func MarkUnsettled(x *journal.Tx, p *ledger.PaymentRecord, at time.Time) time.Time {
 	if p.Recovery == nil {
 		p.Recovery = new(ledger.PaymentRecovery)
 	}
-	at, p.Recovery.Unsettled = x.LostTime(at), true
+	at, p.Recovery.Unsettled = payer.LostTime(x, at), true
 	if at.After(p.Recovery.At) {
 		p.Recovery.At = at
 	}
@@ -110,12 +112,12 @@ func (x *Tx) MarkUnsettled(p *ledger.PaymentRecord, at time.Time) time.Time {
 }
 
 // settlePayment derives a payment's state from its legs, and sends the decisions that are still open.
-func (x *Tx) settlePayment(now time.Time, p *ledger.PaymentRecord) {
+func settlePayment(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) {
 	if p.Recovery == nil {
 		p.Recovery = &ledger.PaymentRecovery{At: now}
 	}
-	if until := x.awaitRetryUntil(p); until.After(now) {
-		x.ListByAmount(p)
+	if until := awaitRetryUntil(x, p); until.After(now) {
+		ListByAmount(x, p)
 		x.SetDeadline(state.DuePayment, p.ID, &p.Due, until)
 		x.Payments.Put(p.ID, p)
 		return
@@ -130,7 +132,7 @@ func (x *Tx) settlePayment(now time.Time, p *ledger.PaymentRecord) {
 		guessed += p.GiveUpLaterOpenLegs()
 		guessed += max(p.SumUnprovenLegs(string(x.Self)), p.SumUnconfirmedLegs())
 	}
-	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !x.needsRetry(p))
+	effects, doubt := p.Settle(now, at, !p.Recovery.Claimed && !needsRetry(x, p))
 	if x.Format >= ledger.FormatRoutine && p.Held > p.Amount { // no source shows which of several legs was given up
 		effects = append(effects, p.ApplyTerms(now)...)
 	}
@@ -141,25 +143,25 @@ func (x *Tx) settlePayment(now time.Time, p *ledger.PaymentRecord) {
 		x.FeedLeg(&legs[i], &p.Legs[i], at)
 	}
 	p.Recovery.Unsettled = false
-	x.ListByAmount(p)
+	ListByAmount(x, p)
 	for _, e := range effects {
-		x.SendLegMessage(p, e)
+		SendLegMessage(x, p, e)
 	}
-	x.AtTime(at, func() { x.ActOnPayment(p, nil) })
+	AtTime(x, at, func() { ActOnPayment(x, p, nil) })
 	x.RaiseShortfall(before, p)
-	x.raiseDoubts(p, doubt+guessed)
+	raiseDoubts(x, p, doubt+guessed)
 }
 
 // needsRetry reports whether only the amount in a payment's lost request can tell which of its legs count.
-func (x *Tx) needsRetry(p *ledger.PaymentRecord) bool {
+func needsRetry(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	return x.Format >= ledger.FormatRoutine && p.Recovery.Lost && p.Recovery.Unsettled && p.MayHaveReplacedLeg()
 }
 
 // awaitRetryUntil returns how long a payment stays unsettled without its retry. A held payment waits until it expires.
 // A confirmed one waits as long as operators may re-enter lost changes. Its open legs are then released with an alarm.
-func (x *Tx) awaitRetryUntil(p *ledger.PaymentRecord) time.Time {
+func awaitRetryUntil(x *journal.Tx, p *ledger.PaymentRecord) time.Time {
 	switch {
-	case !x.needsRetry(p):
+	case !needsRetry(x, p):
 	case p.SharedSum() == 0:
 		return p.DecideBy
 	case x.History.MayLackEvents(x.Now):
@@ -171,14 +173,14 @@ func (x *Tx) awaitRetryUntil(p *ledger.PaymentRecord) time.Time {
 // raiseDoubts raises the alarms of a settled payment that may differ from what happened in the lost interval.
 // In a payment that allowed a partial amount, a later payer's open hold is released if an earlier payer's capture is
 // known. If the backup has a request with automatic confirmation and no capture is known, all its holds are released.
-func (x *Tx) raiseDoubts(p *ledger.PaymentRecord, released money.Amount) {
+func raiseDoubts(x *journal.Tx, p *ledger.PaymentRecord, released money.Amount) {
 	// A missing leg in a Book may have been captured. A core system would have shown it.
-	if released > 0 || p.Confirmed > 0 && p.HasGap() && x.canLoseLegs(p) || x.mayLackRefundLeg(p) {
+	if released > 0 || p.Confirmed > 0 && p.HasGap() && canLoseLegs(x, p) || mayLackRefundLeg(x, p) {
 		x.RaiseMoneyAlarm(ledger.AlarmRecoveryIncomplete, p.ID, "", released)
 	}
-	x.checkRequestedLegs(p)
+	checkRequestedLegs(x, p)
 	// The collection registers a premium in the core system while its money is held. Nobody will capture this one.
-	collected := x.fitsPlatform(p.ID, ledger.PremiumPlatform) && (p.Purpose == "" || p.Purpose.Premium()) ||
+	collected := fitsPlatform(x, p.ID, ledger.PremiumPlatform) && (p.Purpose == "" || p.Purpose.Premium()) ||
 		p.Recovery.Untagged && p.Purpose.Premium()
 	if p.Recovery.Lost && p.State == payment.Held && x.Config.Book == nil && collected {
 		x.RaiseMoneyAlarm(ledger.AlarmPremiumOwed, p.ID, "", p.Held)
@@ -188,12 +190,12 @@ func (x *Tx) raiseDoubts(p *ledger.PaymentRecord, released money.Amount) {
 			x.RaiseMoneyAlarm(ledger.AlarmPaidTwice, p.ID, "", min(p.UsedAmount(), other.UsedAmount()))
 		}
 	}
-	x.checkLaterPayment(p)
+	checkLaterPayment(x, p)
 }
 
 // mayLackRefundLeg reports whether a recovered refund may have had a part that never reached its home. A refund takes
 // from the last leg first, and continues with the one before when that is used up.
-func (x *Tx) mayLackRefundLeg(p *ledger.PaymentRecord) bool {
+func mayLackRefundLeg(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	for n := 1; n <= p.Refunds; n++ {
 		r := x.Refunds.Get(refund.ID(p.ID, n))
 		if r == nil || r.Request.ID != "" {
@@ -211,27 +213,27 @@ func (x *Tx) mayLackRefundLeg(p *ledger.PaymentRecord) bool {
 }
 
 // DescribeHold adds the visit to a recovered hold, which then counts in that visit's limit.
-func (x *Tx) DescribeHold(h *ledger.HoldRecord, purpose policy.Purpose, institution, visitID string) {
+func DescribeHold(x *journal.Tx, h *ledger.HoldRecord, purpose policy.Purpose, institution, visitID string) {
 	before := h.VisitID
 	h.Purpose, h.Institution, h.VisitID = purpose, institution, visitID
-	x.TrimVisit(h, x.AmountUsed)
+	x.TrimVisit(h, func(key string) money.Amount { return payer.AmountUsed(x, key) })
 	if x.Format >= ledger.FormatRoutine && h.Counted > 0 {
-		x.AddUse(ledger.VisitUseKey(h.Account, h.Origin, before), -h.Counted)
-		x.AddUse(ledger.VisitUseKey(h.Account, h.Origin, h.VisitID), h.Counted)
+		payer.AddUse(x, ledger.VisitUseKey(h.Account, h.Origin, before), -h.Counted)
+		payer.AddUse(x, ledger.VisitUseKey(h.Account, h.Origin, h.VisitID), h.Counted)
 	}
 }
 
 // attributeByRetry uses the request of a recovered payment for its holds in this region.
-func (x *Tx) attributeByRetry(p *ledger.PaymentRecord) {
+func attributeByRetry(x *journal.Tx, p *ledger.PaymentRecord) {
 	if x.Format < ledger.FormatRoutine {
 		return
 	}
 	for _, l := range p.Legs {
 		if h := x.Holds.Get(l.HoldID); h != nil && h.Purpose == "" {
-			x.DescribeHold(h, p.Purpose, p.Institution, p.VisitID)
+			DescribeHold(x, h, p.Purpose, p.Institution, p.VisitID)
 			x.Holds.Put(h.ID, h)
-			x.TrackDoubt(h, func(d *ledger.HoldDoubt) { d.Patient = p.Beneficiary.Number })
+			payer.TrackDoubt(x, h, func(d *ledger.HoldDoubt) { d.Patient = p.Beneficiary.Number })
 		}
 	}
-	x.InferGrants(p.Beneficiary.Number)
+	payer.InferGrants(x, p.Beneficiary.Number)
 }

@@ -12,19 +12,21 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
 // HandleMandateNotice stores a mandate, or its end, at the beneficiary's home. Only the payer's home can send it: both
 // ids name that region. A mandate on a grant that is not in the index is refused.
-func (x *Tx) HandleMandateNotice(now time.Time, peer federation.Region, m *wirepb.MandateNotice) {
+func HandleMandateNotice(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.MandateNotice) {
 	purpose := policy.Purpose(m.GetPurpose())
 	if !ledger.IsIDOf("g", m.GetGrantId(), peer) || !ledger.IsIDOf("m", m.GetMandateId(), peer) || !purpose.Premium() {
 		x.ReportViolation(peer, ledger.ViolationMandate, m.GetMandateId())
 		return
 	}
-	index := x.IndexRecord(m.GetGrantId())
+	index := payer.IndexRecord(x, m.GetGrantId())
 	if index == nil || index.PayerRegion != string(peer) {
 		x.ReportViolation(peer, ledger.ViolationMandate, m.GetMandateId())
 		return
@@ -43,20 +45,20 @@ func (x *Tx) HandleMandateNotice(now time.Time, peer federation.Region, m *wirep
 	}
 	d.Revision, d.Active = m.GetRevision(), m.GetStatus() == ledger.MandateActive
 	if x.Format >= ledger.FormatTakeover {
-		d.PaidYear = x.AcceptYear(int(m.GetPaidYear()))
+		d.PaidYear = payer.AcceptYear(x, int(m.GetPaidYear()))
 	}
 	x.MandateNotices.Put(key, d)
 	x.Store(state.KeyMandateNotice, key, d) // now, since the calls below scan the state
 	if d.Active {
-		x.beginPremiumAtOnce(now, purpose, index.Beneficiary, d)
+		beginPremiumAtOnce(x, now, purpose, index.Beneficiary, d)
 	} else {
-		x.endPremiumWithoutPayer(now, purpose, index.Beneficiary)
+		endPremiumWithoutPayer(x, now, purpose, index.Beneficiary)
 	}
 }
 
 // beginPremiumAtOnce begins the premium of a mandate that is made during the season at once, not with the next day's
 // pass. If nothing is left to pay, it sends the payer's home the result.
-func (x *Tx) beginPremiumAtOnce(now time.Time, p policy.Purpose, no string, d *ledger.MandateNoticeRecord) {
+func beginPremiumAtOnce(x *journal.Tx, now time.Time, p policy.Purpose, no string, d *ledger.MandateNoticeRecord) {
 	s := x.Seasons.Get(ledger.SeasonKey(p))
 	premium, step := ledger.NextSeasonStep(x.Rules, p, s, now)
 	day := date.Of(now)
@@ -70,15 +72,15 @@ func (x *Tx) beginPremiumAtOnce(now time.Time, p policy.Purpose, no string, d *l
 	rec := x.Premiums.Get(ledger.PremiumKey(p, s.Year, no))
 	switch {
 	case rec != nil && !rec.CanRetry() && !rec.State.IsOpen():
-		x.sendPremiumResult(now, rec, x.Payments.Get(rec.PaymentID), d)
+		sendPremiumResult(x, now, rec, x.Payments.Get(rec.PaymentID), d)
 	case s.Open < ledger.PremiumsOpenMax:
-		x.startPremiumAttempt(now, s, premium, no)
+		startPremiumAttempt(x, now, s, premium, no)
 	}
 }
 
 // endPremiumWithoutPayer ends a premium that waits for its next attempt when no payer is left. An attempt under way is
 // still finished.
-func (x *Tx) endPremiumWithoutPayer(now time.Time, p policy.Purpose, no string) {
+func endPremiumWithoutPayer(x *journal.Tx, now time.Time, p policy.Purpose, no string) {
 	s := x.Seasons.Get(ledger.SeasonKey(p))
 	if s == nil {
 		return
@@ -87,15 +89,15 @@ func (x *Tx) endPremiumWithoutPayer(now time.Time, p policy.Purpose, no string) 
 	if rec == nil {
 		return
 	}
-	if rec.State == ledger.StateWaiting && len(x.usableMandates(now, p, no)) == 0 {
-		x.endPremium(now, rec, ledger.StateSkipped, code.GrantNotActive)
+	if rec.State == ledger.StateWaiting && len(usableMandates(x, now, p, no)) == 0 {
+		endPremium(x, now, rec, ledger.StateSkipped, code.GrantNotActive)
 	}
 }
 
 // usableMandates returns the mandates by which a premium can be paid today: active, under a grant that is not over.
-func (x *Tx) usableMandates(now time.Time, p policy.Purpose, no string) []*ledger.MandateNoticeRecord {
+func usableMandates(x *journal.Tx, now time.Time, p policy.Purpose, no string) []*ledger.MandateNoticeRecord {
 	var out []*ledger.MandateNoticeRecord
-	for _, d := range x.FindMandateNotices(p, no) {
+	for _, d := range payer.FindMandateNotices(x, p, no) {
 		if !d.Active {
 			continue
 		}
@@ -107,18 +109,18 @@ func (x *Tx) usableMandates(now time.Time, p policy.Purpose, no string) []*ledge
 }
 
 // sendPremiumResults sends the payers' homes the result of a premium, each the part about its own mandate.
-func (x *Tx) sendPremiumResults(now time.Time, rec *ledger.PremiumRecord) {
+func sendPremiumResults(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
 	p := x.Payments.Get(rec.PaymentID)
-	for _, d := range x.FindMandateNotices(rec.Purpose, rec.Person) {
+	for _, d := range payer.FindMandateNotices(x, rec.Purpose, rec.Person) {
 		if d.Active || d.Year == rec.Year || (rec.State == ledger.StatePaid && amountUnderGrant(p, d.GrantID) > 0) {
-			x.sendPremiumResult(now, rec, p, d) // a mandate that ended before there was a result gets none
+			sendPremiumResult(x, now, rec, p, d) // a mandate that ended before there was a result gets none
 		}
 	}
 }
 
 // sendPremiumResult sends one payer's home the result, unless it was sent before.
-func (x *Tx) sendPremiumResult(
-	now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord, d *ledger.MandateNoticeRecord,
+func sendPremiumResult(
+	x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord, d *ledger.MandateNoticeRecord,
 ) {
 	r := premiumResult(rec, p, d.GrantID)
 	// payers' homes do not accept this code in a result

@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -27,11 +28,11 @@ const (
 
 // CreatePayment is the first entry of a payment. Request id and bill are checked here and nowhere else, since two
 // requests may compete for them.
-func (x *Tx) CreatePayment(now time.Time, c *ledger.CreatePayment) state.Outcome {
+func CreatePayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
-	if out, done := x.checkRetry(now, c); done {
+	if out, done := checkRetry(x, now, c); done {
 		return out
 	}
 	if len(c.Ticket) > ticketMax || x.IsTicketUntrusted(c.Ticket) {
@@ -41,8 +42,8 @@ func (x *Tx) CreatePayment(now time.Time, c *ledger.CreatePayment) state.Outcome
 	if c.VisitDate > day || c.VisitDate < day.AddDays(-ledger.BillDays) {
 		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
-	used := x.sumBill(c.Institution, c.Bill.ID) + x.sumArchivedShares(c.ArchivedShares) +
-		x.sumLostShares(c.Institution, c.Bill.ID)
+	used := sumBill(x, c.Institution, c.Bill.ID) + sumArchivedShares(x, c.ArchivedShares) +
+		sumLostShares(x, c.Institution, c.Bill.ID)
 	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
 	}
@@ -51,44 +52,44 @@ func (x *Tx) CreatePayment(now time.Time, c *ledger.CreatePayment) state.Outcome
 			ID: c.PaymentID, Amount: c.Amount, AllowPartial: c.AllowPartial, AutoConfirm: c.AutoConfirm,
 			DecideBy: now.Add(c.DecideWithin.Truncate(time.Microsecond)), // the state stores microseconds
 		},
-		Request: c.Request.WithoutAuth(), Beneficiary: x.storedBeneficiary(&c.Beneficiary), Persons: c.Persons,
+		Request: c.Request.WithoutAuth(), Beneficiary: storedBeneficiary(x, &c.Beneficiary), Persons: c.Persons,
 		Credential:  c.Credential,
 		Institution: c.Institution, InstKind: c.InstKind, Purpose: c.Purpose,
 		VisitID: c.VisitID, VisitDate: c.VisitDate, Bill: c.Bill, Ticket: c.Ticket, Premium: c.Premium,
 	}
-	p.DecideWithin, p.InsuredYear = c.DecideWithin, x.AcceptYear(c.InsuredYear)
-	p.Candidates, p.Declines = x.sortOffers(now, c.Offers)
-	x.noteUnasked(now, p)
+	p.DecideWithin, p.InsuredYear = c.DecideWithin, payer.AcceptYear(x, c.InsuredYear)
+	p.Candidates, p.Declines = sortOffers(x, now, c.Offers)
+	noteUnasked(x, now, p)
 	if c.Purpose == policy.PurposeEmergency {
-		p.CompleteBy = x.completeBy(c.VisitDate, day)
+		p.CompleteBy = completeBy(x, c.VisitDate, day)
 	}
 	if x.Payments.Get(c.PaymentID) != nil {
 		return state.Refuse(code.Conflict) // ids are random: the same command was proposed twice
 	}
-	if code := x.admitPremium(now, c, p); code != "" {
+	if code := admitPremium(x, now, c, p); code != "" {
 		return state.Refuse(code)
 	}
 	if len(x.History.Unsettled) > 0 && x.History.MayBeRetry(c.VisitDate) {
-		x.keepTag(c.PaymentID)
-		x.noteLaterPayment(c.PaymentID)
+		keepTag(x, c.PaymentID)
+		noteLaterPayment(x, c.PaymentID)
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultPayment, c.PaymentID)
-	x.indexPayment(p, now)
+	indexPayment(x, p, now)
 	x.Payments.Put(c.PaymentID, p)
-	x.ActOnPayment(p, x.askPremiumHome(c, p, p.Start(now)))
+	ActOnPayment(x, p, askPremiumHome(x, c, p, p.Start(now)))
 	p.KeepGrantOrder(c.Offers, c.Wallets)
 	return state.Outcome{ID: c.PaymentID}
 }
 
 // storedBeneficiary is the beneficiary as a payment stores them: without tokens, by number if this region knows them.
-func (x *Tx) storedBeneficiary(p *ledger.Person) ledger.Person {
+func storedBeneficiary(x *journal.Tx, p *ledger.Person) ledger.Person {
 	no, _ := x.FindPerson(p)
 	return p.WithoutTokens(no)
 }
 
 // sortOffers sorts the offers of a look-up into grants to ask and declined ones. They come from another region: invalid
 // ids, and more offers than a payment ever asks, are ignored.
-func (x *Tx) sortOffers(now time.Time, offers []ledger.Offer) ([]payment.Candidate, []payment.Decline) {
+func sortOffers(x *journal.Tx, now time.Time, offers []ledger.Offer) ([]payment.Candidate, []payment.Decline) {
 	var candidates []payment.Candidate
 	var declines []payment.Decline
 	for _, o := range offers {
@@ -98,7 +99,7 @@ func (x *Tx) sortOffers(now time.Time, offers []ledger.Offer) ([]payment.Candida
 		}
 		code := o.Code
 		if code == "" {
-			code = x.regionRefusal(now, region)
+			code = regionRefusal(x, now, region)
 		}
 		if code != "" {
 			declines = append(declines, payment.Decline{GrantID: o.GrantID, Region: o.Region, Code: code})
@@ -112,7 +113,7 @@ func (x *Tx) sortOffers(now time.Time, offers []ledger.Offer) ([]payment.Candida
 }
 
 // regionRefusal returns why no new hold may be asked of a region now.
-func (x *Tx) regionRefusal(now time.Time, peer federation.Region) code.Code {
+func regionRefusal(x *journal.Tx, now time.Time, peer federation.Region) code.Code {
 	if x.ExpiryStops(now, peer) || x.KeyStops(now, peer) {
 		return code.RegionUnreachable
 	}
@@ -135,15 +136,15 @@ func (x *Tx) regionRefusal(now time.Time, peer federation.Region) code.Code {
 
 // ActOnPayment sends the messages that a payment's step requires, and stores the payment and what follows from its
 // state: the use of its bill, its deadline, its premium.
-func (x *Tx) ActOnPayment(p *ledger.PaymentRecord, effects []payment.Effect) {
+func ActOnPayment(x *journal.Tx, p *ledger.PaymentRecord, effects []payment.Effect) {
 	for _, e := range effects {
-		x.SendLegMessage(p, e)
+		SendLegMessage(x, p, e)
 	}
 	if p.Recovery != nil && p.Recovery.Unsettled {
-		x.MarkUnsettled(p, p.Created)
+		MarkUnsettled(x, p, p.Created)
 		return
 	}
-	x.updateBillUse(p)
+	updateBillUse(x, p)
 	if p.State != payment.Requested {
 		// No hold is requested with this ticket any more. What only hold requests need is not stored any longer: the payers'
 		// homes have it as evidence, and a completion brings its own ticket, for the same person.
@@ -166,22 +167,22 @@ func (x *Tx) ActOnPayment(p *ledger.PaymentRecord, effects []payment.Effect) {
 	x.PublishPayment(p, before)
 	x.Payments.Put(p.ID, p)
 	x.Effects.Payments = ledger.AppendOnce(x.Effects.Payments, p.ID)
-	x.followPremiumUse(p)
+	followPremiumUse(x, p)
 	if p.Premium != "" {
-		x.followPremiumPayment(p)
+		followPremiumPayment(x, p)
 	}
 }
 
 // updateBillUse updates what a payment takes of its bill. A recovered payment has no bill until its request is retried.
-func (x *Tx) updateBillUse(p *ledger.PaymentRecord) {
+func updateBillUse(x *journal.Tx, p *ledger.PaymentRecord) {
 	counts := p.UsedAmount()
 	if counts == p.Counted || p.Recovery != nil && p.Recovery.Lost {
 		return
 	}
-	b := x.FindBill(p.Institution, p.Bill.ID)
+	b := FindBill(x, p.Institution, p.Bill.ID)
 	b.Used += counts - p.Counted
 	p.Counted = counts
-	x.KeepBill(p.Institution, p.Bill.ID, b)
+	KeepBill(x, p.Institution, p.Bill.ID, b)
 }
 
 // actID names the origin's decision on one leg, the same on every repeat. A decision that a home could not understand
@@ -190,7 +191,7 @@ func (x *Tx) updateBillUse(p *ledger.PaymentRecord) {
 func actID(l *payment.Leg) string { return l.HoldID + "/" + strconv.Itoa(int(l.Share)) }
 
 // SendLegMessage sends the message that an effect of a payment requests to the home of its leg.
-func (x *Tx) SendLegMessage(p *ledger.PaymentRecord, e payment.Effect) {
+func SendLegMessage(x *journal.Tx, p *ledger.PaymentRecord, e payment.Effect) {
 	l := &p.Legs[e.Leg]
 	to := federation.Region(l.Region)
 	switch e.Do {
@@ -222,8 +223,8 @@ func isHiddenLeg(p *ledger.PaymentRecord, l *payment.Leg) bool {
 }
 
 // ConfirmPayment decides to capture all or a part of what a payment holds.
-func (x *Tx) ConfirmPayment(now time.Time, c *ledger.Confirm) state.Outcome {
-	return x.decidePayment(now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
+func ConfirmPayment(x *journal.Tx, now time.Time, c *ledger.Confirm) state.Outcome {
+	return decidePayment(x, now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
 		if c.All {
 			return p.Confirm(now, p.PlacedSum())
 		}
@@ -232,17 +233,18 @@ func (x *Tx) ConfirmPayment(now time.Time, c *ledger.Confirm) state.Outcome {
 }
 
 // CancelPayment decides to release what a payment holds.
-func (x *Tx) CancelPayment(now time.Time, c *ledger.Cancel) state.Outcome {
-	return x.decidePayment(now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
+func CancelPayment(x *journal.Tx, now time.Time, c *ledger.Cancel) state.Outcome {
+	return decidePayment(x, now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
 		return p.Cancel(now)
 	})
 }
 
 // decidePayment carries out a platform's decision on a payment.
-func (x *Tx) decidePayment(
-	now time.Time, r ledger.Request, id string, decide func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code),
+func decidePayment(
+	x *journal.Tx, now time.Time, r ledger.Request, id string,
+	decide func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code),
 ) state.Outcome {
-	p, out, done := x.checkPaymentRequest(r, id)
+	p, out, done := checkPaymentRequest(x, r, id)
 	if done {
 		return out
 	}
@@ -254,19 +256,21 @@ func (x *Tx) decidePayment(
 		return state.Refuse(code)
 	}
 	x.RememberRequest(now, r, ledger.RequestResultPayment, p.ID)
-	x.ActOnPayment(p, effects)
+	ActOnPayment(x, p, effects)
 	return state.Outcome{ID: p.ID}
 }
 
 // checkPaymentRequest checks a platform's request about a payment and finds the payment; true means that the Outcome is
 // the answer.
-func (x *Tx) checkPaymentRequest(r ledger.Request, paymentID string) (*ledger.PaymentRecord, state.Outcome, bool) {
+func checkPaymentRequest(
+	x *journal.Tx, r ledger.Request, paymentID string,
+) (*ledger.PaymentRecord, state.Outcome, bool) {
 	if out, done := x.CheckRequest(r); done {
 		return nil, out, true
 	}
 	p := x.Payments.Get(paymentID)
 	switch {
-	case p != nil && x.awaitsRecovery(p), x.View().IsIncomplete(&x.History, paymentID, p):
+	case p != nil && awaitsRecovery(x, p), x.View().IsIncomplete(&x.History, paymentID, p):
 		return nil, state.Refuse(code.RegionRecovering), true
 	case p == nil && x.MayBeArchived(paymentID): // it has left since the proposer looked, and a retry recalls it
 		return nil, state.Refuse(code.ArchiveUnavailable), true
@@ -277,24 +281,24 @@ func (x *Tx) checkPaymentRequest(r ledger.Request, paymentID string) (*ledger.Pa
 }
 
 // ExpirePayment acts on a payment's deadline, and reports whether the deadline was still the payment's own.
-func (x *Tx) ExpirePayment(now time.Time, item state.Deadline) bool {
+func ExpirePayment(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	p := x.Payments.Get(item.ID)
 	if p == nil || !p.Due.Equal(item.At) {
 		return false
 	}
 	switch {
 	case x.History.NeedsSettling(p):
-		x.settlePayment(now, p)
-	case x.premiumStage(p) == stageAsked:
-		x.declinePremium(now, p, code.RegionUnreachable)
+		settlePayment(x, now, p)
+	case stageOfPremium(x, p) == stageAsked:
+		declinePremium(x, now, p, code.RegionUnreachable)
 	default:
-		x.ActOnPayment(p, x.expireLegs(now, p))
+		ActOnPayment(x, p, expireLegs(x, now, p))
 	}
 	return true
 }
 
 // findPaymentOfHold finds the payment of a hold that a peer names, if the peer is the home of that leg.
-func (x *Tx) findPaymentOfHold(peer federation.Region, holdID string) *ledger.PaymentRecord {
+func findPaymentOfHold(x *journal.Tx, peer federation.Region, holdID string) *ledger.PaymentRecord {
 	id, ok := payment.OfHold(holdID)
 	if ok {
 		if p := x.Payments.Get(id); p != nil {
@@ -308,59 +312,59 @@ func (x *Tx) findPaymentOfHold(peer federation.Region, holdID string) *ledger.Pa
 }
 
 // HandleHoldAnswer applies a home's response to a hold request.
-func (x *Tx) HandleHoldAnswer(now time.Time, peer federation.Region, m *wirepb.HoldAnswer) {
-	p := x.findPaymentOfHold(peer, m.GetHoldId())
+func HandleHoldAnswer(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldAnswer) {
+	p := findPaymentOfHold(x, peer, m.GetHoldId())
 	if p == nil {
 		return
 	}
 	if x.History.NeedsSettling(p) {
-		x.RebuildLeg(peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddAnswer(m, now))
+		RebuildLeg(x, peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddAnswer(m, now))
 		return
 	}
 	if m.GetCode() != "" {
 		errCode := code.Code(m.GetCode())
-		if !x.MayDecline(errCode) && !x.isPaidElsewhere(p, errCode) {
+		if !payer.MayDecline(x, errCode) && !isPaidElsewhere(x, p, errCode) {
 			errCode = code.CoreUnavailable
 		}
-		if x.isPaidElsewhere(p, errCode) {
-			x.heedPaidElsewhere(p, p.Leg(m.GetHoldId()))
+		if isPaidElsewhere(x, p, errCode) {
+			heedPaidElsewhere(x, p, p.Leg(m.GetHoldId()))
 		}
 		before := len(p.Declines)
 		effects := p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy()))
-		x.noteCauses(p, before, func(d payment.Decline) code.Cause {
+		noteCauses(x, p, before, func(d payment.Decline) code.Cause {
 			if d.GrantID != p.Leg(m.GetHoldId()).GrantID {
 				return ""
 			}
 			return code.Cause(m.GetLimitedBy())
 		})
-		x.ActOnPayment(p, effects)
+		ActOnPayment(x, p, effects)
 		return
 	}
 	if m.GetAmount() <= 0 {
 		x.ReportViolation(peer, ledger.ViolationImpossible, m.GetHoldId())
 		return
 	}
-	x.dropDisprovedClaim(p, peer)
+	dropDisprovedClaim(x, p, peer)
 	l := p.Leg(m.GetHoldId())
 	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.MaskNewFlag(m.GetUnsecured())
 	limitedBy := code.Code(m.GetLimitedBy())
-	if !x.MayDecline(limitedBy) {
+	if !payer.MayDecline(x, limitedBy) {
 		limitedBy = ""
 	}
 	before := *l
 	effects := p.OnLegPlaced(now, m.GetHoldId(), money.Amount(m.GetAmount()), limitedBy)
 	x.FeedLeg(&before, p.Leg(m.GetHoldId()), now)
-	x.ActOnPayment(p, effects)
+	ActOnPayment(x, p, effects)
 }
 
 // HandleOutcome applies a home's report that a hold has ended.
-func (x *Tx) HandleOutcome(now time.Time, peer federation.Region, m *wirepb.Outcome) {
-	p := x.findPaymentOfHold(peer, m.GetHoldId())
+func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Outcome) {
+	p := findPaymentOfHold(x, peer, m.GetHoldId())
 	if p == nil {
 		return
 	}
 	if x.History.NeedsSettling(p) {
-		x.RebuildLeg(peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddOutcome(m, now))
+		RebuildLeg(x, peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddOutcome(m, now))
 		return
 	}
 	before, leg := p.State, *p.Leg(m.GetHoldId())
@@ -378,7 +382,7 @@ func (x *Tx) HandleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 		return
 	}
 	x.FeedLeg(&leg, p.Leg(m.GetHoldId()), now)
-	x.ActOnPayment(p, effects)
+	ActOnPayment(x, p, effects)
 	x.RaiseShortfall(before, p)
 	if l := p.Leg(m.GetHoldId()); !leg.State.Final() && l.State.Final() {
 		x.NoteLegEnd(p, l)
@@ -388,17 +392,17 @@ func (x *Tx) HandleOutcome(now time.Time, peer federation.Region, m *wirepb.Outc
 // HandleEnquiry answers a home whose hold is in doubt by sending the leg's decision again. The answer unknown does not
 // end the hold: holds are requested after the payment is in this region's log, so if it knows nothing of one, it has
 // lost its history.
-func (x *Tx) HandleEnquiry(now time.Time, peer federation.Region, m *wirepb.Enquiry) {
+func HandleEnquiry(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Enquiry) {
 	answer := &wirepb.EnquiryAnswer{HoldId: m.GetHoldId()}
-	p := x.findPaymentOfHold(peer, m.GetHoldId())
+	p := findPaymentOfHold(x, peer, m.GetHoldId())
 	switch {
 	case p == nil:
 		answer.Unknown = true
-	case x.awaitsRecovery(p):
+	case awaitsRecovery(x, p):
 		answer.Undecided = true
 	default:
 		effects, undecided := p.OnEnquiry(now, m.GetHoldId())
-		x.ActOnPayment(p, effects)
+		ActOnPayment(x, p, effects)
 		if !undecided {
 			return
 		}

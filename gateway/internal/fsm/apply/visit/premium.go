@@ -12,6 +12,8 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -29,7 +31,7 @@ const (
 )
 
 // CollectPremiums begins or closes the premiums of the next persons with mandates, from where the last command stopped.
-func (x *Tx) CollectPremiums(now time.Time, c *ledger.CollectPremiums) state.Outcome {
+func CollectPremiums(x *journal.Tx, now time.Time, c *ledger.CollectPremiums) state.Outcome {
 	if !c.Purpose.Premium() {
 		return state.Refuse(code.InvalidRequest)
 	}
@@ -52,12 +54,12 @@ func (x *Tx) CollectPremiums(now time.Time, c *ledger.CollectPremiums) state.Out
 	if most <= 0 {
 		return state.Outcome{}
 	}
-	persons, after, end := x.personsWithMandate(c.Purpose, s.After, most)
+	persons, after, end := personsWithMandate(x, c.Purpose, s.After, most)
 	for _, no := range persons {
 		if step == ledger.SeasonClose {
-			x.closePremium(now, s, premium, c.Purpose, no)
-		} else if len(x.usableMandates(now, premium.Purpose, no)) > 0 {
-			x.startPremiumAttempt(now, s, premium, no)
+			closePremium(x, now, s, premium, c.Purpose, no)
+		} else if len(usableMandates(x, now, premium.Purpose, no)) > 0 {
+			startPremiumAttempt(x, now, s, premium, no)
 		}
 	}
 	s.AdvancePass(after, end)
@@ -66,7 +68,7 @@ func (x *Tx) CollectPremiums(now time.Time, c *ledger.CollectPremiums) state.Out
 
 // personsWithMandate lists persons with an active mandate behind a key, at most so many. It returns the key behind
 // which to go on, and whether there are no more.
-func (x *Tx) personsWithMandate(p policy.Purpose, after string, most int) ([]string, string, bool) {
+func personsWithMandate(x *journal.Tx, p policy.Purpose, after string, most int) ([]string, string, bool) {
 	prefix := state.Key(state.KeyMandateNotice, state.JoinKey(string(p)))
 	lo := prefix
 	if after != "" {
@@ -94,9 +96,9 @@ func (x *Tx) personsWithMandate(p policy.Purpose, after string, most int) ([]str
 }
 
 // startPremiumAttempt begins an attempt, if one is due.
-func (x *Tx) startPremiumAttempt(now time.Time, s *ledger.SeasonRecord, premium policy.Premium, no string) {
+func startPremiumAttempt(x *journal.Tx, now time.Time, s *ledger.SeasonRecord, premium policy.Premium, no string) {
 	rec := x.Premiums.Get(ledger.PremiumKey(premium.Purpose, s.Year, no))
-	if rec != nil && (!rec.CanRetry() || x.waitsForMoney(rec, premium)) {
+	if rec != nil && (!rec.CanRetry() || waitsForMoney(x, rec, premium)) {
 		return
 	}
 	if rec == nil {
@@ -104,51 +106,53 @@ func (x *Tx) startPremiumAttempt(now time.Time, s *ledger.SeasonRecord, premium 
 	}
 	rec.Attempt++
 	rec.Amount, rec.PaymentID, rec.Registered, rec.PaidBefore = premium.Amount, "", false, false
-	if x.IsPremiumTaken(rec.Key()) {
-		x.skipPaidPremium(now, rec)
+	if payer.IsPremiumTaken(x, rec.Key()) {
+		skipPaidPremium(x, now, rec)
 		return
 	}
-	if x.isImportedAsPaid(rec) { // with a code, it is tried daily: another payer's mandate may follow
-		x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid)
+	if isImportedAsPaid(x, rec) { // with a code, it is tried daily: another payer's mandate may follow
+		endPremium(x, now, rec, ledger.StateSkipped, code.PremiumPaid)
 		return
 	}
-	x.setPremiumState(rec, ledger.StateAsking)
-	x.askLeader(now, rec)
+	setPremiumState(x, rec, ledger.StateAsking)
+	askLeader(x, now, rec)
 }
 
 // skipPaidPremium ends a premium that somebody else has paid or is paying. While that is in doubt, it waits.
-func (x *Tx) skipPaidPremium(now time.Time, rec *ledger.PremiumRecord) {
-	if rec.PaidBefore = !x.checkPremiumDoubt(rec.Key()); !rec.PaidBefore {
-		x.failPremiumAttempt(now, rec, "")
+func skipPaidPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
+	if rec.PaidBefore = !checkPremiumDoubt(x, rec.Key()); !rec.PaidBefore {
+		failPremiumAttempt(x, now, rec, "")
 		return
 	}
-	x.endPremium(now, rec, ledger.StateSkipped, "")
+	endPremium(x, now, rec, ledger.StateSkipped, "")
 }
 
 // closePremium ends a premium that was not paid in the season. An attempt under way is still finished.
-func (x *Tx) closePremium(now time.Time, s *ledger.SeasonRecord, premium policy.Premium, p policy.Purpose, no string) {
+func closePremium(
+	x *journal.Tx, now time.Time, s *ledger.SeasonRecord, premium policy.Premium, p policy.Purpose, no string,
+) {
 	rec := x.Premiums.Get(ledger.PremiumKey(p, s.Year, no))
 	switch {
 	case rec == nil:
-		if x.hadMandate(now, s, p, no) {
+		if hadMandate(x, now, s, p, no) {
 			rec = &ledger.PremiumRecord{Purpose: p, Year: s.Year, Person: no, Amount: premium.Amount}
-			x.endPremium(now, rec, ledger.StateFailed, code.Timeout)
+			endPremium(x, now, rec, ledger.StateFailed, code.Timeout)
 		}
 	case rec.State == ledger.StateWaiting:
-		x.endPremium(now, rec, ledger.StateFailed, rec.Code)
+		endPremium(x, now, rec, ledger.StateFailed, rec.Code)
 	case rec.State == ledger.StateAsking:
-		x.endPremium(now, rec, ledger.StateFailed, code.CoreUnavailable)
+		endPremium(x, now, rec, ledger.StateFailed, code.CoreUnavailable)
 	}
 }
 
 // hadMandate reports whether a person had a mandate in the season, though no attempt was ever begun.
-func (x *Tx) hadMandate(now time.Time, s *ledger.SeasonRecord, p policy.Purpose, no string) bool {
+func hadMandate(x *journal.Tx, now time.Time, s *ledger.SeasonRecord, p policy.Purpose, no string) bool {
 	isOld := func(d *ledger.MandateNoticeRecord) bool { return date.Of(d.Since) <= s.Day }
-	return slices.ContainsFunc(x.usableMandates(now, p, no), isOld)
+	return slices.ContainsFunc(usableMandates(x, now, p, no), isOld)
 }
 
 // setPremiumState changes the state of a premium, and the season's count of premiums in each state.
-func (x *Tx) setPremiumState(rec *ledger.PremiumRecord, to ledger.PremiumState) {
+func setPremiumState(x *journal.Tx, rec *ledger.PremiumRecord, to ledger.PremiumState) {
 	if s := x.Seasons.Get(ledger.SeasonKey(rec.Purpose)); s != nil && s.Year == rec.Year {
 		if n := s.CounterOf(rec.State); n != nil {
 			*n--
@@ -157,102 +161,103 @@ func (x *Tx) setPremiumState(rec *ledger.PremiumRecord, to ledger.PremiumState) 
 		x.Seasons.Put(ledger.SeasonKey(rec.Purpose), s)
 	}
 	rec.State, rec.Wait = to, 0
-	x.setPremiumDeadline(rec, time.Time{})
+	setPremiumDeadline(x, rec, time.Time{})
 }
 
-func (x *Tx) setPremiumDeadline(rec *ledger.PremiumRecord, at time.Time) {
+func setPremiumDeadline(x *journal.Tx, rec *ledger.PremiumRecord, at time.Time) {
 	x.SetDeadline(state.DuePremium, rec.Key(), &rec.Due, at)
 	x.Premiums.Put(rec.Key(), rec)
 }
 
 // askLeader asks the leader to do its part, and again until its report is in the log.
-func (x *Tx) askLeader(now time.Time, rec *ledger.PremiumRecord) {
+func askLeader(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
 	rec.Wait = max(leaderWaitMin, min(2*rec.Wait, leaderWaitMax))
 	at := now.Add(rec.Wait)
 	if rec.State == ledger.StatePaying && !rec.TakeBy.IsZero() && rec.TakeBy.Before(at) {
 		at = rec.TakeBy
 	}
-	x.setPremiumDeadline(rec, at)
+	setPremiumDeadline(x, rec, at)
 	x.Effects.Premiums = ledger.AppendOnce(x.Effects.Premiums, rec.Key())
 }
 
 // ExpirePremium acts on a premium's deadline, and reports whether the deadline was still the premium's own.
-func (x *Tx) ExpirePremium(now time.Time, item state.Deadline) bool {
+func ExpirePremium(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	rec := x.Premiums.Get(item.ID)
 	if rec == nil || !rec.Due.Equal(item.At) {
 		return false
 	}
 	if x.Format >= ledger.FormatRoutine && rec.CanRetry() {
-		x.retryByDay(rec)
+		retryByDay(x, rec)
 		return true
 	}
 	if rec.State == ledger.StatePaying && !rec.TakeBy.IsZero() && !now.Before(rec.TakeBy) {
-		x.captureUndecidedPremium(rec)
+		captureUndecidedPremium(x, rec)
 	}
-	x.askLeader(now, rec)
+	askLeader(x, now, rec)
 	return true
 }
 
 // captureUndecidedPremium captures the money of a premium whose registration is not known at the deadline: money for
 // what the core may have registered is never released. If the core has not registered it, the money is refunded. The
 // decision gets the time of the deadline, so that a region that was down for long decides as if it had been up.
-func (x *Tx) captureUndecidedPremium(rec *ledger.PremiumRecord) {
+func captureUndecidedPremium(x *journal.Tx, rec *ledger.PremiumRecord) {
 	at := rec.TakeBy
 	rec.TakeBy = time.Time{}
 	if p := x.Payments.Get(rec.PaymentID); p != nil && p.State == payment.Held {
 		x.RaiseAlarm(ledger.AlarmPremiumUndecided, p.ID)
-		x.capturePremium(at, p)
+		capturePremium(x, at, p)
 	}
 }
 
 // capturePremium captures all that is held for a premium.
-func (x *Tx) capturePremium(at time.Time, p *ledger.PaymentRecord) {
+func capturePremium(x *journal.Tx, at time.Time, p *ledger.PaymentRecord) {
 	effects, code := p.Confirm(at, p.PlacedSum())
 	if code != "" {
 		x.RaiseAlarm(ledger.AlarmPremiumOwed, p.ID)
 		return
 	}
-	x.ActOnPayment(p, effects)
+	ActOnPayment(x, p, effects)
 }
 
 // ApplyPremiumReport applies the leader's report about a premium.
-func (x *Tx) ApplyPremiumReport(now time.Time, c *ledger.PremiumReport) state.Outcome {
+func ApplyPremiumReport(x *journal.Tx, now time.Time, c *ledger.PremiumReport) state.Outcome {
 	rec := x.Premiums.Get(c.Key)
-	if rec == nil || rec.Attempt != c.Attempt || x.IsPremiumFrozen(rec) {
+	if rec == nil || rec.Attempt != c.Attempt || IsPremiumFrozen(x, rec) {
 		return state.Outcome{}
 	}
 	switch {
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumPaidBefore:
-		x.skipPaidPremium(now, rec)
+		skipPaidPremium(x, now, rec)
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumBlocked && c.Code == code.PremiumPaid:
 		switch {
-		case x.IsPremiumTaken(rec.Key()):
-			x.skipPaidPremium(now, rec)
-		case x.hasHint(rec.Key()): // paid at a former home, and tried daily because a refund may follow
-			x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid)
+		case payer.IsPremiumTaken(x, rec.Key()):
+			skipPaidPremium(x, now, rec)
+		case hasHint(x, rec.Key()): // paid at a former home, and tried daily because a refund may follow
+			endPremium(x, now, rec, ledger.StateSkipped, code.PremiumPaid)
 		default: // the other payment has ended since the leader saw it
-			x.failPremiumAttempt(now, rec, "")
+			failPremiumAttempt(x, now, rec, "")
 		}
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumNotDue && x.Format >= ledger.FormatCorrections:
-		x.endPremium(now, rec, ledger.StateSkipped, code.PremiumPaid) // with a code, it is tried daily: the zero may be wrong
-		x.planRetryByDay(rec)
+		// With a code, the premium is retried daily, because the zero may be wrong.
+		endPremium(x, now, rec, ledger.StateSkipped, code.PremiumPaid)
+		planRetryByDay(x, rec)
 	case rec.State == ledger.StateAsking && c.Finding == ledger.PremiumBlocked:
-		x.failPremiumAttempt(now, rec, c.Code)
+		failPremiumAttempt(x, now, rec, c.Code)
 	case c.Finding == ledger.PremiumPaidBefore && c.Code != "" && x.Format >= ledger.FormatAlarms:
 		// A late response to the check before the payment may have seen this payment's own registration.
 	case rec.State == ledger.StatePaying && c.Finding == ledger.PremiumRegistered:
 		rec.Registered = true
-		x.captureRegisteredPremium(now, rec)
+		captureRegisteredPremium(x, now, rec)
 	case rec.State == ledger.StatePaying && (c.Finding == ledger.PremiumDenied || c.Finding == ledger.PremiumPaidBefore):
 		rec.PaidBefore = c.Finding == ledger.PremiumPaidBefore
 		rec.Code = c.Code
-		x.returnPremium(now, rec)
+		returnPremium(x, now, rec)
 	}
 	return state.Outcome{}
 }
 
 // bindPremiumPayment binds an attempt to its payment, in the entry that creates the payment.
-func (x *Tx) bindPremiumPayment(c *ledger.CreatePayment) code.Code {
+func bindPremiumPayment(x *journal.Tx, c *ledger.CreatePayment) code.Code {
 	rec := x.Premiums.Get(c.Premium)
 	if rec == nil || rec.State != ledger.StateAsking || c.Request != ledger.PremiumRequest(rec) {
 		return code.WrongState
@@ -261,12 +266,12 @@ func (x *Tx) bindPremiumPayment(c *ledger.CreatePayment) code.Code {
 	if x.Format >= ledger.FormatCorrections {
 		rec.Amount = c.Amount
 	}
-	x.setPremiumState(rec, ledger.StateHolding)
+	setPremiumState(x, rec, ledger.StateHolding)
 	return ""
 }
 
 // followPremiumPayment takes a premium to its next state when its payment has changed.
-func (x *Tx) followPremiumPayment(p *ledger.PaymentRecord) {
+func followPremiumPayment(x *journal.Tx, p *ledger.PaymentRecord) {
 	rec := x.Premiums.Get(p.Premium)
 	if rec == nil || rec.PaymentID != p.ID {
 		return
@@ -274,16 +279,17 @@ func (x *Tx) followPremiumPayment(p *ledger.PaymentRecord) {
 	over := p.State.Final() || (p.State == payment.Releasing && p.Cause == payment.CauseShort)
 	switch {
 	case rec.State == ledger.StateHolding && p.State == payment.Held:
-		x.registerPremium(x.Now, rec, p)
-	case rec.State == ledger.StateHolding && over && x.isDeclinedAsPaid(p):
-		x.raisePremiumClaimed(rec)
-		x.endPremium(x.Now, rec, ledger.StateSkipped, code.PremiumPaid) // with a code, it is tried daily: a refund may follow
+		registerPremium(x, x.Now, rec, p)
+	case rec.State == ledger.StateHolding && over && isDeclinedAsPaid(x, p):
+		raisePremiumClaimed(x, rec)
+		// With a code, the premium is retried daily, because a refund may follow.
+		endPremium(x, x.Now, rec, ledger.StateSkipped, code.PremiumPaid)
 	case rec.State == ledger.StateHolding && over:
-		x.failPremiumAttempt(x.Now, rec, paymentDeclineCode(p))
+		failPremiumAttempt(x, x.Now, rec, paymentDeclineCode(p))
 	case rec.State == ledger.StateTaking && p.State.Final():
-		x.finishPaidPremium(x.Now, rec, p)
+		finishPaidPremium(x, x.Now, rec, p)
 	case rec.State == ledger.StateReturning && p.State.Final():
-		x.finishReturnedPremium(x.Now, rec, p)
+		finishReturnedPremium(x, x.Now, rec, p)
 	}
 }
 
@@ -297,69 +303,69 @@ func paymentDeclineCode(p *ledger.PaymentRecord) code.Code {
 
 // registerPremium registers a premium whose money is held. A region with a Book keeps the register itself; otherwise
 // the leader asks the core.
-func (x *Tx) registerPremium(now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
+func registerPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
 	if x.Config.Book != nil {
 		rec.Registered = true
-		x.captureRegisteredPremium(now, rec)
+		captureRegisteredPremium(x, now, rec)
 		return
 	}
-	x.setPremiumState(rec, ledger.StatePaying)
+	setPremiumState(x, rec, ledger.StatePaying)
 	rec.TakeBy = p.DecideBy.Add(-takeMargin)
-	x.askLeader(now, rec)
+	askLeader(x, now, rec)
 }
 
 // captureRegisteredPremium captures the money of a premium that is registered as paid.
-func (x *Tx) captureRegisteredPremium(now time.Time, rec *ledger.PremiumRecord) {
+func captureRegisteredPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
 	p := x.Payments.Get(rec.PaymentID)
 	if p == nil {
 		return
 	}
-	x.setPremiumState(rec, ledger.StateTaking)
+	setPremiumState(x, rec, ledger.StateTaking)
 	switch p.State {
 	case payment.Held:
-		x.capturePremium(now, p)
+		capturePremium(x, now, p)
 	case payment.Captured, payment.Declined, payment.Released, payment.Expired:
-		x.finishPaidPremium(now, rec, p)
+		finishPaidPremium(x, now, rec, p)
 	case payment.Capturing, payment.Requested, payment.Releasing: // its end is awaited
 	}
 }
 
 // finishPaidPremium ends a registered premium whose payment is over. If its money was not captured, operators get an
 // alarm.
-func (x *Tx) finishPaidPremium(now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
+func finishPaidPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
 	if p.State != payment.Captured {
 		x.RaiseAlarm(ledger.AlarmPremiumOwed, p.ID)
 	}
-	x.endPremium(now, rec, ledger.StatePaid, "")
+	endPremium(x, now, rec, ledger.StatePaid, "")
 }
 
 // returnPremium releases the money of a premium that will not be registered.
-func (x *Tx) returnPremium(now time.Time, rec *ledger.PremiumRecord) {
+func returnPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
 	p := x.Payments.Get(rec.PaymentID)
 	if p == nil {
 		return
 	}
-	x.setPremiumState(rec, ledger.StateReturning)
+	setPremiumState(x, rec, ledger.StateReturning)
 	if p.State == payment.Held {
 		effects, code := p.Cancel(now)
 		if code == "" {
-			x.ActOnPayment(p, effects)
+			ActOnPayment(x, p, effects)
 			return
 		}
 	}
 	if p.State.Final() {
-		x.finishReturnedPremium(now, rec, p)
+		finishReturnedPremium(x, now, rec, p)
 	}
 }
 
 // finishReturnedPremium ends the attempt when its money is back. Money that captureUndecidedPremium has captured is
 // refunded first.
-func (x *Tx) finishReturnedPremium(now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
+func finishReturnedPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
 	if left := p.CapturedSum() - p.RefundedSum(); left > 0 {
 		if p.Refunds == 0 {
 			r := ledger.PremiumRequest(rec)
 			r.ID += "-back"
-			x.CreateRefund(now, &ledger.CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"})
+			CreateRefund(x, now, &ledger.CreateRefund{Request: r, PaymentID: p.ID, Amount: left, Reason: "premium refused"})
 			return
 		}
 		if p.HasOpenRefund() {
@@ -368,34 +374,34 @@ func (x *Tx) finishReturnedPremium(now time.Time, rec *ledger.PremiumRecord, p *
 		x.RaiseAlarm(ledger.AlarmPremiumOwed, p.ID) // the refund has failed
 	}
 	if rec.PaidBefore {
-		x.endPremium(now, rec, ledger.StateSkipped, "")
+		endPremium(x, now, rec, ledger.StateSkipped, "")
 		return
 	}
-	x.failPremiumAttempt(now, rec, rec.Code)
+	failPremiumAttempt(x, now, rec, rec.Code)
 }
 
 // failPremiumAttempt ends an attempt that has failed. The next day of the season has another, if somebody can still
 // pay.
-func (x *Tx) failPremiumAttempt(now time.Time, rec *ledger.PremiumRecord, errCode code.Code) {
+func failPremiumAttempt(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, errCode code.Code) {
 	s := x.Seasons.Get(ledger.SeasonKey(rec.Purpose))
 	_, step := ledger.NextSeasonStep(x.Rules, rec.Purpose, s, now)
 	over := s == nil || s.Year != rec.Year || s.Closing || s.Closed || step == ledger.SeasonClose
 	switch {
 	case errCode == code.BeneficiaryNotInsured:
-		x.endPremium(now, rec, ledger.StateSkipped, errCode)
-	case len(x.usableMandates(now, rec.Purpose, rec.Person)) == 0:
-		x.endPremium(now, rec, ledger.StateSkipped, code.GrantNotActive)
+		endPremium(x, now, rec, ledger.StateSkipped, errCode)
+	case len(usableMandates(x, now, rec.Purpose, rec.Person)) == 0:
+		endPremium(x, now, rec, ledger.StateSkipped, code.GrantNotActive)
 	case over:
-		x.endPremium(now, rec, ledger.StateFailed, errCode)
+		endPremium(x, now, rec, ledger.StateFailed, errCode)
 	default:
-		x.endPremium(now, rec, ledger.StateWaiting, errCode)
+		endPremium(x, now, rec, ledger.StateWaiting, errCode)
 	}
-	x.planRetryByDay(rec)
+	planRetryByDay(x, rec)
 }
 
 // endPremium ends an attempt, and sends the payers' homes its result.
-func (x *Tx) endPremium(now time.Time, rec *ledger.PremiumRecord, to ledger.PremiumState, code code.Code) {
+func endPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord, to ledger.PremiumState, code code.Code) {
 	rec.Code = code
-	x.setPremiumState(rec, to)
-	x.sendPremiumResults(now, rec)
+	setPremiumState(x, rec, to)
+	sendPremiumResults(x, now, rec)
 }

@@ -6,6 +6,8 @@ package visit
 import (
 	"gongji/federation"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -21,7 +23,7 @@ const (
 
 // doubtPremiumUse marks a payment with the alarm that a mandate raises instead of being skipped for it. It reports
 // whether the payment counts.
-func (x *Tx) doubtPremiumUse(paymentID, alarm string) bool {
+func doubtPremiumUse(x *journal.Tx, paymentID, alarm string) bool {
 	found, ok := x.Get(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID))
 	if !ok {
 		return false
@@ -29,13 +31,13 @@ func (x *Tx) doubtPremiumUse(paymentID, alarm string) bool {
 	premium := string(found)
 	x.Set(ledger.RegisterKey(ledger.KeyPremiumUse, premium, paymentID), []byte(alarm))
 	if rec := x.Premiums.Get(premium); rec != nil && rec.State == ledger.StateSkipped && rec.PaidBefore {
-		x.skipPaidPremium(x.Now, rec)
+		skipPaidPremium(x, x.Now, rec)
 	}
 	return true
 }
 
 // checkPremiumDoubt raises the alarm for a doubt about a premium that looks paid, and reports whether it is open.
-func (x *Tx) checkPremiumDoubt(premium string) bool {
+func checkPremiumDoubt(x *journal.Tx, premium string) bool {
 	refunded, _ := x.Get(ledger.RegisterKey(ledger.KeyRefundedCore, premium))
 	what, id := ledger.AlarmPremiumRefunded, string(refunded)
 	if counting := ledger.FindPremiumPayment(x.Txn, premium); counting != "" {
@@ -53,7 +55,7 @@ func (x *Tx) checkPremiumDoubt(premium string) bool {
 }
 
 // raisePremiumRefunded raises the alarm if a refunded payment is registered in the core system.
-func (x *Tx) raisePremiumRefunded(premium, paymentID string) {
+func raisePremiumRefunded(x *journal.Tx, premium, paymentID string) {
 	if rec := x.Premiums.Get(premium); x.Config.Book == nil && rec != nil && rec.Registered && rec.PaymentID == paymentID {
 		x.Set(ledger.RegisterKey(ledger.KeyRefundedCore, premium), []byte(paymentID))
 		x.RaiseMoneyAlarm(ledger.AlarmPremiumRefunded, paymentID, "", rec.Amount)
@@ -62,7 +64,7 @@ func (x *Tx) raisePremiumRefunded(premium, paymentID string) {
 
 // reportLostPremium tells a home that this region has no record of a payment that the home has admitted. The premium
 // is not freed, because the payment may have been captured.
-func (x *Tx) reportLostPremium(home federation.Region, paymentID string) {
+func reportLostPremium(x *journal.Tx, home federation.Region, paymentID string) {
 	if _, known := x.Get(ledger.RegisterKey(ledger.KeyPremiumStage, paymentID)); !known &&
 		ledger.IsIDOf("p", paymentID, x.Self) {
 		x.SendTo(home, &wirepb.Body{Kind: &wirepb.Body_PremiumUse{
@@ -72,7 +74,7 @@ func (x *Tx) reportLostPremium(home federation.Region, paymentID string) {
 }
 
 // QueuePremiumPasses schedules the passes that repeat this region's messages about premiums to a peer.
-func (x *Tx) QueuePremiumPasses(peer federation.Region) {
+func QueuePremiumPasses(x *journal.Tx, peer federation.Region) {
 	if x.Format >= ledger.FormatAlarms {
 		for _, pass := range []string{passFreed, passCounted, passAdmitted} {
 			x.Set(ledger.RegisterKey(ledger.KeyUnreported, string(peer), pass), nil)
@@ -84,7 +86,7 @@ func (x *Tx) QueuePremiumPasses(peer federation.Region) {
 }
 
 // continuePremiumPass handles the next page of a pass, and reports whether it was the last one.
-func (x *Tx) continuePremiumPass(peer federation.Region, pass string) bool {
+func continuePremiumPass(x *journal.Tx, peer federation.Region, pass string) bool {
 	cursor, kind := ledger.RegisterKey(ledger.KeyUnreported, string(peer), pass), ledger.KeyPremiumStage
 	switch pass {
 	case passAdmitted:
@@ -96,9 +98,9 @@ func (x *Tx) continuePremiumPass(peer federation.Region, pass string) bool {
 	keys := state.Keys(x.Txn, ledger.RegisterKey(kind), string(after), ledger.PageMax)
 	for _, key := range keys {
 		if pass == passHints {
-			x.SendHint(peer, ledger.LastPart(key))
+			payer.SendHint(x, peer, ledger.LastPart(key))
 		} else {
-			x.repeatPremiumMessage(peer, pass, ledger.LastPart(key))
+			repeatPremiumMessage(x, peer, pass, ledger.LastPart(key))
 		}
 	}
 	if len(keys) < ledger.PageMax {
@@ -109,7 +111,7 @@ func (x *Tx) continuePremiumPass(peer federation.Region, pass string) bool {
 	return false
 }
 
-func (x *Tx) repeatPremiumMessage(peer federation.Region, pass, paymentID string) {
+func repeatPremiumMessage(x *journal.Tx, peer federation.Region, pass, paymentID string) {
 	if pass == passAdmitted {
 		if ledger.RegionOfID(paymentID) == peer {
 			x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_PremiumAnswer{
@@ -122,11 +124,11 @@ func (x *Tx) repeatPremiumMessage(peer federation.Region, pass, paymentID string
 	if p == nil || p.Beneficiary.Region != string(peer) {
 		return
 	}
-	switch stage := x.premiumStage(p); {
+	switch stage := stageOfPremium(x, p); {
 	case pass == passFreed && stage == stageFree && len(p.Legs) > 0:
-		x.freePremium(p)
+		freePremium(x, p)
 	case pass == passCounted && (stage == stageCounted || stage == stagePartial):
-		x.setPremiumStage(p.ID, stageFree)
-		x.followPremiumUse(p)
+		setPremiumStage(x, p.ID, stageFree)
+		followPremiumUse(x, p)
 	}
 }

@@ -15,49 +15,52 @@ import (
 	"gongji/gateway/internal/domain/grant"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) hasHint(premium string) bool {
-	return x.Format >= ledger.FormatRoutine && x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, x.HintOf(premium)))
+func hasHint(x *journal.Tx, premium string) bool {
+	return x.Format >= ledger.FormatRoutine && x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, payer.HintOf(x, premium)))
 }
 
 // compareWithHints follows a payment that has entered the register. A hint may have arrived since its look-up, or its
 // own person may have left.
-func (x *Tx) compareWithHints(premium string) {
+func compareWithHints(x *journal.Tx, premium string) {
 	if x.Format < ledger.FormatRoutine {
 		return
 	}
-	for _, sender := range x.View().ListUnder(ledger.KeyHintSender, x.IndexPremium(premium), federation.MembersMax) {
-		x.QueuePeerCheck(sender, premium)
+	senders := x.View().ListUnder(ledger.KeyHintSender, payer.IndexPremium(x, premium), federation.MembersMax)
+	for _, sender := range senders {
+		payer.QueuePeerCheck(x, sender, premium)
 	}
-	if no := ledger.LastPart(premium); x.DepartureEvent(no) == grant.EventMovedOut {
-		x.AnnouncePremiums(no, x.Self, grant.EventMovedOut)
+	if no := ledger.LastPart(premium); payer.DepartureEvent(x, no) == grant.EventMovedOut {
+		payer.AnnouncePremiums(x, no, x.Self, grant.EventMovedOut)
 	}
 }
 
 // HandleHint stores a peer's hint about a premium that was paid before a move.
-func (x *Tx) HandleHint(peer federation.Region, m *wirepb.PremiumHint) {
+func HandleHint(x *journal.Tx, peer federation.Region, m *wirepb.PremiumHint) {
 	switch hint, year := ledger.DecodeHint(m), int(m.GetInsuredYear()); {
 	case m == nil || x.Format < ledger.FormatRoutine:
-	case hint == "" || x.AcceptYear(year) == 0:
+	case hint == "" || payer.AcceptYear(x, year) == 0:
 		x.ReportViolation(peer, ledger.ViolationImpossible, strconv.Itoa(year))
 	case year < date.YearOf(x.Now)-1: // that premium cannot be requested anymore
 		x.CountPeerCost(peer)
-	case x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, hint, string(peer))) || x.countHint(peer, hint):
-		x.KeepHint(peer, hint)
+	case x.HasKey(ledger.RegisterKey(ledger.KeyHintSender, hint, string(peer))) || countHint(x, peer, hint):
+		payer.KeepHint(x, peer, hint)
 	}
 }
 
 // countHint reports whether a peer's new hint is within PeerHintsMax. If it is not, an alarm names the peer.
-func (x *Tx) countHint(peer federation.Region, hint string) bool {
+func countHint(x *journal.Tx, peer federation.Region, hint string) bool {
 	row := ledger.RegisterKey(ledger.KeyHintCount, ledger.WithPerson(hint, ""), string(peer))
 	stored, _ := x.Get(row)
 	count, _ := strconv.Atoi(string(stored)) // no row is zero
 	if count >= ledger.PeerHintsMax {
 		x.CountPeerCost(peer)
-		x.raiseAlarmForRest(ledger.AlarmPremiumClaimed, peer)
+		raiseAlarmForRest(x, ledger.AlarmPremiumClaimed, peer)
 		return false
 	}
 	x.Set(row, []byte(strconv.Itoa(count+1)))
@@ -65,7 +68,7 @@ func (x *Tx) countHint(peer federation.Region, hint string) bool {
 }
 
 // EndPeerCheck applies another region's response to a queued query about a premium.
-func (x *Tx) EndPeerCheck(now time.Time, c *ledger.EndPeerCheck) state.Outcome {
+func EndPeerCheck(x *journal.Tx, now time.Time, c *ledger.EndPeerCheck) state.Outcome {
 	row := state.Key(state.KeyPremium, c.Key)
 	if _, queued := x.Get(row); !queued || !bytes.HasPrefix(row, ledger.RegisterKey(ledger.KeyPeerCheck)) {
 		return state.Outcome{Replay: true}
@@ -76,7 +79,7 @@ func (x *Tx) EndPeerCheck(now time.Time, c *ledger.EndPeerCheck) state.Outcome {
 	parts := state.SplitKey([]byte(c.Key))
 	region, subject := federation.Region(parts[1]), parts[2]
 	if g := x.Grants.Get(x.View().GrantOfMandate(subject)); g != nil {
-		x.EndMandatesOf(now, g, subject)
+		payer.EndMandatesOf(x, now, g, subject)
 	} else if id := ledger.FindPremiumPayment(x.Txn, subject); id != "" {
 		x.RaiseFoundAlarm(now, &ledger.RaiseAlarm{What: ledger.AlarmPremiumTwice, ID: id, Peer: region})
 	}
@@ -84,16 +87,16 @@ func (x *Tx) EndPeerCheck(now time.Time, c *ledger.EndPeerCheck) state.Outcome {
 }
 
 // isPaidElsewhere reports whether a payer's region has declined a premium because it has paid it at an earlier home.
-func (x *Tx) isPaidElsewhere(p *ledger.PaymentRecord, declined code.Code) bool {
+func isPaidElsewhere(x *journal.Tx, p *ledger.PaymentRecord, declined code.Code) bool {
 	return x.Format >= ledger.FormatRoutine && p.Purpose.Premium() && declined == code.PremiumPaid
 }
 
-func (x *Tx) isDeclinedAsPaid(p *ledger.PaymentRecord) bool {
-	return slices.ContainsFunc(p.Declines, func(d payment.Decline) bool { return x.isPaidElsewhere(p, d.Code) })
+func isDeclinedAsPaid(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	return slices.ContainsFunc(p.Declines, func(d payment.Decline) bool { return isPaidElsewhere(x, p, d.Code) })
 }
 
 // heedPaidElsewhere makes such a decline end the whole payment, so that no other payer pays the year again.
-func (x *Tx) heedPaidElsewhere(p *ledger.PaymentRecord, l *payment.Leg) {
+func heedPaidElsewhere(x *journal.Tx, p *ledger.PaymentRecord, l *payment.Leg) {
 	if p.State != payment.Requested || l.State != payment.LegRequested {
 		return
 	}
@@ -105,7 +108,7 @@ func (x *Tx) heedPaidElsewhere(p *ledger.PaymentRecord, l *payment.Leg) {
 }
 
 // dropDisprovedClaim lets other regions pay again once the claimant has placed a hold for the same premium.
-func (x *Tx) dropDisprovedClaim(p *ledger.PaymentRecord, peer federation.Region) {
+func dropDisprovedClaim(x *journal.Tx, p *ledger.PaymentRecord, peer federation.Region) {
 	if p.Premium == "" {
 		return
 	}
@@ -117,12 +120,12 @@ func (x *Tx) dropDisprovedClaim(p *ledger.PaymentRecord, peer federation.Region)
 }
 
 // askOnlyClaimant leaves a premium to the region that claims to have paid it. Only that region knows of a refund.
-func (x *Tx) askOnlyClaimant(p *ledger.PaymentRecord) {
-	rec := x.Premiums.Get(x.LocalPremium(p, x.Now))
+func askOnlyClaimant(x *journal.Tx, p *ledger.PaymentRecord) {
+	rec := x.Premiums.Get(LocalPremium(x, p, x.Now))
 	if rec == nil || len(p.Candidates) == 0 {
 		return
 	}
-	if x.adoptImportedClaim(rec, p); rec.Claim == nil {
+	if adoptImportedClaim(x, rec, p); rec.Claim == nil {
 		return
 	}
 	first := p.Candidates[0]
@@ -133,21 +136,21 @@ func (x *Tx) askOnlyClaimant(p *ledger.PaymentRecord) {
 }
 
 // isImportedAsPaid reports whether this region or every payer's home has imported a premium as paid.
-func (x *Tx) isImportedAsPaid(rec *ledger.PremiumRecord) bool {
+func isImportedAsPaid(x *journal.Tx, rec *ledger.PremiumRecord) bool {
 	if x.Format < ledger.FormatTakeover {
 		return false
 	}
-	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
-	return rec.Year <= x.LastPaidBeforeImport(rec.Person, rec.Purpose) || len(mandates) > 0 &&
+	mandates := usableMandates(x, x.Now, rec.Purpose, rec.Person)
+	return rec.Year <= payer.LastPaidBeforeImport(x, rec.Person, rec.Purpose) || len(mandates) > 0 &&
 		!slices.ContainsFunc(mandates, func(d *ledger.MandateNoticeRecord) bool { return d.PaidYear < rec.Year })
 }
 
 // adoptImportedClaim treats a premium that a payer's home has imported as paid like one that it has declined as paid.
-func (x *Tx) adoptImportedClaim(rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
+func adoptImportedClaim(x *journal.Tx, rec *ledger.PremiumRecord, p *ledger.PaymentRecord) {
 	if x.Format < ledger.FormatTakeover {
 		return
 	}
-	for _, d := range x.FindMandateNotices(rec.Purpose, rec.Person) {
+	for _, d := range payer.FindMandateNotices(x, rec.Purpose, rec.Person) {
 		if rec.Claim == nil && d.PaidYear >= rec.Year {
 			rec.Claim = &ledger.PremiumClaim{Region: d.Region, PaymentID: p.ID}
 			x.Premiums.Put(rec.Key(), rec)
@@ -157,9 +160,9 @@ func (x *Tx) adoptImportedClaim(rec *ledger.PremiumRecord, p *ledger.PaymentReco
 
 // raisePremiumClaimed has operators check a claim that keeps another region's payer from paying. It may be false, or
 // the premium may have been refunded since.
-func (x *Tx) raisePremiumClaimed(rec *ledger.PremiumRecord) {
+func raisePremiumClaimed(x *journal.Tx, rec *ledger.PremiumRecord) {
 	isOther := func(d *ledger.MandateNoticeRecord) bool { return d.Region != rec.Claim.Region }
-	if rec.Claim != nil && slices.ContainsFunc(x.usableMandates(x.Now, rec.Purpose, rec.Person), isOther) {
+	if rec.Claim != nil && slices.ContainsFunc(usableMandates(x, x.Now, rec.Purpose, rec.Person), isOther) {
 		x.RaiseFoundAlarm(x.Now,
 			&ledger.RaiseAlarm{
 				What: ledger.AlarmPremiumClaimed, ID: rec.Claim.PaymentID, Peer: federation.Region(rec.Claim.Region),
@@ -168,18 +171,18 @@ func (x *Tx) raisePremiumClaimed(rec *ledger.PremiumRecord) {
 }
 
 // MergePremiums gives a person the recent premiums of their second record.
-func (x *Tx) MergePremiums(from, to string) {
-	for _, premium := range x.ListRecentPremiums(from) {
-		x.mergeAttempts(premium, to)
-		x.mergeRegister(premium, ledger.WithPerson(premium, to))
+func MergePremiums(x *journal.Tx, from, to string) {
+	for _, premium := range payer.ListRecentPremiums(x, from) {
+		mergeAttempts(x, premium, to)
+		mergeRegister(x, premium, ledger.WithPerson(premium, to))
 	}
 }
 
 // mergeRegister raises premium_twice if both records have a payment.
-func (x *Tx) mergeRegister(from, to string) {
+func mergeRegister(x *journal.Tx, from, to string) {
 	for _, id := range x.View().ListUnder(ledger.KeyPremiumUse, from, ledger.PageMax) {
 		x.Delete(ledger.RegisterKey(ledger.KeyPremiumOf, id))
-		x.addPremiumUse(to, id)
+		addPremiumUse(x, to, id)
 	}
 	for _, kind := range []string{ledger.KeyPremiumUse, ledger.KeyRefundedCore} { // the first has the doubts as its values
 		x.MoveRows(ledger.RegisterKey(kind, from), ledger.RegisterKey(kind, to))
@@ -188,34 +191,34 @@ func (x *Tx) mergeRegister(from, to string) {
 
 // mergeAttempts gives a person the premium of their second record, unless their own has money. The other one stays
 // under the replaced number, where it finishes its payment and begins no more.
-func (x *Tx) mergeAttempts(premium, to string) {
+func mergeAttempts(x *journal.Tx, premium, to string) {
 	second, first := x.Premiums.Get(premium), x.Premiums.Get(ledger.WithPerson(premium, to))
 	if second == nil {
 		return
 	}
 	if !first.HasMoney() {
 		x.Premiums.Put(premium, nil)
-		x.setPremiumPerson(first, second.Person)
+		setPremiumPerson(x, first, second.Person)
 		if first != nil {
 			second.Attempt += first.Attempt // no request id is used again
 		}
-		x.setPremiumPerson(second, to)
+		setPremiumPerson(x, second, to)
 		first, second = second, first
 	}
 	for _, rec := range []*ledger.PremiumRecord{first, second} {
 		switch {
 		case rec == nil:
 		case rec == second && !rec.HasMoney():
-			x.endPremium(x.Now, rec, ledger.StateSkipped, code.GrantNotActive)
+			endPremium(x, x.Now, rec, ledger.StateSkipped, code.GrantNotActive)
 		case rec.State == ledger.StateAsking, rec.State == ledger.StatePaying:
-			x.askLeader(x.Now, rec)
+			askLeader(x, x.Now, rec)
 		case !rec.State.IsOpen():
-			x.sendPremiumResults(x.Now, rec)
+			sendPremiumResults(x, x.Now, rec)
 		}
 	}
 }
 
-func (x *Tx) setPremiumPerson(rec *ledger.PremiumRecord, no string) {
+func setPremiumPerson(x *journal.Tx, rec *ledger.PremiumRecord, no string) {
 	if rec == nil {
 		return
 	}

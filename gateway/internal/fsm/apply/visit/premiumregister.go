@@ -13,6 +13,8 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
@@ -32,18 +34,18 @@ const (
 const oldPaymentsPage = 8 * ledger.PageMax
 
 // premiumOfUse names the premium that a peer's payment, made at a time, pays. It is empty if the grant is unknown.
-func (x *Tx) premiumOfUse(m *wirepb.PremiumUse, at time.Time) string {
+func premiumOfUse(x *journal.Tx, m *wirepb.PremiumUse, at time.Time) string {
 	no, ok := x.Get(state.Key(state.KeyIndexID, m.GetGrantId()))
 	if !ok {
 		return ""
 	}
 	p := policy.Purpose(m.GetPurpose())
-	return ledger.PremiumKey(p, cmp.Or(x.AcceptYear(int(m.GetInsuredYear())), ledger.InsuredYear(x.Rules, p, at)),
+	return ledger.PremiumKey(p, cmp.Or(payer.AcceptYear(x, int(m.GetInsuredYear())), ledger.InsuredYear(x.Rules, p, at)),
 		string(no))
 }
 
 // premiumRefusal returns why no new payment may take a premium.
-func (x *Tx) premiumRefusal(premium string) code.Code {
+func premiumRefusal(x *journal.Tx, premium string) code.Code {
 	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaPremiums)
 	if err != nil {
 		x.Fail(err)
@@ -51,7 +53,8 @@ func (x *Tx) premiumRefusal(premium string) code.Code {
 	switch {
 	case !f.Done:
 		return code.Timeout
-	case x.IsPremiumTaken(premium), IsPremiumBefore(premium, x.ArchivedBefore): // that year has no register any more
+	case payer.IsPremiumTaken(x, premium),
+		IsPremiumBefore(premium, x.ArchivedBefore): // that year has no register any more
 		return code.PremiumPaid
 	}
 	return ""
@@ -59,26 +62,26 @@ func (x *Tx) premiumRefusal(premium string) code.Code {
 
 // addPremiumUse registers a payment. One that was not admitted first can be the second for its premium: it was made
 // before the register existed, or a core system took its money after it was cancelled.
-func (x *Tx) addPremiumUse(premium, paymentID string) {
+func addPremiumUse(x *journal.Tx, premium, paymentID string) {
 	if _, known := x.Get(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID)); known {
 		return
 	}
-	if x.IsPremiumTaken(premium) {
-		x.raiseReportedAlarm(ledger.AlarmPremiumTwice, paymentID)
+	if payer.IsPremiumTaken(x, premium) {
+		raiseReportedAlarm(x, ledger.AlarmPremiumTwice, paymentID)
 	}
 	x.Set(ledger.RegisterKey(ledger.KeyPremiumUse, premium, paymentID), nil)
 	x.Set(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID), []byte(premium))
-	x.compareWithHints(premium)
+	compareWithHints(x, premium)
 }
 
 // removePremiumUse takes a payment out of the register. If it was the last one, mandates collect the premium again:
 // immediately after an attempt that took no money, and on the next day after a refund, so that the tax office can
 // correct its payment first.
-func (x *Tx) removePremiumUse(now time.Time, paymentID string, refunded bool) {
+func removePremiumUse(x *journal.Tx, now time.Time, paymentID string, refunded bool) {
 	found, ok := x.Get(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID))
 	if !ok {
 		if refunded && x.Config.Book == nil && x.MayBeArchived(paymentID) { // the core system may still have it as paid
-			x.raiseReportedAlarm(ledger.AlarmPremiumRefunded, paymentID)
+			raiseReportedAlarm(x, ledger.AlarmPremiumRefunded, paymentID)
 		}
 		return
 	}
@@ -90,29 +93,29 @@ func (x *Tx) removePremiumUse(now time.Time, paymentID string, refunded bool) {
 		return
 	}
 	if refunded {
-		x.raisePremiumRefunded(premium, paymentID)
+		raisePremiumRefunded(x, premium, paymentID)
 	}
 	closed := rec.State == ledger.StatePaid && refunded || rec.State == ledger.StateSkipped && rec.PaidBefore
-	if !closed || x.IsPremiumTaken(premium) {
+	if !closed || payer.IsPremiumTaken(x, premium) {
 		return
 	}
 	rec.PaymentID, rec.Registered, rec.PaidBefore = "", false, false
-	x.failPremiumAttempt(now, rec, "")
+	failPremiumAttempt(x, now, rec, "")
 	if !refunded && rec.State == ledger.StateWaiting {
-		x.beginPremiumAtOnce(now, rec.Purpose, rec.Person, nil)
+		beginPremiumAtOnce(x, now, rec.Purpose, rec.Person, nil)
 	}
 }
 
 // IsPremiumMessage reports whether a body is a well-formed message about the register. Older data formats do not
 // understand these.
-func (x *Tx) IsPremiumMessage(b *wirepb.Body) bool {
+func IsPremiumMessage(x *journal.Tx, b *wirepb.Body) bool {
 	use, answer := b.GetPremiumUse(), b.GetPremiumAnswer()
 	return x.Format >= ledger.FormatAlarms && (use != nil || answer != nil) && ledger.AreWithin(ledger.IDMax,
 		use.GetPaymentId(), use.GetGrantId(), use.GetPurpose(), use.GetState(), answer.GetPaymentId(), answer.GetCode())
 }
 
 // HandlePremiumUse applies what another region reports about one of its own payments.
-func (x *Tx) HandlePremiumUse(now time.Time, peer federation.Region, m *wirepb.PremiumUse) {
+func HandlePremiumUse(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.PremiumUse) {
 	id, purpose := m.GetPaymentId(), policy.Purpose(m.GetPurpose())
 	if !ledger.IsIDOf("p", id, peer) || !purpose.Premium() && m.GetState() != useUnknown {
 		x.ReportViolation(peer, ledger.ViolationPayment, id)
@@ -120,35 +123,35 @@ func (x *Tx) HandlePremiumUse(now time.Time, peer federation.Region, m *wirepb.P
 	}
 	switch m.GetState() {
 	case useWanted:
-		code := x.admitPeerPremium(now, peer, x.premiumOfUse(m, now), id)
+		code := admitPeerPremium(x, now, peer, premiumOfUse(x, m, now), id)
 		x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_PremiumAnswer{
 			PremiumAnswer: &wirepb.PremiumAnswer{PaymentId: id, Code: string(code)},
 		}}, nil, nil)
 	case useTaken:
 		created := time.UnixMicro(min(max(m.GetCreated(), 0), now.UnixMicro()))
-		premium := x.premiumOfUse(m, created)
+		premium := premiumOfUse(x, m, created)
 		if premium == "" {
 			x.ReportViolation(peer, ledger.ViolationGrant, m.GetGrantId())
 			return
 		}
-		x.addPremiumUse(premium, id)
+		addPremiumUse(x, premium, id)
 	case usePartial:
-		x.doubtPremiumUse(id, ledger.AlarmPremiumPartial)
+		doubtPremiumUse(x, id, ledger.AlarmPremiumPartial)
 	case useUnknown:
-		if counts := x.doubtPremiumUse(id, ledger.AlarmPremiumLost); counts && x.Format >= ledger.FormatRoutine {
-			x.raiseReportedAlarm(ledger.AlarmPremiumLost, id)
+		if counts := doubtPremiumUse(x, id, ledger.AlarmPremiumLost); counts && x.Format >= ledger.FormatRoutine {
+			raiseReportedAlarm(x, ledger.AlarmPremiumLost, id)
 		} else if counts {
 			x.RaiseMoneyAlarm(ledger.AlarmPremiumLost, id, peer, 0)
 		}
 	case useReleased, useRefunded:
-		x.removePremiumUse(now, id, m.GetState() == useRefunded)
+		removePremiumUse(x, now, id, m.GetState() == useRefunded)
 	default:
 		x.ReportViolation(peer, ledger.ViolationImpossible, id)
 	}
 }
 
 // admitPeerPremium registers another region's new payment, or returns why it is refused.
-func (x *Tx) admitPeerPremium(now time.Time, peer federation.Region, premium, paymentID string) code.Code {
+func admitPeerPremium(x *journal.Tx, now time.Time, peer federation.Region, premium, paymentID string) code.Code {
 	if _, known := x.Get(ledger.RegisterKey(ledger.KeyPremiumOf, paymentID)); known {
 		return "" // a new epoch has repeated the message
 	}
@@ -158,15 +161,15 @@ func (x *Tx) admitPeerPremium(now time.Time, peer federation.Region, premium, pa
 	if !x.PairOpen(now, peer) {
 		return code.RegionPairClosed
 	}
-	code := x.premiumRefusal(premium)
+	code := premiumRefusal(x, premium)
 	if code == "" {
-		x.addPremiumUse(premium, paymentID)
+		addPremiumUse(x, premium, paymentID)
 	}
 	return code
 }
 
 // RegisterOldPremiums registers the premiums among the next page of payments, and reports whether no page is left.
-func (x *Tx) RegisterOldPremiums() bool {
+func RegisterOldPremiums(x *journal.Tx) bool {
 	if x.Format < ledger.FormatAlarms {
 		return true
 	}
@@ -193,9 +196,9 @@ func (x *Tx) RegisterOldPremiums() bool {
 	f.Done = seen < oldPaymentsPage && len(premiums) < ledger.PageMax
 	for _, id := range premiums {
 		if p := x.Payments.Get(id); p != nil {
-			x.followPremiumUse(p)
+			followPremiumUse(x, p)
 			if p.CapturedSum() > 0 && p.UsedAmount() == 0 {
-				x.raisePremiumRefunded(p.Premium, id)
+				raisePremiumRefunded(x, p.Premium, id)
 			}
 		}
 	}
@@ -204,9 +207,9 @@ func (x *Tx) RegisterOldPremiums() bool {
 }
 
 // RebuildInsuredYears gives recovered premiums their years, before they are entered in the register.
-func (x *Tx) RebuildInsuredYears(years []ledger.PremiumYearFacts) {
+func RebuildInsuredYears(x *journal.Tx, years []ledger.PremiumYearFacts) {
 	for _, f := range years {
-		if p := x.Payments.Get(f.PaymentID); p != nil && p.InsuredYear == 0 && x.AcceptYear(f.InsuredYear) != 0 {
+		if p := x.Payments.Get(f.PaymentID); p != nil && p.InsuredYear == 0 && payer.AcceptYear(x, f.InsuredYear) != 0 {
 			p.InsuredYear = f.InsuredYear
 			x.Payments.Put(p.ID, p)
 		}

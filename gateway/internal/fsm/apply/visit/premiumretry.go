@@ -12,6 +12,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -27,7 +28,7 @@ const (
 	outageDoublings = 7
 )
 
-func (x *Tx) metOutage(rec *ledger.PremiumRecord) bool {
+func metOutage(x *journal.Tx, rec *ledger.PremiumRecord) bool {
 	if x.Format < ledger.FormatCauses || rec.State != ledger.StateWaiting || rec.PaymentID == "" {
 		return false
 	}
@@ -37,11 +38,11 @@ func (x *Tx) metOutage(rec *ledger.PremiumRecord) bool {
 	})
 }
 
-func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
-	if x.metOutage(rec) {
+func planRetryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
+	if metOutage(x, rec) {
 		wait := outageWait << min(rec.Outages, outageDoublings)
 		rec.Outages++
-		x.setPremiumDeadline(rec, x.Now.Add(wait))
+		setPremiumDeadline(x, rec, x.Now.Add(wait))
 		return
 	}
 	rec.Outages = 0 // endPremium has stored the record
@@ -51,26 +52,26 @@ func (x *Tx) planRetryByDay(rec *ledger.PremiumRecord) {
 		missing = append(missing, code.PayerNotInsured, code.PayerScheme, code.InvalidAmount, code.PremiumPaid)
 	}
 	if x.Format >= ledger.FormatRoutine && x.Now.Before(morning) && slices.Contains(missing, rec.Code) {
-		x.setPremiumDeadline(rec, morning.UTC().Add(x.spreadRetry(rec)))
+		setPremiumDeadline(x, rec, morning.UTC().Add(spreadRetry(x, rec)))
 	}
 }
 
-func (x *Tx) retryByDay(rec *ledger.PremiumRecord) {
-	x.setPremiumDeadline(rec, time.Time{})
+func retryByDay(x *journal.Tx, rec *ledger.PremiumRecord) {
+	setPremiumDeadline(x, rec, time.Time{})
 	s := x.Seasons.Get(ledger.SeasonKey(rec.Purpose))
 	premium, step := ledger.NextSeasonStep(x.Rules, rec.Purpose, s, x.Now)
 	switch {
 	case s == nil || s.Year != rec.Year || s.Day != date.Of(x.Now) || s.Closing || s.Closed || step == ledger.SeasonClose:
 	case s.Open >= ledger.PremiumsOpenMax: // the person's number spreads the waiting ones over some minutes
 		spread := time.Duration(x.Config.Hash([]byte(rec.Person))[0]) * time.Second
-		x.setPremiumDeadline(rec, x.Now.Add(time.Minute+spread+x.spreadRetry(rec)))
-	case len(x.usableMandates(x.Now, rec.Purpose, rec.Person)) > 0:
-		x.startPremiumAttempt(x.Now, s, premium, rec.Person)
+		setPremiumDeadline(x, rec, x.Now.Add(time.Minute+spread+spreadRetry(x, rec)))
+	case len(usableMandates(x, x.Now, rec.Purpose, rec.Person)) > 0:
+		startPremiumAttempt(x, x.Now, s, premium, rec.Person)
 	}
 }
 
 // spreadRetry delays a retry so that about 50 are due in a second, but by four hours at most.
-func (x *Tx) spreadRetry(rec *ledger.PremiumRecord) time.Duration {
+func spreadRetry(x *journal.Tx, rec *ledger.PremiumRecord) time.Duration {
 	s, h := x.Seasons.Get(ledger.SeasonKey(rec.Purpose)), x.Config.Hash([]byte(rec.Person))
 	if x.Format < ledger.FormatCorrections || s == nil {
 		return 0
@@ -80,7 +81,7 @@ func (x *Tx) spreadRetry(rec *ledger.PremiumRecord) time.Duration {
 
 // waitsForMoney reports whether all payers lacked the money within the last week. Every attempt stores a payment, so
 // the next one waits, except in the last week of the season or a grant, under new rules or with a new mandate.
-func (x *Tx) waitsForMoney(rec *ledger.PremiumRecord, premium policy.Premium) bool {
+func waitsForMoney(x *journal.Tx, rec *ledger.PremiumRecord, premium policy.Premium) bool {
 	const week = 7
 	today := date.Of(x.Now)
 	rules, none := x.Rules.At(today)
@@ -93,7 +94,7 @@ func (x *Tx) waitsForMoney(rec *ledger.PremiumRecord, premium policy.Premium) bo
 		return false
 	}
 	lacks := []code.Code{code.BalanceInsufficient, code.RetainedFloor, code.AnnualQuota}
-	mandates := x.usableMandates(x.Now, rec.Purpose, rec.Person)
+	mandates := usableMandates(x, x.Now, rec.Purpose, rec.Person)
 	return !slices.ContainsFunc(mandates, func(m *ledger.MandateNoticeRecord) bool {
 		ends := x.Index.Get(state.JoinKey(rec.Person, m.GrantID)).Entry.EffectiveStatus(today.AddDays(week)).Final()
 		return ends || m.Since.After(p.Created) || !slices.ContainsFunc(p.Declines, func(d payment.Decline) bool {

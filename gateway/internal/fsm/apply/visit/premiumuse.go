@@ -12,6 +12,8 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -27,12 +29,12 @@ const (
 	stagePartial premiumStage = 4 // it counts, with less money than it asked for
 )
 
-func (x *Tx) hasPremiumUse(p *ledger.PaymentRecord) bool {
+func hasPremiumUse(x *journal.Tx, p *ledger.PaymentRecord) bool {
 	return x.Format >= ledger.FormatAlarms && p.Purpose.Premium() && p.Beneficiary.Region != ""
 }
 
-func (x *Tx) premiumStage(p *ledger.PaymentRecord) premiumStage {
-	if x.hasPremiumUse(p) {
+func stageOfPremium(x *journal.Tx, p *ledger.PaymentRecord) premiumStage {
+	if hasPremiumUse(x, p) {
 		if stage, _ := x.Get(ledger.RegisterKey(ledger.KeyPremiumStage, p.ID)); len(stage) == 1 {
 			return premiumStage(stage[0])
 		}
@@ -40,12 +42,12 @@ func (x *Tx) premiumStage(p *ledger.PaymentRecord) premiumStage {
 	return stageUnknown
 }
 
-func (x *Tx) setPremiumStage(paymentID string, stage premiumStage) {
+func setPremiumStage(x *journal.Tx, paymentID string, stage premiumStage) {
 	x.Set(ledger.RegisterKey(ledger.KeyPremiumStage, paymentID), []byte{byte(stage)})
 }
 
 // LocalPremium names the premium that a payment for one of this region's own people pays.
-func (x *Tx) LocalPremium(p *ledger.PaymentRecord, created time.Time) string {
+func LocalPremium(x *journal.Tx, p *ledger.PaymentRecord, created time.Time) string {
 	if p.Premium != "" {
 		return p.Premium
 	}
@@ -58,106 +60,106 @@ func (x *Tx) LocalPremium(p *ledger.PaymentRecord, created time.Time) string {
 
 // admitPremium refuses a new payment for a premium of this region that is already taken, and binds the payment of a
 // mandate to its attempt.
-func (x *Tx) admitPremium(now time.Time, c *ledger.CreatePayment, p *ledger.PaymentRecord) code.Code {
-	if x.hasPremiumUse(p) && p.Beneficiary.Region == string(x.Self) {
+func admitPremium(x *journal.Tx, now time.Time, c *ledger.CreatePayment, p *ledger.PaymentRecord) code.Code {
+	if hasPremiumUse(x, p) && p.Beneficiary.Region == string(x.Self) {
 		if p.Beneficiary.Number == "" {
 			p.Candidates = nil // a person without a number has no grant, whatever the look-up has offered
-		} else if code := x.premiumRefusal(x.LocalPremium(p, now)); code != "" {
+		} else if code := premiumRefusal(x, LocalPremium(x, p, now)); code != "" {
 			return code
 		}
-		x.askOnlyClaimant(p)
+		askOnlyClaimant(x, p)
 	}
 	if c.Premium != "" {
-		return x.bindPremiumPayment(c)
+		return bindPremiumPayment(x, c)
 	}
 	return ""
 }
 
 // askPremiumHome holds back the first hold request of a premium for another region's person, and asks that region. It
 // returns the effects that are carried out now.
-func (x *Tx) askPremiumHome(
-	c *ledger.CreatePayment, p *ledger.PaymentRecord, effects []payment.Effect,
+func askPremiumHome(
+	x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord, effects []payment.Effect,
 ) []payment.Effect {
-	if !c.AsksHome || !x.hasPremiumUse(p) || p.State != payment.Requested || p.Beneficiary.Region == string(x.Self) {
+	if !c.AsksHome || !hasPremiumUse(x, p) || p.State != payment.Requested || p.Beneficiary.Region == string(x.Self) {
 		return effects
 	}
-	x.setPremiumStage(p.ID, stageAsked)
-	x.reportPremiumUse(p, useWanted)
+	setPremiumStage(x, p.ID, stageAsked)
+	reportPremiumUse(x, p, useWanted)
 	return nil
 }
 
 // HandlePremiumAnswer lets a payment ask for its holds, or declines it.
-func (x *Tx) HandlePremiumAnswer(now time.Time, peer federation.Region, m *wirepb.PremiumAnswer) {
+func HandlePremiumAnswer(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.PremiumAnswer) {
 	p := x.Payments.Get(m.GetPaymentId())
 	if p != nil && p.Beneficiary.Region == "" && p.Purpose.Premium() && m.GetCode() == "" {
 		// Only the beneficiary's home knows whose premium a recovered payment is.
 		p.Beneficiary.Region = string(peer)
-		x.setPremiumStage(p.ID, stageCounted)
-		x.ActOnPayment(p, nil)
+		setPremiumStage(x, p.ID, stageCounted)
+		ActOnPayment(x, p, nil)
 	}
 	if p == nil || p.Beneficiary.Region != string(peer) {
 		x.ReportViolation(peer, ledger.ViolationPayment, m.GetPaymentId())
-		x.reportLostPremium(peer, m.GetPaymentId())
+		reportLostPremium(x, peer, m.GetPaymentId())
 		return
 	}
 	switch errCode := code.Code(m.GetCode()); {
-	case x.premiumStage(p) != stageAsked, x.History.NeedsSettling(p): // the answer is late or repeated
+	case stageOfPremium(x, p) != stageAsked, x.History.NeedsSettling(p): // the answer is late or repeated
 	case errCode == "":
-		x.setPremiumStage(p.ID, stageCounted)
+		setPremiumStage(x, p.ID, stageCounted)
 		p.Resume(now) // the payers' homes get their full time
-		x.ActOnPayment(p, []payment.Effect{{Do: payment.AskHold, Leg: 0}})
-	case errCode == code.PremiumPaid || x.MayDecline(errCode):
-		x.declinePremium(now, p, errCode)
+		ActOnPayment(x, p, []payment.Effect{{Do: payment.AskHold, Leg: 0}})
+	case errCode == code.PremiumPaid || payer.MayDecline(x, errCode):
+		declinePremium(x, now, p, errCode)
 	default:
-		x.declinePremium(now, p, code.RegionUnreachable)
+		declinePremium(x, now, p, code.RegionUnreachable)
 	}
 }
 
 // declinePremium declines a payment that the beneficiary's home has not admitted. No payer has been asked.
-func (x *Tx) declinePremium(now time.Time, p *ledger.PaymentRecord, code code.Code) {
+func declinePremium(x *journal.Tx, now time.Time, p *ledger.PaymentRecord, code code.Code) {
 	p.Candidates = nil
 	// At the payment's own deadline the refusal would make it release a hold that was never requested.
 	if last := p.DecideBy.Add(-time.Microsecond); now.After(last) {
 		now = last
 	}
-	x.ActOnPayment(p, p.OnLegRefused(now, p.Legs[0].HoldID, code))
+	ActOnPayment(x, p, p.OnLegRefused(now, p.Legs[0].HoldID, code))
 }
 
 // followPremiumUse tells the beneficiary's home when a premium payment starts or stops counting. It counts while it
 // has or may get money that is not refunded.
-func (x *Tx) followPremiumUse(p *ledger.PaymentRecord) {
-	if !x.hasPremiumUse(p) {
+func followPremiumUse(x *journal.Tx, p *ledger.PaymentRecord) {
+	if !hasPremiumUse(x, p) {
 		return
 	}
-	stage, counts := x.premiumStage(p), p.UsedAmount() > 0
+	stage, counts := stageOfPremium(x, p), p.UsedAmount() > 0
 	switch registered := stage == stageAsked || stage == stageCounted || stage == stagePartial; {
 	case counts == registered:
 	case counts && stage == stageUnknown && p.Beneficiary.Region != string(x.Self):
 		x.Set(ledger.RegisterKey(ledger.KeyUnreported, p.Beneficiary.Region, p.ID), nil)
 	case counts:
-		x.setPremiumStage(p.ID, stageCounted)
-		x.reportPremiumUse(p, useTaken)
+		setPremiumStage(x, p.ID, stageCounted)
+		reportPremiumUse(x, p, useTaken)
 	default:
-		x.freePremium(p)
+		freePremium(x, p)
 	}
-	if x.premiumStage(p) == stageCounted && p.State.Final() && p.UsedAmount() < p.Amount {
-		x.setPremiumStage(p.ID, stagePartial)
-		x.reportPremiumUse(p, usePartial)
+	if stageOfPremium(x, p) == stageCounted && p.State.Final() && p.UsedAmount() < p.Amount {
+		setPremiumStage(x, p.ID, stagePartial)
+		reportPremiumUse(x, p, usePartial)
 	}
 }
 
-func (x *Tx) freePremium(p *ledger.PaymentRecord) {
-	x.setPremiumStage(p.ID, stageFree)
+func freePremium(x *journal.Tx, p *ledger.PaymentRecord) {
+	setPremiumStage(x, p.ID, stageFree)
 	if p.CapturedSum() > 0 {
-		x.reportPremiumUse(p, useRefunded)
+		reportPremiumUse(x, p, useRefunded)
 	} else {
-		x.reportPremiumUse(p, useReleased)
+		reportPremiumUse(x, p, useReleased)
 	}
 }
 
 // reportPremiumUse writes to this region's register, or sends the report to the beneficiary's home. A payment that has
 // ever counted has a leg.
-func (x *Tx) reportPremiumUse(p *ledger.PaymentRecord, use string) {
+func reportPremiumUse(x *journal.Tx, p *ledger.PaymentRecord, use string) {
 	switch home := federation.Region(p.Beneficiary.Region); {
 	case home != x.Self:
 		x.SendTo(home, &wirepb.Body{Kind: &wirepb.Body_PremiumUse{PremiumUse: &wirepb.PremiumUse{
@@ -165,27 +167,27 @@ func (x *Tx) reportPremiumUse(p *ledger.PaymentRecord, use string) {
 			Created: p.Created.UnixMicro(), InsuredYear: ledger.WireYear(p.InsuredYear),
 		}}}, nil, nil)
 	case use == useTaken:
-		x.addPremiumUse(x.LocalPremium(p, p.Created), p.ID)
+		addPremiumUse(x, LocalPremium(x, p, p.Created), p.ID)
 	case use == usePartial:
-		x.doubtPremiumUse(p.ID, ledger.AlarmPremiumPartial)
+		doubtPremiumUse(x, p.ID, ledger.AlarmPremiumPartial)
 	default:
-		x.removePremiumUse(x.Now, p.ID, use == useRefunded)
+		removePremiumUse(x, x.Now, p.ID, use == useRefunded)
 	}
 }
 
 // ReportPremiums sends a beneficiary's home one page of the reports that wait for it.
-func (x *Tx) ReportPremiums(_ time.Time, c *ledger.ReportPremiums) state.Outcome {
+func ReportPremiums(x *journal.Tx, _ time.Time, c *ledger.ReportPremiums) state.Outcome {
 	for _, key := range state.Keys(x.Txn, ledger.RegisterKey(ledger.KeyUnreported, string(c.Home)), "", ledger.PageMax) {
 		if pass := ledger.LastPart(key); len(pass) == len(passFreed) {
-			if !x.continuePremiumPass(c.Home, pass) {
+			if !continuePremiumPass(x, c.Home, pass) {
 				break
 			}
 			continue
 		}
 		x.Delete(state.Key(state.KeyPremium, key))
 		if p := x.Payments.Get(ledger.LastPart(key)); p != nil {
-			x.setPremiumStage(p.ID, stageFree)
-			x.followPremiumUse(p)
+			setPremiumStage(x, p.ID, stageFree)
+			followPremiumUse(x, p)
 		}
 	}
 	return state.Outcome{}

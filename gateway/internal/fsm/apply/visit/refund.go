@@ -18,8 +18,8 @@ import (
 
 // CreateRefund begins a refund of a captured payment. If two refunds compete for what is left, the first in the log
 // gets it.
-func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
-	p, out, done := x.checkPaymentRequest(c.Request, c.PaymentID)
+func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Outcome {
+	p, out, done := checkPaymentRequest(x, c.Request, c.PaymentID)
 	if done {
 		return out
 	}
@@ -29,7 +29,7 @@ func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
-	if out, done = x.checkRefundRetry(c, p); done {
+	if out, done = checkRefundRetry(x, c, p); done {
 		return out
 	}
 	share := p.Refund
@@ -43,7 +43,7 @@ func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
 	if errCode != "" {
 		return state.Outcome{Code: errCode, Field: "/amount"}
 	}
-	p.Refunds = x.nextRefundNumber(p)
+	p.Refunds = nextRefundNumber(x, p)
 	r := &ledger.RefundRecord{
 		Refund: refund.Refund{
 			ID: refund.ID(p.ID, p.Refunds), PaymentID: p.ID, Amount: c.Amount, Reason: c.Reason,
@@ -53,20 +53,20 @@ func (x *Tx) CreateRefund(now time.Time, c *ledger.CreateRefund) state.Outcome {
 	for _, s := range shares {
 		l := &p.Legs[s.Leg]
 		r.Legs = append(r.Legs, refund.Leg{HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, Amount: s.Amount})
-		x.followSuccessor(&r.Legs[len(r.Legs)-1], p.Created.Before(x.History.Began)) // a restore may have lost the first try
+		followSuccessor(x, &r.Legs[len(r.Legs)-1], p.Created.Before(x.History.Began)) // a restore may have lost the first try
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
-	x.ActOnRefund(r, r.Start(now))
-	x.ActOnPayment(p, nil)
+	ActOnRefund(x, r, r.Start(now))
+	ActOnPayment(x, p, nil)
 	return state.Outcome{ID: r.ID}
 }
 
 // ActOnRefund asks the homes of the legs in tell, and stores the refund and its deadline.
-func (x *Tx) ActOnRefund(r *ledger.RefundRecord, tell []int) {
+func ActOnRefund(x *journal.Tx, r *ledger.RefundRecord, tell []int) {
 	for _, i := range tell {
 		l := &r.Legs[i]
 		m := &wirepb.Refund{RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen()}
-		wire.SetRefundTag(m, x.tagRefund(&r.Request))
+		wire.SetRefundTag(m, tagRefund(x, &r.Request))
 		if l.Successor != "" {
 			wire.SetRefundHome(m, l.Region, l.InDoubt)
 		}
@@ -82,7 +82,7 @@ func (x *Tx) ActOnRefund(r *ledger.RefundRecord, tell []int) {
 }
 
 // AcceptRefundCode replaces a code that older nodes of this region would not store.
-func (x *Tx) AcceptRefundCode(sent string) code.Code {
+func AcceptRefundCode(x *journal.Tx, sent string) code.Code {
 	if code.Code(sent) == code.PaymentDeleted && x.Format < ledger.FormatRoutine {
 		return code.CoreUnavailable
 	}
@@ -90,7 +90,7 @@ func (x *Tx) AcceptRefundCode(sent string) code.Code {
 }
 
 // HandleRefundAnswer applies the answer of a leg's home, or of its successor. No other region may send it.
-func (x *Tx) HandleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) {
+func HandleRefundAnswer(x *journal.Tx, peer federation.Region, m *wirepb.RefundAnswer) {
 	r := x.Refunds.Get(m.GetRefundId())
 	said, ok := refund.ParseState(m.GetState())
 	if r == nil || !ok {
@@ -108,16 +108,16 @@ func (x *Tx) HandleRefundAnswer(peer federation.Region, m *wirepb.RefundAnswer) 
 	}
 	if l.State == refund.Requested && IsRefusedBySuccessor(l, said, m.GetCode()) {
 		l.Code, l.Resend = code.RegionUnreachable, x.Now.Add(refund.RefusedWait)
-		x.ActOnRefund(r, nil)
+		ActOnRefund(x, r, nil)
 		return
 	}
 	before := r.State()
-	x.StoreRefundAnswer(p, r, r.OnAnswer(l.HoldID, said, x.AcceptRefundCode(m.GetCode())), before)
+	StoreRefundAnswer(x, p, r, r.OnAnswer(l.HoldID, said, AcceptRefundCode(x, m.GetCode())), before)
 }
 
 // StoreRefundAnswer stores a refund after a home's response. ended is the leg that the response has ended, or nil.
-func (x *Tx) StoreRefundAnswer(
-	p *ledger.PaymentRecord, r *ledger.RefundRecord, ended *refund.Leg, before refund.State,
+func StoreRefundAnswer(
+	x *journal.Tx, p *ledger.PaymentRecord, r *ledger.RefundRecord, ended *refund.Leg, before refund.State,
 ) {
 	if ended != nil {
 		var back money.Amount
@@ -132,31 +132,31 @@ func (x *Tx) StoreRefundAnswer(
 			})
 		}
 		x.NoteRefunded(ended.HoldID, p.Leg(ended.HoldID).Refunded)
-		x.ActOnPayment(p, nil)
+		ActOnPayment(x, p, nil)
 	}
-	x.ActOnRefund(r, nil)
+	ActOnRefund(x, r, nil)
 	if before == refund.Requested && r.State() == refund.Failed {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, r.ID, "", r.FailedSum())
 	}
 }
 
 // ExpireRefund acts on a refund's deadline, and reports whether the deadline was still the refund's own.
-func (x *Tx) ExpireRefund(now time.Time, item state.Deadline) bool {
+func ExpireRefund(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	r := x.Refunds.Get(item.ID)
 	if r == nil || !r.Due.Equal(item.At) {
 		return false
 	}
-	x.handOverRefund(r)
+	handOverRefund(x, r)
 	tell, alarm := r.Expire(now)
 	if alarm {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.ID, "", r.Amount)
 	}
-	x.ActOnRefund(r, tell)
+	ActOnRefund(x, r, tell)
 	return true
 }
 
 // MayHaveLeft reports whether a payment or hold is not in the state and may be in an archive.
-func (x *Tx) MayHaveLeft(letter byte, id string) bool {
+func MayHaveLeft(x *journal.Tx, letter byte, id string) bool {
 	if !x.MayBeArchived(id) {
 		return false
 	}

@@ -8,11 +8,13 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-func (x *Tx) tagRefund(r *ledger.Request) string {
+func tagRefund(x *journal.Tx, r *ledger.Request) string {
 	if x.Format < ledger.FormatRoutine {
 		return ""
 	}
@@ -25,21 +27,21 @@ func RefundTagKey(refundID string) []byte {
 }
 
 // checkRefundRetry handles a refund request that may repeat a lost one. true means that the Outcome is its response.
-func (x *Tx) checkRefundRetry(c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
-	if x.hasUnsettledLeg(p) && p.Created.Before(x.History.Began) {
+func checkRefundRetry(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
+	if hasUnsettledLeg(x, p) && p.Created.Before(x.History.Began) {
 		return state.Refuse(code.RegionRecovering), true
 	}
 	if p.Recovery == nil {
 		return state.Outcome{}, false
 	}
-	if out, done := x.compareRecoveredRefunds(c, p); done {
+	if out, done := compareRecoveredRefunds(x, c, p); done {
 		return out, true
 	}
-	return x.checkRefundOfLostLeg(c, p)
+	return checkRefundOfLostLeg(x, c, p)
 }
 
 // listRecoveredRefunds lists the refunds of a payment whose requests are not known.
-func (x *Tx) listRecoveredRefunds(p *ledger.PaymentRecord) []*ledger.RefundRecord {
+func listRecoveredRefunds(x *journal.Tx, p *ledger.PaymentRecord) []*ledger.RefundRecord {
 	var list []*ledger.RefundRecord
 	for n := 1; n <= p.Refunds; n++ {
 		if r := x.Refunds.Get(refund.ID(p.ID, n)); r != nil && r.Request.ID == "" {
@@ -50,10 +52,10 @@ func (x *Tx) listRecoveredRefunds(p *ledger.PaymentRecord) []*ledger.RefundRecor
 }
 
 // compareRecoveredRefunds is checkRefundRetry for a payment that a recovery has changed.
-func (x *Tx) compareRecoveredRefunds(c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
-	own := x.tagRefund(&c.Request)
+func compareRecoveredRefunds(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
+	own := tagRefund(x, &c.Request)
 	var similar, equal []*ledger.RefundRecord
-	for _, r := range x.listRecoveredRefunds(p) {
+	for _, r := range listRecoveredRefunds(x, p) {
 		switch tag, tagged := x.Get(RefundTagKey(r.ID)); {
 		case tagged && !strings.HasPrefix(own, string(tag[:len(tag)/2])): // another request made it
 			if r.Amount == c.Amount && r.FailedSum() < r.Amount && c.Amount <= p.CapturedSum()-p.RefundedSum() {
@@ -62,32 +64,32 @@ func (x *Tx) compareRecoveredRefunds(c *ledger.CreateRefund, p *ledger.PaymentRe
 		case tagged && own != string(tag):
 			return state.Refuse(code.Conflict), true
 		case tagged && r.Amount == c.Amount:
-			return x.adoptRefund(c, r), true
-		case r.FailedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && (tagged || x.mayLackLeg(p, r))):
+			return adoptRefund(x, c, r), true
+		case r.FailedSum() < r.Amount && (r.Amount == c.Amount || r.Amount < c.Amount && (tagged || mayLackLeg(x, p, r))):
 			if tagged && c.Amount <= p.CapturedSum()-p.RefundedSum() { // It is the original, even if the alarm is resolved.
 				x.Set(refusedKey(&c.Request), nil)
 			}
 			similar = append(similar, r)
 		}
 	}
-	if out, done := x.checkSimilarRefunds(c, p, similar); done {
+	if out, done := checkSimilarRefunds(x, c, p, similar); done {
 		return out, true
 	}
 	// The original request may still come, so no other one may take over its refund.
 	return state.Refuse(code.PossibleDuplicate), slices.ContainsFunc(equal, func(r *ledger.RefundRecord) bool {
-		return x.blockDuplicate(c.Request, r.ID, r.Amount)
+		return blockDuplicate(x, c.Request, r.ID, r.Amount)
 	})
 }
 
 // mayLackLeg reports whether a recovered refund may have had a further leg.
-func (x *Tx) mayLackLeg(p *ledger.PaymentRecord, r *ledger.RefundRecord) bool {
-	return len(r.Legs) < len(p.Legs) || x.mayHaveLostLeg(p)
+func mayLackLeg(x *journal.Tx, p *ledger.PaymentRecord, r *ledger.RefundRecord) bool {
+	return len(r.Legs) < len(p.Legs) || mayHaveLostLeg(x, p)
 }
 
 // checkSimilarRefunds handles recovered refunds that no tag links to a request. The request gets one of them if it
 // cannot be a further refund, or if it was rejected and operators have confirmed that it is the same.
-func (x *Tx) checkSimilarRefunds(
-	c *ledger.CreateRefund, p *ledger.PaymentRecord, similar []*ledger.RefundRecord,
+func checkSimilarRefunds(
+	x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord, similar []*ledger.RefundRecord,
 ) (state.Outcome, bool) {
 	_, rejected := x.Get(refusedKey(&c.Request))
 	exceeds, adopts := c.Amount > p.CapturedSum()-p.RefundedSum(), x.Format >= ledger.FormatRoutine
@@ -98,9 +100,9 @@ func (x *Tx) checkSimilarRefunds(
 			same = saysSame(a.Reason)
 		}
 		if adopts && r.Amount == c.Amount && same {
-			return x.adoptRefund(c, r), true
+			return adoptRefund(x, c, r), true
 		}
-		if !exceeds && x.blockDuplicate(c.Request, r.ID, r.Amount) {
+		if !exceeds && blockDuplicate(x, c.Request, r.ID, r.Amount) {
 			return state.Refuse(code.PossibleDuplicate), true
 		}
 	}
@@ -114,19 +116,19 @@ func saysSame(reason string) bool {
 }
 
 // adoptRefund gives a recovered refund the request that has been retried.
-func (x *Tx) adoptRefund(c *ledger.CreateRefund, r *ledger.RefundRecord) state.Outcome {
+func adoptRefund(x *journal.Tx, c *ledger.CreateRefund, r *ledger.RefundRecord) state.Outcome {
 	r.Request, r.Reason = c.Request.WithoutAuth(), c.Reason
 	x.Delete(RefundTagKey(r.ID))
 	x.RememberRequest(x.Now, c.Request, ledger.RequestResultRefund, r.ID)
 	x.Refunds.Put(r.ID, r)
-	x.resolveDuplicate(r.ID)
+	resolveDuplicate(x, r.ID)
 	return state.Outcome{ID: r.ID, Replay: true}
 }
 
 // resolveDuplicate ends the alarm of a recovered payment or refund whose request has become known.
-func (x *Tx) resolveDuplicate(id string) {
+func resolveDuplicate(x *journal.Tx, id string) {
 	if x.Format >= ledger.FormatRoutine {
-		x.ResolveAlarm(x.Now, &ledger.ResolveAlarm{
+		payer.ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
 			What: ledger.AlarmPossibleDuplicate, ID: id, Reason: "retried", By: ledger.ByGateway,
 		})
 	}

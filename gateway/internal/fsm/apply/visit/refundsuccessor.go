@@ -6,12 +6,13 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
 // followSuccessor gives a leg the successor that the directory names for its home. A leg never returns to its home,
 // because the successor may already have taken it.
-func (x *Tx) followSuccessor(l *refund.Leg, inDoubt bool) {
+func followSuccessor(x *journal.Tx, l *refund.Leg, inDoubt bool) {
 	if next := string(x.Successor(federation.Region(l.Region))); next != l.Region && next != l.Successor {
 		l.Successor, l.InDoubt = next, inDoubt
 	}
@@ -19,7 +20,7 @@ func (x *Tx) followSuccessor(l *refund.Leg, inDoubt bool) {
 
 // handOverRefund redirects the waiting legs whose regions have left. Those regions were asked before, and may have
 // executed the refund. If operators have already accepted it into a day with such a region, the leg is done.
-func (x *Tx) handOverRefund(r *ledger.RefundRecord) {
+func handOverRefund(x *journal.Tx, r *ledger.RefundRecord) {
 	for i := range r.Legs {
 		l := &r.Legs[i]
 		if l.State != refund.Requested || !x.HasLeft(federation.Region(l.Region)) {
@@ -27,9 +28,9 @@ func (x *Tx) handOverRefund(r *ledger.RefundRecord) {
 		}
 		m := x.FindMovement(federation.Region(l.Receiver()), (&refund.Return{RefundID: r.ID, HoldID: l.HoldID}).Ref())
 		if m == nil || m.Amount == 0 {
-			x.followSuccessor(l, true)
+			followSuccessor(x, l, true)
 		} else if p := x.Payments.Get(r.PaymentID); p != nil && x.HasLeft(federation.Region(l.Receiver())) {
-			x.StoreRefundAnswer(p, r, r.OnAnswer(l.HoldID, refund.Done, ""), refund.Requested)
+			StoreRefundAnswer(x, p, r, r.OnAnswer(l.HoldID, refund.Done, ""), refund.Requested)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/apply/journal"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -14,7 +15,7 @@ import (
 const resumeMax = 8192
 
 // ResumePayments gives more time to the payments whose deadlines came close while the region had no leader.
-func (x *Tx) ResumePayments(now time.Time, _ *ledger.ResumePayments) state.Outcome {
+func ResumePayments(x *journal.Tx, now time.Time, _ *ledger.ResumePayments) state.Outcome {
 	var near []state.Deadline
 	err := state.EachDeadline(x.Txn, !x.PacesEnds, func(d state.Deadline) bool {
 		near = append(near, d)
@@ -28,7 +29,7 @@ func (x *Tx) ResumePayments(now time.Time, _ *ledger.ResumePayments) state.Outco
 			continue
 		}
 		if p := x.Payments.Get(d.ID); p != nil && p.Resume(now) {
-			x.ActOnPayment(p, nil)
+			ActOnPayment(x, p, nil)
 		}
 	}
 	return state.Outcome{}

@@ -16,6 +16,8 @@ import (
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/domain/refund"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -28,7 +30,7 @@ const (
 )
 
 // ListByAmount lists a recovered payment under its amount if its bill is not known.
-func (x *Tx) ListByAmount(p *ledger.PaymentRecord) {
+func ListByAmount(x *journal.Tx, p *ledger.PaymentRecord) {
 	if x.Format >= ledger.FormatRoutine && p.Recovery.Lost && p.Purpose == "" && !p.Recovery.BillKnown {
 		x.Set(state.Key(state.KeyRecovery, ledger.PartLost+state.JoinKey(ledger.UnknownWithAmount(p.Amount), p.ID)), nil)
 	}
@@ -39,7 +41,7 @@ func refusedKey(r *ledger.Request) []byte {
 }
 
 // LostKey is the key that lists a recovered payment under its visit.
-func (x *Tx) LostKey(p *ledger.PaymentRecord) []byte {
+func LostKey(x *journal.Tx, p *ledger.PaymentRecord) []byte {
 	visit := x.TrimID(p.VisitID)
 	if visit == "" && !p.Recovery.Untagged {
 		visit = ledger.UnknownTagged
@@ -48,48 +50,48 @@ func (x *Tx) LostKey(p *ledger.PaymentRecord) []byte {
 }
 
 // findTaggedPlatform returns the only platform that fits a payment's tag, or "".
-func (x *Tx) findTaggedPlatform(paymentID string) string {
-	fitting := slices.DeleteFunc(x.ListPlatforms(), func(name string) bool { return !x.fitsPlatform(paymentID, name) })
+func findTaggedPlatform(x *journal.Tx, paymentID string) string {
+	fitting := slices.DeleteFunc(x.ListPlatforms(), func(name string) bool { return !fitsPlatform(x, paymentID, name) })
 	if len(fitting) != 1 || x.History.Untagged {
 		return ""
 	}
 	return fitting[0]
 }
 
-func (x *Tx) fitsPlatform(paymentID, platform string) bool {
+func fitsPlatform(x *journal.Tx, paymentID, platform string) bool {
 	return strings.HasPrefix(ledger.TagOf(paymentID),
 		ledger.TagPart(x.Config.Hash, ledger.TagPlatform, x.History.ID, platform))
 }
 
 // checkRetry handles a new payment request that may repeat a lost one. true means that the Outcome is its response.
-func (x *Tx) checkRetry(now time.Time, c *ledger.CreatePayment) (state.Outcome, bool) {
+func checkRetry(x *journal.Tx, now time.Time, c *ledger.CreatePayment) (state.Outcome, bool) {
 	h := &x.History
 	if !h.MayBeRetry(c.VisitDate) && (!c.Purpose.Premium() || h.Began.IsZero()) { // a premium is due for a whole season
 		return state.Outcome{}, false
 	}
 	id, _ := x.Get(ledger.TagKey(c.PaymentID))
 	if p := x.Payments.Get(string(id)); p != nil && p.Recovery != nil && p.Recovery.Lost && c.Premium == "" {
-		return x.adoptPayment(now, c, p), true
+		return adoptPayment(x, now, c, p), true
 	}
-	if x.mayBePaid(c.PaymentID, c.Offers) {
+	if mayBePaid(x, c.PaymentID, c.Offers) {
 		return state.Refuse(code.RegionRecovering), true
 	}
-	if x.isPossibleDuplicate(c) {
+	if isPossibleDuplicate(x, c) {
 		return state.Refuse(code.PossibleDuplicate), true
 	}
 	return state.Outcome{}, false
 }
 
 // mayCompleteLostBill is isPossibleDuplicate for the completion of an emergency payment.
-func (x *Tx) mayCompleteLostBill(c *ledger.Complete, p *ledger.PaymentRecord) bool {
-	return x.TracksDoubts() && x.History.MayBeRetry(p.VisitDate) && x.isPossibleDuplicate(&ledger.CreatePayment{
+func mayCompleteLostBill(x *journal.Tx, c *ledger.Complete, p *ledger.PaymentRecord) bool {
+	return x.TracksDoubts() && x.History.MayBeRetry(p.VisitDate) && isPossibleDuplicate(x, &ledger.CreatePayment{
 		Request: c.Request, Offers: c.Offers, Beneficiary: *cmp.Or(c.Beneficiary, &p.Beneficiary), Amount: p.Amount,
 		AllowPartial: p.AllowPartial, Institution: p.Institution, Purpose: p.Purpose, VisitID: p.VisitID,
 	})
 }
 
 // isPossibleDuplicate reports whether a request is rejected because a recovered payment may have paid its bill.
-func (x *Tx) isPossibleDuplicate(c *ledger.CreatePayment) bool {
+func isPossibleDuplicate(x *journal.Tx, c *ledger.CreatePayment) bool {
 	visits := ledger.AppendOnce([]string{c.VisitID, ledger.UnknownUntagged, ledger.UnknownWithAmount(c.Amount)},
 		x.TrimID(c.VisitID))
 	if c.Purpose.Premium() {
@@ -98,53 +100,53 @@ func (x *Tx) isPossibleDuplicate(c *ledger.CreatePayment) bool {
 	for _, o := range c.Offers {
 		visits = append(visits, ledger.UnknownTagged+o.GrantID)
 	}
-	return slices.ContainsFunc(visits, func(visit string) bool { return x.isBlockedAsDuplicate(c, visit) }) ||
-		x.isBlockedByPatient(c)
+	return slices.ContainsFunc(visits, func(visit string) bool { return isBlockedAsDuplicate(x, c, visit) }) ||
+		isBlockedByPatient(x, c)
 }
 
 // keepTag remembers a payment's request, so that a second payment with the same one raises an alarm.
-func (x *Tx) keepTag(paymentID string) {
+func keepTag(x *journal.Tx, paymentID string) {
 	if _, taken := x.Get(ledger.TagKey(paymentID)); !taken {
 		x.Set(ledger.TagKey(paymentID), []byte(paymentID))
 	}
 }
 
 // mayBePaid reports whether a peer that has not been compared may already have paid a request.
-func (x *Tx) mayBePaid(paymentID string, offers []ledger.Offer) bool {
+func mayBePaid(x *journal.Tx, paymentID string, offers []ledger.Offer) bool {
 	return x.View().IsSuspect(&x.History, paymentID) ||
 		slices.ContainsFunc(offers, func(o ledger.Offer) bool { return x.History.IsUnsettled(federation.Region(o.Region)) })
 }
 
 // adoptPayment gives a recovered payment the request that has been retried.
-func (x *Tx) adoptPayment(now time.Time, c *ledger.CreatePayment, p *ledger.PaymentRecord) state.Outcome {
+func adoptPayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment, p *ledger.PaymentRecord) state.Outcome {
 	otherBill := x.Format >= ledger.FormatRoutine && !strings.HasPrefix(
 		x.View().BillTag(&x.History, c.Institution, c.Bill.ID), ledger.BillTagOf(p.ID))
 	if ledger.TagOf(p.ID) != ledger.TagOf(c.PaymentID) || otherBill || c.Amount < p.Confirmed ||
-		x.needsRetry(p) && c.Amount < p.SharedSum() ||
+		needsRetry(x, p) && c.Amount < p.SharedSum() ||
 		p.Purpose != "" && (p.Institution != c.Institution || p.VisitID != c.VisitID) ||
 		p.Legs[0].Region != string(x.Self) && p.Legs[0].Asked > c.Amount {
 		return state.Refuse(code.Conflict)
 	}
-	settles := x.needsRetry(p) && !x.IsFrozen(p) && !x.View().MayLackLegs(&x.History, p)
-	if x.awaitsRecovery(p) && !settles || p.CoveredSum() < c.Amount && x.View().IsSuspect(&x.History, p.ID) {
+	settles := needsRetry(x, p) && !IsFrozen(x, p) && !x.View().MayLackLegs(&x.History, p)
+	if awaitsRecovery(x, p) && !settles || p.CoveredSum() < c.Amount && x.View().IsSuspect(&x.History, p.ID) {
 		return state.Refuse(code.RegionRecovering)
 	}
-	x.Delete(x.LostKey(p))
+	x.Delete(LostKey(x, p))
 	if p.Request.Platform != c.Request.Platform {
 		p.Listing = nil
 	}
-	p.Request, p.Beneficiary, p.Credential = c.Request.WithoutAuth(), x.storedBeneficiary(&c.Beneficiary), c.Credential
+	p.Request, p.Beneficiary, p.Credential = c.Request.WithoutAuth(), storedBeneficiary(x, &c.Beneficiary), c.Credential
 	p.Institution, p.InstKind, p.Purpose = c.Institution, c.InstKind, c.Purpose
 	p.VisitID, p.VisitDate, p.Bill = c.VisitID, c.VisitDate, c.Bill
 	if p.InsuredYear == 0 {
-		p.InsuredYear = x.AcceptYear(c.InsuredYear)
+		p.InsuredYear = payer.AcceptYear(x, c.InsuredYear)
 	}
 	p.Amount, p.AllowPartial, p.AutoConfirm, p.Recovery.Lost = c.Amount, c.AllowPartial, c.AutoConfirm, false
 	x.RememberRequest(now, c.Request, ledger.RequestResultPayment, p.ID)
-	x.indexPayment(p, p.Created)
+	indexPayment(x, p, p.Created)
 	if settles {
 		p.AutoConfirm = c.AutoConfirm && p.SharedSum() > 0 // Otherwise it is held first, and ApplyTerms confirms it.
-		x.settlePayment(now, p)
+		settlePayment(x, now, p)
 		p.AutoConfirm = c.AutoConfirm
 	}
 	billed := ledger.DayListKey(ledger.ListBill, p.Request.Platform, ledger.LastChange(p.StateChanges, p.Created), p.ID)
@@ -152,22 +154,22 @@ func (x *Tx) adoptPayment(now time.Time, c *ledger.CreatePayment, p *ledger.Paym
 		row.Amount = p.Amount
 		x.StoreDayEntry(ledger.ListBill, p, *row)
 	}
-	x.attributeByRetry(p)
-	x.resolveDuplicate(p.ID)
-	x.ActOnPayment(p, p.ApplyTerms(now))
-	x.reportOverpaidBill(p, p)
-	x.reportUncoveredRest(p)
+	attributeByRetry(x, p)
+	resolveDuplicate(x, p.ID)
+	ActOnPayment(x, p, p.ApplyTerms(now))
+	reportOverpaidBill(x, p, p)
+	reportUncoveredRest(x, p)
 	return state.Outcome{ID: p.ID, Replay: true}
 }
 
 // isBlockedAsDuplicate looks at the recovered payments of a visit.
-func (x *Tx) isBlockedAsDuplicate(c *ledger.CreatePayment, visit string) bool {
+func isBlockedAsDuplicate(x *journal.Tx, c *ledger.CreatePayment, visit string) bool {
 	prefix := state.Key(state.KeyRecovery, ledger.PartLost+state.JoinKey(visit))
 	for after := ""; ; {
 		keys := state.Keys(x.Txn, prefix, after, ledger.PageMax)
 		for _, key := range keys {
 			p := x.Payments.Get(state.SplitKey([]byte(key[len(ledger.PartLost):]))[1])
-			if p != nil && x.resembles(c, p) && x.blockPayment(c, p) {
+			if p != nil && resembles(x, c, p) && blockPayment(x, c, p) {
 				return true
 			}
 			after = key
@@ -182,7 +184,7 @@ func (x *Tx) isBlockedAsDuplicate(c *ledger.CreatePayment, visit string) bool {
 // Neither the amount nor the offers rule one out, because a bill can come again in parts and for another payer.
 //
 // A known bill does not tell the visit. Under a limit for each visit, every payment with an unknown visit counts.
-func (x *Tx) isBlockedByPatient(c *ledger.CreatePayment) bool {
+func isBlockedByPatient(x *journal.Tx, c *ledger.CreatePayment) bool {
 	if !x.TracksDoubts() || c.Purpose.Premium() {
 		return false
 	}
@@ -190,26 +192,26 @@ func (x *Tx) isBlockedByPatient(c *ledger.CreatePayment) bool {
 	if c.Beneficiary.Tokens() != nil {
 		patient, _ = x.FindPerson(&c.Beneficiary)
 	}
-	blocked, limited := false, x.hasVisitLimit(c.Purpose)
+	blocked, limited := false, hasVisitLimit(x, c.Purpose)
 	for _, key := range state.Keys(x.Txn, state.Key(state.KeyByBeneficiary, state.JoinKey(patient)), "",
 		ledger.HistoryMax) {
 		g := x.Grants.Get(ledger.LastPart(key))
-		blocked = blocked || g != nil && slices.ContainsFunc(x.listPossiblePayments(g), func(p *ledger.PaymentRecord) bool {
+		blocked = blocked || g != nil && slices.ContainsFunc(listPossiblePayments(x, g), func(p *ledger.PaymentRecord) bool {
 			r := p.Recovery
 			return r != nil && r.Lost && (limited || !r.BillKnown) && p.Purpose == "" && p.UsedAmount() > 0 &&
-				x.blockPayment(c, p)
+				blockPayment(x, c, p)
 		})
 	}
 	return blocked
 }
 
-func (x *Tx) hasVisitLimit(p policy.Purpose) bool {
+func hasVisitLimit(x *journal.Tx, p policy.Purpose) bool {
 	rules, _ := x.Rules.At(date.Of(x.Now)) // Without rules, nothing is paid.
 	return rules.Terms(p).VisitLimit > 0
 }
 
 // listPossiblePayments lists the recovered payments that are attributed to a grant, or that still can be.
-func (x *Tx) listPossiblePayments(g *ledger.GrantRecord) []*ledger.PaymentRecord {
+func listPossiblePayments(x *journal.Tx, g *ledger.GrantRecord) []*ledger.PaymentRecord {
 	var list []*ledger.PaymentRecord
 	attributed := state.Key(state.KeyRecovery, ledger.PartLost+state.JoinKey(ledger.UnknownTagged+g.ID))
 	for _, key := range state.Keys(x.Txn, attributed, "", ledger.HistoryMax) {
@@ -222,7 +224,8 @@ func (x *Tx) listPossiblePayments(g *ledger.GrantRecord) []*ledger.PaymentRecord
 	x.Fail(err)
 	for _, h := range holds {
 		p := x.Payments.Get(h.PaymentID)
-		if p != nil && x.FindHoldDoubt(h.ID).Counted.Open > 0 && (g.CreatedAt.After(h.Placed) || x.MayHavePaid(g, p)) {
+		if p != nil && payer.FindHoldDoubt(x, h.ID).Counted.Open > 0 &&
+			(g.CreatedAt.After(h.Placed) || payer.MayHavePaid(x, g, p)) {
 			list = append(list, p)
 		}
 	}
@@ -231,7 +234,7 @@ func (x *Tx) listPossiblePayments(g *ledger.GrantRecord) []*ledger.PaymentRecord
 
 // blockPayment is blockDuplicate for a payment. Operators have checked only the amounts that were rejected, so a
 // request for another amount opens a resolved alarm again.
-func (x *Tx) blockPayment(c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
+func blockPayment(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
 	key := state.Key(state.KeyRecovery, ledger.PartRefusedAmount+state.JoinKey(p.ID, c.Amount.String()))
 	if _, seen := x.Get(key); !seen && x.Format >= ledger.FormatRoutine {
 		x.Set(key, nil)
@@ -240,11 +243,11 @@ func (x *Tx) blockPayment(c *ledger.CreatePayment, p *ledger.PaymentRecord) bool
 			x.OpenAlarm(&ledger.AlarmRecord{What: a.What, ID: p.ID, Amount: p.UsedAmount()})
 		}
 	}
-	return x.blockDuplicate(c.Request, p.ID, p.UsedAmount())
+	return blockDuplicate(x, c.Request, p.ID, p.UsedAmount())
 }
 
 // resembles reports whether a request can be for the same bill as a recovered payment.
-func (x *Tx) resembles(c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
+func resembles(x *journal.Tx, c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
 	switch {
 	case p.UsedAmount() == 0 || !p.Recovery.Lost:
 		return false
@@ -262,13 +265,13 @@ func (x *Tx) resembles(c *ledger.CreatePayment, p *ledger.PaymentRecord) bool {
 	anyPayer := p.Recovery.Untagged || x.Format >= ledger.FormatRoutine && !c.Purpose.Premium() // Its grant may be lost.
 	return (p.Amount == c.Amount || p.Amount < c.Amount && mayBePart) &&
 		slices.ContainsFunc(p.Legs, func(l payment.Leg) bool {
-			return x.mayBeOffered(&l, c.Offers, anyPayer && p.Amount == c.Amount)
+			return mayBeOffered(x, &l, c.Offers, anyPayer && p.Amount == c.Amount)
 		})
 }
 
 // mayBeOffered reports whether a leg can be from one of the offered grants. With anywhere, a leg without a grant
 // counts even if its region is no longer offered. It does not count after operators have resolved its alarm.
-func (x *Tx) mayBeOffered(l *payment.Leg, offers []ledger.Offer, anywhere bool) bool {
+func mayBeOffered(x *journal.Tx, l *payment.Leg, offers []ledger.Offer, anywhere bool) bool {
 	a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmUnattributed, l.HoldID))
 	return l.Amount > 0 && slices.ContainsFunc(offers, func(o ledger.Offer) bool {
 		return o.GrantID == l.GrantID || l.GrantID == "" && (anywhere || o.Region == l.Region) && (a == nil || a.IsOpen())
@@ -278,7 +281,7 @@ func (x *Tx) mayBeOffered(l *payment.Leg, offers []ledger.Offer, anywhere bool) 
 // blockDuplicate raises the alarm for a recovered payment or refund that a request resembles, and reports whether the
 // request is refused. After operators have resolved the alarm, only requests that were never refused go through. So a
 // late retry cannot move money.
-func (x *Tx) blockDuplicate(r ledger.Request, id string, amount money.Amount) bool {
+func blockDuplicate(x *journal.Tx, r ledger.Request, id string, amount money.Amount) bool {
 	refused := refusedKey(&r)
 	if a := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,
 		ledger.AlarmKey(ledger.AlarmPossibleDuplicate, id)); a == nil {
@@ -292,7 +295,7 @@ func (x *Tx) blockDuplicate(r ledger.Request, id string, amount money.Amount) bo
 }
 
 // nextRefundNumber skips ahead for the first refund after a recovery of a payment that is older than that.
-func (x *Tx) nextRefundNumber(p *ledger.PaymentRecord) int {
+func nextRefundNumber(x *journal.Tx, p *ledger.PaymentRecord) int {
 	h := &x.History
 	if !p.Created.Before(h.Began) {
 		return p.Refunds + 1

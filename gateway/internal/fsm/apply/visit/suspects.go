@@ -23,7 +23,7 @@ import (
 
 // keepSuspectAccounts stores the payers of the grants that a peer's lane names. It reports whether one of them is lost,
 // and can therefore have spent the money of any account in the Book.
-func (x *Tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) bool {
+func keepSuspectAccounts(x *journal.Tx, peer federation.Region, grantIDs []string) bool {
 	var mayOverdraw bool
 	for _, id := range grantIDs {
 		if g := x.Grants.Get(id); g != nil {
@@ -41,15 +41,15 @@ func (x *Tx) keepSuspectAccounts(peer federation.Region, grantIDs []string) bool
 
 // KeepSuspects stores the holds that a peer's lane shows, except those whose end is known. Unless the peer has returned
 // all of its evidence, it also stores the accounts.
-func (x *Tx) KeepSuspects(c *ledger.ReportSource) {
+func KeepSuspects(x *journal.Tx, c *ledger.ReportSource) {
 	peer, isRead := c.Source, c.Waits == "" && !c.Unproven && c.Rejected == 0
 	recognizable := true
 	switch {
 	case isRead:
 	case x.Format < ledger.FormatRoutine: // Release 0.3.0 writes the accounts last, and replicas compare the order.
-		defer x.keepSuspectAccounts(peer, c.Suspects)
+		defer keepSuspectAccounts(x, peer, c.Suspects)
 	default:
-		recognizable = !x.keepSuspectAccounts(peer, c.Suspects)
+		recognizable = !keepSuspectAccounts(x, peer, c.Suspects)
 	}
 	for _, holdID := range c.Suspects {
 		id, isHold := payment.OfHold(holdID)
@@ -61,17 +61,17 @@ func (x *Tx) KeepSuspects(c *ledger.ReportSource) {
 			continue // the payment waits for that peer by its own legs
 		}
 		recognizable = recognizable && (p != nil || !x.History.Untagged)
-		x.KeepSuspect(peer, id)
+		KeepSuspect(x, peer, id)
 	}
 	if recognizable {
 		x.History.Opaque = Without(x.History.Opaque, peer)
-		x.checkWaitingPayments()
-		x.Thaw()
+		checkWaitingPayments(x)
+		Thaw(x)
 	}
 }
 
 // KeepSuspect records that a peer may have paid the request and the bill of a payment.
-func (x *Tx) KeepSuspect(peer federation.Region, paymentID string) {
+func KeepSuspect(x *journal.Tx, peer federation.Region, paymentID string) {
 	x.Set(append(ledger.SuspectKey(paymentID), peer...), nil)
 	if x.Format >= ledger.FormatRoutine && ledger.BillTagOf(paymentID) != "" {
 		x.Set(append(ledger.SuspectBillKey(paymentID), peer...), nil)
@@ -79,29 +79,29 @@ func (x *Tx) KeepSuspect(peer federation.Region, paymentID string) {
 }
 
 // IgnorePeer stops an opaque peer from holding back all requests.
-func (x *Tx) IgnorePeer(_ time.Time, c *ledger.IgnorePeer) state.Outcome {
+func IgnorePeer(x *journal.Tx, _ time.Time, c *ledger.IgnorePeer) state.Outcome {
 	h := &x.History
 	if c.Generation != h.Generation || !slices.Contains(h.Opaque, c.Peer) {
 		return journal.RefuseState("That peer does not hold back all requests. See gateway recovery show.",
 			"该统筹区并未导致全部请求暂缓办理，请查看 gateway recovery show。")
 	}
 	h.Opaque = Without(h.Opaque, c.Peer)
-	x.checkWaitingPayments()
-	x.Thaw()
+	checkWaitingPayments(x)
+	Thaw(x)
 	return state.Outcome{ID: string(c.Peer)}
 }
 
 // SettlePeer records that a peer knows of nothing more that this region has lost.
-func (x *Tx) SettlePeer(peer federation.Region) {
+func SettlePeer(x *journal.Tx, peer federation.Region) {
 	h := &x.History
 	h.Unsettled, h.Opaque = Without(h.Unsettled, peer), Without(h.Opaque, peer)
-	x.checkWaitingPayments()
+	checkWaitingPayments(x)
 	if len(h.Unsettled) == 0 {
 		for _, key := range state.Keys(x.Txn, state.Key(state.KeyRecovery, ledger.PartSuspect), "", math.MaxInt) {
 			x.Delete(state.Key(state.KeyRecovery, key))
 		}
 	}
-	x.Thaw()
+	Thaw(x)
 }
 
 // Without returns a copy of a list without one region.

@@ -5,10 +5,3 @@
 // notices. After a restore, it writes the history and the indexes by which a retry is recognized, and adds the visit to
 // a recovered hold.
 package visit
-
-import "gongji/gateway/internal/fsm/apply/payer"
-
-// Tx is the transaction of one command, with the methods of this package added to those of package payer.
-type Tx struct {
-	*payer.Tx
-}
