@@ -230,6 +230,7 @@ func otherFaults() []faultCase {
 		{rule: "file-length", file: "gateway/main.go", text: "package main\n" + strings.Repeat("// a\n", 60)},
 		{rule: "package-length", file: audit + "/x.go", text: doc + strings.Repeat("\n", 11000), at: audit},
 		{rule: "package-doc", file: audit + "/x.go", text: "package audit\n", at: audit},
+		{rule: "plain-headers", file: "gateway/internal/fsm/apply/payer/x.go", text: doc + "func f() { if a++; a > 0 {} }\n"},
 		{rule: "package-doc", file: audit + "/x.go", text: "// Audits.\npackage audit\n", at: audit},
 		{rule: "package-doc", file: "gateway/main.go", text: "package main\n", at: "gateway"},
 		{rule: "comments-name-their-own", file: "gateway/x.go", text: doc + "// old is one.\nfunc new() {}\n"},
@@ -388,6 +389,34 @@ func TestPackageLength(t *testing.T) {
 			if len(found) != excess {
 				t.Errorf("%s with %d lines: %v", dir, most+excess, found)
 			}
+		}
+	}
+}
+
+func TestPlainHeaders(t *testing.T) {
+	t.Parallel()
+	rules := tidy.Rules()
+	rule := rules[slices.IndexFunc(rules, func(r tidy.Rule) bool { return r.Name == "plain-headers" })]
+	for statement, want := range map[string]int{
+		"if a > 0 {}":                         0,
+		"if out, done := f(); done {}":        0,
+		"if err = f(); err != nil {}":         0,
+		"switch a := f(); {case a > 0:}":      0,
+		"switch a := f(); a.(type) {}":        0,
+		"if x.Fail(err); a > 0 {}":            1,
+		"if a += 2; a > 0 {}":                 1,
+		"if h.Done = true; h.Done {}":         1,
+		"if a := f(); b > 0 { g(a) }":         1,
+		"if b > 0 {} else if f(); c > 0 {}":   1,
+		"switch a := f(); b {case 1: g(a)}":   1,
+		"switch a := f(); {case b > 0: g(a)}": 1,
+	} {
+		found := rule.Check(loadTree(t, map[string]string{
+			".gitignore":                            "",
+			"gateway/internal/fsm/apply/payer/x.go": "package payer\n\nfunc f() {\n" + statement + "\n}\n",
+		}))
+		if len(found) != want {
+			t.Errorf("%s: %v", statement, found)
 		}
 	}
 }

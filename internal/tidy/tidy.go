@@ -197,6 +197,7 @@ func Rules() []Rule {
 		{"package-length", checkPackageLength},
 		{"package-doc", checkPackageDoc},
 		{"comments-name-their-own", checkCommentNames},
+		{"plain-headers", checkHeaders},
 		{"todo-form", checkTodo},
 		{"changelog", checkChangelog},
 		{"file-size", checkSize},

@@ -57,7 +57,8 @@ func CutPayments(x *journal.Tx, now time.Time, cmd *ledger.CutPayments) state.Ou
 	}
 	c := beginBundles(x)
 	due, err := x.View().NextPaymentCut(now, cmd.Age)
-	if x.Fail(err); due == 0 || due != cmd.No {
+	x.Fail(err)
+	if due == 0 || due != cmd.No {
 		return state.Refuse(code.WrongState)
 	}
 	cut := c.cut
@@ -124,7 +125,8 @@ func (c *cutter) fillPage() {
 			cut.Source, cut.Next = cut.Source+1, nil
 		}
 		for _, r := range rows {
-			if read++; len(c.page.Bundles) < ledger.PageBundles && bytes.Compare(r.Key, cut.Next) >= 0 {
+			read++
+			if len(c.page.Bundles) < ledger.PageBundles && bytes.Compare(r.Key, cut.Next) >= 0 {
 				cut.Next = append(slices.Clone(r.Key), 0)
 				s.take(r)
 			}

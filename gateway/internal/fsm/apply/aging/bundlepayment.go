@@ -79,7 +79,8 @@ func (c *cutter) bundlePayment(r ledger.Row) (ledger.Bundle, time.Time) {
 	s.take(state.Key(state.KeyByVisit, state.JoinKey(p.VisitID, entry)), ledger.RegisterKey(ledger.KeyPremiumStage, p.ID))
 	for i := range p.Legs {
 		l := &p.Legs[i]
-		if s.stays = s.stays || !l.State.Final(); l.Region != string(c.x.Self) {
+		s.stays = s.stays || !l.State.Final()
+		if l.Region != string(c.x.Self) {
 			s.takeMovement(l.Region, l.HoldID)
 		}
 	}
@@ -208,7 +209,8 @@ func CountBundle(x *journal.Tx, b *ledger.Bundle, sign money.Amount) {
 		var p ledger.PaymentRecord
 		x.Fail(record.Decode(anchor.Value, &p))
 		bill := visit.FindBill(x, p.Institution, p.Bill.ID)
-		if bill.Used += sign * p.Counted; bill.First == ledger.IDWithTime(p.Created, p.ID) {
+		bill.Used += sign * p.Counted
+		if bill.First == ledger.IDWithTime(p.Created, p.ID) {
 			bill.First = "" // the bundle has an index row in its place
 		}
 		if bill.IsEmpty() {
@@ -219,7 +221,8 @@ func CountBundle(x *journal.Tx, b *ledger.Bundle, sign money.Amount) {
 		var h ledger.HoldRecord
 		x.Fail(record.Decode(anchor.Value, &h))
 		key := ledger.VisitUseKey(h.Account, h.Origin, h.VisitID)
-		if payer.AddUse(x, key, sign*h.Counted); payer.AmountUsed(x, key) == 0 {
+		payer.AddUse(x, key, sign*h.Counted)
+		if payer.AmountUsed(x, key) == 0 {
 			x.Uses.Put(key, nil)
 		}
 	}

@@ -99,7 +99,8 @@ func (c *cutter) takeTopUp(r ledger.Row) {
 func (c *cutter) takeBookMovement(r ledger.Row) {
 	book, _ := c.x.Config.Book.(archivableBook)
 	m, err := book.DecodeMovement(r.Key, r.Value)
-	if c.x.Fail(err); err != nil || m.Seq == 1 {
+	c.x.Fail(err)
+	if err != nil || m.Seq == 1 {
 		return
 	}
 	rows := []ledger.Row{r}

@@ -38,7 +38,8 @@ func DeletePersons(x *journal.Tx, now time.Time, c *ledger.DeletePersons) state.
 		}
 	}
 	x.Fail(e.Err)
-	if d.After = c.Next; c.Last {
+	d.After = c.Next
+	if c.Last {
 		d.After, d.Finished = nil, now
 		auditDeletion(x, &d, "identities_deleted", auditlog.ResultDone, access.Attr("persons", strconv.Itoa(d.Persons)),
 			access.Attr("grants", strconv.Itoa(d.Grants)))

@@ -35,7 +35,8 @@ func OrderDeletion(x *journal.Tx, now time.Time, c *ledger.OrderDeletion) state.
 		return state.Refuse(code.InvalidRequest)
 	}
 	d, err := x.View().ExtendDeletion(c)
-	if x.Fail(err); !ordered.After(d.Ordered) {
+	x.Fail(err)
+	if !ordered.After(d.Ordered) {
 		return state.Outcome{Replay: true}
 	}
 	if c.Before.After(d.Before) {

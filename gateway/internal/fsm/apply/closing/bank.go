@@ -95,7 +95,8 @@ func Instruct(x *journal.Tx, now time.Time, c *ledger.Instruct) state.Outcome {
 		x.Store(state.KeyBank, ledger.PartPayee+string(next.Payee), &next)
 	}
 	began, err := x.View().ListsBegan()
-	if x.Fail(err); began != nil && began.At.IsZero() {
+	x.Fail(err)
+	if began != nil && began.At.IsZero() {
 		x.Store(state.KeyBank, ledger.PartListsBegan, &ledger.ListsBegan{At: now})
 	}
 	return state.Outcome{}
@@ -139,7 +140,8 @@ func BookBank(x *journal.Tx, now time.Time, c *ledger.BookBank) state.Outcome {
 	for _, e := range c.Entries {
 		e.Version++
 		x.Store(state.KeyBank, ledger.PartBankEntry+e.ID, &e)
-		if open := state.Key(state.KeyBank, ledger.PartUnidentified+e.ID); e.SumOpen() > 0 {
+		open := state.Key(state.KeyBank, ledger.PartUnidentified+e.ID)
+		if e.SumOpen() > 0 {
 			x.Set(open, nil)
 		} else {
 			x.Delete(open)
@@ -170,7 +172,8 @@ func BookBank(x *journal.Tx, now time.Time, c *ledger.BookBank) state.Outcome {
 
 func storeBankMark(x *journal.Tx, m *ledger.BankMark) {
 	old, err := x.View().BankMark(m.Transfer, m.Received)
-	if x.Fail(err); old == nil || old.Revision < m.Revision {
+	x.Fail(err)
+	if old == nil || old.Revision < m.Revision {
 		x.Store(state.KeyBank, ledger.PartBankMark+m.Transfer+ledger.SideKey(m.Received), m)
 	}
 }

@@ -19,7 +19,8 @@ import (
 // loadBook returns the center's book if it is current in an epoch, and has begun or not as wanted. Otherwise it is nil.
 func loadBook(x *journal.Tx, epoch int, began bool) *ledger.CenterBook {
 	book, err := x.View().CenterBook()
-	if x.Fail(err); book.Epoch != epoch || book.Began != began || !book.IsCurrent(x.InForce) {
+	x.Fail(err)
+	if book.Epoch != epoch || book.Began != began || !book.IsCurrent(x.InForce) {
 		return nil
 	}
 	return &book
@@ -107,7 +108,8 @@ func AddDeposits(x *journal.Tx, now time.Time, c *ledger.AddDeposits) state.Outc
 		d := &c.Deposits[i]
 		line := d.Line()
 		in, known, err := v.FindSettlementOf(book, line, last)
-		if x.Fail(err); in != 0 || !known || d.Day.Day >= date.Of(now) || d.Correction != nil && !mayCorrect(x, book, d) {
+		x.Fail(err)
+		if in != 0 || !known || d.Day.Day >= date.Of(now) || d.Correction != nil && !mayCorrect(x, book, d) {
 			continue
 		}
 		month := line.Month
@@ -155,7 +157,8 @@ func CutOff(x *journal.Tx, now time.Time, c *ledger.CutOff) state.Outcome {
 // RestoreLines also gives each line to the peer whose own lines have not arrived, which may need it to find them.
 func RestoreLines(x *journal.Tx, _ time.Time, c *ledger.RestoreLines) state.Outcome {
 	m, err := x.View().CenterMonth(c.Settlement)
-	if x.Fail(err); loadBook(x, c.Epoch, true) == nil || m == nil {
+	x.Fail(err)
+	if loadBook(x, c.Epoch, true) == nil || m == nil {
 		return state.Refuse(code.WrongState)
 	}
 	if m.Knows(c.Party) {

@@ -217,7 +217,8 @@ func CountOldMovements(x *journal.Tx) bool {
 			countOldRecord(x, letter, key)
 			after = key
 		}
-		if x.Set(cursor, state.Key(letter, after)); len(keys) == ledger.PageMax {
+		x.Set(cursor, state.Key(letter, after))
+		if len(keys) == ledger.PageMax {
 			return false
 		}
 		after = ""

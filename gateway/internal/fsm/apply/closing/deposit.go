@@ -19,7 +19,8 @@ func routeToCenter(x *journal.Tx, d *ledger.PairDay) bool {
 		return true
 	}
 	taken, err := x.View().FindRoundDays(x.Self, d.Peer, ledger.FindMonth(d.Day))
-	if x.Fail(err); x.Format < ledger.FormatCenter || x.IsMonthArchived(d.Peer, d.Day) ||
+	x.Fail(err)
+	if x.Format < ledger.FormatCenter || x.IsMonthArchived(d.Peer, d.Day) ||
 		taken&(ledger.DepositID{Day: d.Day}).Bit() != 0 {
 		return false
 	}
@@ -84,7 +85,8 @@ func storeDeposit(x *journal.Tx, d *ledger.PairDay, own *ledger.OwnDeposit) {
 }
 
 func storeWaiting(x *journal.Tx, w *ledger.WaitingDays) {
-	if key := ledger.PairDayKey(ledger.PartWaitingDays, w.Peer, w.Month); w.Days == 0 {
+	key := ledger.PairDayKey(ledger.PartWaitingDays, w.Peer, w.Month)
+	if w.Days == 0 {
 		x.Delete(state.Key(state.KeySettlement, key))
 	} else {
 		x.Store(state.KeySettlement, key, w)
@@ -101,7 +103,8 @@ func compareVersions(x *journal.Tx, d *ledger.PairDay) {
 		return
 	}
 	closed, id := *d.Closed, string(d.Peer)+"/"+d.Day.String()
-	if closed.ViaCenter = true; closed.Text() == settled.Deposit.Day.Text() {
+	closed.ViaCenter = true
+	if closed.Text() == settled.Deposit.Day.Text() {
 		payer.ResolveAlarm(x, x.Now, ledger.NewResolveCleared(ledger.AlarmDayDiffers, id))
 		return
 	}

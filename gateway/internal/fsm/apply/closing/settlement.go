@@ -53,7 +53,8 @@ func JoinEpoch(x *journal.Tx, _ time.Time, c *ledger.JoinEpoch) state.Outcome {
 	if _, epoch := x.Center(); c.Epoch != epoch || c.Epoch < m.Epoch || c.Epoch == m.Epoch && c.Token != m.Token {
 		return state.Refuse(code.WrongState)
 	}
-	if m.Epoch, m.Token = c.Epoch, c.Token; c.Synced {
+	m.Epoch, m.Token = c.Epoch, c.Token
+	if c.Synced {
 		m.Recovery, m.Ready, m.Agent = x.History.Began, c.Ready, c.Agent
 	}
 	x.Store(state.KeySettlement, ledger.PartMembership, m)

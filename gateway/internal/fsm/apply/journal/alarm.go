@@ -39,7 +39,8 @@ func (x *Tx) RaiseMoneyAlarm(what, id string, peer federation.Region, amount mon
 
 // OpenAlarm stores a money alarm as open from now on.
 func (x *Tx) OpenAlarm(a *ledger.AlarmRecord) {
-	if a.Raised = x.Now; a.Peer == x.Self {
+	a.Raised = x.Now
+	if a.Peer == x.Self {
 		a.Peer = ""
 	}
 	x.Store(state.KeyAlarm, ledger.AlarmKey(a.What, a.ID), a)

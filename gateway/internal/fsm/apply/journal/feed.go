@@ -34,7 +34,8 @@ func (x *Tx) AppendToFeed(e ledger.FeedEntry) {
 	}
 	head := x.feedHead()
 	f := &head.Numbers
-	if f.SkipLost(x.History.Began); x.History.Stage == ledger.StageRestored {
+	f.SkipLost(x.History.Began)
+	if x.History.Stage == ledger.StageRestored {
 		f.SkipLost(x.Now)
 	}
 	f.Last++

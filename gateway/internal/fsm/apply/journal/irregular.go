@@ -60,7 +60,8 @@ func (x *Tx) NoteRefunded(holdID string, refunded money.Amount) {
 	if i == nil || i.Kind != ledger.IrregularCancelled || refunded <= i.Refunded {
 		return
 	}
-	if i.Refunded = refunded; refunded >= i.Amount {
+	i.Refunded = refunded
+	if refunded >= i.Amount {
 		i.End, i.Ended = ledger.EndRefunded, x.Now
 	}
 	x.StoreIrregular(i)

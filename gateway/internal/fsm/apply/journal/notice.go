@@ -74,7 +74,8 @@ func (x *Tx) PublishRefund(r *ledger.RefundRecord, before refund.State) {
 	if x.Format < ledger.FormatNotices || p == nil {
 		return
 	}
-	if x.ListRefund(p, r); r.State() == before {
+	x.ListRefund(p, r)
+	if r.State() == before {
 		return
 	}
 	for _, platform := range slices.Compact([]string{p.Request.Platform, r.Request.Platform}) {

@@ -70,7 +70,8 @@ func (x *Tx) PlaceMovement(peer federation.Region, m ledger.PairMovement) date.D
 		for d.Closed != nil {
 			d = x.FindPairDay(peer, d.Day+1)
 		}
-		if m.Day = d.Day; !d.Moved {
+		m.Day = d.Day
+		if !d.Moved {
 			d.Moved = true
 			x.KeepPairDay(d)
 		}
@@ -103,7 +104,8 @@ func (x *Tx) KeepPairDay(d *ledger.PairDay) {
 		return
 	}
 	x.PairDays.Put(ledger.PairDayKey(ledger.PartDay, d.Peer, d.Day), d)
-	switch key := ledger.PairDayKey(ledger.PartOpen, d.Peer, d.Day); {
+	key := ledger.PairDayKey(ledger.PartOpen, d.Peer, d.Day)
+	switch {
 	case x.Format < ledger.FormatInbox:
 	case d.IsOpen(x.Self):
 		x.Store(state.KeyPairDay, key, d)

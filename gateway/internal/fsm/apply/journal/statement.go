@@ -59,7 +59,8 @@ func (x *Tx) InstitutionName(institution string) string {
 	}
 	rules, _ := x.Rules.At(date.Of(x.Now)) // without rules, only the table is read
 	found, err := x.View().Institution(rules, institution)
-	if x.Fail(err); found == nil {
+	x.Fail(err)
+	if found == nil {
 		return ""
 	}
 	return found.Name

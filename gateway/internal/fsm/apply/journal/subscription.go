@@ -111,7 +111,8 @@ func (x *Tx) RetryNotices(now time.Time, c *ledger.RetryNotices) state.Outcome {
 	}
 	for i := range s.Receivers {
 		if r := &s.Receivers[i]; c.URL == "" || r.URL == c.URL {
-			if r.Begun = now; c.From != 0 {
+			r.Begun = now
+			if c.From != 0 {
 				r.Taken, r.Before = min(r.Taken, c.From-1), min(r.Before, c.From-1)
 			}
 		}

@@ -36,25 +36,32 @@ func reset(x *journal.Tx, r consensus.Reader) error {
 	if err = x.Reset(r); err != nil {
 		return err
 	}
-	if x.Rules, err = people.ReadRules(r); err != nil {
+	x.Rules, err = people.ReadRules(r)
+	if err != nil {
 		return err
 	}
-	if x.Directory, err = readDirectory(r, x.Config.Hash); err != nil {
+	x.Directory, err = readDirectory(r, x.Config.Hash)
+	if err != nil {
 		return err
 	}
-	if x.Keys, err = state.Value[ledger.KeysRecord](r, state.KeyKeysRecord, ""); err != nil {
+	x.Keys, err = state.Value[ledger.KeysRecord](r, state.KeyKeysRecord, "")
+	if err != nil {
 		return err
 	}
-	if x.Layout, err = ledger.ReadLayout(r); err != nil {
+	x.Layout, err = ledger.ReadLayout(r)
+	if err != nil {
 		return err
 	}
-	if x.Pauses, err = (ledger.View{View: access.View{State: r}}).Pauses(); err != nil {
+	x.Pauses, err = (ledger.View{View: access.View{State: r}}).Pauses()
+	if err != nil {
 		return err
 	}
-	if x.History, err = state.Value[ledger.History](r, state.KeyMeta, ledger.MetaHistory); err != nil {
+	x.History, err = state.Value[ledger.History](r, state.KeyMeta, ledger.MetaHistory)
+	if err != nil {
 		return err
 	}
-	if x.ArchivedBefore, err = x.Config.View(r).ArchivedBefore(); err != nil {
+	x.ArchivedBefore, err = x.Config.View(r).ArchivedBefore()
+	if err != nil {
 		return err
 	}
 	x.Destructions, err = state.ReadAll[ledger.KeyDestruction](r, state.KeyDestruction)

@@ -48,7 +48,8 @@ func convertKeys(x *journal.Tx) bool {
 		old.lo = max(old.lo, f.After+"\x00")
 		left -= convertRange(x, old, left, &f)
 	}
-	if f.Done = left > 0; f.Done {
+	f.Done = left > 0
+	if f.Done {
 		x.Layout, f.After = state.LayoutNew, ""
 	}
 	x.Store(state.KeyMeta, ledger.MetaKeys, &f)
@@ -78,7 +79,8 @@ func convertMovement(x *journal.Tx, key string) {
 	if m == nil || cut < 0 {
 		return
 	}
-	if m.ID = key[:cut]; !m.IsFoundByID() {
+	m.ID = key[:cut]
+	if !m.IsFoundByID() {
 		return
 	}
 	if _, has := x.Get(state.Key(state.KeyPairDay, x.View().KeyInDay(federation.Region(key[cut:]), m.Day, m.ID))); has {

@@ -36,14 +36,16 @@ func listRoutineSteps(x *journal.Tx, after string) []oldKeys {
 // convertForRoutine looks at no more than PageMax keys, and reports whether none is left.
 func convertForRoutine(x *journal.Tx) bool {
 	f, err := state.Value[ledger.FormatRecord](x.Txn, state.KeyMeta, ledger.MetaRoutine)
-	if x.Fail(err); x.Format < ledger.FormatRoutine || f.Done {
+	x.Fail(err)
+	if x.Format < ledger.FormatRoutine || f.Done {
 		return true
 	}
 	left := ledger.PageMax
 	for _, step := range listRoutineSteps(x, f.After) {
 		left -= convertRange(x, step, left, &f)
 	}
-	if f.Done = left > 0; f.Done {
+	f.Done = left > 0
+	if f.Done {
 		f.After = ""
 	}
 	x.Store(state.KeyMeta, ledger.MetaRoutine, &f)
@@ -57,7 +59,8 @@ func doubtOldHold(x *journal.Tx, id string) {
 		return
 	}
 	var d ledger.HoldDoubt
-	if payer.CountDoubt(x, h, &d); d.Counted.Used > d.Counted.Open {
+	payer.CountDoubt(x, h, &d)
+	if d.Counted.Used > d.Counted.Open {
 		x.OpenAlarm(&ledger.AlarmRecord{
 			What: ledger.AlarmUnattributed, ID: id, Peer: ledger.RegionOfID(id), Amount: d.Counted.Used,
 		})
@@ -74,7 +77,8 @@ func doubtOldWallet(x *journal.Tx, id string) {
 		return
 	}
 	isNew := func(h ledger.CoverHold) bool { return h.Number > payer.CoverNumberSkip }
-	switch d := (&ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: id}, Gap: g.Reserve.Left}); {
+	d := &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: id}, Gap: g.Reserve.Left}
+	switch {
 	case !c.Short && !slices.ContainsFunc(c.Holds, isNew):
 	case payer.ReadDoubtTotal(x).Sum.Used == 0 && !slices.Contains(x.History.Pending, x.Self):
 	case x.History.IsPending(x.Self): // measureGaps withholds the money

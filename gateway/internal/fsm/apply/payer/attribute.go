@@ -200,7 +200,8 @@ func BookHold(x *journal.Tx, h *ledger.HoldRecord) bool {
 	found, err := book.Find(x, h.ID)
 	x.Fail(err)
 	if found.State == adapters.HoldNone && (h.Captured > 0 || !h.State.Final() && !h.Placed.IsZero()) {
-		if found.Held = placeInBook(x, h).Fen(); found.Held == 0 {
+		found.Held = placeInBook(x, h).Fen()
+		if found.Held == 0 {
 			return false
 		}
 		found.State = adapters.HoldOpen

@@ -63,7 +63,8 @@ func resizeCover(x *journal.Tx, g *ledger.GrantRecord, left money.Amount) {
 // planCoverCall begins the call that brings a cover nearer to what is left, if it needs one.
 func planCoverCall(x *journal.Tx, c *ledger.Cover, left money.Amount) {
 	held := c.SumHolds()
-	switch c.Drawn = min(c.Drawn, held); {
+	c.Drawn = min(c.Drawn, held)
+	switch {
 	case c.Replaced > 0:
 		keepCover(x, c, hold.CallRelease, hold.CallWait)
 	case x.Format >= ledger.FormatRoutine &&
@@ -128,12 +129,14 @@ func markCovered(x *journal.Tx, c *ledger.Cover) {
 // may have lost sight of the payer only briefly. The wallet of an uninsured payer cannot pay, so it needs no alarm.
 func markShort(x *journal.Tx, c *ledger.Cover, r *ledger.CoverResult) {
 	wasReported := c.Short && !c.Uninsured
-	if c.Uninsured = x.Format >= ledger.FormatCorrections && r.Uninsured && !r.Unknown; c.Uninsured {
+	c.Uninsured = x.Format >= ledger.FormatCorrections && r.Uninsured && !r.Unknown
+	if c.Uninsured {
 		closeAlarm(x, ledger.AlarmLimitUncovered, c.GrantID, "the payer is not insured, so the wallet cannot pay")
 	} else if !wasReported {
 		x.RaiseAlarm(ledger.AlarmLimitUncovered, c.GrantID)
 	}
-	if c.Short = true; x.Format >= ledger.FormatRoutine {
+	c.Short = true
+	if x.Format >= ledger.FormatRoutine {
 		c.Retry = min(max(2*c.Retry, time.Minute), coverRetry)
 	}
 }
@@ -141,7 +144,8 @@ func markShort(x *journal.Tx, c *ledger.Cover, r *ledger.CoverResult) {
 // keepCover stores a cover with its call, and wakes it after a wait; with none, never.
 func keepCover(x *journal.Tx, c *ledger.Cover, call hold.Action, wait time.Duration) {
 	var due time.Time
-	if c.Call, c.Wait = call, wait; wait > 0 {
+	c.Call, c.Wait = call, wait
+	if wait > 0 {
 		due = x.Now.Add(wait)
 	}
 	if call == 0 {

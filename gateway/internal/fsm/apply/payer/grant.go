@@ -63,7 +63,8 @@ func gatherGrantFacts(x *journal.Tx, c *ledger.MakeGrant, rules *policy.Rules) g
 		beneficiary = x.PersonStanding(&c.Beneficiary, nil)
 	}
 	payerNo, beneficiaryNo := x.PersonNumber(&c.Payer), x.PersonNumber(&c.Beneficiary)
-	if payer = standingAfterEvents(x, payerNo, payer); home == x.Self {
+	payer = standingAfterEvents(x, payerNo, payer)
+	if home == x.Self {
 		beneficiary = standingAfterEvents(x, beneficiaryNo, beneficiary)
 	}
 	if c.Payer.Token == c.Beneficiary.Token {

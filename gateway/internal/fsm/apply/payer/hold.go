@@ -99,7 +99,8 @@ func HandleHoldRequest(
 // declineForNow declines a hold with region_unreachable. The response has the cause in limited_by, which older regions
 // ignore in a decline.
 func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
-	if h.State = hold.Requested; x.Format >= ledger.FormatCauses {
+	h.State = hold.Requested
+	if x.Format >= ledger.FormatCauses {
 		h.LimitedBy = code.Code(cause)
 	}
 	RunHoldActions(x, now, h, h.Check(now, 0, "", code.RegionUnreachable))

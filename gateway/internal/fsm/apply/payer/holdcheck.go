@@ -35,7 +35,8 @@ func checkHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, f *ledger.Fac
 	x.Fail(failed)
 	used := usesWithDoubts(x, h, f)
 	verdict, refused := ledger.JudgeHold(now, h, rest, f, x.InForce, used)
-	if h.Verdict = verdict; verdict != nil && rest.Reserve.Left < g.Reserve.Left {
+	h.Verdict = verdict
+	if verdict != nil && rest.Reserve.Left < g.Reserve.Left {
 		if full, _ := ledger.JudgeHold(now, h, g, f, x.InForce, used); full.Given > verdict.Given {
 			reportShortRetry(x, h, full.Given-verdict.Given)
 		}
@@ -118,7 +119,8 @@ func updateHoldUse(x *journal.Tx, h *ledger.HoldRecord) {
 // IsUseBefore reports whether the period of a UseRecord has ended before a time, which is in the given benefit year.
 func IsUseBefore(key string, at time.Time, benefitYear int) bool {
 	parts, day := state.SplitKey([]byte(key)), date.Of(at)
-	switch period := ledger.ParsePeriod(parts[len(parts)-1]); parts[0] {
+	period := ledger.ParsePeriod(parts[len(parts)-1])
+	switch parts[0] {
 	case ledger.UseYear, ledger.UseSpend:
 		return period < benefitYear
 	case ledger.UseGrant:

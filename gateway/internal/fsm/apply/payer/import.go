@@ -115,7 +115,8 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 	}
 	g, err := checkImport(x, row, rules)
 	mark, isFinal := cmp.Or(earlier, new(ledger.ImportedRow)), err == nil && !row.IsPartial
-	if mark.Values = row.Values; isFinal && g != nil {
+	mark.Values = row.Values
+	if isFinal && g != nil {
 		mark.GrantID = g.ID
 	}
 	forgotten := forgetRejected(x, row, run.id, rules)
@@ -246,7 +247,8 @@ func importAmounts(x *journal.Tx, g *ledger.GrantRecord, row *ledger.ImportRow, 
 	if !g.HasReserve() {
 		return
 	}
-	if g.Reserve.Year = year - 1; x.Config.Book == nil {
+	g.Reserve.Year = year - 1
+	if x.Config.Book == nil {
 		cover := &ledger.Cover{GrantID: g.ID}
 		if g.Terms.Limit > 0 {
 			cover.Floor = rules.RetainedFloor

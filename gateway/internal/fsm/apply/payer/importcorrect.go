@@ -102,10 +102,12 @@ func checkCorrection(x *journal.Tx, c *correction) error {
 		return code.Refuse(code.RegionRecovering, "")
 	}
 	c.payer, c.beneficiary = string(g.Payer), string(g.Beneficiary)
-	if c.continues = g.Blocks(today) && !c.New.Status.Final(); c.New.Status.Final() || !g.HasReserve() {
+	c.continues = g.Blocks(today) && !c.New.Status.Final()
+	if c.New.Status.Final() || !g.HasReserve() {
 		return nil
 	}
-	if c.replay = replayWallet(x, c); c.replay == nil && !c.continues && c.changesWallet() {
+	c.replay = replayWallet(x, c)
+	if c.replay == nil && !c.continues && c.changesWallet() {
 		return code.RefuseWith(code.NotSupported, "",
 			"The wallet has ended, and its movements are archived. Set the row's status to ended to correct its used amounts.",
 			"该钱包已终止，其明细已归档。如需更正已用金额，请把本行状态改为已终止。")
@@ -192,7 +194,8 @@ func correctGrant(x *journal.Tx, c *correction) {
 	if c.isReplayed() {
 		applyReplay(x, g, c.replay)
 	}
-	if x.Grants.Put(g.ID, g); g.Status.Final() {
+	x.Grants.Put(g.ID, g)
+	if g.Status.Final() {
 		return
 	}
 	TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(next grant.Grant) (grant.Grant, error) {

@@ -76,7 +76,8 @@ func findGrantExcess(x *journal.Tx, c *correction) excess {
 			month += sign * row.UsedMonth
 		}
 	}
-	if count(&c.Old, -1); c.New.Status.Final() {
+	count(&c.Old, -1)
+	if c.New.Status.Final() {
 		return over.with("status", year)
 	}
 	count(&c.New, 1)

@@ -79,7 +79,8 @@ func countSpending(
 
 // recount adds a row that forgetRejected has taken out, so that it does not replace another row as well.
 func recount(sum *ledger.ImportedSpending, spent, unspent money.Amount, isFinal bool) {
-	if sum.Counted += spent; !isFinal {
+	sum.Counted += spent
+	if !isFinal {
 		sum.Reserved += unspent
 	}
 }
@@ -119,7 +120,8 @@ func forgetRejected(x *journal.Tx, row *ledger.ImportRow, importID string, rules
 		}
 		spent := min(last.Spent, sum.Counted.Less(sum.Final+sum.Open))
 		unspent := min(last.Unspent, sum.Reserved.Less(sum.Unspent))
-		if forgotten += spent + unspent; importID == "" {
+		forgotten += spent + unspent
+		if importID == "" {
 			continue
 		}
 		sum.Counted, sum.Reserved = sum.Counted-spent, sum.Reserved-unspent
@@ -211,7 +213,8 @@ func lowerPaidYears(x *journal.Tx, no string, row *ledger.ImportRow, old *ledger
 		if stated <= year {
 			continue
 		}
-		if x.Delete(state.Key(state.KeyImport, key)); stated < LastPaidBeforeImport(x, no, p) {
+		x.Delete(state.Key(state.KeyImport, key))
+		if stated < LastPaidBeforeImport(x, no, p) {
 			continue
 		}
 		for _, other := range listPaidRows(x, no, p) {

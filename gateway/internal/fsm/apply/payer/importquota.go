@@ -25,7 +25,8 @@ type walletReplay struct {
 func replayWallet(x *journal.Tx, c *correction) *walletReplay {
 	g, year, counted := c.grant, c.grant.Origin.Used.BenefitYear, c.New.Unspent(c.rules)
 	archived, err := x.View().ArchivedBefore()
-	if x.Fail(err); g.CreatedAt.Before(archived) {
+	x.Fail(err)
+	if g.CreatedAt.Before(archived) {
 		return nil
 	}
 	topUps, err := x.View().TopUps(g)
@@ -93,7 +94,8 @@ func settleExcess(x *journal.Tx, g *ledger.GrantRecord, from *ledger.HoldRecord,
 	own := min(amount, ledger.SumYears(from.DrawnYears).Less(ledger.SumYears(from.QuotaYears)))
 	rest, _ := cutYears(from.DrawnYears, own)
 	var freed, taken []ledger.YearAmount
-	if from.DrawnYears, freed = cutYears(rest, amount-own); len(freed) == 0 {
+	from.DrawnYears, freed = cutYears(rest, amount-own)
+	if len(freed) == 0 {
 		return
 	}
 	for _, h := range listHolds(x, g) {

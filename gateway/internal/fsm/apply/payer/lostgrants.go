@@ -52,7 +52,8 @@ func sumLostWalletUse(x *journal.Tx, payer string, created time.Time) money.Amou
 		return 0
 	}
 	holds, err := x.View().ListDoubtfulHolds(payer, created)
-	if x.Fail(err); len(holds) == 0 {
+	x.Fail(err)
+	if len(holds) == 0 {
 		return 0
 	}
 	anyLost := slices.ContainsFunc(ListWalletDoubts(x), func(d *ledger.WalletDoubt) bool {
@@ -79,7 +80,8 @@ func DoubtLaterWallet(x *journal.Tx, g *ledger.GrantRecord) {
 		return
 	}
 	d := cmp.Or(FindWalletDoubt(x, g.ID), &ledger.WalletDoubt{Cover: ledger.CoverFacts{GrantID: g.ID}})
-	if d.Gap = max(d.Gap, used); x.History.IsPending(x.Self) { // measureGaps withholds the money
+	d.Gap = max(d.Gap, used)
+	if x.History.IsPending(x.Self) { // measureGaps withholds the money
 		KeepWalletDoubt(x, d)
 	} else {
 		Withhold(x, g, d)

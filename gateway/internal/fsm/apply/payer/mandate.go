@@ -184,7 +184,8 @@ func HandleMandateResult(x *journal.Tx, now time.Time, peer federation.Region, m
 	if i < 0 || !r.IsPossible(now, peer) {
 		return
 	}
-	if rec.List[i].KeepResult(r, x.Format >= ledger.FormatAlarms); slices.Contains(rec.List[i].Results, r) {
+	rec.List[i].KeepResult(r, x.Format >= ledger.FormatAlarms)
+	if slices.Contains(rec.List[i].Results, r) {
 		x.PublishPremium(g, m.GetMandateId(), r)
 	}
 	x.Mandates.Put(ledger.GrantMandatesKey(id), rec)

@@ -45,7 +45,8 @@ func cutYears(parts []ledger.YearAmount, amount money.Amount) ([]ledger.YearAmou
 		last := &parts[len(parts)-1]
 		part := min(amount, last.Amount)
 		cut, amount = append(cut, ledger.YearAmount{Year: last.Year, Amount: part}), amount-part
-		if last.Amount -= part; last.Amount == 0 {
+		last.Amount -= part
+		if last.Amount == 0 {
 			parts = parts[:len(parts)-1]
 		}
 	}

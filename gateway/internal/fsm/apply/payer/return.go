@@ -30,7 +30,8 @@ func HandleRefund(x *journal.Tx, now time.Time, peer federation.Region, m *wirep
 	r = &ledger.ReturnRecord{Return: refund.Return{
 		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
 	}}
-	if r.Home, r.InDoubt = readRefundHome(x, m); h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
+	r.Home, r.InDoubt = readRefundHome(x, m)
+	if h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
 		isInheritable(r) {
 		inheritRefund(x, now, r)
 		return

@@ -148,11 +148,13 @@ func isEndDecided(x *journal.Tx, side ledger.SweepSide, grantID string) bool {
 
 // reportWithheldEnds makes the alarm agree with a pass that has just finished.
 func reportWithheldEnds(x *journal.Tx, s *ledger.SweepRecord) {
-	if s.Approved = 0; s.Withheld == s.Reported {
+	s.Approved = 0
+	if s.Withheld == s.Reported {
 		return
 	}
 	closeAlarm(x, ledger.AlarmGrantsEnding, s.AlarmID(), "a later check has another result")
-	if s.ReportedOn, s.Reported = s.Day, s.Withheld; s.Withheld > 0 {
+	s.ReportedOn, s.Reported = s.Day, s.Withheld
+	if s.Withheld > 0 {
 		x.RaiseAlarm(ledger.AlarmGrantsEnding, s.AlarmID())
 	}
 }

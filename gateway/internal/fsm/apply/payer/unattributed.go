@@ -36,7 +36,8 @@ func TrackDoubt(x *journal.Tx, h *ledger.HoldRecord, addClue func(*ledger.HoldDo
 	for i := range d.Balances {
 		d.Balances[i].Amount -= taken - d.Taken
 	}
-	if d.GrantID, d.Taken = h.GrantID, taken; addClue != nil {
+	d.GrantID, d.Taken = h.GrantID, taken
+	if addClue != nil {
 		addClue(d)
 	}
 	CountDoubt(x, h, d)
@@ -69,7 +70,8 @@ func addToDoubts(x *journal.Tx, by ledger.DoubtSum) {
 
 // CountDoubt sets what a hold counts now.
 func CountDoubt(x *journal.Tx, h *ledger.HoldRecord, d *ledger.HoldDoubt) {
-	if d.Counted = (ledger.DoubtSum{}); !h.IsUnattributed() {
+	d.Counted = ledger.DoubtSum{}
+	if !h.IsUnattributed() {
 		return
 	}
 	alarm := cmp.Or(state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm,

@@ -128,7 +128,8 @@ func changeCoverOnce(x *journal.Tx, g *ledger.GrantRecord, change func()) {
 	before.Holds = slices.Clone(c.Holds)
 	change()
 	before.Due, before.Drawn = c.Due, before.Drawn+left.Less(g.Reserve.Left)
-	if *c = before; c.Call == 0 {
+	*c = before
+	if c.Call == 0 {
 		planCoverCall(x, c, g.Reserve.Left)
 	}
 	x.Covers.Put(g.ID, c)

@@ -23,7 +23,8 @@ func SetInstitutions(x *journal.Tx, _ time.Time, c *ledger.SetInstitutions) stat
 		x.Fail(err)
 		return state.Outcome{}
 	}
-	if count += countNewInstitutions(x, c); count > policy.DesignationsMax {
+	count += countNewInstitutions(x, c)
+	if count > policy.DesignationsMax {
 		return state.Outcome{
 			Code:     code.InvalidRequest,
 			Detail:   "The table would have more than 100,000 institutions. Remove those that are no longer designated.",

@@ -84,7 +84,8 @@ func applyLifeEvent(x *journal.Tx, now time.Time, c *ledger.EnterLifeEvents, e *
 
 // markDeparture also terminates an account in the Book, which then accepts no credits or refunds and can be paid out.
 func markDeparture(x *journal.Tx, now time.Time, no string, kind ledger.LifeKind) {
-	if before := payer.SetBookStatus(x, now, no, adapters.StatusTerminated); x.Departure(no) == nil {
+	before := payer.SetBookStatus(x, now, no, adapters.StatusTerminated)
+	if x.Departure(no) == nil {
 		x.Store(state.KeyLife, ledger.PartDeparture+no, &ledger.Departure{Kind: kind, Status: before})
 	}
 }

@@ -25,7 +25,8 @@ func ConfirmName(x *journal.Tx, now time.Time, c *ledger.ConfirmName) state.Outc
 		return state.Outcome{ID: storeForm(x, &c.Person)}
 	}
 	no := payer.StoreName(x, &c.Person)
-	if announceIdentity(x, no, c.Persons); no != "" {
+	announceIdentity(x, no, c.Persons)
+	if no != "" {
 		x.WriteAudit(now, access.AuditLine(eventLife, ledger.ByGateway, no, auditlog.ResultDone,
 			access.Attr("kind", string(ledger.LifeNewName)), access.Attr("person", no)))
 	}

@@ -87,7 +87,8 @@ func HandleNewNumber(x *journal.Tx, now time.Time, peer federation.Region, m *wi
 		x.CountPeerCost(peer)
 		return
 	}
-	if moveGrant(x, g, no); x.Format >= ledger.FormatRoutine && no != old {
+	moveGrant(x, g, no)
+	if x.Format >= ledger.FormatRoutine && no != old {
 		g.FormerBeneficiary = old
 	}
 	g.Persons = ledger.PersonBundle{Sealed: in.Person.Sealed, Salt: in.PersonsSalt, Digest: in.PersonsDigest}

@@ -32,7 +32,8 @@ func ForgetOldRequests(x *journal.Tx, now time.Time) {
 		} else if now.Sub(r.At) > ledger.RequestDays*24*time.Hour {
 			x.Requests.Put(string(key[1:]), nil) // written when the command ends
 		}
-		if seen++; seen == requestScanMax {
+		seen++
+		if seen == requestScanMax {
 			last = append(last, key...)
 		}
 		return last == nil

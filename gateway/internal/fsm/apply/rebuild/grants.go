@@ -82,7 +82,8 @@ func rebuildGrant(x *journal.Tx, home federation.Region, n *wirepb.GrantNotice) 
 		return false
 	}
 	payer.TransitionGrant(x, x.Now, ledger.Request{}, g.ID, func(g grant.Grant) (grant.Grant, error) {
-		if g.Version = n.GetRevision() + 1; g.Status.Final() {
+		g.Version = n.GetRevision() + 1
+		if g.Status.Final() {
 			return g, nil
 		}
 		g.Status, g.Cause, g.ChangedAt = status, payer.CauseWithEvent(x, grant.Cause(n.GetEndCause()), n.GetEndEvent()), x.Now
@@ -132,7 +133,8 @@ func rebuildCover(x *journal.Tx, f *ledger.CoverFacts) {
 	if payer.IsLostCover(x, c, g) {
 		c = nil
 	}
-	if doubtCover(x, c, f); c != nil && g != nil {
+	doubtCover(x, c, f)
+	if c != nil && g != nil {
 		payer.ResetCover(x, c, g, f)
 	}
 }

@@ -67,7 +67,8 @@ func RestartLink(x *journal.Tx, now time.Time, peer federation.Region, link *led
 // carryOver keeps what a new epoch must not clear: differences that nobody has accepted, and an unfinished recovery.
 func carryOver(x *journal.Tx, peer federation.Region, before, next *ledger.LinkRecovery) {
 	if before != nil && before.Auto != nil {
-		if next.Auto = before.Auto; before.Ended.IsZero() {
+		next.Auto = before.Auto
+		if before.Ended.IsZero() {
 			next.Restored = before.Restored
 		} else {
 			next.Auto.LostFrom = time.Time{}

@@ -97,7 +97,8 @@ func resetSources(x *journal.Tx, peers []federation.Region) {
 		link := x.PeerLink(peer)
 		s := &ledger.Source{Region: peer, Out: link.Out, In: link.In, Offset: link.NextOffset, InboxOffset: inboxOffset(x)}
 		if old := state.Load[ledger.Source](x.State, state.KeyRecovery, ledger.PartSource+string(peer)); old != nil {
-			if s.Offset, s.InboxOffset = old.Offset, old.InboxOffset; old.Rebuilt.IsZero() {
+			s.Offset, s.InboxOffset = old.Offset, old.InboxOffset
+			if old.Rebuilt.IsZero() {
 				s.Out, s.In = old.Out, old.In
 			}
 		}
@@ -130,7 +131,8 @@ func ReportSource(x *journal.Tx, now time.Time, c *ledger.ReportSource) state.Ou
 		s.Scanned = true
 		visit.KeepSuspects(x, c)
 	}
-	if s.Waits = c.Waits; s.Waits != "" {
+	s.Waits = c.Waits
+	if s.Waits != "" {
 		storeSource(x, s)
 		return state.Outcome{}
 	}

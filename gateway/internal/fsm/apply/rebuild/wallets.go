@@ -76,7 +76,8 @@ func measureGaps(x *journal.Tx) {
 
 func measureGap(x *journal.Tx, d *ledger.WalletDoubt) {
 	c, g := x.Covers.Get(d.Cover.GrantID), x.Grants.Get(d.Cover.GrantID)
-	if d.Fresh = false; c == nil || g == nil {
+	d.Fresh = false
+	if c == nil || g == nil {
 		d.Gap = -d.ProvenLeft()
 		payer.KeepWalletDoubt(x, d)
 		return

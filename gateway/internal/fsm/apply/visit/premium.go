@@ -120,7 +120,8 @@ func startPremiumAttempt(x *journal.Tx, now time.Time, s *ledger.SeasonRecord, p
 
 // skipPaidPremium ends a premium that somebody else has paid or is paying. While that is in doubt, it waits.
 func skipPaidPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumRecord) {
-	if rec.PaidBefore = !checkPremiumDoubt(x, rec.Key()); !rec.PaidBefore {
+	rec.PaidBefore = !checkPremiumDoubt(x, rec.Key())
+	if !rec.PaidBefore {
 		failPremiumAttempt(x, now, rec, "")
 		return
 	}

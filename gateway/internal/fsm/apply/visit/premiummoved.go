@@ -73,7 +73,8 @@ func EndPeerCheck(x *journal.Tx, now time.Time, c *ledger.EndPeerCheck) state.Ou
 	if _, queued := x.Get(row); !queued || !bytes.HasPrefix(row, ledger.RegisterKey(ledger.KeyPeerCheck)) {
 		return state.Outcome{Replay: true}
 	}
-	if x.Delete(row); !c.Found {
+	x.Delete(row)
+	if !c.Found {
 		return state.Outcome{}
 	}
 	parts := state.SplitKey([]byte(c.Key))
@@ -125,7 +126,8 @@ func askOnlyClaimant(x *journal.Tx, p *ledger.PaymentRecord) {
 	if rec == nil || len(p.Candidates) == 0 {
 		return
 	}
-	if adoptImportedClaim(x, rec, p); rec.Claim == nil {
+	adoptImportedClaim(x, rec, p)
+	if rec.Claim == nil {
 		return
 	}
 	first := p.Candidates[0]

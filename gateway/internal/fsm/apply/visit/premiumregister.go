@@ -188,7 +188,8 @@ func RegisterOldPremiums(x *journal.Tx) bool {
 			x.Fail(failed)
 		}
 		f.After = string(key[1:])
-		if seen++; p.Purpose.Premium() {
+		seen++
+		if p.Purpose.Premium() {
 			premiums = append(premiums, f.After)
 		}
 		return seen < oldPaymentsPage && len(premiums) < ledger.PageMax
