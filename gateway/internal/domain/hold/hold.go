@@ -3,11 +3,13 @@
 // The visit region of a payment requests a hold. The payer's region checks the request against the rules in its log
 // and places the hold in its core system. The visit region later decides whether the hold is captured or released. A
 // deadline never releases a placed hold. After the deadline, the hold is in doubt and the visit region is queried.
-// Only the visit region's decision, or two operators together, can end the hold.
+// Only the visit region's decision, or two operators together, can end a placed hold.
 //
 // The package is pure. A Hold receives an event and the timestamp of the command that carried the event. It updates
-// its state and returns the work to do. The embedded account store (Book) responds within the same log entry. The
-// response of an external core system (Core) arrives in a later entry.
+// its state and returns the work to do. The embedded account store responds within the same log entry. The response
+// of an external core system arrives in a later entry.
+//
+// In names, Origin means the visit region, and Core means the core system or the embedded account store.
 package hold
 
 import (
@@ -19,53 +21,77 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// Times of the home's side.
+// These times are part of the protocol, so they are the same in every region.
 const (
-	Grace       = 30 * time.Second // past decide_by before a placed hold is in doubt: the decision may be under way
-	EnquiryWait = 30 * time.Second // between two enquiries, doubling
-	EnquiryMax  = 10 * time.Minute // the longest wait between two enquiries
-	CallWait    = 2 * time.Second  // a call to the core that was not answered is repeated, doubling
-	CallMax     = 2 * time.Minute  // the longest wait between two such calls
-	DecideMax   = 25 * time.Hour   // the longest way to a deadline: what a region's rules may allow, and an hour
+	// Grace is how long after DecideBy a placed hold becomes in doubt. A decision that was made just before the
+	// deadline may still be in transit.
+	Grace = 30 * time.Second
+
+	// EnquiryWait is the first interval between two enquiries, which request the visit region's decision on a hold in
+	// doubt. The interval doubles each time, up to EnquiryMax.
+	EnquiryWait = 30 * time.Second
+	EnquiryMax  = 10 * time.Minute
+
+	// CallWait is how long the core system has to respond before a call is retried. The interval doubles each time, up
+	// to CallMax.
+	CallWait = 2 * time.Second
+	CallMax  = 2 * time.Minute
+
+	// DecideMax is how far in the future the deadline of a hold request may be. It is the longest time that a region's
+	// rules can allow for a decision, plus one hour.
+	DecideMax = 25 * time.Hour
 )
 
-// State is where a hold stands. The numbers stand in logs and are never reused.
+// State is the status of a hold. Its numbers are stored, so they must never be changed or reused.
 type State uint8
 
-// The states; Final says which of them end.
+// A successful hold moves from Requested through Placed and Capturing to Captured. docs/protocol.md lists every
+// transition.
 const (
-	Requested     State = 1 // asked for; rules checked or about to be; the core has not answered
-	Placed        State = 2 // the core holds the amount
-	Declined      State = 3 // nothing is held
-	Abandoning    State = 4 // to be released, though the core has not answered the hold
-	InDoubt       State = 5 // past the deadline, and the origin has said nothing
-	Capturing     State = 6 // the decision to capture is in the log; the core is called
-	Undoing       State = 7 // the core refused to capture; it is called to release
-	Releasing     State = 8 // the decision to release is in the log; the core is called
-	Released      State = 9
-	Captured      State = 10
-	CaptureFailed State = 11 // the core did not capture, and the hold is released
+	// Requested means that the rules have yet to be checked, or that the core system has yet to place the hold.
+	Requested State = 1
+	// Placed means that the core system holds the amount, and the visit region's decision has not arrived.
+	Placed State = 2
+	// Declined means that the request was rejected, and nothing is held.
+	Declined State = 3
+	// Abandoning means that the hold is being released before the core system has responded to the call that places
+	// it. The release is necessary because that call may still succeed.
+	Abandoning State = 4
+	// InDoubt means that the decision is overdue or cannot arrive. The money stays held.
+	InDoubt State = 5
+	// Capturing means that the decision to capture is in the log, and the core system has yet to execute it.
+	Capturing State = 6
+	// Undoing means that the core system rejected the capture, and has yet to release the money instead.
+	Undoing State = 7
+	// Releasing means that the decision to release is in the log, and the core system has yet to execute it.
+	Releasing State = 8
+	// Released means that nothing is held any more, and nothing was taken.
+	Released State = 9
+	// Captured means that the core system has taken the captured amount and released the rest.
+	Captured State = 10
+	// CaptureFailed means that the visit region decided to capture, but nothing was taken and nothing is held.
+	CaptureFailed State = 11
 )
 
-// States are all the states, for tests and tables.
+// States returns every state, so that tests and tables can cover them all.
 func States() []State {
 	return []State{
 		Requested, Placed, Declined, Abandoning, InDoubt, Capturing, Undoing, Releasing, Released, Captured, CaptureFailed,
 	}
 }
 
-// Final reports whether the hold moves no more.
+// Final reports whether a hold in this state has ended. A final state never changes, even after a refund.
 func (s State) Final() bool {
 	return s == Declined || s == Released || s == Captured || s == CaptureFailed
 }
 
-// String is the state's own word; API is the word in the API.
+// String returns the exact name of the state. Messages between regions contain these names, so they must not change.
 func (s State) String() string {
 	return policy.StateWord(s, "requested", "placed", "declined", "abandoning", "in_doubt", "capturing", "undoing",
 		"releasing", "released", "captured", "capture_failed")
 }
 
-// API is the state's word in the API: abandoning shows as releasing, undoing as capturing.
+// API returns the name that the API shows. It shows Abandoning as releasing, and Undoing as capturing.
 func (s State) API() string {
 	switch s {
 	case Abandoning:
@@ -77,107 +103,134 @@ func (s State) API() string {
 	return s.String()
 }
 
-// Hold is one hold on one payer's account.
+// Hold reserves money in one payer's account for one leg of a payment.
 type Hold struct {
 	ID        string
 	PaymentID string
-	Origin    string // the visit region
+	Origin    string // Origin is the visit region.
 	GrantID   string
 	State     State
-	Asked     money.Amount
-	Amount    money.Amount // what is held, or was
-	Take      money.Amount // what the origin decided to capture
-	Captured  money.Amount
-	LimitedBy code.Code
-	Code      code.Code // of Declined
-	Act       string    // id of the origin's decision
-	DecideBy  time.Time
-	Placed    time.Time
-	Ended     time.Time
-	Checked   bool     // the rules have been checked: the amount counts
-	Forced    []string // operators that asked for a forced release
-	ByForce   bool     // two of them did
-	Wait      time.Duration
-	WakeAt    time.Time
-	Refunded  money.Amount // what is back of Captured
-	Refunding money.Amount // what refunds under way may still return
+
+	Asked    money.Amount // Asked is what the visit region requested.
+	Amount   money.Amount // Amount is what the rules allow, and later what was placed. A capture or release keeps it.
+	Take     money.Amount // Take is what the visit region decided to capture.
+	Captured money.Amount // Captured is what the core system actually took.
+
+	LimitedBy code.Code // LimitedBy names the limit that made Amount less than Asked.
+	Code      code.Code // Code is the reason why the hold was declined.
+	Act       string    // Act is the ID of the visit region's decision, which is the same each time it is sent.
+
+	DecideBy time.Time // DecideBy is the visit region's deadline for its decision.
+	Placed   time.Time // Placed is zero if the hold was never recorded as placed.
+	Ended    time.Time // Ended is zero until the state is final.
+
+	Checked bool     // Checked means that the hold has passed the rules, so Amount counts against the limits.
+	Forced  []string // Forced lists the operators who have requested a forced release.
+	ByForce bool     // ByForce means that two operators have requested it, so the release was started.
+
+	Wait   time.Duration // Wait is the current interval between retries or enquiries.
+	WakeAt time.Time     // WakeAt is when Expire must be called. It is zero once the state is final.
+
+	Refunded  money.Amount // Refunded is the part of Captured that has been refunded.
+	Refunding money.Amount // Refunding is the part of Captured that pending refunds may still pay back.
 }
 
-// Action is what is to be done.
+// Action is work that the caller must do after an event. Commands in the log contain these numbers, so the order of
+// the constants must not change.
 type Action uint8
 
-// The actions. The first five call the core; the next four send a message to the origin.
+// The first four actions call the core system, and the next four send a message to the visit region.
 const (
-	CallPerson  Action = iota + 1 // ask the core for the payer's account, then check the rules
-	CallHold                      // place Amount
-	CallCapture                   // capture Take and release the rest
-	CallRelease                   // release, and make the reference dead
-	SendAnswer                    // placed or declined
-	SendOutcome                   // captured, released or capture_failed
-	SendForced                    // released by force
-	AskOrigin                     // the hold is in doubt
-	Free                          // limits count the hold no more, as far as it was not captured
+	// CallPerson reads the payer's account, which is needed to check the rules. The verdict is passed to Check.
+	CallPerson Action = iota + 1
+	// CallHold places a hold of Amount.
+	CallHold
+	// CallCapture captures Take and releases the rest.
+	CallCapture
+	// CallRelease releases the money and invalidates the hold's reference, so that a delayed call cannot use it.
+	CallRelease
+	// SendAnswer reports whether the hold was placed or declined.
+	SendAnswer
+	// SendOutcome reports the final state of the hold.
+	SendOutcome
+	// SendForced reports that two operators have released the hold.
+	SendForced
+	// AskOrigin sends an enquiry, which requests the decision on a hold in doubt.
+	AskOrigin
+	// Free signals that money which was not placed or not captured no longer counts against the limits. UsedAmount
+	// returns what still counts.
+	Free
 )
 
-// Request begins a hold whose person is still to be looked up in a core outside. With a Book, Check follows at once.
+// Request starts a hold. The rules cannot be checked until the payer's account has been read from the core system. With
+// the embedded account store, Check follows in the same log entry.
 func (h *Hold) Request(now time.Time) []Action {
 	h.State = Requested
 	h.startWait(now)
 	return []Action{CallPerson}
 }
 
-// Check takes the verdict of the rules: an amount to place, or a code.
-func (h *Hold) Check(now time.Time, amount money.Amount, limitedBy, refused code.Code) []Action {
+// Check applies the verdict of the rules, which is either an amount to place or a reason to decline. Only the first
+// verdict counts. The amount counts against the limits before the core system is called, so that concurrent holds
+// cannot exceed a limit together.
+func (h *Hold) Check(now time.Time, amount money.Amount, limitedBy, rejection code.Code) []Action {
 	if h.State != Requested || h.Checked {
 		return nil
 	}
-	if refused != "" {
-		return h.decline(now, refused)
+	if rejection != "" {
+		return h.decline(now, rejection)
 	}
-	h.Checked, h.Amount, h.LimitedBy = true, amount, limitedBy
+	h.Checked = true
+	h.Amount = amount
+	h.LimitedBy = limitedBy
 	h.startWait(now)
 	return []Action{CallHold}
 }
 
-// decline ends a hold that nothing was placed for.
-func (h *Hold) decline(now time.Time, code code.Code) []Action {
-	counted := h.Checked
-	h.State, h.Code, h.Amount = Declined, code, 0
+// decline ends a hold for which nothing was placed, so no release is needed.
+func (h *Hold) decline(now time.Time, reason code.Code) []Action {
+	h.State = Declined
+	h.Code = reason
+	h.Amount = 0
 	h.end(now)
-	if counted {
+	if h.Checked {
 		return []Action{Free, SendAnswer}
 	}
 	return []Action{SendAnswer}
 }
 
-// DeclineLate declines a hold that arrived after its own deadline.
+// DeclineLate declines a hold whose request arrived after its own deadline, when the payment can no longer use it.
 func (h *Hold) DeclineLate(now time.Time) []Action {
 	h.State = Requested
 	return h.decline(now, code.RegionUnreachable)
 }
 
-// OnCoreHeld means that the core placed held, at most Amount. A core may not answer with less than 1 fen; such an
-// answer is ignored, and the call is repeated until the deadline.
+// OnCoreHeld records that the core system has placed the hold. It may have placed less than Amount, and anything above
+// Amount is not counted. A core system must place at least 1 fen or reject the call. A response with less is ignored,
+// and the call is retried until the deadline.
 func (h *Hold) OnCoreHeld(now time.Time, held money.Amount) []Action {
 	if h.State != Requested || !h.Checked || held <= 0 {
-		return nil // Abandoning: the release that is under way frees it
+		// If the hold was abandoned in the meantime, its pending release frees the money.
+		return nil
 	}
-	var do []Action
+	var actions []Action
 	if held < h.Amount {
 		h.LimitedBy = code.BalanceInsufficient
-		do = append(do, Free)
+		actions = append(actions, Free)
 	}
-	h.State, h.Amount, h.Placed = Placed, min(held, h.Amount), now
+	h.State = Placed
+	h.Amount = min(held, h.Amount)
+	h.Placed = now
 	h.Wait = EnquiryWait
 	h.WakeAt = h.DecideBy.Add(Grace)
-	return append(do, SendAnswer)
+	return append(actions, SendAnswer)
 }
 
-// OnCoreRefusedHold means that the core places nothing, and will not.
-func (h *Hold) OnCoreRefusedHold(now time.Time, code code.Code) []Action {
+// OnCoreRefusedHold records that the core system has rejected the hold, and will never place it.
+func (h *Hold) OnCoreRefusedHold(now time.Time, reason code.Code) []Action {
 	switch h.State {
 	case Requested:
-		return h.decline(now, code)
+		return h.decline(now, reason)
 	case Abandoning:
 		return h.finishRelease(now)
 	case Placed, Declined, InDoubt, Capturing, Undoing, Releasing, Released, Captured, CaptureFailed:
@@ -185,16 +238,22 @@ func (h *Hold) OnCoreRefusedHold(now time.Time, code code.Code) []Action {
 	return nil
 }
 
-// Capture is the origin's decision to capture amount. A repeated decision is answered with the present state.
-func (h *Hold) Capture(now time.Time, act string, amount money.Amount) []Action {
+// Capture applies the visit region's decision to capture amount. It never requests more than is held.
+//
+// The visit region resends a decision until it receives the outcome, so Capture is idempotent. A hold that has ended
+// sends its outcome again. A hold that is already being captured or released sends the outcome when it ends.
+func (h *Hold) Capture(now time.Time, actID string, amount money.Amount) []Action {
 	switch h.State {
 	case Placed, InDoubt:
-		h.State, h.Act, h.Take = Capturing, act, min(amount, h.Amount)
+		h.State = Capturing
+		h.Act = actID
+		h.Take = min(amount, h.Amount)
 		h.startWait(now)
 		return []Action{CallCapture}
 	case Requested:
-		// The origin captures only holds that it knows as placed, so this capture is wrong and treated as a release.
-		return h.Release(now, act)
+		// The visit region captures only holds that were reported as placed. This capture is therefore invalid, and is
+		// treated as a release.
+		return h.Release(now, actID)
 	case Declined, Released, Captured, CaptureFailed:
 		return []Action{SendOutcome}
 	case Abandoning, Capturing, Undoing, Releasing:
@@ -202,14 +261,16 @@ func (h *Hold) Capture(now time.Time, act string, amount money.Amount) []Action 
 	return nil
 }
 
-// Release is the origin's decision to release the hold.
-func (h *Hold) Release(now time.Time, act string) []Action {
+// Release applies the visit region's decision to release the hold, even if the hold has not been placed yet. It is
+// idempotent in the same way as Capture.
+func (h *Hold) Release(now time.Time, actID string) []Action {
 	switch h.State {
 	case Requested:
-		h.Act = act
+		h.Act = actID
 		return h.abandon(now)
 	case Placed, InDoubt:
-		h.State, h.Act = Releasing, act
+		h.State = Releasing
+		h.Act = actID
 		h.startWait(now)
 		return []Action{CallRelease}
 	case Declined, Released, Captured, CaptureFailed:
@@ -219,36 +280,39 @@ func (h *Hold) Release(now time.Time, act string) []Action {
 	return nil
 }
 
-// abandon releases a hold that the core has not answered yet.
+// abandon releases a hold that is still Requested. Before the rules are checked, the core system has only been queried
+// about the payer, so nothing can be held and the hold ends immediately. After the check, the core system may have
+// placed the hold, so it must confirm a release.
 func (h *Hold) abandon(now time.Time) []Action {
 	if !h.Checked {
-		return h.finishRelease(now) // the core was only asked about the person: nothing can be held
+		return h.finishRelease(now)
 	}
 	h.State = Abandoning
 	h.startWait(now)
 	return []Action{CallRelease}
 }
 
-// finishRelease ends a hold that the core has released.
+// finishRelease ends the hold as Released. It may be called only when the core system certainly holds nothing.
 func (h *Hold) finishRelease(now time.Time) []Action {
-	counted := h.Checked
 	h.State = Released
 	h.end(now)
-	tell := SendOutcome
+	report := SendOutcome
 	if h.ByForce {
-		tell = SendForced
+		report = SendForced
 	}
-	if counted {
-		return []Action{Free, tell}
+	if h.Checked {
+		return []Action{Free, report}
 	}
-	return []Action{tell}
+	return []Action{report}
 }
 
-// OnCoreCaptured means that the core captured amount and freed the rest.
+// OnCoreCaptured records that the core system has captured amount and released the rest. It also applies to a hold that
+// was being released, because the money has left the account regardless of the decision.
 func (h *Hold) OnCoreCaptured(now time.Time, amount money.Amount) []Action {
 	switch h.State {
 	case Capturing, Undoing, Releasing, Abandoning:
-		h.State, h.Captured = Captured, max(amount, 0)
+		h.State = Captured
+		h.Captured = max(amount, 0)
 		h.end(now)
 		return []Action{Free, SendOutcome}
 	case Requested, Placed, Declined, InDoubt, Released, Captured, CaptureFailed:
@@ -256,8 +320,8 @@ func (h *Hold) OnCoreCaptured(now time.Time, amount money.Amount) []Action {
 	return nil
 }
 
-// OnCoreRefusedCapture means that the core will not capture. The hold counts as failed only once its release is
-// confirmed.
+// OnCoreRefusedCapture records that the core system has rejected the capture. The capture counts as failed only after
+// the core system confirms a release, because the money may still be held or an earlier call may have captured it.
 func (h *Hold) OnCoreRefusedCapture(now time.Time) []Action {
 	if h.State != Capturing {
 		return nil
@@ -267,7 +331,8 @@ func (h *Hold) OnCoreRefusedCapture(now time.Time) []Action {
 	return []Action{CallRelease}
 }
 
-// OnCoreReleased means that the core holds nothing any more, and refuses every later call under the reference.
+// OnCoreReleased records that the core system holds nothing any more, and that it will reject any later attempt to
+// hold or capture money with this hold's reference.
 func (h *Hold) OnCoreReleased(now time.Time) []Action {
 	switch h.State {
 	case Abandoning, Releasing:
@@ -281,7 +346,8 @@ func (h *Hold) OnCoreReleased(now time.Time) []Action {
 	return nil
 }
 
-// ForceRelease records that an operator wants a hold in doubt released; when a second operator does, it is released.
+// ForceRelease records an operator's request to release a hold in doubt. The release starts only when two different
+// operators have requested it. A hold that is not in doubt returns wrong_state.
 func (h *Hold) ForceRelease(now time.Time, operator string) ([]Action, code.Code) {
 	if h.State != InDoubt {
 		return nil, code.WrongState
@@ -299,19 +365,23 @@ func (h *Hold) ForceRelease(now time.Time, operator string) ([]Action, code.Code
 	return []Action{CallRelease}, ""
 }
 
-// OnOriginRevoked puts a placed hold in doubt at once: the keys of its origin were revoked, so no decision can come.
-// Two operators end it, or the origin with new keys.
+// OnOriginRevoked puts a placed hold in doubt without waiting for its deadline. The visit region's keys were revoked,
+// so no decision can arrive. The hold ends when two operators release it, or when the visit region sends its decision
+// with new keys.
 func (h *Hold) OnOriginRevoked(now time.Time) {
 	if h.State != Placed {
 		return
 	}
-	h.State, h.Wait = InDoubt, EnquiryWait
+	h.State = InDoubt
+	h.Wait = EnquiryWait
 	h.WakeAt = now.Add(h.Wait)
 }
 
-// Expire does what is due at WakeAt: repeats a call to the core, gives up a hold that the core never answered, or asks
-// the origin. Only the origin's decision or two operators end a placed hold, however long that takes: otherwise a hold
-// could be released that the origin has captured.
+// Expire does the work that is due at WakeAt. It retries a call to the core system, abandons a hold that was not placed
+// before the deadline, or sends an enquiry to the visit region.
+//
+// It never releases a placed hold, however long the decision takes, because the visit region may already have decided
+// to capture it. Only that region's decision, or two operators together, can end such a hold.
 func (h *Hold) Expire(now time.Time) []Action {
 	if h.WakeAt.IsZero() || now.Before(h.WakeAt) {
 		return nil
@@ -342,7 +412,8 @@ func (h *Hold) Expire(now time.Time) []Action {
 	return nil
 }
 
-// PendingCall is the call to the core that is under way, zero if none. A new leader repeats it.
+// PendingCall returns the call to the core system that the hold is waiting for, or 0 if there is none. It depends only
+// on the stored hold, so a new leader can retry the call.
 func (h *Hold) PendingCall() Action {
 	switch h.State {
 	case Requested:
@@ -359,8 +430,9 @@ func (h *Hold) PendingCall() Action {
 	return 0
 }
 
-// UsedAmount is the part of every limit that the hold uses, from the check until the core has confirmed its end.
-// Refunded money does not count.
+// UsedAmount returns how much the hold counts against each limit. The whole amount counts from the check of the rules
+// until the core system confirms that the hold has ended. After that, only money that was captured and not refunded
+// counts.
 func (h *Hold) UsedAmount() money.Amount {
 	switch h.State {
 	case Requested, Abandoning, Placed, InDoubt, Capturing, Undoing, Releasing:
@@ -374,7 +446,8 @@ func (h *Hold) UsedAmount() money.Amount {
 	return 0
 }
 
-// Refundable is what can still be refunded: captured, less what is back and what is on its way.
+// Refundable returns the most that a new refund may pay back. Pending refunds count as if they had succeeded, so all
+// refunds together never exceed the captured amount.
 func (h *Hold) Refundable() money.Amount {
 	if h.State != Captured {
 		return 0
@@ -382,24 +455,29 @@ func (h *Hold) Refundable() money.Amount {
 	return h.Captured.Less(h.Refunded + h.Refunding)
 }
 
-// startWait sets the time at which an unanswered call is repeated.
+// startWait schedules the first retry of a new call to the core system.
 func (h *Hold) startWait(now time.Time) {
-	h.Wait = CallWait
-	h.WakeAt = now.Add(h.Wait)
-	if h.State == Requested && h.DecideBy.Before(h.WakeAt) {
-		h.WakeAt = h.DecideBy
-	}
+	h.scheduleRetry(now, CallWait)
 }
 
-// doubleWait doubles the wait until the call is repeated once more.
+// doubleWait schedules the next retry of the same call, after twice the previous interval or CallMax.
 func (h *Hold) doubleWait(now time.Time) {
-	h.Wait = min(2*h.Wait, CallMax)
-	h.WakeAt = now.Add(h.Wait)
+	h.scheduleRetry(now, min(2*h.Wait, CallMax))
+}
+
+// scheduleRetry sets WakeAt. A hold that is still Requested wakes no later than DecideBy, so that it is abandoned on
+// time.
+func (h *Hold) scheduleRetry(now time.Time, wait time.Duration) {
+	h.Wait = wait
+	h.WakeAt = now.Add(wait)
 	if h.State == Requested && h.DecideBy.Before(h.WakeAt) {
 		h.WakeAt = h.DecideBy
 	}
 }
 
+// end records when the hold reached its final state, and cancels all retries and enquiries.
 func (h *Hold) end(now time.Time) {
-	h.Ended, h.WakeAt, h.Wait = now, time.Time{}, 0
+	h.Ended = now
+	h.WakeAt = time.Time{}
+	h.Wait = 0
 }

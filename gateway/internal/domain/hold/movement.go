@@ -8,10 +8,11 @@ import (
 	"gongji/gateway/internal/domain/money"
 )
 
-// MoveKind is a kind of movement as a statement shows it. The numbers stand in the state and are never reused.
+// MoveKind says what a movement did to the payer's money. Its numbers are stored, so they must never be changed or
+// reused.
 type MoveKind uint8
 
-// The kinds, in the order in which they stand among movements of one time.
+// Movements of one hold that have the same time are sorted by these numbers.
 const (
 	MoveHold    MoveKind = 1
 	MoveCapture MoveKind = 2
@@ -19,7 +20,7 @@ const (
 	MoveRefund  MoveKind = 4
 )
 
-// String is the kind's word in a statement.
+// String returns the name that a statement shows, or an empty string for an unknown kind.
 func (k MoveKind) String() string {
 	words := [...]string{"", "hold", "capture", "release", "refund"}
 	if int(k) < len(words) {
@@ -28,30 +29,31 @@ func (k MoveKind) String() string {
 	return ""
 }
 
-// Movement is one movement of a payer's money.
+// Movement is one change to a payer's money that a statement lists.
 type Movement struct {
 	Kind   MoveKind
 	At     time.Time
 	Amount money.Amount
 }
 
-// Movements are what the hold has moved so far: what was placed, what was captured, and what was released, which after
-// a partial capture is the rest. A hold that was never placed moved nothing, unless the core took money all the same.
-// Refunds have records of their own.
+// Movements returns what the hold has placed, captured and released so far, in that order. After a partial capture, the
+// remainder appears as a release. A hold that was never placed has no movements, unless the core system captured money
+// anyway. Refunds are not included, because they have their own records.
 func (h *Hold) Movements() []Movement {
-	var out []Movement
-	placed := !h.Placed.IsZero() && h.Amount > 0
-	if placed {
-		out = append(out, Movement{MoveHold, h.Placed, h.Amount})
+	var movements []Movement
+	wasPlaced := !h.Placed.IsZero() && h.Amount > 0
+	if wasPlaced {
+		movements = append(movements, Movement{MoveHold, h.Placed, h.Amount})
 	}
 	if !h.State.Final() {
-		return out
+		return movements
 	}
 	if h.Captured > 0 {
-		out = append(out, Movement{MoveCapture, h.Ended, h.Captured})
+		movements = append(movements, Movement{MoveCapture, h.Ended, h.Captured})
 	}
-	if rest := h.Amount.Less(h.Captured); placed && rest > 0 {
-		out = append(out, Movement{MoveRelease, h.Ended, rest})
+	released := h.Amount.Less(h.Captured)
+	if wasPlaced && released > 0 {
+		movements = append(movements, Movement{MoveRelease, h.Ended, released})
 	}
-	return out
+	return movements
 }
