@@ -1,6 +1,7 @@
 package payment
 
-// This file has the events of a payment: answers of the payers' homes, decisions of the platform, and deadlines.
+// This file applies the events of a payment. They are the responses of the payers' regions, the platform's decisions,
+// and deadlines. A response can be late or duplicated, so each method ignores one that does not fit the leg's state.
 
 import (
 	"cmp"
@@ -11,43 +12,47 @@ import (
 	"gongji/gateway/internal/domain/money"
 )
 
-// OnLegPlaced means that a leg's home holds amount. A leg that was given up meanwhile stays given up: its release is on
-// the way. If the home holds less than was asked and gives no reason, it is the balance.
+// OnLegPlaced records that the payer's region holds amount, and continues with the next payer if necessary. If the
+// region holds less than was requested and names no limit, the reason is taken to be the balance.
+//
+// A leg that was given up in the meantime stays given up, because its release has already been sent.
 func (p *Payment) OnLegPlaced(now time.Time, holdID string, amount money.Amount, limitedBy code.Code) []Effect {
 	effects := p.expireIfLate(now)
-	_, l := p.findLeg(holdID)
+	l := p.Leg(holdID)
 	if l == nil || l.State != LegRequested || p.State != Requested {
 		return effects
 	}
-	l.State, l.Amount = LegPlaced, min(amount, l.Asked)
+	l.State = LegPlaced
+	l.Amount = min(amount, l.Asked)
 	if l.Amount < l.Asked {
 		l.LimitedBy = cmp.Or(limitedBy, code.BalanceInsufficient)
 	}
-	return p.askNext(now)
+	return p.requestNextHold(now)
 }
 
-// OnLegRefused means that a leg's home holds nothing, and will not.
-func (p *Payment) OnLegRefused(now time.Time, holdID string, code code.Code) []Effect {
+// OnLegRefused records that the payer's region has declined the hold, and will never place it. A payment that was
+// waiting for this response continues with the next payer.
+func (p *Payment) OnLegRefused(now time.Time, holdID string, reason code.Code) []Effect {
 	effects := p.expireIfLate(now)
-	_, l := p.findLeg(holdID)
+	l := p.Leg(holdID)
 	if l == nil {
 		return effects
 	}
 	switch {
 	case l.State == LegRequested && p.State == Requested:
 		l.State = LegDeclined
-		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code})
-		return p.askNext(now)
+		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, reason})
+		return p.requestNextHold(now)
 	case l.State == LegReleasing && l.Amount == 0:
-		// The release was sent before this answer came; there is nothing to release.
+		// A release was sent before this response arrived. Nothing was held, so its outcome need not be awaited.
 		l.State = LegReleased
 		p.endIfComplete()
 	}
 	return effects
 }
 
-// expireIfLate expires a payment whose deadline has passed, so that no later answer counts, even if Expire was not
-// called yet.
+// expireIfLate expires a payment that is still requesting holds at DecideBy. A response that arrives after the deadline
+// therefore never counts, even if Expire has not been called yet.
 func (p *Payment) expireIfLate(now time.Time) []Effect {
 	if p.State == Requested && !now.Before(p.DecideBy) {
 		return p.Expire(now)
@@ -55,10 +60,11 @@ func (p *Payment) expireIfLate(now time.Time) []Effect {
 	return nil
 }
 
-// Confirm captures amount of what is held. It returns the refusing code, or the effects.
+// Confirm applies the platform's decision to capture amount, which must be positive and at most what is held. The rest
+// is released. If the decision is rejected, Confirm returns an error code and changes nothing.
 func (p *Payment) Confirm(now time.Time, amount money.Amount) ([]Effect, code.Code) {
-	if code := p.checkDecidable(now); code != "" {
-		return nil, code
+	if rejection := p.checkDecidable(now); rejection != "" {
+		return nil, rejection
 	}
 	if amount <= 0 || amount > p.PlacedSum() {
 		return nil, code.InvalidAmount
@@ -66,34 +72,45 @@ func (p *Payment) Confirm(now time.Time, amount money.Amount) ([]Effect, code.Co
 	return p.captureLegs(now, amount), ""
 }
 
-// Cancel releases everything. It returns the refusing code, or the effects.
+// Cancel applies the platform's decision to release every hold. If the decision is rejected, Cancel returns an error
+// code and changes nothing.
 func (p *Payment) Cancel(now time.Time) ([]Effect, code.Code) {
-	if code := p.checkDecidable(now); code != "" {
-		return nil, code
+	if rejection := p.checkDecidable(now); rejection != "" {
+		return nil, rejection
 	}
 	return p.releaseLegs(now, CauseCancelled), ""
 }
 
-// checkDecidable returns why the platform may not decide now: expired from DecideBy on, wrong_state for what is not
-// held, so that a second confirm under a new id is refused too.
+// checkDecidable returns an empty code if the platform may confirm or cancel now. A payment that was not decided before
+// DecideBy returns expired, even if Expire has not been called yet. Any other payment that is not held returns
+// wrong_state, so a second confirmation is rejected even if it has a new request ID.
 func (p *Payment) checkDecidable(now time.Time) code.Code {
-	switch {
-	case p.State == Held && now.Before(p.DecideBy):
-		return ""
-	case p.State == Held, p.State == Expired, p.State == Releasing && p.Cause == CauseExpired,
-		p.State == Requested && !now.Before(p.DecideBy):
+	hasExpired := p.State == Expired || (p.State == Releasing && p.Cause == CauseExpired)
+	if hasExpired || p.isOverdue(now) {
 		return code.Expired
 	}
-	return code.WrongState
+	if p.State != Held {
+		return code.WrongState
+	}
+	return ""
 }
 
-// Expire does what is due: it gives up legs that have not answered, releases what was not decided in time, repeats
-// decisions that have not been answered, and ends the time in which an emergency can be completed.
+// isOverdue reports whether DecideBy has passed without a decision, so that the payment must now expire.
+func (p *Payment) isOverdue(now time.Time) bool { return p.isUndecided() && !now.Before(p.DecideBy) }
+
+// Expire does all the work that is due:
+//
+//   - It releases a payment that was not decided before DecideBy.
+//   - It gives up a leg whose hold request has no response, and continues with the next payer. The leg is released,
+//     because its hold may have been placed.
+//   - It resends each capture or release whose outcome has not arrived.
+//   - It ends the period in which a declined emergency payment can be attempted again.
 func (p *Payment) Expire(now time.Time) []Effect {
 	var effects []Effect
-	if (p.State == Requested || p.State == Held) && !now.Before(p.DecideBy) {
+	if p.isOverdue(now) {
 		if p.State == Requested {
-			p.Candidates, p.Held = nil, p.PlacedSum()
+			p.Candidates = nil
+			p.Held = p.PlacedSum()
 		}
 		effects = p.releaseLegs(now, CauseExpired)
 	}
@@ -104,9 +121,9 @@ func (p *Payment) Expire(now time.Time) []Effect {
 			l.GivenUp = true
 			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code.RegionUnreachable})
 			effects = append(effects, p.releaseLeg(i, now))
-			effects = append(effects, p.askNext(now)...)
-		case (l.State == LegCapturing || l.State == LegReleasing) && !now.Before(l.Resend):
-			effects = append(effects, p.repeatDecision(i, now))
+			effects = append(effects, p.requestNextHold(now)...)
+		case l.awaitsOutcome() && !now.Before(l.Resend):
+			effects = append(effects, p.resendDecision(i, now))
 		}
 	}
 	if p.isCompletable() && !now.Before(p.CompleteBy) {
@@ -115,8 +132,9 @@ func (p *Payment) Expire(now time.Time) []Effect {
 	return effects
 }
 
-// repeatDecision sends a leg its decision again, and doubles the wait until the next time.
-func (p *Payment) repeatDecision(i int, now time.Time) Effect {
+// resendDecision returns a leg's capture or release again, and doubles the interval up to ResendMax. The number of
+// attempts is unlimited, because the payer's region keeps a placed hold until it learns the decision.
+func (p *Payment) resendDecision(i int, now time.Time) Effect {
 	l := &p.Legs[i]
 	l.Wait = min(2*l.Wait, ResendMax)
 	l.Resend = now.Add(l.Wait)
@@ -126,11 +144,15 @@ func (p *Payment) repeatDecision(i int, now time.Time) Effect {
 	return Effect{SendRelease, i}
 }
 
-// OnLegCaptured means that a leg's home has captured amount. After the decision this answer is final, even if the home
-// was told to release: what was captured counts, up to what was asked. Before the decision nothing can have been
-// captured, and the answer is ignored; the home repeats it when it receives the decision.
+// OnLegCaptured records that the payer's region has captured amount. At most the leg's share is counted.
+//
+// The report is also final for a leg that was being released, because the money has left the account. At most the
+// requested amount is counted in that case.
+//
+// Nothing can have been captured before the decision, so an earlier report is ignored. The payer's region sends it
+// again when it receives the decision.
 func (p *Payment) OnLegCaptured(holdID string, amount money.Amount) {
-	_, l := p.findLeg(holdID)
+	l := p.Leg(holdID)
 	if l == nil {
 		return
 	}
@@ -142,14 +164,18 @@ func (p *Payment) OnLegCaptured(holdID string, amount money.Amount) {
 	case LegRequested, LegPlaced, LegDeclined, LegCaptured, LegReleased, LegCaptureFailed:
 		return
 	}
-	l.State, l.Captured = LegCaptured, max(amount, 0)
+	l.State = LegCaptured
+	l.Captured = max(amount, 0)
 	p.endIfComplete()
 }
 
-// OnLegReleased means that a leg's home holds nothing any more. forced: two operators there released it. A leg that was
-// to be captured has then failed, with a claim; for one that had not answered yet the next payer is asked.
+// OnLegReleased records that the payer's region holds nothing any more. The argument forced means that two operators in
+// that region released the hold.
+//
+// A leg that was being captured has failed, and a forced release gives the visit region a claim. A leg that was still
+// requested counts as declined, and the payment continues with the next payer.
 func (p *Payment) OnLegReleased(now time.Time, holdID string, forced bool) []Effect {
-	_, l := p.findLeg(holdID)
+	l := p.Leg(holdID)
 	if l == nil {
 		return nil
 	}
@@ -157,7 +183,8 @@ func (p *Payment) OnLegReleased(now time.Time, holdID string, forced bool) []Eff
 	case LegRequested:
 		return p.OnLegRefused(now, holdID, code.CoreUnavailable)
 	case LegCapturing:
-		l.State, l.Claim = LegCaptureFailed, forced
+		l.State = LegCaptureFailed
+		l.Claim = forced
 	case LegPlaced, LegReleasing:
 		l.State = LegReleased
 	case LegDeclined, LegCaptured, LegReleased, LegCaptureFailed:
@@ -166,20 +193,23 @@ func (p *Payment) OnLegReleased(now time.Time, holdID string, forced bool) []Eff
 	return nil
 }
 
-// OnLegFailed means that a leg's home could not capture the money, and has released it.
+// OnLegFailed records that the payer's region could not capture the money, and has released it. The decision to capture
+// remains in force, so the leg's share becomes a shortfall.
 func (p *Payment) OnLegFailed(now time.Time, holdID string) []Effect {
 	return p.OnLegReleased(now, holdID, false)
 }
 
-// OnEnquiry answers a home whose hold is in doubt: the effects send the leg's decision again, or the second result says
-// that there is none yet. Past DecideBy the payment expires first, so there is one.
+// OnEnquiry responds to a payer's region whose hold is in doubt. If the leg has a decision, the effects send it again.
+// The second result is true if the leg is still undecided. An overdue payment expires first, so there is always a
+// decision from DecideBy on.
 func (p *Payment) OnEnquiry(now time.Time, holdID string) ([]Effect, bool) {
 	var effects []Effect
-	if (p.State == Held || p.State == Requested) && !now.Before(p.DecideBy) {
+	if p.isOverdue(now) {
 		effects = p.Expire(now)
 	}
 	i, l := p.findLeg(holdID)
-	if l == nil || slices.ContainsFunc(effects, func(e Effect) bool { return e.Leg == i }) {
+	alreadyIncluded := slices.ContainsFunc(effects, func(e Effect) bool { return e.Leg == i })
+	if l == nil || alreadyIncluded {
 		return effects, false
 	}
 	switch l.State {
@@ -187,6 +217,7 @@ func (p *Payment) OnEnquiry(now time.Time, holdID string) ([]Effect, bool) {
 		if l.Share > 0 {
 			return append(effects, Effect{SendCapture, i}), false
 		}
+		// The leg was captured although the decision was to release it.
 		return append(effects, Effect{SendRelease, i}), false
 	case LegReleasing, LegReleased, LegDeclined, LegCaptureFailed:
 		return append(effects, Effect{SendRelease, i}), false

@@ -1,6 +1,6 @@
 package payment
 
-// This file has what a platform asks a payment with, and the checks that need no look at the state.
+// This file defines a platform's request for a payment, and the checks of it that read no stored records.
 
 import (
 	"time"
@@ -12,19 +12,22 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// Credentials that have a rule of their own.
+// These two types of credential have special rules.
 const (
-	ECredential = "e_credential" // valid in every region
-	KinAccount  = "kin_account"  // the patient's code on a relative's phone; the visit region's rules decide
+	// ECredential is valid in every region, without being activated for remote use.
+	ECredential = "e_credential"
+	// KinAccount is the patient's code on a relative's phone. The visit region's rules decide whether it is accepted
+	//
+	KinAccount = "kin_account"
 )
 
-// Order is what a payment is asked with. It is read once, where the request comes in.
+// Order is a platform's request for a payment. It is parsed once, where the request enters the gateway.
 type Order struct {
 	Beneficiary     person.Person
-	Credential      string        // what the beneficiary has shown
-	Holder          person.Number // whose credential it is
-	KinCodeAccepted bool          // the visit region counts a code from a kin account as the e-credential
-	RemoteUse       bool          // it was activated for other regions
+	Credential      string        // Credential is the type of credential that the beneficiary presented.
+	Holder          person.Number // Holder identifies the credential's owner, who must be the beneficiary.
+	KinCodeAccepted bool          // KinCodeAccepted means that the visit region accepts KinAccount as ECredential.
+	RemoteUse       bool          // RemoteUse means that the credential was activated for use in other regions.
 	Institution     string
 	InstitutionKind policy.InstitutionKind
 	Purpose         policy.Purpose
@@ -34,13 +37,17 @@ type Order struct {
 	Amount          money.Amount
 	AllowPartial    bool
 	AutoConfirm     bool
-	DecideWithin    time.Duration // 0: as long as the region allows
-	Grants          []string      // the only ones that may be used; none: the order in force
-	InsuredYear     int           // of a premium; 0: the year that the season collects for
+
+	// DecideWithin is how long the platform has for its decision. Zero selects the longest time that the region allows.
+	DecideWithin time.Duration
+	// Grants lists the only grants that may be used. If it is empty, the beneficiary's current order of grants applies.
+	Grants []string
+	// InsuredYear is the year that a premium pays for. Zero selects the year of the current collection season.
+	InsuredYear int
 }
 
-// Check refuses what needs no look at persons and institutions, in the order of docs/api.md. used is what other
-// payments hold or have captured of the bill.
+// Check runs the checks that need no records of persons or institutions, in the order that docs/api.md promises. The
+// argument used is the part of the bill that other payments hold or have captured.
 func (o *Order) Check(used money.Amount) error {
 	switch {
 	case o.Credential == KinAccount && !o.KinCodeAccepted:
@@ -53,8 +60,9 @@ func (o *Order) Check(used money.Amount) error {
 	return nil
 }
 
-// EffectiveCredential returns what the credential counts as once Check has passed. A code from a kin account is then
-// the patient's own e-credential, which is also the only form that an older beneficiary's home accepts.
+// EffectiveCredential returns the type of credential that applies after Check has passed. A code from a kin account
+// then counts as the patient's own e-credential. A beneficiary's region that runs an older release accepts the
+// code only in that form.
 func (o *Order) EffectiveCredential() string {
 	if o.Credential == KinAccount {
 		return ECredential
@@ -62,9 +70,11 @@ func (o *Order) EffectiveCredential() string {
 	return o.Credential
 }
 
-// OrderChange is what the completion of a payment changes of its order. What is missing stays as it was.
+// OrderChange has the parts of an Order that the platform may change when it completes an emergency payment.
+// AutoConfirm and DecideWithin keep their earlier values if they are not set.
 type OrderChange struct {
 	AutoConfirm  *bool
 	DecideWithin time.Duration
-	Grants       []string // the only ones that may be used; none: the order in force
+	// Grants lists the only grants that may be used. If it is empty, the beneficiary's current order of grants applies.
+	Grants []string
 }

@@ -1,4 +1,4 @@
-// Package payment implements the state machine of a payment in the visit region (the origin).
+// Package payment implements the state machine of a payment in the visit region.
 //
 // A payment covers the patient's share of one bill from the accounts of one or more payers. The part requested from
 // each payer is a leg, which has a hold in that payer's region. The visit region requests one leg after another until
@@ -7,7 +7,10 @@
 //
 // The package is pure. A Payment receives an event and the timestamp of the command that carried the event. It
 // updates its state and returns the messages to send. It reads no clock and does no I/O. Every state that is not
-// final has a time at which Expire must be called (Wake).
+// final has a time at which Expire must be called, which NextDeadline returns.
+//
+// Read payment.go first, which has the states and the steps between them. The events that trigger those steps, such as
+// Confirm and Expire, are in events.go.
 package payment
 
 import (
@@ -21,86 +24,100 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// Times and bounds of the origin's side. They are protocol, not configuration: both sides of a link count on them.
+// These limits and times are part of the protocol. They cannot be configured, because other regions rely on them.
 const (
-	LegsMax      = 8                // payers asked for one payment
-	LegWait      = 3 * time.Second  // a leg that has not answered by then is given up
-	LegsWait     = 10 * time.Second // all legs together
-	ResendFirst  = 10 * time.Second // a decision that a leg has not answered is sent to it again
-	ResendMax    = 5 * time.Minute  // the longest wait between two such sendings
-	CandidateMax = 64               // grants that a look-up may offer
-	LegsKept     = 8 * LegsMax      // legs that a payment ever has: as many attempts to complete it (R-17) as that allows
+	// LegsMax is the most payers from which one attempt requests a hold. Only an emergency payment can have more than
+	// one attempt (see Complete).
+	LegsMax = 8
+
+	// LegWait is how long a payer's region has to respond to a hold request. After that, the leg is given up.
+	LegWait = 3 * time.Second
+	// LegsWait is how long all hold requests of one attempt may take together.
+	LegsWait = 10 * time.Second
+
+	// ResendFirst is how long a payer's region has to report the outcome of a capture or release before the decision is
+	// resent. The interval doubles each time, up to ResendMax.
+	ResendFirst = 10 * time.Second
+	ResendMax   = 5 * time.Minute
+
+	// CandidateMax is the most grants that a payment accepts from one look-up.
+	CandidateMax = 64
+	// LegsKept is the most legs that a payment can have over all its attempts. It therefore limits how often an
+	// emergency payment can be attempted (R-17).
+	LegsKept = 8 * LegsMax
 )
 
-// State is where a payment stands. The numbers stand in logs and are never reused.
+// State is the status of a payment. Its numbers are stored, so they must never be changed or reused.
 type State uint8
 
-// The states; Final says which of them end.
+// A successful payment moves from Requested through Held and Capturing to Captured. docs/protocol.md lists every
+// transition.
 const (
-	Requested State = 1 // holds are being asked for
-	Held      State = 2 // the amount is held; the platform decides until DecideBy
-	Declined  State = 3 // nothing is held, and nothing will be
-	Capturing State = 4 // the decision to capture is in the log; each home is asked to capture
-	Captured  State = 5 // every home has said what it captured
-	Releasing State = 6 // each home is asked to release
-	Released  State = 7 // cancelled by the platform
-	Expired   State = 8 // not decided in time
+	Requested State = 1 // Holds are being requested, one at a time.
+	Held      State = 2 // The holds are placed, and the platform can confirm or cancel until DecideBy.
+	Declined  State = 3 // Too little could be held, and nothing is held any more.
+	Capturing State = 4 // The decision to capture is in the log, and is being sent to the payers' regions.
+	Captured  State = 5 // The payers' regions have reported what they captured. There may be a shortfall.
+	Releasing State = 6 // The payers' regions are releasing their holds. Cause selects the final state.
+	Released  State = 7 // The platform canceled the payment, and nothing is held any more.
+	Expired   State = 8 // No decision was made before DecideBy, and nothing is held any more.
 )
 
-// States are all the states, for tests and tables.
+// States returns every state, so that tests and tables can cover them all.
 func States() []State {
 	return []State{Requested, Held, Declined, Capturing, Captured, Releasing, Released, Expired}
 }
 
-// Final reports whether the payment itself moves no more. A leg that was given up may still be open.
+// Final reports whether a payment in this state has ended. A leg that was given up may still be open (see IsOpen), and
+// a declined emergency payment can be attempted again (see Complete).
 func (s State) Final() bool {
 	return s == Declined || s == Captured || s == Released || s == Expired
 }
 
-// String is the state's word in the API.
+// String returns the name that the API uses.
 func (s State) String() string {
 	return policy.StateWord(s, "requested", "held", "declined", "capturing", "captured", "releasing", "released",
 		"expired")
 }
 
-// LegState is where a leg stands, as the origin knows it.
+// LegState is what the visit region knows about the hold of a leg. The hold itself may be further along, because
+// messages take time to arrive.
 type LegState uint8
 
-// The states of a leg.
+// These numbers are stored, so they must never be changed or reused.
 const (
-	LegRequested     LegState = 1 // the hold was asked for
-	LegPlaced        LegState = 2 // the home holds the amount
-	LegDeclined      LegState = 3 // the home holds nothing
-	LegCapturing     LegState = 4 // the home was asked to capture
-	LegCaptured      LegState = 5
-	LegReleasing     LegState = 6 // the home was asked to release
-	LegReleased      LegState = 7
-	LegCaptureFailed LegState = 8 // the capture failed: a shortfall
+	LegRequested     LegState = 1 // The hold was requested, and the payer's region has not responded.
+	LegPlaced        LegState = 2 // The payer's region holds the leg's Amount.
+	LegDeclined      LegState = 3 // The payer's region placed no hold.
+	LegCapturing     LegState = 4 // A capture was sent, and its outcome has not arrived.
+	LegCaptured      LegState = 5 // The payer's region has reported what it captured.
+	LegReleasing     LegState = 6 // A release was sent, and its outcome has not arrived.
+	LegReleased      LegState = 7 // The payer's region holds nothing any more, and took nothing.
+	LegCaptureFailed LegState = 8 // The capture took nothing, so the leg's share is a shortfall.
 )
 
-// Final reports whether the leg moves no more.
+// Final reports whether a leg in this state has ended, so that no later response changes it.
 func (s LegState) Final() bool {
 	return s == LegDeclined || s == LegCaptured || s == LegReleased || s == LegCaptureFailed
 }
 
-// String is the state's word in the API.
+// String returns the name that the API uses.
 func (s LegState) String() string {
 	return policy.StateWord(s, "requested", "placed", "declined", "capturing", "captured", "releasing", "released",
 		"capture_failed")
 }
 
-// Cause is why a payment is released: it decides in which state Releasing ends.
+// Cause is the reason why a payment is released. It selects the final state that follows Releasing.
 type Cause uint8
 
-// The causes.
+// These numbers are stored, so they must never be changed or reused.
 const (
-	CauseNone      Cause = 0
-	CauseCancelled Cause = 1 // → Released
-	CauseExpired   Cause = 2 // → Expired
-	CauseShort     Cause = 3 // not enough, or nothing at all → Declined
+	CauseNone      Cause = 0 // The payment has not been released.
+	CauseCancelled Cause = 1 // The platform canceled the payment, which ends as Released.
+	CauseExpired   Cause = 2 // DecideBy passed, so the payment ends as Expired.
+	CauseShort     Cause = 3 // Too little or nothing could be held, so the payment ends as Declined.
 )
 
-// finalState is the final state of a cause.
 func (c Cause) finalState() State {
 	switch c {
 	case CauseCancelled:
@@ -112,44 +129,57 @@ func (c Cause) finalState() State {
 	return Declined
 }
 
-// Candidate is a grant that the look-up offered, in the order of use.
+// Candidate is a grant that the look-up offered. It becomes a leg when its hold is requested.
 type Candidate struct {
 	GrantID string
-	Region  string // the payer's home
+	Region  string // Region is the payer's region.
 }
 
-// Decline is a grant that was asked and gives nothing.
+// Decline records why a grant contributes nothing to the payment.
 type Decline struct {
 	GrantID string
-	Region  string
+	Region  string // Region is the payer's region.
 	Code    code.Code
 }
 
-// Leg is one payer asked.
+// Leg is one payer's part of a payment. It is the visit region's view of one hold.
 type Leg struct {
-	HoldID    string
-	GrantID   string
-	Region    string // the payer's home
-	State     LegState
-	Asked     money.Amount // what was still wanted
-	Amount    money.Amount // what was placed
-	Share     money.Amount // what is to be captured
-	Captured  money.Amount
-	LimitedBy code.Code // why Amount is less than Asked
-	Payer     string    // masked number
-	PayerName string    // masked name
-	GivenUp   bool      // it did not answer in time; a hold that comes late is released, and it stands in Declines
-	Claim     bool      // the home released it by force although it was being captured
-	Deadline  time.Time // of the answer to the hold request
-	Resend    time.Time // when the decision is sent again
-	Wait      time.Duration
-	Refunded  money.Amount // what is back of Captured
-	Refunding money.Amount // what refunds under way may still return
-	Earlier   bool         // of an attempt before the payment was completed (R-17): it gives nothing, and is not shown
-	Unsecured bool         `record:"rare"` // the payer can spend what is held before it is captured
+	HoldID  string
+	GrantID string
+	Region  string // Region is the payer's region.
+	State   LegState
+
+	Asked    money.Amount // Asked is the part of the payment that was uncovered when the hold was requested.
+	Amount   money.Amount // Amount is what the payer's region placed.
+	Share    money.Amount // Share is the part of the confirmed amount that this leg must capture.
+	Captured money.Amount // Captured is what the payer's region actually took.
+
+	LimitedBy code.Code // LimitedBy names the limit that made Amount less than Asked.
+	Payer     string    // Payer is the payer's identity number, which is masked.
+	PayerName string    // PayerName is masked too.
+
+	// GivenUp means that the payer's region did not respond in time, and the payment continued without this leg. The
+	// grant is listed in Payment.Declines, and a hold that is placed late is released.
+	GivenUp bool
+	// Claim means that operators in the payer's region forced a release although the leg was being captured. The visit
+	// region then has a claim to the leg's share.
+	Claim bool
+
+	Deadline time.Time     // Deadline is when the leg is given up if the hold request has no response.
+	Resend   time.Time     // Resend is when the capture or release is sent again.
+	Wait     time.Duration // Wait is the current interval between two such messages.
+
+	Refunded  money.Amount // Refunded is the part of Captured that has been refunded.
+	Refunding money.Amount // Refunding is the part of Captured that pending refunds may still pay back.
+
+	// Earlier means that the leg belongs to an earlier attempt of an emergency payment (R-17). It contributes nothing,
+	// and responses to the platform omit it.
+	Earlier bool
+	// Unsecured means that the payer can still spend the held money before it is captured.
+	Unsecured bool `record:"rare"`
 }
 
-// Shortfall is what a leg that has ended misses of its share.
+// Shortfall returns the part of the leg's share that was not captured. It is 0 until the outcome is known.
 func (l *Leg) Shortfall() money.Amount {
 	if l.State == LegCaptured || l.State == LegCaptureFailed {
 		return l.Share.Less(l.Captured)
@@ -157,77 +187,94 @@ func (l *Leg) Shortfall() money.Amount {
 	return 0
 }
 
-// isOpen reports whether an answer of the leg's home is still missing.
+// isOpen reports whether the payer's region has yet to report the end of the hold.
 func (l *Leg) isOpen() bool { return !l.State.Final() }
 
-// Payment is one payment at its origin.
+// isUndecided reports whether the leg may hold money, and has been sent neither a capture nor a release.
+func (l *Leg) isUndecided() bool { return l.State == LegRequested || l.State == LegPlaced }
+
+// awaitsOutcome reports whether a capture or release was sent, and must be resent until its outcome arrives.
+func (l *Leg) awaitsOutcome() bool { return l.State == LegCapturing || l.State == LegReleasing }
+
+// Payment is the visit region's record of one payment. Only this region decides whether the payment is captured.
 type Payment struct {
-	ID           string
-	State        State
-	Cause        Cause
-	Amount       money.Amount // asked for by the platform
-	Held         money.Amount // fixed once the holds are placed
-	Confirmed    money.Amount
-	AllowPartial bool
-	AutoConfirm  bool
-	Created      time.Time
-	LegsBy       time.Time // no further leg is asked from then on
-	DecideBy     time.Time
-	Candidates   []Candidate // not asked yet
-	Legs         []Leg
-	Declines     []Decline
-	CompleteBy   time.Time // an emergency that was declined can be completed before then (R-17); zero: never
-	Lapsed       bool      // CompleteBy has passed, and what only a completion needs was dropped
+	ID    string
+	State State
+	Cause Cause
+
+	Amount    money.Amount // Amount is what the platform requested.
+	Held      money.Amount // Held is what the legs held when the requests ended. It is 0 if that was too little.
+	Confirmed money.Amount // Confirmed is the amount of the decision to capture.
+
+	AllowPartial bool // AllowPartial means that the platform accepts holds that cover less than Amount.
+	AutoConfirm  bool // AutoConfirm means that the payment is captured as soon as it is held.
+
+	Created  time.Time
+	LegsBy   time.Time // LegsBy is the time from which no further hold is requested.
+	DecideBy time.Time // DecideBy is the time at which an undecided payment expires.
+
+	Candidates []Candidate // Candidates are the grants that have not been tried yet, in their order of use.
+	Legs       []Leg       // Legs are in the order in which their holds were requested.
+	Declines   []Decline
+
+	// CompleteBy is the deadline for attempting a declined emergency payment again (R-17). It is zero if the payment
+	// can never be attempted again.
+	CompleteBy time.Time
+	// Lapsed means that CompleteBy has passed, so the data that only a new attempt needs is no longer kept.
+	Lapsed bool
 }
 
-// Action is what the origin asks of a leg's home.
+// Action is a kind of message that the visit region sends to a payer's region.
 type Action uint8
 
-// The actions.
+// A leg starts with a hold request. Unless the hold is declined, a capture or a release follows.
 const (
 	AskHold Action = iota + 1
 	SendCapture
 	SendRelease
 )
 
-// Effect is one message to be sent to the home of leg Legs[Leg].
+// Effect is a message that the caller must send to the payer's region of one leg.
 type Effect struct {
 	Do  Action
-	Leg int
+	Leg int // Leg is an index into Payment.Legs.
 }
 
-// HoldID is the id of the n-th hold (from 1) of a payment: known before it is asked for, the same on every repeat.
+// HoldID returns the ID of a payment's n-th hold, counting from 1. The ID is known before the hold is requested, and is
+// the same in every retry, so the payer's region can recognize a duplicate.
 func HoldID(paymentID string, n int) string {
 	return fmt.Sprintf("h%s-%d", strings.TrimPrefix(paymentID, "p"), n)
 }
 
-// Start asks the first payer. Candidates, Amount, DecideBy, CompleteBy and the flags are set by the caller.
+// OfHold returns the ID of the payment that a hold belongs to. It returns false if holdID lacks the form of a hold's
+// ID.
+func OfHold(holdID string) (string, bool) {
+	dash := strings.LastIndexByte(holdID, '-')
+	if dash < 2 || holdID[0] != 'h' {
+		return "", false
+	}
+	return "p" + holdID[1:dash], true
+}
+
+// Start requests the first hold, or declines the payment if there is no candidate. The caller must first set ID,
+// Candidates, Amount, DecideBy, CompleteBy, AllowPartial and AutoConfirm.
 func (p *Payment) Start(now time.Time) []Effect {
 	p.Created = now
 	p.Lapsed = !p.CompleteBy.IsZero() && !now.Before(p.CompleteBy)
 	return p.beginAttempt(now)
 }
 
-// beginAttempt opens an attempt: its payers are asked one after the other.
+// beginAttempt starts to request holds from the candidates. The requests never continue past DecideBy.
 func (p *Payment) beginAttempt(now time.Time) []Effect {
 	p.State = Requested
 	p.LegsBy = now.Add(LegsWait)
 	if p.DecideBy.Before(p.LegsBy) {
 		p.LegsBy = p.DecideBy
 	}
-	return p.askNext(now)
+	return p.requestNextHold(now)
 }
 
-// OfHold is the payment that a hold's id belongs to, and whether the id has the form of one.
-func OfHold(holdID string) (string, bool) {
-	i := strings.LastIndexByte(holdID, '-')
-	if i < 2 || holdID[0] != 'h' {
-		return "", false
-	}
-	return "p" + holdID[1:i], true
-}
-
-// PlacedSum is what the placed legs hold now.
+// PlacedSum returns what the placed legs hold. A leg no longer counts once its capture or release has been decided.
 func (p *Payment) PlacedSum() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {
@@ -238,28 +285,38 @@ func (p *Payment) PlacedSum() money.Amount {
 	return sum
 }
 
-// askNext asks the next payer, or ends the asking.
-func (p *Payment) askNext(now time.Time) []Effect {
-	left := p.Amount - p.PlacedSum()
-	if left > 0 && len(p.Candidates) > 0 && p.countAsked() < LegsMax && now.Before(p.LegsBy) {
-		c := p.Candidates[0]
-		p.Candidates = p.Candidates[1:]
-		deadline := now.Add(LegWait)
-		if deadline.After(p.LegsBy) {
-			deadline = p.LegsBy
-		}
-		p.Legs = append(p.Legs, Leg{
-			HoldID: HoldID(p.ID, len(p.Legs)+1), GrantID: c.GrantID, Region: c.Region,
-			State: LegRequested, Asked: left, Deadline: deadline,
-		})
-		return []Effect{{AskHold, len(p.Legs) - 1}}
+// requestNextHold requests the uncovered amount from the next candidate. Only one request is pending at a time, because
+// each amount depends on what the earlier legs hold. If no further request is needed or possible, it ends the requests.
+func (p *Payment) requestNextHold(now time.Time) []Effect {
+	uncovered := p.Amount - p.PlacedSum()
+	canRequest := len(p.Candidates) > 0 && p.countCurrentLegs() < LegsMax && now.Before(p.LegsBy)
+	if uncovered <= 0 || !canRequest {
+		return p.endRequests(now)
 	}
+	next := p.Candidates[0]
+	p.Candidates = p.Candidates[1:]
+	deadline := now.Add(LegWait)
+	if deadline.After(p.LegsBy) {
+		deadline = p.LegsBy
+	}
+	p.Legs = append(p.Legs, Leg{
+		HoldID:   HoldID(p.ID, len(p.Legs)+1),
+		GrantID:  next.GrantID,
+		Region:   next.Region,
+		State:    LegRequested,
+		Asked:    uncovered,
+		Deadline: deadline,
+	})
+	return []Effect{{AskHold, len(p.Legs) - 1}}
+}
+
+// endRequests declines the payment if too little is held. Otherwise the payment waits for the platform's decision, or
+// is captured immediately if AutoConfirm is set.
+func (p *Payment) endRequests(now time.Time) []Effect {
 	p.Candidates = nil
 	p.Held = p.PlacedSum()
-	if p.Held == 0 || (left > 0 && !p.AllowPartial) {
-		p.declineUnderfunded()
-		p.Held = 0
-		return p.releaseLegs(now, CauseShort)
+	if p.Held == 0 || (p.Held < p.Amount && !p.AllowPartial) {
+		return p.declineUnderfunded(now)
 	}
 	p.State = Held
 	if p.AutoConfirm {
@@ -268,8 +325,8 @@ func (p *Payment) askNext(now time.Time) []Effect {
 	return nil
 }
 
-// countAsked counts the payers asked in the present attempt.
-func (p *Payment) countAsked() int {
+// countCurrentLegs counts only the legs of the current attempt, because LegsMax applies to each attempt separately.
+func (p *Payment) countCurrentLegs() int {
 	n := 0
 	for i := range p.Legs {
 		if !p.Legs[i].Earlier {
@@ -279,25 +336,29 @@ func (p *Payment) countAsked() int {
 	return n
 }
 
-// declineUnderfunded adds a decline for each payer that could have paid only a part, with the limit that was the
-// reason.
-func (p *Payment) declineUnderfunded() {
+// declineUnderfunded releases a payment whose holds do not match its amount. Each placed leg receives a Decline, so
+// that the platform learns which limit kept that payer from covering the rest.
+func (p *Payment) declineUnderfunded(now time.Time) []Effect {
 	for i := range p.Legs {
 		l := &p.Legs[i]
 		if l.State != LegPlaced {
 			continue
 		}
-		errCode := cmp.Or(l.LimitedBy, code.BalanceInsufficient)
-		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, errCode})
+		reason := cmp.Or(l.LimitedBy, code.BalanceInsufficient)
+		p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, reason})
 	}
+	p.Held = 0
+	return p.releaseLegs(now, CauseShort)
 }
 
-// releaseLegs sends a release to every leg that was asked and has not declined, whether it has answered or not.
+// releaseLegs records the decision to release the payment. It also releases a leg whose region has not responded yet,
+// because that region may have placed the hold.
 func (p *Payment) releaseLegs(now time.Time, cause Cause) []Effect {
-	p.State, p.Cause = Releasing, cause
+	p.State = Releasing
+	p.Cause = cause
 	var effects []Effect
 	for i := range p.Legs {
-		if l := &p.Legs[i]; l.State == LegRequested || l.State == LegPlaced {
+		if p.Legs[i].isUndecided() {
 			effects = append(effects, p.releaseLeg(i, now))
 		}
 	}
@@ -305,6 +366,7 @@ func (p *Payment) releaseLegs(now time.Time, cause Cause) []Effect {
 	return effects
 }
 
+// releaseLeg returns the release for one leg. Expire resends it until the payer's region reports the outcome.
 func (p *Payment) releaseLeg(i int, now time.Time) Effect {
 	l := &p.Legs[i]
 	l.State = LegReleasing
@@ -313,18 +375,21 @@ func (p *Payment) releaseLeg(i int, now time.Time) Effect {
 	return Effect{SendRelease, i}
 }
 
-// captureLegs shares amount over the placed legs, in their order, and releases those that are not needed.
+// captureLegs records the decision to capture amount, which no timeout or failure reverses. It assigns the amount to
+// the placed legs in order, so a leg has a share only if all earlier placed legs are captured in full. A leg that is
+// not needed is released. Expire resends each capture until the payer's region reports the outcome.
 func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
-	p.State, p.Confirmed = Capturing, amount
-	left := amount
+	p.State = Capturing
+	p.Confirmed = amount
+	unassigned := amount
 	var effects []Effect
 	for i := range p.Legs {
 		l := &p.Legs[i]
 		if l.State != LegPlaced {
 			continue
 		}
-		l.Share = min(left, l.Amount)
-		left -= l.Share
+		l.Share = min(unassigned, l.Amount)
+		unassigned -= l.Share
 		if l.Share == 0 {
 			effects = append(effects, p.releaseLeg(i, now))
 			continue
@@ -338,12 +403,14 @@ func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
 	return effects
 }
 
-// endIfComplete ends the payment once all legs that count have ended. A capture does not wait for legs that were given
-// up or belong to an earlier attempt, since they pay nothing; a release waits for every leg.
+// endIfComplete moves a decided payment to its final state once the legs that it waits for have ended. A release waits
+// for every leg. A capture does not wait for legs that were given up or belong to an earlier attempt, because they pay
+// nothing.
 func (p *Payment) endIfComplete() {
 	for i := range p.Legs {
 		l := &p.Legs[i]
-		if l.isOpen() && (p.State == Releasing || !l.GivenUp && !l.Earlier) {
+		mayPay := !l.GivenUp && !l.Earlier
+		if l.isOpen() && (p.State == Releasing || mayPay) {
 			return
 		}
 	}
@@ -356,7 +423,11 @@ func (p *Payment) endIfComplete() {
 	}
 }
 
-// IsOpen reports whether the payment is not final, or a leg is open.
+// isUndecided reports whether neither a capture nor a release has been decided for the payment.
+func (p *Payment) isUndecided() bool { return p.State == Requested || p.State == Held }
+
+// IsOpen reports whether the payment or any of its legs has yet to reach a final state. A captured payment can still be
+// open, because it does not wait for the release of a leg that was given up.
 func (p *Payment) IsOpen() bool {
 	if !p.State.Final() {
 		return true
@@ -369,38 +440,41 @@ func (p *Payment) IsOpen() bool {
 	return false
 }
 
-// NextDeadline is when Expire has something to do; zero when nothing is open and the payment cannot be completed.
+// NextDeadline returns when Expire must be called next. It returns the zero time if nothing is open and the payment
+// cannot be attempted again.
 func (p *Payment) NextDeadline() time.Time {
-	var wake time.Time
-	add := func(t time.Time) {
-		if !t.IsZero() && (wake.IsZero() || t.Before(wake)) {
-			wake = t
+	var next time.Time
+	consider := func(t time.Time) {
+		if !t.IsZero() && (next.IsZero() || t.Before(next)) {
+			next = t
 		}
 	}
-	if p.State == Requested || p.State == Held {
-		add(p.DecideBy)
+	if p.isUndecided() {
+		consider(p.DecideBy)
 	}
 	if p.isCompletable() {
-		add(p.CompleteBy)
+		consider(p.CompleteBy)
 	}
 	for i := range p.Legs {
-		switch l := &p.Legs[i]; l.State {
+		l := &p.Legs[i]
+		switch l.State {
 		case LegRequested:
-			add(l.Deadline)
+			consider(l.Deadline)
 		case LegCapturing, LegReleasing:
-			add(l.Resend)
+			consider(l.Resend)
 		case LegPlaced, LegDeclined, LegCaptured, LegReleased, LegCaptureFailed:
 		}
 	}
-	return wake
+	return next
 }
 
-// Leg finds a leg by its hold; nil when there is none.
+// Leg returns the leg of the given hold, or nil if there is none.
 func (p *Payment) Leg(holdID string) *Leg {
 	_, l := p.findLeg(holdID)
 	return l
 }
 
+// findLeg is like Leg, but also returns the index that an Effect needs.
 func (p *Payment) findLeg(holdID string) (int, *Leg) {
 	for i := range p.Legs {
 		if p.Legs[i].HoldID == holdID {

@@ -1,7 +1,12 @@
 package payment
 
-// This file rebuilds a payment after a restore. Facts about its legs arrive from several sources in any order.
-// Settle then derives the payment's own state from them.
+// This file rebuilds a payment after a restore from a backup has lost the end of the log. The time that the lost
+// entries covered is called the lost interval. The recovery has three steps:
+//
+//  1. MergeLeg collects facts about the legs. They arrive from several sources, such as the payers' regions and the
+//     core system, in any order.
+//  2. The functions in infer.go deduce what no source states, such as the amount and the legs that were given up.
+//  3. Settle derives the state of the payment from its legs.
 
 import (
 	"cmp"
@@ -14,89 +19,130 @@ import (
 	"gongji/gateway/internal/domain/money"
 )
 
-// LostLeg is what happened to a leg in the part of the log that was lost. Its Leg has the amounts and names that are
-// known, and the state that the home reported at the end, if any.
+// LostLeg is what a source knows about a leg from the lost interval. The embedded Leg has the amounts and names that
+// are known. Its State is the final state that the payer's region reported, or 0 if there is none.
 type LostLeg struct {
 	Leg
 
-	Release bool // the origin had decided to release it
+	Release bool // Release means that the visit region had decided to release the leg.
 }
 
-// isGap reports whether a leg only keeps the place of one that no source has named.
+// isGap reports whether the leg is only a placeholder for one that no source has reported. A real leg always requests a
+// positive amount.
 func (l *Leg) isGap() bool { return l.Asked == 0 }
 
-// HasGap reports whether a leg is missing between those that are known.
+// HasGap reports whether a leg is missing before one that is known.
 func (p *Payment) HasGap() bool {
 	return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.isGap() })
 }
 
-// MergeLeg adds facts to a leg, and reports whether they changed it. A missing leg before it is filled in as a declined
-// one of the region self, so that its id is never used again.
-func (p *Payment) MergeLeg(f *LostLeg, self string) bool {
-	n, err := strconv.Atoi(f.HoldID[strings.LastIndexByte(f.HoldID, '-')+1:])
-	if err != nil || n < 1 || n > LegsKept || HoldID(p.ID, n) != f.HoldID {
+// MergeLeg adds facts to a leg, creates the leg if necessary, and reports whether anything changed. Facts are ignored
+// if they name another region than the leg does.
+//
+// Each missing leg before a new one receives a placeholder, so that its hold ID is never reused. A placeholder is a
+// declined leg of the region self, which is the visit region.
+func (p *Payment) MergeLeg(facts *LostLeg, self string) bool {
+	dash := strings.LastIndexByte(facts.HoldID, '-')
+	n, err := strconv.Atoi(facts.HoldID[dash+1:])
+	if err != nil {
 		return false
 	}
-	added := n > len(p.Legs) || p.Legs[n-1].isGap()
-	if added && !p.addLeg(n, f, self) {
+	if n < 1 || n > LegsKept || HoldID(p.ID, n) != facts.HoldID {
+		return false
+	}
+	isNew := n > len(p.Legs) || p.Legs[n-1].isGap()
+	if isNew && !p.addLeg(n, facts, self) {
 		return false
 	}
 	l := &p.Legs[n-1]
 	before := *l
-	if l.Region == f.Region {
-		l.merge(f)
+	if l.Region == facts.Region {
+		l.merge(facts)
 	}
-	return added || *l != before
+	return isNew || *l != before
 }
 
-// addLeg adds the n-th leg, if the facts show that it was requested.
-func (p *Payment) addLeg(n int, f *LostLeg, self string) bool {
-	asked := max(f.Asked, f.Share)
+// addLeg creates the n-th leg, counting from 1. It returns false and changes nothing if the facts do not show that an
+// amount was requested.
+func (p *Payment) addLeg(n int, facts *LostLeg, self string) bool {
+	asked := max(facts.Asked, facts.Share)
 	if asked <= 0 {
 		return false
 	}
-	if p.Status() == Declined && n > len(p.Legs) && p.isCompletable() { // it was completed in the lost interval
+	if p.Status() == Declined && n > len(p.Legs) && p.isCompletable() {
+		// A declined emergency payment has a new leg, so it was attempted again in the lost interval.
 		for i := range p.Legs {
 			p.Legs[i].Earlier = true
 		}
-		p.State, p.Cause, p.Declines, p.AutoConfirm = Requested, CauseNone, nil, false
+		p.State = Requested
+		p.Cause = CauseNone
+		p.Declines = nil
+		p.AutoConfirm = false
 	}
 	for len(p.Legs) < n {
-		p.Legs = append(p.Legs, Leg{HoldID: HoldID(p.ID, len(p.Legs)+1), Region: self, State: LegDeclined, Earlier: true})
+		p.Legs = append(p.Legs, Leg{
+			HoldID:  HoldID(p.ID, len(p.Legs)+1),
+			Region:  self,
+			State:   LegDeclined,
+			Earlier: true,
+		})
 	}
-	p.Legs[n-1] = Leg{HoldID: f.HoldID, GrantID: f.GrantID, Region: f.Region, State: LegRequested, Asked: asked}
+	p.Legs[n-1] = Leg{
+		HoldID:  facts.HoldID,
+		GrantID: facts.GrantID,
+		Region:  facts.Region,
+		State:   LegRequested,
+		Asked:   asked,
+	}
 	return true
 }
 
-func (l *Leg) merge(f *LostLeg) {
-	if placed := max(f.Amount, f.Share); l.State == LegRequested && placed > 0 {
-		l.State, l.Amount, l.Payer, l.PayerName = LegPlaced, min(placed, l.Asked), f.Payer, f.PayerName
+// merge applies the facts in the order in which they happened: the placed hold, the decision, and the outcome. The
+// state only moves forward, so a fact that is already known changes nothing.
+func (l *Leg) merge(facts *LostLeg) {
+	placed := max(facts.Amount, facts.Share)
+	if l.State == LegRequested && placed > 0 {
+		l.State = LegPlaced
+		l.Amount = min(placed, l.Asked)
+		l.Payer = facts.Payer
+		l.PayerName = facts.PayerName
 		if l.Amount < l.Asked {
 			l.LimitedBy = code.BalanceInsufficient
 		}
 	}
-	switch undecided := l.State == LegRequested || l.State == LegPlaced; {
-	case undecided && f.Share > 0:
-		l.State, l.Share, l.Amount = LegCapturing, f.Share, max(l.Amount, f.Share)
-	case undecided && f.Release:
-		if l.State, l.GivenUp = LegReleasing, f.GivenUp; l.GivenUp {
+	switch {
+	case l.isUndecided() && facts.Share > 0:
+		l.State = LegCapturing
+		l.Share = facts.Share
+		l.Amount = max(l.Amount, facts.Share)
+	case l.isUndecided() && facts.Release:
+		l.State = LegReleasing
+		l.GivenUp = facts.GivenUp
+		if l.GivenUp {
 			l.Amount = 0
 		}
 	}
-	l.mergeEnd(f)
+	l.mergeEnd(facts)
 }
 
-// mergeEnd follows the rules for a home's response. In particular, a capture counts only after the origin's decision.
-func (l *Leg) mergeEnd(f *LostLeg) {
+// mergeEnd applies the outcome by the same rules as OnLegCaptured and OnLegReleased.
+func (l *Leg) mergeEnd(facts *LostLeg) {
+	if l.State.Final() || !facts.State.Final() {
+		return
+	}
+	wasCaptured := facts.State == LegCaptured
 	switch {
-	case l.State.Final() || !f.State.Final():
-	case f.State == LegCaptured && l.State == LegCapturing:
-		l.State, l.Captured = LegCaptured, max(min(f.Captured, l.Share), 0)
-	case f.State == LegCaptured && l.State == LegReleasing:
-		l.State, l.Captured = LegCaptured, max(min(f.Captured, l.Asked), 0)
-	case f.State == LegCaptured:
+	case wasCaptured && l.State == LegCapturing:
+		l.State = LegCaptured
+		l.Captured = max(min(facts.Captured, l.Share), 0)
+	case wasCaptured && l.State == LegReleasing:
+		l.State = LegCaptured
+		l.Captured = max(min(facts.Captured, l.Asked), 0)
+	case wasCaptured:
+		// A capture counts only after the visit region's decision.
 	case l.State == LegCapturing:
-		l.State, l.Claim = LegCaptureFailed, f.Claim
+		l.State = LegCaptureFailed
+		l.Claim = facts.Claim
 	case l.State == LegRequested:
 		l.State = LegDeclined
 	default:
@@ -104,266 +150,141 @@ func (l *Leg) mergeEnd(f *LostLeg) {
 	}
 }
 
-// lastShared returns the index of the last leg that was to be captured, or -1.
-func (p *Payment) lastShared() int {
-	for i, l := range slices.Backward(p.Legs) {
-		if l.Share > 0 {
-			return i
-		}
-	}
-	return -1
+// HasUndecidedLeg reports whether any leg is requested or placed, so that a decision on it may have been lost.
+func (p *Payment) HasUndecidedLeg() bool {
+	return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.isUndecided() })
 }
 
-// wasReleased reports whether a leg shows that the whole payment was cancelled or has expired.
+// Settle derives the payment's state from its legs, and resends every decision whose outcome is missing. It requests no
+// further holds. The argument at is the time of the last fact.
+//
+// A decision to capture one leg can imply the same decision for other legs. Those are captured only if proven is true,
+// and are released otherwise. The second result is the amount that is released although the platform may have confirmed
+// it.
+func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
+	p.Candidates = nil
+	var doubtful money.Amount
+	last := p.lastLegWithShare()
+	switch {
+	case last >= 0:
+		doubtful = p.settleCapture(last, proven)
+	case p.mayStayHeld():
+		p.State = Held
+		p.Cause = CauseNone
+		p.Held = p.PlacedSum()
+	default:
+		p.settleRelease(at)
+	}
+	var effects []Effect
+	for i := range p.Legs {
+		if l := &p.Legs[i]; l.awaitsOutcome() {
+			l.Wait = ResendFirst / 2 // The next line doubles this, so the first interval is ResendFirst.
+			effects = append(effects, p.resendDecision(i, now))
+		}
+	}
+	p.endIfComplete()
+	return effects, doubtful
+}
+
+// settleCapture rebuilds a confirmed payment, in which last is the index of the last leg with a share. It returns the
+// amount that is released although the platform may have confirmed it.
+//
+// It relies on the order in which captureLegs assigns shares. Every placed leg before one with a share was captured in
+// full, and no leg after a partial share was captured at all.
+func (p *Payment) settleCapture(last int, proven bool) money.Amount {
+	var doubtful money.Amount
+	lastIsPartial := p.Legs[last].Share < p.Legs[last].Amount
+	p.State = Capturing
+	p.Cause = CauseNone
+	p.Confirmed = 0
+	for i := range p.Legs {
+		l := &p.Legs[i]
+		switch {
+		case l.State == LegRequested:
+			l.State = LegReleasing
+			l.GivenUp = true
+		case l.State == LegPlaced && proven && (i < last || p.AutoConfirm):
+			l.State = LegCapturing
+			l.Share = l.Amount
+		case l.State == LegPlaced:
+			l.State = LegReleasing
+			if !lastIsPartial || i < last {
+				doubtful += l.Amount
+			}
+		case i < last && l.Share == 0 && l.Amount > 0 && !l.Earlier:
+			// This leg was released although a later one has a share, so it must have been given up.
+			l.GivenUp = true
+			l.Amount = 0
+		}
+		p.Confirmed += l.Share
+	}
+	p.Held = p.CoveredSum()
+	return doubtful
+}
+
+// mayStayHeld reports whether the platform may have received the state held, and may therefore still send a decision.
+func (p *Payment) mayStayHeld() bool {
+	placed := p.PlacedSum()
+	holdsEnough := placed > 0 && (p.AllowPartial || placed >= p.Amount)
+	stillRequesting := slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.State == LegRequested })
+	return holdsEnough && !stillRequesting && !p.AutoConfirm && !p.wasReleased()
+}
+
+// wasReleased reports whether the legs of a payment without shares show that it was canceled or has expired. The
+// evidence is a leg of the current attempt that held money and is no longer placed.
 func (p *Payment) wasReleased() bool {
 	return slices.ContainsFunc(p.Legs, func(l Leg) bool {
 		return l.Amount > 0 && !l.Earlier && l.Share == 0 && l.State != LegPlaced
 	})
 }
 
-// HasUndecidedLeg reports whether a leg is held or requested.
-func (p *Payment) HasUndecidedLeg() bool {
-	return slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.State == LegRequested || l.State == LegPlaced })
-}
-
-// CoveredSum is what the known legs of the present attempt have held.
-func (p *Payment) CoveredSum() money.Amount {
-	var sum money.Amount
-	for i := range p.Legs {
-		if !p.Legs[i].Earlier {
-			sum += p.Legs[i].Amount
-		}
-	}
-	return sum
-}
-
-// InferAmount sets the amount of a payment whose request is lost. Each leg asked for what the earlier ones had left. A
-// leg that was released although a later one was captured had been given up, so it covered nothing. That can become
-// known late, so the amount can also fall.
-func (p *Payment) InferAmount() {
-	var before money.Amount
-	last := p.lastShared()
-	p.Amount = 0
-	for i, l := range p.Legs {
-		p.Amount = max(p.Amount, before+l.Asked)
-		if givenUp := i < last && l.Share == 0 && l.State != LegPlaced; !givenUp {
-			before += l.Amount
-		}
-	}
-}
-
-// MayHaveReplacedLeg reports whether a payment whose request is lost may have given up a leg, and asked a later one for
-// the same money. That is so if a leg with no decision to capture it would raise the amount that the others prove.
-func (p *Payment) MayHaveReplacedLeg() bool {
-	var shared, open, ended, proven, most money.Amount
-	for _, l := range p.Legs {
-		if l.Earlier {
-			continue
-		}
-		proven, most = max(proven, shared+l.Asked), max(most, shared+open+l.Asked)
-		switch {
-		case l.Share > 0:
-			shared += l.Amount
-		case l.State != LegPlaced:
-			ended += l.Amount
-		case ended > 0: // The release was either that of an abandoned leg, or the start of a cancellation.
-			return true
-		default:
-			open += l.Amount
-		}
-	}
-	return most > proven
-}
-
-// SumUnprovenLegs is what open legs hold before a leg of the region self, in a payment that is not fully covered. A
-// core system does not show what that leg asked for, so nothing tells whether the open ones were given up.
-func (p *Payment) SumUnprovenLegs(self string) money.Amount {
-	var open, unproven money.Amount
-	for _, l := range p.Legs {
-		if l.Region == self && l.Amount > 0 && !l.Earlier {
-			unproven = open
-		}
-		if l.State == LegPlaced {
-			open += l.Amount
-		}
-	}
-	if p.CoveredSum() >= p.Amount {
-		return 0
-	}
-	return unproven
-}
-
-// SumLaterOpenLegs is what open legs hold after the first one that has held money, if a part of the amount is enough.
-// Such a leg may have been given up, in which case the patient has paid its amount in cash.
-func (p *Payment) SumLaterOpenLegs() money.Amount {
-	var before, sum money.Amount
-	for _, l := range p.Legs {
-		if l.State == LegPlaced && before > 0 && p.AllowPartial {
-			sum += l.Amount
-		}
-		if !l.Earlier {
-			before += l.Amount
-		}
-	}
-	return sum
-}
-
-// GiveUpLaterOpenLegs keeps an automatic confirmation from capturing such legs after the last one that is known to be
-// captured. It returns their amount.
-func (p *Payment) GiveUpLaterOpenLegs() money.Amount {
-	var doubt money.Amount
-	last := p.lastShared()
-	if last < 0 || !p.AutoConfirm || !p.AllowPartial {
-		return 0
-	}
-	for i := last + 1; i < len(p.Legs); i++ {
-		if l := &p.Legs[i]; l.State == LegPlaced {
-			doubt += l.Amount
-			l.markGivenUp()
-		}
-	}
-	return doubt
-}
-
-// SumUnconfirmedLegs is what Settle releases of a request whose automatic confirmation may have been lost.
-func (p *Payment) SumUnconfirmedLegs() money.Amount {
-	placed := p.PlacedSum()
-	if p.State != Requested || !p.AutoConfirm || p.lastShared() >= 0 || !p.AllowPartial && placed < p.Amount {
-		return 0
-	}
-	return placed
-}
-
-// SharedSum is what the legs are known to capture.
-func (p *Payment) SharedSum() money.Amount {
-	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Share
-	}
-	return sum
-}
-
-// GiveUpReplacedLegs finds the legs that were given up in the lost interval although their holds were placed. Each leg
-// asked only for what the earlier ones had left, so a leg was given up if a later one asked for its money too. If the
-// facts fit several open legs, it picks the later ones, and returns their amount.
-func (p *Payment) GiveUpReplacedLegs() money.Amount {
-	var shared, placed, doubt money.Amount
-	for i := range p.Legs {
-		l := &p.Legs[i]
-		isReplaced := func(covered money.Amount) bool {
-			return slices.ContainsFunc(p.Legs[i+1:], func(later Leg) bool { return covered+l.Amount+later.Asked > p.Amount })
-		}
-		switch {
-		case l.Earlier || l.Amount == 0:
-		case l.Share > 0 || l.Captured > 0:
-			shared += l.Amount
-		case isReplaced(shared):
-			l.markGivenUp()
-		case l.State != LegPlaced:
-		case isReplaced(shared + placed):
-			doubt += l.Amount
-			l.markGivenUp()
-		default:
-			placed += l.Amount
-		}
-	}
-	return doubt
-}
-
-func (l *Leg) markGivenUp() {
-	if l.GivenUp, l.Amount = true, 0; l.State == LegPlaced {
-		l.State = LegReleasing
-	}
-}
-
-// Settle derives the payment's state from its legs, and repeats every open decision. It asks no further payer. at is
-// the time of the last fact. A captured leg has others captured only if proven is set. The amount that it returns is
-// released although the platform may have confirmed it.
-func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
-	p.Candidates = nil
-	var doubt money.Amount
-	switch last := p.lastShared(); {
-	case last >= 0:
-		doubt = p.settleCapture(last, proven)
-	case p.mayStayHeld():
-		p.State, p.Cause, p.Held = Held, CauseNone, p.PlacedSum()
-	default:
-		p.settleRelease(at)
-	}
-	var effects []Effect
-	for i := range p.Legs {
-		if l := &p.Legs[i]; l.State == LegCapturing || l.State == LegReleasing {
-			l.Wait = ResendFirst / 2
-			effects = append(effects, p.repeatDecision(i, now))
-		}
-	}
-	p.endIfComplete()
-	return effects, doubt
-}
-
-// settleCapture relies on the order of captureLegs: every leg before one with a share was captured in full.
-func (p *Payment) settleCapture(last int, proven bool) money.Amount {
-	var doubt money.Amount
-	partial := p.Legs[last].Share < p.Legs[last].Amount
-	p.State, p.Cause, p.Confirmed = Capturing, CauseNone, 0
-	for i := range p.Legs {
-		switch l := &p.Legs[i]; {
-		case l.State == LegRequested:
-			l.State, l.GivenUp = LegReleasing, true
-		case l.State == LegPlaced && proven && (i < last || p.AutoConfirm):
-			l.State, l.Share = LegCapturing, l.Amount
-		case l.State == LegPlaced:
-			if l.State = LegReleasing; !partial || i < last {
-				doubt += l.Amount
-			}
-		case i < last && l.Share == 0 && l.Amount > 0 && !l.Earlier:
-			l.GivenUp, l.Amount = true, 0
-		}
-		p.Confirmed += p.Legs[i].Share
-	}
-	p.Held = p.CoveredSum()
-	return doubt
-}
-
-// mayStayHeld reports whether the platform may have been told that the payment is held, and may still decide.
-func (p *Payment) mayStayHeld() bool {
-	placed := p.PlacedSum()
-	return placed > 0 && !p.wasReleased() && !p.AutoConfirm && (p.AllowPartial || placed >= p.Amount) &&
-		!slices.ContainsFunc(p.Legs, func(l Leg) bool { return l.State == LegRequested })
-}
-
+// settleRelease releases a payment that has no known capture and cannot stay held. A cause that the payment already has
+// is kept. Otherwise, the time of the last fact distinguishes a cancellation from an expiry, and a payment that shows
+// neither is declined.
 func (p *Payment) settleRelease(at time.Time) {
-	cause := CauseShort
-	if p.wasReleased() {
-		if cause = CauseCancelled; !at.Before(p.DecideBy) {
-			cause = CauseExpired
-		}
+	var inferred Cause
+	switch {
+	case !p.wasReleased():
+		inferred = CauseShort
+	case at.Before(p.DecideBy):
+		inferred = CauseCancelled
+	default:
+		inferred = CauseExpired
 	}
-	p.State, p.Cause, p.Held = Releasing, cmp.Or(p.Cause, cause), 0
+	p.State = Releasing
+	p.Cause = cmp.Or(p.Cause, inferred)
+	p.Held = 0
 	if p.Cause != CauseShort {
 		p.Held = p.CoveredSum()
 	}
 	for i := range p.Legs {
 		l := &p.Legs[i]
-		if l.State == LegRequested || l.State == LegPlaced {
+		if l.isUndecided() {
 			l.State = LegReleasing
 		}
+		// A declined payment should show a reason. If none is known, the first known grant is listed as unreachable.
 		if p.Cause == CauseShort && len(p.Declines) == 0 && l.GrantID != "" {
 			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code.RegionUnreachable})
 		}
 	}
 }
 
-// ApplyTerms decides a held payment as its request would have, once a retry has shown that request.
+// ApplyTerms applies Amount, AllowPartial and AutoConfirm to a recovered payment. If the request was lost, these terms
+// become known only when the platform retries it. A held payment is then declined or captured if the terms require it.
 func (p *Payment) ApplyTerms(now time.Time) []Effect {
+	holdsTooMuch := p.Held > p.Amount
+	holdsTooLittle := p.Held < p.Amount && !p.AllowPartial
 	switch {
 	case p.State != Held:
-		p.Held = min(p.Held, p.Amount) // it may have counted a leg that was given up
-	case p.Held <= p.Amount && p.checkDecidable(now) != "":
-	case p.Held > p.Amount, !p.AllowPartial && p.Held < p.Amount: // no source shows which leg was given up
-		p.declineUnderfunded()
-		p.Held = 0
-		return p.releaseLegs(now, CauseShort)
+		// Held may include a leg that was given up.
+		p.Held = min(p.Held, p.Amount)
+	case holdsTooMuch:
+		// A leg was given up, but no source shows which one, so none of them is safe to capture.
+		return p.declineUnderfunded(now)
+	case p.isOverdue(now):
+		// Expire releases the payment.
+	case holdsTooLittle:
+		return p.declineUnderfunded(now)
 	case p.AutoConfirm:
 		return p.captureLegs(now, p.Held)
 	}

@@ -1,8 +1,10 @@
 package payment
 
+// This file derives a payment's totals and its public status. None of them is stored.
+
 import "gongji/gateway/internal/domain/money"
 
-// CapturedSum is what all legs have captured.
+// CapturedSum returns what all legs have captured, including UnexpectedCaptures. Refunds do not reduce it.
 func (p *Payment) CapturedSum() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {
@@ -11,7 +13,8 @@ func (p *Payment) CapturedSum() money.Amount {
 	return sum
 }
 
-// Shortfall is what was confirmed and could not be captured.
+// Shortfall returns the confirmed amount that could not be captured. The payers' regions owe it, so it is never part of
+// CashDue.
 func (p *Payment) Shortfall() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {
@@ -20,8 +23,9 @@ func (p *Payment) Shortfall() money.Amount {
 	return sum
 }
 
-// CashDue is what the citizen has to pay in another way: the amount less what is held, from the confirm on less what
-// was confirmed; all of it where nothing is paid. Refunds leave it as it is.
+// CashDue returns what the patient must pay in another way. While the payment is held, that is the amount that is not
+// held. After the confirmation, it is the amount that was not confirmed. In every other state, it is the whole amount.
+// Refunds do not change it.
 func (p *Payment) CashDue() money.Amount {
 	switch p.State {
 	case Held:
@@ -33,9 +37,9 @@ func (p *Payment) CashDue() money.Amount {
 	return p.Amount
 }
 
-// UsedAmount is the part of the bill that the payment uses: what is held or captured, and all that was asked while
-// holds are being requested. Captures against the decision count too, since the money was paid. Refunded money does not
-// count.
+// UsedAmount returns the part of the bill that no other payment may cover. While holds are being requested, that is the
+// whole requested amount. Later it is what is held or captured. UnexpectedCaptures count too, because that money was
+// paid. Refunded money does not count.
 func (p *Payment) UsedAmount() money.Amount {
 	switch p.State {
 	case Requested:
@@ -51,7 +55,7 @@ func (p *Payment) UsedAmount() money.Amount {
 	return p.CapturedSum() - p.RefundedSum()
 }
 
-// UnexpectedCaptures is what homes have captured of legs that were to be released.
+// UnexpectedCaptures returns what the payers' regions have captured for legs that they should have released.
 func (p *Payment) UnexpectedCaptures() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {
@@ -62,8 +66,8 @@ func (p *Payment) UnexpectedCaptures() money.Amount {
 	return sum
 }
 
-// Status is the state as platforms see it. A payment for which too little was held is declined, also while that is
-// still being released.
+// Status returns the state that platforms see. A payment for which too little could be held is shown as Declined
+// immediately, even while its holds are still being released.
 func (p *Payment) Status() State {
 	if p.isUnfunded() {
 		return Declined
