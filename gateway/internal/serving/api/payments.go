@@ -1,6 +1,12 @@
 package api
 
-// This file answers the calls about payments and quotes.
+// This file handles the HTTP requests about payments and quotes in the visit region. A platform, such as a hospital's
+// system, first creates a payment, which holds the money. It then confirms or cancels the payment. The handlers only
+// parse the request and check the caller's rights. The payment continues in serving/service/payments.go.
+//
+// Every request that changes something has a request ID. A platform that receives no response retries with the same ID,
+// and then receives the current state of the same payment. answerWrite in write.go runs the steps of such a request in
+// a fixed order: read parses the body, check validates the request, and run executes it.
 
 import (
 	"context"
@@ -12,7 +18,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// readPayment reads a payment that the caller may see.
+// readPayment returns not_found for a payment that the caller may not see, as if the payment did not exist.
 func (s *Server) readPayment(ctx context.Context, c *call, id string) (client.Payment, error) {
 	if _, err := s.checkMaker(ctx, c, id, reachPayments); err != nil {
 		return client.Payment{}, err
@@ -20,12 +26,14 @@ func (s *Server) readPayment(ctx context.Context, c *call, id string) (client.Pa
 	return s.service.Payment(ctx, id)
 }
 
-// checkPayment returns the payment in the path, if the caller may see it.
+// checkPayment returns the payment ID in the request's path. It fails with not_found unless the caller may see that
+// payment.
 func (s *Server) checkPayment(ctx context.Context, c *call) (string, error) {
 	id, err := c.pathID()
-	if err == nil {
-		_, err = s.checkMaker(ctx, c, id, reachPayments)
+	if err != nil {
+		return "", err
 	}
+	_, err = s.checkMaker(ctx, c, id, reachPayments)
 	return id, err
 }
 
@@ -35,81 +43,102 @@ func getPayment(ctx context.Context, s *Server, c *call) (answer, error) {
 	})
 }
 
-// checkDecideWithin checks a time to decide against the region's longest, the last of the 400s.
+// checkDecideWithin rejects a request for more time to confirm or cancel than the region's rules allow. Zero means that
+// the request leaves the choice to the service. This is the last of the checks that fail with status 400, whose order
+// doc.go describes.
 func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) error {
 	if within == 0 {
 		return nil
 	}
 	rules, err := s.service.Rules(ctx)
-	if err == nil && within > time.Duration(rules.DecideWithinSecondsMax)*time.Second {
-		err = errOutOfRange("/decide_within_seconds", decideSecondsMin, rules.DecideWithinSecondsMax)
-	}
-	return err
-}
-
-// checkOrder checks what the service does not: the time to decide, and the key's institutions.
-func (s *Server) checkOrder(ctx context.Context, c *call, p *payment.Order) error {
-	if err := s.checkDecideWithin(ctx, p.DecideWithin); err != nil {
+	if err != nil {
 		return err
 	}
-	return s.checkInstitution(c, p.Institution)
+	if within > time.Duration(rules.DecideWithinSecondsMax)*time.Second {
+		return errOutOfRange("/decide_within_seconds", decideSecondsMin, rules.DecideWithinSecondsMax)
+	}
+	return nil
 }
 
+// checkOrder makes the two checks of an order (a request for a payment) that the service does not make. The time to
+// confirm or cancel must be allowed, and the caller's key must be allowed to pay for the institution.
+func (s *Server) checkOrder(ctx context.Context, c *call, order *payment.Order) error {
+	if err := s.checkDecideWithin(ctx, order.DecideWithin); err != nil {
+		return err
+	}
+	return s.checkInstitution(c, order.Institution)
+}
+
+// createPayment is the first step of a payment. The response reports how much is held, and how much the patient must
+// pay in cash.
 func createPayment(ctx context.Context, s *Server, c *call) (answer, error) {
-	var p payment.Order
+	var order payment.Order
 	return s.answerWrite(ctx, c, writeSteps{
-		read: func(o *object) { p = o.paymentOrder() },
+		read: func(o *object) { order = o.paymentOrder() },
 		check: func(ctx context.Context, c *call) (string, error) {
-			return "", s.checkOrder(ctx, c, &p)
+			return "", s.checkOrder(ctx, c, &order)
 		},
 		run: func(key ledger.Request, _ string) (any, bool, error) {
-			made, replay, err := s.service.CreatePayment(ctx, key, p)
-			return made, replay, s.explainPaidBill(ctx, c, err, p.Institution, p.Bill.ID)
+			created, replay, err := s.service.CreatePayment(ctx, key, order)
+			return created, replay, s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
 		},
-		creates: true, findsRepeats: true,
+		creates:      true,
+		findsRepeats: true, // The service recognizes a retry itself, which saves a read of the newest state.
 	})
 }
 
+// answerQuote previews a payment. A quote holds no money and changes nothing, so it needs no request ID.
 func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
-	var p payment.Order
-	err := s.readQuestion(c, func(o *object) { p = o.paymentOrder() })
-	if err == nil {
-		err = s.checkOrder(ctx, c, &p)
-	}
-	if err != nil {
+	var order payment.Order
+	if err := s.readQuestion(c, func(o *object) { order = o.paymentOrder() }); err != nil {
 		return answer{}, err
 	}
-	quote, err := s.service.Quote(ctx, c.caller.Platform, p)
-	return answerWith(quote, s.explainPaidBill(ctx, c, err, p.Institution, p.Bill.ID))
+	if err := s.checkOrder(ctx, c, &order); err != nil {
+		return answer{}, err
+	}
+	quote, err := s.service.Quote(ctx, c.caller.Platform, order)
+	return answerWith(quote, s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID))
 }
 
+// confirmPayment passes on the platform's decision to capture the held money. The URL parameter wait limits how long
+// the response waits for the captures.
+//
+// If the request or its response is lost, the platform retries with the same request ID, and the money is captured only
+// once. If no confirmation reaches the log before the decision deadline, the payment expires and its holds are
+// released.
 func confirmPayment(ctx context.Context, s *Server, c *call) (answer, error) {
 	query := &form{}
 	wait := waitForm(query, c.r.URL.Query()["wait"])
 	if query.formError != nil {
 		return answer{}, query.formError
 	}
-	var amount *money.Amount // nil: all that is held
+	var amount *money.Amount // A nil amount confirms everything that is held.
 	return s.answerWrite(ctx, c, writeSteps{
 		read: func(o *object) {
-			if a := o.positiveAmount("amount", optional); o.has("amount") {
-				amount = &a
+			given := o.positiveAmount("amount", optional)
+			if o.has("amount") {
+				amount = &given
 			}
 		},
-		check: s.checkPayment, findsRepeats: true,
+		check: s.checkPayment,
 		run: func(key ledger.Request, id string) (any, bool, error) {
 			return s.service.Confirm(ctx, key, id, amount, wait)
 		},
+		findsRepeats: true,
 	})
 }
 
 func cancelPayment(ctx context.Context, s *Server, c *call) (answer, error) {
 	return s.answerWrite(ctx, c, writeSteps{
 		check: s.checkPayment,
-		run:   func(key ledger.Request, id string) (any, bool, error) { return s.service.Cancel(ctx, key, id) },
+		run: func(key ledger.Request, id string) (any, bool, error) {
+			return s.service.Cancel(ctx, key, id)
+		},
 	})
 }
 
+// completePayment makes another attempt at an emergency payment that was declined, for example because the patient had
+// no grant yet.
 func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
 	var change payment.OrderChange
 	return s.answerWrite(ctx, c, writeSteps{
@@ -119,9 +148,13 @@ func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
 				return "", err
 			}
 			id, err := s.checkPayment(ctx, c)
-			if err != nil || !c.caller.isLimited() {
+			if err != nil {
 				return id, err
 			}
+			if !c.caller.isLimited() {
+				return id, nil
+			}
+			// The caller's key is limited to certain institutions, and only the stored payment names its institution.
 			p, err := s.service.Payment(ctx, id)
 			if err != nil {
 				return "", err
@@ -129,19 +162,21 @@ func completePayment(ctx context.Context, s *Server, c *call) (answer, error) {
 			return id, s.checkInstitution(c, p.Institution.Code)
 		},
 		run: func(key ledger.Request, id string) (any, bool, error) {
-			made, replay, err := s.service.Complete(ctx, key, id, change)
+			completed, replay, err := s.service.Complete(ctx, key, id, change)
 			if !exceedsBill(err) {
-				return made, replay, err
+				return completed, replay, err
 			}
-			p, unread := s.service.Payment(ctx, id)
-			if unread != nil {
-				return nil, false, unread
+			// The error must describe the bill's other payments, so that the cashier does not collect their amount again.
+			p, readErr := s.service.Payment(ctx, id)
+			if readErr != nil {
+				return nil, false, readErr
 			}
 			return nil, false, s.explainPaidBill(ctx, c, err, p.Institution.Code, p.BillID)
 		},
 	})
 }
 
+// searchPayments finds payments by request ID, visit or bill. It lists only payments that the caller may see.
 func searchPayments(ctx context.Context, s *Server, c *call) (answer, error) {
 	var search client.PaymentSearch
 	if err := s.readQuestion(c, func(o *object) { search = o.paymentSearch() }); err != nil {
@@ -152,14 +187,19 @@ func searchPayments(ctx context.Context, s *Server, c *call) (answer, error) {
 			return answer{}, err
 		}
 	}
-	who := Searcher{c.caller.Platform, func(maker string) bool { return s.mayReach(c.caller, maker, reachPayments) }}
+	who := Searcher{
+		Platform: c.caller.Platform,
+		Reaches:  func(maker string) bool { return s.mayReach(c.caller, maker, reachPayments) },
+	}
 	return answerPage(search.Limit, func(limit int) (any, error) {
 		search.Limit = limit
 		payments, next, err := s.service.SearchPayments(ctx, who, search)
 		if err != nil {
 			return nil, err
 		}
-		used, err := s.sumBill(ctx, &search) // The search has just checked that the sum can be trusted.
+		// After a restore, a recovered payment may name no bill and be missing from the sum. SearchPayments has just
+		// checked that the sum can be trusted.
+		used, err := s.sumBill(ctx, &search)
 		return client.PaymentList{Payments: payments, NextCursor: next, BillUsed: used}, err
 	})
 }

@@ -1,6 +1,7 @@
 package api
 
-// This file answers the calls about refunds.
+// This file handles the HTTP requests about refunds in the visit region. Retries and the caller's rights work as
+// in payments.go. The refund continues in serving/service/refunds.go.
 
 import (
 	"context"
@@ -13,10 +14,10 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// numberLength is that of an identity number.
+// numberLength is the number of characters in a resident identity number.
 const numberLength = 18
 
-// namesNumber reports whether an identity number stands in a text.
+// namesNumber reports whether a text contains a valid identity number at any position.
 func namesNumber(s string) bool {
 	for i := 0; i+numberLength <= len(s); i++ {
 		if _, err := person.ParseNumber(s[i : i+numberLength]); err == nil {
@@ -26,7 +27,8 @@ func namesNumber(s string) bool {
 	return false
 }
 
-// createRefund answers POST …/refunds. The reason is stored unencrypted, so a text with an identity number is refused.
+// createRefund refunds all or part of a captured payment. The reason is stored unencrypted, so it is rejected if it
+// contains an identity number.
 func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 	var amount money.Amount
 	var reason string
@@ -47,26 +49,32 @@ func createRefund(ctx context.Context, s *Server, c *call) (answer, error) {
 	})
 }
 
-// readRefund reads a refund of a payment that the caller may see.
+// readRefund fails with not_found unless the caller may see the refund's payment.
 func (s *Server) readRefund(ctx context.Context, c *call, id string) (client.Refund, error) {
 	r, err := s.service.Refund(ctx, id)
-	if err == nil {
-		_, err = s.checkMaker(ctx, c, r.PaymentID, reachPayments)
+	if err != nil {
+		return r, err
 	}
+	_, err = s.checkMaker(ctx, c, r.PaymentID, reachPayments)
 	return r, err
 }
 
+// getRefund serves a path that names a payment and ends with a refund's ID. It does not find a refund of another
+// payment.
 func getRefund(ctx context.Context, s *Server, c *call) (answer, error) {
-	return answerRead(ctx, c, func(ctx context.Context, id string) (client.Refund, error) {
+	return answerRead(ctx, c, func(ctx context.Context, paymentID string) (client.Refund, error) {
 		refundID := c.r.URL.Path[strings.LastIndexByte(c.r.URL.Path, '/')+1:]
 		if !validID(refundID) {
 			return client.Refund{}, &Error{Code: code.NotFound}
 		}
 		r, err := s.readRefund(ctx, c, refundID)
-		if err == nil && r.PaymentID != id {
-			err = &Error{Code: code.NotFound}
+		if err != nil {
+			return r, err
 		}
-		return r, err
+		if r.PaymentID != paymentID {
+			return r, &Error{Code: code.NotFound}
+		}
+		return r, nil
 	})
 }
 
