@@ -1,6 +1,18 @@
 package service
 
-// This file makes, confirms and cancels payments at the visit region.
+// This file creates, confirms and cancels payments in the visit region. Each operation prepares one command, proposes
+// it to the region's log, and waits for the result to appear in the payment's record. The command is applied in
+// fsm/apply/visit/payment.go, which puts the messages for the payers' regions into the outbox. Once the command is in
+// the log, the payment continues even if the request is interrupted or this node crashes.
+//
+// Start reading at CreatePayment and Confirm. The comments use these terms:
+//
+//   - An order is a platform's request for a payment.
+//   - A look-up is a query to the beneficiary's region, where the patient is insured.
+//   - A ticket is the signed response to a look-up. It offers the grants that may pay, in their order of use. A payer's
+//     region places no hold without it.
+//   - A leg is one payer's part of a payment.
+//   - A pass holds a request's places in the limits that protect the regions from overload. See admit.go.
 
 import (
 	"context"
@@ -28,8 +40,9 @@ import (
 	"gongji/gateway/internal/serving/exchange"
 )
 
-// checkOrder checks a payment against what this region knows by itself, in the order that package api promises. The
-// bill is checked before.
+// checkOrder makes the checks that need no other region, in the sequence that package api promises. The caller has
+// already checked the bill. An order that names no time to confirm or cancel gets the longest time that the rules
+// allow.
 func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	rules, err := s.currentRules()
 	if err != nil {
@@ -38,13 +51,15 @@ func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	if o.DecideWithin == 0 {
 		o.DecideWithin = time.Duration(rules.DecideWithinSecondsMax) * time.Second
 	}
-	switch {
-	case !o.Beneficiary.HasNumber(o.Holder):
+	// The credential that was presented must be the beneficiary's own.
+	if !o.Beneficiary.HasNumber(o.Holder) {
 		s.Audit("impersonation", slog.String("beneficiary", o.Beneficiary.Number.Mask()),
 			slog.String("home", o.Beneficiary.Region), slog.String("credential", o.Credential),
 			slog.String("institution", o.Institution), slog.String("visit", o.VisitID))
 		return s.newRefusal(code.CredentialMismatch)
-	case o.Beneficiary.Region != string(s.Self) && o.EffectiveCredential() != payment.ECredential && !o.RemoteUse:
+	}
+	needsRemoteUse := o.Beneficiary.Region != string(s.Self) && o.EffectiveCredential() != payment.ECredential
+	if needsRemoteUse && !o.RemoteUse {
 		return s.newRefusal(code.RemoteUseRequired)
 	}
 	if err = s.checkInstitution(ctx, rules, o); err != nil {
@@ -53,11 +68,17 @@ func (s *Service) checkOrder(ctx context.Context, o *payment.Order) error {
 	return s.checkMayBegin(federation.Region(o.Beneficiary.Region))
 }
 
-// checkMayBegin refuses new holds with a region while the directory or this region's key has expired, the pair is
-// closed, or the disks are full.
+// checkMayBegin returns an error if no new hold may involve the given region, which may be this one. New holds are
+// blocked in these cases:
+//
+//   - The directory, which is the signed list of the federation's members, has expired.
+//   - The hold involves another region, and this region's key has expired or was revoked.
+//   - The operators have paused new payments, or the pair of regions is closed.
+//   - The disks are full.
 func (s *Service) checkMayBegin(with federation.Region) error {
-	in, now := s.Ledger.InForce(), s.Now()
-	if in.ExpiryStops(now, with) {
+	inForce := s.Ledger.InForce()
+	now := s.Now()
+	if inForce.ExpiryStops(now, with) {
 		e := s.newRefusal(code.RegionUnreachable)
 		e.Detail = "The federation's directory has expired. New holds are blocked until a new directory takes effect."
 		e.DetailZH = "成员目录已过期，新目录生效前不办理新的资金冻结。"
@@ -68,44 +89,57 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 			return err
 		}
 	}
-	if in.IsPaused(with) {
+	if inForce.IsPaused(with) {
 		e := s.newRefusal(code.RegionPairClosed)
 		e.Detail = "The region's operators have paused new payments. Use another payment method, or contact the operators."
 		e.DetailZH = "统筹区已暂停受理新的共济支付，请改用其他方式支付或联系统筹区。"
 		return e
 	}
-	if !in.PairOpen(now, with) {
+	if !inForce.PairOpen(now, with) {
 		return s.newRefusal(code.RegionPairClosed)
 	}
 	return s.checkRoom()
 }
 
-// lookUp asks the beneficiary's home. paymentID is empty for a quote, and then the ticket is of no use.
+// lookUp requests a ticket from the beneficiary's region. It returns the ticket, and its signed form for the hold
+// requests. A look-up changes no state, so a lost query or response is harmless. Exchange.Ask resends the query until
+// it gets a response or times out.
+//
+// For a quote, paymentID is empty, and the ticket cannot be used for a hold.
 func (s *Service) lookUp(
 	ctx context.Context, in *pass, o *payment.Order, paymentID string,
 ) (*wirepb.Ticket, []byte, error) {
-	home := federation.Region(o.Beneficiary.Region)
+	region := federation.Region(o.Beneficiary.Region)
 	if err := in.enter(ctx, o.Beneficiary); err != nil {
 		return nil, nil, err
 	}
-	q := &wirepb.LookUp{
-		PaymentId: paymentID, Amount: o.Amount.Fen(), SelfBorne: o.Bill.SelfBorne.Fen(),
-		OwnAccountPaid: o.Bill.OwnPaid.Fen(), Credential: o.EffectiveCredential(), RemoteUse: o.RemoteUse,
-		Grants: o.Grants, Named: len(o.Grants) > 0, Expires: s.Now().Add(o.DecideWithin).UnixMicro(),
+	query := &wirepb.LookUp{
+		PaymentId:      paymentID,
+		Amount:         o.Amount.Fen(),
+		SelfBorne:      o.Bill.SelfBorne.Fen(),
+		OwnAccountPaid: o.Bill.OwnPaid.Fen(),
+		Credential:     o.EffectiveCredential(),
+		RemoteUse:      o.RemoteUse,
+		Grants:         o.Grants,
+		Named:          len(o.Grants) > 0,
+		Expires:        s.Now().Add(o.DecideWithin).UnixMicro(),
 	}
-	if o.Purpose.Premium() { // the home learns no other purpose
-		q.Premium, q.InsuredYear = string(o.Purpose), ledger.WireYear(o.InsuredYear)
+	// A look-up discloses the purpose of a payment only if it is a premium.
+	if o.Purpose.Premium() {
+		query.Premium = string(o.Purpose)
+		query.InsuredYear = ledger.WireYear(o.InsuredYear)
 	}
 	began := s.Now()
-	got, err := s.Exchange.Ask(ctx, home, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: q}}, o.Beneficiary)
-	in.endLookUp(ctx, got, err)
-	s.Exchange.RecordLookUp(ctx, home, q, began, err)
+	response, err := s.Exchange.Ask(ctx, region, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: query}}, o.Beneficiary)
+	in.endLookUp(ctx, response, err)
+	s.Exchange.RecordLookUp(ctx, region, query, began, err)
 	if err != nil {
-		return nil, nil, s.queryError(err, home)
+		return nil, nil, s.queryError(err, region)
 	}
-	ticket := got.Body.GetTicket()
-	if ticket == nil || ticket.GetPaymentId() != paymentID || ticket.GetVisitRegion() != string(s.Self) {
-		return nil, nil, s.queryError(errAnswer, home)
+	ticket := response.Body.GetTicket()
+	matchesQuery := ticket != nil && ticket.GetPaymentId() == paymentID && ticket.GetVisitRegion() == string(s.Self)
+	if !matchesQuery {
+		return nil, nil, s.queryError(errAnswer, region)
 	}
 	if err = s.checkPremiumTicket(o, ticket); err != nil {
 		return nil, nil, err
@@ -113,10 +147,10 @@ func (s *Service) lookUp(
 	if ticket.GetCode() != "" {
 		return nil, nil, s.ticketError(o, ticket)
 	}
-	return ticket, got.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+	return ticket, response.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
 }
 
-// ticketError is the error for a look-up that the beneficiary's home has rejected.
+// ticketError explains to the platform why the beneficiary's region has rejected a look-up.
 func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 	e := s.newRefusal(code.Code(ticket.GetCode()))
 	e.Origin = o.Beneficiary.Region
@@ -129,12 +163,18 @@ func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 		e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
 	}
 	if why, known := homeCauses[exchange.CauseOfTicket(ticket)]; known {
-		e.Region, e.Detail, e.DetailZH = e.Origin, why.text, why.textZH
+		e.Region = e.Origin
+		e.Detail = why.text
+		e.DetailZH = why.textZH
 	}
 	return e
 }
 
-// CreatePayment makes a payment and waits for its holds.
+// CreatePayment writes a new payment to the log, and waits up to holdsWait for the payers' regions to place or decline
+// its holds. It returns the payment in the state that it has reached by then.
+//
+// The boolean result reports that the request is a retry. A retry returns the payment of the first attempt, and holds
+// no more money.
 func (s *Service) CreatePayment(
 	ctx context.Context, key ledger.Request, o payment.Order,
 ) (client.Payment, bool, error) {
@@ -143,26 +183,31 @@ func (s *Service) CreatePayment(
 	defer in.leave()
 	c, err := s.paymentCommand(ctx, in, key, &o)
 	if err != nil {
-		in.leave()
+		in.leave() // Other requests can use the places while this one searches for an earlier attempt.
 		return s.replayOrRefuse(ctx, key, err)
 	}
-	made, err := in.propose(ctx, c)
+	outcome, err := in.propose(ctx, c)
 	if err != nil {
 		return client.Payment{}, false, err
 	}
-	if made.Replay {
-		earlier, failed := s.Payment(ctx, made.ID)
-		return earlier, true, failed
+	if outcome.Replay {
+		earlier, readErr := s.Payment(ctx, outcome.ID)
+		return earlier, true, readErr
 	}
 	p, err := in.awaitHolds(ctx, c.PaymentID)
 	if slices.ContainsFunc(p.Declines, func(d client.Decline) bool { return d.Code == string(code.PremiumPaid) }) {
-		return client.Payment{}, false, s.newRefusal(code.PremiumPaid) // another payment reached the home first
+		// Another payment of the same premium reached the beneficiary's region first.
+		return client.Payment{}, false, s.newRefusal(code.PremiumPaid)
 	}
 	return p, false, err
 }
 
-// hasAnswer reports whether a new payment can be answered: the holds are decided, an automatic confirm has captured,
-// and if the payment is declined, what was held for it is released. Legs that were given up are not waited for.
+// hasAnswer reports whether a new payment has progressed far enough for the response to the platform:
+//
+//   - The payment is no longer waiting for holds.
+//   - If it is confirmed automatically, its captures have finished.
+//   - If it is declined, the money that was held for it has been released. The response does not wait for a leg that
+//     was given up after a timeout, or for a leg of an earlier attempt at an emergency payment.
 func hasAnswer(p *ledger.PaymentRecord) bool {
 	switch {
 	case p.State == payment.Requested:
@@ -173,31 +218,40 @@ func hasAnswer(p *ledger.PaymentRecord) bool {
 		return true
 	}
 	for i := range p.Legs {
-		if l := &p.Legs[i]; !l.GivenUp && !l.Earlier && !l.State.Final() {
+		leg := &p.Legs[i]
+		if !leg.GivenUp && !leg.Earlier && !leg.State.Final() {
 			return false
 		}
 	}
 	return true
 }
 
-// replayOrRefuse answers a request that was refused before the log. If the same request has been carried out meanwhile,
-// that may be the reason (its own amount counts on the bill), and the payment that it made is the answer.
+// replayOrRefuse chooses the response to a request that was rejected before it reached the log. An earlier attempt with
+// the same request ID may have succeeded in the meantime. That can even be the cause of the rejection, because the
+// earlier attempt's amount counts against the bill. The response is then the payment of that attempt.
 func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusal error) (client.Payment, bool, error) {
-	if errors.Is(refusal, consensus.ErrBusy) && !s.HasRequest(key) { // an overload saves the round to the followers
+	// FindRequest needs a round trip to the followers. An overloaded node saves it, unless its own state may have the
+	// request. This is safe because the platform retries after an overload.
+	if errors.Is(refusal, consensus.ErrBusy) && !s.HasRequest(key) {
 		return client.Payment{}, false, refusal
 	}
-	made, err := s.FindRequest(ctx, key)
-	switch {
-	case err != nil && (made != nil || isFinalRefusal(refusal)): // A final refusal would hide an earlier success.
-		return client.Payment{}, false, err
-	case made == nil || made.Result != ledger.RequestResultPayment:
+	earlier, err := s.FindRequest(ctx, key)
+	if err != nil {
+		// If a record was found, the error reports that the request ID was used for other content. Otherwise it is unknown
+		// whether an earlier attempt succeeded, and a final rejection could hide that success from the platform.
+		if earlier != nil || isFinalRefusal(refusal) {
+			return client.Payment{}, false, err
+		}
 		return client.Payment{}, false, refusal
 	}
-	p, err := s.Payment(ctx, made.ID)
+	if earlier == nil || earlier.Result != ledger.RequestResultPayment {
+		return client.Payment{}, false, refusal
+	}
+	p, err := s.Payment(ctx, earlier.ID)
 	return p, true, err
 }
 
-// isFinalRefusal reports whether an error tells the platform not to retry.
+// isFinalRefusal reports whether an error has a code after which a platform does not retry.
 func isFinalRefusal(err error) bool {
 	c := code.Of(err)
 	if e, ok := errors.AsType[*api.Error](err); ok {
@@ -206,23 +260,26 @@ func isFinalRefusal(err error) bool {
 	return c != "" && !c.Retryable()
 }
 
-// paymentCommand checks an order, asks the beneficiary's home who may pay, and makes the command that creates the
-// payment.
+// paymentCommand checks an order, queries the beneficiary's region for the grants that may pay, and returns the command
+// that creates the payment. No payment exists and no money is held until that command is in the log.
 func (s *Service) paymentCommand(
 	ctx context.Context, in *pass, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
 	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key, o.Institution, o.Bill.ID)
-	switch lost, err := s.isLostRequest(ctx, key, id, o); {
-	case err != nil:
+	// A restore from a backup can lose the record of a request that was already paid. Tags in the payment's ID identify
+	// a retry of such a request, so that it is not paid again. See retry.go.
+	lost, err := s.isLostRequest(ctx, key, id, o)
+	if err != nil {
 		return nil, err
-	case lost:
+	}
+	if lost {
 		return s.retryCommand(key, id, o)
 	}
 	o.KinCodeAccepted = s.acceptsKinCode()
-	if err := s.checkBillBeforeLog(ctx, o); err != nil {
+	if err = s.checkBillBeforeLog(ctx, o); err != nil {
 		return nil, err
 	}
-	if err := s.checkOrder(ctx, o); err != nil {
+	if err = s.checkOrder(ctx, o); err != nil {
 		return nil, err
 	}
 	c := newPaymentCommand(key, id, o)
@@ -230,19 +287,24 @@ func (s *Service) paymentCommand(
 	if err != nil {
 		return nil, s.doubtRefusal(o, err)
 	}
-	c.Offers, c.Wallets = s.ledgerOffers(ticket), s.walletsForLog(ticket)
+	c.Offers = s.ledgerOffers(ticket)
+	c.Wallets = s.walletsForLog(ticket)
 	if err = s.checkOwnPayers(ctx, key, o.VisitDate, c.Offers); err != nil {
 		return nil, err
 	}
 	if err = in.admitPayers(ctx, c.Offers); err != nil {
 		return nil, s.doubtRefusal(o, err)
 	}
-	if c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber()); errors.Is(err, crypto.ErrAway) {
+	// The log must not contain an identity in plaintext. ErrAway means that the keys to encrypt it are unavailable.
+	c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())
+	if errors.Is(err, crypto.ErrAway) {
 		return nil, s.doubtRefusal(o, api.NewKeyOutage())
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
-	c.InsuredYear, c.ArchivedShares = o.InsuredYear, s.findArchivedShares(o.Institution, o.Bill.ID)
+	c.InsuredYear = o.InsuredYear
+	c.ArchivedShares = s.findArchivedShares(o.Institution, o.Bill.ID)
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons = s.commitTicket(proof, o.Beneficiary, c.Beneficiary.Sealed)
 	return c, nil
@@ -250,56 +312,78 @@ func (s *Service) paymentCommand(
 
 func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.CreatePayment {
 	return &ledger.CreatePayment{
-		Request: key, PaymentID: id, Credential: o.Credential,
-		Institution: o.Institution, InstKind: string(o.InstitutionKind), Purpose: o.Purpose, VisitID: o.VisitID,
-		VisitDate: o.VisitDate, Bill: o.Bill, Amount: o.Amount, AllowPartial: o.AllowPartial, AutoConfirm: o.AutoConfirm,
+		Request:      key,
+		PaymentID:    id,
+		Credential:   o.Credential,
+		Institution:  o.Institution,
+		InstKind:     string(o.InstitutionKind),
+		Purpose:      o.Purpose,
+		VisitID:      o.VisitID,
+		VisitDate:    o.VisitDate,
+		Bill:         o.Bill,
+		Amount:       o.Amount,
+		AllowPartial: o.AllowPartial,
+		AutoConfirm:  o.AutoConfirm,
 		DecideWithin: o.DecideWithin,
 	}
 }
 
-// commitTicket makes the ticket without its salt and the sealed person, with the salted digest that the ticket has of
-// the person. The payer's home can check one by the other, and nobody can guess an identity from the ticket in
-// evidence.
+// commitTicket returns the ticket and the encrypted beneficiary in the form in which hold requests carry them.
+//
+// The ticket contains a salted digest of the beneficiary's identity. commitTicket moves the salt from the ticket to the
+// bundle with the encrypted identity. The payer's region receives both, so it can verify that the ticket was issued for
+// this person. Evidence shows the ticket without the salt, so nobody can find the identity by testing guesses against
+// the digest.
+//
+// A ticket without a digest of this person is returned unchanged.
 func (s *Service) commitTicket(ticket []byte, who person.Person, sealed []byte) ([]byte, ledger.PersonBundle) {
-	b := s.Vault.Bundle(who, sealed)
-	blind, salt, digest := evidence.BlindTicket(ticket)
-	if digest != ([federation.HashSize]byte{}) &&
-		digest == federation.PersonsDigest(s.Exchange.Sealer.Hash, salt, vault.EncodeClear(who)) {
-		b.Salt, b.Digest = salt, digest
-		return blind, b
+	bundle := s.Vault.Bundle(who, sealed)
+	withoutSalt, salt, digest := evidence.BlindTicket(ticket)
+	hasDigest := digest != [federation.HashSize]byte{}
+	if hasDigest && digest == federation.PersonsDigest(s.Exchange.Sealer.Hash, salt, vault.EncodeClear(who)) {
+		bundle.Salt = salt
+		bundle.Digest = digest
+		return withoutSalt, bundle
 	}
-	return ticket, b
+	return ticket, bundle
 }
 
-// ledgerOffers are the grants of a ticket in the order of use; those that cannot be asked have the reason.
+// ledgerOffers lists all grants of a ticket in their order of use. A grant has a decline code if no hold can be
+// requested under it, because the beneficiary's region has declined it or the payer's region is unreachable.
 func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 	var offers []ledger.Offer
-	for _, x := range ticket.GetOffers() {
-		o := ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion()}
-		if !s.Exchange.IsReachable(federation.Region(o.Region)) {
-			o.Code = code.RegionUnreachable
+	for _, offered := range ticket.GetOffers() {
+		offer := ledger.Offer{GrantID: offered.GetGrantId(), Region: offered.GetRegion()}
+		if !s.Exchange.IsReachable(federation.Region(offer.Region)) {
+			offer.Code = code.RegionUnreachable
 		}
-		offers = append(offers, o)
+		offers = append(offers, offer)
 	}
-	for i, x := range ticket.GetDeclines() {
-		errCode := code.Code(x.GetCode())
-		if !errCode.MayDecline() && errCode != code.OwnAccountFirst {
-			errCode = code.GrantNotActive
+	for i, declined := range ticket.GetDeclines() {
+		// The code comes from another region, so it is replaced unless it is a known reason for a decline.
+		reason := code.Code(declined.GetCode())
+		if !reason.MayDecline() && reason != code.OwnAccountFirst {
+			reason = code.GrantNotActive
 		}
-		at := min(i+max(int(x.GetOffersBefore()), 0), len(offers))
-		offers = slices.Insert(offers, at, ledger.Offer{GrantID: x.GetGrantId(), Region: x.GetRegion(), Code: errCode})
+		// The grant follows the offers that preceded it, and the i declined grants that are already in the list.
+		offersBefore := max(int(declined.GetOffersBefore()), 0)
+		at := min(i+offersBefore, len(offers))
+		offer := ledger.Offer{GrantID: declined.GetGrantId(), Region: declined.GetRegion(), Code: reason}
+		offers = slices.Insert(offers, at, offer)
 	}
 	return offers
 }
 
-// awaitPayment waits until enough is true of a payment, at most so long, and returns the payment as it is then.
+// awaitPayment waits until enough reports true for the payment, or until the timeout has passed. The timeout is not an
+// error. In both cases, the result is the payment's current state.
 func (s *Service) awaitPayment(
-	ctx context.Context, id string, most time.Duration, enough func(*ledger.PaymentRecord) bool,
+	ctx context.Context, id string, timeout time.Duration, enough func(*ledger.PaymentRecord) bool,
 ) (client.Payment, error) {
-	wait, cancel := context.WithTimeout(ctx, most)
+	wait, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last *ledger.PaymentRecord
 	err := s.Exchange.WaitForChange(wait, id, func() (bool, error) {
+		// The read uses ctx instead of wait, because the last read happens after the timeout.
 		p, err := s.findPayment(ctx, id)
 		if err != nil {
 			return true, err
@@ -313,20 +397,24 @@ func (s *Service) awaitPayment(
 	return s.clientPayment(last), nil
 }
 
-// findPayment reads a payment, or returns not_found.
+// findPayment returns the newest state of a payment. It returns not_found instead of a nil record.
 func (s *Service) findPayment(ctx context.Context, id string) (*ledger.PaymentRecord, error) {
 	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(id) }))
 }
 
-// Payment reads a payment.
+// Payment returns the newest state of a payment, as the API shows it. After a restore, it fails with region_recovering
+// while the recovery may still find the payment or add to it. A platform therefore never acts on an incomplete record.
 func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error) {
 	history := s.Ledger.InForce().History
 	p, err := orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
-		found, failed := v.Payment(id)
-		if failed == nil && v.IsIncomplete(&history, id, found) {
+		found, readErr := v.Payment(id)
+		if readErr != nil {
+			return found, readErr
+		}
+		if v.IsIncomplete(&history, id, found) {
 			return nil, s.newRefusal(code.RegionRecovering)
 		}
-		return found, failed
+		return found, nil
 	}))
 	if err != nil {
 		return client.Payment{}, err
@@ -334,7 +422,13 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 	return s.clientPayment(p), nil
 }
 
-// Confirm captures what is held, or a part of it.
+// Confirm records the platform's decision to capture the given amount, or everything that is held if amount is nil. It
+// then waits at most the given time for the payers' regions to report their captures. The boolean result reports that
+// the request is a retry.
+//
+// The log entry is the decision, and no timeout or crash reverses it. If a capture message or its response is lost,
+// Confirm may return a payment that is still capturing. The leader resends the message until the payer's region has it,
+// as serving/exchange/send.go explains. The money stays held in the meantime.
 func (s *Service) Confirm(
 	ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,
 ) (client.Payment, bool, error) {
@@ -344,31 +438,37 @@ func (s *Service) Confirm(
 	}
 	p, replay, err := s.decidePayment(ctx, c, id, wait)
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == code.InvalidAmount {
-		e.Field, e.Detail, e.DetailZH = "/amount", "The confirmed amount must not exceed the held amount.",
-			"确认金额不得超过已冻结金额（held）。"
+		e.Field = "/amount"
+		e.Detail = "The confirmed amount must not exceed the held amount."
+		e.DetailZH = "确认金额不得超过已冻结金额（held）。"
 	}
 	return p, replay, err
 }
 
-// Cancel releases everything that is held.
+// Cancel records the platform's decision to release everything that is held. As with Confirm, the decision is final
+// once it is in the log, even if the releases have not finished when Cancel returns.
 func (s *Service) Cancel(ctx context.Context, key ledger.Request, id string) (client.Payment, bool, error) {
 	return s.decidePayment(ctx, &ledger.Cancel{Request: key, PaymentID: id}, id, cancelWait)
 }
 
-// cancelWait is how long a cancel waits for the legs: most answer at once.
+// cancelWait is how long Cancel waits for the releases. It is short because most payers' regions respond immediately.
 const cancelWait = 2 * time.Second
 
+// decidePayment proposes a confirmation or a cancellation, and waits at most the given time for the payment to become
+// final. An error does not prove that the decision is missing from the log. A retry with the same request ID is safe in
+// either case.
 func (s *Service) decidePayment(
 	ctx context.Context, c state.Command, id string, wait time.Duration,
 ) (client.Payment, bool, error) {
 	ctx = leader.ShareReads(ctx)
+	// A command sees only the state, so an archived payment must first be brought back.
 	if err := s.recallPayment(ctx, id); err != nil {
 		return client.Payment{}, false, err
 	}
-	o, err := s.propose(ctx, c)
+	outcome, err := s.propose(ctx, c)
 	if err != nil {
 		return client.Payment{}, false, err
 	}
 	p, err := s.awaitPayment(ctx, id, wait, func(p *ledger.PaymentRecord) bool { return p.State.Final() })
-	return p, o.Replay, err
+	return p, outcome.Replay, err
 }

@@ -1,6 +1,7 @@
 package service
 
-// This file makes and reads refunds at the visit region.
+// This file creates and reads refunds in the visit region. A refund has one leg for each payer who receives
+// money back. The command is applied in fsm/apply/visit/refund.go, which puts a message for each leg into the outbox.
 
 import (
 	"context"
@@ -11,27 +12,34 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// refundWait is how long a new refund waits for its end: as long as a confirm by default.
+// refundWait is how long CreateRefund waits for the refund to finish. It equals the default wait of a confirmation.
 const refundWait = 5 * time.Second
 
-// CreateRefund gives money of a captured payment back, and waits a while for the homes.
+// CreateRefund writes a refund of a captured payment to the log, and waits up to refundWait for the payers'
+// regions. A refund that has not finished by then is returned in its current state. It continues in the background, and
+// its messages are resent until those regions respond.
+//
+// The boolean result reports that the request is a retry. A retry returns the refund of the first attempt.
 func (s *Service) CreateRefund(
 	ctx context.Context, key ledger.Request, paymentID string, amount money.Amount, reason string,
 ) (client.Refund, bool, error) {
+	// A command sees only the state, so an archived payment must first be brought back.
 	if err := s.recallPayment(ctx, paymentID); err != nil {
 		return client.Refund{}, false, err
 	}
-	o, err := s.propose(ctx, &ledger.CreateRefund{Request: key, PaymentID: paymentID, Amount: amount, Reason: reason})
+	c := &ledger.CreateRefund{Request: key, PaymentID: paymentID, Amount: amount, Reason: reason}
+	outcome, err := s.propose(ctx, c)
 	if err != nil {
 		return client.Refund{}, false, err
 	}
 	wait, cancel := context.WithTimeout(ctx, refundWait)
 	defer cancel()
 	var last *ledger.RefundRecord
+	// A change of a refund is announced under the ID of its payment.
 	err = s.Exchange.WaitForChange(wait, paymentID, func() (bool, error) {
-		r, failed := s.readRefund(ctx, o.ID)
-		if failed != nil {
-			return true, failed
+		r, readErr := s.readRefund(ctx, outcome.ID)
+		if readErr != nil {
+			return true, readErr
 		}
 		last = r
 		return r.State().Final(), nil
@@ -39,15 +47,15 @@ func (s *Service) CreateRefund(
 	if err != nil {
 		return client.Refund{}, false, err
 	}
-	return clientRefund(last), o.Replay, nil
+	return clientRefund(last), outcome.Replay, nil
 }
 
-// readRefund reads a refund, or returns not_found.
+// readRefund returns the newest state of a refund. It returns not_found instead of a nil record.
 func (s *Service) readRefund(ctx context.Context, id string) (*ledger.RefundRecord, error) {
 	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.RefundRecord, error) { return v.Refund(id) }))
 }
 
-// Refund reads a refund.
+// Refund returns the newest state of a refund as the API shows it, or not_found. It does not check the caller's rights.
 func (s *Service) Refund(ctx context.Context, id string) (client.Refund, error) {
 	r, err := s.readRefund(ctx, id)
 	if err != nil {
@@ -56,7 +64,7 @@ func (s *Service) Refund(ctx context.Context, id string) (client.Refund, error) 
 	return clientRefund(r), nil
 }
 
-// Refunds lists the refunds of a payment, oldest first.
+// Refunds lists the refunds of a payment, oldest first. It returns not_found if the payment does not exist.
 func (s *Service) Refunds(ctx context.Context, paymentID string) ([]client.Refund, error) {
 	list, err := read(ctx, s, func(v ledger.View) ([]*ledger.RefundRecord, error) {
 		p, err := orNotFound(v.Payment(paymentID))
@@ -72,18 +80,28 @@ func (s *Service) Refunds(ctx context.Context, paymentID string) ([]client.Refun
 	return out, err
 }
 
-// clientRefund is a refund as the API shows it.
+// clientRefund converts a stored refund to the form that the API shows.
 func clientRefund(r *ledger.RefundRecord) client.Refund {
 	out := client.Refund{
-		RefundID: r.ID, PaymentID: r.PaymentID, Status: r.State().String(), Amount: r.Amount.String(), Reason: r.Reason,
-		Created: client.FormatTime(r.Created), Legs: make([]client.RefundLeg, 0, len(r.Legs)), Code: string(r.Code()),
+		RefundID:  r.ID,
+		PaymentID: r.PaymentID,
+		Status:    r.State().String(),
+		Amount:    r.Amount.String(),
+		Reason:    r.Reason,
+		Created:   client.FormatTime(r.Created),
+		Legs:      make([]client.RefundLeg, 0, len(r.Legs)),
+		Code:      string(r.Code()),
 		RequestID: r.Request.ID,
 	}
 	for i := range r.Legs {
-		l := &r.Legs[i]
+		leg := &r.Legs[i]
 		out.Legs = append(out.Legs, client.RefundLeg{
-			HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, Amount: l.Amount.String(), Status: l.State.String(),
-			Code: string(l.Code),
+			HoldID:  leg.HoldID,
+			GrantID: leg.GrantID,
+			Region:  leg.Region,
+			Amount:  leg.Amount.String(),
+			Status:  leg.State.String(),
+			Code:    string(leg.Code),
 		})
 	}
 	return out
