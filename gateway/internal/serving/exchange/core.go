@@ -1,6 +1,16 @@
 package exchange
 
-// This file calls the core system outside for holds: it asks for the payer's account, holds, captures and releases.
+// This file calls an external core system, which keeps the accounts of the payer's region. It reads the payer's
+// account, and places, captures and releases holds. It runs only on the leader, and makes no decisions about money.
+//
+// Every call takes three steps. A log entry first records that a hold waits for the call. The leader then makes the
+// call, in an order that corequeue.go chooses. Finally it proposes the result as a command, which
+// fsm/apply/payer/hold.go applies. Only then is a placed hold or a capture reported to the visit region.
+//
+// If the core system does not respond, the outcome is unknown, and no result is written. The hold still waits for the
+// call, so its timer in domain/hold/hold.go requests the call again, and a new leader retries it too. Each operation
+// has a reference, which is an ID that stays the same in every retry. The core system executes each reference at most
+// once. Package adapters specifies these guarantees.
 
 import (
 	"context"
@@ -19,21 +29,26 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// queueCall queues the call to the core that a hold or return waits for. If the queue is full it is dropped: the ledger
-// asks for it again.
+// queueCall queues the call to the core system that a record waits for. makeCall lists the kinds of IDs. If the queue
+// is full, the call is dropped, and the record's timer requests it again later.
+//
+// A restored region makes no such calls until it has rebuilt its records from the core system.
 func (t *term) queueCall(id string) {
 	if t.s.Core == nil || t.s.isPending(t.s.Self) {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.queuedCalls[id] && trySend(t.callQueue, id) {
+	if t.queuedCalls[id] {
+		return
+	}
+	if trySend(t.callQueue, id) {
 		t.queuedCalls[id] = true
 	}
 }
 
-// queueOpenCalls queues the calls that an earlier leader left unfinished. Any leader may repeat a call with the same
-// reference.
+// queueOpenCalls queues the calls whose results an earlier leader did not write to the log. That leader may already
+// have made them. Any leader can safely retry a call, because it uses the same reference.
 func (t *term) queueOpenCalls(ctx context.Context) error {
 	ids, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) ([]string, error) { return v.Calls(), nil })
 	for _, id := range ids {
@@ -45,64 +60,85 @@ func (t *term) queueOpenCalls(ctx context.Context) error {
 	return err
 }
 
-// makeCall makes the call that a hold, return or cover waits for, and writes the answer into the log. If the outcome is
-// unknown nothing is written, and the ledger later has the same call repeated with the same reference. It reports
-// whether the core gave no answer.
+// makeCall makes the call that a record waits for, and writes the result to the log. If the outcome is unknown, it
+// writes no result, and the record's timer requests the same call again. The ID names one of these records:
+//
+//   - A hold is the usual case, and continues in makeHoldCall.
+//   - A refund continues in refund.go. The payer's region stores it as a ledger.ReturnRecord.
+//   - A grant's ID names the backing holds of a wallet, which is money that is reserved for that grant. The code calls
+//     these holds a cover. See cover.go.
+//   - A suspense item is money that a closed account could not take back. See closedaccount.go.
+//
+// makeCall reports true if the core system did not respond. The queue then keeps this account from delaying the others.
 func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if item, ok := strings.CutPrefix(id, ledger.SuspenseCallPrefix); ok {
 		return t.returnSuspense(ctx, account, item)
 	}
 	var h *ledger.HoldRecord
-	var back *ledger.ReturnRecord
+	var refund *ledger.ReturnRecord
 	var payer *ledger.PersonRecord
 	err := t.s.readOwnState(func(v ledger.View) error {
-		var ofReturn, ofHold, ofPayer error
+		var refundErr, holdErr, payerErr error
 		holdID := id
-		if back, ofReturn = v.Return(id); back != nil {
-			holdID = back.HoldID
+		if refund, refundErr = v.Return(id); refund != nil {
+			holdID = refund.HoldID
 		}
-		h, ofHold = v.Hold(holdID)
-		payer, ofPayer = v.Person(account)
-		return errors.Join(ofReturn, ofHold, ofPayer)
+		h, holdErr = v.Hold(holdID)
+		payer, payerErr = v.Person(account)
+		return errors.Join(refundErr, holdErr, payerErr)
 	})
 	if err != nil {
 		return false, err
 	}
-	if ctx, err = t.withNote(ctx, h, back); err != nil {
+	if ctx, err = t.withNote(ctx, h, refund); err != nil {
 		return false, err
 	}
-	who, opening := t.openPayer(ctx, id, payer)
-	if errors.Is(opening, crypto.ErrAway) { // A refund waits too, or the account's owner would not be checked.
+	who, openErr := t.openPayer(ctx, id, payer)
+	if errors.Is(openErr, crypto.ErrAway) {
+		// The keys are temporarily unavailable. A refund could proceed without the payer's identity, but it waits too,
+		// because the adapter could not check the account's owner.
 		return false, nil
 	}
 	ctx = withOwner(ctx, who, h)
-	if back != nil {
-		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, back) }
-		return back.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall("core refund", back.HoldID, call)), nil
+	if refund != nil {
+		if refund.PendingCall() == 0 {
+			return false, nil
+		}
+		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, refund) }
+		return t.callAndPropose(ctx, t.traceCall("core refund", refund.HoldID, call)), nil
 	}
-	if opening != nil {
-		return false, nil //nolint:nilerr // The ledger asks for the call again.
+	if openErr != nil {
+		return false, nil //nolint:nilerr // The error is logged, and the record's timer requests the call again.
 	}
 	if h != nil {
 		return t.makeHoldCall(ctx, h, who)
 	}
-	c, err := t.readCover(id)
-	if c != nil && c.Replaced > 0 { // no other payment of the account may see the money held twice
-		free, failed := t.freeDrawnMoney(ctx, id, who)
-		return !free, failed
+	cover, err := t.readCover(id)
+	if cover == nil {
+		return false, err
 	}
-	return c != nil && t.makeCoverCall(ctx, c, who), err
+	if cover.Replaced > 0 {
+		// While backing holds are replaced, the same money is held twice. All calls of the replacement are made in one
+		// turn, so that no other payment from this account sees that state.
+		freed, freeErr := t.freeDrawnMoney(ctx, id, who)
+		return !freed, freeErr
+	}
+	return t.makeCoverCall(ctx, cover, who), err
 }
 
-// withOwner names the payer to the adapter, unless that is uncertain. The hold is nil for a wallet.
+// withOwner passes the payer's identity to the adapter, which can then find the account even if its key has changed. It
+// passes nothing if the payer is unknown, or if a recovery rebuilt the hold and may have named the wrong payer. h is
+// nil for a wallet.
 func withOwner(ctx context.Context, who person.Person, h *ledger.HoldRecord) context.Context {
-	if who.IDType != "" && (h == nil || h.WasCheckedHere()) {
+	isCertain := who.IDType != "" && (h == nil || h.WasCheckedHere())
+	if isCertain {
 		return adapters.WithOwner(ctx, ledger.CorePerson(who))
 	}
 	return ctx
 }
 
-// openPayer returns no person if the state has none.
+// openPayer decrypts the payer's identity, and logs a failure. If the state has no identity, it returns the zero Person
+// and no error.
 func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRecord) (person.Person, error) {
 	if payer == nil || payer.Sealed == nil {
 		return person.Person{}, nil
@@ -115,52 +151,73 @@ func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRec
 	return who, err
 }
 
+// makeHoldCall is the part of makeCall for a hold, and has the same results. The hold may have changed since it was
+// queued, so its current state selects the call.
 func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who person.Person) (bool, error) {
-	if h.PendingCall() == hold.CallPerson && !t.returnKeptMoney(ctx, h.GrantID) {
+	pending := h.PendingCall()
+	if pending == 0 {
+		return false, nil
+	}
+	// A wallet may have kept money that the account could not take back. That money is offered to the account before
+	// the balance is read, so that the wallet's next hold does not take it a second time.
+	if pending == hold.CallPerson && !t.returnKeptMoney(ctx, h.GrantID) {
 		return true, nil
 	}
-	if h.PendingCall() == hold.CallHold && h.IsDrawn() {
-		if free, err := t.freeDrawnMoney(ctx, h.GrantID, who); !free || !t.returnKeptMoney(ctx, h.GrantID) {
+	// If the money comes from a wallet, the wallet's backing holds must free it first. Otherwise the core system could
+	// reject this hold for lack of money.
+	if pending == hold.CallHold && h.IsDrawn() {
+		freed, err := t.freeDrawnMoney(ctx, h.GrantID, who)
+		if !freed || !t.returnKeptMoney(ctx, h.GrantID) {
 			t.s.noteHoldCall(ctx, who, errWalletNotFreed)
 			return true, err
 		}
 	}
 	call := t.keepUnreturned(h.ID, func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) })
-	return h.PendingCall() != 0 && t.callAndPropose(ctx, t.traceCall(coreSpans[h.PendingCall()], h.ID, call)), nil
+	return t.callAndPropose(ctx, t.traceCall(coreSpans[pending], h.ID, call)), nil
 }
 
-// withYear tells the core system's adapter which benefit year the region is in.
+// withYear passes the region's current benefit year to the adapter. Quotas are counted in that year, which does not
+// have to begin on 1 January.
 func (s *Exchange) withYear(ctx context.Context) context.Context {
-	in, now := s.Ledger.InForce(), s.Now()
-	return adapters.WithYearStart(adapters.WithYear(ctx, in.BenefitYear(now)), in.BenefitYearStart(now))
+	inForce := s.Ledger.InForce()
+	now := s.Now()
+	ctx = adapters.WithYear(ctx, inForce.BenefitYear(now))
+	return adapters.WithYearStart(ctx, inForce.BenefitYearStart(now))
 }
 
-// withNote passes on what a recovery needs to recognize a hold or a return. Both may be nil.
-func (t *term) withNote(ctx context.Context, h *ledger.HoldRecord, back *ledger.ReturnRecord) (context.Context, error) {
-	if back == nil && (h == nil || h.PendingCall() != hold.CallHold) {
+// withNote passes a note that the core system can store with a new hold or a refund. If a restore loses this region's
+// own record, the recovery recognizes the operation by that note. Both h and refund may be nil.
+func (t *term) withNote(
+	ctx context.Context, h *ledger.HoldRecord, refund *ledger.ReturnRecord,
+) (context.Context, error) {
+	placesHold := h != nil && h.PendingCall() == hold.CallHold
+	if refund == nil && !placesHold {
 		return ctx, nil
 	}
 	var note adapters.Note
 	history := t.s.Ledger.InForce().History
+	// The note has a digest only if this region is also the visit region, because no other region has these records.
 	err := t.s.readOwnState(func(v ledger.View) error {
-		if back != nil {
-			r, failed := v.Refund(back.RefundID)
+		if refund != nil {
+			r, readErr := v.Refund(refund.RefundID)
 			if r != nil {
 				note.Digest = v.RefundTag(&history, &r.Request)
 			}
-			return failed
+			return readErr
 		}
-		p, failed := v.Payment(h.PaymentID)
-		if note.Grant = h.GrantID; p != nil {
+		note.Grant = h.GrantID
+		p, readErr := v.Payment(h.PaymentID)
+		if p != nil {
 			note.Digest = v.BillTag(&history, p.Institution, p.Bill.ID)
 		}
-		return failed
+		return readErr
 	})
 	return adapters.WithNote(ctx, note), err
 }
 
-// callAndPropose makes a call to the core and writes the answer into the log. It reports whether there was none: the
-// outcome is then unknown, and the ledger has the call repeated.
+// callAndPropose runs call with a time limit, and writes the command that it returns to the log. It reports true if
+// there is no result. The outcome then counts as unknown, and the record's timer requests the call again. An error is
+// never treated as a rejection, because the core system may have moved the money.
 func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context) (state.Command, error)) bool {
 	within, cancel := context.WithTimeout(t.s.withYear(ctx), t.s.Timing.CoreCall)
 	defer cancel()
@@ -176,11 +233,13 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 		t.s.Metrics.undecidedCalls.Inc()
 		return true
 	}
-	_ = t.propose(ctx, result) // fails only when leadership ends; the next leader repeats the call
+	// This fails only when the leadership ends. The next leader then retries the call, and writes its result.
+	_ = t.propose(ctx, result)
 	return false
 }
 
-// callForHold makes one call to the core. A refusal is a result and no error.
+// callForHold makes the call that a hold waits for, and returns the result as a command. A rejection by the core system
+// is a result too. An error means that there is no result yet.
 func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person.Person) (*ledger.CoreResult, error) {
 	result := &ledger.CoreResult{HoldID: h.ID, Call: h.PendingCall()}
 	var err error
@@ -195,13 +254,16 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	case hold.CallRelease:
 		err = t.askRelease(ctx, h, who)
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
+		// These actions are not calls to the core system, and PendingCall never returns them.
 		return nil, errNotQuery
 	}
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
 		result.Refused = string(refusal.Reason)
 		if refusal.Reason == adapters.ReasonUnknownPerson && t.s.Ledger.InForce().Format < ledger.FormatRoutine {
-			result.Refused = string(adapters.ReasonIdentity) // the same decline, but it does not end the grant
+			// In older data formats, an unknown person would end the grant. This reason causes the same decline without that.
+			result.Refused = string(adapters.ReasonIdentity)
 		}
+		// A release is rejected if the money was already captured, and the log must record that amount.
 		if refusal.Captured > 0 {
 			result.Amount = money.Amount(refusal.Captured)
 		}
@@ -210,33 +272,47 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	return result, err
 }
 
-// askPerson reads a payer's account. If the core system has the document in another form, the hold uses that form.
+// askPerson reads the payer's account, so that the region's rules can be checked before the hold is placed. The core
+// system may know the payer's identity document in another form (see coreforms.go). The hold then uses that form.
 func (t *term) askPerson(ctx context.Context, who person.Person) (ledger.Facts, error) {
-	a, err := t.s.Core.Person(ctx, ledger.CorePerson(who))
+	account, err := t.s.Core.Person(ctx, ledger.CorePerson(who))
 	if err == nil {
-		return ledger.FactsOf(a, true), nil
+		return ledger.FactsOf(account, true), nil
 	}
 	if mayHaveOtherForm(who, adapters.ReasonOf(err)) {
-		if i, failed := t.s.FindInsured(ctx, who); i.Facts.Known || failed != nil {
-			return i.Facts, failed
+		insured, findErr := t.s.FindInsured(ctx, who)
+		if findErr != nil {
+			return insured.Facts, findErr
+		}
+		if insured.Facts.Known {
+			return insured.Facts, nil
 		}
 	}
 	return ledger.Facts{}, err
 }
 
-// askHold places a hold. A core that does not remember its refusals could still carry out an earlier attempt with the
-// same reference. Its refusal counts only after it has confirmed a release: then no hold can come any more.
+// askHold places a hold, and stores the held amount in result. That amount may be less than was requested.
+//
+// It returns a rejection only if no money is held, and none can be held later. A core system that does not remember its
+// rejections could still execute a delayed earlier attempt with the same reference. Its rejection therefore counts only
+// after it has confirmed a release, which invalidates the reference.
 func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Person, result *ledger.CoreResult) error {
 	held, err := t.s.holdInCore(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, who, h.Amount, h.Floor())
 	if err == nil {
-		result.Amount, result.Unsecured = money.Amount(held), !t.s.Core.Capabilities().NativeHolds
+		result.Amount = money.Amount(held)
+		// If the core system has no holds of its own, the payer can still spend the money there.
+		result.Unsecured = !t.s.Core.Capabilities().NativeHolds
 		return nil
 	}
-	// An earlier attempt may have placed the hold under the name or number that the payer had then.
+	if !isRefusal(err) {
+		return err
+	}
+	// These reasons need a release with any core system. An earlier attempt may have placed the hold under the name or
+	// identity number that the payer had at that time.
 	reason := adapters.ReasonOf(err)
 	mayBeHeld := reason == adapters.ReasonConflict || reason == adapters.ReasonIdentity ||
 		reason == adapters.ReasonUnknownPerson
-	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals && !mayBeHeld {
+	if t.s.Core.Capabilities().RemembersRefusals && !mayBeHeld {
 		return err
 	}
 	if t.s.Core.Release(ctx, makeReleaseCall(h), h.ID) != nil {
@@ -245,12 +321,15 @@ func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Per
 	return err
 }
 
-// askRelease releases a hold. A core whose release does not bind a hold that comes later is first asked for the hold
-// until it answers: then no hold can come any more.
+// askRelease releases a hold, and makes sure that no delayed call can place it afterwards.
+//
+// A hold is abandoned if it must be released while the call that places it has no result yet. In some core systems, a
+// release does not block a hold that arrives later. For those, askRelease first retries the hold until the core system
+// responds. The core system remembers that response, so a delayed attempt can no longer change anything.
 func (t *term) askRelease(ctx context.Context, h *ledger.HoldRecord, who person.Person) error {
 	if h.State == hold.Abandoning && !t.s.Core.Capabilities().ReleaseIsFinal {
-		_, err := t.s.Core.Hold(ctx, adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}, ledger.CorePerson(who), h.Amount.Fen(),
-			h.Floor().Fen())
+		call := adapters.Call{Ref: h.ID, NotAfter: h.DecideBy}
+		_, err := t.s.Core.Hold(ctx, call, ledger.CorePerson(who), h.Amount.Fen(), h.Floor().Fen())
 		if err != nil && !isRefusal(err) {
 			return err
 		}
@@ -258,14 +337,16 @@ func (t *term) askRelease(ctx context.Context, h *ledger.HoldRecord, who person.
 	return t.s.Core.Release(ctx, makeReleaseCall(h), h.ID)
 }
 
+// isRefusal distinguishes a rejection by the core system from an error that leaves the call without a result.
 func isRefusal(err error) bool {
 	_, ok := errors.AsType[*adapters.RefusedError](err)
 	return ok
 }
 
-// makeReleaseCall sets no deadline. The core system would remember a rejection as late, and nothing else can end the
-// hold.
+// makeReleaseCall sets no deadline. After a deadline, the core system would reject the release as late and remember
+// that rejection. Nothing else could then end the hold.
 func makeReleaseCall(h *ledger.HoldRecord) adapters.Call { return adapters.Call{Ref: h.ID + "/r"} }
 
-// repeatUntil is until when a capture may be carried out: it is repeated until the core answers, for a year.
+// repeatUntil returns the deadline of a capture. A confirmed payment must be captured even after a long outage, so the
+// core system may execute a retry for a year after the decision deadline.
 func repeatUntil(h *ledger.HoldRecord) time.Time { return h.DecideBy.AddDate(1, 0, 0) }

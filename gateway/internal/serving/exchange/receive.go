@@ -1,7 +1,17 @@
 package exchange
 
-// This file brings the parcels of a peer into the log: one goroutine reads the peer's pair topic or its queue in
-// the inbox, and has intake.go check each parcel. Another one writes what is new.
+// This file brings a peer's parcels into this region's log. It runs only on the leader. The first comment of send.go
+// defines the terms, such as parcel, lane, link and epoch. A parcel passes through two goroutines:
+//
+//   - A reader takes it from the peer's lane (receiveParcels) or from the peer's queue in the inbox (inbox.go). The
+//     code in intake.go verifies and decrypts it, handles its queries, and queues the rest.
+//   - The deliverer (deliverParcels) drops what the log already has, and proposes the rest in a Deliver command. That
+//     command is applied in fsm/apply/machine/link.go, which applies each numbered message exactly once.
+//
+// A message is acknowledged only after it is in the log. If this node crashes earlier, the message is still in the
+// peer's outbox, and the peer resends it. If a message is lost, the messages after it are dropped too, until the peer
+// resends from the gap. If an acknowledgment is lost, the peer resends messages that are already applied. They change
+// nothing, and are acknowledged again.
 
 import (
 	"cmp"
@@ -18,29 +28,35 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// inboundParcel is one parcel on its way to the log, with the offset behind it.
+// inboundParcel is a parcel that waits for the deliverer. For a rejected parcel, only the offset is set.
 type inboundParcel struct {
 	parcel ledger.Parcel
-	next   int64
-	onLane bool // next is an offset of the pair topic, not of the inbox
+	next   int64 // This is the Kafka offset after the parcel's record.
+	onLane bool  // If this is true, next is an offset in the peer's lane. Otherwise it is an offset in the inbox.
 }
 
 // deliveryState is what a deliverer remembers between two batches.
 type deliveryState struct {
-	ack        time.Time // since when an ack waits to be written
-	kept, seen int64     // the pair topic's offset in the state, and the one that has been read
+	ack  time.Time // An acknowledgment from the peer has waited for the log since this time. It is zero if none waits.
+	kept int64     // This is the lane's offset that the deliverer last wrote to the log.
+	seen int64     // The lane has been read up to this offset.
 }
 
-// Bounds of what one Deliver brings together.
+// These constants limit one Deliver command. Its last parcel may take it above deliverBytes.
 const (
-	deliverBytes   = 256 << 10 // bytes of parcels; the last one may exceed it
+	deliverBytes   = 256 << 10
 	deliverParcels = 256
-	offsetEvery    = 256 // records without a Deliver; then the offset alone is written, or the next leader rereads them
-	busRetry       = 200 * time.Millisecond
 )
 
-// receiveParcels reads a peer's pair topic from the offset in the state, checks each parcel, and hands on what is
-// authentic.
+// offsetEvery is the number of a lane's records after which its offset is written even if they contained nothing new.
+// Otherwise the next leader would have to read all of them again.
+const offsetEvery = 256
+
+// busRetry is the wait before the next attempt after the bus or this node's keys were unavailable.
+const busRetry = 200 * time.Millisecond
+
+// receiveParcels reads a peer's lane until ctx ends. It starts at the offset in the replicated state, so a new leader
+// misses no parcel. openRecord verifies each parcel, and passes on only authentic content.
 func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 	link, err := t.s.readLink(p.region)
 	if err != nil {
@@ -52,6 +68,7 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 	}
 	var seen federation.Seen
 	t.readTopic(ctx, federation.Lane{From: p.region, To: t.s.Self}, offset, &p.leftovers, func(rec federation.Record) {
+		// A peer that floods this region with useless parcels is read more slowly (see budget.go).
 		if t.waitForBudget(ctx, p, time.Time{}) {
 			t.openRecord(ctx, p, &arrival{Record: rec, laneSeen: &seen})
 		}
@@ -59,11 +76,15 @@ func (t *term) receiveParcels(ctx context.Context, p *peer) error {
 	return nil
 }
 
-// readTopic passes the records of a pair topic or of the inbox to take, until ctx ends.
+// readTopic passes each record of a lane or of the inbox to take, in order, until ctx ends. It retries after every
+// error of the bus. If Kafka has lost data, it reads the topic again from the start, which is safe because no message
+// is applied twice. It reports its progress to scan, which a recovery uses to find old messages (see leftovers.go).
 func (t *term) readTopic(
 	ctx context.Context, lane federation.Lane, offset int64, scan *leftovers, take func(federation.Record),
 ) {
-	name, failing := string(cmp.Or(lane.From, lane.To)), false // the inbox is reported under the region's own code
+	// The inbox has no single sender, so logs and metrics show it under this region's own code.
+	name := string(cmp.Or(lane.From, lane.To))
+	failing := false
 	for ctx.Err() == nil {
 		records, next, err := t.s.Bus.Fetch(ctx, lane, offset)
 		switch {
@@ -95,25 +116,33 @@ func (t *term) readTopic(
 	}
 }
 
-// deliverParcels writes parcels into the log, one Deliver at a time: what arrives meanwhile goes into the next one.
+// deliverParcels is the deliverer's loop. It proposes one Deliver command at a time, and parcels that arrive in the
+// meantime share the next one. It returns when the term ends or the deliverer has been idle for a while. The next
+// parcel starts it again (see worker.go).
 func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 	d := &p.delivering
 	for ctx.Err() == nil {
 		batch := p.inbound.take(deliverParcels, deliverBytes)
-		linger := time.Duration(0) // until a waiting ack has to be written
-		if !d.ack.IsZero() {
+		ackWaits := !d.ack.IsZero()
+		var linger time.Duration // A waiting acknowledgment must be written after this time.
+		if ackWaits {
 			linger = t.s.Timing.AckLinger - t.s.Now().Sub(d.ack).Abs()
 		}
-		due := !d.ack.IsZero() && linger <= 0
-		if len(batch) == 0 && !due {
+		ackDue := ackWaits && linger <= 0
+		if len(batch) == 0 && !ackDue {
 			if !p.deliverer.await(ctx, linger) {
 				break
 			}
 			continue
 		}
-		if leads, err := t.deliverBatch(ctx, p, batch, due); !leads {
+		leads, err := t.deliverBatch(ctx, p, batch, ackDue)
+		if err != nil {
 			return err
 		}
+		if !leads {
+			return nil
+		}
+		// The inbox's stored offset may pass these records only now, or a new leader would skip them.
 		for i := range batch {
 			if !batch[i].onLane {
 				t.inbox.position.release(batch[i].next - 1)
@@ -123,8 +152,12 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 	return nil
 }
 
-// deliverBatch writes what is new in a batch. Parcels that bring nothing new are acked, and not written. It reports
-// false if leadership is ending. The next leader then reads the parcels again.
+// deliverBatch writes the new content of a batch to the log. A batch that brings only a new acknowledgment is not worth
+// a log entry of its own. That acknowledgment waits for the next Deliver command, or until Timing.AckLinger has passed
+// and the caller sets ackDue.
+//
+// It reports false after an error, or if this node is losing its leadership. The next leader then reads the parcels
+// again.
 func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel, ackDue bool) (bool, error) {
 	d := &p.delivering
 	link, err := t.refreshLink(p)
@@ -137,7 +170,9 @@ func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel,
 			d.seen = batch[i].next
 		}
 	}
-	if !mustWrite(&link, c) && !ackDue && max(d.seen-d.kept, d.kept-d.seen) < offsetEvery { // a lane may be rewound
+	// The distance counts in both directions, because a lane is read from its start again if Kafka has lost data.
+	offsetDue := max(d.seen-d.kept, d.kept-d.seen) >= offsetEvery
+	if !mustWrite(&link, c) && !ackDue && !offsetDue {
 		if len(c.Parcels) > 0 && d.ack.IsZero() {
 			d.ack = t.s.Now()
 		}
@@ -148,24 +183,29 @@ func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel,
 	p.addAck(c)
 	c.NextOffset = d.seen
 	if t.proposeDeliver(ctx, c) != nil {
-		return false, nil //nolint:nilerr // losing leadership is not a fault
+		return false, nil //nolint:nilerr // Losing the leadership is not a fault.
 	}
 	t.recordReceived(c, link.In.Applied, began)
-	d.ack, d.kept = time.Time{}, d.seen
+	d.ack = time.Time{}
+	d.kept = d.seen
+	// The command may have stopped the link, which operators must learn immediately.
 	_, err = t.refreshLink(p)
 	return err == nil, err
 }
 
-// startsNewEpoch reports whether a parcel shows a new epoch: the peer has begun one, or it acks one of this region that
-// this region, restored from a backup, does not know.
-func startsNewEpoch(link *ledger.LinkRecord, q *ledger.Parcel) bool {
-	return q.Epoch > link.In.Epoch && q.Epoch > link.NewEpoch || q.AckEpoch > link.Out.Epoch && !link.Differs()
+// startsNewEpoch reports whether a parcel shows an epoch that the link's record does not know yet.
+func startsNewEpoch(link *ledger.LinkRecord, parcel *ledger.Parcel) bool {
+	peerRestarted := parcel.Epoch > link.In.Epoch && parcel.Epoch > link.NewEpoch
+	// The peer acknowledges a later epoch of this region's own messages. A restore from a backup has lost that epoch.
+	ownEpochLost := parcel.AckEpoch > link.Out.Epoch && !link.Differs()
+	return peerRestarted || ownEpochLost
 }
 
-// mustWrite reports whether a Deliver has messages or such a parcel, and so has to be written at once.
+// mustWrite reports whether a Deliver command must be written immediately, because it has messages or shows a new
+// epoch.
 func mustWrite(link *ledger.LinkRecord, c *ledger.Deliver) bool {
-	return slices.ContainsFunc(c.Parcels, func(q ledger.Parcel) bool {
-		return len(q.Messages) > 0 || startsNewEpoch(link, &q)
+	return slices.ContainsFunc(c.Parcels, func(parcel ledger.Parcel) bool {
+		return len(parcel.Messages) > 0 || startsNewEpoch(link, &parcel)
 	})
 }
 
@@ -173,15 +213,15 @@ func (s *Exchange) readLink(peer federation.Region) (ledger.LinkRecord, error) {
 	return leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (ledger.LinkRecord, error) { return v.Link(peer) })
 }
 
-// Why a link is stopped; the words name audit lines and a metric.
+// These are the reasons why a link is stopped. The values appear in the audit log and in a metric.
 const (
-	stopForked   = "forked"         // the same number came with another content
-	stopNewEpoch = "new_epoch"      // the peer has begun anew
-	stopReceipt  = "receipt_forked" // the peer has acked another content than was sent
-	stopRecovery = "reuniting"      // one side was restored; no new holds before both have reconciled
+	stopForked   = "forked"         // The peer has sent two different messages with the same number.
+	stopNewEpoch = "new_epoch"      // The peer has restarted its numbering.
+	stopReceipt  = "receipt_forked" // The peer has acknowledged other content than this region sent.
+	stopRecovery = "reuniting"      // One side was restored. New holds are blocked until both have compared their records.
 )
 
-// stopReason is why a link is stopped; empty while it is not.
+// stopReason returns the empty string for a link that works normally.
 func stopReason(link *ledger.LinkRecord) string {
 	switch {
 	case link.In.Forked:
@@ -196,8 +236,8 @@ func stopReason(link *ledger.LinkRecord) string {
 	return ""
 }
 
-// refreshLink reads a link's record, keeps its epoch for the checks of parcels, and reports to operators when the link
-// stops or resumes.
+// refreshLink returns the link's current record, and remembers its epoch so that intake.go can reject parcels of older
+// epochs. It updates a metric when the link stops or resumes, and records a stop in the audit log.
 func (t *term) refreshLink(p *peer) (ledger.LinkRecord, error) {
 	p.linkMu.Lock()
 	defer p.linkMu.Unlock()
@@ -206,16 +246,20 @@ func (t *term) refreshLink(p *peer) (ledger.LinkRecord, error) {
 		return link, err
 	}
 	p.inEpoch.Store(link.In.Epoch)
-	now, closed := stopReason(&link), t.s.Ledger.InForce().IsClosed(p.region)
-	if now == p.stopped && closed == p.closed {
+	reason := stopReason(&link)
+	closed := t.s.Ledger.InForce().IsClosed(p.region)
+	if reason == p.stopped && closed == p.closed {
 		return link, nil
 	}
 	t.s.Metrics.setStopped(p.region, p.stopped, 0)
-	if p.closed = closed; !closed { // no new hold begins with a closed region anyway
-		t.s.Metrics.setStopped(p.region, now, 1)
+	p.closed = closed
+	// The metric omits a region that the directory has closed, because no new hold can involve that region anyway.
+	if !closed {
+		t.s.Metrics.setStopped(p.region, reason, 1)
 	}
-	if p.stopped = now; now != "" {
-		t.s.Audit("link_stopped", slog.String("peer", string(p.region)), slog.String("reason", now))
+	p.stopped = reason
+	if reason != "" {
+		t.s.Audit("link_stopped", slog.String("peer", string(p.region)), slog.String("reason", reason))
 	}
 	return link, nil
 }
@@ -226,71 +270,89 @@ func (p *peer) stopReason() string {
 	return p.stopped
 }
 
-// dropRepeats makes a Deliver of what the log does not have yet. Repeats are acked, and not written: after a lost ack a
-// peer sends everything again each second, and writing all that cost the log more than the payments did.
+// dropRepeats returns a Deliver command with only those parcels that bring something new. Duplicates are acknowledged
+// but not written. After a lost acknowledgment, a peer resends its messages as often as once a second. Writing all
+// these duplicates would put more load on the log than the payments themselves.
 func (t *term) dropRepeats(p *peer, link *ledger.LinkRecord, batch []inboundParcel) *ledger.Deliver {
 	c := &ledger.Deliver{Peer: p.region}
 	applied := link.In.Applied
-	for _, b := range batch {
-		q := b.parcel
-		news := q.AckEpoch == link.Out.Epoch && q.AckNumber > link.Out.Acked && !link.Differs() ||
-			startsNewEpoch(link, &q)
-		if t.changesState(p, link, applied, &q) {
-			applied = max(applied, q.Messages[len(q.Messages)-1].Number)
+	for _, inbound := range batch {
+		parcel := inbound.parcel
+		ackAdvances := parcel.AckEpoch == link.Out.Epoch && parcel.AckNumber > link.Out.Acked && !link.Differs()
+		headerIsNew := ackAdvances || startsNewEpoch(link, &parcel)
+		if t.changesState(p, link, applied, &parcel) {
+			applied = max(applied, parcel.Messages[len(parcel.Messages)-1].Number)
 		} else {
-			q.Messages, q.Leaves = nil, nil // an ack's header and signature are its receipt
+			// The header and its signature remain, because they are the evidence of the acknowledgment.
+			parcel.Messages = nil
+			parcel.Leaves = nil
 		}
-		if !news && len(q.Messages) == 0 {
+		if !headerIsNew && len(parcel.Messages) == 0 {
 			continue
 		}
-		if n := len(c.Parcels) - 1; news && n >= 0 && c.Parcels[n].Messages == nil && c.Parcels[n].AckNumber <= q.AckNumber {
-			c.Parcels = c.Parcels[:n] // the later ack says it too
+		// Acknowledgments are cumulative, so this parcel replaces a preceding one that brought only an acknowledgment.
+		last := len(c.Parcels) - 1
+		followsBareAck := last >= 0 && c.Parcels[last].Messages == nil
+		if headerIsNew && followsBareAck && c.Parcels[last].AckNumber <= parcel.AckNumber {
+			c.Parcels = c.Parcels[:last]
 		}
-		c.Parcels = append(c.Parcels, q)
+		c.Parcels = append(c.Parcels, parcel)
 	}
 	return c
 }
 
-// changesState reports whether a parcel's messages can change the state; applied is the last number of the parcels
-// before it. The log judges each message itself (federation.In.Offer): this only saves it messages that it would
-// ignore.
-func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, q *ledger.Parcel) bool {
-	n := len(q.Messages)
-	if n == 0 || q.Epoch < link.In.Epoch {
+// changesState reports whether a parcel's messages can change the state. applied is the last number that the log will
+// have after the earlier parcels of the batch. For a duplicate or a gap, it also schedules an acknowledgment.
+//
+// This is only a filter that saves log entries. The state machine checks each message again with federation.In.Offer,
+// and that check guarantees that no message is applied twice.
+func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, parcel *ledger.Parcel) bool {
+	n := len(parcel.Messages)
+	if n == 0 || parcel.Epoch < link.In.Epoch {
 		return false
 	}
-	first, last := &q.Messages[0], &q.Messages[n-1]
+	first := &parcel.Messages[0]
+	last := &parcel.Messages[n-1]
 	switch {
-	case q.Epoch > link.In.Epoch:
-		return q.Epoch > link.NewEpoch // the log notes a new epoch once
+	case parcel.Epoch > link.In.Epoch:
+		// The log needs to record a new epoch only once.
+		return parcel.Epoch > link.NewEpoch
 	case link.In.Forked:
 		return false
 	case last.Number == link.In.Applied && last.Chain != link.In.Chain:
-		return true // a fork, which the log is to see
+		// A chain is a digest of all messages up to its number, so the peer has now sent other content under the same
+		// numbers. This is a fork. The log must record it, which stops the link.
+		return true
 	case last.Number <= applied:
+		// All messages are duplicates. They are charged to the peer's budget, which slows down a flood (see budget.go).
 		t.s.Metrics.repeats.WithLabelValues(string(p.region)).Add(float64(n))
 		p.chargeRepeat(t.s.Now(), costRepeat+time.Duration(n)*costMessage)
 	case first.Number <= applied+1:
-		p.repeats.earn(time.Duration(min(last.Number-applied, federation.ParcelMessagesMax)) * repeatCredit)
+		// The parcel has the next message. New messages earn credit for duplicates, which an honest peer sends too.
+		fresh := min(last.Number-applied, federation.ParcelMessagesMax)
+		p.repeats.earn(time.Duration(fresh) * repeatCredit)
 		return true
 	}
-	t.scheduleAck(p) // after a duplicate or a gap, the ack tells the peer where to resume
+	// The parcel is a duplicate, or it follows a gap. The acknowledgment shows the peer where to resume.
+	t.scheduleAck(p)
 	return false
 }
 
-// keepAck remembers the newest ack of parcels that are not written, for the next Deliver that is.
+// keepAck remembers the newest acknowledgment of a Deliver command that is not written, so that addAck can add it to
+// the next one. If a crash loses it, this region only resends messages that the peer then acknowledges again.
 func (p *peer) keepAck(c *ledger.Deliver) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range c.Parcels {
-		q := &c.Parcels[i]
-		if q.AckNumber > p.unwrittenAck.AckNumber || q.AckEpoch > p.unwrittenAck.AckEpoch {
-			p.unwrittenAck = *q
+		parcel := &c.Parcels[i]
+		if parcel.AckNumber > p.unwrittenAck.AckNumber || parcel.AckEpoch > p.unwrittenAck.AckEpoch {
+			p.unwrittenAck = *parcel
 		}
 	}
 }
 
-// addAck puts the remembered ack in front of a Deliver's parcels.
+// addAck moves the acknowledgment that keepAck remembered into a Deliver command. It goes first, because it arrived
+// before the command's parcels.
 func (p *peer) addAck(c *ledger.Deliver) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -300,8 +362,9 @@ func (p *peer) addAck(c *ledger.Deliver) {
 	p.unwrittenAck = ledger.Parcel{}
 }
 
-// proposeDeliver proposes a Deliver, in halves if it is too large for one command: in the log a parcel of many short
-// messages is longer than it was on the bus. One parcel alone always fits.
+// proposeDeliver splits a Deliver command in halves if the log rejects it as too large. That can happen despite
+// deliverBytes, because a parcel of many short messages is larger in the log than on the bus. A single parcel always
+// fits.
 func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
 	done := t.s.Metrics.timePeer(c.Peer, "deliver")
 	err := t.propose(ctx, t.s.chooseDeliver(c))
@@ -310,26 +373,31 @@ func (t *term) proposeDeliver(ctx context.Context, c *ledger.Deliver) error {
 		return err
 	}
 	half := len(c.Parcels) / 2
-	if err := t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[:half]}); err != nil {
+	if err = t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[:half]}); err != nil {
 		return err
 	}
+	// Only the second half advances the offset, so a crash between the halves skips no parcel.
 	return t.proposeDeliver(ctx, &ledger.Deliver{Peer: c.Peer, Parcels: c.Parcels[half:], NextOffset: c.NextOffset})
 }
 
-// proposeRetry is the wait before a command whose outcome is unknown is proposed again. A repeat is harmless: messages
-// are numbered, and results name their call.
+// proposeRetry is the wait before a command is proposed again after an error.
 const proposeRetry = 20 * time.Millisecond
 
-// propose puts a command into the log, again and again until it is there or leadership ends.
+// propose retries a command until it is in the log. It gives up if ctx ends, if this node is no longer the leader, or
+// if no retry can succeed.
+//
+// An attempt with an unknown outcome may have succeeded, so the log can contain the command twice. This is harmless,
+// because messages are numbered, and each result from the core system names the call that it belongs to.
 func (t *term) propose(ctx context.Context, c state.Command) error {
 	for {
 		done := t.s.Metrics.timeStage("log")
 		_, err := t.s.Vault.Propose(ctx, t.s.Log, c)
 		done()
-		if err == nil || ctx.Err() != nil || errors.Is(err, consensus.ErrTooLarge) || errors.Is(err, consensus.ErrStopped) {
-			return err
+		if err == nil {
+			return nil
 		}
-		if !t.s.isLeader() {
+		permanent := errors.Is(err, consensus.ErrTooLarge) || errors.Is(err, consensus.ErrStopped)
+		if ctx.Err() != nil || permanent || !t.s.isLeader() {
 			return err
 		}
 		leader.Pause(ctx, proposeRetry)

@@ -1,6 +1,8 @@
 package exchange
 
-// This file calls the core system outside for refunds: it gives captured money back, or makes a refund void.
+// This file calls an external core system to refund captured money. The payer's region stores a refund as a
+// ledger.ReturnRecord. Its calls are queued and retried like those of a hold, as core.go explains. The result is
+// applied in fsm/apply/payer/return.go.
 
 import (
 	"context"
@@ -11,20 +13,29 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// callForReturn makes one call to the core. A refusal is final if the core remembers it; otherwise the log decides what
-// follows.
+// callForReturn makes the call that a refund waits for, and returns the result as a command. A rejection by the core
+// system is a result too. An error means that there is no result yet, and the call is retried with the same reference.
+// A refund therefore never fails only because a response was lost.
+//
+// A rejection is final if the core system remembers its rejections. Otherwise a delayed earlier attempt could still
+// succeed. In that case, domain/refund/return.go next requests a void, which invalidates the refund's reference.
 func (t *term) callForReturn(ctx context.Context, r *ledger.ReturnRecord) (*ledger.ReturnResult, error) {
 	result := &ledger.ReturnResult{
-		HoldID: r.HoldID, RefundID: r.RefundID, Call: r.PendingCall(), Final: t.s.Core.Capabilities().RemembersRefusals,
+		HoldID:   r.HoldID,
+		RefundID: r.RefundID,
+		Call:     r.PendingCall(),
+		Final:    t.s.Core.Capabilities().RemembersRefusals,
 	}
 	var err error
 	switch result.Call {
 	case refund.CallRefund:
-		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)} // repeated for a year, as captures are
+		// As with a capture, the core system may execute a retry for a year.
+		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)}
 		err = t.s.Core.Refund(t.awaitAccount(ctx, r.Asked), call, r.HoldID, r.Amount.Fen())
 	case refund.CallVoid:
 		err = t.s.Core.Void(ctx, adapters.Call{Ref: r.VoidRef()}, r.Ref())
 	case refund.Tell, refund.Alarm:
+		// These actions are not calls to the core system, and PendingCall never returns them.
 		return nil, errNotQuery
 	}
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {

@@ -1,6 +1,25 @@
 package exchange
 
-// This file sends parcels to a peer: what is in its outbox, queries and answers, acks and heartbeats.
+// This file sends messages to a peer, which is another region. It runs only on the leader, with one sender goroutine
+// for each active peer. The peer's side continues in receive.go. Both files use these terms:
+//
+//   - A term is one period in which this node is the leader. The type term has the memory of that period.
+//   - A numbered message changes the peer's state. Hold requests, captures, releases, refunds and their responses are
+//     numbered messages. A query, such as a look-up, and its response change nothing and have no number.
+//   - A link is the sequence of numbered messages from one region to another. An epoch is one period of its numbering.
+//     A new epoch begins when the link is restarted, for example after a restore from a backup.
+//   - An acknowledgment (ack) confirms that the receiver's log has all messages up to a number.
+//   - The outbox is the part of the replicated state that has the messages that are not yet acknowledged.
+//   - A parcel is a signed and encrypted batch of messages. Every parcel also carries an acknowledgment. A heartbeat is
+//     a parcel without messages that shows that the sender is alive.
+//   - The bus is Kafka. A parcel goes to the peer's inbox, a topic that all regions write to, or to a lane. A lane,
+//     also called a pair topic, is a one-way topic between two regions. Only lanes need heartbeats.
+//
+// Any parcel can be lost. A numbered message therefore stays in the outbox until the peer acknowledges it, even if
+// Kafka has confirmed its parcel. If the acknowledgments stop advancing, resend.go moves the sender back to the first
+// unacknowledged message. A new leader starts there too. A lost acknowledgment causes the same resend, which is
+// harmless because the peer applies each number only once. Queries are not stored, and query.go resends them until they
+// time out.
 
 import (
 	"context"
@@ -18,35 +37,39 @@ import (
 	"gongji/gateway/internal/fsm/vault"
 )
 
-// Waits between two attempts to publish: short, so that a broker that comes back is used at once.
+// The wait between two attempts to publish grows from publishFirst to publishMax. It stays short, so that a broker is
+// used again soon after it recovers. After publishAlarm consecutive failures, an error is logged for the operators.
 const (
 	publishFirst = 50 * time.Millisecond
 	publishMax   = time.Second
-	publishAlarm = 10 // attempts in a row before an operator is told
+	publishAlarm = 10
 )
 
-// senderState is what a sender remembers between two parcels.
+// senderState is what a sender remembers between two parcels. It is not replicated, because a new leader needs only the
+// outbox to continue.
 type senderState struct {
 	resendState
 	failure failureLog
 	salts   saltWindow
 
-	entry uint64        // term.entries at the last parcel
-	pause time.Duration // see pauseQueries
+	entry uint64        // This was the count of term.entries when the last parcel was prepared.
+	pause time.Duration // Queries may wait this long to share a parcel with numbered messages. See pauseQueries.
 
-	traced federation.Ack // the last message that has its span
+	traced federation.Ack // Tracing has recorded the sending of all messages up to this one.
 }
 
-// sendParcels publishes what waits for a peer, as fast as the bus takes parcels. What comes meanwhile goes into the
-// next one.
+// sendParcels is the sender's loop. It publishes parcels as fast as the bus accepts them, and messages that are added
+// in the meantime share the next parcel. It returns when the term ends or the sender has been idle for a while. New
+// work starts it again (see worker.go).
 func (t *term) sendParcels(ctx context.Context, p *peer) error {
 	for {
 		more, err := t.sendParcel(ctx, p, &p.sending)
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the term has ended, which is not a fault
+			return nil //nolint:nilerr // The term has ended, which is not a fault.
 		}
 		p.sending.failure.note(ctx, t.s.Logger, p.region, err)
-		if errors.Is(err, crypto.ErrAway) { // Nothing wakes the sender when the keys are back.
+		if errors.Is(err, crypto.ErrAway) {
+			// The keys are unavailable. Nothing wakes the sender when they return, so it polls.
 			leader.Pause(ctx, busRetry)
 			continue
 		}
@@ -56,7 +79,8 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 	}
 }
 
-// scheduleAck has the sender send an ack soon.
+// scheduleAck makes the sender send an acknowledgment after at most Timing.AckDelay. The delay lets it travel in a
+// parcel that is sent anyway. Further calls do not postpone it.
 func (t *term) scheduleAck(p *peer) {
 	p.mu.Lock()
 	first := p.ackBy.IsZero()
@@ -69,12 +93,14 @@ func (t *term) scheduleAck(p *peer) {
 	}
 }
 
-// sendDelay is how long the sender waits if nothing wakes it: until a resend, a heartbeat, an ack or a query is due. It
-// is 0 if none is.
+// sendDelay returns how long the sender may sleep before a heartbeat, a resend, a paused query or an acknowledgment is
+// due. Zero means that nothing is due, so the sender sleeps until it is woken.
 func (t *term) sendDelay(p *peer) time.Duration {
-	now, wait := t.s.Now(), time.Duration(0)
+	now := t.s.Now()
+	var wait time.Duration
 	dueIn := func(d time.Duration) {
-		if d = max(d, time.Millisecond); wait == 0 || d < wait {
+		d = max(d, time.Millisecond) // Overdue work must not result in zero.
+		if wait == 0 || d < wait {
 			wait = d
 		}
 	}
@@ -95,46 +121,54 @@ func (t *term) sendDelay(p *peer) time.Duration {
 	return wait
 }
 
-// sendParcel publishes one parcel if there is anything to send, and reports whether more waits.
-func (t *term) sendParcel(ctx context.Context, p *peer, l *senderState) (bool, error) {
+// sendParcel publishes one parcel if there are messages to send, or if a heartbeat or an acknowledgment is due. It
+// reports whether more messages may be waiting.
+func (t *term) sendParcel(ctx context.Context, p *peer, sending *senderState) (bool, error) {
 	now := t.s.Now()
 	p.mu.Lock()
-	ackBy := p.ackBy // an ack that is scheduled after the link has been read needs another parcel
+	// The deadline is cleared before gatherOutbox reads the number to acknowledge. If a message is applied after that
+	// read, it sets a new deadline, and another parcel acknowledges it.
+	ackBy := p.ackBy
 	p.ackBy = time.Time{}
 	sinceParcel := now.Sub(p.lastParcel)
-	due := t.sendsOnLane(p, now) && sinceParcel >= t.s.Timing.Heartbeat || !ackBy.IsZero() && !now.Before(ackBy)
+	heartbeatDue := t.sendsOnLane(p, now) && sinceParcel >= t.s.Timing.Heartbeat
 	p.mu.Unlock()
+	ackDue := !ackBy.IsZero() && !now.Before(ackBy)
 	entry := t.entries.read()
-	l.pause = 0
-	g, err := t.gatherOutbox(p, now, l)
+	sending.pause = 0
+	batch, err := t.gatherOutbox(p, now, sending)
 	if err != nil {
 		return false, err
 	}
-	if len(g.messages) == 0 && !due {
+	if len(batch.messages) == 0 && !heartbeatDue && !ackDue {
+		// Only queries and their responses can need a parcel now. A busy leader delays them briefly (see pace.go).
 		queued := p.queries.size()
-		if l.pause = t.pauseQueries(p, queued, sinceParcel); queued == 0 || l.pause > 0 {
+		sending.pause = t.pauseQueries(p, queued, sinceParcel)
+		if queued == 0 || sending.pause > 0 {
 			p.deferAck(ackBy)
 			return false, nil
 		}
 	}
-	// Queries and answers go first, since somebody is waiting for them.
+	// Queries and their responses go first, because a caller is waiting for them.
 	messages := p.queries.take(parcelQueriesMax, 1)
-	more := g.more || len(messages) == parcelQueriesMax
-	messages = append(messages, g.messages...)
+	more := batch.more || len(messages) == parcelQueriesMax
+	messages = append(messages, batch.messages...)
 	if n := federation.Fits(messages); n < len(messages) {
-		// Numbered messages are found again in the outbox; queries that do not fit are asked again.
-		messages, more = messages[:n], true
+		// The rest can be dropped. Numbered messages are still in the outbox, and queries are resent by their callers.
+		messages = messages[:n]
+		more = true
 	}
 	if slices.ContainsFunc(messages, func(m federation.Message) bool { return m.Class != federation.Answer }) {
 		t.expectResponse(p, now)
 	}
-	if err := t.publishParcel(ctx, p, g.link, messages, now); err != nil {
+	if err = t.publishParcel(ctx, p, batch.link, messages, now); err != nil {
 		return false, err
 	}
-	t.recordSent(p, l, &g, messages, now)
+	t.recordSent(p, sending, &batch, messages, now)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lastParcel, l.entry = now, entry
+	p.lastParcel = now
+	sending.entry = entry
 	for i := range messages {
 		if messages[i].Class == federation.Numbered {
 			p.lastSent = max(p.lastSent, messages[i].Number)
@@ -144,7 +178,7 @@ func (t *term) sendParcel(ctx context.Context, p *peer, l *senderState) (bool, e
 	return more, nil
 }
 
-// deferAck restores the time of an ack that was not due yet.
+// deferAck restores the deadline of an acknowledgment that sendParcel cleared but did not send, because it was not due.
 func (p *peer) deferAck(by time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -153,102 +187,124 @@ func (p *peer) deferAck(by time.Time) {
 	}
 }
 
-// outboxBatch is what the outbox has for the next parcel.
+// outboxBatch has the numbered messages for the next parcel, and the link's record from the same read of the state.
 type outboxBatch struct {
 	link     ledger.LinkRecord
 	messages []federation.Message
-	last     uint64 // number that may be sent
-	more     bool   // there are numbers behind them
+	last     uint64 // No message with a higher number may be sent yet.
+	more     bool   // Further messages up to last did not fit into the batch.
 }
 
-// gatherOutbox reads the outbox behind what was sent, or from the first unacked number when the acks have not moved for
-// a while (go-back-N). The peer asks for nothing by itself: it cannot see that the last messages were lost.
-func (t *term) gatherOutbox(p *peer, now time.Time, l *senderState) (outboxBatch, error) {
-	var g outboxBatch
+// gatherOutbox reads the messages for the next parcel. They normally begin after the last message that was sent. If the
+// acknowledgments have not advanced for a while, they begin at the first unacknowledged message (go-back-N). The peer
+// never requests a resend, because it cannot notice that the last messages were lost.
+func (t *term) gatherOutbox(p *peer, now time.Time, sending *senderState) (outboxBatch, error) {
+	var batch outboxBatch
 	var sealed []*ledger.PersonBundle
 	err := t.s.readOwnState(func(v ledger.View) error {
-		var failed error
-		if g.link, failed = v.Link(p.region); failed != nil {
-			return failed
+		var readErr error
+		if batch.link, readErr = v.Link(p.region); readErr != nil {
+			return readErr
 		}
-		from := t.nextNumber(p, g.link.Out, now, l)
-		g.last = g.link.Out.Last
-		if l.window > 0 {
-			g.last = min(g.last, g.link.Out.Acked+l.window)
+		from := t.nextNumber(p, batch.link.Out, now, sending)
+		batch.last = batch.link.Out.Last
+		// After a resend, a window limits the unacknowledged messages until the peer shows that it keeps up.
+		if sending.window > 0 {
+			batch.last = min(batch.last, batch.link.Out.Acked+sending.window)
 		}
-		if from > g.last || g.link.Differs() || t.s.isPending(p.region) {
-			return nil // to a peer with another history everything new looks like a repeat
+		if from > batch.last {
+			return nil
+		}
+		// The peer may have another history of this link. Either it has acknowledged other content than was sent, or this
+		// region was restored and has not yet rebuilt its lost messages. The peer would mistake new messages for duplicates.
+		if batch.link.Differs() || t.s.isPending(p.region) {
+			return nil
 		}
 		size := 0
 		return v.Outbox(p.region, from, func(number uint64, m ledger.OutMessage) bool {
-			if number > g.last {
+			if number > batch.last {
 				return false
 			}
+			// The identities are still encrypted, so each message counts with their largest possible size.
 			size += len(m.Body) + federation.PersonsMax
-			if len(g.messages) > 0 && size > federation.ParcelBytesMax {
+			if len(batch.messages) > 0 && size > federation.ParcelBytesMax {
 				return false
 			}
-			g.messages = append(g.messages, federation.Message{
-				Class: federation.Numbered, Number: number, Chain: m.Chain, Body: m.Body,
+			batch.messages = append(batch.messages, federation.Message{
+				Class:  federation.Numbered,
+				Number: number,
+				Chain:  m.Chain,
+				Body:   m.Body,
 			})
 			sealed = append(sealed, m.Persons)
-			return len(g.messages) < federation.ParcelMessagesMax
+			return len(batch.messages) < federation.ParcelMessagesMax
 		})
 	})
 	if err != nil {
-		return g, err
+		return batch, err
 	}
-	if err = t.addPersons(&g, p.region, &l.salts, sealed); err != nil {
-		return g, err
+	if err = t.addPersons(&batch, p.region, &sending.salts, sealed); err != nil {
+		return batch, err
 	}
-	g.more = len(g.messages) > 0 && g.messages[len(g.messages)-1].Number < g.last
-	return g, nil
+	batch.more = len(batch.messages) > 0 && batch.messages[len(batch.messages)-1].Number < batch.last
+	return batch, nil
 }
 
-// addPersons completes the messages of the outbox for their parcel. The log has their persons only encrypted.
-func (t *term) addPersons(g *outboxBatch, to federation.Region, w *saltWindow, sealed []*ledger.PersonBundle) error {
-	if len(g.messages) == 0 {
+// addPersons gives each message its salt (see salts.go) and the identity of the person that it names. The state stores
+// identities only encrypted with this region's keys, which the peer does not have. They are decrypted here, and the
+// parcel encrypts them for the peer. sealed has one element for each message, which is nil if the message names nobody.
+func (t *term) addPersons(
+	batch *outboxBatch, to federation.Region, salts *saltWindow, sealed []*ledger.PersonBundle,
+) error {
+	if len(batch.messages) == 0 {
 		return nil
 	}
 	key, err := t.s.Vault.KeyInForce(crypto.UseEvidence)
 	if err != nil {
 		return err
 	}
-	var named []int
-	for i := range g.messages {
-		if err = w.setSalt(t.s.Ring, key, string(t.s.Self+to), g.link.Out.Epoch, &g.messages[i]); err != nil {
+	var withPerson []int
+	for i := range batch.messages {
+		if err = salts.setSalt(t.s.Ring, key, string(t.s.Self+to), batch.link.Out.Epoch, &batch.messages[i]); err != nil {
 			return err
 		}
 		if sealed[i] != nil {
-			named = append(named, i)
+			withPerson = append(withPerson, i)
 		}
 	}
-	return t.s.Vault.ForEach(len(named), func(n int) error {
-		m, b := &g.messages[named[n]], sealed[named[n]]
-		who, failed := t.s.Vault.OpenBundle(b)
-		if failed == nil {
-			m.Persons, m.PersonsSalt, m.PersonsDigest = vault.EncodeClear(who), b.Salt, b.Digest
+	return t.s.Vault.ForEach(len(withPerson), func(n int) error {
+		i := withPerson[n]
+		who, openErr := t.s.Vault.OpenBundle(sealed[i])
+		if openErr != nil {
+			return openErr
 		}
-		return failed
+		m := &batch.messages[i]
+		m.Persons = vault.EncodeClear(who)
+		m.PersonsSalt = sealed[i].Salt
+		m.PersonsDigest = sealed[i].Digest
+		return nil
 	})
 }
 
-// publishParcel packs messages into a parcel and puts it on the bus, again and again while the bus takes none.
+// publishParcel packs messages into a parcel and publishes it. While the bus is unavailable, it retries until ctx ends.
+// Success does not mean that the parcel will arrive. Only the peer's acknowledgment proves that.
 func (t *term) publishParcel(
 	ctx context.Context, p *peer, link ledger.LinkRecord, messages []federation.Message, now time.Time,
 ) error {
-	c := t.makeContent(p, &link, messages, now)
-	data, err := t.packParcel(p, &c)
+	content := t.makeContent(p, &link, messages, now)
+	parcel, err := t.packParcel(p, &content)
 	if err != nil {
 		return err
 	}
 	wait := backoff.NewExponentialBackOff(backoff.WithInitialInterval(publishFirst),
 		backoff.WithMaxInterval(publishMax), backoff.WithMaxElapsedTime(0))
 	attempts := 0
-	t.s.Metrics.timeAck(p, &c)
+	t.s.Metrics.timeAck(p, &content)
 	stopTimer := t.s.Metrics.timePeer(p.region, "publish")
 	confirmed := func(failure error) {
-		if stopTimer(); failure != nil && ctx.Err() == nil { // the link resends its messages, and queries are repeated
+		stopTimer()
+		// A failure is only logged, because numbered messages and queries are resent after any loss.
+		if failure != nil && ctx.Err() == nil {
 			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
 				slog.String("peer", string(p.region)), slog.String("error", failure.Error()))
 		}
@@ -259,13 +315,14 @@ func (t *term) publishParcel(
 		p.mu.Lock()
 		onLane := t.sendsOnLane(p, t.s.Now())
 		p.mu.Unlock()
-		if err = t.sendRecord(ctx, p, data, onLane, confirmed); err == nil {
+		if err = t.sendRecord(ctx, p, parcel, onLane, confirmed); err == nil {
 			return nil
 		}
 		if !errors.Is(err, federation.ErrBus) {
 			return backoff.Permanent(err)
 		}
-		if attempts++; attempts == publishAlarm {
+		attempts++
+		if attempts == publishAlarm {
 			t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to publish to Kafka; retrying",
 				slog.String("peer", string(p.region)), slog.Int("attempts", attempts), slog.String("error", err.Error()))
 		}
@@ -277,16 +334,25 @@ func (t *term) publishParcel(
 	return err
 }
 
-func (t *term) makeContent(p *peer, link *ledger.LinkRecord, messages []federation.Message, now time.Time,
+// makeContent adds the acknowledgment of everything that this region has applied from the peer. Every parcel carries
+// it, so the next parcel replaces an acknowledgment that was lost.
+func (t *term) makeContent(
+	p *peer, link *ledger.LinkRecord, messages []federation.Message, now time.Time,
 ) federation.Content {
 	c := federation.Content{
-		To: p.region, Epoch: link.Out.Epoch, Time: now, Messages: messages, Protocol: t.s.announceProtocol(),
-		Ack: link.In.Ack(),
+		To:       p.region,
+		Epoch:    link.Out.Epoch,
+		Time:     now,
+		Messages: messages,
+		Protocol: t.s.announceProtocol(),
+		Ack:      link.In.Ack(),
 	}
 	t.s.Random(c.ParcelID[:])
 	return c
 }
 
+// packParcel signs the content and encrypts it for the peer. The peer's public key comes from the directory, which is
+// the signed list of the federation's members.
 func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	dir := t.s.Ledger.InForce().Directory
 	if dir == nil {
@@ -297,7 +363,9 @@ func (t *term) packParcel(p *peer, c *federation.Content) ([]byte, error) {
 	return federation.Pack(dir, t.s.chooseSealer(p), t.s.Self, *c)
 }
 
-// makeRecord returns a parcel's record for the pair topic, or with its tag for the peer's inbox.
+// makeRecord returns the Kafka topic and the record for a parcel. Every region can write to an inbox, so a record for
+// an inbox begins with a tag. The tag lets the peer recognize the sender before it spends time on verifying the
+// signature.
 func (t *term) makeRecord(p *peer, parcel []byte, onLane bool) (federation.Lane, []byte) {
 	if onLane {
 		return federation.Lane{From: t.s.Self, To: p.region}, parcel
@@ -308,14 +376,15 @@ func (t *term) makeRecord(p *peer, parcel []byte, onLane bool) (federation.Lane,
 	return federation.Inbox(p.region), federation.TagRecord(t.s.MAC, secret, parcel)
 }
 
-// publishRecord returns when the bus has confirmed a parcel.
+// publishRecord makes one attempt to publish a parcel, and waits until the bus has confirmed it.
 func (t *term) publishRecord(ctx context.Context, p *peer, parcel []byte, onLane bool) error {
 	lane, record := t.makeRecord(p, parcel, onLane)
 	return t.s.Bus.Publish(ctx, lane, record)
 }
 
-// sendRecord returns when the bus is ready for the peer's next parcel. If it returns nil, confirmed gets the result,
-// which comes later if the bus is a federation.Pipeline.
+// sendRecord passes a parcel to the bus, and returns when the bus is ready for the next parcel to this peer. If it
+// returns nil, confirmed is called once with the result. With a federation.Pipeline, which has several parcels in
+// flight, that call can happen after sendRecord has returned.
 func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, onLane bool, confirmed func(error)) error {
 	sent := time.Now()
 	done := func(err error) {
@@ -328,9 +397,9 @@ func (t *term) sendRecord(ctx context.Context, p *peer, parcel []byte, onLane bo
 		lane, record := t.makeRecord(p, parcel, onLane)
 		return pipeline.Send(ctx, lane, record, done)
 	}
-	err := t.publishRecord(ctx, p, parcel, onLane)
-	if err == nil {
-		done(nil)
+	if err := t.publishRecord(ctx, p, parcel, onLane); err != nil {
+		return err
 	}
-	return err
+	done(nil)
+	return nil
 }
