@@ -1,13 +1,16 @@
-// Package refund implements the state machines that refund a captured payment (R-19). One machine tracks the refund
-// in the visit region (the origin). Another tracks each leg in the payer's region.
+// Package refund implements the state machines that refund a captured payment (R-19). A Refund tracks the whole refund
+// in the visit region. A Return tracks one leg of it in the payer's region.
 //
 // The visit region splits the amount over the legs of the payment. It sends a request to each payer's region until
 // that region responds. The payer's region refunds through its core system, always with the same reference. It
 // reports a leg as failed only when no call with that reference can succeed any more: after a rejection that the core
-// system remembers, or after a void. Until then, the leg stays in the requested state, without a time limit.
+// system remembers, or after the reference has been voided (permanently invalidated). Until then, the leg stays in the
+// requested state, without a time limit.
 //
 // The package is pure. Its input is an event and the timestamp of the command that carried the event. Its output is
 // the work to do. Every state that is not final has a time at which Expire must be called.
+//
+// In names, Origin means the visit region, and Core means the core system or the embedded account store.
 package refund
 
 import (
@@ -22,37 +25,51 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// Times and bounds.
+// These limits and times are the same in every region, and cannot be configured.
 const (
-	Max         = 256              // refunds of one payment, failed ones included
-	ResendFirst = 10 * time.Second // a request that a home has not answered is repeated, doubling
-	ResendMax   = 5 * time.Minute  // the longest wait between two such messages
-	CallWait    = 2 * time.Second  // a call to the core that was not answered is repeated, doubling
-	CallMax     = 2 * time.Minute  // the longest wait between two such calls
-	RefusedWait = time.Hour        // after an older successor has refused, because it counts each repeat as a violation
-	AlarmAfter  = 15 * time.Minute // operators are alarmed, once, about a refund that has waited so long
+	// Max is the most refunds that one payment can have, including those that failed.
+	Max = 256
+
+	// ResendFirst is how long the payer's region has to complete a refund before the request is resent. The interval
+	// doubles each time, up to ResendMax.
+	ResendFirst = 10 * time.Second
+	ResendMax   = 5 * time.Minute
+
+	// CallWait is how long the core system has to respond before a call is retried. The interval doubles each time, up
+	// to CallMax.
+	CallWait = 2 * time.Second
+	CallMax  = 2 * time.Minute
+
+	// RefusedWait is the delay before a request is resent to a successor (see Leg) whose release is too old to accept
+	// it. The delay is long because such a successor counts every attempt as a protocol violation.
+	RefusedWait = time.Hour
+
+	// AlarmAfter is how long a refund may be pending before operators receive an alarm. A Refund or Return raises this
+	// alarm only once.
+	AlarmAfter = 15 * time.Minute
 )
 
-// State is where a refund stands, or one leg of it. The numbers stand in logs and are never reused.
+// State is the status of a refund, or of one of its legs, in the visit region. Its numbers are stored, so they must
+// never be changed or reused.
 type State uint8
 
-// The states.
+// A leg starts as Requested, and changes its state only once.
 const (
-	Requested State = 1 // not answered yet; it counts against what can be refunded
-	Done      State = 2 // the money is refunded
-	Failed    State = 3 // nothing was refunded, and nothing will be
+	Requested State = 1 // The outcome is not known yet, so no other refund can use the amount.
+	Done      State = 2 // The money has been refunded.
+	Failed    State = 3 // The leg refunded nothing and never will. A new refund can request the amount again.
 )
 
-// States are all the states, for tests and tables.
+// States returns every state, so that tests and tables can cover them all.
 func States() []State { return []State{Requested, Done, Failed} }
 
-// Final reports whether the state moves no more.
+// Final reports whether the state can no longer change.
 func (s State) Final() bool { return s == Done || s == Failed }
 
-// String is the state's word in the API and between regions.
+// String returns the name that the API and the messages between regions use.
 func (s State) String() string { return policy.StateWord(s, "requested", "done", "failed") }
 
-// ParseState reads the state in a home's answer.
+// ParseState reads the state in a response from the payer's region. It returns false for an unknown name.
 func ParseState(word string) (State, bool) {
 	for _, s := range States() {
 		if s.String() == word {
@@ -62,7 +79,8 @@ func ParseState(word string) (State, bool) {
 	return 0, false
 }
 
-// legCodes are the reasons for which a leg may fail or wait (R-19). Other codes of a home become core_unavailable.
+// legCodes returns the reasons that a payer's region may give for a failed or pending leg (R-19). Any other code is
+// recorded as core_unavailable.
 func legCodes() []code.Code {
 	return []code.Code{
 		code.IdentityMismatch, code.PayerNotInsured, code.AccountClosed, code.CoreUnavailable,
@@ -70,66 +88,78 @@ func legCodes() []code.Code {
 	}
 }
 
-// ID is the id of the n-th refund (from 1) of a payment.
+// ID returns the ID of a payment's n-th refund, counting from 1. OfID reverses it.
 func ID(paymentID string, n int) string {
 	return "r" + strings.TrimPrefix(paymentID, "p") + "-" + strconv.Itoa(n)
 }
 
-// OfID takes a refund's id apart: the payment's id, and the number of the refund. It is false for what is no such id.
+// OfID splits a refund's ID into the payment's ID and the refund's number. It returns false if the ID is malformed. A
+// number has only one valid spelling, so two different IDs never name the same refund.
 func OfID(id string) (string, int, bool) {
-	i := strings.LastIndexByte(id, '-')
-	if i < 2 || id[0] != 'r' {
+	dash := strings.LastIndexByte(id, '-')
+	if dash < 2 || id[0] != 'r' {
 		return "", 0, false
 	}
-	n, err := strconv.Atoi(id[i+1:])
-	if err != nil || n < 1 || n > Max || strconv.Itoa(n) != id[i+1:] {
+	digits := id[dash+1:]
+	n, err := strconv.Atoi(digits)
+	if err != nil {
 		return "", 0, false
 	}
-	return "p" + id[1:i], n, true
+	if n < 1 || n > Max || strconv.Itoa(n) != digits {
+		return "", 0, false
+	}
+	return "p" + id[1:dash], n, true
 }
 
-// Leg is what one payer gets back.
+// Leg is the part of a refund that goes to one payer. HoldID names the hold that captured the money.
 type Leg struct {
 	HoldID  string
 	GrantID string
-	Region  string // the payer's home
+	Region  string // Region is the payer's region.
 	Amount  money.Amount
 	State   State
-	Code    code.Code // why it failed, or why it waits
-	Resend  time.Time // when the home is told again
-	Wait    time.Duration
-	// Successor takes the refund because the home has left. InDoubt says that another region may have executed it before.
+	Code    code.Code     // Code is the reason why the leg failed or is still pending.
+	Resend  time.Time     // Resend is when the request is sent again.
+	Wait    time.Duration // Wait is the current interval between two requests.
+
+	// Successor is the region that executes the refund because the payer's region has left the federation.
 	Successor string `record:"rare"`
-	InDoubt   bool   `record:"rare"`
+	// InDoubt means that another region may have executed the refund before it was sent to Successor.
+	InDoubt bool `record:"rare"`
 }
 
-// Receiver returns the region that is asked for the refund, and in whose days it counts.
+// Receiver returns the region that the request is sent to. The refund counts in the daily reconciliation with that
+// region.
 func (l *Leg) Receiver() string { return cmp.Or(l.Successor, l.Region) }
 
-// Refund is one refund at the origin of its payment.
+// Refund is the visit region's record of one refund. Its state is not stored, but derived from its legs.
 type Refund struct {
 	ID        string
 	PaymentID string
 	Amount    money.Amount
-	Reason    string // the platform's own words; they stand in no log
+	Reason    string // Reason is free text from the platform, so it must not appear in log messages.
 	Created   time.Time
 	Legs      []Leg
-	Alarmed   bool // operators know that it waits
+	Alarmed   bool // Alarmed means that operators have received the alarm about a delay.
 }
 
-// Start asks every leg's home. It returns the legs to be told.
+// Start marks every leg as requested, and returns the indexes of the legs whose requests must be sent. Unlike the holds
+// of a payment, all legs are requested together.
 func (r *Refund) Start(now time.Time) []int {
 	r.Created = now
-	tell := make([]int, 0, len(r.Legs))
+	toSend := make([]int, 0, len(r.Legs))
 	for i := range r.Legs {
 		l := &r.Legs[i]
-		l.State, l.Wait, l.Resend = Requested, ResendFirst, now.Add(ResendFirst)
-		tell = append(tell, i)
+		l.State = Requested
+		l.Wait = ResendFirst
+		l.Resend = now.Add(ResendFirst)
+		toSend = append(toSend, i)
 	}
-	return tell
+	return toSend
 }
 
-// State is that of the whole: requested while a leg is open, then failed if one has failed.
+// State returns Requested while any leg is pending. After that, it returns Failed if any leg has failed, and Done
+// otherwise. A failed refund may therefore have paid back a part of its amount.
 func (r *Refund) State() State {
 	state := Done
 	for i := range r.Legs {
@@ -144,7 +174,8 @@ func (r *Refund) State() State {
 	return state
 }
 
-// Code is why the refund failed, or while it is open why it waits: the first reason of its legs.
+// Code returns the reason why the refund failed or is still pending. It is the first reason among the legs that have
+// the same state as the refund.
 func (r *Refund) Code() code.Code {
 	state := r.State()
 	for i := range r.Legs {
@@ -155,7 +186,7 @@ func (r *Refund) Code() code.Code {
 	return ""
 }
 
-// ReturnedAmount is what was refunded.
+// ReturnedAmount returns what has been refunded so far, which is the sum of the legs that are done.
 func (r *Refund) ReturnedAmount() money.Amount {
 	var sum money.Amount
 	for i := range r.Legs {
@@ -166,7 +197,7 @@ func (r *Refund) ReturnedAmount() money.Amount {
 	return sum
 }
 
-// Leg finds a leg by its hold; nil when there is none.
+// Leg returns the leg that refunds the given hold, or nil if there is none.
 func (r *Refund) Leg(holdID string) *Leg {
 	for i := range r.Legs {
 		if r.Legs[i].HoldID == holdID {
@@ -176,35 +207,38 @@ func (r *Refund) Leg(holdID string) *Leg {
 	return nil
 }
 
-// OnAnswer takes a home's answer about one leg, and returns the leg if that ended it. A leg that has ended never
-// changes.
-func (r *Refund) OnAnswer(holdID string, said State, errCode code.Code) *Leg {
+// OnAnswer applies the response of a payer's region about one leg. It returns the leg if this response ended it, and
+// nil otherwise. A leg that has ended never changes, so a duplicate response is not counted twice.
+func (r *Refund) OnAnswer(holdID string, reported State, reason code.Code) *Leg {
 	l := r.Leg(holdID)
 	if l == nil || l.State != Requested {
 		return nil
 	}
-	if errCode != "" && !slices.Contains(legCodes(), errCode) {
-		errCode = code.CoreUnavailable
+	if reason != "" && !slices.Contains(legCodes(), reason) {
+		reason = code.CoreUnavailable
 	}
-	switch said {
+	switch reported {
 	case Requested:
-		l.Code = errCode
+		l.Code = reason
 		return nil
 	case Done:
 		l.Code = ""
 	case Failed:
-		l.Code = cmp.Or(errCode, code.CoreUnavailable)
+		l.Code = cmp.Or(reason, code.CoreUnavailable)
 	default:
 		return nil
 	}
-	l.State, l.Resend, l.Wait = said, time.Time{}, 0
+	l.State = reported
+	l.Resend = time.Time{}
+	l.Wait = 0
 	return l
 }
 
-// Expire does what is due: it returns the legs whose requests are to be repeated, and whether operators are to be
-// alarmed. A home that has not answered so far is shown as unreachable.
+// Expire returns the indexes of the legs whose requests must be resent now, and whether operators must receive an
+// alarm. If the payer's region has given no reason for the delay, the leg shows region_unreachable. A timeout never
+// fails a leg, because the payer's region may already have refunded the money.
 func (r *Refund) Expire(now time.Time) ([]int, bool) {
-	var tell []int
+	var toSend []int
 	for i := range r.Legs {
 		l := &r.Legs[i]
 		if l.State != Requested || now.Before(l.Resend) {
@@ -213,20 +247,24 @@ func (r *Refund) Expire(now time.Time) ([]int, bool) {
 		l.Code = cmp.Or(l.Code, code.RegionUnreachable)
 		l.Wait = min(2*l.Wait, ResendMax)
 		l.Resend = now.Add(l.Wait)
-		tell = append(tell, i)
+		toSend = append(toSend, i)
 	}
-	alarm := !r.Alarmed && len(tell) > 0 && now.Sub(r.Created) >= AlarmAfter
-	r.Alarmed = r.Alarmed || alarm
-	return tell, alarm
+	overdue := len(toSend) > 0 && now.Sub(r.Created) >= AlarmAfter
+	alarm := overdue && !r.Alarmed
+	if alarm {
+		r.Alarmed = true
+	}
+	return toSend, alarm
 }
 
-// NextDeadline is when Expire has something to do; zero when no leg is open.
+// NextDeadline returns when Expire must be called next. It returns the zero time if no leg is pending.
 func (r *Refund) NextDeadline() time.Time {
-	var wake time.Time
+	var next time.Time
 	for i := range r.Legs {
-		if l := &r.Legs[i]; l.State == Requested && (wake.IsZero() || l.Resend.Before(wake)) {
-			wake = l.Resend
+		l := &r.Legs[i]
+		if l.State == Requested && (next.IsZero() || l.Resend.Before(next)) {
+			next = l.Resend
 		}
 	}
-	return wake
+	return next
 }
