@@ -5,7 +5,7 @@ package exchange
 //
 // Every call takes three steps. A log entry first records that a hold waits for the call. The leader then makes the
 // call, in an order that corequeue.go chooses. Finally it proposes the result as a command, which
-// fsm/apply/payer/hold.go applies. Only then is a placed hold or a capture reported to the visit region.
+// fsm/apply/payer/holdcall.go applies. Only then is a placed hold or a capture reported to the visit region.
 //
 // If the core system does not respond, the outcome is unknown, and no result is written. The hold still waits for the
 // call, so its timer in domain/hold/hold.go requests the call again, and a new leader retries it too. Each operation

@@ -1,6 +1,11 @@
 package machine
 
-// This file applies the messages that other regions have sent, and those of the region to itself.
+// This file applies the messages that other regions have sent, and those that this region sends to itself.
+//
+// The leader has already verified and decrypted each parcel in serving/exchange/receive.go. A sender resends a message
+// until it is acknowledged, so the same message can be in the log several times. The link stores the number of the last
+// message that was applied, and only the next number is accepted. That number is written in the same log entry as the
+// message's effects, so each message is applied exactly once and in order.
 
 import (
 	"strconv"
@@ -19,12 +24,15 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// unackedMax is how many messages may wait for one peer before nothing more from it is applied until it acks: so a peer
-// that asks and never acks cannot fill the disk. It is far above OutboxMax, so that two honest regions that were cut
-// off for long both go on: beyond OutboxMax they send each other only decisions.
+// unackedMax is how many messages may wait for a peer's acknowledgment before that peer's own messages are no longer
+// applied. Otherwise a peer could fill the disk by sending requests and never acknowledging the responses.
+//
+// The limit is far above visit.OutboxMax, beyond which a region requests no new holds. Two correct regions therefore
+// never block each other, even after a long disconnection.
 const unackedMax = 10 * visit.OutboxMax
 
-// deliverLocal handles the messages that the command sent to its own region, and those that they send.
+// deliverLocal applies the messages that a command has sent to its own region, as when the payer and the hospital are
+// in the same region. They cannot be lost, so they need no numbers. Handling one may add another to the list.
 func deliverLocal(x *journal.Tx, now time.Time) {
 	for i := 0; i < len(x.Local) && x.Err == nil; i++ {
 		m := x.Local[i]
@@ -33,7 +41,8 @@ func deliverLocal(x *journal.Tx, now time.Time) {
 	x.Local = nil
 }
 
-// deliverParcels applies the numbered messages of a peer's parcels, each exactly once, and their acks.
+// deliverParcels applies the acknowledgments and the numbered messages in a peer's parcels. An acknowledgment removes
+// messages from this region's outbox. The newest one is kept as a receipt, which proves that the peer has them.
 func deliverParcels(x *journal.Tx, now time.Time, c *ledger.Deliver) state.Outcome {
 	link := x.PeerLink(c.Peer)
 	if c.NextOffset != 0 {
@@ -43,27 +52,31 @@ func deliverParcels(x *journal.Tx, now time.Time, c *ledger.Deliver) state.Outco
 	for i := range c.Parcels {
 		p := &c.Parcels[i]
 		if rejectUntrusted(x, c.Peer, p) {
-			continue // an ack under a stolen key would make this region forget what the peer does not have
-		}
-		if rebuild.OvertakeOldNodes(x, now, c.Peer, link, p) {
+			// The key may be stolen. A forged acknowledgment would remove messages that the peer has never received.
 			continue
 		}
-		if x.History.IsPending(c.Peer) { // the peer repeats what is still needed, once the lost messages are rebuilt
+		if rebuild.OvertakeOldNodes(x, now, c.Peer, link, p) {
+			// The parcel shows that nodes from before a restore have used this link, so its numbers cannot be trusted.
+			continue
+		}
+		if x.History.IsPending(c.Peer) {
+			// This region is still rebuilding what a restore has lost. The peer resends what is needed afterward.
 			rebuild.RecordNewEpoch(x, link, p.Epoch)
 			continue
 		}
 		receipt := x.ApplyAck(now, c.Peer, link, p)
 		link.Protocol = max(link.Protocol, p.Protocol)
 		first := applyParcel(x, now, c.Peer, link, p)
-		newest = x.NewerReceipt(c.Peer, newest, journal.NewReceipt(receipt, p, first))
+		entry := journal.NewReceipt(receipt, p, first)
+		newest = x.NewerReceipt(c.Peer, newest, entry)
 	}
 	x.KeepReceipt(c.Peer, newest)
 	x.Links.Put(string(c.Peer), link)
 	return state.Outcome{}
 }
 
-// applyParcel applies the messages of one parcel and stores it as evidence under the first number that was applied,
-// which it returns: 0 for none.
+// applyParcel applies each message that has the next number, and stores those messages as evidence. It returns the
+// first number that it has applied, which is the key of that evidence, or 0 if it has applied none.
 func applyParcel(
 	x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel,
 ) uint64 {
@@ -75,12 +88,13 @@ func applyParcel(
 		if link.Out.Waiting() >= unackedMax && m.Number > link.In.Applied {
 			x.ReportViolation(peer, ledger.ViolationUnacked, strconv.FormatUint(m.Number, 10))
 			x.Effects.AckDue = ledger.AppendOnce(x.Effects.AckDue, peer)
-			break // the peer sends it again; its ack was applied before
+			// The peer resends the rest. This parcel's acknowledgment was already applied, so the outbox can still shrink.
+			break
 		}
 		content := federation.ContentDigest(x.Config.Hash, m.Body, m.PersonsDigest)
 		in, verdict := link.In.Offer(x.Config.Hash, p.Epoch, m.Number, content, m.Chain)
 		link.In = in
-		// The peer gets an ack in any case: after a repeat or a gap it needs to know how far this region is.
+		// Even a message that is not applied causes an acknowledgment, so the peer learns where to continue.
 		x.Effects.AckDue = ledger.AppendOnce(x.Effects.AckDue, peer)
 		switch verdict {
 		case federation.Apply:
@@ -90,43 +104,58 @@ func applyParcel(
 			x.Links.Put(string(peer), link)
 			receiveMessage(x, now, peer, m, first)
 			applied = append(applied, m.ForEvidence())
-		case federation.NewEpoch: // RecordNewEpoch has recorded it
+		case federation.NewEpoch:
+			// The peer has restarted its numbering. RecordNewEpoch has noted that, and resumeLink will accept it.
 		case federation.Fork:
+			// The peer has sent two different messages with one number, so the link stops.
 			x.ReportViolation(peer, ledger.ViolationForked, strconv.FormatUint(m.Number, 10))
 		case federation.Repeat, federation.Gap, federation.OldEpoch:
+			// A message after a gap is dropped too. The peer resends it together with the missing ones.
 		}
 	}
 	if first == 0 {
 		return 0
 	}
 	kept := *p
-	kept.Messages, kept.AckChain, kept.SignKey = applied, nil, ""
+	kept.Messages = applied
+	kept.AckChain = nil
+	kept.SignKey = ""
 	x.Store(state.KeyEvidence, ledger.PeerKey(peer, p.Epoch, first), &ledger.Evidence{At: now, Parcel: kept})
 	return first
 }
 
-// receiveMessage decodes a numbered message and handles it. One that cannot be understood is stored apart and rejected,
-// and does not hold up the messages behind it.
+// receiveMessage decodes and handles a numbered message. If the message cannot be understood, it is stored separately,
+// and the peer is notified. Its number is used up, so it does not block the messages after it.
 func receiveMessage(x *journal.Tx, now time.Time, peer federation.Region, m *ledger.InMessage, first uint64) {
 	body, err := wire.Decode(m.Body)
-	if err != nil || !ledger.IsWellFormed(body) && !visit.IsPremiumMessage(x, body) && !people.IsLifeMessage(x, body) {
+	if err != nil || !isUnderstood(x, body) {
 		x.ReportViolation(peer, ledger.ViolationNotUnderstood, strconv.FormatUint(m.Number, 10))
-		x.Set(state.Key(state.KeyRejected, ledger.PeerKey(peer, x.PeerLink(peer).In.Epoch, m.Number)), m.Body)
-		x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: &wirepb.Rejected{
-			Number: m.Number, Reason: "not_understood",
-		}}}, nil, nil)
+		key := ledger.PeerKey(peer, x.PeerLink(peer).In.Epoch, m.Number)
+		x.Set(state.Key(state.KeyRejected, key), m.Body)
+		rejected := &wirepb.Rejected{Number: m.Number, Reason: "not_understood"}
+		x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_Rejected{Rejected: rejected}}, nil, nil)
 		return
 	}
-	x.IndexMessage(body, ledger.MessagePlace{Peer: peer, Epoch: x.PeerLink(peer).In.Epoch, Number: m.Number}, first)
+	place := ledger.MessagePlace{Peer: peer, Epoch: x.PeerLink(peer).In.Epoch, Number: m.Number}
+	x.IndexMessage(body, place, first)
 	handleMessage(x, now, peer, body, m)
 }
 
-func handleMessage(x *journal.Tx, now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
-	if !deferMessage(x, peer, body) {
-		dispatchMessage(x, now, peer, body, m)
-	}
+// isUnderstood accepts the newer kinds of messages only once all nodes of this region know them.
+func isUnderstood(x *journal.Tx, body *wirepb.Body) bool {
+	return ledger.IsWellFormed(body) || visit.IsPremiumMessage(x, body) || people.IsLifeMessage(x, body)
 }
 
+// handleMessage postpones a message whose payment or hold may be in an archive, until the archive has been searched.
+func handleMessage(x *journal.Tx, now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
+	if deferMessage(x, peer, body) {
+		return
+	}
+	dispatchMessage(x, now, peer, body, m)
+}
+
+// dispatchMessage calls the writer of each kind of message. Package payer acts as the payer's region, and package visit
+// acts as the visit region.
 func dispatchMessage(x *journal.Tx, now time.Time, peer federation.Region, body *wirepb.Body, m *ledger.InMessage) {
 	switch k := body.GetKind().(type) {
 	case *wirepb.Body_HoldRequest:
@@ -168,16 +197,18 @@ func dispatchMessage(x *journal.Tx, now time.Time, peer federation.Region, body 
 	case *wirepb.Body_NewNumber:
 		people.HandleNewNumber(x, now, peer, k.NewNumber, m)
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:
-		// An answer that decides nothing. The hold stays in doubt and asks again; a decision that the peer could not
-		// understand is sent again when the payment wakes. Both are in the evidence and in the counters.
+		// Neither message ends a hold. A hold in doubt repeats its enquiry, and a payment resends a decision that the peer
+		// did not understand. Both messages are stored as evidence and counted. An EnquiryAnswer is also used to carry a
+		// hint about a premium that was paid before a person moved.
 		visit.HandleHint(x, peer, body.GetEnquiryAnswer().GetMoved())
 	}
 }
 
-// resumeLink accepts a peer's new epoch, in which its numbers begin at 1 again.
+// resumeLink applies two operators' approval of a peer's new epoch, in which the peer's numbers start at 1 again.
 func resumeLink(x *journal.Tx, now time.Time, c *ledger.ResumeLink) state.Outcome {
 	link := x.PeerLink(c.Peer)
-	if link.NewEpoch == 0 && link.Recovery != nil && link.Recovery.Auto != nil && link.Recovery.Auto.Followed != 0 {
+	resumedAutomatically := link.Recovery != nil && link.Recovery.Auto != nil && link.Recovery.Auto.Followed != 0
+	if link.NewEpoch == 0 && resumedAutomatically {
 		return state.Outcome{Replay: true}
 	}
 	if c.Epoch <= link.In.Epoch || c.Epoch != link.NewEpoch {
@@ -192,38 +223,42 @@ func resumeLink(x *journal.Tx, now time.Time, c *ledger.ResumeLink) state.Outcom
 	return state.Outcome{}
 }
 
-// deliverWithoutHolds applies a peer's parcels, and declines the new holds that they ask for.
+// deliverWithoutHolds is used instead of deliverParcels while the disks are nearly full. It declines new holds, but
+// still applies every other message, so that the existing holds can end.
 func deliverWithoutHolds(x *journal.Tx, now time.Time, c *ledger.DeliverWithoutHolds) state.Outcome {
 	x.NoRoom = true
 	defer func() { x.NoRoom = false }()
 	return deliverParcels(x, now, &c.Deliver)
 }
 
+// updateInbox stores how far the region's Kafka topic has been read, and the secrets with which this region tags its
+// parcels for its peers. A secret that replaces an earlier one keeps that one's date.
 func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outcome {
 	if c.NextOffset < 0 || len(c.Secrets) > federation.MembersMax {
 		return state.Refuse(code.InvalidRequest)
 	}
 	x.Store(state.KeyMeta, ledger.MetaInbox, &ledger.InboxRecord{NextOffset: c.NextOffset})
 	for _, s := range c.Secrets {
+		name := ledger.MetaSecret + string(s.Peer)
 		s.Since = now
-		if old := state.Load[ledger.PeerSecret](x.State, state.KeyMeta, ledger.MetaSecret+string(s.Peer)); old != nil {
+		if old := state.Load[ledger.PeerSecret](x.State, state.KeyMeta, name); old != nil {
 			s.Since = old.Since
 		}
-		x.Store(state.KeyMeta, ledger.MetaSecret+string(s.Peer), &s)
+		x.Store(state.KeyMeta, name, &s)
 	}
 	return state.Outcome{}
 }
 
-// forgetSecrets deletes the secrets of the peers with which a changeover begins. A pair that went back has one from its
-// earlier changeover, whose date would make the new one count as finished.
+// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. A pair
+// that has used inboxes before still has its old secret, whose date would make the new changeover appear finished.
 func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatInbox {
 		return
 	}
 	for _, peer := range next.Peers(x.Self) {
 		name := ledger.MetaSecret + string(peer)
-		if next.ByInbox(x.Self, peer) && !old.ByInbox(x.Self, peer) &&
-			state.Load[ledger.PeerSecret](x.State, state.KeyMeta, name) != nil {
+		switchesToInbox := next.ByInbox(x.Self, peer) && !old.ByInbox(x.Self, peer)
+		if switchesToInbox && state.Load[ledger.PeerSecret](x.State, state.KeyMeta, name) != nil {
 			x.Delete(state.Key(state.KeyMeta, name))
 		}
 	}

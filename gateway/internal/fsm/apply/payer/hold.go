@@ -1,9 +1,12 @@
 package payer
 
-// This file is the payer's side of a payment: holds on accounts, captures and releases.
+// This file is the payer's side of a payment. It applies the visit region's hold request, capture and release, the
+// hold's deadline, and a release by operators. The calls to the accounts are in holdcall.go.
+//
+// Each step has the same shape. It loads the hold, lets domain/hold decide, and passes the result to RunHoldActions.
+// The new state and its response are written in one log entry, so a crash cannot separate them.
 
 import (
-	"errors"
 	"strings"
 	"time"
 
@@ -20,21 +23,12 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// isUsableHoldID reports whether the references of a hold's release and refunds can be made from its ID. They append a
-// slash and a suffix, and must neither be too long for a core system nor equal the ID of another hold.
-func isUsableHoldID(id string) bool {
-	const longestSuffix = len("/256/v")
-	return len(id)+longestSuffix <= adapters.RefMax && strings.Trim(id, "0123456789abcdefghijklmnopqrstuvwxyz-") == ""
-}
-
-// HandleHoldRequest begins a hold or refuses it; the peer gets an answer in any case.
+// HandleHoldRequest starts a new hold or declines it. A request for a hold that already exists places nothing, and only
+// receives the hold's current state.
 func HandleHoldRequest(
 	x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *ledger.InMessage,
 ) {
-	latest := now.Add(hold.DecideMax).UnixMicro()
-	if !ledger.IsIDOf("h", m.GetHoldId(), peer) || !ledger.IsIDOf("p", m.GetPaymentId(), peer) ||
-		x.Format >= ledger.FormatRoutine && !isUsableHoldID(m.GetHoldId()) ||
-		m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() || m.GetDecideBy() > latest {
+	if !isValidHoldRequest(x, now, peer, m) {
 		x.ReportViolation(peer, journal.HoldViolation(m, peer), m.GetHoldId())
 		x.SendTo(peer, journal.NewHoldAnswer(m.GetHoldId(), 0, "", code.NotFound, nil), nil, nil)
 		return
@@ -43,33 +37,27 @@ func HandleHoldRequest(
 		x.AnswerAgain(peer, h)
 		return
 	}
-	h := &ledger.HoldRecord{
-		Hold: hold.Hold{
-			ID: m.GetHoldId(), PaymentID: m.GetPaymentId(), Origin: string(peer), GrantID: m.GetGrantId(),
-			Asked: money.Amount(m.GetAmount()), DecideBy: time.UnixMicro(m.GetDecideBy()).UTC(),
-		},
-		Purpose: policy.Purpose(m.GetPurpose()), Institution: m.GetInstitution(), VisitID: m.GetVisitId(),
-		InCore: x.Config.Book == nil, InstitutionName: x.AcceptName(m.GetInstitutionName()),
-	}
+	h := newHold(x, peer, m)
 	if !now.Before(h.DecideBy) {
 		x.CountPeerCost(peer)
 		RunHoldActions(x, now, h, h.DeclineLate(now))
 		return
 	}
+	// After a restore, the two regions must compare their records before they start anything new.
 	if link := x.Links.Get(string(peer)); link != nil && link.IsRecovering() {
 		x.ReportViolation(peer, ledger.ViolationBeforeReconciling, h.ID)
 		declineForNow(x, now, h, code.CauseRecovery)
 		return
 	}
 	g := x.Grants.Get(m.GetGrantId())
-	if code := holdRefusal(x, g, in, m.GetTicket()); code != "" {
-		if in.Ticket == "" { // a ticket that was refused is audited as such
+	if !mayUseGrant(x, g, in, m.GetTicket()) {
+		if in.Ticket == "" {
 			x.ReportViolation(peer, ledger.ViolationHoldRefused, h.ID)
 		} else {
+			// The leader has rejected the ticket, and has already audited that.
 			x.CountPeerCost(peer)
 		}
-		h.State = hold.Requested
-		RunHoldActions(x, now, h, h.Check(now, 0, "", code))
+		declineHold(x, now, h, code.NotFound)
 		return
 	}
 	if x.NoRoom {
@@ -81,62 +69,117 @@ func HandleHoldRequest(
 		return
 	}
 	if !admitPremiumHold(x, h, g, int(m.GetInsuredYear())) {
-		h.State = hold.Requested
-		RunHoldActions(x, now, h, h.Check(now, 0, "", code.PremiumPaid))
+		declineHold(x, now, h, code.PremiumPaid)
 		return
 	}
-	h.Account, h.Beneficiary = string(g.Payer), string(g.Beneficiary)
+	h.Account = string(g.Payer)
+	h.Beneficiary = string(g.Beneficiary)
 	if !g.HasReserve() {
+		// This grant pays from the account, which may need the money of wallets that have already expired.
 		EndWalletsOf(x, h.Account)
 	}
 	x.TrimVisit(h, func(key string) money.Amount { return AmountUsed(x, key) })
 	if p := x.Persons.Get(h.Account); p != nil {
-		h.Payer, h.PayerName = p.MaskedNumber, p.MaskedName
+		h.Payer = p.MaskedNumber
+		h.PayerName = p.MaskedName
 	}
 	RunHoldActions(x, now, h, h.Request(now))
 }
 
-// declineForNow declines a hold with region_unreachable. The response has the cause in limited_by, which older regions
-// ignore in a decline.
-func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
+// isValidHoldRequest is false only for a request that no correct gateway sends. Each ID contains the region that
+// created it, so a peer cannot name the hold of another region.
+func isValidHoldRequest(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldRequest) bool {
+	if !ledger.IsIDOf("h", m.GetHoldId(), peer) || !ledger.IsIDOf("p", m.GetPaymentId(), peer) {
+		return false
+	}
+	if x.Format >= ledger.FormatRoutine && !isUsableHoldID(m.GetHoldId()) {
+		return false
+	}
+	if m.GetAmount() <= 0 || m.GetAmount() > money.Max.Fen() {
+		return false
+	}
+	return m.GetDecideBy() <= now.Add(hold.DecideMax).UnixMicro()
+}
+
+// isUsableHoldID reports whether the references for a hold's release and refunds can be derived from its ID. Those
+// references append a slash and a suffix. They must fit in a core system, and must not equal the ID of another hold.
+func isUsableHoldID(id string) bool {
+	const longestSuffix = len("/256/v")
+	const allowed = "0123456789abcdefghijklmnopqrstuvwxyz-"
+	return len(id)+longestSuffix <= adapters.RefMax && strings.Trim(id, allowed) == ""
+}
+
+func newHold(x *journal.Tx, peer federation.Region, m *wirepb.HoldRequest) *ledger.HoldRecord {
+	return &ledger.HoldRecord{
+		Hold: hold.Hold{
+			ID:        m.GetHoldId(),
+			PaymentID: m.GetPaymentId(),
+			Origin:    string(peer),
+			GrantID:   m.GetGrantId(),
+			Asked:     money.Amount(m.GetAmount()),
+			DecideBy:  time.UnixMicro(m.GetDecideBy()).UTC(),
+		},
+		Purpose:         policy.Purpose(m.GetPurpose()),
+		Institution:     m.GetInstitution(),
+		VisitID:         m.GetVisitId(),
+		InCore:          x.Config.Book == nil,
+		InstitutionName: x.AcceptName(m.GetInstitutionName()),
+	}
+}
+
+// mayUseGrant reports whether the grant exists, belongs to the patient, and is requested with a valid ticket. Every
+// failure is declined with the same code, so that a peer cannot discover other people's grants by trying their IDs.
+func mayUseGrant(x *journal.Tx, g *ledger.GrantRecord, in *ledger.InMessage, ticket []byte) bool {
+	// The leader has checked the ticket's signature. If it has rejected the ticket, in.Ticket has the reason.
+	if g == nil || in.Person == nil || in.Ticket != "" || x.IsTicketUntrusted(ticket) {
+		return false
+	}
+	// A message from this region to itself has the person number. One from a peer has tokens, which lead to that number.
+	number := in.Person.Number
+	if in.Person.Tokens() != nil {
+		number, _ = x.FindPerson(in.Person)
+	}
+	// The ticket was signed by the region in in.Person. That must be the beneficiary's region according to the grant.
+	// Otherwise any region could sign a ticket for anyone.
+	return number != "" && number == string(g.Beneficiary) && in.Person.Region == g.BeneficiaryRegion
+}
+
+// declineHold ends a new hold before the account is read. The hold is stored, so a repeated request is declined too.
+func declineHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, reason code.Code) {
 	h.State = hold.Requested
+	actions := h.Check(now, 0, "", reason)
+	RunHoldActions(x, now, h, actions)
+}
+
+// declineForNow declines a hold because of a temporary problem in this region. The response has the code
+// region_unreachable. It carries the cause in the field limited_by, which earlier releases ignore in a decline.
+func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
 	if x.Format >= ledger.FormatCauses {
 		h.LimitedBy = code.Code(cause)
 	}
-	RunHoldActions(x, now, h, h.Check(now, 0, "", code.RegionUnreachable))
-	h.LimitedBy = "" // no limit has decided
+	declineHold(x, now, h, code.RegionUnreachable)
+	// The cause was set only for the response. The stored hold must not claim that a limit applied.
+	h.LimitedBy = ""
 	x.Holds.Put(h.ID, h)
 }
 
-// holdRefusal returns why a hold is refused before any rule is checked: no such grant, another person's, or no valid
-// ticket. All get the same code, so that nobody learns of other people's grants by asking.
-func holdRefusal(x *journal.Tx, g *ledger.GrantRecord, in *ledger.InMessage, ticket []byte) code.Code {
-	if g == nil || in.Person == nil || in.Ticket != "" || x.IsTicketUntrusted(ticket) {
-		return code.NotFound
-	}
-	// The ticket was signed by the home that the message names for the person. It must be the home that the grant
-	// knows: the number alone would let any region sign for anybody.
-	no := in.Person.Number // a message of this region to itself names the person by number
-	if in.Person.Tokens() != nil {
-		no, _ = x.FindPerson(in.Person)
-	}
-	if no == "" || no != string(g.Beneficiary) || in.Person.Region != g.BeneficiaryRegion {
-		return code.NotFound
-	}
-	return ""
-}
-
-// RunHoldActions carries out a hold's actions: in this entry with a Book, by a call that the leader makes with a core
-// outside. It stores the hold and what follows from its state: limits used, deadline, call under way.
+// RunHoldActions finishes a step of a hold. It performs the step's actions and stores the hold. It also updates
+// everything that depends on the hold's state: the limits, the payer's statement, the notices, the business day and the
+// next deadline.
+//
+// The embedded account store is called immediately, and its result adds further actions. A call to an external core
+// system is only recorded here. The leader makes that call, and ApplyCoreResult continues with its result.
 func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions []hold.Action) {
-	wasOpen := !hold.State(journal.LastState(h.StateChanges)).Final()
+	before := hold.State(journal.LastState(h.StateChanges))
+	wasOpen := !before.Final()
 	for len(actions) > 0 && x.Err == nil {
-		a := actions[0]
+		action := actions[0]
 		actions = actions[1:]
-		switch a {
+		switch action {
 		case hold.CallPerson, hold.CallHold, hold.CallCapture, hold.CallRelease:
 			if !h.InCore {
-				actions = append(actions, callBook(x, now, h, a)...)
+				next := callBook(x, now, h, action)
+				actions = append(actions, next...)
 			}
 		case hold.SendAnswer:
 			x.SendHoldAnswer(h)
@@ -145,14 +188,15 @@ func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions 
 		case hold.SendForced:
 			x.SendOutcome(h, true)
 		case hold.AskOrigin:
-			x.SendTo(federation.Region(h.Origin), &wirepb.Body{Kind: &wirepb.Body_Enquiry{Enquiry: &wirepb.Enquiry{
-				HoldId: h.ID, PaymentId: h.PaymentID,
-			}}}, nil, nil)
+			enquiry := &wirepb.Enquiry{HoldId: h.ID, PaymentId: h.PaymentID}
+			x.SendTo(federation.Region(h.Origin), &wirepb.Body{Kind: &wirepb.Body_Enquiry{Enquiry: enquiry}}, nil, nil)
 		case hold.Free:
+			// The limits are updated after every action, so this one needs no work of its own.
 		}
 		updateHoldUse(x, h)
 		h.StateChanges = ledger.AddStateChange(h.StateChanges, now, uint8(h.State))
 	}
+	// A step without any action can change the state too.
 	h.StateChanges = ledger.AddStateChange(h.StateChanges, now, uint8(h.State))
 	updateHoldUse(x, h)
 	x.PostMovements(h)
@@ -168,90 +212,9 @@ func RunHoldActions(x *journal.Tx, now time.Time, h *ledger.HoldRecord, actions 
 	x.SetDeadline(state.DueHold, h.ID, &h.Due, h.WakeAt)
 	x.Holds.Put(h.ID, h)
 	if wasOpen && h.State == hold.Captured && h.Placed.Before(x.History.Began) {
+		// A restore may have lost both this capture and its refunds. Those refunds can be recorded only now.
 		acceptReturnClaims(x, h)
 	}
-}
-
-// keepCall records whether a call to a core outside is under way, so that this leader or the next one makes it.
-func keepCall(x *journal.Tx, key string, pending bool) {
-	if !pending {
-		x.Delete(state.Key(state.KeyCall, key))
-		return
-	}
-	x.Set(state.Key(state.KeyCall, key), nil)
-	x.Effects.Calls = ledger.AppendOnce(x.Effects.Calls, key)
-}
-
-// callBook calls the region's own Book, which answers at once. If the region has no Book any more, the hold waits: the
-// call is repeated when it wakes.
-func callBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord, a hold.Action) []hold.Action {
-	book := x.Config.Book
-	if book == nil {
-		return nil
-	}
-	switch a {
-	case hold.CallPerson:
-		facts := ledger.FactsOf(x.BookAccount(h.Account))
-		return checkHold(x, now, h, &facts)
-	case hold.CallHold:
-		return holdInBook(x, now, h)
-	case hold.CallCapture:
-		if x.Format >= ledger.FormatRoutine && h.IsUnattributed() { // The Book has lost it. The attribution debits the payer.
-			ReportPostedDebt(x, h, h.Amount-h.Take)
-			return h.OnCoreCaptured(now, h.Take)
-		}
-		err := book.Capture(x, now, h.ID, h.Take.Fen())
-		if reason := BookRefusal(x, err); reason != "" {
-			return h.OnCoreRefusedCapture(now)
-		}
-		refillReserve(x, now, h, h.Amount-h.Take)
-		return h.OnCoreCaptured(now, h.Take)
-	case hold.CallRelease:
-		if h.IsUnattributed() {
-			ReportPostedDebt(x, h, h.Amount)
-		}
-		err := book.Release(x, now, h.ID)
-		if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok && refusal.Reason == adapters.ReasonCaptured {
-			x.RaiseCoreWon(h, money.Amount(refusal.Captured))
-			return h.OnCoreCaptured(now, money.Amount(refusal.Captured))
-		}
-		if BookRefusal(x, err) == "" && !h.Placed.IsZero() {
-			refillReserve(x, now, h, h.Amount)
-		}
-		return h.OnCoreReleased(now)
-	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
-	}
-	return nil
-}
-
-// BookRefusal is the Book's refusal in an error; any other error means that the state is damaged.
-func BookRefusal(x *journal.Tx, err error) adapters.Reason {
-	if err == nil {
-		return ""
-	}
-	if reason := adapters.ReasonOf(err); reason != "" {
-		return reason
-	}
-	x.Fail(err)
-	return ""
-}
-
-// holdRefusalCode is the code with which a hold is declined when the core refuses.
-func holdRefusalCode(r adapters.Reason) code.Code {
-	switch r {
-	case adapters.ReasonBalance:
-		return code.BalanceInsufficient
-	case adapters.ReasonStatus:
-		return code.PayerNotInsured
-	case adapters.ReasonScheme:
-		return code.PayerScheme
-	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
-		return code.NotFound
-	case adapters.ReasonClosed, adapters.ReasonReleased, adapters.ReasonCaptured, adapters.ReasonNotHeld,
-		adapters.ReasonAbove, adapters.ReasonLate, adapters.ReasonConflict, adapters.ReasonInvalid,
-		adapters.ReasonPaid, adapters.ReasonOpenHolds, adapters.ReasonNoEntry:
-	}
-	return code.CoreUnavailable
 }
 
 // decision has the fields that a capture and a release share.
@@ -261,134 +224,102 @@ type decision interface {
 	GetActId() string
 }
 
-// findHoldForDecision finds the hold that an origin decides on. An unknown one is recorded as ended, so that a hold
-// request that arrives later changes nothing.
+// findHoldForDecision returns nil if the IDs belong to another region than the sender. If the hold is unknown, it
+// returns a new one that already has the final state end. The caller stores that hold, so a hold request that arrives
+// after the decision places nothing.
 func findHoldForDecision(
 	x *journal.Tx, now time.Time, peer federation.Region, m decision, end hold.State,
 ) *ledger.HoldRecord {
-	holdID, paymentID := m.GetHoldId(), m.GetPaymentId()
+	holdID := m.GetHoldId()
+	paymentID := m.GetPaymentId()
 	if !ledger.IsIDOf("h", holdID, peer) || !ledger.IsIDOf("p", paymentID, peer) {
 		x.ReportViolation(peer, ledger.ViolationHold, holdID)
 		return nil
 	}
 	h := x.Holds.Get(holdID)
 	if h == nil || h.State.Final() {
+		// The message moves no money. Such messages are counted, so that a peer that floods this region is noticed.
 		x.CountPeerCost(peer)
 	}
-	if h == nil {
-		h = &ledger.HoldRecord{Hold: hold.Hold{
-			ID: holdID, PaymentID: paymentID, Origin: string(peer), State: end, Act: m.GetActId(), Ended: now,
-		}}
+	if h != nil {
+		return h
 	}
-	return h
+	return &ledger.HoldRecord{Hold: hold.Hold{
+		ID:        holdID,
+		PaymentID: paymentID,
+		Origin:    string(peer),
+		State:     end,
+		Act:       m.GetActId(),
+		Ended:     now,
+	}}
 }
 
-// HandleCapture applies an origin's decision to capture a hold.
+// HandleCapture applies the visit region's decision to capture a hold. The decision may arrive several times, but the
+// money is taken only once. A hold that has already ended only reports its outcome again.
 func HandleCapture(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Capture) {
 	h := findHoldForDecision(x, now, peer, m, hold.CaptureFailed)
 	if h == nil {
 		return
 	}
-	if m.GetAmount() <= 0 {
+	amount := money.Amount(m.GetAmount())
+	if amount <= 0 {
 		x.ReportViolation(peer, ledger.ViolationImpossible, h.ID)
 		return
 	}
-	x.NoteClaim(h, m.GetActId(), money.Amount(m.GetAmount()))
-	RunHoldActions(x, now, h, h.Capture(now, m.GetActId(), money.Amount(m.GetAmount())))
+	// If operators have forced a release in the meantime, this region owes the amount although it takes nothing.
+	x.NoteClaim(h, m.GetActId(), amount)
+	actions := h.Capture(now, m.GetActId(), amount)
+	RunHoldActions(x, now, h, actions)
 }
 
-// HandleRelease applies an origin's decision to release a hold.
+// HandleRelease applies the visit region's decision to release a hold. Like a capture, it may arrive several times.
 func HandleRelease(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Release) {
 	h := findHoldForDecision(x, now, peer, m, hold.Released)
 	if h == nil {
 		return
 	}
-	h.Void = h.Void || m.GetDeclined()
-	RunHoldActions(x, now, h, h.Release(now, m.GetActId()))
+	if m.GetDeclined() {
+		// The platform is not shown this leg, so the payer's statement omits it too.
+		h.Void = true
+	}
+	actions := h.Release(now, m.GetActId())
+	RunHoldActions(x, now, h, actions)
 }
 
-// ExpireHold acts on a hold's deadline, and reports whether the deadline was still the hold's own.
+// ExpireHold does the work that is due at a hold's deadline. It retries a call to the core system, or sends an enquiry
+// about an overdue decision. It never releases a placed hold. The result is false if the hold has a different deadline
+// by now.
 func ExpireHold(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	h := x.Holds.Get(item.ID)
 	if h == nil || !h.Due.Equal(item.At) {
 		return false
 	}
-	RunHoldActions(x, now, h, h.Expire(now))
+	actions := h.Expire(now)
+	RunHoldActions(x, now, h, actions)
 	return true
 }
 
-func applyPersonResult(x *journal.Tx, now time.Time, h *ledger.HoldRecord, c *ledger.CoreResult) []hold.Action {
-	if c.Refused == "" {
-		return checkHold(x, now, h, &c.Facts)
-	}
-	if x.Format < ledger.FormatRoutine && adapters.Reason(c.Refused) == adapters.ReasonUnknownPerson {
-		endForPayer(x, now, h.GrantID)
-	}
-	return h.Check(now, 0, "", holdRefusalCode(adapters.Reason(c.Refused)))
-}
-
-// ApplyCoreResult applies the answer of a core outside, if the hold still waits for that call.
-func ApplyCoreResult(x *journal.Tx, now time.Time, c *ledger.CoreResult) state.Outcome {
-	h := x.Holds.Get(c.HoldID)
-	if h == nil || !h.InCore || h.PendingCall() != c.Call || mayConcernOldNumber(x, h, c) {
-		return state.Outcome{}
-	}
-	var next []hold.Action
-	switch c.Call {
-	case hold.CallPerson:
-		next = applyPersonResult(x, now, h, c)
-	case hold.CallHold:
-		if c.Refused != "" {
-			next = h.OnCoreRefusedHold(now, holdRefusalCode(adapters.Reason(c.Refused)))
-		} else {
-			h.Unsecured = x.MaskNewFlag(c.Unsecured)
-			next = h.OnCoreHeld(now, c.Amount)
-		}
-	case hold.CallCapture:
-		if c.Refused != "" {
-			next = h.OnCoreRefusedCapture(now)
-		} else {
-			next = h.OnCoreCaptured(now, h.Take)
-		}
-	case hold.CallRelease:
-		switch c.Refused {
-		case string(adapters.ReasonCaptured):
-			x.RaiseCoreWon(h, c.Amount)
-			next = h.OnCoreCaptured(now, c.Amount)
-		case "":
-			if h.State == hold.Undoing { // its capture was refused
-				x.RaiseMoneyAlarm(ledger.AlarmCaptureFailed, h.ID, federation.Region(h.Origin), h.Take)
-			}
-			next = h.OnCoreReleased(now)
-		default:
-			return state.Outcome{} // not confirmed: the call is repeated when the hold wakes
-		}
-	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
-		return state.Outcome{}
-	}
-	markCoreResult(x, h, c)
-	RunHoldActions(x, now, h, next)
-	return state.Outcome{}
-}
-
-// ForceRelease releases a hold in doubt, whose origin does not decide any more, when two operators agree.
+// ForceRelease lets two different operators release a hold in doubt, when its decision can no longer be expected. One
+// command may name both of them. If the visit region had confirmed the payment, this region still owes the money.
 func ForceRelease(x *journal.Tx, now time.Time, c *ledger.ForceRelease) state.Outcome {
 	h := x.Holds.Get(c.HoldID)
 	if h == nil {
+		// The core system may still have a hold that a restore has removed from the log.
 		h = adoptForgottenHold(x, c.HoldID)
 	}
 	if h == nil {
 		return state.Refuse(code.NotFound)
 	}
-	if c.Second != "" && c.Second == c.Operator || !x.BothHaveRight(c.Operator, c.Second, operator.Operate) {
+	isSamePerson := c.Second != "" && c.Second == c.Operator
+	if isSamePerson || !x.BothHaveRight(c.Operator, c.Second, operator.Operate) {
 		return state.Refuse(code.Forbidden)
 	}
-	actions, code := h.ForceRelease(now, c.Operator)
-	if code == "" && c.Second != "" && len(actions) == 0 {
-		actions, code = h.ForceRelease(now, c.Second)
+	actions, rejection := h.ForceRelease(now, c.Operator)
+	if rejection == "" && c.Second != "" && len(actions) == 0 {
+		actions, rejection = h.ForceRelease(now, c.Second)
 	}
-	if code != "" {
-		return state.Refuse(code)
+	if rejection != "" {
+		return state.Refuse(rejection)
 	}
 	RunHoldActions(x, now, h, actions)
 	return state.Outcome{ID: h.ID}

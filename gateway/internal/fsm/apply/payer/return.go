@@ -1,6 +1,7 @@
 package payer
 
-// This file is the payer's side of a refund: it gives captured money back to the account.
+// This file is the payer's side of a refund. It pays captured money back to the account. In names, a Return is
+// one leg of a refund in the payer's region, and the Book is the embedded account store.
 
 import (
 	"time"
@@ -16,67 +17,87 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// HandleRefund begins to return money that a hold captured, or answers with the state of that return. Grant, payer and
-// limits are not checked: money goes back also when the grant has ended or the payer is suspended. A refund for a hold
-// that is not the peer's, or not of that payment, is answered as failed, since the origin waits for an answer.
+// HandleRefund starts to refund money that a hold has captured. A repeated request refunds nothing, and only receives
+// the current state.
+//
+// The grant, the payer's status and the limits are not checked. The money is refunded even if the grant has ended or
+// the payer is suspended. An invalid request is reported as failed, because the visit region would otherwise resend it
+// forever.
 func HandleRefund(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Refund) {
-	r := x.Returns.Get(ledger.ReturnKey(m.GetHoldId(), m.GetRefundId()))
-	if r != nil && r.Origin == string(peer) {
-		repeatRefundAnswer(x, r, money.Amount(m.GetAmount()))
+	amount := money.Amount(m.GetAmount())
+	known := x.Returns.Get(ledger.ReturnKey(m.GetHoldId(), m.GetRefundId()))
+	if known != nil && known.Origin == string(peer) {
+		repeatRefundAnswer(x, known, amount)
 		return
 	}
-	paymentID, _, ok := refund.OfID(m.GetRefundId())
 	h := x.Holds.Get(m.GetHoldId())
-	r = &ledger.ReturnRecord{Return: refund.Return{
-		RefundID: m.GetRefundId(), HoldID: m.GetHoldId(), Origin: string(peer), Amount: money.Amount(m.GetAmount()),
+	r := &ledger.ReturnRecord{Return: refund.Return{
+		RefundID: m.GetRefundId(),
+		HoldID:   m.GetHoldId(),
+		Origin:   string(peer),
+		Amount:   amount,
 	}}
+	// Home is set if the hold was in a region that has left the federation, and this region is asked as its successor.
 	r.Home, r.InDoubt = readRefundHome(x, m)
-	if h == nil && r.Home != "" && m.GetPaymentId() == paymentID &&
-		isInheritable(r) {
+	paymentID, _, isWellFormed := refund.OfID(r.RefundID)
+	namesItsPayment := m.GetPaymentId() == paymentID
+	if h == nil && r.Home != "" && namesItsPayment && isInheritable(r) {
 		inheritRefund(x, now, r)
 		return
 	}
 	if h == nil && ledger.IsIDOf("h", r.HoldID, peer) && mayBeDeleted(x, r.HoldID) {
+		// The hold is older than the retention period, so the visit region has made no mistake.
 		x.CountPeerCost(peer)
-		r.State, r.Code = refund.ReturnFailed, code.PaymentDeleted
-		SendRefundAnswer(x, &r.Return)
+		rejectRefund(x, r, code.PaymentDeleted)
 		return
 	}
-	if !ok || !ledger.IsIDOf("r", m.GetRefundId(), peer) || h == nil || h.Origin != string(peer) ||
-		h.PaymentID != paymentID || r.Home != "" ||
-		m.GetPaymentId() != paymentID || len(r.VoidRef()) > adapters.RefMax {
-		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
-		r.State, r.Code = refund.ReturnFailed, code.RefundExceedsCaptured
-		SendRefundAnswer(x, &r.Return)
+	hasValidID := isWellFormed && ledger.IsIDOf("r", r.RefundID, peer) && len(r.VoidRef()) <= adapters.RefMax
+	ownsHold := h != nil && h.Origin == string(peer) && h.PaymentID == paymentID
+	if !hasValidID || !ownsHold || !namesItsPayment || r.Home != "" {
+		x.ReportViolation(peer, ledger.ViolationRefund, r.RefundID)
+		rejectRefund(x, r, code.RefundExceedsCaptured)
 		return
 	}
-	RunReturnActions(x, now, h, r, r.Request(now, h.Refundable()))
+	actions := r.Request(now, h.Refundable())
+	RunReturnActions(x, now, h, r, actions)
 }
 
-// repeatRefundAnswer responds to a refund whose id is known. With another amount it is another refund, from an origin
-// that has lost the first one, and it fails.
+// rejectRefund reports a failure without storing the refund, because there is no hold that it could belong to.
+func rejectRefund(x *journal.Tx, r *ledger.ReturnRecord, reason code.Code) {
+	r.State = refund.ReturnFailed
+	r.Code = reason
+	SendRefundAnswer(x, &r.Return)
+}
+
+// repeatRefundAnswer responds to a request whose refund ID is already known. If the amount differs, the visit region
+// has lost the first refund and reused its ID. That request fails, and the stored refund does not change.
 func repeatRefundAnswer(x *journal.Tx, r *ledger.ReturnRecord, amount money.Amount) {
 	answer := r.Return
 	if x.Format >= ledger.FormatRecovery && amount != r.Amount && r.State != refund.ReturnFailed {
 		x.ReportViolation(federation.Region(r.Origin), ledger.ViolationRefund, r.RefundID)
-		answer.State, answer.Code = refund.ReturnFailed, code.Conflict
+		answer.State = refund.ReturnFailed
+		answer.Code = code.Conflict
 	}
 	SendRefundAnswer(x, &answer)
 }
 
-// RunReturnActions carries out a return's actions: in this entry with a Book, by a call that the leader makes with a
-// core outside. It stores the return and what follows from its state: what its hold counts, its deadline, the call
-// under way.
+// RunReturnActions finishes a step of a refund. It performs the step's actions and stores the refund. It also updates
+// everything that depends on the refund's state: the hold's totals, a wallet, the limits, the payer's statement, the
+// business day and the next deadline.
+//
+// The embedded account store is called immediately. A call to an external core system is only recorded here. The leader
+// makes that call, and ApplyReturnResult continues with its result.
 func RunReturnActions(
 	x *journal.Tx, now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord, actions []refund.Action,
 ) {
 	for len(actions) > 0 && x.Err == nil {
-		a := actions[0]
+		action := actions[0]
 		actions = actions[1:]
-		switch a {
+		switch action {
 		case refund.CallRefund, refund.CallVoid:
 			if !h.InCore {
-				actions = append(refundInBook(x, now, h, r), actions...)
+				next := refundInBook(x, now, h, r)
+				actions = append(next, actions...)
 			}
 		case refund.Tell:
 			SendRefundAnswer(x, &r.Return)
@@ -84,18 +105,23 @@ func RunReturnActions(
 			x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
+	// OpenInHold and BackInHold are the pending and the refunded amount that the hold's totals already include. Only the
+	// difference is applied below, so a repeated step counts nothing twice.
 	if r.InSuspense() && r.BackInHold == 0 {
+		// The account is closed, so this region keeps the money for the payer as a suspense item.
 		openSuspense(x, h, r)
 	}
+	newlyRefunded := r.ReturnedAmount() - r.BackInHold
 	if !h.InCore && x.Config.Book != nil && h.Account != "" {
-		refillReserve(x, now, h, r.ReturnedAmount()-r.BackInHold)
+		refillReserve(x, now, h, newlyRefunded)
 	}
-	if r.ReturnedAmount() > r.BackInHold {
+	if newlyRefunded > 0 {
 		x.PublishReturn(h, r)
 	}
 	h.Refunding += r.OpenAmount() - r.OpenInHold
-	h.Refunded += r.ReturnedAmount() - r.BackInHold
-	r.OpenInHold, r.BackInHold = r.OpenAmount(), r.ReturnedAmount()
+	h.Refunded += newlyRefunded
+	r.OpenInHold = r.OpenAmount()
+	r.BackInHold = r.ReturnedAmount()
 	updateHoldUse(x, h)
 	x.Holds.Put(h.ID, h)
 	x.PostReturn(h, r)
@@ -109,24 +135,26 @@ func RunReturnActions(
 	x.Returns.Put(r.Key(), r)
 }
 
-// refundInBook refunds in the region's own Book, whose refusal is final. If the region has no Book any more, the return
-// waits.
+// refundInBook calls the embedded account store. No call to that store can be delayed, so its rejection is final. If
+// the region no longer has the store, the refund stays pending.
 func refundInBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord, r *ledger.ReturnRecord) []refund.Action {
 	if x.Config.Book == nil {
 		return nil
 	}
-	if h.Account == "" { // a recovered hold that no account was debited for
+	if h.Account == "" {
+		// The hold was recovered after a restore, and its payer is not known. No account was debited, so none is credited.
 		ReportPostedDebt(x, h, r.Amount)
 		return r.OnCoreRefunded(now)
 	}
 	err := x.Config.Book.Refund(x, now, r.Ref(), r.HoldID, r.Amount.Fen())
 	if reason := BookRefusal(x, err); reason != "" {
-		return suspendRefusedReturn(x, r, r.OnCoreRefused(now, refundRefusalCode(reason), true))
+		actions := r.OnCoreRefused(now, refundRefusalCode(reason), true)
+		return suspendRefusedReturn(x, r, actions)
 	}
 	return r.OnCoreRefunded(now)
 }
 
-// refundRefusalCode is the code with which a refund fails when the core refuses.
+// refundRefusalCode translates a core system's reason for rejecting a refund into the code that the platform receives.
 func refundRefusalCode(r adapters.Reason) code.Code {
 	switch r {
 	case adapters.ReasonUnknownPerson, adapters.ReasonIdentity:
@@ -144,14 +172,20 @@ func refundRefusalCode(r adapters.Reason) code.Code {
 	return code.CoreUnavailable
 }
 
-// SendRefundAnswer includes the code of a return in suspense. The origin ignores it, and a recovery reads it.
+// SendRefundAnswer reports the state of a refund to the visit region. A suspense item is reported as done, but with a
+// code. The visit region ignores that code, and a recovery uses it to rebuild the item.
 func SendRefundAnswer(x *journal.Tx, r *refund.Return) {
-	x.SendTo(federation.Region(r.Origin), &wirepb.Body{Kind: &wirepb.Body_RefundAnswer{RefundAnswer: &wirepb.RefundAnswer{
-		RefundId: r.RefundID, HoldId: r.HoldID, State: r.State.ReportedState().String(), Code: string(r.Code),
-	}}}, nil, nil)
+	answer := &wirepb.RefundAnswer{
+		RefundId: r.RefundID,
+		HoldId:   r.HoldID,
+		State:    r.State.ReportedState().String(),
+		Code:     string(r.Code),
+	}
+	x.SendTo(federation.Region(r.Origin), &wirepb.Body{Kind: &wirepb.Body_RefundAnswer{RefundAnswer: answer}}, nil, nil)
 }
 
-// ExpireReturn acts on a return's deadline, and reports whether the deadline was still the return's own.
+// ExpireReturn retries a call that the core system has not completed, and raises an alarm if the refund is overdue. The
+// result is false if the refund has a different deadline by now.
 func ExpireReturn(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	r := x.Returns.Get(item.ID)
 	if r == nil || !r.Due.Equal(item.At) {
@@ -161,30 +195,37 @@ func ExpireReturn(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	if h == nil {
 		return false
 	}
-	RunReturnActions(x, now, h, r, r.Expire(now))
+	actions := r.Expire(now)
+	RunReturnActions(x, now, h, r, actions)
 	return true
 }
 
-// ApplyReturnResult applies the answer of a core outside, if the return still waits for that call.
+// ApplyReturnResult continues a refund with the response of the external core system. A call can be made more than
+// once, so a result is ignored unless the refund still waits for that call.
 func ApplyReturnResult(x *journal.Tx, now time.Time, c *ledger.ReturnResult) state.Outcome {
-	r, h := x.Returns.Get(ledger.ReturnKey(c.HoldID, c.RefundID)), x.Holds.Get(c.HoldID)
+	r := x.Returns.Get(ledger.ReturnKey(c.HoldID, c.RefundID))
+	h := x.Holds.Get(c.HoldID)
 	if r == nil || h == nil || !h.InCore || r.PendingCall() != c.Call {
 		return state.Outcome{}
 	}
+	rejection := adapters.Reason(c.Refused)
 	var next []refund.Action
 	switch {
-	case c.Call == refund.CallRefund && c.Refused == "":
+	case c.Call == refund.CallRefund && rejection == "":
 		markEnded(x, h, r.Amount)
 		next = r.OnCoreRefunded(now)
 	case c.Call == refund.CallRefund:
-		next = r.OnCoreRefused(now, refundRefusalCode(adapters.Reason(c.Refused)), c.Final)
-	case c.Call == refund.CallVoid && c.Refused == "":
+		next = r.OnCoreRefused(now, refundRefusalCode(rejection), c.Final)
+	case c.Call == refund.CallVoid && rejection == "":
 		next = r.OnCoreVoided(now)
-	case c.Call == refund.CallVoid && c.Refused == string(adapters.ReasonCaptured):
-		next = r.OnCoreRefunded(now) // an earlier call has refunded the money after all
+	case c.Call == refund.CallVoid && rejection == adapters.ReasonCaptured:
+		// The reference could not be voided, because an earlier call has refunded the money after all.
+		next = r.OnCoreRefunded(now)
 	default:
-		return state.Outcome{} // not confirmed: the call is repeated when the return wakes
+		// A delayed call may still refund the money. Voiding is retried at the refund's next deadline.
+		return state.Outcome{}
 	}
-	RunReturnActions(x, now, h, r, suspendRefusedReturn(x, r, next))
+	next = suspendRefusedReturn(x, r, next)
+	RunReturnActions(x, now, h, r, next)
 	return state.Outcome{}
 }

@@ -1,6 +1,10 @@
 package visit
 
-// This file is the origin's side of a payment: it asks the payers' homes for holds, and sends them the decision.
+// This file is the visit region's side of a payment. It applies the platform's requests and the payment's deadline, and
+// puts hold requests and decisions into the outbox. The payers' responses are applied in response.go.
+//
+// Each step has the same shape. It loads the payment, lets domain/payment decide, and passes the result to
+// ActOnPayment. The new state and its messages are written in one log entry, so a crash cannot separate them.
 
 import (
 	"strconv"
@@ -9,8 +13,6 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
-	"gongji/gateway/internal/domain/hold"
-	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
@@ -20,75 +22,106 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// Bounds of messages.
-const (
-	OutboxMax = 100_000  // messages waiting for one peer; beyond it no new hold is asked of it
-	ticketMax = 48 << 10 // bytes of a ticket: with the rest of its hold request less than federation.BodyMax
-)
+// OutboxMax is how many messages may wait for one peer before no new hold is requested from it. Decisions are still
+// added beyond this limit, because the peer's holds cannot end without them.
+const OutboxMax = 100_000
 
-// CreatePayment is the first entry of a payment. Request id and bill are checked here and nowhere else, since two
-// requests may compete for them.
+// ticketMax is the size limit of a ticket in bytes. It keeps a whole hold request below federation.BodyMax.
+const ticketMax = 48 << 10
+
+// CreatePayment stores a new payment and requests its first hold. A retry returns the payment that the first request
+// created. The request ID and the unpaid part of the bill are checked here, because two requests may compete for them,
+// and only the log puts those requests in order.
 func CreatePayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) state.Outcome {
 	if out, done := x.CheckRequest(c.Request); done {
 		return out
 	}
+	// A restore from a backup may have lost the first request, so that CheckRequest no longer knows it.
 	if out, done := checkRetry(x, now, c); done {
 		return out
 	}
 	if len(c.Ticket) > ticketMax || x.IsTicketUntrusted(c.Ticket) {
-		return state.Refuse(code.RegionUnreachable) // too long for any message, or its key is refused
+		return state.Refuse(code.RegionUnreachable)
 	}
-	day := date.Of(now)
-	if c.VisitDate > day || c.VisitDate < day.AddDays(-ledger.BillDays) {
+	today := date.Of(now)
+	if c.VisitDate > today || c.VisitDate < today.AddDays(-ledger.BillDays) {
 		return state.Outcome{Code: code.InvalidRequest, Field: "/visit_date"}
 	}
-	used := sumBill(x, c.Institution, c.Bill.ID) + sumArchivedShares(x, c.ArchivedShares) +
-		sumLostShares(x, c.Institution, c.Bill.ID)
+	// Other payments of the same bill may be in the state, in an archive, or only partly recovered after a restore.
+	used := sumBill(x, c.Institution, c.Bill.ID)
+	used += sumArchivedShares(x, c.ArchivedShares)
+	used += sumLostShares(x, c.Institution, c.Bill.ID)
 	if used+c.Amount > c.Bill.SelfBorne-c.Bill.OwnPaid {
 		return state.Outcome{Code: code.AmountExceedsSelfBorne, Field: "/amount"}
 	}
-	p := &ledger.PaymentRecord{
-		Payment: payment.Payment{
-			ID: c.PaymentID, Amount: c.Amount, AllowPartial: c.AllowPartial, AutoConfirm: c.AutoConfirm,
-			DecideBy: now.Add(c.DecideWithin.Truncate(time.Microsecond)), // the state stores microseconds
-		},
-		Request: c.Request.WithoutAuth(), Beneficiary: storedBeneficiary(x, &c.Beneficiary), Persons: c.Persons,
-		Credential:  c.Credential,
-		Institution: c.Institution, InstKind: c.InstKind, Purpose: c.Purpose,
-		VisitID: c.VisitID, VisitDate: c.VisitDate, Bill: c.Bill, Ticket: c.Ticket, Premium: c.Premium,
-	}
-	p.DecideWithin, p.InsuredYear = c.DecideWithin, payer.AcceptYear(x, c.InsuredYear)
-	p.Candidates, p.Declines = sortOffers(x, now, c.Offers)
-	noteUnasked(x, now, p)
-	if c.Purpose == policy.PurposeEmergency {
-		p.CompleteBy = completeBy(x, c.VisitDate, day)
-	}
+	p := newPayment(x, now, c)
 	if x.Payments.Get(c.PaymentID) != nil {
-		return state.Refuse(code.Conflict) // ids are random: the same command was proposed twice
+		// A payment ID is random, so it exists only if the same command was proposed twice.
+		return state.Refuse(code.Conflict)
 	}
-	if code := admitPremium(x, now, c, p); code != "" {
-		return state.Refuse(code)
+	if rejection := admitPremium(x, now, c, p); rejection != "" {
+		return state.Refuse(rejection)
 	}
 	if len(x.History.Unsettled) > 0 && x.History.MayBeRetry(c.VisitDate) {
+		// A peer may still report a lost payment for this request or bill. These marks let the recovery notice that.
 		keepTag(x, c.PaymentID)
 		noteLaterPayment(x, c.PaymentID)
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultPayment, c.PaymentID)
 	indexPayment(x, p, now)
 	x.Payments.Put(c.PaymentID, p)
-	ActOnPayment(x, p, askPremiumHome(x, c, p, p.Start(now)))
+	effects := p.Start(now)
+	effects = askPremiumHome(x, c, p, effects)
+	ActOnPayment(x, p, effects)
 	p.KeepGrantOrder(c.Offers, c.Wallets)
 	return state.Outcome{ID: c.PaymentID}
 }
 
-// storedBeneficiary is the beneficiary as a payment stores them: without tokens, by number if this region knows them.
-func storedBeneficiary(x *journal.Tx, p *ledger.Person) ledger.Person {
-	no, _ := x.FindPerson(p)
-	return p.WithoutTokens(no)
+// newPayment builds the record without storing it, so the request can still be rejected.
+func newPayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) *ledger.PaymentRecord {
+	// The state stores microseconds, and the deadline must be the same after the record is read again.
+	decideBy := now.Add(c.DecideWithin.Truncate(time.Microsecond))
+	p := &ledger.PaymentRecord{
+		Payment: payment.Payment{
+			ID:           c.PaymentID,
+			Amount:       c.Amount,
+			AllowPartial: c.AllowPartial,
+			AutoConfirm:  c.AutoConfirm,
+			DecideBy:     decideBy,
+		},
+		Request:     c.Request.WithoutAuth(),
+		Beneficiary: storedBeneficiary(x, &c.Beneficiary),
+		Persons:     c.Persons,
+		Credential:  c.Credential,
+		Institution: c.Institution,
+		InstKind:    c.InstKind,
+		Purpose:     c.Purpose,
+		VisitID:     c.VisitID,
+		VisitDate:   c.VisitDate,
+		Bill:        c.Bill,
+		Ticket:      c.Ticket,
+		Premium:     c.Premium,
+	}
+	p.DecideWithin = c.DecideWithin
+	p.InsuredYear = payer.AcceptYear(x, c.InsuredYear)
+	p.Candidates, p.Declines = sortOffers(x, now, c.Offers)
+	noteUnasked(x, now, p)
+	if c.Purpose == policy.PurposeEmergency {
+		p.CompleteBy = completeBy(x, c.VisitDate, date.Of(now))
+	}
+	return p
 }
 
-// sortOffers sorts the offers of a look-up into grants to ask and declined ones. They come from another region: invalid
-// ids, and more offers than a payment ever asks, are ignored.
+// storedBeneficiary removes the beneficiary's tokens, which are digests of the identity number. If this region knows
+// the person, the payment stores the random person number instead.
+func storedBeneficiary(x *journal.Tx, p *ledger.Person) ledger.Person {
+	number, _ := x.FindPerson(p)
+	return p.WithoutTokens(number)
+}
+
+// sortOffers divides the grants that a look-up has offered into those that may be asked for a hold and those that are
+// declined. Offers come from another region, so one with an invalid ID or region is ignored, and so are the candidates
+// beyond payment.CandidateMax.
 func sortOffers(x *journal.Tx, now time.Time, offers []ledger.Offer) ([]payment.Candidate, []payment.Decline) {
 	var candidates []payment.Candidate
 	var declines []payment.Decline
@@ -97,12 +130,12 @@ func sortOffers(x *journal.Tx, now time.Time, offers []ledger.Offer) ([]payment.
 		if o.GrantID == "" || len(o.GrantID) > ledger.IDMax || (o.Region != "" && !region.Valid()) {
 			continue
 		}
-		code := o.Code
-		if code == "" {
-			code = regionRefusal(x, now, region)
+		reason := o.Code
+		if reason == "" {
+			reason = regionRefusal(x, now, region)
 		}
-		if code != "" {
-			declines = append(declines, payment.Decline{GrantID: o.GrantID, Region: o.Region, Code: code})
+		if reason != "" {
+			declines = append(declines, payment.Decline{GrantID: o.GrantID, Region: o.Region, Code: reason})
 			continue
 		}
 		if len(candidates) < payment.CandidateMax {
@@ -112,7 +145,8 @@ func sortOffers(x *journal.Tx, now time.Time, offers []ledger.Offer) ([]payment.
 	return candidates, declines
 }
 
-// regionRefusal returns why no new hold may be asked of a region now.
+// regionRefusal returns the reason why no new hold may be requested from a region now, or an empty code if one may.
+// It never stops the capture or release of an existing hold.
 func regionRefusal(x *journal.Tx, now time.Time, peer federation.Region) code.Code {
 	if x.ExpiryStops(now, peer) || x.KeyStops(now, peer) {
 		return code.RegionUnreachable
@@ -127,45 +161,41 @@ func regionRefusal(x *journal.Tx, now time.Time, peer federation.Region) code.Co
 		return code.RegionPairClosed
 	}
 	link := x.Links.Get(string(peer))
-	if link != nil && (link.Out.Waiting() >= OutboxMax || link.NewEpoch != 0 || link.In.Forked ||
-		link.Differs() || link.IsRecovering()) {
+	if link == nil {
+		return ""
+	}
+	isFull := link.Out.Waiting() >= OutboxMax
+	isRestarting := link.NewEpoch != 0 || link.IsRecovering()
+	hasDiverged := link.In.Forked || link.Differs()
+	if isFull || isRestarting || hasDiverged {
 		return code.RegionUnreachable
 	}
 	return ""
 }
 
-// ActOnPayment sends the messages that a payment's step requires, and stores the payment and what follows from its
-// state: the use of its bill, its deadline, its premium.
+// ActOnPayment finishes a step of a payment. It puts the step's messages into the outbox and stores the payment. It
+// also updates everything that depends on the payment's state: the use of the bill, the next deadline, the platform's
+// notices and a premium.
 func ActOnPayment(x *journal.Tx, p *ledger.PaymentRecord, effects []payment.Effect) {
 	for _, e := range effects {
 		SendLegMessage(x, p, e)
 	}
 	if p.Recovery != nil && p.Recovery.Unsettled {
+		// A recovery is still collecting this payment's legs, so nothing may be derived from its state yet.
 		MarkUnsettled(x, p, p.Created)
 		return
 	}
 	updateBillUse(x, p)
 	if p.State != payment.Requested {
-		// No hold is requested with this ticket any more. What only hold requests need is not stored any longer: the payers'
-		// homes have it as evidence, and a completion brings its own ticket, for the same person.
-		if len(p.Legs) == 0 || p.HasForeignLeg() || p.Beneficiary.Region == string(x.Self) {
-			p.Ticket = nil // the hold requests sent have it as evidence, or this region signed it itself
-		}
-		if p.CompletableUntil().IsZero() {
-			p.Persons = ledger.PersonBundle{}
-			// A core system must get the same identity with every attempt to register a premium.
-			if x.Format < ledger.FormatWallet || p.Premium == "" || x.Config.Book != nil {
-				p.Beneficiary.Sealed = nil
-			}
-		}
+		dropRequestData(x, p)
 	}
-	wake := p.NextDeadline()
 	x.Effects.Paying = !x.History.InRecovery()
-	x.SetDeadline(state.DuePayment, p.ID, &p.Due, wake)
+	x.SetDeadline(state.DuePayment, p.ID, &p.Due, p.NextDeadline())
 	before := payment.State(journal.LastState(p.StateChanges))
 	p.StateChanges = ledger.AddStateChange(p.StateChanges, x.Now, uint8(p.State))
 	x.PublishPayment(p, before)
 	x.Payments.Put(p.ID, p)
+	// This wakes the API requests that wait for the payment to change.
 	x.Effects.Payments = ledger.AppendOnce(x.Effects.Payments, p.ID)
 	followPremiumUse(x, p)
 	if p.Premium != "" {
@@ -173,56 +203,87 @@ func ActOnPayment(x *journal.Tx, p *ledger.PaymentRecord, effects []payment.Effe
 	}
 }
 
-// updateBillUse updates what a payment takes of its bill. A recovered payment has no bill until its request is retried.
-func updateBillUse(x *journal.Tx, p *ledger.PaymentRecord) {
-	counts := p.UsedAmount()
-	if counts == p.Counted || p.Recovery != nil && p.Recovery.Lost {
+// dropRequestData removes the ticket and the encrypted identities, which only hold requests need.
+func dropRequestData(x *journal.Tx, p *ledger.PaymentRecord) {
+	// A hold request to another region is stored as evidence, and contains the ticket. If only this region's payers were
+	// asked, the payment has the only copy, so it keeps a ticket that another region has signed.
+	if len(p.Legs) == 0 || p.HasForeignLeg() || p.Beneficiary.Region == string(x.Self) {
+		p.Ticket = nil
+	}
+	// A new attempt of an emergency payment brings its own ticket, but it reuses the identities.
+	if !p.CompletableUntil().IsZero() {
 		return
 	}
-	b := FindBill(x, p.Institution, p.Bill.ID)
-	b.Used += counts - p.Counted
-	p.Counted = counts
-	KeepBill(x, p.Institution, p.Bill.ID, b)
+	p.Persons = ledger.PersonBundle{}
+	// An external core system must receive the same identity with every attempt to register a premium.
+	mayRegisterPremium := x.Format >= ledger.FormatWallet && p.Premium != "" && x.Config.Book == nil
+	if !mayRegisterPremium {
+		p.Beneficiary.Sealed = nil
+	}
 }
 
-// actID names the origin's decision on one leg, the same on every repeat. A decision that a home could not understand
-// would leave the hold open for ever, so it is sent again under a new message number; the home knows it by this id and
-// answers with the hold's present state.
-func actID(l *payment.Leg) string { return l.HoldID + "/" + strconv.Itoa(int(l.Share)) }
+// updateBillUse keeps the bill's total in step with this payment, so that no other payment can cover the same part. A
+// recovered payment is not counted here until the platform retries its request, because its bill is not known.
+func updateBillUse(x *journal.Tx, p *ledger.PaymentRecord) {
+	used := p.UsedAmount()
+	if used == p.Counted || (p.Recovery != nil && p.Recovery.Lost) {
+		return
+	}
+	bill := FindBill(x, p.Institution, p.Bill.ID)
+	bill.Used += used - p.Counted
+	p.Counted = used
+	KeepBill(x, p.Institution, p.Bill.ID, bill)
+}
 
-// SendLegMessage sends the message that an effect of a payment requests to the home of its leg.
+// actID identifies the decision on one leg. A decision is sent again, as a new message, until its outcome arrives, and
+// this ID is the same each time. The payer's region executes the decision only once.
+func actID(l *payment.Leg) string {
+	return l.HoldID + "/" + strconv.Itoa(int(l.Share))
+}
+
+// SendLegMessage puts a hold request, a capture or a release into the outbox for the payer's region of one leg.
 func SendLegMessage(x *journal.Tx, p *ledger.PaymentRecord, e payment.Effect) {
 	l := &p.Legs[e.Leg]
 	to := federation.Region(l.Region)
 	switch e.Do {
 	case payment.AskHold:
-		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: &wirepb.HoldRequest{
-			HoldId: l.HoldID, PaymentId: p.ID, GrantId: l.GrantID, Amount: l.Asked.Fen(),
-			DecideBy: p.DecideBy.UnixMicro(), Purpose: string(p.Purpose), Institution: p.Institution,
-			VisitId: p.VisitID, Ticket: p.Ticket, InsuredYear: ledger.WireYear(p.InsuredYear),
+		request := &wirepb.HoldRequest{
+			HoldId:          l.HoldID,
+			PaymentId:       p.ID,
+			GrantId:         l.GrantID,
+			Amount:          l.Asked.Fen(),
+			DecideBy:        p.DecideBy.UnixMicro(),
+			Purpose:         string(p.Purpose),
+			Institution:     p.Institution,
+			VisitId:         p.VisitID,
+			Ticket:          p.Ticket,
+			InsuredYear:     ledger.WireYear(p.InsuredYear),
 			InstitutionName: x.InstitutionName(p.Institution),
-		}}}, &p.Persons, &p.Beneficiary)
+		}
+		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
 		if l.State == payment.LegCaptured && x.Format >= ledger.FormatAlarms {
-			l.Resend = x.Now // a home that has lost the capture makes it today, which FindTimes has to know
+			// The payer's region has lost this capture in a restore, and will execute it today. The daily reconciliation
+			// needs that date (see FindTimes).
+			l.Resend = x.Now
 		}
-		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_Capture{Capture: &wirepb.Capture{
-			HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Amount: l.Share.Fen(),
-		}}}, nil, nil)
+		capture := &wirepb.Capture{HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Amount: l.Share.Fen()}
+		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_Capture{Capture: capture}}, nil, nil)
 	case payment.SendRelease:
-		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_Release{Release: &wirepb.Release{
-			HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Declined: isHiddenLeg(p, l),
-		}}}, nil, nil)
+		release := &wirepb.Release{HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Declined: isHiddenLeg(p, l)}
+		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_Release{Release: release}}, nil, nil)
 	}
 }
 
-// isHiddenLeg reports whether a leg that is released appears in no answer, and so in no statement: its payment was
-// declined, it belongs to an earlier attempt, or its hold was not answered in time.
+// isHiddenLeg reports whether a released leg is omitted from the responses to the platform. The payer's statement must
+// then omit it too. That is so if the payment was declined, if the leg belongs to an earlier attempt, or if its hold
+// was not reported in time.
 func isHiddenLeg(p *ledger.PaymentRecord, l *payment.Leg) bool {
 	return p.Cause == payment.CauseShort || l.Earlier || l.Amount == 0
 }
 
-// ConfirmPayment decides to capture all or a part of what a payment holds.
+// ConfirmPayment records the platform's decision to capture all or part of the held amount. Once this log entry is
+// committed, the decision is final, even if the platform never receives the response.
 func ConfirmPayment(x *journal.Tx, now time.Time, c *ledger.Confirm) state.Outcome {
 	return decidePayment(x, now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
 		if c.All {
@@ -232,14 +293,16 @@ func ConfirmPayment(x *journal.Tx, now time.Time, c *ledger.Confirm) state.Outco
 	})
 }
 
-// CancelPayment decides to release what a payment holds.
+// CancelPayment records the platform's decision to release every hold. If it competes with a confirmation, the command
+// that is first in the log wins, and the other one is rejected.
 func CancelPayment(x *journal.Tx, now time.Time, c *ledger.Cancel) state.Outcome {
 	return decidePayment(x, now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
 		return p.Cancel(now)
 	})
 }
 
-// decidePayment carries out a platform's decision on a payment.
+// decidePayment stores the request ID together with the decision. A retry with that ID therefore succeeds without
+// deciding again. A rejected request stores nothing.
 func decidePayment(
 	x *journal.Tx, now time.Time, r ledger.Request, id string,
 	decide func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code),
@@ -249,19 +312,20 @@ func decidePayment(
 		return out
 	}
 	if p.Premium != "" {
-		return state.Refuse(code.WrongState) // the collection decides, by what is registered
+		// The gateway collects this premium itself. It decides according to whether the premium could be registered.
+		return state.Refuse(code.WrongState)
 	}
-	effects, code := decide(p)
-	if code != "" {
-		return state.Refuse(code)
+	effects, rejection := decide(p)
+	if rejection != "" {
+		return state.Refuse(rejection)
 	}
 	x.RememberRequest(now, r, ledger.RequestResultPayment, p.ID)
 	ActOnPayment(x, p, effects)
 	return state.Outcome{ID: p.ID}
 }
 
-// checkPaymentRequest checks a platform's request about a payment and finds the payment; true means that the Outcome is
-// the answer.
+// checkPaymentRequest returns the payment that a new request names. If the request is a retry or is rejected, the last
+// result is true, and the caller must return the Outcome.
 func checkPaymentRequest(
 	x *journal.Tx, r ledger.Request, paymentID string,
 ) (*ledger.PaymentRecord, state.Outcome, bool) {
@@ -272,7 +336,8 @@ func checkPaymentRequest(
 	switch {
 	case p != nil && awaitsRecovery(x, p), x.View().IsIncomplete(&x.History, paymentID, p):
 		return nil, state.Refuse(code.RegionRecovering), true
-	case p == nil && x.MayBeArchived(paymentID): // it has left since the proposer looked, and a retry recalls it
+	case p == nil && x.MayBeArchived(paymentID):
+		// The payment may have moved to an archive after this command was prepared. A retry brings it back first.
 		return nil, state.Refuse(code.ArchiveUnavailable), true
 	case p == nil:
 		return nil, state.Refuse(code.NotFound), true
@@ -280,7 +345,9 @@ func checkPaymentRequest(
 	return p, state.Outcome{}, false
 }
 
-// ExpirePayment acts on a payment's deadline, and reports whether the deadline was still the payment's own.
+// ExpirePayment does the work that is due at a payment's deadline. It releases a payment that the platform has not
+// decided in time, gives up a hold request that has no response, or resends a decision that has no outcome. It returns
+// false if the deadline is outdated, because the payment has a different one by now.
 func ExpirePayment(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	p := x.Payments.Get(item.ID)
 	if p == nil || !p.Due.Equal(item.At) {
@@ -290,123 +357,11 @@ func ExpirePayment(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	case x.History.NeedsSettling(p):
 		settlePayment(x, now, p)
 	case stageOfPremium(x, p) == stageAsked:
+		// The beneficiary's region has not reported in time whether this premium is already paid.
 		declinePremium(x, now, p, code.RegionUnreachable)
 	default:
-		ActOnPayment(x, p, expireLegs(x, now, p))
+		effects := expireLegs(x, now, p)
+		ActOnPayment(x, p, effects)
 	}
 	return true
-}
-
-// findPaymentOfHold finds the payment of a hold that a peer names, if the peer is the home of that leg.
-func findPaymentOfHold(x *journal.Tx, peer federation.Region, holdID string) *ledger.PaymentRecord {
-	id, ok := payment.OfHold(holdID)
-	if ok {
-		if p := x.Payments.Get(id); p != nil {
-			if l := p.Leg(holdID); l != nil && l.Region == string(peer) {
-				return p
-			}
-		}
-	}
-	x.ReportViolation(peer, ledger.ViolationPayment, holdID)
-	return nil
-}
-
-// HandleHoldAnswer applies a home's response to a hold request.
-func HandleHoldAnswer(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldAnswer) {
-	p := findPaymentOfHold(x, peer, m.GetHoldId())
-	if p == nil {
-		return
-	}
-	if x.History.NeedsSettling(p) {
-		RebuildLeg(x, peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddAnswer(m, now))
-		return
-	}
-	if m.GetCode() != "" {
-		errCode := code.Code(m.GetCode())
-		if !payer.MayDecline(x, errCode) && !isPaidElsewhere(x, p, errCode) {
-			errCode = code.CoreUnavailable
-		}
-		if isPaidElsewhere(x, p, errCode) {
-			heedPaidElsewhere(x, p, p.Leg(m.GetHoldId()))
-		}
-		before := len(p.Declines)
-		effects := p.OnLegRefused(now, m.GetHoldId(), x.DeclineOfAnswer(errCode, m.GetLimitedBy()))
-		noteCauses(x, p, before, func(d payment.Decline) code.Cause {
-			if d.GrantID != p.Leg(m.GetHoldId()).GrantID {
-				return ""
-			}
-			return code.Cause(m.GetLimitedBy())
-		})
-		ActOnPayment(x, p, effects)
-		return
-	}
-	if m.GetAmount() <= 0 {
-		x.ReportViolation(peer, ledger.ViolationImpossible, m.GetHoldId())
-		return
-	}
-	dropDisprovedClaim(x, p, peer)
-	l := p.Leg(m.GetHoldId())
-	l.Payer, l.PayerName, l.Unsecured = m.GetPayer(), m.GetPayerName(), x.MaskNewFlag(m.GetUnsecured())
-	limitedBy := code.Code(m.GetLimitedBy())
-	if !payer.MayDecline(x, limitedBy) {
-		limitedBy = ""
-	}
-	before := *l
-	effects := p.OnLegPlaced(now, m.GetHoldId(), money.Amount(m.GetAmount()), limitedBy)
-	x.FeedLeg(&before, p.Leg(m.GetHoldId()), now)
-	ActOnPayment(x, p, effects)
-}
-
-// HandleOutcome applies a home's report that a hold has ended.
-func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Outcome) {
-	p := findPaymentOfHold(x, peer, m.GetHoldId())
-	if p == nil {
-		return
-	}
-	if x.History.NeedsSettling(p) {
-		RebuildLeg(x, peer, new(ledger.LegFacts{ID: m.GetHoldId()}).AddOutcome(m, now))
-		return
-	}
-	before, leg := p.State, *p.Leg(m.GetHoldId())
-	var effects []payment.Effect
-	switch m.GetState() {
-	case hold.Captured.String():
-		p.OnLegCaptured(m.GetHoldId(), money.Amount(m.GetCaptured()))
-		x.CountLeg(p.Leg(m.GetHoldId()), now)
-	case hold.Released.String(), hold.Declined.String():
-		effects = p.OnLegReleased(now, m.GetHoldId(), m.GetForced())
-	case hold.CaptureFailed.String():
-		effects = p.OnLegFailed(now, m.GetHoldId())
-	default:
-		x.ReportViolation(peer, ledger.ViolationImpossible, m.GetHoldId())
-		return
-	}
-	x.FeedLeg(&leg, p.Leg(m.GetHoldId()), now)
-	ActOnPayment(x, p, effects)
-	x.RaiseShortfall(before, p)
-	if l := p.Leg(m.GetHoldId()); !leg.State.Final() && l.State.Final() {
-		x.NoteLegEnd(p, l)
-	}
-}
-
-// HandleEnquiry answers a home whose hold is in doubt by sending the leg's decision again. The answer unknown does not
-// end the hold: holds are requested after the payment is in this region's log, so if it knows nothing of one, it has
-// lost its history.
-func HandleEnquiry(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Enquiry) {
-	answer := &wirepb.EnquiryAnswer{HoldId: m.GetHoldId()}
-	p := findPaymentOfHold(x, peer, m.GetHoldId())
-	switch {
-	case p == nil:
-		answer.Unknown = true
-	case awaitsRecovery(x, p):
-		answer.Undecided = true
-	default:
-		effects, undecided := p.OnEnquiry(now, m.GetHoldId())
-		ActOnPayment(x, p, effects)
-		if !undecided {
-			return
-		}
-		answer.Undecided = true
-	}
-	x.SendTo(peer, &wirepb.Body{Kind: &wirepb.Body_EnquiryAnswer{EnquiryAnswer: answer}}, nil, nil)
 }

@@ -1,6 +1,10 @@
 package visit
 
-// This file is the origin's side of a refund: it asks the homes of a captured payment's legs to give money back.
+// This file is the visit region's side of a refund. It splits the amount over the legs of a payment, sends a
+// request to each payer's region, and records the responses.
+//
+// If a payer's region has left the federation, its successor receives the request instead. The successor is the member
+// that has taken over that region's debts and claims.
 
 import (
 	"time"
@@ -16,8 +20,8 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// CreateRefund begins a refund of a captured payment. If two refunds compete for what is left, the first in the log
-// gets it.
+// CreateRefund reserves part of a payment's captured money, and requests its refund. A retry returns the refund that
+// the first request created. If two refunds compete for the same money, the one that is first in the log gets it.
 func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Outcome {
 	p, out, done := checkPaymentRequest(x, c.Request, c.PaymentID)
 	if done {
@@ -25,63 +29,75 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 	}
 	if p.Refunds >= refund.Max {
 		return state.Outcome{
-			Code: code.WrongState, Detail: "The payment has reached the maximum number of refunds.",
+			Code:     code.WrongState,
+			Detail:   "The payment has reached the maximum number of refunds.",
 			DetailZH: "该笔支付的退费次数已达上限。",
 		}
 	}
+	// A restore from a backup may have lost the first request, so that checkPaymentRequest no longer knows it.
 	if out, done = checkRefundRetry(x, c, p); done {
 		return out
 	}
-	share := p.Refund
+	split := p.Refund
 	if x.Format >= ledger.FormatAlarms {
-		share = p.RefundAny
+		split = p.RefundAny
 	}
-	shares, errCode := share(c.Amount)
-	if errCode == code.WrongState {
-		return state.Refuse(errCode)
+	shares, rejection := split(c.Amount)
+	if rejection == code.WrongState {
+		return state.Refuse(rejection)
 	}
-	if errCode != "" {
-		return state.Outcome{Code: errCode, Field: "/amount"}
+	if rejection != "" {
+		return state.Outcome{Code: rejection, Field: "/amount"}
 	}
 	p.Refunds = nextRefundNumber(x, p)
 	r := &ledger.RefundRecord{
 		Refund: refund.Refund{
-			ID: refund.ID(p.ID, p.Refunds), PaymentID: p.ID, Amount: c.Amount, Reason: c.Reason,
+			ID:        refund.ID(p.ID, p.Refunds),
+			PaymentID: p.ID,
+			Amount:    c.Amount,
+			Reason:    c.Reason,
 		},
 		Request: c.Request.WithoutAuth(),
 	}
-	for _, s := range shares {
-		l := &p.Legs[s.Leg]
-		r.Legs = append(r.Legs, refund.Leg{HoldID: l.HoldID, GrantID: l.GrantID, Region: l.Region, Amount: s.Amount})
-		followSuccessor(x, &r.Legs[len(r.Legs)-1], p.Created.Before(x.History.Began)) // a restore may have lost the first try
+	// If the payment is older than a restore, a region that has since left may already have executed this refund.
+	inDoubt := p.Created.Before(x.History.Began)
+	for _, share := range shares {
+		paid := &p.Legs[share.Leg]
+		leg := refund.Leg{HoldID: paid.HoldID, GrantID: paid.GrantID, Region: paid.Region, Amount: share.Amount}
+		followSuccessor(x, &leg, inDoubt)
+		r.Legs = append(r.Legs, leg)
 	}
 	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
-	ActOnRefund(x, r, r.Start(now))
+	requested := r.Start(now)
+	ActOnRefund(x, r, requested)
 	ActOnPayment(x, p, nil)
 	return state.Outcome{ID: r.ID}
 }
 
-// ActOnRefund asks the homes of the legs in tell, and stores the refund and its deadline.
-func ActOnRefund(x *journal.Tx, r *ledger.RefundRecord, tell []int) {
-	for _, i := range tell {
+// ActOnRefund finishes a step of a refund. It puts a request into the outbox for each leg whose index is in requested.
+// It then stores the refund with its next deadline, and notifies the platform of a new state.
+func ActOnRefund(x *journal.Tx, r *ledger.RefundRecord, requested []int) {
+	for _, i := range requested {
 		l := &r.Legs[i]
 		m := &wirepb.Refund{RefundId: r.ID, HoldId: l.HoldID, PaymentId: r.PaymentID, Amount: l.Amount.Fen()}
+		// If this region loses the refund in a restore, the tag lets it recognize the platform's retry.
 		wire.SetRefundTag(m, tagRefund(x, &r.Request))
 		if l.Successor != "" {
 			wire.SetRefundHome(m, l.Region, l.InDoubt)
 		}
 		x.SendTo(federation.Region(l.Receiver()), &wirepb.Body{Kind: &wirepb.Body_Refund{Refund: m}}, nil, nil)
 	}
-	wake := r.NextDeadline()
-	x.SetDeadline(state.DueRefund, r.ID, &r.Due, wake)
+	x.SetDeadline(state.DueRefund, r.ID, &r.Due, r.NextDeadline())
 	before := refund.State(journal.LastState(r.StateChanges))
 	r.StateChanges = ledger.AddStateChange(r.StateChanges, x.Now, uint8(r.State()))
 	x.PublishRefund(r, before)
 	x.Refunds.Put(r.ID, r)
+	// This wakes the API requests that wait for the refund to change.
 	x.Effects.Payments = ledger.AppendOnce(x.Effects.Payments, r.PaymentID)
 }
 
-// AcceptRefundCode replaces a code that older nodes of this region would not store.
+// AcceptRefundCode replaces a code that the nodes of an earlier release do not know. All nodes of a region must store
+// the same code, even during an upgrade.
 func AcceptRefundCode(x *journal.Tx, sent string) code.Code {
 	if code.Code(sent) == code.PaymentDeleted && x.Format < ledger.FormatRoutine {
 		return code.CoreUnavailable
@@ -89,46 +105,61 @@ func AcceptRefundCode(x *journal.Tx, sent string) code.Code {
 	return code.Code(sent)
 }
 
-// HandleRefundAnswer applies the answer of a leg's home, or of its successor. No other region may send it.
+// HandleRefundAnswer records the state that a payer's region, or its successor, reports for one leg of a refund. A
+// response from any other region is a protocol violation.
 func HandleRefundAnswer(x *journal.Tx, peer federation.Region, m *wirepb.RefundAnswer) {
 	r := x.Refunds.Get(m.GetRefundId())
-	said, ok := refund.ParseState(m.GetState())
+	reported, ok := refund.ParseState(m.GetState())
 	if r == nil || !ok {
 		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
 		return
 	}
 	l := r.Leg(m.GetHoldId())
-	if l == nil || l.Region != string(peer) && l.Successor != string(peer) {
+	if l == nil || (l.Region != string(peer) && l.Successor != string(peer)) {
 		x.ReportViolation(peer, ledger.ViolationRefund, m.GetRefundId())
 		return
 	}
 	p := x.Payments.Get(r.PaymentID)
-	if p == nil || l.Receiver() != string(peer) || x.HasLeft(peer) { // no day with such a region is signed any more
+	if p == nil {
 		return
 	}
-	if l.State == refund.Requested && IsRefusedBySuccessor(l, said, m.GetCode()) {
-		l.Code, l.Resend = code.RegionUnreachable, x.Now.Add(refund.RefusedWait)
+	// No business day is signed with a region that has left, so money that it reports now could never be cleared.
+	if l.Receiver() != string(peer) || x.HasLeft(peer) {
+		return
+	}
+	if l.State == refund.Requested && IsRefusedBySuccessor(l, reported, m.GetCode()) {
+		// The successor's release is too old to take over a refund. The leg stays open until it has been upgraded.
+		l.Code = code.RegionUnreachable
+		l.Resend = x.Now.Add(refund.RefusedWait)
 		ActOnRefund(x, r, nil)
 		return
 	}
 	before := r.State()
-	StoreRefundAnswer(x, p, r, r.OnAnswer(l.HoldID, said, AcceptRefundCode(x, m.GetCode())), before)
+	ended := r.OnAnswer(l.HoldID, reported, AcceptRefundCode(x, m.GetCode()))
+	StoreRefundAnswer(x, p, r, ended, before)
 }
 
-// StoreRefundAnswer stores a refund after a home's response. ended is the leg that the response has ended, or nil.
+// StoreRefundAnswer stores a refund after a response. The argument ended is the leg that the response has ended, or
+// nil. The money of a failed leg can be requested again by a new refund. A failed refund raises an alarm once.
 func StoreRefundAnswer(
 	x *journal.Tx, p *ledger.PaymentRecord, r *ledger.RefundRecord, ended *refund.Leg, before refund.State,
 ) {
 	if ended != nil {
-		var back money.Amount
+		var refunded money.Amount
 		if ended.State == refund.Done {
-			back = ended.Amount
+			refunded = ended.Amount
 		}
-		p.OnRefundEnd(ended.HoldID, ended.Amount, back)
+		p.OnRefundEnd(ended.HoldID, ended.Amount, refunded)
 		x.CountRefundLeg(r, ended, x.Now)
+		// If the payer is in this region, package payer adds the movement to the feed.
 		if ended.Region != string(x.Self) {
 			x.AppendToFeed(ledger.FeedEntry{
-				At: x.Now, Kind: ledger.MovedRefund, ID: ended.HoldID, Part: r.ID, Amount: back, Visit: true,
+				At:     x.Now,
+				Kind:   ledger.MovedRefund,
+				ID:     ended.HoldID,
+				Part:   r.ID,
+				Amount: refunded,
+				Visit:  true,
 			})
 		}
 		x.NoteRefunded(ended.HoldID, p.Leg(ended.HoldID).Refunded)
@@ -140,22 +171,24 @@ func StoreRefundAnswer(
 	}
 }
 
-// ExpireRefund acts on a refund's deadline, and reports whether the deadline was still the refund's own.
+// ExpireRefund resends the requests that have no final response, and raises an alarm if the refund is overdue. A refund
+// never fails because of a timeout. The result is false if the refund has a different deadline by now.
 func ExpireRefund(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	r := x.Refunds.Get(item.ID)
 	if r == nil || !r.Due.Equal(item.At) {
 		return false
 	}
 	handOverRefund(x, r)
-	tell, alarm := r.Expire(now)
-	if alarm {
+	requested, overdue := r.Expire(now)
+	if overdue {
 		x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.ID, "", r.Amount)
 	}
-	ActOnRefund(x, r, tell)
+	ActOnRefund(x, r, requested)
 	return true
 }
 
-// MayHaveLeft reports whether a payment or hold is not in the state and may be in an archive.
+// MayHaveLeft reports whether a record is missing from the state and is old enough to be in an archive. The argument
+// letter is state.KeyHold for a hold. Any other value means a payment.
 func MayHaveLeft(x *journal.Tx, letter byte, id string) bool {
 	if !x.MayBeArchived(id) {
 		return false
