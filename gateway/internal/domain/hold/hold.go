@@ -1,9 +1,9 @@
 // Package hold implements the state machine of one hold in the payer's region.
 //
-// The visit region of a payment requests a hold. The payer's region checks the request against the rules in its log
-// and places the hold in its core system. The visit region later decides whether the hold is captured or released. A
-// deadline never releases a placed hold. After the deadline, the hold is in doubt and the visit region is queried.
-// Only the visit region's decision, or two operators together, can end a placed hold.
+// The visit region of a payment requests a hold. The payer's region checks the request against the rules in its log and
+// places the hold in its core system. The visit region later decides whether the hold is captured or released. A
+// deadline never releases a placed hold. After the deadline, the hold is in doubt, and the payer's region sends
+// enquiries to the visit region. Only the visit region's decision, or two operators together, can end a placed hold.
 //
 // The package is pure. A Hold receives an event and the timestamp of the command that carried the event. It updates
 // its state and returns the work to do. The embedded account store responds within the same log entry. The response
@@ -205,9 +205,9 @@ func (h *Hold) DeclineLate(now time.Time) []Action {
 	return h.decline(now, code.RegionUnreachable)
 }
 
-// OnCoreHeld records that the core system has placed the hold. It may have placed less than Amount, and anything above
-// Amount is not counted. A core system must place at least 1 fen or reject the call. A response with less is ignored,
-// and the call is retried until the deadline.
+// OnCoreHeld records that the core system has placed the hold. The hold keeps the smaller of held and Amount. A core
+// system must place at least 1 fen or reject the call. A response with less is ignored, and the call is retried until
+// the deadline.
 func (h *Hold) OnCoreHeld(now time.Time, held money.Amount) []Action {
 	if h.State != Requested || !h.Checked || held <= 0 {
 		// If the hold was abandoned in the meantime, its pending release frees the money.

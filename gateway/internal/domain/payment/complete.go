@@ -22,8 +22,8 @@ func (p *Payment) isUnfunded() bool {
 	return p.State == Declined || (p.State == Releasing && p.Cause == CauseShort)
 }
 
-// isCompletable reports whether the payment is an unfunded emergency payment that has not lapsed. It does not compare
-// CompleteBy with the current time, as CheckCompletable does.
+// isCompletable reports whether the payment is an unfunded emergency payment that has not lapsed. Unlike
+// CheckCompletable, it does not compare CompleteBy with the current time.
 func (p *Payment) isCompletable() bool { return p.isUnfunded() && !p.CompleteBy.IsZero() && !p.Lapsed }
 
 // CompletableUntil returns the deadline for a new attempt. It returns the zero time unless the payment is a declined

@@ -51,8 +51,8 @@ func (p *Payment) OnLegRefused(now time.Time, holdID string, reason code.Code) [
 	return effects
 }
 
-// expireIfLate expires a payment that is still requesting holds at DecideBy. A response that arrives after the deadline
-// therefore never counts, even if Expire has not been called yet.
+// expireIfLate expires a payment that is still requesting holds at DecideBy. A hold that is reported at or after
+// DecideBy is therefore never used, even if Expire has not been called yet.
 func (p *Payment) expireIfLate(now time.Time) []Effect {
 	if p.State == Requested && !now.Before(p.DecideBy) {
 		return p.Expire(now)
@@ -120,10 +120,13 @@ func (p *Payment) Expire(now time.Time) []Effect {
 		case l.State == LegRequested && p.State == Requested && !now.Before(l.Deadline):
 			l.GivenUp = true
 			p.Declines = append(p.Declines, Decline{l.GrantID, l.Region, code.RegionUnreachable})
-			effects = append(effects, p.releaseLeg(i, now))
-			effects = append(effects, p.requestNextHold(now)...)
+			release := p.releaseLeg(i, now)
+			effects = append(effects, release)
+			next := p.requestNextHold(now)
+			effects = append(effects, next...)
 		case l.awaitsOutcome() && !now.Before(l.Resend):
-			effects = append(effects, p.resendDecision(i, now))
+			decision := p.resendDecision(i, now)
+			effects = append(effects, decision)
 		}
 	}
 	if p.isCompletable() && !now.Before(p.CompleteBy) {
@@ -149,8 +152,8 @@ func (p *Payment) resendDecision(i int, now time.Time) Effect {
 // The report is also final for a leg that was being released, because the money has left the account. At most the
 // requested amount is counted in that case.
 //
-// Nothing can have been captured before the decision, so an earlier report is ignored. The payer's region sends it
-// again when it receives the decision.
+// Nothing can have been captured before the decision, so a report that arrives before the decision is ignored. The
+// payer's region sends it again when it receives the decision.
 func (p *Payment) OnLegCaptured(holdID string, amount money.Amount) {
 	l := p.Leg(holdID)
 	if l == nil {
@@ -199,9 +202,10 @@ func (p *Payment) OnLegFailed(now time.Time, holdID string) []Effect {
 	return p.OnLegReleased(now, holdID, false)
 }
 
-// OnEnquiry responds to a payer's region whose hold is in doubt. If the leg has a decision, the effects send it again.
-// The second result is true if the leg is still undecided. An overdue payment expires first, so there is always a
-// decision from DecideBy on.
+// OnEnquiry responds to a payer's region whose hold is in doubt. A leg that is capturing or captured receives its
+// capture again, if it has a share. Any other decided leg receives a release. That includes a leg whose capture has
+// failed, because its share is already a shortfall and must not be taken later. The second result is true if the leg is
+// still undecided. An overdue payment expires first, so there is always a decision from DecideBy on.
 func (p *Payment) OnEnquiry(now time.Time, holdID string) ([]Effect, bool) {
 	var effects []Effect
 	if p.isOverdue(now) {

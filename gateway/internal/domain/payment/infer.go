@@ -82,7 +82,8 @@ func (p *Payment) MayHaveReplacedLeg() bool {
 		case l.State != LegPlaced:
 			released += l.Amount
 		case released > 0:
-			// A placed leg follows a released one. Either that leg was given up, or its release began a cancellation.
+			// A placed leg follows a released one. Either the released leg was given up, or the payment was canceled and only
+			// that release is known.
 			return true
 		default:
 			placed += l.Amount
@@ -91,9 +92,9 @@ func (p *Payment) MayHaveReplacedLeg() bool {
 	return possibleAmount > provenAmount
 }
 
-// SumUnprovenLegs returns what the placed legs hold that come before a leg of the region self, which is the visit
-// region. Such a leg is recovered from the core system, which does not show the amount that was requested. Nothing then
-// proves whether the legs before it were given up. The result is 0 if the legs cover the whole payment.
+// SumUnprovenLegs sums the placed legs that precede a leg of the visit region, which is self. The visit region's own
+// leg is recovered from the core system, which does not show the requested amount. Nothing then proves whether the legs
+// before it were given up. The result is 0 if the legs cover the whole payment.
 func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	var placed, unproven money.Amount
 	for _, l := range p.Legs {
@@ -110,9 +111,9 @@ func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	return unproven
 }
 
-// SumLaterOpenLegs returns what the placed legs hold that come after the first leg that has held money. If the platform
-// accepts a partial amount, such a leg may have been given up, and the patient has then paid its amount in cash. The
-// result is 0 for any other payment.
+// SumLaterOpenLegs finds the first leg of the current attempt that has a positive Amount, and sums the placed legs
+// after it. If the platform accepts a partial amount, such a leg may have been given up, and the patient has then paid
+// its amount in cash. The result is 0 for any other payment.
 func (p *Payment) SumLaterOpenLegs() money.Amount {
 	var covered, sum money.Amount
 	for _, l := range p.Legs {
@@ -165,7 +166,7 @@ func (p *Payment) GiveUpReplacedLegs() money.Amount {
 	var shared, placed, doubtful money.Amount
 	for i := range p.Legs {
 		l := &p.Legs[i]
-		// If this leg had counted, no later leg would have requested more than the rest of the payment.
+		// This leg was replaced if coveredBefore, its own amount and a later leg's request together exceed the payment.
 		isReplaced := func(coveredBefore money.Amount) bool {
 			return slices.ContainsFunc(p.Legs[i+1:], func(later Leg) bool {
 				return coveredBefore+l.Amount+later.Asked > p.Amount

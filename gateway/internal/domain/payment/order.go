@@ -12,12 +12,12 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// These two types of credential have special rules.
+// A credential identifies the patient at the counter. Order.Check treats these two types specially.
 const (
 	// ECredential is valid in every region, without being activated for remote use.
 	ECredential = "e_credential"
-	// KinAccount is the patient's code on a relative's phone. The visit region's rules decide whether it is accepted
-	//
+	// KinAccount is the patient's insurance QR code, shown on a relative's phone. The visit region's rules decide whether
+	// it is accepted.
 	KinAccount = "kin_account"
 )
 
@@ -42,7 +42,8 @@ type Order struct {
 	DecideWithin time.Duration
 	// Grants lists the only grants that may be used. If it is empty, the beneficiary's current order of grants applies.
 	Grants []string
-	// InsuredYear is the year that a premium pays for. Zero selects the year of the current collection season.
+	// InsuredYear is the year that a premium pays for. Zero selects the year for which the region currently collects
+	// premiums.
 	InsuredYear int
 }
 
@@ -60,9 +61,9 @@ func (o *Order) Check(used money.Amount) error {
 	return nil
 }
 
-// EffectiveCredential returns the type of credential that applies after Check has passed. A code from a kin account
-// then counts as the patient's own e-credential. A beneficiary's region that runs an older release accepts the
-// code only in that form.
+// EffectiveCredential returns the type of credential that applies after Check has passed. A QR code from a kin account
+// then counts as the patient's own e-credential. A beneficiary's region that runs an older software version
+// accepts it only in that form.
 func (o *Order) EffectiveCredential() string {
 	if o.Credential == KinAccount {
 		return ECredential

@@ -129,7 +129,8 @@ func (c Cause) finalState() State {
 	return Declined
 }
 
-// Candidate is a grant that the look-up offered. It becomes a leg when its hold is requested.
+// Candidate is a grant that may pay for the patient, according to the look-up in the beneficiary's region. It becomes a
+// leg when its hold is requested.
 type Candidate struct {
 	GrantID string
 	Region  string // Region is the payer's region.
@@ -336,8 +337,8 @@ func (p *Payment) countCurrentLegs() int {
 	return n
 }
 
-// declineUnderfunded releases a payment whose holds do not match its amount. Each placed leg receives a Decline, so
-// that the platform learns which limit kept that payer from covering the rest.
+// declineUnderfunded releases a payment that holds too little or, after a recovery, too much. Each placed leg receives
+// a Decline, so that the platform learns which limit kept that payer from covering the rest.
 func (p *Payment) declineUnderfunded(now time.Time) []Effect {
 	for i := range p.Legs {
 		l := &p.Legs[i]
@@ -359,7 +360,8 @@ func (p *Payment) releaseLegs(now time.Time, cause Cause) []Effect {
 	var effects []Effect
 	for i := range p.Legs {
 		if p.Legs[i].isUndecided() {
-			effects = append(effects, p.releaseLeg(i, now))
+			release := p.releaseLeg(i, now)
+			effects = append(effects, release)
 		}
 	}
 	p.endIfComplete()
@@ -376,8 +378,8 @@ func (p *Payment) releaseLeg(i int, now time.Time) Effect {
 }
 
 // captureLegs records the decision to capture amount, which no timeout or failure reverses. It assigns the amount to
-// the placed legs in order, so a leg has a share only if all earlier placed legs are captured in full. A leg that is
-// not needed is released. Expire resends each capture until the payer's region reports the outcome.
+// the placed legs in order, so a leg has a share only if every earlier placed leg has its whole amount as its share. A
+// leg that is not needed is released. Expire resends each capture until the payer's region reports the outcome.
 func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
 	p.State = Capturing
 	p.Confirmed = amount
@@ -391,7 +393,8 @@ func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
 		l.Share = min(unassigned, l.Amount)
 		unassigned -= l.Share
 		if l.Share == 0 {
-			effects = append(effects, p.releaseLeg(i, now))
+			release := p.releaseLeg(i, now)
+			effects = append(effects, release)
 			continue
 		}
 		l.State = LegCapturing

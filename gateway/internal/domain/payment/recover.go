@@ -51,8 +51,10 @@ func (p *Payment) MergeLeg(facts *LostLeg, self string) bool {
 		return false
 	}
 	isNew := n > len(p.Legs) || p.Legs[n-1].isGap()
-	if isNew && !p.addLeg(n, facts, self) {
-		return false
+	if isNew {
+		if added := p.addLeg(n, facts, self); !added {
+			return false
+		}
 	}
 	l := &p.Legs[n-1]
 	before := *l
@@ -158,9 +160,10 @@ func (p *Payment) HasUndecidedLeg() bool {
 // Settle derives the payment's state from its legs, and resends every decision whose outcome is missing. It requests no
 // further holds. The argument at is the time of the last fact.
 //
-// A decision to capture one leg can imply the same decision for other legs. Those are captured only if proven is true,
-// and are released otherwise. The second result is the amount that is released although the platform may have confirmed
-// it.
+// A decision to capture one leg can imply the same decision for other legs. The caller sets proven if that conclusion
+// is safe. It is not safe if a fact is only a peer's claim, or if one leg may have replaced another. The other legs are
+// captured if proven is true, and are released otherwise. The second result is the amount that is released although the
+// platform may have confirmed it.
 func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
 	p.Candidates = nil
 	var doubtful money.Amount
@@ -179,7 +182,8 @@ func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount
 	for i := range p.Legs {
 		if l := &p.Legs[i]; l.awaitsOutcome() {
 			l.Wait = ResendFirst / 2 // The next line doubles this, so the first interval is ResendFirst.
-			effects = append(effects, p.resendDecision(i, now))
+			decision := p.resendDecision(i, now)
+			effects = append(effects, decision)
 		}
 	}
 	p.endIfComplete()
@@ -189,8 +193,8 @@ func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount
 // settleCapture rebuilds a confirmed payment, in which last is the index of the last leg with a share. It returns the
 // amount that is released although the platform may have confirmed it.
 //
-// It relies on the order in which captureLegs assigns shares. Every placed leg before one with a share was captured in
-// full, and no leg after a partial share was captured at all.
+// It relies on the order in which captureLegs assigns shares. Every placed leg before one with a share had its whole
+// amount as its share. No leg after a partial share had any share.
 func (p *Payment) settleCapture(last int, proven bool) money.Amount {
 	var doubtful money.Amount
 	lastIsPartial := p.Legs[last].Share < p.Legs[last].Amount
@@ -222,7 +226,8 @@ func (p *Payment) settleCapture(last int, proven bool) money.Amount {
 	return doubtful
 }
 
-// mayStayHeld reports whether the platform may have received the state held, and may therefore still send a decision.
+// mayStayHeld reports whether the platform may have received a response with the status "held", and may therefore still
+// send a decision.
 func (p *Payment) mayStayHeld() bool {
 	placed := p.PlacedSum()
 	holdsEnough := placed > 0 && (p.AllowPartial || placed >= p.Amount)
@@ -282,7 +287,7 @@ func (p *Payment) ApplyTerms(now time.Time) []Effect {
 		// A leg was given up, but no source shows which one, so none of them is safe to capture.
 		return p.declineUnderfunded(now)
 	case p.isOverdue(now):
-		// Expire releases the payment.
+		// Nothing is done here. The next call of Expire releases the payment.
 	case holdsTooLittle:
 		return p.declineUnderfunded(now)
 	case p.AutoConfirm:

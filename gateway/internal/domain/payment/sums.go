@@ -13,8 +13,8 @@ func (p *Payment) CapturedSum() money.Amount {
 	return sum
 }
 
-// Shortfall returns the confirmed amount that could not be captured. The payers' regions owe it, so it is never part of
-// CashDue.
+// Shortfall returns the confirmed amount that could not be captured. The payers' regions owe it to the visit region, so
+// it is never part of CashDue.
 func (p *Payment) Shortfall() money.Amount {
 	var sum money.Amount
 	for i := range p.Legs {

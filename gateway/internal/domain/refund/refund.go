@@ -40,8 +40,8 @@ const (
 	CallWait = 2 * time.Second
 	CallMax  = 2 * time.Minute
 
-	// RefusedWait is the delay before a request is resent to a successor (see Leg) whose release is too old to accept
-	// it. The delay is long because such a successor counts every attempt as a protocol violation.
+	// RefusedWait is the delay before a request is resent to a successor (see Leg) whose software version is too old to
+	// accept it. The delay is long because such a successor counts every attempt as a protocol violation.
 	RefusedWait = time.Hour
 
 	// AlarmAfter is how long a refund may be pending before operators receive an alarm. A Refund or Return raises this
@@ -79,8 +79,8 @@ func ParseState(word string) (State, bool) {
 	return 0, false
 }
 
-// legCodes returns the reasons that a payer's region may give for a failed or pending leg. Any other code is
-// recorded as core_unavailable.
+// legCodes returns the reasons for a failed or pending leg that the visit region stores unchanged. Any other
+// code is recorded as core_unavailable.
 func legCodes() []code.Code {
 	return []code.Code{
 		code.IdentityMismatch, code.PayerNotInsured, code.AccountClosed, code.CoreUnavailable,

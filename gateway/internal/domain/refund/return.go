@@ -34,7 +34,8 @@ func ReturnStates() []ReturnState {
 	return []ReturnState{ReturnRequested, ReturnDone, ReturnFailed, ReturnVoiding}
 }
 
-// Final reports whether the refund has ended, so that the core system is not called again.
+// Final reports whether the refund has ended, so that the core system is not called again. Only Suspend can still
+// change ReturnFailed to ReturnDone, before the failure is reported.
 func (s ReturnState) Final() bool { return s == ReturnDone || s == ReturnFailed }
 
 // String returns the exact name of the state. Responses to the visit region use ReportedState instead.
@@ -90,7 +91,8 @@ func (r *Return) Ref() string {
 	return r.HoldID + "/" + strconv.Itoa(n)
 }
 
-// VoidRef returns the reference of the call that voids Ref. That call is a separate operation, so it needs its own.
+// VoidRef returns the reference of the call that voids Ref. That call is a separate operation, so it needs its own
+// reference.
 func (r *Return) VoidRef() string { return r.Ref() + "/v" }
 
 // Request starts the refund. It fails immediately unless Amount is positive and within what the hold can still refund.

@@ -1,8 +1,9 @@
 package api
 
 // This file handles the HTTP requests about payments and quotes in the visit region. A platform, such as a hospital's
-// system, first creates a payment, which holds the money. It then confirms or cancels the payment. The handlers only
-// parse the request and check the caller's rights. The payment continues in serving/service/payments.go.
+// system, first creates a payment, which holds the money. It then confirms or cancels the payment. The handlers parse
+// and validate the request, check the caller's rights, and build the response. The payment continues in
+// serving/service/payments.go.
 //
 // Every request that changes something has a request ID. A platform that receives no response retries with the same ID,
 // and then receives the current state of the same payment. answerWrite in write.go runs the steps of such a request in
@@ -61,7 +62,8 @@ func (s *Server) checkDecideWithin(ctx context.Context, within time.Duration) er
 }
 
 // checkOrder makes the two checks of an order (a request for a payment) that the service does not make. The time to
-// confirm or cancel must be allowed, and the caller's key must be allowed to pay for the institution.
+// confirm or cancel must not exceed the region's maximum, and the caller's key must be allowed to pay for the
+// institution.
 func (s *Server) checkOrder(ctx context.Context, c *call, order *payment.Order) error {
 	if err := s.checkDecideWithin(ctx, order.DecideWithin); err != nil {
 		return err
@@ -80,10 +82,11 @@ func createPayment(ctx context.Context, s *Server, c *call) (answer, error) {
 		},
 		run: func(key ledger.Request, _ string) (any, bool, error) {
 			created, replay, err := s.service.CreatePayment(ctx, key, order)
-			return created, replay, s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
+			err = s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
+			return created, replay, err
 		},
 		creates:      true,
-		findsRepeats: true, // The service recognizes a retry itself, which saves a read of the newest state.
+		findsRepeats: true, // The service recognizes a retry itself, which avoids a read of the newest state.
 	})
 }
 
@@ -97,7 +100,8 @@ func answerQuote(ctx context.Context, s *Server, c *call) (answer, error) {
 		return answer{}, err
 	}
 	quote, err := s.service.Quote(ctx, c.caller.Platform, order)
-	return answerWith(quote, s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID))
+	err = s.explainPaidBill(ctx, c, err, order.Institution, order.Bill.ID)
+	return answerWith(quote, err)
 }
 
 // confirmPayment passes on the platform's decision to capture the held money. The URL parameter wait limits how long

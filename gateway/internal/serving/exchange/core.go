@@ -65,11 +65,12 @@ func (t *term) queueOpenCalls(ctx context.Context) error {
 //
 //   - A hold is the usual case, and continues in makeHoldCall.
 //   - A refund continues in refund.go. The payer's region stores it as a ledger.ReturnRecord.
-//   - A grant's ID names the backing holds of a wallet, which is money that is reserved for that grant. The code calls
-//     these holds a cover. See cover.go.
+//   - A wallet is money that is reserved for one grant. Holds in the core system secure that money, and the code calls
+//     them the wallet's cover. The grant's ID names their calls. See cover.go.
 //   - A suspense item is money that a closed account could not take back. See closedaccount.go.
 //
-// makeCall reports true if the core system did not respond. The queue then keeps this account from delaying the others.
+// makeCall reports true if the call, or a wallet's call that must precede it, had no result. The queue then keeps this
+// account from delaying the others.
 func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if item, ok := strings.CutPrefix(id, ledger.SuspenseCallPrefix); ok {
 		return t.returnSuspense(ctx, account, item)
@@ -105,7 +106,8 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 			return false, nil
 		}
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, refund) }
-		return t.callAndPropose(ctx, t.traceCall("core refund", refund.HoldID, call)), nil
+		traced := t.traceCall("core refund", refund.HoldID, call)
+		return t.callAndPropose(ctx, traced), nil
 	}
 	if openErr != nil {
 		return false, nil //nolint:nilerr // The error is logged, and the record's timer requests the call again.
@@ -127,8 +129,8 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 }
 
 // withOwner passes the payer's identity to the adapter, which can then find the account even if its key has changed. It
-// passes nothing if the payer is unknown, or if a recovery rebuilt the hold and may have named the wrong payer. h is
-// nil for a wallet.
+// passes nothing if the payer is unknown, or if a recovery rebuilt the hold and may have named the wrong payer. The
+// argument h is nil for a wallet.
 func withOwner(ctx context.Context, who person.Person, h *ledger.HoldRecord) context.Context {
 	isCertain := who.IDType != "" && (h == nil || h.WasCheckedHere())
 	if isCertain {
@@ -158,22 +160,29 @@ func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who perso
 	if pending == 0 {
 		return false, nil
 	}
-	// A wallet may have kept money that the account could not take back. That money is offered to the account before
-	// the balance is read, so that the wallet's next hold does not take it a second time.
-	if pending == hold.CallPerson && !t.returnKeptMoney(ctx, h.GrantID) {
-		return true, nil
+	// While an account was terminated, it could not take back money that its wallet had freed, so the wallet kept that
+	// money. It is credited to the account now. Otherwise a new hold would take the same amount from the account again.
+	if pending == hold.CallPerson {
+		if credited := t.returnKeptMoney(ctx, h.GrantID); !credited {
+			return true, nil
+		}
 	}
 	// If the money comes from a wallet, the wallet's backing holds must free it first. Otherwise the core system could
 	// reject this hold for lack of money.
 	if pending == hold.CallHold && h.IsDrawn() {
 		freed, err := t.freeDrawnMoney(ctx, h.GrantID, who)
-		if !freed || !t.returnKeptMoney(ctx, h.GrantID) {
+		if freed {
+			freed = t.returnKeptMoney(ctx, h.GrantID)
+		}
+		if !freed {
 			t.s.noteHoldCall(ctx, who, errWalletNotFreed)
 			return true, err
 		}
 	}
-	call := t.keepUnreturned(h.ID, func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) })
-	return t.callAndPropose(ctx, t.traceCall(coreSpans[pending], h.ID, call)), nil
+	call := func(ctx context.Context) (state.Command, error) { return t.callForHold(ctx, h, who) }
+	call = t.keepUnreturned(h.ID, call)
+	call = t.traceCall(coreSpans[pending], h.ID, call)
+	return t.callAndPropose(ctx, call), nil
 }
 
 // withYear passes the region's current benefit year to the adapter. Quotas are counted in that year, which does not
@@ -196,7 +205,8 @@ func (t *term) withNote(
 	}
 	var note adapters.Note
 	history := t.s.Ledger.InForce().History
-	// The note has a digest only if this region is also the visit region, because no other region has these records.
+	// The note's digest identifies the bill or the refund request. Only the visit region knows those, so the digest is set
+	// only if this region is the visit region too.
 	err := t.s.readOwnState(func(v ledger.View) error {
 		if refund != nil {
 			r, readErr := v.Refund(refund.RefundID)
@@ -233,7 +243,7 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 		t.s.Metrics.undecidedCalls.Inc()
 		return true
 	}
-	// This fails only when the leadership ends. The next leader then retries the call, and writes its result.
+	// If this fails, the call stays pending, and the record's timer or the next leader retries it.
 	_ = t.propose(ctx, result)
 	return false
 }
@@ -260,7 +270,8 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 	if refusal, ok := errors.AsType[*adapters.RefusedError](err); ok {
 		result.Refused = string(refusal.Reason)
 		if refusal.Reason == adapters.ReasonUnknownPerson && t.s.Ledger.InForce().Format < ledger.FormatRoutine {
-			// In older data formats, an unknown person would end the grant. This reason causes the same decline without that.
+			// In older data formats, an unknown person would end the grant. ReasonIdentity declines the hold with the same code,
+			// but keeps the grant.
 			result.Refused = string(adapters.ReasonIdentity)
 		}
 		// A release is rejected if the money was already captured, and the log must record that amount.
@@ -307,15 +318,16 @@ func (t *term) askHold(ctx context.Context, h *ledger.HoldRecord, who person.Per
 	if !isRefusal(err) {
 		return err
 	}
-	// These reasons need a release with any core system. An earlier attempt may have placed the hold under the name or
-	// identity number that the payer had at that time.
+	// The three reasons below require a release even if the core system remembers its rejections. An earlier attempt may
+	// have placed the hold under the name or identity number that the payer had at that time.
 	reason := adapters.ReasonOf(err)
 	mayBeHeld := reason == adapters.ReasonConflict || reason == adapters.ReasonIdentity ||
 		reason == adapters.ReasonUnknownPerson
 	if t.s.Core.Capabilities().RemembersRefusals && !mayBeHeld {
 		return err
 	}
-	if t.s.Core.Release(ctx, makeReleaseCall(h), h.ID) != nil {
+	if releaseErr := t.s.Core.Release(ctx, makeReleaseCall(h), h.ID); releaseErr != nil {
+		// The money may still be held, so the rejection does not count yet.
 		return adapters.ErrUnknown
 	}
 	return err
@@ -348,5 +360,5 @@ func isRefusal(err error) bool {
 func makeReleaseCall(h *ledger.HoldRecord) adapters.Call { return adapters.Call{Ref: h.ID + "/r"} }
 
 // repeatUntil returns the deadline of a capture. A confirmed payment must be captured even after a long outage, so the
-// core system may execute a retry for a year after the decision deadline.
+// core system accepts a retry until one year after the decision deadline.
 func repeatUntil(h *ledger.HoldRecord) time.Time { return h.DecideBy.AddDate(1, 0, 0) }

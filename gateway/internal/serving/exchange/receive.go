@@ -37,7 +37,7 @@ type inboundParcel struct {
 
 // deliveryState is what a deliverer remembers between two batches.
 type deliveryState struct {
-	ack  time.Time // An acknowledgment from the peer has waited for the log since this time. It is zero if none waits.
+	ack  time.Time // This is when the deliverer first postponed writing an acknowledgment, or zero.
 	kept int64     // This is the lane's offset that the deliverer last wrote to the log.
 	seen int64     // The lane has been read up to this offset.
 }
@@ -124,7 +124,7 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 	for ctx.Err() == nil {
 		batch := p.inbound.take(deliverParcels, deliverBytes)
 		ackWaits := !d.ack.IsZero()
-		var linger time.Duration // A waiting acknowledgment must be written after this time.
+		var linger time.Duration // This is how much longer a postponed acknowledgment may wait.
 		if ackWaits {
 			linger = t.s.Timing.AckLinger - t.s.Now().Sub(d.ack).Abs()
 		}
@@ -142,7 +142,8 @@ func (t *term) deliverParcels(ctx context.Context, p *peer) error {
 		if !leads {
 			return nil
 		}
-		// The inbox's stored offset may pass these records only now, or a new leader would skip them.
+		// Only now may the inbox's stored offset advance past these records. If it advanced earlier, a new leader would skip
+		// them.
 		for i := range batch {
 			if !batch[i].onLane {
 				t.inbox.position.release(batch[i].next - 1)
@@ -182,7 +183,7 @@ func (t *term) deliverBatch(ctx context.Context, p *peer, batch []inboundParcel,
 	began := t.s.Now()
 	p.addAck(c)
 	c.NextOffset = d.seen
-	if t.proposeDeliver(ctx, c) != nil {
+	if err = t.proposeDeliver(ctx, c); err != nil {
 		return false, nil //nolint:nilerr // Losing the leadership is not a fault.
 	}
 	t.recordReceived(c, link.In.Applied, began)
@@ -221,7 +222,7 @@ const (
 	stopRecovery = "reuniting"      // One side was restored. New holds are blocked until both have compared their records.
 )
 
-// stopReason returns the empty string for a link that works normally.
+// stopReason returns one of the constants above, or an empty string if the link works normally.
 func stopReason(link *ledger.LinkRecord) string {
 	switch {
 	case link.In.Forked:
@@ -280,7 +281,7 @@ func (t *term) dropRepeats(p *peer, link *ledger.LinkRecord, batch []inboundParc
 		parcel := inbound.parcel
 		ackAdvances := parcel.AckEpoch == link.Out.Epoch && parcel.AckNumber > link.Out.Acked && !link.Differs()
 		headerIsNew := ackAdvances || startsNewEpoch(link, &parcel)
-		if t.changesState(p, link, applied, &parcel) {
+		if isNeeded := t.screenParcel(p, link, applied, &parcel); isNeeded {
 			applied = max(applied, parcel.Messages[len(parcel.Messages)-1].Number)
 		} else {
 			// The header and its signature remain, because they are the evidence of the acknowledgment.
@@ -301,12 +302,13 @@ func (t *term) dropRepeats(p *peer, link *ledger.LinkRecord, batch []inboundParc
 	return c
 }
 
-// changesState reports whether a parcel's messages can change the state. applied is the last number that the log will
-// have after the earlier parcels of the batch. For a duplicate or a gap, it also schedules an acknowledgment.
+// screenParcel reports whether a parcel's messages can change the state. It also charges duplicates to the peer's
+// budget, and schedules an acknowledgment after a duplicate or a gap. The argument applied is the last number that the
+// log will have after the earlier parcels of the batch.
 //
 // This is only a filter that saves log entries. The state machine checks each message again with federation.In.Offer,
 // and that check guarantees that no message is applied twice.
-func (t *term) changesState(p *peer, link *ledger.LinkRecord, applied uint64, parcel *ledger.Parcel) bool {
+func (t *term) screenParcel(p *peer, link *ledger.LinkRecord, applied uint64, parcel *ledger.Parcel) bool {
 	n := len(parcel.Messages)
 	if n == 0 || parcel.Epoch < link.In.Epoch {
 		return false

@@ -29,9 +29,11 @@ func (t *term) callForReturn(ctx context.Context, r *ledger.ReturnRecord) (*ledg
 	var err error
 	switch result.Call {
 	case refund.CallRefund:
-		// As with a capture, the core system may execute a retry for a year.
+		// The core system accepts a retry until one year after the request.
 		call := adapters.Call{Ref: r.Ref(), NotAfter: r.Asked.AddDate(1, 0, 0)}
-		err = t.s.Core.Refund(t.awaitAccount(ctx, r.Asked), call, r.HoldID, r.Amount.Fen())
+		// For a while, an account that the core system cannot find causes a retry instead of a rejection.
+		ctx = t.awaitAccount(ctx, r.Asked)
+		err = t.s.Core.Refund(ctx, call, r.HoldID, r.Amount.Fen())
 	case refund.CallVoid:
 		err = t.s.Core.Void(ctx, adapters.Call{Ref: r.VoidRef()}, r.Ref())
 	case refund.Tell, refund.Alarm:

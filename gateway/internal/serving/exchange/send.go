@@ -52,7 +52,7 @@ type senderState struct {
 	failure failureLog
 	salts   saltWindow
 
-	entry uint64        // This was the count of term.entries when the last parcel was prepared.
+	entry uint64        // The leader had applied log entries this many times when it prepared the last parcel.
 	pause time.Duration // Queries may wait this long to share a parcel with numbered messages. See pauseQueries.
 
 	traced federation.Ack // Tracing has recorded the sending of all messages up to this one.
@@ -69,11 +69,14 @@ func (t *term) sendParcels(ctx context.Context, p *peer) error {
 		}
 		p.sending.failure.note(ctx, t.s.Logger, p.region, err)
 		if errors.Is(err, crypto.ErrAway) {
-			// The keys are unavailable. Nothing wakes the sender when they return, so it polls.
+			// The keys are unavailable. Nothing wakes the sender when they are available again, so it polls.
 			leader.Pause(ctx, busRetry)
 			continue
 		}
-		if !more && !p.sender.await(ctx, t.sendDelay(p)) {
+		if more {
+			continue
+		}
+		if hasWork := p.sender.await(ctx, t.sendDelay(p)); !hasWork {
 			return nil
 		}
 	}
@@ -215,8 +218,9 @@ func (t *term) gatherOutbox(p *peer, now time.Time, sending *senderState) (outbo
 		if from > batch.last {
 			return nil
 		}
-		// The peer may have another history of this link. Either it has acknowledged other content than was sent, or this
-		// region was restored and has not yet rebuilt its lost messages. The peer would mistake new messages for duplicates.
+		// No numbered message is sent while the two regions may disagree about the earlier ones, because the peer would
+		// mistake it for a duplicate. That is so if the peer has acknowledged other content than was sent. It is also so if
+		// this region was restored and has not rebuilt its lost messages yet.
 		if batch.link.Differs() || t.s.isPending(p.region) {
 			return nil
 		}
@@ -252,7 +256,8 @@ func (t *term) gatherOutbox(p *peer, now time.Time, sending *senderState) (outbo
 
 // addPersons gives each message its salt (see salts.go) and the identity of the person that it names. The state stores
 // identities only encrypted with this region's keys, which the peer does not have. They are decrypted here, and the
-// parcel encrypts them for the peer. sealed has one element for each message, which is nil if the message names nobody.
+// parcel encrypts them for the peer. The argument sealed has one element for each message, which is nil if the message
+// names nobody.
 func (t *term) addPersons(
 	batch *outboxBatch, to federation.Region, salts *saltWindow, sealed []*ledger.PersonBundle,
 ) error {

@@ -12,7 +12,7 @@ package service
 //   - A ticket is the signed response to a look-up. It offers the grants that may pay, in their order of use. A payer's
 //     region places no hold without it.
 //   - A leg is one payer's part of a payment.
-//   - A pass holds a request's places in the limits that protect the regions from overload. See admit.go.
+//   - A pass records the capacity that a request has reserved under the overload limits. See admit.go.
 
 import (
 	"context"
@@ -147,7 +147,8 @@ func (s *Service) lookUp(
 	if ticket.GetCode() != "" {
 		return nil, nil, s.ticketError(o, ticket)
 	}
-	return ticket, response.Proof, s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+	err = s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+	return ticket, response.Proof, err
 }
 
 // ticketError explains to the platform why the beneficiary's region has rejected a look-up.
@@ -183,7 +184,7 @@ func (s *Service) CreatePayment(
 	defer in.leave()
 	c, err := s.paymentCommand(ctx, in, key, &o)
 	if err != nil {
-		in.leave() // Other requests can use the places while this one searches for an earlier attempt.
+		in.leave() // Other requests can use this capacity while this one searches for an earlier attempt.
 		return s.replayOrRefuse(ctx, key, err)
 	}
 	outcome, err := in.propose(ctx, c)
@@ -230,15 +231,15 @@ func hasAnswer(p *ledger.PaymentRecord) bool {
 // the same request ID may have succeeded in the meantime. That can even be the cause of the rejection, because the
 // earlier attempt's amount counts against the bill. The response is then the payment of that attempt.
 func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusal error) (client.Payment, bool, error) {
-	// FindRequest needs a round trip to the followers. An overloaded node saves it, unless its own state may have the
-	// request. This is safe because the platform retries after an overload.
+	// FindRequest needs a round trip to the followers. An overloaded node skips that round trip, unless its own state may
+	// have the request. This is safe because the platform retries after an overload.
 	if errors.Is(refusal, consensus.ErrBusy) && !s.HasRequest(key) {
 		return client.Payment{}, false, refusal
 	}
 	earlier, err := s.FindRequest(ctx, key)
 	if err != nil {
-		// If a record was found, the error reports that the request ID was used for other content. Otherwise it is unknown
-		// whether an earlier attempt succeeded, and a final rejection could hide that success from the platform.
+		// If earlier is set, err means that the request ID was reused for other content. Otherwise the search has failed. A
+		// final rejection could then hide an earlier success, so the platform receives err instead.
 		if earlier != nil || isFinalRefusal(refusal) {
 			return client.Payment{}, false, err
 		}
@@ -265,7 +266,8 @@ func isFinalRefusal(err error) bool {
 func (s *Service) paymentCommand(
 	ctx context.Context, in *pass, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
-	id := s.Ledger.TagID(s.Vault.IDAt("p-"+string(s.Self), s.Now()), key, o.Institution, o.Bill.ID)
+	randomID := s.Vault.IDAt("p-"+string(s.Self), s.Now())
+	id := s.Ledger.TagID(randomID, key, o.Institution, o.Bill.ID)
 	// A restore from a backup can lose the record of a request that was already paid. Tags in the payment's ID identify
 	// a retry of such a request, so that it is not paid again. See retry.go.
 	lost, err := s.isLostRequest(ctx, key, id, o)
@@ -295,8 +297,9 @@ func (s *Service) paymentCommand(
 	if err = in.admitPayers(ctx, c.Offers); err != nil {
 		return nil, s.doubtRefusal(o, err)
 	}
+	number := s.Vault.NewPersonNumber()
 	// The log must not contain an identity in plaintext. ErrAway means that the keys to encrypt it are unavailable.
-	c.Beneficiary, err = s.Vault.Person(o.Beneficiary, s.Vault.NewPersonNumber())
+	c.Beneficiary, err = s.Vault.Person(o.Beneficiary, number)
 	if errors.Is(err, crypto.ErrAway) {
 		return nil, s.doubtRefusal(o, api.NewKeyOutage())
 	}
@@ -365,7 +368,8 @@ func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 		if !reason.MayDecline() && reason != code.OwnAccountFirst {
 			reason = code.GrantNotActive
 		}
-		// The grant follows the offers that preceded it, and the i declined grants that are already in the list.
+		// This restores the grant's position, which is after offersBefore offers and the i declines that are already
+		// inserted.
 		offersBefore := max(int(declined.GetOffersBefore()), 0)
 		at := min(i+offersBefore, len(offers))
 		offer := ledger.Offer{GrantID: declined.GetGrantId(), Region: declined.GetRegion(), Code: reason}
@@ -427,8 +431,9 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 // the request is a retry.
 //
 // The log entry is the decision, and no timeout or crash reverses it. If a capture message or its response is lost,
-// Confirm may return a payment that is still capturing. The leader resends the message until the payer's region has it,
-// as serving/exchange/send.go explains. The money stays held in the meantime.
+// Confirm may return a payment that is still capturing. Two retries repair that. The outbox resends each message until
+// it is acknowledged (see serving/exchange/send.go). The payment also sends a new capture until the outcome arrives
+// (see Expire in domain/payment/events.go). The money stays held in the meantime.
 func (s *Service) Confirm(
 	ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,
 ) (client.Payment, bool, error) {
@@ -461,7 +466,7 @@ func (s *Service) decidePayment(
 	ctx context.Context, c state.Command, id string, wait time.Duration,
 ) (client.Payment, bool, error) {
 	ctx = leader.ShareReads(ctx)
-	// A command sees only the state, so an archived payment must first be brought back.
+	// A command cannot read archives, so an archived payment must first be copied back into the replicated state.
 	if err := s.recallPayment(ctx, id); err != nil {
 		return client.Payment{}, false, err
 	}

@@ -23,7 +23,7 @@ const refundWait = 5 * time.Second
 func (s *Service) CreateRefund(
 	ctx context.Context, key ledger.Request, paymentID string, amount money.Amount, reason string,
 ) (client.Refund, bool, error) {
-	// A command sees only the state, so an archived payment must first be brought back.
+	// A command cannot read archives, so an archived payment must first be copied back into the replicated state.
 	if err := s.recallPayment(ctx, paymentID); err != nil {
 		return client.Refund{}, false, err
 	}
@@ -80,7 +80,6 @@ func (s *Service) Refunds(ctx context.Context, paymentID string) ([]client.Refun
 	return out, err
 }
 
-// clientRefund converts a stored refund to the form that the API shows.
 func clientRefund(r *ledger.RefundRecord) client.Refund {
 	out := client.Refund{
 		RefundID:  r.ID,

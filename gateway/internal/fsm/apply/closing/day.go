@@ -255,5 +255,5 @@ func concernsArchive(x *journal.Tx, peer federation.Region, m *ledger.PairMoveme
 		return true
 	}
 	key := m.RecordKey(peer)
-	return visit.MayHaveLeft(x, key[0], string(key[1:]))
+	return visit.MayHaveBeenArchived(x, key[0], string(key[1:]))
 }

@@ -2,10 +2,10 @@ package machine
 
 // This file applies the messages that other regions have sent, and those that this region sends to itself.
 //
-// The leader has already verified and decrypted each parcel in serving/exchange/receive.go. A sender resends a message
-// until it is acknowledged, so the same message can be in the log several times. The link stores the number of the last
-// message that was applied, and only the next number is accepted. That number is written in the same log entry as the
-// message's effects, so each message is applied exactly once and in order.
+// The leader has already verified and decrypted each parcel, as serving/exchange/receive.go describes. A sender resends
+// a message until it is acknowledged, so the same message can be in the log several times. The link stores the number
+// of the last message that was applied, and only the next number is accepted. That number is written in the same log
+// entry as the message's effects, so each message is applied exactly once and in order.
 
 import (
 	"strconv"
@@ -198,8 +198,9 @@ func dispatchMessage(x *journal.Tx, now time.Time, peer federation.Region, body 
 		people.HandleNewNumber(x, now, peer, k.NewNumber, m)
 	case *wirepb.Body_EnquiryAnswer, *wirepb.Body_Rejected:
 		// Neither message ends a hold. A hold in doubt repeats its enquiry, and a payment resends a decision that the peer
-		// did not understand. Both messages are stored as evidence and counted. An EnquiryAnswer is also used to carry a
-		// hint about a premium that was paid before a person moved.
+		// did not understand. The only work here is unrelated to holds. When a person moves, the regions report to each other
+		// which premiums were already paid. They send that hint in an optional field of EnquiryAnswer, because earlier
+		// software versions accept and ignore that message.
 		visit.HandleHint(x, peer, body.GetEnquiryAnswer().GetMoved())
 	}
 }
@@ -249,8 +250,9 @@ func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outc
 	return state.Outcome{}
 }
 
-// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. A pair
-// that has used inboxes before still has its old secret, whose date would make the new changeover appear finished.
+// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. The
+// regions keep reading their pair topics for a fixed time after they have first stored a secret. If a pair has used
+// inboxes before, the date of its old secret would end that time too early.
 func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatInbox {
 		return

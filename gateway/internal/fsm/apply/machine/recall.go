@@ -52,7 +52,7 @@ func deferMessage(x *journal.Tx, peer federation.Region, body *wirepb.Body) bool
 		return false
 	}
 	letter, id := findNeededRecord(x, peer, body)
-	if !visit.MayHaveLeft(x, letter, id) {
+	if !visit.MayHaveBeenArchived(x, letter, id) {
 		return false
 	}
 	if body.GetPremiumAnswer() != nil { // a restore repeats one for each premium, and a finished payment ignores it

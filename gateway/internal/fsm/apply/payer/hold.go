@@ -40,7 +40,8 @@ func HandleHoldRequest(
 	h := newHold(x, peer, m)
 	if !now.Before(h.DecideBy) {
 		x.CountPeerCost(peer)
-		RunHoldActions(x, now, h, h.DeclineLate(now))
+		actions := h.DeclineLate(now)
+		RunHoldActions(x, now, h, actions)
 		return
 	}
 	// After a restore, the two regions must compare their records before they start anything new.
@@ -75,7 +76,8 @@ func HandleHoldRequest(
 	h.Account = string(g.Payer)
 	h.Beneficiary = string(g.Beneficiary)
 	if !g.HasReserve() {
-		// This grant pays from the account, which may need the money of wallets that have already expired.
+		// This grant has no wallet, so it pays from the account. The payer's expired wallets are ended first, which makes
+		// their money available.
 		EndWalletsOf(x, h.Account)
 	}
 	x.TrimVisit(h, func(key string) money.Amount { return AmountUsed(x, key) })
@@ -83,7 +85,8 @@ func HandleHoldRequest(
 		h.Payer = p.MaskedNumber
 		h.PayerName = p.MaskedName
 	}
-	RunHoldActions(x, now, h, h.Request(now))
+	actions := h.Request(now)
+	RunHoldActions(x, now, h, actions)
 }
 
 // isValidHoldRequest is false only for a request that no correct gateway sends. Each ID contains the region that
@@ -152,7 +155,8 @@ func declineHold(x *journal.Tx, now time.Time, h *ledger.HoldRecord, reason code
 }
 
 // declineForNow declines a hold because of a temporary problem in this region. The response has the code
-// region_unreachable. It carries the cause in the field limited_by, which earlier releases ignore in a decline.
+// region_unreachable. It carries the cause in the field limited_by, which earlier software versions ignore in a
+// decline.
 func declineForNow(x *journal.Tx, now time.Time, h *ledger.HoldRecord, cause code.Cause) {
 	if x.Format >= ledger.FormatCauses {
 		h.LimitedBy = code.Code(cause)
@@ -225,8 +229,8 @@ type decision interface {
 }
 
 // findHoldForDecision returns nil if the IDs belong to another region than the sender. If the hold is unknown, it
-// returns a new one that already has the final state end. The caller stores that hold, so a hold request that arrives
-// after the decision places nothing.
+// returns a new one whose state is the argument end, which must be final. The caller stores that hold, so a hold
+// request that arrives after the decision places nothing.
 func findHoldForDecision(
 	x *journal.Tx, now time.Time, peer federation.Region, m decision, end hold.State,
 ) *ledger.HoldRecord {
@@ -286,9 +290,9 @@ func HandleRelease(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	RunHoldActions(x, now, h, actions)
 }
 
-// ExpireHold does the work that is due at a hold's deadline. It retries a call to the core system, or sends an enquiry
-// about an overdue decision. It never releases a placed hold. The result is false if the hold has a different deadline
-// by now.
+// ExpireHold does the work that is due at a hold's deadline. It retries a call to the core system, abandons a hold that
+// was not placed in time, or sends an enquiry about an overdue decision. It never releases a placed hold. The result is
+// false if the hold has a different deadline by now.
 func ExpireHold(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	h := x.Holds.Get(item.ID)
 	if h == nil || !h.Due.Equal(item.At) {

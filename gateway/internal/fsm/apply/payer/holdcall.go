@@ -77,7 +77,8 @@ func ApplyCoreResult(x *journal.Tx, now time.Time, c *ledger.CoreResult) state.O
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
 		return state.Outcome{}
 	}
-	// The mark lets the gateway notice later if the core system has lost this operation.
+	// The state remembers the newest operations that the core system has confirmed. A node looks for them there, and so
+	// notices if it is connected to an outdated copy of that system.
 	markCoreResult(x, h, c)
 	RunHoldActions(x, now, h, next)
 	return state.Outcome{}
@@ -89,7 +90,8 @@ func applyPersonResult(x *journal.Tx, now time.Time, h *ledger.HoldRecord, c *le
 	if rejection == "" {
 		return checkHold(x, now, h, &c.Facts)
 	}
-	// Earlier releases ended the grant of an unknown payer immediately, and their logs must have the same effect today.
+	// Earlier software versions ended the grant of an unknown payer immediately, and their logs must have the same effect
+	// today.
 	if x.Format < ledger.FormatRoutine && rejection == adapters.ReasonUnknownPerson {
 		endForPayer(x, now, h.GrantID)
 	}
@@ -147,7 +149,7 @@ func captureInBook(x *journal.Tx, now time.Time, h *ledger.HoldRecord) []hold.Ac
 	if BookRefusal(x, err) != "" {
 		return h.OnCoreRefusedCapture(now)
 	}
-	// If the money came from a wallet, the part that was not captured returns there.
+	// If the money came from a wallet, the part that was not captured goes back to the wallet.
 	refillReserve(x, now, h, remainder)
 	return h.OnCoreCaptured(now, h.Take)
 }

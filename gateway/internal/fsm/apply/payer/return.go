@@ -62,7 +62,7 @@ func HandleRefund(x *journal.Tx, now time.Time, peer federation.Region, m *wirep
 	RunReturnActions(x, now, h, r, actions)
 }
 
-// rejectRefund reports a failure without storing the refund, because there is no hold that it could belong to.
+// rejectRefund reports a failure without storing the refund. Either the request is invalid, or its hold is unknown.
 func rejectRefund(x *journal.Tx, r *ledger.ReturnRecord, reason code.Code) {
 	r.State = refund.ReturnFailed
 	r.Code = reason
@@ -105,12 +105,12 @@ func RunReturnActions(
 			x.RaiseMoneyAlarm(ledger.AlarmRefundWaits, r.RefundID, federation.Region(r.Origin), r.Amount)
 		}
 	}
-	// OpenInHold and BackInHold are the pending and the refunded amount that the hold's totals already include. Only the
-	// difference is applied below, so a repeated step counts nothing twice.
 	if r.InSuspense() && r.BackInHold == 0 {
 		// The account is closed, so this region keeps the money for the payer as a suspense item.
 		openSuspense(x, h, r)
 	}
+	// OpenInHold and BackInHold are the pending and the refunded amount that the hold's totals already include. Only the
+	// difference is applied below, so a repeated step counts nothing twice.
 	newlyRefunded := r.ReturnedAmount() - r.BackInHold
 	if !h.InCore && x.Config.Book != nil && h.Account != "" {
 		refillReserve(x, now, h, newlyRefunded)

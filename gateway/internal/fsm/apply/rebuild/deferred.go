@@ -24,11 +24,12 @@ const (
 // deferRefundFacts makes the facts of a lost refund wait for the archived records that they change.
 func deferRefundFacts(x *journal.Tx, source federation.Region, f *ledger.RefundFacts) {
 	item := ledger.WaitingItem{Peer: source, Refund: f}
-	if (source == x.Self || ledger.IsIDOf("h", f.HoldID, source)) && visit.MayHaveLeft(x, state.KeyHold, f.HoldID) {
+	if (source == x.Self || ledger.IsIDOf("h", f.HoldID, source)) &&
+		visit.MayHaveBeenArchived(x, state.KeyHold, f.HoldID) {
 		AddWaiting(x, state.KeyHold, f.HoldID, item)
 	}
 	id := ledger.PaymentOfRefund(f.RefundID)
-	if ledger.IsIDOf("p", id, x.Self) && visit.MayHaveLeft(x, state.KeyPayment, id) {
+	if ledger.IsIDOf("p", id, x.Self) && visit.MayHaveBeenArchived(x, state.KeyPayment, id) {
 		AddWaiting(x, state.KeyPayment, id, item)
 	}
 }
@@ -37,7 +38,7 @@ func deferRefundFacts(x *journal.Tx, source federation.Region, f *ledger.RefundF
 func deferRefundClaim(x *journal.Tx, home federation.Region, d *ledger.Difference) bool {
 	refundID, _ := ledger.SplitRefundLegID(d.ID)
 	id := ledger.PaymentOfRefund(refundID)
-	return ledger.IsIDOf("p", id, x.Self) && visit.MayHaveLeft(x, state.KeyPayment, id) &&
+	return ledger.IsIDOf("p", id, x.Self) && visit.MayHaveBeenArchived(x, state.KeyPayment, id) &&
 		AddWaiting(x, state.KeyPayment, id, ledger.WaitingItem{Peer: home, Claim: d})
 }
 

@@ -20,7 +20,7 @@ import (
 // RebuildLeg adds facts to the leg that a home has, and reports whether they changed it.
 func RebuildLeg(x *journal.Tx, home federation.Region, f *ledger.LegFacts) bool {
 	id, ok := payment.OfHold(f.ID)
-	if !ok || !ledger.IsIDOf("p", id, x.Self) || len(f.ID) > ledger.IDMax || MayHaveLeft(x, state.KeyPayment, id) {
+	if !ok || !ledger.IsIDOf("p", id, x.Self) || len(f.ID) > ledger.IDMax || MayHaveBeenArchived(x, state.KeyPayment, id) {
 		return false
 	}
 	p := x.Payments.Get(id)

@@ -56,14 +56,15 @@ func CreatePayment(x *journal.Tx, now time.Time, c *ledger.CreatePayment) state.
 	}
 	p := newPayment(x, now, c)
 	if x.Payments.Get(c.PaymentID) != nil {
-		// A payment ID is random, so it exists only if the same command was proposed twice.
+		// Payment IDs are random and retries have been handled above, so this only guards against overwriting a payment.
 		return state.Refuse(code.Conflict)
 	}
 	if rejection := admitPremium(x, now, c, p); rejection != "" {
 		return state.Refuse(rejection)
 	}
 	if len(x.History.Unsettled) > 0 && x.History.MayBeRetry(c.VisitDate) {
-		// A peer may still report a lost payment for this request or bill. These marks let the recovery notice that.
+		// A restore may have lost an earlier payment for this request or bill, which a peer has yet to report. This payment
+		// is indexed by its request and its bill, so that the recovery notices such a duplicate.
 		keepTag(x, c.PaymentID)
 		noteLaterPayment(x, c.PaymentID)
 	}
@@ -235,8 +236,8 @@ func updateBillUse(x *journal.Tx, p *ledger.PaymentRecord) {
 	KeepBill(x, p.Institution, p.Bill.ID, bill)
 }
 
-// actID identifies the decision on one leg. A decision is sent again, as a new message, until its outcome arrives, and
-// this ID is the same each time. The payer's region executes the decision only once.
+// actID names the decision on one leg in the evidence and in the hold's outcome. It is the same each time the decision
+// is sent. The hold's state, and not this ID, prevents a second execution.
 func actID(l *payment.Leg) string {
 	return l.HoldID + "/" + strconv.Itoa(int(l.Share))
 }
@@ -263,8 +264,8 @@ func SendLegMessage(x *journal.Tx, p *ledger.PaymentRecord, e payment.Effect) {
 		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
 		if l.State == payment.LegCaptured && x.Format >= ledger.FormatAlarms {
-			// The payer's region has lost this capture in a restore, and will execute it today. The daily reconciliation
-			// needs that date (see FindTimes).
+			// A capture is repeated for a captured leg if a restore has made the payer's region forget it. That region then
+			// records it under today's date. Resend is reused to store that date for the daily reconciliation.
 			l.Resend = x.Now
 		}
 		capture := &wirepb.Capture{HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Amount: l.Share.Fen()}
@@ -334,7 +335,9 @@ func checkPaymentRequest(
 	}
 	p := x.Payments.Get(paymentID)
 	switch {
-	case p != nil && awaitsRecovery(x, p), x.View().IsIncomplete(&x.History, paymentID, p):
+	case p != nil && awaitsRecovery(x, p):
+		return nil, state.Refuse(code.RegionRecovering), true
+	case x.View().IsIncomplete(&x.History, paymentID, p):
 		return nil, state.Refuse(code.RegionRecovering), true
 	case p == nil && x.MayBeArchived(paymentID):
 		// The payment may have moved to an archive after this command was prepared. A retry brings it back first.

@@ -59,7 +59,8 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 		},
 		Request: c.Request.WithoutAuth(),
 	}
-	// If the payment is older than a restore, a region that has since left may already have executed this refund.
+	// A restore may have lost an earlier attempt at this refund. If the payer's region has since left the federation, its
+	// successor must know that the money may already have been refunded.
 	inDoubt := p.Created.Before(x.History.Began)
 	for _, share := range shares {
 		paid := &p.Legs[share.Leg]
@@ -96,8 +97,8 @@ func ActOnRefund(x *journal.Tx, r *ledger.RefundRecord, requested []int) {
 	x.Effects.Payments = ledger.AppendOnce(x.Effects.Payments, r.PaymentID)
 }
 
-// AcceptRefundCode replaces a code that the nodes of an earlier release do not know. All nodes of a region must store
-// the same code, even during an upgrade.
+// AcceptRefundCode replaces a code that nodes with an earlier software version do not know. All nodes of a region must
+// store the same code, even during an upgrade.
 func AcceptRefundCode(x *journal.Tx, sent string) code.Code {
 	if code.Code(sent) == code.PaymentDeleted && x.Format < ledger.FormatRoutine {
 		return code.CoreUnavailable
@@ -123,12 +124,13 @@ func HandleRefundAnswer(x *journal.Tx, peer federation.Region, m *wirepb.RefundA
 	if p == nil {
 		return
 	}
-	// No business day is signed with a region that has left, so money that it reports now could never be cleared.
+	// Only the leg's current receiver counts, and only while it is a member. The daily reconciliation with a region ends
+	// when it leaves, so a refund that it reports later could never be cleared.
 	if l.Receiver() != string(peer) || x.HasLeft(peer) {
 		return
 	}
 	if l.State == refund.Requested && IsRefusedBySuccessor(l, reported, m.GetCode()) {
-		// The successor's release is too old to take over a refund. The leg stays open until it has been upgraded.
+		// The successor's software version is too old to take over a refund. The leg stays open until it has been upgraded.
 		l.Code = code.RegionUnreachable
 		l.Resend = x.Now.Add(refund.RefusedWait)
 		ActOnRefund(x, r, nil)
@@ -151,7 +153,8 @@ func StoreRefundAnswer(
 		}
 		p.OnRefundEnd(ended.HoldID, ended.Amount, refunded)
 		x.CountRefundLeg(r, ended, x.Now)
-		// If the payer is in this region, package payer adds the movement to the feed.
+		// The feed is the region's list of all movements of money, which supervisors read. If the payer is in this region,
+		// package payer adds this movement.
 		if ended.Region != string(x.Self) {
 			x.AppendToFeed(ledger.FeedEntry{
 				At:     x.Now,
@@ -187,9 +190,9 @@ func ExpireRefund(x *journal.Tx, now time.Time, item state.Deadline) bool {
 	return true
 }
 
-// MayHaveLeft reports whether a record is missing from the state and is old enough to be in an archive. The argument
-// letter is state.KeyHold for a hold. Any other value means a payment.
-func MayHaveLeft(x *journal.Tx, letter byte, id string) bool {
+// MayHaveBeenArchived reports whether a record is missing from the state and is old enough to be in an archive. The
+// argument letter is state.KeyHold for a hold. Any other value means a payment.
+func MayHaveBeenArchived(x *journal.Tx, letter byte, id string) bool {
 	if !x.MayBeArchived(id) {
 		return false
 	}

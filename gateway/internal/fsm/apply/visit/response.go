@@ -42,7 +42,8 @@ func HandleHoldAnswer(x *journal.Tx, now time.Time, peer federation.Region, m *w
 	if x.History.NeedsSettling(p) {
 		// The restored payment may lack later steps, so the response is only collected as a fact for the recovery.
 		facts := &ledger.LegFacts{ID: holdID}
-		RebuildLeg(x, peer, facts.AddAnswer(m, now))
+		facts = facts.AddAnswer(m, now)
+		RebuildLeg(x, peer, facts)
 		return
 	}
 	if m.GetCode() != "" {
@@ -101,7 +102,8 @@ func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	}
 	if x.History.NeedsSettling(p) {
 		facts := &ledger.LegFacts{ID: holdID}
-		RebuildLeg(x, peer, facts.AddOutcome(m, now))
+		facts = facts.AddOutcome(m, now)
+		RebuildLeg(x, peer, facts)
 		return
 	}
 	stateBefore := p.State
@@ -110,7 +112,7 @@ func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	switch m.GetState() {
 	case hold.Captured.String():
 		p.OnLegCaptured(holdID, money.Amount(m.GetCaptured()))
-		// The payer's region now owes this money, so it is counted for the daily reconciliation.
+		// The payer's region now owes this money to the visit region, so it is counted for the daily reconciliation.
 		x.CountLeg(p.Leg(holdID), now)
 	case hold.Released.String(), hold.Declined.String():
 		effects = p.OnLegReleased(now, holdID, m.GetForced())
