@@ -71,11 +71,10 @@ func judgeExpectations(answers [][]byte) error {
 
 func (n *Node) probeBackup(ctx context.Context, report fitness.Report) {
 	if err := n.shipper.CheckFormer(); err != nil {
-		report(stepBackup, finding.Warn("原备份位置尚未隔离，不能阻止旧节点重新运行",
-			"the former backup target is not fenced, so it would not stop old nodes that return").Show(err).Fix(
-			"请让该节点能写入该位置。如果该位置或旧节点已永久丢失，请删除 data_dir 中的 "+backup.FormerNote+"。",
-			"Let this node write to it. If it or the old nodes are permanently lost, delete "+backup.FormerNote+
-				" in data_dir."))
+		report(stepBackup, finding.Warn("the former backup target is not fenced, so it would not stop old nodes that return",
+			"原备份位置尚未隔离，不能阻止旧节点重新运行").Show(err).Fix(
+			"Let this node write to it. If it or the old nodes are permanently lost, delete "+backup.FormerNote+" in data_dir.",
+			"请让该节点能写入该位置。如果该位置或旧节点已永久丢失，请删除 data_dir 中的 "+backup.FormerNote+"。"))
 	}
 	c := n.cfg.Backup
 	for i, address := range []string{c.Target, c.SecondTarget} {

@@ -100,14 +100,14 @@ func (n *Node) newMachineProbe() func(context.Context, fitness.Report) {
 	var opened fs.FileInfo
 	return func(_ context.Context, report fitness.Report) {
 		if n.keyWatch.unreadable.Load() && n.keys.Reload() != nil {
-			report("keys", finding.Fail("无法重新读取密钥目录", "the key folder cannot be read again").Show(c.Keys.Dir).
-				Fix("请在下次重启前，在该节点上执行 gateway check。", "Run gateway check on that node before its next restart."))
+			report("keys", finding.Fail("the key folder cannot be read again", "无法重新读取密钥目录").Show(c.Keys.Dir).
+				Fix("Run gateway check on that node before its next restart.", "请在下次重启前，在该节点上执行 gateway check。"))
 		}
 		n.files.Check()
 		for _, setting := range n.files.ListFailing() {
-			report("files", finding.Fail("修改后的文件不可用，节点重启后将无法工作", "a changed file is unusable, and would fail at the next start").
-				Show(setting).Fix("请放回原文件。该节点的日志和 gateway check 会指出是哪个文件。",
-				"Put the previous file back. That node's log and gateway check name it."))
+			report("files", finding.Fail("a changed file is unusable, and would fail at the next start", "修改后的文件不可用，节点重启后将无法工作").
+				Show(setting).Fix("Put the previous file back. That node's log and gateway check name it.",
+				"请放回原文件。该节点的日志和 gateway check 会指出是哪个文件。"))
 		}
 		if n.deps.ConfigFile == "" { // Deps may replace any file.
 			return
@@ -123,8 +123,8 @@ func (n *Node) newMachineProbe() func(context.Context, fitness.Report) {
 		if now, _ := os.Stat(c.DataDir); opened == nil {
 			opened = now
 		} else if !os.SameFile(opened, now) {
-			report("disk", finding.Fail("data_dir 在节点运行期间被替换", "data_dir was replaced while the node was running").
-				Show(c.DataDir).Fix("请停止节点，放回原目录或挂载，再启动它。", "Stop the node, put the folder or mount back, and start it."))
+			report("disk", finding.Fail("data_dir was replaced while the node was running", "data_dir 在节点运行期间被替换").
+				Show(c.DataDir).Fix("Stop the node, put the folder or mount back, and start it.", "请停止节点，放回原目录或挂载，再启动它。"))
 		}
 		for _, dir := range fitness.ListFolders(c) {
 			_, _, f := fitness.TryFolder(c, dir)
@@ -214,10 +214,10 @@ func (n *Node) probePeers(ctx context.Context, report fitness.Report) {
 	for i, m := range others {
 		if err := failures[i]; err != nil && !errors.Is(err, consensus.ErrStopped) {
 			silent = append(silent, m.ID)
-			report(stepPeers, finding.Fail("无法连接某个成员", "a member cannot be reached").
+			report(stepPeers, finding.Fail("a member cannot be reached", "无法连接某个成员").
 				Show(fmt.Sprintf("→ %s (%s): %v", m.ID, m.Addr, err)).Fix(
-				"请启动该成员，并核对其主机名、端口、防火墙和双方的证书。",
-				"Start that member, and check its host name, its port, the firewall and both certificates."))
+				"Start that member, and check its host name, its port, the firewall and both certificates.",
+				"请启动该成员，并核对其主机名、端口、防火墙和双方的证书。"))
 		}
 	}
 	n.silent.Store(&silent)
@@ -238,7 +238,8 @@ func (n *Node) listSampleRules() []admin.Finding {
 	if err != nil || n.cfg.Operators.None || !rulebook.IsSample(*rules) {
 		return nil
 	}
-	return []admin.Finding{fitness.Export("", "rules", finding.Warn("现行规则是示例，其比例、限额和定点机构均为虚构",
-		"the rules in force are a sample, with invented shares, limits and institutions").
-		Fix("请用 gateway rules apply 启用本区的规则。", "Activate the region's own rules with gateway rules apply."))}
+	return []admin.Finding{fitness.Export("", "rules", finding.Warn(
+		"the rules in force are a sample, with invented shares, limits and institutions",
+		"现行规则是示例，其比例、限额和定点机构均为虚构").
+		Fix("Activate the region's own rules with gateway rules apply.", "请用 gateway rules apply 启用本区的规则。"))}
 }

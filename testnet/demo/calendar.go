@@ -38,8 +38,8 @@ func (s *Server) serveAdvance(w http.ResponseWriter, q *http.Request) {
 	var request AdvanceRequest
 	body := json.NewDecoder(http.MaxBytesReader(w, q.Body, documentMax))
 	if body.DisallowUnknownFields(); body.Decode(&request) != nil {
-		refuse(w, http.StatusBadRequest, "请求体应为含 days 或 to 的 JSON 对象。",
-			"The body must be a JSON object with days or to.")
+		refuse(w, http.StatusBadRequest, "The body must be a JSON object with days or to.",
+			"请求体应为含 days 或 to 的 JSON 对象。")
 		return
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // each day has its own time limit
@@ -59,8 +59,8 @@ func (s *Server) serveClearing(w http.ResponseWriter, q *http.Request) {
 			data, err = s.download(q.Context(), r.Nodes[i].Admin+"/admin/v1/clearing?detail")
 		}
 		if err != nil {
-			refuse(w, http.StatusBadGateway, "无法读取 "+r.Code+" 的清算单，请启动其节点。",
-				"The clearing statement of "+r.Code+" is unavailable. Start its nodes.")
+			refuse(w, http.StatusBadGateway, "The clearing statement of "+r.Code+" is unavailable. Start its nodes.",
+				"无法读取 "+r.Code+" 的清算单，请启动其节点。")
 			return
 		}
 		statements = append(statements, data)

@@ -116,8 +116,8 @@ func (s *Server) stopFor(duration time.Duration) http.HandlerFunc {
 			}
 		}
 		if len(changed) == 0 {
-			refuse(w, http.StatusNotFound, "本测试网没有该节点或统筹区，请核对编号。",
-				"This testnet has no such node or region. Check the ID.")
+			refuse(w, http.StatusNotFound, "This testnet has no such node or region. Check the ID.",
+				"本测试网没有该节点或统筹区，请核对编号。")
 			return
 		}
 		respond(w, http.StatusAccepted, map[string]any{"nodes": changed, "starts_in": int(duration.Seconds())})
@@ -126,18 +126,18 @@ func (s *Server) stopFor(duration time.Duration) http.HandlerFunc {
 
 func (s *Server) serveCheck(w http.ResponseWriter, q *http.Request) {
 	if s.o.Check == nil {
-		refuse(w, http.StatusConflict, "沙箱不支持账务核对，请不带 --sandbox 启动测试网。",
-			"A sandbox cannot be checked. Start the testnet without --sandbox.")
+		refuse(w, http.StatusConflict, "A sandbox cannot be checked. Start the testnet without --sandbox.",
+			"沙箱不支持账务核对，请不带 --sandbox 启动测试网。")
 		return
 	}
 	if !s.checking.TryLock() {
-		refuse(w, http.StatusTooManyRequests, "已有一次核对正在进行，请稍后重试。", "A check is already running. Retry later.")
+		refuse(w, http.StatusTooManyRequests, "A check is already running. Retry later.", "已有一次核对正在进行，请稍后重试。")
 		return
 	}
 	defer s.checking.Unlock()
 	report, err := s.o.Check(q.Context())
 	if err != nil {
-		refuse(w, http.StatusInternalServerError, "核对未完成："+err.Error(), "The check did not finish: "+err.Error())
+		refuse(w, http.StatusInternalServerError, "The check did not finish: "+err.Error(), "核对未完成："+err.Error())
 		return
 	}
 	respond(w, http.StatusOK, report.Texts())

@@ -142,8 +142,8 @@ func (s *Server) Handler() http.Handler {
 		w.Header().Set("Referrer-Policy", "no-referrer")
 		w.Header().Set("Cache-Control", "no-store")
 		if !slices.Contains([]string{"127.0.0.1", "localhost", "::1"}, (&url.URL{Host: q.Host}).Hostname()) {
-			refuse(w, http.StatusForbidden, "演示页面仅供本机访问，请使用 127.0.0.1 或 localhost。",
-				"The demo page is available only on this machine. Use 127.0.0.1 or localhost.")
+			refuse(w, http.StatusForbidden, "The demo page is available only on this machine. Use 127.0.0.1 or localhost.",
+				"演示页面仅供本机访问，请使用 127.0.0.1 或 localhost。")
 			return
 		}
 		mux.ServeHTTP(w, q)
@@ -157,8 +157,8 @@ func sameOrigin(next http.HandlerFunc) http.HandlerFunc {
 		asWrite := *q
 		asWrite.Method = http.MethodPost // the standard check allows every GET
 		if protection.Check(&asWrite) != nil {
-			refuse(w, http.StatusForbidden, "不接受其他网站发起的请求，请在演示页面中操作。",
-				"Requests from other sites are rejected. Use the demo page.")
+			refuse(w, http.StatusForbidden, "Requests from other sites are rejected. Use the demo page.",
+				"不接受其他网站发起的请求，请在演示页面中操作。")
 			return
 		}
 		next(w, q)
@@ -203,6 +203,6 @@ func respond(w http.ResponseWriter, status int, document any) {
 }
 
 // refuse sends an error of the demo server. Unlike a gateway's error, it has no code and no outcome.
-func refuse(w http.ResponseWriter, status int, zh, en string) {
+func refuse(w http.ResponseWriter, status int, en, zh string) {
 	respond(w, status, map[string]string{"detail": en, "detail_zh": zh})
 }

@@ -59,7 +59,7 @@ func (s *Server) addProxies(mux *http.ServeMux) {
 func withPlainID(next http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
 		if strings.ContainsAny(q.PathValue("id"), "./") {
-			refuse(w, http.StatusBadRequest, "编号不能包含点号或斜杠，请核对。", "An ID cannot contain a dot or a slash. Check it.")
+			refuse(w, http.StatusBadRequest, "An ID cannot contain a dot or a slash. Check it.", "编号不能包含点号或斜杠，请核对。")
 			return
 		}
 		next.ServeHTTP(w, q)
@@ -80,8 +80,8 @@ func (s *Server) newProxy(region, host, document string) http.Handler {
 		},
 		ModifyResponse: func(r *http.Response) error { return s.record(region, document, r) },
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
-			refuse(w, http.StatusBadGateway, "节点无响应，请向其他节点重试同一请求。",
-				"The node did not respond. Retry the same request on another node.")
+			refuse(w, http.StatusBadGateway, "The node did not respond. Retry the same request on another node.",
+				"节点无响应，请向其他节点重试同一请求。")
 		},
 	}
 }

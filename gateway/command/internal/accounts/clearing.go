@@ -80,7 +80,7 @@ func printClearing(ctx context.Context, p *cli.Program, r *cli.RemoteList, metho
 	}
 	next := clearing.FindNextStep(&s)
 	next = bilingual.Text{EN: "Next step: " + next.EN, ZH: "下一步：" + next.ZH}
-	parts = append(parts, strings.Join(p.Out.SayLines(next.ZH, next.EN), "\n")+"\n")
+	parts = append(parts, strings.Join(p.Out.SayLines(next.EN, next.ZH), "\n")+"\n")
 	return cmp.Or(p.Print("%s", strings.Join(parts, "\n")), err)
 }
 

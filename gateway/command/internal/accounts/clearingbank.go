@@ -56,7 +56,7 @@ func (c *clearingInstruct) Run(ctx context.Context, p *cli.Program) error {
 // printList prints the warnings last, where a long list cannot push them off the screen.
 func printList(p *cli.Program, list *admin.PaymentList, file string) error {
 	var lines []string
-	say := func(t bilingual.Text) { lines = append(lines, p.Out.SayLines(t.ZH, t.EN)...) }
+	say := func(t bilingual.Text) { lines = append(lines, p.Out.SayLines(t.EN, t.ZH)...) }
 	switch {
 	case len(list.Payments) > 0:
 		say(bilingual.Format(listSavedEN, listSavedZH, file, len(list.Payments), list.Total))
@@ -214,6 +214,6 @@ func postBooking(ctx context.Context, p *cli.Program, a *cli.RemoteAct, verb str
 		return cli.Errorf("failed to read the node's response: %w", err)
 	}
 	head := bilingual.Text{EN: "Done: " + done.Title.EN, ZH: "已完成：" + done.Title.ZH}
-	rows := append(p.Out.SayRows("", head.ZH, head.EN), p.Out.ExplainWords("", done.Facts...)...)
+	rows := append(p.Out.SayRows("", head.EN, head.ZH), p.Out.ExplainWords("", done.Facts...)...)
 	return p.Print("%s", cli.FormatTable(append(rows, p.Out.ExplainWords("- ", done.Items...)...)))
 }

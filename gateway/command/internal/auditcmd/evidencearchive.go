@@ -104,7 +104,7 @@ func (a *verifyArchive) printSummary(p *cli.Program, r *archive.EvidenceReport, 
 		err = errors.Join(err, p.Print("not part of the archive / 不属于档案: %s\n", name))
 	}
 	for _, l := range r.Doubts {
-		err = errors.Join(err, p.Print("! %s\n", strings.Join(p.Out.SayLines(l.ZH, l.EN), "\n! ")))
+		err = errors.Join(err, p.Print("! %s\n", strings.Join(p.Out.SayLines(l.EN, l.ZH), "\n! ")))
 	}
 	return err
 }

@@ -112,9 +112,9 @@ func (r *renewals) note(event string, q renewal) {
 // except shows no fingerprint, because the one that resolves an exception must come from the region.
 func (r *renewals) except(q renewal, f finding.Finding) {
 	if f.FixEN == "" {
-		f = f.Fix("请致电该统筹区。申请属实的，执行 gateway office renew --fingerprint；否则吊销签署它的密钥。",
-			"Call the region. If the request is its own, run gateway office renew --fingerprint. Otherwise revoke the key "+
-				"that signed it.")
+		f = f.Fix("Call the region. If the request is its own, run gateway office renew --fingerprint. Otherwise revoke "+
+			"the key that signed it.",
+			"请致电该统筹区。申请属实的，执行 gateway office renew --fingerprint；否则吊销签署它的密钥。")
 	}
 	r.exceptions = append(r.exceptions, f.Show(fmt.Sprintf("%s %.64q", q.member.Code, q.paper.Body.Sign)))
 }
@@ -167,9 +167,10 @@ func (r *renewals) applyVetoes(m *federation.Member) error {
 				return err
 			}
 		case k.ValidAt(r.now):
-			r.exceptions = append(r.exceptions, finding.Fail("被否决的密钥已经生效", "a vetoed key is already valid").
-				Show(fmt.Sprint(m.Code, " ", id)).Fix("请致电该统筹区，必要时执行 gateway directory revoke。",
-				"Call the region, and run gateway directory revoke if it does not own the key."))
+			r.exceptions = append(r.exceptions, finding.Fail("a vetoed key is already valid", "被否决的密钥已经生效").
+				Show(fmt.Sprint(m.Code, " ", id)).Fix(
+				"Call the region, and run gateway directory revoke if it does not own the key.",
+				"请致电该统筹区，必要时执行 gateway directory revoke。"))
 		}
 	}
 	return nil
@@ -183,10 +184,10 @@ func (r *renewals) exceptIfRevoked(q renewal) {
 	}
 	for _, id := range []string{q.paper.Body.Sign, q.paper.Body.Seal} {
 		if k, listed := findKey(*q.member, id); listed && !k.Revoked && r.now.Before(k.NotBefore) {
-			r.exceptions = append(r.exceptions, finding.Fail("即将生效的密钥是由已吊销的密钥申请的",
-				"a revoked key has requested a key that will become valid").Show(fmt.Sprint(q.member.Code, " ", id)).
-				Fix("请致电该统筹区。该密钥不属于它的，执行 gateway directory revoke。",
-					"Call the region, and run gateway directory revoke if it does not own the key."))
+			r.exceptions = append(r.exceptions, finding.Fail("a revoked key has requested a key that will become valid",
+				"即将生效的密钥是由已吊销的密钥申请的").Show(fmt.Sprint(q.member.Code, " ", id)).
+				Fix("Call the region, and run gateway directory revoke if it does not own the key.",
+					"请致电该统筹区。该密钥不属于它的，执行 gateway directory revoke。"))
 		}
 	}
 }
@@ -203,8 +204,8 @@ func (r *renewals) listPending(m *federation.Member) ([]renewal, int) {
 		case s.Dismissed:
 		case vetoed && s.Seen.After(veto.First):
 			contested++
-			r.except(q, finding.Fail("已被否决的密钥仍在申请", "a vetoed key is still being requested").
-				Fix("请致电该统筹区：其现用密钥可能已被盗。", "Call the region, because its current key may be stolen."))
+			r.except(q, finding.Fail("a vetoed key is still being requested", "已被否决的密钥仍在申请").
+				Fix("Call the region, because its current key may be stolen.", "请致电该统筹区：其现用密钥可能已被盗。"))
 		case !vetoed && !r.isPublished(q):
 			pending = append(pending, q)
 		}
@@ -221,15 +222,15 @@ func (r *renewals) judge(q renewal, pending int) (finding.Finding, bool) {
 	})
 	switch {
 	case m.State == federation.MemberClosed:
-		return finding.Fail("已关闭的成员申请换发", "a closed member requests a renewal").
-			Fix("请通知该统筹区否决其新密钥。", "Ask the region to veto its new keys."), true
+		return finding.Fail("a closed member requests a renewal", "已关闭的成员申请换发").
+			Fix("Ask the region to veto its new keys.", "请通知该统筹区否决其新密钥。"), true
 	case q.csr == nil:
-		return finding.Fail("换发申请格式有误", "a renewal request is malformed"), true
+		return finding.Fail("a renewal request is malformed", "换发申请格式有误"), true
 	case q.Confirmed:
 	case !isSignedBy(q.paper, m, r.now):
-		return finding.Fail("换发申请未经有效密钥签名", "a renewal request is not signed by a valid key"), true
+		return finding.Fail("a renewal request is not signed by a valid key", "换发申请未经有效密钥签名"), true
 	case pending > 1 || isSuperseded || r.now.Sub(r.store.of(m.Code).Overflow) < reportKept:
-		return finding.Fail("同一成员有两份不同的换发申请", "one member has two different renewal requests"), true
+		return finding.Fail("one member has two different renewal requests", "同一成员有两份不同的换发申请"), true
 	}
 	return finding.Finding{}, false
 }
@@ -282,14 +283,14 @@ func (r *renewals) apply(d *federation.DirectoryData) error {
 	start := r.now.Add(papers.VetoPeriod + signingTime)
 	for _, q := range due {
 		if findKeysEnd(*q.member).Before(start) {
-			r.except(q, finding.Fail("旧密钥将在新密钥生效前到期", "the old key would expire before the new one is valid").
-				Fix("请致电该统筹区，然后执行 gateway office renew --fingerprint FP --not-before 0s。",
-					"Call the region, and run gateway office renew --fingerprint FP --not-before 0s."))
+			r.except(q, finding.Fail("the old key would expire before the new one is valid", "旧密钥将在新密钥生效前到期").
+				Fix("Call the region, and run gateway office renew --fingerprint FP --not-before 0s.",
+					"请致电该统筹区，然后执行 gateway office renew --fingerprint FP --not-before 0s。"))
 		} else if r.certify != nil && r.room < 0 {
-			r.except(q, finding.Warn("目录已满，换发推迟", "the directory is full, so a renewal waits").
-				Fix("被替换的密钥过期后，下一次续期会处理。", "A later renewal adds it, when replaced keys have expired."))
+			r.except(q, finding.Warn("the directory is full, so a renewal waits", "目录已满，换发推迟").
+				Fix("A later renewal adds it, when replaced keys have expired.", "被替换的密钥过期后，下一次续期会处理。"))
 		} else if err := r.add(d, q, start); err != nil {
-			r.except(q, finding.Fail("无法列入新密钥", "the new keys cannot be listed").Fix(err.Error(), err.Error()))
+			r.except(q, finding.Fail("the new keys cannot be listed", "无法列入新密钥").Fix(err.Error(), err.Error()))
 		}
 	}
 	return nil

@@ -115,12 +115,12 @@ func (r *renewals) describeReplacement(before, after federation.Member) []findin
 		!isListed([]federation.Member{after}, offer) {
 		return nil
 	}
-	f := finding.Warn("空的统筹区将取代该成员", "an EMPTY REGION replaces this member")
+	f := finding.Warn("an EMPTY REGION replaces this member", "空的统筹区将取代该成员")
 	if invitation.DiscardsHistory || r.store.of(after.Code).hasRun() {
-		f = finding.Warn("空的统筹区将取代该成员，其原有支付记录将被放弃",
-			"an EMPTY REGION replaces this member, and ITS PAYMENTS ARE DISCARDED")
+		f = finding.Warn("an EMPTY REGION replaces this member, and ITS PAYMENTS ARE DISCARDED",
+			"空的统筹区将取代该成员，其原有支付记录将被放弃")
 	}
 	return []finding.Finding{f.Show(string(after.Code)+" "+request.Fingerprint(emm.New())).Fix(
-		"请与其安全管理员核对申请的指纹，并确认没有未结的冻结或未清算的支付。",
-		"Compare the request's fingerprint with its officers, and confirm that it has no open holds or uncleared payments.")}
+		"Compare the request's fingerprint with its officers, and confirm that it has no open holds or uncleared payments.",
+		"请与其安全管理员核对申请的指纹，并确认没有未结的冻结或未清算的支付。")}
 }

@@ -56,21 +56,21 @@ func (c *officeStatus) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 	out := &officeReport{p: p}
 	if len(c.Brokers) > 0 {
 		if err = r.collect(ctx, p, c.Flags, d.Members); err != nil {
-			out.add("inbox", finding.Fail("无法读取报告", "the reports cannot be read").Show(p.Out.Translate(err)))
+			out.add("inbox", finding.Fail("the reports cannot be read", "无法读取报告").Show(p.Out.Translate(err)))
 		}
 	}
 	roots, err := c.readRoots()
 	if err != nil {
 		return err
 	}
-	out.add("roots", finding.Pass("目录所需的根签名数", "root signatures required for a directory").
+	out.add("roots", finding.Pass("root signatures required for a directory", "目录所需的根签名数").
 		Show(fmt.Sprintf("%d/%d: %s", roots.Threshold, len(roots.Keys), root.ListOthers(roots, nil))))
 	if !cli.IsMissing(c.Path(draftName)) {
 		err = c.reportDraft(out, r, roots)
 	}
 	if r.live == nil {
-		out.add("directory", finding.Fail("尚未发布目录", "no directory is published yet").
-			Fix("请接纳统筹区，然后签名并发布。", "Admit regions, and then sign and publish."))
+		out.add("directory", finding.Fail("no directory is published yet", "尚未发布目录").
+			Fix("Admit regions, and then sign and publish.", "请接纳统筹区，然后签名并发布。"))
 	} else {
 		out.add("directory", judgeOfficeEnds(r.live, r.now)...)
 		out.add("keys", judgeKeyEnds(r.live.Members(), r.now)...)
@@ -88,8 +88,8 @@ func (c *officeStatus) reportDraft(out *officeReport, r *renewals, roots federat
 	if err != nil {
 		return err
 	}
-	out.add("draft", finding.Warn("有草稿尚未发布", "a draft is not published yet").Show(d.Version()).
-		Fix("请执行 gateway office sign 和 gateway office publish。", "Run gateway office sign and gateway office publish."))
+	out.add("draft", finding.Warn("a draft is not published yet", "有草稿尚未发布").Show(d.Version()).
+		Fix("Run gateway office sign and gateway office publish.", "请执行 gateway office sign 和 gateway office publish。"))
 	var before federation.DirectoryData
 	if r.live != nil {
 		before = r.live.Data()
@@ -108,26 +108,26 @@ func judgeOfficeEnds(d *federation.Directory, now time.Time) []finding.Finding {
 	var all []finding.Finding
 	add := func(f finding.Finding, name any, end time.Time) {
 		if end.Sub(now) > federation.ExpiryWarning {
-			f = finding.Pass(f.ZH, f.EN)
+			f = finding.Pass(f.EN, f.ZH)
 		}
 		all = append(all, f.Show(fmt.Sprint(name, ", ", end.Format(time.DateOnly))))
 	}
 	const zh, en = "请执行 gateway office renew，然后签名并发布。", "Run gateway office renew, and then sign and publish."
-	add(finding.Fail("目录的版本和到期日", "version and expiry of the directory").Fix(zh, en), d.Version(), d.Expires())
+	add(finding.Fail("version and expiry of the directory", "目录的版本和到期日").Fix(en, zh), d.Version(), d.Expires())
 	var ca trusted.Expiry
 	for _, e := range trusted.Expiries(federation.DirectoryData{
 		Authorities: d.Data().Authorities, RevocationLists: d.Data().RevocationLists,
 	}) {
 		if e.Kind == trusted.KindList {
-			add(finding.Fail("吊销列表的到期日", "expiry of the revocation list").Fix(zh, en), e.Name, e.At)
+			add(finding.Fail("expiry of the revocation list", "吊销列表的到期日").Fix(en, zh), e.Name, e.At)
 		} else if e.At.After(ca.At) {
 			ca = e
 		}
 	}
 	if !ca.At.IsZero() {
-		add(finding.Fail("CA 可签发证书的最后一日", "last day on which the CA can issue certificates").
-			Fix("请用 gateway cert root 创建新的 CA，用 gateway directory trust 列入目录，并替换 authority.pem。",
-				"Create a new CA with gateway cert root, list it with gateway directory trust, and replace authority.pem."),
+		add(finding.Fail("last day on which the CA can issue certificates", "CA 可签发证书的最后一日").
+			Fix("Create a new CA with gateway cert root, list it with gateway directory trust, and replace authority.pem.",
+				"请用 gateway cert root 创建新的 CA，用 gateway directory trust 列入目录，并替换 authority.pem。"),
 			ca.Name, ca.At.AddDate(0, 0, -certificateDays))
 	}
 	return all
@@ -154,12 +154,12 @@ func (r *renewals) reportRenewals(out *officeReport, d federation.DirectoryData)
 		}
 	}
 	if len(revoked) > 0 {
-		out.add("renewal", finding.Fail("草稿中的否决或吊销尚未发布", "a veto or a revocation in the draft is not published").
-			Show(joinSome(revoked)).Fix("请立即签名并发布。", "Sign and publish the draft now."))
+		out.add("renewal", finding.Fail("a veto or a revocation in the draft is not published", "草稿中的否决或吊销尚未发布").
+			Show(joinSome(revoked)).Fix("Sign and publish the draft now.", "请立即签名并发布。"))
 	}
 	if len(pending) > 0 {
-		out.add("renewal", finding.Pass("等待下一次 gateway office renew 的申请", "requests that wait for the next gateway "+
-			"office renew").Show(joinSome(pending)))
+		out.add("renewal", finding.Pass("requests that wait for the next gateway office renew",
+			"等待下一次 gateway office renew 的申请").Show(joinSome(pending)))
 	}
 	out.add("EXCEPTION", r.exceptions...)
 	return nil
@@ -186,7 +186,7 @@ func (r *renewals) judgeMembers() []finding.Finding {
 		releases[report.Release] = append(releases[report.Release], code)
 	}
 	for _, release := range slices.Sorted(maps.Keys(releases)) {
-		all = append(all, finding.Pass("运行该版本的成员", "members with this release").
+		all = append(all, finding.Pass("members with this release", "运行该版本的成员").
 			Show(fmt.Sprintf("%q: %s", release, joinSome(releases[release]))))
 	}
 	warn := func(codes []string, f finding.Finding) {
@@ -194,12 +194,12 @@ func (r *renewals) judgeMembers() []finding.Finding {
 			all = append(all, f.Show(joinSome(codes)))
 		}
 	}
-	warn(silent, finding.Warn("近期没有报告，可能运行较早的版本", "no recent report, so these may run an earlier release"))
-	warn(behind, finding.Warn("尚未完成升级", "the upgrade is not finished"))
-	warn(manual, finding.Warn("未开启自动维护，不会自动换发密钥", "upkeep is off, so keys are not renewed automatically"))
+	warn(silent, finding.Warn("no recent report, so these may run an earlier release", "近期没有报告，可能运行较早的版本"))
+	warn(behind, finding.Warn("the upgrade is not finished", "尚未完成升级"))
+	warn(manual, finding.Warn("upkeep is off, so keys are not renewed automatically", "未开启自动维护，不会自动换发密钥"))
 	if r.now.Sub(r.store.Read) > silentAfter {
-		all = append(all, finding.Warn("近期未读取报告", "the reports were not read recently").
-			Fix("请加上 Kafka 选项重新执行。", "Repeat this command with the Kafka flags."))
+		all = append(all, finding.Warn("the reports were not read recently", "近期未读取报告").
+			Fix("Repeat this command with the Kafka flags.", "请加上 Kafka 选项重新执行。"))
 	}
 	return all
 }

@@ -46,13 +46,13 @@ func (r *renewals) summarize(p *cli.Program, before, after federation.DirectoryD
 
 // judgeOutdated describes a key that the next gateway office renew will withdraw.
 func judgeOutdated(e officeEvent) finding.Finding {
-	f := finding.Fail("草稿中的密钥已被否决、存在争议，或否决期已不足",
-		"a key in the draft is vetoed or disputed, or too little of its veto period is left")
+	f := finding.Fail("a key in the draft is vetoed or disputed, or too little of its veto period is left",
+		"草稿中的密钥已被否决、存在争议，或否决期已不足")
 	if e.Event == eventVetoed {
-		f = finding.Fail("有否决尚待发布", "a veto is waiting to be published")
+		f = finding.Fail("a veto is waiting to be published", "有否决尚待发布")
 	}
-	return f.Show(e.Region+" "+e.Detail).Fix("请立即执行 gateway office renew，然后签名并发布。",
-		"Run gateway office renew now, and then sign and publish.")
+	return f.Show(e.Region+" "+e.Detail).Fix("Run gateway office renew now, and then sign and publish.",
+		"请立即执行 gateway office renew，然后签名并发布。")
 }
 
 func (r *renewals) printSummary(p *cli.Program, before, after federation.DirectoryData) error {
@@ -78,8 +78,8 @@ func (r *renewals) printChanges(p *cli.Program, before, after federation.Directo
 			before.Members[at].Keys = m.Keys
 			routine++
 		default:
-			fingerprints = append(fingerprints, finding.Warn("非例行换发，请核对其指纹", "a renewal is not routine, so compare "+
-				"its fingerprint").Show(fmt.Sprint(m.Code, " ", q.paper.Fingerprint(emm.New()))))
+			fingerprints = append(fingerprints, finding.Warn("a renewal is not routine, so compare its fingerprint",
+				"非例行换发，请核对其指纹").Show(fmt.Sprint(m.Code, " ", q.paper.Fingerprint(emm.New()))))
 		}
 	}
 	err := printLines(p, root.Changes(before, after))
@@ -160,9 +160,9 @@ func (o OfficeFolder) describeAdmission(m federation.Member) finding.Finding {
 		}
 	}
 	if !isListed([]federation.Member{m}, offer) || !isListed([]federation.Member{offer}, m) {
-		return finding.Warn("新成员的密钥没有对应的申请", "no stored request has the keys of a new member").Show(m.Code)
+		return finding.Warn("no stored request has the keys of a new member", "新成员的密钥没有对应的申请").Show(m.Code)
 	}
-	return finding.Pass("新成员申请的指纹", "fingerprint of a new member's request").Show(fmt.Sprint(m.Code, " ", fingerprint))
+	return finding.Pass("fingerprint of a new member's request", "新成员申请的指纹").Show(fmt.Sprint(m.Code, " ", fingerprint))
 }
 
 // judgeKeyEnds reports the members whose newest keys expire within 60 days, the earliest first.
@@ -181,9 +181,10 @@ func judgeKeyEnds(members []federation.Member, now time.Time) []finding.Finding 
 		}
 	}
 	return []finding.Finding{
-		finding.Fail("这些成员的密钥将在 60 天内到期，或已失效", "the keys of these members expire within 60 days, or are "+
-			"not valid any more").Show(joinSome(names)).Fix("请这些统筹区申请换发，然后执行 gateway office renew。",
-			"Ask these regions to request a renewal, and run gateway office renew."),
+		finding.Fail("the keys of these members expire within 60 days, or are not valid any more",
+			"这些成员的密钥将在 60 天内到期，或已失效").Show(joinSome(names)).Fix(
+			"Ask these regions to request a renewal, and run gateway office renew.",
+			"请这些统筹区申请换发，然后执行 gateway office renew。"),
 	}
 }
 

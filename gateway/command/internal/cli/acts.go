@@ -73,10 +73,10 @@ func (v Voice) ExplainSummary(s *admin.ActSummary) [][]string {
 	if s.More > 0 {
 		rows = append(rows, []string{"", v.Sprintf("- 另有 %d 项 / %[1]d more: gateway acts show --all", s.More)})
 	}
-	return append(rows, v.SayRows("", "! "+s.Irreversible.ZH, "! "+s.Irreversible.EN)...)
+	return append(rows, v.SayRows("", "! "+s.Irreversible.EN, "! "+s.Irreversible.ZH)...)
 }
 
 // ExplainAct returns the rows that tell an approver what a request does.
 func (v Voice) ExplainAct(a *admin.Act) [][]string {
-	return append(v.SayRows("", a.Words.ZH, a.Words.EN), v.ExplainSummary(a.Summary)...)
+	return append(v.SayRows("", a.Words.EN, a.Words.ZH), v.ExplainSummary(a.Summary)...)
 }

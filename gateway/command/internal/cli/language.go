@@ -69,7 +69,7 @@ func (v Voice) SayBoth(w admin.Words) string { return v.Choose(w.EN, w.ZH, w.ZH+
 func (v Voice) SayPair(en, zh string) string { return v.Choose(en, zh, en+" / "+zh) }
 
 // SayLines returns a text in the selected language, or else one line for each language.
-func (v Voice) SayLines(zh, en string) []string {
+func (v Voice) SayLines(en, zh string) []string {
 	if one := v.Choose(en, zh, ""); one != "" {
 		return []string{one}
 	}
@@ -77,9 +77,9 @@ func (v Voice) SayLines(zh, en string) []string {
 }
 
 // SayRows is SayLines for a table. The label precedes the first line.
-func (v Voice) SayRows(label, zh, en string) [][]string {
+func (v Voice) SayRows(label, en, zh string) [][]string {
 	var rows [][]string
-	for _, line := range v.SayLines(zh, en) {
+	for _, line := range v.SayLines(en, zh) {
 		rows, label = append(rows, []string{label, line}), ""
 	}
 	return rows

@@ -26,7 +26,7 @@ func TestShortenedClearingTableKeepsItsName(t *testing.T) {
 
 func TestCauseOfFindingIsTranslated(t *testing.T) {
 	t.Parallel()
-	f := finding.Fail("失败", "failed").Show(&pairError{en: "cause", zh: "原因"})
+	f := finding.Fail("failed", "失败").Show(&pairError{en: "cause", zh: "原因"})
 	for language, want := range map[usage.Language]string{
 		"": "failed: cause / 原因", usage.English: "failed: cause", usage.Chinese: "失败: 原因",
 	} {

@@ -79,17 +79,17 @@ func (v Voice) SayReadiness(reasons []string) string {
 	return strings.Join(texts, "; ")
 }
 
-// AdviseReadiness returns the fixes of the reasons in Chinese and in English, each only once.
+// AdviseReadiness returns the fixes of the reasons in English and in Chinese, each only once.
 func AdviseReadiness(reasons []string) (string, string) {
-	var zh, en []string
+	var en, zh []string
 	for _, known := range readinessReasons {
 		applies := slices.ContainsFunc(reasons, func(reason string) bool { return strings.HasPrefix(reason, known.EN) })
 		if fix := readinessFixes[known.fix]; applies && !slices.Contains(en, fix.EN) {
-			zh, en = append(zh, fix.ZH), append(en, fix.EN)
+			en, zh = append(en, fix.EN), append(zh, fix.ZH)
 		}
 	}
 	if len(en) == 0 {
-		return readinessFixes["other"].ZH, readinessFixes["other"].EN
+		return readinessFixes["other"].EN, readinessFixes["other"].ZH
 	}
-	return strings.Join(zh, ""), strings.Join(en, " ")
+	return strings.Join(en, " "), strings.Join(zh, "")
 }

@@ -20,7 +20,7 @@ func TestReadinessReasonsAreTranslatedAsInTheManual(t *testing.T) {
 		if got := (Voice{usage.Translator{Language: usage.Chinese}}).SayReadiness(reasons); got != row[2]+": cause" {
 			t.Errorf("%q is translated as %q", row[1], got)
 		}
-		if zh, en := AdviseReadiness(reasons); en == readinessFixes["other"].EN || !usage.HasChinese(zh) {
+		if en, zh := AdviseReadiness(reasons); en == readinessFixes["other"].EN || !usage.HasChinese(zh) {
 			t.Errorf("%q has the fixes %q and %q", row[1], en, zh)
 		}
 		if got := (Voice{}).SayReadiness(reasons); got != reasons[0] {

@@ -108,9 +108,10 @@ func JudgeRoots(v cli.Voice, conf config.Config, d *federation.Directory) findin
 	}
 	chain := d.RootChain()
 	if !chain.IsTrusted(cli.SignatureChecker{Suite: emm.New()}, roots) {
-		return finding.Warn("根密钥已更换，但本节点无法跟随", "the root keys were replaced, and this node cannot follow").
-			Show(conf.NodeID).Fix("请按联盟办公室的 roots.yaml 设置 directory.threshold 和 directory.roots，然后重启节点。",
-			"Copy directory.threshold and directory.roots from the federation authority's roots.yaml, and restart the node.")
+		return finding.Warn("the root keys were replaced, and this node cannot follow", "根密钥已更换，但本节点无法跟随").
+			Show(conf.NodeID).Fix(
+			"Copy directory.threshold and directory.roots from the federation authority's roots.yaml, and restart the node.",
+			"请按联盟办公室的 roots.yaml 设置 directory.threshold 和 directory.roots，然后重启节点。")
 	}
 	return JudgeThreshold(v, conf.NodeID, chain[len(chain)-1].Threshold, len(chain[len(chain)-1].Keys))
 }
@@ -119,10 +120,10 @@ func JudgeRoots(v cli.Voice, conf config.Config, d *federation.Directory) findin
 func JudgeThreshold(v cli.Voice, nodeID string, threshold, roots int) finding.Finding {
 	seen := v.Sprintf("%s, %d of %d", nodeID, threshold, roots)
 	if threshold < cli.TwoPersons {
-		return finding.Warn("单个根密钥即可签发本节点接受的目录", "a single root key can sign a directory that this node accepts").
-			Show(seen).Fix("请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。",
-			"Copy directory.threshold (at least 2) and directory.roots from the federation authority's roots.yaml, and "+
-				"restart the node.")
+		return finding.Warn("a single root key can sign a directory that this node accepts", "单个根密钥即可签发本节点接受的目录").
+			Show(seen).Fix("Copy directory.threshold (at least 2) and directory.roots from the federation authority's "+
+			"roots.yaml, and restart the node.",
+			"请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。")
 	}
-	return finding.Pass("目录所需的根签名数", "root signatures required for a directory").Show(seen)
+	return finding.Pass("root signatures required for a directory", "目录所需的根签名数").Show(seen)
 }

@@ -220,14 +220,14 @@ func judgeContinuousBackup(v cli.Voice, c *admin.ContinuousBackup) finding.Findi
 	lag := time.Duration(c.LagMS) * time.Millisecond
 	seen := v.Sprintf("lag %s, entry %d, %s", lag.Round(100*time.Millisecond), c.Index, c.Target)
 	if c.Problem == "" && lag <= threshold.BackupLag {
-		return finding.Pass("持续备份", "continuous backup").Show(seen)
+		return finding.Pass("continuous backup", "持续备份").Show(seen)
 	}
 	unfit := finding.Warn
 	if c.Problem != "" && lag > threshold.BackupLag {
 		unfit = finding.Fail
 	}
-	return unfit("持续备份滞后或失败", "continuous backup is behind or failing").
+	return unfit("continuous backup is behind or failing", "持续备份滞后或失败").
 		Show(strings.TrimSuffix(seen+": "+c.Problem, ": ")).
-		Fix("请检查主节点上备份位置的挂载、剩余空间和权限，见 docs/operations/alerts/backup-lags.md。",
-			"Check the target's mount, free space and permissions on the leader. See docs/operations/alerts/backup-lags.md.")
+		Fix("Check the target's mount, free space and permissions on the leader. See docs/operations/alerts/backup-lags.md.",
+			"请检查主节点上备份位置的挂载、剩余空间和权限，见 docs/operations/alerts/backup-lags.md。")
 }

@@ -57,19 +57,19 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	conf, err := config.Load(k.Config)
 	c := NewChecker(p, conf, nil)
 	if err != nil {
-		f := finding.Fail("配置不可用", "the configuration is invalid").
+		f := finding.Fail("the configuration is invalid", "配置不可用").
 			Show(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")).
-			Fix("请核对 --config，并对照 docs/gateway.example.yaml 更正。", "Check --config, and see docs/gateway.example.yaml.")
+			Fix("Check --config, and see docs/gateway.example.yaml.", "请核对 --config，并对照 docs/gateway.example.yaml 更正。")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
-			f = f.Fix("联盟办公室答复后，请执行 gateway region join。",
-				"Run gateway region join after the federation authority has replied.")
+			f = f.Fix("Run gateway region join after the federation authority has replied.",
+				"联盟办公室答复后，请执行 gateway region join。")
 		}
 		c.Report("config", f)
 		return c.Outcome()
 	}
 	for _, m := range conf.ListMisleading() {
-		c.Report("config", finding.Fail("取值的实际含义与字面不符", "a value does not mean what it appears to mean").
-			Show(p.Out.Sprintf("line %d: %s", m.Line, m.Key)).Fix(m.ZH, m.EN))
+		c.Report("config", finding.Fail("a value does not mean what it appears to mean", "取值的实际含义与字面不符").
+			Show(p.Out.Sprintf("line %d: %s", m.Line, m.Key)).Fix(m.EN, m.ZH))
 	}
 	if f := c.CheckSettings(); c.failed == 0 || f.Verdict == finding.Failed {
 		c.Report("config", f)
@@ -102,17 +102,17 @@ const nodesLeast = 3
 func (c *Checker) CheckSettings() finding.Finding {
 	switch slow := emm.CheckPlatform(); {
 	case slow != nil && !c.conf.Crypto.VariableTime:
-		return finding.Fail("此处理器的运算时间可能泄露密钥", "timing on this processor may leak keys").Show(slow).
-			Fix("请换用有 AES 指令的机器，或设置 crypto.variable_time。",
-				"Use a processor with AES instructions, or set crypto.variable_time.")
+		return finding.Fail("timing on this processor may leak keys", "此处理器的运算时间可能泄露密钥").Show(slow).
+			Fix("Use a processor with AES instructions, or set crypto.variable_time.",
+				"请换用有 AES 指令的机器，或设置 crypto.variable_time。")
 	case c.conf.Unsigned:
-		return finding.Warn("接受未签名的请求", "unsigned requests are accepted").
-			Fix("生产环境请删除 unsigned。", "Remove the setting unsigned in production.")
+		return finding.Warn("unsigned requests are accepted", "接受未签名的请求").
+			Fix("Remove the setting unsigned in production.", "生产环境请删除 unsigned。")
 	case len(c.conf.Peers) < nodesLeast:
-		return finding.Warn("任一节点故障即停止服务", "losing one node would stop the region").
-			Fix("请部署三个节点。", "Run three nodes.")
+		return finding.Warn("losing one node would stop the region", "任一节点故障即停止服务").
+			Fix("Run three nodes.", "请部署三个节点。")
 	}
-	return finding.Pass("配置有效", "valid").Show(c.conf.Region + " " + c.conf.NodeID)
+	return finding.Pass("valid", "配置有效").Show(c.conf.Region + " " + c.conf.NodeID)
 }
 
 func (c *Checker) checkDirectory(ctx context.Context) {
@@ -124,12 +124,12 @@ func (c *Checker) checkDirectory(ctx context.Context) {
 		en = "Get the newest directory.json from the federation authority, and compare directory.roots with its roots.yaml."
 	)
 	if c.directory == nil {
-		c.Report("directory", finding.Fail("成员目录不可用", "the directory is rejected").Show(found.Rejected).Fix(zh, en))
+		c.Report("directory", finding.Fail("the directory is rejected", "成员目录不可用").Show(found.Rejected).Fix(en, zh))
 		return
 	}
 	if found.Rejected != nil {
-		c.Report("directory", finding.Warn("节点不会接受另一份目录", "the node rejects another directory").
-			Show(found.Rejected).Fix(zh, en))
+		c.Report("directory", finding.Warn("the node rejects another directory", "节点不会接受另一份目录").
+			Show(found.Rejected).Fix(en, zh))
 	}
 	c.reportDirectoryEnd(c.directory.Version(), c.directory.Expires())
 	self, open := federation.Region(c.conf.Region), false
@@ -137,12 +137,12 @@ func (c *Checker) checkDirectory(ctx context.Context) {
 		open = open || c.directory.PairOpen(self, peer, c.p.Now())
 	}
 	if m, member := c.directory.Member(self); !member {
-		c.Report("directory", finding.Fail("本统筹区不是成员", "this region is not a member").Show(self).
-			Fix("请联盟办公室执行 gateway office admit。", "Ask the federation authority to run gateway office admit."))
+		c.Report("directory", finding.Fail("this region is not a member", "本统筹区不是成员").Show(self).
+			Fix("Ask the federation authority to run gateway office admit.", "请联盟办公室执行 gateway office admit。"))
 	} else if !open || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
-		c.Report("directory", finding.Warn("今日未与任何统筹区互通", "no pair with a peer region is open today").
-			Fix("请联盟办公室执行 gateway directory open-pair 或 resume。",
-				"Ask the federation authority to run gateway directory open-pair or resume."))
+		c.Report("directory", finding.Warn("no pair with a peer region is open today", "今日未与任何统筹区互通").
+			Fix("Ask the federation authority to run gateway directory open-pair or resume.",
+				"请联盟办公室执行 gateway directory open-pair 或 resume。"))
 	}
 }
 
@@ -165,7 +165,7 @@ func (c *Checker) withKeys(work func(crypto.KeyKeeper) error) error {
 }
 
 func (c *Checker) checkKeys() finding.Finding {
-	f := finding.Pass("密钥可以打开", "the keys can be unlocked")
+	f := finding.Pass("the keys can be unlocked", "密钥可以打开")
 	err := c.withKeys(func(ring crypto.KeyKeeper) error {
 		for _, use := range []crypto.Use{crypto.UseSign, crypto.UseDecrypt, crypto.UseToken, crypto.UseEvidence} {
 			if _, err := ring.Current(use); err != nil {
@@ -178,9 +178,9 @@ func (c *Checker) checkKeys() finding.Finding {
 		return nil
 	})
 	if err != nil {
-		return finding.Fail("密钥不可用", "the keys cannot be used").Show(err).Fix(
-			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。",
-			"Copy keys and kek from another node of the region (cp -a), or start the key module. Do not generate new keys.")
+		return finding.Fail("the keys cannot be used", "密钥不可用").Show(err).Fix(
+			"Copy keys and kek from another node of the region (cp -a), or start the key module. Do not generate new keys.",
+			"请从本区其他节点复制 keys 和 kek（cp -a），或启动密钥模块；切勿重新生成。")
 	}
 	return f
 }
@@ -191,15 +191,15 @@ func (c *Checker) compareKeys(ring crypto.KeyKeeper) finding.Finding {
 	first := sign
 	for _, k := range []federation.Key{sign, seal} {
 		if public, err := ring.Public(k.ID); err != nil || !bytes.Equal(public, k.Public) {
-			return finding.Fail("密钥与目录中的有效密钥不符", "the keys do not match the valid keys in the directory").Show(k.ID).Fix(
-				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。",
-				"Copy the keys from another node, or ask the federation authority to list these keys.")
+			return finding.Fail("the keys do not match the valid keys in the directory", "密钥与目录中的有效密钥不符").Show(k.ID).Fix(
+				"Copy the keys from another node, or ask the federation authority to list these keys.",
+				"请从本区其他节点复制 keys，或请联盟办公室列入本区密钥。")
 		}
 		if k.NotAfter.Before(first.NotAfter) {
 			first = k
 		}
 	}
-	return c.judgeEnd(first.ID, first.NotAfter, renewKeyZH, renewKeyEN)
+	return c.judgeEnd(first.ID, first.NotAfter, renewKeyEN, renewKeyZH)
 }
 
 // What to do about a key or a certificate of the federation that ends.
@@ -210,36 +210,36 @@ const (
 
 func (c *Checker) checkOfficers() finding.Finding {
 	if c.conf.Operators.None {
-		return finding.Warn("运维接口无需登录", "the admin API requires no login").
-			Fix("生产环境请改用 operators.file。", "In production, set operators.file instead.")
+		return finding.Warn("the admin API requires no login", "运维接口无需登录").
+			Fix("In production, set operators.file instead.", "生产环境请改用 operators.file。")
 	}
 	officers, err := admin.ReadOfficers(c.conf, emm.New())
 	if errors.Is(err, admin.ErrTextAfterOfficers) {
-		c.Report("officers", finding.Warn("右花括号之后的内容被忽略", "the text after the closing brace is ignored").
-			Show(c.conf.Operators.File).Fix("请将每份登记文件放入 officers 列表。", "Move each card into the list of officers."))
+		c.Report("officers", finding.Warn("the text after the closing brace is ignored", "右花括号之后的内容被忽略").
+			Show(c.conf.Operators.File).Fix("Move each card into the list of officers.", "请将每份登记文件放入 officers 列表。"))
 		err = nil
 	}
 	if err == nil {
 		err = RequireTwoOfficers(officers)
 	}
 	if err != nil {
-		return finding.Fail("安全管理员文件不可用", "the file of security officers is invalid").Show(err).Fix(
-			"请在 operators.file 中列出至少两份由 gateway operators enroll 生成且未经改动的登记文件。",
-			"List at least two unchanged cards from gateway operators enroll in operators.file.")
+		return finding.Fail("the file of security officers is invalid", "安全管理员文件不可用").Show(err).Fix(
+			"List at least two unchanged cards from gateway operators enroll in operators.file.",
+			"请在 operators.file 中列出至少两份由 gateway operators enroll 生成且未经改动的登记文件。")
 	}
 	tokens, err := trust.OpenOperators(c.conf.Operators, emm.New(), nil)
 	if err != nil {
-		return finding.Fail("操作员 CA 文件不可用", "the file of the operators' CAs is invalid").Show(err).Fix(
-			"请在 operators.ca_file 中列出根 CA 和各中间 CA。", "List the root and each intermediate CA in operators.ca_file.")
+		return finding.Fail("the file of the operators' CAs is invalid", "操作员 CA 文件不可用").Show(err).Fix(
+			"List the root and each intermediate CA in operators.ca_file.", "请在 operators.ca_file 中列出根 CA 和各中间 CA。")
 	}
 	for _, f := range tokens.Findings(c.p.Now()) { // None of them stops the node.
-		c.Report(f.Step, finding.Warn(f.What.ZH, f.What.EN).Show(f.Seen).Fix(f.Fix.ZH, f.Fix.EN))
+		c.Report(f.Step, finding.Warn(f.What.EN, f.What.ZH).Show(f.Seen).Fix(f.Fix.EN, f.Fix.ZH))
 	}
 	names := make([]string, len(officers))
 	for i, o := range officers {
 		names[i] = o.Registration.Name
 	}
-	return finding.Pass("首批安全管理员", "initial security officers").Show(strings.Join(names, ", "))
+	return finding.Pass("initial security officers", "首批安全管理员").Show(strings.Join(names, ", "))
 }
 
 // RequireTwoOfficers returns an error unless there are at least two officers, all with different names and keys.
@@ -258,9 +258,9 @@ func RequireTwoOfficers(officers []wire.Enrollment) error {
 func (c *Checker) checkPairTopics(peers []federation.Region) {
 	for _, code := range c.conf.Kafka.PairTopics {
 		if !slices.Contains(peers, federation.Region(code)) {
-			c.Report("kafka", finding.Warn("kafka.pair_topics 中的代码不是目录中的对端",
-				"a code in kafka.pair_topics is not a peer in the directory").Show(code).
-				Fix("请更正或删除该代码。", "Correct or remove the code."))
+			c.Report("kafka", finding.Warn("a code in kafka.pair_topics is not a peer in the directory",
+				"kafka.pair_topics 中的代码不是目录中的对端").Show(code).
+				Fix("Correct or remove the code.", "请更正或删除该代码。"))
 		}
 	}
 }
@@ -282,10 +282,10 @@ func (c *Checker) CheckKafka(ctx context.Context) {
 		err = errors.Join(err, bus.Close())
 	}
 	if err != nil {
-		c.Report("kafka", finding.Fail("无法访问 Kafka", "cannot connect to Kafka").Show(err).
-			Fix("请按 docs/kafka.md 核对 kafka 配置及其文件。", "Check the kafka section and its files. See docs/kafka.md."))
+		c.Report("kafka", finding.Fail("cannot connect to Kafka", "无法访问 Kafka").Show(err).
+			Fix("Check the kafka section and its files. See docs/kafka.md.", "请按 docs/kafka.md 核对 kafka 配置及其文件。"))
 	} else if len(troubles) == 0 {
-		c.Report("kafka", finding.Pass("登录、ACL 正常，主题数", "login and ACLs work, number of topics").Show(len(lanes)))
+		c.Report("kafka", finding.Pass("login and ACLs work, number of topics", "登录、ACL 正常，主题数").Show(len(lanes)))
 	}
 	for _, t := range troubles {
 		c.Report("kafka", fitness.JudgeKafka(string(t.Kind), t, t.Kind == kafkabus.TroubleQuota || t.IsAboutPeers(self) ||
@@ -296,7 +296,7 @@ func (c *Checker) CheckKafka(ctx context.Context) {
 // checkBrokerEnds reports the brokers' certificates that expire soon.
 func (c *Checker) checkBrokerEnds(attempts []kafkabus.Attempt) {
 	for _, a := range attempts {
-		f := c.judgeEnd("Kafka "+a.Address, a.Expires, "请 Kafka 管理员更新其证书。", "Ask the Kafka administrator to renew it.")
+		f := c.judgeEnd("Kafka "+a.Address, a.Expires, "Ask the Kafka administrator to renew it.", "请 Kafka 管理员更新其证书。")
 		if !a.Expires.IsZero() && f.Verdict != finding.Good {
 			c.Report("expiry", f)
 		}
@@ -316,19 +316,19 @@ func (c *Checker) CheckRules() finding.Finding {
 	}
 	switch r, err := read(from); {
 	case err != nil:
-		return finding.Fail("没有可用的规则", "there are no initial rules").Show(err).Fix(zh, en)
+		return finding.Fail("there are no initial rules", "没有可用的规则").Show(err).Fix(en, zh)
 	case r.Region != c.conf.Region:
-		return finding.Fail("规则属于其他统筹区", "the rules belong to another region").Show(r.Region).Fix(zh, en)
+		return finding.Fail("the rules belong to another region", "规则属于其他统筹区").Show(r.Region).Fix(en, zh)
 	case r.EffectiveFrom.String() > c.p.ChinaDay(0):
-		return finding.Fail("规则尚未生效", "the rules are not in force yet").Show(r.EffectiveFrom).Fix(zh, en)
+		return finding.Fail("the rules are not in force yet", "规则尚未生效").Show(r.EffectiveFrom).Fix(en, zh)
 	case rulebook.IsSample(r):
-		return finding.Warn("初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策",
-			"the initial rules are a sample: the shares, limits and institutions are invented test data, not the region's "+
-				"policy").
-			Show(cmp.Or(c.conf.RulesFile, c.p.Out.Text("built-in"))).Fix(zh+"已运行的统筹区还须执行 gateway rules apply。",
-			en+" If the region has already run, also run gateway rules apply.")
+		return finding.Warn("the initial rules are a sample: the shares, limits and institutions are invented test data, "+
+			"not the region's policy", "初始规则是示例：其比例、限额和定点机构均为虚构的测试数据，并非本区政策").
+			Show(cmp.Or(c.conf.RulesFile, c.p.Out.Text("built-in"))).Fix(
+			en+" If the region has already run, also run gateway rules apply.",
+			zh+"已运行的统筹区还须执行 gateway rules apply。")
 	}
-	return finding.Pass("规则有效", "valid").Show(from)
+	return finding.Pass("valid", "规则有效").Show(from)
 }
 
 // CheckCore checks the core system, or the people file of a region that has none.
@@ -348,13 +348,13 @@ func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
 
 func checkPeopleFile(file string) finding.Finding {
 	if file == "" {
-		return finding.Pass("内置账本", "embedded account store")
+		return finding.Pass("embedded account store", "内置账本")
 	}
 	list, err := config.LoadPeople(file)
 	if err != nil {
-		return finding.Fail("人员文件不可用", "the people file cannot be used").Show(err).
-			Fix("请清空 adapter.people_file，改用 gateway people import。",
-				"Clear adapter.people_file, and use gateway people import.")
+		return finding.Fail("the people file cannot be used", "人员文件不可用").Show(err).
+			Fix("Clear adapter.people_file, and use gateway people import.",
+				"请清空 adapter.people_file，改用 gateway people import。")
 	}
-	return finding.Pass("内置账本，初始人数", "embedded account store, initial number of persons").Show(len(list.People))
+	return finding.Pass("embedded account store, initial number of persons", "内置账本，初始人数").Show(len(list.People))
 }

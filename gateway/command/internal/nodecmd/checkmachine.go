@@ -29,8 +29,8 @@ func (c *Checker) checkAddresses(ctx context.Context) {
 	for _, peer := range c.conf.Peers {
 		host, _, _ := net.SplitHostPort(peer.Addr) // the configuration is valid
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
-			c.Report("peers", finding.Fail("无法解析节点的主机名", "a node's host name cannot be resolved").Show(err).
-				Fix("请将其加入 DNS 或 hosts 文件，或更正 peers。", "Add the name to DNS or the hosts file, or correct peers."))
+			c.Report("peers", finding.Fail("a node's host name cannot be resolved", "无法解析节点的主机名").Show(err).
+				Fix("Add the name to DNS or the hosts file, or correct peers.", "请将其加入 DNS 或 hosts 文件，或更正 peers。"))
 		}
 	}
 }
@@ -48,27 +48,27 @@ func checkListeners(ctx context.Context, at config.Listen) finding.Finding {
 		if errors.Is(err, syscall.EADDRINUSE) {
 			taken = append(taken, addr)
 		} else if err != nil {
-			return finding.Fail("无法监听", "cannot listen").Show(err).
-				Fix("请在节点所在机器上检查，或更正 listen。", "Run this check on the node's own machine, or correct listen.")
+			return finding.Fail("cannot listen", "无法监听").Show(err).
+				Fix("Run this check on the node's own machine, or correct listen.", "请在节点所在机器上检查，或更正 listen。")
 		}
 	}
 	if len(taken) > 0 {
-		return finding.Warn("端口已被占用", "ports are in use").Show(taken).
-			Fix("如非本节点正在运行，请用 ss -ltnp 查找占用者。", "If this node is not running, find the process with ss -ltnp.")
+		return finding.Warn("ports are in use", "端口已被占用").Show(taken).
+			Fix("If this node is not running, find the process with ss -ltnp.", "如非本节点正在运行，请用 ss -ltnp 查找占用者。")
 	}
-	return finding.Pass("端口空闲", "the ports are free")
+	return finding.Pass("the ports are free", "端口空闲")
 }
 
 func (c *Checker) checkClock() finding.Finding {
 	const zh, en = "请启用时间同步服务（如 chrony）。", "Run a time service such as chrony."
 	now := c.p.Now().UTC().Format(time.RFC3339)
 	if c.newest != nil && c.newest.Issued().Sub(c.p.Now()) > federation.ClockSkewMax {
-		return finding.Fail("时钟早于目录的签发时间", "the clock is earlier than the directory's issue time").Show(now).Fix(zh, en)
+		return finding.Fail("the clock is earlier than the directory's issue time", "时钟早于目录的签发时间").Show(now).Fix(en, zh)
 	}
 	if !isClockSynchronized() {
-		return finding.Warn("未发现时间同步", "no time synchronization was detected").Show(now).Fix(zh, en)
+		return finding.Warn("no time synchronization was detected", "未发现时间同步").Show(now).Fix(en, zh)
 	}
-	return finding.Pass("时钟已同步", "synchronized").Show(now)
+	return finding.Pass("synchronized", "时钟已同步").Show(now)
 }
 
 // backupTimeout limits the test of one backup target.
@@ -93,9 +93,9 @@ func (c *Checker) CheckBackup(ctx context.Context, address, s3File string) {
 	if s3File == "" && cli.IsMissing(address) { // the test would create it
 		f := c.checkDisk(address)
 		if f.Verdict != finding.Failed {
-			f = finding.Warn("备份目录尚不存在", "the backup folder does not exist yet").Show(address).
-				Fix("请挂载共享存储并创建该目录，否则节点会自行创建。",
-					"Mount the shared storage and create the folder. Otherwise the node creates it.")
+			f = finding.Warn("the backup folder does not exist yet", "备份目录尚不存在").Show(address).
+				Fix("Mount the shared storage and create the folder. Otherwise the node creates it.",
+					"请挂载共享存储并创建该目录，否则节点会自行创建。")
 		}
 		c.Report("backup", f)
 		return
@@ -103,7 +103,7 @@ func (c *Checker) CheckBackup(ctx context.Context, address, s3File string) {
 	versions, err := target.Probe(ctx, c.conf.Region, c.conf.Backup.KeepAll)
 	f := fitness.JudgeBackup(c.conf, address, err)
 	if err == nil && versions {
-		f = finding.Pass("可以写入和读取，已删除的文件会保留为历史版本", "can be written and read, and keeps deleted files as versions").
+		f = finding.Pass("can be written and read, and keeps deleted files as versions", "可以写入和读取，已删除的文件会保留为历史版本").
 			Show(address)
 	}
 	c.Report("backup", f)
@@ -119,18 +119,18 @@ func (c *Checker) checkDisk(dir string) finding.Finding {
 	}
 	room, err := raftlog.MeasureRoom(dir, uint64(c.conf.Tuning.DiskReserveMiB)<<20)
 	if err != nil {
-		return finding.Warn("剩余空间未知", "the free space is unknown").Show(err).Fix("请用 df 查看。", "Check it with df.")
+		return finding.Warn("the free space is unknown", "剩余空间未知").Show(err).Fix("Check it with df.", "请用 df 查看。")
 	}
 	seen := c.p.Out.Sprintf("%s, %.0f %% used, %d MiB free, fsync %s", dir, 100*room.Used, room.Free>>20,
 		took.Round(time.Microsecond))
 	const zh, en = "请清理或扩容磁盘。", "Free some disk space, or use a larger disk."
 	switch {
 	case room.Full:
-		return finding.Fail("磁盘已满", "the disk is full").Show(seen).Fix(zh, en)
+		return finding.Fail("the disk is full", "磁盘已满").Show(seen).Fix(en, zh)
 	case room.Low:
-		return finding.Warn("磁盘将满", "the disk is almost full").Show(seen).Fix(zh, en)
+		return finding.Warn("the disk is almost full", "磁盘将满").Show(seen).Fix(en, zh)
 	case took > syncSlow:
-		return finding.Warn("磁盘较慢", "the disk is slow").Show(seen).Fix("请为节点配备独占的 SSD。", "Use a dedicated SSD.")
+		return finding.Warn("the disk is slow", "磁盘较慢").Show(seen).Fix("Use a dedicated SSD.", "请为节点配备独占的 SSD。")
 	}
-	return finding.Pass("可以写入", "writable").Show(seen)
+	return finding.Pass("writable", "可以写入").Show(seen)
 }

@@ -61,7 +61,7 @@ func (k *coreCheck) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	for _, need := range people.Needs() { // what the core system must have, before the first call
-		p.Warn("- %s\n", strings.Join(p.Err.SayLines(need.ZH, need.EN), "\n  "))
+		p.Warn("- %s\n", strings.Join(p.Err.SayLines(need.EN, need.ZH), "\n  "))
 	}
 	p.Warn("其中一项需等待 %s / one check waits for %s\n", k.Delay, k.Delay)
 	report, err := corecheck.Run(ctx, system, corecheck.Options{
@@ -104,7 +104,7 @@ func (k *coreCheck) writeReport(p *cli.Program, report corecheck.Report) error {
 		}
 	}
 	outcome := report.Outcome()
-	lines := strings.Join(p.Out.SayLines(outcome.ZH, outcome.EN), "\n")
+	lines := strings.Join(p.Out.SayLines(outcome.EN, outcome.ZH), "\n")
 	if err := p.Print("%s\n%s.html, %s.json\n", lines, k.Out, k.Out); err != nil {
 		return err
 	}

@@ -45,11 +45,11 @@ func (r *findingPrinter) Outcome() error {
 	return r.err
 }
 
-func (r *findingPrinter) judgeEnd(what string, end time.Time, zh, en string) finding.Finding {
-	return fitness.JudgeEnd(r.p.Now(), what, end, zh, en)
+func (r *findingPrinter) judgeEnd(what string, end time.Time, en, zh string) finding.Finding {
+	return fitness.JudgeEnd(r.p.Now(), what, end, en, zh)
 }
 
 func (r *findingPrinter) reportDirectoryEnd(version uint64, end time.Time) {
 	r.Report("directory", r.judgeEnd(r.p.Out.Sprintf("version %d", version), end,
-		"请联盟办公室续期：gateway office renew。", "Ask the federation authority to run gateway office renew."))
+		"Ask the federation authority to run gateway office renew.", "请联盟办公室续期：gateway office renew。"))
 }

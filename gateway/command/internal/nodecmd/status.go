@@ -146,7 +146,7 @@ func (s *statusPrinter) reportAll() error {
 	s.reportReadiness()
 	s.reportFindings()
 	if s.best.Paused {
-		s.Report("payments", finding.Fail("本统筹区已暂停支付", "operators have paused this region").Fix(seePausesZH, seePauses))
+		s.Report("payments", finding.Fail("operators have paused this region", "本统筹区已暂停支付").Fix(seePauses, seePausesZH))
 	}
 	s.Report("leader", s.judgeLeader())
 	s.reportNodes()
@@ -221,13 +221,13 @@ func (c *Status) fetchReadiness(ctx context.Context) *admin.Readiness {
 func (s *statusPrinter) reportReadiness() {
 	own := cmp.Or(s.first.Readiness, &admin.Readiness{})
 	if own.Ready {
-		s.Report("ready", finding.Pass("已就绪", "ready").Show(s.address))
+		s.Report("ready", finding.Pass("ready", "已就绪").Show(s.address))
 	} else {
-		s.Report("ready", finding.Fail("未就绪", "not ready").Show(s.p.Out.SayReadiness(own.Reasons)).
+		s.Report("ready", finding.Fail("not ready", "未就绪").Show(s.p.Out.SayReadiness(own.Reasons)).
 			Fix(cli.AdviseReadiness(own.Reasons)))
 	}
 	if r := s.best.Readiness; own.Ready && r != nil && !r.Ready {
-		s.Report("ready", finding.Fail("主节点未就绪", "the leader is not ready").
+		s.Report("ready", finding.Fail("the leader is not ready", "主节点未就绪").
 			Show(s.p.Out.SayReadiness(r.Reasons)).Fix(cli.AdviseReadiness(r.Reasons)))
 	}
 	var warnings []string
@@ -243,8 +243,8 @@ func (s *statusPrinter) reportReadiness() {
 		if len(nodes[w]) < len(s.nodes) {
 			w = strings.Join(nodes[w], ", ") + ": " + w
 		}
-		s.Report("ready", finding.Warn("节点提示", "node warning").Show(w).Fix(
-			"请按提示处理。详情见该节点的日志和 gateway check。", "Do what the warning says. That node's log and gateway check have details."))
+		s.Report("ready", finding.Warn("node warning", "节点提示").Show(w).Fix(
+			"Do what the warning says. That node's log and gateway check have details.", "请按提示处理。详情见该节点的日志和 gateway check。"))
 	}
 }
 
@@ -267,28 +267,28 @@ func (s *statusPrinter) reportFindings() {
 		s.reportFinding(f)
 	}
 	if !judge.Now.IsZero() && !slices.ContainsFunc(judge.Findings, isMoney) {
-		s.Report(admin.StepMoney, finding.Pass("没有告警或逾期业务", "no alarm is open and no work is overdue"))
+		s.Report(admin.StepMoney, finding.Pass("no alarm is open and no work is overdue", "没有告警或逾期业务"))
 	}
 }
 
 func (s *statusPrinter) reportFinding(f admin.Finding) {
-	out := finding.Warn(cli.DropControls(f.What.ZH), cli.DropControls(f.What.EN))
+	out := finding.Warn(cli.DropControls(f.What.EN), cli.DropControls(f.What.ZH))
 	if f.Failed && (f.Step != admin.StepMoney || !s.ignoreMoney) {
 		out.Verdict = finding.Failed
 	}
-	s.Report(cli.DropControls(f.Step), out.Show(f.Seen).Fix(cli.DropControls(f.Fix.ZH), cli.DropControls(f.Fix.EN)))
+	s.Report(cli.DropControls(f.Step), out.Show(f.Seen).Fix(cli.DropControls(f.Fix.EN), cli.DropControls(f.Fix.ZH)))
 }
 
 func (s *statusPrinter) judgeLeader() finding.Finding {
 	switch b := s.best; {
 	case b.isLeader():
-		return finding.Pass("主节点", "leader").Show(s.p.Out.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
+		return finding.Pass("leader", "主节点").Show(s.p.Out.Sprintf("%s, term %d", b.Log.ID, b.Log.Term))
 	case b.Leader != "" || b.Core.Kind == "": // an older node tells neither
-		return finding.Warn("未能询问主节点", "the leader could not be queried").Show(b.Leader).
-			Fix("仅主节点掌握滞后量和连通情况：请用 --admin 指定它。", "Only the leader knows lag and reachability. Set --admin to its address.")
+		return finding.Warn("the leader could not be queried", "未能询问主节点").Show(b.Leader).
+			Fix("Only the leader knows lag and reachability. Set --admin to its address.", "仅主节点掌握滞后量和连通情况：请用 --admin 指定它。")
 	}
-	return finding.Fail("没有主节点", "there is no leader").
-		Fix("请启动过半数节点，并检查节点间网络。", "Start a majority of the nodes, and check the network between them.")
+	return finding.Fail("there is no leader", "没有主节点").
+		Fix("Start a majority of the nodes, and check the network between them.", "请启动过半数节点，并检查节点间网络。")
 }
 
 func (s *statusPrinter) reportNodes() {
@@ -310,10 +310,10 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 	const zh, en = "请用 gateway keys backup 和 restore 复制密钥，见 docs/operations/keys.md。",
 		"Copy the keys with gateway keys backup and restore. See docs/operations/keys.md."
 	if ids := strings.Join(n.MissingKeys.Current, " "); ids != "" {
-		s.Report("keys", finding.Fail("缺少现行密钥", "current keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
+		s.Report("keys", finding.Fail("current keys are missing", "缺少现行密钥").Show(n.Log.ID+": "+ids).Fix(en, zh))
 	}
 	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
-		s.Report("keys", finding.Warn("缺少即将生效的密钥", "upcoming keys are missing").Show(n.Log.ID+": "+ids).Fix(zh, en))
+		s.Report("keys", finding.Warn("upcoming keys are missing", "缺少即将生效的密钥").Show(n.Log.ID+": "+ids).Fix(en, zh))
 	}
 }
 
@@ -354,49 +354,49 @@ func (s *statusPrinter) judgeNode(m admin.Member) finding.Finding {
 	}
 	switch {
 	case refused != "":
-		return unfit("拒绝担任主节点", "cannot become the leader").Show(seen+", "+refused).Fix(zh, en)
+		return unfit("cannot become the leader", "拒绝担任主节点").Show(seen+", "+refused).Fix(en, zh)
 	case s.best.isLeader() && !heard && m.ID != s.best.Log.ID && (at < 0 || len(notReady) > 0): // A leader may be new.
-		return unfit("未响应主节点", "does not respond to the leader").Show(seen).Fix(zh, en)
+		return unfit("does not respond to the leader", "未响应主节点").Show(seen).Fix(en, zh)
 	case lag > threshold.FollowerLag:
-		return finding.Warn("严重滞后", "is far behind").Show(seen).Fix(zh, en)
+		return finding.Warn("is far behind", "严重滞后").Show(seen).Fix(en, zh)
 	case len(notReady) > 0:
-		return unfit("未就绪", "not ready").Show(seen + ", " + s.p.Out.SayReadiness(notReady)).
+		return unfit("not ready", "未就绪").Show(seen + ", " + s.p.Out.SayReadiness(notReady)).
 			Fix(cli.AdviseReadiness(notReady))
 	case !m.Voter:
-		return finding.Warn("尚无表决权", "cannot vote yet").Show(seen).Fix(zh, en)
+		return finding.Warn("cannot vote yet", "尚无表决权").Show(seen).Fix(en, zh)
 	case at < 0 && !heard:
-		return finding.Warn("状态未知", "status unknown").Show(seen)
+		return finding.Warn("status unknown", "状态未知").Show(seen)
 	case s.first.HasHealthCheck && (at < 0 || !s.nodes[at].HasHealthCheck):
-		return finding.Warn("运行中，但能否担任主节点未知", "running, but its fitness to lead is unknown").Show(seen).
-			Fix("请在该节点上执行 gateway check。旧版本不做自检。", "Run gateway check on that node. Earlier releases do not test themselves.")
+		return finding.Warn("running, but its fitness to lead is unknown", "运行中，但能否担任主节点未知").Show(seen).
+			Fix("Run gateway check on that node. Earlier releases do not test themselves.", "请在该节点上执行 gateway check。旧版本不做自检。")
 	}
-	return finding.Pass("运行中", "running").Show(seen)
+	return finding.Pass("running", "运行中").Show(seen)
 }
 
 func (s *statusPrinter) judgeLink(l admin.Link) finding.Finding {
 	seen := s.p.Out.Sprintf("%s, %d waiting", l.Region, l.Waiting)
 	switch {
 	case l.Retired:
-		return finding.Pass("已关闭，没有未结事项", "closed, and nothing waits for it").Show(seen)
+		return finding.Pass("closed, and nothing waits for it", "已关闭，没有未结事项").Show(seen)
 	case l.Stopped != "":
-		return finding.Fail("已停止", "stopped").Show(seen+", "+l.Stopped).
-			Fix("请执行 gateway links list，并查阅 docs/operations/recovery.md。",
-				"See gateway links list and docs/operations/recovery.md.")
+		return finding.Fail("stopped", "已停止").Show(seen+", "+l.Stopped).
+			Fix("See gateway links list and docs/operations/recovery.md.",
+				"请执行 gateway links list，并查阅 docs/operations/recovery.md。")
 	case l.Paused:
-		return finding.Warn("已暂停", "paused").Show(seen).Fix(seePausesZH, seePauses)
+		return finding.Warn("paused", "已暂停").Show(seen).Fix(seePauses, seePausesZH)
 	case !s.best.isLeader():
-		return finding.Warn("是否连通未知", "reachability is unknown on this node").Show(seen)
+		return finding.Warn("reachability is unknown on this node", "是否连通未知").Show(seen)
 	case !l.Reachable:
-		return finding.Warn("无法连通", "unreachable").Show(seen).
-			Fix("请执行 gateway kafka check；如正常，请联系对方。", "Run gateway kafka check. If it passes, contact that region.")
+		return finding.Warn("unreachable", "无法连通").Show(seen).
+			Fix("Run gateway kafka check. If it passes, contact that region.", "请执行 gateway kafka check；如正常，请联系对方。")
 	}
-	return finding.Pass("连通", "reachable").Show(seen)
+	return finding.Pass("reachable", "连通").Show(seen)
 }
 
 // judgeBackup judges the backup with the newest state that any node knows of.
 func (s *statusPrinter) judgeBackup() finding.Finding {
 	if r := s.best.Recovery; r != nil && r.Practice {
-		return finding.Pass("恢复演练不做备份", "a practice restore is not backed up")
+		return finding.Pass("a practice restore is not backed up", "恢复演练不做备份")
 	}
 	if c := s.best.ContinuousBackup; c != nil {
 		return judgeContinuousBackup(s.p.Out, c)
@@ -409,22 +409,22 @@ func (s *statusPrinter) judgeBackup() finding.Finding {
 		}
 	}
 	if last == nil && s.best.HasHealthCheck && !s.best.isLeader() {
-		return finding.Warn("没有主节点的响应，备份状态未知", "the state of the backup is unknown without a leader")
+		return finding.Warn("the state of the backup is unknown without a leader", "没有主节点的响应，备份状态未知")
 	}
 	if last == nil {
-		return finding.Warn("没有已知的备份", "no backup is known").Fix(zh, en)
+		return finding.Warn("no backup is known", "没有已知的备份").Fix(en, zh)
 	}
 	seen := s.p.Out.Sprintf("%s, state %s old, %s", last.At.UTC().Format(time.RFC3339),
 		s.p.Now().Sub(last.StateAt).Round(time.Second), last.Target)
 	if last.EndedKey != "" {
-		return finding.Warn("最近的备份由已过期或被吊销的密钥签名", "the last backup is signed with an expired or revoked key").
+		return finding.Warn("the last backup is signed with an expired or revoked key", "最近的备份由已过期或被吊销的密钥签名").
 			Show(seen+", "+last.EndedKey).
-			Fix("请换发统筹区密钥，再执行 gateway backup。", "Renew the region's keys, and then run gateway backup.")
+			Fix("Renew the region's keys, and then run gateway backup.", "请换发统筹区密钥，再执行 gateway backup。")
 	}
 	if s.p.Now().Sub(last.StateAt) > threshold.BackupAge {
-		return finding.Warn("最近的备份已过旧", "the last backup is too old").Show(seen).Fix(zh, en)
+		return finding.Warn("the last backup is too old", "最近的备份已过旧").Show(seen).Fix(en, zh)
 	}
-	return finding.Pass("最近的备份", "last backup").Show(seen)
+	return finding.Pass("last backup", "最近的备份").Show(seen)
 }
 
 // reportEnds reports what ends soon, or else what ends first.
@@ -445,7 +445,7 @@ func (s *statusPrinter) reportEnds() {
 	slices.SortStableFunc(ends, func(a, b admin.Expiry) int { return a.NotAfter.Compare(b.NotAfter) })
 	s.reportExpiries(ends, func(e admin.Expiry) finding.Finding {
 		do := overview.DescribeExpiry(trusted.Kind(e.Kind)).Do
-		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, do.ZH, do.EN)
+		f := s.judgeEnd(strings.TrimSpace(e.Member+" "+e.Kind+" "+e.Name), e.NotAfter, do.EN, do.ZH)
 		if f.Verdict == finding.Failed && e.Kind == string(trusted.KindList) { // an overdue list stops nothing
 			f.Verdict = finding.Warning
 		}

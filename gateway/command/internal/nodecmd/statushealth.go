@@ -44,13 +44,13 @@ func (s *statusPrinter) reportRecovery() {
 	switch r := s.best.Recovery; {
 	case r == nil:
 	case r.Practice:
-		s.Report("recovery", finding.Warn("这是恢复演练", "this is a practice restore").Show(cli.BeijingTime(r.LostFrom)))
+		s.Report("recovery", finding.Warn("this is a practice restore", "这是恢复演练").Show(cli.BeijingTime(r.LostFrom)))
 	case r.Stage != admin.RecoveryFinished:
-		s.Report("recovery", finding.Fail("正在进行灾后恢复，不受理支付", "the region is in recovery and accepts no payments").
-			Show(r.Stage+s.p.Out.Text(", may be lost: ")+operate.DescribeLostInterval(s.p.Out, r)).Fix(zh, en))
+		s.Report("recovery", finding.Fail("the region is in recovery and accepts no payments", "正在进行灾后恢复，不受理支付").
+			Show(r.Stage+s.p.Out.Text(", may be lost: ")+operate.DescribeLostInterval(s.p.Out, r)).Fix(en, zh))
 	case r.Uncompared > 0:
-		s.Report("recovery", finding.Warn("尚有统筹区未完成比对",
-			"some peers have not been compared yet").Show(r.Uncompared).Fix(zh, en))
+		s.Report("recovery", finding.Warn("some peers have not been compared yet", "尚有统筹区未完成比对").Show(r.Uncompared).
+			Fix(en, zh))
 	}
 }
 
@@ -61,17 +61,17 @@ func (s *statusPrinter) reportTroubles() {
 		return
 	}
 	if r := s.first.Recovery; h.Kafka.Level == admin.LevelGood && !s.found["kafka"] && (r == nil || !r.Practice) {
-		s.Report("kafka", finding.Pass("主题及其设置正常", "the topics and their settings work"))
+		s.Report("kafka", finding.Pass("the topics and their settings work", "主题及其设置正常"))
 	}
 	hasClock := slices.ContainsFunc(h.Troubles, func(t admin.Trouble) bool { return t.Code == "clock" })
 	if !hasClock && !s.found["clock"] && s.best.isLeader() {
-		s.Report("clock", finding.Pass("各节点的时钟一致", "the nodes' clocks agree"))
+		s.Report("clock", finding.Pass("the nodes' clocks agree", "各节点的时钟一致"))
 	}
 	for i := range h.Troubles {
 		if t := &h.Troubles[i]; !s.hasReported(t) {
 			step, _, _ := strings.Cut(cli.DropControls(t.Code), "_")
-			s.Report(step, finding.Warn(cli.DropControls(t.Title.ZH), cli.DropControls(t.Title.EN)).Show(t.Seen).
-				Fix(cli.DropControls(t.Do.ZH+" "+t.Command), cli.DropControls(t.Do.EN+" "+t.Command)))
+			s.Report(step, finding.Warn(cli.DropControls(t.Title.EN), cli.DropControls(t.Title.ZH)).Show(t.Seen).
+				Fix(cli.DropControls(t.Do.EN+" "+t.Command), cli.DropControls(t.Do.ZH+" "+t.Command)))
 		}
 	}
 }
@@ -81,14 +81,14 @@ func (s *statusPrinter) reportOwnKeys() {
 	var valid []string
 	for _, k := range s.best.Keys {
 		if k.NotBefore.After(s.p.Now()) {
-			s.Report("keys", finding.Pass("生效之前可以否决", "can be vetoed until it becomes valid").
+			s.Report("keys", finding.Pass("can be vetoed until it becomes valid", "生效之前可以否决").
 				Show(k.ID+", "+cli.BeijingTime(k.NotBefore)))
 		} else {
 			valid = append(valid, k.ID)
 		}
 	}
 	if len(valid) > 0 {
-		s.Report("keys", finding.Pass("成员目录中有效的密钥", "valid in the directory").Show(strings.Join(valid, " ")))
+		s.Report("keys", finding.Pass("valid in the directory", "成员目录中有效的密钥").Show(strings.Join(valid, " ")))
 	}
 }
 
@@ -153,10 +153,10 @@ func (c *Status) writeBundle(ctx context.Context, p *cli.Program) error {
 	r := findingPrinter{p: p}
 	for _, f := range archive.File {
 		if node, name := path.Split(f.Name); name == admin.BundleMissing {
-			r.Report("bundle", finding.Warn("缺少该节点的资料", "the files of a node are missing").Show(path.Clean(node)))
+			r.Report("bundle", finding.Warn("the files of a node are missing", "缺少该节点的资料").Show(path.Clean(node)))
 		}
 	}
-	r.Report("bundle", finding.Pass("已写入", "written").Show(c.Bundle))
+	r.Report("bundle", finding.Pass("written", "已写入").Show(c.Bundle))
 	return r.Outcome()
 }
 
@@ -169,9 +169,9 @@ func (c *Status) reportWithoutLogin(ctx context.Context, p *cli.Program) error {
 	}
 	s := newStatusPrinter(p, n, []*nodeStatus{n})
 	s.reportReadiness()
-	s.Report("leader", finding.Fail("没有主节点，因此无法登录", "there is no leader, so nobody can log in").Fix(
-		"请在某个节点的目录中执行 gateway status --config gateway.yaml，它无需登录。",
-		"Run gateway status --config gateway.yaml in a node's folder. It needs no login."))
+	s.Report("leader", finding.Fail("there is no leader, so nobody can log in", "没有主节点，因此无法登录").Fix(
+		"Run gateway status --config gateway.yaml in a node's folder. It needs no login.",
+		"请在某个节点的目录中执行 gateway status --config gateway.yaml，它无需登录。"))
 	return s.err
 }
 
@@ -182,7 +182,7 @@ func (s *statusPrinter) reportJobs() {
 			if j.Total > 0 {
 				seen = s.p.Out.Sprintf("%s, %d of %d done", n.Log.ID, j.Done, j.Total)
 			}
-			s.Report("job", finding.Pass(cli.DropControls(j.Name.ZH), cli.DropControls(j.Name.EN)).Show(seen))
+			s.Report("job", finding.Pass(cli.DropControls(j.Name.EN), cli.DropControls(j.Name.ZH)).Show(seen))
 		}
 	}
 }

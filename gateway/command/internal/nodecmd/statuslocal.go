@@ -49,7 +49,7 @@ func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
 	}
 	conf, err := config.Load(file)
 	if err != nil {
-		return c.reportDown(ctx, p, file, finding.Fail("无法找到节点", "the node cannot be located").Show(file))
+		return c.reportDown(ctx, p, file, finding.Fail("the node cannot be located", "无法找到节点").Show(file))
 	}
 	address, err := c.connectLocally(conf)
 	if err == nil {
@@ -59,9 +59,9 @@ func (c *Status) runLocally(ctx context.Context, p *cli.Program) error {
 		if network, ok := errors.AsType[*net.OpError](err); ok {
 			err = network
 		}
-		return c.reportDown(ctx, p, file, finding.Fail("节点未运行或无响应", "the node is not running or does not respond").
+		return c.reportDown(ctx, p, file, finding.Fail("the node is not running or does not respond", "节点未运行或无响应").
 			Show(conf.NodeID+" "+address+": "+err.Error()).
-			Fix("请处理下列问题，启动节点，并查看其日志。", "Fix the findings below, start the node, and check its log."))
+			Fix("Fix the findings below, start the node, and check its log.", "请处理下列问题，启动节点，并查看其日志。"))
 	}
 	if _, err = textfile.Read(c.Session, textfile.SmallMax); err != nil && !conf.Operators.None {
 		if errors.Is(err, fs.ErrPermission) {

@@ -51,7 +51,7 @@ func (s *statusPrinter) reportExpiries(ends []admin.Expiry, judge func(admin.Exp
 		s.Report("expiry", f)
 	}
 	if more := ofPeers - sameFindingsMax; more > 0 {
-		s.Report("expiry", finding.Warn("另有对端密钥即将到期或已到期", "more keys of peers expire soon or have expired").
+		s.Report("expiry", finding.Warn("more keys of peers expire soon or have expired", "另有对端密钥即将到期或已到期").
 			Show(fmt.Sprint(more, ", gateway status --output json")))
 	}
 }

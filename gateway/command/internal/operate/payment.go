@@ -149,7 +149,7 @@ func formatDeadline(v cli.Voice, s *admin.Step) string {
 // explainStep lists cause, remedy and commands. The commands have the flags that they require, and call the same node.
 // node is the result of cli.Remote.NodeFlag.
 func explainStep(v cli.Voice, s *admin.Step, node string) [][]string {
-	rows := v.SayRows("", s.Cause.ZH+" → "+s.What.ZH, s.Cause.EN+" → "+s.What.EN)
+	rows := v.SayRows("", s.Cause.EN+" → "+s.What.EN, s.Cause.ZH+" → "+s.What.ZH)
 	for _, command := range []string{s.Settle, s.Command} {
 		if command != "" {
 			rows = append(rows, []string{"", "$ " + command + " " + node})
@@ -170,12 +170,12 @@ func listTrailRows(v cli.Voice, t *admin.Trail) [][]string {
 	}
 	var rows [][]string
 	for _, m := range t.Movements {
-		rows = append(rows, v.SayRows(v.Text("业务日 day"), m.What.ZH, m.What.EN)...)
+		rows = append(rows, v.SayRows(v.Text("业务日 day"), m.What.EN, m.What.ZH)...)
 	}
 	for _, r := range t.Rounds {
-		rows = append(rows, v.SayRows(v.Text("清算 clearing"), r.What.ZH, r.What.EN)...)
+		rows = append(rows, v.SayRows(v.Text("清算 clearing"), r.What.EN, r.What.ZH)...)
 		for _, step := range r.Steps {
-			rows = append(rows, v.SayRows("", step.ZH, step.EN)...)
+			rows = append(rows, v.SayRows("", step.EN, step.ZH)...)
 		}
 	}
 	return rows
@@ -193,8 +193,8 @@ func formatCase(v cli.Voice, c *admin.Case, node string) string {
 				x.Person.Name, x.Person.IDNumber, x.Person.Region, x.HoldID, cmp.Or(x.AtOrigin, "?"), cmp.Or(x.AtHome, "?"),
 				x.Code))})
 	}
-	rows = slices.Concat(rows, v.SayRows(v.Text("资金 money"), c.Summary.ZH, c.Summary.EN),
-		v.SayRows(v.Text("医院 hospital"), c.Told.Words.ZH, c.Told.Words.EN))
+	rows = slices.Concat(rows, v.SayRows(v.Text("资金 money"), c.Summary.EN, c.Summary.ZH),
+		v.SayRows(v.Text("医院 hospital"), c.Told.Words.EN, c.Told.Words.ZH))
 	if c.Next == nil {
 		rows = append(rows, []string{v.Text("下一步 next"), v.Text("无已知待办 / no known action is needed")})
 	} else {

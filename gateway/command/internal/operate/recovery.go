@@ -191,7 +191,7 @@ func DescribeLostInterval(v cli.Voice, s *admin.RecoveryState) string {
 }
 
 func (s *recoveryShow) formatReport(v cli.Voice, r *admin.Recovery) string {
-	rows := append([][]string{{v.Text("阶段 stage"), r.State.Stage}}, v.SayRows("", r.Summary.ZH, r.Summary.EN)...)
+	rows := append([][]string{{v.Text("阶段 stage"), r.State.Stage}}, v.SayRows("", r.Summary.EN, r.Summary.ZH)...)
 	if r.State.Stage != admin.RecoveryNone {
 		rows = append(rows, []string{v.Text("可能丢失 may be lost"), DescribeLostInterval(v, &r.State)})
 	}
@@ -257,7 +257,7 @@ func (s *recoveryShow) formatTasks(v cli.Voice, tasks []admin.RecoveryTask) stri
 				continue
 			}
 		}
-		rows = append(rows, v.SayRows(strconv.Itoa(i+1)+".", t.What.ZH, t.What.EN)...)
+		rows = append(rows, v.SayRows(strconv.Itoa(i+1)+".", t.What.EN, t.What.ZH)...)
 		if shown := s.countShown(len(t.Regions)); shown < len(t.Regions) {
 			rows = append(rows, []string{"", fmt.Sprintf("%s … (%d)", strings.Join(t.Regions[:shown], " "), len(t.Regions))})
 		} else if shown > 0 {

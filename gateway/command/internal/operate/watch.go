@@ -195,7 +195,7 @@ func formatOverview(v cli.Voice, o *admin.Overview, screen bool) string {
 
 // writeAdvice writes what to do about a problem, and whom to call.
 func writeAdvice(v cli.Voice, line func(format string, args ...any), t *admin.Trouble) {
-	advice := v.SayLines(t.Do.ZH, t.Do.EN)
+	advice := v.SayLines(t.Do.EN, t.Do.ZH)
 	advice[len(advice)-1] += "  " + t.Command
 	for _, text := range advice {
 		line("      → %s", text)

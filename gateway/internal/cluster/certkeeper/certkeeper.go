@@ -147,14 +147,15 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 	found, err := k.renewFiles()
 	k.askMembers(ctx)
 	if k.seen.prune(k.deps.InForce().Platforms, k.deps.Now()) {
-		found = append(found, newFinding("平台证书过多，最晚到期的部分证书未被跟踪",
-			"there are too many platform certificates, so some of those that expire last are not tracked", "",
-			"请吊销不再使用的平台密钥。", "Revoke the platform keys that are no longer used."))
+		found = append(found, newFinding(
+			"there are too many platform certificates, so some of those that expire last are not tracked",
+			"平台证书过多，最晚到期的部分证书未被跟踪", "",
+			"Revoke the platform keys that are no longer used.", "请吊销不再使用的平台密钥。"))
 	}
 	if failed := k.store(); failed != nil {
 		err = errors.Join(err, failed)
-		found = append(found, newFinding("无法保存证书记录", "the node cannot store its records of certificates", failed.Error(),
-			"请检查 data_dir 的权限和剩余空间。", "Check the permissions and the free space of data_dir."))
+		found = append(found, newFinding("the node cannot store its records of certificates", "无法保存证书记录", failed.Error(),
+			"Check the permissions and the free space of data_dir.", "请检查 data_dir 的权限和剩余空间。"))
 	}
 	before := *k.findings.Swap(&found)
 	for _, f := range found {
@@ -169,7 +170,7 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 // ListFindings returns what keeps this node from maintaining its certificates. The slice is shared.
 func (k *Keeper) ListFindings() []admin.Finding { return *k.findings.Load() }
 
-func newFinding(zh, en, seen, fixZH, fixEN string) admin.Finding {
+func newFinding(en, zh, seen, fixEN, fixZH string) admin.Finding {
 	return admin.Finding{
 		Step: "certificates", What: admin.Words{ZH: zh, EN: en}, Seen: seen, Fix: admin.Words{ZH: fixZH, EN: fixEN},
 	}

@@ -32,8 +32,8 @@ func (k *Keeper) mayRenew() bool {
 func (k *Keeper) renewFiles() ([]admin.Finding, error) {
 	issuer, err := k.openIssuer(k.findNewest().SealedSecret)
 	if err != nil {
-		return []admin.Finding{newFinding("本节点无法解密在线 CA", "this node cannot decrypt the online CAs", err.Error(),
-			"请在本节点恢复该数据密钥。", "Restore that data key on this node.")}, err
+		return []admin.Finding{newFinding("this node cannot decrypt the online CAs", "本节点无法解密在线 CA", err.Error(),
+			"Restore that data key on this node.", "请在本节点恢复该数据密钥。")}, err
 	}
 	if issuer == nil || !k.mayRenew() {
 		return nil, nil
@@ -46,14 +46,16 @@ func (k *Keeper) renewFiles() ([]admin.Finding, error) {
 		}
 		switch failed := k.renewFile(issuer.Nodes, file); {
 		case errors.Is(failed, errForeign) && file == k.deps.PeerFile:
-			found = append(found, newFinding("节点证书不是本区根 CA 签发的，因此不会自动换发",
-				"the node's certificate is not from the region's root CA, so it is not renewed automatically", file,
-				"请用 gateway region cert 签发证书。", "Issue a certificate with gateway region cert."))
+			found = append(found, newFinding(
+				"the node's certificate is not from the region's root CA, so it is not renewed automatically",
+				"节点证书不是本区根 CA 签发的，因此不会自动换发", file,
+				"Issue a certificate with gateway region cert.", "请用 gateway region cert 签发证书。"))
 		case failed != nil && !errors.Is(failed, errForeign):
 			err = errors.Join(err, fmt.Errorf("renew %s: %w", file, failed))
-			found = append(found, newFinding("本节点无法换发自己的证书", "this node cannot renew its certificate",
-				file+": "+failed.Error(), "请允许网关的用户写入该文件所在的目录，或按 docs/operations/keys.zh-CN.md 手动换发。",
-				"Let the gateway's user write to the folder of that file, or renew it manually: see docs/operations/keys.md."))
+			found = append(found, newFinding("this node cannot renew its certificate", "本节点无法换发自己的证书",
+				file+": "+failed.Error(),
+				"Let the gateway's user write to the folder of that file, or renew it manually: see docs/operations/keys.md.",
+				"请允许网关的用户写入该文件所在的目录，或按 docs/operations/keys.zh-CN.md 手动换发。"))
 		}
 	}
 	return found, err

@@ -130,17 +130,19 @@ func (g *Guard) judge(ctx context.Context, t tally, asked int, last time.Time) b
 	case !settled && t.waited < listenBase+3*g.Heartbeat:
 		return false
 	case outvotes(t.ahead, t.heard):
-		g.report(ctx, &g.waiting, newFinding(true, "主节点的时钟快于核心系统或对端统筹区，正在等待",
-			"the leader waits because its clock is ahead of the core system or peers", t.dissent...))
+		g.report(ctx, &g.waiting, newFinding(true, "the leader waits because its clock is ahead of the core system or peers",
+			"主节点的时钟快于核心系统或对端统筹区，正在等待", t.dissent...))
 		return false
 	case t.heard == 0 && g.Now().Sub(last) > gapMax:
-		g.report(ctx, &g.waiting, newFinding(true, "日志已中断三天以上且无从比对时间，主节点正在等待操作员确认时钟",
+		g.report(ctx, &g.waiting, newFinding(true,
 			"the leader waits for an operator to confirm its clock, because the log is more than three days old",
+			"日志已中断三天以上且无从比对时间，主节点正在等待操作员确认时钟",
 			describeTimes(last, g.Now())))
 		return false
 	case len(t.dissent) > confirmed:
-		g.report(ctx, &g.doubt, newFinding(outvotes(t.behind, t.heard), "启动时，核心系统或对端统筹区的时钟与本节点不一致",
-			"at the start, the clocks of the core system or peers differed from this node's", t.dissent...))
+		g.report(ctx, &g.doubt, newFinding(outvotes(t.behind, t.heard),
+			"at the start, the clocks of the core system or peers differed from this node's",
+			"启动时，核心系统或对端统筹区的时钟与本节点不一致", t.dissent...))
 	}
 	return true
 }
@@ -162,7 +164,7 @@ func (g *Guard) askCore(ctx context.Context, core adapters.Clock, s *survey) {
 	}
 }
 
-func newFinding(failed bool, zh, en string, seen ...string) admin.Finding {
+func newFinding(failed bool, en, zh string, seen ...string) admin.Finding {
 	return admin.Finding{
 		Step: "clock", Failed: failed, What: admin.Words{ZH: zh, EN: en}, Seen: strings.Join(seen, ", "),
 		Fix: admin.Words{
@@ -192,7 +194,7 @@ func (g *Guard) ListFindings() []admin.Finding {
 		}
 	}
 	if s, now := g.Log.Status(), g.Now(); IsLogAhead(s, now) {
-		f := newFinding(true, "日志时间在未来", "the log's time is in the future", describeTimes(s.LastStamp, now))
+		f := newFinding(true, "the log's time is in the future", "日志时间在未来", describeTimes(s.LastStamp, now))
 		f.Fix = admin.Words{
 			ZH: "如时钟偏慢，请校正。否则请暂停支付，并按 docs/operations/nodes.zh-CN.md 修复日志。",
 			EN: "If the clocks are behind, correct them. Otherwise pause payments, and repair the log: " +

@@ -38,11 +38,11 @@ func TryFolder(c config.Config, dir string) (string, time.Duration, finding.Find
 		err = fmt.Errorf("%s: %w", dir, cause.Err)
 	}
 	if err != nil {
-		return dir, 0, finding.Fail("无法写入", "cannot be written").Show(err).Fix(
-			"请创建该目录，并使其属于节点的用户（chown）。其磁盘须可写且有剩余空间。",
-			"Create the folder, and make the node's user its owner (chown). Its disk must be writable and have free space.")
+		return dir, 0, finding.Fail("cannot be written", "无法写入").Show(err).Fix(
+			"Create the folder, and make the node's user its owner (chown). Its disk must be writable and have free space.",
+			"请创建该目录，并使其属于节点的用户（chown）。其磁盘须可写且有剩余空间。")
 	}
-	return dir, took, finding.Pass("可以写入", "writable")
+	return dir, took, finding.Pass("writable", "可以写入")
 }
 
 func timeSync(dir string) (time.Duration, error) {
@@ -72,12 +72,13 @@ func CheckOwners(c config.Config, dir string) finding.Finding {
 	if user > 0 {
 		if path, owner := findForeign(dir, user, depth); path != "" {
 			chown := fmt.Sprintf("chown -R %d %s", user, dir)
-			return finding.Fail("文件不属于节点的用户", "a file has another owner than the node's user").
-				Show(fmt.Sprintf("%s, uid %d", path, owner)).Fix("请停止节点，以 root 执行 "+chown+"，并只以节点的用户启动它。",
-				"Stop the node, run "+chown+" as root, and start the node only as its own user.")
+			return finding.Fail("a file has another owner than the node's user", "文件不属于节点的用户").
+				Show(fmt.Sprintf("%s, uid %d", path, owner)).Fix(
+				"Stop the node, run "+chown+" as root, and start the node only as its own user.",
+				"请停止节点，以 root 执行 "+chown+"，并只以节点的用户启动它。")
 		}
 	}
-	return finding.Pass("属主正确", "the owners are correct")
+	return finding.Pass("the owners are correct", "属主正确")
 }
 
 // findForeign returns the first entry that the user cannot change. It skips what a backup job of root may leave.

@@ -16,27 +16,27 @@ import (
 	"gongji/gateway/internal/support/threshold"
 )
 
-// JudgeEnd judges something that expires. zh and en say how it is renewed.
-func JudgeEnd(now time.Time, what string, end time.Time, zh, en string) finding.Finding {
+// JudgeEnd judges something that expires. en and zh say how it is renewed.
+func JudgeEnd(now time.Time, what string, end time.Time, en, zh string) finding.Finding {
 	seen := date.Of(end).String() + ", " + what
 	switch left := end.Sub(now); {
 	case left <= 0:
-		return finding.Fail("已到期", "expired").Show(seen).Fix(zh, en)
+		return finding.Fail("expired", "已到期").Show(seen).Fix(en, zh)
 	case left < threshold.Expiry:
-		return finding.Warn("即将到期", "expires soon").Show(seen).Fix(zh, en)
+		return finding.Warn("expires soon", "即将到期").Show(seen).Fix(en, zh)
 	}
-	return finding.Pass("有效期至", "valid until").Show(seen)
+	return finding.Pass("valid until", "有效期至").Show(seen)
 }
 
 // JudgeCore judges the result of a probe of the core system.
 func JudgeCore(c admin.Core) finding.Finding {
 	if c.State == admin.CoreAnswers {
-		return finding.Pass("响应正常", "responding").Show(c.Kind)
+		return finding.Pass("responding", "响应正常").Show(c.Kind)
 	}
-	return finding.Fail("核心系统不可用", "the core system is unavailable").Show(c.Cause).Fix(
-		"请核对 adapter 配置及其所指的文件，以及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。",
-		"Check the adapter section, the files that it names, and that the system is running. If tables are missing, "+
-			"run gateway core migrate.")
+	return finding.Fail("the core system is unavailable", "核心系统不可用").Show(c.Cause).Fix(
+		"Check the adapter section, the files that it names, and that the system is running. If tables are missing, run "+
+			"gateway core migrate.",
+		"请核对 adapter 配置及其所指的文件，以及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。")
 }
 
 // KafkaTrouble is a problem of the bus.
@@ -48,7 +48,7 @@ type KafkaTrouble interface {
 // JudgeKafka describes a problem of the bus. A mild one is only a warning.
 func JudgeKafka(kind string, t KafkaTrouble, mild bool) finding.Finding {
 	en, zh := t.Describe()
-	f := finding.Fail("Kafka 异常", "Kafka has a problem").Show(kind).Fix(zh, en)
+	f := finding.Fail("Kafka has a problem", "Kafka 异常").Show(kind).Fix(en, zh)
 	if cause := t.Unwrap(); cause != nil {
 		f.Seen += ": " + cause.Error()
 	}
@@ -62,32 +62,30 @@ func JudgeKafka(kind string, t KafkaTrouble, mild bool) finding.Finding {
 func JudgeBackup(c config.Config, address string, err error) finding.Finding {
 	switch {
 	case !strings.Contains(address, "://") && backup.IsInside(address, c.DataDir):
-		return finding.Fail("备份目录位于 data_dir 内，会随之一同丢失",
-			"the backup folder is inside data_dir, and would be lost with it").Show(address).
-			Fix("请把 backup.target 设为其他存储上的目录。", "Set backup.target to a folder on other storage.")
+		return finding.Fail("the backup folder is inside data_dir, and would be lost with it",
+			"备份目录位于 data_dir 内，会随之一同丢失").Show(address).
+			Fix("Set backup.target to a folder on other storage.", "请把 backup.target 设为其他存储上的目录。")
 	case errors.Is(err, backup.ErrVanished):
-		return finding.Fail("本统筹区已有备份，但该备份位置是空的", "the backup target is empty, although the region has a backup").
+		return finding.Fail("the backup target is empty, although the region has a backup", "本统筹区已有备份，但该备份位置是空的").
 			Show(address).Fix(
-			"请在所有节点上挂载同一共享存储，并设置相同的备份位置。更换位置时，最后一个节点重启后即开始备份。"+
-				"仅当备份已永久丢失时，才用 gateway backup --now --begin --out TARGET 重新开始。",
-			"Mount the same storage and set the same target on all nodes. A changed target begins after the last "+
-				"restart. Only if the backup is permanently lost, begin "+
-				"again with gateway backup --now --begin --out TARGET.")
+			"Mount the same storage and set the same target on all nodes. A changed target begins after the last restart. "+
+				"Only if the backup is permanently lost, begin again with gateway backup --now --begin --out TARGET.",
+			"请在所有节点上挂载同一共享存储，并设置相同的备份位置。更换位置时，最后一个节点重启后即开始备份。仅当备份已永久丢失时，才用 gateway backup --now --begin --out TARGET 重新开始。")
 	case errors.Is(err, backup.ErrOtherHistory):
-		return finding.Fail("备份位置属于其他统筹区或另一段历史", "the backup target belongs to another region or history").
-			Show(address).Fix("请核对该节点的挂载和 backup 配置。不要清空该位置。",
-			"Check that node's mount and its backup section. Do not empty the target.")
+		return finding.Fail("the backup target belongs to another region or history", "备份位置属于其他统筹区或另一段历史").
+			Show(address).Fix("Check that node's mount and its backup section. Do not empty the target.",
+			"请核对该节点的挂载和 backup 配置。不要清空该位置。")
 	case errors.Is(err, backup.ErrStale):
-		return finding.Fail("备份位置缺少最近的日志", "the backup target lacks the recent log").Show(address).Fix(
-			"请核对该节点与主节点挂载的是同一共享存储。如果存储已回滚，请在主节点上执行 gateway backup --now --begin --out 备份位置。",
-			"Check that this node and the leader mount the same storage. If it was rolled back, run "+
-				"gateway backup --now --begin --out TARGET on the leader.")
+		return finding.Fail("the backup target lacks the recent log", "备份位置缺少最近的日志").Show(address).Fix(
+			"Check that this node and the leader mount the same storage. If it was rolled back, run gateway backup --now "+
+				"--begin --out TARGET on the leader.",
+			"请核对该节点与主节点挂载的是同一共享存储。如果存储已回滚，请在主节点上执行 gateway backup --now --begin --out 备份位置。")
 	case err != nil:
-		return finding.Fail("备份位置不可用", "the backup target cannot be used").Show(err).Fix(
-			"请按 docs/operations/backup.md 核对 backup 配置。共享目录要求节点的用户在各机器上有相同的 ID。",
-			"Check the backup section. A shared folder needs the same user ID on all nodes. See docs/operations/backup.md.")
+		return finding.Fail("the backup target cannot be used", "备份位置不可用").Show(err).Fix(
+			"Check the backup section. A shared folder needs the same user ID on all nodes. See docs/operations/backup.md.",
+			"请按 docs/operations/backup.md 核对 backup 配置。共享目录要求节点的用户在各机器上有相同的 ID。")
 	}
-	return finding.Pass("可以写入和读取", "can be written and read").Show(address)
+	return finding.Pass("can be written and read", "可以写入和读取").Show(address)
 }
 
 // Export returns a node's finding as the admin API has it.

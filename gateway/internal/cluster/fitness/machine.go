@@ -45,20 +45,20 @@ func (c Machine) CheckFiles(configFile string) {
 	for _, path := range all {
 		switch mode, err := readMode(path); {
 		case err != nil:
-			c.Report("files", finding.Fail("无法读取", "cannot be read").Show(err).
-				Fix("请放入该文件，并使其属于节点的用户（chown）。", "Create the file, and make the node's user its owner (chown)."))
+			c.Report("files", finding.Fail("cannot be read", "无法读取").Show(err).
+				Fix("Create the file, and make the node's user its owner (chown).", "请放入该文件，并使其属于节点的用户（chown）。"))
 		case mode&0o077 != 0 && slices.Contains(secrets, path):
-			c.Report("files", finding.Fail("他人可访问机密文件", "other users can access a secret file").Show(path).
-				Fix("请执行 chmod go= "+path, "Run chmod go= "+path))
+			c.Report("files", finding.Fail("other users can access a secret file", "他人可访问机密文件").Show(path).
+				Fix("Run chmod go= "+path, "请执行 chmod go= "+path))
 		case mode&0o002 != 0:
-			c.Report("files", finding.Fail("任何人均可修改", "any user can modify the file").Show(path).
-				Fix("请执行 chmod go-w "+path, "Run chmod go-w "+path))
+			c.Report("files", finding.Fail("any user can modify the file", "任何人均可修改").Show(path).
+				Fix("Run chmod go-w "+path, "请执行 chmod go-w "+path))
 		default:
 			good++
 		}
 	}
 	if good == len(all) {
-		c.Report("files", finding.Pass("文件齐全，权限正确", "all files exist and secrets are private").Show(len(all)))
+		c.Report("files", finding.Pass("all files exist and secrets are private", "文件齐全，权限正确").Show(len(all)))
 	}
 	if IsServiceConfig("/", configFile) {
 		c.CheckServicePaths()
@@ -85,9 +85,9 @@ func (c Machine) CheckTLS() {
 	issue := fmt.Sprintf("gateway region cert FOLDER %s --host %s --out DIR", self.ID, host)
 	zh, en := "请核对 tls.ca_file，或重新签发："+issue, "Check tls.ca_file, or issue a new certificate: "+issue
 	if end, err := c.verifyNodeCertificate(host); err != nil {
-		c.Report("tls", finding.Fail("其他节点不会接受此证书", "other nodes would reject the certificate").Show(err).Fix(zh, en))
+		c.Report("tls", finding.Fail("other nodes would reject the certificate", "其他节点不会接受此证书").Show(err).Fix(en, zh))
 	} else {
-		c.Report("tls", JudgeEnd(c.Now, host, end, zh, en))
+		c.Report("tls", JudgeEnd(c.Now, host, end, en, zh))
 	}
 	apiHost := ""
 	if u, err := url.Parse(self.API); err == nil && !c.Config.ListenAnywhere { // else it may be a proxy's
@@ -138,12 +138,12 @@ func (c Machine) checkListenerTLS(section string, t config.APITLS, host string) 
 	}
 	zh, en := "请在 "+section+" 中指定本机的有效证书及其私钥。", "Set a valid certificate for this host, and its key, in "+section+"."
 	if err != nil {
-		c.Report(section, finding.Fail("证书不可用", "the certificate cannot be used").Show(err).Fix(zh, en))
+		c.Report(section, finding.Fail("the certificate cannot be used", "证书不可用").Show(err).Fix(en, zh))
 		return
 	}
-	c.Report(section, JudgeEnd(c.Now, t.CertFile, pair.Leaf.NotAfter, zh, en))
+	c.Report(section, JudgeEnd(c.Now, t.CertFile, pair.Leaf.NotAfter, en, zh))
 	if nodes, failed := textfile.ReadCertPool(c.Config.TLS.CAFile); failed == nil && nodes.Equal(clients) {
-		c.Report(section, finding.Fail("客户端可冒充节点", "clients could impersonate nodes").Show(t.ClientCAFile).
-			Fix("client_ca_file 请使用不同于 tls.ca_file 的签发机构。", "Use different CAs for client_ca_file and tls.ca_file."))
+		c.Report(section, finding.Fail("clients could impersonate nodes", "客户端可冒充节点").Show(t.ClientCAFile).
+			Fix("Use different CAs for client_ca_file and tls.ca_file.", "client_ca_file 请使用不同于 tls.ca_file 的签发机构。"))
 	}
 }

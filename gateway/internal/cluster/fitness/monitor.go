@@ -148,11 +148,11 @@ func (m *Monitor) ListFindings() []admin.Finding {
 	for _, p := range m.probes {
 		switch took := time.Since(p.began); {
 		case p.running != nil && took > hangsAfter:
-			all = append(all, Export(m.node, p.Step, finding.Fail("检查无响应", "the check hangs").
-				Fix("请检查该节点的存储和网络挂载。", "Check that node's storage and network mounts.")))
+			all = append(all, Export(m.node, p.Step, finding.Fail("the check hangs", "检查无响应").
+				Fix("Check that node's storage and network mounts.", "请检查该节点的存储和网络挂载。")))
 		case p.running != nil && !p.hasEnded && took > time.Second:
-			all = append(all, Export(m.node, p.Step, finding.Warn("首次检查尚未结束", "the first check has not ended yet").
-				Fix("请一分钟后重试。", "Try again in a minute.")))
+			all = append(all, Export(m.node, p.Step, finding.Warn("the first check has not ended yet", "首次检查尚未结束").
+				Fix("Try again in a minute.", "请一分钟后重试。")))
 		default:
 			all = append(all, p.found...)
 		}

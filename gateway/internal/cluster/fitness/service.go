@@ -34,10 +34,10 @@ func (c Machine) CheckServicePaths() {
 	all["keys.module"] = c.Config.Keys.Socket()
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if pathKey.MatchString(key) && isHidden(filepath.Clean(all[key])) {
-			c.Report("files", finding.Warn("systemd 服务看不到该路径", "the systemd service cannot see this path").
-				Show(key+": "+all[key]).Fix("该服务无法访问主目录和共用的临时目录。请改用 /etc/gongji、/var/lib/gongji 或 /srv 下的路径。",
-				"The service has no home folders or shared temporary folders. "+
-					"Use a path in /etc/gongji, /var/lib/gongji or /srv."))
+			c.Report("files", finding.Warn("the systemd service cannot see this path", "systemd 服务看不到该路径").
+				Show(key+": "+all[key]).Fix(
+				"The service has no home folders or shared temporary folders. Use a path in /etc/gongji, /var/lib/gongji or /srv.",
+				"该服务无法访问主目录和共用的临时目录。请改用 /etc/gongji、/var/lib/gongji 或 /srv 下的路径。"))
 		}
 	}
 }

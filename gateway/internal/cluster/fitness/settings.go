@@ -73,22 +73,22 @@ func (s Settings) Compare(others []Settings) finding.Finding {
 		}
 	}
 	if len(keys) == 0 {
-		return finding.Pass("各节点的设置一致", "the nodes' settings agree")
+		return finding.Pass("the nodes' settings agree", "各节点的设置一致")
 	}
 	if at := slices.IndexFunc(keys, func(key string) bool { return strings.HasSuffix(key, "ca_file") }); at >= 0 {
-		return finding.Fail("该节点与其他节点接受的客户端不同", "the node accepts other clients than the other nodes do").
-			Show(keys[at]).Fix("请让所有节点的该文件包含相同的 CA。", "Put the same CAs into this file on all nodes.")
+		return finding.Fail("the node accepts other clients than the other nodes do", "该节点与其他节点接受的客户端不同").
+			Show(keys[at]).Fix("Put the same CAs into this file on all nodes.", "请让所有节点的该文件包含相同的 CA。")
 	}
-	return finding.Warn("设置与其他节点不同", "settings differ from those of the other nodes").Show(strings.Join(keys, " ")).
-		Fix("请在所有节点上使用相同的值，并重启修改过的节点。", "Use the same values on all nodes, and restart the changed ones.")
+	return finding.Warn("settings differ from those of the other nodes", "设置与其他节点不同").Show(strings.Join(keys, " ")).
+		Fix("Use the same values on all nodes, and restart the changed ones.", "请在所有节点上使用相同的值，并重启修改过的节点。")
 }
 
 // CheckFile reports whether a node would start from its configuration file with these settings again.
 func (s Settings) CheckFile(path string) finding.Finding {
 	c, err := config.Load(path)
 	if err != nil {
-		return finding.Fail("配置文件不可用，节点将无法再次启动", "the configuration file is invalid, so the node would not start again").
-			Show(err).Fix("请在下次重启前更正该文件，并执行 gateway check。", "Correct it before the next restart, and run gateway check.")
+		return finding.Fail("the configuration file is invalid, so the node would not start again", "配置文件不可用，节点将无法再次启动").
+			Show(err).Fix("Correct it before the next restart, and run gateway check.", "请在下次重启前更正该文件，并执行 gateway check。")
 	}
 	now := ListSettings(c)
 	keys := slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(s)), maps.Keys(now))))
@@ -96,8 +96,8 @@ func (s Settings) CheckFile(path string) finding.Finding {
 		return now[key] == s[key] || key == "peers"
 	})
 	if len(keys) == 0 {
-		return finding.Pass("配置有效", "valid")
+		return finding.Pass("valid", "配置有效")
 	}
-	return finding.Warn("修改后的设置尚未生效", "changed settings are not in force yet").Show(strings.Join(keys, " ")).
-		Fix("请在该节点上执行 gateway check，然后重启它。", "Run gateway check on that node, and then restart it.")
+	return finding.Warn("changed settings are not in force yet", "修改后的设置尚未生效").Show(strings.Join(keys, " ")).
+		Fix("Run gateway check on that node, and then restart it.", "请在该节点上执行 gateway check，然后重启它。")
 }

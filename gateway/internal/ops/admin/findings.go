@@ -129,7 +129,7 @@ func (s *Server) judgeStaff() []admin.Finding {
 		return nil
 	}
 	out := s.adviseTokens(tokenless)
-	need := func(role operator.Role, least int, zh, en string) {
+	need := func(role operator.Role, least int, en, zh string) {
 		if active[role] < least {
 			f := admin.Finding{
 				Step: "staff", Failed: role == operator.RoleSecurity, What: admin.Words{ZH: zh, EN: en},
@@ -144,9 +144,9 @@ func (s *Server) judgeStaff() []admin.Finding {
 			out = append(out, f)
 		}
 	}
-	need(operator.RoleSecurity, 2, "在任的安全管理员不足两人", "fewer than two security officers are active")
-	need(operator.RoleOperator, 2, "在任的操作员不足两人", "fewer than two operators are active")
-	need(operator.RoleAuditor, 1, "没有在任的审计员", "no auditor is active")
+	need(operator.RoleSecurity, 2, "fewer than two security officers are active", "在任的安全管理员不足两人")
+	need(operator.RoleOperator, 2, "fewer than two operators are active", "在任的操作员不足两人")
+	need(operator.RoleAuditor, 1, "no auditor is active", "没有在任的审计员")
 	return out
 }
 
@@ -243,7 +243,7 @@ func judgeWork(work admin.Work) []admin.Finding {
 		}
 	}
 	var out []admin.Finding
-	add := func(counts map[string]int, failed bool, zh, en, command string) {
+	add := func(counts map[string]int, failed bool, en, zh, command string) {
 		var seen []string
 		for _, kind := range slices.Sorted(maps.Keys(counts)) {
 			seen = append(seen, fmt.Sprint(counts[kind], " ", kind))
@@ -258,8 +258,8 @@ func judgeWork(work admin.Work) []admin.Finding {
 			})
 		}
 	}
-	add(alarms, true, "有资金告警未处理", "money alarms are open", "gateway alarms list")
-	add(stuck, true, "有资金滞留在逾期业务中", "money is stuck in overdue work", "gateway payment stuck --overdue")
-	add(other, false, "有通知或审批已逾期", "notices or approvals are overdue", "gateway payment stuck --overdue")
+	add(alarms, true, "money alarms are open", "有资金告警未处理", "gateway alarms list")
+	add(stuck, true, "money is stuck in overdue work", "有资金滞留在逾期业务中", "gateway payment stuck --overdue")
+	add(other, false, "notices or approvals are overdue", "有通知或审批已逾期", "gateway payment stuck --overdue")
 	return out
 }

@@ -28,107 +28,105 @@ var roleNames = map[operator.Role]admin.Words{
 func nameRole(r operator.Role) admin.Words { return cmp.Or(roleNames[r], say("%q", "%q", r)) }
 
 func describeKey(public []byte) admin.Words {
-	return say("公钥：%s", "Public key: %s", base64.StdEncoding.EncodeToString(public))
+	return say("Public key: %s", "公钥：%s", base64.StdEncoding.EncodeToString(public))
 }
 
 func formatTime(t time.Time) string { return cmp.Or(client.FormatTime(t), "-") }
 
 func warnOfOperator() admin.Words {
-	return say("之后可以锁定该人员，但其在此之前的操作和查阅无法撤销。",
-		"The operator can be locked later, but anything that they do or read before then cannot be undone.")
+	return say("The operator can be locked later, but anything that they do or read before then cannot be undone.",
+		"之后可以锁定该人员，但其在此之前的操作和查阅无法撤销。")
 }
 
 func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, error) {
 	name := c.Registration.Name
-	s := newSummary(say("授予 %s %s角色", "give %s the role %s", name, nameRole(c.Role)), warnOfOperator(),
-		describeKey(c.Registration.Public), say("登记文件的指纹，请与本人核对：%s", "Fingerprint, to compare with the card's owner: %s",
+	s := newSummary(say("give %s the role %s", "授予 %s %s角色", name, nameRole(c.Role)), warnOfOperator(),
+		describeKey(c.Registration.Public), say("Fingerprint, to compare with the card's owner: %s", "登记文件的指纹，请与本人核对：%s",
 			papers.FormatFingerprint(r.Hash(c.Registration.Public))))
 	if len(c.Recovery) > 0 {
-		s.Facts = append(s.Facts, say("该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。",
-			"The operator's recovery key, together with one other, opens all keys in the backup."))
+		s.Facts = append(s.Facts, say("The operator's recovery key, together with one other, opens all keys in the backup.",
+			"该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。"))
 	}
 	old, err := r.View.Operator(name)
 	if old == nil {
-		s.Facts = append(s.Facts, say("这是新增人员。", "This is a new operator."))
+		s.Facts = append(s.Facts, say("This is a new operator.", "这是新增人员。"))
 		return s, err
 	}
-	s.Facts = append(s.Facts, say("当前角色：%s", "Current role: %s", nameRole(old.Role)))
+	s.Facts = append(s.Facts, say("Current role: %s", "当前角色：%s", nameRole(old.Role)))
 	if !slices.Equal(old.Registration.Public, c.Registration.Public) {
-		s.Facts = append(s.Facts, say("该人员的密钥将被替换。", "The operator's key is replaced."))
+		s.Facts = append(s.Facts, say("The operator's key is replaced.", "该人员的密钥将被替换。"))
 	}
 	if old.Registration.HasToken() && !c.Registration.HasToken() {
-		s.Facts = append(s.Facts, say("该人员将不再使用 UKey。", "The operator no longer uses a token."))
+		s.Facts = append(s.Facts, say("The operator no longer uses a token.", "该人员将不再使用 UKey。"))
 	}
 	if !slices.Equal(old.Registration.Hash, c.Registration.Hash) {
-		s.Facts = append(s.Facts, say("该人员的口令将被重新设置。", "The operator's passphrase is reset."))
+		s.Facts = append(s.Facts, say("The operator's passphrase is reset.", "该人员的口令将被重新设置。"))
 	}
 	return s, nil
 }
 
 func (r Reader) summarizeUnlocking(c *access.SetOperatorState) (*admin.ActSummary, error) {
-	fact := say("没有该人员。", "There is no such operator.")
+	fact := say("There is no such operator.", "没有该人员。")
 	o, err := r.View.Operator(c.Name)
 	if o != nil {
-		fact = say("角色：%s，当前状态：%s", "Role: %s, current state: %s", nameRole(o.Role), o.State)
+		fact = say("Role: %s, current state: %s", "角色：%s，当前状态：%s", nameRole(o.Role), o.State)
 	}
-	return newSummary(say("解锁操作员 %s", "unlock the operator %s", c.Name), warnOfOperator(), fact), err
+	return newSummary(say("unlock the operator %s", "解锁操作员 %s", c.Name), warnOfOperator(), fact), err
 }
 
 func summarizeAddress(c *ledger.AllowAddress) *admin.ActSummary {
-	return newSummary(say("许可平台 %s 使用通知地址 %s", "allow platform %s to receive notices at %s", c.Platform, c.URL), say(
-		"该地址将收到该平台的支付信息。之后可以撤销许可，但已发送的通知无法收回。",
+	return newSummary(say("allow platform %s to receive notices at %s", "许可平台 %s 使用通知地址 %s", c.Platform, c.URL), say(
 		"The address will receive this platform's payment data. The permission can be withdrawn later, but notices that "+
-			"were already sent cannot be recalled."))
+			"were already sent cannot be recalled.", "该地址将收到该平台的支付信息。之后可以撤销许可，但已发送的通知无法收回。"))
 }
 
 func summarizeDestruction(c *ledger.DestroyKey) *admin.ActSummary {
-	return newSummary(say("永久销毁密钥 %s", "permanently destroy the key %s", c.ID), say(
-		"所有节点都将销毁该密钥，无法撤销。仅由它加密的数据（包括备份中的）将无法解密。",
-		"Every node destroys the key, and that cannot be undone. Data that only this key decrypts becomes unreadable, "+
-			"also in backups."),
-		say("密钥用途：%s", "Key purpose: %s", c.Use), say("销毁记录中的理由：%q", "Recorded reason: %q", c.Reason))
+	return newSummary(say("permanently destroy the key %s", "永久销毁密钥 %s", c.ID), say(
+		"Every node destroys the key, and that cannot be undone. Data that only this key decrypts becomes unreadable, also "+
+			"in backups.", "所有节点都将销毁该密钥，无法撤销。仅由它加密的数据（包括备份中的）将无法解密。"),
+		say("Key purpose: %s", "密钥用途：%s", c.Use), say("Recorded reason: %q", "销毁记录中的理由：%q", c.Reason))
 }
 
 func summarizeAdmission(c *access.AdmitNode) *admin.ActSummary {
 	return newSummary(summarizeMembers(&c.Order).Title, say(
-		"该节点将获得本统筹区的全部密钥和数据，无法收回。",
-		"The node receives all of the region's keys and data, which cannot be taken back."),
-		say("请与该节点的工程师核对指纹：%s", "Confirm the fingerprint with the node's engineer: %s", c.Fingerprint))
+		"The node receives all of the region's keys and data, which cannot be taken back.",
+		"该节点将获得本统筹区的全部密钥和数据，无法收回。"),
+		say("Confirm the fingerprint with the node's engineer: %s", "请与该节点的工程师核对指纹：%s", c.Fingerprint))
 }
 
 func summarizeMembers(c *access.OrderMembers) *admin.ActSummary {
-	copied := say("该地址的机器将获得本统筹区的全部数据，无法收回。",
-		"The machine at that address receives all of the region's data, which cannot be taken back.")
+	copied := say("The machine at that address receives all of the region's data, which cannot be taken back.",
+		"该地址的机器将获得本统筹区的全部数据，无法收回。")
 	switch {
 	case c.ID == "":
-		return newSummary(say("移除节点 %s", "remove the node %s", c.Leaves), say(
-			"该节点不再参与表决，只能作为新节点重新加入。",
-			"The node no longer counts toward the quorum, and can only rejoin as a new node."))
+		return newSummary(say("remove the node %s", "移除节点 %s", c.Leaves), say(
+			"The node no longer counts toward the quorum, and can only rejoin as a new node.",
+			"该节点不再参与表决，只能作为新节点重新加入。"))
 	case c.Leaves != "":
-		return newSummary(say("用节点 %[2]s（%[3]s）替换节点 %[1]s", "replace the node %s with %s at %s", c.Leaves, c.ID, c.Peer),
+		return newSummary(say("replace the node %s with %s at %s", "用节点 %[2]s（%[3]s）替换节点 %[1]s", c.Leaves, c.ID, c.Peer),
 			copied)
 	case c.From != "":
-		return newSummary(say("将节点 %s 从 %s 迁移至 %s", "move the node %s from %s to %s", c.ID, c.From, c.Peer), copied)
+		return newSummary(say("move the node %s from %s to %s", "将节点 %s 从 %s 迁移至 %s", c.ID, c.From, c.Peer), copied)
 	}
-	return newSummary(say("新增节点 %s（%s）", "add the node %s at %s", c.ID, c.Peer), copied)
+	return newSummary(say("add the node %s at %s", "新增节点 %s（%s）", c.ID, c.Peer), copied)
 }
 
 func summarizeLink(title admin.Words) *admin.ActSummary {
-	return newSummary(title, say("链路进入新纪元后无法回退。", "The link cannot return to its previous epoch."),
-		say("双方比对记录并处理差异之前，不办理新的支付。",
-			"New payments are blocked until both regions have compared their records and resolved any differences."))
+	return newSummary(title, say("The link cannot return to its previous epoch.", "链路进入新纪元后无法回退。"),
+		say("New payments are blocked until both regions have compared their records and resolved any differences.",
+			"双方比对记录并处理差异之前，不办理新的支付。"))
 }
 
 func (r Reader) summarizeReopening(c *ledger.Reopen) *admin.ActSummary {
-	s := newSummary(say("恢复与统筹区 %s 的支付", "reopen payments with region %s", c.Region), say(
-		"之后可以再次暂停，但其间完成的支付不会撤销。",
-		"Payments can be paused again, but those made in the meantime remain valid."))
+	s := newSummary(say("reopen payments with region %s", "恢复与统筹区 %s 的支付", c.Region), say(
+		"Payments can be paused again, but those made in the meantime remain valid.",
+		"之后可以再次暂停，但其间完成的支付不会撤销。"))
 	if c.Region == r.InForce.Self {
-		s.Title = say("恢复本统筹区的全部支付", "reopen all payments of this region")
+		s.Title = say("reopen all payments of this region", "恢复本统筹区的全部支付")
 	}
 	for _, p := range r.InForce.Pauses {
 		if p.Region == c.Region && p.Since.Equal(c.Since) {
-			s.Facts = append(s.Facts, say("%s 于 %s 暂停，理由：%s", "%s paused them at %s. Reason: %s", p.By, formatTime(p.Since),
+			s.Facts = append(s.Facts, say("%s paused them at %s. Reason: %s", "%s 于 %s 暂停，理由：%s", p.By, formatTime(p.Since),
 				p.Reason))
 		}
 	}
@@ -145,22 +143,22 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 		old = r.InForce.Directory.Data()
 	}
 	listed, unlisted := next.CountPairs()
-	s := newSummary(say("手工导入第 %d 版成员目录", "manually import version %d of the directory", next.Version), say(
-		"目录无法回退到旧版本，只能由联盟办公室签发新版本。",
-		"An older directory cannot be restored. Only the federation authority can issue a newer one."),
-		say("当前生效的是第 %d 版。", "The current version is %d.", old.Version),
-		say("成员 %d 个，互通关系 %d 对，有效期至 %s", "Members: %d, pairs: %d, valid until %s", len(next.Members),
+	s := newSummary(say("manually import version %d of the directory", "手工导入第 %d 版成员目录", next.Version), say(
+		"An older directory cannot be restored. Only the federation authority can issue a newer one.",
+		"目录无法回退到旧版本，只能由联盟办公室签发新版本。"),
+		say("The current version is %d.", "当前生效的是第 %d 版。", old.Version),
+		say("Members: %d, pairs: %d, valid until %s", "成员 %d 个，互通关系 %d 对，有效期至 %s", len(next.Members),
 			listed+unlisted, formatTime(next.Expires)))
 	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {
-		s.Facts = append(s.Facts, say("证书颁发机构有变更。", "The certificate authorities change."))
+		s.Facts = append(s.Facts, say("The certificate authorities change.", "证书颁发机构有变更。"))
 	}
 	if !slices.EqualFunc(old.RevocationLists, next.RevocationLists, bytes.Equal) {
-		s.Facts = append(s.Facts, say("证书吊销列表有变更。", "The certificate revocation lists change."))
+		s.Facts = append(s.Facts, say("The certificate revocation lists change.", "证书吊销列表有变更。"))
 	}
 	s.Facts = append(s.Facts, describeRootChange(&old, &next)...)
 	before, after := listDirectory(&old), listDirectory(&next)
 	s.Facts = slices.Concat(s.Facts, describeClearingChanges(r.InForce.Directory, d),
-		listMissing(say("删除", "Removed"), before, after), listMissing(say("新增", "Added"), after, before),
+		listMissing(say("Removed", "删除"), before, after), listMissing(say("Added", "新增"), after, before),
 		describePairChanges(&old, &next))
 	return s, nil
 }
@@ -169,16 +167,16 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 func describePairChanges(before, after *federation.DirectoryData) []admin.Words {
 	c := federation.ComparePairs(before, after)
 	var facts []admin.Words
-	add := func(pairs []federation.Pair, zh, en string) {
+	add := func(pairs []federation.Pair, en, zh string) {
 		if len(pairs) > 0 {
-			facts = append(facts, say(zh+"：%d 对，如 %s–%s", en+": %d, such as %s–%s", len(pairs), pairs[0].A, pairs[0].B))
+			facts = append(facts, say(en+": %d, such as %s–%s", zh+"：%d 对，如 %s–%s", len(pairs), pairs[0].A, pairs[0].B))
 		}
 	}
-	add(c.Opened, "因双方均为开通状态且使用收件箱而开通的互通关系", "Pairs that open because both members are open and read an inbox")
-	add(c.Reopened, "因条目被删除而无限期开通的互通关系", "Pairs that open without a time limit because their entry is removed")
-	add(c.Unlisted, "删除条目后仍保持开通的互通关系", "Pairs that stay open without their entry")
-	add(c.Suspended, "须双方均为开通状态才开通的互通关系", "Pairs that are closed until both members are open")
-	add(c.Cut, "被切断且未了业务无法结束的互通关系", "Pairs that are cut off, so payments in progress cannot be completed")
+	add(c.Opened, "Pairs that open because both members are open and read an inbox", "因双方均为开通状态且使用收件箱而开通的互通关系")
+	add(c.Reopened, "Pairs that open without a time limit because their entry is removed", "因条目被删除而无限期开通的互通关系")
+	add(c.Unlisted, "Pairs that stay open without their entry", "删除条目后仍保持开通的互通关系")
+	add(c.Suspended, "Pairs that are closed until both members are open", "须双方均为开通状态才开通的互通关系")
+	add(c.Cut, "Pairs that are cut off, so payments in progress cannot be completed", "被切断且未了业务无法结束的互通关系")
 	return facts
 }
 
@@ -186,24 +184,24 @@ func describePairChanges(before, after *federation.DirectoryData) []admin.Words 
 func listDirectory(d *federation.DirectoryData) []admin.Words {
 	var lines []admin.Words
 	for _, m := range d.Members {
-		lines = append(lines, say("成员 %s %s（%s）", "member %s %s (%s)", m.Code, m.Name, m.State))
+		lines = append(lines, say("member %s %s (%s)", "成员 %s %s（%s）", m.Code, m.Name, m.State))
 		if m.HasInbox() {
-			lines = append(lines, say("%s 的收件箱", "inbox of %s", m.Code))
+			lines = append(lines, say("inbox of %s", "%s 的收件箱", m.Code))
 		}
 		for _, k := range m.Keys {
-			until := say("有效期至 %s", "valid until %s", formatTime(k.NotAfter))
+			until := say("valid until %s", "有效期至 %s", formatTime(k.NotAfter))
 			if k.Revoked {
-				until = say("已吊销", "revoked")
+				until = say("revoked", "已吊销")
 			}
-			lines = append(lines, say("%[2]s 的密钥 %[1]s（%[3]s）", "key %s of %s (%s)", k.ID, m.Code, until))
+			lines = append(lines, say("key %s of %s (%s)", "%[2]s 的密钥 %[1]s（%[3]s）", k.ID, m.Code, until))
 		}
 	}
 	for _, p := range d.Pairs {
 		if p.IsNeverOpen() {
-			lines = append(lines, say("使 %s–%s 保持关闭的条目", "entry that keeps %s–%s closed", p.A, p.B))
+			lines = append(lines, say("entry that keeps %s–%s closed", "使 %s–%s 保持关闭的条目", p.A, p.B))
 			continue
 		}
-		lines = append(lines, say("互通关系条目 %s–%s（%s 至 %s）", "pair entry %s–%s (from %s until %s)", p.A, p.B,
+		lines = append(lines, say("pair entry %s–%s (from %s until %s)", "互通关系条目 %s–%s（%s 至 %s）", p.A, p.B,
 			cmp.Or(p.From, "-"), cmp.Or(p.Until, "-")))
 	}
 	return lines
@@ -220,10 +218,10 @@ func listMissing(label admin.Words, lines, others []admin.Words) []admin.Words {
 	}
 	missing := slices.DeleteFunc(slices.Clone(lines), func(w admin.Words) bool { return known[w] })
 	if more := len(missing) - changesShown; more > 0 {
-		missing = append(missing[:changesShown], say("另有 %d 项", "%d more", more))
+		missing = append(missing[:changesShown], say("%d more", "另有 %d 项", more))
 	}
 	for i, w := range missing {
-		missing[i] = say("%s：%s", "%s: %s", label, w)
+		missing[i] = say("%s: %s", "%s：%s", label, w)
 	}
 	return missing
 }

@@ -38,9 +38,9 @@ type Reader struct {
 
 // SummarizeAct always returns a summary, so that an act can be listed and rejected even if its command cannot be read.
 func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
-	out := newSummary(say("调用 %s", "call %s", a.Act.Target), say(
-		"此处无法显示摘要。请先执行 gateway acts show；如仍无摘要，请勿批准。",
-		"No summary is available here. Run gateway acts show. If it shows no summary either, do not approve the request."))
+	out := newSummary(say("call %s", "调用 %s", a.Act.Target), say(
+		"No summary is available here. Run gateway acts show. If it shows no summary either, do not approve the request.",
+		"此处无法显示摘要。请先执行 gateway acts show；如仍无摘要，请勿批准。"))
 	if a.Change == nil {
 		return out
 	}
@@ -50,7 +50,7 @@ func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	}
 	summary, err := r.Summarize(c)
 	if err != nil {
-		out.Facts = []admin.Words{say("错误：%v", "Error: %v", err)}
+		out.Facts = []admin.Words{say("Error: %v", "错误：%v", err)}
 		return out
 	}
 	if entries, ok := c.(*ledger.PostEntries); ok && len(a.Change.Outcome.Parts) > 0 {
@@ -61,7 +61,7 @@ func (r Reader) SummarizeAct(a *access.ActRecord) *admin.ActSummary {
 	}
 	for i := 0; r.WithPersons && i < len(a.Change.Skipped); i++ {
 		summary.Facts = append(summary.Facts,
-			say("申请人文件中未使用的文字：%s", "Unused text in the requester's file: %s", a.Change.Skipped[i]))
+			say("Unused text in the requester's file: %s", "申请人文件中未使用的文字：%s", a.Change.Skipped[i]))
 	}
 	return summary
 }
@@ -87,9 +87,9 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 	case *ledger.AcceptDifferences:
 		return r.summarizeDifferences(c)
 	case *ledger.BeginEpoch:
-		return summarizeLink(say("重建与统筹区 %s 的链路", "restart the link with region %s", c.Peer)), nil
+		return summarizeLink(say("restart the link with region %s", "重建与统筹区 %s 的链路", c.Peer)), nil
 	case *ledger.ResumeLink:
-		return summarizeLink(say("接续与统筹区 %s 的链路", "resume the link that region %s has restarted", c.Peer)), nil
+		return summarizeLink(say("resume the link that region %s has restarted", "接续与统筹区 %s 的链路", c.Peer)), nil
 	case *ledger.BeginRecovery:
 		return r.summarizeBeginning(c), nil
 	case *ledger.FinishRecovery:
@@ -169,7 +169,7 @@ func Shorten(s *admin.ActSummary) *admin.ActSummary {
 }
 
 // say fills in both languages. An argument of type admin.Words is taken in the language of each.
-func say(zh, en string, args ...any) admin.Words {
+func say(en, zh string, args ...any) admin.Words {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		if w, ok := arg.(admin.Words); ok {
@@ -201,6 +201,6 @@ func addItems(s *admin.ActSummary, items []item) *admin.ActSummary {
 		}
 	}
 	s.Count, s.Sum, s.More = len(items), sum.String(), len(items)-len(s.Items)
-	s.Title = say("%s（%d 笔，合计 ¥%s）", "%s (count %d, sum ¥%s)", s.Title, s.Count, s.Sum)
+	s.Title = say("%s (count %d, sum ¥%s)", "%s（%d 笔，合计 ¥%s）", s.Title, s.Count, s.Sum)
 	return s
 }

@@ -14,28 +14,28 @@ import (
 )
 
 func describeRow(e *ledger.BankEntry) admin.Words {
-	direction := say("支出", "paid")
+	direction := say("paid", "支出")
 	if e.Incoming {
-		direction = say("收入", "received")
+		direction = say("received", "收入")
 	}
-	return say("%s ¥%s，日期 %s，流水号 %q，对方账号 %q", "%s ¥%s on %s, serial %q, account %q",
+	return say("%s ¥%s on %s, serial %q, account %q", "%s ¥%s，日期 %s，流水号 %q，对方账号 %q",
 		direction, e.Amount, e.Day, e.Serial, e.Account)
 }
 
 func describeEntry(e *ledger.BankEntry) admin.Words {
-	end := say("计入划款 %s", "counts for transfer %s", e.Transfer)
+	end := say("counts for transfer %s", "计入划款 %s", e.Transfer)
 	switch {
 	case e.Void: // this and the next are in requests of release 0.4.0
-		end = say("不再计入", "no longer counts")
+		end = say("no longer counts", "不再计入")
 	case e.Accepted:
-		end = say("确认为划款 %s 的退回", "is accepted as the return of transfer %s", e.Transfer)
+		end = say("is accepted as the return of transfer %s", "确认为划款 %s 的退回", e.Transfer)
 	case e.Why == bank.WhyAccount && e.Account == "":
-		end = say("注意：无法识别（%s）。请导出带有对方账号的对账单",
-			"WARNING: it is unidentified (%s). Export the statement with the counterparty's account", e.Why)
+		end = say("WARNING: it is unidentified (%s). Export the statement with the counterparty's account",
+			"注意：无法识别（%s）。请导出带有对方账号的对账单", e.Why)
 	case e.Transfer == "":
-		end = say("注意：无法识别（%s）", "WARNING: it is unidentified (%s)", e.Why)
+		end = say("WARNING: it is unidentified (%s)", "注意：无法识别（%s）", e.Why)
 	}
-	return say("%s：%s", "%s: %s", describeRow(e), end)
+	return say("%s: %s", "%s：%s", describeRow(e), end)
 }
 
 // describeStep says what a decision does. t is nil if it concerns no transfer.
@@ -45,102 +45,106 @@ func describeStep(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer)
 		of = bank.NameOrder(of, s.Order)
 	}
 	return map[string]admin.Words{
-		admin.AsPayment:  say("%s：其中 ¥%s 计入 %s", "%s: ¥%s pays %s", row, s.Amount, of),
-		admin.AsReturn:   say("%s：其中 ¥%s 是 %s 的退回", "%s: ¥%s is the return of %s", row, s.Amount, of),
-		admin.AsOther:    say("%s：其中 ¥%s 属于其他业务", "%s: ¥%s is other business", row, s.Amount),
-		bank.StepReopen:  say("%s：其中 ¥%s 重新列为待处理", "%s: ¥%s is open again", row, s.Amount),
-		admin.AsCancel:   say("取消指令 %s 未扣款的 ¥%s", "order %s is canceled for its unpaid ¥%s", of, s.Amount),
-		bank.StepRestore: say("恢复指令 %s（¥%s）", "order %s of ¥%s is no longer canceled", of, s.Amount),
+		admin.AsPayment:  say("%s: ¥%s pays %s", "%s：其中 ¥%s 计入 %s", row, s.Amount, of),
+		admin.AsReturn:   say("%s: ¥%s is the return of %s", "%s：其中 ¥%s 是 %s 的退回", row, s.Amount, of),
+		admin.AsOther:    say("%s: ¥%s is other business", "%s：其中 ¥%s 属于其他业务", row, s.Amount),
+		bank.StepReopen:  say("%s: ¥%s is open again", "%s：其中 ¥%s 重新列为待处理", row, s.Amount),
+		admin.AsCancel:   say("order %s is canceled for its unpaid ¥%s", "取消指令 %s 未扣款的 ¥%s", of, s.Amount),
+		bank.StepRestore: say("order %s of ¥%s is no longer canceled", "恢复指令 %s（¥%s）", of, s.Amount),
 	}[s.Kind]
 }
 
 // describeRisks says what the approver must know about a decision. t is nil if the request changes no such transfer.
 func describeRisks(s ledger.BankStep, e *ledger.BankEntry, t *ledger.OwnTransfer) admin.Words {
 	var all admin.Words
-	add := func(applies bool, zh, en string, args ...any) {
+	add := func(applies bool, en, zh string, args ...any) {
 		if applies {
-			w := say(zh, en, args...)
+			w := say(en, zh, args...)
 			all = admin.Words{ZH: all.ZH + w.ZH, EN: strings.TrimSpace(all.EN + " " + w.EN)}
 		}
 	}
-	add(s.Kind == admin.AsOther && s.Transfer != "", "注意：流水 %q 可能是划款 %s 的付款或退回。如认定有误，该划款可能重复支付或漏付。",
+	add(s.Kind == admin.AsOther && s.Transfer != "",
 		"WARNING: the entry %q may pay or return transfer %s, which could then be paid twice or stay unpaid.",
+		"注意：流水 %q 可能是划款 %s 的付款或退回。如认定有误，该划款可能重复支付或漏付。",
 		e.Serial, s.Transfer)
 	if t == nil {
 		return all
 	}
 	order, cancels := bank.NameOrder(s.Transfer, s.Order), s.Freed > 0 && !t.Incoming
 	if cancels && s.Order > 0 {
-		add(true, "取消指令 %s，其收款账号为 %q。", "The order %s to account %q is canceled.", order, t.Book.Orders[s.Order-1].Account)
+		add(true, "The order %s to account %q is canceled.", "取消指令 %s，其收款账号为 %q。", order, t.Book.Orders[s.Order-1].Account)
 	}
-	add(cancels && s.Order == 0, "取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
+	add(cancels && s.Order == 0,
 		"The assumed order %s is canceled. Every debit for this transfer must be matched, and no order may be pending.",
+		"取消推定指令 %s。该划款的每笔扣款须均已匹配，且银行没有待执行的指令。",
 		order)
-	add(s.Dismissed != "", "注意：已认定为其他业务的流水 %s 可能就是该指令的扣款。",
-		"WARNING: the entry %s, which counts as other business, may be this order's debit.", s.Dismissed)
-	add(cancels && !s.Assumed && t.Book.SumOrdered() < t.Amount, "最多 ¥%s 可再次支付。", "Up to ¥%s can be paid again.", s.Freed)
-	add(cancels && s.Assumed, "¥%s 转入推定指令，因为可能已被再次列入清单。",
-		"¥%s enters the assumed order, because it may already have been ordered again.", s.Freed)
-	add(cancels && !t.Received.Stands(), "收款方 %s 尚未确认到账。", "The payee %s has not confirmed the transfer.", t.Peer)
-	add(cancels && t.Received.Stands(), "注意：收款方 %s 已确认到账。", "WARNING: the payee %s has confirmed the transfer.", t.Peer)
-	add(cancels && e.ID != "" && !s.Foreign, "退回来自收款方账户 %q。", "The return comes from the payee's account %q.", e.Account)
-	add(s.Foreign && (cancels || e.Amount == s.Amount || e.Incoming), "注意：流水 %q 的对方账号 %q 不属于 %s。",
-		"WARNING: the entry %q has the account %q, which does not belong to %s.", e.Serial, e.Account, t.Peer)
-	add(s.Foreign && cancels, "财政拨款不是退回。", "Funding from a third party is no return.")
-	add(s.Fee > 0, "注意：¥%s 记为银行手续费，视为收款方未收到。",
-		"WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.", s.Fee)
-	add(s.Repeated, "注意：划款 %s 已有与流水 %q 相似的流水。请确认不是同一笔的重复导出。",
+	add(s.Dismissed != "", "WARNING: the entry %s, which counts as other business, may be this order's debit.",
+		"注意：已认定为其他业务的流水 %s 可能就是该指令的扣款。", s.Dismissed)
+	add(cancels && !s.Assumed && t.Book.SumOrdered() < t.Amount, "Up to ¥%s can be paid again.", "最多 ¥%s 可再次支付。", s.Freed)
+	add(cancels && s.Assumed, "¥%s enters the assumed order, because it may already have been ordered again.",
+		"¥%s 转入推定指令，因为可能已被再次列入清单。", s.Freed)
+	add(cancels && !t.Received.Stands(), "The payee %s has not confirmed the transfer.", "收款方 %s 尚未确认到账。", t.Peer)
+	add(cancels && t.Received.Stands(), "WARNING: the payee %s has confirmed the transfer.", "注意：收款方 %s 已确认到账。", t.Peer)
+	add(cancels && e.ID != "" && !s.Foreign, "The return comes from the payee's account %q.", "退回来自收款方账户 %q。", e.Account)
+	add(s.Foreign && (cancels || e.Amount == s.Amount || e.Incoming),
+		"WARNING: the entry %q has the account %q, which does not belong to %s.", "注意：流水 %q 的对方账号 %q 不属于 %s。", e.Serial,
+		e.Account, t.Peer)
+	add(s.Foreign && cancels, "Funding from a third party is no return.", "财政拨款不是退回。")
+	add(s.Fee > 0, "WARNING: ¥%s is recorded as the bank's fee, and so has not reached the payee.",
+		"注意：¥%s 记为银行手续费，视为收款方未收到。", s.Fee)
+	add(s.Repeated,
 		"WARNING: transfer %s has had an entry like %q. Check that this is not another export of the same row.",
+		"注意：划款 %s 已有与流水 %q 相似的流水。请确认不是同一笔的重复导出。",
 		s.Transfer, e.Serial)
 	return all
 }
 
 func describeMark(m *ledger.BankMark, t *ledger.OwnTransfer) admin.Words {
-	how := say("已付款", "paid")
+	how := say("paid", "已付款")
 	if m.Received {
-		how = say("已收款", "received")
+		how = say("received", "已收款")
 	}
 	if m.Reversed {
-		how = say("撤回“%s”", "no longer %s", how)
+		how = say("no longer %s", "撤回“%s”", how)
 	}
-	return say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q", t.Amount, how, t.From, t.To,
+	return say("¥%s %s, from %s to %s, bank reference %q", "¥%s %s，%s → %s，银行流水号 %q", t.Amount, how, t.From, t.To,
 		m.Serial)
 }
 
 func beginBankSummary(c *ledger.BookBank, round string) *admin.ActSummary {
 	switch c.Kind {
 	case ledger.BookConfirm:
-		return newSummary(say("确认清算批次 %s 的转账", "confirm a transfer of clearing round %s", round), say(
-			"确认经签名后发送给对方，只能由两名操作员冲正。请先与银行回单核对。",
-			"The confirmation is signed and sent to the other region, and only two operators can reverse it. "+
-				"Compare it with the bank's record first."))
+		return newSummary(say("confirm a transfer of clearing round %s", "确认清算批次 %s 的转账", round), say(
+			"The confirmation is signed and sent to the other region, and only two operators can reverse it. Compare it with "+
+				"the bank's record first.", "确认经签名后发送给对方，只能由两名操作员冲正。请先与银行回单核对。"))
 	case ledger.BookReverse, ledger.BookAssign:
-		title := say("冲正银行流水的匹配", "reverse a match")
+		title := say("reverse a match", "冲正银行流水的匹配")
 		if c.Kind == ledger.BookAssign {
-			title = say("认定银行流水和付款指令", "decide about bank entries and orders")
+			title = say("decide about bank entries and orders", "认定银行流水和付款指令")
 		}
 		if len(c.Instructions) == 0 && !slices.ContainsFunc(c.Steps, func(s ledger.BankStep) bool { return s.Freed > 0 }) {
-			return newSummary(title, say("划款状态的变化经签名后通知对方，只能由两名操作员冲正。",
-				"Each changed confirmation is signed and sent to the other region, and only two operators can reverse it."))
+			return newSummary(title, say(
+				"Each changed confirmation is signed and sent to the other region, and only two operators can reverse it.",
+				"划款状态的变化经签名后通知对方，只能由两名操作员冲正。"))
 		}
 		return newSummary(title, say(
-			"相应金额将重新列入付款清单，此后不可恢复。请先向银行核实款项未付出或已退回，且银行不会再执行或重发。",
 			"The amount can appear on a payment list again, and then this cannot be undone. Check with the bank first that "+
-				"the money has not moved or was returned, and that the bank will not execute or resend the order."))
+				"the money has not moved or was returned, and that the bank will not execute or resend the order.",
+			"相应金额将重新列入付款清单，此后不可恢复。请先向银行核实款项未付出或已退回，且银行不会再执行或重发。"))
 	}
 	if len(c.Entries)+len(c.Checks) == 0 {
-		return newSummary(say("匹配 %s 至 %s 的银行对账单", "match the bank statement from %s to %s", c.From, c.Until),
-			say("未作任何更改。", "Nothing has changed."), say(
-				"对账单没有新的内容：共 %d 笔流水，此前已匹配 %d 笔，与清算无关 %d 笔。如缺少某笔付款，请核对期间，并确认导出内容包含附言。",
+		return newSummary(say("match the bank statement from %s to %s", "匹配 %s 至 %s 的银行对账单", c.From, c.Until),
+			say("Nothing has changed.", "未作任何更改。"), say(
 				"The statement has nothing new: of %d entries, %d were matched before, and %d do not concern clearing. If a "+
-					"payment is missing, check the period, and that the export has the remarks.", c.Rows, c.Known, c.Other))
+					"payment is missing, check the period, and that the export has the remarks.",
+				"对账单没有新的内容：共 %d 笔流水，此前已匹配 %d 笔，与清算无关 %d 笔。如缺少某笔付款，请核对期间，并确认导出内容包含附言。", c.Rows, c.Known, c.Other))
 	}
-	return newSummary(say("匹配 %s 至 %s 的银行对账单", "match the bank statement from %s to %s", c.From, c.Until), say(
-		"已付足的划款经签名后通知对方，只能由两名操作员冲正。请先确认该文件来自银行且未经修改。",
-		"Each complete transfer is signed and reported to the other region, and only two operators can reverse it. "+
-			"Check first that the file comes unchanged from the bank."),
-		say("共 %d 笔流水：新增 %d 笔，此前已匹配 %d 笔，与清算无关 %d 笔。",
-			"The statement has %d entries: %d are new, %d were matched before, and %d do not concern clearing.",
+	return newSummary(say("match the bank statement from %s to %s", "匹配 %s 至 %s 的银行对账单", c.From, c.Until), say(
+		"Each complete transfer is signed and reported to the other region, and only two operators can reverse it. Check "+
+			"first that the file comes unchanged from the bank.",
+		"已付足的划款经签名后通知对方，只能由两名操作员冲正。请先确认该文件来自银行且未经修改。"),
+		say("The statement has %d entries: %d are new, %d were matched before, and %d do not concern clearing.",
+			"共 %d 笔流水：新增 %d 笔，此前已匹配 %d 笔，与清算无关 %d 笔。",
 			c.Rows, len(c.Entries), c.Known, c.Other), describeDirections(c.Entries))
 }
 
@@ -151,7 +155,7 @@ func describeDirections(entries []ledger.BankEntry) admin.Words {
 			open++
 		}
 	}
-	return say("所列流水共支出 ¥%s，收入 ¥%s。其中 %d 笔待处理。", "The listed entries pay ¥%s and receive ¥%s. Open entries: %d.",
+	return say("The listed entries pay ¥%s and receive ¥%s. Open entries: %d.", "所列流水共支出 ¥%s，收入 ¥%s。其中 %d 笔待处理。",
 		sums[false], sums[true], open)
 }
 
@@ -165,7 +169,7 @@ func describeSteps(c *ledger.BookBank, transfers map[string]*ledger.OwnTransfer)
 		if entries[e.ID] = e; len(c.Steps) == 0 {
 			items = append(items, item{e.Amount, describeEntry(e)})
 		} else if e.Why == bank.WhyRest && e.Rest > 0 {
-			facts = append(facts, say("流水 %q 尚余 ¥%s 待处理。", "The entry %q stays open with ¥%s.", e.Serial, e.Rest))
+			facts = append(facts, say("The entry %q stays open with ¥%s.", "流水 %q 尚余 ¥%s 待处理。", e.Serial, e.Rest))
 		}
 	}
 	for _, s := range c.Steps {
@@ -190,13 +194,14 @@ func (r Reader) summarizeBank(c *ledger.BookBank) (*admin.ActSummary, error) {
 		}
 		transfers[t.Reference], t.Book, round = t, c.Transfers[at], t.Of.ID
 		if sum := t.Book.SumAllocated(); sum > t.Amount {
-			sums = append(sums, say("注意：划款 %s 多付 ¥%s。", "WARNING: transfer %s is overpaid by ¥%s.", t.Reference, sum-t.Amount))
+			sums = append(sums, say("WARNING: transfer %s is overpaid by ¥%s.", "注意：划款 %s 多付 ¥%s。", t.Reference, sum-t.Amount))
 		} else if t.Book.SumOrdered() > t.Amount {
-			sums = append(sums, say("注意：划款 %s 的指令超过其金额。请通知银行停止执行未付的指令，并将其取消。",
+			sums = append(sums, say(
 				"WARNING: the orders of transfer %s exceed its amount. Stop the unpaid one at the bank, and cancel it.",
+				"注意：划款 %s 的指令超过其金额。请通知银行停止执行未付的指令，并将其取消。",
 				t.Reference))
 		} else if sum > 0 && sum < t.Amount {
-			sums = append(sums, say("划款 %s 未付足，尚差 ¥%s。", "The transfer %s is paid in part, and lacks ¥%s.", t.Reference,
+			sums = append(sums, say("The transfer %s is paid in part, and lacks ¥%s.", "划款 %s 未付足，尚差 ¥%s。", t.Reference,
 				t.Amount-sum))
 		}
 	}
@@ -218,18 +223,18 @@ func (r Reader) summarizeDisputed(c *ledger.AcceptSettlement) (*admin.ActSummary
 	var items []item
 	for _, t := range cmp.Or(stored, new(ledger.Settlement)).Head.ListTransfers() {
 		if t.From == r.InForce.Self || t.To == r.InForce.Self {
-			items = append(items, item{t.Amount, say("¥%s，%s → %s", "¥%s from %s to %s", t.Amount, t.From, t.To)})
+			items = append(items, item{t.Amount, say("¥%s from %s to %s", "¥%s，%s → %s", t.Amount, t.From, t.To)})
 		}
 	}
-	return addItems(newSummary(say("接受有争议的结算单 %s", "accept the disputed settlement %s", c.ID), say(
-		"批准后本统筹区的划款按清算中心所列金额支付，其业务日记为已清算。网关不会补回差额，请先与联盟办公室商定。",
-		"This region's transfer becomes payable with the center's amount, and the settlement's days count as cleared. "+
-			"The gateway does not make up for a wrong amount, so agree on that with the federation authority first."),
-		say("注意：本统筹区核对发现问题（%s），详见 gateway clearing show。",
-			"WARNING: this region's check has found a fault (%s). See gateway clearing show.", c.Fault),
-		say("结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。",
-			"A day that the settlement omits stays uncleared, and can enter a later settlement. Do not pay it outside the "+
-				"gateway, or it may be paid twice.")), items), err
+	return addItems(newSummary(say("accept the disputed settlement %s", "接受有争议的结算单 %s", c.ID), say(
+		"This region's transfer becomes payable with the center's amount, and the settlement's days count as cleared. The "+
+			"gateway does not make up for a wrong amount, so agree on that with the federation authority first.",
+		"批准后本统筹区的划款按清算中心所列金额支付，其业务日记为已清算。网关不会补回差额，请先与联盟办公室商定。"),
+		say("WARNING: this region's check has found a fault (%s). See gateway clearing show.",
+			"注意：本统筹区核对发现问题（%s），详见 gateway clearing show。", c.Fault),
+		say("A day that the settlement omits stays uncleared, and can enter a later settlement. Do not pay it outside the "+
+			"gateway, or it may be paid twice.",
+			"结算单遗漏的业务日仍列为未清算，可能计入以后的结算单。请勿在网关之外支付，以免重复付款。")), items), err
 }
 
 func (r Reader) summarizeCorrection(c *ledger.KeepDeposits) *admin.ActSummary {
@@ -237,11 +242,11 @@ func (r Reader) summarizeCorrection(c *ledger.KeepDeposits) *admin.ActSummary {
 	for i := range c.Deposits {
 		d := &c.Deposits[i].Deposit
 		p := ledger.SumPosition(r.InForce.Self, []ledger.ClearingLine{d.Line()})
-		items = append(items, item{p.Payable - p.Receivable, say("¥%s，对方 %s，业务日 %s", "¥%s to region %s for %s",
+		items = append(items, item{p.Payable - p.Receivable, say("¥%s to region %s for %s", "¥%s，对方 %s，业务日 %s",
 			p.Payable-p.Receivable, d.FindPeer(r.InForce.Self), d.Day.Day)})
 	}
-	return addItems(newSummary(say("更正已提交清算中心的业务日", "correct a day that the center has"), say(
-		"差额将计入下一份结算单，由本统筹区承担。每个业务日只能更正一次。请先确认新版本正确。",
+	return addItems(newSummary(say("correct a day that the center has", "更正已提交清算中心的业务日"), say(
 		"The difference enters the next settlement, and this region pays it. A day can be corrected only once, so check "+
-			"first that the newer version is right.")), items)
+			"first that the newer version is right.",
+		"差额将计入下一份结算单，由本统筹区承担。每个业务日只能更正一次。请先确认新版本正确。")), items)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 func warnOfRules() admin.Words {
-	return say("规则之后可以再次变更，但此前按其完成的支付不会撤销。",
-		"The rules can be changed again, but the payments made under them until then remain valid.")
+	return say("The rules can be changed again, but the payments made under them until then remain valid.",
+		"规则之后可以再次变更，但此前按其完成的支付不会撤销。")
 }
 
 // summarizeRules lists the differences from the version that would otherwise be in force on the first day.
@@ -20,27 +20,27 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := newSummary(say("启用自 %s 起施行的规则", "apply rules that take effect on %s", next.EffectiveFrom), warnOfRules())
+	s := newSummary(say("apply rules that take effect on %s", "启用自 %s 起施行的规则", next.EffectiveFrom), warnOfRules())
 	old, none := r.InForce.Rules.At(next.EffectiveFrom)
 	if none != nil {
-		s.Facts = append(s.Facts, say("没有可比较的版本，请阅读请求中的全文。",
-			"There is no version to compare it with, so read the whole document in the request."))
+		s.Facts = append(s.Facts, say("There is no version to compare it with, so read the whole document in the request.",
+			"没有可比较的版本，请阅读请求中的全文。"))
 		return s, nil //nolint:nilerr // The region has no rules for that day.
 	}
-	s.Facts = append(s.Facts, say("与自 %s 起施行的版本比较：", "Compared with the version of %s:", old.EffectiveFrom))
+	s.Facts = append(s.Facts, say("Compared with the version of %s:", "与自 %s 起施行的版本比较：", old.EffectiveFrom))
 	changes, err := rulebook.Diff(*old, next)
 	for _, change := range changes[:min(len(changes), itemsMax)] {
 		s.Facts = append(s.Facts, say("%s", "%s", change))
 	}
 	if more := len(changes) - itemsMax; more > 0 {
-		s.Facts = append(s.Facts, say("另有 %d 项，请阅读请求中的全文。", "There are %d more, so read the whole document.", more))
+		s.Facts = append(s.Facts, say("There are %d more, so read the whole document.", "另有 %d 项，请阅读请求中的全文。", more))
 	}
 	return s, err
 }
 
 func summarizeWithdrawal(c *ledger.WithdrawRules) *admin.ActSummary {
-	return newSummary(say("撤回自 %s 起施行的规则", "withdraw the rules that take effect on %s", c.From), warnOfRules(),
-		say("此前的版本继续有效。", "The version before it stays in force."))
+	return newSummary(say("withdraw the rules that take effect on %s", "撤回自 %s 起施行的规则", c.From), warnOfRules(),
+		say("The version before it stays in force.", "此前的版本继续有效。"))
 }
 
 func summarizeList(c *ledger.ApproveImport) *admin.ActSummary {
@@ -50,37 +50,36 @@ func summarizeList(c *ledger.ApproveImport) *admin.ActSummary {
 	} else {
 		s = summarizeInstitutions(c)
 	}
-	s.Facts = append(s.Facts, say("名单摘要：%s。用您自己取得的文件执行同一命令，应得到同一摘要。",
-		"Digest of the list: %s. The same command prints it for your own copy of the file.", c.List.Digest),
-		say("批准本身不导入任何内容。操作员须在七天内再次执行同一命令。",
-			"The approval imports nothing. An operator must run the same command again within seven days."))
+	s.Facts = append(s.Facts, say("Digest of the list: %s. The same command prints it for your own copy of the file.",
+		"名单摘要：%s。用您自己取得的文件执行同一命令，应得到同一摘要。", c.List.Digest),
+		say("The approval imports nothing. An operator must run the same command again within seven days.",
+			"批准本身不导入任何内容。操作员须在七天内再次执行同一命令。"))
 	return s
 }
 
 func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
 	t := c.SumParts()
-	s := newSummary(say("导入参保人（%d 人，余额合计 ¥%s）", "import insured people (count %d, balances ¥%s)", t.Rows, t.Balance),
-		say("新账户的余额立即可用于支付，已完成的支付不会撤销。请先与原系统的控制总数核对。",
-			"The balances of new accounts can pay immediately, and payments are not undone. First compare the totals with "+
-				"those of the source system."),
-		say("最大余额 ¥%s，年初余额合计 ¥%s", "Largest balance: ¥%s, opening balances: ¥%s", t.Largest, t.Opening),
-		say("已有账户的余额保持不变。", "Existing accounts keep their balances."))
+	s := newSummary(say("import insured people (count %d, balances ¥%s)", "导入参保人（%d 人，余额合计 ¥%s）", t.Rows, t.Balance),
+		say("The balances of new accounts can pay immediately, and payments are not undone. First compare the totals with "+
+			"those of the source system.", "新账户的余额立即可用于支付，已完成的支付不会撤销。请先与原系统的控制总数核对。"),
+		say("Largest balance: ¥%s, opening balances: ¥%s", "最大余额 ¥%s，年初余额合计 ¥%s", t.Largest, t.Opening),
+		say("Existing accounts keep their balances.", "已有账户的余额保持不变。"))
 	s.Count, s.Sum = t.Rows, t.Balance.String()
 	return s
 }
 
 func summarizeInstitutions(c *ledger.ApproveImport) *admin.ActSummary {
 	l := c.List
-	s := newSummary(say("更改定点机构表（新增 %d，变更 %d，删除 %d）",
-		"change the table of institutions (added %d, changed %d, removed %d)", l.Added, l.Changed, l.Removed),
-		say("机构之后可以删除，但此前向其完成的支付不会撤销。",
-			"An institution can be removed later, but the payments made to it until then remain valid."))
+	s := newSummary(say("change the table of institutions (added %d, changed %d, removed %d)",
+		"更改定点机构表（新增 %d，变更 %d，删除 %d）", l.Added, l.Changed, l.Removed),
+		say("An institution can be removed later, but the payments made to it until then remain valid.",
+			"机构之后可以删除，但此前向其完成的支付不会撤销。"))
 	for _, change := range c.Changes {
-		s.Items = append(s.Items, say("%s：%s", "%s: %s", change.Reference, change.Values))
+		s.Items = append(s.Items, say("%s: %s", "%s：%s", change.Reference, change.Values))
 	}
 	s.Count = l.Added + l.Changed + l.Removed
 	if more := s.Count - len(s.Items); more > 0 {
-		s.Facts = append(s.Facts, say("另有 %d 项变更未列出。", "%d further changes are not listed.", more))
+		s.Facts = append(s.Facts, say("%d further changes are not listed.", "另有 %d 项变更未列出。", more))
 	}
 	return s
 }

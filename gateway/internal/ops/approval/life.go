@@ -21,18 +21,18 @@ var lifeKinds = map[ledger.LifeKind]admin.Words{
 }
 
 func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary {
-	s := newSummary(say("登记参保人员变动（%d 笔）", "enter life events (count %d)", len(c.Events)), say(
-		"转出或死亡将终止该人员的全部共济关系和代缴委托，且无法恢复。证件号码变更后，原号码立即失效。请先核对证明材料。",
-		"A move or a death ends all the person's grants and mandates, and they cannot be restored. "+
-			"After a change of number, the old number stops working immediately. Check the documents first."))
+	s := newSummary(say("enter life events (count %d)", "登记参保人员变动（%d 笔）", len(c.Events)), say(
+		"A move or a death ends all the person's grants and mandates, and they cannot be restored. After a change of "+
+			"number, the old number stops working immediately. Check the documents first.",
+		"转出或死亡将终止该人员的全部共济关系和代缴委托，且无法恢复。证件号码变更后，原号码立即失效。请先核对证明材料。"))
 	s.Count = len(c.Events)
 	counts := make(map[ledger.LifeKind]int)
 	for i := range c.Events {
 		e := &c.Events[i]
 		counts[e.Kind]++
-		words := say("%s，流水号 %s", "%s, event %s", lifeKinds[e.Kind], e.Number)
+		words := say("%s, event %s", "%s，流水号 %s", lifeKinds[e.Kind], e.Number)
 		if r.WithPersons {
-			words = say("%s，%s %s", "%s, %s %s", words, e.Person.MaskedName, e.Person.MaskedNumber)
+			words = say("%s, %s %s", "%s，%s %s", words, e.Person.MaskedName, e.Person.MaskedNumber)
 		}
 		if r.WithPersons && e.New != nil {
 			words = say("%s → %s %s", "%s → %s %s", words, e.New.MaskedName, e.New.MaskedNumber)
@@ -41,7 +41,7 @@ func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary
 	}
 	for _, k := range lifeevent.Kinds() {
 		if kind := ledger.LifeKind(k.Value); counts[kind] > 0 {
-			s.Facts = append(s.Facts, say("%s：%d 笔", "Total for %s: %d", lifeKinds[kind], counts[kind]))
+			s.Facts = append(s.Facts, say("Total for %s: %d", "%s：%d 笔", lifeKinds[kind], counts[kind]))
 		}
 	}
 	return s
@@ -52,9 +52,9 @@ func describeLifeResults(c *ledger.EnterLifeEvents, parts []state.Part) []admin.
 	answer := lifeevent.AnswerOf(c, parts)
 	var rejected []admin.Words
 	for _, result := range answer.Results[:answer.Refused] {
-		rejected = append(rejected, say("流水号 %s 未登记：%s", "Event %s was not entered: %s", result.Number,
+		rejected = append(rejected, say("Event %s was not entered: %s", "流水号 %s 未登记：%s", result.Number,
 			admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
 	}
-	return slices.Insert(rejected, 0, say("已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔",
-		"Entered: %d, already entered: %d, rejected: %d", answer.Done, answer.Repeated, answer.Refused))
+	return slices.Insert(rejected, 0, say("Entered: %d, already entered: %d, rejected: %d",
+		"已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔", answer.Done, answer.Repeated, answer.Refused))
 }

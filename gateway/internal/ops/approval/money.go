@@ -24,9 +24,9 @@ var entryKinds = map[ledger.EntryKind]admin.Words{
 }
 
 func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, error) {
-	s := newSummary(say("登记账务", "post entries to accounts"), say(
-		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。",
-		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry."))
+	s := newSummary(say("post entries to accounts", "登记账务"), say(
+		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry.",
+		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。"))
 	items := make([]item, 0, len(c.Entries))
 	counts, sums := make(map[ledger.EntryKind]int), make(map[ledger.EntryKind]money.Amount)
 	accounts := map[string]money.Amount{}
@@ -43,13 +43,14 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 	}
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		s.Facts = append(s.Facts,
-			say("%s：%d 笔，合计 ¥%s", "Total for %s: count %d, sum ¥%s", entryKinds[kind], counts[kind], sums[kind]))
+			say("Total for %s: count %d, sum ¥%s", "%s：%d 笔，合计 ¥%s", entryKinds[kind], counts[kind], sums[kind]))
 	}
-	s.Facts = append(s.Facts, say("涉及 %d 个账户，单个账户最多 ¥%s", "Accounts: %d, with up to ¥%s for one account",
+	s.Facts = append(s.Facts, say("Accounts: %d, with up to ¥%s for one account", "涉及 %d 个账户，单个账户最多 ¥%s",
 		len(accounts), slices.Max(slices.AppendSeq([]money.Amount{0}, maps.Values(accounts)))))
 	if counts[ledger.EntryClose] > 0 {
-		s.Irreversible = say("%s销户将清退批准时的全部余额，且无法撤销。",
-			"%s Closing an account pays out its whole balance at the time of approval, and cannot be undone.", s.Irreversible)
+		s.Irreversible = say(
+			"%s Closing an account pays out its whole balance at the time of approval, and cannot be undone.",
+			"%s销户将清退批准时的全部余额，且无法撤销。", s.Irreversible)
 	}
 	return addItems(s, items), nil
 }
@@ -59,19 +60,19 @@ func (r Reader) describeEntry(e *ledger.Entry) (item, error) {
 	if err != nil {
 		return item{}, err
 	}
-	words := say("¥%s %s，流水号 %s", "¥%s %s, entry %s", amount, entryKinds[e.Kind], e.Number)
+	words := say("¥%s %s, entry %s", "¥%s %s，流水号 %s", amount, entryKinds[e.Kind], e.Number)
 	if e.Corrects != "" {
-		words = say("%s，原流水号 %s", "%s, corrects %s", words, e.Corrects)
+		words = say("%s, corrects %s", "%s，原流水号 %s", words, e.Corrects)
 	}
 	if !r.WithPersons {
 		return item{amount, words}, nil
 	}
 	who, err := r.View.Person(e.Person.Number)
 	if who != nil {
-		words = say("%s，%s %s", "%s, %s %s", words, who.MaskedName, who.MaskedNumber)
+		words = say("%s, %s %s", "%s，%s %s", words, who.MaskedName, who.MaskedNumber)
 	}
 	if e.Reason != "" {
-		words = say("%s，事由 %q", "%s, remark %q", words, e.Reason)
+		words = say("%s, remark %q", "%s，事由 %q", words, e.Reason)
 	}
 	return item{amount, words}, err
 }
@@ -98,30 +99,29 @@ func describeResults(c *ledger.PostEntries, parts []state.Part) []admin.Words {
 	repeated := 0
 	for i, part := range parts[:min(len(parts), len(c.Entries))] {
 		if result := bookentry.ResultOf(c.Entries[i].Number, part); result.Reason != nil {
-			rejected = append(rejected, say("流水号 %s 未登记：%s", "Entry %s was not posted: %s", result.Number,
+			rejected = append(rejected, say("Entry %s was not posted: %s", "流水号 %s 未登记：%s", result.Number,
 				admin.Words{ZH: result.Reason.ZH, EN: result.Reason.EN}))
 		} else if part.Replay {
 			repeated++
 		}
 	}
-	return slices.Insert(rejected, 0, say("已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔", "Posted: %d, already posted: %d, rejected: %d",
+	return slices.Insert(rejected, 0, say("Posted: %d, already posted: %d, rejected: %d", "已登记 %d 笔，重复 %d 笔，被拒绝 %d 笔",
 		len(parts)-repeated-len(rejected), repeated, len(rejected)))
 }
 
 func (r Reader) summarizeRelease(c *ledger.ForceRelease) (*admin.ActSummary, error) {
-	s := newSummary(say("强制解冻 %s", "force the release of hold %s", c.HoldID), say(
-		"解冻后无法撤销。如就医地已结算，本统筹区将欠其该款项。请先取得对方的书面确认。",
-		"A release cannot be undone. If the visit region has settled the bill, this region owes it the money. "+
-			"Get its written confirmation first."))
+	s := newSummary(say("force the release of hold %s", "强制解冻 %s", c.HoldID), say(
+		"A release cannot be undone. If the visit region has settled the bill, this region owes it the money. Get its "+
+			"written confirmation first.", "解冻后无法撤销。如就医地已结算，本统筹区将欠其该款项。请先取得对方的书面确认。"))
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
-		s.Facts = []admin.Words{say("本统筹区没有该笔冻结。", "This region has no such hold.")}
+		s.Facts = []admin.Words{say("This region has no such hold.", "本统筹区没有该笔冻结。")}
 		return s, err
 	}
-	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
+	s.Title, s.Count, s.Sum = say("%s (¥%s)", "%s（¥%s）", s.Title, h.Amount), 1, h.Amount.String()
 	s.Facts = []admin.Words{
-		say("支付 %s，就医地 %s", "Payment %s in region %s", h.PaymentID, h.Origin),
-		say("冻结当前状态：%s", "Current state of the hold: %s", h.State),
+		say("Payment %s in region %s", "支付 %s，就医地 %s", h.PaymentID, h.Origin),
+		say("Current state of the hold: %s", "冻结当前状态：%s", h.State),
 	}
 	return s, nil
 }
@@ -137,29 +137,28 @@ func (r Reader) summarizeAmendments(c *ledger.AmendDays) *admin.ActSummary {
 		receivable += change
 		items = append(items, item{
 			max(a.Old.Amount, a.New.Amount),
-			say("%s：%s → %s", "%s: %s → %s", a.New.ID, describeMovement(a.Old), describeMovement(a.New)),
+			say("%s: %s → %s", "%s：%s → %s", a.New.ID, describeMovement(a.Old), describeMovement(a.New)),
 		})
 	}
-	net := say("双方的应收应付净额不变。", "The net amount between the two regions does not change.")
+	net := say("The net amount between the two regions does not change.", "双方的应收应付净额不变。")
 	if receivable > 0 {
-		net = say("本统筹区多收或少付 ¥%s。", "This region receives ¥%s more, or pays that much less.", receivable)
+		net = say("This region receives ¥%s more, or pays that much less.", "本统筹区多收或少付 ¥%s。", receivable)
 	} else if receivable < 0 {
-		net = say("本统筹区少收或多付 ¥%s。", "This region receives ¥%s less, or pays that much more.", -receivable)
+		net = say("This region receives ¥%s less, or pays that much more.", "本统筹区少收或多付 ¥%s。", -receivable)
 	}
-	return addItems(newSummary(say("采用统筹区 %s 的对账记录", "accept the movements as region %s has recorded them", c.Peer), say(
-		"业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。",
-		"Once their days are closed, these movements are signed and cleared, and cannot be changed. "+
-			"No citizen's account is adjusted."), net), items)
+	return addItems(newSummary(say("accept the movements as region %s has recorded them", "采用统筹区 %s 的对账记录", c.Peer), say(
+		"Once their days are closed, these movements are signed and cleared, and cannot be changed. No citizen's account "+
+			"is adjusted.", "业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。"), net), items)
 }
 
 func describeMovement(m ledger.PairMovement) admin.Words {
 	switch {
 	case m.Amount == 0:
-		return say("无记录", "no record")
+		return say("no record", "无记录")
 	case m.Of != m.Day:
-		return say("¥%s，计入 %s（更正 %s）", "¥%s on %s (corrects %s)", m.Amount, m.Day, m.Of)
+		return say("¥%s on %s (corrects %s)", "¥%s，计入 %s（更正 %s）", m.Amount, m.Day, m.Of)
 	}
-	return say("¥%s，计入 %s", "¥%s on %s", m.Amount, m.Day)
+	return say("¥%s on %s", "¥%s，计入 %s", m.Amount, m.Day)
 }
 
 func (r Reader) summarizeTransfers(c *ledger.MarkTransfers) (*admin.ActSummary, error) {
@@ -173,44 +172,41 @@ func (r Reader) summarizeTransfers(c *ledger.MarkTransfers) (*admin.ActSummary, 
 		if m.Transfer < 0 || m.Transfer >= len(transfers) {
 			continue
 		}
-		t, how := transfers[m.Transfer], say("已付款", "paid")
+		t, how := transfers[m.Transfer], say("paid", "已付款")
 		if m.Received {
-			how = say("已收款", "received")
+			how = say("received", "已收款")
 		}
-		items = append(items, item{t.Amount, say("¥%s %s，%s → %s，银行流水号 %q", "¥%s %s, from %s to %s, bank reference %q",
+		items = append(items, item{t.Amount, say("¥%s %s, from %s to %s, bank reference %q", "¥%s %s，%s → %s，银行流水号 %q",
 			t.Amount, how, t.From, t.To, m.Reference)})
 	}
-	return addItems(newSummary(say("确认清算批次 %s 的转账", "confirm a transfer of clearing round %s", c.ID), say(
-		"确认经签名后发送给对方，无法撤回。请先与银行回单核对。",
-		"The confirmation is signed and sent to the other region, and cannot be withdrawn. "+
-			"Compare it with the bank's record first.")), items), nil
+	return addItems(newSummary(say("confirm a transfer of clearing round %s", "确认清算批次 %s 的转账", c.ID), say(
+		"The confirmation is signed and sent to the other region, and cannot be withdrawn. Compare it with the bank's "+
+			"record first.", "确认经签名后发送给对方，无法撤回。请先与银行回单核对。")), items), nil
 }
 
 func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSummary, error) {
 	var items []item
 	err := r.View.Differences(c.Peer, func(d *ledger.Difference) bool {
-		items = append(items, item{max(d.AmountHere, d.AmountThere), say("%s：本方 %s ¥%s，对方 %s ¥%s",
-			"%s: this region %s ¥%s, peer region %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
+		items = append(items, item{max(d.AmountHere, d.AmountThere), say("%s: this region %s ¥%s, peer region %s ¥%s",
+			"%s：本方 %s ¥%s，对方 %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
 		return true // the ledger keeps at most DifferencesMax
 	})
 	if err != nil {
 		return nil, err
 	}
-	s := newSummary(say("确认与统筹区 %s 的差异已处理", "accept the differences with region %s", c.Peer), say(
-		"批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。",
-		"New payments resume, and the acceptance cannot be withdrawn. The gateway does not correct these differences, "+
-			"so they must be settled separately."))
+	s := newSummary(say("accept the differences with region %s", "确认与统筹区 %s 的差异已处理", c.Peer), say(
+		"New payments resume, and the acceptance cannot be withdrawn. The gateway does not correct these differences, so "+
+			"they must be settled separately.", "批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。"))
 	if slices.Contains(r.InForce.History.Unsettled, c.Peer) {
-		s.Irreversible = say("批准后恢复新的支付，且无法撤回。对方声称已从其账户扣除或退回的款项将在本统筹区入账并参与清算，"+
-			"尽管没有本方签名可以佐证。请先与医院的记录核对。其他差异须另行结清。",
-			"New payments resume, and the acceptance cannot be withdrawn. The captures and refunds that the peer claims "+
-				"for its accounts are recorded here and cleared, although no signature of this region proves them. Compare "+
-				"them with the hospitals' records first. Other differences must be settled separately.")
+		s.Irreversible = say("New payments resume, and the acceptance cannot be withdrawn. The captures and refunds that "+
+			"the peer claims for its accounts are recorded here and cleared, although no signature of this region proves "+
+			"them. Compare them with the hospitals' records first. Other differences must be settled separately.",
+			"批准后恢复新的支付，且无法撤回。对方声称已从其账户扣除或退回的款项将在本统筹区入账并参与清算，尽管没有本方签名可以佐证。请先与医院的记录核对。其他差异须另行结清。")
 	}
 	link, err := r.View.Link(c.Peer)
 	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
-		s.Facts = []admin.Words{say("共发现 %d 项差异，仅保存并合计了其中一部分。",
-			"%d differences were found. Only some of them are stored and included in the sum.",
+		s.Facts = []admin.Words{say("%d differences were found. Only some of them are stored and included in the sum.",
+			"共发现 %d 项差异，仅保存并合计了其中一部分。",
 			link.Recovery.DifferenceCount)}
 	}
 	return addItems(s, items), err

@@ -9,23 +9,23 @@ import (
 )
 
 func (r Reader) summarizeOpenings(c *ledger.CorrectOpenings) (*admin.ActSummary, error) {
-	s := newSummary(say("更正年初余额", "correct opening balances"), say(
-		"年度额度立即变化，账户余额不变。已发生的支付和已追加的钱包额度不会撤回。",
-		"Annual quotas change immediately, and balances stay. Payments and top-ups that were made are not undone."))
+	s := newSummary(say("correct opening balances", "更正年初余额"), say(
+		"Annual quotas change immediately, and balances stay. Payments and top-ups that were made are not undone.",
+		"年度额度立即变化，账户余额不变。已发生的支付和已追加的钱包额度不会撤回。"))
 	var items []item
 	var before, after money.Amount
 	for _, o := range c.List {
-		words := say("%d 年度：¥%s 改为 ¥%s", "Year %d: ¥%s to ¥%s", o.Year, o.Old, o.New)
+		words := say("Year %d: ¥%s to ¥%s", "%d 年度：¥%s 改为 ¥%s", o.Year, o.Old, o.New)
 		who, err := r.View.Person(o.Account)
 		if err != nil {
 			return nil, err
 		}
 		if who != nil && r.WithPersons {
-			words = say("%s，%s %s", "%s, %s %s", words, who.MaskedName, who.MaskedNumber)
+			words = say("%s, %s %s", "%s，%s %s", words, who.MaskedName, who.MaskedNumber)
 		}
 		before, after = before+o.Old, after+o.New
 		items = append(items, item{max(o.New-o.Old, o.Old-o.New), words})
 	}
-	s.Facts = append(s.Facts, say("年初余额合计：¥%s 改为 ¥%s", "Total of the opening balances: ¥%s to ¥%s", before, after))
+	s.Facts = append(s.Facts, say("Total of the opening balances: ¥%s to ¥%s", "年初余额合计：¥%s 改为 ¥%s", before, after))
 	return addItems(s, items), nil
 }

@@ -15,16 +15,16 @@ func describeRights(k *access.PlatformKey) admin.Words {
 	others, set := k.WorksFor()
 	scope := say("%s", "%s", strings.Join(others, ", "))
 	if !set {
-		scope = say("由角色决定", "as its roles allow")
+		scope = say("as its roles allow", "由角色决定")
 	} else if len(others) == 0 {
-		scope = say("无", "none")
+		scope = say("none", "无")
 	}
-	rights := say("角色 %s；可代办的其他平台：%s", "roles: %s, other platforms that it may act for: %s",
+	rights := say("roles: %s, other platforms that it may act for: %s", "角色 %s；可代办的其他平台：%s",
 		strings.Join(k.OwnRoles(), ", "), scope)
 	if len(k.Institutions) == 0 {
 		return rights
 	}
-	return say("%s；机构：%s", "%s, institutions: %s", rights, strings.Join(k.Institutions, ", "))
+	return say("%s, institutions: %s", "%s；机构：%s", rights, strings.Join(k.Institutions, ", "))
 }
 
 // WarnOfKey returns what officers must know before they approve a key with wide permissions. ofPlatform has the
@@ -32,42 +32,42 @@ func describeRights(k *access.PlatformKey) admin.Words {
 func WarnOfKey(roles, ofPlatform, institutions []string) []admin.Words {
 	var out []admin.Words
 	if api.MayPay(ofPlatform) && api.MayBind(ofPlatform) {
-		out = append(out, say("警告：该平台既能创建授权又能支付。网关不核实同意和亲属关系，因此它可以绑定陌生人并使用其账户。",
-			"WARNING: This platform can both create grants and pay. The gateway verifies neither consent nor kinship, so "+
-				"it can bind a stranger and spend that account."))
+		out = append(out, say("WARNING: This platform can both create grants and pay. The gateway verifies neither consent "+
+			"nor kinship, so it can bind a stranger and spend that account.",
+			"警告：该平台既能创建授权又能支付。网关不核实同意和亲属关系，因此它可以绑定陌生人并使用其账户。"))
 	}
 	if api.MayPay(roles) && (len(institutions) == 0 || institutions[0] == access.AllInstitutions) {
-		out = append(out, say("警告：该密钥可以任何机构的名义支付。", "WARNING: This key can pay in any institution's name."))
+		out = append(out, say("WARNING: This key can pay in any institution's name.", "警告：该密钥可以任何机构的名义支付。"))
 	}
 	return out
 }
 
 func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary {
 	old := r.InForce.Platforms[c.Platform.ID]
-	k, before := c.Inherit(old), say("这是新密钥。", "This is a new key.")
+	k, before := c.Inherit(old), say("This is a new key.", "这是新密钥。")
 	if old != nil {
-		before = say("当前权限：%s", "Current permissions: %s", describeRights(old))
+		before = say("Current permissions: %s", "当前权限：%s", describeRights(old))
 	}
-	s := newSummary(say("为平台 %[2]s 登记密钥 %[1]s", "register the key %s for platform %s", k.ID, k.Platform), say(
-		"之后可以吊销该密钥，但此前用它发起的支付和查询无法撤销。",
-		"The key can be revoked later, but the payments and queries made with it until then cannot be undone."),
-		before, say("批准后的权限：%s", "Permissions after approval: %s", describeRights(&k)), describeKey(k.Public),
-		say("统筹区 %s，有效期自 %s 至 %s", "Region %s, valid from %s until %s", k.Region, formatTime(k.From),
+	s := newSummary(say("register the key %s for platform %s", "为平台 %[2]s 登记密钥 %[1]s", k.ID, k.Platform), say(
+		"The key can be revoked later, but the payments and queries made with it until then cannot be undone.",
+		"之后可以吊销该密钥，但此前用它发起的支付和查询无法撤销。"),
+		before, say("Permissions after approval: %s", "批准后的权限：%s", describeRights(&k)), describeKey(k.Public),
+		say("Region %s, valid from %s until %s", "统筹区 %s，有效期自 %s 至 %s", k.Region, formatTime(k.From),
 			formatTime(k.Until)))
 	s.Facts = slices.Concat(s.Facts, r.warnOfPlatform(&k), r.listUndesignated(&k))
 	if old != nil && old.Rate > 0 && k.Rate == 0 {
-		s.Facts = append(s.Facts, say("每秒 %d 次的速率限制将被取消。", "The limit of %d requests per second is removed.", old.Rate))
+		s.Facts = append(s.Facts, say("The limit of %d requests per second is removed.", "每秒 %d 次的速率限制将被取消。", old.Rate))
 	}
 	if k.Rate > 0 {
-		s.Facts = append(s.Facts, say("每秒最多 %d 次请求", "At most %d requests per second", k.Rate))
+		s.Facts = append(s.Facts, say("At most %d requests per second", "每秒最多 %d 次请求", k.Rate))
 	}
 	if cert := strings.TrimSpace(k.CertSubject + " " + k.CertDigest); cert != "" {
-		s.Facts = append(s.Facts, say("绑定的客户端证书：%s", "Required client certificate: %s", cert))
+		s.Facts = append(s.Facts, say("Required client certificate: %s", "绑定的客户端证书：%s", cert))
 	}
 	if k.National != nil {
-		s.Facts = append(s.Facts, say("使用国家移动支付接口规范。", "It uses the national mobile-payment convention."))
+		s.Facts = append(s.Facts, say("It uses the national mobile-payment convention.", "使用国家移动支付接口规范。"))
 		if on := strings.Join(k.National.Switches, ", "); on != "" {
-			s.Facts = append(s.Facts, say("兼容开关：%s", "Compatibility switches: %s", on))
+			s.Facts = append(s.Facts, say("Compatibility switches: %s", "兼容开关：%s", on))
 		}
 	}
 	return s
@@ -84,9 +84,9 @@ func (r Reader) warnOfPlatform(k *access.PlatformKey) []admin.Words {
 	}
 	out := WarnOfKey(k.Roles, roles, k.Institutions)
 	if !isKnown && api.MayPay(k.Roles) {
-		out = append(out, say("警告：%s 是新平台。如果该密钥用于更换另一把密钥，请驳回，并加 --platform 指明原平台，否则重试可能重复支付。",
-			"WARNING: %s is a new platform. If this key replaces another one, reject the request and name the old platform "+
-				"with --platform. Otherwise a retry can pay twice.", k.Platform))
+		out = append(out, say("WARNING: %s is a new platform. If this key replaces another one, reject the request and "+
+			"name the old platform with --platform. Otherwise a retry can pay twice.",
+			"警告：%s 是新平台。如果该密钥用于更换另一把密钥，请驳回，并加 --platform 指明原平台，否则重试可能重复支付。", k.Platform))
 	}
 	return out
 }
@@ -108,6 +108,6 @@ func (r Reader) listUndesignated(k *access.PlatformKey) []admin.Words {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return []admin.Words{say("以下代码不是定点机构，请核对：%s", "These codes are not designated, so check them: %s",
+	return []admin.Words{say("These codes are not designated, so check them: %s", "以下代码不是定点机构，请核对：%s",
 		strings.Join(unknown, ", "))}
 }

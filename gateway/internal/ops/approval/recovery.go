@@ -14,33 +14,32 @@ import (
 )
 
 func describeLoss(h ledger.History) admin.Words {
-	return say("%s（北京时间）之后的变更可能已丢失。", "Changes after %s (Beijing time) may be lost.",
+	return say("Changes after %s (Beijing time) may be lost.", "%s（北京时间）之后的变更可能已丢失。",
 		h.LostFrom.In(date.Beijing()).Format(time.DateTime))
 }
 
 func (r Reader) summarizeBeginning(c *ledger.BeginRecovery) *admin.ActSummary {
 	h := r.InForce.History
-	s := newSummary(say("开始本统筹区的恢复处理", "begin the recovery of this region"), say(
-		"批准后与所有统筹区开始新的纪元，仍在运行的旧节点将永久停止。请先确认旧节点已无法使用，且所用备份是最新的。",
-		"A new epoch begins with all peers, and old nodes that still run stop permanently. "+
-			"First make sure that the old nodes are lost, and that the newest backup was restored."),
-		describeLoss(h), say("新的代次：%d", "New generation: %d", c.Generation))
+	s := newSummary(say("begin the recovery of this region", "开始本统筹区的恢复处理"), say(
+		"A new epoch begins with all peers, and old nodes that still run stop permanently. First make sure that the old "+
+			"nodes are lost, and that the newest backup was restored.",
+		"批准后与所有统筹区开始新的纪元，仍在运行的旧节点将永久停止。请先确认旧节点已无法使用，且所用备份是最新的。"),
+		describeLoss(h), say("New generation: %d", "新的代次：%d", c.Generation))
 	if h.Stage == ledger.StageComparing {
-		s.Facts = append(s.Facts, say("恢复处理已经开始，此操作不再产生变化。", "The recovery has already begun, so this changes nothing."))
+		s.Facts = append(s.Facts, say("The recovery has already begun, so this changes nothing.", "恢复处理已经开始，此操作不再产生变化。"))
 	}
 	return s
 }
 
 func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 	h := r.InForce.History
-	s := newSummary(say("结束恢复处理并恢复支付", "finish the recovery and reopen this region"), say(
-		"批准后立即受理支付，且无法撤回。请先确认已重新执行丢失时段内对平台密钥和操作员的吊销，并已补录规则变更、暂停和账务登记。",
+	s := newSummary(say("finish the recovery and reopen this region", "结束恢复处理并恢复支付"), say(
 		"Payments resume immediately, and this cannot be withdrawn. First make sure that these changes from the lost "+
-			"interval were entered again: revocations of platform keys and operators, rule changes, pauses and account "+
-			"entries."),
-		describeLoss(h), say("丢失时段内撤销的本地授权将恢复支付，直至平台重新发送撤销请求。请先电话通知各平台。",
-			"A local grant that was revoked in the lost interval pays again until its platform sends the revocation again. "+
-				"Call the platforms first."))
+			"interval were entered again: revocations of platform keys and operators, rule changes, pauses and account entries.",
+		"批准后立即受理支付，且无法撤回。请先确认已重新执行丢失时段内对平台密钥和操作员的吊销，并已补录规则变更、暂停和账务登记。"),
+		describeLoss(h), say("A local grant that was revoked in the lost interval pays again until its platform sends the "+
+			"revocation again. Call the platforms first.",
+			"丢失时段内撤销的本地授权将恢复支付，直至平台重新发送撤销请求。请先电话通知各平台。"))
 	sources, err := r.View.Sources()
 	var sum ledger.RebuildCounts
 	var open []string
@@ -51,41 +50,42 @@ func (r Reader) summarizeFinish() (*admin.ActSummary, error) {
 			open = append(open, string(x.Region))
 		}
 	}
-	s.Facts = append(s.Facts, say("已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个",
-		"Rebuilt: holds %d, legs %d, refunds %d, grants %d", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
+	s.Facts = append(s.Facts, say("Rebuilt: holds %d, legs %d, refunds %d, grants %d",
+		"已重建：冻结 %d 笔，分项 %d 笔，退费 %d 笔，授权 %d 个", sum.Holds, sum.Legs, sum.Refunds, sum.Grants))
 	if len(open) > 0 {
-		s.Facts = append(s.Facts, say("尚有 %d 个统筹区未完成比对，其中有 %s。可能已由其支付的请求仍将被拒绝。",
+		s.Facts = append(s.Facts, say(
 			"Peers left to compare: %d, including %s. Requests that they might have paid are still rejected.",
+			"尚有 %d 个统筹区未完成比对，其中有 %s。可能已由其支付的请求仍将被拒绝。",
 			len(open), strings.Join(open[:min(len(open), itemsShown)], ", ")))
 	}
 	if len(h.Opaque) > 0 {
-		s.Facts = append(s.Facts, say("有 %d 个统筹区可能已支付任何请求，就诊日期不晚于今日的请求全部仍将被拒绝。",
+		s.Facts = append(s.Facts, say(
 			"Peers that might have paid any request: %d. All requests for visits up to today are still rejected.",
+			"有 %d 个统筹区可能已支付任何请求，就诊日期不晚于今日的请求全部仍将被拒绝。",
 			len(h.Opaque)))
 	}
 	return s, err
 }
 
 func summarizeIgnoring(c *ledger.IgnorePeer) *admin.ActSummary {
-	return newSummary(say("不再因统筹区 %s 暂缓全部请求", "stop blocking all requests because of region %s", c.Peer), say(
-		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付；内置账本的账户可能透支。",
+	return newSummary(say("stop blocking all requests because of region %s", "不再因统筹区 %s 暂缓全部请求", c.Peer), say(
 		"This cannot be withdrawn. A request that this peer paid in the lost interval may be paid twice when it is "+
-			"retried, if the grant that paid is no longer offered. Accounts in the embedded account store may be "+
-			"overdrawn."))
+			"retried, if the grant that paid is no longer offered. Accounts in the embedded account store may be overdrawn.",
+		"无法撤回。该统筹区在丢失时段已支付的请求，如其授权已不再可用，重试时可能被重复支付；内置账本的账户可能透支。"))
 }
 
 func warnOfAttribution() admin.Words {
-	return say("该款项将计入共济人的明细和额度，其平台将收到通知。使用内置账本时，还将从其账户扣除，且无法撤销。请先与核心系统或就医地核对。",
-		"The amount counts toward the payer's statement and quotas, and the payer's platform is notified. The embedded "+
-			"account store also debits the payer, which cannot be undone. Check with the core system or the visit region "+
-			"first.")
+	return say("The amount counts toward the payer's statement and quotas, and the payer's platform is notified. The "+
+		"embedded account store also debits the payer, which cannot be undone. Check with the core system or the visit "+
+		"region first.",
+		"该款项将计入共济人的明细和额度，其平台将收到通知。使用内置账本时，还将从其账户扣除，且无法撤销。请先与核心系统或就医地核对。")
 }
 
 // describeParties names the payer and the beneficiary of a grant in masked form.
 func (r Reader) describeParties(grantID string) (admin.Words, error) {
 	g, err := r.View.Grant(grantID)
 	if g == nil {
-		return say("本统筹区没有该授权。", "This region has no such grant."), err
+		return say("This region has no such grant.", "本统筹区没有该授权。"), err
 	}
 	name := func(no string) string {
 		p, failed := r.View.Person(no)
@@ -94,12 +94,12 @@ func (r Reader) describeParties(grantID string) (admin.Words, error) {
 		}
 		return p.MaskedName + " " + p.MaskedNumber
 	}
-	words := say("共济人 %s，使用人 %s", "Payer %s, beneficiary %s", name(string(g.Payer)), name(string(g.Beneficiary)))
+	words := say("Payer %s, beneficiary %s", "共济人 %s，使用人 %s", name(string(g.Payer)), name(string(g.Beneficiary)))
 	return words, err
 }
 
 func (r Reader) summarizeAttributions(c *ledger.AttributeHolds) (*admin.ActSummary, error) {
-	s := newSummary(say("将 %d 笔冻结归入授权", "attribute %d holds to grants", len(c.List)), warnOfAttribution())
+	s := newSummary(say("attribute %d holds to grants", "将 %d 笔冻结归入授权", len(c.List)), warnOfAttribution())
 	s.Count = len(c.List)
 	for i := range c.List {
 		one, err := r.summarizeAttribution(&c.List[i])
@@ -108,7 +108,7 @@ func (r Reader) summarizeAttributions(c *ledger.AttributeHolds) (*admin.ActSumma
 		}
 		item := one.Title
 		for _, fact := range one.Facts {
-			item = say("%s；%s", "%s; %s", item, fact)
+			item = say("%s; %s", "%s；%s", item, fact)
 		}
 		s.Items = append(s.Items, item)
 	}
@@ -120,32 +120,32 @@ func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary
 	if err != nil {
 		return nil, err
 	}
-	s := newSummary(say("将冻结 %s 归入授权 %s", "attribute hold %s to grant %s", c.HoldID, c.GrantID),
+	s := newSummary(say("attribute hold %s to grant %s", "将冻结 %s 归入授权 %s", c.HoldID, c.GrantID),
 		warnOfAttribution(), parties)
 	h, err := r.View.Hold(c.HoldID)
 	if h == nil {
-		s.Facts = append(s.Facts, say("本统筹区没有该笔冻结。", "This region has no such hold."))
+		s.Facts = append(s.Facts, say("This region has no such hold.", "本统筹区没有该笔冻结。"))
 		claim, unread := r.View.Alarm(ledger.AlarmUnattributed, c.HoldID)
 		if claim != nil {
 			s.Count, s.Sum = 1, claim.Amount.String()
-			s.Facts = append(s.Facts, say("统筹区 %s 称已扣款 ¥%s，但没有证据。",
-				"Region %s claims a capture of ¥%s, without proof.", claim.Peer, claim.Amount))
+			s.Facts = append(s.Facts, say("Region %s claims a capture of ¥%s, without proof.",
+				"统筹区 %s 称已扣款 ¥%s，但没有证据。", claim.Peer, claim.Amount))
 		}
 		return s, errors.Join(err, unread)
 	}
-	s.Title, s.Count, s.Sum = say("%s（¥%s）", "%s (¥%s)", s.Title, h.Amount), 1, h.Amount.String()
+	s.Title, s.Count, s.Sum = say("%s (¥%s)", "%s（¥%s）", s.Title, h.Amount), 1, h.Amount.String()
 	s.Facts = []admin.Words{
 		parties,
-		say("支付 %s，就医地 %s", "Payment %s in region %s", h.PaymentID, h.Origin),
-		say("冻结当前状态：%s，已扣款 ¥%s", "Current state of the hold: %s, captured ¥%s", h.State, h.Captured),
+		say("Payment %s in region %s", "支付 %s，就医地 %s", h.PaymentID, h.Origin),
+		say("Current state of the hold: %s, captured ¥%s", "冻结当前状态：%s，已扣款 ¥%s", h.State, h.Captured),
 	}
 	if h.Account != "" && h.GrantID != c.GrantID {
-		s.Facts = append(s.Facts, say("此操作更正原先归入的授权 %s", "This corrects the attribution to grant %s", h.GrantID))
+		s.Facts = append(s.Facts, say("This corrects the attribution to grant %s", "此操作更正原先归入的授权 %s", h.GrantID))
 	}
 	g, err := r.View.Grant(c.GrantID)
 	if g != nil {
 		s.Facts = append(s.Facts,
-			say("授权当前状态：%s，使用人参保地 %s", "The grant is %s, and its beneficiary is insured in region %s",
+			say("The grant is %s, and its beneficiary is insured in region %s", "授权当前状态：%s，使用人参保地 %s",
 				g.Status, g.BeneficiaryRegion))
 	}
 	return s, err

@@ -44,16 +44,16 @@ type diskMark struct {
 
 // BeginRun turns the diary of the last run into that of the next.
 func (d *Diary) BeginRun(now time.Time, program string) {
-	cause := say("正常停止后启动", "after a planned stop")
+	cause := say("after a planned stop", "正常停止后启动")
 	switch {
 	case d.Started.IsZero():
-		cause = say("无更早的运行记录", "no earlier run is recorded")
+		cause = say("no earlier run is recorded", "无更早的运行记录")
 	case !d.Ended:
-		cause = say("上次未正常停止：被强制结束、崩溃或断电", "after a kill, a crash or a power failure")
+		cause = say("after a kill, a crash or a power failure", "上次未正常停止：被强制结束、崩溃或断电")
 	case d.Error != "":
-		cause = say("上次因错误停止："+d.Error, "after an error: "+d.Error)
+		cause = say("after an error: "+d.Error, "上次因错误停止："+d.Error)
 	case d.Version != program:
-		cause = say("更换版本，原为 "+d.Version, "after a version change from "+d.Version)
+		cause = say("after a version change from "+d.Version, "更换版本，原为 "+d.Version)
 	}
 	*d = Diary{Version: program, Started: now, Cause: cause, Disk: d.Disk}
 }

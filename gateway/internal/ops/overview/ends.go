@@ -22,53 +22,54 @@ const (
 
 var expiryWords = map[trust.Kind]admin.End{
 	trust.KindKey: {
-		Kind: say("统筹区密钥及证书", "Region key and certificate"),
-		Do: say("该统筹区生成新密钥，由联盟办公室列入目录",
-			"That region generates a new key, and the federation authority adds it to the directory."),
+		Kind: say("Region key and certificate", "统筹区密钥及证书"),
+		Do: say("That region generates a new key, and the federation authority adds it to the directory.",
+			"该统筹区生成新密钥，由联盟办公室列入目录"),
 	},
 	trust.KindAuthority: {
-		Kind: say("联盟 CA 证书", "Federation CA certificate"), Do: say("由联盟办公室更换", "The federation authority replaces it."),
+		Kind: say("Federation CA certificate", "联盟 CA 证书"), Do: say("The federation authority replaces it.", "由联盟办公室更换"),
 	},
 	trust.KindPlatform: {
-		Kind: say("平台证书", "Platform certificate"),
-		Do: say("请平台换发，或用 gateway platforms certificate 签发；不再使用的密钥请吊销",
-			"Have the platform renew it, or issue one with gateway platforms certificate. Revoke an unused key."),
+		Kind: say("Platform certificate", "平台证书"),
+		Do: say("Have the platform renew it, or issue one with gateway platforms certificate. Revoke an unused key.",
+			"请平台换发，或用 gateway platforms certificate 签发；不再使用的密钥请吊销"),
 	},
 	trust.KindOnlineCA: {
-		Kind: say("在线 CA", "Online CA"), Do: say("用 gateway region upkeep 更换", "Replace it with gateway region upkeep."),
+		Kind: say("Online CA", "在线 CA"), Do: say("Replace it with gateway region upkeep.", "用 gateway region upkeep 更换"),
 	},
 	trust.KindRootCA: {
-		Kind: say("统筹区根 CA", "Region's root CA"), Do: say("在所有节点和平台上更换", "Replace it on all nodes and platforms."),
+		Kind: say("Region's root CA", "统筹区根 CA"), Do: say("Replace it on all nodes and platforms.", "在所有节点和平台上更换"),
 	},
 	trust.KindList: {
-		Kind: say("证书吊销列表",
-			"Certificate revocation list"), Do: say("由联盟办公室签发下一份", "The federation authority issues the next one."),
+		Kind: say("Certificate revocation list", "证书吊销列表"),
+		Do:   say("The federation authority issues the next one.", "由联盟办公室签发下一份"),
 	},
 	trust.KindNode: {
-		Kind: say("节点证书", "Node certificate"), Do: say("未自动换发时，请用 gateway region cert 换发",
-			"If the node does not renew it automatically, use gateway region cert."),
+		Kind: say("Node certificate", "节点证书"), Do: say(
+			"If the node does not renew it automatically, use gateway region cert.",
+			"未自动换发时，请用 gateway region cert 换发"),
 	},
 	trust.KindNodeAuthority: {
-		Kind: say("节点 CA 证书", "Node CA certificate"), Do: say("在所有节点上更换", "Replace it on all nodes."),
+		Kind: say("Node CA certificate", "节点 CA 证书"), Do: say("Replace it on all nodes.", "在所有节点上更换"),
 	},
 	trust.KindTLS: {
-		Kind: say("TLS 证书", "TLS certificate"),
-		Do:   say("更换该配置项的文件，无需重启", "Replace the file of that setting. No restart is needed."),
+		Kind: say("TLS certificate", "TLS 证书"),
+		Do:   say("Replace the file of that setting. No restart is needed.", "更换该配置项的文件，无需重启"),
 	},
 	trust.KindTLSAuthority: {
-		Kind: say("TLS CA 证书", "TLS CA certificate"),
-		Do: say("将新的 CA 加入该配置项的文件，再换发其签发的证书",
-			"Add the next CA to the file of that setting, and then renew the certificates that it has issued."),
+		Kind: say("TLS CA certificate", "TLS CA 证书"),
+		Do: say("Add the next CA to the file of that setting, and then renew the certificates that it has issued.",
+			"将新的 CA 加入该配置项的文件，再换发其签发的证书"),
 	},
 	trust.KindPlatformKey: {
-		Kind: say("平台密钥", "Platform key"),
-		Do:   say("用 gateway platforms register 登记新密钥", "Register the next key with gateway platforms register."),
+		Kind: say("Platform key", "平台密钥"),
+		Do:   say("Register the next key with gateway platforms register.", "用 gateway platforms register 登记新密钥"),
 	},
 	trust.KindPair: {
-		Kind: say("互通期限", "Pair"), Do: say("请联盟办公室延期", "Request an extension from the federation authority."),
+		Kind: say("Pair", "互通期限"), Do: say("Request an extension from the federation authority.", "请联盟办公室延期"),
 	},
 	trust.KindRulesPair: {
-		Kind: say("互通期限", "Pair"), Do: say("在本区规则中延期", "Extend it in this region's rules."),
+		Kind: say("Pair", "互通期限"), Do: say("Extend it in this region's rules.", "在本区规则中延期"),
 	},
 }
 
@@ -77,7 +78,7 @@ func DescribeExpiry(kind trust.Kind) admin.End {
 	if e, known := expiryWords[kind]; known {
 		return e
 	}
-	return admin.End{Kind: say(string(kind), string(kind)), Do: say("请其持有方更新", "Its owner must renew it.")}
+	return admin.End{Kind: say(string(kind), string(kind)), Do: say("Its owner must renew it.", "请其持有方更新")}
 }
 
 func (j *judge) addEnds() {
@@ -91,9 +92,9 @@ func (j *judge) addEnds() {
 	}
 	if d := j.InForce.Directory; d != nil {
 		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("成员目录", "Directory"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
+			Kind: say("Directory", "成员目录"), Name: "v" + strconv.FormatUint(d.Version(), 10), At: d.Expires(),
 			Level: j.rateEnd(d.Expires()),
-			Do:    say("请联盟办公室签发下一版", "Request the next version from the federation authority."),
+			Do:    say("Request the next version from the federation authority.", "请联盟办公室签发下一版"),
 		})
 	}
 	j.addRuleEnds()
@@ -154,16 +155,16 @@ func (j *judge) addRuleEnds() {
 	versions := j.InForce.Rules.Versions()
 	if i := slices.IndexFunc(versions, func(r policy.Rules) bool { return r.EffectiveFrom > today }); i >= 0 {
 		j.out.Ends = append(j.out.Ends, admin.End{
-			Kind: say("现行规则", "Current rules"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
-			Level: admin.LevelGood, Do: say("下一版自动生效", "The next version takes effect automatically."),
+			Kind: say("Current rules", "现行规则"), Name: rules.EffectiveFrom.String(), At: versions[i].EffectiveFrom.Start(),
+			Level: admin.LevelGood, Do: say("The next version takes effect automatically.", "下一版自动生效"),
 		})
 	}
 	for _, p := range rules.Premiums {
 		if p.InSeason(today) {
 			end := today.AddDays(p.DaysLeft(today))
 			j.out.Ends = append(j.out.Ends, admin.End{
-				Kind: say("集中缴费期", "Premium season"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
-				Do: say("此前处理完未结事项中的代缴", "Resolve the premiums on the Open work page before this date."),
+				Kind: say("Premium season", "集中缴费期"), Name: string(p.Purpose), At: end.Start(), Level: admin.LevelGood,
+				Do: say("Resolve the premiums on the Open work page before this date.", "此前处理完未结事项中的代缴"),
 			})
 		}
 	}

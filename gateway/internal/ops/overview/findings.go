@@ -67,7 +67,7 @@ func (j *judge) addFinding(f admin.Finding) {
 	}
 	title := []rune(f.What.EN)
 	title[0] = unicode.ToUpper(title[0])
-	t.Title, t.Do, t.Seen = say(f.What.ZH, string(title)), f.Fix, f.Seen
+	t.Title, t.Do, t.Seen = say(string(title), f.What.ZH), f.Fix, f.Seen
 	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
 		t.Manual = cited[1]
 	}

@@ -82,10 +82,10 @@ func Judge(f *Facts) admin.Overview {
 	return j.out
 }
 
-func say(zh, en string) admin.Words { return admin.Words{ZH: zh, EN: en} }
+func say(en, zh string) admin.Words { return admin.Words{ZH: zh, EN: en} }
 
-func rate(level admin.Level, zh, en string) admin.Judgement {
-	return admin.Judgement{Level: level, Why: say(zh, en)}
+func rate(level admin.Level, en, zh string) admin.Judgement {
+	return admin.Judgement{Level: level, Why: say(en, zh)}
 }
 
 // findLeader believes the leader of the newest term, and else a node that follows one which has given no report.
@@ -129,7 +129,7 @@ func (j *judge) findPause(region string) (ledger.Pause, bool) {
 func (j *judge) judgeKafka() admin.Judgement {
 	wrong := strings.Join(j.best.Signs.Kafka, "; ")
 	if wrong == "" {
-		return rate(admin.LevelGood, "连通", "Reachable")
+		return rate(admin.LevelGood, "Reachable", "连通")
 	}
 	code := "kafka"
 	if j.best.Leads && slices.ContainsFunc(j.Members, func(m Member) bool {
@@ -143,11 +143,11 @@ func (j *judge) judgeKafka() admin.Judgement {
 func (j *judge) judgeCore() admin.Judgement {
 	switch c := j.best.Core; {
 	case !j.best.Leads || c.State == "":
-		return rate(admin.LevelUnknown, "待主节点检测", "Not checked by a leader yet")
+		return rate(admin.LevelUnknown, "Not checked by a leader yet", "待主节点检测")
 	case c.State == admin.CoreAway:
 		return j.report("core", "", c.Cause, j.best.Since[sinceCore])
 	}
-	return rate(admin.LevelGood, "响应正常", "Responding")
+	return rate(admin.LevelGood, "Responding", "响应正常")
 }
 
 func (j *judge) judgeRegion() admin.Judgement {
@@ -174,7 +174,7 @@ func (j *judge) judgeRegion() admin.Judgement {
 	case j.out.Core.Level == admin.LevelDown:
 		return j.out.Core
 	}
-	return rate(admin.LevelGood, "可以支付", "Payments are available")
+	return rate(admin.LevelGood, "Payments are available", "可以支付")
 }
 
 func (j *judge) reportRecovery() admin.Judgement {
@@ -186,10 +186,11 @@ func (j *judge) reportRecovery() admin.Judgement {
 }
 
 func (j *judge) addNeighbour(l admin.Link) {
+	provinceZH, provinceEN := province.Name(l.Region)
 	n := admin.Neighbour{
 		Region: l.Region, Name: j.findName(l.Region), Pair: "open", Heard: l.Heard, Waiting: l.Waiting,
 		HeldHere: j.Counts.HeldHere[l.Region].String(), HeldAway: j.Counts.HeldAway[l.Region].String(),
-		Traffic: j.Counts.Traffic[l.Region], Route: l.Route, Province: say(province.Name(l.Region)),
+		Traffic: j.Counts.Traffic[l.Region], Route: l.Route, Province: say(provinceEN, provinceZH),
 		Contact: j.findContact(l.Region),
 	}
 	switch p, paused := j.findPause(l.Region); {
@@ -197,7 +198,7 @@ func (j *judge) addNeighbour(l admin.Link) {
 		why := strings.TrimPrefix(p.By+": "+p.Reason, ": ") // on a testnet, the operator has no name
 		n.Pair, n.Fault, n.Pay = "paused", faultUs, j.reportPeer("pair_paused", &n, why, p.Since)
 	case !j.InForce.PairListed(j.Now, federation.Region(l.Region)):
-		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "目录或规则未开通", "Not enabled in the directory or the rules")
+		n.Pair, n.Pay = "closed", rate(admin.LevelOff, "Not enabled in the directory or the rules", "目录或规则未开通")
 	default:
 		n.Pay, n.Fault = j.judgeLink(&n, l)
 	}
@@ -209,7 +210,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case j.InForce.History.InRecovery(): // every link is stopped, and for that one reason
 		return here, faultUs
 	case l.Stopped != "" && slices.Contains(j.InForce.History.Unsettled, federation.Region(l.Region)):
-		return rate(admin.LevelDown, "恢复后尚未完成比对", "Not compared since the restore"), faultUnclear
+		return rate(admin.LevelDown, "Not compared since the restore", "恢复后尚未完成比对"), faultUnclear
 	case l.Stopped != "":
 		return j.reportPeer("link_stopped", n, l.Stopped, time.Time{}), faultUnclear
 	case j.grace.Level != "":
@@ -221,7 +222,7 @@ func (j *judge) judgeLink(n *admin.Neighbour, l admin.Link) (admin.Judgement, st
 	case !l.Reachable:
 		return j.judgeSilence(n)
 	case l.Heard.IsZero() && l.Route != admin.RouteInbox: // a new leader still waits for its first heartbeat
-		return rate(admin.LevelUnknown, "等待对方首次响应", "Waiting for its first response"), ""
+		return rate(admin.LevelUnknown, "Waiting for its first response", "等待对方首次响应"), ""
 	case here.Level == admin.LevelDown: // without our core system their payers may still pay here
 		here.Level = admin.LevelWarn
 		return here, faultUs

@@ -58,7 +58,7 @@ func (j *judge) findLag(m Member) uint64 {
 func (j *judge) judgeNode(m Member) admin.Judgement {
 	switch r := m.Report; {
 	case m.Older:
-		return rate(admin.LevelUnknown, "运行旧版本，不报告状态", "Runs an older version that does not report its status")
+		return rate(admin.LevelUnknown, "Runs an older version that does not report its status", "运行旧版本，不报告状态")
 	case r == nil:
 		return j.report("node_away", m.ID, "", j.best.Since[sinceAway+m.ID])
 	case r.Log.Refused != "":
@@ -66,7 +66,7 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 	case r.Facts.Draining:
 		return j.report("draining", m.ID, "", time.Time{})
 	case j.out.Leader == "":
-		return rate(admin.LevelWarn, "运行中，等待主节点", "Running and waiting for a leader")
+		return rate(admin.LevelWarn, "Running and waiting for a leader", "运行中，等待主节点")
 	case len(r.MissingKeys.Current) > 0 && r.Leads:
 		return j.report("key_missing_at_leader", m.ID, strings.Join(r.MissingKeys.Current, " "), time.Time{})
 	case len(r.MissingKeys.Current) > 0:
@@ -78,20 +78,20 @@ func (j *judge) judgeNode(m Member) admin.Judgement {
 	case !m.Voter || j.findLag(m) > threshold.FollowerLag:
 		return j.report("node_behind", m.ID, "", time.Time{})
 	case r.Leads:
-		return m.judgeCheck("主节点", "Leader")
+		return m.judgeCheck("Leader", "主节点")
 	}
-	return m.judgeCheck("从节点", "Follower")
+	return m.judgeCheck("Follower", "从节点")
 }
 
 // judgeCheck adds the first failed check to a role. The node is not down, because it votes and may be chosen to lead.
-func (m Member) judgeCheck(zh, en string) admin.Judgement {
+func (m Member) judgeCheck(en, zh string) admin.Judgement {
 	at := slices.IndexFunc(m.Report.Findings, isOwnFailure)
 	if at < 0 {
-		return rate(admin.LevelGood, zh, en)
+		return rate(admin.LevelGood, en, zh)
 	}
 	f := m.Report.Findings[at]
-	return rate(admin.LevelWarn, zh+"，未通过健康检查（"+f.Step+"）："+f.What.ZH,
-		en+" that fails its health check ("+f.Step+"): "+f.What.EN)
+	return rate(admin.LevelWarn, en+" that fails its health check ("+f.Step+"): "+f.What.EN,
+		zh+"，未通过健康检查（"+f.Step+"）："+f.What.ZH)
 }
 
 // isFit says whether a node can be counted on. A drained one is about to be stopped.
@@ -116,13 +116,13 @@ func (j *judge) judgeRestart(m Member) admin.Judgement {
 	}
 	switch {
 	case m.Report == nil && !m.Older:
-		return rate(admin.LevelUnknown, "如已停止，请启动它", "Start this node if it is stopped")
+		return rate(admin.LevelUnknown, "Start this node if it is stopped", "如已停止，请启动它")
 	case others > voters/2 && j.isOnlyOneToPass(m):
-		return rate(admin.LevelDown, "请勿重启：其余节点均未通过健康检查", "Do not restart: all other nodes fail their health checks")
+		return rate(admin.LevelDown, "Do not restart: all other nodes fail their health checks", "请勿重启：其余节点均未通过健康检查")
 	case others > voters/2:
-		return rate(admin.LevelGood, "可以重启：其余节点仍过半数", "Safe to restart: the other nodes form a quorum")
+		return rate(admin.LevelGood, "Safe to restart: the other nodes form a quorum", "可以重启：其余节点仍过半数")
 	}
-	return rate(admin.LevelDown, "请勿重启：不能确保其余节点过半数", "Do not restart: the other nodes may not form a quorum")
+	return rate(admin.LevelDown, "Do not restart: the other nodes may not form a quorum", "请勿重启：不能确保其余节点过半数")
 }
 
 // isOnlyOneToPass reports whether a restart would leave only nodes that may be unable to lead.

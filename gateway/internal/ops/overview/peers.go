@@ -19,11 +19,11 @@ const (
 
 // groupTitles are the titles of the troubles that each peer can have, for a number of peers.
 var groupTitles = map[string]admin.Words{
-	"link_stopped": say("与 {} 个统筹区的链路已停止", "The links with {} peers have stopped"),
-	"peer_away":    say("{} 个统筹区无响应", "{} peers are not responding"),
-	"pair_paused":  say("与 {} 个统筹区的互通已暂停", "Payments with {} peers are paused"),
-	"peer_core":    say("{} 个统筹区的核心系统出现故障", "The core systems of {} peers have failed"),
-	"peer_slow":    say("{} 个统筹区响应缓慢", "{} peers are responding slowly"),
+	"link_stopped": say("The links with {} peers have stopped", "与 {} 个统筹区的链路已停止"),
+	"peer_away":    say("{} peers are not responding", "{} 个统筹区无响应"),
+	"pair_paused":  say("Payments with {} peers are paused", "与 {} 个统筹区的互通已暂停"),
+	"peer_core":    say("The core systems of {} peers have failed", "{} 个统筹区的核心系统出现故障"),
+	"peer_slow":    say("{} peers are responding slowly", "{} 个统筹区响应缓慢"),
 }
 
 // reportPeer reports a trouble of one peer.
@@ -45,7 +45,7 @@ func (j *judge) groupTroubles() {
 		group.Title, group.Seen = groupTitles[code], NameSome(peers)
 		group.Title = fillIn(group.Title, strconv.Itoa(len(peers)))
 		if group.Who == owners["them"] {
-			group.Who = say("各对端统筹区的值班人员", "The operators of each affected peer")
+			group.Who = say("The operators of each affected peer", "各对端统筹区的值班人员")
 		}
 		j.replaceWithGroup(group)
 	}

@@ -140,18 +140,18 @@ func listReasons(counts map[reason]int) []admin.TrafficReason {
 // explainCode returns a code's message without its advice, which is meant for platforms and patients.
 func explainCode(c code.Code) admin.Words {
 	if c == noActiveGrant {
-		return say("使用人没有可用的共济授权", "The patient has no usable grant")
+		return say("The patient has no usable grant", "使用人没有可用的共济授权")
 	}
 	if c == completedLater {
-		return say("急诊支付起初未受理，之后已补办", "An emergency payment was declined at first and requested again later")
+		return say("An emergency payment was declined at first and requested again later", "急诊支付起初未受理，之后已补办")
 	}
 	if !c.Valid() {
-		return say("内部错误或未知原因，请查看节点日志", "An internal error or an unknown reason. See the node's log")
+		return say("An internal error or an unknown reason. See the node's log", "内部错误或未知原因，请查看节点日志")
 	}
 	words := search.ExplainCode(string(c))
 	en, _, _ := strings.Cut(words.EN, ". ")
 	zh, _, _ := strings.Cut(words.ZH, "，请")
-	return say(strings.TrimSuffix(zh, "。"), strings.TrimSuffix(en, "."))
+	return say(strings.TrimSuffix(en, "."), strings.TrimSuffix(zh, "。"))
 }
 
 func listBusiest(sums map[string]billSum) []admin.InstitutionTraffic {

@@ -116,16 +116,16 @@ func (c *checker) checkAddress(ctx context.Context) (Finding, answer) {
 	u, err := url.Parse(strings.TrimSpace(c.URL))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
 		u.RequestURI() != "/" {
-		return finding.Fail("--url 格式不正确", "--url is not a valid node address").Fix(
-			"应写作 https://主机:端口（测试网用 http://），不带路径。", "Use https://HOST:PORT without a path (http:// on a testnet).",
+		return finding.Fail("--url is not a valid node address", "--url 格式不正确").Fix(
+			"Use https://HOST:PORT without a path (http:// on a testnet).", "应写作 https://主机:端口（测试网用 http://），不带路径。",
 		), answer{}
 	}
 	c.base = u.Scheme + "://" + u.Host
 	if err = c.makeClient(); err != nil {
-		return finding.Fail("TLS 文件不可用", "the TLS files cannot be used").Show(err).Fix(
-			"--ca、--tls-cert、--tls-key 应为未加密的 PEM，证书与私钥须配对；SM2 证书仅用于 TLCP。",
+		return finding.Fail("the TLS files cannot be used", "TLS 文件不可用").Show(err).Fix(
 			"--ca, --tls-cert and --tls-key must be unencrypted PEM files, and the certificate must match the key. SM2 "+
 				"certificates are for TLCP only.",
+			"--ca、--tls-cert、--tls-key 应为未加密的 PEM，证书与私钥须配对；SM2 证书仅用于 TLCP。",
 		), answer{}
 	}
 	a := c.send(ctx, "/v1/rules", "", false)
@@ -141,16 +141,16 @@ func (c *checker) explainAnswer(ctx context.Context, a answer) Finding {
 	var rules client.Rules
 	switch turnedAway := a.status == http.StatusNotFound || a.status == http.StatusForbidden; {
 	case a.problem.Code != "" && !turnedAway, json.Unmarshal(a.body, &rules) == nil && rules.AnnualShare != "":
-		return finding.Pass("网关已响应", "the gateway responds").Show(c.base)
+		return finding.Pass("the gateway responds", "网关已响应").Show(c.base)
 	case a.status == http.StatusBadRequest && strings.Contains(string(a.body), "HTTPS"):
-		return finding.Fail("该端口使用 HTTPS", "the port uses HTTPS").Fix("请改用 https://。", "Use https:// instead.")
+		return finding.Fail("the port uses HTTPS", "该端口使用 HTTPS").Fix("Use https:// instead.", "请改用 https://。")
 	case turnedAway && c.readiness(ctx).Reasons != nil:
-		return finding.Fail("这是运维端口", "this is the port of the admin API").Fix(askZH, ask)
+		return finding.Fail("this is the port of the admin API", "这是运维端口").Fix(ask, askZH)
 	case a.header.Get("Location") != "":
-		return finding.Fail("被重定向，而网关从不重定向", "the request was redirected, but a gateway never redirects").
-			Show(a.header.Get("Location")).Fix(askZH, ask)
+		return finding.Fail("the request was redirected, but a gateway never redirects", "被重定向，而网关从不重定向").
+			Show(a.header.Get("Location")).Fix(ask, askZH)
 	}
-	return finding.Fail("响应的不是网关", "the server is not a gateway").Show(a.describe()).Fix(askZH, ask)
+	return finding.Fail("the server is not a gateway", "响应的不是网关").Show(a.describe()).Fix(ask, askZH)
 }
 
 func isA[E error](err error) bool { return errors.As(err, new(E)) }
@@ -161,40 +161,39 @@ func (c *checker) explainFailure(err error) Finding {
 	wanted := len(c.certificateWish) > 0
 	switch {
 	case isA[*net.DNSError](err):
-		return finding.Fail("无法解析主机名", "the host name cannot be resolved").
-			Fix("请检查拼写，以及是否使用医保专网的 DNS。",
-				"Check the spelling, and check that you use the DNS server of the region's network.")
+		return finding.Fail("the host name cannot be resolved", "无法解析主机名").
+			Fix("Check the spelling, and check that you use the DNS server of the region's network.",
+				"请检查拼写，以及是否使用医保专网的 DNS。")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return finding.Fail("未及时响应", "the request timed out").
-			Fix("请检查防火墙、专线和对方的 IP 白名单。", "Check firewalls and routes, and check that the region allows your IP address.")
+		return finding.Fail("the request timed out", "未及时响应").
+			Fix("Check firewalls and routes, and check that the region allows your IP address.", "请检查防火墙、专线和对方的 IP 白名单。")
 	case op != nil && op.Op == "dial":
-		return finding.Fail("连接被拒绝或不可达", "the connection was refused, or the host is unreachable").
-			Fix("请核对主机和端口，并确认节点已启动。", "Check the host and port, and check that the node is running.")
+		return finding.Fail("the connection was refused, or the host is unreachable", "连接被拒绝或不可达").
+			Fix("Check the host and port, and check that the node is running.", "请核对主机和端口，并确认节点已启动。")
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return finding.Fail("该端口使用明文 HTTP", "the port uses plain HTTP").
-			Fix("测试网请改用 http://，否则请核对端口。", "On a testnet, use http:// instead. Otherwise, check the port.")
+		return finding.Fail("the port uses plain HTTP", "该端口使用明文 HTTP").
+			Fix("On a testnet, use http:// instead. Otherwise, check the port.", "测试网请改用 http://，否则请核对端口。")
 	case isA[x509.HostnameError](err):
-		return finding.Fail("服务器证书属于其他主机名", "the server's certificate is for a different host name").
-			Fix("请在 --url 中使用证书上的名称。", "Use the host name from the certificate in --url.")
+		return finding.Fail("the server's certificate is for a different host name", "服务器证书属于其他主机名").
+			Fix("Use the host name from the certificate in --url.", "请在 --url 中使用证书上的名称。")
 	case isA[x509.CertificateInvalidError](err):
-		return finding.Fail("服务器证书无效或已过期", "the server's certificate is invalid or has expired").
-			Fix("请核对本机日期；如无误，请告知统筹区。", "Check the date on your machine. If it is correct, notify the regional agency.")
+		return finding.Fail("the server's certificate is invalid or has expired", "服务器证书无效或已过期").
+			Fix("Check the date on your machine. If it is correct, notify the regional agency.", "请核对本机日期；如无误，请告知统筹区。")
 	case isA[*tls.CertificateVerificationError](err):
-		return finding.Fail("服务器证书不受信任", "the server's certificate is not trusted").
-			Fix("请向统筹区索取 CA 证书，并用 --ca 指定。", "Get the CA certificate from the regional agency, and specify it with --ca.")
+		return finding.Fail("the server's certificate is not trusted", "服务器证书不受信任").
+			Fix("Get the CA certificate from the regional agency, and specify it with --ca.", "请向统筹区索取 CA 证书，并用 --ca 指定。")
 	case wanted && c.TLSCertFile == "":
-		return finding.Fail("服务器要求客户端证书", "the server requires a client certificate").
-			Fix("请用 --tls-cert 和 --tls-key 指定。", "Specify your certificate with --tls-cert and --tls-key.")
+		return finding.Fail("the server requires a client certificate", "服务器要求客户端证书").
+			Fix("Specify your certificate with --tls-cert and --tls-key.", "请用 --tls-cert 和 --tls-key 指定。")
 	case wanted && c.Clock().After(c.leaf.NotAfter):
-		return finding.Fail("客户端证书已过期", "the client certificate has expired").
-			Fix("请向经办机构申请新证书。", "Ask the regional agency for a new certificate.")
+		return finding.Fail("the client certificate has expired", "客户端证书已过期").
+			Fix("Ask the regional agency for a new certificate.", "请向经办机构申请新证书。")
 	case wanted:
-		return finding.Fail("客户端证书被拒绝", "the client certificate was rejected").
-			Fix("证书须在有效期内，且由统筹区认可的 CA 签发。",
-				"The certificate must be currently valid, and issued by a CA that the region trusts.")
+		return finding.Fail("the client certificate was rejected", "客户端证书被拒绝").
+			Fix("The certificate must be currently valid, and issued by a CA that the region trusts.",
+				"证书须在有效期内，且由统筹区认可的 CA 签发。")
 	}
-	return finding.Fail("该端口使用其他协议", "the port uses a different protocol").Fix(
-		"请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/national.md）。",
-		"Check the port, and whether the URL needs http:// or https://. "+
-			"TLCP requires a proxy on your side (docs/national.md).")
+	return finding.Fail("the port uses a different protocol", "该端口使用其他协议").Fix(
+		"Check the port, and whether the URL needs http:// or https://. TLCP requires a proxy on your side "+
+			"(docs/national.md).", "请核对端口及 http:// 或 https://；TLCP 须经本地代理（docs/national.md）。")
 }

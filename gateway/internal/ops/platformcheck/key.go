@@ -53,11 +53,11 @@ func (c *checker) checkKey() Finding {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			err = failed.Err // the path may be the key itself, pasted by mistake
 		}
-		return finding.Fail("无法读取密钥文件", "the key file cannot be read").Show(err).
-			Fix("--key 后应为文件名，请核对路径和权限。", "--key takes a file name. Check the file's path and permissions.")
+		return finding.Fail("the key file cannot be read", "无法读取密钥文件").Show(err).
+			Fix("--key takes a file name. Check the file's path and permissions.", "--key 后应为文件名，请核对路径和权限。")
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		return finding.Fail("密钥文件为空", "the key file is empty").Fix("请生成："+makeKey, "Generate a key: "+makeKey)
+		return finding.Fail("the key file is empty", "密钥文件为空").Fix("Generate a key: "+makeKey, "请生成："+makeKey)
 	}
 	if decoded, failed := textfile.DecodeText(data); failed == nil {
 		text := strings.NewReplacer(`\r`, " ", `\n`, " ").Replace(string(decoded)) // copied from JSON or a program
@@ -93,12 +93,12 @@ func (c *checker) readPEM(blocks [][]string) Finding {
 	}
 	switch label, body := blocks[0][1], blocks[0][2]; {
 	case len(private) > 1:
-		return finding.Fail("文件中有多个私钥", "the file contains more than one private key").
-			Fix("请只保留签名私钥。", "Keep only the signing key.")
+		return finding.Fail("the file contains more than one private key", "文件中有多个私钥").
+			Fix("Keep only the signing key.", "请只保留签名私钥。")
 	case strings.Contains(body, "4,ENCRYPTED"):
 		return refuseEncrypted()
 	case strings.Contains(label, "CERTIFICATE"):
-		return notPrivate("这是证书或证书请求", "this is a certificate or a certificate request")
+		return notPrivate("this is a certificate or a certificate request", "这是证书或证书请求")
 	case strings.HasPrefix(label, "RSA"), strings.HasPrefix(label, "DSA"), strings.HasPrefix(label, "OPENSSH"):
 		return notSM2(strings.Fields(label)[0])
 	default:
@@ -111,7 +111,7 @@ func (c *checker) readBytes(raw []byte) Finding {
 	case n == crypto.PrivateSize, n == crypto.PrivateSize+1 && raw[0] == 0:
 		return c.takePrivate(raw, nil)
 	case n == crypto.PrivateSize+1 && (raw[0] == 2 || raw[0] == 3):
-		return notPrivate("这是压缩形式的公钥", "this is a compressed public key")
+		return notPrivate("this is a compressed public key", "这是压缩形式的公钥")
 	case n == crypto.PublicSize && raw[0] == 4:
 		return c.takePublic(raw)
 	case n == crypto.PublicSize-1:
@@ -193,11 +193,11 @@ func (c *checker) readDER(der []byte) Finding {
 	case isDER(der, &locked):
 		return refuseEncrypted()
 	case isDER(der, &certificate):
-		return notPrivate("这是证书或证书请求", "this is a certificate or a certificate request")
+		return notPrivate("this is a certificate or a certificate request", "这是证书或证书请求")
 	case isDER(der, &pkcs12):
 		const command = "openssl pkcs12 -in FILE -nocerts -noenc -out plain.pem"
-		return finding.Fail("这是 PKCS#12 密钥库", "this is a PKCS#12 key store").
-			Fix("请导出私钥，用后删除："+command, "Export the key, and delete the copy after use: "+command)
+		return finding.Fail("this is a PKCS#12 key store", "这是 PKCS#12 密钥库").
+			Fix("Export the key, and delete the copy after use: "+command, "请导出私钥，用后删除："+command)
 	}
 	return c.readSEC1(der)
 }
@@ -226,12 +226,12 @@ func (c *checker) takePrivate(d, point []byte) Finding {
 		return noKey()
 	}
 	if len(point) == crypto.PublicSize && !bytes.Equal(point[1:], key.Public()[1:]) {
-		return finding.Fail("文件中的公钥与私钥不匹配", "the public key in the file does not match the private key").
-			Fix("文件已损坏或不是 SM2 密钥，请重新导出。", "The file is corrupted or is not an SM2 key. Export the key again.")
+		return finding.Fail("the public key in the file does not match the private key", "文件中的公钥与私钥不匹配").
+			Fix("The file is corrupted or is not an SM2 key. Export the key again.", "文件已损坏或不是 SM2 密钥，请重新导出。")
 	}
 	c.private, c.public = key, key.Public()
-	return finding.Pass("SM2 私钥，应登记的公钥",
-		"found an SM2 private key, and the public key to register is").Show(c.publicText())
+	return finding.Pass("found an SM2 private key, and the public key to register is", "SM2 私钥，应登记的公钥").
+		Show(c.publicText())
 }
 
 func (c *checker) takePublic(point []byte) Finding {
@@ -240,30 +240,30 @@ func (c *checker) takePublic(point []byte) Finding {
 	}
 	c.public = point
 	if c.URL != "" {
-		return notPrivate("这是公钥，无法签名", "this is a public key, which cannot sign").Show(c.publicText())
+		return notPrivate("this is a public key, which cannot sign", "这是公钥，无法签名").Show(c.publicText())
 	}
-	return finding.Pass("仅有 SM2 公钥，应登记为", "found only an SM2 public key, which is registered as").Show(c.publicText())
+	return finding.Pass("found only an SM2 public key, which is registered as", "仅有 SM2 公钥，应登记为").Show(c.publicText())
 }
 
 func noKey() Finding {
-	return finding.Fail("文件中没有完整的 SM2 密钥", "the file does not contain a complete SM2 key").Fix(
-		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。",
-		"Provide PKCS#8 or SEC1 (PEM, DER or Base64), or 64 hex digits including leading zeros. Check that the key was "+
-			"not truncated when it was copied.")
+	return finding.Fail("the file does not contain a complete SM2 key", "文件中没有完整的 SM2 密钥").Fix(
+		"Provide PKCS#8 or SEC1 (PEM, DER or Base64), or 64 hex digits including leading zeros. Check that the key was not "+
+			"truncated when it was copied.",
+		"请提供 PKCS#8 或 SEC1（PEM、DER、Base64），或 64 位十六进制（含前导零）；检查复制时是否被截断。")
 }
 
 func notSM2(name string) Finding {
-	return finding.Fail("不是 SM2 密钥", "the key is not an SM2 key").Show(name).Fix("请生成："+makeKey,
-		"Generate an SM2 key: "+makeKey)
+	return finding.Fail("the key is not an SM2 key", "不是 SM2 密钥").Show(name).Fix("Generate an SM2 key: "+makeKey,
+		"请生成："+makeKey)
 }
 
-func notPrivate(zh, en string) Finding {
-	return finding.Fail(zh, en).Fix("请用 --key 指定签名私钥的文件。",
-		"Use --key to specify the file that contains the private signing key.")
+func notPrivate(en, zh string) Finding {
+	return finding.Fail(en, zh).Fix("Use --key to specify the file that contains the private signing key.",
+		"请用 --key 指定签名私钥的文件。")
 }
 
 func refuseEncrypted() Finding {
 	const command = "openssl pkey -in FILE -out plain.pem"
-	return finding.Fail("私钥已用口令加密", "the key is encrypted").
-		Fix("请解密出副本，用后删除："+command, "Decrypt a copy, and delete it after use: "+command)
+	return finding.Fail("the key is encrypted", "私钥已用口令加密").
+		Fix("Decrypt a copy, and delete it after use: "+command, "请解密出副本，用后删除："+command)
 }

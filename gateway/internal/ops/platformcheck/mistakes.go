@@ -133,7 +133,7 @@ func findMistakes(s signing, among []mistake, most int, fits func(signing) bool)
 	for i := 0; i < len(among) && most > 0; i++ {
 		m, wrong := among[i], s
 		m.apply(&wrong)
-		f := finding.Fail(m.zh, m.en).Fix(m.rule[0], m.rule[1])
+		f := finding.Fail(m.en, m.zh).Fix(m.rule[1], m.rule[0])
 		if fits(wrong) {
 			return []Finding{f}
 		}

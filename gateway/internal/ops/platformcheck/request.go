@@ -62,30 +62,30 @@ func readRequest(path string) (*http.Request, [][]byte, error) {
 func (c *checker) checkRequest() []Finding {
 	r, bodies, err := readRequest(c.RequestFile)
 	if err != nil {
-		return []Finding{finding.Fail("无法读取请求", "the request cannot be parsed").Show(err).
-			Fix("请按发送时的原样保存：请求行、请求头、空行、请求体。",
-				"Save the request exactly as it is sent: the request line, the headers, an empty line and the body.")}
+		return []Finding{finding.Fail("the request cannot be parsed", "无法读取请求").Show(err).
+			Fix("Save the request exactly as it is sent: the request line, the headers, an empty line and the body.",
+				"请按发送时的原样保存：请求行、请求头、空行、请求体。")}
 	}
 	var all []Finding
-	header := func(name string, good bool, zh, en string) {
+	header := func(name string, good bool, en, zh string) {
 		if !good {
-			all = append(all, finding.Fail("请求头缺失或格式有误", "a header is missing or malformed").Show(name).Fix(zh, en))
+			all = append(all, finding.Fail("a header is missing or malformed", "请求头缺失或格式有误").Show(name).Fix(en, zh))
 		}
 	}
 	const example = "2026-11-20T10:00:00.000+08:00"
 	_, err = time.Parse(time.RFC3339, r.Header.Get("Gongji-Time"))
-	header("Gongji-Key", r.Header.Get("Gongji-Key") != "", "请填写登记的密钥编号。", "Send the registered key ID.")
-	header("Gongji-Time", err == nil, "须带时区，写作 "+example, "Include the time zone, for example "+example)
+	header("Gongji-Key", r.Header.Get("Gongji-Key") != "", "Send the registered key ID.", "请填写登记的密钥编号。")
+	header("Gongji-Time", err == nil, "Include the time zone, for example "+example, "须带时区，写作 "+example)
 	header("Gongji-Nonce", validNonce.MatchString(r.Header.Get("Gongji-Nonce")),
-		"应为 16 至 64 个 A-Z a-z 0-9 _ - 字符。", "Use 16 to 64 characters from A-Z a-z 0-9 _ -.")
+		"Use 16 to 64 characters from A-Z a-z 0-9 _ -.", "应为 16 至 64 个 A-Z a-z 0-9 _ - 字符。")
 	return append(all, c.checkSigned(r, bodies)...)
 }
 
 func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
-	refuse := func(zh, en string) []Finding {
-		return []Finding{finding.Fail("Gongji-Signature "+zh, "Gongji-Signature "+en).Fix(
-			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。",
-			"Send the DER signature in standard Base64. Prefix R or S with 00 if, and only if, its first byte is 80 to FF.")}
+	refuse := func(en, zh string) []Finding {
+		return []Finding{finding.Fail("Gongji-Signature "+en, "Gongji-Signature "+zh).Fix(
+			"Send the DER signature in standard Base64. Prefix R or S with 00 if, and only if, its first byte is 80 to FF.",
+			"请发送 DER 的标准 Base64；R、S 当且仅当首字节为 80 至 FF 时在前面补 00。")}
 	}
 	const rawSize = 64
 	var pair signature
@@ -93,18 +93,18 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 	der, err := base64.StdEncoding.Strict().DecodeString(text)
 	switch {
 	case hexText.MatchString(text), hexText.Match(der):
-		return refuse("为十六进制", "is hex-encoded")
+		return refuse("is hex-encoded", "为十六进制")
 	case err != nil || text == "":
-		return refuse("缺失或不是标准 Base64", "is missing or is not standard Base64")
+		return refuse("is missing or is not standard Base64", "缺失或不是标准 Base64")
 	case len(der) == rawSize:
-		return refuse("为裸 R‖S", "is raw R‖S")
+		return refuse("is raw R‖S", "为裸 R‖S")
 	case !isDER(der, &pair) || pair.R.Sign() <= 0 || pair.S.Sign() <= 0:
-		return refuse("不是严格的 DER", "is not strict DER")
+		return refuse("is not strict DER", "不是严格的 DER")
 	}
 	verifier, err := c.Suite.Verifier(c.public)
 	for _, body := range bodies {
 		if err == nil && verifier.Verify(c.signingOf(r, body).text(), der) == nil {
-			return []Finding{finding.Pass("签名正确", "the signature is valid")}
+			return []Finding{finding.Pass("the signature is valid", "签名正确")}
 		}
 	}
 	fits := c.fitOf(pair.R, pair.S)
@@ -113,9 +113,9 @@ func (c *checker) checkSigned(r *http.Request, bodies [][]byte) []Finding {
 			return made
 		}
 	}
-	return []Finding{finding.Fail("签名所用密钥或原文不符，原文应为",
-		"the request was signed with a different key, or the signed text differs from").
+	return []Finding{finding.Fail("the request was signed with a different key, or the signed text differs from",
+		"签名所用密钥或原文不符，原文应为").
 		Show(fmt.Sprintf("%q", c.signingOf(r, bodies[0]).text())).Fix(
-		"请与程序的待签原文逐字节比对，并确认密钥相同。",
-		"Compare this text byte by byte with the text that your program signs, and check that the key is the same.")}
+		"Compare this text byte by byte with the text that your program signs, and check that the key is the same.",
+		"请与程序的待签原文逐字节比对，并确认密钥相同。")}
 }

@@ -25,7 +25,7 @@ func (j Judge) DescribeAlarm(a *ledger.AlarmRecord) admin.Alarm {
 		out.Amount = a.Amount.String()
 	}
 	if a.Peer != "" {
-		out.Cause = joinWords(out.Cause, say("对方统筹区：%s。", "The other region is %s.", out.Peer))
+		out.Cause = joinWords(out.Cause, say("The other region is %s.", "对方统筹区：%s。", out.Peer))
 	}
 	if !a.IsOpen() {
 		return out
@@ -38,7 +38,7 @@ func (j Judge) DescribeAlarm(a *ledger.AlarmRecord) admin.Alarm {
 		s.Settle = "gateway recovery attribute " + quoteWord(a.ID) + " GRANT"
 	}
 	s.Offers = []admin.Offer{{
-		Act: "resolve_alarm", Label: say("标记为已处理", "Resolve"),
+		Act: "resolve_alarm", Label: say("Resolve", "标记为已处理"),
 		Path:    "/admin/v1/alarms/" + url.PathEscape(a.What) + "/" + url.PathEscape(a.ID) + "/resolve",
 		Command: "gateway alarms resolve " + quoteWord(a.What) + " " + quoteWord(a.ID),
 	}}
@@ -139,7 +139,7 @@ func nameDuplicates(v ledger.View, a *admin.Alarm) error {
 			return err
 		}
 		if p != nil {
-			a.Cause = joinWords(a.Cause, say("%s 为 %s。", "%s is %s.", no, nameMasked(p.MaskedName, p.MaskedNumber)))
+			a.Cause = joinWords(a.Cause, say("%s is %s.", "%s 为 %s。", no, nameMasked(p.MaskedName, p.MaskedNumber)))
 		}
 	}
 	if a.Next != nil {

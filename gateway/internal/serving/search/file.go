@@ -175,13 +175,13 @@ func addMoney(c *admin.Case, parts []part) {
 	case taken > 0:
 		c.Money = admin.MoneyRefunded
 	default:
-		c.Money, c.Summary = admin.MoneyNone, say("未扣款。", "No account was debited.")
+		c.Money, c.Summary = admin.MoneyNone, say("No account was debited.", "未扣款。")
 	}
 	if back > 0 {
-		c.Summary = joinWords(c.Summary, say("已退回 %s 元。", "%s yuan were refunded.", c.Refunded))
+		c.Summary = joinWords(c.Summary, say("%s yuan were refunded.", "已退回 %s 元。", c.Refunded))
 	}
 	if c.Status == unknown {
-		c.Summary = joinWords(c.Summary, say("是否另有共济人，须由 %s 确认。", "Only %s can confirm whether there are other payers.",
+		c.Summary = joinWords(c.Summary, say("Only %s can confirm whether there are other payers.", "是否另有共济人，须由 %s 确认。",
 			c.Origin))
 	}
 }

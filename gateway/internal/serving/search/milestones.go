@@ -40,7 +40,7 @@ func (f *File) ListMilestones(own *Records, declined *admin.Words) []admin.Miles
 	}
 	if f.Payment != nil {
 		s.add("requested", timeOf(f.Payment.GetCreated()), s.origin, f.Payment.GetAmount(),
-			sayBy(namePlatform(f.Payment.GetPlatform()), "申请支付。", "requested the payment."))
+			sayBy(namePlatform(f.Payment.GetPlatform()), "requested the payment.", "申请支付。"))
 	}
 	earlier := 0
 	for ; !again.IsZero() && earlier < len(parts) && s.isEarlier(parts[earlier], again); earlier++ {
@@ -48,7 +48,7 @@ func (f *File) ListMilestones(own *Records, declined *admin.Words) []admin.Miles
 	}
 	if !again.IsZero() {
 		s.add("requested", again, s.origin, f.Payment.GetAmount(),
-			sayBy(s.findRequester(again), "再次申请了此前未受理的支付。", "requested the declined payment again."))
+			sayBy(s.findRequester(again), "requested the declined payment again.", "再次申请了此前未受理的支付。"))
 	}
 	for _, p := range parts[earlier:] {
 		s.addHold(p)
@@ -59,7 +59,7 @@ func (f *File) ListMilestones(own *Records, declined *admin.Words) []admin.Miles
 	}
 	if short := f.Payment.GetShortfall(); short > 0 {
 		s.add("shortfall", timeOf(f.Payment.GetChanged()), s.origin, short,
-			say("短款：实际扣款少于医院确认的金额。", "Shortfall: less was debited than the hospital confirmed."))
+			say("Shortfall: less was debited than the hospital confirmed.", "短款：实际扣款少于医院确认的金额。"))
 	}
 	s.addRefunds(parts)
 	return s.out
@@ -82,28 +82,28 @@ func (s *story) add(kind string, at time.Time, region string, fen int64, what ad
 	return &s.out[len(s.out)-1]
 }
 
-func sayBy(who admin.Words, zh, en string) admin.Words {
+func sayBy(who admin.Words, en, zh string) admin.Words {
 	return joinWords(who, admin.Words{ZH: zh, EN: en})
 }
 
 func namePlatform(name string) admin.Words {
 	switch name {
 	case "":
-		return say("平台", "The platform")
+		return say("The platform", "平台")
 	case "unsigned": // api.UnsignedPlatform, which only a testnet allows
-		return say("平台（请求未签名）", "An unauthenticated platform")
+		return say("An unauthenticated platform", "平台（请求未签名）")
 	case ledger.PremiumPlatform:
-		return say("保费代缴任务", "The premium collection")
+		return say("The premium collection", "保费代缴任务")
 	}
-	return say("平台 %s ", "Platform %s", name)
+	return say("Platform %s", "平台 %s ", name)
 }
 
 func nameOperators(names ...string) admin.Words {
 	switch names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == "" }); len(names) {
 	case 0:
-		return say("操作员", "An operator")
+		return say("An operator", "操作员")
 	case 1:
-		return say("操作员 %s ", "Operator %s", names[0])
+		return say("Operator %s", "操作员 %s ", names[0])
 	}
 	return admin.Words{ZH: "操作员 " + strings.Join(names, " 和 ") + " ", EN: "Operators " + strings.Join(names, " and ")}
 }
@@ -112,7 +112,7 @@ func quoteReason(reason string) *admin.Words {
 	if reason == "" {
 		return nil
 	}
-	return new(say("理由：%s", "Reason: %s", MaskReason(reason)))
+	return new(say("Reason: %s", "理由：%s", MaskReason(reason)))
 }
 
 // findRequester names the platform whose signed request took effect at a time. One platform may act for another, so
@@ -179,20 +179,20 @@ func (s *story) addHold(p part) {
 	switch held := p.held(); {
 	case !leg.GivenUp && p.is(hold.Declined):
 		s.add("hold_declined", p.reached(hold.Declined), h.GetRegion(), 0,
-			say("共济人参保地拒绝冻结。", "The payer's region declined the hold.")).Why = why
+			say("The payer's region declined the hold.", "共济人参保地拒绝冻结。")).Why = why
 	case !leg.GivenUp && held > 0:
 		m := s.add("held", p.reached(hold.Placed), h.GetRegion(), held,
-			say("冻结了共济人 %s 的资金。", "Money of the payer %s was held.", p.namePayer()))
+			say("Money of the payer %s was held.", "冻结了共济人 %s 的资金。", p.namePayer()))
 		if why != nil && held < max(p.hold.GetAsked(), leg.Asked.Fen()) {
-			m.Why = new(joinWords(say("少于申请金额：", "This is less than was requested."), *why))
+			m.Why = new(joinWords(say("This is less than was requested.", "少于申请金额："), *why))
 		}
 	case !leg.GivenUp && p.is(hold.Requested):
 		s.add("waiting", time.Time{}, h.GetRegion(), 0,
-			say("正在等待共济人参保地冻结。", "The payer's region has not placed the hold yet."))
+			say("The payer's region has not placed the hold yet.", "正在等待共济人参保地冻结。"))
 	default:
 		s.add("hold_declined", time.Time{}, h.GetRegion(), 0,
-			say("就医地或共济人参保地未及时响应，未使用该共济人的资金。",
-				"The visit region or the payer's region did not respond in time, so the payer's money was not used."))
+			say("The visit region or the payer's region did not respond in time, so the payer's money was not used.",
+				"就医地或共济人参保地未及时响应，未使用该共济人的资金。"))
 	}
 }
 
@@ -207,30 +207,30 @@ func (s *story) addDecision(changes []*wirepb.TraceEvent, declined *admin.Words)
 	at, status := timeOf(changes[i].GetTime()), s.facts.GetStatus()
 	switch {
 	case status == client.PaymentDeclined:
-		s.add("declined", at, s.origin, 0, say("支付未受理。", "The payment was declined.")).Why = declined
+		s.add("declined", at, s.origin, 0, say("The payment was declined.", "支付未受理。")).Why = declined
 	case isForward(status):
 		s.addConfirmation(at)
 	case status == client.PaymentExpired,
 		status == client.PaymentReleasing && !at.Before(timeOf(s.facts.GetDecideBy())):
-		s.add("expired", at, s.origin, 0, say("支付已过期。", "The payment expired.")).Why = new(say(
-			"平台未在决定时限内确认或取消。", "The platform neither confirmed nor cancelled it before the deadline."))
+		s.add("expired", at, s.origin, 0, say("The payment expired.", "支付已过期。")).Why = new(say(
+			"The platform neither confirmed nor cancelled it before the deadline.", "平台未在决定时限内确认或取消。"))
 	default:
-		s.add("cancelled", at, s.origin, 0, sayBy(s.findRequester(at), "取消了支付。", "cancelled the payment."))
+		s.add("cancelled", at, s.origin, 0, sayBy(s.findRequester(at), "cancelled the payment.", "取消了支付。"))
 	}
 }
 
 // addConfirmation has an amount only in the visit region, because no other region receives the confirmed total.
 func (s *story) addConfirmation(at time.Time) {
-	m := s.add("confirmed", at, s.origin, 0, sayBy(s.findRequester(at), "确认了支付。", "confirmed the payment."))
+	m := s.add("confirmed", at, s.origin, 0, sayBy(s.findRequester(at), "confirmed the payment.", "确认了支付。"))
 	p := s.own.Payment
 	if p == nil || p.Confirmed == 0 {
 		return
 	}
 	if m.Amount = p.Confirmed.String(); p.AutoConfirm {
-		m.What = say("按平台的要求自动确认了支付。", "The payment was confirmed automatically, as the platform had requested.")
+		m.What = say("The payment was confirmed automatically, as the platform had requested.", "按平台的要求自动确认了支付。")
 	}
 	if rest := p.Amount - p.Confirmed; rest > 0 {
-		m.Why = new(say("申请金额中其余的 %s 元不由共济支付。", "The other %s yuan of the request are not covered.", rest.String()))
+		m.Why = new(say("The other %s yuan of the request are not covered.", "申请金额中其余的 %s 元不由共济支付。", rest.String()))
 	}
 }
 
@@ -238,24 +238,24 @@ func (s *story) addEnding(p part) {
 	h, held := cmp.Or(p.hold, p.leg), p.held()
 	if at := p.reached(hold.InDoubt); !at.IsZero() {
 		s.add("in_doubt", at, h.GetRegion(), 0,
-			say("冻结存疑：未收到就医地的决定。", "The hold became in doubt because the visit region's decision had not arrived."))
+			say("The hold became in doubt because the visit region's decision had not arrived.", "冻结存疑：未收到就医地的决定。"))
 	}
 	s.addActs(h.GetId(), h.GetRegion())
 	switch captured := max(p.hold.GetCaptured(), p.leg.GetCaptured()); {
 	case captured > 0:
 		m := s.add("captured", p.reached(hold.Captured), h.GetRegion(), captured,
-			say("已从共济人 %s 扣款。", "The payer %s was debited.", p.namePayer()))
+			say("The payer %s was debited.", "已从共济人 %s 扣款。", p.namePayer()))
 		if captured < held {
-			m.Why = new(say("其余 %s 元未扣款，也不再冻结。", "The other %s yuan were not debited and are no longer held.",
+			m.Why = new(say("The other %s yuan were not debited and are no longer held.", "其余 %s 元未扣款，也不再冻结。",
 				formatFen(held-captured)))
 		}
 	case p.is(hold.CaptureFailed) && !p.is(hold.Released):
 		m := s.add("capture_failed", p.reached(hold.CaptureFailed), h.GetRegion(), 0,
-			say("未能从共济人 %s 扣款。", "The payer %s could not be debited.", p.namePayer()))
+			say("The payer %s could not be debited.", "未能从共济人 %s 扣款。", p.namePayer()))
 		m.Why = s.explainClaim(p)
 	case p.is(hold.Released) && held > 0 && !s.findLeg(p).GivenUp && judgeMoney(p.hold) == admin.MoneyNone:
 		s.add("released", p.reached(hold.Released), h.GetRegion(), held,
-			say("已为共济人 %s 解冻。", "The hold of the payer %s was released.", p.namePayer())).Why = s.explainClaim(p)
+			say("The hold of the payer %s was released.", "已为共济人 %s 解冻。", p.namePayer())).Why = s.explainClaim(p)
 	}
 }
 
@@ -263,7 +263,7 @@ func (s *story) explainClaim(p part) *admin.Words {
 	if !s.findLeg(p).Claim {
 		return nil
 	}
-	return new(say("共济人参保地的操作员已强制解冻。", "The operators of the payer's region had forced a release."))
+	return new(say("The operators of the payer's region had forced a release.", "共济人参保地的操作员已强制解冻。"))
 }
 
 // addActs adds what this region's operators did to a hold or a refund.
@@ -274,9 +274,9 @@ func (s *story) addActs(id, region string) {
 		who, why := nameOperators(l.Operator), quoteReason(JoinReason(l.Attrs))
 		switch l.Event {
 		case EventAskedAgain:
-			s.add("asked_again", l.At, region, 0, sayBy(who, "再次询问了就医地。", "queried the visit region again.")).Why = why
+			s.add("asked_again", l.At, region, 0, sayBy(who, "queried the visit region again.", "再次询问了就医地。")).Why = why
 		case EventRefundRetried:
-			s.add("refund_retried", l.At, region, 0, sayBy(who, "重试了退费。", "retried the refund.")).Why = why
+			s.add("refund_retried", l.At, region, 0, sayBy(who, "retried the refund.", "重试了退费。")).Why = why
 		default:
 			forced = why
 		}
@@ -288,7 +288,7 @@ func (s *story) addActs(id, region string) {
 				at = c.At
 			}
 		}
-		s.add("force_released", at, region, 0, sayBy(nameOperators(h.Forced...), "强制解冻。", "forced a release.")).Why = forced
+		s.add("force_released", at, region, 0, sayBy(nameOperators(h.Forced...), "forced a release.", "强制解冻。")).Why = forced
 	}
 }
 
@@ -297,7 +297,7 @@ func (s *story) addActs(id, region string) {
 func (s *story) addRefunds(parts []part) {
 	for _, r := range s.own.refunds {
 		s.add("refund_requested", r.Created, s.origin, r.Amount.Fen(),
-			sayBy(namePlatform(r.Request.Platform), "申请退费。", "requested a refund.")).Why = quoteReason(r.Reason)
+			sayBy(namePlatform(r.Request.Platform), "requested a refund.", "申请退费。")).Why = quoteReason(r.Reason)
 		s.addActs(r.ID, s.origin)
 		_, changed := spanOf(r.StateChanges)
 		if !r.State().Final() {
@@ -325,14 +325,14 @@ func (s *story) addRefunds(parts []part) {
 }
 
 func (s *story) addReturn(p part, at time.Time, fen int64, state string, why code.Code) {
-	kind, what := "waiting", say("向共济人 %s 的退费尚未完成。", "The refund to the payer %s is not complete.", p.namePayer())
+	kind, what := "waiting", say("The refund to the payer %s is not complete.", "向共济人 %s 的退费尚未完成。", p.namePayer())
 	switch {
 	case state == refund.Failed.String():
-		kind, what = "refund_failed", say("向共济人 %s 退费失败。", "The refund to the payer %s failed.", p.namePayer())
+		kind, what = "refund_failed", say("The refund to the payer %s failed.", "向共济人 %s 退费失败。", p.namePayer())
 	case state == refund.Done.String() && why == code.AccountClosed:
-		kind, what = "refunded", say("退给共济人 %s 的款项已挂账。", "The refund to the payer %s is a suspense item.", p.namePayer())
+		kind, what = "refunded", say("The refund to the payer %s is a suspense item.", "退给共济人 %s 的款项已挂账。", p.namePayer())
 	case state == refund.Done.String():
-		kind, what, why = "refunded", say("已退回共济人 %s。", "The payer %s was refunded.", p.namePayer()), ""
+		kind, what, why = "refunded", say("The payer %s was refunded.", "已退回共济人 %s。", p.namePayer()), ""
 	}
 	s.add(kind, at, cmp.Or(p.hold, p.leg).GetRegion(), fen, what).Why = ExplainCode(string(why))
 }

@@ -122,29 +122,29 @@ func ExplainInvalid(word string) *admin.Words {
 	var why admin.Words
 	switch length := len([]rune(number)); {
 	case maskedForm.MatchString(number):
-		why = say("号码已脱敏。请输入完整号码。", "it is masked. Enter the full number.")
+		why = say("it is masked. Enter the full number.", "号码已脱敏。请输入完整号码。")
 	case roundedForm.MatchString(number):
-		why = say("电子表格把它变成了科学计数法，后几位已丢失。请对照证件重新输入。",
-			"a spreadsheet has rounded it, so its last digits are lost. Enter it from the card.")
+		why = say("a spreadsheet has rounded it, so its last digits are lost. Enter it from the card.",
+			"电子表格把它变成了科学计数法，后几位已丢失。请对照证件重新输入。")
 	case !nearNumber.MatchString(number), IsIdentityNumber(number):
 		return nil
 	case length == oldNumberLen:
-		why = say("只有 15 位。如为旧号码，请改用现行身份证上的 18 位号码。",
-			"it has 15 characters. If it is an old number, use the 18-character number on the current card.")
+		why = say("it has 15 characters. If it is an old number, use the 18-character number on the current card.",
+			"只有 15 位。如为旧号码，请改用现行身份证上的 18 位号码。")
 	case length != numberLen:
-		why = say("应为 18 位，实为 %s 位。请对照证件核对。", "it has %s characters instead of 18. Compare it with the card.",
+		why = say("it has %s characters instead of 18. Compare it with the card.", "应为 18 位，实为 %s 位。请对照证件核对。",
 			strconv.Itoa(length))
 	case !numberForm.MatchString(number):
-		why = say("只能包含数字，末位可以是字母 X。请对照证件核对。",
-			"it may contain only digits, and the letter X at the end. Compare it with the card.")
+		why = say("it may contain only digits, and the letter X at the end. Compare it with the card.",
+			"只能包含数字，末位可以是字母 X。请对照证件核对。")
 	case !hasBirthDate(number):
-		why = say("第 7 至 14 位不是有效的出生日期。请对照证件核对。",
-			"digits 7 to 14 are not a valid date of birth. Compare it with the card.")
+		why = say("digits 7 to 14 are not a valid date of birth. Compare it with the card.",
+			"第 7 至 14 位不是有效的出生日期。请对照证件核对。")
 	default:
-		why = say("末位校验码与其他各位不符，至少有一位输错。请对照证件核对。",
-			"the check digit at the end does not match, so at least one digit is wrong. Compare it with the card.")
+		why = say("the check digit at the end does not match, so at least one digit is wrong. Compare it with the card.",
+			"末位校验码与其他各位不符，至少有一位输错。请对照证件核对。")
 	}
-	return new(joinWords(say("身份证号无效：", "This is not a valid identity number:"), why))
+	return new(joinWords(say("This is not a valid identity number:", "身份证号无效："), why))
 }
 
 // hasBirthDate reports whether some check digit would make a number valid.

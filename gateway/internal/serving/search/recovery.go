@@ -91,25 +91,25 @@ func (j Judge) DescribeRecovery(v ledger.View, directory *federation.Directory) 
 func sumUpRecovery(s admin.RecoveryState) admin.Words {
 	switch {
 	case s.Stage == admin.RecoveryNone:
-		return say("本统筹区未从备份恢复过，无需恢复处理。", "This region has not been restored, so there is nothing to recover.")
+		return say("This region has not been restored, so there is nothing to recover.", "本统筹区未从备份恢复过，无需恢复处理。")
 	case s.Practice:
-		return say("这是恢复演练：仅提供查询，无法恢复支付。",
-			"This is a practice restore. The region serves read requests only and cannot be reopened.")
+		return say("This is a practice restore. The region serves read requests only and cannot be reopened.",
+			"这是恢复演练：仅提供查询，无法恢复支付。")
 	case s.Stage == admin.RecoveryRestored:
-		return say("已从备份恢复，恢复处理尚未开始。目前不受理支付。",
-			"The region was restored, but its recovery has not started. It accepts no payments.")
+		return say("The region was restored, but its recovery has not started. It accepts no payments.",
+			"已从备份恢复，恢复处理尚未开始。目前不受理支付。")
 	case s.MayFinish && s.Uncompared == 0:
-		return say("比对已全部完成。结束恢复处理后即可受理支付。",
-			"The comparison is complete. The region accepts payments again when you finish the recovery.")
+		return say("The comparison is complete. The region accepts payments again when you finish the recovery.",
+			"比对已全部完成。结束恢复处理后即可受理支付。")
 	case s.Stage == admin.RecoveryComparing:
-		return say("恢复处理已开始，尚有 %s 个统筹区未完成比对。目前不受理支付。",
-			"The recovery has started, and the region accepts no payments. Peers left to compare: %s.",
+		return say("The recovery has started, and the region accepts no payments. Peers left to compare: %s.",
+			"恢复处理已开始，尚有 %s 个统筹区未完成比对。目前不受理支付。",
 			strconv.Itoa(s.Uncompared))
 	case s.Uncompared > 0:
-		return say("已恢复支付，尚有 %s 个统筹区未完成比对。", "The region accepts payments again. Peers left to compare: %s.",
+		return say("The region accepts payments again. Peers left to compare: %s.", "已恢复支付，尚有 %s 个统筹区未完成比对。",
 			strconv.Itoa(s.Uncompared))
 	}
-	return say("恢复处理已完成，支付已恢复。", "The recovery is finished, and the region accepts payments.")
+	return say("The recovery is finished, and the region accepts payments.", "恢复处理已完成，支付已恢复。")
 }
 
 func (j Judge) addSources(v ledger.View, h ledger.History, directory *federation.Directory, out *admin.Recovery) error {
@@ -179,35 +179,33 @@ func listRecoveryTasks(r *admin.Recovery) []admin.RecoveryTask {
 	case r.State.Practice:
 		return tasks
 	case r.State.Stage == admin.RecoveryRestored:
-		add("begin", say("确认旧节点均已停止，再由两名操作员开始恢复处理。",
-			"Make sure that the old nodes are stopped. Then two operators begin the recovery."), "gateway recovery begin")
+		add("begin", say("Make sure that the old nodes are stopped. Then two operators begin the recovery.",
+			"确认旧节点均已停止，再由两名操作员开始恢复处理。"), "gateway recovery begin")
 	case r.Core != nil && r.Core.State == admin.SourceUnreachable:
-		add("core", say("核心系统无响应，请恢复其连接。读取核心系统之前无法结束恢复处理。",
-			"The core system is not responding. Restore the connection to it. The recovery cannot be finished until the "+
-				"core system has been read."),
+		add("core", say("The core system is not responding. Restore the connection to it. The recovery cannot be finished "+
+			"until the core system has been read.", "核心系统无响应，请恢复其连接。读取核心系统之前无法结束恢复处理。"),
 			"gateway status")
 	}
 	tasks = append(tasks, listPeerTasks(r)...)
-	add("revocations", say("请安全管理员重新执行丢失时段内对平台密钥的吊销、对其角色或机构的限制，以及对操作员的锁定和移除。"+
-		"网关无法重建或核实这些操作。",
-		"Security officers must repeat every revocation of a platform key or an operator from the lost interval, and "+
-			"every change of a key's roles or institutions. The gateway cannot rebuild or check these changes."),
+	add("revocations", say("Security officers must repeat every revocation of a platform key or an operator from the "+
+		"lost interval, and every change of a key's roles or institutions. The gateway cannot rebuild or check these "+
+		"changes.",
+		"请安全管理员重新执行丢失时段内对平台密钥的吊销、对其角色或机构的限制，以及对操作员的锁定和移除。网关无法重建或核实这些操作。"),
 		"gateway platforms list", "gateway operators list")
-	add("changes", say("请操作员重新录入丢失时段内的规则变更、暂停、账务登记、参保人员变动和定点机构。",
-		"Operators must enter the rule changes, pauses, account entries, life events and institutions of the lost "+
-			"interval again."),
+	add("changes", say("Operators must enter the rule changes, pauses, account entries, life events and institutions of "+
+		"the lost interval again.", "请操作员重新录入丢失时段内的规则变更、暂停、账务登记、参保人员变动和定点机构。"),
 		"gateway rules list", "gateway pause list")
-	add("platforms", say("请电话通知各平台：恢复处理结束后，立即按原来的顺序重新发送丢失时段内的授权变更和追加额度，"+
-		"并重试没有结果的请求。核心系统不是 SQL 数据库或备份较旧时，还须重新发送所有支付。"+
-		"撤销请求须在先于它的支付有了结果之后发送。在此之前，已撤销的本地授权仍可支付。",
-		"Call the platforms. As soon as the recovery is finished, they must send the grant changes and top-ups of the "+
-			"lost interval again, and retry the requests without a result, in their original order. Without a SQL core "+
-			"system, or with an older backup, ask for all payments too. A revocation must wait until the payments that "+
-			"preceded it have a result. Until it is sent, a revoked local grant can pay."),
+	add("platforms", say("Call the platforms. As soon as the recovery is finished, they must send the grant changes and "+
+		"top-ups of the lost interval again, and retry the requests without a result, in their original order. Without a "+
+		"SQL core system, or with an older backup, ask for all payments too. A revocation must wait until the payments "+
+		"that preceded it have a result. Until it is sent, a revoked local grant can pay.",
+		"请电话通知各平台：恢复处理结束后，立即按原来的顺序重新发送丢失时段内的授权变更和追加额度，并重试没有结果的请求。核心系统不是 SQL 数据库或备份较旧时，还须重新发送所有支付。撤销请求须在先于它的支付有了结果之后发送。在此之前，"+
+			"已撤销的本地授权仍可支付。"),
 		"gateway platforms list")
 	if r.State.MayFinish {
-		add("finish", say("由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。",
-			"Two operators finish the recovery, which reopens the region. Peers that are not compared yet do not block it."),
+		add("finish", say(
+			"Two operators finish the recovery, which reopens the region. Peers that are not compared yet do not block it.",
+			"由两名操作员结束恢复处理，恢复支付。未完成比对的统筹区不影响此步骤。"),
 			"gateway recovery finish")
 	}
 	return tasks
@@ -227,41 +225,41 @@ func listPeerTasks(r *admin.Recovery) []admin.RecoveryTask {
 			continue
 		}
 		tasks = append(tasks, admin.RecoveryTask{
-			Code: p.State, Regions: []string{p.Region}, What: say("与对方核对 %s 项差异，再由两名操作员确认。",
-				"Check the differences (%s) with this peer. Then two operators accept them.", strconv.Itoa(p.Differences)),
+			Code: p.State, Regions: []string{p.Region}, What: say(
+				"Check the differences (%s) with this peer. Then two operators accept them.",
+				"与对方核对 %s 项差异，再由两名操作员确认。", strconv.Itoa(p.Differences)),
 			Commands: []string{"gateway links differences " + p.Region, "gateway links accept " + p.Region},
 		})
 	}
 	if peers := byState[taskBlocksAll]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: taskBlocksAll, Regions: peers, Commands: []string{"gateway recovery ignore " + peers[0]}, What: say(
-				"无法判断这些统筹区已支付哪些请求，因此就诊日期不晚于恢复当日的请求全部暂缓办理。请先完成比对；如无法等待，可由两名操作员承担重复支付的风险并解除暂缓。",
-				"It is not known which requests these peers have paid, so all requests for visits up to the day of the "+
-					"recovery are blocked. Complete the comparison with these peers. If you cannot wait, two operators can "+
-					"accept the risk of paying twice."),
+				"It is not known which requests these peers have paid, so all requests for visits up to the day of the recovery "+
+					"are blocked. Complete the comparison with these peers. If you cannot wait, two operators can accept the risk "+
+					"of paying twice.",
+				"无法判断这些统筹区已支付哪些请求，因此就诊日期不晚于恢复当日的请求全部暂缓办理。请先完成比对；如无法等待，可由两名操作员承担重复支付的风险并解除暂缓。"),
 		})
 	}
 	if peers := byState[admin.SourceOperators]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: admin.SourceOperators, Regions: peers, What: say(
-				"请这些统筹区的两名操作员执行 gateway links resume %s。",
-				"Ask two operators of each of these peers to run gateway links resume %s.", r.Region),
+				"Ask two operators of each of these peers to run gateway links resume %s.",
+				"请这些统筹区的两名操作员执行 gateway links resume %s。", r.Region),
 		})
 	}
 	if peers := byState[admin.SourceComparing]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: admin.SourceComparing, Regions: peers, What: say(
-				"如果比对迟迟不结束，请联系这些统筹区。其链路如显示 new_epoch，请对方两名操作员执行 gateway links resume %s。",
-				"If the comparison does not end, call these peers. If their link shows new_epoch, two of their operators "+
-					"run gateway links resume %s.", r.Region),
+				"If the comparison does not end, call these peers. If their link shows new_epoch, two of their operators run "+
+					"gateway links resume %s.",
+				"如果比对迟迟不结束，请联系这些统筹区。其链路如显示 new_epoch，请对方两名操作员执行 gateway links resume %s。", r.Region),
 		})
 	}
 	if peers := byState[admin.SourceUnreachable]; len(peers) > 0 {
 		tasks = append(tasks, admin.RecoveryTask{
 			Code: admin.SourceUnreachable, Regions: peers, Commands: []string{"gateway links list"}, What: say(
-				"这些统筹区无响应。请检查 Kafka 并联系对方。对方恢复后自动比对。",
-				"These peers are not responding. Check Kafka and contact their operators. Each peer is compared "+
-					"automatically when it responds again."),
+				"These peers are not responding. Check Kafka and contact their operators. Each peer is compared automatically "+
+					"when it responds again.", "这些统筹区无响应。请检查 Kafka 并联系对方。对方恢复后自动比对。"),
 		})
 	}
 	return tasks

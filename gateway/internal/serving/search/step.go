@@ -141,7 +141,7 @@ var ownerWords = map[string][2]string{
 func (j Judge) newStep(code, region string, by time.Time) *admin.Step {
 	c := causes[code]
 	return &admin.Step{
-		Owner: c.owner, Region: region, Who: say(ownerWords[c.owner][0], ownerWords[c.owner][1], region), Code: code,
+		Owner: c.owner, Region: region, Who: say(ownerWords[c.owner][1], ownerWords[c.owner][0], region), Code: code,
 		Cause: admin.Words{ZH: c.whyZH, EN: c.whyEN}, What: admin.Words{ZH: c.whatZH, EN: c.whatEN},
 		By: by, Overdue: !by.IsZero() && j.Now.After(by),
 	}
@@ -194,8 +194,8 @@ func (j Judge) judgeHold(h *wirepb.HoldFacts) *admin.Step {
 		s := j.newStep("in_doubt", origin, timeOf(min(h.GetDecideBy(), h.GetChanged())))
 		if h.GetRegion() == j.Self {
 			s.Offers = []admin.Offer{
-				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("再次询问就医地", "Query the visit region again")),
-				newOffer("force_release", "holds", h.GetId(), "force-release", say("强制解冻", "Force a release")),
+				newOffer("ask_again", "holds", h.GetId(), "ask-again", say("Query the visit region again", "再次询问就医地")),
+				newOffer("force_release", "holds", h.GetId(), "force-release", say("Force a release", "强制解冻")),
 			}
 			s.Offers[1].Two = true
 		}
@@ -288,9 +288,9 @@ func (j Judge) judgeRefund(r *wirepb.RefundFacts) *admin.Step {
 		why = "core_silent"
 	}
 	s := j.newStep(why, r.GetRegion(), created.Add(refund.AlarmAfter))
-	s.Cause = joinWords(say("退费未完成。", "A refund is not complete."), s.Cause)
+	s.Cause = joinWords(say("A refund is not complete.", "退费未完成。"), s.Cause)
 	if origin == j.Self || r.GetRegion() == j.Self && why == "core_silent" {
-		s.Offers = []admin.Offer{newOffer("retry_refund", "refunds", r.GetId(), "retry", say("重试退费", "Retry the refund"))}
+		s.Offers = []admin.Offer{newOffer("retry_refund", "refunds", r.GetId(), "retry", say("Retry the refund", "重试退费"))}
 	}
 	return s
 }
@@ -298,7 +298,7 @@ func (j Judge) judgeRefund(r *wirepb.RefundFacts) *admin.Step {
 func (j Judge) judgeAddress(region, platform string, since time.Time) *admin.Step {
 	s := j.newStep("notice_failing", region, since.Add(machineWithin))
 	if body, err := json.Marshal(admin.NoticeRetry{Platform: platform}); err == nil && region == j.Self {
-		o := newOffer("retry_notice", "notices", platform, "retry", say("重发通知", "Retry the notice"))
+		o := newOffer("retry_notice", "notices", platform, "retry", say("Retry the notice", "重发通知"))
 		o.Path, o.Body = "/admin/v1/notices/retry", string(body)
 		s.Offers = []admin.Offer{o}
 	}

@@ -29,8 +29,9 @@ func (j Judge) judgeSuspense(v ledger.View, i *ledger.Irregular) (*admin.Step, e
 		s = j.newStep(causeSuspenseRestored, j.Self, i.Day.Start())
 	}
 	if attempt != nil {
-		s.Cause = joinWords(s.Cause, say("核心系统拒绝了上一次退回。请确认账户已恢复，再重新退回。",
-			"The core system rejected the last return. Check that the account is open, and return the item again."))
+		s.Cause = joinWords(s.Cause, say(
+			"The core system rejected the last return. Check that the account is open, and return the item again.",
+			"核心系统拒绝了上一次退回。请确认账户已恢复，再重新退回。"))
 	}
 	s.Settle = formatSettle(i)
 	r, unread := v.FindInherited(i)

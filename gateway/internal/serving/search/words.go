@@ -14,7 +14,7 @@ import (
 )
 
 // say fills in both languages.
-func say(zh, en string, texts ...string) admin.Words {
+func say(en, zh string, texts ...string) admin.Words {
 	args := make([]any, len(texts))
 	for i, t := range texts {
 		args[i] = t
@@ -68,15 +68,15 @@ var gapWords = map[string][2]string{
 
 // NewGap says in words why a region's part is missing.
 func NewGap(region, code string) admin.Gap {
-	return admin.Gap{Region: region, Code: code, Why: say(gapWords[code][0], gapWords[code][1], region)}
+	return admin.Gap{Region: region, Code: code, Why: say(gapWords[code][1], gapWords[code][0], region)}
 }
 
 // NewRegionGap says that not all peers were queried, and how to complete the search.
 func NewRegionGap() admin.Gap {
 	return admin.Gap{Code: GapRegionNeeded, Why: say(
-		"对端统筹区过多，未逐一询问，可能还有其他支付。请指定就医地或其所在省份（--region），或按支付号查询。",
-		"There are too many peers to query them all, so payments may be missing. Specify the visit region or its "+
-			"province (--region), or search by payment ID.")}
+		"There are too many peers to query them all, so payments may be missing. Specify the visit region or its province "+
+			"(--region), or search by payment ID.",
+		"对端统筹区过多，未逐一询问，可能还有其他支付。请指定就医地或其所在省份（--region），或按支付号查询。")}
 }
 
 // ExplainCode returns the message of a code, or nil for no code. A code of a newer version is shown as it is.
@@ -85,7 +85,7 @@ func ExplainCode(text string) *admin.Words {
 		return nil
 	}
 	if text == string(code.BalanceInsufficient) { // a wallet has this code too, whatever the account's balance is
-		return new(say("医保钱包或个人账户的可用余额不足。", "The wallet or the personal account has too little available."))
+		return new(say("The wallet or the personal account has too little available.", "医保钱包或个人账户的可用余额不足。"))
 	}
 	return &admin.Words{ZH: cmp.Or(code.Code(text).MessageZH(), text), EN: cmp.Or(code.Code(text).Message(), text)}
 }
@@ -96,15 +96,15 @@ func describePayer(p *admin.Payer, where string) admin.Words {
 	who := nameMasked(p.Person.Name, p.Person.IDNumber) + " (" + p.Person.Region + ")"
 	switch where {
 	case admin.MoneyTaken:
-		return say("已从 %[2]s 扣款 %[1]s 元。", "%s yuan were debited from %s.", p.Taken, who)
+		return say("%s yuan were debited from %s.", "已从 %[2]s 扣款 %[1]s 元。", p.Taken, who)
 	case admin.MoneyHeld:
-		return say("已冻结 %[2]s 的 %[1]s 元，尚未扣款。", "%s yuan of %s are held but not debited yet.", p.Amount, who)
+		return say("%s yuan of %s are held but not debited yet.", "已冻结 %[2]s 的 %[1]s 元，尚未扣款。", p.Amount, who)
 	case admin.MoneyUnknown:
-		return say("已冻结 %[2]s 的 %[1]s 元并决定扣款，是否已扣尚不明确。",
-			"%s yuan of %s were held and the capture was decided. It is not known whether the capture is complete.",
+		return say("%s yuan of %s were held and the capture was decided. It is not known whether the capture is complete.",
+			"已冻结 %[2]s 的 %[1]s 元并决定扣款，是否已扣尚不明确。",
 			p.Amount, who)
 	}
-	return say("未从 %s 扣款。", "Nothing was debited from %s.", who)
+	return say("Nothing was debited from %s.", "未从 %s 扣款。", who)
 }
 
 var statusesZH = map[string]string{
@@ -127,10 +127,11 @@ var noticeWords = map[string]admin.Words{
 
 func describeTold(p *wirepb.PaymentFacts) admin.Told {
 	if p == nil {
-		return admin.Told{Notice: unknown, Words: say("医院得到的响应不明：缺少就医地的记录。",
-			"The response to the hospital is not known because the visit region's records are missing.")}
+		return admin.Told{Notice: unknown, Words: say(
+			"The response to the hospital is not known because the visit region's records are missing.",
+			"医院得到的响应不明：缺少就医地的记录。")}
 	}
-	status := say("对医院的响应为“%[2]s”。", "The response to the hospital is %[1]q.", p.GetStatus(), statusesZH[p.GetStatus()])
+	status := say("The response to the hospital is %[1]q.", "对医院的响应为“%[2]s”。", p.GetStatus(), statusesZH[p.GetStatus()])
 	return admin.Told{
 		Platform: p.GetPlatform(), Notice: p.GetNotice(), Words: joinWords(status, noticeWords[p.GetNotice()]),
 	}

@@ -168,10 +168,10 @@ func (w *workList) addActs(describe ActDescriber) error {
 		role := operator.RoleOperator
 		if s.Cause, item.Summary = describe(a); a.Needs == operator.Secure {
 			role = operator.RoleSecurity
-			s.Who = say("%s 的另一名安全管理员", "a second security officer of %s", w.Self)
+			s.Who = say("a second security officer of %s", "%s 的另一名安全管理员", w.Self)
 		}
 		for _, verb := range [][3]string{{"approve", "批准", "Approve"}, {"reject", "驳回", "Reject"}} {
-			o := newOffer(verb[0], "acts", a.ID, verb[0], say(verb[1], verb[2]))
+			o := newOffer(verb[0], "acts", a.ID, verb[0], say(verb[2], verb[1]))
 			o.Body, o.Command = `{"digest":"`+digest+`"}`, o.Command+" --digest "+digest
 			o.Role = string(role)
 			s.Offers = append(s.Offers, o)

@@ -29,13 +29,13 @@ type Finding struct {
 }
 
 // Pass says that something is well.
-func Pass(zh, en string) Finding { return Finding{Verdict: Good, ZH: zh, EN: en} }
+func Pass(en, zh string) Finding { return Finding{Verdict: Good, ZH: zh, EN: en} }
 
 // Warn says that something wants a look.
-func Warn(zh, en string) Finding { return Finding{Verdict: Warning, ZH: zh, EN: en} }
+func Warn(en, zh string) Finding { return Finding{Verdict: Warning, ZH: zh, EN: en} }
 
 // Fail says that something does not work.
-func Fail(zh, en string) Finding { return Finding{Verdict: Failed, ZH: zh, EN: en} }
+func Fail(en, zh string) Finding { return Finding{Verdict: Failed, ZH: zh, EN: en} }
 
 // Show adds what was seen.
 func (f Finding) Show(what any) Finding {
@@ -45,7 +45,7 @@ func (f Finding) Show(what any) Finding {
 }
 
 // Fix adds what to do.
-func (f Finding) Fix(zh, en string) Finding {
+func (f Finding) Fix(en, zh string) Finding {
 	f.FixZH, f.FixEN = zh, en
 	return f
 }
