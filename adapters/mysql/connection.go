@@ -16,6 +16,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 	"gongji/internal/loginpace"
 )
 
@@ -57,14 +58,15 @@ func newConnector(connection string, timeout time.Duration) (*connector, error) 
 			continue
 		}
 		if removedOption.MatchString(line) {
-			return nil, fmt.Errorf("%w: remove the option strict from the connection, because the adapter is always "+
-				"strict / 请从连接串中删除 strict 选项：适配器始终使用严格模式", ErrSetup)
+			return nil, bilingual.Errorf(
+				"%w: remove the option strict from the connection, because the adapter is always strict",
+				"请从连接串中删除 strict 选项：适配器始终使用严格模式", ErrSetup)
 		}
 		cfg, err := mysqldriver.ParseDSN(line)
 		// The library's error may quote a part of the password.
 		if err != nil || cfg.Net != "tcp" && cfg.Net != "unix" || strings.HasPrefix(line, "mysql://") {
-			return nil, fmt.Errorf("%w: connection %d is invalid: write it as user:password@tcp(host:3306)/database / "+
-				"第 %[2]d 个连接串无效：请按此格式书写", ErrSetup, len(c.servers)+1)
+			return nil, bilingual.Errorf("%w: connection %d is invalid: write it as %s", "第 %[2]d 个连接串无效：请按此格式书写",
+				ErrSetup, len(c.servers)+1, "user:password@tcp(host:3306)/database")
 		}
 		// The server converts every stored encoding to utf8mb4, in which the driver can safely quote arguments.
 		cfg.InterpolateParams, cfg.MultiStatements, cfg.ClientFoundRows, cfg.ParseTime = true, true, true, true
@@ -78,7 +80,7 @@ func newConnector(connection string, timeout time.Duration) (*connector, error) 
 		c.servers = append(c.servers, cfg)
 	}
 	if n := len(c.servers); n < 1 || n > serversMax {
-		return nil, fmt.Errorf("%w: the connection must list 1 to %d servers, one on each line / "+
+		return nil, bilingual.Errorf("%w: the connection must list 1 to %d servers, one on each line",
 			"连接串应列出 1 至 %[2]d 台服务器，每行一台", ErrSetup, serversMax)
 	}
 	return c, nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 )
 
 //go:embed migrations/1.sql
@@ -52,7 +53,7 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 		}
 		err := db.QueryRowContext(ctx, "select coalesce(max(version), 0) from "+schema+".migration").Scan(&from)
 		if err == nil && from > version {
-			return errors.New(sqlcore.CheckVersion(m.Schema, from, version)[0])
+			return bilingual.JoinedError(sqlcore.CheckVersion(m.Schema, from, version)[0])
 		}
 		if err == nil {
 			_, err = db.ExecContext(ctx, migrationSQL(schema, from)+grant)
@@ -60,7 +61,7 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 		return err
 	})
 	if isOneOf(err, numberDatabaseDenied, numberTableDenied) {
-		err = fmt.Errorf("%w: use --owner with a user who may create the database and grant privileges / "+
+		err = bilingual.Errorf("%w: use --owner with a user who may create the database and grant privileges",
 			"请用 --owner 指定有权建库和授权的用户", err)
 	}
 	if err != nil {

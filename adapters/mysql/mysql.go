@@ -18,6 +18,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 )
 
 // ErrSetup means that the server, the tables or the region's statements are not as they must be. Its text says what to
@@ -80,7 +81,7 @@ type shared = sqlcore.Core
 func Open(ctx context.Context, o Options, s Statements) (*Core, error) {
 	region, wrong := parseStatements(s)
 	if len(wrong) > 0 {
-		return nil, fmt.Errorf("%w is not ready:\n  %s", ErrSetup, strings.Join(wrong, "\n  "))
+		return nil, fmt.Errorf("%w is not ready:\n  %w", ErrSetup, bilingual.JoinedError(strings.Join(wrong, "\n  ")))
 	}
 	return openCore(ctx, &serverSource{o: o, region: region}, sqlcore.Options{AtCapture: s.AtCapture})
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"database/sql"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 	"gongji/internal/loginpace"
 )
 
@@ -79,7 +79,8 @@ func readRoots() (*x509.CertPool, error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(f, fileMax))
 	if err = errors.Join(err, f.Close()); err != nil || !roots.AppendCertsFromPEM(text) {
-		return nil, errors.Join(err, fmt.Errorf("%s contains no PEM certificate: correct it / 文件中没有证书：请更正", path))
+		return nil, errors.Join(err, bilingual.Errorf("%s contains no PEM certificate: correct it", "文件中没有证书：请更正",
+			path))
 	}
 	return roots, nil
 }

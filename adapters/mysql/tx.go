@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 )
 
 // The rows of the table row_lock. MySQL's named locks last for a session and not for a transaction, so the adapter
@@ -101,9 +102,9 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
 }
 
-var errCannotUndo = errors.New("a statement in adapter.mysql has changed a non-transactional table through a view or " +
-	"a trigger, and the rollback could not undo that: convert the table to InnoDB, check its last changes, and restart " +
-	"the nodes / 语句经视图或触发器修改了非事务表，无法回滚：请将该表改为 InnoDB，核对其最近的变更，然后重启节点")
+var errCannotUndo = bilingual.Errorf("a statement in adapter.mysql has changed a non-transactional table through a "+
+	"view or a trigger, and the rollback could not undo that: convert the table to InnoDB, check its last changes, and "+
+	"restart the nodes", "语句经视图或触发器修改了非事务表，无法回滚：请将该表改为 InnoDB，核对其最近的变更，然后重启节点")
 
 // Undo fails if the server has already rolled back the whole transaction, because the savepoint is then gone.
 func (t *tx) Undo(ctx context.Context, savepoint string) error {
@@ -130,7 +131,7 @@ func (t *tx) Lock(ref string) {
 	t.queue("select id from "+t.d.schema+".row_lock where id = ? for update", []any{row},
 		func(rows *sql.Rows) error {
 			if !rows.Next() && rows.Err() == nil {
-				return errors.New(explainLockRows(t.d.o.Schema))
+				return bilingual.JoinedError(explainLockRows(t.d.o.Schema))
 			}
 			return nil
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"gongji/adapters/internal/sqlcore"
+	"gongji/internal/bilingual"
 	"gongji/internal/loginpace"
 )
 
@@ -28,8 +29,9 @@ type serverSource struct {
 }
 
 // errChanged replaces the library's error, which may quote a misplaced password, in a node's log.
-var errChanged = errors.New("the connection string is empty or invalid, or a file that it names is: run gateway " +
-	"check / 连接串为空或无效，或其引用的文件无效：请执行 gateway check")
+var errChanged = bilingual.Errorf(
+	"the connection string is empty or invalid, or a file that it names is: run gateway check",
+	"连接串为空或无效，或其引用的文件无效：请执行 gateway check")
 
 func (s *serverSource) read() ([]sqlcore.Server, error) {
 	text := s.o.Connection

@@ -16,6 +16,8 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // Bounds of what a core system may answer, in bytes. A page of 1000 entries has about 250 KB.
@@ -115,8 +117,8 @@ func (c *Client) exchangeHTTP(request *http.Request, read func([]byte) error) er
 	case response.StatusCode == http.StatusOK:
 		return read(answer)
 	}
-	f := &failure{sent: true, cause: fmt.Errorf("the response has HTTP status %d instead of 200%s", response.StatusCode,
-		adviceFor(response.StatusCode))}
+	f := &failure{sent: true, cause: fmt.Errorf("the response has HTTP status %d instead of 200%w", response.StatusCode,
+		bilingual.JoinedError(adviceFor(response.StatusCode)))}
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		f.away = true

@@ -21,6 +21,7 @@ import (
 	"github.com/sony/gobreaker/v2"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // Options make a Client. All but URL have good values when they are zero.
@@ -190,8 +191,8 @@ func (c *Client) attemptWithBreaker(ctx context.Context, call string, body []byt
 		return struct{}{}, err
 	})
 	if errors.Is(err, gobreaker.ErrOpenState) || errors.Is(err, gobreaker.ErrTooManyRequests) {
-		return &failure{final: true, cause: fmt.Errorf(
-			"the core system is unavailable; retrying automatically soon / 核心系统暂时无法访问，稍后自动重试: %s", *c.awayCause.Load())}
+		return &failure{final: true, cause: bilingual.Errorf("the core system is unavailable; retrying automatically soon",
+			"核心系统暂时无法访问，稍后自动重试: %s", bilingual.JoinedError(*c.awayCause.Load()))}
 	}
 	return err
 }

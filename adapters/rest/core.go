@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // Core is a core system with holds of its own behind a Client.
@@ -237,7 +238,7 @@ func (c *Core) FindPremium(ctx context.Context, p adapters.Person, purpose strin
 	}
 	var due yuan
 	if text, _ := a.Due.(string); due.UnmarshalText([]byte(text)) != nil {
-		return adapters.Premium{}, fmt.Errorf(`%w: return premium_due as a string in yuan, such as "430.00" / `+
+		return adapters.Premium{}, bilingual.Errorf(`%w: return premium_due as a string in yuan, such as "430.00"`,
 			`premium_due 应为以元为单位的字符串，如 "430.00"`, adapters.ErrPremiumDue)
 	}
 	return adapters.Premium{HasDue: true, Due: int64(due)}, nil

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // contractVersion is that of openapi.yaml; a change that old core systems cannot follow makes it 2.
@@ -67,8 +68,8 @@ func (p *promises) confirmOnce(ctx context.Context, c *Client) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("%w: the core system does not declare the capabilities that are set in adapter.rest: correct "+
-			"%s in the configuration / 核心系统的能力声明与 adapter.rest 配置不符，请更正上述各项",
+		return bilingual.Errorf("%w: the core system does not declare the capabilities that are set in adapter.rest: "+
+			"correct %s in the configuration", "核心系统的能力声明与 adapter.rest 配置不符，请更正上述各项",
 			adapters.ErrUnavailable, strings.Join(missing, ", "))
 	}
 	p.confirmed.Store(true)

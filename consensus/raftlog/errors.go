@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"gongji/consensus/raftlog/internal/fault"
+	"gongji/internal/bilingual"
 )
 
 // Reasons for which Run ends. Each needs an operator, or at least a restart; the
@@ -44,10 +45,12 @@ var (
 	errNewerTerm = errors.New("raftlog: a heartbeat cannot raise the term")
 	errNoMember  = errors.New("raftlog: the caller is not a member")
 	errFrame     = errors.New("raftlog: malformed frame")
-	errOtherEra  = errors.New("raftlog: only one of the two nodes was restored: stop the old one and move its data " +
-		"directory away / 两个节点中只有一个经过恢复：请停止旧节点并移走其数据目录")
-	errOtherHistory = errors.New("raftlog: the data directories of the two nodes belong to different histories: stop " +
-		"the node with the wrong one and move it away / 两个节点的数据目录属于不同的历史：请停止目录有误的节点并移走该目录")
+	errOtherEra  = bilingual.Errorf(
+		"raftlog: only one of the two nodes was restored: stop the old one and move its data directory away",
+		"两个节点中只有一个经过恢复：请停止旧节点并移走其数据目录")
+	errOtherHistory = bilingual.Errorf("raftlog: the data directories of the two nodes belong to different histories: "+
+		"stop the node with the wrong one and move it away",
+		"两个节点的数据目录属于不同的历史：请停止目录有误的节点并移走该目录")
 	errNoLineage = errors.New("raftlog: the node closed the stream without naming its history")
 	// errDisagrees: raft remembers another end of the log than the disk has. The node starts raft again, which reads it.
 	errDisagrees = errors.New("raftlog: the log on disk differs from raft's view of it")

@@ -6,7 +6,6 @@ package raftlog
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -16,12 +15,13 @@ import (
 
 	"gongji/consensus/raftlog/internal/fault"
 	"gongji/consensus/raftlog/internal/kv"
+	"gongji/internal/bilingual"
 )
 
 // ErrRestoreDiffers means that no majority of the members was restored to the same state as this node.
-var ErrRestoreDiffers = errors.New("raftlog: the nodes were not restored to the same state: empty this node's data " +
-	"directory, and restore it with the same --index, --practice and peers as the others " +
-	"/ 各节点恢复到的状态不一致：请清空本节点的数据目录，并使用与其他节点相同的 --index、--practice 和 peers 重新恢复")
+var ErrRestoreDiffers = bilingual.Errorf("raftlog: the nodes were not restored to the same state: empty this node's "+
+	"data directory, and restore it with the same --index, --practice and peers as the others",
+	"各节点恢复到的状态不一致：请清空本节点的数据目录，并使用与其他节点相同的 --index、--practice 和 peers 重新恢复")
 
 const (
 	restorePointName   = "restored"

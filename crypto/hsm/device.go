@@ -12,12 +12,14 @@ import (
 
 	"gongji/crypto"
 	"gongji/crypto/keyfile"
+	"gongji/internal/bilingual"
 )
 
 // featureDevice is a bit in the first byte of the response to a ping.
 const featureDevice = 1
 
-var errNoDevice = fmt.Errorf("%w: the key module has no cryptographic device / 密钥模块未连接密码设备", crypto.ErrAccess)
+var errNoDevice = bilingual.Errorf("%w: the key module has no cryptographic device", "密钥模块未连接密码设备",
+	crypto.ErrAccess)
 
 // deviceRing is what a module needs from a keyfile.Ring. With a device, its copies are useless without that device.
 type deviceRing interface {
@@ -89,8 +91,8 @@ func (c *Client) Health() error {
 	}
 	_, isFromModule := errors.AsType[moduleError](err)
 	if _, device := c.describe(); device != "" && !isFromModule { // A module exits when its device hangs.
-		return fmt.Errorf("%w: see the log of gateway-sdf, and check the device / 请查看 gateway-sdf 的日志并检查密码设备: %s",
-			err, device)
+		return bilingual.Errorf("%w: see the log of gateway-sdf, and check the device",
+			"请查看 gateway-sdf 的日志并检查密码设备: %[2]s", err, device)
 	}
 	return err
 }
@@ -171,6 +173,9 @@ type moduleError struct {
 
 func (e moduleError) Error() string { return e.text }
 func (e moduleError) Unwrap() error { return e.kind }
+
+// Describe splits the text, because the module sends both languages as one string.
+func (e moduleError) Describe() bilingual.Text { return bilingual.Split(e.text) }
 
 // readRefusal returns nil if a response has statusOK.
 func readRefusal(response []byte) error {

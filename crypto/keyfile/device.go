@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 
 	"gongji/crypto"
+	"gongji/internal/bilingual"
 )
 
 // Place says where a key is used, and what protects it.
@@ -33,16 +34,9 @@ const (
 )
 
 // ErrNoDevice means that a ring with device keys was opened without its device. It wraps crypto.ErrAway.
-var ErrNoDevice error = noDeviceError{}
-
-type noDeviceError struct{}
-
-func (noDeviceError) Unwrap() error { return crypto.ErrAway }
-
-func (noDeviceError) Error() string {
-	return "these keys need their cryptographic device: use them through the socket of gateway-sdf " +
-		"/ 这些密钥依赖密码设备：请通过 gateway-sdf 的套接字使用"
-}
+var ErrNoDevice = bilingual.Errorf(
+	"these keys need their cryptographic device: use them through the socket of gateway-sdf%.0w",
+	"这些密钥依赖密码设备：请通过 gateway-sdf 的套接字使用%.0w", crypto.ErrAway)
 
 // Device is a cryptographic device. It is safe for concurrent use. Its methods and those of its keys return
 // crypto.ErrAway while it is unavailable.

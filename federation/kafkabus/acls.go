@@ -16,6 +16,8 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/segmentio/kafka-go/protocol/describeacls"
 	"github.com/segmentio/kafka-go/protocol/metadata"
+
+	"gongji/internal/bilingual"
 )
 
 // aclWait limits the wait for the brokers. By default, a dead broker leaves the metadata within 9 seconds.
@@ -80,7 +82,8 @@ func (b *Bus) awaitACLs(ctx context.Context, n Needs) error {
 		return nil
 	}, backoff.WithContext(pauses, ctx))
 	if err != nil {
-		return fmt.Errorf("the ACLs were created, but a broker has not confirmed them: check it, and repeat the command / "+
+		return bilingual.Errorf(
+			"the ACLs were created, but a broker has not confirmed them: check it, and repeat the command",
 			"ACL 已创建，但有 Broker 尚未确认：请检查该 Broker，然后重新执行命令 (%w)", err)
 	}
 	return nil

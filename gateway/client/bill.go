@@ -8,11 +8,12 @@ import (
 	"context"
 	"encoding/csv"
 	"errors"
-	"fmt"
 	"io"
 	"net/url"
 	"strconv"
 	"strings"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -69,7 +70,8 @@ func (c *Client) WriteDailyBill(ctx context.Context, w io.Writer, q BillQuery) e
 
 // checkBill checks that all rows are of the day, and that the last row is complete and has the totals of the others.
 func checkBill(day string, file []byte) error {
-	incomplete := fmt.Errorf("%w: the bill does not end with its totals (对账单不完整，末行不是其合计)", ErrCutOff)
+	incomplete := bilingual.Parenthesized.Errorf("%w: the bill does not end with its totals",
+		"对账单不完整，末行不是其合计", ErrCutOff)
 	rows := csv.NewReader(bytes.NewReader(file))
 	rows.ReuseRecord = true
 	if headings, err := rows.Read(); err != nil || len(headings) < 4 || !bytes.HasSuffix(file, []byte("\n")) {

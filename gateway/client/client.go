@@ -20,6 +20,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // Signer signs the message of a request with a platform's SM2 key (default user id), and names the key. sig is DER.
@@ -248,10 +250,10 @@ var (
 	// errSign: the signer failed; nothing was sent.
 	errSign = errors.New("client: cannot sign the request")
 	// errRedirect: a gateway never redirects, so a node's address is wrong.
-	errRedirect = fmt.Errorf("%w: redirects are not followed; check the addresses of the nodes (不跟随重定向，请检查节点地址)",
-		ErrAnswer)
-	errBillSize = fmt.Errorf("%w: the bill is larger than 1 GiB; fetch it by institution "+
-		"(对账单超过 1 GiB，请按机构分别获取)", ErrAnswer)
+	errRedirect = bilingual.Parenthesized.Errorf("%w: redirects are not followed; check the addresses of the nodes",
+		"不跟随重定向，请检查节点地址", ErrAnswer)
+	errBillSize = bilingual.Parenthesized.Errorf("%w: the bill is larger than 1 GiB; fetch it by institution",
+		"对账单超过 1 GiB，请按机构分别获取", ErrAnswer)
 )
 
 // sendOnce sends the request once. With an error, the Answer has at most the headers of a refusal.

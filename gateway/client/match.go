@@ -7,18 +7,20 @@ package client
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+
+	"gongji/internal/bilingual"
 )
 
 const headerCall = "Gongji-Call"
 
 // errForeign: the response belongs to another request. It counts as lost, and none of it is shown to the caller.
-var errForeign = fmt.Errorf("%w: the response belongs to another request; check the proxies between the client and "+
-	"the gateway (响应不属于本次请求，请检查途经的代理)", ErrAnswer)
+var errForeign = bilingual.Parenthesized.Errorf(
+	"%w: the response belongs to another request; check the proxies between the client and the gateway",
+	"响应不属于本次请求，请检查途经的代理", ErrAnswer)
 
 // subject has the members by which a request or a response says what it is about.
 type subject struct {
@@ -100,7 +102,7 @@ func checkDocument(r *http.Request, body, response []byte, echoed bool) error {
 		Grants   json.RawMessage `json:"grants"` // an order has only their ids
 	}
 	if json.Unmarshal(response, &got) != nil && !json.Valid(response) {
-		return fmt.Errorf("%w: the response is not complete JSON (响应不是完整的 JSON)", ErrAnswer)
+		return bilingual.Parenthesized.Errorf("%w: the response is not complete JSON", "响应不是完整的 JSON", ErrAnswer)
 	}
 	got.PaymentID = cmp.Or(got.PaymentID, got.Evidence)
 	var grants []subject

@@ -8,12 +8,14 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 const connectionsStandard = 256
 
-var errPoolFull = errors.New("client: all connections are busy; send fewer requests at a time " +
-	"(所有连接都在使用中，请减少并发请求)")
+var errPoolFull = bilingual.Parenthesized.Errorf("client: all connections are busy; send fewer requests at a time",
+	"所有连接都在使用中，请减少并发请求")
 
 // pool keeps a quarter of its places free of new payments, so that confirmations do not wait behind them.
 type pool struct{ all, newPayments chan struct{} }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // Kinds of adapter.
@@ -116,8 +118,8 @@ func (s *Statements) UnmarshalMapstructure(value any) error {
 	for i, item := range list {
 		text, isText := item.(string)
 		if !isText || i >= len(s) {
-			return fmt.Errorf("must be a list of at most %d SQL statements: put each in quotes if it contains a colon / "+
-				"应为至多 %[1]d 条 SQL 语句的列表：语句含冒号时请加引号", len(s))
+			return bilingual.Errorf("must be a list of at most %d SQL statements: put each in quotes if it contains a colon",
+				"应为至多 %d 条 SQL 语句的列表：语句含冒号时请加引号", len(s))
 		}
 		s[i] = text
 	}
@@ -146,9 +148,10 @@ func (a Adapter) validate(p *problems) {
 	default:
 		p.add("adapter.kind", "must be embedded, rest, postgres or mysql")
 	}
-	p.check(a.MySQL.ConnectionFile == "" || a.UsesMySQL() && a.Postgres.ConnectionFile == "",
-		"adapter.mysql.connection_file", "needs adapter.kind mysql, or rest without native holds, and excludes "+
-			"adapter.postgres: remove the section that you do not use / 只能使用一种数据库：请删除不用的一节")
+	p.checkPair(a.MySQL.ConnectionFile == "" || a.UsesMySQL() && a.Postgres.ConnectionFile == "",
+		"adapter.mysql.connection_file",
+		"needs adapter.kind mysql, or rest without native holds, and excludes adapter.postgres: remove the section that "+
+			"you do not use", "只能使用一种数据库：请删除不用的一节")
 	p.check(a.Kind == AdapterEmbedded || a.PeopleFile == "", "adapter.people_file",
 		"is allowed only when adapter.kind is embedded")
 }

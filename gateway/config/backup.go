@@ -26,10 +26,10 @@ const backupKeepMax = 10_000
 func isFolder(target string) bool { return !strings.Contains(target, "://") }
 
 func validateTarget(p *problems, prefix, target, s3File string) {
-	p.check(isFolder(target) || strings.HasPrefix(target, "s3://"), prefix+"target",
-		"must be a folder or s3://BUCKET/PREFIX / 必须是目录或 s3://桶/前缀")
-	p.check(isFolder(target) == (s3File == ""), prefix+"s3_file",
-		"is required for an s3:// target, and not allowed otherwise / 仅在 s3:// 备份位置时填写，且此时必填")
+	p.checkPair(isFolder(target) || strings.HasPrefix(target, "s3://"), prefix+"target",
+		"must be a folder or s3://BUCKET/PREFIX", "必须是目录或 s3://桶/前缀")
+	p.checkPair(isFolder(target) == (s3File == ""), prefix+"s3_file",
+		"is required for an s3:// target, and not allowed otherwise", "仅在 s3:// 备份位置时填写，且此时必填")
 }
 
 func (b Backup) validate(p *problems) {
@@ -58,13 +58,13 @@ func (b Backup) validateOffload(p *problems, dataDir string) {
 	validateTarget(p, "backup.second_", b.SecondTarget, b.SecondS3File)
 	checkRange(p, "backup.offload_after_days", b.OffloadAfterDays, 0, backupKeepMax)
 	if b.SecondTarget == "" {
-		p.check(b.OffloadAfterDays == 0, "backup.offload_after_days",
-			"requires backup.target and backup.second_target / 须同时设置 backup.target 和 backup.second_target")
+		p.checkPair(b.OffloadAfterDays == 0, "backup.offload_after_days", "requires backup.target and backup.second_target",
+			"须同时设置 backup.target 和 backup.second_target")
 		return
 	}
 	first, second, node := storeRoot(b.Target, b.S3File), storeRoot(b.SecondTarget, b.SecondS3File), storeRoot(dataDir, "")
 	overlap := func(x, y string) bool { return strings.HasPrefix(x, y) || strings.HasPrefix(y, x) }
-	p.check(b.Target != "" && !overlap(first, second) && !overlap(first, node) && !overlap(second, node),
-		"backup.second_target", "requires backup.target, and both must be separate from each other and from data_dir "+
-			"/ 须同时设置 backup.target，且两者彼此独立，均不在 data_dir 内")
+	p.checkPair(b.Target != "" && !overlap(first, second) && !overlap(first, node) && !overlap(second, node),
+		"backup.second_target", "requires backup.target, and both must be separate from each other and from data_dir",
+		"须同时设置 backup.target，且两者彼此独立，均不在 data_dir 内")
 }

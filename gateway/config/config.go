@@ -30,6 +30,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // FileMax is how large a configuration file may be, in bytes.
@@ -391,7 +392,7 @@ func Read(path string) (Config, error) {
 		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
 	if err = rejectFractions("", k.Raw()); err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, addLines(text, err.Error()))
+		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, err))
 	}
 	c := Default()
 	err = k.UnmarshalWithConf("", &c, koanf.UnmarshalConf{
@@ -403,7 +404,7 @@ func Read(path string) (Config, error) {
 		},
 	})
 	if err != nil {
-		return Config{}, fmt.Errorf("%w: %s: %s", ErrInvalid, path, addLines(text, explainDecoding(err)))
+		return Config{}, fmt.Errorf("%w: %s: %w", ErrInvalid, path, addLines(text, explainDecoding(err)))
 	}
 	c.misleading = findMisleading(text, c)
 	return c, nil
@@ -415,7 +416,8 @@ func rejectFractions(key string, value any) error {
 	switch v := value.(type) {
 	case float64:
 		if v != math.Trunc(v) {
-			return fmt.Errorf("%s is %v: use a whole number, or put text in quotes / 请使用整数，文本请加引号", key[1:], v)
+			return bilingual.Errorf("%s is %v: use a whole number, or put text in quotes", "请使用整数，文本请加引号", key[1:],
+				v)
 		}
 	case map[string]any:
 		for name, item := range v {
@@ -433,7 +435,7 @@ func rejectFractions(key string, value any) error {
 var unknownKeys = regexp.MustCompile(`^'(?:config\.Config|(.*))' has invalid keys: (.*)`)
 
 // explainDecoding puts the decoder's list of errors on one line, with the unknown keys first.
-func explainDecoding(err error) string {
+func explainDecoding(err error) error {
 	var keys, problems []string
 	for line := range strings.Lines(strings.TrimPrefix(err.Error(), "decoding failed due to the following error(s):")) {
 		if m := unknownKeys.FindStringSubmatch(line); m != nil {
@@ -444,14 +446,17 @@ func explainDecoding(err error) string {
 			problems = append(problems, line)
 		}
 	}
-	if len(problems) > 0 {
-		problems[len(problems)-1] += " (put codes in quotes, write switches as true or false, and durations in s, m or h" +
-			" / 代码请加引号，开关请写 true 或 false，时长请用 s、m 或 h)"
+	unknown := bilingual.Errorf("unknown key", "未知配置项: %s", strings.Join(keys, ", "))
+	if len(problems) == 0 {
+		return unknown
 	}
-	if len(keys) > 0 {
-		problems = append([]string{"unknown key / 未知配置项: " + strings.Join(keys, ", ")}, problems...)
+	advice := bilingual.Errorf("put codes in quotes, write switches as true or false, and durations in s, m or h",
+		"代码请加引号，开关请写 true 或 false，时长请用 s、m 或 h")
+	invalid := fmt.Errorf("%s (%w)", strings.Join(problems, "; "), advice)
+	if len(keys) == 0 {
+		return invalid
 	}
-	return strings.Join(problems, "; ")
+	return fmt.Errorf("%w; %w", unknown, invalid)
 }
 
 // Encode writes the configuration as a file that Load reads back to the same value.

@@ -3,10 +3,11 @@ package config
 // This file has the settings of a process that runs nodes of many regions.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // Host is what gateway host is told on its command line. Each of its nodes has a Config of its own.
@@ -22,13 +23,13 @@ type Host struct {
 // Validate returns nil, or ErrInvalid with every fault and its flag.
 func (h Host) Validate() error {
 	var p problems
-	p.check(h.Dir != "", "--dir", "is missing / 未指定")
+	p.checkPair(h.Dir != "", "--dir", "is missing", "未指定")
 	seen := map[string]bool{}
 	for _, addr := range append([]string{h.Monitor}, h.Listen...) {
 		port := addr[strings.LastIndex(addr, ":")+1:]
 		if !isHostPort(addr) || port[0] < '1' || seen[port] {
-			p.add("--listen, --monitor",
-				"%q: must be host:port, and each address must have a different port / 应为 主机:端口，端口不得重复", addr)
+			p.addError("--listen, --monitor", bilingual.Errorf(
+				"%q: must be host:port, and each address must have a different port", "应为 主机:端口，端口不得重复", addr))
 		}
 		seen[port] = true
 	}
@@ -45,6 +46,7 @@ func (c Config) CheckNodeNames(names []string) error {
 	if !c.TLS.SharedCA || len(names) > 0 && !slices.ContainsFunc(names, isForeign) {
 		return nil
 	}
-	return fmt.Errorf("the certificate is for %[1]q: with tls.shared_ca, issue a certificate whose names all have the "+
-		"form %[2]s.HOST / 启用 tls.shared_ca 时，证书中的名称须均为 %[2]s.主机名", names, c.Region)
+	return bilingual.Errorf(
+		"the certificate is for %q: with tls.shared_ca, issue a certificate whose names all have the form %s.HOST",
+		"启用 tls.shared_ca 时，证书中的名称须均为 %[2]s.主机名", names, c.Region)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"gongji/internal/bilingual"
 )
 
 // keyLines has the line of each key, named as in errors: timing.drain, or peers[0].id.
@@ -34,20 +36,21 @@ func (l keyLines) collect(key string, n *yaml.Node) {
 var leadingKey = regexp.MustCompile(`(?m)(^ *|; )'?([\w.\[\]]+)(?:' | is |: )`)
 
 // addLines puts "line N: " before each problem whose key is in the file.
-func addLines(file []byte, problems string) string {
+func addLines(file []byte, problems error) error {
 	var document yaml.Node
 	if yaml.Unmarshal(file, &document) != nil || len(document.Content) == 0 {
 		return problems
 	}
 	lines := keyLines{}
 	lines.collect("", document.Content[0])
-	return leadingKey.ReplaceAllStringFunc(problems, func(start string) string {
+	addLine := func(start string) string {
 		m := leadingKey.FindStringSubmatch(start)
 		if lines[m[2]] == 0 {
 			return start
 		}
 		return fmt.Sprintf("%sline %d: %s", m[1], lines[m[2]], start[len(m[1]):])
-	})
+	}
+	return bilingual.Edit(problems, func(s string) string { return leadingKey.ReplaceAllStringFunc(s, addLine) })
 }
 
 // locate adds the lines of a file to an error of Validate.
@@ -56,5 +59,6 @@ func locate(path string, invalid error) error {
 	if invalid == nil || err != nil {
 		return invalid
 	}
-	return fmt.Errorf("%w%s", ErrInvalid, addLines(text, strings.TrimPrefix(invalid.Error(), ErrInvalid.Error())))
+	list := bilingual.Edit(invalid, func(s string) string { return strings.TrimPrefix(s, ErrInvalid.Error()) })
+	return fmt.Errorf("%w%w", ErrInvalid, addLines(text, list))
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"gongji/internal/bilingual"
 )
 
 // Misleading is a value in the file that does not mean what it appears to mean. Its texts quote no path or address.
@@ -25,8 +27,11 @@ type Misleading struct {
 }
 
 // String has the line, the key and both texts.
-func (m Misleading) String() string {
-	return fmt.Sprintf("line %d: %s: %s / %s", m.Line, m.Key, m.EN, m.ZH)
+func (m Misleading) String() string { return m.explain().Error() }
+
+func (m Misleading) explain() error {
+	meaning := bilingual.Errorf("%s", "%s", bilingual.Text{EN: m.EN, ZH: m.ZH})
+	return fmt.Errorf("line %d: %s: %w", m.Line, m.Key, meaning)
 }
 
 // ListMisleading returns the first misleading values of the file from which the configuration was read.
@@ -36,7 +41,7 @@ func (c Config) ListMisleading() []Misleading { return slices.Clone(c.misleading
 func (c Config) RejectMisleading() error {
 	var p problems
 	for _, m := range c.misleading {
-		p = append(p, m.String())
+		p = append(p, m.explain())
 	}
 	return p.err()
 }

@@ -146,13 +146,14 @@ func (c Config) validateFront(p *problems) {
 	p.check(!slices.ContainsFunc(c.Front.Pins, func(s string) bool { return !isDigest(s) }), "front.pins",
 		"must have 64 lower-case hex digits each")
 	checkMinTLS(p, "front.min_tls", c.Front.MinTLS)
-	p.check(headerName.MatchString(c.Front.CertificateHeader) && !reservedHeader.MatchString(c.Front.CertificateHeader),
-		"front.certificate_header", "must be a header name that the API does not use, such as X-Client-Cert / "+
-			"应为 API 未使用的请求头名称，如 X-Client-Cert")
+	p.checkPair(
+		headerName.MatchString(c.Front.CertificateHeader) && !reservedHeader.MatchString(c.Front.CertificateHeader),
+		"front.certificate_header", "must be a header name that the API does not use, such as X-Client-Cert",
+		"应为 API 未使用的请求头名称，如 X-Client-Cert")
 }
 
 func checkMinTLS(p *problems, key, version string) {
-	p.check(slices.Contains([]string{"", "1.2", "1.3"}, version), key, `must be "1.2" or "1.3" / 应为 "1.2" 或 "1.3"`)
+	p.checkPair(slices.Contains([]string{"", "1.2", "1.3"}, version), key, `must be "1.2" or "1.3"`, `应为 "1.2" 或 "1.3"`)
 }
 
 var (

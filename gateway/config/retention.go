@@ -9,6 +9,6 @@ type Retention struct {
 const retentionYearsMin, retentionYearsMax = 3, 100
 
 func (r Retention) validate(p *problems) {
-	p.check(r.Years == 0 || r.Years >= retentionYearsMin && r.Years <= retentionYearsMax, "retention.years",
-		"must be 0 (never delete), or from 3 to 100 / 必须为 0（永不删除）或 3 至 100")
+	p.checkPair(r.Years == 0 || r.Years >= retentionYearsMin && r.Years <= retentionYearsMax, "retention.years",
+		"must be 0 (never delete), or from 3 to 100", "必须为 0（永不删除）或 3 至 100")
 }

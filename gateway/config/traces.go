@@ -13,9 +13,9 @@ func (t Traces) validate(p *problems) {
 	if t.Endpoint == "" {
 		return
 	}
-	p.check(isBaseURL(t.Endpoint) && !strings.ContainsAny(t.Endpoint, "@?#"), "traces.endpoint",
-		"must be http(s)://host:port, without a user or path / 须为 http(s)://主机:端口，不含用户和路径")
-	p.check(t.CAFile == "" || strings.HasPrefix(t.Endpoint, "https:"), "traces.ca_file",
-		"requires an https endpoint / 须配合 https 地址使用")
+	p.checkPair(isBaseURL(t.Endpoint) && !strings.ContainsAny(t.Endpoint, "@?#"), "traces.endpoint",
+		"must be http(s)://host:port, without a user or path", "须为 http(s)://主机:端口，不含用户和路径")
+	p.checkPair(t.CAFile == "" || strings.HasPrefix(t.Endpoint, "https:"), "traces.ca_file", "requires an https endpoint",
+		"须配合 https 地址使用")
 	checkRange(p, "traces.percent", t.Percent, 1, 100)
 }

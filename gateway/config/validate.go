@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"gongji/internal/bilingual"
 )
 
 // Bounds of lists.
@@ -32,10 +34,21 @@ var (
 )
 
 // problems are the faults found so far, each with its field.
-type problems []string
+type problems []error
 
 func (p *problems) add(field, format string, args ...any) {
-	*p = append(*p, field+": "+fmt.Sprintf(format, args...))
+	p.addError(field, fmt.Errorf(format, args...))
+}
+
+func (p *problems) addError(field string, err error) {
+	*p = append(*p, fmt.Errorf("%s: %w", field, err))
+}
+
+// checkPair is check with a text in both languages.
+func (p *problems) checkPair(ok bool, field, en, zh string) {
+	if !ok {
+		p.addError(field, bilingual.Errorf("%s", "%s", bilingual.Text{EN: en, ZH: zh}))
+	}
 }
 
 func (p *problems) check(ok bool, field, text string) {
@@ -114,7 +127,11 @@ func (p *problems) err() error {
 	if len(*p) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w:\n  %s", ErrInvalid, strings.Join(*p, "\n  "))
+	err := fmt.Errorf("%w:\n  %w", ErrInvalid, (*p)[0])
+	for _, problem := range (*p)[1:] {
+		err = fmt.Errorf("%w\n  %w", err, problem)
+	}
+	return err
 }
 
 func (c Config) validateAddresses(p *problems) {
@@ -235,9 +252,10 @@ func (c Config) validateTLS(p *problems) {
 	p.check(c.AdminTLS.ClientCAFile == "" || c.AdminTLS.CertFile != "", "admin_tls.client_ca_file", "requires cert_file")
 	p.check(c.APITLS.ClientCAFile == "" || c.APITLS.CertFile != "", "api_tls.client_ca_file", "requires cert_file")
 	checkMinTLS(p, "api_tls.min_tls", c.APITLS.MinTLS)
-	p.check(c.APITLS.MinTLS == "" || c.APITLS.CertFile != "", "api_tls.min_tls", "requires cert_file / 须同时设置 cert_file")
-	p.check(c.AdminTLS.MinTLS == "" || c.AdminTLS.MinTLS == "1.3", "admin_tls.min_tls",
-		"must be empty, because this listener requires TLS 1.3 / 应留空，该端口要求 TLS 1.3")
+	p.checkPair(c.APITLS.MinTLS == "" || c.APITLS.CertFile != "", "api_tls.min_tls", "requires cert_file",
+		"须同时设置 cert_file")
+	p.checkPair(c.AdminTLS.MinTLS == "" || c.AdminTLS.MinTLS == "1.3", "admin_tls.min_tls",
+		"must be empty, because this listener requires TLS 1.3", "应留空，该端口要求 TLS 1.3")
 }
 
 func (t Tuning) validate(p *problems) {

@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // ErrPeople: the file of test persons cannot be used. The text says why and quotes no person.
@@ -90,7 +91,7 @@ func ReadPeople(path string) (People, error) {
 func parsePeople(data []byte) (People, error) {
 	var p People
 	if !utf8.Valid(data) {
-		return p, errors.New("the file is not in UTF-8; save it with the UTF-8 encoding / 请以 UTF-8 编码保存")
+		return p, bilingual.Errorf("the file is not in UTF-8; save it with the UTF-8 encoding", "请以 UTF-8 编码保存")
 	}
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	d.KnownFields(true)
@@ -102,7 +103,7 @@ func parsePeople(data []byte) (People, error) {
 		Year float64 `yaml:"premium_year"` // the decoder rounds a fraction down for an int
 	}
 	if yaml.Unmarshal(data, &exact) != nil || exact.Year != float64(p.PremiumYear) {
-		return p, errors.New("premium_year must be a whole number / premium_year 必须是整数")
+		return p, bilingual.Errorf("premium_year must be a whole number", "premium_year 必须是整数")
 	}
 	for name, one := range map[string]*Person{
 		"account": &p.Account, "unknown": &p.Unknown, "suspended": p.Suspended, "resident": p.Resident,
@@ -112,7 +113,7 @@ func parsePeople(data []byte) (People, error) {
 		}
 		one.IDType = cmp.Or(one.IDType, person.IDTypeResident)
 		if one.IDNumber == "" || one.Name == "" {
-			return p, fmt.Errorf("%s needs id_number and name / 缺少证件号码或姓名", name)
+			return p, bilingual.Errorf("%s needs id_number and name", "缺少证件号码或姓名", name)
 		}
 	}
 	return p, nil
@@ -155,7 +156,7 @@ func (p People) parsePremiumDue() (*int64, error) {
 	}
 	due, err := money.Parse(p.PremiumDue)
 	if err != nil {
-		return nil, fmt.Errorf("%w: write premium_due in yuan with two decimals, such as 430.00 / "+
+		return nil, bilingual.Errorf("%w: write premium_due in yuan with two decimals, such as 430.00",
 			"premium_due 应以元为单位并带两位小数，如 430.00", ErrPeople)
 	}
 	return new(due.Fen()), nil

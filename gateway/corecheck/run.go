@@ -14,6 +14,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
+	"gongji/internal/bilingual"
 )
 
 // ErrTestAccount: what the core knows of a test person does not match the file, or the core does not answer. Nothing
@@ -23,11 +24,13 @@ var ErrTestAccount = errors.New("corecheck: the file of test persons does not ma
 // probeError is an ErrTestAccount that says why a database cannot be used.
 type probeError struct{ cause error }
 
-func (e probeError) Error() string {
-	return "the core system's database cannot be used / 核心系统的数据库无法使用: " + e.cause.Error()
-}
+func (e probeError) Error() string { return e.explain().Error() }
 
-func (e probeError) Unwrap() []error { return []error{ErrTestAccount, e.cause} }
+func (e probeError) Unwrap() []error { return []error{ErrTestAccount, e.explain()} }
+
+func (e probeError) explain() error {
+	return bilingual.Errorf("the core system's database cannot be used", "核心系统的数据库无法使用: %w", e.cause)
+}
 
 // probe returns a probeError if the core system knows that it cannot move money.
 func probe(ctx context.Context, core adapters.Core) error {
@@ -108,7 +111,7 @@ func Run(ctx context.Context, core adapters.Core, o Options) (Report, error) {
 		return Report{}, context.Cause(ctx)
 	}
 	if err != nil {
-		return Report{}, fmt.Errorf("corecheck: %w", errors.New(r.mask.Replace(err.Error())))
+		return Report{}, fmt.Errorf("corecheck: %w", bilingual.JoinedError(r.mask.Replace(err.Error())))
 	}
 	return o.makeReport(r, found, began), nil
 }
@@ -138,10 +141,11 @@ func (o Options) checkPeople(ctx context.Context, core adapters.Core) error {
 		a, err := o.askPerson(ctx, core, *p)
 		switch {
 		case err != nil:
-			wrong = append(wrong, fmt.Errorf("%s: %s", p, o.People.newMasker().Replace(err.Error())))
+			wrong = append(wrong, fmt.Errorf("%s: %w", p, bilingual.JoinedError(o.People.newMasker().Replace(err.Error()))))
 		case !fits(a):
-			wrong = append(wrong, fmt.Errorf("%s: %s / %s (scheme %d, status %d, balance %d, held %d fen)",
-				p, want.ZH, want.EN, a.Scheme, a.Status, a.Balance, a.Held))
+			problem := bilingual.ChineseFirst.Errorf("%s", "%s", bilingual.Text{EN: want.EN, ZH: want.ZH})
+			wrong = append(wrong, fmt.Errorf("%s: %w (scheme %d, status %d, balance %d, held %d fen)",
+				p, problem, a.Scheme, a.Status, a.Balance, a.Held))
 		}
 	}
 	look(&o.People.Account, func(a adapters.Account) bool {
@@ -176,9 +180,9 @@ func (o Options) checkBalance(fen int64) []error {
 	if o.People.Balance == "" || o.People.Balance == yuan {
 		return nil
 	}
-	return []error{fmt.Errorf("the test account has %s yuan, but the file says %s: write the balance with two decimals, "+
-		"and check that all amounts are in fen / 测试账户余额为 %[1]s 元，而文件中是 %[2]s：余额应带两位小数，并请检查所有金额是否以分为单位",
-		yuan, o.People.Balance)}
+	return []error{bilingual.Errorf("the test account has %s yuan, but the file says %s: write the balance with two "+
+		"decimals, and check that all amounts are in fen",
+		"测试账户余额为 %s 元，而文件中是 %s：余额应带两位小数，并请检查所有金额是否以分为单位", yuan, o.People.Balance)}
 }
 
 // askPerson reads a person's account, and repeats the call if there is no answer, as the run does.

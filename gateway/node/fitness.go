@@ -27,6 +27,7 @@ import (
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/finding"
+	"gongji/internal/bilingual"
 )
 
 // The steps of the health check that other code refers to.
@@ -140,7 +141,9 @@ func (n *Node) explainOwner(err error) error {
 	}
 	for _, dir := range append(fitness.ListFolders(n.cfg), n.cfg.Keys.Dir) {
 		if f := fitness.CheckOwners(n.cfg, dir); f.Verdict == finding.Failed {
-			return fmt.Errorf("%s / %s: %s\n%s / %s\n%w", f.EN, f.ZH, f.Seen, f.FixEN, f.FixZH, err)
+			problem := bilingual.Errorf("%s", "%s: %s", bilingual.Text{EN: f.EN, ZH: f.ZH}, f.Seen)
+			fix := bilingual.Errorf("%s", "%s", bilingual.Text{EN: f.FixEN, ZH: f.FixZH})
+			return fmt.Errorf("%w\n%w\n%w", problem, fix, err)
 		}
 	}
 	return err

@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -68,8 +69,9 @@ func (n *Node) openKeys(chosen crypto.Suite) error {
 	n.keys = opened
 	n.closers = append(n.closers, opened)
 	if err = opened.Health(); err != nil {
-		return fmt.Errorf("node: keys.dir has device keys: serve the folder with gateway-sdf, and set keys.module instead "+
-			"/ keys.dir 中有设备密钥：请用 gateway-sdf 提供该目录，并改为设置 keys.module: %w", err)
+		return bilingual.Errorf(
+			"node: keys.dir has device keys: serve the folder with gateway-sdf, and set keys.module instead",
+			"keys.dir 中有设备密钥：请用 gateway-sdf 提供该目录，并改为设置 keys.module: %w", err)
 	}
 	return nil
 }
@@ -83,8 +85,9 @@ func (n *Node) guardKeys(chosen crypto.Suite, opinion *secondopinion.Opinion) er
 			err = n.guard.testVerify("")
 		}
 		if err != nil {
-			return fmt.Errorf("node: keys.verify_in_module: the module cannot verify signatures: use gateway-sdf with a "+
-				"device that can, or remove the setting / 密钥模块无法验签：请使用 gateway-sdf 和支持验签的设备，或删除该设置: %w", err)
+			return bilingual.Errorf(
+				"node: %s: the module cannot verify signatures: use gateway-sdf with a device that can, or remove the setting",
+				"密钥模块无法验签：请使用 gateway-sdf 和支持验签的设备，或删除该设置: %[2]w", "keys.verify_in_module", err)
 		}
 	}
 	n.sealer = newSealer(chosen, n.guard, opinion, n.deps.Random)

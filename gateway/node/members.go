@@ -5,7 +5,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -14,6 +13,7 @@ import (
 	"gongji/gateway/internal/cluster/certkeeper"
 	"gongji/gateway/internal/cluster/members"
 	"gongji/gateway/internal/ops/overview"
+	"gongji/internal/bilingual"
 )
 
 func (n *Node) openMembers() error {
@@ -102,9 +102,11 @@ func MoveOffline(c config.Config) error {
 	err := raftlog.MoveOffline(vfs.Default, c.DataDir, listPeers(c))
 	switch {
 	case errors.Is(err, raftlog.ErrInUse):
-		return fmt.Errorf("%w\nStop the node, and run this command as the node's user / 目录被占用：请先停止节点，并以节点的用户执行", err)
+		return bilingual.Errorf("%w\nStop the node, and run this command as the node's user",
+			"目录被占用：请先停止节点，并以节点的用户执行", err)
 	case errors.Is(err, raftlog.ErrNoState):
-		return fmt.Errorf("%w\nMove the node's data_dir to this machine first / 目录中没有日志：请先迁入该节点的 data_dir", err)
+		return bilingual.Errorf("%w\nMove the node's data_dir to this machine first",
+			"目录中没有日志：请先迁入该节点的 data_dir", err)
 	}
 	return err
 }

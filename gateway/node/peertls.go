@@ -14,6 +14,7 @@ import (
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/internal/support/threshold"
 	"gongji/gateway/trust"
+	"gongji/internal/bilingual"
 )
 
 // peerCertificates is what the files of the configuration's tls held at one time.
@@ -105,8 +106,8 @@ func readAuthorities(path string) ([]*x509.Certificate, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s contains no PEM certificate: put the cluster's CA certificate in this file "+
-			"/ 文件中没有 PEM 格式的证书：请放入集群的 CA 证书", path)
+		return nil, bilingual.Errorf("%s contains no PEM certificate: put the cluster's CA certificate in this file",
+			"文件中没有 PEM 格式的证书：请放入集群的 CA 证书", path)
 	}
 	return all, nil
 }

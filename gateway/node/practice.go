@@ -5,13 +5,13 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"gongji/adapters"
 	"gongji/federation"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 func (n *Node) isolate() {
@@ -35,7 +35,7 @@ func (offlineBus) Ready(context.Context, []federation.Lane) error { return nil }
 
 func (offlineBus) Close() error { return nil }
 
-var errOffline = fmt.Errorf("%w: a practice restore does not contact the core system / 恢复演练不连接核心系统",
+var errOffline = bilingual.Errorf("%w: a practice restore does not contact the core system", "恢复演练不连接核心系统",
 	adapters.ErrUnavailable)
 
 // offlineCore is always unavailable.

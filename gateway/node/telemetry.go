@@ -4,13 +4,13 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/version"
+	"gongji/internal/bilingual"
 )
 
 type nodeTelemetry struct {
@@ -34,7 +34,7 @@ func (n *Node) openTelemetry() error {
 	}
 	roots, err := n.watchAuthorities("traces.ca_file", c.CAFile)
 	if err != nil {
-		return fmt.Errorf("node: traces.ca_file: %w: name a readable PEM file / 请指定可读的 PEM 证书文件", err)
+		return bilingual.Errorf("node: %s: %w: name a readable PEM file", "请指定可读的 PEM 证书文件", "traces.ca_file", err)
 	}
 	d.Roots = roots.Get
 	n.telemetry.tracer = telemetry.NewTracer(d)

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"slices"
 
 	"gongji/crypto/cert"
@@ -14,7 +15,7 @@ import (
 )
 
 func fileError(path, en, zh string, args ...any) error {
-	return errors.New(path + ": " + bilingual.Format(en, zh, args...).Join())
+	return fmt.Errorf("%s: %w", path, bilingual.Errorf(en, zh, args...))
 }
 
 // readObjects returns the DER of each object in a file of PEM, DER or plain Base64. Unlike package pem, it never skips

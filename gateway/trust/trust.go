@@ -20,12 +20,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"gongji/crypto"
 	"gongji/crypto/cert"
 	"gongji/federation"
+	"gongji/internal/bilingual"
 )
 
 // Reasons beside those of crypto/cert.
@@ -48,12 +48,15 @@ type Problem struct {
 }
 
 // String is the problem in one line, in English and Chinese.
-func (p Problem) String() string {
+func (p Problem) String() string { return p.explain().Error() }
+
+func (p Problem) explain() error {
 	where := "the authorities"
 	if p.Region != "" {
 		where = fmt.Sprintf("%s key %s", p.Region, p.KeyID)
 	}
-	return fmt.Sprintf("%s: %s: %s / %s", where, p.Reason, p.Detail, cmp.Or(textsZH[p.Reason], "证书不符合要求"))
+	detail := bilingual.Text{EN: p.Detail, ZH: cmp.Or(textsZH[p.Reason], "证书不符合要求")}
+	return bilingual.Errorf("%s: %s: %s", "%[3]s", where, p.Reason, detail)
 }
 
 var textsZH = map[cert.Reason]string{
@@ -71,29 +74,41 @@ var textsZH = map[cert.Reason]string{
 
 // Refused is an error that names the first problems that are no warnings, or nil.
 func Refused(problems []Problem) error {
-	var texts []string
+	var faults []error
 	for _, p := range problems {
 		if !p.Warning {
-			texts = append(texts, p.String())
+			faults = append(faults, p.explain())
 		}
 	}
 	const shown = 3
 	switch {
-	case len(texts) == 0:
+	case len(faults) == 0:
 		return nil
-	case len(texts) > shown:
-		texts = append(texts[:shown], fmt.Sprintf("and %d more", len(texts)-shown))
+	case len(faults) > shown:
+		faults = append(faults[:shown], fmt.Errorf("and %d more", len(faults)-shown))
 	}
-	return &RefusedError{text: strings.Join(texts, "; ")}
+	all := faults[0]
+	for _, fault := range faults[1:] {
+		all = fmt.Errorf("%w; %w", all, fault)
+	}
+	return &RefusedError{text: all.Error(), halves: bilingual.Describe(all)}
 }
 
 // RefusedError says what keeps a directory from being taken.
-type RefusedError struct{ text string }
+type RefusedError struct {
+	text   string
+	halves bilingual.Text
+}
 
 // Error names the problems.
-func (e *RefusedError) Error() string {
-	return "trust: invalid certificates in the directory: " + e.text
+func (e *RefusedError) Error() string { return refusedHead + e.text }
+
+// Describe returns the error in each language.
+func (e *RefusedError) Describe() bilingual.Text {
+	return bilingual.Format(refusedHead+"%s", "目录中的证书无效：%s", e.halves)
 }
+
+const refusedHead = "trust: invalid certificates in the directory: "
 
 // CheckDirectory returns what is wrong with the certificates of a directory at a moment. previous is what is in force,
 // or nil. A federation may run without certificates: then there are no authorities, and no key has one.

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"gongji/internal/bilingual"
 )
 
 //go:embed zh.txt
@@ -196,7 +198,7 @@ func (e *textError) Unwrap() error { return e.cause }
 func (e *textError) TranslateWith(t Translator) string { return e.render(t) }
 
 // Translate returns an error that wraps err and has its text in the selected language. It translates Translatable
-// errors, also inside errors.Join. Other errors keep their text.
+// errors and the gateway's bilingual errors, also inside other errors. All other words stay as they are.
 func (t Translator) Translate(err error) error {
 	if err == nil || t.Language == "" {
 		return err
@@ -206,17 +208,11 @@ func (t Translator) Translate(err error) error {
 }
 
 func (t Translator) describeError(err error) string {
-	switch e := err.(type) { //nolint:errorlint // each level of the tree has its own text
-	case Translatable:
-		return e.TranslateWith(t)
-	case interface{ Unwrap() []error }:
-		var plain, translated []string
-		for _, part := range e.Unwrap() {
-			plain, translated = append(plain, part.Error()), append(translated, t.describeError(part))
+	text := bilingual.DescribeWith(err, func(err error) string {
+		if e, ok := err.(Translatable); ok { //nolint:errorlint // DescribeWith visits each level of the tree
+			return e.TranslateWith(t)
 		}
-		if strings.Join(plain, "\n") == err.Error() {
-			return strings.Join(translated, "\n")
-		}
-	}
-	return err.Error()
+		return ""
+	})
+	return t.Choose(text.EN, text.ZH, err.Error())
 }

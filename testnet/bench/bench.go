@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"gongji/gateway/config"
+	"gongji/internal/bilingual"
 	"gongji/testnet/device"
 	"gongji/testnet/load"
 	"gongji/testnet/topology"
@@ -64,8 +65,9 @@ const (
 func Run(ctx context.Context, o Options) (Report, error) {
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji").Output()
 	if err != nil {
-		return Report{}, fmt.Errorf("bench: run this command inside the repository, with Go installed "+
-			"(请在源码仓库中运行，并安装 Go): %w", err)
+		problem := bilingual.Parenthesized.Errorf("bench: run this command inside the repository, with Go installed",
+			"请在源码仓库中运行，并安装 Go")
+		return Report{}, fmt.Errorf("%w: %w", problem, err)
 	}
 	dir, err := os.MkdirTemp("", "gongji-bench-")
 	if err != nil {

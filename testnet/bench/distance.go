@@ -19,6 +19,7 @@ import (
 	"github.com/segmentio/kafka-go"
 	"golang.org/x/sync/errgroup"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/broker"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
@@ -198,8 +199,9 @@ func (b *benchmark) withFreshTopics(ctx context.Context, relay string, work func
 		return err
 	}
 	if len(topics) > 0 {
-		return fmt.Errorf("bench: the broker of --kafka already has the topic %s; use a broker that no gateway uses "+
-			"(--kafka 指定的 broker 已有网关的主题，请换用未被网关使用的 broker)", topics[0])
+		return bilingual.Parenthesized.Errorf(
+			"bench: the broker of --kafka already has the topic %s; use a broker that no gateway uses",
+			"--kafka 指定的 broker 已有网关的主题，请换用未被网关使用的 broker", topics[0])
 	}
 	err = work()
 	// An interrupted run removes its topics too, and so cannot use the relay.
@@ -221,18 +223,20 @@ func (b *benchmark) withFreshTopics(ctx context.Context, relay string, work func
 func listTopics(ctx context.Context, address string) ([]string, error) {
 	conn, err := kafka.DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("bench: failed to connect to the broker of --kafka (无法连接 broker): %w", err)
+		problem := bilingual.Parenthesized.Errorf("bench: failed to connect to the broker of --kafka", "无法连接 broker")
+		return nil, fmt.Errorf("%w: %w", problem, err)
 	}
 	defer func() { _ = conn.Close() }() // Nothing was written.
 	err = conn.SetDeadline(time.Now().Add(brokerWait))
 	brokers, brokersErr := conn.Brokers()
 	partitions, partitionsErr := conn.ReadPartitions()
 	if err = cmp.Or(err, brokersErr, partitionsErr); err != nil {
-		return nil, fmt.Errorf("bench: the broker of --kafka does not respond (broker 无响应): %w", err)
+		problem := bilingual.Parenthesized.Errorf("bench: the broker of --kafka does not respond", "broker 无响应")
+		return nil, fmt.Errorf("%w: %w", problem, err)
 	}
 	if len(brokers) != 1 || !strings.HasSuffix(address, ":"+strconv.Itoa(brokers[0].Port)) {
-		return nil, errors.New("bench: --kafka needs a single broker that advertises the given address " +
-			"(--kafka 须为单个 broker，且其公布的地址与之相同)")
+		return nil, bilingual.Parenthesized.Errorf("bench: --kafka needs a single broker that advertises the given address",
+			"--kafka 须为单个 broker，且其公布的地址与之相同")
 	}
 	var topics []string
 	for _, p := range partitions {

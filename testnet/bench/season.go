@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
+	"gongji/internal/bilingual"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
@@ -109,7 +110,8 @@ func createMandates(ctx context.Context, regions map[string]load.API, pairs []to
 		CreateMandate(ctx context.Context, grantID string, r client.MandateRequest) (client.Mandate, error)
 	})
 	if !ok || len(pairs) == 0 {
-		return errors.New("bench: --season needs at least 7 accounts in --load-accounts (--season 至少需要 7 个账户)")
+		return bilingual.Parenthesized.Errorf("bench: --season needs at least 7 accounts in --load-accounts",
+			"--season 至少需要 7 个账户")
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(mandateClients)

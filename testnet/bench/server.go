@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
 	"gongji/testnet/runner"
@@ -50,8 +51,10 @@ func (b *benchmark) build(ctx context.Context, s *side) error {
 		args = []string{"go", "build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", s.program, main}
 	}
 	if err := runCommand(ctx, args...); err != nil {
-		return fmt.Errorf("bench: failed to build %s; --against needs a source folder or a revision in the git "+
-			"history, so try git fetch --unshallow (构建失败：--against 应为源码目录或 git 历史中的版本): %w", source, err)
+		problem := bilingual.Parenthesized.Errorf("bench: failed to build %s; --against needs a source folder or a "+
+			"revision in the git history, so try git fetch --unshallow", "构建失败：--against 应为源码目录或 git 历史中的版本",
+			source)
+		return fmt.Errorf("%w: %w", problem, err)
 	}
 	return nil
 }
@@ -112,8 +115,10 @@ func (b *benchmark) use(ctx context.Context, s side, ahead time.Duration, work f
 
 func (f *federation) awaitReady(ctx context.Context) error {
 	if _, err := f.advance(0); err != nil {
-		return fmt.Errorf("the federation did not start; if its ports are in use, choose others with --base-port "+
-			"(联盟未能启动；如端口被占用，请用 --base-port 另选): %w", err)
+		problem := bilingual.Parenthesized.Errorf(
+			"the federation did not start; if its ports are in use, choose others with --base-port",
+			"联盟未能启动；如端口被占用，请用 --base-port 另选")
+		return fmt.Errorf("%w: %w", problem, err)
 	}
 	return await(ctx, "the regions to connect", func() (bool, error) {
 		deaf := slices.DeleteFunc(slices.Clone(f.nodes), func(n topology.Node) bool { return runner.HearsAll(ctx, n) })
@@ -147,7 +152,8 @@ func await(ctx context.Context, what string, done func() (bool, error)) error {
 			return err
 		}
 		if !poll.Pause(ctx, time.Second/2) {
-			return fmt.Errorf("stopped waiting for %s (等待中止): %w", what, ctx.Err())
+			problem := bilingual.Parenthesized.Errorf("stopped waiting for %s", "等待中止", what)
+			return fmt.Errorf("%w: %w", problem, ctx.Err())
 		}
 	}
 }

@@ -4,11 +4,11 @@ package chaos
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/topology"
 )
 
@@ -173,8 +173,8 @@ func PlanDrill(seed uint64, names []string) ([]Step, error) {
 	for _, name := range names {
 		i := slices.Index(FaultNames(), name)
 		if i < 0 {
-			return nil, fmt.Errorf("--faults %q: 没有这种故障，可选 / no such fault; take %s, or some of %s",
-				name, AllFaults, strings.Join(FaultNames(), ","))
+			return nil, bilingual.ChineseFirst.Errorf("no such fault; take %[2]s, or some of %[3]s",
+				"--faults %q: 没有这种故障，可选", name, AllFaults, strings.Join(FaultNames(), ","))
 		}
 		steps = append(steps, Step{Fault: name, method: methods[i], Region: regions[r.IntN(len(regions))].Code})
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gongji/gateway/client"
+	"gongji/internal/bilingual"
 	"gongji/testnet/check"
 	"gongji/testnet/cores"
 	"gongji/testnet/load"
@@ -233,7 +234,7 @@ func await(ctx context.Context, what string, isTrue func() bool) error {
 			return ctx.Err()
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("等待超时 / timed out after %s waiting for: %s", patience, what)
+			return bilingual.ChineseFirst.Errorf("timed out after %s waiting for: %s", "等待超时", patience, what)
 		}
 	}
 	return nil

@@ -16,11 +16,12 @@ import (
 	"slices"
 	"strings"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/cores"
 )
 
 // ErrMachine: the machine lacks what a fault needs.
-var ErrMachine = errors.New("chaos: 本机无法制造该故障 / this machine cannot inject the fault")
+var ErrMachine = bilingual.ChineseFirst.Errorf("this machine cannot inject the fault", "chaos: 本机无法制造该故障")
 
 // With a namespace of process ids no process outlives the run, not even a frozen one.
 var unshareFlags = []string{"--net", "--mount", "--propagation=private", "--pid", "--kill-child", "--mount-proc"}
@@ -32,8 +33,8 @@ func CheckMachine(ctx context.Context, steps []Step) error {
 	var all error
 	for _, s := range steps {
 		if wanted, err := checkNeed(ctx, s.method.need); err != nil {
-			all = errors.Join(all, fmt.Errorf("%w %s: %w: 请提供 %[4]s，或用 --faults 另选 / provide %[4]s, or choose "+
-				"others with --faults", ErrMachine, s.Fault, err, wanted))
+			all = errors.Join(all, bilingual.ChineseFirst.Errorf("provide %[4]s, or choose others with --faults",
+				"%w %s: %w: 请提供 %s，或用 --faults 另选", ErrMachine, s.Fault, err, wanted))
 		}
 	}
 	return all
@@ -98,7 +99,8 @@ func enterNamespaces(ctx context.Context, outside string) error {
 	}
 	inUse := slices.ContainsFunc(links, func(l net.Interface) bool { return l.Flags&net.FlagUp != 0 })
 	if inUse || os.Getpid() != 1 || outside == "" || inside == outside {
-		return fmt.Errorf("%w: 不在自建的命名空间内，请去掉 --outside / not running in its own namespaces: omit --outside", ErrMachine)
+		return bilingual.ChineseFirst.Errorf("not running in its own namespaces: omit --outside",
+			"%w: 不在自建的命名空间内，请去掉 --outside", ErrMachine)
 	}
 	_, err = runTool(ctx, "ip", "link", "set", "lo", "up")
 	return err

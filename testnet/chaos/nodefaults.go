@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/internal/bilingual"
 	"gongji/testnet/poll"
 	"gongji/testnet/runner"
 	"gongji/testnet/topology"
@@ -26,7 +27,7 @@ const (
 	clockStep = 20 * time.Second
 )
 
-var errNoEffect = errors.New("故障未生效 / the fault had no effect")
+var errNoEffect = bilingual.ChineseFirst.Errorf("the fault had no effect", "故障未生效")
 
 // readPage returns nil unless the page is answered with 200.
 func readPage(ctx context.Context, url string) []byte {

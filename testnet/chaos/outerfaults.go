@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/broker"
 	"gongji/testnet/cores"
 	"gongji/testnet/topology"
@@ -35,7 +36,8 @@ func (d *drill) startBroker(ctx context.Context) error {
 	}
 	d.broker = cmd
 	if _, err = bufio.NewReader(out).ReadString('\n'); err != nil {
-		return fmt.Errorf("chaos: 消息总线未能启动，请另选 --base-port / the broker failed to start; try --base-port: %w", err)
+		return bilingual.ChineseFirst.Errorf("the broker failed to start; try --base-port: %w",
+			"chaos: 消息总线未能启动，请另选 --base-port", err)
 	}
 	return broker.CreateTopics(ctx, d.Runner.Plan.Kafka, topology.Topics())
 }

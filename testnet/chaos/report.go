@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/internal/bilingual"
 	"gongji/testnet/check"
 	"gongji/testnet/load"
 	"gongji/testnet/topology"
@@ -21,9 +22,10 @@ import (
 // Promises that a drill can find broken.
 var (
 	// ErrMoney: a payment is lost or taken wrongly, or an invariant does not hold.
-	ErrMoney = errors.New("chaos: 账目不符 / the check found inconsistent records")
+	ErrMoney = bilingual.ChineseFirst.Errorf("the check found inconsistent records", "chaos: 账目不符")
 	// ErrDeclined: at a change of leader a payment was declined as region_unreachable though that region was well.
-	ErrDeclined = errors.New("chaos: 统筹区正常却被拒付 / declined as region_unreachable though the region was well")
+	ErrDeclined = bilingual.ChineseFirst.Errorf("declined as region_unreachable though the region was well",
+		"chaos: 统筹区正常却被拒付")
 )
 
 // Step is one fault of a drill, with the payments that ended between its beginning and that of the next.

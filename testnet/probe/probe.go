@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
 )
@@ -133,7 +134,8 @@ func (p *Nodes) saveProfiles(profiles [][]byte) error {
 			continue
 		}
 		if err := os.WriteFile(name, raw, 0o600); err != nil {
-			return fmt.Errorf("probe: failed to save the profile (无法保存性能剖析文件): %w", err)
+			problem := bilingual.Parenthesized.Errorf("probe: failed to save the profile", "无法保存性能剖析文件")
+			return fmt.Errorf("%w: %w", problem, err)
 		}
 	}
 	return nil

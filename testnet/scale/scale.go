@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
 	"gongji/testnet/topology"
@@ -81,7 +82,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		return failed
 	})
 	if err = group.Wait(); err != nil && ctx.Err() == nil {
-		return Report{}, fmt.Errorf("%w; the nodes' logs are in %s (节点日志见该目录)", err, dir)
+		return Report{}, bilingual.Parenthesized.Errorf("%w; the nodes' logs are in %s", "节点日志见该目录", err, dir)
 	}
 	return b.report, errors.Join(err, os.RemoveAll(dir))
 }

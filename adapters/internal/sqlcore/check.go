@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // Probe reports whether the database can take money now: the server is the primary, the tables, rights and statements
@@ -26,7 +27,7 @@ func (c *Core) asUnavailable(err error) error {
 	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
 		return err
 	}
-	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, c.describe(err))
+	return fmt.Errorf("%w: %w", adapters.ErrUnavailable, bilingual.JoinedError(c.describe(err)))
 }
 
 // ensureReady checks a database that has not passed the check yet.
@@ -48,12 +49,12 @@ func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 	err := c.transact(ctx, kind, func(t *tx) error {
 		wrong, failed := t.Check(ctx, func(do func() error) error { return t.withTrial(ctx, do) })
 		if len(wrong) > 0 {
-			return fmt.Errorf("%w is not ready:\n  %s", c.o.ErrSetup, strings.Join(wrong, "\n  "))
+			return fmt.Errorf("%w is not ready:\n  %w", c.o.ErrSetup, bilingual.JoinedError(strings.Join(wrong, "\n  ")))
 		}
 		return failed
 	})
 	if why := c.o.Explain(err).Login; why != "" {
-		return fmt.Errorf("%w %w: %s", c.o.ErrSetup, errLogin, why)
+		return fmt.Errorf("%w %w: %w", c.o.ErrSetup, errLogin, bilingual.JoinedError(why))
 	}
 	return withoutEffect(err)
 }

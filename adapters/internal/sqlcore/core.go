@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // Options are the settings of a Core. SameName, OnLostCommits and Outside are optional.
@@ -110,7 +111,7 @@ func (c *Core) unavailableError(ctx context.Context, err error) error {
 		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database failed and had no effect",
 			slog.String("cause", c.describe(err)))
 	}
-	return fmt.Errorf("%w: %s", adapters.ErrUnavailable, c.describe(err))
+	return fmt.Errorf("%w: %w", adapters.ErrUnavailable, bilingual.JoinedError(c.describe(err)))
 }
 
 // describe names an error without the database's own text, which may quote a person.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 // Database is a pool of connections to the primary server.
@@ -126,8 +127,9 @@ const TimedOut = "a statement timed out: look for a lock or a missing index / �
 var ErrRetry = errors.New("the account or the connection changed during the transaction")
 
 // ErrReadOnly means that the server is a standby, or a former primary that its administrator has made read-only.
-var ErrReadOnly = errors.New("the server is a standby or is set to read-only: point the address at the primary, " +
-	"or list all servers in the connection / 该服务器是备库或已设为只读：请将地址指向主库，或在连接串中列出所有服务器")
+var ErrReadOnly = bilingual.Errorf("the server is a standby or is set to read-only: point the address at the "+
+	"primary, or list all servers in the connection",
+	"该服务器是备库或已设为只读：请将地址指向主库，或在连接串中列出所有服务器")
 
 // CommitError is a commit that the database did not confirm. It is an adapters.ErrUnknown.
 type CommitError struct{ Cause string }

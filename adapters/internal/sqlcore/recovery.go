@@ -5,10 +5,10 @@ package sqlcore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"gongji/adapters"
+	"gongji/internal/bilingual"
 )
 
 var (
@@ -105,11 +105,12 @@ func (c *Core) RaiseGeneration(ctx context.Context, g adapters.Generation) error
 // ActAs makes every later call that writes check the caller's generation in its own transaction.
 func (c *Core) ActAs(number func() uint64) { c.ownGeneration.Store(&number) }
 
-var errSuperseded = errors.New("the region was restored on other nodes: stop this node / " +
+var errSuperseded = bilingual.Errorf("the region was restored on other nodes: stop this node",
 	"本统筹区已在其他节点上恢复：请停止本节点")
 
-var errGenerationGone = errors.New("the database no longer has the region's generation: check that the connection " +
-	"reaches the right server / 数据库中已没有本统筹区的代次：请检查连接是否指向正确的服务器")
+var errGenerationGone = bilingual.Errorf(
+	"the database no longer has the region's generation: check that the connection reaches the right server",
+	"数据库中已没有本统筹区的代次：请检查连接是否指向正确的服务器")
 
 // queueGenerationCheck returns a function that fails if the transaction wrote for a cluster that was replaced, or in a
 // database that was.

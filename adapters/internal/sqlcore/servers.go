@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gongji/internal/bilingual"
 	"gongji/internal/loginpace"
 )
 
@@ -252,12 +253,13 @@ func (l *serverList) readSighting(ctx context.Context, pool Database) *sighting 
 	return seen
 }
 
-var errFormerPrimary = errors.New("the server is writable, but another server has taken over since its data was " +
-	"written: make it read-only and start the current primary, or list only the right server in the connection / " +
+var errFormerPrimary = bilingual.Errorf("the server is writable, but another server has taken over since its data "+
+	"was written: make it read-only and start the current primary, or list only the right server in the connection",
 	"该服务器可写，但此后已有其他服务器接任主库：请将其设为只读并启动当前主库，或在连接串中只列出正确的服务器")
 
-var errTwoPrimaries = errors.New("two writable servers have each been used as the primary: make the wrong one " +
-	"read-only, and reconcile with the core system / 两台可写的服务器都曾被用作主库：请将错误的一台设为只读，并与核心系统对账")
+var errTwoPrimaries = bilingual.Errorf("two writable servers have each been used as the primary: make the wrong one "+
+	"read-only, and reconcile with the core system",
+	"两台可写的服务器都曾被用作主库：请将错误的一台设为只读，并与核心系统对账")
 
 // pick returns the writable server with the last takeover. Among several, it prefers the one that has taken over, and
 // then the one with the newest movement.
@@ -286,7 +288,7 @@ func (l *serverList) pick(seen []*sighting) (*sighting, error) {
 		}
 		causes = append(causes, s.server.address+": "+l.c.describe(cmp.Or(s.err, errFormerPrimary)))
 	}
-	return nil, errors.New(strings.Join(causes, "; "))
+	return nil, bilingual.JoinedError(strings.Join(causes, "; "))
 }
 
 // isOpen reports whether a channel exists and is not closed yet.

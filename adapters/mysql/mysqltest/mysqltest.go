@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"gongji/internal/bilingual"
 )
 
 // User is the server's administrator, who needs no password.
@@ -32,8 +34,9 @@ const (
 )
 
 // ErrMissing means that the server is not installed on this machine.
-var ErrMissing = errors.New("mysqltest: the server was not found: put mysqld or mariadbd on the PATH, or run " +
-	".ci/integration install / 未找到数据库服务器：请将 mysqld 或 mariadbd 加入 PATH")
+var ErrMissing = bilingual.Errorf(
+	"mysqltest: the server was not found: put mysqld or mariadbd on the PATH, or run .ci/integration install",
+	"未找到数据库服务器：请将 mysqld 或 mariadbd 加入 PATH")
 
 // Server is a running server.
 type Server struct {

@@ -5,7 +5,6 @@ package host
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // admitConfig loads the region's configuration and claims its folders, until releaseFolders.
@@ -47,8 +47,8 @@ func (h *host) checkListeners(c config.Config) error {
 	} {
 		// A node that believed itself on loopback would be allowed to do without signatures and logins.
 		if port := portOf(l.addr); h.ports[port] != nil && (l.addr != ":"+port || !l.has) {
-			errs = append(errs, fmt.Errorf("listen.%[1]s: the port is shared: use \":%[2]s\" and set %[3]s, or choose "+
-				"another port / 该端口为共用端口：请写作 \":%[2]s\" 并设置 %[3]s，或另选端口", l.field, port, l.needs))
+			errs = append(errs, bilingual.Errorf("listen.%s: the port is shared: use \":%s\" and set %s, or choose another port",
+				"该端口为共用端口：请写作 \":%[2]s\" 并设置 %[3]s，或另选端口", l.field, port, l.needs))
 		}
 	}
 	if h.ports[portOf(c.Listen.Peer)] != nil && !c.TLS.SharedCA {
@@ -57,8 +57,9 @@ func (h *host) checkListeners(c config.Config) error {
 	self, _ := c.Peer(c.NodeID)
 	if h.ports[portOf(c.Listen.Peer)] != nil && !strings.HasPrefix(self.Addr, c.Region+".") ||
 		h.ports[portOf(c.Listen.API)] != nil && !c.ListenAnywhere && !strings.HasPrefix(self.API, "https://"+c.Region+".") {
-		errs = append(errs, fmt.Errorf("peers: on shared ports, this node is reachable only as %[1]s.HOST: correct addr "+
-			"and api / 共用端口上本节点只能以 %[1]s.主机名 访问：请更正 addr 和 api", c.Region))
+		errs = append(errs, bilingual.Errorf(
+			"peers: on shared ports, this node is reachable only as %s.HOST: correct addr and api",
+			"共用端口上本节点只能以 %s.主机名 访问：请更正 addr 和 api", c.Region))
 	}
 	return errors.Join(errs...)
 }
@@ -70,20 +71,22 @@ func checkOwnCA(c config.Config) error {
 	text, unread := textfile.Read(c.TLS.CAFile, textfile.SmallMax)
 	roots, err := tlsca.ParseChain(text)
 	if err = cmp.Or(unread, err); err != nil {
-		return fmt.Errorf("tls.ca_file: put the region's CA certificate in this file / 请在该文件中放入本统筹区的 CA 证书: %w", err)
+		return bilingual.Errorf("%s: put the region's CA certificate in this file",
+			"请在该文件中放入本统筹区的 CA 证书: %[2]w", "tls.ca_file", err)
 	}
 	for _, root := range roots {
 		if name := root.Subject.CommonName; !strings.HasPrefix(name, c.Region) {
-			return fmt.Errorf("listen.peer: the port is shared, and the CA %[1]q may also serve other regions: set "+
-				"tls.shared_ca, or use a CA whose common name begins with %[2]s / 该端口为共用端口，而 CA %[1]q 可能也为其他统筹区"+
-				"签发证书：请设置 tls.shared_ca，或使用通用名称以 %[2]s 开头的 CA", name, c.Region)
+			return bilingual.Errorf("%s: the port is shared, and the CA %q may also serve other regions: set tls.shared_ca, "+
+				"or use a CA whose common name begins with %s",
+				"该端口为共用端口，而 CA %[2]q 可能也为其他统筹区签发证书：请设置 tls.shared_ca，或使用通用名称以 %[3]s 开头的 CA",
+				"listen.peer", name, c.Region)
 		}
 	}
 	return nil
 }
 
 func refuseName(code string) error {
-	return fmt.Errorf("region: is %[1]s, so the folder must have that name / 目录名应为 %[1]s", code)
+	return bilingual.Errorf("region: is %s, so the folder must have that name", "目录名应为 %s", code)
 }
 
 func (r *region) claimFolders(c config.Config) error {
@@ -129,6 +132,6 @@ func markOwner(c config.Config) error {
 }
 
 func refuseFolder(dir, owner string) error {
-	return fmt.Errorf("%[1]s belongs to region %[2]s: give each region its own folders / 该目录属于统筹区 %[2]s：各统筹区须使用各自的目录",
-		dir, owner)
+	return bilingual.Errorf("%s belongs to region %s: give each region its own folders",
+		"该目录属于统筹区 %[2]s：各统筹区须使用各自的目录", dir, owner)
 }

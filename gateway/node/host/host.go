@@ -9,7 +9,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -22,6 +21,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/config"
+	"gongji/internal/bilingual"
 )
 
 // regionsMax is above the number of the country's pooling regions.
@@ -68,7 +68,8 @@ func RunWithSetup(ctx context.Context, cfg config.Host, output io.Writer, setUp 
 	listening, stopListening := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopListening()
 	if err := h.openListeners(listening); err != nil {
-		return fmt.Errorf("host: %w: free the port, or change --listen or --monitor / 请释放端口，或修改 --listen、--monitor", err)
+		return bilingual.Errorf("host: %w: free the port, or change --listen or --monitor",
+			"请释放端口，或修改 --listen、--monitor", err)
 	}
 	var nodes sync.WaitGroup
 	if err := h.addRegions(ctx, &nodes); err != nil {
@@ -119,7 +120,7 @@ func portOf(addr string) string {
 func (h *host) addRegions(ctx context.Context, nodes *sync.WaitGroup) error {
 	entries, err := os.ReadDir(h.cfg.Dir)
 	if err != nil {
-		return fmt.Errorf("host: %w: check --dir and its permissions / 请检查 --dir 及其权限", err)
+		return bilingual.Errorf("host: %w: check --dir and its permissions", "请检查 --dir 及其权限", err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -127,7 +128,8 @@ func (h *host) addRegions(ctx context.Context, nodes *sync.WaitGroup) error {
 		return !federation.Region(e.Name()).Valid() || h.regions[e.Name()] != nil
 	})
 	if len(h.regions)+len(entries) > regionsMax {
-		return fmt.Errorf("host: more than %[1]d regions: move some to another host / 超过 %[1]d 个统筹区：请分到其他主机", regionsMax)
+		return bilingual.Errorf("host: more than %d regions: move some to another host", "超过 %d 个统筹区：请分到其他主机",
+			regionsMax)
 	}
 	for _, e := range entries {
 		r := &region{host: h, code: e.Name(), state: stateStarting}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -15,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -107,8 +108,8 @@ func (p *sharedPort) openRoute(code string) (net.Listener, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.routes[code] != nil {
-		return nil, fmt.Errorf("host: region %s already listens on %s: give each listener its own port "+
-			"/ 该统筹区已在此端口监听：各监听地址须使用不同端口", code, p.socket.Addr())
+		return nil, bilingual.Errorf("host: region %s already listens on %s: give each listener its own port",
+			"该统筹区已在此端口监听：各监听地址须使用不同端口", code, p.socket.Addr())
 	}
 	p.routes[code] = &route{port: p, code: code, backlog: make(chan net.Conn, backlogMax)}
 	return p.routes[code], nil

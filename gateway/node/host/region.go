@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gongji/gateway/node"
+	"gongji/internal/bilingual"
 )
 
 // Files in a region's folder.
@@ -30,12 +31,12 @@ const (
 	stateFailed   = "failed"
 )
 
-var errDiskFailed = errors.New("a write may still be in progress: repair the disk, then restart this process " +
-	"/ 可能仍有未完成的写入：请修复磁盘后重启本进程")
+var errDiskFailed = bilingual.Errorf("a write may still be in progress: repair the disk, then restart this process",
+	"可能仍有未完成的写入：请修复磁盘后重启本进程")
 
-var errFolderGone = errors.New("the node's folder or data_dir was removed while the node was running: create a file " +
-	"named stop, wait for the state stopped, put the folders back, then delete the stop file " +
-	"/ 节点运行时其目录或 data_dir 被移走：请创建 stop 文件，待状态为 stopped 后放回目录，再删除 stop")
+var errFolderGone = bilingual.Errorf("the node's folder or data_dir was removed while the node was running: create a "+
+	"file named stop, wait for the state stopped, put the folders back, then delete the stop file",
+	"节点运行时其目录或 data_dir 被移走：请创建 stop 文件，待状态为 stopped 后放回目录，再删除 stop")
 
 // region is the place of one region's node, whether that runs or not. It is the node's node.Host.
 type region struct {

@@ -4,13 +4,13 @@ package host
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
 
 	"gongji/gateway/internal/cluster/setup"
+	"gongji/internal/bilingual"
 )
 
 // Setup runs the setup that has begun in the folder dir, and returns nil when the folder is complete. It returns early
@@ -66,9 +66,10 @@ func (r *region) listenAsFounder(ctx context.Context, addr string) (net.Listener
 	case d.Plan.Region != r.code:
 		return nil, refuseName(d.Plan.Region)
 	case r.host.ports[portOf(addr)] != nil && !strings.HasPrefix(d.Plan.Nodes[0].Host, r.code+"."):
-		return nil, fmt.Errorf("nodes: shared ports select the region by host name: write each hosted node as "+
-			"ID=%[1]s.HOST, and repeat gateway region create or restore / 共用端口按主机名区分统筹区：请将宿主进程中的各节点写作 "+
-			"ID=%[1]s.主机名，并重新执行 gateway region create 或 restore", r.code)
+		return nil, bilingual.Errorf("nodes: shared ports select the region by host name: write each hosted node as "+
+			"ID=%s.HOST, and repeat gateway region create or restore",
+			"共用端口按主机名区分统筹区：请将宿主进程中的各节点写作 ID=%s.主机名，并重新执行 gateway region create 或 restore",
+			r.code)
 	}
 	return r.Listen(ctx, addr)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gongji/adapters/postgres/pgtest"
+	"gongji/internal/bilingual"
 	"gongji/testnet/cores"
 	"gongji/testnet/internal/large/family"
 	"gongji/testnet/topology"
@@ -116,7 +117,9 @@ func compareTables(ctx context.Context, db *sql.DB, told []response, built, prem
 	err = db.QueryRowContext(ctx, findDifferences, string(raw), family.Bill, family.Premium, began, built, family.Wallet,
 		premiums).Scan(&found)
 	if found != "" {
-		return fmt.Errorf("the core system's tables differ from the responses (核心系统的表与响应不一致): %s", found)
+		problem := bilingual.Parenthesized.Errorf("the core system's tables differ from the responses",
+			"核心系统的表与响应不一致")
+		return fmt.Errorf("%w: %s", problem, found)
 	}
 	return err
 }

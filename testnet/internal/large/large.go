@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/internal/large/family"
 	"gongji/testnet/topology"
 )
@@ -71,8 +72,9 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	report := Report{Grants: o.Grants, Against: o.Against}
 	root, err := runCommand(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "gongji")
 	if err != nil {
-		return report, fmt.Errorf("bench: run this command inside the repository, with Go installed "+
-			"(请在源码仓库中运行，并安装 Go): %w", err)
+		problem := bilingual.Parenthesized.Errorf("bench: run this command inside the repository, with Go installed",
+			"请在源码仓库中运行，并安装 Go")
+		return report, fmt.Errorf("%w: %w", problem, err)
 	}
 	base := o.Against
 	if base == "" {
@@ -81,8 +83,9 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 	if _, missing := os.Stat(filepath.Join(base, "go.mod")); base != "" && missing != nil {
 		if base, err = runCommand(ctx, "bash", filepath.Join(root, ".ci", "releases", "build"), base); err != nil {
-			return report, fmt.Errorf("bench: --against needs a source folder or a revision in the git history "+
-				"(--against 应为源码目录或 git 历史中的版本): %w", err)
+			problem := bilingual.Parenthesized.Errorf("bench: --against needs a source folder or a revision in the git history",
+				"--against 应为源码目录或 git 历史中的版本")
+			return report, fmt.Errorf("%w: %w", problem, err)
 		}
 	}
 	err = (&side{Options: o, name: "tree", report: &report}).run(ctx, root, root)
@@ -90,7 +93,8 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		err = errors.Join(err, (&side{Options: o, name: "base", report: &report}).run(ctx, root, base))
 	}
 	if ctx.Err() != nil {
-		return Report{}, fmt.Errorf("bench: interrupted (已中断): %w", ctx.Err())
+		problem := bilingual.Parenthesized.Errorf("bench: interrupted", "已中断")
+		return Report{}, fmt.Errorf("%w: %w", problem, ctx.Err())
 	}
 	if err == nil {
 		_, err = fmt.Fprintln(o.Progress, "The working tree has declined no bill outside the restore, and the core "+
@@ -131,8 +135,9 @@ func (s *side) run(ctx context.Context, root, source string) error {
 		err = s.withDatabase(ctx, runLead, s.runScenario)
 	}
 	if err = errors.Join(s.failed, err, context.Cause(ctx)); err != nil && interrupted() == nil {
-		return fmt.Errorf("bench: %s failed; read the logs in %s, and then delete that folder "+
-			"(运行失败；请查看该目录中的日志，然后删除该目录):\n%w", s.name, s.dir, err)
+		problem := bilingual.Parenthesized.Errorf("bench: %s failed; read the logs in %s, and then delete that folder",
+			"运行失败；请查看该目录中的日志，然后删除该目录", s.name, s.dir)
+		return fmt.Errorf("%w:\n%w", problem, err)
 	}
 	return os.RemoveAll(s.dir)
 }
@@ -155,8 +160,10 @@ func (s *side) compile(ctx context.Context, root, source string) error {
 			"-o", s.program(), "./"+region)
 	}
 	if err != nil {
-		return fmt.Errorf("bench: failed to build %s; --grants needs revision 3dad299d or a later one "+
-			"(构建失败：--grants 需要 3dad299d 或更新的版本): %w", source, err)
+		problem := bilingual.Parenthesized.Errorf(
+			"bench: failed to build %s; --grants needs revision 3dad299d or a later one",
+			"构建失败：--grants 需要 3dad299d 或更新的版本", source)
+		return fmt.Errorf("%w: %w", problem, err)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/internal/large/family"
 	"gongji/testnet/poll"
 )
@@ -56,10 +57,11 @@ func await(ctx context.Context, what string, look func() (int, bool, error)) err
 			last, changed = progress, time.Now()
 		}
 		if time.Since(changed) > stallMax {
-			return fmt.Errorf("%s: no progress for %s (长时间没有进展)", what, stallMax)
+			return bilingual.Parenthesized.Errorf("%s: no progress for %s", "长时间没有进展", what, stallMax)
 		}
 		if !poll.Pause(ctx, min(max(pollPause, pollRest*time.Since(began)), pollRest*pollPause)) {
-			return fmt.Errorf("%s: stopped waiting (等待中止): %w", what, ctx.Err())
+			problem := bilingual.Parenthesized.Errorf("%s: stopped waiting", "等待中止", what)
+			return fmt.Errorf("%w: %w", problem, ctx.Err())
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/internal/bilingual"
 	"gongji/testnet/internal/large/family"
 	"gongji/testnet/load"
 	"gongji/testnet/poll"
@@ -143,7 +144,8 @@ func (s *side) recordBills(phase string, told []response) {
 		s.record(phase, "p99, ms", paid[len(paid)*99/100].took.Seconds()*1000)
 	}
 	if at := slices.IndexFunc(told, func(r response) bool { return !r.Captured }); at >= 0 && phase != restorePhase {
-		err := fmt.Errorf("%s: %d bills were declined (有账单被拒付), first: %w", phase, len(told)-len(paid), told[at].err)
+		problem := bilingual.Parenthesized.Errorf("%s: %d bills were declined", "有账单被拒付", phase, len(told)-len(paid))
+		err := fmt.Errorf("%w, first: %w", problem, told[at].err)
 		if s.say("%v", err); s.isTree() {
 			s.failed = errors.Join(s.failed, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gongji/internal/bilingual"
 	"gongji/testnet/poll"
 )
 
@@ -46,7 +47,8 @@ func (s *side) start(ctx context.Context, role string) (*process, error) {
 	go func() {
 		defer close(exited)
 		if err := cmd.Wait(); ctx.Err() == nil {
-			s.abort(fmt.Errorf("the process %q has exited (进程已退出): %w: %s", role, err, &said))
+			problem := bilingual.Parenthesized.Errorf("the process %q has exited", "进程已退出", role)
+			s.abort(fmt.Errorf("%w: %w: %s", problem, err, &said))
 		}
 	}()
 	return &process{pid: cmd.Process.Pid, input: input, output: bufio.NewReader(output), kill: func() {

@@ -17,6 +17,7 @@ import (
 
 	"gongji/adapters/postgres/pgtest"
 	"gongji/gateway/client/admin"
+	"gongji/internal/bilingual"
 	"gongji/testnet/internal/large/family"
 	"gongji/testnet/poll"
 	"gongji/testnet/runner"
@@ -39,7 +40,8 @@ const (
 func (s *side) runScenario(ctx context.Context) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", topology.Plan{BasePort: s.BasePort}.CoreAddress())
 	if err != nil {
-		return fmt.Errorf("choose other ports with --base-port (请用 --base-port 另选端口): %w", err)
+		problem := bilingual.Parenthesized.Errorf("choose other ports with --base-port", "请用 --base-port 另选端口")
+		return fmt.Errorf("%w: %w", problem, err)
 	}
 	var relaying sync.WaitGroup
 	relaying.Go(func() { s.relay.serve(ctx, l, filepath.Join(s.databaseDir(), ".s.PGSQL.5432")) })
@@ -144,7 +146,7 @@ func (s *side) endYear(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return errors.New("the run cannot continue without the region (统筹区未恢复，无法继续运行)")
+		return bilingual.Parenthesized.Errorf("the run cannot continue without the region", "统筹区未恢复，无法继续运行")
 	}
 	return nil
 }
@@ -163,7 +165,7 @@ func (s *side) export(ctx context.Context) error {
 		rows++
 	}
 	if s.record("export", "grants", float64(rows)); rows != s.Grants {
-		err = fmt.Errorf("the file has %d of %d grants (导出的授权数量不符)", rows, s.Grants)
+		err = bilingual.Parenthesized.Errorf("the file has %d of %d grants", "导出的授权数量不符", rows, s.Grants)
 	}
 	return errors.Join(err, lines.Err(), file.Close(), os.Remove(path))
 }
@@ -243,7 +245,7 @@ func (s *side) beginYear(ctx context.Context) error {
 	}
 	first := len(s.platform.told)
 	if s.platform.payBusily(ctx, clientsSome, 0, family.Grant.Ends); len(selectPaid(s.platform.told[first:])) > 0 {
-		return errors.New("a wallet has paid after its last day (钱包在最后一天之后仍然付款)")
+		return bilingual.Parenthesized.Errorf("a wallet has paid after its last day", "钱包在最后一天之后仍然付款")
 	}
 	for _, peer := range []string{family.Away, admin.CorePeer} {
 		phase := "closing with " + peer
@@ -276,7 +278,7 @@ func (s *side) closeDay(ctx context.Context, phase, peer string) error {
 		return err
 	}
 	if d.Found > 0 {
-		return fmt.Errorf("the day has %d differences (该业务日有差异)", d.Found)
+		return bilingual.Parenthesized.Errorf("the day has %d differences", "该业务日有差异", d.Found)
 	}
 	payments := d.Payable.Movements
 	if peer == admin.CorePeer {

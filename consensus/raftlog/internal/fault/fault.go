@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/errors/oserror"
+
+	"gongji/internal/bilingual"
 )
 
 var (
@@ -20,8 +22,8 @@ var (
 	// ErrDamaged: a file does not hold what was written to it. The node ends raft and repairs its files.
 	ErrDamaged = errors.New("raftlog: data on the disk is corrupted")
 	// ErrNoRoom: the disk is full. It is an ErrDisk.
-	ErrNoRoom = fmt.Errorf("%w: the disk is full: free disk space and restart the node, no data was lost "+
-		"/ 磁盘已满：请腾出空间后重新启动，数据未丢失", ErrDisk)
+	ErrNoRoom = bilingual.Errorf("%w: the disk is full: free disk space and restart the node, no data was lost",
+		"磁盘已满：请腾出空间后重新启动，数据未丢失", ErrDisk)
 )
 
 // IsNotExist reports whether an error of the system or of Pebble means that a file is missing.

@@ -57,7 +57,12 @@ func (c *platformCall) Run(ctx context.Context, p *cli.Program) error {
 		return errors.Join(err, cli.Errorf("the outcome is unknown: send the same request again / 结果未知，请原样重发"))
 	}
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
-		return errors.Join(err, cli.Errorf("%s", refused.Problem.DetailZH))
+		if p.Err.Language == "" {
+			return errors.Join(err, cli.Errorf("%s", refused.Problem.DetailZH))
+		}
+		problem := &refused.Problem
+		problem.Detail = p.Err.Choose(problem.Detail, problem.DetailZH, problem.Detail)
+		return refused
 	}
 	if err != nil {
 		return err

@@ -109,7 +109,7 @@ func (r *rejection) describe(v cli.Voice) string {
 	case 1:
 		return v.Sprintf("row %s, %s: %s / 第%s行：%s", &r.rows, r.number, r.reason.EN, &r.rows, r.reason.ZH)
 	}
-	return (&spreadsheet.RowError{Reason: r.reason}).InRows(r.rows).Error()
+	return v.Sprintf("%v", (&spreadsheet.RowError{Reason: r.reason}).InRows(r.rows))
 }
 
 func (s *entrySender) noteRejected(r bookentry.Result, row int) {

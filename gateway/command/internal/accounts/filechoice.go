@@ -108,7 +108,7 @@ func printProblems(p *cli.Program, refusals *spreadsheet.Refusals, undone biling
 		return printRefusals(p, refusals, undone.EN, undone.ZH)
 	}
 	for _, r := range refusals.Kept {
-		_, _ = fmt.Fprintln(p.Stderr, r)
+		p.Warn("%v\n", r)
 	}
 	return errors.Join(errInvalidRows, p.PrintPair("the file raises questions: "+undone.EN, "文件有待确认的问题，"+undone.ZH))
 }
@@ -194,7 +194,7 @@ func (c *FileChoice) readAndAsk(ctx context.Context, p *cli.Program, read FileRe
 
 // askAbout repeats a question until the user chooses an answer. An empty line chooses nothing.
 func askAbout(ctx context.Context, p *cli.Program, d doubt) (mapping.Answer, error) {
-	_, _ = fmt.Fprintf(p.Stderr, "\n%s\n", d.cause)
+	p.Warn("\n%v\n", d.cause)
 	for {
 		line, err := p.AskLine(ctx, d.Prompt(p.Err.SayPair))
 		if err != nil {
@@ -231,7 +231,7 @@ func (c *FileChoice) propose(p *cli.Program, r *reading, read FileReader) error 
 		}
 		proposal = r.layout
 		for _, d := range r.doubts {
-			_, _ = fmt.Fprintln(p.Stderr, d.cause)
+			p.Warn("%v\n", d.cause)
 		}
 	}
 	proposal.Reviewed = false

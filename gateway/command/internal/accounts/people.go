@@ -90,7 +90,7 @@ func (i *peopleImport) Run(ctx context.Context, p *cli.Program) error {
 // printRefusals prints what is wrong with a file of an office, and what was therefore not done.
 func printRefusals(p *cli.Program, refusals *spreadsheet.Refusals, result, resultZH string) error {
 	for _, r := range refusals.Kept {
-		_, _ = fmt.Fprintln(p.Stderr, r)
+		p.Warn("%v\n", r)
 	}
 	en, zh := fmt.Sprintf("%d rows are invalid", refusals.Rows), fmt.Sprintf("%d行有误", refusals.Rows)
 	if refusals.Rows == 1 {

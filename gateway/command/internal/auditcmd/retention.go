@@ -101,7 +101,7 @@ func describeRetention(v cli.Voice, status admin.Retention) string {
 		}
 		rows = append(rows, []string{place.Name, place.State, strconv.Itoa(place.Left), backups})
 		if place.Problem != "" {
-			lines := append([]string{place.Name + ": " + place.Problem}, place.Files...)
+			lines := append([]string{place.Name + ": " + v.SayJoined(place.Problem)}, place.Files...)
 			details = append(details, strings.Join(lines, "\n  ")+"\n")
 		}
 	}

@@ -28,7 +28,7 @@ func checkCertificates(p *cli.Program, file string, d *federation.Directory, bef
 		if x.Warning {
 			kind = p.Err.Text("warning / 提示")
 		}
-		p.Warn("%s: %s: %s\n", file, kind, x)
+		p.Warn("%s: %s: %s\n", file, kind, p.Err.SayJoined(x.String()))
 	}
 	if trusted.Refused(problems) != nil {
 		return cli.RefuseWith("the directory has invalid certificates: fix the problems above",

@@ -168,9 +168,8 @@ func (r *renewals) applyVetoes(m *federation.Member) error {
 			}
 		case k.ValidAt(r.now):
 			r.exceptions = append(r.exceptions, finding.Fail("a vetoed key is already valid", "被否决的密钥已经生效").
-				Show(fmt.Sprint(m.Code, " ", id)).Fix(
-				"Call the region, and run gateway directory revoke if it does not own the key.",
-				"请致电该统筹区，必要时执行 gateway directory revoke。"))
+				Show(fmt.Sprint(m.Code, " ", id)).Fix("Call the region, and run gateway directory revoke if it does not own "+
+				"the key.", "请致电该统筹区，必要时执行 gateway directory revoke。"))
 		}
 	}
 	return nil

@@ -183,8 +183,7 @@ func judgeKeyEnds(members []federation.Member, now time.Time) []finding.Finding 
 	return []finding.Finding{
 		finding.Fail("the keys of these members expire within 60 days, or are not valid any more",
 			"这些成员的密钥将在 60 天内到期，或已失效").Show(joinSome(names)).Fix(
-			"Ask these regions to request a renewal, and run gateway office renew.",
-			"请这些统筹区申请换发，然后执行 gateway office renew。"),
+			"Ask these regions to request a renewal, and run gateway office renew.", "请这些统筹区申请换发，然后执行 gateway office renew。"),
 	}
 }
 

@@ -6,7 +6,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"gongji/gateway/client/admin"
@@ -48,25 +47,20 @@ func (p *Program) translateError(err error) error {
 	return err
 }
 
-// pairError has a format for each language.
-type pairError struct {
-	en, zh string
-	args   []any
-}
-
-func (e *pairError) Error() string { return e.TranslateWith(usage.Translator{}) }
-
-// TranslateWith implements usage.Translatable.
-func (e *pairError) TranslateWith(t usage.Translator) string {
-	v := Voice{t}
-	return v.SayPair(fmt.Sprintf(e.en, e.args...), fmt.Sprintf(v.CitePages(e.zh), e.args...))
-}
-
 // SayBoth returns the words in the selected language, or else in both, Chinese first.
 func (v Voice) SayBoth(w admin.Words) string { return v.Choose(w.EN, w.ZH, w.ZH+" / "+w.EN) }
 
 // SayPair returns a text in the selected language, or else in both, English first.
 func (v Voice) SayPair(en, zh string) string { return v.Choose(en, zh, en+" / "+zh) }
+
+// SayJoined returns an error or a warning that has arrived as text, in the selected language.
+func (v Voice) SayJoined(text string) string {
+	halves := bilingual.Split(text)
+	return v.Choose(halves.EN, halves.ZH, text)
+}
+
+// SayReported is SayPair for a node's response, whose texts may each quote an error in both languages.
+func (v Voice) SayReported(en, zh string) string { return v.SayPair(v.SayJoined(en), v.SayJoined(zh)) }
 
 // SayLines returns a text in the selected language, or else one line for each language.
 func (v Voice) SayLines(en, zh string) []string {
@@ -112,7 +106,7 @@ func (v Voice) FormatFinding(f finding.Finding) string {
 		f.Seen = v.Translate(f.Cause).Error()
 	}
 	if f.Seen != "" {
-		line += ": " + DropControls(f.Seen)
+		line += ": " + DropControls(v.SayJoined(f.Seen))
 	}
 	if f.FixEN != "" {
 		line += "\n      → " + v.Choose(f.FixEN, v.CitePages(f.FixZH), f.FixEN)
@@ -120,12 +114,10 @@ func (v Voice) FormatFinding(f finding.Finding) string {
 	return line
 }
 
-var citedPage = regexp.MustCompile(`(docs/[a-z/-]+)\.md`)
-
 // CitePages makes a Chinese text cite the Chinese pages if Chinese is selected. A test checks that they exist.
 func (v Voice) CitePages(zh string) string {
 	if v.Language != usage.Chinese {
 		return zh
 	}
-	return citedPage.ReplaceAllString(zh, "${1}.zh-CN.md")
+	return bilingual.CitePages(zh)
 }

@@ -6,6 +6,7 @@ import (
 
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 // TestShortenedClearingTableKeepsItsName: without its name, the table of rounds that must not be paid looks like the
@@ -26,7 +27,7 @@ func TestShortenedClearingTableKeepsItsName(t *testing.T) {
 
 func TestCauseOfFindingIsTranslated(t *testing.T) {
 	t.Parallel()
-	f := finding.Fail("failed", "失败").Show(&pairError{en: "cause", zh: "原因"})
+	f := finding.Fail("failed", "失败").Show(bilingual.Errorf("cause", "原因"))
 	for language, want := range map[usage.Language]string{
 		"": "failed: cause / 原因", usage.English: "failed: cause", usage.Chinese: "失败: 原因",
 	} {

@@ -69,6 +69,7 @@ var readinessReasons = []struct{ EN, ZH, fix string }{
 func (v Voice) SayReadiness(reasons []string) string {
 	texts := make([]string, len(reasons))
 	for i, reason := range reasons {
+		reason = v.SayJoined(reason)
 		texts[i] = reason
 		for _, known := range readinessReasons {
 			if rest, ok := strings.CutPrefix(reason, known.EN); ok {

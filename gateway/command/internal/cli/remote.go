@@ -295,7 +295,7 @@ func (p *Program) PrintRefusal(status string, data []byte) error {
 		return RefusedErrorf("the node rejected the request: %s: %q", status, strings.TrimSpace(string(data)))
 	}
 	for _, x := range refused.Problems {
-		p.Warn("%d: %q: %s\n", x.Line, x.Field, p.Err.SayPair(x.Reason, x.ReasonZH))
+		p.Warn("%d: %q: %s\n", x.Line, x.Field, p.Err.SayReported(x.Reason, x.ReasonZH))
 	}
 	return ErrRejected
 }
@@ -307,6 +307,6 @@ func (p *Program) PrintProblem(data []byte) code.Code {
 	if json.Unmarshal(data, &x) != nil || x.Code == "" {
 		return ""
 	}
-	p.Warn("%s: %s\n", x.Code, p.Err.SayPair(x.Detail, x.DetailZH))
+	p.Warn("%s: %s\n", x.Code, p.Err.SayReported(x.Detail, x.DetailZH))
 	return code.Code(x.Code)
 }

@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -190,7 +191,7 @@ func (r Remote) tryCall(ctx context.Context, c Call) attempt {
 		isLogin := c.Method == http.MethodPost && c.Path == sessionsPath // It does nothing after its proposal.
 		isSafe := c.isRepeatable() || isLogin || response.Header.Get(admin.UnappliedHeader) == "true"
 		if failed == nil && isSafe && code.Code(x.Code) == code.NoLeader {
-			a.obstacle = RefuseWith("%[1]s", "%[2]s", x.Detail, x.DetailZH)
+			a.obstacle = RefuseWith("%s", "%s", bilingual.Text{EN: x.Detail, ZH: x.DetailZH})
 		}
 	}
 	return a

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"gongji/gateway/usage"
+	"gongji/internal/bilingual"
 )
 
 // Exit statuses of the program. Scripts rely on them.
@@ -90,7 +91,7 @@ func RefusedErrorf(format string, args ...any) error {
 	return statusError{ErrRefused, Errorf(format, args...)}
 }
 
-// RefuseWith returns ErrRefused with a text in both languages, which take the same arguments.
+// RefuseWith returns ErrRefused with a text in both languages, which bilingual.Errorf formats.
 func RefuseWith(en, zh string, args ...any) error {
-	return statusError{ErrRefused, &pairError{en, zh, args}}
+	return statusError{ErrRefused, bilingual.Errorf(en, zh, args...)}
 }

@@ -14,6 +14,7 @@ import (
 	"gongji/federation"
 	"gongji/federation/kafkabus"
 	"gongji/gateway/command/internal/cli"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -90,7 +91,7 @@ func describeTrouble(t *kafkabus.Trouble) error {
 			"Kafka", "Kafka（%s）未在时限内响应：请检查防火墙，并确认该端口属于 Kafka", names)
 	}
 	en, zh := t.Describe()
-	return cli.RefuseWith("%[1]s", "%[2]s", en, zh)
+	return cli.RefuseWith("%s", "%s", bilingual.Text{EN: en, ZH: zh})
 }
 
 // OpenBus returns a bus for the brokers. The caller closes it.

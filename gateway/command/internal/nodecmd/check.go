@@ -58,7 +58,7 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	c := NewChecker(p, conf, nil)
 	if err != nil {
 		f := finding.Fail("the configuration is invalid", "配置不可用").
-			Show(strings.TrimPrefix(err.Error(), config.ErrInvalid.Error()+": ")).
+			Show(strings.TrimPrefix(p.Out.Translate(err).Error(), config.ErrInvalid.Error()+": ")).
 			Fix("Check --config, and see docs/gateway.example.yaml.", "请核对 --config，并对照 docs/gateway.example.yaml 更正。")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
 			f = f.Fix("Run gateway region join after the federation authority has replied.",
@@ -340,7 +340,7 @@ func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
 		return checkPeopleFile(c.conf.Adapter.PeopleFile)
 	}
 	if err != nil {
-		return fitness.JudgeCore(wire.Core{Cause: err.Error()})
+		return fitness.JudgeCore(wire.Core{Cause: c.p.Out.Translate(err).Error()})
 	}
 	defer func() { _ = closer.Close() }() // it was only asked
 	return fitness.JudgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))

@@ -97,7 +97,8 @@ func (k *coreCheck) writeReport(p *cli.Program, report corecheck.Report) error {
 	for _, broken := range report.Of(corecheck.Broken) {
 		said := fmt.Sprintf("✗ %s: %s\n", broken.ID, p.Out.SayBoth(admin.Words{ZH: broken.Text.ZH, EN: broken.Text.EN}))
 		if broken.Seen != nil {
-			said += fmt.Sprintf("  %s\n", p.Out.SayBoth(admin.Words{ZH: broken.Seen.ZH, EN: broken.Seen.EN}))
+			seen := admin.Words{ZH: p.Out.SayJoined(broken.Seen.ZH), EN: p.Out.SayJoined(broken.Seen.EN)}
+			said += fmt.Sprintf("  %s\n", p.Out.SayBoth(seen))
 		}
 		if err := p.Print("%s", said); err != nil {
 			return err

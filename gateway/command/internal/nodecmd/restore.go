@@ -88,7 +88,7 @@ func (b backupChoice) readTrust(c config.Config) (*backups.Trust, error) {
 func printBackupWarnings(p *cli.Program, m *backups.Manifest) error {
 	var err error
 	for _, warning := range m.Warnings {
-		err = errors.Join(err, p.Print("warning / 警告: %s\n", warning))
+		err = errors.Join(err, p.Print("warning / 警告: %s\n", p.Out.SayJoined(warning)))
 	}
 	return err
 }

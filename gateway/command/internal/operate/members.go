@@ -201,9 +201,13 @@ func awaitMembers(ctx context.Context, p *cli.Program, r cli.Remote) error {
 				cli.RefuseWith("the membership change did not complete", "成员变更未完成"))
 		case c.Why != told && c.Why != "":
 			told = c.Why
-			p.Warn("%s\n", p.Err.SayPair(strconv.Quote(c.Why), strconv.Quote(c.WhyZH)))
+			p.Warn("%s\n", quoteObstacle(p.Err, c.Why, c.WhyZH))
 		}
 	}
+}
+
+func quoteObstacle(v cli.Voice, en, zh string) string {
+	return v.SayPair(strconv.Quote(v.SayJoined(en)), strconv.Quote(v.SayJoined(zh)))
 }
 
 func printMembers(p *cli.Program, all admin.Members) error {
@@ -217,11 +221,11 @@ func printMembers(p *cli.Program, all admin.Members) error {
 	if c := all.Change; c != nil {
 		err = errors.Join(err, p.Print("change %d, %s: %s\n", c.Number, c.What, cmp.Or(c.Result, p.Out.Text("in progress"))))
 		if c.Why != "" {
-			err = errors.Join(err, p.Print("%s\n", p.Out.SayPair(strconv.Quote(c.Why), strconv.Quote(c.WhyZH))))
+			err = errors.Join(err, p.Print("%s\n", quoteObstacle(p.Out, c.Why, c.WhyZH)))
 		}
 	}
 	for _, text := range all.Warnings {
-		_, _ = fmt.Fprintln(p.Stderr, text)
+		_, _ = fmt.Fprintln(p.Stderr, p.Err.SayJoined(text))
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/serving/search"
+	"gongji/internal/bilingual"
 )
 
 // PaymentCommands are the commands of gateway payment.
@@ -101,7 +102,7 @@ func printFindings(p *cli.Program, o cli.OutputFlag, found *admin.Findings, node
 	switch {
 	case len(found.Payments) > 0:
 	case found.Invalid != nil && len(found.Missing) == 0 && !found.Stale:
-		verdict = cli.RefuseWith("%[1]s", "%[2]s", found.Invalid.EN, found.Invalid.ZH)
+		verdict = cli.RefuseWith("%s", "%s", bilingual.Text{EN: found.Invalid.EN, ZH: found.Invalid.ZH})
 	case len(found.Missing) > 0 || found.Stale:
 		verdict = cli.DoubtErrorf("no payment was found, but the search was incomplete / 未找到，但查询不完整")
 	default:

@@ -185,7 +185,7 @@ func formatOverview(v cli.Voice, o *admin.Overview, screen bool) string {
 			line("      +%d: --once", len(o.Troubles)-i)
 			break
 		}
-		line("%-4s  %d. %s  %s", LevelMarks[t.Level], i+1, v.SayBoth(t.Title), t.Seen)
+		line("%-4s  %d. %s  %s", LevelMarks[t.Level], i+1, v.SayBoth(t.Title), v.SayJoined(t.Seen))
 		if i == 0 || !screen {
 			writeAdvice(v, line, &t)
 		}

@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 type regionInstall struct {
@@ -197,7 +198,8 @@ func checkNewNode(ctx context.Context, p *cli.Program, f setup.Folder) (bool, er
 	if !f.Has(nodecmd.ConfigName) {
 		g, err := f.ReadFounding(emm.New())
 		if err == nil && g.Draft != nil && g.Waiting().EN != "" {
-			err = cli.RefuseWith("%[1]s", "%[2]s", cli.DropControls(g.Waiting().EN), cli.DropControls(g.Waiting().ZH))
+			waiting := bilingual.Text{EN: cli.DropControls(g.Waiting().EN), ZH: cli.DropControls(g.Waiting().ZH)}
+			err = cli.RefuseWith("%s", "%s", waiting)
 		}
 		return false, err
 	}

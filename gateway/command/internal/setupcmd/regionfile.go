@@ -35,6 +35,7 @@ import (
 	"gongji/gateway/internal/serving/api"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/trust"
+	"gongji/internal/bilingual"
 )
 
 // regionFile is region.yaml. Its paths are relative to its folder.
@@ -231,7 +232,7 @@ func readStaffCard(e staffEntry, tokens *trust.Operators, now time.Time) (operat
 			"%s 没有有效的恢复密钥：请加 --officer 重新执行 gateway operators enroll", e.Card)
 	}
 	if why := tokens.Check(&card.Registration, card.Certificate, now); why != nil {
-		return card, cli.RefuseWith("%[1]s: %[2]s", "%[1]s：%[3]s", e.Card, why.EN, why.ZH)
+		return card, cli.RefuseWith("%s: %s", "%s：%s", e.Card, bilingual.Text{EN: why.EN, ZH: why.ZH})
 	}
 	return card, nil
 }

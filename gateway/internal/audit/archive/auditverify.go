@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"gongji/gateway/internal/fsm/auditlog"
+	"gongji/internal/bilingual"
 )
 
 // What can be wrong with a log. Programs may rely on these words.
@@ -31,18 +32,29 @@ type AuditError struct {
 }
 
 // Error says it in both languages.
-func (e *AuditError) Error() string {
-	words := map[string]string{
-		WrongFormat:     "the file is corrupted at this position / 文件此处损坏",
-		WrongRegion:     "the file belongs to another region / 属于其他统筹区",
-		WrongNumber:     "a line is missing, duplicated or out of order / 记录缺失、重复或次序被改",
-		WrongDigest:     "a line was changed or removed / 记录被篡改或删除",
-		WrongCheckpoint: "a checkpoint does not match the lines / 检查点与记录不符",
-		WrongSignature:  "a checkpoint does not have a valid signature of the region / 检查点签名无效",
-		WrongTail:       "lines at the end were truncated / 末尾记录被截断",
-		WrongUnsigned:   "no signed checkpoint covers these lines / 没有检查点为这些记录签名",
+func (e *AuditError) Error() string { return e.formatPlace() + e.explain().Join() }
+
+// Describe returns the error in each language.
+func (e *AuditError) Describe() bilingual.Text {
+	return bilingual.Format("%s%s", "%s%s", e.formatPlace(), e.explain())
+}
+
+func (e *AuditError) formatPlace() string {
+	return fmt.Sprintf("auditlog: %s, row %d, line number %d: %s: ", e.File, e.Row, e.Number, e.What)
+}
+
+func (e *AuditError) explain() bilingual.Text {
+	words := map[string]bilingual.Text{
+		WrongFormat:     {EN: "the file is corrupted at this position", ZH: "文件此处损坏"},
+		WrongRegion:     {EN: "the file belongs to another region", ZH: "属于其他统筹区"},
+		WrongNumber:     {EN: "a line is missing, duplicated or out of order", ZH: "记录缺失、重复或次序被改"},
+		WrongDigest:     {EN: "a line was changed or removed", ZH: "记录被篡改或删除"},
+		WrongCheckpoint: {EN: "a checkpoint does not match the lines", ZH: "检查点与记录不符"},
+		WrongSignature:  {EN: "a checkpoint does not have a valid signature of the region", ZH: "检查点签名无效"},
+		WrongTail:       {EN: "lines at the end were truncated", ZH: "末尾记录被截断"},
+		WrongUnsigned:   {EN: "no signed checkpoint covers these lines", ZH: "没有检查点为这些记录签名"},
 	}
-	return fmt.Sprintf("auditlog: %s, row %d, line number %d: %s: %s", e.File, e.Row, e.Number, e.What, words[e.What])
+	return words[e.What]
 }
 
 // AuditReport is what a log proves.

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 	gzipMagic        = "\x1f\x8b"
 )
 
-var errCompressed = errors.New("the compressed data is corrupted or truncated / 压缩数据已损坏或不完整")
+var errCompressed = bilingual.Errorf("the compressed data is corrupted or truncated", "压缩数据已损坏或不完整")
 
 // countingWriter counts the bytes of a file.
 type countingWriter struct {
@@ -165,8 +166,9 @@ func (m *memberReader) readMember(file *io.SectionReader, offset int64) ([]byte,
 	return m.content.Bytes(), err
 }
 
-var errForeignMembers = fmt.Errorf("%w: the file was compressed by another program: replace it with its decompressed "+
-	"content / 文件由其他程序压缩：请用解压后的内容替换该文件", ErrArchive)
+var errForeignMembers = bilingual.Errorf(
+	"%w: the file was compressed by another program: replace it with its decompressed content",
+	"文件由其他程序压缩：请用解压后的内容替换该文件", ErrArchive)
 
 // scanPositions visits the lines of an evidence archive in either form, with their positions.
 func scanPositions(file *io.SectionReader, visit func(position uint64, raw []byte) error) error {

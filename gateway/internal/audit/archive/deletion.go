@@ -21,6 +21,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // DeletionName is the name of the newest order in a folder of archives.
@@ -29,7 +30,7 @@ const DeletionName = "deletion.json"
 const deletionContext = "gongji-deletion-v1\x00"
 
 // ErrDeletion means that an order is not valid, or does not match its folder.
-var ErrDeletion = errors.New("the check of the deletion order failed / 删除指令核对未通过")
+var ErrDeletion = bilingual.Errorf("the check of the deletion order failed", "删除指令核对未通过")
 
 // DeletionOrder says that the archives up to certain numbers were deleted, and who approved that.
 type DeletionOrder struct {
@@ -109,8 +110,8 @@ func (o *DeletionOrder) Verify(s federation.Sealer, directories ...*federation.D
 		}
 		break
 	}
-	return fmt.Errorf("%w: it has no valid signature by a trusted key %q of region %s / 缺少本统筹区可信密钥的有效签名",
-		ErrDeletion, o.KeyID, o.Region)
+	return bilingual.Errorf("%w: it has no valid signature by a trusted key %q of region %s",
+		"缺少本统筹区可信密钥的有效签名", ErrDeletion, o.KeyID, o.Region)
 }
 
 // CheckStart checks that a folder begins where the deletion of its series ends. first is its first archive or line, and
@@ -118,10 +119,11 @@ func (o *DeletionOrder) Verify(s federation.Sealer, directories ...*federation.D
 func (s DeletedSeries) CheckStart(first uint64, previous string) error {
 	switch {
 	case first > s.Through+1:
-		return fmt.Errorf("%w: numbers %[2]d to %[3]d are missing and were not deleted by an order: copy them from another "+
-			"node or a backup / 第 %[2]d 至 %[3]d 号缺失且不在删除指令之内：请从其他节点或备份复制", ErrDeletion, s.Through+1, first-1)
+		return bilingual.Errorf(
+			"%w: numbers %d to %d are missing and were not deleted by an order: copy them from another node or a backup",
+			"第 %[2]d 至 %[3]d 号缺失且不在删除指令之内：请从其他节点或备份复制", ErrDeletion, s.Through+1, first-1)
 	case first == s.Through+1 && s.Through > 0 && previous != s.Digest:
-		return fmt.Errorf("%w: number %[2]d does not continue the deleted chain / 第 %[2]d 号与已删除的链不衔接",
+		return bilingual.Errorf("%w: number %d does not continue the deleted chain", "第 %[2]d 号与已删除的链不衔接",
 			ErrDeletion, first)
 	}
 	return nil
@@ -131,7 +133,7 @@ func (s DeletedSeries) CheckStart(first uint64, previous string) error {
 func DecodeDeletion(data []byte) (*DeletionOrder, error) {
 	o := new(DeletionOrder)
 	if !parseRow(bytes.TrimSpace(data), o) {
-		return nil, fmt.Errorf("%w: %s %s", ErrDeletion, DeletionName, copyExactly)
+		return nil, fmt.Errorf("%w: %s %w", ErrDeletion, DeletionName, errNotExact)
 	}
 	return o, nil
 }

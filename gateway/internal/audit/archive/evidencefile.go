@@ -18,6 +18,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // evidenceFormat names the form of an archive, and stands before what its seal signs.
@@ -345,15 +346,16 @@ func sealMessage(region federation.Region, no, entries uint64, digest [federatio
 	return binary.BigEndian.AppendUint64(b, uint64(at.UnixMicro())) //nolint:gosec // after 1970
 }
 
-// copyExactly is the advice for a signed file that is not in its one valid form.
-const copyExactly = "is malformed: copy the original again, and do not reformat it or change its line endings " +
-	"/ 文件格式有误：请重新复制原文件，不要改动格式或换行符"
+// errNotExact has the advice for a signed file that is not in its one valid form.
+var errNotExact = bilingual.Errorf(
+	"is malformed: copy the original again, and do not reformat it or change its line endings",
+	"文件格式有误：请重新复制原文件，不要改动格式或换行符")
 
 // DecodeSeal reads a seal in its one form. Error: ErrArchive.
 func DecodeSeal(data []byte) (*Seal, error) {
 	s := new(Seal)
 	if n := len(data) - 1; n < 0 || data[n] != '\n' || !parseRow(data[:n], s) {
-		return nil, fmt.Errorf("%w: the seal file %s", ErrArchive, copyExactly)
+		return nil, fmt.Errorf("%w: the seal file %w", ErrArchive, errNotExact)
 	}
 	return s, nil
 }

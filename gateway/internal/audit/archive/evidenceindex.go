@@ -19,6 +19,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/formats/wire"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -73,7 +74,7 @@ func makeIndex(in *io.SectionReader, h federation.Hash, no uint64) ([]byte, erro
 		return nil
 	})
 	if err == nil && (!began || !ended) {
-		err = fmt.Errorf("%w: the file is truncated or is another archive: replace it with an intact copy / "+
+		err = bilingual.Errorf("%w: the file is truncated or is another archive: replace it with an intact copy",
 			"文件不完整或属于其他归档：请用完好的副本替换", ErrArchive)
 	}
 	return x.encodeIndex(uint64(in.Size())), err //nolint:gosec // a size

@@ -11,10 +11,12 @@ import (
 	"io/fs"
 
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // ErrMissing means that an archive which may contain the requested messages is not in the folder. The text names it.
-var ErrMissing = errors.New("an evidence archive is missing from this node: copy it from another node or a backup / " +
+var ErrMissing = bilingual.Errorf(
+	"an evidence archive is missing from this node: copy it from another node or a backup",
 	"本节点缺少证据归档：请从其他节点或备份复制")
 
 // SentAfter visits the messages that were sent to a peer after a place. It may stop at the end of an archive, so call

@@ -17,6 +17,7 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/audit/evidence"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // EvidenceReport is what a good folder has.
@@ -132,8 +133,9 @@ func listArchives(root *os.Root) ([]uint64, []uint64, []string, error) {
 	slices.Sort(numbers)
 	slices.Sort(sealed)
 	if len(numbers) == 0 {
-		return nil, nil, nil, fmt.Errorf("%w: the folder contains no archives: check the path. A payments folder is "+
-			"empty for the first 401 days / 文件夹中没有归档：请核对路径。支付归档文件夹在最初 401 天内为空", ErrArchive)
+		return nil, nil, nil, bilingual.Errorf(
+			"%w: the folder contains no archives: check the path. A payments folder is empty for the first 401 days",
+			"文件夹中没有归档：请核对路径。支付归档文件夹在最初 401 天内为空", ErrArchive)
 	}
 	return numbers, sealed, extra, nil
 }

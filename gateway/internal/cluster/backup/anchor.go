@@ -17,17 +17,19 @@ import (
 	"time"
 
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // What an Anchor finds.
 var (
-	ErrVanished = errors.New("the target is empty, although the region already has a backup " +
-		"/ 本统筹区已有备份，但该备份位置是空的")
+	ErrVanished = bilingual.Errorf("the target is empty, although the region already has a backup",
+		"本统筹区已有备份，但该备份位置是空的")
 
-	ErrUndecided = errors.New("the backup begins in an empty target only when all nodes respond and run this release " +
-		"/ 所有节点均有响应且运行本版本后，才会在空的备份位置开始备份")
+	ErrUndecided = bilingual.Errorf(
+		"the backup begins in an empty target only when all nodes respond and run this release",
+		"所有节点均有响应且运行本版本后，才会在空的备份位置开始备份")
 
-	ErrStale = errors.New("the target lacks the region's recent log / 备份位置缺少本统筹区最近的日志")
+	ErrStale = bilingual.Errorf("the target lacks the region's recent log", "备份位置缺少本统筹区最近的日志")
 )
 
 // visibleWithin is when an entry must be visible in the target. NFS clients cache a folder for up to a minute.

@@ -15,6 +15,7 @@ import (
 
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // listCopies returns the sizes of the copies of an archive. Nodes can write the same content with different bytes, and
@@ -77,8 +78,8 @@ func (t *Target) CheckSeparate(o *Target) error {
 			strings.EqualFold(first.client.Get().EndpointURL().Host, second.client.Get().EndpointURL().Host)
 	}
 	if shared {
-		return fmt.Errorf("%s and %s are the same store: change backup.second_target / 两个备份位置实为同一处：请修改 "+
-			"backup.second_target", t.address, o.address)
+		return bilingual.Errorf("%s and %s are the same store: change backup.second_target",
+			"两个备份位置实为同一处：请修改 backup.second_target", t.address, o.address)
 	}
 	return nil
 }

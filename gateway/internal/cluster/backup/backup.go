@@ -47,21 +47,23 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/scratch"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // Errors of backups.
 var (
-	ErrNone = errors.New("no such backup: see gateway backup list / 没有该备份：请查看 gateway backup list")
+	ErrNone = bilingual.Errorf("no such backup: see gateway backup list", "没有该备份：请查看 gateway backup list")
 
-	ErrDamaged = errors.New("a backup file is missing or corrupted: move it away and back up again, or use another " +
-		"backup (--name) / 备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
+	ErrDamaged = bilingual.Errorf(
+		"a backup file is missing or corrupted: move it away and back up again, or use another backup (--name)",
+		"备份文件缺失或损坏：请移走该文件后重新备份，或改用其他备份（--name）")
 
-	ErrIncomplete = errors.New("the backup is missing archives that its state requires: copy intact ones from another " +
-		"node and back up again, or run gateway restore --incomplete to restore without them " +
-		"/ 备份缺少状态所需的归档：请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
+	ErrIncomplete = bilingual.Errorf("the backup is missing archives that its state requires: copy intact ones from "+
+		"another node and back up again, or run gateway restore --incomplete to restore without them",
+		"备份缺少状态所需的归档：请从其他节点复制完好的归档后重新备份；gateway restore --incomplete 可在缺少归档时恢复")
 
-	ErrOtherRegion = errors.New("these backups belong to another region: give each region its own target " +
-		"/ 此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
+	ErrOtherRegion = bilingual.Errorf("these backups belong to another region: give each region its own target",
+		"此处是其他统筹区的备份：请为每个统筹区使用单独的位置")
 )
 
 const (
@@ -240,7 +242,8 @@ func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) 
 	return sizes, err
 }
 
-var errTooMany = errors.New("the backup target has too many files: use a new target / 备份位置的文件过多：请改用新的位置")
+var errTooMany = bilingual.Errorf("the backup target has too many files: use a new target",
+	"备份位置的文件过多：请改用新的位置")
 
 // Deps are what a Target works with.
 type Deps struct {
@@ -371,8 +374,8 @@ func (t *Target) ReadManifest(ctx context.Context, name string) (*Manifest, erro
 		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)
 	}
 	if m.Version != manifestVersion && m.Version != shippedVersion {
-		return nil, fmt.Errorf("%s was written by a later version of the gateway: use that version / 备份由更新的版本生成：请使用该版本",
-			key)
+		return nil, bilingual.Errorf("%s was written by a later version of the gateway: use that version",
+			"备份由更新的版本生成：请使用该版本", key)
 	}
 	if m.Name != name || !m.hasPlainNames() {
 		return nil, fmt.Errorf("%s: %w", key, ErrDamaged)

@@ -26,6 +26,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -41,13 +42,14 @@ const (
 )
 
 // ErrSettings: the address of a store or its file of settings cannot be used.
-var ErrSettings = errors.New("S3 settings / S3 设置")
+var ErrSettings = bilingual.Errorf("S3 settings", "S3 设置")
 
 // ErrCold means that the store has moved a file to a storage class from which it cannot be read directly.
-var ErrCold = errors.New("the file is in an archive storage class: move it back to a standard class, and remove the " +
-	"bucket's transition rule / 文件处于归档存储类型：请将其转回标准存储，并删除存储桶的转换规则")
+var ErrCold = bilingual.Errorf(
+	"the file is in an archive storage class: move it back to a standard class, and remove the bucket's transition rule",
+	"文件处于归档存储类型：请将其转回标准存储，并删除存储桶的转换规则")
 
-var errListRepeats = errors.New("the store repeats the first page of a list / 存储重复返回列表的第一页")
+var errListRepeats = bilingual.Errorf("the store repeats the first page of a list", "存储重复返回列表的第一页")
 
 type bucketSettings struct {
 	Endpoint    string `yaml:"endpoint"`
@@ -70,8 +72,8 @@ func openBucket(address, file string, files *textfile.Watch) (*bucket, error) {
 	rest, ok := strings.CutPrefix(address, "s3://")
 	rest = strings.TrimRight(rest, "/")
 	if !ok || file == "" || !fs.ValidPath(rest) || strings.ContainsAny(rest, "@:?#") {
-		return nil, fmt.Errorf("%w: specify s3://BUCKET/PREFIX together with --s3-file / 请同时给出 s3://桶/前缀 和 --s3-file",
-			ErrSettings)
+		return nil, bilingual.Errorf("%w: specify s3://BUCKET/PREFIX together with --s3-file",
+			"请同时给出 s3://桶/前缀 和 --s3-file", ErrSettings)
 	}
 	client, err := watchClient(file, files)
 	if err != nil {
@@ -90,7 +92,8 @@ func watchClient(file string, files *textfile.Watch) (*textfile.Cache[*minio.Cli
 			return nil, err
 		}
 		if host = cmp.Or(host, client.EndpointURL().Host); host != client.EndpointURL().Host {
-			return nil, errors.New("the endpoint has changed: restart the node to use it / endpoint 已改变：请重启节点使其生效")
+			return nil, bilingual.Errorf("the endpoint has changed: restart the node to use it",
+				"endpoint 已改变：请重启节点使其生效")
 		}
 		return client, nil
 	}, func() []string {
@@ -112,8 +115,11 @@ func readSettings(file string) (bucketSettings, error) {
 	decoder.KnownFields(true)
 	// The decoder's own words would quote the file.
 	if decoder.Decode(&s) != nil || s.Endpoint == "" || s.AccessKey == "" || s.SecretKey == "" {
-		return s, errors.New("the file must be YAML with endpoint, access_key and secret_key, and optionally region, " +
-			"ca_file and virtual_host / 请用 YAML 写明前三项，后三项可选")
+		fields := bilingual.Text{ // The Chinese text refers to this list.
+			EN: "endpoint, access_key and secret_key, and optionally region, ca_file and virtual_host",
+			ZH: "endpoint、access_key、secret_key、region、ca_file、virtual_host",
+		}
+		return s, bilingual.Errorf("the file must be YAML with %s", "请用 YAML 写明前三项，后三项可选", fields)
 	}
 	if s.CAFile != "" && !filepath.IsAbs(s.CAFile) {
 		s.CAFile = filepath.Join(filepath.Dir(file), s.CAFile)
@@ -128,8 +134,8 @@ func newClient(file string) (*minio.Client, error) {
 	}
 	u, err := url.Parse(s.Endpoint)
 	if err != nil || !isSafeEndpoint(u) {
-		return nil, errors.New("endpoint must be https://HOST[:PORT] (http is allowed only for loopback addresses) " +
-			"/ endpoint 应写作 https://主机[:端口]；http 仅限本机回环地址")
+		return nil, bilingual.Errorf("endpoint must be https://HOST[:PORT] (http is allowed only for loopback addresses)",
+			"endpoint 应写作 https://主机[:端口]；http 仅限本机回环地址")
 	}
 	secure := &tls.Config{MinVersion: tls.VersionTLS12}
 	if s.CAFile != "" {
@@ -166,18 +172,19 @@ func (b *bucket) explainError(key string, err error) error {
 	if _, local := errors.AsType[*fs.PathError](err); err == nil || local {
 		return err
 	}
-	fix := "check --s3-file (endpoint, keys, virtual_host), the bucket, its permissions and the clock " +
-		"/ 请检查 --s3-file（endpoint、密钥、virtual_host）、存储桶及其权限和时钟"
+	fix := bilingual.Errorf("check --s3-file (endpoint, keys, virtual_host), the bucket, its permissions and the clock",
+		"请检查 --s3-file（endpoint、密钥、virtual_host）、存储桶及其权限和时钟")
 	switch response := minio.ToErrorResponse(err); {
 	case response.Code == minio.NoSuchKey:
 		err = fs.ErrNotExist
 	case response.Code == "InvalidObjectState":
 		return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, key, ErrCold)
 	case strings.Contains(strings.ToLower(response.Code+response.Message), "virtual"): // each vendor has its own code
-		fix = "the store requires the bucket in the host name: set virtual_host: true in the S3 settings file " +
-			"/ 该存储要求在主机名中指定存储桶：请在 S3 设置文件中设置 virtual_host: true"
+		fix = bilingual.Errorf(
+			"the store requires the bucket in the host name: set virtual_host: true in the S3 settings file",
+			"该存储要求在主机名中指定存储桶：请在 S3 设置文件中设置 virtual_host: true")
 	}
-	return fmt.Errorf("s3://%s/%s%s: %w: %s", b.name, b.prefix, key, err, fix)
+	return fmt.Errorf("s3://%s/%s%s: %w: %w", b.name, b.prefix, key, err, fix)
 }
 
 // listFiles falls back to the first version of the listing. A store that has only that version may ignore the request
@@ -291,7 +298,7 @@ func (d *download) request() error {
 		return err
 	}
 	if d.body = body; d.done > 0 && header.Get("ETag") != d.etag {
-		return errors.New("the file was replaced during its download: try again / 文件在下载期间被替换：请重试")
+		return bilingual.Errorf("the file was replaced during its download: try again", "文件在下载期间被替换：请重试")
 	}
 	if d.etag = header.Get("ETag"); header.Get("Content-Range") == "" { // the store sends the whole object
 		_, err = io.CopyN(io.Discard, body, d.done)

@@ -4,17 +4,19 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // compareWithin limits how long a target that does not respond delays a restore.
 const compareWithin = 5 * time.Second
 
 // ErrNotOfTarget means that a backup and the configured target belong to different histories.
-var ErrNotOfTarget = errors.New("the backup and backup.target belong to different histories: check --from, or " +
-	"correct backup.target / 该备份与 backup.target 不属于同一段历史：请检查 --from，或更正 backup.target")
+var ErrNotOfTarget = bilingual.Errorf(
+	"the backup and backup.target belong to different histories: check --from, or correct backup.target",
+	"该备份与 backup.target 不属于同一段历史：请检查 --from，或更正 backup.target")
 
 // CompareWith adds a warning to the backup if the configured target reaches further than this log, or cannot be read.
 // A practice restore skips this comparison. Error: ErrNotOfTarget.

@@ -14,11 +14,13 @@ import (
 	"strings"
 
 	"gongji/consensus"
+	"gongji/internal/bilingual"
 )
 
 // ErrDiverged means that a leader has found entries in the target that are not in its own log.
-var ErrDiverged = errors.New("the target has entries that these nodes do not have, as if their disks had been rolled " +
-	"back: restore the region from the target / 备份位置含有这些节点没有的日志（如磁盘被回滚）：请从备份恢复本统筹区")
+var ErrDiverged = bilingual.Errorf("the target has entries that these nodes do not have, as if their disks had been "+
+	"rolled back: restore the region from the target",
+	"备份位置含有这些节点没有的日志（如磁盘被回滚）：请从备份恢复本统筹区")
 
 func divergedKey(generation uint64) string {
 	return fmt.Sprintf("%s/%020d.diverged", generationsFolder, generation)

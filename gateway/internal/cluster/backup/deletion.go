@@ -20,6 +20,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -28,11 +29,13 @@ const (
 )
 
 var (
-	errVersionsLeft = errors.New("the bucket keeps deleted files as earlier versions: delete those versions, or wait " +
-		"until its lifecycle rule does / 存储桶把已删除的文件保留为历史版本：请删除这些版本，或等待生命周期规则将其删除")
+	errVersionsLeft = bilingual.Errorf(
+		"the bucket keeps deleted files as earlier versions: delete those versions, or wait until its lifecycle rule does",
+		"存储桶把已删除的文件保留为历史版本：请删除这些版本，或等待生命周期规则将其删除")
 
-	errVersionsUnknown = errors.New("the bucket keeps deleted files as earlier versions, which could not be listed: " +
-		"grant the access key s3:ListBucketVersions / 存储桶把已删除的文件保留为历史版本，但无法列出：请授予访问密钥该权限")
+	errVersionsUnknown = bilingual.Errorf(
+		"the bucket keeps deleted files as earlier versions, which could not be listed: grant the access key %s",
+		"存储桶把已删除的文件保留为历史版本，但无法列出：请授予访问密钥该权限", "s3:ListBucketVersions")
 )
 
 // Address returns the folder or the s3:// address of the target.

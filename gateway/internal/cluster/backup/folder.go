@@ -3,12 +3,13 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -88,7 +89,8 @@ func explainDisk(dir string, err error) error {
 	if _, ok := errors.AsType[*fs.PathError](err); !ok {
 		return err
 	}
-	return fmt.Errorf("%s: %w: check the path, its permissions and the free disk space / 请检查路径、权限和剩余空间", dir, err)
+	return bilingual.Errorf("%s: %w: check the path, its permissions and the free disk space",
+		"请检查路径、权限和剩余空间", dir, err)
 }
 
 // writeFile writes a file so that it is there whole or not at all, also after a crash.

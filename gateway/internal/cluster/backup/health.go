@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -22,7 +24,7 @@ const (
 	sampleSize   = 16               // files of which one check reads the first byte
 )
 
-var errNotRestorable = errors.New("a restore from the target would fail / 从该备份位置还原将会失败")
+var errNotRestorable = bilingual.Errorf("a restore from the target would fail", "从该备份位置还原将会失败")
 
 // health is the state of a session's checks. Only runSnapshots uses it.
 type health struct {
@@ -164,7 +166,7 @@ func (t *Target) checkLogReaches(ctx context.Context, m *Manifest, index uint64)
 		return err
 	}
 	if reach, _ := findReach(m.Index, segments); reach < index {
-		return fmt.Errorf("%s/%s: entry %[3]d / 第 %[3]d 条: %[4]w", t.address, logFolder, reach+1, ErrDamaged)
+		return bilingual.Errorf("%s/%s: entry %d", "第 %[3]d 条: %[4]w", t.address, logFolder, reach+1, ErrDamaged)
 	}
 	if i := slices.IndexFunc(segments, func(s segment) bool { return s.last == index }); i >= 0 {
 		_, err = t.readSegment(ctx, m.Generation, segments[i])

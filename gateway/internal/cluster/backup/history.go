@@ -15,19 +15,21 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // Reasons why nothing is written to a target.
 var (
-	ErrOtherHistory = errors.New("the target contains backups of another history, for example from before the nodes " +
-		"lost their data: restore the region from it (gateway restore), or use a new target for a new region " +
-		"/ 备份位置保存的是另一段历史（如节点丢失数据之前）的备份：请用 gateway restore 恢复，或为新统筹区使用新的位置")
+	ErrOtherHistory = bilingual.Errorf("the target contains backups of another history, for example from before the "+
+		"nodes lost their data: restore the region from it (gateway restore), or use a new target for a new region",
+		"备份位置保存的是另一段历史（如节点丢失数据之前）的备份：请用 gateway restore 恢复，或为新统筹区使用新的位置")
 
-	ErrSuperseded = errors.New("the region was restored on other nodes, which replace these: stop these nodes" +
-		" / 本统筹区已在其他节点上恢复，这些节点已被取代：请停止这些节点")
+	ErrSuperseded = bilingual.Errorf("the region was restored on other nodes, which replace these: stop these nodes",
+		"本统筹区已在其他节点上恢复，这些节点已被取代：请停止这些节点")
 
-	ErrRestored = errors.New("a restored region can be backed up only after gateway recovery begin, and a practice " +
-		"restore is never backed up / 恢复后的统筹区须先执行 gateway recovery begin 才能备份；演练恢复不做备份")
+	ErrRestored = bilingual.Errorf(
+		"a restored region can be backed up only after gateway recovery begin, and a practice restore is never backed up",
+		"恢复后的统筹区须先执行 gateway recovery begin 才能备份；演练恢复不做备份")
 )
 
 // generationPattern matches the file that records a generation. Its name says everything, and it is never removed.
@@ -107,7 +109,7 @@ func callDetached[T any](ctx context.Context, t *Target, call func() (T, error))
 	case err := <-done:
 		return result, err
 	case <-ctx.Done():
-		return none, fmt.Errorf("%s is not responding / 备份位置无响应: %w", t.address, ctx.Err())
+		return none, bilingual.Errorf("%s is not responding", "备份位置无响应: %[2]w", t.address, ctx.Err())
 	}
 }
 

@@ -5,11 +5,12 @@ package backup
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -20,8 +21,9 @@ const (
 var kitPattern = regexp.MustCompile(`^kits/\d{20}-\d{20}$`)
 
 // ErrNoKit means that the target has no keys.
-var ErrNoKit = errors.New("the backup target has no keys of a region: check the target, or restore with gateway " +
-	"restore and your own key backup / 备份位置没有统筹区的密钥：请核对备份位置，或使用 gateway restore 和自行保存的密钥备份")
+var ErrNoKit = bilingual.Errorf(
+	"the backup target has no keys of a region: check the target, or restore with gateway restore and your own key backup",
+	"备份位置没有统筹区的密钥：请核对备份位置，或使用 gateway restore 和自行保存的密钥备份")
 
 // ListKits returns the names of the kits, the newest first.
 func (t *Target) ListKits(ctx context.Context) ([]string, error) {

@@ -10,6 +10,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"gongji/internal/bilingual"
 )
 
 // Probe checks that a target has no other region's backups, and that a file can be written, read and deleted. If
@@ -44,7 +46,7 @@ func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {
 	var read bytes.Buffer
 	err := t.store.getFile(ctx, key, &read, int64(len(key))+1)
 	if err == nil && read.String() != key {
-		err = errors.New("the store returned other contents than were written / 读回的内容与写入的不符")
+		err = bilingual.Errorf("the store returned other contents than were written", "读回的内容与写入的不符")
 	}
 	if kept := t.store.removeFile(ctx, key); !keepAll {
 		err = errors.Join(err, kept)

@@ -20,6 +20,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
+	"gongji/internal/bilingual"
 )
 
 const temporaryPrefix = "gongji-backup-"
@@ -151,7 +152,8 @@ func (t *Target) Restore(ctx context.Context, m *Manifest, c config.Config, fill
 		if err := t.checkArchive(ctx, m, f); err == nil {
 			good = append(good, f)
 		} else if !incomplete || !errors.Is(err, ErrDamaged) {
-			return fmt.Errorf("%w\nUse --incomplete to restore without the corrupted archives / --incomplete 可跳过损坏的归档", err)
+			return bilingual.Errorf("%w\nUse --incomplete to restore without the corrupted archives",
+				"--incomplete 可跳过损坏的归档", err)
 		}
 	}
 	m.Archives = good
@@ -195,7 +197,8 @@ func (t *Target) checkArchive(ctx context.Context, m *Manifest, f File) error {
 func checkPlace(f File, place string) error {
 	there, err := describeFile(f.Name, place, nil)
 	if err == nil && there.SHA256 != f.SHA256 {
-		return fmt.Errorf("%s: %w with different content: move its folder away / 已有内容不同的文件：请先移走该目录", place, fs.ErrExist)
+		return bilingual.Errorf("%s: %w with different content: move its folder away",
+			"已有内容不同的文件：请先移走该目录%.0[2]w", place, fs.ErrExist)
 	}
 	return explainDisk(place, ignoreMissing(err))
 }
@@ -203,7 +206,8 @@ func checkPlace(f File, place string) error {
 func (t *Target) restoreArchives(ctx context.Context, m *Manifest, c config.Config) error {
 	for _, f := range m.Archives {
 		if err := t.saveFile(ctx, m, f, archivePath(c, f.Name)); err != nil {
-			return fmt.Errorf("%w\nThe restore is incomplete: empty data_dir and run it again / 恢复未完成：请清空 data_dir 后重试", err)
+			return bilingual.Errorf("%w\nThe restore is incomplete: empty data_dir and run it again",
+				"恢复未完成：请清空 data_dir 后重试", err)
 		}
 	}
 	if m.deletion == nil {
@@ -248,7 +252,7 @@ func (t *Target) checkState(ctx context.Context, m *Manifest, dir string) error 
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("%w\nThe state cannot be read: use another backup / 无法读取状态：请改用其他备份", err)
+		return bilingual.Errorf("%w\nThe state cannot be read: use another backup", "无法读取状态：请改用其他备份", err)
 	}
 	if m.Version != 0 && (compareBackups(m, &claimed) != 0 || m.History != claimed.History) {
 		return fmt.Errorf("%s: %w", manifestKey(m.Name), ErrDamaged)

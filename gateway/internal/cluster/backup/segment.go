@@ -24,15 +24,18 @@ import (
 
 	"gongji/consensus"
 	"gongji/federation"
+	"gongji/internal/bilingual"
 )
 
 // ErrGap means that entries are missing between a snapshot and the index to restore.
-var ErrGap = errors.New("the backed-up log has a gap: use --incomplete to restore up to the gap, and the recovery " +
-	"then looks for the rest / 已备份的日志有缺口：--incomplete 可恢复到缺口之前，其余由恢复流程找回")
+var ErrGap = bilingual.Errorf(
+	"the backed-up log has a gap: use --incomplete to restore up to the gap, and the recovery then looks for the rest",
+	"已备份的日志有缺口：--incomplete 可恢复到缺口之前，其余由恢复流程找回")
 
 // ErrBeyondEnd means that the index to restore is higher than that of any shipped entry.
-var ErrBeyondEnd = errors.New("--index is beyond the end of the backed-up log: check the number and --from, or omit " +
-	"--index / --index 超出已备份日志的末尾：请检查该数值和 --from，或省略 --index")
+var ErrBeyondEnd = bilingual.Errorf(
+	"--index is beyond the end of the backed-up log: check the number and --from, or omit --index",
+	"--index 超出已备份日志的末尾：请检查该数值和 --from，或省略 --index")
 
 const (
 	segmentContext = "gongji-backup-log-v1\x00"
@@ -193,7 +196,7 @@ func (t *Target) OpenLog(ctx context.Context, m *Manifest, index uint64, incompl
 	}
 	reach, end := findReach(m.Index, l.segments)
 	if reach == end && index > end && !incomplete {
-		return nil, fmt.Errorf("the last entry is %[1]d / 最后一条为第 %[1]d 条: %[2]w", end, ErrBeyondEnd)
+		return nil, bilingual.Errorf("the last entry is %d", "最后一条为第 %d 条: %w", end, ErrBeyondEnd)
 	}
 	if l.until = cmp.Or(index, end); reach < l.until {
 		return l, l.reportGap(reach, nil)
@@ -288,8 +291,8 @@ func (l *ShippedLog) compareOverlap(s segment, entries []consensus.Entry) error 
 	for _, e := range entries {
 		sum := maphash.Bytes(l.seed, e.Data) + e.Term
 		if before, ok := known[e.Index]; ok && before != sum && e.Index <= l.until {
-			return fmt.Errorf("%s: two clusters backed up different versions of entry %[2]d: restore with --index %[3]d "+
-				"/ 两个集群备份的第 %[2]d 条日志不同：请用 --index %[3]d 恢复: %[4]w", s.key, e.Index, e.Index-1, ErrDamaged)
+			return bilingual.Errorf("%s: two clusters backed up different versions of entry %d: restore with --index %d",
+				"两个集群备份的第 %[2]d 条日志不同：请用 --index %[3]d 恢复: %[4]w", s.key, e.Index, e.Index-1, ErrDamaged)
 		}
 		known[e.Index] = sum
 	}

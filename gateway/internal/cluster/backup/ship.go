@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -36,13 +37,13 @@ const (
 )
 
 var (
-	errNoHistory = errors.New("the region has no history ID yet: a new region gets it within a minute; otherwise " +
-		"finish upgrading all nodes, or check why they are not ready " +
-		"/ 本统筹区尚无历史标识：新统筹区会在一分钟内取得；否则请完成所有节点的升级，或查看节点未就绪的原因")
+	errNoHistory = bilingual.Errorf("the region has no history ID yet: a new region gets it within a minute; otherwise "+
+		"finish upgrading all nodes, or check why they are not ready",
+		"本统筹区尚无历史标识：新统筹区会在一分钟内取得；否则请完成所有节点的升级，或查看节点未就绪的原因")
 
-	errTargetLost = errors.New("within the last hour, backups have disappeared from the target or were corrupted: " +
-		"check that it is still mounted, and that nothing else changes its files " +
-		"/ 最近一小时内，备份位置中的备份已消失或损坏：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
+	errTargetLost = bilingual.Errorf("within the last hour, backups have disappeared from the target or were corrupted: "+
+		"check that it is still mounted, and that nothing else changes its files",
+		"最近一小时内，备份位置中的备份已消失或损坏：请检查该位置是否仍已挂载，以及是否有其他程序改动其中的文件")
 
 	// errBeginAgain ends a session whose generation has changed, or whose target has lost its snapshots.
 	errBeginAgain = errors.New("backup: the target must be scanned again")

@@ -20,6 +20,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 // shippedPattern matches the name of a shipped snapshot: generation, index, and the time of its making. The names sort
@@ -274,8 +275,9 @@ func findOldestWithLog(good *Manifest, kept []*Manifest, unread []unreadable, na
 	return oldest
 }
 
-var errTablesKept = errors.New("no old tables are removed while the manifest of a snapshot cannot be read: repair " +
-	"or delete that manifest / 有快照的清单无法读取，因此不清理旧的数据表文件：请修复或删除该清单")
+var errTablesKept = bilingual.Errorf(
+	"no old tables are removed while the manifest of a snapshot cannot be read: repair or delete that manifest",
+	"有快照的清单无法读取，因此不清理旧的数据表文件：请修复或删除该清单")
 
 func (x *session) proveLeadership(ctx context.Context) error {
 	err := x.Log.Read(ctx, func(consensus.Reader) error { return nil })

@@ -25,21 +25,24 @@ import (
 	"gongji/federation"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // Errors of signatures. A signature that is wrong is ErrDamaged.
 var (
-	ErrUnsigned = errors.New("the backup is not signed, so anyone who can write to the target may have changed it" +
-		" / 备份没有签名，任何能写入备份位置的人都可能改动过它")
+	ErrUnsigned = bilingual.Errorf("the backup is not signed, so anyone who can write to the target may have changed it",
+		"备份没有签名，任何能写入备份位置的人都可能改动过它")
 
-	ErrUntrusted = errors.New("no directory signed by the root keys lists this key as valid: specify a newer directory " +
-		"with --directory / 根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
+	ErrUntrusted = bilingual.Errorf(
+		"no directory signed by the root keys lists this key as valid: specify a newer directory with --directory",
+		"根密钥签署的目录均未将该密钥列为有效；可用 --directory 提供更新的目录")
 
-	errKeyEnded = errors.New("a restore would reject what this node signs, because its key has expired, was revoked " +
-		"or is not in the directory: renew the region's keys / 本节点的签名密钥已过期、被吊销或未列入目录，还原时会被拒绝：请换发统筹区密钥")
+	errKeyEnded = bilingual.Errorf("a restore would reject what this node signs, because its key has expired, was "+
+		"revoked or is not in the directory: renew the region's keys",
+		"本节点的签名密钥已过期、被吊销或未列入目录，还原时会被拒绝：请换发统筹区密钥")
 
-	errKeyReplaced = errors.New("a restore may reject the backup until the leader has uploaded a snapshot with the new " +
-		"key, because this key has ended / 该密钥已失效，主节点用新密钥上传快照之前，还原可能被拒绝")
+	errKeyReplaced = bilingual.Errorf("a restore may reject the backup until the leader has uploaded a snapshot with "+
+		"the new key, because this key has ended", "该密钥已失效，主节点用新密钥上传快照之前，还原可能被拒绝")
 )
 
 const (
@@ -128,7 +131,7 @@ func (s *Signer) listEnded(now time.Time) ([]federation.Key, error) {
 	}
 	current, _, err := s.Sign([]byte(probeMessage))
 	if err != nil {
-		return nil, fmt.Errorf("check the signing key / 检查签名密钥: %w", err)
+		return nil, bilingual.Errorf("check the signing key", "检查签名密钥: %w", err)
 	}
 	if k, listed := d.Key(member.Code, current); !listed || k.Revoked || !now.Before(k.NotAfter) {
 		return nil, fmt.Errorf("%w: %s", errKeyEnded, current)
@@ -228,7 +231,7 @@ func (t *Target) checkStateSignature(ctx context.Context, m *Manifest, dir strin
 // excuse turns an error into a warning if the operator has accepted unsigned backups.
 func (t *Target) excuse(m *Manifest, err error) error {
 	if !t.Trust.AcceptsUnsigned {
-		return fmt.Errorf("%w\nUse --unsigned to accept the backup anyway / --unsigned 可仍然接受该备份", err)
+		return bilingual.Errorf("%w\nUse --unsigned to accept the backup anyway", "--unsigned 可仍然接受该备份", err)
 	}
 	m.warn(err.Error())
 	return nil
@@ -243,15 +246,15 @@ func (t *Target) checkSignature(m *Manifest, name, keyID string, message, signat
 		case !ok || key.Use != federation.UseSign:
 			continue
 		case t.Trust.Checker.Verify(key.Public, message, signature) != nil:
-			return fmt.Errorf("%s: invalid signature / 签名不符: %w", name, ErrDamaged)
+			return bilingual.Errorf("%s: invalid signature", "签名不符: %[2]w", name, ErrDamaged)
 		case key.Revoked:
-			return t.excuse(m, fmt.Errorf("key %q is revoked / 密钥已吊销: %w", keyID, ErrUntrusted))
+			return t.excuse(m, bilingual.Errorf("key %q is revoked", "密钥已吊销: %[2]w", keyID, ErrUntrusted))
 		case !m.stamp.Before(key.NotAfter):
-			return t.excuse(m, fmt.Errorf("key %q had expired / 密钥当时已过期: %w", keyID, ErrUntrusted))
+			return t.excuse(m, bilingual.Errorf("key %q had expired", "密钥当时已过期: %[2]w", keyID, ErrUntrusted))
 		}
 		return nil
 	}
-	return t.excuse(m, fmt.Errorf("key %q is unknown / 密钥未知: %w", keyID, ErrUntrusted))
+	return t.excuse(m, bilingual.Errorf("key %q is unknown", "密钥未知: %[2]w", keyID, ErrUntrusted))
 }
 
 // readDirectories returns the directories that the roots have signed, the newest first. Expired ones count: a backup

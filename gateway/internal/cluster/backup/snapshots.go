@@ -25,6 +25,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/telemetry"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -41,9 +42,9 @@ const (
 )
 
 // ErrNoSnapshot: the node did not answer RequestSnapshot.
-var ErrNoSnapshot = errors.New("the node did not take an up-to-date snapshot: it is not running, has no leader, or " +
-	"needs a longer --wait. Omit --now to copy its newest existing snapshot " +
-	"/ 节点未生成最新快照：节点未运行、没有主节点，或需要更长的 --wait；不加 --now 则复制其现有的最新快照")
+var ErrNoSnapshot = bilingual.Errorf("the node did not take an up-to-date snapshot: it is not running, has no "+
+	"leader, or needs a longer --wait. Omit --now to copy its newest existing snapshot",
+	"节点未生成最新快照：节点未运行、没有主节点，或需要更长的 --wait；不加 --now 则复制其现有的最新快照")
 
 // freshness says that the state at Index has all that the region did before At. Neither a file's time nor the last
 // stamp says so: a node that is cut off takes new snapshots of an old state, and an idle region has old stamps.

@@ -26,6 +26,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 // inDataDir is only a warning, because earlier releases accepted such a folder.
@@ -61,7 +62,8 @@ func (j *job) yield(ctx context.Context) error {
 // archives were new. With ErrIncomplete the backup is there all the same: a lost archive must not cost the state too.
 func (t *Target) Take(ctx context.Context, c config.Config, copyState Mover) (*Manifest, int, error) {
 	if t.isBareSnapshot() {
-		return nil, 0, fmt.Errorf("%s is itself a snapshot: specify another folder / 该目录本身是一份快照：请指定其他目录", t.dir)
+		return nil, 0, bilingual.Errorf("%s is itself a snapshot: specify another folder",
+			"该目录本身是一份快照：请指定其他目录", t.dir)
 	}
 	m := &Manifest{Version: manifestVersion, Region: c.Region, Node: c.NodeID, At: t.Now().UTC()}
 	j := &job{Target: t, node: c, m: m}

@@ -4,7 +4,8 @@ package backup
 
 import (
 	"context"
-	"fmt"
+
+	"gongji/internal/bilingual"
 )
 
 // verifyTries bounds the attempts of VerifyNewest while the leader replaces the backup that it reads.
@@ -39,9 +40,9 @@ func checkRoom(m *Manifest, free uint64) error {
 	if needed <= free {
 		return nil
 	}
-	return fmt.Errorf("the verification needs %[1]d MiB for temporary files, but %[2]d MiB are free: enlarge the data "+
-		"disk, or set TMPDIR to a larger disk "+
-		"/ 验证需要 %[1]d MiB 存放临时文件，现有 %[2]d MiB：请扩容数据盘，或把 TMPDIR 设到更大的磁盘", needed>>20+1, free>>20)
+	return bilingual.Errorf("the verification needs %d MiB for temporary files, but %d MiB are free: enlarge the data "+
+		"disk, or set TMPDIR to a larger disk",
+		"验证需要 %d MiB 存放临时文件，现有 %d MiB：请扩容数据盘，或把 TMPDIR 设到更大的磁盘", needed>>20+1, free>>20)
 }
 
 // VerifyNewest verifies the newest backup and its log, and returns its name. TMPDIR has free bytes left.

@@ -170,9 +170,9 @@ func (k *Keeper) compareHolds(ctx context.Context, p Place, finding *coreFinding
 	case unread != nil && !errors.Is(unread, adapters.ErrUnsupported):
 		return unread
 	case finding.holds.unfinished > 0:
-		return fmt.Errorf(unfinishedInCore, errOtherCore, finding.holds.unfinished)
+		return unfinishedInCore(finding.holds.unfinished)
 	case !k.NewCore():
-		return fmt.Errorf(undeclaredCore, errOtherCore)
+		return errUndeclaredCore
 	}
 	k.Logger.WarnContext(ctx, "accepted a core system without the region's earlier holds, because new_core is set")
 	return nil

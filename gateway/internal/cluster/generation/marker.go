@@ -5,9 +5,10 @@ package generation
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -43,17 +44,19 @@ func (m Markers) CheckMayStart() error {
 func (m Markers) CheckMayBackUp() error {
 	switch {
 	case m.Folder.Has(awaitingFile):
-		return errors.New("this node started with an empty folder and is waiting for gateway restore, so it is not " +
-			"backed up / 本节点以空目录启动，正在等待 gateway restore，因此不予备份")
+		return bilingual.Errorf(
+			"this node started with an empty folder and is waiting for gateway restore, so it is not backed up",
+			"本节点以空目录启动，正在等待 gateway restore，因此不予备份")
 	case m.IsPractice():
-		return errors.New("this node is a practice restore: back up a production node instead / 本节点用于恢复演练：请备份正式节点")
+		return bilingual.Errorf("this node is a practice restore: back up a production node instead",
+			"本节点用于恢复演练：请备份正式节点")
 	}
 	return m.CheckMayStart()
 }
 
 func (m Markers) remove(name string) error {
 	if err := m.Folder.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("delete the file %[1]s in data_dir / 请删除 data_dir 中的 %[1]s 文件: %[2]w", name, err)
+		return bilingual.Errorf("delete the file %s in data_dir", "请删除 data_dir 中的 %s 文件: %w", name, err)
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ package generation
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/leader"
@@ -41,14 +40,14 @@ func readExpectation(v ledger.View) (*expectation, error) {
 // compareNewest accepts a core system that lacks something only if operators have declared it.
 func (k *Keeper) compareNewest(ctx context.Context, p Place, e *expectation) error {
 	missing, err := p.findMissing(ctx, e)
-	mismatch := fmt.Errorf(outdatedCore, errOtherCore, missing)
+	mismatch := outdatedCore(missing)
 	if err == nil && missing == "" && e.placed == "" && e.mark.Fenced && !e.blank {
 		g, unread := p.readGeneration(ctx)
 		if unread != nil && !errors.Is(unread, adapters.ErrUnsupported) {
 			return unread
 		}
 		if own := k.Ledger.InForce().History.ID; g.History != own {
-			missing, mismatch = own, fmt.Errorf(historyGone, errOtherCore)
+			missing, mismatch = own, errHistoryGone
 		}
 	}
 	switch {

@@ -33,7 +33,10 @@ var (
 // stopError says why the node stops.
 type stopError bilingual.Text
 
-func (e *stopError) Error() string { return bilingual.Text(*e).Join() }
+func (e *stopError) Error() string { return e.Describe().Join() }
+
+// Describe returns the error in each language.
+func (e *stopError) Describe() bilingual.Text { return bilingual.Text(*e) }
 
 // objectTo returns the verdict for an error. Details that were appended to a stopError follow its Chinese text. Other
 // errors have no translation.
@@ -86,20 +89,31 @@ func (p Place) describeOtherHistory() bilingual.Text {
 		"docs/operations/recovery.md)", "%s属于本统筹区的另一段历史：请检查配置", p.name())
 }
 
-const (
-	unfinishedInCore = "%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at the " +
-		"earlier core system, or restore its tables (see docs/operations/recovery.md) / " +
-		"核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退费、钱包或保费（%[2]d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表"
-	outdatedCore = "%w or their newest changes (%s), so it may be an outdated copy: point adapter at the current " +
-		"system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/recovery.md) " +
-		"/ 核心系统缺少最新的记录（%[2]s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请将 new_core 设为北京时间的当天日期"
-	historyGone = "%w and its history: point adapter at the earlier core system or, if the change is intended, set " +
-		"new_core to today's date in Beijing (see docs/operations/recovery.md) / 核心系统中没有本统筹区的历史：请将 " +
-		"adapter 指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
-	undeclaredCore = "%w: point adapter at the earlier core system or, if the change is intended, set new_core to " +
-		"today's date in Beijing (see docs/operations/recovery.md) / 核心系统缺少本统筹区以前的冻结记录：请将 adapter " +
-		"指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期"
+// The Chinese texts of these errors have their own words for errOtherCore.
+var (
+	errHistoryGone = bilingual.Errorf("%w and its history: point adapter at the earlier core system or, if the change "+
+		"is intended, set new_core to today's date in Beijing (see docs/operations/recovery.md)",
+		"%.0w核心系统中没有本统筹区的历史：请将 adapter 指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期",
+		errOtherCore)
+	errUndeclaredCore = bilingual.Errorf("%w: point adapter at the earlier core system or, if the change is intended, "+
+		"set new_core to today's date in Beijing (see docs/operations/recovery.md)",
+		"%.0w核心系统缺少本统筹区以前的冻结记录：请将 adapter 指回原核心系统；如确需更换，请将 new_core 设为北京时间的当天日期",
+		errOtherCore)
 )
+
+func unfinishedInCore(count int) error {
+	return bilingual.Errorf("%w, and unfinished holds, refunds, wallets or premiums (%d) need them: point adapter at "+
+		"the earlier core system, or restore its tables (see docs/operations/recovery.md)",
+		"%.0w核心系统缺少本统筹区以前的冻结记录，而未办结的冻结、退费、钱包或保费（%d 项）需要这些记录：请将 adapter 指回原核心系统，或还原其数据表",
+		errOtherCore, count)
+}
+
+func outdatedCore(missing string) error {
+	return bilingual.Errorf("%w or their newest changes (%s), so it may be an outdated copy: point adapter at the "+
+		"current system or, if that data is lost, set new_core to today's date in Beijing (see docs/operations/recovery.md)",
+		"%.0w核心系统缺少最新的记录（%s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请将 new_core 设为北京时间的当天日期",
+		errOtherCore, missing)
+}
 
 func (p Place) name() bilingual.Text {
 	if p.IsTarget {

@@ -6,14 +6,13 @@ package kit
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"gongji/crypto"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/internal/bilingual"
 )
 
 // HoldersMax limits the recovery keys of a locked kit, which has an entry for each pair of them.
@@ -26,12 +25,15 @@ const (
 
 // Errors of a locked kit.
 var (
-	ErrHolders = fmt.Errorf("the region needs 2 to %[1]d different recovery keys / 统筹区需要 2 至 %[1]d 把不同的恢复密钥", HoldersMax)
+	ErrHolders = bilingual.Errorf("the region needs 2 to %d different recovery keys",
+		"统筹区需要 2 至 %d 把不同的恢复密钥", HoldersMax)
 
-	ErrForged = errors.New("no region has written this copy of the keys: find out who can write to the backup target, " +
-		"and move its newest file out of the folder kits / 这份密钥副本不是统筹区写入的：请查明谁能写入备份位置，并移走 kits 目录中最新的文件")
+	ErrForged = bilingual.Errorf("no region has written this copy of the keys: find out who can write to the backup "+
+		"target, and move its newest file out of the folder kits",
+		"这份密钥副本不是统筹区写入的：请查明谁能写入备份位置，并移走 kits 目录中最新的文件")
 
-	ErrLocked = errors.New("these recovery keys do not open the keys in the backup / 这些恢复密钥无法打开备份中的密钥")
+	ErrLocked = bilingual.Errorf("these recovery keys do not open the keys in the backup",
+		"这些恢复密钥无法打开备份中的密钥")
 )
 
 // Locked is the file of a locked kit. Only Sealed is authenticated.

@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -43,8 +42,8 @@ func call(ctx context.Context, url string, web http.RoundTripper, body, result a
 	q.Header.Set(testsHeader, "1")
 	response, err := web.RoundTrip(q)
 	if err != nil {
-		return fmt.Errorf("cannot reach %[1]s: check this address, and that the gateway runs there / "+
-			"无法访问 %[1]s：请核对该地址，并确认网关已在该处启动: %[2]w", q.URL.Host, err)
+		return bilingual.Errorf("cannot reach %s: check this address, and that the gateway runs there",
+			"无法访问 %s：请核对该地址，并确认网关已在该处启动: %w", q.URL.Host, err)
 	}
 	text, err = io.ReadAll(io.LimitReader(response.Body, FileMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
@@ -58,7 +57,7 @@ func call(ctx context.Context, url string, web http.RoundTripper, body, result a
 	}
 	_ = json.Unmarshal(text, &p) // a running node has no plan, and responds in plain text
 	if response.StatusCode >= http.StatusInternalServerError {
-		return errors.New(tell(p.Detail, p.DetailZH).Join())
+		return bilingual.JoinedError(tell(p.Detail, p.DetailZH).Join())
 	}
 	return &RefusalError{Text: tell(p.Detail, p.DetailZH)}
 }

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // Files of the setup. Commands write only the state, and the waiting node only the progress. Both are removed at the
@@ -63,10 +64,10 @@ type State struct {
 	Module config.Keys `json:"module,omitzero"` // of the node's device, if it has one
 }
 
-var errNeedsDevice = errors.New("the region's keys need its cryptographic device: start gateway-sdf, repeat this " +
-	"node's gateway region command with --keys and --pin-file, and start the node again (docs/operations/device.md) / " +
-	"本统筹区的密钥依赖密码设备：请启动 gateway-sdf，加上 --keys 和 --pin-file 重新执行本节点的 gateway region 命令，" +
-	"然后重新启动节点（docs/operations/device.zh-CN.md）")
+var errNeedsDevice = bilingual.Errorf("the region's keys need its cryptographic device: start gateway-sdf, repeat "+
+	"this node's gateway region command with --keys and --pin-file, and start the node again (docs/operations/device.md)",
+	"本统筹区的密钥依赖密码设备：请启动 gateway-sdf，加上 --keys 和 --pin-file 重新执行本节点的 gateway region 命令，"+
+		"然后重新启动节点（docs/operations/device.zh-CN.md）")
 
 // CheckDevice returns an error if the keys need a device, and the node has named none.
 func (s State) CheckDevice(keys kit.Keys) error {

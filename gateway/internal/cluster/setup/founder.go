@@ -113,7 +113,8 @@ func (f *Founder) Run(ctx context.Context) error {
 func (f *Founder) read() (*Founding, error) {
 	g, err := f.Folder.ReadFounding(f.Suite)
 	if err == nil && g.Draft == nil {
-		err = errors.New("the setup in this folder has changed: start the node again / 该目录中的设置已变更：请重新启动节点")
+		err = bilingual.Errorf("the setup in this folder has changed: start the node again",
+			"该目录中的设置已变更：请重新启动节点")
 	}
 	return g, err
 }

@@ -5,7 +5,6 @@ package setup
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
@@ -206,8 +205,8 @@ type File struct {
 	Events    []Event    `json:"events"`
 }
 
-var errUnapproved = errors.New("setup_file is not approved by two security officers of this region: add an " +
-	"approver who is missing with gateway operators add, or see docs/operations/setup.md#start-again / " +
+var errUnapproved = bilingual.Errorf("setup_file is not approved by two security officers of this region: add an "+
+	"approver who is missing with gateway operators add, or see docs/operations/setup.md#start-again",
 	"setup_file 未经本统筹区两名安全管理员批准：请用 gateway operators add 添加缺少的批准人，或参阅 docs/operations/setup.md 的“重新开始”")
 
 // Verify returns the content and the names of two approvers, if two of the region's officers have approved it. officers

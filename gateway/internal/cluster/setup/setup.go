@@ -51,6 +51,9 @@ type RefusalError struct {
 // Error has both languages.
 func (e *RefusalError) Error() string { return e.Text.Join() }
 
+// Describe returns the error in each language.
+func (e *RefusalError) Describe() bilingual.Text { return e.Text }
+
 func refuse(reason, en, zh string, args ...any) error {
 	return &RefusalError{Reason: reason, Text: bilingual.Format(en, zh, args...)}
 }

@@ -59,10 +59,10 @@ func (k *Keeper) checkDevice(h holder) error {
 	case h.Match == deviceSame:
 		return nil
 	case h.Match == deviceOther: // This is no wait, so the status shows it immediately.
-		return errors.New(bilingual.Format("the devices of the nodes %s and %s have different key-encryption keys: "+
+		return bilingual.Errorf("the devices of the nodes %s and %s have different key-encryption keys: "+
 			"restore the device's own backup on the wrong one, and restart its module",
 			"节点 %s 与 %s 的密码设备的密钥加密密钥不同：请在有误的设备上恢复设备自身的备份，并重启其模块",
-			k.Config.NodeID, h.ID).Join())
+			k.Config.NodeID, h.ID)
 	}
 	return waitFor("the devices of the nodes %s and %s cannot be compared: see the logs of gateway-sdf",
 		"无法比较节点 %s 与 %s 的密码设备：请查看 gateway-sdf 的日志", k.Config.NodeID, h.ID)

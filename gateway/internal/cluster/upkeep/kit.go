@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -108,8 +109,8 @@ func (k *Keeper) keepKit(ctx context.Context, thorough bool) error {
 	if err == nil && !k.Config.Backup.KeepAll {
 		if err = k.Target.RemoveKitsBefore(ctx, name); err != nil {
 			found.situation = ""
-			err = fmt.Errorf("failed to remove older copies, which former recovery keys can open "+
-				"/ 未能删除旧副本，原有的恢复密钥仍可打开它们: %w", err)
+			err = bilingual.Errorf("failed to remove older copies, which former recovery keys can open",
+				"未能删除旧副本，原有的恢复密钥仍可打开它们: %w", err)
 		}
 	}
 	k.mu.Lock()
@@ -279,7 +280,7 @@ func (k *Keeper) lockKit(p *kitPlan, digest []byte) ([]byte, map[int][]byte, err
 	}
 	text, failed := json.Marshal(l)
 	if len(text) > kit.SizeMax {
-		failed = errors.New("the files that the configuration names are too large / 配置所指的文件过大")
+		failed = bilingual.Errorf("the files that the configuration names are too large", "配置所指的文件过大")
 	}
 	return text, shares, errors.Join(err, failed)
 }

@@ -5,7 +5,6 @@ package upkeep
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"gongji/gateway/internal/formats/tlsca"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // rotateEvery gives every month a new data key.
@@ -77,8 +77,8 @@ func (k *Keeper) watchRotation(ctx context.Context, under *ledger.RotationRecord
 		}
 	}
 	if now := k.Now(); min(now.Sub(under.Started), now.Sub(under.Moved)) > stalledAfter {
-		return fmt.Errorf("the rotation to %[1]s makes no progress: see the audit event rotation_stalled "+
-			"/ 向 %[1]s 的轮换没有进展：请查看审计事件 rotation_stalled", under.New)
+		return bilingual.Errorf("the rotation to %s makes no progress: see the audit event rotation_stalled",
+			"向 %s 的轮换没有进展：请查看审计事件 rotation_stalled", under.New)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/formats/papers"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -115,7 +116,7 @@ func (k *Keeper) readInstance() string {
 }
 
 // errOutage is no finding of the upkeep. The node reports it, and it says nothing about the keys or the kit.
-var errOutage = errors.New("the keys are unavailable / 密钥不可用")
+var errOutage = bilingual.Errorf("the keys are unavailable", "密钥不可用")
 
 // checkHealth returns errOutage with the name of an unavailable device.
 func (k *Keeper) checkHealth() error {
@@ -333,7 +334,7 @@ func (k *Keeper) Answer(request []byte) ([]byte, bool) {
 	case q.Ask == askList:
 		a.Match, a.Generated = k.matchDevice(q.Sample), k.readGenerated()
 	case k.Ledger.InForce().Upkeep == nil || !k.MayWrite():
-		err = errors.New("it does not accept keys, because its upkeep is not active / 自动维护未启用，不接收密钥")
+		err = bilingual.Errorf("it does not accept keys, because its upkeep is not active", "自动维护未启用，不接收密钥")
 	case q.Ask == askReceiver:
 		a.Receiver, err = k.nameReceiver()
 	case q.Ask == askTake:
@@ -377,7 +378,7 @@ func (k *Keeper) takeKeys(q *question) error {
 	key := k.takeReceiver(q.To)
 	ring, copies := k.Ring.(kit.Copier)
 	if key == nil || !copies {
-		return errors.New("it did not expect these keys / 未预期收到这些密钥")
+		return bilingual.Errorf("it did not expect these keys", "未预期收到这些密钥")
 	}
 	secret, err := q.Secret.Open(k.Suite, key.Unwrap, sharePurpose)
 	if err != nil {

@@ -254,6 +254,9 @@ type waitError struct{ bilingual.Text }
 
 func (e waitError) Error() string { return e.Join() }
 
+// Describe returns the error in each language.
+func (e waitError) Describe() bilingual.Text { return e.Text }
+
 func waitFor(en, zh string, args ...any) error { return waitError{bilingual.Format(en, zh, args...)} }
 
 // isWait includes an unavailable key module or device, which the node reports itself.

@@ -3,13 +3,15 @@ package operator
 // This file recognizes the passphrases that anybody would try first.
 
 import (
-	"errors"
 	"strings"
+
+	"gongji/internal/bilingual"
 )
 
 // ErrTrivialPassphrase is returned only by an enrollment. A login accepts any passphrase that was once enrolled.
-var ErrTrivialPassphrase = errors.New("operator: the passphrase is too easy to guess: use several unrelated words, " +
-	"not repetitions, sequences or your name / 口令过于简单，请使用几个互不相关的词，不要使用重复、连续的字符或本人的名称")
+var ErrTrivialPassphrase = bilingual.Errorf(
+	"operator: the passphrase is too easy to guess: use several unrelated words, not repetitions, sequences or your name",
+	"口令过于简单，请使用几个互不相关的词，不要使用重复、连续的字符或本人的名称")
 
 // surprisesMin is the number of different characters that a passphrase needs outside of sequences and obvious words.
 const surprisesMin = 5

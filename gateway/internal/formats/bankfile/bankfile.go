@@ -16,8 +16,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -97,24 +95,29 @@ func isInflated(content []byte) bool {
 }
 
 func tooLarge() error {
-	return fmt.Errorf("%w: it has more than 32 MiB of content: export a shorter period / 内容超过32 MiB：请缩短导出的期间",
-		spreadsheet.ErrFile)
+	return bilingual.Errorf("%w: it has more than 32 MiB of content: export a shorter period",
+		"内容超过32 MiB：请缩短导出的期间", spreadsheet.ErrFile)
 }
 
 // RowsError lists the rejected rows of a statement. Equal errors of several rows are one.
 type RowsError struct{ Rows []*spreadsheet.RowError }
 
 // Error has one line in both languages for each of the first errors.
-func (e *RowsError) Error() string {
+func (e *RowsError) Error() string { return e.joinRows().Error() }
+
+// Describe returns the same lines in each language.
+func (e *RowsError) Describe() bilingual.Text { return bilingual.Describe(e.joinRows()) }
+
+func (e *RowsError) joinRows() error {
 	const shownMax = 20
-	var lines []string
+	var lines []error
 	for _, row := range e.Rows[:min(len(e.Rows), shownMax)] {
-		lines = append(lines, row.Error())
+		lines = append(lines, row)
 	}
 	if rest := len(e.Rows) - shownMax; rest > 0 {
-		lines = append(lines, bilingual.Format("%d more errors are not shown", "另有%d个错误未列出", rest).Join())
+		lines = append(lines, bilingual.Errorf("%d more errors are not shown", "另有%d个错误未列出", rest))
 	}
-	return strings.Join(lines, "\n")
+	return errors.Join(lines...)
 }
 
 // Questions returns the different questions of an error of Parse. It returns none if only another file can help.
@@ -182,7 +185,7 @@ func read(path string, o spreadsheet.Options, refusals *spreadsheet.Refusals) (S
 }
 
 func tooLong() error {
-	return fmt.Errorf("%w: it has more than %[2]d rows: export a shorter period / 超过%[2]d行：请缩短导出的期间",
+	return bilingual.Errorf("%w: it has more than %d rows: export a shorter period", "超过%[2]d行：请缩短导出的期间",
 		spreadsheet.ErrFile, RowsMax)
 }
 

@@ -4,7 +4,6 @@ package bankfile
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -330,7 +329,7 @@ func (r *reader) completePeriod(s *Statement) error {
 		first, last = min(cmp.Or(first, b.Day), b.Day), max(last, b.Day)
 	}
 	if s.From, s.Until = cmp.Or(s.From, first), cmp.Or(s.Until, last); s.From == 0 || s.Until == 0 {
-		return fmt.Errorf("%w: it has neither entries nor a period: export a statement whose title has the period / "+
+		return bilingual.Errorf("%w: it has neither entries nor a period: export a statement whose title has the period",
 			"文件既没有交易也没有起止日期：请导出标题中带起止日期的对账单", spreadsheet.ErrFile)
 	}
 	return nil

@@ -74,7 +74,7 @@ func (r *reader) readRow() error {
 		}
 	}
 	if max(len(r.list.Put), len(r.list.Remove)) > policy.DesignationsMax {
-		return fmt.Errorf("%w: it lists more than %[2]d institutions, which is the limit of a region / "+
+		return bilingual.Errorf("%w: it lists more than %d institutions, which is the limit of a region",
 			"超过每个统筹区%[2]d家机构的上限", spreadsheet.ErrFile, policy.DesignationsMax)
 	}
 	return nil

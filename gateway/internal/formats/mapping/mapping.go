@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"gongji/internal/bilingual"
 )
 
 // FileMax is the size limit of a mapping file in bytes.
@@ -41,7 +43,7 @@ const (
 )
 
 // ErrInvalid is returned for a mapping that cannot be used.
-var ErrInvalid = errors.New("the mapping cannot be used / 映射文件无法使用")
+var ErrInvalid = bilingual.Errorf("the mapping cannot be used", "映射文件无法使用")
 
 // Mapping is the content of a mapping file. The zero value has no decisions.
 type Mapping struct {
@@ -156,7 +158,8 @@ func (m *Mapping) Clone() Mapping {
 
 // Reject returns an ErrInvalid that names the entry.
 func (d Decision) Reject(en, zh string) error {
-	return fmt.Errorf("%w: %s: %s / %s", ErrInvalid, strings.Join(d.path(), ": "), en, zh)
+	reason := bilingual.Text{EN: en, ZH: zh}
+	return bilingual.Errorf("%w: %s: %s", "%[3]s", ErrInvalid, strings.Join(d.path(), ": "), reason)
 }
 
 // Expect returns an ErrInvalid unless the entry has one of the values.
@@ -177,15 +180,15 @@ func Parse(text []byte, command string) (Mapping, error) {
 	var err error
 	switch wrong := decoder.Decode(&m); {
 	case wrong != nil && !errors.Is(wrong, io.EOF):
-		err = fmt.Errorf("%w\ncorrect the line as docs/csv-excel.md describes / 请按 docs/csv-excel.zh-CN.md 更正该行",
+		err = bilingual.Errorf("%w\ncorrect the line as docs/csv-excel.md describes", "请按 docs/csv-excel.zh-CN.md 更正该行",
 			wrong)
 	case !errors.Is(decoder.Decode(&yaml.Node{}), io.EOF):
-		err = errors.New("it has several documents: remove the line --- / 含有多个文档：请删除 --- 所在行")
+		err = bilingual.Errorf("it has several documents: remove the line ---", "含有多个文档：请删除 --- 所在行")
 	case m.Command != command:
-		err = fmt.Errorf("it is for the command %[1]q, not %[2]q: save a mapping with this command / "+
-			"它属于命令 %[1]q 而不是 %[2]q：请用本命令保存映射", m.Command, command)
+		err = bilingual.Errorf("it is for the command %q, not %q: save a mapping with this command",
+			"它属于命令 %q 而不是 %q：请用本命令保存映射", m.Command, command)
 	case !m.Reviewed:
-		err = errors.New("it is a proposal: check the lines marked CHECK, and then write reviewed: true / " +
+		err = bilingual.Errorf("it is a proposal: check the lines marked CHECK, and then write reviewed: true",
 			"这是尚未核对的建议：请核对标有 CHECK 的各行，然后改为 reviewed: true")
 	default:
 		return m, m.check()

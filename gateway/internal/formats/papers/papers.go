@@ -6,13 +6,13 @@ package papers
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode"
 
 	"gongji/crypto"
 	"gongji/federation"
+	"gongji/internal/bilingual"
 )
 
 // SizeMax limits a paper, in bytes. The largest one contains a directory.
@@ -22,9 +22,9 @@ const paperContext = "gongji-paper-v1\x00"
 
 // Errors of papers.
 var (
-	ErrForm = errors.New("the file is incomplete or of another kind / 文件不完整或类型不符")
+	ErrForm = bilingual.Errorf("the file is incomplete or of another kind", "文件不完整或类型不符")
 
-	ErrSignature = errors.New("the signature is invalid / 签名无效")
+	ErrSignature = bilingual.Errorf("the signature is invalid", "签名无效")
 )
 
 // Body is the content of one kind of paper.

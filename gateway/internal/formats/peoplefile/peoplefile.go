@@ -102,8 +102,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				return nil
 			}
 			if s.People++; s.People > config.PeopleMax {
-				return fmt.Errorf("%w: it lists more than %d people: split it / 超过%d人：请拆分",
-					spreadsheet.ErrFile, config.PeopleMax,
+				return bilingual.Errorf("%w: it lists more than %d people: split it", "超过%[2]d人：请拆分", spreadsheet.ErrFile,
 					config.PeopleMax)
 			}
 			if wrong := s.addPerson(&p); wrong != nil {
@@ -126,7 +125,7 @@ func (s *Summary) addPerson(p *config.Person) error {
 	}
 	s.Balance, err = s.Balance.Add(balance)
 	if err != nil {
-		return fmt.Errorf("%w: the sum of the balances is too large / 余额合计过大", spreadsheet.ErrFile)
+		return bilingual.Errorf("%w: the sum of the balances is too large", "余额合计过大", spreadsheet.ErrFile)
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ import (
 	"sync"
 
 	"gongji/gateway/internal/domain/policy"
+	"gongji/internal/bilingual"
 )
 
 // ErrDocument: the document is not one of rules. The error is a *ProblemsError, which lists what is wrong.
@@ -64,6 +65,17 @@ func (e *ProblemsError) Error() string {
 		lines = append(lines, "  "+p.String())
 	}
 	return strings.Join(lines, "\n")
+}
+
+// Describe lists the problems in each language.
+func (e *ProblemsError) Describe() bilingual.Text {
+	text := bilingual.Text{EN: ErrDocument.Error(), ZH: ErrDocument.Error()}
+	for _, p := range e.Problems {
+		reason := bilingual.Text{EN: p.Reason, ZH: p.ReasonZH}
+		line := bilingual.Format("\n  line %d: %s: %s", "\n  第%d行：%s：%s", p.Line, cmp.Or(p.Field, "document"), reason)
+		text = bilingual.Concat(text, line)
+	}
+	return text
 }
 
 // Unwrap makes it an ErrDocument.

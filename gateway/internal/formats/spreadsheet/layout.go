@@ -4,7 +4,6 @@ package spreadsheet
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -330,7 +329,8 @@ func (c *column) rowError(row int, reason, fix bilingual.Text) *RowError {
 }
 
 func (c *column) headingError(row int, reason, fix bilingual.Text) error {
-	return fmt.Errorf("%w: %s", ErrFile, c.rowError(row, reason, fix).Error())
+	text := c.rowError(row, reason, fix).Describe()
+	return fileError(text.EN, text.ZH)
 }
 
 // columnLetters is the name of a column, from 0: A, B, …, AA.

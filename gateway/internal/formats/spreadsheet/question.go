@@ -3,7 +3,6 @@ package spreadsheet
 // This file turns doubts about the meaning of a file into questions, and proposes answers.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -35,7 +34,8 @@ func (t *Table) doubt(cause error, questions ...*mapping.Question) error {
 
 // doubtFile makes the error of a heading or a note the error of the whole file.
 func (t *Table) doubtFile(e *RowError) error {
-	return t.doubt(fmt.Errorf("%w: %s", ErrFile, e.Error()), e.Question)
+	text := e.Describe()
+	return t.doubt(fileError(text.EN, text.ZH), e.Question)
 }
 
 func (r *RowError) asking(q *mapping.Question) *RowError {

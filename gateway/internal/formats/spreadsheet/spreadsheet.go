@@ -37,7 +37,7 @@ const (
 var ErrFile = errors.New("spreadsheet: the file cannot be read as a table")
 
 // ErrStopped is returned when Choice.Done is closed. It is a context.Canceled.
-var ErrStopped = fmt.Errorf("reading was interrupted / 读取已中断: %w", context.Canceled)
+var ErrStopped = bilingual.Errorf("reading was interrupted", "读取已中断: %w", context.Canceled)
 
 // ColumnKind says what a column holds.
 type ColumnKind int
@@ -174,7 +174,10 @@ func openContent(content *io.SectionReader, file io.Closer, o Options) (*Table, 
 }
 
 // fileError is an ErrFile in both languages.
-func fileError(en, zh string) error { return fmt.Errorf("%w: %s / %s", ErrFile, en, zh) }
+func fileError(en, zh string) error {
+	// ErrFile stays outside the pair, because DoubtError removes it from the text.
+	return fmt.Errorf("%w: %w", ErrFile, bilingual.Errorf("%s", "%s", bilingual.Text{EN: en, ZH: zh}))
+}
 
 // Next returns the next row of the list. Errors: io.EOF at the end; a *RowError for a row that cannot be accepted,
 // after which Next continues; all others end the reading. Some problems, such as a wrong total, are found only after

@@ -108,7 +108,7 @@ func checkLength(rows splitter, peopleMax int) error {
 		case row.number > RowsMax:
 			return errTooManyRows()
 		case people > peopleMax:
-			return fmt.Errorf("%w: it lists more than %[2]d people: split it / 超过%[2]d人：请拆分", ErrFile, peopleMax)
+			return bilingual.Errorf("%w: it lists more than %d people: split it", "超过%[2]d人：请拆分", ErrFile, peopleMax)
 		}
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -57,7 +59,7 @@ func ParseKey(text []byte) (*ecdsa.PrivateKey, error) {
 			return key, nil
 		}
 	}
-	return nil, errors.New("the file has no ECDSA private key in PKCS #8 / 文件中没有 PKCS #8 格式的 ECDSA 私钥")
+	return nil, bilingual.Errorf("the file has no ECDSA private key in PKCS #8", "文件中没有 PKCS #8 格式的 ECDSA 私钥")
 }
 
 // ParseChain reads the certificates of a PEM file. It fails if there is none.
@@ -69,7 +71,7 @@ func ParseChain(text []byte) ([]*x509.Certificate, error) {
 		}
 	}
 	if len(der) == 0 {
-		return nil, errors.New("the file has no PEM certificate / 文件中没有 PEM 格式的证书")
+		return nil, bilingual.Errorf("the file has no PEM certificate", "文件中没有 PEM 格式的证书")
 	}
 	return x509.ParseCertificates(der)
 }
@@ -139,8 +141,8 @@ func (c CA) sign(form *x509.Certificate, public []byte, now time.Time) ([]byte, 
 		return nil, err
 	}
 	if now.Before(pair.Leaf.NotBefore) || !now.Before(pair.Leaf.NotAfter) {
-		return nil, fmt.Errorf("the CA %[1]q is not valid on %[2]s: correct the clock, or replace the CA "+
-			"/ CA %[1]q 在 %[2]s 无效：请校正时钟或更换 CA", pair.Leaf.Subject.CommonName, now.Format(time.DateOnly))
+		return nil, bilingual.Errorf("the CA %q is not valid on %s: correct the clock, or replace the CA",
+			"CA %q 在 %s 无效：请校正时钟或更换 CA", pair.Leaf.Subject.CommonName, now.Format(time.DateOnly))
 	}
 	form.NotAfter = earlier(form.NotAfter, pair.Leaf.NotAfter)
 	der, err := x509.CreateCertificate(rand.Reader, form, pair.Leaf, key, pair.PrivateKey)

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/internal/bilingual"
 )
 
 // Places and their ranges. These are protocol.
@@ -150,8 +151,8 @@ func (c *ClosedDay) Sign(self federation.Region, s federation.Sealer, now time.T
 }
 
 // ErrDaySignature: a signature of a day is wrong, or its key is not trusted.
-var ErrDaySignature = errors.New("ledger: the day's signature does not verify: compare both regions' directories " +
-	"(日终签名验证失败，请核对双方的目录)")
+var ErrDaySignature = bilingual.Parenthesized.Errorf(
+	"ledger: the day's signature does not verify: compare both regions' directories", "日终签名验证失败，请核对双方的目录")
 
 // Verify checks both signatures against the directory, or returns ErrDaySignature. A key that has expired since
 // counts; one that is revoked or no longer listed does not.

@@ -5,11 +5,11 @@ package ledger
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"gongji/consensus"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/internal/bilingual"
 )
 
 // MetaFormat is the key of the state's FormatRecord under state.KeyMeta.
@@ -26,8 +26,9 @@ func CheckFormat(format int) error {
 	if format <= FormatNewest {
 		return nil
 	}
-	return fmt.Errorf("ledger: the region uses data format %d, but this program supports formats only up to %d: start "+
-		"the newer version (本统筹区的数据格式高于本程序所支持的版本，请使用新版程序)", format, FormatNewest)
+	return bilingual.Parenthesized.Errorf(
+		"ledger: the region uses data format %d, but this program supports formats only up to %d: start the newer version",
+		"本统筹区的数据格式高于本程序所支持的版本，请使用新版程序", format, FormatNewest)
 }
 
 // FindFormat returns the data format that an encoded command needs; 0 if any will do.

@@ -3,18 +3,17 @@ package ledger
 // This file checks at the start that a node has the region's accounts where they are.
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/internal/bilingual"
 )
 
 // ErrOtherAccounts means that a node looks for the region's accounts in a core system outside, and they are in the
 // region's own Book, or the other way round. A node that went on could neither capture nor release what is held.
-var ErrOtherAccounts = errors.New("the configuration does not match where the region's accounts are stored " +
-	"/ 本统筹区账户的存放位置与配置不符")
+var ErrOtherAccounts = bilingual.Errorf("the configuration does not match where the region's accounts are stored",
+	"本统筹区账户的存放位置与配置不符")
 
 // CheckAccounts returns ErrOtherAccounts, with what an operator has to do, if the accounts are not where this node has
 // them. The first grant tells: with a Book its payer has an account there. That nothing is held does not help, since a
@@ -33,11 +32,13 @@ func (v View) CheckAccounts() error {
 	case err != nil || payer == nil || payer.InBook == (v.book != nil):
 		return err
 	case payer.InBook:
-		return fmt.Errorf("%w: they are in the embedded account store, so set adapter.kind back to embedded on all nodes "+
-			"/ 账户在内置账簿中，请将所有节点的 adapter.kind 改回 embedded", ErrOtherAccounts)
+		return bilingual.Errorf(
+			"%w: they are in the embedded account store, so set adapter.kind back to embedded on all nodes",
+			"账户在内置账簿中，请将所有节点的 adapter.kind 改回 embedded", ErrOtherAccounts)
 	}
-	return fmt.Errorf("%w: they are in an external core system, so restore the previous value of adapter.kind on all "+
-		"nodes / 账户在外部核心系统中，请将所有节点的 adapter.kind 改回原值", ErrOtherAccounts)
+	return bilingual.Errorf(
+		"%w: they are in an external core system, so restore the previous value of adapter.kind on all nodes",
+		"账户在外部核心系统中，请将所有节点的 adapter.kind 改回原值", ErrOtherAccounts)
 }
 
 // PaddedEntry precedes an entry's number without its leading zeros, in the key of a copy of the entry.

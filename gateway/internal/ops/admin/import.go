@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -70,7 +71,8 @@ func refusalOf(o state.Outcome, err error) error {
 	return err
 }
 
-var errAwaitsUpgrade = errors.New("start every node of the region with this release / 请以本版本启动本统筹区所有节点")
+var errAwaitsUpgrade = bilingual.Errorf("start every node of the region with this release",
+	"请以本版本启动本统筹区所有节点")
 
 func (s *Server) importRules(ctx context.Context) error {
 	if len(s.Ledger.InForce().Rules.Versions()) > 0 {
@@ -85,7 +87,8 @@ func (s *Server) importRules(ctx context.Context) error {
 		return fmt.Errorf("admin: rules: %w", err)
 	}
 	if s.checkRulesFormat(&rules) != nil {
-		return fmt.Errorf("admin: the rules need a newer effects version / 规则需要更高的效果版本: %w", errAwaitsUpgrade)
+		return bilingual.Errorf("admin: the rules need a newer effects version", "规则需要更高的效果版本: %w",
+			errAwaitsUpgrade)
 	}
 	data, err := policy.EncodeRules(rules)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -122,7 +123,7 @@ func parseOfficers(data []byte) ([]listedOfficer, bool, error) {
 	if syntax, is := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(any))); is {
 		err = fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), syntax)
 	}
-	return nil, false, fmt.Errorf(`%w: write {"officers": [CARD, CARD]} with unchanged cards / `+
+	return nil, false, bilingual.Errorf(`%w: write {"officers": [CARD, CARD]} with unchanged cards`,
 		`请写成 {"officers": [登记文件, 登记文件]}，且不要改动登记文件的内容`, err)
 }
 

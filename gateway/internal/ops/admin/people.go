@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // peopleMax bounds the body of an import, in bytes: a million persons of a quarter of a KiB each.
@@ -82,8 +83,8 @@ func (s *Server) checkOtherForms(people config.People) error {
 		if !seen {
 			first[key] = i
 		} else if other := people.People[at]; other.IDType != p.IDType || other.IDNumber != p.IDNumber {
-			return fmt.Errorf("admin: people %[1]d and %[2]d of the people file have the same document: remove one / "+
-				"第%[1]d人与第%[2]d人的证件相同：请删除其一", at+1, i+1)
+			return bilingual.Errorf("admin: people %d and %d of the people file have the same document: remove one",
+				"第%d人与第%d人的证件相同：请删除其一", at+1, i+1)
 		}
 	}
 	return nil

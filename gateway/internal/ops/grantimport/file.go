@@ -4,7 +4,6 @@ package grantimport
 
 import (
 	"cmp"
-	"fmt"
 	"hash/maphash"
 	"regexp"
 	"slices"
@@ -55,7 +54,7 @@ func (f File) Read(refusals *spreadsheet.Refusals) (*List, spreadsheet.About, er
 	about, err := spreadsheet.Each(f.Path, options, refusals,
 		func(row spreadsheet.Row) error {
 			if fr.list.Totals.Rows == RowsMax {
-				return fmt.Errorf("%w: it has more than 1,000,000 rows: split it / 超过100万行：请拆分", spreadsheet.ErrFile)
+				return bilingual.Errorf("%w: it has more than 1,000,000 rows: split it", "超过100万行：请拆分", spreadsheet.ErrFile)
 			}
 			return fr.addRow(&rowReader{spreadsheet.RowReader{Row: row, Refusals: refusals}, &fr.File})
 		})

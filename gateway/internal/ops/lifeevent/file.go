@@ -60,8 +60,8 @@ func (f File) Read(refusals *spreadsheet.Refusals) ([]Row, spreadsheet.About, er
 	about, err := spreadsheet.Each(f.Path, spreadsheet.Options{Columns: f.columns(), Choice: f.Choice}, refusals,
 		func(row spreadsheet.Row) error {
 			if len(seen) == FileMax {
-				return fmt.Errorf("%w: it has more than %d events: split it / 超过%d笔：请拆分",
-					spreadsheet.ErrFile, FileMax, FileMax)
+				return bilingual.Errorf("%w: it has more than %d events: split it", "超过%[2]d笔：请拆分", spreadsheet.ErrFile,
+					FileMax)
 			}
 			r := &spreadsheet.RowReader{Row: row, Refusals: refusals}
 			e := readEvent(r)

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 var (
@@ -27,8 +27,9 @@ var (
 
 // The errors of net/http are not passed on: they quote the file, which may be a key.
 var (
-	errNoRequest = errors.New("请求行或请求头有误 / bad request line or header")
-	errLength    = errors.New("请求体字节数与 Content-Length 不符 / Content-Length is not the number of the body's bytes")
+	errNoRequest = bilingual.ChineseFirst.Errorf("bad request line or header", "请求行或请求头有误")
+	errLength    = bilingual.ChineseFirst.Errorf("Content-Length is not the number of the body's bytes",
+		"请求体字节数与 Content-Length 不符")
 )
 
 // readRequest returns a request and what its body may be: without a length, the last line's end may be an editor's.

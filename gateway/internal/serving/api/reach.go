@@ -4,14 +4,13 @@ package api
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/internal/bilingual"
 )
 
 // Reach lists the platforms that a key works for besides its own: it finds, confirms, cancels and refunds their
@@ -105,13 +104,15 @@ const keyInstitutionsMax = 256
 func ParseInstitutions(codes, roles []string) ([]string, error) {
 	switch {
 	case len(codes) > keyInstitutionsMax:
-		return nil, fmt.Errorf("institutions: list at most %d codes, or all / 最多列出 %[1]d 个代码，或填写 all", keyInstitutionsMax)
+		return nil, bilingual.Errorf("institutions: list at most %d codes, or all", "最多列出 %d 个代码，或填写 all",
+			keyInstitutionsMax)
 	case len(codes) > 0 && !MayPay(roles):
-		return nil, errors.New("institutions: the list limits only payments, so omit it for this key / 该列表只限制支付，此密钥请勿填写")
+		return nil, bilingual.Errorf("institutions: the list limits only payments, so omit it for this key",
+			"该列表只限制支付，此密钥请勿填写")
 	}
 	for _, c := range codes {
 		if !policy.ValidInstitutionCode(c) || c == access.AllInstitutions && len(codes) > 1 {
-			return nil, fmt.Errorf("institutions: replace %.40q with an institution's code, or write only all / "+
+			return nil, bilingual.Errorf("institutions: replace %.40q with an institution's code, or write only all",
 				"请填写机构代码，或只填写 all", c)
 		}
 	}

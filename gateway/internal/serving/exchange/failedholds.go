@@ -5,7 +5,6 @@ package exchange
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -65,6 +65,7 @@ func (s *Exchange) CheckHolds() error {
 	if len(f.payers) < failedPayersMax || s.Now().Sub(f.at) > failedHoldsFor {
 		return nil
 	}
-	return fmt.Errorf("the core system has failed to place the last holds: check its triggers, constraints and locks, "+
-		"and then make a payment / 核心系统未能完成最近的冻结：请检查其触发器、约束和锁，然后办理一笔支付: %w", f.cause)
+	return bilingual.Errorf("the core system has failed to place the last holds: check its triggers, constraints and "+
+		"locks, and then make a payment", "核心系统未能完成最近的冻结：请检查其触发器、约束和锁，然后办理一笔支付: %w",
+		f.cause)
 }

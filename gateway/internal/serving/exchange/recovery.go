@@ -13,13 +13,15 @@ import (
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 // recoveryMark begins a ledger.RecoveryAsk and its response. No ledger.DayAsk begins so: its day would be negative.
 const recoveryMark = "\x01recovery"
 
-var errRecovering = errors.New("exchange: the region signs nothing until it has recovered: see gateway recovery show " +
-	"(恢复完成前不签署对账或清算，请查看 gateway recovery show)")
+var errRecovering = bilingual.Parenthesized.Errorf(
+	"exchange: the region signs nothing until it has recovered: see gateway recovery show",
+	"恢复完成前不签署对账或清算，请查看 gateway recovery show")
 
 // isPending reports whether this region has been restored and has not rebuilt its records from a source yet.
 func (s *Exchange) isPending(source federation.Region) bool {

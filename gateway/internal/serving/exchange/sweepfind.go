@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -145,8 +146,8 @@ func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding
 	return personFinding{standing: f.Standing(), reason: reason}, err
 }
 
-var errNobodyKnown = errors.New("the core system knows nobody in a sample of people with open grants, or only by " +
-	"other names: load its account table, or enter their life events / " +
+var errNobodyKnown = bilingual.Errorf("the core system knows nobody in a sample of people with open grants, or only "+
+	"by other names: load its account table, or enter their life events",
 	"抽查的持有授权的人员在核心系统中均不存在或姓名不符：请装载账户表，或登记其变动")
 
 // CheckPeople finds an empty or garbled account table before the daily check does. It normally needs one lookup.

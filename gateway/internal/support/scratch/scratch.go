@@ -4,11 +4,12 @@ package scratch
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"gongji/internal/bilingual"
 )
 
 // Prefix begins the name of each temporary folder. It equals raftlog.TemporaryPrefix, so that a restore ignores them.
@@ -36,8 +37,8 @@ func (s Space) Use(size int64, use func(dir string) error) error {
 	s.Clean()
 	dir, err := s.makeFolder(uint64(max(size, 0)))
 	if err != nil {
-		return fmt.Errorf("no temporary folder: %w: make room in data_dir, or set TMPDIR to a writable folder "+
-			"/ 无法创建临时目录：请为 data_dir 腾出空间，或把 TMPDIR 设为可写的目录", err)
+		return bilingual.Errorf("no temporary folder: %w: make room in data_dir, or set TMPDIR to a writable folder",
+			"无法创建临时目录：请为 data_dir 腾出空间，或把 TMPDIR 设为可写的目录", err)
 	}
 	if unlock, ok := lockFolder(dir, true); ok { // If the file system has no locks, Clean removes nothing there.
 		defer unlock()

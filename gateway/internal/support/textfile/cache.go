@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -165,7 +167,7 @@ func (c *Cache[T]) get(age time.Duration) T {
 	return c.value
 }
 
-var errEmpty = errors.New("a file is empty: write its contents again / 文件为空：请重新写入内容")
+var errEmpty = bilingual.Errorf("a file is empty: write its contents again", "文件为空：请重新写入内容")
 
 func (c *Cache[T]) reload(changed bool) {
 	value, err := c.value, errEmpty // it is being written, or the disk is full

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"gongji/internal/bilingual"
 )
 
 // Charset is an encoding of text.
@@ -46,8 +48,8 @@ func (c Charset) Decoder() transform.Transformer {
 }
 
 // ErrText: a small text is in none of the encodings.
-var ErrText = errors.New("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8 " +
-	"/ 文本既不是UTF-8、UTF-16，也不是GBK编码：请另存为UTF-8")
+var ErrText = bilingual.Errorf("textfile: the text is not UTF-8, UTF-16 or GBK: save it as UTF-8",
+	"文本既不是UTF-8、UTF-16，也不是GBK编码：请另存为UTF-8")
 
 // DecodeText decodes a whole small text, such as a file of configuration. Text that is UTF-8 comes back as it is,
 // without its byte-order mark. Errors: ErrText.

@@ -7,13 +7,15 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"gongji/internal/bilingual"
 )
 
 // SmallMax is the limit for a certificate, a key, a token or a short document. It holds several hundred certificates.
 const SmallMax = 1 << 20
 
 // ErrTooLarge is wrapped in the error for a file that exceeds its limit.
-var ErrTooLarge = errors.New("check that it is the right file / 文件过大，请确认文件是否正确")
+var ErrTooLarge = bilingual.Errorf("check that it is the right file", "文件过大，请确认文件是否正确")
 
 // Read reads a file of at most limit bytes.
 func Read(path string, limit int64) ([]byte, error) {
@@ -52,7 +54,7 @@ func Open(path string, limit int64) (*os.File, error) {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is not a regular file: check the path / 不是普通文件，请检查路径", path)
+		return nil, bilingual.Errorf("%s is not a regular file: check the path", "不是普通文件，请检查路径", path)
 	case info.Size() > limit:
 		return nil, tooLarge(path, limit)
 	}

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"gongji/internal/bilingual"
 )
 
 // Error is the failure of a request that was sent to a proxy.
@@ -18,9 +20,15 @@ type Error struct {
 }
 
 // Error names the cause, the proxy and the fix.
-func (e *Error) Error() string {
-	return fmt.Sprintf("%[1]v (the request used the proxy %[2]s: to connect directly, add %[3]s to no_proxy / "+
-		"该请求使用了代理 %[2]s：如需直接连接，请将 %[3]s 加入 no_proxy)", e.Cause, e.Proxy, e.Host)
+func (e *Error) Error() string { return e.explain().Error() }
+
+// Describe returns the error in each language.
+func (e *Error) Describe() bilingual.Text { return bilingual.Describe(e.explain()) }
+
+func (e *Error) explain() error {
+	advice := bilingual.Errorf("the request used the proxy %s: to connect directly, add %s to no_proxy",
+		"该请求使用了代理 %s：如需直接连接，请将 %s 加入 no_proxy", e.Proxy, e.Host)
+	return fmt.Errorf("%w (%w)", e.Cause, advice)
 }
 
 // Unwrap returns the cause.
