@@ -359,7 +359,7 @@ func checkForbidden(f *File, imported string) []string {
 func checkContracts(t *Tree) []Finding {
 	var found []Finding
 	for _, f := range t.GoFiles() {
-		if f.IsTest() || !slices.Contains([]string{"consensus", "federation", "crypto", "adapters"}, f.Dir()) {
+		if f.IsTest() || !isContract(f) {
 			continue
 		}
 		for _, spec := range f.Syntax.Imports {
@@ -370,6 +370,10 @@ func checkContracts(t *Tree) []Finding {
 		}
 	}
 	return found
+}
+
+func isContract(f *File) bool {
+	return slices.Contains([]string{"consensus", "federation", "crypto", "adapters"}, f.Dir())
 }
 
 // allowList lists everything that some folders may import outside of tests.

@@ -206,6 +206,7 @@ func Rules() []Rule {
 		{"no-skipped-tests", checkSkips},
 		{"no-sleeping", checkSleeps},
 		{"no-floats-for-money", checkFloats},
+		{"errors-keep-languages-apart", checkJoinedErrors},
 		{"requirements-table", checkRequirements},
 		{"trust-pages-name-tests", checkTrustPages},
 		{"dependencies-have-reasons", checkDependencies},
