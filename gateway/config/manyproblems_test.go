@@ -11,9 +11,8 @@ import (
 	"gongji/gateway/config"
 )
 
-// TestManyProblemsNeedLittleMemory: a small file with a long list of invalid values is rejected cheaply.
-//
-//nolint:paralleltest // It measures the allocations of the whole process.
+// TestManyProblemsNeedLittleMemory: a small file with a long list of invalid values is rejected cheaply. It measures
+// the allocations of the whole process, so it must not run in parallel.
 func TestManyProblemsNeedLittleMemory(t *testing.T) {
 	const values, allocatedMax = 3000, 100 << 20
 	text := "kafka:\n  brokers: [" + strings.Repeat("x, ", values) + "x]\n"

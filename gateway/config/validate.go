@@ -127,11 +127,7 @@ func (p *problems) err() error {
 	if len(*p) == 0 {
 		return nil
 	}
-	err := fmt.Errorf("%w:\n  %w", ErrInvalid, (*p)[0])
-	for _, problem := range (*p)[1:] {
-		err = fmt.Errorf("%w\n  %w", err, problem)
-	}
-	return err
+	return fmt.Errorf("%w:\n  %w", ErrInvalid, bilingual.List(*p, "\n  "))
 }
 
 func (c Config) validateAddresses(p *problems) {

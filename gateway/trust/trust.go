@@ -87,10 +87,7 @@ func Refused(problems []Problem) error {
 	case len(faults) > shown:
 		faults = append(faults[:shown], fmt.Errorf("and %d more", len(faults)-shown))
 	}
-	all := faults[0]
-	for _, fault := range faults[1:] {
-		all = fmt.Errorf("%w; %w", all, fault)
-	}
+	all := bilingual.List(faults, "; ")
 	return &RefusedError{text: all.Error(), halves: bilingual.Describe(all)}
 }
 

@@ -108,6 +108,21 @@ func (e *pairError) Unwrap() []error { return e.causes }
 // Describe returns the error's text in each language.
 func (e *pairError) Describe() Text { return e.text }
 
+// List returns an error whose texts are those of errs, with a separator between them. It does not wrap them.
+func List(errs []error, separator string) error {
+	var joined, english, chinese []string
+	for _, err := range errs {
+		text := Describe(err)
+		joined = append(joined, err.Error())
+		english = append(english, text.EN)
+		chinese = append(chinese, text.ZH)
+	}
+	return &pairError{
+		joined: strings.Join(joined, separator),
+		text:   Text{EN: strings.Join(english, separator), ZH: strings.Join(chinese, separator)},
+	}
+}
+
 // Edit returns an error whose texts are those of err after the same change. It does not wrap err.
 func Edit(err error, change func(string) string) error {
 	text := Describe(err)

@@ -80,7 +80,8 @@ func States() []State {
 	}
 }
 
-// Final reports whether a hold in this state has ended. A final state never changes, even after a refund.
+// Final reports whether a hold in this state has ended. No event changes a final state, not even a refund. Only a
+// recovery can correct Released to CaptureFailed.
 func (s State) Final() bool {
 	return s == Declined || s == Released || s == Captured || s == CaptureFailed
 }
