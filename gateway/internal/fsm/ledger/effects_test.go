@@ -35,6 +35,12 @@ type writeList struct {
 	written []byte
 }
 
+// Get returns a copy, because a node's value is valid for the whole command and adaptertest's only until a write.
+func (w *writeList) Get(key []byte) ([]byte, bool) {
+	value, ok := w.Txn.Get(key)
+	return bytes.Clone(value), ok
+}
+
 func (w *writeList) Set(key, value []byte) {
 	w.written = fmt.Appendf(w.written, "%x=%x\n", key, value)
 	w.Txn.Set(key, value)
@@ -54,7 +60,9 @@ func TestEffectsOfRelease(t *testing.T) {
 		"66d7219": ledger.FormatFirst, "a184ac6": ledger.FormatCovers, "3f32f0cd": ledger.FormatHistory,
 		"3f32f0cd-recovery": ledger.FormatHistory, "3dad299d": ledger.FormatUpkeep,
 		"3dad299d-recovery": ledger.FormatUpkeep, "3dad299d-clearing": ledger.FormatUpkeep,
-		"3dad299d-operators": ledger.FormatUpkeep,
+		"3dad299d-operators": ledger.FormatUpkeep, "098f75e6": ledger.FormatCorrections,
+		"098f75e6-exchange": ledger.FormatCorrections, "098f75e6-recovery": ledger.FormatCorrections,
+		"098f75e6-clearing": ledger.FormatCorrections, "098f75e6-operators": ledger.FormatCorrections,
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
