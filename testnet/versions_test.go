@@ -36,6 +36,7 @@ func TestTwoVersions(t *testing.T) {
 	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
 	t.Run("0.3.0", func(t *testing.T) { upgradeRelease(t, "3f32f0cd", 9) })
 	t.Run("0.4.0", func(t *testing.T) { upgradeRelease(t, "3dad299d", 14) })
+	t.Run("0.5.0", func(t *testing.T) { upgradeRelease(t, "098f75e6", 15) })
 }
 
 // newestEffects is in the metrics of a region whose nodes are all upgraded.

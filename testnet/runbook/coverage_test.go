@@ -18,7 +18,7 @@ var coveredElsewhere = map[string]string{
 	"install.md": ".ci/packages",
 	"alarms.md":  ".ci/monitoring, which sets up Prometheus and Grafana",
 
-	"upgrade.md, Upgrading from 0.4.0":            "the upgrade in .ci/packages, and the setup's own use of --remember",
+	"upgrade.md, Upgrading from 0.4.0":            "TestUpgradeProcedures, and the setup's own use of --remember",
 	"upgrade.md, Hosted regions with a shared CA": "TestProvince of package host",
 
 	"clearing.md, Deadlines":       "TestClearingCommands, and the tests of the alarms in packages center and rounds",
