@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
+	"gongji/gateway/node"
 )
 
 // writeLocalConfig writes the configuration, with the settings that Deps replace in these tests.
@@ -129,6 +131,28 @@ func TestOneHealthCommand(t *testing.T) {
 	}
 	f.require(os.WriteFile(filepath.Join(f.dir, "setup-state.json"), []byte("{}"), 0o600))
 	awaitLocalStatus(t, 1, `set.?up|setup`, filepath.Join(f.dir, "gateway.yaml"))
+}
+
+// TestSecondStartKeepsTheObserverToken: starting a running node again fails, and gateway status still needs no login.
+func TestSecondStartKeepsTheObserverToken(t *testing.T) {
+	t.Parallel()
+	f := newTestbed(t, shanghai)
+	nodes := f.newNodes(shanghai, 1)
+	f.serveOverTLS(nodes...)
+	f.startWithStaff(nodes)
+	first := nodes[0]
+	tokenFile := filepath.Join(first.cfg.DataDir, admin.ObserverTokenFile)
+	before := must(os.ReadFile(tokenFile))
+
+	deps := first.deps
+	deps.SelfTested = true
+	deps.Listen = net.Listen
+	if err := must(node.New(first.cfg, deps)).Run(t.Context()); err == nil {
+		t.Fatal("two nodes have run with one configuration")
+	}
+	if after, err := os.ReadFile(tokenFile); err != nil || !bytes.Equal(before, after) {
+		t.Errorf("the second start has changed the token: %v", err)
+	}
 }
 
 // awaitHealth waits until gateway status matches a pattern, and returns the console's problems.

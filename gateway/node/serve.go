@@ -35,8 +35,6 @@ func (n *Node) serveListeners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	removeToken := n.publishObserverToken()
-	defer removeToken()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.API, n.api.HTTPServer(), apiTLS) })
 	if frontTLS != nil {
@@ -56,6 +54,11 @@ func (n *Node) serveOn(ctx context.Context, addr string, s *http.Server, secured
 	l, err := n.openListener(ctx, addr)
 	if err != nil {
 		return fmt.Errorf("node: listen: %w", err)
+	}
+	if addr == n.cfg.Listen.Admin {
+		// A node that is started twice by mistake fails above, and so leaves the running node's token alone.
+		removeToken := n.publishObserverToken()
+		defer removeToken()
 	}
 	if secured != nil {
 		if addr != n.cfg.Listen.Admin {
