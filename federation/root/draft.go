@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gongji/federation"
+	"gongji/internal/bilingual"
 )
 
 // ErrDraft: a change that the draft cannot take. The text says why, and what to do.
@@ -24,7 +25,7 @@ var ErrDraft = errors.New("directory")
 
 // refuse returns ErrDraft with a text in both languages, which take the same arguments.
 func refuse(en, zh string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrDraft, line(en, zh, args...))
+	return fmt.Errorf("%w: %w", ErrDraft, bilingual.Errorf(en, zh, args...))
 }
 
 // Begin is the first version, without members, valid from now until expires.

@@ -76,3 +76,25 @@ func TestErrorInResponseOfNodeFollowsLangFlag(t *testing.T) {
 		"both": "invalid_request: " + joined + " / 内容不正确：" + joined,
 	}, "links", "list", "--session", writeFile(t, "session", ""), "--admin", node.URL)
 }
+
+func TestUnknownKeyFollowsLangFlagAndNamesItsPage(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, "region.yaml", "oficers: []\n")
+	const en, zh = "Compare the file with docs/operations/setup.md.", "请对照该页更正。"
+	expectEachLanguage(t, map[string]string{
+		"en":   "line 1: unknown key: oficers\n" + en,
+		"zh":   "line 1: 未知配置项: oficers\n" + zh + "（docs/operations/setup.md）",
+		"both": "line 1: unknown key / 未知配置项: oficers\n" + en + " / " + zh,
+	}, "region", "create", file, "--dir", t.TempDir())
+}
+
+func TestCheckKeepsTheCauseInEachLanguage(t *testing.T) {
+	t.Parallel()
+	file := writeFile(t, "gateway.yaml", "kafka:\n  brokers: {a: b}\n")
+	for _, language := range []string{"en", "zh", "both"} {
+		out, _, err := run(t, "--lang", language, "check", "--config", file)
+		if err == nil || !strings.Contains(out, "must be an array or slice") {
+			t.Errorf("%s: %v\n%s", language, err, out)
+		}
+	}
+}

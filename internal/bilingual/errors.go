@@ -149,6 +149,10 @@ func DescribeWith(err error, translate func(error) string) Text {
 	case interface{ Describe() Text }:
 		own := e.Describe()
 		text = Text{EN: own.EN, ZH: cmp.Or(own.ZH, own.EN)}
+		if page := citedPage.FindString(text.EN); page != "" && !strings.Contains(text.ZH, "docs/") {
+			// The Chinese half relies on the English one to name the page.
+			text.ZH += "（" + page + "）"
+		}
 	case interface{ Describe() (string, string) }:
 		var own Text
 		own.EN, own.ZH = e.Describe()

@@ -104,9 +104,11 @@ func (v Voice) FormatFinding(f finding.Finding) string {
 	line := fmt.Sprintf("%-4s  %-9s  %s", f.Verdict, f.Step, v.Choose(f.EN, f.ZH, f.EN))
 	if f.Cause != nil {
 		f.Seen = v.Translate(f.Cause).Error()
+	} else {
+		f.Seen = v.SayJoined(f.Seen)
 	}
 	if f.Seen != "" {
-		line += ": " + DropControls(v.SayJoined(f.Seen))
+		line += ": " + DropControls(f.Seen)
 	}
 	if f.FixEN != "" {
 		line += "\n      → " + v.Choose(f.FixEN, v.CitePages(f.FixZH), f.FixEN)

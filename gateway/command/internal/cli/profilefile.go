@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -14,11 +15,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"gongji/gateway/internal/support/textfile"
+	"gongji/internal/bilingual"
 )
 
 // ProfileFileMax limits the profile file, in bytes.
@@ -47,8 +48,25 @@ func (p *Program) ProfilePath() string {
 	return filepath.Join(dir, "gongji", "profiles.yaml")
 }
 
-// UnknownProfileKey matches the YAML decoder's message, which names a Go type.
-var UnknownProfileKey = regexp.MustCompile(`field (.*) not found in type \S+`)
+// unknownKey matches the YAML decoder's message, which names a Go type.
+var unknownKey = regexp.MustCompile(`^(.*?)field (.*) not found in type \S+$`)
+
+// ExplainYAML returns the problems in an error of the YAML decoder, one on each line, and translates an unknown key.
+func ExplainYAML(err error) error {
+	invalid, ok := errors.AsType[*yaml.TypeError](err)
+	if !ok {
+		return err
+	}
+	var problems []error
+	for _, line := range invalid.Errors {
+		problem := errors.New(line)
+		if m := unknownKey.FindStringSubmatch(line); m != nil {
+			problem = fmt.Errorf("%s%w", m[1], bilingual.Errorf("unknown key", "未知配置项: %s", m[2]))
+		}
+		problems = append(problems, problem)
+	}
+	return bilingual.List(problems, "\n  ")
+}
 
 func readProfiles(path string) (profileFile, error) {
 	var file profileFile
@@ -62,11 +80,9 @@ func readProfiles(path string) (profileFile, error) {
 		err = Errorf("the file has more than one YAML document")
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
-		problem = UnknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1")
 		return file, UsageErrorf("invalid profile file / 连接配置文件有误: %s: %s\nThe allowed keys are / 可用的键: "+
 			"default, profiles (admin, ca, tls_cert, tls_key, session, name, key, key_passphrase_file, passphrase_file, "+
-			"certificate, signer)", path, problem)
+			"certificate, signer)", path, ExplainYAML(err))
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Profiles)) {
 		if err = CheckProfile(path, name, file.Profiles[name]); err != nil {

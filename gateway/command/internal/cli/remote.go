@@ -295,7 +295,10 @@ func (p *Program) PrintRefusal(status string, data []byte) error {
 		return RefusedErrorf("the node rejected the request: %s: %q", status, strings.TrimSpace(string(data)))
 	}
 	for _, x := range refused.Problems {
-		p.Warn("%d: %q: %s\n", x.Line, x.Field, p.Err.SayReported(x.Reason, x.ReasonZH))
+		if x.Line != 0 || x.Field != "" {
+			p.Warn("%d: %q: ", x.Line, x.Field)
+		}
+		p.Warn("%s\n", p.Err.SayReported(x.Reason, x.ReasonZH))
 	}
 	return ErrRejected
 }

@@ -31,6 +31,7 @@ import (
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/trust"
+	"gongji/internal/bilingual"
 )
 
 // Check is the command gateway check.
@@ -57,8 +58,9 @@ func (k *Check) Run(ctx context.Context, p *cli.Program) error {
 	conf, err := config.Load(k.Config)
 	c := NewChecker(p, conf, nil)
 	if err != nil {
+		cause := bilingual.Edit(err, func(s string) string { return strings.TrimPrefix(s, config.ErrInvalid.Error()+": ") })
 		f := finding.Fail("the configuration is invalid", "配置不可用").
-			Show(strings.TrimPrefix(p.Out.Translate(err).Error(), config.ErrInvalid.Error()+": ")).
+			Show(cause).
 			Fix("Check --config, and see docs/gateway.example.yaml.", "请核对 --config，并对照 docs/gateway.example.yaml 更正。")
 		if conf.Region != "" && len(conf.Directory.Roots) == 0 {
 			f = f.Fix("Run gateway region join after the federation authority has replied.",
@@ -340,7 +342,7 @@ func (c *Checker) CheckCore(ctx context.Context) finding.Finding {
 		return checkPeopleFile(c.conf.Adapter.PeopleFile)
 	}
 	if err != nil {
-		return fitness.JudgeCore(wire.Core{Cause: c.p.Out.Translate(err).Error()})
+		return fitness.JudgeCore(wire.Core{}).Show(err)
 	}
 	defer func() { _ = closer.Close() }() // it was only asked
 	return fitness.JudgeCore(admin.ProbeCore(ctx, c.conf.Adapter, system, nil))

@@ -130,9 +130,8 @@ func readRegionFile(path string) (*regionFile, error) {
 		err = cli.Errorf("the file has more than one YAML document")
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		problem := strings.TrimPrefix(err.Error(), "yaml: unmarshal errors:\n  ")
-		return nil, cli.RefusedErrorf("%s: %s\nCompare the file with docs/operations/setup.md. / 请对照该页更正。",
-			path, cli.UnknownProfileKey.ReplaceAllString(problem, "unknown key / 未知配置项: $1"))
+		fix := bilingual.Errorf("Compare the file with docs/operations/setup.md.", "请对照该页更正。")
+		return nil, cli.RefusedErrorf("%s: %w\n%w", path, cli.ExplainYAML(err), fix)
 	}
 	if f.Invitation == "" || f.Safe == "" || f.Backup.Target == "" {
 		return nil, cli.RefuseWith("%s must set invitation, safe and backup.target: see docs/operations/setup.md",
