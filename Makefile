@@ -52,7 +52,7 @@ sim:
 scenario:
 	$(GO) test -count=1 -timeout 30m -tags integration ./testnet/...
 
-#? integration: run the integration tests, except those of the alerts (bash .ci/monitoring)
+#? integration: run the integration tests, except those of the alerts (bash .ci/monitoring) and of old releases (make release-check)
 integration:
 	bash .ci/integration
 
@@ -93,6 +93,6 @@ proto:
 check:
 	bash .ci/run
 
-#? release-check: run the image with Compose and Kubernetes, and the arm64 and loong64 packages under emulation (needs root on Debian)
+#? release-check: run the image with Compose and Kubernetes, the arm64 and loong64 packages under emulation, and the programs of releases before 0.4.0 (needs root on Debian)
 release-check:
-	bash .ci/run containers architectures emulation
+	bash .ci/run containers architectures emulation old-releases

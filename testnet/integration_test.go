@@ -512,10 +512,12 @@ func TestBenchScenarios(t *testing.T) {
 	}
 }
 
-// TestBench builds release 0.2.0, the earliest that the benchmark supports, and measures both sides. Both must archive
-// and delete their evidence.
-func TestBench(t *testing.T) {
-	table, report := runBench(t, "--against", bench.Release, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
+// TestBench builds release 0.5.0 and measures both sides. Both must archive and delete their evidence.
+func TestBench(t *testing.T) { compareWithRelease(t, "098f75e6") }
+
+func compareWithRelease(t *testing.T, release string) {
+	t.Helper()
+	table, report := runBench(t, "--against", release, "--runs", "1", "--clients-max", "8", "--load-accounts", "60")
 	for _, name := range []string{
 		"64 clients, CPU ms per payment", "  of which state, bytes", "  of which archives, bytes",
 	} {

@@ -27,14 +27,11 @@ import (
 	"gongji/testnet/topology"
 )
 
-// TestTwoVersions: under load, the nodes of each release are upgraded one after the other, taken back, and
-// upgraded for good. One region begins with its followers, one with its leader, and in the third a node also loses its
-// disk and gets the state from the other version. No node stops itself, and the books agree. Before the last region
-// leaves release 0.2.0, the other two change over to inboxes. Release 0.4.0 leaves unfinished bank work.
+// TestTwoVersions: under load, the nodes of a release are upgraded one after the other, rolled back, and
+// upgraded permanently. One region begins with its followers, one with its leader, and in the third a node also loses
+// its disk and gets the state from the other version. No node stops itself, and the invariants hold. Release 0.4.0
+// leaves unfinished bank work.
 func TestTwoVersions(t *testing.T) {
-	t.Run("0.1.0", func(t *testing.T) { upgradeRelease(t, "66d7219", 1) })
-	t.Run("0.2.0", func(t *testing.T) { upgradeRelease(t, "a184ac6", 4) })
-	t.Run("0.3.0", func(t *testing.T) { upgradeRelease(t, "3f32f0cd", 9) })
 	t.Run("0.4.0", func(t *testing.T) { upgradeRelease(t, "3dad299d", 14) })
 	t.Run("0.5.0", func(t *testing.T) { upgradeRelease(t, "098f75e6", 15) })
 }

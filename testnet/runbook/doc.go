@@ -1,6 +1,7 @@
 // Package runbook tests the operations manual. The tests extract commands from its pages and run them, as an operator
 // would, against gateway processes, Apache Kafka and PostgreSQL. The package contains only tests. All but the check
-// that every procedure has a test need the build tag "integration".
+// that every procedure has a test need the build tag "integration". Those that run the programs of release 0.3.0 also
+// need "oldreleases".
 //
 // A new procedure joins a list of runProcedures, whose federation is set up as docs/operations/setup.md says. Only
 // the three tests in oldSetupTests may use the setup of release 0.3.0. With -v, each test logs its time and CPU time.
