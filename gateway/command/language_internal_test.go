@@ -42,7 +42,7 @@ func readLiteral(n ast.Node) (string, bool) {
 var (
 	translating = regexp.MustCompile(`(^|\.)(Print|Warn|\w*Errorf|Text|Sprintf|Headings|NewProgressBar)$`)
 	bypassing   = regexp.MustCompile(`^(fmt|errors|io)\.`)
-	pairing     = regexp.MustCompile(`^finding\.|(^|\.)(Confirm|Fix|printRefusals|PrintPair|judgeEnd|unfit|RefuseWith)$`)
+	pairing     = regexp.MustCompile(`^(finding|bilingual)\.|(^|\.)(Confirm|Fix|printRefusals|PrintPair|judgeEnd|unfit|RefuseWith)$`)
 	verbs       = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
 	word        = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
 	prose       = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)
@@ -117,7 +117,7 @@ var verbatim = []string{
 	"gateway region cert ", "gateway acts ", "$ gateway ", ", gateway status ", "+%d: gateway ",
 	"acts show", "acts approve", "acts reject", "links resume", "links accept", "platforms revoke",
 	"\n# The federation's", "  - id: ", "# ADMIN: ", `{"done"`, "key module", "asked by a session",
-	"field (.*) ", "yaml: ", "404 page ", "%s: ok: %s, prepared ", "person / ", "body / ",
+	"^(.*?)field (.*) ", "yaml: ", "404 page ", "%s: ok: %s, prepared ", "person / ", "body / ",
 	"  gateway region join ", "the setup is waiting", "%d rows are invalid", " (errors not shown",
 }
 

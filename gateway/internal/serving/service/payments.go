@@ -154,7 +154,7 @@ func (s *Service) lookUp(
 // ticketError explains to the platform why the beneficiary's region has rejected a look-up.
 func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 	e := s.newRefusal(code.Code(ticket.GetCode()))
-	e.Origin = o.Beneficiary.Region
+	e.Origin = o.Beneficiary.Region // In an error, Origin is the region that rejected the request.
 	if e.Code == code.IdentityMismatch || e.Code == code.BeneficiaryNotInsured {
 		e.Field = "/beneficiary"
 	}
