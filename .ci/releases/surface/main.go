@@ -3,8 +3,9 @@
 //	surface EXCUSED TREE RELEASE...
 //	surface TREE
 //
-// TREE and each RELEASE are folders with source code. The first form prints what the tree has lost, except for the
-// findings that are lines of the file EXCUSED. The second form prints the facts of one folder.
+// TREE is a folder with source code. The first form prints what the tree has lost, except for the findings that are
+// lines of the file EXCUSED. The second form prints the facts of the tree. Each RELEASE is a folder whose file
+// surface.txt has that output for a release, so that no release needs to be compiled.
 //
 // All facts come from the type-checked source (source.go). routes.go finds the routes and their documents, fields.go
 // lists the fields of a document or of the configuration, and compare.go compares two sets of facts.
@@ -44,7 +45,7 @@ func run(args []string, out io.Writer) error {
 	}
 	var broken []error
 	for _, dir := range args[2:] {
-		release, err := readFacts(dir)
+		release, err := readStoredFacts(dir)
 		if err != nil {
 			return err
 		}
@@ -62,25 +63,49 @@ func printFacts(dir string, out io.Writer) error {
 	}
 	var lines []string
 	for f, kinds := range all {
-		lines = append(lines, fmt.Sprintln(f.owner, f.part, f.path, strings.Join(kinds, " ")))
+		for _, kind := range kinds {
+			lines = append(lines, fmt.Sprintf("%s|%s|%s|%s\n", f.owner, f.part, f.path, kind))
+		}
 	}
 	slices.Sort(lines)
 	_, err = io.WriteString(out, strings.Join(lines, ""))
 	return err
 }
 
-// readFacts returns the facts of the source in a folder. It fails if it finds none of a kind, because an empty release
-// would let every tree pass.
+// readStoredFacts reads what printFacts has written for a release.
+func readStoredFacts(dir string) (facts, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "surface.txt")) //nolint:gosec // the folders that .ci/released names
+	if err != nil {
+		return nil, err
+	}
+	const columns = 4
+	all := facts{}
+	for line := range strings.Lines(string(text)) {
+		words := strings.Split(strings.TrimSuffix(line, "\n"), "|")
+		if len(words) != columns {
+			return nil, fmt.Errorf("surface.txt of %s has the invalid line %q: run .ci/releases/describe", dir, line)
+		}
+		all.add(fact{owner: words[0], part: words[1], path: words[2]}, words[3])
+	}
+	return all, checkParts(all, dir)
+}
+
+// readFacts returns the facts of the source in a folder.
 func readFacts(dir string) (facts, error) {
 	s, err := loadSource(dir)
 	if err != nil {
 		return nil, fmt.Errorf("failed to load %s: %w", dir, err)
 	}
 	all := s.findFacts()
+	return all, checkParts(all, dir)
+}
+
+// checkParts fails if a part has no fact, because an empty release would let every tree pass.
+func checkParts(all facts, dir string) error {
 	for _, part := range []string{partRoute, partQuery, partRequest, partResponse, partKey} {
 		if !all.hasPart(part) {
-			return nil, fmt.Errorf("found no %s in %s: adapt .ci/releases/surface to the code", part, dir)
+			return fmt.Errorf("found no %s in %s: adapt .ci/releases/surface to the code", part, dir)
 		}
 	}
-	return all, nil
+	return nil
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,6 +57,12 @@ func Handler() http.Handler { answerTo(routes()); return http.NewServeMux() }`,
 // readChanged returns the facts of smallGateway after a replacement.
 func readChanged(t *testing.T, before, after string) (facts, error) {
 	t.Helper()
+	return readFacts(writeChanged(t, before, after))
+}
+
+// writeChanged returns a folder with smallGateway after a replacement.
+func writeChanged(t *testing.T, before, after string) string {
+	t.Helper()
 	dir := t.TempDir()
 	for name, text := range smallGateway {
 		text = strings.ReplaceAll(strings.ReplaceAll(text, before, after), "'", "`")
@@ -63,7 +71,7 @@ func readChanged(t *testing.T, before, after string) (facts, error) {
 			t.Fatal(err)
 		}
 	}
-	return readFacts(dir)
+	return dir
 }
 
 func TestLossesAreNamed(t *testing.T) {
@@ -114,5 +122,29 @@ func TestSourceWithoutRoutesIsAnError(t *testing.T) {
 	t.Parallel()
 	if _, err := readChanged(t, "/admin/", "/other/"); err == nil || !strings.Contains(err.Error(), "found no route") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestStoredFactsFindALoss(t *testing.T) {
+	t.Parallel()
+	release := writeChanged(t, "", "")
+	var printed strings.Builder
+	if err := run([]string{release}, &printed); err != nil {
+		t.Fatal(err)
+	}
+	renamed := writeChanged(t, `"id"`, `"name"`)
+	for _, c := range []struct{ stored, tree, want string }{
+		{printed.String(), release, "<nil>"},
+		{printed.String(), renamed, "the key peers[].id was removed"},
+		{"", release, "found no route"},
+		{printed.String() + "cut|off", release, "invalid line"},
+	} {
+		if err := os.WriteFile(filepath.Join(release, "surface.txt"), []byte(c.stored), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := run([]string{os.DevNull, c.tree, release}, io.Discard)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("the error is %v, want %s", err, c.want)
+		}
 	}
 }
