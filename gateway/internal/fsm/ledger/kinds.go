@@ -3,6 +3,8 @@ package ledger
 // This file numbers the commands.
 
 import (
+	"slices"
+
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -182,6 +184,10 @@ var commands = state.Kinds{
 	state.Number[ConfirmName](223).Since(FormatRoutine),
 	state.Number[EnterLifeEvents](234).Since(FormatWallet),
 }
+
+// ListKinds returns a copy of the table of commands. Tests need it to stay outside this package, because an internal
+// test would compile the package and its importers a second time.
+func ListKinds() state.Kinds { return slices.Clone(commands) }
 
 // EncodeCommand writes a command as it stands in the log.
 func EncodeCommand(c state.Command) []byte { return commands.Encode(c) }

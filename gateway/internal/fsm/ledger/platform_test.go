@@ -19,7 +19,7 @@ import (
 func TestEveryRequestIsAdmitted(t *testing.T) {
 	t.Parallel()
 	n := 0
-	for _, c := range ledger.SampleCommands() {
+	for _, c := range sampleCommands() {
 		text, err := json.Marshal(c)
 		ledgertest.NoError(t, err)
 		_, isImport := c.(*ledger.ImportGrants) // its requests are the keys of rows, and no platform can send it
@@ -31,7 +31,7 @@ func TestEveryRequestIsAdmitted(t *testing.T) {
 		ledgertest.NoError(t, err)
 		txn := adaptertest.NewTxn()
 		ledgertest.NoError(t, m.Reset(txn))
-		data, err := m.Apply(txn, consensus.Command{Stamp: ledger.SampleTime(60), Data: ledger.EncodeCommand(c)})
+		data, err := m.Apply(txn, consensus.Command{Stamp: sampleTime(60), Data: ledger.EncodeCommand(c)})
 		if err != nil {
 			t.Fatalf("%T: %v", c, err)
 		}

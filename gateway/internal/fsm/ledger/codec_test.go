@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/support/record"
 )
@@ -174,16 +175,17 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	sampled := map[byte]bool{}
 	for _, c := range sampleCommands() {
-		data := EncodeCommand(c)
+		data := ledger.EncodeCommand(c)
 		if sampled[data[1]] {
 			t.Errorf("%T has a number that another one has", c)
 		}
 		sampled[data[1]] = true
-		got, err := DecodeCommand(data)
+		got, err := ledger.DecodeCommand(data)
 		if err != nil || fmt.Sprintf("%T", got) != fmt.Sprintf("%T", c) || text(t, got) != text(t, c) {
 			t.Errorf("%T reads as %T, %v", c, got, err)
 		}
 	}
+	commands := ledger.ListKinds()
 	for _, k := range commands {
 		if !sampled[k.Number] {
 			t.Errorf("kind %d has no sample", k.Number)
@@ -197,21 +199,21 @@ func TestKinds(t *testing.T) {
 // FuzzDecodeCommand reads log entries that anybody made.
 func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range sampleCommands() {
-		data := EncodeCommand(c)
+		data := ledger.EncodeCommand(c)
 		f.Add(data)
 		f.Add(data[:len(data)/2])
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		c, err := DecodeCommand(data)
+		c, err := ledger.DecodeCommand(data)
 		if err != nil {
 			if !errors.Is(err, state.ErrCommand) && !errors.Is(err, record.ErrDamaged) {
 				t.Fatal(err)
 			}
 			return
 		}
-		again := EncodeCommand(c)
-		d, err := DecodeCommand(again)
-		if err != nil || !bytes.Equal(EncodeCommand(d), again) {
+		again := ledger.EncodeCommand(c)
+		d, err := ledger.DecodeCommand(again)
+		if err != nil || !bytes.Equal(ledger.EncodeCommand(d), again) {
 			t.Fatalf("%T is not stable: %v", c, err)
 		}
 	})
