@@ -63,6 +63,7 @@ mutants:
 #? lint: run golangci-lint with .golangci.yml
 lint:
 	$(TOOL) golangci-lint run ./... ./.ci/releases/surface ./gateway/testdata/region ./testnet/internal/large/testdata/daemon
+	linter=$$($(GO) tool -n -modfile=tools/go.mod golangci-lint) && cd consensus/raftlog/internal/gozstd && "$$linter" run
 
 #? fmt: format all Go files
 fmt:

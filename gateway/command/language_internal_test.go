@@ -42,11 +42,12 @@ func readLiteral(n ast.Node) (string, bool) {
 var (
 	translating = regexp.MustCompile(`(^|\.)(Print|Warn|\w*Errorf|Text|Sprintf|Headings|NewProgressBar)$`)
 	bypassing   = regexp.MustCompile(`^(fmt|errors|io)\.`)
-	pairing     = regexp.MustCompile(`^(finding|bilingual)\.|(^|\.)(Confirm|Fix|printRefusals|PrintPair|judgeEnd|unfit|RefuseWith)$`)
-	verbs       = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
-	word        = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
-	prose       = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)
-	pairedName  = regexp.MustCompile(`^(en|zh|seePauses|nobodyImported)$|(EN|ZH)$`)
+	pairing     = regexp.MustCompile(`^(finding|bilingual)\.|` +
+		`(^|\.)(Confirm|Fix|printRefusals|PrintPair|judgeEnd|unfit|RefuseWith)$`)
+	verbs      = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z]`)
+	word       = regexp.MustCompile(`[A-Za-z]{2}|\p{Han}`)
+	prose      = regexp.MustCompile(`[A-Za-z]{2,} +[a-z]{2,}|\p{Han}.* / | / .*\p{Han}`)
+	pairedName = regexp.MustCompile(`^(en|zh|seePauses|nobodyImported)$|(EN|ZH)$`)
 )
 
 // describeUse looks at the nodes around a literal, the innermost last.

@@ -29,10 +29,10 @@ func main() {
 }
 
 func run(args []string, out io.Writer) error {
-	switch len(args) {
-	case 1:
+	if len(args) == 1 {
 		return printFacts(args[0], out)
-	case 0, 2:
+	}
+	if len(args) < 3 {
 		return errors.New("usage: surface EXCUSED TREE RELEASE..., or surface TREE")
 	}
 	excused, err := os.ReadFile(args[0]) //nolint:gosec // the file that .ci/released names

@@ -44,7 +44,11 @@ func sampleRecoveryRecords() []sample {
 			peers, peers, peers,
 		}),
 		of("hold doubt", ledger.HoldDoubt{
-			ledger.DoubtSum{2, 1, 5}, "g-1", "n-1", 3, []ledger.LastBalance{{4}}, []string{"n-2"}, "ab", "350100", sampleTime(1),
+			ledger.DoubtSum{2, 1, 5},
+			"g-1", "n-1", 3,
+			[]ledger.LastBalance{{4}},
+			[]string{"n-2"},
+			"ab", "350100", sampleTime(1),
 			true,
 		}),
 		of("doubt total", ledger.DoubtTotal{ledger.DoubtSum{2, 1, 5}, 3}),

@@ -173,7 +173,7 @@ var handlers = state.Handlers[*journal.Tx]{
 	state.On(rebuild.NameHistory),
 	state.On(rebuild.MarkRestored),
 	state.On(rebuild.Supersede),
-	state.On(rebuild.RebuildNotes),
+	state.On(rebuild.MergeNotes),
 	state.On(rebuild.AttributeHolds),
 	state.On(payer.MarkCore),
 	state.On(rebuild.BeginRecovery),

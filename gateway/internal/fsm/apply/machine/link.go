@@ -61,7 +61,7 @@ func deliverParcels(x *journal.Tx, now time.Time, c *ledger.Deliver) state.Outco
 		}
 		if x.History.IsPending(c.Peer) {
 			// This region is still rebuilding what a restore has lost. The peer resends what is needed afterward.
-			rebuild.RecordNewEpoch(x, link, p.Epoch)
+			rebuild.RecordNewEpoch(link, p.Epoch)
 			continue
 		}
 		receipt := x.ApplyAck(now, c.Peer, link, p)
@@ -81,7 +81,7 @@ func applyParcel(
 	x *journal.Tx, now time.Time, peer federation.Region, link *ledger.LinkRecord, p *ledger.Parcel,
 ) uint64 {
 	var first uint64
-	rebuild.RecordNewEpoch(x, link, p.Epoch)
+	rebuild.RecordNewEpoch(link, p.Epoch)
 	applied := make([]ledger.InMessage, 0, len(p.Messages))
 	for i := range p.Messages {
 		m := &p.Messages[i]

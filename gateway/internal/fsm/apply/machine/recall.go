@@ -135,7 +135,7 @@ func handleWaiting(x *journal.Tx, now time.Time, key []byte, found bool) {
 		case item.Refund != nil && key[0] == state.KeyHold:
 			payer.RebuildReturn(x, item.Peer, item.Refund)
 		case item.Refund != nil:
-			rebuild.RebuildRefund(x, item.Peer, item.Refund)
+			rebuild.MergeRefund(x, item.Peer, item.Refund)
 		case item.Claim != nil:
 			rebuild.AcceptRefundClaim(x, item.Peer, item.Claim)
 		case err == nil:

@@ -18,8 +18,8 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// RebuildNotes applies the notes that a core system has kept for holds, wallets, ended grants and refunds.
-func RebuildNotes(x *journal.Tx, _ time.Time, c *ledger.RebuildNotes) state.Outcome {
+// MergeNotes applies the notes that a core system has kept for holds, wallets, ended grants and refunds.
+func MergeNotes(x *journal.Tx, _ time.Time, c *ledger.RebuildNotes) state.Outcome {
 	if h := &x.History; h.Stage == ledger.StageRestored || h.Generation != c.Generation {
 		return state.Outcome{Replay: true}
 	}

@@ -79,7 +79,7 @@ func AcceptRefundClaim(x *journal.Tx, home federation.Region, d *ledger.Differen
 		}
 		return
 	}
-	RebuildRefund(x, home, &ledger.RefundFacts{
+	MergeRefund(x, home, &ledger.RefundFacts{
 		RefundID: refundID, HoldID: holdID, Amount: d.AmountThere, State: d.There, At: ledger.IDTime(holdID),
 	})
 }

@@ -138,9 +138,9 @@ func endRebuiltLeg(x *journal.Tx, r *ledger.RefundRecord, successor string, f *l
 	return r.OnAnswer(f.HoldID, said, visit.AcceptRefundCode(x, f.Code))
 }
 
-// RebuildRefund adds facts to the part of a refund that a home or its successor has, and reports whether they changed
+// MergeRefund adds facts to the part of a refund that a home or its successor has, and reports whether they changed
 // it.
-func RebuildRefund(x *journal.Tx, home federation.Region, f *ledger.RefundFacts) bool {
+func MergeRefund(x *journal.Tx, home federation.Region, f *ledger.RefundFacts) bool {
 	paymentID, n, _ := refund.OfID(f.RefundID)
 	p := x.Payments.Get(paymentID)
 	if p == nil || p.Leg(f.HoldID) == nil {

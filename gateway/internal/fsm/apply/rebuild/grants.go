@@ -50,7 +50,7 @@ func Rebuild(x *journal.Tx, _ time.Time, c *ledger.Rebuild) state.Outcome {
 	visit.RebuildInsuredYears(x, c.Years)
 	for i := range c.Refunds {
 		deferRefundFacts(x, c.Source, &c.Refunds[i])
-		returned, asked := payer.RebuildReturn(x, c.Source, &c.Refunds[i]), RebuildRefund(x, c.Source, &c.Refunds[i])
+		returned, asked := payer.RebuildReturn(x, c.Source, &c.Refunds[i]), MergeRefund(x, c.Source, &c.Refunds[i])
 		count(&s.Counts.Refunds, returned || asked)
 	}
 	for _, data := range c.Grants {

@@ -85,7 +85,7 @@ func carryOver(x *journal.Tx, peer federation.Region, before, next *ledger.LinkR
 
 // RecordNewEpoch records that a peer has begun a new epoch. A region that was restored itself accepts it at once, since
 // it has asked for it.
-func RecordNewEpoch(x *journal.Tx, link *ledger.LinkRecord, epoch uint64) {
+func RecordNewEpoch(link *ledger.LinkRecord, epoch uint64) {
 	if epoch <= link.In.Epoch {
 		return
 	}

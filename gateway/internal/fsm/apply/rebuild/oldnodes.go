@@ -46,7 +46,7 @@ func OvertakeOldNodes(
 	}
 	if now.Sub(link.Recovery.Since) >= overtakeEvery {
 		RestartLink(x, now, peer, link, max(epoch(now), p.AckEpoch+1, link.Out.Epoch+1))
-		RecordNewEpoch(x, link, p.Epoch)
+		RecordNewEpoch(link, p.Epoch)
 		if link.Recovery.OldOutAcked > 0 && !x.History.IsPending(peer) { // old nodes may have taken the request with them
 			x.Links.Put(string(peer), link)
 			payer.RequestIndexPage(x, &ledger.RebuildRecord{Peer: peer, Began: now})
