@@ -47,8 +47,8 @@ func (p *Payment) SharedSum() money.Amount {
 // InferAmount sets the amount of a payment whose request is lost. Each leg implies an amount, which is what it
 // requested plus what the earlier legs covered. The largest of these is used.
 //
-// A leg that was released although a later one has a share had been given up, so it covered nothing. That fact can
-// arrive late, so a later call can also reduce the amount.
+// A leg counts as given up if it has no share, is no longer placed, and precedes a leg with a share. It covered
+// nothing. A later call may learn of such a leg, and can therefore reduce the amount.
 func (p *Payment) InferAmount() {
 	var covered money.Amount
 	last := p.lastLegWithShare()
@@ -65,8 +65,8 @@ func (p *Payment) InferAmount() {
 // MayHaveReplacedLeg reports whether a payment whose request is lost may have given up a leg, and requested the same
 // money from a later one. Only the amount in the platform's retry can then show which legs count.
 //
-// It infers the amount twice, first from the legs with a share, and then also from the legs that are still placed. If
-// the second amount is larger, one of the placed legs may have been replaced.
+// It infers the amount twice. The first sum counts only the legs with a share as covered, and the second also counts
+// the placed legs. If the second amount is larger, one of the placed legs may have been replaced.
 func (p *Payment) MayHaveReplacedLeg() bool {
 	var shared, placed, released money.Amount // These sum up what the legs before the current one have held.
 	var provenAmount, possibleAmount money.Amount
@@ -92,9 +92,9 @@ func (p *Payment) MayHaveReplacedLeg() bool {
 	return possibleAmount > provenAmount
 }
 
-// SumUnprovenLegs sums the placed legs that precede a leg of the visit region, which is self. The visit region's own
-// leg is recovered from the core system, which does not show the requested amount. Nothing then proves whether the legs
-// before it were given up. The result is 0 if the legs cover the whole payment.
+// SumUnprovenLegs sums the placed legs before the last leg that held money in the visit region, which self names. That
+// leg is recovered from the core system, which does not show the requested amount. Without that amount, it is unknown
+// whether the earlier legs were given up. The result is 0 if the legs cover the whole payment.
 func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	var placed, unproven money.Amount
 	for _, l := range p.Legs {
@@ -111,9 +111,9 @@ func (p *Payment) SumUnprovenLegs(self string) money.Amount {
 	return unproven
 }
 
-// SumLaterOpenLegs finds the first leg of the current attempt that has a positive Amount, and sums the placed legs
-// after it. If the platform accepts a partial amount, such a leg may have been given up, and the patient has then paid
-// its amount in cash. The result is 0 for any other payment.
+// SumLaterOpenLegs sums the placed legs that follow the current attempt's first leg with a positive Amount. Any of
+// them may have been given up, in which case the patient has paid its amount in cash. The result is 0 unless the
+// payment has AllowPartial.
 func (p *Payment) SumLaterOpenLegs() money.Amount {
 	var covered, sum money.Amount
 	for _, l := range p.Legs {

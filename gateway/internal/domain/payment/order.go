@@ -12,7 +12,7 @@ import (
 	"gongji/gateway/internal/domain/policy"
 )
 
-// A credential identifies the patient at the counter. Order.Check treats these two types specially.
+// A credential identifies the patient at the counter. Only these two types need no activation for remote use.
 const (
 	// ECredential is valid in every region, without being activated for remote use.
 	ECredential = "e_credential"

@@ -159,15 +159,15 @@ type Leg struct {
 	Payer     string    // Payer is the payer's identity number, which is masked.
 	PayerName string    // PayerName is masked too.
 
-	// GivenUp means that the payer's region did not respond in time, and the payment continued without this leg. The
-	// grant is listed in Payment.Declines, and a hold that is placed late is released.
+	// GivenUp means that the payer's region did not respond in time, and the payment continued without this leg. A hold
+	// that is placed late is released. Expire lists the grant in Payment.Declines, but a recovery may not.
 	GivenUp bool
 	// Claim means that operators in the payer's region forced a release although the leg was being captured. The visit
 	// region then has a claim to the leg's share.
 	Claim bool
 
 	Deadline time.Time     // Deadline is when the leg is given up if the hold request has no response.
-	Resend   time.Time     // Resend is when the capture or release is sent again.
+	Resend   time.Time     // Resend is when the decision is next sent. In LegCaptured, it may be when it was last resent.
 	Wait     time.Duration // Wait is the current interval between two such messages.
 
 	Refunded  money.Amount // Refunded is the part of Captured that has been refunded.
@@ -204,7 +204,7 @@ type Payment struct {
 	Cause Cause
 
 	Amount    money.Amount // Amount is what the platform requested.
-	Held      money.Amount // Held is what the legs held when the requests ended. It is 0 if that was too little.
+	Held      money.Amount // Held is what the legs held when the requests ended. It is 0 if the payment is declined.
 	Confirmed money.Amount // Confirmed is the amount of the decision to capture.
 
 	AllowPartial bool // AllowPartial means that the platform accepts holds that cover less than Amount.
@@ -378,7 +378,7 @@ func (p *Payment) releaseLeg(i int, now time.Time) Effect {
 }
 
 // captureLegs records the decision to capture amount, which no timeout or failure reverses. It assigns the amount to
-// the placed legs in order, so a leg has a share only if every earlier placed leg has its whole amount as its share. A
+// the placed legs in order, and takes everything that one leg holds before it takes anything from the next one. A
 // leg that is not needed is released. Expire resends each capture until the payer's region reports the outcome.
 func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
 	p.State = Capturing

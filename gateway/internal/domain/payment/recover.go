@@ -160,10 +160,10 @@ func (p *Payment) HasUndecidedLeg() bool {
 // Settle derives the payment's state from its legs, and resends every decision whose outcome is missing. It requests no
 // further holds. The argument at is the time of the last fact.
 //
-// A decision to capture one leg can imply the same decision for other legs. The caller sets proven if that conclusion
-// is safe. It is not safe if a fact is only a peer's claim, or if one leg may have replaced another. The other legs are
-// captured if proven is true, and are released otherwise. The second result is the amount that is released although the
-// platform may have confirmed it.
+// A leg with a share implies a capture of the placed legs before it, and with AutoConfirm of every placed leg. Those
+// legs are captured only if proven is true. The caller passes false if a fact is only a peer's claim, or if one leg may
+// have replaced another. All other placed legs of such a payment are released. The second result is the amount that is
+// released although the platform may have confirmed it.
 func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
 	p.Candidates = nil
 	var doubtful money.Amount
@@ -281,7 +281,7 @@ func (p *Payment) ApplyTerms(now time.Time) []Effect {
 	holdsTooLittle := p.Held < p.Amount && !p.AllowPartial
 	switch {
 	case p.State != Held:
-		// Held may include a leg that was given up.
+		// The amount p.Held may include a leg that was given up, so it is limited to the payment's amount.
 		p.Held = min(p.Held, p.Amount)
 	case holdsTooMuch:
 		// A leg was given up, but no source shows which one, so none of them is safe to capture.

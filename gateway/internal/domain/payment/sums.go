@@ -39,7 +39,7 @@ func (p *Payment) CashDue() money.Amount {
 
 // UsedAmount returns the part of the bill that no other payment may cover. While holds are being requested, that is the
 // whole requested amount. Later it is what is held or captured. UnexpectedCaptures count too, because that money was
-// paid. Refunded money does not count.
+// paid. Refunded money is subtracted only while the payment is in a final state.
 func (p *Payment) UsedAmount() money.Amount {
 	switch p.State {
 	case Requested:

@@ -69,8 +69,8 @@ func (t *term) queueOpenCalls(ctx context.Context) error {
 //     them the wallet's cover. The grant's ID names their calls. See cover.go.
 //   - A suspense item is money that a closed account could not take back. See closedaccount.go.
 //
-// makeCall reports true if the call, or a wallet's call that must precede it, had no result. The queue then keeps this
-// account from delaying the others.
+// makeCall reports true if the call had no result, or if a wallet call that must come first had none. The queue then
+// prevents this account's calls from delaying those of other accounts.
 func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	if item, ok := strings.CutPrefix(id, ledger.SuspenseCallPrefix); ok {
 		return t.returnSuspense(ctx, account, item)
@@ -96,8 +96,8 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 	}
 	who, openErr := t.openPayer(ctx, id, payer)
 	if errors.Is(openErr, crypto.ErrAway) {
-		// The keys are temporarily unavailable. A refund could proceed without the payer's identity, but it waits too,
-		// because the adapter could not check the account's owner.
+		// The keys are temporarily unavailable. Even a refund waits for them, because the adapter needs the payer's
+		// identity to check who owns the account.
 		return false, nil
 	}
 	ctx = withOwner(ctx, who, h)
@@ -160,8 +160,8 @@ func (t *term) makeHoldCall(ctx context.Context, h *ledger.HoldRecord, who perso
 	if pending == 0 {
 		return false, nil
 	}
-	// While an account was terminated, it could not take back money that its wallet had freed, so the wallet kept that
-	// money. It is credited to the account now. Otherwise a new hold would take the same amount from the account again.
+	// An account that is terminated cannot receive the money that its wallet frees, so the wallet keeps that money. It is
+	// credited to the account before a new hold, which would otherwise take the same amount from the account again.
 	if pending == hold.CallPerson {
 		if credited := t.returnKeptMoney(ctx, h.GrantID); !credited {
 			return true, nil

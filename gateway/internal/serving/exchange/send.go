@@ -52,7 +52,7 @@ type senderState struct {
 	failure failureLog
 	salts   saltWindow
 
-	entry uint64        // The leader had applied log entries this many times when it prepared the last parcel.
+	entry uint64        // This is the value of term.entries when the last parcel was prepared. See pauseQueries.
 	pause time.Duration // Queries may wait this long to share a parcel with numbered messages. See pauseQueries.
 
 	traced federation.Ack // Tracing has recorded the sending of all messages up to this one.
@@ -97,7 +97,7 @@ func (t *term) scheduleAck(p *peer) {
 }
 
 // sendDelay returns how long the sender may sleep before a heartbeat, a resend, a paused query or an acknowledgment is
-// due. Zero means that nothing is due, so the sender sleeps until it is woken.
+// due. Zero means that nothing is due. The sender then exits unless it is woken within workerLinger.
 func (t *term) sendDelay(p *peer) time.Duration {
 	now := t.s.Now()
 	var wait time.Duration
@@ -218,9 +218,9 @@ func (t *term) gatherOutbox(p *peer, now time.Time, sending *senderState) (outbo
 		if from > batch.last {
 			return nil
 		}
-		// No numbered message is sent while the two regions may disagree about the earlier ones, because the peer would
-		// mistake it for a duplicate. That is so if the peer has acknowledged other content than was sent. It is also so if
-		// this region was restored and has not rebuilt its lost messages yet.
+		// No numbered message is sent while the regions may disagree about earlier numbers, because the peer could drop it
+		// as a duplicate. This happens in two cases: the peer's acknowledgment does not match what was sent, or this region
+		// was restored and has not rebuilt its lost messages yet.
 		if batch.link.Differs() || t.s.isPending(p.region) {
 			return nil
 		}

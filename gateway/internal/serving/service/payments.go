@@ -431,8 +431,8 @@ func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error
 // the request is a retry.
 //
 // The log entry is the decision, and no timeout or crash reverses it. If a capture message or its response is lost,
-// Confirm may return a payment that is still capturing. Two retries repair that. The outbox resends each message until
-// it is acknowledged (see serving/exchange/send.go). The payment also sends a new capture until the outcome arrives
+// Confirm may return a payment that is still capturing. The outbox then resends each message until it is acknowledged
+// (see serving/exchange/send.go). Independently, the visit region sends a new capture until the outcome arrives
 // (see Expire in domain/payment/events.go). The money stays held in the meantime.
 func (s *Service) Confirm(
 	ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,

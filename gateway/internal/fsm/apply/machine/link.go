@@ -232,8 +232,8 @@ func deliverWithoutHolds(x *journal.Tx, now time.Time, c *ledger.DeliverWithoutH
 	return deliverParcels(x, now, &c.Deliver)
 }
 
-// updateInbox stores how far the region's Kafka topic has been read, and the secrets with which this region tags its
-// parcels for its peers. A secret that replaces an earlier one keeps that one's date.
+// updateInbox stores how far the region's inbox has been read, and the secrets with which this region tags its parcels.
+// When a secret is replaced, the new one keeps the date (Since) of the old one.
 func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outcome {
 	if c.NextOffset < 0 || len(c.Secrets) > federation.MembersMax {
 		return state.Refuse(code.InvalidRequest)
@@ -250,9 +250,9 @@ func updateInbox(x *journal.Tx, now time.Time, c *ledger.UpdateInbox) state.Outc
 	return state.Outcome{}
 }
 
-// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. The
-// regions keep reading their pair topics for a fixed time after they have first stored a secret. If a pair has used
-// inboxes before, the date of its old secret would end that time too early.
+// forgetSecrets deletes the secret of each peer that the next directory switches from pair topics to inboxes. After
+// the switch, pair topics are still read for a fixed time, which counts from the date of the secret. A secret from an
+// earlier use of inboxes has an old date, so the reading would stop too early.
 func forgetSecrets(x *journal.Tx, old, next *federation.Directory) {
 	if old == nil || x.Format < ledger.FormatInbox {
 		return

@@ -23,8 +23,8 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
-// HandleHoldRequest starts a new hold or declines it. A request for a hold that already exists places nothing, and only
-// receives the hold's current state.
+// HandleHoldRequest starts a new hold or declines it. A repeated request places nothing. It receives the hold's state,
+// unless the hold is waiting for the core system.
 func HandleHoldRequest(
 	x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.HoldRequest, in *ledger.InMessage,
 ) {
@@ -142,7 +142,7 @@ func mayUseGrant(x *journal.Tx, g *ledger.GrantRecord, in *ledger.InMessage, tic
 	if in.Person.Tokens() != nil {
 		number, _ = x.FindPerson(in.Person)
 	}
-	// The ticket was signed by the region in in.Person. That must be the beneficiary's region according to the grant.
+	// in.Person.Region is the region that signed the ticket. It must match the beneficiary's region in the grant.
 	// Otherwise any region could sign a ticket for anyone.
 	return number != "" && number == string(g.Beneficiary) && in.Person.Region == g.BeneficiaryRegion
 }
@@ -228,9 +228,9 @@ type decision interface {
 	GetActId() string
 }
 
-// findHoldForDecision returns nil if the IDs belong to another region than the sender. If the hold is unknown, it
-// returns a new one whose state is the argument end, which must be final. The caller stores that hold, so a hold
-// request that arrives after the decision places nothing.
+// findHoldForDecision returns the hold that a decision names, or nil if the sender did not create its IDs. For an
+// unknown hold, it returns a new record in the final state that the parameter end names. The caller stores that record,
+// so a hold request that arrives after the decision places nothing.
 func findHoldForDecision(
 	x *journal.Tx, now time.Time, peer federation.Region, m decision, end hold.State,
 ) *ledger.HoldRecord {

@@ -77,8 +77,8 @@ func ApplyCoreResult(x *journal.Tx, now time.Time, c *ledger.CoreResult) state.O
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:
 		return state.Outcome{}
 	}
-	// The state remembers the newest operations that the core system has confirmed. A node looks for them there, and so
-	// notices if it is connected to an outdated copy of that system.
+	// The state stores the newest operations that the core system has confirmed. A node looks them up in the core system.
+	// If they are missing, the node is connected to an outdated copy of that system.
 	markCoreResult(x, h, c)
 	RunHoldActions(x, now, h, next)
 	return state.Outcome{}

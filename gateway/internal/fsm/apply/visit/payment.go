@@ -206,8 +206,8 @@ func ActOnPayment(x *journal.Tx, p *ledger.PaymentRecord, effects []payment.Effe
 
 // dropRequestData removes the ticket and the encrypted identities, which only hold requests need.
 func dropRequestData(x *journal.Tx, p *ledger.PaymentRecord) {
-	// A hold request to another region is stored as evidence, and contains the ticket. If only this region's payers were
-	// asked, the payment has the only copy, so it keeps a ticket that another region has signed.
+	// The ticket is kept only if another region signed it and every leg is in the visit region. The payment then has the
+	// only copy. A hold request to another region contains the ticket, and is stored as evidence.
 	if len(p.Legs) == 0 || p.HasForeignLeg() || p.Beneficiary.Region == string(x.Self) {
 		p.Ticket = nil
 	}
@@ -264,8 +264,8 @@ func SendLegMessage(x *journal.Tx, p *ledger.PaymentRecord, e payment.Effect) {
 		x.SendTo(to, &wirepb.Body{Kind: &wirepb.Body_HoldRequest{HoldRequest: request}}, &p.Persons, &p.Beneficiary)
 	case payment.SendCapture:
 		if l.State == payment.LegCaptured && x.Format >= ledger.FormatAlarms {
-			// A capture is repeated for a captured leg if a restore has made the payer's region forget it. That region then
-			// records it under today's date. Resend is reused to store that date for the daily reconciliation.
+			// After a restore, the payer's region may have lost this capture. It records the repeated capture under today's
+			// date. The daily reconciliation needs that date, so it is stored in Resend.
 			l.Resend = x.Now
 		}
 		capture := &wirepb.Capture{HoldId: l.HoldID, PaymentId: p.ID, ActId: actID(l), Amount: l.Share.Fen()}

@@ -131,11 +131,11 @@ func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	}
 }
 
-// HandleEnquiry responds to a payer's region whose hold is in doubt. If the leg has a decision, that decision is sent
-// again. Otherwise the response is "undecided" or "unknown", and the money stays held.
+// HandleEnquiry responds to a payer's region whose hold is in doubt. A decided leg receives a capture or a release
+// (see OnEnquiry). Otherwise the response is "undecided" or "unknown", and the money stays held.
 //
-// Even "unknown" does not mean that the hold may be released. A hold is requested only after its payment is in this
-// region's log. If the payment is missing, this region has lost part of its log, which may have had a confirmation.
+// Even "unknown" does not allow a release. A hold is requested only after its payment is in the visit region's log. A
+// missing payment therefore means that part of the log was lost, and that part may have contained a confirmation.
 func HandleEnquiry(x *journal.Tx, now time.Time, peer federation.Region, m *wirepb.Enquiry) {
 	answer := &wirepb.EnquiryAnswer{HoldId: m.GetHoldId()}
 	p := findPaymentOfHold(x, peer, m.GetHoldId())
