@@ -183,7 +183,9 @@ func sumGiven(h *client.AuditHold) int64 {
 func (s *swarm) checkFunding(b *binding, shown client.GrantSummary, books *regionAudit) error {
 	var funded, given int64
 	for r, amount := range b.funding {
-		if r.mayBeDone {
+		// A lost wallet was funded even if the request that replaces it is rejected. See replaceLostWallets.
+		hasExisted := r == b.created && len(b.ids) > 0
+		if r.mayBeDone || hasExisted {
 			funded += amount
 		}
 	}
