@@ -161,9 +161,9 @@ func (p *Payment) HasUndecidedLeg() bool {
 // further holds. The argument at is the time of the last fact.
 //
 // A leg with a share implies a capture of the placed legs before it, and with AutoConfirm of every placed leg. Those
-// legs are captured only if proven is true. The caller passes false if a fact is only a peer's claim, or if one leg may
-// have replaced another. All other placed legs of such a payment are released. The second result is the amount that is
-// released although the platform may have confirmed it.
+// legs are captured only if proven is true. It is false if a fact is only a peer's claim, or if the request is lost and
+// MayHaveReplacedLeg is true. All other placed legs are released, and the second result is the part that the platform
+// may have confirmed. Legs that SumUnprovenLegs counts can still be captured, so the caller raises an alarm for them.
 func (p *Payment) Settle(now, at time.Time, proven bool) ([]Effect, money.Amount) {
 	p.Candidates = nil
 	var doubtful money.Amount

@@ -131,8 +131,8 @@ func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	}
 }
 
-// HandleEnquiry responds to a payer's region whose hold is in doubt. A decided leg receives a capture or a release
-// (see OnEnquiry). Otherwise the response is "undecided" or "unknown", and the money stays held.
+// HandleEnquiry responds to a payer's region whose hold is in doubt. A decided leg receives a capture or a release,
+// unless its payment awaits a recovery. Otherwise the response is "undecided" or "unknown", and the money stays held.
 //
 // Even "unknown" does not allow a release. A hold is requested only after its payment is in the visit region's log. A
 // missing payment therefore means that part of the log was lost, and that part may have contained a confirmation.
