@@ -37,7 +37,7 @@ func TestTwoVersions(t *testing.T) {
 }
 
 // newestEffects is in the metrics of a region whose nodes are all upgraded.
-const newestEffects = "\ngongji_effects_version 15\n"
+const newestEffects = "\ngongji_effects_version 16\n"
 
 // upgradeRelease upgrades a release that has an effects version.
 func upgradeRelease(t *testing.T, release string, effects int) {

@@ -51,6 +51,9 @@ func subjectOf(method string, target *url.URL, body []byte) subject {
 	}
 	segments := append(strings.Split(strings.TrimPrefix(target.Path, "/v1/"), "/"), "", "", "")
 	kind, id, part := segments[0], segments[1], segments[2]
+	if kind == "payments" && (id == "settle" || id == "reverse") {
+		id = ""
+	}
 	if method == http.MethodPost && (id == "" || part == "refunds" || part == "top-ups") {
 		want.RequestID, want.Amount = sent.RequestID, sent.Amount
 	}

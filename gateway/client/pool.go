@@ -26,7 +26,7 @@ func newPool(size int) pool {
 
 // placesOf returns the places that a request needs, in the order in which it takes them.
 func (p pool) placesOf(r Request) []chan struct{} {
-	if r.Method == http.MethodPost && (r.Path == "/v1/payments" || r.Path == "/v1/quotes") {
+	if r.Method == http.MethodPost && (r.Path == "/v1/payments" || r.Path == settlePath || r.Path == "/v1/quotes") {
 		return []chan struct{}{p.newPayments, p.all}
 	}
 	return []chan struct{}{p.all}

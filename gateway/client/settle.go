@@ -1,166 +1,163 @@
 package client
 
-// This file has the cashier's call, which turns everything that can happen to a bill into one of three results.
-//
-// A rejection does not consume a request ID, so an earlier attempt that is still on its way can succeed after it. That
-// is why Settle never sends "confirm": "auto". Such an attempt then only holds money, and the hold expires.
+// This file has the cashier's two calls. Settle gives a bill a final result, and Reverse undoes a request whose outcome
+// the cashier need not know.
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"net/http"
 	"slices"
-	"time"
-
-	"gongji/gateway/internal/domain/money"
 )
 
-// SettlementState tells the cashier what to do.
+// These are the values of BillResult.Result.
+const (
+	ResultPaid         = "paid"          // The confirmation is final. Collect CashDue, which may be "0.00".
+	ResultNotPaid      = "not_paid"      // The request has taken nothing. CashDue is its whole amount.
+	ResultAlreadyPaid  = "already_paid"  // Other payments have paid the bill. Collect nothing for this request.
+	ResultReversed     = "reversed"      // The platform has reversed the request.
+	ResultRefundFailed = "refund_failed" // Only Reverse returns this. The region's operators have an alarm.
+	ResultPending      = "pending"       // The result is not known yet.
+)
+
+// These are the reasons of a pending result that is not an error.
+const (
+	ReasonInProgress   = "in_progress"   // The request's own payment or reversal has not ended.
+	ReasonOtherPayment = "other_payment" // Another payment of the bill or premium has not ended.
+	ReasonDebited      = "debited"       // A core system has captured a canceled payment, so reverse the request.
+)
+
+// BillResult is the response of POST /v1/payments/settle and POST /v1/payments/reverse.
+type BillResult struct {
+	RequestID string `json:"request_id"`
+	BillID    string `json:"bill_id"`
+	Result    string `json:"result"`
+	Final     bool   `json:"final"` // Final is false only for ResultPending.
+	// CashDue is the part of the request's amount that the patient pays. Only a final result of settle has it.
+	CashDue string `json:"cash_due,omitempty"`
+	// RelativesPaid is what relatives pay under this request, including a shortfall. Only a final result has it.
+	RelativesPaid string `json:"relatives_paid,omitempty"`
+	// OthersPaid is what other payments have confirmed for the bill. A final result has it if it is not ResultPaid,
+	// except when settle reports a reversal.
+	OthersPaid string   `json:"others_paid,omitempty"`
+	Reason     string   `json:"reason,omitempty"`
+	Field      string   `json:"field,omitempty"` // Field is a JSON pointer to the part of the request that was rejected.
+	Message    string   `json:"message"`
+	MessageZH  string   `json:"message_zh"`
+	Payment    *Payment `json:"payment,omitempty"`
+}
+
+// SettlementState is the result of Settle for programs that know only these three values. Newer programs read
+// Settlement.Final and Settlement.Result instead.
 type SettlementState string
 
-// The results of Settle. Paid and NotPaid are final, so do not call Settle for that request again.
+// Paid and NotPaid are final. Pending also stands for the final results in which the cashier collects nothing.
 const (
 	Paid    SettlementState = "paid"     // Collect CashDue, which may be "0.00".
 	NotPaid SettlementState = "not_paid" // Collect the whole amount in another way.
-	Pending SettlementState = "pending"  // Collect nothing, and call Settle again later with the same request.
+	Pending SettlementState = "pending"  // Collect nothing.
 )
 
-// Settlement is the result of Settle.
+// Settlement is the result of Settle or Reverse.
 type Settlement struct {
 	State SettlementState
-	// CashDue is the amount to collect from the patient. It is empty while the bill is pending. It never includes a
-	// shortfall, which the payer's region owes.
+	// CashDue is the amount to collect from the patient. It is empty unless Settle has a final result. It never includes
+	// a shortfall, which the payer's region owes.
 	CashDue string
-	// Reason says why the bill is not paid or pending. It is an error code, a decline code, the payment's status or
-	// "no_response".
+	// Reason says why the bill is not paid or pending. It is an error code, a decline code, the payment's status, one of
+	// the Reason constants or "no_response".
 	Reason  string
-	Payment *Payment // nil if no payment is known; its DeclineReason has a message for the patient
+	Payment *Payment // nil if no payment is known
 	Cause   error    // the call that failed, if any; a *ProblemError in it has a message for the staff
+
+	// Final means that the call need not be repeated. Otherwise, call it again later with the same request.
+	Final bool
+	// Result is one of the Result constants. It and the following fields are as in BillResult.
+	Result        string
+	RelativesPaid string
+	OthersPaid    string
+	Message       string
+	MessageZH     string
 }
 
-const settleWait = 5 * time.Second // for the capture; the decision is final even if that takes longer
+const (
+	settlePath  = "/v1/payments/settle?wait=5" // The result is final even if the capture takes longer.
+	reversePath = "/v1/payments/reverse"
+)
 
-// billRejections are the errors by which a business rule rejects a bill that has no payment under its request ID. The
-// gateway checks them after it has looked for a retry. Every other error leaves the bill pending.
-var billRejections = []string{
-	"beneficiary_not_insured", "credential_mismatch", "identity_mismatch", "institution_not_designated", "kin_account",
-	"own_account_first", "purpose_forbidden", "region_pair_closed", "remote_use_required",
-}
-
-// Settle pays a bill: it holds the money and confirms all that is held, whatever bill.Confirm says. Store the bill
-// with its RequestID first, and call Settle with exactly that request until the result is not Pending.
+// Settle pays a bill: it holds the money and confirms all that is held, whatever bill.Confirm says. Store the bill with
+// its RequestID first, and call Settle with exactly that request until the result is Final. Then collect CashDue.
 //
-// Settle keeps no state and treats every call as a possible retry. So the result is never NotPaid while an earlier call
-// may have succeeded, even if that was in another process or with another key of the platform. It sends several
-// requests. Without a deadline in ctx, Options.Patience applies to each of them.
+// Settle keeps no state, so any process and any key of the platform can continue a bill. To give up, use Reverse.
 func (c *Client) Settle(ctx context.Context, bill PaymentRequest) Settlement {
-	s := c.tryBill(ctx, bill)
-	if s.State != NotPaid {
-		return s
+	s := c.endBill(ctx, settlePath, bill)
+	if isUnknownCall(s) {
+		return c.settleAtOlderRegion(ctx, bill)
 	}
-	info, err := c.Info(ctx)
-	if err != nil {
-		return s.pendingAfter(err)
+	switch s.Result {
+	case ResultPaid:
+		s.State = Paid
+	case ResultNotPaid:
+		s.State = NotPaid
 	}
-	mayBeLost := bill.VisitDate <= info.LostUntil // a time sorts after its own date
-	if info.Recovering || mayBeLost && info.Incomplete {
-		return s.pending("region_recovering")
-	}
-	if mayBeLost { // The recovery may have found the payment since the first try.
-		if s = c.tryBill(ctx, bill); s.State != NotPaid {
-			return s
-		}
-	}
-	return c.checkUnpaid(ctx, bill, s)
+	return s
 }
 
-// tryBill sends the request, and confirms its payment if that is held. NotPaid is not yet certain.
-func (c *Client) tryBill(ctx context.Context, bill PaymentRequest) Settlement {
-	manual := bill
-	if bill.Confirm == ConfirmAuto {
-		manual.Confirm = ""
+// Reverse undoes whatever a stored request has done or could still do. Use it to give up a pending bill, and to cancel
+// a paid one. Store that decision first, and call Reverse until the result is Final. The patient need not wait for it.
+//
+// State is always Pending, so read Final and Result. A region that does not offer the call yet leaves the result
+// pending with the reason "not_supported".
+func (c *Client) Reverse(ctx context.Context, bill PaymentRequest) Settlement {
+	s := c.endBill(ctx, reversePath, bill)
+	if isUnknownCall(s) {
+		s.Reason = "not_supported"
 	}
-	p, err := c.CreatePayment(ctx, manual)
-	if reasonOf(err) == "conflict" && bill.Confirm == ConfirmAuto { // CreatePayment may have sent it unchanged.
-		p, err = c.CreatePayment(ctx, bill)
-	}
-	if slices.Contains(billRejections, reasonOf(err)) && !errors.Is(err, ErrUnanswered) {
-		return Settlement{State: NotPaid, CashDue: bill.Amount, Reason: reasonOf(err), Cause: err}
+	return s
+}
+
+func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) Settlement {
+	r, err := askFor[BillResult](ctx, c, Request{Method: http.MethodPost, Path: path, Body: bill})
+	if err == nil && (r.Result == "" || r.RequestID != bill.RequestID) {
+		err = errForeign
 	}
 	if err != nil {
 		return Settlement{}.pendingAfter(err)
 	}
-	if p.Status != PaymentHeld {
-		return settlementOf(p)
+	s := Settlement{
+		State: Pending, CashDue: r.CashDue, Reason: r.Reason, Payment: r.Payment, Final: r.Final, Result: r.Result,
+		RelativesPaid: r.RelativesPaid, OthersPaid: r.OthersPaid, Message: r.Message, MessageZH: r.MessageZH,
 	}
-	decided, err := c.Confirm(ctx, p.PaymentID, Confirmation{RequestID: NewRequestID()}, settleWait)
-	if reason := reasonOf(err); reason == "wrong_state" || reason == "expired" { // Another decision came first.
-		decided, err = c.Payment(ctx, p.PaymentID)
-	}
-	if err != nil {
-		return Settlement{Payment: &p}.pendingAfter(err)
-	}
-	return settlementOf(decided)
-}
-
-func settlementOf(p Payment) Settlement {
-	s := Settlement{State: NotPaid, CashDue: p.Amount, Reason: p.Status, Payment: &p}
-	switch {
-	case p.Status == PaymentCapturing || p.Status == PaymentCaptured:
-		return Settlement{State: Paid, CashDue: p.CashDue, Payment: &p}
-	case !isUnpaid(&p):
-		return s.pending(p.Status)
-	case slices.ContainsFunc(p.Declines, func(d Decline) bool { return d.Code == "premium_paid" }):
-		return s.pending("premium_paid")
-	case p.DeclineReason != nil:
-		s.Reason = p.DeclineReason.Code
+	if r.Result == ResultNotPaid && r.Payment == nil {
+		s.Cause = newRejection(&r)
 	}
 	return s
 }
 
-// isUnpaid reports whether a payment has taken nothing and will take nothing.
-func isUnpaid(p *Payment) bool {
-	return slices.Contains([]string{PaymentDeclined, PaymentReleasing, PaymentReleased, PaymentExpired}, p.Status) &&
-		p.Captured == "0.00"
+// newRejection returns the error that POST /v1/payments has for a rejected request. Programs show its message.
+func newRejection(r *BillResult) error {
+	return &ProblemError{Problem: Problem{
+		Status: http.StatusUnprocessableEntity, Code: r.Reason, Outcome: OutcomeNone, Field: r.Field,
+		Title: r.Message, TitleZH: r.MessageZH, Detail: r.Message, DetailZH: r.MessageZH,
+	}}
 }
 
-// checkUnpaid returns s unless the payments of all platforms leave less of the bill than the cashier would collect, or
-// one of them belongs to this request.
-func (c *Client) checkUnpaid(ctx context.Context, bill PaymentRequest, s Settlement) Settlement {
-	found, err := c.SearchPayments(ctx, PaymentSearch{BillID: bill.Bill.ID, Institution: bill.Institution.Code, Limit: 1})
-	if err != nil || found.BillUsed == "" {
-		return s.pendingAfter(cmp.Or(err, ErrUnanswered))
-	}
-	used := fen(found.BillUsed)
-	if used > 0 && used+fen(bill.Amount) > fen(bill.Bill.SelfBorne)-fen(bill.Bill.OwnAccountPaid) {
-		return s.pending("amount_exceeds_self_borne")
-	}
-	if used == 0 {
-		return s
-	}
-	if found, err = c.SearchPayments(ctx, PaymentSearch{RequestID: bill.RequestID}); err != nil {
-		return s.pendingAfter(err)
-	}
-	for i := range found.Payments {
-		if p := &found.Payments[i]; !isUnpaid(p) {
-			return Settlement{Payment: p}.pending(p.Status)
-		}
-	}
-	return s
-}
-
-// fen reads an amount that the gateway has accepted or returned. An absent one is 0.
-func fen(yuan string) int64 {
-	amount, _ := money.Parse(yuan)
-	return amount.Fen()
+// isUnknownCall reports whether the region, or one of its nodes, is older than the call.
+func isUnknownCall(s Settlement) bool {
+	return !s.Final && slices.Contains([]string{"not_found", "not_supported"}, s.Reason)
 }
 
 func (s Settlement) pending(reason string) Settlement {
-	return Settlement{State: Pending, Reason: reason, Payment: s.Payment}
+	return Settlement{State: Pending, Result: ResultPending, Reason: reason, Payment: s.Payment}
 }
 
 func (s Settlement) pendingAfter(err error) Settlement {
-	return Settlement{State: Pending, Reason: reasonOf(err), Payment: s.Payment, Cause: err}
+	s = s.pending(reasonOf(err))
+	s.Cause = err
+	if p, ok := errors.AsType[*ProblemError](err); ok {
+		s.Message, s.MessageZH = p.Problem.Detail, p.Problem.DetailZH
+	}
+	return s
 }
 
 // reasonOf returns the code of a failed call.

@@ -58,7 +58,7 @@ func TestEffectsVersion(t *testing.T) {
 	restartOthers() // one that is away may have any program
 	checkHeld()
 	restartOthers(last.cfg.NodeID)
-	until(t, "the version rises", func() bool { return nodes[0].saysOnPage("/metrics", "\ngongji_effects_version 15\n") })
+	until(t, "the version rises", func() bool { return nodes[0].saysOnPage("/metrics", "\ngongji_effects_version 16\n") })
 }
 
 const allowBody = `{"platform":"hospital","url":"https://his.example/"}`

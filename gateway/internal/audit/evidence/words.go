@@ -74,6 +74,7 @@ func requestLine(region string, r *Request, pinned, shown bool) Line {
 		"/v1/payments": {ZH: "发起支付", EN: "to start this payment"}, "/confirm": {ZH: "确认扣款", EN: "to confirm it"},
 		"/cancel": {ZH: "取消支付", EN: "to cancel it"}, "/complete": {ZH: "补办支付", EN: "to complete it"},
 		"/refunds": {ZH: "退费", EN: "to refund"}, "/v1/grants": {ZH: "建立共济关系", EN: "to create this grant"},
+		"/settle": {ZH: "结算账单", EN: "to settle the bill"}, "/reverse": {ZH: "冲正", EN: "to reverse the request"},
 		"/accept": {ZH: "同意共济关系", EN: "to accept it"}, "/mandates": {ZH: "变更代缴委托", EN: "about a premium mandate"},
 	} {
 		if strings.HasSuffix(path, suffix) {

@@ -31,6 +31,7 @@ const (
 	WrongState     Code = "wrong_state"
 	Expired        Code = "expired"
 	DuplicateGrant Code = "duplicate_grant"
+	RequestClosed  Code = "request_closed"
 	PaymentDeleted Code = "payment_deleted"
 	NotHomeRegion  Code = "not_home_region"
 )

@@ -84,6 +84,11 @@ var codeFacts = []codeFact{
 		"双方已存在共济关系，请先核对，避免重复绑定。",
 	},
 	{
+		RequestClosed, 409, false,
+		"This request ID is closed, so it cannot pay any more. Call settle with the stored request to get its result.",
+		"该请求号已关闭，不能再用于支付。请用所保存的请求调用结算接口获取其结果。",
+	},
+	{
 		PaymentDeleted, 410, false,
 		"The records were deleted after the retention period. Request a later period. For a refund, call the payer's agency.",
 		"支付记录已超过保存期限并已删除，请查询较晚的时段；如需退费，请联系共济人参保地的经办机构。",

@@ -102,11 +102,4 @@ func (p *Payment) RefundedSum() money.Amount {
 }
 
 // HasOpenRefund reports whether any leg is still waiting for the outcome of a refund.
-func (p *Payment) HasOpenRefund() bool {
-	for i := range p.Legs {
-		if p.Legs[i].Refunding > 0 {
-			return true
-		}
-	}
-	return false
-}
+func (p *Payment) HasOpenRefund() bool { return p.RefundingSum() > 0 }

@@ -19,6 +19,20 @@ var paymentKinds = []Kind{
 		Notes: text{EN: "The money of one leg (one payer's share) is missing.", ZH: "某个支付分项（一位共济人承担的部分）的资金没有到位。"},
 	},
 	{
+		Name: "shortfall_reversed", Money: true, Command: showPayment,
+		Label: text{EN: "reversed shortfall", ZH: "短款已冲正"},
+		ID:    text{EN: "payment", ZH: "支付"},
+		Cause: text{
+			EN: "The hospital has reversed a payment with a shortfall, so nobody owes it that amount any more.",
+			ZH: "医院冲正了一笔有短款的支付，该金额已无需付给医院。",
+		},
+		Action: text{
+			EN: "Have both regions write the shortfall off with gateway clearing settle. If it was already paid, return " +
+				"that money. Then resolve this alarm.",
+			ZH: "由双方统筹区用 gateway clearing settle 核销该短款；如已补付，请退回该款项。然后处理本告警。",
+		},
+	},
+	{
 		Name: "capture_failed", Money: true, Command: showPayment,
 		Label: text{EN: "capture failed", ZH: "扣款失败"},
 		ID:    text{EN: "hold", ZH: "冻结"},

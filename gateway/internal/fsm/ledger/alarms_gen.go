@@ -5,6 +5,7 @@ package ledger
 // The kinds of alarms. To add one, see package alarmkind.
 const (
 	AlarmShortfall          = "shortfall"           // ID: payment
+	AlarmShortfallReversed  = "shortfall_reversed"  // ID: payment
 	AlarmCaptureFailed      = "capture_failed"      // ID: hold
 	AlarmClaim              = "claim"               // ID: hold or payment
 	AlarmCoreWon            = "core_won"            // ID: hold, or payment in the visit region

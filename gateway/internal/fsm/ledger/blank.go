@@ -16,14 +16,14 @@ func (v View) IsBlank() (bool, error) {
 	return !h.InRecovery() && h.LostFrom.IsZero(), err
 }
 
-// BeginsBusiness reports whether an encoded command would end IsBlank.
+// BeginsBusiness reports whether an encoded command would end IsBlank, or would say that a bill is not paid.
 func BeginsBusiness(command []byte) bool {
 	kind, err := commands.ReadKind(command)
 	if err != nil {
 		return false
 	}
 	switch kind.Empty().(type) {
-	case *CreatePayment, *MakeGrant:
+	case *CreatePayment, *MakeGrant, *CloseRequest, *ReverseRequest:
 		return true
 	}
 	return false

@@ -22,6 +22,8 @@ var commands = state.Kinds{
 	state.Number[ResumePayments](125).Since(FormatNotices),
 	state.Number[Complete](20),
 	state.Number[CreateRefund](17),
+	state.Number[CloseRequest](34).Since(FormatBills),
+	state.Number[ReverseRequest](35).Since(FormatBills),
 	state.Number[Deliver](5),
 	state.Number[DeliverWithoutHolds](120).Since(FormatNotices),
 	state.Number[CoreResult](6),

@@ -41,6 +41,7 @@ type PaymentRecord struct {
 	Recovery     *PaymentRecovery `record:"rare"`
 	InsuredYear  int              `record:"rare"` // of a premium; 0 if the home derives it from Created
 	Causes       []DeclineCause   `record:"rare"` // at most one for each of the Declines
+	Reversal     *Reversal        `record:"rare"` // nil unless the platform has reversed its request
 }
 
 // DeclineCause explains why a grant was declined with region_unreachable.
@@ -191,6 +192,7 @@ const (
 	RequestResultRefund   = "refund"
 
 	RequestResultAddresses = "addresses" // for notices
+	RequestResultClosed    = "closed"    // nothing: the ID was closed before it had a payment
 )
 
 // RequestRecord remembers a platform's request.
@@ -201,6 +203,8 @@ type RequestRecord struct {
 	At     time.Time
 	// Resolved is Request.Resolved.
 	Resolved *ResolvedDigest `record:"rare"`
+	// Closing is nil unless the request has a final result other than "paid".
+	Closing *Closing `record:"rare"`
 }
 
 // PersonRecord is a person that the region knows by number.

@@ -43,8 +43,10 @@ const (
 	// FormatCorrections is the same version. It adds corrections of imports, returns of suspense items and premiums
 	// by person and year. A status from the core system ends a grant only if it lasts.
 	FormatCorrections = FormatOwnCard
+	// FormatBills adds closed request IDs and reversals. No older record changes.
+	FormatBills = 16
 	// FormatNewest is the one that this program writes.
-	FormatNewest = FormatOwnCard
+	FormatNewest = FormatBills
 )
 
 // Upgrade has later commands write a newer format, and converts one page of the older records. Its Outcome is a Replay

@@ -25,7 +25,7 @@ func (v View) BillClaimed(institution, bill string) (money.Amount, error) {
 	found, err := v.Live().PaymentsOfBill(InForce{}, institution, bill)
 	for _, p := range found {
 		if p.State.Final() { // Until then, the bill's record has the confirmed amount.
-			sum += p.Shortfall()
+			sum += p.ShortfallOfBill()
 		}
 	}
 	return sum, err
@@ -44,7 +44,7 @@ func (v View) PaymentsOfBill(f InForce, institution, bill string) ([]*PaymentRec
 		if err != nil {
 			return nil, err
 		}
-		if p != nil && p.UsedAmount()+p.Shortfall() > 0 &&
+		if p != nil && p.UsedAmount()+p.ShortfallOfBill() > 0 &&
 			(p.Institution == institution || slices.Contains(lost, id) && p.Recovery.Lost) {
 			found = append(found, p)
 		}

@@ -995,17 +995,20 @@ func (r *PaymentRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Refunds)
 	record.Int(c, &r.DecideWithin)
 	record.List(c, &r.StateChanges)
-	if r.Listing != nil || r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
+	if r.Listing != nil || r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || r.Reversal != nil || c.IsReading() {
 		record.Opt(c, &r.Listing)
 	}
-	if r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
+	if r.Recovery != nil || r.InsuredYear != 0 || len(r.Causes) > 0 || r.Reversal != nil || c.IsReading() {
 		record.Opt(c, &r.Recovery)
 	}
-	if r.InsuredYear != 0 || len(r.Causes) > 0 || c.IsReading() {
+	if r.InsuredYear != 0 || len(r.Causes) > 0 || r.Reversal != nil || c.IsReading() {
 		record.Int(c, &r.InsuredYear)
 	}
-	if len(r.Causes) > 0 || c.IsReading() {
+	if len(r.Causes) > 0 || r.Reversal != nil || c.IsReading() {
 		record.List(c, &r.Causes)
+	}
+	if r.Reversal != nil || c.IsReading() {
+		record.Opt(c, &r.Reversal)
 	}
 }
 
@@ -1026,8 +1029,11 @@ func (r *RequestRecord) Walk(c *record.Coder) {
 	record.Str(c, &r.Result)
 	record.Str(c, &r.ID)
 	c.Time(&r.At)
-	if r.Resolved != nil || c.IsReading() {
+	if r.Resolved != nil || r.Closing != nil || c.IsReading() {
 		record.Opt(c, &r.Resolved)
+	}
+	if r.Closing != nil || c.IsReading() {
+		record.Opt(c, &r.Closing)
 	}
 }
 
@@ -1663,6 +1669,37 @@ func (r *ClearingTell) Walk(c *record.Coder) {
 	if r.Center != nil || c.IsReading() {
 		record.Opt(c, &r.Center)
 	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Closing) Walk(c *record.Coder) {
+	record.Str(c, &r.Result)
+	record.Str(c, &r.Institution)
+	record.Str(c, &r.BillID)
+	record.Str(c, &r.Reason)
+	record.Str(c, &r.Field)
+	record.Str(c, &r.Message)
+	record.Str(c, &r.MessageZH)
+	record.Int(c, &r.OthersPaid)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *Reversal) Walk(c *record.Coder) {
+	record.Str(c, &r.RefundID)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CloseRequest) Walk(c *record.Coder) {
+	c.Sub(&r.Request)
+	record.Str(c, &r.PaymentID)
+	c.Sub(&r.Closing)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReverseRequest) Walk(c *record.Coder) {
+	c.Sub(&r.Request)
+	record.Str(c, &r.Institution)
+	record.Str(c, &r.BillID)
 }
 
 // Walk encodes and decodes the fields in their order.

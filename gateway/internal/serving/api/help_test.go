@@ -318,6 +318,21 @@ func (d *fakeService) Cancel(ctx context.Context, key ledger.Request, id string)
 	return aPayment(id), false, nil
 }
 
+func (d *fakeService) Settle(ctx context.Context, r *api.BillRequest, _ time.Duration) (api.BillOutcome, error) {
+	return aBillOutcome(r, client.ResultPaid), d.recordCall(ctx, "Settle", r)
+}
+
+func (d *fakeService) Reverse(ctx context.Context, r *api.BillRequest) (api.BillOutcome, error) {
+	return aBillOutcome(r, client.ResultReversed), d.recordCall(ctx, "Reverse", r)
+}
+
+func aBillOutcome(r *api.BillRequest, result string) api.BillOutcome {
+	return api.BillOutcome{Changed: true, BillResult: client.BillResult{
+		RequestID: r.Keys[0].ID, BillID: r.Order.Bill.ID, Result: result, Final: true, Message: "m", MessageZH: "m",
+		Payment: new(aPayment("p-110000-1")),
+	}}
+}
+
 func (d *fakeService) Complete(
 	ctx context.Context, key ledger.Request, id string, f payment.OrderChange,
 ) (client.Payment, bool, error) {

@@ -55,7 +55,7 @@ func (m *metrics) declareSeries() {
 	}
 }
 
-func asksForMoney(id string) bool { return id == "createPayment" || id == "completePayment" }
+func asksForMoney(id string) bool { return beginsPayment(id) || id == "completePayment" }
 
 // labelAnswer returns the code of an answer for metrics and logs.
 func labelAnswer(a answer) string {
@@ -119,11 +119,14 @@ func (s *Server) observePayment(c *call, result any, a *answer) {
 		return
 	}
 	a.declined = p.Status == client.PaymentDeclined
-	if a.replay {
-		return
+	if !a.replay {
+		s.metrics.payments.count(&p)
 	}
-	m := s.metrics.payments
-	m.outcomes.WithLabelValues(labelPayment(&p)).Inc()
+}
+
+// count counts a payment by its first response.
+func (m *paymentMetrics) count(p *client.Payment) {
+	m.outcomes.WithLabelValues(labelPayment(p)).Inc()
 	for _, d := range p.Declines {
 		if _, known := m.homes.Load(d.Region); !known {
 			d.Region = labelOther

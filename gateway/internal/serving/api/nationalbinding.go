@@ -33,6 +33,12 @@ func takeOperation(op *operation, e national.Envelope, data national.Object, on 
 // Otherwise the accepted requests are chosen so that the data of one is never valid for an accepted write on another
 // path. A rejected request never works, so no program in use sends one that could be copied.
 func checkUnnamedOperation(op *operation, key *Platform, data national.Object) *Error {
+	if op.ID == settleID || op.ID == reverseID {
+		// These two take the same data and have opposite effects, so no key may leave the choice to the path.
+		a := advisef(`This call always needs its name. Add "operation":%q to the data.`,
+			`该接口必须注明操作名，请在 data 中加入 "operation":%q。`, op.ID)
+		return invalidRequest("/"+memberOperation, a.EN, a.ZH)
+	}
 	if key.CertDigest != "" || key.CertSubject != "" {
 		return nil
 	}

@@ -73,6 +73,8 @@ func operations() []operation {
 	createGrant.hotline = true
 	createPayment := write("createPayment", post, "/v1/payments", createPayment)
 	createPayment.timeLimit = paymentTimeLimit
+	settlePayment := write(settleID, post, "/v1/payments/settle", settlePayment)
+	settlePayment.timeLimit = paymentTimeLimit
 	completePayment := write("completePayment", post, payment+"/complete", completePayment)
 	completePayment.timeLimit = paymentTimeLimit
 	return []operation{
@@ -97,6 +99,8 @@ func operations() []operation {
 		write("createMandate", post, grant+"/mandates", createMandate),
 		read("listMandates", get, grant+"/mandates", listMandates),
 		write("deleteMandates", http.MethodDelete, grant+"/mandates", deleteMandates),
+		settlePayment,
+		write(reverseID, post, "/v1/payments/reverse", reversePayment),
 		createPayment,
 		read("quote", post, "/v1/quotes", answerQuote),
 		read("getPayment", get, payment, getPayment),

@@ -20,10 +20,13 @@ func NewOverload(region string) *Error {
 	}
 }
 
+// beginsPayment reports whether an operation can create a payment.
+func beginsPayment(id string) bool { return id == "createPayment" || id == settleID }
+
 // finishesPayment reports whether an operation ends or reverses a payment. Such a request may use the reserve of the
 // node's slots and of its key's rate, so that new payments cannot crowd it out.
 func (o Operation) finishesPayment() bool {
-	return o.ID == "confirmPayment" || o.ID == "cancelPayment" || o.ID == "createRefund"
+	return o.ID == "confirmPayment" || o.ID == "cancelPayment" || o.ID == "createRefund" || o.ID == reverseID
 }
 
 // slotReserve is the part by which such requests may exceed Deps.ConcurrentMax.
@@ -50,7 +53,7 @@ func (s *Server) takeSlot(op *operation) (func(), bool) {
 // isExcess reports whether a request is a new payment that would be rejected anyway, so that its signature need not be
 // verified. The queue that it looks at has only verified requests, so a forged one cannot crowd anybody out.
 func (s *Server) isExcess(op *operation, r *http.Request, body []byte) bool {
-	if op.ID != "createPayment" || s.rejectsPayments == nil {
+	if !beginsPayment(op.ID) || s.rejectsPayments == nil {
 		return false
 	}
 	key := s.auth.keys(r.Header.Get(headerKey))

@@ -15,7 +15,7 @@ import (
 type BillPayment struct {
 	ID, Maker string
 	Paid      money.Amount // confirmed and not refunded, including a shortfall
-	Open      money.Amount // requested or held, so it can still be released
+	Open      money.Amount // requested, held or being returned, so it can still become free
 }
 
 // sumBill returns what is open or paid of the bill that a search names, or "" if it names no institution.

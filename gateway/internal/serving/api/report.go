@@ -55,7 +55,7 @@ func (s *Server) answerCall(ctx context.Context, op *operation, c *call) answer 
 	if op.Write {
 		s.tracer.RecordSpan(telemetry.Span{
 			Name: op.ID, Kind: telemetry.SpanServer, Payment: traced, Began: began, Platform: c.caller.Platform,
-			Root: op.ID == "createPayment" && about.lookedUp != "", Status: about.status, Code: string(a.code),
+			Root: beginsPayment(op.ID) && about.lookedUp != "", Status: about.status, Code: string(a.code),
 			Failed: a.status >= http.StatusInternalServerError,
 		})
 	}

@@ -39,7 +39,7 @@ func roleOperations(r Role) []string {
 	switch r {
 	case RolePayments:
 		return append(slices.Concat(public, notices, refunds), "quote", "createPayment", "confirmPayment", "cancelPayment",
-			"completePayment", "setNoticeAddresses")
+			"completePayment", settleID, reverseID, "setNoticeAddresses")
 	case RoleGrants:
 		return append(slices.Concat(public, notices), "createGrant", "getGrant", "searchGrants", "patchGrant", "revokeGrant",
 			"suspendGrant", "resumeGrant", "acceptGrant", "renounceGrant", "setOrder", "createMandate", "listMandates",

@@ -101,7 +101,7 @@ func (s *Server) observeAnswer(ctx context.Context, op *operation, a answer, sta
 	code := labelAnswer(a)
 	s.metrics.requests.WithLabelValues(op.ID, strconv.Itoa(a.status), code).Inc()
 	s.metrics.seconds.WithLabelValues(op.ID).Observe(took.Seconds())
-	if s.rejected != nil && op.ID == "createPayment" && a.code != "" {
+	if s.rejected != nil && beginsPayment(op.ID) && a.code != "" {
 		s.rejected(a.code)
 	}
 	if !a.logged {

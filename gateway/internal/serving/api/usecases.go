@@ -143,6 +143,9 @@ type Payments interface {
 		ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,
 	) (client.Payment, bool, error)
 	Cancel(ctx context.Context, key ledger.Request, id string) (client.Payment, bool, error)
+	// Settle and Reverse return an error only while the request has no result. Settle waits for the captures up to wait.
+	Settle(ctx context.Context, r *BillRequest, wait time.Duration) (BillOutcome, error)
+	Reverse(ctx context.Context, r *BillRequest) (BillOutcome, error)
 	// Complete asks again for a declined emergency.
 	Complete(ctx context.Context, key ledger.Request, id string, change payment.OrderChange) (client.Payment, bool, error)
 }

@@ -74,23 +74,35 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 		rest, failed := v.BillUsed(institution, bill)
 		var out []api.BillPayment
 		for _, p := range found {
-			share := api.BillPayment{ID: p.ID, Maker: p.Request.Platform, Paid: p.CapturedSum() - p.RefundedSum()}
-			switch p.State {
-			case payment.Requested, payment.Held:
-				share.Open = p.UsedAmount() - share.Paid
-			case payment.Capturing:
-				share.Paid = p.UsedAmount()
-			case payment.Captured:
-				share.Paid += p.Shortfall()
-			case payment.Releasing, payment.Declined, payment.Released, payment.Expired:
-			}
-			out, rest = append(out, share), rest-p.Counted
+			out = append(out, shareOfBill(p))
+			rest -= p.Counted
 		}
 		if rest > 0 {
 			out = append(out, api.BillPayment{Open: rest})
 		}
 		return out, cmp.Or(err, failed)
 	})
+}
+
+// shareOfBill counts money that is on its way back as open, because the bill is not paid if it arrives.
+func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
+	var used, paid money.Amount
+	switch p.State {
+	case payment.Requested, payment.Held:
+		used = p.UsedAmount()
+	case payment.Capturing:
+		used = p.UsedAmount()
+		paid = used
+	case payment.Captured:
+		used = p.KeptSum() + p.ShortfallOfBill()
+		paid = used - p.RefundingSum()
+	case payment.Releasing, payment.Declined, payment.Released, payment.Expired:
+		used = p.KeptSum()
+	}
+	if p.Reversal != nil {
+		paid = 0
+	}
+	return api.BillPayment{ID: p.ID, Maker: p.Request.Platform, Paid: paid, Open: used - paid}
 }
 
 // checkBillsKnown refuses to say that any bill is unpaid while a recovered payment names no bill. One alarm for each

@@ -168,6 +168,9 @@ func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 		e.Detail = why.text
 		e.DetailZH = why.textZH
 	}
+	if e.Code == code.PremiumPaid && ticket.GetPremiumSettled() {
+		return errors.Join(e, errPremiumSettled)
+	}
 	return e
 }
 
@@ -254,11 +257,8 @@ func (s *Service) replayOrRefuse(ctx context.Context, key ledger.Request, refusa
 
 // isFinalRefusal reports whether an error has a code after which a platform does not retry.
 func isFinalRefusal(err error) bool {
-	c := code.Of(err)
-	if e, ok := errors.AsType[*api.Error](err); ok {
-		c = e.Code
-	}
-	return c != "" && !c.Retryable()
+	e := asAPIError(err)
+	return e != nil && !e.Code.Retryable()
 }
 
 // paymentCommand checks an order, queries the beneficiary's region for the grants that may pay, and returns the command
@@ -266,8 +266,7 @@ func isFinalRefusal(err error) bool {
 func (s *Service) paymentCommand(
 	ctx context.Context, in *pass, key ledger.Request, o *payment.Order,
 ) (*ledger.CreatePayment, error) {
-	randomID := s.Vault.IDAt("p-"+string(s.Self), s.Now())
-	id := s.Ledger.TagID(randomID, key, o.Institution, o.Bill.ID)
+	id := s.newPaymentID(key, o)
 	// A restore from a backup can lose the record of a request that was already paid. Tags in the payment's ID identify
 	// a retry of such a request, so that it is not paid again. See retry.go.
 	lost, err := s.isLostRequest(ctx, key, id, o)
@@ -311,6 +310,11 @@ func (s *Service) paymentCommand(
 	c.AsksHome = ticket.GetKeepsPremiums() && s.Ledger.InForce().Format >= ledger.FormatAlarms
 	c.Ticket, c.Persons = s.commitTicket(proof, o.Beneficiary, c.Beneficiary.Sealed)
 	return c, nil
+}
+
+func (s *Service) newPaymentID(key ledger.Request, o *payment.Order) string {
+	randomID := s.Vault.IDAt("p-"+string(s.Self), s.Now())
+	return s.Ledger.TagID(randomID, key, o.Institution, o.Bill.ID)
 }
 
 func newPaymentCommand(key ledger.Request, id string, o *payment.Order) *ledger.CreatePayment {
@@ -383,6 +387,17 @@ func (s *Service) ledgerOffers(ticket *wirepb.Ticket) []ledger.Offer {
 func (s *Service) awaitPayment(
 	ctx context.Context, id string, timeout time.Duration, enough func(*ledger.PaymentRecord) bool,
 ) (client.Payment, error) {
+	p, err := s.awaitRecord(ctx, id, timeout, enough)
+	if err != nil {
+		return client.Payment{}, err
+	}
+	return s.clientPayment(p), nil
+}
+
+// awaitRecord is awaitPayment for a caller that needs the stored record.
+func (s *Service) awaitRecord(
+	ctx context.Context, id string, timeout time.Duration, enough func(*ledger.PaymentRecord) bool,
+) (*ledger.PaymentRecord, error) {
 	wait, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var last *ledger.PaymentRecord
@@ -395,10 +410,7 @@ func (s *Service) awaitPayment(
 		last = p
 		return enough(p), nil
 	})
-	if err != nil {
-		return client.Payment{}, err
-	}
-	return s.clientPayment(last), nil
+	return last, err
 }
 
 // findPayment returns the newest state of a payment. It returns not_found instead of a nil record.

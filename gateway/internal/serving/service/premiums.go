@@ -25,6 +25,9 @@ import (
 // away.
 const premiumTimeLimit = 12 * time.Hour
 
+// errPremiumSettled accompanies premium_paid if the earlier payment can no longer be canceled or expire.
+var errPremiumSettled = errors.New("service: the premium's payment is confirmed")
+
 // PremiumOrder is one attempt to have a premium paid.
 type PremiumOrder struct {
 	Premium ledger.PremiumRecord
@@ -78,10 +81,13 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 		return nil
 	}
 	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
-	if err == nil && (p == nil || p.UsedAmount() > 0) {
-		return s.newRefusal(code.PremiumPaid)
+	switch {
+	case err != nil || p != nil && p.UsedAmount() == 0:
+		return err
+	case p != nil && p.StaysPaid():
+		return errors.Join(s.newRefusal(code.PremiumPaid), errPremiumSettled)
 	}
-	return err
+	return s.newRefusal(code.PremiumPaid)
 }
 
 // KeepsPremiums reports whether another region is known to keep a register of premiums.

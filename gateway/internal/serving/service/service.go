@@ -157,13 +157,17 @@ func orNotFound[T any](found *T, err error) (*T, error) {
 	return found, err
 }
 
-// FindRequest finds what a request id was used for. Where it was used for other content, the error is a conflict.
+// FindRequest finds what a request ID was used for. The record comes with an error if the ID has other content or is
+// closed.
 func (s *Service) FindRequest(ctx context.Context, key ledger.Request) (*ledger.RequestRecord, error) {
 	rec, err := read(ctx, s, func(v ledger.View) (*ledger.RequestRecord, error) { return v.Request(key.Platform, key.ID) })
-	if err == nil && rec != nil && !rec.Matches(&key) {
-		err = s.newRefusal(code.Conflict)
+	if err != nil || rec == nil {
+		return nil, err
 	}
-	return rec, err
+	if rejection := rec.CheckReuse(&key); rejection != "" {
+		return rec, s.newRefusal(rejection)
+	}
+	return rec, nil
 }
 
 // HasRequest reports whether this node's own state, which may be behind, has a request id or cannot tell.

@@ -67,8 +67,21 @@ func (x *Tx) RaiseShortfall(before payment.State, p *ledger.PaymentRecord) {
 	if before == payment.Captured || p.State != payment.Captured {
 		return
 	}
+	x.raiseForShortfall(ledger.AlarmShortfall, p)
+	if p.Reversal != nil {
+		x.RaiseReversedShortfall(p)
+	}
+}
+
+// RaiseReversedShortfall raises the alarm of a captured payment that is reversed, if it has a shortfall. The payer's
+// region is not notified of the reversal, so it would still pay that amount.
+func (x *Tx) RaiseReversedShortfall(p *ledger.PaymentRecord) {
+	x.raiseForShortfall(ledger.AlarmShortfallReversed, p)
+}
+
+func (x *Tx) raiseForShortfall(what string, p *ledger.PaymentRecord) {
 	if at := slices.IndexFunc(p.Legs, func(l payment.Leg) bool { return l.Shortfall() > 0 }); at >= 0 {
-		x.RaiseMoneyAlarm(ledger.AlarmShortfall, p.ID, federation.Region(p.Legs[at].Region), p.Shortfall())
+		x.RaiseMoneyAlarm(what, p.ID, federation.Region(p.Legs[at].Region), p.Shortfall())
 	}
 }
 

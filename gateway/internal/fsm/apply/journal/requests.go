@@ -5,7 +5,6 @@ package journal
 import (
 	"time"
 
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
@@ -16,14 +15,30 @@ func (x *Tx) CheckRequest(r ledger.Request) (state.Outcome, bool) {
 	if code := x.AdmitRequest(r.Auth); code != "" {
 		return state.Refuse(code), true
 	}
-	rec := x.Requests.Get(state.JoinKey(r.Platform, r.ID))
-	switch {
-	case rec == nil:
+	rec := x.FindRequest(r)
+	if rec == nil {
 		return state.Outcome{}, false
-	case !rec.Matches(&r):
-		return state.Refuse(code.Conflict), true
+	}
+	if rejection := rec.CheckReuse(&r); rejection != "" {
+		return state.Refuse(rejection), true
 	}
 	return state.Outcome{Replay: true, ID: rec.ID}, true
+}
+
+// FindRequest returns the record under a request's ID, whatever its content. It returns nil if the ID is unused.
+func (x *Tx) FindRequest(r ledger.Request) *ledger.RequestRecord {
+	return x.Requests.Get(state.JoinKey(r.Platform, r.ID))
+}
+
+// StoreClosing stores a final result under a request's ID. A payment that the ID has created stays in the record.
+func (x *Tx) StoreClosing(now time.Time, r ledger.Request, closing ledger.Closing) {
+	rec := x.FindRequest(r)
+	if rec == nil {
+		rec = &ledger.RequestRecord{Digest: r.Digest, Result: ledger.RequestResultClosed, At: now, Resolved: r.Resolved}
+	}
+	rec.Closing = &closing
+	x.Requests.Put(state.JoinKey(r.Platform, r.ID), rec)
+	x.keepSignedRequest(now, &r, rec.Result, rec.ID)
 }
 
 // RememberRequest stores what a request made, under the request's id. Refused requests are not stored, so their ids can

@@ -28,7 +28,7 @@ func isHeldBack(x *journal.Tx, c state.Command) bool {
 	}
 	switch c := c.(type) {
 	case *ledger.CreatePayment, *ledger.Complete, *ledger.Confirm, *ledger.Cancel, *ledger.CreateRefund,
-		*ledger.ForceRelease, *ledger.AskAgain, *ledger.RetryRefund,
+		*ledger.CloseRequest, *ledger.ReverseRequest, *ledger.ForceRelease, *ledger.AskAgain, *ledger.RetryRefund,
 		*ledger.MakeGrant, *ledger.RevokeGrant, *ledger.AcceptGrant, *ledger.RenounceGrant, *ledger.SetOrder,
 		*ledger.EndInsurance, *ledger.SweepGrants, *ledger.RebuildIndex,
 		*ledger.CollectPremiums, *ledger.PremiumReport, *ledger.ReportPremiums, *ledger.PledgeRound, *ledger.ConfirmRound,

@@ -24,6 +24,8 @@ var handlers = state.Handlers[*journal.Tx]{
 	state.On(visit.ResumePayments),
 	state.On(visit.CompletePayment),
 	state.On(visit.CreateRefund),
+	state.On(visit.CloseRequest),
+	state.On(visit.ReverseRequest),
 	state.On(deliverParcels),
 	state.On(deliverWithoutHolds),
 	state.On(payer.ApplyCoreResult),

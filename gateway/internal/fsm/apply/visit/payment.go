@@ -287,6 +287,10 @@ func isHiddenLeg(p *ledger.PaymentRecord, l *payment.Leg) bool {
 // committed, the decision is final, even if the platform never receives the response.
 func ConfirmPayment(x *journal.Tx, now time.Time, c *ledger.Confirm) state.Outcome {
 	return decidePayment(x, now, c.Request, c.PaymentID, func(p *ledger.PaymentRecord) ([]payment.Effect, code.Code) {
+		if p.Reversal != nil {
+			// The reversal came while holds were being requested, and its next step cancels the payment.
+			return nil, code.WrongState
+		}
 		if c.All {
 			return p.Confirm(now, p.PlacedSum())
 		}
@@ -333,19 +337,28 @@ func checkPaymentRequest(
 	if out, done := x.CheckRequest(r); done {
 		return nil, out, true
 	}
+	p, rejection := findPaymentToChange(x, paymentID)
+	if rejection != "" {
+		return nil, state.Refuse(rejection), true
+	}
+	return p, state.Outcome{}, false
+}
+
+// findPaymentToChange returns a payment, or the reason why no request may change it now.
+func findPaymentToChange(x *journal.Tx, paymentID string) (*ledger.PaymentRecord, code.Code) {
 	p := x.Payments.Get(paymentID)
 	switch {
 	case p != nil && awaitsRecovery(x, p):
-		return nil, state.Refuse(code.RegionRecovering), true
+		return nil, code.RegionRecovering
 	case x.View().IsIncomplete(&x.History, paymentID, p):
-		return nil, state.Refuse(code.RegionRecovering), true
+		return nil, code.RegionRecovering
 	case p == nil && x.MayBeArchived(paymentID):
 		// The payment may have moved to an archive after this command was prepared. A retry brings it back first.
-		return nil, state.Refuse(code.ArchiveUnavailable), true
+		return nil, code.ArchiveUnavailable
 	case p == nil:
-		return nil, state.Refuse(code.NotFound), true
+		return nil, code.NotFound
 	}
-	return p, state.Outcome{}, false
+	return p, ""
 }
 
 // ExpirePayment does the work that is due at a payment's deadline. It releases a payment that the platform has not

@@ -27,27 +27,40 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 	if done {
 		return out
 	}
-	if p.Refunds >= refund.Max {
-		return state.Outcome{
-			Code:     code.WrongState,
-			Detail:   "The payment has reached the maximum number of refunds.",
-			DetailZH: "该笔支付的退费次数已达上限。",
-		}
+	if out, done = checkRefundCount(p); done {
+		return out
 	}
 	// A restore from a backup may have lost the first request, so that checkPaymentRequest no longer knows it.
 	if out, done = checkRefundRetry(x, c, p); done {
 		return out
 	}
-	split := p.Refund
-	if x.Format >= ledger.FormatAlarms {
-		split = p.RefundAny
-	}
-	shares, rejection := split(c.Amount)
+	r, rejection := newRefund(x, c, p)
 	if rejection == code.WrongState {
 		return state.Refuse(rejection)
 	}
 	if rejection != "" {
 		return state.Outcome{Code: rejection, Field: "/amount"}
+	}
+	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
+	startRefund(x, now, r, p)
+	return state.Outcome{ID: r.ID}
+}
+
+// checkRefundCount reports true, with the rejection, if a payment can have no further refund.
+func checkRefundCount(p *ledger.PaymentRecord) (state.Outcome, bool) {
+	full := journal.RefuseState("The payment has reached the maximum number of refunds.", "该笔支付的退费次数已达上限。")
+	return full, p.Refunds >= refund.Max
+}
+
+// newRefund reserves an amount of a payment, and returns the record for startRefund. A rejection changes nothing.
+func newRefund(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (*ledger.RefundRecord, code.Code) {
+	split := p.Refund
+	if x.Format >= ledger.FormatAlarms {
+		split = p.RefundAny
+	}
+	shares, rejection := split(c.Amount)
+	if rejection != "" {
+		return nil, rejection
 	}
 	p.Refunds = nextRefundNumber(x, p)
 	r := &ledger.RefundRecord{
@@ -68,11 +81,14 @@ func CreateRefund(x *journal.Tx, now time.Time, c *ledger.CreateRefund) state.Ou
 		followSuccessor(x, &leg, inDoubt)
 		r.Legs = append(r.Legs, leg)
 	}
-	x.RememberRequest(now, c.Request, ledger.RequestResultRefund, r.ID)
+	return r, ""
+}
+
+// startRefund requests a new refund from the payers' regions, and stores it with its payment.
+func startRefund(x *journal.Tx, now time.Time, r *ledger.RefundRecord, p *ledger.PaymentRecord) {
 	requested := r.Start(now)
 	ActOnRefund(x, r, requested)
 	ActOnPayment(x, p, nil)
-	return state.Outcome{ID: r.ID}
 }
 
 // ActOnRefund finishes a step of a refund. It puts a request into the outbox for each leg whose index is in requested.

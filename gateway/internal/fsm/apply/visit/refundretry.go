@@ -28,7 +28,7 @@ func RefundTagKey(refundID string) []byte {
 
 // checkRefundRetry handles a refund request that may repeat a lost one. true means that the Outcome is its response.
 func checkRefundRetry(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRecord) (state.Outcome, bool) {
-	if hasUnsettledLeg(x, p) && p.Created.Before(x.History.Began) {
+	if mayLackRefunds(x, p) {
 		return state.Refuse(code.RegionRecovering), true
 	}
 	if p.Recovery == nil {
@@ -38,6 +38,11 @@ func checkRefundRetry(x *journal.Tx, c *ledger.CreateRefund, p *ledger.PaymentRe
 		return out, true
 	}
 	return checkRefundOfLostLeg(x, c, p)
+}
+
+// mayLackRefunds reports whether the recovery may still find a refund of the payment.
+func mayLackRefunds(x *journal.Tx, p *ledger.PaymentRecord) bool {
+	return hasUnsettledLeg(x, p) && p.Created.Before(x.History.Began)
 }
 
 // listRecoveredRefunds lists the refunds of a payment whose requests are not known.

@@ -2,6 +2,7 @@
 
 export const alarmLabels = {
   shortfall: { zh: "短款", en: "shortfall" },
+  shortfall_reversed: { zh: "短款已冲正", en: "reversed shortfall" },
   capture_failed: { zh: "扣款失败", en: "capture failed" },
   claim: { zh: "应收款待结清", en: "claim" },
   core_won: { zh: "取消后仍被扣款", en: "captured after cancellation" },

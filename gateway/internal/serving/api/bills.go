@@ -1,0 +1,200 @@
+package api
+
+// This file handles the two calls that end a bill: settle and reverse. Both take the stored body of
+// POST /v1/payments, and share its request IDs. They continue in serving/service/settle.go and reverse.go.
+//
+// They do not use answerWrite, because a rejection is a result here, and a retry can still have work to do.
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+const (
+	paymentsPath = "/v1/payments"
+	settleID     = "settlePayment"
+	reverseID    = "reversePayment"
+)
+
+// BillRequest is a stored payment request.
+type BillRequest struct {
+	// Keys has the request as it was sent, and then with each other value of confirm. All of them are the same request.
+	Keys []ledger.Request
+	// Order is complete only if Invalid is nil. Its institution and bill ID are always valid.
+	Order payment.Order
+	// Invalid is why POST /v1/payments would reject the request before it reaches the service, or nil.
+	Invalid error
+}
+
+// BillOutcome is the result of settle or reverse, and what the call has done.
+type BillOutcome struct {
+	client.BillResult
+
+	Changed bool // Changed means that the call has written a command, which also stores its nonce.
+	Began   bool // Began means that the call has created the request's payment, or has closed an unknown request.
+}
+
+func settlePayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	var wait time.Duration
+	query := &form{}
+	if values := c.r.URL.Query()["wait"]; len(values) > 0 {
+		wait = waitForm(query, values)
+	}
+	if query.formError != nil {
+		return answer{}, query.formError
+	}
+	r, err := s.readBillRequest(ctx, c, (*object).readCashTerms)
+	if err != nil {
+		return answer{}, err
+	}
+	out, err := s.service.Settle(ctx, r, wait)
+	a, err := answerBill(c, &out, err)
+	if err == nil {
+		s.observeSettlement(&out, &a)
+	}
+	return a, err
+}
+
+func reversePayment(ctx context.Context, s *Server, c *call) (answer, error) {
+	r, err := s.readBillRequest(ctx, c, (*object).readBillName)
+	if err != nil {
+		return answer{}, err
+	}
+	out, err := s.service.Reverse(ctx, r)
+	return answerBill(c, &out, err)
+}
+
+// readBillName reads the fields that say which bill a request is for.
+func (o *object) readBillName() {
+	o.childObject("institution", required).label("code", required)
+	o.childObject("bill", required).label("id", required)
+}
+
+// readCashTerms reads the fields that determine the cash due, and the date that says whether a payment may be lost.
+func (o *object) readCashTerms() {
+	o.readBillName()
+	o.childObject("bill", required).bill()
+	o.amount("amount", required)
+	o.date("visit_date")
+}
+
+// readBillRequest parses a stored payment request. An error in the fields that readNeeded reads rejects the call,
+// because no result can be given without them. Settle also rejects a missing, unknown or wrongly typed field.
+func (s *Server) readBillRequest(ctx context.Context, c *call, readNeeded func(*object)) (*BillRequest, error) {
+	body, err := parseJSON(c.body, false)
+	if err != nil {
+		return nil, err
+	}
+	needed := s.newForm()
+	id := needed.rootObject(&body).requestID()
+	if needed.formError != nil {
+		return nil, needed.formError
+	}
+	c.subject.request = id
+	// The digests come first, because reading a code trims the spaces around it.
+	r := &BillRequest{Keys: s.listKeys(c, id, &body)}
+	readNeeded(needed.rootObject(&body))
+	whole := s.newForm()
+	o := whole.rootObject(&body)
+	o.ignoreMember("request_id")
+	r.Order = o.paymentOrder()
+	o.refuseUnknown()
+	if c.operation == settleID && whole.formError != nil {
+		return nil, whole.formError
+	}
+	if err = cmp.Or(needed.formError, needed.valueError); err != nil {
+		return nil, err
+	}
+	if err = s.checkInstitution(c, r.Order.Institution); err != nil {
+		return nil, err
+	}
+	invalid := cmp.Or(whole.formError, whole.valueError)
+	if invalid == nil {
+		invalid = s.checkDecideWithin(ctx, r.Order.DecideWithin)
+	}
+	r.Invalid = s.explainInvalid(invalid)
+	return r, nil
+}
+
+// explainInvalid adds the advice that an error response would have, because the result repeats it. err may be nil.
+func (s *Server) explainInvalid(err error) error {
+	if err == nil {
+		return nil
+	}
+	e := *classifyError(err, "")
+	problem := s.completeProblem(&e)
+	e.Detail, e.DetailZH = problem.Detail, problem.DetailZH
+	if e.Code == code.InvalidRegion {
+		e.Detail = "The patient's home region is not a member of the federation. Use another payment method."
+		e.DetailZH = "使用人的参保地不是联盟成员，请改用其他方式支付。"
+	}
+	return &e
+}
+
+// listKeys returns the keys that POST /v1/payments would compute for a body with each value of confirm. The first is
+// that of the body as it was sent. Like resolvedDigest, listKeys replaces the aliases in the body.
+func (s *Server) listKeys(c *call, id string, body *node) []ledger.Request {
+	var keys []ledger.Request
+	for _, variant := range varyConfirm(body) {
+		digest := requestDigest(s.hash, http.MethodPost, paymentsPath, &variant)
+		keys = append(keys, ledger.Request{Platform: c.caller.Platform, ID: id, Digest: digest, Auth: c.caller.Signed})
+	}
+	if !s.replaceAliases(body) {
+		return keys
+	}
+	for i, variant := range varyConfirm(body) {
+		keys[i].Resolved = &ledger.ResolvedDigest{Digest: requestDigest(s.hash, http.MethodPost, paymentsPath, &variant)}
+	}
+	return keys
+}
+
+// varyConfirm returns a body, and its copies without confirm and with each of its two values.
+func varyConfirm(body *node) []node {
+	plain := node{kind: kindObject, keys: slices.Clone(body.keys), items: slices.Clone(body.items)}
+	variants := []node{*body}
+	if at := slices.Index(body.keys, "confirm"); at >= 0 {
+		plain.keys = slices.Delete(plain.keys, at, at+1)
+		plain.items = slices.Delete(plain.items, at, at+1)
+		variants = append(variants, plain)
+	}
+	for _, mode := range []string{client.ConfirmAuto, client.ConfirmManual} {
+		variants = append(variants, node{
+			kind:  kindObject,
+			keys:  slices.Concat(plain.keys, []string{"confirm"}),
+			items: slices.Concat(plain.items, []node{{kind: kindString, text: mode}}),
+		})
+	}
+	return variants
+}
+
+// answerBill builds the response. A call that has changed nothing counts as a retry, so performCall stores its nonce
+// and audits it as a read.
+func answerBill(c *call, out *BillOutcome, err error) (answer, error) {
+	if out.Payment != nil {
+		c.subject.noteResult(*out.Payment)
+	}
+	c.subject.status = out.Result
+	a, err := answerWith(out.BillResult, err)
+	a.replay = !out.Changed
+	return a, err
+}
+
+// observeSettlement counts a settled bill like the response of POST /v1/payments that it replaces.
+func (s *Server) observeSettlement(out *BillOutcome, a *answer) {
+	a.declined = out.Result == client.ResultNotPaid || out.Result == client.ResultAlreadyPaid
+	switch {
+	case !out.Began:
+	case out.Payment != nil:
+		s.metrics.payments.count(out.Payment)
+	case s.rejected != nil:
+		s.rejected(code.Code(out.Reason))
+	}
+}

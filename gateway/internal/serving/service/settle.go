@@ -1,0 +1,287 @@
+package service
+
+// This file settles a bill: it holds and confirms the money, and states a final result. Start reading at Settle.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"gongji/consensus"
+	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/api"
+)
+
+// These messages explain the results that have no error code or decline.
+//
+//nolint:gochecknoglobals // texts that nothing changes
+var (
+	billIsPaid = explanation{
+		"Relatives have paid their share of this bill. The patient pays only the cash due.",
+		"家庭共济已支付，使用人只需支付应付现金。",
+	}
+	billWasReleased = explanation{
+		"The payment was canceled or has expired. Use another payment method.",
+		"该支付已取消或已过期，请改用其他方式支付。",
+	}
+	billWasPaid = explanation{
+		"Another payment has already paid this bill. Do not collect that amount again.",
+		"该账单已由另一笔支付付款，请勿再次收取该金额。",
+	}
+	premiumWasPaid = explanation{
+		"This person's premium for the insured year is already paid. Do not collect it again.",
+		"该参保人本参保年度的保费已缴纳，请勿再次收取。",
+	}
+	billIsInUse = explanation{
+		"Another payment of this bill or premium has not ended yet. Collect nothing, and try again later.",
+		"该账单或保费的另一笔支付尚未办结。请勿收款，稍后重试。",
+	}
+	billIsUndecided = explanation{
+		"The payment of this request has not ended yet. Collect nothing, and try again later.",
+		"该请求的支付尚未办结。请勿收款，稍后重试。",
+	}
+	billWasDebited = explanation{
+		"The payment was canceled, but a payer's account was debited anyway. Reverse this request.",
+		"该支付已取消，但共济人的账户仍被扣款，请冲正该请求。",
+	}
+)
+
+// Settle pays a stored request, or continues the payment that it already has. If the request cannot pay, Settle closes
+// its ID before it says so. It waits at most the given time for the captures of a paid bill.
+//
+// An error means that the result is not known yet. The platform then calls again, or reverses the request.
+func (s *Service) Settle(ctx context.Context, r *api.BillRequest, wait time.Duration) (api.BillOutcome, error) {
+	ctx = leader.ShareReads(ctx)
+	c, err := s.newBillCall(ctx, r)
+	if err != nil {
+		return api.BillOutcome{}, err
+	}
+	var rejection error
+	if !s.HasRequest(c.key()) {
+		rejection = c.beginPayment(ctx)
+	}
+	if errors.Is(rejection, consensus.ErrBusy) {
+		// An overloaded node avoids the round trip to the followers that a read needs.
+		return api.BillOutcome{}, rejection
+	}
+	for range billStepsMax {
+		result, err := c.takeSettleStep(ctx, rejection, wait)
+		if err != nil {
+			return api.BillOutcome{}, err
+		}
+		if result != nil {
+			return c.finish(*result), nil
+		}
+	}
+	return c.finish(newResult(client.ResultPending, client.ReasonInProgress, billIsUndecided)), nil
+}
+
+// beginPayment creates the request's payment and waits for its holds. It returns the reason if there is no payment.
+func (c *billCall) beginPayment(ctx context.Context) error {
+	if found, err := c.adoptLostPayment(ctx); found || err != nil {
+		return err
+	}
+	if c.Invalid != nil {
+		return c.Invalid
+	}
+	o := c.Order
+	// Confirming automatically saves a log entry. But a completion would inherit that, and only its caller may choose it.
+	o.AutoConfirm = o.Purpose != policy.PurposeEmergency
+	in := c.s.newPass(c.key().Platform)
+	defer in.leave()
+	command, err := c.s.paymentCommand(ctx, in, c.key(), &o)
+	if err != nil {
+		return err
+	}
+	out, err := in.propose(ctx, command)
+	if err != nil || out.Replay {
+		return err
+	}
+	c.outcome.Changed = true
+	c.outcome.Began = true
+	_, err = c.s.awaitRecord(ctx, out.ID, holdsWait, func(p *ledger.PaymentRecord) bool {
+		in.followLegs(p)
+		return hasHolds(p)
+	})
+	return err
+}
+
+// hasHolds is hasAnswer without the wait for captures.
+func hasHolds(p *ledger.PaymentRecord) bool { return p.IsConfirmed() || hasAnswer(p) }
+
+// takeSettleStep reads the request and does what is due. It returns nil after a step that needs another read.
+// rejection is why beginPayment has created no payment. It counts only if no other call has created one either.
+func (c *billCall) takeSettleStep(
+	ctx context.Context, rejection error, wait time.Duration,
+) (*client.BillResult, error) {
+	if err := c.read(ctx); err != nil {
+		return nil, err
+	}
+	if c.record == nil {
+		return c.closeRejected(ctx, rejection)
+	}
+	if !c.isOwnRecord() {
+		return nil, c.conflict()
+	}
+	if err := c.awaitProgress(ctx, wait); err != nil {
+		return nil, err
+	}
+	switch p := c.payment; {
+	case c.record.Closing != nil:
+		return new(c.closedResult()), nil
+	case p.IsConfirmed():
+		paid := newResult(client.ResultPaid, "", billIsPaid)
+		paid.CashDue = p.CashDue().String()
+		paid.RelativesPaid = p.Confirmed.String()
+		return &paid, nil
+	case p.State == payment.Held && !p.IsCompletion():
+		return nil, c.confirm(ctx)
+	case p.IsUnpaid():
+		return c.closeUnpaid(ctx)
+	case p.KeptSum() > 0:
+		return new(newResult(client.ResultPending, client.ReasonDebited, billWasDebited)), nil
+	}
+	return new(newResult(client.ResultPending, client.ReasonInProgress, billIsUndecided)), nil
+}
+
+// isOwnRecord reports whether the record under the request's ID belongs to this request. A reversal may have had other
+// content, so only its bill is compared.
+func (c *billCall) isOwnRecord() bool {
+	if c.record.IsReversed() {
+		return c.record.IsForBill(c.newReversal(), c.payment)
+	}
+	return slices.ContainsFunc(c.Keys, func(key ledger.Request) bool { return c.record.Matches(&key) })
+}
+
+// awaitProgress waits for the holds that another call has requested, and then for the captures of a confirmed payment.
+func (c *billCall) awaitProgress(ctx context.Context, wait time.Duration) error {
+	if c.record.Closing != nil {
+		return nil
+	}
+	err := c.awaitPayment(ctx, holdsWait, func(p *ledger.PaymentRecord) bool { return p.State != payment.Requested })
+	if err != nil {
+		return err
+	}
+	return c.awaitPayment(ctx, wait, func(p *ledger.PaymentRecord) bool { return p.State != payment.Capturing })
+}
+
+// confirm confirms a held payment. It is no error if another decision comes first, because the next read shows that.
+func (c *billCall) confirm(ctx context.Context) error {
+	// No platform can use this request ID, because a colon is not allowed in one.
+	key := ledger.Request{Platform: c.key().Platform, ID: c.key().ID + ":confirm", Auth: c.key().Auth}
+	out, err := c.propose(ctx, &ledger.Confirm{Request: key, PaymentID: c.payment.ID, All: true})
+	if out.Code == code.WrongState || out.Code == code.Expired {
+		return nil
+	}
+	return err
+}
+
+// closeRejected closes a request that has no payment, if the rejection was about its content or a rule. It returns any
+// other rejection, such as an outage or overload, so that the platform can try again.
+func (c *billCall) closeRejected(ctx context.Context, rejection error) (*client.BillResult, error) {
+	e := asAPIError(rejection)
+	if e == nil || !endsRequest(e.Code) {
+		return nil, cmp.Or(rejection, consensus.ErrNoLeader) // Without a rejection, the node's own state was unreadable.
+	}
+	return c.close(ctx, ledger.Closing{
+		Reason:    e.Code,
+		Field:     e.Field,
+		Message:   cmp.Or(e.Detail, e.Code.Message()),
+		MessageZH: cmp.Or(e.DetailZH, e.Code.MessageZH()),
+	}, errors.Is(rejection, errPremiumSettled))
+}
+
+func endsRequest(rejection code.Code) bool {
+	statuses := []int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}
+	return slices.Contains(statuses, rejection.Status()) && rejection != code.PossibleDuplicate
+}
+
+// closeUnpaid closes a request whose payment was declined, canceled or has expired.
+func (c *billCall) closeUnpaid(ctx context.Context) (*client.BillResult, error) {
+	if slices.ContainsFunc(c.payment.Declines, func(d payment.Decline) bool { return d.Code == code.PremiumPaid }) {
+		return c.close(ctx, ledger.Closing{Reason: code.PremiumPaid}, c.isPremiumSettled(ctx))
+	}
+	shown := c.s.clientPayment(c.payment)
+	why := cmp.Or(shown.DeclineReason, billWasReleased.reason(code.Code(shown.Status), ""))
+	return c.close(ctx, ledger.Closing{Reason: code.Code(why.Code), Message: why.Message, MessageZH: why.MessageZH}, false)
+}
+
+// isPremiumSettled asks the beneficiary's region whether the payment that came before this one has been confirmed.
+func (c *billCall) isPremiumSettled(ctx context.Context) bool {
+	if c.Invalid != nil {
+		return false
+	}
+	in := c.s.newPass(c.key().Platform)
+	defer in.leave()
+	_, _, err := c.s.lookUp(ctx, in, new(c.Order), "")
+	return errors.Is(err, errPremiumSettled)
+}
+
+// close decides between not_paid and already_paid, and writes that result with the given reason. While that depends on
+// another payment that has not ended, it writes nothing and returns a pending result.
+func (c *billCall) close(ctx context.Context, why ledger.Closing, isPremiumSettled bool) (*client.BillResult, error) {
+	if err := c.checkNothingLost(ctx); err != nil {
+		return nil, err
+	}
+	others, err := c.sumOtherPayments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// spare is what other payments can take without leaving less than the requested amount.
+	spare := c.Order.Bill.SelfBorne - c.Order.Bill.OwnPaid - c.Order.Amount
+	pending := newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse)
+	switch {
+	case others.open > 0 && others.paid+others.open > spare:
+		return &pending, nil
+	case others.paid > 0 && others.paid > spare:
+		why = newAlreadyPaid(code.AmountExceedsSelfBorne, billWasPaid)
+	case why.Reason == code.PremiumPaid && isPremiumSettled:
+		why = newAlreadyPaid(code.PremiumPaid, premiumWasPaid)
+	case why.Reason == code.PremiumPaid, why.Reason == code.AmountExceedsSelfBorne && spare >= 0:
+		// The other payment is undecided, is being released, or has just ended. A later call can still pay.
+		return &pending, nil
+	default:
+		why.Result = ledger.ClosedNotPaid
+	}
+	why.Institution = c.Order.Institution
+	why.BillID = c.Order.Bill.ID
+	why.OthersPaid = others.paid
+	command := &ledger.CloseRequest{Request: c.key(), Closing: why}
+	if c.payment != nil {
+		command.PaymentID = c.payment.ID
+	}
+	out, err := c.propose(ctx, command)
+	c.outcome.Began = c.outcome.Began || c.record == nil && !out.Replay
+	return nil, err
+}
+
+func newAlreadyPaid(reason code.Code, e explanation) ledger.Closing {
+	return ledger.Closing{Result: ledger.ClosedAlreadyPaid, Reason: reason, Message: e.text, MessageZH: e.textZH}
+}
+
+// closedResult returns the stored result of a closed request.
+func (c *billCall) closedResult() client.BillResult {
+	closing := c.record.Closing
+	r := newResult(closing.Result, string(closing.Reason), explanation{closing.Message, closing.MessageZH})
+	r.Field = closing.Field
+	r.OthersPaid = closing.OthersPaid.String()
+	var cash money.Amount
+	switch closing.Result {
+	case ledger.ClosedNotPaid:
+		cash = c.Order.Amount
+	case ledger.ClosedReversed:
+		r = newResult(client.ResultReversed, "", requestIsReversed)
+	}
+	r.CashDue = cash.String()
+	r.RelativesPaid = money.Amount(0).String()
+	return r
+}
