@@ -33,8 +33,9 @@ type Options struct {
 	Nodes []string
 	// HTTP is used as it is, except that it follows no redirect; nil for one that keeps many connections open.
 	HTTP *http.Client
-	// Sign signs each request; nil sends unsigned ones. Hash is then the SM3 of its argument.
+	// Sign signs each request. LoadKey returns one for a key file. If it is nil, the requests are unsigned.
 	Sign Signer
+	// Hash returns the SM3 digest of its argument. If it is nil, the client uses its built-in SM3.
 	Hash func(data []byte) [32]byte
 	// Clock dates signed requests; nil for the system's.
 	Clock func() time.Time
@@ -68,7 +69,7 @@ const (
 
 // The kinds of failure beside *ProblemError.
 var (
-	// ErrOptions: there is no node to ask, or an address or the signer is not complete.
+	// ErrOptions: there is no node to ask, or an address, a key or a certificate is not usable.
 	ErrOptions = errors.New("client: invalid options")
 	// ErrUnanswered: time ran out without an answer. Whether something happened is not known: repeat the same request
 	// with the same id.
@@ -119,8 +120,8 @@ func New(o Options) (*Client, error) {
 	if len(o.Nodes) == 0 {
 		return nil, fmt.Errorf("%w: no nodes", ErrOptions)
 	}
-	if c.sign != nil && c.hash == nil {
-		return nil, fmt.Errorf("%w: a signer needs SM3", ErrOptions)
+	if c.hash == nil {
+		c.hash = sumSM3
 	}
 	if c.clock == nil {
 		c.clock = time.Now

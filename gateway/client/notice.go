@@ -123,7 +123,7 @@ var (
 // noticeWindow is what the time of a call may be off by. Each try is signed anew.
 const noticeWindow = 300 * time.Second
 
-// NoticeCheck checks what arrives at a platform's address. All fields are needed.
+// NoticeCheck checks what arrives at a platform's address. Hash and Verify are optional, and replace the built-in ones.
 type NoticeCheck struct {
 	Platform string
 	Keys     RegionKeys
@@ -140,6 +140,12 @@ func (n NoticeCheck) Read(header http.Header, body []byte, now time.Time) (Notic
 	sent := header.Get("Gongji-Time")
 	if at, err := time.Parse(time.RFC3339, sent); err != nil || now.Sub(at).Abs() > noticeWindow {
 		return NoticeList{}, fmt.Errorf("%w: Gongji-Time is not within %s of the local clock", ErrNotice, noticeWindow)
+	}
+	if n.Hash == nil {
+		n.Hash = sumSM3
+	}
+	if n.Verify == nil {
+		n.Verify = verifySM2
 	}
 	public, errKey := base64.StdEncoding.DecodeString(n.Keys.Keys[i].Public)
 	signature, err := base64.StdEncoding.DecodeString(header.Get("Gongji-Signature"))
