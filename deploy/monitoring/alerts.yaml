@@ -5,11 +5,11 @@ groups:
   - name: gongji
     rules:
       - record: region:gongji_payment_requests:rate5m
-        expr: sum by (region) (rate(gongji_api_requests_total{operation=~"createPayment|completePayment"}[5m]))
+        expr: sum by (region) (rate(gongji_api_requests_total{operation=~"settlePayment|createPayment|completePayment"}[5m]))
       - record: region:gongji_payment_faults:rate5m
         expr: |
           sum by (region) (
-            rate(gongji_api_requests_total{operation=~"createPayment|completePayment", status=~"429|50[0234]"}[5m])
+            rate(gongji_api_requests_total{operation=~"settlePayment|createPayment|completePayment", status=~"429|50[0234]"}[5m])
             or rate(gongji_payments_total{outcome="failed"}[5m]))
 
       - alert: GongjiPaymentsFail
@@ -24,7 +24,7 @@ groups:
           runbook_url_zh: file:///usr/share/doc/gongji-gateway/docs/operations/alerts/payments-fail.zh-CN.md
 
       - alert: GongjiPaymentsSlow
-        expr: histogram_quantile(0.9, sum by (region, le) (rate(gongji_api_request_seconds_bucket{operation="createPayment"}[5m]))) > 2
+        expr: histogram_quantile(0.9, sum by (region, le) (rate(gongji_api_request_seconds_bucket{operation=~"settlePayment|createPayment"}[5m]))) > 2
         for: 5m
         labels: {severity: warning, cause: latency}
         annotations: &payments-slow
