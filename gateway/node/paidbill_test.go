@@ -40,7 +40,7 @@ func TestSettleBillThatAnotherPlatformPaid(t *testing.T) {
 	if s := app.Settle(t.Context(), newWholeBill("shared")); s.State != client.Paid || s.CashDue != "0.00" {
 		t.Fatalf("%+v", s)
 	}
-	if s := counter.Settle(t.Context(), bill); s.State != client.Pending {
+	if s := counter.Settle(t.Context(), bill); s.State != client.Pending || s.Result != client.ResultAlreadyPaid {
 		t.Errorf("the app has paid 300.00, but the bill is %s (%s) with %s in cash", s.State, s.Reason, s.CashDue)
 	}
 }
@@ -51,11 +51,13 @@ func TestPaidBillWithAnotherMistake(t *testing.T) {
 	p, all, _ := newPaidRegion(t)
 	counter, again := all[0].connectTo(p), newWholeBill("paid")
 	again.Credential.Type = "kin_account"
+	later := again
+	later.RequestID = client.NewRequestID()
 	for _, c := range []struct {
 		bill client.PaymentRequest
-		want client.SettlementState
-	}{{again, client.NotPaid}, {newWholeBill("paid"), client.Paid}, {again, client.Pending}} {
-		if s := counter.Settle(t.Context(), c.bill); s.State != c.want {
+		want string
+	}{{again, client.ResultNotPaid}, {newWholeBill("paid"), client.ResultPaid}, {later, client.ResultAlreadyPaid}} {
+		if s := counter.Settle(t.Context(), c.bill); s.Result != c.want {
 			t.Errorf("%+v, want %s", s, c.want)
 		}
 	}

@@ -25,15 +25,14 @@ type counter struct {
 	leader string
 	key    *caller
 	family household
-	// intercept replaces the delivery of the next request whose path ends with suffix. The program then crashes.
-	suffix    string
+	// intercept replaces the delivery of the next call of settle. The program then crashes.
 	intercept func(r *http.Request)
 	crash     context.CancelFunc
 	told      map[string]client.Settlement // the final result of each bill
 }
 
 func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
-	if do := c.intercept; do != nil && strings.HasSuffix(r.URL.Path, c.suffix) {
+	if do := c.intercept; do != nil && strings.HasSuffix(r.URL.Path, "/settle") {
 		c.intercept = nil
 		do(r)
 		c.crash()
@@ -101,11 +100,11 @@ func (c *counter) deliver(r *http.Request) {
 	}
 }
 
-// loseResponse starts a new bill, of which one request is carried out without a response.
-func (c *counter) loseResponse(id, suffix string) client.PaymentRequest {
+// loseResponse starts a new bill, whose first request is carried out without a response.
+func (c *counter) loseResponse(id string) client.PaymentRequest {
 	c.t.Helper()
 	bill := c.newBill(id)
-	c.suffix, c.intercept = suffix, c.deliver
+	c.intercept = c.deliver
 	c.expect(bill, client.Pending, "no_response")
 	return bill
 }
@@ -151,24 +150,24 @@ func TestSettleAgainstFaults(t *testing.T) {
 	c.expect(c.newBill("no grant"), client.NotPaid, "no_active_grant")
 	c.family.createGrant(t, c.connect(), personOf(shanghai, payer))
 
-	c.expect(c.loseResponse("lost hold", "/payments"), client.Paid, "")
-	c.expect(c.newBill("lost hold"), client.Pending, "amount_exceeds_self_borne") // under another request ID
+	c.expect(c.loseResponse("lost hold"), client.Paid, "")
+	c.expect(c.newBill("lost hold"), client.Pending, "amount_exceeds_self_borne") // already_paid under another ID
 
 	// An attempt arrives only after its retry was rejected.
 	var late *http.Request
 	bill := c.newBill("late attempt")
-	c.suffix, c.intercept = "/payments", func(r *http.Request) { late = r }
+	c.intercept = func(r *http.Request) { late = r }
 	c.expect(bill, client.Pending, "no_response")
 	c.operate("pauses/310000", "")
 	c.expect(bill, client.NotPaid, "region_pair_closed")
 	c.operate("pauses/310000/reopen", "")
 	c.deliver(late)
 	found, err := c.connect().SearchPayments(t.Context(), client.PaymentSearch{RequestID: bill.RequestID})
-	if err != nil || len(found.Payments) != 1 {
-		t.Fatalf("the late attempt has no payment: %+v, %v", found, err)
+	if err != nil || len(found.Payments) != 0 {
+		t.Fatalf("the late attempt has a payment: %+v, %v", found, err)
 	}
 
-	bill = c.loseResponse("rotated key", "/confirm")
+	bill = c.loseResponse("rotated key")
 	c.operate("platforms/k-old/revoke", `{"reason": "rotated"}`)
 	c.expect(bill, client.Pending, "unauthenticated")
 	c.key = slowKey
@@ -182,14 +181,14 @@ func TestSettleAgainstFaults(t *testing.T) {
 	c.key = newKey
 	c.expect(bill, client.Paid, "")
 
-	bill = c.loseResponse("new leader", "/payments")
+	bill = c.loseResponse("new leader")
 	leader := slices.IndexFunc(c.nodes, func(p *testNode) bool { return "http://"+p.cfg.NodeID == c.leader })
 	c.nodes[leader].stop()
 	c.nodes = slices.Delete(c.nodes, leader, leader+1)
 	c.expect(bill, client.Paid, "")
 
 	for i := 0; c.told[bill.Bill.ID].CashDue == "0.00"; i++ { // until the payer's quota covers only a part
-		bill = c.loseResponse(fmt.Sprint("lost confirmation ", i), "/confirm")
+		bill = c.loseResponse(fmt.Sprint("lost result ", i))
 		c.expect(bill, client.Paid, "")
 	}
 	c.checkBills()

@@ -29,6 +29,10 @@ func sampleRequest() ledger.Request {
 	return ledger.Request{"platform", "request", sampleHash(1), &signed, &ledger.ResolvedDigest{sampleHash(2)}}
 }
 
+func sampleClosing() ledger.Closing {
+	return ledger.Closing{ledger.ClosedNotPaid, "H1", "bill", code.InvalidRegion, "/field", "message", "说明", 5}
+}
+
 func sampleSigned() access.RequestAuth {
 	asked := sampleSignedRequest().Request
 	return access.RequestAuth{
@@ -165,6 +169,8 @@ func sampleCommands() []state.Command {
 		&ledger.ReportPremiums{"350100"},
 		&ledger.PremiumReport{"key", 2, ledger.PremiumBlocked, "own_account_first"},
 		&ledger.CreateRefund{sampleRequest(), "p-1", 90, "reason"},
+		&ledger.CloseRequest{sampleRequest(), "p-1", sampleClosing()},
+		&ledger.ReverseRequest{sampleRequest(), "H1", "bill"},
 		&ledger.ReturnResult{"h-1", "r-1-1", refund.CallVoid, "captured", true},
 		&ledger.SetStanding{samplePerson(), 390, 2},
 		&ledger.RenounceGrant{sampleRequest(), "g-1"},
@@ -290,6 +296,7 @@ func sampleRecords() []sample {
 			&ledger.PaymentRecovery{true, true, true, sampleTime(2), true, true, true},
 			2027,
 			[]ledger.DeclineCause{{"g-2", code.CauseCore}},
+			&ledger.Reversal{"r-1"},
 		}),
 		of("hold", ledger.HoldRecord{
 			sampleHold(), "n-1", "n-2", "outpatient", "H1", "visit", 2026, "payer", "name", sampleTime(5), 140, 130, true,
@@ -327,6 +334,7 @@ func sampleRecords() []sample {
 		of("institution count", ledger.InstitutionCount{7}),
 		of("request", ledger.RequestRecord{
 			sampleHash(1), ledger.RequestResultGrant, "g-1", sampleTime(1), &ledger.ResolvedDigest{sampleHash(2)},
+			new(sampleClosing()),
 		}),
 		of("person", ledger.PersonRecord{
 			sampleHash(1), []byte("sealed"), "masked", "called", "110000", true,

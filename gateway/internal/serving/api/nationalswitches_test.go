@@ -123,6 +123,11 @@ func TestNationalUnnamedOperation(t *testing.T) {
 		{"createPayment", paymentBody(), 201},
 		{"quote", paymentBody().set("/request_id", remove{}), 200},
 		{"quote", paymentBody(), 400},
+		{"settlePayment", paymentBody(), 400},
+		{"reversePayment", paymentBody(), 400},
+		{"settlePayment", paymentBody().set("/operation", "settlePayment").set("/wait", 5), 200},
+		{"reversePayment", paymentBody().set("/operation", "settlePayment"), 401},
+		{"reversePayment", paymentBody().set("/operation", "reversePayment"), 200},
 		{"getPayment", document{"payment_id": "p1"}, 200},
 		{"confirmPayment", act, 200},
 		{"cancelPayment", act, 400},
@@ -163,6 +168,11 @@ func TestNationalBoundKey(t *testing.T) {
 	}
 	if status := a.postWithCertificate("cancelPayment", request, "app"); status != 200 {
 		t.Errorf("the original: %d", status)
+	}
+	for _, operation := range []string{"settlePayment", "reversePayment"} {
+		if status := a.postWithCertificate(operation, a.sealRequest("", paymentBody(), omitOperation), "app"); status != 400 {
+			t.Errorf("%s without its name: %d", operation, status)
+		}
 	}
 }
 

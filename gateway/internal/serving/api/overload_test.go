@@ -65,10 +65,11 @@ func TestNewPaymentsLeaveRateForEnds(t *testing.T) {
 		{"POST /v1/payments", paymentBody(), ""},
 		{"POST /v1/payments", paymentBody(), ""},
 		{"POST /v1/payments", paymentBody(), code.RateLimited},
+		{"POST /v1/payments/settle", paymentBody(), code.RateLimited},
 		{payment + "confirm", document{}, ""},
 		{payment + "cancel", document{}, ""},
 		{payment + "refunds", document{"amount": "1.00", "reason": "returned"}, ""},
-		{payment + "confirm", document{}, ""},
+		{"POST /v1/payments/reverse", paymentBody(), ""},
 		{payment + "confirm", document{}, code.RateLimited},
 	} {
 		a.service.takeCalls()

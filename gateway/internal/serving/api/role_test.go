@@ -20,6 +20,7 @@ func TestRoles(t *testing.T) {
 		"createPayment":  "ap", "quote": "arp", "getPayment": "arpb", "searchPayments": "arpb", "confirmPayment": "ap",
 		"cancelPayment": "ap", "completePayment": "ap", "getTrace": "arpb", "getEvidence": "arpb",
 		"createRefund": "apb", "listRefunds": "arpb", "getRefund": "arpb",
+		"settlePayment": "ap", "reversePayment": "ap",
 		"listRegions": "arpgbsv", "summarizeGrants": "arg",
 		"createTopUp": "ag", "listTopUps": "arg",
 		"quotas": "args", "statements": "args",
