@@ -94,10 +94,10 @@ func (c *Client) Settle(ctx context.Context, bill PaymentRequest) Settlement {
 	if isUnknownCall(s) {
 		return c.settleAtOlderRegion(ctx, bill)
 	}
-	switch s.Result {
-	case ResultPaid:
+	switch {
+	case s.Result == ResultPaid:
 		s.State = Paid
-	case ResultNotPaid:
+	case s.Result == ResultNotPaid && (s.Payment == nil || isUnpaid(s.Payment)): // An emergency may have been completed.
 		s.State = NotPaid
 	}
 	return s
@@ -128,7 +128,7 @@ func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) 
 		State: Pending, CashDue: r.CashDue, Reason: r.Reason, Payment: r.Payment, Final: r.Final, Result: r.Result,
 		RelativesPaid: r.RelativesPaid, OthersPaid: r.OthersPaid, Message: r.Message, MessageZH: r.MessageZH,
 	}
-	if r.Result == ResultNotPaid && r.Payment == nil {
+	if r.Result == ResultAlreadyPaid || r.Result == ResultNotPaid && r.Payment == nil {
 		s.Cause = newRejection(&r)
 	}
 	return s
@@ -136,10 +136,14 @@ func (c *Client) endBill(ctx context.Context, path string, bill PaymentRequest) 
 
 // newRejection returns the error that POST /v1/payments has for a rejected request. Programs show its message.
 func newRejection(r *BillResult) error {
-	return &ProblemError{Problem: Problem{
+	p := Problem{
 		Status: http.StatusUnprocessableEntity, Code: r.Reason, Outcome: OutcomeNone, Field: r.Field,
 		Title: r.Message, TitleZH: r.MessageZH, Detail: r.Message, DetailZH: r.MessageZH,
-	}}
+	}
+	if r.Result == ResultAlreadyPaid && r.OthersPaid != "0.00" {
+		p.BillPaid = r.OthersPaid
+	}
+	return &ProblemError{Problem: p}
 }
 
 // isUnknownCall reports whether the region, or one of its nodes, is older than the call.

@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
+	"gongji/gateway/internal/domain/policy"
 )
 
 // The results with which a request ID is closed. These words are stored, and the API returns them.
@@ -90,11 +91,6 @@ func (p *PaymentRecord) ReversalStep() payment.ReversalStep {
 	return p.NextReversalStep(p.Reversal != nil && p.Reversal.RefundID != "")
 }
 
-// StaysPaid reports whether the payment is confirmed, and none of its money is being returned.
-func (p *PaymentRecord) StaysPaid() bool {
-	return p.IsConfirmed() && p.Reversal == nil && !p.HasOpenRefund()
-}
-
 // ShortfallOfBill returns the shortfall that counts as paid. After a reversal, the bill can be paid again instead.
 func (p *PaymentRecord) ShortfallOfBill() money.Amount {
 	if p.Reversal != nil {
@@ -103,8 +99,12 @@ func (p *PaymentRecord) ShortfallOfBill() money.Amount {
 	return p.Shortfall()
 }
 
-// IsCompletion reports whether a held payment is a later attempt of an emergency payment.
-func (p *PaymentRecord) IsCompletion() bool {
+// MayBeCompletion reports whether a held payment can be a later attempt of an emergency payment. A recovery
+// does not find the attempts that were declined.
+func (p *PaymentRecord) MayBeCompletion() bool {
+	if p.Recovery != nil && p.Purpose == policy.PurposeEmergency {
+		return true
+	}
 	return slices.ContainsFunc(p.StateChanges, func(c StateChange) bool {
 		return payment.State(c.State) == payment.Declined || payment.State(c.State) == payment.Releasing
 	})

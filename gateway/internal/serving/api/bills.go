@@ -120,6 +120,9 @@ func (s *Server) readBillRequest(ctx context.Context, c *call, readNeeded func(*
 	if invalid == nil {
 		invalid = s.checkDecideWithin(ctx, r.Order.DecideWithin)
 	}
+	if r.Order.Amount == 0 {
+		invalid = code.RefuseWith(code.InvalidAmount, "/amount", "There is nothing to pay.", "没有需要支付的金额。")
+	}
 	r.Invalid = s.explainInvalid(invalid)
 	return r, nil
 }

@@ -331,6 +331,9 @@ func (s *Server) performCall(ctx context.Context, op *operation, c *call) answer
 			refused = apiError(&Error{Code: code.RegionRecovering}, op.Write) // it may still be recovered
 		}
 	}
+	if refused.Code == code.RequestClosed && op.ID != "createPayment" { // The ID belongs to another kind of request.
+		refused = &Error{Code: code.Conflict}
+	}
 	if refused.Code == codeInternal {
 		c.subject.fault = err
 	}

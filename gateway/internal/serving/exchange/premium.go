@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/domain/code"
@@ -51,7 +50,10 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 	case ticket.GetKeepsPremiums() && string(status.Origin) == ticket.GetVisitRegion():
 		ticket.PremiumPayment = status.PaymentID
 	case status.PaymentID != "":
-		t.rejectPaidPremium(ctx, ticket, status.PaymentID)
+		ticket.Code = string(code.PremiumPaid)
+		if string(status.Origin) == ticket.GetVisitRegion() { // This region asks itself, and can read that payment.
+			ticket.PremiumPayment = status.PaymentID
+		}
 	}
 	if ticket.GetCode() != "" {
 		return nil
@@ -61,7 +63,6 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 	case err != nil:
 	case found.Paid && ticket.GetPremiumPayment() == "" && !status.RegistrationRefunded: // for example, in cash
 		ticket.Code = string(code.PremiumPaid)
-		ticket.PremiumSettled = true
 	case found.HasDue && q.GetAmount() > found.Due:
 		ticket.Code, ticket.PremiumAmount = string(code.InvalidAmount), found.Due
 	}
@@ -69,23 +70,6 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 		return err
 	}
 	return t.checkFormerHomes(ctx, purpose, year, i, ticket)
-}
-
-// longestHold is more than any region's rules allow for the decision on a payment, and for the report of its end.
-const longestHold = 25 * time.Hour
-
-// rejectPaidPremium writes into a ticket that a payment counts as the premium, and whether that payment is known to be
-// confirmed. Another region reports only the end of a payment, so one of its payments is certain only by its age.
-func (t *term) rejectPaidPremium(ctx context.Context, ticket *wirepb.Ticket, paymentID string) {
-	ticket.Code = string(code.PremiumPaid)
-	if ledger.RegionOfID(paymentID) != t.s.Self {
-		ticket.PremiumSettled = t.s.Now().Sub(ledger.IDTime(paymentID)) > longestHold
-		return
-	}
-	p, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (*ledger.PaymentRecord, error) {
-		return v.Payment(paymentID)
-	})
-	ticket.PremiumSettled = err == nil && p != nil && p.StaysPaid()
 }
 
 // checkPremiumTerms writes the insured year into the ticket, and refuses more than the ceiling of the rules. A lower

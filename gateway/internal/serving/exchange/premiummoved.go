@@ -43,7 +43,7 @@ func (t *term) checkFormerHomes(
 		case failed != nil:
 			ticket.Code = string(code.RegionUnreachable)
 		case id != "":
-			t.rejectPaidPremium(ctx, ticket, id)
+			ticket.Code = string(code.PremiumPaid)
 			return t.verifyClaim(ctx, hint, i, &ledger.RaiseAlarm{What: ledger.AlarmPremiumClaimed, ID: id, Peer: region})
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"gongji/gateway/internal/serving/api"
 )
 
-// billStepsMax limits the steps of one call. Without competing calls, three are enough. The result is then pending.
+// billStepsMax limits the steps of one call, beyond which its result is pending. Only competing calls need over three.
 const billStepsMax = 6
 
 // billCall is one call of settle or reverse. It belongs to that request's goroutine.
@@ -111,7 +111,7 @@ func (c *billCall) propose(ctx context.Context, command state.Command) (state.Ou
 // adoptLostPayment gives a recovered payment this request, if the tag in its ID shows that exactly this request created
 // it. It reports whether there was such a payment. The payment is not confirmed, whatever the request says.
 func (c *billCall) adoptLostPayment(ctx context.Context) (bool, error) {
-	if c.Invalid != nil || !c.s.Ledger.InForce().History.MayBeRetry(c.Order.VisitDate) {
+	if !c.s.Ledger.InForce().History.MayBeRetry(c.Order.VisitDate) {
 		return false, nil
 	}
 	o := c.Order
@@ -176,7 +176,8 @@ func (c *billCall) checkRecovered(v ledger.View, id string) error {
 // otherPayments is what the payments of other requests use of the bill.
 type otherPayments struct {
 	paid money.Amount // paid is confirmed, and is not being returned.
-	open money.Amount // open can still become paid or free.
+	open money.Amount // open can still become paid, or is being returned.
+	held money.Amount // held is the part of open that can still become paid.
 }
 
 func (c *billCall) sumOtherPayments(ctx context.Context) (otherPayments, error) {
@@ -186,9 +187,20 @@ func (c *billCall) sumOtherPayments(ctx context.Context) (otherPayments, error) 
 		if c.payment == nil || p.ID != c.payment.ID {
 			sum.paid += p.Paid
 			sum.open += p.Open
+			sum.held += p.Held
 		}
 	}
 	return sum, err
+}
+
+// payableAmount returns the part of the bill that relatives may pay.
+func (c *billCall) payableAmount() money.Amount {
+	return c.Order.Bill.SelfBorne.Less(c.Order.Bill.OwnPaid)
+}
+
+// isCrowdedOut reports whether other payments with the given sum leave less of the bill than this request asks for.
+func (c *billCall) isCrowdedOut(others money.Amount) bool {
+	return others > 0 && others+c.Order.Amount > c.payableAmount()
 }
 
 // conflict is the error for a request ID that the platform has used for something else.

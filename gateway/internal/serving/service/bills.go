@@ -86,10 +86,11 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 
 // shareOfBill counts money that is on its way back as open, because the bill is not paid if it arrives.
 func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
-	var used, paid money.Amount
+	var used, paid, held money.Amount
 	switch p.State {
 	case payment.Requested, payment.Held:
 		used = p.UsedAmount()
+		held = used
 	case payment.Capturing:
 		used = p.UsedAmount()
 		paid = used
@@ -100,13 +101,13 @@ func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
 		used = p.KeptSum()
 	}
 	if p.Reversal != nil {
-		paid = 0
+		paid, held = 0, 0
 	}
-	return api.BillPayment{ID: p.ID, Maker: p.Request.Platform, Paid: paid, Open: used - paid}
+	return api.BillPayment{ID: p.ID, Maker: p.Request.Platform, Paid: paid, Open: used - paid, Held: held}
 }
 
 // checkBillsKnown refuses to say that any bill is unpaid while a recovered payment names no bill. One alarm for each
-// restore lets operators end that. Until all peers are compared, Info already keeps cashiers from collecting cash.
+// restore lets operators end that. Until all peers are compared, Info and checkRecovered already keep bills pending.
 func (s *Service) checkBillsKnown(ctx context.Context) error {
 	history, err := read(ctx, s, ledger.View.History)
 	if err != nil || history.Began.IsZero() || isIncomplete(history) || s.billsKnownIn.Load() == history.Generation {

@@ -144,10 +144,10 @@ func (s *Service) lookUp(
 	if err = s.checkPremiumTicket(o, ticket); err != nil {
 		return nil, nil, err
 	}
-	if ticket.GetCode() != "" {
+	err = s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
+	if ticket.GetCode() != "" && !errors.Is(err, errPremiumUndecided) {
 		return nil, nil, s.ticketError(o, ticket)
 	}
-	err = s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
 	return ticket, response.Proof, err
 }
 
@@ -167,9 +167,6 @@ func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
 		e.Region = e.Origin
 		e.Detail = why.text
 		e.DetailZH = why.textZH
-	}
-	if e.Code == code.PremiumPaid && ticket.GetPremiumSettled() {
-		return errors.Join(e, errPremiumSettled)
 	}
 	return e
 }

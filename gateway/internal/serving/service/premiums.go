@@ -25,8 +25,8 @@ import (
 // away.
 const premiumTimeLimit = 12 * time.Hour
 
-// errPremiumSettled accompanies premium_paid if the earlier payment can no longer be canceled or expire.
-var errPremiumSettled = errors.New("service: the premium's payment is confirmed")
+// errPremiumUndecided accompanies premium_paid if the earlier payment is this region's, and may still become free.
+var errPremiumUndecided = errors.New("service: the premium's earlier payment has not ended")
 
 // PremiumOrder is one attempt to have a premium paid.
 type PremiumOrder struct {
@@ -84,8 +84,8 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 	switch {
 	case err != nil || p != nil && p.UsedAmount() == 0:
 		return err
-	case p != nil && p.StaysPaid():
-		return errors.Join(s.newRefusal(code.PremiumPaid), errPremiumSettled)
+	case p != nil && shareOfBill(p).Paid == 0:
+		return errors.Join(s.newRefusal(code.PremiumPaid), errPremiumUndecided)
 	}
 	return s.newRefusal(code.PremiumPaid)
 }

@@ -113,8 +113,8 @@ func (c *billCall) isReversalDue() bool {
 	return step == payment.ReversalCancels || step == payment.ReversalRefunds
 }
 
-// judgeReversal returns the result of a request whose ID is closed as reversed.
-func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error) {
+// reversalResult says how far the reversal of the request's own payment has come.
+func (c *billCall) reversalResult() client.BillResult {
 	step := payment.ReversalDone
 	var kept money.Amount
 	if c.payment != nil {
@@ -124,16 +124,29 @@ func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error)
 	result := newResult(client.ResultReversed, "", requestIsReversed)
 	switch step {
 	case payment.ReversalWaits, payment.ReversalCancels, payment.ReversalRefunds:
-		return newResult(client.ResultPending, client.ReasonInProgress, reversalIsWaiting), nil
+		return newResult(client.ResultPending, client.ReasonInProgress, reversalIsWaiting)
 	case payment.ReversalFailed:
 		result = newResult(client.ResultRefundFailed, "", reversalHasFailed)
 	case payment.ReversalDone:
+	}
+	result.RelativesPaid = kept.String()
+	return result
+}
+
+// judgeReversal adds what other payments have paid. A cashier who has given up returns cash by that amount, so the
+// result is pending while another payment could still pay this request's part of the bill.
+func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error) {
+	result := c.reversalResult()
+	if result.Result == client.ResultPending {
+		return result, nil
 	}
 	if err := c.checkNothingLost(ctx); err != nil {
 		return client.BillResult{}, err
 	}
 	others, err := c.sumOtherPayments(ctx)
-	result.RelativesPaid = kept.String()
+	if others.held > 0 && c.isCrowdedOut(others.paid+others.held) {
+		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse), err
+	}
 	result.OthersPaid = others.paid.String()
 	return result, err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gongji/consensus"
+	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
@@ -38,8 +39,9 @@ var (
 		"该账单已由另一笔支付付款，请勿再次收取该金额。",
 	}
 	premiumWasPaid = explanation{
-		"This person's premium for the insured year is already paid. Do not collect it again.",
-		"该参保人本参保年度的保费已缴纳，请勿再次收取。",
+		"Another payment has paid this person's premium for the insured year, or is paying it. Do not collect it again. " +
+			"If that payment is canceled, send a new request.",
+		"该参保人本参保年度的保费已由另一笔支付缴纳或正在缴纳，请勿再次收取。如那笔支付被取消，请另发新请求。",
 	}
 	billIsInUse = explanation{
 		"Another payment of this bill or premium has not ended yet. Collect nothing, and try again later.",
@@ -143,7 +145,7 @@ func (c *billCall) takeSettleStep(
 		paid.CashDue = p.CashDue().String()
 		paid.RelativesPaid = p.Confirmed.String()
 		return &paid, nil
-	case p.State == payment.Held && !p.IsCompletion():
+	case p.State == payment.Held && !p.MayBeCompletion():
 		return nil, c.confirm(ctx)
 	case p.IsUnpaid():
 		return c.closeUnpaid(ctx)
@@ -188,66 +190,75 @@ func (c *billCall) confirm(ctx context.Context) error {
 // closeRejected closes a request that has no payment, if the rejection was about its content or a rule. It returns any
 // other rejection, such as an outage or overload, so that the platform can try again.
 func (c *billCall) closeRejected(ctx context.Context, rejection error) (*client.BillResult, error) {
-	e := asAPIError(rejection)
-	if e == nil || !endsRequest(e.Code) {
+	if !endsRequest(rejection) {
 		return nil, cmp.Or(rejection, consensus.ErrNoLeader) // Without a rejection, the node's own state was unreadable.
 	}
+	e := asAPIError(rejection)
 	return c.close(ctx, ledger.Closing{
 		Reason:    e.Code,
 		Field:     e.Field,
 		Message:   cmp.Or(e.Detail, e.Code.Message()),
 		MessageZH: cmp.Or(e.DetailZH, e.Code.MessageZH()),
-	}, errors.Is(rejection, errPremiumSettled))
+	})
 }
 
-func endsRequest(rejection code.Code) bool {
+// endsRequest reports whether an error is about a request's content or a rule.
+func endsRequest(err error) bool {
+	e := asAPIError(err)
 	statuses := []int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}
-	return slices.Contains(statuses, rejection.Status()) && rejection != code.PossibleDuplicate
+	return e != nil && slices.Contains(statuses, e.Code.Status()) && e.Code != code.PossibleDuplicate
 }
 
 // closeUnpaid closes a request whose payment was declined, canceled or has expired.
 func (c *billCall) closeUnpaid(ctx context.Context) (*client.BillResult, error) {
 	if slices.ContainsFunc(c.payment.Declines, func(d payment.Decline) bool { return d.Code == code.PremiumPaid }) {
-		return c.close(ctx, ledger.Closing{Reason: code.PremiumPaid}, c.isPremiumSettled(ctx))
+		return c.close(ctx, ledger.Closing{Reason: code.PremiumPaid})
 	}
 	shown := c.s.clientPayment(c.payment)
 	why := cmp.Or(shown.DeclineReason, billWasReleased.reason(code.Code(shown.Status), ""))
-	return c.close(ctx, ledger.Closing{Reason: code.Code(why.Code), Message: why.Message, MessageZH: why.MessageZH}, false)
+	return c.close(ctx, ledger.Closing{Reason: code.Code(why.Code), Message: why.Message, MessageZH: why.MessageZH})
 }
 
-// isPremiumSettled asks the beneficiary's region whether the payment that came before this one has been confirmed.
-func (c *billCall) isPremiumSettled(ctx context.Context) bool {
-	if c.Invalid != nil {
-		return false
+// checkPremium queries the beneficiary's region again, and returns premium_paid if another payment counts as the
+// request's premium by now. It sends no query for a request that the checks of this region have rejected.
+func (c *billCall) checkPremium(ctx context.Context, reason code.Code) error {
+	wasLookedUp := c.payment != nil || reason == code.PremiumPaid
+	if !c.Order.Purpose.Premium() || !wasLookedUp || c.Invalid != nil {
+		return nil
+	}
+	if err := c.s.checkMayBegin(federation.Region(c.Order.Beneficiary.Region)); err != nil {
+		return err
 	}
 	in := c.s.newPass(c.key().Platform)
 	defer in.leave()
 	_, _, err := c.s.lookUp(ctx, in, new(c.Order), "")
-	return errors.Is(err, errPremiumSettled)
+	return err
 }
 
 // close decides between not_paid and already_paid, and writes that result with the given reason. While that depends on
 // another payment that has not ended, it writes nothing and returns a pending result.
-func (c *billCall) close(ctx context.Context, why ledger.Closing, isPremiumSettled bool) (*client.BillResult, error) {
+func (c *billCall) close(ctx context.Context, why ledger.Closing) (*client.BillResult, error) {
 	if err := c.checkNothingLost(ctx); err != nil {
 		return nil, err
+	}
+	premium := c.checkPremium(ctx, why.Reason)
+	if premium != nil && !endsRequest(premium) {
+		return nil, premium
 	}
 	others, err := c.sumOtherPayments(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// spare is what other payments can take without leaving less than the requested amount.
-	spare := c.Order.Bill.SelfBorne - c.Order.Bill.OwnPaid - c.Order.Amount
 	pending := newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse)
 	switch {
-	case others.open > 0 && others.paid+others.open > spare:
-		return &pending, nil
-	case others.paid > 0 && others.paid > spare:
+	case c.isCrowdedOut(others.paid):
 		why = newAlreadyPaid(code.AmountExceedsSelfBorne, billWasPaid)
-	case why.Reason == code.PremiumPaid && isPremiumSettled:
+	case c.isCrowdedOut(others.paid + others.open), errors.Is(premium, errPremiumUndecided):
+		return &pending, nil
+	case why.Reason == code.PremiumPaid, premium != nil && asAPIError(premium).Code == code.PremiumPaid:
 		why = newAlreadyPaid(code.PremiumPaid, premiumWasPaid)
-	case why.Reason == code.PremiumPaid, why.Reason == code.AmountExceedsSelfBorne && spare >= 0:
-		// The other payment is undecided, is being released, or has just ended. A later call can still pay.
+	case why.Reason == code.AmountExceedsSelfBorne && c.Order.Amount <= c.payableAmount():
+		// The other payment is being released, or has just ended. This request has no payment, so a later call can pay.
 		return &pending, nil
 	default:
 		why.Result = ledger.ClosedNotPaid
@@ -271,17 +282,22 @@ func newAlreadyPaid(reason code.Code, e explanation) ledger.Closing {
 // closedResult returns the stored result of a closed request.
 func (c *billCall) closedResult() client.BillResult {
 	closing := c.record.Closing
+	none := money.Amount(0).String()
+	if c.record.IsReversed() {
+		r := c.reversalResult()
+		if r.Result != client.ResultPending {
+			r.Result = client.ResultReversed
+			r.CashDue = none
+		}
+		return r
+	}
 	r := newResult(closing.Result, string(closing.Reason), explanation{closing.Message, closing.MessageZH})
 	r.Field = closing.Field
 	r.OthersPaid = closing.OthersPaid.String()
-	var cash money.Amount
-	switch closing.Result {
-	case ledger.ClosedNotPaid:
-		cash = c.Order.Amount
-	case ledger.ClosedReversed:
-		r = newResult(client.ResultReversed, "", requestIsReversed)
+	r.RelativesPaid = none
+	r.CashDue = none
+	if closing.Result == ledger.ClosedNotPaid {
+		r.CashDue = min(c.Order.Amount, c.payableAmount()).String()
 	}
-	r.CashDue = cash.String()
-	r.RelativesPaid = money.Amount(0).String()
 	return r
 }

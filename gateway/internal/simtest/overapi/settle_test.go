@@ -179,6 +179,8 @@ func TestSecondWindowNeverPaysACanceledBill(t *testing.T) {
 		c.want("settle", second, paidByAnother)
 		c.wantPayment(releasedPayment, first, "request_closed")
 		c.wantPayment(releasedPayment, second, "request_closed")
+		path := "/v1/payments/" + c.want("settle", first, reversedWhole).Payment.PaymentID
+		c.wantPayment(path+"/cancel", object{"request_id": second["request_id"]}, "conflict")
 		c.wantSpent(0)
 		c.want("settle", c.again(first), paidInFull)
 	})
@@ -201,7 +203,7 @@ func TestRejectedBillEnds(t *testing.T) {
 			{"institution", object{"code": "H1", "kind": "hospital"}, unpaid + "institution_not_designated"},
 			{"decide_within_seconds", 80000, unpaid + "invalid_request"},
 			{"amount", "0.00", "not_paid 0.00 0.00 0.00 invalid_amount"},
-			{"amount", "200.01", "not_paid 200.01 0.00 0.00 amount_exceeds_self_borne"},
+			{"amount", "200.01", "not_paid 200.00 0.00 0.00 amount_exceeds_self_borne"},
 			{"amount", "200", "invalid_amount"},
 			{"bill", object{"id": "b", "total": "1.00", "fund_paid": "0.00", "self_borne": "200.00"}, "invalid_amount"},
 			{"visit_date", "today", "invalid_request"},
@@ -277,7 +279,7 @@ func TestReverseInEveryState(t *testing.T) {
 			late <- r
 		}()
 		passTime(500 * time.Millisecond)
-		if r := c.want("reverse", requested, reversedWhole); r.Payment.Captured != "0.00" || (<-late).Result != "reversed" {
+		if r := c.want("reverse", requested, reversedWhole); r.Payment.Captured != "0.00" || (<-late).Result == "paid" {
 			t.Errorf("the reversal did not stop the confirmation: %+v", r.Payment)
 		}
 		c.wantSpent(0)
@@ -296,11 +298,12 @@ func TestReversalWaitsForThePayer(t *testing.T) {
 		c.Bus.Cut(lane)
 		c.want("settle", bill, paidInFull)
 		c.want("reverse", bill, "pending in_progress")
-		c.want("settle", bill, reversedWhole)
+		c.want("settle", bill, "pending in_progress")
 		c.want("settle", next, awaitsAnother)
 		c.Bus.Mend(lane)
 		passTime(time.Minute)
-		c.want("settle", next, awaitsAnother)
+		c.wantSpent(0) // The refund has needed no further call.
+		c.want("settle", bill, reversedWhole)
 		c.want("reverse", bill, reversedWhole)
 		c.want("settle", next, paidInFull)
 		c.wantSpent(200_00)
@@ -357,6 +360,8 @@ func TestReversalStartsOneRefund(t *testing.T) {
 		c.wantAlarm(ledger.AlarmRefundFailed)
 		c.core.refusesRefunds.Store(false)
 		c.want("reverse", bill, "refund_failed 200.00 0.00")
+		c.want("settle", bill, "reversed 0.00 200.00")
+		c.want("settle", c.again(bill), awaitsAnother) // The money is still to be returned, so it pays no bill.
 		c.wantSpent(200_00)
 		c.wantPayment(path+"/refunds", object{"request_id": "rest", "amount": "200.00", "reason": "reversal"}, "done")
 		c.want("reverse", bill, reversedWhole)
@@ -395,9 +400,9 @@ func TestSettleNeverConfirmsACompletion(t *testing.T) {
 	})
 }
 
-// TestPremiumIsAlreadyPaidOnlyWhenConfirmed: a payment that can still be canceled leaves another request
-// pending. The patient's region knows that of a third region only by its age.
-func TestPremiumIsAlreadyPaidOnlyWhenConfirmed(t *testing.T) {
+// TestPaidPremiumEndsOtherRequests: neither a new request nor an earlier, expired one is collected in cash.
+// A payment of the same region that can still be canceled leaves them pending.
+func TestPaidPremiumEndsOtherRequests(t *testing.T) {
 	t.Parallel()
 	for _, regions := range [][2]federation.Region{
 		{fuzhou, fuzhou}, {fuzhou, shanghai}, {shanghai, shanghai}, {shanghai, fuzhou},
@@ -408,20 +413,44 @@ func TestPremiumIsAlreadyPaidOnlyWhenConfirmed(t *testing.T) {
 				premium := changed(c.newBill(), "purpose", "resident_premium")
 				return changed(premium, "institution", object{"code": "T" + string(at) + "00001", "kind": "tax"})
 			}
+			expired, second := newPremium(regions[1]), newPremium(regions[1])
+			c.wantPayment(releasedPayment, expired, "held")
+			c.SkipTime(time.Hour)
 			first := newPremium(regions[0])
 			c.wantPayment(releasedPayment, first, "held")
-			second := newPremium(regions[1])
-			c.want("settle", second, awaitsAnother)
-			c.at = regions[0]
-			c.want("settle?wait=5", first, paidInFull)
-			if c.at = regions[1]; regions[0] == shanghai && regions[1] == fuzhou {
+			if regions[0] == regions[1] {
 				c.want("settle", second, awaitsAnother)
-				c.SkipTime(26 * time.Hour)
+				c.want("settle", expired, awaitsAnother)
 			}
-			c.want("settle", second, "already_paid 0.00 0.00 0.00 premium_paid")
-			c.wantSpent(200_00)
+			c.want("settle?wait=5", first, paidInFull)
+			c.at = regions[1]
+			const paidBefore = "already_paid 0.00 0.00 0.00 premium_paid"
+			c.want("settle", second, paidBefore)
+			c.want("settle", expired, paidBefore)
+			c.at = regions[0]
+			c.want("reverse", first, reversedWhole)
+			c.at = regions[1]
+			c.want("settle", second, paidBefore)
+			c.wantSpent(0)
 		})
 	}
+}
+
+// TestGivingUpBesideAnotherPayment: the cashier has collected cash, and learns that another window has paid too.
+func TestGivingUpBesideAnotherPayment(t *testing.T) {
+	t.Parallel()
+	withCashier(t, func(c *cashier) {
+		other := c.newBill()
+		own := c.again(other)
+		c.wantPayment(releasedPayment, other, "held")
+		c.want("reverse", own, awaitsAnother)
+		path := "/v1/payments/" + c.want("settle?wait=5", other, paidInFull).Payment.PaymentID
+		c.want("reverse", own, "reversed 0.00 200.00")
+
+		c.Bus.Cut(federation.Lane{From: shanghai, To: beijing})
+		c.wantPayment(path+"/refunds", object{"request_id": "part", "amount": "10.00", "reason": "returned"}, "requested")
+		c.want("settle", c.again(other), "already_paid 0.00 0.00 190.00 amount_exceeds_self_borne")
+	})
 }
 
 // TestBillCallsWaitForTheUpgrade: a node of release 0.5.0 would stop at their commands.

@@ -1733,9 +1733,8 @@ type Ticket struct {
 	KeepsPremiums bool                   `protobuf:"varint,8,opt,name=keeps_premiums,json=keepsPremiums,proto3" json:"keeps_premiums,omitempty"` // the home answers a PremiumUse for this payment
 	// The visit region's own payment that still counts as this premium. The report of its end may be on its way.
 	PremiumPayment string `protobuf:"bytes,9,opt,name=premium_payment,json=premiumPayment,proto3" json:"premium_payment,omitempty"`
-	InsuredYear    int32  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"`          // of a premium, from a home that lets payments choose it
-	PremiumAmount  int64  `protobuf:"varint,101,opt,name=premium_amount,json=premiumAmount,proto3" json:"premium_amount,omitempty"`    // fen; the full premium, if the requested amount is refused as too high
-	PremiumSettled bool   `protobuf:"varint,102,opt,name=premium_settled,json=premiumSettled,proto3" json:"premium_settled,omitempty"` // with the code premium_paid: the payment that counts can no longer be canceled
+	InsuredYear    int32  `protobuf:"varint,100,opt,name=insured_year,json=insuredYear,proto3" json:"insured_year,omitempty"`       // of a premium, from a home that lets payments choose it
+	PremiumAmount  int64  `protobuf:"varint,101,opt,name=premium_amount,json=premiumAmount,proto3" json:"premium_amount,omitempty"` // fen; the full premium, if the requested amount is refused as too high
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1845,13 +1844,6 @@ func (x *Ticket) GetPremiumAmount() int64 {
 		return x.PremiumAmount
 	}
 	return 0
-}
-
-func (x *Ticket) GetPremiumSettled() bool {
-	if x != nil {
-		return x.PremiumSettled
-	}
-	return false
 }
 
 type Offer struct {
@@ -5098,7 +5090,7 @@ const file_wire_proto_rawDesc = "" +
 	"\aexpires\x18\t \x01(\x03R\aexpires\x12\x18\n" +
 	"\apremium\x18\n" +
 	" \x01(\tR\apremium\x12!\n" +
-	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"\xbc\x03\n" +
+	"\finsured_year\x18d \x01(\x05R\vinsuredYear\"\x93\x03\n" +
 	"\x06Ticket\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\tR\tpaymentId\x12!\n" +
@@ -5111,8 +5103,7 @@ const file_wire_proto_rawDesc = "" +
 	"\x0ekeeps_premiums\x18\b \x01(\bR\rkeepsPremiums\x12'\n" +
 	"\x0fpremium_payment\x18\t \x01(\tR\x0epremiumPayment\x12!\n" +
 	"\finsured_year\x18d \x01(\x05R\vinsuredYear\x12%\n" +
-	"\x0epremium_amount\x18e \x01(\x03R\rpremiumAmount\x12'\n" +
-	"\x0fpremium_settled\x18f \x01(\bR\x0epremiumSettled\"R\n" +
+	"\x0epremium_amount\x18e \x01(\x03R\rpremiumAmount\"R\n" +
 	"\x05Offer\x12\x19\n" +
 	"\bgrant_id\x18\x01 \x01(\tR\agrantId\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +

@@ -87,6 +87,14 @@ func markReversed(x *journal.Tx, p *ledger.PaymentRecord) {
 	ActOnPayment(x, p, nil)
 }
 
+// followReversal starts the refund of a reversed payment as soon as the capture or refund that it waited for has ended.
+// The money then goes back even if the platform never calls again.
+func followReversal(x *journal.Tx, p *ledger.PaymentRecord) {
+	if p.Reversal != nil && !x.History.InRecovery() && !awaitsRecovery(x, p) {
+		continueReversal(x, x.Now, p) // The platform's next call gets any rejection.
+	}
+}
+
 func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) state.Outcome {
 	switch p.ReversalStep() {
 	case payment.ReversalCancels:

@@ -155,6 +155,7 @@ func HandleRefundAnswer(x *journal.Tx, peer federation.Region, m *wirepb.RefundA
 	before := r.State()
 	ended := r.OnAnswer(l.HoldID, reported, AcceptRefundCode(x, m.GetCode()))
 	StoreRefundAnswer(x, p, r, ended, before)
+	followReversal(x, p)
 }
 
 // StoreRefundAnswer stores a refund after a response. The argument ended is the leg that the response has ended, or

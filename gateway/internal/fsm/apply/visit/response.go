@@ -129,6 +129,7 @@ func HandleOutcome(x *journal.Tx, now time.Time, peer federation.Region, m *wire
 	if !legBefore.State.Final() && leg.State.Final() {
 		x.NoteLegEnd(p, leg)
 	}
+	followReversal(x, p)
 }
 
 // HandleEnquiry responds to a payer's region whose hold is in doubt. A decided leg receives a capture or a release,
