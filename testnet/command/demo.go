@@ -46,7 +46,9 @@ func serveDemo(ctx context.Context, federation *runner.Federation, dir string, s
 	o.Advance = func(ctx context.Context, r demo.AdvanceRequest) demo.AdvanceResult {
 		return handleAdvance(ctx, federation, dir, r)
 	}
-	if !plan.Sandbox {
+	if plan.Sandbox {
+		o.Sandbox = federation.SandboxNetwork().Handler()
+	} else {
 		o.Check = func(ctx context.Context) (*check.Report, error) { return checkSession(ctx, dir, session) }
 	}
 	server, err := demo.New(ctx, o)
@@ -106,12 +108,16 @@ func (u *upCommand) printClosingBlock(w io.Writer, session topology.Session, tol
 		lines = append(lines, fmt.Sprintf(`  curl -s %s/v1/payments/search -d '{"visit_id":%q}'`, api,
 			told.Payments[0].VisitID))
 	}
-	if data := ""; !u.Sandbox {
-		if u.Data != "" {
-			data = " --data '" + strings.ReplaceAll(u.Data, "'", `'\''`) + "'"
-		}
-		data += t.Choose("", " --lang zh", "")
-		lines = append(lines, "  go run ./testnet check"+data, "  go run ./testnet load"+data+" --rate 20 --duration 3s")
+	data := ""
+	if u.Data != "" {
+		data = " --data '" + strings.ReplaceAll(u.Data, "'", `'\''`) + "'"
+	}
+	data += t.Choose("", " --lang zh", "")
+	lines = append(lines, "  go run ./testnet check"+data)
+	if u.Sandbox {
+		lines = append(lines, "  curl -s "+session.Demo+"/sandbox/bills", "  curl -s "+session.Demo+"/sandbox/report")
+	} else {
+		lines = append(lines, "  go run ./testnet load"+data+" --rate 20 --duration 3s")
 	}
 	lines = append(lines, "", t.Text("Open in a browser. No login is needed:"))
 	addAddress := func(label, address string) {

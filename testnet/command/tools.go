@@ -44,13 +44,19 @@ func (n *nodeCommand) Run(ctx context.Context, s outputStreams) error {
 }
 
 // checkCommand is the command that checks the invariants.
-type checkCommand struct{ dataFolder }
+type checkCommand struct {
+	// Unlike dataFolder, this flag accepts a sandbox.
+	Data string `help:"Data folder of the running federation." type:"path" default:".testnet" placeholder:"DIR"`
+}
 
-// Run prints a line for each invariant.
+// Run prints a line for each invariant. For a sandbox, it prints the report on the bills instead.
 func (c *checkCommand) Run(ctx context.Context, s outputStreams) error {
 	session, err := topology.ReadSession(c.Data)
 	if err != nil {
 		return err
+	}
+	if isSandbox(c.Data) {
+		return checkSandbox(ctx, s, session)
 	}
 	awaitStoppedNodes(ctx, s, session)
 	report, err := checkSession(ctx, c.Data, session)

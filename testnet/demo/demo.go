@@ -65,6 +65,8 @@ type Options struct {
 	Journal *check.Journal
 	// Check runs the invariant check. It is nil for a sandbox.
 	Check func(ctx context.Context) (*check.Report, error)
+	// Sandbox serves the paths below /sandbox/. It is nil for a regular testnet.
+	Sandbox http.Handler
 	// Now is the testnet's clock. If it is nil, the machine's clock is used.
 	Now func() time.Time
 	// Advance moves that clock. If it is nil, the page has no button for that.
@@ -133,6 +135,9 @@ func (s *Server) Handler() http.Handler {
 	mux.Handle("GET /demo/clearing", sameOrigin(s.serveClearing))
 	if s.o.Advance != nil {
 		mux.Handle("POST /demo/advance", sameOrigin(s.serveAdvance))
+	}
+	if s.o.Sandbox != nil {
+		mux.Handle("GET /sandbox/", sameOrigin(s.o.Sandbox.ServeHTTP))
 	}
 	s.addProxies(mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

@@ -26,6 +26,8 @@ var errNotRunning = errors.New("the node is not running")
 
 // nodeControl is the node's side. Its exported methods have the form that net/rpc requires.
 type nodeControl struct {
+	api string // replaces the configured address of the API, unless it is empty
+
 	ahead  atomic.Int64
 	frozen atomic.Pointer[freeze]
 

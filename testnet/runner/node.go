@@ -3,6 +3,7 @@ package runner
 // This file runs gateway nodes, in this process or in a process of their own.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -43,7 +44,11 @@ func (f *Federation) runHere(ctx context.Context, n topology.Node) error {
 	if err != nil {
 		return err
 	}
-	err = control.openAndRun(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, (*node.Node).Run)
+	run := (*node.Node).Run
+	if f.hasProxy(n) {
+		control.api, run = n.InnerAPI(), f.runBehindProxy(n)
+	}
+	err = control.openAndRun(ctx, layout.Config(n.ID), log, node.Deps{Core: f.coreOf(n)}, run)
 	return errors.Join(err, log.Close())
 }
 
@@ -119,6 +124,7 @@ func (c *nodeControl) openAndRun(
 	if err != nil {
 		return err
 	}
+	cfg.Listen.API = cmp.Or(c.api, cfg.Listen.API)
 	var level slog.Level
 	err = level.UnmarshalText([]byte(cfg.Log.Level))
 	if err != nil {

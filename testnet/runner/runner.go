@@ -69,6 +69,7 @@ type Federation struct {
 	plan    topology.Plan
 	cores   *cores.Systems   // nil without them
 	sandbox *sandbox.Sandbox // nil without one
+	network *sandbox.Network // nil without a sandbox
 	modules *device.Modules  // nil without a device
 	ready   chan struct{}
 
@@ -265,6 +266,9 @@ func freePorts(ctx context.Context, plan topology.Plan) error {
 	}
 	for _, n := range plan.Nodes() {
 		addresses = append(addresses, n.API, n.Admin, n.Peer)
+		if plan.Sandbox && n.Region == sandbox.VisitRegion {
+			addresses = append(addresses, n.InnerAPI())
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, portsWait)
 	defer cancel()

@@ -5,7 +5,10 @@ package runner
 import (
 	"context"
 
+	"golang.org/x/sync/errgroup"
+
 	"gongji/adapters"
+	"gongji/gateway/node"
 	"gongji/testnet/sandbox"
 	"gongji/testnet/topology"
 )
@@ -22,6 +25,7 @@ func (f *Federation) openSandbox() error {
 	if !f.plan.Sandbox {
 		return nil
 	}
+	f.network = sandbox.NewNetwork()
 	people, err := topology.Layout{Dir: f.o.Dir}.CorePeople(sandbox.CoreRegion)
 	if err == nil {
 		f.sandbox, err = sandbox.NewWithClock(people, f.Now)
@@ -42,4 +46,23 @@ func (f *Federation) prepareSandbox(ctx context.Context) error {
 		return nil
 	}
 	return f.sandbox.Prepare(ctx, f.plan.Nodes())
+}
+
+// SandboxNetwork returns the network of a sandbox, or nil. The federation must be ready.
+func (f *Federation) SandboxNetwork() *sandbox.Network { return f.network }
+
+// hasProxy reports whether the sandbox's proxy takes the node's API address.
+func (f *Federation) hasProxy(n topology.Node) bool {
+	return f.network != nil && n.Region == sandbox.VisitRegion
+}
+
+// runBehindProxy returns a function that runs a node and its proxy. They stop together, so that the address of a
+// stopped node refuses connections.
+func (f *Federation) runBehindProxy(n topology.Node) func(*node.Node, context.Context) error {
+	return func(inner *node.Node, ctx context.Context) error {
+		group, ctx := errgroup.WithContext(ctx)
+		group.Go(func() error { return f.network.RunProxy(ctx, n.API, n.InnerAPI()) })
+		group.Go(func() error { return inner.Run(ctx) })
+		return group.Wait()
+	}
 }

@@ -129,12 +129,15 @@ func EditConfigs(l Layout, plan Plan, changes func(n Node) Settings) error {
 }
 
 // secureAddress returns the address of the TLS listener that belongs to an API address, or "" for an invalid address.
-func secureAddress(api string) string {
+func secureAddress(api string) string { return addToPort(api, securePortOffset) }
+
+// addToPort returns an address with a higher port, or "" for an invalid address.
+func addToPort(api string, offset uint16) string {
 	a, err := netip.ParseAddrPort(api)
 	if err != nil {
 		return ""
 	}
-	return netip.AddrPortFrom(a.Addr(), a.Port()+securePortOffset).String()
+	return netip.AddrPortFrom(a.Addr(), a.Port()+offset).String()
 }
 
 func readPlatformCertificate(dir string) (tls.Certificate, string, error) {

@@ -127,6 +127,12 @@ type Node struct {
 // APIURL is the base address of the node's API.
 func (n Node) APIURL() string { return "http://" + n.API }
 
+// innerPortOffset is counted from the port of a node's API.
+const innerPortOffset = 4
+
+// InnerAPI is where the node listens if the sandbox's proxy has its API address.
+func (n Node) InnerAPI() string { return addToPort(n.API, innerPortOffset) }
+
 // AdminURL is the base address of the operators' API.
 func (n Node) AdminURL() string { return "http://" + n.Admin }
 

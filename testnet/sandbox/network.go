@@ -1,0 +1,291 @@
+package sandbox
+
+// This file remembers the requests for test bills. It chooses the mishap of each call, and notes both what the node has
+// sent and what the program has received. report.go judges those notes.
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"gongji/gateway/client"
+)
+
+// RequestsMax is how many requests a Network remembers. It forgets the oldest one first.
+const RequestsMax = 10_000
+
+const (
+	paymentsPath = "/v1/payments"
+	namesMax     = 512 // bytes of all IDs in a request; the gateway allows fewer
+)
+
+// callKind is an operation of the API.
+type callKind int
+
+const (
+	otherCall callKind = iota
+	settleCall
+	reverseCall
+	createCall // POST /v1/payments
+	decideCall // a confirmation or a cancellation
+	readCall   // one payment or a search
+)
+
+// classifyCall also returns the payment ID in the path of a decideCall.
+func classifyCall(q *http.Request) (callKind, string) {
+	rest, isPayment := strings.CutPrefix(q.URL.Path, paymentsPath+"/")
+	id, action, _ := strings.Cut(rest, "/")
+	switch isPost := q.Method == http.MethodPost; {
+	case isPost && q.URL.Path == paymentsPath:
+		return createCall, ""
+	case !isPayment:
+		return otherCall, ""
+	case isPost && rest == "settle":
+		return settleCall, ""
+	case isPost && rest == "reverse":
+		return reverseCall, ""
+	case isPost && (action == "confirm" || action == "cancel"):
+		return decideCall, id
+	case action == "":
+		return readCall, ""
+	}
+	return otherCall, ""
+}
+
+type billKey struct{ institution, id string }
+
+type requestKey struct {
+	bill billKey
+	id   string
+}
+
+// visitKey is the same for a request and for its retry under a new bill ID.
+type visitKey struct{ institution, visit, patient, amount string }
+
+// sentBill is one use of a test bill.
+type sentBill struct {
+	test     *bill
+	answered chan struct{} // closed when a node has first responded
+
+	isAnswered bool
+	called     map[callKind]bool // the calls that have had their first mishap
+	newest     *sentRequest
+}
+
+// sentRequest is what is known about one request ID.
+type sentRequest struct {
+	key  requestKey
+	bill *sentBill
+
+	visit     visitKey
+	paymentID string
+	repeats   *sentRequest // the request of the same visit that had no result when this one was first sent
+	overtakes bool         // When it was first sent, another request of the bill had no result and no reversal.
+
+	// These say what the node has done.
+	isPaid, isReversed bool
+
+	// These say what the program has done and received.
+	usesSettle, needsResult, hasResult bool
+	needsReversal, hasReversal         bool
+	wasRejected                        bool // A request that has only been rejected needs no result.
+}
+
+// isOpen reports whether the program still needs a final result.
+func (r *sentRequest) isOpen() bool {
+	if r.needsReversal {
+		return !r.hasReversal
+	}
+	return !r.hasResult && (r.needsResult || !r.wasRejected)
+}
+
+// call is one HTTP request about a test bill.
+type call struct {
+	kind    callKind
+	request *sentRequest // nil for a readCall
+	mishap  mishap
+	isFirst bool
+}
+
+// Network is the way between the programs and the nodes of VisitRegion. The proxies of these nodes share it, so a retry
+// at another node is recognized. It is safe for concurrent use.
+type Network struct {
+	tests map[string]*bill // by the patient's identity number; never changed
+
+	mu        sync.Mutex
+	order     []*sentRequest // oldest first
+	forgotten int
+	requests  map[requestKey]*sentRequest
+	bills     map[billKey]*sentBill
+	visits    map[visitKey]*sentRequest // the newest request of each
+	payments  map[string]*sentRequest
+}
+
+// NewNetwork returns a network that has seen no request.
+func NewNetwork() *Network {
+	n := &Network{
+		tests: map[string]*bill{}, requests: map[requestKey]*sentRequest{}, bills: map[billKey]*sentBill{},
+		visits: map[visitKey]*sentRequest{}, payments: map[string]*sentRequest{},
+	}
+	for _, b := range bills() {
+		n.tests[b.patient.IDNumber] = &b
+	}
+	return n
+}
+
+// beginCall chooses the call's mishap. It returns nil if the call cannot be about a test bill.
+func (n *Network) beginCall(kind callKind, paymentID string, body []byte) *call {
+	if kind == readCall {
+		return &call{kind: kind}
+	}
+	var sent client.PaymentRequest
+	_ = json.Unmarshal(body, &sent) // A reversal may have invalid fields, and the others are still read.
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.payments[paymentID]
+	if kind != decideCall {
+		r = n.findOrAdd(kind, &sent)
+	}
+	if r == nil {
+		return nil
+	}
+	c := &call{kind: kind, request: r, isFirst: !r.bill.called[kind]}
+	r.bill.called[kind] = true
+	r.usesSettle = r.usesSettle || kind == settleCall
+	c.mishap = r.bill.test.chooseMishap(kind, c.isFirst)
+	return c
+}
+
+func (b *bill) chooseMishap(kind callKind, isFirst bool) mishap {
+	switch {
+	case kind == reverseCall && isFirst:
+		return b.firstReversal
+	case kind == reverseCall:
+		return noMishap
+	case kind == decideCall && (b.first == otherWindow || b.first == delayRequest):
+		return noMishap
+	case isFirst:
+		return b.first
+	}
+	return b.later
+}
+
+// findOrAdd returns nil unless the request is known or names a test patient.
+func (n *Network) findOrAdd(kind callKind, sent *client.PaymentRequest) *sentRequest {
+	key := requestKey{billKey{sent.Institution.Code, sent.Bill.ID}, sent.RequestID}
+	if r := n.requests[key]; r != nil {
+		return r
+	}
+	test := n.tests[sent.Beneficiary.IDNumber]
+	size := len(key.id) + len(key.bill.id) + len(key.bill.institution) + len(sent.VisitID) + len(sent.Amount)
+	if test == nil || key.id == "" || key.bill.id == "" || size > namesMax {
+		return nil
+	}
+	if len(n.order) == RequestsMax {
+		n.forgetOldest()
+	}
+	b := n.bills[key.bill]
+	if b == nil {
+		b = &sentBill{answered: make(chan struct{}), called: map[callKind]bool{}}
+		n.bills[key.bill] = b
+	}
+	b.test = test
+	r := &sentRequest{key: key, bill: b, visit: visitKey{key.bill.institution, sent.VisitID, test.id, sent.Amount}}
+	if last := b.newest; last != nil && kind != reverseCall {
+		r.overtakes = last.usesSettle && last.isOpen() && !last.needsReversal
+	}
+	if last := n.visits[r.visit]; last != nil && last.isOpen() {
+		r.repeats = last
+	}
+	b.newest, n.visits[r.visit], n.requests[key] = r, r, r
+	n.order = append(n.order, r)
+	return r
+}
+
+func (n *Network) forgetOldest() {
+	r := n.order[0]
+	n.order = slices.Delete(n.order, 0, 1)
+	n.forgotten++
+	r.repeats = nil // A chain of retries would otherwise stay in memory.
+	delete(n.requests, r.key)
+	delete(n.payments, r.paymentID)
+	if n.visits[r.visit] == r {
+		delete(n.visits, r.visit)
+	}
+	if r.bill.newest == r {
+		delete(n.bills, r.key.bill)
+	}
+}
+
+// noteSent notes what the node has done, whether or not the program learns it. sent is nil without a response.
+func (n *Network) noteSent(c *call, sent *response) {
+	got := sent.read()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if c.request != nil && sent != nil {
+		n.noteAnswer(c, sent, &got)
+	}
+	for _, p := range got.Payments {
+		if r := n.payments[p.PaymentID]; r != nil && !r.isReversed {
+			r.isPaid = p.Status == client.PaymentCapturing || p.Status == client.PaymentCaptured && p.Refunded != p.Captured
+		}
+	}
+}
+
+func (n *Network) noteAnswer(c *call, sent *response, got *content) {
+	r := c.request
+	if sent.isRejection() {
+		if c.isFirst && c.mishap != otherWindow { // The corrected call gets the mishap.
+			r.bill.called[c.kind] = false
+		}
+		return
+	}
+	if !r.bill.isAnswered {
+		r.bill.isAnswered = true
+		close(r.bill.answered)
+	}
+	if got.Payment != nil {
+		got.PaymentID = got.Payment.PaymentID
+	}
+	if r.paymentID == "" && got.PaymentID != "" && got.Code == "" && n.requests[r.key] == r {
+		r.paymentID = got.PaymentID
+		n.payments[r.paymentID] = r
+	}
+	// A reversal is the last change, even if an older response passes here after it.
+	r.isReversed = r.isReversed || c.kind == reverseCall && got.Final
+	r.isPaid = !r.isReversed && (r.isPaid || got.Result == client.ResultPaid)
+}
+
+// noteReceived notes what the program gets for a call. received is nil if it gets nothing.
+func (n *Network) noteReceived(c *call, received *response) {
+	got := received.read()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, p := range got.Payments {
+		isDecided := p.Status != client.PaymentHeld && p.Status != client.PaymentRequested
+		if r := n.payments[p.PaymentID]; r != nil && isDecided && !r.usesSettle {
+			r.hasResult = true
+		}
+	}
+	if c.request != nil {
+		c.request.noteReceived(c.kind, received, &got)
+	}
+}
+
+func (r *sentRequest) noteReceived(kind callKind, received *response, got *content) {
+	switch {
+	case received != nil && received.isRejection():
+		r.wasRejected = true
+		// A two-step call has no other way to say that a rule forbids the payment, or that its hold has expired.
+		isForbidden := kind == createCall && received.status == http.StatusUnprocessableEntity
+		r.hasResult = r.hasResult || !r.usesSettle && (isForbidden || got.Code == "expired" || got.Code == "invalid_region")
+	case kind == reverseCall:
+		r.needsReversal = true
+		r.hasReversal = r.hasReversal || got.Final
+	default:
+		r.needsResult = true
+		r.hasResult = r.hasResult || got.Final
+	}
+}
