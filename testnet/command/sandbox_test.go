@@ -4,7 +4,6 @@ package command_test
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -26,7 +25,6 @@ import (
 	"gongji/internal/freeport"
 	"gongji/testnet/command"
 	"gongji/testnet/poll"
-	"gongji/testnet/sandbox"
 	"gongji/testnet/topology"
 )
 
@@ -49,7 +47,6 @@ func TestSandboxRefuses(t *testing.T) {
 		{"--sandbox", "--cores", "--data", box},
 		{"--sandbox", "--data", ordinary},
 		{"--data", box},
-		{"check", "--data", box},
 		{"books", "--data", box},
 		{"load", "--data", box},
 		{"chaos", "--data", box},
@@ -63,11 +60,12 @@ func TestSandboxRefuses(t *testing.T) {
 	}
 }
 
-// startSandbox starts one in the folder of an earlier one, and returns a node of Shanghai and the printed words.
-func startSandbox(t *testing.T) (topology.Node, string) {
+// startSandbox starts one in the folder of an earlier one, and returns a node of Shanghai, the folder and the printed
+// words.
+func startSandbox(t *testing.T) (topology.Node, string, string) {
 	t.Helper()
-	base := freeport.Base(t)
-	args := []string{"--sandbox", "--load-accounts=3", "--data", markFolder(t, true), "--base-port", strconv.Itoa(base)}
+	base, dir := freeport.Base(t), markFolder(t, true)
+	args := []string{"--sandbox", "--load-accounts=3", "--data", dir, "--base-port", strconv.Itoa(base)}
 	printed, out := io.Pipe()
 	ended := make(chan error, 1)
 	go func() { ended <- errors.Join(command.Run(t.Context(), args, out, io.Discard), out.Close()) }()
@@ -85,22 +83,23 @@ func startSandbox(t *testing.T) (topology.Node, string) {
 		words = append(words, strings.Fields(lines.Text())...)
 	}
 	go func() { _, _ = io.Copy(io.Discard, printed) }() // the closing block; the pipe closes when the sandbox ends
-	return topology.Nodes(base)[topology.NodesPerRegion], strings.Join(words, " ")
+	return topology.Nodes(base)[topology.NodesPerRegion], dir, strings.Join(words, " ")
 }
 
-// TestSandbox plays every row of docs/sandbox.md, all at once and each several times, and runs its example.
+// TestSandbox plays everything in docs/sandbox.md at once: each bill with a correct cashier, the wrong cashiers, the
+// two-step calls and the examples.
 func TestSandbox(t *testing.T) {
 	raw, err := os.ReadFile("../../docs/sandbox.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := string(raw)
-	rows := regexp.MustCompile("(?m)^\\| `(\\w+)` \\| `(\\d.*?)` \\| `?(.*?)`? \\| (.*?) \\|").
-		FindAllStringSubmatch(page, -1)
-	if 2*len(rows) != len(sandbox.People()) {
-		t.Fatalf("%d rows for %d people", len(rows), len(sandbox.People()))
+	node, dir, printed := startSandbox(t)
+	session, err := topology.ReadSession(dir)
+	if err != nil {
+		t.Fatal(err)
 	}
-	node, printed := startSandbox(t)
+	bills := readBills(t, session.Demo, page)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	var all sync.WaitGroup // t.Parallel would let only as many wait as there are processors
@@ -119,14 +118,28 @@ func TestSandbox(t *testing.T) {
 			}
 		})
 	}
-	for _, row := range rows {
-		name, patient, adds, steps := row[1], row[2], row[3], row[4]
-		if !strings.Contains(printed, name+" "+patient) {
-			t.Errorf("the start has not printed %s %s", name, patient)
+	for name, b := range bills {
+		if !strings.Contains(printed, name+" "+b.person()) {
+			t.Errorf("the start has not printed %s %s", name, b.person())
 		}
+		start("the correct cashier with "+name, 1, func() error { return playCorrectly(ctx, session, b) })
+	}
+	for _, w := range wrongCashiers {
+		start("a cashier who "+string(w.mistake), 1, func() error { return w.expose(ctx, session, bills[w.bill]) })
+	}
+	signed := newSignedClient(t, session)
+	for _, name := range []string{"lost_response", "late_request", "rate_limited", "server_error"} {
+		start("signed calls with "+name, 1, func() error { return playSigned(ctx, session, signed, bills[name]) })
+	}
+	rows := regexp.MustCompile(`(?m)^(\w+): (pay .*)`).FindAllStringSubmatch(page, -1)
+	if len(rows) < 22 {
+		t.Errorf("only %d bills have two-step calls", len(rows))
+	}
+	for _, row := range rows {
+		b, steps := bills[row[1]], row[2]
 		for range 2 {
-			start(name, 2-strings.Count(steps, "wait"), func() error {
-				return (&visit{api: node.APIURL(), patient: strings.Fields(patient), adds: adds}).play(ctx, steps)
+			start(b.Name, 1, func() error {
+				return (&visit{api: node.APIURL(), patient: strings.Fields(b.person()), adds: b.adds}).play(ctx, steps)
 			})
 		}
 	}
@@ -134,30 +147,34 @@ func TestSandbox(t *testing.T) {
 	start("the example", 1, func() error {
 		typed := strings.ReplaceAll(example, "127.0.0.1:18210", node.API)
 		out, err := exec.CommandContext(ctx, "bash", "-euc", typed).Output()
-		if err != nil || !bytes.Contains(out, []byte(`"code":"visit_limit"`)) {
+		if err != nil || !regexp.MustCompile(`(?s)"cash_due":"500.00".*"result":"reversed"`).Match(out) {
 			return errors.Join(fmt.Errorf("got %s", out), err)
 		}
 		return nil
 	})
 	start("the wallet calls", 1, func() error { return playWalletCalls(ctx, page, node) })
 	all.Wait()
+	if out, err := runCommand(t, "check", "--data", dir); err == nil || !strings.Contains(out, "charged_twice: ") {
+		t.Errorf("check: %v\n%s", err, out)
+	}
 	t.Run("platform check", func(t *testing.T) { checkPlatforms(t, node) })
 }
 
-// playWalletCalls (R-10, R-20, R-29, R-31) runs the page's second block, and compares what it prints with the page.
+// playWalletCalls (R-10, R-20, R-29, R-31) runs the page's last script, and compares what it prints with the page.
 func playWalletCalls(ctx context.Context, page string, shanghai topology.Node) error {
 	blocks := regexp.MustCompile("(?s)```(?:bash|text)\n(.*?)```").FindAllStringSubmatch(page, -1)
+	script, output := blocks[len(blocks)-2][1], blocks[len(blocks)-1][1]
 	host, port, _ := strings.Cut(shanghai.API, ":")
 	middle, err := strconv.Atoi(port)
 	if err != nil {
 		return err
 	}
-	typed := blocks[1][1]
+	typed := script
 	for i, address := range []string{"127.0.0.1:18110;", "127.0.0.1:18210;", "127.0.0.1:18310\n"} {
 		typed = strings.Replace(typed, address, fmt.Sprintf("%s:%d\n", host, middle+100*(i-1)), 1)
 	}
 	out, err := exec.CommandContext(ctx, "bash", "-euc", typed).CombinedOutput()
-	for i, want := range strings.Split(blocks[2][1], "\n") {
+	for i, want := range strings.Split(output, "\n") {
 		if got := append(strings.Split(string(out), "\n"), make([]string, i)...)[i]; got != want || err != nil {
 			return errors.Join(fmt.Errorf("want %s, got %s, in:\n%s", want, got, out), err)
 		}
@@ -180,7 +197,7 @@ type visit struct {
 
 func (v *visit) play(ctx context.Context, steps string) error {
 	for step := range strings.SplitSeq(steps, " → ") {
-		verb, want, _ := strings.Cut(strings.ReplaceAll(step, "`", ""), " ")
+		verb, want, _ := strings.Cut(step, " ")
 		status, id, path := strings.Fields(want)[0], rand.Text(), "/v1/payments/"+v.payment
 		var got string
 		switch verb {
