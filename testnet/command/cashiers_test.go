@@ -134,14 +134,14 @@ type cashier struct {
 	bill    testBill
 	request client.PaymentRequest
 
-	cash, relatives float64             // The amounts are whole yuan.
+	cash, relatives int                 // in fen
 	responses       map[string][]string // by call
 	reason          string              // of the last result
 }
 
-func toYuan(amount string) float64 {
-	yuan, _ := strconv.ParseFloat(amount, 64) // An absent amount is 0.
-	return yuan
+func toFen(amount string) int {
+	fen, _ := strconv.Atoi(strings.Replace(amount, ".", "", 1)) // An absent amount is 0.
+	return fen
 }
 
 func play(ctx context.Context, session topology.Session, b testBill, m mistake) *cashier {
@@ -152,7 +152,7 @@ func play(ctx context.Context, session topology.Session, b testBill, m mistake) 
 		}
 		return c
 	}
-	c.cash = toYuan(b.Amount)
+	c.cash = toFen(b.Amount)
 	if m != noReversal {
 		c.reverse(ctx)
 	}
@@ -172,7 +172,7 @@ func (c *cashier) settle(ctx context.Context) bool {
 			c.collect(&r)
 			return true
 		case response == takesForUnpaid:
-			c.cash = toYuan(c.bill.Amount)
+			c.cash = toFen(c.bill.Amount)
 			return true
 		case c.bill.GivesUp && try == 3, !poll.Pause(ctx, 200*time.Millisecond):
 			return false
@@ -186,14 +186,14 @@ func (c *cashier) settle(ctx context.Context) bool {
 }
 
 func (c *cashier) collect(r *client.BillResult) {
-	c.cash, c.relatives = toYuan(r.CashDue), toYuan(r.RelativesPaid)+toYuan(r.OthersPaid)
+	c.cash, c.relatives = toFen(r.CashDue), toFen(r.RelativesPaid)+toFen(r.OthersPaid)
 	switch isPaid := r.Result == client.ResultPaid; {
 	case c.mistake == ignoresCashDue && isPaid:
 		c.cash = 0
 	case c.mistake == collectsShortfall && isPaid:
-		c.cash += toYuan(r.Payment.Shortfall)
+		c.cash += toFen(r.Payment.Shortfall)
 	case c.mistake == onlyKnowsPaid && !isPaid:
-		c.cash = toYuan(c.bill.Amount)
+		c.cash = toFen(c.bill.Amount)
 	}
 }
 
@@ -201,10 +201,10 @@ func (c *cashier) reverse(ctx context.Context) {
 	for {
 		r, _ := c.call(ctx, "reverse", false)
 		if r.Final {
-			c.relatives = toYuan(r.RelativesPaid) + toYuan(r.OthersPaid)
+			c.relatives = toFen(r.RelativesPaid) + toFen(r.OthersPaid)
 		}
 		if c.mistake == refundsInCash && r.Result == client.ResultRefundFailed {
-			c.cash -= toYuan(r.RelativesPaid)
+			c.cash -= toFen(r.RelativesPaid)
 		}
 		if r.Final || c.mistake == oneReversal || !poll.Pause(ctx, 200*time.Millisecond) {
 			return
@@ -245,11 +245,11 @@ func (c *cashier) call(ctx context.Context, name string, isHasty bool) (client.B
 // listSigns returns all that the developer can see: the amounts that differ from the table, and the report's problems.
 func (c *cashier) listSigns(ctx context.Context) (string, error) {
 	var signs []string
-	if c.cash != toYuan(c.bill.Cash) {
-		signs = append(signs, fmt.Sprintf("cash %.2f", c.cash))
+	if c.cash != toFen(c.bill.Cash) {
+		signs = append(signs, fmt.Sprintf("cash %d.%02d", c.cash/100, c.cash%100))
 	}
-	if c.relatives != toYuan(c.bill.Relatives) {
-		signs = append(signs, fmt.Sprintf("relatives %.2f", c.relatives))
+	if c.relatives != toFen(c.bill.Relatives) {
+		signs = append(signs, fmt.Sprintf("relatives %d.%02d", c.relatives/100, c.relatives%100))
 	}
 	problems, err := readProblems(ctx, c.session, c.request.VisitID)
 	return strings.Join(append(signs, problems...), ", "), err
@@ -341,7 +341,7 @@ func playSigned(ctx context.Context, session topology.Session, c *client.Client,
 	request := b.request()
 	p, err := c.CreatePayment(ctx, request)
 	if err != nil || p.Status != client.PaymentHeld {
-		return fmt.Errorf("want a hold, got %+v: %w", p, err)
+		return errors.Join(fmt.Errorf("want a hold, got %+v", p), err)
 	}
 	held, unread := readProblems(ctx, session, request.Bill.ID)
 	_, err = c.Confirm(ctx, p.PaymentID, client.Confirmation{RequestID: client.NewRequestID()}, 0)

@@ -20,7 +20,7 @@ const (
 	shanghai = "310000" // has a limit for one outpatient visit
 	fuzhou   = "350100" // has a retained floor
 
-	guangzhou = "440100" // is no member
+	guangzhou = "440100" // is not a member
 )
 
 // VisitRegion is the region to which the bills are sent.

@@ -158,7 +158,7 @@ func (n *Network) beginCall(kind callKind, paymentID string, body []byte) *call 
 	return c
 }
 
-func (b *bill) chooseMishap(kind callKind, isFirst bool) mishap {
+func (b bill) chooseMishap(kind callKind, isFirst bool) mishap {
 	switch {
 	case kind == reverseCall && isFirst:
 		return b.firstReversal

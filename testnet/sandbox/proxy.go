@@ -198,7 +198,7 @@ func (p *proxy) forward(q *http.Request, body []byte) *response {
 	if len(body) > 0 {
 		out.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	in, err := p.transport.RoundTrip(out)
+	in, err := p.transport.RoundTrip(out) //nolint:gosec // The host is always the node.
 	if err != nil {
 		return nil
 	}

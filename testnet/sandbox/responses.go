@@ -32,7 +32,7 @@ type content struct {
 func (r *response) write(w http.ResponseWriter) {
 	maps.Copy(w.Header(), r.header)
 	w.WriteHeader(r.status)
-	_, _ = w.Write(r.body)
+	_, _ = w.Write(r.body) //nolint:gosec // JSON of a node or of this package
 }
 
 // isRejection reports whether the call had no effect, and a retry would have none either.
