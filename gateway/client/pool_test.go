@@ -48,11 +48,13 @@ func TestNewPaymentsLeaveConnectionsFree(t *testing.T) {
 			}
 		}
 		send("/v1/payments", 192)
-		send("/v1/payments/search", 256)
+		send("/v1/payments/reverse", 256)
 		if calls.Wait(); unsent.Load() != 600-256 {
 			t.Errorf("%d calls found no connection", unsent.Load())
 		}
 		send("/v1/quotes", 256+192)
+		calls.Wait()
+		send("/v1/payments/settle?wait=5", 256+192+192)
 		calls.Wait()
 	})
 }

@@ -29,6 +29,8 @@ def check_response(method: str, path: str, body: bytes, response: bytes, echoed:
         return _check_bill(named, response)
     sent, got = msgspec.json.decode(body or b"{}"), msgspec.json.decode(response, type=dict[str, Any])
     want = {name: sent.get(name) for name in ("visit_id", "bill_id")}
+    if kind == "payments" and named in ("settle", "reverse"):
+        named = ""
     creates = method == "POST" and (not named or part in ("refunds", "top-ups"))
     if creates:
         want["request_id"] = sent.get("request_id")

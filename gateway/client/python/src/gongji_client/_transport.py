@@ -206,6 +206,14 @@ class Transport:
             self._skew = skew if abs(skew) >= _SKEW_IGNORED else 0.0
 
 
+def read_date(headers: Mapping[str, str]) -> datetime:
+    """Return the Date of a response in Beijing time."""
+    sent = _parse_date(headers.get("Date", ""))
+    if sent is None:
+        raise ValueError("the response has no valid Date")
+    return datetime.fromtimestamp(sent, BEIJING)
+
+
 def _retry_after(headers: Mapping[str, str]) -> float:
     """Read Retry-After, as seconds or as a date. A date counts from the response's Date, since clocks may differ."""
     value = headers.get("Retry-After", "").strip()

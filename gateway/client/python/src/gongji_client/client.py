@@ -15,9 +15,9 @@ from msgspec.structs import asdict
 
 from . import model as m
 from ._encoding import _id, _plain, _query
-from ._transport import Request, Transport
+from ._transport import Request, Transport, read_date
 from .certificate import CertificateFiles, load_context, read_validity, store_certificate
-from .settlement import Settlement, settle
+from .settlement import Settlement, reverse, settle
 from .signing import Signer
 
 T = TypeVar("T")
@@ -120,6 +120,10 @@ class Client:
     def info(self) -> m.Info:
         """Read whether the region is recovering after a restore, and what it may have lost."""
         return self._ask(m.Info, "GET", "/v1/info")
+
+    def region_time(self) -> datetime:
+        """Read the region's clock, in whole seconds. A testnet's clock may have been advanced."""
+        return self._transport.send(Request("GET", "/v1/info"), lambda _, headers: read_date(headers))
 
     def regions(self) -> m.RegionList:
         """List the regions of the federation, and whether payments with each are possible."""
@@ -244,11 +248,18 @@ class Client:
     def settle(self, request: m.PaymentRequest, *, request_id: str) -> Settlement:
         """Pay a bill: hold the money and confirm all that is held, whatever the request's `confirm` says.
 
-        Store the request with its ID first, and call this with exactly those until the result is not "pending".
-        Every call counts as a possible retry. So the result is never "not_paid" while an earlier call may have
-        succeeded, even in another process or with another key. If this raises, as a signer can, the bill is pending.
+        Store the request with its ID first, and call this with exactly those until the result is `final`. Then collect
+        `cash_due`. Any process and any key can continue a bill. If this raises, as a signer can, the bill is pending.
         """
         return settle(self, request, request_id)
+
+    def reverse(self, request: m.PaymentRequest, *, request_id: str) -> Settlement:
+        """Undo whatever a stored request has done or could still do: give up a pending bill, or cancel a paid one.
+
+        Store that decision first, and call this until the result is `final`. Read `result`, because `state` is always
+        "pending". A region that does not offer the call yet leaves it pending with the reason "not_supported".
+        """
+        return reverse(self, request, request_id)
 
     def create_payment(self, request: m.PaymentRequest, *, request_id: str) -> m.Payment:
         """Hold the payers' money. A declined payment is an answer, not an exception."""

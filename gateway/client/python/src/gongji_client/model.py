@@ -463,6 +463,23 @@ class Payment(Struct, frozen=True, kw_only=True):
     insured_year: int | None = None
 
 
+class BillResult(Struct, frozen=True, kw_only=True):
+    """The response of settle and reverse, which the client returns as a Settlement."""
+
+    request_id: str
+    bill_id: str
+    result: str
+    final: bool
+    cash_due: Decimal | None = None
+    relatives_paid: Decimal | None = None
+    others_paid: Decimal | None = None
+    reason: str | None = None
+    field: str | None = None
+    message: str
+    message_zh: str
+    payment: Payment | None = None
+
+
 class Quote(Struct, frozen=True, kw_only=True):
     """What a payment would be answered."""
 

@@ -1,137 +1,79 @@
-"""The cashier's call, which turns everything that can happen to a bill into one of three results.
+"""The cashier's two calls. Settle gives a bill a final result, and reverse undoes a request whatever its outcome."""
 
-A rejection does not consume a request ID, so an earlier attempt that is still on its way can succeed after it. That is
-why this call never sends "confirm": "auto". Such an attempt then only holds money, and the hold expires.
-"""
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
-import secrets
-from dataclasses import dataclass
-from decimal import Decimal
-from typing import TYPE_CHECKING, Literal
+from msgspec.structs import asdict
 
-import msgspec
-
-from .errors import GatewayError, RefusedError, UnknownOutcomeError
-from .model import Payment, PaymentRequest
+from ._places import SETTLE_PATH
+from ._result import Settlement, pending_after
+from ._settle_older import settle_at_older_region
+from .errors import GatewayError, RefusedError
+from .model import BillResult, PaymentRequest, Problem
 
 if TYPE_CHECKING:
     from .client import Client
 
-# By these errors, a business rule rejects a bill that has no payment under its request ID. The gateway checks them
-# after it has looked for a retry. Every other error leaves the bill pending.
-_BILL_REJECTIONS = (
-    "beneficiary_not_insured",
-    "credential_mismatch",
-    "identity_mismatch",
-    "institution_not_designated",
-    "kin_account",
-    "own_account_first",
-    "purpose_forbidden",
-    "region_pair_closed",
-    "remote_use_required",
-)
-
-
-@dataclass(frozen=True)
-class Settlement:
-    """What the cashier has to do. "paid" and "not_paid" are final, so do not settle that request again."""
-
-    state: Literal["paid", "not_paid", "pending"]
-    """While the bill is pending, collect nothing, and call again later with the same request and ID."""
-    cash_due: Decimal | None = None
-    """The amount to collect, or None while pending. It never includes a shortfall, which the payer's region owes."""
-    reason: str | None = None
-    """Why the bill is not paid or pending: an error code, a decline code, the payment's status or "no_response"."""
-    payment: Payment | None = None
-    """The payment, if one is known. Its decline_reason has a message for the patient."""
-    cause: GatewayError | None = None
-    """The call that failed, if any. Its text is a message for the staff."""
+__all__ = ["Settlement", "reverse", "settle"]
 
 
 def settle(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
     """Implement Client.settle."""
-    result = _try_bill(client, bill, request_id)
-    if result.state != "not_paid":
-        return result
+    settlement = _end_bill(client, SETTLE_PATH, bill, request_id)
+    if _is_unknown_call(settlement):
+        return settle_at_older_region(client, bill, request_id)
+    if settlement.result == "paid":
+        return replace(settlement, state="paid")
+    if settlement.result == "not_paid":
+        return replace(settlement, state="not_paid")
+    return settlement
+
+
+def reverse(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
+    """Implement Client.reverse."""
+    settlement = _end_bill(client, "/v1/payments/reverse", bill, request_id)
+    return replace(settlement, reason="not_supported") if _is_unknown_call(settlement) else settlement
+
+
+def _end_bill(client: "Client", path: str, bill: PaymentRequest, request_id: str) -> Settlement:
     try:
-        info = client.info()
-        may_be_lost = info.lost_until is not None and bill.visit_date <= info.lost_until.date()
-        if info.recovering or (may_be_lost and info.incomplete):
-            return _pending("region_recovering", result.payment)
-        if may_be_lost:  # The recovery may have found the payment since the first try.
-            result = _try_bill(client, bill, request_id)
-        return _check_unpaid(client, bill, request_id, result) if result.state == "not_paid" else result
+        response = client._ask(BillResult, "POST", path, request_id=request_id, **asdict(bill))
     except GatewayError as error:
-        return _pending_after(error, result.payment)
+        return pending_after(error, None)
+    is_rejected = response.result == "not_paid" and response.payment is None
+    return Settlement(
+        "pending",
+        response.cash_due,
+        response.reason,
+        response.payment,
+        _new_rejection(response) if is_rejected else None,
+        final=response.final,
+        result=response.result,
+        relatives_paid=response.relatives_paid,
+        others_paid=response.others_paid,
+        message=response.message,
+        message_zh=response.message_zh,
+    )
 
 
-def _try_bill(client: "Client", bill: PaymentRequest, request_id: str) -> Settlement:
-    """Send the request, and confirm its payment if that is held. "not_paid" is not yet certain."""
-    try:
-        payment = _create(client, bill, request_id)
-    except GatewayError as error:
-        if isinstance(error, RefusedError) and error.problem.code in _BILL_REJECTIONS:
-            return Settlement("not_paid", bill.amount, error.problem.code, cause=error)
-        return _pending_after(error, None)
-    try:
-        return _settlement_of(_confirm(client, payment) if payment.status == "held" else payment)
-    except GatewayError as error:
-        return _pending_after(error, payment)
+def _new_rejection(response: BillResult) -> RefusedError:
+    """Return the error that create_payment has for a rejected request. Programs show its message."""
+    problem = Problem(
+        type="",
+        title=response.message,
+        title_zh=response.message_zh,
+        status=422,
+        code=response.reason or "",
+        detail=response.message,
+        detail_zh=response.message_zh,
+        origin="",
+        retryable=False,
+        outcome="none",
+        field=response.field,
+    )
+    return RefusedError(problem)
 
 
-def _create(client: "Client", bill: PaymentRequest, request_id: str) -> Payment:
-    if bill.confirm == "auto":
-        try:
-            return client.create_payment(msgspec.structs.replace(bill, confirm=None), request_id=request_id)
-        except RefusedError as refusal:
-            if refusal.problem.code != "conflict":  # Otherwise, create_payment may have sent it unchanged.
-                raise
-    return client.create_payment(bill, request_id=request_id)
-
-
-def _confirm(client: "Client", held: Payment) -> Payment:
-    try:
-        return client.confirm(held.payment_id, request_id=secrets.token_hex(16))
-    except RefusedError as refusal:
-        if refusal.problem.code not in ("wrong_state", "expired"):
-            raise
-    return client.payment(held.payment_id)  # Another decision came first.
-
-
-def _settlement_of(payment: Payment) -> Settlement:
-    if payment.status in ("capturing", "captured"):
-        return Settlement("paid", payment.cash_due, payment=payment)
-    if not _is_unpaid(payment):
-        return _pending(payment.status, payment)
-    if any(decline.code == "premium_paid" for decline in payment.declines):
-        return _pending("premium_paid", payment)
-    reason = payment.decline_reason.code if payment.decline_reason else payment.status
-    return Settlement("not_paid", payment.amount, reason, payment)
-
-
-def _is_unpaid(payment: Payment) -> bool:
-    """Say whether a payment has taken nothing and will take nothing."""
-    return payment.status in ("declined", "releasing", "released", "expired") and payment.captured == 0
-
-
-def _check_unpaid(client: "Client", bill: PaymentRequest, request_id: str, result: Settlement) -> Settlement:
-    """Return the result unless the payments of all platforms leave too little of the bill, or one is this request's."""
-    used = client.search_payments(bill_id=bill.bill.id, institution=bill.institution.code, limit=1).bill_used
-    if used is None:
-        return _pending("no_response", result.payment)
-    if used > 0 and used + bill.amount > bill.bill.self_borne - (bill.bill.own_account_paid or 0):
-        return _pending("amount_exceeds_self_borne", result.payment)
-    if used > 0:
-        for payment in client.search_payments(request_id=request_id).payments:
-            if not _is_unpaid(payment):
-                return _pending(payment.status, payment)
-    return result
-
-
-def _pending(reason: str, payment: Payment | None) -> Settlement:
-    return Settlement("pending", reason=reason, payment=payment)
-
-
-def _pending_after(error: GatewayError, payment: Payment | None) -> Settlement:
-    problem = error.problem if isinstance(error, RefusedError | UnknownOutcomeError) else None
-    return Settlement("pending", reason=problem.code if problem else "no_response", payment=payment, cause=error)
+def _is_unknown_call(settlement: Settlement) -> bool:
+    """Say whether the region, or one of its nodes, is older than the call."""
+    return not settlement.final and settlement.reason in ("not_found", "not_supported")

@@ -134,6 +134,12 @@ public final class Client {
     return ask(Info.class, new Call("GET", "/v1/info"));
   }
 
+  /** Reads the region's clock, in whole seconds. A testnet's clock may have been advanced. */
+  public OffsetDateTime regionTime() {
+    return transport.send(new Call("GET", "/v1/info"), ANSWER_MAX, (body, headers) -> Transport.dateOf(headers, "Date")
+        .orElseThrow(() -> new IOException("the response has no valid Date")).atOffset(BEIJING));
+  }
+
   /** Reads what the region allows. */
   public Rules rules() {
     return ask(Rules.class, new Call("GET", "/v1/rules"));
@@ -240,13 +246,27 @@ public final class Client {
 
   /**
    * Pays a bill: holds the money and confirms all that is held, whatever the request's confirm says. Store the request
-   * with its ID first, and call this with exactly those until the result is not PENDING.
+   * with its ID first, and call this with exactly those until the result is final. Then collect its cashDue.
    *
-   * <p>Every call counts as a possible retry. So the result is never NOT_PAID while an earlier call may have succeeded,
-   * even in another process or with another key. If this throws, for example for the signer, the bill is pending.
+   * <p>Any process and any key can continue a bill. If this throws, for example for the signer, the bill is pending.
    */
-  public Settlement settle(String requestId, PaymentRequest request) {
+  public BillResult settleBill(String requestId, PaymentRequest request) {
     return new Cashier(this, requestId, request).settle();
+  }
+
+  /** Calls {@link #settleBill}, and reports every result other than "paid" and "not_paid" as PENDING. */
+  public Settlement settle(String requestId, PaymentRequest request) {
+    return settleBill(requestId, request).toSettlement();
+  }
+
+  /**
+   * Undoes whatever a stored request has done or could still do. Use it to give up a pending bill, and to cancel a paid
+   * one. Store that decision first, and call this until the result is final.
+   *
+   * <p>A region that does not offer the call yet leaves the result pending with the reason "not_supported".
+   */
+  public BillResult reverse(String requestId, PaymentRequest request) {
+    return new Cashier(this, requestId, request).reverse();
   }
 
   Payment createPaymentWithoutConfirm(String requestId, PaymentRequest request) {
@@ -401,7 +421,7 @@ public final class Client {
             new DailyBill(body, headers.firstValue("Gongji-Day-Over").map(Boolean::valueOf).orElse(null)));
   }
 
-  private <T> T ask(Class<T> answer, Call call) {
+  <T> T ask(Class<T> answer, Call call) {
     renewIfDue(System.currentTimeMillis());
     return transport.send(call, ANSWER_MAX, (body, headers) -> Json.read(body, answer));
   }

@@ -33,6 +33,9 @@ final class Match {
       checkBill(path[3], response);
       return;
     }
+    if (path[2].equals("payments") && List.of("settle", "reverse").contains(path[3])) {
+      path[3] = "";
+    }
     JsonNode sent = call.fields;
     boolean creates = call.method.equals("POST")
         && (path[3].isEmpty() || path[4].equals("refunds") || path[4].equals("top-ups"));

@@ -35,7 +35,8 @@ public final class NoticeCheck {
     this(platform, fetchKeys, InstantSource.system());
   }
 
-  NoticeCheck(String platform, Supplier<RegionKeys> fetchKeys, InstantSource clock) {
+  /** Takes a clock too, for a testnet whose clock was advanced. */
+  public NoticeCheck(String platform, Supplier<RegionKeys> fetchKeys, InstantSource clock) {
     this.platform = platform;
     this.fetchKeys = fetchKeys;
     this.clock = clock;

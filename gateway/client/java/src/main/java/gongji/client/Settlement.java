@@ -1,13 +1,15 @@
 package gongji.client;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import gongji.client.Model.Nullable;
 import gongji.client.Model.Payment;
 import java.math.BigDecimal;
 
 /**
- * The result of {@link Client#settle}.
+ * The result of {@link Client#settle}. Its components never change, because record patterns depend on them.
+ * {@link BillResult} has the whole result.
  *
- * @param cashDue the amount to collect from the patient, or null while the bill is pending. It never includes a
+ * @param cashDue the amount to collect from the patient, or null until the result is final. It never includes a
  *     shortfall, which the payer's region owes.
  * @param reason why the bill is not paid or pending: an error code, a decline code, the payment's status or
  *     "no_response"
@@ -17,13 +19,19 @@ import java.math.BigDecimal;
 public record Settlement(
     State state, @Nullable BigDecimal cashDue, @Nullable String reason, @Nullable Payment payment,
     @Nullable GatewayException cause) {
+  /** Says whether settle need not be repeated. A bill that was already paid or is reversed is PENDING, but final. */
+  @JsonIgnore
+  public boolean isFinal() {
+    return state != State.PENDING || cashDue != null;
+  }
+
   /** What the cashier has to do. PAID and NOT_PAID are final, so do not settle that request again. */
   public enum State {
     /** Collect cashDue, which may be zero. */
     PAID,
     /** Collect the whole amount in another way. */
     NOT_PAID,
-    /** Collect nothing, and call again later with the same request and ID. */
+    /** Collect nothing. Unless the result is final, call again later with the same request and ID. */
     PENDING
   }
 }

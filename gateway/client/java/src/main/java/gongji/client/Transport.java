@@ -177,7 +177,7 @@ final class Transport {
     return dateOf(headers, "Retry-After").map(until -> Duration.between(sent, until).toMillis()).orElse(0L);
   }
 
-  private static Optional<Instant> dateOf(HttpHeaders headers, String name) {
+  static Optional<Instant> dateOf(HttpHeaders headers, String name) {
     try {
       return headers.firstValue(name).map(date -> DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from));
     } catch (DateTimeParseException e) {

@@ -19,6 +19,7 @@ import gongji.client.Requests.PaymentRequest;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.reflect.RecordComponent;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPOutputStream;
@@ -108,7 +110,7 @@ class ClientTest {
     var headers = new HashMap<String, String>();
     head.toString().lines().map(line -> line.split(": ")).forEach(h -> headers.put(h[0], h[h.length - 1]));
     byte[] body = in.readNBytes(Integer.parseInt(headers.getOrDefault("Content-Length", "0")));
-    return new Seen(node, head.toString().split("\\?| HTTP/")[0], headers, body);
+    return new Seen(node, head.toString().split(" HTTP/")[0], headers, body);
   }
 
   @AfterEach
@@ -131,7 +133,10 @@ class ClientTest {
     String empty = answer(200, "{}", "");
     var options = new Client.Options(null, Duration.ofSeconds(6), Duration.ofSeconds(6));
     var transport = new Transport(List.of(node(empty, empty)), null, options);
-    for (var limit : List.of(Map.entry("/v1/quotes", 192), Map.entry("/v1/payments/search", 64))) {
+    for (int i = 0; i < 96; i++) {
+      assertTrue(transport.places.take(new Call("POST", "/v1/payments/settle?wait=5"), System.nanoTime()));
+    }
+    for (var limit : List.of(Map.entry("/v1/quotes", 96), Map.entry("/v1/payments/reverse", 64))) {
       var call = new Call("POST", limit.getKey());
       assertEquals("{}", transport.send(call, 100, (body, headers) -> new String(body, UTF_8)));
       for (int i = 0; i < limit.getValue(); i++) {
@@ -235,33 +240,78 @@ class ClientTest {
     assertEquals("done", refund(client(node(answer(503, "<html>", "Retry-After: 1\r\n"), DONE))).status());
   }
 
-  @Test
-  void settleFollowsTheSharedCases() throws IOException {
-    JsonNode table = Json.MAPPER.readTree(Path.of("../testdata/settle.json").toFile());
-    JsonNode r = table.get("request");
-    var request = new PaymentRequest(Json.MAPPER.treeToValue(r.get("beneficiary"), Person.class),
+  static JsonNode readBillCases() throws IOException {
+    return Json.MAPPER.readTree(Path.of("../testdata/settle.json").toFile());
+  }
+
+  static PaymentRequest requestOf(JsonNode r, String amount) throws IOException {
+    return new PaymentRequest(Json.MAPPER.treeToValue(r.get("beneficiary"), Person.class),
         Json.MAPPER.treeToValue(r.get("credential"), Credential.class),
         Json.MAPPER.treeToValue(r.get("institution"), Institution.class), r.get("purpose").asText(),
         r.get("visit_id").asText(), LocalDate.parse(r.get("visit_date").asText()),
-        Json.MAPPER.treeToValue(r.get("bill"), Bill.class), new BigDecimal(r.get("amount").asText()))
-        .confirm(r.get("confirm").asText());
+        Json.MAPPER.treeToValue(r.get("bill"), Bill.class), new BigDecimal(amount)).confirm(r.get("confirm").asText());
+  }
+
+  static String respond(JsonNode table, String name) {
+    JsonNode response = table.get("responses").get(name);
+    return answer(response.get("status").asInt(), response.get("body").toString(), "Retry-After: 3600\r\n");
+  }
+
+  static String describe(BillResult r) {
+    var fields = new StringJoiner(" ").add("final=" + r.isFinal()).add("result=" + r.result())
+        .add("relatives=" + r.relativesPaid()).add("others=" + r.othersPaid())
+        .add("en=" + r.message()).add("zh=" + r.messageZh())
+        .add("payment=" + (r.payment() == null ? null : r.payment().paymentId()))
+        .add("cause=" + Cashier.problemOf(r.cause()).map(Problem::code).orElse(null));
+    return fields.toString().replaceAll(" \\w+=null", "");
+  }
+
+  @Test
+  void settleAndReverseFollowTheSharedCases() throws IOException {
+    JsonNode table = readBillCases();
     assertTrue(table.get("cases").size() > 0);
     for (JsonNode c : table.get("cases")) {
       var script = new ArrayList<String>();
       var calls = new ArrayList<String>();
       for (JsonNode step : c.get("steps")) {
         String[] names = step.asText().split(" ");
-        JsonNode response = table.get("responses").get(names[1]);
-        script.add(answer(response.get("status").asInt(), response.get("body").toString(), "Retry-After: 3600\r\n"));
+        script.add(respond(table, names[1]));
         calls.add(table.get("calls").get(names[0]).asText());
       }
+      script.add(respond(table, "proxy_page"));
       seen.clear();
-      Settlement s = client(node(script.toArray(String[]::new))).settle(r.get("request_id").asText(), request);
+      var client = client(node(script.toArray(String[]::new)));
+      String id = table.at("/request/request_id").asText();
+      String amount = c.path("amount").asText(table.at("/request/amount").asText());
+      PaymentRequest request = requestOf(table.get("request"), amount);
+      boolean reverses = calls.get(0).contains("reverse");
+      BillResult r = reverses ? client.reverse(id, request) : client.settleBill(id, request);
+      Settlement s = r.toSettlement();
       String result = s.state().name().toLowerCase(Locale.ROOT) + " " + s.cashDue() + " " + s.reason();
       assertEquals(c.get("result").asText(), result.replace(" null", ""), c::toString);
-      assertEquals(calls, seen.stream().map(call -> call.target()
-          + (new String(call.body(), UTF_8).contains("\"confirm\":\"auto\"") ? " auto" : "")).toList(), c::toString);
+      assertEquals(c.get("details").asText(), describe(r), c::toString);
+      assertTrue(reverses || s.isFinal() == r.isFinal(), c::toString);
+      assertEquals(amount, Json.MAPPER.readTree(seen.get(0).body()).get("amount").asText());
+      var made = seen.stream().map(call ->
+          call.target() + (new String(call.body(), UTF_8).contains("\"confirm\":\"auto\"") ? " auto" : ""));
+      assertEquals(calls, (c.has("may_retry") ? made.distinct() : made).toList(), c::toString);
     }
+  }
+
+  @Test
+  void aReleasedProgramKeepsWorking() throws IOException {
+    JsonNode table = readBillCases();
+    Settlement s = client(node(respond(table, "is_paid"))).settle("request-1", requestOf(table.get("request"), "100"));
+    assertEquals(new Settlement(Settlement.State.PAID, new BigDecimal("40.00"), null, s.payment(), null), s);
+    // A record pattern has to name every component.
+    assertEquals(List.of("state", "cashDue", "reason", "payment", "cause"),
+        Arrays.stream(Settlement.class.getRecordComponents()).map(RecordComponent::getName).toList());
+  }
+
+  @Test
+  void regionTime() throws IOException {
+    var client = client(node(answer(200, "{}", ""), answer(200, "{}", "Date: Tue, 01 Jan 2002 16:00:00 GMT\r\n")));
+    assertEquals("2002-01-02T00:00+08:00", client.regionTime().toString());
   }
 
   @Test
