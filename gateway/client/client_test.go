@@ -224,10 +224,7 @@ func TestSigned(t *testing.T) {
 		sig, err := private.Sign(message)
 		return "k1", sig, err
 	}
-	o := client.Options{
-		Nodes: []string{n.URL}, Sign: sign, Clock: func() time.Time { return at },
-		Hash: func(data []byte) [32]byte { return suite.Sum(data) },
-	}
+	o := client.Options{Nodes: []string{n.URL}, Sign: sign, Clock: func() time.Time { return at }}
 	c := newClient(t, o)
 	if _, err := c.Confirm(t.Context(), "p 1", client.Confirmation{RequestID: "k"}, 3*time.Second); err != nil {
 		t.Fatal(err)
@@ -262,7 +259,6 @@ func TestOptions(t *testing.T) {
 		{Nodes: []string{""}},
 		{Nodes: []string{"127.0.0.1:18000"}},
 		{Nodes: []string{"ftp://x"}},
-		{Nodes: []string{"http://x"}, Sign: func([]byte) (string, []byte, error) { return "", nil, nil }},
 	} {
 		if _, err := client.New(o); !errors.Is(err, client.ErrOptions) {
 			t.Errorf("%v: %v", o.Nodes, err)

@@ -16,8 +16,7 @@ import (
 
 // A platform asks with its registered SM2 key. The server here stands for a node of the gateway.
 func Example() {
-	suite := emm.New()
-	key, err := suite.Generate() // the key whose public half was registered: gateway platforms register
+	key, err := emm.New().Generate() // For a registered key in a file, use client.LoadKey instead.
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -38,7 +37,6 @@ func Example() {
 			sig, err := key.Sign(message)
 			return "hospital-1", sig, err
 		},
-		Hash: func(data []byte) [32]byte { return suite.Sum(data) },
 	})
 	if err != nil {
 		fmt.Println(err)
