@@ -4,9 +4,6 @@ package main
 
 import (
 	"context"
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -16,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"gongji/crypto"
-	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 )
 
@@ -35,14 +30,14 @@ func main() {
 type hospital struct {
 	gateway        *client.Client
 	app            *client.Client // another platform, which creates grants and shows statements
-	suite          crypto.Suite
 	check          client.NoticeCheck
 	inbox          chan client.Notice
 	payer, patient client.Person
+	ahead          time.Duration // how far the testnet's clock was advanced
 	day            string
 }
 
-// pay takes a bill through the cashier's call, and then refunds it.
+// pay settles a bill, and then cancels it.
 func (h *hospital) pay(ctx context.Context) error {
 	id := client.NewRequestID() // a real platform stores each id with its request before it sends that
 	request := client.PaymentRequest{
@@ -53,42 +48,60 @@ func (h *hospital) pay(ctx context.Context) error {
 		Amount:      "20.00",
 	}
 	result := h.gateway.Settle(ctx, request)
-	if result.State == client.Pending { // a real platform collects nothing, and settles the stored request again later
+	if !result.Final { // A real platform settles the stored request again later, or gives up and reverses it.
 		return errors.Join(fmt.Errorf("the bill is pending: %s", result.Reason), result.Cause)
 	}
-	fmt.Println("bill", result.State, "cash", result.CashDue)
-	if result.State == client.NotPaid {
+	fmt.Println("bill", result.Result, "cash", result.CashDue)
+	if result.Result != client.ResultPaid {
 		fmt.Println("reason", result.Reason)
 		return nil
 	}
-	return h.refund(ctx, result.Payment)
+	if err := h.cancel(ctx, request); err != nil {
+		return err
+	}
+	if err := h.awaitRefund(ctx, result.Payment.PaymentID); err != nil {
+		return err
+	}
+	return h.printStatement(ctx, result.Payment.PaymentID)
 }
 
-func (h *hospital) connect(nodes, keyID, keyFile string) (*client.Client, error) {
-	key, err := readKey(h.suite, keyFile)
+// cancel reverses a request. A real platform stores that decision first, and also calls again after an error.
+func (h *hospital) cancel(ctx context.Context, request client.PaymentRequest) error {
+	result := h.gateway.Reverse(ctx, request)
+	for result.Reason == client.ReasonInProgress { // Each call waits for a few seconds.
+		result = h.gateway.Reverse(ctx, request)
+	}
+	if !result.Final {
+		return errors.Join(fmt.Errorf("the reversal is pending: %s", result.Reason), result.Cause)
+	}
+	fmt.Println("bill", result.Result, "relatives", result.RelativesPaid)
+	return nil
+}
+
+func connect(nodes, keyID, keyFile string) (*client.Client, error) {
+	sign, err := client.LoadKey(keyID, keyFile)
 	if err != nil {
 		return nil, err
 	}
-	sign := func(message []byte) (string, []byte, error) {
-		signature, failure := key.Sign(message)
-		return keyID, signature, failure
-	}
-	return client.New(client.Options{Nodes: strings.Split(nodes, ","), Sign: sign, Hash: h.hash})
+	return client.New(client.Options{Nodes: strings.Split(nodes, ","), Sign: sign})
 }
 
 func run(args []string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	h := &hospital{
-		suite: emm.New(), inbox: make(chan client.Notice), day: today(),
+		inbox:   make(chan client.Notice),
 		payer:   client.Person{IDType: "01", IDNumber: "310105196710056218", Name: "张梓萱", Region: "310000"},
 		patient: client.Person{IDType: "01", IDNumber: "310105195112103577", Name: "张海燕", Region: "310000"},
 	}
 	var err error
-	if h.gateway, err = h.connect(args[0], args[1], args[2]); err != nil {
+	if h.gateway, err = connect(args[0], args[1], args[2]); err != nil {
 		return err
 	}
-	if h.app, err = h.connect(args[0], args[4], args[5]); err != nil {
+	if h.app, err = connect(args[0], args[4], args[5]); err != nil {
+		return err
+	}
+	if err = h.readClock(ctx); err != nil {
 		return err
 	}
 	receiver, err := h.listen(ctx, "127.0.0.1:"+args[3])
@@ -133,17 +146,9 @@ func (h *hospital) grant(ctx context.Context) (string, error) {
 	return made.GrantID, nil
 }
 
-func (h *hospital) refund(ctx context.Context, paid *client.Payment) error {
-	refund, err := h.gateway.CreateRefund(ctx, paid.PaymentID, client.RefundRequest{
-		RequestID: client.NewRequestID(), Amount: paid.Captured, Reason: "drug returned",
-	})
-	if err != nil {
-		return err
-	}
-	fmt.Println("refund", refund.Amount)
-
+func (h *hospital) awaitRefund(ctx context.Context, paymentID string) error {
 	var notice client.Notice
-	for notice.RefundID != refund.RefundID || notice.Status == client.RefundRequested {
+	for notice.RefundID == "" || notice.PaymentID != paymentID || notice.Status == client.RefundRequested {
 		select {
 		case notice = <-h.inbox:
 		case <-ctx.Done():
@@ -151,11 +156,11 @@ func (h *hospital) refund(ctx context.Context, paid *client.Payment) error {
 		}
 	}
 	fmt.Println("notice", notice.Kind, notice.Status, notice.Amount)
-	return h.printStatement(ctx, paid.PaymentID)
+	return nil
 }
 
 func (h *hospital) printStatement(ctx context.Context, paymentID string) error {
-	request := client.StatementRequest{Person: h.payer, Role: client.RolePayer, From: h.day, To: today()}
+	request := client.StatementRequest{Person: h.payer, Role: client.RolePayer, From: h.day, To: h.today()}
 	for {
 		page, err := h.app.Statement(ctx, request)
 		for _, entry := range page.Entries {
@@ -186,7 +191,7 @@ func (h *hospital) listen(ctx context.Context, address string) (*http.Server, er
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	h.check = client.NoticeCheck{Platform: own.Platform, Keys: keys, Hash: h.hash, Verify: h.verify}
+	h.check = client.NoticeCheck{Platform: own.Platform, Keys: keys}
 	server := &http.Server{Handler: http.HandlerFunc(h.receive), ReadTimeout: 10 * time.Second}
 	go func() { _ = server.Serve(listener) }()
 	return server, nil
@@ -194,7 +199,7 @@ func (h *hospital) listen(ctx context.Context, address string) (*http.Server, er
 
 func (h *hospital) receive(w http.ResponseWriter, r *http.Request) {
 	body, errRead := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))
-	list, err := h.check.Read(r.Header, body, time.Now())
+	list, err := h.check.Read(r.Header, body, h.now())
 	if errRead != nil || err != nil {
 		w.WriteHeader(http.StatusBadRequest)
 		return
@@ -209,43 +214,22 @@ func (h *hospital) receive(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *hospital) hash(data []byte) [32]byte { return h.suite.Sum(data) }
-
-func (h *hospital) verify(public, message, signature []byte) error {
-	verifier, err := h.suite.Verifier(public)
+// readClock follows the testnet's clock, which may have been advanced. A real platform uses its own clock.
+func (h *hospital) readClock(ctx context.Context) error {
+	response, err := h.gateway.Do(ctx, client.Request{Method: http.MethodGet, Path: "/v1/info"})
 	if err != nil {
 		return err
 	}
-	return verifier.Verify(message, signature)
+	regionTime, err := http.ParseTime(response.Header.Get("Date"))
+	if err != nil {
+		return err
+	}
+	h.ahead = time.Until(regionTime)
+	h.day = h.today()
+	return nil
 }
+
+func (h *hospital) now() time.Time { return time.Now().Add(h.ahead) }
 
 // today is the business day, which is Beijing's.
-func today() string { return client.FormatTime(time.Now())[:len(time.DateOnly)] }
-
-// readKey reads a key as "openssl genpkey" writes it (RFC 5208, RFC 5915). crypto/x509 knows no SM2 curve.
-func readKey(suite crypto.Suite, file string) (crypto.Private, error) {
-	text, err := os.ReadFile(file) //nolint:gosec // the user names their own key
-	if err != nil {
-		return nil, err
-	}
-	var info struct {
-		Version   int
-		Algorithm pkix.AlgorithmIdentifier
-		Key       []byte
-	}
-	var key struct {
-		Version int
-		D       []byte
-	}
-	var curve asn1.ObjectIdentifier
-	parses := func(der []byte, into any) bool {
-		_, failure := asn1.Unmarshal(der, into)
-		return failure == nil
-	}
-	block, _ := pem.Decode(text)
-	if block == nil || !parses(block.Bytes, &info) || !parses(info.Key, &key) ||
-		!parses(info.Algorithm.Parameters.FullBytes, &curve) || curve.String() != "1.2.156.10197.1.301" {
-		return nil, fmt.Errorf("%s is not an SM2 key in unencrypted PKCS#8: %w", file, crypto.ErrKey)
-	}
-	return suite.Private(key.D)
-}
+func (h *hospital) today() string { return client.FormatTime(h.now())[:len(time.DateOnly)] }

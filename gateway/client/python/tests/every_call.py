@@ -1,17 +1,19 @@
 """The calls that the example leaves out, against the testnet of .ci/clients."""
 
 import os
-from datetime import timedelta
+from datetime import datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
-from example import PATIENT, PAYER, TODAY, grant
-from gongji_client import Client, Key, RefusedError
+from example import PATIENT, PAYER, grant
+from gongji_client import BEIJING, Client, Key, RefusedError
 from gongji_client import new_request_id as new
 from gongji_client.model import Bill, Consent, Credential, GrantRequest, Institution, PaymentRequest
+
+TODAY = datetime.now(BEIJING).date()
 
 
 def emergency() -> PaymentRequest:
@@ -35,7 +37,7 @@ def test_every_call() -> None:
     c = connect("every-call-1")
     assert c.rules().annual_share == Decimal("0.7")
     assert not c.info().recovering
-    g = grant(c)
+    g = grant(c, TODAY)
     assert g
     assert c.patch_grant(g, request_id=new(), valid_until=TODAY + timedelta(9)).valid_until
     assert not c.patch_grant(g, request_id=new(), annual_limit=Decimal(900), remove=["valid_until"]).valid_until
@@ -77,6 +79,27 @@ def test_every_call() -> None:
     assert c.renounce_grant(g, request_id=new()).status == "revoked"
     with pytest.raises(RefusedError, match="wrong_state"):
         c.accept_grant(g, request_id=new())
+
+
+def test_settle_and_reverse() -> None:
+    c = connect("every-call-1")
+    g = grant(c, TODAY)
+    assert g
+    request, first, second = emergency(), new(), new()
+    paid = c.settle(request, request_id=first)
+    assert (paid.final, paid.state, paid.cash_due, paid.relatives_paid) == (True, "paid", Decimal(0), Decimal(5))
+    again = c.settle(request, request_id=second)
+    assert (again.final, again.state, again.result) == (True, "pending", "already_paid")
+    assert again.others_paid == 5
+    while (reversal := c.reverse(request, request_id=first)).reason == "in_progress":
+        assert not reversal.final
+    assert (reversal.final, reversal.result, reversal.relatives_paid) == (True, "reversed", Decimal(0))
+    assert c.settle(request, request_id=second).result == "already_paid"
+    with pytest.raises(RefusedError, match="request_closed"):
+        c.create_payment(request, request_id=second)
+    nothing = c.settle(replace(emergency(), amount=Decimal(0)), request_id=new())
+    assert (nothing.final, nothing.result, nothing.cash_due) == (True, "not_paid", Decimal(0))
+    c.revoke_grant(g, request_id=new())
 
 
 def test_wallet() -> None:

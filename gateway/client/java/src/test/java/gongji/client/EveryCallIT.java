@@ -37,9 +37,13 @@ class EveryCallIT {
   }
 
   static PaymentRequest emergency() {
+    return emergency(TEN);
+  }
+
+  static PaymentRequest emergency(BigDecimal amount) {
     return new PaymentRequest(PATIENT, new Credential("id_card", PATIENT.idNumber(), null),
         new Institution("H31000000001", "hospital"), "emergency", id(), TODAY,
-        new Bill(id(), TEN, BigDecimal.ZERO, TEN, null), TEN).allowPartial(false).decideWithinSeconds(600);
+        new Bill(id(), amount, BigDecimal.ZERO, amount, null), amount).allowPartial(false).decideWithinSeconds(600);
   }
 
   static Client connect(String keyId) throws IOException {
@@ -79,6 +83,30 @@ class EveryCallIT {
     assertTrue(feed.movements().stream().anyMatch(movement -> t.equals(movement.topUpId())));
     c.setNoticeKinds(id(), List.of());
     assertNotNull(c.revokeGrant(g, id()).endMessageZh());
+  }
+
+  @Test
+  void settleAndReverse() throws IOException {
+    c = connect("every-call-1");
+    var consent = new Consent(c.commitment().version(), c.commitment().digest(), "c2lnbmVk");
+    String g = c.createGrant(id(), new GrantRequest(PAYER, PATIENT, "parent", "portal", consent, TODAY)).grantId();
+    PaymentRequest request = emergency();
+    String first = id();
+    String second = id();
+    assertEquals(Settlement.State.PAID, c.settle(first, request).state());
+    assertEquals(new BigDecimal("10.00"), c.settleBill(second, request).othersPaid());
+    BillResult reversal;
+    do {
+      reversal = c.reverse(first, request);
+    } while ("in_progress".equals(reversal.reason()));
+    assertTrue(reversal.isFinal());
+    assertEquals("reversed", reversal.result());
+    assertEquals("already_paid", c.settleBill(second, request).result());
+    var refusal = assertThrows(GatewayException.Refused.class, () -> c.createPayment(second, request));
+    assertEquals("request_closed", refusal.problem().code());
+    BillResult nothing = c.settleBill(id(), emergency(BigDecimal.ZERO));
+    assertEquals("not_paid 0.00", nothing.result() + " " + nothing.cashDue());
+    c.revokeGrant(g, id());
   }
 
   @Test
