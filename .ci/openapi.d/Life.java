@@ -50,7 +50,7 @@ public final class Life {
   }
 
   /** Reads until the regions have heard from each other. */
-  private static <T> T waitFor(Callable<T> read, Predicate<T> isDone) throws Exception {
+  static <T> T waitFor(Callable<T> read, Predicate<T> isDone) throws Exception {
     Instant deadline = Instant.now().plusSeconds(60);
     T value = read.call();
     while (!isDone.test(value)) {

@@ -33,6 +33,7 @@ final class OtherCalls {
 
     g = known(grants.createGrant(grantRequest(grants))).getGrantId();
     useGrant(signed, g);
+    endBill(new PaymentsApi(signed));
     readPayment(signed, paid);
     readRegion(signed, unsigned);
     assert known(grants.renounceGrant(g, act())).getStatus() == GrantStatus.REVOKED;
@@ -45,16 +46,31 @@ final class OtherCalls {
         .consent(new Consent().version(text.getVersion()).digest(text.getDigest()).signature("c2lnbmVk"));
   }
 
+  private static PaymentRequest emergency() {
+    return new PaymentRequest().requestId(id()).beneficiary(PATIENT)
+        .credential(new Credential().type(CredentialType.E_CREDENTIAL).holderIdNumber(PATIENT.getIdNumber()))
+        .institution(new Institution().code("H31000000001").kind(InstitutionKind.HOSPITAL))
+        .purpose(Purpose.EMERGENCY).visitId(id()).visitDate(TODAY).amount("10.00")
+        .bill(new Bill().id(id()).total("10.00").fundPaid("0.00").selfBorne("10.00"));
+  }
+
+  private static void endBill(PaymentsApi payments) throws Exception {
+    PaymentRequest request = emergency();
+    BillResult paid = known(payments.settlePayment(request, 5));
+    assert paid.getFinal() && paid.getResult() == BillStatus.PAID && paid.getCashDue().equals("0.00") : paid;
+    BillResult reversal = Life.waitFor(() -> known(payments.reversePayment(request)), BillResult::getFinal);
+    assert reversal.getResult() == BillStatus.REVERSED : reversal;
+    PaymentRequest unsent = emergency();
+    assert known(payments.reversePayment(unsent)).getResult() == BillStatus.REVERSED;
+    expect(ProblemCode.REQUEST_CLOSED, () -> payments.createPayment(unsent));
+  }
+
   private static void useGrant(ApiClient client, String g) throws Exception {
     GrantsApi grants = new GrantsApi(client);
     PaymentsApi payments = new PaymentsApi(client);
     expect(ProblemCode.WRONG_STATE, () -> grants.acceptGrant(g, act())); // The payer's consent is enough here.
     known(grants.suspendGrant(g, act()));
-    String p = known(payments.createPayment(new PaymentRequest().requestId(id()).beneficiary(PATIENT)
-        .credential(new Credential().type(CredentialType.E_CREDENTIAL).holderIdNumber(PATIENT.getIdNumber()))
-        .institution(new Institution().code("H31000000001").kind(InstitutionKind.HOSPITAL))
-        .purpose(Purpose.EMERGENCY).visitId(id()).visitDate(TODAY).amount("10.00")
-        .bill(new Bill().id(id()).total("10.00").fundPaid("0.00").selfBorne("10.00")))).getPaymentId();
+    String p = known(payments.createPayment(emergency())).getPaymentId();
     known(grants.resumeGrant(g, act()));
     assert known(payments.completePayment(p, new Completion().requestId(id()))).getStatus() == PaymentStatus.HELD;
     assert known(payments.cancelPayment(p, act())).getDecided() != null;

@@ -54,3 +54,12 @@ def schema_is_supported(_: CheckContext, response: Response, case: Case[Any]) ->
         return
     assert response.json()["field"].endswith("/id_type"), "the document describes a feature that is not supported"
     assert "birth_certificate" in str(case.body), "the document lists an id_type that is not supported"
+
+
+@schemathesis.check
+def invalid_bill_is_not_paid(_: CheckContext, response: Response, case: Case[Any]) -> None:
+    """Settle and reverse end a request that does not fit the document without paying it."""
+    if case.path not in ("/v1/payments/settle", "/v1/payments/reverse") or response.status_code != 200:
+        return
+    if case.meta is not None and case.meta.generation.mode.is_negative:
+        assert response.json()["result"] in ("not_paid", "already_paid", "reversed"), "an invalid request was accepted"

@@ -46,21 +46,25 @@ def make_grant(home: api.ApiClient) -> api.Grant:
     return grant
 
 
-def pay(visit: api.ApiClient, grant: api.Grant) -> api.Payment:
-    payments = api.PaymentsApi(visit)
-    request = api.PaymentRequest(
-        request_id="python-payment",
+def new_request(name: str, grant: api.Grant) -> api.PaymentRequest:
+    return api.PaymentRequest(
+        request_id=f"python-{name}",
         beneficiary=PATIENT,
         credential=api.Credential(type=api.CredentialType.E_CREDENTIAL, holder_id_number=PATIENT.id_number),
         institution=api.Institution(code="H31000000001", kind=api.InstitutionKind.HOSPITAL),
         purpose=api.Purpose.OUTPATIENT,
-        visit_id="python-visit",
+        visit_id=f"python-visit-{name}",
         visit_date=TODAY,
-        bill=api.Bill(id="python-bill", total="500.00", fund_paid="300.00", self_borne="200.00"),
+        bill=api.Bill(id=f"python-bill-{name}", total="500.00", fund_paid="300.00", self_borne="200.00"),
         amount="200.00",
         confirm=api.ConfirmMode.MANUAL,
         grants=[grant.grant_id],
     )
+
+
+def pay(visit: api.ApiClient, grant: api.Grant) -> api.Payment:
+    payments = api.PaymentsApi(visit)
+    request = new_request("payment", grant)
     question = api.QuoteRequest.model_validate(request.to_dict())
     quote = wait_for(lambda: payments.quote(question), lambda q: q.status == api.QuoteStatus.HELD)
     assert (quote.cash_due, quote.legs[0].limited_by) == ("80.00", api.LimitCode.PAYMENT_LIMIT), quote
@@ -86,6 +90,15 @@ def give_back(visit: api.ApiClient, payment_id: str) -> api.Refund:
     return wait_for(lambda: refunds.get_refund(payment_id, made.refund_id), lambda r: r.status == api.RefundStatus.DONE)
 
 
+def end_bill(visit: api.ApiClient, grant: api.Grant) -> None:
+    payments = api.PaymentsApi(visit)
+    request = new_request("settlement", grant)
+    paid = wait_for(lambda: payments.settle_payment(request, wait=5), lambda r: r.final)
+    assert (paid.result, paid.cash_due, paid.relatives_paid) == (api.BillStatus.PAID, "80.00", "120.00"), paid
+    reversal = wait_for(lambda: payments.reverse_payment(request), lambda r: r.final)
+    assert (reversal.result, reversal.relatives_paid) == (api.BillStatus.REVERSED, "0.00"), reversal
+
+
 def reconcile(visit: api.ApiClient, payment: api.Payment, refund: api.Refund) -> None:
     lists = api.ReconcilingApi(visit)
     assert payment.created
@@ -104,6 +117,7 @@ def main() -> None:
     payment = pay(visit, grant)
     refund = give_back(visit, payment.payment_id)
     reconcile(visit, payment, refund)
+    end_bill(visit, grant)
     print(f"GRANT_ID={grant.grant_id} PAYMENT_ID={payment.payment_id} REFUND_ID={refund.refund_id}")
 
 
