@@ -108,7 +108,7 @@ def _confirm(client: "Client", held: Payment) -> Payment:
 def _settlement_of(payment: Payment) -> Settlement:
     if payment.status in ("capturing", "captured"):
         return Settlement("paid", payment.cash_due, payment=payment)
-    if not _is_unpaid(payment):
+    if not is_unpaid(payment):
         return _pending(payment.status, payment)
     if any(decline.code == "premium_paid" for decline in payment.declines):
         return _pending("premium_paid", payment)
@@ -116,7 +116,7 @@ def _settlement_of(payment: Payment) -> Settlement:
     return Settlement("not_paid", payment.amount, reason, payment)
 
 
-def _is_unpaid(payment: Payment) -> bool:
+def is_unpaid(payment: Payment) -> bool:
     """Say whether a payment has taken nothing and will take nothing."""
     return payment.status in ("declined", "releasing", "released", "expired") and payment.captured == 0
 
@@ -130,7 +130,7 @@ def _check_unpaid(client: "Client", bill: PaymentRequest, request_id: str, resul
         return _pending("amount_exceeds_self_borne", result.payment)
     if used > 0:
         for payment in client.search_payments(request_id=request_id).payments:
-            if not _is_unpaid(payment):
+            if not is_unpaid(payment):
                 return _pending(payment.status, payment)
     return result
 

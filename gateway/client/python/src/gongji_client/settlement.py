@@ -7,7 +7,7 @@ from msgspec.structs import asdict
 
 from ._places import SETTLE_PATH
 from ._result import Settlement, pending_after
-from ._settle_older import settle_at_older_region
+from ._settle_older import is_unpaid, settle_at_older_region
 from .errors import GatewayError, RefusedError
 from .model import BillResult, PaymentRequest, Problem
 
@@ -24,7 +24,8 @@ def settle(client: "Client", bill: PaymentRequest, request_id: str) -> Settlemen
         return settle_at_older_region(client, bill, request_id)
     if settlement.result == "paid":
         return replace(settlement, state="paid")
-    if settlement.result == "not_paid":
+    was_completed = settlement.payment is not None and not is_unpaid(settlement.payment)  # only an emergency can be
+    if settlement.result == "not_paid" and not was_completed:
         return replace(settlement, state="not_paid")
     return settlement
 
@@ -40,7 +41,7 @@ def _end_bill(client: "Client", path: str, bill: PaymentRequest, request_id: str
         response = client._ask(BillResult, "POST", path, request_id=request_id, **asdict(bill))
     except GatewayError as error:
         return pending_after(error, None)
-    is_rejected = response.result == "not_paid" and response.payment is None
+    is_rejected = response.result == "already_paid" or (response.result == "not_paid" and response.payment is None)
     return Settlement(
         "pending",
         response.cash_due,
@@ -70,6 +71,7 @@ def _new_rejection(response: BillResult) -> RefusedError:
         retryable=False,
         outcome="none",
         field=response.field,
+        bill_paid=(response.others_paid or None) if response.result == "already_paid" else None,
     )
     return RefusedError(problem)
 

@@ -25,9 +25,10 @@ public record BillResult(
     @Nullable Payment payment, @Nullable GatewayException cause) {
   Settlement toSettlement() {
     Settlement.State state = Settlement.State.PENDING;
+    boolean wasCompleted = payment != null && !OlderCashier.isUnpaid(payment); // Only an emergency can be.
     if ("paid".equals(result)) {
       state = Settlement.State.PAID;
-    } else if ("not_paid".equals(result)) {
+    } else if ("not_paid".equals(result) && !wasCompleted) {
       state = Settlement.State.NOT_PAID;
     }
     return new Settlement(state, cashDue, reason, payment, cause);

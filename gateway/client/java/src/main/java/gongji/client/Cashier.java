@@ -37,15 +37,17 @@ record Cashier(Client client, String requestId, PaymentRequest bill) {
     } catch (GatewayException e) {
       return pending(reasonOf(e), null, e);
     }
-    boolean isRejected = "not_paid".equals(r.result()) && r.payment() == null;
+    boolean isRejected = "already_paid".equals(r.result()) || "not_paid".equals(r.result()) && r.payment() == null;
     return new BillResult(r.isFinal(), r.result(), r.cashDue(), r.relativesPaid(), r.othersPaid(), r.reason(),
         r.message(), r.messageZh(), r.payment(), isRejected ? newRejection(r) : null);
   }
 
   /** Returns the error that createPayment has for a rejected request. Programs show its message. */
   private static GatewayException newRejection(Response r) {
+    boolean isBillPaid = "already_paid".equals(r.result()) && r.othersPaid() != null && r.othersPaid().signum() > 0;
     return new GatewayException.Refused(new Problem("", r.message(), r.messageZh(), 422,
-        requireNonNullElse(r.reason(), ""), r.message(), r.messageZh(), "", false, "none", r.field(), null, null));
+        requireNonNullElse(r.reason(), ""), r.message(), r.messageZh(), "", false, "none", r.field(), null, null,
+        isBillPaid ? r.othersPaid() : null, null));
   }
 
   /** Says whether the region, or one of its nodes, is older than the call. */

@@ -134,7 +134,7 @@ record OlderCashier(Client client, String requestId, PaymentRequest bill) {
   }
 
   /** Says whether a payment has taken nothing and will take nothing. */
-  private static boolean isUnpaid(Payment p) {
+  static boolean isUnpaid(Payment p) {
     return Set.of("declined", "releasing", "released", "expired").contains(p.status()) && p.captured().signum() == 0;
   }
 
