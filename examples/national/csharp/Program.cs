@@ -1,8 +1,9 @@
-// Creates a grant, pays, confirms, reads and refunds through the national envelope, in Shanghai of the testnet.
+// Creates a grant, settles a bill and reverses it through the national envelope, in Shanghai of the testnet.
 using System;
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using System.Threading;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
 
@@ -34,26 +35,25 @@ static class Program
         });
         Console.WriteLine("grant {0}", grant["status"]);
 
-        JToken held = Call("createPayment", new
+        var stored = new
         {
             request_id = NewId(), beneficiary = patient, purpose = "outpatient", visit_id = NewId(), visit_date = today,
             credential = new { type = "e_credential", holder_id_number = patient.id_number },
             institution = new { code = "H31000000001", kind = "hospital" },
             bill = new { id = NewId(), total = "50.00", fund_paid = "30.00", self_borne = "20.00" },
-            amount = "20.00", allow_partial = "false", decide_within_seconds = "120",
-        });
-        Console.WriteLine("payment {0} {1}", held["status"], held["held"]);
+            amount = "20.00", allow_partial = "false",
+        };
+        JToken paid = Finish("settlePayment", stored);
+        Console.WriteLine("settle {0} {1} cash {2}", paid["result"], paid["relatives_paid"], paid["cash_due"]);
 
-        JToken payment_id = held["payment_id"];
-        JToken paid = Call("confirmPayment", new { payment_id, request_id = NewId(), wait = "30" });
-        Console.WriteLine("confirm {0} {1}", paid["status"], paid["captured"]);
+        JToken payment_id = paid["payment"]["payment_id"];
         JToken read = Call("getPayment", new { payment_id });
-        Console.WriteLine("read {0} {1}", read["status"], Regex.Replace((string)read["created"], "[0-9]", "0"));
-
+        Console.WriteLine("read {0} {1}", read["held"], Regex.Replace((string)read["created"], "[0-9]", "0"));
         JObject late = Send("cancelPayment", new { operation = "cancelPayment", payment_id, request_id = NewId() });
         Console.WriteLine("cancel {0} {1}", late["code"].ToString(Formatting.None), late["data"]["code"]);
-        JToken refund = Call("createRefund", new { payment_id, request_id = NewId(), amount = "20.00", reason = "退药" });
-        Console.WriteLine("refund {0}", refund["amount"]);
+
+        JToken reversed = Finish("reversePayment", stored);
+        Console.WriteLine("reverse {0} {1}", reversed["result"], reversed["relatives_paid"]);
         JToken ended = Call("revokeGrant", new { operation = "revokeGrant", grant_id = grant["grant_id"], request_id = NewId() });
         Console.WriteLine("grant {0}", ended["status"]);
         return 0;
@@ -61,6 +61,21 @@ static class Program
 
     // A real platform stores each request ID with its request before it sends the request.
     static string NewId() => Guid.NewGuid().ToString("N");
+
+    // Sends a stored request until its result is final. Both calls take the same data, so it must name the operation.
+    static JToken Finish(string operation, object stored)
+    {
+        JObject data = JObject.FromObject(stored);
+        data["operation"] = operation;
+        for (int tries = 0; tries < 30; tries++)
+        {
+            JToken result = Call(operation, data);
+            if ((bool)result["final"])
+                return result;
+            Thread.Sleep(1000);
+        }
+        throw new InvalidOperationException(operation + " is still pending.");
+    }
 
     static JToken Call(string operation, object data)
     {

@@ -9,6 +9,7 @@ import cn.hutool.json.JSONUtil;
 import java.nio.charset.StandardCharsets;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Locale;
 import java.util.Set;
@@ -17,7 +18,7 @@ import java.util.stream.Collectors;
 
 /** Builds and opens envelopes of the national convention with Hutool and BouncyCastle. */
 final class Envelope {
-  private static final Set<String> NOT_SIGNED = Set.of("signData", "encData", "extra");
+  private static final Set<String> NOT_SIGNED = new TreeSet<>(Arrays.asList("signData", "encData", "extra"));
 
   private final String appId;
   private final String secret;
@@ -67,19 +68,22 @@ final class Envelope {
 
   /** Null, an empty string and an empty list are not signed. An empty object is signed. */
   private static boolean isSigned(Object value) {
-    return !JSONUtil.isNull(value) && !"".equals(value) && !(value instanceof JSONArray list && list.isEmpty());
+    boolean isEmptyList = value instanceof JSONArray && ((JSONArray) value).isEmpty();
+    return !JSONUtil.isNull(value) && !"".equals(value) && !isEmptyList;
   }
 
   /** Sorts the keys and turns every scalar into a string. */
   private static Object canonical(Object value) {
-    if (value instanceof JSONObject object) {
-      var sorted = new JSONObject();
+    if (value instanceof JSONObject) {
+      JSONObject object = (JSONObject) value;
+      JSONObject sorted = new JSONObject();
       new TreeSet<>(object.keySet()).stream().filter(name -> isSigned(object.get(name)))
           .forEach(name -> sorted.set(name, canonical(object.get(name))));
       return sorted;
     }
-    if (value instanceof JSONArray list) {
-      return new JSONArray(list.stream().filter(Envelope::isSigned).map(Envelope::canonical).toList());
+    if (value instanceof JSONArray) {
+      return new JSONArray(((JSONArray) value).stream().filter(Envelope::isSigned).map(Envelope::canonical)
+          .collect(Collectors.toList()));
     }
     return value.toString();
   }

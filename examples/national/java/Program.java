@@ -8,12 +8,12 @@ import cn.hutool.json.JSONUtil;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
-import java.nio.file.Path;
+import java.nio.file.Paths;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.Base64;
 
-/** Creates a grant, pays, confirms, reads and refunds through the national envelope, in Shanghai of the testnet. */
+/** Creates a grant, settles a bill and reverses it through the national envelope, in Shanghai of the testnet. */
 final class Program {
   private static final String TODAY = LocalDate.now(ZoneOffset.ofHours(8)).toString();
   private static final JSONObject PAYER = person("310105196710056218", "张梓萱");
@@ -29,7 +29,7 @@ final class Program {
     this.hospital = hospital;
   }
 
-  public static void main(String[] args) throws IOException {
+  public static void main(String[] args) throws IOException, InterruptedException {
     if (args.length != 8) {
       System.err.println("arguments: NODE APP_ID APP_SECRET KEY_FILE REGION_KEY HIS_ID HIS_SECRET HIS_KEY_FILE");
       System.exit(2);
@@ -38,12 +38,12 @@ final class Program {
   }
 
   private static Envelope load(String appId, String secret, String keyFile, String regionKey) throws IOException {
-    try (InputStream pem = Files.newInputStream(Path.of(keyFile))) {
+    try (InputStream pem = Files.newInputStream(Paths.get(keyFile))) {
       return new Envelope(appId, secret, PemUtil.readPem(pem), Base64.getDecoder().decode(regionKey));
     }
   }
 
-  private void run() {
+  private void run() throws InterruptedException {
     JSONObject text = call("getCommitment", new JSONObject());
     JSONObject grant = call("createGrant", write().set("payer", PAYER).set("beneficiary", PATIENT)
         .set("relation", "parent").set("channel", "portal").set("valid_from", TODAY).set("valid_until", "")
@@ -51,26 +51,38 @@ final class Program {
             object("version", text.getStr("version")).set("digest", text.getStr("digest")).set("signature", "c2lnbmVk")));
     System.out.println("grant " + grant.get("status"));
 
-    JSONObject held = call("createPayment", write().set("beneficiary", PATIENT).set("purpose", "outpatient")
+    JSONObject stored = write().set("beneficiary", PATIENT).set("purpose", "outpatient")
         .set("visit_id", IdUtil.simpleUUID()).set("visit_date", TODAY)
         .set("credential", object("type", "e_credential").set("holder_id_number", PATIENT.get("id_number")))
         .set("institution", object("code", "H31000000001").set("kind", "hospital"))
         .set("bill", object("id", IdUtil.simpleUUID()).set("total", "50.00").set("fund_paid", "30.00").set("self_borne", "20.00"))
-        .set("amount", "20.00").set("allow_partial", "false").set("decide_within_seconds", "120"));
-    System.out.println("payment " + held.get("status") + " " + held.get("held"));
+        .set("amount", "20.00").set("allow_partial", "false");
+    JSONObject paid = finish("settlePayment", stored);
+    System.out.println("settle " + paid.get("result") + " " + paid.get("relatives_paid") + " cash " + paid.get("cash_due"));
 
-    String id = held.getStr("payment_id");
-    JSONObject paid = call("confirmPayment", write().set("payment_id", id).set("wait", "30"));
-    System.out.println("confirm " + paid.get("status") + " " + paid.get("captured"));
+    String id = paid.getByPath("payment.payment_id", String.class);
     JSONObject read = call("getPayment", object("payment_id", id));
-    System.out.println("read " + read.get("status") + " " + read.getStr("created").replaceAll("[0-9]", "0"));
-
+    System.out.println("read " + read.get("held") + " " + read.getStr("created").replaceAll("[0-9]", "0"));
     JSONObject late = send("cancelPayment", write().set("operation", "cancelPayment").set("payment_id", id));
     System.out.println("cancel " + (Integer) late.get("code") + " " + late.getByPath("data.code"));
-    JSONObject refund = call("createRefund", write().set("payment_id", id).set("amount", "20.00").set("reason", "退药"));
-    System.out.println("refund " + refund.get("amount"));
+
+    JSONObject reversed = finish("reversePayment", stored);
+    System.out.println("reverse " + reversed.get("result") + " " + reversed.get("relatives_paid"));
     JSONObject ended = call("revokeGrant", write().set("operation", "revokeGrant").set("grant_id", grant.get("grant_id")));
     System.out.println("grant " + ended.get("status"));
+  }
+
+  /** Sends a stored request until its result is final. Both calls take the same data, so it must name the operation. */
+  private JSONObject finish(String operation, JSONObject stored) throws InterruptedException {
+    JSONObject data = new JSONObject(stored).set("operation", operation);
+    for (int tries = 0; tries < 30; tries++) {
+      JSONObject result = call(operation, data);
+      if (result.getBool("final")) {
+        return result;
+      }
+      Thread.sleep(1000);
+    }
+    throw new IllegalStateException(operation + " is still pending.");
   }
 
   private JSONObject call(String operation, JSONObject data) {
