@@ -168,6 +168,8 @@ final class Check {
     JSONObject pharmacy = settlement("paid").set("fixmedins_code", "P31000000001").set("med_type", "41");
     expectAmounts(center.settle2207(pharmacy.set("mdtrt_cert_type", "02"), PATIENT), "600.00", "0.00");
     JSONObject away = settlement("paid").set("mdtrt_cert_type", "03").set("mdtrtarea_admvs", "350100");
+    expect(false, new JSONObject(Fields.request(away, "bill")).getByPath("credential.remote_use"));
+    away.set("remote_use", true);
     expect(true, new JSONObject(Fields.request(away, "bill")).getByPath("credential.remote_use"));
   }
 

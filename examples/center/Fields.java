@@ -37,7 +37,7 @@ final class Fields {
         .set("credential", new JSONObject()
             .set("type", CREDENTIALS.get(in.getStr("mdtrt_cert_type")))
             .set("holder_id_number", in.getStr("holder_certno"))
-            .set("remote_use", !in.getStr("insuplc_admdvs").equals(in.getStr("mdtrtarea_admvs"))))
+            .set("remote_use", in.getBool("remote_use", false)))
         .set("institution", new JSONObject()
             .set("code", institution)
             .set("kind", institution.startsWith("P") ? "pharmacy" : "hospital"))
