@@ -10,7 +10,8 @@
 //   - I-5: No payment is open more than 30 s after its deadline.
 //   - I-6: The nodes of a region have the same state at the same index.
 //   - I-7: No limit was ever exceeded. The check replays the history of each account and grant.
-//   - I-8: Every final response in the journal is still true, and no request took money twice.
+//   - I-8: Every final response in the journal is still true, and no request took money twice. A request has one
+//     final result of settle, and keeps no money after not_paid, already_paid or reversed.
 //   - I-9: The core system's tables have the gateway's captures, refunds and open holds, on the payers' accounts.
 //   - I-10: Money between regions is in one signed day and one payable settlement or round, or is listed as uncleared
 //     with an alarm event. Each bank entry counts once, and a transfer that differs from its entries has an alarm

@@ -21,7 +21,8 @@ import (
 	"gongji/gateway/client"
 )
 
-// response is one line of the journal: a payment, a refund, a grant, a top-up, or a refusal. Amounts are in fen.
+// response is one line of the journal: a payment, a refund, a grant, a top-up, a final result or a refusal.
+// Amounts are in fen.
 type response struct {
 	At        time.Time `json:"at,omitzero"` // when it was received
 	Region    string    `json:"region"`
@@ -37,6 +38,9 @@ type response struct {
 	Completable bool   `json:"completable,omitempty"` // a declined emergency, which may still be paid
 
 	Legs []toldLeg `json:"legs,omitempty"`
+
+	Result  string `json:"result,omitempty"` // of settle or reverse; its payment has a line of its own
+	CashDue string `json:"cash_due,omitempty"`
 
 	GrantID string `json:"grant,omitempty"`
 	Payer   string `json:"payer,omitempty"`  // see digestNumber

@@ -24,7 +24,7 @@ type paymentItem struct {
 
 // outcome is what the origin says about a payment now.
 type outcome struct {
-	State                       string
+	State, RequestID            string
 	Amount, Confirmed, Captured int64
 }
 
@@ -40,6 +40,12 @@ type requestItem struct {
 	Made     string `json:"m,omitempty"` // a payment or refund in the books that moved money
 	Told     string `json:"t,omitempty"` // the payment or refund that a response named
 	Refusal  string `json:"r,omitempty"`
+	RefundOf string `json:"o,omitempty"` // the payment, if Made or Told is a refund
+
+	Result      string `json:"s,omitempty"` // a final result of settle or reverse
+	CashDue     string `json:"c,omitempty"`
+	Completable bool   `json:"e,omitempty"` // a response showed an emergency that may still be paid
+	Keeps       string `json:"k,omitempty"` // a payment that has kept money without an alarm event
 
 	Region string    `json:"g,omitempty"`
 	At     time.Time `json:"a,omitzero"` // of the response; zero if what it named has moved money
@@ -51,13 +57,26 @@ func (p *checkRun) addResponse(r *response) error {
 		p.payers[r.GrantID] = cmp.Or(r.Payer, p.payers[r.GrantID])
 		return nil
 	}
-	err := p.addRequest(r.Region, r.RequestID, requestItem{
-		Told: cmp.Or(r.RefundID, r.PaymentID), Refusal: r.Refusal, Region: r.Region, At: r.At,
-	})
-	if r.Refusal != "" {
+	item := newToldItem(r)
+	item.Region = r.Region
+	item.At = r.At
+	err := p.addRequest(r.Region, r.RequestID, item)
+	if r.Refusal != "" || r.Result != "" {
 		return err
 	}
 	return errors.Join(err, p.payments.addItem(r.Region+" "+r.PaymentID, paymentItem{Told: r}))
+}
+
+// newToldItem returns what a response says about its request, without the time.
+func newToldItem(r *response) requestItem {
+	item := requestItem{
+		Told: cmp.Or(r.RefundID, r.PaymentID), Refusal: r.Refusal, Result: r.Result, CashDue: r.CashDue,
+		Completable: r.Completable,
+	}
+	if r.RefundID != "" {
+		item.RefundOf = r.PaymentID
+	}
+	return item
 }
 
 func (p *checkRun) addRequest(region, id string, item requestItem) error {
@@ -68,7 +87,7 @@ func (p *checkRun) addRequest(region, id string, item requestItem) error {
 }
 
 func (b *regionBooks) addOutcome(p *client.AuditPayment) error {
-	now := &outcome{State: p.State, Amount: p.Amount, Confirmed: p.Confirmed, Captured: p.Captured}
+	now := &outcome{State: p.State, RequestID: p.RequestID, Amount: p.Amount, Confirmed: p.Confirmed, Captured: p.Captured}
 	err := b.payments.addItem(b.region+" "+p.ID, paymentItem{Outcome: now})
 	if p.Captured == 0 {
 		return err
@@ -81,7 +100,8 @@ func (b *regionBooks) addRefund(r *client.AuditRefund) error {
 	if r.State == refundFailed {
 		return err
 	}
-	return errors.Join(err, b.addRequest(b.region, r.RequestID, requestItem{Platform: r.Platform, Made: r.ID}))
+	item := requestItem{Platform: r.Platform, Made: r.ID, RefundOf: r.PaymentID}
+	return errors.Join(err, b.addRequest(b.region, r.RequestID, item))
 }
 
 func (b *regionBooks) addTaken(h *client.AuditHold) error {
@@ -92,9 +112,18 @@ func (b *regionBooks) addTaken(h *client.AuditHold) error {
 	return b.payments.addItem(h.Origin+" "+h.PaymentID, paymentItem{Taken: &taken{h.ID, h.CoreCaptured, refunded}})
 }
 
-// checkRequest checks that a request has one result: one payment or refund, or else no effect if it was only refused.
-// The testnet's platforms use random request ids, so the journal needs no platform names.
+// checkRequest checks everything that has one request ID. The testnet's platforms use random request IDs, so the
+// journal needs no platform names.
 func (p *checkRun) checkRequest(request string, items []requestItem) error {
+	own, reversal := splitReversal(items)
+	p.checkOneEffect(request, own)
+	p.checkOneEffect(request, reversal)
+	p.checkResults(request, own)
+	return nil
+}
+
+// checkOneEffect checks that a request has one payment or refund, or else no effect if it was only refused.
+func (p *checkRun) checkOneEffect(request string, items []requestItem) {
 	made, told, refusal := map[string]string{}, "", ""
 	for _, item := range items {
 		if p.hasLost(item.Region, item.At) { // checkResponses has added it again if it has moved money
@@ -116,7 +145,6 @@ func (p *checkRun) checkRequest(request string, items []requestItem) error {
 				cmp.Or(told, refusal), id)
 		}
 	}
-	return nil
 }
 
 // paymentFacts is what is true of a payment now.
@@ -155,7 +183,7 @@ func (p *checkRun) checkResponses(key string, items []paymentItem) error {
 		}
 	}
 	p.compareResponses(id, &now, items)
-	return p.keepLostRequests(&now, items)
+	return errors.Join(p.keepLostRequests(&now, items), p.addKeptMoney(region, id, &now, items))
 }
 
 // keepLostRequests links recovered payments and refunds that have moved money to their requests, which the books no
@@ -169,7 +197,7 @@ func (p *checkRun) keepLostRequests(now *paymentFacts, items []paymentItem) erro
 		}
 		if refund := now.refunds[r.RefundID]; r.RefundID == "" && now.captured > 0 ||
 			refund != nil && refund.State != refundFailed {
-			err = errors.Join(err, p.addRequest(r.Region, r.RequestID, requestItem{Told: cmp.Or(r.RefundID, r.PaymentID)}))
+			err = errors.Join(err, p.addRequest(r.Region, r.RequestID, newToldItem(r)))
 		}
 	}
 	return err
