@@ -38,6 +38,8 @@ func listActions() []action {
 		{"cancelPayment", 0, 4, (*swarm).cancelPayment},
 		{"completePayment", 0, 1, (*swarm).completePayment},
 		{"createRefund", 1, 10, (*swarm).createRefund},
+		{"settlePayment", 0, 6, (*swarm).settlePayment},
+		{"reversePayment", 0, 6, (*swarm).reversePayment},
 		{"setNoticeKinds", 0, 1, (*swarm).setNoticeKinds},
 		{"setNoticeAddresses", 0, 1, (*swarm).setNoticeAddresses},
 		{"national", 0, 1, (*swarm).useNationalApp},

@@ -23,13 +23,17 @@
 // These conditions are checked every few steps, while no short fault lasts. The product gets some minutes to meet them.
 //
 //   - No wallet has paid or offers more than its payer has put in, and no bill is paid twice.
+//   - A request that was told not_paid, already_paid or reversed keeps no money, unless it is a completed emergency or
+//     has an alarm event. A reversed shortfall has its alarm event.
+//   - No request gets two different final results, unless it was reversed or a restore has lost the first one.
 //   - A grant has ended if it must, and only for a true reason. After a mass termination, operators decide first.
 //   - A quote gets what the summary offers, unless the region is paused or has lost its core system.
 //   - After a restore, lost_from is not later than the true time of the backup.
 //   - "gateway status" fails if a healthy payer cannot pay, or if money has been stuck for three days.
 //
 // On the day after the last step, nothing may be under way, no daily check may wait for operators, and each webhook
-// must have its notices. Package testnet/check then verifies the invariants.
+// must have its notices. Each settled or reversed request must have a final result, unless "gateway status" fails.
+// Package testnet/check then verifies the invariants.
 //
 // # Simulated system
 //
@@ -146,7 +150,8 @@
 //   - upgrade: The nodes are upgraded one by one. A node with upgrade.hold represents the older program. While any
 //     member has that setting, whether it is running or not, it receives no newer command and the effects version is
 //     unchanged. Afterward, the effects version increases, and in a changeover the region then gets its inbox. The
-//     nodes of a region that has an inbox from the start are only restarted one by one.
+//     nodes of a region that has an inbox from the start are only restarted one by one. Settle and reverse give no
+//     result before the upgrade has finished.
 //   - members: A member is replaced while a node is down, is partitioned or crashes. The region never has fewer voters
 //     than before, and the change finishes while the fault lasts. The new member can serve archived evidence.
 //   - backup: The region is backed up after evidence has been removed from its state. It then loses all disks and is

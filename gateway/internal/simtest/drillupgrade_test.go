@@ -6,9 +6,11 @@ package simtest_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"gongji/consensus"
@@ -55,6 +57,27 @@ func (d *drill) upgradeNode(m *machine) error {
 	}
 	d.events.addEvent("operator", "", "tries what is new: %v", m.useNewCommand())
 	d.books.checkRunning()
+	return d.checkBillCallsWait(m)
+}
+
+// checkBillCallsWait checks that settle and reverse give no result while a member has the older program.
+func (d *drill) checkBillCallsWait(m *machine) error {
+	if !slices.ContainsFunc(d.subject.machines, func(other *machine) bool { return other.older.Load() }) {
+		return nil
+	}
+	form := d.drawVisits(d.newRandom(), d.people, 0, 1, time.Second)[0].form
+	form.RequestID = "too-early"
+	body, err := json.Marshal(form)
+	if err != nil {
+		return err
+	}
+	for _, path := range []string{"/v1/payments/settle", "/v1/payments/reverse"} {
+		status, text, failed := d.requestOnce(m, http.MethodPost, path, string(body))
+		// A fault can cause another error than not_supported.
+		if failed == nil && status < http.StatusInternalServerError {
+			return fmt.Errorf("R-45 %s responds to %s before the upgrade has finished: %d %s", m.id, path, status, text)
+		}
+	}
 	return nil
 }
 

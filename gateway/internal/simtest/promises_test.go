@@ -37,7 +37,7 @@ func (s *swarm) checkPromises() error {
 				err = s.checkSummary(c, pages)
 			}
 		}
-		return cmp.Or(err, s.checkBills(pages), s.checkStuckMoney(pages))
+		return cmp.Or(err, s.checkBills(pages), s.checkUnpaidRequests(pages), s.checkStuckMoney(pages))
 	})
 }
 
@@ -49,6 +49,9 @@ func (s *swarm) checkEnd() error {
 	}
 	time.Sleep(dailyWorkWait)
 	if err := s.checkPromises(); err != nil {
+		return err
+	}
+	if err := s.eventually(s.checkRequestsEnded); err != nil {
 		return err
 	}
 	if err := s.eventually(func() error {

@@ -64,6 +64,7 @@ func (s *swarm) drawCrowd(at *region, usual *citizen) []*queuedBill {
 			patient = other
 		}
 		b := s.newBill(at, patient, 1+s.dice.Int64N(3_00))
+		b.platform = s.requestOnce
 		r := s.newBillRequest(b, "", b.form)
 		r.once, r.firstSent = s.requestOnce, time.Now()
 		crowd[i] = &queuedBill{bill: b, request: r, node: at.pickMachine(s.dice), retries: s.oneIn(2)}

@@ -112,7 +112,8 @@ func (a *nationalApp) sealRequest(method, path, body string) (string, []byte, er
 		data[name] = values[0]
 	}
 	parts := strings.Split(target.Path, "/")
-	if name := map[string]string{"grants": "grant_id", "payments": "payment_id"}[parts[2]]; name != "" && len(parts) > 3 {
+	name := map[string]string{"grants": "grant_id", "payments": "payment_id"}[parts[2]]
+	if name != "" && len(parts) > 3 && parts[3] != "settle" && parts[3] != "reverse" {
 		data[name], parts[3] = parts[3], "{"+name+"}"
 	}
 	for _, op := range api.Operations() {

@@ -176,6 +176,7 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 		time.Sleep(coreLateMax) // The manual requires that the old nodes' calls have ended.
 	}
 	r.backupEnd, r.restoredAt, s.awaitsRetries = c.backupEnd, time.Now(), true
+	closed := s.forgetLostResults(r)
 	if err := s.start(); err != nil {
 		return err
 	}
@@ -201,7 +202,7 @@ func (s *swarm) loseAndRecover(c *lostCluster) error {
 				sent.isOpen, sent.mayBeLost = true, true
 			}
 			s.backedUp, s.awaitsRetries, s.checkDue = nil, false, true
-			return s.retryOpen()
+			return errors.Join(s.reverseAll(closed), s.retryOpen())
 		}))
 }
 

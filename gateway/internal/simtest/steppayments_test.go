@@ -17,6 +17,9 @@ type bill struct {
 	form    client.PaymentRequest
 	last    client.Payment
 	holds   map[string]bool // of all its payments
+
+	created  time.Time
+	platform requestFunc // Request IDs belong to a platform, so settle and reverse must come from the same one.
 }
 
 func (s *swarm) newBill(at *region, patient *citizen, fen int64) *bill {
@@ -26,13 +29,16 @@ func (s *swarm) newBill(at *region, patient *citizen, fen int64) *bill {
 		who.Name += "\ufe00"
 		who.IDNumber = string(rune(who.IDNumber[0])-'0'+'０') + who.IDNumber[1:]
 	}
-	return &bill{at: at, patient: patient, holds: map[string]bool{}, form: client.PaymentRequest{
+	form := client.PaymentRequest{
 		RequestID: id, Beneficiary: who, Purpose: "inpatient", VisitID: id, VisitDate: currentDay().String(),
 		Credential:  client.Credential{Type: client.CredentialECredential, HolderIDNumber: who.IDNumber},
 		Institution: client.Institution{Code: "H" + at.code + "00001", Kind: "hospital"},
 		Bill:        client.Bill{ID: id, Total: amount, FundPaid: "0.00", SelfBorne: amount},
 		Amount:      amount, AllowPartial: new(true), Confirm: client.ConfirmAuto,
-	}}
+	}
+	return &bill{
+		at: at, patient: patient, form: form, holds: map[string]bool{}, created: time.Now(), platform: s.currentPlatform(),
+	}
 }
 
 // drawBill draws a bill in any region. It prefers a payer's home, where no peer learns of the payment.
@@ -57,18 +63,23 @@ func (s *swarm) sendForBill(b *bill, path string, body any) error {
 func (s *swarm) newBillRequest(b *bill, path string, body any) *request {
 	var r *request
 	r = newRequest(b.at, http.MethodPost, "/v1/payments"+path, body, func(p *client.Payment) {
-		if b.last, r.declinedAs = *p, ""; b.form.Confirm == client.ConfirmAuto && isUnpaid(p) {
+		if r.declinedAs = ""; b.form.Confirm == client.ConfirmAuto && isUnpaid(p) {
 			r.declinedAs = p.PaymentID
 		}
-		s.tell("%s of %s for %s is %s: %s%s", b.form.Bill.ID, p.Amount, b.patient, p.PaymentID, p.Status, legsText(*p))
 		s.outside.expectNoError(s.outside.journal.AddPayment(b.at.code, p))
-		for _, l := range p.Legs {
-			if b.holds[l.HoldID] = true; l.GrantID != "" {
-				s.toldGrants[l.HoldID] = l.GrantID
-			}
-		}
+		s.notePayment(b, p)
 	})
 	return r
+}
+
+func (s *swarm) notePayment(b *bill, p *client.Payment) {
+	b.last = *p
+	s.tell("%s of %s for %s is %s: %s%s", b.form.Bill.ID, p.Amount, b.patient, p.PaymentID, p.Status, legsText(*p))
+	for _, l := range p.Legs {
+		if b.holds[l.HoldID] = true; l.GrantID != "" {
+			s.toldGrants[l.HoldID] = l.GrantID
+		}
+	}
 }
 
 func (s *swarm) createPayment() error {
@@ -162,16 +173,16 @@ func (s *swarm) enterBillAgain() error {
 	})
 }
 
-func (s *swarm) createRefund() error {
-	return withOne(s, s.bills, (*bill).isPaid, func(b *bill) error {
-		form := client.RefundRequest{RequestID: s.newID("refund"), Amount: b.last.Captured, Reason: "simulated"}
-		if !s.oneIn(4) {
-			form.Amount = formatYuan(1 + s.dice.Int64N(parseFen(b.last.Captured))/2)
-		}
-		return s.send(newRequest(b.at, http.MethodPost, "/v1/payments/"+b.last.PaymentID+"/refunds", form,
-			func(r *client.Refund) {
-				s.tell("%s of %s is %s %s", r.RefundID, r.Amount, r.Status, r.Code)
-				s.outside.expectNoError(s.outside.addRefund(b.at.code, r))
-			}))
-	})
+func (s *swarm) createRefund() error { return withOne(s, s.bills, (*bill).isPaid, s.refundBill) }
+
+func (s *swarm) refundBill(b *bill) error {
+	form := client.RefundRequest{RequestID: s.newID("refund"), Amount: b.last.Captured, Reason: "simulated"}
+	if !s.oneIn(4) {
+		form.Amount = formatYuan(1 + s.dice.Int64N(parseFen(b.last.Captured))/2)
+	}
+	return s.send(newRequest(b.at, http.MethodPost, "/v1/payments/"+b.last.PaymentID+"/refunds", form,
+		func(r *client.Refund) {
+			s.tell("%s of %s is %s %s", r.RefundID, r.Amount, r.Status, r.Code)
+			s.outside.expectNoError(s.outside.addRefund(b.at.code, r))
+		}))
 }

@@ -31,6 +31,8 @@ type request struct {
 	mayBeLost bool // it was sent in an interval that a restore has lost
 
 	declinedAs string // the ID of the declined payment that it has created, if a retry could capture that payment
+
+	isWithheld func() bool // reports whether the platform must not send it now; it may be nil
 }
 
 func newRequest[T any](at *region, method, path string, body any, record func(*T)) *request {
@@ -49,10 +51,18 @@ func (s *swarm) write(at *region, method, path string, body any) error {
 }
 
 func (s *swarm) send(r *request) error {
-	if r.once = s.requestOnce; s.app != nil && !strings.HasPrefix(r.path, "/v1/notices") {
-		r.once = s.app.requestInEnvelope
+	if r.once = s.currentPlatform(); strings.HasPrefix(r.path, "/v1/notices") {
+		r.once = s.requestOnce
 	}
 	return s.sendPrepared(r)
+}
+
+// currentPlatform returns the platform that sends new requests.
+func (s *swarm) currentPlatform() requestFunc {
+	if s.app != nil {
+		return s.app.requestInEnvelope
+	}
+	return s.requestOnce
 }
 
 func (s *swarm) sendPrepared(r *request) error {
@@ -68,6 +78,10 @@ func (s *swarm) newDice() *rand.Rand { return rand.New(rand.NewPCG(s.dice.Uint64
 func (s *swarm) resend(r *request) error {
 	isLostEnd := r.mayBeLost && (strings.HasSuffix(r.path, "/renounce") || strings.Contains(r.path, "request_id=revoke"))
 	if currentDay() >= date.Of(r.firstSent).AddDays(ledger.RequestDays-1) && !isLostEnd {
+		r.isOpen = false
+		return errNoEffect
+	}
+	if r.isWithheld != nil && r.isWithheld() {
 		r.isOpen = false
 		return errNoEffect
 	}

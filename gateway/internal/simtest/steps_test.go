@@ -39,6 +39,7 @@ type swarm struct {
 	app        *nationalApp // while it sends the new requests
 	bills      []*bill
 	requests   []*request
+	stored     []*storedRequest
 	toldGrants map[string]string // by hold: its grant, as a hospital was told
 
 	replacements map[string]string // by lost wallet: the one that its payer has created with a new request
