@@ -72,6 +72,18 @@ func (p *checkRun) addKeptMoney(region, id string, now *paymentFacts, items []pa
 	return p.addRequest(region, request, requestItem{Keeps: id})
 }
 
+// rulesOutMoney reports whether a request may keep no money after this result.
+func (item requestItem) rulesOutMoney(isCompletable bool) bool {
+	switch item.Result {
+	case client.ResultNotPaid:
+		return !isCompletable
+	case client.ResultReversed:
+		// Only settle states the cash due. It reports a reversal as soon as that has begun, and reverse only at its end.
+		return item.CashDue == ""
+	}
+	return item.Result == client.ResultAlreadyPaid
+}
+
 // checkResults checks that settle gave a request one result, and that it keeps no money if a result said so. Concurrent
 // calls can be recorded in any order, so "reversed" may stand before or after another result.
 func (p *checkRun) checkResults(request string, items []requestItem) {
@@ -83,7 +95,7 @@ func (p *checkRun) checkResults(request string, items []requestItem) {
 		if item.Result == "" || item.Result == client.ResultRefundFailed || p.hasLost(item.Region, item.At) {
 			continue
 		}
-		if item.Result != client.ResultPaid && (item.Result != client.ResultNotPaid || !isCompletable) {
+		if item.rulesOutMoney(isCompletable) {
 			unpaid = item.Result
 		}
 		switch {

@@ -41,6 +41,7 @@ func TestResultsStayTrue(t *testing.T) {
 		{"not paid", kept, func(c *cleared) { c.tellResult("not_paid", "200.00") }},
 		{"already paid", kept, func(c *cleared) { c.tellResult("already_paid", "0.00") }},
 		{"reversed", kept, func(c *cleared) { c.tellResult("reversed", "") }},
+		{"settled during the reversal", "", func(c *cleared) { c.tellResult("reversed", "0.00") }},
 		{"reversed with an alarm", "", func(c *cleared) {
 			c.tellResult("paid", "100.00")
 			c.tellResult("reversed", "")
