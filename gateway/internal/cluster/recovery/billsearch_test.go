@@ -53,7 +53,7 @@ func TestRetryDuringSearchHidesNoBill(t *testing.T) {
 			Clock:   time.Now, Logger: r.Logger(), Metrics: registry, Gatherer: registry,
 		})
 		w.Must(err)
-		s := connectThrough(w, apiLine{&rulesDrill{}, server}).Settle(w.T.Context(), again)
+		s := connectThrough(w, olderLine{apiLine{&rulesDrill{}, server}}).Settle(w.T.Context(), again)
 		if w.WantSpent(beijing, 100_00, 0); s.State != client.Pending {
 			w.T.Errorf("100.00 of the bill is captured, but it is %s (%s) with %s in cash", s.State, s.Reason, s.CashDue)
 		}

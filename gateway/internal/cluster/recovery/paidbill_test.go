@@ -8,9 +8,7 @@ package recovery_test
 import (
 	"testing"
 
-	"gongji/federation"
 	"gongji/gateway/client"
-	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/simtest/restoretest"
 )
 
@@ -18,39 +16,29 @@ import (
 func withRecoveredBill(t *testing.T, act func(*restoretest.LostRegion, *client.Client, client.PaymentRequest)) {
 	t.Helper()
 	restoretest.Run(t, restoretest.InCoreWithNotes, true, func(w *restoretest.LostRegion) {
-		d := &rulesDrill{Federation: w.Federation, w: w}
-		d.clients = map[federation.Region]*client.Client{}
-		d.connect(beijing)
 		w.TakeBackup()
-		bill := w.Regions[beijing].PaymentRequest(w.Niece, "bill", "100.00")
-		bill.RequestID = "first"
-		if s := d.clients[beijing].Settle(w.T.Context(), bill); s.State != client.Paid {
-			w.T.Fatalf("%+v", s)
-		}
-		bill = w.Regions[beijing].PaymentRequest(w.Son, "other bill", "100.00")
+		wantSettlement(w, newCashierBill(w, w.Niece), client.Paid)
+		bill := w.Regions[beijing].PaymentRequest(w.Son, "other bill", "100.00")
 		bill.RequestID = "second"
-		if s := d.clients[beijing].Settle(w.T.Context(), bill); s.State != client.Paid {
-			w.T.Fatalf("%+v", s)
-		}
+		wantSettlement(w, bill, client.Paid)
 		w.RecoverFully()
-		d.connect(beijing)
 		w.WantSpent(beijing, 100_00, 0)
-		act(w, d.clients[beijing], bill)
+		act(w, connectCashier(w), bill)
 	})
 }
 
-// TestRecoveredBillIsNotCollectedAgain: a paid bill that comes again under a new request ID stays
-// pending, as it does without a restore, even if a business rule would reject it now.
+// TestRecoveredBillIsNotCollectedAgain: a paid bill that comes again under a new request ID is not
+// collected again, as without a restore, even if a business rule would reject it now.
 func TestRecoveredBillIsNotCollectedAgain(t *testing.T) {
 	t.Parallel()
 	withRecoveredBill(t, func(w *restoretest.LostRegion, c *client.Client, bill client.PaymentRequest) {
 		bill.RequestID = "again"
-		if s := c.Settle(w.T.Context(), bill); s.State != client.Pending {
-			w.T.Fatalf("before the pause: %+v", s)
-		}
-		w.Put(beijing, &ledger.Pause{Region: beijing, By: "li", Reason: "the restore is being checked"})
-		if s := c.Settle(w.T.Context(), bill); s.State != client.Pending {
-			w.T.Errorf("100.00 is captured, but the bill is %s (%s) with %s in cash", s.State, s.Reason, s.CashDue)
+		wantSettlement(w, bill, client.Pending)
+		pauseBeijing(w)
+		bill.RequestID = "paused"
+		wantSettlement(w, bill, client.Pending)
+		if s := c.Settle(w.T.Context(), bill); s.Result != client.ResultAlreadyPaid || s.OthersPaid != "100.00" {
+			w.T.Errorf("100.00 is captured, but the cashier is told: %+v", s)
 		}
 	})
 }
@@ -65,8 +53,8 @@ func TestQuoteOfRecoveredBill(t *testing.T) {
 	})
 }
 
-// TestGivingUpOnRecoveredBill follows "A bill that stays pending" in docs/platforms.md. The cashier has
-// missed the result, and a search does not find the recovered payment. The guide must not allow cash.
+// TestGivingUpOnRecoveredBill gives up as the guide of release 0.5.0 says. The cashier has
+// missed the result, and a search does not find the recovered payment. That guide must not allow cash.
 func TestGivingUpOnRecoveredBill(t *testing.T) {
 	t.Parallel()
 	withRecoveredBill(t, func(w *restoretest.LostRegion, c *client.Client, bill client.PaymentRequest) {

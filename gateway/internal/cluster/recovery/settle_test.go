@@ -7,6 +7,8 @@ package recovery_test
 import (
 	"errors"
 	"net/http"
+	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,14 +23,19 @@ import (
 	"gongji/gateway/internal/simtest/restoretest"
 )
 
-func newCashierLine(w *restoretest.LostRegion) http.RoundTripper {
-	r, registry := w.Regions[beijing], prometheus.NewRegistry()
+// newServer returns the API of one of Beijing's nodes.
+func newServer(w *restoretest.LostRegion, r *regiontest.Node) *api.Server {
+	registry := prometheus.NewRegistry()
 	server, err := api.New(api.Deps{
 		Region: string(beijing), Service: r.Service.Service, Log: r.Log, Hasher: emm.New(), UnsignedAllowed: true,
 		Clock: time.Now, Logger: r.Logger(), Metrics: registry, Gatherer: registry,
 	})
 	w.Must(err)
-	return apiLine{&rulesDrill{}, server}
+	return server
+}
+
+func newCashierLine(w *restoretest.LostRegion) http.RoundTripper {
+	return apiLine{&rulesDrill{}, newServer(w, w.Regions[beijing].Node)}
 }
 
 func connectThrough(w *restoretest.LostRegion, line http.RoundTripper) *client.Client {
@@ -43,16 +50,42 @@ func connectCashier(w *restoretest.LostRegion) *client.Client {
 	return connectThrough(w, newCashierLine(w))
 }
 
+// olderLine answers like a region that does not offer settle, so the client uses the released procedure.
+type olderLine struct{ line http.RoundTripper }
+
+func (l olderLine) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != "/v1/payments/settle" {
+		return l.line.RoundTrip(r)
+	}
+	out := httptest.NewRecorder()
+	out.WriteHeader(http.StatusNotFound)
+	_, err := out.WriteString(`{"status": 404, "code": "not_found", "outcome": "none"}`)
+	return out.Result(), err
+}
+
+func connectOlderCashier(w *restoretest.LostRegion) *client.Client {
+	return connectThrough(w, olderLine{newCashierLine(w)})
+}
+
 func newCashierBill(w *restoretest.LostRegion, who regiontest.Person) client.PaymentRequest {
 	bill := w.Regions[beijing].PaymentRequest(who, "bill", "100.00")
 	bill.RequestID = "first"
 	return bill
 }
 
+// wantSettlement settles a bill with the released procedure and with the call. The call is the one that pays. Otherwise
+// it comes second, because it can close the request ID.
 func wantSettlement(w *restoretest.LostRegion, bill client.PaymentRequest, want client.SettlementState) {
 	w.T.Helper()
-	if s := connectCashier(w).Settle(w.T.Context(), bill); s.State != want {
-		w.T.Errorf("the bill is %s (%s) with %q in cash, want %s: %v", s.State, s.Reason, s.CashDue, want, s.Cause)
+	cashiers := []*client.Client{connectOlderCashier(w), connectCashier(w)}
+	if want == client.Paid {
+		slices.Reverse(cashiers)
+	}
+	for i, c := range cashiers {
+		if s := c.Settle(w.T.Context(), bill); s.State != want {
+			w.T.Errorf("cashier %d: the bill is %s (%s) with %q in cash, want %s: %v",
+				i, s.State, s.Reason, s.CashDue, want, s.Cause)
+		}
 	}
 }
 
@@ -123,14 +156,16 @@ func TestBillPaidIncludesShortfall(t *testing.T) {
 		bill := newCashierBill(w, kin)
 		confirmWithShortfall(w, bill, "40.00")
 		bill.RequestID = "again"
-		s := connectCashier(w).Settle(w.T.Context(), bill)
+		s := connectOlderCashier(w).Settle(w.T.Context(), bill)
 		if e, ok := errors.AsType[*client.ProblemError](s.Cause); !ok || e.Problem.BillPaid != "100.00" {
 			w.T.Errorf("100.00 is confirmed, but the cashier is told: %v", s.Cause)
 		}
-		bill.RequestID, bill.Amount = "rest", "40.00"
-		if s = connectCashier(w).Settle(w.T.Context(), bill); s.State != client.Pending {
-			w.T.Errorf("the shortfall is charged again: %s with %s in cash", s.State, s.CashDue)
+		s = connectCashier(w).Settle(w.T.Context(), bill)
+		if s.Result != client.ResultAlreadyPaid || s.OthersPaid != "100.00" || s.CashDue != "0.00" {
+			w.T.Errorf("100.00 is confirmed, but the cashier is told: %+v", s)
 		}
+		bill.RequestID, bill.Amount = "rest", "40.00"
+		wantSettlement(w, bill, client.Pending)
 	})
 }
 

@@ -44,6 +44,7 @@ func TestDoubtedRejectionCanBeCleared(t *testing.T) {
 		if s.State != client.Pending || !slices.ContainsFunc(w.OpenAlarms(), isDoubt) {
 			w.T.Errorf("the bill is %s (%s), and the open alarms are %q", s.State, s.Reason, w.OpenAlarms())
 		}
+		wantSettlement(w, bill, client.Pending)
 		resolveOpenAlarms(w)
 		regiontest.PassTime(time.Minute)
 		wantSettlement(w, bill, client.NotPaid)
@@ -115,7 +116,7 @@ func (l hookedLine) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // TestOwnPaymentOfAPartIsNoticed: one call is rejected, and another call with the same request is paid before
-// the first one makes its checks. The request is for half of the bill, so bill_used leaves room for it.
+// the released procedure makes its checks. The request is for half of the bill, so bill_used leaves room for it.
 func TestOwnPaymentOfAPartIsNoticed(t *testing.T) {
 	for _, selfBorne := range []string{"100.00", "200.00"} {
 		t.Run(selfBorne, func(t *testing.T) {
@@ -123,7 +124,7 @@ func TestOwnPaymentOfAPartIsNoticed(t *testing.T) {
 				kin := regiontest.NewResident(string(fuzhou), "陈小华", 77)
 				bill := newCashierBill(w, kin)
 				bill.Bill.Total, bill.Bill.SelfBorne = selfBorne, selfBorne
-				c := connectThrough(w, hookedLine{newCashierLine(w), func(r *http.Request) {
+				c := connectThrough(w, hookedLine{olderLine{newCashierLine(w)}, func(r *http.Request) {
 					if r.URL.Path == "/v1/info" {
 						w.Must(w.Regions[fuzhou].OpenAccounts(w.T.Context(), kin))
 						w.CreateGrant(beijing, w.Father, kin)

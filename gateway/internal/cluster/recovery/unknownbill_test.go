@@ -107,10 +107,13 @@ func TestEachRestoreHasItsOwnDoubt(t *testing.T) {
 		regiontest.PassTime(time.Minute)
 		w.Finish()
 		w.WantSettled()
-		if s := connectCashier(w).Settle(w.T.Context(), newRejectedBill(w)); !hasUnknownBillsAlarm(w) {
+		next := newRejectedBill(w)
+		next.RequestID = "next" // The first ID is closed.
+		if s := connectCashier(w).Settle(w.T.Context(), next); !hasUnknownBillsAlarm(w) {
 			w.T.Errorf("the bill is %s (%s), and the open alarms are %q", s.State, s.Reason, w.OpenAlarms())
 		}
+		wantSettlement(w, next, client.Pending)
 		resolveOpenAlarms(w)
-		wantSettlement(w, newRejectedBill(w), client.NotPaid)
+		wantSettlement(w, next, client.NotPaid)
 	})
 }
