@@ -53,10 +53,13 @@ type rulesDrill struct {
 	breakLine func() bool            // reports whether the platform's connection breaks before a response
 	story     []string
 	faults    []string
+
+	olderClients map[federation.Region]*client.Client // They settle with the released procedure.
+	late         []*cashBill                          // A call of settle is still on its way when Beijing is restored.
 }
 
-// TestPlatformRulesAfterRestore: with a platform that follows only the manual's rules, no money moves
-// twice, and each difference is in its comparison of the daily bill or has an alarm.
+// TestPlatformRulesAfterRestore: with a platform that follows only the manual's rules, no money
+// moves twice, and each difference is in its comparison of the daily bill or has an alarm.
 func TestPlatformRulesAfterRestore(t *testing.T) {
 	t.Parallel()
 	for seed := range *sequencesFlag {
@@ -71,16 +74,18 @@ func TestPlatformRulesAfterRestore(t *testing.T) {
 	}
 }
 
-// TestEachRuleAfterRestoreIsNeeded shows that the drill finds the harm if the platform omits a rule.
+// TestEachRuleAfterRestoreIsNeeded shows that the drill finds the harm if the platform omits a rule.
 func TestEachRuleAfterRestoreIsNeeded(t *testing.T) {
 	t.Parallel()
 	for omitted, harm := range map[rule]string{
-		resendChanges: "changed:", retryOpen: "stuck:", spareSettled: "doubled:", compareBill: "unnoticed:",
+		reverseLost: "unreversed:", resendChanges: "changed:", retryOpen: "stuck:", spareSettled: "doubled:",
+		compareBill: "unnoticed:",
 	} {
 		t.Run(string(omitted), func(t *testing.T) {
 			t.Parallel()
 			for seed := range uint64(100) {
 				if strings.Contains(strings.Join(runRulesDrill(t, seed, omitted).faults, "\n"), harm) {
+					t.Logf("sequence %d needs the rule", seed)
 					return
 				}
 			}
@@ -125,6 +130,7 @@ func (d *rulesDrill) start(t *testing.T) {
 	f.Start(t)
 	passTime(joining)
 	d.clients = map[federation.Region]*client.Client{}
+	d.olderClients = map[federation.Region]*client.Client{}
 	d.connect(beijing)
 	d.connect(shanghai)
 	d.patients = []regiontest.Person{
@@ -172,11 +178,8 @@ func (d *rulesDrill) connect(at federation.Region) {
 		Clock: time.Now, Logger: r.Logger(), Metrics: r.Registry, Gatherer: r.Registry,
 	})
 	d.must(err)
-	d.clients[at], err = client.New(client.Options{
-		Nodes: []string{"http://127.0.0.1:18000"}, HTTP: &http.Client{Transport: apiLine{d, server}},
-		Patience: cashierPatience,
-	})
-	d.must(err)
+	d.clients[at] = connectThrough(d.w, apiLine{d, server})
+	d.olderClients[at] = connectThrough(d.w, olderLine{apiLine{d, server}})
 }
 
 // send makes a request's first attempt. Unless it is heard, the caller stops before one of the first two responses.
@@ -232,18 +235,26 @@ func (d *rulesDrill) workUntilLoss() {
 	}
 	for _, r := range d.journal {
 		if r.takes && !r.hasResult && d.rng.IntN(3) == 0 {
-			d.underWay[r.bill] = true
+			d.underWay[r.bill] = r.reverse == nil
 			d.giveUp(r)
 		}
 	}
-	if r := d.chooseRequest(); r.takes && d.rng.IntN(2) == 0 { // This one never arrives.
-		d.giveUp(r)
+	for _, r := range []*sentRequest{d.chooseRequest(), d.newPayment()} { // These do not arrive before the loss.
+		if r.takes && d.rng.IntN(3) > 0 {
+			d.giveUp(r)
+		}
 	}
 }
 
+// giveUp collects cash. A cashier who can reverse the request does that, although it may still be on its way.
 func (d *rulesDrill) giveUp(r *sentRequest) {
 	d.note("%s is paid in cash", r.id)
 	r.bill.settle(0)
+	if r.reverse != nil {
+		d.late = append(d.late, r.bill)
+		r.turnToReversal()
+		d.send(r, time.Second, true)
+	}
 }
 
 // recoverAndResend restores Beijing. Its operators only begin and finish the recovery. New bills can come before the
@@ -265,6 +276,10 @@ func (d *rulesDrill) recoverAndResend() {
 	d.must(err)
 	if d.rng.IntN(3) == 0 {
 		d.send(d.newPayment(), cashierPatience, true)
+	}
+	d.reverseUnpaid(lostFrom)
+	for _, b := range d.late {
+		d.note("%s arrives late: %s", b.id, d.clients[b.at].Settle(d.ctx, *b.form).Result)
 	}
 	d.resend(lostFrom)
 	for range 4 {
@@ -341,10 +356,13 @@ func (d *rulesDrill) judge(first date.Date) {
 }
 
 // judgeBill compares a bill with what the cores have moved for it. A cashier who takes cash while a request is under
-// way can collect twice without any restore, so that must only be named.
+// way, and cannot reverse it, can collect twice without any restore. So that must only be named.
 func (d *rulesDrill) judgeBill(b *cashBill, moved billedSums, named bool) {
 	switch {
-	case moved.paid+b.cash > b.amount && !d.underWay[b], moved.paid > b.amount, moved.refunded > b.refundsSent:
+	case b.reversed && moved.paid != moved.refunded:
+		d.fail("unreversed: the cores have moved %v for %+v", moved, b)
+	case moved.paid > b.amount,
+		!b.reversed && (moved.paid+b.cash > b.amount && !d.underWay[b] || moved.refunded > b.refundsSent):
 		d.fail("doubled: the cores have moved %v for %+v", moved, b)
 	case moved != billedSums{b.paid, b.refunded} && !named:
 		d.fail("unnoticed: the cores have moved %v for %+v", moved, b)

@@ -3,7 +3,7 @@
 package recovery_test
 
 // This file is a platform that follows only the rules of "After a restore" in docs/api.md. It knows nothing but its
-// own requests and their responses.
+// own requests and their responses. Some of its cashiers use settle and reverse, and the others use a released program.
 
 import (
 	"bytes"
@@ -24,6 +24,7 @@ import (
 type rule string
 
 const (
+	reverseLost   rule = "reverse unpaid and reversed requests"
 	resendChanges rule = "resend grant changes"
 	retryOpen     rule = "retry requests without a result"
 	spareSettled  rule = "do not retry a settled bill"
@@ -41,16 +42,26 @@ type sentRequest struct {
 	rejected  string // the error code of the last attempt
 	// send makes one attempt and records the response. It reports whether that is a result.
 	send func(context.Context, *client.Client) (bool, error)
+	// reverse is like send. It is nil unless this is a payment request of a cashier who uses settle and reverse.
+	reverse func(context.Context, *client.Client) (bool, error)
+}
+
+// turnToReversal stores the decision to reverse the request. It is never settled again.
+func (r *sentRequest) turnToReversal() {
+	r.send, r.takes, r.hasResult = r.reverse, false, false
+	r.bill.reversed = true
 }
 
 // cashBill is what the cashier knows of a bill.
 type cashBill struct {
 	id, payment            string
+	form                   *client.PaymentRequest // nil unless the cashier can reverse it
 	at                     federation.Region
 	amount                 money.Amount
 	paid, cash             money.Amount // once it is settled
 	refundsSent, refunded  money.Amount
 	held, decided, settled bool
+	reversed               bool // paid and refunded are then as the reversal has reported them.
 }
 
 // toldGrant is what the platform knows of a grant.
@@ -132,8 +143,19 @@ func (p *rulesPlatform) readRejected(ctx context.Context, b *cashBill) bool {
 	return true
 }
 
-// resend follows the first two rules for the requests that ended after lostFrom. The payment request of a bill that is
-// only held has no result yet.
+// reverseUnpaid reverses the requests that ended unpaid or reversed after lostFrom.
+func (p *rulesPlatform) reverseUnpaid(lostFrom time.Time) {
+	for _, r := range p.journal {
+		isLost := r.reverse != nil && r.at == beijing && r.hasResult && !r.last.Before(lostFrom)
+		if isLost && (r.bill.paid == 0 || r.bill.reversed) && p.omitted != reverseLost {
+			r.turnToReversal()
+			p.attempt(p.ctx, r)
+		}
+	}
+}
+
+// resend sends the changes that ended after lostFrom again, and retries the requests without a result. The payment
+// request of a bill that is only held has no result yet.
 func (p *rulesPlatform) resend(lostFrom time.Time) {
 	for _, r := range p.journal {
 		isLostChange := r.bill == nil && r.at == beijing && r.rejected == "" && !r.last.Before(lostFrom)
@@ -166,22 +188,30 @@ type billedSums struct{ paid, refunded money.Amount }
 func (p *rulesPlatform) downloadBills(first date.Date) (map[string]billedSums, error) {
 	sums := map[string]billedSums{}
 	for _, at := range []federation.Region{beijing, shanghai} {
-		for day := first; day <= date.Of(time.Now()); day = day.AddDays(1) {
-			bill, err := p.clients[at].DailyBill(p.ctx, client.BillQuery{Day: day.String()})
-			rows, failed := csv.NewReader(bytes.NewReader(bill.CSV)).ReadAll()
-			if err != nil || failed != nil {
-				return nil, errors.Join(err, failed)
-			}
-			for _, row := range rows[1 : len(rows)-1] {
-				paid, refunded, id := parseYuan(row[2]), parseYuan(row[3]), row[4]
-				sums[id] = billedSums{sums[id].paid + paid, sums[id].refunded + refunded}
-			}
+		if err := addDailyBills(p.ctx, p.clients[at], first, sums); err != nil {
+			return nil, err
 		}
 	}
 	return sums, nil
 }
 
-// compare follows the third rule, and returns the payments that the platform reports to the operators.
+// addDailyBills adds the rows of one region's daily bills since a day to the sums of their payments.
+func addDailyBills(ctx context.Context, c *client.Client, first date.Date, sums map[string]billedSums) error {
+	for day := first; day <= date.Of(time.Now()); day = day.AddDays(1) {
+		bill, err := c.DailyBill(ctx, client.BillQuery{Day: day.String()})
+		rows, failed := csv.NewReader(bytes.NewReader(bill.CSV)).ReadAll()
+		if err != nil || failed != nil {
+			return errors.Join(err, failed)
+		}
+		for _, row := range rows[1 : len(rows)-1] {
+			paid, refunded, id := parseYuan(row[2]), parseYuan(row[3]), row[4]
+			sums[id] = billedSums{sums[id].paid + paid, sums[id].refunded + refunded}
+		}
+	}
+	return nil
+}
+
+// compare compares the daily bills, and returns the payments that the platform reports to the operators.
 func (p *rulesPlatform) compare(billed map[string]billedSums) map[string]bool {
 	reported := map[string]bool{}
 	if p.omitted == compareBill {

@@ -31,7 +31,7 @@ func (d *rulesDrill) addRequest(what string, at federation.Region, bill *cashBil
 func (d *rulesDrill) chooseRequest() *sentRequest {
 	for {
 		choose := pickOne(d, d.newPayment, d.newPayment, d.newPayment, d.newDecision, d.newDecision, d.newDecision,
-			d.newDecision, d.newRefund, d.newRefund, d.newTopUp, d.newTopUp, d.newGrantChange, d.newGrant)
+			d.newDecision, d.newRefund, d.newRefund, d.newTopUp, d.newTopUp, d.newGrantChange, d.newGrant, d.newReversal)
 		if r := choose(); r != nil {
 			return r
 		}
@@ -132,20 +132,54 @@ func (d *rulesDrill) newPayment() *sentRequest {
 	r, patient := d.addRequest("pay", b.at, b), pickOne(d, d.patients...)
 	b.id, r.takes, d.bills = r.id, true, append(d.bills, b)
 	form := d.Regions[b.at].PaymentRequest(patient, b.id, b.amount.String())
-	how := pickOne(d, client.ConfirmAuto, client.ConfirmManual, "settle")
+	how := pickOne(d, client.ConfirmAuto, client.ConfirmManual, "released settle", "settle", "settle")
 	form.RequestID, form.AllowPartial = r.id, new(d.rng.IntN(3) > 0)
 	if how == client.ConfirmAuto {
 		form.Confirm = how
 	}
 	d.note("%s: for %s, %s, partial %t", r.id, patient.Region, how, *form.AllowPartial)
 	r.send = func(ctx context.Context, c *client.Client) (bool, error) {
-		if how == "settle" {
+		switch how {
+		case "settle":
 			return d.callSettle(ctx, c, b, form)
+		case "released settle":
+			return d.callSettle(ctx, d.olderClients[b.at], b, form)
 		}
 		got, err := c.CreatePayment(ctx, form)
 		return err == nil && d.recordPayment(b, &got), err
 	}
+	if how == "settle" {
+		b.form = &form
+		r.reverse = func(ctx context.Context, c *client.Client) (bool, error) { return d.callReverse(ctx, c, b) }
+	}
 	return r
+}
+
+// newReversal cancels a paid bill, and returns its cash.
+func (d *rulesDrill) newReversal() *sentRequest {
+	i := slices.IndexFunc(d.journal, func(r *sentRequest) bool {
+		return r.reverse != nil && !r.bill.reversed && r.bill.paid > 0 && r.bill.refundsSent == 0
+	})
+	if i < 0 {
+		return nil
+	}
+	r := d.journal[i]
+	d.note("%s is canceled", r.id)
+	r.bill.cash = 0
+	r.turnToReversal()
+	return r
+}
+
+func (d *rulesDrill) callReverse(ctx context.Context, c *client.Client, b *cashBill) (bool, error) {
+	s := c.Reverse(ctx, *b.form)
+	d.note("  reverse: %s %s", s.Result, s.Reason)
+	if !s.Final {
+		return false, errors.Join(client.ErrUnanswered, s.Cause)
+	}
+	if p := s.Payment; p != nil {
+		b.payment, b.paid, b.refunded = p.PaymentID, parseYuan(p.Captured), parseYuan(p.Refunded)
+	}
+	return true, nil
 }
 
 // callSettle believes the client's one call for the cashier.
@@ -202,7 +236,7 @@ func (d *rulesDrill) newRefund() *sentRequest {
 	}
 	b := pickOne(d, d.bills...)
 	amount := min(pickOne[money.Amount](d, 10_00, 50_00), b.paid-b.refundsSent)
-	if amount == 0 {
+	if amount == 0 || b.reversed {
 		return nil
 	}
 	r := d.addRequest("refund", b.at, b)
