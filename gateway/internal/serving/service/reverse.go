@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gongji/gateway/client"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/fsm/leader"
@@ -60,7 +61,9 @@ func (c *billCall) newReversal() *ledger.ReverseRequest {
 // findReversible reads the request's records, and returns an error if the request may not be reversed now.
 func (c *billCall) findReversible(ctx context.Context) error {
 	if !c.s.HasRequest(c.key()) {
-		if _, err := c.adoptLostPayment(ctx); err != nil {
+		// If the ID is closed, another call has just reversed the request, and the read shows that.
+		_, err := c.adoptLostPayment(ctx)
+		if e := asAPIError(err); err != nil && (e == nil || e.Code != code.RequestClosed) {
 			return err
 		}
 	}
