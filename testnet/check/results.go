@@ -78,7 +78,7 @@ func (item requestItem) rulesOutMoney(isCompletable bool) bool {
 	case client.ResultNotPaid:
 		return !isCompletable
 	case client.ResultReversed:
-		// Only settle states the cash due. It reports a reversal as soon as that has begun, and reverse only at its end.
+		// Only settle states the cash due. It also says "reversed" if the reversal's refund has failed.
 		return item.CashDue == ""
 	}
 	return item.Result == client.ResultAlreadyPaid

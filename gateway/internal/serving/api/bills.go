@@ -8,6 +8,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"iter"
 	"net/http"
 	"slices"
 	"time"
@@ -26,8 +27,9 @@ const (
 
 // BillRequest is a stored payment request.
 type BillRequest struct {
-	// Keys has the request as it was sent, and then with each other value of confirm. All of them are the same request.
-	Keys []ledger.Request
+	Key ledger.Request // Key is that of the request as it was sent.
+	// Variants yields Key, and then the keys for the other values of confirm. All of them are the same request.
+	Variants iter.Seq[ledger.Request]
 	// Order is complete only if Invalid is nil. Its institution and bill ID are always valid.
 	Order payment.Order
 	// Invalid is why POST /v1/payments would reject the request before it reaches the service, or nil.
@@ -93,30 +95,32 @@ func (s *Server) readBillRequest(ctx context.Context, c *call, readNeeded func(*
 	if err != nil {
 		return nil, err
 	}
-	needed := s.newForm()
-	id := needed.rootObject(&body).requestID()
-	if needed.formError != nil {
-		return nil, needed.formError
-	}
-	c.subject.request = id
-	// The digests come first, because reading a code trims the spaces around it.
-	r := &BillRequest{Keys: s.listKeys(c, id, &body)}
-	readNeeded(needed.rootObject(&body))
 	whole := s.newForm()
 	o := whole.rootObject(&body)
-	o.ignoreMember("request_id")
+	id := o.requestID()
+	if whole.formError != nil {
+		return nil, whole.formError
+	}
+	c.subject.request = id
+	// The digest comes first, because reading a code trims the spaces around it.
+	r := &BillRequest{Key: s.newBillKey(c, id, &body)}
+	r.Variants = s.varyConfirm(c, r.Key)
 	r.Order = o.paymentOrder()
 	o.refuseUnknown()
 	if c.operation == settleID && whole.formError != nil {
 		return nil, whole.formError
 	}
-	if err = cmp.Or(needed.formError, needed.valueError); err != nil {
-		return nil, err
+	invalid := cmp.Or(whole.formError, whole.valueError)
+	if invalid != nil { // A form keeps only its first error, so the needed fields are read again.
+		needed := s.newForm()
+		readNeeded(needed.rootObject(&body))
+		if err = cmp.Or(needed.formError, needed.valueError); err != nil {
+			return nil, err
+		}
 	}
 	if err = s.checkInstitution(c, r.Order.Institution); err != nil {
 		return nil, err
 	}
-	invalid := cmp.Or(whole.formError, whole.valueError)
 	if invalid == nil {
 		invalid = s.checkDecideWithin(ctx, r.Order.DecideWithin)
 	}
@@ -142,40 +146,41 @@ func (s *Server) explainInvalid(err error) error {
 	return &e
 }
 
-// listKeys returns the keys that POST /v1/payments would compute for a body with each value of confirm. The first is
-// that of the body as it was sent. Like resolvedDigest, listKeys replaces the aliases in the body.
-func (s *Server) listKeys(c *call, id string, body *node) []ledger.Request {
-	var keys []ledger.Request
-	for _, variant := range varyConfirm(body) {
-		digest := requestDigest(s.hash, http.MethodPost, paymentsPath, &variant)
-		keys = append(keys, ledger.Request{Platform: c.caller.Platform, ID: id, Digest: digest, Auth: c.caller.Signed})
+// newBillKey returns the key that POST /v1/payments computes for a body. It replaces the aliases in the body.
+func (s *Server) newBillKey(c *call, id string, body *node) ledger.Request {
+	key := ledger.Request{Platform: c.caller.Platform, ID: id, Auth: c.caller.Signed}
+	key.Digest = requestDigest(s.hash, http.MethodPost, paymentsPath, body)
+	if s.replaceAliases(body) {
+		key.Resolved = &ledger.ResolvedDigest{Digest: requestDigest(s.hash, http.MethodPost, paymentsPath, body)}
 	}
-	if !s.replaceAliases(body) {
-		return keys
-	}
-	for i, variant := range varyConfirm(body) {
-		keys[i].Resolved = &ledger.ResolvedDigest{Digest: requestDigest(s.hash, http.MethodPost, paymentsPath, &variant)}
-	}
-	return keys
+	return key
 }
 
-// varyConfirm returns a body, and its copies without confirm and with each of its two values.
-func varyConfirm(body *node) []node {
-	plain := node{kind: kindObject, keys: slices.Clone(body.keys), items: slices.Clone(body.items)}
-	variants := []node{*body}
-	if at := slices.Index(body.keys, "confirm"); at >= 0 {
-		plain.keys = slices.Delete(plain.keys, at, at+1)
-		plain.items = slices.Delete(plain.items, at, at+1)
-		variants = append(variants, plain)
+// varyConfirm returns BillRequest.Variants. Nearly every caller stops at the first, so the others are computed late.
+func (s *Server) varyConfirm(c *call, sent ledger.Request) iter.Seq[ledger.Request] {
+	return func(yield func(ledger.Request) bool) {
+		more := yield(sent)
+		for _, mode := range []string{"", client.ConfirmAuto, client.ConfirmManual} {
+			if !more {
+				return
+			}
+			body, _ := parseJSON(c.body, false) // It has been parsed before.
+			body.setText("confirm", mode)
+			more = yield(s.newBillKey(c, sent.ID, &body))
+		}
 	}
-	for _, mode := range []string{client.ConfirmAuto, client.ConfirmManual} {
-		variants = append(variants, node{
-			kind:  kindObject,
-			keys:  slices.Concat(plain.keys, []string{"confirm"}),
-			items: slices.Concat(plain.items, []node{{kind: kindString, text: mode}}),
-		})
+}
+
+// setText replaces a member of an object by a string. An empty text removes the member.
+func (n *node) setText(key, text string) {
+	if at := slices.Index(n.keys, key); at >= 0 {
+		n.keys = slices.Delete(n.keys, at, at+1)
+		n.items = slices.Delete(n.items, at, at+1)
 	}
-	return variants
+	if text != "" {
+		n.keys = append(n.keys, key)
+		n.items = append(n.items, node{kind: kindString, text: text})
+	}
 }
 
 // answerBill builds the response. A call that has changed nothing counts as a retry, so performCall stores its nonce

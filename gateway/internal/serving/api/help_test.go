@@ -328,7 +328,7 @@ func (d *fakeService) Reverse(ctx context.Context, r *api.BillRequest) (api.Bill
 
 func aBillOutcome(r *api.BillRequest, result string) api.BillOutcome {
 	return api.BillOutcome{BillResult: client.BillResult{
-		RequestID: r.Keys[0].ID, BillID: r.Order.Bill.ID, Result: result, Final: true, Message: "m", MessageZH: "m",
+		RequestID: r.Key.ID, BillID: r.Order.Bill.ID, Result: result, Final: true, Message: "m", MessageZH: "m",
 		Payment: new(aPayment("p-110000-1")),
 	}}
 }

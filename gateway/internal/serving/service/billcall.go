@@ -48,9 +48,6 @@ func (s *Service) newBillCall(ctx context.Context, r *api.BillRequest) (*billCal
 	return &billCall{BillRequest: r, s: s}, nil
 }
 
-// key returns the request as it was sent.
-func (c *billCall) key() ledger.Request { return c.Keys[0] }
-
 // read reads the request's record and its payment. It fails while a recovery may still change either.
 func (c *billCall) read(ctx context.Context) error {
 	_, err := read(ctx, c.s, func(v ledger.View) (bool, error) { return true, c.readFrom(v) })
@@ -65,7 +62,7 @@ func (c *billCall) readFrom(v ledger.View) error {
 	if history.InRecovery() {
 		return c.s.newRefusal(code.RegionRecovering)
 	}
-	c.record, err = v.Request(c.key().Platform, c.key().ID)
+	c.record, err = v.Request(c.Key.Platform, c.Key.ID)
 	if err != nil || c.record == nil || c.record.Result != ledger.RequestResultPayment {
 		return err
 	}
@@ -116,7 +113,7 @@ func (c *billCall) adoptLostPayment(ctx context.Context) (bool, error) {
 	}
 	o := c.Order
 	o.AutoConfirm = false
-	for _, key := range c.Keys {
+	for key := range c.Variants {
 		id := c.s.newPaymentID(key, &o)
 		lost, err := read(ctx, c.s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.FindLostPayment(id) })
 		if lost == nil {
@@ -143,7 +140,7 @@ func (c *billCall) checkNothingLost(ctx context.Context) error {
 				"and refund them if necessary.",
 			"就诊日期距今已满 400 天，其请求号可能已被删除。请按账单查询支付，必要时办理退费。")
 	}
-	id := c.s.newPaymentID(c.key(), &c.Order)
+	id := c.s.newPaymentID(c.Key, &c.Order)
 	_, err := read(ctx, c.s, func(v ledger.View) (bool, error) { return true, c.checkRecovered(v, id) })
 	if err != nil {
 		return err
@@ -214,7 +211,7 @@ func (c *billCall) conflict() error {
 
 // finish completes a result with the request and its payment.
 func (c *billCall) finish(r client.BillResult) api.BillOutcome {
-	r.RequestID = c.key().ID
+	r.RequestID = c.Key.ID
 	r.BillID = c.Order.Bill.ID
 	r.Final = r.Result != client.ResultPending
 	if c.payment != nil {

@@ -55,12 +55,12 @@ func (s *Service) Reverse(ctx context.Context, r *api.BillRequest) (api.BillOutc
 }
 
 func (c *billCall) newReversal() *ledger.ReverseRequest {
-	return &ledger.ReverseRequest{Request: c.key(), Institution: c.Order.Institution, BillID: c.Order.Bill.ID}
+	return &ledger.ReverseRequest{Request: c.Key, Institution: c.Order.Institution, BillID: c.Order.Bill.ID}
 }
 
 // findReversible reads the request's records, and returns an error if the request may not be reversed now.
 func (c *billCall) findReversible(ctx context.Context) error {
-	if !c.s.HasRequest(c.key()) {
+	if !c.s.HasRequest(c.Key) {
 		// If the ID is closed, another call has just reversed the request, and the read shows that.
 		_, err := c.adoptLostPayment(ctx)
 		if e := asAPIError(err); err != nil && (e == nil || e.Code != code.RequestClosed) {

@@ -68,8 +68,12 @@ func (s *Service) Settle(ctx context.Context, r *api.BillRequest, wait time.Dura
 		return api.BillOutcome{}, err
 	}
 	var rejection error
-	if !s.HasRequest(c.key()) {
-		rejection = c.beginPayment(ctx)
+	if !s.HasRequest(c.Key) {
+		rejection = c.beginPayment(ctx, wait)
+	}
+	if p := c.payment; p != nil && p.IsConfirmed() && p.Reversal == nil && p.CompleteBy.IsZero() {
+		// Nearly every bill ends here. Only a reversed or completed payment can be confirmed and have a Closing.
+		return c.finish(c.paidResult()), nil
 	}
 	if errors.Is(rejection, consensus.ErrBusy) {
 		// An overloaded node avoids the round trip to the followers that a read needs.
@@ -87,8 +91,9 @@ func (s *Service) Settle(ctx context.Context, r *api.BillRequest, wait time.Dura
 	return c.finish(newResult(client.ResultPending, client.ReasonInProgress, billIsUndecided)), nil
 }
 
-// beginPayment creates the request's payment and waits for its holds. It returns the reason if there is no payment.
-func (c *billCall) beginPayment(ctx context.Context) error {
+// beginPayment creates the request's payment, and waits for its holds and captures. It returns the reason if there is
+// no payment.
+func (c *billCall) beginPayment(ctx context.Context, wait time.Duration) error {
 	if found, err := c.adoptLostPayment(ctx); found || err != nil {
 		return err
 	}
@@ -98,9 +103,9 @@ func (c *billCall) beginPayment(ctx context.Context) error {
 	o := c.Order
 	// Confirming automatically saves a log entry. But a completion would inherit that, and only its caller may choose it.
 	o.AutoConfirm = o.Purpose != policy.PurposeEmergency
-	in := c.s.newPass(c.key().Platform)
+	in := c.s.newPass(c.Key.Platform)
 	defer in.leave()
-	command, err := c.s.paymentCommand(ctx, in, c.key(), &o)
+	command, err := c.s.paymentCommand(ctx, in, c.Key, &o)
 	if err != nil {
 		return err
 	}
@@ -110,15 +115,18 @@ func (c *billCall) beginPayment(ctx context.Context) error {
 	}
 	c.outcome.Changed = true
 	c.outcome.Began = true
-	_, err = c.s.awaitRecord(ctx, out.ID, holdsWait, func(p *ledger.PaymentRecord) bool {
+	c.payment, err = c.s.awaitRecord(ctx, out.ID, holdsWait, func(p *ledger.PaymentRecord) bool {
 		in.followLegs(p)
-		return hasHolds(p)
+		return p.IsConfirmed() || hasAnswer(p)
 	})
+	in.leave()
+	if err == nil && wait > 0 && !hasCaptures(c.payment) {
+		c.payment, err = c.s.awaitRecord(ctx, out.ID, wait, hasCaptures)
+	}
 	return err
 }
 
-// hasHolds is hasAnswer without the wait for captures.
-func hasHolds(p *ledger.PaymentRecord) bool { return p.IsConfirmed() || hasAnswer(p) }
+func hasCaptures(p *ledger.PaymentRecord) bool { return p.State != payment.Capturing }
 
 // takeSettleStep reads the request and does what is due. It returns nil after a step that needs another read.
 // rejection is why beginPayment has created no payment. It counts only if no other call has created one either.
@@ -141,10 +149,7 @@ func (c *billCall) takeSettleStep(
 	case c.record.Closing != nil:
 		return new(c.closedResult()), nil
 	case p.IsConfirmed():
-		paid := newResult(client.ResultPaid, "", billIsPaid)
-		paid.CashDue = p.CashDue().String()
-		paid.RelativesPaid = p.Confirmed.String()
-		return &paid, nil
+		return new(c.paidResult()), nil
 	case p.State == payment.Held && !p.MayBeCompletion():
 		return nil, c.confirm(ctx)
 	case p.IsUnpaid():
@@ -161,7 +166,12 @@ func (c *billCall) isOwnRecord() bool {
 	if c.record.IsReversed() {
 		return c.record.IsForBill(c.newReversal(), c.payment)
 	}
-	return slices.ContainsFunc(c.Keys, func(key ledger.Request) bool { return c.record.Matches(&key) })
+	for key := range c.Variants {
+		if c.record.Matches(&key) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitProgress waits for the holds that another call has requested, and then for the captures of a confirmed payment.
@@ -173,13 +183,13 @@ func (c *billCall) awaitProgress(ctx context.Context, wait time.Duration) error 
 	if err != nil {
 		return err
 	}
-	return c.awaitPayment(ctx, wait, func(p *ledger.PaymentRecord) bool { return p.State != payment.Capturing })
+	return c.awaitPayment(ctx, wait, hasCaptures)
 }
 
 // confirm confirms a held payment. It is no error if another decision comes first, because the next read shows that.
 func (c *billCall) confirm(ctx context.Context) error {
 	// No platform can use this request ID, because a colon is not allowed in one.
-	key := ledger.Request{Platform: c.key().Platform, ID: c.key().ID + ":confirm", Auth: c.key().Auth}
+	key := ledger.Request{Platform: c.Key.Platform, ID: c.Key.ID + ":confirm", Auth: c.Key.Auth}
 	out, err := c.propose(ctx, &ledger.Confirm{Request: key, PaymentID: c.payment.ID, All: true})
 	if out.Code == code.WrongState || out.Code == code.Expired {
 		return nil
@@ -229,7 +239,7 @@ func (c *billCall) checkPremium(ctx context.Context, reason code.Code) error {
 	if err := c.s.checkMayBegin(federation.Region(c.Order.Beneficiary.Region)); err != nil {
 		return err
 	}
-	in := c.s.newPass(c.key().Platform)
+	in := c.s.newPass(c.Key.Platform)
 	defer in.leave()
 	_, _, err := c.s.lookUp(ctx, in, new(c.Order), "")
 	return err
@@ -266,7 +276,7 @@ func (c *billCall) close(ctx context.Context, why ledger.Closing) (*client.BillR
 	why.Institution = c.Order.Institution
 	why.BillID = c.Order.Bill.ID
 	why.OthersPaid = others.paid
-	command := &ledger.CloseRequest{Request: c.key(), Closing: why}
+	command := &ledger.CloseRequest{Request: c.Key, Closing: why}
 	if c.payment != nil {
 		command.PaymentID = c.payment.ID
 	}
@@ -277,6 +287,13 @@ func (c *billCall) close(ctx context.Context, why ledger.Closing) (*client.BillR
 
 func newAlreadyPaid(reason code.Code, e explanation) ledger.Closing {
 	return ledger.Closing{Result: ledger.ClosedAlreadyPaid, Reason: reason, Message: e.text, MessageZH: e.textZH}
+}
+
+func (c *billCall) paidResult() client.BillResult {
+	paid := newResult(client.ResultPaid, "", billIsPaid)
+	paid.CashDue = c.payment.CashDue().String()
+	paid.RelativesPaid = c.payment.Confirmed.String()
+	return paid
 }
 
 // closedResult returns the stored result of a closed request.
