@@ -28,6 +28,8 @@ var forwardedCalls = map[string]string{
 	"POST /v1/quotas":                "",
 	"POST /v1/statements":            "",
 	"POST /v1/payments":              paymentDocument,
+	"POST /v1/payments/settle":       "",
+	"POST /v1/payments/reverse":      "",
 	"GET /v1/payments/{id}":          paymentDocument,
 	"POST /v1/payments/{id}/confirm": paymentDocument,
 	"POST /v1/payments/{id}/cancel":  paymentDocument,
