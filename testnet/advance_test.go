@@ -343,9 +343,7 @@ func TestNextMonthInBrowser(t *testing.T) {
 	b, year := startBrowser(t), strconv.Itoa(start.Year())
 	pay := func() {
 		b.click("#bill .primary")
-		b.awaitPayment("held")
-		b.click("#confirm")
-		b.awaitPayment("captured")
+		b.awaitBill("paid", "captured")
 	}
 	b.open(a.s.Demo + "/?lang=zh")
 	b.see("#today", year+"-01-30")

@@ -23,7 +23,7 @@ import (
 	"gongji/testnet/topology"
 )
 
-// TestDemoInBrowser follows a newcomer: the closing block, then the demo page from binding to refund, with a lost
+// TestDemoInBrowser follows a newcomer: the closing block, then the demo page from binding to reversal, with a lost
 // response, a stopped node and a stopped region, and finally the invariant check.
 func TestDemoInBrowser(t *testing.T) {
 	t.Parallel()
@@ -90,20 +90,21 @@ func TestDemoInBrowser(t *testing.T) {
 	b.see("#phone .card", "1. 梁** · 福州")
 
 	t.Log("a bill is split over both payers and cash, also if the page is reloaded while its outcome is unknown")
-	b.loseResponses("/v1/payments", 1000)
+	b.loseResponses("/v1/payments/settle", 1000)
 	b.click("#bill .primary")
-	b.see("#cashier .retrying", "同一请求编号")
+	b.see("#receipt[data-result=pending]", "正在重试", "请勿收款")
+	b.see(".share.cash", "—")
+	b.takeDemoPictures("pending")
 	b.open(address)
-	b.awaitPayment("held")
+	b.awaitBill("paid", "captured")
 	b.see(".share.payer-0", "福州", "¥200.00", "单笔限额")
 	b.see(".share.payer-1", "北京", "¥100.00")
-	b.see(".share.cash", "¥60.00")
+	b.see(".relatives", "¥300.00")
+	b.see(".share.cash", "应付现金", "¥60.00")
 	b.see("#phone .left", "¥200.00")
 	b.awaitMessages(".good[data-kind=hold_request]", 2)
-	b.takeDemoPictures("held")
-	b.click("#confirm")
-	b.awaitPayment("captured")
 	b.awaitMessages(".good[data-kind=outcome]", 2)
+	b.takeDemoPictures("paid")
 
 	t.Log("a refund returns to the last payer, and its reason stays text")
 	b.click("#refund")
@@ -118,42 +119,67 @@ func TestDemoInBrowser(t *testing.T) {
 	b.await(`$(".rows").children.length == 2`)
 	b.takeDemoPictures("refunded")
 
-	t.Log("without the visit region's leader, a payment is held and canceled")
+	t.Log("without the visit region's leader, a bill is held and given up")
 	b.click(`#region-310000 [data-role=leader] button`)
 	b.await(`$("#region-310000 li.down")`)
 	b.click("#new-bill")
-	b.click("#bill .primary")
-	b.awaitPayment("held")
-	b.click("#cancel")
-	b.awaitPayment("released")
+	b.click("#hold")
+	b.awaitBill("pending", "held")
+	b.click("#give-up")
+	b.see(".share.cash", "应付现金", "¥360.00")
+	b.awaitBill("reversed", "released")
 	b.awaitMessages(".good[data-kind=release]", 2)
 	b.click("#region-310000 li.down button")
 
-	t.Log("a capture waits for a stopped region, and completes when the region is back")
+	t.Log("a bill is paid while its capture waits for a stopped region, which completes it later")
 	b.click("#new-bill")
-	b.click("#bill .primary")
-	b.awaitPayment("held")
+	b.click("#hold")
+	b.awaitBill("pending", "held")
 	b.click("#switch-110000")
 	b.await(`document.querySelectorAll("#region-110000.down li.down").length == 3`)
-	b.click("#confirm")
-	b.awaitPayment("capturing")
+	b.click("#settle")
+	b.awaitBill("paid", "capturing")
 	b.awaitMessages(".warn[data-kind=capture]", 1)
 	b.takeDemoPictures("outage")
 	b.click("#switch-110000")
-	b.awaitPayment("captured")
+	b.awaitBill("paid", "captured")
 	b.awaitMessages(".good[data-kind=capture]", 2)
-
-	t.Log("unbinding returns the rest, and the invariants hold")
 	b.click("#tab-home")
 	b.see("#phone .left", "¥150.00")
+
+	cancelAndDecline(b)
+
+	t.Log("unbinding returns the rest, and the invariants hold")
+	b.see("#phone .left", "¥250.00")
 	b.click("#unbind-0")
 	b.click("#unbind .primary")
-	b.see(".account", "¥5,886.86", "¥0.00")
+	b.see(".account", "¥5,986.86", "¥0.00")
 	b.click("#check")
 	b.see(".check", "十一项检查全部通过")
 	if out, err := runTestnet(t, "check", "--data", dir); err != nil || out != allOK {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// cancelAndDecline cancels the paid bill that the page shows, and settles one that the gateway rejects.
+func cancelAndDecline(b *browser) {
+	b.t.Helper()
+	b.t.Log("a canceled bill is refunded, also if the page is reloaded meanwhile")
+	b.loseResponses("/v1/payments/reverse", 1000)
+	b.click("#cancel")
+	b.see("#receipt[data-result=pending]", "正在冲正")
+	b.do(chromedp.Reload())
+	b.awaitBill("reversed", "captured")
+	b.see(".relatives", "¥0.00")
+	b.see(".share.cash", "应退现金", "¥60.00")
+	b.see(".refund", "¥300.00", "已完成")
+	b.takeDemoPictures("canceled")
+
+	b.t.Log("a rejected bill is due in cash")
+	b.click("#new-bill")
+	b.typeInto("patient-name", "梁安")
+	b.click("#bill .primary")
+	b.see("#receipt[data-result=not_paid] .share.cash", "应付现金", "¥360.00")
 }
 
 // TestDemoRestartsNodeProcesses stops every node of a resumed testnet through the demo server. The data folder stays
@@ -272,9 +298,10 @@ func (b *browser) loseResponses(path string, count int) {
 	})(fetch, %d)`, path, count)
 }
 
-func (b *browser) awaitPayment(status string) {
+// awaitBill waits until the receipt shows a result, and a payment with a status.
+func (b *browser) awaitBill(result, status string) {
 	b.t.Helper()
-	b.await(`$("#receipt[data-status=%s]") && $("#cashier fieldset:enabled")`, status)
+	b.await(`$("#receipt[data-result=%s][data-status=%s]") && $("#cashier fieldset:enabled")`, result, status)
 }
 
 // awaitMessages waits until messages of a kind are shown for so many pairs of regions. A message may be repeated.

@@ -21,8 +21,12 @@ declare namespace api {
   }
   interface Payment {
     payment_id: string; status: string; amount: string; held: string; captured: string; refunded: string;
-    cash_due: string; shortfall?: string; decide_by?: string; created: string; legs: Leg[]; declines: Reason[];
-    decline_reason?: Reason; institution: { code: string };
+    cash_due: string; decide_by?: string; legs: Leg[]; declines: Reason[];
+  }
+  interface PaymentRequest { request_id: string; amount: string; institution: { code: string } }
+  interface BillResult {
+    result: string; final: boolean; cash_due?: string; relatives_paid?: string; message: string; message_zh: string;
+    payment?: Payment;
   }
   interface Refund { refund_id: string; status: string; amount: string; reason: string; code?: string }
   interface TraceEvent {

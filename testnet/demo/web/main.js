@@ -9,13 +9,13 @@ import * as regions from "./regions.js";
 import { language, setup, switchLanguage, t } from "./words.js";
 
 function drawGuide() {
-  const payments = cashier.listPayments();
+  const bills = cashier.listBills();
   /** @type {[string, string, boolean][]} */
   const steps = [
     ["phone", t("绑定家人", "Bind a relative"), phone.progress.bound],
     ["phone", t("追加额度", "Top up the wallet"), phone.progress.funded],
-    ["cashier", t("申请支付", "Request a payment"), payments.some((p) => p.held !== "0.00")],
-    ["cashier", t("确认支付", "Confirm it"), payments.some((p) => p.status === "captured")],
+    ["cashier", t("结算账单", "Settle a bill"), bills.some((b) => b.wasPaid)],
+    ["cashier", t("取消账单", "Cancel it"), bills.some((b) => b.result?.result === "reversed")],
     ["regions", t("停止节点，再付一笔", "Stop a node and pay again"), regions.status.stopped],
   ];
   const next = steps.findIndex(([, , done]) => !done);
@@ -95,4 +95,4 @@ addEventListener(
 setInterval(() => document.hidden || refresh(), 1000);
 refresh();
 phone.pane.resume();
-cashier.pane.resume();
+cashier.resume();

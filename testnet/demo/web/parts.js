@@ -72,9 +72,11 @@ export const personName = (person) => `${person.name} · ${regionName(person.reg
 
 /** @param {string} status */
 export function badge(status) {
-  const good = ["captured", "done"].includes(status) && ".good";
-  const bad = ["declined", "failed", "capture_failed", "expired"].includes(status) && ".down";
-  return h(`span.badge${good || bad || (status === "released" ? "" : ".warn")}`, {}, term(status));
+  const good = ["paid", "already_paid", "captured", "done"].includes(status) && ".good";
+  const bad =
+    ["not_paid", "refund_failed", "declined", "failed", "capture_failed", "expired"].includes(status) && ".down";
+  const isUndone = ["reversed", "released"].includes(status);
+  return h(`span.badge${good || bad || (isUndone ? "" : ".warn")}`, {}, term(status));
 }
 
 /** @param {unknown} error */

@@ -5,6 +5,8 @@
 //   3. After a lost response or an unknown outcome, the same request goes to the next node, with the same ID.
 //   4. Until the outcome is known, no other write can start.
 //
+// A bill needs less: cashier.js stores its request, and repeats settle or reverse until the result is final.
+//
 // A production platform also signs each attempt (docs/platforms.md), and keeps its requests in a database.
 
 /** A payment request can take 25 s. */
@@ -78,7 +80,12 @@ async function sendOnce(node, { method, path, body }) {
 export const succeeded = ({ status }) => status >= 200 && status < 300;
 
 /** Reports whether a retry would get the same error. @param {Attempt} attempt */
-const isFinalError = ({ status, document }) => status >= 400 && !document.retryable && document.outcome !== "unknown";
+export const isFinalError = ({ status, document }) =>
+  status >= 400 && !document.retryable && document.outcome !== "unknown";
+
+/** Waits before a retry. @type {(attempt: Attempt, delay: number) => Promise<void>} */
+const pauseAfter = (attempt, delay) =>
+  new Promise((resolve) => setTimeout(resolve, Math.max(delay, attempt.retryAfter ?? 0)));
 
 /** The connection of one platform to the regions. */
 export class Platform {
@@ -127,9 +134,24 @@ export class Platform {
         if (done) return attempt.document;
         throw new Rejected(attempt.document);
       }
-      await new Promise((resolve) => setTimeout(resolve, Math.max(delay, attempt.retryAfter ?? 0)));
+      await pauseAfter(attempt, delay);
     }
     throw new NoResponse();
+  }
+
+  /**
+   * Repeats a request that the caller has stored. Other writes need not wait for it.
+   * @param {Request} request
+   * @param {() => boolean} isWanted says whether the caller still needs a response
+   * @param {(attempt: Attempt) => void} report receives each attempt that ends while a response is wanted
+   */
+  async repeat(request, isWanted, report) {
+    const call = this.#remember(request, true);
+    for (let delay = backoffFirst; isWanted(); delay = Math.min(2 * delay, backoffMax)) {
+      const attempt = await this.#attempt(call);
+      if (isWanted()) report(attempt);
+      await pauseAfter(attempt, delay);
+    }
   }
 
   /**

@@ -168,8 +168,8 @@ function drawTrace() {
   const { trace, id, stale } = traced;
   if (!trace) {
     const text = t(
-      "申请支付后，这里显示统筹区之间真实传递的签名报文。",
-      "Request a payment to see the signed messages that the regions exchange.",
+      "结算账单后，这里显示统筹区之间真实传递的签名报文。",
+      "Settle a bill to see the signed messages that the regions exchange.",
     );
     return h("p.empty", {}, text);
   }
