@@ -74,9 +74,13 @@ func TestREADME(t *testing.T) {
 		"--quiet=false") // The README's payment uses the grants of the demo scenario.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "bash", "-euc", block).CombinedOutput()
+	reversal := strings.Replace(block[strings.LastIndex(block, "\ncurl "):], "/settle", "/reverse", 1)
+	out, err := exec.CommandContext(ctx, "bash", "-euc", block+reversal).CombinedOutput()
 	text := string(out)
-	for _, want := range []string{`"status":"captured"`, `"cash_due":"0.00"`, `"region":"110000"`, "retained_floor"} {
+	for _, want := range []string{
+		`"result":"paid","final":true,"cash_due":"0.00"`, `"region":"110000"`, "retained_floor",
+		`"result":"reversed"`, `"refunded":"40.00"`,
+	} {
 		if err != nil || !strings.Contains(text, want) {
 			t.Errorf("no %s: %v\n%s", want, err, text)
 		}

@@ -81,8 +81,13 @@ func (f *federation) setUp() {
 		f.retry(r.nodes[2].folder, "gateway check", `ok +kafka`, `ok +roots .*2 of 3`, `warn +rules .*invented test data`)
 		f.awaitLinks(r)
 	}
-	f.run("", fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/"),
-		`"status":"captur(ed|ing)".*"held":"0.01"`)
+	pay := fill(f.t, f.setupStep("Try it on one machine").blocks(3)[2], "bj-", "110000/", "sh-", "310000/")
+	if f.isReleased { // The release does not offer settle.
+		f.run("", fill(f.t, pay, "/v1/payments/settle", "/v1/payments", `"amount":`, `"confirm": "auto", "amount":`),
+			`"status":"captur(ed|ing)".*"held":"0.01"`)
+	} else {
+		f.run("", pay, trialIsPaid)
+	}
 	f.awaitOutput("lin", "gateway status", `(?s)leader .*: bj\d.*link .*: 310000.*ok +core`)
 	f.addFamily(f.shanghai)
 }

@@ -5,6 +5,7 @@ package runbook_test
 // This file follows docs/operations/setup.md, with each person and each node on a machine of its own.
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -299,23 +300,25 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	}
 }
 
-// payFirst runs the last step, and refunds the payment. It returns the payment's ID.
+// payFirst runs the last step, and reverses its request. It returns the payment's ID.
 func (c *country) payFirst(at, home *province) string {
-	at.hospital.write("payment.json", c.newBill(at, home, "0.01"))
+	stored := c.newBill(at, home, "0.01")
+	at.hospital.write("payment.json", stored)
 	out := c.step(at, at.hospital, c.page("7. A platform pays").blocks(1)[0])
-	id := find(c.t, `"payment_id":"([^"]+)".*"status":"captur`, out)
+	id := find(c.t, `"result":"paid".*?"payment_id":"([^"]+)"`, out)
 	coreChecks := strings.Count(readSection(c.t, "connect.md", "Check your own system").text, "`gateway ")
 	claimed := find(c.t, `types (\d+) .gateway. commands`, readSection(c.t, "pilot.md", "The recommended deployment").text)
 	if typed := fmt.Sprint(at.commands + coreChecks); typed != claimed {
 		c.t.Errorf("%s has needed %s commands, but the pilot's path says %s", at.code, typed, claimed)
 	}
-	await(c.t, "the refund", func() error {
-		refund, err := at.platform.CreateRefund(c.t.Context(), id,
-			client.RefundRequest{RequestID: "refund", Amount: "0.01", Reason: "billing_error"})
-		if err == nil && refund.Status != "done" {
-			err = fmt.Errorf("%+v", refund)
+	var bill client.PaymentRequest
+	must(c.t, json.Unmarshal([]byte(stored), &bill))
+	await(c.t, "the reversal", func() error {
+		s := at.platform.Reverse(c.t.Context(), bill)
+		if s.Result != client.ResultReversed || s.Payment == nil || s.Payment.Refunded != bill.Amount {
+			return fmt.Errorf("%+v", s)
 		}
-		return err
+		return nil
 	})
 	return id
 }

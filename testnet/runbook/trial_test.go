@@ -9,6 +9,9 @@ import (
 	"testing"
 )
 
+// trialIsPaid matches the response to the trial's first bill.
+const trialIsPaid = `"result":"paid".*"relatives_paid":"0.01"`
+
 // TestTrialOnOneMachine (R-37) runs the setup page's trial, loses Beijing's leader, and pays between the regions again.
 func TestTrialOnOneMachine(t *testing.T) {
 	f := newFederation(t)
@@ -31,8 +34,7 @@ func TestTrialOnOneMachine(t *testing.T) {
 		}
 		f.retry("", fmt.Sprint(": < /dev/tcp/127.0.0.1/", f.base+92))
 	}
-	const paid = `"status":"captur(ed|ing)".*"held":"0.01"`
-	f.run("", blocks[2], paid)
+	f.run("", blocks[2], trialIsPaid)
 
 	leader := find(t, `"leader": ?"(bj\d)"`,
 		f.retry("", `gateway status --output raw --profile bj-gao | grep -E '"leader": ?"bj'`))
@@ -44,5 +46,5 @@ func TestTrialOnOneMachine(t *testing.T) {
 	// A payment may be declined until Shanghai has reached the new leader, and a repeated request gets the same result.
 	again := fill(t, blocks[2], "first-payment", "second-payment-$$", "bill-1", "second-bill-$$")
 	again = again[:strings.Index(again, "digest=")] + again[strings.LastIndex(again, "gateway platforms"):]
-	f.retry("", "{ "+again+"} | grep -E '"+paid+"'")
+	f.retry("", "{ "+again+"} | grep -E '"+trialIsPaid+"'")
 }
