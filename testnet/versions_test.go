@@ -30,7 +30,7 @@ import (
 // TestTwoVersions: under load, the nodes of a release are upgraded one after the other, rolled back, and
 // upgraded permanently. One region begins with its followers, one with its leader, and in the third a node also loses
 // its disk and gets the state from the other version. No node stops itself, and the invariants hold. Release 0.4.0
-// leaves unfinished bank work.
+// leaves unfinished bank work. A cashier works throughout the upgrade from release 0.5.0.
 func TestTwoVersions(t *testing.T) {
 	t.Run("0.4.0", func(t *testing.T) { upgradeRelease(t, "3dad299d", 14) })
 	t.Run("0.5.0", func(t *testing.T) { upgradeRelease(t, "098f75e6", 15) })
@@ -46,17 +46,20 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 	f, older := startRelease(t, release)
 	pairs := f.makeGrants()
 	var bank *mixedBank
-	if effects == 14 {
+	var desk *mixedDesk
+	switch effects {
+	case 14:
 		bank = f.startBankWork(pairs)
+	case 15:
+		desk = f.openDesk(release, pairs[0])
+		f.afterStep = desk.settleAtOlderRegion
 	}
 	stop := f.startPayments(pairs)
 	f.replaceAll(newer, "upgrade: {hold: true}\n")
+	f.afterStep = nil
 	for _, r := range f.session.Regions {
-		held := fmt.Sprintf("\ngongji_effects_version %d\n", effects)
-		f.awaitPage(r.Nodes[0].Admin+"/metrics", held)
-		if held != newestEffects {
-			f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
-		}
+		f.awaitPage(r.Nodes[0].Admin+"/metrics", fmt.Sprintf("\ngongji_effects_version %d\n", effects))
+		f.awaitPage(r.Nodes[0].API+"/readyz", "the effects version remains "+strconv.Itoa(effects))
 	}
 	bank.wantSameBalances()
 	f.replaceAll(older, "")
@@ -87,6 +90,7 @@ func upgradeRelease(t *testing.T, release string, effects int) {
 		f.awaitPage(r.Nodes[0].Admin+"/metrics", newestEffects)
 	}
 	stop()
+	desk.finish()
 	bank.wantSameBalances()
 	if out, err := runTestnet(t, "check", "--data", f.dir); err != nil || out != allOK {
 		t.Errorf("%v\n%s", err, out)
@@ -112,6 +116,7 @@ type mixedFederation struct {
 	paid, declined atomic.Int64
 	lastDeclined   atomic.Int64 // when the most recently declined payment was requested, in Unix nanoseconds
 	nodesAreDown   atomic.Bool  // Each pair then takes only one turn in twelve, which saves much CPU time.
+	afterStep      func()       // If it is set, it runs whenever one more node of each region has been replaced.
 }
 
 // startRelease also returns the release's program.
@@ -196,6 +201,9 @@ func (f *mixedFederation) replaceRegions(regions []topology.SessionRegion, path,
 		}
 		f.nodesAreDown.Store(false)
 		f.awaitPayments()
+		if f.afterStep != nil {
+			f.afterStep()
+		}
 		if needsSnapshot != nil && step == 0 { // The other two nodes still have the other version.
 			f.awaitCount(needsSnapshot, "consensus_snapshots_installed_total")
 		}
