@@ -2,14 +2,12 @@
 
 package runbook_test
 
-// This file takes a cashier through a restore. It uses only the client's Settle and the rules of "After a restore" in
-// docs/api.md, and is judged by the payer's balance in the core system.
+// This file takes a cashier through a restore. It uses only the client's Settle and Reverse, and the rules of "After a
+// restore" in docs/api.md. It is judged by the payer's balance in the core system.
 
 import (
 	"crypto/tls"
-	"encoding/asn1"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -17,36 +15,17 @@ import (
 	"testing"
 	"time"
 
-	"gongji/crypto/sm/emm"
 	"gongji/gateway/client"
 )
 
 // platformOptions returns the options of a client with the keys and certificates in a platform's folder.
 func platformOptions(t *testing.T, folder string, now func() time.Time) client.Options {
 	t.Helper()
-	var outer struct {
-		Version   int
-		Algorithm asn1.RawValue
-		Key       []byte
-	}
-	var inner struct {
-		Version int
-		D       []byte
-	}
 	name := filepath.Base(folder)
-	block, _ := pem.Decode([]byte(readFile(t, filepath.Join(folder, name+".pem"))))
-	_, err := asn1.Unmarshal(block.Bytes, &outer)
-	must(t, err)
-	_, err = asn1.Unmarshal(outer.Key, &inner)
-	must(t, err)
-	key, err := emm.New().Private(inner.D)
+	sign, err := client.LoadKey(name, filepath.Join(folder, name+".pem"))
 	must(t, err)
 	return client.Options{
-		Clock: now, Hash: func(data []byte) [32]byte { return emm.New().Sum(data) },
-		Sign: func(message []byte) (string, []byte, error) {
-			signature, failed := key.Sign(message)
-			return name, signature, failed
-		},
+		Clock: now, Sign: sign,
 		HTTP: &http.Client{Transport: &http.Transport{ // Each call needs certificates that are valid now.
 			DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS13, Time: now},
 		}},
@@ -65,6 +44,7 @@ type cashDesk struct {
 	wallet       string
 	paid         []client.Payment        // in Beijing
 	withNoResult []client.PaymentRequest // in Beijing
+	toReverse    []client.PaymentRequest // in Beijing
 }
 
 func (f *federation) openCashDesk() *cashDesk {
@@ -98,21 +78,37 @@ func (d *cashDesk) newBill(at *region, amount string) client.PaymentRequest {
 	return bill
 }
 
-// settle calls Settle until the bill is no longer pending. It must be paid, apart from the given cash.
+// settle calls Settle until the result is final. It must be paid, apart from the given cash.
 func (d *cashDesk) settle(at *region, bill client.PaymentRequest, cash string) client.Payment {
 	d.t.Helper()
 	var s client.Settlement
 	await(d.t, "a settlement", func() error {
-		if s = d.connect(at).Settle(d.t.Context(), bill); s.State == client.Pending {
+		if s = d.connect(at).Settle(d.t.Context(), bill); !s.Final {
 			return fmt.Errorf("%+v", s)
 		}
 		return nil
 	})
-	if s.State != client.Paid || s.CashDue != cash {
+	if s.Result != client.ResultPaid || s.CashDue != cash {
 		d.t.Fatalf("a bill of %s should be paid with %s in cash: %+v", bill.Amount, cash, s)
 	}
 	must(d.t, d.journal.AddPayment(at.code, s.Payment))
 	return *s.Payment
+}
+
+// reverse calls Reverse in Beijing until the result is final. A late call of Settle must then pay nothing.
+func (d *cashDesk) reverse(bill client.PaymentRequest) {
+	d.t.Helper()
+	var s client.Settlement
+	await(d.t, "a reversal", func() error {
+		if s = d.connect(d.beijing).Reverse(d.t.Context(), bill); !s.Final {
+			return fmt.Errorf("%+v", s)
+		}
+		return nil
+	})
+	late := d.connect(d.beijing).Settle(d.t.Context(), bill)
+	if s.Result != client.ResultReversed || s.RelativesPaid != "0.00" || late.Result != client.ResultReversed {
+		d.t.Fatalf("a bill of %s should be reversed: %+v, and then %+v", bill.Amount, s, late)
+	}
 }
 
 func (d *cashDesk) topUp() client.TopUp {
@@ -131,19 +127,30 @@ func (d *cashDesk) topUp() client.TopUp {
 }
 
 // workUntilLoss raises the wallet to 150.00 and spends 31.00 of it. Of two more bills, one is paid and one is not sent.
-// The cashier has no result for either.
+// The cashier has no result for either. It also cancels a paid bill, gives up one that was not sent, and decides to
+// cancel a third just before the loss.
 func (d *cashDesk) workUntilLoss() {
 	d.t.Helper()
 	d.topUp()
 	d.paid = append(d.paid, d.settle(d.beijing, d.newBill(d.beijing, "31.00"), "0.00"))
 	d.withNoResult = append(d.withNoResult, d.newBill(d.beijing, "42.00"), d.newBill(d.beijing, "17.00"))
 	d.settle(d.beijing, d.withNoResult[0], "0.00")
+
+	canceled, givenUp, last := d.newBill(d.beijing, "8.00"), d.newBill(d.beijing, "7.00"), d.newBill(d.beijing, "9.00")
+	d.toReverse = append(d.toReverse, canceled, givenUp, last)
+	d.settle(d.beijing, canceled, "0.00")
+	d.reverse(canceled)
+	d.reverse(givenUp)
+	d.settle(d.beijing, last, "0.00")
 }
 
-// followRules resends the top-up, retries the open bills and compares the daily bill. After a change of leader, a bill
-// in Shanghai gets exactly the rest of the wallet.
+// followRules repeats the reversals, resends the top-up, retries the open bills and compares the daily bill. After a
+// change of leader, a bill in Shanghai gets exactly the rest of the wallet.
 func (d *cashDesk) followRules() {
 	d.t.Helper()
+	for _, bill := range d.toReverse {
+		d.reverse(bill)
+	}
 	must(d.t, d.journal.AddTopUp(d.beijing.code, new(d.topUp())))
 	for _, bill := range d.withNoResult {
 		d.paid = append(d.paid, d.settle(d.beijing, bill, "0.00"))
