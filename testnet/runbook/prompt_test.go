@@ -52,7 +52,8 @@ func TestApprovalShowsAsksAndActs(t *testing.T) {
 	t.Parallel()
 	var posts atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if q.Method == http.MethodPost {
+		// After a registration, the command asks whether the region issues certificates. That changes nothing.
+		if q.Method == http.MethodPost && !strings.HasSuffix(q.URL.Path, "/certificate") {
 			posts.Add(1)
 		}
 		_, _ = io.WriteString(w, `{"id":"a-1","state":"pending","digest":"ab","words":{"en":"li wants to pay"}}`)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
@@ -13,6 +14,7 @@ import (
 
 	"gongji/gateway/client"
 	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/serving/api"
 )
 
@@ -35,6 +37,24 @@ func (r *platformRegister) readRequest(p *cli.Program) error {
 	return p.Print("%s: fingerprint %s\n", r.Request, request.Fingerprint)
 }
 
+// warnIfNoIssuer warns if gateway platforms certificate cannot give the registered key the certificate that it needs.
+// It asks for the certificate of no TLS key. Every region rejects that, and one without an online CA says so first.
+func (r *platformRegister) warnIfNoIssuer(ctx context.Context, p *cli.Program) {
+	a, err := r.ExchangeCall(ctx, cli.Call{
+		Method: http.MethodPost, Path: certificatePath(r.Key), Kind: "application/json", Body: []byte("{}"),
+	})
+	var problem client.Problem
+	if err != nil || json.Unmarshal(a.Body, &problem) != nil || problem.Code != string(code.NotSupported) {
+		return
+	}
+	p.Warn("warning: this region issues no certificates, but the key works only with a client certificate for its " +
+		"request. Get one from the CA that the region uses, or register another key with --public.\n")
+}
+
+func certificatePath(keyID string) string {
+	return "/admin/v1/platforms/" + url.PathEscape(keyID) + "/certificate"
+}
+
 type platformCertificate struct {
 	cli.Remote
 
@@ -50,8 +70,7 @@ func (c *platformCertificate) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	issued, err := cli.FetchAnswer[client.PlatformCertificate](ctx, p, c.Remote, http.MethodPost,
-		"/admin/v1/platforms/"+url.PathEscape(cmp.Or(c.KeyID, request.Name))+"/certificate",
-		client.PlatformTLSKey{TLSPublic: request.TLSPublic})
+		certificatePath(cmp.Or(c.KeyID, request.Name)), client.PlatformTLSKey{TLSPublic: request.TLSPublic})
 	if err != nil {
 		return err
 	}

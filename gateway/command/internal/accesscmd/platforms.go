@@ -114,7 +114,11 @@ func (r *platformRegister) Run(ctx context.Context, p *cli.Program) error {
 			return err
 		}
 	}
-	return postChange(ctx, p, r.Remote, "/admin/v1/platforms", k, "registered")
+	err := postChange(ctx, p, r.Remote, "/admin/v1/platforms", k, "registered")
+	if r.Request != "" && (err == nil || errors.Is(err, cli.ErrWaits)) {
+		r.warnIfNoIssuer(ctx, p)
+	}
+	return err
 }
 
 type platformRevoke struct {
