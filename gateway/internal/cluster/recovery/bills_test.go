@@ -44,6 +44,7 @@ type billsRun struct {
 
 	omitted rule
 	began   time.Time
+	shift   context.Context // ends when the platform's workers stop
 	cores   map[federation.Region]*stubbornCore
 	bills   []*tillBill
 	cashier *client.Client
@@ -101,12 +102,13 @@ func runBills(t *testing.T, seed uint64, omitted rule) *billsRun {
 		d.start(t, seed)
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
+		d.shift = ctx
 		d.setRough(true)
 		for _, b := range d.bills {
 			d.workers.Go(func() { d.serve(ctx, b) })
 		}
 		if seed%3 == 2 {
-			d.loseBeijing(ctx)
+			d.loseBeijing()
 		} else {
 			d.disturb(rushTime + 10*time.Second)
 		}

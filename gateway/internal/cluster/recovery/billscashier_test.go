@@ -329,6 +329,7 @@ func (d *billsRun) reverse(ctx context.Context, r *tillRequest) client.Settlemen
 				d.note("%s: reverse is %s %s, relatives %q, others %q",
 					r.form.RequestID, s.Result, s.Reason, s.RelativesPaid, s.OthersPaid)
 				if s.Final {
+					d.checkReturned(r, s)
 					d.store(func() { r.reversal, r.endedAt = s, time.Now() })
 				}
 				return d.hasResult(r, s)

@@ -96,11 +96,10 @@ type regionNodes struct {
 }
 
 func (d *billsRun) connectNodes() {
-	next := &regionNodes{results: d.backedUp, servers: map[string]*api.Server{
+	d.nodes.Store(&regionNodes{results: d.backedUp, servers: map[string]*api.Server{
 		"18000": newServer(d.LostRegion, d.Regions[beijing].Nodes[0]),
 		"18001": newServer(d.LostRegion, d.Regions[beijing].Nodes[1]),
-	}}
-	d.nodes.Store(next)
+	}})
 }
 
 // roughLine takes requests to Beijing's nodes without a socket. It loses and delays requests and responses.
@@ -154,7 +153,8 @@ func (d *billsRun) deliver(ctx context.Context, r *http.Request, body []byte) *h
 // setRough begins or ends the small faults that meet all messages and calls.
 func (d *billsRun) setRough(isRough bool) {
 	var bus membus.Faults
-	if d.coreFaults = (adaptertest.Faults{}); isRough {
+	d.coreFaults = adaptertest.Faults{}
+	if isRough {
 		bus = membus.Faults{Drop: 0.02, Repeat: 0.05, Delay: 300 * time.Millisecond}
 		d.coreFaults = adaptertest.Some(15)
 		d.coreFaults.LateMax = 5 * time.Second
@@ -201,7 +201,7 @@ func (d *billsRun) beginOutage() func() {
 }
 
 // loseBeijing restores Beijing while its cashiers work. Its operators only begin and finish the recovery.
-func (d *billsRun) loseBeijing(ctx context.Context) {
+func (d *billsRun) loseBeijing() {
 	d.disturb(d.drawTime(rushTime))
 	d.endBackup()
 	d.disturb(d.drawTime(rushTime / 2))
@@ -212,7 +212,7 @@ func (d *billsRun) loseBeijing(ctx context.Context) {
 		passTime(d.drawTime(3 * time.Second))
 	}
 	d.note("Beijing is restored")
-	d.Must(d.Restore(ctx, beijing, d.Backup.Then(ledger.EncodeCommand(&ledger.Restored{}))))
+	d.Must(d.Restore(d.shift, beijing, d.Backup.Then(ledger.EncodeCommand(&ledger.Restored{}))))
 	d.connectNodes()
 	mend()
 	passTime(joining)
@@ -222,6 +222,6 @@ func (d *billsRun) loseBeijing(ctx context.Context) {
 	d.Finish()
 	d.note("the recovery has finished with the alarms %q", d.OpenAlarms())
 	d.setRough(true)
-	d.reverseLostInterval(ctx)
+	d.reverseLostInterval(d.shift)
 	d.disturb(5 * time.Second)
 }

@@ -82,6 +82,20 @@ func (d *billsRun) hasResult(r *tillRequest, s client.Settlement) bool {
 	return s.Final
 }
 
+// checkReturned checks that the money is already back in the payers' accounts when a reversal says so.
+func (d *billsRun) checkReturned(r *tillRequest, s client.Settlement) {
+	if s.Result != client.ResultReversed || s.Payment == nil {
+		return
+	}
+	for _, core := range d.cores {
+		for _, h := range core.Holds() {
+			if id, _ := payment.OfHold(h.Ref); id == s.Payment.PaymentID && h.Hold.Captured > h.Hold.Refunded {
+				d.fail("early: %s is reversed, but the core system has %+v", r.form.RequestID, h)
+			}
+		}
+	}
+}
+
 func describe(r *client.BillResult) string {
 	return strings.Join([]string{r.Result, r.Reason, r.CashDue, r.RelativesPaid, r.OthersPaid}, "/")
 }
@@ -118,8 +132,8 @@ func (d *billsRun) readAccounts(b *tillBill) map[string]takenSums {
 	return taken
 }
 
-// hasLostShortfall reports whether the restore has lost a shortfall of Beijing's own payer. Only the log had it, because a
-// refused capture leaves no trace in the core system. That money then no longer counts toward the bill.
+// hasLostShortfall reports whether the restore has lost a shortfall of Beijing's own payer. Only the log had it,
+// because a refused capture leaves no trace in the core system. That money then no longer counts toward the bill.
 func (d *billsRun) hasLostShortfall(b *tillBill, payerHome federation.Region, id string) bool {
 	if payerHome != beijing || !b.isExposed {
 		return false
@@ -151,9 +165,10 @@ func (d *billsRun) judge(first date.Date) {
 // judgeOpenBill requires an alarm for a bill that has not ended.
 func (d *billsRun) judgeOpenBill(b *tillBill, taken map[string]takenSums) {
 	for id := range taken {
-		// The alarm of a plain shortfall says nothing about ending a bill.
+		// No other alarm about a payment tells operators how to end its bill.
 		if slices.ContainsFunc(d.OpenAlarms(), func(alarm string) bool {
-			return strings.Contains(alarm, strings.TrimPrefix(id, "p")) && !strings.HasPrefix(alarm, ledger.AlarmShortfall)
+			what, subject, _ := strings.Cut(alarm, " ")
+			return subject == id && (what == ledger.AlarmPossibleDuplicate || what == ledger.AlarmRecoveryIncomplete)
 		}) {
 			d.note("%s is left to the operators", b.id)
 			return
@@ -210,6 +225,9 @@ func (d *billsRun) judgeReversal(r *tillRequest, taken takenSums) money.Amount {
 	hasAlarm := func(f client.Refund) bool { return slices.Contains(alarms, ledger.AlarmRefundFailed+" "+f.RefundID) }
 	if !slices.ContainsFunc(list.Refunds, hasAlarm) {
 		d.fail("silent: the failed refund of %s has no alarm", r.form.RequestID)
+	}
+	if len(list.Refunds) > 2 && !r.bill.isExposed { // The cashier starts at most one, and so does the reversal.
+		d.fail("repeated: %s has %d refunds", r.form.RequestID, len(list.Refunds))
 	}
 	return taken.owed + parseYuan(r.reversal.RelativesPaid)
 }
