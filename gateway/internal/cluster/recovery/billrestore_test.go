@@ -92,6 +92,31 @@ func TestLostCompletionIsNotConfirmed(t *testing.T) {
 	}
 }
 
+// TestCompletionWaitsForTheRecovery: the restore has lost an emergency and its completion. A final
+// rejection of the retry would make the cashier keep the cash.
+func TestCompletionWaitsForTheRecovery(t *testing.T) {
+	t.Parallel()
+	withBillClient(t, restoretest.InBook, func(w *restoretest.LostRegion, c *client.Client) {
+		who := regiontest.NewResident(string(fuzhou), "赵小兰", 42)
+		w.Must(w.Regions[fuzhou].OpenAccounts(w.T.Context(), who))
+		bill := newCashierBill(w, who)
+		bill.Purpose = "emergency"
+		w.TakeBackup()
+		p, err := c.CreatePayment(w.T.Context(), bill)
+		w.Must(err)
+		w.CreateGrant(shanghai, w.Aunt, who)
+		regiontest.PassTime(2 * time.Second)
+		completion := client.Completion{RequestID: "complete"}
+		_, err = c.Complete(w.T.Context(), p.PaymentID, completion)
+		w.Must(err)
+		w.RestoreBeijing()
+		_, err = connectCashier(w).Complete(w.T.Context(), p.PaymentID, completion)
+		if codeOf(err) != "region_recovering" {
+			w.T.Errorf("the retry gets %v", err)
+		}
+	})
+}
+
 // TestLostReversalOfAShortfall: the restore loses the reversal of a payment whose capture has failed.
 func TestLostReversalOfAShortfall(t *testing.T) {
 	t.Parallel()

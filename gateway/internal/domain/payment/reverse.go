@@ -33,18 +33,18 @@ const (
 	ReversalWaits   ReversalStep = iota // A hold request, a capture, a release or a refund is in progress.
 	ReversalCancels                     // The payment is held.
 	ReversalRefunds                     // The payment has kept money, and the reversal has not requested it yet.
-	ReversalFailed                      // The payment has kept money, although the reversal's refund has ended.
+	ReversalFailed                      // The payment has kept money, and the reversal can start no further refund.
 	ReversalDone                        // No money is taken, and none can be.
 )
 
-// NextReversalStep returns what a reversal has to do. hasRefund says whether it has already started its one refund.
-func (p *Payment) NextReversalStep(hasRefund bool) ReversalStep {
+// NextReversalStep returns what a reversal has to do. mayRefund says whether it can still start its one refund.
+func (p *Payment) NextReversalStep(mayRefund bool) ReversalStep {
 	switch {
 	case p.State == Held:
 		return ReversalCancels
 	case !p.State.Final() || p.HasOpenRefund():
 		return ReversalWaits
-	case p.KeptSum() > 0 && hasRefund:
+	case p.KeptSum() > 0 && !mayRefund:
 		return ReversalFailed
 	case p.KeptSum() > 0:
 		return ReversalRefunds

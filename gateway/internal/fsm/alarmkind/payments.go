@@ -233,8 +233,10 @@ var refundKinds = []Kind{
 		},
 		Notes: text{
 			EN: "The refund's `code` gives the reason: the identity, the insurance status, a closed account or the core " +
-				"system. The new request is only for the part that failed.",
-			ZH: "退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。",
+				"system. The new request is only for the part that failed. If the alarm names a payment, that payment was " +
+				"reversed after its 256th refund, and the two regions must return the rest outside the gateway.",
+			ZH: "退费的 `code` 给出了原因：身份信息、参保状态、账户已注销或核心系统。新的请求只针对失败的部分。" +
+				"如果告警给出的是支付号，说明该支付在第 256 次退费之后被冲正，剩余款项须由两个统筹区在网关之外退回。",
 		},
 	},
 }

@@ -6,11 +6,13 @@ package ledger
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/domain/refund"
 )
 
 // The results with which a request ID is closed. These words are stored, and the API returns them.
@@ -32,6 +34,8 @@ type Closing struct {
 	MessageZH string
 	// OthersPaid is what other payments had confirmed for the bill.
 	OthersPaid money.Amount
+	// At is the log's time of a reversal, and zero for the other results.
+	At time.Time
 }
 
 // Reversal marks a payment whose request was reversed. The payment can then be neither confirmed nor completed.
@@ -88,7 +92,8 @@ func (rec *RequestRecord) IsForBill(c *ReverseRequest, p *PaymentRecord) bool {
 
 // ReversalStep returns what a reversal of the payment has to do next.
 func (p *PaymentRecord) ReversalStep() payment.ReversalStep {
-	return p.NextReversalStep(p.Reversal != nil && p.Reversal.RefundID != "")
+	hasRefund := p.Reversal != nil && p.Reversal.RefundID != ""
+	return p.NextReversalStep(!hasRefund && p.Refunds < refund.Max)
 }
 
 // ShortfallOfBill returns the shortfall that counts as paid. After a reversal, the bill can be paid again instead.

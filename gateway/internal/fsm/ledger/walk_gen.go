@@ -1681,6 +1681,7 @@ func (r *Closing) Walk(c *record.Coder) {
 	record.Str(c, &r.Message)
 	record.Str(c, &r.MessageZH)
 	record.Int(c, &r.OthersPaid)
+	c.Time(&r.At)
 }
 
 // Walk encodes and decodes the fields in their order.

@@ -4,6 +4,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
@@ -16,7 +17,10 @@ type BillPayment struct {
 	ID, Maker string
 	Paid      money.Amount // confirmed and not refunded, including a shortfall
 	Open      money.Amount // requested, held or being returned, so it can still become free
-	Held      money.Amount // the part of Open that can still be confirmed
+
+	RequestID   string
+	Created     time.Time
+	IsUndecided bool // IsUndecided means that Open can still be confirmed.
 }
 
 // sumBill returns what is open or paid of the bill that a search names, or "" if it names no institution.

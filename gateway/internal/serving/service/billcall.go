@@ -9,6 +9,7 @@ package service
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"gongji/gateway/client"
@@ -133,12 +134,10 @@ func (c *billCall) adoptLostPayment(ctx context.Context) (bool, error) {
 
 // checkNothingLost returns an error while this request or its bill may have a payment that the state does not show.
 func (c *billCall) checkNothingLost(ctx context.Context) error {
-	visit := c.Order.VisitDate
-	if c.record == nil && visit.Valid() && visit <= date.Of(c.s.Now()).AddDays(-ledger.RequestDays) {
-		return code.RefuseWith(code.InvalidRequest, "/visit_date",
-			"The visit was 400 or more days ago, so its request ID may have been deleted. Search for the bill's payments, "+
-				"and refund them if necessary.",
-			"就诊日期距今已满 400 天，其请求号可能已被删除。请按账单查询支付，必要时办理退费。")
+	if c.record == nil {
+		if err := c.checkRetention(ctx); err != nil {
+			return err
+		}
 	}
 	id := c.s.newPaymentID(c.Key, &c.Order)
 	_, err := read(ctx, c.s, func(v ledger.View) (bool, error) { return true, c.checkRecovered(v, id) })
@@ -146,6 +145,23 @@ func (c *billCall) checkNothingLost(ctx context.Context) error {
 		return err
 	}
 	return c.s.checkBillsKnown(ctx)
+}
+
+// checkRetention rejects an unknown request whose record may have been deleted because of its age. A reversal's date
+// may be missing or wrong, so the bill's payments are checked too.
+func (c *billCall) checkRetention(ctx context.Context) error {
+	lastDeleted := date.Of(c.s.Now()).AddDays(-ledger.RequestDays)
+	payments, err := c.s.PaymentsOfBill(ctx, c.Order.Institution, c.Order.Bill.ID)
+	hasOldPayment := slices.ContainsFunc(payments, func(p api.BillPayment) bool {
+		return p.Maker == c.Key.Platform && p.RequestID == c.Key.ID && date.Of(p.Created) <= lastDeleted
+	})
+	if hasOldPayment || c.Order.VisitDate.Valid() && c.Order.VisitDate <= lastDeleted {
+		return code.RefuseWith(code.InvalidRequest, "/visit_date",
+			"The visit was 400 or more days ago, so its request ID may have been deleted. Search for the bill's payments, "+
+				"and refund them if necessary.",
+			"就诊日期距今已满 400 天，其请求号可能已被删除。请按账单查询支付，必要时办理退费。")
+	}
+	return err
 }
 
 // checkRecovered is the part of checkNothingLost that reads the state. id has the tags of the request and its bill.
@@ -173,21 +189,31 @@ func (c *billCall) checkRecovered(v ledger.View, id string) error {
 // otherPayments is what the payments of other requests use of the bill.
 type otherPayments struct {
 	paid money.Amount // paid is confirmed, and is not being returned.
-	open money.Amount // open can still become paid, or is being returned.
-	held money.Amount // held is the part of open that can still become paid.
+	open money.Amount // open belongs to the payments for which this request must wait.
 }
 
 func (c *billCall) sumOtherPayments(ctx context.Context) (otherPayments, error) {
 	payments, err := c.s.PaymentsOfBill(ctx, c.Order.Institution, c.Order.Bill.ID)
 	var sum otherPayments
 	for _, p := range payments {
-		if c.payment == nil || p.ID != c.payment.ID {
-			sum.paid += p.Paid
+		if c.payment != nil && p.ID == c.payment.ID {
+			continue
+		}
+		sum.paid += p.Paid
+		if c.mustAwait(p) {
 			sum.open += p.Open
-			sum.held += p.Held
 		}
 	}
 	return sum, err
+}
+
+// mustAwait reports whether another payment can still change this request's result. A reversal waits only for earlier
+// payments that can still be confirmed, so that the bill's next request does not make it pending again.
+func (c *billCall) mustAwait(p api.BillPayment) bool {
+	if c.record == nil || !c.record.IsReversed() {
+		return p.Open > 0
+	}
+	return p.IsUndecided && p.Created.Before(c.record.Closing.At)
 }
 
 // payableAmount returns the part of the bill that relatives may pay.

@@ -86,11 +86,12 @@ func (s *Service) PaymentsOfBill(ctx context.Context, institution, bill string) 
 
 // shareOfBill counts money that is on its way back as open, because the bill is not paid if it arrives.
 func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
-	var used, paid, held money.Amount
+	var used, paid money.Amount
+	isUndecided := false
 	switch p.State {
 	case payment.Requested, payment.Held:
 		used = p.UsedAmount()
-		held = used
+		isUndecided = p.Reversal == nil
 	case payment.Capturing:
 		used = p.UsedAmount()
 		paid = used
@@ -101,9 +102,12 @@ func shareOfBill(p *ledger.PaymentRecord) api.BillPayment {
 		used = p.KeptSum()
 	}
 	if p.Reversal != nil {
-		paid, held = 0, 0
+		paid = 0
 	}
-	return api.BillPayment{ID: p.ID, Maker: p.Request.Platform, Paid: paid, Open: used - paid, Held: held}
+	return api.BillPayment{
+		ID: p.ID, Maker: p.Request.Platform, RequestID: p.Request.ID, Created: p.Created,
+		Paid: paid, Open: used - paid, IsUndecided: isUndecided,
+	}
 }
 
 // checkBillsKnown refuses to say that any bill is unpaid while a recovered payment names no bill. One alarm for each

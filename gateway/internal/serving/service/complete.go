@@ -18,7 +18,7 @@ import (
 func (s *Service) Complete(
 	ctx context.Context, key ledger.Request, id string, change payment.OrderChange,
 ) (client.Payment, bool, error) {
-	p, err := s.findPayment(ctx, id)
+	p, err := s.findWholePayment(ctx, id)
 	if err != nil {
 		return client.Payment{}, false, err
 	}

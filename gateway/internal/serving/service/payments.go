@@ -30,14 +30,12 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/domain/person"
-	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/serving/api"
-	"gongji/gateway/internal/serving/exchange"
 )
 
 // checkOrder makes the checks that need no other region, in the sequence that package api promises. The caller has
@@ -99,76 +97,6 @@ func (s *Service) checkMayBegin(with federation.Region) error {
 		return s.newRefusal(code.RegionPairClosed)
 	}
 	return s.checkRoom()
-}
-
-// lookUp requests a ticket from the beneficiary's region. It returns the ticket, and its signed form for the hold
-// requests. A look-up changes no state, so a lost query or response is harmless. Exchange.Ask resends the query until
-// it gets a response or times out.
-//
-// For a quote, paymentID is empty, and the ticket cannot be used for a hold.
-func (s *Service) lookUp(
-	ctx context.Context, in *pass, o *payment.Order, paymentID string,
-) (*wirepb.Ticket, []byte, error) {
-	region := federation.Region(o.Beneficiary.Region)
-	if err := in.enter(ctx, o.Beneficiary); err != nil {
-		return nil, nil, err
-	}
-	query := &wirepb.LookUp{
-		PaymentId:      paymentID,
-		Amount:         o.Amount.Fen(),
-		SelfBorne:      o.Bill.SelfBorne.Fen(),
-		OwnAccountPaid: o.Bill.OwnPaid.Fen(),
-		Credential:     o.EffectiveCredential(),
-		RemoteUse:      o.RemoteUse,
-		Grants:         o.Grants,
-		Named:          len(o.Grants) > 0,
-		Expires:        s.Now().Add(o.DecideWithin).UnixMicro(),
-	}
-	// A look-up discloses the purpose of a payment only if it is a premium.
-	if o.Purpose.Premium() {
-		query.Premium = string(o.Purpose)
-		query.InsuredYear = ledger.WireYear(o.InsuredYear)
-	}
-	began := s.Now()
-	response, err := s.Exchange.Ask(ctx, region, &wirepb.Body{Kind: &wirepb.Body_LookUp{LookUp: query}}, o.Beneficiary)
-	in.endLookUp(ctx, response, err)
-	s.Exchange.RecordLookUp(ctx, region, query, began, err)
-	if err != nil {
-		return nil, nil, s.queryError(err, region)
-	}
-	ticket := response.Body.GetTicket()
-	matchesQuery := ticket != nil && ticket.GetPaymentId() == paymentID && ticket.GetVisitRegion() == string(s.Self)
-	if !matchesQuery {
-		return nil, nil, s.queryError(errAnswer, region)
-	}
-	if err = s.checkPremiumTicket(o, ticket); err != nil {
-		return nil, nil, err
-	}
-	err = s.checkEarlierPremium(ctx, ticket.GetPremiumPayment())
-	if ticket.GetCode() != "" && !errors.Is(err, errPremiumUndecided) {
-		return nil, nil, s.ticketError(o, ticket)
-	}
-	return ticket, response.Proof, err
-}
-
-// ticketError explains to the platform why the beneficiary's region has rejected a look-up.
-func (s *Service) ticketError(o *payment.Order, ticket *wirepb.Ticket) error {
-	e := s.newRefusal(code.Code(ticket.GetCode()))
-	e.Origin = o.Beneficiary.Region // In an error, Origin is the region that rejected the request.
-	if e.Code == code.IdentityMismatch || e.Code == code.BeneficiaryNotInsured {
-		e.Field = "/beneficiary"
-	}
-	if e.Code == code.BeneficiaryNotInsured && o.Purpose == policy.PurposeResidentPremium {
-		e.Detail = "A resident premium requires active insurance in the resident scheme. Check the person's scheme and " +
-			"insurance status."
-		e.DetailZH = "缴纳居民医保保费须为正常参保的城乡居民医保参保人，请核对参保险种和参保状态。"
-	}
-	if why, known := homeCauses[exchange.CauseOfTicket(ticket)]; known {
-		e.Region = e.Origin
-		e.Detail = why.text
-		e.DetailZH = why.textZH
-	}
-	return e
 }
 
 // CreatePayment writes a new payment to the log, and waits up to holdsWait for the payers' regions to place or decline
@@ -418,21 +346,23 @@ func (s *Service) findPayment(ctx context.Context, id string) (*ledger.PaymentRe
 // Payment returns the newest state of a payment, as the API shows it. After a restore, it fails with region_recovering
 // while the recovery may still find the payment or add to it. A platform therefore never acts on an incomplete record.
 func (s *Service) Payment(ctx context.Context, id string) (client.Payment, error) {
-	history := s.Ledger.InForce().History
-	p, err := orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
-		found, readErr := v.Payment(id)
-		if readErr != nil {
-			return found, readErr
-		}
-		if v.IsIncomplete(&history, id, found) {
-			return nil, s.newRefusal(code.RegionRecovering)
-		}
-		return found, nil
-	}))
+	p, err := s.findWholePayment(ctx, id)
 	if err != nil {
 		return client.Payment{}, err
 	}
 	return s.clientPayment(p), nil
+}
+
+// findWholePayment is Payment for a caller that needs the stored record.
+func (s *Service) findWholePayment(ctx context.Context, id string) (*ledger.PaymentRecord, error) {
+	history := s.Ledger.InForce().History
+	return orNotFound(read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) {
+		found, err := v.Payment(id)
+		if err == nil && v.IsIncomplete(&history, id, found) {
+			return nil, s.newRefusal(code.RegionRecovering)
+		}
+		return found, err
+	}))
 }
 
 // Confirm records the platform's decision to capture the given amount, or everything that is held if amount is nil. It

@@ -25,9 +25,6 @@ import (
 // away.
 const premiumTimeLimit = 12 * time.Hour
 
-// errPremiumUndecided accompanies premium_paid if the earlier payment is this region's, and may still become free.
-var errPremiumUndecided = errors.New("service: the premium's earlier payment has not ended")
-
 // PremiumOrder is one attempt to have a premium paid.
 type PremiumOrder struct {
 	Premium ledger.PremiumRecord
@@ -81,13 +78,10 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 		return nil
 	}
 	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
-	switch {
-	case err != nil || p != nil && p.UsedAmount() == 0:
-		return err
-	case p != nil && shareOfBill(p).Paid == 0:
-		return errors.Join(s.newRefusal(code.PremiumPaid), errPremiumUndecided)
+	if err == nil && (p == nil || p.UsedAmount() > 0) {
+		return s.newRefusal(code.PremiumPaid)
 	}
-	return s.newRefusal(code.PremiumPaid)
+	return err
 }
 
 // KeepsPremiums reports whether another region is known to keep a register of premiums.

@@ -24,9 +24,7 @@ func (s *Service) checkPremiumTicket(o *payment.Order, ticket *wirepb.Ticket) er
 				"year that the season collects for.",
 			"本统筹区升级到数据格式 7 后才支持 insured_year。删去该字段即可缴纳缴费期对应年度的保费。")
 	case refusal == code.InvalidAmount && ticket.GetPremiumAmount() == 0:
-		return code.RefuseWith(code.InvalidAmount, "/amount",
-			"The person's home region states that no premium is due for this insured year. Collect nothing.",
-			"参保地核定此人该参保年度无需缴费，请勿收取。")
+		return code.RefuseWith(code.InvalidAmount, "/amount", premiumIsNotDue.text, premiumIsNotDue.textZH)
 	case refusal == code.InvalidAmount:
 		full := money.Amount(min(max(ticket.GetPremiumAmount(), 0), money.Max.Fen())).String()
 		return code.RefuseWith(code.InvalidAmount, "/amount",

@@ -147,9 +147,23 @@ func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error)
 		return client.BillResult{}, err
 	}
 	others, err := c.sumOtherPayments(ctx)
-	if others.held > 0 && c.isCrowdedOut(others.paid+others.held) {
-		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse), err
+	if err != nil {
+		return client.BillResult{}, err
+	}
+	premium := premiumFree
+	if c.payment == nil || !c.payment.IsConfirmed() { // Otherwise the premium was this payment's own.
+		premium, err = c.findPremium(ctx)
+	}
+	if err != nil {
+		return client.BillResult{}, err
+	}
+	if premium == premiumUndecided || others.open > 0 && c.isCrowdedOut(others.paid+others.open) {
+		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse), nil
 	}
 	result.OthersPaid = others.paid.String()
-	return result, err
+	if premium == premiumTaken {
+		// The home may also mean this cashier's own cash, so OthersPaid must not tell the cashier to return it.
+		result.Reason = string(code.PremiumPaid)
+	}
+	return result, nil
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"gongji/consensus"
-	"gongji/federation"
 	"gongji/gateway/client"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
@@ -42,6 +41,10 @@ var (
 		"Another payment has paid this person's premium for the insured year, or is paying it. Do not collect it again. " +
 			"If that payment is canceled, send a new request.",
 		"该参保人本参保年度的保费已由另一笔支付缴纳或正在缴纳，请勿再次收取。如那笔支付被取消，请另发新请求。",
+	}
+	premiumIsNotDue = explanation{
+		"The person's home region states that no premium is due for this insured year. Collect nothing.",
+		"参保地核定此人该参保年度无需缴费，请勿收取。",
 	}
 	billIsInUse = explanation{
 		"Another payment of this bill or premium has not ended yet. Collect nothing, and try again later.",
@@ -229,31 +232,15 @@ func (c *billCall) closeUnpaid(ctx context.Context) (*client.BillResult, error) 
 	return c.close(ctx, ledger.Closing{Reason: code.Code(why.Code), Message: why.Message, MessageZH: why.MessageZH})
 }
 
-// checkPremium queries the beneficiary's region again, and returns premium_paid if another payment counts as the
-// request's premium by now. It sends no query for a request that the checks of this region have rejected.
-func (c *billCall) checkPremium(ctx context.Context, reason code.Code) error {
-	wasLookedUp := c.payment != nil || reason == code.PremiumPaid
-	if !c.Order.Purpose.Premium() || !wasLookedUp || c.Invalid != nil {
-		return nil
-	}
-	if err := c.s.checkMayBegin(federation.Region(c.Order.Beneficiary.Region)); err != nil {
-		return err
-	}
-	in := c.s.newPass(c.Key.Platform)
-	defer in.leave()
-	_, _, err := c.s.lookUp(ctx, in, new(c.Order), "")
-	return err
-}
-
 // close decides between not_paid and already_paid, and writes that result with the given reason. While that depends on
 // another payment that has not ended, it writes nothing and returns a pending result.
 func (c *billCall) close(ctx context.Context, why ledger.Closing) (*client.BillResult, error) {
 	if err := c.checkNothingLost(ctx); err != nil {
 		return nil, err
 	}
-	premium := c.checkPremium(ctx, why.Reason)
-	if premium != nil && !endsRequest(premium) {
-		return nil, premium
+	premium, err := c.findPremium(ctx)
+	if err != nil {
+		return nil, err
 	}
 	others, err := c.sumOtherPayments(ctx)
 	if err != nil {
@@ -263,11 +250,14 @@ func (c *billCall) close(ctx context.Context, why ledger.Closing) (*client.BillR
 	switch {
 	case c.isCrowdedOut(others.paid):
 		why = newAlreadyPaid(code.AmountExceedsSelfBorne, billWasPaid)
-	case c.isCrowdedOut(others.paid + others.open), errors.Is(premium, errPremiumUndecided):
+	case c.isCrowdedOut(others.paid + others.open), premium == premiumUndecided:
 		return &pending, nil
-	case why.Reason == code.PremiumPaid, premium != nil && asAPIError(premium).Code == code.PremiumPaid:
+	case premium == premiumNotDue:
+		why = newAlreadyPaid(code.InvalidAmount, premiumIsNotDue)
+	case premium == premiumTaken, why.Reason == code.PremiumPaid && c.payment != nil:
+		// A payer's region also declines with that code if it has paid the premium at the person's former home.
 		why = newAlreadyPaid(code.PremiumPaid, premiumWasPaid)
-	case why.Reason == code.AmountExceedsSelfBorne && c.Order.Amount <= c.payableAmount():
+	case why.Reason == code.PremiumPaid, why.Reason == code.AmountExceedsSelfBorne && c.Order.Amount <= c.payableAmount():
 		// The other payment is being released, or has just ended. This request has no payment, so a later call can pay.
 		return &pending, nil
 	default:

@@ -64,7 +64,7 @@ func ReverseRequest(x *journal.Tx, now time.Time, c *ledger.ReverseRequest) stat
 		return state.Refuse(code.Conflict)
 	}
 	if rec == nil || !rec.IsReversed() {
-		closing := ledger.Closing{Result: ledger.ClosedReversed, Institution: c.Institution, BillID: c.BillID}
+		closing := ledger.Closing{Result: ledger.ClosedReversed, Institution: c.Institution, BillID: c.BillID, At: now}
 		x.StoreClosing(now, c.Request, closing)
 	}
 	if p == nil {
@@ -88,7 +88,7 @@ func markReversed(x *journal.Tx, p *ledger.PaymentRecord) {
 }
 
 // followReversal starts the refund of a reversed payment as soon as the capture or refund that it waited for has ended.
-// The money then goes back even if the platform never calls again.
+// The money then usually goes back before the platform calls again.
 func followReversal(x *journal.Tx, p *ledger.PaymentRecord) {
 	if p.Reversal != nil && !x.History.InRecovery() && !awaitsRecovery(x, p) {
 		continueReversal(x, x.Now, p) // The platform's next call gets any rejection.
@@ -103,7 +103,11 @@ func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) sta
 		ActOnPayment(x, p, effects)
 	case payment.ReversalRefunds:
 		return refundReversed(x, now, p)
-	case payment.ReversalWaits, payment.ReversalFailed, payment.ReversalDone:
+	case payment.ReversalFailed:
+		if p.Reversal.RefundID == "" { // The payment has the maximum number of refunds. A failed refund has its own alarm.
+			x.RaiseMoneyAlarm(ledger.AlarmRefundFailed, p.ID, "", p.KeptSum())
+		}
+	case payment.ReversalWaits, payment.ReversalDone:
 	}
 	return state.Outcome{ID: p.ID}
 }
@@ -115,9 +119,6 @@ func continueReversal(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) sta
 func refundReversed(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) state.Outcome {
 	if mayLackRefunds(x, p) {
 		return state.Refuse(code.RegionRecovering)
-	}
-	if out, done := checkRefundCount(p); done {
-		return out
 	}
 	c := &ledger.CreateRefund{Request: p.Request, PaymentID: p.ID, Amount: p.KeptSum(), Reason: reversalReason}
 	r, rejection := newRefund(x, c, p)
