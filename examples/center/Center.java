@@ -45,7 +45,7 @@ final class Center implements AutoCloseable {
   JSONObject quote2206(JSONObject in, Duration patience) throws InterruptedException {
     if (usesGateway(in)) {
       Gateway gateway = gateways.get(in.getStr("mdtrtarea_admvs"));
-      String body = Fields.request(in, in.getStr("chrg_bchno"));
+      String body = Fields.request(in, "quote-" + in.getStr("chrg_bchno"));
       try {
         JSONObject quote =
             pool.submit(() -> gateway.post("/v1/quotes", body)).get(patience.toMillis(), TimeUnit.MILLISECONDS);

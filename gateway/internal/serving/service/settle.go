@@ -34,8 +34,9 @@ var (
 		"该支付已取消或已过期，请改用其他方式支付。",
 	}
 	billWasPaid = explanation{
-		"Another payment has already paid this bill. Do not collect that amount again.",
-		"该账单已由另一笔支付付款，请勿再次收取该金额。",
+		"Other payments have already paid all or part of this bill. Do not collect that amount again, but check whether " +
+			"the rest was collected. If this is another bill, give it a bill ID that the institution has never used.",
+		"该账单已由其他支付全部或部分付款。请勿再次收取该金额，并核对其余部分是否已收取。如果这是另一张账单，请使用本机构从未用过的账单编号。",
 	}
 	premiumWasPaid = explanation{
 		"Another payment has paid this person's premium for the insured year, or is paying it. Do not collect it again. " +
