@@ -155,8 +155,7 @@ func (t *term) lookUp(
 		}
 	}
 	if err = grant.CheckBeneficiary(f.Standing()); err != nil {
-		ticket.Code = string(code.Of(err))
-		return ticket, nil
+		return ticket, t.rejectUninsured(ctx, q, i, ticket, code.Of(err))
 	}
 	if err = t.checkPremium(ctx, q, i, ticket); err != nil || ticket.GetCode() != "" {
 		return ticket, err

@@ -23,8 +23,7 @@ import (
 func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPerson, ticket *wirepb.Ticket) error {
 	purpose := policy.Purpose(q.GetPremium())
 	if purpose == policy.PurposeResidentPremium && policy.Scheme(i.Facts.Scheme) != policy.SchemeResident {
-		ticket.Code = string(code.BeneficiaryNotInsured)
-		return nil
+		return t.rejectUninsured(ctx, q, i, ticket, code.BeneficiaryNotInsured)
 	}
 	in := t.s.Ledger.InForce()
 	if !purpose.Premium() || in.Format < ledger.FormatAlarms {
@@ -37,26 +36,9 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 			return nil
 		}
 	}
-	status, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.PremiumStatus, error) {
-		return v.PremiumStatus(purpose, year, i.No)
-	})
-	if err != nil {
+	status, err := t.checkRegister(ctx, purpose, year, i.No, ticket)
+	if err != nil || ticket.GetCode() != "" {
 		return err
-	}
-	ticket.KeepsPremiums = ticket.GetVisitRegion() != string(t.s.Self)
-	switch {
-	case status.Incomplete:
-		ticket.Code = string(code.Timeout)
-	case ticket.GetKeepsPremiums() && string(status.Origin) == ticket.GetVisitRegion():
-		ticket.PremiumPayment = status.PaymentID
-	case status.PaymentID != "":
-		ticket.Code = string(code.PremiumPaid)
-		if string(status.Origin) == ticket.GetVisitRegion() { // This region asks itself, and can read that payment.
-			ticket.PremiumPayment = status.PaymentID
-		}
-	}
-	if ticket.GetCode() != "" {
-		return nil
 	}
 	found, err := t.findPremiumAtCore(ctx, purpose, year, i)
 	switch {
@@ -70,6 +52,49 @@ func (t *term) checkPremium(ctx context.Context, q *wirepb.LookUp, i InsuredPers
 		return err
 	}
 	return t.checkFormerHomes(ctx, purpose, year, i, ticket)
+}
+
+// checkRegister writes into the ticket which payment counts as the person's premium, if one does.
+func (t *term) checkRegister(
+	ctx context.Context, purpose policy.Purpose, year int, no string, ticket *wirepb.Ticket,
+) (ledger.PremiumStatus, error) {
+	status, err := leader.ReadState(ctx, t.s.Log, t.s.Ledger, func(v ledger.View) (ledger.PremiumStatus, error) {
+		return v.PremiumStatus(purpose, year, no)
+	})
+	if err != nil {
+		return status, err
+	}
+	ticket.KeepsPremiums = ticket.GetVisitRegion() != string(t.s.Self)
+	switch {
+	case status.Incomplete:
+		ticket.Code = string(code.Timeout)
+	case ticket.GetKeepsPremiums() && string(status.Origin) == ticket.GetVisitRegion():
+		ticket.PremiumPayment = status.PaymentID
+	case status.PaymentID != "":
+		ticket.Code = string(code.PremiumPaid)
+		if string(status.Origin) == ticket.GetVisitRegion() { // This region asks itself, and can read that payment.
+			ticket.PremiumPayment = status.PaymentID
+		}
+	}
+	return status, nil
+}
+
+// rejectUninsured writes the rejection into the ticket. A premium that was paid while the person was insured is
+// reported too, because the cashier would otherwise collect it again.
+func (t *term) rejectUninsured(
+	ctx context.Context, q *wirepb.LookUp, i InsuredPerson, ticket *wirepb.Ticket, rejection code.Code,
+) error {
+	purpose := policy.Purpose(q.GetPremium())
+	in := t.s.Ledger.InForce()
+	if purpose.Premium() && i.No != "" && in.Format >= ledger.FormatBills {
+		year := cmp.Or(int(q.GetInsuredYear()), ledger.InsuredYear(in.Rules, purpose, t.s.Now()))
+		ticket.InsuredYear = ledger.WireYear(year)
+		if _, err := t.checkRegister(ctx, purpose, year, i.No, ticket); err != nil {
+			return err
+		}
+	}
+	ticket.Code = cmp.Or(ticket.GetCode(), string(rejection))
+	return nil
 }
 
 // checkPremiumTerms writes the insured year into the ticket, and refuses more than the ceiling of the rules. A lower

@@ -13,12 +13,12 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 )
 
-// premiumState is the state of a request's premium, apart from the request's own payment.
+// premiumState is the state of a request's premium.
 type premiumState uint8
 
 const (
-	premiumFree      premiumState = iota // No other payment counts. This is also the state of a bill that is no premium.
-	premiumUndecided                     // Another payment of this region has not ended.
+	premiumFree      premiumState = iota // No payment counts. This is also the state of a bill that is no premium.
+	premiumUndecided                     // A payment of this region has not ended.
 	premiumTaken                         // Another payment has paid it, or holds it in another region.
 	premiumNotDue                        // The person owes nothing.
 )
@@ -48,6 +48,9 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 	if err != nil {
 		return premiumFree, err
 	}
+	if e := asAPIError(c.s.checkPremiumTicket(&o, ticket)); e != nil && e.Code == code.NotSupported {
+		return premiumFree, nil // An older home has answered for another year, and registers none for this one.
+	}
 	state, err := c.judgePremiumPayment(ctx, ticket.GetPremiumPayment())
 	// When a region queries itself, the ticket's code only repeats that the named payment exists.
 	isCodeRepeated := ticket.GetPremiumPayment() != "" && !ticket.GetKeepsPremiums()
@@ -59,19 +62,21 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 
 // judgePremiumPayment reads the payment of this region that the home has registered. id is empty if there is none.
 func (c *billCall) judgePremiumPayment(ctx context.Context, id string) (premiumState, error) {
-	if id == "" || c.payment != nil && id == c.payment.ID {
+	if id == "" {
 		return premiumFree, nil
 	}
 	p, err := read(ctx, c.s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(id) })
 	switch {
-	case err != nil, p != nil && p.UsedAmount() == 0:
+	case err != nil:
 		return premiumFree, err
-	case p == nil, shareOfBill(p).Paid > 0:
-		return premiumTaken, nil
-	case c.mustAwait(shareOfBill(p)):
+	case p == nil: // A restore has lost it, and the home's operators have the alarm premium_lost.
+		return premiumFree, c.s.newRefusal(code.PossibleDuplicate)
+	case p.UsedAmount() == 0:
+		return premiumFree, nil
+	case shareOfBill(p).Paid == 0:
 		return premiumUndecided, nil
 	}
-	return premiumFree, nil
+	return premiumTaken, nil
 }
 
 // judgePremiumRejection returns the rejection if the home is paused, recovering or otherwise unable to tell.

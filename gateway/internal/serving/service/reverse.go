@@ -16,6 +16,9 @@ import (
 	"gongji/gateway/internal/serving/api"
 )
 
+// reasonPremiumUnknown says that a reversal could not find out whether another payment pays the same premium.
+const reasonPremiumUnknown = "premium_unknown"
+
 //nolint:gochecknoglobals // texts that nothing changes
 var (
 	requestIsReversed = explanation{
@@ -150,20 +153,26 @@ func (c *billCall) judgeReversal(ctx context.Context) (client.BillResult, error)
 	if err != nil {
 		return client.BillResult{}, err
 	}
-	premium := premiumFree
-	if c.payment == nil || !c.payment.IsConfirmed() { // Otherwise the premium was this payment's own.
-		premium, err = c.findPremium(ctx)
-	}
-	if err != nil {
-		return client.BillResult{}, err
-	}
-	if premium == premiumUndecided || others.open > 0 && c.isCrowdedOut(others.paid+others.open) {
+	if others.open > 0 && c.isCrowdedOut(others.paid+others.open) {
 		return newResult(client.ResultPending, client.ReasonOtherPayment, billIsInUse), nil
 	}
 	result.OthersPaid = others.paid.String()
-	if premium == premiumTaken {
-		// The home may also mean this cashier's own cash, so OthersPaid must not tell the cashier to return it.
-		result.Reason = string(code.PremiumPaid)
-	}
+	result.Reason = c.warnAboutPremium(ctx)
 	return result, nil
+}
+
+// warnAboutPremium returns a reason if a cashier who has given up may have collected a premium twice. It is only a
+// warning, because the home may mean that cashier's own cash. So the result does not wait for the home.
+func (c *billCall) warnAboutPremium(ctx context.Context) string {
+	if c.payment != nil && c.payment.IsConfirmed() {
+		return "" // The premium was this payment's own.
+	}
+	premium, err := c.findPremium(ctx)
+	switch {
+	case err != nil, premium == premiumUndecided:
+		return reasonPremiumUnknown
+	case premium == premiumTaken:
+		return string(code.PremiumPaid)
+	}
+	return ""
 }

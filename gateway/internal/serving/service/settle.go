@@ -156,12 +156,18 @@ func (c *billCall) takeSettleStep(
 		return new(c.paidResult()), nil
 	case p.State == payment.Held && !p.MayBeCompletion():
 		return nil, c.confirm(ctx)
-	case p.IsUnpaid():
+	case p.IsUnpaid() && !isBlockingPremium(p):
 		return c.closeUnpaid(ctx)
 	case p.KeptSum() > 0:
 		return new(newResult(client.ResultPending, client.ReasonDebited, billWasDebited)), nil
 	}
 	return new(newResult(client.ResultPending, client.ReasonInProgress, billIsUndecided)), nil
+}
+
+// isBlockingPremium reports whether a premium is still being released. Until then, the home reports only this payment,
+// even if the person has paid in another way.
+func isBlockingPremium(p *ledger.PaymentRecord) bool {
+	return p.Purpose.Premium() && p.UsedAmount() > 0
 }
 
 // isOwnRecord reports whether the record under the request's ID belongs to this request. A reversal may have had other

@@ -145,23 +145,24 @@ func TestNoCashForAPremiumThatIsNotDue(t *testing.T) {
 	})
 }
 
-// TestCanceledPremiumDoesNotWaitForItself: the payer's region is unreachable when a hold is canceled. That
-// decision is final, and there is no other payment.
-func TestCanceledPremiumDoesNotWaitForItself(t *testing.T) {
+// TestCanceledPremiumMayBeGivenUp: the payer's region is unreachable when a hold is canceled. There is no
+// other payment, so the cashier is not told to wait for one.
+func TestCanceledPremiumMayBeGivenUp(t *testing.T) {
 	t.Parallel()
 	withTaxOffice(t, func(c *cashier, _ *homeCore) {
-		bills := []object{c.newBill(), c.newPremiumBill()}
-		var paths []string
-		for _, bill := range bills {
-			paths = append(paths, c.wantPayment(releasedPayment, bill, "held"))
+		const unpaid = "not_paid 200.00 0.00 0.00 "
+		bill, premium := c.newBill(), c.newPremiumBill()
+		paths := []string{c.wantPayment(releasedPayment, bill, "held"), c.wantPayment(releasedPayment, premium, "held")}
+		lane := federation.Lane{From: shanghai, To: beijing}
+		c.Bus.Cut(lane)
+		for _, path := range paths {
+			c.wantPayment(path+"/cancel", c.newAct(), "releasing")
 		}
-		c.Bus.Cut(federation.Lane{From: shanghai, To: beijing})
-		for i, bill := range bills {
-			c.wantPayment(paths[i]+"/cancel", c.newAct(), "releasing")
-			if r := c.send("settle", bill); r.Result != client.ResultNotPaid {
-				c.t.Errorf("%s: the result is %s (%s)", bill["purpose"], r.Result, r.Reason)
-			}
-		}
+		c.want("settle", bill, unpaid+"releasing")
+		c.want("settle", premium, "pending in_progress")
+		c.Bus.Mend(lane)
+		passTime(time.Minute)
+		c.want("settle", premium, unpaid+"released")
 	})
 }
 

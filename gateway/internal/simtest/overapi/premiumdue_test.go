@@ -1,0 +1,138 @@
+package overapi_test
+
+// These tests settle premiums about which the home's ticket does not say all that matters.
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
+	"gongji/federation"
+	"gongji/gateway/internal/domain/policy"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/simtest/regiontest"
+)
+
+// changingHome is a homeCore in which the person can be suspended, or can pay the premium outside the gateway.
+type changingHome struct {
+	homeCore
+
+	isSuspended, isPaid atomic.Bool
+}
+
+func (h *changingHome) Person(ctx context.Context, p adapters.Person) (adapters.Account, error) {
+	a, err := h.homeCore.Person(ctx, p)
+	if h.isSuspended.Load() {
+		a.Status = adapters.StatusSuspended
+	}
+	return a, err
+}
+
+func (h *changingHome) FindPremium(context.Context, adapters.Person, string, int) (adapters.Premium, error) {
+	return adapters.Premium{Paid: h.isPaid.Load(), HasDue: h.owesNothing.Load()}, nil
+}
+
+// removeWalletRules removes the keys that the older data formats reject.
+func removeWalletRules(_ federation.Region, rules *policy.Rules) {
+	rules.WalletRules = policy.WalletRules{}
+	rules.Sources = slices.DeleteFunc(slices.Clone(rules.Sources), func(s policy.Source) bool {
+		return slices.Contains(policy.WalletKeys(), s.Figure)
+	})
+}
+
+// withChangingHome is withTaxOffice with a changingHome. Only the home stays at the given format. 0 is the newest.
+func withChangingHome(t *testing.T, homeFormat int, act func(c *cashier, home *changingHome)) {
+	t.Helper()
+	core := &refusingCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}
+	home := &changingHome{homeCore: homeCore{SimCore: adaptertest.NewCore(0, time.Now, adaptertest.Faults{})}}
+	cores := map[federation.Region]adapters.Core{beijing: core, fuzhou: home}
+	config := regiontest.Config{Format: homeFormat, Cores: cores, Rules: removeWalletRules, NoInboxes: true}
+	withFederation(t, config, func(w *world) {
+		c := &cashier{
+			world: w, core: core,
+			son:    regiontest.NewEmployee("110000", "Son", 1, 0),
+			mother: regiontest.NewResident("350100", "Mother", 2),
+		}
+		for _, at := range []federation.Region{beijing, shanghai} {
+			c.at = at
+			c.put(&ledger.Upgrade{Format: ledger.FormatNewest})
+		}
+		passTime(time.Minute)
+		core.AddPerson(regiontest.CorePersonOf(c.son), adapters.Account{
+			Scheme: adapters.SchemeEmployee, Status: 1, Balance: sonsBalance, Opening: sonsBalance, Year: 2000,
+		})
+		home.AddPerson(regiontest.CorePersonOf(c.mother), adapters.Account{
+			Scheme: adapters.SchemeResident, Status: 1, Year: 2000,
+		})
+		w.makeGrant(c.son, c.mother)
+		act(c, home)
+	})
+}
+
+// TestPaidPremiumOfASuspendedPerson: the insurance is suspended after relatives have paid the premium.
+func TestPaidPremiumOfASuspendedPerson(t *testing.T) {
+	t.Parallel()
+	for _, at := range []federation.Region{fuzhou, shanghai} {
+		t.Run(string(at), func(t *testing.T) {
+			t.Parallel()
+			withChangingHome(t, 0, func(c *cashier, home *changingHome) {
+				c.at = at
+				c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
+				c.wantSpent(200_00)
+				home.isSuspended.Store(true)
+				c.want("settle", c.newPremiumBill(), "already_paid 0.00 0.00 0.00 premium_paid")
+			})
+		})
+	}
+}
+
+// TestReleasingPremiumDoesNotHideTheCore: the register still names a canceled payment, because its payer's
+// region is unreachable. The person has meanwhile paid outside the gateway.
+func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
+	t.Parallel()
+	for _, at := range []federation.Region{fuzhou, shanghai} {
+		t.Run(string(at), func(t *testing.T) {
+			t.Parallel()
+			withChangingHome(t, 0, func(c *cashier, home *changingHome) {
+				c.at = at
+				bill := c.newPremiumBill()
+				path := c.wantPayment(releasedPayment, bill, "held")
+				c.Bus.Cut(federation.Lane{From: at, To: beijing})
+				c.wantPayment(path+"/cancel", c.newAct(), "releasing")
+				home.isPaid.Store(true)
+				c.want("settle", bill, "pending in_progress")
+				c.Bus.Mend(federation.Lane{From: at, To: beijing})
+				passTime(time.Minute)
+				c.want("settle", bill, "already_paid 0.00 0.00 0.00 premium_paid")
+			})
+		})
+	}
+}
+
+// TestOlderHomeAnswersForAnotherYear: the home ignores insured_year, so its ticket is about the season's
+// premium. Nobody has paid the requested year.
+func TestOlderHomeAnswersForAnotherYear(t *testing.T) {
+	t.Parallel()
+	withChangingHome(t, ledger.FormatWallet-1, func(c *cashier, _ *changingHome) {
+		c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
+		bill := changed(c.newPremiumBill(), "insured_year", 1999)
+		c.wantPayment(releasedPayment, bill, "not_supported")
+		c.want("settle", bill, "not_paid 200.00 0.00 0.00 not_supported")
+	})
+}
+
+// TestPremiumReversalStaysFinal: a retry gets the final result again while the home is unreachable.
+func TestPremiumReversalStaysFinal(t *testing.T) {
+	t.Parallel()
+	withTaxOffice(t, func(c *cashier, _ *homeCore) {
+		bill := c.newPremiumBill()
+		c.wantPayment(releasedPayment, bill, "held")
+		c.want("reverse", bill, reversedWhole)
+		c.Bus.Cut(federation.Lane{From: shanghai, To: fuzhou})
+		c.want("reverse", bill, reversedWhole+" premium_unknown")
+	})
+}
