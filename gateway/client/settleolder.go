@@ -3,7 +3,7 @@ package client
 // This file settles a bill at a region that does not offer POST /v1/payments/settle, with the calls of release 0.5.0.
 //
 // There, a rejection does not close a request ID, so an earlier attempt that is still on its way can succeed after it.
-// That is why this procedure never sends "confirm": "auto". Such an attempt then only holds money, and the hold expires.
+// This procedure therefore never sends "confirm": "auto". Such an attempt then only holds money, and that expires.
 
 import (
 	"cmp"

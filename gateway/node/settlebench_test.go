@@ -25,7 +25,7 @@ const (
 // regions have three nodes each. Requests are signed, the payer is in the other region, and both calls wait until the
 // capture has ended. The time includes the client's, but no TLS and no Kafka.
 //
-// An iteration has four turns in the order auto, settle, settle, auto, so that a growing state slows both equally.
+// An iteration has four turns, and settle has the middle two, so that a growing state slows both equally.
 func BenchmarkSettleCPU(b *testing.B) {
 	families := startSignedFamilies(b)
 	auto := func(h *household, bill client.PaymentRequest) (*client.Payment, error) {

@@ -24,7 +24,6 @@ func (c *cleared) addReversal(id string) {
 
 // TestResultsStayTrue (R-45, I-8) changes what settle and reverse have said about a request that has taken money.
 func TestResultsStayTrue(t *testing.T) {
-	t.Parallel()
 	const kept, different = "p1 has kept money", "two different results"
 	tellEmergency := func(c *cleared) {
 		c.must(c.journal.AddPayment(origin, &client.Payment{

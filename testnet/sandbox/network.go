@@ -188,7 +188,7 @@ func (n *Network) findOrAdd(kind callKind, sent *client.PaymentRequest) *sentReq
 	}
 	b := n.bills[key.bill]
 	if b == nil {
-		b = &sentBill{answered: make(chan struct{}), called: map[callKind]bool{}}
+		b = &sentBill{answered: make(chan struct{}), called: make(map[callKind]bool)}
 		n.bills[key.bill] = b
 	}
 	b.test = test

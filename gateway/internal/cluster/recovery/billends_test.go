@@ -86,10 +86,10 @@ func TestRebilling(t *testing.T) {
 	})
 }
 
-func newPremiumBill(w *restoretest.LostRegion, at federation.Region, id string) client.PaymentRequest {
-	bill := w.Regions[at].PaymentRequest(w.Niece, id, "400.00")
+func newPremiumBill(w *restoretest.LostRegion, id string) client.PaymentRequest {
+	bill := w.Regions[beijing].PaymentRequest(w.Niece, id, "400.00")
 	bill.RequestID, bill.Purpose = id, "resident_premium"
-	bill.Institution = client.Institution{Code: "T" + string(at) + "00001", Kind: "tax"}
+	bill.Institution = client.Institution{Code: "T" + string(beijing) + "00001", Kind: "tax"}
 	return bill
 }
 
@@ -97,7 +97,7 @@ func newPremiumBill(w *restoretest.LostRegion, at federation.Region, id string) 
 func TestDeclinedPremiumEnds(t *testing.T) {
 	t.Parallel()
 	withBillClient(t, restoretest.InBook, func(w *restoretest.LostRegion, c *client.Client) {
-		bills := []client.PaymentRequest{newPremiumBill(w, beijing, "first"), newPremiumBill(w, beijing, "second")}
+		bills := []client.PaymentRequest{newPremiumBill(w, "first"), newPremiumBill(w, "second")}
 		held := make([]bool, len(bills))
 		lane := federation.Lane{From: fuzhou, To: beijing}
 		w.Bus.Cut(lane) // Both look-ups reach the home before either payment exists.
@@ -123,6 +123,6 @@ func TestDeclinedPremiumEnds(t *testing.T) {
 		}
 		// A payer's region declines with the same code if it has paid the premium at a former home, so no cash is due.
 		wantBillResult(w, s, client.ResultAlreadyPaid)
-		wantBillResult(w, c.Settle(w.T.Context(), newPremiumBill(w, beijing, "third")), client.ResultPaid)
+		wantBillResult(w, c.Settle(w.T.Context(), newPremiumBill(w, "third")), client.ResultPaid)
 	})
 }

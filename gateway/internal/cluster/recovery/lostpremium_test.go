@@ -20,7 +20,7 @@ import (
 func TestLostPremiumIsNotAlreadyPaid(t *testing.T) {
 	t.Parallel()
 	withBillClient(t, restoretest.InBook, func(w *restoretest.LostRegion, c *client.Client) {
-		bill, lane := newPremiumBill(w, beijing, "first"), federation.Lane{From: beijing, To: shanghai}
+		bill, lane := newPremiumBill(w, "first"), federation.Lane{From: beijing, To: shanghai}
 		toHome := federation.Lane{From: beijing, To: fuzhou}
 		w.TakeBackup()
 		w.Bus.Cut(lane)

@@ -27,7 +27,7 @@ func TestWaitingReversalAcrossARestore(t *testing.T) {
 				withBillClient(t, restoretest.InBook, func(w *restoretest.LostRegion, _ *client.Client) {
 					bill := newCashierBill(w, w.Niece)
 					if purpose != "outpatient" {
-						bill = newPremiumBill(w, beijing, "first")
+						bill = newPremiumBill(w, "first")
 					}
 					restoreWaitingReversal(w, bill, isCaptured, isRefunded)
 				})

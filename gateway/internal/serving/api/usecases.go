@@ -130,8 +130,16 @@ type Makers interface {
 	IsGrantMaker(ctx context.Context, id string, platforms []string) (bool, error)
 }
 
+// Bills are the calls that give a payment request a final result.
+type Bills interface {
+	// Settle and Reverse return an error only while the request has no result. Settle waits for the captures up to wait.
+	Settle(ctx context.Context, r *BillRequest, wait time.Duration) (BillOutcome, error)
+	Reverse(ctx context.Context, r *BillRequest) (BillOutcome, error)
+}
+
 // Payments are the calls about payments, at the visit region.
 type Payments interface {
+	Bills
 	CreatePayment(ctx context.Context, key ledger.Request, o payment.Order) (client.Payment, bool, error)
 	Quote(ctx context.Context, platform string, o payment.Order) (client.Payment, error)
 	Payment(ctx context.Context, id string) (client.Payment, error)
@@ -143,9 +151,6 @@ type Payments interface {
 		ctx context.Context, key ledger.Request, id string, amount *money.Amount, wait time.Duration,
 	) (client.Payment, bool, error)
 	Cancel(ctx context.Context, key ledger.Request, id string) (client.Payment, bool, error)
-	// Settle and Reverse return an error only while the request has no result. Settle waits for the captures up to wait.
-	Settle(ctx context.Context, r *BillRequest, wait time.Duration) (BillOutcome, error)
-	Reverse(ctx context.Context, r *BillRequest) (BillOutcome, error)
 	// Complete asks again for a declined emergency.
 	Complete(ctx context.Context, key ledger.Request, id string, change payment.OrderChange) (client.Payment, bool, error)
 }
