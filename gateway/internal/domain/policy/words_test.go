@@ -17,7 +17,7 @@ var codeTable = map[int][]code.Code{
 	401: {"unauthenticated", "stale_request"},
 	403: {"forbidden", "region_mismatch"},
 	404: {"not_found"},
-	409: {"conflict", "wrong_state", "expired", "duplicate_grant"},
+	409: {"conflict", "wrong_state", "expired", "duplicate_grant", "request_closed"},
 	410: {"payment_deleted"},
 	421: {"not_home_region"},
 	422: {
