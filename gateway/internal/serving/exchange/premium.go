@@ -80,13 +80,14 @@ func (t *term) checkRegister(
 }
 
 // rejectUninsured writes the rejection into the ticket. A premium that was paid while the person was insured is
-// reported too, because the cashier would otherwise collect it again.
+// reported too, because the cashier would otherwise collect it again. A query whose name does not match its
+// number learns nothing.
 func (t *term) rejectUninsured(
 	ctx context.Context, q *wirepb.LookUp, i InsuredPerson, ticket *wirepb.Ticket, rejection code.Code,
 ) error {
 	purpose := policy.Purpose(q.GetPremium())
 	in := t.s.Ledger.InForce()
-	if purpose.Premium() && i.No != "" && in.Format >= ledger.FormatBills {
+	if purpose.Premium() && i.No != "" && i.Facts.Known && in.Format >= ledger.FormatBills {
 		year := cmp.Or(int(q.GetInsuredYear()), ledger.InsuredYear(in.Rules, purpose, t.s.Now()))
 		ticket.InsuredYear = ledger.WireYear(year)
 		if _, err := t.checkRegister(ctx, purpose, year, i.No, ticket); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/payment"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -48,8 +49,8 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 	if err != nil {
 		return premiumFree, err
 	}
-	if e := asAPIError(c.s.checkPremiumTicket(&o, ticket)); e != nil && e.Code == code.NotSupported {
-		return premiumFree, nil // An older home has answered for another year, and registers none for this one.
+	if c.s.isForAnotherYear(&o, ticket) {
+		return premiumFree, nil // That home registers no premium for the requested year.
 	}
 	state, err := c.judgePremiumPayment(ctx, ticket.GetPremiumPayment())
 	// When a region queries itself, the ticket's code only repeats that the named payment exists.
@@ -58,6 +59,13 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 		return state, err
 	}
 	return judgePremiumRejection(ticket, c.s.ticketError(&o, ticket))
+}
+
+// isForAnotherYear reports whether an older home, which ignores insured_year, has answered for another year.
+func (s *Service) isForAnotherYear(o *payment.Order, ticket *wirepb.Ticket) bool {
+	e := asAPIError(s.checkPremiumTicket(o, ticket))
+	isIgnored := e != nil && e.Code == code.NotSupported
+	return isIgnored && o.InsuredYear != ledger.InsuredYear(s.Ledger.InForce().Rules, o.Purpose, s.Now())
 }
 
 // judgePremiumPayment reads the payment of this region that the home has registered. id is empty if there is none.

@@ -90,6 +90,21 @@ func TestPaidPremiumOfASuspendedPerson(t *testing.T) {
 	}
 }
 
+// TestWrongNameLearnsNothingOfAPremium: a clerk sends the number of a person whose premium is paid, with
+// another person's name.
+func TestWrongNameLearnsNothingOfAPremium(t *testing.T) {
+	t.Parallel()
+	withChangingHome(t, 0, func(c *cashier, _ *changingHome) {
+		c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
+		c.mother.Name = "Stranger"
+		for _, at := range []federation.Region{fuzhou, shanghai} {
+			c.at = at
+			c.want("settle", c.newPremiumBill(), "not_paid 200.00 0.00 0.00 identity_mismatch")
+			c.wantPayment(releasedPayment, c.newPremiumBill(), "identity_mismatch")
+		}
+	})
+}
+
 // TestReleasingPremiumDoesNotHideTheCore: the register still names a canceled payment, because its payer's
 // region is unreachable. The person has meanwhile paid outside the gateway.
 func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
@@ -114,7 +129,7 @@ func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
 }
 
 // TestOlderHomeAnswersForAnotherYear: the home ignores insured_year, so its ticket is about the season's
-// premium. Nobody has paid the requested year.
+// premium. Only a request for that year is already paid.
 func TestOlderHomeAnswersForAnotherYear(t *testing.T) {
 	t.Parallel()
 	withChangingHome(t, ledger.FormatWallet-1, func(c *cashier, _ *changingHome) {
@@ -122,6 +137,8 @@ func TestOlderHomeAnswersForAnotherYear(t *testing.T) {
 		bill := changed(c.newPremiumBill(), "insured_year", 1999)
 		c.wantPayment(releasedPayment, bill, "not_supported")
 		c.want("settle", bill, "not_paid 200.00 0.00 0.00 not_supported")
+		season := ledger.InsuredYear(c.Regions[fuzhou].Ledger.InForce().Rules, policy.PurposeResidentPremium, time.Now())
+		c.want("settle", changed(c.newPremiumBill(), "insured_year", season), "already_paid 0.00 0.00 0.00 premium_paid")
 	})
 }
 
