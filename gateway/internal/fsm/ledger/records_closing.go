@@ -104,6 +104,15 @@ func (p *PaymentRecord) ShortfallOfBill() money.Amount {
 	return p.Shortfall()
 }
 
+// PremiumAmount returns how much of a premium the payment has paid or may pay. Since FormatBills, that includes a
+// shortfall, because the platform was told that it is paid.
+func (p *PaymentRecord) PremiumAmount(format int) money.Amount {
+	if format < FormatBills {
+		return p.UsedAmount()
+	}
+	return p.UsedAmount() + p.ShortfallOfBill()
+}
+
 // MayBeCompletion reports whether a held payment can be a later attempt of an emergency payment. A recovery
 // does not find the attempts that were declined.
 func (p *PaymentRecord) MayBeCompletion() bool {

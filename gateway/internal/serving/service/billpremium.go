@@ -49,23 +49,32 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 	if err != nil {
 		return premiumFree, err
 	}
-	if c.s.isForAnotherYear(&o, ticket) {
-		return premiumFree, nil // That home registers no premium for the requested year.
+	state, err := c.judgeTicket(ctx, &o, ticket)
+	rejection := asAPIError(c.s.checkPremiumTicket(&o, ticket))
+	if state != premiumFree && rejection != nil && rejection.Code == code.NotSupported {
+		return premiumFree, newUnknownYearError()
 	}
+	return state, err
+}
+
+// newUnknownYearError is for a ticket that may be about any year, because an older home has ignored insured_year. Its
+// code is not NotSupported, which makes the clients use the older calls and collect cash.
+func newUnknownYearError() error {
+	return code.RefuseWith(code.InvalidRequest, "/insured_year",
+		"The person's home region does not support insured_year yet, and this premium may already be paid. Collect "+
+			"nothing. Reverse this request, and send a new one without the field.",
+		"参保地尚不支持 insured_year，该保费可能已经缴纳。请勿收款，先冲正本请求，再发送不带该字段的新请求。")
+}
+
+// judgeTicket reads what the home's ticket says about the premium.
+func (c *billCall) judgeTicket(ctx context.Context, o *payment.Order, ticket *wirepb.Ticket) (premiumState, error) {
 	state, err := c.judgePremiumPayment(ctx, ticket.GetPremiumPayment())
 	// When a region queries itself, the ticket's code only repeats that the named payment exists.
 	isCodeRepeated := ticket.GetPremiumPayment() != "" && !ticket.GetKeepsPremiums()
 	if err != nil || state != premiumFree || isCodeRepeated || ticket.GetCode() == "" {
 		return state, err
 	}
-	return judgePremiumRejection(ticket, c.s.ticketError(&o, ticket))
-}
-
-// isForAnotherYear reports whether an older home, which ignores insured_year, has answered for another year.
-func (s *Service) isForAnotherYear(o *payment.Order, ticket *wirepb.Ticket) bool {
-	e := asAPIError(s.checkPremiumTicket(o, ticket))
-	isIgnored := e != nil && e.Code == code.NotSupported
-	return isIgnored && o.InsuredYear != ledger.InsuredYear(s.Ledger.InForce().Rules, o.Purpose, s.Now())
+	return judgePremiumRejection(ticket, c.s.ticketError(o, ticket))
 }
 
 // judgePremiumPayment reads the payment of this region that the home has registered. id is empty if there is none.
@@ -79,7 +88,7 @@ func (c *billCall) judgePremiumPayment(ctx context.Context, id string) (premiumS
 		return premiumFree, err
 	case p == nil: // A restore has lost it, and the home's operators have the alarm premium_lost.
 		return premiumFree, c.s.newRefusal(code.PossibleDuplicate)
-	case p.UsedAmount() == 0:
+	case p.PremiumAmount(c.s.Ledger.InForce().Format) == 0:
 		return premiumFree, nil
 	case shareOfBill(p).Paid == 0:
 		return premiumUndecided, nil

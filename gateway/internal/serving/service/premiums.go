@@ -78,7 +78,7 @@ func (s *Service) checkEarlierPremium(ctx context.Context, paymentID string) err
 		return nil
 	}
 	p, err := read(ctx, s, func(v ledger.View) (*ledger.PaymentRecord, error) { return v.Payment(paymentID) })
-	if err == nil && (p == nil || p.UsedAmount() > 0) {
+	if err == nil && (p == nil || p.PremiumAmount(s.Ledger.InForce().Format) > 0) {
 		return s.newRefusal(code.PremiumPaid)
 	}
 	return err

@@ -128,18 +128,49 @@ func TestReleasingPremiumDoesNotHideTheCore(t *testing.T) {
 	}
 }
 
-// TestOlderHomeAnswersForAnotherYear: the home ignores insured_year, so its ticket is about the season's
-// premium. Only a request for that year is already paid.
+// TestOlderHomeAnswersForAnotherYear: the home ignores insured_year, and answers for the year of its own
+// season. If that premium is paid, the visit region cannot know whether it is the requested one.
 func TestOlderHomeAnswersForAnotherYear(t *testing.T) {
 	t.Parallel()
 	withChangingHome(t, ledger.FormatWallet-1, func(c *cashier, _ *changingHome) {
+		c.want("settle", changed(c.newPremiumBill(), "insured_year", 2000), "not_paid 200.00 0.00 0.00 not_supported")
 		c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
-		bill := changed(c.newPremiumBill(), "insured_year", 1999)
-		c.wantPayment(releasedPayment, bill, "not_supported")
-		c.want("settle", bill, "not_paid 200.00 0.00 0.00 not_supported")
-		season := ledger.InsuredYear(c.Regions[fuzhou].Ledger.InForce().Rules, policy.PurposeResidentPremium, time.Now())
-		c.want("settle", changed(c.newPremiumBill(), "insured_year", season), "already_paid 0.00 0.00 0.00 premium_paid")
+		for _, year := range []int{1999, 2000, 2001} {
+			bill := changed(c.newPremiumBill(), "insured_year", year)
+			c.wantPayment(releasedPayment, bill, "not_supported")
+			c.want("settle", bill, "invalid_request")
+			c.want("reverse", bill, "reversed 0.00 0.00 premium_unknown")
+		}
 	})
+}
+
+// TestPremiumWithShortfallIsPaidOnce: the tax office was told that the premium is paid, and the payer's
+// region owes that money. Only a reversal frees the premium.
+func TestPremiumWithShortfallIsPaidOnce(t *testing.T) {
+	t.Parallel()
+	for _, at := range []federation.Region{fuzhou, shanghai} {
+		t.Run(string(at), func(t *testing.T) {
+			t.Parallel()
+			withTaxOffice(t, func(c *cashier, _ *homeCore) {
+				c.at = at
+				first := c.newPremiumBill()
+				c.core.refusesCaptures.Store(true)
+				c.want("settle?wait=5", first, paidInFull)
+				c.core.refusesCaptures.Store(false)
+				passTime(time.Minute)
+				for _, c.at = range []federation.Region{fuzhou, shanghai} {
+					c.want("settle?wait=5", c.newPremiumBill(), "already_paid 0.00 0.00 0.00 premium_paid")
+					c.wantPayment(releasedPayment, c.newPremiumBill(), "premium_paid")
+				}
+				c.wantSpent(0)
+				c.at = at
+				c.want("reverse", first, "reversed 0.00 0.00")
+				passTime(time.Minute)
+				c.want("settle?wait=5", c.newPremiumBill(), paidInFull)
+				c.wantSpent(200_00)
+			})
+		})
+	}
 }
 
 // TestPremiumReversalStaysFinal: a retry gets the final result again while the home is unreachable.

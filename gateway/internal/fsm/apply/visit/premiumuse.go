@@ -126,12 +126,13 @@ func declinePremium(x *journal.Tx, now time.Time, p *ledger.PaymentRecord, code 
 }
 
 // followPremiumUse tells the beneficiary's home when a premium payment starts or stops counting. It counts while it
-// has or may get money that is not refunded.
+// has or may get money that is not refunded, or has a shortfall that is not reversed.
 func followPremiumUse(x *journal.Tx, p *ledger.PaymentRecord) {
 	if !hasPremiumUse(x, p) {
 		return
 	}
-	stage, counts := stageOfPremium(x, p), p.UsedAmount() > 0
+	amount := p.PremiumAmount(x.Format)
+	stage, counts := stageOfPremium(x, p), amount > 0
 	switch registered := stage == stageAsked || stage == stageCounted || stage == stagePartial; {
 	case counts == registered:
 	case counts && stage == stageUnknown && p.Beneficiary.Region != string(x.Self):
@@ -142,7 +143,7 @@ func followPremiumUse(x *journal.Tx, p *ledger.PaymentRecord) {
 	default:
 		freePremium(x, p)
 	}
-	if stageOfPremium(x, p) == stageCounted && p.State.Final() && p.UsedAmount() < p.Amount {
+	if stageOfPremium(x, p) == stageCounted && p.State.Final() && amount < p.Amount {
 		setPremiumStage(x, p.ID, stagePartial)
 		reportPremiumUse(x, p, usePartial)
 	}
