@@ -110,11 +110,16 @@ func TestEveryReadIsAudited(t *testing.T) {
 			return status == http.StatusOK
 		})
 	}
+	ended := m.newBill("visit-4")
 	own := m.newBill("visit-3") // The platform gets notices only of its own payments.
 	if status, code := app.call(follower, http.MethodPost, "/v1/payments", string(must(json.Marshal(own)))); code != "" {
 		t.Fatal(status, code)
 	}
 	read(http.MethodPost, "/v1/payments", string(must(json.Marshal(own)))) // A retry returns the current state.
+	for _, path := range []string{"/v1/payments/settle", "/v1/payments/reverse"} {
+		read(http.MethodPost, path, string(must(json.Marshal(ended))))
+		read(http.MethodPost, path, string(must(json.Marshal(ended))))
+	}
 	fill := strings.NewReplacer("{grant_id}", grant, "{payment_id}", paid, "{refund_id}", refund.RefundID, "{day}", day)
 	for _, op := range api.Operations() {
 		text, isPersonal := reads[op.ID]
@@ -129,7 +134,7 @@ func TestEveryReadIsAudited(t *testing.T) {
 	}
 	read(http.MethodGet, "/v1/rules", "")
 
-	calls := append(slices.Collect(maps.Keys(reads)), "createPayment")
+	calls := append(slices.Collect(maps.Keys(reads)), "createPayment", "settlePayment", "reversePayment")
 	found := sh.awaitReaders(audrey, payer.IDNumber, "app k-app", calls...)
 	for call, number := range map[string]string{
 		"quotas": payer.IDNumber, "getGrant": payer.IDNumber, "getPayment": child.IDNumber, "statements": child.IDNumber,
