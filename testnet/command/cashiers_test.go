@@ -77,6 +77,7 @@ var firstResponses = map[string][2]string{
 	"lost_response": {lost}, "late_request": {lost}, "rate_limited": {"429"}, "server_error": {"504"},
 	"pending": {pending}, "no_response": {lost}, "stuck_request": {lost},
 	"lost_reversal": {lost, lost}, "pending_reversal": {lost, pending},
+	"other_payment": {pending}, "recovering": {"503"},
 }
 
 // testBill is a bill of the sandbox, with the member that the page adds to its request.

@@ -88,7 +88,7 @@ func Bills() []Bill {
 		shown.Name, shown.Amount, shown.AllowPartial = b.id, wholeAmount, b.adds != allOrNothing
 		shown.IDNumber, shown.Patient, shown.Region = b.patient.IDNumber, b.patient.Name, b.patient.Region
 		shown.OthersPaid = noAmount
-		if b.first == otherWindow {
+		if b.hasOtherWindow() {
 			shown.OthersPaid = wholeAmount
 		}
 		all = append(all, shown)
@@ -186,6 +186,11 @@ var outcomes = []bill{
 		id: "pending_reversal", patientName: "沙冲等", outcome: "冲正待定 no response, and the first reversal is pending",
 		first: loseResponse, later: loseResponse, firstReversal: postpone, ending: givenUp,
 	},
+	{
+		id: "other_payment", patientName: "沙他付", outcome: "他处正在支付 another window is paying",
+		first: otherHold, later: otherWindow, firstReversal: otherWindow,
+	},
+	{id: "recovering", patientName: "沙恢复", outcome: "首次恢复中 the first response is 503", first: showRecovery},
 }
 
 // newPerson returns a resident without an account. Nobody else in the testnet comes from these districts.

@@ -4,6 +4,7 @@ package sandbox
 // sent and what the program has received. report.go judges those notes.
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -68,6 +69,7 @@ type visitKey struct{ institution, visit, patient, amount string }
 type sentBill struct {
 	test     *bill
 	answered chan struct{} // closed when a node has first responded
+	otherID  string        // the request ID of the other window
 
 	isAnswered bool
 	called     map[callKind]bool // the calls that have had their first mishap
@@ -164,13 +166,15 @@ func (b bill) chooseMishap(kind callKind, isFirst bool) mishap {
 		return b.firstReversal
 	case kind == reverseCall:
 		return noMishap
-	case kind == decideCall && (b.first == otherWindow || b.first == delayRequest):
+	case kind == decideCall && (b.hasOtherWindow() || b.first == delayRequest):
 		return noMishap
 	case isFirst:
 		return b.first
 	}
 	return b.later
 }
+
+func (b bill) hasOtherWindow() bool { return b.first == otherWindow || b.first == otherHold }
 
 // findOrAdd returns nil unless the request is known or names a test patient.
 func (n *Network) findOrAdd(kind callKind, sent *client.PaymentRequest) *sentRequest {
@@ -188,7 +192,7 @@ func (n *Network) findOrAdd(kind callKind, sent *client.PaymentRequest) *sentReq
 	}
 	b := n.bills[key.bill]
 	if b == nil {
-		b = &sentBill{answered: make(chan struct{}), called: make(map[callKind]bool)}
+		b = &sentBill{answered: make(chan struct{}), otherID: "other-window-" + rand.Text(), called: map[callKind]bool{}}
 		n.bills[key.bill] = b
 	}
 	b.test = test
@@ -237,7 +241,7 @@ func (n *Network) noteSent(c *call, sent *response) {
 func (n *Network) noteAnswer(c *call, sent *response, got *content) {
 	r := c.request
 	if sent.isRejection() {
-		if c.isFirst && c.mishap != otherWindow { // The corrected call gets the mishap.
+		if c.isFirst && c.mishap != otherWindow && c.mishap != otherHold { // The corrected call gets the mishap.
 			r.bill.called[c.kind] = false
 		}
 		return

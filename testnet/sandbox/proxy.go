@@ -6,7 +6,6 @@ package sandbox
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +34,8 @@ const (
 	limitRate            // The response is 429, and the node gets nothing.
 	postpone             // The result is pending, and the node gets nothing.
 	otherWindow          // Another request pays the bill first.
+	otherHold            // Another request holds the bill's money first. With otherWindow, that request then pays.
+	showRecovery         // The response is 503 region_recovering, and the node gets nothing.
 )
 
 const (
@@ -123,6 +124,8 @@ func (p *proxy) causeMishap(w http.ResponseWriter, q *http.Request, c *call, bod
 		return nil
 	case limitRate:
 		return newRateLimit(q)
+	case showRecovery:
+		return newRecovering(q)
 	case postpone:
 		return newPending(q, c)
 	case delayRequest:
@@ -131,7 +134,9 @@ func (p *proxy) causeMishap(w http.ResponseWriter, q *http.Request, c *call, bod
 		p.deliverLate(q, c, body)
 		return nil
 	case otherWindow:
-		p.payAtOtherWindow(q, body)
+		p.callAtOtherWindow(q, c, paymentsPath+"/settle", body)
+	case otherHold:
+		p.callAtOtherWindow(q, c, paymentsPath, body)
 	case noMishap, loseResponse, delayResponse, timeOut, showPending:
 	}
 	r := p.forward(q, body)
@@ -170,19 +175,21 @@ func (p *proxy) deliverLate(q *http.Request, c *call, body []byte) {
 	p.network.noteSent(c, p.forward(q, body))
 }
 
-// payAtOtherWindow settles an unsigned copy of a request under a new ID. If that fails, the request itself pays.
-func (p *proxy) payAtOtherWindow(q *http.Request, body []byte) {
+// callAtOtherWindow sends an unsigned copy of a request under the other window's ID. If that fails, the request itself
+// pays.
+func (p *proxy) callAtOtherWindow(q *http.Request, c *call, path string, body []byte) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(body, &fields) != nil {
 		return
 	}
-	fields["request_id"] = json.RawMessage(`"other-window-` + rand.Text() + `"`)
+	fields["request_id"] = json.RawMessage(`"` + c.request.bill.otherID + `"`)
+	delete(fields, "confirm")
 	other, err := json.Marshal(fields)
 	if err != nil {
 		return
 	}
 	unsigned := q.Clone(q.Context())
-	unsigned.URL.Path, unsigned.URL.RawPath, unsigned.URL.RawQuery = paymentsPath+"/settle", "", ""
+	unsigned.URL.Path, unsigned.URL.RawPath, unsigned.URL.RawQuery = path, "", ""
 	maps.DeleteFunc(unsigned.Header, func(name string, _ []string) bool { return strings.HasPrefix(name, "Gongji-") })
 	p.forward(unsigned, other)
 }

@@ -92,6 +92,14 @@ func newTimeout(q *http.Request) *response {
 	})
 }
 
+func newRecovering(q *http.Request) *response {
+	return newRetryable(q, client.Problem{
+		Status: http.StatusServiceUnavailable, Code: "region_recovering", Outcome: client.OutcomeNone,
+		Title:   "The region is recovering after a restore. Retry the same request later.",
+		TitleZH: "统筹区正在进行灾后恢复，请稍后用同一请求重试。",
+	})
+}
+
 func newPending(q *http.Request, c *call) *response {
 	return newResponse(http.StatusOK, "application/json", client.BillResult{
 		RequestID: c.request.key.id, BillID: c.request.key.bill.id,
