@@ -66,6 +66,9 @@ final class Center implements AutoCloseable {
         usesGateway(in) ? "pending" : "closed", BigDecimal.ZERO, Fields.amount(in));
     while (true) {
       Store.Request r = store.find("request_id = ?", id);
+      if (r != null && id.equals(r.canceledBy)) {
+        throw new IllegalStateException("Another window is paying the bill of 2207 " + id + ". Collect nothing.");
+      }
       if (r == null || r.canceledBy != null) {
         throw new IllegalStateException("2207 " + id + " was canceled. Send a new settlement.");
       }
@@ -74,7 +77,9 @@ final class Center implements AutoCloseable {
       }
       if (System.nanoTime() - deadline >= 0) {
         // If the result has just been stored, this changes nothing, and the next read returns that result.
-        store.update("UPDATE gongji_request SET state = 'reversing', tries = 0, next_try = 0"
+        // While another window is paying, cash could pay the bill twice, so this 2207 cancels itself.
+        store.update("UPDATE gongji_request SET state = 'reversing', tries = 0, next_try = 0,"
+            + " canceled_by = CASE WHEN reason = 'other_payment' THEN request_id END"
             + " WHERE request_id = ? AND state = 'pending'", id);
         continue;
       }
@@ -166,6 +171,7 @@ final class Center implements AutoCloseable {
   /** Makes one call. Anything but a final result means that the job calls again, after 1 s to 64 s. */
   private void advance(Store.Request r) throws SQLException {
     boolean settles = r.state.equals("pending");
+    String reason = r.reason; // An error keeps the last known one.
     try {
       JSONObject result = gateways.get(r.region).post(settles ? "/v1/payments/settle" : "/v1/payments/reverse", r.body);
       if (result.getBool("final", false)) {
@@ -176,12 +182,14 @@ final class Center implements AutoCloseable {
         }
         return;
       }
-      LOG.info("Request " + r.id + " is still " + r.state + ": " + result.getStr("reason"));
+      reason = result.getStr("reason");
+      LOG.info("Request " + r.id + " is still " + r.state + ": " + reason);
     } catch (IOException | RuntimeException e) {
       LOG.info("Request " + r.id + " is still " + r.state + ": " + e);
     }
-    store.update("UPDATE gongji_request SET tries = tries + 1, next_try = ? WHERE request_id = ? AND state = ?",
-        System.currentTimeMillis() + (1000L << Math.min(r.tries, 6)), r.id, r.state);
+    store.update("UPDATE gongji_request SET tries = tries + 1, next_try = ?, reason = ?"
+        + " WHERE request_id = ? AND state = ?",
+        System.currentTimeMillis() + (1000L << Math.min(r.tries, 6)), reason, r.id, r.state);
   }
 
   private void storeSettlement(Store.Request r, JSONObject result) throws SQLException {

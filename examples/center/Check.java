@@ -111,6 +111,7 @@ final class Check {
     scenarios.put("2601 of a 2207", this::reverseSettlement);
     scenarios.put("2601 before its transaction", this::reverseEarly);
     scenarios.put("giving up a bill that was paid", this::giveUpPaidBill);
+    scenarios.put("another window that is paying", this::meetOtherWindow);
     scenarios.put("unreachable gateway", this::giveUpUnreachable);
     scenarios.put("restart with a pending bill", this::restart);
     scenarios.put("unknown key", this::signWithUnknownKey);
@@ -264,6 +265,19 @@ final class Check {
     unreversible.remove(in.getStr("setl_id"));
     expectEnd(store, in, "0.00");
     expectAmounts(center.settle2207(in, IMPATIENT), "0.00", "600.00");
+  }
+
+  /** Another window holds the bill's money for longer than the center waits. The hospital must not collect cash. */
+  private void meetOtherWindow() throws Exception {
+    JSONObject in = settlement("paid");
+    String other = new JSONObject(Fields.request(in, in.getStr("setl_id"))).set("request_id", newId()).toString();
+    expect("held", insist("/v1/payments", other).getStr("status")); // The first response is 201, and its retry 200.
+    hospitals.submit(() -> center.settle2207(in, PATIENT));
+    await(() -> store.find("request_id = ? AND reason = 'other_payment'", in.getStr("msgid")) != null);
+    expectRejection(() -> center.settle2207(in, Duration.ZERO), "Another window is paying");
+    await(() -> insist(SETTLE, other).getBool("final"));
+    expectEnd(store, in, "600.00");
+    expectRejection(() -> center.settle2207(in, PATIENT), "Another window is paying");
   }
 
   /** The first node accepts connections and never responds. Then it stops, and the job finds the second node. */

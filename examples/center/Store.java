@@ -22,6 +22,7 @@ final class Store {
     final BigDecimal relatives;
     final BigDecimal cash;
     final String canceledBy;
+    final String reason;
     final String problem;
     final int tries;
 
@@ -35,6 +36,7 @@ final class Store {
       relatives = row.getBigDecimal("relatives").setScale(2);
       cash = row.getBigDecimal("cash").setScale(2);
       canceledBy = row.getString("canceled_by");
+      reason = row.getString("reason");
       problem = row.getString("problem");
       tries = row.getInt("tries");
     }

@@ -17,7 +17,8 @@ CREATE TABLE IF NOT EXISTS gongji_request (
   state       VARCHAR(10)    NOT NULL,
   relatives   DECIMAL(14, 2) NOT NULL,           -- acct_mulaid_pay
   cash        DECIMAL(14, 2) NOT NULL,           -- psn_cash_pay
-  canceled_by VARCHAR(64),                       -- the msgid of a 2208 or 2601
+  canceled_by VARCHAR(64),                       -- the msgid of a 2208 or 2601, or of a failed 2207
+  reason      VARCHAR(64),                       -- why the last result was pending
   problem     VARCHAR(200),                      -- what the center's staff must resolve
   tries       INTEGER        DEFAULT 0 NOT NULL,
   next_try    BIGINT         DEFAULT 0 NOT NULL, -- milliseconds since 1970
