@@ -23,8 +23,8 @@ var paymentKinds = []Kind{
 		Label: text{EN: "reversed shortfall", ZH: "短款已冲正"},
 		ID:    text{EN: "payment", ZH: "支付"},
 		Cause: text{
-			EN: "The hospital has reversed a payment with a shortfall, so nobody owes it that amount any more.",
-			ZH: "医院冲正了一笔有短款的支付，该金额已无需付给医院。",
+			EN: "A payment with a shortfall was reversed, so nobody owes that amount any more.",
+			ZH: "一笔有短款的支付已被冲正，该金额已无需支付。",
 		},
 		Action: text{
 			EN: "Have both regions write the shortfall off with gateway clearing settle. If it was already paid, return " +

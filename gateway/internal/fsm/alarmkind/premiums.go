@@ -46,8 +46,8 @@ var premiumKinds = []Kind{
 		},
 		Action: text{
 			EN: "Ask the tax office whether the remainder is paid. If not, ask it to collect the remainder, or refund " +
-				"the payment in full so that the mandate pays the premium.",
-			ZH: "向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。",
+				"the payment in full so that the mandate pays the premium. A payment with a shortfall must be reversed.",
+			ZH: "向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。有短款的支付须予冲正。",
 		},
 	},
 	{

@@ -62,8 +62,10 @@ func (c *billCall) findPremium(ctx context.Context) (premiumState, error) {
 func newUnknownYearError() error {
 	return code.RefuseWith(code.InvalidRequest, "/insured_year",
 		"The person's home region does not support insured_year yet, and this premium may already be paid. Collect "+
-			"nothing. Reverse this request, and send a new one without the field.",
-		"参保地尚不支持 insured_year，该保费可能已经缴纳。请勿收款，先冲正本请求，再发送不带该字段的新请求。")
+			"nothing, and reverse this request. If it is for the year that the home's season collects for, send a new "+
+			"one without the field. Otherwise send the person to the home region.",
+		"参保地尚不支持 insured_year，该保费可能已经缴纳。请勿收款，并冲正本请求。如果缴纳的是参保地当前缴费期对应的年度，"+
+			"请发送不带该字段的新请求，否则请参保人联系参保地。")
 }
 
 // judgeTicket reads what the home's ticket says about the premium.

@@ -374,6 +374,11 @@ func finishReturnedPremium(x *journal.Tx, now time.Time, rec *ledger.PremiumReco
 		}
 		x.RaiseAlarm(ledger.AlarmPremiumOwed, p.ID) // the refund has failed
 	}
+	if x.Format >= ledger.FormatBills && p.ShortfallOfBill() > 0 {
+		// The shortfall would still count as the premium, and no platform can reverse a mandate's payment.
+		markReversed(x, p) // That calls this function again.
+		return
+	}
 	if rec.PaidBefore {
 		endPremium(x, now, rec, ledger.StateSkipped, "")
 		return
