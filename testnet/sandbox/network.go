@@ -192,7 +192,8 @@ func (n *Network) findOrAdd(kind callKind, sent *client.PaymentRequest) *sentReq
 	}
 	b := n.bills[key.bill]
 	if b == nil {
-		b = &sentBill{answered: make(chan struct{}), otherID: "other-window-" + rand.Text(), called: map[callKind]bool{}}
+		b = &sentBill{answered: make(chan struct{}), called: make(map[callKind]bool)}
+		b.otherID = "other-window-" + rand.Text()
 		n.bills[key.bill] = b
 	}
 	b.test = test
