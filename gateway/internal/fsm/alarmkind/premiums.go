@@ -46,8 +46,9 @@ var premiumKinds = []Kind{
 		},
 		Action: text{
 			EN: "Ask the tax office whether the remainder is paid. If not, ask it to collect the remainder, or refund " +
-				"the payment in full so that the mandate pays the premium. A payment with a shortfall must be reversed.",
-			ZH: "向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。有短款的支付须予冲正。",
+				"the payment in full so that the mandate pays the premium. If it has a shortfall, have the platform " +
+				"reverse it instead of refunding it.",
+			ZH: "向税务部门核实余款是否已缴。如未缴，请其补收，或全额退回该笔支付以便代缴。如该笔支付有短款，请由平台冲正，而不是退费。",
 		},
 	},
 	{

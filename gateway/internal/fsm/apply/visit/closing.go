@@ -88,9 +88,9 @@ func markReversed(x *journal.Tx, p *ledger.PaymentRecord) {
 }
 
 // followReversal starts the refund of a reversed payment as soon as the capture or refund that it waited for has ended.
-// The money then usually goes back before the platform calls again.
+// The money then usually goes back before the platform calls again. A mandate starts its own refund.
 func followReversal(x *journal.Tx, p *ledger.PaymentRecord) {
-	if p.Reversal != nil && !x.History.InRecovery() && !awaitsRecovery(x, p) {
+	if p.Reversal != nil && p.Premium == "" && !x.History.InRecovery() && !awaitsRecovery(x, p) {
 		continueReversal(x, x.Now, p) // The platform's next call gets any rejection.
 	}
 }
