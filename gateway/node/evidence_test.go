@@ -32,9 +32,9 @@ func (c *caller) sendSigned(p *testNode, method, target, body string) (int, []by
 	return w.Code, w.Body.Bytes()
 }
 
-// newPaidRegion starts a region with two hospitals and a third platform that may only read statements. It returns the
-// id of a payment of the first hospital.
-func newPaidRegion(t *testing.T) (*testNode, []*caller, string) {
+// newSigningRegion starts a region with two hospitals and a third platform that may only read statements. The
+// household's client signs for the first hospital.
+func newSigningRegion(t *testing.T) (*testNode, []*caller, *household) {
 	t.Helper()
 	f := newTestbed(t, shanghai)
 	payer, child := newInsured(shanghai, 1, "郑一", "5000.00"), newInsured(shanghai, 2, "郑二", "0.00")
@@ -55,7 +55,6 @@ func newPaidRegion(t *testing.T) (*testNode, []*caller, string) {
 		status, _ := all[0].sendSigned(p, http.MethodGet, "/v1/commitment", "")
 		return status == http.StatusOK
 	})
-	m := household{payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	signed, err := client.New(client.Options{
 		Nodes: []string{"http://" + p.cfg.NodeID}, HTTP: &http.Client{Transport: handlerTransport{p}},
 		Sign: all[0].signMessage, Hash: func(b []byte) [32]byte { return emm.New().Sum(b) },
@@ -63,8 +62,16 @@ func newPaidRegion(t *testing.T) (*testNode, []*caller, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	m := &household{sh: signed, payer: personOf(shanghai, payer), child: personOf(shanghai, child)}
 	m.createGrant(t, signed, m.payer)
-	paid, err := signed.CreatePayment(t.Context(), m.newBill("visit"))
+	return p, all, m
+}
+
+// newPaidRegion also returns the ID of a payment of the first hospital.
+func newPaidRegion(t *testing.T) (*testNode, []*caller, string) {
+	t.Helper()
+	p, all, m := newSigningRegion(t)
+	paid, err := m.sh.CreatePayment(t.Context(), m.newBill("visit"))
 	if err != nil || paid.Status != client.PaymentHeld {
 		t.Fatalf("%+v, %v", paid, err)
 	}
@@ -111,6 +118,34 @@ func TestEvidenceOverHTTP(t *testing.T) {
 	}
 	if bytes.Contains(data, []byte("郑")) || bytes.Contains(data, []byte(regiontest.IdentityNumber(string(shanghai), 2))) {
 		t.Error("a person stands in the bundle")
+	}
+}
+
+// TestEvidenceOfSettleAndReverse: the paths of these calls name no payment, although they begin like those
+// that do.
+func TestEvidenceOfSettleAndReverse(t *testing.T) {
+	t.Parallel()
+	p, all, m := newSigningRegion(t)
+	v := &evidence.Verifier{
+		Sealer: p.f.keys.Regions[shanghai].Sealer, Directories: must(evidence.NewDirectories(p.f.keys.Directory)),
+	}
+	direct, held, declined := m.newBill("direct"), m.newBill("held"), m.newBill("declined")
+	must(m.sh.CreatePayment(t.Context(), held))
+	declined.Amount, declined.AllowPartial = "6000.00", new(false)
+	declined.Bill.Total, declined.Bill.FundPaid, declined.Bill.SelfBorne = "6000.00", "0.00", "6000.00"
+	for _, bill := range []client.PaymentRequest{direct, held, declined} {
+		for _, call := range []string{"settle", "reverse"} {
+			var result client.BillResult
+			until(t, call+" has a final result", func() bool {
+				_, body := all[0].sendSigned(p, http.MethodPost, "/v1/payments/"+call, string(must(json.Marshal(bill))))
+				return json.Unmarshal(body, &result) == nil && result.Final
+			})
+			_, data := all[0].sendSigned(p, http.MethodGet, "/v1/payments/"+result.Payment.PaymentID+"/evidence", "")
+			report, err := v.Verify(data)
+			if err != nil || !strings.Contains(fmt.Sprint(report.Lines), "(POST /v1/payments/"+call+")") {
+				t.Errorf("%s of %s: %+v, %v", call, bill.VisitID, report, err)
+			}
+		}
 	}
 }
 

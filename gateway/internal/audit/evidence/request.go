@@ -92,10 +92,13 @@ func (r *Request) CheckSignature(s federation.Sealer) error {
 	return nil
 }
 
-// pathSubject is the payment or grant that the request's path names; empty where the region gave the id only
-// afterwards, and for mandates, which have ids of their own.
+// pathSubject is the payment or grant that the request's path names. It is empty if the region chose the ID only
+// afterward, for mandates, which have IDs of their own, and for settle and reverse, whose body names the request.
 func (r *Request) pathSubject() string {
 	path, _, _ := strings.Cut(r.Target, "?")
+	if path == "/v1/payments/settle" || path == "/v1/payments/reverse" {
+		return ""
+	}
 	parts := strings.Split(path, "/")
 	if len(parts) < 4 || parts[1] != "v1" || len(parts) > 4 && parts[4] == "mandates" {
 		return ""
