@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -12,18 +13,21 @@ import (
 	"gongji/gateway/command"
 	"gongji/gateway/config"
 	"gongji/gateway/node"
+	"gongji/internal/daemon"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	program := command.Program{
 		Stdout: os.Stdout, Stderr: os.Stderr, MoveOffline: node.MoveOffline,
-		Serve: func(ctx context.Context, path string) error { return serve(ctx, path, os.Stdout) },
-		Ask:   command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
+		Ask: command.AskTerminal, Secret: command.AskSecret, Backup: node.Backup, Restore: node.Restore,
 		LookupEnv: os.LookupEnv, Terminal: command.TerminalInput(), Protect: command.NoCoreDumps,
 	}
+	program.Serve = func(ctx context.Context, path string) error {
+		return daemon.WithOutput(os.Stdout, func(log io.Writer) error { return serve(ctx, path, log) })
+	}
 	program.Host = func(ctx context.Context, c config.Host) error {
-		return serveHost(ctx, c, os.Stdout, program.SetUpHosted)
+		return daemon.WithOutput(os.Stdout, func(log io.Writer) error { return serveHost(ctx, c, log, program.SetUpHosted) })
 	}
 	err := program.Run(ctx, os.Args[1:])
 	stop()
