@@ -25,6 +25,7 @@ type statement struct {
 	values [][]byte
 	format int16                // of the result
 	read   func(pgx.Rows) error // may be nil
+	reused bool                 // It was prepared before this round trip.
 	done   bool
 }
 
@@ -72,7 +73,7 @@ func (t *tx) flush(ctx context.Context) error {
 	t.failed = pipeline.Sync()
 	for _, s := range batch {
 		if t.failed == nil {
-			t.failed = t.receive(pipeline, s)
+			t.failed = t.retryIfOutdated(s, t.receive(pipeline, s))
 		}
 		if s.done = t.failed == nil; !s.done {
 			delete(t.prepared, s.sql) // it was skipped, or its tables may have changed
@@ -87,6 +88,19 @@ func (t *tx) flush(ctx context.Context) error {
 	return t.failed
 }
 
+// retryIfOutdated restarts the transaction if a column's type may have changed since the statement was prepared. Every
+// other connection would fail once too, so all are replaced. A new one reports the error if it has another cause.
+func (t *tx) retryIfOutdated(s *statement, err error) error {
+	code := codeOf(err)
+	isAboutTypes := isClass(code, classUnsupported) || isClass(code, classSyntax) ||
+		code == codeOutOfRange || code == codeInvalidText
+	if !s.reused || !isAboutTypes {
+		return err
+	}
+	t.d.pool.Reset()
+	return fmt.Errorf("%w: a prepared statement has failed: %s", sqlcore.ErrRetry, describeError(err))
+}
+
 func (t *tx) send(pipeline *pgconn.Pipeline, s *statement) {
 	switch name := t.prepared[s.sql]; {
 	case t.prepared == nil || !t.d.prepares:
@@ -96,8 +110,9 @@ func (t *tx) send(pipeline *pgconn.Pipeline, s *statement) {
 		t.prepared[s.sql] = name
 		pipeline.SendDeallocate(name) // it may exist from before a failure
 		pipeline.SendPrepare(name, s.sql, nil)
-		fallthrough
+		pipeline.SendQueryPrepared(name, s.values, nil, []int16{s.format})
 	default:
+		s.reused = true
 		pipeline.SendQueryPrepared(name, s.values, nil, []int16{s.format})
 	}
 	if s == t.begin { // the server responds at once, even if a later statement waits for a lock

@@ -86,11 +86,22 @@ func TestFailedWriteHasNoEffect(t *testing.T) {
 
 func TestStatementsArePreparedAgainAfterAColumnChanges(t *testing.T) {
 	t.Parallel()
-	r := newRegion(t)
-	core := r.openWithWallet(t)
-	execSQL(t, r.conn, "alter table insured alter psn_name type varchar(80)")
-	awaitAnswer(t, func() error { return core.Release(t.Context(), adapters.Call{Ref: "r"}, "wallet") })
-	r.wantBalance(t, 5000)
+	for name, change := range map[string]string{
+		"result": "alter table insured alter psn_name type varchar(80)",
+		"parameter": `alter table flow drop constraint flow_psn_no_fkey, alter psn_no type text;
+			alter table insured alter psn_no type text`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRegion(t)
+			core := r.openWithWallet(t)
+			payBill(t, core, "before", "")
+			execSQL(t, r.conn, change)
+			payBill(t, core, "after", "wallet")
+			execSQL(t, r.conn, "alter table insured alter psn_no type bigint using psn_no::bigint") // for wantBalance
+			r.wantBalance(t, 3900)
+		})
+	}
 }
 
 // TestLockWaitIsNotSilence waits for a lock in the round trip that begins the transaction. The wait must end with the

@@ -5,6 +5,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -14,17 +15,22 @@ import (
 
 // SQLSTATE codes, and classes of two letters.
 const (
+	classUnsupported   = "0A"
 	classData          = "22"
 	classIntegrity     = "23"
-	classRaised        = "P0" // by a function of the region
+	classLogin         = "28"
+	classSyntax        = "42"    // also unknown names, and types that do not match
+	classRaised        = "P0"    // by a function of the region
+	codeProtocol       = "08P01" // PgBouncer has it for all its own errors
+	codeOutOfRange     = "22003"
 	codeInvalidBytes   = "22021"
+	codeInvalidText    = "22P02"
 	codeUntranslatable = "22P05"
 	codeNotNull        = "23502"
 	codeForeign        = "23503"
 	codeUnique         = "23505"
 	codeCheck          = "23514"
 	codeReadOnly       = "25006"
-	codeLoginDenied    = "28P01"
 	codeSerialization  = "40001"
 	codeDeadlock       = "40P01"
 	codeRights         = "42501"
@@ -41,7 +47,7 @@ func (*database) Explain(err error) sqlcore.Fault {
 	}
 	fault := sqlcore.Fault{Text: describeError(err)}
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
-	if connecting && !isTransient(response.Code) || response.Code == codeLoginDenied {
+	if connecting && !isTransient(response.Code) || isRejectedLogin(response) {
 		fault.Login = fmt.Sprintf("%s (SQLSTATE %s)", response.Message, response.Code)
 	}
 	switch code := response.Code; {
@@ -57,6 +63,15 @@ func (*database) Explain(err error) sqlcore.Fault {
 		fault.Class = sqlcore.ClassReadOnly
 	}
 	return fault
+}
+
+// poolerRejection matches PgBouncer's messages about a login. Its other ones, such as that for a server that is down,
+// must not pause the logins.
+var poolerRejection = regexp.MustCompile(`authentication failed|login (failed|rejected)|no such user`)
+
+// isRejectedLogin also covers LDAP and PAM, whose code differs from that of PostgreSQL's own passwords.
+func isRejectedLogin(e *pgconn.PgError) bool {
+	return isClass(e.Code, classLogin) || e.Code == codeProtocol && poolerRejection.MatchString(e.Message)
 }
 
 // describeError names an error without any value of the database.

@@ -13,15 +13,16 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"gongji/adapters/postgres"
 	"gongji/internal/loginpace"
 )
 
-// TestRejectedPasswordIsPaced counts the logins at a server that rejects each one as PostgreSQL does.
-func TestRejectedPasswordIsPaced(t *testing.T) {
-	t.Parallel()
+// openRejected returns a core whose server rejects each login with one error, and the number of those logins.
+func openRejected(t *testing.T, code, message string) (*postgres.Core, *atomic.Int64) {
+	t.Helper()
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	must(t, err)
-	defer func() { _ = listener.Close() }()
+	t.Cleanup(func() { _ = listener.Close() })
 	var logins atomic.Int64
 	var running atomic.Bool
 	go func() {
@@ -33,14 +34,47 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 				continue
 			}
 			logins.Add(1)
-			backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: "28P01", Message: "password authentication failed"})
+			backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: code, Message: message})
 			_, _ = backend.Flush(), conn.Close()
 		}
 	}()
-	r, began := newRegion(t), time.Now()
+	r := newRegion(t)
 	r.options.Connection, r.options.AwaitLogin = "postgres://a:b@"+listener.Addr().String()+"/c?sslmode=disable", true
 	core := r.openCore(t, testStatements())
 	running.Store(true)
+	return core, &logins
+}
+
+// TestRejectedPasswordIsPaced has the rejections of PostgreSQL itself, of its LDAP login and of PgBouncer.
+func TestRejectedPasswordIsPaced(t *testing.T) {
+	t.Parallel()
+	for code, message := range map[string]string{
+		"28P01": "password authentication failed", "28000": "LDAP authentication failed",
+		"08P01": "SASL authentication failed",
+	} {
+		t.Run(code, func(t *testing.T) {
+			t.Parallel()
+			checkPacing(t, code, message)
+		})
+	}
+}
+
+// TestPoolerWithoutServerIsNoRejection: a pause would stop payments for minutes after the server has returned.
+func TestPoolerWithoutServerIsNoRejection(t *testing.T) {
+	t.Parallel()
+	core, logins := openRejected(t, "08P01", "client_login_timeout (server down)")
+	for range 5 {
+		before := logins.Load()
+		if err := core.TryLogin(t.Context()); err == nil || logins.Load() == before {
+			t.Fatalf("%v after %d logins", err, before)
+		}
+	}
+}
+
+func checkPacing(t *testing.T, code, message string) {
+	t.Helper()
+	began := time.Now()
+	core, logins := openRejected(t, code, message)
 	var burst sync.WaitGroup
 	for range 20 {
 		burst.Go(func() { _ = core.TryLogin(t.Context()) })
@@ -49,7 +83,7 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 	slow := int64(time.Since(began) / loginpace.TurnMax)
 	for range 10 {
 		for _, failed := range []error{core.TryLogin(t.Context()), holdFen(t.Context(), core, "h", 100)} {
-			if !strings.Contains(fmt.Sprint(failed), "password authentication failed") {
+			if !strings.Contains(fmt.Sprint(failed), message) {
 				t.Fatal(failed)
 			}
 		}

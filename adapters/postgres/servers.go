@@ -78,7 +78,7 @@ func paceLogins(cfg *pgxpool.Config, logins *loginpace.Gate) *pgxpool.Config {
 		return err
 	}
 	c.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-		if e.Code == codeLoginDenied && conn.PID() == 0 { // Only a session that has logged in has a process ID.
+		if isRejectedLogin(e) && conn.PID() == 0 { // Only a session that has logged in has a process ID.
 			logins.Reject(e)
 		}
 		return onError(conn, e)
