@@ -10,6 +10,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -25,7 +26,7 @@ type statement struct {
 	values [][]byte
 	format int16                // of the result
 	read   func(pgx.Rows) error // may be nil
-	reused bool                 // It was prepared before this round trip.
+	reused bool                 // An earlier transaction has prepared it.
 	done   bool
 }
 
@@ -108,11 +109,12 @@ func (t *tx) send(pipeline *pgconn.Pipeline, s *statement) {
 	case name == "":
 		name = fmt.Sprintf("%x", sha256.Sum224([]byte(s.sql)))
 		t.prepared[s.sql] = name
+		t.fresh = append(t.fresh, s.sql)
 		pipeline.SendDeallocate(name) // it may exist from before a failure
 		pipeline.SendPrepare(name, s.sql, nil)
 		pipeline.SendQueryPrepared(name, s.values, nil, []int16{s.format})
 	default:
-		s.reused = true
+		s.reused = !slices.Contains(t.fresh, s.sql)
 		pipeline.SendQueryPrepared(name, s.values, nil, []int16{s.format})
 	}
 	if s == t.begin { // the server responds at once, even if a later statement waits for a lock

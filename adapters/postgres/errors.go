@@ -70,8 +70,12 @@ func (*database) Explain(err error) sqlcore.Fault {
 var poolerRejection = regexp.MustCompile(`authentication failed|login (failed|rejected)|no such user`)
 
 // isRejectedLogin also covers LDAP and PAM, whose code differs from that of PostgreSQL's own passwords.
+// A refusal by pg_hba.conf tests no password. With optional TLS, it can also precede or follow a valid attempt.
 func isRejectedLogin(e *pgconn.PgError) bool {
-	return isClass(e.Code, classLogin) || e.Code == codeProtocol && poolerRejection.MatchString(e.Message)
+	if e.Code == codeProtocol {
+		return poolerRejection.MatchString(e.Message)
+	}
+	return isClass(e.Code, classLogin) && e.Routine != "ClientAuthentication"
 }
 
 // describeError names an error without any value of the database.

@@ -18,11 +18,12 @@ import (
 )
 
 // openRejected returns a core whose server rejects each login with one error, and the number of those logins.
-func openRejected(t *testing.T, code, message string) (*postgres.Core, *atomic.Int64) {
+func openRejected(t *testing.T, rejection pgproto3.ErrorResponse) (*postgres.Core, *atomic.Int64) {
 	t.Helper()
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
+	rejection.Severity = "FATAL"
 	var logins atomic.Int64
 	var running atomic.Bool
 	go func() {
@@ -34,7 +35,7 @@ func openRejected(t *testing.T, code, message string) (*postgres.Core, *atomic.I
 				continue
 			}
 			logins.Add(1)
-			backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: code, Message: message})
+			backend.Send(&rejection)
 			_, _ = backend.Flush(), conn.Close()
 		}
 	}()
@@ -59,22 +60,30 @@ func TestRejectedPasswordIsPaced(t *testing.T) {
 	}
 }
 
-// TestPoolerWithoutServerIsNoRejection: a pause would stop payments for minutes after the server has returned.
-func TestPoolerWithoutServerIsNoRejection(t *testing.T) {
+// TestOtherRefusalsStartNoPause: a pause would stop payments for minutes after the server has returned.
+func TestOtherRefusalsStartNoPause(t *testing.T) {
 	t.Parallel()
-	core, logins := openRejected(t, "08P01", "client_login_timeout (server down)")
-	for range 5 {
-		before := logins.Load()
-		if err := core.TryLogin(t.Context()); err == nil || logins.Load() == before {
-			t.Fatalf("%v after %d logins", err, before)
-		}
+	for _, refusal := range []pgproto3.ErrorResponse{
+		{Code: "08P01", Message: "client_login_timeout (server down)"},
+		{Code: "28000", Message: "no pg_hba.conf entry", Routine: "ClientAuthentication"},
+	} {
+		t.Run(refusal.Code, func(t *testing.T) {
+			t.Parallel()
+			core, logins := openRejected(t, refusal)
+			for range 5 {
+				before := logins.Load()
+				if err := core.TryLogin(t.Context()); err == nil || logins.Load() == before {
+					t.Fatalf("%v after %d logins", err, before)
+				}
+			}
+		})
 	}
 }
 
 func checkPacing(t *testing.T, code, message string) {
 	t.Helper()
 	began := time.Now()
-	core, logins := openRejected(t, code, message)
+	core, logins := openRejected(t, pgproto3.ErrorResponse{Code: code, Message: message, Routine: "auth_failed"})
 	var burst sync.WaitGroup
 	for range 20 {
 		burst.Go(func() { _ = core.TryLogin(t.Context()) })

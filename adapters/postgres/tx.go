@@ -37,6 +37,7 @@ type tx struct {
 	kind sqlcore.TxKind
 
 	prepared map[string]string // see keyPrepared
+	fresh    []string          // the statements that this transaction has prepared
 	begin    *statement
 	beginMax time.Duration
 	delayed  []*statement
