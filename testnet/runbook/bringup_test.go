@@ -45,7 +45,11 @@ func (f *federation) runTrialBroker() {
 // connectPostgres keeps Beijing's accounts in PostgreSQL, as docs/core-sql.md says. It precedes setUp.
 func (f *federation) connectPostgres() {
 	f.t.Helper()
-	server := f.startPostgres()
+	f.fillPostgres(f.startPostgres())
+}
+
+func (f *federation) fillPostgres(server *pgtest.Server) {
+	f.t.Helper()
 	blocks := readSection(f.t, "core-sql.md", "Connect PostgreSQL").blocks(4)
 	payer, child := f.beijing.payer, f.beijing.child
 	// The check of the books needs the two opening balances.

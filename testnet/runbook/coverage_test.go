@@ -34,7 +34,7 @@ var coveredElsewhere = map[string]string{
 	"connect.md, Connect the production system":       "connectPostgres, before the first payment of TestRunbooks",
 	"connect.md, The five rules":                      "a description",
 	"core-sql.md, Connect MySQL or MariaDB":           "the same commands as Try MariaDB",
-	"core-sql.md, After a failover that lost commits": "a list of other procedures",
+	"core-sql.md, After a failover that lost commits": "TestRepairOfPostgres, and a list of other procedures",
 
 	"After a start":                "a description, which repairWrongClocks checks",
 	"A lost or stolen key":         "a table of other procedures",

@@ -180,7 +180,7 @@ type ClearingChoice struct {
 type Irregular struct {
 	ID        string    `json:"id"` // of the hold; a suspense item adds a slash and the number of the refund
 	PaymentID string    `json:"payment_id"`
-	Kind      string    `json:"kind"` // shortfall, claim, cancelled_capture or suspense
+	Kind      string    `json:"kind"` // shortfall, claim, cancelled_capture, suspense or core_lacks
 	Peer      string    `json:"peer"`
 	Origin    string    `json:"origin"` // the region of the visit
 	Day       string    `json:"day"`

@@ -102,3 +102,8 @@ type AuditLine struct {
 	Attrs    map[string]string `json:"attrs,omitempty"`
 	Words    *Words            `json:"words,omitempty"` // see AuditSearch.Describe
 }
+
+// CoreRepair is the body of POST /admin/v1/core/repair.
+type CoreRepair struct {
+	Since time.Time `json:"since"` // the time of the backup, or an earlier one
+}

@@ -106,6 +106,7 @@ func listDrills() []drillKind {
 		{"center", 4, 2, nil, nil}, // so does playCenter
 		{"keys", 4, 2, (*drill).separateRings, (*drill).playKeyChanges},
 		{"unfit", 2, 1, func(*drill) error { return nil }, (*drill).playUnfitLeader},
+		{"repair", 8, 3, func(*drill) error { return nil }, (*drill).playCoreLoss},
 	}
 }
 

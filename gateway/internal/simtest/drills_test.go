@@ -62,7 +62,7 @@ func (d *drill) chooseSubject() {
 	if d.plan.hasDrill("upgrade") || d.plan.hasDrill("flood") && d.routes == routesIsolated {
 		d.subject = d.oddRegion
 	}
-	if d.plan.hasDrill("unfit") {
+	if d.plan.hasDrill("unfit") || d.plan.hasDrill("repair") {
 		d.subject = d.regions[len(d.regions)-1] // It has a core system.
 	}
 	for _, r := range d.regions {

@@ -71,6 +71,10 @@ func (c *dayChoice) callPeer(ctx context.Context, p *cli.Program, peer string, q
 		return p.PrintRefusal(response.Status, data)
 	}
 	if err = c.printDay(p, &d); err == nil && d.Found > 0 && q.Method == http.MethodPost {
+		if peer == admin.CorePeer {
+			return cli.RefuseWith("differences remain: if the core system has lost data, run gateway core repair, and "+
+				"otherwise ask its administrator", "仍有差异：如果核心系统丢失了数据，请执行 gateway core repair，否则请其管理员核查")
+		}
 		return cli.RefuseWith("differences remain: inspect them with gateway reconcile explain",
 			"仍有差异：请用 gateway reconcile explain 查看")
 	}

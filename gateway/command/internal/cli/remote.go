@@ -21,6 +21,7 @@ import (
 	"gongji/gateway/client"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/settlement/reconcile"
 	"gongji/gateway/internal/support/textfile"
 	"gongji/gateway/internal/support/webproxy"
 )
@@ -34,6 +35,9 @@ const (
 
 // ClearingPath is the admin API's path of the monthly clearing.
 const ClearingPath = "/admin/v1/clearing"
+
+// CoreRepairPath is the call that compares the core system with the log, which can take long.
+const CoreRepairPath = "/admin/v1/core/repair"
 
 // clearingTimeout bounds gateway clearing run. A round of 400 regions takes minutes, because its organizer limits the
 // rate at which it sends.
@@ -173,8 +177,11 @@ type Answer struct {
 // ExchangeCall makes a call and reads the whole answer. After an error it is unknown whether the call had an effect.
 func (r Remote) ExchangeCall(ctx context.Context, c Call) (Answer, error) {
 	limit := AdminTimeout + leaderWait
-	if c.Path == ClearingPath+"/run" {
+	switch c.Path {
+	case ClearingPath + "/run":
 		limit = clearingTimeout
+	case CoreRepairPath:
+		limit += reconcile.CoreRunMax
 	}
 	if r.logsInAutomatically() {
 		limit += AdminTimeout + signerTimeout // for typing the passphrases and the PIN

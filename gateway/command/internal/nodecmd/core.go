@@ -12,6 +12,7 @@ import (
 type CoreCommands struct {
 	Check   coreCheck   `cmd:"" help:"Test a live core system with a test account, and write a report."`
 	Migrate coreMigrate `cmd:"" help:"Create or update the adapter's own tables in the database."`
+	Repair  coreRepair  `cmd:"" help:"Repeat the movements that a restored core system has lost (two operators)."`
 }
 
 // coreFlags names the configuration of the core system.

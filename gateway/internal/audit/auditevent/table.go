@@ -129,6 +129,8 @@ var Groups = []Group{
 				"资金变动 {object} 已改记到另一个业务日。"),
 			row("cut_off_corrected", "Differences at the end of a day were corrected with region {object}.",
 				"与统筹区 {object} 的日切差异已更正。"),
+			row("core_repair_begun", "{operator} began to repair the core system from {object}.",
+				"{operator} 开始修复核心系统，起始时间为 {object}。"),
 			row("movements_accepted", "{operator} accepted differing movements with region {object}.",
 				"{operator} 接受了与统筹区 {object} 的对账差异。"),
 			row("round_cleared", "The clearing round {round} was completed. The net is {net}.",

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"gongji/adapters"
 	"gongji/consensus"
@@ -25,6 +26,8 @@ type coreCheck struct {
 	turn    chan struct{} // allows one check at a time
 	changes atomic.Uint64 // how often the core system has shown another history, or has come back
 	last    atomic.Pointer[coreFinding]
+	// passed is what the last successful check has found. Only the holder of the turn uses it.
+	passed expectation
 }
 
 // occasion identifies the circumstances of a check. Its result does not apply to another one: a region may have got
@@ -32,12 +35,14 @@ type coreCheck struct {
 type occasion struct {
 	lead    consensus.Leadership
 	changes uint64
+	loss    uint64 // the revision of the ledger.CoreLoss
 }
 
 // coreFinding is the result of a check.
 type coreFinding struct {
 	occasion
 
+	isOther  bool         // new_core has accepted a system without the region's holds
 	isOld    bool         // RecheckCore has asked for another check
 	mismatch error        // nil if the core system is accepted
 	holds    *knownHolds  // kept after a mismatch, because reading them visits every hold
@@ -51,7 +56,10 @@ type knownHolds struct {
 	examples   []string // the IDs of the first unfinished ones
 }
 
-const examplesMax = 20
+const (
+	examplesMax = 20
+	coreEvery   = 10 * time.Second // between two checks of a leader
+)
 
 func (h *knownHolds) addUnfinished(id string) {
 	if h.unfinished++; len(h.examples) < examplesMax {
@@ -61,7 +69,7 @@ func (h *knownHolds) addUnfinished(id string) {
 
 // currentFinding returns nil if the core system has not been checked on this occasion.
 func (k *Keeper) currentFinding() (*coreFinding, occasion) {
-	now := occasion{changes: k.core.changes.Load()}
+	now := occasion{changes: k.core.changes.Load(), loss: k.Ledger.InForce().CoreLoss.Revision}
 	for _, f := range k.fences {
 		if counter, ok := f.Records.(adapters.LossCounter); ok {
 			now.changes += counter.CountLosses()
@@ -77,8 +85,31 @@ func (k *Keeper) currentFinding() (*coreFinding, occasion) {
 // CheckCore returns adapters.ErrUnavailable unless the core system may be asked about persons and money. After a
 // success it returns immediately, until the leader changes or the core system may have been replaced.
 func (k *Keeper) CheckCore(ctx context.Context) error {
+	if last, _ := k.currentFinding(); last != nil && last.mismatch == nil && !last.isOld {
+		return nil
+	}
+	return k.checkInTurn(ctx, false)
+}
+
+// DoubtCore makes the next CheckCore query the core system again.
+func (k *Keeper) DoubtCore() { k.core.changes.Add(1) }
+
+// WatchCore checks the core system regularly while this node leads, until ctx ends. Calls do not wait for these checks.
+func (k *Keeper) WatchCore(ctx context.Context) {
+	for leader.Pause(ctx, coreEvery); ctx.Err() == nil; leader.Pause(ctx, coreEvery) {
+		if !k.isLeader() || k.Ledger.InForce().History.Stage == ledger.StageRestored {
+			continue
+		}
+		if err := k.checkInTurn(ctx, true); err != nil && !errors.Is(err, errOtherCore) {
+			k.DoubtCore()
+		}
+	}
+}
+
+// checkInTurn relies on the result of a check that it has waited for, unless isForced is set.
+func (k *Keeper) checkInTurn(ctx context.Context, isForced bool) error {
 	at := slices.IndexFunc(k.fences, func(f *fence) bool { return f.Records != nil })
-	if last, _ := k.currentFinding(); at < 0 || last != nil && last.mismatch == nil && !last.isOld {
+	if at < 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
@@ -86,7 +117,7 @@ func (k *Keeper) CheckCore(ctx context.Context) error {
 	var err error
 	select {
 	case k.core.turn <- struct{}{}:
-		err = k.verifyCore(ctx, k.fences[at].Place)
+		err = k.verifyCore(ctx, k.fences[at].Place, isForced)
 		<-k.core.turn
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -108,14 +139,18 @@ func (k *Keeper) RecheckCore(ctx context.Context) error {
 	return k.CheckCore(ctx)
 }
 
-func (k *Keeper) verifyCore(ctx context.Context, p Place) error {
+func (k *Keeper) verifyCore(ctx context.Context, p Place, isForced bool) error {
 	last, now := k.currentFinding()
 	next := &coreFinding{occasion: now}
-	if last != nil {
-		if last.mismatch == nil && !last.isOld {
-			return nil
-		}
+	switch {
+	case last == nil:
+	case last.mismatch != nil || last.isOld:
 		next.holds, next.expected = last.holds, last.expected
+	case !isForced:
+		return nil
+	}
+	if in := k.Ledger.InForce(); in.CoreLoss.IsRepairing() {
+		return k.awaitRepair(ctx, in.History)
 	}
 	err := k.compareCore(ctx, p, next)
 	if err != nil && !errors.Is(err, errOtherCore) {
@@ -140,7 +175,7 @@ func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding)
 	if err != nil {
 		return err
 	}
-	return k.compareNewest(ctx, p, finding.expected)
+	return k.compareNewest(ctx, p, finding)
 }
 
 // compareHolds accepts a core system that has any one of the sampled holds, or the region's history. One hold is
@@ -175,6 +210,7 @@ func (k *Keeper) compareHolds(ctx context.Context, p Place, finding *coreFinding
 		return errUndeclaredCore
 	}
 	k.Logger.WarnContext(ctx, "accepted a core system without the region's earlier holds, because new_core is set")
+	finding.isOther = true
 	return nil
 }
 

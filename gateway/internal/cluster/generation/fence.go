@@ -27,6 +27,8 @@ type Place struct {
 	IsTarget bool             // the backup target; otherwise the core system
 	Fence    adapters.Fence   // may be nil
 	Records  adapters.Records // only of the core system
+	// HasHolds means that the core system has native holds, so that a loss can be repaired.
+	HasHolds bool
 	// WasUsed reports traces of a gateway that recorded no generation. It may be nil, or fail with ErrUnsupported.
 	WasUsed func(ctx context.Context) (bool, error)
 }
@@ -34,6 +36,7 @@ type Place struct {
 // CorePlace returns the Place of a core system, with whichever optional capabilities it has.
 func CorePlace(core adapters.Core) Place {
 	p := Place{Records: core, WasUsed: func(ctx context.Context) (bool, error) { return hasGatewayHold(ctx, core) }}
+	p.HasHolds = core.Capabilities().NativeHolds
 	p.Fence, _ = core.(adapters.Fence)
 	if reporter, ok := core.(adapters.UseReporter); ok {
 		p.WasUsed = reporter.WasUsed

@@ -124,6 +124,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	for _, f := range k.fences {
 		watching.Go(func() { k.watchFence(ctx, f) })
 	}
+	watching.Go(func() { k.WatchCore(ctx) })
 	for ctx.Err() == nil {
 		_, changed := k.Log.Leadership()
 		v, err := k.judge(ctx)

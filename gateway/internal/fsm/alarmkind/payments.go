@@ -92,15 +92,56 @@ var paymentKinds = []Kind{
 			ZH: "核心系统中该笔冻结仍未了结，但网关没有其记录或已将其结束。",
 		},
 		Action: text{
-			EN: "Ask the visit region whether the payment was confirmed, then capture or release the hold in the core " +
-				"system.",
-			ZH: "向就医地核实该笔支付是否已确认，再在核心系统中扣款或解冻。",
+			EN: "If the core system has lost data, run gateway core repair with the time of its backup. Otherwise, have " +
+				"its administrator find out who placed the hold.",
+			ZH: "如果核心系统丢失了数据，请按其备份的时间执行 gateway core repair。否则，请其管理员查明该冻结的来源。",
 		},
 		Notes: text{
-			EN: "Two operators can also release it with `gateway holds force-release`. A reference that begins with `g-` " +
-				"is a wallet's backing hold. Release it in the core system, and never capture it.",
-			ZH: "也可以由两名操作员执行 `gateway holds force-release` 解冻。以 `g-` 开头的流水号是钱包的额度冻结，" +
-				"请在核心系统中解除，绝不要扣款。",
+			EN: "The repair ends every hold of its period that the gateway knows. For any other hold, ask the visit region " +
+				"whether the payment was confirmed, and have the account corrected. A reference that begins with `g-` is a " +
+				"wallet's backing hold, whose money always belongs to the payer.",
+			ZH: "修复会了结该时段内网关有记录的全部冻结。对于其他冻结，请向就医地核实该笔支付是否已确认，再更正账户。" +
+				"以 `g-` 开头的流水号是钱包的额度冻结，其资金始终属于共济人。",
+		},
+	},
+	{
+		Name: "core_lacks", Money: true, Command: showPayment,
+		Label: text{EN: "lost by the core system", ZH: "核心系统缺失"},
+		ID:    text{EN: "hold, or the payment of a premium", ZH: "冻结，或保费的支付"},
+		Cause: text{
+			EN: "The core system lacks a movement that it has confirmed, or contradicts the gateway's log. The payer's " +
+				"account is wrong by this amount.",
+			ZH: "核心系统缺少其已确认的资金变动，或与网关的日志相矛盾。共济人账户因此相差该金额。",
+		},
+		Action: text{
+			EN: "Once the account has the money, run gateway core repair with the time of the backup. If that cannot " +
+				"correct it, record with gateway clearing settle that the agency collects or writes off the money.",
+			ZH: "待账户余额足够后，按备份的时间执行 gateway core repair。如仍无法更正，请用 gateway clearing settle " +
+				"登记由经办机构另行收回或核销。",
+		},
+		Notes: text{
+			EN: "A [repair](recovery.md#repair-a-core-system) raises this alarm for what it cannot repeat, and the daily " +
+				"comparison raises it for a loss that nothing else has found. **Run the repair once more before anyone " +
+				"corrects the account by hand,** because a delayed call may have corrected it.\n\n" +
+				"- A missing capture or refund is an irregular item, whose ID is the hold's with `/c`. Its `amount` is " +
+				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle " +
+				"it as `paid` or `written_off`, so settle it **before** the agency corrects the account. Resolving the " +
+				"alarm does not end the item. Refunds of the payment wait, and afterward become suspense items.\n" +
+				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n" +
+				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a " +
+				"release whose money became a suspense item, because the finance office may have paid it. It never places " +
+				"a hold that a recovery of the gateway has rebuilt. Have the account corrected, and resolve the alarm.\n" +
+				"- For a premium, the core system has rejected the registration, and the node's log has the reason. Have " +
+				"the premium registered by hand.",
+			ZH: "[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账发现其他检查未发现的丢失时也会产生此告警。" +
+				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。\n\n" +
+				"- 缺失的扣款或退费是一个异常项，其编号为冻结号加 `/c`。`amount` 是少扣的金额，`refunded` 是少退的金额。" +
+				"在两名操作员以 `paid` 或 `written_off` 了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。" +
+				"处理告警不会了结该异常项。该支付的退费会一直等待，了结之后转为挂账款项。\n" +
+				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n" +
+				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。" +
+				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n" +
+				"- 对于保费，核心系统拒绝了登记，原因见节点日志。请手工登记该保费。",
 		},
 	},
 	{

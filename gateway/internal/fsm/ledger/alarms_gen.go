@@ -10,6 +10,7 @@ const (
 	AlarmClaim              = "claim"               // ID: hold or payment
 	AlarmCoreWon            = "core_won"            // ID: hold, or payment in the visit region
 	AlarmHoldForgotten      = "hold_forgotten"      // ID: hold
+	AlarmCoreLacks          = "core_lacks"          // ID: hold, or the payment of a premium
 	AlarmLimitUncovered     = "limit_uncovered"     // ID: grant
 	AlarmGrantsEnding       = "grants_ending"       // ID: day and number of grants
 	AlarmQuotaExceeded      = "quota_exceeded"      // ID: grant

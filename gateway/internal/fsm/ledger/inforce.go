@@ -27,6 +27,7 @@ type InForce struct {
 	Upkeep       *access.UpkeepRecord       // nil unless the region maintains itself; never changed, only replaced
 	Pauses       []Pause
 	History      History
+	CoreLoss     CoreLoss
 	// ArchivedBefore is zero until records begin to leave the state. No record that was made after it has left.
 	ArchivedBefore time.Time
 }

@@ -176,6 +176,8 @@ var commands = state.Kinds{
 	state.Number[RebuildNotes](203).Since(FormatRoutine),
 	state.Number[AttributeHolds](204).Since(FormatRoutine),
 	state.Number[MarkCore](205).Since(FormatRoutine),
+	state.Number[RepairCore](206).Since(FormatBills),
+	state.Number[ReportRepair](207).Since(FormatBills),
 	state.Number[BeginRecovery](210).Since(FormatRecovery),
 	state.Number[Rebuild](211).Since(FormatRecovery),
 	state.Number[ReportSource](212).Since(FormatRecovery),

@@ -26,6 +26,11 @@ type CoreMark struct {
 type MarkCore struct {
 	Fenced bool
 	Forget *CoreMark // what operators have accepted as lost
+	// The following fields exist from FormatBills on. IsOther says that the accepted system has none of the region's holds.
+	IsOther bool `record:"rare"`
+	// Lacks becomes CoreLoss.Lacks. It is empty if the core system has everything again.
+	Lacks    *CoreMark `record:"rare"`
+	Revision uint64    `record:"rare"` // of the CoreLoss with which Lacks was found
 }
 
 // CoreMark returns the zero value before FormatRoutine.

@@ -34,6 +34,8 @@ type Cover struct {
 	Retry time.Duration `record:"rare"`
 	// Uninsured means that the cover is Short because of the payer's insurance status, which raises no alarm.
 	Uninsured bool `record:"rare"`
+	// Changed is when the core system last responded to a call, in Unix seconds. It is 0 before FormatBills.
+	Changed int64 `record:"rare"`
 }
 
 // CoverHold is one hold of a Cover.

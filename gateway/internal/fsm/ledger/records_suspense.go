@@ -20,7 +20,12 @@ type SuspenseReturn struct {
 	Due       time.Time // of the next retry, or zero if the core system has responded
 	// Wallet is the grant that the money still belongs to. No item is open then, and the attempts are automatic.
 	Wallet string `record:"rare"`
+	// Ended is when it became Done, in Unix seconds. It is 0 before FormatBills.
+	Ended int64 `record:"rare"`
 }
+
+// EndedAt returns a time that is not before the end of a successful attempt, as far as that is known.
+func (r *SuspenseReturn) EndedAt() time.Time { return Latest(r.Asked, time.Unix(r.Ended+1, 0)) }
 
 // SuspenseResult is the core system's final response to a SuspenseReturn. A recovery also reports a lost one with it.
 type SuspenseResult struct {

@@ -8,12 +8,23 @@ import (
 
 func sampleRecoveryCommands() []state.Command {
 	visit := ledger.Visit{"g-1", 200, sampleTime(1), "outpatient", "H1", "visit"}
+	mark, lost := ledger.CoreMark{"h-2", "h-1", 4, 3, true, true}, ledger.LostSum{1, 2}
 	return []state.Command{
 		&ledger.NameHistory{"history", 2}, &ledger.Restored{true}, &ledger.Supersede{3, "core", 4},
 		&ledger.BeginRecovery{3, 4}, &ledger.FinishRecovery{3},
 		&ledger.AttributeHold{"h-1", "g-1"}, &ledger.FollowRecovery{"310000", 4, sampleTime(1), 5},
 		&ledger.IgnorePeer{3, "310000"}, &ledger.AttributeHolds{[]ledger.AttributeHold{{"h-1", "g-1"}}},
-		&ledger.MarkCore{true, &ledger.CoreMark{"h-2", "h-1", 4, 3, true, true}},
+		&ledger.MarkCore{true, &mark, true, &mark, 2},
+		&ledger.RepairCore{
+			sampleTime(1), 2, lost, lost, lost, lost, lost, lost, lost, 3, []ledger.LostMovement{{"h-1", 4, sampleTime(2)}}, true,
+		},
+		&ledger.ReportRepair{
+			2,
+			[]ledger.CoreGap{{"h-1", 1, 2, 3, 4, 5}},
+			[]ledger.CoverFacts{{"g-1", []ledger.CoverHold{{2, 3}}, 4}},
+			[]string{"key"},
+			mark, true,
+		},
 		&ledger.RebuildNotes{
 			3,
 			[]ledger.HoldNote{{"h-1", "g-1", "bill", []ledger.LastBalance{{4}}, []string{"n-2"}, "110***0011", "张*", "350100"}},

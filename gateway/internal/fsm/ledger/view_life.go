@@ -23,6 +23,7 @@ const LifeGrantsMax = 512
 const (
 	PartDeparture  = "d" // person number → Departure
 	PartLifeNumber = "e" // the agency's number → LifeEventRecord
+	PartCoreLack   = "c" // hold → its Irregular of the kind IrregularCoreLoss
 	PartKept       = "k" // see KeptKey
 	PartReturned   = "b" // suspense item → SuspenseReturn
 	PartUnreturned = "u" // reference of a hold → nothing: its KeepUnreturned has been applied

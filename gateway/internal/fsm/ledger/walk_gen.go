@@ -1704,6 +1704,71 @@ func (r *ReverseRequest) Walk(c *record.Coder) {
 }
 
 // Walk encodes and decodes the fields in their order.
+func (r *CoreLoss) Walk(c *record.Coder) {
+	c.U64(&r.Revision)
+	c.Sub(&r.Lacks)
+	c.Time(&r.Changed)
+	c.Time(&r.Accepted)
+	record.List(c, &r.Repairs)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoreRepair) Walk(c *record.Coder) {
+	c.Time(&r.Since)
+	c.Time(&r.Began)
+	c.Time(&r.Ended)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *RepairCore) Walk(c *record.Coder) {
+	c.Time(&r.Since)
+	c.U64(&r.Revision)
+	c.Sub(&r.Holds)
+	c.Sub(&r.Captures)
+	c.Sub(&r.Releases)
+	c.Sub(&r.Refunds)
+	c.Sub(&r.Premiums)
+	c.Sub(&r.Wallets)
+	c.Sub(&r.Unrepeatable)
+	record.Int(c, &r.Older)
+	record.List(c, &r.Examples)
+	c.Bool(&r.IsAcrossYears)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LostSum) Walk(c *record.Coder) {
+	record.Int(c, &r.Count)
+	record.Int(c, &r.Amount)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *LostMovement) Walk(c *record.Coder) {
+	record.Str(c, &r.Ref)
+	record.Int(c, &r.Amount)
+	c.Time(&r.At)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReportRepair) Walk(c *record.Coder) {
+	c.U64(&r.Revision)
+	record.List(c, &r.Gaps)
+	record.List(c, &r.Covers)
+	record.Strs(c, &r.Closed)
+	c.Sub(&r.Newest)
+	c.Bool(&r.Done)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *CoreGap) Walk(c *record.Coder) {
+	record.Str(c, &r.Ref)
+	record.Int(c, &r.Hold)
+	record.Int(c, &r.Capture)
+	record.Int(c, &r.Release)
+	record.Int(c, &r.Refunds)
+	record.Int(c, &r.Other)
+}
+
+// Walk encodes and decodes the fields in their order.
 func (r *CoreMark) Walk(c *record.Coder) {
 	record.Str(c, &r.Placed)
 	record.Str(c, &r.Ended)
@@ -1717,6 +1782,15 @@ func (r *CoreMark) Walk(c *record.Coder) {
 func (r *MarkCore) Walk(c *record.Coder) {
 	c.Bool(&r.Fenced)
 	record.Opt(c, &r.Forget)
+	if r.IsOther || r.Lacks != nil || r.Revision != 0 || c.IsReading() {
+		c.Bool(&r.IsOther)
+	}
+	if r.Lacks != nil || r.Revision != 0 || c.IsReading() {
+		record.Opt(c, &r.Lacks)
+	}
+	if r.Revision != 0 || c.IsReading() {
+		c.U64(&r.Revision)
+	}
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -1729,29 +1803,32 @@ func (r *Cover) Walk(c *record.Coder) {
 	c.Bool(&r.Short)
 	record.Int(c, &r.Wait)
 	c.Time(&r.Due)
-	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if len(r.TopUps) > 0 || r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.List(c, &r.TopUps)
 	}
-	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.ForTopUp || r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		c.Bool(&r.ForTopUp)
 	}
-	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.Floor != 0 || r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.Int(c, &r.Floor)
 	}
-	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.Replaced != 0 || r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.Int(c, &r.Replaced)
 	}
-	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.Returning != 0 || r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.Int(c, &r.Returning)
 	}
-	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.Asked != 0 || r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.Int(c, &r.Asked)
 	}
-	if r.Retry != 0 || r.Uninsured || c.IsReading() {
+	if r.Retry != 0 || r.Uninsured || r.Changed != 0 || c.IsReading() {
 		record.Int(c, &r.Retry)
 	}
-	if r.Uninsured || c.IsReading() {
+	if r.Uninsured || r.Changed != 0 || c.IsReading() {
 		c.Bool(&r.Uninsured)
+	}
+	if r.Changed != 0 || c.IsReading() {
+		record.Int(c, &r.Changed)
 	}
 }
 
@@ -2932,8 +3009,11 @@ func (r *SuspenseReturn) Walk(c *record.Coder) {
 	c.Bool(&r.Done)
 	c.Time(&r.Asked)
 	c.Time(&r.Due)
-	if r.Wallet != "" || c.IsReading() {
+	if r.Wallet != "" || r.Ended != 0 || c.IsReading() {
 		record.Str(c, &r.Wallet)
+	}
+	if r.Ended != 0 || c.IsReading() {
+		record.Int(c, &r.Ended)
 	}
 }
 

@@ -131,6 +131,7 @@ func (s *Server) readPayments(ctx context.Context, in admin.Search) (admin.Findi
 	}
 	if len(found.Payments) == 1 {
 		s.addTrail(ctx, &found.Payments[0])
+		s.newJudge().AddCoreGap(ctx, &found.Payments[0], s.Exchange.Repairer().FindGap)
 	}
 	l := s.newLine(ctx, eventPaymentsRead, nameSearch(in), auditlog.ResultDone, attrs...)
 	if found.Stale || s.writeLine(ctx, l) != nil {

@@ -143,6 +143,13 @@ func (s *Server) listDayRoutes() []route {
 			pattern: "POST /admin/v1/reconcile/{peer}/accept", needs: dutyOperate, change: s.acceptMovements,
 			summary: words{EN: "Accepts the peer's version of the movements in `ids`.", ZH: "接受对端对 `ids` 中各笔资金变动的记录。"},
 		},
+		{
+			pattern: "POST /admin/v1/core/repair", needs: dutyOperate, change: s.repairCore,
+			summary: words{
+				EN: "[Repairs the core system](recovery.md#repair-a-core-system) from the time `since`.",
+				ZH: "从时间 `since` 起[修复核心系统](recovery.zh-CN.md#修复核心系统)。",
+			},
+		},
 	}
 }
 

@@ -100,6 +100,8 @@ func (r Reader) Summarize(command state.Command) (*admin.ActSummary, error) {
 		return r.summarizeAttribution(c)
 	case *ledger.AttributeHolds:
 		return r.summarizeAttributions(c)
+	case *ledger.RepairCore:
+		return r.summarizeRepair(c), nil
 	case *ledger.Reopen:
 		return r.summarizeReopening(c), nil
 	}

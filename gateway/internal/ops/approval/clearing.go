@@ -104,6 +104,7 @@ func summarizeSettlement(c *ledger.SettleIrregular) *admin.ActSummary {
 	kind := map[string]admin.Words{
 		ledger.IrregularShortfall: say("shortfall", "短款"), ledger.IrregularClaim: say("claim", "追索"),
 		ledger.IrregularCancelled: say("capture of a cancelled payment", "已取消支付的扣款"),
+		ledger.IrregularCoreLoss:  say("movement that the core system lacks", "核心系统缺失的资金变动"),
 	}[c.Item.Kind]
 	left := c.Item.Amount - c.Item.Refunded
 	return addItems(newSummary(say("settle %s as %s", "了结异常项 %s：%s", c.Item.ID, end), say(

@@ -10,6 +10,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/crypto"
+	"gongji/gateway/internal/cluster/corerepair"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -83,15 +84,5 @@ func (t *term) creditSuspense(ctx context.Context, r *ledger.SuspenseReturn) err
 		return &adapters.RefusedError{Reason: adapters.ReasonInvalid}
 	}
 	call.NotAfter = r.Asked.AddDate(1, 0, 0) // as for any refund
-	err := t.s.Core.Refund(ctx, call, (&ledger.Irregular{ID: r.Item}).HoldID(), r.Amount.Fen())
-	if !isRefusal(err) || t.s.Core.Capabilities().RemembersRefusals {
-		return err
-	}
-	switch voiding := t.s.Core.Void(ctx, adapters.Call{Ref: call.Ref + "/v"}, call.Ref); {
-	case voiding == nil:
-		return err
-	case adapters.ReasonOf(voiding) == adapters.ReasonCaptured: // An earlier call has succeeded.
-		return nil
-	}
-	return adapters.ErrUnknown
+	return corerepair.Refund(ctx, t.s.Core, call, (&ledger.Irregular{ID: r.Item}).HoldID(), r.Amount)
 }

@@ -106,7 +106,7 @@ func (t *term) makeCall(ctx context.Context, account, id string) (bool, error) {
 			return false, nil
 		}
 		call := func(ctx context.Context) (state.Command, error) { return t.callForReturn(ctx, refund) }
-		traced := t.traceCall("core refund", refund.HoldID, call)
+		traced := t.traceCall("core refund", refund.HoldID, t.awaitCapture(h, refund, call))
 		return t.callAndPropose(ctx, traced), nil
 	}
 	if openErr != nil {
@@ -203,11 +203,18 @@ func (t *term) withNote(
 	if refund == nil && !placesHold {
 		return ctx, nil
 	}
+	return t.s.addNote(ctx, h, refund)
+}
+
+// addNote passes the note of a refund, or that of a hold if refund is nil.
+func (s *Exchange) addNote(
+	ctx context.Context, h *ledger.HoldRecord, refund *ledger.ReturnRecord,
+) (context.Context, error) {
 	var note adapters.Note
-	history := t.s.Ledger.InForce().History
+	history := s.Ledger.InForce().History
 	// The note's digest identifies the bill or the refund request. Only the visit region knows those, so the digest is set
 	// only if this region is the visit region too.
-	err := t.s.readOwnState(func(v ledger.View) error {
+	err := s.readOwnState(func(v ledger.View) error {
 		if refund != nil {
 			r, readErr := v.Refund(refund.RefundID)
 			if r != nil {
@@ -236,6 +243,7 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 	err := t.s.CheckCore(within)
 	if err == nil {
 		result, err = call(within)
+		t.s.doubtIfUnanswered(err)
 	}
 	done()
 	t.s.Metrics.countCoreCall(ctx, err)
@@ -260,7 +268,7 @@ func (t *term) callForHold(ctx context.Context, h *ledger.HoldRecord, who person
 		err = t.askHold(ctx, h, who, result)
 	case hold.CallCapture:
 		ctx = t.awaitAccount(ctx, h.DecideBy)
-		err = t.s.Core.Capture(ctx, adapters.Call{Ref: h.ID + "/c", NotAfter: repeatUntil(h)}, h.ID, h.Take.Fen())
+		err = t.askCapture(ctx, h)
 	case hold.CallRelease:
 		err = t.askRelease(ctx, h, who)
 	case hold.SendAnswer, hold.SendOutcome, hold.SendForced, hold.AskOrigin, hold.Free:

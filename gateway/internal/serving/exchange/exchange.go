@@ -13,7 +13,7 @@
 //   - The inbox: inbox.go, inboxstate.go.
 //   - Recovery after a restore: recovery.go, linkrecovery.go, leftovers.go, inboxscan.go.
 //   - Queries: query.go, serve.go, lookup.go, statement.go, trace.go.
-//   - Core system calls: core.go, corequeue.go, cover.go, refund.go, sweep.go.
+//   - Core system calls: core.go, corequeue.go, coreloss.go, cover.go, refund.go, sweep.go.
 //   - Deadlines: tick.go, expiry.go.
 //   - Requests that wait for a change: waitlist.go.
 //   - Monitoring: alarm.go, metrics.go.
@@ -85,6 +85,7 @@ type Deps struct {
 	CoreCalls int
 	// CheckCore returns an error while Core must not be used. It is optional.
 	CheckCore func(ctx context.Context) error
+	DoubtCore func()           // makes the next CheckCore query Core again; it is optional
 	Now       func() time.Time // the wall clock of this node
 	Random    func([]byte)     // fills a slice with random bytes; it cannot fail
 	Logger    *slog.Logger
@@ -135,6 +136,7 @@ type term struct {
 	peers       map[federation.Region]*peer
 	callQueue   chan string
 	recalls     chan struct{} // wakes recallWaiting
+	repairs     chan struct{} // wakes runRepairs
 	mu          sync.Mutex
 	queuedCalls map[string]bool
 	pending     map[[federation.IDSize]byte]pendingQuery
@@ -175,6 +177,9 @@ func New(d Deps) (*Exchange, error) {
 	if d.CheckCore == nil {
 		d.CheckCore = func(context.Context) error { return nil }
 	}
+	if d.DoubtCore == nil {
+		d.DoubtCore = func() {}
+	}
 	if d.Core != nil {
 		if c := d.Core.Capabilities(); !c.ReleaseIsFinal && !c.RemembersRefusals {
 			return nil, errors.New("exchange: cannot use a core system that guarantees neither rule 1 nor rule 2 of the " +
@@ -195,6 +200,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 		s: s, spawn: makeSpawner(work, g), peers: map[federation.Region]*peer{}, callQueue: make(chan string, callsMax),
 		queuedCalls: map[string]bool{}, pending: map[[federation.IDSize]byte]pendingQuery{},
 		slots: newAnswerSlots(answersMax), ended: work.Done(), recalls: make(chan struct{}, 1),
+		repairs: make(chan struct{}, 1),
 	}
 	s.term.Store(t)
 	defer func() {
@@ -216,6 +222,7 @@ func (s *Exchange) runTerm(ctx context.Context) error {
 	if s.Core != nil {
 		g.Go(func() error { return t.callCore(work) })
 		g.Go(func() error { return t.queueOpenCalls(work) })
+		g.Go(func() error { return t.runRepairs(work) })
 	}
 	return g.Wait()
 }
@@ -260,6 +267,9 @@ func (s *Exchange) Notify(e ledger.Effects) {
 	t.applied.Store(true)
 	if e.Recalls {
 		t.wakeRecalls()
+	}
+	if s.Ledger.InForce().CoreLoss.IsRepairing() {
+		trySend(t.repairs, struct{}{})
 	}
 	t.entries.advance()
 	t.changes.Add(int64(len(e.Payments)))

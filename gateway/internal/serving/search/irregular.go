@@ -33,6 +33,13 @@ func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, 
 		err := nameDuplicates(v, &out)
 		return out, err
 	}
+	if out.Next != nil && a.What == ledger.AlarmCoreLacks {
+		item, err := v.OpenIrregular(a.ID + ledger.CaptureSuffix)
+		if item != nil {
+			out.Next.Settle = formatSettle(item)
+		}
+		return out, err
+	}
 	if out.Next == nil || !slices.Contains(claimAlarms, a.What) {
 		return out, nil
 	}
@@ -46,7 +53,7 @@ func (j Judge) ExplainAlarm(v ledger.View, a *ledger.AlarmRecord) (admin.Alarm, 
 func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
 	s := j.newStep(admin.KindIrregular, j.Self, i.Day.AddDays(settleWithinDays+1).Start())
 	kind := alarmkind.Find(ledger.AlarmCoreWon)
-	if isClaim(i) {
+	if isClaim(i) || i.Kind == ledger.IrregularCoreLoss {
 		kind, s.Settle = alarmkind.Find(i.Kind), formatSettle(i) // these kinds are also kinds of alarms
 	}
 	s.Cause = joinWords(toWords(kind.Cause), s.Cause)
@@ -58,6 +65,10 @@ func (j Judge) judgeIrregular(i *ledger.Irregular) *admin.Step {
 func hasOpenAlarm(v ledger.View, i *ledger.Irregular) (bool, error) {
 	if i.Kind == ledger.IrregularSuspense {
 		return false, nil
+	}
+	if i.Kind == ledger.IrregularCoreLoss {
+		a, err := v.Alarm(ledger.AlarmCoreLacks, i.HoldID())
+		return a != nil && a.IsOpen(), err
 	}
 	kinds := claimAlarms
 	if !isClaim(i) {

@@ -117,7 +117,7 @@ var tableWords = map[string]string{
 	ledger.IrregularShortfall: "短款", ledger.IrregularClaim: "追索", ledger.IrregularCancelled: "已取消支付的扣款",
 	ledger.IrregularSuspense: "退费挂账", ledger.RoundPending: "尚待多数成员确认或本区核对",
 	"open": "未了结", ledger.EndRefunded: "已退费", ledger.EndPaid: "已付", ledger.EndWrittenOff: "已核销",
-	ledger.EndReturned: "已退回账户",
+	ledger.EndReturned: "已退回账户", ledger.IrregularCoreLoss: "核心系统缺失",
 }
 
 func sayBoth(word string) string { return tableWords[word] + " " + word }

@@ -87,10 +87,12 @@ func canEndAs(kind, end string) bool {
 	return end == ledger.EndWrittenOff || end == ledger.EndPaid && kind != ledger.IrregularCancelled
 }
 
-// listSettled lists by peer the items that operators have ended recently. Suspense items concern no peer.
+// listSettled lists by peer the items that operators have ended recently. Suspense items and those of a core
+// system's loss concern no peer.
 func (c *Clearer) listSettled(ctx context.Context) (map[federation.Region][]ledger.Irregular, error) {
 	items, err := c.listIrregular(ctx, func(i *ledger.Irregular) bool {
-		return i.Kind != ledger.IrregularSuspense && i.End != ledger.EndRefunded && c.Now().Sub(i.Ended) < settledFor
+		isOwn := i.Kind == ledger.IrregularSuspense || i.Kind == ledger.IrregularCoreLoss
+		return !isOwn && i.End != ledger.EndRefunded && c.Now().Sub(i.Ended) < settledFor
 	})
 	slices.SortFunc(items, func(a, b ledger.Irregular) int { return b.Ended.Compare(a.Ended) })
 	byPeer := map[federation.Region][]ledger.Irregular{}

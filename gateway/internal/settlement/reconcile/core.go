@@ -71,6 +71,9 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 		failed := r.readState(ctx, func(v ledger.View) error { return c.checkEntries(v, page) })
 		return cmp.Or(failed, job.Yield(ctx, len(page)))
 	})
+	if err == nil && file == nil {
+		err = c.addRepeated(ctx, job)
+	}
 	slices.Sort(c.seen)
 	origins, unread := c.listOrigins(ctx)
 	err = errors.Join(err, unread)
@@ -92,6 +95,9 @@ func (r *Reconciler) CompareCore(ctx context.Context, day date.Date, file Entrie
 	found := slices.SortedFunc(maps.Values(c.found), func(a, b ledger.DayDifference) int {
 		return strings.Compare(a.Here.Movement.ID, b.Here.Movement.ID)
 	})
+	if file == nil { // With a file, the core system may not be able to respond.
+		defer r.raiseLosses(ctx, found)
+	}
 	return found, r.keepReport(ctx, r.Self, day, found)
 }
 
@@ -140,12 +146,19 @@ func (c *coreComparison) checkEntries(v ledger.View, page []adapters.Movement) e
 			return ErrCore
 		}
 		here, err := v.PairMovement(m.Origin(), m.ID)
-		if err == nil && here.Day == m.Day && here.Amount == m.Amount {
+		if err == nil && here.Amount == m.Amount && (here.Day == m.Day || c.mayRepeat(here.Day, m.Day)) {
 			continue
 		}
 		isReturn, err := v.IsSuspenseReturn(m)
 		if err != nil {
 			return err
+		}
+		lack, err := v.CoreLack(m.HoldID())
+		if err != nil {
+			return err
+		}
+		if lack != nil && m.Amount < here.Amount { // A repair has captured a part, and the rest is an irregular item.
+			continue
 		}
 		if isReturn && !c.returns[m.ID] { // A second entry is a difference.
 			c.returns[m.ID] = true
@@ -174,6 +187,12 @@ func (c *coreComparison) checkLog(v ledger.View, origin federation.Region, withi
 		var inSuspense bool
 		if inSuspense, failed = v.IsInSuspense(m); inSuspense {
 			m = ledger.PairMovement{ID: m.ID}
+		}
+		if failed == nil && there.Amount < m.Amount {
+			var lack *ledger.Irregular
+			if lack, failed = v.CoreLack(m.HoldID()); lack != nil {
+				return true // It is an irregular item.
+			}
 		}
 		c.addDifference(ledger.MovementSide{Movement: m}, there)
 		return failed == nil

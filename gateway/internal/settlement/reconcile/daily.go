@@ -229,6 +229,8 @@ func (c *closing) listDue() ([]date.Date, error) {
 	for day, skipsEmpty := c.last, c.skipsEmptyDays(c.peer); day >= first; day-- {
 		switch d := known[day]; {
 		case d.Closed != nil, skipsEmpty && !d.Moved && d.Differences == 0:
+		case d.Differences > 0 && d.Compared.Before(c.Ledger.InForce().CoreLoss.LastRepair().Ended):
+			due = append(due, day)
 		case c.peer == c.Self && date.Of(d.Compared) > day: // it reads all entries, so only operators repeat it
 		default:
 			due = append(due, day)

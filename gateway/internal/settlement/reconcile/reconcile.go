@@ -39,6 +39,8 @@ type Reconciler struct {
 	Audit    func(event string, attrs ...slog.Attr)
 	Logger   *slog.Logger
 	Chains   *Chains // shared by all Reconcilers of a node
+	// FindGap returns what the core system lacks of a hold. It is needed only with Core.
+	FindGap func(ctx context.Context, holdID string) (ledger.CoreGap, error)
 }
 
 const (

@@ -27,6 +27,7 @@ import (
 	"gongji/federation/membus"
 	"gongji/gateway/internal/audit/archive"
 	"gongji/gateway/internal/audit/evidence"
+	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/cluster/rotate"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/policy"
@@ -51,8 +52,10 @@ type Config struct {
 	Codes  []federation.Region // the regions that run
 	Absent []federation.Region // regions without nodes, which the test plays itself
 	Cores  map[federation.Region]adapters.Core
-	Nodes  int // of each region; 0: one
-	Format int // the data format in which the regions begin; 0: the newest
+	// ChecksCores makes a region stop if its core system lacks something, as a whole node does.
+	ChecksCores bool
+	Nodes       int // of each region; 0: one
+	Format      int // the data format in which the regions begin; 0: the newest
 	// OwnRings gives every node a key ring of its own; its keys are copied when the federation is made.
 	OwnRings bool
 	// RotationRate is how many records a second a key rotation looks at; 0: the gateway's own.
@@ -142,6 +145,7 @@ type Node struct {
 
 	Machine *machine.Machine
 	mem     *consensustest.Mem
+	keeper  *generation.Keeper // nil without Config.ChecksCores
 }
 
 // Output collects log output, and can be read while it is written.
@@ -380,7 +384,9 @@ func (f *Federation) makeNode(r *Region, n *Node) error {
 	if err != nil {
 		return err
 	}
+	checkCore, doubtCore := f.makeKeeper(r, n)
 	n.Exchange, err = exchange.New(exchange.Deps{
+		CheckCore: checkCore, DoubtCore: doubtCore,
 		Self: r.Code, Log: n.Log, Ledger: n.Ledger, Bus: f.bus, Sealer: r.Sealer, Ring: n.Ring, Vault: n.Vault,
 		Tickets: evidence.NewTickets(r.Code, r.Sealer), Core: f.config.Cores[r.Code], Now: r.clock, Random: fillRandom,
 		Logger: n.Logger(), Metrics: metrics, Audit: n.Audits.addEvent, Timing: f.config.Timing,
@@ -408,9 +414,22 @@ func (f *Federation) makeNode(r *Region, n *Node) error {
 	}
 	n.Premiums, err = premium.New(premium.Deps{
 		Log: n.Log, Ledger: n.Ledger, Service: n.Service.Service, Vault: n.Vault, Core: f.config.Cores[r.Code], Now: r.clock,
-		Logger: n.Logger(), Metrics: counts,
+		Logger: n.Logger(), Metrics: counts, CheckCore: checkCore,
 	})
 	return err
+}
+
+// makeKeeper returns the CheckCore and DoubtCore of a node, which may be nil.
+func (f *Federation) makeKeeper(r *Region, n *Node) (func(context.Context) error, func()) {
+	core := f.config.Cores[r.Code]
+	if core == nil || !f.config.ChecksCores {
+		return nil, nil
+	}
+	n.keeper = generation.New(generation.Deps{
+		Log: n.Log, Ledger: n.Ledger, Places: []generation.Place{generation.CorePlace(core)}, Logger: n.Logger(),
+		NewCore: func() bool { return false },
+	})
+	return n.keeper.CheckCore, n.keeper.DoubtCore
 }
 
 // ErrRefused: a command was refused.

@@ -40,6 +40,12 @@ func (f *Federation) runRegion(ctx context.Context, r *Region) error {
 			g.Go(func() error { return n.Exchange.Run(working) })
 			g.Go(func() error { return n.Premiums.Run(working) })
 			g.Go(func() error { return n.Rotator.Run(working) })
+			if n.keeper != nil {
+				g.Go(func() error {
+					n.keeper.WatchCore(working)
+					return nil
+				})
+			}
 			if n.Archives != nil {
 				g.Go(func() error { return n.Archives.Run(working) })
 				g.Go(func() error { return n.PaymentArchives.Run(working) })

@@ -28,6 +28,9 @@ func SettleIrregular(x *journal.Tx, now time.Time, c *ledger.SettleIrregular) st
 	if i.Kind == ledger.IrregularSuspense {
 		return payer.SettleSuspense(x, now, i, c)
 	}
+	if i.Kind == ledger.IrregularCoreLoss {
+		return payer.SettleLack(x, i, c)
+	}
 	i.End, i.Ended, i.Reference = c.End, now, c.Reference
 	x.StoreIrregular(i)
 	ids := []string{i.ID}

@@ -43,7 +43,7 @@ func isHeldBack(x *journal.Tx, c state.Command) bool {
 		return h.InRecovery() || payer.IsGrantPending(x, c.GrantID) || g != nil && x.View().MayHaveSpent(h, string(g.Payer))
 	case *ledger.EnterLifeEvents: // operators enter lost events again before the recovery ends and the sweep resumes
 		return h.Stage == ledger.StageRestored || h.InRecovery() && len(h.Pending) > 0
-	case *ledger.EndMandates, *ledger.EndPeerCheck, *ledger.ImportGrants:
+	case *ledger.EndMandates, *ledger.EndPeerCheck, *ledger.ImportGrants, *ledger.RepairCore, *ledger.ReportRepair:
 		return h.InRecovery()
 	case *ledger.ReportDay:
 		return h.InRecovery() || h.IsUnsettled(c.Peer)

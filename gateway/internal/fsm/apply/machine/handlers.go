@@ -178,6 +178,8 @@ var handlers = state.Handlers[*journal.Tx]{
 	state.On(rebuild.MergeNotes),
 	state.On(rebuild.AttributeHolds),
 	state.On(payer.MarkCore),
+	state.On(payer.RepairCore),
+	state.On(payer.ReportRepair),
 	state.On(rebuild.BeginRecovery),
 	state.On(rebuild.Rebuild),
 	state.On(rebuild.ReportSource),

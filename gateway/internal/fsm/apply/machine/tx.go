@@ -60,6 +60,10 @@ func reset(x *journal.Tx, r consensus.Reader) error {
 	if err != nil {
 		return err
 	}
+	x.CoreLoss, err = state.Value[ledger.CoreLoss](r, state.KeyMeta, ledger.MetaCoreLoss)
+	if err != nil {
+		return err
+	}
 	x.ArchivedBefore, err = x.Config.View(r).ArchivedBefore()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/apply/closing"
 	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/apply/payer"
 	"gongji/gateway/internal/fsm/apply/visit"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -76,6 +77,9 @@ func prepareFormats(x *journal.Tx, from, to int) {
 	if reaches(ledger.FormatCorrections) {
 		x.PacesEnds = true
 		x.ReloadDeadlines()
+	}
+	if reaches(ledger.FormatBills) && len(state.Keys(x.Txn, []byte{state.KeyGrant}, "", 1)) > 0 {
+		payer.ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { loss.Changed = x.Now })
 	}
 }
 

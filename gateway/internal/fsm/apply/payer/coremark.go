@@ -41,13 +41,32 @@ func markCoreResult(x *journal.Tx, h *ledger.HoldRecord, c *ledger.CoreResult) {
 	}
 }
 
-// MarkCore fences the core system's mark, or forgets the mark that the command names.
+// MarkCore fences the core system's mark, forgets the mark that the command names, or stores a loss.
 func MarkCore(x *journal.Tx, _ time.Time, c *ledger.MarkCore) state.Outcome {
+	if c.Lacks != nil && c.Revision != x.CoreLoss.Revision { // A repair may have begun since the check.
+		return state.Outcome{}
+	}
 	changeCoreMark(x, func(m *ledger.CoreMark) {
 		if c.Forget != nil && *c.Forget == *m {
 			*m = ledger.CoreMark{Reset: true}
 		}
 		m.Fenced = m.Fenced || c.Fenced
 	})
+	if x.Format >= ledger.FormatBills && (c.Forget != nil || c.Lacks != nil) {
+		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { markLoss(x, loss, c) })
+	}
 	return state.Outcome{}
+}
+
+// markLoss stores a loss, or its acceptance. Both end a running repair.
+func markLoss(x *journal.Tx, loss *ledger.CoreLoss, c *ledger.MarkCore) {
+	endRepair(x, loss)
+	if c.Lacks != nil {
+		loss.Lacks = *c.Lacks
+		return
+	}
+	loss.Lacks, loss.Accepted = ledger.CoreMark{}, x.Now
+	if c.IsOther {
+		loss.Changed = x.Now
+	}
 }

@@ -171,6 +171,9 @@ func ApplyCoverResult(x *journal.Tx, _ time.Time, r *ledger.CoverResult) state.O
 		return state.Outcome{}
 	}
 	c.Holds, c.Asked, c.Floor = c.Holds[:len(c.Holds)-1], 0, 0
+	if x.Format >= ledger.FormatBills {
+		c.Changed = x.Now.Unix()
+	}
 	if g == nil {
 		ReleaseLostCover(x, c)
 		return state.Outcome{}
@@ -221,7 +224,13 @@ const CoverNumberSkip = 1000
 
 // ResetCover replaces a cover's holds by those that the core system has, and plans the next call.
 func ResetCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, f *ledger.CoverFacts) {
-	c.Holds, c.Number = slices.Clone(f.Open), max(c.Number, f.Number)+CoverNumberSkip
+	c.Number = max(c.Number, f.Number) + CoverNumberSkip
+	replaceCover(x, c, g, f.Open)
+}
+
+// replaceCover is ResetCover for a log that knows every reference.
+func replaceCover(x *journal.Tx, c *ledger.Cover, g *ledger.GrantRecord, open []ledger.CoverHold) {
+	c.Holds = slices.Clone(open)
 	c.ForTopUp, c.Floor = false, 0 // what the core holds for a requested top-up is released and asked for again
 	c.Replaced, c.Drawn = 0, max(c.Drawn, c.SumHolds().Less(g.Reserve.Left))
 	planCoverCall(x, c, g.Reserve.Left)

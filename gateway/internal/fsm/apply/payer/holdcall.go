@@ -80,6 +80,10 @@ func ApplyCoreResult(x *journal.Tx, now time.Time, c *ledger.CoreResult) state.O
 	// The state stores the newest operations that the core system has confirmed. A node looks them up in the core system.
 	// If they are missing, the node is connected to an outdated copy of that system.
 	markCoreResult(x, h, c)
+	if len(x.CoreLoss.Repairs) > 0 && h.State.Final() {
+		// A repair may have failed to place the hold again. If its capture has failed, that has an alarm of its own.
+		closeAlarm(x, ledger.AlarmCoreLacks, h.ID, "the hold has ended")
+	}
 	RunHoldActions(x, now, h, next)
 	return state.Outcome{}
 }

@@ -7,6 +7,7 @@ export const alarmLabels = {
   claim: { zh: "应收款待结清", en: "claim" },
   core_won: { zh: "取消后仍被扣款", en: "captured after cancellation" },
   hold_forgotten: { zh: "核心系统遗留冻结", en: "hold forgotten" },
+  core_lacks: { zh: "核心系统缺失", en: "lost by the core system" },
   limit_uncovered: { zh: "虚拟额度冻结不足", en: "limit uncovered" },
   grants_ending: { zh: "待终止的共济关系异常多", en: "grants ending" },
   quota_exceeded: { zh: "超出年度共济额度", en: "quota exceeded" },

@@ -157,6 +157,7 @@ function tabulateIrregular(c) {
     ["claim", t("追索", "Claim")],
     ["cancelled_capture", t("已取消支付的扣款", "Capture of a canceled payment")],
     ["suspense", t("退费挂账", "Refund in suspense")],
+    ["core_lacks", t("核心系统缺失", "Lost by the core system")],
     ["open", t("未了结", "Open")],
     ["refunded", t("已退费", "Refunded")],
     ["paid", t("已付", "Paid")],

@@ -1,0 +1,44 @@
+package nodecmd
+
+// This file has the command that repairs a core system that has lost its last transactions.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"time"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/domain/date"
+)
+
+type coreRepair struct {
+	cli.RemoteAct
+
+	Since string `required:"" placeholder:"TIME" help:"Time of the backup, such as \"2027-01-05 03:00:00\" in Beijing, or an RFC 3339 time."`
+}
+
+// Run compares the core system with the log, proposes the repair, and prints what is missing.
+func (r *coreRepair) Run(ctx context.Context, p *cli.Program) error {
+	since, err := time.ParseInLocation(time.DateTime, r.Since, date.Beijing())
+	if err != nil {
+		since, err = time.Parse(time.RFC3339, r.Since)
+	}
+	if err != nil {
+		return cli.UsageErrorf("--since must be a time such as \"2027-01-05 03:00:00\" or 2027-01-05T03:00:00+08:00 " +
+			"/ --since 应为具体时间，例如 \"2027-01-05 03:00:00\"（北京时间）")
+	}
+	request := admin.CoreRepair{Since: since}
+	if r.WantsJSON() {
+		return r.PostAct(ctx, p, cli.CoreRepairPath, request, "")
+	}
+	data, err := r.WithReason(r.Reason).DoJSON(ctx, p, http.MethodPost, cli.CoreRepairPath, request)
+	var pending admin.PendingAct
+	if !errors.Is(err, cli.ErrWaits) || json.Unmarshal(data, &pending) != nil {
+		return err
+	}
+	act, unread := cli.FetchAnswer[admin.Act](ctx, p, r.Remote, http.MethodGet, cli.ActsPath+"/"+pending.ID, nil)
+	return errors.Join(err, unread, p.Print("%s", cli.FormatTable(p.Out.ExplainSummary(act.Summary))))
+}

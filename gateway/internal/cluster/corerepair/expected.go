@@ -1,0 +1,215 @@
+package corerepair
+
+// This file says what the core system should have of one hold, and how its record differs from that.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// expected is what the log knows about one hold. A backing hold that has ended is described as a released hold.
+type expected struct {
+	*ledger.HoldRecord
+
+	credits  []credit
+	credited money.Amount // the sum of the credits
+	pending  money.Amount // refunds in progress, which the core system may or may not have
+	changed  time.Time    // of the newest movement
+	// suspended is what the hold has freed for a closed account, so that it became a suspense item. returned is the
+	// successful return of that item, or nil.
+	suspended money.Amount
+	returned  *ledger.SuspenseReturn
+	lack      *ledger.Irregular // what an earlier repair could not repeat, or nil
+}
+
+// credit is a refund that has reached the account, directly or as the return of a suspense item.
+type credit struct {
+	ref    string
+	refund *ledger.ReturnRecord
+	at     time.Time
+}
+
+// readExpected returns nil for a hold that the state does not have, or for which no money was requested.
+func readExpected(v ledger.View, id string) (*expected, error) {
+	h, err := v.Hold(id)
+	if h == nil || !h.InCore || !h.Checked && h.Placed.IsZero() {
+		return nil, err
+	}
+	return describe(v, h)
+}
+
+func describe(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
+	e := &expected{HoldRecord: h, changed: ledger.Latest(h.Placed, h.Ended)}
+	refunds, err := v.ReturnsOf(h.ID)
+	for _, r := range refunds {
+		err = errors.Join(err, e.addRefund(v, r))
+	}
+	var unread error
+	e.lack, unread = v.CoreLack(h.ID)
+	return e, errors.Join(err, unread, e.addSuspended(v))
+}
+
+func (e *expected) addRefund(v ledger.View, r *ledger.ReturnRecord) error {
+	e.pending += r.OpenAmount()
+	c := credit{ref: r.Ref(), refund: r, at: r.Ended}
+	if r.InSuspense() {
+		back, err := v.SuspenseReturn(r.Ref())
+		if back.IsPending() {
+			e.pending += r.Amount
+		}
+		if back == nil || !back.Done {
+			return err
+		}
+		c.ref, c.at = ledger.FormatReturnRef(back.Item, back.Attempt), back.EndedAt()
+	}
+	if r.ReturnedAmount() > 0 {
+		e.credits = append(e.credits, c)
+		e.credited += r.Amount
+		e.changed = ledger.Latest(e.changed, c.at)
+	}
+	return nil
+}
+
+func (e *expected) addSuspended(v ledger.View) error {
+	if _, known := v.State.Get(state.Key(state.KeyLife, ledger.PartUnreturned+e.ID)); !known {
+		return nil
+	}
+	item := e.ID + ledger.ReleaseSuffix
+	back, err := v.SuspenseReturn(item)
+	if back != nil {
+		e.suspended = back.Amount
+		if back.Done {
+			e.returned = back
+			e.changed = ledger.Latest(e.changed, back.EndedAt())
+		}
+		return err
+	}
+	unread := v.Irregulars("", func(i *ledger.Irregular) bool {
+		if i.ID == item {
+			e.suspended = i.Amount
+		}
+		return i.ID != item
+	})
+	return errors.Join(err, unread)
+}
+
+// placedAt also covers a hold that turned out to be captured before it was recorded as placed.
+func (e *expected) placedAt() time.Time { return cmp.Or(e.Placed, e.Ended) }
+
+// needed returns what a repeated hold must reserve.
+func (e *expected) needed() money.Amount {
+	switch e.State {
+	case hold.Placed, hold.InDoubt:
+		return e.Amount
+	case hold.Capturing:
+		return e.Take
+	case hold.Requested, hold.Abandoning, hold.Undoing, hold.Releasing: // Their pending calls work without the hold.
+	case hold.Declined, hold.Released, hold.Captured, hold.CaptureFailed:
+	}
+	return e.Captured
+}
+
+// isSettled reports whether two operators have ended what an earlier repair could not repeat.
+func (e *expected) isSettled() bool {
+	return e.lack != nil && e.lack.End != "" && e.lack.End != ledger.EndRefunded
+}
+
+// isSuspenseLost reports whether the core system lacks a release whose money the finance office may have paid out.
+func (e *expected) isSuspenseLost(found adapters.Hold) bool {
+	return e.suspended > 0 && (found.State == adapters.HoldOpen || found.Held == 0 && e.returned == nil)
+}
+
+// compare returns how the core system's record differs. Of an ended hold, only the sums count.
+func (e *expected) compare(found adapters.Hold) ledger.CoreGap {
+	gap := ledger.CoreGap{Ref: e.ID}
+	held, captured, refunded := money.Amount(found.Held), money.Amount(found.Captured), money.Amount(found.Refunded)
+	isOpen := found.State == adapters.HoldOpen
+	switch {
+	case e.isSettled():
+	case !e.State.Final() && isOpen:
+		gap.Hold = e.needed().Less(held)
+	case e.State == hold.Capturing:
+		gap.Hold = e.needed().Less(captured)
+	case !e.State.Final():
+		gap.Hold = e.needed()
+	default:
+		gap.Capture = e.Captured.Less(captured)
+		gap.Refunds = e.credited.Less(refunded)
+		gap.Other = captured.Less(e.Captured) + refunded.Less(e.credited+e.pending)
+		if isOpen && e.Captured == 0 {
+			gap.Release = held
+		} else if e.isSuspenseLost(found) {
+			gap.Other += e.suspended
+		}
+	}
+	return gap
+}
+
+// isOlder reports whether a hold lacks a movement from before a time.
+func (e *expected) isOlder(found adapters.Hold, since time.Time) bool {
+	gap := e.compare(found)
+	recent := money.Amount(0)
+	for _, c := range e.credits {
+		if !c.at.Before(since) {
+			recent += c.refund.Amount
+		}
+	}
+	return found.Held == 0 && gap.Hold+gap.Capture > 0 && e.placedAt().Before(since) ||
+		gap.Capture+gap.Release > 0 && e.Ended.Before(since) || gap.Refunds > recent
+}
+
+// canRepeat reports whether a repair may make any call for a hold. It never corrects a contradiction, and never takes
+// money from an account that a recovery has only inferred.
+func (e *expected) canRepeat(found adapters.Hold, since time.Time) bool {
+	isGuess := found.Held == 0 && e.needed() > 0 && !e.WasCheckedHere()
+	return !e.isSettled() && !isGuess && !e.isSuspenseLost(found) && !e.isOlder(found, since) &&
+		e.compare(found).Other == 0
+}
+
+// examine compares a hold while payments continue. It returns nil if the hold agrees, or if a call is in progress.
+func (r *Repairer) examine(ctx context.Context, id string) (*expected, adapters.Hold, error) {
+	before, err := r.readHold(id)
+	if before == nil || err != nil {
+		return nil, adapters.Hold{}, err
+	}
+	found, err := r.readStatus(ctx, id)
+	if err != nil || before.compare(found).IsEmpty() {
+		return nil, found, err
+	}
+	after, err := r.readHold(id)
+	if after == nil || after.compare(found) != before.compare(found) {
+		return nil, found, err
+	}
+	return after, found, err
+}
+
+func (r *Repairer) readHold(id string) (*expected, error) {
+	var e *expected
+	err := r.read(func(v ledger.View) error {
+		var failed error
+		e, failed = readExpected(v, id)
+		return failed
+	})
+	return e, err
+}
+
+// FindGap returns what the core system lacks of one hold. It is empty for a hold from before a change of that system.
+func (r *Repairer) FindGap(ctx context.Context, id string) (ledger.CoreGap, error) {
+	in := r.Ledger.InForce()
+	if !IsPossible(r.Core, in) || in.History.InRecovery() {
+		return ledger.CoreGap{}, nil
+	}
+	e, found, err := r.examine(ctx, id)
+	if e == nil || e.changed.Before(in.CoreLoss.Changed) {
+		return ledger.CoreGap{}, err
+	}
+	return e.compare(found), err
+}

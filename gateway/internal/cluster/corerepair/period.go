@@ -1,0 +1,149 @@
+package corerepair
+
+// This file finds the holds, wallets and premiums that a loss can have affected. It reads only the state.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/leader"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	// olderMax is how many holds from just before the period are compared too, to notice a time that is too late.
+	olderMax = 20
+	// tasksMax bounds the memory of a period, which needs about 150 bytes for each hold.
+	tasksMax = 5_000_000
+)
+
+var errTooMany = code.RefuseWith(code.InvalidRequest, "",
+	"The period has more than 5,000,000 holds. Restore a newer backup.", "该时段的冻结超过 500 万笔，请还原更新的备份。")
+
+// task names a hold, a wallet's grant, or a premium.
+type task struct {
+	id      string
+	account string // the person number
+	at      time.Time
+}
+
+func byTime(a, b task) int { return cmp.Or(a.at.Compare(b.at), strings.Compare(a.id, b.id)) }
+
+// period has what was open or has changed since a time.
+type period struct {
+	since    time.Time
+	loss     ledger.CoreLoss
+	holds    []task // in their original order
+	older    []task // the newest holds from before the period
+	wallets  []task
+	premiums []task
+	returned map[string]bool // the holds and wallets whose suspense items were returned in the period
+}
+
+func (r *Repairer) readPeriod(ctx context.Context, job *leader.Job, since time.Time) (*period, error) {
+	p := &period{since: since, loss: r.Ledger.InForce().CoreLoss, returned: map[string]bool{}}
+	for _, scan := range []struct {
+		letter byte
+		part   string
+		add    func(v ledger.View, key string) error
+	}{
+		{state.KeyLife, ledger.PartReturned, p.addReturn},
+		{state.KeyHold, "", p.addHold},
+		{state.KeyCover, "", p.addWallet},
+		{state.KeyPremium, state.JoinKey("r"), p.addPremium},
+	} {
+		if err := r.scanKeys(ctx, job, state.Key(scan.letter, scan.part), scan.add); err != nil {
+			return nil, err
+		}
+	}
+	p.holds = append(p.holds, p.older...)
+	slices.SortFunc(p.holds, byTime)
+	return p, nil
+}
+
+func (r *Repairer) scanKeys(
+	ctx context.Context, job *leader.Job, prefix []byte, add func(v ledger.View, key string) error,
+) error {
+	for after, more := "", true; more; {
+		err := r.read(func(v ledger.View) error {
+			keys := state.Keys(v.State, prefix, after, pageMax)
+			more = len(keys) == pageMax
+			for _, after = range keys {
+				if err := add(v, after); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err = cmp.Or(err, job.Yield(ctx, 0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *period) addReturn(v ledger.View, key string) error {
+	back, err := v.SuspenseReturn(strings.TrimPrefix(key, ledger.PartReturned))
+	if back != nil && !back.EndedAt().Before(p.since) {
+		p.returned[(&ledger.Irregular{ID: back.Item}).HoldID()] = true
+	}
+	return err
+}
+
+func (p *period) addHold(v ledger.View, id string) error {
+	h, err := v.Hold(id)
+	if h == nil || !h.InCore {
+		return err
+	}
+	changed := h.Ended
+	if h.Refunded > 0 {
+		e, failed := describe(v, h)
+		changed, err = e.changed, failed
+	}
+	t := task{id: id, account: h.Account, at: cmp.Or(h.Placed, h.Ended)}
+	switch {
+	case !h.State.Final() || !changed.Before(p.since) || p.returned[id]:
+		p.holds = append(p.holds, t)
+	case h.Captured > 0 && p.loss.Expects(changed):
+		t.at = changed
+		at, _ := slices.BinarySearchFunc(p.older, t, byTime)
+		p.older = slices.Insert(p.older, at, t)
+		p.older = p.older[max(0, len(p.older)-olderMax):]
+	}
+	return err
+}
+
+// addWallet includes every wallet if the period begins before FormatBills, when no cover had a time.
+func (p *period) addWallet(v ledger.View, id string) error {
+	c, err := v.Cover(id)
+	g, unread := v.Grant(id)
+	if c == nil || g == nil {
+		return errors.Join(err, unread)
+	}
+	if c.Call != 0 || max(c.Changed, p.loss.Changed.Unix()) >= p.since.Unix() || p.returned[id] {
+		p.wallets = append(p.wallets, task{id: id, account: string(g.Payer)})
+	}
+	return nil
+}
+
+func (p *period) addPremium(v ledger.View, key string) error {
+	premium, err := v.Premium(key)
+	if premium == nil || !premium.Registered {
+		return err
+	}
+	paid, err := v.Payment(premium.PaymentID)
+	if paid == nil {
+		return err
+	}
+	isRecent := premium.State.IsOpen() || !ledger.LastChange(paid.StateChanges, paid.Created).Before(p.since)
+	if isRecent && ledger.FindPremiumPayment(v.State, key) == paid.ID {
+		p.premiums = append(p.premiums, task{id: key, account: premium.Person})
+	}
+	return nil
+}

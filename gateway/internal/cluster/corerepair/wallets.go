@@ -1,0 +1,88 @@
+package corerepair
+
+// This file repairs the backing holds of a wallet. The log lacks their history, so none is repeated. The repair
+// releases the outdated ones, and tells the log which of the others are open. The wallet then holds the rest itself.
+
+import (
+	"context"
+	"slices"
+
+	"gongji/adapters"
+	"gongji/gateway/internal/domain/hold"
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/ledger"
+)
+
+// wallet is what the core system has of a wallet's backing holds.
+type wallet struct {
+	facts    ledger.CoverFacts // the holds that the log lists, and that are open
+	differs  bool              // the log lists another one
+	lost     money.Amount
+	outdated money.Amount
+	ended    []backingHold // all others
+}
+
+type backingHold struct {
+	record *ledger.HoldRecord
+	found  adapters.Hold
+}
+
+func (r *Repairer) examineWallet(
+	ctx context.Context, t task, status func(context.Context, string) (adapters.Hold, error),
+) (*wallet, error) {
+	w := &wallet{facts: ledger.CoverFacts{GrantID: t.id}}
+	var c *ledger.Cover
+	err := r.read(func(v ledger.View) error {
+		var failed error
+		c, failed = v.Cover(t.id)
+		return failed
+	})
+	for number := 1; c != nil && number <= c.Number && err == nil; number++ {
+		ref := ledger.FormatReserveRef(t.id, number)
+		var found adapters.Hold
+		found, err = status(ctx, ref)
+		at := slices.IndexFunc(c.Holds, func(h ledger.CoverHold) bool { return h.Number == number })
+		isListed, isOpen := at >= 0, found.State == adapters.HoldOpen
+		switch {
+		case isListed && isOpen:
+			w.facts.Open = append(w.facts.Open, ledger.CoverHold{Number: number, Amount: money.Amount(found.Held)})
+			continue
+		case isListed && (c.Call == 0 || at < len(c.Holds)-1):
+			w.lost += c.Holds[at].Amount
+		case isOpen:
+			w.outdated += money.Amount(found.Held)
+		}
+		w.differs = w.differs || isListed
+		ended := hold.Hold{ID: ref, GrantID: t.id, State: hold.Released, Ended: r.Now(), Checked: isListed}
+		w.ended = append(w.ended, backingHold{&ledger.HoldRecord{Hold: ended, Account: t.account}, found})
+	}
+	return w, err
+}
+
+func (r *run) repairWallet(ctx context.Context, t task) error {
+	w, err := r.examineWallet(ctx, t, r.awaitStatus)
+	if err != nil {
+		return err
+	}
+	for _, h := range w.ended {
+		var e *expected
+		err = r.read(func(v ledger.View) error {
+			e, err = describe(v, h.record)
+			return err
+		})
+		// The release of a listed hold may have had no result yet. Its retry reports money that a closed account has kept.
+		if err == nil && h.record.Checked && h.found.State == adapters.HoldReleased {
+			err = r.endHold(ctx, e, 0)
+		}
+		if err == nil {
+			err = r.repairHold(ctx, e, h.found)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if w.differs {
+		r.note(func(report *ledger.ReportRepair) { report.Covers = append(report.Covers, w.facts) })
+	}
+	return nil
+}

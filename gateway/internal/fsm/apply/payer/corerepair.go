@@ -1,0 +1,138 @@
+package payer
+
+// This file records the beginning and the results of the repair of a core system. The leader makes the calls in
+// cluster/corerepair. A repair changes no payment, limit or business day, because the log wins.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/fsm/apply/journal"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/fsm/state"
+)
+
+// ChangeCoreLoss stores a change. It copies the list of repairs, which is still read through InForce.
+func ChangeCoreLoss(x *journal.Tx, change func(*ledger.CoreLoss)) {
+	loss := x.CoreLoss
+	loss.Repairs = slices.Clone(loss.Repairs)
+	loss.Revision++
+	change(&loss)
+	x.CoreLoss = loss
+	x.InForceChanged = true
+	x.Store(state.KeyMeta, ledger.MetaCoreLoss, &loss)
+}
+
+// endRepair ends the running repair, if there is one.
+func endRepair(x *journal.Tx, loss *ledger.CoreLoss) {
+	if loss.IsRepairing() {
+		loss.Repairs[len(loss.Repairs)-1].Ended = x.Now
+	}
+}
+
+// RepairCore begins an approved repair. It clears the mark, because the repair cannot always repeat that movement.
+func RepairCore(x *journal.Tx, now time.Time, c *ledger.RepairCore) state.Outcome {
+	if x.CoreLoss.IsRepairing() || x.CoreLoss.Revision != c.Revision {
+		return journal.RefuseState("The core system has changed since the comparison. Run gateway core repair again.",
+			"比对之后核心系统的状况已有变化，请重新执行 gateway core repair。")
+	}
+	changeCoreMark(x, func(m *ledger.CoreMark) { *m = ledger.CoreMark{Reset: true} })
+	ChangeCoreLoss(x, func(loss *ledger.CoreLoss) {
+		loss.Lacks = ledger.CoreMark{}
+		kept := loss.Repairs[max(0, len(loss.Repairs)+1-ledger.RepairsMax):]
+		loss.Repairs = slices.Concat(kept, []ledger.CoreRepair{{Since: c.Since, Began: now}})
+	})
+	return state.Outcome{}
+}
+
+// ReportRepair applies one page of the running repair.
+func ReportRepair(x *journal.Tx, _ time.Time, c *ledger.ReportRepair) state.Outcome {
+	if !x.CoreLoss.IsRepairing() || x.CoreLoss.Revision != c.Revision {
+		return state.Refuse(code.WrongState)
+	}
+	for _, key := range c.Closed {
+		suspendLostRefund(x, key)
+	}
+	for _, gap := range c.Gaps {
+		keepLack(x, gap)
+		keepGapAlarm(x, gap)
+	}
+	for _, f := range c.Covers {
+		if cover, g := x.Covers.Get(f.GrantID), x.Grants.Get(f.GrantID); cover != nil && g != nil {
+			replaceCover(x, cover, g, f.Open)
+		}
+	}
+	if c.Newest != (ledger.CoreMark{}) {
+		c.Newest.Reset = true
+		changeCoreMark(x, func(m *ledger.CoreMark) { *m = c.Newest })
+	}
+	if c.Done {
+		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { endRepair(x, loss) })
+	}
+	return state.Outcome{}
+}
+
+// suspendLostRefund turns a finished refund into a suspense item. The hold's totals already include it.
+func suspendLostRefund(x *journal.Tx, key string) {
+	r := x.Returns.Get(key)
+	if r == nil || r.ReturnedAmount() == 0 || r.InSuspense() {
+		return
+	}
+	r.Code = code.AccountClosed
+	x.Returns.Put(key, r)
+	x.OpenIrregular(r.Ref(), ledger.IrregularSuspense, r.Origin, r.Amount)
+}
+
+// keepLack opens, corrects or deletes the irregular item of a hold. An item whose capture and refunds cancel out needs
+// no decision, and only excuses them in the reconciliation.
+func keepLack(x *journal.Tx, gap ledger.CoreGap) {
+	item := &ledger.Irregular{
+		ID: gap.Ref + ledger.CaptureSuffix, Kind: ledger.IrregularCoreLoss, Peer: x.Self, Day: date.Of(x.Now),
+		Amount: gap.Capture, Refunded: gap.Refunds,
+	}
+	if old := state.Load[ledger.Irregular](x.State, state.KeyLife, ledger.PartCoreLack+gap.Ref); old != nil {
+		item.Day = old.Day
+		x.Delete(state.Key(state.KeyLife, ledger.PartCoreLack+gap.Ref))
+		x.Delete(state.Key(state.KeyClearing, ledger.PartIrregular+old.Day.String()+old.ID))
+		x.Delete(state.Key(state.KeyClearing, ledger.PartUnsettled+old.ID))
+	}
+	if item.Amount == item.Refunded {
+		item.End, item.Ended = ledger.EndRefunded, x.Now
+	}
+	if item.Amount+item.Refunded > 0 {
+		storeLack(x, item)
+	}
+}
+
+func storeLack(x *journal.Tx, item *ledger.Irregular) {
+	x.StoreIrregular(item)
+	x.Store(state.KeyLife, ledger.PartCoreLack+item.HoldID(), item)
+}
+
+// keepGapAlarm replaces an earlier alarm, so that the alarm always names today's difference.
+func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
+	const reason = "gateway core repair has corrected the account"
+	closeAlarm(x, ledger.AlarmCoreLacks, gap.Ref, reason)
+	if gap.Amount() == 0 {
+		closeAlarm(x, ledger.AlarmHoldForgotten, gap.Ref, reason)
+		return
+	}
+	x.Delete(state.Key(state.KeyAlarm, ledger.AlarmKey(ledger.AlarmCoreLacks, gap.Ref)))
+	x.RaiseMoneyAlarm(ledger.AlarmCoreLacks, gap.Ref, "", gap.Amount())
+}
+
+// SettleLack records that the money of an item was paid in another way, or written off. No later repair repeats it.
+func SettleLack(x *journal.Tx, item *ledger.Irregular, c *ledger.SettleIrregular) state.Outcome {
+	if x.CoreLoss.IsRepairing() {
+		return journal.RefuseState("A repair may be moving this money. Wait until it has ended. See gateway status.",
+			"修复可能正在处理该款项，请等待修复结束。请查看 gateway status。")
+	}
+	item.End, item.Ended, item.Reference = c.End, x.Now, c.Reference
+	storeLack(x, item)
+	ResolveAlarm(x, x.Now, &ledger.ResolveAlarm{
+		What: ledger.AlarmCoreLacks, ID: item.HoldID(), Reason: c.End + ": " + c.Reference, By: c.Operator,
+	})
+	return state.Outcome{ID: item.ID}
+}

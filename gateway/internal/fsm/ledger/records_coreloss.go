@@ -1,0 +1,143 @@
+package ledger
+
+// This file has the records and commands about a core system that has lost confirmed movements.
+
+import (
+	"slices"
+	"time"
+
+	"gongji/gateway/internal/domain/money"
+	"gongji/gateway/internal/fsm/state"
+)
+
+const (
+	// MetaCoreLoss is the key of the CoreLoss under state.KeyMeta.
+	MetaCoreLoss = "coreloss"
+	// RepairsMax is how many repairs the state remembers.
+	RepairsMax = 64
+	// IrregularCoreLoss is the kind of an irregular item for a capture or refunds that a repair could not repeat. Only
+	// the payer's region has it. Amount is the missing capture, and Refunded is the sum of the missing refunds.
+	IrregularCoreLoss = "core_lacks"
+	// CaptureSuffix follows a hold's ID in the reference of its capture, and in the ID of such an item.
+	CaptureSuffix = "/c"
+)
+
+// CoreLoss is what the region knows about losses of its core system. It is empty before FormatBills.
+type CoreLoss struct {
+	Revision uint64 // counts the changes of this record
+	// Lacks is what the leader has not found. It stops all calls until the core system has it again, a repair begins, or
+	// operators accept the loss with new_core.
+	Lacks CoreMark
+	// Changed is the latest time at which the region may have changed its core system, so that older holds can be
+	// missing for good reason. The upgrade to FormatBills counts, because nothing is known about the time before it.
+	Changed  time.Time
+	Accepted time.Time    // the last use of new_core
+	Repairs  []CoreRepair // oldest first
+}
+
+// CoreRepair is one approved run of gateway core repair.
+type CoreRepair struct {
+	Since time.Time // nothing older is repeated
+	Began time.Time
+	Ended time.Time // zero while it runs
+}
+
+// LastRepair returns the zero value if there has been none.
+func (l CoreLoss) LastRepair() CoreRepair {
+	if len(l.Repairs) == 0 {
+		return CoreRepair{}
+	}
+	return l.Repairs[len(l.Repairs)-1]
+}
+
+// IsRepairing reports whether a repair is running.
+func (l CoreLoss) IsRepairing() bool { return len(l.Repairs) > 0 && l.LastRepair().Ended.IsZero() }
+
+// Expects reports whether the core system must have a movement that was made at the given time.
+func (l CoreLoss) Expects(made time.Time) bool { return !made.Before(Latest(l.Changed, l.Accepted)) }
+
+// IsNewLoss reports whether the lack of a movement that was made at the given time is a loss that no repair has seen.
+func (l CoreLoss) IsNewLoss(made time.Time) bool {
+	return l.Expects(made) && made.After(l.LastRepair().Ended)
+}
+
+// Extend moves the start of a period back if the period includes an earlier repair. A backup from before that repair
+// also lacks the older movements that it has repeated.
+func (l CoreLoss) Extend(since time.Time) time.Time {
+	for _, r := range slices.Backward(l.Repairs) {
+		if !r.Ended.Before(since) && r.Since.Before(since) {
+			since = r.Since
+		}
+	}
+	return since
+}
+
+// CoreLack reads the open or ended item of the kind IrregularCoreLoss of a hold, or nil.
+func (v View) CoreLack(holdID string) (*Irregular, error) {
+	return state.Read[Irregular](v.State, state.KeyLife, PartCoreLack+holdID)
+}
+
+// RepairCore begins a repair. The fields after Revision only tell the approvers what the comparison has found.
+type RepairCore struct {
+	Since    time.Time
+	Revision uint64 // of the CoreLoss at the time of the comparison
+
+	Holds, Captures, Releases, Refunds, Premiums, Wallets LostSum
+	// Unrepeatable counts the holds that get an alarm whatever their accounts have, and Older those among them that
+	// lack a movement from before Since.
+	Unrepeatable LostSum
+	Older        int
+	Examples     []LostMovement
+	// IsAcrossYears means that a benefit year has begun in the period, so that opening balances may be wrong.
+	IsAcrossYears bool
+}
+
+// LostSum counts movements of one kind.
+type LostSum struct {
+	Count  int
+	Amount money.Amount
+}
+
+// Add counts a movement, unless its amount is zero.
+func (s *LostSum) Add(amount money.Amount) {
+	if amount > 0 {
+		s.Count++
+		s.Amount += amount
+	}
+}
+
+// LostMovement names a hold that the core system lacks, or has in an earlier state.
+type LostMovement struct {
+	Ref    string
+	Amount money.Amount
+	At     time.Time
+}
+
+// ReportRepair is the result of one page of a repair. It counts only while the same repair runs.
+type ReportRepair struct {
+	Revision uint64
+	Gaps     []CoreGap // one for each hold or premium that differed, also if it no longer does
+	Covers   []CoverFacts
+	Closed   []string // the keys of repeated refunds that a closed account has rejected
+	Newest   CoreMark // the page's last repeated movements
+	Done     bool
+}
+
+// CoreGap is the difference between the log and the core system for one hold or premium.
+type CoreGap struct {
+	Ref     string
+	Hold    money.Amount // of an open hold, that is not held
+	Capture money.Amount // that is not debited
+	Release money.Amount // that is still held
+	Refunds money.Amount // that are not credited
+	// Other is a contradiction, the money of a suspense item whose release is lost, or a premium.
+	Other money.Amount
+}
+
+// IsEmpty reports whether the two agree.
+func (g CoreGap) IsEmpty() bool { return g == CoreGap{Ref: g.Ref} }
+
+// Amount returns by how much the account is wrong. A missing refund cancels out a missing capture.
+func (g CoreGap) Amount() money.Amount {
+	return max(g.Capture-g.Refunds, g.Refunds-g.Capture) + g.Hold + g.Release + g.Other
+}
