@@ -56,6 +56,12 @@ func expireLegs(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) []payment
 	}
 	before := len(p.Declines)
 	effects := p.Expire(now)
+	for i := before; i < len(p.Declines); i++ {
+		// A leg within the region crosses no link, so it can have waited only for the core system.
+		if x.Format >= ledger.FormatBills && p.Declines[i].Region == string(x.Self) {
+			p.Declines[i].Code = code.CoreUnavailable
+		}
+	}
 	noteCauses(x, p, before, func(d payment.Decline) code.Cause {
 		if hasReceived(x, federation.Region(d.Region), asked) {
 			return code.CauseCore
