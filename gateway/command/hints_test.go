@@ -68,6 +68,23 @@ func TestFailedLoginSaysWhatToCheck(t *testing.T) {
 	}
 }
 
+// TestEnrollingAfterAForgottenPassphrase: the command says how to do without the passphrase, and that works.
+func TestEnrollingAfterAForgottenPassphrase(t *testing.T) {
+	t.Parallel()
+	const advice = "--key with a new folder"
+	dir, word := t.TempDir(), writeFile(t, "word", "the login passphrase")
+	for _, c := range []struct {
+		folder, passphrase string
+		fails              bool
+	}{{"first", "the forgotten one", false}, {"first", "a new passphrase", true}, {"second", "a new passphrase", false}} {
+		_, errs, err := run(t, "operators", "enroll", "--name", "li", "--key", filepath.Join(dir, c.folder), "--out",
+			filepath.Join(dir, "card"), "--passphrase-file", word, "--key-passphrase-file", writeFile(t, "wrap", c.passphrase))
+		if (err != nil) != c.fails || strings.Contains(errs, advice) != c.fails {
+			t.Errorf("%+v: %q, %v", c, errs, err)
+		}
+	}
+}
+
 func TestFirstMistakesSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -90,6 +90,18 @@ func (r *trial) invite(code string) {
 	r.must("office invite "+code+" --name R --brokers k.example:1 --out @"+code+".invite"+asAuthority, "指纹 [0-9a-f-]{35}")
 }
 
+// TestInvitationWarnsOfOneBroker: the region's nodes get only the invitation's addresses.
+func TestInvitationWarnsOfOneBroker(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t)
+	for brokers, warns := range map[string]bool{"k1.example:1": true, "k1.example:1,k2.example:1,k3.example:1": false} {
+		said := r.must("office invite 110000 --name R --out @invite --brokers " + brokers + asAuthority)
+		if strings.Contains(said, "only one broker") != warns {
+			t.Errorf("%s: %s", brokers, said)
+		}
+	}
+}
+
 // TestInvitationsAreChecked: every bad request is rejected and audited, and leaves the draft unchanged.
 func TestInvitationsAreChecked(t *testing.T) {
 	t.Parallel()

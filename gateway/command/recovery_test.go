@@ -77,6 +77,21 @@ func TestRecoveryShowWaitsAndTellsScriptsWhetherToFinish(t *testing.T) {
 	}
 }
 
+// TestRecoveryShowSaysWhomItWaitsFor: a peer that needs its operators is named during the wait, not after it.
+func TestRecoveryShowSaysWhomItWaitsFor(t *testing.T) {
+	t.Parallel()
+	waiting := newReport(admin.SourceDone, admin.SourceOperators)
+	waiting.Tasks = []admin.RecoveryTask{{
+		Code: admin.SourceOperators, Regions: []string{"300000"},
+		What: admin.Words{ZH: "请执行 gateway links resume 110000。", EN: "Ask them to run gateway links resume 110000."},
+	}}
+	url := serveReports(t, waiting, newReport(admin.SourceDone, admin.SourceDone))
+	_, errs, err := run(t, "recovery", "show", "--wait=1h", "--lang=en", "--admin", url)
+	if err != nil || !strings.Contains(errs, "300000: Ask them to run gateway links resume 110000.\n") {
+		t.Errorf("%v: %s", err, errs)
+	}
+}
+
 // TestRecoveryShowCountsThePeersThatItLeavesOut: the report on 399 peers stays short.
 func TestRecoveryShowCountsThePeersThatItLeavesOut(t *testing.T) {
 	t.Parallel()

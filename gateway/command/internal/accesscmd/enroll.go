@@ -41,6 +41,10 @@ func (e *opEnroll) Run(ctx context.Context, p *cli.Program) error {
 		return err
 	}
 	e.Out = cmp.Or(e.Out, e.Name+".card")
+	if !cli.IsMissing(e.Key) {
+		p.Warn("keeping the key in %s. If you have forgotten its passphrase, use --key with a new folder / "+
+			"沿用 %[1]s 中的密钥。如果忘记了它的口令，请用 --key 指定一个新文件夹\n", e.Key)
+	}
 	own, word, err := e.OpenFactors(p, true)
 	if err != nil {
 		return err

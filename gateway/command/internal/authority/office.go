@@ -161,7 +161,7 @@ func (c *officeInit) Run(p *cli.Program) error {
 		return err
 	}
 	return errors.Join(PrintFingerprint(p, c.Path(RootsName), roots),
-		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT --make --remember\n"))
+		p.Print("next / 下一步: gateway office needs --brokers HOST:PORT,HOST:PORT,HOST:PORT --make --remember\n"))
 }
 
 func (c *officeInit) fillOffice(p *cli.Program, ring keycmd.KeeperFlags, roots []byte) error {

@@ -13,7 +13,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -70,8 +69,8 @@ func (c *officeInvite) Run(ctx context.Context, p *cli.Program, line *kong.Conte
 		err = c.checkNeverRan(ctx, p, c.Flags, &body, federation.Member{})
 	}
 	if err == nil {
-		p.Warn("invitation for %s %s, with Kafka at %s / 邀请 %[1]s %s，Kafka 地址为 %s\n", c.Code, c.Name,
-			cli.DropControls(strings.Join(c.Brokers, ", ")))
+		p.Warn("invitation for %s %s / 邀请 %[1]s %s\n", c.Code, c.Name)
+		c.ShowNodesBrokers(p)
 		warnOfReplacement(p, &body)
 		err = p.Confirm(ctx, "Sign this invitation?", "是否签发此邀请函？")
 	}

@@ -40,6 +40,16 @@ type Flags struct {
 	PasswordFile string `placeholder:"FILE" help:"File with the Kafka user's password."`
 }
 
+// ShowNodesBrokers prints the brokers for a command that passes them on to a region's nodes.
+func (f *Flags) ShowNodesBrokers(p *cli.Program) {
+	p.Warn("Kafka is at %s / Kafka 地址为 %[1]s\n", cli.DropControls(strings.Join(f.Brokers, ", ")))
+	if len(f.Brokers) == 1 {
+		p.Warn("warning: the nodes get only one broker, and cannot reach Kafka if they start while it is down. " +
+			"List three in --brokers / 警告：节点只会得到一个 Broker，在其故障期间启动的节点将无法连接 Kafka。" +
+			"请在 --brokers 中列出三个\n")
+	}
+}
+
 // CheckBrokers rejects a missing or malformed address.
 func (f *Flags) CheckBrokers() error {
 	if len(f.Brokers) == 0 {

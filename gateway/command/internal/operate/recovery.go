@@ -18,6 +18,7 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/internal/fsm/leader"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -151,8 +152,7 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 		case a.Code != http.StatusOK || json.Unmarshal(a.Body, &r) != nil:
 			err = cli.RefuseWith("the node cannot report on the recovery yet (%s)", "节点尚无法报告恢复情况（%s）", a.Status)
 		case isAdvancing(&r):
-			err = cli.RefuseWith("the comparison with the core system and the peers is not complete",
-				"与核心系统和对端的比对尚未完成")
+			err = explainWait(&r)
 		default:
 			return r, nil
 		}
@@ -161,6 +161,18 @@ func (s *recoveryShow) awaitReport(ctx context.Context, p *cli.Program) (admin.R
 		}
 	}
 	return cli.FetchAnswer[admin.Recovery](ctx, p, s.Remote, http.MethodGet, recoveryPath, nil)
+}
+
+// explainWait names the peers whose operators must act, because the wait would not end without them.
+func explainWait(r *admin.Recovery) error {
+	for _, t := range r.Tasks {
+		if t.Code == admin.SourceOperators {
+			what := bilingual.Text{EN: t.What.EN, ZH: t.What.ZH}
+			return cli.RefuseWith("%s: %s", "%s：%s", strings.Join(t.Regions, " "), what)
+		}
+	}
+	return cli.RefuseWith("the comparison with the core system and the peers is not complete",
+		"与核心系统和对端的比对尚未完成")
 }
 
 // isAdvancing reports whether the recovery can get further without this region's operators.
