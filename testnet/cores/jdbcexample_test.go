@@ -280,7 +280,7 @@ func describe(results []error) string {
 			words = append(words, err.Error())
 		}
 	}
-	return strings.Join(words, " ")
+	return strings.Join(words, "/")
 }
 
 func wantOneOf(t *testing.T, results []error, allowed ...string) {
@@ -295,27 +295,27 @@ func (s *system) raceOppositeCalls(t *testing.T) {
 	ctx, balance := t.Context(), int64(800_00)
 	for round := range 30 {
 		ref := fmt.Sprint("opposite-", round)
-		wantOneOf(t, s.race(hold(ctx, ref, 1_00), release(ctx, ref)), "done done", "released done")
+		wantOneOf(t, s.race(hold(ctx, ref, 1_00), release(ctx, ref)), "done/done", "released/done")
 		s.wantAccount(t, balance, 0)
 
 		ref = strings.ToUpper(ref) // This is another reference.
 		wantOneOf(t, s.race(hold(ctx, ref, 3_00)), "done")
 		ended := s.race(capture(ctx, ref, 2_00), release(ctx, ref))
-		wantOneOf(t, ended, "done captured", "released done")
+		wantOneOf(t, ended, "done/captured", "released/done")
 		if ended[0] == nil {
 			balance -= 2_00
 		}
 		s.wantAccount(t, balance, 0)
 
 		ref += "-paid"
-		wantOneOf(t, append(s.race(hold(ctx, ref, 2_00)), s.race(capture(ctx, ref, 2_00))...), "done done")
+		wantOneOf(t, append(s.race(hold(ctx, ref, 2_00)), s.race(capture(ctx, ref, 2_00))...), "done/done")
 		void := func(c *rest.Core) error { return c.Void(ctx, adapters.Call{Ref: ref + "/v"}, ref+"/1") }
 		voided := s.race(refund(ctx, ref+"/1", ref, 50), void)
-		wantOneOf(t, voided, "done captured", "released done")
+		wantOneOf(t, voided, "done/captured", "released/done")
 		if voided[0] == nil {
 			balance += 50
 		}
-		wantOneOf(t, s.race(refund(ctx, ref+"/2", ref, 1_50), refund(ctx, ref+"/3", ref, 1_50)), "done above", "above done")
+		wantOneOf(t, s.race(refund(ctx, ref+"/2", ref, 1_50), refund(ctx, ref+"/3", ref, 1_50)), "done/above", "above/done")
 		balance -= 50
 		s.wantAccount(t, balance, 0)
 	}

@@ -13,7 +13,7 @@ import java.net.InetSocketAddress;
 import java.sql.SQLException;
 import java.util.concurrent.Executors;
 
-/** Serves Core for a trial. It authenticates nobody, so it listens only on this machine. Your web server replaces it. */
+/** Serves Core for a trial. It authenticates nobody, so it listens only on this machine. */
 public final class Server {
   private static final String BASE = "/gongji/v1/";
   private static final int CALLS_MAX = 16; // at the same time, each with a connection to the database
@@ -53,8 +53,8 @@ public final class Server {
       status = 400;
     } catch (SQLException | RuntimeException e) {
       // A database's message can quote a row with personal data, so only its code is logged.
-      String cause = e instanceof SQLException ? "SQLSTATE " + ((SQLException) e).getSQLState() : e.getClass().getName();
-      System.err.println(kind + " failed: " + cause);
+      String state = e instanceof SQLException ? ", SQLSTATE " + ((SQLException) e).getSQLState() : "";
+      System.err.println(kind + " failed: " + e.getClass().getName() + state);
       status = 500;
     }
     byte[] bytes = (response == null ? "{}" : response).getBytes(UTF_8);
