@@ -68,8 +68,10 @@ func (f *federation) setUp() {
 	f.stopAtEnd()
 	f.enrollStaff()
 	f.run("", f.setupStep("Create the federation").blocks(1)[0])
-	accounts := "core: " + coreFile + "\ncore_owner: core/owner.connection\n"
-	if f.database.Postgres+f.database.MySQL == "" {
+	accounts := "core: " + coreFile + "\n"
+	if f.database.Connection() != "" {
+		accounts += "core_owner: core/owner.connection\n"
+	} else if f.database.Book == nil {
 		f.write("people.csv", readFile(f.t, "../../docs/people.csv"))
 		accounts = "people: people.csv\n"
 	}

@@ -13,9 +13,13 @@ import (
 const directoryPage = "operations/directory.md"
 
 // TestMemberProcedures runs the procedures for routes, clearing, root keys, external CAs and
-// apps.
+// apps, with Beijing's accounts in an HTTP core system.
 func TestMemberProcedures(t *testing.T) {
-	newTrial(t).runProcedures([]procedure{
+	f := newFederation(t)
+	f.startTrialBroker()
+	f.connectHTTP()
+	f.setUp()
+	f.runProcedures([]procedure{
 		{"pair topics", (*federation).goBackToPairTopics},
 		{"inboxes", (*federation).changeOverToInboxes},
 		{"clearing", func(f *federation) { f.nameAgent(); f.matchUnderDualControl() }},

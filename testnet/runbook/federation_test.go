@@ -40,7 +40,7 @@ type federation struct {
 
 	beijing, shanghai, fuzhou *region
 	regions                   []*region            // those that have joined
-	database                  topology.SessionCore // the owner's connection to Beijing's core system
+	database                  topology.SessionCore // how to read Beijing's core system
 	kafka                     *realkafka.Broker
 	journal                   *check.Journal
 	requests                  int           // numbers the platforms' requests
@@ -116,21 +116,21 @@ func (f *federation) killRegion(r *region) {
 }
 
 // kill ends the process of a pid file as a power cut would, if it still runs in the test's folder.
-func (f *federation) kill(pidFile string) { f.end(pidFile, syscall.SIGKILL) }
+func (s *shell) kill(pidFile string) { s.end(pidFile, syscall.SIGKILL) }
 
 // end sends a signal to the process of a pid file, and waits until it has exited.
-func (f *federation) end(pidFile string, signal syscall.Signal) {
-	text, _ := os.ReadFile(f.path(pidFile)) // missing if it was never started
+func (s *shell) end(pidFile string, signal syscall.Signal) {
+	text, _ := os.ReadFile(s.path(pidFile)) // missing if it was never started
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 	for ; ; signal = 0 {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/cwd", pid))
 		running := false
 		for _, thread := range threads {
 			dir, _ := os.Readlink(thread)
-			running = running || strings.HasPrefix(dir, f.dir)
+			running = running || strings.HasPrefix(dir, s.dir)
 		}
 		if running && signal != 0 {
-			f.used.addRunning(pid)
+			s.used.addRunning(pid)
 		}
 		if !running || syscall.Kill(pid, signal) != nil {
 			return
@@ -158,7 +158,7 @@ func (f *federation) startKafka(codes ...string) {
 	f.t.Cleanup(func() { must(f.t, broker.Kill()) })
 	f.kafka = broker
 	f.definitions = fill(f.t, readSection(f.t, setupPage, "Kafka with ACLs").blocks(1)[0],
-		"kafka-1.example:9093", broker.Addr(), "--replicas 3", "--replicas 1")
+		exampleBrokers, broker.Addr(), "--replicas 3", "--replicas 1")
 }
 
 // startPostgres starts an empty PostgreSQL.

@@ -205,7 +205,7 @@ func (f *federation) checkInvariants() {
 	books := check.Federation{
 		TempDir: f.dir, Now: f.now, Journal: f.path("responses.jsonl"),
 	}
-	if f.database.Postgres+f.database.MySQL != "" {
+	if f.database.Connection() != "" || f.database.Book != nil {
 		books.Cores = map[string]func(context.Context) (*check.CoreBook, error){f.beijing.code: f.readCore}
 	}
 	addresses, transport := map[string]string{}, f.newTransport()

@@ -27,7 +27,7 @@ func TestManualProceduresOfAnOldRegion(t *testing.T) {
 	f := newOldFederation(t)
 	f.startKafka(f.beijing.code, f.shanghai.code, f.fuzhou.code)
 	f.definitions = fill(t, f.oldStep("Kafka with ACLs").blocks(1)[0],
-		"kafka-1.example:9093,kafka-2.example:9093,kafka-3.example:9093", f.kafka.Addr(), "--replicas 3", "--replicas 1")
+		exampleBrokers, f.kafka.Addr(), "--replicas 3", "--replicas 1")
 	f.setUpOldRegions()
 	f.runProcedures([]procedure{
 		{"keys", (*federation).replaceKeysManually},
@@ -223,7 +223,7 @@ func (f *federation) optIn() {
 	f.byOfficers(fill(f.t, page.command("gateway region upkeep"), "SAFE", "110000"))
 	f.retry("", "test -f 110000/recovery.key; ls backup/110000/kits/*")
 	f.write("safe.phrase", safePassphrase)
-	f.byOfficers(fill(f.t, f.page("setup.md", "The safe").command("gateway region upkeep"),
+	f.byOfficers(fill(f.t, f.page("setup.md", "Encrypt the safe later").command("gateway region upkeep"),
 		"SAFE", "110000", "prompt", "safe.phrase"))
 }
 

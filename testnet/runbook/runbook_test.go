@@ -62,7 +62,7 @@ func TestRunbooks(t *testing.T) {
 func (f *federation) checkKafka() {
 	f.t.Helper()
 	blocks, folder := readSection(f.t, "kafka.md", "Create topics and ACLs").blocks(2), f.beijing.nodes[0].folder
-	f.run("", fill(f.t, blocks[0], "--brokers kafka-1.example:9093 --user gongji-office", "$kafka"),
+	f.run("", fill(f.t, blocks[0], "--brokers "+exampleBrokers+" --user gongji-office", "$kafka"),
 		"kafka-acls", "gongji-office")
 	f.run(folder, blocks[1], "kafka-topics", "110000")
 	direct := readSection(f.t, "kafka.md", "Create topics and ACLs").command("--make --admin-user")

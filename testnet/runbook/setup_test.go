@@ -28,6 +28,7 @@ const (
 	setupPage       = "operations/setup.md"
 	keyPassphrase   = "the passphrase of the key"
 	loginPassphrase = "the passphrase of the login"
+	exampleBrokers  = "kafka-1.example:9093,kafka-2.example:9093,kafka-3.example:9093"
 	fingerprintOf   = `: fingerprint\D* ([0-9a-f-]{35})`
 )
 
@@ -117,7 +118,7 @@ func (c *country) startKafka() {
 	must(c.t, err)
 	c.t.Cleanup(func() { must(c.t, broker.Kill()) })
 	c.definitions = fill(c.t, c.page("Kafka with ACLs").blocks(1)[0],
-		":9093", strings.TrimPrefix(broker.Addr(), "127.0.0.1"), "--replicas 3", "--replicas 1")
+		exampleBrokers, "kafka-1.example"+strings.TrimPrefix(broker.Addr(), "127.0.0.1"), "--replicas 3", "--replicas 1")
 }
 
 // localize makes an example for Beijing one for the region.
@@ -272,6 +273,9 @@ func (c *country) setUp(r *province, connect func(*province)) {
 	c.step(r, first, institutions.command("--dry-run"))
 	must(c.t, os.MkdirAll(c.path("backup", r.code), 0o700))
 	create := c.page("2. The engineer creates the region").blocks(2)
+	if r.core.Connection() == "" { // An HTTP core system has no tables of the gateway.
+		create[0] = fill(c.t, create[0], "core_owner: owner.connection   # only with SQL\n", "")
+	}
 	first.write("region.yaml", fill(c.t, r.localize(create[0]), "/media/usb", c.path("safe"), "/backup", c.path("backup")))
 	printed := c.step(r, first, strings.TrimSpace(create[1])+first.keyFlags, safePassphrase, safePassphrase)
 	find(c.t, "lacks the institution H"+r.code, printed) // Only the sample rules list it.
@@ -307,7 +311,8 @@ func (c *country) payFirst(at, home *province) string {
 	out := c.step(at, at.hospital, c.page("7. A platform pays").blocks(1)[0])
 	id := find(c.t, `"result":"paid".*?"payment_id":"([^"]+)"`, out)
 	coreChecks := strings.Count(readSection(c.t, "connect.md", "Check your own system").text, "`gateway ")
-	claimed := find(c.t, `types (\d+) .gateway. commands`, readSection(c.t, "pilot.md", "The recommended deployment").text)
+	deployment := readSection(c.t, "pilot.md", "The recommended deployment").text
+	claimed := find(c.t, `types at most (\d+) .gateway. commands`, deployment)
 	if typed := fmt.Sprint(at.commands + coreChecks); typed != claimed {
 		c.t.Errorf("%s has needed %s commands, but the pilot's path says %s", at.code, typed, claimed)
 	}

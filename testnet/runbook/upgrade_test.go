@@ -57,7 +57,7 @@ func (f *federation) chooseSafeDefaults() {
 	f.logIn(bj, "chen", "lin")
 	f.byOfficers(fill(f.t, f.page("operators.md", "Register, list and revoke keys").command("register --request hospital"),
 		"hospital.request", "110000/hospital/hospital.request"))
-	f.byOfficers(fill(f.t, f.page("setup.md", "The safe").command("gateway region upkeep"),
+	f.byOfficers(fill(f.t, f.page("setup.md", "Encrypt the safe later").command("gateway region upkeep"),
 		"SAFE", "110000", "prompt", "safe.phrase"))
 	for _, warning := range warnings {
 		f.retry(bj.nodes[0].folder, status+fmt.Sprintf("; ! grep -q %q status.txt", warning))

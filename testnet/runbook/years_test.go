@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"regexp"
@@ -18,20 +19,22 @@ import (
 
 	"gongji/adapters/mysql/mysqltest"
 	"gongji/gateway/client"
+	"gongji/testnet/cores"
 )
 
 const day = 24 * time.Hour
 
-// TestThreeYears sets two regions up as the manual says, on Apache Kafka with ACLs, PostgreSQL
-// and MariaDB, with each node in its own network namespace. They then run for three years with the default settings.
-// The only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and a region is
-// lost and restored. Finally the authority stops, and the regions must warn in time.
+// TestThreeYears sets two regions up as the manual says, on Apache Kafka with ACLs, an HTTP
+// core system and MariaDB, with each node in its own network namespace. They then run for three years with the default
+// settings. The only routine commands are the authority's monthly renewal. A root holder and a node are replaced, and
+// the region with the HTTP core system is lost and restored. Finally the authority stops, and the regions must warn in
+// time.
 func TestThreeYears(t *testing.T) {
 	if !isolate(t) {
 		return
 	}
 	c := newCountry(t)
-	c.setUp(c.bj, c.connectPostgres)
+	c.setUp(c.bj, c.connectHTTP)
 	c.setUp(c.sh, c.connectMariaDB)
 	for _, r := range c.regions() {
 		c.connectPlatform(r)
@@ -395,12 +398,17 @@ func (c *country) stopRenewing() {
 func (c *country) checkBalance(r *province) {
 	const query = "SELECT balc * 100 FROM insured WHERE psn_no = 1"
 	var fen float64
-	if r.core.Postgres != "" {
+	switch {
+	case r.core.Book != nil:
+		book, err := cores.ReadBook(c.t.Context(), r.core)
+		must(c.t, err)
+		fen = float64(maps.Collect(book.Accounts())[r.payer.number].Balance)
+	case r.core.Postgres != "":
 		db, err := pgx.Connect(c.t.Context(), r.core.Postgres)
 		must(c.t, err)
 		must(c.t, db.QueryRow(c.t.Context(), query).Scan(&fen))
 		must(c.t, db.Close(c.t.Context()))
-	} else {
+	default:
 		db, err := mysqltest.Open(r.core.MySQL)
 		must(c.t, err)
 		must(c.t, db.QueryRowContext(c.t.Context(), query).Scan(&fen))

@@ -47,10 +47,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
  *   java Core.java book --data DIR        prints balances and movements as JSON, even while the server runs
  * </pre>
  *
- * Use it as an example and for tests. docs/connect.md explains the five rules that it follows, and comments with
- * "Rule" mark where they are implemented. The data is stored in a journal. Each call that changes something is written
- * as one line with a checksum, and is on disk before the response is sent. The journal is replayed at startup.
- * 一个仅用 JDK 实现接口契约的小型核心系统，供阅读与对照测试；五条规则见 docs/connect.zh-CN.md。
+ * The testnet runs it, because it needs no database and no library. For your own system, copy ../jdbc instead.
+ * The data is stored in a journal. Each call that changes something is written as one line with a checksum, and is on
+ * disk before the response is sent. The journal is replayed at startup.
+ * 测试网使用的小型核心系统，仅依赖 JDK。开发自己的系统时，请参考 ../jdbc。
  */
 public final class Core {
     static final String BASE = "/gongji/v1/";

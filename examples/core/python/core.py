@@ -408,7 +408,8 @@ class Book:
 
     def print(self):
         """Prints the balances and movements, without personal data."""
-        accounts = [{"account": a["account"], "balance": yuan(a["balance"]), "held": yuan(a["held"])}
+        accounts = [{"account": a["account"], "balance": yuan(a["balance"]), "held": yuan(a["held"]),
+                     "year": a["year"], "opening": yuan(a["opening"])}
                     for a in self.db.execute("SELECT * FROM accounts ORDER BY account")]
         movements = [{"account": m["account"], **movement(m)}
                      for m in self.db.execute("SELECT * FROM movements ORDER BY id")]
