@@ -7,6 +7,7 @@ package runbook_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -78,7 +79,7 @@ func TestRepairOfMariaDB(t *testing.T) {
 	f := newFederation(t)
 	f.startTrialBroker()
 	port := strconv.Itoa(f.base + 93)
-	f.followMySQLGuide("--skip-networking", "--bind-address=127.0.0.1 --log-bin=binlog --server-id=1 --port="+port)
+	f.followMySQLGuide("--skip-networking", "--bind-address=127.0.0.1 --log-bin=binlog --sync-binlog=1 --port="+port)
 	replica, err := mysqltest.Start(t.Context(), mysqltest.MariaDB, newSocketFolder(t), "server-id=2", "read-only=ON")
 	must(t, err)
 	t.Cleanup(func() { must(t, replica.Stop()) })
@@ -93,6 +94,31 @@ func TestRepairOfMariaDB(t *testing.T) {
 			f.kill(filepath.Join("core", "db.pid"))
 			onReplica("RESET SLAVE ALL; SET GLOBAL read_only = OFF")
 			f.run("core", "ln -sf "+replica.Socket()+" db.sock")
+		},
+	})
+}
+
+// TestRepairOfHTTPCore (R-46) starts the example core system on an older copy of its data.
+func TestRepairOfHTTPCore(t *testing.T) {
+	f := newFederation(t)
+	f.startTrialBroker()
+	f.connectHTTP()
+	f.setUp()
+
+	f.repairCore(loss{
+		readBalance: func() int64 {
+			book, err := f.readCore(t.Context())
+			must(t, err)
+			account := maps.Collect(book.Accounts())[f.beijing.payer.number]
+			return account.Balance - account.Held
+		},
+		backUp: func() {
+			f.run("core", `python3 -c "from sqlite3 import connect; connect('core-data/core.db').backup(connect('older.db'))"`)
+		},
+		lose: func() {
+			f.killHTTPCore()
+			f.run("core", "rm core-data/*; mv older.db core-data/core.db")
+			f.startHTTPCore()
 		},
 	})
 }
@@ -117,6 +143,7 @@ func (f *federation) repairCore(l loss) {
 	l.backUp()
 	f.act(confirmed, "confirm?wait=5", `"amount":"300.00"`)
 	f.act(canceled, "cancel", "")
+	confirmed.Captured = "20.00" // This much is refunded now, and again after the repair.
 	f.refund(sh, confirmed)
 	bills := f.payDuring(l.lose)
 
@@ -130,7 +157,7 @@ func (f *federation) repairCore(l loss) {
 	f.awaitOutput(operator, page.command("gateway status"), `ok +core`)
 
 	f.refund(sh, confirmed)
-	paid := int64(300_00 - 20_00 - 30_00)
+	paid := int64(300_00 - 2*20_00)
 	for _, bill := range bills {
 		if f.awaitEnd(bill).Status == client.PaymentCaptured {
 			paid += 1_00
@@ -147,7 +174,7 @@ func (f *federation) repairCore(l loss) {
 	f.verify("a repair of the core system")
 }
 
-// act confirms, cancels or refunds a payment in Shanghai.
+// act confirms or cancels a payment in Shanghai.
 func (f *federation) act(p client.Payment, call, fields string) {
 	f.t.Helper()
 	body := strings.TrimSuffix(fmt.Sprintf(`{"request_id":%q,%s`, f.newRequestID(), fields), ",") + "}"
