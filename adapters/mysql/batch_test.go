@@ -49,7 +49,7 @@ func TestRoundTripsOfAPayment(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *region) {
 		line := newProxy(t, r)
 		core := r.openWithWallet(t)
-		for wallet, most := range map[string]int64{"": 20, "wallet": 38} {
+		for wallet, most := range map[string]int64{"": 24, "wallet": 42} {
 			line.requests.Store(0)
 			payBill(t, core, "bill"+wallet, wallet)
 			if got := line.requests.Load(); got == 0 || got > most {
@@ -64,6 +64,7 @@ func TestRoundTripsOfAPayment(t *testing.T) {
 func TestFailedWriteHasNoEffect(t *testing.T) {
 	t.Parallel()
 	onEachServer(t, func(t *testing.T, r *region) {
+		newProxy(t, r) // It sees the rollbacks.
 		core, call, own := r.openWithWallet(t), adapters.Call{Ref: "c"}, r.options.Schema
 		for table, event := range map[string]string{"movement": "insert", "hold": "update", "act": "insert"} {
 			r.execSQL(t, "create trigger "+own+".reject before "+event+" on "+own+"."+table+

@@ -24,13 +24,12 @@ const (
 	serversMax = 8
 	// connectionAgeMax is how long it can take to notice that a semi-synchronous plugin was installed.
 	connectionAgeMax = time.Minute
-	// idleSeconds is when the server ends a session outside a transaction. It is longer than connectionAgeMax.
-	idleSeconds = 120
 )
 
 // sessionSQL sets everything that could change the result of a statement. READ COMMITTED takes no gap locks, and it
 // lets a statement see what was committed while the transaction waited for a lock. A strict mode turns a truncated
-// value into an error. OceanBase rejects a sql_select_limit above 2⁶³−1.
+// value into an error. OceanBase rejects a sql_select_limit above 2⁶³−1. wait_timeout frees the locks of a node that
+// has crashed or lost its connection.
 const sessionSQL = `set names utf8mb4; set session transaction isolation level read committed;
 	set session sql_mode = 'STRICT_ALL_TABLES,ERROR_FOR_DIVISION_BY_ZERO,NO_ENGINE_SUBSTITUTION', autocommit = 1,
 	completion_type = 0, div_precision_increment = 4, sql_safe_updates = 0, sql_select_limit = 9223372036854775807,
@@ -178,7 +177,8 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 
 // configure applies the settings that all servers share, and then the time limits of this kind of server.
 func (s *session) configure(ctx context.Context, timeout time.Duration, watching bool) error {
-	if _, err := s.ExecContext(ctx, fmt.Sprintf(sessionSQL, idleSeconds, toSeconds(timeout)), nil); err != nil {
+	settings := fmt.Sprintf(sessionSQL, toSeconds(2*timeout), toSeconds(timeout))
+	if _, err := s.ExecContext(ctx, settings, nil); err != nil {
 		return err
 	}
 	if err := s.readVariables(ctx, watching); err != nil {
@@ -195,11 +195,6 @@ func (s *session) configure(ctx context.Context, timeout time.Duration, watching
 // limitStatements returns the statement that limits how long each later statement may run. 0 removes the limit.
 func (s *session) limitStatements(d time.Duration) string {
 	return fmt.Sprintf("set session "+s.timeLimit, d.Milliseconds())
-}
-
-// limitSilence returns the statement that makes the server end a session that sends nothing.
-func limitSilence(seconds int64) string {
-	return fmt.Sprintf("set session wait_timeout = %d; ", seconds)
 }
 
 func (s *session) readVariables(ctx context.Context, watching bool) error {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,10 +22,10 @@ const (
 	dropResponse
 	dropRequest
 	goSilent // the server sees neither the commit nor the end of the connection
-	cutBatch // the server stops before the commit and sends no response, as after KILL QUERY between two statements
+	hang     // the server neither commits nor responds
 )
 
-// proxy is an address that leads to a server.
+// proxy is an address that leads to a server. It fails the test if transactionControl is not a text of its own.
 type proxy struct {
 	target atomic.Pointer[string]
 	fault  atomic.Int32
@@ -62,6 +64,19 @@ func newProxy(t *testing.T, r *region) *proxy {
 	return p
 }
 
+// transactionControl matches a statement that begins or ends a transaction. A proxy that shares its connections may
+// read only the first statement of a text. It would then let the adapter commit or roll back other clients' writes.
+var transactionControl = regexp.MustCompile(`(?i)(^|;)\s*(start transaction|begin|commit|rollback\s*(;|$))`)
+
+// readQuery returns the text of a packet, or nothing if it is not a query.
+func readQuery(packet []byte) string {
+	const header, query = 4, 3
+	if len(packet) <= header || packet[header] != query {
+		return ""
+	}
+	return string(bytes.TrimLeft(packet[header+1:], "\x00\x01")) // MySQL has an empty list of attributes first.
+}
+
 func (p *proxy) serve(t *testing.T, client net.Conn) {
 	t.Helper()
 	defer func() { _ = client.Close() }()
@@ -78,16 +93,20 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 	buffer := make([]byte, 1<<16)
 	for n, failed := client.Read(buffer); failed == nil; n, failed = client.Read(buffer) {
 		p.requests.Add(1)
+		text := readQuery(buffer[:n])
+		if strings.Contains(text, ";") && transactionControl.MatchString(text) {
+			t.Errorf("a text mixes transaction control with other statements: %s", text)
+		}
 		fault := forward
-		if bytes.Contains(buffer[:n], []byte("; commit")) {
+		if text == "commit" {
 			fault = p.fault.Swap(forward)
 		}
 		switch fault {
 		case forward:
 			_, _ = server.Write(buffer[:n])
-		case cutBatch:
+		case hang:
 			output.muted.Store(true)
-			_, _ = server.Write(bytes.Replace(buffer[:n], []byte("; commit"), []byte("; do 0  "), 1))
+			_, _ = server.Write(bytes.Replace(buffer[:n], []byte("commit"), []byte("do 0  "), 1))
 		case dropResponse:
 			_ = client.Close()
 			_, _ = server.Write(buffer[:n])
@@ -111,7 +130,7 @@ func TestUnknownCommitIsResolvedByRetry(t *testing.T) {
 		must(t, retry(func() error { return holdFen(ctx, core, "first", 100) }))
 		balance := int64(4900)
 		for ref, fault := range map[string]int32{
-			"response": dropResponse, "request": dropRequest, "silent": goSilent, "cut": cutBatch,
+			"response": dropResponse, "request": dropRequest, "silent": goSilent, "hang": hang,
 		} {
 			p.fault.Store(fault)
 			var err error

@@ -176,6 +176,7 @@ func (p *pair) checkAddressLeadsToReplica(t *testing.T) {
 // holdAndStopReplica turns semi-synchronous replication on, holds 1234 fen, and disconnects the replica.
 func (p *pair) holdAndStopReplica(t *testing.T, r, copied *region, timeout time.Duration) *mysql.Core {
 	t.Helper()
+	newProxy(t, r) // It sees the commits that wait for the replica.
 	core := r.openCore(t, testStatements())
 	p.run(t, p.primary, "set global rpl_semi_sync_source_timeout = 60000, rpl_semi_sync_source_enabled = 1")
 	t.Cleanup(func() {

@@ -95,6 +95,7 @@ func (s *serverSource) openPool(cfg *mysqldriver.Config, logins *loginpace.Gate,
 	})
 	d.pool.SetMaxOpenConns(max(d.o.Connections, 1))
 	d.pool.SetConnMaxLifetime(connectionAgeMax)
+	d.pool.SetConnMaxIdleTime(s.o.Timeout) // At wait_timeout, the server would log an aborted connection.
 	d.Reset()
 	return d
 }

@@ -57,7 +57,7 @@ type tx struct {
 	// statement separately.
 	failed    error
 	ended     bool
-	beforeEnd string // restores what Begin has changed in the session
+	unlimited bool // The session may lack its time limit, so no other transaction may use it.
 
 	interrupted bool // a context has ended during a statement, which closes the connection
 
@@ -65,8 +65,7 @@ type tx struct {
 	reads   int   // numbers the savepoints of ReadBalance
 }
 
-// Begin sets timeouts that free the locks of a node that crashed or lost its connection. It never says READ WRITE,
-// which would override a setting that protects a former primary.
+// Begin never says READ WRITE, which would override a setting that protects a former primary.
 func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Duration) (sqlcore.Tx, error) {
 	if kind != sqlcore.TxLookup && d.cannotUndo.Load() {
 		return nil, errCannotUndo
@@ -83,14 +82,14 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	if err != nil {
 		return nil, err
 	}
-	start := limitSilence(toSeconds(2*d.o.Timeout)) + "start transaction"
-	t.beforeEnd = limitSilence(idleSeconds)
-	if kind == sqlcore.TxLookup { // it locks no row, so it may be silent for as long as an idle session
-		start, t.beforeEnd = "set transaction isolation level repeatable read; start transaction read only", ""
+	start := "start transaction"
+	if kind == sqlcore.TxLookup {
+		t.Exec("set transaction isolation level repeatable read")
+		start += " read only"
 	}
 	beginning, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if _, err = t.execute(beginning, start, nil); err == nil {
+	if err = t.sendAlone(beginning, start); err == nil {
 		return t, nil
 	}
 	t.discard()
@@ -100,6 +99,16 @@ func (d *database) Begin(ctx context.Context, kind sqlcore.TxKind, limit time.Du
 	}
 	d.Reset() // a connection that broke while it was idle is rarely the only one
 	return nil, fmt.Errorf("%w: %s", sqlcore.ErrRetry, describeError(err))
+}
+
+// sendAlone begins or ends a transaction with a text of its own. A proxy that shares its connections may read only the
+// first statement of a text. It would then miss the transaction, and a rollback would undo its other clients' writes.
+func (t *tx) sendAlone(ctx context.Context, text string) error {
+	err := t.flush(ctx)
+	if err == nil {
+		_, err = t.execute(ctx, text, nil)
+	}
+	return err
 }
 
 var errCannotUndo = bilingual.Errorf("a statement in adapter.mysql has changed a non-transactional table through a "+
@@ -155,24 +164,23 @@ func (t *tx) Commit(ctx context.Context, standby bool) error {
 	const noReplica = "no semi-synchronous replica has confirmed the commit: start the replica, or turn " +
 		"semi-synchronous replication off / 半同步备库未确认提交：请启动备库，或关闭半同步复制"
 	if t.kind == sqlcore.TxLookup {
-		t.Exec("commit")
-		t.ended = t.flush(ctx) == nil
+		t.ended = t.sendAlone(ctx, "commit") == nil
 		return t.failed
 	}
 	var before, after replication
-	if standby {
+	if standby { // MariaDB's time limit would also interrupt the wait for the replica
+		t.unlimited = true
+		t.Exec(t.session.limitStatements(0))
 		before = t.readReplication(ctx)
 	}
 	if err := t.flush(ctx); err != nil { // this failure must not look like an unknown outcome
 		return err
 	}
-	commit := "commit"
-	if standby { // MariaDB's time limit would also interrupt the wait for the replica
-		commit = t.session.limitStatements(0) + "; commit; " + t.session.limitStatements(t.d.o.Timeout)
-	}
-	_, err := t.execute(ctx, t.beforeEnd+commit, nil)
+	err := t.sendAlone(ctx, "commit")
 	if t.ended = err == nil; t.ended && standby {
+		t.Exec(t.session.limitStatements(t.d.o.Timeout))
 		after = t.readReplication(ctx)
+		t.unlimited = t.failed != nil
 	}
 	switch {
 	case t.d.Explain(err).Class == sqlcore.ClassLostRace:
@@ -213,11 +221,9 @@ func (t *tx) readReplication(ctx context.Context) replication {
 func (t *tx) Close(ctx context.Context) {
 	if !t.ended && !t.interrupted {
 		t.failed, t.delayed = nil, batch{}
-		rollback := t.beforeEnd + "rollback; " + t.session.limitStatements(t.d.o.Timeout) // a commit may have failed
-		_, err := t.execute(ctx, rollback, nil)
-		t.ended = err == nil
+		t.ended = t.sendAlone(ctx, "rollback") == nil
 	}
-	if !t.ended || t.interrupted {
+	if !t.ended || t.interrupted || t.unlimited {
 		t.discard() // the server rolls back when the connection ends
 		return
 	}
