@@ -29,9 +29,11 @@ func (b *batch) add(text string, args []any, reader func(*sql.Rows) error) {
 	}
 }
 
+func (b *batch) join() string { return strings.Join(b.texts, "; ") }
+
 // query sends the batch, and gives each result to its reader.
 func (b *batch) query(ctx context.Context, conn *sql.Conn) error {
-	rows, err := conn.QueryContext(ctx, strings.Join(b.texts, "; "), b.args...)
+	rows, err := conn.QueryContext(ctx, b.join(), b.args...)
 	if err != nil {
 		return err
 	}
@@ -54,7 +56,7 @@ func (t *tx) send(ctx context.Context, do func(ctx context.Context, b *batch) er
 		return t.failed
 	}
 	stop := context.AfterFunc(ctx, func() { _ = t.session.socket.Close() })
-	t.failed = do(context.WithoutCancel(ctx), &b)
+	t.failed = markSQL(b.join(), do(context.WithoutCancel(ctx), &b))
 	if !stop() {
 		t.failed, t.interrupted = ctx.Err(), true
 	}
@@ -77,7 +79,7 @@ func (t *tx) execute(ctx context.Context, text string, args []any) (int64, error
 	t.delayed.add(text, args, nil)
 	var matched int64
 	err := t.send(ctx, func(ctx context.Context, b *batch) error {
-		result, failed := t.conn.ExecContext(ctx, strings.Join(b.texts, "; "), b.args...)
+		result, failed := t.conn.ExecContext(ctx, b.join(), b.args...)
 		if failed == nil {
 			matched, failed = result.RowsAffected()
 		}

@@ -179,17 +179,17 @@ func (c *connector) connectTo(ctx context.Context, cfg *mysqldriver.Config) (*se
 func (s *session) configure(ctx context.Context, timeout time.Duration, watching bool) error {
 	settings := fmt.Sprintf(sessionSQL, toSeconds(2*timeout), toSeconds(timeout))
 	if _, err := s.ExecContext(ctx, settings, nil); err != nil {
-		return err
+		return markSQL(settings, err)
 	}
 	if err := s.readVariables(ctx, watching); err != nil {
-		return err
+		return markSQL(variablesSQL, err)
 	}
 	limits := s.limitStatements(timeout)
 	if s.oceanBase { // it ignores innodb_lock_wait_timeout, and ends a lock wait only at this limit
 		limits += fmt.Sprintf(", ob_query_timeout = %d", timeout.Microseconds())
 	}
 	_, err := s.ExecContext(ctx, limits, nil)
-	return err
+	return markSQL(limits, err)
 }
 
 // limitStatements returns the statement that limits how long each later statement may run. 0 removes the limit.

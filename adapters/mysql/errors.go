@@ -28,6 +28,7 @@ const (
 	numberIncompleteRollback = 1196
 	numberLockTimeout        = 1205
 	numberDeadlock           = 1213
+	numberUserLimit          = 1226
 	numberReadOnlyOption     = 1290
 	numberInterrupted        = 1317
 	numberSignal             = 1644
@@ -99,6 +100,16 @@ func describeError(err error) string {
 		text += ", " + e.Message
 	}
 	return text
+}
+
+// markSQL adds the statement to an error about its syntax, names or features. A missing table, a missing privilege
+// and an hourly quota have the same class, but they say nothing about the kind of server.
+func markSQL(sql string, err error) error {
+	isOther := isOneOf(err, numberNoTable, numberDatabaseDenied, numberTableDenied, numberColumnDenied, numberUserLimit)
+	if !isOther && (isState(err, "42") || isState(err, "0A")) {
+		return &sqlcore.SQLError{SQL: sql, Cause: err}
+	}
+	return err
 }
 
 // numberOf returns 0 for an error that does not come from the server.

@@ -4,6 +4,7 @@ package mysql_test
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"gongji/adapters"
+	"gongji/adapters/mysql"
 )
 
 // What a proxy does with the next commit.
@@ -29,6 +31,7 @@ const (
 type proxy struct {
 	target atomic.Pointer[string]
 	fault  atomic.Int32
+	garble atomic.Pointer[string] // The server gets a syntax error in place of this word.
 
 	requests atomic.Int64 // how often the adapter has sent something
 }
@@ -93,6 +96,9 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 	buffer := make([]byte, 1<<16)
 	for n, failed := client.Read(buffer); failed == nil; n, failed = client.Read(buffer) {
 		p.requests.Add(1)
+		if word := p.garble.Load(); word != nil {
+			copy(buffer, bytes.Replace(buffer[:n], []byte(*word), bytes.Repeat([]byte("]"), len(*word)), 1))
+		}
 		text := readQuery(buffer[:n])
 		if strings.Contains(text, ";") && transactionControl.MatchString(text) {
 			t.Errorf("a text mixes transaction control with other statements: %s", text)
@@ -117,6 +123,33 @@ func (p *proxy) serve(t *testing.T, client net.Conn) {
 			<-responses //nolint:errcheck // only its end matters
 		}
 	}
+}
+
+// TestUnsupportedServer: the server does not understand a statement of the session, or one of the check.
+func TestUnsupportedServer(t *testing.T) {
+	t.Parallel()
+	onEachServer(t, func(t *testing.T, r *region) {
+		p := newProxy(t, r)
+		r.options.AwaitLogin = true
+		for _, connection := range []string{r.options.Connection, r.options.Connection + "\n" + r.options.Connection} {
+			r.options.Connection = connection
+			for _, word := range []string{"div_precision_increment", "global variables", "information_schema.engines"} {
+				p.garble.Store(&word)
+				_, err := mysql.Open(t.Context(), r.options, testStatements())
+				for _, words := range []string{"this server is not supported", word, "error in your SQL syntax"} {
+					wantError(t, err, mysql.ErrSetup, words)
+				}
+			}
+		}
+		p.garble.Store(nil)
+		core := r.openCore(t, testStatements())
+		must(t, holdFen(t.Context(), core, "h", 100))
+		r.execSQL(t, "revoke select on "+r.options.Schema+".hold from "+r.name+"@localhost")
+		err := core.Probe(t.Context())
+		if wantError(t, err, adapters.ErrUnavailable, "denied"); strings.Contains(fmt.Sprint(err), "not supported") {
+			t.Errorf("a missing privilege: %v", err)
+		}
+	})
 }
 
 // TestUnknownCommitIsResolvedByRetry: the money is taken once, whether the server received the commit or not.

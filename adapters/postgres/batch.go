@@ -74,7 +74,7 @@ func (t *tx) flush(ctx context.Context) error {
 	t.failed = pipeline.Sync()
 	for _, s := range batch {
 		if t.failed == nil {
-			t.failed = t.retryIfOutdated(s, t.receive(pipeline, s))
+			t.failed = t.retryIfOutdated(s, markSQL(s.sql, t.receive(pipeline, s)))
 		}
 		if s.done = t.failed == nil; !s.done {
 			delete(t.prepared, s.sql) // it was skipped, or its tables may have changed
@@ -93,8 +93,7 @@ func (t *tx) flush(ctx context.Context) error {
 // other connection would fail once too, so all are replaced. A new one reports the error if it has another cause.
 func (t *tx) retryIfOutdated(s *statement, err error) error {
 	code := codeOf(err)
-	isAboutTypes := isClass(code, classUnsupported) || isClass(code, classSyntax) ||
-		code == codeOutOfRange || code == codeInvalidText
+	isAboutTypes := errors.As(err, new(*sqlcore.SQLError)) || code == codeOutOfRange || code == codeInvalidText
 	if !s.reused || !isAboutTypes {
 		return err
 	}

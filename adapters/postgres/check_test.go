@@ -105,6 +105,20 @@ func TestNotMigrated(t *testing.T) {
 	}
 }
 
+// TestUnsupportedServer: the server lacks a function that the adapter needs when it connects, or in its check.
+func TestUnsupportedServer(t *testing.T) {
+	t.Parallel()
+	for _, function := range []string{"starts_with", "pg_partition_tree"} {
+		r := newRegion(t)
+		r.options.AwaitLogin = true
+		execSQL(t, r.conn, "alter function "+function+" rename to missing")
+		_, err := postgres.Open(t.Context(), r.options, testStatements())
+		for _, words := range []string{"this server is not supported", "select ", "function " + function} {
+			wantError(t, err, postgres.ErrSetup, words)
+		}
+	}
+}
+
 // TestRehearsal: a statement that looks right and moves another amount than it is asked for moves nothing at all.
 func TestRehearsal(t *testing.T) {
 	t.Parallel()

@@ -60,10 +60,11 @@ func configurePool(cfg *pgxpool.Config, o Options) {
 
 // validateConnection rejects a server that must not be written to, so that the next host of the connection is tried.
 func validateConnection(ctx context.Context, conn *pgconn.PgConn) error {
-	results, err := conn.Exec(ctx, "begin isolation level read committed; select "+isReadOnlySQL+"; "+
-		keepAliveSQL+strconv.FormatUint(uint64(conn.PID()), 10)+"; commit").ReadAll()
+	sql := "begin isolation level read committed; select " + isReadOnlySQL + "; " + keepAliveSQL +
+		strconv.FormatUint(uint64(conn.PID()), 10) + "; commit"
+	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err != nil {
-		return fmt.Errorf("checking whether the server is the primary: %w", err)
+		return fmt.Errorf("checking whether the server is the primary: %w", markSQL(sql, err))
 	}
 	if len(results) < 3 || len(results[1].Rows) != 1 || string(results[1].Rows[0][0]) != "f" {
 		return sqlcore.ErrReadOnly

@@ -102,6 +102,14 @@ func describeError(err error) string {
 	return strings.Join(parts, ", ")
 }
 
+// markSQL adds the statement to an error about its syntax, names or features.
+func markSQL(sql string, err error) error {
+	if code := codeOf(err); isClass(code, classSyntax) || isClass(code, classUnsupported) {
+		return &sqlcore.SQLError{SQL: sql, Cause: err}
+	}
+	return err
+}
+
 func codeOf(err error) string {
 	if answer, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return answer.Code

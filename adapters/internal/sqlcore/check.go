@@ -53,6 +53,9 @@ func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 		}
 		return failed
 	})
+	if rejected, ok := errors.AsType[*SQLError](err); ok {
+		return c.explainUnsupported(rejected)
+	}
 	if why := c.o.Explain(err).Login; why != "" {
 		return fmt.Errorf("%w %w: %w", c.o.ErrSetup, errLogin, bilingual.JoinedError(why))
 	}

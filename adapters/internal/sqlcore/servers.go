@@ -283,7 +283,7 @@ func (l *serverList) pick(seen []*sighting) (*sighting, error) {
 	}
 	var causes []string
 	for _, s := range seen {
-		if l.Explain(s.err).Login != "" {
+		if l.Explain(s.err).Login != "" || errors.As(s.err, new(*SQLError)) {
 			return nil, s.err
 		}
 		causes = append(causes, s.server.address+": "+l.c.describe(cmp.Or(s.err, errFormerPrimary)))
