@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
@@ -19,6 +20,10 @@ type accounts struct {
 
 	// How many parameters each statement has. The check sets them, also while calls are running.
 	find, take, give, paid, pay atomic.Int64
+
+	// rejected has the fields whose trial without an account the region's tables have rejected. The value is false if
+	// the statement may be a CALL, which has no plan.
+	rejected sync.Map
 }
 
 func (a *accounts) hasPremiums() bool { return a.statements.PremiumPaid+a.statements.PayPremium != "" }

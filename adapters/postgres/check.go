@@ -95,17 +95,30 @@ func (t *tx) checkStatement(ctx context.Context, form sqlcore.StatementForm) ([]
 		return nil, err
 	}
 	description, err := t.pg.Prepare(ctx, "", encoded, nil)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
-		return []string{explainError(form.Field, sql, refused)}, nil
-	}
 	if err != nil {
-		return nil, err
+		return explainFailure(form.Field, sql, err)
 	}
 	if wrong := checkForm(form, description); len(wrong) > 0 {
 		return wrong, nil
 	}
 	parameters.Store(int64(len(description.ParamOIDs)))
-	return t.tryWithoutAccount(ctx, form, sql)
+	hasPlan, wasRejected := t.d.accounts.rejected.Load(form.Field)
+	if !wasRejected {
+		return t.tryWithoutAccount(ctx, form, sql)
+	}
+	// Each further trial would leave an error in the server's log. Planning the statement checks its privileges too.
+	if hasPlan == true {
+		t.Exec("explain "+encoded, form.Trial[:parameters.Load()]...)
+	}
+	return explainFailure(form.Field, sql, t.flush(ctx))
+}
+
+// explainFailure returns err itself unless it is the statement's fault.
+func explainFailure(field, sql string, err error) ([]string, error) {
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !isTransient(refused.Code) {
+		return []string{explainError(field, sql, refused)}, nil
+	}
+	return nil, err
 }
 
 // explainError says what PostgreSQL has against a statement, and where.
@@ -177,21 +190,17 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 	rows, err := t.QueueStatement(ctx, field, form.Trial...)(ctx)
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
-	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign): // the region's own tables refuse nobody
-		return nil, nil
-	case field == sqlcore.FieldPayPremium && t.d.Explain(err).Class.IsRejection(): // for example, of its year
+	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign), // the region's own tables refuse nobody
+		field == sqlcore.FieldPayPremium && t.d.Explain(err).Class.IsRejection(): // for example, of its year
+		t.d.accounts.rejected.Store(field, refused.Where == "") // An error inside a procedure has a context.
 		return nil, nil
 	case field == sqlcore.FieldPayPremium && err == nil: // a new row has no account to compare
 	case len(rows) > 0, ok && refused.Code == codeCheck:
 		return []string{"adapter.postgres." + field + " " + sqlcore.AffectsEveryAccount}, nil
-	case ok && isTransient(refused.Code):
-		return nil, err
 	case ok && isClass(refused.Code, classData): // the message quotes a value of the table
 		return []string{fmt.Sprintf("adapter.postgres.%s fails on a row: %s", field, describeError(err))}, nil
-	case ok:
-		return []string{explainError(field, sql, refused)}, nil
 	case err != nil:
-		return nil, err
+		return explainFailure(field, sql, err)
 	}
 	var unsafe string
 	if err = t.queryRow(ctx, notDurableSQL, nil, &unsafe); err != nil || unsafe == "" {

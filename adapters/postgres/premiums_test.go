@@ -66,6 +66,30 @@ func TestPremiums(t *testing.T) {
 	}
 }
 
+// TestProbesCauseNoErrors counts the rows that the tables reject, because the server logs an error for each. A probe
+// still finds a missing privilege.
+func TestProbesCauseNoErrors(t *testing.T) {
+	t.Parallel()
+	r, s := newRegion(t), premiumStatements()
+	execSQL(t, r.conn, "set search_path = public, gongji")
+	execSQL(t, r.conn, premiumTable+`; create sequence attempts;
+		alter table premium add attempt bigint default nextval('attempts');
+		alter table flow add attempt bigint default nextval('attempts');
+		create procedure give(who bigint, fen bigint, inout balance bigint) language plpgsql as
+			'begin insert into flow values (who, ''give'', ''ref'', fen); end';
+		create role quiet login; grant usage on schema gongji to quiet; grant usage on attempts to quiet;
+		grant all on all tables in schema gongji, public to quiet`)
+	s.Give, r.options.Connection = "CALL give($1, $2, NULL)", server.Connection("quiet", r.name)
+	core := r.openCore(t, s)
+	must(t, core.Probe(t.Context()))
+	must(t, core.TryLogin(t.Context()))
+	if n := r.queryNumber(t, "select last_value from attempts"); n != 2 {
+		t.Errorf("the tables rejected %d rows, want one for each of two statements", n)
+	}
+	execSQL(t, r.conn, "revoke insert on premium from quiet")
+	wantError(t, core.Probe(t.Context()), adapters.ErrUnavailable, "permission denied for table premium")
+}
+
 // checkPremiumDue runs the manual's statement for amounts, and some mistakes in it.
 func checkPremiumDue(t *testing.T, r *region) {
 	t.Helper()
