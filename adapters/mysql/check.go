@@ -3,6 +3,7 @@ package mysql
 // This file checks the server's settings, the adapter's tables, and the region's statements and tables.
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -68,6 +69,15 @@ func (t *tx) checkServer(ctx context.Context) ([]string, error) {
 			"该设置会隐藏回滚不完整的警告：请调大 max_error_count")
 	}
 	return wrong, nil
+}
+
+// ReadRisks implements sqlcore.Region. checkServer has already rejected the settings that lose commits in a crash.
+func (t *tx) ReadRisks(ctx context.Context) (string, error) {
+	var standby bool
+	if err := t.QueueServer(new(bool), &standby)(ctx); err != nil || standby {
+		return "", err
+	}
+	return cmp.Or(t.session.semiSync, "rpl_semi_sync_source") + "_enabled = OFF", nil
 }
 
 // ownTables has one column of each of the adapter's tables.
@@ -184,7 +194,7 @@ func explainStatementError(err error) string {
 	e, ok := errors.AsType[*mysqldriver.MySQLError](err)
 	switch {
 	case isOneOf(err, numberTableDenied, numberColumnDenied):
-		return e.Error() + ": grant the gateway's user the privileges that the statement needs / 请授予网关用户该语句所需的权限"
+		return e.Error() + ": " + sqlcore.GrantPrivileges
 	case isState(err, "3D"):
 		return "the connection names no database: add its name after the slash / 连接串未指定数据库：请在斜杠后写上库名"
 	case ok && (isState(err, "42") || isState(err, "21")):

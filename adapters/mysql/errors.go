@@ -55,8 +55,7 @@ func (*database) Explain(err error) sqlcore.Fault {
 	if connecting, found := errors.AsType[*connectError](err); found { // the server has read no table yet
 		fault := sqlcore.Fault{Text: connecting.Error()}
 		if isOneOf(err, numberDatabaseDenied, numberLoginDenied, numberNoDatabase, numberHostDenied, numberPluginDenied) {
-			fault.Login = fault.Text + ": check the user, the password and the database in the connection file / " +
-				"请检查连接文件中的用户名、密码和数据库名"
+			fault.Login = fault.Text
 		}
 		return fault
 	}

@@ -178,6 +178,9 @@ func (p *pair) holdAndStopReplica(t *testing.T, r, copied *region, timeout time.
 	t.Helper()
 	newProxy(t, r) // It sees the commits that wait for the replica.
 	core := r.openCore(t, testStatements())
+	if risks := core.DescribeRisks(); risks != p.translate("rpl_semi_sync_source_enabled = OFF") {
+		t.Errorf("the risks of asynchronous replication are %q", risks)
+	}
 	p.run(t, p.primary, "set global rpl_semi_sync_source_timeout = 60000, rpl_semi_sync_source_enabled = 1")
 	t.Cleanup(func() {
 		p.run(t, p.primary, "set global rpl_semi_sync_source_enabled = 0")
@@ -198,6 +201,9 @@ func (p *pair) restartReplica(t *testing.T, core *mysql.Core, r, copied *region)
 	p.run(t, p.replica, "start replica")
 	must(t, retry(func() error { return captureFen(t.Context(), core, "h", 1000) }))
 	must(t, core.Probe(t.Context()))
+	if risks := core.DescribeRisks(); risks != "" {
+		t.Errorf("the risks of semi-synchronous replication are %q", risks)
+	}
 	awaitReplay(t, r, copied)
 	copied.wantBalance(t, 4000)
 	p.wantLosses(t, 0)

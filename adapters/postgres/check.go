@@ -77,6 +77,17 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	return nil, nil
 }
 
+// risksSQL needs no list of standbys, because a commit waits for those that are named.
+const risksSQL = `select coalesce(string_agg(format('%s = %L', name, setting), ', ' order by name), '') from pg_settings
+	where (name, setting) in (('fsync', 'off'), ('synchronous_commit', 'local'), ('synchronous_standby_names', ''))`
+
+// ReadRisks implements sqlcore.Region.
+func (t *tx) ReadRisks(ctx context.Context) (string, error) {
+	var risks string
+	err := t.queryRow(ctx, risksSQL, nil, &risks)
+	return risks, err
+}
+
 func notDurable(tables string) string {
 	return "writes to " + tables + ", but an unlogged or foreign table can lose a committed change: use an ordinary " +
 		"table (ALTER TABLE … SET LOGGED) / 无日志表或外部表可能丢失已提交的变更：请改用普通表"
@@ -136,7 +147,7 @@ func explainError(field, sql string, e *pgconn.PgError) string {
 		text += `: name the schema, and put a name with capital letters in double quotes, as in yb."Insured"`
 	}
 	if e.Code == codeRights {
-		text += ": grant the gateway's user the privileges that the statement needs"
+		text += ": " + sqlcore.GrantPrivileges
 	}
 	return text
 }

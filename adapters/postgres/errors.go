@@ -96,6 +96,8 @@ func describeError(err error) string {
 	case codeInvalidBytes, codeUntranslatable:
 		parts = append(parts, "a character does not exist in the database's encoding: correct the row / "+
 			"有字符不在数据库编码范围内：请更正该行")
+	case codeRights:
+		parts = append(parts, sqlcore.GrantPrivileges)
 	case codeCanceled, codeLocked:
 		parts = append(parts, sqlcore.TimedOut)
 	}

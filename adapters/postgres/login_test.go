@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"gongji/adapters"
 	"gongji/adapters/postgres"
 	"gongji/internal/loginpace"
 )
@@ -89,6 +90,7 @@ func checkPacing(t *testing.T, code, message string) {
 		burst.Go(func() { _ = core.TryLogin(t.Context()) })
 	}
 	burst.Wait()
+	wantError(t, core.TryLogin(t.Context()), adapters.ErrUnavailable, "check the user, the password and the database")
 	slow := int64(time.Since(began) / loginpace.TurnMax)
 	for range 10 {
 		for _, failed := range []error{core.TryLogin(t.Context()), holdFen(t.Context(), core, "h", 100)} {

@@ -174,6 +174,24 @@ func cancelWait(t *testing.T, r *region, call func() error) error {
 	return <-done
 }
 
+// TestRisksNameTheirSettings begins with an asynchronous standby, which the connection lists.
+func TestRisksNameTheirSettings(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, false)
+	core := c.region.openCore(t, testStatements())
+	for _, step := range [][3]string{
+		{"synchronous_commit", "off", "fsync = 'off', synchronous_standby_names = ''"}, // The adapter overrides it.
+		{"synchronous_standby_names", "standby", "fsync = 'off'"},
+		{"synchronous_commit", "local", "fsync = 'off', synchronous_commit = 'local'"},
+	} {
+		c.configure(t, step[0], step[1])
+		waitUntil(t, step[2], func() bool {
+			must(t, core.Probe(t.Context()))
+			return core.DescribeRisks() == step[2]
+		})
+	}
+}
+
 // TestSynchronousStandbyIsDown: a capture is committed on the primary alone. Neither it, nor its retries, nor
 // any read reports it, so that the failover loses nothing that was reported.
 func TestSynchronousStandbyIsDown(t *testing.T) {

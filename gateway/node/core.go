@@ -41,6 +41,22 @@ func (n *Node) listCoreWarnings() []string {
 	return nil
 }
 
+// listCoreRisks leaves the warning to the leader, because no other node probes the database regularly.
+func (n *Node) listCoreRisks() []wire.Finding {
+	database, ok := n.deps.Core.(interface{ DescribeRisks() string })
+	if !ok || !n.isLeader() || database.DescribeRisks() == "" {
+		return nil
+	}
+	return []wire.Finding{{
+		Step: "database", Seen: database.DescribeRisks(),
+		What: wire.Words{ZH: "数据库崩溃或故障切换时可能丢失已确认的支付", EN: "a crash or failover of the database can lose confirmed payments"},
+		Fix: wire.Words{
+			ZH: "请修改这些设置，并使用同步备库，见 docs/core-sql.md。",
+			EN: "Change these settings, and use a synchronous standby. See docs/core-sql.md.",
+		},
+	}}
+}
+
 const (
 	coreEvery    = 10 * time.Second // between two probes on the leader
 	peopleWithin = 6 * time.Second  // as long as a probe may take

@@ -16,7 +16,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"gongji/adapters"
+	"gongji/adapters/adaptertest"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command"
 	"gongji/gateway/config"
@@ -170,6 +173,20 @@ func (p *testNode) awaitHealth(passes bool, pattern string) string {
 		return (err == nil) == passes && regexp.MustCompile(pattern).MatchString(out.String())
 	})
 	return fmt.Sprint(s.Health.Troubles)
+}
+
+// riskyCore works, but it could lose commits.
+type riskyCore struct{ adapters.Core }
+
+func (riskyCore) DescribeRisks() string { return "fsync = 'off'" }
+
+// TestStatusWarnsOfRiskyDatabase (R-42): the status names the setting, and still passes.
+func TestStatusWarnsOfRiskyDatabase(t *testing.T) {
+	t.Parallel()
+	p := newTestbed(t, shanghai).newListeningNode()
+	p.deps.Core = riskyCore{adaptertest.NewCore(1, time.Now, adaptertest.Faults{})}
+	p.start()
+	p.awaitHealth(true, `warn +database .*can lose confirmed payments: fsync = 'off'(?s:.*)ok +core`)
 }
 
 // TestStatusReportsMissingBackupFolder (R-27): only the leader creates the folder, so the other nodes' is not shared.

@@ -39,6 +39,7 @@ func (n *Node) listFindings() []admin.Finding {
 		n.clockGuard.ListFindings(),
 		n.fitness.ListFindings(),
 		n.listSampleRules(),
+		n.listCoreRisks(),
 	)
 }
 

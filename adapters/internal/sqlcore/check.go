@@ -23,6 +23,13 @@ func (c *Core) Probe(ctx context.Context) error {
 	return c.asUnavailable(err)
 }
 
+// DescribeRisks names the settings with which the database could lose confirmed commits at the last probe. They fail no
+// probe, because a server may replicate in a way that has no such setting.
+func (c *Core) DescribeRisks() string {
+	risks, _ := c.risks.Load().(string)
+	return risks
+}
+
 func (c *Core) asUnavailable(err error) error {
 	if err == nil || errors.Is(err, adapters.ErrUnavailable) {
 		return err
@@ -44,6 +51,9 @@ func (c *Core) ensureReady(ctx context.Context) error {
 
 var errLogin = errors.New("rejected the connection")
 
+var errCheckLogin = bilingual.Errorf("check the user, the password and the database in the connection file",
+	"请检查连接文件中的用户名、密码和数据库名")
+
 // checkDatabase checks tables and statements. An error that is not ErrSetup may be temporary.
 func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 	err := c.transact(ctx, kind, func(t *tx) error {
@@ -51,13 +61,18 @@ func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 		if len(wrong) > 0 {
 			return fmt.Errorf("%w is not ready:\n  %w", c.o.ErrSetup, bilingual.JoinedError(strings.Join(wrong, "\n  ")))
 		}
+		if failed != nil {
+			return failed
+		}
+		risks, failed := t.ReadRisks(ctx)
+		c.risks.Store(risks)
 		return failed
 	})
 	if rejected, ok := errors.AsType[*SQLError](err); ok {
 		return c.explainUnsupported(rejected)
 	}
 	if why := c.o.Explain(err).Login; why != "" {
-		return fmt.Errorf("%w %w: %w", c.o.ErrSetup, errLogin, bilingual.JoinedError(why))
+		return fmt.Errorf("%w %w: %s: %w", c.o.ErrSetup, errLogin, why, errCheckLogin)
 	}
 	return withoutEffect(err)
 }

@@ -46,6 +46,7 @@ type Core struct {
 	statementsTested atomic.Bool             // take and give were tried on a real account
 	lastReceipt      atomic.Pointer[receipt] // of the last confirmed commit that wrote
 	losses           atomic.Uint64           // see CountLosses
+	risks            atomic.Value            // see DescribeRisks
 	// statementsFault is why the last trial of take and give failed.
 	statementsFault atomic.Pointer[StatementError]
 	ownGeneration   atomic.Pointer[func() uint64] // see ActAs

@@ -65,6 +65,8 @@ type Region interface {
 	// Check returns what is wrong with the server, the adapter's tables and the region's statements. It runs everything
 	// that may change data inside trial, which undoes it.
 	Check(ctx context.Context, trial func(do func() error) error) ([]string, error)
+	// ReadRisks names the server's settings with which a crash or a failover can lose confirmed commits.
+	ReadRisks(ctx context.Context) (string, error)
 }
 
 // Dialect has the words and the SQL that differ between the kinds of database.
@@ -122,6 +124,9 @@ type Fault struct {
 
 // TimedOut explains the errors of statements that took too long.
 const TimedOut = "a statement timed out: look for a lock or a missing index / 语句超时：请检查锁或缺失的索引"
+
+// GrantPrivileges is the advice for a statement that the gateway's user may not run.
+const GrantPrivileges = "grant the gateway's user the privileges that the statement needs / 请授予网关用户该语句所需的权限"
 
 // ErrRetry means that something else was quicker, and the transaction restarts.
 var ErrRetry = errors.New("the account or the connection changed during the transaction")

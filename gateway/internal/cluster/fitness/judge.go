@@ -34,9 +34,8 @@ func JudgeCore(c admin.Core) finding.Finding {
 		return finding.Pass("responding", "响应正常").Show(c.Kind)
 	}
 	return finding.Fail("the core system is unavailable", "核心系统不可用").Show(c.Cause).Fix(
-		"Check the adapter section, the files that it names, and that the system is running. If tables are missing, run "+
-			"gateway core migrate.",
-		"请核对 adapter 配置及其所指的文件，以及该系统是否运行；如果缺少网关的表，请执行 gateway core migrate。")
+		"Follow the advice in this message. If there is none, check the adapter section, and that the system is running.",
+		"请按本消息中的提示处理。如果没有提示，请核对 adapter 配置，以及该系统是否运行。")
 }
 
 // KafkaTrouble is a problem of the bus.
