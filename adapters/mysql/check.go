@@ -17,9 +17,9 @@ import (
 )
 
 // Check implements sqlcore.Region. It runs the region's statements only when it knows that their tables can be rolled
-// back.
+// back. The adapter's tables are checked after the server, because a proxy that is not supported can hide them.
 func (t *tx) Check(ctx context.Context, trial func(do func() error) error) ([]string, error) {
-	for _, check := range []func(context.Context) ([]string, error){t.checkServer, t.checkTables, t.checkEngines} {
+	for _, check := range []func(context.Context) ([]string, error){t.checkServer, t.checkEngines, t.checkTables} {
 		if wrong, err := check(ctx); err != nil || len(wrong) > 0 {
 			return wrong, err
 		}

@@ -117,6 +117,10 @@ func TestUnsupportedServer(t *testing.T) {
 			wantError(t, err, postgres.ErrSetup, words)
 		}
 	}
+	r := newRegion(t)
+	execSQL(t, r.conn, "alter function starts_with rename to missing")
+	_, _, err := postgres.Migrate(t.Context(), postgres.Migration{Connection: r.options.Connection, Schema: "gongji"})
+	wantError(t, err, postgres.ErrSetup, "this server is not supported")
 }
 
 // TestRehearsal: a statement that looks right and moves another amount than it is asked for moves nothing at all.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"gongji/adapters/internal/sqlcore"
 )
 
 //go:embed migrations/*.sql
@@ -44,6 +46,9 @@ func Migrate(ctx context.Context, m Migration) (int, int, error) {
 	configureConnection(cfg)
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, connectMax)
 	conn, err := pgx.ConnectConfig(ctx, cfg)
+	if rejected, ok := errors.AsType[*sqlcore.SQLError](err); ok {
+		return 0, 0, rejected.ExplainUnsupported(ErrSetup)
+	}
 	if err != nil {
 		return 0, 0, fmt.Errorf("postgres: %w", err)
 	}

@@ -62,7 +62,8 @@ func (s *guardedServer) setMethod(t *testing.T, method string) {
 	t.Helper()
 	const loadedAt = "select (extract(epoch from pg_conf_load_time()) * 1e6)::bigint"
 	before := s.queryNumber(t, loadedAt)
-	s.writeFile(t, "pg_hba.conf", []byte("local all all trust\nhost all all 127.0.0.1/32 "+method+"\n"))
+	rules := fmt.Sprintf("local all %[1]s trust\nhost all %[1]s 127.0.0.1/32 %s\n", pgtest.User, method)
+	s.writeFile(t, "pg_hba.conf", []byte(rules))
 	execSQL(t, s.conn, "select pg_reload_conf()")
 	waitUntil(t, "the reload", func() bool { return s.queryNumber(t, loadedAt) > before })
 }

@@ -69,7 +69,7 @@ func (c *Core) checkDatabase(ctx context.Context, kind TxKind) error {
 		return failed
 	})
 	if rejected, ok := errors.AsType[*SQLError](err); ok {
-		return c.explainUnsupported(rejected)
+		return rejected.ExplainUnsupported(c.o.ErrSetup)
 	}
 	if why := c.o.Explain(err).Login; why != "" {
 		return fmt.Errorf("%w %w: %s: %w", c.o.ErrSetup, errLogin, why, errCheckLogin)
