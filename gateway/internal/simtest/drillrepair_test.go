@@ -38,7 +38,12 @@ func (d *drill) loseAndRepair() error {
 	if err != nil {
 		return err
 	}
-	d.cutPower((&fault{region: r}).leaderMachine())
+	time.Sleep(time.Duration(dice.Int64N(int64(roundLength / 2))))
+	crashed := (&fault{region: r}).leaderMachine()
+	d.cutPower(crashed)
+	if err = crashed.start(); err != nil {
+		return err
+	}
 	return d.repeatStep("the repair has ended", func() error {
 		var status admin.Status
 		if failed := r.askAnyAdmin(http.MethodGet, "/status?core=ask", "", &status); failed != nil {
