@@ -36,7 +36,8 @@ func (r *Repairer) Compare(ctx context.Context, since time.Time) (*ledger.Repair
 	in := r.Ledger.InForce()
 	since = in.CoreLoss.Extend(since)
 	c := &comparison{Repairer: r, found: ledger.RepairCore{
-		Since: since, Revision: in.CoreLoss.Revision, IsAcrossYears: in.BenefitYear(since) != in.BenefitYear(r.Now()),
+		Since: since, Decided: in.CoreLoss.LastDecision(),
+		IsAcrossYears: in.BenefitYear(since) != in.BenefitYear(r.Now()),
 	}}
 	p, err := r.readPeriod(ctx, job, since)
 	if err != nil {

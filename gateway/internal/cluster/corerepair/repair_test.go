@@ -54,7 +54,10 @@ func TestComparisonCountsEachKind(t *testing.T) {
 		if got != want || len(c.Examples) != 3 || c.Older != 0 {
 			w.t.Errorf("%+v", c)
 		}
-		w.repair(since)
+		passTime(11 * time.Second) // The leader notices the loss before the second operator approves.
+		_, err = w.home.Put(w.t.Context(), c)
+		w.must(err)
+		w.awaitRepair()
 		w.wantBalance(0, opening-480_00)
 		w.wantAccounts()
 	})

@@ -50,6 +50,9 @@ func (l CoreLoss) LastRepair() CoreRepair {
 	return l.Repairs[len(l.Repairs)-1]
 }
 
+// LastDecision returns when operators last began a repair, or accepted a loss.
+func (l CoreLoss) LastDecision() time.Time { return Latest(l.LastRepair().Began, l.Accepted) }
+
 // IsRepairing reports whether a repair is running.
 func (l CoreLoss) IsRepairing() bool { return len(l.Repairs) > 0 && l.LastRepair().Ended.IsZero() }
 
@@ -77,10 +80,10 @@ func (v View) CoreLack(holdID string) (*Irregular, error) {
 	return state.Read[Irregular](v.State, state.KeyLife, PartCoreLack+holdID)
 }
 
-// RepairCore begins a repair. The fields after Revision only tell the approvers what the comparison has found.
+// RepairCore begins a repair. The fields after Decided only tell the approvers what the comparison has found.
 type RepairCore struct {
-	Since    time.Time
-	Revision uint64 // of the CoreLoss at the time of the comparison
+	Since   time.Time
+	Decided time.Time // CoreLoss.LastDecision at the time of the comparison
 
 	Holds, Captures, Releases, Refunds, Premiums, Wallets LostSum
 	// Unrepeatable counts the holds that get an alarm whatever their accounts have, and Older those among them that

@@ -1722,7 +1722,7 @@ func (r *CoreRepair) Walk(c *record.Coder) {
 // Walk encodes and decodes the fields in their order.
 func (r *RepairCore) Walk(c *record.Coder) {
 	c.Time(&r.Since)
-	c.U64(&r.Revision)
+	c.Time(&r.Decided)
 	c.Sub(&r.Holds)
 	c.Sub(&r.Captures)
 	c.Sub(&r.Releases)

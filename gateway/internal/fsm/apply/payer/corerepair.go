@@ -34,9 +34,11 @@ func endRepair(x *journal.Tx, loss *ledger.CoreLoss) {
 
 // RepairCore begins an approved repair. It clears the mark, because the repair cannot always repeat that movement.
 func RepairCore(x *journal.Tx, now time.Time, c *ledger.RepairCore) state.Outcome {
-	if x.CoreLoss.IsRepairing() || x.CoreLoss.Revision != c.Revision {
-		return journal.RefuseState("The core system has changed since the comparison. Run gateway core repair again.",
-			"比对之后核心系统的状况已有变化，请重新执行 gateway core repair。")
+	if x.CoreLoss.IsRepairing() || !x.CoreLoss.LastDecision().Equal(c.Decided) {
+		return journal.RefuseState(
+			"Another repair has begun since this comparison, or new_core was used. If the accounts are still wrong, run "+
+				"gateway core repair again.",
+			"本次比对之后已开始另一次修复，或使用过 new_core。如果账户仍然有误，请重新执行 gateway core repair。")
 	}
 	changeCoreMark(x, func(m *ledger.CoreMark) { *m = ledger.CoreMark{Reset: true} })
 	ChangeCoreLoss(x, func(loss *ledger.CoreLoss) {
