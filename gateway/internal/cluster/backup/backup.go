@@ -237,7 +237,7 @@ func (t *Target) listBackupFiles(ctx context.Context) (map[string]int64, error) 
 	if err != nil {
 		return nil, err
 	}
-	rest, err := t.store.listFiles(ctx, logFolder+pastSlash, "~")
+	rest, err := t.store.listFiles(ctx, logFolder+pastSlash, checkPrefix)
 	maps.Copy(sizes, rest)
 	return sizes, err
 }

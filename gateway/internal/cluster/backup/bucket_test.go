@@ -41,6 +41,8 @@ type vendorStore struct {
 	cold         string // keys with this prefix are in an archive storage class
 	cuts         int    // this many downloads of tables break off
 	ignoresRange bool
+	locked       bool // a DELETE is denied
+	pages        int  // of all lists so far
 }
 
 func (v *vendorStore) change(do func()) {
@@ -62,6 +64,7 @@ func (v *vendorStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case v.rejects != "":
 		respondError(w, http.StatusForbidden, v.rejects)
 	case v.basicRights && (q.Has("versioning") || q.Has("versions")),
+		v.locked && r.Method == http.MethodDelete,
 		v.unlisted != "" && strings.HasPrefix(q.Get("prefix"), v.unlisted):
 		respondError(w, http.StatusForbidden, "AccessDenied")
 	case q.Has("versioning") && v.versioned:
@@ -110,6 +113,7 @@ func (v *vendorStore) get(w http.ResponseWriter, r *http.Request, key string) {
 }
 
 func (v *vendorStore) list(w io.Writer, r *http.Request) {
+	v.pages++
 	q := r.URL.Query()
 	after, next := q.Get("marker"), "NextMarker"
 	if q.Has("list-type") && v.listing != "ignores 2" {
@@ -192,6 +196,22 @@ func TestPagedLists(t *testing.T) {
 			s.newNode("a", 10, generation(0)).launch().ship(pageKeys + 1).stop()
 			s.wantRestore("a 13")
 		})
+	}
+}
+
+// TestKeptTestFilesAreNotListed: a store that forbids deletion keeps the file of each health check.
+func TestKeptTestFilesAreNotListed(t *testing.T) {
+	v := &vendorStore{locked: true}
+	s := newVendorSite(t, v)
+	var pages []int
+	for range 4 * pageKeys {
+		v.change(func() { v.pages = 0 })
+		_, err := s.Probe(t.Context(), string(region), true)
+		must(t, err)
+		v.change(func() { pages = append(pages, v.pages) })
+	}
+	if len(v.objects) != len(pages) || slices.Max(pages) != pages[0] {
+		t.Errorf("with up to %d kept files, the lists had %v pages", len(v.objects), pages)
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 	"gongji/internal/bilingual"
 )
 
+// checkPrefix sorts after all other keys, so no list reads through the test files that a store keeps.
+const checkPrefix = "write-check-"
+
 // Probe checks that a target has no other region's backups, and that a file can be written, read and deleted. If
 // keepAll is set, the store may forbid the deletion, and the small file then stays. It also reports whether the store
 // keeps deleted files as earlier versions.
@@ -38,7 +41,7 @@ func (t *Target) isFolderMissing() bool {
 }
 
 func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {
-	key := "check-" + rand.Text()
+	key := checkPrefix + rand.Text()
 	if err := t.store.putFile(ctx, key, strings.NewReader(key), int64(len(key))); err != nil {
 		return false, err
 	}
