@@ -23,6 +23,8 @@ const (
 	ReloadEvery = time.Second
 	// retryEvery is how often unchanged files are loaded again after a failure, whose cause may be elsewhere.
 	retryEvery = 5 * time.Second
+	// checkWithin is how long a caller waits for a mount that hangs. Nobody waits again until that check has ended.
+	checkWithin = 2 * time.Second
 )
 
 // Watch knows the caches of one node. Clock and Logger are required. It is safe for concurrent use.
@@ -38,6 +40,7 @@ type watched struct {
 	setting string
 	check   func()
 	failing *atomic.Bool
+	overdue *atomic.Int32
 }
 
 func (w *Watch) list() []watched {
@@ -55,9 +58,18 @@ func (w *Watch) Check() {
 
 // ListFailing returns the settings whose files were invalid at their last check. It reads no file.
 func (w *Watch) ListFailing() []string {
+	return w.listSettings(func(c watched) bool { return c.failing.Load() })
+}
+
+// ListHanging returns the settings whose check is overdue.
+func (w *Watch) ListHanging() []string {
+	return w.listSettings(func(c watched) bool { return c.overdue.Load() > 0 })
+}
+
+func (w *Watch) listSettings(matches func(watched) bool) []string {
 	var settings []string
 	for _, c := range w.list() {
-		if c.failing.Load() {
+		if matches(c) {
 			settings = append(settings, c.setting)
 		}
 	}
@@ -81,10 +93,11 @@ type Cache[T any] struct {
 	watch   *Watch
 	paths   func() []string
 	load    func() (T, error)
+	value   atomic.Pointer[T]
 	failing atomic.Bool
+	overdue atomic.Int32 // checks
 
 	mu                  sync.Mutex
-	value               T
 	stamps              []stamp
 	checkedAt, loadedAt time.Time
 }
@@ -108,11 +121,12 @@ func NewCacheFunc[T any](w *Watch, setting string, load func() (T, error), paths
 	if w != nil {
 		c.stamps = c.readStamps()
 	}
-	var err error
-	if c.value, err = load(); err == nil && w != nil {
+	value, err := load()
+	c.value.Store(&value)
+	if err == nil && w != nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.caches = append(w.caches, watched{setting, func() { c.Get() }, &c.failing})
+		w.caches = append(w.caches, watched{setting, func() { c.Get() }, &c.failing, &c.overdue})
 	}
 	return c, err
 }
@@ -149,14 +163,32 @@ func (c *Cache[T]) Get() T { return c.get(ReloadEvery) }
 func (c *Cache[T]) Latest() T { return c.get(0) }
 
 func (c *Cache[T]) get(age time.Duration) T {
-	if c.watch == nil {
-		return c.value
+	if c.watch == nil || c.overdue.Load() > 0 {
+		return *c.value.Load()
 	}
+	checked := make(chan struct{})
+	go func() {
+		defer close(checked)
+		c.check(age)
+	}()
+	select {
+	case <-checked:
+	case <-time.After(checkWithin):
+		c.overdue.Add(1)
+		go func() {
+			<-checked
+			c.overdue.Add(-1)
+		}()
+	}
+	return *c.value.Load()
+}
+
+func (c *Cache[T]) check(age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.watch.Clock()
 	if now.Sub(c.checkedAt).Abs() < age {
-		return c.value
+		return
 	}
 	stamps := c.readStamps()
 	changed := !slices.Equal(stamps, c.stamps)
@@ -164,19 +196,18 @@ func (c *Cache[T]) get(age time.Duration) T {
 		c.loadedAt = now
 		c.reload(changed)
 	}
-	return c.value
 }
 
 var errEmpty = bilingual.Errorf("a file is empty: write its contents again", "文件为空：请重新写入内容")
 
 func (c *Cache[T]) reload(changed bool) {
-	value, err := c.value, errEmpty // it is being written, or the disk is full
+	value, err := *c.value.Load(), errEmpty // it is being written, or the disk is full
 	if !slices.ContainsFunc(c.stamps, func(s stamp) bool { return s.empty }) {
 		value, err = c.load()
 	}
 	switch c.failing.Store(err != nil); {
 	case err == nil:
-		c.value = value
+		c.value.Store(&value)
 		c.watch.Logger.Info("reloaded changed files", slog.Any("files", c.paths()))
 	case changed:
 		c.watch.Logger.Error("failed to reload changed files; the previous contents remain in use",
