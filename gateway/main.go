@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"gongji/gateway/command"
 	"gongji/gateway/config"
@@ -24,10 +25,10 @@ func main() {
 		LookupEnv: os.LookupEnv, Terminal: command.TerminalInput(), Protect: command.NoCoreDumps,
 	}
 	program.Serve = func(ctx context.Context, path string) error {
-		return daemon.WithOutput(os.Stdout, func(log io.Writer) error { return serve(ctx, path, log) })
+		return runService(func(log io.Writer) error { return serve(ctx, path, log) })
 	}
 	program.Host = func(ctx context.Context, c config.Host) error {
-		return daemon.WithOutput(os.Stdout, func(log io.Writer) error { return serveHost(ctx, c, log, program.SetUpHosted) })
+		return runService(func(log io.Writer) error { return serveHost(ctx, c, log, program.SetUpHosted) })
 	}
 	err := program.Run(ctx, os.Args[1:])
 	stop()
@@ -35,4 +36,11 @@ func main() {
 		fmt.Fprintln(os.Stderr, "gateway:", err)
 		os.Exit(command.Status(err))
 	}
+}
+
+// runService keeps a reader of standard output or error that hangs from blocking the process, or its exit.
+func runService(run func(stdout io.Writer) error) error {
+	err := daemon.WithOutput(os.Stdout, run)
+	time.AfterFunc(time.Second, func() { os.Exit(command.Status(err)) }) // in case main cannot print the error
+	return err
 }

@@ -37,7 +37,7 @@ func serve(ctx context.Context, path string, stdout io.Writer) error {
 		return err
 	}
 	logger := slog.New(slog.NewJSONHandler(stdout, &slog.HandlerOptions{Level: level}))
-	n, err := node.New(c, node.Deps{Logger: logger, ConfigFile: path})
+	n, err := node.New(c, node.Deps{Logger: logger, Output: stdout, ConfigFile: path})
 	if err != nil {
 		return err
 	}

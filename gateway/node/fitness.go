@@ -3,6 +3,7 @@ package node
 // This file has the probes by which a node tests whether it could lead.
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -28,6 +29,7 @@ import (
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/finding"
 	"gongji/internal/bilingual"
+	"gongji/internal/daemon"
 )
 
 // The steps of the health check that other code refers to.
@@ -51,14 +53,20 @@ func (n *Node) openFitness() error {
 	if n.isChecked() {
 		n.shared = fitness.ListShared(n.cfg)
 		probes = []*fitness.Probe{{Step: "files", Run: n.newMachineProbe()}, {Step: stepPeers, Run: n.probePeers}}
+		probes = append(probes, &fitness.Probe{Step: "output", Run: n.probeHangs})
 	}
 	if n.isChecked() && !n.practice {
-		probes = append(probes, n.newLoginProbe(), &fitness.Probe{Step: stepKafka, Run: n.probeKafka},
+		login := n.newLoginProbe()
+		login.HangsAfter = failingFor // Its timeout does not cover the connection file.
+		probes = append(probes, login, &fitness.Probe{Step: stepKafka, Run: n.probeKafka},
 			&fitness.Probe{Step: stepBackup, Run: n.probeBackup})
 	}
 	n.fitness = fitness.NewMonitor(n.cfg.NodeID, n.deps.Logger, probes...)
 	n.coreWatch.Monitor = fitness.NewMonitor(n.cfg.NodeID, n.deps.Logger, n.newCoreProbe())
 	n.closers = append(n.closers, n.fitness, n.coreWatch.Monitor)
+	n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "gongji_output_lines_lost_total", Help: "Log lines that this process could not write to standard output.",
+	}, func() float64 { return float64(n.findOutput().CountLost()) }))
 	return n.registry.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gongji_checks_failed",
 		Help: "Failed steps of this node's health check, which tests whether it could lead. gateway status names them.",
@@ -91,6 +99,33 @@ func (n *Node) checkHealth(ctx context.Context) admin.Core {
 	defer refreshing.Wait()
 	refreshing.Go(func() { n.fitness.Refresh(brief, fitness.Fresh, 0) })
 	return n.askCore(ctx)
+}
+
+func (n *Node) findOutput() *daemon.Output {
+	output, _ := n.deps.Output.(*daemon.Output)
+	return cmp.Or(output, new(daemon.Output))
+}
+
+func (n *Node) hangs() bool { return n.findOutput().Hangs() || n.fitness.Hangs() }
+
+// probeHangs reports what the node has stopped waiting for.
+func (n *Node) probeHangs(_ context.Context, report fitness.Report) {
+	if n.findOutput().Hangs() {
+		report("output", finding.Fail("standard output is not being read, so log lines may be lost", "标准输出未被读取，日志可能丢失").
+			Fix("Restart that node's log collector.", "请重启该节点的日志采集程序。"))
+	}
+	for _, setting := range n.files.ListHanging() {
+		report("files", finding.Fail("reading a file hangs", "读取文件无响应").Show(setting).
+			Fix("Check the file's mount.", "请检查该文件的挂载。"))
+	}
+	if n.notices.IsFailing() {
+		report("notices", finding.Warn("the leader cannot deliver to a webhook", "主节点无法向某个通知地址投递").
+			Fix("Run gateway notices list, and check that node's network.", "请执行 gateway notices list，并检查该节点的网络。"))
+	}
+	if n.telemetry.tracer.IsFailing() {
+		report("traces", finding.Warn("the trace collector is unavailable", "追踪采集器不可用").
+			Fix("Check traces.endpoint and the network.", "请检查 traces.endpoint 和网络。"))
+	}
 }
 
 // newMachineProbe returns the test of what the node needs at its next start.

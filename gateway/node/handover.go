@@ -67,7 +67,7 @@ func (n *Node) HandOver(ctx context.Context, to string) error {
 func (n *Node) awaitRequests(ended <-chan struct{}) {
 	defer n.exchange.CutWaits(false)
 	cut, limit := time.After(cutAfter), time.After(pauseMax)
-	if n.guard.findOutage() != nil { // Requests that need the keys cannot finish here.
+	if n.guard.findOutage() != nil || n.hasCoreFault() { // Requests that need either cannot finish here.
 		cut, limit = time.After(0), time.After(time.Second)
 	}
 	for {

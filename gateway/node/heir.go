@@ -13,14 +13,15 @@ import (
 	"time"
 
 	"gongji/consensus"
+	wire "gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/support/threshold"
 )
 
 const (
-	// failingFor is how long a leader's real calls must fail before it yields to a fitter node.
-	failingFor = 30 * time.Second
+	// failingFor is how long a leader's real calls must fail before it yields. A probe of the core system ends sooner.
+	failingFor = 7 * time.Second
 	// yieldEvery is the least time between two such handovers in a region.
 	yieldEvery = 10 * time.Minute
 )
@@ -40,7 +41,7 @@ const (
 	rankFit      rank = iota
 	rankUnknown       // It is ready, but has not finished a health check, or its release has none.
 	rankFlawed        // A check has failed, but payments and the backup would work.
-	rankImpaired      // The backup or some brokers would fail.
+	rankImpaired      // The backup or some brokers would fail, or something hangs.
 	rankUnfit         // Payments would fail.
 )
 
@@ -62,6 +63,8 @@ func (n *Node) rankSelf(ctx context.Context) candidate {
 	switch {
 	case len(n.notReady(ctx)) > 0:
 		own.Rank = rankUnfit
+	case n.hangs():
+		own.Rank = max(own.Rank, rankImpaired)
 	case len(n.busWatch.lastWarnings()) > 0:
 		own.Rank = max(own.Rank, rankFlawed)
 	case !own.Tested:
@@ -158,11 +161,14 @@ func (n *Node) answerFitness(ctx context.Context, question []byte) ([]byte, bool
 	return slices.Concat(question, data), err == nil
 }
 
-// rankRealCalls returns the rank that the leader's own work shows.
+// rankRealCalls returns the rank that the leader's own work shows. It also renews the probe of the core system.
 func (n *Node) rankRealCalls() rank {
 	bus, ok := n.bus.(testableBus)
-	if n.hasCoreFault() || ok && bus.HasFailedWithin(failingFor/2) {
+	if n.glanceAtCore().State == wire.CoreAway || ok && bus.HasFailedWithin(failingFor) {
 		return rankUnfit
+	}
+	if n.hangs() {
+		return rankImpaired
 	}
 	if s := n.shipper.Status(); s != nil && s.Problem != "" && s.LagMS > threshold.BackupLag.Milliseconds() {
 		return rankImpaired
@@ -172,11 +178,14 @@ func (n *Node) rankRealCalls() rank {
 
 // yieldWhenFailing is the leader's work.
 func (n *Node) yieldWhenFailing(ctx context.Context) error {
-	for workedAt := time.Now(); ctx.Err() == nil; leader.Pause(ctx, fitness.Again) {
-		if shown := n.rankRealCalls(); shown == rankFit {
-			workedAt = time.Now()
-		} else if time.Since(workedAt) >= failingFor {
-			workedAt = time.Now()
+	for ; ctx.Err() == nil; leader.Pause(ctx, time.Second) {
+		if n.rankRealCalls() == rankFit { //nolint:contextcheck // It waits for a second at most.
+			continue
+		}
+		n.rankHeirs(ctx) // All nodes begin their checks now, because one that hangs has no result before its timeout.
+		n.renewRank(ctx)
+		leader.Pause(ctx, failingFor)
+		if shown := n.rankRealCalls(); shown != rankFit { //nolint:contextcheck // as above
 			n.yield(ctx, shown)
 		}
 	}

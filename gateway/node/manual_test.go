@@ -36,7 +36,7 @@ var metricSections = []struct{ en, zh, names string }{
 	{"Core system", "核心系统", "core_"},
 	{"Peer regions", "对端统筹区", "parcels_|messages_|queries_|tickets_|peer_|link_|outbox_|stage_"},
 	{"Kafka", "Kafka", "kafka_|inbox_|lane"},
-	{"Nodes and the replicated log", "节点和复制日志", "consensus_|checks_"},
+	{"Nodes and the replicated log", "节点和复制日志", "consensus_|checks_|output_"},
 	{"Backup and recovery", "备份和恢复", "backup_|snapshot_|recovery_|history_"},
 	{"Directory, keys and certificates", "成员目录、密钥和证书", "director|key|certificate_|tls_|crypto_|upkeep_"},
 	{"Archives and the audit log", "归档和审计日志", "archive|payment_archive|audit_"},

@@ -71,6 +71,7 @@ import (
 // them.
 type Deps struct {
 	Logger *slog.Logger
+	Output io.Writer        // of Logger; the health check watches a daemon.Output
 	Clock  func() time.Time // the wall clock
 	Random func([]byte)     // fills a slice with random bytes
 	FS     vfs.FS           // of log, state and snapshots

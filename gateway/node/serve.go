@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 
@@ -35,6 +36,8 @@ func (n *Node) serveListeners(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	operators := n.admin.HTTPServer()
+	operators.ErrorLog = slog.NewLogLogger(n.deps.Logger.Handler(), slog.LevelInfo) // Standard error could hang.
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.API, n.api.HTTPServer(), apiTLS) })
 	if frontTLS != nil {
@@ -42,7 +45,7 @@ func (n *Node) serveListeners(ctx context.Context) error {
 			return n.serveOn(ctx, n.cfg.Listen.APIFront, n.api.FrontServer(front.Pins), frontTLS)
 		})
 	}
-	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.Admin, n.admin.HTTPServer(), adminTLS) })
+	g.Go(func() error { return n.serveOn(ctx, n.cfg.Listen.Admin, operators, adminTLS) })
 	return g.Wait()
 }
 

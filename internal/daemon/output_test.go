@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"gongji/internal/daemon"
 )
@@ -35,8 +36,15 @@ func TestOutputCountsWhatItDrops(t *testing.T) {
 			for _, line := range []string{long, long, long, "short\n"} {
 				_, _ = fmt.Fprint(w, line)
 			}
+			output, _ := w.(*daemon.Output)
+			early := output.Hangs()
+			time.Sleep(10 * time.Second)
+			late := output.Hangs()
 			close(reader.resumed)
 			synctest.Wait()
+			if early || !late || output.Hangs() || output.CountLost() != 2 {
+				t.Errorf("hangs: %t, %t, %t; %d lines are lost", early, late, output.Hangs(), output.CountLost())
+			}
 			_, err := fmt.Fprintln(w, "last")
 			return err
 		})
@@ -59,5 +67,21 @@ func TestOutputEndsWhileItsReaderHangs(t *testing.T) {
 		if !errors.Is(err, io.EOF) {
 			t.Error(err)
 		}
+	})
+}
+
+func TestOutputCountsFailedWrites(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, closed := io.Pipe()
+		_ = r.Close()
+		_ = daemon.WithOutput(closed, func(w io.Writer) error {
+			_, err := fmt.Fprintln(w, "line")
+			synctest.Wait()
+			if output, _ := w.(*daemon.Output); output.CountLost() != 1 {
+				t.Errorf("%d lines are lost", output.CountLost())
+			}
+			return err
+		})
 	})
 }

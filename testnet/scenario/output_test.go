@@ -3,12 +3,14 @@
 package scenario_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -35,7 +37,7 @@ func openFullPipe(t *testing.T) *os.File {
 }
 
 // TestUnreadOutputStopsNoRegion: nobody reads the standard output of a region's nodes. They still elect a
-// leader, and commit requests. The region needs no Kafka for that.
+// leader, and commit requests. The region needs no Kafka for that. The status names the cause.
 func TestUnreadOutputStopsNoRegion(t *testing.T) {
 	p := prepareGateways(t, freeport.Addr(t))
 	pipe := openFullPipe(t)
@@ -61,5 +63,28 @@ func TestUnreadOutputStopsNoRegion(t *testing.T) {
 			Bill:        client.Bill{ID: id, Total: "1.00", FundPaid: "0.00", SelfBorne: "1.00"},
 		}
 		awaitCondition(t, id+" is reversed", func(ctx context.Context) bool { return c.Reverse(ctx, bill).Final })
+	}
+	program, config := programs.Gateway(t), topology.Layout{Dir: p.dir}.Config(p.nodesOf(markedVisit)[0].ID)
+	awaitCondition(t, "the status names the output", func(ctx context.Context) bool {
+		status, _ := exec.CommandContext(ctx, program, "status", "--config", config).CombinedOutput()
+		return bytes.Contains(status, []byte("standard output is not being read"))
+	})
+}
+
+// TestUnreadErrorPreventsNoExit: the service manager can restart only a process that has ended.
+func TestUnreadErrorPreventsNoExit(t *testing.T) {
+	t.Parallel()
+	program, pipe, missing := programs.Gateway(t), openFullPipe(t), filepath.Join(t.TempDir(), "missing")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for _, args := range [][]string{
+		{"--config", missing},
+		{"host", "--dir", missing, "--listen", freeport.Addr(t), "--monitor", freeport.Addr(t)},
+	} {
+		cmd := exec.CommandContext(ctx, program, args...)
+		cmd.Stderr = pipe
+		if err := cmd.Run(); cmd.ProcessState.ExitCode() <= 0 {
+			t.Errorf("%q: %v", args, err)
+		}
 	}
 }

@@ -110,7 +110,7 @@ func (r *region) runNode(ctx context.Context) error {
 		Logger: slog.New(slog.NewJSONHandler(r.host.output, &slog.HandlerOptions{Level: level})), Host: r,
 		Listen: func(_, addr string) (net.Listener, error) { return r.Listen(ctx, addr) },
 
-		ConfigFile: r.pathOf(configName),
+		ConfigFile: r.pathOf(configName), Output: r.host.output,
 	})
 	if err != nil {
 		return err

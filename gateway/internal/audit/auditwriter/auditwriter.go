@@ -5,7 +5,8 @@
 // distinct events is limited. A flood of rejected requests therefore produces a limited number of lines, and every
 // event is still counted. The node that saw the events proposes the batch as one command, and retries with the same ID
 // until it is committed. Each line therefore enters the hash chain exactly once, even if the leader changes. The node
-// also writes each line to its ordinary log immediately. A crash loses at most the batch that was being collected.
+// also passes each line to its ordinary log, which drops and counts lines if its reader hangs. A crash loses at most
+// the batch that was being collected.
 //
 // Reads of platforms and peers are far more frequent than other events, so they have their own batches (reads.go).
 //

@@ -79,7 +79,8 @@ type readKey struct {
 }
 
 // QueueRead records a read. It waits for no log entry, and it reads neither the state nor a key. The node's own log
-// gets each new record immediately, so that it still shows what a crash or the budget keeps out of the audit log.
+// gets each new record too, so that it shows what a crash or the budget keeps out of the audit log. That log has a
+// queue, which a crash also loses, and which drops lines if its reader hangs.
 func (a *Writer) QueueRead(ctx context.Context, r Read) {
 	ids := slices.DeleteFunc(slices.Clone(r.IDs), func(id string) bool { return !isRecordID(id) })
 	slices.Sort(ids)

@@ -5,6 +5,7 @@
 package fitness
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -25,7 +26,7 @@ const (
 	Fresh = 3 * time.Second
 
 	runWithin  = 30 * time.Second
-	hangsAfter = runWithin + Again // A call to a file system ignores its context.
+	hangsAfter = 15 * time.Second // A call to a file system ignores its context.
 	stopWithin = time.Second
 )
 
@@ -38,6 +39,8 @@ type Probe struct {
 	Run  func(ctx context.Context, report Report)
 	// Pause is optional. It replaces Every and Again, and 0 means that the probe runs only if somebody asks.
 	Pause func() time.Duration
+	// HangsAfter is optional, for a probe whose own timeout is short.
+	HangsAfter time.Duration
 
 	// Monitor.mu guards the rest.
 	running  chan struct{} // nil between two runs
@@ -146,18 +149,28 @@ func (m *Monitor) ListFindings() []admin.Finding {
 	defer m.mu.Unlock()
 	var all []admin.Finding
 	for _, p := range m.probes {
-		switch took := time.Since(p.began); {
-		case p.running != nil && took > hangsAfter:
+		all = append(all, p.found...)
+		switch {
+		case p.hangs():
 			all = append(all, Export(m.node, p.Step, finding.Fail("the check hangs", "检查无响应").
 				Fix("Check that node's storage and network mounts.", "请检查该节点的存储和网络挂载。")))
-		case p.running != nil && !p.hasEnded && took > time.Second:
+		case p.running != nil && !p.hasEnded && time.Since(p.began) > time.Second:
 			all = append(all, Export(m.node, p.Step, finding.Warn("the first check has not ended yet", "首次检查尚未结束").
 				Fix("Try again in a minute.", "请一分钟后重试。")))
-		default:
-			all = append(all, p.found...)
 		}
 	}
 	return all
+}
+
+func (p *Probe) hangs() bool {
+	return p.running != nil && time.Since(p.began) > cmp.Or(p.HangsAfter, hangsAfter)
+}
+
+// Hangs reports whether a probe is overdue.
+func (m *Monitor) Hangs() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(m.probes, (*Probe).hangs)
 }
 
 // IsComplete reports whether every probe has a result.

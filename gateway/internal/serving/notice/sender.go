@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -40,6 +41,7 @@ type Sender struct {
 
 	changed                  chan struct{} // the addresses have changed
 	waiting, failing, missed prometheus.Gauge
+	fails                    atomic.Bool
 
 	mu      sync.Mutex
 	signals map[string]chan struct{} // by platform; closed at its next notice
@@ -161,4 +163,8 @@ func (s *Sender) showProgress(lists []client.AddressList) {
 	s.waiting.Set(float64(waiting))
 	s.failing.Set(float64(failing))
 	s.missed.Set(float64(missed))
+	s.fails.Store(failing > 0)
 }
+
+// IsFailing reports whether this node leads, and its deliveries to some address fail.
+func (s *Sender) IsFailing() bool { return s.fails.Load() }

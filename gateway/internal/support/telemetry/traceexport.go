@@ -47,6 +47,7 @@ type Tracer struct {
 	TracerDeps
 
 	queue chan *tracepb.Span
+	fails atomic.Bool
 	lost  atomic.Int64    // spans since the start
 	web   *http.Transport // no http.Client: spans follow no redirect
 
@@ -60,6 +61,9 @@ func NewTracer(d TracerDeps) *Tracer {
 		web: newTransport(nil),
 	}
 }
+
+// IsFailing reports whether the last attempt to send spans has failed.
+func (t *Tracer) IsFailing() bool { return t != nil && t.fails.Load() }
 
 func newTransport(roots *x509.CertPool) *http.Transport {
 	return &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
@@ -145,6 +149,7 @@ func (t *Tracer) sendBatch(ctx context.Context, stopping <-chan struct{}, spans 
 	giveUp := time.Now().Add(retryWithin)
 	for backoff := backoffFirst; ; backoff = min(2*backoff, backoffMax) {
 		r := t.post(ctx, body)
+		t.fails.Store(r.err != nil)
 		t.quietUntil = time.Now().Add(r.retryAfter)
 		wait := max(r.retryAfter, backoff/2+rand.N(backoff/2)) //nolint:gosec // jitter protects nothing
 		if !r.retryable || time.Until(giveUp) < wait {
