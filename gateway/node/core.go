@@ -76,7 +76,6 @@ func (n *Node) isLeader() bool {
 
 // newCoreProbe runs regularly only on the leader, because the probe of a database writes.
 func (n *Node) newCoreProbe() *fitness.Probe {
-	_, isCheap := n.deps.Core.(adapters.Prober)
 	n.coreWatch.last.Store(new(wire.Core))
 	return &fitness.Probe{
 		Step: stepCore,
@@ -90,13 +89,10 @@ func (n *Node) newCoreProbe() *fitness.Probe {
 			n.coreWatch.last.Store(&state)
 		},
 		Pause: func() time.Duration {
-			switch {
-			case !n.isLeader() || n.practice:
+			if !n.isLeader() || n.practice {
 				return 0
-			case isCheap || n.hasCoreFault():
-				return coreEvery
 			}
-			return fitness.Every
+			return coreEvery
 		},
 	}
 }

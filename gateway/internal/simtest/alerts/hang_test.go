@@ -52,11 +52,12 @@ func listHangs() []hang {
 		{name: "audit export", install: hangReaders(true, "/admin/v1/audit/log", "/admin/v1/audit")},
 		{name: "trace collector", install: hangCollector, real: true, status: `traces .*collector.*NODE`},
 		{name: "backup target", install: hangBackup, real: true, moves: true, status: `backup .*(hangs|used).*NODE`},
+		{name: "backup mount", install: hangMount, real: true, moves: true, status: `backup .*hangs.*NODE`},
 		{name: "secret file", install: hangSecret, real: true, status: `files .*hangs.*NODE: tls`},
 	}
 }
 
-// TestNothingThatHangsStopsTheRegion (R-27, R-42): whatever hangs on the leader alone, payments continue, or another
+// TestNothingThatHangsStopsTheRegion (R-42, R-46): whatever hangs on the leader alone, payments continue, or another
 // node leads within 30 seconds. The status names the node and the cause.
 func TestNothingThatHangsStopsTheRegion(t *testing.T) {
 	t.Parallel()

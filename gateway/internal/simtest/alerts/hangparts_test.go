@@ -12,6 +12,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -313,6 +314,43 @@ func hangBackup(n *hungNode) {
 		settings := "access_key: test\nsecret_key: synthetic\nendpoint: " + n.listenSilently()
 		check(os.WriteFile(n.cfg.Backup.S3File, []byte(settings), 0o600))
 		n.w.start()
+	}
+}
+
+// hangMount gives the node its own path to a shared folder. That path later leads to a copy whose files are all pipes,
+// which block whoever opens them.
+func hangMount(n *hungNode) {
+	dir := n.w.t.TempDir()
+	shared, mount, hung := filepath.Join(dir, "shared"), filepath.Join(dir, "mount"), filepath.Join(dir, "hung")
+	check(errors.Join(os.Mkdir(shared, 0o700), os.Symlink(shared, mount)))
+	for _, m := range n.w.machines[:3] {
+		m.useRealDisk()
+		m.cfg.Backup.Target = filepath.Join(shared, "backup")
+	}
+	n.cfg.Backup.Target = filepath.Join(mount, "backup")
+	n.onLead = func() {
+		n.await("the backup has begun", func() bool {
+			_, err := os.Stat(filepath.Join(shared, "backup", "log"))
+			return err == nil
+		})
+	}
+	n.onHang = func() {
+		var pipes []string
+		check(fs.WalkDir(os.DirFS(shared), ".", func(name string, entry fs.DirEntry, err error) error {
+			if name = filepath.Join(hung, name); err != nil || entry.IsDir() {
+				return errors.Join(err, os.Mkdir(name, 0o700))
+			}
+			pipes = append(pipes, name)
+			return syscall.Mkfifo(name, 0o600)
+		}))
+		repoint := func(to string) { check(errors.Join(os.Symlink(to, mount+".new"), os.Rename(mount+".new", mount))) }
+		repoint(hung)
+		n.w.t.Cleanup(func() {
+			repoint(shared)
+			for _, name := range pipes {
+				check(must(os.OpenFile(name, os.O_RDWR, 0)).Close())
+			}
+		})
 	}
 }
 
