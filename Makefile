@@ -8,7 +8,7 @@ FUZZTIME ?= 5s
 TOOL     := $(GO) tool -modfile=tools/go.mod
 
 .DEFAULT_GOAL := help
-.PHONY: help build packages test race cover fuzz soak sim scenario integration mutants lint fmt golden vuln tidy-check check release-check proto
+.PHONY: help build packages test race cover fuzz soak sim scenario integration mutants mounts lint fmt golden vuln tidy-check check release-check proto
 
 #? help: list the targets
 help:
@@ -43,6 +43,10 @@ fuzz:
 
 #? soak: run the open-ended checks that CI leaves out: sim, mutants and fuzz
 soak: sim mutants fuzz
+
+#? mounts: make a leader's backup mount hang (needs root and FUSE)
+mounts:
+	$(GO) test ./gateway/internal/simtest/alerts -tags integration -count=1 -v -run 'TestNothingThatHangs/mount' -mount
 
 #? sim: simulate new seeds for TIME (default 10m), or SEEDS seeds, and print the plan of each one that fails
 sim:
@@ -94,6 +98,6 @@ proto:
 check:
 	bash .ci/run
 
-#? release-check: run the image with Compose and Kubernetes, the arm64 and loong64 packages under emulation, and the programs of releases before 0.4.0 (needs root on Debian)
-release-check:
+#? release-check: run the image with Compose and Kubernetes, the arm64 and loong64 packages under emulation, a mount that hangs, and the programs of releases before 0.4.0 (needs root on Debian)
+release-check: mounts
 	bash .ci/run containers architectures emulation old-releases

@@ -148,11 +148,11 @@ func (f *federation) repairCore(l loss) {
 	bills := f.payDuring(l.lose)
 
 	f.awaitCoreFailure("gateway core repair")
-	f.do(operator, "gateway payment show "+confirmed.PaymentID+" --reason test --lang en", `wrong by\s+280.00`)
-	out, _ := f.try("", f.as(operator, bj.nodes[1], fill(f.t, page.command("core repair"), "2026-12-01 03:00:00", since)))
+	f.do(operator, "gateway payment show "+confirmed.PaymentID+" --reason test --lang en", `wrong\s+by\s+280.00`)
+	out, _ := f.try("", f.as(operator, bj.nodes[1], fill(f.t, page.command("core repair"), "2027-01-04 19:25:00", since)))
 	act, digest := find(f.t, `acts approve (\S+)`, out), find(f.t, `--digest (\w+)`, out)
 	f.do(secondOperator, fill(f.t, page.command("acts show"), "ACT", act)+" --lang en",
-		`Releases to repeat: count 1, sum ¥40.00`, `refunds to repeat: count 1, sum ¥20.00`, `not a\s+test\s+copy`)
+		`Releases to repeat: count 1, sum ¥40.00`, `by payment: count 1, sum ¥20.00`, `not a\s+test\s+copy`)
 	f.do(secondOperator, fill(f.t, page.command("acts approve"), "ACT", act, "DIGEST", digest))
 	f.awaitOutput(operator, page.command("gateway status"), `ok +core`)
 

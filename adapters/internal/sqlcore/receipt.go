@@ -56,7 +56,7 @@ func (t *tx) checkReceipt(ctx context.Context) error {
 	}
 	if t.c.lastReceipt.CompareAndSwap(last, nil) {
 		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the core system's database has lost confirmed commits: "+
-			"reconcile with the core system and check its open holds", slog.String("reference", last.ref))
+			"run gateway core repair, or see the manual for take_at: capture", slog.String("reference", last.ref))
 		t.c.losses.Add(1)
 		if t.c.o.OnLostCommits != nil {
 			t.c.o.OnLostCommits()

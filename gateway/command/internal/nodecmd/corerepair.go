@@ -27,8 +27,8 @@ func (r *coreRepair) Run(ctx context.Context, p *cli.Program) error {
 		since, err = time.Parse(time.RFC3339, r.Since)
 	}
 	if err != nil {
-		return cli.UsageErrorf("--since must be a time such as \"2027-01-05 03:00:00\" or 2027-01-05T03:00:00+08:00 " +
-			"/ --since 应为具体时间，例如 \"2027-01-05 03:00:00\"（北京时间）")
+		return cli.UsageErrorf("--since must be a time in Beijing such as \"2027-01-05 03:00:00\", or a time with its zone " +
+			"such as 2027-01-04T19:00:00Z / --since 应为北京时间，例如 \"2027-01-05 03:00:00\"，或带时区的时间，例如 2027-01-04T19:00:00Z")
 	}
 	request := admin.CoreRepair{Since: since}
 	if r.WantsJSON() {

@@ -98,8 +98,8 @@ func (c *comparison) countHold(ctx context.Context, t task) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	gap, all := e.compare(found), &c.found
-	if e.isOlder(found, all.Since) {
-		all.Older++
+	if e.isOlder(found, all.Since) && (all.Older.IsZero() || e.placedAt().Before(all.Older)) {
+		all.Older = e.placedAt()
 	}
 	if !e.canRepeat(found, all.Since) {
 		all.Unrepeatable.Add(gap.Amount())

@@ -18,26 +18,16 @@ import (
 )
 
 // repairSurviving leaves a hold that must be placed again to repairMissing.
-func (r *run) repairSurviving(ctx context.Context, t task) error {
-	e, err := r.readHold(t.id)
-	if e == nil || err != nil {
-		return err
-	}
-	found, err := r.awaitStatus(ctx, e.ID)
-	if err != nil {
-		return err
-	}
-	if found.Held == 0 && e.needed() > 0 {
-		r.note(func(*ledger.ReportRepair) { r.missing[e.ID] = true })
-		return nil
-	}
-	return r.repairHold(ctx, e, found)
-}
+func (r *run) repairSurviving(ctx context.Context, t task) error { return r.repairTask(ctx, t, false) }
 
 func (r *run) repairMissing(ctx context.Context, t task) error {
 	if !r.missing[t.id] {
 		return nil
 	}
+	return r.repairTask(ctx, t, true)
+}
+
+func (r *run) repairTask(ctx context.Context, t task, mayPlace bool) error {
 	e, err := r.readHold(t.id)
 	if e == nil || err != nil {
 		return err
@@ -45,6 +35,10 @@ func (r *run) repairMissing(ctx context.Context, t task) error {
 	found, err := r.awaitStatus(ctx, e.ID)
 	if err != nil {
 		return err
+	}
+	if !mayPlace && found.Held == 0 && e.needed() > 0 {
+		r.note(func(*ledger.ReportRepair) { r.missing[e.ID] = true })
+		return nil
 	}
 	return r.repairHold(ctx, e, found)
 }
@@ -55,6 +49,7 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 	mayDiffer := e.pending > 0 && e.credited > 0 || e.returned != nil
 	isDelayable := found.State == adapters.HoldNone && e.State == hold.Released && e.Checked
 	if gap.IsEmpty() && !mayDiffer && !isDelayable {
+		r.note(func(*ledger.ReportRepair) { markNewest(&r.agreed, e.ID, found) })
 		return r.noteAgreement(e)
 	}
 	if e.canRepeat(found, r.since) {
@@ -93,7 +88,7 @@ func markNewest(mark *ledger.CoreMark, ref string, found adapters.Hold) {
 	case found.Held == 0:
 	case found.State == adapters.HoldOpen:
 		mark.Placed = ref
-	default:
+	case found.Captured > 0 || mark.Captured == 0:
 		mark.Ended, mark.Captured, mark.Refunded = ref, money.Amount(found.Captured), money.Amount(found.Refunded)
 	}
 }
@@ -122,9 +117,7 @@ func (r *run) repeatCalls(ctx context.Context, e *expected, found adapters.Hold)
 		return 0, nil
 	}
 	if found.State == adapters.HoldOpen || e.Captured == 0 && found.State == adapters.HoldNone {
-		if err = r.endHold(ctx, e, min(e.Captured, money.Amount(found.Held))); err != nil {
-			return 0, err
-		}
+		r.endHold(ctx, e, min(e.Captured, money.Amount(found.Held)))
 	}
 	if err = r.repeatRefunds(ctx, e); err != nil {
 		return 0, err
@@ -171,20 +164,16 @@ func (r *run) placeHold(ctx context.Context, e *expected, who adapters.Person) {
 	})
 }
 
-// endHold captures an amount, or releases the hold if that is zero. Money that a closed account does not take back
-// becomes a suspense item.
-func (r *run) endHold(ctx context.Context, e *expected, amount money.Amount) error {
-	ctx, unreturned := adapters.WithUnreturned(ctx)
+// endHold captures an amount, or releases the hold if that is zero. The next status reports money that a closed account
+// has not taken back.
+func (r *run) endHold(ctx context.Context, e *expected, amount money.Amount) {
+	ctx, _ = adapters.WithUnreturned(ctx)
 	_ = r.move(ctx, e.ID, func(ctx context.Context) error {
 		if amount == 0 {
 			return r.Core.Release(ctx, adapters.Call{Ref: e.ID + ledger.ReleaseSuffix}, e.ID)
 		}
 		return Capture(ctx, r.Core, r.Ledger.InForce().CoreLoss, e.ID, amount, time.Time{})
 	})
-	if fen := unreturned.Load(); fen > 0 {
-		return r.propose(ctx, &ledger.KeepUnreturned{Ref: e.ID, Amount: money.Amount(fen)})
-	}
-	return nil
 }
 
 // Capture captures a hold under its usual reference. If the core system has rejected that reference before a repair

@@ -110,7 +110,7 @@ func (p *period) addHold(v ledger.View, id string) error {
 	switch {
 	case !h.State.Final() || !changed.Before(p.since) || p.returned[id]:
 		p.holds = append(p.holds, t)
-	case h.Captured > 0 && p.loss.Expects(changed):
+	case (h.Captured > 0 || !h.Placed.IsZero()) && !changed.Before(p.loss.LastExcuse()):
 		t.at = changed
 		at, _ := slices.BinarySearchFunc(p.older, t, byTime)
 		p.older = slices.Insert(p.older, at, t)

@@ -179,9 +179,9 @@ func (c *chance) refundAll(since time.Time) {
 		c.core.Credit(regiontest.CorePersonOf(payer), c.key().ID, 4*opening)
 	}
 	c.repair(since)
-	for _, item := range c.openItems() { // Only a hold that an owner's spending has shortened cannot be repaired.
+	for _, item := range c.openItems() { // Only a hold that lost a race with its owner's spending stays unrepaired.
 		if found, err := c.core.Status(c.t.Context(), item.HoldID()); item.Kind == ledger.IrregularCoreLoss {
-			if c.must(err); found.Captured == 0 {
+			if c.must(err); found.Captured == 0 && found.State != adapters.HoldRefused {
 				c.t.Errorf("%+v is not repaired", item)
 			}
 			c.settle(item)

@@ -9,9 +9,11 @@ import (
 	"gongji/adapters"
 	"gongji/adapters/adaptertest"
 	"gongji/gateway/client"
+	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/simtest/regiontest"
 )
 
@@ -51,7 +53,7 @@ func TestComparisonCountsEachKind(t *testing.T) {
 		got := [...]ledger.LostSum{c.Captures, c.Refunds, c.Releases, c.Holds, c.Unrepeatable}
 		want := [5]ledger.LostSum{{Count: 2, Amount: 500_00}, {Count: 1, Amount: 20_00}, {Count: 1, Amount: 40_00},
 			{Count: 1, Amount: 7_00}}
-		if got != want || len(c.Examples) != 3 || c.Older != 0 {
+		if got != want || len(c.Examples) != 3 || !c.Older.IsZero() {
 			w.t.Errorf("%+v", c)
 		}
 		passTime(11 * time.Second) // The leader notices the loss before the second operator approves.
@@ -119,7 +121,9 @@ func TestCallsThatFindTheLossWait(t *testing.T) {
 					w.confirm(id, 70_00)
 				}
 				passTime(time.Minute)
-				if !w.isStopped() {
+				if isRefund {
+					w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id): 100_00})
+				} else if !w.isStopped() {
 					w.t.Error("the region works")
 				}
 				w.repair(since)
@@ -151,6 +155,11 @@ func TestComparisonOfADayRaisesAlarms(t *testing.T) {
 			}
 			return err
 		}))
+		w.core.Restore(backup) // The alarm must open again for the same amount.
+		_, err := w.home.Exchange.Reconciler().CompareCore(w.t.Context(), day, nil)
+		if w.must(err); w.alarms(ledger.AlarmCoreLacks)[regiontest.HoldOf(lost)] != 100_00 {
+			w.t.Error("the second loss has no alarm")
+		}
 	})
 }
 
@@ -170,15 +179,35 @@ func TestSettledDebtIsNotCollectedAgain(t *testing.T) {
 		if r, _ = w.serviceOf(id).Refund(w.t.Context(), r.RefundID); r.Status != "requested" || w.isStopped() {
 			w.t.Errorf("the refund is %+v", r)
 		}
+		dismiss := &ledger.ResolveAlarm{What: ledger.AlarmCoreLacks, ID: regiontest.HoldOf(id), Reason: "seen", By: "li"}
+		if _, err := w.home.Put(w.t.Context(), dismiss); err == nil {
+			w.t.Error("one operator has dismissed the missing money")
+		}
 		w.settle(w.openItems()[0])
 		w.repair(since)
 		passTime(5 * time.Minute)
 		w.wantBalance(0, 500_00)
 		w.wantAlarms(ledger.AlarmCoreLacks, nil)
 		if items := w.openItems(); len(items) != 1 || items[0].Kind != ledger.IrregularSuspense || items[0].Amount != 30_00 {
-			w.t.Errorf("the items are %+v", items)
+			w.t.Fatalf("the items are %+v", items)
+		}
+		w.wantAdvice(id, "offset it against the debt")
+		back := &ledger.SettleIrregular{Item: w.openItems()[0], End: ledger.EndReturned}
+		if _, err := w.home.Put(w.t.Context(), back); err == nil {
+			w.t.Error("the return has begun, although the core system lacks the debit")
 		}
 	})
+}
+
+// wantAdvice checks the next step that gateway payment show prints.
+func (w *world) wantAdvice(id, words string) {
+	w.t.Helper()
+	cases := []admin.Case{{PaymentID: id}}
+	judge := search.Judge{Self: string(beijing), Now: time.Now()}
+	w.must(w.home.ReadState(func(v ledger.View) error { return judge.AddAlarms(v, cases) }))
+	if next := cases[0].Next; next == nil || !strings.Contains(next.What.EN, words) {
+		w.t.Errorf("the next step is %+v", next)
+	}
 }
 
 // TestNoSettlementDuringARepair: the repair could collect the same money.
@@ -205,11 +234,12 @@ func TestNoSettlementDuringARepair(t *testing.T) {
 func TestNothingOlderIsRepeated(t *testing.T) {
 	withFamily(t, func(w *world) {
 		backup, since := w.backUp()
+		passTime(time.Second)
 		older := w.pay(0, 100_00)
 		late := time.Now()
 		w.pay(0, 5_00)
 		w.core.Restore(backup)
-		if c := w.repair(late); c.Older != 1 {
+		if c := w.repair(late); !c.Older.After(since) || !c.Older.Before(late) {
 			w.t.Errorf("%+v", c)
 		}
 		w.wantBalance(0, opening-5_00)

@@ -13,6 +13,7 @@ import (
 
 	"gongji/adapters"
 	"gongji/gateway/internal/cluster/generation"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
@@ -35,6 +36,7 @@ type run struct {
 
 	mu      sync.Mutex
 	missing map[string]bool // the holds that must be placed again
+	agreed  ledger.CoreMark // the mark of a run that repeats nothing
 	report  ledger.ReportRepair
 }
 
@@ -95,13 +97,17 @@ func (r *run) finishPage(ctx context.Context, isLast bool) error {
 	if err != nil {
 		return err
 	}
-	var missing string
+	var isLost bool
 	r.await(ctx, func(ctx context.Context) error {
-		missing, err = generation.FindMissing(ctx, r.Core, mark)
+		isLost, err = generation.IsMissing(ctx, r.Core, mark)
 		return err
 	})
-	if missing != "" && err == nil {
-		return errors.Join(errStopped, r.propose(ctx, &ledger.MarkCore{Lacks: &mark, Revision: r.revision}))
+	if isLost && err == nil {
+		stop := &ledger.MarkCore{Lacks: &ledger.CoreMark{Placed: ledger.InterruptedRepair}, Revision: r.revision}
+		return errors.Join(errStopped, r.propose(ctx, stop))
+	}
+	if isLast && mark.Placed+mark.Ended == "" {
+		report.Newest = cmp.Or(report.Newest, r.agreed)
 	}
 	return cmp.Or(err, r.propose(ctx, &report))
 }
@@ -128,37 +134,36 @@ func (r *run) await(ctx context.Context, call func(context.Context) error) {
 	}
 }
 
-// awaitStatus waits through an outage of the core system.
+// awaitStatus waits through an outage of the core system. It opens a suspense item for freed money that a closed
+// account has not taken back, because an earlier leader may have made that call and not recorded its result.
 func (r *run) awaitStatus(ctx context.Context, ref string) (adapters.Hold, error) {
 	var found adapters.Hold
+	ctx, unreturned := adapters.WithUnreturned(ctx)
 	r.await(ctx, func(ctx context.Context) error {
 		var err error
 		found, err = r.Core.Status(ctx, ref)
 		return err
 	})
+	if fen := unreturned.Load(); fen > 0 {
+		return found, r.propose(ctx, &ledger.KeepUnreturned{Ref: ref, Amount: money.Amount(fen)})
+	}
 	return found, ctx.Err()
 }
 
-// move makes a call that changes an account. It gives up only if the call fails repeatedly while the core system is
-// working, so that an outage does not turn the rest of the repair into alarms.
+// move makes a call that changes an account. It gives up only if the call fails repeatedly while the core system
+// responds, so that an outage does not turn the rest of the repair into alarms.
 func (r *run) move(ctx context.Context, ref string, call func(context.Context) error) error {
 	err := r.call(ctx, call)
 	for try := 1; try < triesMax && !isAnswer(err) && ctx.Err() == nil; try++ {
 		leader.Pause(ctx, retryWait)
-		r.await(ctx, r.probe)
+		if _, err = r.awaitStatus(ctx, "gongji-probe"); err != nil {
+			return err
+		}
 		err = r.call(ctx, call)
 	}
 	if err != nil && ctx.Err() == nil {
 		r.Logger.WarnContext(ctx, "failed to repeat a lost movement", slog.String("reference", ref),
 			slog.String("error", err.Error()))
 	}
-	return err
-}
-
-func (r *run) probe(ctx context.Context) error {
-	if prober, ok := r.Core.(adapters.Prober); ok {
-		return prober.Probe(ctx)
-	}
-	_, err := r.Core.Status(ctx, "gongji-probe")
 	return err
 }

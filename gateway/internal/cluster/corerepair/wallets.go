@@ -67,13 +67,9 @@ func (r *run) repairWallet(ctx context.Context, t task) error {
 	for _, h := range w.ended {
 		var e *expected
 		err = r.read(func(v ledger.View) error {
-			e, err = describe(v, h.record)
+			e, err = describeBacking(v, h.record)
 			return err
 		})
-		// The release of a listed hold may have had no result yet. Its retry reports money that a closed account has kept.
-		if err == nil && h.record.Checked && h.found.State == adapters.HoldReleased {
-			err = r.endHold(ctx, e, 0)
-		}
 		if err == nil {
 			err = r.repairHold(ctx, e, h.found)
 		}
@@ -85,4 +81,17 @@ func (r *run) repairWallet(ctx context.Context, t task) error {
 		r.note(func(report *ledger.ReportRepair) { report.Covers = append(report.Covers, w.facts) })
 	}
 	return nil
+}
+
+// describeBacking dates the release of a backing hold by its alarm, if it has one. The log has no other time, and the
+// agency may have credited the money of a hold that was forgotten before the period.
+func describeBacking(v ledger.View, h *ledger.HoldRecord) (*expected, error) {
+	alarm, err := v.Alarm(ledger.AlarmHoldForgotten, h.ID)
+	if err != nil {
+		return nil, err
+	}
+	if alarm != nil {
+		h.Ended = alarm.Raised
+	}
+	return describe(v, h)
 }

@@ -26,8 +26,7 @@ type coreCheck struct {
 	turn    chan struct{} // allows one check at a time
 	changes atomic.Uint64 // how often the core system has shown another history, or has come back
 	last    atomic.Pointer[coreFinding]
-	// passed is what the last successful check has found. Only the holder of the turn uses it.
-	passed expectation
+	passed  passedMarks // Only the holder of the turn uses it.
 }
 
 // occasion identifies the circumstances of a check. Its result does not apply to another one: a region may have got
@@ -97,11 +96,8 @@ func (k *Keeper) DoubtCore() { k.core.changes.Add(1) }
 // WatchCore checks the core system regularly while this node leads, until ctx ends. Calls do not wait for these checks.
 func (k *Keeper) WatchCore(ctx context.Context) {
 	for leader.Pause(ctx, coreEvery); ctx.Err() == nil; leader.Pause(ctx, coreEvery) {
-		if !k.isLeader() || k.Ledger.InForce().History.Stage == ledger.StageRestored {
-			continue
-		}
-		if err := k.checkInTurn(ctx, true); err != nil && !errors.Is(err, errOtherCore) {
-			k.DoubtCore()
+		if k.isLeader() && k.Ledger.InForce().History.Stage != ledger.StageRestored {
+			_ = k.checkInTurn(ctx, true) // Only a loss changes the finding.
 		}
 	}
 }
@@ -150,7 +146,7 @@ func (k *Keeper) verifyCore(ctx context.Context, p Place, isForced bool) error {
 		return nil
 	}
 	if in := k.Ledger.InForce(); in.CoreLoss.IsRepairing() {
-		return k.awaitRepair(ctx, in.History)
+		return k.awaitRepair(ctx, p, in)
 	}
 	err := k.compareCore(ctx, p, next)
 	if err != nil && !errors.Is(err, errOtherCore) {
@@ -169,13 +165,20 @@ func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding)
 	if finding.expected == nil || !finding.lead.Leader {
 		finding.expected, err = leader.ReadOwnState(k.Log, k.Ledger, readExpectation)
 	}
-	if err == nil {
+	if err != nil {
+		return err
+	}
+	e := finding.expected
+	lacks, err := k.findLoss(ctx, p, e)
+	// A system that has the newest hold is the right one, and so is one that operators have approved for a repair.
+	isKnown := lacks == ledger.CoreMark{} && (e.placed != "" || len(e.loss.Repairs) > 0)
+	if err == nil && !isKnown {
 		err = k.compareHolds(ctx, p, finding)
 	}
 	if err != nil {
 		return err
 	}
-	return k.compareNewest(ctx, p, finding)
+	return k.compareNewest(ctx, p, finding, lacks)
 }
 
 // compareHolds accepts a core system that has any one of the sampled holds, or the region's history. One hold is

@@ -7,6 +7,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/leader"
@@ -41,19 +44,25 @@ func readExpectation(v ledger.View) (*expectation, error) {
 	return e, err
 }
 
-// newest returns the mark with the newest hold.
-func (e *expectation) newest() ledger.CoreMark {
-	m := e.mark
-	m.Placed = e.placed
-	return m
+// passedMarks are what earlier checks have found. Calls to an outdated system replace the state's mark, so the next
+// check looks for these too. A release proves little, so the last capture is kept until there is another.
+type passedMarks struct {
+	revision               uint64 // of the ledger.CoreLoss
+	placed, ended, capture ledger.CoreMark
+}
+
+// listMarks returns a mark for each of the newest movements.
+func (e *expectation) listMarks() (ledger.CoreMark, ledger.CoreMark) {
+	return ledger.CoreMark{Placed: e.placed},
+		ledger.CoreMark{Ended: e.mark.Ended, Captured: e.mark.Captured, Refunded: e.mark.Refunded}
 }
 
 // compareNewest accepts a core system that lacks something only if operators have declared it.
-func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFinding) error {
+func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFinding, lacks ledger.CoreMark) error {
 	e := finding.expected
-	lacks, missing, err := k.findLoss(ctx, p, e)
-	mismatch := p.describeOutdated(missing, k.Ledger.InForce().Format)
-	if err == nil && missing == "" && e.placed == "" && e.mark.Fenced && !e.blank {
+	missing := cmp.Or(lacks.Placed, lacks.Ended)
+	mismatch := p.describeOutdated(missing, k.Ledger.InForce())
+	if missing == "" && e.placed == "" && e.mark.Fenced && !e.blank {
 		g, unread := p.readGeneration(ctx)
 		if unread != nil && !errors.Is(unread, adapters.ErrUnsupported) {
 			return unread
@@ -63,34 +72,45 @@ func (k *Keeper) compareNewest(ctx context.Context, p Place, finding *coreFindin
 		}
 	}
 	switch {
-	case err != nil:
-		return err
 	case missing == "":
-		k.core.passed = *e
+		passed := &k.core.passed
+		if passed.placed, passed.ended = e.listMarks(); passed.ended.Captured > 0 {
+			passed.capture = passed.ended
+		}
 		return k.storeLoss(ctx, e, lacks)
 	case !k.NewCore():
 		return cmp.Or(k.storeLoss(ctx, e, lacks), mismatch)
 	}
 	k.Logger.WarnContext(ctx, "accepted a core system without the region's newest records, because new_core is set")
-	k.core.passed = expectation{}
+	k.core.passed = passedMarks{}
 	isOther := finding.isOther && k.Ledger.InForce().Format >= ledger.FormatBills
 	return k.proposeMark(ctx, &ledger.MarkCore{Forget: &e.mark, IsOther: isOther})
 }
 
-// findLoss returns the first mark that the core system lacks, and the missing reference. It also looks for the mark of
-// the last check, because calls to an outdated system replace the newest one.
-func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.CoreMark, string, error) {
-	marks := []ledger.CoreMark{e.loss.Lacks, e.newest()}
-	if last := &k.core.passed; k.Ledger.InForce().Format >= ledger.FormatBills &&
-		last.loss.Revision == e.loss.Revision && last.newest() != e.newest() {
-		marks = append(marks, last.newest())
+// findLoss returns the first mark that the core system lacks, or the zero value. Payments may be waiting, so it queries
+// all marks at the same time.
+func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.CoreMark, error) {
+	passed := &k.core.passed
+	if passed.revision != e.loss.Revision || k.Ledger.InForce().Format < ledger.FormatBills {
+		*passed = passedMarks{revision: e.loss.Revision}
 	}
-	for _, mark := range marks {
-		if missing, err := FindMissing(ctx, p.Records, mark); missing != "" || err != nil {
-			return mark, missing, err
+	placed, ended := e.listMarks()
+	marks := []ledger.CoreMark{e.loss.Lacks, placed, ended, passed.placed, passed.ended, passed.capture}
+	isMissing := make([]bool, len(marks))
+	var calls errgroup.Group
+	for i, mark := range marks {
+		if slices.Index(marks, mark) == i {
+			calls.Go(func() error {
+				var err error
+				isMissing[i], err = IsMissing(ctx, p.Records, mark)
+				return err
+			})
 		}
 	}
-	return ledger.CoreMark{}, "", nil
+	if err := calls.Wait(); err != nil || !slices.Contains(isMissing, true) {
+		return ledger.CoreMark{}, err
+	}
+	return marks[slices.Index(isMissing, true)], nil
 }
 
 // storeLoss writes a loss to the log, so that the next leader stops too. An empty mark ends the stop.
@@ -103,31 +123,30 @@ func (k *Keeper) storeLoss(ctx context.Context, e *expectation, lacks ledger.Cor
 
 // awaitRepair stops all other calls while a repair runs. A gateway that was restored from a backup of that time cannot
 // continue the repair, because it may have lost the operators' later decisions.
-func (k *Keeper) awaitRepair(ctx context.Context, h ledger.History) error {
-	switch {
-	case !h.InRecovery():
+func (k *Keeper) awaitRepair(ctx context.Context, p Place, in ledger.InForce) error {
+	if !in.History.InRecovery() {
 		return errRepairing
-	case !k.NewCore():
-		return errRepairRestored
 	}
-	return cmp.Or(k.proposeMark(ctx, &ledger.MarkCore{Forget: new(ledger.CoreMark)}), errRepairRestored)
+	interrupted := p.describeOutdated(ledger.InterruptedRepair, in)
+	if !k.NewCore() {
+		return interrupted
+	}
+	return cmp.Or(k.proposeMark(ctx, &ledger.MarkCore{Forget: new(ledger.CoreMark)}), interrupted)
 }
 
-// FindMissing returns the reference of a mark's hold that the core system lacks, or has in an earlier state.
-func FindMissing(ctx context.Context, core adapters.Records, m ledger.CoreMark) (string, error) {
+// IsMissing reports whether the core system lacks a hold of a mark, or has it in an earlier state.
+func IsMissing(ctx context.Context, core adapters.Records, m ledger.CoreMark) (bool, error) {
 	if m.Placed != "" {
 		h, err := core.Status(ctx, m.Placed)
 		if err != nil || h.Held == 0 && h.State != adapters.HoldReleased {
-			return m.Placed, err
+			return true, err
 		}
 	}
-	if m.Ended != "" {
-		h, err := core.Status(ctx, m.Ended)
-		if err != nil || h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen() {
-			return m.Ended, err
-		}
+	if m.Ended == "" {
+		return false, nil
 	}
-	return "", nil
+	h, err := core.Status(ctx, m.Ended)
+	return h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen(), err
 }
 
 // noteFenced records that the core system has the region's history.

@@ -109,16 +109,12 @@ func unfinishedInCore(count int) error {
 		errOtherCore, count)
 }
 
-var (
-	errRepairing = bilingual.Errorf("the core system is being repaired: payments continue when the repair has ended",
-		"核心系统正在修复：修复结束后支付将自动恢复")
-	errRepairRestored = bilingual.Errorf("the gateway's backup was made during a repair of the core system: set "+
-		"new_core to today's date in Beijing, finish the recovery, and run gateway core repair again",
-		"网关的备份生成于核心系统修复期间：请将 new_core 设为北京时间的当天日期，完成恢复处理，再重新执行 gateway core repair")
-)
+var errRepairing = bilingual.Errorf("the core system is being repaired: payments continue when the repair has ended",
+	"核心系统正在修复：修复结束后支付将自动恢复")
 
-func (p Place) describeOutdated(missing string, format int) error {
-	if p.HasHolds && format >= ledger.FormatBills {
+// describeOutdated advises new_core during a recovery, which must end before a repair can begin.
+func (p Place) describeOutdated(missing string, in ledger.InForce) error {
+	if p.HasHolds && in.Format >= ledger.FormatBills && !in.History.InRecovery() {
 		return bilingual.Errorf("%w or their newest changes (%s), so it may be an outdated copy: point adapter at the "+
 			"current system or, if that data is lost, run gateway core repair (see docs/operations/recovery.md)",
 			"%.0w核心系统缺少最新的记录（%s），可能是过期的副本：请将 adapter 指向当前系统；如数据确已丢失，请执行 gateway core repair",

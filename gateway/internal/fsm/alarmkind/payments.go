@@ -105,7 +105,7 @@ var paymentKinds = []Kind{
 		},
 	},
 	{
-		Name: "core_lacks", Money: true, Command: showPayment,
+		Name: "core_lacks", Money: true, Command: "gateway core repair --since TIME --reason TEXT",
 		Label: text{EN: "lost by the core system", ZH: "核心系统缺失"},
 		ID:    text{EN: "hold, or the payment of a premium", ZH: "冻结，或保费的支付"},
 		Cause: text{
@@ -114,30 +114,40 @@ var paymentKinds = []Kind{
 			ZH: "核心系统缺少其已确认的资金变动，或与网关的日志相矛盾。共济人账户因此相差该金额。",
 		},
 		Action: text{
-			EN: "Once the account has the money, run gateway core repair with the time of the backup. If that cannot " +
-				"correct it, record with gateway clearing settle that the agency collects or writes off the money.",
-			ZH: "待账户余额足够后，按备份的时间执行 gateway core repair。如仍无法更正，请用 gateway clearing settle " +
-				"登记由经办机构另行收回或核销。",
+			EN: "Run gateway core repair with the time of the backup, or an earlier one if the last repair warned about " +
+				"its time. If the account lacks the money, run it again after the next credit. Only if that cannot correct " +
+				"it, record with gateway clearing settle that the agency collects or writes off the money.",
+			ZH: "按备份的时间执行 gateway core repair；如果上一次修复对时间有警告，请改用更早的时间。账户余额不足的，待下次划入后再执行。" +
+				"只有仍无法更正时，才用 gateway clearing settle 登记由经办机构另行收回或核销。",
 		},
 		Notes: text{
 			EN: "A [repair](recovery.md#repair-a-core-system) raises this alarm for what it cannot repeat, and the daily " +
-				"comparison raises it for a loss that nothing else has found. **Run the repair once more before anyone " +
-				"corrects the account by hand,** because a delayed call may have corrected it.\n\n" +
+				"comparison or a waiting refund raises it for a loss that nothing else has found. **Run the repair once more " +
+				"before anyone corrects the account by hand,** because a delayed call may have corrected it. If the account " +
+				"was already corrected after `new_core`, only resolve the alarm.\n\n" +
 				"- A missing capture or refund is an irregular item, whose ID is the hold's with `/c`. Its `amount` is " +
 				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle " +
-				"it as `paid` or `written_off`, so settle it **before** the agency corrects the account. Resolving the " +
-				"alarm does not end the item. Refunds of the payment wait, and afterward become suspense items.\n" +
+				"it, so settle it **before** the agency corrects the account. Only this region settles it: as `paid` if the " +
+				"agency and the payer make up the difference, and otherwise as `written_off`. Until then, the alarm cannot " +
+				"be resolved. `gateway payment show HOLD --open` names the payer. Refunds of the payment wait, and afterward become suspense items. " +
+				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n" +
+				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its " +
+				"capture is missing, collect nothing, and settle the item as `paid`.\n" +
 				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n" +
 				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a " +
 				"release whose money became a suspense item, because the finance office may have paid it. It never places " +
 				"a hold that a recovery of the gateway has rebuilt. Have the account corrected, and resolve the alarm.\n" +
 				"- For a premium, the core system has rejected the registration, and the node's log has the reason. Have " +
 				"the premium registered by hand.",
-			ZH: "[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账发现其他检查未发现的丢失时也会产生此告警。" +
-				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。\n\n" +
+			ZH: "[修复](recovery.zh-CN.md#修复核心系统)对无法重做的资金变动产生此告警；每日对账或等待中的退费发现其他检查未发现的丢失时，也会产生此告警。" +
+				"**手工更正账户之前，请再执行一次修复，** 因为延迟到达的调用可能已经更正了账户。" +
+				"如果使用 `new_core` 之后已经手工更正过账户，只需处理该告警。\n\n" +
 				"- 缺失的扣款或退费是一个异常项，其编号为冻结号加 `/c`。`amount` 是少扣的金额，`refunded` 是少退的金额。" +
-				"在两名操作员以 `paid` 或 `written_off` 了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。" +
-				"处理告警不会了结该异常项。该支付的退费会一直等待，了结之后转为挂账款项。\n" +
+				"在两名操作员了结之前，每次修复都会重试，因此请**先**了结，再由经办机构更正账户。只需本统筹区了结：" +
+				"经办机构与共济人另行结清差额的，登记为 `paid`，否则登记为 `written_off`。在此之前，该告警无法标记为已处理。" +
+				"`gateway payment show HOLD --open` 会显示共济人。该支付的退费会一直等待，了结之后转为挂账款项。" +
+				"如果欠款已核销，请以该挂账款项冲抵，并凭该决定登记为 `paid`。\n" +
+				"- **使用 SQL 核心系统时，仍未了结的冻结所占的资金已经离开账户。** 如果缺失的只是其扣款，请不要再收款，直接以 `paid` 了结。\n" +
 				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n" +
 				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。" +
 				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n" +

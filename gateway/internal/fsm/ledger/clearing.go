@@ -150,7 +150,7 @@ func NewResolveCleared(what, id string) *ResolveAlarm {
 }
 
 // WasCleared reports whether NewResolveCleared has resolved the alarm. It opens again if its cause returns, for
-// example because a month's round is disputed.
+// example because a month's round is disputed. The same holds for a loss of the core system that has been repaired.
 func (a *AlarmRecord) WasCleared() bool {
-	return a.By == ByGateway && a.Reason == reasonCleared
+	return a.By == ByGateway && (a.Reason == reasonCleared || a.What == AlarmCoreLacks)
 }

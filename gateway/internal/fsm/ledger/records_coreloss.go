@@ -13,6 +13,9 @@ import (
 const (
 	// MetaCoreLoss is the key of the CoreLoss under state.KeyMeta.
 	MetaCoreLoss = "coreloss"
+	// InterruptedRepair is a reference that no core system has. As CoreLoss.Lacks, it keeps a region stopped that is only
+	// partly repaired.
+	InterruptedRepair = "interrupted-repair"
 	// RepairsMax is how many repairs the state remembers.
 	RepairsMax = 64
 	// IrregularCoreLoss is the kind of an irregular item for a capture or refunds that a repair could not repeat. Only
@@ -56,13 +59,8 @@ func (l CoreLoss) LastDecision() time.Time { return Latest(l.LastRepair().Began,
 // IsRepairing reports whether a repair is running.
 func (l CoreLoss) IsRepairing() bool { return len(l.Repairs) > 0 && l.LastRepair().Ended.IsZero() }
 
-// Expects reports whether the core system must have a movement that was made at the given time.
-func (l CoreLoss) Expects(made time.Time) bool { return !made.Before(Latest(l.Changed, l.Accepted)) }
-
-// IsNewLoss reports whether the lack of a movement that was made at the given time is a loss that no repair has seen.
-func (l CoreLoss) IsNewLoss(made time.Time) bool {
-	return l.Expects(made) && made.After(l.LastRepair().Ended)
-}
+// LastExcuse returns the time before which a movement can be missing from the core system although nothing is lost.
+func (l CoreLoss) LastExcuse() time.Time { return Latest(l.Changed, l.Accepted) }
 
 // Extend moves the start of a period back if the period includes an earlier repair. A backup from before that repair
 // also lacks the older movements that it has repeated.
@@ -86,10 +84,10 @@ type RepairCore struct {
 	Decided time.Time // CoreLoss.LastDecision at the time of the comparison
 
 	Holds, Captures, Releases, Refunds, Premiums, Wallets LostSum
-	// Unrepeatable counts the holds that get an alarm whatever their accounts have, and Older those among them that
-	// lack a movement from before Since.
+	// Unrepeatable counts the holds that get an alarm whatever their accounts have. Older is when the oldest of those
+	// that lack a movement from before Since was placed, or zero.
 	Unrepeatable LostSum
-	Older        int
+	Older        time.Time
 	Examples     []LostMovement
 	// IsAcrossYears means that a benefit year has begun in the period, so that opening balances may be wrong.
 	IsAcrossYears bool

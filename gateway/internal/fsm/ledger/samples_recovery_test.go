@@ -16,7 +16,7 @@ func sampleRecoveryCommands() []state.Command {
 		&ledger.IgnorePeer{3, "310000"}, &ledger.AttributeHolds{[]ledger.AttributeHold{{"h-1", "g-1"}}},
 		&ledger.MarkCore{true, &mark, true, &mark, 2},
 		&ledger.RepairCore{
-			sampleTime(1), sampleTime(2), lost, lost, lost, lost, lost, lost, lost, 3,
+			sampleTime(1), sampleTime(2), lost, lost, lost, lost, lost, lost, lost, sampleTime(3),
 			[]ledger.LostMovement{{"h-1", 4, sampleTime(2)}},
 			true,
 		},

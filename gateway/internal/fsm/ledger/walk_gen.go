@@ -1730,7 +1730,7 @@ func (r *RepairCore) Walk(c *record.Coder) {
 	c.Sub(&r.Premiums)
 	c.Sub(&r.Wallets)
 	c.Sub(&r.Unrepeatable)
-	record.Int(c, &r.Older)
+	c.Time(&r.Older)
 	record.List(c, &r.Examples)
 	c.Bool(&r.IsAcrossYears)
 }

@@ -50,7 +50,7 @@ func sampleActs(t *testing.T) map[string]sampleAct {
 		"operators":                {&access.PutOperator{Role: operator.RoleSecurity}, "the role security officer"},
 		"operators/{name}/unlock":  {&access.SetOperatorState{Name: "li"}, "unlock the operator li"},
 		"holds/{id}/force-release": {&ledger.ForceRelease{HoldID: "h-1"}, "This region has no such hold."},
-		"core/repair":              {&ledger.RepairCore{Older: 2}, "are missing too (at least 2)"},
+		"core/repair":              {&ledger.RepairCore{Older: issued}, "a time before 2026-01-01 08:00:00"},
 		"directory":                {&ledger.SetDirectory{Signed: directory}, "Added: member 310000 上海 (paused)"},
 		"platforms":                {&access.RegisterPlatform{Platform: key}, "other platforms that it may act for: all"},
 		"notices/allow":            {&ledger.AllowAddress{URL: "https://a.example"}, "notices at https://a.example"},

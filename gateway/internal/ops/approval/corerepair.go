@@ -27,7 +27,7 @@ func (r Reader) summarizeRepair(c *ledger.RepairCore) *admin.ActSummary {
 		sum  ledger.LostSum
 	}{
 		{say("Captures to repeat", "待重做的扣款"), c.Captures},
-		{say("Payments with refunds to repeat", "有待重做退费的支付"), c.Refunds},
+		{say("Refunds to repeat, counted by payment", "待重做的退费（按支付计数）"), c.Refunds},
 		{say("Open holds to repeat", "待重做的未结冻结"), c.Holds},
 		{say("Releases to repeat", "待重做的解冻"), c.Releases},
 		{say("Premiums to register again", "待重新登记的保费"), c.Premiums},
@@ -48,15 +48,17 @@ func (r Reader) summarizeRepair(c *ledger.RepairCore) *admin.ActSummary {
 
 func (r Reader) warnOfRepair(c *ledger.RepairCore) []admin.Words {
 	var warnings []admin.Words
-	if c.Older > 0 {
-		warnings = append(warnings, say("WARNING: movements from before this time are missing too (at least %d), and "+
-			"are not repeated. If the backup is older, reject this request and give an earlier time.",
-			"注意：此时间之前的资金变动也有缺失（至少 %d 笔），它们不会被重做。如果备份更早，请驳回本申请并改用更早的时间。", c.Older))
+	if !c.Older.IsZero() {
+		warnings = append(warnings, say("WARNING: the time is too late. Earlier movements are missing too, and are not "+
+			"repeated. Unless they were corrected by hand, reject this request, and give a time before %s.",
+			"注意：所填时间太晚。更早的资金变动也有缺失，且不会被重做。除非它们已经手工更正过，否则请驳回本申请，并改用早于 %s 的时间。",
+			formatMoment(c.Older)))
 	}
-	if accepted := r.InForce.CoreLoss.Accepted; !accepted.Before(c.Since) {
-		warnings = append(warnings, say("WARNING: operators used new_core at %s. If they changed the system or "+
-			"corrected accounts by hand, this repair would move that money twice.",
-			"注意：操作员曾于 %s 使用 new_core。如果当时更换了核心系统或手工更正了账户，本次修复会重复变动这些资金。", formatMoment(accepted)))
+	if excused := r.InForce.CoreLoss.LastExcuse(); !excused.Before(c.Since) {
+		warnings = append(warnings, say("WARNING: the period begins before %s, when new_core was used or the gateway was "+
+			"upgraded. If the system was changed or accounts were corrected by hand in the period, that money would move twice.",
+			"注意：该时段始于 %s 之前，当时使用过 new_core 或升级了网关。如果该时段内更换过核心系统或手工更正过账户，这些资金会重复变动。",
+			formatMoment(excused)))
 	}
 	if c.IsAcrossYears {
 		warnings = append(warnings, say("WARNING: the period includes the start of a benefit year. Have the agency "+

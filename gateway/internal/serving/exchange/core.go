@@ -243,7 +243,7 @@ func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context
 	err := t.s.CheckCore(within)
 	if err == nil {
 		result, err = call(within)
-		t.s.doubtIfUnanswered(err)
+		t.s.doubtIfUnanswered(within, err)
 	}
 	done()
 	t.s.Metrics.countCoreCall(ctx, err)

@@ -4,9 +4,11 @@ package exchange
 // an approved repair.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/cluster/corerepair"
@@ -49,39 +51,45 @@ func (t *term) runRepairs(ctx context.Context) error {
 // askCapture returns no rejection if the core system has lost the hold. The region then stops until it is repaired.
 func (t *term) askCapture(ctx context.Context, h *ledger.HoldRecord) error {
 	in := t.s.Ledger.InForce()
-	err := corerepair.Capture(ctx, t.s.Core, in.CoreLoss, h.ID, h.Take, repeatUntil(h))
-	if adapters.ReasonOf(err) != adapters.ReasonNotHeld || !corerepair.IsPossible(t.s.Core, in) {
+	rejection := corerepair.Capture(ctx, t.s.Core, in.CoreLoss, h.ID, h.Take, repeatUntil(h))
+	if adapters.ReasonOf(rejection) != adapters.ReasonNotHeld || !corerepair.IsPossible(t.s.Core, in) {
+		return rejection
+	}
+	gap, err := t.confirmLoss(ctx, h, h.Placed)
+	if err != nil || gap.IsEmpty() {
+		return cmp.Or(err, rejection)
+	}
+	alarm, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (*ledger.AlarmRecord, error) {
+		return v.Alarm(ledger.AlarmCoreLacks, h.ID)
+	})
+	switch loss := t.s.Ledger.InForce().CoreLoss; {
+	case err != nil:
 		return err
+	case loss.Revision != in.CoreLoss.Revision || loss.IsRepairing(): // The region has stopped during the call.
+		return errAwaitsRepair
+	case alarm != nil && !alarm.WasCleared(): // A repair could not place the hold again.
+		return rejection
 	}
-	t.s.DoubtCore()
-	if failed := t.s.CheckCore(ctx); failed != nil {
-		return failed
-	}
-	if !in.CoreLoss.IsNewLoss(h.Placed) || !h.WasCheckedHere() {
-		return err
-	}
-	switch found, failed := t.s.Core.Status(ctx, h.ID); {
-	case failed != nil:
-		return adapters.ErrUnknown
-	case found.Held > 0:
-		return err
-	}
-	return t.reportLoss(ctx, ledger.CoreMark{Placed: h.ID})
+	stop := &ledger.MarkCore{Lacks: &ledger.CoreMark{Placed: h.ID}, Revision: in.CoreLoss.Revision}
+	return cmp.Or(t.propose(ctx, stop), errAwaitsRepair)
 }
 
-// reportLoss stops the region, unless it has stopped since the call began.
-func (t *term) reportLoss(ctx context.Context, lacks ledger.CoreMark) error {
-	loss := t.s.Ledger.InForce().CoreLoss
-	if loss.IsRepairing() || loss.Lacks != (ledger.CoreMark{}) {
-		return errAwaitsRepair
+// confirmLoss is for a hold whose movement at the given time is missing. It returns an error if the core system is
+// outdated, and an empty gap if no repair could repeat the movement.
+func (t *term) confirmLoss(ctx context.Context, h *ledger.HoldRecord, made time.Time) (ledger.CoreGap, error) {
+	t.s.DoubtCore()
+	in := t.s.Ledger.InForce()
+	isExcused := made.Before(ledger.Latest(in.CoreLoss.LastExcuse(), in.ArchivedBefore)) || !h.WasCheckedHere()
+	if err := t.s.CheckCore(ctx); err != nil || isExcused {
+		return ledger.CoreGap{}, err
 	}
-	return errors.Join(errAwaitsRepair, t.propose(ctx, &ledger.MarkCore{Lacks: &lacks, Revision: loss.Revision}))
+	return t.s.Repairer().FindGap(ctx, h.ID)
 }
 
 // awaitCapture makes a refund wait while the core system lacks its capture, because a rejection would be permanent. If
 // two operators have ended that debt, the refund becomes a suspense item.
 func (t *term) awaitCapture(h *ledger.HoldRecord, r *ledger.ReturnRecord, call coreCall) coreCall {
-	if h == nil || !corerepair.IsPossible(t.s.Core, t.s.Ledger.InForce()) {
+	if h == nil || r.State != refund.ReturnRequested || !corerepair.IsPossible(t.s.Core, t.s.Ledger.InForce()) {
 		return call
 	}
 	return func(ctx context.Context) (state.Command, error) {
@@ -89,37 +97,35 @@ func (t *term) awaitCapture(h *ledger.HoldRecord, r *ledger.ReturnRecord, call c
 		if err != nil {
 			return nil, err
 		}
-		if found.Captured >= h.Captured.Fen() || r.State != refund.ReturnRequested {
+		if found.Captured >= h.Captured.Fen() {
 			return call(ctx)
 		}
 		lack, err := leader.ReadOwnState(t.s.Log, t.s.Ledger, func(v ledger.View) (*ledger.Irregular, error) {
 			return v.CoreLack(h.ID)
 		})
-		switch loss := t.s.Ledger.InForce().CoreLoss; {
-		case err != nil:
-			return nil, err
+		switch {
 		case lack != nil && lack.End != "":
 			return &ledger.ReturnResult{
 				HoldID: h.ID, RefundID: r.RefundID, Call: refund.CallRefund, Refused: string(adapters.ReasonClosed), Final: true,
 			}, nil
-		case lack != nil:
+		case lack != nil || err != nil:
 			return nil, errAwaitsRepair
-		case !loss.Expects(h.Ended) || !h.WasCheckedHere():
-			t.s.DoubtCore()
-			if err = t.s.CheckCore(ctx); err != nil {
-				return nil, err
-			}
-			return call(ctx)
-		case loss.IsNewLoss(h.Ended):
-			return nil, t.reportLoss(ctx, ledger.CoreMark{Ended: h.ID, Captured: h.Captured})
 		}
-		return nil, errAwaitsRepair
+		gap, err := t.confirmLoss(ctx, h, h.Ended)
+		if err != nil {
+			return nil, err
+		}
+		if gap.IsEmpty() {
+			return call(ctx)
+		}
+		alarm := &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: h.ID, Amount: gap.Amount()}
+		return nil, cmp.Or(t.propose(ctx, alarm), errAwaitsRepair)
 	}
 }
 
 // doubtIfUnanswered has the core system checked again after a call without a response, because it may have failed over.
-func (s *Exchange) doubtIfUnanswered(err error) {
-	if err != nil && !isRefusal(err) && !errors.Is(err, errAwaitsRepair) {
+func (s *Exchange) doubtIfUnanswered(ctx context.Context, err error) {
+	if err != nil && !isRefusal(err) && !errors.Is(err, errAwaitsRepair) && !errors.Is(ctx.Err(), context.Canceled) {
 		s.DoubtCore()
 	}
 }

@@ -90,7 +90,7 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	var a adapters.Account
 	if err = s.CheckCore(ctx); err == nil {
 		a, err = s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
-		s.doubtIfUnanswered(err)
+		s.doubtIfUnanswered(ctx, err)
 	}
 	s.Metrics.countCoreCall(ctx, err)
 	if isRefusal(err) {

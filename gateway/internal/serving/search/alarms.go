@@ -114,7 +114,11 @@ func (j Judge) AddAlarms(v ledger.View, cases []admin.Case) error {
 func (j Judge) addAlarm(v ledger.View, c *admin.Case, name ledger.Alarm) error {
 	if name.ID == "" {
 		item, err := v.FindOpenIrregular(c.PaymentID, func(*ledger.Irregular) bool { return true })
-		if item != nil {
+		switch {
+		case item == nil:
+		case item.Kind == ledger.IrregularSuspense:
+			c.Next, err = j.judgeSuspense(v, item)
+		default:
 			c.Next = j.judgeIrregular(item)
 		}
 		if err != nil || c.Next == nil || c.Next.Code != ledger.AlarmShortfall {

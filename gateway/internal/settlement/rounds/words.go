@@ -97,13 +97,14 @@ var errorWords = map[Error][2]string{
 	},
 	ErrItem: {
 		"Specify the hold (h-…) of an open item that gateway clearing show lists under \"irregular\", or of a settled " +
-			"item whose resolution you want to change. A suspense item is settled only once.",
-		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。挂账款项只能了结一次。",
+			"item whose resolution you want to change. A suspense item is settled only once. The ID of a " +
+			"core_lacks item ends with /c.",
+		"请指定 gateway clearing show 中“异常项”所列、尚未了结或需更正了结方式的冻结号（h-…）。挂账款项只能了结一次。core_lacks 项的编号以 /c 结尾。",
 	},
 	ErrEnd: {
-		"Resolve a shortfall or claim as paid or written_off. For the capture of a cancelled payment, have the platform " +
-			"refund it, or resolve it as written_off. Resolve a suspense item as paid or returned.",
-		"短款和追索以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结；挂账款项以 paid 或 returned 了结。",
+		"Resolve a shortfall, claim or core_lacks as paid or written_off. For the capture of a cancelled payment, have " +
+			"the platform refund it, or resolve it as written_off. Resolve a suspense item as paid or returned.",
+		"短款、追索和 core_lacks 以 paid 或 written_off 了结；已取消支付的扣款由平台退费，或以 written_off 了结；挂账款项以 paid 或 returned 了结。",
 	},
 }
 

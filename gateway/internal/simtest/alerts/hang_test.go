@@ -1,10 +1,11 @@
-//go:build integration && unix
+//go:build integration && linux
 
 package alerts_test
 
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"net/http"
 	"regexp"
 	"strings"
@@ -24,6 +25,8 @@ import (
 	"gongji/internal/midnight"
 )
 
+var mayMount = flag.Bool("mount", false, "also test a mount that hangs, which needs root and FUSE")
+
 // hang is something that a node reads from or writes to, and that can stop responding without an error.
 type hang struct {
 	name    string
@@ -36,7 +39,7 @@ type hang struct {
 
 func listHangs() []hang {
 	const core, kafka = `core .*the core system is unavailable.*NODE`, `kafka .*Kafka has a problem.*NODE`
-	return []hang{
+	hangs := []hang{
 		{name: "standard output", install: hangOutput, moves: true, status: `output .*standard output.*NODE`},
 		{name: "database", install: hangDatabase, stops: true, moves: true, status: core},
 		{name: "HTTP core system", install: hangHTTPCore, stops: true, moves: true, status: core},
@@ -52,9 +55,13 @@ func listHangs() []hang {
 		{name: "audit export", install: hangReaders(true, "/admin/v1/audit/log", "/admin/v1/audit")},
 		{name: "trace collector", install: hangCollector, real: true, status: `traces .*collector.*NODE`},
 		{name: "backup target", install: hangBackup, real: true, moves: true, status: `backup .*(hangs|used).*NODE`},
-		{name: "backup mount", install: hangMount, real: true, moves: true, status: `backup .*hangs.*NODE`},
 		{name: "secret file", install: hangSecret, real: true, status: `files .*hangs.*NODE: tls`},
 	}
+	if *mayMount {
+		const backup = `backup .*(hangs|not responding).*NODE`
+		hangs = append(hangs, hang{name: "backup mount", install: hangMount, real: true, moves: true, status: backup})
+	}
+	return hangs
 }
 
 // TestNothingThatHangsStopsTheRegion (R-42, R-46): whatever hangs on the leader alone, payments continue, or another

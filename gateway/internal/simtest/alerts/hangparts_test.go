@@ -1,4 +1,4 @@
-//go:build integration && unix
+//go:build integration && linux
 
 package alerts_test
 
@@ -11,8 +11,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -317,8 +317,8 @@ func hangBackup(n *hungNode) {
 	}
 }
 
-// hangMount gives the node its own path to a shared folder. That path later leads to a copy whose files are all pipes,
-// which block whoever opens them.
+// hangMount gives the node its own path to a shared folder. That path later leads to a FUSE mount without a server,
+// in which every call waits.
 func hangMount(n *hungNode) {
 	dir := n.w.t.TempDir()
 	shared, mount, hung := filepath.Join(dir, "shared"), filepath.Join(dir, "mount"), filepath.Join(dir, "hung")
@@ -335,21 +335,14 @@ func hangMount(n *hungNode) {
 		})
 	}
 	n.onHang = func() {
-		var pipes []string
-		check(fs.WalkDir(os.DirFS(shared), ".", func(name string, entry fs.DirEntry, err error) error {
-			if name = filepath.Join(hung, name); err != nil || entry.IsDir() {
-				return errors.Join(err, os.Mkdir(name, 0o700))
-			}
-			pipes = append(pipes, name)
-			return syscall.Mkfifo(name, 0o600)
-		}))
+		device := must(os.OpenFile("/dev/fuse", os.O_RDWR, 0))
+		check(os.Mkdir(hung, 0o700))
+		check(syscall.Mount("hung", hung, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40000,user_id=0,group_id=0", device.Fd())))
 		repoint := func(to string) { check(errors.Join(os.Symlink(to, mount+".new"), os.Rename(mount+".new", mount))) }
 		repoint(hung)
 		n.w.t.Cleanup(func() {
 			repoint(shared)
-			for _, name := range pipes {
-				check(must(os.OpenFile(name, os.O_RDWR, 0)).Close())
-			}
+			check(errors.Join(device.Close(), syscall.Unmount(hung, syscall.MNT_DETACH)))
 		})
 	}
 }

@@ -94,7 +94,7 @@ func keepLack(x *journal.Tx, gap ledger.CoreGap) {
 		ID: gap.Ref + ledger.CaptureSuffix, Kind: ledger.IrregularCoreLoss, Peer: x.Self, Day: date.Of(x.Now),
 		Amount: gap.Capture, Refunded: gap.Refunds,
 	}
-	if old := state.Load[ledger.Irregular](x.State, state.KeyLife, ledger.PartCoreLack+gap.Ref); old != nil {
+	if old := findLack(x, gap.Ref); old != nil {
 		item.Day = old.Day
 		x.Delete(state.Key(state.KeyLife, ledger.PartCoreLack+gap.Ref))
 		x.Delete(state.Key(state.KeyClearing, ledger.PartIrregular+old.Day.String()+old.ID))
@@ -108,13 +108,22 @@ func keepLack(x *journal.Tx, gap ledger.CoreGap) {
 	}
 }
 
+func findLack(x *journal.Tx, holdID string) *ledger.Irregular {
+	return state.Load[ledger.Irregular](x.State, state.KeyLife, ledger.PartCoreLack+holdID)
+}
+
 func storeLack(x *journal.Tx, item *ledger.Irregular) {
 	x.StoreIrregular(item)
 	x.Store(state.KeyLife, ledger.PartCoreLack+item.HoldID(), item)
 }
 
-// keepGapAlarm replaces an earlier alarm, so that the alarm always names today's difference.
+// keepGapAlarm replaces an earlier alarm, so that the alarm always names today's difference. If an operator has
+// resolved an alarm for the same amount, a new one would invite a second correction by hand.
 func keepGapAlarm(x *journal.Tx, gap ledger.CoreGap) {
+	old := state.Load[ledger.AlarmRecord](x.State, state.KeyAlarm, ledger.AlarmKey(ledger.AlarmCoreLacks, gap.Ref))
+	if old != nil && !old.WasCleared() && old.Amount == gap.Amount() && findLack(x, gap.Ref) == nil {
+		return
+	}
 	const reason = "gateway core repair has corrected the account"
 	closeAlarm(x, ledger.AlarmCoreLacks, gap.Ref, reason)
 	if gap.Amount() == 0 {

@@ -34,7 +34,10 @@ func returnSuspense(x *journal.Tx, i *ledger.Irregular, reference string) state.
 	if inBook {
 		account, _ = x.BookAccount(owner)
 	}
-	switch {
+	switch lack := findLack(x, i.HoldID()); {
+	case lack != nil && lack.Amount > 0:
+		return journal.RefuseState("The core system has lost this payment's debit, so it cannot take a refund. See "+
+			"gateway payment stuck.", "核心系统丢失了该支付的扣款，因此无法入账退费。请查看 gateway payment stuck。")
 	case x.Departure(owner) != nil || account.Status == adapters.StatusTerminated:
 		return journal.RefuseState(
 			"The account is closed, or a move or death is on record. Correct that, or pay the item out.",
