@@ -11,11 +11,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"gongji/adapters/postgres"
 	"gongji/adapters/postgres/pgtest"
@@ -49,7 +48,7 @@ func BenchmarkRepair(b *testing.B) {
 		paying.Wait()
 		paid := time.Since(began)
 		<-time.After(5 * time.Second) // for the last captures
-		want := sumBalances(b, connection)
+		want := readBalances(b, connection)
 		for _, err := range []error{
 			server.Stop(), os.Remove(backup + "/data/standby.signal"), os.RemoveAll(home + "/data"),
 			os.Rename(backup+"/data", home+"/data"),
@@ -60,7 +59,7 @@ func BenchmarkRepair(b *testing.B) {
 		}
 		server = must(pgtest.Start(b.Context(), home, "fsync=on"))
 		compared, repaired := p.timeRepair(b, since)
-		if got := sumBalances(b, connection); got != want {
+		if got := readBalances(b, connection); got != want {
 			b.Errorf("the accounts have %s, want %s", got, want)
 		}
 		b.ReportMetric(paid.Seconds(), "paying-s")
@@ -114,16 +113,10 @@ func startOnPostgres(b *testing.B, connection string) (*testNode, []*household) 
 	return p, families
 }
 
-func sumBalances(b *testing.B, connection string) string {
+func readBalances(b *testing.B, connection string) string {
 	b.Helper()
-	db := must(pgx.Connect(b.Context(), connection))
-	defer func() { _ = db.Close(b.Context()) }()
-	var all string
 	const query = "SELECT string_agg(fen::text, ' ' ORDER BY certno) FROM insured"
-	if err := db.QueryRow(b.Context(), query).Scan(&all); err != nil {
-		b.Fatal(err)
-	}
-	return all
+	return string(must(exec.CommandContext(b.Context(), "psql", "-XAtc", query, connection).Output()))
 }
 
 // timeRepair returns how long the comparison and the repair have taken. The node has no operators, so none approves.
