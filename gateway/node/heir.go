@@ -22,8 +22,9 @@ import (
 const (
 	// failingFor is how long a leader's real calls must fail before it yields. A probe of the core system ends sooner.
 	failingFor = 7 * time.Second
-	// yieldEvery is the least time between two such handovers in a region.
-	yieldEvery = 10 * time.Minute
+	// yieldEvery is the least time between two such handovers in a region. It is short, because a needless
+	// handover must not delay a needed one for long.
+	yieldEvery = time.Minute
 )
 
 // Questions to another node. Release 0.4.0 knows only askFit.

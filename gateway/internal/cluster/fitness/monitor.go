@@ -173,9 +173,11 @@ func (m *Monitor) Hangs() bool {
 	return slices.ContainsFunc(m.probes, (*Probe).hangs)
 }
 
-// IsComplete reports whether every probe has a result.
+// IsComplete reports whether every probe has a result. A good result does not count while the next run is slow.
 func (m *Monitor) IsComplete() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !slices.ContainsFunc(m.probes, func(p *Probe) bool { return !p.hasEnded })
+	return !slices.ContainsFunc(m.probes, func(p *Probe) bool {
+		return !p.hasEnded || p.running != nil && len(p.found) == 0 && time.Since(p.began) > Fresh
+	})
 }

@@ -81,7 +81,7 @@ func TestNothingThatHangsStopsTheRegion(t *testing.T) {
 	}
 }
 
-// TestSharedHangMovesNoLeader: a handover would not help, and would delay the next one for ten minutes.
+// TestSharedHangMovesNoLeader: a handover would not help, and would delay the next one.
 func TestSharedHangMovesNoLeader(t *testing.T) {
 	t.Parallel()
 	for _, install := range []func(*hungNode){hangHTTPCore, hangResolver} {

@@ -35,7 +35,7 @@ func (c *ownLogin) Probe(ctx context.Context) error {
 }
 
 // TestUnfitNodes: a failed health check raises an alert. A leader whose calls keep failing hands over to a
-// fit node, but at most once in ten minutes, and not if all nodes fail.
+// fit node, but at most once a minute, and not if all nodes fail.
 func TestUnfitNodes(t *testing.T) {
 	t.Parallel()
 	play(t, 3, func(w *world) {
@@ -43,8 +43,8 @@ func TestUnfitNodes(t *testing.T) {
 		first, unfit := w.findNode(true), w.findNode(false)
 		logins[unfit].rejected.Store(true)
 		w.expectAfter(4, "bj NodeUnfit check")
-		leadsAfter := func(minutes int, why string, want ...*machine) *machine {
-			time.Sleep(time.Duration(minutes) * time.Minute)
+		leadsAfter := func(wait time.Duration, why string, want ...*machine) *machine {
+			time.Sleep(wait)
 			if m := w.findNode(true); !slices.Contains(want, m) {
 				w.t.Fatalf("%s leads %s", m.cfg.NodeID, why)
 			}
@@ -52,13 +52,13 @@ func TestUnfitNodes(t *testing.T) {
 		}
 		logins[first].rejected.Store(true)
 		fit := slices.DeleteFunc(slices.Clone(w.machines[:3]), func(m *machine) bool { return m == first || m == unfit })
-		second := leadsAfter(1, "instead of the fit node", fit...)
+		second := leadsAfter(30*time.Second, "instead of the fit node", fit...)
 		logins[first].rejected.Store(false)
 		logins[second].rejected.Store(true)
-		leadsAfter(9, "within ten minutes", second)
-		leadsAfter(2, "after ten minutes", first)
+		leadsAfter(30*time.Second, "within a minute", second)
+		leadsAfter(time.Minute, "after a minute", first)
 		logins[first].rejected.Store(true)
-		leadsAfter(12, "although all nodes fail", first)
+		leadsAfter(12*time.Minute, "although all nodes fail", first)
 	})
 }
 
