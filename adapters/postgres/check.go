@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -77,9 +78,10 @@ func (t *tx) checkTables(ctx context.Context) ([]string, error) {
 	return nil, nil
 }
 
-// risksSQL needs no list of standbys, because a commit waits for those that are named.
-const risksSQL = `select coalesce(string_agg(format('%s = %L', name, setting), ', ' order by name), '') from pg_settings
-	where (name, setting) in (('fsync', 'off'), ('synchronous_commit', 'local'), ('synchronous_standby_names', ''))`
+// risksSQL needs no list of standbys, because a commit waits for those that are named. A database may hide pg_settings.
+const risksSQL = `select coalesce(string_agg(format('%s = %L', name, setting), ', ' order by name), '')
+	from (values ('fsync', 'off'), ('synchronous_commit', 'local'), ('synchronous_standby_names', '')) risk (name, setting)
+	where current_setting(name) = setting`
 
 // ReadRisks implements sqlcore.Region.
 func (t *tx) ReadRisks(ctx context.Context) (string, error) {
@@ -123,6 +125,9 @@ func (t *tx) checkStatement(ctx context.Context, form sqlcore.StatementForm) ([]
 	}
 	return explainFailure(form.Field, sql, t.flush(ctx))
 }
+
+// mayCall matches every CALL statement, also behind a comment.
+var mayCall = regexp.MustCompile(`(?i)\bcall\b`)
 
 // explainFailure returns err itself unless it is the statement's fault.
 func explainFailure(field, sql string, err error) ([]string, error) {
@@ -203,7 +208,7 @@ func (t *tx) tryWithoutAccount(ctx context.Context, form sqlcore.StatementForm, 
 	switch {
 	case ok && (refused.Code == codeNotNull || refused.Code == codeForeign), // the region's own tables refuse nobody
 		field == sqlcore.FieldPayPremium && t.d.Explain(err).Class.IsRejection(): // for example, of its year
-		t.d.accounts.rejected.Store(field, refused.Where == "") // An error inside a procedure has a context.
+		t.d.accounts.rejected.Store(field, !mayCall.MatchString(sql))
 		return nil, nil
 	case field == sqlcore.FieldPayPremium && err == nil: // a new row has no account to compare
 	case len(rows) > 0, ok && refused.Code == codeCheck:
