@@ -58,8 +58,9 @@ func expireLegs(x *journal.Tx, now time.Time, p *ledger.PaymentRecord) []payment
 	effects := p.Expire(now)
 	for i := before; i < len(p.Declines); i++ {
 		// A leg within the region crosses no link, so it can have waited only for the core system.
-		if x.Format >= ledger.FormatBills && p.Declines[i].Region == string(x.Self) {
-			p.Declines[i].Code = code.CoreUnavailable
+		d := &p.Declines[i]
+		if x.Format >= ledger.FormatBills && d.Region == string(x.Self) && d.Code == code.RegionUnreachable {
+			d.Code = code.CoreUnavailable
 		}
 	}
 	noteCauses(x, p, before, func(d payment.Decline) code.Cause {
