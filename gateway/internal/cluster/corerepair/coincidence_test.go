@@ -173,8 +173,8 @@ func TestLeaderChangeKeepsUnreturnedMoney(t *testing.T) {
 	}
 }
 
-// A repair is interrupted because the address briefly leads to an outdated copy.
-func TestInterruptedRepairKeepsTheStop(t *testing.T) {
+// During a repair, the address leads to an outdated copy. The right system returns afterward.
+func TestRepairOfACopyKeepsTheStop(t *testing.T) {
 	withUsedCore(t, 1, func(w *world, _ *realCore) {
 		open := w.hold(0, 100_00)
 		backup, since := w.backUp()

@@ -48,10 +48,14 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 	// A refund in progress can hide a lost one in the sum, and the status does not show the return of a release.
 	mayDiffer := e.pending > 0 && e.credited > 0 || e.returned != nil
 	isDelayable := found.State == adapters.HoldNone && e.State == hold.Released && e.Checked
-	if gap.IsEmpty() && !mayDiffer && !isDelayable {
+	if gap.IsEmpty() && (!mayDiffer && !isDelayable || e.isSettled()) {
 		r.note(func(*ledger.ReportRepair) { markNewest(&r.agreed, e.ID, found) })
 		return r.noteAgreement(e)
 	}
+	if e.isSettled() { // Its item must stay, so a further difference has an alarm under the item's ID.
+		return r.propose(ctx, &ledger.RaiseAlarm{What: ledger.AlarmCoreLacks, ID: e.lack.ID, Amount: gap.Amount()})
+	}
+	before := gap
 	if e.canRepeat(found, r.since) {
 		unreturned, err := r.repeatCalls(ctx, e, found)
 		if err != nil {
@@ -64,10 +68,11 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 		gap.Other += unreturned
 	}
 	r.note(func(report *ledger.ReportRepair) {
-		if !e.isSettled() {
-			report.Gaps = append(report.Gaps, gap)
+		report.Gaps = append(report.Gaps, gap)
+		if e.compare(found) != before {
+			r.hasRepeated = true
+			markNewest(&r.repeated, e.ID, found)
 		}
-		markNewest(&report.Newest, e.ID, found)
 	})
 	return nil
 }

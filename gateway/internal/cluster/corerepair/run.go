@@ -12,14 +12,19 @@ import (
 	"time"
 
 	"gongji/adapters"
-	"gongji/gateway/internal/cluster/generation"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 )
 
-var errStopped = errors.New("corerepair: the repair has been stopped")
+// probeWait limits the wait for a core system that reads but cannot write. Its probe can also fail until a hold passes.
+const probeWait = time.Minute
+
+var (
+	errStopped = errors.New("corerepair: the repair has been stopped")
+	errTooLate = errors.New("corerepair: many older movements are missing too: repair again with an earlier --since")
+)
 
 // step is one pass over a list of tasks.
 type step struct {
@@ -34,10 +39,12 @@ type run struct {
 	since    time.Time
 	revision uint64
 
-	mu      sync.Mutex
-	missing map[string]bool // the holds that must be placed again
-	agreed  ledger.CoreMark // the mark of a run that repeats nothing
-	report  ledger.ReportRepair
+	mu          sync.Mutex
+	missing     map[string]bool // the holds that must be placed again
+	hasRepeated bool            // The current pass has corrected something.
+	// repeated and agreed are the newest movements that the repair has made, and that it has found.
+	repeated, agreed ledger.CoreMark
+	report           ledger.ReportRepair // of the current page
 }
 
 // Run finishes the approved repair, if there is one. It returns when the repair has ended, or when ctx ends.
@@ -48,17 +55,14 @@ func (r *Repairer) Run(ctx context.Context) {
 			return
 		}
 		leader.Pause(ctx, r.CoreCall) // Calls that began before the approval may still be in progress.
-		attempt := &run{
-			Repairer: r, since: in.CoreLoss.LastRepair().Since, revision: in.CoreLoss.Revision, missing: map[string]bool{},
-		}
+		attempt := &run{Repairer: r, since: in.CoreLoss.LastRepair().Since, revision: in.CoreLoss.Revision}
 		if err := attempt.repair(ctx); err != nil && ctx.Err() == nil {
 			r.Logger.ErrorContext(ctx, "the repair of the core system was interrupted", slog.String("error", err.Error()))
 		}
 	}
 }
 
-// repair first frees money, and then places the lost holds in their original order. The wallets hold the rest of their
-// money only after the repair has ended.
+// repair makes passes until one finds nothing more to repeat, so that it also notices a loss during an earlier pass.
 func (r *run) repair(ctx context.Context) error {
 	job := leader.BeginJob(r.Log, "repair of the core system", "修复核心系统")
 	defer job.End()
@@ -66,50 +70,60 @@ func (r *run) repair(ctx context.Context) error {
 		return err
 	}
 	p, err := r.readPeriod(ctx, job, r.since)
+	if err == nil {
+		err = r.checkStart(ctx, p)
+	}
+	var newest ledger.CoreMark // A later pass can end with an older hold.
+	for r.hasRepeated = true; r.hasRepeated && err == nil; {
+		r.hasRepeated, r.missing = false, map[string]bool{}
+		err = r.makePass(ctx, job, p)
+		newest = cmp.Or(newest, r.repeated)
+	}
 	if err != nil {
 		return err
 	}
+	return r.propose(ctx, &ledger.ReportRepair{Revision: r.revision, Newest: cmp.Or(newest, r.agreed), Done: true})
+}
+
+// checkStart ends the repair, and keeps the region stopped, if the loss begins long before the period. Most of those
+// older movements would get no alarm.
+func (r *run) checkStart(ctx context.Context, p *period) error {
+	lost := 0
+	for _, t := range p.older {
+		e, found, err := r.examine(ctx, t.id)
+		if err != nil {
+			return err
+		}
+		if e != nil && e.lack == nil && e.compare(found).Capture > 0 {
+			lost++
+		}
+	}
+	if lost < olderMax/2 {
+		return nil
+	}
+	stop := &ledger.MarkCore{Lacks: &ledger.CoreMark{Placed: ledger.InterruptedRepair}, Revision: r.revision}
+	return cmp.Or(r.propose(ctx, stop), errTooLate)
+}
+
+// makePass first frees money, and then places the lost holds in their original order. The wallets hold the rest of
+// their money only after the repair has ended.
+func (r *run) makePass(ctx context.Context, job *leader.Job, p *period) error {
 	job.SetProgress(0, int64(len(p.wallets)+2*len(p.holds)+len(p.premiums)))
 	for _, s := range []step{
 		{p.wallets, r.repairWallet}, {p.holds, r.repairSurviving}, {p.holds, r.repairMissing}, {p.premiums, r.repairPremium},
 	} {
 		for page := range slices.Chunk(s.tasks, pageMax) {
-			if err = r.workOnPage(ctx, page, s.work); err != nil {
-				return err
+			r.report = ledger.ReportRepair{Revision: r.revision}
+			err := r.workOnPage(ctx, page, s.work)
+			if err == nil && len(r.report.Gaps)+len(r.report.Covers) > 0 {
+				err = r.propose(ctx, &r.report)
 			}
-			if err = cmp.Or(r.finishPage(ctx, false), job.Yield(ctx, len(page))); err != nil {
+			if err = cmp.Or(err, job.Yield(ctx, len(page))); err != nil {
 				return err
 			}
 		}
 	}
-	return r.finishPage(ctx, true)
-}
-
-// finishPage writes a page's results to the log. It ends the repair if the core system has lost an earlier page.
-func (r *run) finishPage(ctx context.Context, isLast bool) error {
-	report := r.report
-	report.Revision, report.Done = r.revision, isLast
-	r.report = ledger.ReportRepair{}
-	if len(report.Gaps)+len(report.Covers) == 0 && !isLast {
-		return nil
-	}
-	mark, err := leader.ReadOwnState(r.Log, r.Ledger, ledger.View.CoreMark)
-	if err != nil {
-		return err
-	}
-	var isLost bool
-	r.await(ctx, func(ctx context.Context) error {
-		isLost, err = generation.IsMissing(ctx, r.Core, mark)
-		return err
-	})
-	if isLost && err == nil {
-		stop := &ledger.MarkCore{Lacks: &ledger.CoreMark{Placed: ledger.InterruptedRepair}, Revision: r.revision}
-		return errors.Join(errStopped, r.propose(ctx, stop))
-	}
-	if isLast && mark.Placed+mark.Ended == "" {
-		report.Newest = cmp.Or(report.Newest, r.agreed)
-	}
-	return cmp.Or(err, r.propose(ctx, &report))
+	return nil
 }
 
 func (r *run) propose(ctx context.Context, c state.Command) error {
@@ -156,6 +170,11 @@ func (r *run) move(ctx context.Context, ref string, call func(context.Context) e
 	err := r.call(ctx, call)
 	for try := 1; try < triesMax && !isAnswer(err) && ctx.Err() == nil; try++ {
 		leader.Pause(ctx, retryWait)
+		if prober, ok := r.Core.(adapters.Prober); ok {
+			limited, cancel := context.WithTimeout(ctx, probeWait)
+			r.await(limited, prober.Probe)
+			cancel()
+		}
 		if _, err = r.awaitStatus(ctx, "gongji-probe"); err != nil {
 			return err
 		}

@@ -113,7 +113,10 @@ func (k *Keeper) checkInTurn(ctx context.Context, isForced bool) error {
 	var err error
 	select {
 	case k.core.turn <- struct{}{}:
-		err = k.verifyCore(ctx, k.fences[at].Place, isForced)
+		// The caller may have spent most of its time waiting, and all other callers need this check to finish.
+		own, stop := context.WithTimeout(context.WithoutCancel(ctx), callMax)
+		err = k.verifyCore(own, k.fences[at].Place, isForced)
+		stop()
 		<-k.core.turn
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -171,7 +174,9 @@ func (k *Keeper) compareCore(ctx context.Context, p Place, finding *coreFinding)
 	e := finding.expected
 	lacks, err := k.findLoss(ctx, p, e)
 	// A system that has the newest hold is the right one, and so is one that operators have approved for a repair.
-	isKnown := lacks == ledger.CoreMark{} && (e.placed != "" || len(e.loss.Repairs) > 0)
+	// Any system can know a hold from its release.
+	isReleased := e.placed == e.mark.Ended && e.mark.Captured == 0
+	isKnown := lacks == ledger.CoreMark{} && (e.placed != "" && !isReleased || len(e.loss.Repairs) > 0)
 	if err == nil && !isKnown {
 		err = k.compareHolds(ctx, p, finding)
 	}

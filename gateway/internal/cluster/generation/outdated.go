@@ -95,14 +95,15 @@ func (k *Keeper) findLoss(ctx context.Context, p Place, e *expectation) (ledger.
 		*passed = passedMarks{revision: e.loss.Revision}
 	}
 	placed, ended := e.listMarks()
-	marks := []ledger.CoreMark{e.loss.Lacks, placed, ended, passed.placed, passed.ended, passed.capture}
+	// The first missing mark is stored. A capture comes early, because no delayed release can satisfy it.
+	marks := []ledger.CoreMark{e.loss.Lacks, passed.capture, ended, placed, passed.ended, passed.placed}
 	isMissing := make([]bool, len(marks))
 	var calls errgroup.Group
 	for i, mark := range marks {
 		if slices.Index(marks, mark) == i {
 			calls.Go(func() error {
 				var err error
-				isMissing[i], err = IsMissing(ctx, p.Records, mark)
+				isMissing[i], err = p.isMissing(ctx, mark)
 				return err
 			})
 		}
@@ -134,18 +135,15 @@ func (k *Keeper) awaitRepair(ctx context.Context, p Place, in ledger.InForce) er
 	return cmp.Or(k.proposeMark(ctx, &ledger.MarkCore{Forget: new(ledger.CoreMark)}), interrupted)
 }
 
-// IsMissing reports whether the core system lacks a hold of a mark, or has it in an earlier state.
-func IsMissing(ctx context.Context, core adapters.Records, m ledger.CoreMark) (bool, error) {
-	if m.Placed != "" {
-		h, err := core.Status(ctx, m.Placed)
-		if err != nil || h.Held == 0 && h.State != adapters.HoldReleased {
-			return true, err
-		}
-	}
-	if m.Ended == "" {
+// isMissing reports whether the core system lacks the one hold of a mark, or has it in an earlier state.
+func (p Place) isMissing(ctx context.Context, m ledger.CoreMark) (bool, error) {
+	if m.Placed+m.Ended == "" {
 		return false, nil
 	}
-	h, err := core.Status(ctx, m.Ended)
+	h, err := p.Records.Status(ctx, m.Placed+m.Ended)
+	if m.Placed != "" {
+		return h.Held == 0 && h.State != adapters.HoldReleased, err
+	}
 	return h.State == adapters.HoldOpen || h.Captured < m.Captured.Fen() || h.Refunded < m.Refunded.Fen(), err
 }
 

@@ -133,6 +133,8 @@ var paymentKinds = []Kind{
 				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n" +
 				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its " +
 				"capture is missing, collect nothing, and settle the item as `paid`.\n" +
+				"- If the alarm's own ID ends with `/c`, a second loss has taken a further part of a settled hold. Have the " +
+				"account corrected, and resolve the alarm.\n" +
 				"- An open hold that could not be placed again fails at its capture, with `capture_failed`.\n" +
 				"- A repair never corrects a contradiction, such as a larger capture than the log has. It never repeats a " +
 				"release whose money became a suspense item, because the finance office may have paid it. It never places " +
@@ -148,6 +150,7 @@ var paymentKinds = []Kind{
 				"`gateway payment show HOLD --open` 会显示共济人。该支付的退费会一直等待，了结之后转为挂账款项。" +
 				"如果欠款已核销，请以该挂账款项冲抵，并凭该决定登记为 `paid`。\n" +
 				"- **使用 SQL 核心系统时，仍未了结的冻结所占的资金已经离开账户。** 如果缺失的只是其扣款，请不要再收款，直接以 `paid` 了结。\n" +
+				"- 如果告警本身的编号以 `/c` 结尾，说明再次丢失数据时，已了结的冻结又缺失了一部分。请更正账户后处理该告警。\n" +
 				"- 未能重新冻结的未结冻结会在扣款时失败，并产生 `capture_failed`。\n" +
 				"- 修复不会更正相互矛盾的记录，例如扣款金额大于日志所记。资金已转为挂账的解冻不会重做，因为财务部门可能已经清退。" +
 				"由网关恢复处理重建的冻结也不会重做。请更正账户后处理该告警。\n" +

@@ -13,8 +13,8 @@ import (
 const (
 	// MetaCoreLoss is the key of the CoreLoss under state.KeyMeta.
 	MetaCoreLoss = "coreloss"
-	// InterruptedRepair is a reference that no core system has. As CoreLoss.Lacks, it keeps a region stopped that is only
-	// partly repaired.
+	// InterruptedRepair is a reference that no core system has. As CoreLoss.Lacks, it keeps a region stopped whose
+	// repair could not be finished.
 	InterruptedRepair = "interrupted-repair"
 	// RepairsMax is how many repairs the state remembers.
 	RepairsMax = 64
@@ -120,7 +120,7 @@ type ReportRepair struct {
 	Gaps     []CoreGap // one for each hold or premium that differed, also if it no longer does
 	Covers   []CoverFacts
 	Closed   []string // the keys of repeated refunds that a closed account has rejected
-	Newest   CoreMark // the page's last repeated movements
+	Newest   CoreMark // becomes the mark when the repair is done
 	Done     bool
 }
 

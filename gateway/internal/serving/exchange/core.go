@@ -236,11 +236,11 @@ func (s *Exchange) addNote(
 // there is no result. The outcome then counts as unknown, and the record's timer requests the call again. An error is
 // never treated as a rejection, because the core system may have moved the money.
 func (t *term) callAndPropose(ctx context.Context, call func(ctx context.Context) (state.Command, error)) bool {
+	done := t.s.Metrics.timeStage("core")
+	err := t.s.CheckCore(ctx) // It has a time limit of its own.
 	within, cancel := context.WithTimeout(t.s.withYear(ctx), t.s.Timing.CoreCall)
 	defer cancel()
-	done := t.s.Metrics.timeStage("core")
 	var result state.Command
-	err := t.s.CheckCore(within)
 	if err == nil {
 		result, err = call(within)
 		t.s.doubtIfUnanswered(within, err)

@@ -85,10 +85,11 @@ func (s *Exchange) coreFacts(ctx context.Context, who person.Person) (ledger.Fac
 	if err != nil { // the region's rules have no code with which its core system could be asked
 		return ledger.Facts{}, adapters.ReasonIdentity, nil
 	}
+	err = s.CheckCore(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Timing.CoreCall)
 	defer cancel()
 	var a adapters.Account
-	if err = s.CheckCore(ctx); err == nil {
+	if err == nil {
 		a, err = s.Core.Person(s.withYear(ctx), ledger.CorePerson(who))
 		s.doubtIfUnanswered(ctx, err)
 	}

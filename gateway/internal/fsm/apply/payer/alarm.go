@@ -42,12 +42,10 @@ func ResolveAlarm(x *journal.Tx, now time.Time, c *ledger.ResolveAlarm) state.Ou
 			DetailZH: "该告警已由 " + a.By + " 处理，请用 gateway alarms show 查看。",
 		}
 	}
-	if a.What == ledger.AlarmCoreLacks {
-		if item := findLack(x, a.ID); item != nil && item.End == "" {
-			return journal.RefuseState(
-				"The money is still missing. Run gateway core repair, or settle the item that gateway alarms show names.",
-				"该款项仍然缺失。请执行 gateway core repair，或了结 gateway alarms show 所列的异常项。")
-		}
+	if a.What == ledger.AlarmCoreLacks && isStillLacking(x, a) {
+		return journal.RefuseState(
+			"The money is still missing. Run gateway core repair, or settle the item that gateway alarms show names.",
+			"该款项仍然缺失。请执行 gateway core repair，或了结 gateway alarms show 所列的异常项。")
 	}
 	markResolved(x, now, a, c.By, c.Reason)
 	if a.What == ledger.AlarmGrantsEnding {

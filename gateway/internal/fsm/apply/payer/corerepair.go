@@ -66,11 +66,9 @@ func ReportRepair(x *journal.Tx, _ time.Time, c *ledger.ReportRepair) state.Outc
 			replaceCover(x, cover, g, f.Open)
 		}
 	}
-	if c.Newest != (ledger.CoreMark{}) {
+	if c.Done {
 		c.Newest.Reset = true
 		changeCoreMark(x, func(m *ledger.CoreMark) { *m = c.Newest })
-	}
-	if c.Done {
 		ChangeCoreLoss(x, func(loss *ledger.CoreLoss) { endRepair(x, loss) })
 	}
 	return state.Outcome{}
@@ -110,6 +108,15 @@ func keepLack(x *journal.Tx, gap ledger.CoreGap) {
 
 func findLack(x *journal.Tx, holdID string) *ledger.Irregular {
 	return state.Load[ledger.Irregular](x.State, state.KeyLife, ledger.PartCoreLack+holdID)
+}
+
+// isStillLacking reports whether an alarm has an open item, or no repair has tried it. After new_core, the account may
+// have been corrected by hand instead.
+func isStillLacking(x *journal.Tx, a *ledger.AlarmRecord) bool {
+	if item := findLack(x, a.ID); item != nil {
+		return item.End == ""
+	}
+	return a.Raised.After(x.CoreLoss.LastRepair().Ended) && x.CoreLoss.Accepted.IsZero()
 }
 
 func storeLack(x *journal.Tx, item *ledger.Irregular) {
