@@ -47,7 +47,7 @@ func TestRepairOfPostgres(t *testing.T) {
 	f.repairCore(loss{
 		readBalance: f.readPayerBalance,
 		backUp: func() {
-			f.run("", fmt.Sprintf("pg_basebackup -D %s/backup --checkpoint=fast --no-sync -d '%s'", primary, f.database.Postgres))
+			f.run("", "pg_basebackup -D "+primary+"/backup --checkpoint=fast --no-sync -d '"+f.database.Postgres+"'")
 		},
 		lose: func() {
 			must(t, server.Stop())
@@ -126,7 +126,7 @@ func TestRepairOfHTTPCore(t *testing.T) {
 // newSocketFolder returns a folder whose name is short enough for a socket.
 func newSocketFolder(t *testing.T) string {
 	t.Helper()
-	folder, err := os.MkdirTemp("", "db")
+	folder, err := os.MkdirTemp("", "db") //nolint:usetesting // That name would be too long.
 	must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
 	return folder

@@ -17,7 +17,7 @@ import (
 type coreRepair struct {
 	cli.RemoteAct
 
-	Since string `required:"" placeholder:"TIME" help:"Time of the backup, such as \"2027-01-05 03:00:00\" in Beijing, or an RFC 3339 time."`
+	Since string `required:"" placeholder:"TIME" help:"Time of the backup: YYYY-MM-DD hh:mm:ss in Beijing, or RFC 3339."`
 }
 
 // Run compares the core system with the log, proposes the repair, and prints what is missing.

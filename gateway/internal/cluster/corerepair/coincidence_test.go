@@ -195,7 +195,7 @@ func TestRepairOfACopyKeepsTheStop(t *testing.T) {
 			w.t.Error("the region works, although it is only partly repaired")
 		}
 		w.repair(since)
-		w.wantBalance(0, opening-600_00)
+		w.wantBalance(opening - 600_00)
 	})
 }
 
@@ -227,7 +227,7 @@ func TestFailingProbeDelaysNoRepair(t *testing.T) {
 		w.core.Restore(backup)
 		w.core.intercept(func(_, ref string) error {
 			if ref == broken {
-				core.fault.Store(new(error(adapters.ErrUnavailable)))
+				core.fault.Store(&adapters.ErrUnavailable)
 				return adapters.ErrUnavailable
 			}
 			core.fault.Store(nil)
@@ -354,7 +354,7 @@ func TestSecondRunKeepsAMark(t *testing.T) {
 		}
 		w.confirm(open, 30_00)
 		w.repair(since)
-		w.wantBalance(0, opening-130_00)
+		w.wantBalance(opening - 130_00)
 	})
 }
 

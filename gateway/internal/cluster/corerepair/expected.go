@@ -134,7 +134,8 @@ func (e *expected) compare(found adapters.Hold) ledger.CoreGap {
 	isOpen := found.State == adapters.HoldOpen
 	switch {
 	case e.isSettled():
-		gap.Other = e.Captured.Less(captured+e.lack.Amount) + e.credited.Less(refunded+e.lack.Refunded)
+		gap.Capture = e.Captured.Less(captured + e.lack.Amount)
+		gap.Refunds = e.credited.Less(refunded + e.lack.Refunded)
 	case !e.State.Final() && isOpen:
 		gap.Hold = e.needed().Less(held)
 	case e.State == hold.Capturing:

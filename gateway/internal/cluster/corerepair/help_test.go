@@ -376,9 +376,9 @@ func (w *world) wantDaysAgree(first date.Date) {
 	}
 }
 
-func (w *world) wantBalance(family int, want money.Amount) {
+func (w *world) wantBalance(want money.Amount) {
 	w.t.Helper()
-	if got := money.Amount(w.core.Accounts()[2*family].Account.Balance); got != want {
+	if got := money.Amount(w.core.Accounts()[0].Account.Balance); got != want {
 		w.t.Errorf("the balance is %s, want %s", got, want)
 	}
 }

@@ -48,7 +48,7 @@ func (r *run) repairHold(ctx context.Context, e *expected, found adapters.Hold) 
 	// A refund in progress can hide a lost one in the sum, and the status does not show the return of a release.
 	mayDiffer := e.pending > 0 && e.credited > 0 || e.returned != nil
 	isDelayable := found.State == adapters.HoldNone && e.State == hold.Released && e.Checked
-	if gap.IsEmpty() && (!mayDiffer && !isDelayable || e.isSettled()) {
+	if gap.IsEmpty() && !mayDiffer && !isDelayable || e.isSettled() && gap.Amount() == 0 {
 		r.note(func(*ledger.ReportRepair) { markNewest(&r.agreed, e.ID, found) })
 		return r.noteAgreement(e)
 	}
@@ -255,7 +255,9 @@ func (r *run) repeatReturn(ctx context.Context, e *expected, found adapters.Hold
 		return 0
 	}
 	call := adapters.Call{Ref: ledger.FormatReturnRef(back.Item, back.Attempt)}
-	err := r.move(ctx, call.Ref, func(ctx context.Context) error { return core.Return(ctx, call, e.ID, back.Amount.Fen()) })
+	err := r.move(ctx, call.Ref, func(ctx context.Context) error {
+		return core.Return(ctx, call, e.ID, back.Amount.Fen())
+	})
 	if err != nil {
 		return back.Amount
 	}

@@ -141,7 +141,7 @@ func TestLossWithinAPage(t *testing.T) {
 		})
 		w.repair(since)
 		passTime(time.Minute)
-		w.wantBalance(0, opening-405_00)
+		w.wantBalance(opening - 405_00)
 	})
 }
 
@@ -199,7 +199,7 @@ func TestWriteOutageMakesNoAlarms(t *testing.T) {
 		open := w.hold(0, 300_00)
 		w.core.Restore(backup)
 		until := time.Now().Add(time.Minute)
-		core.fault.Store(new(error(adapters.ErrUnavailable)))
+		core.fault.Store(&adapters.ErrUnavailable)
 		time.AfterFunc(time.Minute, func() { core.fault.Store(nil) })
 		w.core.intercept(func(string, string) error {
 			if time.Now().Before(until) {
@@ -214,7 +214,7 @@ func TestWriteOutageMakesNoAlarms(t *testing.T) {
 		passTime(time.Minute)
 		w.repair(since)
 		w.wantAlarms(ledger.AlarmCaptureFailed, nil)
-		w.wantBalance(0, opening-800_00)
+		w.wantBalance(opening - 800_00)
 	})
 }
 
@@ -239,6 +239,73 @@ func TestApprovalAfterAnOlderRestore(t *testing.T) {
 			w.t.Error("the region works")
 		}
 		w.repair(earlier)
-		w.wantBalance(0, opening-255_00)
+		w.wantBalance(opening - 255_00)
+	})
+}
+
+// A settled hold loses its capture of 100.00 and a later refund of 20.00. The account is wrong by 80.00.
+func TestSettledHoldAmount(t *testing.T) {
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		first, earliest := w.backUp()
+		id := w.pay(0, 100_00)
+		backup, _ := w.backUp()
+		w.refund(id, 30_00)
+		passTime(time.Second)
+		_, late := w.backUp()
+		w.core.Restore(backup)
+		w.repair(late) // The refund is older, so it becomes an item.
+		w.settle(w.openItems()[0])
+		w.refund(id, 20_00)
+		passTime(time.Minute)
+		w.wantBalance(opening-80_00)
+		w.core.Restore(first)
+		passTime(11 * time.Second)
+		w.repair(earliest)
+		w.wantBalance(opening)
+		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id) + "/c": 80_00})
+	})
+}
+
+// The newest payments before the given time were canceled, but 40 captures before them are lost too.
+func TestTooLateWithCanceledHolds(t *testing.T) {
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		backup, _ := w.backUp()
+		for range 40 {
+			w.pay(0, 10_00)
+		}
+		for range 11 {
+			w.cancel(w.hold(0, 1_00))
+			passTime(time.Second)
+		}
+		_, late := w.backUp()
+		w.pay(0, 5_00)
+		w.core.Restore(backup)
+		passTime(11 * time.Second)
+		w.repair(late)
+		if !w.isStopped() {
+			w.t.Errorf("the region works, with %d alarms for 40 lost captures", len(w.alarms(ledger.AlarmCoreLacks)))
+		}
+	})
+}
+
+// A repair whose period does not include the hold has not tried it.
+func TestUntriedAlarmAfterAnotherRepair(t *testing.T) {
+	withUsedCore(t, 1, func(w *world, _ *realCore) {
+		backup, _ := w.backUp()
+		id := w.pay(0, 100_00)
+		w.core.Restore(backup)
+		for range 25 {
+			w.pay(0, 5_00)
+		}
+		w.refund(id, 30_00)
+		passTime(time.Minute)
+		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id): 100_00})
+		w.repair(time.Now().Add(-time.Minute))
+		dismiss := &ledger.ResolveAlarm{What: ledger.AlarmCoreLacks, ID: regiontest.HoldOf(id), Reason: "seen", By: "li"}
+		if _, err := w.home.Put(w.t.Context(), dismiss); err == nil {
+			passTime(time.Hour)
+			w.t.Errorf("one operator has dismissed the missing money; alarms an hour later: %v, items: %v",
+				w.alarms(ledger.AlarmCoreLacks), w.openItems())
+		}
 	})
 }

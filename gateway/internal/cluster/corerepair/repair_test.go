@@ -49,10 +49,14 @@ func TestComparisonCountsEachKind(t *testing.T) {
 		w.core.Restore(backup)
 		c, err := w.home.Exchange.Repairer().Compare(w.t.Context(), since)
 		w.must(err)
-		w.wantBalance(0, opening)
+		w.wantBalance(opening)
 		got := [...]ledger.LostSum{c.Captures, c.Refunds, c.Releases, c.Holds, c.Unrepeatable}
-		want := [5]ledger.LostSum{{Count: 2, Amount: 500_00}, {Count: 1, Amount: 20_00}, {Count: 1, Amount: 40_00},
-			{Count: 1, Amount: 7_00}}
+		want := [5]ledger.LostSum{
+			{Count: 2, Amount: 500_00},
+			{Count: 1, Amount: 20_00},
+			{Count: 1, Amount: 40_00},
+			{Count: 1, Amount: 7_00},
+		}
 		if got != want || len(c.Examples) != 3 || !c.Older.IsZero() {
 			w.t.Errorf("%+v", c)
 		}
@@ -60,7 +64,7 @@ func TestComparisonCountsEachKind(t *testing.T) {
 		_, err = w.home.Put(w.t.Context(), c)
 		w.must(err)
 		w.awaitRepair()
-		w.wantBalance(0, opening-480_00)
+		w.wantBalance(opening - 480_00)
 		w.wantAccounts()
 	})
 }
@@ -105,6 +109,7 @@ func TestRightSystemEndsTheStop(t *testing.T) {
 
 // TestCallsThatFindTheLossWait: the loss is too short for the marks, which a new payment has replaced.
 func TestCallsThatFindTheLossWait(t *testing.T) {
+	t.Parallel()
 	for _, isRefund := range []bool{false, true} {
 		t.Run(map[bool]string{false: "capture", true: "refund"}[isRefund], func(t *testing.T) {
 			withFamily(t, func(w *world) {
@@ -127,7 +132,7 @@ func TestCallsThatFindTheLossWait(t *testing.T) {
 					w.t.Error("the region works")
 				}
 				w.repair(since)
-				w.wantBalance(0, opening-75_00)
+				w.wantBalance(opening - 75_00)
 				w.wantAccounts()
 			})
 		})
@@ -186,7 +191,7 @@ func TestSettledDebtIsNotCollectedAgain(t *testing.T) {
 		w.settle(w.openItems()[0])
 		w.repair(since)
 		passTime(5 * time.Minute)
-		w.wantBalance(0, 500_00)
+		w.wantBalance(500_00)
 		w.wantAlarms(ledger.AlarmCoreLacks, nil)
 		if items := w.openItems(); len(items) != 1 || items[0].Kind != ledger.IrregularSuspense || items[0].Amount != 30_00 {
 			w.t.Fatalf("the items are %+v", items)
@@ -242,10 +247,10 @@ func TestNothingOlderIsRepeated(t *testing.T) {
 		if c := w.repair(late); !c.Older.After(since) || !c.Older.Before(late) {
 			w.t.Errorf("%+v", c)
 		}
-		w.wantBalance(0, opening-5_00)
+		w.wantBalance(opening - 5_00)
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(older): 100_00})
 		w.repair(since)
-		w.wantBalance(0, opening-105_00)
+		w.wantBalance(opening - 105_00)
 		if w.wantAccounts(); len(w.openItems()) > 0 {
 			w.t.Errorf("the items are %+v", w.openItems())
 		}
@@ -266,7 +271,7 @@ func TestBackupFromBeforeARepair(t *testing.T) {
 			w.t.Error("the second loss is not noticed")
 		}
 		w.repair(later)
-		w.wantBalance(0, opening-100_00)
+		w.wantBalance(opening - 100_00)
 	})
 }
 
@@ -283,7 +288,7 @@ func TestLossDuringARepair(t *testing.T) {
 			return nil
 		})
 		w.repair(since)
-		w.wantBalance(0, opening-105_00)
+		w.wantBalance(opening - 105_00)
 	})
 }
 
@@ -308,7 +313,7 @@ func TestRepeatedErrorCountsAsTried(t *testing.T) {
 		w.repair(since)
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{broken: 100_00})
 		w.pay(0, 1_00)
-		w.wantBalance(0, opening-6_00)
+		w.wantBalance(opening - 6_00)
 	})
 }
 
@@ -323,7 +328,7 @@ func TestShortHoldIsCaptured(t *testing.T) {
 			return nil
 		})
 		w.repair(since)
-		w.wantBalance(0, 0)
+		w.wantBalance(0)
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id): 40_00})
 		w.wantDaysAgree(day)
 	})
@@ -338,7 +343,7 @@ func TestContradictionIsNotCorrected(t *testing.T) {
 		w.core.Restore(backup)
 		w.must(w.core.Capture(w.t.Context(), adapters.Call{Ref: "by-hand"}, regiontest.HoldOf(id), 60_00))
 		w.repair(since)
-		w.wantBalance(0, opening-60_00)
+		w.wantBalance(opening - 60_00)
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(id): 60_00})
 	})
 }
@@ -355,7 +360,7 @@ func TestSuspenseIsNeverRepeated(t *testing.T) {
 		w.must(err)
 		w.core.Restore(backup)
 		w.repair(since)
-		w.wantBalance(0, opening-100_00)
+		w.wantBalance(opening - 100_00)
 		w.wantAlarms(ledger.AlarmCoreLacks, map[string]money.Amount{regiontest.HoldOf(held): 40_00})
 		if held := w.core.Accounts()[0].Account.Held; held != 40_00 {
 			w.t.Errorf("%d fen are held", held)
@@ -377,7 +382,7 @@ func TestLostReturnOfAnItem(t *testing.T) {
 		passTime(time.Second)
 		w.core.Restore(backup)
 		w.repair(since)
-		w.wantBalance(0, opening-70_00)
+		w.wantBalance(opening - 70_00)
 		w.wantDaysAgree(day)
 	})
 }

@@ -94,7 +94,7 @@ func (r *run) checkStart(ctx context.Context, p *period) error {
 		if err != nil {
 			return err
 		}
-		if e != nil && e.lack == nil && e.compare(found).Capture > 0 {
+		if e == nil && found.State == adapters.HoldNone || e != nil && e.lack == nil && e.compare(found).Capture > 0 {
 			lost++
 		}
 	}

@@ -178,6 +178,7 @@ func (m *Monitor) IsComplete() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return !slices.ContainsFunc(m.probes, func(p *Probe) bool {
-		return !p.hasEnded || p.running != nil && len(p.found) == 0 && time.Since(p.began) > Fresh
+		isSlow := p.running != nil && time.Since(p.began) > Fresh && !p.hangs()
+		return !p.hasEnded || isSlow && len(p.found) == 0
 	})
 }

@@ -129,7 +129,8 @@ var paymentKinds = []Kind{
 				"missing as a debit, and its `refunded` as a credit. Every repair tries it again until two operators settle " +
 				"it, so settle it **before** the agency corrects the account. Only this region settles it: as `paid` if the " +
 				"agency and the payer make up the difference, and otherwise as `written_off`. Until then, the alarm cannot " +
-				"be resolved. `gateway payment show HOLD --open` names the payer. Refunds of the payment wait, and afterward become suspense items. " +
+				"be resolved. `gateway payment show HOLD --open` names the payer. " +
+				"Refunds of the payment wait, and afterward become suspense items. " +
 				"Offset such an item against a debt that was written off, and record it as `paid` with that decision.\n" +
 				"- **In a SQL core, the money of a hold that is still open has already left the account.** If only its " +
 				"capture is missing, collect nothing, and settle the item as `paid`.\n" +

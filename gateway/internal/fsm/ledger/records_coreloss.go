@@ -26,7 +26,7 @@ const (
 )
 
 // CoreLoss is what the region knows about losses of its core system. It is empty before FormatBills.
-type CoreLoss struct {
+type CoreLoss struct { //nolint:recvcheck // InForce returns it by value, and only the generated Walk changes it
 	Revision uint64 // counts the changes of this record
 	// Lacks is what the leader has not found. It stops all calls until the core system has it again, a repair begins, or
 	// operators accept the loss with new_core.
@@ -125,7 +125,7 @@ type ReportRepair struct {
 }
 
 // CoreGap is the difference between the log and the core system for one hold or premium.
-type CoreGap struct {
+type CoreGap struct { //nolint:recvcheck // Only the generated Walk changes it.
 	Ref     string
 	Hold    money.Amount // of an open hold, that is not held
 	Capture money.Amount // that is not debited

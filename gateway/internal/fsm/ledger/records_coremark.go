@@ -26,7 +26,7 @@ type CoreMark struct {
 type MarkCore struct {
 	Fenced bool
 	Forget *CoreMark // what operators have accepted as lost
-	// The following fields exist from FormatBills on. IsOther says that the accepted system has none of the region's holds.
+	// The following fields exist from FormatBills on. IsOther says that the accepted system is another one.
 	IsOther bool `record:"rare"`
 	// Lacks becomes CoreLoss.Lacks. It is empty if the core system has everything again.
 	Lacks    *CoreMark `record:"rare"`

@@ -393,7 +393,9 @@ func sampleRecords() []sample {
 		of("missing person", ledger.MissingPerson{"n-1", "g-1", true, true, 2, 20_000, sampleTime(1), true}),
 		of("suspense return", ledger.SuspenseReturn{"h-1/1", 2, 5, "decision", true, sampleTime(1), sampleTime(2), "g-1", 7}),
 		of("core loss", ledger.CoreLoss{
-			1, ledger.CoreMark{"h-2", "h-1", 4, 3, true, true}, sampleTime(1), sampleTime(2),
+			1,
+			ledger.CoreMark{"h-2", "h-1", 4, 3, true, true},
+			sampleTime(1), sampleTime(2),
 			[]ledger.CoreRepair{{sampleTime(1), sampleTime(2), sampleTime(3)}},
 		}),
 		of("platform", samplePlatform()),

@@ -126,9 +126,10 @@ func (t *term) findPremiumAtCore(
 	if err != nil {
 		return found, fmt.Errorf("exchange: check a premium in the core system: %w", err)
 	}
+	err = t.s.CheckCore(ctx)
 	ctx, cancel := context.WithTimeout(ctx, t.s.Timing.CoreCall)
 	defer cancel()
-	if err = t.s.CheckCore(ctx); err == nil {
+	if err == nil {
 		found, err = adapters.FindPremium(ctx, register, ledger.CorePerson(who), string(purpose), year)
 	}
 	t.s.Metrics.countCoreCall(ctx, err)

@@ -149,28 +149,31 @@ func (c *coreComparison) checkEntries(v ledger.View, page []adapters.Movement) e
 		if err == nil && here.Amount == m.Amount && (here.Day == m.Day || c.mayRepeat(here.Day, m.Day)) {
 			continue
 		}
-		isReturn, err := v.IsSuspenseReturn(m)
-		if err != nil {
+		if err = c.checkDiffering(v, m, here); err != nil {
 			return err
 		}
-		lack, err := v.CoreLack(m.HoldID())
-		if err != nil {
-			return err
-		}
-		if lack != nil && m.Amount < here.Amount { // A repair has captured a part, and the rest is an irregular item.
-			continue
-		}
-		if isReturn && !c.returns[m.ID] { // A second entry is a difference.
-			c.returns[m.ID] = true
-			continue
-		}
-		side, err := v.FindSide(m.Origin(), m)
-		if err != nil {
-			return err
-		}
-		c.addDifference(side, m)
 	}
 	return nil
+}
+
+// checkDiffering adds the difference of an entry, unless an irregular item explains it.
+func (c *coreComparison) checkDiffering(v ledger.View, m, here ledger.PairMovement) error {
+	isReturn, err := v.IsSuspenseReturn(m)
+	lack, unread := v.CoreLack(m.HoldID())
+	switch {
+	case err != nil || unread != nil:
+		return errors.Join(err, unread)
+	case lack != nil && m.Amount < here.Amount: // A repair could capture only a part.
+		return nil
+	case isReturn && !c.returns[m.ID]: // A second entry is a difference.
+		c.returns[m.ID] = true
+		return nil
+	}
+	side, err := v.FindSide(m.Origin(), m)
+	if err == nil {
+		c.addDifference(side, m)
+	}
+	return err
 }
 
 // checkLog finds what the core has not at all, or several times. A refund in suspense must not be there.

@@ -116,7 +116,11 @@ func isStillLacking(x *journal.Tx, a *ledger.AlarmRecord) bool {
 	if item := findLack(x, a.ID); item != nil {
 		return item.End == ""
 	}
-	return a.Raised.After(x.CoreLoss.LastRepair().Ended) && x.CoreLoss.Accepted.IsZero()
+	h, last := x.Holds.Get(a.ID), x.CoreLoss.LastRepair()
+	if h == nil || !h.Ended.After(x.CoreLoss.LastExcuse()) {
+		return false
+	}
+	return a.Raised.After(last.Ended) || h.Captured > 0 && h.Ended.Before(last.Since)
 }
 
 func storeLack(x *journal.Tx, item *ledger.Irregular) {
