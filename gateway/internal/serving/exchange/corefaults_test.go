@@ -30,7 +30,11 @@ func TestUnknownRefundIsRepeated(t *testing.T) {
 			withCore(t, claims, 1, func(t *testing.T, c *coreRegion) {
 				for _, faults := range []adaptertest.Faults{{UnknownDone: 1000}, {UnknownLost: 1000}, {Down: true}} {
 					p, id := c.payAndCapture(t)
-					c.sim.SetFaults(faults)
+					c.rec.AnswerWith(func(string, string) error { // The query before each refund meets no fault.
+						c.sim.SetFaults(faults)
+						time.AfterFunc(time.Millisecond, func() { c.sim.SetFaults(adaptertest.Faults{}) })
+						return nil
+					})
 					r := c.requestRefund(t, p, "60.00")
 					if r.Status != client.RefundRequested || r.Code != "core_unavailable" || r.Legs[0].Code != "core_unavailable" {
 						t.Errorf("%+v", r)
@@ -39,7 +43,7 @@ func TestUnknownRefundIsRepeated(t *testing.T) {
 					if r = c.readRefund(t, r); r.Status != client.RefundRequested {
 						t.Errorf("%+v", r)
 					}
-					c.sim.SetFaults(adaptertest.Faults{})
+					c.rec.AnswerWith(nil)
 					passTime(3 * time.Minute)
 					if r = c.readRefund(t, r); r.Status != client.RefundDone || r.Code != "" {
 						t.Errorf("%+v", r)
