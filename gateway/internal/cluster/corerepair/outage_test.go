@@ -257,7 +257,7 @@ func TestSettledHoldAmount(t *testing.T) {
 		w.settle(w.openItems()[0])
 		w.refund(id, 20_00)
 		passTime(time.Minute)
-		w.wantBalance(opening-80_00)
+		w.wantBalance(opening - 80_00)
 		w.core.Restore(first)
 		passTime(11 * time.Second)
 		w.repair(earliest)
