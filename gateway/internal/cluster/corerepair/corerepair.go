@@ -1,5 +1,5 @@
 // Package corerepair compares a core system with the log, and repeats the movements that the core system has lost
-// . It uses only the adapter's contract, and every call has its original reference. A repair can therefore be
+// . It uses only the adapter's contract, and every reference comes from the log. A repair can therefore be
 // interrupted at any point, and a new leader begins it again.
 //
 // expected.go says what the core system should have of one hold, and period.go finds the holds, wallets and premiums

@@ -32,7 +32,8 @@ type CoreLoss struct { //nolint:recvcheck // InForce returns it by value, and on
 	// operators accept the loss with new_core.
 	Lacks CoreMark
 	// Changed is the latest time at which the region may have changed its core system, so that older holds can be
-	// missing for good reason. The upgrade to FormatBills counts, because nothing is known about the time before it.
+	// missing although nothing was lost. The upgrade to FormatBills counts, because nothing is known about the time
+	// before it.
 	Changed  time.Time
 	Accepted time.Time    // the last use of new_core
 	Repairs  []CoreRepair // oldest first
