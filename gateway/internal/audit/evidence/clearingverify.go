@@ -28,7 +28,7 @@ type clearingCheck struct {
 
 func (x *clearingCheck) say(at time.Time, region federation.Region, en, zh string, args ...any) {
 	t := bilingual.Format(en, zh, args...)
-	x.out.Lines = append(x.out.Lines, Line{Time: at, Region: string(region), EN: t.EN, ZH: t.ZH})
+	x.out.Lines = append(x.out.Lines, newLine(at, string(region), t))
 }
 
 // sayOwnWord reports what only the bundle's signature covers.
@@ -251,7 +251,7 @@ func (x *clearingCheck) checkSettlement(s *Settlement, unproven map[int][]*ledge
 	if delete(unproven, h.Number); s.Fault != "" {
 		t := bilingual.Format("%s has found the fault %q in settlement %d", "%s 发现第 %[3]d 号结算有误（%[2]q）", x.self, s.Fault,
 			h.Number)
-		x.out.Doubts = append(x.out.Doubts, Line{Time: x.b.Prepared, Region: x.b.Region, EN: t.EN, ZH: t.ZH})
+		x.out.Doubts = append(x.out.Doubts, newLine(x.b.Prepared, x.b.Region, t))
 	}
 	if err = x.checkVotes(s, h); err != nil {
 		return err

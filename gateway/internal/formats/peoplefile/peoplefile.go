@@ -91,9 +91,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, p config.
 				digest := sha256.Sum256([]byte(person.DocumentKey(p.IDType, p.IDNumber)))
 				key := [16]byte(digest[:16])
 				if first := seen[key]; first > 0 {
-					r.RefuseCell("id_number", bilingual.Text{
-						EN: fmt.Sprintf("row %d already has this number", first), ZH: fmt.Sprintf("与第%d行的证件号码重复", first),
-					})
+					r.RefuseCell("id_number", bilingual.Format("row %d already has this number", "与第%d行的证件号码重复", first))
 				} else {
 					seen[key] = int32(row.Number) //nolint:gosec // at most spreadsheet.RowsMax
 				}

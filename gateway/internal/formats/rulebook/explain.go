@@ -11,6 +11,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
+	"gongji/internal/bilingual"
 )
 
 // ErrDecision: a decision whose amounts, share or limits cannot be read.
@@ -93,9 +94,15 @@ type Explanation struct {
 	ZH []string
 }
 
-func (e *Explanation) addSentence(en, zh string) {
-	e.EN = append(e.EN, en)
-	e.ZH = append(e.ZH, zh)
+// addSentence fills in a format for each language.
+func (e *Explanation) addSentence(en, zh string, args ...any) {
+	sentence := bilingual.Format(en, zh, args...)
+	e.EN = append(e.EN, sentence.EN)
+	e.ZH = append(e.ZH, sentence.ZH)
+}
+
+func describePurpose(purpose string) bilingual.Text {
+	return bilingual.Text{EN: safeText(purpose), ZH: purposeZH(safeText(purpose))}
 }
 
 // Explain says in words why a hold got its amount. It uses only the recorded decision, not the present rules.
@@ -117,9 +124,8 @@ func (d Decision) Explain() (Explanation, error) {
 		return e, fmt.Errorf("%w: %s: %w", ErrDecision, safeText(d.HoldID), err)
 	}
 	from := safeText(d.Facts.RulesFrom)
-	e.addSentence(fmt.Sprintf("Decided at %s (Beijing time) under the rules in effect since %s.",
-		beijingTime(d.CheckedAt), from),
-		fmt.Sprintf("裁定时间：%s（北京时间），依据%s起施行的规则。", beijingTime(d.CheckedAt), from))
+	e.addSentence("Decided at %s (Beijing time) under the rules in effect since %s.", "裁定时间：%s（北京时间），依据%s起施行的规则。",
+		beijingTime(d.CheckedAt), from)
 	if d.Code != "" && len(d.Facts.Limits) == 0 {
 		d.explainRefusal(&e)
 		return e, nil
@@ -131,60 +137,47 @@ func (d Decision) Explain() (Explanation, error) {
 // explainResult says how much was given, and which limit decided.
 func (d Decision) explainResult(e *Explanation) {
 	whose := fmt.Sprintf("%s (%s)", safeText(d.PayerName), safeText(d.Payer))
-	account, accountZH := fmt.Sprintf("the account of %s at %s", whose, safeText(d.Region)),
-		fmt.Sprintf("%s%s的账户", safeText(d.Region), whose)
+	account := bilingual.Format("the account of %s at %s", "%[2]s%[1]s的账户", whose, safeText(d.Region))
 	if d.Payer == "" {
-		account, accountZH = "an account at "+safeText(d.Region), safeText(d.Region)+"的账户"
+		account = bilingual.Format("an account at %s", "%s的账户", safeText(d.Region))
 	}
-	p, pzh := safeText(d.Purpose), purposeZH(safeText(d.Purpose))
+	purpose := describePurpose(d.Purpose)
 	if d.Held == "0.00" {
-		code := code.Code(d.Code)
-		e.addSentence(fmt.Sprintf("The request of %s for %s was declined for %s: %s", d.Asked, p, account,
-			codeSentence(code)), fmt.Sprintf("本次申请（%s）%s元，未从%s支付：%s", pzh, d.Asked, accountZH, codeSentenceZH(code)))
+		e.addSentence("The request of %s for %s was declined for %s: %s", "本次申请（%[2]s）%[1]s元，未从%[3]s支付：%[4]s",
+			d.Asked, purpose, account, describeCode(code.Code(d.Code)))
 		return
 	}
-	e.addSentence(fmt.Sprintf("%s of the %s requested for %s was approved from %s.", d.Held, d.Asked, p, account),
-		fmt.Sprintf("本次从%s支付%s元（%s，申请%s元）。", accountZH, d.Held, pzh, d.Asked))
+	e.addSentence("%s of the %s requested for %s was approved from %s.", "本次从%[4]s支付%[1]s元（%[3]s，申请%[2]s元）。",
+		d.Held, d.Asked, purpose, account)
 	if d.LimitedBy != "" {
-		e.addSentence("Deciding limit: "+codeSentence(code.Code(d.LimitedBy)),
-			"起决定作用的限制："+codeSentenceZH(code.Code(d.LimitedBy)))
+		e.addSentence("Deciding limit: %s", "起决定作用的限制：%s", describeCode(code.Code(d.LimitedBy)))
 	}
 	if d.Status == "captured" {
-		e.addSentence("Amount captured: "+d.Captured+".", "最终扣款"+d.Captured+"元。")
+		e.addSentence("Amount captured: %s.", "最终扣款%s元。", d.Captured)
 	}
 }
 
-func codeSentence(c code.Code) string {
+func describeCode(c code.Code) bilingual.Text {
 	if !c.Valid() {
-		return safeText(string(c))
+		return bilingual.Format("%s", "%s", safeText(string(c)))
 	}
-	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(c.Message(), "."), c) + "."
-}
-
-func codeSentenceZH(c code.Code) string {
-	if !c.Valid() {
-		return safeText(string(c))
-	}
-	return fmt.Sprintf("%s（%s）。", strings.TrimSuffix(c.MessageZH(), "。"), c)
+	message := bilingual.Text{EN: strings.TrimSuffix(c.Message(), "."), ZH: strings.TrimSuffix(c.MessageZH(), "。")}
+	return bilingual.Format("%s (%s).", "%s（%s）。", message, c)
 }
 
 // explainRefusal says which fact excluded the payment.
 func (d Decision) explainRefusal(e *Explanation) {
 	switch d.Code {
 	case string(code.PayerScheme), string(code.PayerNotInsured):
-		e.addSentence(fmt.Sprintf("The payer's scheme was %d (310 is the employee scheme), and the insurance status was "+
+		e.addSentence("The payer's scheme was %d (310 is the employee scheme), and the insurance status was "+
 			"%d (1 is active).",
-			d.Facts.Scheme, d.Facts.InsuredStatus),
-			fmt.Sprintf("共济人险种为%d（310为职工医保），参保状态为%d（1为正常参保）。", d.Facts.Scheme, d.Facts.InsuredStatus))
+			"共济人险种为%d（310为职工医保），参保状态为%d（1为正常参保）。", d.Facts.Scheme, d.Facts.InsuredStatus)
 	case string(code.RegionPairClosed):
-		e.addSentence(fmt.Sprintf("Account sharing was not enabled between %s and %s.",
-			safeText(d.Region), safeText(d.VisitRegion)),
-			fmt.Sprintf("当时%s与%s之间未开放。", safeText(d.Region), safeText(d.VisitRegion)))
+		e.addSentence("Account sharing was not enabled between %s and %s.", "当时%s与%s之间未开放。",
+			safeText(d.Region), safeText(d.VisitRegion))
 	case string(code.PurposeNotOpen):
-		e.addSentence(fmt.Sprintf("%s had not enabled the purpose %s for payments in %s.",
-			safeText(d.Region), safeText(d.Purpose),
-			safeText(d.VisitRegion)),
-			fmt.Sprintf("当时%s未对在%s的“%s”开放。", safeText(d.Region), safeText(d.VisitRegion), purposeZH(safeText(d.Purpose))))
+		e.addSentence("%s had not enabled the purpose %s for payments in %s.", "当时%[1]s未对在%[3]s的“%[2]s”开放。",
+			safeText(d.Region), describePurpose(d.Purpose), safeText(d.VisitRegion))
 	case string(code.GrantNotActive):
 		e.addSentence("The grant could not be used on that day. It was suspended, revoked, ended, or outside its "+
 			"validity period.",

@@ -10,6 +10,7 @@ import (
 
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
+	"gongji/internal/bilingual"
 )
 
 // numbers are the figures of Facts.
@@ -67,53 +68,36 @@ func (f *Facts) parseNumbers() (numbers, error) {
 
 // explainLimits says each limit that was in force with its numbers.
 func (d Decision) explainLimits(e *Explanation, n numbers) {
-	balance, balanceZH := "balance", "账户余额"
+	balance := bilingual.Text{EN: "balance", ZH: "账户余额"}
 	if d.Facts.FromVirtualLimit {
-		balance, balanceZH = "remaining virtual limit", "虚拟额度余额"
+		balance = bilingual.Text{EN: "remaining virtual limit", ZH: "虚拟额度余额"}
 	}
 	share, quota := percent(n.share), n.share.Of(n.opening)
 	lines := []struct {
-		code   code.Code
-		en, zh string
+		code code.Code
+		text bilingual.Text
 	}{
-		{
-			code.BalanceInsufficient, fmt.Sprintf("%s %s, held %s", balance, n.balance, n.holds),
-			fmt.Sprintf("%s%s，已冻结%s", balanceZH, n.balance, n.holds),
-		},
-		{
-			code.AnnualQuota,
-			fmt.Sprintf("annual quota %s × opening balance %s = %s, used %s", share, n.opening, quota, n.usedYear),
-			fmt.Sprintf("年度可共济额度=%s×年初余额%s=%s，已用%s", share, n.opening, quota, n.usedYear),
-		},
-		{code.RetainedFloor, fmt.Sprintf("minimum balance %s", n.floor), fmt.Sprintf("最低留存%s", n.floor)},
-		{
-			code.VisitLimit, fmt.Sprintf("per-visit limit %s, used %s", n.visitLimit, n.usedVisit),
-			fmt.Sprintf("单次就诊限额%s，本次就诊已用%s", n.visitLimit, n.usedVisit),
-		},
-		{
-			code.PaymentLimit, fmt.Sprintf("payer's per-payment limit %s", n.paymentLimit),
-			fmt.Sprintf("共济人设定的单笔限额%s", n.paymentLimit),
-		},
-		{
-			code.GrantAnnualLimit, fmt.Sprintf("payer's annual limit %s, used %s", n.grantLimit, n.usedGrant),
-			fmt.Sprintf("共济人设定的年度限额%s，已用%s", n.grantLimit, n.usedGrant),
-		},
-		{
-			code.GrantMonthlyLimit, fmt.Sprintf("payer's monthly limit %s, used %s", n.monthlyLimit, n.usedMonth),
-			fmt.Sprintf("共济人设定的月度限额%s，本月已用%s", n.monthlyLimit, n.usedMonth),
-		},
+		{code.BalanceInsufficient, bilingual.Format("%s %s, held %s", "%s%s，已冻结%s", balance, n.balance, n.holds)},
+		{code.AnnualQuota, bilingual.Format("annual quota %s × opening balance %s = %s, used %s", "年度可共济额度=%s×年初余额%s=%s，已用%s",
+			share, n.opening, quota, n.usedYear)},
+		{code.RetainedFloor, bilingual.Format("minimum balance %s", "最低留存%s", n.floor)},
+		{code.VisitLimit, bilingual.Format("per-visit limit %s, used %s", "单次就诊限额%s，本次就诊已用%s", n.visitLimit, n.usedVisit)},
+		{code.PaymentLimit, bilingual.Format("payer's per-payment limit %s", "共济人设定的单笔限额%s", n.paymentLimit)},
+		{code.GrantAnnualLimit, bilingual.Format("payer's annual limit %s, used %s", "共济人设定的年度限额%s，已用%s",
+			n.grantLimit, n.usedGrant)},
+		{code.GrantMonthlyLimit, bilingual.Format("payer's monthly limit %s, used %s", "共济人设定的月度限额%s，本月已用%s",
+			n.monthlyLimit, n.usedMonth)},
 	}
 	for _, l := range lines {
 		allows, inForce := n.allows[string(l.code)]
 		if !inForce {
 			continue
 		}
-		mark, markZH := "", ""
+		var mark bilingual.Text
 		if string(l.code) == d.Facts.LimitedBy {
-			mark, markZH = "  <- decides", "  ← 起决定作用"
+			mark = bilingual.Text{EN: "  <- decides", ZH: "  ← 起决定作用"}
 		}
-		e.addSentence(fmt.Sprintf("- %s: %s, remaining %s%s", l.code, l.en, allows, mark),
-			fmt.Sprintf("- %s，余%s%s", l.zh, allows, markZH))
+		e.addSentence("- %s: %s, remaining %s%s", "- %[2]s，余%[3]s%[4]s", l.code, l.text, allows, mark)
 	}
 	d.explainNotes(e, n)
 }
@@ -126,17 +110,15 @@ func (d Decision) explainNotes(e *Explanation, n numbers) {
 			"年初余额当时尚未公布，以首次使用时的余额代替。")
 	}
 	if part := d.Facts.CountedInYear; part != "" {
-		e.addSentence(fmt.Sprintf("The remaining quota includes %s that was added to the wallet in this year.", part),
-			fmt.Sprintf("剩余年度额度包含本年度追加到钱包的%s元。", part))
+		e.addSentence("The remaining quota includes %s that was added to the wallet in this year.", "剩余年度额度包含本年度追加到钱包的%s元。",
+			part)
 	}
 	if d.Facts.CarriedOverOnly {
-		e.addSentence(fmt.Sprintf("Only the carried-over balance is shared. The %s credited this year is excluded.",
-			n.credited),
-			fmt.Sprintf("仅限共济历年结余：本年划入的%s元不参与共济。", n.credited))
+		e.addSentence("Only the carried-over balance is shared. The %s credited this year is excluded.",
+			"仅限共济历年结余：本年划入的%s元不参与共济。", n.credited)
 	}
 	if d.LimitedBy != d.Facts.LimitedBy && d.LimitedBy != "" {
-		e.addSentence(fmt.Sprintf("The rules allowed %s, and the core system then held %s.", n.given, d.Held),
-			fmt.Sprintf("规则允许%s元，核心系统实际冻结%s元。", n.given, d.Held))
+		e.addSentence("The rules allowed %s, and the core system then held %s.", "规则允许%s元，核心系统实际冻结%s元。", n.given, d.Held)
 	}
 }
 

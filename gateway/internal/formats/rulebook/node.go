@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
+	"gongji/internal/bilingual"
 )
 
 // reader reads a parsed document and gathers the problems. After a problem it goes on with the next field.
@@ -27,6 +28,12 @@ func (r *reader) addProblem(n *yaml.Node, at, reason, reasonZH string) {
 	if len(r.problems) < problemsMax {
 		r.problems = append(r.problems, Problem{Line: n.Line, Field: at, Reason: reason, ReasonZH: reasonZH})
 	}
+}
+
+// addProblemf is addProblem with a format for each language.
+func (r *reader) addProblemf(n *yaml.Node, at, en, zh string, args ...any) {
+	reason := bilingual.Format(en, zh, args...)
+	r.addProblem(n, at, reason.EN, reason.ZH)
 }
 
 // err is what was gathered, nil if nothing.
@@ -130,7 +137,7 @@ func (r *reader) readEntries(at string, n *yaml.Node, most int, entry func(key s
 		return
 	}
 	if len(n.Content)/2 > most {
-		r.addProblem(n, at, fmt.Sprintf("has more than %d keys", most), fmt.Sprintf("超过%d项", most))
+		r.addProblemf(n, at, "has more than %d keys", "超过%d项", most)
 		return
 	}
 	first := map[string]int{}
@@ -144,8 +151,7 @@ func (r *reader) readEntries(at string, n *yaml.Node, most int, entry func(key s
 			continue
 		}
 		if line, twice := first[k.Value]; twice {
-			r.addProblem(k, joinPath(at, safeText(k.Value)), fmt.Sprintf("appears twice (first in line %d)", line),
-				fmt.Sprintf("重复出现（首次在第%d行）", line))
+			r.addProblemf(k, joinPath(at, safeText(k.Value)), "appears twice (first in line %d)", "重复出现（首次在第%d行）", line)
 			continue
 		}
 		first[k.Value] = k.Line
@@ -163,7 +169,7 @@ func (r *reader) readList(at string, n *yaml.Node, most int, item func(at string
 		return
 	}
 	if len(n.Content) > most {
-		r.addProblem(n, at, fmt.Sprintf("has more than %d items", most), fmt.Sprintf("超过%d项", most))
+		r.addProblemf(n, at, "has more than %d items", "超过%d项", most)
 		return
 	}
 	for i, c := range n.Content {
@@ -250,7 +256,7 @@ func (r *reader) date(at string, n *yaml.Node) date.Date {
 func (r *reader) text(at string, n *yaml.Node, most int) string {
 	s, ok := r.readScalar(at, n, "a string", "文本", tagText)
 	if ok && len(s) > most {
-		r.addProblem(n, at, fmt.Sprintf("has more than %d bytes", most), fmt.Sprintf("超过%d字节", most))
+		r.addProblemf(n, at, "has more than %d bytes", "超过%d字节", most)
 		return ""
 	}
 	return s

@@ -3,7 +3,6 @@ package rulebook
 // This file reads a document of rules, field by field.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ import (
 func Read(data []byte) (policy.Rules, error) {
 	r := &reader{}
 	if len(data) > DocumentMax {
-		r.addProblem(&yaml.Node{}, "", fmt.Sprintf("has more than %d bytes", DocumentMax), fmt.Sprintf("超过%d字节", DocumentMax))
+		r.addProblemf(&yaml.Node{}, "", "has more than %d bytes", "超过%d字节", DocumentMax)
 		return policy.Rules{}, r.err()
 	}
 	text, err := textfile.DecodeText(data)
@@ -279,8 +278,7 @@ func (d *document) readInstitutions(at string, n *yaml.Node) {
 			}},
 		})
 		if line, twice := first[i.Code]; twice && i.Code != "" {
-			d.addProblem(n, at+".code", fmt.Sprintf("%s appears twice (first in line %d)", i.Code, line),
-				fmt.Sprintf("%s重复出现（首次在第%d行）", i.Code, line))
+			d.addProblemf(n, at+".code", "%s appears twice (first in line %d)", "%s重复出现（首次在第%d行）", i.Code, line)
 		}
 		first[i.Code] = n.Line
 		d.rules.Institutions = append(d.rules.Institutions, i)

@@ -4,7 +4,6 @@ package spreadsheet
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -214,10 +213,8 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 		own := s.sumOf(c.column.use)
 		if accepted := own.accepted(sign); !slices.Contains(accepted, a) &&
 			!slices.Contains(accepted, a-own.leftOut) && !slices.Contains(accepted, a+own.leftOut) {
-			return true, c.column.rowError(raw.number, bilingual.Text{
-				EN: fmt.Sprintf("the total is %s yuan, but the rows add up to %s", a, accepted[0]),
-				ZH: fmt.Sprintf("合计为%s元，但各行之和为%s元", a, accepted[0]),
-			}, fix)
+			return true, c.column.rowError(raw.number, bilingual.Format("the total is %s yuan, but the rows add up to %s",
+				"合计为%s元，但各行之和为%s元", a, accepted[0]), fix)
 		}
 	}
 	m := statedCount.FindStringSubmatch(text)
@@ -226,10 +223,10 @@ func (t *Table) compareTotal(raw rawRow, s *span) (bool, error) {
 	}
 	if count := strings.ReplaceAll(m[1]+m[2], ",", ""); count != strconv.Itoa(s.rows) &&
 		count != strconv.Itoa(s.rows+s.leftOut) {
-		return true, &RowError{Row: raw.number, Fix: fix, Reason: bilingual.Text{
-			EN: fmt.Sprintf("the total counts %s rows, but there are %d", printable(count), s.rows),
-			ZH: fmt.Sprintf("合计为%s条，但实际有%d条", printable(count), s.rows),
-		}}
+		return true, &RowError{
+			Row: raw.number, Fix: fix,
+			Reason: bilingual.Format("the total counts %s rows, but there are %d", "合计为%s条，但实际有%d条", printable(count), s.rows),
+		}
 	}
 	return true, nil
 }

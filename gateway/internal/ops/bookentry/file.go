@@ -4,7 +4,6 @@ package bookentry
 
 import (
 	"crypto/sha256"
-	"fmt"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -84,9 +83,7 @@ func (f File) Each(refusals *spreadsheet.Refusals, visit func(row int, e Entry) 
 			e, amount := readEntry(r)
 			digest := sha256.Sum256([]byte(norm.NFKC.String(e.Number)))
 			if first := seen[[16]byte(digest[:16])]; first > 0 && e.Number != "" {
-				r.RefuseCell("number", bilingual.Text{
-					EN: fmt.Sprintf("row %d already has this entry number", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
-				})
+				r.RefuseCell("number", bilingual.Format("row %d already has this entry number", "与第%d行的流水号重复", first))
 			}
 			seen[[16]byte(digest[:16])] = row.Number
 			if r.Refused {

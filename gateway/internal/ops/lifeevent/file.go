@@ -3,8 +3,6 @@ package lifeevent
 // This file reads the daily file of life events.
 
 import (
-	"fmt"
-
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/spreadsheet"
 	"gongji/internal/bilingual"
@@ -66,9 +64,7 @@ func (f File) Read(refusals *spreadsheet.Refusals) ([]Row, spreadsheet.About, er
 			r := &spreadsheet.RowReader{Row: row, Refusals: refusals}
 			e := readEvent(r)
 			if first := seen[e.Number]; first > 0 && e.Number != "" {
-				r.RefuseCell("number", bilingual.Text{
-					EN: fmt.Sprintf("row %d already has this event number", first), ZH: fmt.Sprintf("与第%d行的流水号重复", first),
-				})
+				r.RefuseCell("number", bilingual.Format("row %d already has this event number", "与第%d行的流水号重复", first))
 			}
 			if seen[e.Number] = row.Number; !r.Refused {
 				rows = append(rows, Row{row.Number, e})
