@@ -15,6 +15,7 @@ import (
 	"gongji/federation/kafkabus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/trust"
 )
 
@@ -85,14 +86,11 @@ func (w *busWatch) lastBlocks() []admin.Finding { return *w.blocks.Load() }
 
 // settingFinding is the failure that gateway status shows for a wrong setting. The warning names its topics and fix.
 func settingFinding(t *kafkabus.Trouble) admin.Finding {
-	return admin.Finding{
-		Step: "payments", Failed: true,
-		What: admin.Words{ZH: "Kafka 主题的设置阻断了支付：" + t.Setting, EN: "a Kafka topic setting stops payments: " + t.Setting},
-		Fix: admin.Words{
-			ZH: "请 Kafka 管理员按 gateway kafka check 的建议修改。",
-			EN: "Ask the Kafka administrator to change it as gateway kafka check suggests.",
-		},
-	}
+	return fitness.Export("", "payments",
+		finding.Fail("a Kafka topic setting stops payments: "+t.Setting,
+			"Kafka 主题的设置阻断了支付："+t.Setting).
+			Fix("Ask the Kafka administrator to change it as gateway kafka check suggests.",
+				"请 Kafka 管理员按 gateway kafka check 的建议修改。"))
 }
 
 // inspectableBus is a bus that can name its troubles.

@@ -10,8 +10,10 @@ import (
 
 	"gongji/consensus/raftlog"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/finding"
 )
 
 // nameHistory includes the epoch, because a fresh start and every restore of a backup keep the history's ID. A restored
@@ -52,11 +54,9 @@ func (n *Node) listForeignMembers() []admin.Finding {
 	if len(n.listLineageReasons()) > 0 {
 		ids = []string{n.cfg.NodeID}
 	}
-	return []admin.Finding{{
-		Step: "node", Failed: true, Seen: strings.Join(ids, ", "),
-		What: admin.Words{ZH: "数据目录属于另一段历史", EN: "the data folder belongs to another history"},
-		Fix: admin.Words{
-			ZH: "请停止该节点，见 docs/operations/recovery.zh-CN.md。", EN: "Stop that node. See docs/operations/recovery.md.",
-		},
-	}}
+	return []admin.Finding{fitness.Export("", "node",
+		finding.Fail("the data folder belongs to another history", "数据目录属于另一段历史").
+			Show(strings.Join(ids, ", ")).
+			Fix("Stop that node. See docs/operations/recovery.md.",
+				"请停止该节点，见 docs/operations/recovery.zh-CN.md。"))}
 }

@@ -11,6 +11,8 @@ import (
 	"gongji/consensus/raftlog"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/support/finding"
 )
 
 // listWarnings returns what operators should know though this node may be ready.
@@ -47,21 +49,19 @@ func (n *Node) listFindings() []admin.Finding {
 func (n *Node) listPaymentBlocks() []admin.Finding {
 	var out []admin.Finding
 	if n.log.GroupLacksRoom() {
-		out = append(out, admin.Finding{
-			Step: "payments", Failed: true, What: admin.Words{ZH: "所有节点磁盘已满", EN: "the disks of all nodes are full"},
-			Fix: admin.Words{ZH: "请腾出空间或扩容。", EN: "Free disk space or enlarge the disks."},
-		})
+		out = append(out, fitness.Export("", "payments",
+			finding.Fail("the disks of all nodes are full", "所有节点磁盘已满").
+				Fix("Free disk space or enlarge the disks.", "请腾出空间或扩容。")))
 	}
 	d := n.ledger.InForce().Directory
 	if d == nil {
 		return out
 	}
 	if m, ok := d.Member(n.self); !ok || m.State == federation.MemberPaused || m.State == federation.MemberClosed {
-		out = append(out, admin.Finding{
-			Step: "payments", Failed: true,
-			What: admin.Words{ZH: "成员目录已暂停或关闭本统筹区", EN: "the directory has paused or closed this region"},
-			Fix:  admin.Words{ZH: "请联系联盟办公室。", EN: "Contact the federation authority."},
-		})
+		out = append(out, fitness.Export("", "payments",
+			finding.Fail("the directory has paused or closed this region",
+				"成员目录已暂停或关闭本统筹区").
+				Fix("Contact the federation authority.", "请联系联盟办公室。")))
 	}
 	return out
 }

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/telemetry"
 )
 
@@ -39,119 +41,64 @@ const (
 	troublePlatformKey  = "platform_key"
 )
 
-type words = admin.Words
-
 // advice has the finding of each trouble, without its details.
-var advice = map[string]admin.Finding{
-	troubleTarget: {
-		Failed: true,
-		What:   words{EN: "the upkeep has no backup target, so no key can be replaced", ZH: "自动维护没有备份位置，无法更换密钥"},
-		Fix:    words{EN: "Set backup.target on every node.", ZH: "请在每个节点上设置 backup.target。"},
-	},
-	troubleKit: {
-		Failed: true,
-		What:   words{EN: "the keys in the backup are missing or outdated", ZH: "备份中的密钥缺失或已过时"},
-		Fix:    words{EN: "Fix the cause. The leader retries automatically.", ZH: "请排除原因，主节点会自动重试。"},
-	},
-	troubleHolders: {
-		What: words{EN: "the region has fewer than three recovery keys", ZH: "本统筹区的恢复密钥少于三把"},
-		Fix: words{
-			EN: "Add a third officer, or let an officer without a recovery key run gateway operators enroll --officer and " +
-				"propose that card with gateway operators add.",
-			ZH: "请添加第三名安全管理员，或由没有恢复密钥的安全管理员执行 gateway operators enroll --officer，再用 gateway operators add 提交该登记卡。",
-		},
-	},
-	troubleSharing: {
-		What: words{EN: "keys cannot be sent to a node", ZH: "无法向节点分发密钥"},
-		Fix: words{
-			EN: "Check that the node is running and can write to its key folder or module. See docs/operations/keys.md.",
-			ZH: "请确认该节点正在运行，且能写入其密钥目录或密钥模块。见 docs/operations/keys.zh-CN.md。",
-		},
-	},
-	troubleVerification: {
-		Failed: true,
-		What:   words{EN: "the backup failed its verification", ZH: "备份未通过校验"},
-		Fix: words{
-			EN: "Repair it as docs/operations/backup.md describes. The verification is repeated every hour.",
-			ZH: "请按 docs/operations/backup.zh-CN.md 修复。校验每小时重复一次。",
-		},
-	},
-	troubleOverdue: {
-		What: words{EN: "the weekly verification of the backup is overdue", ZH: "每周的备份校验已逾期"},
-		Fix: words{
-			EN: "Run gateway backup verify, and check the followers' logs.", ZH: "请执行 gateway backup verify，并查看从节点的日志。",
-		},
-	},
-	troubleRing: {
-		Failed: true,
-		What:   words{EN: "a node's key folder failed its verification", ZH: "节点的密钥目录未通过校验"},
-		Fix: words{
-			EN: "Run gateway keys verify there, and replace the node if its keys are corrupted.",
-			ZH: "请在该节点执行 gateway keys verify；如密钥已损坏，请替换该节点。",
-		},
-	},
-	troubleCheckpoint: {
-		What: words{EN: "today's audit checkpoint is not in the backup target", ZH: "今日的审计检查点尚未存入备份位置"},
-		Fix:  words{EN: "Check the backup target.", ZH: "请检查备份位置。"},
-	},
-	troubleRotation: {
-		What: words{EN: "a key rotation is stalled", ZH: "密钥轮换停滞"},
-		Fix:  words{EN: "Fix the cause. The rotation then continues.", ZH: "请排除原因，之后轮换会继续。"},
-	},
-	troubleRenewal: {
-		What: words{EN: "the renewal of the region's keys is stalled", ZH: "本统筹区的密钥换发停滞"},
-		Fix:  words{EN: "Fix the cause. The renewal then continues.", ZH: "请排除原因，之后换发会继续。"},
-	},
-	troubleUnlisted: {
-		What: words{EN: "the directory does not list the renewed keys yet", ZH: "成员目录尚未列入换发的密钥"},
-		Fix: words{
-			EN: "Ask the federation authority to run gateway office renew.", ZH: "请联盟办公室执行 gateway office renew。",
-		},
-	},
-	troubleReport: {
-		What: words{EN: "a renewal or a veto cannot be sent to the federation authority", ZH: "换发申请或否决无法送达联盟办公室"},
-		Fix: words{
-			EN: "Ask the federation authority to check its Kafka inbox, or send it the file of gateway keys renew --out FILE.",
-			ZH: "请联盟办公室检查其 Kafka 收件箱，或向其发送 gateway keys renew --out FILE 生成的文件。",
-		},
-	},
-	troubleUnrequested: {
-		Failed: true,
-		What:   words{EN: "the directory lists keys that this region did not request", ZH: "成员目录列有本统筹区未申请的密钥"},
-		Fix: words{
-			EN: "The region's signing key may be stolen. Veto them with gateway keys veto, and call the federation authority.",
-			ZH: "本统筹区的签名密钥可能已被盗。请用 gateway keys veto 否决这些密钥，并致电联盟办公室。",
-		},
-	},
-	troublePlatformKey: {
-		What: words{
-			EN: "platforms of the national convention need the region's next public key",
-			ZH: "使用国家规范的平台需要本统筹区的下一个公钥",
-		},
-		Fix: words{
-			EN: "Give them the key and its start time. Responses are signed with it from then on.",
-			ZH: "请把该公钥及其启用时间告知这些平台。此后响应将用该密钥签名。",
-		},
-	},
-	troubleWithdrawn: {
-		Failed: true,
-		What: words{
-			EN: "the directory revokes a renewed key that this region did not veto", ZH: "成员目录吊销了本统筹区未否决的换发密钥",
-		},
-		Fix: words{
-			EN: "Call the federation authority. If it has received a veto, the region's signing key may be stolen. " +
-				"Otherwise confirm the revocation with gateway keys veto.",
-			ZH: "请致电联盟办公室。如其收到过否决，本统筹区的签名密钥可能已被盗；否则请用 gateway keys veto 确认该吊销。",
-		},
-	},
-	troubleVetoed: {
-		Failed: true,
-		What:   words{EN: "vetoed keys are not revoked yet", ZH: "已否决的密钥尚未吊销"},
-		Fix: words{
-			EN: "Call the federation authority. It must publish the revocation before the keys become valid.",
-			ZH: "请致电联盟办公室。须在密钥生效之前发布吊销。",
-		},
-	},
+var advice = map[string]finding.Finding{
+	troubleTarget: finding.Fail("the upkeep has no backup target, so no key can be replaced",
+		"自动维护没有备份位置，无法更换密钥").
+		Fix("Set backup.target on every node.", "请在每个节点上设置 backup.target。"),
+	troubleKit: finding.Fail("the keys in the backup are missing or outdated",
+		"备份中的密钥缺失或已过时").
+		Fix("Fix the cause. The leader retries automatically.",
+			"请排除原因，主节点会自动重试。"),
+	troubleHolders: finding.Warn("the region has fewer than three recovery keys",
+		"本统筹区的恢复密钥少于三把").
+		Fix("Add a third officer, or let an officer without a recovery key run gateway operators enroll --officer and "+
+			"propose that card with gateway operators add.",
+			"请添加第三名安全管理员，或由没有恢复密钥的安全管理员执行 gateway operators enroll --officer，再用 gateway operators add 提交该登记卡。"),
+	troubleSharing: finding.Warn("keys cannot be sent to a node", "无法向节点分发密钥").
+		Fix("Check that the node is running and can write to its key folder or module. See docs/operations/keys.md.",
+			"请确认该节点正在运行，且能写入其密钥目录或密钥模块。见 docs/operations/keys.zh-CN.md。"),
+	troubleVerification: finding.Fail("the backup failed its verification", "备份未通过校验").
+		Fix("Repair it as docs/operations/backup.md describes. The verification is repeated every hour.",
+			"请按 docs/operations/backup.zh-CN.md 修复。校验每小时重复一次。"),
+	troubleOverdue: finding.Warn("the weekly verification of the backup is overdue",
+		"每周的备份校验已逾期").
+		Fix("Run gateway backup verify, and check the followers' logs.",
+			"请执行 gateway backup verify，并查看从节点的日志。"),
+	troubleRing: finding.Fail("a node's key folder failed its verification", "节点的密钥目录未通过校验").
+		Fix("Run gateway keys verify there, and replace the node if its keys are corrupted.",
+			"请在该节点执行 gateway keys verify；如密钥已损坏，请替换该节点。"),
+	troubleCheckpoint: finding.Warn("today's audit checkpoint is not in the backup target",
+		"今日的审计检查点尚未存入备份位置").
+		Fix("Check the backup target.", "请检查备份位置。"),
+	troubleRotation: finding.Warn("a key rotation is stalled", "密钥轮换停滞").
+		Fix("Fix the cause. The rotation then continues.", "请排除原因，之后轮换会继续。"),
+	troubleRenewal: finding.Warn("the renewal of the region's keys is stalled", "本统筹区的密钥换发停滞").
+		Fix("Fix the cause. The renewal then continues.", "请排除原因，之后换发会继续。"),
+	troubleUnlisted: finding.Warn("the directory does not list the renewed keys yet",
+		"成员目录尚未列入换发的密钥").
+		Fix("Ask the federation authority to run gateway office renew.",
+			"请联盟办公室执行 gateway office renew。"),
+	troubleReport: finding.Warn("a renewal or a veto cannot be sent to the federation authority",
+		"换发申请或否决无法送达联盟办公室").
+		Fix("Ask the federation authority to check its Kafka inbox, or send it the file of gateway keys renew --out FILE.",
+			"请联盟办公室检查其 Kafka 收件箱，或向其发送 gateway keys renew --out FILE 生成的文件。"),
+	troubleUnrequested: finding.Fail("the directory lists keys that this region did not request",
+		"成员目录列有本统筹区未申请的密钥").
+		Fix("The region's signing key may be stolen. Veto them with gateway keys veto, and call the federation authority.",
+			"本统筹区的签名密钥可能已被盗。请用 gateway keys veto 否决这些密钥，并致电联盟办公室。"),
+	troublePlatformKey: finding.Warn("platforms of the national convention need the region's next public key",
+		"使用国家规范的平台需要本统筹区的下一个公钥").
+		Fix("Give them the key and its start time. Responses are signed with it from then on.",
+			"请把该公钥及其启用时间告知这些平台。此后响应将用该密钥签名。"),
+	troubleWithdrawn: finding.Fail("the directory revokes a renewed key that this region did not veto",
+		"成员目录吊销了本统筹区未否决的换发密钥").
+		Fix("Call the federation authority. If it has received a veto, the region's signing key may be stolen. "+
+			"Otherwise confirm the revocation with gateway keys veto.",
+			"请致电联盟办公室。如其收到过否决，本统筹区的签名密钥可能已被盗；否则请用 gateway keys veto 确认该吊销。"),
+	troubleVetoed: finding.Fail("vetoed keys are not revoked yet", "已否决的密钥尚未吊销").
+		Fix("Call the federation authority. It must publish the revocation before the keys become valid.",
+			"请致电联盟办公室。须在密钥生效之前发布吊销。"),
 }
 
 // ListTroubles returns the values of the metric's label.
@@ -211,9 +158,7 @@ func (k *Keeper) findFailedTasks(now time.Time) map[string]string {
 func (k *Keeper) ListFindings() []admin.Finding {
 	var out []admin.Finding
 	for what, seen := range k.findTroubles() {
-		f := advice[what]
-		f.Step, f.Seen = "upkeep", seen
-		out = append(out, f)
+		out = append(out, fitness.Export("", "upkeep", advice[what].Show(seen)))
 	}
 	slices.SortFunc(out, func(a, b admin.Finding) int { return strings.Compare(a.What.EN, b.What.EN) })
 	return out

@@ -14,12 +14,14 @@ import (
 	"gongji/consensus"
 	"gongji/federation"
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/ops/overview"
+	"gongji/gateway/internal/support/finding"
 )
 
 // isThorough reports whether a status request asks for the checks that are too expensive to poll.
@@ -45,11 +47,10 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 		return failed
 	})
 	if out.Findings = append(s.ListFindings(), judgeWork(work)...); err != nil {
-		out.Findings = append(out.Findings, admin.Finding{
-			Step: admin.StepMoney, Failed: true, Seen: err.Error(),
-			What: admin.Words{ZH: "无法读取未结事项", EN: "the open work cannot be read"},
-			Fix:  admin.Words{ZH: "请查看该节点的日志。", EN: "Check the node's log."},
-		})
+		out.Findings = append(out.Findings, fitness.Export("", admin.StepMoney,
+			finding.Fail("the open work cannot be read", "无法读取未结事项").
+				Show(err.Error()).
+				Fix("Check the node's log.", "请查看该节点的日志。")))
 	}
 	out.Readiness.Warnings = slices.DeleteFunc(warnings, func(w string) bool { // /readyz repeats some findings
 		return slices.ContainsFunc(out.Findings, func(f admin.Finding) bool {
@@ -91,16 +92,12 @@ func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
 	if id == "" {
 		return nil
 	}
-	return []admin.Finding{{
-		Step: "keys", Failed: true, Seen: id,
-		What: admin.Words{
-			ZH: "本统筹区的密钥已过期或被吊销，无法跨区支付",
-			EN: "the region's key has expired or was revoked, so payments with other regions fail",
-		},
-		Fix: admin.Words{
-			ZH: "请换发统筹区密钥，见 docs/operations/keys.md。", EN: "Renew the region's keys. See docs/operations/keys.md.",
-		},
-	}}
+	return []admin.Finding{fitness.Export("", "keys",
+		finding.Fail("the region's key has expired or was revoked, so payments with other regions fail",
+			"本统筹区的密钥已过期或被吊销，无法跨区支付").
+			Show(id).
+			Fix("Renew the region's keys. See docs/operations/keys.md.",
+				"请换发统筹区密钥，见 docs/operations/keys.md。"))}
 }
 
 // judgeStaff checks that each kind of approval has two persons. A follower leaves this to the leader, because its own
@@ -131,17 +128,12 @@ func (s *Server) judgeStaff() []admin.Finding {
 	out := s.adviseTokens(tokenless)
 	need := func(role operator.Role, least int, en, zh string) {
 		if active[role] < least {
-			f := admin.Finding{
-				Step: "staff", Failed: role == operator.RoleSecurity, What: admin.Words{ZH: zh, EN: en},
-				Seen: fmt.Sprintf("%s: %d", role, active[role]), Fix: admin.Words{
-					ZH: "请添加或解锁该角色的人员，见 docs/operations/operators.md。",
-					EN: "Add or unlock a person with that role. See docs/operations/operators.md.",
-				},
+			f := finding.Warn(en, zh).Fix("Add or unlock a person with that role. See docs/operations/operators.md.",
+				"请添加或解锁该角色的人员，见 docs/operations/operators.md。")
+			if role == operator.RoleSecurity {
+				f = finding.Fail(en, zh).Fix(adviceOfficer, adviceOfficerZH)
 			}
-			if f.Failed {
-				f.Fix = admin.Words{ZH: adviceOfficerZH, EN: adviceOfficer}
-			}
-			out = append(out, f)
+			out = append(out, fitness.Export("", "staff", f.Show(fmt.Sprintf("%s: %d", role, active[role]))))
 		}
 	}
 	need(operator.RoleSecurity, 2, "fewer than two security officers are active", "在任的安全管理员不足两人")
@@ -155,14 +147,11 @@ func (s *Server) adviseTokens(tokenless []string) []admin.Finding {
 	if s.Config.Operators.CAFile == "" || len(tokenless) == 0 {
 		return nil
 	}
-	return []admin.Finding{{
-		Step: "staff", Seen: strings.Join(tokenless, ", "),
-		What: admin.Words{ZH: "部分操作员没有 UKey", EN: "some operators have no token"},
-		Fix: admin.Words{
-			ZH: "请用 UKey 为其重新登记。设置 operators.require_certificates 后，他们无法登录。",
-			EN: "Enroll them with tokens. They cannot log in while operators.require_certificates is set.",
-		},
-	}}
+	return []admin.Finding{fitness.Export("", "staff",
+		finding.Warn("some operators have no token", "部分操作员没有 UKey").
+			Show(strings.Join(tokenless, ", ")).
+			Fix("Enroll them with tokens. They cannot log in while operators.require_certificates is set.",
+				"请用 UKey 为其重新登记。设置 operators.require_certificates 后，他们无法登录。"))}
 }
 
 // adviseUpkeep warns a region whose key backups only its staff know of.
@@ -170,12 +159,10 @@ func (s *Server) adviseUpkeep(in ledger.InForce) []admin.Finding {
 	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader || in.Upkeep != nil {
 		return nil
 	}
-	return []admin.Finding{{
-		Step: "upkeep", What: admin.Words{
-			ZH: "未启用自动维护，无法检查密钥备份", EN: "upkeep is off, so the backup of the keys cannot be checked",
-		},
-		Fix: admin.Words{ZH: "请用 gateway region upkeep 启用。", EN: "Switch it on with gateway region upkeep."},
-	}}
+	return []admin.Finding{fitness.Export("", "upkeep",
+		finding.Warn("upkeep is off, so the backup of the keys cannot be checked",
+			"未启用自动维护，无法检查密钥备份").
+			Fix("Switch it on with gateway region upkeep.", "请用 gateway region upkeep 启用。"))}
 }
 
 // adviseCenter warns a restored clearing center immediately. Its alarm follows only at the center's next turn.
@@ -188,14 +175,11 @@ func (s *Server) adviseCenter(in ledger.InForce) []admin.Finding {
 	if err != nil || book.Epoch != epoch || book.IsCurrent(in) {
 		return nil
 	}
-	return []admin.Finding{{
-		Step: "clearing",
-		What: admin.Words{ZH: "清算中心做过还原，已停止结算", EN: "the clearing center was restored, and has stopped settling"},
-		Fix: admin.Words{
-			ZH: "请联盟办公室重新指定清算中心，见 docs/operations/clearing.md。",
-			EN: "Ask the federation authority to name the center again. See docs/operations/clearing.md.",
-		},
-	}}
+	return []admin.Finding{fitness.Export("", "clearing",
+		finding.Warn("the clearing center was restored, and has stopped settling",
+			"清算中心做过还原，已停止结算").
+			Fix("Ask the federation authority to name the center again. See docs/operations/clearing.md.",
+				"请联盟办公室重新指定清算中心，见 docs/operations/clearing.md。"))}
 }
 
 // adviseClearing returns warnings about what the directory lacks for clearing. None of them stops a payment.
@@ -206,25 +190,19 @@ func adviseClearing(in ledger.InForce) []admin.Finding {
 	}
 	var out []admin.Finding
 	if _, epoch := d.Center(); epoch == 0 && d.HasInbox(in.Self) {
-		out = append(out, admin.Finding{
-			Step: "clearing", What: admin.Words{ZH: "目录未指定清算中心", EN: "the directory names no clearing center"},
-			Fix: admin.Words{
-				ZH: "一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。",
-				EN: "One absent region can delay a round. Ask the federation authority to change over to a center. " +
+		out = append(out, fitness.Export("", "clearing",
+			finding.Warn("the directory names no clearing center", "目录未指定清算中心").
+				Fix("One absent region can delay a round. Ask the federation authority to change over to a center. "+
 					"See docs/operations/clearing.md.",
-			},
-		})
+					"一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。")))
 	}
 	if m, listed := d.Member(in.Self); listed && m.BankAccount().Number == "" {
-		out = append(out, admin.Finding{
-			Step: "clearing",
-			What: admin.Words{ZH: "目录中没有本统筹区的银行账户", EN: "the directory has no bank account for this region"},
-			Fix: admin.Words{
-				ZH: "付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。",
-				EN: "Payment lists and bank statements need it. Ask the federation authority to add it with " +
+		out = append(out, fitness.Export("", "clearing",
+			finding.Warn("the directory has no bank account for this region",
+				"目录中没有本统筹区的银行账户").
+				Fix("Payment lists and bank statements need it. Ask the federation authority to add it with "+
 					"gateway directory alias.",
-			},
-		})
+					"付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。")))
 	}
 	return out
 }
