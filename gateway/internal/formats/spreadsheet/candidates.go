@@ -44,7 +44,7 @@ func (r Row) findCandidates(c Cell, today date.Date) []*usedColumn {
 		return nil
 	}
 	const fenMax = 1e10 // longer numbers are those of phones and documents
-	amount, err := c.signedAmount()
+	amount, err := c.SignedAmount()
 	isNumber := err == nil && amount < fenMax || err != nil && numberInText.MatchString(c.Text)
 	return slices.DeleteFunc(slices.Clone(column.sought), func(u *usedColumn) bool {
 		if len(u.Codes) == 0 {

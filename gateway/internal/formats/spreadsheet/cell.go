@@ -103,6 +103,11 @@ func (c Cell) Refuse(reason, fix bilingual.Text) *RowError {
 	}
 }
 
+// refuse is Refuse for a reason that needs no fix, or whose fix is added with advise.
+func (c Cell) refuse(en, zh string) *RowError {
+	return c.Refuse(bilingual.Text{EN: en, ZH: zh}, bilingual.Text{})
+}
+
 // isNull reports whether the text is how a database exports a missing value.
 func isNull(text string) bool {
 	return len(text) <= len("(null)") && (text == `\N` || strings.EqualFold(strings.Trim(text, "()<>[]"), "null"))
@@ -174,17 +179,17 @@ func (c Cell) valueKind() bilingual.Text {
 func (c Cell) checkReadable() error {
 	switch {
 	case c.raw.is(flagNoResult):
-		return c.Refuse(bilingual.Text{EN: "the formula has no stored result", ZH: "公式没有保存计算结果"},
-			bilingual.Text{EN: "open the file in a spreadsheet, recalculate and save it", ZH: "请用表格软件打开文件，重新计算后保存"})
+		return c.refuse("the formula has no stored result", "公式没有保存计算结果").
+			advise("open the file in a spreadsheet, recalculate and save it", "请用表格软件打开文件，重新计算后保存")
 	case c.isError():
-		return c.Refuse(bilingual.Text{EN: "the formula does not return a value", ZH: "公式没有结果"},
-			bilingual.Text{EN: "fix it, or paste the values", ZH: "请修正公式，或粘贴为数值"})
+		return c.refuse("the formula does not return a value", "公式没有结果").
+			advise("fix it, or paste the values", "请修正公式，或粘贴为数值")
 	case strings.ContainsRune(c.Text, utf8.RuneError):
-		return c.Refuse(bilingual.Text{EN: "a character was lost when the file was saved", ZH: "保存文件时有字符丢失"},
-			bilingual.Text{EN: "save it as .xlsx, or as CSV in UTF-8", ZH: "请另存为.xlsx或“CSV UTF-8”"})
+		return c.refuse("a character was lost when the file was saved", "保存文件时有字符丢失").
+			advise("save it as .xlsx, or as CSV in UTF-8", "请另存为.xlsx或“CSV UTF-8”")
 	case len(c.Text) > CellMax && utf8.RuneCountInString(c.Text) > CellMax:
-		return c.Refuse(bilingual.Text{EN: "the cell is too long", ZH: "单元格内容过长"},
-			bilingual.Text{EN: "shorten it", ZH: "请缩短内容"})
+		return c.refuse("the cell is too long", "单元格内容过长").
+			advise("shorten it", "请缩短内容")
 	}
 	return nil
 }
@@ -243,10 +248,9 @@ func (c Cell) lostDigits() error {
 }
 
 func (c Cell) shownOtherwise() error {
-	return c.Refuse(bilingual.Text{
-		EN: "the cell's number format shows a different value, unit or currency than the cell stores",
-		ZH: "单元格的数字格式使显示的数值、单位或币种与实际存储的不同",
-	}, bilingual.Text{EN: "set the format to General and check the value", ZH: "请把格式设为“常规”并核对数值"})
+	return c.refuse("the cell's number format shows a different value, unit or currency than the cell stores",
+		"单元格的数字格式使显示的数值、单位或币种与实际存储的不同").
+		advise("set the format to General and check the value", "请把格式设为“常规”并核对数值")
 }
 
 // placeholders are what programs and people write for a missing value.
@@ -259,8 +263,8 @@ func (c Cell) checkIdentifier() error {
 	case c.isNumber():
 		return c.lostDigits()
 	case slices.Contains(placeholders, strings.ToLower(c.Text)):
-		return c.Refuse(bilingual.Text{EN: "this is a placeholder for a missing number", ZH: "这是表示缺失的占位文字，不是号码"},
-			bilingual.Text{EN: "write the number, or leave the cell empty", ZH: "请填写号码，或留空"})
+		return c.refuse("this is a placeholder for a missing number", "这是表示缺失的占位文字，不是号码").
+			advise("write the number, or leave the cell empty", "请填写号码，或留空")
 	case !isDigits(c.Text) && isVoidMark(fold(c.Text), false):
 		return c.Refuse(voidReason(), bilingual.Text{EN: "delete the row, or the mark", ZH: "请删除本行，或删去该标记"})
 	case !c.raw.is(flagText) && strings.ContainsAny(c.Text, "/.,年月JFMASOND") && reformatted.MatchString(c.Text):
@@ -282,27 +286,28 @@ func (c Cell) checkIdentifier() error {
 // Amount reads money as offices write it (4084, 4,084.10, ¥4084.10, 4084.10元), in the unit of the column's heading.
 // Errors: a *RowError.
 func (c Cell) Amount() (money.Amount, error) {
-	a, err := c.signedAmount()
+	a, err := c.SignedAmount()
 	switch {
 	case c.isNegated && a > 0:
-		return 0, c.Refuse(bilingual.Text{
-			EN: "the amount has no minus sign, although the mapping says that outflows have one", ZH: "映射规定支出为负数，该金额却没有负号",
-		}, bilingual.Text{EN: "check whether the row is a refund", ZH: "请核对本行是否为退款"})
+		return 0, c.refuse("the amount has no minus sign, although the mapping says that outflows have one",
+			"映射规定支出为负数，该金额却没有负号").
+			advise("check whether the row is a refund", "请核对本行是否为退款")
 	case c.isNegated:
 		return -a, err
 	case a < 0:
 		if c.isOutflow {
 			c.question = askOutflow()
 		}
-		return 0, c.Refuse(bilingual.Text{EN: "the amount is negative", ZH: "金额小于零"},
-			bilingual.Text{EN: "check the row, and write the amount without a sign or brackets", ZH: "请核对本行，金额不带负号或括号"})
+		return 0, c.refuse("the amount is negative", "金额小于零").
+			advise("check the row, and write the amount without a sign or brackets", "请核对本行，金额不带负号或括号")
 	}
 	return a, err
 }
 
 var yuanSigns = regexp.MustCompile(`^([¥￥元\s\p{Zs}]|人民币|CNY|RMB)*$`)
 
-func (c Cell) signedAmount() (money.Amount, error) {
+// SignedAmount is Amount for a cell that may be negative.
+func (c Cell) SignedAmount() (money.Amount, error) {
 	s, text, shift := c.raw.section(), norm.NFKC.String(c.Text), int32(0)
 	if c.column != nil {
 		shift = unitShifts[c.column.unit]
@@ -313,30 +318,23 @@ func (c Cell) signedAmount() (money.Amount, error) {
 	a, err := money.ParseOfficeUnit(text, shift)
 	switch literal := s.before + s.after; {
 	case c.Empty():
-		return 0, c.Refuse(bilingual.Text{EN: "an amount is missing", ZH: "缺少金额"},
-			bilingual.Text{EN: "write 0.00 if there is no amount", ZH: "没有金额请填0.00"})
+		return 0, c.refuse("an amount is missing", "缺少金额").
+			advise("write 0.00 if there is no amount", "没有金额请填0.00")
 	case c.raw.isDate():
-		return 0, c.Refuse(bilingual.Text{EN: "the cell has a date, not an amount", ZH: "单元格中是日期，不是金额"},
-			bilingual.Text{EN: "set the format to General and enter the amount again", ZH: "请把格式设为“常规”并重新输入金额"})
+		return 0, c.refuse("the cell has a date, not an amount", "单元格中是日期，不是金额").
+			advise("set the format to General and enter the amount again", "请把格式设为“常规”并重新输入金额")
 	case s.changesValue(), literal != "" && !c.isOwnUnit(literal, shift):
 		return 0, c.shownOtherwise()
 	case !c.raw.is(flagNumber) && c.isNumber() && !hasPlaces(text, 2+shift):
-		return 0, c.Refuse(bilingual.Text{EN: "the amount is in E notation, so digits may be lost", ZH: "金额是科学计数法，末尾数字可能已丢失"},
-			bilingual.Text{EN: "copy it from the source again, and write it as 4084.00", ZH: "请从原始数据重新取得，并写成4084.00"})
+		return 0, c.refuse("the amount is in E notation, so digits may be lost", "金额是科学计数法，末尾数字可能已丢失").
+			advise("copy it from the source again, and write it as 4084.00", "请从原始数据重新取得，并写成4084.00")
 	case err != nil && shift != 0:
-		return 0, c.Refuse(bilingual.Text{
-			EN: "this is not a plain number of whole fen in the heading's unit", ZH: "按表头的单位，这不是精确到分的纯数字",
-		},
-			bilingual.Text{EN: "check the amount and the unit", ZH: "请核对金额和单位"})
+		return 0, c.refuse("this is not a plain number of whole fen in the heading's unit", "按表头的单位，这不是精确到分的纯数字").
+			advise("check the amount and the unit", "请核对金额和单位")
 	case err != nil:
-		return 0, c.Refuse(bilingual.Text{
-			EN: "this is not an amount in yuan with at most two decimal places",
-			ZH: "不是最多两位小数的金额（元）",
-		},
-			bilingual.Text{
-				EN: "write it as 4084.00, and use ROUND(…, 2) if a formula returns more decimal places",
-				ZH: "请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)",
-			})
+		return 0, c.refuse("this is not an amount in yuan with at most two decimal places", "不是最多两位小数的金额（元）").
+			advise("write it as 4084.00, and use ROUND(…, 2) if a formula returns more decimal places",
+				"请写成4084.00；公式结果多于两位小数时请用ROUND(…, 2)")
 	case !s.general && !decimal.New(a.Fen(), int32(s.places())-2-shift).IsInteger():
 		return 0, c.shownOtherwise()
 	}

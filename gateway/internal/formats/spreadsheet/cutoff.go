@@ -6,8 +6,6 @@ package spreadsheet
 import (
 	"cmp"
 	"strings"
-
-	"gongji/internal/bilingual"
 )
 
 // recordEnds describes how the records so far have ended.
@@ -35,12 +33,7 @@ func (l *layout) checkCutOff(raw rawRow) error {
 	if shortAmount := endsInAmount && lacksFen && e.hasFen && !e.lacksFen; cells >= usual && !shortAmount {
 		return nil
 	}
-	return &RowError{
-		Row:    raw.number,
-		Reason: bilingual.Text{EN: "the file seems to be cut off in this row", ZH: "文件似在本行被截断"},
-		Fix: bilingual.Text{
-			EN: "export or copy the file again; if the row is complete, add a line break after it",
-			ZH: "请重新导出或复制文件；如本行完整，请在行末加一个换行",
-		},
-	}
+	return refuseRow(raw.number, "the file seems to be cut off in this row", "文件似在本行被截断").
+		advise("export or copy the file again; if the row is complete, add a line break after it",
+			"请重新导出或复制文件；如本行完整，请在行末加一个换行")
 }

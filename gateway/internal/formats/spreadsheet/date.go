@@ -66,9 +66,8 @@ func (c Cell) Date() (date.Date, error) {
 				q.Add(mapping.Empty, bilingual.Text{EN: "there is no such date", ZH: "没有该日期（不限）"})
 			})
 		}
-		return 0, c.Refuse(bilingual.Text{
-			EN: "this is not a valid date that begins with a four-digit year", ZH: "不是以四位年份开头的有效日期",
-		}, bilingual.Text{EN: "write it as 2027-01-31", ZH: "请写成2027-01-31"})
+		return 0, c.refuse("this is not a valid date that begins with a four-digit year", "不是以四位年份开头的有效日期").
+			advise("write it as 2027-01-31", "请写成2027-01-31")
 	}
 	return day, nil
 }

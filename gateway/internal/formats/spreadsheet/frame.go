@@ -70,14 +70,11 @@ func (l *layout) hasAll(names []string) bool {
 	return !slices.ContainsFunc(l.used, func(u *usedColumn) bool { return u.at < 0 && slices.Contains(names, u.Name) })
 }
 
-// SignedAmount is Amount for a cell that may be negative.
-func (c Cell) SignedAmount() (money.Amount, error) { return c.signedAmount() }
-
 // TotalOf reads a figure of a title or a total in the unit of the cell's column. Errors: a *RowError.
 func (c Cell) TotalOf(text string) (money.Amount, error) {
 	c.Text, c.raw = text, rawCell{}
 	if c.column == nil {
-		return c.signedAmount()
+		return c.SignedAmount()
 	}
 	return c.totalAmount()
 }

@@ -206,10 +206,8 @@ func (t *Table) readTitle(title, header []readRow) {
 			t.known[r.join()] = strings.ContainsAny(fold(r.join()), "0123456789") // repeated labels may have new figures
 			t.checkGroupHeadings(r.rawRow)
 		case r.hasRecord(), t.options.Frame != nil:
-			t.report(&RowError{
-				Row: r.number, Reason: bilingual.Text{EN: "a data row is above the header", ZH: "表头上方有数据行"},
-				Fix: bilingual.Text{EN: "move it below the header, or delete it", ZH: "请移到表头下方，或删除"},
-			})
+			t.report(refuseRow(r.number, "a data row is above the header", "表头上方有数据行").
+				advise("move it below the header, or delete it", "请移到表头下方，或删除"))
 		case !t.readTotal(r.rawRow):
 			t.known[r.join()] = true
 			t.readNote(r.rawRow)

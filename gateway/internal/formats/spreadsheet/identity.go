@@ -15,7 +15,6 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"gongji/gateway/internal/domain/person"
-	"gongji/internal/bilingual"
 )
 
 // oldNumber is the number of a first-generation identity card: region, YYMMDD, and three digits.
@@ -26,7 +25,7 @@ var oldNumber = regexp.MustCompile(`^[1-8][0-9]{7}(0[1-9]|1[0-2])[0-3][0-9]{4}$`
 // last digits a spreadsheet has lost is named as such.
 func (c Cell) IDNumber(idType string) (person.Number, error) {
 	if c.Empty() {
-		return person.Number{}, c.Refuse(bilingual.Text{EN: "the identity number is missing", ZH: "缺少证件号码"}, bilingual.Text{})
+		return person.Number{}, c.refuse("the identity number is missing", "缺少证件号码")
 	}
 	text := c.documentNumber()
 	idType = cmp.Or(idType, person.IDTypeResident)
@@ -37,23 +36,17 @@ func (c Cell) IDNumber(idType string) (person.Number, error) {
 	case c.isNumber(), endsInRoundedZeros(text):
 		return n, c.lostDigits()
 	case idType == person.IDTypeResident && oldNumber.MatchString(text):
-		return n, c.Refuse(bilingual.Text{EN: "this is an old 15-digit identity number", ZH: "这是旧的15位身份证号码"},
-			bilingual.Text{EN: "use the 18-character number on the person's current card", ZH: "请改用现行身份证上的18位号码"})
+		return n, c.refuse("this is an old 15-digit identity number", "这是旧的15位身份证号码").
+			advise("use the 18-character number on the person's current card", "请改用现行身份证上的18位号码")
 	}
 	if idType != person.IDTypeResident {
-		return n, c.Refuse(bilingual.Text{
-			EN: "the number does not have the format of this document type",
-			ZH: "号码与该证件类型的格式不符",
-		},
-			bilingual.Text{EN: "check the number and the document type", ZH: "请核对证件号码和证件类型"})
+		return n, c.refuse("the number does not have the format of this document type", "号码与该证件类型的格式不符").
+			advise("check the number and the document type", "请核对证件号码和证件类型")
 	}
-	return n, c.Refuse(bilingual.Text{
-		EN: "this is not a valid identity number: its length, date of birth or last character is wrong",
-		ZH: "证件号码不正确：长度、出生日期或末位校验码有误",
-	}, bilingual.Text{
-		EN: "for other documents, such as permits and passports, add a column with the document type",
-		ZH: "通行证、护照等其他证件须另设“证件类型”列",
-	})
+	return n, c.refuse("this is not a valid identity number: its length, date of birth or last character is wrong",
+		"证件号码不正确：长度、出生日期或末位校验码有误").
+		advise("for other documents, such as permits and passports, add a column with the document type",
+			"通行证、护照等其他证件须另设“证件类型”列")
 }
 
 func (c Cell) documentNumber() string { return NormalizeNumber(c.Text) }
@@ -132,12 +125,10 @@ func (r Row) DocumentIn(typeColumn, numberColumn string) (string, person.Number,
 			return candidate, n, nil
 		}
 	}
-	return "", person.Number{}, number.Refuse(
-		bilingual.Text{
-			EN: "the number does not show whether the document is from Hong Kong (H or 81) or Macao (M or 82)",
-			ZH: "无法根据号码区分香港（H或81开头）和澳门（M或82开头）",
-		},
-		bilingual.Text{EN: "check the number, and write 04 or 05 as the document type", ZH: "请核对号码，并将证件类型填为04或05"})
+	return "", person.Number{}, number.refuse(
+		"the number does not show whether the document is from Hong Kong (H or 81) or Macao (M or 82)",
+		"无法根据号码区分香港（H或81开头）和澳门（M或82开头）").
+		advise("check the number, and write 04 or 05 as the document type", "请核对号码，并将证件类型填为04或05")
 }
 
 // PersonName reads the name of a person, and rejects one that is damaged, masked or annotated. Errors: a *RowError.
@@ -147,26 +138,16 @@ func (c Cell) PersonName() (person.Name, error) {
 	case err != nil:
 		return n, err
 	case len(name) <= len("none") && slices.Contains(placeholders, strings.ToLower(name)):
-		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name is missing", ZH: "缺少姓名"}, bilingual.Text{})
+		return person.Name{}, c.refuse("the name is missing", "缺少姓名")
 	case strings.ContainsAny(name, openBrackets+closeBrackets+"（）［］｛｝"), containsAny(name, voidWords):
-		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name contains brackets or a note", ZH: "姓名中带有括号或附注"},
-			bilingual.Text{
-				EN: "write only the name, or delete the row if it should not be processed",
-				ZH: "请只填写姓名；如本行不应处理，请删除",
-			})
+		return person.Name{}, c.refuse("the name contains brackets or a note", "姓名中带有括号或附注").
+			advise("write only the name, or delete the row if it should not be processed", "请只填写姓名；如本行不应处理，请删除")
 	case strings.ContainsFunc(name, unicode.IsDigit), maskedName.MatchString(fold(name)):
-		return person.Name{}, c.Refuse(bilingual.Text{
-			EN: "the name has a digit, or a mask such as X or 某", ZH: "姓名中含有数字，或X、某等遮盖字符",
-		},
-			bilingual.Text{EN: "write the name as it is on the document", ZH: "请按证件填写姓名"})
+		return person.Name{}, c.refuse("the name has a digit, or a mask such as X or 某", "姓名中含有数字，或X、某等遮盖字符").
+			advise("write the name as it is on the document", "请按证件填写姓名")
 	case isDamagedName(name):
-		return person.Name{}, c.Refuse(bilingual.Text{
-			EN: "characters of the name are lost, garbled or masked", ZH: "姓名中有字符丢失、乱码或被遮盖",
-		},
-			bilingual.Text{
-				EN: "copy the name from the source again, and save as .xlsx or CSV UTF-8",
-				ZH: "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”",
-			})
+		return person.Name{}, c.refuse("characters of the name are lost, garbled or masked", "姓名中有字符丢失、乱码或被遮盖").
+			advise("copy the name from the source again, and save as .xlsx or CSV UTF-8", "请从原始数据重新取得姓名，并另存为.xlsx或“CSV UTF-8”")
 	}
 	return n, nil
 }
@@ -223,14 +204,12 @@ func isUTF8AsGBK(name string) bool {
 // StoredName reads a name that may have been stored with damage, so that a rename can correct it. Errors: a *RowError.
 func (c Cell) StoredName() (person.Name, error) {
 	if c.Empty() {
-		return person.Name{}, c.Refuse(bilingual.Text{EN: "the name is missing", ZH: "缺少姓名"}, bilingual.Text{})
+		return person.Name{}, c.refuse("the name is missing", "缺少姓名")
 	}
 	n, err := person.ParseName(c.Text)
 	if err != nil {
-		return n, c.Refuse(bilingual.Text{
-			EN: "the name is not valid: it has more than 50 characters, or unprintable characters",
-			ZH: "姓名超过50个字符，或含有无法显示的字符",
-		}, bilingual.Text{})
+		return n, c.refuse("the name is not valid: it has more than 50 characters, or unprintable characters",
+			"姓名超过50个字符，或含有无法显示的字符")
 	}
 	return n, nil
 }

@@ -3,8 +3,6 @@ package spreadsheet
 // This file rejects a header below the first one that differs from it. The rows below it may have other columns or
 // units, so no mapping can ignore it.
 
-import "gongji/internal/bilingual"
-
 // isOtherHeader reports whether a row without data has several known headings, or that of an amount with a unit.
 func (t *Table) isOtherHeader(raw rawRow) bool {
 	if t.headings == nil {
@@ -25,9 +23,6 @@ func (t *Table) isOtherHeader(raw rawRow) bool {
 }
 
 func otherHeaderError(row int) *RowError {
-	return &RowError{
-		Row:    row,
-		Reason: bilingual.Text{EN: "this is another header, which differs from the first", ZH: "本行是另一个表头，且与第一个不同"},
-		Fix:    bilingual.Text{EN: "save each table as its own file or sheet", ZH: "请把每个表格分别存为单独的文件或工作表"},
-	}
+	return refuseRow(row, "this is another header, which differs from the first", "本行是另一个表头，且与第一个不同").
+		advise("save each table as its own file or sheet", "请把每个表格分别存为单独的文件或工作表")
 }

@@ -31,6 +31,17 @@ func (r *RowError) InRows(rows Rows) *RowError {
 	return r
 }
 
+// refuseRow returns the error of a whole row.
+func refuseRow(row int, en, zh string) *RowError {
+	return &RowError{Row: row, Reason: bilingual.Text{EN: en, ZH: zh}}
+}
+
+// advise says how to correct the error.
+func (r *RowError) advise(en, zh string) *RowError {
+	r.Fix = bilingual.Text{EN: en, ZH: zh}
+	return r
+}
+
 // Error is one line in English and Chinese.
 func (r *RowError) Error() string { return r.Describe().Join() }
 

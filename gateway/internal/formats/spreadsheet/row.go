@@ -270,7 +270,7 @@ func (t *Table) hasAmount(raw rawRow) bool {
 		if u.Kind != Amounts || u.at < 0 {
 			return false
 		}
-		_, err := t.layout.makeCell(raw, u.at).signedAmount()
+		_, err := t.layout.makeCell(raw, u.at).SignedAmount()
 		return err == nil
 	})
 }
@@ -313,13 +313,11 @@ func (t *Table) makeRow(raw rawRow, err error) (Row, error) {
 func (c Cell) readAs(kind ColumnKind) (string, error) {
 	switch {
 	case c.raw.is(flagStruck) && !c.Empty():
-		return c.Text, c.Refuse(bilingual.Text{EN: "the cell is struck through", ZH: "单元格带有删除线"},
-			bilingual.Text{EN: "delete the row or the struck text, or remove the strikethrough", ZH: "请删除本行或被划掉的文字，或取消删除线"})
+		return c.Text, c.refuse("the cell is struck through", "单元格带有删除线").
+			advise("delete the row or the struck text, or remove the strikethrough", "请删除本行或被划掉的文字，或取消删除线")
 	case c.raw.is(flagCovered) && kind != Remarks, c.raw.is(flagRepeated) && kind == Amounts && !c.Empty():
-		return c.Text, c.Refuse(bilingual.Text{
-			EN: "the cell is merged, so it has no value of its own", ZH: "该单元格已与其他单元格合并，没有自己的值",
-		},
-			bilingual.Text{EN: "unmerge the cells and fill in each one", ZH: "请取消合并，并逐格填写"})
+		return c.Text, c.refuse("the cell is merged, so it has no value of its own", "该单元格已与其他单元格合并，没有自己的值").
+			advise("unmerge the cells and fill in each one", "请取消合并，并逐格填写")
 	}
 	if err := c.checkReadable(); err != nil || kind == Amounts || kind == Dates {
 		return c.Text, err
@@ -334,10 +332,8 @@ func (c Cell) readAs(kind ColumnKind) (string, error) {
 // checkShape rejects a hidden row, and a line of text whose cells have slipped.
 func (l *layout) checkShape(raw rawRow) error {
 	if raw.hidden {
-		return &RowError{
-			Row: raw.number, Reason: bilingual.Text{EN: "the row is hidden or filtered out", ZH: "本行已被隐藏或筛选掉"},
-			Fix: bilingual.Text{EN: "show all rows, and delete those that should not be processed", ZH: "请取消隐藏和筛选，并删除不应处理的行"},
-		}
+		return refuseRow(raw.number, "the row is hidden or filtered out", "本行已被隐藏或筛选掉").
+			advise("show all rows, and delete those that should not be processed", "请取消隐藏和筛选，并删除不应处理的行")
 	}
 	if !l.strict {
 		return nil

@@ -56,7 +56,7 @@ func (t *totals) add(r Row, good bool) {
 		if u.Kind != Amounts || r.cells[i].Omitted() {
 			continue
 		}
-		a, err := r.cells[i].signedAmount()
+		a, err := r.cells[i].SignedAmount()
 		good = good && err == nil
 		for _, s := range spans {
 			s.sumOf(u).add(a, sign)
@@ -73,7 +73,7 @@ func (t *totals) leaveOut(l *layout, raw rawRow) {
 		s.leftOut++
 		for _, u := range l.used {
 			if u.Kind == Amounts && u.at >= 0 {
-				a, _ := l.makeCell(raw, u.at).signedAmount() // a cell without an amount adds nothing
+				a, _ := l.makeCell(raw, u.at).SignedAmount() // a cell without an amount adds nothing
 				s.sumOf(u).leftOut += a
 			}
 		}
@@ -238,7 +238,7 @@ func (c Cell) totalAmount() (money.Amount, error) {
 			c.Text, c.raw = d.Round(2+unitShifts[c.column.unit]).String(), rawCell{}
 		}
 	}
-	return c.signedAmount()
+	return c.SignedAmount()
 }
 
 // totalCells returns the amounts of a total: those in the columns of amounts, or else one in its text, which counts for

@@ -162,8 +162,8 @@ func (t *Table) checkOtherCell(raw rawRow, r Row, c Cell, codes string, addsUp b
 	case t.options.Frame != nil && column.mayBe == nil && (column.use != nil || column.role.isFree()):
 		return nil
 	case c.Heading == "" && recordKey.MatchString(c.Text):
-		return c.Refuse(bilingual.Text{EN: "a second list seems to be beside the first", ZH: "名单旁边似乎还有另一份名单"},
-			bilingual.Text{EN: "move it below the first", ZH: "请上下排列"})
+		return c.refuse("a second list seems to be beside the first", "名单旁边似乎还有另一份名单").
+			advise("move it below the first", "请上下排列")
 	}
 	if l.isPremature(c, t.options.Today) {
 		return l.refuseValue(column, c.Row, dateKey, "",
@@ -382,7 +382,7 @@ func (l *layout) compareTwin(raw rawRow, c Cell) *RowError {
 // compareRival returns an error if a second column of amounts disagrees with the one that is used.
 func (r Row) compareRival(c Cell) *RowError {
 	u := c.column.rivalOf
-	own, wrong := r.Cell(u.Name).signedAmount()
+	own, wrong := r.Cell(u.Name).SignedAmount()
 	other, err := c.totalAmount()
 	if capitals := capitalAmount.FindString(c.Text); capitals != "" {
 		other, err = parseCapitals(capitals), nil
@@ -407,7 +407,7 @@ func (l *layout) addsUp(raw rawRow, r Row) bool {
 	if len(l.rivals) < 2 || l.amount == nil {
 		return false
 	}
-	own, err := r.Cell(l.amount.Name).signedAmount()
+	own, err := r.Cell(l.amount.Name).SignedAmount()
 	var sum, largest money.Amount
 	for _, at := range l.rivals {
 		c := l.makeCell(raw, at)
