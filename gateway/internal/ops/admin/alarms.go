@@ -5,9 +5,9 @@ package admin
 import (
 	"net/http"
 
-	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/code"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -48,13 +48,9 @@ func (s *Server) showAlarm(_ http.ResponseWriter, q *http.Request) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	var out admin.Alarm
-	err = s.Log.ReadStale(func(r consensus.Reader) error {
-		var failed error
-		out, failed = s.newJudge().ExplainAlarm(s.Ledger.View(r), a)
-		return failed
+	return leader.ReadOwnState(s.Log, s.Ledger, func(v ledger.View) (admin.Alarm, error) {
+		return s.newJudge().ExplainAlarm(v, a)
 	})
-	return out, err
 }
 
 // resolveAlarm needs one operator, because it moves no money. It looks the alarm up first, so that nothing which the

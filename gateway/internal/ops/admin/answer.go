@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
+	"gongji/internal/bilingual"
 )
 
 // handler makes one call. Its answer is a JSON document, a bareStatus or ownAnswer, and counts only without an error.
@@ -47,6 +48,32 @@ func refuse(code code.Code) error { return refuseWith(code, "", "") }
 // refuseWith refuses a call with a code and a sentence of its own.
 func refuseWith(code code.Code, detail, detailZH string) error {
 	return refusalError{problemOf(code, detail, detailZH)}
+}
+
+// refuseInvalid refuses a request that is not valid.
+func refuseInvalid(detail, detailZH string) error {
+	return refuseWith(code.InvalidRequest, detail, detailZH)
+}
+
+// refuseInvalidf is refuseInvalid with a format for each language.
+func refuseInvalidf(en, zh string, args ...any) error {
+	detail := bilingual.Format(en, zh, args...)
+	return refuseInvalid(detail.EN, detail.ZH)
+}
+
+// explainRefusal turns a refusal of a lower layer into the response, and returns any other error unchanged.
+func explainRefusal(err error) error {
+	if r, refused := code.AsRefusal(err); refused {
+		return refuseWith(r.Code, r.Detail, r.DetailZH)
+	}
+	return err
+}
+
+// sendFile responds with a document that is already encoded.
+func sendFile(w http.ResponseWriter, contentType string, content []byte) (any, error) {
+	w.Header().Set("Content-Type", contentType)
+	_, _ = w.Write(content) //nolint:gosec // the type of the content is set
+	return ownAnswer{}, nil
 }
 
 // refuseInput refuses the content of a request with another status than 400.

@@ -5,7 +5,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -21,7 +20,7 @@ const attributionMax = 1 << 10 // bytes of a body, for each hold
 func (s *Server) attributeHold(w http.ResponseWriter, q *http.Request) (*change, error) {
 	var in admin.Attribution
 	if decodeBody(w, q, attributionMax, &in) != nil || in.GrantID == "" {
-		return nil, refuseWith(code.InvalidRequest, "Specify the grant in the request body: {\"grant_id\": \"g-…\"}.",
+		return nil, refuseInvalid("Specify the grant in the request body: {\"grant_id\": \"g-…\"}.",
 			`请在请求体中指明授权：{"grant_id": "g-…"}。`)
 	}
 	c := &ledger.AttributeHold{HoldID: q.PathValue("id"), GrantID: in.GrantID}
@@ -36,9 +35,9 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 	var in admin.Attributions
 	err := decodeBody(w, q, ledger.AttributionsMax*attributionMax, &in)
 	if err != nil || len(in.Holds) == 0 || len(in.Holds) > ledger.AttributionsMax {
-		return nil, refuseWith(code.InvalidRequest,
-			fmt.Sprintf("Specify 1 to %d holds with their grants: %s.", ledger.AttributionsMax, form),
-			fmt.Sprintf("请指明 1 至 %d 笔冻结及其授权：%s。", ledger.AttributionsMax, form))
+		return nil, refuseInvalidf(
+			"Specify 1 to %d holds with their grants: %s.",
+			"请指明 1 至 %d 笔冻结及其授权：%s。", ledger.AttributionsMax, form)
 	}
 	if s.Ledger.InForce().Format < ledger.FormatRoutine {
 		return nil, refuseStep("Several holds in one request need effects version 10. Attribute them one at a time.",
@@ -48,7 +47,7 @@ func (s *Server) attributeHolds(w http.ResponseWriter, q *http.Request) (*change
 	var pairs []string
 	for _, h := range in.Holds {
 		if seen[h.HoldID] {
-			return nil, refuseWith(code.InvalidRequest, h.HoldID+" is listed twice. Name one grant for each hold.",
+			return nil, refuseInvalid(h.HoldID+" is listed twice. Name one grant for each hold.",
 				h.HoldID+" 重复出现，请为每笔冻结只指定一个授权。")
 		}
 		one := ledger.AttributeHold(h)

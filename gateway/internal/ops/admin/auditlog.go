@@ -22,7 +22,7 @@ import (
 func (s *Server) exportAuditLog(w http.ResponseWriter, q *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(q.URL.Query().Get("from"), "1"), 10, 64)
 	if err != nil || from == 0 {
-		return nil, refuseWith(code.InvalidRequest, "The parameter from must be a line number, starting at 1.",
+		return nil, refuseInvalid("The parameter from must be a line number, starting at 1.",
 			"from 为记录编号，从 1 开始。")
 	}
 	begun := false
@@ -62,8 +62,6 @@ func (s *Server) showCheckpoint(w http.ResponseWriter, q *http.Request) (any, er
 	case newest == nil:
 		return nil, refuse(code.NotFound)
 	default:
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(archive.EncodeCheckpoint(newest))
-		return ownAnswer{}, nil
+		return sendFile(w, "application/json", archive.EncodeCheckpoint(newest))
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/audit/auditevent"
 	"gongji/gateway/internal/audit/auditwriter"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/person"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/leader"
@@ -111,12 +110,12 @@ func parseLineFilter(in *admin.AuditSearch) (*lineFilter, error) {
 	case err != nil:
 		return nil, err
 	case in.Day != "" && (!in.Since.IsZero() || !in.Until.IsZero()):
-		return nil, refuseWith(code.InvalidRequest, "Specify either a day or a range of time.", "日期和时间范围只能指定其一。")
+		return nil, refuseInvalid("Specify either a day or a range of time.", "日期和时间范围只能指定其一。")
 	case !in.Until.IsZero() && !in.Until.After(in.Since):
-		return nil, refuseWith(code.InvalidRequest, "The end time must be after the start time.", "结束时间须晚于开始时间。")
+		return nil, refuseInvalid("The end time must be after the start time.", "结束时间须晚于开始时间。")
 	case in.Kind != "" && f.events == nil:
 		groups := strings.Join(auditevent.GroupNames(), ", ")
-		return nil, refuseWith(code.InvalidRequest, "The kind must be the name of an event, or one of: "+groups+".",
+		return nil, refuseInvalid("The kind must be the name of an event, or one of: "+groups+".",
 			"类别须为事件名称，或以下之一："+groups+"。")
 	case in.Day != "":
 		f.from, f.until = day.Start(), day.AddDays(1).Start()
@@ -136,7 +135,7 @@ func (s *Server) selectSubject(q *http.Request, in *admin.AuditSearch, f *lineFi
 	err := s.readState(q.Context(), func(v ledger.View) error {
 		o, failed := v.Operator(truncateID(in.Operator))
 		if failed == nil && o == nil && in.Operator != "" {
-			return refuseWith(code.InvalidRequest, "There is no operator with this name. See gateway operators list.",
+			return refuseInvalid("There is no operator with this name. See gateway operators list.",
 				"没有这名操作员，请用 gateway operators list 核对。")
 		}
 		if failed == nil {
@@ -152,13 +151,13 @@ func (s *Server) selectSubject(q *http.Request, in *admin.AuditSearch, f *lineFi
 	case id != "":
 		f.payments = append(f.payments, id)
 	case who.Certain && f.insured != nil:
-		err = refuseWith(code.InvalidRequest, "Specify only one identity number.", "只能指定一个证件号码。")
+		err = refuseInvalid("Specify only one identity number.", "只能指定一个证件号码。")
 	case who.Certain:
 		err = s.selectPerson(q.Context(), q, subject, f)
 	default:
 		f.text = strings.ToLower(subject)
 		if why := search.ExplainInvalid(subject); why != nil && !strings.ContainsAny(subject, "*-") {
-			err = refuseWith(code.InvalidRequest, why.EN, why.ZH) // the log has masked numbers and IDs with hyphens
+			err = refuseInvalid(why.EN, why.ZH) // the log has masked numbers and IDs with hyphens
 		}
 	}
 	return err
@@ -174,10 +173,10 @@ func (s *Server) selectPerson(ctx context.Context, q *http.Request, word string,
 		}
 		who, failed := search.FindSubject(v, s.Vault, search.NormalizeNumber(word))
 		if why := search.ExplainInvalid(word); failed == nil && !who.Certain && why != nil {
-			return refuseWith(code.InvalidRequest, why.EN, why.ZH)
+			return refuseInvalid(why.EN, why.ZH)
 		}
 		if failed == nil && !who.Certain && (who.Mask == "" || !strings.ContainsAny(word, "0123456789")) {
-			return refuseWith(code.InvalidRequest,
+			return refuseInvalid(
 				"Specify an operator's name (see gateway operators list) or an identity number.",
 				"请提供操作员名称（gateway operators list）或有效的证件号码。")
 		}

@@ -98,8 +98,9 @@ func (s *Server) enterEntries(w http.ResponseWriter, q *http.Request) (any, erro
 // checkEntries converts entries for the log, or refuses them with everything that is wrong in them.
 func (s *Server) checkEntries(ctx context.Context, list []bookentry.Entry) ([]ledger.Entry, error) {
 	if len(list) == 0 || len(list) > bookentry.CallMax {
-		return nil, refuseWith(code.InvalidRequest, fmt.Sprintf("Send 1 to %d entries.", bookentry.CallMax),
-			fmt.Sprintf("每次须提交1至%d笔。", bookentry.CallMax))
+		return nil, refuseInvalidf(
+			"Send 1 to %d entries.",
+			"每次须提交1至%d笔。", bookentry.CallMax)
 	}
 	out := make([]ledger.Entry, 0, len(list))
 	wrong := []admin.FieldProblem{}
@@ -320,7 +321,7 @@ func (s *Server) reviewChange(ctx context.Context, in reviewEntries) (*change, e
 	list := make([]bookentry.Entry, 0, len(in.Entries))
 	for i := range in.Entries {
 		if in.Entries[i].Account == "" {
-			return nil, refuseWith(code.InvalidRequest,
+			return nil, refuseInvalid(
 				"Entries that contain identity details must be sent to "+entriesPath+".",
 				"含证件信息的业务请提交至 "+entriesPath+"。")
 		}

@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"gongji/adapters"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
@@ -47,7 +46,7 @@ func (s *Server) exportBook(
 	from, errFrom := parseOptionalDay(q.URL.Query().Get("from"))
 	to, errTo := parseOptionalDay(q.URL.Query().Get("to"))
 	if errFrom != nil || errTo != nil {
-		return nil, refuseWith(code.InvalidRequest, "The parameters from and to must be dates in the format YYYY-MM-DD.",
+		return nil, refuseInvalid("The parameters from and to must be dates in the format YYYY-MM-DD.",
 			"from 和 to 须为日期 YYYY-MM-DD。")
 	}
 	e := &bookExport{s: s, from: from, to: to}

@@ -5,7 +5,6 @@ package admin
 import (
 	"context"
 
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -20,12 +19,8 @@ func (s *Server) recallEntries(ctx context.Context, c *ledger.PostEntries) error
 	ctx = leader.ShareReads(ctx)
 	for i := range c.Entries {
 		for _, key := range ledger.EntryKeys(&c.Entries[i]) {
-			_, err = leader.Recall(ctx, s.Log, s.Ledger, key)
-			if r, refused := code.AsRefusal(err); refused {
-				return refuseWith(r.Code, r.Detail, r.DetailZH)
-			}
-			if err != nil {
-				return err
+			if _, err = leader.Recall(ctx, s.Log, s.Ledger, key); err != nil {
+				return explainRefusal(err)
 			}
 		}
 	}

@@ -47,10 +47,10 @@ func (s *Server) findCitizen(ctx context.Context, in admin.CitizenSearch) (admin
 		}
 		who, failed := search.FindSubject(v, s.Vault, number)
 		if why := search.ExplainInvalid(number); failed == nil && why != nil && !who.Certain {
-			return refuseWith(code.InvalidRequest, why.EN, why.ZH)
+			return refuseInvalid(why.EN, why.ZH)
 		}
 		if failed == nil && (who.Mask == "" || in.Of != "") {
-			return refuseWith(code.InvalidRequest,
+			return refuseInvalid(
 				"Specify either the number of an identity document, or the ID of a payment or hold.",
 				"请提供证件号码，或者支付号或冻结号，二者选一。")
 		}

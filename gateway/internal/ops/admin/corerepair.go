@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/settlement/reconcile"
 )
 
@@ -21,8 +20,8 @@ func (s *Server) repairCore(w http.ResponseWriter, q *http.Request) (*change, er
 	ctx, cancel := context.WithTimeout(q.Context(), reconcile.CoreRunMax)
 	defer cancel()
 	c, err := s.Exchange.Repairer().Compare(ctx, in.Since)
-	if r, ok := code.AsRefusal(err); ok {
-		return nil, refuseWith(r.Code, r.Detail, r.DetailZH)
+	if err != nil {
+		return nil, explainRefusal(err)
 	}
-	return &change{event: "core_repair_begun", object: in.Since.Format(time.RFC3339), command: c, request: in}, err
+	return &change{event: "core_repair_begun", object: in.Since.Format(time.RFC3339), command: c, request: in}, nil
 }

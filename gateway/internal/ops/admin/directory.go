@@ -23,7 +23,7 @@ const directoryBodyMax = 500 << 10
 func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, error) {
 	signed, err := io.ReadAll(http.MaxBytesReader(w, q.Body, directoryBodyMax))
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "The directory is too large to import manually.",
+		return nil, refuseInvalid("The directory is too large to import manually.",
 			"目录过大，不能人工导入。")
 	}
 	present := s.Ledger.InForce().Directory
@@ -32,7 +32,7 @@ func (s *Server) setDirectory(w http.ResponseWriter, q *http.Request) (*change, 
 		err = trust.Refused(s.JudgeDirectory(d, present))
 	}
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, err.Error(), "目录未通过校验。")
+		return nil, refuseInvalid(err.Error(), "目录未通过校验。")
 	}
 	issued := d.Data().Issued.Format(time.RFC3339)
 	return &change{"directory_set", issued, &ledger.SetDirectory{Signed: signed}, signed}, nil
@@ -55,7 +55,5 @@ func (s *Server) showDirectory(w http.ResponseWriter, q *http.Request) (any, err
 			"This region does not have that version of the directory. Request it from the federation authority.",
 			"本统筹区没有该版本的目录，请向联盟办公室索取。")
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(d.Signed()) //nolint:gosec // signed JSON, not a page; the caller notices a broken connection
-	return ownAnswer{}, nil
+	return sendFile(w, "application/json", d.Signed())
 }

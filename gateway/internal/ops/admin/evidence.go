@@ -31,11 +31,11 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 		subject, _ = payment.OfHold(h)
 	}
 	if subject == "" {
-		return nil, refuseWith(code.InvalidRequest, "Specify a payment, hold, grant or mandate.",
+		return nil, refuseInvalid("Specify a payment, hold, grant or mandate.",
 			"需要 payment、hold、grant 或 mandate 之一。")
 	}
 	if asked := q.Get("clearing"); asked != "" && asked != "true" && asked != "false" {
-		return nil, refuseWith(code.InvalidRequest, "The parameter clearing must be true or false.",
+		return nil, refuseInvalid("The parameter clearing must be true or false.",
 			"参数 clearing 应为 true 或 false。")
 	}
 	s.Audit(r.Context(), "evidence_read", slog.String("operator", callerOf(r.Context()).name),
@@ -48,9 +48,7 @@ func (s *Server) sendEvidence(w http.ResponseWriter, r *http.Request) (any, erro
 	if err != nil {
 		return nil, s.refuseEvidence(r.Context(), err)
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(append(bundle, '\n')) //nolint:gosec // JSON of this node's own making, served as nothing else
-	return ownAnswer{}, nil
+	return sendFile(w, "application/json", append(bundle, '\n'))
 }
 
 // showTrace returns the trace of a payment, also in the payer's home region.
@@ -85,7 +83,7 @@ const archivesMax = 1000
 func (s *Server) listArchives(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("from"), "0"), 10, 64)
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "The parameter from must be an archive number.", "from 应为档案编号。")
+		return nil, refuseInvalid("The parameter from must be an archive number.", "from 应为档案编号。")
 	}
 	out := admin.Archives{Archives: []admin.Archive{}}
 	err = s.readState(r.Context(), func(v ledger.View) error {

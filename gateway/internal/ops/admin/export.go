@@ -269,7 +269,7 @@ func (a *StateExport) writeHolds(v ledger.View) error {
 				return false
 			}
 		}
-		if b := a.c.Ledger.Book(); b != nil {
+		if a.c.Ledger.Book() != nil {
 			var found adapters.Hold
 			if found, failed = v.BookHold(h.ID); failed != nil {
 				return false

@@ -47,7 +47,7 @@ func (s *Server) forceRelease(w http.ResponseWriter, q *http.Request) (*change, 
 	who := callerOf(q.Context()).name
 	switch {
 	case in.Reason == "" || len([]rune(in.Reason)) > admin.ReasonMax:
-		return nil, refuseWith(code.InvalidRequest, "Give a reason of 1 to 200 characters.", "须填写 1 至 200 字的理由。")
+		return nil, refuseInvalid("Give a reason of 1 to 200 characters.", "须填写 1 至 200 字的理由。")
 	case who == "":
 		return nil, refuseWith(code.Forbidden, "A forced release requires two operators.", "强制解冻须由两名操作员共同完成。")
 	}

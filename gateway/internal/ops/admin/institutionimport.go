@@ -120,7 +120,7 @@ func (s *Server) planInstitutions(w http.ResponseWriter, q *http.Request) (insti
 	}
 	var in admin.InstitutionImport
 	if err := decodeBody(w, q, institutionsBodyMax, &in); err != nil {
-		return plan, refuseWith(code.InvalidRequest,
+		return plan, refuseInvalid(
 			"The request body is not valid for this endpoint. See docs/rules.md.",
 			"请求内容与此接口不符，见 docs/rules.zh-CN.md。")
 	}
@@ -163,7 +163,7 @@ func (s *Server) planInstitutions(w http.ResponseWriter, q *http.Request) (insti
 // parseInstitutions returns the requested entries by code. An entry to remove is nil.
 func parseInstitutions(in *admin.InstitutionImport) (map[string]*policy.Designation, error) {
 	if len(in.Put)+len(in.Remove) == 0 || max(len(in.Put), len(in.Remove)) > policy.DesignationsMax {
-		return nil, refuseWith(code.InvalidRequest, "List at least one institution, and at most 100,000 each in put and "+
+		return nil, refuseInvalid("List at least one institution, and at most 100,000 each in put and "+
 			"in remove.", "请至少列出一家机构，put 和 remove 各不超过 100,000 家。")
 	}
 	wanted := make(map[string]*policy.Designation, len(in.Put)+len(in.Remove))
@@ -239,16 +239,16 @@ func (p *institutionPlan) finish(unknown map[string]*policy.Designation, rules *
 func (p *institutionPlan) checkLimits(unlisted, maxRemovals int) error {
 	switch {
 	case p.Total > policy.DesignationsMax:
-		return refuseWith(code.InvalidRequest,
-			fmt.Sprintf("The table would have %d institutions, and the limit is 100,000. Remove those that are no longer "+
-				"designated. Nothing was changed.", p.Total),
-			fmt.Sprintf("导入后将有 %d 家机构，超过 100,000 家的上限。请先删除已不再定点的机构。本次未做任何更改。", p.Total))
+		return refuseInvalidf(
+			"The table would have %d institutions, and the limit is 100,000. Remove those that are no longer "+
+				"designated. Nothing was changed.",
+			"导入后将有 %d 家机构，超过 100,000 家的上限。请先删除已不再定点的机构。本次未做任何更改。", p.Total)
 	case unlisted > max(maxRemovals, 0):
-		return refuseWith(code.InvalidRequest,
-			fmt.Sprintf("The list lacks %[1]d institutions of the table, which would be removed. If the list is complete, "+
-				"add --max-removals %[1]d. If it has only changes, omit --replace. Nothing was changed.", unlisted),
-			fmt.Sprintf("名单中缺少表内的 %[1]d 家机构，这些机构将被删除。如名单确为全量，请加 --max-removals %[1]d；"+
-				"如仅为增量，请去掉 --replace。本次未做任何更改。", unlisted))
+		return refuseInvalidf(
+			"The list lacks %[1]d institutions of the table, which would be removed. If the list is complete, "+
+				"add --max-removals %[1]d. If it has only changes, omit --replace. Nothing was changed.",
+			"名单中缺少表内的 %[1]d 家机构，这些机构将被删除。如名单确为全量，请加 --max-removals %[1]d；"+
+				"如仅为增量，请去掉 --replace。本次未做任何更改。", unlisted)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (s *Server) listInstitutions(_ http.ResponseWriter, q *http.Request) (any, 
 	query := q.URL.Query()
 	limit, err := strconv.Atoi(cmp.Or(query.Get("limit"), "100"))
 	if err != nil || limit < 1 || limit > institutionsPageMax {
-		return nil, refuseWith(code.InvalidRequest, "limit must be a number from 1 to 5000.", "limit 须为 1 至 5000 的整数。")
+		return nil, refuseInvalid("limit must be a number from 1 to 5000.", "limit 须为 1 至 5000 的整数。")
 	}
 	text := query.Get("contains")
 	out := admin.Institutions{Institutions: []admin.Institution{}, InRules: len(s.rulesToday().Institutions)}

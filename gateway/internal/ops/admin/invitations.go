@@ -127,7 +127,7 @@ func (s *Server) admitMember(q *http.Request, in admin.NewMember) (*change, erro
 	}
 	if u.FindInvitation(c) < 0 {
 		s.auditSetup(q.Context(), setup.Event{What: setup.WrongFingerprint, Object: in.ID, Refused: true})
-		return nil, refuseWith(code.InvalidRequest, access.WrongFingerprint, access.WrongFingerprintZH)
+		return nil, refuseInvalid(access.WrongFingerprint, access.WrongFingerprintZH)
 	}
 	if err = s.Members.CheckAdmission(q.Context(), &c.Order, false); err != nil {
 		return nil, explainObstacle(err)

@@ -90,7 +90,7 @@ func (s *Server) destroyKey(w http.ResponseWriter, q *http.Request) (*change, er
 	}
 	id := q.PathValue("id")
 	if in.ID != id || !(crypto.Order{Who: "x", Reason: in.Reason}).Valid() {
-		return nil, refuseWith(code.InvalidRequest, "The request body must repeat the key ID and give a reason.",
+		return nil, refuseInvalid("The request body must repeat the key ID and give a reason.",
 			"请求体须重复密钥标识并注明原因。")
 	}
 	use, err := s.useOf(id)

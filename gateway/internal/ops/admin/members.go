@@ -112,7 +112,7 @@ func checkPeer(id, addr string) error {
 	if (config.Peer{ID: id, Addr: addr}).IsDialable() {
 		return nil
 	}
-	return refuseWith(code.InvalidRequest,
+	return refuseInvalid(
 		"The ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -, and peer must be the host:port that the other nodes "+
 			"connect to.",
 		"编号须为 1 至 64 个 A-Z a-z 0-9 . _ - 字符，peer 须为其他节点可连接的 主机:端口。")

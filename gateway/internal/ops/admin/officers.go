@@ -93,7 +93,7 @@ func (all staff) checkCard(c *access.PutOperator, format int) error {
 	}
 	switch {
 	case !c.Role.Valid():
-		return refuseWith(code.InvalidRequest, "The role must be observer, operator, security_officer or auditor.",
+		return refuseInvalid("The role must be observer, operator, security_officer or auditor.",
 			"角色须为 observer、operator、security_officer 或 auditor。")
 	case name != c.By && all.countOfficers(c.By, name) > 0:
 		return nil

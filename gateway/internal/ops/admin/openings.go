@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
@@ -54,9 +53,9 @@ func parseOpenings(list []admin.OpeningCorrection) (*ledger.CorrectOpenings, err
 		c.List = append(c.List, ledger.OpeningCorrection{Account: o.Account, Year: o.Year, Old: before, New: after})
 	}
 	if !valid {
-		return nil, refuseWith(code.InvalidRequest,
-			fmt.Sprintf("Send 1 to %d different accounts, with old and new amounts such as 900.00.", ledger.OpeningsMax),
-			fmt.Sprintf("每次须提交 1 至 %d 个不同的账户，新旧金额的写法如 900.00。", ledger.OpeningsMax))
+		return nil, refuseInvalidf(
+			"Send 1 to %d different accounts, with old and new amounts such as 900.00.",
+			"每次须提交 1 至 %d 个不同的账户，新旧金额的写法如 900.00。", ledger.OpeningsMax)
 	}
 	return c, nil
 }

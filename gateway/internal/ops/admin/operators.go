@@ -13,7 +13,6 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
@@ -52,14 +51,14 @@ func (s *Server) putOperator(w http.ResponseWriter, q *http.Request) (*change, e
 		return nil, err
 	}
 	if in.Registration.Check(s.Suite) != nil || len(in.Certificate) > 0 && !in.Registration.HasToken() {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"The registration is not signed with its own key, or one of its values is out of range.",
 			"登记信息未由本人密钥签名或超出范围。")
 	}
 	if why := s.tokens.Check(&in.Registration, in.Certificate, s.Now()); why != nil {
 		s.queueLine(q.Context(), s.newLine(q.Context(), "operator_refused", nameCall(q), auditlog.ResultRefused,
 			access.Attr("name", in.Registration.Name), access.Attr("cause", why.Reason)))
-		return nil, refuseWith(code.InvalidRequest, why.EN, why.ZH)
+		return nil, refuseInvalid(why.EN, why.ZH)
 	}
 	in.Certificate = nil // The request is stored, and a subject can contain an identity number.
 	recovery, err := s.checkRecoveryKey(q.Context(), &in)

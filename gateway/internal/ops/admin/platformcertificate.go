@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"gongji/gateway/client"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
@@ -23,11 +22,8 @@ func (s *Server) issueCertificate(w http.ResponseWriter, r *http.Request) (any, 
 	}
 	id := r.PathValue("key")
 	issued, err := s.IssueCertificate(id, body.TLSPublic)
-	if refused, ok := code.AsRefusal(err); ok {
-		return nil, refuseWith(refused.Code, refused.Detail, refused.DetailZH)
-	}
 	if err != nil {
-		return nil, err
+		return nil, explainRefusal(err)
 	}
 	s.Audit(r.Context(), "platform_certificate_issued", slog.String("operator", callerOf(r.Context()).name),
 		slog.String("object", id), slog.String("not_after", issued.NotAfter))

@@ -71,7 +71,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, to any) error {
 		return err
 	}
 	if decodeBody(w, r, platformBodyMax, to) != nil {
-		return refuseWith(code.InvalidRequest,
+		return refuseInvalid(
 			"The request body is not valid for this endpoint. See docs/operations/operators.md.",
 			"请求内容与此接口不符，见 docs/operations/operators.zh-CN.md。")
 	}

@@ -14,7 +14,6 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/cluster/upgrade"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/auditlog"
 	"gongji/gateway/internal/fsm/ledger"
@@ -35,7 +34,7 @@ func readReason(q *http.Request, needed bool) (string, error) {
 	valid := err == nil && utf8.ValidString(text)
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 	if !valid || needed && text == "" || utf8.RuneCountInString(text) > admin.ReasonMax {
-		return "", refuseWith(code.InvalidRequest,
+		return "", refuseInvalid(
 			"Give a reason of 1 to 200 characters. Use --reason, or the header Gongji-Reason with percent-encoded UTF-8.",
 			"请填写 1 至 200 字的理由：--reason，或请求头 Gongji-Reason（UTF-8 百分号编码）。")
 	}
@@ -67,7 +66,7 @@ func reasonOfChange(ctx context.Context, c *change) []auditlog.Attr {
 func (s *Server) listSkipped(ctx context.Context, c *change) ([]string, error) {
 	text, err := base64.StdEncoding.DecodeString(callerOf(ctx).skipped)
 	if err != nil || len(text) > admin.SkippedMax || !utf8.Valid(text) {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"The header Gongji-Skipped must contain at most 5,600 bytes of UTF-8, encoded in base64.",
 			"请求头 Gongji-Skipped 应为经 base64 编码的 UTF-8 文本，最多 5,600 字节。")
 	}

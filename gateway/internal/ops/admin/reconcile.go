@@ -65,7 +65,7 @@ func (s *Server) parseBusinessDay(text string) (date.Date, error) {
 	}
 	day, err := date.Parse(text)
 	if err != nil || day > today {
-		return 0, refuseWith(code.InvalidRequest,
+		return 0, refuseInvalid(
 			"The date must be YYYY-MM-DD, today or yesterday, and must not be in the future.",
 			"日期应为 YYYY-MM-DD、today 或 yesterday，且不晚于今日。")
 	}
@@ -280,7 +280,7 @@ func readCoreEntries(body io.Reader) reconcile.Entries {
 				return take(page)
 			}
 			if err != nil || e.Ref == "" || e.Kind == "" {
-				return refuseWith(code.InvalidRequest, "Each line must be a JSON object with the fields ref, kind and fen.",
+				return refuseInvalid("Each line must be a JSON object with the fields ref, kind and fen.",
 					"请逐行发送含 ref、kind 和 fen 的 JSON。")
 			}
 			page = append(page, adapters.Movement{Ref: e.Ref, Kind: adapters.Kind(e.Kind), Amount: e.Fen})

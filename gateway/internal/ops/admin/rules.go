@@ -65,7 +65,7 @@ func (s *Server) showRules(w http.ResponseWriter, r *http.Request) (any, error) 
 	if from := r.PathValue("from"); from != "current" {
 		var err error
 		if day, err = date.Parse(from); err != nil {
-			return nil, refuseWith(code.InvalidRequest, "Specify a date in the format YYYY-MM-DD, or current.",
+			return nil, refuseInvalid("Specify a date in the format YYYY-MM-DD, or current.",
 				"请填写日期 YYYY-MM-DD 或 current。")
 		}
 	}
@@ -78,9 +78,7 @@ func (s *Server) showRules(w http.ResponseWriter, r *http.Request) (any, error) 
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return ownAnswer{}, nil
 	}
-	w.Header().Set("Content-Type", rulesType)
-	_, _ = w.Write(doc) //nolint:gosec // YAML that is said to be YAML; nothing renders it
-	return ownAnswer{}, nil
+	return sendFile(w, rulesType, doc)
 }
 
 // setRules proposes a document as a version of the rules.
@@ -90,7 +88,7 @@ func (s *Server) setRules(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	doc, err := io.ReadAll(http.MaxBytesReader(w, r.Body, rulebook.DocumentMax))
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, err.Error(), "规则文件无法读取或过大。")
+		return nil, refuseInvalid(err.Error(), "规则文件无法读取或过大。")
 	}
 	rules, err := rulebook.Read(doc)
 	if wrong, ok := errors.AsType[*rulebook.ProblemsError](err); ok {
@@ -151,7 +149,7 @@ func (s *Server) checkRulesFormat(rules *policy.Rules) error {
 func (s *Server) withdrawRules(_ http.ResponseWriter, r *http.Request) (any, error) {
 	from, err := date.Parse(r.PathValue("from"))
 	if err != nil {
-		return nil, refuseWith(code.InvalidRequest, "Specify a date in the format YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
+		return nil, refuseInvalid("Specify a date in the format YYYY-MM-DD.", "请填写日期 YYYY-MM-DD。")
 	}
 	c := &ledger.WithdrawRules{From: from}
 	return s.proposeRules(r, from, &change{event: "rules_withdrawn", command: c},

@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"gongji/gateway/client/admin"
-	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/ops/overview"
 )
 
@@ -20,7 +19,7 @@ func (s *Server) showTraffic(w http.ResponseWriter, q *http.Request) (any, error
 	}
 	report, err := s.Overview.DescribeTraffic(q.Context(), cmp.Or(q.URL.Query().Get("span"), admin.SpanHour))
 	if errors.Is(err, overview.ErrSpan) {
-		return nil, refuseWith(code.InvalidRequest, "span must be hour, day or week.", "span 须为 hour、day 或 week。")
+		return nil, refuseInvalid("span must be hour, day or week.", "span 须为 hour、day 或 week。")
 	}
 	return report, err
 }

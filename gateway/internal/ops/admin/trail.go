@@ -73,7 +73,7 @@ func (s *Server) parseClearingMonth(q *http.Request) (date.Date, error) {
 	}
 	month, err := date.Parse(text + "-01")
 	if err != nil {
-		return 0, refuseWith(code.InvalidRequest, "The month must have the format YYYY-MM.", "月份应为 YYYY-MM。")
+		return 0, refuseInvalid("The month must have the format YYYY-MM.", "月份应为 YYYY-MM。")
 	}
 	return month, nil
 }

@@ -97,7 +97,7 @@ func (s *Server) setUpkeep(w http.ResponseWriter, q *http.Request) (*change, err
 // mergeRecoveryKeys returns the keys of an order, and the stored keys of the officers whom it does not name.
 func (s *Server) mergeRecoveryKeys(v ledger.View, in *admin.UpkeepOrder) ([]access.RecoveryKey, error) {
 	if _, err := s.Suite.Wrapper(in.Offline); err != nil {
-		return nil, refuseWith(code.InvalidRequest, "The offline recovery key is invalid.", "离线恢复密钥无效。")
+		return nil, refuseInvalid("The offline recovery key is invalid.", "离线恢复密钥无效。")
 	}
 	keys := []access.RecoveryKey{{Public: in.Offline}}
 	for _, card := range in.Officers {
@@ -135,7 +135,7 @@ func (s *Server) mergeRecoveryKeys(v ledger.View, in *admin.UpkeepOrder) ([]acce
 func (s *Server) sealIssuer(in *admin.UpkeepOrder) (access.SealedSecret, error) {
 	var sealed access.SealedSecret
 	if in.Nodes == nil || in.Platforms == nil || s.Config.TLS.SharedCA {
-		return sealed, refuseWith(code.InvalidRequest,
+		return sealed, refuseInvalid(
 			"The region needs its own CAs for both nodes and platforms. Otherwise use --outside-ca.",
 			"节点和平台都须使用本统筹区自己的 CA，否则请使用 --outside-ca。")
 	}
@@ -200,7 +200,7 @@ func (s *Server) checkRecoveryKey(ctx context.Context, in *admin.Enrollment) ([]
 		return k.Holder != in.Registration.Name && bytes.Equal(k.Public, in.Recovery.Public)
 	})
 	if isTaken || in.Recovery.Check(s.Suite, &in.Registration) != nil {
-		return nil, refuseWith(code.InvalidRequest,
+		return nil, refuseInvalid(
 			"The recovery key is not signed by this operator, or belongs to someone else. Create the card again with "+
 				"gateway operators enroll --officer.",
 			"恢复密钥未由本人签名，或已属于他人。请用 gateway operators enroll --officer 重新生成登记卡。")
