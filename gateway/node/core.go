@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/config"
 	"gongji/gateway/core"
 	"gongji/gateway/internal/cluster/fitness"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/ops/admin"
 )
 
@@ -69,10 +70,7 @@ type coreWatch struct {
 	last atomic.Pointer[wire.Core]
 }
 
-func (n *Node) isLeader() bool {
-	lead, _ := n.log.Leadership()
-	return lead.Leader
-}
+func (n *Node) isLeader() bool { return leader.Leads(n.log) }
 
 // newCoreProbe runs regularly only on the leader, because the probe of a database writes.
 func (n *Node) newCoreProbe() *fitness.Probe {

@@ -30,10 +30,7 @@ func (n *Node) openTrust() error {
 				overview.ListExpiries(n.ledger.InForce(), n.deps.Clock()),
 			)
 		}),
-		Now: n.deps.Clock, Audit: n.queueAudit, Leads: func() bool {
-			lead, _ := n.log.Leadership()
-			return lead.Leader
-		},
+		Now: n.deps.Clock, Audit: n.queueAudit, Leads: n.isLeader,
 	}, n.registry)
 	n.expiries = watch
 	n.sealer.ownKeys = func() []federation.Key {

@@ -263,8 +263,7 @@ func (n *Node) probePeers(ctx context.Context, report fitness.Report) {
 
 // listSilentMembers is for /readyz, which still responds when nobody can log in. It names no address.
 func (n *Node) listSilentMembers() []string {
-	lead, _ := n.log.Leadership()
-	if silent := n.silent.Load(); silent != nil && len(*silent) > 0 && lead.LeaderID == "" {
+	if silent := n.silent.Load(); silent != nil && len(*silent) > 0 && !leader.IsKnown(n.log) {
 		return []string{"a member cannot be reached / 无法连接某个成员: " + strings.Join(*silent, ", ")}
 	}
 	return nil

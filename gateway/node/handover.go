@@ -109,7 +109,7 @@ func (n *Node) awaitHeir(ctx context.Context, term uint64) error {
 }
 
 func (n *Node) reachesLeader(ctx context.Context) bool {
-	return n.log.Read(ctx, func(consensus.Reader) error { return nil }) == nil
+	return leader.CatchUp(ctx, n.log) == nil
 }
 
 // awaitCondition reports whether a condition came to hold in time.

@@ -23,6 +23,7 @@ import (
 	"gongji/crypto"
 	"gongji/federation"
 	wire "gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/vault"
 	"gongji/gateway/internal/ops/admin"
 	"gongji/gateway/internal/support/telemetry"
@@ -158,7 +159,7 @@ func (n *Node) checkListedKeys(ctx context.Context) []string {
 	}
 	n.reportOutage(ctx, c.outage)
 	gap := &c.gap
-	if lead, _ := n.log.Leadership(); len(gap.Current) > 0 || c.outage != nil && lead.Leader {
+	if len(gap.Current) > 0 || c.outage != nil && leader.Leads(n.log) {
 		gap.better = n.findBetterNodes(ctx, &c)
 	}
 	before := n.listed.gap.Swap(gap)

@@ -29,7 +29,6 @@ import (
 
 	"gongji/adapters"
 	"gongji/adapters/embedded"
-	"gongji/consensus"
 	"gongji/consensus/raftlog"
 	"gongji/crypto"
 	"gongji/crypto/secondopinion"
@@ -395,7 +394,7 @@ func (n *Node) notReady(ctx context.Context) []string {
 	defer cancel()
 	reasons := slices.Concat(n.listDrainReasons(), n.listDiskFaults(), n.generations.ListReasons(),
 		n.listLineageReasons(), n.listClockReasons())
-	if err := n.log.Read(ctx, func(consensus.Reader) error { return nil }); err != nil {
+	if err := leader.CatchUp(ctx, n.log); err != nil {
 		reasons = append(reasons, "the node cannot read the latest state")
 	}
 	if n.upgrader.IsDue() {

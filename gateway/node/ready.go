@@ -5,6 +5,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"gongji/gateway/internal/fsm/leader"
 )
 
 const (
@@ -18,8 +20,7 @@ func (n *Node) watchReadiness(ctx context.Context) error {
 	defer ticker.Stop()
 	for began, every := false, readyEvery; ; {
 		well := n.checkBus(ctx)
-		lead, _ := n.log.Leadership()
-		if !began && well && lead.LeaderID != "" && len(n.notReady(ctx)) == 0 {
+		if !began && well && leader.IsKnown(n.log) && len(n.notReady(ctx)) == 0 {
 			close(n.ready)
 			began = true
 			ticker.Reset(busEvery)

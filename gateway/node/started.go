@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"gongji/consensus"
+	"gongji/gateway/internal/fsm/leader"
 )
 
 const (
@@ -42,10 +42,10 @@ func (n *Node) AwaitStart(ctx context.Context) {
 
 // isLoading reports whether the node is still opening its log, or is behind a leader.
 func (n *Node) isLoading(ctx context.Context) bool {
-	if lead, _ := n.log.Leadership(); lead.LeaderID == "" {
+	if !leader.IsKnown(n.log) {
 		return n.log.Status().State == "stopped"
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyWithin)
 	defer cancel()
-	return n.log.Read(ctx, func(consensus.Reader) error { return nil }) != nil
+	return leader.CatchUp(ctx, n.log) != nil
 }

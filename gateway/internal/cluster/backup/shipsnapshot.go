@@ -280,8 +280,8 @@ var errTablesKept = bilingual.Errorf(
 	"有快照的清单无法读取，因此不清理旧的数据表文件：请修复或删除该清单")
 
 func (x *session) proveLeadership(ctx context.Context) error {
-	err := x.Log.Read(ctx, func(consensus.Reader) error { return nil })
-	if lead, _ := x.Log.Leadership(); err == nil && !lead.Leader {
+	err := leader.CatchUp(ctx, x.Log)
+	if err == nil && !leader.Leads(x.Log) {
 		return consensus.ErrNoLeader
 	}
 	return err

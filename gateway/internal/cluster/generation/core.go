@@ -96,7 +96,7 @@ func (k *Keeper) DoubtCore() { k.core.changes.Add(1) }
 // WatchCore checks the core system regularly while this node leads, until ctx ends. Calls do not wait for these checks.
 func (k *Keeper) WatchCore(ctx context.Context) {
 	for leader.Pause(ctx, coreEvery); ctx.Err() == nil; leader.Pause(ctx, coreEvery) {
-		if k.isLeader() && k.Ledger.InForce().History.Stage != ledger.StageRestored {
+		if leader.Leads(k.Log) && k.Ledger.InForce().History.Stage != ledger.StageRestored {
 			_ = k.checkInTurn(ctx, true) // Only a loss changes the finding.
 		}
 	}

@@ -125,7 +125,7 @@ func (k *Keeper) look(ctx context.Context, f *fence) error {
 	if first := !f.looked.Swap(true); first || g.Number > h.Generation {
 		signal(k.wake)
 	}
-	if err != nil || !isActive(h) || !k.isLeader() {
+	if err != nil || !isActive(h) || !leader.Leads(k.Log) {
 		return err
 	}
 	if f.Records != nil {
@@ -188,7 +188,7 @@ func (k *Keeper) markSuperseded(ctx context.Context, c *ledger.Supersede) error 
 
 // tellCluster has a leader stop the other nodes too, which may not reach the fence.
 func (k *Keeper) tellCluster(ctx context.Context, c *ledger.Supersede) {
-	if !k.isLeader() {
+	if !leader.Leads(k.Log) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)

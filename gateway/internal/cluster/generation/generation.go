@@ -131,7 +131,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		if err != nil {
 			k.publish(ctx, objectTo(err))
 			cancel()
-			if k.isLeader() || k.Ledger.InForce().History.Superseded != nil {
+			if leader.Leads(k.Log) || k.Ledger.InForce().History.Superseded != nil {
 				leader.Pause(context.WithoutCancel(ctx), linger)
 			}
 			return err
@@ -277,9 +277,4 @@ func (k *Keeper) await(ctx context.Context, works bool) bool {
 		}
 	}
 	return false
-}
-
-func (k *Keeper) isLeader() bool {
-	lead, _ := k.Log.Leadership()
-	return lead.Leader
 }

@@ -232,7 +232,7 @@ func (k *Keeper) nameOldHistory(ctx context.Context, s facts) {
 }
 
 func (k *Keeper) mayName() bool {
-	return k.Ledger.InForce().Format >= ledger.FormatRecovery && k.isLeader()
+	return k.Ledger.InForce().Format >= ledger.FormatRecovery && leader.Leads(k.Log)
 }
 
 func (k *Keeper) proposeName(ctx context.Context, c *ledger.NameHistory) {

@@ -157,7 +157,7 @@ func (k *Keeper) noteFenced(ctx context.Context) error {
 }
 
 func (k *Keeper) proposeMark(ctx context.Context, c *ledger.MarkCore) error {
-	if k.Ledger.InForce().Format < ledger.FormatRoutine || !k.isLeader() {
+	if k.Ledger.InForce().Format < ledger.FormatRoutine || !leader.Leads(k.Log) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callMax)

@@ -39,7 +39,7 @@ func (k *Keeper) offloadArchives(ctx context.Context, d *ledger.Deletion) error 
 	for _, a := range due {
 		if a.No <= d.Offloaded {
 			err = k.removeOwnCopy(ctx, a)
-		} else if lead, _ := k.Log.Leadership(); !lead.Leader {
+		} else if !leader.Leads(k.Log) {
 			return nil
 		} else if err = k.keepInStores(ctx, a); err == nil {
 			_, err = leader.Propose(ctx, k.Log, &ledger.OffloadArchives{Through: a.No})

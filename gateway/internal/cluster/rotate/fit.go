@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gongji/crypto"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -58,7 +59,7 @@ func (r *Rotator) checkKeys(ctx context.Context, k *ledger.KeysRecord) {
 	if !told {
 		r.Audit("key_missing", slog.String("keys", strings.Join(lacking, " ")))
 	}
-	if lead, _ := r.Log.Leadership(); lead.Leader && now.Sub(r.handedOverAt) >= handOverEvery {
+	if leader.Leads(r.Log) && now.Sub(r.handedOverAt) >= handOverEvery {
 		r.handedOverAt = now
 		r.HandOver(ctx)
 	}

@@ -142,7 +142,7 @@ func (k *Keeper) findTroubles() map[string]string {
 }
 
 func (k *Keeper) findFailedTasks(now time.Time) map[string]string {
-	found, leads := map[string]string{}, k.isLeader()
+	found, leads := map[string]string{}, leader.Leads(k.Log)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, t := range k.tasks {

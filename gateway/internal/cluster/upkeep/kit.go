@@ -310,7 +310,7 @@ func (k *Keeper) storeKit(ctx context.Context, p *kitPlan, digest []byte, older 
 	if err != nil {
 		return "", err
 	}
-	if !k.isLeader() {
+	if !leader.Leads(k.Log) {
 		return "", waitFor("this node is no longer the leader", "本节点已不是主节点")
 	}
 	generation := p.in.History.Generation

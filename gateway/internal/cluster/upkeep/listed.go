@@ -11,6 +11,7 @@ import (
 
 	"gongji/crypto"
 	"gongji/federation"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -96,7 +97,7 @@ func (k *Keeper) findUnrequested(ctx context.Context, thorough bool) error {
 	k.mu.Lock()
 	k.unrequested = ids
 	k.mu.Unlock()
-	if !k.isLeader() {
+	if !leader.Leads(k.Log) {
 		return nil
 	}
 	for _, id := range ids {

@@ -177,11 +177,6 @@ func (k *Keeper) repeat(ctx context.Context, t *task) {
 	}
 }
 
-func (k *Keeper) isLeader() bool {
-	lead, _ := k.Log.Leadership()
-	return lead.Leader
-}
-
 func (k *Keeper) runTask(ctx context.Context, t *task, thorough bool) error {
 	select {
 	case t.turn <- struct{}{}:
@@ -190,7 +185,7 @@ func (k *Keeper) runTask(ctx context.Context, t *task, thorough bool) error {
 		return ctx.Err()
 	}
 	var err error
-	if (t == k.report || k.Ledger.InForce().Upkeep != nil) && k.MayWrite() && (!t.leads || k.isLeader()) {
+	if (t == k.report || k.Ledger.InForce().Upkeep != nil) && k.MayWrite() && (!t.leads || leader.Leads(k.Log)) {
 		limited, cancel := context.WithTimeout(ctx, t.within)
 		err = t.run(limited, thorough)
 		cancel()
@@ -246,7 +241,7 @@ func (k *Keeper) CatchUp(ctx context.Context) error {
 func (k *Keeper) isBusy() bool {
 	in := k.Ledger.InForce()
 	_, rotates := in.Keys.ActiveRotation()
-	return k.MayWrite() && k.isLeader() && (rotates || StageOf(&in) == admin.RenewalPreparing)
+	return k.MayWrite() && leader.Leads(k.Log) && (rotates || StageOf(&in) == admin.RenewalPreparing)
 }
 
 // waitError says what a task waits for. That is normal for a short time.
@@ -268,7 +263,7 @@ func isWait(err error) bool {
 
 // readNewest returns what is in force after this node has applied all that was committed before the call.
 func (k *Keeper) readNewest(ctx context.Context) (ledger.InForce, error) {
-	err := k.Log.Read(ctx, func(consensus.Reader) error { return nil })
+	err := leader.CatchUp(ctx, k.Log)
 	return k.Ledger.InForce(), err
 }
 

@@ -49,6 +49,23 @@ func Run(ctx context.Context, log consensus.Log, work func(ctx context.Context) 
 	return nil
 }
 
+// Leads reports whether this node is the leader now.
+func Leads(log consensus.Log) bool {
+	lead, _ := log.Leadership()
+	return lead.Leader
+}
+
+// IsKnown reports whether this node knows of a leader, which may be itself.
+func IsKnown(log consensus.Log) bool {
+	lead, _ := log.Leadership()
+	return lead.LeaderID != ""
+}
+
+// CatchUp waits until this node has applied all entries that are committed.
+func CatchUp(ctx context.Context, log consensus.Log) error {
+	return log.Read(ctx, func(consensus.Reader) error { return nil })
+}
+
 // Propose puts a command into the log, and reads what became of it.
 func Propose(ctx context.Context, log consensus.Log, c state.Command) (state.Outcome, error) {
 	before, _ := log.Leadership()

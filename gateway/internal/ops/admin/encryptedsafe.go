@@ -5,6 +5,7 @@ package admin
 
 import (
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -12,8 +13,7 @@ import (
 func canRecordSafe(in ledger.InForce) bool { return in.Format >= ledger.FormatCorrections }
 
 func (s *Server) adviseSafe(in ledger.InForce) []admin.Finding {
-	lead, _ := s.Log.Leadership()
-	if s.Config.Operators.None || !lead.Leader || in.Upkeep != nil && in.Upkeep.SafeEncrypted || s.awaitsSetup() {
+	if s.Config.Operators.None || !leader.Leads(s.Log) || in.Upkeep != nil && in.Upkeep.SafeEncrypted || s.awaitsSetup() {
 		return nil
 	}
 	fix := admin.Words{

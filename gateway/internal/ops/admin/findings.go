@@ -103,7 +103,7 @@ func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
 // judgeStaff checks that each kind of approval has two persons. A follower leaves this to the leader, because its own
 // state may be old.
 func (s *Server) judgeStaff() []admin.Finding {
-	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader {
+	if s.Config.Operators.None || !leader.Leads(s.Log) {
 		return nil
 	}
 	active, known := make(map[operator.Role]int), 0
@@ -156,7 +156,7 @@ func (s *Server) adviseTokens(tokenless []string) []admin.Finding {
 
 // adviseUpkeep warns a region whose key backups only its staff know of.
 func (s *Server) adviseUpkeep(in ledger.InForce) []admin.Finding {
-	if lead, _ := s.Log.Leadership(); s.Config.Operators.None || !lead.Leader || in.Upkeep != nil {
+	if s.Config.Operators.None || !leader.Leads(s.Log) || in.Upkeep != nil {
 		return nil
 	}
 	return []admin.Finding{fitness.Export("", "upkeep",
@@ -168,7 +168,7 @@ func (s *Server) adviseUpkeep(in ledger.InForce) []admin.Finding {
 // adviseCenter warns a restored clearing center immediately. Its alarm follows only at the center's next turn.
 func (s *Server) adviseCenter(in ledger.InForce) []admin.Finding {
 	center, epoch := in.Center()
-	if lead, _ := s.Log.Leadership(); !lead.Leader || epoch == 0 || center != in.Self || in.History.InRecovery() {
+	if !leader.Leads(s.Log) || epoch == 0 || center != in.Self || in.History.InRecovery() {
 		return nil
 	}
 	book, err := leader.ReadOwnState(s.Log, s.Ledger, ledger.View.CenterBook)

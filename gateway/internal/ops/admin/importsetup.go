@@ -17,6 +17,7 @@ import (
 	"gongji/gateway/internal/cluster/setup"
 	"gongji/gateway/internal/domain/operator"
 	"gongji/gateway/internal/fsm/access"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -168,8 +169,7 @@ func (s *Server) findObstacle(ctx context.Context, approved *setup.Restored, unr
 
 // listObstacle returns the leader's last result of findObstacle, until the recovery begins.
 func (s *Server) listObstacle(in ledger.InForce) []admin.Finding {
-	lead, _ := s.Log.Leadership()
-	if f := s.obstacle.Load(); f != nil && lead.Leader && in.History.Stage == ledger.StageRestored {
+	if f := s.obstacle.Load(); f != nil && leader.Leads(s.Log) && in.History.Stage == ledger.StageRestored {
 		return []admin.Finding{*f}
 	}
 	return nil

@@ -38,8 +38,7 @@ func (s *Server) describeLinks() (admin.Links, error) {
 			peers[i].Name = member.Name
 		}
 	}
-	lead, _ := s.Log.Leadership()
-	return admin.Links{Links: peers, FromLeader: lead.Leader}, err
+	return admin.Links{Links: peers, FromLeader: leader.Leads(s.Log)}, err
 }
 
 // listDifferences lists the differences with a peer. It contains no identities.

@@ -40,7 +40,7 @@ func (s *Server) listMembers(_ http.ResponseWriter, q *http.Request) (any, error
 // region's.
 func (s *Server) sendRoster(w http.ResponseWriter) {
 	h := s.Ledger.InForce().History
-	if lead, _ := s.Log.Leadership(); lead.LeaderID == "" || h.Practice || h.Superseded != nil {
+	if !leader.IsKnown(s.Log) || h.Practice || h.Superseded != nil {
 		return
 	}
 	roster := admin.Roster{Region: s.Config.Region, Generation: h.Generation}

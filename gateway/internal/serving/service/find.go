@@ -15,6 +15,7 @@ import (
 	"gongji/consensus"
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/formats/wire/wirepb"
+	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/serving/search"
 )
@@ -30,7 +31,7 @@ func (s *Service) ReadAnyState(ctx context.Context, see func(ledger.View) error)
 		seen = true
 		return s.Ledger.ReadWithArchives(r, see)
 	}
-	if lead, _ := s.Log.Leadership(); lead.LeaderID != "" {
+	if leader.IsKnown(s.Log) {
 		soon, cancel := context.WithTimeout(ctx, leaderWait)
 		defer cancel()
 		if err := s.Log.Read(soon, view); seen {

@@ -195,8 +195,7 @@ func (s *Service) Member(region string) bool {
 // warning, since captures, releases and refunds go on.
 func (s *Service) Ready() ([]string, []string) {
 	var reasons []string
-	lead, _ := s.Log.Leadership()
-	if lead.LeaderID == "" {
+	if !leader.IsKnown(s.Log) {
 		reasons = append(reasons, "no leader")
 	}
 	in := s.Ledger.InForce()
