@@ -15,6 +15,7 @@ import (
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/ops/admin"
+	"gongji/gateway/internal/support/finding"
 )
 
 // openCore opens the core system that the configuration names, if there is one.
@@ -48,14 +49,12 @@ func (n *Node) listCoreRisks() []wire.Finding {
 	if !ok || !n.isLeader() || database.DescribeRisks() == "" {
 		return nil
 	}
-	return []wire.Finding{{
-		Step: "database", Seen: database.DescribeRisks(),
-		What: wire.Words{ZH: "数据库崩溃或故障切换时可能丢失已确认的支付", EN: "a crash or failover of the database can lose confirmed payments"},
-		Fix: wire.Words{
-			ZH: "请修改这些设置，并使用同步备库，见 docs/core-sql.md。",
-			EN: "Change these settings, and use a synchronous standby. See docs/core-sql.md.",
-		},
-	}}
+	return []wire.Finding{fitness.Export("", "database",
+		finding.Warn("a crash or failover of the database can lose confirmed payments",
+			"数据库崩溃或故障切换时可能丢失已确认的支付").
+			Show(database.DescribeRisks()).
+			Fix("Change these settings, and use a synchronous standby. See docs/core-sql.md.",
+				"请修改这些设置，并使用同步备库，见 docs/core-sql.md。"))}
 }
 
 const (

@@ -63,8 +63,7 @@ func (n *Node) judgeCertificates(ctx context.Context, next, present *federation.
 func (n *Node) certificateProblems(next, present *federation.Directory) []trust.Problem {
 	var before *federation.DirectoryData
 	if present != nil {
-		data := present.Data()
-		before = &data
+		before = new(present.Data())
 	}
 	problems := trust.CheckDirectory(n.sealer.suite, next.Data(), before, n.deps.Clock())
 	if n.cfg.Directory.RequireCertificates {

@@ -437,29 +437,20 @@ func (n *Node) Run(ctx context.Context) error {
 	for _, a := range n.archives {
 		g.Go(func() error { return a.Run(gctx) })
 	}
-	g.Go(func() error { return n.members.Run(gctx) })
 	g.Go(n.runOutward(gctx, n.premiums.Run))
 	g.Go(n.runOutward(gctx, n.runReconciler))
 	g.Go(n.runOutward(gctx, n.runClearing))
 	g.Go(n.runOutward(gctx, n.runNotices))
-	g.Go(func() error { return n.upgrader.Run(gctx) })
-	g.Go(func() error { return n.expiries.Run(gctx) })
-	g.Go(func() error { return n.certificates.Run(gctx) })
-	g.Go(func() error { return n.rotator.Run(gctx) })
-	g.Go(func() error { return n.upkeep.Run(gctx) })
-	g.Go(func() error { return n.runSnapshots(gctx) })
-	g.Go(func() error { return n.shipper.Run(gctx) })
-	g.Go(func() error { return n.runRetention(gctx) })
-	g.Go(func() error { return n.admin.RunImport(gctx) })
-	g.Go(func() error { return n.monitorKeys(gctx) })
-	g.Go(func() error { return n.watchListedKeys(gctx) })
-	g.Go(func() error { return n.directoryWatch.Run(gctx) })
+	for _, run := range []func(context.Context) error{
+		n.members.Run, n.upgrader.Run, n.expiries.Run, n.certificates.Run, n.rotator.Run, n.upkeep.Run, n.runSnapshots,
+		n.shipper.Run, n.runRetention, n.admin.RunImport, n.monitorKeys, n.watchListedKeys, n.directoryWatch.Run,
+		n.watchReadiness, n.api.WatchLeadership, n.runDrain,
+	} {
+		g.Go(func() error { return run(gctx) })
+	}
 	if n.deps.FS == nil { // a simulation writes nothing to the real disk
 		g.Go(func() error { return n.directoryWatch.KeepCopy(gctx, n.cfg.DataDir) })
 	}
-	g.Go(func() error { return n.watchReadiness(gctx) })
-	g.Go(func() error { return n.api.WatchLeadership(gctx) })
-	g.Go(func() error { return n.runDrain(gctx) })
 	if n.isChecked() {
 		g.Go(func() error { return n.runChecks(gctx) })
 	}

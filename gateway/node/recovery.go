@@ -5,13 +5,12 @@ package node
 import (
 	"fmt"
 
-	"gongji/federation"
 	"gongji/gateway/internal/serving/search"
 	"gongji/gateway/internal/support/telemetry"
 )
 
 func (n *Node) countUncompared() int {
-	if s := search.DescribeHistory(n.ledger.InForce().History, federation.Region(n.cfg.Region)); s != nil {
+	if s := search.DescribeHistory(n.ledger.InForce().History, n.self); s != nil {
 		return s.Uncompared
 	}
 	return 0
