@@ -90,7 +90,7 @@ func (c *Client) attempt(ctx context.Context, call string, body []byte, read fun
 	err = c.exchangeHTTP(request, read)
 	if f, ok := errors.AsType[*failure](err); ok {
 		f.sent = f.sent && connected.Load()
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system got no valid response",
+		c.o.Logger.WarnContext(ctx, "a call to the core system got no valid response",
 			slog.String("call", call), slog.Bool("maybe_done", f.sent), slog.String("error", f.Error()))
 	}
 	return err

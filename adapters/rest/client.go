@@ -103,7 +103,7 @@ func NewClient(o Options) (*Client, error) {
 		IsSuccessful: func(err error) bool { return !isAway(err) },
 		IsExcluded:   func(err error) bool { return errors.Is(err, context.Canceled) }, // the caller gave up
 		OnStateChange: func(_ string, from, to gobreaker.State) {
-			o.Logger.LogAttrs(context.Background(), slog.LevelWarn, "the circuit breaker for the core system changed state",
+			o.Logger.WarnContext(context.Background(), "the circuit breaker for the core system changed state",
 				slog.String("from", from.String()), slog.String("to", to.String()))
 		},
 	})

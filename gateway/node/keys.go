@@ -193,7 +193,7 @@ func (n *Node) readKEK() (*keyfile.KEK, error) {
 // and the credential files until ctx ends.
 func (n *Node) monitorKeys(ctx context.Context) error {
 	if why := n.keyWatch.timingLeak; why != nil {
-		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "operations with secret keys are not constant-time",
+		n.deps.Logger.WarnContext(ctx, "operations with secret keys are not constant-time",
 			slog.String("reason", why.Error()))
 		n.writeAudit(ctx, "keys_variable_time", slog.String("reason", "variable_time"))
 	}
@@ -212,7 +212,7 @@ func (n *Node) monitorKeys(ctx context.Context) error {
 		err := n.keys.Reload()
 		isUnreadable := err != nil && !errors.Is(err, crypto.ErrAway)
 		if known := n.keyWatch.unreadable.Swap(isUnreadable); isUnreadable && !known {
-			n.deps.Logger.LogAttrs(ctx, slog.LevelError, "failed to reload the key ring; retrying",
+			n.deps.Logger.ErrorContext(ctx, "failed to reload the key ring; retrying",
 				slog.String("error", err.Error()))
 			n.writeAudit(ctx, "keys_away", slog.String("reason", "away"))
 		} else if known && err == nil {
@@ -234,7 +234,7 @@ func (n *Node) reportOutage(ctx context.Context, cause error) {
 		n.keyWatch.reachable.Set(1)
 	}
 	if cause != nil && (before == nil || errors.Is(before, errKeysHang) && !errors.Is(cause, errKeysHang)) {
-		n.deps.Logger.LogAttrs(ctx, slog.LevelError, "the region's keys are unavailable", slog.String("error", cause.Error()))
+		n.deps.Logger.ErrorContext(ctx, "the region's keys are unavailable", slog.String("error", cause.Error()))
 	}
 	switch {
 	case (cause == nil) == (before == nil):

@@ -196,7 +196,7 @@ func (n *Node) awaitKeyCheck(ctx context.Context) keyCheck {
 
 func (n *Node) checkKeys(ctx context.Context) keyCheck {
 	if err := n.guard.checkHealth(func(failed error) {
-		n.deps.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the key module failed, but the module passed a test since",
+		n.deps.Logger.WarnContext(ctx, "a call to the key module failed, but the module passed a test since",
 			slog.String("error", failed.Error()))
 	}); err != nil {
 		return keyCheck{outage: err}

@@ -73,7 +73,7 @@ func Open(ctx context.Context, o Options) (*Core, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	if err != nil {
-		o.Logger.LogAttrs(ctx, slog.LevelWarn, "the core system's database is not available yet",
+		o.Logger.WarnContext(ctx, "the core system's database is not available yet",
 			slog.String("cause", c.describe(err)))
 	}
 	return c, nil
@@ -109,7 +109,7 @@ func (c *Core) unavailableError(ctx context.Context, err error) error {
 		return err
 	}
 	if ctx.Err() == nil {
-		c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "a call to the core system's database failed and had no effect",
+		c.o.Logger.WarnContext(ctx, "a call to the core system's database failed and had no effect",
 			slog.String("cause", c.describe(err)))
 	}
 	return fmt.Errorf("%w: %w", adapters.ErrUnavailable, bilingual.JoinedError(c.describe(err)))

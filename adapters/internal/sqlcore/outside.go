@@ -45,7 +45,7 @@ func (t *tx) isTransferred(ctx context.Context, a *act) (bool, error) {
 func (t *tx) recoverTransfer(ctx context.Context, a *act) error {
 	done, err := t.isTransferred(ctx, a)
 	if done {
-		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the database has lost a transfer that the core system executed",
+		t.c.o.Logger.ErrorContext(ctx, "the database has lost a transfer that the core system executed",
 			slog.String("hold", a.subject), slog.String("reference", a.ref))
 		a.state, a.reason = actDone, ""
 	}

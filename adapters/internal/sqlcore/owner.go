@@ -39,7 +39,7 @@ func (t *tx) onOwnersAccount(ctx context.Context, h *holdRow, move func(account 
 	case f.name == h.account || f.Scheme != adapters.SchemeEmployee:
 		return move(h.account)
 	}
-	t.c.o.Logger.LogAttrs(ctx, slog.LevelWarn, "the key of an account has changed since its hold; using the new one",
+	t.c.o.Logger.WarnContext(ctx, "the key of an account has changed since its hold; using the new one",
 		slog.String("hold", h.ref))
 	if err = moveNamed(f.name); errors.Is(err, errOtherName) { // The table has changed again.
 		return ErrRetry

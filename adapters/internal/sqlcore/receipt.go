@@ -55,7 +55,7 @@ func (t *tx) checkReceipt(ctx context.Context) error {
 		return err
 	}
 	if t.c.lastReceipt.CompareAndSwap(last, nil) {
-		t.c.o.Logger.LogAttrs(ctx, slog.LevelError, "the core system's database has lost confirmed commits: "+
+		t.c.o.Logger.ErrorContext(ctx, "the core system's database has lost confirmed commits: "+
 			"run gateway core repair, or see the manual for take_at: capture", slog.String("reference", last.ref))
 		t.c.losses.Add(1)
 		if t.c.o.OnLostCommits != nil {

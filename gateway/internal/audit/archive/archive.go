@@ -273,7 +273,7 @@ func (a *Archivist) ensureFile(ctx context.Context, root *os.Root, f *file) erro
 	}
 	if errors.Is(err, errDropped) {
 		a.lost, a.lacking = append(a.lost, f.name), 1
-		a.Logger.LogAttrs(ctx, slog.LevelWarn, "an archive is missing; copy it from another node",
+		a.Logger.WarnContext(ctx, "an archive is missing; copy it from another node",
 			slog.String("file", f.name), slog.String("folder", a.Dir))
 		return nil
 	}

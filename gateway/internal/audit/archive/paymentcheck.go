@@ -70,7 +70,7 @@ func (s *paymentSeries) requestCopies(ctx context.Context, now time.Time, unavai
 		return
 	}
 	s.requested = now
-	s.Logger.LogAttrs(ctx, slog.LevelWarn, "payment archives are unavailable; trying to copy them from the other nodes",
+	s.Logger.WarnContext(ctx, "payment archives are unavailable; trying to copy them from the other nodes",
 		slog.String("file", unavailable[0]), slog.Int("files", len(unavailable)), slog.String("folder", s.Dir))
 	if s.Fetch != nil {
 		s.Fetch()

@@ -169,7 +169,7 @@ func (a *Writer) proposeOnce(ctx context.Context, c *access.WriteAudit) bool {
 	defer cancel()
 	err := a.propose(ctx, c)
 	if err != nil {
-		a.deps.Logger.LogAttrs(ctx, slog.LevelWarn,
+		a.deps.Logger.WarnContext(ctx,
 			"failed to replicate the last audit events; they are recorded only in this node's log output",
 			slog.Int("lines", len(c.Lines)), slog.String("error", err.Error()))
 	}

@@ -184,7 +184,7 @@ func (a *Writer) writeReads(ctx context.Context, records []*readRecord) {
 		}
 		markBatch(c.Lines)
 		if !a.proposeBatch(ctx, c) {
-			a.deps.Logger.LogAttrs(ctx, slog.LevelWarn,
+			a.deps.Logger.WarnContext(ctx,
 				"failed to replicate the last audited reads; they are recorded only in this node's log output",
 				slog.Int("lines", left))
 			return

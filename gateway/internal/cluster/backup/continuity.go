@@ -148,7 +148,7 @@ func (x *session) continueSpan(ctx context.Context, s span, shipped string) erro
 		return err
 	}
 	x.gaps.Inc()
-	x.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to compare the backed-up log with this node's log; keeping it and "+
+	x.Logger.WarnContext(ctx, "failed to compare the backed-up log with this node's log; keeping it and "+
 		"uploading a snapshot",
 		slog.String("detail", s.uncheckedKey()))
 	return nil

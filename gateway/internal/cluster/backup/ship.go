@@ -209,7 +209,7 @@ func (s *Shipper) report(ctx context.Context, of int, err error) {
 	expected := errors.Is(err, ErrRestored) || errors.Is(err, errNoHistory) && now.Sub(s.ledAt) < logEvery
 	if err != nil && !expected && now.Sub(s.loggedAt).Abs() >= logEvery {
 		s.loggedAt = now
-		s.Logger.LogAttrs(ctx, slog.LevelWarn, "continuous backup failed; retrying", slog.String("error", err.Error()))
+		s.Logger.WarnContext(ctx, "continuous backup failed; retrying", slog.String("error", err.Error()))
 	}
 }
 
@@ -223,7 +223,7 @@ func (s *Shipper) reportLoss(ctx context.Context) {
 	}
 	s.lostAt = now
 	s.gaps.Inc()
-	s.Logger.LogAttrs(ctx, slog.LevelError, "the backup target has lost backups",
+	s.Logger.ErrorContext(ctx, "the backup target has lost backups",
 		slog.String("error", errTargetLost.Error()))
 }
 
@@ -415,7 +415,7 @@ func (x *session) shipSegment(ctx context.Context) (bool, error) {
 func (x *session) skipGap(ctx context.Context) {
 	covered := max(x.Log.Status().Snapshot, x.next)
 	x.gaps.Inc()
-	x.Logger.LogAttrs(ctx, slog.LevelWarn, "the log was truncated before it was backed up; uploading a snapshot instead",
+	x.Logger.WarnContext(ctx, "the log was truncated before it was backed up; uploading a snapshot instead",
 		slog.String("detail", fmt.Sprintf("entries %d to %d", x.next, covered)))
 	x.next = covered + 1
 	x.needed.Store(covered)

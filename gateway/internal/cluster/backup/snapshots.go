@@ -158,7 +158,7 @@ func (s *Snapshots) Run(ctx context.Context) error {
 			continue
 		}
 		if !failing && ctx.Err() == nil {
-			s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to take an up-to-date snapshot", slog.String("error", err.Error()))
+			s.Logger.WarnContext(ctx, "failed to take an up-to-date snapshot", slog.String("error", err.Error()))
 		}
 		failing = true
 		leader.Pause(ctx, min(period, retryAfter))

@@ -80,7 +80,7 @@ func (w *Watch) auditAge(ctx context.Context) {
 			}
 			if now != stage {
 				stage = now
-				w.Logger.LogAttrs(ctx, slog.LevelWarn, "the directory is nearing expiry or has expired",
+				w.Logger.WarnContext(ctx, "the directory is nearing expiry or has expired",
 					slog.String("stage", string(now)),
 					slog.Uint64("version", version), slog.Time("expires", d.Expires()))
 				w.Audit("directory_ages", slog.String("stage", string(now)), slog.Uint64("version", version),

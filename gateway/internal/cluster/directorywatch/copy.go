@@ -32,7 +32,7 @@ func (w *Watch) KeepCopy(ctx context.Context, dataDir string) error {
 		case <-ctx.Done():
 		case err := <-done:
 			if err != nil && !failing {
-				w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to write the copy of the current directory; retrying",
+				w.Logger.WarnContext(ctx, "failed to write the copy of the current directory; retrying",
 					slog.String("error", err.Error()))
 			}
 			if failing = err != nil; !failing {

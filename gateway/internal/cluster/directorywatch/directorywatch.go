@@ -107,14 +107,14 @@ func (w *Watch) watchBoard(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, federation.ErrRewound):
-			w.Logger.LogAttrs(ctx, slog.LevelError,
+			w.Logger.ErrorContext(ctx,
 				"Kafka has lost records of the directory topic; reading the topic from the beginning",
 				slog.Int64("offset", offset))
 			offset, newest = 0, 0
 			continue
 		case err != nil:
 			if !failing {
-				w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the directory topic; retrying",
+				w.Logger.WarnContext(ctx, "failed to read the directory topic; retrying",
 					slog.String("error", err.Error()))
 			}
 			failing = true
@@ -190,7 +190,7 @@ func (w *Watch) watchFile(ctx context.Context) {
 			}
 		case !failing:
 			failing = true
-			w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read the directory file; retrying",
+			w.Logger.WarnContext(ctx, "failed to read the directory file; retrying",
 				slog.String("error", err.Error()))
 		}
 		leader.Pause(ctx, fileEvery*time.Duration(1+len(signed)/fileStep))
@@ -218,7 +218,7 @@ func (w *Watch) offerDirectory(ctx context.Context, signed []byte, source string
 		return d.Version(), federation.RefusedDirExpired
 	}
 	if err := w.judgeContent(ctx, d, present); err != nil {
-		w.Logger.LogAttrs(ctx, slog.LevelError, "rejected a directory because its content is invalid",
+		w.Logger.ErrorContext(ctx, "rejected a directory because its content is invalid",
 			slog.Uint64("version", d.Version()), slog.String("error", err.Error()))
 		return d.Version(), refusedContent
 	}
@@ -231,7 +231,7 @@ func (w *Watch) offerDirectory(ctx context.Context, signed []byte, source string
 			w.reportTaken(d, source)
 			return d.Version(), ""
 		}
-		w.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to write a directory to the Raft log; retrying",
+		w.Logger.WarnContext(ctx, "failed to write a directory to the Raft log; retrying",
 			slog.Uint64("version", d.Version()), slog.String("error", err.Error()))
 		leader.Pause(ctx, retryWait)
 	}

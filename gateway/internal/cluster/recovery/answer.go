@@ -89,7 +89,7 @@ func (r *Rebuilder) addMessages(
 	if !errors.Is(err, archive.ErrMissing) && !errors.Is(err, archive.ErrArchive) {
 		return err
 	}
-	r.Logger.LogAttrs(ctx, slog.LevelError, "failed to read the messages that a restored peer needs; put an intact copy "+
+	r.Logger.ErrorContext(ctx, "failed to read the messages that a restored peer needs; put an intact copy "+
 		"of the archive on this node", slog.String("peer", string(peer)), slog.String("error", err.Error()))
 	if link.IsRecovering() && r.Now().Sub(link.Recovery.Since) < archiveWait {
 		tell.Messages, tell.Waits = nil, ledger.WaitsUnreachable
@@ -148,7 +148,7 @@ func (r *Rebuilder) StopIfReplaced(ctx context.Context, peer federation.Region, 
 		return
 	}
 	if err := r.propose(ctx, &ledger.Supersede{Source: string(peer), Epoch: a.Epoch}); err != nil {
-		r.Logger.LogAttrs(ctx, slog.LevelError, "another cluster has recovered this region: stop this node",
+		r.Logger.ErrorContext(ctx, "another cluster has recovered this region: stop this node",
 			slog.String("peer", string(peer)), slog.String("error", err.Error()))
 	}
 }

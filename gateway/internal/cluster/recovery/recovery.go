@@ -173,7 +173,7 @@ func (r *Rebuilder) reportResult(ctx context.Context, report *ledger.ReportSourc
 		return
 	}
 	if report.Waits != "" {
-		r.Logger.LogAttrs(ctx, slog.LevelWarn, "the recovery is waiting for a source; retrying",
+		r.Logger.WarnContext(ctx, "the recovery is waiting for a source; retrying",
 			slog.String("source", string(report.Source)), slog.String("error", err.Error()))
 	}
 	_ = r.propose(ctx, report) // the next attempt repeats it

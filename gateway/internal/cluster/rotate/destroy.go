@@ -125,7 +125,7 @@ func (r *Rotator) destroyKey(ctx context.Context, d *ledger.KeyDestruction) ledg
 	case errors.Is(err, crypto.ErrAccess):
 		return ledger.DestructionNoRight
 	}
-	r.Logger.LogAttrs(ctx, slog.LevelError, "failed to destroy a key", slog.String("key", d.ID),
+	r.Logger.ErrorContext(ctx, "failed to destroy a key", slog.String("key", d.ID),
 		slog.String("error", err.Error()))
 	return ledger.DestructionFailed
 }

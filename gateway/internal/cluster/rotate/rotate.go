@@ -100,7 +100,7 @@ func (r *Rotator) Run(ctx context.Context) error {
 			return nil
 		}
 		if err := r.runDueSteps(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, consensus.ErrNoLeader) {
-			r.Logger.LogAttrs(ctx, slog.LevelWarn, "a key rotation step failed; retrying", slog.String("error", err.Error()))
+			r.Logger.WarnContext(ctx, "a key rotation step failed; retrying", slog.String("error", err.Error()))
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (r *Rotator) runDueSteps(ctx context.Context) error {
 	r.Metrics.showRotation(&k)
 	if err := r.runOrders(ctx, state.Destructions); err != nil && !errors.Is(err, consensus.ErrNoLeader) &&
 		ctx.Err() == nil {
-		r.Logger.LogAttrs(ctx, slog.LevelWarn, "a key destruction step failed; retrying", slog.String("error", err.Error()))
+		r.Logger.WarnContext(ctx, "a key destruction step failed; retrying", slog.String("error", err.Error()))
 	}
 	r.checkKeys(ctx, &k)
 	lead, _ := r.Log.Leadership()

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,7 +52,7 @@ func (k *Keeper) correctPeers(ctx context.Context, _ bool) error {
 		return &os.PathError{Op: "update peers in", Path: k.ConfigFile, Err: err}
 	}
 	k.Members.SetConfigured(peers)
-	k.Logger.LogAttrs(ctx, slog.LevelInfo, "updated peers in the configuration file")
+	k.Logger.InfoContext(ctx, "updated peers in the configuration file")
 	return nil
 }
 

@@ -196,7 +196,7 @@ func (k *Keeper) runTask(ctx context.Context, t *task, thorough bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if err != nil && !isWait(err) && (t.err == nil || t.err.Error() != err.Error()) {
-		k.Logger.LogAttrs(ctx, slog.LevelWarn, "an upkeep step failed; retrying", slog.String("error", err.Error()))
+		k.Logger.WarnContext(ctx, "an upkeep step failed; retrying", slog.String("error", err.Error()))
 	}
 	if t.err == nil {
 		t.since = k.Now()

@@ -172,7 +172,7 @@ func (s *Server) sendAnswer(w http.ResponseWriter, q *http.Request, answer any) 
 	}
 	w.WriteHeader(statusOf(answer))
 	if err := json.NewEncoder(w).Encode(answer); err != nil {
-		s.Logger.LogAttrs(q.Context(), slog.LevelDebug, "failed to send the response to an operator",
+		s.Logger.DebugContext(q.Context(), "failed to send the response to an operator",
 			slog.String("error", err.Error()))
 	}
 }

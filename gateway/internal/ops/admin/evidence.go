@@ -72,7 +72,7 @@ func (s *Server) refuseEvidence(ctx context.Context, err error) error {
 	if ledger.IsArchiveError(err) {
 		return err
 	}
-	s.Logger.LogAttrs(ctx, slog.LevelError, "failed to read evidence", slog.String("error", err.Error()))
+	s.Logger.ErrorContext(ctx, "failed to read evidence", slog.String("error", err.Error()))
 	return refuse(code.NoLeader)
 }
 

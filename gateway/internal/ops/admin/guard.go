@@ -198,7 +198,7 @@ func (s *Server) proposeAudited(
 	ctx, cancel := context.WithTimeout(ctx, operatorTimeout)
 	defer cancel()
 	o, err := s.Vault.Propose(ctx, operatorLog{s.Log, s.newLine(ctx, event, object, "", attrs...)}, c)
-	s.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", slog.String("event", event), slog.String("operator", who.name),
+	s.Logger.WarnContext(ctx, "audit", slog.String("event", event), slog.String("operator", who.name),
 		slog.String("object", object), slog.String("code", string(o.Code)), slog.Bool("done", err == nil && o.Code == ""))
 	return o, err
 }

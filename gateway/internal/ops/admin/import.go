@@ -36,7 +36,7 @@ const (
 // RunImport imports whenever this node leads, until ctx ends.
 func (s *Server) RunImport(ctx context.Context) error {
 	if s.Config.Adapter.PeopleFile == "" && s.Ledger.Book() != nil {
-		s.Logger.LogAttrs(ctx, slog.LevelInfo,
+		s.Logger.InfoContext(ctx,
 			"no people file is configured, so the embedded account store starts without accounts")
 	}
 	return leader.Run(ctx, s.Log, func(ctx context.Context) error {

@@ -94,7 +94,7 @@ func (s *Server) sendBill(w http.ResponseWriter, r *http.Request, allowed []byte
 	w.Header().Set("Content-Disposition", `attachment; filename="gongji-`+s.region+"-"+day.String()+`.csv"`)
 	s.sendAnswer(w, answer{status: http.StatusOK, contentType: "text/csv; charset=utf-8"})
 	if _, err = file.write(w); err != nil {
-		s.logger.LogAttrs(ctx, slog.LevelWarn, "failed to send the complete daily bill", slog.Any("error", err))
+		s.logger.WarnContext(ctx, "failed to send the complete daily bill", slog.Any("error", err))
 		panic(http.ErrAbortHandler) // net/http breaks the connection, so that no client takes a part for the whole
 	}
 	return nil

@@ -276,7 +276,7 @@ func (s *Server) performOperation(ctx context.Context, op *operation, r *http.Re
 		defer func() {
 			if recover() != nil {
 				// The value of the panic may hold personal data of the request; the stack holds addresses only.
-				s.logger.LogAttrs(ctx, slog.LevelError, "panic while handling a request",
+				s.logger.ErrorContext(ctx, "panic while handling a request",
 					slog.String("operation", op.ID), slog.String("stack", string(debug.Stack())))
 				a = s.refusalAnswer(apiError(errPanic, op.Write))
 			}

@@ -147,7 +147,7 @@ func (t *term) openPayer(ctx context.Context, id string, payer *ledger.PersonRec
 	}
 	who, err := t.s.Vault.Open(payer.Sealed)
 	if err != nil {
-		t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt the identity of a payer", slog.String("hold", id),
+		t.s.Logger.ErrorContext(ctx, "failed to decrypt the identity of a payer", slog.String("hold", id),
 			slog.String("error", err.Error()))
 	}
 	return who, err

@@ -262,10 +262,10 @@ func (l *failureLog) note(ctx context.Context, logger *slog.Logger, to federatio
 	switch {
 	case err == nil && *l != "":
 		*l = ""
-		logger.LogAttrs(ctx, slog.LevelInfo, "creating parcels works again", slog.String("peer", string(to)))
+		logger.InfoContext(ctx, "creating parcels works again", slog.String("peer", string(to)))
 	case err != nil && string(*l) != err.Error():
 		*l = failureLog(err.Error())
-		logger.LogAttrs(ctx, slog.LevelError, "failed to create a parcel; retrying", slog.String("peer", string(to)),
+		logger.ErrorContext(ctx, "failed to create a parcel; retrying", slog.String("peer", string(to)),
 			slog.String("error", err.Error()))
 	}
 }

@@ -273,7 +273,7 @@ func (t *term) prepareInbound(ctx context.Context, p *peer, messages []*federati
 		prepared[named[n]].Person = &sealed
 		return failed
 	}); err != nil {
-		t.s.Logger.LogAttrs(ctx, slog.LevelError,
+		t.s.Logger.ErrorContext(ctx,
 			"failed to encrypt an identity; waiting for the peer to resend the message",
 			slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 		return nil

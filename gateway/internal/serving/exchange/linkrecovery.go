@@ -66,7 +66,7 @@ func (t *term) compareLinks(ctx context.Context) error {
 			work.Go(func() error {
 				defer busy.Delete(p.region)
 				if err := t.compareLink(ctx, p.region); err != nil && ctx.Err() == nil {
-					t.s.Logger.LogAttrs(ctx, slog.LevelInfo, "failed to compare a restarted link with the peer; retrying",
+					t.s.Logger.InfoContext(ctx, "failed to compare a restarted link with the peer; retrying",
 						slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 				}
 				return nil

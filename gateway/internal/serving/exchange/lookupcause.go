@@ -43,7 +43,7 @@ func (t *term) findInsuredFor(ctx context.Context, from federation.Region, who p
 	if ctx.Err() != nil || !errors.Is(err, adapters.ErrUnavailable) && !errors.Is(err, adapters.ErrUnknown) {
 		return i, err
 	}
-	t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to respond to a peer's query",
+	t.s.Logger.WarnContext(ctx, "failed to respond to a peer's query",
 		slog.String("peer", string(from)), slog.String("error", err.Error()))
 	return i, errCoreFailed
 }

@@ -89,7 +89,7 @@ func (t *term) readTopic(
 		records, next, err := t.s.Bus.Fetch(ctx, lane, offset)
 		switch {
 		case errors.Is(err, federation.ErrRewound):
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "Kafka has lost data; reading the lane again from its start",
+			t.s.Logger.ErrorContext(ctx, "Kafka has lost data; reading the lane again from its start",
 				slog.String("peer", name), slog.Int64("offset", offset))
 			t.s.Metrics.rewinds.WithLabelValues(name).Inc()
 			scan.noteGap()
@@ -99,7 +99,7 @@ func (t *term) readTopic(
 			continue
 		case err != nil:
 			if !failing {
-				t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to read from Kafka; retrying",
+				t.s.Logger.WarnContext(ctx, "failed to read from Kafka; retrying",
 					slog.String("peer", name), slog.String("error", err.Error()))
 			}
 			failing = true

@@ -310,7 +310,7 @@ func (t *term) publishParcel(
 		stopTimer()
 		// A failure is only logged, because numbered messages and queries are resent after any loss.
 		if failure != nil && ctx.Err() == nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "Kafka did not confirm a parcel; its messages will be resent",
+			t.s.Logger.WarnContext(ctx, "Kafka did not confirm a parcel; its messages will be resent",
 				slog.String("peer", string(p.region)), slog.String("error", failure.Error()))
 		}
 	}
@@ -328,7 +328,7 @@ func (t *term) publishParcel(
 		}
 		attempts++
 		if attempts == publishAlarm {
-			t.s.Logger.LogAttrs(ctx, slog.LevelError, "failed to publish to Kafka; retrying",
+			t.s.Logger.ErrorContext(ctx, "failed to publish to Kafka; retrying",
 				slog.String("peer", string(p.region)), slog.Int("attempts", attempts), slog.String("error", err.Error()))
 		}
 		return err

@@ -101,7 +101,7 @@ func (t *term) sendAnswer(ctx context.Context, p *peer, m *federation.Message, a
 	t.recordAnswer(p, peerQuery{m, ask}, body, began, err)
 	if err != nil {
 		if ctx.Err() == nil {
-			t.s.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to respond to a peer's query",
+			t.s.Logger.WarnContext(ctx, "failed to respond to a peer's query",
 				slog.String("peer", string(p.region)), slog.String("error", err.Error()))
 		}
 		return

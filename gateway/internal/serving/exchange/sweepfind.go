@@ -5,7 +5,6 @@ package exchange
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -139,7 +138,7 @@ func (s *Exchange) findInCore(ctx context.Context, sealed []byte) (personFinding
 		return personFinding{}, opening
 	}
 	if opening != nil {
-		s.Logger.LogAttrs(ctx, slog.LevelError, "failed to decrypt an identity for the daily insurance status check")
+		s.Logger.ErrorContext(ctx, "failed to decrypt an identity for the daily insurance status check")
 		return personFinding{}, nil //nolint:nilerr // nobody can be asked about them; the others go on
 	}
 	f, reason, err := s.storedFacts(ctx, who)

@@ -90,7 +90,7 @@ func (d *delivery) recordResult(ctx context.Context, list client.NoticeList, fai
 		return false
 	}
 	if d.failure = failure; failure != "" {
-		d.Logger.LogAttrs(ctx, slog.LevelWarn, "failed to deliver notices to a platform; retrying",
+		d.Logger.WarnContext(ctx, "failed to deliver notices to a platform; retrying",
 			slog.String("platform", d.platform),
 			slog.String("reason", failure))
 		return false
