@@ -30,16 +30,15 @@ func (t *Target) listCopies(ctx context.Context, name string) (map[string]int64,
 // FetchArchive offers take the copies of an archive, named as kind/name, until it accepts one. take must verify what
 // write gives it. Errors: fs.ErrNotExist, those of take and of the store.
 func (t *Target) FetchArchive(ctx context.Context, name string, take func(write func(io.Writer) error) error) error {
-	_, err := callDetached(ctx, t, func() (struct{}, error) {
+	return t.runDetached(ctx, func() error {
 		sizes, err := t.listCopies(ctx, name)
 		for _, key := range slices.Sorted(maps.Keys(sizes)) {
 			if err = take(func(out io.Writer) error { return t.store.getFile(ctx, key, out, sizes[key]) }); err == nil {
-				return struct{}{}, nil
+				return nil
 			}
 		}
-		return struct{}{}, fmt.Errorf("%s: %s: %w", t.address, name, cmp.Or(err, fs.ErrNotExist))
+		return fmt.Errorf("%s: %s: %w", t.address, name, cmp.Or(err, fs.ErrNotExist))
 	})
-	return err
 }
 
 // KeepArchive returns nil only after it has read a copy with the digest from the target. If the target has none, it
@@ -55,17 +54,16 @@ func (t *Target) KeepArchive(ctx context.Context, h ledger.History, name, digest
 	if t.FetchArchive(ctx, name, verify) == nil {
 		return nil
 	}
-	_, err := callDetached(ctx, t, func() (struct{}, error) {
+	return t.runDetached(ctx, func() error {
 		if err := t.claimHistory(ctx, h); err != nil {
-			return struct{}{}, err
+			return err
 		}
 		f, err := describeFile(name, source, t.Hash)
 		if err != nil || f.Digest != digest {
-			return struct{}{}, fmt.Errorf("%s: %w", source, cmp.Or(err, archive.ErrArchive))
+			return fmt.Errorf("%s: %w", source, cmp.Or(err, archive.ErrArchive))
 		}
-		return struct{}{}, (&job{Target: t, m: new(Manifest)}).storeFile(ctx, f, openLater(source))
+		return (&job{Target: t, m: new(Manifest)}).storeFile(ctx, f, openLater(source))
 	})
-	return err
 }
 
 // CheckSeparate returns an error if two targets are one bucket, or if one folder is or contains the other. Unlike the

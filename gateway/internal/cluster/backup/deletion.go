@@ -233,7 +233,7 @@ func (t *Target) storeDeletion(ctx context.Context, o *archive.DeletionOrder) er
 	if t.store.getFile(ctx, key, &there, textfile.SmallMax) == nil && bytes.Equal(there.Bytes(), text) {
 		return nil
 	}
-	return t.store.putFile(ctx, key, bytes.NewReader(text), int64(len(text)))
+	return t.putBytes(ctx, key, text)
 }
 
 // applyOwnDeletion brings the node's order to a target of gateway backup. A failure does not fail the backup.

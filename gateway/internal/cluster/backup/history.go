@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"gongji/adapters"
 	"gongji/gateway/internal/fsm/ledger"
@@ -70,7 +69,7 @@ func (t *Target) RaiseGeneration(ctx context.Context, g adapters.Generation) err
 	if g.History == "" || len(g.History) > adapters.RefMax {
 		return &adapters.RefusedError{Reason: adapters.ReasonInvalid}
 	}
-	_, err := callDetached(ctx, t, func() (struct{}, error) { return struct{}{}, t.claimTarget(ctx, g) })
+	err := t.runDetached(ctx, func() error { return t.claimTarget(ctx, g) })
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		return nil
@@ -113,6 +112,12 @@ func callDetached[T any](ctx context.Context, t *Target, call func() (T, error))
 	}
 }
 
+// runDetached is callDetached for a call without a result.
+func (t *Target) runDetached(ctx context.Context, call func() error) error {
+	_, err := callDetached(ctx, t, func() (struct{}, error) { return struct{}{}, call() })
+	return err
+}
+
 // claimTarget checks that a generation may write to the target, and records it. Errors: ErrOtherHistory,
 // ErrSuperseded, ErrVanished, ErrUndecided, the store's.
 func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) error {
@@ -132,7 +137,7 @@ func (t *Target) claimTarget(ctx context.Context, g adapters.Generation) error {
 		}
 	}
 	key, text := fmt.Sprintf("%s/%020d-%x", generationsFolder, g.Number, g.History), g.History+"\n"
-	return t.store.putFile(ctx, key, strings.NewReader(text), int64(len(text)))
+	return t.putBytes(ctx, key, []byte(text))
 }
 
 // checkWritable returns why a state of this history must not be written to any target.

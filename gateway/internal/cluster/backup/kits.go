@@ -49,7 +49,7 @@ func (t *Target) ReadKit(ctx context.Context, name string, limit int64) ([]byte,
 func (t *Target) StoreKit(ctx context.Context, generation, index uint64, text []byte) (string, error) {
 	name := fmt.Sprintf("%s/%020d-%020d", kitsFolder, generation, index)
 	return callDetached(ctx, t, func() (string, error) {
-		return name, t.store.putFile(ctx, name, bytes.NewReader(text), int64(len(text)))
+		return name, t.putBytes(ctx, name, text)
 	})
 }
 
@@ -67,8 +67,7 @@ func NextKitIndex(names []string, generation, applied uint64) uint64 {
 
 // RemoveKit removes one kit.
 func (t *Target) RemoveKit(ctx context.Context, name string) error {
-	_, err := callDetached(ctx, t, func() (struct{}, error) { return struct{}{}, t.store.removeFile(ctx, name) })
-	return err
+	return t.runDetached(ctx, func() error { return t.store.removeFile(ctx, name) })
 }
 
 // RemoveKitsBefore removes the kits that are older than one.
@@ -85,12 +84,11 @@ func (t *Target) RemoveKitsBefore(ctx context.Context, name string) error {
 // StoreCheckpoint stores a checkpoint of the audit log, unless the target has one of that name.
 func (t *Target) StoreCheckpoint(ctx context.Context, name string, text []byte) error {
 	key := checkpointsFolder + "/" + name + ".json"
-	_, err := callDetached(ctx, t, func() (struct{}, error) {
+	return t.runDetached(ctx, func() error {
 		sizes, failed := t.listFolder(ctx, checkpointsFolder)
 		if failed == nil && sizes[key] == 0 {
-			failed = t.store.putFile(ctx, key, bytes.NewReader(text), int64(len(text)))
+			failed = t.putBytes(ctx, key, text)
 		}
-		return struct{}{}, failed
+		return failed
 	})
-	return err
 }

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"strings"
 
 	"gongji/internal/bilingual"
 )
@@ -42,7 +41,7 @@ func (t *Target) isFolderMissing() bool {
 
 func (t *Target) tryFile(ctx context.Context, keepAll bool) (bool, error) {
 	key := checkPrefix + rand.Text()
-	if err := t.store.putFile(ctx, key, strings.NewReader(key), int64(len(key))); err != nil {
+	if err := t.putBytes(ctx, key, []byte(key)); err != nil {
 		return false, err
 	}
 	versions, _ := t.store.keepsVersions(ctx, key) // backups work without this answer

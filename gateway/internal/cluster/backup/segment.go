@@ -95,7 +95,7 @@ func (t *Target) storeSegment(
 	head := slices.Concat([]byte{byte(len(keyID))}, []byte(keyID), []byte{byte(len(signature))}, signature)
 	text := slices.Concat(head, body)
 	s.key = segmentKey(m.Generation, s, head, sum)
-	return s, t.store.putFile(ctx, s.key, bytes.NewReader(text), int64(len(text)))
+	return s, t.putBytes(ctx, s.key, text)
 }
 
 // listSegments returns the segments of a generation that have entries from an index on, by their first index.

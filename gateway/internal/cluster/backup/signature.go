@@ -283,5 +283,5 @@ func (t *Target) storeDirectory(ctx context.Context, d *federation.Directory) er
 	if err != nil || sizes[key] > 0 {
 		return err
 	}
-	return t.store.putFile(ctx, key, bytes.NewReader(d.Signed()), int64(len(d.Signed())))
+	return t.putBytes(ctx, key, d.Signed())
 }

@@ -3,7 +3,6 @@ package backup
 // This file makes a backup.
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -310,7 +309,7 @@ func (j *job) storeManifest(ctx context.Context) error {
 		return err
 	}
 	text := wrapManifest(body)
-	err = j.store.putFile(ctx, manifestKey(j.m.Name), bytes.NewReader(text), int64(len(text)))
+	err = j.putBytes(ctx, manifestKey(j.m.Name), text)
 	if err == nil {
 		_, err = j.ReadManifest(ctx, j.m.Name)
 	}
