@@ -64,12 +64,12 @@ func limitKeyValidity(d *federation.DirectoryData, region federation.Region, id 
 	if err != nil {
 		return err
 	}
-	for i := range d.Members {
-		if d.Members[i].Code != region {
+	for _, m := range d.Members {
+		if m.Code != region {
 			continue
 		}
-		for j := range d.Members[i].Keys {
-			k := &d.Members[i].Keys[j]
+		for j := range m.Keys {
+			k := &m.Keys[j]
 			if k.ID != id {
 				continue
 			}

@@ -86,11 +86,7 @@ func (o OfficeFolder) hasSignedDraft() (bool, error) {
 	if cli.IsMissing(o.Path(signedName)) {
 		return false, nil
 	}
-	envelope, err := (&dirSign{File: o.Path(draftName)}).readEnvelope()
-	if err != nil {
-		return false, err
-	}
-	draft, err := federation.LoadDirectory(emm.New().Sum, envelope)
+	draft, err := o.readUnsignedDraft()
 	if err != nil {
 		return false, err
 	}

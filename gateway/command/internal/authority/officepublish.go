@@ -74,7 +74,7 @@ func (c *officePublish) finish(p *cli.Program, roots federation.Roots, isNew boo
 	if err != nil {
 		return err
 	}
-	roots = d.RootChain().Current(cli.SignatureChecker{Suite: emm.New()}, roots)
+	roots = d.RootChain().Current(newChecker(), roots)
 	if err = c.writePublishedRoots(roots); err == nil && len(d.RootChain()) > 0 {
 		err = cli.ReplaceFile(c.Path(RootsName), encodeRoots(roots), cli.PublicMode)
 	}
@@ -120,6 +120,10 @@ func (o OfficeFolder) readSignedDraft() (*federation.Directory, error) {
 	if begun {
 		return cli.ReadDirectory(o.Path(signedName))
 	}
+	return o.readUnsignedDraft()
+}
+
+func (o OfficeFolder) readUnsignedDraft() (*federation.Directory, error) {
 	envelope, err := (&dirSign{File: o.Path(draftName)}).readEnvelope()
 	if err != nil {
 		return nil, err
@@ -144,7 +148,7 @@ func (c *officePublish) checkDraft(p *cli.Program, roots federation.Roots) error
 		return err
 	}
 	before, after := r.live.Data(), d.Data()
-	if err = root.CheckRoots(cli.SignatureChecker{Suite: emm.New()}, roots, &before, &after); err != nil {
+	if err = root.CheckRoots(newChecker(), roots, &before, &after); err != nil {
 		return err
 	}
 	if err = r.rehearse(after); err != nil {

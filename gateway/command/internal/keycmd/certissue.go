@@ -125,11 +125,10 @@ func (i IssuerFlags) FindIssuer(ring crypto.KeyKeeper) (*cert.Issuer, error) {
 			return nil, failed
 		}
 		issuer, failed := cert.NewIssuer(der, key)
-		refusal, refused := errors.AsType[*cert.RefusedError](failed)
 		switch {
 		case failed == nil:
 			return issuer, nil
-		case !refused || refusal.Reason != cert.ReasonKey:
+		case !isRefusedFor(failed, cert.ReasonKey):
 			return nil, failed
 		}
 	}

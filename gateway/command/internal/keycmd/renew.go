@@ -3,6 +3,7 @@ package keycmd
 // This file has the commands by which security officers renew keys and veto them.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -48,10 +49,7 @@ func (c *keysRenew) Run(ctx context.Context, p *cli.Program) error {
 	if err != nil {
 		return err
 	}
-	by := strings.Join(paper.Body.Officers, ", ")
-	if by == "" {
-		by = p.Out.Text("the schedule")
-	}
+	by := cmp.Or(strings.Join(paper.Body.Officers, ", "), p.Out.Text("the schedule"))
 	return p.Print("%s: request for the keys %s and %s, ordered by %s on %s\nFingerprint: %s\n"+
 		"Send the file to the federation authority, and read the fingerprint to it by telephone.\n",
 		c.Out, r.Sign, r.Seal, by, cli.BeijingTime(r.Ordered), paper.Fingerprint(emm.New()))
