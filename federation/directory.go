@@ -321,8 +321,7 @@ func validKey(k *Key) bool {
 
 // addAliases must be called after all members are added, because an alias must not be a member's code.
 func (d *Directory) addAliases() error {
-	for i := range d.data.Members {
-		m := &d.data.Members[i]
+	for _, m := range d.data.Members {
 		for j, a := range m.Aliases {
 			_, code := d.members[Region(a)]
 			_, twice := d.aliases[a]

@@ -23,8 +23,8 @@ func (d *Directory) HasPair(a, b Region) bool {
 // pairs' dates, because payments in progress must be able to finish.
 func (d *Directory) Peers(self Region) []Region {
 	var peers []Region
-	for i := range d.data.Members {
-		if code := d.data.Members[i].Code; d.ByInbox(self, code) || d.HasPair(self, code) {
+	for _, member := range d.data.Members {
+		if code := member.Code; d.ByInbox(self, code) || d.HasPair(self, code) {
 			peers = append(peers, code)
 		}
 	}

@@ -144,8 +144,8 @@ func (c RootChain) Aliases() []string {
 // RefusedMalformed.
 func (d *DirectoryData) RootChain() (RootChain, error) {
 	var aliases []string
-	for i := range d.Members {
-		for _, a := range d.Members[i].Aliases {
+	for _, member := range d.Members {
+		for _, a := range member.Aliases {
 			if IsRootAlias(a) {
 				aliases = append(aliases, a)
 			}

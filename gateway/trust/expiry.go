@@ -58,8 +58,7 @@ func (e Expiry) DaysLeft(now time.Time) float64 { return e.At.Sub(now).Hours() /
 // and certificate, since the others are being replaced; every authority; every list. What cannot be read is left out.
 func Expiries(data federation.DirectoryData) []Expiry {
 	var out []Expiry
-	for i := range data.Members {
-		m := &data.Members[i]
+	for _, m := range data.Members {
 		for _, use := range []federation.KeyUse{federation.UseSign, federation.UseSeal} {
 			if k, ok := newestKey(m.Keys, use); ok {
 				out = append(out, Expiry{Kind: KindKey, Region: m.Code, Name: k.ID, Use: use, At: endOfKey(k)})

@@ -304,8 +304,7 @@ func (l *evidenceLine) receivedParcel() (*ledger.Evidence, error) {
 	e := &ledger.Evidence{At: l.timestamp(), Parcel: ledger.Parcel{
 		Epoch: l.Epoch, Header: l.Header, Signature: l.Signature, Leaves: l.Leaves,
 	}}
-	for i := range l.Messages {
-		m := &l.Messages[i]
+	for _, m := range l.Messages {
 		chain, good := digestFrom(m.Chain)
 		persons, known := digestFrom(m.Persons)
 		if !good || !known || len(m.Salt) != federation.SaltSize {

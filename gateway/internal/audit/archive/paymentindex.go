@@ -165,8 +165,8 @@ func (s *termSorter) addPage(place pagePlace, p *ledger.BundlePage) error {
 			s.pending = append(s.pending, table.Row{Key: bytes.Clone(term), Value: value})
 		}
 	}
-	for i := range p.Bundles {
-		for _, r := range p.Bundles[i].Rows {
+	for _, bundle := range p.Bundles {
+		for _, r := range bundle.Rows {
 			add(ledger.ArchiveTerm(r.Key))
 			add(ledger.TrimBillTerm(r.Key))
 		}

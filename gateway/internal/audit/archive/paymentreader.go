@@ -275,8 +275,8 @@ func (m *mergedState) readTerm(r ledger.ArchiveRange, term []byte, pages []archi
 		if err != nil {
 			return nil, err
 		}
-		for i := range p.Bundles {
-			for _, next := range p.Bundles[i].Rows {
+		for _, bundle := range p.Bundles {
+			for _, next := range bundle.Rows {
 				if isInTerm(next.Key, term, r) {
 					found = append(found, table.Row{Key: bytes.Clone(next.Key), Value: bytes.Clone(next.Value)})
 				}
@@ -328,8 +328,8 @@ func (m *mergedState) listKeysUnder(term, trimmed []byte, limit int) [][]byte {
 }
 
 func appendBillKeys(keys [][]byte, p *ledger.BundlePage, trimmed []byte) [][]byte {
-	for i := range p.Bundles {
-		for _, r := range p.Bundles[i].Rows {
+	for _, bundle := range p.Bundles {
+		for _, r := range bundle.Rows {
 			if bytes.Equal(ledger.TrimBillTerm(r.Key), trimmed) {
 				keys = append(keys, bytes.Clone(r.Key))
 			}

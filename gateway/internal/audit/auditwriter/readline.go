@@ -180,8 +180,8 @@ func findParties(v ledger.View, ids []string) ([]string, ledger.Tokens) {
 				tokens = p.Beneficiary.Tokens()
 			}
 			add(p.Beneficiary.MaskedNumber)
-			for i := range p.Legs {
-				add(p.Legs[i].Payer)
+			for _, leg := range p.Legs {
+				add(leg.Payer)
 			}
 		} else if g, _ := v.Grant(id); g != nil {
 			add(findMask(v, string(g.Beneficiary)))

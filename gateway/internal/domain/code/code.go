@@ -103,8 +103,8 @@ func Declines() []Code {
 // All are all codes, by HTTP status and then in the order in which they are published; the slice is the caller's.
 func All() []Code {
 	all := make([]Code, 0, len(codeFacts))
-	for i := range codeFacts {
-		all = append(all, codeFacts[i].code)
+	for _, facts := range codeFacts {
+		all = append(all, facts.code)
 	}
 	return all
 }

@@ -27,9 +27,9 @@ func (p *Payment) lastLegWithShare() int {
 // have since been captured or released.
 func (p *Payment) CoveredSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		if !p.Legs[i].Earlier {
-			sum += p.Legs[i].Amount
+	for _, leg := range p.Legs {
+		if !leg.Earlier {
+			sum += leg.Amount
 		}
 	}
 	return sum
@@ -38,8 +38,8 @@ func (p *Payment) CoveredSum() money.Amount {
 // SharedSum returns the sum of the known shares. The platform has confirmed at least this amount.
 func (p *Payment) SharedSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Share
+	for _, leg := range p.Legs {
+		sum += leg.Share
 	}
 	return sum
 }

@@ -278,9 +278,9 @@ func (p *Payment) beginAttempt(now time.Time) []Effect {
 // PlacedSum returns what the placed legs hold. A leg no longer counts once its capture or release has been decided.
 func (p *Payment) PlacedSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		if p.Legs[i].State == LegPlaced {
-			sum += p.Legs[i].Amount
+	for _, leg := range p.Legs {
+		if leg.State == LegPlaced {
+			sum += leg.Amount
 		}
 	}
 	return sum
@@ -329,8 +329,8 @@ func (p *Payment) endRequests(now time.Time) []Effect {
 // countCurrentLegs counts only the legs of the current attempt, because LegsMax applies to each attempt separately.
 func (p *Payment) countCurrentLegs() int {
 	n := 0
-	for i := range p.Legs {
-		if !p.Legs[i].Earlier {
+	for _, leg := range p.Legs {
+		if !leg.Earlier {
 			n++
 		}
 	}
@@ -340,8 +340,7 @@ func (p *Payment) countCurrentLegs() int {
 // declineUnderfunded releases a payment that holds too little or, after a recovery, too much. Each placed leg receives
 // a Decline, so that the platform learns which limit kept that payer from covering the rest.
 func (p *Payment) declineUnderfunded(now time.Time) []Effect {
-	for i := range p.Legs {
-		l := &p.Legs[i]
+	for _, l := range p.Legs {
 		if l.State != LegPlaced {
 			continue
 		}
@@ -410,8 +409,7 @@ func (p *Payment) captureLegs(now time.Time, amount money.Amount) []Effect {
 // for every leg. A capture does not wait for legs that were given up or belong to an earlier attempt, because they pay
 // nothing.
 func (p *Payment) endIfComplete() {
-	for i := range p.Legs {
-		l := &p.Legs[i]
+	for _, l := range p.Legs {
 		mayPay := !l.GivenUp && !l.Earlier
 		if l.isOpen() && (p.State == Releasing || mayPay) {
 			return
@@ -435,8 +433,8 @@ func (p *Payment) IsOpen() bool {
 	if !p.State.Final() {
 		return true
 	}
-	for i := range p.Legs {
-		if p.Legs[i].isOpen() {
+	for _, leg := range p.Legs {
+		if leg.isOpen() {
 			return true
 		}
 	}
@@ -458,8 +456,7 @@ func (p *Payment) NextDeadline() time.Time {
 	if p.isCompletable() {
 		consider(p.CompleteBy)
 	}
-	for i := range p.Legs {
-		l := &p.Legs[i]
+	for _, l := range p.Legs {
 		switch l.State {
 		case LegRequested:
 			consider(l.Deadline)

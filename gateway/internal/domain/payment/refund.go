@@ -95,8 +95,8 @@ func (p *Payment) OnRefundEnd(holdID string, share, refunded money.Amount) {
 // RefundedSum returns what all legs have refunded. Pending refunds are not included.
 func (p *Payment) RefundedSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Refunded
+	for _, leg := range p.Legs {
+		sum += leg.Refunded
 	}
 	return sum
 }

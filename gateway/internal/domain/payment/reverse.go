@@ -16,8 +16,8 @@ func (p *Payment) KeptSum() money.Amount { return p.CapturedSum() - p.RefundedSu
 // RefundingSum returns what the refunds in progress may still pay back.
 func (p *Payment) RefundingSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Refunding
+	for _, leg := range p.Legs {
+		sum += leg.Refunding
 	}
 	return sum
 }

@@ -7,8 +7,8 @@ import "gongji/gateway/internal/domain/money"
 // CapturedSum returns what all legs have captured, including UnexpectedCaptures. Refunds do not reduce it.
 func (p *Payment) CapturedSum() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Captured
+	for _, leg := range p.Legs {
+		sum += leg.Captured
 	}
 	return sum
 }
@@ -17,8 +17,8 @@ func (p *Payment) CapturedSum() money.Amount {
 // it is never part of CashDue.
 func (p *Payment) Shortfall() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		sum += p.Legs[i].Shortfall()
+	for _, leg := range p.Legs {
+		sum += leg.Shortfall()
 	}
 	return sum
 }
@@ -58,9 +58,9 @@ func (p *Payment) UsedAmount() money.Amount {
 // UnexpectedCaptures returns what the payers' regions have captured for legs that they should have released.
 func (p *Payment) UnexpectedCaptures() money.Amount {
 	var sum money.Amount
-	for i := range p.Legs {
-		if p.Legs[i].Share == 0 {
-			sum += p.Legs[i].Captured
+	for _, leg := range p.Legs {
+		if leg.Share == 0 {
+			sum += leg.Captured
 		}
 	}
 	return sum

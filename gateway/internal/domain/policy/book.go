@@ -34,8 +34,8 @@ func NewRuleBook(versions ...Rules) (RuleBook, error) {
 		return RuleBook{}, ErrVersions
 	}
 	own := make([]Rules, 0, len(versions))
-	for i := range versions {
-		own = append(own, versions[i].Normalize())
+	for _, version := range versions {
+		own = append(own, version.Normalize())
 	}
 	slices.SortStableFunc(own, compareByDay)
 	for i := range own {

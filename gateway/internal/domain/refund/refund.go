@@ -162,8 +162,8 @@ func (r *Refund) Start(now time.Time) []int {
 // otherwise. A failed refund may therefore have paid back a part of its amount.
 func (r *Refund) State() State {
 	state := Done
-	for i := range r.Legs {
-		switch r.Legs[i].State {
+	for _, leg := range r.Legs {
+		switch leg.State {
 		case Requested:
 			return Requested
 		case Failed:
@@ -178,9 +178,9 @@ func (r *Refund) State() State {
 // the same state as the refund.
 func (r *Refund) Code() code.Code {
 	state := r.State()
-	for i := range r.Legs {
-		if r.Legs[i].State == state && r.Legs[i].Code != "" {
-			return r.Legs[i].Code
+	for _, leg := range r.Legs {
+		if leg.State == state && leg.Code != "" {
+			return leg.Code
 		}
 	}
 	return ""
@@ -189,9 +189,9 @@ func (r *Refund) Code() code.Code {
 // ReturnedAmount returns what has been refunded so far, which is the sum of the legs that are done.
 func (r *Refund) ReturnedAmount() money.Amount {
 	var sum money.Amount
-	for i := range r.Legs {
-		if r.Legs[i].State == Done {
-			sum += r.Legs[i].Amount
+	for _, leg := range r.Legs {
+		if leg.State == Done {
+			sum += leg.Amount
 		}
 	}
 	return sum
@@ -260,8 +260,7 @@ func (r *Refund) Expire(now time.Time) ([]int, bool) {
 // NextDeadline returns when Expire must be called next. It returns the zero time if no leg is pending.
 func (r *Refund) NextDeadline() time.Time {
 	var next time.Time
-	for i := range r.Legs {
-		l := &r.Legs[i]
+	for _, l := range r.Legs {
 		if l.State == Requested && (next.IsZero() || l.Resend.Before(next)) {
 			next = l.Resend
 		}

@@ -44,8 +44,8 @@ type ImportedList struct {
 // SumParts returns the totals of the whole file.
 func (c *ApproveImport) SumParts() ImportTotals {
 	var sum ImportTotals
-	for i := range c.Parts {
-		sum.Add(c.Parts[i].Totals)
+	for _, part := range c.Parts {
+		sum.Add(part.Totals)
 	}
 	return sum
 }

@@ -270,8 +270,8 @@ type Evidence struct {
 
 // HasForeignLeg reports whether a payer of another region was asked.
 func (p *PaymentRecord) HasForeignLeg() bool {
-	for i := range p.Legs {
-		if p.Legs[i].Region != string(RegionOfID(p.ID)) {
+	for _, leg := range p.Legs {
+		if leg.Region != string(RegionOfID(p.ID)) {
 			return true
 		}
 	}

@@ -42,9 +42,9 @@ func ReturnKey(holdID, refundID string) string { return state.JoinKey(holdID, re
 // FailedSum is the part of a refund that did not come back.
 func (r *RefundRecord) FailedSum() money.Amount {
 	var sum money.Amount
-	for i := range r.Legs {
-		if r.Legs[i].State == refund.Failed {
-			sum += r.Legs[i].Amount
+	for _, leg := range r.Legs {
+		if leg.State == refund.Failed {
+			sum += leg.Amount
 		}
 	}
 	return sum

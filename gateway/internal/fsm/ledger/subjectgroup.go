@@ -75,9 +75,9 @@ func (a *ArchiveItem) VisitSubjects(visit func(subject string, p MessagePlace, a
 		p.FromPlatform = true
 		visit(a.SignedRequest.Subject, p, a.SignedRequest.At)
 	case a.Received != nil:
-		for i := range a.Received.Parcel.Messages {
-			p.Number = a.Received.Parcel.Messages[i].Number
-			about(a.Received.Parcel.Messages[i].Body, a.Received.At)
+		for _, message := range a.Received.Parcel.Messages {
+			p.Number = message.Number
+			about(message.Body, a.Received.At)
 		}
 	}
 }

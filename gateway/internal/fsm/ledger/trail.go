@@ -48,14 +48,14 @@ func (v View) listVisitMovements(paymentID string) ([]movementName, error) {
 		return nil, err
 	}
 	var names []movementName
-	for i := range p.Legs {
-		names = append(names, movementName{federation.Region(p.Legs[i].Region), p.Legs[i].HoldID})
+	for _, leg := range p.Legs {
+		names = append(names, movementName{federation.Region(leg.Region), leg.HoldID})
 	}
 	refunds, err := v.RefundsOf(p)
 	for _, r := range refunds {
-		for i := range r.Legs {
-			id := (&refund.Return{RefundID: r.ID, HoldID: r.Legs[i].HoldID}).Ref()
-			names = append(names, movementName{federation.Region(r.Legs[i].Receiver()), id})
+		for _, leg := range r.Legs {
+			id := (&refund.Return{RefundID: r.ID, HoldID: leg.HoldID}).Ref()
+			names = append(names, movementName{federation.Region(leg.Receiver()), id})
 		}
 	}
 	return names, err

@@ -37,11 +37,11 @@ func (c *SetInstitutions) IsValid() bool {
 		}
 		codes[id] = true
 	}
-	for i := range c.Put {
-		if c.Put[i].Designation().InvalidField() != "" {
+	for _, put := range c.Put {
+		if put.Designation().InvalidField() != "" {
 			return false
 		}
-		codes[c.Put[i].Code] = true
+		codes[put.Code] = true
 	}
 	return len(codes) == len(c.Remove)+len(c.Put) && len(codes) <= InstitutionBatchMax
 }

@@ -213,10 +213,10 @@ func (j LifeJudge) listGrantTimes(no string, byArrival bool) ([]time.Time, error
 	for _, g := range given {
 		times = append(times, g.CreatedAt)
 	}
-	for i := range received {
-		at := received[i].Entry.CreatedAt
-		if byArrival && received[i].Imported != 0 {
-			at = time.UnixMicro(received[i].Imported)
+	for _, indexed := range received {
+		at := indexed.Entry.CreatedAt
+		if byArrival && indexed.Imported != 0 {
+			at = time.UnixMicro(indexed.Imported)
 		}
 		times = append(times, at)
 	}
@@ -234,8 +234,8 @@ func (v View) JudgeLifeEvent(self federation.Region, e *LifeEvent) (state.Part, 
 func (v View) PayerRegions(no string) ([]federation.Region, error) {
 	index, err := v.Index(no)
 	regions := make([]federation.Region, 0, len(index))
-	for i := range index {
-		regions = append(regions, federation.Region(index[i].PayerRegion))
+	for _, indexed := range index {
+		regions = append(regions, federation.Region(indexed.PayerRegion))
 	}
 	slices.Sort(regions)
 	return slices.Compact(regions), err

@@ -77,8 +77,8 @@ func (v View) PremiumGrants(p policy.Purpose, no string, now time.Time) ([]strin
 		return nil, err
 	}
 	entries := make([]grant.Entry, 0, len(index))
-	for i := range index {
-		e := index[i].Entry
+	for _, indexed := range index {
+		e := indexed.Entry
 		d, err := state.Read[MandateNoticeRecord](v.State, state.KeyMandateNotice, MandateNoticeKey(p, no, e.ID))
 		if err != nil {
 			return nil, err

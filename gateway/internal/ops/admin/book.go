@@ -217,8 +217,8 @@ func (s *Server) submitForReview(
 	if err != nil || len(acts.Entries) == 0 {
 		return err
 	}
-	for i := range acts.Entries {
-		answer.Add(bookentry.Result{Number: acts.Entries[i].Number, State: bookentry.Waiting})
+	for _, entry := range acts.Entries {
+		answer.Add(bookentry.Result{Number: entry.Number, State: bookentry.Waiting})
 	}
 	answer.Act, err = s.proposeReview(ctx, acts)
 	return err

@@ -315,8 +315,7 @@ func (a *StateExport) writePayments(v ledger.View) error {
 			Institution: p.Institution, VisitID: p.VisitID, Created: p.Created, DecideBy: p.DecideBy,
 			Platform: p.Request.Platform, RequestID: p.Request.ID, RequestLost: p.Recovery != nil && p.Recovery.Lost,
 		}
-		for i := range p.Legs {
-			l := &p.Legs[i]
+		for _, l := range p.Legs {
 			if l.Asked == 0 && p.Recovery != nil { // it only keeps the place of a leg that is lost
 				continue
 			}

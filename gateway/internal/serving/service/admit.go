@@ -177,8 +177,7 @@ func (p *pass) awaitHolds(ctx context.Context, id string) (client.Payment, error
 }
 
 func (p *pass) followLegs(rec *ledger.PaymentRecord) {
-	for i := range rec.Legs {
-		l := &rec.Legs[i]
+	for _, l := range rec.Legs {
 		region := federation.Region(l.Region)
 		switch requested := l.State == payment.LegRequested; {
 		case l.Earlier, l.HoldID != p.leg && p.leg != "":

@@ -180,8 +180,7 @@ func (r *citizenReader) addReceived(ctx context.Context) error {
 	if failed != nil {
 		r.note("wallets")
 	}
-	for i := range summary.Grants {
-		now := &summary.Grants[i]
+	for _, now := range summary.Grants {
 		g := findCurrent(r.out.AsBeneficiary, now.GrantID)
 		g.Status, g.WalletLeft, g.Available = now.Status, cmp.Or(now.LimitLeft, g.WalletLeft), now.Available
 		g.Why = convertReason(now.Reason)
@@ -206,8 +205,7 @@ func (r *citizenReader) addGiven(ctx context.Context) error {
 		Year: q.Year, Quota: q.Quota, Used: q.Used, Left: q.Left, Held: q.Held, Available: q.Available,
 		Why: explainNothing(q.Available, q.DecidedBy),
 	}
-	for i := range q.Grants {
-		now := &q.Grants[i]
+	for _, now := range q.Grants {
 		g := findCurrent(r.out.AsPayer, now.GrantID)
 		g.Used, g.AnnualLeft, g.Available = now.Used, now.Left, now.Available
 		if g.Why = explainNothing(now.Available, now.LimitedBy); g.Why != nil && g.WalletLeft == noMoney {

@@ -55,8 +55,7 @@ func clientLegs(p *payment.Payment) []client.Leg {
 	if p.Cause == payment.CauseShort || p.State == payment.Declined {
 		return out
 	}
-	for i := range p.Legs {
-		l := &p.Legs[i]
+	for _, l := range p.Legs {
 		if l.GivenUp || l.Earlier || l.State == payment.LegDeclined || l.Amount == 0 {
 			continue
 		}

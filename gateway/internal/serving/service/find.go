@@ -141,8 +141,8 @@ func (q *inquiry) chooseRegions(v ledger.View) ([]string, error) {
 		if failed != nil {
 			return nil, failed
 		}
-		for i := range index {
-			regions = append(regions, index[i].PayerRegion)
+		for _, indexed := range index {
+			regions = append(regions, indexed.PayerRegion)
 		}
 	}
 	return regions, nil

@@ -134,8 +134,8 @@ func (s *Service) usableGrants(v ledger.View, beneficiary string) ([]string, err
 	day := date.Of(s.Now())
 	ordered, err := v.UsableGrants(beneficiary, day)
 	entries := make([]grant.Entry, 0, len(ordered))
-	for i := range ordered {
-		entries = append(entries, ordered[i].Entry)
+	for _, indexed := range ordered {
+		entries = append(entries, indexed.Entry)
 	}
 	return grant.UsableIDs(entries, day), err
 }

@@ -52,8 +52,8 @@ func (s *Service) IndexRebuilds(ctx context.Context) ([]IndexRebuild, error) {
 	out := []IndexRebuild{}
 	err := s.readState(ctx, func(v ledger.View) error {
 		list, err := v.Rebuilds()
-		for i := range list {
-			out = append(out, IndexRebuild{list[i].Peer, list[i].Count, !list[i].Ended.IsZero()})
+		for _, item := range list {
+			out = append(out, IndexRebuild{item.Peer, item.Count, !item.Ended.IsZero()})
 		}
 		return err
 	})

@@ -130,8 +130,7 @@ func (s *Service) readMandates(v ledger.View, grantID string) (client.MandateLis
 		return out, err
 	}
 	over := g.EffectiveStatus(date.Of(s.Now())).Final()
-	for i := range rec.List {
-		m := &rec.List[i]
+	for _, m := range rec.List {
 		shown := client.Mandate{
 			MandateID: m.ID, GrantID: grantID, Purpose: string(m.Purpose), Status: m.Status, MaxAmount: LimitText(m.MaxAmount),
 			Results: []client.PremiumResult{},

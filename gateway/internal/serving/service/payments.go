@@ -146,8 +146,7 @@ func hasAnswer(p *ledger.PaymentRecord) bool {
 	case p.Status() != payment.Declined:
 		return true
 	}
-	for i := range p.Legs {
-		leg := &p.Legs[i]
+	for _, leg := range p.Legs {
 		if !leg.GivenUp && !leg.Earlier && !leg.State.Final() {
 			return false
 		}

@@ -92,8 +92,7 @@ func clientRefund(r *ledger.RefundRecord) client.Refund {
 		Code:      string(r.Code()),
 		RequestID: r.Request.ID,
 	}
-	for i := range r.Legs {
-		leg := &r.Legs[i]
+	for _, leg := range r.Legs {
 		out.Legs = append(out.Legs, client.RefundLeg{
 			HoldID:  leg.HoldID,
 			GrantID: leg.GrantID,

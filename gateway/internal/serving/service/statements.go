@@ -109,8 +109,7 @@ func (s *Service) payerStatement(ctx context.Context, q ledger.StatementQuery) (
 			return err
 		}
 		out.NextCursor = next
-		for i := range lines {
-			l := &lines[i]
+		for _, l := range lines {
 			to, err := readPerson(v, l.Hold.Beneficiary)
 			if err != nil {
 				return err
@@ -205,9 +204,9 @@ func (s *Service) statementSources(ctx context.Context, no string) ([]*statement
 	if no != "" {
 		err := s.readState(ctx, func(v ledger.View) error {
 			index, err := v.Index(no)
-			for i := range index {
-				home := index[i].PayerRegion
-				byRegion[home] = append(byRegion[home], index[i].Entry.ID)
+			for _, indexed := range index {
+				home := indexed.PayerRegion
+				byRegion[home] = append(byRegion[home], indexed.Entry.ID)
 			}
 			return err
 		})

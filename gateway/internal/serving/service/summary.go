@@ -138,12 +138,12 @@ func (s *Service) querySummaries(
 	ctx context.Context, who person.Person, known []client.GrantSummary,
 ) map[string]*summarySource {
 	sources := map[string]*summarySource{}
-	for i := range known {
-		region := known[i].Payer.Region
+	for _, g := range known {
+		region := g.Payer.Region
 		if sources[region] == nil {
 			sources[region] = new(summarySource)
 		}
-		sources[region].grants = append(sources[region].grants, known[i].GrantID)
+		sources[region].grants = append(sources[region].grants, g.GrantID)
 	}
 	var wg sync.WaitGroup
 	for region, source := range sources {

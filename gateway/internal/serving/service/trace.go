@@ -67,8 +67,8 @@ func (s *Service) otherRegions(v ledger.View, id string, anywhere bool) ([]strin
 	}
 	var all []string
 	if p != nil {
-		for i := range p.Legs {
-			all = append(all, p.Legs[i].Region)
+		for _, leg := range p.Legs {
+			all = append(all, leg.Region)
 		}
 	} else {
 		var holds []*ledger.HoldRecord

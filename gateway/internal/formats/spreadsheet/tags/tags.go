@@ -102,8 +102,8 @@ func unescape(text []byte) []byte {
 
 // Value returns the value of an attribute, or nil if there is none. The name is in lower case without a prefix.
 func (s *Scanner) Value(name string) []byte {
-	for i := range s.attributes {
-		if a := &s.attributes[i]; string(a.name) == name {
+	for _, a := range s.attributes {
+		if string(a.name) == name {
 			return unescape(a.value)
 		}
 	}
