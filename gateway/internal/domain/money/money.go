@@ -105,14 +105,6 @@ func (a Amount) Add(b Amount) (Amount, error) {
 	return a + b, nil
 }
 
-// Sub gives a−b; ErrRange if the difference, a or b does not lie from 0 to Max.
-func (a Amount) Sub(b Amount) (Amount, error) {
-	if a < 0 || b < 0 || a > Max || b > a {
-		return 0, ErrRange
-	}
-	return a - b, nil
-}
-
 // Less is what is left of a after b, never below 0, for limits: a limit that is overdrawn
 // (a floor raised, a share lowered) allows nothing. A negative b counts as 0, so that no
 // broken count ever raises a limit.

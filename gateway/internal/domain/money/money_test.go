@@ -121,8 +121,6 @@ func TestArithmeticAgainstBig(t *testing.T) {
 		}
 		sum, err := a.Add(b)
 		check("Add", sum, err, new(big.Int).Add(x, y))
-		diff, err := a.Sub(b)
-		check("Sub", diff, err, new(big.Int).Sub(x, y))
 		less := a.Less(b)
 		if less < 0 || less > max(a, 0) {
 			t.Fatalf("%d less %d = %d leaves 0 to a", a, b, less)
