@@ -33,20 +33,8 @@ const eventNodeInvited = "node_invited"
 
 func (s *Server) listInvitationRoutes() []route {
 	return []route{
-		{
-			pattern: "POST /admin/v1/members/invite", needs: dutySecure, handler: s.inviteMember,
-			summary: words{
-				EN: "[Invites a node](nodes.md#add-a-node), and returns its `token`. The body is `{\"id\", \"peer\"}`.",
-				ZH: "[邀请节点](nodes.zh-CN.md#增加节点)，并返回其 `token`。请求体为 `{\"id\", \"peer\"}`。",
-			},
-		},
-		{
-			pattern: "POST " + setup.JoinPath, noSession: true, handler: s.joinMember,
-			summary: words{
-				EN: "Is called by an invited node with its token. It needs no client certificate.",
-				ZH: "由受邀节点凭令牌调用，无需客户端证书。",
-			},
-		},
+		{pattern: "POST /admin/v1/members/invite", needs: dutySecure, handler: s.inviteMember},
+		{pattern: "POST " + setup.JoinPath, noSession: true, handler: s.joinMember},
 	}
 }
 

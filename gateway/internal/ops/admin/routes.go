@@ -1,7 +1,7 @@
 package admin
 
 // This file has the table of the admin API's calls, which also generates their reference. To add a call, add a route to
-// the list of its section and run go generate ./gateway/internal/ops/admin.
+// the list of its section, describe it in testdata/summaries.txt, and run go generate ./gateway/internal/ops/admin.
 
 //go:generate go test . -count=1 -run ^TestReferenceIsCurrent$ -rewrite
 
@@ -12,7 +12,6 @@ type words = bilingual.Text
 // route is one call of the operators' API: who may make it, and whether a second person must agree first.
 type route struct {
 	pattern    string
-	summary    words // Markdown for the reference
 	needs      duty  // which the caller's role must have
 	decides    bool  // a decision on an act, whose command writes its own line of the audit log
 	reason     bool  // is refused without a reason

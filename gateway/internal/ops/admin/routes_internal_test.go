@@ -2,6 +2,7 @@ package admin
 
 import (
 	"flag"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,13 +17,16 @@ var rewrite = flag.Bool("rewrite", false, "write the reference of the admin API"
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
 	var parts []words
+	summaries := readSummaries(t)
 	for _, section := range new(Server).listSections() {
 		parts = append(parts, bilingual.Format(
 			"\n## %s\n\n| Call | Purpose | Requires | Without a leader |\n| --- | --- | --- | --- |\n",
 			"\n## %s\n\n| 调用 | 用途 | 要求 | 无主节点时 |\n| --- | --- | --- | --- |\n", section.title))
 		for _, r := range section.routes {
-			if r.summary.EN == "" || !regexp.MustCompile(`\p{Han}`).MatchString(r.summary.ZH) {
-				t.Errorf("%s needs a summary in English and in Chinese", r.pattern)
+			summary := summaries[r.pattern]
+			delete(summaries, r.pattern)
+			if summary.EN == "" || !regexp.MustCompile(`\p{Han}`).MatchString(summary.ZH) {
+				t.Errorf("%s needs a summary in English and in Chinese in %s", r.pattern, summariesFile)
 			}
 			if !r.noSession && !r.decides && len(listRoles(r.needs)) == 0 {
 				t.Fatalf("%s must set needs to the duty of its callers, or set noSession", r.pattern)
@@ -33,11 +37,34 @@ func TestReferenceIsCurrent(t *testing.T) {
 			}
 			call := strings.TrimSuffix(r.pattern, "{$}")
 			const row = "| `%s` | %s | %s | %s|\n"
-			parts = append(parts, bilingual.Format(row, row, call, r.summary, describeChecks(&r), leaderless))
+			parts = append(parts, bilingual.Format(row, row, call, summary, describeChecks(&r), leaderless))
 		}
+	}
+	for pattern := range summaries {
+		t.Errorf("%s describes %s, which has no route", summariesFile, pattern)
 	}
 	g := gentest.Generator{Package: "gateway/internal/ops/admin", Rewrite: *rewrite}
 	g.CheckBlock(t, "docs/reference/admin-api.md", "admin calls", gentest.MoveLinks(bilingual.Concat(parts...)))
+}
+
+// summariesFile has a paragraph for each call: its pattern, and a line of Markdown in English and one in Chinese.
+const summariesFile = "testdata/summaries.txt"
+
+func readSummaries(t *testing.T) map[string]words {
+	t.Helper()
+	text, err := os.ReadFile(summariesFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	summaries := map[string]words{}
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
+		lines := strings.Split(paragraph, "\n")
+		if len(lines) != 3 {
+			t.Fatalf("%s: the paragraph of %s must have three lines", summariesFile, lines[0])
+		}
+		summaries[lines[0]] = words{EN: lines[1], ZH: lines[2]}
+	}
+	return summaries
 }
 
 var roleNames = map[string]string{"operator": "操作员", "security_officer": "安全管理员", "auditor": "审计员"}

@@ -36,28 +36,10 @@ const (
 
 func (s *Server) listUpkeepRoutes() []route {
 	return []route{
-		{
-			pattern: "POST " + admin.UpkeepPath, needs: dutySecure, change: s.setUpkeep,
-			summary: words{
-				EN: "Switches the [upkeep](keys.md#upkeep) on, or replaces its recovery keys and online CAs.",
-				ZH: "启用[自动维护](keys.zh-CN.md#自动维护)，或更换其恢复密钥和在线 CA。",
-			},
-		},
-		{
-			pattern: "GET " + admin.RenewalPath, needs: dutySecure, handler: s.showRenewal,
-			summary: words{
-				EN: "Returns the newest renewal of the signing and encryption keys, with its `request`.",
-				ZH: "返回最近一次签名密钥和加密密钥的换发及其申请（`request`）。",
-			},
-		},
-		{
-			pattern: "POST " + admin.RenewalPath, needs: dutySecure, reason: true, change: s.orderRenewal,
-			summary: words{EN: "Starts a renewal now.", ZH: "立即开始换发。"},
-		},
-		{
-			pattern: "POST " + admin.VetoPath, needs: dutySecure, handler: s.vetoKeys,
-			summary: words{EN: "[Vetoes](keys.md#veto-a-key) the `keys`.", ZH: "[否决](keys.zh-CN.md#否决密钥)指定的密钥（`keys`）。"},
-		},
+		{pattern: "POST " + admin.UpkeepPath, needs: dutySecure, change: s.setUpkeep},
+		{pattern: "GET " + admin.RenewalPath, needs: dutySecure, handler: s.showRenewal},
+		{pattern: "POST " + admin.RenewalPath, needs: dutySecure, reason: true, change: s.orderRenewal},
+		{pattern: "POST " + admin.VetoPath, needs: dutySecure, handler: s.vetoKeys},
 	}
 }
 
