@@ -23,6 +23,28 @@ type ApproveImport struct {
 	Changes      []ImportChange `record:"rare"`
 	// List is set if the file has people or institutions instead of grants. It exists since FormatCorrections.
 	List *ImportedList `record:"rare"`
+	// Correction exists since FormatBills. Without it, a correction may add any new row of its file.
+	Correction *ReviewedCorrection `record:"rare"`
+}
+
+// ReviewedCorrection is what the dry run of a correction has found.
+type ReviewedCorrection struct {
+	// Digests has a keyed digest of each part's changes, with their sums and examples. It is empty for a part without
+	// changes. Digests, Sums and Examples are all empty if ApproveImport.Changes lists every change.
+	Digests  []string
+	Sums     []ChangeSum
+	Examples []ImportChange
+	// The rest is what the requester reports, because the node never sees the whole file at once.
+	Rejected       int      // rows
+	Absent         int      // imported grants in force that the file lacks
+	AbsentExamples []string // references
+}
+
+// ChangeSum counts the changes of one kind.
+type ChangeSum struct {
+	Kind   string
+	Count  int
+	Amount int64 // in fen
 }
 
 // The kinds of an ImportedList.
@@ -39,6 +61,22 @@ type ImportedList struct {
 	Digest string
 	// The counts are only for institutions.
 	Added, Changed, Removed int
+	// People has the most that each part of a list of people may change. It exists since FormatBills.
+	People []PeopleChanges `record:"rare"`
+}
+
+// PeopleChanges counts what a part of a list of people changes.
+type PeopleChanges struct {
+	Stopped  int   // people whose insurance becomes suspended or ended
+	Restated int   // other changes of the scheme or the status
+	Added    int   // new accounts
+	Balance  int64 // of the new accounts, in fen
+}
+
+// Covers reports whether other changes are not larger in any respect.
+func (c PeopleChanges) Covers(other PeopleChanges) bool {
+	return other.Stopped <= c.Stopped && other.Restated <= c.Restated && other.Added <= c.Added &&
+		other.Balance <= c.Balance
 }
 
 // SumParts returns the totals of the whole file.
@@ -104,6 +142,8 @@ type ImportGrants struct {
 	Rows     []ImportRow
 	// Corrections are applied first, because they may free money. Their results follow those of Rows.
 	Corrections []RowCorrection `record:"rare"`
+	// Approved has the keys of the rows whose change the leader has found in a ReviewedCorrection.
+	Approved []string `record:"rare"`
 }
 
 // ImportRow is one binding. The ID of its request is the row's key, which is the same in every file.

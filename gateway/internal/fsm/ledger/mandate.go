@@ -16,6 +16,10 @@ import (
 
 const resultsMax = 16 // years of a mandate
 
+// MandateLimit is the code of a result whose premium exceeds the mandate's maximum. Between regions, it travels as
+// code.PaymentLimit.
+const MandateLimit code.Code = "mandate_limit"
+
 // GrantMandatesKey is the key of a grant's MandatesRecord under state.KeyMandate.
 func GrantMandatesKey(grantID string) string { return state.JoinKey("g", grantID) }
 

@@ -66,6 +66,8 @@ type MandateNoticeRecord struct {
 	Code   code.Code
 	// PaidYear is the last insured year that the payer's home reports as paid before it imported the grant.
 	PaidYear int `record:"rare"`
+	// Amount was reported with Status. It is 0 before FormatBills.
+	Amount money.Amount `record:"rare"`
 }
 
 // PremiumState is where the premium of one person, purpose and year stands, at the beneficiary's home. The numbers

@@ -36,7 +36,14 @@ func sampleImport() ledger.ApproveImport {
 		[]ledger.ImportPart{{[32]byte{1}, totals}},
 		"li", "wang", true,
 		[]ledger.ImportChange{{"key/0", "CN-7", "values"}},
-		&ledger.ImportedList{ledger.ListInstitutions, "i-2", 1, 2, 3},
+		&ledger.ImportedList{ledger.ListInstitutions, "i-2", 1, 2, 3, []ledger.PeopleChanges{{1, 2, 3, 4}}},
+		&ledger.ReviewedCorrection{
+			[]string{"digest"},
+			[]ledger.ChangeSum{{"limit_raised", 1, 2}},
+			[]ledger.ImportChange{{"key", "CN-7", "values"}},
+			3, 4,
+			[]string{"CN-8"},
+		},
 	}
 }
 
@@ -49,7 +56,9 @@ func sampleImportGrants() *ledger.ImportGrants {
 		sampleMakeGrant(), "active", sampleOrigin(), []ledger.Mandate{mandate}, 20_000, 1, 2, 3, "values", "consent", true,
 	}
 	change := sampleImport().Changes[0]
-	return &ledger.ImportGrants{"i-1", 3, "li", []ledger.ImportRow{row}, []ledger.RowCorrection{{change, row, row, true}}}
+	return &ledger.ImportGrants{
+		"i-1", 3, "li", []ledger.ImportRow{row}, []ledger.RowCorrection{{change, row, row, true}}, []string{"key"},
+	}
 }
 
 func sampleImportRecords() []sample {

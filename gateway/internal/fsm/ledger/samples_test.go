@@ -430,7 +430,7 @@ func samplePremiums() []sample {
 			},
 		}),
 		of("duty", ledger.MandateNoticeRecord{
-			"g-1", "m-1", "110000", 4, true, sampleTime(3), 2027, ledger.PremiumWaiting, "balance_insufficient", 2026,
+			"g-1", "m-1", "110000", 4, true, sampleTime(3), 2027, ledger.PremiumWaiting, "balance_insufficient", 2026, 400,
 		}),
 		of("premium", ledger.PremiumRecord{
 			"resident_premium", 2027, "n-1", 400, ledger.StatePaying, "core_unavailable", 2, "p-1", true, true, sampleTime(4),

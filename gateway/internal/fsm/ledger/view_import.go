@@ -19,7 +19,7 @@ const (
 	ImportRowsMax    = 250                // in one part, which is one log entry
 	ImportPartsMax   = 4000               // in one file
 	ImportLife       = 7 * 24 * time.Hour // of an approval
-	ImportChangesMax = 1000               // corrected rows in one approval, which lists them all
+	ImportChangesMax = 1000               // that an approval lists one by one
 )
 
 // ImportPlatform is the platform in the request of an imported grant. No platform can have this name.

@@ -452,15 +452,35 @@ func (r *ApproveImport) Walk(c *record.Coder) {
 	record.List(c, &r.Parts)
 	record.Str(c, &r.By)
 	record.Str(c, &r.Second)
-	if r.IsCorrection || len(r.Changes) > 0 || r.List != nil || c.IsReading() {
+	if r.IsCorrection || len(r.Changes) > 0 || r.List != nil || r.Correction != nil || c.IsReading() {
 		c.Bool(&r.IsCorrection)
 	}
-	if len(r.Changes) > 0 || r.List != nil || c.IsReading() {
+	if len(r.Changes) > 0 || r.List != nil || r.Correction != nil || c.IsReading() {
 		record.List(c, &r.Changes)
 	}
-	if r.List != nil || c.IsReading() {
+	if r.List != nil || r.Correction != nil || c.IsReading() {
 		record.Opt(c, &r.List)
 	}
+	if r.Correction != nil || c.IsReading() {
+		record.Opt(c, &r.Correction)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ReviewedCorrection) Walk(c *record.Coder) {
+	record.Strs(c, &r.Digests)
+	record.List(c, &r.Sums)
+	record.List(c, &r.Examples)
+	record.Int(c, &r.Rejected)
+	record.Int(c, &r.Absent)
+	record.Strs(c, &r.AbsentExamples)
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *ChangeSum) Walk(c *record.Coder) {
+	record.Str(c, &r.Kind)
+	record.Int(c, &r.Count)
+	record.Int(c, &r.Amount)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -470,6 +490,17 @@ func (r *ImportedList) Walk(c *record.Coder) {
 	record.Int(c, &r.Added)
 	record.Int(c, &r.Changed)
 	record.Int(c, &r.Removed)
+	if len(r.People) > 0 || c.IsReading() {
+		record.List(c, &r.People)
+	}
+}
+
+// Walk encodes and decodes the fields in their order.
+func (r *PeopleChanges) Walk(c *record.Coder) {
+	record.Int(c, &r.Stopped)
+	record.Int(c, &r.Restated)
+	record.Int(c, &r.Added)
+	record.Int(c, &r.Balance)
 }
 
 // Walk encodes and decodes the fields in their order.
@@ -526,8 +557,11 @@ func (r *ImportGrants) Walk(c *record.Coder) {
 	record.Int(c, &r.Part)
 	record.Str(c, &r.By)
 	record.List(c, &r.Rows)
-	if len(r.Corrections) > 0 || c.IsReading() {
+	if len(r.Corrections) > 0 || len(r.Approved) > 0 || c.IsReading() {
 		record.List(c, &r.Corrections)
+	}
+	if len(r.Approved) > 0 || c.IsReading() {
+		record.Strs(c, &r.Approved)
 	}
 }
 
@@ -2390,8 +2424,11 @@ func (r *MandateNoticeRecord) Walk(c *record.Coder) {
 	record.Int(c, &r.Year)
 	record.Str(c, &r.Status)
 	record.Str(c, &r.Code)
-	if r.PaidYear != 0 || c.IsReading() {
+	if r.PaidYear != 0 || r.Amount != 0 || c.IsReading() {
 		record.Int(c, &r.PaidYear)
+	}
+	if r.Amount != 0 || c.IsReading() {
+		record.Int(c, &r.Amount)
 	}
 }
 

@@ -39,7 +39,7 @@ func TestAmountOfAnotherYearIsNotCollected(t *testing.T) {
 			o.makeMandate(o.grant)
 			time.Sleep(10 * time.Second)
 			o.setPremium(policy.Premium{Amount: 460_00, InsuredYear: 2002})
-			o.wantResults(o.grant, "2001 waiting 400.00 invalid_amount;")
+			o.wantResults(o.grant, "2001 waiting 460.00 invalid_amount;")
 			o.setPremium(policy.Premium{Amount: 430_00, InsuredYear: 2001})
 			o.wantResults(o.grant, "2001 paid 430.00 ;")
 			o.setPremium(policy.Premium{Amount: 440_00, InsuredYear: 2001})
@@ -84,7 +84,8 @@ func TestCoreStatesThePremium(t *testing.T) {
 			{-1, "2001 waiting 400.00 invalid_amount;"},
 			{0, "2001 skipped 0.00 ;"},
 			{800_01, "2001 waiting 400.00 invalid_amount;"},
-			{800_00, "2001 waiting 800.00 payment_limit;"},
+			{800_00, "2001 waiting 800.00 mandate_limit;"},
+			{780_00, "2001 waiting 780.00 mandate_limit;"},
 			{750_00, "2001 paid 750.00 ;"},
 		} {
 			o.wantBalance(3000_00)

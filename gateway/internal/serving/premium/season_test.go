@@ -148,9 +148,9 @@ func TestMandateRules(t *testing.T) {
 		}
 		w.wantMandateRefusal(id, client.MandateRequest{Purpose: "resident_premium"}, code.Conflict)
 		time.Sleep(5 * time.Second)
-		w.wantResults(id, "2001 waiting 400.00 payment_limit;")
+		w.wantResults(id, "2001 waiting 400.00 mandate_limit;")
 		w.patchGrant(id, client.GrantPatch{PerPaymentLimit: client.Set("100.00")})
-		w.wantResults(id, "2001 waiting 400.00 payment_limit;")
+		w.wantResults(id, "2001 waiting 400.00 mandate_limit;")
 		w.endMandates(id)
 		time.Sleep(time.Second)
 		w.wantResults(id, "2001 skipped 0.00 grant_not_active;")

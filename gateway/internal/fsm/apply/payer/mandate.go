@@ -184,6 +184,10 @@ func HandleMandateResult(x *journal.Tx, now time.Time, peer federation.Region, m
 	if i < 0 || !r.IsPossible(now, peer) {
 		return
 	}
+	most := rec.List[i].MaxAmount
+	if x.Format >= ledger.FormatBills && r.Code == code.PaymentLimit && most > 0 && r.Amount > most {
+		r.Code = ledger.MandateLimit
+	}
 	rec.List[i].KeepResult(r, x.Format >= ledger.FormatAlarms)
 	if slices.Contains(rec.List[i].Results, r) {
 		x.PublishPremium(g, m.GetMandateId(), r)

@@ -127,10 +127,14 @@ func sendPremiumResult(
 	if x.Format >= ledger.FormatRoutine && r.Code == code.PremiumPaid {
 		r = ledger.PremiumResult{Status: ledger.PremiumSkipped}
 	}
-	if d.Year == rec.Year && d.Status == r.Status && d.Code == r.Code {
+	var asked money.Amount // A paid result is final, so only an unpaid one is sent again for its amount.
+	if x.Format >= ledger.FormatBills && r.Status != ledger.PremiumPaid {
+		asked = r.Amount
+	}
+	if d.Year == rec.Year && d.Status == r.Status && d.Code == r.Code && d.Amount == asked {
 		return
 	}
-	d.Year, d.Status, d.Code = rec.Year, r.Status, r.Code
+	d.Year, d.Status, d.Code, d.Amount = rec.Year, r.Status, r.Code, asked
 	x.MandateNotices.Put(ledger.MandateNoticeKey(rec.Purpose, rec.Person, d.GrantID), d)
 	x.SendTo(federation.Region(d.Region), &wirepb.Body{Kind: &wirepb.Body_MandateResult{
 		MandateResult: &wirepb.MandateResult{
