@@ -106,10 +106,11 @@ type ActSummary struct {
 	Count        int     `json:"count,omitempty"` // of entries, movements or other items
 	Sum          string  `json:"sum,omitempty"`   // of their amounts, whatever their direction
 	Facts        []Words `json:"facts,omitempty"`
-	Items        []Words `json:"items,omitempty"`  // the largest first; in a list only the first five
-	More         int     `json:"more,omitempty"`   // items that are left out
-	Irreversible Words   `json:"irreversible"`     // what cannot be undone
-	Result       []Words `json:"result,omitempty"` // after the approval, where items can be rejected one by one
+	Items        []Words `json:"items,omitempty"`   // in a list only the first five
+	Heading      *Words  `json:"heading,omitempty"` // says how the items are ordered; without it, the largest come first
+	More         int     `json:"more,omitempty"`    // items that are left out
+	Irreversible Words   `json:"irreversible"`      // what cannot be undone
+	Result       []Words `json:"result,omitempty"`  // after the approval, where items can be rejected one by one
 }
 
 // Acts are those that wait, then those that are over.

@@ -3,6 +3,7 @@ package cli
 // This file prints approval requests, which any command under dual control can create.
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -65,15 +66,17 @@ func (v Voice) ExplainSummary(s *admin.ActSummary) [][]string {
 	if s == nil {
 		return nil
 	}
-	rows := v.ExplainWords("", s.Facts...)
+	rows := v.SayRows("", "! "+s.Irreversible.EN, "! "+s.Irreversible.ZH)
+	rows = append(rows, v.ExplainWords("", s.Facts...)...)
 	if len(s.Items) > 0 {
-		rows = append(rows, []string{"", v.Text("明细，金额大的在前 / Items, largest first:")})
+		heading := cmp.Or(s.Heading, &admin.Words{EN: "Items, largest first", ZH: "明细，金额大的在前"})
+		rows = append(rows, []string{"", v.SayBoth(*heading) + ":"})
 	}
 	rows = append(rows, v.ExplainWords("- ", s.Items...)...)
 	if s.More > 0 {
 		rows = append(rows, []string{"", v.Sprintf("- 另有 %d 项 / %[1]d more: gateway acts show --all", s.More)})
 	}
-	return append(rows, v.SayRows("", "! "+s.Irreversible.EN, "! "+s.Irreversible.ZH)...)
+	return rows
 }
 
 // ExplainAct returns the rows that tell an approver what a request does.

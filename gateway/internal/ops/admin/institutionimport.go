@@ -72,13 +72,13 @@ func (s *Server) requestInstitutions(ctx context.Context, p *institutionPlan) (*
 	c := &ledger.ApproveImport{ID: ledger.ListInstitutions, Parts: []ledger.ImportPart{p.part}, List: &ledger.ImportedList{
 		Kind: ledger.ListInstitutions, Digest: p.Digest, Added: p.Added, Changed: p.Changed, Removed: p.Removed,
 	}}
-	for _, r := range p.put[:min(len(p.put), ledger.ImportChangesMax)] {
+	for _, id := range p.remove[:min(len(p.remove), ledger.ImportChangesMax)] {
+		c.Changes = append(c.Changes, ledger.ImportChange{Reference: id, Values: "-"})
+	}
+	for _, r := range p.put[:min(len(p.put), ledger.ImportChangesMax-len(c.Changes))] {
 		x := institutionfile.Document(r.Designation())
 		c.Changes = append(c.Changes, ledger.ImportChange{Reference: x.Code, Values: fmt.Sprintf("+ %q, %s, %s, %s…%s",
 			x.Name, x.Kind, strings.Join(x.Purposes, " "), x.ValidFrom, x.ValidUntil)})
-	}
-	for _, id := range p.remove[:min(len(p.remove), ledger.ImportChangesMax-len(c.Changes))] {
-		c.Changes = append(c.Changes, ledger.ImportChange{Reference: id, Values: "-"})
 	}
 	return s.requestList(ctx, "/admin/v1/institutions", c)
 }

@@ -40,29 +40,34 @@ func warnOfOperator() admin.Words {
 
 func (r Reader) summarizeOperator(c *access.PutOperator) (*admin.ActSummary, error) {
 	name := c.Registration.Name
+	old, err := r.View.Operator(name)
 	s := newSummary(say("give %s the role %s", "授予 %s %s角色", name, nameRole(c.Role)), warnOfOperator(),
-		describeKey(c.Registration.Public), say("Fingerprint, to compare with the card's owner: %s", "登记文件的指纹，请与本人核对：%s",
-			papers.FormatFingerprint(r.Hash(c.Registration.Public))))
+		describeOperatorChanges(old, c)...)
 	if len(c.Recovery) > 0 {
 		s.Facts = append(s.Facts, say("The operator's recovery key, together with one other, opens all keys in the backup.",
 			"该人员的恢复密钥与另一把恢复密钥合用，可以打开备份中的全部密钥。"))
 	}
-	old, err := r.View.Operator(name)
+	s.Facts = append(s.Facts, describeKey(c.Registration.Public),
+		say("Fingerprint, to compare with the card's owner: %s", "登记文件的指纹，请与本人核对：%s",
+			papers.FormatFingerprint(r.Hash(c.Registration.Public))))
+	return s, err
+}
+
+func describeOperatorChanges(old *access.OperatorRecord, c *access.PutOperator) []admin.Words {
 	if old == nil {
-		s.Facts = append(s.Facts, say("This is a new operator.", "这是新增人员。"))
-		return s, err
+		return []admin.Words{say("This is a new operator.", "这是新增人员。")}
 	}
-	s.Facts = append(s.Facts, say("Current role: %s", "当前角色：%s", nameRole(old.Role)))
+	var changes []admin.Words
 	if !slices.Equal(old.Registration.Public, c.Registration.Public) {
-		s.Facts = append(s.Facts, say("The operator's key is replaced.", "该人员的密钥将被替换。"))
+		changes = append(changes, say("The operator's key is replaced.", "该人员的密钥将被替换。"))
 	}
 	if old.Registration.HasToken() && !c.Registration.HasToken() {
-		s.Facts = append(s.Facts, say("The operator no longer uses a token.", "该人员将不再使用 UKey。"))
+		changes = append(changes, say("The operator no longer uses a token.", "该人员将不再使用 UKey。"))
 	}
 	if !slices.Equal(old.Registration.Hash, c.Registration.Hash) {
-		s.Facts = append(s.Facts, say("The operator's passphrase is reset.", "该人员的口令将被重新设置。"))
+		changes = append(changes, say("The operator's passphrase is reset.", "该人员的口令将被重新设置。"))
 	}
-	return s, nil
+	return append(changes, say("Current role: %s", "当前角色：%s", nameRole(old.Role)))
 }
 
 func (r Reader) summarizeUnlocking(c *access.SetOperatorState) (*admin.ActSummary, error) {
@@ -146,20 +151,21 @@ func (r Reader) summarizeDirectory(c *ledger.SetDirectory) (*admin.ActSummary, e
 	s := newSummary(say("manually import version %d of the directory", "手工导入第 %d 版成员目录", next.Version), say(
 		"An older directory cannot be restored. Only the federation authority can issue a newer one.",
 		"目录无法回退到旧版本，只能由联盟办公室签发新版本。"),
-		say("The current version is %d.", "当前生效的是第 %d 版。", old.Version),
-		say("Members: %d, pairs: %d, valid until %s", "成员 %d 个，互通关系 %d 对，有效期至 %s", len(next.Members),
-			listed+unlisted, formatTime(next.Expires)))
+		slices.Concat(describeRootChange(&old, &next), describeClearingChanges(r.InForce.Directory, d))...)
 	if !slices.EqualFunc(old.Authorities, next.Authorities, bytes.Equal) {
 		s.Facts = append(s.Facts, say("The certificate authorities change.", "证书颁发机构有变更。"))
 	}
 	if !slices.EqualFunc(old.RevocationLists, next.RevocationLists, bytes.Equal) {
 		s.Facts = append(s.Facts, say("The certificate revocation lists change.", "证书吊销列表有变更。"))
 	}
-	s.Facts = append(s.Facts, describeRootChange(&old, &next)...)
 	before, after := listDirectory(&old), listDirectory(&next)
-	s.Facts = slices.Concat(s.Facts, describeClearingChanges(r.InForce.Directory, d),
-		listMissing(say("Removed", "删除"), before, after), listMissing(say("Added", "新增"), after, before),
-		describePairChanges(&old, &next))
+	removed, added := findMissing(before, after), findMissing(after, before)
+	s.Title = say("%s (entries removed: %d, added: %d)", "%s（删除 %d 项，新增 %d 项）", s.Title, len(removed), len(added))
+	s.Facts = slices.Concat(s.Facts, describePairChanges(&old, &next),
+		listLabeled(say("Removed", "删除"), removed), listLabeled(say("Added", "新增"), added))
+	s.Facts = append(s.Facts, say("The current version is %d.", "当前生效的是第 %d 版。", old.Version),
+		say("Members: %d, pairs: %d, valid until %s", "成员 %d 个，互通关系 %d 对，有效期至 %s", len(next.Members),
+			listed+unlisted, formatTime(next.Expires)))
 	return s, nil
 }
 
@@ -172,11 +178,11 @@ func describePairChanges(before, after *federation.DirectoryData) []admin.Words 
 			facts = append(facts, say(en+": %d, such as %s–%s", zh+"：%d 对，如 %s–%s", len(pairs), pairs[0].A, pairs[0].B))
 		}
 	}
+	add(c.Cut, "Pairs that are cut off, so payments in progress cannot be completed", "被切断且未了业务无法结束的互通关系")
 	add(c.Opened, "Pairs that open because both members are open and read an inbox", "因双方均为开通状态且使用收件箱而开通的互通关系")
 	add(c.Reopened, "Pairs that open without a time limit because their entry is removed", "因条目被删除而无限期开通的互通关系")
 	add(c.Unlisted, "Pairs that stay open without their entry", "删除条目后仍保持开通的互通关系")
 	add(c.Suspended, "Pairs that are closed until both members are open", "须双方均为开通状态才开通的互通关系")
-	add(c.Cut, "Pairs that are cut off, so payments in progress cannot be completed", "被切断且未了业务无法结束的互通关系")
 	return facts
 }
 
@@ -210,18 +216,22 @@ func listDirectory(d *federation.DirectoryData) []admin.Words {
 // changesShown limits the lines that a directory adds, and those that it removes.
 const changesShown = 20
 
-// listMissing lists the lines that others does not have.
-func listMissing(label admin.Words, lines, others []admin.Words) []admin.Words {
+// findMissing returns the lines that others does not have.
+func findMissing(lines, others []admin.Words) []admin.Words {
 	known := make(map[admin.Words]bool, len(others))
 	for _, w := range others {
 		known[w] = true
 	}
-	missing := slices.DeleteFunc(slices.Clone(lines), func(w admin.Words) bool { return known[w] })
-	if more := len(missing) - changesShown; more > 0 {
-		missing = append(missing[:changesShown], say("%d more", "另有 %d 项", more))
+	return slices.DeleteFunc(slices.Clone(lines), func(w admin.Words) bool { return known[w] })
+}
+
+// listLabeled puts a label before the first lines, and counts the rest. It overwrites lines.
+func listLabeled(label admin.Words, lines []admin.Words) []admin.Words {
+	if more := len(lines) - changesShown; more > 0 {
+		lines = append(lines[:changesShown], say("%d more", "另有 %d 项", more))
 	}
-	for i, w := range missing {
-		missing[i] = say("%s: %s", "%s：%s", label, w)
+	for i, w := range lines {
+		lines[i] = say("%s: %s", "%s：%s", label, w)
 	}
-	return missing
+	return lines
 }

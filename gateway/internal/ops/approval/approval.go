@@ -1,7 +1,7 @@
-// Package approval summarizes an approval request for the second approver. A summary gives the number of items, their
-// sum, the largest items, and the effects that cannot be undone. It is derived from the region's state and from the
-// command that the approval applies, and never from the proposer's HTTP request. The only exception is the list of what
-// was skipped in a file, which is labeled as the requester's.
+// Package approval summarizes an approval request for the second approver. A summary begins with what cannot be undone.
+// Its first facts count and sum the changes by kind, the most serious kind first. It is derived from the region's state
+// and from the command that the approval applies, and never from the proposer's HTTP request. The only exception is what
+// a file has skipped or lacks, which changes nothing.
 //
 // A new kind of approval request needs a case in Reader.Summarize. A test in package admin fails for an endpoint that
 // has none.
@@ -160,7 +160,7 @@ func (r Reader) summarizeSecurity(command state.Command) (*admin.ActSummary, err
 	return nil, fmt.Errorf("approval: %T has no summary", command)
 }
 
-// Shorten returns a copy of a summary with its largest items only. It returns nil for nil.
+// Shorten returns a copy of a summary with its first items only. It returns nil for nil.
 func Shorten(s *admin.ActSummary) *admin.ActSummary {
 	if s == nil || len(s.Items) <= itemsShown {
 		return s

@@ -39,6 +39,7 @@ func (r Reader) summarizeRepair(c *ledger.RepairCore) *admin.ActSummary {
 		all.Amount += kind.sum.Amount
 	}
 	s.Count, s.Sum = all.Count, all.Amount.String()
+	s.Title = say("%s (count %d, sum ¥%s)", "%s（%d 笔，合计 ¥%s）", s.Title, s.Count, s.Sum)
 	for _, m := range c.Examples {
 		s.Facts = append(s.Facts, say("Example for the database's administrator: %s, ¥%s, at %s",
 			"供数据库管理员核对的示例：%s，¥%s，时间 %s", m.Ref, m.Amount, formatMoment(m.At)))

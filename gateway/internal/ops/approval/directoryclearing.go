@@ -40,9 +40,9 @@ func describeClearingChanges(old, next *federation.Directory) []admin.Words {
 		}
 	}
 	return slices.Concat(describeCenterChange(old, next),
-		listMissing(say("BANK ACCOUNT CHANGED", "银行账户变更"), changed, nil),
-		listMissing(say("FURTHER BANK ACCOUNTS CHANGED", "其他银行账户变更"), further, nil),
-		listMissing(say("SUCCESSOR", "承继方"), successors, nil), listMissing(say("New bank account", "新增银行账户"), added, nil))
+		listLabeled(say("BANK ACCOUNT CHANGED", "银行账户变更"), changed),
+		listLabeled(say("FURTHER BANK ACCOUNTS CHANGED", "其他银行账户变更"), further),
+		listLabeled(say("SUCCESSOR", "承继方"), successors), listLabeled(say("New bank account", "新增银行账户"), added))
 }
 
 func describeAccount(a federation.BankAccount) admin.Words {

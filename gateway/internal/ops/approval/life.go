@@ -20,31 +20,41 @@ var lifeKinds = map[ledger.LifeKind]admin.Words{
 	ledger.LifeDeathWithdrawn: {ZH: "撤销死亡登记", EN: "death entry withdrawn"},
 }
 
+// lifeOrder begins with the events that end grants.
+var lifeOrder = []ledger.LifeKind{
+	ledger.LifeDied, ledger.LifeMovedOut, ledger.LifeNewNumber, ledger.LifeNewName, ledger.LifeMovedBack,
+	ledger.LifeDeathWithdrawn,
+}
+
 func (r Reader) summarizeLifeEvents(c *ledger.EnterLifeEvents) *admin.ActSummary {
 	s := newSummary(say("enter life events (count %d)", "登记参保人员变动（%d 笔）", len(c.Events)), say(
 		"A move or a death ends all the person's grants and mandates, and they cannot be restored. After a change of "+
 			"number, the old number stops working immediately. Check the documents first.",
 		"转出或死亡将终止该人员的全部共济关系和代缴委托，且无法恢复。证件号码变更后，原号码立即失效。请先核对证明材料。"))
-	s.Count = len(c.Events)
-	counts := make(map[ledger.LifeKind]int)
-	for i := range c.Events {
-		e := &c.Events[i]
-		counts[e.Kind]++
-		words := say("%s, event %s", "%s，流水号 %s", lifeKinds[e.Kind], e.Number)
-		if r.WithPersons {
-			words = say("%s, %s %s", "%s，%s %s", words, e.Person.MaskedName, e.Person.MaskedNumber)
+	s.Count, s.Heading = len(c.Events), new(say("Events, in the order of the kinds above", "明细，按上列类别排序"))
+	for _, kind := range lifeOrder {
+		earlier := len(s.Items)
+		for i := range c.Events {
+			if c.Events[i].Kind == kind {
+				s.Items = append(s.Items, r.describeLifeEvent(&c.Events[i]))
+			}
 		}
-		if r.WithPersons && e.New != nil {
-			words = say("%s → %s %s", "%s → %s %s", words, e.New.MaskedName, e.New.MaskedNumber)
-		}
-		s.Items = append(s.Items, words)
-	}
-	for _, k := range lifeevent.Kinds() {
-		if kind := ledger.LifeKind(k.Value); counts[kind] > 0 {
-			s.Facts = append(s.Facts, say("Total for %s: %d", "%s：%d 笔", lifeKinds[kind], counts[kind]))
+		if count := len(s.Items) - earlier; count > 0 {
+			s.Facts = append(s.Facts, say("Total for %s: %d", "%s：%d 笔", lifeKinds[kind], count))
 		}
 	}
 	return s
+}
+
+func (r Reader) describeLifeEvent(e *ledger.LifeEvent) admin.Words {
+	words := say("%s, event %s", "%s，流水号 %s", lifeKinds[e.Kind], e.Number)
+	if r.WithPersons {
+		words = say("%s, %s %s", "%s，%s %s", words, e.Person.MaskedName, e.Person.MaskedNumber)
+	}
+	if r.WithPersons && e.New != nil {
+		words = say("%s → %s %s", "%s → %s %s", words, e.New.MaskedName, e.New.MaskedNumber)
+	}
+	return words
 }
 
 // describeLifeResults counts the entered events, and names each rejected one.

@@ -28,7 +28,10 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 		"Balances change immediately. A posted entry cannot be deleted, only corrected by another entry.",
 		"批准后余额立即变动。已登记的账务无法删除，只能另行更正。"))
 	items := make([]item, 0, len(c.Entries))
-	counts, sums := make(map[ledger.EntryKind]int), make(map[ledger.EntryKind]money.Amount)
+	totals := map[ledger.EntryKind]*total{}
+	for kind, name := range entryKinds {
+		totals[kind] = &total{name: say("Total for %s", "%s", name)}
+	}
 	accounts := map[string]money.Amount{}
 	for i := range c.Entries {
 		e := &c.Entries[i]
@@ -37,20 +40,17 @@ func (r Reader) summarizeEntries(c *ledger.PostEntries) (*admin.ActSummary, erro
 			return nil, err
 		}
 		items = append(items, line)
-		counts[e.Kind]++
-		sums[e.Kind] += line.amount
+		cmp.Or(totals[e.Kind], new(total)).add(line.amount)
 		accounts[e.Person.Number] += line.amount
 	}
-	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		s.Facts = append(s.Facts,
-			say("Total for %s: count %d, sum ¥%s", "%s：%d 笔，合计 ¥%s", entryKinds[kind], counts[kind], sums[kind]))
-	}
+	s.Facts = listTotals(totals[ledger.EntryClose], totals[ledger.EntryCorrectUp], totals[ledger.EntryCorrectDown],
+		totals[ledger.EntryCredit], totals[ledger.EntrySpend], totals[ledger.EntryRename])
 	s.Facts = append(s.Facts, say("Accounts: %d, with up to ¥%s for one account", "涉及 %d 个账户，单个账户最多 ¥%s",
 		len(accounts), slices.Max(slices.AppendSeq([]money.Amount{0}, maps.Values(accounts)))))
-	if counts[ledger.EntryClose] > 0 {
+	if totals[ledger.EntryClose].count > 0 {
 		s.Irreversible = say(
-			"%s Closing an account pays out its whole balance at the time of approval, and cannot be undone.",
-			"%s销户将清退批准时的全部余额，且无法撤销。", s.Irreversible)
+			"Closing an account pays out its whole balance at the time of approval, and cannot be undone. %s",
+			"销户将清退批准时的全部余额，且无法撤销。%s", s.Irreversible)
 	}
 	return addItems(s, items), nil
 }
@@ -129,7 +129,20 @@ func (r Reader) summarizeRelease(c *ledger.ForceRelease) (*admin.ActSummary, err
 func (r Reader) summarizeAmendments(c *ledger.AmendDays) *admin.ActSummary {
 	items := make([]item, 0, len(c.Amendments))
 	var receivable money.Amount
+	dropped, added := newTotal("Movements that are removed", "删除的记录"), newTotal("Movements that are added", "补记的记录")
+	resized := newTotal("Amounts that change, by their differences", "金额变更的记录（按差额计）")
+	moved := newTotal("Movements that only change their day", "仅变更业务日的记录")
 	for _, a := range c.Amendments {
+		switch was, is := a.Old.Amount, a.New.Amount; {
+		case is == 0:
+			dropped.add(was)
+		case was == 0:
+			added.add(is)
+		case was != is:
+			resized.add(max(is-was, was-is))
+		default:
+			moved.add(is)
+		}
 		change := a.New.Owed() - a.Old.Owed()
 		if a.New.Origin() != r.InForce.Self {
 			change = -change
@@ -148,7 +161,8 @@ func (r Reader) summarizeAmendments(c *ledger.AmendDays) *admin.ActSummary {
 	}
 	return addItems(newSummary(say("accept the movements as region %s has recorded them", "采用统筹区 %s 的对账记录", c.Peer), say(
 		"Once their days are closed, these movements are signed and cleared, and cannot be changed. No citizen's account "+
-			"is adjusted.", "业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。"), net), items)
+			"is adjusted.", "业务日关账后即按此签署并清算，不能再修改。参保人账户不会随之变动。"),
+		append(listTotals(dropped, added, resized, moved), net)...), items)
 }
 
 func describeMovement(m ledger.PairMovement) admin.Words {
@@ -186,7 +200,18 @@ func (r Reader) summarizeTransfers(c *ledger.MarkTransfers) (*admin.ActSummary, 
 
 func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSummary, error) {
 	var items []item
+	lacking := newTotal("Differences in which this region has the lower amount", "本方金额较小的差异")
+	exceeding := newTotal("Differences in which this region has the higher amount", "本方金额较大的差异")
+	inState := newTotal("Differences only in the state", "仅状态不同的差异")
 	err := r.View.Differences(c.Peer, func(d *ledger.Difference) bool {
+		switch {
+		case d.AmountHere < d.AmountThere:
+			lacking.add(d.AmountThere - d.AmountHere)
+		case d.AmountHere > d.AmountThere:
+			exceeding.add(d.AmountHere - d.AmountThere)
+		default:
+			inState.add(d.AmountHere)
+		}
 		items = append(items, item{max(d.AmountHere, d.AmountThere), say("%s: this region %s ¥%s, peer region %s ¥%s",
 			"%s：本方 %s ¥%s，对方 %s ¥%s", d.ID, d.Here, d.AmountHere, d.There, d.AmountThere)})
 		return true // the ledger keeps at most DifferencesMax
@@ -196,7 +221,8 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 	}
 	s := newSummary(say("accept the differences with region %s", "确认与统筹区 %s 的差异已处理", c.Peer), say(
 		"New payments resume, and the acceptance cannot be withdrawn. The gateway does not correct these differences, so "+
-			"they must be settled separately.", "批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。"))
+			"they must be settled separately.", "批准后恢复新的支付，且无法撤回。网关不会纠正这些差异，须另行结清。"),
+		listTotals(lacking, exceeding, inState)...)
 	if slices.Contains(r.InForce.History.Unsettled, c.Peer) {
 		s.Irreversible = say("New payments resume, and the acceptance cannot be withdrawn. The captures and refunds that "+
 			"the peer claims for its accounts are recorded here and cleared, although no signature of this region proves "+
@@ -205,9 +231,8 @@ func (r Reader) summarizeDifferences(c *ledger.AcceptDifferences) (*admin.ActSum
 	}
 	link, err := r.View.Link(c.Peer)
 	if link.Recovery != nil && link.Recovery.DifferenceCount > len(items) {
-		s.Facts = []admin.Words{say("%d differences were found. Only some of them are stored and included in the sum.",
-			"共发现 %d 项差异，仅保存并合计了其中一部分。",
-			link.Recovery.DifferenceCount)}
+		s.Facts = append(s.Facts, say("%d differences were found. Only some of them are stored and included in the sums.",
+			"共发现 %d 项差异，仅保存并合计了其中一部分。", link.Recovery.DifferenceCount))
 	}
 	return addItems(s, items), err
 }

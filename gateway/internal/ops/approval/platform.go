@@ -54,7 +54,7 @@ func (r Reader) summarizePlatform(c *access.RegisterPlatform) *admin.ActSummary 
 		before, say("Permissions after approval: %s", "批准后的权限：%s", describeRights(&k)), describeKey(k.Public),
 		say("Region %s, valid from %s until %s", "统筹区 %s，有效期自 %s 至 %s", k.Region, formatTime(k.From),
 			formatTime(k.Until)))
-	s.Facts = slices.Concat(s.Facts, r.warnOfPlatform(&k), r.listUndesignated(&k))
+	s.Facts = slices.Concat(r.warnOfPlatform(&k), s.Facts, r.listUndesignated(&k))
 	if old != nil && old.Rate > 0 && k.Rate == 0 {
 		s.Facts = append(s.Facts, say("The limit of %d requests per second is removed.", "每秒 %d 次的速率限制将被取消。", old.Rate))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/internal/domain/date"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/ledger"
 )
 
@@ -100,19 +101,20 @@ func (r Reader) describeParties(grantID string) (admin.Words, error) {
 
 func (r Reader) summarizeAttributions(c *ledger.AttributeHolds) (*admin.ActSummary, error) {
 	s := newSummary(say("attribute %d holds to grants", "将 %d 笔冻结归入授权", len(c.List)), warnOfAttribution())
-	s.Count = len(c.List)
+	var items []item
 	for i := range c.List {
 		one, err := r.summarizeAttribution(&c.List[i])
 		if err != nil {
 			return nil, err
 		}
-		item := one.Title
+		words := one.Title
 		for _, fact := range one.Facts {
-			item = say("%s; %s", "%s；%s", item, fact)
+			words = say("%s; %s", "%s；%s", words, fact)
 		}
-		s.Items = append(s.Items, item)
+		amount, _ := money.Parse(one.Sum) // It is empty for an unknown hold.
+		items = append(items, item{amount, words})
 	}
-	return s, nil
+	return addItems(s, items), nil
 }
 
 func (r Reader) summarizeAttribution(c *ledger.AttributeHold) (*admin.ActSummary, error) {

@@ -27,6 +27,7 @@ declare namespace api {
     sum?: string;
     facts?: Words[];
     items?: Words[];
+    heading?: Words | null;
     more?: number;
     irreversible: Words;
     result?: Words[];

@@ -92,15 +92,15 @@ export function drawSummary(summary) {
   return h(
     "div.summary",
     {},
+    drawNote("warn", say(summary.irreversible)),
     summary.facts && drawList(summary.facts),
     items.length > 0 && [
-      h("b", {}, t("明细，金额大的在前", "Items, largest first")),
+      h("b", {}, summary.heading ? say(summary.heading) : t("明细，金额大的在前", "Items, largest first")),
       drawList(items.slice(0, itemsShown)),
     ],
     rest.length > 0 &&
       h("details", {}, h("summary", {}, t(`其余 ${rest.length} 项`, `${rest.length} more`)), drawList(rest)),
     !!summary.more && h("small", {}, t(`另有 ${summary.more} 项`, `${summary.more} more`)),
-    drawNote("warn", say(summary.irreversible)),
   );
 }
 
