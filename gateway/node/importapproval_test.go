@@ -3,6 +3,7 @@
 package node_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,10 +30,10 @@ type importDesk struct {
 	url    string
 }
 
-func newImportDesk(t *testing.T, approves bool) *importDesk {
+func newImportDesk(t *testing.T, approves bool, others ...config.Person) *importDesk {
 	t.Helper()
 	f := newTestbed(t, shanghai)
-	nodes := f.newNodes(shanghai, 1, newInsured(shanghai, 1, "郑一", "100.00"))
+	nodes := f.newNodes(shanghai, 1, append(others, newInsured(shanghai, 1, "郑一", "100.00"))...)
 	nodes[0].cfg.Operators.ApproveImports = approves
 	d := &importDesk{testNode: nodes[0], t: t, people: f.startWithStaff(nodes, "li", "wang", "audrey")}
 	d.url = d.serveAdmin()
@@ -115,6 +116,7 @@ func TestImportsOfTwoOperators(t *testing.T) {
 	t.Parallel()
 	d := newImportDesk(t, true)
 	d.importBalances()
+	d.importStatus()
 	d.importInstitutions()
 	d.importRules()
 	status := d.want(d.people["li"], http.MethodGet, "/admin/v1/status?core=ask", "", http.StatusOK)
@@ -144,7 +146,7 @@ func (d *importDesk) importBalances() {
 	d.approve(d.people["wang"], state.Act.ID, state.Act.Digest)
 	d.want(li, http.MethodPost, "/admin/v1/people?import_id="+state.ImportID, string(body), http.StatusForbidden)
 
-	d.approvePrinted(out, "count 1, balances ¥9000000.00", "Largest balance: ¥9000000.00", list)
+	d.approvePrinted(out, "new accounts: 1, with ¥9000000.00", "largest balance: ¥9000000.00", list)
 	other := newInsured(shanghai, 8, "郑八", "9000000.00")
 	d.run("people import FILE", listPerson(other), command.ErrWaits, "waits for a second person")
 	body, err = json.Marshal(config.People{People: []config.Person{other}})
@@ -159,11 +161,27 @@ func (d *importDesk) importBalances() {
 	}
 }
 
+// importStatus ends the insurance of an existing person, which the request must show instead of the file's balance.
+func (d *importDesk) importStatus() {
+	list := strings.Replace(listPerson(newInsured(shanghai, 1, "郑一", "100.00")), ",310,1,", ",310,4,", 1)
+	restore := d.intercept(func(_ string, body []byte) []byte {
+		return bytes.ReplaceAll(body, []byte(`"stopped":1`), []byte(`"stopped":0`))
+	})
+	d.approvePrinted(d.run("people import FILE", list, command.ErrWaits, "waits"), "insurance stops: 0")
+	d.run("people import FILE", list, command.ErrRefused, "would change more than it showed")
+	restore()
+	d.approvePrinted(d.run("people import FILE", list, command.ErrWaits, "waits"),
+		"new accounts: 0, with ¥0.00, insurance stops: 1")
+	for range 2 {
+		d.run("people import FILE", list, nil, "imported 1 persons")
+	}
+}
+
 func (d *importDesk) importInstitutions() {
 	const head, line = "code,name,kind,purposes,action\n", "institutions import FILE"
 	const add, remove = head + "H1,甲医院,医院,门诊,新增\n", head + "H1,,,,删除\n"
 	out := d.run(line, add, command.ErrWaits, "run the same command again")
-	d.approvePrinted(out, "added 1, changed 0, removed 0", `H1: + "甲医院", hospital, outpatient`,
+	d.approvePrinted(out, "removed 0, changed 0, added 1", `H1: + "甲医院", hospital, outpatient`,
 		findListDigest(d.run(line+" --compare", add, nil, "nothing was changed")))
 	d.run("institutions list", "", nil, "0 in the table")
 	d.run(line, add+"H2,乙医院,医院,门诊,新增\n", command.ErrWaits, "waits")

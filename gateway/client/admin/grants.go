@@ -53,9 +53,46 @@ type GrantPremium struct {
 type GrantImport struct {
 	Platform string            `json:"platform,omitempty"`
 	Parts    []GrantImportPart `json:"parts"`
-	// Correct lets the file change imported rows as Changes lists, which has up to 1,000 results of a dry run.
+	// Correct lets the file change imported rows as Changes lists, which has up to 1,000 results of a dry run. If there
+	// are more, Changes is empty, and the changes of the parts count.
 	Correct bool          `json:"correct,omitempty"`
 	Changes []GrantChange `json:"changes,omitempty"`
+	// Review says that the changes are those of GrantResult.Planned, so the approval covers no other new row either.
+	Review *GrantReview `json:"review,omitempty"`
+}
+
+// GrantReview counts what a correction leaves as it is.
+type GrantReview struct {
+	Rejected       int      `json:"rejected"`                  // rows
+	Absent         int      `json:"absent"`                    // imported grants in force that the file lacks
+	AbsentExamples []string `json:"absent_examples,omitempty"` // up to 20 references
+}
+
+// GrantChanges describes the planned changes of one part. A node applies them only if it arrives at the same values.
+type GrantChanges struct {
+	Digest   string           `json:"digest"` // the hexadecimal SM3 of the changes as a JSON list
+	Sums     []GrantChangeSum `json:"sums"`
+	Examples []GrantChange    `json:"examples"` // the most serious ones, without their keys
+}
+
+// GrantChangeSum counts the changes of one kind, such as limit_raised.
+type GrantChangeSum struct {
+	Kind   string `json:"kind"`
+	Count  int    `json:"count"`
+	Amount int64  `json:"amount_fen"`
+}
+
+// ImportedGrants is a page of the imported grants that are in force. It may be empty although more follow.
+type ImportedGrants struct {
+	Grants []ImportedGrant `json:"grants"`
+	Next   string          `json:"next,omitempty"` // the parameter after for the next page
+}
+
+// ImportedGrant names a grant, and the row that has created it.
+type ImportedGrant struct {
+	Key       string `json:"key"` // as in GrantResult
+	GrantID   string `json:"grant_id"`
+	Reference string `json:"consent_reference"`
 }
 
 // GrantChange is the correction of one row.
@@ -76,6 +113,8 @@ type GrantImportPart struct {
 	UsedMonth  int64  `json:"used_month_fen"`
 	QuotaUsed  int64  `json:"quota_used_fen"`
 	AsOf       string `json:"as_of,omitempty"` // the latest day of any used amounts
+	// Changes is nil unless this part of a correction changes something.
+	Changes *GrantChanges `json:"changes,omitempty"`
 }
 
 // GrantImportState names an import, and its approval request until that is approved.
@@ -93,6 +132,8 @@ type GrantRows struct {
 	Rows     json.RawMessage `json:"rows"`              // a list of GrantRow
 	// Unavailable lists regions that are not asked, because they have just failed to respond. Their rows wait.
 	Unavailable []string `json:"unavailable,omitempty"`
+	// Changes has the planned changes of this part, if the import was requested with a Review.
+	Changes []GrantChange `json:"changes,omitempty"`
 }
 
 // The states of a GrantResult.
@@ -122,4 +163,8 @@ type GrantResult struct {
 	Change *GrantChange `json:"change,omitempty"`
 	// Excess lists what is already used beyond each limit, such as "annual_quota 80.00, wallet_left 20.00".
 	Excess string `json:"excess,omitempty"`
+	// The dry run of a correction also returns the row's key, and the change that needs an approval. Unlike Change,
+	// Planned is set for a waiting row and a new row too.
+	Key     string       `json:"key,omitempty"`
+	Planned *GrantChange `json:"planned,omitempty"`
 }

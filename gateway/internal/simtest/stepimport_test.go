@@ -53,15 +53,28 @@ func (s *swarm) importOnce(m *machine, row admin.GrantRow, changes ...admin.Gran
 	rows := []admin.GrantRow{row}
 	data, t := s.encode(rows), grantimport.SumRows(rows)
 	digest := emm.New().Sum([]byte(data))
+	request := admin.GrantImport{Correct: len(changes) > 0, Changes: changes}
+	described, err := grantimport.DescribePart(changes, 1, emm.New().Sum)
+	if err != nil {
+		return 0, "", err
+	}
+	if request.Correct && digest[0]%3 > 0 { // Otherwise it is a program of 0.5.0.
+		request.Review = new(admin.GrantReview)
+		request.Changes = changes[:digest[0]%3-1] // Without the list, the part's digest counts.
+	} else {
+		described, changes = nil, nil
+	}
 	var state admin.GrantImportState
 	var out admin.GrantResults
-	err := m.askAdmin(http.MethodPost, admin.GrantImportsPath, s.encode(admin.GrantImport{Parts: []admin.GrantImportPart{{
+	request.Parts = []admin.GrantImportPart{{
 		Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
 		WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(),
-	}}, Correct: len(changes) > 0, Changes: changes}), &state)
+		Changes: described,
+	}}
+	err = m.askAdmin(http.MethodPost, admin.GrantImportsPath, s.encode(request), &state)
 	if err == nil {
 		err = m.askAdmin(http.MethodPost, admin.GrantRowsPath,
-			s.encode(admin.GrantRows{ImportID: state.ImportID, Rows: json.RawMessage(data)}), &out)
+			s.encode(admin.GrantRows{ImportID: state.ImportID, Rows: json.RawMessage(data), Changes: changes}), &out)
 	}
 	if err != nil {
 		return 0, "", err

@@ -45,7 +45,7 @@ type grantSender struct {
 	list     *grantimport.List
 	importID string // empty in a dry run
 	correct  bool
-	changes  []admin.GrantChange // of a correction, for its approval
+	plan     correctionPlan
 	results  [][]admin.GrantResult
 	reasons  map[admin.Words]*admin.Words // equal reasons share their memory
 }
@@ -55,11 +55,12 @@ func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimpo
 	s := &grantSender{
 		p: p, to: i.WithReason(i.Reason), list: list, results: make([][]admin.GrantResult, len(list.Parts)),
 		reasons: map[admin.Words]*admin.Words{}, correct: i.Correct,
+		plan: correctionPlan{changes: make([][]admin.GrantChange, len(list.Parts))},
 	}
 	path, deadline := cmp.Or(i.Result, i.File+".result.csv"), time.Now().Add(i.Wait)
 	err := checkResultFile(path)
 	if err == nil && !i.DryRun && i.Correct {
-		err = s.findChanges(ctx)
+		err = s.planCorrection(ctx)
 	}
 	if err == nil && !i.DryRun {
 		err = s.awaitApproval(ctx, i.Platform, deadline)
@@ -75,6 +76,9 @@ func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimpo
 		}
 		leader.Pause(ctx, importPause)
 	}
+	if err == nil && i.DryRun && i.Correct {
+		err = s.review(ctx)
+	}
 	stopped := cli.RefuseWith("the import was interrupted: run the same command again to continue", "导入已中断：请再次执行同一命令以继续")
 	if errors.Is(err, context.Canceled) {
 		err = stopped
@@ -84,39 +88,36 @@ func (i *grantsImport) send(ctx context.Context, p *cli.Program, list *grantimpo
 	return errors.Join(err, s.report(path))
 }
 
-// findChanges makes a dry run of a correction, and prints the changes that one approval can cover.
-func (s *grantSender) findChanges(ctx context.Context) error {
-	err := s.sendParts(ctx)
-	left := 0
-	for _, r := range slices.Concat(s.results...) {
-		if r.Change != nil && len(s.changes) < ledger.ImportChangesMax {
-			s.changes = append(s.changes, *r.Change)
-			err = errors.Join(err, s.p.Print("%s: %s\n", r.Change.Reference, r.Change.Values))
-		} else if r.Change != nil || r.State == admin.GrantRejected || r.State == admin.GrantWaiting {
-			left++
-		}
+// describeImport returns the request for the file's approval.
+func (s *grantSender) describeImport(platform string) (*admin.GrantImport, error) {
+	request := &admin.GrantImport{Platform: platform, Correct: s.correct}
+	if s.correct {
+		request.Review = s.plan.summarize()
 	}
-	if clear(s.results); left > 0 {
-		s.p.Warn("%[1]d rows are rejected, waiting or beyond the 1,000 changes of one approval: add --dry-run to see them"+
-			" / 有 %[1]d 行被拒绝、等待中或超出单次批准 1000 项的上限：加 --dry-run 可查看\n", left)
+	if all := slices.Concat(s.plan.changes...); len(all) <= ledger.ImportChangesMax {
+		request.Changes = all
 	}
-	return err
-}
-
-// awaitApproval requests the approval of the file, unless it has one.
-func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadline time.Time) error {
-	request := admin.GrantImport{Platform: platform, Correct: s.correct, Changes: s.changes}
-	for _, part := range s.list.Parts {
+	for at, part := range s.list.Parts {
 		rows, err := part.JSON()
-		if err != nil {
-			return err
+		changes, failed := grantimport.DescribePart(s.plan.changes[at], len(s.list.Parts), emm.New().Sum)
+		if err = cmp.Or(err, failed); err != nil {
+			return nil, err
 		}
 		t, digest := part.Totals, emm.New().Sum(rows)
 		request.Parts = append(request.Parts, admin.GrantImportPart{
 			Digest: hex.EncodeToString(digest[:]), Rows: t.Rows, Open: t.Open, Mandates: t.Mandates,
 			WalletLeft: t.WalletLeft.Fen(), UsedYear: t.UsedYear.Fen(), UsedMonth: t.UsedMonth.Fen(),
-			QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(),
+			QuotaUsed: t.QuotaUsed.Fen(), AsOf: t.AsOf.String(), Changes: changes,
 		})
+	}
+	return request, nil
+}
+
+// awaitApproval requests the approval of the file, unless it has one.
+func (s *grantSender) awaitApproval(ctx context.Context, platform string, deadline time.Time) error {
+	request, err := s.describeImport(platform)
+	if err != nil {
+		return err
 	}
 	state, err := postRetrying[admin.GrantImportState](ctx, s, admin.GrantImportsPath, request)
 	if s.importID = state.ImportID; err != nil || state.Act == nil {
@@ -196,6 +197,7 @@ func (s *grantSender) sendPart(ctx context.Context, at int, unavailable []string
 	}
 	out, err := postRetrying[admin.GrantResults](ctx, s, admin.GrantRowsPath, admin.GrantRows{
 		ImportID: s.importID, Part: at, DryRun: s.importID == "", Rows: rows, Unavailable: unavailable, Correct: s.correct,
+		Changes: s.plan.changes[at],
 	})
 	if err == nil && len(out.Results) != s.list.Parts[at].Totals.Rows {
 		err = cli.RefuseWith("the node's response lacks rows", "节点的响应缺少部分行")
@@ -264,7 +266,7 @@ func (s *grantSender) report(path string) error {
 			left, _ := money.Parse(row.WalletLeft) // an empty cell is zero
 			states[r.State] = cmp.Or(states[r.State], new(resultSum))
 			states[r.State].rows.Add(number)
-			if states[r.State].wallets += left; r.Code != "" || r.Change != nil || r.Excess != "" {
+			if states[r.State].wallets += left; r.Code != "" || r.Excess != "" {
 				if reasons[r.Reason] == nil {
 					reasons[r.Reason], order = new(resultSum), append(order, r.Reason)
 				}
@@ -275,6 +277,11 @@ func (s *grantSender) report(path string) error {
 			}
 			return out.Write(listResultCells(number, row, r)...)
 		})
+	}
+	for _, g := range s.plan.absent {
+		err = cmp.Or(err, out.Write("0", spreadsheet.EscapeText(g.Reference), "", "", "absent", g.GrantID, "",
+			"The file lacks this grant, which stays in force. To end it, add its row with the status ended.",
+			"文件中没有该授权，它仍然有效。如需终止，请补上该行并把状态填为已终止。"))
 	}
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return err

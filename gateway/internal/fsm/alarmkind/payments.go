@@ -179,6 +179,49 @@ var paymentKinds = []Kind{
 		},
 	},
 	{
+		Name: "correction_incomplete", Money: true,
+		Label: text{EN: "correction incomplete", ZH: "绑定更正不完整"},
+		ID:    text{EN: "import", ZH: "导入编号"},
+		Cause: text{
+			EN: "A corrected file of bindings lacks imported grants that are still in force, or has rejected rows. These " +
+				"grants continue to pay with their old values.",
+			ZH: "更正文件缺少仍然有效的已导入授权，或有被拒绝的行。这些授权仍按原数据支付。",
+		},
+		Action: text{
+			EN: "Run the same gateway grants import with --dry-run, and read its result file. For a binding that has " +
+				"ended, add its row with the status ended. Correct the rejected rows, and send the file again.",
+			ZH: "请加 --dry-run 执行同一条 gateway grants import 命令，并查看结果文件。已解除的绑定，请补上该行并把状态填为已终止；" +
+				"被拒绝的行，请改正后重新提交文件。",
+		},
+		Notes: text{
+			EN: "The result file lists each missing grant as `absent`, with the row number 0. If the file was meant to " +
+				"have only some rows, resolve the alarm with that reason. See [corrections](../takeover.md#correct-an-import).",
+			ZH: "结果文件把缺少的授权列为 `absent`，行号为 0。如果文件本来就只含部分行，请以此为理由关闭告警。" +
+				"参见[更正导入](../takeover.zh-CN.md#更正导入)。",
+		},
+	},
+	{
+		Name: "correction_excess", Money: true,
+		Label: text{EN: "paid beyond a corrected grant", ZH: "更正后发现超额支付"},
+		ID:    text{EN: "grant", ZH: "授权"},
+		Cause: text{
+			EN: "A correction shows that the gateway has paid beyond this imported grant's limits or wallet, or under a " +
+				"binding that has ended.",
+			ZH: "更正后发现，网关在该导入授权下的支付超出了限额或钱包余额，或其绑定已经解除。",
+		},
+		Action: text{
+			EN: "Inform the payer. If the payer does not accept the payments, have the institutions refund them, and " +
+				"charge the patient instead.",
+			ZH: "请告知共济人。共济人不认可这些支付的，请定点机构办理退费，改由患者支付。",
+		},
+		Notes: text{
+			EN: "The amount is the largest excess over one limit. For an ended binding, it is all that the gateway has " +
+				"paid under it, also before its end. The audit event `grant_import_corrected` names each excess.",
+			ZH: "金额是各项限额中最大的超出部分。对已解除的绑定，金额是网关在其下的全部支付，含解除之前的支付。" +
+				"审计事件 `grant_import_corrected` 列出每一项超出的金额。",
+		},
+	},
+	{
 		Name: "grants_ending", Money: true,
 		Label: text{EN: "grants ending", ZH: "待终止的共济关系异常多"},
 		ID:    text{EN: "day and number of grants", ZH: "日期和授权数量"},

@@ -31,9 +31,10 @@ var premiumKinds = []Kind{
 		Action: text{EN: "Ask the tax office to refund one of them.", ZH: "请联系税务部门退回其中一笔。"},
 		Notes: text{
 			EN: "The alarm names the second payment. After a [move](../rules.md#premiums-after-a-move), the alarm's " +
-				"peer knows the other payment.",
+				"peer knows the other payment. If an [import](../takeover.md) has raised the alarm, the old system has " +
+				"made the other payment.",
 			ZH: "告警指明的是第二笔支付。如果发生在[转出](../rules.zh-CN.md#转出之后的保费)之后，" +
-				"可向告警中的对端查询另一笔支付。",
+				"可向告警中的对端查询另一笔支付。如果告警由[导入](../takeover.zh-CN.md)产生，另一笔是原系统缴纳的。",
 		},
 	},
 	{

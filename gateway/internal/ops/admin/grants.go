@@ -5,7 +5,6 @@ package admin
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -14,8 +13,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
-	"unicode"
 
 	"gongji/consensus"
 	"gongji/federation"
@@ -25,15 +22,13 @@ import (
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/fsm/leader"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/ops/bookentry"
 	"gongji/gateway/internal/ops/grantimport"
 	"gongji/gateway/internal/support/record"
 )
 
 const (
-	grantImportMax = 2 << 20   // bytes of the digests and totals of all parts
-	grantRowsMax   = 512 << 10 // bytes of one part
-	grantChangeMax = 672       // bytes of the correction of one row
+	grantImportMax = 24 << 20  // bytes of the digests, totals and changes of all parts
+	grantRowsMax   = 704 << 10 // bytes of one part and its changes
 	importIDBytes  = 12
 )
 
@@ -64,10 +59,10 @@ func (s *Server) requestImport(w http.ResponseWriter, q *http.Request) (any, err
 	}
 	out := admin.GrantImportState{ImportID: c.ID}
 	approved, err := s.findImport(ctx, c.ID)
-	isNew := func(change ledger.ImportChange) bool { return !slices.Contains(approved.Order.Changes, change) }
-	if err != nil || approved.IsValid(s.Now()) && !slices.ContainsFunc(c.Changes, isNew) {
+	if err != nil || approved.IsValid(s.Now()) && coversImport(&approved.Order, c) {
 		return out, err
 	}
+	keepListAlone(c)
 	request := map[string]string{"import_id": c.ID, "platform": c.Platform}
 	if c.IsCorrection {
 		sum := s.Suite.Sum(record.Encode(c))
@@ -122,23 +117,7 @@ func (s *Server) readImport(w http.ResponseWriter, q *http.Request) (*ledger.App
 	}
 	sum := s.Suite.Sum(record.Encode(c))
 	c.ID = "i-" + hex.EncodeToString(sum[:importIDBytes])
-	return c, s.addGrantChanges(q, in.Changes, c)
-}
-
-// addGrantChanges adds what the second operator sees of a correction. A row that would change otherwise is rejected.
-func (s *Server) addGrantChanges(q *http.Request, changes []admin.GrantChange, c *ledger.ApproveImport) error {
-	for i, change := range changes {
-		text := change.Key + " " + change.Reference + " " + change.Values
-		if !c.IsCorrection || i == ledger.ImportChangesMax || len(text) > grantChangeMax ||
-			strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) ||
-			bookentry.HoldsIdentity(change.Reference) {
-			return refuseWith(code.InvalidRequest, "Send correct with at most 1,000 changes, as a dry run has returned them.",
-				"请填写 correct，并按试运行返回的内容提交至多 1000 项更正。")
-		}
-		c.Changes = append(c.Changes, ledger.ImportChange(change))
-	}
-	_, err := readReason(q, c.IsCorrection && !callerOf(q.Context()).anonymous)
-	return cmp.Or(s.checkCorrectionFormat(c.IsCorrection), err)
+	return c, s.addCorrection(q, &in, c)
 }
 
 // checkImportPlatform rejects a platform without a key, because no payer could revoke its grants.
@@ -187,7 +166,7 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 	rows := json.NewDecoder(bytes.NewReader(in.Rows))
 	if rows.DisallowUnknownFields(); err != nil || rows.Decode(&o.Rows) != nil || len(o.Rows) == 0 ||
 		len(o.Rows) > ledger.ImportRowsMax || len(in.Unavailable) > federation.MembersMax ||
-		in.DryRun != (in.ImportID == "") {
+		in.DryRun != (in.ImportID == "") || len(in.Changes) > len(o.Rows) {
 		return nil, refuseWith(code.InvalidRequest,
 			"Send 1 to 250 rows, with either import_id or dry_run. See docs/takeover.md.",
 			"请提交 1 至 250 行，并填写 import_id 或 dry_run 之一，见 docs/takeover.zh-CN.md。")
@@ -213,7 +192,8 @@ func (s *Server) readPart(w http.ResponseWriter, q *http.Request) (*grantimport.
 			"这些行未获批准。批准在七天后或令牌密钥轮换后失效。请重新执行导入以再次申请。")
 	}
 	o.Platform, o.Correct = approved.Order.Platform, approved.Order.IsCorrection
-	return o, nil
+	o.Changes, err = s.selectApproved(&approved.Order, &in)
+	return o, err
 }
 
 // exportGrants writes the grants of one consistent state. A file without the trailer is incomplete.

@@ -51,12 +51,19 @@ func (s *Server) nameList(parts ...ledger.ImportPart) string {
 // is none.
 func (s *Server) requestList(ctx context.Context, path string, c *ledger.ApproveImport) (*admin.PendingAct, error) {
 	approved, err := s.findImport(ctx, c.ID)
-	if err != nil || approved.IsValid(s.Now()) && slices.Equal(approved.Order.Parts, c.Parts) {
+	if err != nil || approved.IsValid(s.Now()) && coversList(&approved.Order, c) {
 		return nil, err
 	}
 	sum := s.Suite.Sum(record.Encode(c))
 	c.By = callerOf(ctx).name
 	return s.requestApproval(ctx, path, map[string]string{"list": c.List.Digest, "summary": hex.EncodeToString(sum[:])}, c)
+}
+
+// coversList reports whether an approval is for the same list, and has shown at least its changes.
+func coversList(approved, c *ledger.ApproveImport) bool {
+	most, asked := approved.List.People, c.List.People
+	return slices.Equal(approved.Parts, c.Parts) &&
+		(len(most) == 0 || slices.EqualFunc(most, asked, ledger.PeopleChanges.Covers))
 }
 
 // requestApproval returns the pending approval request of an import, which it creates if there is none.

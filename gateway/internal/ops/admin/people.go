@@ -13,6 +13,7 @@ import (
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/person"
+	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/fsm/access"
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/internal/bilingual"
@@ -100,8 +101,15 @@ func (s *Server) checkPeople(w http.ResponseWriter, r *http.Request) (any, error
 	if err != nil {
 		return nil, err
 	}
-	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}, Part: formatPart(&part)}
-	err = s.readState(r.Context(), func(v ledger.View) error {
+	return s.comparePeople(r.Context(), people, &part)
+}
+
+func (s *Server) comparePeople(
+	ctx context.Context, people []listedPerson, part *ledger.ImportPart,
+) (admin.RenamedPeople, error) {
+	out := admin.RenamedPeople{Renamed: []int{}, Existing: &admin.ExistingPeople{}, Part: formatPart(part)}
+	out.Part.Changes = &admin.PeopleChanges{Added: out.Part.Rows, Balance: out.Part.Balance}
+	err := s.readState(ctx, func(v ledger.View) error {
 		for i := range people {
 			if failed := s.comparePerson(v, &people[i], i, &out); failed != nil {
 				return failed
@@ -131,8 +139,10 @@ func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *a
 		return err
 	}
 	stored, _, err := v.Account(found.No)
-	e, listed := out.Existing, p.facts
+	e, changes, listed := out.Existing, out.Part.Changes, p.facts
 	e.Count++
+	changes.Added--
+	changes.Balance -= listed.Balance.Fen()
 	if stored.Balance != listed.Balance {
 		e.OtherBalance = append(e.OtherBalance, place)
 	}
@@ -142,8 +152,14 @@ func (s *Server) comparePerson(v ledger.View, p *listedPerson, place int, out *a
 			ledger.OpeningCorrection{Account: found.No, Year: stored.Year, Old: stored.Opening, New: listed.Opening})
 		e.OtherOpening, e.Corrections = append(e.OtherOpening, place), append(e.Corrections, shown)
 	}
-	if stored.Scheme != listed.Scheme || stored.Status != listed.Status {
-		e.OtherStanding = append(e.OtherStanding, place)
+	switch {
+	case stored.Status != listed.Status && listed.Status != int(policy.StatusNormal):
+		changes.Stopped++
+	case stored.Status != listed.Status || stored.Scheme != listed.Scheme:
+		changes.Restated++
+	default:
+		return err
 	}
+	e.OtherStanding = append(e.OtherStanding, place)
 	return err
 }

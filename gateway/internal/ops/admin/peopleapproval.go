@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"time"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -61,10 +62,13 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 	if decodeBody(w, q, grantImportMax, &in) != nil || len(in.Parts) == 0 || len(in.Parts) > ledger.ImportPartsMax {
 		return nil, invalid
 	}
-	c := new(ledger.ApproveImport)
+	c := &ledger.ApproveImport{List: &ledger.ImportedList{Kind: ledger.ListPeople}}
 	for _, p := range in.Parts {
 		digest, failed := hex.DecodeString(p.Fingerprint)
-		figures := []int64{int64(p.Rows), p.Balance, p.Opening, p.Largest}
+		n := ledger.PeopleChanges(*cmp.Or(p.Changes, new(admin.PeopleChanges)))
+		figures := []int64{
+			int64(p.Rows), p.Balance, p.Opening, p.Largest, int64(n.Stopped), int64(n.Restated), int64(n.Added), n.Balance,
+		}
 		if failed != nil || len(digest) != federation.HashSize || slices.Min(figures) < 0 ||
 			slices.Max(figures) > partSumMax.Fen() {
 			return nil, invalid
@@ -73,9 +77,15 @@ func (s *Server) requestPeople(w http.ResponseWriter, q *http.Request) (any, err
 			Rows: p.Rows, Balance: money.Amount(p.Balance), Opening: money.Amount(p.Opening), Largest: money.Amount(p.Largest),
 		}
 		c.Parts = append(c.Parts, ledger.ImportPart{Fingerprint: [federation.HashSize]byte(digest), Totals: totals})
+		if p.Changes != nil && s.Ledger.InForce().Format >= ledger.FormatBills {
+			c.List.People = append(c.List.People, n)
+		}
+	}
+	if len(c.List.People) < len(c.Parts) { // A program or a node of release 0.5.0 has described a part.
+		c.List.People = nil
 	}
 	c.ID = s.nameList(c.Parts...)
-	c.List = &ledger.ImportedList{Kind: ledger.ListPeople, Digest: c.ID}
+	c.List.Digest = c.ID
 	out := admin.GrantImportState{ImportID: c.ID}
 	if isNeeded {
 		out.Act, err = s.requestList(q.Context(), admin.PeopleImportsPath, c)
@@ -98,12 +108,25 @@ func (s *Server) admitPeople(q *http.Request, sent config.People, checked []list
 		return list, failed
 	}
 	approved, err := s.findImport(q.Context(), list)
-	if err == nil && (!approved.IsValid(s.Now()) || approved.Order.List == nil ||
-		!slices.Contains(approved.Order.Parts, part)) {
+	if err != nil {
+		return "", err
+	}
+	compared, err := s.comparePeople(q.Context(), checked, &part)
+	if err == nil && !coversPeople(approved, part, ledger.PeopleChanges(*compared.Part.Changes), s.Now()) {
 		err = refuseWith(code.Forbidden,
-			"A second operator must approve these people. An approval ends after seven days, and when the token key is "+
-				"rotated. Request one with gateway people import of the node's release.",
-			"这些人员须经第二名操作员批准。批准在七天后或令牌密钥轮换后失效。请用与节点同版本的 gateway people import 申请。")
+			"A second operator must approve these people. An approval ends after seven days, when the token key is "+
+				"rotated, and when the list would change more than it showed. Request one with gateway people import of "+
+				"the node's release.",
+			"这些人员须经第二名操作员批准。批准满七天、令牌密钥轮换，或名单带来的变更多于批准时所示，批准即失效。"+
+				"请用与节点同版本的 gateway people import 申请。")
 	}
 	return list, err
+}
+
+func coversPeople(r *ledger.ImportRecord, part ledger.ImportPart, changes ledger.PeopleChanges, now time.Time) bool {
+	if !r.IsValid(now) || r.Order.List == nil {
+		return false
+	}
+	at, most := slices.Index(r.Order.Parts, part), r.Order.List.People
+	return at >= 0 && (len(most) == 0 || most[at].Covers(changes))
 }

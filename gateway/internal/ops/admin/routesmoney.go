@@ -85,6 +85,7 @@ func (s *Server) listBankRoutes() []route {
 func (s *Server) listGrantRoutes() []route {
 	return []route{
 		{pattern: "POST " + admin.GrantImportsPath, needs: dutyOperate, handler: s.requestImport},
+		{pattern: "GET " + admin.GrantImportsPath, needs: dutyOperate, handler: s.listImported},
 		{pattern: "POST " + admin.GrantRowsPath, needs: dutyOperate, handler: s.importGrants},
 		{pattern: "GET " + admin.GrantExportPath, needs: dutyAudit, handler: s.exportGrants},
 	}

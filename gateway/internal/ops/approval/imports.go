@@ -3,7 +3,10 @@ package approval
 // This file summarizes changes of the rules, and imports of people and institutions.
 
 import (
+	"slices"
+
 	"gongji/gateway/client/admin"
+	"gongji/gateway/internal/domain/money"
 	"gongji/gateway/internal/domain/policy"
 	"gongji/gateway/internal/formats/rulebook"
 	"gongji/gateway/internal/fsm/ledger"
@@ -27,8 +30,21 @@ func (r Reader) summarizeRules(c *ledger.SetRules) (*admin.ActSummary, error) {
 			"没有可比较的版本，请阅读请求中的全文。"))
 		return s, nil //nolint:nilerr // The region has no rules for that day.
 	}
-	s.Facts = append(s.Facts, say("Compared with the version of %s:", "与自 %s 起施行的版本比较：", old.EffectiveFrom))
 	changes, err := rulebook.Diff(*old, next)
+	var removed, changed, added []rulebook.Change
+	for _, change := range changes {
+		switch {
+		case change.To == "":
+			removed = append(removed, change)
+		case change.From == "":
+			added = append(added, change)
+		default:
+			changed = append(changed, change)
+		}
+	}
+	s.Facts = append(s.Facts, say("Compared with the version of %s, values removed: %d, changed: %d, added: %d",
+		"与自 %s 起施行的版本相比，删除 %d 项，变更 %d 项，新增 %d 项", old.EffectiveFrom, len(removed), len(changed), len(added)))
+	changes = slices.Concat(removed, changed, added)
 	for _, change := range changes[:min(len(changes), itemsMax)] {
 		s.Facts = append(s.Facts, say("%s", "%s", change))
 	}
@@ -51,10 +67,13 @@ func summarizeList(c *ledger.ApproveImport) *admin.ActSummary {
 		s = summarizeInstitutions(c)
 	}
 	s.Facts = append(s.Facts, say("Digest of the list: %s. The same command prints it for your own copy of the file.",
-		"名单摘要：%s。用您自己取得的文件执行同一命令，应得到同一摘要。", c.List.Digest),
-		say("The approval imports nothing. An operator must run the same command again within seven days.",
-			"批准本身不导入任何内容。操作员须在七天内再次执行同一命令。"))
+		"名单摘要：%s。用您自己取得的文件执行同一命令，应得到同一摘要。", c.List.Digest), remindOfSecondRun())
 	return s
+}
+
+func remindOfSecondRun() admin.Words {
+	return say("The approval imports nothing. An operator must run the same command again within seven days.",
+		"批准本身不导入任何内容。操作员须在七天内再次执行同一命令。")
 }
 
 func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
@@ -62,18 +81,36 @@ func summarizePeople(c *ledger.ApproveImport) *admin.ActSummary {
 	s := newSummary(say("import insured people (count %d, balances ¥%s)", "导入参保人（%d 人，余额合计 ¥%s）", t.Rows, t.Balance),
 		say("The balances of new accounts can pay immediately, and payments are not undone. First compare the totals with "+
 			"those of the source system.", "新账户的余额立即可用于支付，已完成的支付不会撤销。请先与原系统的控制总数核对。"),
-		say("Largest balance: ¥%s, opening balances: ¥%s", "最大余额 ¥%s，年初余额合计 ¥%s", t.Largest, t.Opening),
-		say("Existing accounts keep their balances.", "已有账户的余额保持不变。"))
+		say("In the file, largest balance: ¥%s, opening balances: ¥%s", "文件中最大余额 ¥%s，年初余额合计 ¥%s", t.Largest, t.Opening),
+		say("Existing accounts keep their balances, and get the file's scheme and status.",
+			"已有账户的余额保持不变，险种和参保状态按文件更新。"))
 	s.Count, s.Sum = t.Rows, t.Balance.String()
+	if len(c.List.People) == 0 {
+		return s
+	}
+	var sum ledger.PeopleChanges
+	for _, part := range c.List.People {
+		sum.Stopped, sum.Restated = sum.Stopped+part.Stopped, sum.Restated+part.Restated
+		sum.Added, sum.Balance = sum.Added+part.Added, sum.Balance+part.Balance
+	}
+	s.Sum = money.Amount(sum.Balance).String()
+	s.Title = say("import insured people (new accounts: %d, with ¥%s, insurance stops: %d)",
+		"导入参保人（新开 %d 个账户，余额合计 ¥%s；暂停或终止参保 %d 人）", sum.Added, s.Sum, sum.Stopped)
+	s.Facts = slices.Insert(s.Facts, 0,
+		say("People whose insurance is suspended or ends, so their grants stop paying and may end permanently: %d",
+			"暂停或终止参保 %d 人，其授权停止支付，并可能永久终止", sum.Stopped),
+		say("Other changes of the scheme or the status: %d", "其他险种或参保状态变更 %d 人", sum.Restated),
+		say("In the file, people: %d, balances: ¥%s", "文件共 %d 人，余额合计 ¥%s", t.Rows, t.Balance))
 	return s
 }
 
 func summarizeInstitutions(c *ledger.ApproveImport) *admin.ActSummary {
 	l := c.List
-	s := newSummary(say("change the table of institutions (added %d, changed %d, removed %d)",
-		"更改定点机构表（新增 %d，变更 %d，删除 %d）", l.Added, l.Changed, l.Removed),
+	s := newSummary(say("change the table of institutions (removed %d, changed %d, added %d)",
+		"更改定点机构表（删除 %d，变更 %d，新增 %d）", l.Removed, l.Changed, l.Added),
 		say("An institution can be removed later, but the payments made to it until then remain valid.",
 			"机构之后可以删除，但此前向其完成的支付不会撤销。"))
+	s.Heading = new(say("Removals (-) first, and then new values (+), each by code", "先列删除（-），再列新数据（+），各按代码排序"))
 	for _, change := range c.Changes {
 		s.Items = append(s.Items, say("%s: %s", "%s：%s", change.Reference, change.Values))
 	}

@@ -89,6 +89,11 @@ func describeChanges(old, next []value, except []string) string {
 	return strings.Join(changes, ", ")
 }
 
+// describeNewRow omits the other values, which the digest of the file's part determines.
+func describeNewRow(r *ledger.ImportRow) string {
+	return fmt.Sprintf("%s - → %s, wallet_left - → %s", newRow, r.Status, r.Grant.Terms.Limit)
+}
+
 func refuseExport() error {
 	return code.RefuseWith(code.InvalidRequest, "",
 		"This row is from an export of the gateway, whose amounts include later payments. Correct the old system's file "+
@@ -160,6 +165,7 @@ func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) 
 	key := it.Grant.Request.ID
 	mark, err := v.ImportedRow(key)
 	if err != nil || mark == nil {
+		it.planned = &admin.GrantChange{Key: key, Reference: in.ConsentReference, Values: describeNewRow(&it.ImportRow)}
 		return cmp.Or(err, checkNewRow(in), im.checkReferenceIsFree(v, in, it))
 	}
 	g, err := v.Grant(mark.GrantID)
@@ -186,7 +192,7 @@ func (im *importer) planCorrection(v ledger.View, in *admin.GrantRow, it *item) 
 	if g != nil {
 		c.New.Values, it.beneficiary.Region = im.hashValues(&c.New), g.BeneficiaryRegion
 	}
-	it.ImportRow, it.correction = c.New, c
+	it.ImportRow, it.correction, it.planned = c.New, c, new(admin.GrantChange(c.Change))
 	return nil
 }
 

@@ -23,7 +23,7 @@ import (
 func (w *world) sendCorrection(importID string, rows ...admin.GrantRow) []admin.GrantResult {
 	w.t.Helper()
 	out, err := grantimport.Import(w.t.Context(), w.home.Service.Service,
-		&grantimport.Order{ImportID: importID, Rows: rows, Correct: true})
+		&grantimport.Order{ImportID: importID, Rows: rows, Correct: true, Changes: w.approved[importID]})
 	w.must(err)
 	return out.Results
 }
@@ -32,9 +32,12 @@ func (w *world) sendCorrection(importID string, rows ...admin.GrantRow) []admin.
 func (w *world) approveCorrection(rows ...admin.GrantRow) string {
 	w.t.Helper()
 	c := &ledger.ApproveImport{ID: w.newKey().ID, Parts: make([]ledger.ImportPart, 1), IsCorrection: true}
+	isListed := w.home.Ledger.InForce().Format < ledger.FormatBills
 	for _, r := range w.sendCorrection("", rows...) {
-		if r.Change != nil {
+		if r.Change != nil && isListed {
 			c.Changes = append(c.Changes, ledger.ImportChange(*r.Change))
+		} else if r.Planned != nil && !isListed {
+			c.Correction, w.approved[c.ID] = new(ledger.ReviewedCorrection), append(w.approved[c.ID], *r.Planned)
 		}
 	}
 	w.put(c)
@@ -219,6 +222,7 @@ func TestCorrectionEndsButNeverRevives(t *testing.T) {
 		w.wantPaid(w.mother, "80.00", "80.00")
 		revoked(&row)
 		w.wantCorrection("corrected", "status 80.00, annual_quota 5500.00", row)
+		w.wantAlarms("correction_excess 80.00")
 		w.wantCorrection("ended", "", row)
 		w.wantCorrection("corrected", "status 80.00", newRow(w.payer, w.mother, wallet("900.00"), usedInYear("115.00")))
 		w.wantPaid(w.mother, "80.00", "0.00")
@@ -241,6 +245,7 @@ func TestCorrectionKeepsWhatHappenedSince(t *testing.T) {
 		w.wantCorrection("rejected balance_insufficient", "", newRow(w.payer, w.mother, wallet("50000.00")))
 		w.wantCorrection("rejected conflict", "", newRow(w.payer, w.mother))
 		w.wantCorrection("corrected", "wallet_left 250.00", newRow(w.payer, w.mother, wallet("100.00"), annualLimit("9.00")))
+		w.wantAlarms("correction_excess 250.00")
 		w.wantAccount(w.payer, "balance 10000.00, held 400.00, quota 300.00")
 		_, _, err = there.Service.Cancel(ctx, w.newKey(), open.PaymentID)
 		w.must(err)
@@ -263,6 +268,48 @@ func TestApprovedCorrectionAppliesOnce(t *testing.T) {
 		w.wantResults("rejected forbidden", w.sendCorrection(id, second))
 		w.wantAccount(w.payer, "balance 10000.00, held 100.00, quota 0.00")
 	})
+}
+
+// TestCorrectionAddsOnlyApprovedRows: a row that the dry run has rejected was not shown to the second operator.
+func TestCorrectionAddsOnlyApprovedRows(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		late := regiontest.NewResident("110000", "张小雪", 5)
+		rows := []admin.GrantRow{newRow(w.payer, w.child, wallet("100.00")), newRow(w.second, late, wallet("200.00"))}
+		id := w.approveCorrection(rows...)
+		w.addPerson(late)
+		w.wait(time.Minute)
+		w.wantResults("imported,rejected forbidden", w.sendCorrection(id, rows...))
+		w.wantAlarms("correction_incomplete 0.00")
+		w.wantAccount(w.second, "balance 10000.00, held 0.00, quota 0.00")
+		w.wantResults("unchanged,imported", w.sendCorrection(w.approveCorrection(rows...), rows...))
+	})
+}
+
+// TestLaterFileShowsAPremiumPaidTwice, although it corrects no row.
+func TestLaterFileShowsAPremiumPaidTwice(t *testing.T) {
+	inBothStores(t, func(w *world) {
+		w.wantImport("imported", newRow(w.payer, w.mother, func(r *admin.GrantRow) {
+			r.Premiums = []admin.GrantPremium{{Purpose: "resident_premium", Mandate: true}}
+		}))
+		w.passUntil("2000-10-15")
+		w.wantImport("ended", newRow(w.second, w.mother, revoked, paidFor2001))
+		w.wantAlarms("premium_twice 400.00")
+	})
+}
+
+func (w *world) wantAlarms(want string) {
+	w.t.Helper()
+	var open []string
+	w.must(w.home.ReadState(func(v ledger.View) error {
+		alarms, err := v.OpenAlarms(10)
+		for _, a := range alarms {
+			open = append(open, a.What+" "+a.Amount.String())
+		}
+		return err
+	}))
+	if got := strings.Join(open, ", "); got != want {
+		w.t.Errorf("the alarms are %q, want %q", got, want)
+	}
 }
 
 // TestCorrectionReadsOnlyItsColumns, and rejects the gateway's export with or without its IDs.
@@ -301,7 +348,9 @@ func TestCorrectedPaidYearIsCollected(t *testing.T) {
 		w.wantCorrection("corrected", "", newRow(w.second, w.mother, revoked))
 		w.passUntil("2000-10-17")
 		w.wantAccount(w.payer, "balance 9600.00, held 0.00, quota 400.00")
+		w.wantAlarms("")
 		w.wantCorrection("corrected", "paid_year 400.00", row(2001))
+		w.wantAlarms("premium_twice 400.00")
 	})
 }
 

@@ -40,6 +40,8 @@ type world struct {
 	core  *adaptertest.SimCore // of Beijing; nil with the embedded account store
 	fresh int
 
+	approved map[string][]admin.GrantChange // by the ID of a correction
+
 	payer, second regiontest.Person // in Beijing, with 10,000.00 each and a quota of 6,000.00
 	mother, child regiontest.Person // in Shanghai and in Beijing
 }
@@ -68,6 +70,7 @@ func newWorldAt(t *testing.T, format int, hasCore bool, rules func(federation.Re
 		t: t, payer: regiontest.NewEmployee("110000", "张建国", 1, 10_000_00),
 		second: regiontest.NewEmployee("110000", "张建军", 2, 10_000_00),
 		mother: regiontest.NewResident("310000", "王秀英", 3), child: regiontest.NewResident("110000", "张小雨", 4),
+		approved: map[string][]admin.GrantChange{},
 	}
 	c := regiontest.Config{Codes: []federation.Region{beijing, shanghai}, RotationLook: 24 * time.Hour, Rules: rules}
 	if c.Format = format; hasCore {

@@ -39,6 +39,8 @@ type Order struct {
 	Rows        []admin.GrantRow `json:"rows"`
 	Unavailable []string         `json:"unavailable"`
 	Correct     bool             `json:"correct,omitempty"`
+	// Changes are those that a ledger.ReviewedCorrection covers.
+	Changes []admin.GrantChange `json:"changes,omitempty"`
 }
 
 // importer imports one Order. Each row has its own item, so rows can be checked concurrently.
@@ -63,6 +65,7 @@ type item struct {
 	isCounted  bool                  // an earlier pass of this import has counted what the row has paid
 	wasCounted bool                  // any import has done so
 	correction *ledger.RowCorrection // binding then has the new values
+	planned    *admin.GrantChange    // of a corrected row, and of a new row in a correction
 }
 
 // Import imports one part on the leader. After an error, the part must be sent again.
@@ -85,7 +88,11 @@ func Import(ctx context.Context, s *service.Service, o *Order) (admin.GrantResul
 	}
 	out := admin.GrantResults{Unavailable: im.silent}
 	for i := range im.items {
-		out.Results = append(out.Results, im.items[i].result)
+		it := &im.items[i]
+		if o.Correct && o.ImportID == "" {
+			addPlan(it)
+		}
+		out.Results = append(out.Results, it.result)
 	}
 	return out, nil
 }
@@ -148,7 +155,11 @@ func (im *importer) propose(ctx context.Context) error {
 	c := &ledger.ImportGrants{ImportID: im.order.ImportID, Part: im.order.Part, By: im.order.By}
 	var sent, corrected []*item
 	for i := range im.items {
-		switch it := &im.items[i]; {
+		it := &im.items[i]
+		if it.planned != nil && slices.Contains(im.order.Changes, *it.planned) {
+			c.Approved = append(c.Approved, it.Grant.Request.ID)
+		}
+		switch {
 		case it.result.State == "" && it.correction != nil:
 			it.correction.New = it.ImportRow
 			c.Corrections, corrected = append(c.Corrections, *it.correction), append(corrected, it)

@@ -73,10 +73,18 @@ func describeOver() admin.GrantResult {
 }
 
 func (im *importer) describeCorrected(it *item) {
-	change := admin.GrantChange(it.correction.Change)
-	it.result = newResult(admin.GrantCorrected, "", "Correction: "+change.Values+".", "更正："+change.Values+"。")
-	if it.result.GrantID, it.result.Change = it.Grant.GrantID, &change; im.order.ImportID == "" {
+	values := it.planned.Values
+	it.result = newResult(admin.GrantCorrected, "", "Correction: "+values+".", "更正："+chineseValues.Replace(values)+"。")
+	if it.result.GrantID, it.result.Change = it.Grant.GrantID, it.planned; im.order.ImportID == "" {
 		it.result.State = admin.GrantValid
+	}
+}
+
+// addPlan adds what the request for a correction's approval needs.
+func addPlan(it *item) {
+	it.result.Key = it.Grant.Request.ID
+	if it.result.State != admin.GrantRejected {
+		it.result.Planned = it.planned
 	}
 }
 

@@ -43,6 +43,9 @@ func ApproveImport(x *journal.Tx, now time.Time, c *ledger.ApproveImport) state.
 			access.Attr("balance", sum.Balance.String()), access.Attr("second", c.Second)))
 		return state.Outcome{ID: c.ID}
 	}
+	if r := c.Correction; r != nil && r.Absent+r.Rejected > 0 {
+		x.RaiseAlarm(ledger.AlarmCorrectionIncomplete, c.ID)
+	}
 	x.WriteAudit(now, access.AuditLine("grant_import_approved", c.By, c.ID, auditlog.ResultDone,
 		append(describeTotals(&sum), access.Attr("second", c.Second), access.Attr("platform", c.Platform))...))
 	return state.Outcome{ID: c.ID}
@@ -71,7 +74,9 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 		order = &approved.Order
 	}
 	out := state.Outcome{Parts: make([]state.Part, len(c.Rows)+len(c.Corrections))}
-	run := &importRun{order: order, id: c.ImportID, by: c.By, rules: rules, planned: map[string]money.Amount{}}
+	run := &importRun{
+		order: order, id: c.ImportID, by: c.By, approved: c.Approved, rules: rules, planned: map[string]money.Amount{},
+	}
 	for i := range c.Corrections {
 		out.Parts[len(c.Rows)+i] = correctRow(x, &c.Corrections[i], run)
 		x.DeliverLocal(now)
@@ -79,6 +84,9 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 	for i := range c.Rows {
 		out.Parts[i] = importRow(x, &c.Rows[i], run)
 		x.DeliverLocal(now)
+	}
+	if run.isReviewed() && slices.ContainsFunc(out.Parts, isRejected) {
+		x.RaiseAlarm(ledger.AlarmCorrectionIncomplete, c.ImportID)
 	}
 	if done := run.done; done.Rows > 0 || done.QuotaUsed > 0 || run.hasLowered {
 		x.WriteAudit(now, access.AuditLine("grants_imported", c.By, c.ImportID, auditlog.ResultDone,
@@ -91,10 +99,24 @@ func ImportGrants(x *journal.Tx, now time.Time, c *ledger.ImportGrants) state.Ou
 type importRun struct {
 	order      *ledger.ApproveImport // nil in a dry run
 	id, by     string
+	approved   []string // as in ledger.ImportGrants
 	rules      *policy.Rules
 	done       ledger.ImportTotals
 	hasLowered bool                    // a row has replaced what it had left in a quota
 	planned    map[string]money.Amount // what the earlier rows of a dry run would add to each quota
+}
+
+func (r *importRun) isReviewed() bool { return r.order != nil && r.order.Correction != nil }
+
+// isRejected is false for a row that only waits.
+func isRejected(p state.Part) bool {
+	return p.Refused != "" && p.Refused != string(code.Timeout) && p.Refused != string(code.RegionRecovering)
+}
+
+func refuseUnapproved() error {
+	return code.RefuseWith(code.Forbidden, "",
+		"The approval does not cover this change. Run the command again to request another approval.",
+		"本次批准不包含该项变更。请再次执行命令，另行申请批准。")
 }
 
 func rejectRow(err error) state.Part {
@@ -114,6 +136,9 @@ func importRow(x *journal.Tx, row *ledger.ImportRow, run *importRun) state.Part 
 		return state.Part{Replay: true}
 	}
 	g, err := checkImport(x, row, rules)
+	if err == nil && !row.IsPartial && run.isReviewed() && !slices.Contains(run.approved, row.Grant.Request.ID) {
+		err = refuseUnapproved()
+	}
 	mark, isFinal := cmp.Or(earlier, new(ledger.ImportedRow)), err == nil && !row.IsPartial
 	mark.Values = row.Values
 	if isFinal && g != nil {

@@ -56,10 +56,8 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	if err := checkCorrection(x, c); err != nil {
 		return rejectRow(err)
 	}
-	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) {
-		return rejectRow(code.RefuseWith(code.Forbidden, "",
-			"The approval does not list this correction. Run the command again to request another approval.",
-			"本次批准不包含该项更正。请再次执行命令，另行申请批准。"))
+	if run.order != nil && !slices.Contains(run.order.Changes, c.Change) && !slices.Contains(run.approved, key) {
+		return rejectRow(refuseUnapproved())
 	}
 	over := findGrantExcess(x, c)
 	if run.order == nil {
@@ -76,6 +74,7 @@ func correctRow(x *journal.Tx, in *ledger.RowCorrection, run *importRun) state.P
 	mark.Revision++
 	x.Store(state.KeyImport, ledger.PartImportedRow+key, mark)
 	over = append(over, findQuotaExcess(x, &c.New, 0, run)...)
+	raiseExcess(x, c, over)
 	attrs := []auditlog.Attr{
 		access.Attr("import", run.id), access.Attr("second", run.order.Second), access.Attr("excess", over.String()),
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"strings"
 
+	"gongji/federation"
 	"gongji/gateway/internal/domain/code"
 	"gongji/gateway/internal/domain/date"
 	"gongji/gateway/internal/domain/money"
@@ -14,17 +15,31 @@ import (
 	"gongji/gateway/internal/fsm/state"
 )
 
+// paidYear is the limit that a premium exceeds if the old system has paid it too.
+const paidYear = "paid_year"
+
 // excess lists limits, each with the amount that is used beyond it.
-type excess []string
+type excess []overuse
+
+type overuse struct {
+	limit  string
+	amount money.Amount
+}
 
 func (e excess) with(limit string, amount money.Amount) excess {
 	if amount <= 0 {
 		return e
 	}
-	return append(e, limit+" "+amount.String())
+	return append(e, overuse{limit, amount})
 }
 
-func (e excess) String() string { return strings.Join(e, ", ") }
+func (e excess) String() string {
+	var list []string
+	for _, o := range e {
+		list = append(list, o.limit+" "+o.amount.String())
+	}
+	return strings.Join(list, ", ")
+}
 
 // report returns the result of an accepted row.
 func (e excess) report() state.Part {
@@ -62,7 +77,7 @@ func (c *correction) addedToQuota() money.Amount {
 // findGrantExcess is called before a correction is applied. It checks this year and this month.
 func findGrantExcess(x *journal.Tx, c *correction) excess {
 	g, today := c.grant, date.Of(x.Now)
-	over := excess{}.with("paid_year", sumPaidTwice(x, c))
+	over := excess{}.with(paidYear, sumPaidTwice(x, c))
 	if g == nil {
 		return over
 	}
@@ -103,4 +118,45 @@ func sumPaidTwice(x *journal.Tx, c *correction) money.Amount {
 		}
 	})
 	return sum
+}
+
+// raiseExcess raises an alarm for what the gateway has paid under a grant, but would not have paid with its corrected
+// row. It is called after the correction. What the old system has paid beyond a limit is not the gateway's debt.
+func raiseExcess(x *journal.Tx, c *correction, over excess) {
+	if x.Format < ledger.FormatBills || c.grant == nil {
+		return
+	}
+	imported := c.grant.Origin.Used
+	paid := -imported.Year
+	for year := imported.AsOf.Year(); year <= date.YearOf(x.Now); year++ {
+		paid += AmountUsed(x, ledger.GrantUseKey(c.grant.ID, year))
+	}
+	var most money.Amount
+	for _, o := range over {
+		if o.limit != paidYear { // It has its own alarm.
+			most = max(most, o.amount)
+		}
+	}
+	if c.New.Status.Final() && !c.Old.Status.Final() {
+		most = paid
+	}
+	if amount := min(most, paid); amount > 0 {
+		x.RaiseMoneyAlarm(ledger.AlarmCorrectionExcess, c.grant.ID, "", amount)
+	}
+}
+
+// raisePaidTwice raises an alarm for each payment of this region's payers for a year that the old system has paid.
+func raisePaidTwice(x *journal.Tx, beneficiary string, paid ledger.PaidYear) {
+	if x.Format < ledger.FormatBills {
+		return
+	}
+	thisYear := date.YearOf(x.Now)
+	for year := thisYear - 1; year <= min(paid.Year, thisYear+1); year++ {
+		premium := ledger.PremiumKey(paid.Purpose, year, beneficiary)
+		for _, id := range x.View().ListUnder(ledger.KeyPremiumHold, premium, ledger.PageMax) {
+			if h := x.Holds.Get(id); h != nil && h.UsedAmount() > 0 {
+				x.RaiseMoneyAlarm(ledger.AlarmPremiumTwice, h.PaymentID, federation.Region(h.Origin), h.UsedAmount())
+			}
+		}
+	}
 }

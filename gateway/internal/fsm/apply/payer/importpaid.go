@@ -198,6 +198,7 @@ func loadPaidYear(x *journal.Tx, key string) *ledger.PaidYear {
 func raisePaidYears(x *journal.Tx, no string, row *ledger.ImportRow) {
 	for _, paid := range row.Origin.Paid {
 		keepPaidYear(x, no, paid)
+		raisePaidTwice(x, no, paid)
 		key := paidRowsKey(no, paid.Purpose) + row.Grant.Request.ID
 		if x.Format >= ledger.FormatCorrections && paid.Year > loadPaidYear(x, key).Year {
 			x.Store(state.KeyImport, key, &paid)

@@ -1,0 +1,94 @@
+package accounts
+
+// This file reviews the dry run of a correction: what it changes, and which imported grants the file lacks.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"gongji/gateway/client/admin"
+	"gongji/gateway/command/internal/cli"
+	"gongji/gateway/internal/fsm/ledger"
+	"gongji/gateway/internal/ops/grantimport"
+)
+
+const absentShown = 20
+
+// correctionPlan is what the dry run of a correction has found.
+type correctionPlan struct {
+	changes  [][]admin.GrantChange // of each part
+	rejected int
+	absent   []admin.ImportedGrant
+}
+
+// review collects the results of a dry run, and prints what the second operator will see.
+func (s *grantSender) review(ctx context.Context) error {
+	plan, inFile := &s.plan, map[string]bool{}
+	for at, results := range s.results {
+		for i := range results {
+			r := &results[i]
+			inFile[r.Key] = true
+			if r.Planned != nil {
+				plan.changes[at] = append(plan.changes[at], *r.Planned)
+			}
+			if r.State == admin.GrantRejected {
+				plan.rejected++
+			}
+		}
+	}
+	if err := s.findAbsent(ctx, inFile); err != nil {
+		return err
+	}
+	sums, ordered := grantimport.SumChanges(slices.Concat(plan.changes...))
+	var err error
+	for _, change := range ordered[:min(len(ordered), ledger.ImportChangesMax)] {
+		line := grantimport.DescribeChange(change)
+		err = errors.Join(err, s.p.Print("%s\n", s.p.Out.Choose(line.EN, line.ZH, line.EN)))
+	}
+	for _, sum := range sums {
+		tell(s.p, grantimport.DescribeSum(sum))
+	}
+	if r := plan.summarize(); r.Absent > 0 {
+		tell(s.p, grantimport.DescribeAbsent(r.Absent, r.AbsentExamples))
+	}
+	return err
+}
+
+func (s *grantSender) findAbsent(ctx context.Context, inFile map[string]bool) error {
+	for after := ""; ; {
+		page, err := cli.FetchAnswer[admin.ImportedGrants](ctx, s.p, s.to, http.MethodGet,
+			admin.GrantImportsPath+"?after="+url.QueryEscape(after), nil)
+		for _, g := range page.Grants {
+			if !inFile[g.Key] {
+				s.plan.absent = append(s.plan.absent, g)
+			}
+		}
+		if after = page.Next; after == "" {
+			return err
+		}
+	}
+}
+
+func (c *correctionPlan) summarize() *admin.GrantReview {
+	r := &admin.GrantReview{Rejected: c.rejected, Absent: len(c.absent)}
+	for _, g := range c.absent[:min(len(c.absent), absentShown)] {
+		r.AbsentExamples = append(r.AbsentExamples, g.Reference)
+	}
+	return r
+}
+
+// planCorrection makes the dry run that precedes the approval request.
+func (s *grantSender) planCorrection(ctx context.Context) error {
+	if err := s.sendParts(ctx); err != nil {
+		return err
+	}
+	err := s.review(ctx)
+	clear(s.results)
+	if s.plan.rejected > 0 {
+		s.p.Warn("%[1]d rows are rejected: add --dry-run to see them / 有 %[1]d 行被拒绝：加 --dry-run 可查看\n", s.plan.rejected)
+	}
+	return err
+}
