@@ -224,7 +224,7 @@ func (c *dirRotate) applyStart(now time.Time, keys []federation.Key) (time.Time,
 
 // requireKeysUntil refuses a start before which the region would have no valid key of an offered use.
 func requireKeysUntil(d *federation.DirectoryData, offer federation.Member, now, start time.Time) error {
-	at := indexOfMember(d.Members, offer.Code)
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == offer.Code })
 	if at < 0 || !start.After(now) {
 		return nil // root.Rotate refuses an unknown region
 	}

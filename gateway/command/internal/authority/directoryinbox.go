@@ -103,7 +103,7 @@ func allHaveInboxes(d *federation.DirectoryData) bool {
 // withoutRetiredKeys returns the offered keys except those that are older than a listed key of the same use. An offer
 // has all keys of a key ring, the newest first, and must not bring back a key that the directory has dropped.
 func withoutRetiredKeys(d *federation.DirectoryData, offer federation.Member) []federation.Key {
-	at := indexOfMember(d.Members, offer.Code)
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == offer.Code })
 	if at < 0 {
 		return offer.Keys
 	}

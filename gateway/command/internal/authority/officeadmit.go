@@ -201,15 +201,10 @@ func (c *officeAdmit) readPlainRequest(_ *cli.Program, file string, text []byte)
 }
 
 func findMember(members []federation.Member, code federation.Region) (federation.Member, bool) {
-	if i := indexOfMember(members, code); i >= 0 {
+	if i := slices.IndexFunc(members, func(m federation.Member) bool { return m.Code == code }); i >= 0 {
 		return members[i], true
 	}
 	return federation.Member{}, false
-}
-
-// indexOfMember returns the position of a member in a list, or -1.
-func indexOfMember(members []federation.Member, code federation.Region) int {
-	return slices.IndexFunc(members, func(m federation.Member) bool { return m.Code == code })
 }
 
 // isListed reports whether one of the members has the code and all keys of an offer.
@@ -241,7 +236,7 @@ func (c *officeAdmit) addMembers(p *cli.Program, d *federation.DirectoryData, al
 	for _, a := range all {
 		var err error
 		isNew := a.record == "" || !isListed(d.Members, a.member)
-		switch at := indexOfMember(d.Members, a.member.Code); {
+		switch at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == a.member.Code }); {
 		case at < 0 || a.record == "":
 			added, err = append(added, string(a.member.Code)), c.addMember(d, a.member)
 		case isNew:

@@ -195,7 +195,7 @@ func (c *officeRenew) confirm(p *cli.Program, r *renewals, d *federation.Directo
 		return err
 	}
 	code := federation.Region((&storedRequest{Paper: text}).read().Body.Region)
-	at := indexOfMember(d.Members, code)
+	at := slices.IndexFunc(d.Members, func(m federation.Member) bool { return m.Code == code })
 	if _, published := r.live.Member(code); !published || at < 0 || d.Members[at].State == federation.MemberClosed {
 		return cli.RefuseWith("%q is closed or is not a member, so its keys cannot be renewed",
 			"%q 已关闭或不是成员，不能换发密钥", code)

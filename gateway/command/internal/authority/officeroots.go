@@ -216,8 +216,7 @@ func (c *dirSign) signSuccession(p *cli.Program, sign federation.SignFunc) ([]by
 
 // findMissing returns how many more keys of a set must sign a directory, and which can.
 func findMissing(set federation.Roots, signed []byte) (int, string) {
-	checker := newChecker()
-	good, _ := federation.DirectorySigners(checker, set, signed) // none if the file is malformed
+	good, _ := federation.DirectorySigners(newChecker(), set, signed) // none if the file is malformed
 	return set.Threshold - len(good), root.ListOthers(set, good)
 }
 

@@ -66,7 +66,7 @@ func (r *renewals) printChanges(p *cli.Program, before, after federation.Directo
 	dropped, routine := hideExpiredKeys(&before, after, r.now), 0
 	var fingerprints []finding.Finding
 	for _, m := range after.Members {
-		at := indexOfMember(before.Members, m.Code)
+		at := slices.IndexFunc(before.Members, func(o federation.Member) bool { return o.Code == m.Code })
 		if at < 0 {
 			fingerprints = append(fingerprints, r.office.describeAdmission(m))
 			continue
