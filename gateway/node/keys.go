@@ -153,7 +153,8 @@ func (n *Node) openModule(chosen crypto.Suite) error {
 		return err
 	}
 	o := hsm.Options{Socket: n.cfg.Keys.Socket(), PIN: pin(), Suite: chosen}
-	o.ReadPIN = map[hsm.Role]func() []byte{hsm.RoleUser: pin}
+	o.ReadPIN = make(map[hsm.Role]func() []byte)
+	o.ReadPIN[hsm.RoleUser] = pin
 	if n.cfg.Keys.OfficerPINFile != "" {
 		if pin, err = n.watchPIN("keys.officer_pin_file", n.cfg.Keys.OfficerPINFile); err != nil {
 			return err
