@@ -16,15 +16,12 @@ const (
 func (f File) columns() []spreadsheet.Column {
 	removes := f.Action == ActionRemove
 	return []spreadsheet.Column{
-		{Name: "code", Kind: spreadsheet.Identifier, Headings: []string{
-			"机构代码", "机构编码", "机构编号", "定点医药机构代码", "定点医药机构编码", "定点医药机构编号", "定点机构代码", "定点机构编码",
-			"医药机构代码", "医药机构编码", "医疗机构代码", "医疗机构编码", "药店代码", "药店编码", "国家编码", "国家医保编码", "医保编码",
-			"fixmedins_code", "institution code",
-		}, Also: []string{"代码", "编码"}},
-		{Name: "name", Optional: removes, Headings: []string{
-			"机构名称", "定点医药机构名称", "定点机构名称", "医药机构名称", "医疗机构名称", "医院名称", "药店名称", "fixmedins_name",
-			"institution name",
-		}, Also: []string{"名称", "单位名称"}},
+		{Name: "code", Kind: spreadsheet.Identifier, Headings: append(listHeadings("代码", "编码", "编号"),
+			"国家编码", "国家医保编码", "医保编码", "fixmedins_code", "institution code",
+		), Also: []string{"代码", "编码"}},
+		{Name: "name", Optional: removes, Headings: append(listHeadings("名称"),
+			"医院名称", "fixmedins_name", "institution name",
+		), Also: []string{"名称", "单位名称"}},
 		{Name: "kind", Codes: kinds(), Default: f.Kind, Optional: removes, Headings: []string{
 			"机构类型", "机构类别", "定点医药机构类型", "定点机构类型", "医药机构类型", "定点医疗服务机构类型", "fixmedins_type",
 			"institution kind", "institution type",
@@ -44,6 +41,23 @@ func (f File) columns() []spreadsheet.Column {
 			"操作", "操作类型", "变更类型", "变动类型", "operation",
 		}},
 	}
+}
+
+// listHeadings puts each name for a designated institution before each ending. Errors suggest the first heading.
+func listHeadings(endings ...string) []string {
+	var headings []string
+	names := []string{"机构", "医药机构", "医疗机构", "医疗服务机构", "零售药店", "药店"}
+	for _, prefix := range []string{"", "定点", "医保定点", "医疗保障定点"} {
+		for _, ending := range endings {
+			for _, kind := range names {
+				headings = append(headings, prefix+kind+ending)
+			}
+			if prefix != "" { // 医院编码 alone may be a hospital's own number.
+				headings = append(headings, prefix+"医院"+ending)
+			}
+		}
+	}
+	return headings
 }
 
 // kinds has the national codes 1 and 2 (fixmedins_type) among its words.

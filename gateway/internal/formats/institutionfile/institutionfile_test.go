@@ -82,3 +82,16 @@ func TestNothingIsIgnored(t *testing.T) {
 		t.Errorf("a list of codes to remove: %s", got)
 	}
 }
+
+// TestOfficialHeadings: each official name of a kind of institution can precede each word for its code.
+func TestOfficialHeadings(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"定点零售药店", "零售药店", "定点药店", "定点医疗机构", "医保定点医药机构", "定点医院"} {
+		for _, code := range []string{"代码", "编码", "编号"} {
+			text := kind + code + "," + kind + "名称,机构类型,用途\nP1,甲,药店,购药\n"
+			if got := read(t, institutionfile.File{}, text); got != "{P1 甲 pharmacy [drug]  }[]" {
+				t.Errorf("%s%s: %s", kind, code, got)
+			}
+		}
+	}
+}
