@@ -155,3 +155,19 @@ func TestFailedApprovalSaysWhatHappened(t *testing.T) {
 		t.Errorf("%q, %q, %v", out, errs, err)
 	}
 }
+
+func TestPublicKeyInAnotherFormNamesTheRightOne(t *testing.T) {
+	t.Parallel()
+	bundle := writeFile(t, "bundle", "{}")
+	for _, key := range []string{"04" + strings.Repeat("ab", 64), strings.Repeat("ab", 64), "MFkwEwYH"} {
+		roots := writeFile(t, "roots.yaml", "threshold: 1\nroots: [{id: a, public: "+key+"}]\n")
+		for _, args := range [][]string{
+			{"evidence", "verify", bundle, "--directory", bundle, "--root", "a=" + key},
+			{"directory", "verify", bundle, "--roots", roots},
+		} {
+			if _, _, err := run(t, args...); err == nil || !strings.Contains(err.Error(), "base64 of 04, x and y") {
+				t.Errorf("%q: %v", args, err)
+			}
+		}
+	}
+}

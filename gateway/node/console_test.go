@@ -190,6 +190,13 @@ func consoleOfPlatforms(t testing.TB, one, two, li *remoteConsole) {
 		"platforms", "register", key.id, "--platform", "hospital", "--public", key.public(), "--role", "read",
 	}
 	li.mustSay(command.ErrRefused, "forbidden", register...)
+	for _, public := range []string{
+		"04" + strings.Repeat("ab", 64), strings.Repeat("ab", 64), "MFkwEwYH" + key.public(),
+		"BA" + strings.Repeat("A", 85) + "=", // not on the curve
+	} {
+		one.mustSay(command.ErrRefused, "base64 of 04, x and y",
+			"platforms", "register", key.id, "--platform", "hospital", "--public", public, "--role", "read")
+	}
 	if out, err := proposeAndApprove(one, two, register...); err != nil {
 		t.Fatalf("%v %s", err, out)
 	}

@@ -4,7 +4,6 @@ package auditcmd
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -70,9 +69,12 @@ func (f rootFlags) readDirectories(paths []string, refused error) ([]*federation
 // idKey reads an ID=KEY of the command line.
 func idKey(flag, text string) (string, []byte, error) {
 	id, key, ok := strings.Cut(text, "=")
-	public, err := base64.StdEncoding.DecodeString(key)
-	if !ok || err != nil {
+	if !ok || key == "" {
 		return "", nil, cli.UsageErrorf("%s must be ID=KEY, with the key in base64 as in the configuration file", flag)
+	}
+	public, err := cli.ParsePublicKey(flag, key)
+	if err != nil {
+		return "", nil, cli.UsageErrorf("%w", err)
 	}
 	return id, public, nil
 }

@@ -46,7 +46,7 @@ func ParseRoots(text []byte) (federation.Roots, error) {
 	if float64(int(file.Threshold)) != file.Threshold {
 		return federation.Roots{}, cli.Errorf("threshold must be a whole number / threshold 必须是整数")
 	}
-	return config.Directory{Threshold: int(file.Threshold), Roots: file.Roots}.TrustedRoots()
+	return cli.TrustRoots(int(file.Threshold), file.Roots)
 }
 
 type dirSign struct {

@@ -23,6 +23,7 @@ import (
 	"gongji/gateway/internal/fsm/ledger"
 	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/serving/api"
+	"gongji/internal/bilingual"
 )
 
 const (
@@ -90,7 +91,8 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 	p.ForByRoles, p.Registered, p.Revoked, p.Reason = false, "", "", "" // stand in the list, and change nothing
 	k, err := s.parsePlatformKey(p)
 	if err = cmp.Or(err, s.checkKeyFormat(&k)); err != nil {
-		return nil, refuseInput(http.StatusUnprocessableEntity, err.Error(), "平台密钥登记内容不正确："+err.Error())
+		why := bilingual.Describe(err)
+		return nil, refuseInput(http.StatusUnprocessableEntity, why.EN, "平台密钥登记内容不正确："+why.ZH)
 	}
 	if err = s.checkDialectFormat(k.National); err != nil {
 		return nil, err
@@ -108,8 +110,10 @@ func (s *Server) registerPlatform(w http.ResponseWriter, r *http.Request) (*chan
 // parsePlatformKey checks a key that an operator registers, and converts it for the state.
 func (s *Server) parsePlatformKey(p client.PlatformKey) (access.PlatformKey, error) {
 	public, err := base64.StdEncoding.DecodeString(p.Public)
-	if err != nil {
-		return access.PlatformKey{}, fmt.Errorf("public: %w", err)
+	if _, invalid := s.Suite.Verifier(public); err != nil || invalid != nil {
+		return access.PlatformKey{}, bilingual.Errorf(
+			"public: the key must be an SM2 public key as base64 of 04, x and y (65 bytes), not hex, PEM or X.509",
+			"public：应为 SM2 公钥 04、x 和 y（共 65 字节）的 base64，不能是十六进制、PEM 或 X.509 格式")
 	}
 	k := access.PlatformKey{
 		ID: p.KeyID, Platform: p.Platform, Region: s.resolveRegion(cmp.Or(p.Region, s.Config.Region)), Public: public,
