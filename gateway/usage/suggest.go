@@ -27,7 +27,12 @@ func explainError(root *kong.Node, args []string, err error) error {
 		err = Errorf("%q needs a subcommand before any flag / 请先指定子命令: %s", n.Path(), joinNames(listChildren(n)))
 	case flag != nil:
 		word := findTypedFlag(flag[1], rest)
-		err = addSuggestions(Errorf("unknown flag %s / 未知选项", word), suggestFlags(n, word, rest))
+		err = Errorf("unknown flag %s / 未知选项", word)
+		if strings.EqualFold(strings.TrimLeft(word, "-"), "json") {
+			err = suggestJSON(err, cmp.Or(n.DefaultCmd, n))
+		} else {
+			err = addSuggestions(err, suggestFlags(n, word, rest))
+		}
 	default:
 		err = translateParserError(err)
 	}
@@ -58,6 +63,16 @@ func addSuggestions(err error, list []string) error {
 		return err
 	}
 	return Errorf("%w\nDid you mean / 是否要输入: %s", err, strings.Join(list[:min(len(list), suggestionsMax)], ", "))
+}
+
+// suggestJSON names the flag that other programs call --json.
+func suggestJSON(err error, n *kong.Node) error {
+	for _, f := range slices.Concat(n.AllFlags(false)...) {
+		if f.Name == "output" && f.EnumMap()["json"] {
+			return addSuggestions(err, []string{"--output json"})
+		}
+	}
+	return Errorf("%w\nThis command has no --output json either. / 此命令也不支持 --output json。", err)
 }
 
 // synonyms map the words that other programs use to the names of our commands.
