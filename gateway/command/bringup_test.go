@@ -391,7 +391,7 @@ func TestRegionStatus(t *testing.T) {
 	r.mustRefuse(follower("a", leader), "ok +leader .*: a", "ok +node .*a, leader, version v2", "version v1.*lag 7",
 		"does not respond to the leader: c", "ok +link .*310000", "FAIL +link .*restored", "unreachable: 440100",
 		"FAIL +core .*timeout", "warn +backup .*there", "expires soon.*k1", "expires soon.*node b", "warn +ready .*a quota",
-		"warn +roots .*: a, 1 of 3")
+		"warn +roots .*: a: 1/3")
 	otherHost := strings.Replace(leader, "127.0.0.1", "localhost", 1) // gets no token in clear
 	r.must(follower("a", otherHost), "could not be queried: a", "link .*is unknown")
 	r.mustRefuse(follower("", ""), "FAIL +leader")

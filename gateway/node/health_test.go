@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +112,8 @@ func TestOneHealthCommand(t *testing.T) {
 		})
 	}
 
+	checkSameFindings(t, first, officer, awaitLocalStatus(t, 1, `warn +roots`, file))
+
 	nodes[1].stop()
 	nodes[2].stop()
 	awaitLocalStatus(t, 1, `FAIL +leader`, file)
@@ -134,6 +137,26 @@ func TestOneHealthCommand(t *testing.T) {
 	}
 	f.require(os.WriteFile(filepath.Join(f.dir, "setup-state.json"), []byte("{}"), 0o600))
 	awaitLocalStatus(t, 1, `set.?up|setup`, filepath.Join(f.dir, "gateway.yaml"))
+}
+
+// checkSameFindings compares the findings that gateway status has printed with the overview and a node's tile.
+func checkSameFindings(t *testing.T, p *testNode, who *member, printed string) {
+	t.Helper()
+	var status admin.Status
+	var o admin.Overview
+	p.f.require(json.Unmarshal(p.want(who, http.MethodGet, "/admin/v1/status?core=ask", "", http.StatusOK), &status),
+		json.Unmarshal(p.want(who, http.MethodGet, "/admin/v1/overview", "", http.StatusOK), &o))
+	if !slices.ContainsFunc(status.Findings, func(f admin.Finding) bool { return f.Step == "roots" }) {
+		t.Errorf("the node does not report its single root key: %v", status.Findings)
+	}
+	for _, f := range status.Findings {
+		if !strings.Contains(printed, f.What.EN) || !strings.Contains(fmt.Sprint(o.Troubles), f.What.ZH) {
+			t.Errorf("gateway status or the overview lacks %q", f.What.EN)
+		}
+		if f.Node != "" && !strings.Contains(fmt.Sprint(o.NodeProblems[f.Node]), f.What.ZH) {
+			t.Errorf("the node's tile lacks %q", f.What.EN)
+		}
+	}
 }
 
 // TestSecondStartKeepsTheObserverToken: starting a running node again fails, and gateway status still needs no login.

@@ -50,6 +50,8 @@ type Overview struct {
 
 	Recovery *RecoveryState `json:"recovery,omitempty"` // nil if the region has never been restored
 	Today    *Today         `json:"today,omitempty"`    // nil if the state could not be read
+	// NodeProblems has the troubles that concern a node's machine or settings, by the node's ID.
+	NodeProblems map[string][]Judgement `json:"node_problems,omitempty"`
 }
 
 // Trouble is something that wants a person.

@@ -152,6 +152,8 @@ type Link struct {
 	Name  string `json:"name,omitempty"` // from the directory; only in Links
 	// Retired says that the peer is a closed member for which nothing waits. Its gateway may be switched off.
 	Retired bool `json:"retired,omitempty"`
+	// ReachabilityUnknown says that Reachable and Heard mean nothing, because only the leader knows them; only in Status.
+	ReachabilityUnknown bool `json:"reachability_unknown,omitempty"`
 }
 
 // The routes of a Link.

@@ -16,6 +16,7 @@ import (
 	"gongji/gateway/command/internal/cli"
 	"gongji/gateway/config"
 	"gongji/gateway/internal/cluster/directorywatch"
+	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/support/finding"
 	"gongji/gateway/internal/support/textfile"
 	trusted "gongji/gateway/trust"
@@ -104,7 +105,7 @@ func AcceptDirectory(p *cli.Program, d, present *federation.Directory, certified
 func JudgeRoots(v cli.Voice, conf config.Config, d *federation.Directory) finding.Finding {
 	roots, err := conf.Directory.TrustedRoots()
 	if err != nil || d == nil || len(d.RootChain()) == 0 {
-		return JudgeThreshold(v, conf.NodeID, conf.Directory.Threshold, len(conf.Directory.Roots))
+		return judgeThreshold(v, conf.NodeID, conf.Directory.Threshold, len(conf.Directory.Roots))
 	}
 	chain := d.RootChain()
 	if !chain.IsTrusted(cli.SignatureChecker{Suite: emm.New()}, roots) {
@@ -113,17 +114,9 @@ func JudgeRoots(v cli.Voice, conf config.Config, d *federation.Directory) findin
 			"Copy directory.threshold and directory.roots from the federation authority's roots.yaml, and restart the node.",
 			"请按联盟办公室的 roots.yaml 设置 directory.threshold 和 directory.roots，然后重启节点。")
 	}
-	return JudgeThreshold(v, conf.NodeID, chain[len(chain)-1].Threshold, len(chain[len(chain)-1].Keys))
+	return judgeThreshold(v, conf.NodeID, chain[len(chain)-1].Threshold, len(chain[len(chain)-1].Keys))
 }
 
-// JudgeThreshold judges how many root keys a node requires under a directory.
-func JudgeThreshold(v cli.Voice, nodeID string, threshold, roots int) finding.Finding {
-	seen := v.Sprintf("%s, %d of %d", nodeID, threshold, roots)
-	if threshold < cli.TwoPersons {
-		return finding.Warn("a single root key can sign a directory that this node accepts", "单个根密钥即可签发本节点接受的目录").
-			Show(seen).Fix("Copy directory.threshold (at least 2) and directory.roots from the federation authority's "+
-			"roots.yaml, and restart the node.",
-			"请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。")
-	}
-	return finding.Pass("root signatures required for a directory", "目录所需的根签名数").Show(seen)
+func judgeThreshold(v cli.Voice, nodeID string, threshold, roots int) finding.Finding {
+	return fitness.JudgeThreshold(threshold).Show(v.Sprintf("%s, %d of %d", nodeID, threshold, roots))
 }

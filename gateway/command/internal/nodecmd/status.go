@@ -17,7 +17,6 @@ import (
 
 	"gongji/gateway/client/admin"
 	"gongji/gateway/command/internal/cli"
-	"gongji/gateway/command/internal/kafkacmd"
 	"gongji/gateway/internal/cluster/fitness"
 	"gongji/gateway/internal/ops/overview"
 	"gongji/gateway/internal/support/finding"
@@ -81,6 +80,11 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 	path, raw := statusPath, c.JSON || c.Output == "raw"
 	if !raw || c.Calendar {
 		path += "&nodes=all"
+	} else {
+		path += "&links=leader"
+	}
+	if c.JSON {
+		p.Warn("--json means --output raw here, and runs no checks. For the checks and their exit status, use --output json.\n")
 	}
 	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
 	if err != nil && !raw && c.Output == "table" && errors.Is(err, cli.ErrRejected) {
@@ -151,7 +155,6 @@ func (s *statusPrinter) reportAll() error {
 	s.Report("leader", s.judgeLeader())
 	s.reportNodes()
 	s.reportSites(s.first.Members) // a leader of an older release knows no sites
-	s.reportThresholds()
 	s.reportLinks()
 	if s.best.Core.State == admin.CoreAnswers && !s.found["core"] {
 		s.Report("core", fitness.JudgeCore(s.best.Core))
@@ -262,6 +265,8 @@ func (s *statusPrinter) reportFindings() {
 	isMoney := func(f admin.Finding) bool { return f.Step == admin.StepMoney }
 	for _, n := range s.nodes {
 		all = append(all, slices.DeleteFunc(fitness.ListOwn(n.Log.ID, n.Findings, judge.Findings), isMoney)...)
+		// Earlier releases report only the threshold. Merge drops the repetition for the others.
+		all = append(all, overview.AdviseRoots(n.Log.ID, n.Directory.Threshold, n.Directory.Roots)...)
 	}
 	for _, f := range fitness.Merge(all) {
 		s.reportFinding(f)
@@ -314,19 +319,6 @@ func (s *statusPrinter) reportMissingKeys(n *nodeStatus) {
 	}
 	if ids := strings.Join(n.MissingKeys.Upcoming, " "); ids != "" {
 		s.Report("keys", finding.Warn("upcoming keys are missing", "缺少即将生效的密钥").Show(n.Log.ID+": "+ids).Fix(en, zh))
-	}
-}
-
-// reportThresholds warns of each node that accepts a directory with one signature. Older nodes report no threshold.
-func (s *statusPrinter) reportThresholds() {
-	var all []admin.Finding
-	for _, n := range s.nodes {
-		if d := n.Directory; d.Threshold > 0 && d.Threshold < cli.TwoPersons {
-			all = append(all, fitness.Export("", "roots", kafkacmd.JudgeThreshold(s.p.Out, n.Log.ID, d.Threshold, d.Roots)))
-		}
-	}
-	for _, f := range fitness.Merge(all) {
-		s.reportFinding(f)
 	}
 }
 

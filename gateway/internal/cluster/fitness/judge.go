@@ -134,3 +134,14 @@ func Merge(all []admin.Finding) []admin.Finding {
 	}
 	return out
 }
+
+// JudgeThreshold judges how many root keys a node requires under a directory.
+func JudgeThreshold(required int) finding.Finding {
+	if required > 1 {
+		return finding.Pass("root signatures required for a directory", "目录所需的根签名数")
+	}
+	return finding.Warn("a single root key can sign a directory that this node accepts", "单个根密钥即可签发本节点接受的目录").
+		Fix("Copy directory.threshold (at least 2) and directory.roots from the federation authority's "+
+			"roots.yaml, and restart the node.",
+			"请按联盟办公室的 roots.yaml 设置 directory.threshold（至少为 2）和 directory.roots，然后重启节点。")
+}

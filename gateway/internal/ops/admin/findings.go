@@ -5,11 +5,9 @@ package admin
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"gongji/consensus"
 	"gongji/federation"
@@ -29,7 +27,7 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 	reasons, warnings := s.Service.Ready()
 	out.Readiness = &admin.Readiness{Ready: len(reasons) == 0, Reasons: reasons, Warnings: warnings}
 	out.HasHealthCheck = true
-	out.Keys = listOwnKeys(s.Ledger.InForce(), s.Now())
+	out.Keys = overview.ListOwnKeys(s.Ledger.InForce(), s.Now())
 	out.Jobs = leader.JobsOf(s.Log).List()
 	var work admin.Work
 	_, _, err := s.Service.ReadAnyState(ctx, func(v ledger.View) error {
@@ -44,7 +42,7 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 			func(*access.ActRecord) (admin.Words, *admin.ActSummary) { return admin.Words{}, nil })
 		return failed
 	})
-	if out.Findings = append(s.ListFindings(), judgeWork(work)...); err != nil {
+	if out.Findings = append(s.ListFindings(), overview.JudgeWork(work)...); err != nil {
 		out.Findings = append(out.Findings, admin.Finding{
 			Step: admin.StepMoney, Failed: true, Seen: err.Error(),
 			What: admin.Words{ZH: "无法读取未结事项", EN: "the open work cannot be read"},
@@ -63,44 +61,19 @@ func (s *Server) addFindings(ctx context.Context, out *admin.Status) {
 func (s *Server) ListFindings() []admin.Finding {
 	in := s.Ledger.InForce()
 	lead, _ := s.Log.Leadership()
-	return slices.Concat(s.Findings(), judgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in), adviseClearing(in),
-		s.listObstacle(in), s.adviseCenter(in), s.adviseSafe(in), s.tokens.Findings(s.Now()),
-		overview.AdviseSafeDefaults(in, s.Config.Operators, lead.Leader, s.Now()))
+	roots := s.findRoots(in)
+	return slices.Concat(s.Findings(), overview.JudgeOwnKeys(in, s.Now()), s.judgeStaff(), s.adviseUpkeep(in),
+		overview.AdviseClearing(in), s.listObstacle(in), s.adviseCenter(in), s.adviseSafe(in), s.tokens.Findings(s.Now()),
+		overview.AdviseSafeDefaults(in, s.Config.Operators, lead.Leader, s.Now()),
+		overview.AdviseRoots(s.Config.NodeID, roots.Threshold, len(roots.Keys)))
 }
 
-// listOwnKeys returns the region's listed keys that are valid or will be.
-func listOwnKeys(in ledger.InForce, now time.Time) []admin.OwnKey {
+// findRoots returns the root keys that this node uses under the directory in force.
+func (s *Server) findRoots(in ledger.InForce) federation.Roots {
 	if in.Directory == nil {
-		return nil
+		return s.Roots
 	}
-	var out []admin.OwnKey
-	self, listed := in.Directory.Member(in.Self)
-	if !listed {
-		return nil
-	}
-	for _, k := range self.Keys {
-		if !k.Revoked && now.Before(k.NotAfter) {
-			out = append(out, admin.OwnKey{ID: k.ID, NotBefore: k.NotBefore})
-		}
-	}
-	return out
-}
-
-func judgeOwnKeys(in ledger.InForce, now time.Time) []admin.Finding {
-	id := in.FindEndedKey(now, federation.UseSign, federation.UseSeal)
-	if id == "" {
-		return nil
-	}
-	return []admin.Finding{{
-		Step: "keys", Failed: true, Seen: id,
-		What: admin.Words{
-			ZH: "本统筹区的密钥已过期或被吊销，无法跨区支付",
-			EN: "the region's key has expired or was revoked, so payments with other regions fail",
-		},
-		Fix: admin.Words{
-			ZH: "请换发统筹区密钥，见 docs/operations/keys.md。", EN: "Renew the region's keys. See docs/operations/keys.md.",
-		},
-	}}
+	return in.Directory.RootChain().Current(s.Sealer, s.Roots)
 }
 
 // judgeStaff checks that each kind of approval has two persons. A follower leaves this to the leader, because its own
@@ -196,70 +169,4 @@ func (s *Server) adviseCenter(in ledger.InForce) []admin.Finding {
 			EN: "Ask the federation authority to name the center again. See docs/operations/clearing.md.",
 		},
 	}}
-}
-
-// adviseClearing returns warnings about what the directory lacks for clearing. None of them stops a payment.
-func adviseClearing(in ledger.InForce) []admin.Finding {
-	d := in.Directory
-	if in.Format < ledger.FormatCenter || d == nil || d.HasLeft(in.Self) || len(d.Members()) == 1 {
-		return nil
-	}
-	var out []admin.Finding
-	if _, epoch := d.Center(); epoch == 0 && d.HasInbox(in.Self) {
-		out = append(out, admin.Finding{
-			Step: "clearing", What: admin.Words{ZH: "目录未指定清算中心", EN: "the directory names no clearing center"},
-			Fix: admin.Words{
-				ZH: "一个统筹区缺席即可拖延清算批次。建议请联盟办公室切换到清算中心，见 docs/operations/clearing.md。",
-				EN: "One absent region can delay a round. Ask the federation authority to change over to a center. " +
-					"See docs/operations/clearing.md.",
-			},
-		})
-	}
-	if m, listed := d.Member(in.Self); listed && m.BankAccount().Number == "" {
-		out = append(out, admin.Finding{
-			Step: "clearing",
-			What: admin.Words{ZH: "目录中没有本统筹区的银行账户", EN: "the directory has no bank account for this region"},
-			Fix: admin.Words{
-				ZH: "付款清单和对账单匹配需要该账户。请联盟办公室用 gateway directory alias 补录。",
-				EN: "Payment lists and bank statements need it. Ask the federation authority to add it with " +
-					"gateway directory alias.",
-			},
-		})
-	}
-	return out
-}
-
-// judgeWork judges a list of alarms and overdue items. Notices and approval requests hold no money.
-func judgeWork(work admin.Work) []admin.Finding {
-	alarms, stuck, other := map[string]int{}, map[string]int{}, map[string]int{}
-	for i := range work.Items {
-		switch item := &work.Items[i]; item.Kind {
-		case admin.KindAlarm:
-			alarms[item.State]++
-		case "notice", "act":
-			other[item.Kind]++
-		default:
-			stuck[item.Kind+" "+item.Next.Code]++
-		}
-	}
-	var out []admin.Finding
-	add := func(counts map[string]int, failed bool, en, zh, command string) {
-		var seen []string
-		for _, kind := range slices.Sorted(maps.Keys(counts)) {
-			seen = append(seen, fmt.Sprint(counts[kind], " ", kind))
-		}
-		if work.More {
-			seen = append(seen, "…")
-		}
-		if len(counts) > 0 {
-			out = append(out, admin.Finding{
-				Step: admin.StepMoney, Failed: failed, What: admin.Words{ZH: zh, EN: en}, Seen: strings.Join(seen, ", "),
-				Fix: admin.Words{ZH: "请执行 " + command + "。", EN: "Run " + command + "."},
-			})
-		}
-	}
-	add(alarms, true, "money alarms are open", "有资金告警未处理", "gateway alarms list")
-	add(stuck, true, "money is stuck in overdue work", "有资金滞留在逾期业务中", "gateway payment stuck --overdue")
-	add(other, false, "notices or approvals are overdue", "有通知或审批已逾期", "gateway payment stuck --overdue")
-	return out
 }

@@ -5,7 +5,9 @@ package admin
 // and refunds.
 
 import (
+	"context"
 	"net/http"
+	"slices"
 
 	"gongji/federation"
 	"gongji/gateway/client/admin"
@@ -24,6 +26,28 @@ func (s *Server) listLinks(_ http.ResponseWriter, q *http.Request) (any, error) 
 		return links, nil
 	}
 	return s.describeLinks()
+}
+
+// addReachability marks the links of a node that does not lead, because only the leader hears the peers. On request, it
+// briefly waits for what the leader knows instead.
+func (s *Server) addReachability(q *http.Request, out *admin.Status) {
+	if out.Leader == s.Config.NodeID {
+		return
+	}
+	var known admin.Links
+	if q.URL.Query().Get("links") == "leader" {
+		ctx, cancel := context.WithTimeout(q.Context(), viewerWithin)
+		defer cancel()
+		known, _ = askLeader[admin.Links](ctx, s, relayCall{})
+	}
+	for i := range out.Peers {
+		own := &out.Peers[i]
+		at := slices.IndexFunc(known.Links, func(l admin.Link) bool { return l.Region == own.Region })
+		own.ReachabilityUnknown = at < 0 || !known.FromLeader
+		if !own.ReachabilityUnknown {
+			own.Reachable, own.Heard = known.Links[at].Reachable, known.Links[at].Heard
+		}
+	}
 }
 
 // describeLinks returns them as this node knows them.

@@ -16,9 +16,11 @@ func (s *Server) listStatusRoutes() []route {
 			pattern: "GET " + statusPath, needs: dutyObserve, leaderless: true, handler: s.showStatus,
 			summary: words{
 				EN: "Returns [this node's status](README.md#health-endpoints). With `?core=ask`, it also tests the core " +
-					"system. With `nodes=all`, `health` adds the other nodes, the console's problems and all expiries.",
+					"system. With `nodes=all`, `health` adds the other nodes, the console's problems and all expiries. " +
+					"A follower marks its peers with `reachability_unknown`, unless `links=leader` lets it query the leader.",
 				ZH: "返回[本节点的状态](README.zh-CN.md#健康检查端点)。带 `?core=ask` 时还会检测核心系统。" +
-					"带 `nodes=all` 时，`health` 还包含其他节点、控制台显示的问题和所有到期项目。",
+					"带 `nodes=all` 时，`health` 还包含其他节点、控制台显示的问题和所有到期项目。" +
+					"从节点会给各对端标上 `reachability_unknown`，除非带 `links=leader` 让它向主节点查询。",
 			},
 		},
 		{

@@ -311,6 +311,7 @@ func (s *Server) showStatus(_ http.ResponseWriter, q *http.Request) (any, error)
 		asking.Go(func() { health = s.collectHealth(ctx) })
 	}
 	out, err := s.describeStatus(ctx, isThorough(q))
+	s.addReachability(q, &out)
 	asking.Wait()
 	out.Health = health
 	return out, err
@@ -327,11 +328,10 @@ func (s *Server) describeStatus(ctx context.Context, thorough bool) (admin.Statu
 	lead, _ := s.Log.Leadership()
 	out.Leader, out.Core, out.MissingKeys = lead.LeaderID, s.describeCore(ctx, thorough), s.MissingKeys()
 	out.Backup, out.Members = backup.JudgeLast(s.Config.DataDir, s.Ledger.InForce()), s.Members.ListMembers()
-	out.Directory = admin.Directory{Threshold: s.Roots.Threshold, Roots: len(s.Roots.Keys)}
+	roots := s.findRoots(s.Ledger.InForce())
+	out.Directory = admin.Directory{Threshold: roots.Threshold, Roots: len(roots.Keys)}
 	out.ContinuousBackup = s.Shipper.Status()
 	if d := s.Ledger.InForce().Directory; d != nil {
-		roots := d.RootChain().Current(s.Sealer, s.Roots)
-		out.Directory.Threshold, out.Directory.Roots = roots.Threshold, len(roots.Keys)
 		out.Directory.Version, out.Directory.Expires = d.Version(), d.Expires()
 	}
 	if out.Now = s.Now(); thorough {

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"gongji/gateway/client/admin"
@@ -35,17 +34,23 @@ var citedRunbook = regexp.MustCompile(`docs/operations/([\w/-]+\.md)`)
 func (j *judge) reportFindings() {
 	all := slices.Clone(j.best.Findings)
 	for _, m := range j.Members {
-		if m.Report == nil {
-			continue
-		}
-		all = append(all, fitness.ListOwn(m.ID, m.Report.Findings, j.best.Findings)...)
-		if len(m.Report.Warnings) > 0 {
-			j.report("node_warning", m.ID, strings.Join(m.Report.Warnings, "; "), time.Time{})
+		if m.Report != nil {
+			all = append(all, fitness.ListOwn(m.ID, m.Report.Findings, j.best.Findings)...)
 		}
 	}
 	for _, f := range fitness.Merge(all) {
 		j.addFinding(f)
 	}
+}
+
+// judgeFindings returns the findings that reportFindings and gateway status show under a node's name.
+func (j *judge) judgeFindings(m Member) []admin.Judgement {
+	var problems []admin.Judgement
+	for _, f := range fitness.ListOwn(m.ID, m.Report.Findings, j.best.Findings) {
+		t := convertFinding(f)
+		problems = append(problems, admin.Judgement{Level: t.Level, Why: t.Title})
+	}
+	return slices.Compact(problems)
 }
 
 func (j *judge) hasTrouble(codes ...string) bool {
@@ -61,19 +66,26 @@ func (j *judge) addFinding(f admin.Finding) {
 	if f.Step == "clock" && f.Failed && j.hasTrouble("clock_unconfirmed") || f.What.EN == "" {
 		return
 	}
-	t := troubles[rankTrouble(CodeCheckWarning)]
-	if f.Failed {
-		t = troubles[rankTrouble(CodeFailedCheck)]
-	}
-	title := []rune(f.What.EN)
-	title[0] = unicode.ToUpper(title[0])
-	t.Title, t.Do, t.Seen = say(string(title), f.What.ZH), f.Fix, f.Seen
-	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
-		t.Manual = cited[1]
-	}
+	t := convertFinding(f)
 	if at := slices.IndexFunc(j.out.Troubles, func(o admin.Trouble) bool { return o.Title == t.Title }); at >= 0 {
 		j.out.Troubles[at].Seen += "; " + f.Seen
 		return
 	}
 	j.out.Troubles = append(j.out.Troubles, t)
+}
+
+func convertFinding(f admin.Finding) admin.Trouble {
+	t := troubles[rankTrouble(CodeCheckWarning)]
+	if f.Failed {
+		t = troubles[rankTrouble(CodeFailedCheck)]
+	}
+	title := []rune(f.What.EN)
+	if len(title) > 0 {
+		title[0] = unicode.ToUpper(title[0])
+	}
+	t.Title, t.Do, t.Seen = say(string(title), f.What.ZH), f.Fix, f.Seen
+	if cited := citedRunbook.FindStringSubmatch(f.Fix.EN); cited != nil {
+		t.Manual = cited[1]
+	}
+	return t
 }

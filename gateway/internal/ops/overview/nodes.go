@@ -14,6 +14,7 @@ import (
 
 func (j *judge) addNodes() {
 	backedUp := false
+	j.out.NodeProblems = map[string][]admin.Judgement{}
 	for _, m := range j.Members {
 		n := admin.NodeState{ID: m.ID, Admin: m.Admin, State: j.judgeNode(m), Restart: j.judgeRestart(m), Lag: j.findLag(m)}
 		n.Site = m.Site
@@ -21,7 +22,9 @@ func (j *judge) addNodes() {
 			n.Facts = &r.Facts
 			backedUp = backedUp || r.Backup != nil && r.Backup.EndedKey == "" &&
 				j.Now.Sub(r.Backup.StateAt) <= threshold.BackupAgeFor(j.BackupEvery)
-			j.reportMachine(r)
+			if problems := append(j.reportMachine(r), j.judgeFindings(m)...); len(problems) > 0 {
+				j.out.NodeProblems[m.ID] = problems
+			}
 		}
 		j.out.Nodes = append(j.out.Nodes, n)
 	}
@@ -33,19 +36,25 @@ func (j *judge) addNodes() {
 	}
 }
 
-func (j *judge) reportMachine(r *Report) {
+func (j *judge) reportMachine(r *Report) []admin.Judgement {
+	var problems []admin.Judgement
+	report := func(code, seen string) { problems = append(problems, j.report(code, r.Log.ID, seen, time.Time{})) }
 	if days := r.Facts.DiskDays; r.Signs.DiskLow || days != nil && *days < threshold.DiskDays {
-		j.report("disk", r.Log.ID, "", time.Time{})
+		report("disk", "")
 	}
 	if len(r.LostArchives) > 0 {
-		j.report("archive_unavailable", r.Log.ID, strings.Join(r.LostArchives, " "), time.Time{})
+		report("archive_unavailable", strings.Join(r.LostArchives, " "))
 	}
 	if ids := r.MissingKeys.Upcoming; len(ids) > 0 {
-		j.report("key_upcoming", r.Log.ID, strings.Join(ids, " "), time.Time{})
+		report("key_upcoming", strings.Join(ids, " "))
 	}
 	if ms := r.Facts.ClockOffsetMS; max(ms, -ms) > threshold.ClockOffset.Milliseconds() {
-		j.report("clock", r.Log.ID, strconv.FormatInt(ms, 10)+" ms", time.Time{})
+		report("clock", strconv.FormatInt(ms, 10)+" ms")
 	}
+	if len(r.Warnings) > 0 {
+		report("node_warning", strings.Join(r.Warnings, "; "))
+	}
+	return problems
 }
 
 func (j *judge) findLag(m Member) uint64 {
