@@ -61,6 +61,33 @@ func checkCitizenCall(t *testing.T, n *nightShift, number, hold string) {
 	}
 }
 
+// checkNewestPayments: the list has the roles, the reason, the masks and the audit line of a search.
+func checkNewestPayments(t *testing.T, n *nightShift, held string) {
+	t.Helper()
+	const path = "payments/search"
+	n.post("olga", path, "x", admin.Search{List: "all"}, nil, http.StatusForbidden)
+	n.post("officer.one", path, "x", admin.Search{List: "all"}, nil, http.StatusForbidden)
+	n.post("li", path, "", admin.Search{List: "all"}, nil, http.StatusBadRequest)
+	for _, in := range []admin.Search{
+		{List: "paid"}, {List: "all", Word: held}, {List: "all", Before: "p-1"}, {Word: held, Before: held},
+	} {
+		n.post("li", path, "x", in, nil, http.StatusBadRequest)
+	}
+	for who, list := range map[string]string{"li": "all", "audrey": "held"} {
+		var found admin.Findings
+		var log admin.AuditLines
+		n.post(who, path, "browsing", admin.Search{List: list}, &found, http.StatusOK)
+		n.post("audrey", "audit/search", "x", admin.AuditSearch{Subject: held, Kind: "payments_read", Newest: true}, &log,
+			http.StatusOK)
+		if len(found.Payments) == 0 || found.Payments[0].PaymentID != held || found.Payments[0].Patient.Name == "郑二" {
+			t.Errorf("%s: %+v", list, found)
+		}
+		if l := log.Lines[0]; l.Operator != who || l.Reason != "browsing" || l.Object != "list="+list {
+			t.Errorf("%s: the audit log has %+v", list, l)
+		}
+	}
+}
+
 // checkAuditPages compares the pages, newest first, with the whole log, and tries each filter.
 func checkAuditPages(t *testing.T, n *nightShift, number string) {
 	t.Helper()

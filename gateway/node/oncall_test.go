@@ -88,6 +88,12 @@ func TestOnCall(t *testing.T) {
 	n.await("li", 0, id, "payment", "find", spaced, "--reason", "call from "+spaced)
 	n.await("li", 1, "it has 17 characters instead of 18", "payment", "find", child.IDNumber[1:], "--reason", "x")
 	checkCitizenCall(t, n, spaced, hold)
+	checkNewestPayments(t, n, id)
+	n.await("olga", 0, `"reachable":true`, "status", "--json")
+	n.await("olga", 0, "runs no checks", "status", "--json")
+	if status := sh[0].want(li, http.MethodGet, "/admin/v1/status", "", 200); !bytes.Contains(status, []byte("ity_unknown")) {
+		t.Errorf("a follower claims to know whether its peers are reachable: %s", status)
+	}
 	n.await("li", 2, "", "payment", "show", child.IDNumber, "--reason", "x")
 	var found admin.Findings
 	out := n.await("li", 0, payer.IDNumber, "payment", "show", hold, "--open", "--reason", "call back", "--output", "json")

@@ -44,6 +44,10 @@ type Search struct {
 	// Region is the code of the visit region, or the two digits of its province. The search queries it instead of all
 	// peers. It is not a filter: payments that are known without querying it are returned too.
 	Region string `json:"region,omitempty"`
+	// List is "all" or a payment's status. It lists the newest payments that this region took or has a hold for, and
+	// excludes the fields above. Before is Findings.Next of the previous page.
+	List   string `json:"list,omitempty"`
+	Before string `json:"before,omitempty"`
 }
 
 // Findings are the payments that were found, newest first.
@@ -55,6 +59,9 @@ type Findings struct {
 	Stale    bool      `json:"stale"` // no leader answered: this node's own state, as it was at AsOf
 	// Invalid is set if nothing was found and Word looks like a mistyped identity number. It says what is wrong.
 	Invalid *Words `json:"invalid,omitempty"`
+	// Next continues a list, which has looked back to BackTo. Both are empty if there are no older payments.
+	Next   string    `json:"next,omitempty"`
+	BackTo time.Time `json:"back_to,omitzero"`
 }
 
 // Gap is a region whose part is missing.

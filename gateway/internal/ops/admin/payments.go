@@ -84,6 +84,9 @@ func (s *Server) parseVisitRegion(text string) (string, error) {
 
 // findPayments searches on this node.
 func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findings, error) {
+	if in.List != "" || in.Before != "" {
+		return s.listNewest(ctx, in)
+	}
 	ask, err := parseSearch(in)
 	if err != nil {
 		return admin.Findings{}, err
@@ -94,6 +97,17 @@ func (s *Server) findPayments(ctx context.Context, in admin.Search) (admin.Findi
 	}
 	return runSearch(ctx, s, func(ctx context.Context) (admin.Findings, error) {
 		return s.Service.FindPayments(ctx, ask, where)
+	})
+}
+
+func (s *Server) listNewest(ctx context.Context, in admin.Search) (admin.Findings, error) {
+	if !search.IsList(in.List, in.Before) || in != (admin.Search{List: in.List, Before: in.Before}) {
+		return admin.Findings{}, refuseWith(code.InvalidRequest,
+			"Set list to all or to a payment's status. The only other field can be before, with next of the previous page.",
+			"list 应为 all 或支付的某个状态。此外只能传入 before，其值为上一页的 next。")
+	}
+	return runSearch(ctx, s, func(ctx context.Context) (admin.Findings, error) {
+		return s.Service.ListNewestPayments(ctx, in.List, in.Before)
 	})
 }
 
@@ -154,6 +168,9 @@ func (s *Server) completeFindings(found *admin.Findings) ([]auditlog.Attr, error
 
 // nameSearch masks every word but the gateway's own ids: it may be a mistyped number, or a name.
 func nameSearch(in admin.Search) string {
+	if in.List != "" {
+		return "list=" + in.List
+	}
 	word := strings.TrimSpace(in.Word)
 	if search.IsIdentityNumber(word) {
 		word = search.NormalizeNumber(word)

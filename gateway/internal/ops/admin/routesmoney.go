@@ -14,9 +14,12 @@ func (s *Server) listPaymentRoutes() []route {
 			handler: s.searchPayments,
 			summary: words{
 				EN: "[Finds payments](payments.md#find-a-payment) by `word`, `institution`, `day` or `amount`. `region` " +
-					"[names the visit region](payments.md#search-among-many-peers).",
+					"[names the visit region](payments.md#search-among-many-peers). Instead, `list` with `all` or a " +
+					"status returns the newest payments. If there are older ones, `back_to` says how far back it looked, and " +
+					"`before` with the response's `next` continues.",
 				ZH: "按 `word`、`institution`、`day` 或 `amount` [查找支付](payments.zh-CN.md#查找支付)。`region` " +
-					"用于[指定就医地](payments.zh-CN.md#对端很多时的查找)。",
+					"用于[指定就医地](payments.zh-CN.md#对端很多时的查找)。也可以只传入 `list`（`all` 或某个状态），" +
+					"返回最新的支付。如果还有更早的支付，`back_to` 表示已查到何时，把响应中的 `next` 作为 `before` 传入即可继续。",
 			},
 		},
 		{

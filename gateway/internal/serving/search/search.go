@@ -22,7 +22,6 @@ import (
 	"gongji/gateway/internal/domain/refund"
 	"gongji/gateway/internal/formats/wire/wirepb"
 	"gongji/gateway/internal/fsm/ledger"
-	"gongji/gateway/internal/fsm/state"
 	"gongji/gateway/internal/fsm/vault"
 )
 
@@ -61,8 +60,12 @@ func OriginOf(id string) string {
 
 // SortIDs puts the newest payment first.
 func SortIDs(ids []string) []string {
-	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(b[idHead:], a[idHead:]), cmp.Compare(a, b)) })
+	slices.SortFunc(ids, compareIDs)
 	return ids
+}
+
+func compareIDs(a, b string) int {
+	return cmp.Or(cmp.Compare(b[idHead:], a[idHead:]), cmp.Compare(a, b))
 }
 
 // Subject is whom a word may name.
@@ -166,13 +169,6 @@ func (f *Finder) findWord(ctx context.Context) {
 // scanBack tries the holds, and the payments if asked to, whose records contain one of the texts. The state is only
 // read forwards, so it goes back in spans of time that double.
 func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
-	var prefixes []string
-	if payments {
-		prefixes = append(prefixes, string(state.KeyPayment)+"p-"+f.Self)
-	}
-	for _, origin := range f.Origins {
-		prefixes = append(prefixes, string(state.KeyHold)+"h-"+origin)
-	}
 	first, end := time.Unix(0, 0), f.Now.Add(time.Hour) // an origin's clock may be ahead
 	if day, err := date.Parse(f.Ask.GetDay()); err == nil {
 		first, end = day.Start().Add(-time.Minute), day.AddDays(1).Start() // an id is made before its payment
@@ -185,7 +181,7 @@ func (f *Finder) scanBack(ctx context.Context, texts []string, payments bool) {
 		if lo >= hi { // a day outside the years that ids can hold
 			return
 		}
-		for _, prefix := range prefixes {
+		for _, prefix := range f.listPrefixes(payments) {
 			f.scanRange(ctx, prefix+lo, prefix+hi, texts, hits)
 			f.skipped = cmp.Or(f.View.TakeArchiveError(), f.skipped)
 		}

@@ -87,6 +87,11 @@ func (q *inquiry) run(ctx context.Context) (admin.Findings, error) {
 	if err := q.findMatches(ctx); err != nil {
 		return q.out, err
 	}
+	return q.describeMatches(ctx)
+}
+
+// describeMatches is the second round.
+func (q *inquiry) describeMatches(ctx context.Context) (admin.Findings, error) {
 	ids := search.SortIDs(slices.Collect(maps.Keys(q.files)))
 	if len(ids) > search.FoundMax {
 		ids, q.out.More = ids[:search.FoundMax], true

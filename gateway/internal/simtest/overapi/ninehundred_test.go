@@ -151,6 +151,11 @@ func (y *years) checkLookups(day int, refunded string) {
 	}
 	when := y.dateOf(day).String()
 	for _, r := range []*regiontest.Region{y.visit, y.home} {
+		next := r.Vault.IDAt("p-"+string(r.Code), ledger.IDTime(p.PaymentID).Add(time.Millisecond))
+		page, failed := r.Service.ListNewestPayments(y.t.Context(), "captured", next)
+		if y.must(failed); !slices.ContainsFunc(page.Payments, func(c admin.Case) bool { return c.PaymentID == p.PaymentID }) {
+			y.t.Errorf("the list in %s lacks %s: %+v", r.Code, p.PaymentID, page)
+		}
 		for _, ask := range []*wirepb.Search{
 			{Payments: []string{p.PaymentID}}, {Word: p.VisitID}, {Word: y.patient.IDNumber, Day: when},
 		} {
