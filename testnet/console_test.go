@@ -58,7 +58,9 @@ func TestConsoleInBrowser(t *testing.T) {
 
 	t.Log("a complaint takes two steps: open the page, send the form")
 	b.findPayment(child.IDNumber, "投诉 17", "已从共济人")
-	b.see(".case h2", "扣款 80.00")
+	b.see(".case h2", "¥80.00 已扣款")
+	b.await(`getComputedStyle($(".case td:last-child")).textAlign == "right"`)
+	b.await(`(await import("./words.js")).formatMoney("-1659.50") == "-¥1,659.50"`)
 	b.see(".case .note", "未登记通知地址")
 	b.await(`!(location.href + $(".case").innerText).includes(%q) && location.hash.includes("payment=p-")`, child.IDNumber)
 	b.takePictures("find")
@@ -72,6 +74,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	n.kill[victim]()
 	b.await(`$("#node-%s.down")`, victim)
 	b.see("#node-"+n.desk.ID, "请勿重启")
+	b.see("#node-"+n.desk.ID, "单个根密钥", "暂无估算")
 	b.takePictures("cluster")
 	b.checkExport("无响应")
 	must(t, os.Chmod(n.layout.Config(victim), 0o666))

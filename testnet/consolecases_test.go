@@ -47,8 +47,23 @@ func TestComplaintInBrowser(t *testing.T) {
 			.replace(/\b(a-[0-9a-f]{32}|p-\d{6}-[0-9a-z]{28})\b/g, " "))`)
 	}
 
-	t.Log("a mistyped number is explained")
+	t.Log("the page opens with the newest payments, and one of them opens for a reason")
 	b.visit("find")
+	b.see("#newest tbody tr", "MZ-18", "¥80.00 已扣款 · 已退 ¥30.00")
+	b.see("#newest", "上海", "没有可用的共济授权", "没有更早的支付")
+	isText()
+	b.takePictures("find-newest")
+	b.checkExport(paid)
+	b.click(`#statuses a[href$="declined"]`)
+	b.await(`document.querySelectorAll("#newest tbody tr").length == 1`)
+	b.click("#newest tbody a")
+	b.see("main", "请填写理由")
+	b.await(`$("[name=reason]").value = "投诉 16"`)
+	b.click("main .primary")
+	b.see(".case h2", "¥80.00 未受理")
+	checkHeadlines(b)
+
+	t.Log("a mistyped number is explained")
 	b.fillForm("main", father.IDNumber[:17], "投诉 17")
 	b.see("main", "应为 18 位，实为 17 位")
 	b.takePictures("find-invalid")
@@ -98,4 +113,23 @@ func TestComplaintInBrowser(t *testing.T) {
 	b.click("main .primary")
 	b.await(`location.hash.includes("kind=reads") && $("table")?.innerText.includes("已登录") === false`)
 	b.takePicture("audit-filtered")
+}
+
+// checkHeadlines: whatever its status, a payment's headline begins with an amount and its result.
+func checkHeadlines(b *browser) {
+	b.t.Helper()
+	const payers = `[{at_origin: "declined", amount: "0.00"}, {at_origin: "placed", amount: "1200.50"}]`
+	for _, c := range []struct{ status, taken, want string }{
+		{"requested", "0.00", "¥2,000.00 已申请，等待冻结"},
+		{"held", "0.00", "¥1,200.50 已冻结，等待医院确认 · 申请 ¥2,000.00"},
+		{"capturing", "5.00", "¥2,000.00 已申请，正在扣款 · 已扣 ¥5.00"},
+		{"captured", "1200.50", "¥1,200.50 已扣款 · 申请 ¥2,000.00"},
+		{"releasing", "0.00", "¥2,000.00 未支付，解冻中"},
+		{"released", "5.00", "¥2,000.00 已取消 · 已扣 ¥5.00"},
+		{"expired", "0.00", "¥2,000.00 已过期，未支付"},
+		{"unknown", "5.00", "¥2,000.00 已申请，结果须由就医地确认 · 已扣 ¥5.00"},
+	} {
+		b.await(`(await import("./headline.js")).writeHeadline(
+			{status: %q, amount: "2000.00", taken: %q, refunded: "0.00", payers: %s}) == %q`, c.status, c.taken, payers, c.want)
+	}
 }

@@ -56,6 +56,7 @@ func TestRunbooksBehindProxyInBrowser(t *testing.T) {
 	n.admitStaff()
 	b := startBrowser(t)
 	checkManualWithoutSession(b, n.desk.Admin)
+	checkManualSearch(b, n.desk.Admin)
 	checkAPIManual(b, proxy+"/api/"+n.desk.ID)
 
 	t.Log("a session belongs to one prefix")
@@ -114,8 +115,7 @@ func checkManualWithoutSession(b *browser, admin string) {
 	b.click(`#door a[href="#/manual"]`)
 	b.see("#manual", "GongjiDiskFills")
 	b.takePictures("manual")
-	b.await(`$("[name=topic]").value = "[FIRING:1] GongjiPeerUnreachable <b>"`)
-	b.await(`$("[name=topic]").dispatchEvent(new Event("input"))`)
+	b.searchManual("[FIRING:1] GongjiPeerUnreachable <b>")
 	b.click(`#results a[href$="peer-unreachable.md"]`)
 	b.click(`.prose a[href*="README.md&at="]`)
 	const atHeading = `$(".prose")?.lang == %q && ` +

@@ -51,8 +51,11 @@ func serveLargeConsole(t *testing.T) string {
 	gap := admin.Gap{Code: "region_needed", Why: admin.Words{ZH: "请指定就医地。", EN: "Specify the visit region."}}
 	for path, document := range map[string]any{
 		"reconcile": days, "clearing": admin.Clearing{Region: o.Region, Month: "2026-11"},
-		"work":            admin.Work{Items: []admin.WorkItem{}},
-		"payments/search": admin.Findings{Payments: []admin.Case{}, Missing: []admin.Gap{gap}, AsOf: o.At},
+		"work": admin.Work{Items: []admin.WorkItem{}},
+		"payments/search": admin.Findings{
+			Payments: []admin.Case{}, Missing: []admin.Gap{gap}, AsOf: o.At,
+			Next: "p-110000-older", BackTo: o.At,
+		},
 	} {
 		mux.HandleFunc("/admin/v1/"+path, func(w http.ResponseWriter, _ *http.Request) {
 			if err := json.NewEncoder(w).Encode(document); err != nil {
@@ -102,6 +105,12 @@ func TestManyPeersInBrowser(t *testing.T) {
 	b.see("main", "另有 379 行")
 
 	b.visit("find")
+	b.see("#older", "本页已查到 20")
+	b.click("#older a")
+	b.await(`location.hash == "#/find?list=all&before=p-110000-older"`)
+	b.click(`#statuses a[href$="held"]`)
+	b.await(`$("#statuses [aria-current]")?.hash.endsWith("held") && $("#older")`)
+	b.takePictures("find-older")
 	b.fillForm("main", "B-17", "投诉 17")
 	b.await(`$("details[open] [name=region]") && $(".note.warn").innerText == "请指定就医地。"`)
 }

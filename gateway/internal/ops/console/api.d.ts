@@ -360,6 +360,8 @@ declare namespace api {
     as_of: string;
     stale: boolean;
     invalid?: Words | null;
+    next?: string;
+    back_to?: string;
   }
   interface Gap {
     region: string;
@@ -501,6 +503,7 @@ declare namespace api {
     held_cut: boolean;
     recovery?: RecoveryState | null;
     today?: Today | null;
+    node_problems?: Record<string, Judgement[]>;
   }
   interface Payer {
     hold_id: string;

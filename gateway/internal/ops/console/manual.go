@@ -14,7 +14,7 @@ import (
 )
 
 // ManualPath is where the manual is served. It is followed by zh/ or en/, and then by the English name of a file in
-// docs/, or by "index".
+// docs/, by "index", or by "text", which is the index with all bodies, for the search.
 const ManualPath = Path + "manual/"
 
 const (
@@ -64,7 +64,7 @@ func NewManual(files fs.FS) http.HandlerFunc {
 
 // renderManual returns the responses by their paths below ManualPath.
 func renderManual(files fs.FS) (map[string][]byte, error) {
-	out, index := map[string][]byte{}, map[string][]manualPage{}
+	out, lists := map[string][]byte{}, map[string][]manualPage{}
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || strings.HasSuffix(name, chineseSuffix) {
 			return err
@@ -81,15 +81,17 @@ func renderManual(files fs.FS) (map[string][]byte, error) {
 			if out[language+"/"+name], err = json.Marshal(page); err != nil {
 				return err
 			}
-			if page.Body = nil; page.Page == name {
-				index[language] = append(index[language], page)
+			if page.Page == name {
+				lists[language+"/text"] = append(lists[language+"/text"], page)
+				page.Body = nil
+				lists[language+"/index"] = append(lists[language+"/index"], page)
 			}
 		}
 		return nil
 	})
-	for language, pages := range index {
+	for name, pages := range lists {
 		if err == nil {
-			out[language+"/index"], err = json.Marshal(pages)
+			out[name], err = json.Marshal(pages)
 		}
 	}
 	return out, err

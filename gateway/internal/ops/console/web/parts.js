@@ -30,6 +30,13 @@ export function drawJudgement(j) {
   );
 }
 
+/** The state of a node, with the overview's problems that concern it. @param {api.NodeState} n */
+export function drawNodeState({ id, state: own }) {
+  const problems = state.overview?.node_problems?.[id] ?? [];
+  const others = problems.filter((p) => !own.why.zh.includes(p.why.zh));
+  return [drawJudgement(own), h("div.problems", {}, others.map(drawJudgement))];
+}
+
 /** The address of a page of the manual. @type {(page: string, anchor?: string) => string} */
 export const linkManual = (page, anchor) => `#/manual?page=${page}${anchor ? `&at=${encodeURIComponent(anchor)}` : ""}`;
 
@@ -102,33 +109,24 @@ export function drawFacts(facts) {
   );
 }
 
-/** @type {(header: string[], rows: Child[][], empty?: string) => HTMLElement} */
+/** Reports whether the first text in a cell is an amount from formatMoney. @param {HTMLElement | undefined} cell */
+function isAmount(cell) {
+  const first = cell && document.createTreeWalker(cell, NodeFilter.SHOW_TEXT).nextNode();
+  return /^[-+]?¥[\d,]+\.\d\d$/.test(first?.textContent ?? "");
+}
+
+/** A column with amounts is right-aligned.
+ * @type {(header: string[], rows: Child[][], empty?: string) => HTMLElement} */
 export function drawTable(header, rows, empty = t("无", "None")) {
   if (rows.length === 0) return h("p.card.empty", {}, empty);
-  return h(
-    "table.list",
-    {},
-    h(
-      "thead",
-      {},
-      h(
-        "tr",
-        {},
-        header.map((name) => h("th", { scope: "col" }, name)),
-      ),
-    ),
-    h(
-      "tbody",
-      {},
-      rows.map((row) =>
-        h(
-          "tr",
-          {},
-          row.map((cell, i) => h("td", { "data-label": header[i] }, h("div", {}, cell))),
-        ),
-      ),
-    ),
-  );
+  const heads = header.map((name) => h("th", { scope: "col" }, name));
+  const cells = rows.map((row) => row.map((cell, i) => h("td", { "data-label": header[i] }, h("div", {}, cell))));
+  for (const [i, head] of heads.entries()) {
+    const column = cells.map((row) => row[i]);
+    if (column.some(isAmount)) for (const cell of [head, ...column]) cell?.classList.add("amount");
+  }
+  const body = cells.map((row) => h("tr", {}, row));
+  return h("table.list", {}, h("thead", {}, h("tr", {}, heads)), h("tbody", {}, body));
 }
 
 const rowsShown = 20;

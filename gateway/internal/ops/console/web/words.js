@@ -42,8 +42,8 @@ export function formatSince(at) {
   return t(`自 ${time} 起，已 ${formatAge(at)}`, `since ${time}, for ${formatAge(at)}`);
 }
 
-/** @param {string | undefined} yuan */
-export const formatMoney = (yuan) => (yuan ? `¥${yuan.replace(/\B(?=(\d{3})+\.)/g, ",")}` : "—");
+/** The sign comes first, as in -¥1,659.50. @param {string | undefined} yuan */
+export const formatMoney = (yuan) => (yuan ? yuan.replace(/\B(?=(\d{3})+\.)/g, ",").replace(/^[-+]?/, "$&¥") : "—");
 
 /** @param {string} code */
 export function nameRegion(code) {

@@ -2,6 +2,7 @@
 
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
+import { writeHeadline } from "../headline.js";
 import { drawGap, formatPerson, isFrom, linkInquiry, nameInstitution, takeReason } from "../inquiry.js";
 import {
   drawAsOf,
@@ -155,9 +156,8 @@ const drawPayments = (found) =>
         [nameInstitution(c), h("small", {}, t("使用人 ", "Patient "), formatPerson(c.patient))],
         h("span.time", {}, formatMoney(c.amount)),
         [
-          h(c.declined ? "span.tag.warn" : "span.tag.unknown", {}, nameTerm(c.status)),
-          " ",
-          say((c.money === "none" && c.declined) || c.summary),
+          writeHeadline(c),
+          h("small", {}, say((c.money === "none" && c.declined) || c.summary)),
           c.missing.filter((gap) => gap.code === "mask_only").map((gap) => h("small", {}, say(gap.why))),
         ],
       ]),

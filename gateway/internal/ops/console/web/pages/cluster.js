@@ -2,12 +2,12 @@
 
 import { drawAct } from "../acts.js";
 import { h } from "../dom.js";
-import { drawFacts, drawJudgement, linkNode } from "../parts.js";
+import { drawFacts, drawNodeState, linkNode } from "../parts.js";
 import { formatTime, say, t } from "../words.js";
 
 /** @param {number | null} days */
 function formatDays(days) {
-  if (days === null) return t("测量未满 6 小时", "available after 6 hours");
+  if (days === null) return t("暂无估算", "No estimate yet");
   return days > 365 ? t("一年以上", "over a year") : t(`约 ${days} 天`, `about ${days} days`);
 }
 
@@ -80,7 +80,7 @@ export const cluster = {
           `article.card.node.${n.state.level}`,
           { id: `node-${n.id}` },
           h("header", {}, h("h2", {}, n.id), n.id === o.node && h("span.tag.unknown", {}, t("当前节点", "this node"))),
-          drawJudgement(n.state),
+          drawNodeState(n),
           drawFacts(listFacts(n)),
           h(`div.note.${n.restart.level}`, {}, say(n.restart.why)),
           h("div.buttons", {}, drawActs(n, o)),

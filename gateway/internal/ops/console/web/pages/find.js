@@ -3,6 +3,7 @@
 import { drawDeadline, drawOffers, drawSettle } from "../acts.js";
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
+import { writeHeadline } from "../headline.js";
 import { drawGap, formatPerson, linkInquiry, nameInstitution, takeReason } from "../inquiry.js";
 import {
   drawAsOf,
@@ -22,6 +23,7 @@ import {
 import { readAddress, writeAddress } from "../state.js";
 import { drawTimeline, listTimeline } from "../timeline.js";
 import { formatMoney, formatTime, nameOwner, nameRegion, nameTerm, say, t } from "../words.js";
+import { drawNewest, linkList, loadNewest, newest } from "./findlist.js";
 
 /** @type {Answer<api.Findings>} */
 const answer = new Answer();
@@ -35,6 +37,7 @@ let formNumber = 0; // a new one drops what was typed
 function askNode({ reason, ...search }) {
   answer.clear();
   persons.clear();
+  newest.clear();
   return answer.take(callNode("POST", "/admin/v1/payments/search", reason, search));
 }
 
@@ -61,8 +64,19 @@ function load() {
     return askNode({ word, reason: last.values.reason ?? "" });
   answer.clear();
   persons.clear();
+  newest.clear();
   last.address = "";
   formNumber++;
+  if (!word) return loadNewest();
+}
+
+const showsNewest = () => newest.busy || newest.received > 0;
+
+/** Explains an address that names a payment, which is shown only for a reason. */
+function drawPrompt() {
+  const waits = readAddress().query.has("payment") && !answer.busy && !answer.received;
+  const text = t("请填写理由并点击“查找”，以打开这笔支付。", "Enter a reason and choose Find to open this payment.");
+  return waits && drawNote("unknown", text);
 }
 
 const needsRegion = () => answer.value?.missing.some((gap) => gap.code === "region_needed");
@@ -197,7 +211,7 @@ function drawCase(c, alone) {
       h("small", {}, formatTime(c.created)),
       h("span.tag.unknown", {}, nameTerm(c.status)),
     ),
-    h("h2", {}, say(c.summary)),
+    h("div", {}, h("h2", {}, writeHeadline(c)), h("p.muted", {}, say(c.summary))),
     h(
       `div.note.${c.next ? "warn" : "good"}`,
       {},
@@ -259,12 +273,16 @@ export const find = {
   id: "find",
   title: () => t("查找支付", "Find a payment"),
   roles: ["operator", "auditor"],
-  answer,
+  get answer() {
+    return showsNewest() ? newest : answer;
+  },
   load,
   draw() {
     const found = answer.value;
     return [
       drawSearch(),
+      showsNewest() ? drawNewest() : h("div", {}, linkList({ list: "all" }, t("← 最新支付", "← Newest payments"))),
+      drawPrompt(),
       h("div", { role: "alert" }, found?.invalid && drawNote("down", say(found.invalid))),
       drawProgress(answer, found && sumUp(found)),
       found && [
@@ -288,8 +306,8 @@ export const find = {
       t("责任方", "Owner"),
       t("期限", "Deadline"),
     ],
-    ...(answer.value?.missing ?? []).map((gap) => ["", "", gap.region, say(gap.why)]),
-    ...(answer.value?.payments ?? []).flatMap((c) => [
+    ...((answer.value ?? newest.value)?.missing ?? []).map((gap) => ["", "", gap.region, say(gap.why)]),
+    ...((answer.value ?? newest.value)?.payments ?? []).flatMap((c) => [
       [
         c.payment_id,
         formatTime(c.created),

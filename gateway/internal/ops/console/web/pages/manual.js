@@ -3,8 +3,9 @@
 import { Answer, callNode } from "../api.js";
 import { h } from "../dom.js";
 import { drawField, drawNote, drawProgress, drawSection, fillAddress, linkManual } from "../parts.js";
-import { nodeAddress, readAddress, redraw } from "../state.js";
+import { nodeAddress, readAddress, redraw, state } from "../state.js";
 import { t } from "../words.js";
+import { cutExcerpt, listPassages, searchManual } from "./manualsearch.js";
 
 /**
  * @typedef {{ text: string, anchors: string[] }} Heading
@@ -23,6 +24,7 @@ import { t } from "../words.js";
  * @property {string} [url]
  * @property {string} [source]
  * @property {string} [start]
+ * @typedef {import("./manualsearch.js").Passage} Passage
  */
 
 const resultsMax = 40;
@@ -32,6 +34,12 @@ const plainTags = "p ul ol li pre code em strong blockquote hr br thead tbody tr
 const opened = new Answer();
 /** @type {Answer<ManualPage[]>} */
 const index = new Answer();
+/** The whole text, which is loaded for the first search. @type {Answer<{ zh: Passage[], en: Passage[] }>} */
+const passages = new Answer();
+/** The last results, because the page is drawn every second. @type {{ key: string, found: Passage[] }} */
+let results = { key: "", found: [] };
+/** The passage to which a result has led. @type {Part | undefined} */
+let marked;
 let search = ""; // It is not in the address, because an operator might type a person's name here by mistake.
 let shown = ""; // the path of the page in opened
 
@@ -45,6 +53,14 @@ const listHeadings = () => [...document.querySelectorAll(".prose > [data-anchor]
 /** @param {string | null | undefined} anchor in any language */
 const findHeading = (anchor) => opened.value?.headings.findIndex((item) => item.anchors.includes(anchor ?? "")) ?? -1;
 
+/** Returns the passage that the address names, if it is in this section. @param {number} section */
+function findLinkedPart(section) {
+  const { query } = readAddress();
+  const item = Number(query.get("item"));
+  if (!item || !opened.value || section !== findHeading(query.get("at"))) return undefined;
+  return listPassages(opened.value).find((p) => p.section === section && p.item === item)?.part;
+}
+
 /** @param {string | null | undefined} anchor in any language */
 async function openPage(anchor) {
   const name = readPage().split("/").map(encodeURIComponent).join("/").replaceAll("..", "");
@@ -55,12 +71,20 @@ async function openPage(anchor) {
     opened.clear();
     if (!(await opened.take(callNode("GET", path)))) return;
   }
-  redraw();
   const place = [anchor, opened.value?.at].map(findHeading).find((found) => found >= 0) ?? -1;
+  marked = findLinkedPart(place);
+  redraw();
+  const passage = document.querySelector(".prose .found");
+  if (passage) return passage.scrollIntoView({ block: "center" });
   const target = listHeadings()[place];
   if (place <= 0 || !(target instanceof HTMLElement)) return scrollTo(0, 0);
   target.scrollIntoView();
   target.focus({ preventScroll: true });
+}
+
+function isMarkedVisible() {
+  const box = document.querySelector(".prose .found")?.getBoundingClientRect();
+  return !!box && box.bottom > 0 && box.top < innerHeight;
 }
 
 /** Loads the page in the other language, at the section that is being read. */
@@ -69,7 +93,7 @@ function translate() {
   const atEnd = scrollY + innerHeight >= document.documentElement.scrollHeight - 1;
   const linked = readAddress().query.get("at");
   // One of the last sections cannot be scrolled to the top of the window.
-  return openPage((atEnd && linked) || passed.at(-1)?.getAttribute("data-anchor") || linked);
+  return openPage(((atEnd || isMarkedVisible()) && linked) || passed.at(-1)?.getAttribute("data-anchor") || linked);
 }
 
 /** @type {(part: Part | string) => import("../dom.js").Child} */
@@ -84,7 +108,11 @@ function drawPart(part) {
   if (part.source)
     return [children, h("span.muted", {}, t(`（源码中的 ${part.source}）`, ` (${part.source} in the source)`))];
   if (part.tag === "table") return h("div.scrolls", { tabindex: "0" }, h("table", {}, children));
-  return h(plainTags.includes(part.tag) ? part.tag : "span", { start: part.start }, children);
+  return h(
+    plainTags.includes(part.tag) ? part.tag : "span",
+    { start: part.start, class: part === marked && "found" },
+    children,
+  );
 }
 
 /** @param {ManualPage} page */
@@ -112,34 +140,40 @@ function drawPage(page) {
   ];
 }
 
-/** @type {(page: ManualPage, heading?: Heading) => HTMLElement} */
-const drawEntry = (page, heading) =>
-  h(
-    "a.card.tile",
-    { href: linkManual(page.page, heading?.anchors[0]) },
-    h("b", {}, heading?.text ?? nameTitle(page)),
-    h("small", {}, heading ? nameTitle(page) : page.summary),
-  );
+/** @param {ManualPage} page */
+const drawEntry = (page) =>
+  h("a.card.tile", { href: linkManual(page.page) }, h("b", {}, nameTitle(page)), h("small", {}, page.summary));
 
-/** Finds titles, summaries and headings. A pasted alert finds the runbooks that it names. @param {ManualPage[]} all */
-function listResults(all) {
-  const alerts = search.toLowerCase().match(/gongji[a-z]+/g);
-  const words = search.toLowerCase().split(/\s+/);
-  /** @param {string[]} texts */
-  const matches = (...texts) => {
-    const text = texts.join(" ").toLowerCase();
-    return alerts ? alerts.some((name) => text.includes(name)) : words.every((word) => text.includes(word));
-  };
-  const pages = [...all.filter(isRunbook), ...all.filter((page) => !isRunbook(page))];
-  return [
-    ...pages.filter((page) => matches(nameTitle(page), page.page, page.summary)).map((page) => drawEntry(page)),
-    ...pages.flatMap((page) =>
-      page.headings
-        .slice(1)
-        .filter((heading) => matches(heading.text, ...heading.anchors))
-        .map((heading) => drawEntry(page, heading)),
-    ),
-  ];
+/** @param {Passage} passage */
+function drawResult(passage) {
+  const { page, section, item, title } = passage;
+  const heading = page.headings[section];
+  const href = section === 0 && item === 0 ? linkManual(page.page) : linkManual(page.page, heading?.anchors[0]);
+  const place = new Set([nameTitle(page), heading?.text, title].filter(Boolean));
+  const excerpt = item === 0 ? section === 0 && page.summary : cutExcerpt(passage, search);
+  return h(
+    "a.card.tile",
+    { href: item === 0 ? href : `${href}&item=${item}`, lang: page.language === "zh" ? "zh-CN" : "en" },
+    h("b", {}, [...place].join(" › ")),
+    excerpt && h("small", {}, excerpt),
+  );
+}
+
+async function loadPassages() {
+  /** @type {(language: string) => Promise<Passage[]>} */
+  const load = async (language) => (await callNode("GET", `/console/manual/${language}/text`)).flatMap(listPassages);
+  const [zh, en] = await Promise.all([load("zh"), load("en")]);
+  return { zh, en };
+}
+
+function listResults() {
+  if (!passages.value) return [];
+  const { zh, en } = passages.value;
+  const key = t("zh", "en") + search;
+  if (key !== results.key) {
+    results = { key, found: state.english ? searchManual(en, zh, search) : searchManual(zh, en, search) };
+  }
+  return results.found;
 }
 
 /** @param {ManualPage[]} all */
@@ -147,6 +181,7 @@ function drawIndex(all) {
   /** @param {Event} event */
   const oninput = (event) => {
     search = /** @type {HTMLInputElement} */ (event.target).value.trim();
+    if (!passages.value && !passages.busy) passages.take(loadPassages());
     redraw();
   };
   /** @type {(title: string, pages: ManualPage[]) => HTMLElement} */
@@ -159,9 +194,9 @@ function drawIndex(all) {
         pages.map((page) => drawEntry(page)),
       ),
     );
-  const results = search ? listResults(all) : [];
-  const count = results.length
-    ? t(`找到 ${results.length} 项。`, `Results: ${results.length}.`)
+  const found = listResults();
+  const count = found.length
+    ? t(`找到 ${found.length} 项。`, `Results: ${found.length}.`)
     : t(
         "没有找到。请换一个词，或从手册目录查找。",
         "Nothing was found. Try another word, or use the table of contents.",
@@ -170,21 +205,25 @@ function drawIndex(all) {
     h(
       "div.card",
       { id: "manual-search", role: "search" },
-      drawField(t("按告警名称或标题查找", "Search by alert name or heading"), "topic", {
-        type: "search",
-        value: search,
-        placeholder: "GongjiNoLeader",
-        oninput,
-      }),
+      drawField(
+        t("查找告警、错误码、配置项或任意文字", "Search for an alert, an alarm, an error code, a setting or any text"),
+        "topic",
+        {
+          type: "search",
+          value: search,
+          placeholder: "GongjiNoLeader",
+          oninput,
+        },
+      ),
       h(
         "div",
         { role: "status" },
-        search && count,
-        results.length > resultsMax && t(`仅显示前 ${resultsMax} 项。`, ` The first ${resultsMax} are shown.`),
+        search && (passages.value ? count : passages.error || t("查询中…", "Loading…")),
+        found.length > resultsMax && t(`仅显示前 ${resultsMax} 项。`, ` The first ${resultsMax} are shown.`),
       ),
     ),
     search
-      ? h("div.entries", { id: "results" }, results.slice(0, resultsMax))
+      ? h("div.entries", { id: "results" }, found.slice(0, resultsMax).map(drawResult))
       : [
           drawGroup(t("告警处理手册", "Alert runbooks"), all.filter(isRunbook)),
           drawGroup(
@@ -210,7 +249,7 @@ export const manual = {
       h(
         "div.buttons",
         {},
-        !isIndex && h("a.button", { href: "#/manual" }, t("← 查找告警处理手册", "← Find a runbook")),
+        !isIndex && h("a.button", { href: "#/manual" }, t("← 在手册中查找", "← Search the manual")),
         h("a.button", { href: linkManual("README.md") }, t("手册目录", "Table of contents")),
       ),
       drawProgress(isIndex ? index : opened),

@@ -1,7 +1,7 @@
 // Now: whether citizens can pay, and what comes first.
 
 import { h } from "../dom.js";
-import { drawJudgement, drawMark, drawSection, drawTrouble, nameLevel } from "../parts.js";
+import { drawJudgement, drawMark, drawNodeState, drawSection, drawTrouble, nameLevel } from "../parts.js";
 import { findWorstLevel, hasManyPeers, hasProblem, summarizePeers } from "../peers.js";
 import { drawTodayFigures, drawTodayNotes } from "../today.js";
 import { formatSince, formatTime, say, t } from "../words.js";
@@ -87,7 +87,9 @@ export const now = {
         h(
           "div.tiles",
           {},
-          o.nodes.map((n) => drawTile(n.id, "#/cluster", n.state)),
+          o.nodes.map((n) =>
+            h(`a.card.tile.${n.state.level}`, { href: "#/cluster" }, h("b", {}, n.id), drawNodeState(n)),
+          ),
           drawTile("Kafka", "#/neighbours", o.kafka),
           drawTile(t("核心系统", "Core system"), "#/work", o.core),
         ),
