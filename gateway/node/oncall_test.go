@@ -91,8 +91,10 @@ func TestOnCall(t *testing.T) {
 	checkNewestPayments(t, n, id)
 	n.await("olga", 0, `"reachable":true`, "status", "--json")
 	n.await("olga", 0, "runs no checks", "status", "--json")
-	if status := sh[0].want(li, http.MethodGet, "/admin/v1/status", "", 200); !bytes.Contains(status, []byte("ity_unknown")) {
-		t.Errorf("a follower claims to know whether its peers are reachable: %s", status)
+	var status admin.Status
+	f.require(json.Unmarshal(sh[0].want(li, http.MethodGet, "/admin/v1/status", "", http.StatusOK), &status))
+	if status.Peers[0].ReachabilityUnknown == (status.Leader == status.Log.ID) {
+		t.Errorf("only the leader knows whether a peer is reachable: %+v", status)
 	}
 	n.await("li", 2, "", "payment", "show", child.IDNumber, "--reason", "x")
 	var found admin.Findings

@@ -84,7 +84,7 @@ func (c *Status) query(ctx context.Context, p *cli.Program) error {
 		path += "&links=leader"
 	}
 	if c.JSON {
-		p.Warn("--json means --output raw here, and runs no checks. For the checks and their exit status, use --output json.\n")
+		p.Warn("--json means --output raw here, and runs no checks. Use --output json to run them.\n")
 	}
 	data, err := c.DoJSON(ctx, p, http.MethodGet, path, nil)
 	if err != nil && !raw && c.Output == "table" && errors.Is(err, cli.ErrRejected) {

@@ -43,6 +43,7 @@ func (f *Finder) ListNewest(ctx context.Context, filter, before string) (Page, e
 	if before != "" && ledger.IDTime(before).Before(end) {
 		end = ledger.IDTime(before).Add(time.Millisecond)
 	}
+	isListed := func(id string) bool { return before != "" && compareIDs(id, before) <= 0 }
 	for span := time.Minute; end.After(first) && f.err == nil && ctx.Err() == nil; {
 		span = min(span, end.Sub(first))
 		ids, complete := f.listSpan(end.Add(-span), span)
@@ -51,10 +52,7 @@ func (f *Finder) ListNewest(ctx context.Context, filter, before string) (Page, e
 			span /= 2
 			continue
 		}
-		for _, id := range ids {
-			if before != "" && compareIDs(id, before) <= 0 {
-				continue
-			}
+		for _, id := range slices.DeleteFunc(ids, isListed) {
 			if len(page.IDs) == FoundMax || read == listReadMax {
 				page.Next = last
 				return page, f.err

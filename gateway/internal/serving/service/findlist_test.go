@@ -17,6 +17,7 @@ func TestListInEveryRegion(t *testing.T) {
 	t.Parallel()
 	runFederation(t, regiontest.Config{}, func(t *testing.T, w *testFederation) {
 		paid, _ := w.captureFromTwo()
+		letPass(time.Second) // IDs of the same millisecond have no order.
 		grandson, _ := w.newFamily()
 		held := w.makePayment(w.sh, grandson, "1.00") // Only the first payer, in Beijing, has a part in it.
 		for _, c := range []struct {
